@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// The canonical form of commands, which the ids of operations are made of, never changes: text with its length, numbers as
-// varints, absent values as a 0 byte.
+// appendText appends s in the canonical form of commands, from which operation ids are derived. That form must never
+// change: text is prefixed with its length, numbers are varints, and an absent value is a 0 byte.
 
 func appendText(b []byte, s string) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(s))), s...)

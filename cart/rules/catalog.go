@@ -5,23 +5,23 @@ import (
 	"time"
 )
 
-// Catalogue is what a shop sells, and for how much. Once it is in use, it does not change.
+// Catalogue is a shop's catalog of products and prices. It must not be modified once it is in use.
 type Catalogue struct {
 	table            priceTable
 	prices, products int
 }
 
-// Sale is a price that holds for a time, to the second.
+// Sale is a temporary price of a product. Its bounds have a resolution of one second.
 type Sale struct {
-	Amount      int64     // minor units
-	From, Until time.Time // Until is the first moment after it; zero: without that bound
+	Amount      int64     // in minor units
+	From, Until time.Time // From is inclusive and Until is exclusive; a zero time means no bound
 }
 
-// Put enters what a product costs in a currency, and what it is called and looks like there, if d says so. It refuses
-// what no line could have, and a second price in one currency for one spelling of a SKU.
+// Put adds a product's price in one currency, with the title and image in d, if any. It rejects values that are invalid
+// for a cart line, and a second price in the same currency for the same spelling of a SKU.
 func (c *Catalogue) Put(sku string, d Details) error { return c.PutOnSale(sku, d, nil) }
 
-// PutOnSale is Put for a product that has another price during a sale, unless that is nil.
+// PutOnSale is like [Catalogue.Put], but also records a temporary price if sale is not nil.
 func (c *Catalogue) PutOnSale(sku string, d Details, sale *Sale) error {
 	if d.UnitPrice == nil {
 		return invalid("/unit_price", "a price is required")
@@ -54,20 +54,21 @@ func (c *Catalogue) PutOnSale(sku string, d Details, sale *Sale) error {
 	return nil
 }
 
-// Len returns how many prices there are.
+// Len returns the number of prices. A product has one for each of its currencies.
 func (c *Catalogue) Len() int { return c.prices }
 
-// Products returns how many products there are, in whatever currencies.
+// Products returns the number of distinct products across all currencies.
 func (c *Catalogue) Products() int { return c.products }
 
-// Find returns what there is to know of a product in a currency at a time, or nil, and whether there is such a product at
-// all. SKUs are compared by [CanonicalSKU]; of several that match, the one that is spelt as sku goes first.
+// Find returns a product's price, title and image in a currency at the given time, or nil if it has no price in that
+// currency. known reports whether the product exists in any currency. SKUs are compared by [CanonicalSKU]; if several
+// match, an exact match of sku is preferred.
 func (c *Catalogue) Find(sku, currency string, at time.Time) (offer *Details, known bool) {
 	o, known := c.table.find(sku, currency)
 	if o.sku == nil {
 		return nil, known
 	}
-	// Copies, so that no cart keeps a page of a catalogue that has been replaced.
+	// Copy the texts, so that carts do not keep the pages of a replaced catalog alive.
 	text := func(b []byte) *string {
 		if b == nil {
 			return nil
@@ -77,7 +78,8 @@ func (c *Catalogue) Find(sku, currency string, at time.Time) (offer *Details, kn
 	return &Details{UnitPrice: &Money{o.prices.at(at), currency}, Title: text(o.title), ImageURL: text(o.image)}, true
 }
 
-// tellsApart reports whether two spellings of a SKU have offers of their own, as a file of --catalog may.
+// distinguishes reports whether sku has a price of its own, separate from that of its canonical spelling. A --catalog
+// file may list both spellings.
 func (c *Catalogue) distinguishes(sku, canonical, currency string) bool {
 	if c == nil {
 		return false
@@ -87,10 +89,10 @@ func (c *Catalogue) distinguishes(sku, canonical, currency string) bool {
 	return string(a.sku) == sku && string(b.sku) != sku
 }
 
-// schedule is what a product costs when.
+// schedule holds a product's regular price and its optional sale price.
 type schedule struct {
 	regular, sale int64
-	from, until   int64 // Unix time of the sale
+	from, until   int64 // period of the sale price, in Unix seconds
 }
 
 func (s schedule) at(t time.Time) int64 {

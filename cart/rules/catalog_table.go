@@ -9,27 +9,29 @@ import (
 const (
 	pricePageSize = 64 << 10 // bytes
 	maxPricePages = 1<<32/pricePageSize - 1
-	// offerOverhead is what an offer takes at most beside its SKU, title and image: nine numbers and a currency.
+	// priceOverhead is the maximum encoded size of a price record, excluding its SKU, title and image: nine varints and
+	// a currency code.
 	priceOverhead = 9*binary.MaxVarintLen64 + 3
 )
 
-// offerTable is a hash table of offers by their canonical SKUs. They are packed into pages, so that they take little
-// more than their text, and the garbage collector has nothing to follow. The place of one is its offset in all pages plus 1.
+// priceTable is a hash table of price records, keyed by canonical SKU. The records are packed into byte pages, so they
+// take little more memory than their text and contain no pointers for the garbage collector to scan. A record's
+// position is its offset across all pages plus 1.
 type priceTable struct {
 	pages [][]byte
-	last  map[uint32]uint32 // by hash, the place of the last offer with it
+	last  map[uint32]uint32 // maps a hash to the position of the newest record with that hash
 }
 
-// packedOffer is an offer in its page. A text that it does not have is nil.
+// packedPrice is a decoded price record whose texts point into its page. An absent text is nil.
 type packedPrice struct {
-	previous                    uint32 // the place of the one before it with the same hash, or 0
+	previous                    uint32 // position of the previous record with the same hash, or 0
 	prices                      schedule
 	sku, currency, title, image []byte
 }
 
 func hashSKU(canonical string) uint32 { return uint32(xxhash.Sum64String(canonical)) }
 
-// add enters an offer that has been checked, and reports whether there was room.
+// add inserts a price that the caller has validated. It reports false if the table is full.
 func (t *priceTable) add(sku string, d Details, prices schedule) bool {
 	if n := len(t.pages); n == 0 || len(t.pages[n-1])+priceOverhead+MaxSKU+MaxTitle+MaxImageURL > pricePageSize {
 		if n == maxPricePages {
@@ -73,8 +75,9 @@ func (t *priceTable) at(place uint32) packedPrice {
 	return packedPrice{uint32(number()), schedule{number(), number(), number(), number()}, text(), text(), text(), text()}
 }
 
-// find returns the offer in a currency that is spelt as sku, else the first one of the same product, else the zero one; and
-// whether the product has any offer.
+// find returns the record in the given currency whose SKU is exactly sku. Failing that, it returns the earliest record
+// in that currency with the same canonical SKU, or else the zero record. known reports whether the product has a price
+// in any currency.
 func (t *priceTable) find(sku, currency string) (found packedPrice, known bool) {
 	canonical := CanonicalSKU(sku)
 	for place := t.last[hashSKU(canonical)]; place != 0; {

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// priced is what a product costs, and is called.
+// priced returns the details of a product with a price and a title.
 func priced(amount int64, currency, title string) Details {
 	return Details{UnitPrice: &Money{amount, currency}, Title: &title}
 }
@@ -26,7 +26,7 @@ func catalogOf(t testing.TB, products map[string][]Details) *Catalogue {
 	return c
 }
 
-// offers shows the lines of a cart with their prices and titles.
+// offers formats the lines of a cart with their prices and titles.
 func offers(s *State) string {
 	var v View
 	v.Read(ID{}, s, DefaultLimits)
@@ -68,21 +68,21 @@ func TestCatalog(t *testing.T) {
 		t.Error(err)
 	}
 
-	// What has not changed is not written again.
+	// An add does not rewrite unchanged registers.
 	before := c.read()
 	c.do(addN("A", 1))
 	if l, was := c.read().Line("A"), before.Line("A"); fmt.Sprint(l.Registers) != fmt.Sprint(was.Registers) {
 		t.Errorf("got registers %v, want %v", l.Registers, was.Registers)
 	}
 
-	// A back end may sell what the catalogue does not have, and what it says itself goes before the catalogue.
+	// A back end may add products that are not in the catalog, and its explicit values override the catalog's.
 	c.backEnd(addN("C", 1), addN("B", 1), Add{Line: bySKU("A"), Quantity: 1, Details: Details{UnitPrice: &Money{80, "EUR"}}})
 	want("A=3 80 a;C=1  ;B=1  ;")
 	c.backEnd(addN("A", 1))
 	c.keyed("k", addN("A", 1))
 	want("A=5 100 a;C=1  ;B=1  ;")
 
-	// The catalogue changes: lines keep their prices until they are added again, and a retry is a retry.
+	// After a catalog change, lines keep their prices until they are added again, and retries are still recognized.
 	sold = catalogOf(t, map[string][]Details{"B": {priced(8, "EUR", "b")}})
 	wantReplayed(t, c.keyed("k", addN("A", 1)), true)
 	c.do(addN("B", 1), remove("C"))
@@ -113,7 +113,7 @@ func TestCatalogRejectsInvalidProducts(t *testing.T) {
 	}
 }
 
-// A request finds its product by any spelling of the SKU, and by its own one first.
+// A request finds a product by any spelling of its SKU, and prefers an exact match.
 func TestCatalogSpellings(t *testing.T) {
 	sold := catalogOf(t, map[string][]Details{"NE\u0301\u00a0": {priced(1, "EUR", "")}, "B": {priced(2, "EUR", "")}, "B ": {priced(3, "EUR", "")}})
 	s := shop{Catalogue: func() *Catalogue { return sold }}
@@ -134,7 +134,7 @@ func TestCatalogSpellings(t *testing.T) {
 	}
 }
 
-// A sale is judged at each add.
+// Each add checks whether the sale price currently applies.
 func TestCatalogSale(t *testing.T) {
 	began, sold := time.Now(), new(Catalogue)
 	if err := sold.PutOnSale("A", priced(100, "EUR", "a"), &Sale{80, began.Add(time.Second), began.Add(3 * time.Second)}); err != nil {
@@ -151,7 +151,7 @@ func TestCatalogSale(t *testing.T) {
 	}
 }
 
-// Offers of all sizes are found in whatever page, also those whose SKUs have one hash.
+// Records of all sizes are found in every page, including records whose SKU hashes collide.
 func TestCatalogPages(t *testing.T) {
 	var skus []string
 	for i, byHash := 0, map[uint32]string{}; skus == nil; i++ {

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// CheckBatch is Check for the steps of one request.
+// CheckBatch is like [Limits.Check], but also limits a request to [MaxOperations] steps.
 func (l Limits) CheckBatch(steps []Step) error {
 	if len(steps) > MaxOperations {
 		return invalid("", "the request has %d operations; at most %d are allowed", len(steps), MaxOperations)
@@ -14,7 +14,8 @@ func (l Limits) CheckBatch(steps []Step) error {
 	return l.Check(steps)
 }
 
-// CheckNewCart is Check for a cart that is to be made.
+// CheckNewCart is like [Limits.Check] for the initial steps of a new cart. It also checks the currency and the number
+// of lines.
 func (l Limits) CheckNewCart(currency string, steps []Step) error {
 	if err := CheckCurrency(currency); err != nil {
 		return err
@@ -25,7 +26,8 @@ func (l Limits) CheckNewCart(currency string, steps []Step) error {
 	return l.Check(steps)
 }
 
-// Check refuses what is out of range in steps whatever the cart. [Faults] lists what it found.
+// Check validates the values in steps that do not depend on the cart's state. Pass its error to [Faults] to list the
+// invalid values.
 func (l Limits) Check(steps []Step) error {
 	var failures stepErrors
 	for i, step := range steps {
@@ -36,7 +38,7 @@ func (l Limits) Check(steps []Step) error {
 	return failures.err()
 }
 
-// faults are the values of a command that are out of range, one fault for each.
+// faults collects one validation error for each invalid value of a command.
 type faults []*Error
 
 func (c Add) check(limits Limits) (f faults) {
@@ -117,7 +119,7 @@ func (f *faults) text(pointer, what, text string, kind textKind, limit int) (goo
 
 var pointerEscaper = strings.NewReplacer("~", "~0", "/", "~1")
 
-// pair checks a member of the object at pointer.
+// pair validates one member of the JSON object at pointer.
 func (f *faults) pair(pointer string, p Pair, maxName, maxValue int) {
 	what, flaw := "the name", identifier.violation(p.Name, maxName)
 	if flaw == "" {
@@ -150,7 +152,7 @@ func (f *faults) line(r LineRef, spelling func(sku string) string) {
 		if i > 0 && o.Name == options[i-1].Name {
 			f.add("/options/"+pointerEscaper.Replace(o.Name), "the option appears more than once")
 		}
-		size += 1 + len(o.Name) + 1 + len(o.Value) // as in lineKey
+		size += 1 + len(o.Name) + 1 + len(o.Value) // the same layout as lineKey
 	}
 	if size > MaxLineKey && len(*f) == before {
 		f.add("/options", "the SKU and options total %d bytes; at most %d are allowed", size, MaxLineKey)

@@ -29,7 +29,7 @@ func TestBoundsOfFields(t *testing.T) {
 	for _, tc := range []struct {
 		name    string
 		command Command
-		pointer string // of the error; "ok": none
+		pointer string // expected pointer of the error, or "ok" for no error
 	}{
 		{"quantity 0", addN("A", 0), "/quantity"},
 		{"quantity -1", addN("A", -1), "/quantity"},

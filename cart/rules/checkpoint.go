@@ -13,20 +13,23 @@ import (
 	"cartd/crdt"
 )
 
-// A version vector grows with each residence that writes, and would outgrow any header. So a cart notes checkpoints of it in
-// registers, and a context names these in the place of what they cover.
+// A version vector gains an entry for each replica that writes, so it would eventually outgrow any HTTP header. A cart
+// therefore records checkpoints of its vector in registers, and a context names those checkpoints instead of the
+// entries that they cover.
 //
-// A checkpoint is named by the hash of its content and never replaced: regions that are cut off make their own, and keep
-// all when they meet. Its event needs all that its author had, so who has a checkpoint has what it covers.
+// A checkpoint is named by the hash of its content and is never overwritten, so partitioned regions create their own
+// and keep all of them after a join. The event that writes a checkpoint depends on every event that its author had. A
+// replica that has a checkpoint therefore has all events that it covers.
 
-// summary is a version vector in short: the events of some checkpoints, and those of dots beside. A checkpoint is a summary,
-// too, which names earlier ones.
+// summary is a compressed version vector: the events covered by some checkpoints, plus those in vv. The content of a
+// checkpoint is also a summary, which refers to earlier checkpoints.
 type summary struct {
-	checkpoints []uint64 // their names, sorted
+	checkpoints []uint64 // checkpoint names, sorted
 	vv          crdt.VV
 }
 
-// With so many of each a checkpoint fits into a register, whatever the sequence numbers. More make a chain.
+// These bounds make a checkpoint fit into a register for any sequence numbers. A larger summary becomes a chain of
+// checkpoints.
 const (
 	checkpointNames = 64
 	checkpointDots  = 400
@@ -40,7 +43,7 @@ func (m summary) append(b []byte) []byte {
 	return appendVV(b, m.vv)
 }
 
-// parse reads what append wrote, and nothing else, into the storage of m.
+// parse decodes the output of append into m, reusing its slices. It rejects any other encoding.
 func (m *summary) parse(b []byte) (ok bool) {
 	n, size := shortUvarint(b)
 	if size <= 0 || n > uint64(len(b)-size)/8 {
@@ -54,7 +57,7 @@ func (m *summary) parse(b []byte) (ok bool) {
 	return ok && slices.IsSorted(m.checkpoints)
 }
 
-// seenBy reports whether s holds all events of m.
+// seenBy reports whether s contains all events of m.
 func (m summary) seenBy(s *State) bool {
 	for _, name := range m.checkpoints {
 		if _, found := checkpointsOf(s).find(name); !found {
@@ -64,7 +67,7 @@ func (m summary) seenBy(s *State) bool {
 	return s.VV.Descends(m.vv)
 }
 
-// vector returns the events of m, which s has seen.
+// vector expands m into a full version vector, using the checkpoints in s. s must contain all events of m.
 func (m summary) vector(s *State) crdt.VV {
 	if len(m.checkpoints) == 0 {
 		return m.vv
@@ -83,7 +86,7 @@ func (m summary) vector(s *State) crdt.VV {
 	return covered.vector()
 }
 
-// summarize returns the version vector of s by its latest checkpoints.
+// summarize compresses the version vector of s into its latest checkpoints and the entries that they do not cover.
 func summarize(s *State) (m summary) {
 	all := checkpointsOf(s)
 	if len(all) == 0 {
@@ -107,16 +110,16 @@ func summarize(s *State) (m summary) {
 	return m
 }
 
-// checkpoint has an event note one when the summary has grown to a third of what a context should have at most: then that
-// is enough for three regions that were cut off from each other, too.
+// checkpoint adds a checkpoint to the event's delta d once the summary reaches a third of the maximum context size. At
+// that threshold, a context still fits after three partitioned regions have been joined.
 func (e *edit) checkpoint(event crdt.Event, d *crdt.Delta) {
-	const perEntry = 12 // bytes of text
+	const perEntry = 12 // bytes that one vector entry takes in a context's text
 	threshold := e.ContextSize / 3 / perEntry
 	if threshold == 0 || len(e.state.VV) < threshold {
 		return
 	}
 	left := summarize(e.state)
-	if len(left.checkpoints)+len(left.vv)+1 < threshold { // with the dot of this event
+	if len(left.checkpoints)+len(left.vv)+1 < threshold { // +1 for the dot of this event
 		return
 	}
 	event.Observe(e.state, d)
@@ -130,13 +133,13 @@ func (e *edit) checkpoint(event crdt.Event, d *crdt.Delta) {
 	}
 }
 
-// IsCheckpoint reports whether a register of a cart holds a checkpoint of its version vector, and nothing that a client wrote.
+// IsCheckpoint reports whether a cart register holds a checkpoint of the version vector, as opposed to client data.
 func IsCheckpoint(r crdt.Register) bool { return strings.HasPrefix(r.Name, prefixCheckpoint) }
 
-// HasCheckpoints reports whether a cart has noted any.
+// HasCheckpoints reports whether a cart has recorded any checkpoint.
 func HasCheckpoints(s *State) bool { return len(checkpointsOf(s)) > 0 }
 
-// checkpoints are the registers of a cart that hold one, in the order of their names.
+// checkpoints is the list of a cart's checkpoint registers, sorted by name.
 type checkpoints crdt.Registers
 
 func checkpointsOf(s *State) checkpoints {
@@ -144,7 +147,7 @@ func checkpointsOf(s *State) checkpoints {
 }
 
 func checkpointName(r crdt.Register) uint64 {
-	name, _ := strconv.ParseUint(r.Name[len(prefixCheckpoint):], 16, 64) // only checkpoint writes them
+	name, _ := strconv.ParseUint(r.Name[len(prefixCheckpoint):], 16, 64) // cannot fail: only edit.checkpoint writes these names
 	return name
 }
 

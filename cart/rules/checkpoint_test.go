@@ -13,7 +13,7 @@ import (
 	"cartd/crdt"
 )
 
-// writtenBy returns a state after a residence has set a line; with a contextSize of 0 as the first release does.
+// writtenBy returns s after replica has set a line. A contextSize of 0 writes no checkpoints, like the first release.
 func writtenBy(s *State, replica crdt.ReplicaID, contextSize int) *State {
 	e := Editor{Replica: replica, Limits: DefaultLimits, Clock: time.Now, ContextSize: contextSize}
 	o, err := e.Apply(context.Background(), s, Request{Steps: []Step{{Command: setN("A", 1)}}})
@@ -23,7 +23,7 @@ func writtenBy(s *State, replica crdt.ReplicaID, contextSize int) *State {
 	return o.State
 }
 
-// aged returns a state after so many residences have written it.
+// aged returns s after the given number of new replicas have each written to it.
 func aged(s *State, replicas, contextSize int) *State {
 	for range replicas {
 		s = writtenBy(s, newReplicaID(), contextSize)
@@ -33,7 +33,7 @@ func aged(s *State, replicas, contextSize int) *State {
 
 func fresh(t testing.TB) *State { return author{t, newReplicaID(), time.Now()}.create(Token{}) }
 
-// header returns the text of the context that a state is shown with.
+// header returns the Cart-Context value that is sent with s.
 func (c *client) header(s *State) string {
 	return string(viewOf(s).AppendShortContext(nil, DefaultContextSize, HasCheckpoints(s)))
 }
@@ -47,7 +47,8 @@ func (c *client) echo(header string) *Context {
 	return x
 }
 
-// However regions write and meet, a context means the vector that it was made of, at every state and for ever.
+// For any sequence of writes and joins across regions, a context always expands to the version vector that it was made
+// from, in every state that contains it.
 func TestSummariesAreExact(t *testing.T) {
 	first := fresh(t)
 	c := clientOf(t, shop{}, first)
@@ -105,7 +106,7 @@ func TestOldCartKeepsAShortContext(t *testing.T) {
 	}
 }
 
-// A cart that the first release has let grow old is mended by its next write.
+// A cart that the first release left with a long version vector gets checkpoints at its next write.
 func TestCartWithoutCheckpoints(t *testing.T) {
 	for replicas, shown := range map[int]bool{200: true, 1500: false} {
 		old := aged(fresh(t), replicas, 0)
@@ -133,7 +134,8 @@ func TestCheckpointFitsARegister(t *testing.T) {
 	}
 }
 
-// BenchmarkOldCart is what a write takes beside the store, with the context of the last answer.
+// BenchmarkOldCart measures a write to a cart with many replicas, including the handling of its context but not the
+// store.
 func BenchmarkOldCart(b *testing.B) {
 	for _, replicas := range []int{1, 2000} {
 		b.Run(fmt.Sprint(replicas), func(b *testing.B) {

@@ -8,21 +8,24 @@ import (
 	"cartd/crdt"
 )
 
-// Claim is what the sale of an offer takes out of a cart. It lists what was live under the offer's context, so it needs no
-// checkpoint to be read, and is good for any cart that these events have reached, even if only some have.
+// Claim identifies the entries and terms that the sale of an offer removes from a cart. It lists the events that were
+// live under the offer's context, so it can be interpreted without checkpoints. It applies to any cart that has
+// received some or all of those events.
 type Claim struct {
-	Keys  []SaleKey // of the entries that are sold; sorted
-	Dots  crdt.Dots // of all entries that were seen
-	Terms crdt.Dots // of the codes that were seen, and of the writes of the note and of back ends' own prices
+	Keys  []SaleKey // keys of the sold entries, sorted
+	Dots  crdt.Dots // dots of all entries that the shopper saw
+	Terms crdt.Dots // dots of the discount codes that the shopper saw, the note, and back-end prices
 }
 
-// SaleKey names an entry in every cart and region: it is its operation id, which a retry has too, or else its dot.
+// SaleKey identifies an entry across all carts and regions. It is the entry's operation id, which retries share, or its
+// dot if it has no operation id.
 type SaleKey [16]byte
 
 // Compare orders keys by their bytes.
 func (k SaleKey) Compare(o SaleKey) int { return bytes.Compare(k[:], o[:]) }
 
-// saleKeys returns a function that tells the keys of each entry of s: its own, and those of its twins in guests' carts.
+// saleKeys returns a function that maps an entry of s to its sale keys: the entry's own key, and the twin ids that the
+// same operation would have in merged guest carts.
 func saleKeys(s *State) func(crdt.Dot) []SaleKey {
 	records := make(map[crdt.Dot]crdt.Operation)
 	for _, o := range s.Operations {
@@ -44,8 +47,8 @@ func saleKeys(s *State) func(crdt.Dot) []SaleKey {
 	}
 }
 
-// claimOf returns the claim to all of a cart. An assignment that a later one hides is sold with it, or a region that has only
-// the earlier one could sell the line again.
+// claimOf returns the claim for the whole cart. It includes sets that a later set supersedes; otherwise a region that
+// has only the earlier set could sell the line again.
 func claimOf(s *State) (c Claim) {
 	keysOf := saleKeys(s)
 	for _, l := range s.Lines {
@@ -73,7 +76,7 @@ func claimOf(s *State) (c Claim) {
 	return c
 }
 
-// Context returns the context of who has seen all that is claimed.
+// Context returns the context of a client that has seen all claimed events.
 func (c Claim) Context() *Context {
 	dots := slices.Concat(c.Dots, c.Terms)
 	slices.SortFunc(dots, crdt.Dot.Compare)
@@ -91,7 +94,8 @@ func (c Claim) has(key SaleKey) bool {
 	return found
 }
 
-// liveIn returns the entries and codes of s that are claimed. A retry of what is claimed is, too.
+// liveIn returns the dots of the entries and discount codes in s that c claims, including retries of claimed
+// operations.
 func (c Claim) liveIn(s *State) (live crdt.Dots) {
 	keysOf := saleKeys(s)
 	for _, l := range s.Lines {
@@ -110,8 +114,9 @@ func (c Claim) liveIn(s *State) (live crdt.Dots) {
 	return live
 }
 
-// ClearSale returns the event that takes what was sold out of a cart, or nil where none of it is there. It may be made late,
-// twice, or in several regions. It prolongs the life of the cart like any write, but does not revive one that expired.
+// ClearSale returns the event that removes sold entries from a cart, or nil if the cart has none of them. It is safe to
+// call late, repeatedly, or in several regions. Like any write it extends the cart's lifetime, but it does not revive
+// an expired cart.
 func (by Editor) ClearSale(s *State, sold Claim) *crdt.Delta {
 	e := &edit{Editor: by, state: s}
 	claimed, times := sold.liveIn(s), eventTimesOf(s)

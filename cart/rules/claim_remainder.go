@@ -6,9 +6,8 @@ import (
 	"cartd/crdt"
 )
 
-// This file is about the rest of a line: the entries that a sale leaves, because its offer had not seen them.
-
-// split returns those entries of a line that count and are sold, and those that count and are not.
+// splitSold partitions the entries of a line that count toward its quantity into sold and remaining ones. An entry
+// remains after a sale if the offer had not seen it.
 func splitSold(s *State, l *crdt.Line, claimed crdt.Dots) (sold, remaining crdt.Counter) {
 	for _, e := range l.Counter {
 		switch {
@@ -22,7 +21,7 @@ func splitSold(s *State, l *crdt.Line, claimed crdt.Dots) (sold, remaining crdt.
 	return sold, remaining
 }
 
-// eventTimes are the times of those events of a cart that have an operation id.
+// eventTimes maps the events that have an operation id to their timestamps.
 type eventTimes map[crdt.Dot]crdt.Timestamp
 
 func eventTimesOf(s *State) eventTimes {
@@ -35,7 +34,8 @@ func eventTimesOf(s *State) eventTimes {
 	return times
 }
 
-// before reports whether a is known to have come before b. A cart does not keep what an event had seen, so often neither is.
+// before reports whether event a is known to precede event b. A cart does not record what each event had observed, so
+// the result is often false in both directions.
 func (t eventTimes) before(a, b crdt.Dot) bool {
 	if a.Replica == b.Replica {
 		return a.Seq < b.Seq
@@ -43,8 +43,9 @@ func (t eventTimes) before(a, b crdt.Dot) bool {
 	return t[a] != 0 && t[a] < t[b]
 }
 
-// decrementsOfSold returns the decrements among the rest of a line that counted only sold units: left behind, they would swallow
-// later adds. In doubt the add wins, unless the decrement was made in another cart than those units.
+// decrementsOfSold returns the remaining decrements of a line that applied only to sold units. If they stayed in the
+// cart, they would cancel out later adds. If the order of a decrement and a remaining add is unknown, the add wins,
+// unless the decrement was made in a different cart than the sold units.
 func decrementsOfSold(s *State, times eventTimes, sold, remaining crdt.Counter) (dots crdt.Dots) {
 	var units int64
 	origins := make(map[string]bool)
@@ -53,7 +54,7 @@ func decrementsOfSold(s *State, times eventTimes, sold, remaining crdt.Counter) 
 		origins[s.Origin(e.Dot.Replica)] = true
 	}
 	adds := without(remaining, func(e crdt.Entry) bool { return e.N < 0 })
-	adds = slices.CompactFunc(adds, func(a, b crdt.Entry) bool { return a.Dot.Replica == b.Dot.Replica }) // the first of each
+	adds = slices.CompactFunc(adds, func(a, b crdt.Entry) bool { return a.Dot.Replica == b.Dot.Replica }) // keep each replica's first add
 	for _, e := range remaining {
 		if e.N > 0 || -e.N > units {
 			continue
@@ -69,8 +70,9 @@ func decrementsOfSold(s *State, times eventTimes, sold, remaining crdt.Counter) 
 	return dots
 }
 
-// separateCarts reports whether a decrement is known to have been made in a cart that did not have an add. A guest's cart never has
-// the entries of another cart, and a customer's cart has a guest's entries only after the login.
+// separateCarts reports whether a decrement is known to have been made in a cart that did not contain the add. A guest
+// cart never contains another cart's entries, and a customer cart contains a guest's entries only after the login
+// merge.
 func separateCarts(s *State, times eventTimes, decrement, add crdt.Dot) bool {
 	switch origin := s.Origin(decrement.Replica); {
 	case origin == s.Origin(add.Replica):
@@ -82,9 +84,10 @@ func separateCarts(s *State, times eventTimes, decrement, add crdt.Dot) bool {
 	return eventTimes{decrement: times[decrement], login.Dot: login.At}.before(decrement, login.Dot)
 }
 
-// usesUpDiscount reports whether a sale ends the price of a line: a back end's own that is below the catalogue's, or a gift. Else
-// a shopper could set the quantity during each payment, and buy at that price for ever. The price also ends if the line is empty,
-// because a set may be in flight. It stays if only adds remain, which by default only a back end can make to such a line.
+// usesUpDiscount reports whether a sale ends a line's discount, which is a back-end price below the catalog price, or a
+// gift. Otherwise a shopper could set the quantity during each payment and keep buying at that price forever. The
+// discount also ends if the line is empty, because a set may be in flight. It stays if only adds remain, because by
+// default only a back end can add to such a line.
 func (e *edit) usesUpDiscount(sold Claim, l *crdt.Line, remaining crdt.Counter) bool {
 	if !pricedByBackEnd(l.Registers) || !sold.Terms.Has(l.Registers.Find(registerPrice).Stamp.Dot) {
 		return false
@@ -99,8 +102,8 @@ func (e *edit) usesUpDiscount(sold Claim, l *crdt.Line, remaining crdt.Counter) 
 	return price == 0
 }
 
-// endDiscount has the event d give a line the catalogue's price, or none. That is dated right after the discount, so any later
-// price wins.
+// endDiscount adds a write to d that resets a line's price to the catalog price, or deletes it if the catalog has none.
+// The write is dated one tick after the discount, so any later price wins.
 func (e *edit) endDiscount(d *crdt.Delta, l *crdt.Line) {
 	e.event = crdt.Event{Replica: e.Replica, At: l.Registers.Find(registerPrice).Stamp.At + 1}
 	if offer := e.catalogDetails(l.Key); offer != nil {

@@ -15,7 +15,7 @@ func tvShop(t *testing.T) shop {
 	return shop{Catalogue: func() *Catalogue { return sold }, Now: ticking()}
 }
 
-// ticking returns a clock that is a second further each time.
+// ticking returns a clock that advances by a second on each call.
 func ticking() func() time.Time {
 	clock := newClock()
 	return func() time.Time {
@@ -51,7 +51,7 @@ func TestSaleEndsADiscount(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			here := create(t, tvShop(t))
 			here.backEnd(addAt(x.sku, 1, x.own))
-			here.do(setN(x.sku, 1)) // the entry that is sold is not the event that wrote the price
+			here.do(setN(x.sku, 1)) // so the sold entry is not the event that wrote the price
 			claim := here.offered(here.contextOf(here.state), 1)
 			unaware := clientOf(t, here.shop, here.state)
 			unaware.sell(claim)
@@ -78,7 +78,7 @@ func TestSaleLeavesADiscountThatWasGivenAgain(t *testing.T) {
 
 	claim := c.offered(c.contextOf(c.state), 2)
 	elsewhere := clientOf(t, c.shop, c.state)
-	elsewhere.backEnd(addAt("TV", 3, 1)) // after it
+	elsewhere.backEnd(addAt("TV", 3, 1)) // after the opening
 	c.sell(claim)
 	c.state = crdt.Join(c.state, elsewhere.state)
 	c.want("TV=3")
@@ -87,8 +87,8 @@ func TestSaleLeavesADiscountThatWasGivenAgain(t *testing.T) {
 
 func TestSaleCancelsDecrementsOfSoldUnits(t *testing.T) {
 	for _, x := range []struct {
-		later         []Command // than the opening for 3
-		left, unknown string    // where their order can be told, and where not
+		later         []Command // run after a checkout for 3 units was opened
+		left, unknown string    // expected cart if the commands' order is known, and if it is not
 	}{
 		{[]Command{decrement("A", 3), addN("A", 2)}, "A=2", "A=2"},
 		{[]Command{decrement("A", 1), decrement("A", 1), addN("A", 2)}, "A=2", "A=2"},

@@ -4,79 +4,79 @@ import (
 	"cartd/crdt"
 )
 
-// Command is one change that a caller asks for. It becomes one event.
+// Command is one requested edit of a cart. It becomes one event.
 type Command interface {
-	// check returns what is out of range whatever the cart.
+	// check validates the values that do not depend on the cart's state.
 	check(limits Limits) faults
-	// about returns the line that the command is about; the zero LineRef is none.
+	// target returns the line that the command affects, or the zero LineRef if it affects no single line.
 	target() LineRef
-	// apply makes the delta of the event, or nil where there is nothing to do. key is that of the
-	// line it is about, or "" where there is none or its id is of no line that ever was in the
-	// cart; present is whether the line is in it.
+	// apply returns the delta of the command's event, or nil if there is nothing to do. key is the key of the target
+	// line. It is "" if the command has no target, or if the target id matches no line that the cart ever had. present
+	// reports whether the line is currently in the cart.
 	apply(e *edit, key string, present bool) (*crdt.Delta, error)
 	// append appends the command's canonical form to b.
 	append(b []byte) []byte
 }
 
-// LineRef names a line: by its id, or by product where SKU is not empty.
+// LineRef identifies a line by SKU and options or, if SKU is empty, by ID.
 type LineRef struct {
 	ID      LineID
 	SKU     string
 	Options []Pair
-	// Required refuses the command with LineNotFound where the line is not in the cart. Else set
-	// assigns, and what takes off does nothing.
+	// Required makes the command fail with LineNotFound if the line is not in the cart. Without it, a set creates the
+	// line, and a decrement or removal does nothing.
 	Required bool
 }
 
-// Add adds units to a line. n adds of one unit and an add of n are the same.
+// Add adds units to a line. Adding one unit n times is equivalent to adding n units once.
 type Add struct {
 	Line     LineRef
 	Quantity int64
 	Details
 }
 
-// Set sets the quantity of a line to Quantity, or removes it where that is 0.
+// Set sets the quantity of a line. A quantity of 0 removes the line.
 type Set struct {
 	Line     LineRef
 	Quantity int64
 	Details
 }
 
-// Decrement takes units off a line, which goes where none are left.
+// Decrement subtracts units from a line, and removes the line if none are left.
 type Decrement struct {
 	Line     LineRef
 	Quantity int64
 }
 
-// Remove takes the line off the cart, as far as the caller has seen it.
+// Remove removes the units of a line that the caller has seen. Concurrently added units stay.
 type Remove struct{ Line LineRef }
 
-// Clear removes all lines, as far as the caller has seen them.
+// Clear removes the units of all lines that the caller has seen. Concurrently added units stay.
 type Clear struct{}
 
-// Reset is Clear, and takes off codes, note, e-mail address and metadata as well.
+// Reset is like [Clear], but also removes the discount codes, note, email address and metadata.
 type Reset struct{}
 
-// Describe writes the metadata of a line.
+// Describe updates the details of a line, such as its metadata, without changing its quantity.
 type Describe struct {
 	Line LineRef
 	Details
 }
 
-// PutCode enters a discount code.
+// PutCode adds a discount code.
 type PutCode struct{ Code string }
 
-// RemoveCode takes a discount code off, as far as the caller has seen it.
+// RemoveCode removes a discount code if the caller has seen it. A concurrent [PutCode] wins.
 type RemoveCode struct{ Code string }
 
-// Update writes what is known about the whole cart. A nil pointer leaves a field as it is, and a
-// pointer to nil deletes it, as does a blank address.
+// Update changes the note, email address and metadata of a cart. A nil pointer leaves a field unchanged, and a pointer
+// to nil deletes it. A blank email address also deletes the address.
 type Update struct {
 	Note, Email **string
 	Metadata    MetadataPatch
 }
 
-// Touch changes nothing, but prolongs the life of a cart and records the operation id that it comes under.
+// Touch changes no content. It extends the cart's lifetime and records the step's operation id.
 type Touch struct{}
 
 func (c Add) target() LineRef        { return c.Line }
@@ -92,7 +92,7 @@ func (c Update) target() LineRef     { return LineRef{} }
 func (Touch) target() LineRef { return LineRef{} }
 func (Reset) target() LineRef { return LineRef{} }
 
-// removes reports whether a command is one of the ways to say that lines are to go.
+// removes reports whether a command removes lines: Remove, Clear, Reset, or a Set to 0.
 func removes(c Command) bool {
 	switch c := c.(type) {
 	case Remove, Clear, Reset:
@@ -167,8 +167,9 @@ func (c Describe) apply(e *edit, key string, _ bool) (*crdt.Delta, error) {
 }
 
 func (c PutCode) apply(e *edit, _ string, _ bool) (*crdt.Delta, error) {
-	// The new member takes the place of those there are, seen or not, so that they do not pile up under a context that never
-	// moves. The first of each replica stays: whoever was shown the code has seen one of these, and is offered it by that.
+	// The new OR-set member replaces the code's existing members even if the client has not seen them, so that they do
+	// not accumulate under a stale context. Each replica's first member stays: a client that was shown the code has
+	// seen one of those, and its offer relies on that member to include the code.
 	event := e.event
 	event.Narrowed = false
 	d := event.Insert(e.state, e.findCode(c.Code))
@@ -178,7 +179,7 @@ func (c PutCode) apply(e *edit, _ string, _ bool) (*crdt.Delta, error) {
 	return d, nil
 }
 
-// repetitions returns those of some members that follow one of the same replica which counts.
+// repeatedMembers returns the members that follow an earlier, still counting member from the same replica.
 func repeatedMembers(s *State, members crdt.Dots) (later crdt.Dots) {
 	entered := make(map[crdt.ReplicaID]bool)
 	for _, d := range members {
@@ -217,7 +218,7 @@ func (c Update) apply(e *edit, _ string, _ bool) (*crdt.Delta, error) {
 	return d, nil
 }
 
-// address returns the e-mail address that the update writes, or nothing.
+// address returns the trimmed email address that the update writes, or "" if it writes none.
 func (c Update) address() string {
 	if c.Email == nil {
 		return ""

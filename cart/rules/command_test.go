@@ -16,9 +16,9 @@ func TestCommandsOnLines(t *testing.T) {
 		name   string
 		given  []Command
 		do     Command
-		want   string // what the cart shows then
-		reason Reason // or why it is refused
-		silent bool   // no event
+		want   string // expected lines afterward
+		reason Reason // expected error, if the command is rejected
+		silent bool   // the command creates no event
 	}{
 		{name: "add to an absent line", do: addN("A", 2), want: "A=2"},
 		{name: "add to a present line", given: []Command{addN("A", 2)}, do: addN("A", 3), want: "A=5"},
@@ -112,7 +112,7 @@ func TestOptionsAreIdentity(t *testing.T) {
 	c.want("T(size:L)=4 T=24 T(engraving:)(z:1)=32")
 }
 
-// detailsOf renders what is known of the line of A.
+// detailsOf formats the price, title, image and metadata of line A.
 func detailsOf(t *testing.T, s *State) string {
 	t.Helper()
 	var v View
@@ -212,7 +212,7 @@ func TestPutCodeWinsOverConcurrentRemoval(t *testing.T) {
 	}
 }
 
-// A client that never moves its context puts a code again and again.
+// A client repeatedly adds the same code without ever updating its context.
 func TestCodesDoNotPileUpUnderAStaleContext(t *testing.T) {
 	c := create(t, shop{})
 	stale := c.contextOf(c.read())
@@ -234,7 +234,8 @@ func TestCodesDoNotPileUpOverReplicas(t *testing.T) {
 	}
 }
 
-// Else a replica could remove the second, and the first would bring the code back.
+// The second entry of a code must depend on the first. Otherwise a replica could remove the second, and the first would
+// then bring the code back.
 func TestACodeEnteredAgainArrivesAfterTheFirst(t *testing.T) {
 	c := create(t, shop{})
 	behind := c.state
@@ -256,39 +257,39 @@ func TestBatchIsAtomic(t *testing.T) {
 	if c.read() != before {
 		t.Fatal("a rejected batch changed the cart")
 	}
-	// Nor does it make its key known.
+	// A rejected batch does not record its key either.
 	if r := c.keyed("k", addN("A", 1)); r.Replayed {
 		t.Error("the key of a rejected batch was recorded")
 	}
 	c.want("A=2")
 }
 
-// The later steps of a batch see what the earlier did, even if the batch's client has seen nothing.
+// Later steps of a batch observe the earlier ones, even if the client's context is stale.
 func TestStepsObserveEarlierSteps(t *testing.T) {
 	s := shop{}
 	c := create(t, s)
 	stale := c.contextOf(c.read())
-	c.do(addN("A", 1)) // unseen
+	c.do(addN("A", 1)) // not in the stale context
 	steps := func(commands ...Command) Request { return Request{Context: stale, Steps: stepsOf(commands)} }
 
 	c.request(steps(addN("A", 5), decrement("A", 2), addN("B", 1), remove("B")))
 	c.want("A=4")
 	c.request(steps(setN("A", 7), addN("A", 1), setN("A", 2)))
-	c.want("A=6") // the unseen ones stay
+	c.want("A=6") // the unseen units stay
 	c.request(steps(addN("C", 3), Clear{}))
 	c.want("A=6")
 	c.request(steps(PutCode{"X"}, RemoveCode{"X"}))
 	if codes := codesOf(nil, c.read()); len(codes) != 0 {
 		t.Errorf("got codes %q, want none", codes)
 	}
-	// A step that was executed before is one that the next one sees.
+	// A step also observes an earlier step that is only replayed.
 	first := Step{Command: addN("D", 5), Key: "first"}
 	c.request(Request{Context: stale, Steps: []Step{first}})
 	c.request(Request{Context: stale, Steps: []Step{first, {Command: remove("D"), Key: "second"}}})
 	c.want("A=6")
 }
 
-// Concurrent decrements can take more than there is. That debt is nobody's: a later add counts.
+// Concurrent decrements can take a line below zero. A later add must still count in full.
 func TestAddToNegativeLine(t *testing.T) {
 	now := newClock()
 	a, b := author{t, 1, now.Now()}, author{t, 2, now.Now()}

@@ -8,7 +8,7 @@ var (
 	errPresent      = &Error{Reason: PreconditionFailed, Detail: "If-None-Match is *, but the target of the request already exists"}
 )
 
-// Unmet returns which condition of a request a cart does not meet, or nil.
+// Unmet returns a [PreconditionFailed] error if the cart does not meet a condition of the request, and nil otherwise.
 func Unmet(s *State, q Request) error { return (&edit{state: s}).unmet(&q) }
 
 func (e *edit) unmet(q *Request) error {
@@ -23,7 +23,8 @@ func (e *edit) unmet(q *Request) error {
 	return nil
 }
 
-// present reports whether what a step is for is there: a discount code, a line that it requires, or else the cart.
+// present reports whether the target of a step exists. The target is a discount code, a required line, or otherwise the
+// cart itself.
 func (e *edit) present(s Step) bool {
 	switch c := s.Command.(type) {
 	case PutCode:

@@ -11,41 +11,43 @@ import (
 	"cartd/crdt"
 )
 
-// Context is what a client has seen of a cart. Its text form is opaque to clients, who send it
-// back: base64url of a byte for the form, the version vector, a checksum of what was shown, and a
-// checksum that binds it all to the cart.
+// Context identifies the events of a cart that a client has seen. Clients treat its text form as opaque and send it
+// back. That form is the base64url encoding of a format byte, the version vector, a checksum of the lines that were
+// shown, and a checksum that binds the context to its cart.
 type Context struct {
 	summary
 	shown uint64
 }
 
-// ContextOf returns the context of who has seen the events of a vector.
+// ContextOf returns the context of a client that has seen the events in vv.
 func ContextOf(vv crdt.VV) *Context { return &Context{summary: summary{vv: vv}} }
 
-// The forms of the vector in a context.
+// The formats of the version vector in a context.
 const (
 	wholeVector  = 1
-	byCheckpoint = 2 // a summary
+	byCheckpoint = 2 // the vector is encoded as a summary
 )
 
-// WireCheckpoints is the version that nodes announce from which on they read contexts that name checkpoints.
+// WireCheckpoints is the first wire version whose nodes can parse contexts that name checkpoints.
 const WireCheckpoints = 2
 
-// Bounds on the text form, in bytes.
+// Size limits for the text form of a context, in bytes.
 const (
-	// DefaultContextSize is what checkpoints keep a context within.
+	// DefaultContextSize is the size that checkpoints keep a context within.
 	DefaultContextSize = 1 << 10
-	// MaxContextShown leaves room for other headers in the 4 KiB that nginx takes of an answer by default.
+	// MaxContextShown is the largest context sent to clients. It leaves space for other headers within the 4 KiB of
+	// response headers that nginx accepts by default.
 	MaxContextShown = 3 << 10
-	// maxContext is what the first release handed out: about 1,600 residences that wrote.
+	// maxContext is the largest context that the first release issued, enough for about 1,600 writing replicas.
 	maxContext = 24 << 10
 )
 
 var errContext = &Error{Reason: MalformedContext, Detail: "Cart-Context is malformed or belongs to another cart; send the value from a response for this cart unchanged"}
 
-// AppendShortContext appends the text form of the context of a client that was shown v. Where the whole vector takes more than
-// size bytes it names checkpoints, if it may. It appends nothing where a proxy would refuse the answer for it: such a client goes on
-// without.
+// AppendShortContext appends the text form of the context of a client that was shown v. If the full version vector
+// would exceed size bytes and byCheckpoints is true, the context names checkpoints instead. It appends nothing if the
+// result would exceed [MaxContextShown], because a proxy would reject the response. The client then continues without a
+// context.
 func (v *View) AppendShortContext(b []byte, size int, byCheckpoints bool) []byte {
 	m := summary{vv: v.state.VV}
 	if byCheckpoints {
@@ -57,12 +59,13 @@ func (v *View) AppendShortContext(b []byte, size int, byCheckpoints bool) []byte
 	return v.appendContext(b, m, MaxContextShown)
 }
 
-// AppendContext is [View.AppendShortContext] with the whole vector, which nodes of every release read, up to 24 KiB.
+// AppendContext is like [View.AppendShortContext], but always encodes the full version vector, which every release can
+// parse. It appends nothing if the result would exceed 24 KiB.
 func (v *View) AppendContext(b []byte) []byte {
 	return v.appendContext(b, summary{vv: v.state.VV}, maxContext)
 }
 
-// appendContext appends nothing where it would be more than most bytes.
+// appendContext appends the text form of a context with the vector m, or nothing if that would exceed maxBytes.
 func (v *View) appendContext(b []byte, m summary, maxBytes int) []byte {
 	if minDot*len(m.vv) > maxBytes {
 		return b
@@ -81,14 +84,15 @@ func (v *View) appendContext(b []byte, m summary, maxBytes int) []byte {
 	return base64.RawURLEncoding.AppendEncode(b, raw)
 }
 
-// NamesCheckpoints reports whether the text of a context is of the form that nodes before [WireCheckpoints] refuse.
+// NamesCheckpoints reports whether the text of a context uses the checkpoint format, which nodes older than
+// [WireCheckpoints] reject.
 func NamesCheckpoints(text string) bool {
-	head, _ := strictBase64.DecodeString(text[:min(len(text), 4)]) // what is malformed is of no form
+	head, _ := strictBase64.DecodeString(text[:min(len(text), 4)]) // malformed text is in neither format
 	return len(head) > 0 && head[0] == byCheckpoint
 }
 
-// bind returns a checksum of a context's bytes and of the cart that it belongs to. It tells a
-// client's mistake, not an attack: a context gives no access.
+// bindingChecksum returns a checksum of a context's bytes and its cart id. It detects client mistakes. It need not
+// resist attacks, because a context grants no access.
 func bindingChecksum(cart ID, raw []byte) uint32 {
 	var h xxhash.Digest
 	h.Reset()
@@ -97,9 +101,10 @@ func bindingChecksum(cart ID, raw []byte) uint32 {
 	return uint32(h.Sum64())
 }
 
-// ParseContext reads the text form of a context of the cart.
+// ParseContext parses the text form of a context. It returns a [MalformedContext] error if the text is invalid or
+// belongs to another cart.
 func ParseContext(cart ID, text string) (*Context, error) {
-	if len(text) > maxContext || strings.ContainsAny(text, "\r\n") { // which strict would skip
+	if len(text) > maxContext || strings.ContainsAny(text, "\r\n") { // the base64 decoder would skip line breaks
 		return nil, errContext
 	}
 	raw, err := strictBase64.DecodeString(text)
@@ -125,7 +130,7 @@ func ParseContext(cart ID, text string) (*Context, error) {
 	return c, nil
 }
 
-const minDot = 9 // bytes of an encoded one
+const minDot = 9 // minimum size of an encoded dot, in bytes
 
 func appendVV(b []byte, vv crdt.VV) []byte {
 	b = binary.AppendUvarint(b, uint64(len(vv)))
@@ -136,7 +141,7 @@ func appendVV(b []byte, vv crdt.VV) []byte {
 	return b
 }
 
-// parseVV reads what appendVV wrote, and nothing else, into the storage of vv.
+// parseVV decodes the output of appendVV, reusing the storage of vv. It rejects any other encoding.
 func parseVV(vv crdt.VV, b []byte) (_ crdt.VV, ok bool) {
 	n, size := shortUvarint(b)
 	if size <= 0 || n > uint64(len(b))/minDot {
@@ -157,7 +162,7 @@ func parseVV(vv crdt.VV, b []byte) (_ crdt.VV, ok bool) {
 	return vv, len(b) == 0
 }
 
-// shortUvarint is binary.Uvarint that refuses numbers with needless zeros.
+// shortUvarint is like binary.Uvarint, but rejects encodings that are longer than necessary.
 func shortUvarint(b []byte) (n uint64, size int) {
 	n, size = binary.Uvarint(b)
 	if size > 1 && b[size-1] == 0 {
@@ -166,8 +171,8 @@ func shortUvarint(b []byte) (n uint64, size int) {
 	return n, size
 }
 
-// SeenBy reports whether s holds everything that the client has seen.
+// SeenBy reports whether s contains every event that the client has seen. It is true for a nil context.
 func (c *Context) SeenBy(s *State) bool { return c == nil || c.summary.seenBy(s) }
 
-// Empty reports whether the client has seen no event, or does not tell.
+// Empty reports whether the context is nil or contains no events.
 func (c *Context) Empty() bool { return c == nil || len(c.vv)+len(c.checkpoints) == 0 }

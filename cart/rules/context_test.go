@@ -22,7 +22,7 @@ func TestContextRoundTrip(t *testing.T) {
 	if !none.SeenBy(new(State)) {
 		t.Error("SeenBy = false for a nil context")
 	}
-	// What was shown is a part of it: lines, quantities and prices.
+	// The context's checksum covers the lines, quantities and prices that were shown.
 	shown := map[uint64]string{x.shown: "A=1"}
 	for _, command := range []Command{
 		addN("A", 1), addN("B", 1),
@@ -42,9 +42,9 @@ func TestContextRoundTrip(t *testing.T) {
 	}
 }
 
-// encodeContext makes the text of a context with any content, valid or not.
+// encodeContext returns the text of a context with a correct binding checksum and arbitrary content.
 func encodeContext(cart ID, content []byte) string {
-	raw := append(slices.Clip(content), make([]byte, 8)...) // shown
+	raw := append(slices.Clip(content), make([]byte, 8)...) // the checksum of the lines
 	return base64.RawURLEncoding.EncodeToString(binary.LittleEndian.AppendUint32(raw, bindingChecksum(cart, raw)))
 }
 
@@ -94,7 +94,7 @@ func TestMalformedContexts(t *testing.T) {
 	if _, err := ParseContext(NewID(), text); !errors.Is(err, errContext) {
 		t.Errorf("context of another cart: got error %v, want errContext", err)
 	}
-	// The last bits of base64 that carry nothing have one spelling, too.
+	// The unused trailing bits of the base64 text must be zero.
 	if n := len(text); base64.RawURLEncoding.DecodedLen(n)*8 < n*6 {
 		other := text[:n-1] + string(text[n-1]+1)
 		if _, err := ParseContext(c.id, other); !errors.Is(err, errContext) {
@@ -119,7 +119,7 @@ func FuzzParseContext(f *testing.F) {
 	f.Add(string(summary{[]uint64{7}, s.VV}.append([]byte{byCheckpoint})))
 	f.Add("")
 	f.Fuzz(func(t *testing.T, text string) {
-		// Random text does not get past the checksum: read it as the content, too.
+		// Random text fails the checksum, so also try it as the content of a context with a valid checksum.
 		for _, text := range []string{text, encodeContext(id, []byte(text))} {
 			x, err := ParseContext(id, text)
 			if err != nil {
@@ -143,7 +143,7 @@ func FuzzParseContext(f *testing.F) {
 	})
 }
 
-// What takes off sees what its client was shown, and nothing else.
+// Commands that remove units affect only the units that the client has seen.
 func TestCommandsAreNarrowedToTheContext(t *testing.T) {
 	for _, tc := range []struct {
 		name         string
@@ -189,7 +189,7 @@ func TestCommandsAreNarrowedToTheContext(t *testing.T) {
 	})
 }
 
-// Decrements under a context that never moves do not make the line's memory grow for ever.
+// Repeated decrements under a stale context cannot grow a line's entries without bound.
 func TestDecrementsUnderAStaleContextAreBounded(t *testing.T) {
 	now := newClock()
 	c := clientOf(t, shop{Now: now.Now}, nil)
@@ -202,7 +202,7 @@ func TestDecrementsUnderAStaleContextAreBounded(t *testing.T) {
 	wantReason(t, err, QuantityExceeded)
 }
 
-// A context with the vector of many residences still fits its bound.
+// A context with many replicas in its vector still fits the size limit.
 func TestContextOfManyReplicas(t *testing.T) {
 	a := author{t, 1, newClock().Now()}
 	s := a.create(Token{})
@@ -218,7 +218,7 @@ func TestContextOfManyReplicas(t *testing.T) {
 	}
 }
 
-// Every context that is given out can be sent back; a vector beyond that gives none.
+// Every issued context can be parsed again. A vector that is too large yields no context.
 func TestLargeContexts(t *testing.T) {
 	s := author{t, 1, time.Now()}.create(NewToken())
 	var v View

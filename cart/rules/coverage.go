@@ -6,12 +6,13 @@ import (
 	"cartd/crdt"
 )
 
-// coverage is the join of many short version vectors that are all within a long one. Each write to an old cart needs
-// that, and to join them in pairs would take longer than the write.
+// coverage computes the join of many short version vectors that are all contained in one long vector, whole. Every
+// write to an old cart needs this join, and joining the vectors pairwise would take longer than the write itself.
 type coverage struct {
 	whole crdt.VV
-	seqs  []uint64 // covered, of each entry of whole
-	// first is where the replicas begin in whole whose ids have some leading bits. Ids are random, so there are one or two.
+	seqs  []uint64 // highest covered sequence number for each entry of whole
+	// first maps the leading bits of a replica id to the first index in whole with those bits. Ids are random, so only
+	// one or two entries share them.
 	first []int32
 	shift int
 }
@@ -36,7 +37,7 @@ func (c *coverage) add(vv crdt.VV) {
 	}
 }
 
-// vector returns what is covered.
+// vector returns the join of the vectors added so far.
 func (c *coverage) vector() crdt.VV {
 	if len(c.uncovered()) == 0 {
 		return c.whole
@@ -50,7 +51,7 @@ func (c *coverage) vector() crdt.VV {
 	return vv
 }
 
-// rest returns the entries of the long vector that are not covered to their end.
+// uncovered returns the entries of whole that the added vectors do not fully cover.
 func (c *coverage) uncovered() (vv crdt.VV) {
 	for i, d := range c.whole {
 		if c.seqs[i] < d.Seq {

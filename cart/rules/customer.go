@@ -10,13 +10,13 @@ import (
 	"cartd/crdt"
 )
 
-// WireCustomers is the version that nodes announce from which on they know customers' carts, merges and checkouts.
+// WireCustomers is the first wire version whose nodes support customer carts, login merges and checkouts.
 const WireCustomers = 3
 
-// MaxCustomer is how many bytes the id of a customer may have.
+// MaxCustomer is the maximum length of a customer id, in bytes.
 const MaxCustomer = 255
 
-// CheckCustomer refuses what cannot be the id of a customer.
+// CheckCustomer returns an [Invalid] error if id is not a valid customer id.
 func CheckCustomer(id string) error {
 	if flaw := identifier.violation(id, MaxCustomer); flaw != "" {
 		return invalid("", "the customer id %s", flaw)
@@ -24,14 +24,14 @@ func CheckCustomer(id string) error {
 	return nil
 }
 
-// Kind tells whose a cart is.
+// Kind distinguishes guest carts, customer carts and merged carts.
 type Kind uint8
 
-// The kinds of carts. Stores keep these numbers.
+// The kinds of carts. Stores persist these numbers, so they must not change.
 const (
-	GuestCart    Kind = iota // opens to its token
-	CustomerCart             // opens to its customer
-	MergedCart               // was a guest's, and went into a customer's
+	GuestCart    Kind = iota // accessed with its token
+	CustomerCart             // accessed by its customer
+	MergedCart               // a former guest cart that was merged into a customer cart
 )
 
 // KindOf returns the kind of a cart.
@@ -45,18 +45,20 @@ func KindOf(s *State) Kind {
 	return GuestCart
 }
 
-// CustomerOf returns whose a customer's cart is.
+// CustomerOf returns the id of the customer who owns the cart, and false if it is not a customer cart.
 func CustomerOf(s *State) (string, bool) { return s.Registers.Get(registerCustomer) }
 
-// CustomerKey derives the ids of customers' carts, so that two regions never make two. Without it nobody can tell whose an id is.
+// CustomerKey is the secret from which customer cart ids are derived, so that all regions compute the same id for a
+// customer. Without the key, a cart id cannot be linked to its customer.
 type CustomerKey [32]byte
 
-// CartID returns the id of a customer's cart. The number counts how often she was erased.
+// CartID returns the id of a customer's cart in a currency. number is how many times the customer has been erased.
 func (k *CustomerKey) CartID(customer, currency string, number int) ID {
 	return deriveID(hmac.New(sha256.New, k[:]), customer, currency, number)
 }
 
-// Currency returns in which currency an id is that of a customer's cart of a number, if it is in any.
+// Currency returns the currency for which [CustomerKey.CartID] derives id from customer and number, and false if there
+// is none.
 func (k *CustomerKey) Currency(id ID, customer string, number int) (string, bool) {
 	mac := hmac.New(sha256.New, k[:])
 	for _, currency := range Currencies() {
@@ -67,10 +69,11 @@ func (k *CustomerKey) Currency(id ID, customer string, number int) (string, bool
 	return "", false
 }
 
-// MaxErasures is how often one customer can be erased and come back.
+// MaxErasures is how many times one customer can be erased and return.
 const MaxErasures = 1000
 
-// Number returns the number of a customer's cart, and whether this key made it.
+// Number returns the erasure count from which the id of the customer cart s was derived. It reports false if this key
+// did not derive id.
 func (k *CustomerKey) Number(id ID, s *State) (int, bool) {
 	customer, ok := CustomerOf(s)
 	mac := hmac.New(sha256.New, k[:])
@@ -89,7 +92,8 @@ func deriveID(mac hash.Hash, customer, currency string, number int) ID {
 	return ID(mac.Sum(text[:0]))
 }
 
-// Blank stands for a customer's cart that there is not yet. It has no events, and cannot be encoded: an [Editor] makes a cart of it.
+// Blank returns a placeholder for a customer cart that does not exist yet. It has no events and cannot be encoded. An
+// [Editor] turns it into a real cart at the first write.
 func Blank(customer, currency string, now time.Time) *State {
 	at := crdt.TimestampAt(now)
 	return &State{

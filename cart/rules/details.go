@@ -6,7 +6,7 @@ import (
 	"cartd/crdt"
 )
 
-// Details are the registers of a line; nil leaves one as it is.
+// Details holds new values for the registers of a line. A nil field leaves its register unchanged.
 type Details struct {
 	UnitPrice *Money
 	Title     *string
@@ -14,22 +14,23 @@ type Details struct {
 	Metadata  MetadataPatch
 }
 
-// MetadataPatch is a merge patch of metadata. [RFC 7396]
+// MetadataPatch is a JSON merge patch (RFC 7396) for metadata.
 type MetadataPatch struct {
-	DropAll bool // delete every entry
+	DropAll bool // delete all existing entries first
 	Edits   []MetadataEdit
 }
 
 // Empty reports whether the patch changes nothing.
 func (p MetadataPatch) Empty() bool { return !p.DropAll && len(p.Edits) == 0 }
 
-// MetadataEdit writes an entry of metadata, or deletes it where Value is nil.
+// MetadataEdit sets one metadata entry, or deletes it if Value is nil.
 type MetadataEdit struct {
 	Name  string
 	Value *string
 }
 
-// write writes the details into the registers of the line of key, in place of what the event has written there so far.
+// write adds the details to d as register writes for the line with the given key. They override earlier writes of the
+// same event.
 func (c Details) write(e *edit, d *crdt.Delta, key string) error {
 	if c.UnitPrice != nil {
 		if currency := CurrencyOf(e.state); c.UnitPrice.Currency != currency {
@@ -67,7 +68,8 @@ func (c Details) empty() bool {
 	return c.UnitPrice == nil && c.Title == nil && c.ImageURL == nil && c.Metadata.Empty()
 }
 
-// write calls write for each register that the patch changes; registers are those there are.
+// write calls the callback for each register that the patch changes, given the current registers. A nil value means
+// deletion.
 func (p MetadataPatch) write(registers crdt.Registers, write func(name string, value *string)) {
 	if p.DropAll {
 		for name := range metadataOf(registers) {
@@ -76,13 +78,13 @@ func (p MetadataPatch) write(registers crdt.Registers, write func(name string, v
 	}
 	for _, m := range p.Edits {
 		name := prefixMetadata + m.Name
-		if _, ok := registers.Get(name); ok || m.Value != nil { // what is not there needs no deletion
+		if _, ok := registers.Get(name); ok || m.Value != nil { // skip deletions of absent entries
 			write(name, m.Value)
 		}
 	}
 }
 
-// valueOf returns the value that a register gets; that of a deleted one is empty.
+// valueOf returns the register value for an optional string: "" for nil, which stands for a deletion.
 func valueOf(value *string) string {
 	if value == nil {
 		return ""

@@ -1,14 +1,16 @@
-// Package rules is what a shopping cart is: its ids, the commands and what they do to a state, limits, prices, what text is
-// taken, and how a state is shown. All of it is functions of their arguments, but for the drawing of ids and tokens: it knows no
-// store, no other node, no clock and no goroutine. Package cart keeps carts by these rules.
+// Package rules defines the behavior of a shopping cart: ids, commands and their effect on a state, limits, prices,
+// text validation and views. Apart from generating random ids and tokens, its functions depend only on their arguments.
+// It uses no store, network, clock or goroutine. Package cart applies these rules to the carts that it keeps.
 //
-// A request goes through it in three steps:
+// A request passes through three stages:
 //
-//   - [Limits.CheckBatch] refuses what is out of range whatever the cart.
-//   - [Editor.Apply] skips the steps that were executed before, and makes an event (crdt.Event) of each other. Together they
-//     are one delta and the next state; one refused step refuses them all.
-//   - [View.Read] shows that state, and [View.AppendContext] tells what its reader has seen: the [Context] of the next request.
+//   - [Limits.CheckBatch] validates the values that do not depend on the cart's state.
+//   - [Editor.Apply] skips steps that were already executed and turns each other step into an event (crdt.Event). The
+//     events form one delta and the next state. If any step is rejected, the whole request is rejected.
+//   - [View.Read] computes the client's view of that state, and [View.AppendContext] encodes the events that the client
+//     has now seen. The client sends them back as the [Context] of its next request.
 //
-// [Editor.Merge] joins a guest's cart into a customer's. [OfferOf] copies what a context showed, and [Editor.ClearSale] takes it
-// out of the cart once it is sold. [Catalogue.CheckOffer] finds outdated prices in an offer, and [Editor.Reprice] updates them.
+// [Editor.Merge] joins a guest cart into a customer cart. [OfferOf] copies the cart as a context showed it, and
+// [Editor.ClearSale] removes that offer from the cart once it is sold. [Catalogue.CheckOffer] finds outdated prices in
+// an offer, and [Editor.Reprice] updates them.
 package rules

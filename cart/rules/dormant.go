@@ -9,18 +9,21 @@ import (
 	"cartd/crdt"
 )
 
-// The id of a customer's cart comes back with her. So it does not end when it expires, but is shown empty, and is not deleted
-// before an event has made it so: else a replica that deletes it later would bring its lines into her next one.
+// A customer's cart id is reused when the customer returns. An expired customer cart is therefore shown as empty
+// instead of ending, and is purged only after a replicated event has emptied it. Otherwise a replica that purges later
+// would resurrect the old lines in the customer's next cart.
 
-// TimeToSweep is how long after its expiry a customer's cart is emptied by [Editor.Sweep]: a day before it is deleted.
+// TimeToSweep is how long after its expiry a customer cart is emptied by [Editor.Sweep]. That is one day before it is
+// purged.
 const TimeToSweep = TimeToPurge / 7 * 6
 
-// Dormant reports whether s is a customer's cart that has expired, or that there is not yet.
+// Dormant reports whether s is a customer cart that has expired or does not exist yet.
 func (m Moment) Dormant(s *State) bool {
 	return (len(s.VV) == 0 || m.Expired(s.Lifetime)) && KindOf(s) == CustomerCart
 }
 
-// Show returns what clients see of a cart: s itself, unless it is a customer's with something that has expired.
+// Show returns the state that clients see. That is s itself, except that the expired content of a customer cart is
+// hidden.
 func (m Moment) Show(s *State) *State {
 	if len(s.VV) == 0 || !m.Dormant(s) {
 		return withoutLapsed(s)
@@ -29,15 +32,15 @@ func (m Moment) Show(s *State) *State {
 	return &State{VV: s.VV, Lifetime: s.Lifetime, Registers: append(kept, placeholderMark)}
 }
 
-// standInMark is the last register of what Show makes up.
+// placeholderMark is the last register of the empty placeholder state that Show returns for an expired cart.
 var placeholderMark = crdt.Register{Name: registerSwept}
 
-// StandsIn reports whether s is what [Moment.Show] or [Blank] made up.
+// StandsIn reports whether s is a placeholder from [Moment.Show] or [Blank], as opposed to a real state.
 func StandsIn(s *State) bool {
 	return len(s.Registers) > 0 && (len(s.VV) == 0 || s.Registers[len(s.Registers)-1] == placeholderMark)
 }
 
-// ofShopper reports whether a register of a cart has what a client wrote.
+// isClientRegister reports whether a cart register holds client data: the note, the email address or metadata.
 func isClientRegister(r crdt.Register) bool {
 	return r.Name == registerNote || r.Name == registerEmail || strings.HasPrefix(r.Name, prefixMetadata)
 }
@@ -46,7 +49,8 @@ func (by Editor) needsRevival(s *State) bool {
 	return by.Now.Dormant(s) || dropLapsed(s, by.Replica) != nil
 }
 
-// wake makes a cart what it is shown as, and has a write applied to that. One that changes nothing leaves it as it was.
+// revive first makes the stored cart match what clients see, by creating it or removing its expired content, and then
+// applies write to the result. If write changes nothing, the cart stays as it was.
 func (by Editor) revive(s *State, write func(*State) (Outcome, error)) (Outcome, error) {
 	var revived *State
 	switch {
@@ -62,13 +66,13 @@ func (by Editor) revive(s *State, write func(*State) (Outcome, error)) (Outcome,
 	case err != nil:
 	case made.Delta == nil:
 		made.State = s
-	default: // all of it, for others may have deleted what it builds on
+	default: // send the whole state, because other replicas may have purged the delta's base
 		made.Delta = &crdt.Delta{State: *made.State}
 	}
 	return made, err
 }
 
-// Sweep returns the event that empties a customer's cart which has expired. It does not prolong its life.
+// Sweep returns the event that empties an expired customer cart. It does not extend the cart's lifetime.
 func (by Editor) Sweep(s *State) *crdt.Delta {
 	event := crdt.Event{Replica: by.Replica, At: s.Lifetime.Updated + 1}
 	d := event.Reset(s, isClientRegister)
@@ -76,7 +80,8 @@ func (by Editor) Sweep(s *State) *crdt.Delta {
 	return d
 }
 
-// PurgeTime returns from when on [TimeToPurge] runs for a cart, unless it is not to be deleted as it is.
+// PurgeTime returns the time from which [TimeToPurge] is counted for a cart. ok is false if the cart must not be purged
+// in its current state.
 func PurgeTime(s *State) (expired crdt.Timestamp, ok bool) {
 	if _, ok := CustomerOf(s); !ok {
 		return s.Lifetime.Expires, s.Lifetime.Expires != 0 && !s.Erased
@@ -85,9 +90,9 @@ func PurgeTime(s *State) (expired crdt.Timestamp, ok bool) {
 	if !swept || s.Weight().Entries > 0 || len(s.Members) > 0 {
 		return 0, false
 	}
-	milliseconds, _ := strconv.ParseInt(text, 10, 64) // only Sweep writes it
+	milliseconds, _ := strconv.ParseInt(text, 10, 64) // cannot fail: only Sweep writes this register
 	at := time.UnixMilli(milliseconds)
-	if crdt.TimestampAt(at) < s.Lifetime.Expires { // she has been back since
+	if crdt.TimestampAt(at) < s.Lifetime.Expires { // the customer has returned since the sweep
 		return 0, false
 	}
 	return max(s.Lifetime.Expires, crdt.TimestampAt(at.Add(-TimeToSweep))), true

@@ -7,20 +7,20 @@ import (
 	"cartd/crdt"
 )
 
-// edit is the application of one request to a cart: a state that evolves command by command.
+// edit applies one request to a cart, advancing the state command by command.
 type edit struct {
 	Editor
-	from  *State // that the request found
+	from  *State // the state before the request
 	state *State
-	delta *crdt.Delta       // of all commands so far, or nil
-	keys  map[LineID]string // of all lines, once one was asked for by id
+	delta *crdt.Delta       // combined delta of the commands so far, or nil
+	keys  map[LineID]string // line keys by id, built at the first lookup by id
 
-	// Of the command that is being applied:
+	// The event and record kind of the current command.
 	event crdt.Event
 	kind  recordKind
 }
 
-// run applies the steps of a request that were not executed before.
+// run applies the steps of a request, skipping those that were already executed.
 func (e *edit) run(ctx context.Context, q *Request) (Outcome, error) {
 	mark, ids := q.operationIDs()
 	ofGuests := e.guestIDs(q)
@@ -47,11 +47,11 @@ func (e *edit) run(ctx context.Context, q *Request) (Outcome, error) {
 	var failures stepErrors
 	execute := func(step int, c Command, id OperationID, kind recordKind) {
 		event.At, event.Operation, e.kind = e.state.Lifetime.Updated.Next(e.Clock()), id, kind
-		if event.Narrowed && e.delta != nil { // those before it in the request
+		if event.Narrowed && e.delta != nil { // a step also observes the earlier steps of its request
 			event.Also = event.Also.With(crdt.Dot{Replica: e.Replica, Seq: e.state.VV.Get(e.Replica)})
 		}
 		if err := e.apply(event, c); err != nil {
-			failures.add(err, step) // the rest is tried without it, to tell of all faults at once
+			failures.add(err, step) // continue with the other steps, to report all errors at once
 		}
 	}
 	aside := e.setRecordsAside(q)
@@ -91,7 +91,7 @@ func (e *edit) run(ctx context.Context, q *Request) (Outcome, error) {
 	return result, e.checkRecords(q)
 }
 
-// apply applies a command under an event, or refuses it and changes nothing.
+// apply applies one command as the given event. If it returns an error, the state is unchanged.
 func (e *edit) apply(event crdt.Event, c Command) error {
 	e.event = event
 	key, line := e.find(c.target())
@@ -110,7 +110,7 @@ func (e *edit) apply(event crdt.Event, c Command) error {
 	for i := range delta.Operations {
 		delta.Operations[i].At = e.stamp(event.At)
 	}
-	if e.delta == nil { // once a request
+	if e.delta == nil { // only for the first event of a request
 		e.forget(event, delta)
 		e.checkpoint(event, delta)
 	}
@@ -128,17 +128,17 @@ func (e *edit) apply(event crdt.Event, c Command) error {
 	return nil
 }
 
-// after returns a state after a delta that was made on it.
+// applyDelta returns s with d applied. d must have been created from s.
 func applyDelta(s *State, d *crdt.Delta) *State {
 	s, err := s.Apply(d)
 	if err != nil {
-		panic(err) // an author has what its own events need
+		panic(err) // unreachable: s contains the base of a delta created from it
 	}
 	return s
 }
 
-// worthAnEvent reports whether a command that changes something, or does not, has to be remembered:
-// an operation that found nothing must not find something when it is retried.
+// needsEvent reports whether the current command must create an event. A command with an operation id needs one even if
+// it changes nothing, so that a retry cannot take effect later.
 func (e *edit) needsEvent(changes bool) bool {
 	return changes || e.event.Operation != (OperationID{})
 }

@@ -7,36 +7,37 @@ import (
 	"cartd/crdt"
 )
 
-// Editor is who changes a cart, when, and within what bounds.
+// Editor creates the events that change a cart. Its fields give the author, the time and the limits.
 type Editor struct {
-	Replica   crdt.ReplicaID // that makes the events
+	Replica   crdt.ReplicaID // author of the events
 	Limits    Limits
-	Catalogue *Catalogue // nil: anything may be added
-	Trusted   bool       // a back end: it may add what the catalogue does not have
+	Catalogue *Catalogue // if nil, any product may be added
+	Trusted   bool       // the caller is a back end, which may add products that are not in the catalog
 
 	// LegacyPricing restores two rules of the first release: shoppers may raise a line priced by a back end, and a set takes the
 	// catalog's price unless its line is [LineRef.Required].
 	LegacyPricing bool
 
-	Clock func() time.Time // dates the events
-	Now   Moment           // judges what is old
+	Clock func() time.Time // source of event timestamps
+	Now   Moment           // the time used for expiry decisions
 
-	ContextSize int           // bytes that checkpoints keep a context within; 0: none are made
-	Wire        func() uint64 // the greatest version that all nodes announce; nil: they know all
+	ContextSize int           // target size of a context in bytes; 0 disables checkpoints
+	Wire        func() uint64 // highest wire version that all nodes support; nil means the latest
 }
 
-// Outcome is what a request has made of a cart.
+// Outcome is the result of applying a request to a cart.
 type Outcome struct {
 	State    *State
-	Delta    *crdt.Delta // that leads to it; nil where nothing has changed
+	Delta    *crdt.Delta // leads from the old state to State; nil if nothing changed
 	Steps    []StepResult
-	Replayed bool // every step had been executed before
+	Replayed bool // all steps had already been executed
 }
 
-// ErrBusy refuses a request whose time ran out before it was applied.
+// ErrBusy is returned if a request's deadline passed before it was applied. The cart is unchanged.
 var ErrBusy = &Error{Reason: NotDurable, Detail: "the node is overloaded and the request timed out; nothing was changed, so retry later"}
 
-// Apply applies the steps of a request that were not executed before, all or none. They have passed [Limits.CheckBatch].
+// Apply atomically applies the steps of a request, skipping those that were already executed. The steps must have
+// passed [Limits.CheckBatch].
 func (by Editor) Apply(ctx context.Context, s *State, q Request) (Outcome, error) {
 	apply := func(s *State) (Outcome, error) { return (&edit{Editor: by, state: s}).run(ctx, &q) }
 	if !by.needsRevival(s) {
@@ -49,14 +50,15 @@ func (by Editor) Apply(ctx context.Context, s *State, q Request) (Outcome, error
 	return by.revive(s, apply)
 }
 
-// Create makes a cart that a token opens, and applies steps to it. They have passed [Limits.CheckNewCart].
+// Create creates a guest cart that is accessed with token, and applies steps to it. The steps must have passed
+// [Limits.CheckNewCart].
 func (by Editor) Create(ctx context.Context, currency string, token Token, steps []Step) (Outcome, error) {
 	hash := token.hash()
 	d := by.begin(crdt.Register{Name: registerCurrency, Value: currency}, crdt.Register{Name: registerToken, Value: string(hash[:])})
 	return (&edit{Editor: by, state: applyDelta(new(State), d), delta: d}).run(ctx, &Request{Steps: steps})
 }
 
-// begin returns the first event of a cart, which writes registers.
+// begin returns the first event of a new cart, which writes the given registers.
 func (by Editor) begin(registers ...crdt.Register) *crdt.Delta {
 	event := crdt.Event{Replica: by.Replica, At: crdt.Timestamp(0).Next(by.Clock())}
 	d := event.Touch(new(State))

@@ -5,11 +5,11 @@ import (
 	"fmt"
 )
 
-// Reason tells what kind of refusal an Error is. The reasons are the domain's; what they are to a
-// client is up to the adapter that answers it.
+// Reason classifies an [Error]. Reasons are independent of any protocol; an adapter such as the HTTP API maps them to
+// responses.
 type Reason string
 
-// The reasons for which a request is refused.
+// The reasons for rejecting a request.
 const (
 	NotFound            Reason = "cart-not-found"
 	LineNotFound        Reason = "line-item-not-found"
@@ -23,10 +23,10 @@ const (
 	PreconditionFailed  Reason = "precondition-failed"
 	OperationReused     Reason = "idempotency-key-reused"
 	MalformedContext    Reason = "malformed-context"
-	NotDurable          Reason = "not-durable"           // the write is not safe; it may become so
-	ContextUnavailable  Reason = "context-unavailable"   // the node has not seen what the client has
+	NotDurable          Reason = "not-durable"           // the write is not safe yet, but may still take effect
+	ContextUnavailable  Reason = "context-unavailable"   // the node is missing events that the client has seen
 	Unavailable         Reason = "cart-unavailable"      // the cart cannot be loaded
-	ServiceOverCapacity Reason = "service-over-capacity" // more unsaved carts than memory allows
+	ServiceOverCapacity Reason = "service-over-capacity" // unsaved carts fill the memory budget
 
 	Merged               Reason = "cart-merged"
 	CustomerErased       Reason = "customer-erased"
@@ -34,14 +34,14 @@ const (
 	UpgradePending       Reason = "upgrade-pending"
 )
 
-// Error is a refusal of a request. Nothing has changed, except after NotDurable.
+// Error describes a rejected request. The cart is unchanged, unless the reason is [NotDurable].
 type Error struct {
 	Reason  Reason
-	Detail  string // one sentence for a person
-	Pointer string // JSON pointer to the part of the request that is at fault, or empty
+	Detail  string // human-readable explanation, shown to API clients
+	Pointer string // JSON pointer to the invalid part of the request, or empty
 	Err     error  // the cause, or nil
 
-	MergedInto ID // where a cart has gone, if the caller may know
+	MergedInto ID // the customer cart that this cart was merged into, if the caller may know it
 }
 
 func (e *Error) Error() string {
@@ -57,28 +57,27 @@ func (e *Error) Error() string {
 
 func (e *Error) Unwrap() error { return e.Err }
 
-// Is reports whether target is an Error of the same reason, so that errors.Is(err, ErrNotFound)
-// holds whatever the detail.
+// Is reports whether target is an Error with the same reason, so that errors.Is(err, ErrNotFound) ignores the detail.
 func (e *Error) Is(target error) bool {
 	t, ok := target.(*Error)
 	return ok && t.Reason == e.Reason
 }
 
-// ErrNotFound is the answer for a cart that does not exist, is erased, was purged, or is not the
-// caller's: the same for all of them.
+// ErrNotFound is returned for a cart that does not exist, was erased or purged, or does not belong to the caller. These
+// cases are deliberately indistinguishable.
 var ErrNotFound = &Error{Reason: NotFound, Detail: "the cart does not exist, or these credentials do not give access to it"}
 
-// invalid returns the error for a part of a request that is out of range.
+// invalid returns a validation error for the part of a request at pointer.
 func invalid(pointer, format string, args ...any) *Error {
 	return &Error{Reason: Invalid, Pointer: pointer, Detail: fmt.Sprintf(format, args...)}
 }
 
-// StepError is the refusal of a request for the sake of one step.
+// StepError attributes the rejection of a request to the step with index Step.
 type StepError struct {
 	Step int
 	Err  error
 
-	next *StepError // another fault of the request
+	next *StepError // the next error of the same request
 }
 
 func (e *StepError) Error() string { return e.Err.Error() }
@@ -87,10 +86,10 @@ func (e *StepError) Unwrap() error { return e.Err }
 
 func inStep(err error, step int) error { return &StepError{Step: step, Err: err} }
 
-// MaxFaults is how many faults of one request are told.
+// MaxFaults is the maximum number of errors reported for one request.
 const MaxFaults = 20
 
-// Faults returns all that was found wrong with the steps of a request, of which err itself tells the first.
+// Faults returns all step errors of a rejected request. err itself describes only the first.
 func Faults(err error) (all []*StepError) {
 	for fault, _ := errors.AsType[*StepError](err); fault != nil; fault = fault.next {
 		all = append(all, fault)
@@ -98,7 +97,7 @@ func Faults(err error) (all []*StepError) {
 	return all
 }
 
-// rejection collects the faults of a request that have the reason of the first one.
+// stepErrors collects the errors of a request. It keeps only those with the same reason as the first.
 type stepErrors []*StepError
 
 func (r *stepErrors) add(fault error, step int) {

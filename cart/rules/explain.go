@@ -11,32 +11,32 @@ import (
 	"cartd/crdt"
 )
 
-// ExplainedLine tells why a line has its quantity.
+// ExplainedLine explains how a line got its quantity.
 type ExplainedLine struct {
 	ID       LineID
 	SKU      string
 	Quantity int64
 	Sentence string
-	Entries  []ExplainedEntry // the oldest first, after those without a time
+	Entries  []ExplainedEntry // entries without a time first, then oldest first
 }
 
-// ExplainedEntry is a set, an add or a decrement that nobody has removed.
+// ExplainedEntry describes a live entry: a set, add or decrement that has not been removed.
 type ExplainedEntry struct {
 	Set      bool
 	Quantity int64     // negative for a decrement
-	At       time.Time // zero for an add or a decrement without a key: the cart keeps no time of those
-	WhyNot   string    // what keeps it from counting; empty where it counts
-	From     ID        // the guest's cart that it came from, or zero
+	At       time.Time // zero for an add or decrement without an idempotency key, whose time is not stored
+	WhyNot   string    // why the entry does not count; empty if it counts
+	From     ID        // the guest cart that the entry came from, or zero
 }
 
-// What keeps an entry from counting.
+// The reasons why an entry does not count.
 const (
 	whyRetry      = "It is a retry of an operation that counts once."
 	whyUndone     = "It is a retry of an operation that has been removed, replaced or sold."
 	whySuperseded = "A later set counts instead."
 )
 
-// Explain returns the lines that have entries, in the order of the cart, also those that come to nothing.
+// Explain explains every line that has entries, in display order. That includes lines whose quantity is 0.
 func Explain(s *State) (lines []ExplainedLine) {
 	records := make(map[crdt.Dot]crdt.Operation)
 	for _, o := range s.Operations {
@@ -60,7 +60,7 @@ func Explain(s *State) (lines []ExplainedLine) {
 	return lines
 }
 
-// explainEntry explains an entry, whose record is zero where it has none.
+// explainEntry explains one entry. record is the entry's operation record, or zero if it has none.
 func explainEntry(s *State, l *crdt.Line, e crdt.Entry, record crdt.Operation) ExplainedEntry {
 	result := ExplainedEntry{Set: e.Kind == crdt.Assignment, Quantity: e.N}
 	result.From, _ = OriginOf(s, e.Dot)
@@ -80,7 +80,8 @@ func explainEntry(s *State, l *crdt.Line, e crdt.Entry, record crdt.Operation) E
 	return result
 }
 
-// tell sums up the entries of a line: what counts, cart by cart, and then what does not.
+// describe summarizes a line's entries in one sentence: first those that count, grouped by original cart, then the
+// others.
 func (l *ExplainedLine) describe() string {
 	byCart, void := make(map[ID]contribution), make(map[string]int64)
 	for _, e := range l.Entries {
@@ -103,7 +104,7 @@ func (l *ExplainedLine) describe() string {
 	return fmt.Sprintf("The quantity is %d: %s.", l.Quantity, strings.Join(clauses, "; "))
 }
 
-// contribution is what the entries that were made in one cart do to a line.
+// contribution totals the entries that were made in one cart for one line.
 type contribution struct{ set, added, takenOff int64 }
 
 func (c contribution) with(e ExplainedEntry) contribution {
@@ -131,7 +132,7 @@ func (c contribution) String() string {
 	return strings.Join(parts, "")
 }
 
-// appendCount appends a number and the words that agree with it, unless it is 0.
+// appendCount appends n followed by the singular or plural phrase. It appends nothing if n is 0.
 func appendCount(list []string, n int64, one, many string) []string {
 	switch n {
 	case 0:

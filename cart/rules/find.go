@@ -4,13 +4,13 @@ import (
 	"cartd/crdt"
 )
 
-// find returns the key of the line that r names, and the line, or nil where it never was in the cart.
-// Then the key is that of the product, or "" where r has none.
+// find returns the key and the line that r identifies. If the line was never in the cart, line is nil, and key is
+// derived from r's SKU and options, or is "" if r has no SKU.
 func (e *edit) find(r LineRef) (key string, line *crdt.Line) {
 	switch {
 	case r.SKU != "":
 		key = lineKey(r.SKU, r.Options)
-		// The first release stored SKUs as they came: such a line is named as it is shown.
+		// The first release stored SKUs without normalizing them. Such a line is addressed by its stored spelling.
 		if sku := lineSKU(r.SKU); sku != r.SKU && quantityOf(e.state, key) == 0 &&
 			(len(key) > MaxLineKey || !e.Catalogue.distinguishes(r.SKU, sku, CurrencyOf(e.state))) {
 			key = lineKey(sku, r.Options)
@@ -24,7 +24,8 @@ func (e *edit) find(r LineRef) (key string, line *crdt.Line) {
 	return "", nil
 }
 
-// findCode returns the discount code that a text names: one that is stored just so, or what is seen of it.
+// findCode returns the discount code that text refers to: text itself if the cart stores exactly that, otherwise text
+// trimmed.
 func (e *edit) findCode(text string) string {
 	if e.state.Members.Has(text) {
 		return text
@@ -32,8 +33,8 @@ func (e *edit) findCode(text string) string {
 	return Trim(text)
 }
 
-// lineByID returns the line of an id, or nil. The ids of all lines are computed once for a request,
-// and again when it has added a line.
+// lineByID returns the line with the given id, or nil. The ids of all lines are computed once per request, and again
+// after the request adds a line.
 func (e *edit) lineByID(id LineID) *crdt.Line {
 	if len(e.keys) != len(e.state.Lines) {
 		e.keys = make(map[LineID]string, len(e.state.Lines))

@@ -9,13 +9,14 @@ import (
 	"cartd/crdt"
 )
 
-// MergedInto returns the customer's cart that a guest's went into.
+// MergedInto returns the id of the customer cart that s was merged into, and false if s was not merged.
 func MergedInto(s *State) (ID, bool) {
 	value, _ := s.Registers.Get(registerMerged)
 	return idOf(value)
 }
 
-// OriginOf returns the guest's cart that an event in a customer's came from.
+// OriginOf returns the guest cart in which event d of the customer cart s was created. ok is false if it did not come
+// from a guest cart.
 func OriginOf(s *State, d crdt.Dot) (guest ID, ok bool) { return idOf(s.Origin(d.Replica)) }
 
 func idOf(value string) (id ID, ok bool) {
@@ -23,7 +24,7 @@ func idOf(value string) (id ID, ok bool) {
 	return id, len(value) == len(id)
 }
 
-// Guests returns the carts that went into a customer's since a time, the latest first.
+// Guests returns the guest carts that were merged into the customer cart s at or after since, most recent first.
 func Guests(s *State, since time.Time) (guests []ID) {
 	origins := s.Registers.WithPrefix(crdt.OriginPrefix)
 	if len(origins) == 0 {
@@ -42,10 +43,12 @@ func Guests(s *State, since time.Time) (guests []ID) {
 	return guests
 }
 
-// guestIDs are the ids that the steps of a request would have had in the guests' carts that came lately: an id is derived from its cart.
-type guestIDs [][]OperationID // by cart, the latest first, then by step
+// guestIDs holds the operation ids that the steps of a request would have in recently merged guest carts. They differ
+// from cart to cart because an operation id is derived from the cart id.
+type guestIDs [][]OperationID // indexed by cart, most recent first, then by step
 
-// twinGuests is for how many of these carts an operation records its twin: the devices that one person uses at a time.
+// twinGuests is the number of recently merged guest carts for which an operation records a twin id. It reflects how
+// many devices one person uses at a time.
 const twinGuests = 3
 
 func (e *edit) guestIDs(q *Request) (all guestIDs) {
@@ -61,7 +64,7 @@ func (e *edit) guestIDs(q *Request) (all guestIDs) {
 	return all
 }
 
-// adopt gives each step whose key the cart knows only from a guest's the id that it has there.
+// adopt replaces a step's id in ids with its guest cart id if s knows the step's key only from that guest cart.
 func (all guestIDs) adopt(s *State, ids []OperationID) {
 	known := func(id OperationID) bool { return len(s.Operations.WithPrefix(id[:operationPrefix])) > 0 }
 	for _, there := range all {
@@ -73,8 +76,8 @@ func (all guestIDs) adopt(s *State, ids []OperationID) {
 	}
 }
 
-// twins returns the ids to be recorded as spent beside a step that is executed. A guest's cart may have executed it too, at a
-// node that has not told yet: when that arrives it has a spent alias, and does not count.
+// twins returns the guest cart ids to record as spent when a step is executed. A guest cart may have executed the same
+// step on a node whose change has not arrived yet. When it arrives, it matches a spent record and does not count.
 func (all guestIDs) twins(q *Request, step int) (ids []OperationID) {
 	if len(all) == 0 || q.stepKind(step) == kindGeneratedKey || removes(q.Steps[step].Command) {
 		return nil

@@ -13,7 +13,7 @@ import (
 	"cartd/crdt"
 )
 
-// shop is the settings under which a test edits carts. Each may be left out.
+// shop holds the settings under which a test edits carts. All fields are optional.
 type shop struct {
 	Limits    Limits
 	Catalogue func() *Catalogue
@@ -23,7 +23,7 @@ type shop struct {
 	LegacyPricing bool
 }
 
-// client has one cart, of which it keeps the state itself.
+// client edits one cart and holds its state.
 type client struct {
 	t       testing.TB
 	shop    shop
@@ -34,12 +34,12 @@ type client struct {
 
 func newReplicaID() crdt.ReplicaID { return crdt.ReplicaID(rand.Uint64()) }
 
-// stocked returns the client of a cart in some state.
+// clientOf returns a client for a cart in the given state.
 func clientOf(t testing.TB, s shop, state *State) *client {
 	return &client{t, s, ID{1}, newReplicaID(), state}
 }
 
-// create makes a cart in EUR.
+// create returns a client for a new cart in EUR.
 func create(t testing.TB, s shop, commands ...Command) *client {
 	t.Helper()
 	c := clientOf(t, s, nil)
@@ -65,7 +65,7 @@ func (c *client) editor() Editor {
 
 func (c *client) try(q Request) (Outcome, error) { return c.tryAs(c.editor(), q) }
 
-// tryAs executes a request, and sees that another replica gets the same state from its delta.
+// tryAs executes a request, and checks that another replica would reach the same state from its delta.
 func (c *client) tryAs(e Editor, q Request) (Outcome, error) {
 	if err := e.Limits.CheckBatch(q.Steps); err != nil {
 		return Outcome{}, err
@@ -86,7 +86,7 @@ func (c *client) tryAs(e Editor, q Request) (Outcome, error) {
 	return o, nil
 }
 
-// backEnd executes commands of who is trusted.
+// backEnd executes commands as a trusted caller.
 func (c *client) backEnd(commands ...Command) {
 	c.t.Helper()
 	e := c.editor()
@@ -111,7 +111,7 @@ func newClock() *clock                   { return &clock{time.Date(2030, 1, 1, 1
 func (c *clock) Now() time.Time          { return c.now }
 func (c *clock) advance(d time.Duration) { c.now = c.now.Add(d) }
 
-// author makes states as another node would, without limits.
+// author creates states as another node would, without limits.
 type author struct {
 	t       testing.TB
 	replica crdt.ReplicaID
@@ -140,7 +140,7 @@ func (a author) apply(s *State, commands ...Command) *State {
 	return a.must(a.editor().Apply(context.Background(), s, Request{Steps: stepsOf(commands)}))
 }
 
-// addOnes returns s after n adds of one unit to the line of A, in one step.
+// addOnes returns s after n adds of one unit to line A, applied as a single delta.
 func (a author) addOnes(s *State, n int) *State {
 	a.t.Helper()
 	seq := s.VV.Get(a.replica)
@@ -175,7 +175,7 @@ func (c *client) do(commands ...Command) Outcome {
 	return c.request(Request{Steps: stepsOf(commands)})
 }
 
-// keyed executes commands, which must succeed, under a key of the request.
+// keyed executes commands under an idempotency key. They must succeed.
 func (c *client) keyed(key string, commands ...Command) Outcome {
 	c.t.Helper()
 	return c.request(Request{Key: key, Steps: stepsOf(commands)})
@@ -190,20 +190,20 @@ func (c *client) request(q Request) Outcome {
 	return r
 }
 
-// refused executes commands that must be refused for the reason.
+// wantRejected executes commands that must be rejected with the given reason.
 func (c *client) wantRejected(reason Reason, commands ...Command) {
 	c.t.Helper()
 	_ = c.rejection(reason, commands...)
 }
 
-// refusal is refused, and returns the Error.
+// rejection is like wantRejected, but also returns the error.
 func (c *client) rejection(reason Reason, commands ...Command) *Error {
 	c.t.Helper()
 	_, err := c.try(Request{Steps: stepsOf(commands)})
 	return errorWithReason(c.t, err, reason)
 }
 
-// want compares what the cart shows.
+// want checks the cart's lines, in the format of linesOf.
 func (c *client) want(lines string) {
 	c.t.Helper()
 	if got := linesOf(c.read()); got != lines {
@@ -223,13 +223,13 @@ func (c *client) contextOf(s *State) *Context {
 	return x
 }
 
-// wantReason checks that err is an Error of the reason.
+// wantReason checks that err is an Error with the given reason.
 func wantReason(t testing.TB, err error, reason Reason) {
 	t.Helper()
 	_ = errorWithReason(t, err, reason)
 }
 
-// refusalOf is wantReason, and returns the Error.
+// errorWithReason is like wantReason, but also returns the error.
 func errorWithReason(t testing.TB, err error, reason Reason) *Error {
 	t.Helper()
 	var e *Error
@@ -239,7 +239,7 @@ func errorWithReason(t testing.TB, err error, reason Reason) *Error {
 	return e
 }
 
-// linesOf renders the lines of s, in the order of display: "A=2 B(size:M)=1".
+// linesOf formats the lines of s in display order, as in "A=2 B(size:M)=1".
 func linesOf(s *State) string {
 	var v View
 	v.Read(ID{}, s, DefaultLimits)
@@ -260,7 +260,7 @@ func linesOf(s *State) string {
 
 func bySKU(sku string, options ...Pair) LineRef { return LineRef{SKU: sku, Options: options} }
 
-// byID names the same line by its id.
+// byID is like bySKU, but identifies the line by its id.
 func byID(sku string, options ...Pair) LineRef {
 	return LineRef{ID: lineIDOf(lineKey(sku, options))}
 }

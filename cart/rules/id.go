@@ -8,22 +8,22 @@ import (
 	"errors"
 )
 
-// ID names a cart: 128 random bits. Its text form is 22 characters of base64url.
+// ID identifies a cart. It has 128 random bits, and its text form is 22 characters of base64url.
 type ID [16]byte
 
-// LastID is the greatest id.
+// LastID is the greatest possible id.
 var LastID = ID(bytes.Repeat([]byte{0xff}, len(ID{})))
 
-// NewID draws an id.
+// NewID returns a random id.
 func NewID() (id ID) {
 	rand.Read(id[:])
 	return id
 }
 
-// ErrMalformedID is returned for text that is not an id.
+// ErrMalformedID is returned for text that is not a valid id or token.
 var ErrMalformedID = errors.New("cart: malformed id")
 
-// ParseID reads the text form of an id, and no other spelling of it.
+// ParseID parses the text form of an id. It accepts only the canonical encoding.
 func ParseID(text string) (ID, error) {
 	id, err := parse16(text)
 	return ID(id), err
@@ -36,8 +36,8 @@ func (id ID) AppendText(b []byte) ([]byte, error) {
 	return base64.RawURLEncoding.AppendEncode(b, id[:]), nil
 }
 
-// LineID names a line of any cart: the first 128 bits of the SHA-256 of the line's key, so the same
-// product with the same options is the same line wherever it was added.
+// LineID identifies a line. It is the first 128 bits of the SHA-256 of the line's key, so the same product with the
+// same options has the same id in every cart and on every replica.
 type LineID [16]byte
 
 func lineIDOf(key string) LineID {
@@ -45,13 +45,13 @@ func lineIDOf(key string) LineID {
 	return LineID(sum[:16])
 }
 
-// LineOf returns the id of the line that has a key in a [State], and the SKU of its product.
+// LineOf returns the line id and the SKU for the key of a line in a [State].
 func LineOf(key string) (id LineID, sku string) {
 	sku, _ = splitKey(key)
 	return lineIDOf(key), sku
 }
 
-// ParseLineID reads the text form of a line id, and no other spelling of it.
+// ParseLineID parses the text form of a line id. It accepts only the canonical encoding.
 func ParseLineID(text string) (LineID, error) {
 	id, err := parse16(text)
 	return LineID(id), err
@@ -70,23 +70,23 @@ func parse16(text string) (id [16]byte, err error) {
 	if len(text) != strictBase64.EncodedLen(len(id)) {
 		return id, ErrMalformedID
 	}
-	if n, err := strictBase64.Decode(id[:], []byte(text)); err != nil || n != len(id) { // it skips line breaks
+	if n, err := strictBase64.Decode(id[:], []byte(text)); err != nil || n != len(id) { // Decode skips line breaks, so check the length too
 		return [16]byte{}, ErrMalformedID
 	}
 	return id, nil
 }
 
-// Token opens one cart to whoever holds it: 256 random bits, 43 characters of base64url. It is
-// given out once; the cart keeps its SHA-256.
+// Token is a bearer credential for one guest cart: 256 random bits, or 43 characters of base64url. It is issued once,
+// and the cart stores only its SHA-256.
 type Token [32]byte
 
-// NewToken draws a token.
+// NewToken returns a random token.
 func NewToken() (t Token) {
 	rand.Read(t[:])
 	return t
 }
 
-// ParseToken reads the text form of a token.
+// ParseToken parses the text form of a token.
 func ParseToken(text string) (t Token, err error) {
 	if len(text) != strictBase64.EncodedLen(len(t)) {
 		return t, ErrMalformedID

@@ -8,14 +8,17 @@ import (
 	"cartd/crdt"
 )
 
-// An old backup can bring a customer's cart back that has been swept and deleted since. Any store or node may join it with her next
-// one, and entries have no time that would tell the two apart. So each residence notes in a register when it wrote: what was
-// written before a lapse longer than the life of a cart is not shown, and goes with her next write.
+// An old backup can bring back a customer cart that has since been swept and purged. Any store or node may join it with
+// the customer's next cart, which has the same id, and entries have no timestamps to distinguish the two. Each replica
+// therefore records in an activity register when it wrote. Content from before a gap in activity longer than a cart's
+// lifetime has lapsed: it is hidden, and the next write removes it.
 
-// activityPeriod is how often a residence notes that at most. It is less than a cart is kept after it expired.
+// activityPeriod is the minimum interval between two activity records of one replica. It is shorter than the time for
+// which an expired cart is kept.
 const activityPeriod = TimeToPurge / 2
 
-// prolong makes an event d of s one that the cart's life is counted from.
+// prolong makes the event's delta d restart the lifetime of cart s. For a customer cart, it also records the replica's
+// activity.
 func prolong(s *State, event crdt.Event, d *crdt.Delta) {
 	if _, ok := CustomerOf(s); !ok {
 		d.Lifetime.Expires = crdt.TimestampAt(event.At.Time().Add(TimeToLive))
@@ -29,9 +32,10 @@ func prolong(s *State, event crdt.Event, d *crdt.Delta) {
 	}
 }
 
-// lapsed returns the events of a customer's cart that are of an earlier one of its id, or none.
+// lapsed returns the events in a customer cart that belong to an earlier cart with the same id, or nil if there are
+// none.
 func lapsed(s *State) crdt.VV {
-	began := s.Registers.Find(registerCustomer) // last
+	began := s.Registers.Find(registerCustomer) // written by the most recent creation of the cart
 	if began == nil || between(s.Lifetime.Created, began.Stamp.At) < CustomerTimeToLive {
 		return nil
 	}
@@ -48,7 +52,8 @@ func lapsed(s *State) crdt.VV {
 
 func between(from, to crdt.Timestamp) time.Duration { return to.Time().Sub(from.Time()) }
 
-// dropLapsed returns the event of a replica that takes off what is left of an earlier cart, or nil where that is nothing.
+// dropLapsed returns an event by replica that removes the content of an earlier cart with the same id, or nil if there
+// is no such content.
 func dropLapsed(s *State, replica crdt.ReplicaID) *crdt.Delta {
 	earlier := lapsed(s)
 	if len(earlier) == 0 {
@@ -61,7 +66,7 @@ func dropLapsed(s *State, replica crdt.ReplicaID) *crdt.Delta {
 	return d
 }
 
-// withoutLapsed returns what s shows before that event.
+// withoutLapsed returns s with its lapsed content hidden. The version vector is unchanged.
 func withoutLapsed(s *State) *State {
 	d := dropLapsed(s, 0)
 	if d == nil {

@@ -8,13 +8,14 @@ import (
 	"cartd/crdt"
 )
 
-// Limits bound one cart. They bind commands; a merge that overshoots them drops nothing.
+// Limits bounds the size of one cart. The limits apply to commands only: a merge may exceed them, and then drops
+// nothing.
 type Limits struct {
-	Lines    int   // lines in a cart; see also linesEver
-	Quantity int64 // units on a line
+	Lines    int   // maximum lines in a cart; see also lifetimeLinesFactor
+	Quantity int64 // maximum units on a line
 }
 
-// DefaultLimits are the limits where none are configured.
+// DefaultLimits applies if no limits are configured.
 var DefaultLimits = Limits{Lines: 1000, Quantity: 9999}
 
 // Bounds on the parts of a cart. Lengths are in bytes of UTF-8.
@@ -29,50 +30,53 @@ const (
 	MaxOptions       = 16
 	MaxOptionName    = 64
 	MaxOptionValue   = 1024
-	MaxLineKey       = crdt.MaxString // SKU, names and values of options, and two for each option
+	MaxLineKey       = crdt.MaxString // total of the SKU, option names and values, and 2 bytes per option
 	MaxMetadata      = 20
 	MaxMetadataName  = 64
 	MaxMetadataValue = 512
-	MaxPrice         = 100_000_000_000 // minor units
+	MaxPrice         = 100_000_000_000 // in minor units
 	MaxOperations    = 100             // commands in one request
 	MaxOperationKey  = 255
 
-	// What ever was in a cart takes memory: a removed line keeps its registers. So much of it is taken for each line that
-	// the cart may have, and for leastLines where a shop allows fewer: its carts live as long as others, and would fill up.
-	lifetimeLinesFactor = 4       // lines, removed ones included
-	textPerLine         = 1 << 10 // of their texts and those of the cart
+	// A removed line keeps its registers, so everything that was ever in a cart takes memory. These two budgets apply
+	// per line that the cart may have, counting at least minLineBudget lines. Carts in a shop with a lower line limit
+	// live just as long, and would otherwise fill up.
+	lifetimeLinesFactor = 4       // lines, including removed ones
+	textPerLine         = 1 << 10 // bytes of line text and cart text
 	minLineBudget       = 1000
-	// customersLines is leastLines for a customer, who shops for years and cannot take a new cart.
+	// customerLineBudget replaces minLineBudget for a customer, who shops for years and cannot switch to a new cart.
 	customerLineBudget = 5 * minLineBudget
-	// maxEntries is how many increments and assignments may be live on a line. Each of them can
-	// still be removed on its own by who saw no more than it, so they cannot be summed up; setting
-	// the line's quantity replaces them. Each command for the line copies them.
+	// maxEntries is the maximum number of live entries on a line. Entries cannot be summed into one, because a client
+	// that has seen only some of them can still remove just those. Setting the line's quantity replaces them. Every
+	// command for the line copies them.
 	maxEntries = 2000
-	// maxCartEntries is the same for all lines of a cart: clearing it cancels each, and what one delta
-	// cancels has to be decoded again when the journal is replayed (crdt.MaxDots), also where several
-	// replicas brought the cart to its limit at once.
+	// maxCartEntries is the maximum number of live entries in a cart. Clearing the cart cancels all of them in one
+	// delta, which must be decodable when the journal is replayed (see crdt.MaxDots), even if several replicas reached
+	// this limit concurrently.
 	maxCartEntries = 100_000
-	// maxMembers is up to how many members of the set of codes one that is entered again keeps earlier ones.
+	// maxMembers is the size of the discount code set at which re-entering a code stops preserving its earlier members.
 	maxMembers = 10 * MaxCodes
-	// maxRecords is how many keys of requests a cart remembers of clients, and as many operations under keys that nodes drew.
+	// maxRecords is the maximum number of client idempotency keys that a cart records. Operations under node-generated
+	// keys have a separate quota of the same size.
 	maxRecords = 5000
-	// maxStepIDs is how many other ids of steps it remembers: each request looks at them all.
+	// maxStepIDs is the maximum number of other operation ids that a cart records. Every request scans all of them.
 	maxStepIDs = 100_000
-	// maxReplicas is how many residences may have written a cart: half of what can be decoded, so that a
-	// merge of several replicas that are at their limit can be.
+	// maxReplicas is the maximum number of replicas that may write to a cart. It is half of the decoder's limit, so
+	// that a join of states that are at this limit can still be decoded.
 	maxReplicas = crdt.MaxReplicas / 2
-	// maxMetadataWrites is how many entries one patch may write: a merge may have left more than MaxMetadata.
+	// maxMetadataWrites is the maximum number of entries that one patch may write. It exceeds MaxMetadata because a
+	// merge may have left more entries than that.
 	maxMetadataWrites = 4 * MaxMetadata
-	// maxDeletedNames bounds what a cart or a line remembers of deleted metadata, which has to stay so that older writes do not
-	// come back. A name takes sizeOfStamp bytes more than it has.
+	// maxDeletedNames bounds the bytes that a cart or a line spends on deleted metadata entries. These must be kept so
+	// that older writes do not reappear. Each costs the length of its name plus sizeOfStamp.
 	maxDeletedNames = 256 << 10
 	sizeOfStamp     = 16
 )
 
-// linesEver returns how many lines may ever have been in a cart.
+// maxLifetimeLines returns the maximum number of lines that a cart may have had, including removed ones.
 func (l Limits) maxLifetimeLines(s *State) int { return lifetimeLinesFactor * l.lineBudget(s) }
 
-// text returns how many bytes the texts of a cart may take, those of removed lines included.
+// maxText returns the maximum bytes of text in a cart, including the text of removed lines.
 func (l Limits) maxText(s *State) int { return textPerLine * l.lineBudget(s) }
 
 func (l Limits) lineBudget(s *State) int {
@@ -82,7 +86,8 @@ func (l Limits) lineBudget(s *State) int {
 	return max(minLineBudget, l.Lines)
 }
 
-// checkStep refuses the step from before to the present state, by a command about the line of key, if it went too far.
+// checkStep returns an error if command c, which changed the state from before to e.state, exceeded a limit. key
+// identifies the line that c affects.
 func (e *edit) checkStep(before *State, c Command, key string) error {
 	if len(e.state.VV) > max(maxReplicas, len(before.VV)) {
 		return &Error{Reason: TooLarge, Detail: "the cart's history has more than " + strconv.Itoa(maxReplicas) + " writers (replicas), so it accepts no more changes; use a new cart"}
@@ -100,8 +105,8 @@ func (e *edit) checkStep(before *State, c Command, key string) error {
 	return nil
 }
 
-// checkLine refuses the step from before to the present state if it made the line of key outgrow a
-// limit. A merge may have overshot one before: what takes off, or leaves as it is, is not refused.
+// checkLine returns an error if the change from before to e.state made the line with the given key grow beyond a limit.
+// A merge may already have exceeded the limit, so changes that do not increase the value are accepted.
 func (e *edit) checkLine(before *State, key string) error {
 	l := e.state.Line(key)
 	if l == nil {
@@ -134,8 +139,8 @@ func (e *edit) checkLine(before *State, key string) error {
 	return e.checkText(before)
 }
 
-// checkText refuses the step from before to the present state if it made the texts of the cart, those of
-// removed lines included, outgrow their limit: they are in each answer, each snapshot and in memory.
+// checkText returns an error if the change from before to e.state made the cart's text, including that of removed
+// lines, grow beyond its limit. The limit exists because text takes space in responses, snapshots and memory.
 func (e *edit) checkText(before *State) error {
 	limit := e.Limits.maxText(e.state)
 	if n := textOf(e.state); n > limit && n > textOf(before) {
@@ -145,7 +150,7 @@ func (e *edit) checkText(before *State) error {
 	return nil
 }
 
-// textOf returns how many bytes the SKUs, options and registers of a cart have.
+// textOf returns the total bytes of a cart's SKUs, options, line registers and client-written cart registers.
 func textOf(s *State) int {
 	n := s.Weight().Text
 	for _, r := range s.Registers {
@@ -163,7 +168,7 @@ func (e *edit) checkCodes(before *State) error {
 	return nil
 }
 
-// checkMetadataOf refuses registers that have more metadata than is allowed and than they had before.
+// checkMetadataOf returns an error if the metadata in registers exceeds a limit and has grown compared with before.
 func checkMetadataOf(before, registers crdt.Registers) error {
 	entries, deleted := measureMetadata(registers)
 	if entries <= MaxMetadata && deleted <= maxDeletedNames {
@@ -181,7 +186,7 @@ func checkMetadataOf(before, registers crdt.Registers) error {
 	return nil
 }
 
-// weighMetadata returns how many entries of metadata there are, and the bytes that deleted ones take.
+// measureMetadata returns the number of live metadata entries, and the bytes taken by deleted ones.
 func measureMetadata(registers crdt.Registers) (entries, deleted int) {
 	for i := range registers {
 		switch r := &registers[i]; {

@@ -10,7 +10,7 @@ import (
 	"cartd/internal/testutil"
 )
 
-// The texts of a cart are bounded as a whole, and what makes them shorter is taken.
+// The total text of a cart is limited, and a change that shrinks it is accepted.
 func TestTextLimit(t *testing.T) {
 	c := create(t, shop{Limits: Limits{Lines: 10, Quantity: 9}})
 	value := strings.Repeat("v", MaxMetadataValue)
@@ -33,7 +33,7 @@ func TestTextLimit(t *testing.T) {
 	}
 	note := strings.Repeat("n", MaxNote)
 	p := &note
-	for range 20 { // may fit once, and is then replaced
+	for range 20 { // the note may fit once, and later writes only replace it
 		if _, err := c.try(Request{Steps: stepsOf([]Command{Update{Note: &p}})}); err != nil {
 			wantReason(t, err, TooLarge)
 		}
@@ -42,7 +42,7 @@ func TestTextLimit(t *testing.T) {
 	c.do(Update{Note: &p})
 }
 
-// Deleting metadata that is not there changes nothing.
+// Deleting an absent metadata entry writes no register.
 func TestDeletionOfAbsentMetadata(t *testing.T) {
 	c := create(t, shop{}, addN("A", 1))
 	ghost := MetadataPatch{Edits: []MetadataEdit{{Name: "ghost"}}}
@@ -53,7 +53,7 @@ func TestDeletionOfAbsentMetadata(t *testing.T) {
 	}
 }
 
-// A cart takes so many entries and no more, and can be cleared then: what that cancels is read again.
+// A cart accepts at most maxCartEntries entries. The delta that clears such a cart can still be decoded.
 func TestEntriesOfACart(t *testing.T) {
 	now := newClock()
 	s := shop{Now: now.Now, Limits: Limits{Lines: 20, Quantity: 1 << 20}}
@@ -92,7 +92,7 @@ func TestEntriesOfACart(t *testing.T) {
 	c.want("")
 }
 
-// A cart that so many residences have written takes no writes of another.
+// A cart that maxReplicas replicas have written rejects writes from a new replica.
 func TestReplicasOfACart(t *testing.T) {
 	now := newClock()
 	s := shop{Now: now.Now}
@@ -127,7 +127,7 @@ func TestLimits(t *testing.T) {
 		c.wantRejected(TooManyLines, addN("B", 1))
 		c.want("A=2 C=1")
 	})
-	t.Run("lifetime lines", func(t *testing.T) { // as many as in a shop that allows more at once
+	t.Run("lifetime lines", func(t *testing.T) { // a low line limit does not lower the lifetime limit
 		c := create(t, small)
 		for i := range lifetimeLinesFactor * minLineBudget / (MaxOperations / 2) {
 			var steps []Command
@@ -142,7 +142,7 @@ func TestLimits(t *testing.T) {
 		c.do(addN("L0-0", 1))
 		c.want("L0-0=1")
 	})
-	t.Run("lifetime text", func(t *testing.T) { // likewise
+	t.Run("lifetime text", func(t *testing.T) { // a low line limit does not lower the text limit
 		testutil.SkipUnlessLong(t)
 		c := create(t, small)
 		url := "https://shop.example/" + strings.Repeat("x", 2000)
@@ -226,7 +226,7 @@ func TestEntriesOfALine(t *testing.T) {
 	}
 }
 
-// What a merge took beyond a limit can still be taken off, changed and kept.
+// Content that a merge took over a limit can still be reduced, changed or kept.
 func TestLimitsAfterAMerge(t *testing.T) {
 	now := newClock()
 	a, b := author{t, 1, now.Now()}, author{t, 2, now.Now()}

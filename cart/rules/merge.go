@@ -7,11 +7,15 @@ import (
 	"cartd/crdt"
 )
 
-// A login merge joins a guest's cart into a customer's like one of its replicas. Nothing is copied, so nothing is copied twice, and
-// what either side removes, before or after, stays removed. Each join that brings something has an event of the customer's cart with
-// it: what is taken of the registers depends on both carts, and equal version vectors still have to mean equal states.
+// A login merge joins a guest cart into a customer cart as if it were a replica of that cart. Entries are not copied,
+// so a repeated merge duplicates nothing, and removals on either side stay in effect whether they happen before or
+// after it.
+//
+// Each join that adds something also creates an event in the customer cart. The resulting registers depend on both
+// carts, and the extra event preserves the invariant that equal version vectors mean equal states.
 
-// Merge joins a guest's cart into a customer's at her login.
+// Merge joins a guest cart into the customer cart s at login. It returns an error if the result would be far over the
+// limits.
 func (by Editor) Merge(s *State, guestID ID, guest *State) (Outcome, error) {
 	merge := func(s *State) (Outcome, error) {
 		made := by.join(s, guestID, guest, max(s.Lifetime.Updated, guest.Lifetime.Updated).Next(by.Clock()))
@@ -26,13 +30,14 @@ func (by Editor) Merge(s *State, guestID ID, guest *State) (Outcome, error) {
 	return merge(s)
 }
 
-// Rejoin returns what brings a customer's cart the writes to a merged one that it lacks, or nil. They were acknowledged: no limit
-// keeps them out.
+// Rejoin returns the delta that adds late writes from an already merged guest cart to the customer cart s, or nil if
+// there are none. No limit applies, because the writes were already acknowledged.
 func (by Editor) Rejoin(s *State, guestID ID, guest *State) *crdt.Delta {
 	return by.join(s, guestID, guest, max(s.Lifetime.Updated, guest.Lifetime.Updated)+1).Delta
 }
 
-// MarkMerged returns the event that notes in a guest's cart where it went, or nil if it has gone somewhere before.
+// MarkMerged returns the event that records in a guest cart which customer cart it was merged into, or nil if it is
+// already marked.
 func (by Editor) MarkMerged(guest *State, into ID) *crdt.Delta {
 	if KindOf(guest) == MergedCart {
 		return nil
@@ -40,11 +45,12 @@ func (by Editor) MarkMerged(guest *State, into ID) *crdt.Delta {
 	event := crdt.Event{Replica: by.Replica, At: guest.Lifetime.Updated.Next(by.Clock())}
 	d := event.Touch(guest)
 	event.Write(d, registerMerged, string(into[:]), false)
-	prolong(guest, event, d) // time for late writes to arrive
+	prolong(guest, event, d) // leave time for late writes to arrive
 	return d
 }
 
-// Holds reports whether a customer's cart has all events of a guest's, but for the one that marked it as merged.
+// Holds reports whether the customer cart s contains all events of guest, except for the event that marked guest as
+// merged.
 func Holds(s, guest *State) bool {
 	mark := guest.Registers.Find(registerMerged)
 	return !slices.ContainsFunc(guest.VV, func(last crdt.Dot) bool {
@@ -77,14 +83,15 @@ func (by Editor) join(s *State, guestID ID, guest *State, at crdt.Timestamp) Out
 	return Outcome{State: applyDelta(joined, d), Delta: crdt.Merge(crdt.Difference(s, joined), d)}
 }
 
-// merger is one join of a guest's cart into a customer's.
+// merger holds the inputs of one join of a guest cart into a customer cart.
 type merger struct {
 	by              Editor
 	customer, guest *State
 	event           crdt.Event
 }
 
-// brought returns the guest's cart without what is its own: its token, its lifetime, and the details of lines that are gone.
+// incoming returns the part of the guest cart to be joined. It omits the token, the lifetime and the details of removed
+// lines.
 func (m *merger) incoming() *State {
 	result := &State{VV: m.guest.VV, Members: m.guest.Members, Operations: m.guest.Operations, Lines: make([]*crdt.Line, 0, len(m.guest.Lines))}
 	for _, r := range m.guest.Registers {
@@ -104,12 +111,14 @@ func (m *merger) incoming() *State {
 	return result
 }
 
-// deletesUnseen reports whether a write to s would delete a value of another cart that s never had, as an empty form would.
+// deletesUnseen reports whether write, a register of s, is a deletion that would override a value from another cart
+// that s never saw. Submitting an empty form causes such a deletion.
 func deletesUnseen(s *State, write, value *crdt.Register) bool {
 	return write != nil && value != nil && write.Deleted && !value.Deleted && !s.VV.Has(value.Stamp.Dot) && write.Stamp.Compare(value.Stamp) > 0
 }
 
-// keepValues has the event d write again what such a deletion in her cart would hide of the guest's.
+// keepValues rewrites in d each guest value that would otherwise be hidden by a deletion in the customer cart that
+// never saw it.
 func (m *merger) keepValues(d *crdt.Delta, incoming crdt.Registers) {
 	for _, r := range incoming {
 		if customer := m.customer.Registers.Find(r.Name); deletesUnseen(m.customer, customer, &r) {
@@ -118,18 +127,19 @@ func (m *merger) keepValues(d *crdt.Delta, incoming crdt.Registers) {
 	}
 }
 
-// after returns the event of the merge, dated right after a write.
+// eventAfter returns the merge's event, dated one tick after the write of r.
 func (m *merger) eventAfter(r crdt.Register) crdt.Event {
 	return crdt.Event{Replica: m.event.Replica, At: r.Stamp.At + 1}
 }
 
-// survives reports whether an entry of the guest's is new to her cart, or still live there.
+// survives reports whether a guest entry is live after the join: the customer cart has either not seen it or still has
+// it.
 func (m *merger) survives(key string, e crdt.Entry) bool {
 	l := m.customer.Line(key)
 	return !m.customer.VV.Has(e.Dot) || l != nil && l.Counter.Has(e.Dot)
 }
 
-// adds reports whether a line of the guest's has units that the customer's cart has not seen.
+// adds reports whether a guest line has units that the customer cart has not seen.
 func (m *merger) adds(l *crdt.Line) bool { return hasUnseenUnits(m.guest, l, m.customer) }
 
 // hasUnseenUnits reports whether the line l of s has units that another cart has not seen.
@@ -137,8 +147,8 @@ func hasUnseenUnits(s *State, l *crdt.Line, other *State) bool {
 	return s.Quantity(l) > 0 && slices.ContainsFunc(l.Counter, func(e crdt.Entry) bool { return e.N > 0 && !other.VV.Has(e.Dot) })
 }
 
-// debts returns the entries of the lines that concurrent decrements have left below zero in one cart: they would swallow
-// units of the other.
+// negativeEntries returns the entries of lines that concurrent decrements have left below zero in either cart. The
+// merge cancels them, because they would otherwise subtract from the other cart's units.
 func (m *merger) negativeEntries(incoming *State) (debts crdt.Dots) {
 	for _, l := range incoming.Lines {
 		if m.guest.InDebt(l) {
@@ -150,12 +160,13 @@ func (m *merger) negativeEntries(incoming *State) (debts crdt.Dots) {
 	return debts
 }
 
-// settleDetails has the event d set right what the last writer would make of the registers of a line that units come to.
+// settleDetails adds writes to d that correct the registers of a line that gains units from the guest cart, in cases in
+// which last-writer-wins would pick the wrong value.
 func (m *merger) settleDetails(d *crdt.Delta, l *crdt.Line) {
 	customer := m.customer.Line(l.Key)
 	switch {
 	case customer == nil || !m.adds(l):
-	case m.customer.Quantity(customer) == 0: // it remembers its own from before it was removed
+	case m.customer.Quantity(customer) == 0: // a removed line still has its old registers
 		for _, r := range customer.Registers {
 			m.prefer(d, l, r)
 		}
@@ -205,10 +216,11 @@ func (m *merger) takeCatalogPrice(d *crdt.Delta, a, b *crdt.Line) bool {
 	return true
 }
 
-// prefer has the event d write what a line says right after a rival write that would win, so that later ones still do.
+// prefer makes the value in line l win over the competing write rival, by rewriting it in d one tick after rival. Later
+// writes still win. If l has no such register, prefer deletes rival.
 func (m *merger) prefer(d *crdt.Delta, l *crdt.Line, rival crdt.Register) {
 	switch own := l.Registers.Find(rival.Name); {
-	case rival.Name == registerOwnPrice: // goes with the price
+	case rival.Name == registerOwnPrice: // handled together with the price
 	case own == nil:
 		m.event.RetractLine(d, l.Key, rival)
 	case own.Stamp.Compare(rival.Stamp) < 0:
@@ -221,15 +233,16 @@ func (m *merger) prefer(d *crdt.Delta, l *crdt.Line, rival crdt.Register) {
 }
 
 const (
-	// mergeRoom is by what factor merges may overshoot the limits of a cart. Without any bound they could make one that nobody can decode.
+	// mergeOvershoot is the factor by which merges may exceed a cart's limits. Without a bound, they could produce a
+	// cart that cannot be decoded.
 	mergeOvershoot = 2
-	// maxMergedText keeps the cart within what nodes send each other in one piece, whatever the limits.
+	// maxMergedText keeps a merged cart within the maximum payload between nodes, regardless of the configured limits.
 	maxMergedText = 12 << 20
-	// maxRecentGuests bounds the carts that a key is looked up for.
+	// maxRecentGuests bounds the number of guest carts in which an idempotency key is looked up.
 	maxRecentGuests = 1000
 )
 
-// checkMerge refuses a login that would leave a cart far beyond its limits. The guest's cart then stays as it is.
+// checkMerge rejects a login merge whose result s is far over the limits. The guest cart is then left unchanged.
 func (by Editor) checkMerge(s *State) error {
 	if len(s.VV) > maxReplicas || len(s.Lines) > mergeOvershoot*by.Limits.maxLifetimeLines(s) || textOf(s) > min(mergeOvershoot*by.Limits.maxText(s), maxMergedText) ||
 		s.Weight().Entries+len(s.Members) > mergeOvershoot*maxCartEntries || len(s.Operations) > mergeOvershoot*maxStepIDs {
@@ -241,14 +254,15 @@ func (by Editor) checkMerge(s *State) error {
 	return nil
 }
 
-// MergedLine tells what a merge did to a line: Had + Came = Now. Came is negative where a guest's late removal arrived.
+// MergedLine describes how a merge changed a line's quantity: Had + Came = Now. Came is negative if a late removal from
+// the guest cart arrived.
 type MergedLine struct {
 	ID             LineID
 	SKU            string
 	Had, Came, Now int64
 }
 
-// ReportMerge returns the lines whose quantity a merge has changed, in the order of the cart.
+// ReportMerge returns the lines whose quantity differs between the states before and after a merge, in display order.
 func ReportMerge(before, after *State) (lines []MergedLine) {
 	for l := range after.Ordered() {
 		if had, now := quantityOf(before, l.Key), after.Quantity(l); had != now {

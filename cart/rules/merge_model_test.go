@@ -18,8 +18,8 @@ import (
 	"cartd/internal/testutil"
 )
 
-// A guest's and a customer's cart, each in two regions, are edited by the real rules. An oracle that knows only who had seen
-// what tells what their one line has to show.
+// The model edits a guest cart and a customer cart, each in two regions, with the production rules. An oracle that
+// knows only which actions each replica has seen predicts the quantity of their single line.
 
 const (
 	ofGuest = iota
@@ -28,27 +28,27 @@ const (
 
 var loginCarts = [2]ID{{'g'}, {'c'}}
 
-// deeds is a set of what was done in a login, by number.
+// actionSet is a bit set of indexes into the oracle.
 type actionSet uint64
 
 func (d actionSet) has(i int) bool { return d>>i&1 != 0 }
 
-// deed is a write or a merge, as the oracle knows it.
+// action is the oracle's record of a write or a merge.
 type action struct {
 	cart    int
 	command Command // nil for a merge
 	key     string
-	units   int64 // of its entry; 0 for none
+	units   int64 // quantity of the action's entry; 0 if it has none
 	assigns bool
 	stamp   crdt.Stamp
 	cancels actionSet
 	delta   *crdt.Delta
-	carries actionSet // who joins delta has seen these
+	carries actionSet // the actions that a replica has seen once it joins delta
 }
 
 type oracle []action
 
-// counting returns the deeds whose entries count for who has seen some.
+// counting returns the actions whose entries count on a replica that has seen the given actions.
 func (o oracle) counting(seen actionSet) (counting actionSet) {
 	var dead actionSet
 	for i, d := range o {
@@ -86,7 +86,7 @@ func (o oracle) sum(seen actionSet) (sum int64) {
 	return sum + last[ofGuest].units + last[ofCustomer].units
 }
 
-// effect returns what a command comes to for who has seen some deeds.
+// effect returns the action that command c produces on a replica that has seen the given actions.
 func (o oracle) effect(seen actionSet, c Command, keyed bool) (d action) {
 	sum := o.sum(seen)
 	switch c := c.(type) {
@@ -105,7 +105,8 @@ func (o oracle) effect(seen actionSet, c Command, keyed bool) (d action) {
 	return d
 }
 
-// debts returns what a merge cancels: a line below zero swallows nothing of the other cart.
+// debts returns the actions that a merge cancels, so that a line below zero does not subtract from the other cart's
+// units.
 func (o oracle) debts(guest, customer actionSet) actionSet {
 	if o.sum(guest) < 0 {
 		return guest
@@ -126,10 +127,10 @@ func (o oracle) debts(guest, customer actionSet) actionSet {
 
 type mergeRule func(by Editor, hers *State, guestID ID, guest *State) (Outcome, error)
 
-// login is a value: each step returns another one.
+// login is an immutable state of the model. Each step returns a new one.
 type login struct {
 	rule   mergeRule
-	states [2][2]*State // by cart and region
+	states [2][2]*State // indexed by cart, then region
 	seen   [2][2]actionSet
 	oracle oracle
 	trace  string
@@ -197,7 +198,7 @@ func (l login) sync(cart, to int) login {
 	return l.deliver(cart, to, &crdt.Delta{State: *l.states[cart][1-to]}, l.seen[cart][1-to])
 }
 
-// step does anything, as draw has it, which returns a number below another.
+// step performs a random action. draw(n) must return a number in [0, n).
 func (l login) step(draw func(int) int) login {
 	cart, region := draw(2), draw(2)
 	switch kind := draw(9); {
@@ -214,14 +215,15 @@ func (l login) step(draw func(int) int) login {
 		d := l.oracle[draw(len(l.oracle))]
 		return l.deliver(d.cart, region, d.delta, d.carries)
 	}
-	// A retry goes to the same cart, or after the login to hers.
+	// A retry goes to the same cart or, after the login, to the customer cart.
 	if d := l.oracle[draw(len(l.oracle))]; d.key != "" && (d.cart == cart || len(Guests(l.states[cart][region], time.Time{})) > 0) {
 		return l.write(cart, region, d.command, d.key)
 	}
 	return l
 }
 
-// flaw tells what is wrong now, or when everything has been delivered and merged.
+// mismatch describes a disagreement with the oracle or between replicas, either now or after everything has been
+// delivered and merged. It returns "" if there is none.
 func (l login) mismatch() string {
 	for _, l := range []login{l, l.sync(ofGuest, 0).sync(ofGuest, 1).merge(0).merge(1).sync(ofCustomer, 0).sync(ofCustomer, 1)} {
 		for cart, both := range l.states {
@@ -262,13 +264,13 @@ func TestMergeHistories(t *testing.T) {
 	})
 }
 
-// copying returns the rule that adds to her cart what steps makes of the guest's line, each key once.
+// copying returns a deliberately wrong merge rule that copies the guest's line into the customer cart with keyed steps.
 func copying(steps func(guest *State, l *crdt.Line) []Step) mergeRule {
 	return func(by Editor, customer *State, _ ID, guest *State) (Outcome, error) {
 		if quantityOf(guest, "A") == 0 {
 			return Outcome{}, nil
 		}
-		made, _ := by.Apply(context.Background(), customer, Request{Steps: steps(guest, guest.Line("A"))}) // a key with another quantity is refused
+		made, _ := by.Apply(context.Background(), customer, Request{Steps: steps(guest, guest.Line("A"))}) // ignore the error for a key that is reused with another quantity
 		return made, nil
 	}
 }
@@ -307,7 +309,7 @@ func TestMergeHistoriesFindWrongRules(t *testing.T) {
 
 var mergeWrites = flag.Int("merge-writes", 2, "how many writes TestMergeInEveryOrder tries")
 
-// Some writes to either cart, two merges and any deliveries, in either region.
+// The test explores every interleaving of a few writes to either cart, two merges and any deliveries, in both regions.
 func TestMergeInEveryOrder(t *testing.T) {
 	testutil.SkipUnlessLong(t)
 	visited := map[[sha256.Size]byte]bool{}

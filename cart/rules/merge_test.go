@@ -9,7 +9,8 @@ import (
 	"cartd/crdt"
 )
 
-// beforeLogin returns the empty carts of a guest and a customer, in a shop whose clock goes on with each look at it.
+// beforeLogin returns an empty guest cart and an empty customer cart. Their clock advances by a millisecond on each
+// read.
 func beforeLogin(t *testing.T) (guest, customer *client, now *clock) {
 	now = newClock()
 	s := shop{Now: func() time.Time { now.advance(time.Millisecond); return now.now }}
@@ -52,7 +53,7 @@ func TestMergeOfDetails(t *testing.T) {
 	titled.Title = new("old")
 	for name, test := range map[string]struct {
 		shop func(first, second *client)
-		want string // price, title, whether it is a back end's
+		want string // price, title, and whether the price is a back-end price
 	}{
 		"in both carts, the later wins":          {func(a, b *client) { a.do(titled); b.do(at(5)) }, "5 old false"},
 		"removed later in one cart":              {func(a, b *client) { a.do(at(5)); b.do(titled, remove("A")) }, "5  false"},
@@ -207,11 +208,12 @@ func TestKeysAcrossTheLogin(t *testing.T) {
 	customer.want("A=1 B=3 C=1")
 
 	now.advance(RetryWindow + time.Hour)
-	customer.do(Touch{}) // forgets
+	customer.do(Touch{}) // drops the expired records
 	customer.want("A=1 B=3 C=1")
 }
 
-// This is a limit that the manual states: an id is a hash of cart and key, so a merge cannot tell that two are of one key.
+// This is a documented limitation. An operation id is a hash of cart and key, so a merge cannot detect that two
+// operations had the same key.
 func TestARetryBeforeTheMergeCountsAgain(t *testing.T) {
 	guest, customer, _ := beforeLogin(t)
 	guest.keyed("k", addN("A", 1))
@@ -274,7 +276,8 @@ func TestDormantCart(t *testing.T) {
 	}
 }
 
-// A cart that is made where its id is unknown meets another: from an old backup, or from a region where it has lived on.
+// A customer cart is created on a node that does not know its id, and is then joined with an earlier cart of that id,
+// from an old backup or from a region in which it still exists.
 func TestTwoCartsOfOneID(t *testing.T) {
 	for pause, want := range map[time.Duration]string{CustomerTimeToLive + TimeToPurge: "C=1 D=1", CustomerTimeToLive - time.Hour: "A=1 B=1 C=1 D=1"} {
 		guest, old, now := beforeLogin(t)
@@ -305,7 +308,8 @@ func TestCustomerCartID(t *testing.T) {
 	}
 }
 
-// An add to the guest's cart and its retry on hers are one unit, also in regions that have not heard of each other.
+// An add to the guest cart and its retry on the customer cart are sold as one unit, even in regions that are
+// partitioned from each other.
 func TestARetryAcrossTheLoginIsSoldOnce(t *testing.T) {
 	guest, customer, _ := beforeLogin(t)
 	customer.merge(guest)

@@ -10,7 +10,7 @@ type Money struct {
 	Currency string // ISO 4217
 }
 
-// currencies are the active codes of ISO 4217 that name a currency of a country or a union.
+// currencies lists the active ISO 4217 codes of national and monetary union currencies.
 const currencies = `
 	AED AFN ALL AMD AOA ARS AUD AWG AZN BAM BBD BDT BHD BIF BMD BND BOB BRL BSD BTN BWP BYN BZD
 	CAD CDF CHF CLP CNY COP CRC CUP CVE CZK DJF DKK DOP DZD EGP ERN ETB EUR FJD FKP GBP GEL GHS
@@ -28,12 +28,12 @@ var isCurrency = func() map[string]bool {
 	return known
 }()
 
-// Currencies returns those that carts can be in, sorted.
+// Currencies returns the supported currency codes, sorted.
 func Currencies() []string { return strings.Fields(currencies) }
 
 const unknownCurrency = "%q is not a supported ISO 4217 currency code"
 
-// CheckCurrency refuses a currency that no cart can be in.
+// CheckCurrency returns an [Invalid] error if code is not a supported currency.
 func CheckCurrency(code string) error {
 	if !isCurrency[code] {
 		return invalid("/currency", unknownCurrency, code)
@@ -41,7 +41,8 @@ func CheckCurrency(code string) error {
 	return nil
 }
 
-// Decimals returns how many digits the minor unit of a currency has by ISO 4217, and whether carts can be in it.
+// Decimals returns the number of decimal places of a currency according to ISO 4217, and whether the currency is
+// supported.
 func Decimals(currency string) (digits int, ok bool) {
 	switch currency {
 	case "BIF", "CLP", "DJF", "GNF", "ISK", "JPY", "KMF", "KRW", "PYG", "RWF", "UGX", "VND", "VUV", "XAF", "XOF", "XPF":

@@ -7,20 +7,20 @@ import (
 	"cartd/crdt"
 )
 
-// Offer is a copy of what a client was shown of a cart, to be paid.
+// Offer is a frozen copy of a cart as a client saw it, for payment.
 type Offer struct {
 	Currency      string
 	Lines         []OfferLine
 	Codes         []string // sorted
 	TotalQuantity int64
-	Subtotal      int64 // of the lines that have a price, in minor units
+	Subtotal      int64 // total of the priced lines, in minor units
 
-	// These are as they were when the offer was made, seen or not.
+	// These fields have their values from when the offer was made, whether or not the client had seen them.
 	Note, Email *string
 	Metadata    []Pair // sorted by name
 }
 
-// OfferLine is a line of an offer. Its fields are those of a [LineView], with nil for what the line does not have.
+// OfferLine is a line of an offer. Its fields correspond to those of a [LineView], with nil for absent values.
 type OfferLine struct {
 	ID                  LineID
 	SKU                 string
@@ -31,7 +31,8 @@ type OfferLine struct {
 	Metadata            []Pair
 }
 
-// CheckoutConflict refuses an offer or a sale of what was removed, sold, or costs something else by now.
+// CheckoutConflict is the reason for rejecting an offer or a sale whose items have since been removed, sold or
+// repriced.
 const CheckoutConflict Reason = "checkout-conflict"
 
 var (
@@ -39,10 +40,10 @@ var (
 	errNothingShown = &Error{Reason: Invalid, Detail: "the cart was empty at this Cart-Context, so there is nothing to check out"}
 )
 
-// MaxOrderID is how many bytes the id of an order may have.
+// MaxOrderID is the maximum length of an order id, in bytes.
 const MaxOrderID = 255
 
-// CheckOrderID refuses what cannot be the id of the order that an offer becomes.
+// CheckOrderID returns an [Invalid] error if id is not a valid order id.
 func CheckOrderID(id string) error {
 	if flaw := identifier.violation(id, MaxOrderID); flaw != "" {
 		return invalid("/order_id", "the order id %s", flaw)
@@ -50,8 +51,8 @@ func CheckOrderID(id string) error {
 	return nil
 }
 
-// OfferOf returns what a context showed of a cart that has seen it, and what selling that takes out of the cart. Whatever came
-// later is left out. trusted is as in an [Editor].
+// OfferOf returns the cart as it was shown under context c, and the claim that selling it removes from the cart. Later
+// changes are left out. s must contain all events of c. trusted has the same meaning as in [Editor].
 func OfferOf(s *State, c *Context, trusted bool) (Offer, Claim, error) {
 	if c.shown == (&View{state: s}).shown() {
 		return Offer{}, Claim{}, errNothingShown
@@ -65,8 +66,9 @@ func OfferOf(s *State, c *Context, trusted bool) (Offer, Claim, error) {
 	return v.offer(), claimOf(seen), nil
 }
 
-// under returns s with only those entries and codes that are among some events. Of live aliases the smallest among these
-// counts, while a spent one counts from anywhere.
+// restrictTo returns s with only the entries and discount codes that are among events. If an operation has several live
+// aliases (retries on different replicas), the smallest one among events counts. A spent alias takes effect even if it
+// is not among events.
 func restrictTo(s *State, events crdt.VV) *State {
 	if events.Descends(s.VV) {
 		return s
@@ -79,15 +81,15 @@ func restrictTo(s *State, events crdt.VV) *State {
 	}
 	seen.Members = without(s.Members, func(m crdt.Member) bool { return !events.Has(m.Dot) })
 	seen.Operations = without(s.Operations, func(o crdt.Operation) bool { return !o.Spent && !events.Has(o.Dot) })
-	return applyDelta(new(State), &crdt.Delta{State: seen}) // which works out the order of lines, and what counts
+	return applyDelta(new(State), &crdt.Delta{State: seen}) // applying recomputes the line order and which entries count
 }
 
 func without[S ~[]E, E any](all S, drop func(E) bool) S {
 	return slices.DeleteFunc(slices.Clone(all), drop)
 }
 
-// exceedsOwnPrice reports whether v has more units at a back end's own price than the cart has. Anybody can make up a context
-// that leaves out a decrement.
+// exceedsOwnPrice reports whether v has more units at a back-end price than the cart s has. The check is needed because
+// any client can forge a context that omits a decrement.
 func exceedsOwnPrice(v *View, s *State) bool {
 	return slices.ContainsFunc(v.Lines, func(l LineView) bool {
 		return pricedByBackEnd(l.line.Registers) && l.Quantity > quantityOf(s, l.line.Key)

@@ -6,18 +6,19 @@ import (
 	"cartd/crdt"
 )
 
-// The checksum in a guest's context depends on the order of the lines. An add that she has not seen moves a line up if it was made
-// before hers, and the cart does not keep where the line was. So the order that she saw has to be found again.
+// The checksum in a guest's context depends on the order of the lines. An add that the guest has not seen moves its
+// line up if it was made before the guest's own add, and the cart does not record the line's former position. Verifying
+// the checksum therefore requires a search for the order that the guest saw.
 
-// maxReordering bounds how many lines are hashed in search of it.
+// maxReordering bounds the total number of lines hashed during that search.
 const maxReordering = 200_000
 
-// shows reports whether the checksum of a context is that of v, the part of s that it has seen.
+// shows reports whether the context's checksum matches v, which is the view of s restricted to the context's events.
 func (c *Context) shows(v *View, s *State) bool {
 	if same := c.shown == v.shown(); same || KindOf(s) == CustomerCart {
 		return same
 	}
-	var moved []int // the lines that may have, the last first: putting one back leaves the next where it is
+	var moved []int // indexes of lines that may have moved, descending, so that moving one back does not shift the next
 	for i, l := range slices.Backward(v.Lines) {
 		if len(l.line.Counter) < len(s.Line(l.line.Key).Counter) {
 			moved = append(moved, i)
@@ -31,7 +32,7 @@ func (c *Context) shows(v *View, s *State) bool {
 	return found
 }
 
-// likelyOrder returns v with each moved line behind those that are known to have been added before it.
+// likelyOrder returns a copy of v in which each moved line follows the lines known to have been added before it.
 func likelyOrder(v *View, moved []int) *View {
 	times, first := eventTimesOf(v.state), make(map[*crdt.Line]crdt.Dot)
 	for _, l := range v.Lines {
@@ -52,14 +53,14 @@ func likelyOrder(v *View, moved []int) *View {
 	return &View{Lines: lines, state: v.state}
 }
 
-// reordering tries one order after the other.
+// reordering is a brute-force search for a line order with the checksum want.
 type reordering struct {
 	tried View
 	want  uint64
-	left  int // of maxReordering
+	left  int // remaining budget, out of maxReordering
 }
 
-// putBack reports whether the checksum is right with n of the moved lines at later places.
+// putBack reports whether moving n of the moved lines to later positions can produce the wanted checksum.
 func (r *reordering) putBack(moved []int, n int) bool {
 	lines := r.tried.Lines
 	if n == 0 {
@@ -80,7 +81,7 @@ func (r *reordering) putBack(moved []int, n int) bool {
 	return false
 }
 
-// move puts a line at another place, within the same slice.
+// move moves lines[from] to index to, shifting the lines in between.
 func move(lines []LineView, from, to int) {
 	l := lines[from]
 	if from < to {

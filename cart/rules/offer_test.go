@@ -15,7 +15,7 @@ func addAt(sku string, n, price int64) Add {
 	return Add{Line: bySKU(sku), Quantity: n, Details: Details{UnitPrice: &Money{price, "EUR"}}}
 }
 
-// offered returns the claim of an offer that has to be of so many units.
+// offered returns the claim of the offer under context seen, which must have the given number of units.
 func (c *client) offered(seen *Context, units int64) Claim {
 	c.t.Helper()
 	offer, claim, err := OfferOf(c.state, seen, false)
@@ -25,7 +25,7 @@ func (c *client) offered(seen *Context, units int64) Claim {
 	return claim
 }
 
-// sell clears the cart of a sale, as another replica would learn of it.
+// sell clears a sale from the cart after a round trip through the codec, and checks that clearing again does nothing.
 func (c *client) sell(claim Claim) {
 	c.t.Helper()
 	d, err := crdt.DecodeDelta(crdt.AppendDelta(nil, c.editor().ClearSale(c.state, claim)))
@@ -40,8 +40,8 @@ func (c *client) sell(claim Claim) {
 func TestOfferAndLaterCommands(t *testing.T) {
 	for name, x := range map[string]struct {
 		later    Command
-		conflict bool   // if it comes before the opening
-		left     string // by the sale, if it comes after
+		conflict bool   // the command causes a conflict if it precedes the opening
+		left     string // lines left after the sale if the command follows the opening
 	}{
 		"another line":  {addN("C", 1), false, "C=1"},
 		"more":          {addAt("A", 2, 100), false, "A=2"},
@@ -177,7 +177,7 @@ func TestSaleOfARetry(t *testing.T) {
 	there.keyed("k", addN("A", 1))
 	both := clientOf(t, here.shop, crdt.Join(here.state, there.state))
 	claim := here.offered(here.contextOf(here.state), 1)
-	for _, saw := range []*client{here, there, both} { // whichever alias counts
+	for _, saw := range []*client{here, there, both} { // the sale keys are the same whichever alias counts
 		if keys := both.offered(both.contextOf(saw.state), 1).Keys; !slices.Equal(keys, claim.Keys) {
 			t.Errorf("got keys %x, want %x", keys, claim.Keys)
 		}
@@ -190,7 +190,7 @@ func TestSaleOfARetry(t *testing.T) {
 
 	clock.advance(RetryWindow + time.Hour)
 	here.state = crdt.Join(here.do(Touch{}).State, there.state)
-	here.want("A=1") // the record is forgotten, and the key is not
+	here.want("A=1") // the operation record has expired, but the sale key still matches
 	here.sell(claim)
 	here.want("")
 }

@@ -7,11 +7,11 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// operationPrefix is how much of an operation id is made of the key that the client gave; the rest
-// tells which command it was for. Two commands under one key differ after the prefix only.
+// operationPrefix is the number of leading bytes of an operation id that are derived from the idempotency key. The
+// remaining bytes are a fingerprint of the command, so ids of different commands under one key share only the prefix.
 const operationPrefix = 12
 
-// operationID returns the id of the command number index under a key of the client's, in the cart.
+// operationID returns the id of the command at position index under a client's idempotency key in a cart.
 func operationID(cart ID, key string, index int, fingerprint uint32) (id OperationID) {
 	b := make([]byte, 0, 64)
 	b = append(b, cart[:]...)
@@ -23,7 +23,7 @@ func operationID(cart ID, key string, index int, fingerprint uint32) (id Operati
 	return id
 }
 
-// fingerprint tells commands apart that came under one key.
+// fingerprint hashes the steps, to distinguish different commands sent under the same key.
 func fingerprint(steps ...Step) uint32 {
 	b := make([]byte, 0, 128)
 	for _, s := range steps {
@@ -32,9 +32,9 @@ func fingerprint(steps ...Step) uint32 {
 	return uint32(xxhash.Sum64(b))
 }
 
-// operationIDs returns the id of each step: from its own key, else from the request's, else none. The
-// request's key is recorded with the first step; where that has a key of its own, mark is the id of an
-// event that does nothing else.
+// operationIDs returns the operation id of each step. It is derived from the step's own key or else from the request's
+// key, and is zero if there is neither. The request's key is normally recorded with the first step. If that step has
+// its own key, mark is the id for an extra event that only records the request's key.
 func (r *Request) operationIDs() (mark OperationID, ids []OperationID) {
 	ids = make([]OperationID, len(r.Steps))
 	var whole uint32

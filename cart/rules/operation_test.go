@@ -17,12 +17,12 @@ func TestOperationIDs(t *testing.T) {
 		}
 		seen[id] = name
 	}
-	// One key is one prefix, whatever the body: that tells a key used again from one that is new.
+	// The prefix depends on the key but not on the body, which distinguishes a reused key from a new one.
 	a, b := operationID(cart, "k", 0, 1), operationID(cart, "k", 0, 2)
 	if [operationPrefix]byte(a[:]) != [operationPrefix]byte(b[:]) {
 		t.Error("the ids of one key have different prefixes")
 	}
-	// The keys of steps and requests are apart.
+	// Step keys and request keys have separate namespaces.
 	_, steps := (&Request{Cart: cart, Steps: []Step{{Command: Clear{}, Key: "k"}}}).operationIDs()
 	_, request := (&Request{Cart: cart, Key: "k", Steps: []Step{{Command: Clear{}}}}).operationIDs()
 	if steps[0] == request[0] || [operationPrefix]byte(steps[0][:]) == [operationPrefix]byte(request[0][:]) {

@@ -6,7 +6,8 @@ import (
 	"cartd/crdt"
 )
 
-// offer returns what the catalogue says now of the product of a line, or nil.
+// catalogDetails returns the current catalog price, title and image for the line with the given key, or nil if there
+// are none.
 func (e *edit) catalogDetails(key string) *Details {
 	if e.Catalogue == nil {
 		return nil
@@ -16,15 +17,16 @@ func (e *edit) catalogDetails(key string) *Details {
 	return offer
 }
 
-// stock has an event that puts units on a line describe it: by what the caller said, else by the catalogue. A line that is
-// there keeps its price while only its quantity changes, and takes the present offer where the product is added again.
+// writeLineDetails adds a line's price, title and image to d, an event that puts units on the line. The caller's
+// explicit values override the catalog's. A priced line that is present keeps its price if only its quantity changes,
+// and takes the current catalog price if the product is added again (added is true).
 func (e *edit) writeLineDetails(d *crdt.Delta, key string, explicit Details, present, added bool) error {
 	var has crdt.Registers
 	if l := e.state.Line(key); l != nil {
 		has = l.Registers
 	}
 	if !present {
-		// Its removal left them, for units that were added meanwhile.
+		// Delete the old registers. The removal kept them for concurrently added units.
 		for _, r := range has {
 			e.event.RetractLine(d, key, r)
 		}
@@ -38,7 +40,7 @@ func (e *edit) writeLineDetails(d *crdt.Delta, key string, explicit Details, pre
 	if offer == nil {
 		return explicit.write(e, d, key)
 	}
-	// What the line says already is not written again: most adds are to lines that are there.
+	// Skip unchanged values, because most adds are to existing lines.
 	if !priced || amount != offer.UnitPrice.Amount || pricedByBackEnd(has) {
 		e.writePrice(d, key, offer.UnitPrice.Amount)
 	}
@@ -52,7 +54,8 @@ func (e *edit) writeLineDetails(d *crdt.Delta, key string, explicit Details, pre
 	return explicit.write(e, d, key)
 }
 
-// ownPrice reports whether a price that the caller says is a back end's own, and not the one that everybody gets.
+// ownPrice reports whether an explicit price is a back-end price: one that a trusted caller set and that is not the
+// catalog price.
 func (e *edit) ownPrice(key string, price Money) bool {
 	if !e.Trusted {
 		return false
@@ -61,15 +64,17 @@ func (e *edit) ownPrice(key string, price Money) bool {
 	return offer == nil || *offer.UnitPrice != price
 }
 
-// pricedByBackEnd reports whether a line has a back end's own price. The note counts for the price of the same event alone, so
-// the two agree after any merge, also with nodes that do not know of it.
+// pricedByBackEnd reports whether a line has a back-end price. The flag register applies only to a price written by the
+// same event, so the two stay consistent after any merge, even with nodes that do not know the flag.
 func pricedByBackEnd(line crdt.Registers) bool {
 	note, price := line.Find(registerOwnPrice), line.Find(registerPrice)
 	return note != nil && price != nil && !note.Deleted && note.Stamp == price.Stamp
 }
 
-// observeUncovered has the event observe all of each line at a back end's price that a shopper's removal d would make grow, and
-// reports whether there is one. Under a context, d may cancel just what holds a quantity down: the later of two sets, or a decrement.
+// observeUncovered prevents a shopper's removal d from increasing the quantity of a line with a back-end price. Under a
+// context, d may cancel only an entry that keeps the quantity low: the later of two sets, or a decrement. For each such
+// line, it makes the current event observe all of the line's entries. It reports whether it found one, in which case
+// the caller must recompute d.
 func (e *edit) observeUncovered(c Command, d *crdt.Delta) (found bool) {
 	_, decrements := c.(Decrement)
 	if e.Trusted || e.LegacyPricing || !e.event.Narrowed || len(d.Cancelled) == 0 || !decrements && !removes(c) {
@@ -84,7 +89,7 @@ func (e *edit) observeUncovered(c Command, d *crdt.Delta) (found bool) {
 			left = applyDelta(e.state, d)
 		}
 		if quantityOf(left, l.Key) > e.state.Quantity(l) {
-			e.event.Also = slices.Clone(e.event.Also) // the next steps share it
+			e.event.Also = slices.Clone(e.event.Also) // later steps share the slice
 			for _, entry := range l.Counter {
 				e.event.Also = e.event.Also.With(entry.Dot)
 			}
@@ -94,8 +99,9 @@ func (e *edit) observeUncovered(c Command, d *crdt.Delta) (found bool) {
 	return found
 }
 
-// checkSold refuses a shopper the step from before to the present state if it got her more of what is not for sale to her. It
-// goes by the result: under an old context a set adds to what it has not seen.
+// checkForSale returns an error if the change from before to e.state gave a shopper more units of a product that is not
+// in the catalog, or of a line with a back-end price. It compares the resulting quantities, because under a stale
+// context a set adds to the units that it has not seen.
 func (e *edit) checkForSale(before *State, line LineRef, key string) error {
 	if e.Trusted {
 		return nil

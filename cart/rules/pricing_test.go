@@ -35,11 +35,11 @@ func TestRemovalWithConcurrentWrites(t *testing.T) {
 	s := first.apply(first.create(Token{}), Add{bySKU("A"), 1, engraved})
 	removed := first.apply(s, remove("A"))
 
-	// This fails where a removal deletes registers.
+	// This would fail if a removal deleted the line's registers.
 	if got, want := detailsOf(t, crdt.Join(removed, other.apply(s, addN("A", 1)))), detailsOf(t, s); got != want {
 		t.Errorf("concurrently added unit: got %s, want %s", got, want)
 	}
-	// And this where the add deletes them at its own time.
+	// This would fail if the add dated its deletions with its own timestamp.
 	described := other.apply(s, Describe{bySKU("A"), Details{Metadata: entry("for", "Bo")}})
 	const want = `price 0 false, title "" false, image "" false, for="Bo"`
 	if got := detailsOf(t, crdt.Join(late.apply(removed, addN("A", 1)), described)); got != want {
@@ -47,7 +47,7 @@ func TestRemovalWithConcurrentWrites(t *testing.T) {
 	}
 }
 
-// changes returns all ways to change the quantity of the line of A from 5 to n, but for adding the product again.
+// changes returns all commands that change the quantity of line A from 5 to n, except for adding the product again.
 func changes(n int64) []Command {
 	inPath := LineRef{ID: lineIDOf("A"), Required: true}
 	all := []Command{setN("A", n), Set{Line: byID("A"), Quantity: n}, Set{Line: inPath, Quantity: n}}
@@ -65,8 +65,8 @@ func TestQuantityChangesAtTheOldPrice(t *testing.T) {
 	dearer := catalogOf(t, map[string][]Details{"A": {{UnitPrice: &Money{120, "EUR"}}}})
 	for name, tc := range map[string]struct {
 		before, now *Catalogue
-		price       int64  // that the back end says
-		again       string // after a shopper adds one; empty: she gets no more
+		price       int64  // the price that the back end sets
+		again       string // expected cart after a shopper adds one; empty if that is rejected
 	}{
 		"more expensive":           {was, dearer, 100, "A=6 120 ;"},
 		"withdrawn":                {was, new(Catalogue), 100, ""},
@@ -113,7 +113,7 @@ func TestNoSecondGift(t *testing.T) {
 	}
 }
 
-// Of two sets at two replicas the later one counts, and the other again once that alone is removed.
+// Of two concurrent sets, the later one counts. Removing only that one would make the earlier set count again.
 func TestRemovalUncoversNoGifts(t *testing.T) {
 	for _, removal := range []Command{remove("A"), setN("A", 0), decrement("A", 1), Clear{}} {
 		now := newClock()

@@ -14,7 +14,7 @@ import (
 	"cartd/crdt"
 )
 
-// remembering returns s with n more records of operations that nothing is left of, a millisecond apart from a time on.
+// withRecords returns s with n more spent operation records, dated a millisecond apart starting at from.
 func withRecords(t *testing.T, s *State, replica crdt.ReplicaID, n int, from time.Time, kind recordKind) *State {
 	t.Helper()
 	d := &crdt.Delta{State: State{VV: crdt.VV{{Replica: replica, Seq: uint64(n)}}, Lifetime: s.Lifetime}}
@@ -32,7 +32,7 @@ func withRecords(t *testing.T, s *State, replica crdt.ReplicaID, n int, from tim
 	return s
 }
 
-// keep returns a cart that remembers operations.
+// clientWithRecords returns a client for a cart to which change has added operation records.
 func clientWithRecords(t *testing.T, now *clock, change func(*State) *State) *client {
 	t.Helper()
 	c := create(t, shop{Now: now.Now}, addN("A", 1))
@@ -40,8 +40,8 @@ func clientWithRecords(t *testing.T, now *clock, change func(*State) *State) *cl
 	return c
 }
 
-// Keys that nodes draw and those of clients have room of their own. Of the former the oldest make room after an hour, and all
-// are forgotten after 48.
+// Generated keys and client keys have separate quotas. If their quota is full, the oldest generated keys are dropped
+// after an hour. All keys are dropped after 48 hours.
 func TestGeneratedKeysHaveSeparateQuota(t *testing.T) {
 	now := newClock()
 	c := clientWithRecords(t, now, func(s *State) *State {
@@ -84,7 +84,7 @@ func TestGeneratedKeysHaveSeparateQuota(t *testing.T) {
 	}
 }
 
-// What a step has a key of its own for is the client's, though a node drew one for the request.
+// A step's own key counts as a client key, even if the request's key was generated.
 func TestStepKeysDoNotCountAsGenerated(t *testing.T) {
 	c := create(t, shop{})
 	c.request(Request{Key: DrawKey(), Steps: []Step{{Command: setN("A", 1), Key: "mine"}, {Command: setN("A", 2)}}})
@@ -94,13 +94,13 @@ func TestStepKeysDoNotCountAsGenerated(t *testing.T) {
 			n++
 		}
 	}
-	if n != 2 || len(c.read().Operations) != 3 { // that of the request, and of the second step
+	if n != 2 || len(c.read().Operations) != 3 { // the records of the request and of the second step are generated
 		t.Errorf("%+v", c.read().Operations)
 	}
 }
 
-// However far the events of a cart are ahead, since a clock was, an operation is forgotten when its time is over: not before,
-// and not that much later.
+// Even if a clock jump has put a cart's events far into the future, an operation record is kept for the full retry
+// window, and is dropped without waiting out the whole jump.
 func TestRecordsExpireByCurrentTime(t *testing.T) {
 	for _, leap := range []time.Duration{0, time.Hour, 72 * time.Hour, 365 * 24 * time.Hour} {
 		t.Run(leap.String(), func(t *testing.T) {
@@ -109,7 +109,7 @@ func TestRecordsExpireByCurrentTime(t *testing.T) {
 			before := c.state
 			c.keyed("k", addN("A", 1))
 			c.do(remove("A"))
-			// Another node, whose clock has leapt and which knows nothing of that, writes as well.
+			// Another node, whose clock has jumped ahead, writes concurrently.
 			other := author{t, 7, now.Now().Add(leap)}
 			c.state = crdt.Join(c.state, other.apply(before, addN("B", 1)))
 			c.do(addN("B", 1))
@@ -129,7 +129,7 @@ func TestRecordsExpireByCurrentTime(t *testing.T) {
 	}
 }
 
-// Records of a time to come, as released nodes make them after a clock has leapt, do not keep a cart from taking keys.
+// Released nodes create records dated in the future after a clock jump. Such records must not block new keys.
 func TestFutureRecordsAreDroppedWhenFull(t *testing.T) {
 	now := newClock()
 	c := clientWithRecords(t, now, func(s *State) *State {
@@ -172,7 +172,7 @@ func TestReplayUnderANewKeyChangesNothing(t *testing.T) {
 	}
 }
 
-// With many records, of which some have aliases and some are due, a batch does what its steps do one by one.
+// With many records, some aliased and some expired, a batch has the same result as its steps applied one by one.
 func TestRecordsSetAsideChangeNothing(t *testing.T) {
 	now := newClock().Now()
 	run := func(s *State, replica crdt.ReplicaID, steps ...Step) (*State, []StepResult, error) {
@@ -203,7 +203,7 @@ func TestRecordsSetAsideChangeNothing(t *testing.T) {
 	})
 }
 
-// The key of a request is recorded even where its steps have keys of their own.
+// The key of a request is recorded even if its steps have their own keys.
 func TestRequestKeyBesideStepKeys(t *testing.T) {
 	c := create(t, shop{})
 	own := func(sku, key string) Step { return Step{Command: addN(sku, 1), Key: key} }
@@ -226,15 +226,15 @@ func TestRequestKeyBesideStepKeys(t *testing.T) {
 	}
 	c.want("A=1 B=1")
 
-	// And the other way round.
+	// Conversely, a key first used without step keys cannot be reused with them.
 	c.keyed("L", addN("D", 1))
 	_, err := c.try(Request{Key: "L", Steps: []Step{own("E", "e")}})
 	wantReason(t, err, OperationReused)
 	c.want("A=1 B=1 D=1")
 }
 
-// Beside a node of the first release, a cart remembers so many keys and ids together; commands without one go on,
-// and once it may forget, so do those with one.
+// While a node of the first release is present, keys and step ids share one quota. When it is full, commands without a
+// key still work, and commands with a key work again once records have expired.
 func TestRecordLimit(t *testing.T) {
 	for _, unkeyedFirst := range []bool{false, true} {
 		clock := newClock()
@@ -264,7 +264,7 @@ func TestRecordLimit(t *testing.T) {
 	}
 }
 
-// A code that was put under one key in two places, and removed by who saw one of them, is gone.
+// If two replicas add a code under the same key, a removal that has seen either of them removes the code.
 func TestCodeUnderOneKey(t *testing.T) {
 	now := time.Now()
 	here, there, third := author{t, 1, now}, author{t, 2, now}, author{t, 3, now}

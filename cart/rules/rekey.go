@@ -2,10 +2,12 @@ package rules
 
 import "cartd/crdt"
 
-// A customer's cart that another key made goes into her present one as a guest's does, and stays behind as a merged cart. So its
-// checkouts and idempotency keys stay hers, an old backup cannot bring it back, and it is erased with her.
+// After the customer key changes, a cart whose id came from the old key is merged into the customer's current cart like
+// a guest cart, and remains as a merged cart. Its checkouts and idempotency keys thus stay with the customer, an old
+// backup cannot resurrect it, and it is erased with the customer.
 
-// Inherit returns a customer's cart with what she has in that of another key. s is empty where she has none yet.
+// Inherit returns the customer cart s merged with former, the same customer's cart under another [CustomerKey]. s is an
+// empty state if the customer has no cart under the current key.
 func (by Editor) Inherit(id ID, s *State, formerID ID, former *State) *State {
 	s = by.Swept(s)
 	event := crdt.Event{Replica: by.Replica, At: max(s.Lifetime.Updated, former.Lifetime.Updated) + 1}
@@ -20,7 +22,7 @@ func (by Editor) Inherit(id ID, s *State, formerID ID, former *State) *State {
 	for _, last := range former.VV {
 		switch origin := former.Origin(last.Replica); origin {
 		case "":
-		case string(id[:]): // it was moved away and comes back: an origin still, but not its own guest
+		case string(id[:]): // these events return to their original cart, which must not become its own guest
 			event.Adopt(d, last.Replica, "former "+origin)
 		default:
 			event.Adopt(d, last.Replica, origin)
@@ -29,7 +31,7 @@ func (by Editor) Inherit(id ID, s *State, formerID ID, former *State) *State {
 	return by.join(applyDelta(s, d), formerID, former, event.At+1).State
 }
 
-// Redirect returns a customer's or a merged cart as one that went into another.
+// Redirect returns s, a customer cart or a merged cart, marked as merged into the cart with id into.
 func (by Editor) Redirect(s *State, into ID) *State {
 	event := crdt.Event{Replica: by.Replica, At: s.Lifetime.Updated + 1}
 	d := event.Touch(s)
@@ -40,12 +42,12 @@ func (by Editor) Redirect(s *State, into ID) *State {
 	return applyDelta(s, d)
 }
 
-// Moved reports whether a merged cart was a customer's.
+// Moved reports whether s is a merged cart that used to be a customer cart.
 func Moved(s *State) bool {
 	return KindOf(s) == MergedCart && s.Registers.Find(registerCustomer) != nil
 }
 
-// Swept returns a customer's cart without what has expired or lapsed.
+// Swept returns the customer cart s after an event has removed its expired or lapsed content, if it has any.
 func (by Editor) Swept(s *State) *State {
 	if by.Now.Dormant(s) {
 		return applyDelta(s, by.Sweep(s))

@@ -1,6 +1,6 @@
 package rules
 
-// RemovedLines returns what a cart remembers of the lines that were in it.
+// RemovedLines returns the lines that are no longer in the cart, with the details that the cart still stores for them.
 func RemovedLines(s *State) (removed []LineView) {
 	for l := range s.Ordered() {
 		if s.Quantity(l) == 0 {

@@ -109,7 +109,7 @@ func TestRepriceStaysWithinTheTextLimit(t *testing.T) {
 	now := catalogOf(t, products)
 	c.shop.Catalogue = func() *Catalogue { return now }
 	c.reprice()
-	const names = 600 * 3 // of the registers, and the prices
+	const names = 600 * 3 // bytes per line for the register names and the price
 	if got, limit := textOf(c.state), DefaultLimits.maxText(c.state); got > limit+names || got < limit-len(image) {
 		t.Errorf("the cart has %d bytes of text, want about %d", got, limit)
 	}

@@ -3,23 +3,23 @@ package rules
 // Request is a list of commands for one cart, and the conditions under which they are applied.
 type Request struct {
 	Cart        ID
-	Context     *Context // what the client has seen; nil: everything
-	IfMatch     []uint64 // versions, one of which the cart must have; nil: any
-	IfNoneMatch []uint64 // versions that it must not have
-	IfAbsent    bool     // what a step is for must not be there: the code, the line that it requires, or else the cart
-	Key         string   // names the request across its retries, in this cart; empty: none
+	Context     *Context // the events that the client has seen; nil means all
+	IfMatch     []uint64 // the cart must have one of these versions; nil allows any
+	IfNoneMatch []uint64 // the cart must have none of these versions
+	IfAbsent    bool     // no step's target (its code, its required line, or else the cart) may exist
+	Key         string   // optional idempotency key, scoped to this cart
 	Steps       []Step
 }
 
-// Step is a command of a request.
+// Step is one command of a request.
 type Step struct {
 	Command Command
-	Key     string // names the command across its retries, in this cart; empty: by Request.Key
+	Key     string // optional idempotency key for this command; if empty, Request.Key applies
 }
 
-// StepResult is what became of a step.
+// StepResult is the result of one step.
 type StepResult struct {
-	Line     LineID // zero where the step was about no line, or none that is known
-	Quantity int64  // of that line after the step
-	Replayed bool   // it had been executed before
+	Line     LineID // zero if the step affects no line or an unknown one
+	Quantity int64  // the line's quantity after the step
+	Replayed bool   // the step had already been executed
 }

@@ -13,39 +13,39 @@ import (
 	"cartd/crdt"
 )
 
-// State is a cart at one moment: immutable.
+// State is the immutable CRDT value of a cart.
 type State = crdt.State
 
-// OperationID names a command across its retries.
+// OperationID identifies a command across its retries.
 type OperationID = crdt.OperationID
 
-// The names of registers. They are on the wire and on disk, once for each line: hence so short.
+// Register names. They are short because they are sent and stored once per line. They must never change.
 const (
-	registerCurrency = "c" // of the cart
-	registerToken    = "t" // of the cart: the SHA-256 of its token
-	registerNote     = "n" // of the cart
-	registerEmail    = "e" // of the cart
-	registerCustomer = "u" // of a customer's cart: her id
-	registerSwept    = "x" // of a customer's cart: when it was emptied for its age, in decimal milliseconds of Unix time
-	registerMerged   = "g" // of a guest's cart: the id of the one that it went into, which names it in registers of crdt.OriginPrefix
+	registerCurrency = "c" // cart: currency code
+	registerToken    = "t" // cart: SHA-256 of the token
+	registerNote     = "n" // cart: note
+	registerEmail    = "e" // cart: email address
+	registerCustomer = "u" // customer cart: customer id
+	registerSwept    = "x" // customer cart: time of the last sweep, in decimal Unix milliseconds
+	registerMerged   = "g" // guest cart: id of the cart it was merged into, whose crdt.OriginPrefix registers point back
 
-	registerPrice    = "p" // of a line: decimal minor units of the cart's currency
-	registerOwnPrice = "b" // of a line, empty: a back end chose the price
-	registerTitle    = "t" // of a line
-	registerImage    = "i" // of a line
+	registerPrice    = "p" // line: unit price, in decimal minor units of the cart's currency
+	registerOwnPrice = "b" // line: empty flag that marks a back-end price
+	registerTitle    = "t" // line: title
+	registerImage    = "i" // line: image URL
 
-	prefixMetadata   = "m." // of both, followed by the key
-	prefixActivity   = "a." // of a customer's cart, empty, followed by 8 hexadecimal digits that only tell them apart
-	prefixCheckpoint = "v." // of the cart, followed by the name in 16 hexadecimal digits
+	prefixMetadata   = "m." // cart or line: followed by the name of a metadata entry
+	prefixActivity   = "a." // customer cart: empty activity record, followed by 8 hex digits that only make it unique
+	prefixCheckpoint = "v." // cart: followed by the checkpoint's name in 16 hex digits
 )
 
-// Pair is a named string: an option of a line, or an entry of metadata.
+// Pair is a named string: a line option or a metadata entry.
 type Pair struct {
 	Name, Value string
 }
 
-// lineKey returns the key of the line of a product with options: the SKU, and for each option, in
-// the order of their names, a NUL, the name, a NUL and the value. No part contains a NUL.
+// lineKey returns the key of the line for a product with options. The key is the SKU followed by NUL, name, NUL and
+// value for each option, sorted by name. No part contains a NUL.
 func lineKey(sku string, options []Pair) string {
 	if len(options) == 0 {
 		return sku
@@ -61,8 +61,7 @@ func lineKey(sku string, options []Pair) string {
 	return b.String()
 }
 
-// sorted returns pairs sorted by name. It leaves those that it is given as they are: they are the
-// caller's, who may have handed them to others too.
+// sorted returns pairs sorted by name. It never modifies its argument, which the caller may share.
 func sorted(pairs []Pair) []Pair {
 	byName := func(a, b Pair) int { return strings.Compare(a.Name, b.Name) }
 	if !slices.IsSortedFunc(pairs, byName) {
@@ -98,7 +97,7 @@ func CurrencyOf(s *State) string {
 	return currency
 }
 
-// priceOf returns the unit price of a line, if it has one.
+// priceOf returns the unit price in a line's registers, and false if there is none.
 func priceOf(line crdt.Registers) (amount int64, ok bool) {
 	text, ok := line.Get(registerPrice)
 	if !ok {
@@ -108,19 +107,17 @@ func priceOf(line crdt.Registers) (amount int64, ok bool) {
 	return amount, err == nil
 }
 
-// TokenHash returns what a cart keeps of its token.
+// TokenHash returns the SHA-256 of a cart's token, and false if the cart has no token.
 func TokenHash(s *State) (hash string, ok bool) { return s.Registers.Get(registerToken) }
 
-// Opens reports whether t is the token of the cart, in a time that does not depend on how much of
-// it is right.
+// Opens reports whether t is the token of cart s. The comparison takes constant time.
 func (t Token) Opens(s *State) bool {
 	stored, ok := TokenHash(s)
 	hash := t.hash()
 	return ok && subtle.ConstantTimeCompare([]byte(stored), hash[:]) == 1
 }
 
-// Version is a hash of the events that a state contains. Equal carts have equal versions on every
-// node.
+// Version returns a hash of the events in a state. Equal carts have equal versions on every node.
 func Version(s *State) uint64 {
 	var block [32 * 16]byte
 	var h xxhash.Digest
@@ -132,13 +129,13 @@ func Version(s *State) uint64 {
 		}
 		h.Write(b)
 	}
-	if len(s.Lines) == 0 && StandsIn(s) { // the same events, and another sight
+	if len(s.Lines) == 0 && StandsIn(s) { // a placeholder has the same events as the real state but looks different
 		return ^h.Sum64()
 	}
 	return h.Sum64()
 }
 
-// quantityOf returns how many units the line of a key has.
+// quantityOf returns the quantity of the line with the given key, or 0 if there is no such line.
 func quantityOf(s *State, key string) int64 {
 	if l := s.Line(key); l != nil {
 		return s.Quantity(l)
@@ -146,7 +143,7 @@ func quantityOf(s *State, key string) int64 {
 	return 0
 }
 
-// countLines returns how many lines are present.
+// countLines returns the number of lines with a positive quantity.
 func countLines(s *State) int {
 	n := 0
 	for _, l := range s.Lines {

@@ -11,29 +11,31 @@ import (
 	"cartd/crdt"
 )
 
-// Tally follows a cart from state to state, and keeps the terms of its lines side by side. Totals and the checksum of a context
-// then need no look at the lines that a change left alone. The zero Tally is ready to use, by one goroutine at a time.
+// Tally tracks the totals and the context checksum of one cart across states. It caches the terms (id, quantity and
+// price) of all lines in one buffer, so that an update need not read the unchanged lines. The zero Tally is ready to
+// use. A Tally is not safe for concurrent use.
 type Tally struct {
 	state    *State
-	lines    []*crdt.Line // that are in the cart, in the order in which they are shown
-	terms    []byte       // of each of these
-	anyOrder uint64       // the sum of their hashes
-	shown    uint64       // as View.shown has it
+	lines    []*crdt.Line // the lines in the cart, in display order
+	terms    []byte       // termsSize bytes for each of those lines
+	anyOrder uint64       // sum of the hashes of each line's terms
+	shown    uint64       // the checksum that View.shown would return
 }
 
-// TallySize is the memory that a [Tally] takes for a line, in bytes, with room to grow.
+// TallySize is the memory that a [Tally] uses per line, in bytes, including spare capacity.
 const TallySize = (termsSize + 8) * 5 / 4
 
-// Shows reports whether c is the context of a client that was shown s, and neither more nor less.
+// Shows reports whether c is the context of a client that was shown exactly s.
 func (t *Tally) Shows(c *Context, s *State) bool {
 	if !c.SeenBy(s) || !c.vector(s).Descends(s.VV) {
 		return false
 	}
 	t.moveTo(s)
-	return c.shown == t.shown // the same events are shown differently once they have expired
+	return c.shown == t.shown // the same events look different once they have expired
 }
 
-// ReadChange is [View.Read] for the state after a change, but leaves out the lines that are as they were before it.
+// ReadChange is like [View.Read] for the state after, but fills v.Lines with only the lines that differ from the state
+// before.
 func (t *Tally) ReadChange(v *View, id ID, before, after *State, limits Limits) {
 	t.moveTo(after)
 	v.begin(id, after)
@@ -57,7 +59,8 @@ func (t *Tally) ReadChange(v *View, id ID, before, after *State, limits Limits) 
 	v.end(limits)
 }
 
-// sumUp is View.count for all lines at once. It does nothing where one may need a warning.
+// sumUp computes the totals of all lines in one pass, as a fast path for View.count. If a line may need a warning, it
+// leaves v unchanged and returns false.
 func (t *Tally) sumUp(v *View, limits Limits) (done bool) {
 	var units, subtotal, maxQuantity, maxPrice int64
 	for terms := t.terms; len(terms) >= termsSize; terms = terms[termsSize:] {
@@ -72,14 +75,14 @@ func (t *Tally) sumUp(v *View, limits Limits) (done bool) {
 	return true
 }
 
-// amountsIn reads what LineView.terms wrote. The price is 0 where there is none.
+// amountsIn decodes the quantity and price from the output of LineView.terms. The price is 0 if the line has none.
 func amountsIn(terms []byte) (quantity, price int64) {
 	return int64(binary.LittleEndian.Uint64(terms[16:])), max(int64(binary.LittleEndian.Uint64(terms[24:])), 0)
 }
 
 func present(s *State, l *crdt.Line) bool { return l != nil && s.Quantity(l) > 0 }
 
-// moveTo makes t the tally of another state of its cart, which may be an earlier one.
+// moveTo updates t to describe s, which may be an earlier or later state of the same cart.
 func (t *Tally) moveTo(s *State) {
 	if t.state == s {
 		return
@@ -100,7 +103,8 @@ func (t *Tally) moveTo(s *State) {
 	}
 }
 
-// update brings in the lines that differ in s, unless they are so many that it is quicker to begin anew.
+// update applies the lines that differ in s. It returns false if so many differ that a rebuild is faster, and the
+// caller must then rebuild t.
 func (t *Tally) update(s *State) (done bool) {
 	left := MaxOperations
 	for was, is := range crdt.ChangedLines(t.state, s) {
@@ -123,7 +127,7 @@ func (t *Tally) update(s *State) (done bool) {
 	return true
 }
 
-// position returns where a line is shown, or would be.
+// position returns the index of l in display order, or the index at which it would be inserted.
 func (t *Tally) position(l *crdt.Line) int {
 	i, _ := slices.BinarySearchFunc(t.lines, l, func(a, b *crdt.Line) int {
 		if a.First != b.First {
@@ -134,7 +138,7 @@ func (t *Tally) position(l *crdt.Line) int {
 	return i
 }
 
-// replace puts a line of s, or none, in the place of t.lines[i:k].
+// replace replaces t.lines[i:k] with the line l of s, or deletes that range if l is nil.
 func (t *Tally) replace(i, k int, s *State, l *crdt.Line) {
 	from, to := i*termsSize, k*termsSize
 	for terms := range slices.Chunk(t.terms[from:to], termsSize) {

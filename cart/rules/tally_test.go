@@ -12,10 +12,11 @@ import (
 	"cartd/crdt"
 )
 
-// Between any two states of a cart, the changed lines make the one view of the other, and all else is as in a whole view.
-// Two replicas share keys and have clocks apart, so that lines are muted and move.
+// For any two states of a cart, applying the changed lines to the first view gives the second, and all other fields
+// match a full view. The two replicas share keys and have different clocks, so that entries stop counting and lines
+// move.
 func TestTallyAgreesWithView(t *testing.T) {
-	limits := Limits{Lines: 3, Quantity: 4} // for warnings, as is the second one's price
+	limits := Limits{Lines: 3, Quantity: 4} // low enough to cause warnings, as does the second author's huge price
 	rapid.Check(t, func(rt *rapid.T) {
 		now := newClock().now
 		authors := []author{{t, 1, now.Add(time.Hour)}, {t, 2, now.Add(time.Minute)}}
@@ -39,7 +40,7 @@ func TestTallyAgreesWithView(t *testing.T) {
 				latest[who] = crdt.Join(latest[who], latest[1-who])
 			} else {
 				q := Request{Key: rapid.SampledFrom([]string{fmt.Sprint(sku, i), ""}).Draw(rt, "key"), Steps: stepsOf(commands[i : i+1])}
-				if made, err := authors[who].editor().Apply(t.Context(), latest[who], q); err == nil { // else the key was reused
+				if made, err := authors[who].editor().Apply(t.Context(), latest[who], q); err == nil { // an error means that the key was reused
 					latest[who] = made.State
 				}
 			}

@@ -10,16 +10,17 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// textKind says which characters that nobody sees a text may have.
+// textKind determines which invisible characters a text may contain.
 type textKind int
 
 const (
-	identifier textKind = iota // is compared, so it has nothing that separates what looks the same, and is not blank
-	oneLine                    // is read by people, and may say which way it runs
-	prose                      // has line breaks and tabs, too
+	identifier textKind = iota // compared for equality, so it must not be blank or contain control characters or direction marks
+	oneLine                    // displayed to people; may contain direction marks
+	prose                      // like oneLine, but may also contain line breaks and tabs
 )
 
-// flaw returns what is wrong with a text, as the rest of a sentence about it, or nothing.
+// violation returns why text is invalid, or "" if it is valid. The result is a predicate such as "must not be blank",
+// to which the caller prepends a subject.
 func (k textKind) violation(text string, limit int) string {
 	switch {
 	case k == identifier && strings.TrimSpace(text) == "":
@@ -42,7 +43,7 @@ func (k textKind) violation(text string, limit int) string {
 	return ""
 }
 
-// printableASCII reports whether a text has nothing that needs a closer look, as most have not.
+// printableASCII reports whether text is all printable ASCII. Most texts are, and need no further checks.
 func printableASCII(text string) bool {
 	for i := range len(text) {
 		if text[i] < ' ' || text[i] > '~' {
@@ -52,12 +53,12 @@ func printableASCII(text string) bool {
 	return true
 }
 
-// invisible reports whether a character is a space of any width, or only formats text.
+// invisible reports whether r is white space or a Unicode format character.
 func invisible(r rune) bool {
 	return unicode.IsSpace(r) || r > unicode.MaxASCII && unicode.Is(unicode.Cf, r)
 }
 
-// Trim takes off what comes along with a text that is pasted: spaces of any width, and invisible characters.
+// Trim removes leading and trailing white space and invisible characters, which pasted text often has.
 func Trim(text string) string {
 	text = strings.TrimSpace(text)
 	if text == "" || text[0]|text[len(text)-1] < utf8.RuneSelf {
@@ -66,8 +67,8 @@ func Trim(text string) string {
 	return strings.TrimFunc(text, invisible)
 }
 
-// CanonicalSKU returns what all spellings of a SKU have in common: nothing blank or invisible around it, not the ="…" of
-// spreadsheets, and its accents composed (NFC). The case of letters counts.
+// CanonicalSKU returns the normalized form by which SKUs are compared. It trims white space and invisible characters,
+// strips the ="…" wrapper of spreadsheets, and composes accents (NFC). It preserves case.
 func CanonicalSKU(sku string) string {
 	sku = Trim(sku)
 	if text, ok := strings.CutPrefix(sku, `="`); ok && strings.HasSuffix(text, `"`) {
@@ -79,7 +80,8 @@ func CanonicalSKU(sku string) string {
 	return norm.NFC.String(sku)
 }
 
-// lineSKU is CanonicalSKU, unless that leaves nothing, or too much, of a SKU that a stored line may have.
+// lineSKU is like CanonicalSKU, but returns sku unchanged if the canonical form is empty or too long. A stored line may
+// have such a SKU.
 func lineSKU(sku string) string {
 	if canonical := CanonicalSKU(sku); canonical != "" && len(canonical) <= MaxSKU {
 		return canonical
@@ -87,10 +89,10 @@ func lineSKU(sku string) string {
 	return sku
 }
 
-// isAddress reports whether a text is one e-mail address and nothing else. It is laxer than RFC 5322, as mail providers are:
-// whether an address exists only a message to it can tell.
+// isAddress reports whether text is exactly one email address. Like mail providers, it is more lenient than RFC 5322;
+// only sending a message can prove that an address exists.
 func isAddress(text string) bool {
-	const joiners = "\u200c\u200d" // words of some scripts need them
+	const joiners = "\u200c\u200d" // zero-width non-joiner and joiner, which some scripts need within words
 	at := strings.LastIndexByte(text, '@')
 	if at < 0 || strings.ContainsFunc(text, func(r rune) bool { return invisible(r) && !strings.ContainsRune(joiners, r) }) {
 		return false
@@ -104,9 +106,9 @@ func isAddress(text string) bool {
 	return plainOrWithin(text[:at], `""`) && plainOrWithin(text[at+1:], "[]")
 }
 
-// isImageURL reports whether an identifier is an absolute URL that a page may show an image from.
+// isImageURL reports whether text, a valid identifier, is an absolute http or https URL.
 func isImageURL(text string) bool {
-	// Parsing the usual ones would take a tenth of the time that a catalogue is read in.
+	// Fast path for typical URLs. Parsing them would account for a tenth of the time to load a catalog.
 	if rest, ok := strings.CutPrefix(text, "https://"); ok && !strings.Contains(rest, "%") {
 		host, _, _ := strings.Cut(rest, "/")
 		unusual := func(r rune) bool { return (r < 'a' || r > 'z') && (r < '0' || r > '9') && r != '.' && r != '-' }

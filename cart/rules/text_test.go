@@ -75,7 +75,7 @@ func TestSurroundingWhitespaceIsTrimmed(t *testing.T) {
 		for _, nothing := range []Command{addN(blank, 1), setN(blank, 1), PutCode{blank}, PutCode{around("..")}} {
 			c.wantRejected(Invalid, nothing)
 		}
-		// Ids are made of the text as it came, by every release.
+		// Every release derives operation ids from the untrimmed text.
 		c.keyed("k", addN(around("A"), 1))
 		_, err := c.try(Request{Key: "k", Steps: stepsOf([]Command{addN("A", 1)})})
 		wantReason(t, err, OperationReused)

@@ -14,44 +14,45 @@ import (
 	"cartd/crdt"
 )
 
-// View is a cart as a shopper sees it. It can be filled again, and then allocates nothing for a
-// cart that is no larger; what it returns is valid until then.
+// View is a cart as a shopper sees it. A View can be reused: [View.Read] allocates nothing for a cart no larger than
+// the previous one. Values obtained from a View are valid until it is refilled.
 type View struct {
 	ID            ID
 	Currency      string
 	Lines         []LineView // in the order in which they were first added
 	Codes         []string   // discount codes, sorted
 	TotalQuantity int64
-	Subtotal      int64 // of the lines that have a price, in minor units
+	Subtotal      int64 // total of the priced lines, in minor units
 	Warnings      []string
-	LineCount     int   // lines in the cart
-	MaxQuantity   int64 // on one of them
+	LineCount     int   // number of lines in the cart, even in a partial view
+	MaxQuantity   int64 // largest quantity on any line
 
-	// Partial says that Lines has only those that a change has touched, and Removed those that it took out of the cart.
+	// Partial means that Lines has only the lines affected by a change. Removed then lists the lines that the change
+	// removed.
 	Partial bool
 	Removed []LineID
 
 	state    *State
-	overflow bool   // Subtotal leaves out a line
-	checksum uint64 // of all lines, where the view is partial
+	overflow bool   // Subtotal omits a line because of overflow
+	checksum uint64 // checksum of all lines, set only in a partial view
 }
 
-// LineView is a line that is in the cart.
+// LineView is one line of a [View].
 type LineView struct {
 	ID          LineID
-	Position    int // among all lines of the cart, from 0; only in a partial view
+	Position    int // zero-based index among all lines of the cart; set only in a partial view
 	SKU         string
 	Quantity    int64
-	UnitPrice   int64 // minor units; see HasPrice
+	UnitPrice   int64 // in minor units; valid if HasPrice is true
 	Subtotal    int64
 	HasPrice    bool
-	HasSubtotal bool // false where there is no price, or the product is beyond an int64
+	HasSubtotal bool // false if there is no price or the subtotal overflows int64
 
 	options string
 	line    *crdt.Line
 }
 
-// Read fills v with the cart of id at the state s, as limits would have it.
+// Read fills v with the view of cart id in state s. Exceeded limits are reported in v.Warnings.
 func (v *View) Read(id ID, s *State, limits Limits) {
 	v.begin(id, s)
 	for l := range s.Ordered() {
@@ -74,13 +75,13 @@ func lineViewOf(l *crdt.Line, quantity int64) LineView {
 	return line
 }
 
-// begin fills v with what there is to a cart beside its lines.
+// begin resets v and fills in the fields that do not depend on the lines.
 func (v *View) begin(id ID, s *State) {
 	v.Reset()
 	v.ID, v.Currency, v.Codes, v.state = id, CurrencyOf(s), codesOf(v.Codes, s), s
 }
 
-// count adds a line to the totals. Its price is 0 where it has none.
+// count adds a line to the totals. price is 0 for an unpriced line.
 func (v *View) count(id *LineID, quantity, price int64, limits Limits) {
 	v.LineCount++
 	v.MaxQuantity = max(v.MaxQuantity, quantity)
@@ -110,20 +111,20 @@ func (v *View) end(limits Limits) {
 	}
 }
 
-// Reset lets go of the cart that v was filled with.
+// Reset clears v and releases its references to the cart, but keeps its buffers for reuse.
 func (v *View) Reset() {
 	clear(v.Lines)
 	clear(v.Codes)
 	*v = View{Lines: v.Lines[:0], Codes: v.Codes[:0], Warnings: v.Warnings[:0], Removed: v.Removed[:0]}
 }
 
-// multiply returns a·b of factors that are not negative, and whether it fits.
+// multiply returns a*b for non-negative factors, and whether the product fits into an int64.
 func multiply(a, b int64) (int64, bool) {
 	high, low := bits.Mul64(uint64(a), uint64(b))
 	return int64(low), high == 0 && low <= math.MaxInt64
 }
 
-// add returns a+b of summands that are not negative, and whether it fits; else a.
+// add returns a+b and true for non-negative operands, or a and false on overflow.
 func add(a, b int64) (int64, bool) {
 	if a > math.MaxInt64-b {
 		return a, false
@@ -131,31 +132,31 @@ func add(a, b int64) (int64, bool) {
 	return a + b, true
 }
 
-// State returns the state that is shown.
+// State returns the state from which v was filled.
 func (v *View) State() *State { return v.state }
 
-// Version is the version of the state that is shown.
+// Version returns the [Version] of the view's state.
 func (v *View) Version() uint64 { return Version(v.state) }
 
-// Customer returns whose the cart is, unless it is a guest's.
+// Customer returns the id of the customer who owns the cart, and false for a guest cart.
 func (v *View) Customer() (string, bool) { return CustomerOf(v.state) }
 
 // Note returns the note, if there is one.
 func (v *View) Note() (string, bool) { return v.state.Registers.Get(registerNote) }
 
-// Email returns the e-mail address, if there is one.
+// Email returns the email address, if there is one.
 func (v *View) Email() (string, bool) { return v.state.Registers.Get(registerEmail) }
 
 // Metadata iterates over the cart's metadata, sorted by name.
 func (v *View) Metadata() iter.Seq2[string, string] { return metadataOf(v.state.Registers) }
 
-// CreatedAt is when the cart was created, to the millisecond.
+// CreatedAt returns when the cart was created, to the millisecond.
 func (v *View) CreatedAt() time.Time { return v.state.Lifetime.Created.Time() }
 
-// UpdatedAt is when the cart was last changed, to the millisecond.
+// UpdatedAt returns when the cart was last changed, to the millisecond.
 func (v *View) UpdatedAt() time.Time { return v.state.Lifetime.Updated.Time() }
 
-// ExpiresAt is when the cart ends, to the millisecond.
+// ExpiresAt returns when the cart expires, to the millisecond.
 func (v *View) ExpiresAt() time.Time { return v.state.Lifetime.Expires.Time() }
 
 // Title returns the line's title, if it has one.
@@ -181,8 +182,9 @@ func metadataOf(registers crdt.Registers) iter.Seq2[string, string] {
 	}
 }
 
-// shown is a checksum of the terms of all lines. In a customer's cart their order has no part in it, since a merge changes that. A
-// guest's has the same context in every release.
+// shown returns the checksum of all lines' terms that goes into a context. For a customer cart it ignores the order of
+// the lines, because a login merge changes that order. For a guest cart it depends on the order, so that contexts are
+// the same in every release.
 func (v *View) shown() (sum uint64) {
 	if v.Partial {
 		return v.checksum
@@ -202,7 +204,7 @@ func (v *View) shown() (sum uint64) {
 
 const termsSize = 32 // bytes
 
-// terms returns what a shopper decides by: which line it is, its quantity and its price.
+// terms encodes the facts on which a shopper bases a purchase: the line's id, quantity and price (-1 if it has none).
 func (l *LineView) terms() (b [termsSize]byte) {
 	price := int64(-1)
 	if l.HasPrice {

@@ -25,14 +25,14 @@ func TestLinesComeInTheOrderOfTheirFirstAdd(t *testing.T) {
 	if got := linesOf(s); got != "Z=2 M=2 A=1" {
 		t.Errorf("got cart %q, want Z=2 M=2 A=1", got)
 	}
-	// The nodes' clocks stand at the same: ties go by key, whoever joins.
+	// The two clocks are equal, so ties are broken by key, in either join order.
 	left, right := a.apply(base, addN("Q", 1)), b.apply(base, addN("P", 1), addN("R", 1))
 	for _, s := range []*State{crdt.Join(left, right), crdt.Join(right, left)} {
 		if got := linesOf(s); got != "P=1 Q=1 R=1" {
 			t.Errorf("got cart %q, want P=1 Q=1 R=1", got)
 		}
 	}
-	// Details of a line that nothing was ever added to are no add.
+	// Writing the details of a line that was never added does not determine its position.
 	s = a.apply(base, Describe{bySKU("D"), Details{Title: new("x")}}, addN("C", 1), addN("D", 1))
 	if got := linesOf(s); got != "C=1 D=1" {
 		t.Errorf("got cart %q, want C=1 D=1", got)
@@ -59,7 +59,7 @@ func TestTotals(t *testing.T) {
 	}
 }
 
-// withQuantity returns s after an add beyond what commands allow, at a price unless that is negative.
+// withQuantity returns s after an add that bypasses the limits on commands. A negative price means no price.
 func withQuantity(t *testing.T, s *State, sku string, n, price int64) *State {
 	t.Helper()
 	event := crdt.Event{Replica: 1, At: s.Lifetime.Updated + 1}
