@@ -9,7 +9,8 @@ import (
 	"cartd/cart/rules"
 )
 
-// storedAfter is when a write is taken to be in the store. Carts that were written since are searched again.
+// storedAfter is how long after a write the store is assumed to have it. The search revisits carts written more
+// recently.
 const storedAfter = 5 * time.Minute
 
 // abandonedSearch is this node's progress in the search for abandoned carts. Only searchAbandoned uses it.
@@ -17,7 +18,7 @@ const storedAfter = 5 * time.Minute
 // An idle cart with an open checkout is deferred until that checkout ends. The progress in the ledger stays before the oldest
 // deferred cart, so that a restart finds it again.
 type abandonedSearch struct {
-	through  time.Time // all carts last written before then were reported, skipped or deferred
+	through  time.Time // all carts last written before this time were reported, skipped or deferred
 	deferred []idleCart
 }
 
@@ -25,15 +26,15 @@ type abandonedSearch struct {
 type idleCart struct {
 	id      cart.ID
 	updated time.Time
-	sources []cart.ID // the cart, and the guest carts in it that may have a checkout
+	sources []cart.ID // the cart itself, and its merged guest carts that may have a checkout
 
-	state *cart.State // nil while it is deferred
+	state *cart.State // nil while the cart is deferred
 }
 
-// searchAbandoned goes through the carts that have become idle since the region's last search, however long ago that was. The ledger
-// takes each once, whichever nodes and regions find it.
+// searchAbandoned reports the carts that have become idle since the region's last search, however long ago that was.
+// The ledger records each cart once, even if several nodes or regions find it.
 func (s *Service) searchAbandoned(ctx context.Context) error {
-	if err := s.checkGate(); err != nil { // two ledgers would both tell of it
+	if err := s.checkGate(); err != nil { // two separate ledgers would each report the cart
 		return err
 	}
 	now := s.earliestNow()
@@ -77,7 +78,7 @@ func (s *Service) searchPage(ctx context.Context, q cart.Search, now time.Time) 
 		if !s.qualifies(found.ID, found.State, q.UpdatedBefore) {
 			continue
 		}
-		// The store may lack the last seconds. If nothing newer can be read, its state has to do.
+		// The store may be missing the last few seconds of writes. Use its state only if no newer one can be read.
 		state, err := s.carts.Read(ctx, found.ID, trusted, nil)
 		if err != nil {
 			state = found.State

@@ -34,7 +34,7 @@ func TestAbandonedCarts(t *testing.T) {
 		}
 	}
 	after(day-time.Hour, 0, left...)
-	w.us.do(ada, add("B", 1)) // the regions disagree on her last write
+	w.us.do(ada, add("B", 1)) // the regions disagree on the customer's last write
 
 	w.eu.kill()
 	w.us.kill()

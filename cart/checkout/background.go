@@ -8,19 +8,20 @@ import (
 const (
 	pollInterval = time.Second
 	markInterval = pollInterval / 2
-	purgePause   = time.Hour // also before the first time: at a start the clock may still have to be set
+	purgePause   = time.Hour // also delays the first run, because the clock may not be set yet at startup
 
-	batchSize = 500 // rows in one transaction
+	batchSize = 500 // rows per transaction
 )
 
-// chore is something that every node does again and again.
+// job is a background task that every node runs periodically.
 type job struct {
 	name     string
 	interval time.Duration
 	do       func(context.Context) error
 }
 
-// Run does the work in the background until ctx ends. While there is none, that is one read of the ledger each second.
+// Run performs the service's background work until ctx is done. Every node must call it. While there is no work, it
+// costs one ledger read per second.
 func (s *Service) Run(ctx context.Context) {
 	jobs := []job{
 		{"poll", pollInterval, s.poll},
@@ -37,7 +38,7 @@ func (s *Service) Run(ctx context.Context) {
 	s.flushErasuresAtStop(ctx)
 }
 
-// repeat does a chore until ctx ends. Of failures in a row it logs the first.
+// repeat runs a job at its interval until ctx is done. It logs only the first of consecutive failures.
 func (s *Service) repeat(ctx context.Context, c job) {
 	for failing := false; s.sleep(ctx, c.interval); {
 		err := c.do(ctx)
@@ -48,7 +49,7 @@ func (s *Service) repeat(ctx context.Context, c job) {
 	}
 }
 
-// pause waits, and reports whether ctx goes on then.
+// sleep waits for d on the service's scheduler, or until ctx is done. It reports whether ctx is still active.
 func (s *Service) sleep(ctx context.Context, d time.Duration) bool {
 	over, stop := s.scheduler.After(d)
 	defer stop()
@@ -56,7 +57,7 @@ func (s *Service) sleep(ctx context.Context, d time.Duration) bool {
 	return ctx.Err() == nil
 }
 
-// together runs f n times at once, and returns when all have.
+// runConcurrently calls f(0) to f(n-1) concurrently and waits for all calls to return.
 func (s *Service) runConcurrently(n int, f func(i int)) {
 	done := make([]chan struct{}, n)
 	for i := range done {
@@ -71,7 +72,7 @@ func (s *Service) runConcurrently(n int, f func(i int)) {
 	}
 }
 
-// poll asks the ledger what is due, and does it.
+// poll queries the ledger for uncleared sales and overdue checkouts, and processes them.
 func (s *Service) poll(ctx context.Context) error {
 	now := s.earliestNow()
 	due, err := s.due(ctx, now)
@@ -80,7 +81,7 @@ func (s *Service) poll(ctx context.Context) error {
 		return err
 	}
 	s.clearOverdue(ctx, due.Uncleared)
-	if due.Expiry { // one batch, so that a backlog keeps no cart waiting
+	if due.Expiry { // only one batch, so that an expiry backlog does not delay clearing
 		_, err = s.expire(ctx, now)
 	}
 	return err
@@ -100,11 +101,11 @@ func (s *Service) due(ctx context.Context, now time.Time) (all Due, err error) {
 	}
 }
 
-// expire lets a batch of checkouts expire, and reports whether there may be more.
+// expire marks one batch of overdue checkouts as expired, and reports whether more may remain.
 func (s *Service) expire(ctx context.Context, now time.Time) (more bool, err error) {
 	halvings := s.expiryHalvings.Load()
 	n, limit := 0, max(batchSize>>halvings, 1)
-	err = s.callLedger(ctx, 2*s.timeout, func(ctx context.Context) error { // it takes several round trips
+	err = s.callLedger(ctx, 2*s.timeout, func(ctx context.Context) error { // Expire takes several round trips
 		n, err = s.ledger.Expire(ctx, now, limit)
 		return err
 	})

@@ -44,7 +44,8 @@ func TestCompletionWaitsForEventsInFlight(t *testing.T) {
 	w.us.shows(h, "")
 }
 
-// More sales than a batch are of a region that is lost. They hold up no other, and are given up in the end.
+// A lost region leaves more than a batch of sales that cannot be cleared. They must not delay other sales, and are
+// eventually given up.
 func TestEventsThatNeverArrive(t *testing.T) {
 	w := newShop(t)
 	partly := w.eu.guest(add("A", 1))
@@ -80,7 +81,7 @@ func TestSaleOfACartThatIsGone(t *testing.T) {
 	w.skip(rules.TimeToLive - time.Minute)
 	seen, ids := r.look(expired), []checkout.ID{r.open(expired), r.open(erased)}
 	w.skip(time.Hour)
-	must(r.carts.Erase(r.ctx, &cart.Request{Cart: erased.cart, Access: erased.access})) // and the ledger has not heard yet
+	must(r.carts.Erase(r.ctx, &cart.Request{Cart: erased.cart, Access: erased.access})) // bypasses the ledger, which does not learn of the erasure
 	for _, id := range ids {
 		must(r.complete(id))
 		w.sleep(time.Second)
@@ -132,7 +133,7 @@ func TestShortLivedNodesPurge(t *testing.T) {
 	equal(t, "the ledger was purged", w.ledger.purged.After(epoch), true)
 }
 
-// slowExpiry is a ledger that can expire only a few checkouts in time.
+// slowExpiry is a ledger that times out when asked to expire more than 10 checkouts.
 type slowExpiry struct{ checkout.Ledger }
 
 func (l slowExpiry) Expire(ctx context.Context, now time.Time, limit int) (int, error) {

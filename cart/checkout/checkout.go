@@ -7,21 +7,21 @@ import (
 	"cartd/cart/rules"
 )
 
-// How long things last.
+// The lifetimes of checkouts and related data.
 const (
-	DefaultTTL  = time.Hour            // from the opening until a checkout expires
-	LatePayment = 7 * 24 * time.Hour   // from then on, in which it can still be completed
-	KeyWindow   = rules.RetryWindow    // in which an idempotency key names an opening
-	Retention   = 365 * 24 * time.Hour // of all that is in the ledger
+	DefaultTTL  = time.Hour            // from opening until a checkout expires
+	LatePayment = 7 * 24 * time.Hour   // how long after expiry a checkout can still be completed
+	KeyWindow   = rules.RetryWindow    // how long the idempotency key of an opening is recognized
+	Retention   = 365 * 24 * time.Hour // how long the ledger keeps its data
 )
 
-// MaxOrderID is how many bytes the id of an order may have.
+// MaxOrderID is the maximum length of an order id, in bytes.
 const MaxOrderID = rules.MaxOrderID
 
-// ID names a checkout. It is drawn and spelt like that of a cart.
+// ID identifies a checkout. Like a cart id, it has 128 random bits, and its text form is 22 characters of base64url.
 type ID [16]byte
 
-// ParseID reads the text form of an id.
+// ParseID parses the text form of a checkout id.
 func ParseID(text string) (ID, error) {
 	id, err := rules.ParseID(text)
 	return ID(id), err
@@ -29,7 +29,8 @@ func ParseID(text string) (ID, error) {
 
 func (id ID) String() string { return rules.ID(id).String() }
 
-// State is what has become of a checkout. Completed and Cancelled are final.
+// State is the stage of a checkout's lifecycle. [Completed] and [Cancelled] are final. An [Expired] checkout can still
+// be completed or canceled.
 type State string
 
 // The states of a checkout.
@@ -42,23 +43,23 @@ const (
 
 func (s State) final() bool { return s == Completed || s == Cancelled }
 
-// Head is all of a checkout but what it offers. Times are in UTC, to the millisecond.
+// Head holds the fields of a checkout other than its offer. Times are in UTC, with millisecond precision.
 type Head struct {
 	ID          ID
 	Cart        cart.ID
-	Customer    string // empty for a guest, and after an erasure
+	Customer    string // empty for a guest or after an erasure
 	State       State
-	OrderID     string // empty: none
+	OrderID     string // the shop's optional order id, set at completion
 	CreatedAt   time.Time
 	ExpiresAt   time.Time
-	CompletedAt time.Time // zero unless it is completed
+	CompletedAt time.Time // zero unless the checkout is completed
 }
 
-// Checkout is an offer, and what has become of it.
+// Checkout is a frozen offer together with its state.
 type Checkout struct {
 	Head
 	rules.Offer
-	SoldBy ID // of an open or expired checkout that can no longer be completed: the checkout that came first
+	SoldBy ID // the competing sale that prevents this open or expired checkout from completing, or zero
 
 	claim rules.Claim
 	turns []Turn

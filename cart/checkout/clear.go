@@ -11,27 +11,29 @@ import (
 	"cartd/cart/rules"
 )
 
-// The node that completes a checkout clears its cart, and marks the row a moment later, with others. A row that two polls in a
-// row find unmarked is any node's to clear: that needs no clocks that agree.
+// The node that completes a checkout clears the cart, and shortly afterward marks the row as cleared in a batch. If two
+// consecutive polls find a row unmarked, any node may clear its cart. This rule needs no synchronized clocks.
 
 const (
-	clearers     = 16              // carts that are cleared at once
-	clearTimeout = 2 * time.Second // for all of one poll; those that were tried least go first
+	clearers     = 16              // carts cleared concurrently
+	clearTimeout = 2 * time.Second // for all clearing in one poll; sales with the fewest attempts go first
 
-	// A sale is overdue after so many polls, and from then on tried only once in as many.
+	// overduePolls is the number of polls after which an uncleared sale is overdue. An overdue sale is retried only
+	// once per that many polls.
 	overduePolls = 4
-	// lostAfter is when events that no node has are taken for lost. Should they come, an opening meets their keys.
+	// lostAfter is how long after a sale its events are considered lost if no node has them. If they arrive later, the
+	// next opening finds that their keys are sold.
 	lostAfter = rules.RetryWindow
 )
 
-// clearAtOnce clears the cart of a checkout before its completion is answered, as far as that can be done.
+// clearAfterSale makes a best-effort attempt to clear the cart of a completed checkout before Complete returns.
 func (s *Service) clearAfterSale(ctx context.Context, c *Checkout) {
 	if done, err := s.clearCart(ctx, c); done || err != nil {
 		return
 	}
-	// It was opened at another node, whose events may be on their way.
+	// The checkout was opened on another node, whose events may still be in flight. Wait for them and retry.
 	if _, err := s.carts.Inspect(ctx, c.Cart, trusted, c.claim.Context()); err == nil {
-		_, _ = s.clearCart(ctx, c) // a poll finds what is left
+		_, _ = s.clearCart(ctx, c) // on failure, a later poll clears the cart
 	}
 }
 
@@ -42,7 +44,7 @@ func (s *Service) clearCart(ctx context.Context, c *Checkout) (done bool, err er
 	return done, err
 }
 
-// cleared are the checkouts whose rows are to be marked.
+// cleared queues the checkouts whose carts were cleared but whose ledger rows are not marked yet.
 type cleared struct {
 	mu  sync.Mutex
 	ids []ID
@@ -61,7 +63,8 @@ func (c *cleared) take() (ids []ID) {
 	return ids
 }
 
-// mark tells the ledger which carts were cleared. After an error they are cleared once more.
+// mark records the queued checkouts as cleared in the ledger. After an error it drops the queue, and polls clear those
+// carts again.
 func (s *Service) mark(ctx context.Context) error {
 	for ids := range slices.Chunk(s.cleared.take(), batchSize) {
 		if err := s.callLedger(ctx, s.timeout, func(ctx context.Context) error { return s.ledger.MarkCleared(ctx, ids) }); err != nil {
@@ -71,14 +74,14 @@ func (s *Service) mark(ctx context.Context) error {
 	return nil
 }
 
-// uncleared is a sale that polls have found unmarked.
+// uncleared tracks a sale that polls have found not marked as cleared.
 type uncleared struct {
 	id           ID
-	checkout     *Checkout // without its offer; nil until it is read
+	checkout     *Checkout // nil until loaded, and then without its offer
 	polls, tries int
 }
 
-// clearLeft clears the carts of those unmarked sales that their own nodes have left.
+// clearOverdue clears the carts of the unmarked sales that the completing nodes failed to clear.
 func (s *Service) clearOverdue(ctx context.Context, unmarked []ID) {
 	left := s.track(unmarked)
 	if len(left) == 0 {
@@ -99,7 +102,7 @@ func (s *Service) clearOverdue(ctx context.Context, unmarked []ID) {
 	})
 }
 
-// track notes which sales a poll has found unmarked, and returns those that are to be tried now.
+// track records the sales that a poll found unmarked, and returns those that are due for a clearing attempt.
 func (s *Service) track(unmarked []ID) (left []*uncleared) {
 	before := s.uncleared
 	s.uncleared = make(map[ID]*uncleared, len(unmarked))
@@ -127,7 +130,7 @@ func (s *Service) clearLate(ctx context.Context, u *uncleared) error {
 		u.checkout = &Checkout{Head: c.Head, claim: c.claim}
 	}
 	done, err := s.clearCart(ctx, u.checkout)
-	// After a long downtime, other nodes get their chance first.
+	// Require several attempts, so that after a long downtime other nodes can clear the cart first.
 	if err == nil && !done && u.tries > overduePolls && s.earliestNow().Sub(u.checkout.CompletedAt) > lostAfter {
 		s.log.Warn("giving up on clearing a cart: the items that its checkout sold did not reach this region within 48 hours", "checkout", u.id.String())
 		s.counts.neverCleared.Add(1)

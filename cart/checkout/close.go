@@ -15,8 +15,12 @@ var (
 	errTooLate      = &cart.Error{Reason: Closed, Detail: "the checkout expired more than 7 days ago and can no longer be completed"}
 )
 
-// Complete sells what a checkout offers, and takes it out of the cart. It is for back ends alone. It may be repeated with the
-// same order id, or with none. The sale stands even where the cart cannot be cleared at once: [Service.Run] sees to that.
+// Complete records the sale of a checkout and removes the sold units from the cart. Only a back end may call it; other
+// callers get [ErrNotFound]. orderID is optional, and the call may be repeated with the same order id or with none.
+//
+// It returns a [ConflictError] if a competing checkout was completed first, and an error with the reason [Closed] if
+// the checkout was canceled, has another order id, or expired more than [LatePayment] ago. The sale stands even if the
+// cart cannot be cleared immediately; [Service.Run] clears it later.
 func (s *Service) Complete(ctx context.Context, id ID, a cart.Access, orderID string) (_ *Checkout, err error) {
 	defer s.counts.countOutcome(&err)
 	if !a.Trusted {
@@ -47,7 +51,7 @@ func (s *Service) Complete(ctx context.Context, id ID, a cart.Access, orderID st
 	return c, nil
 }
 
-// sell has the ledger decide on a sale, and returns the head in a final state.
+// sell asks the ledger to complete c. Unless it returns an error, the returned head is in a final state.
 func (s *Service) sell(ctx context.Context, c *Checkout, orderID string) (head Head, err error) {
 	sale := Sale{ID: c.ID, OrderID: orderID, Keys: c.claim.Keys, Turns: c.turns, Now: s.now()}
 	if sale.Now.After(c.ExpiresAt.Add(LatePayment)) {
@@ -70,7 +74,8 @@ func (s *Service) sell(ctx context.Context, c *Checkout, orderID string) (head H
 	return head, err
 }
 
-// Cancel closes a checkout that will not be paid, for who may [Service.Get] it. It may be repeated.
+// Cancel closes a checkout that will not be paid. Any caller that may read the checkout with [Service.Get] may cancel
+// it, and the call may be repeated. For a completed checkout it returns an error with the reason [Closed].
 func (s *Service) Cancel(ctx context.Context, id ID, a cart.Access) (_ *Checkout, err error) {
 	defer s.counts.countOutcome(&err)
 	c, err := s.get(ctx, id, a)

@@ -11,8 +11,8 @@ import (
 	"cartd/cart/rules"
 )
 
-// OfCustomer returns all checkouts of a customer, and of the guests' carts that went into hers, the oldest first. carts is what
-// [cart.Service.CartsOf] has returned.
+// OfCustomer returns all checkouts of a customer, oldest first, including those of guest carts that were merged into
+// the customer's carts. carts must be the result of [cart.Service.CartsOf] for that customer.
 func (s *Service) OfCustomer(ctx context.Context, customer string, carts []cart.Listed) (all []*Checkout, err error) {
 	if err := rules.CheckCustomer(customer); err != nil {
 		return nil, err
@@ -37,10 +37,10 @@ func (s *Service) OfCustomer(ctx context.Context, customer string, carts []cart.
 	slices.SortFunc(all, func(a, b *Checkout) int {
 		return cmp.Or(a.CreatedAt.Compare(b.CreatedAt), bytes.Compare(a.ID[:], b.ID[:]))
 	})
-	return slices.CompactFunc(all, func(a, b *Checkout) bool { return a.ID == b.ID }), nil // a guest's may be attributed to her
+	return slices.CompactFunc(all, func(a, b *Checkout) bool { return a.ID == b.ID }), nil // a guest checkout attributed to the customer matches two queries
 }
 
-// guestsAmong returns the guests' carts that went into a customer's, also those that were deleted long ago.
+// guestsAmong returns the sorted ids of the guest carts that were merged into carts, including those purged long ago.
 func guestsAmong(carts []cart.Listed) (guests []cart.ID) {
 	for _, c := range carts {
 		guests = append(guests, rules.Guests(c.State, time.Time{})...)
@@ -49,15 +49,15 @@ func guestsAmong(carts []cart.Listed) (guests []cart.ID) {
 	return slices.Compact(guests)
 }
 
-// EraseCustomer is [cart.Service.EraseCustomer], and takes her out of the ledger too: only what was sold stays. After an error it
-// has to be repeated.
+// EraseCustomer is like [cart.Service.EraseCustomer], but also erases the customer's data from the ledger. Only
+// anonymous records of sales remain. After an error, the caller must repeat the call.
 func (s *Service) EraseCustomer(ctx context.Context, customer string, want cart.Durability) (_ cart.Reached, err error) {
 	defer s.counts.countOutcome(&err)
 	carts, err := s.carts.CartsOf(ctx, customer)
 	if err != nil {
 		return cart.Reached{}, err
 	}
-	// First, because only her carts tell which guests she was.
+	// Erase the ledger first, because only the customer's carts record which guest carts belong to the customer.
 	if err := s.erase(ctx, customer, guestsAmong(carts)); err != nil {
 		return cart.Reached{}, err
 	}
@@ -65,7 +65,7 @@ func (s *Service) EraseCustomer(ctx context.Context, customer string, want cart.
 	if err != nil {
 		return cart.Reached{}, err
 	}
-	// And again, for what she opened meanwhile, or would open in a region that is cut off.
+	// Erase again, to cover checkouts opened in the meantime and to block openings from a partitioned region.
 	erased, err := s.carts.ErasedCarts(ctx, customer)
 	if err != nil {
 		return cart.Reached{}, err

@@ -1,12 +1,39 @@
-// Package checkout sells what a shopper saw of a cart, once, however many tabs, retries and regions try. Carts take writes
-// anywhere, so one place has to decide: the [Ledger]. This package knows neither SQL nor HTTP.
+// Package checkout sells the contents of a cart at most once, regardless of concurrent browser tabs, retries and
+// regions.
 //
-//   - [Service.Open] copies what a context showed into a row of the ledger, with the keys that its sale would take: one for each
-//     entry, and the [Turn] of each cart that it comes from. The cart stays as it is.
-//   - [Service.Complete] has the ledger take these keys, all or none. No key is taken twice. Then it clears the cart of what
-//     was sold.
-//   - [Service.Run] clears the carts that a crash or a partition left, lets checkouts expire, tells of abandoned carts,
-//     makes up for lost erasures, and deletes what is a year old. Every node runs it, and doing any of it twice does no harm.
+// Carts accept writes on any node, so they cannot decide which of two competing sales wins. A single transactional
+// database that all regions share, the [Ledger], decides instead. This package contains no SQL or HTTP; its subpackages
+// sqlite and postgres provide ledgers.
 //
-// Cancelling and expiry change a row, and no cart.
+// # Lifecycle
+//
+// A [Checkout] is a frozen copy of a cart as the shopper saw it, called an offer, together with a [State].
+//
+//   - [Service.Open] stores the offer in the ledger. It does not lock the cart, so the shopper can keep editing during
+//     the payment.
+//   - [Service.Complete] records the sale after the payment, and then removes the sold units from the cart.
+//   - [Service.Cancel] closes a checkout that will not be paid. An open checkout also expires after [Options.TTL], but
+//     can still be completed for [LatePayment]. Neither canceling nor expiry changes the cart.
+//
+// # Competing sales
+//
+// A sale atomically claims a set of unique keys in the ledger: a [Key] for each sold entry, and the next sale number
+// ([Turn]) of each cart involved. No key can be claimed twice. Of several open checkouts of one cart, only the first to
+// be completed succeeds, and the others fail with a [ConflictError].
+//
+// # Errors
+//
+// Rejected requests return errors that wrap a [cart.Error], whose reason classifies them. The reason [Unavailable]
+// means that the outcome is unknown. Opening, completing and canceling are idempotent, so the caller should retry.
+//
+// # Background work
+//
+// Every node must call [Service.Run]. It clears carts that a crash or partition left uncleared, expires checkouts,
+// reports abandoned carts, completes interrupted erasures, and deletes data older than [Retention]. All of this work is
+// safe to repeat.
+//
+// # Optional interfaces
+//
+// A [Ledger] may also implement [Inspector] and [GuestEraser], and a [Carts] may also implement [Pricer]. The service
+// detects them by type assertion, so a wrapper must forward their methods to keep these features.
 package checkout

@@ -8,15 +8,16 @@ import (
 	"cartd/cart"
 )
 
-// maxErasures is how many erased carts may wait for the ledger.
+// maxErasures is the capacity of the queue of carts waiting to be erased from the ledger.
 const maxErasures = 100_000
 
-// Erase is [cart.Service.Erase], and has [Service.Run] take an erased cart out of the ledger too. It never waits for the ledger.
-// What a crash has left there goes with the next review, or when a back end repeats the request, although that finds no cart.
+// Erase is like [cart.Service.Erase], but also queues the cart for erasure from the ledger by [Service.Run]. It never
+// waits for the ledger. If a crash loses the queue, the ledger's data is erased by the next periodic review, or when a
+// back end repeats the request, even though that request reports the cart as not found.
 func (s *Service) Erase(ctx context.Context, q *cart.Request) (cart.Reached, error) {
 	reached, err := s.carts.Erase(ctx, q)
 	if err == nil || hasReason(err, cart.NotDurable) || q.Access.Trusted && hasReason(err, cart.NotFound) {
-		switch erased, unknown := s.carts.Erased(ctx, q.Cart); { // a customer's is only emptied
+		switch erased, unknown := s.carts.Erased(ctx, q.Cart); { // a customer cart is only emptied, not erased
 		case unknown != nil:
 			s.warnNotErased(q.Cart, unknown.Error())
 		case erased && !s.erasures.add(q.Cart):
@@ -30,7 +31,7 @@ func (s *Service) warnNotErased(id cart.ID, reason string) {
 	s.log.Warn("a deleted cart's personal data was not erased from the ledger; repeat the DELETE with an API key", "cart", id.String(), "reason", reason)
 }
 
-// tellErasures tells the ledger of the erasures that wait. After an error the rest goes on waiting.
+// flushErasures sends the queued erasures to the ledger. After an error, the unsent ones stay queued.
 func (s *Service) flushErasures(ctx context.Context) error {
 	for ids := range slices.Chunk(s.erasures.waiting(), batchSize) {
 		if err := s.callLedger(ctx, batchTimeout, func(ctx context.Context) error { return s.ledger.Erase(ctx, "", ids, s.now()) }); err != nil {
@@ -41,7 +42,7 @@ func (s *Service) flushErasures(ctx context.Context) error {
 	return nil
 }
 
-// tellLastErasures is the last try of a node that stops.
+// flushErasuresAtStop makes a final attempt to flush the queue when the node stops, and logs each cart that remains.
 func (s *Service) flushErasuresAtStop(ctx context.Context) {
 	ctx, cancel := s.scheduler.WithTimeout(context.WithoutCancel(ctx), s.timeout)
 	defer cancel()
@@ -52,13 +53,13 @@ func (s *Service) flushErasuresAtStop(ctx context.Context) {
 	}
 }
 
-// erasures are the erased carts that the ledger is yet to be told of, the oldest first.
+// erasures is the queue of erased carts that the ledger has not erased yet, oldest first.
 type erasures struct {
 	mu  sync.Mutex
 	ids []cart.ID
 }
 
-// add reports whether there was room.
+// add queues a cart. It reports false if the queue is full.
 func (e *erasures) add(id cart.ID) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()

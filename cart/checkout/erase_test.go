@@ -100,7 +100,8 @@ func TestErasureAfterCustomerCartWasPurged(t *testing.T) {
 	equal(t, "the e-mail of the sale", must(r.Get(r.ctx, sold, backEnd)).Email, nil)
 }
 
-// With a call to the ledger for each login of years, neither would end within the deadline of a request.
+// With one ledger call per login over several years, neither an export nor an erasure would finish within a request's
+// deadline.
 func TestExportAndErasureAfterManyLogins(t *testing.T) {
 	w := newShop(t)
 	r, ada := w.eu, customer("ada")

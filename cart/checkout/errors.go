@@ -8,29 +8,29 @@ import (
 	"cartd/cart/rules"
 )
 
-// The reasons of a [cart.Error] that are about checkouts.
+// The reasons of a [cart.Error] that are specific to checkouts.
 const (
 	NotFound    cart.Reason = "checkout-not-found"
-	Conflict    cart.Reason = rules.CheckoutConflict // within a [ConflictError]
+	Conflict    cart.Reason = rules.CheckoutConflict // always wrapped in a [ConflictError]
 	Closed      cart.Reason = "checkout-closed"
-	Unavailable cart.Reason = "checkout-unavailable" // it may have taken effect, and can be repeated
+	Unavailable cart.Reason = "checkout-unavailable" // the request may have taken effect, and is safe to retry
 )
 
-// ErrNotFound is the answer both for an unknown checkout and for another's.
+// ErrNotFound is returned for a checkout that does not exist or that the caller may not access.
 var ErrNotFound = &cart.Error{Reason: NotFound, Detail: "the checkout does not exist, or these credentials do not give access to it"}
 
-// ConflictError is a refusal of the reason Conflict, with what the caller needs to go on.
+// ConflictError wraps an error with the reason [Conflict], and adds the information that the caller needs to recover.
 type ConflictError struct {
 	Err    error
-	Cart   *cart.State // at an opening: the cart as it is now
-	SoldBy ID          // at a completion: the checkout that came first
+	Cart   *cart.State // set by [Service.Open]: the current state of the cart
+	SoldBy ID          // set by [Service.Complete]: the checkout that was completed first
 }
 
 func (e *ConflictError) Error() string { return e.Err.Error() }
 
 func (e *ConflictError) Unwrap() error { return e.Err }
 
-// refused reports whether err is a refusal for one of the reasons.
+// hasReason reports whether err wraps a cart.Error with one of the given reasons.
 func hasReason(err error, reasons ...cart.Reason) bool {
 	e, ok := errors.AsType[*cart.Error](err)
 	return ok && slices.Contains(reasons, e.Reason)

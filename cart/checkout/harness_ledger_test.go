@@ -15,7 +15,7 @@ import (
 	"cartd/cart/checkout/ledgertest"
 )
 
-// tables are what a ledger in memory has.
+// tables holds the contents of the in-memory ledger.
 type tables struct {
 	rows      []row
 	keys      map[checkout.Key]checkout.ID
@@ -25,8 +25,8 @@ type tables struct {
 	abandoned map[cart.ID]time.Time
 	erased    []cart.ID
 	outbox    []event
-	changes   []event   // of rows, in the order of their commits
-	purged    time.Time // what Purge was last told
+	changes   []event   // state changes of rows, in commit order
+	purged    time.Time // the time passed to the last Purge call
 }
 
 type row struct {
@@ -41,7 +41,7 @@ type opening struct {
 	at      time.Time
 }
 
-// event says that a checkout came into a state, or that a cart is "abandoned".
+// event records that a checkout entered a state, or that a cart was "abandoned".
 type event struct {
 	about [16]byte
 	state checkout.State
@@ -69,7 +69,7 @@ func (t *tables) change(r *row, state checkout.State) {
 	t.outbox = append(t.outbox, event{r.ID, state})
 }
 
-// told returns how often an event is in the outbox.
+// countEvents returns how many times an event appears in the outbox.
 func (t *tables) countEvents(about [16]byte, state checkout.State) int {
 	return len(slices.DeleteFunc(slices.Clone(t.outbox), func(e event) bool { return e != event{about, state} }))
 }
@@ -85,10 +85,10 @@ func (r *row) overdue(now time.Time) bool { return r.State == checkout.Open && !
 
 func (r *row) pending() bool { return r.State == checkout.Open || r.State == checkout.Expired }
 
-// ledger is a checkout.Ledger: tables, and a way to them.
+// ledger is an in-memory checkout.Ledger with a simulated transport.
 type ledger struct {
 	*tables
-	// send has a transaction run, sooner, later or never. It fails where no answer came.
+	// send runs a transaction immediately, later or never. It returns an error if no response arrives.
 	send func(ctx context.Context, method string, transaction func()) error
 }
 
@@ -101,7 +101,7 @@ func transact[T any](ctx context.Context, l ledger, method string, f func() (T, 
 	return result, rejection
 }
 
-// withRow runs a transaction on one row, and returns it as it is then.
+// withRow runs a transaction on one row, and returns the resulting row.
 func (l ledger) withRow(ctx context.Context, method string, id checkout.ID, f func(*row)) (checkout.Row, error) {
 	return transact(ctx, l, method, func() (checkout.Row, error) {
 		r := l.row(id)
@@ -334,7 +334,7 @@ func (l ledger) Purge(ctx context.Context, now time.Time, _ int) (bool, error) {
 	})
 }
 
-// What the simulation finds holds for real ledgers as far as this one behaves like them.
+// The simulation's results apply to real ledgers only if the in-memory ledger passes the same conformance tests.
 func TestLedgerInMemory(t *testing.T) {
 	var mu sync.Mutex
 	ledgertest.Run(t, func(*testing.T) checkout.Ledger {

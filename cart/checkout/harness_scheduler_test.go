@@ -9,20 +9,20 @@ import (
 	"time"
 )
 
-// scheduler is a cart.Scheduler that runs one activity at a time, chosen by a seed, and lets time pass when none can go on.
-// Activities run while the test itself waits.
+// scheduler is a deterministic cart.Scheduler. It runs one activity at a time, chosen by a seed, and advances time when
+// all are blocked. Activities run only while the test itself waits.
 type scheduler struct {
 	rand       *rand.Rand
 	elapsed    time.Duration
-	timers     []*timer // the next one first
+	timers     []*timer // earliest first
 	activities []*activity
-	current    *activity // nil: the test
+	current    *activity // nil while the test itself runs
 }
 
 type activity struct {
 	resume func() (struct{}, bool)
 	yield  func(struct{}) bool
-	waits  []<-chan struct{} // none: it can go on
+	waits  []<-chan struct{} // nil if the activity is runnable
 }
 
 type timer struct {
@@ -43,7 +43,7 @@ func (s *scheduler) Go(f func()) {
 	s.activities = append(s.activities, a)
 }
 
-// start is Go, and returns a function that waits for the end of f.
+// start is like Go, but returns a function that waits for f to finish.
 func (s *scheduler) start(f func()) (join func()) {
 	done := make(chan struct{})
 	s.Go(func() {
@@ -110,7 +110,7 @@ func (s *scheduler) sleep(d time.Duration) {
 	s.Wait(over, nil, nil)
 }
 
-// skip lets time pass in which nothing runs.
+// skip advances time without running any activity.
 func (s *scheduler) skip(d time.Duration) { s.elapsed += d }
 
 func (s *scheduler) upTo(d time.Duration) time.Duration {

@@ -14,14 +14,14 @@ import (
 	"cartd/crdt"
 )
 
-// database is the carts of a region.
+// database holds the stored carts of a region.
 type database map[cart.ID]*cart.State
 
 func compareCarts(a, b cart.ID) int { return bytes.Compare(a[:], b[:]) }
 
 func (d database) ids() []cart.ID { return slices.SortedFunc(maps.Keys(d), compareCarts) }
 
-// store is a cart.Store and a cart.Lister: the way of one process to a database.
+// store is one process's connection to a database. It implements cart.Store and cart.Lister.
 type store struct {
 	database
 	alive context.Context

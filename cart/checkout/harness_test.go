@@ -20,25 +20,25 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// world is two regions of one node each, with the Services of production, and their ledger. They are cut off from each other but
-// for exchange.
+// world simulates two single-node regions that run the production services and share a ledger. The regions are
+// partitioned from each other, except during calls to exchange.
 type world struct {
 	*scheduler
 	t      *testing.T
 	eu, us *region
 	ledger *tables
-	route  func(method string) trip // decides on each call to the ledger
-	ahead  time.Duration            // by which the clocks were set
+	route  func(method string) trip // chooses the latency of each ledger call
+	ahead  time.Duration            // offset added to the nodes' clocks
 }
 
-// trip is how long a call takes to the ledger, and its answer back.
+// trip holds the latencies of a ledger call's request and response.
 type trip struct{ request, response time.Duration }
 
 const never = 100 * checkout.Retention
 
 func prompt(string) trip { return trip{time.Millisecond, time.Millisecond} }
 
-// only returns a route on which the calls of one method take a trip, and others are prompt.
+// only returns a route on which calls to one method have the latency t, and all others are fast.
 func only(method string, t trip) func(string) trip {
 	return func(called string) trip {
 		if called == method {
@@ -56,11 +56,11 @@ type region struct {
 	purgeTimers []byte
 }
 
-// process is one life of a region's node.
+// process is one run of a region's node, from boot to kill.
 type process struct {
 	*checkout.Service
 	carts *cart.Service
-	ctx   context.Context // until it is killed
+	ctx   context.Context // canceled when the process is killed
 	kill  func()
 }
 
@@ -105,8 +105,8 @@ func (r *region) boot() {
 	p.Service, r.process = checkout.New(r.options), p
 	w.Go(func() {
 		p.Run(p.ctx)
-		w.sleep(time.Second)     // for its requests to end
-		_ = p.carts.Close(p.ctx) // its store takes nothing any more
+		w.sleep(time.Second)     // let the process's requests finish
+		_ = p.carts.Close(p.ctx) // fails, because the store of a killed process rejects commits
 	})
 }
 
@@ -122,7 +122,7 @@ func (w *world) send(ctx context.Context, method string, transaction func()) err
 	return ctx.Err()
 }
 
-// tell sends a cart to another region, if that lacks some of it.
+// replicateTo sends a cart to another region if that region is missing some of its events.
 func (r *region) replicateTo(to *region, id cart.ID) {
 	if state := r.database[id]; to.ctx.Err() == nil && !includes(to.database[id], state) {
 		to.carts.Arrive(r.options.Region, true, id, crdt.AppendDelta(nil, &crdt.Delta{State: *state}))
@@ -133,7 +133,7 @@ func includes(a, b *cart.State) bool {
 	return b == nil || a != nil && (a.Erased || !b.Erased && a.VV.Descends(b.VV))
 }
 
-// exchange has the regions tell each other of all carts.
+// exchange replicates all carts between the two regions.
 func (w *world) exchange() {
 	for _, id := range append(w.eu.database.ids(), w.us.database.ids()...) {
 		w.eu.replicateTo(w.us, id)
@@ -141,7 +141,7 @@ func (w *world) exchange() {
 	}
 }
 
-// holder is who has a cart.
+// owner is a cart id with the credentials to access it.
 type owner struct {
 	cart   cart.ID
 	access cart.Access
@@ -194,7 +194,7 @@ func contextOf(v *cart.View) *cart.Context {
 	return must(cart.ParseContext(v.ID, string(v.AppendContext(nil))))
 }
 
-// look returns the request to pay what the region shows of a cart.
+// look returns a request to open a checkout for the cart as the region currently shows it.
 func (r *region) look(h owner) checkout.OpenRequest {
 	return checkout.OpenRequest{Cart: h.cart, Access: h.access, Context: contextOf(r.view(h))}
 }
@@ -225,7 +225,7 @@ func equal[T comparable](t *testing.T, what string, got, want T) {
 	}
 }
 
-// reason returns for which reason a call was refused, or none.
+// reason returns the reason of a rejected call, or "" if it succeeded. It panics on any other error.
 func reason[T any](_ T, err error) cart.Reason {
 	if e, ok := errors.AsType[*cart.Error](err); ok {
 		return e.Reason

@@ -9,177 +9,186 @@ import (
 	"cartd/cart/rules"
 )
 
-// Ledger is the one place where sales are decided. Each method is one transaction, and returns when its context ends.
+// Ledger is the database that stores checkouts and decides between competing sales. Each method runs as one
+// transaction, and must return when its context is done.
 //
-// [ErrNotFound] and [ErrErased] are answers. Any other error is none: the transaction may have been committed, or still may be.
-// A checkout, a sale or an absence that a method returns is as durable as a commit.
+// [ErrNotFound] and [ErrErased] are definite results. After any other error the outcome is unknown: the transaction may
+// have been committed, or may still be. Any checkout, sale or absence that a method reports must be as durable as a
+// commit.
 //
-// Where webhooks are wanted, the transaction that inserts a row, changes its state or notes an abandoned cart also writes that
-// event into an outbox. One that changes nothing writes none.
+// If webhooks are enabled, a transaction that inserts a checkout, changes its state or records an abandoned cart also
+// writes the corresponding event to an outbox. A transaction that changes nothing writes no event.
 type Ledger interface {
-	// Survey reads what an opening has to know, all as of one moment.
+	// Survey reads the data needed to open a checkout, from one consistent snapshot.
 	Survey(ctx context.Context, q Inquiry) (Findings, error)
 
-	// Insert returns the opening that o.Key names, if there is one. Else it returns the row that has o.Digest and is open, or
-	// inserts o.Row; and has the key name that for [KeyWindow]. The present time is o.Row.CreatedAt: a row with the digest whose
-	// time is over is expired first. It returns ErrErased for a cart that Erase was told of.
+	// Insert opens a checkout. If the idempotency key o.Key is known, it returns the earlier result. Otherwise it
+	// returns the open checkout with the digest o.Digest or, if there is none, inserts o.Row, and it binds the key to
+	// that checkout for [KeyWindow].
+	//
+	// The current time is o.Row.CreatedAt; an overdue checkout with the same digest is expired first. Insert returns
+	// ErrErased for a cart that was passed to Erase.
 	Insert(ctx context.Context, o Opening) (Inserted, error)
 
-	// Get returns a row, or ErrNotFound.
+	// Get returns the checkout with the given id, or ErrNotFound.
 	Get(ctx context.Context, id ID) (Row, error)
 
-	// Sell completes a checkout that is open or expired, and takes all keys and turns of the sale. Where another checkout has
-	// taken one, it changes nothing and returns that as soldBy. A checkout that is completed or cancelled stays as it is, and
-	// soldBy is zero. It returns the head as it is afterwards, or ErrNotFound.
+	// Sell completes an open or expired checkout, and claims all keys and sale numbers in s. If another checkout has
+	// claimed any of them, Sell changes nothing and returns that checkout as soldBy. A completed or canceled checkout
+	// is left unchanged, with a zero soldBy. Sell returns the resulting head, or ErrNotFound.
 	Sell(ctx context.Context, s Sale) (h Head, soldBy ID, err error)
 
-	// Cancel cancels a checkout if it is open or expired. It returns the head as it is afterwards, or ErrNotFound.
+	// Cancel cancels a checkout if it is open or expired. It returns the resulting head, or ErrNotFound.
 	Cancel(ctx context.Context, id ID, now time.Time) (Head, error)
 
-	// List returns the rows that a query asks for, in the order of their positions.
+	// List returns the checkouts that match q, ordered by [Position].
 	List(ctx context.Context, q Query) ([]Row, error)
 
-	// Due tells what there is to do, with up to limit uncleared checkouts whose ids are greater than after. Every node asks
-	// each second, so it must only read, and little.
+	// Due returns the pending background work, including up to limit uncleared checkouts with ids greater than after.
+	// Every node calls it once per second, so it must be read-only and cheap.
 	Due(ctx context.Context, now time.Time, after ID, limit int) (Due, error)
 
-	// MarkCleared notes that the carts of completed checkouts were cleared.
+	// MarkCleared records that the carts of the given completed checkouts were cleared.
 	MarkCleared(ctx context.Context, ids []ID) error
 
-	// Expire lets up to limit open checkouts expire whose ExpiresAt is not after now, and returns how many did.
+	// Expire marks up to limit open checkouts as expired if their ExpiresAt is not after now. It returns how many it
+	// marked.
 	Expire(ctx context.Context, now time.Time, limit int) (int, error)
 
-	// Searched returns the greatest Through that Abandon was told for a region, or the zero time.
+	// Searched returns the latest [Search.Through] passed to Abandon for a region, or the zero time.
 	Searched(ctx context.Context, region string) (time.Time, error)
 
-	// Abandon notes carts as abandoned at s.Now, and returns how many. It passes over a cart that Erase was told of, and one
-	// that was noted at or after its UpdatedAt.
+	// Abandon records the carts in s as abandoned at s.Now, and returns how many it recorded. It skips erased carts,
+	// and carts already recorded at or after their UpdatedAt.
 	Abandon(ctx context.Context, s Search) (int, error)
 
-	// Known returns those of some carts that have a checkout or an event, and that Erase was not told of.
+	// Known returns the subset of carts that have a checkout or an outbox event and are not erased.
 	Known(ctx context.Context, carts []cart.ID) ([]cart.ID, error)
 
-	// Attribute makes the checkouts and events of guests' carts a customer's, unless they are somebody's or the cart is erased.
+	// Attribute assigns the checkouts and events of guest carts to a customer. It skips erased carts and rows that
+	// already have a customer.
 	Attribute(ctx context.Context, customer string, guests []cart.ID) error
 
-	// Erase removes the personal data of a customer, unless that is empty, and of carts. Their checkouts lose Customer, Personal
-	// and digest, and the events of their abandoned carts are deleted. A customer's uncompleted checkouts are deleted with their
-	// events; those of a deleted guest cart can still be completed. The ids of the carts are kept, because a disconnected region
-	// may still have them.
+	// Erase removes the personal data of the given carts and, if customer is not empty, of that customer. Their
+	// checkouts lose Customer, Personal and the digest, and their abandoned-cart events are deleted. A customer's
+	// uncompleted checkouts are deleted with their events; those of a deleted guest cart can still be completed. The
+	// cart ids are kept, because a disconnected region may still have the carts.
 	Erase(ctx context.Context, customer string, carts []cart.ID, now time.Time) error
 
-	// Purge deletes idempotency keys that are older than [KeyWindow], and all else that is older than [Retention]: up to limit
-	// of each kind. It reports whether there may be more. The last turn of a cart stays while that cart has a checkout, or its
-	// numbers would begin anew beside an offer that is open.
+	// Purge deletes idempotency keys older than [KeyWindow] and all other data older than [Retention], up to limit rows
+	// of each kind. It reports whether more may remain. A cart's last sale number is kept while the cart has a
+	// checkout; otherwise the numbering would restart while an offer is still open.
 	Purge(ctx context.Context, now time.Time, limit int) (more bool, err error)
 }
 
-// Inspector is implemented by a Ledger that can report the prospects of open checkouts. Without it, [Checkout.SoldBy] is never
-// set, and an open checkout does not delay the report of an abandoned cart.
+// Inspector is an optional interface of a [Ledger] that reports on uncompleted checkouts. Without it, [Checkout.SoldBy]
+// is never set, and an open checkout does not delay the report of an abandoned cart.
 type Inspector interface {
-	// SoldBy returns, for each of the uncompleted rows that can no longer be completed, the completed checkout that prevents it.
+	// SoldBy maps each uncompleted row that can no longer be completed to the completed checkout that prevents it.
 	SoldBy(ctx context.Context, rows []Row) (map[ID]ID, error)
 
-	// BeingPaid returns those of the carts that have an open checkout that has not expired by now.
+	// BeingPaid returns the subset of carts that have an open checkout that has not expired at now.
 	BeingPaid(ctx context.Context, carts []cart.ID, now time.Time) ([]cart.ID, error)
 }
 
-// GuestEraser is implemented by a Ledger whose Erase keeps the uncompleted checkouts of guest carts.
+// GuestEraser is an optional interface of a [Ledger] whose Erase method keeps the uncompleted checkouts of guest carts.
+// Without it, [Service.EraseCart] calls Erase.
 type GuestEraser interface {
-	// EraseGuests is like Erase for guest carts that were merged into an erased customer's, so it deletes those checkouts too.
+	// EraseGuests erases guest carts that were merged into an erased customer's cart. Unlike Erase, it also deletes
+	// their uncompleted checkouts.
 	EraseGuests(ctx context.Context, carts []cart.ID, now time.Time) error
 }
 
 // ErrIncomplete is returned by a ledger that may have lost a checkout, or the latest change to it.
 var ErrIncomplete = errors.New("checkout: the ledger is missing checkouts")
 
-// ErrErased is how a ledger refuses a checkout of a cart that was erased.
+// ErrErased is returned by [Ledger.Insert] for a cart that was erased.
 var ErrErased = errors.New("checkout: the cart was erased")
 
-// Key names an entry that is sold.
+// Key identifies a sold cart entry. The ledger lets only one sale claim each key.
 type Key = rules.SaleKey
 
-// Turn is the place of a sale among those of a cart. Each is taken once, so of all offers from before a sale one alone is
-// completed, even where they have no entry in common.
+// Turn is a sale number: the position of a sale among the sales of one cart. Each number can be claimed once, so of all
+// checkouts opened between two sales, only one can be completed, even if they share no entry.
 type Turn struct {
 	Cart   cart.ID
-	Number int64 // of the sales before it
+	Number int64 // how many sales of the cart precede this one
 }
 
-// Hash stands for an offer, or for an idempotency key together with its cart. Zero is none.
+// Hash is the digest of an offer, or of an idempotency key and its cart. The zero Hash means none.
 type Hash [16]byte
 
-// Inquiry is what an opening asks.
+// Inquiry is the query that [Ledger.Survey] runs before a checkout is opened.
 type Inquiry struct {
-	Key   Hash // the idempotency key
+	Key   Hash // hash of the idempotency key, or zero
 	Keys  []Key
 	Carts []cart.ID
 	Now   time.Time
 }
 
-// Findings answer an Inquiry.
+// Findings is the result of an [Inquiry].
 type Findings struct {
-	Earlier *Inserted // the opening that the key names, or nil
-	Sales   []Row     // that have taken any of the keys, each once
-	Turns   []Turn    // the next one of each cart, in their order: one more than the greatest that is taken, or 0
+	Earlier *Inserted // the earlier opening with the same idempotency key, or nil
+	Sales   []Row     // the distinct sales that have claimed any of Inquiry.Keys
+	Turns   []Turn    // the next sale number for each of Inquiry.Carts, in order: the highest claimed plus 1, or 0
 }
 
-// Opening is a checkout that is to be opened.
+// Opening is a request to [Ledger.Insert] to open a checkout.
 type Opening struct {
 	Row    Row
-	Digest Hash // equal for the same offer
-	Key    Hash // the idempotency key
+	Digest Hash // equal for identical offers
+	Key    Hash // hash of the idempotency key, or zero
 }
 
-// Inserted is the outcome of an Opening.
+// Inserted is the result of an [Opening].
 type Inserted struct {
-	Row      Row  // as it is now
-	Created  bool // the opening made the row; in a replay, the first one under the key did
-	Replayed bool // the key was known
+	Row      Row  // the checkout in its current state
+	Created  bool // the opening created the row; a replay repeats the original value
+	Replayed bool // the idempotency key was already known
 }
 
-// Sale is a checkout that is to be completed.
+// Sale is a request to [Ledger.Sell] to complete a checkout.
 type Sale struct {
 	ID      ID
 	OrderID string
-	Keys    []Key  // sorted, each once
-	Turns   []Turn // sorted by cart, each once
+	Keys    []Key  // sorted, without duplicates
+	Turns   []Turn // sorted by cart, without duplicates
 	Now     time.Time
 }
 
-// Query asks for checkouts. A filter that is zero lets all pass.
+// Query selects checkouts. A filter with the zero value matches all checkouts.
 type Query struct {
 	Cart     cart.ID
 	Customer string
 	State    State
 	After    *Position
-	Limit    int // 1 or more
+	Limit    int // must be at least 1 for [Ledger.List]
 }
 
-// Position is the place of a checkout in a list: the oldest first, then by id.
+// Position is a pagination cursor. Checkouts are listed by creation time, oldest first, and then by id.
 type Position struct {
 	Created int64 // Unix milliseconds
 	ID      ID
 }
 
-// Due is what there is to do in a ledger.
+// Due describes the pending background work in a ledger.
 type Due struct {
-	Uncleared []ID // completed, and not marked as cleared; sorted
-	Expiry    bool // Expire would find something
+	Uncleared []ID // completed checkouts that are not marked as cleared, sorted
+	Expiry    bool // at least one open checkout is overdue
 }
 
-// Search is a part of a region's search for abandoned carts.
+// Search is one batch of results from a region's search for abandoned carts.
 type Search struct {
 	Region  string
-	Through time.Time // all carts that were last written before then have been looked at
+	Through time.Time // all carts last written before this time have been examined
 	Found   []AbandonedCart
 	Now     time.Time
 }
 
-// AbandonedCart is a cart that nobody has written to for long.
+// AbandonedCart is a cart that has had no write for [Options.AbandonedAfter].
 type AbandonedCart struct {
 	Cart      cart.ID
 	Customer  string // empty for a guest
 	UpdatedAt time.Time
-	Body      []byte // the cart as its event shows it
+	Body      []byte // the cart as JSON, for the webhook
 }

@@ -17,9 +17,10 @@ import (
 	"cartd/internal/testutil"
 )
 
-// The model tries every order of a few writes, a login, openings, completions, clearings and deliveries in two regions, with the
-// Service and the rules of production. The node that completes always dies before it clears: that comes late, anywhere, or twice.
-// Each state is also settled, and compared with an oracle that knows only who had seen what.
+// The model checker explores every order of a few writes, a login, openings, completions, clearings and deliveries in
+// two regions, using the production Service and rules. The completing node always dies before it clears the cart, so
+// clearing happens late, anywhere, or twice. Each state is also run to convergence, and compared with an oracle that
+// knows only which writes each replica had seen.
 //
 //	go test ./cart/checkout -run Model -v -model '3 as 2 0'
 var model = flag.String("model", "", "bounds of TestModel: writes, their kinds (add, set, remove, keyed add: asrk), checkouts, logins")
@@ -58,9 +59,9 @@ func TestModel(t *testing.T) {
 	}
 }
 
-const guestCart, customerCart = 0, 1 // the two carts
+const guestCart, customerCart = 0, 1 // indexes of the two carts
 
-// place is a cart in a region.
+// place identifies one cart in one region.
 type place struct{ cart, region int }
 
 var places = []place{{guestCart, 0}, {guestCart, 1}, {customerCart, 0}, {customerCart, 1}}
@@ -73,11 +74,12 @@ func (p place) editor(now time.Time) rules.Editor {
 	}
 }
 
-// history is a state of the model. A step changes a copy, and replaces what copies share.
+// history is a state of the model. A step works on a shallow copy, so it must replace shared data instead of modifying
+// it.
 type history struct {
 	replicas [2][2]replica
-	writes   []write // the later, the greater its timestamp
-	offers   []offer // for each row of the ledger
+	writes   []write // in timestamp order
+	offers   []offer // one for each ledger row
 	ledger   *tables
 	logins   int
 	trace    string
@@ -85,13 +87,13 @@ type history struct {
 
 type replica struct {
 	state *cart.State
-	seen  units // the writes that it has heard of
+	seen  units // the writes that the replica has received
 }
 
 type write struct {
 	cart       int
 	kind       rune
-	unit, seen units // a retry has the unit of the first try
+	unit, seen units // a retry has the same unit as the first attempt
 }
 
 type offer struct {
@@ -143,7 +145,7 @@ func (h *history) successors(b bounds) (all []*history) {
 	return all
 }
 
-// The steps report whether they have changed anything.
+// Each of the following steps reports whether it changed anything.
 
 func (h *history) apply(p place, d *crdt.Delta, seen units) bool {
 	r := h.at(p)
@@ -207,7 +209,7 @@ func (h *history) service(carts modelCarts) *checkout.Service {
 	}}})
 }
 
-// modelCarts is as much of checkout.Carts as opening and completing need.
+// modelCarts implements only the methods of checkout.Carts that opening and completing need.
 type modelCarts struct {
 	checkout.Carts
 	*replica
@@ -226,7 +228,7 @@ func (c modelCarts) ClearSale(_ context.Context, _ cart.ID, sold rules.Claim) (b
 	return true, nil
 }
 
-// hash leaves out the ids of checkouts, which are drawn, and the trace.
+// hash identifies a model state. It ignores the trace and the checkout ids, which are random.
 func (h *history) hash() uint64 {
 	b := append(make([]byte, 0, 2<<10), byte(h.logins))
 	for _, p := range places {
@@ -266,7 +268,8 @@ func (h *history) check() error {
 	return soldTwice(orders, replaces)
 }
 
-// left is the oracle: of the writes that no removal, set or sale had seen, all adds count, and the last set of each cart.
+// left is the oracle for the units left in each cart. Among the writes that no removal, set or sale has seen, all adds
+// count, and so does the last set of each cart.
 func (h *history) left(gone units) (left [2]units) {
 	var lastSet [2]units
 	for _, w := range h.writes {
@@ -284,7 +287,7 @@ func (h *history) left(gone units) (left [2]units) {
 	return left
 }
 
-// settle does what nodes do by themselves, until nothing is left to do.
+// settle runs replication, late merges and clearing until the state stops changing.
 func (h *history) settle() {
 	for before := ([2][2]replica{}); before != h.replicas; {
 		before = h.replicas

@@ -11,31 +11,33 @@ import (
 	"cartd/cart/rules"
 )
 
-// OpenRequest asks for an offer of what a client has seen of a cart.
+// OpenRequest is a request to open a checkout for a cart as the client saw it.
 type OpenRequest struct {
 	Cart    cart.ID
 	Access  cart.Access
-	Context *cart.Context // required
-	IfMatch []uint64      // versions, one of which the cart must have; nil: any
-	Key     string        // names the opening across its retries, in this cart; empty: none
+	Context *cart.Context // the events that the client has seen; required
+	IfMatch []uint64      // the cart must have one of these versions; nil allows any
+	Key     string        // optional idempotency key, scoped to this cart
 }
 
-// Opened is the answer to an OpenRequest.
+// Opened is the result of [Service.Open].
 type Opened struct {
 	*Checkout
-	Created  bool // else the same offer was open already; a replay says what the first answer did
-	Replayed bool // the key was known
+	Created  bool // false if the same offer was already open; a replay repeats the original value
+	Replayed bool // the idempotency key was already known
 }
 
-// Open opens a checkout, or returns the one that is open for the same offer. It changes the cart only to remove sold units, or
-// to update outdated prices before it returns a [ConflictError].
+// Open opens a checkout for the cart as q.Context showed it, or returns the checkout that is already open for the same
+// offer. If items were removed, sold or repriced since, it returns a [ConflictError] with the current cart.
+//
+// Open changes the cart only to remove sold units, or to update outdated prices before it returns a conflict.
 func (s *Service) Open(ctx context.Context, q OpenRequest) (_ Opened, err error) {
 	defer s.counts.countOutcome(&err)
 	opened, err := s.openOffer(ctx, q)
 	if conflict, ok := errors.AsType[*ConflictError](err); ok {
 		err = s.reprice(ctx, q, conflict)
 	}
-	if err == nil && opened.Replayed { // a key can name a checkout that another sale has overtaken since
+	if err == nil && opened.Replayed { // another sale may have blocked the replayed checkout since it was opened
 		err = s.setSoldBy(ctx, opened.Checkout)
 	}
 	return opened, err
@@ -61,21 +63,21 @@ func (s *Service) openOffer(ctx context.Context, q OpenRequest) (Opened, error) 
 		case found.Earlier != nil:
 			return s.opened(*found.Earlier)
 		case len(found.Sales) == 0:
-			// Only now, so that a known key is replayed and a conflict shows no sold units.
+			// Check prices last, so that a known key is still replayed and a conflict shows no sold units.
 			if err := s.checkPrices(state, &c.Offer); err != nil {
 				return Opened{}, err
 			}
 			c.turns = found.Turns
 			return s.insert(ctx, c, key)
 		}
-		// The next round finds a conflict, unless all that goes was hidden by a later assignment.
+		// Remove the sold entries and retry. The retry finds a conflict, unless a later set had superseded all of them.
 		if err := s.clearSales(ctx, q.Cart, found.Sales); err != nil {
 			return Opened{}, err
 		}
 	}
 }
 
-// draft returns the checkout that a request asks for, without its turns, and the state that it was made from.
+// draft builds the checkout for a request, without its sale numbers. It also returns the cart state that it used.
 func (s *Service) draft(ctx context.Context, q OpenRequest) (*Checkout, *cart.State, error) {
 	state, err := s.carts.Read(ctx, q.Cart, q.Access, q.Context)
 	if err != nil {
@@ -97,9 +99,9 @@ func (s *Service) draft(ctx context.Context, q OpenRequest) (*Checkout, *cart.St
 	return &Checkout{Head: head, Offer: offer, claim: claim}, state, nil
 }
 
-// sources returns a cart, and the guests' carts in it that may still have a checkout which can be completed, sorted.
+// sources returns the sorted ids of a cart and of its merged guest carts that may still have a completable checkout.
 func (s *Service) sources(id cart.ID, state *cart.State, now time.Time) []cart.ID {
-	const maxPartition = 24 * time.Hour // in which a region may not have known of the login
+	const maxPartition = 24 * time.Hour // how long a region may have been unaware of the login
 	carts := append(rules.Guests(state, now.Add(-maxPartition-s.ttl-LatePayment)), id)
 	slices.SortFunc(carts, compareCarts)
 	return carts
@@ -107,7 +109,8 @@ func (s *Service) sources(id cart.ID, state *cart.State, now time.Time) []cart.I
 
 func compareCarts(a, b cart.ID) int { return bytes.Compare(a[:], b[:]) }
 
-// replay returns the opening that a key names, whatever has become of its cart since, or else the refusal.
+// replay handles a rejected opening. If the caller may access the cart and the idempotency key is known, it returns the
+// earlier result, however the cart has changed since. Otherwise it returns rejection.
 func (s *Service) replay(ctx context.Context, key Hash, rejection error) (Opened, error) {
 	authorized := hasReason(rejection, Conflict, cart.Invalid, cart.PreconditionFailed, cart.Expired, rules.Merged)
 	if key == (Hash{}) || !authorized {
@@ -134,7 +137,8 @@ func (s *Service) query(ctx context.Context, q Inquiry) (found Findings, err err
 	return found, err
 }
 
-// clearOf clears a cart of sales, which may be those of other carts that had the same entries.
+// clearSales removes the entries of the given sales from a cart. The sales may belong to other carts that had the same
+// entries.
 func (s *Service) clearSales(ctx context.Context, id cart.ID, sales []Row) error {
 	for _, row := range sales {
 		sold, err := checkoutAt(row, s.now())
@@ -167,11 +171,12 @@ func (s *Service) insert(ctx context.Context, c *Checkout, key Hash) (Opened, er
 	return s.opened(in)
 }
 
-// digest is equal for offers of the same entries on the same terms, with no sale between them. A code or note that was written
-// again makes another offer, for the sale of the first would leave it in the cart.
+// digest returns a hash that is equal for offers with the same entries and terms and no sale between them. Rewriting a
+// discount code or the note changes the digest, because selling the earlier offer would leave the new write in the
+// cart.
 func (c *Checkout) digest() Hash {
 	offer := c.Offer
-	offer.Lines = slices.Clone(offer.Lines) // regions need not agree on their order yet
+	offer.Lines = slices.Clone(offer.Lines) // sort a copy, because regions may not agree on the line order yet
 	slices.SortFunc(offer.Lines, func(a, b rules.OfferLine) int { return bytes.Compare(a.ID[:], b.ID[:]) })
 	return hashOf(c.Cart, &offer, c.claim.Keys, c.claim.Terms, c.turns)
 }

@@ -7,7 +7,8 @@ import (
 	"cartd/cart/rules"
 )
 
-// Pricer is an optional extension of [Carts]. Without it, checkouts open at the prices that the cart has.
+// Pricer is an optional interface of [Carts] that checks offers against the catalog and updates outdated prices.
+// Without it, checkouts open at the prices stored in the cart. See [cart.Service] for the methods.
 type Pricer interface {
 	CheckPrices(state *cart.State, offer *rules.Offer) rules.PriceCheck
 	Reprice(ctx context.Context, id cart.ID, a cart.Access, state *cart.State) (*cart.State, rules.PriceCheck, error)

@@ -5,7 +5,8 @@ import "context"
 // Priority orders the calls that wait for a busy ledger. Greater values go first.
 type Priority int
 
-// Work that has begun goes before new work, so that an overloaded ledger still finishes sales.
+// The priorities of ledger calls. Work in progress precedes new work, so that an overloaded ledger still completes
+// sales.
 const (
 	PriorityReport     Priority = iota - 2 // lists and statistics, which must never delay a sale
 	PriorityOpening                        // the first call of an opening

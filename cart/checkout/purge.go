@@ -7,18 +7,19 @@ import (
 	"cartd/cart"
 )
 
-// firstPurgePause is how often a new process checks whether the carts were purged.
+// firstPurgeInterval is how often a new process checks whether the carts were purged.
 const firstPurgeInterval = 10 * time.Second
 
-// purger is implemented by [cart.Service], whose purge timers survive restarts.
+// purger is an optional interface of [Carts] that reports the time of the last cart purge. [cart.Service] implements it
+// with timers that survive restarts.
 type purger interface {
 	PurgedAsOf() (time.Time, bool)
 }
 
 var _ purger = (*cart.Service)(nil)
 
-// firstPurge returns a chore that purges once, after the carts were purged. Without it, nodes that restart within purgePause
-// would keep checkouts forever.
+// firstPurge returns a job that purges the ledger once, after the carts were purged. Without it, nodes that restart
+// within purgePause would keep checkouts forever.
 func (s *Service) firstPurge() job {
 	carts, pending := s.carts.(purger)
 	return job{"first purge", firstPurgeInterval, func(ctx context.Context) error {
@@ -40,7 +41,7 @@ func (s *Service) firstPurge() job {
 
 func (s *Service) purge(ctx context.Context) error { return s.purgeAsOf(ctx, s.purgeTime()) }
 
-// purgeTime returns the present time without the clock's forward steps, which make no sale older.
+// purgeTime returns the current time minus the clock's forward jumps, because a jump does not make a sale older.
 func (s *Service) purgeTime() time.Time {
 	now := s.earliestNow()
 	if slow := s.carts.Moment().Slow; len(slow) > 0 {

@@ -8,7 +8,8 @@ import (
 	"cartd/cart/rules"
 )
 
-// Get returns a checkout to who has its cart, or the one that this was merged into.
+// Get returns a checkout. The caller must have access to its cart, or to the customer cart that its cart was merged
+// into. Otherwise Get returns [ErrNotFound].
 func (s *Service) Get(ctx context.Context, id ID, a cart.Access) (_ *Checkout, err error) {
 	defer s.counts.countOutcome(&err)
 	c, err := s.get(ctx, id, a)
@@ -21,7 +22,7 @@ func (s *Service) Get(ctx context.Context, id ID, a cart.Access) (_ *Checkout, e
 	return c, nil
 }
 
-// findRivals sets SoldBy of the checkouts that can no longer be completed.
+// setSoldBy sets SoldBy on each checkout that can no longer be completed.
 func (s *Service) setSoldBy(ctx context.Context, checkouts ...*Checkout) error {
 	var undecided []Row
 	for _, c := range checkouts {
@@ -56,7 +57,8 @@ func (s *Service) get(ctx context.Context, id ID, a cart.Access) (*Checkout, err
 	return checkoutAt(row, s.now())
 }
 
-// admits refuses a caller whose checkout it is not. Back ends, and customers who opened it as such, need no cart for that.
+// authorize returns an error unless the caller may access the checkout. For a back end, and for the customer recorded
+// in the checkout, it does not need to load the cart.
 func (s *Service) authorize(ctx context.Context, h Head, a cart.Access) error {
 	switch {
 	case a.Customer == "" && a.Trusted, a.Customer != "" && a.Customer == h.Customer:
@@ -86,7 +88,8 @@ func (s *Service) row(ctx context.Context, id ID, wait time.Duration) (row Row, 
 	return row, err
 }
 
-// lookUp reads a row after a commit whose outcome says that it had no answer, and reports whether it did.
+// readAfterFailure reads a checkout after a write failed with the reason Unavailable, to learn whether the write was
+// committed. It reports false if outcome is any other result or if the read fails.
 func (s *Service) readAfterFailure(ctx context.Context, id ID, outcome error) (Row, bool) {
 	if !hasReason(outcome, Unavailable) {
 		return Row{}, false
@@ -95,7 +98,8 @@ func (s *Service) readAfterFailure(ctx context.Context, id ID, outcome error) (R
 	return row, err == nil
 }
 
-// present returns the checkout of a row as it is at a time: it expires before the ledger says so.
+// checkoutAt decodes a row as of the given time. An overdue checkout is reported as expired even if the ledger has not
+// marked it yet.
 func checkoutAt(row Row, now time.Time) (*Checkout, error) {
 	if row.State == Open && !row.ExpiresAt.After(now) {
 		row.State = Expired
@@ -107,14 +111,15 @@ func checkoutAt(row Row, now time.Time) (*Checkout, error) {
 	return c, nil
 }
 
-// defaultPage is how many checkouts a list has where no limit is given.
+// defaultPage is the page size for a query without a limit.
 const defaultPage = 100
 
-// List returns a page of anybody's checkouts, and where the next one begins: nil at the end.
+// List returns one page of the checkouts that match q, and the position at which the next page starts, or nil after the
+// last page. It does not check access. The default page size is 100.
 func (s *Service) List(ctx context.Context, q Query) (page []*Checkout, next *Position, err error) {
 	defer s.counts.countOutcome(&err)
 	now := s.earliestNow()
-	for more := q.State == Open || q.State == Expired; more; { // so that the filter agrees with what is shown
+	for more := q.State == Open || q.State == Expired; more; { // expire overdue checkouts first, so that the filter matches the reported states
 		if more, err = s.expire(ctx, now); err != nil {
 			return nil, nil, err
 		}

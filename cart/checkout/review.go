@@ -9,17 +9,17 @@ import (
 	"cartd/cart/rules"
 )
 
-// Carts never wait for the ledger, so it may lack something that erasures need. The store has that, and every node goes through
-// its store soon after a start and a few times a day.
+// Cart operations never wait for the ledger, so the ledger may be missing information that erasures need. The store has
+// that information, so every node reviews its store soon after startup and a few times a day.
 
 const (
-	reviewSoon  = 10 * time.Second // after a start, when peers have saved what they held; and after a failure
+	reviewSoon  = 10 * time.Second // delay after a failure, and after startup so that peers can save the changes they held
 	reviewEvery = 6 * time.Hour
 	reviewPause = 50 * time.Millisecond // between pages
 )
 
-// reviewing returns a chore that goes through pages, from the zero position until it is back there, and then rests. After an error
-// it goes on where it was.
+// reviewJob returns a job that calls page repeatedly, starting at the zero position, until page returns the zero
+// position again. The job then sleeps for reviewEvery. After an error it resumes at the failed page.
 func reviewJob[P comparable](s *Service, name string, page func(context.Context, P) (P, error)) job {
 	var start, at P
 	return job{name, reviewSoon, func(ctx context.Context) error {
@@ -36,7 +36,8 @@ func reviewJob[P comparable](s *Service, name string, page func(context.Context,
 	}}
 }
 
-// reviewErased makes up for erasures that a node did not get to tell the ledger of.
+// reviewErased processes one page of erased carts in the store, and erases from the ledger any that a node failed to
+// report.
 func (s *Service) reviewErased(ctx context.Context, after cart.ID) (next cart.ID, err error) {
 	ids, next, err := s.carts.StoredErasures(ctx, after)
 	if err == nil {
@@ -48,7 +49,8 @@ func (s *Service) reviewErased(ctx context.Context, after cart.ID) (next cart.ID
 	return next, s.callLedger(ctx, batchTimeout, func(ctx context.Context) error { return s.ledger.Erase(ctx, "", ids, s.now()) })
 }
 
-// reviewExpired tells the ledger which guests a customer was, before the only cart that knows it is deleted.
+// reviewExpired processes one page of expired customer carts. It attributes the checkouts of their merged guest carts
+// to the customer, before the purge deletes the only record of that link.
 func (s *Service) reviewExpired(ctx context.Context, after *cart.Position) (*cart.Position, error) {
 	carts, next, err := s.carts.ExpiredCustomers(ctx, after)
 	if err != nil {
@@ -71,7 +73,7 @@ func (s *Service) reviewExpired(ctx context.Context, after *cart.Position) (*car
 	return next, nil
 }
 
-// known is [Ledger.Known] for any number of carts.
+// known calls [Ledger.Known] in batches, so it accepts any number of carts.
 func (s *Service) known(ctx context.Context, carts []cart.ID) (all []cart.ID, err error) {
 	for some := range slices.Chunk(carts, batchSize) {
 		err := s.callLedger(ctx, s.timeout, func(ctx context.Context) error {

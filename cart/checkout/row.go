@@ -12,19 +12,19 @@ import (
 	"cartd/cart/rules"
 )
 
-// Row is a checkout as a ledger keeps it.
+// Row is the stored form of a checkout.
 type Row struct {
 	Head
-	Goods    []byte // what is sold
-	Personal []byte // note, e-mail and metadata; empty after an erasure
+	Goods    []byte // the encoded offer without personal data, and the keys that its sale claims
+	Personal []byte // the encoded note, email address and metadata; empty after an erasure
 }
 
-// Both parts of a row are a byte for the format, then msgpack with structs as arrays. So a change to the fields of these
-// types, or of those within, is a new format.
+// rowFormat is the first byte of Row.Goods and Row.Personal. It is followed by msgpack with structs encoded as arrays,
+// so any change to the fields of goods, personal or their nested types requires a new format.
 const rowFormat = 1
 
 type goods struct {
-	Offer rules.Offer // without what is personal
+	Offer rules.Offer // without personal data
 	Claim rules.Claim
 	Turns []Turn
 }
@@ -35,7 +35,7 @@ type personal struct {
 	OfLines     [][]rules.Pair
 }
 
-// Row returns c as a ledger keeps it.
+// Row encodes c for storage in a ledger.
 func (c *Checkout) Row() Row {
 	o, p := c.Offer, personal{Note: c.Note, Email: c.Email, Metadata: c.Metadata}
 	o.Note, o.Email, o.Metadata, o.Lines = nil, nil, nil, slices.Clone(o.Lines)
@@ -46,7 +46,7 @@ func (c *Checkout) Row() Row {
 	return Row{Head: c.Head, Goods: encode(&goods{o, c.claim, c.turns}), Personal: encode(&p)}
 }
 
-// Checkout returns the checkout that a row holds.
+// Checkout decodes the row. It returns an error if the row is damaged or in a newer format.
 func (r Row) Checkout() (*Checkout, error) {
 	var g goods
 	var p personal
@@ -71,7 +71,7 @@ func encode(v any) []byte {
 	enc.UseArrayEncodedStructs(true)
 	enc.UseCompactInts(true)
 	if err := enc.Encode(v); err != nil {
-		panic(err) // plain values, into memory
+		panic(err) // unreachable: plain values are encoded into memory
 	}
 	return b.Bytes()
 }
@@ -80,7 +80,7 @@ func decode(b []byte, v any) error {
 	if len(b) == 0 || b[0] != rowFormat {
 		return errors.New("the row is damaged or was written by a newer release")
 	}
-	// Going over it first shows that no length is greater than what is there.
+	// Skip over the value first, to verify that no declared length exceeds the input.
 	if err := msgpack.NewDecoder(bytes.NewReader(b[1:])).Skip(); err != nil {
 		return err
 	}

@@ -1,6 +1,6 @@
 package checkout
 
-// Sale returns the sale that completed a row, for a ledger that has lost it.
+// Sale reconstructs the [Sale] that completed the row, for example to reinsert it into a ledger that has lost it.
 func (r Row) Sale() (Sale, error) {
 	c, err := r.Checkout()
 	if err != nil {

@@ -26,7 +26,7 @@ func example() *Checkout {
 	}
 }
 
-// Ledgers keep rows for a year: these bytes have to stay readable.
+// Ledgers keep rows for a year, so this encoding must stay readable.
 func TestRowFormat(t *testing.T) {
 	const want = "AZOYo0VVUpKZxBAAAAAAAAAAAAAAAAAAAAAApEdJRlTAoMABAMDAmcQQAQAAAAAAAAAAAAAAAAAAAKNURUWRkqRzaXploU2jVGVl" +
 		"oi90As0JxM0TiMCRplNQUklORwPNE4jAwMCTkcQQAgAAAAAAAAAAAAAAAAAAAJGSz4AAAAAAAAADBJGSBwiRksQQBQAAAAAAAAAA" +

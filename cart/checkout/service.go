@@ -12,7 +12,7 @@ import (
 	"cartd/cart/rules"
 )
 
-// Carts is what checkouts need of a [cart.Service], whose clock and scheduler they share.
+// Carts is the subset of [cart.Service] that a [Service] uses. It also supplies the clock and the scheduler.
 type Carts interface {
 	Read(ctx context.Context, id cart.ID, a cart.Access, c *cart.Context) (*cart.State, error)
 	Inspect(ctx context.Context, id cart.ID, a cart.Access, c *cart.Context) (*cart.State, error)
@@ -34,24 +34,26 @@ type Carts interface {
 
 var _ Carts = (*cart.Service)(nil)
 
-// Options configure a Service. Carts and Ledger are required.
+// Options configures a [Service]. Carts and Ledger are required.
 type Options struct {
 	Carts  Carts
 	Ledger Ledger
-	TTL    time.Duration // DefaultTTL where zero
+	TTL    time.Duration // time from opening until a checkout expires; DefaultTTL if zero
 	// Timeout is how long a request waits for each call to the ledger; DefaultTimeout if zero.
 	Timeout time.Duration
-	// Gate returns why nothing may be opened or completed at present, or nil. Clients are told its text.
+	// Gate, if not nil, is called before each opening and completion. If it returns an error, the request fails with
+	// the reason [Unavailable], and clients see the error's text.
 	Gate   func() error
 	Logger *slog.Logger
 
-	AbandonedAfter time.Duration           // since the last write to a cart; 0: never
-	CartJSON       func(*cart.View) []byte // the body of an abandoned cart
-	// Region names the store that is searched for abandoned carts: nodes with the same name go on where any of them left off.
+	AbandonedAfter time.Duration           // time without writes after which a cart is abandoned; 0 disables the search
+	CartJSON       func(*cart.View) []byte // renders an abandoned cart for its webhook; required if AbandonedAfter is set
+	// Region identifies the store that is searched for abandoned carts. Nodes with the same Region share their search
+	// progress.
 	Region string
 }
 
-// Service opens and closes checkouts at one node. Its methods may be called from many goroutines.
+// Service opens, completes and cancels checkouts on one node. It is safe for concurrent use.
 type Service struct {
 	carts     Carts
 	ledger    Ledger
@@ -66,15 +68,15 @@ type Service struct {
 	region         string
 
 	cleared   cleared
-	uncleared map[ID]*uncleared // only poll uses it
+	uncleared map[ID]*uncleared // used only by poll
 	erasures  erasures
 	search    abandonedSearch
 	counts    counts
 
-	expiryHalvings atomic.Int32 // of the batch, after failures
+	expiryHalvings atomic.Int32 // how often the expiry batch size is halved because of recent failures
 }
 
-// New returns a Service. It does not ask the ledger, which may be away.
+// New returns a Service. It does not contact the ledger, so it works while the ledger is unavailable.
 func New(o Options) *Service {
 	return &Service{
 		carts: o.Carts, ledger: o.Ledger, ttl: cmp.Or(o.TTL, DefaultTTL), timeout: cmp.Or(o.Timeout, DefaultTimeout), gate: o.Gate,
@@ -86,7 +88,7 @@ func New(o Options) *Service {
 // DefaultTimeout is the default of [Options.Timeout].
 const DefaultTimeout = time.Second
 
-// batchWait is the timeout for a batch of background work.
+// batchTimeout is the timeout for a batch of background work.
 const batchTimeout = 10 * time.Second
 
 // Timeout returns how long a request waits for each call to the ledger.
@@ -96,13 +98,15 @@ var trusted = cart.Access{Trusted: true}
 
 func (s *Service) now() time.Time { return s.carts.Moment().UTC().Truncate(time.Millisecond) }
 
-// surelyNow is the earliest that it may be. What cannot be undone goes by this, for a clock may have leapt.
+// earliestNow returns the earliest time that it can currently be. Irreversible actions use it, because the clock may
+// have jumped forward.
 func (s *Service) earliestNow() time.Time {
 	m := s.carts.Moment()
 	return m.Add(m.Doubt).UTC().Truncate(time.Millisecond)
 }
 
-// ask makes one call to the ledger. What is no answer becomes an error of the reason Unavailable.
+// callLedger runs one ledger call with the timeout wait. It maps ErrErased to cart.ErrNotFound, and any error other
+// than that and ErrNotFound to the reason Unavailable.
 func (s *Service) callLedger(ctx context.Context, wait time.Duration, call func(context.Context) error) error {
 	ctx, cancel := s.scheduler.WithTimeout(ctx, wait)
 	defer cancel()
@@ -120,7 +124,7 @@ func (s *Service) callLedger(ctx context.Context, wait time.Duration, call func(
 	}
 }
 
-// selling returns why this node must not open or complete a checkout, or nil.
+// checkGate returns an Unavailable error if Options.Gate currently forbids opening and completing checkouts.
 func (s *Service) checkGate() error {
 	if s.gate == nil {
 		return nil

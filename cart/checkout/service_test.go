@@ -13,7 +13,7 @@ import (
 	"cartd/cart/rules"
 )
 
-// record returns the calls to the ledger from now on.
+// record starts logging the names of the ledger methods that are called, and returns the log.
 func (w *world) record() *strings.Builder {
 	calls := new(strings.Builder)
 	w.route = func(method string) trip {
@@ -62,7 +62,7 @@ func TestTwoTabs(t *testing.T) {
 	must(w.eu.complete(first))
 	equal(t, "sold by", conflict(w.us.complete(second)).SoldBy, first)
 	w.eu.shows(h, "A=20")
-	must(w.eu.complete(w.eu.open(h))) // not the second one again, which is still open
+	must(w.eu.complete(w.eu.open(h))) // opens a new checkout, although the second one is still open
 }
 
 func TestClosingTwice(t *testing.T) {
@@ -158,7 +158,7 @@ func TestGuestPaysAfterTheLogin(t *testing.T) {
 	must(r.complete(asGuest))
 	r.shows(ada, "A=2")
 	equal(t, "sold by", conflict(r.complete(asCustomer)).SoldBy, asGuest)
-	for range 2 { // each takes a turn of the guest's cart
+	for range 2 { // each sale also claims a sale number of the guest cart
 		must(r.complete(r.open(r.do(ada, add("C", 1)))))
 	}
 }
@@ -243,7 +243,7 @@ func TestExportAndErasure(t *testing.T) {
 	guest, ada := r.guest(add("A", 1), giveEmail), customer("ada")
 	sold := []checkout.ID{must(r.complete(r.open(guest))).ID}
 	must(r.logIn(guest, ada))
-	w.skip(rules.TimeToLive + 2*rules.TimeToPurge) // the guest's cart is gone
+	w.skip(rules.TimeToLive + 2*rules.TimeToPurge) // the guest cart is past its purge time
 	sold = append(sold, must(r.complete(r.open(r.do(ada, add("B", 1))))).ID)
 	unpaid, anothers := r.open(r.do(ada, add("C", 1))), r.open(r.do(customer("bob"), add("A", 1)))
 	cutOff := w.us.do(owner{customerKey.CartID("ada", "USD", 0), ada.access}, add("D", 1))

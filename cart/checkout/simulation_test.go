@@ -14,15 +14,16 @@ import (
 	"cartd/internal/testutil"
 )
 
-// In the simulation one person shops in several tabs and both regions, as a guest and logged in. Meanwhile the regions are cut off,
-// nodes are killed, and the ledger answers late, not at all, or commits and says nothing. A seed decides everything:
+// In the simulation, one person shops in several tabs and both regions, as a guest and logged in. Meanwhile the regions
+// are partitioned, nodes are killed, and the ledger responds late, drops requests, or commits without responding. A
+// seed determines the whole run:
 //
 //	go test ./cart/checkout -run Simulation -seeds 5000
 //	go test ./cart/checkout -run 'Simulation/^17$' -seeds 17
 var seeds = flag.Uint64("seeds", testutil.Size[uint64](20, 100), "how many runs TestSimulation makes")
 
-// units is a set of adds and sets. Each has a quantity of its own, a power of two, so a total tells which of them count: the
-// checks need to know nothing of dots and keys.
+// units is a bit set of adds and sets. Each write has a distinct power of two as its quantity, so a total shows which
+// writes count, and the checks need no knowledge of dots or keys.
 type units = int64
 
 const maxWrites = 30
@@ -30,13 +31,13 @@ const maxWrites = 30
 type simulation struct {
 	*world
 	guest, ada owner
-	loggedIn   bool // or tried to
+	loggedIn   bool // a login was attempted, whether or not it succeeded
 	cut, over  bool
 
-	replaces     []units // for each add and set, what its author saw of the line that it set
+	replaces     []units // for each write, the units of the line that its author saw and replaced
 	sets         map[string]units
 	acknowledged units
-	removed      units // or perhaps
+	removed      units // units that a write may have removed
 	confirmed    map[event]bool
 	outcomes     map[string]int
 }
@@ -81,11 +82,11 @@ func simulate(t *testing.T, seed uint64, outcomes map[string]int) *tables {
 	}
 	s.over, s.route = true, prompt
 	faults()
-	s.sleep(latest) // for commits that are on their way
+	s.sleep(latest) // wait for commits in flight
 	if s.loggedIn {
 		must(s.eu.logIn(s.guest, s.ada))
 	}
-	for range 50 { // the five seconds that are promised
+	for range 50 { // clearing is guaranteed within five seconds
 		s.exchange()
 		s.sleep(100 * time.Millisecond)
 	}
@@ -129,7 +130,7 @@ func (s *simulation) disturb() {
 	}
 }
 
-// browse is a tab. It acts on what it saw a while ago.
+// browse simulates a browser tab, which acts on a slightly stale view of the cart.
 func (s *simulation) browse() {
 	for range 25 {
 		h, r := s.guest, s.anywhere()
@@ -201,7 +202,7 @@ func (s *simulation) open(r *region, h owner, saw *cart.View) {
 	}
 }
 
-// close completes or cancels one of the last checkouts.
+// close completes or cancels one of the most recent checkouts.
 func (s *simulation) close(r *region, cancel bool) {
 	rows := s.ledger.rows
 	if len(rows) == 0 {
@@ -216,7 +217,7 @@ func (s *simulation) close(r *region, cancel bool) {
 	}
 }
 
-// checkLedger returns what was sold.
+// checkLedger verifies the ledger's invariants and returns the sold units.
 func (s *simulation) checkLedger() (sold units) {
 	var orders []order
 	for _, r := range s.ledger.rows {
@@ -259,7 +260,7 @@ func (s *simulation) checkCarts(sold units) {
 	}
 	missing := s.acknowledged &^ (left | sold | s.removed)
 	for _, sets := range s.sets {
-		if bits.OnesCount64(uint64(sets)) > 1 { // one may have lost to another; TestModel knows which
+		if bits.OnesCount64(uint64(sets)) > 1 { // one set may have superseded another; TestModel checks which
 			missing &^= sets
 		}
 	}
@@ -268,7 +269,7 @@ func (s *simulation) checkCarts(sold units) {
 	}
 }
 
-// order is a completed checkout, with the places of its two commits among all.
+// order is a completed checkout, with the positions of its opening and completion in the commit order.
 type order struct {
 	units             units
 	opened, completed int
@@ -278,7 +279,8 @@ func (t *tables) order(id checkout.ID, u units) order {
 	return order{u, slices.Index(t.changes, event{id, checkout.Open}), slices.Index(t.changes, event{id, checkout.Completed})}
 }
 
-// soldTwice finds two orders of one unit, or two that were open at once, of a unit and of what was set in its place.
+// soldTwice returns an error if two orders contain the same unit, or if two orders that were open at the same time
+// contain a unit and the set that replaced it.
 func soldTwice(orders []order, replaces []units) error {
 	for _, a := range orders {
 		for _, b := range orders {

@@ -2,15 +2,15 @@ package checkout
 
 import "sync/atomic"
 
-// Stats are what a node has done since it started, and what it sees of the ledger.
+// Stats holds a node's checkout counters since startup, and its latest observations of the ledger.
 type Stats struct {
 	Opened, Completed, Cancelled, Expired int64 // checkouts
 	Abandoned                             int64 // carts
-	Conflicts, Unavailable                int64 // requests that were refused so
-	NeverCleared                          int64 // sales that were given up on, since their entries reached no node in two days
+	Conflicts, Unavailable                int64 // requests rejected with these reasons
+	NeverCleared                          int64 // sales whose clearing was given up because their entries reached no node within two days
 
-	Uncleared int64 // sales of any node whose carts should have been cleared by now
-	LedgerErr error // why the last poll had no answer, or nil
+	Uncleared int64 // sales, by any node, whose clearing is overdue
+	LedgerErr error // error of the last ledger poll, or nil
 }
 
 type counts struct {
@@ -19,7 +19,8 @@ type counts struct {
 	ledgerErr                                        atomic.Pointer[error]
 }
 
-// answered counts the outcome of a request.
+// countOutcome counts a request that failed with a conflict or an unavailable ledger. It takes a pointer so that it can
+// be deferred.
 func (c *counts) countOutcome(err *error) {
 	switch {
 	case hasReason(*err, Conflict):
@@ -29,7 +30,7 @@ func (c *counts) countOutcome(err *error) {
 	}
 }
 
-// Stats returns the present numbers. It does not ask the ledger.
+// Stats returns the current statistics without contacting the ledger.
 func (s *Service) Stats() Stats {
 	c := &s.counts
 	stats := Stats{

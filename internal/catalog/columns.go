@@ -7,7 +7,7 @@ import (
 	"unicode"
 )
 
-// field is what a column means.
+// field identifies the meaning of a column.
 type field int
 
 const (
@@ -29,14 +29,15 @@ const (
 	option1
 	option2
 	option3
-	handle    // Shopify: what the rows of a product share
-	id        // WooCommerce: the number of a row,
-	kind      // whether it has variations,
-	parentRef // and whose variation it is
-	fields    // how many there are
+	handle    // Shopify: shared by all rows of one product
+	id        // WooCommerce: the row's numeric id
+	kind      // WooCommerce: the product type, such as variable
+	parentRef // WooCommerce: the parent of a variation
+	fields    // the number of fields
 )
 
-// names are the folded headings of each field. Of those that a file has, the first counts.
+// names lists the accepted headings of each field, in folded form. If a file has several of them, the first in this
+// list is used.
 var names = [fields][]string{
 	sku:          {"sku", "variantsku", "reference", "id"},
 	title:        {"title", "name", "itemname", "productname"},
@@ -61,20 +62,20 @@ var names = [fields][]string{
 	parentRef:    {"parent"},
 }
 
-// layout is where a file has what.
+// layout maps the fields to the columns of one file.
 type layout struct {
 	system    system
 	columns   [fields]int
-	headings  [fields]string // as they are written; empty: there is no such column
-	unit      string         // the currency in the heading of the prices, or its sign
-	found     int            // fields
-	duplicate field          // one whose heading is there twice, or none
+	headings  [fields]string // as written in the file; empty if the column is absent
+	unit      string         // currency code or symbol in the price heading
+	found     int            // number of recognized fields
+	duplicate field          // a field whose heading appears twice, or none
 }
 
 func (l *layout) has(f field) bool { return l.headings[f] != "" }
 func (l *layout) usable() bool     { return l.has(sku) && l.has(price) }
 
-// withUnit is a heading such as "Price (EUR)".
+// withUnit matches a price heading with a currency, such as "Price (EUR)".
 var withUnit = regexp.MustCompile(`(?i)^(.*price)[ _(\[]+(?:in )?([^ )\]]+)[)\]]?$`)
 
 func layoutOf(headings []string) (l layout) {
@@ -104,7 +105,7 @@ func layoutOf(headings []string) (l layout) {
 	return l
 }
 
-// fold leaves of a word its letters, in lower case, and its digits.
+// fold normalizes a heading by keeping only its letters, in lowercase, and its digits.
 func fold(word string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsLetter(r) || unicode.IsDigit(r) {

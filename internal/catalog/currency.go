@@ -9,7 +9,7 @@ import (
 	"cartd/cart/rules"
 )
 
-// symbols has the currencies that a sign, in upper case, may stand for.
+// symbols maps each currency symbol, in uppercase, to the currencies that it can stand for.
 var symbols = map[string][]string{
 	"€": {"EUR"}, "£": {"GBP"}, "₹": {"INR"}, "₩": {"KRW"}, "₪": {"ILS"}, "₺": {"TRY"}, "₽": {"RUB"}, "₴": {"UAH"},
 	"₫": {"VND"}, "฿": {"THB"}, "₱": {"PHP"}, "₦": {"NGN"}, "円": {"JPY"}, "ZŁ": {"PLN"}, "KČ": {"CZK"}, "FT": {"HUF"},
@@ -20,7 +20,7 @@ var symbols = map[string][]string{
 	"$": strings.Fields("USD CAD AUD NZD MXN SGD HKD TWD ARS CLP COP UYU DOP BBD BMD BND BSD BZD FJD GYD JMD KYD LRD NAD SBD SRD TTD XCD"),
 }
 
-// currenciesOf returns the currencies that a code or a sign may stand for.
+// currenciesOf returns the currencies that a code or symbol can stand for, or nil if it is unknown.
 func currenciesOf(unit string) []string {
 	unit = strings.ToUpper(strings.TrimSuffix(unit, "."))
 	if all, ok := symbols[unit]; ok {
@@ -32,8 +32,9 @@ func currenciesOf(unit string) []string {
 	return nil
 }
 
-// readCurrency returns the one currency that the row's column, the unit beside the price in f and the heading agree on.
-// Where they leave it open, it is fallback.
+// readCurrency determines the currency of the price in field f from the row's currency column, the unit next to the
+// price, and the price heading, which must all agree. If they leave it open, it uses fallback. It records a fault if it
+// cannot decide.
 func (r *reader) readCurrency(f field, unit, fallback string) (code string, ok bool) {
 	var possible []string
 	for _, source := range [...]struct {
@@ -76,7 +77,7 @@ func decimalsOf(code string) int {
 	return n
 }
 
-// show writes money as 38.00 EUR.
+// formatMoney formats an amount, as in "38.00 EUR".
 func formatMoney(m rules.Money) string {
 	n := decimalsOf(m.Currency)
 	digits := fmt.Sprintf("%0*d", n+1, m.Amount)

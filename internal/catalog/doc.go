@@ -1,10 +1,10 @@
-// Package catalog reads what a shop sells from the file that its shop system or a spreadsheet exports.
+// Package catalog reads a shop's products and prices from a file exported by a shop system or a spreadsheet.
 //
-// [Read] has textfile decode the file, and takes it for a table (table.go) or a feed in XML (feed.go). Its headings
-// tell which column has what, and whose export it is (columns.go). Each row is completed by the ways of that system
-// (systems.go) and becomes an offer (offer.go), with its money (money.go), its sale (sale.go) and its texts (text.go).
-// What is wrong or doubtful goes into the [Report].
+// [Read] decodes the file with package textfile, and parses it as a table (table.go) or an XML feed (feed.go). The
+// headings determine the meaning of each column and the exporting system (columns.go). Each row is completed according
+// to that system's conventions (systems.go) and becomes a catalog entry (offer.go) with a price (money.go), an optional
+// sale price (sale.go) and texts (text.go). Errors, called faults, and warnings go into the [Report].
 //
-// The file is a stream: only the catalogue stays in memory. Where a later row decides how an earlier one is to be read,
-// as by its decimal sign, the file is read a second time.
+// The file is streamed, so only the catalog stays in memory. If a later row changes the interpretation of an earlier
+// one, for example by revealing the decimal separator, the file is read a second time.
 package catalog

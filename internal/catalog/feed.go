@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// feedElements are those of an item that count.
+// feedElements lists the child elements of a feed item that are read.
 var feedElements = []string{"id", "title", "price", "sale_price", "sale_price_effective_date", "image_link"}
 
 // readFeed reads a Google Merchant feed in RSS or Atom.
@@ -31,7 +31,7 @@ func (r *reader) readFeed(text io.Reader) error {
 	return nil
 }
 
-// decoded accepts the encodings that textfile has turned into UTF-8 already.
+// decoded is the XML decoder's CharsetReader. It accepts the encodings that textfile has already converted to UTF-8.
 func decoded(charset string, text io.Reader) (io.Reader, error) {
 	if c := fold(charset); strings.HasPrefix(c, "utf") || slices.Contains([]string{"usascii", "iso88591", "latin1", "windows1252"}, c) {
 		return text, nil
@@ -58,8 +58,9 @@ func (r *reader) readItems(d *xml.Decoder) error {
 	return nil
 }
 
-// readItem takes the children of an item for the cells of a row. What is deeper does not count: shipping has a price, too.
-// Google's elements go before those of the same name in space, that of RSS or Atom.
+// readItem reads the direct children of a feed item as the cells of a row. It ignores nested elements, because the
+// shipping element also has a price. Google's elements override those of the same name in space, the namespace of RSS
+// or Atom.
 func (r *reader) readItem(d *xml.Decoder, space string) error {
 	clear(r.cells[:])
 	for {

@@ -12,7 +12,7 @@ import (
 	"cartd/cart/rules"
 )
 
-// signs is a set of decimal signs.
+// separators is a bit set of decimal separators.
 type separators uint8
 
 const (
@@ -22,7 +22,7 @@ const (
 
 const notAPrice = "this is not a price; enter an amount of 0 or more, such as 38.00 or 1.299,00 EUR"
 
-// readMoney reads the price in a field. Its currency is fallback where nothing names one.
+// readMoney parses the price in field f of the current row. The currency is fallback unless the file specifies one.
 func (r *reader) readMoney(f field, fallback string) (m rules.Money, ok bool) {
 	if r.MinorUnits {
 		amount, err := strconv.ParseInt(r.cell(f), 10, 64)
@@ -60,7 +60,8 @@ func (r *reader) readMoney(f field, fallback string) (m rules.Money, ok bool) {
 	return m, true
 }
 
-// readNumber reads a number by the only decimal sign that it can have, else by that of its column.
+// readNumber parses a number with the only decimal separator that fits it. If both point and comma fit, it uses the
+// separator seen elsewhere in the column.
 func (r *reader) readNumber(f field, number string, decimals int) (d decimal, ok bool) {
 	byPoint, pointFits := parseDecimal(number, ".")
 	byComma, commaFits := parseDecimal(number, ",")
@@ -86,7 +87,7 @@ func (r *reader) readNumber(f field, number string, decimals int) (d decimal, ok
 		return byPoint, true
 	case shown == comma:
 		return byComma, true
-	case decimals == 0: // nobody writes yen with three decimals
+	case decimals == 0: // a currency without minor units, such as yen, is never written with three decimals
 		return large, true
 	}
 	r.fault(f, "the price is ambiguous: it could be %s or the decimal %s.%s, and the other prices do not show which; enter %[1]s, or use two or four decimal places",
@@ -96,8 +97,8 @@ func (r *reader) readNumber(f field, number string, decimals int) (d decimal, ok
 
 var withExponent = regexp.MustCompile(`^(\d)(?:[.,](\d+))?[Ee]([+-]\d\d?)$`)
 
-// readScientific reads a number such as 1.29900E+03, if its digits reach down to the minor unit: spreadsheets write 1299 as
-// 1.30E+03, too.
+// readScientific parses a number such as 1.29900E+03. It requires digits down to the minor unit, because spreadsheets
+// also round 1299 to 1.30E+03.
 func (r *reader) readScientific(f field, number string, decimals int) (d decimal, ok bool) {
 	m := withExponent.FindStringSubmatch(number)
 	if m == nil {
@@ -115,7 +116,8 @@ func (r *reader) readScientific(f field, number string, decimals int) (d decimal
 	return decimal{digits[:whole], strings.TrimRight(digits[whole:], "0")}, true
 }
 
-// shows notes that a column has a decimal sign.
+// noteSeparator records that column f uses a decimal separator. It requests a second pass if that may affect an earlier
+// row.
 func (r *reader) noteSeparator(f field, sign separators) {
 	r.revised = r.revised || r.relied && r.separators[f]&sign == 0
 	r.separators[f] |= sign
@@ -124,13 +126,13 @@ func (r *reader) noteSeparator(f field, sign separators) {
 func isDigit(r rune) bool  { return '0' <= r && r <= '9' }
 func notDigit(r rune) bool { return !isDigit(r) }
 
-// splitMoney parts a number from the currency before or after it.
+// splitMoney splits a price into its number and the currency code or symbol before or after it.
 func splitMoney(text string) (number, unit string, ok bool) {
 	from, to := strings.IndexFunc(text, isDigit), strings.LastIndexFunc(text, isDigit)+1
 	if from < 0 {
 		return "", "", false
 	}
-	// $.50 has a decimal sign, Fr.50 has none.
+	// The point is a decimal separator in $.50, but not in Fr.50.
 	if from > 0 && (text[from-1] == ',' || text[from-1] == '.' && !abbreviated(text[:from-1])) {
 		from--
 	}
@@ -147,14 +149,14 @@ func splitMoney(text string) (number, unit string, ok bool) {
 	return text[from:to], unit, ok
 }
 
-// abbreviated reports whether a point after text would be that of an abbreviation.
+// abbreviated reports whether text ends in a letter, so that a following point would end an abbreviation.
 func abbreviated(text string) bool { return strings.TrimRightFunc(text, unicode.IsLetter) != text }
 
-// decimal is the digits of a number, without zeros at the end of its fraction.
+// decimal holds the digits of a number, without trailing zeros in the fraction.
 type decimal struct{ whole, fraction string }
 
-// parseDecimal reads a number with a decimal sign. Before that, one other sign may group the digits: by three, or as
-// India does, in 1,23,456.
+// parseDecimal parses a number whose decimal separator is sign. The whole part may use one other separator to group
+// digits, either in threes or in the Indian style, as in 1,23,456.
 func parseDecimal(number, sign string) (d decimal, ok bool) {
 	whole, fraction, _ := strings.Cut(number, sign)
 	if strings.ContainsFunc(fraction, notDigit) {

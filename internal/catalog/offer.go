@@ -7,10 +7,10 @@ import (
 	"cartd/cart/rules"
 )
 
-// cell returns what the present row has for a field.
+// cell returns the trimmed value of field f in the current row.
 func (r *reader) cell(f field) string { return trim(r.cells[f]) }
 
-// offer enters a product at the prices of the present row.
+// addProduct adds a product to the catalog with the prices of the current row.
 func (r *reader) addProduct(code, name, picture string) {
 	if code = r.readSKU(code); code == "" {
 		r.reportMissing(sku, "a SKU")
@@ -53,7 +53,8 @@ func (r *reader) addProduct(code, name, picture string) {
 	}
 }
 
-// lacks tells of a row without something that an offer needs. Shop systems allow that, and export it.
+// reportMissing reports a row without a required value. That is a fault in a spreadsheet or a Google feed, but only a
+// warning in the export of a shop system, because those systems allow such products.
 func (r *reader) reportMissing(f field, what string) {
 	if s := r.layout.system; s == spreadsheet || s == google {
 		r.fault(f, "the product needs %s; enter one, or remove the row", what)
@@ -63,16 +64,16 @@ func (r *reader) reportMissing(f field, what string) {
 	r.warn(f, "%q will not be sold; give it %s in %s", shortened(r.cell(title)), what, r.layout.system)
 }
 
-// repeats reports whether a row is left out because an earlier one has the same product and currency.
+// isDuplicate reports whether the row must be skipped because an earlier row has the same product and currency.
 func (r *reader) isDuplicate(code string, m rules.Money) bool {
 	earlier, _ := r.catalog.Find(code, m.Currency, r.Now)
 	if earlier != nil {
 		r.suspect(sku, "the SKU already has a price in %s (%s); remove one of the rows, or give each its own SKU", m.Currency, formatMoney(*earlier.UnitPrice))
 	}
-	return earlier != nil && !r.MinorUnits // there two spellings stay two offers
+	return earlier != nil && !r.MinorUnits // with MinorUnits, two spellings of a SKU keep separate prices
 }
 
-// refused tells what the catalogue has against a row.
+// reportRejected records a fault for a row that the catalog rejected with err.
 func (r *reader) reportRejected(err error) {
 	e, ok := errors.AsType[*rules.Error](err)
 	switch {

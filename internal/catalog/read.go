@@ -12,25 +12,25 @@ import (
 	"cartd/internal/base/textfile"
 )
 
-// Bounds of a file. While it is read, the catalogue before it is still in memory.
+// Limits on a products file. The previous catalog stays in memory while a new one is read.
 const (
 	MaxBytes  = 256 << 20
 	MaxPrices = 500_000
 
-	maxRow   = 16 << 20 // bytes; descriptions may have pictures in them
-	headSize = 64 << 10 // bytes in which the header is looked for
+	maxRow   = 16 << 20 // bytes; descriptions may contain embedded images
+	headSize = 64 << 10 // bytes at the start of the file that are searched for the header
 )
 
-// Options say how a file is meant.
+// Options controls how a file is interpreted.
 type Options struct {
-	// MinorUnits is for a file of --catalog. Its prices are whole numbers of minor units, SKUs and titles keep their
-	// spelling, and what is unlikely to be meant, but can be sold, is a warning and no fault.
+	// MinorUnits selects the rules of --catalog. Prices are whole numbers of minor units, SKUs and titles keep their
+	// spelling, and suspicious but usable values cause warnings instead of faults.
 	MinorUnits bool
-	Currency   string    // of prices that name none; or empty
-	Now        time.Time // at which the samples are shown
+	Currency   string    // optional default for prices without a currency
+	Now        time.Time // the time for which sample prices are computed
 }
 
-// ReadFile reads the file of a name, which may be a pipe, as [Read] does.
+// ReadFile is like [Read] for the named file, which may be a pipe.
 func ReadFile(name string, o Options) (*Report, error) {
 	f, err := os.Open(name)
 	if err != nil {
@@ -51,7 +51,8 @@ func ReadFile(name string, o Options) (*Report, error) {
 	return Read(name, bytes.NewReader(all), int64(len(all)), o)
 }
 
-// Read reads a file of size bytes. Its errors are those of reading: what is wrong in the file, the report has.
+// Read reads a products file of size bytes. It returns an error only if reading fails. Problems with the content are in
+// the report.
 func Read(name string, file io.ReaderAt, size int64, o Options) (*Report, error) {
 	known := &crossRowState{parents: make(map[string]parent), missed: make(map[string]bool)}
 	pass := func(counting bool) (*reader, error) {
@@ -59,7 +60,7 @@ func Read(name string, file io.ReaderAt, size int64, o Options) (*Report, error)
 		r := &reader{Options: o, crossRowState: known, report: newReport(name), catalog: new(rules.Catalogue), counting: counting}
 		return r, r.read(io.NewSectionReader(file, 0, size))
 	}
-	// Counting is several times as fast as reading, so a file that may have too many prices is counted first.
+	// Counting prices is several times faster than parsing them, so count first if the file may have too many.
 	var lines lineCounter
 	if size > MaxPrices && size <= MaxBytes {
 		if _, err := io.Copy(&lines, io.NewSectionReader(file, 0, size)); err != nil {
@@ -87,16 +88,17 @@ func (n *lineCounter) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// hindsight is what rows tell about other rows. A second reading has all of it from the start.
+// crossRowState holds information from some rows that affects the interpretation of others. A second pass starts with
+// all of it.
 type crossRowState struct {
-	separators [fields]separators // the decimal signs that a column has shown
-	relied     bool               // a price was read, or refused, by them
-	parents    map[string]parent  // by what their variants call them
-	missed     map[string]bool    // parents that were asked for before their rows
-	revised    bool               // a row has changed what an earlier one was read by
+	separators [fields]separators // the decimal separators seen in each column
+	relied     bool               // an ambiguous price was parsed or rejected based on separators
+	parents    map[string]parent  // keyed by the name by which variants refer to them
+	missed     map[string]bool    // parents that were referenced before their own rows
+	revised    bool               // a row changed the interpretation of an earlier one, so another pass is needed
 }
 
-// reader is one reading of a file.
+// reader holds the state of one pass over a file.
 type reader struct {
 	Options
 	*crossRowState
@@ -104,12 +106,12 @@ type reader struct {
 	catalog *rules.Catalogue
 	layout  layout
 
-	row, line int            // where the present row is; 0: at none
-	cells     [fields]string // of that row, as they are written
-	highest   rules.Money    // of the prices in currencies with a minor unit
-	counting  bool           // prices are only counted
-	prices    int            // so far, good or not
-	full      bool           // there are more than MaxPrices
+	row, line int            // position of the current row; 0 if there is none
+	cells     [fields]string // the current row's untrimmed values
+	highest   rules.Money    // highest price in a currency that has a minor unit
+	counting  bool           // this pass only counts prices
+	prices    int            // prices seen so far, valid or not
+	full      bool           // the file has more than MaxPrices prices
 }
 
 func (r *reader) read(file *io.SectionReader) error {
@@ -144,13 +146,13 @@ func (r *reader) read(file *io.SectionReader) error {
 		r.fault(none, "the file is empty; export or upload it again")
 		return nil
 	case start[0] == '<':
-		r.counting = false // its time goes into the XML
+		r.counting = false // XML parsing dominates the time, so a counting pass would save nothing
 		return r.readFeed(text)
 	}
 	return r.readTable(text, head)
 }
 
-// finish judges the file as a whole.
+// finish runs the checks on the file as a whole and completes the report.
 func (r *reader) finish() {
 	const cheap = 500 // minor units
 	rep := r.report

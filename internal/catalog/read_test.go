@@ -30,7 +30,8 @@ func read(t testing.TB, text string, o Options) *Report {
 	return rep
 }
 
-// sells wants a file to have these samples, and a warning that says warns; none where that is empty.
+// wantProducts checks that a file yields the given samples and a warning that contains warns, or no warning if warns is
+// empty.
 func wantProducts(t *testing.T, text string, o Options, samples, warns string) {
 	t.Helper()
 	rep := read(t, text, o)
@@ -72,7 +73,7 @@ func TestFileFormats(t *testing.T) {
 	}
 }
 
-// Where the reads of a file end does not matter.
+// Row parsing must not depend on how the input is split into reads.
 func TestRows(t *testing.T) {
 	got := ""
 	for s := newRows(iotest.OneByteReader(strings.NewReader("a,\"b\"\"\n,\" \r\n\r\n\"c\" d,\r\"e\"")), ','); s.Scan(); {
@@ -117,7 +118,7 @@ func TestMoney(t *testing.T) {
 			wantError(t, column(s), inEuros, says)
 		}
 	}
-	// The column decides, wherever it shows its sign.
+	// An unambiguous price anywhere in the column determines the decimal separator.
 	wantProducts(t, column("2.450", "1,5"), inEuros, "0|2450.00 EUR; 1|1.50 EUR", "")
 	wantProducts(t, column("1,5", "2.450"), inEuros, "0|1.50 EUR; 1|2450.00 EUR", "")
 	wantProducts(t, column("2.450", "1.5"), inEuros, "0|2.45 EUR; 1|1.50 EUR", "")
@@ -254,8 +255,8 @@ func FuzzRead(f *testing.F) {
 	})
 }
 
-// FuzzStrictCatalogue: five columns of RFC 4180 in minor units, which --catalog has always taken, sell each SKU as it is
-// spelt, at its price.
+// FuzzStrictCatalog checks that a five-column RFC 4180 file in minor units, which --catalog has always accepted, lists
+// each SKU with its exact spelling and price.
 func FuzzStrictCatalog(f *testing.F) {
 	f.Add("A,\"a, \"\"b\"\"\",+1,EUR,http://s/a\r\n\nA ,,02,EUR,\n'A,Ã¼,3,EUR,\n\"=\"\"A\"\"\", ,4,EUR,\n\u200b,,5,JPY,")
 	f.Fuzz(func(t *testing.T, text string) {

@@ -9,22 +9,22 @@ import (
 )
 
 const (
-	maxMessages = 20 // faults, and warnings, that are told one by one
+	maxMessages = 20 // faults that are listed individually, and likewise warnings
 	maxSamples  = 5
-	maxShown    = 80 // characters of a value in a message
+	maxShown    = 80 // maximum characters of a value quoted in a message
 )
 
-// Report is what was read of a file.
+// Report is the result of reading a products file.
 type Report struct {
-	Catalogue *rules.Catalogue `json:"-"` // nil where there are faults
+	Catalogue *rules.Catalogue `json:"-"` // nil if there are faults
 
 	File         string         `json:"file"`
 	Format       string         `json:"format,omitempty"`
 	Encoding     string         `json:"encoding,omitempty"`
 	Products     int            `json:"products"`
 	Prices       int            `json:"prices"`
-	NotSold      int            `json:"not_sold"`   // rows of drafts and the like
-	Currencies   map[string]int `json:"currencies"` // how many prices each has
+	NotSold      int            `json:"not_sold"`   // rows that are not for sale, such as drafts
+	Currencies   map[string]int `json:"currencies"` // number of prices in each currency
 	Samples      []Sample       `json:"samples"`
 	Warnings     []Message      `json:"warnings"`
 	MoreWarnings int            `json:"more_warnings"`
@@ -40,17 +40,17 @@ func newReport(file string) *Report {
 type Sample struct {
 	SKU      string `json:"sku"`
 	Title    string `json:"title,omitempty"`
-	Price    string `json:"price"`  // as 38.00 EUR
+	Price    string `json:"price"`  // formatted, as in "38.00 EUR"
 	Amount   int64  `json:"amount"` // minor units
 	Currency string `json:"currency"`
 	ImageURL string `json:"image_url,omitempty"`
 }
 
-// Message is a fault or a warning: of a cell, a row or the whole file.
+// Message is a fault or a warning about a cell, a row or the whole file.
 type Message struct {
-	Row    int    `json:"row,omitempty"`    // as a spreadsheet counts
-	Line   int    `json:"line,omitempty"`   // as an editor counts
-	Column string `json:"column,omitempty"` // its heading
+	Row    int    `json:"row,omitempty"`    // row number in a spreadsheet
+	Line   int    `json:"line,omitempty"`   // line number in a text editor
+	Column string `json:"column,omitempty"` // the column's heading
 	Value  string `json:"value,omitempty"`
 	Text   string `json:"message"`
 }
@@ -73,13 +73,13 @@ func (m Message) String() string {
 	return place + ": " + m.Text
 }
 
-// WarningLines returns the warnings as people read them.
+// WarningLines returns the warnings formatted for display, one per line.
 func (rep *Report) WarningLines() []string { return rep.lines(rep.Warnings, rep.MoreWarnings) }
 
-// FaultLines returns the faults as people read them.
+// FaultLines returns the faults formatted for display, one per line.
 func (rep *Report) FaultLines() []string { return rep.lines(rep.Faults, rep.MoreFaults) }
 
-// Err returns the faults, a line each, or nil.
+// Err returns an error that lists the faults, one per line, or nil if there are none.
 func (rep *Report) Err() error {
 	if len(rep.Faults) == 0 {
 		return nil
@@ -97,7 +97,7 @@ func (rep *Report) lines(messages []Message, more int) (lines []string) {
 	return lines
 }
 
-// fault refuses the file for a field of the present row, or for none.
+// fault records an error that makes the file unusable. f is the affected field of the current row, or none.
 func (r *reader) fault(f field, format string, args ...any) {
 	r.addMessage(&r.report.Faults, &r.report.MoreFaults, f, format, args...)
 }
@@ -106,7 +106,8 @@ func (r *reader) warn(f field, format string, args ...any) {
 	r.addMessage(&r.report.Warnings, &r.report.MoreWarnings, f, format, args...)
 }
 
-// doubt is for what can be sold, and is hardly meant. Files of --catalog that have it have always been taken.
+// suspect reports a value that is usable but probably a mistake. It is a fault, except with MinorUnits: --catalog has
+// always accepted such files, so there it is a warning.
 func (r *reader) suspect(f field, format string, args ...any) {
 	if r.MinorUnits {
 		r.warn(f, format, args...)

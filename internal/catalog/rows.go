@@ -6,22 +6,22 @@ import (
 	"io"
 )
 
-// rows splits text into the rows and cells of RFC 4180, and of what people make of it: any line ends, blanks around
-// quotes, and quotes within a cell that is not quoted. encoding/csv takes the last only with LazyQuotes, and then
-// swallows all rows after a quote that is not closed without a word.
+// rows is a lenient CSV scanner. In addition to RFC 4180, it accepts any line ending, spaces around quotes, and quotes
+// inside unquoted cells. encoding/csv accepts the last only with LazyQuotes, and then silently swallows all rows after
+// an unclosed quote.
 type rows struct {
 	*bufio.Scanner
 	separator byte
-	lines     int // that have been passed
+	lines     int // lines consumed so far
 
-	// Of the present row, until the next Scan:
+	// These fields describe the current row, and are valid until the next Scan.
 	cells     [][]byte
 	row, line int
-	ended     bool // by the end of a line, not of the file
-	unclosed  bool // a cell begins with a quote that has no match
+	ended     bool // the row ends with a line break, not at the end of the file
+	unclosed  bool // a cell has an opening quote but no closing one
 }
 
-// maxCells is more than any spreadsheet has columns.
+// maxCells limits the cells in a row. It exceeds the number of columns in any spreadsheet.
 const maxCells = 1 << 15
 
 func newRows(text io.Reader, separator byte) *rows {
@@ -43,7 +43,7 @@ func (s *rows) split(data []byte, atEOF bool) (advance int, row []byte, err erro
 		}
 		end += 1 + s.cell(data[end+1:], atEOF)
 	}
-	if end+1 >= len(data) && !atEOF { // the row may go on, or LF may follow CR
+	if end+1 >= len(data) && !atEOF { // need more data: the row may continue, or LF may follow CR
 		return 0, nil, nil
 	}
 	s.row, s.line, s.ended = s.row+1, s.lines+1, end < len(data)
@@ -54,7 +54,7 @@ func (s *rows) split(data []byte, atEOF bool) (advance int, row []byte, err erro
 	return min(end+1, len(data)), data[:end], nil
 }
 
-// cell takes the cell that data begins with, and returns where it ends.
+// cell appends the first cell in data to s.cells, and returns the offset of its end.
 func (s *rows) cell(data []byte, atEOF bool) (end int) {
 	if quoted := skipBlanks(data); len(quoted) > 0 && quoted[0] == '"' {
 		text, rest, closed := unquote(quoted[1:])
@@ -84,7 +84,7 @@ func skipBlanks(data []byte) []byte {
 	return data
 }
 
-// unquote cuts data at the first quote that is not doubled.
+// unquote splits data at the first quote that is not doubled, and unescapes the text before it.
 func unquote(data []byte) (text, rest []byte, closed bool) {
 	for from := 0; ; {
 		i := bytes.IndexByte(data[from:], '"')
@@ -103,7 +103,7 @@ func unquote(data []byte) (text, rest []byte, closed bool) {
 	}
 }
 
-// filled returns how many cells the row has up to the last one that is not blank.
+// filled returns the number of cells in the row, ignoring trailing blank ones.
 func (s *rows) filled() int {
 	n := len(s.cells)
 	for n > 0 && len(bytes.TrimFunc(s.cells[n-1], isInvisible)) == 0 {

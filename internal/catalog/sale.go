@@ -7,7 +7,7 @@ import (
 	"cartd/cart/rules"
 )
 
-// readSale returns the sale of the present row, or nil.
+// readSale returns the sale price and period of the current row, or nil if it has no valid sale price.
 func (r *reader) readSale(regular rules.Money) *rules.Sale {
 	if r.cell(salePrice) == "" {
 		return nil
@@ -22,7 +22,7 @@ func (r *reader) readSale(regular rules.Money) *rules.Sale {
 	case m.Amount > regular.Amount:
 		r.warn(salePrice, "the sale price is ignored because it is more than the regular price, %s; lower it, or leave the cell empty", formatMoney(regular))
 		return nil
-	case m.Amount == 0 && r.layout.system != wooCommerce: // which gives it away itself
+	case m.Amount == 0 && r.layout.system != wooCommerce: // WooCommerce itself treats a sale price of 0 as free
 		r.warn(salePrice, "a sale price of 0 is treated as no sale; leave the cell empty, or set the regular price to 0 if the product is free")
 		return nil
 	}
@@ -45,7 +45,7 @@ func (r *reader) readSale(regular rules.Money) *rules.Sale {
 	return sale
 }
 
-// clocks are the ways to write a time of day, and for how long each holds.
+// timeLayouts lists the accepted time-of-day formats, each with the length of the period that it denotes.
 var timeLayouts = []struct {
 	layout string
 	lasts  time.Duration
@@ -59,13 +59,13 @@ var timeLayouts = []struct {
 	{" 15:04:05Z07:00", time.Second},
 }
 
-// readDate returns the beginning and the end of the day, minute or second that text names; zero for no text. Without
-// an offset it is in UTC, so that all nodes agree.
+// readDate returns the start and end of the day, minute or second that text denotes, or zero times if text is empty. A
+// time without an offset is in UTC, so that all nodes agree.
 func (r *reader) readDate(f field, text string) (begins, ends time.Time) {
 	if text == "" {
 		return begins, ends
 	}
-	const dayFirst, monthFirst = "2/1/2006", "1/2/2006" // taken only where the other gives no other day
+	const dayFirst, monthFirst = "2/1/2006", "1/2/2006" // accepted only if the other layout cannot give a different date
 	text = strings.Replace(text, "T", " ", 1)
 	for _, day := range [...]string{"2006-1-2", "2006/1/2", "2.1.2006", "2 Jan 2006", dayFirst, monthFirst} {
 		for _, c := range timeLayouts {

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// system is whose export a file is.
+// system is the shop system or format that produced a file.
 type system string
 
 const (
@@ -36,13 +36,13 @@ func systemOf(folded []string) system {
 	return spreadsheet
 }
 
-// parent is what a product passes on to its variants.
+// parent holds the values that a product's variants inherit.
 type parent struct {
 	title, image string
 	withdrawn    bool
 }
 
-// take enters what the present row sells.
+// processRow applies the conventions of the exporting system to the current row, and adds its products to the catalog.
 func (r *reader) processRow() {
 	p := parent{title: r.cells[title], image: r.cell(image), withdrawn: r.withdrawn()}
 	skus := []string{r.cells[sku]}
@@ -54,7 +54,7 @@ func (r *reader) processRow() {
 			of := r.parentOf(name)
 			p = parent{cmp.Or(r.cell(title), of.title), cmp.Or(of.image, p.image), p.withdrawn || of.withdrawn}
 		}
-		if r.cell(sku) == "" && r.cell(price) == "" { // one more picture
+		if r.cell(sku) == "" && r.cell(price) == "" { // the row only adds another image
 			return
 		}
 	case wooCommerce:
@@ -66,7 +66,7 @@ func (r *reader) processRow() {
 			return
 		case strings.Contains(what, "grouped"):
 			return
-		case strings.Contains(what, "external"): // another shop sells it
+		case strings.Contains(what, "external"): // sold by another shop
 			p.withdrawn = true
 		}
 		of := r.parentOf(cleanSKU(r.cells[parentRef]))
@@ -108,7 +108,7 @@ func (r *reader) parentOf(name string) parent {
 	return p
 }
 
-// withOptions tells a variant from the others of its product.
+// withOptions appends the row's option values to a title, to distinguish the variants of a product.
 func (r *reader) withOptions(name string) string {
 	between := " - "
 	for f := option1; f <= option3 && name != ""; f++ {
@@ -119,7 +119,7 @@ func (r *reader) withOptions(name string) string {
 	return name
 }
 
-// withdrawn reports whether the row says that its product is not sold.
+// withdrawn reports whether the row's status columns mark its product as not for sale.
 func (r *reader) withdrawn() bool {
 	for f := status; f <= archived; f++ {
 		switch strings.ToLower(strings.TrimPrefix(r.cell(f), "'")) {
@@ -141,7 +141,7 @@ func (r *reader) withdrawn() bool {
 	return false
 }
 
-// firstURL returns the first of URLs with commas between them. A URL may have commas, too.
+// firstURL returns the first URL of a comma-separated list. The URLs themselves may contain commas.
 func firstURL(list string) string {
 	list, _, _ = strings.Cut(list, ", ")
 	list, _, _ = strings.Cut(list, ",http")

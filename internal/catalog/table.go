@@ -15,14 +15,14 @@ type header struct {
 	separator byte
 	row, line int
 	text      string
-	all       []string // headings
-	named     int      // columns up to the last one with a heading
+	all       []string // all headings, in column order
+	named     int      // number of columns up to the last one with a heading
 }
 
 var separatorLine = regexp.MustCompile(`(?i)^"?sep=([[:punct:]\t])`)
 
-// findHeader returns the first row that has headings for SKU and price, by whatever separator; else the one that comes
-// closest.
+// findHeader returns the first row that has SKU and price headings with any supported separator. If there is none, it
+// returns the row with the most recognized headings.
 func findHeader(head []byte) (best header) {
 	separators := []byte(",;\t|")
 	if m := separatorLine.FindSubmatch(head); m != nil {
@@ -43,7 +43,7 @@ func findHeader(head []byte) (best header) {
 	return best
 }
 
-// readTable reads text with separators, which begins with head.
+// readTable reads delimited text such as CSV. head is the beginning of text, in which the header is searched for.
 func (r *reader) readTable(text io.Reader, head []byte) error {
 	h := findHeader(head)
 	r.layout, r.row, r.line = h.layout, h.row, h.line
@@ -59,7 +59,7 @@ func (r *reader) readTable(text io.Reader, head []byte) error {
 		for f := range fields {
 			if i := h.columns[f]; !h.has(f) || i >= len(s.cells) {
 				r.cells[f] = ""
-			} else if r.cells[f] != string(s.cells[i]) { // many are as in the row before
+			} else if r.cells[f] != string(s.cells[i]) { // avoid an allocation, since many cells repeat the previous row's value
 				r.cells[f] = string(s.cells[i])
 			}
 		}
@@ -96,7 +96,7 @@ func (r *reader) checkHeader(h *header) bool {
 	return false
 }
 
-// checkShape reports whether the cells of a row are under their headings.
+// checkShape reports whether the cells of a row line up with the header. It records a fault if they do not.
 func (r *reader) checkShape(s *rows, h *header) bool {
 	switch n := len(s.cells); {
 	case s.unclosed:
@@ -122,10 +122,11 @@ func (r *reader) checkShape(s *rows, h *header) bool {
 	return false
 }
 
-// restOfPrice is what follows the comma in a price.
+// restOfPrice matches the part of a price after a comma.
 var restOfPrice = regexp.MustCompile(`^\d{1,3}(\.\d+)?\D*$`)
 
-// splitsPrice reports whether a row seems to have a price with a comma and without quotes. Its surplus cell may be empty.
+// splitsPrice reports whether an unquoted comma seems to have split the price in field f into two cells. The resulting
+// extra cell at the end of the row may be empty.
 func splitsPrice(s *rows, h *header, f field) bool {
 	next := h.columns[f] + 1
 	return h.has(f) && h.separator == ',' && next < len(s.cells) && (len(s.cells) > len(h.all) || h.all[next] == "") &&

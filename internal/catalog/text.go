@@ -12,25 +12,25 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// unseen reports whether a character is blank or invisible.
+// isInvisible reports whether r is white space or a Unicode format character.
 func isInvisible(r rune) bool {
 	return unicode.IsSpace(r) || r > unicode.MaxASCII && unicode.Is(unicode.Cf, r)
 }
 
 func trim(text string) string { return rules.Trim(text) }
 
-// unfit reports whether no SKU can have a character.
+// forbiddenInSKU reports whether r is a control character or a direction mark, which no SKU may contain.
 func forbiddenInSKU(r rune) bool {
 	return unicode.IsControl(r) || r > unicode.MaxASCII && unicode.Is(unicode.Bidi_Control, r)
 }
 
-// What spreadsheets leave of a cell that they took for a number or a formula.
+// These patterns match cells that a spreadsheet has mangled by treating them as a number or a formula.
 var (
 	scientific   = regexp.MustCompile(`^\d([.,]\d+)?[Ee]\+\d+$|^\d[.,]\d+E\d\d$`)
 	formulaError = regexp.MustCompile(`^#(\p{Lu}+[?!]|DIV/0!|N/A|NV|##+)$`)
 )
 
-// cleanSKU is the canonical SKU, without the apostrophe by which exports mark text.
+// cleanSKU returns the canonical SKU without the leading apostrophe with which exports mark a cell as text.
 func cleanSKU(written string) string { return strings.TrimPrefix(rules.CanonicalSKU(written), "'") }
 
 func (r *reader) readSKU(written string) string {
@@ -52,11 +52,11 @@ func (r *reader) readSKU(written string) string {
 	return code
 }
 
-// readTitle returns a title as one line.
+// readTitle returns a title as a single line, with encoding damage repaired if possible.
 func (r *reader) readTitle(name string) string {
 	switch meant := repairMojibake(name); {
 	case !utf8.ValidString(name):
-		return name // for the catalogue to refuse
+		return name // the catalog will reject it
 	case meant != name:
 		name = meant
 		r.warn(title, "the title was garbled by a wrong encoding and is read as %q; open and save the file as UTF-8", shortened(name))
@@ -76,8 +76,9 @@ func (r *reader) readTitle(name string) string {
 
 var garbledLetter = regexp.MustCompile(`Ã[¡-¿]`)
 
-// ungarbled returns what text was before its UTF-8 was read as Windows-1252, or text where it was not. It needs one of
-// the letters that this typically makes: „Spaß“ ends in what would be UTF-8, too.
+// repairMojibake restores text whose UTF-8 bytes were decoded as Windows-1252, and returns other text unchanged. It
+// requires one of the letters typical of that mistake, because correct text such as „Spaß“ can also end in bytes that
+// form valid UTF-8.
 func repairMojibake(text string) string {
 	if !strings.ContainsFunc(text, func(r rune) bool { return r > unicode.MaxASCII && strings.ContainsRune("ÃÂÐÎâãð", r) }) {
 		return text

@@ -7,19 +7,21 @@ import (
 )
 
 const (
-	cacheBytes = 32 << 20 // some 35,000 tokens signed with RSA
-	entryBytes = 128      // that the map takes for each, beside the texts
-	// sampled is how many entries are looked at for each new one. So about one in as many is an expired one.
+	cacheBytes = 32 << 20 // enough for about 35,000 RSA-signed tokens
+	entryBytes = 128      // map overhead per entry, excluding the strings
+	// sampled is the number of entries checked for expiry at each insertion. As a result, about one in that many
+	// entries is expired.
 	sampled = 8
 )
 
-// grant is what a good token says.
+// grant holds the customer and the expiry of a valid token.
 type grant struct {
 	customer string
 	until    time.Time
 }
 
-// cache remembers good tokens. When it is full, random ones go: unlike an order of use, that costs a hit no write.
+// cache stores verified tokens. When it is full it evicts random entries, so that, unlike with LRU, a hit needs no
+// write.
 type cache struct {
 	mu     sync.RWMutex
 	grants map[string]grant

@@ -1,5 +1,5 @@
-// Package jwtauth tells who a customer is from the JSON Web Token that the shop's login gave her.
+// Package jwtauth authenticates customers by the JSON Web Tokens that the shop's login issues.
 //
-// A [Verifier] checks tokens against a [KeySet], which it is given or fetches from a URL. It remembers the tokens that were good,
-// since a signature costs more than the rest of a request, and forgets them all when the keys change.
+// A [Verifier] checks tokens against a [KeySet], which is either configured or fetched from a URL. It caches valid
+// tokens, because checking a signature costs more than the rest of a request, and drops the cache when the keys change.
 package jwtauth

@@ -18,14 +18,14 @@ import (
 )
 
 const (
-	// MaxKeySet is the bytes of a JWK Set at most.
+	// MaxKeySet is the maximum size of a JWK Set, in bytes.
 	MaxKeySet = 1 << 20
 
 	minSecret  = 32   // bytes [RFC 7518, 3.2]
 	minRSABits = 2048 // [RFC 7518, 3.3]
 )
 
-// KeySet is the keys that tokens may be signed with, each for one algorithm.
+// KeySet holds the keys that verify token signatures. Each key is bound to one algorithm.
 type KeySet struct {
 	find   jwt.Keyfunc
 	names  []string
@@ -35,7 +35,7 @@ type KeySet struct {
 // Names returns the algorithm and the id of each key, for logs.
 func (k *KeySet) Names() []string { return k.names }
 
-// SecretKey returns the set that takes tokens signed with HS256 and a secret.
+// SecretKey returns a key set that accepts tokens signed with HS256 and secret.
 func SecretKey(secret []byte) (*KeySet, error) {
 	if len(secret) < minSecret {
 		return nil, fmt.Errorf("the secret has %d bytes; at least %d are required", len(secret), minSecret)
@@ -49,8 +49,8 @@ func SecretKey(secret []byte) (*KeySet, error) {
 	return &KeySet{find: find, names: []string{"HS256"}, digest: sha256.Sum256(secret)}, nil
 }
 
-// ParseKeySet reads a JWK Set, or a single JWK. Keys for other uses and algorithms are passed over, as RFC 7517 asks. If that
-// leaves none, the empty set is returned with the error: the keys that were there before are withdrawn.
+// ParseKeySet parses a JWK Set or a single JWK. It skips keys for other uses and algorithms, as RFC 7517 recommends. If
+// no key remains, it returns an empty set together with the error, so that the caller withdraws the previous keys.
 func ParseKeySet(text []byte) (*KeySet, error) {
 	listed, err := listKeys(text)
 	if err != nil {
@@ -103,7 +103,7 @@ func listKeys(text []byte) ([]json.RawMessage, error) {
 	return nil, errors.New(notASet)
 }
 
-// parseKey returns the public part of a key for signatures, bound to one algorithm.
+// parseKey returns the public part of a signing key, bound to one algorithm.
 func parseKey(raw json.RawMessage) (jwkset.JWK, error) {
 	var m jwkset.JWKMarshal
 	if err := json.Unmarshal(raw, &m); err != nil {
@@ -125,7 +125,8 @@ func parseKey(raw json.RawMessage) (jwkset.JWK, error) {
 	return key, err
 }
 
-// algorithmsOf returns those that a key may be for. One that names none is for the first.
+// algorithmsOf returns the supported algorithms for a key's type. The first is the default for a key without an alg
+// parameter.
 func algorithmsOf(m jwkset.JWKMarshal) []jwkset.ALG {
 	switch {
 	case m.KTY == jwkset.KtyRSA:

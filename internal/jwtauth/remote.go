@@ -17,14 +17,14 @@ import (
 
 const (
 	fetchEvery   = time.Hour
-	refetchEvery = time.Minute     // at most, for tokens of unknown keys; and after a failure
-	keylessEvery = 2 * time.Second // while no customer can be served
+	refetchEvery = time.Minute     // minimum interval between fetches for unknown keys, and the delay after a failure
+	keylessEvery = 2 * time.Second // interval while there are no keys, so that no customer can be served
 	fetchTimeout = 10 * time.Second
-	fetchWait    = time.Second // of a request, for a fetch that is under way
+	fetchWait    = time.Second // how long a request waits for a fetch in progress
 	maxRedirects = 5
 )
 
-// Remote keeps the keys of a verifier those at a URL. While that does not answer, the last ones stay good.
+// Remote keeps a verifier's keys in sync with a JWK Set at a URL. While fetches fail, the last keys stay valid.
 type Remote struct {
 	url      string
 	client   *http.Client
@@ -33,12 +33,13 @@ type Remote struct {
 	wanted   chan struct{} // wakes Run
 
 	mu          sync.Mutex
-	fetched     chan struct{} // closed after the fetch that is due or under way; nil where there is none
+	fetched     chan struct{} // closed when the pending or running fetch ends; nil if there is none
 	lastRefresh time.Time     // when a token last caused a fetch
-	err         error         // of the last fetch
+	err         error         // error of the last fetch
 }
 
-// Follow has the verifier take its keys from a URL while [Remote.Run] runs. It is called before the first token is verified.
+// Follow makes the verifier get its keys from url while [Remote.Run] is running. It must be called before the first
+// call to Verify.
 func (v *Verifier) Follow(url string, log *slog.Logger) *Remote {
 	client := &http.Client{
 		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true},
@@ -58,7 +59,7 @@ func checkRedirect(next *http.Request, via []*http.Request) error {
 	return nil
 }
 
-// Run fetches the keys at once, and then whenever that is due, until ctx is done.
+// Run fetches the keys immediately, and then periodically and on demand, until ctx is done.
 func (r *Remote) Run(ctx context.Context) {
 	for {
 		keys, err := r.fetch(ctx)
@@ -90,7 +91,7 @@ func (r *Remote) fetch(ctx context.Context) (*KeySet, error) {
 	response, err := r.client.Do(request)
 	if err != nil {
 		if failure, ok := errors.AsType[*url.Error](err); ok {
-			err = failure.Err // the URL may hold a secret
+			err = failure.Err // drop the URL, which may contain a secret
 		}
 		return nil, err
 	}
@@ -108,7 +109,7 @@ func (r *Remote) fetch(ctx context.Context) (*KeySet, error) {
 	return ParseKeySet(textfile.Decode(body))
 }
 
-// take puts to use what a fetch brought, and lets those go on who wait for it.
+// applyFetch installs the fetched keys, logs any change, and wakes the requests that are waiting for the fetch.
 func (r *Remote) applyFetch(keys *KeySet, err error) {
 	changed := keys != nil && r.verifier.SetKeys(keys)
 	r.mu.Lock()
@@ -126,7 +127,8 @@ func (r *Remote) applyFetch(keys *KeySet, err error) {
 	}
 }
 
-// refresh waits a moment for newer keys. Anybody can send a token with an unknown key, so that causes few fetches.
+// refresh requests a fetch and waits up to fetchWait for it. Fetches are rate limited, because any client can send a
+// token with an unknown key.
 func (r *Remote) refresh(ctx context.Context) {
 	r.mu.Lock()
 	if r.fetched == nil && r.verifier.Keys() > 0 && time.Since(r.lastRefresh) >= refetchEvery {
@@ -148,7 +150,7 @@ func (r *Remote) refresh(ctx context.Context) {
 	}
 }
 
-// Err returns why the last fetch failed, or nil.
+// Err returns the error of the last fetch, or nil if it succeeded.
 func (r *Remote) Err() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()

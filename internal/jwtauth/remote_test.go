@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// provider answers fetches without a network.
+// provider is an http.RoundTripper that serves key fetches without a network.
 type provider struct {
 	handler atomic.Pointer[http.HandlerFunc]
 	fetches atomic.Int64

@@ -13,29 +13,30 @@ import (
 
 const (
 	maxToken = 8 << 10     // bytes
-	leeway   = time.Minute // by which the issuer's clock may be off
+	leeway   = time.Minute // tolerated clock skew between this node and the issuer
 )
 
 var acceptedAlgorithms = []string{"RS256", "PS256", "ES256", "EdDSA", "HS256"}
 
-// ErrNoKeys says that no keys could be read so far, so that a token is neither good nor bad.
+// ErrNoKeys means that no keys have been loaded yet, so a token can be neither accepted nor rejected.
 var ErrNoKeys = errors.New("the JWT verification keys have not been loaded yet")
 
-// Options say which tokens are good.
+// Options specifies which tokens a [Verifier] accepts.
 type Options struct {
 	Issuer   string
 	Audience string
-	Keys     *KeySet // nil: they come later
+	Keys     *KeySet // nil if SetKeys or Follow supplies the keys later
 }
 
 // Verifier checks tokens. It is safe for concurrent use.
 type Verifier struct {
 	parser  *jwt.Parser
 	current atomic.Pointer[keyState]
-	remote  *Remote // nil where the keys are given
+	remote  *Remote // nil unless the keys are fetched from a URL
 }
 
-// trust is keys, and the tokens that they were found to have signed. Both are replaced as one, so no token outlives its key.
+// keyState pairs a key set with the cache of tokens that it has verified. The two are replaced together, so that no
+// cached token outlives its key.
 type keyState struct {
 	keys    *KeySet
 	checked cache
@@ -53,7 +54,7 @@ func New(o Options) *Verifier {
 	return v
 }
 
-// SetKeys replaces the keys, and reports whether they differ from those before.
+// SetKeys replaces the keys, and reports whether they changed. A change empties the token cache.
 func (v *Verifier) SetKeys(keys *KeySet) bool {
 	if t := v.current.Load(); t != nil && t.keys.digest == keys.digest {
 		return false
@@ -62,7 +63,7 @@ func (v *Verifier) SetKeys(keys *KeySet) bool {
 	return true
 }
 
-// Keys returns how many there are.
+// Keys returns the number of keys in use.
 func (v *Verifier) Keys() int {
 	if t := v.current.Load(); t != nil {
 		return len(t.keys.names)
@@ -70,7 +71,9 @@ func (v *Verifier) Keys() int {
 	return 0
 }
 
-// Verify returns whose a token is, and until when it is good. Any error but [ErrNoKeys] means that it is no good.
+// Verify checks a token, and returns its customer id and the time until which it is valid. Any error other than
+// [ErrNoKeys] means that the token is rejected. Such an error names the failed check and contains nothing from the
+// token or the keys, so it is safe to show to the client.
 func (v *Verifier) Verify(ctx context.Context, token string) (customer string, until time.Time, err error) {
 	if len(token) > maxToken {
 		return "", time.Time{}, errTooLarge
@@ -100,7 +103,7 @@ func (v *Verifier) verify(token string) (grant, error) {
 }
 
 func (v *Verifier) parse(token string, keys *KeySet) (grant, error) {
-	parsed, err := v.parser.Parse(token, keys.find) // into a map: a struct would take "SUB" for "sub"
+	parsed, err := v.parser.Parse(token, keys.find) // parse into a map, because a struct would accept "SUB" for "sub"
 	if err != nil {
 		return grant{}, failedCheck(parsed, err)
 	}
@@ -121,7 +124,7 @@ func (v *Verifier) parse(token string, keys *KeySet) (grant, error) {
 	return grant{customer, expires.Add(leeway)}, nil
 }
 
-// Sign makes a token that is good for the [SecretKey] of a secret.
+// Sign returns an HS256 token for a customer that the [SecretKey] of the same secret accepts.
 func Sign(secret []byte, issuer, audience, customer string, ttl time.Duration) (string, error) {
 	now := time.Now()
 	claims := jwt.MapClaims{"iss": issuer, "aud": audience, "sub": customer, "iat": now.Unix(), "exp": now.Add(ttl).Unix()}

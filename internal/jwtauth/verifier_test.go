@@ -31,7 +31,7 @@ func must[T any](v T, err error) T {
 
 var rsaKey = sync.OnceValue(func() *rsa.PrivateKey { return must(rsa.GenerateKey(rand.Reader, 2048)) })
 
-// signer is a key of an issuer.
+// signer is an issuer's signing key.
 type signer struct {
 	id, alg string
 	key     any
@@ -41,7 +41,7 @@ func edSigner(id string) signer {
 	return signer{id, "EdDSA", ed25519.NewKeyFromSeed(fmt.Appendf(nil, "%32s", id))}
 }
 
-// token returns a good one of anna's, but for the changes. A claim that is nil is left out.
+// token returns a valid token for the customer anna, with the given claims overridden. A nil value omits the claim.
 func (s signer) token(changes jwt.MapClaims) string {
 	claims := jwt.MapClaims{"iss": "login", "aud": "carts", "sub": "anna", "exp": time.Now().Add(24 * time.Hour).Unix()}
 	maps.Copy(claims, changes)

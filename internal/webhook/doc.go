@@ -1,7 +1,7 @@
-// Package webhook sends the events of the ledger's outbox to the shop, signed as Standard Webhooks
-// (https://www.standardwebhooks.com) prescribes.
+// Package webhook delivers the events in the ledger's outbox to the shop, signed according to Standard Webhooks
+// (https://www.standardwebhooks.com).
 //
-// A [Sender] runs on each node. It leases events that are due, posts them side by side, and tells the outbox what became of each.
-// It holds neither a lock nor a connection of the ledger while it waits for the receiver. The lease of a node that died runs out,
-// and another one sends the event under the same id: at least once, in no order.
+// A [Sender] runs on each node. It leases due events, posts them concurrently, and records each outcome in the outbox.
+// It holds no ledger lock or connection while it waits for the receiver. If a node dies, its leases expire and another
+// node sends the events with the same ids. Delivery is therefore at least once, and unordered.
 package webhook

@@ -16,7 +16,7 @@ import (
 
 const (
 	responseTimeout = 15 * time.Second
-	maxResponse     = 64 << 10 // bytes that are read of its header, and of its body
+	maxResponse     = 64 << 10 // bytes read of a response's header, and likewise of its body
 )
 
 var errNoResponse = fmt.Errorf("no response within %v", responseTimeout)
@@ -30,12 +30,12 @@ func newClient() *http.Client {
 			MaxIdleConnsPerHost:    maxInFlight,
 			IdleConnTimeout:        time.Minute,
 			MaxResponseHeaderBytes: maxResponse,
-			HTTP2:                  &http.HTTP2Config{SendPingTimeout: responseTimeout}, // else all tries share a dead connection
+			HTTP2:                  &http.HTTP2Config{SendPingTimeout: responseTimeout}, // without pings, all attempts could share a dead connection
 		},
 	}
 }
 
-// post sends an event once. Its errors do not show the URL, which may have a token in it.
+// post makes one attempt to deliver an event. Its errors omit the URL, which may contain a token.
 func (s *Sender) post(ctx context.Context, e sqlledger.Event) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, responseTimeout, errNoResponse)
 	defer cancel()
@@ -48,7 +48,7 @@ func (s *Sender) post(ctx context.Context, e sqlledger.Event) error {
 		return withoutURL(err)
 	}
 	defer response.Body.Close()
-	_, _ = io.CopyN(io.Discard, response.Body, maxResponse) // so that the connection can be used again
+	_, _ = io.CopyN(io.Discard, response.Body, maxResponse) // drain the body so that the connection can be reused
 	if response.StatusCode/100 != 2 {
 		return statusError{response.StatusCode, response.Header.Get("Retry-After")}
 	}
@@ -72,7 +72,7 @@ func (s *Sender) request(ctx context.Context, e sqlledger.Event) (*http.Request,
 		"Webhook-Id":        {e.ID},
 		"Webhook-Timestamp": {timestamp},
 		"Webhook-Signature": {s.opts.Secrets().sign(e.ID, timestamp, body)},
-		"Idempotency-Key":   nil, // not sent: it lets net/http replace an idle connection that the receiver has just closed
+		"Idempotency-Key":   nil, // not sent, but lets net/http retry if the receiver has just closed an idle connection
 	}
 	return request, nil
 }

@@ -14,13 +14,14 @@ import (
 const (
 	secretPrefix = "whsec_"
 	minSecret    = 24 // bytes
-	maxSecrets   = 2  // the old one and the new one, while the receiver changes over
+	maxSecrets   = 2  // the old and the new secret during a rotation
 )
 
-// Secrets are the keys that sign each message.
+// Secrets holds the signing keys. Every message is signed with each of them.
 type Secrets [][]byte
 
-// ParseSecrets reads one or two secrets, each whsec_ and base64. A # begins a comment. No error shows a secret.
+// ParseSecrets parses one or two secrets, each consisting of whsec_ followed by base64. A # starts a comment. Errors
+// never contain a secret.
 func ParseSecrets(text string) (Secrets, error) {
 	var secrets Secrets
 	for i, line := range strings.Split(text, "\n") {
@@ -51,10 +52,10 @@ func parseSecret(text string) ([]byte, error) {
 	return secret, nil
 }
 
-// Equal reports whether both are the same secrets in the same order.
+// Equal reports whether s and other contain the same secrets in the same order.
 func (s Secrets) Equal(other Secrets) bool { return slices.EqualFunc(s, other, bytes.Equal) }
 
-// sign returns the header webhook-signature of a message.
+// sign returns the value of the Webhook-Signature header for a message.
 func (s Secrets) sign(id, timestamp string, body []byte) string {
 	signatures := make([]string, len(s))
 	for i, secret := range s {

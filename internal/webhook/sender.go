@@ -19,17 +19,18 @@ import (
 
 const (
 	maxInFlight = 64
-	// maxAbandoned leaves room for the events of checkouts while a slow receiver works through abandoned carts.
+	// maxAbandoned limits the abandoned-cart events in flight, so that a slow receiver's backlog of them cannot block
+	// checkout events.
 	maxAbandoned  = 48
 	pollEvery     = 500 * time.Millisecond
 	outboxTimeout = 2 * time.Second
-	// lease outlasts a try, with time to note its outcome.
+	// lease is long enough for one attempt and for recording its outcome.
 	lease = 2 * responseTimeout
-	// maxFailure is how many characters of a failure are kept.
+	// maxFailure is the maximum number of characters stored of an attempt's error.
 	maxFailure = 200
 )
 
-// Outbox has the events that are to be sent. See [sqlledger.Ledger] for its methods.
+// Outbox is the queue of undelivered events. See [sqlledger.Ledger] for its methods.
 type Outbox interface {
 	LeaseLimited(ctx context.Context, now, until time.Time, limit, maxAbandoned int) ([]sqlledger.Event, error)
 	Settle(ctx context.Context, outcomes []sqlledger.Outcome) error
@@ -37,20 +38,21 @@ type Outbox interface {
 
 var _ Outbox = (*sqlledger.Ledger)(nil)
 
-// Options say what a Sender sends, and where to. Logger and Timeout are optional.
+// Options configures a [Sender]. Logger and Timeout are optional.
 type Options struct {
 	URL     string
-	Secrets func() Secrets // asked for each try
+	Secrets func() Secrets // called for each attempt
 	Outbox  Outbox
-	Render  func(*checkout.Checkout) []byte // as JSON
+	Render  func(*checkout.Checkout) []byte // renders a checkout as JSON
 	Logger  *slog.Logger
-	Timeout time.Duration // for a call to the outbox; at least 2 s
+	Timeout time.Duration // for each call to the outbox; at least 2 s is used
 }
 
-// Stats count the tries of a Sender. GivenUp are those of Failed that were the last of their event.
+// Stats counts a sender's delivery attempts. GivenUp counts the failed attempts after which an event was given up;
+// Failed includes them.
 type Stats struct{ Delivered, Failed, GivenUp int64 }
 
-// Sender sends the events of an outbox, which it may share with others.
+// Sender delivers the events of an outbox. Several senders may share one outbox.
 type Sender struct {
 	opts      Options
 	client    *http.Client
@@ -60,7 +62,7 @@ type Sender struct {
 	logFailure, logDropped, logOutbox rate.Sometimes
 }
 
-// NewSender returns a sender that does nothing until Run.
+// NewSender returns a sender. It sends nothing until [Sender.Run] is called.
 func NewSender(opts Options) *Sender {
 	opts.Logger = cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))
 	opts.Timeout = max(opts.Timeout, outboxTimeout)
@@ -74,10 +76,10 @@ func NewSender(opts Options) *Sender {
 	}
 }
 
-// Stats may be called from any goroutine.
+// Stats returns the sender's counters. It is safe for concurrent use.
 func (s *Sender) Stats() Stats { return Stats{s.delivered.Load(), s.failed.Load(), s.givenUp.Load()} }
 
-// Run sends until ctx ends. Then it breaks off what is under way, and gives that back to the outbox.
+// Run delivers events until ctx is done. It then aborts the attempts in flight and returns their events to the outbox.
 func (s *Sender) Run(ctx context.Context) {
 	defer s.client.CloseIdleConnections()
 	poll := time.NewTicker(s.pollEvery)
@@ -100,21 +102,21 @@ func (s *Sender) Run(ctx context.Context) {
 		}
 	}
 	w.attempts.Wait()
-	_ = w.settle(context.WithoutCancel(ctx)) // else their leases run out
+	_ = w.settle(context.WithoutCancel(ctx)) // on failure, the leases simply expire
 }
 
-// window is the events that a sender has leased.
+// window tracks the events that a sender has leased.
 type window struct {
 	*Sender
 	leased    int
-	abandoned map[string]bool // the ids of the leased events of abandoned carts
+	abandoned map[string]bool // ids of the leased abandoned-cart events
 	attempts  sync.WaitGroup
 	ended     chan sqlledger.Outcome
 	unsettled []sqlledger.Outcome
-	backlog   bool // more may be due
+	backlog   bool // more events may be due
 }
 
-// fill leases as many events as there is room for, and begins to send them.
+// fill leases due events up to the in-flight limit and starts sending them.
 func (w *window) fill(ctx context.Context) error {
 	free := maxInFlight - w.leased
 	if free == 0 || !w.backlog {
@@ -135,7 +137,7 @@ func (w *window) fill(ctx context.Context) error {
 	return err
 }
 
-// settle tells the outbox of all tries that have ended.
+// settle records the outcomes of all finished attempts in the outbox. After an error it keeps them for the next call.
 func (w *window) settle(ctx context.Context) error {
 	for range len(w.ended) {
 		w.unsettled = append(w.unsettled, <-w.ended)
@@ -167,7 +169,7 @@ func (s *Sender) attempt(ctx context.Context, e sqlledger.Event) sqlledger.Outco
 		s.failed.Add(1)
 		o.Delivered = true
 		s.logDropped.Do(func() { s.opts.Logger.Info("dropping a webhook that the receiver rejected with 410", "id", e.ID) })
-	case ctx.Err() != nil && !errors.As(err, new(statusError)): // not the receiver's fault
+	case ctx.Err() != nil && !errors.As(err, new(statusError)): // aborted by shutdown, so the attempt does not count
 		o.Due = time.Now()
 	default:
 		o.Tries++

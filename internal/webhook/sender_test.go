@@ -23,16 +23,17 @@ import (
 	"cartd/cart/checkout/sqlledger"
 )
 
-// world is a ledger and a receiver, on the clock of a bubble. It is the receiver's listener, and the outbox of its senders.
+// world combines a ledger and a webhook receiver inside a synctest bubble. It serves as the receiver's net.Listener and
+// as the senders' Outbox.
 type world struct {
 	ledgertest.Shop
 	ledger     *sqlledger.Ledger
-	ledgerDown atomic.Bool // the ledger takes no outcomes
+	ledgerDown atomic.Bool // makes Settle fail
 	conns      chan net.Conn
 	poll       time.Duration
 
 	mu    sync.Mutex
-	tries map[string][]time.Time // by id
+	tries map[string][]time.Time // attempt times by event id
 }
 
 var testSecrets = []string{secretOf(24), secretOf(64)}
@@ -76,7 +77,8 @@ func (w *world) Settle(ctx context.Context, outcomes []sqlledger.Outcome) error 
 	return w.ledger.Settle(ctx, outcomes)
 }
 
-// receive checks a request with the specification's own library, and returns which try of its event it is.
+// receive verifies a request with the Standard Webhooks reference library, and returns the attempt number for its
+// event.
 func (w *world) receive(r *http.Request) int {
 	body, err := io.ReadAll(r.Body)
 	w.Check(err)
@@ -102,7 +104,7 @@ func (w *world) receive(r *http.Request) int {
 	return len(w.tries[id])
 }
 
-// start starts a sender, whose connections are pipes.
+// start starts a sender that connects to the receiver through in-memory pipes.
 func (w *world) start() (s *Sender, stop func()) {
 	secrets, err := ParseSecrets(strings.Join(testSecrets, "\n"))
 	w.Check(err)
@@ -123,7 +125,7 @@ func (w *world) start() (s *Sender, stop func()) {
 	return s, func() { cancel(); running.Wait() }
 }
 
-// after lets time pass, and returns what is undelivered then.
+// after advances time by d and returns the events that are still undelivered.
 func (w *world) after(d time.Duration) []sqlledger.Event {
 	time.Sleep(d)
 	synctest.Wait()
@@ -147,7 +149,7 @@ func TestReceiverIsBackAfterAnHour(t *testing.T) {
 		}
 	}, func(w *world) {
 		sold := w.Buy(ledgertest.Fresh(""))
-		w.Refuse(sold.Rival(), sold) // its completion is rolled back
+		w.Refuse(sold.Rival(), sold) // the rejected completion is rolled back and creates no event
 		w.poll = 5 * time.Second
 		w.start()
 		w.start()

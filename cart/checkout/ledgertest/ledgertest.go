@@ -1,4 +1,4 @@
-// Package ledgertest is the contract of a checkout.Ledger, as tests. Every ledger passes [Run].
+// Package ledgertest provides conformance tests for implementations of checkout.Ledger. Every ledger must pass [Run].
 package ledgertest
 
 import (
@@ -15,7 +15,7 @@ import (
 	"cartd/cart/checkout"
 )
 
-// Run tests the ledgers that open returns, an empty one for each call.
+// Run runs the conformance tests. open must return an empty ledger on each call.
 func Run(t *testing.T, open func(*testing.T) checkout.Ledger) {
 	for name, test := range map[string]func(Shop){
 		"Opening": opening, "IdempotencyKey": idempotencyKey, "Sale": sale, "LargeSale": largeSale, "Cancel": cancel,
@@ -83,7 +83,7 @@ func sale(s Shop) {
 	spare, other := NewID(), NewCart()
 	s.Refuse(NewOffer("", other, spare, o.Sale.Keys[1]), o)
 	s.Refuse(NewOffer("", o.Sale.Turns[0], spare), o)
-	s.Buy(NewOffer("", other, spare)) // who was refused has taken nothing
+	s.Buy(NewOffer("", other, spare)) // the rejected sales claimed nothing
 	s.Buy(NewOffer("", next, NewID()))
 }
 
@@ -250,7 +250,8 @@ func racingOpenings(s Shop) {
 	}
 }
 
-// racingSales completes three offers, twice each, of which any two have an entry in common.
+// racingSales concurrently completes three offers, twice each. Any two of the offers share an entry, so only one may
+// win.
 func racingSales(s Shop) {
 	for range rounds {
 		a, b, c := NewID(), NewID(), NewID()

@@ -17,19 +17,20 @@ import (
 	"cartd/cart/rules"
 )
 
-// Offer is a checkout that can be opened and sold.
+// Offer is a test checkout, with the arguments for both opening and selling it.
 type Offer struct {
 	checkout.Opening
 	Sale checkout.Sale
 }
 
-// NewID draws an id, a key or a hash.
+// NewID returns 16 random bytes for use as an id, key or hash.
 func NewID() (id [16]byte) {
 	rand.Read(id[:])
 	return id
 }
 
-// NewOffer returns the offer of a customer, or of a guest for "", made now. Its e-mail is the customer's id at example.com.
+// NewOffer returns an offer created now, for a customer or, if customer is "", for a guest. Its email address is the
+// customer id followed by @example.com.
 func NewOffer(customer string, turn checkout.Turn, keys ...checkout.Key) Offer {
 	now, email := time.Now().UTC().Truncate(time.Millisecond), customer+"@example.com"
 	c := checkout.Checkout{Offer: rules.Offer{Email: &email}, Head: checkout.Head{
@@ -39,7 +40,7 @@ func NewOffer(customer string, turn checkout.Turn, keys ...checkout.Key) Offer {
 		ID: c.ID, OrderID: "order-" + c.ID.String(), Now: now.Add(time.Second),
 		Keys: slices.SortedFunc(slices.Values(keys), checkout.Key.Compare), Turns: []checkout.Turn{turn},
 	}
-	// Only a service puts keys and turns into a checkout.
+	// Encode the goods by hand, because only a checkout.Service can set a checkout's keys and sale numbers.
 	goods, err := msgpack.Marshal([]any{rules.Offer{Currency: "EUR"}, rules.Claim{Keys: sale.Keys}, sale.Turns})
 	if err != nil {
 		panic(err)
@@ -49,16 +50,16 @@ func NewOffer(customer string, turn checkout.Turn, keys ...checkout.Key) Offer {
 	return Offer{checkout.Opening{Row: row, Digest: NewID()}, sale}
 }
 
-// NewCart returns the first turn of a new cart.
+// NewCart returns the first sale number of a new cart.
 func NewCart() checkout.Turn { return checkout.Turn{Cart: NewID()} }
 
-// Fresh returns an offer that has nothing in common with any other.
+// Fresh returns an offer that shares no cart or entry with any other.
 func Fresh(customer string) Offer { return NewOffer(customer, NewCart(), NewID(), NewID()) }
 
-// Rival returns an offer of another cart that has an entry in common with o.
+// Rival returns an offer for another cart that shares an entry with o.
 func (o Offer) Rival() Offer { return NewOffer("", NewCart(), o.Sale.Keys[0], NewID()) }
 
-// again returns the same offer as it is made some time later.
+// again returns the same offer with a new id, created later by the given duration.
 func (o Offer) again(after time.Duration) Offer {
 	o.Row.ID = NewID()
 	o.Row.CreatedAt, o.Row.ExpiresAt = o.Row.CreatedAt.Add(after), o.Row.ExpiresAt.Add(after)
@@ -66,7 +67,7 @@ func (o Offer) again(after time.Duration) Offer {
 	return o
 }
 
-// Shop uses a ledger, and fails a test at any error. Any goroutine may use it.
+// Shop wraps a ledger and fails the test on any unexpected error. It is safe for concurrent use.
 type Shop struct {
 	testing.TB
 	Ledger checkout.Ledger
@@ -80,7 +81,7 @@ func (s Shop) Check(err error) {
 	}
 }
 
-// Equal fails the test unless got is want.
+// Equal fails the test unless got and want are deeply equal.
 func (s Shop) Equal(what string, got, want any) {
 	s.Helper()
 	if !reflect.DeepEqual(got, want) {
@@ -96,7 +97,7 @@ func (s Shop) Open(o Offer) checkout.Inserted {
 	return inserted
 }
 
-// Sell tries to complete an offer that was opened.
+// Sell tries to complete an opened offer. It returns the resulting head and the competing sale, if any.
 func (s Shop) Sell(o Offer) (checkout.Head, checkout.ID) {
 	s.Helper()
 	head, soldBy, err := s.Ledger.Sell(s.Context(), o.Sale)
@@ -113,7 +114,7 @@ func (s Shop) Buy(o Offer) Offer {
 	return o
 }
 
-// Refuse opens an offer, and wants its completion refused for an earlier sale.
+// Refuse opens o and checks that the ledger rejects its completion because of the sale earlier.
 func (s Shop) Refuse(o, earlier Offer) {
 	s.Helper()
 	s.Open(o)
@@ -130,7 +131,7 @@ func (s Shop) Cancel(o Offer) checkout.State {
 	return head.State
 }
 
-// Get returns the row of an offer, which is zero if there is none.
+// Get returns the row of an offer, or the zero Row if the ledger has none.
 func (s Shop) Get(o Offer) checkout.Row {
 	s.Helper()
 	row, err := s.Ledger.Get(s.Context(), o.Row.ID)
@@ -146,7 +147,7 @@ func (s Shop) Erase(customer string, carts ...cart.ID) {
 	s.Check(s.Ledger.Erase(s.Context(), customer, carts, time.Now()))
 }
 
-// WantAnonymous wants an offer to be completed, with its goods and nothing personal.
+// WantAnonymous checks that an offer is completed and has its goods but no personal data.
 func (s Shop) WantAnonymous(o Offer) {
 	s.Helper()
 	if r := s.Get(o); r.State != checkout.Completed || r.Customer != "" || len(r.Personal) > 0 || !bytes.Equal(r.Goods, o.Row.Goods) {
@@ -154,7 +155,8 @@ func (s Shop) WantAnonymous(o Offer) {
 	}
 }
 
-// Abandon notes the cart of an offer as abandoned a second after it was made, and reports whether that was news.
+// Abandon records the cart of an offer as abandoned a second after the offer was created. It reports whether the ledger
+// recorded it, as opposed to skipping it.
 func (s Shop) Abandon(o Offer) bool {
 	s.Helper()
 	n, err := s.Ledger.Abandon(s.Context(), checkout.Search{Region: "eu", Through: o.Row.CreatedAt, Now: o.Sale.Now, Found: []checkout.AbandonedCart{{

@@ -1,24 +1,29 @@
-// Package postgres keeps the checkout ledger in a PostgreSQL database, which may be that of a region's carts. It connects as
-// package cart/postgres does, also through a pooler. Each transaction is one round trip.
+// Package postgres stores the checkout ledger in a PostgreSQL database, which may also hold a region's carts. It
+// connects in the same way as package cart/postgres, directly or through a pooler. Each transaction takes one round
+// trip.
 //
-// # A synchronous standby
+// # Synchronous standbys
 //
-// A commit whose wait for the standby was interrupted is visible on the primary, but a failover loses it. So a read whose
-// result goes to a client also locks a row, which makes its own commit wait for the standby.
+// If a commit's wait for the standby is interrupted, the commit is visible on the primary but would be lost in a
+// failover. A read whose result reaches a client therefore also locks a row, which makes the read's own commit wait for
+// the standby.
 //
-// # A database that is away
+// # Outages
 //
-// The database is looked at twice a second. While that fails, so does every method, at once. An empty database gets the
-// tables, and with them a new id.
+// A health check runs twice per second. While it fails, every method fails immediately. If the database is empty, the
+// tables are created, which gives the ledger a new id.
 //
-// # A database that went back
+// # Failover
 //
-// A standby that is promoted lacks the last sales, and would sell their units again. So each process retains sales, cancellations
-// and erasures for Options.Lag: its own at once, and those of others, also from before its start, by reading them after each look.
-// Each transaction begins with a guard that fails on any server but the one that was looked at last. The next look
-// inserts what is missing. Other processes need time to do the same: the first to see a new timeline notes that in the
-// ledger, and none uses it for five seconds from then.
+// A promoted standby may be missing the latest sales, and would sell their units again. Each process therefore retains
+// sales, cancellations and erasures for Options.Lag. It retains its own immediately, and reads those of other
+// processes, including ones from before it started, after each health check.
 //
-// That does not save a sale whose process and server both end before another process has read it. A process that comes later than
-// those five seconds still inserts what it has, and reports what was sold twice meanwhile. Only a synchronous standby rules out both.
+// Each transaction begins with a guard that fails on any server other than the one last checked. The next health check
+// reinserts the missing rows. Other processes need time to do the same, so the first process to see a new timeline
+// records it in the ledger, and no process uses the ledger for the next five seconds.
+//
+// A sale is still lost if its process and the server both die before another process has read it. A process that
+// reconnects after the five seconds still reinserts its retained rows, and reports anything that was sold twice in the
+// meantime. Only a synchronous standby rules out both cases.
 package postgres

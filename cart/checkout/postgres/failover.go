@@ -13,7 +13,8 @@ const (
 	timeline    = "substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8)"
 	incarnation = timeline + " || extract(epoch FROM pg_postmaster_start_time())::TEXT"
 
-	// settling is true while other processes may still be giving up their connections to the old primary.
+	// settling is an SQL condition that is true while other processes may still be abandoning their connections to the
+	// old primary.
 	settling = "coalesce(clock_timestamp() BETWEEN promoted_at AND promoted_at + INTERVAL '5 seconds', FALSE)"
 )
 
@@ -22,8 +23,8 @@ var (
 	errRolledBack = errors.New("the database was rolled back; reinserting recent sales")
 )
 
-// tellsTimeline reports whether promotions of a server matter and can be seen. A distributed database has many servers, and
-// never goes back.
+// reportsTimeline reports whether failovers should and can be detected from the server's timeline. Distributed
+// databases are excluded, because they have many servers and never lose commits in a failover.
 func (w *watched) reportsTimeline(ctx context.Context, version string) (bool, error) {
 	if w.opts.Lag == 0 || w.opts.ReadOnly || strings.Contains(version, "CockroachDB") || strings.Contains(version, "-YB-") {
 		return false, nil
@@ -36,7 +37,7 @@ func (w *watched) reportsTimeline(ctx context.Context, version string) (bool, er
 	return true, err
 }
 
-// catchUp finds out which server has the ledger, and gives it what it has lost.
+// catchUp identifies the server that currently hosts the ledger, and reinserts any retained changes that it has lost.
 func (w *watched) catchUp(ctx context.Context) (server, error) {
 	begin := time.Now()
 	s, unsettled, err := w.identify(ctx)
@@ -52,7 +53,7 @@ func (w *watched) catchUp(ctx context.Context) (server, error) {
 			w.retained.Release(begin)
 			return s, nil
 		}
-		w.publish(s, errRolledBack) // on the same server, which the guard lets pass
+		w.publish(s, errRolledBack) // the server is unchanged, so the guard would not stop transactions
 	}
 	if err = w.retained.Reinstate(ctx, ledger); err == nil && unsettled {
 		err = errSettling
@@ -60,7 +61,8 @@ func (w *watched) catchUp(ctx context.Context) (server, error) {
 	return s, err
 }
 
-// identify also reports whether the server was promoted a moment ago.
+// identify returns the server that currently hosts the ledger, and records a new timeline in the ledger. unsettled
+// reports whether the server was promoted within the last five seconds.
 func (w *watched) identify(ctx context.Context) (s server, unsettled bool, err error) {
 	if !w.hasTimelines {
 		s = server{db: w.db, expression: "''"}

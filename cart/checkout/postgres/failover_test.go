@@ -44,7 +44,7 @@ func TestFailover(t *testing.T) {
 		}
 		return err == nil
 	}
-	sellAgain(fresh) // before the seller has a way to the new primary
+	sellAgain(fresh) // before the seller can reach the new primary
 	pooler.Lead(t, standby)
 	for _, n := range []node{other, fresh, seller} {
 		n.await("checkouts resume", func() bool { return sellAgain(n) })
@@ -62,7 +62,7 @@ func TestFailoverAfterTheSellerEnded(t *testing.T) {
 			primary := startServer(t)
 			seller := open(t, primary.URL, Options{}) // retains nothing
 			paid, cancelled, toErase := ledgertest.Fresh("ann"), ledgertest.Fresh("bob"), ledgertest.Fresh("eve")
-			paid.Sale.Now = paid.Sale.Now.Add(-2 * time.Hour) // its clock does not matter
+			paid.Sale.Now = paid.Sale.Now.Add(-2 * time.Hour) // retention must not depend on the seller's clock
 			seller.Open(paid)
 			seller.Open(cancelled)
 			standby := primary.Standby(t)
@@ -74,7 +74,7 @@ func TestFailoverAfterTheSellerEnded(t *testing.T) {
 			}
 			seller.Buy(toErase)
 			if survivor == "peer" {
-				retains(1) // with her e-mail
+				retains(1) // the sale is retained with the customer's email address
 			}
 			seller.Sell(paid)
 			seller.Cancel(cancelled)
@@ -136,7 +136,7 @@ func TestLossOnTheSameServer(t *testing.T) {
 	}
 }
 
-// A pooler may lead to another server between two looks.
+// A pooler may switch to another server between two health checks.
 func TestGuard(t *testing.T) {
 	pg := startServer(t)
 	n, o := open(t, pg.URL, Options{}), ledgertest.Fresh("")

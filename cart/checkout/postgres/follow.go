@@ -7,17 +7,18 @@ import (
 	"cartd/cart/checkout/sqlledger"
 )
 
-// overlap is how long a transaction may take from its start, which dates its rows, to its commit. A slower one is
-// retained only by the processes that report it to a client.
+// overlap is the time allowed between a transaction's start, which dates its rows, and its commit. follow can miss a
+// slower transaction, which is then retained only by the processes that report it to a client.
 const overlap = 3 * time.Second
 
-// selectDecided lists the checkouts that became final and the carts that were erased, the oldest first.
+// selectDecided lists the recently completed or canceled checkouts and the recently erased carts, oldest first.
 const selectDecided = `SELECT id, FALSE, decided_at FROM cartd_ledger_checkouts WHERE decided_at > ` + horizon + `
 	UNION ALL SELECT cart, TRUE, erased_at FROM cartd_ledger_carts WHERE erased_at > ` + horizon + " ORDER BY 3"
 
 const horizon = "greatest(@since, now() - @lag * INTERVAL '1 millisecond')"
 
-// follow retains what any process has decided since the last call, or at first within the lag. It goes by the server's clock alone.
+// follow retains the sales, cancellations and erasures of all processes since the previous call or, on the first call,
+// within the lag. It uses only the server's clock.
 func (w *watched) follow(ctx context.Context, s server) error {
 	if s != w.followed {
 		w.followed, w.followedTo = s, time.Time{}

@@ -16,30 +16,33 @@ import (
 	"cartd/migrations"
 )
 
-// ErrNotMigrated says that the user may not make the ledger's tables, or may not use them.
+// ErrNotMigrated means that the database user lacks the privileges to create or use the ledger's tables.
 var ErrNotMigrated = errors.New("the database user cannot create or use the ledger tables; run cartd migrate as a user who can, and grant the privileges")
 
 const minStatementTimeout = 2 * time.Second
 
-// Options tune a ledger. The zero Options are the defaults.
+// Options configures a ledger. The zero value selects the defaults.
 type Options struct {
 	sqlledger.Options
-	// Lazy makes Open return a ledger also where the database is away, or not migrated. It works once that is mended.
+	// Lazy makes Open succeed even if the database is unreachable or not migrated. The ledger starts working once that
+	// is fixed.
 	Lazy bool
-	// ReadOnly changes nothing: Open returns sqlledger.ErrNone for a database without a ledger. A standby will do.
+	// ReadOnly prevents all changes, so the database may be a standby. Open returns sqlledger.ErrNone if it has no
+	// ledger.
 	ReadOnly bool
-	// FsyncElsewhere takes a server that runs with fsync=off: its storage keeps what was committed.
+	// FsyncElsewhere accepts a server that runs with fsync=off, for storage that makes commits durable by other means.
 	FsyncElsewhere bool
-	// Lag is how far a standby may be behind when it is promoted. Default: not at all.
+	// Lag is how far a standby may be behind when it is promoted. The default is 0.
 	Lag time.Duration
 	// Timeout is how long callers wait for a transaction. Statements may run that long, but at least 2 s.
 	Timeout time.Duration
-	// Tracer is told of statements and connections. Default: none.
+	// Tracer, if not nil, receives trace events for statements and connections.
 	Tracer pgx.QueryTracer
 }
 
-// Open opens the ledger at a URL like postgres://user:password@host:5432/database, and brings its schema up to date. Errors wrap
-// ErrUnsafe or ErrNewerSchema of package cart/postgres where it must not be used, and never tell the password. The caller closes it.
+// Open opens the ledger at a URL such as postgres://user:password@host:5432/database, and migrates its schema. If the
+// database must not be used, the error wraps ErrUnsafe or ErrNewerSchema of package cart/postgres. Errors never contain
+// the password. The caller must close the ledger.
 func Open(ctx context.Context, url string, opts Options) (*sqlledger.Ledger, error) {
 	opts.Logger = cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))
 	db, err := store.NewSidecar(url, store.Options{
@@ -63,7 +66,8 @@ func Open(ctx context.Context, url string, opts Options) (*sqlledger.Ledger, err
 	return sqlledger.New(w, opts.Options, w.retained), nil
 }
 
-// firstLook does not let a server that hangs hold up the start of a node.
+// firstCheck runs the initial health check. With Options.Lazy it first pings the server with a short timeout, so that a
+// hung server does not delay the node's startup.
 func (w *watched) firstCheck(ctx context.Context) (server, error) {
 	if w.opts.Lazy {
 		briefly, cancel := context.WithTimeout(ctx, time.Second)

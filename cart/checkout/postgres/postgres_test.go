@@ -22,11 +22,11 @@ import (
 	"cartd/internal/testutil/pgtest"
 )
 
-// The contract on a plain server runs with the tests of package sqlledger.
+// The conformance tests for a plain server are in package sqlledger.
 
 func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m, goleak.Cleanup(func(code int) {
-		_ = os.RemoveAll(template) // it is in the temporary folder
+		_ = os.RemoveAll(template) // best effort, since it is a temporary directory
 		os.Exit(code)
 	}))
 }
@@ -77,7 +77,7 @@ func (n node) await(what string, holds func() bool) {
 	}
 }
 
-// stats waits until the ledger answers.
+// stats returns the ledger's statistics, retrying until the ledger responds.
 func (n node) stats() (stats sqlledger.Stats) {
 	n.Helper()
 	n.await("the ledger responds", func() bool {
@@ -98,7 +98,7 @@ func execute(t *testing.T, url, statements string) {
 const truncate = `TRUNCATE cartd_ledger_carts, cartd_ledger_checkouts, cartd_ledger_offers, cartd_ledger_openings, cartd_ledger_sold, cartd_ledger_turns,
 	cartd_ledger_uncleared, cartd_ledger_searches, cartd_ledger_outbox`
 
-// Serializable is the default of CockroachDB: races end transactions, which have to begin anew.
+// Serializable isolation is CockroachDB's default. It aborts conflicting transactions, which must then be retried.
 func TestContractSerializableBehindPooler(t *testing.T) {
 	server := startServer(t, "default_transaction_isolation=serializable")
 	n := open(t, server.Bouncer(t, "pool_mode=transaction", "default_pool_size=3").URL("postgres"), Options{})
@@ -108,7 +108,8 @@ func TestContractSerializableBehindPooler(t *testing.T) {
 	})
 }
 
-// The server would end a deadlock and the ledger try again, which hides it. Here it would last until the statement times out.
+// Normally the server would break a deadlock and the ledger would retry, which hides it. With this deadlock_timeout, a
+// deadlock lasts until the statement times out.
 func TestCompletionsDoNotDeadlock(t *testing.T) {
 	n := open(t, startServer(t, "deadlock_timeout=1h").URL, Options{})
 	for range 5 {

@@ -18,14 +18,14 @@ var errClosed = errors.New("the ledger is closed")
 
 // runner runs transactions on a limited number of connections.
 //
-// A transaction that has started is not cancelled when its caller gives up. Cancelling closes the connection, and a new one
-// takes about eight round trips, so under overload the pool would spend its time on reconnecting.
+// A transaction that has started is not canceled when its caller gives up. Canceling closes the connection, and a new
+// one takes about eight round trips, so under overload the pool would spend its time reconnecting.
 type runner struct {
 	slots, reports *admission.Queue
 
 	mu      sync.Mutex
 	closed  bool
-	cancels map[*context.CancelFunc]struct{} // of the running transactions
+	cancels map[*context.CancelFunc]struct{} // cancel functions of the running transactions
 	running sync.WaitGroup
 }
 
@@ -77,7 +77,7 @@ func (r *runner) enter(ctx context.Context) (leave func(), err error) {
 	return func() { leaveSlot(); leaveReports() }, nil
 }
 
-// start runs f in a goroutine, with a context that only close ends. It reports false after close.
+// start runs f in a goroutine, with a context that only close cancels. It reports false if the runner is closed.
 func (r *runner) start(ctx context.Context, f func(context.Context)) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

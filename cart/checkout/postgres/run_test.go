@@ -11,7 +11,7 @@ import (
 	"cartd/cart/checkout/sqlledger"
 )
 
-// Cancelling a transaction would close its connection.
+// Canceling a transaction would close its connection.
 func TestTransactionOutlivesItsCaller(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRunner(2)

@@ -38,7 +38,7 @@ func typeOf(value any) string {
 	panic(fmt.Sprintf("unsupported parameter type %T", value))
 }
 
-// The server's codes of errors.
+// PostgreSQL error codes (SQLSTATE).
 const (
 	divisionByZero   = "22012"
 	uniqueViolation  = "23505"
@@ -55,12 +55,13 @@ func codeOf(err error) string {
 
 var errOtherServer = errors.New("the database was restarted or replaced")
 
-// server is the ledger as a look found it: a sqlledger.Database whose transactions fail on any other.
+// server is a sqlledger.Database that is pinned to the ledger and server that a health check found. Its transactions
+// fail with errOtherServer if they reach any other.
 type server struct {
 	db          *store.Sidecar
 	id          string
-	incarnation string // differs after a restart or a promotion
-	expression  string // that tells it
+	incarnation string // changes after a restart or a promotion
+	expression  string // SQL expression that yields the incarnation
 }
 
 var _ sqlledger.Database = server{}
@@ -78,7 +79,8 @@ func (s server) run(ctx context.Context, t sqlledger.Transaction, confirm bool) 
 		level = pgx.RepeatableRead
 	}
 	err := s.db.Transact(ctx, level, func(b *pgx.Batch) {
-		// Plain SQL has no other way to end a transaction on a condition.
+		// The guard divides by zero on the wrong server. Plain SQL has no other way to abort a transaction
+		// conditionally.
 		b.Queue("SELECT 1 / count(*) AS same_server FROM cartd_ledger WHERE id = $1 AND "+s.expression+" = $2", s.id, s.incarnation)
 		for _, statement := range t {
 			sql, args := dialect.Translate(statement)

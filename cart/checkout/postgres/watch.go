@@ -19,15 +19,17 @@ import (
 
 const (
 	checkEvery = 500 * time.Millisecond
-	// lookRarely is for a database that waits for a person, and logs each refusal.
+	// checkRarely is the health check interval after an error that needs an operator, because the database logs each
+	// rejected attempt.
 	checkRarely = 5 * time.Second
-	// emptyFor is how long tables that were there are missing before they are made anew: a dump that is restored drops them first.
+	// emptyFor is how long previously existing tables must be missing before they are recreated. The delay is needed
+	// because restoring a dump drops them first.
 	emptyFor = 2 * time.Second
 )
 
 var errNoTables = errors.New("the ledger tables are missing")
 
-// watched is a sqlledger.Database that follows its database through outages and failovers.
+// watched is a sqlledger.Database that monitors its server and recovers from outages and failovers.
 type watched struct {
 	db       *store.Sidecar
 	opts     Options
@@ -37,11 +39,11 @@ type watched struct {
 	stop     context.CancelFunc
 	running  sync.WaitGroup
 
-	// Only looks use these.
+	// Only the health check loop uses these fields.
 	isSetUp, hasTimelines bool
 	hadTables             bool
 	followed              server
-	followedTo            time.Time // by its clock
+	followedTo            time.Time // according to the server's clock
 	emptySince            time.Time
 }
 
@@ -50,7 +52,7 @@ var (
 	_ sqlledger.Confirmer = (*watched)(nil)
 )
 
-// state is the outcome of a look.
+// state is the result of a health check.
 type state struct {
 	server
 	err error
@@ -65,7 +67,8 @@ func (w *watched) Run(ctx context.Context, t sqlledger.Transaction) error {
 	return w.run(ctx, t, false)
 }
 
-// RunConfirmed implements [sqlledger.Confirmer]. A ledger that is only read, perhaps from a standby, reports to no client.
+// RunConfirmed implements [sqlledger.Confirmer]. A read-only ledger, which may be on a standby, skips the confirmation
+// because its results reach no client.
 func (w *watched) RunConfirmed(ctx context.Context, t sqlledger.Transaction) error {
 	return w.run(ctx, t, !w.opts.ReadOnly)
 }
@@ -110,7 +113,8 @@ func (w *watched) watch(ctx context.Context) {
 	}
 }
 
-// publish has transactions go to a server, or fail with err.
+// publish directs new transactions to s or, if err is not nil, makes them fail with err. It logs changes in
+// availability.
 func (w *watched) publish(s server, err error) {
 	if err != nil {
 		s, err = server{}, fmt.Errorf("ledger: %w", err)
@@ -127,7 +131,8 @@ func (w *watched) needsOperator(err error) bool {
 	return errors.Is(err, ErrNotMigrated) || w.db.Misconfigured(err)
 }
 
-// look returns the server that has the ledger, once that has all that it should.
+// check runs one health check. It sets up the schema if necessary, reinserts lost changes, and returns the current
+// server.
 func (w *watched) check(ctx context.Context) (s server, err error) {
 	if !w.isSetUp {
 		err = w.setUp(ctx)
@@ -136,7 +141,7 @@ func (w *watched) check(ctx context.Context) (s server, err error) {
 	if err == nil {
 		s, err = w.catchUp(ctx)
 	}
-	if unsupported(err) || errors.Is(err, pgx.ErrNoRows) { // it may be another database, or truncated
+	if unsupported(err) || errors.Is(err, pgx.ErrNoRows) { // the database may have been replaced or truncated
 		w.isSetUp = false
 	}
 	if codeOf(err) == permissionDenied {
@@ -145,10 +150,10 @@ func (w *watched) check(ctx context.Context) (s server, err error) {
 	return s, err
 }
 
-// restoreID gives a new id to a ledger whose tables were truncated.
+// restoreID assigns a new id to a ledger whose tables were truncated.
 const restoreID = "INSERT INTO cartd_ledger (id) SELECT replace(gen_random_uuid()::TEXT, '-', '') WHERE NOT EXISTS (SELECT 1 FROM cartd_ledger)"
 
-// setUp brings the schema up to date, and finds out what the server can tell.
+// setUp migrates the schema and detects whether the server reports its timeline.
 func (w *watched) setUp(ctx context.Context) error {
 	var hasTables, mayCreate bool
 	var version, synchronous string
@@ -174,7 +179,7 @@ func (w *watched) setUp(ctx context.Context) error {
 		return err
 	}
 	if !w.opts.ReadOnly {
-		_ = createOptionalIndex(ctx, w.db) // only the owner may, and the ledger works without it
+		_ = createOptionalIndex(ctx, w.db) // needs table ownership, and the ledger works without the index
 		if err := w.db.Transact(ctx, pgx.Serializable, func(b *pgx.Batch) { b.Queue(restoreID) }); err != nil {
 			return err
 		}
@@ -193,7 +198,7 @@ func (w *watched) queryRow(ctx context.Context, sql string, into ...any) error {
 	})
 }
 
-// unsupported reports whether the server lacks a table, a function or a feature, or keeps it from this user.
+// unsupported reports whether err means that a table, function or feature is missing or not permitted for this user.
 func unsupported(err error) bool {
 	code := codeOf(err)
 	return strings.HasPrefix(code, "42") || code == "0A000" || code == "55000"

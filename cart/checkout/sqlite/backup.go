@@ -10,10 +10,11 @@ import (
 	store "cartd/cart/sqlite"
 )
 
-// Backup adds the ledger of a data directory, as it is at one point in time, to the SQLite file into, which the caller syncs. A node
-// may go on selling meanwhile. Errors wrap sqlledger.ErrNone where the directory has no ledger.
+// Backup copies a consistent snapshot of the ledger in a data directory to the SQLite file into, which the caller must
+// sync. A node may keep selling meanwhile. The error wraps sqlledger.ErrNone if the directory has no ledger.
 //
-// Carts are to be copied first: a restore can clear a cart of a later sale, but cannot tell a sale from a cleared cart.
+// Back up the carts before the ledger. A restore can clear a later sale from a cart, but cannot reconstruct a sale from
+// a cleared cart.
 func Backup(ctx context.Context, dir, into string) error {
 	file, err := existingFile(dir)
 	if err != nil {
@@ -32,7 +33,7 @@ func Backup(ctx context.Context, dir, into string) error {
 	return nil
 }
 
-// copyTables copies whatever tables there are, with their keys. A restore needs no other index.
+// copyTables copies all ledger tables with their keys. It omits other indexes, which a restore does not need.
 func copyTables(tx *sql.Tx) error {
 	tables, err := collect(tx.Query("SELECT name, sql FROM source.sqlite_schema WHERE type = 'table' AND name LIKE 'cartd_ledger%'"))
 	if err != nil {
@@ -46,7 +47,8 @@ func copyTables(tx *sql.Tx) error {
 	return nil
 }
 
-// OpenBackup opens the ledger in a file for reading. Errors wrap sqlledger.ErrNone where it has none. The caller closes it.
+// OpenBackup opens the ledger in a backup file for reading. The error wraps sqlledger.ErrNone if the file has no
+// ledger. The caller must close the ledger.
 func OpenBackup(ctx context.Context, file string) (*sqlledger.Ledger, error) {
 	db, err := store.OpenSidecarCopy(file, true)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 type connection struct {
 	store.Sidecar
 	queue    *admission.Queue
-	prepared sync.Map // by their SQL; they are closed with the connection
+	prepared sync.Map // prepared statements by SQL text; closed with the connection
 }
 
 func newConnection(db store.Sidecar) *connection {
@@ -28,7 +28,7 @@ func (c *connection) run(ctx context.Context, t sqlledger.Transaction) error {
 	}
 	defer leave()
 	queries := make([]query, len(t))
-	for i, s := range t { // before the transaction occupies the connection
+	for i, s := range t { // prepare first, because the transaction occupies the connection
 		if queries[i], err = c.prepare(ctx, s); err != nil {
 			return err
 		}
@@ -70,7 +70,7 @@ func (q query) run(tx *sql.Tx) ([][]any, error) {
 	return collect(tx.Stmt(q.statement).Query(q.args...)) //nolint:sqlclosecheck // the transaction closes it
 }
 
-// collect reads the result of a query.
+// collect reads all rows of a query's result and closes it.
 func collect(rows *sql.Rows, err error) ([][]any, error) {
 	if err != nil {
 		return nil, err

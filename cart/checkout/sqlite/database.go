@@ -18,7 +18,7 @@ import (
 	store "cartd/cart/sqlite"
 )
 
-// A list is passed as JSON, since the number of parameters is limited.
+// dialect passes a list as one JSON parameter, because SQLite limits the number of parameters.
 var dialect = sqlledger.Dialect{
 	Parameter: func(position int, _ any) string { return "?" + strconv.Itoa(position) },
 	In:        "IN (SELECT unhex(value) FROM json_each(%s))",
@@ -33,16 +33,16 @@ func jsonList(list [][]byte) string {
 	return "[" + strings.Join(items, ",") + "]"
 }
 
-// database is a sqlledger.Database.
+// database implements sqlledger.Database on a SQLite file.
 type database struct {
 	db      *connection
-	reports *connection // read-only, so that no list delays a sale; nil for a backup
+	reports *connection // a separate read-only connection, so that lists do not delay sales; nil for a backup
 	stop    context.CancelFunc
 	running sync.WaitGroup
 
 	mu  sync.Mutex
 	id  string
-	err error // why it is not set up yet
+	err error // error of the last setup attempt, or nil
 }
 
 var _ sqlledger.Database = (*database)(nil)
@@ -62,7 +62,7 @@ func (d *database) Close() error {
 	d.running.Wait()
 	var err error
 	if d.reports != nil {
-		err = d.reports.Close() // first, because only a connection that can write removes the log
+		err = d.reports.Close() // close it first, because only a writable connection removes the write-ahead log
 	}
 	return errors.Join(err, d.db.Close())
 }

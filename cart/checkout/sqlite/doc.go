@@ -1,5 +1,6 @@
-// Package sqlite keeps the checkout ledger of a node that is alone, in the file ledger.db of its data directory.
+// Package sqlite stores the checkout ledger of a standalone node in the file ledger.db in its data directory.
 //
-// Transactions take turns on one connection, and each is synced before it returns. What an erasure leaves between the rows
-// of the file is zeroed every 15 minutes, and when the ledger is closed. [Backup] puts the tables into the backup of the carts.
+// Transactions run one at a time on a single connection, and each is synced before it returns. Remnants of erased data
+// in the file's free space are zeroed every 15 minutes and when the ledger is closed. [Backup] adds the ledger's tables
+// to a backup of the carts.
 package sqlite

@@ -17,11 +17,12 @@ import (
 	"cartd/migrations"
 )
 
-// FileName is that of the ledger in a data directory.
+// FileName is the name of the ledger file in a data directory.
 const FileName = "ledger.db"
 
-// Open opens the ledger of a data directory, and creates it where it is missing. Errors wrap ErrNewerSchema of package
-// cart/sqlite for that of a newer program. On a full disk it returns a ledger that works once there is room. The caller closes it.
+// Open opens the ledger in a data directory, creating it if necessary. The error wraps ErrNewerSchema of package
+// cart/sqlite if a newer release has migrated the ledger. On a full disk, Open returns a ledger that starts working
+// once space is available. The caller must close the ledger.
 func Open(ctx context.Context, dir string, opts sqlledger.Options) (*sqlledger.Ledger, error) {
 	d, err := openFile(ctx, filepath.Join(dir, FileName))
 	if err != nil {
@@ -33,8 +34,8 @@ func Open(ctx context.Context, dir string, opts sqlledger.Options) (*sqlledger.L
 	return sqlledger.New(d, opts, nil), nil
 }
 
-// OpenExisting is Open for a command beside a node, to which it leaves the scrubbing. Errors wrap sqlledger.ErrNone where the
-// directory has no ledger.
+// OpenExisting is like [Open], for a command that runs alongside a node. It leaves scrubbing to the node. The error
+// wraps sqlledger.ErrNone if the directory has no ledger.
 func OpenExisting(ctx context.Context, dir string) (*sqlledger.Ledger, error) {
 	file, err := existingFile(dir)
 	if err != nil {
@@ -73,7 +74,7 @@ func openFile(ctx context.Context, file string) (*database, error) {
 	return d, nil
 }
 
-// setUp brings the schema up to date and reads the id, unless that was done.
+// setUp migrates the schema and reads the ledger id. It does nothing once it has succeeded.
 func (d *database) setUp(ctx context.Context) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -11,11 +11,11 @@ import (
 
 const (
 	scrubEvery   = 15 * time.Minute
-	scrubSoon    = time.Minute // after the start, and after a failure
-	scrubAtClose = time.Second // what takes longer is left to the next process
+	scrubSoon    = time.Minute // delay after startup and after a failure
+	scrubAtClose = time.Second // timeout of the final scrub; unfinished work is left to the next process
 )
 
-// keepScrubbed scrubs until ctx ends, and once more then.
+// keepScrubbed scrubs the file periodically until ctx is done, and then one last time.
 func (d *database) keepScrubbed(ctx context.Context, log *slog.Logger) {
 	for wait := scrubSoon; retry.Sleep(ctx, wait); {
 		wait = scrubEvery
@@ -31,7 +31,8 @@ func (d *database) keepScrubbed(ctx context.Context, log *slog.Logger) {
 	}
 }
 
-// scrub waits for a list to end first. Otherwise the checkpoint would wait for it, and block sales meanwhile.
+// scrub waits for any running list query and then scrubs the file. Otherwise the checkpoint would wait for that query
+// and block sales meanwhile.
 func (d *database) scrub(ctx context.Context) error {
 	leave, err := d.reports.queue.Enter(ctx)
 	if err != nil {
@@ -41,7 +42,7 @@ func (d *database) scrub(ctx context.Context) error {
 	return scrub(ctx, d.db.Sidecar)
 }
 
-// scrub removes the traces of the erasures that the schema's triggers have counted.
+// scrub removes the remnants of erased data from the file, if the schema's triggers have counted any erasures.
 func scrub(ctx context.Context, db store.Sidecar) error {
 	var erasures int64
 	if err := db.QueryRowContext(ctx, "SELECT unscrubbed FROM cartd_ledger").Scan(&erasures); err != nil || erasures == 0 {

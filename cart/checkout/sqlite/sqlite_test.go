@@ -19,7 +19,7 @@ import (
 	"cartd/internal/testutil/filetest"
 )
 
-// The contract runs with the tests of package sqlledger.
+// The conformance tests are in package sqlledger.
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
@@ -74,12 +74,12 @@ func TestErasureLeavesNothingInFiles(t *testing.T) {
 		for range 10 {
 			for _, customer := range []string{"annabelle", "bartholomew", "cornelia"} {
 				o := ledgertest.Fresh(customer)
-				o.Row.Personal = bytes.Repeat(o.Row.Personal, 1000) // for overflow pages
+				o.Row.Personal = bytes.Repeat(o.Row.Personal, 1000) // large enough for overflow pages
 				s.Abandon(s.Buy(o))
 				s.Open(ledgertest.Fresh(customer))
 			}
 		}
-		// Copies between rows, as the balancing of pages leaves them now and then.
+		// Leave a copy of the data in free space, as SQLite's page balancing sometimes does.
 		execute(t, dir, `PRAGMA secure_delete = off; INSERT INTO cartd_ledger_searches VALUES ('a copy of annabelle', 0);
 			DELETE FROM cartd_ledger_searches WHERE through = 0`)
 		s.Erase("annabelle")

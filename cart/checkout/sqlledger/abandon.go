@@ -11,7 +11,7 @@ import (
 	"cartd/cart/checkout"
 )
 
-// Searched returns how far a region has looked for abandoned carts.
+// Searched returns the time up to which a region has searched for abandoned carts.
 func (l *Ledger) Searched(ctx context.Context, region string) (time.Time, error) {
 	rows, err := l.run(ctx, Args{"region": region}, "SELECT nullif(through, 0) FROM cartd_ledger_searches WHERE region = @region")
 	if len(rows) == 0 {
@@ -25,13 +25,13 @@ const (
 	keepLater     = "ON CONFLICT (region) DO UPDATE SET through = @through WHERE cartd_ledger_searches.through < @through"
 )
 
-// Abandon notes carts as abandoned.
+// Abandon records carts as abandoned and advances the region's search. It returns how many carts it recorded.
 func (l *Ledger) Abandon(ctx context.Context, s checkout.Search) (noted int, err error) {
 	const ifUnreported = "WHERE cart = @cart AND NOT erased AND (abandoned_at IS NULL OR abandoned_at < @updated)"
 	byCart := func(a, b checkout.AbandonedCart) int { return bytes.Compare(a.Cart[:], b.Cart[:]) }
 	var t Transaction
 	for _, c := range slices.SortedFunc(slices.Values(s.Found), byCart) {
-		// Derived, so that an event which a failover has written twice has one id.
+		// The id is deterministic, so that an event written again after a failover keeps its id.
 		subject := sha256.Sum256(binary.AppendVarint(c.Cart[:], millis(c.UpdatedAt)))
 		args := Args{
 			"subject": subject[:len(checkout.ID{})], "type": string(Abandoned), "cart": c.Cart[:], "customer": c.Customer,

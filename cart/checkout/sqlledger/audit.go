@@ -161,8 +161,8 @@ func (l *Ledger) Accept(ctx context.Context, now time.Time) (wasIncomplete bool,
 	return len(missing) > 0, l.db.Run(ctx, t)
 }
 
-// Get returns a checkout. While checkouts are missing, it returns [checkout.ErrIncomplete] for an unknown one, and for an
-// undecided one from before the loss, which may have been completed or cancelled in the missing part.
+// Get returns a checkout. While checkouts are missing, it returns [checkout.ErrIncomplete] for an unknown one, and for
+// an undecided one from before the loss, which may have been completed or canceled in the missing part.
 func (l *Ledger) Get(ctx context.Context, id checkout.ID) (checkout.Row, error) {
 	expected, pending := l.expected.get()
 	var t Transaction
@@ -184,7 +184,7 @@ func (l *Ledger) Get(ctx context.Context, id checkout.ID) (checkout.Row, error) 
 			return checkout.Row{}, checkout.ErrIncomplete
 		}
 	}
-	l.retained.addCheckout(row) // a read may be how a completion without a response is acknowledged
+	l.retained.addCheckout(row) // after a lost response, a read may be what acknowledges the completion
 	return row, nil
 }
 

@@ -69,7 +69,7 @@ func TestReplacedLedger(t *testing.T) {
 func TestCheckoutsAfterTheCopyAreMissed(t *testing.T) {
 	old, moved := onSQLite(t), onSQLite(t)
 	moved.join(old)
-	old.Open(earlier(ledgertest.Fresh(""), -time.Hour)) // also by a clock that is ahead
+	old.Open(earlier(ledgertest.Fresh(""), -time.Hour)) // even if the checkout is dated by a clock that is ahead
 	moved.l.Expect(old.l.Expected())
 	moved.audit()
 	moved.wantForUnknown(checkout.ErrIncomplete)
@@ -86,13 +86,13 @@ func TestRolledBackLedger(t *testing.T) {
 	s.Equal("witness", checkout.ID(fingerprint.Witness.Checkout), witness.Row.ID)
 	s.l.Expect(fingerprint)
 	s.Erase("ann")
-	s.wantForUnknown(checkout.ErrNotFound) // an erasure is no loss
+	s.wantForUnknown(checkout.ErrNotFound) // an erasure does not count as a loss
 
 	fingerprint.Witness.Checkout, fingerprint.Witness.Cart = ledgertest.NewID(), ledgertest.NewID()
 	purged := fingerprint
 	purged.Witness.Created -= checkout.Retention.Milliseconds()
 	s.l.Expect(purged)
-	s.wantForUnknown(checkout.ErrNotFound) // nor is a purge
+	s.wantForUnknown(checkout.ErrNotFound) // a purge does not count as a loss
 
 	s.l.Expect(fingerprint)
 	s.wantForUnknown(checkout.ErrIncomplete)
@@ -108,7 +108,7 @@ func TestAbsenceNeedsTheSavedFingerprint(t *testing.T) {
 	s.wantForUnknown(checkout.ErrNotFound)
 }
 
-// The copy of a ledger has two rival checkouts as open. One of them was then completed or cancelled in the original.
+// A copy of a ledger has a checkout as open, which is then completed or canceled in the original.
 func TestStaleCheckoutsOfAnIncompleteLedger(t *testing.T) {
 	for name, decide := range map[string]func(shop, ledgertest.Offer){
 		"completed": func(s shop, o ledgertest.Offer) { s.Sell(o) },

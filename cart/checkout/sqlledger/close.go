@@ -19,7 +19,8 @@ const (
 	insertUncleared = "INSERT INTO cartd_ledger_uncleared (id, sold_at) SELECT @id, @now "
 )
 
-// Sell completes a checkout, unless another one has sold any of it.
+// Sell completes a checkout, unless another sale has claimed one of its entries or sale numbers. In that case it
+// returns the id of that sale.
 func (l *Ledger) Sell(ctx context.Context, s checkout.Sale) (checkout.Head, checkout.ID, error) {
 	for ctx.Err() == nil {
 		row, err := l.sell(ctx, s)
@@ -35,7 +36,7 @@ func (l *Ledger) Sell(ctx context.Context, s checkout.Sale) (checkout.Head, chec
 		if rival != (checkout.ID{}) {
 			return row.Head, rival, nil
 		}
-		if slices.Equal(turns, s.Turns) { // the rival was purged meanwhile, so a retry succeeds
+		if slices.Equal(turns, s.Turns) { // the competing sale was purged meanwhile, so a retry will succeed
 			return row.Head, checkout.ID{}, ErrDuplicate
 		}
 		s.Turns = turns
@@ -43,7 +44,7 @@ func (l *Ledger) Sell(ctx context.Context, s checkout.Sale) (checkout.Head, chec
 	return checkout.Head{}, checkout.ID{}, ctx.Err()
 }
 
-// sell returns ErrDuplicate if an entry or a turn is taken.
+// sell runs the transaction of a sale. It returns ErrDuplicate if an entry or a sale number is already claimed.
 func (l *Ledger) sell(ctx context.Context, s checkout.Sale) (checkout.Row, error) {
 	args := Args{"id": s.ID[:], "order": s.OrderID, "now": millis(s.Now)}
 	var t Transaction
@@ -72,7 +73,7 @@ func turnArgs(s checkout.Sale, turn checkout.Turn) Args {
 	return Args{"id": s.ID[:], "now": millis(s.Now), "cart": turn.Cart[:], "turn": turn.Number}
 }
 
-// addEntries takes the entries of a sale.
+// addEntries adds the statement that claims the entries of a sale.
 func (t *Transaction) addEntries(s checkout.Sale, where, onConflict string) {
 	t.add(Args{"id": s.ID[:], "now": millis(s.Now), "entries": list(s.Keys)},
 		"INSERT INTO cartd_ledger_sold (entry, checkout, sold_at) SELECT value, @id, @now FROM @entries "+where+" ORDER BY value"+onConflict)
@@ -88,7 +89,8 @@ func (l *Ledger) Cancel(ctx context.Context, id checkout.ID, now time.Time) (che
 	return row.Head, err
 }
 
-// addChange cancels checkouts that are locked, or lets them expire.
+// addChange adds the statements that cancel or expire the checkouts that match the SQL condition which. The transaction
+// must already have locked them.
 func (l *Ledger) addChange(t *Transaction, args Args, to checkout.State, which string) {
 	l.addEvent(t, args, EventType("checkout."+to), which)
 	set := "state = '" + string(to) + "', digest = NULL"

@@ -26,7 +26,7 @@ func TestMain(m *testing.M) {
 	}))
 }
 
-// shop has an empty ledger with an outbox.
+// shop wraps a ledger that starts empty and has webhooks enabled.
 type shop struct {
 	ledgertest.Shop
 	l *sqlledger.Ledger
@@ -52,7 +52,7 @@ func onPostgres(t *testing.T) shop {
 	return newShop(t, l, err)
 }
 
-// onBoth runs a test with either database as the one and the other.
+// onBoth runs a test twice: with one opening SQLite and other opening PostgreSQL, and the other way around.
 func onBoth(t *testing.T, test func(t *testing.T, one, other func(*testing.T) shop)) {
 	t.Parallel()
 	t.Run("SQLite", func(t *testing.T) { test(t, onSQLite, onPostgres) })

@@ -11,17 +11,17 @@ import (
 	"sync"
 )
 
-// Database is what differs between the homes of a ledger.
+// Database is the driver through which a [Ledger] accesses SQLite or PostgreSQL.
 type Database interface {
-	// Run runs statements as one transaction, and sets their Rows. Where all of them only read, they see one moment.
-	// Its error wraps ErrDuplicate where a unique key refused a row.
+	// Run runs the statements as one transaction and sets their Rows. A read-only transaction sees one consistent
+	// snapshot. The error wraps ErrDuplicate if a unique constraint was violated.
 	Run(ctx context.Context, t Transaction) error
-	// ID returns the id of the ledger without a round trip, or why it cannot be used at present.
+	// ID returns the ledger's id without a round trip, or an error if the ledger is currently unusable.
 	ID() (string, error)
 	Close() error
 }
 
-// Confirmer is a Database in which a commit can be read before it is durable.
+// Confirmer is an optional interface of a [Database] in which a commit can become visible before it is durable.
 type Confirmer interface {
 	// RunConfirmed is like Run, but succeeds only if everything that t has read is durable. Run already guarantees that for a
 	// transaction that writes or locks a row.
@@ -29,24 +29,25 @@ type Confirmer interface {
 }
 
 var (
-	// ErrDuplicate says that a transaction was rolled back for a unique key.
+	// ErrDuplicate means that a transaction was rolled back because it violated a unique constraint.
 	ErrDuplicate = errors.New("duplicate key")
-	// ErrNone says that there is no ledger to read from.
+	// ErrNone means that the database, directory or file contains no ledger.
 	ErrNone = errors.New("no ledger found")
 )
 
-// Args are the parameters of statements by name, each an int64, a bool, a string, a []byte (nil is NULL) or a list, [][]byte.
-// PostgreSQL also takes a time.Time.
+// Args holds the named parameters of a statement. Each value is an int64, a bool, a string, a []byte (nil is NULL), or
+// a list of type [][]byte. PostgreSQL also accepts a time.Time.
 type Args map[string]any
 
-// Statement is SQL with parameters, @name. A list stands in "IN @name", or in "FROM @name", where its column is called value.
+// Statement is SQL with named parameters of the form @name. A list parameter is used as "IN @name", or as "FROM @name",
+// which yields one column named value.
 type Statement struct {
 	SQL  string
 	Args Args
-	Rows [][]any // the result
+	Rows [][]any // the result, set by Database.Run
 }
 
-// Transaction is statements in their order.
+// Transaction is a sequence of statements that run atomically.
 type Transaction []*Statement
 
 // add appends statements, and returns the last one.
@@ -72,13 +73,13 @@ func (t Transaction) ReadOnly() bool {
 	return !slices.ContainsFunc(t, func(s *Statement) bool { return !strings.HasPrefix(s.SQL, "SELECT") })
 }
 
-// Dialect spells statements for one kind of database.
+// Dialect translates statements for one kind of database.
 type Dialect struct {
-	Parameter func(position int, value any) string // from 1; it may go by the type of the value
-	In, From  string                               // formats of a list's parameter
-	RowLocks  bool                                 // it knows FOR UPDATE
+	Parameter func(position int, value any) string // returns the placeholder for a 1-based position; may depend on the value's type
+	In, From  string                               // format strings that replace "IN @name" and "FROM @name"
+	RowLocks  bool                                 // the database supports FOR UPDATE
 
-	known sync.Map // by Statement.SQL
+	known sync.Map // cached translations by Statement.SQL
 }
 
 type translation struct {
@@ -91,7 +92,7 @@ var (
 	rowLock   = regexp.MustCompile(`FOR UPDATE( SKIP LOCKED)?`)
 )
 
-// Translate returns a statement as the database takes it, with its arguments by position.
+// Translate returns the statement in the database's syntax, with positional arguments.
 func (d *Dialect) Translate(s *Statement) (sql string, args []any) {
 	known, _ := d.known.Load(s.SQL)
 	t, ok := known.(translation)

@@ -1,16 +1,16 @@
-// Package sqlledger is a checkout.Ledger in SQL, with the outbox of its webhooks. The packages checkout/sqlite and
-// checkout/postgres open one.
+// Package sqlledger implements checkout.Ledger and its webhook outbox in SQL. Use package checkout/sqlite or
+// checkout/postgres to open one.
 //
-// A transaction is a list of statements of which none needs the result of another: each carries its own condition. So a
-// [Database] can send them all at once, and no lock is held while a message is under way.
+// No statement of a transaction needs the result of another, because each carries its own condition. A [Database] can
+// therefore send them all at once, and no lock is held across a network round trip.
 //
-// They are right under READ COMMITTED and anything stricter. Locks are taken in one order, so completions never deadlock:
-// carts, checkouts, turns, sold entries, each sorted. The SQL is what SQLite, PostgreSQL, CockroachDB and YugabyteDB share;
-// the last two are untested.
+// The transactions are correct under READ COMMITTED and stricter isolation levels. Completions cannot deadlock, because
+// locks are always taken in the same order: carts, checkouts, sale numbers (the turns table) and sold entries, each
+// sorted. The SQL is the common subset of SQLite, PostgreSQL, CockroachDB and YugabyteDB; the last two are untested.
 //
-// On the way of a sale, rows are looked up by subqueries on a key. PostgreSQL keeps the plan of a join that it made while the
-// tables were small, and then reads all of them.
+// Statements on the path of a sale look up rows with subqueries on a key instead of joins. PostgreSQL keeps a join plan
+// that it made while the tables were small, and would then scan them in full.
 //
-// What a ledger has lost comes back by a join that can be repeated: from a backup ([Ledger.Join]), or from what a node
-// retains of the latest sales ([Retained]). [Ledger.Audit] notices a loss that needs a backup.
+// Lost data is recovered by an idempotent join, either from a backup ([Ledger.Join]) or from the recent sales that a
+// node keeps in memory ([Retained]). [Ledger.Audit] detects a loss that needs a backup.
 package sqlledger

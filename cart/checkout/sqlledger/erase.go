@@ -12,10 +12,11 @@ const (
 	erasedIDs = "SELECT id FROM cartd_ledger_checkouts WHERE " + ofErased
 )
 
-// addForget removes personal data from the checkouts and events of those carts that are marked as erased.
+// addErasure adds the statements that remove personal data from the checkouts and events of those carts that are marked
+// as erased.
 //
-// A customer's uncompleted checkouts are deleted; with deleteUnsold, so are those of guests. Otherwise a guest's checkout
-// stays, because deleting a cart must not lose an order that is being paid.
+// A customer's uncompleted checkouts are deleted; with deleteUnsold, so are those of guests. Otherwise a guest's
+// checkout stays, because deleting a cart must not lose an order that is being paid.
 func (t *Transaction) addErasure(carts [][]byte, deleteUnsold bool) {
 	const unsold = erasedIDs + " AND state <> 'completed' AND (@all OR customer IS NOT NULL)"
 	t.add(Args{"carts": carts, "all": deleteUnsold},
@@ -28,8 +29,8 @@ func (t *Transaction) addErasure(carts [][]byte, deleteUnsold bool) {
 		"UPDATE cartd_ledger_checkouts SET customer = NULL, digest = NULL WHERE (customer IS NOT NULL OR digest IS NOT NULL) AND "+ofErased)
 }
 
-// Erase removes the personal data of a customer, unless that is empty, and of carts. All of the customer's carts in the ledger
-// are marked as erased, so that neither a restore nor a failover brings the data back.
+// Erase removes the personal data of the given carts and, if customer is not empty, of that customer. All of the
+// customer's carts in the ledger are marked as erased, so that neither a restore nor a failover brings the data back.
 func (l *Ledger) Erase(ctx context.Context, customer string, carts []cart.ID, now time.Time) error {
 	if l.notCreated() {
 		return nil
@@ -67,7 +68,7 @@ func (l *Ledger) erase(ctx context.Context, carts []cart.ID, now time.Time, dele
 	return nil
 }
 
-// Known returns those of some carts that an erasure has yet to take something of.
+// Known returns the subset of carts that have a checkout or an outbox event and are not erased.
 func (l *Ledger) Known(ctx context.Context, carts []cart.ID) ([]cart.ID, error) {
 	if l.notCreated() {
 		return nil, nil
@@ -78,7 +79,7 @@ func (l *Ledger) Known(ctx context.Context, carts []cart.ID) ([]cart.ID, error) 
 	return asIDs[cart.ID](rows), err
 }
 
-// Attribute makes what is known of guests' carts a customer's.
+// Attribute assigns the checkouts and abandoned-cart events of guest carts to a customer.
 func (l *Ledger) Attribute(ctx context.Context, customer string, guests []cart.ID) error {
 	const unattributed = " WHERE cart IN @carts AND customer IS NULL AND NOT " + ofErased
 	_, err := l.run(ctx, Args{"customer": customer, "carts": list(guests)},

@@ -38,7 +38,7 @@ func TestErasureOfACustomerDeletesTheCheckoutsOfMergedCarts(t *testing.T) {
 	s.Erase("ann", asGuest.Row.Cart)
 	s.Equal("checkout", s.Get(asGuest), checkout.Row{})
 
-	mergedLate := ledgertest.Fresh("") // in a region that was cut off
+	mergedLate := ledgertest.Fresh("") // merged in a partitioned region
 	s.Open(mergedLate)
 	s.Check(s.l.EraseGuests(t.Context(), []cart.ID{mergedLate.Row.Cart}, time.Now()))
 	s.Equal("checkout of a cart that was erased later", s.Get(mergedLate), checkout.Row{})

@@ -24,35 +24,36 @@ const (
 // EventTypes returns all types of events.
 func EventTypes() []EventType { return []EventType{Opened, Completed, Cancelled, Expired, Abandoned} }
 
-// stateAfter is the state in which an event leaves its checkout.
+// stateAfter maps an event type to the state of the checkout right after the event.
 var stateAfter = map[EventType]checkout.State{
 	Opened: checkout.Open, Completed: checkout.Completed, Cancelled: checkout.Cancelled, Expired: checkout.Expired,
 }
 
-// ErrNoEvent says that an id names no event that can be sent.
+// ErrNoEvent means that an id matches no event that can be sent.
 var ErrNoEvent = errors.New("no such webhook event")
 
-// Event is something that the shop is to be told.
+// Event is a webhook notification in the outbox.
 type Event struct {
-	ID   string // like checkout_completed_<id of the checkout>
+	ID   string // for example, checkout_completed_<checkout id>
 	Type EventType
 	At   time.Time
 	Cart cart.ID
 	Progress
 
 	subject checkout.ID
-	row     checkout.Row // of the subject, as it is now
-	body    []byte       // of an abandoned cart
+	row     checkout.Row // the subject checkout in its current state
+	body    []byte       // JSON of an abandoned cart
 }
 
-// Progress is how far the delivery of an event has come.
+// Progress is the delivery status of an event.
 type Progress struct {
-	Tries   int       // that failed
-	Failure string    // of the last one
-	Due     time.Time // the next try, or the end of a lease; zero: given up
+	Tries   int       // number of failed attempts
+	Failure string    // error of the last attempt
+	Due     time.Time // time of the next attempt or end of the lease; zero if delivery was given up
 }
 
-// Data returns what a leased event is about: the cart, or the checkout as the event left it.
+// Data returns the payload of a leased event: the abandoned cart, or the checkout rendered in the state that it had
+// right after the event.
 func (e Event) Data(render func(*checkout.Checkout) []byte) ([]byte, error) {
 	if e.Type == Abandoned {
 		return e.body, nil
@@ -69,17 +70,17 @@ func (e Event) Data(render func(*checkout.Checkout) []byte) ([]byte, error) {
 
 const eventColumns = "subject, type, occurred_at, cart, tries, failure, due_at"
 
-// asEvent reads eventColumns.
+// asEvent converts a result row of eventColumns to an Event.
 func asEvent(r []any) Event {
 	e := Event{
 		subject: asID(r[0]), Type: EventType(as[string](r[1])), At: asTime(r[2]), Cart: asID(r[3]),
 		Progress: Progress{Tries: int(as[int64](r[4])), Failure: as[string](r[5]), Due: asTime(r[6])},
 	}
-	e.ID = strings.Replace(string(e.Type), ".", "_", 1) + "_" + e.subject.String() // a dot would blur what is signed
+	e.ID = strings.Replace(string(e.Type), ".", "_", 1) + "_" + e.subject.String() // no dots, because they separate the fields of a signed message
 	return e
 }
 
-// eventArgs returns the parameters subject and type for the id of an event.
+// eventArgs parses an event id into the statement parameters subject and type.
 func eventArgs(id string) (Args, error) {
 	noun, rest, _ := strings.Cut(id, "_")
 	verb, rest, _ := strings.Cut(rest, "_")

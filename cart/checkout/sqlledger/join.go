@@ -13,19 +13,21 @@ import (
 	"cartd/cart/checkout"
 )
 
-// clearAgain is how long before the last sale of a backup its carts may have been copied.
+// clearAgain is how long before a backup's last sale its carts may have been copied. A join clears the carts of sales
+// in that window again.
 const clearAgain = time.Hour
 
-// Joined tells what a join did.
+// Joined summarizes the changes made by a join.
 type Joined struct {
-	Checkouts int           // that the ledger lacked, or had in an earlier state
-	SoldTwice []checkout.ID // sales among them with an entry that another checkout has sold too; both stay completed
+	Checkouts int           // checkouts that were missing from the ledger or in an earlier state
+	SoldTwice []checkout.ID // joined sales that share an entry with another sale; both stay completed
 }
 
-// Join adds all that another ledger has. A checkout gets the later of its states (open, expired, cancelled, completed), and what
-// either has erased is erased. The id stays. It can be repeated, and nodes may use both ledgers meanwhile.
+// Join merges all data of another ledger into l. Each checkout gets the later of its two states, in the order open,
+// expired, canceled, completed. Data erased in either ledger is erased. l keeps its id. Join is idempotent, and nodes
+// may use both ledgers while it runs.
 //
-// Afterwards the checkouts of the other ledger no longer count as missing; see [Ledger.Audit].
+// Afterward, the checkouts of the other ledger no longer count as missing; see [Ledger.Audit].
 func (l *Ledger) Join(ctx context.Context, from *Ledger) (Joined, error) {
 	return l.JoinWithProgress(ctx, from, func(JoinProgress) {})
 }
@@ -43,7 +45,8 @@ func (l *Ledger) JoinWithProgress(ctx context.Context, from *Ledger, report func
 	if err != nil {
 		return Joined{}, err
 	}
-	// Events come with the outbox alone: those that it lacks were delivered.
+	// Join without webhooks, so that events come only from the source's outbox. Events that are not in it were already
+	// delivered.
 	j := join{into: New(l.db, Options{}, nil), clearAfter: asTime(first(last)).Add(-clearAgain)}
 	var progress JoinProgress
 	copied := func(rows int) {
@@ -99,15 +102,15 @@ func (l *Ledger) marksAfterJoin(ctx context.Context, from *Ledger) (t Transactio
 	return t, nil
 }
 
-// join puts checkouts into a ledger.
+// join merges checkouts into a ledger.
 type join struct {
 	into       *Ledger
-	clearAfter time.Time // the carts of later sales are cleared again
-	recent     bool      // the checkouts were decided within the lag, so all processes are to retain them
+	clearAfter time.Time // the carts of sales after this time are cleared again
+	recent     bool      // the checkouts were decided within the lag, so all processes must retain them
 	Joined
 }
 
-// add joins some checkouts in one transaction.
+// add joins a batch of checkouts in one transaction.
 func (j *join) add(ctx context.Context, checkouts []checkout.Opening) error {
 	slices.SortFunc(checkouts, func(a, b checkout.Opening) int { return bytes.Compare(a.Row.Cart[:], b.Row.Cart[:]) })
 	var t Transaction
@@ -154,8 +157,9 @@ func (t *Transaction) addMergedMark(checkouts []checkout.Opening) {
 		WHERE (SELECT count(*) FROM cartd_ledger_checkouts WHERE id IN @all AND (state = 'completed' OR id IN @unsold)) < @count `+keepLater)
 }
 
-// addJoinedSale takes the entries and turns of a sale from another ledger. If a different sale has the same turn, this one
-// gets the cart's next turn instead. The returned statement finds other checkouts that sold any of the entries.
+// addJoinedSale claims the entries and sale numbers of a sale from another ledger. If a different sale has the same
+// number, this one gets the cart's next number instead. The returned statement finds other checkouts that sold any of
+// the entries.
 func (t *Transaction) addJoinedSale(s checkout.Sale) (rivals *Statement) {
 	const ofCart = " FROM cartd_ledger_turns WHERE cart = @cart"
 	for _, turn := range s.Turns {
@@ -166,9 +170,10 @@ func (t *Transaction) addJoinedSale(s checkout.Sale) (rivals *Statement) {
 	return t.add(Args{"id": s.ID[:], "entries": list(s.Keys)}, "SELECT checkout FROM cartd_ledger_sold WHERE entry IN @entries AND checkout <> @id LIMIT 1")
 }
 
-// addCheckout returns a statement that has a row if the checkout is news.
+// addCheckout adds the statements that join one checkout. The returned statement yields a row if the checkout was
+// inserted or its state advanced.
 func (j *join) addCheckout(t *Transaction, c checkout.Opening) (changed *Statement) {
-	const wanted = "WHERE @state = 'completed' OR @customer = '' OR NOT EXISTS (" + selectErased + ")" // as in addForget
+	const wanted = "WHERE @state = 'completed' OR @customer = '' OR NOT EXISTS (" + selectErased + ")" // the same rule as in addErasure
 	rank := func(state string) string {
 		return "CASE " + state + " WHEN 'open' THEN 0 WHEN 'expired' THEN 1 WHEN 'cancelled' THEN 2 ELSE 3 END"
 	}
@@ -184,7 +189,7 @@ func (j *join) addCheckout(t *Transaction, c checkout.Opening) (changed *Stateme
 	case c.Row.State == checkout.Completed && c.Row.CompletedAt.After(j.clearAfter):
 		t.add(args, insertUncleared+"WHERE TRUE ON CONFLICT DO NOTHING")
 		j.into.addEvent(t, args, Completed, "id = @id")
-	case c.Row.State == checkout.Cancelled: // the row does not tell when
+	case c.Row.State == checkout.Cancelled: // the row has no cancellation time, so use the current time
 		j.into.addEvent(t, Args{"id": c.Row.ID[:], "now": millis(time.Now())}, Cancelled, "id = @id AND state = 'cancelled'")
 	}
 	if j.recent {

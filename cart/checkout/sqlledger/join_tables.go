@@ -2,7 +2,7 @@ package sqlledger
 
 import "context"
 
-// tableCopy says how the rows of a table are joined into another ledger.
+// tableCopy describes how to join the rows of one table into another ledger.
 type tableCopy struct {
 	table
 	args   func(row []any) Args
@@ -19,7 +19,8 @@ var cartsCopy = tableCopy{
 		CASE WHEN cartd_ledger_carts.abandoned_at > @abandoned THEN cartd_ledger_carts.abandoned_at ELSE excluded.abandoned_at END, ` + touch,
 }
 
-// otherCopies follow the checkouts. They leave out what is about one that was opened or completed after those were read.
+// otherCopies lists the tables that are joined after the checkouts. They skip rows that refer to a checkout that was
+// opened or completed after the checkouts were read.
 var otherCopies = []tableCopy{
 	{
 		table{"cartd_ledger_openings", []string{"opening"}, "opening, checkout, created, opened_at"},
@@ -27,7 +28,7 @@ var otherCopies = []tableCopy{
 		`INSERT INTO cartd_ledger_openings (opening, checkout, created, opened_at)
 		SELECT @key, id, @created, @now FROM cartd_ledger_checkouts WHERE id = @id ON CONFLICT DO NOTHING`,
 	},
-	{ // the last turn of a cart may outlast its sale
+	{ // a cart's last sale number may outlive its checkout
 		table{"cartd_ledger_turns", []string{"cart", "turn"}, "cart, turn, checkout, sold_at"},
 		func(r []any) Args { return Args{"of": r[0], "turn": r[1], "id": r[2], "now": r[3]} },
 		`INSERT INTO cartd_ledger_turns (cart, turn, checkout, sold_at)
@@ -59,7 +60,8 @@ var otherCopies = []tableCopy{
 	},
 }
 
-// copy joins a table of another ledger, and carries out the erasures of the carts that it names.
+// copy joins one table of another ledger into l, and applies the erasures of the carts that its rows refer to. It calls
+// read after each page.
 func (l *Ledger) copy(ctx context.Context, from *Ledger, c tableCopy, read func(rows int)) error {
 	return from.scan(ctx, c.table, func(page [][]any) error {
 		defer read(len(page))

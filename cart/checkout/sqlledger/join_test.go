@@ -72,7 +72,7 @@ func TestJoinKeepsSalesAndErasures(t *testing.T) {
 	})
 }
 
-// Each ledger numbers the sales of a cart from 0, so returning customers have the same turns in both.
+// Each ledger numbers the sales of a cart from 0, so returning customers have the same sale numbers in both.
 func TestJoinOfLedgersWithReturningCustomers(t *testing.T) {
 	onBoth(t, func(t *testing.T, one, other func(*testing.T) shop) {
 		for name, intoOld := range map[string]bool{"into the interim ledger": false, "into the old ledger": true} {
@@ -106,7 +106,7 @@ func TestJoinOfLedgersWithReturningCustomers(t *testing.T) {
 	})
 }
 
-// Unless a join has added checkouts, a taken turn is a conflict whatever the clocks say.
+// Unless a join has added checkouts, a claimed sale number is a conflict regardless of timestamps.
 func TestTurnsIgnoreClocks(t *testing.T) {
 	s, turn := onSQLite(t), ledgertest.NewCart()
 	sold := s.Buy(earlier(ledgertest.NewOffer("", turn, ledgertest.NewID()), time.Minute))

@@ -11,17 +11,17 @@ import (
 	"cartd/cart/checkout"
 )
 
-// Options are what all ledgers can be told.
+// Options holds the settings common to all SQL ledgers.
 type Options struct {
-	// Logger gets what no caller is told. Default: none.
+	// Logger receives messages from background work. If nil, nothing is logged.
 	Logger *slog.Logger
-	// Webhooks has events written into the outbox.
+	// Webhooks enables writing events to the outbox.
 	Webhooks bool
 	// Audited makes the ledger return [checkout.ErrIncomplete] for unknown checkouts until [Ledger.Expect] is called.
 	Audited bool
 }
 
-// Ledger is a checkout.Ledger, which tells what its methods promise. They may be called from any goroutine.
+// Ledger implements [checkout.Ledger], which documents the guarantees of its methods. It is safe for concurrent use.
 type Ledger struct {
 	db       Database
 	webhooks bool
@@ -35,19 +35,20 @@ var (
 	_ checkout.GuestEraser = (*Ledger)(nil)
 )
 
-// New returns the ledger in a database. It adds its sales, cancellations and erasures to retained, unless that is nil.
+// New returns a ledger that uses db. If retained is not nil, the ledger adds its sales, cancellations and erasures to
+// it.
 func New(db Database, opts Options, retained *Retained) *Ledger {
 	return &Ledger{db: db, webhooks: opts.Webhooks, retained: cmp.Or(retained, new(Retained)), expected: expectation{pending: opts.Audited}}
 }
 
-// ID returns what tells this ledger from others, or why it cannot be used at present. It asks nobody.
+// ID returns the ledger's unique id, or an error if the ledger is currently unusable. It does not query the database.
 func (l *Ledger) ID(context.Context) (string, error) { return l.db.ID() }
 
-// Close waits for what is under way and closes the database.
+// Close waits for running transactions and closes the database.
 func (l *Ledger) Close() error { return l.db.Close() }
 
-// neverMade reports whether the tables are yet to be made. Then nothing is known of any customer, and that is no reason
-// to refuse her export or her erasure.
+// notCreated reports whether the ledger's tables have not been created yet. Such a ledger holds no customer data, so
+// exports and erasures should succeed.
 func (l *Ledger) notCreated() bool {
 	_, err := l.db.ID()
 	return errors.Is(err, ErrNone)
@@ -89,7 +90,7 @@ func (l *Ledger) runAndGet(ctx context.Context, t Transaction, id checkout.ID) (
 	return row, nil
 }
 
-// List returns the checkouts that a query asks for.
+// List returns the checkouts that match q, oldest first.
 func (l *Ledger) List(ctx context.Context, q checkout.Query) ([]checkout.Row, error) {
 	if l.notCreated() {
 		return nil, nil
@@ -121,18 +122,18 @@ func (l *Ledger) List(ctx context.Context, q checkout.Query) ([]checkout.Row, er
 	return asRows(found.Rows), nil
 }
 
-// Stats tell what waits in a ledger, and what this process did about failovers.
+// Stats describes the backlog in a ledger and this process's failover recovery.
 type Stats struct {
-	Unsent, GivenUp               int64 // events
-	Uncleared                     int64 // completed checkouts
+	Unsent, GivenUp               int64 // webhook events that are pending, and that were given up
+	Uncleared                     int64 // completed checkouts whose carts are not marked as cleared
 	OldestUnsent, OldestUncleared time.Time
 
 	Retained   int64 // sales, cancellations and erasures that are kept in case of a failover
-	Reinstated int64 // sales and cancellations that the database had lost
-	SoldTwice  int64 // those of them of which another checkout had sold something meanwhile
+	Reinstated int64 // sales and cancellations reinserted after the database lost them
+	SoldTwice  int64 // reinserted sales whose entries another checkout had sold meanwhile
 }
 
-// Stats counts. What is about this process is returned with an error too.
+// Stats returns the current statistics. The fields that describe this process are valid even if it returns an error.
 func (l *Ledger) Stats(ctx context.Context) (Stats, error) {
 	result := l.retained.stats()
 	rows, err := l.run(checkout.WithPriority(ctx, checkout.PriorityReport), nil, `SELECT * FROM

@@ -11,7 +11,7 @@ import (
 
 const whereOverdue = "WHERE state = 'open' AND expires_at <= @now ORDER BY expires_at LIMIT "
 
-// Due tells what there is to do.
+// Due returns the uncleared sales and whether any checkout is overdue.
 func (l *Ledger) Due(ctx context.Context, now time.Time, after checkout.ID, limit int) (checkout.Due, error) {
 	args := Args{"now": millis(now), "after": after[:], "limit": int64(limit)}
 	var t Transaction
@@ -25,7 +25,7 @@ func (l *Ledger) Due(ctx context.Context, now time.Time, after checkout.ID, limi
 
 const deleteUncleared = "DELETE FROM cartd_ledger_uncleared WHERE id IN @ids"
 
-// MarkCleared notes that the carts of checkouts were cleared.
+// MarkCleared records that the carts of the given checkouts were cleared.
 func (l *Ledger) MarkCleared(ctx context.Context, ids []checkout.ID) error {
 	_, err := l.run(ctx, Args{"ids": list(ids)}, deleteUncleared)
 	return err
@@ -59,15 +59,17 @@ func (l *Ledger) Expire(ctx context.Context, now time.Time, limit int) (int, err
 	return len(expired.Rows), nil
 }
 
-// ClearAgain has the nodes clear the carts of the sales that took any of the entries. A restore calls it with the entries of
-// restored carts, which may be older than these sales. It returns how many sales it queued.
+// ClearAgain queues the sales that claimed any of the entries, so that the nodes clear their carts again. A restore
+// calls it with the entries of restored carts, which may be older than these sales. It returns how many sales it
+// queued.
 func (l *Ledger) ClearAgain(ctx context.Context, entries []checkout.Key) (int, error) {
 	rows, err := l.run(ctx, Args{"entries": list(entries)}, `INSERT INTO cartd_ledger_uncleared (id, sold_at)
 		SELECT checkout, max(sold_at) FROM cartd_ledger_sold WHERE entry IN @entries GROUP BY checkout ON CONFLICT DO NOTHING RETURNING id`)
 	return len(rows), err
 }
 
-// purges say which rows have had their time, checkouts apart.
+// purges lists, for the tables that are not purged by checkout id, the condition that selects rows old enough to
+// delete.
 var purges = []struct{ table, key, old string }{
 	{"cartd_ledger_carts", "cart", "touched_at < @before ORDER BY touched_at"},
 	{"cartd_ledger_openings", "opening", "opened_at < @window ORDER BY opened_at"},
@@ -78,7 +80,7 @@ var purges = []struct{ table, key, old string }{
 	{"cartd_ledger_outbox", "subject, type", "occurred_at < @before"},
 }
 
-// Purge deletes what is too old to matter.
+// Purge deletes up to limit expired rows of each kind, and reports whether more may remain.
 func (l *Ledger) Purge(ctx context.Context, now time.Time, limit int) (more bool, err error) {
 	args := Args{"before": millis(now.Add(-checkout.Retention)), "window": millis(now.Add(-checkout.KeyWindow)), "limit": int64(limit)}
 	old, err := l.run(ctx, args, `SELECT id FROM cartd_ledger_checkouts WHERE created_at < @before AND coalesce(completed_at, 0) < @before

@@ -6,7 +6,7 @@ import "strings"
 // have, so they need no migration and no new rights, and older releases ignore them.
 const (
 	markPrefix   = "cartd:"
-	markMerged   = markPrefix + "merged"    // checkouts were last added from elsewhere
+	markMerged   = markPrefix + "merged"    // when checkouts were last joined from another source
 	markAccepted = markPrefix + "accepted"  // the operator accepted all earlier losses
 	markMissing  = markPrefix + "missing:"  // plus a ledger's id: checkouts of that ledger up to this time are missing
 	markRestored = markPrefix + "restored:" // plus a ledger's id: that ledger was restored into this one

@@ -18,13 +18,13 @@ const (
 	selectOpening = "SELECT created, " + rowColumns + openingTables
 	keyIsNew      = "NOT EXISTS (SELECT 1" + openingTables + ")"
 
-	// These two want a WHERE.
+	// The caller must append a WHERE clause to these two statements.
 	insertCheckout = `INSERT INTO cartd_ledger_checkouts (id, cart, customer, state, order_id, digest, created_at, expires_at, completed_at)
 		SELECT @id, @cart, nullif(@customer, ''), @state, nullif(@order, ''), @digest, @created, @expires, nullif(@completed, 0) `
 	insertOffer = "INSERT INTO cartd_ledger_offers (id, goods, personal) SELECT @id, @goods, @personal "
 )
 
-// Survey reads what an opening has to know.
+// Survey reads the earlier opening, competing sales and next sale numbers that are needed to open a checkout.
 func (l *Ledger) Survey(ctx context.Context, q checkout.Inquiry) (checkout.Findings, error) {
 	args := Args{"key": optional(q.Key), "window": millis(q.Now.Add(-checkout.KeyWindow)), "entries": list(q.Keys), "carts": list(q.Carts)}
 	var t Transaction
@@ -44,7 +44,7 @@ func (l *Ledger) Survey(ctx context.Context, q checkout.Inquiry) (checkout.Findi
 	}
 	sold := slices.DeleteFunc(sales.Rows, func(r []any) bool { return r[0] == nil })
 	if len(sold) == 0 && len(earlier.Rows) == 0 {
-		return f, nil // the commit of the opening confirms the turns
+		return f, nil // no confirmation is needed, because the opening's commit confirms the sale numbers
 	}
 	t = nil
 	earlier = t.addReplay(q.Key, args)
@@ -56,7 +56,8 @@ func (l *Ledger) Survey(ctx context.Context, q checkout.Inquiry) (checkout.Findi
 	return f, nil
 }
 
-// addReplay looks for the opening that a key names.
+// addReplay adds the statement that finds the earlier opening with an idempotency key. For a zero key it returns a
+// statement without rows.
 func (t *Transaction) addReplay(key checkout.Hash, args Args) *Statement {
 	if key == (checkout.Hash{}) {
 		return new(Statement)
@@ -71,7 +72,7 @@ func asReplay(rows [][]any) *checkout.Inserted {
 	return &checkout.Inserted{Row: asRow(rows[0][1:]), Created: asBool(rows[0][0]), Replayed: true}
 }
 
-// Insert opens a checkout, unless its key or its offer is known.
+// Insert opens a checkout, or returns the existing one if the idempotency key is known or the same offer is open.
 func (l *Ledger) Insert(ctx context.Context, o checkout.Opening) (checkout.Inserted, error) {
 	const (
 		same    = "(SELECT id FROM cartd_ledger_checkouts WHERE digest = @digest)"

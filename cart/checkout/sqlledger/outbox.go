@@ -16,25 +16,26 @@ const (
 	thisEvent   = " WHERE subject = @subject AND type = @type"
 )
 
-// addEvent writes an event of @now for some checkouts. It has no copy of them that an erasure would have to find.
+// addEvent adds a statement that writes an event, dated @now, for each checkout that matches the SQL condition which.
+// Events refer to their checkouts instead of copying them, so an erasure has no copies to find.
 func (l *Ledger) addEvent(t *Transaction, args Args, kind EventType, which string) {
 	if l.webhooks {
 		t.add(args, insertEvent+"SELECT id, '"+string(kind)+"', cart, @now, @now FROM cartd_ledger_checkouts WHERE "+which+" ON CONFLICT DO NOTHING")
 	}
 }
 
-// ofCheckouts selects the events that are sent first.
+// ofCheckouts selects checkout events, which are sent before abandoned-cart events.
 const ofCheckouts = "type <> '" + string(Abandoned) + "'"
 
-// OptionalIndex lets a lease find the events of checkouts without reading a backlog of abandoned carts. It is no migration,
-// because older releases reject a newer schema, and the ledger works without it.
+// OptionalIndex lets a lease find checkout events without reading a backlog of abandoned carts. It is not created by a
+// migration, because older releases reject a newer schema, and the ledger works without it.
 const (
 	OptionalIndex       = "cartd_ledger_outbox_checkouts"
 	CreateOptionalIndex = "CREATE INDEX IF NOT EXISTS " + OptionalIndex + " ON cartd_ledger_outbox (due_at ASC) WHERE " + ofCheckouts
 )
 
-// Lease returns up to limit events that are due, and keeps them from other senders until a time. Events of checkouts come
-// before those of abandoned carts; within each kind, the most overdue come first.
+// Lease returns up to limit events that are due, and hides them from other senders until the given time. Checkout
+// events come before abandoned-cart events; within each kind, the most overdue come first.
 func (l *Ledger) Lease(ctx context.Context, now, until time.Time, limit int) ([]Event, error) {
 	return l.LeaseLimited(ctx, now, until, limit, limit)
 }
@@ -66,7 +67,7 @@ func (l *Ledger) LeaseLimited(ctx context.Context, now, until time.Time, limit, 
 	var events []Event
 	for _, r := range leased {
 		e := asEvent(r)
-		if row, ok := subjects[e.subject]; ok || e.Type == Abandoned { // else it has just been erased
+		if row, ok := subjects[e.subject]; ok || e.Type == Abandoned { // skip events whose checkout has just been erased
 			e.row, e.body = row, as[[]byte](r[len(r)-1])
 			events = append(events, e)
 		}
@@ -74,15 +75,16 @@ func (l *Ledger) LeaseLimited(ctx context.Context, now, until time.Time, limit, 
 	return events, nil
 }
 
-// Outcome is what became of a leased event.
+// Outcome is the result of an attempt to deliver a leased event.
 type Outcome struct {
 	ID        string
-	Lease     time.Time // its Due when it was leased
-	Delivered bool      // or rejected for good: the event is deleted
-	Progress            // from now on, if it was not
+	Lease     time.Time // the event's Due value when it was leased
+	Delivered bool      // delivered or permanently rejected, so the event is deleted
+	Progress            // the event's new status, if Delivered is false
 }
 
-// Settle deletes the events that were delivered, and notes the progress of the others unless their lease has passed to somebody else.
+// Settle deletes the delivered events and updates the progress of the others, unless another sender has leased them
+// since.
 func (l *Ledger) Settle(ctx context.Context, outcomes []Outcome) error {
 	var t Transaction
 	for _, o := range outcomes {
@@ -101,7 +103,7 @@ func (l *Ledger) Settle(ctx context.Context, outcomes []Outcome) error {
 	return l.db.Run(ctx, t)
 }
 
-// printable replaces what a database refuses in a text, or a terminal obeys.
+// printable replaces characters that a database would reject in text or that a terminal would interpret.
 func printable(r rune) rune {
 	if !unicode.IsPrint(r) {
 		return unicode.ReplacementChar
@@ -109,7 +111,7 @@ func printable(r rune) rune {
 	return r
 }
 
-// Undelivered returns the events that wait or were given up, the oldest first, without their data.
+// Undelivered returns the events that are pending or were given up, oldest first, without their payloads.
 func (l *Ledger) Undelivered(ctx context.Context) (events []Event, err error) {
 	err = l.scan(ctx, outboxTable.with(eventColumns), func(page [][]any) error {
 		for _, r := range page {
@@ -121,8 +123,8 @@ func (l *Ledger) Undelivered(ctx context.Context) (events []Event, err error) {
 	return events, err
 }
 
-// Resend makes an event due, with all its tries before it. Of those that were delivered it knows the openings and completions.
-// For other ids it returns ErrNoEvent.
+// Resend makes an event due now and resets its attempt count. It can also recreate a delivered checkout.opened or
+// checkout.completed event. For any other id that is not in the outbox, it returns ErrNoEvent.
 func (l *Ledger) Resend(ctx context.Context, id string, now time.Time) error {
 	const occurred = "CASE @type WHEN '" + string(Opened) + "' THEN created_at WHEN '" + string(Completed) + "' THEN completed_at END"
 	args, err := eventArgs(id)
@@ -155,7 +157,7 @@ func (l *Ledger) Discard(ctx context.Context, id string) error {
 
 // EventFilter selects undelivered events. The zero EventFilter selects all.
 type EventFilter struct {
-	Type    EventType // empty: any
+	Type    EventType // empty matches all types
 	GivenUp bool      // only events that are no longer retried
 }
 

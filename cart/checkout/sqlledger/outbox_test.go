@@ -26,7 +26,7 @@ func (s shop) undelivered() []sqlledger.Event {
 	return events
 }
 
-// told returns what the events say that are due after some time.
+// dueEvents leases the events that are due after the given time from now, and returns their types and payloads, sorted.
 func (s shop) dueEvents(after time.Duration) (all []string) {
 	s.Helper()
 	for _, e := range s.lease(time.Now().Add(after), 100) {
@@ -149,7 +149,7 @@ func TestResendAndDiscardAll(t *testing.T) {
 		s.Abandon(s.Buy(ledgertest.Fresh("ann")))
 		events, err := s.l.Lease(t.Context(), now, now.Add(time.Hour), 2)
 		s.Check(err)
-		for _, e := range events { // give up the two of the checkout
+		for _, e := range events { // give up the checkout's two events
 			s.Check(s.l.Settle(t.Context(), []sqlledger.Outcome{{ID: e.ID, Lease: e.Due}}))
 		}
 		count := func(n int, err error) int { s.Check(err); return n }

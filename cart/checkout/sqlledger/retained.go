@@ -13,48 +13,48 @@ import (
 )
 
 const (
-	maxRetained   = 64 << 20 // bytes: a minute of some 900 sales a second
-	decisionBytes = 400      // beside what a deed points to
+	maxRetained   = 64 << 20 // bytes; enough for one minute at about 900 sales per second
+	decisionBytes = 400      // memory per decision, excluding the row data that it points to
 )
 
-// Retained has sales, cancellations and erasures for as long as a standby of the database may lack them. The zero value
-// retains nothing.
+// Retained keeps sales, cancellations and erasures in memory for as long as a database standby may be missing them, so
+// that they can be reinserted after a failover. The zero value retains nothing.
 type Retained struct {
 	lag time.Duration
 	log *slog.Logger
 
 	mu                    sync.Mutex
-	decisions             []*decision // the oldest first
+	decisions             []*decision // oldest first
 	bySubject             map[Subject]*decision
 	bytes                 int
-	warned                time.Time // of the lack of room
+	warned                time.Time // when the last warning about a full buffer was logged
 	reinstated, soldTwice int64
 }
 
-// Subject is a checkout that was completed or cancelled, or a cart that was erased.
+// Subject identifies a completed or canceled checkout or, if Erased is true, an erased cart.
 type Subject struct {
 	ID     [16]byte
 	Erased bool
 }
 
-// deed is a sale, a cancellation or an erasure.
+// decision is a retained sale, cancellation or erasure.
 type decision struct {
 	Subject
-	row   checkout.Row // of a checkout
+	row   checkout.Row // zero for an erasure
 	since time.Time
 }
 
 func (d *decision) size() int { return decisionBytes + len(d.row.Goods) + len(d.row.Personal) }
 
-// Retain returns what retains for lag.
+// Retain returns a Retained that keeps each change for lag.
 func Retain(lag time.Duration, log *slog.Logger) *Retained {
 	return &Retained{lag: lag, log: log, bySubject: make(map[Subject]*decision)}
 }
 
-// addCheckout retains a checkout that may have become final lately. A cancelled one does not tell when, and matters for as long
-// as it could be completed otherwise.
+// addCheckout retains a checkout that may have become final recently. A canceled row has no cancellation time, so it
+// qualifies for as long as it could otherwise be completed.
 func (r *Retained) addCheckout(row checkout.Row) {
-	const skew = time.Minute // between the clocks of nodes that are ready
+	const skew = time.Minute // maximum clock difference between ready nodes
 	if row.State == checkout.Completed && time.Since(row.CompletedAt) < r.lag+skew ||
 		row.State == checkout.Cancelled && time.Since(row.ExpiresAt) < checkout.LatePayment+skew {
 		r.add(&decision{Subject: Subject{ID: row.ID}, row: row})
@@ -67,7 +67,7 @@ func (r *Retained) addErasures(carts ...cart.ID) {
 	}
 }
 
-// Fetch retains subjects in their order. It reads only the checkouts that it does not have as completed.
+// Fetch retains the subjects, in order. It reads from db only the checkouts that are not already retained as completed.
 func (r *Retained) Fetch(ctx context.Context, db Database, subjects []Subject) error {
 	const perQuery = 500
 	r.mu.Lock()
@@ -105,7 +105,7 @@ func (r *Retained) add(d *decision) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if had := r.bySubject[d.Subject]; had != nil && had.row.State == d.row.State { // a sale that is reinstated overrides a cancellation
+	if had := r.bySubject[d.Subject]; had != nil && had.row.State == d.row.State { // compare states, because a reinstated sale overrides a cancellation
 		return
 	}
 	r.bySubject[d.Subject] = d
@@ -128,7 +128,8 @@ func (r *Retained) dropOldestLocked() {
 	r.decisions = r.decisions[1:]
 }
 
-// Release lets go of what a standby had by a time at which the database had lost nothing.
+// Release drops the changes that were retained more than the lag before verifiedAt, a time at which the database had
+// lost nothing. A standby had received them by then.
 func (r *Retained) Release(verifiedAt time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -137,9 +138,9 @@ func (r *Retained) Release(verifiedAt time.Time) {
 	}
 }
 
-// LatestIsIn reports whether a ledger has what was retained last. One that went back lacks that first.
+// LatestIsIn reports whether l has the most recently retained changes. A ledger that was rolled back loses those first.
 func (r *Retained) LatestIsIn(ctx context.Context, l *Ledger) (bool, error) {
-	const sample = 16 // deeds are only roughly in the order of their commits
+	const sample = 16 // check several, because decisions are only roughly in commit order
 	r.mu.Lock()
 	latest := slices.Clone(r.decisions[max(0, len(r.decisions)-sample):])
 	r.mu.Unlock()
@@ -147,7 +148,8 @@ func (r *Retained) LatestIsIn(ctx context.Context, l *Ledger) (bool, error) {
 	return len(lost)+len(erased) == 0, err
 }
 
-// Reinstate gives a ledger what it lacks. All is retained anew, for the next standby has to catch up first.
+// Reinstate reinserts the retained changes that l is missing. It restarts the retention period of all changes, because
+// the next standby has to catch up first.
 func (r *Retained) Reinstate(ctx context.Context, l *Ledger) error {
 	r.mu.Lock()
 	decisions := slices.Clone(r.decisions)
@@ -166,7 +168,8 @@ func (r *Retained) Reinstate(ctx context.Context, l *Ledger) error {
 	}
 	j := join{into: l, recent: true}
 	defer r.report(&j.Joined)
-	// All processes have much the same. They share the work by going in different orders, and skipping what is back.
+	// All processes retain nearly the same changes. They share the work by using random orders and skipping rows that
+	// are already back.
 	pages := slices.Collect(slices.Chunk(lost, pageSize))
 	for _, i := range rand.Perm(len(pages)) {
 		if err := j.addMissing(ctx, pages[i]); err != nil {
@@ -188,7 +191,8 @@ func (j *join) addMissing(ctx context.Context, decisions []*decision) error {
 	return j.add(ctx, checkouts)
 }
 
-// lacks returns the checkouts that the ledger has in an earlier state or has lost, and the carts that it does not have as erased.
+// findMissing returns the retained checkouts that the ledger has lost or has in an earlier state, and the erased carts
+// that it has not marked as erased.
 func (l *Ledger) findMissing(ctx context.Context, decisions []*decision) (lost []*decision, erased []cart.ID, err error) {
 	const perQuery = 2000
 	for some := range slices.Chunk(decisions, perQuery) {
@@ -212,7 +216,8 @@ func (l *Ledger) findMissing(ctx context.Context, decisions []*decision) (lost [
 	return lost, erased, nil
 }
 
-// states returns the states of the checkouts of some deeds, and an empty state for each of their carts that is erased.
+// states returns the ledger's state of each checkout in decisions. The map also has an entry with an empty state for
+// each of their carts that is erased.
 func (l *Ledger) states(ctx context.Context, decisions []*decision) (map[Subject]checkout.State, error) {
 	var ids, carts [][]byte
 	for _, d := range decisions {

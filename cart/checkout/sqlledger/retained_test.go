@@ -14,7 +14,7 @@ func TestRetainedIsBounded(t *testing.T) {
 	r := Retain(time.Minute, slog.New(slog.NewTextHandler(&logged, nil)))
 	sale := checkout.Row{Head: checkout.Head{State: checkout.Completed, CompletedAt: time.Now()}, Goods: make([]byte, 1<<20-decisionBytes)}
 	for i := range byte(200) {
-		sale.ID[0] = i / 2 // each is seen twice
+		sale.ID[0] = i / 2 // each sale is added twice
 		r.addCheckout(sale)
 	}
 	r.Release(time.Now())

@@ -9,10 +9,10 @@ import (
 	"cartd/cart/checkout"
 )
 
-// taken holds the entries and turns that completed checkouts have taken.
+// taken holds the entries and sale numbers that completed checkouts have claimed.
 type taken struct {
 	entries map[checkout.Key]checkout.ID
-	turns   map[cart.ID][]takenTurn // in the order of their numbers
+	turns   map[cart.ID][]takenTurn // sorted by sale number
 	merged  int64                   // see markMerged
 }
 
@@ -47,11 +47,12 @@ func (t *Transaction) addTaken(sales ...checkout.Sale) (result func() taken) {
 	}
 }
 
-// rival returns the completed checkout that prevents the sale of a checkout opened at the given time. If there is none, it
-// returns the zero ID and the turns that the sale can take.
+// rival returns the completed checkout that prevents the sale of a checkout opened at the given time. If there is none,
+// it returns the zero ID and the sale numbers that the sale can claim.
 //
-// Each ledger numbers turns by itself. After two ledgers were merged, the turn of a checkout may belong to a sale from before
-// its opening, which is no rival. Only in that case do times decide, because the clocks of nodes differ.
+// Each ledger numbers sales independently. After two ledgers were merged, a checkout's sale number may belong to a sale
+// from before its opening, which does not compete with it. Timestamps decide only in that case, because the clocks of
+// nodes differ.
 func (result taken) rival(s checkout.Sale, opened time.Time) (checkout.ID, []checkout.Turn) {
 	for _, key := range s.Keys {
 		if by, ok := result.entries[key]; ok && by != s.ID {
@@ -80,7 +81,7 @@ func (result taken) rival(s checkout.Sale, opened time.Time) (checkout.ID, []che
 func (l *Ledger) SoldBy(ctx context.Context, rows []checkout.Row) (map[checkout.ID]checkout.ID, error) {
 	sales := make([]checkout.Sale, len(rows))
 	for i, row := range rows {
-		sales[i], _ = row.Sale() // a row that cannot be decoded has no known rival
+		sales[i], _ = row.Sale() // a row that cannot be decoded has no known competitor
 	}
 	var t Transaction
 	result := t.addTaken(sales...)
@@ -96,7 +97,7 @@ func (l *Ledger) SoldBy(ctx context.Context, rows []checkout.Row) (map[checkout.
 		}
 		return rivals
 	}
-	if len(find()) > 0 { // rare, and reports a sale
+	if len(find()) > 0 { // the result reveals a sale, so confirm that it is durable; this is rare
 		if err := l.runConfirmed(ctx, t); err != nil {
 			return nil, err
 		}

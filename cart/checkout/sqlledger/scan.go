@@ -6,14 +6,14 @@ import (
 	"strings"
 )
 
-// pageSize is how many rows of a long job go into one transaction.
+// pageSize is the number of rows per transaction in a long-running job.
 const pageSize = 100
 
-// table is something that can be read in the order of its key.
+// table describes a table or subquery that can be scanned in key order.
 type table struct {
 	from    string
 	key     []string
-	columns string // they begin with the key
+	columns string // must begin with the key columns
 }
 
 var outboxTable = table{from: "cartd_ledger_outbox", key: []string{"subject", "type"}}
@@ -23,7 +23,7 @@ func (t table) with(columns string) table {
 	return t
 }
 
-// scan reads all of a table, page by page.
+// scan reads a whole table in key order, and calls visit for each page.
 func (l *Ledger) scan(ctx context.Context, t table, visit func(page [][]any) error) error {
 	key, after, args := strings.Join(t.key, ", "), "TRUE", Args{}
 	for {

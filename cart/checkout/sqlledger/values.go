@@ -6,7 +6,7 @@ import (
 	"cartd/cart/checkout"
 )
 
-// as returns a value of a result. NULL is the zero value, here and below.
+// as converts a result value to T. Like the other conversions in this file, it maps NULL to the zero value.
 func as[T int64 | string | []byte](value any) T {
 	v, _ := value.(T)
 	return v
@@ -42,7 +42,7 @@ func asIDs[T ~[16]byte](rows [][]any) (ids []T) {
 	return ids
 }
 
-// list returns ids as a parameter.
+// list converts ids to a list parameter.
 func list[T ~[16]byte](ids []T) [][]byte {
 	all := make([][]byte, len(ids))
 	for i := range ids {
@@ -51,7 +51,7 @@ func list[T ~[16]byte](ids []T) [][]byte {
 	return all
 }
 
-// optional returns a hash as a parameter, NULL for none.
+// optional converts a hash to a parameter, which is NULL for the zero hash.
 func optional(h checkout.Hash) []byte {
 	if h == (checkout.Hash{}) {
 		return nil
@@ -59,7 +59,7 @@ func optional(h checkout.Hash) []byte {
 	return h[:]
 }
 
-// millis returns a time as a parameter, 0 for none.
+// millis converts a time to Unix milliseconds, or to 0 for the zero time.
 func millis(t time.Time) int64 {
 	if t.IsZero() {
 		return 0
@@ -74,7 +74,7 @@ const (
 	selectRow  = selectRows + "WHERE id = @id"
 )
 
-// asRow reads rowColumns.
+// asRow converts a result row of rowColumns to a checkout.Row.
 func asRow(r []any) checkout.Row {
 	return checkout.Row{
 		Head: checkout.Head{
@@ -93,7 +93,7 @@ func asRows(rows [][]any) (all []checkout.Row) {
 	return all
 }
 
-// rowArgs are the parameters of insertCheckout and insertOffer.
+// rowArgs returns the parameters of insertCheckout and insertOffer.
 func rowArgs(r checkout.Row, digest checkout.Hash) Args {
 	return Args{
 		"id": r.ID[:], "cart": r.Cart[:], "customer": r.Customer, "state": string(r.State), "order": r.OrderID,

@@ -1,4 +1,4 @@
-// Package admission hands out the connections of a ledger by priority.
+// Package admission grants access to a ledger's database connections in order of priority.
 package admission
 
 import (
