@@ -94,7 +94,7 @@ func (v *View) count(id *LineID, quantity, price int64, limits Limits) {
 		v.overflow = true
 	}
 	if quantity > limits.Quantity {
-		v.Warnings = append(v.Warnings, "the line "+id.String()+" has more than "+strconv.FormatInt(limits.Quantity, 10)+" units")
+		v.Warnings = append(v.Warnings, "the line "+id.String()+" holds more than "+strconv.FormatInt(limits.Quantity, 10)+" units")
 	}
 }
 
