@@ -50,7 +50,7 @@ func TestCatalog(t *testing.T) {
 		}
 	}
 	want("A=1 100 a;")
-	for _, refused := range []struct {
+	for _, tc := range []struct {
 		command Command
 		reason  Reason
 		pointer string
@@ -60,8 +60,8 @@ func TestCatalog(t *testing.T) {
 		{addN("B", 1), WrongCurrency, "/sku"},
 		{setN("B", 1), WrongCurrency, "/sku"},
 	} {
-		if e := c.rejection(refused.reason, refused.command); e.Pointer != refused.pointer {
-			t.Errorf("%+v: error %v has the wrong pointer %q", refused.command, e, e.Pointer)
+		if e := c.rejection(tc.reason, tc.command); e.Pointer != tc.pointer {
+			t.Errorf("%+v: error %v has the wrong pointer %q", tc.command, e, e.Pointer)
 		}
 	}
 	if _, err := c.editor().Create(t.Context(), "EUR", Token{}, stepsOf([]Command{addN("C", 1)})); errorWithReason(t, err, Invalid).Pointer != "/sku" {

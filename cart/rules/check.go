@@ -110,23 +110,23 @@ func (f *faults) add(pointer, format string, args ...any) {
 }
 
 func (f *faults) text(pointer, what, text string, kind textKind, limit int) (good bool) {
-	flaw := kind.violation(text, limit)
-	if flaw != "" {
-		f.add(pointer, "%s %s", what, flaw)
+	problem := kind.violation(text, limit)
+	if problem != "" {
+		f.add(pointer, "%s %s", what, problem)
 	}
-	return flaw == ""
+	return problem == ""
 }
 
 var pointerEscaper = strings.NewReplacer("~", "~0", "/", "~1")
 
 // pair validates one member of the JSON object at pointer.
 func (f *faults) pair(pointer string, p Pair, maxName, maxValue int) {
-	what, flaw := "the name", identifier.violation(p.Name, maxName)
-	if flaw == "" {
-		what, flaw = "the value", prose.violation(p.Value, maxValue)
+	what, problem := "the name", identifier.violation(p.Name, maxName)
+	if problem == "" {
+		what, problem = "the value", prose.violation(p.Value, maxValue)
 	}
-	if flaw != "" {
-		f.add(pointer+"/"+pointerEscaper.Replace(p.Name), "%s %s", what, flaw)
+	if problem != "" {
+		f.add(pointer+"/"+pointerEscaper.Replace(p.Name), "%s %s", what, problem)
 	}
 }
 

@@ -18,8 +18,8 @@ const MaxCustomer = 255
 
 // CheckCustomer returns an [Invalid] error if id is not a valid customer id.
 func CheckCustomer(id string) error {
-	if flaw := identifier.violation(id, MaxCustomer); flaw != "" {
-		return invalid("", "the customer id %s", flaw)
+	if problem := identifier.violation(id, MaxCustomer); problem != "" {
+		return invalid("", "the customer id %s", problem)
 	}
 	return nil
 }

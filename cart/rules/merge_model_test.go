@@ -125,7 +125,7 @@ func (o oracle) debts(guest, customer actionSet) actionSet {
 	return 0
 }
 
-type mergeRule func(by Editor, hers *State, guestID ID, guest *State) (Outcome, error)
+type mergeRule func(by Editor, customer *State, guestID ID, guest *State) (Outcome, error)
 
 // login is an immutable state of the model. Each step returns a new one.
 type login struct {
@@ -247,19 +247,19 @@ func appendMade(b []byte, s *State) []byte {
 	return crdt.AppendState(b, s)
 }
 
-func (l login) live(steps int, draw func(int) int) (flaw string) {
-	for ; steps > 0 && flaw == ""; steps-- {
+func (l login) live(steps int, draw func(int) int) (mismatch string) {
+	for ; steps > 0 && mismatch == ""; steps-- {
 		l = l.step(draw)
-		flaw = l.mismatch()
+		mismatch = l.mismatch()
 	}
-	return flaw
+	return mismatch
 }
 
 func TestMergeHistories(t *testing.T) {
 	start := newLogin(t, Editor.Merge)
 	rapid.Check(t, func(t *rapid.T) {
-		if flaw := start.live(rapid.IntRange(1, 50).Draw(t, "steps"), func(n int) int { return rapid.IntRange(0, n-1).Draw(t, "") }); flaw != "" {
-			t.Fatal(flaw)
+		if mismatch := start.live(rapid.IntRange(1, 50).Draw(t, "steps"), func(n int) int { return rapid.IntRange(0, n-1).Draw(t, "") }); mismatch != "" {
+			t.Fatal(mismatch)
 		}
 	})
 }
@@ -297,12 +297,12 @@ func TestMergeHistoriesFindWrongRules(t *testing.T) {
 			return made, err
 		},
 	} {
-		flaw := ""
-		for seed := uint64(0); seed < 300 && flaw == ""; seed++ {
-			flaw = newLogin(t, rule).live(30, rand.New(rand.NewPCG(seed, 0)).IntN)
+		mismatch := ""
+		for seed := uint64(0); seed < 300 && mismatch == ""; seed++ {
+			mismatch = newLogin(t, rule).live(30, rand.New(rand.NewPCG(seed, 0)).IntN)
 		}
-		if (flaw == "") != (name == "correct rule") {
-			t.Errorf("%s: got mismatch %q, want one only for a wrong rule", name, flaw)
+		if (mismatch == "") != (name == "correct rule") {
+			t.Errorf("%s: got mismatch %q, want one only for a wrong rule", name, mismatch)
 		}
 	}
 }
@@ -326,8 +326,8 @@ func TestMergeInEveryOrder(t *testing.T) {
 			return
 		}
 		visited[sha256.Sum256(b)] = true
-		if flaw := l.mismatch(); flaw != "" {
-			t.Fatal(flaw)
+		if mismatch := l.mismatch(); mismatch != "" {
+			t.Fatal(mismatch)
 		}
 		for place := range 4 {
 			cart, region := place/2, place%2

@@ -45,8 +45,8 @@ const MaxOrderID = 255
 
 // CheckOrderID returns an [Invalid] error if id is not a valid order id.
 func CheckOrderID(id string) error {
-	if flaw := identifier.violation(id, MaxOrderID); flaw != "" {
-		return invalid("/order_id", "the order id %s", flaw)
+	if problem := identifier.violation(id, MaxOrderID); problem != "" {
+		return invalid("/order_id", "the order id %s", problem)
 	}
 	return nil
 }
