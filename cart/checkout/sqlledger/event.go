@@ -30,7 +30,7 @@ var stateAfter = map[EventType]checkout.State{
 }
 
 // ErrNoEvent means that an id matches no event that can be sent.
-var ErrNoEvent = errors.New("no such webhook event")
+var ErrNoEvent = errors.New("no such event")
 
 // Event is a webhook notification in the outbox.
 type Event struct {
