@@ -15,7 +15,7 @@ import (
 
 // whoMay is what each route of the document answers to each caller, in a scene with a guest's cart. She and the other are customers, for
 // whom the storefront speaks by Cart-Customer. The body of a merge has the token.
-const whoMay = `
+const guestCartAccess = `
 route                                                  nobody token another's ticket other-ticket she other storefront for-her for-other admin bad
 GET    /v1/carts/{cart_id}                             404    200   404       404    404          404 404   200        404     404       200   401
 PATCH  /v1/carts/{cart_id}                             404    200   404       404    404          404 404   200        404     404       403   401
@@ -46,7 +46,7 @@ GET    /readyz                                         200    200   200       20
 `
 
 // whoMayHers is the same where the cart is hers, and the token that of a guest's cart which went into it.
-const whoMayHers = `
+const customerCartAccess = `
 route                                                  nobody token another's ticket other-ticket she other storefront for-her for-other admin bad
 GET    /v1/carts/{cart_id}                             404    404   404       404    404          200 404   200        200     404       200   401
 PATCH  /v1/carts/{cart_id}                             404    404   404       404    404          200 404   200        200     404       403   401
@@ -69,7 +69,7 @@ POST   /v1/me/cart/merge                               401    401   401       40
 `
 
 // leaving is a client that leaves a stream of events as soon as it has begun.
-func leaving(next http.Handler) http.Handler {
+func closingStreams(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasSuffix(r.URL.Path, "/events") {
 			gone, leave := context.WithCancel(r.Context())
@@ -81,38 +81,38 @@ func leaving(next http.Handler) http.Handler {
 }
 
 // showing has a request show who sends it.
-type showing func(*http.Request, scene)
+type credentialSetter func(*http.Request, scene)
 
-func withHeaders(headers ...string) showing {
+func withHeaders(headers ...string) credentialSetter {
 	return func(r *http.Request, _ scene) { setHeaders(r, headers) }
 }
 
 // callers returns the ways in which each column of whoMay shows who it is.
-func (m *mall) callers() map[string][]showing {
+func (m *fullShop) callers() map[string][]credentialSetter {
 	other := m.guestScene()
 	ticket := func(r *http.Request, c scene) {
 		var made Ticket
-		m.do("POST", c.path+ticketsPath, "", c.holder...).want(http.StatusCreated).decode(&made)
+		m.do("POST", c.path+ticketsPath, "", c.credentials...).want(http.StatusCreated).decode(&made)
 		r.URL.RawQuery += "&ticket=" + made.Ticket
 	}
-	return map[string][]showing{
+	return map[string][]credentialSetter{
 		"nobody":       {withHeaders()},
 		"token":        {func(r *http.Request, c scene) { r.Header.Set("Cart-Token", c.token) }},
-		"another's":    {withHeaders(other.holder...)},
+		"another's":    {withHeaders(other.credentials...)},
 		"ticket":       {ticket},
 		"other-ticket": {func(r *http.Request, _ scene) { ticket(r, other) }},
 		"she":          {func(r *http.Request, c scene) { setHeaders(r, as(c.customer)) }},
 		"other":        {withHeaders(as("other")...)},
 		"storefront":   {withHeaders(m.storefront...)},
-		"for-her":      {func(r *http.Request, c scene) { setHeaders(r, m.speakingFor(c.customer)) }},
-		"for-other":    {withHeaders(m.speakingFor("other")...)},
+		"for-her":      {func(r *http.Request, c scene) { setHeaders(r, m.onBehalfOf(c.customer)) }},
+		"for-other":    {withHeaders(m.onBehalfOf("other")...)},
 		"admin":        {withHeaders(m.admin...)},
 		"bad":          m.badCallers(),
 	}
 }
 
 // badCallers have credentials that are no good, which a good Cart-Token does not make up for. Two were good a moment ago.
-func (m *mall) badCallers() (all []showing) {
+func (m *fullShop) badCallers() (all []credentialSetter) {
 	byRemovedKey := rsaToken("ada")
 	m.do("GET", myCart, "", bearer(byRemovedKey)...).want(http.StatusOK)
 	m.do("GET", "/v1/carts", "", m.spare...).want(http.StatusOK)
@@ -132,16 +132,16 @@ func (m *mall) badCallers() (all []showing) {
 	return all
 }
 
-func TestWhoMay(t *testing.T) {
-	m := openMall(t)
+func TestAccessMatrix(t *testing.T) {
+	m := openFullShop(t)
 	callers := m.callers()
 	another := func(ownerHasDev bool) *shop {
 		owner := m.with(func(o *Options) { o.Dev, o.Relayed = ownerHasDev, func(*http.Request) bool { return false } })
-		return m.before(&ownerOf{Handler: owner.handler})
+		return m.forwardingTo(&handlerOwner{Handler: owner.handler})
 	}
 	nodes := map[string]*shop{"the owner": m.shop, "another node": another(false), "a node whose owner has Dev": another(true)}
 	missing, notFound := routes(), make(map[string]bool)
-	for table, newScene := range map[string]func() scene{whoMay: m.guestScene, whoMayHers: m.herScene} {
+	for table, newScene := range map[string]func() scene{guestCartAccess: m.guestScene, customerCartAccess: m.customerScene} {
 		rows, c := strings.Split(strings.TrimSpace(table), "\n"), newScene()
 		head := strings.Fields(rows[0])[1:]
 		if !slices.Equal(slices.Sorted(slices.Values(head)), sortedKeys(callers)) {
@@ -154,10 +154,10 @@ func TestWhoMay(t *testing.T) {
 					show(r, c)
 					switch a := node.send(r); {
 					case strconv.Itoa(a.status) != want:
-						t.Errorf("%s of %s by %s (%d) at %s: %d, not %s: %s", route, c.holder[0], caller, i, place, a.status, want, a.body)
+						t.Errorf("%s of %s by %s (%d) at %s: %d, not %s: %s", route, c.credentials[0], caller, i, place, a.status, want, a.body)
 					case a.status == http.StatusNotFound:
-						notFound[a.anonymous()] = true
-					case a.status < http.StatusBadRequest && !reads(r):
+						notFound[a.normalized()] = true
+					case a.status < http.StatusBadRequest && !isRead(r):
 						c = newScene()
 					}
 				}
@@ -177,15 +177,15 @@ func TestWhoMay(t *testing.T) {
 	}
 	c := m.guestScene()
 	c.ID, c.checkout = cart.NewID().String(), cart.NewID().String()
-	notFound[m.send(c.request("GET "+cartRoute)).anonymous()] = true
-	notFound[m.send(c.request("GET "+checkoutRoute)).anonymous()] = true
+	notFound[m.send(c.request("GET "+cartRoute)).normalized()] = true
+	notFound[m.send(c.request("GET "+checkoutRoute)).normalized()] = true
 	if len(notFound) != 2 {
 		t.Errorf("not all 404 are that of an unknown cart or checkout: %q", sortedKeys(notFound))
 	}
 }
 
 // anonymous returns all of a problem but what names its request.
-func (a answer) anonymous() string {
+func (a response) normalized() string {
 	header := a.header.Clone()
 	header.Del("X-Request-Id")
 	header.Del("Content-Length")
@@ -194,7 +194,7 @@ func (a answer) anonymous() string {
 
 // Prices come from the shop: its back end, or its catalogue.
 func TestPrices(t *testing.T) {
-	keys, option, _ := keyed(t, "storefront")
+	keys, option, _ := withAPIKeys(t, "storefront")
 	sold := new(cart.Catalogue)
 	for currency, amount := range map[string]int64{"EUR": 2500, "USD": 2700} {
 		if err := sold.Put("TEE", cart.Details{UnitPrice: &cart.Money{Amount: amount, Currency: currency}, Title: new("Tee")}); err != nil {
@@ -204,40 +204,40 @@ func TestPrices(t *testing.T) {
 	s := open(t, option, func(_ *Options, o *cart.Options) { o.Catalogue = func() *cart.Catalogue { return sold } })
 	withKey := []string{"Authorization", "Bearer " + keys[0]}
 	const own = `{"sku":"TEE","unit_price":{"amount":1,"currency":"EUR"}}`
-	for _, way := range []struct{ before, after, pointer string }{
+	for _, endpoint := range []struct{ before, after, pointer string }{
 		{`{"currency":"EUR","line_items":[`, `]}`, "/line_items/0"},
 		{"", "", ""},
 		{`{"operations":[{"type":"add",`, `]}`, "/operations/0"},
 		{`{"operations":[{"type":"set","quantity":1,`, `]}`, "/operations/0"},
 	} {
-		send := func(item string, headers ...string) answer {
+		send := func(item string, headers ...string) response {
 			t.Helper()
-			if strings.Contains(way.before, "operations") {
+			if strings.Contains(endpoint.before, "operations") {
 				item = item[1:] // its brace is there
 			}
-			body := way.before + item + way.after
-			if strings.Contains(way.before, "currency") {
+			body := endpoint.before + item + endpoint.after
+			if strings.Contains(endpoint.before, "currency") {
 				return s.do("POST", "/v1/carts", body, headers...)
 			}
 			c := s.create(`{"currency":"EUR"}`)
 			if len(headers) == 0 {
 				headers = []string{"Cart-Token", c.token}
 			}
-			if way.before == "" {
+			if endpoint.before == "" {
 				return s.do("POST", c.path+"/line-items", body, headers...)
 			}
 			return s.do("POST", c.path+"/operations", body, headers...)
 		}
-		shows := func(a answer, text string) {
+		shows := func(a response, text string) {
 			t.Helper()
 			if a.status >= 300 || !strings.Contains(string(a.body), text) {
 				t.Errorf("no %s: %d %s", text, a.status, a.body)
 			}
 		}
 		shows(send(`{"sku":"TEE"}`), `"title":"Tee","image_url":null,"quantity":1,"unit_price":{"amount":2500,"currency":"EUR"}`)
-		send(own).wantProblem(http.StatusUnprocessableEntity, "validation-failed", way.pointer+"/unit_price")
-		send(`{"sku":"TEE","title":"x"}`).wantProblem(http.StatusUnprocessableEntity, "validation-failed", way.pointer+"/title")
-		send(`{"sku":"MUG"}`).wantProblem(http.StatusUnprocessableEntity, "validation-failed", way.pointer+"/sku")
+		send(own).wantProblem(http.StatusUnprocessableEntity, "validation-failed", endpoint.pointer+"/unit_price")
+		send(`{"sku":"TEE","title":"x"}`).wantProblem(http.StatusUnprocessableEntity, "validation-failed", endpoint.pointer+"/title")
+		send(`{"sku":"MUG"}`).wantProblem(http.StatusUnprocessableEntity, "validation-failed", endpoint.pointer+"/sku")
 		shows(send(own, withKey...), `"title":"Tee","image_url":null,"quantity":1,"unit_price":{"amount":1,"currency":"EUR"}`)
 		shows(send(`{"sku":"TEE"}`, withKey...), `"unit_price":{"amount":2500,`)
 		shows(send(`{"sku":"MUG"}`, withKey...), `"sku":"MUG","options":{},"title":null,"image_url":null,"quantity":1,"unit_price":null`)

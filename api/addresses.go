@@ -21,25 +21,25 @@ const (
 // new, so it is forgotten. Where more addresses call than are remembered, those that called least recently begin with a
 // full one again: more of them are let through, and nobody is kept out.
 type byAddress[T any] struct {
-	fresh  func() T
-	refill time.Duration
-	seed   maphash.Seed
-	shards [bucketShards]struct {
+	newBucket func() T
+	refill    time.Duration
+	seed      maphash.Seed
+	shards    [bucketShards]struct {
 		sync.Mutex
 		recent, earlier map[netip.Addr]T
 		turned          time.Time // when the recent ones became the earlier ones
 	}
 }
 
-func newByAddress[T any](refill time.Duration, fresh func() T) *byAddress[T] {
-	t := &byAddress[T]{fresh: fresh, refill: refill, seed: maphash.MakeSeed()}
+func newByAddress[T any](refill time.Duration, newBucket func() T) *byAddress[T] {
+	t := &byAddress[T]{newBucket: newBucket, refill: refill, seed: maphash.MakeSeed()}
 	for i := range t.shards {
 		t.shards[i].recent, t.shards[i].earlier = make(map[netip.Addr]T), make(map[netip.Addr]T)
 	}
 	return t
 }
 
-func (t *byAddress[T]) of(client netip.Addr, now time.Time) T {
+func (t *byAddress[T]) get(client netip.Addr, now time.Time) T {
 	s := &t.shards[maphash.Comparable(t.seed, client)%bucketShards]
 	s.Lock()
 	defer s.Unlock()
@@ -50,7 +50,7 @@ func (t *byAddress[T]) of(client netip.Addr, now time.Time) T {
 	b, ok := s.recent[client]
 	if !ok {
 		if b, ok = s.earlier[client]; !ok {
-			b = t.fresh()
+			b = t.newBucket()
 		}
 		s.recent[client] = b
 	}
@@ -59,12 +59,12 @@ func (t *byAddress[T]) of(client netip.Addr, now time.Time) T {
 
 // Lengths of IPv6 prefixes that count as one client.
 const (
-	subnet = 64 // in which a device picks any address
-	site   = 56 // which a provider gives to one customer
+	subnetBits = 64 // in which a device picks any address
+	siteBits   = 56 // which a provider gives to one customer
 )
 
 // network returns what counts as one client: an IPv4 address, or an IPv6 network of so many bits.
-func network(client netip.Addr, bits int) netip.Addr {
+func clientNetwork(client netip.Addr, bits int) netip.Addr {
 	if client.Is6() {
 		return netip.PrefixFrom(client, bits).Masked().Addr()
 	}
@@ -74,14 +74,14 @@ func network(client netip.Addr, bits int) netip.Addr {
 // clientOf returns the address that a request comes from: that of the connection or, where this is one of the proxies,
 // the one that it added to X-Forwarded-For, and so on from right to left. What is left of the first address that is none
 // of theirs anybody may have written. Where no address stands, the proxy that should have written one is the client.
-func clientOf(r *http.Request, proxies []netip.Prefix) netip.Addr {
+func clientAddr(r *http.Request, proxies []netip.Prefix) netip.Addr {
 	connection, _ := netip.ParseAddrPort(r.RemoteAddr) // none for all who come by a Unix socket
 	client := connection.Addr().Unmap().WithZone("")
 	if len(proxies) == 0 {
 		return client
 	}
 	chain := strings.Join(r.Header["X-Forwarded-For"], ",")
-	for among(proxies, client) {
+	for inPrefixes(proxies, client) {
 		comma := strings.LastIndexByte(chain, ',')
 		before, ok := parseAddr(strings.TrimSpace(chain[comma+1:]))
 		if !ok {
@@ -92,7 +92,7 @@ func clientOf(r *http.Request, proxies []netip.Prefix) netip.Addr {
 	return client
 }
 
-func among(prefixes []netip.Prefix, a netip.Addr) bool {
+func inPrefixes(prefixes []netip.Prefix, a netip.Addr) bool {
 	return slices.ContainsFunc(prefixes, func(p netip.Prefix) bool { return p.Contains(a) })
 }
 
@@ -109,6 +109,6 @@ func parseAddr(s string) (netip.Addr, bool) {
 
 // isUnnamedProxy reports whether a client seems to be a proxy of the same network that nobody has named. From farther away
 // anybody may say to be one.
-func isUnnamedProxy(r *http.Request, client netip.Addr, proxies []netip.Prefix) bool {
-	return r.Header["X-Forwarded-For"] != nil && (client.IsPrivate() || client.IsLoopback()) && client == clientOf(r, nil) && !among(proxies, client)
+func isUnconfiguredProxy(r *http.Request, client netip.Addr, proxies []netip.Prefix) bool {
+	return r.Header["X-Forwarded-For"] != nil && (client.IsPrivate() || client.IsLoopback()) && client == clientAddr(r, nil) && !inPrefixes(proxies, client)
 }

@@ -19,16 +19,16 @@ type scratch struct {
 	body   []byte // of the answer
 }
 
-var scratches = sync.Pool{New: func() any { return new(scratch) }}
+var scratchPool = sync.Pool{New: func() any { return new(scratch) }}
 
 // maxKept bounds what a scratch may hold on to, in bytes.
-const maxKept = 1 << 20
+const maxPooledSize = 1 << 20
 
 func (c *scratch) release() {
-	if cap(c.body) <= maxKept {
+	if cap(c.body) <= maxPooledSize {
 		c.view.Reset() // it would keep the cart in memory
 		c.parser = parser{pointer: c.parser.pointer[:0]}
-		scratches.Put(c)
+		scratchPool.Put(c)
 	}
 }
 
@@ -42,110 +42,110 @@ type rendering struct {
 // rendering returns what the body of c, which shows the view, is sent as. It is valid as long as that body is.
 func (c *scratch) rendering(service *cart.Service) rendering {
 	c.body = append(c.body, '\n')
-	var z rendering
-	z.setBody(c.body)
+	var out rendering
+	out.setBody(c.body)
 	b := service.AppendContext(c.text[:0], &c.view)
 	context := len(b)
 	b = appendETag(b, c.view.Version(), variantOf(service, &c.view))
 	tag := len(b)
-	b = strconv.AppendInt(b, int64(len(z.body)), 10)
+	b = strconv.AppendInt(b, int64(len(out.body)), 10)
 	c.text = b
 	text := string(b)
 	values := []string{text[:context], text[context:tag], text[tag:]}
 	if context > 0 {
-		z.context = values[:1:1]
+		out.context = values[:1:1]
 	}
-	z.tag, z.length = values[1:2:2], values[2:3:3]
-	return z
+	out.tag, out.length = values[1:2:2], values[2:3:3]
+	return out
 }
 
-func (z *rendering) setBody(body []byte) {
-	if z.body = body; len(body) >= longAnswer {
-		z.compressed = sync.OnceValue(func() []byte { return compress(body) })
+func (out *rendering) setBody(body []byte) {
+	if out.body = body; len(body) >= minCompressedSize {
+		out.compressed = sync.OnceValue(func() []byte { return compress(body) })
 	}
 }
 
 // render makes the answer to all who read or follow a cart for as long as it stays as it is.
 func (s *Server) render(id cart.ID, state *cart.State) cart.Rendering {
-	c := scratches.Get().(*scratch)
+	c := scratchPool.Get().(*scratch)
 	defer c.release()
 	c.view.Read(id, state, s.service.Limits())
 	c.body = appendCart(c.body[:0], &c.view, nil)
-	z := c.rendering(s.service)
-	z.setBody(bytes.Clone(z.body))
-	return &z
+	out := c.rendering(s.service)
+	out.setBody(bytes.Clone(out.body))
+	return &out
 }
 
 // Size implements cart.Rendering.
-func (z *rendering) Size() int {
-	if z.compressed != nil { // which may be made later, and at worst be as long
-		return 256 + 2*cap(z.body)
+func (out *rendering) Size() int {
+	if out.compressed != nil { // which may be made later, and at worst be as long
+		return 256 + 2*cap(out.body)
 	}
-	return 256 + cap(z.body)
+	return 256 + cap(out.body)
 }
 
 // Header values that are always the same. A client may keep a cart to ask whether it is still true, and
 // nobody else may; an answer with a token is kept by no one.
 var (
-	contentType  = []string{"application/json"}
-	inDatabase   = []string{"database"}
-	onPeers      = [...][]string{1: {"peers=1"}, 2: {"peers=2"}, 3: {"peers=3"}, 4: {"peers=4"}}
-	cacheControl = []string{"private, no-cache"}
-	noStore      = []string{"no-store"}
-	byEncoding   = []string{"Accept-Encoding"}
-	inGzip       = []string{"gzip"}
+	contentType        = []string{"application/json"}
+	durabilityDatabase = []string{"database"}
+	durabilityPeers    = [...][]string{1: {"peers=1"}, 2: {"peers=2"}, 3: {"peers=3"}, 4: {"peers=4"}}
+	cacheControl       = []string{"private, no-cache"}
+	noStore            = []string{"no-store"}
+	varyEncoding       = []string{"Accept-Encoding"}
+	encodingGzip       = []string{"gzip"}
 )
 
 // durabilityHeader says what holds a write, or is nil where there was none.
 func durabilityHeader(r cart.Reached) []string {
 	switch {
 	case r.Regions == 0 && r.Database:
-		return inDatabase
-	case r.Regions == 0 && r.Holders < len(onPeers):
-		return onPeers[r.Holders]
+		return durabilityDatabase
+	case r.Regions == 0 && r.Holders < len(durabilityPeers):
+		return durabilityPeers[r.Holders]
 	}
 	return []string{r.String()}
 }
 
 // identify sets the headers that say which state of a cart the answer is about. Their names are in the canonical form that a
 // Header's methods would bring them into.
-func (z *rendering) identify(h http.Header) {
-	if z.context != nil {
-		h["Cart-Context"] = z.context
+func (out *rendering) setVersionHeaders(h http.Header) {
+	if out.context != nil {
+		h["Cart-Context"] = out.context
 	}
-	h["Etag"] = z.tag
+	h["Etag"] = out.tag
 	h["Cache-Control"] = cacheControl
 }
 
 // write sends the answer to a write, which reached that durability, or to a read, which reached none.
-func (z *rendering) write(w http.ResponseWriter, r *http.Request, status int, reached cart.Reached) {
+func (out *rendering) write(w http.ResponseWriter, r *http.Request, status int, reached cart.Reached) {
 	h := w.Header()
-	z.identify(h)
+	out.setVersionHeaders(h)
 	if held := durabilityHeader(reached); held != nil {
 		h["Cart-Durability"] = held
 	}
 	if status == http.StatusCreated {
 		h["Cache-Control"] = noStore
 	}
-	z.send(w, r, status)
+	out.send(w, r, status)
 }
 
 // writeNotModified tells a reader that it has this rendering.
-func (z *rendering) writeNotModified(w http.ResponseWriter) {
-	if z.identify(w.Header()); z.compressed != nil {
-		vary(w.Header(), byEncoding)
+func (out *rendering) writeNotModified(w http.ResponseWriter) {
+	if out.setVersionHeaders(w.Header()); out.compressed != nil {
+		vary(w.Header(), varyEncoding)
 	}
 	w.WriteHeader(http.StatusNotModified)
 }
 
 // send sends the body, compressed where it is long and the client accepts that. What was just created never is: a cart comes
 // with its token, and limitWrites charges a checkout by the length of its answer.
-func (z *rendering) send(w http.ResponseWriter, r *http.Request, status int) {
-	h, body, length := w.Header(), z.body, z.length
-	if z.compressed != nil && status != http.StatusCreated {
-		if vary(h, byEncoding); accept.Gzip(r.Header) {
-			body = z.compressed()
-			h["Content-Encoding"], length = inGzip, lengthOf(body)
+func (out *rendering) send(w http.ResponseWriter, r *http.Request, status int) {
+	h, body, length := w.Header(), out.body, out.length
+	if out.compressed != nil && status != http.StatusCreated {
+		if vary(h, varyEncoding); accept.Gzip(r.Header) {
+			body = out.compressed()
+			h["Content-Encoding"], length = encodingGzip, lengthOf(body)
 		}
 	}
 	h["Content-Length"], h["Content-Type"] = length, contentType
@@ -166,8 +166,8 @@ func vary(h http.Header, names []string) {
 // writeJSON sends an answer that is no version of a cart, and that nobody is to keep.
 func writeJSON(w http.ResponseWriter, r *http.Request, status int, body []byte) {
 	body = append(body, '\n')
-	z := rendering{length: lengthOf(body)}
-	z.setBody(body)
+	out := rendering{length: lengthOf(body)}
+	out.setBody(body)
 	w.Header()["Cache-Control"] = noStore
-	z.send(w, r, status)
+	out.send(w, r, status)
 }

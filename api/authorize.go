@@ -4,14 +4,14 @@ import "net/http"
 
 // What a 401 asks for. [RFC 6750, 3]
 var (
-	anyToken     = http.Header{"Www-Authenticate": {"Bearer"}}
-	invalidToken = http.Header{"Www-Authenticate": {`Bearer error="invalid_token"`}}
+	bearerChallenge       = http.Header{"Www-Authenticate": {"Bearer"}}
+	invalidTokenChallenge = http.Header{"Www-Authenticate": {`Bearer error="invalid_token"`}}
 )
 
 var errUnauthorized = &problem{
 	kind:   unauthorized,
 	detail: "the Authorization header has to be Bearer and an API key that is good here",
-	header: invalidToken,
+	header: invalidTokenChallenge,
 }
 
 // authorize refuses a request with credentials that are not good, or not for its route. To take it for an anonymous one would
@@ -19,12 +19,12 @@ var errUnauthorized = &problem{
 func (s *Server) authorize(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		c := callerOf(w)
-		err := c.refusal
+		err := c.authErr
 		if err == nil {
-			err = c.logIn(r)
+			err = c.resolveCustomer(r)
 		}
 		if err == nil {
-			err = c.may(r)
+			err = c.checkRoute(r)
 		}
 		if err != nil {
 			s.fail(w, r, err)
@@ -38,16 +38,16 @@ func (s *Server) authorize(next http.Handler) http.Handler {
 type audience uint8
 
 const (
-	holders    audience = iota // who has the cart
-	overseers                  // they, and the back office
-	guests                     // who is no customer
-	customers                  // who is one
-	storefront                 // the back end of the shop
+	cartHolders    audience = iota // who has the cart
+	holdersOrAdmin                 // they, and the back office
+	guests                         // who is no customer
+	customers                      // who is one
+	storefront                     // the back end of the shop
 	backOffice
 )
 
 func audienceOf(r *http.Request) audience {
-	if makesCart(r) {
+	if createsCart(r) {
 		return guests
 	}
 	switch r.Pattern {
@@ -58,10 +58,10 @@ func audienceOf(r *http.Request) audience {
 	case completeRoute:
 		return storefront
 	}
-	if reads(r) || r.Pattern == cartRoute+ticketsPath || r.Pattern == cartRoute && r.Method == http.MethodDelete {
-		return overseers
+	if isRead(r) || r.Pattern == cartRoute+ticketsPath || r.Pattern == cartRoute && r.Method == http.MethodDelete {
+		return holdersOrAdmin
 	}
-	return holders
+	return cartHolders
 }
 
 // scopes returns those of which an API key needs one.
@@ -69,29 +69,29 @@ func (a audience) scopes() Scopes {
 	switch a {
 	case backOffice:
 		return Admin
-	case overseers:
+	case holdersOrAdmin:
 		return Admin | Storefront
 	}
 	return Storefront
 }
 
 // may returns why the route of a request is not for the caller, or nil.
-func (c *caller) may(r *http.Request) error {
+func (c *caller) checkRoute(r *http.Request) error {
 	switch to, loggedIn := audienceOf(r), c.customer != ""; {
-	case c.backEnd() && !c.has(to.scopes()):
+	case c.isBackEnd() && !c.hasScope(to.scopes()):
 		return &problem{kind: forbidden, detail: "the API key has the scope " + c.scopes.String() + ", which is not for this"}
 	case to == guests && loggedIn:
 		return &problem{kind: notAllowed, detail: "a customer makes no cart: hers is at " + myCartRoute}
-	case to == customers && !loggedIn && c.backEnd():
+	case to == customers && !loggedIn && c.isBackEnd():
 		return &problem{kind: notAllowed, detail: "a back end has to name the customer in Cart-Customer"}
 	case to == customers && !loggedIn:
-		return &problem{kind: noCredentials, detail: "the Authorization header has to be Bearer and a customer's token", header: anyToken}
-	case to == storefront && !c.has(Storefront):
+		return &problem{kind: noCredentials, detail: "the Authorization header has to be Bearer and a customer's token", header: bearerChallenge}
+	case to == storefront && !c.hasScope(Storefront):
 		return &problem{kind: notAllowed, detail: "only the shop's back end may do this, with an API key of the scope storefront"}
 	case to == backOffice && loggedIn:
 		return &problem{kind: notAllowed, detail: "the back office is not for customers"}
-	case to == backOffice && !c.has(Admin):
-		return &problem{kind: noCredentials, detail: "the Authorization header has to be Bearer and an API key of the scope admin", header: anyToken}
+	case to == backOffice && !c.hasScope(Admin):
+		return &problem{kind: noCredentials, detail: "the Authorization header has to be Bearer and an API key of the scope admin", header: bearerChallenge}
 	}
 	return nil
 }

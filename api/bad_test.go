@@ -170,7 +170,7 @@ func TestBadRequests(t *testing.T) {
 		s.send(r).wantProblem(http.StatusBadRequest, "malformed-request", "")
 	}
 	// What is repeated of the input is cut.
-	for _, a := range []answer{
+	for _, a := range []response{
 		s.do("POST", c.path+"/line-items", `{"`+strings.Repeat("\u202e", 10_000)+`":1}`),
 		s.do("POST", c.path+"/line-items", `{"sku":"A","options":{"`+strings.Repeat("/", 50_000)+`":1}}`),
 		s.do("GET", "/"+strings.Repeat("x", 30_000), ""),
@@ -206,7 +206,7 @@ func TestLineLimit(t *testing.T) {
 }
 
 // A node that has not seen what a client has says so, and lets it read what there is without the header.
-func TestContextOfTheFuture(t *testing.T) {
+func TestContextAheadOfNode(t *testing.T) {
 	ahead := open(t, dev)
 	c := ahead.create(`{"currency":"EUR"}`)
 	behind := ahead.restarted(c, dev)
@@ -220,7 +220,7 @@ func TestContextOfTheFuture(t *testing.T) {
 }
 
 // However many attempts of one command arrive at once, it counts once, and each is told so.
-func TestOneKeyAtOnce(t *testing.T) {
+func TestConcurrentRetriesApplyOnce(t *testing.T) {
 	s := open(t, dev)
 	c := s.create(`{"currency":"EUR"}`)
 	var attempts sync.WaitGroup

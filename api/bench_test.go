@@ -26,18 +26,18 @@ func fiveLines(s *shop) created {
 }
 
 // quiet is a ResponseWriter that keeps nothing but the header.
-type quiet struct{ header http.Header }
+type discardWriter struct{ header http.Header }
 
-func (w *quiet) Header() http.Header         { return w.header }
-func (w *quiet) Write(b []byte) (int, error) { return len(b), nil }
-func (w *quiet) WriteHeader(int)             {}
+func (w *discardWriter) Header() http.Header         { return w.header }
+func (w *discardWriter) Write(b []byte) (int, error) { return len(b), nil }
+func (w *discardWriter) WriteHeader(int)             {}
 
 // The handler without sockets: a read of a resident five-line cart.
 func BenchmarkRead(b *testing.B) {
 	s := open(b, dev)
 	c := fiveLines(s)
 	r := httptest.NewRequest("GET", c.path, nil)
-	w := &quiet{http.Header{}}
+	w := &discardWriter{http.Header{}}
 	b.ReportAllocs()
 	for b.Loop() {
 		s.handler.ServeHTTP(w, r)
@@ -66,8 +66,8 @@ func BenchmarkObserve(b *testing.B) {
 				w.WriteHeader(http.StatusOK)
 				w.Write(body)
 			})
-			o.learn(mux)
-			r, w := httptest.NewRequest("GET", "/v1/carts/x", nil), &quiet{http.Header{}}
+			o.registerRoutes(mux)
+			r, w := httptest.NewRequest("GET", "/v1/carts/x", nil), &discardWriter{http.Header{}}
 			b.ReportAllocs()
 			for b.Loop() {
 				mux.ServeHTTP(w, r)
@@ -102,7 +102,7 @@ func BenchmarkMiddleware(b *testing.B) {
 		b.ReportAllocs()
 		x := &exchange{observer: newObserver(Options{}), caller: caller{dev: true}}
 		for b.Loop() {
-			x.ResponseWriter = &quiet{http.Header{}}
+			x.ResponseWriter = &discardWriter{http.Header{}}
 			server.GetCart(x, r, c.ID)
 		}
 	})
@@ -111,7 +111,7 @@ func BenchmarkMiddleware(b *testing.B) {
 		b.Run(g.name, func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
-				handler.ServeHTTP(&quiet{http.Header{}}, r)
+				handler.ServeHTTP(&discardWriter{http.Header{}}, r)
 			}
 		})
 	}
@@ -122,19 +122,19 @@ func BenchmarkNotFound(b *testing.B) {
 	s := open(b)
 	c, other, erased := s.create(`{"currency":"EUR"}`), s.create(`{"currency":"EUR"}`), s.create(`{"currency":"EUR"}`)
 	s.do("DELETE", erased.path, "", "Cart-Token", erased.token).want(http.StatusNoContent)
-	for _, refused := range []struct{ name, path, token string }{
+	for _, rejected := range []struct{ name, path, token string }{
 		{"another's", c.path, other.token},
 		{"no-token", c.path, ""},
 		{"erased", erased.path, erased.token},
 		{"unknown", "/v1/carts/" + cart.NewID().String(), c.token},
 		{"malformed", "/v1/carts/x", c.token},
 	} {
-		b.Run(refused.name, func(b *testing.B) {
-			r := httptest.NewRequest("GET", refused.path, nil)
-			if refused.token != "" {
-				r.Header.Set("Cart-Token", refused.token)
+		b.Run(rejected.name, func(b *testing.B) {
+			r := httptest.NewRequest("GET", rejected.path, nil)
+			if rejected.token != "" {
+				r.Header.Set("Cart-Token", rejected.token)
 			}
-			w := &quiet{http.Header{}}
+			w := &discardWriter{http.Header{}}
 			b.ReportAllocs()
 			for b.Loop() {
 				s.handler.ServeHTTP(w, r)
@@ -158,7 +158,7 @@ func BenchmarkAdd(b *testing.B) {
 	b.ResetTimer()
 	b.RunParallel(func(pb *testing.PB) {
 		path := <-paths
-		w := &quiet{http.Header{}}
+		w := &discardWriter{http.Header{}}
 		for i := 1; pb.Next(); i++ {
 			r := httptest.NewRequest("POST", path[0], strings.NewReader(`{"sku":"SKU-0000","quantity":1}`))
 			if i%50 == 0 {
@@ -199,7 +199,7 @@ func BenchmarkParse(b *testing.B) {
 	for b.Loop() {
 		p := &parser{data: body}
 		p.lineItem(true)
-		if err := p.verdict(nil, cart.DefaultLimits); err != nil {
+		if err := p.finish(nil, cart.DefaultLimits); err != nil {
 			b.Fatal(err)
 		}
 	}

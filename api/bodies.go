@@ -12,10 +12,10 @@ import (
 // package cart. The commands of a body with faults are good for nothing but to have their ranges checked.
 
 // pricing is whether a caller's prices, titles and images are taken.
-type pricing bool
+type pricingAllowed bool
 
 // only returns the steps of a body that is one command.
-func (p *parser) only(c cart.Command) []cart.Step {
+func (p *parser) singleStep(c cart.Command) []cart.Step {
 	p.step[0].Command = c
 	return p.step[:]
 }
@@ -79,7 +79,7 @@ func (p *parser) metadata() (patch cart.MetadataPatch) {
 }
 
 // detail reads a member that is about a line's registers.
-func (p *parser) detail(name string, d *cart.Details, may pricing) {
+func (p *parser) detail(name string, d *cart.Details, allowed pricingAllowed) {
 	switch name {
 	case "metadata":
 		d.Metadata = p.metadata()
@@ -91,26 +91,26 @@ func (p *parser) detail(name string, d *cart.Details, may pricing) {
 	case "image_url":
 		d.ImageURL = new(p.string())
 	}
-	if !may {
+	if !allowed {
 		p.invalid("prices, titles and images are the shop's own: they are not taken from this caller")
 	}
 }
 
 // anySKU stands in for one that was refused: package cart looks at no options without a SKU.
-const anySKU = "?"
+const placeholderSKU = "?"
 
 func (p *parser) sku() string {
 	if sku := p.string(); sku != "" {
 		return sku
 	}
 	p.invalid("the SKU must not be blank")
-	return anySKU
+	return placeholderSKU
 }
 
 var lineItemFields = []string{"sku", "quantity", "options", "unit_price", "title", "image_url", "metadata"}
 
 // lineItem reads the body of an add.
-func (p *parser) lineItem(may pricing) cart.Add {
+func (p *parser) lineItem(allowed pricingAllowed) cart.Add {
 	c := cart.Add{Quantity: 1}
 	ok := p.fields(lineItemFields, func(name string) {
 		switch name {
@@ -121,26 +121,26 @@ func (p *parser) lineItem(may pricing) cart.Add {
 		case "options":
 			c.Line.Options = p.strings()
 		default:
-			p.detail(name, &c.Details, may)
+			p.detail(name, &c.Details, allowed)
 		}
 	})
 	if ok && c.Line.SKU == "" {
 		p.invalidMember("sku", "a SKU is needed")
-		c.Line.SKU = anySKU
+		c.Line.SKU = placeholderSKU
 	}
 	return c
 }
 
 // newCart reads the body of a creation.
-func (p *parser) newCart(may pricing) (currency string, steps []cart.Step) {
+func (p *parser) newCart(allowed pricingAllowed) (currency string, steps []cart.Step) {
 	p.layout.list = "/line_items"
 	ok := p.fields([]string{"currency", "line_items"}, func(name string) {
 		if name == "line_items" {
-			p.array(func(int) { steps = append(steps, cart.Step{Command: p.lineItem(may)}) })
+			p.array(func(int) { steps = append(steps, cart.Step{Command: p.lineItem(allowed)}) })
 			return
 		}
 		currency = p.string()
-		if err := rules.CheckCurrency(brief(currency)); err != nil {
+		if err := rules.CheckCurrency(truncate(currency)); err != nil {
 			p.invalid("%s", problemOf(err).detail)
 		}
 	})
@@ -223,16 +223,16 @@ type operation struct {
 }
 
 // operations reads the body of a list of operations.
-func (p *parser) operations(may pricing) (list []operation) {
+func (p *parser) operations(allowed pricingAllowed) (list []operation) {
 	p.layout.list = "/operations"
 	ok := p.fields([]string{"operations"}, func(string) {
 		p.array(func(i int) {
 			if i == cart.MaxOperations {
 				p.invalid("at most %d operations are taken at once", cart.MaxOperations)
-				p.giveUp()
+				p.abort()
 				return
 			}
-			list = append(list, p.operation(may))
+			list = append(list, p.operation(allowed))
 		})
 	})
 	if ok && len(list) == 0 {
@@ -249,7 +249,7 @@ func stepsOf(operations []operation) []cart.Step {
 	return steps
 }
 
-func (p *parser) operation(may pricing) (o operation) {
+func (p *parser) operation(allowed pricingAllowed) (o operation) {
 	var line cart.LineRef
 	var details cart.Details
 	var byID, counted, detailed bool
@@ -278,7 +278,7 @@ func (p *parser) operation(may pricing) (o operation) {
 		case "quantity":
 			n, counted = p.integer(), true
 		default:
-			p.detail(name, &details, may)
+			p.detail(name, &details, allowed)
 			detailed = true
 		}
 	})

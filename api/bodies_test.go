@@ -13,7 +13,7 @@ import (
 	"cartd/cart/rules"
 )
 
-func (a answer) pointers() (list []string) {
+func (a response) pointers() (list []string) {
 	for _, e := range a.problem().Errors {
 		list = append(list, e.Pointer)
 	}
@@ -21,7 +21,7 @@ func (a answer) pointers() (list []string) {
 	return list
 }
 
-func TestAllFaultsAreTold(t *testing.T) {
+func TestAllFieldErrorsAreReported(t *testing.T) {
 	s := open(t, dev)
 	c := s.create(`{"currency":"EUR","line_items":[{"sku":"A"}]}`)
 	add, batch := c.path+"/line-items", c.path+"/operations"
@@ -51,7 +51,7 @@ func TestAllFaultsAreTold(t *testing.T) {
 }
 
 // Even a shopper, who may say no price, can send a line back as it was shown.
-func TestNullIsAsIfAbsent(t *testing.T) {
+func TestNullEqualsOmitted(t *testing.T) {
 	s := open(t)
 	want := s.create(`{"currency":"EUR","line_items":[{"sku":"A"}]}`).LineItems
 	for _, line := range []string{
@@ -74,7 +74,7 @@ func TestNullIsAsIfAbsent(t *testing.T) {
 	s.do("POST", "/v1/carts", `{"currency":"EUR","colour":null}`).want(http.StatusBadRequest)
 }
 
-func TestTextComesBackAsItWasTyped(t *testing.T) {
+func TestTextRoundTrips(t *testing.T) {
 	s := open(t, dev)
 	for _, r := range "\n\r\t\u0085\u200e\u200f\u061c\u202a\u202e\u2066\u2069" {
 		text := "a" + string(r) + "b"
@@ -106,7 +106,7 @@ func limitedTo(lines int, quantity int64) func(*Options, *cart.Options) {
 	return func(_ *Options, o *cart.Options) { o.Limits = cart.Limits{Lines: lines, Quantity: quantity} }
 }
 
-func TestDeltaGoesByTheLimit(t *testing.T) {
+func TestDeltaUsesConfiguredLimit(t *testing.T) {
 	s := open(t, dev, limitedTo(10, 50_000))
 	c := s.create(`{"currency":"EUR","line_items":[{"sku":"FLOUR"}]}`)
 	line := c.path + "/line-items/" + c.LineItems[0].ID

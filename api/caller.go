@@ -12,9 +12,9 @@ import (
 
 // caller is who sends a request, and what they may. It is worked out once, by identify and logIn; all that follows reads it.
 type caller struct {
-	by      *authenticator // for one that stays long
+	auth    *authenticator // for one that stays long
 	dev     bool           // is trusted without a key
-	refusal error          // why the credentials are no good; the caller is anonymous then
+	authErr error          // why the credentials are no good; the caller is anonymous then
 
 	token    cart.Token // whether it is the right one, only the cart can tell
 	hasToken bool
@@ -22,21 +22,21 @@ type caller struct {
 	key    keyHash // of a back end
 	scopes Scopes  // likewise; others have none
 
-	customer string    // by her JWT, or as a back end has named her
-	jwt      string    // not verified before logIn
-	until    time.Time // when that expires
+	customer  string    // by her JWT, or as a back end has named her
+	jwt       string    // not verified before logIn
+	jwtExpiry time.Time // when that expires
 }
 
 // authenticator knows what callers are told apart by.
 type authenticator struct {
-	keys    func() *Keys
-	verify  Verifier
-	dev     bool
-	relayed func(*http.Request) (dev bool)
+	keys         func() *Keys
+	verify       Verifier
+	dev          bool
+	forwardedDev func(*http.Request) (dev bool)
 }
 
 func newAuthenticator(o Options) *authenticator {
-	a := &authenticator{keys: o.Keys, verify: o.Verify, dev: o.Dev, relayed: o.Relayed}
+	a := &authenticator{keys: o.Keys, verify: o.Verify, dev: o.Dev, forwardedDev: o.Relayed}
 	if a.keys == nil {
 		a.keys = func() *Keys { return nil }
 	}
@@ -45,22 +45,22 @@ func newAuthenticator(o Options) *authenticator {
 
 // identify works out the caller of a request. It refuses nobody: bad credentials have to count against the limits first.
 func (a *authenticator) identify(r *http.Request) caller {
-	c := caller{by: a}
-	if values := credentials(r.Header); len(values) > 1 || len(values) == 1 && !c.present(values[0]) {
-		return caller{refusal: errUnauthorized}
+	c := caller{auth: a}
+	if values := credentials(r.Header); len(values) > 1 || len(values) == 1 && !c.parseAuthorization(values[0]) {
+		return caller{authErr: errUnauthorized}
 	}
-	c.dev = a.dev && !c.backEnd() && (a.relayed == nil || a.relayed(r))
+	c.dev = a.dev && !c.isBackEnd() && (a.forwardedDev == nil || a.forwardedDev(r))
 	token, err := cart.ParseToken(r.Header.Get("Cart-Token"))
 	c.token, c.hasToken = token, err == nil
 	return c
 }
 
 // present reads an Authorization header, and reports whether it has a key that is good, or a JWT that may be.
-func (c *caller) present(authorization string) (ok bool) {
+func (c *caller) parseAuthorization(authorization string) (ok bool) {
 	if c.key, ok = bearerKey(authorization); ok {
-		c.scopes = c.by.keys().scopesOf(c.key)
+		c.scopes = c.auth.keys().scopesOf(c.key)
 	}
-	if c.backEnd() {
+	if c.isBackEnd() {
 		return true
 	}
 	c.jwt, ok = bearerJWT(authorization)
@@ -97,32 +97,32 @@ func callerOf(w http.ResponseWriter) *caller {
 }
 
 // backEnd reports whether the caller has an API key that is good.
-func (c *caller) backEnd() bool { return c.scopes != 0 }
+func (c *caller) isBackEnd() bool { return c.scopes != 0 }
 
 // has reports whether the caller may do what one of some scopes is for.
-func (c *caller) has(scopes Scopes) bool { return c.dev || c.scopes&scopes != 0 }
+func (c *caller) hasScope(scopes Scopes) bool { return c.dev || c.scopes&scopes != 0 }
 
 // trusted reports whether the caller speaks for the shop: may set prices, and have any cart unless it names a customer.
-func (c *caller) trusted() bool { return c.backEnd() || c.dev }
+func (c *caller) trusted() bool { return c.isBackEnd() || c.dev }
 
 // revoked reports whether the caller came with a key or a JWT that has ceased to be good since.
 func (c *caller) revoked() bool {
 	if c.jwt != "" {
-		_, _, err := c.by.verify(context.Background(), c.jwt)
+		_, _, err := c.auth.verify(context.Background(), c.jwt)
 		return err != nil
 	}
-	return c.backEnd() && c.by.keys().scopesOf(c.key) == 0
+	return c.isBackEnd() && c.auth.keys().scopesOf(c.key) == 0
 }
 
 // limited reports whether the limits for an address apply. They do for customers: anybody can register.
-func (c *caller) limited() bool { return !c.backEnd() }
+func (c *caller) limited() bool { return !c.isBackEnd() }
 
-func (c *caller) pricing() pricing { return pricing(c.trusted()) }
+func (c *caller) canSetPrices() pricingAllowed { return pricingAllowed(c.trusted()) }
 
 // access returns what the caller shows to a cart.
 func (c *caller) access() cart.Access {
 	a := cart.Access{Trusted: c.trusted(), Customer: c.customer}
-	if c.hasToken && (c.customer != "" || !c.backEnd()) { // a key alone opens every cart
+	if c.hasToken && (c.customer != "" || !c.isBackEnd()) { // a key alone opens every cart
 		a.Token = &c.token
 	}
 	return a

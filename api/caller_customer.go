@@ -34,17 +34,17 @@ func namesCustomer(r *http.Request) bool {
 }
 
 // logIn works out which customer the caller is, if any. A signature is dear, so this waits until the limits have let a request in.
-func (c *caller) logIn(r *http.Request) error {
+func (c *caller) resolveCustomer(r *http.Request) error {
 	if c.jwt != "" {
 		if err := c.checkJWT(r.Context()); err != nil {
 			return err
 		}
 	}
-	named, ok, err := single(r, "Cart-Customer")
+	named, ok, err := singleHeader(r, "Cart-Customer")
 	switch {
 	case !ok:
 		return err
-	case !c.has(Storefront):
+	case !c.hasScope(Storefront):
 		return &problem{kind: notAllowed, detail: "Cart-Customer is taken only beside an API key of the scope storefront"}
 	}
 	if err := rules.CheckCustomer(named); err != nil { // an empty one must not leave the key with all carts
@@ -56,23 +56,25 @@ func (c *caller) logIn(r *http.Request) error {
 
 func (c *caller) checkJWT(ctx context.Context) error {
 	switch {
-	case c.by.verify == nil:
-		return refuseJWT("this node takes no tokens of customers: it has neither --jwks nor --jwt-secret-file")
+	case c.auth.verify == nil:
+		return invalidJWT("this node takes no tokens of customers: it has neither --jwks nor --jwt-secret-file")
 	case len(c.jwt) > maxJWT:
-		return refuseJWT("the token has more than 8 KiB")
+		return invalidJWT("the token has more than 8 KiB")
 	}
-	customer, until, err := c.by.verify(ctx, c.jwt)
+	customer, until, err := c.auth.verify(ctx, c.jwt)
 	switch {
 	case errors.Is(err, ErrNoKeys):
 		return &problem{kind: kindOf[rules.CustomersUnavailable], detail: "the keys of customers' tokens could not be read"}
 	case err != nil:
-		return refuseJWT(strings.ToValidUTF8(err.Error(), ""))
+		return invalidJWT(strings.ToValidUTF8(err.Error(), ""))
 	}
 	if err := rules.CheckCustomer(customer); err != nil {
-		return refuseJWT("in the token, " + problemOf(err).detail)
+		return invalidJWT("in the token, " + problemOf(err).detail)
 	}
-	c.customer, c.until = customer, until
+	c.customer, c.jwtExpiry = customer, until
 	return nil
 }
 
-func refuseJWT(why string) error { return &problem{kind: badJWT, detail: why, header: invalidToken} }
+func invalidJWT(why string) error {
+	return &problem{kind: badJWT, detail: why, header: invalidTokenChallenge}
+}

@@ -9,15 +9,15 @@ import (
 
 // CreateCart makes an anonymous cart.
 func (s *Server) CreateCart(w http.ResponseWriter, r *http.Request) {
-	c := scratches.Get().(*scratch)
+	c := scratchPool.Get().(*scratch)
 	defer c.release()
-	p, err := parse(r)
+	p, err := newParser(r)
 	if err != nil {
 		s.fail(w, r, err)
 		return
 	}
-	currency, steps := p.newCart(callerOf(w).pricing())
-	if err := p.verdict(steps, s.service.Limits()); err != nil {
+	currency, steps := p.newCart(callerOf(w).canSetPrices())
+	if err := p.finish(steps, s.service.Limits()); err != nil {
 		s.fail(w, r, err)
 		return
 	}
@@ -30,14 +30,14 @@ func (s *Server) CreateCart(w http.ResponseWriter, r *http.Request) {
 	defer cancel()
 	id, token, result, err := s.service.Create(ctx, callerOf(w).access(), currency, steps, want)
 	if err != nil {
-		s.fail(w, r, p.layout.explain(err))
+		s.fail(w, r, p.layout.withPointers(err))
 		return
 	}
 	c.view.Read(id, result.State, s.service.Limits())
 	w.Header().Set("Location", "/v1/carts/"+id.String())
 	c.body = appendCart(c.body[:0], &c.view, &token)
-	z := c.rendering(s.service)
-	z.write(w, r, http.StatusCreated, result.Reached)
+	out := c.rendering(s.service)
+	out.write(w, r, http.StatusCreated, result.Reached)
 }
 
 // GetCart reads a cart.
@@ -52,12 +52,12 @@ func (s *Server) GetCart(w http.ResponseWriter, r *http.Request, cartID CartID) 
 		s.fail(w, r, err)
 		return
 	}
-	z := shown.(*rendering)
-	if matches(r.Header["If-None-Match"], z.tag[0]) {
-		z.writeNotModified(w)
+	out := shown.(*rendering)
+	if matchesETag(r.Header["If-None-Match"], out.tag[0]) {
+		out.writeNotModified(w)
 		return
 	}
-	z.write(w, r, http.StatusOK, cart.Reached{})
+	out.write(w, r, http.StatusOK, cart.Reached{})
 }
 
 // EraseCart deletes a cart for good.
@@ -84,14 +84,14 @@ func (s *Server) EraseCart(w http.ResponseWriter, r *http.Request, cartID CartID
 // UpdateCart changes note, e-mail address or metadata.
 func (s *Server) UpdateCart(w http.ResponseWriter, r *http.Request, cartID CartID) {
 	s.changeByBody(w, r, cartID, func(p *parser) []cart.Step {
-		return p.only(p.cartPatch())
+		return p.singleStep(p.cartPatch())
 	})
 }
 
 // AddLineItem adds units of a product.
 func (s *Server) AddLineItem(w http.ResponseWriter, r *http.Request, cartID CartID) {
 	s.changeByBody(w, r, cartID, func(p *parser) []cart.Step {
-		return p.only(p.lineItem(callerOf(w).pricing()))
+		return p.singleStep(p.lineItem(callerOf(w).canSetPrices()))
 	})
 }
 
@@ -124,11 +124,11 @@ func (s *Server) RemoveDiscountCode(w http.ResponseWriter, r *http.Request, cart
 
 // ApplyOperations applies a list of operations, all or none.
 func (s *Server) ApplyOperations(w http.ResponseWriter, r *http.Request, cartID CartID) {
-	c := scratches.Get().(*scratch)
+	c := scratchPool.Get().(*scratch)
 	defer c.release()
 	var operations []operation
 	result, err := s.executeBody(c, w, r, cartID, func(p *parser) []cart.Step {
-		operations = p.operations(callerOf(w).pricing())
+		operations = p.operations(callerOf(w).canSetPrices())
 		return stepsOf(operations)
 	})
 	if err != nil {
@@ -136,8 +136,8 @@ func (s *Server) ApplyOperations(w http.ResponseWriter, r *http.Request, cartID 
 		return
 	}
 	c.body = appendResults(c.body[:0], &c.view, operations, result.Steps)
-	z := c.rendering(s.service)
-	z.write(w, r, http.StatusOK, result.Reached)
+	out := c.rendering(s.service)
+	out.write(w, r, http.StatusOK, result.Reached)
 }
 
 // lineOf names the line of a path. Text that is not an id names no line that there could be.

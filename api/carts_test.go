@@ -16,7 +16,7 @@ import (
 	"cartd/cart"
 )
 
-func TestLifeOfACart(t *testing.T) {
+func TestCartLifecycle(t *testing.T) {
 	s := open(t, dev)
 	c := s.create(`{"currency":"EUR","line_items":[{"sku":"TEE-RED","quantity":2,"options":{"size":"M"},"unit_price":{"amount":2500,"currency":"EUR"},"title":"Red tee"}]}`)
 	if c.Currency != "EUR" || c.State != CartStateActive || c.TotalQuantity != 2 || c.Subtotal.Amount != 5000 {
@@ -118,7 +118,7 @@ func TestAccess(t *testing.T) {
 	if a := s.do("GET", c.path, "", "Cart-Token", c.token).want(http.StatusOK); strings.Contains(string(a.body), c.token) {
 		t.Error("a read shows the token")
 	}
-	refused := map[string]answer{
+	rejected := map[string]response{
 		"no token":       s.do("GET", c.path, ""),
 		"another's":      s.do("GET", c.path, "", "Cart-Token", other.token),
 		"garbage":        s.do("GET", c.path, "", "Cart-Token", "garbage"),
@@ -128,9 +128,9 @@ func TestAccess(t *testing.T) {
 	}
 	erased := s.create(`{"currency":"EUR"}`)
 	s.do("DELETE", erased.path, "", "Cart-Token", erased.token).want(http.StatusNoContent)
-	refused["erased"] = s.do("GET", erased.path, "", "Cart-Token", erased.token)
+	rejected["erased"] = s.do("GET", erased.path, "", "Cart-Token", erased.token)
 	var same string
-	for name, a := range refused {
+	for name, a := range rejected {
 		a.wantProblem(http.StatusNotFound, "cart-not-found", "")
 		path := a.problem().Instance
 		if length := a.header.Get("Content-Length"); length != strconv.Itoa(len(a.body)) {
@@ -343,7 +343,7 @@ func TestPanic(t *testing.T) {
 }
 
 // Where some of the answer was written, nothing is added to it, and the client sees that it ends early.
-func TestPanicInTheMiddle(t *testing.T) {
+func TestPanicAfterPartialResponse(t *testing.T) {
 	var logs strings.Builder
 	s := &Server{log: slog.New(slog.NewTextHandler(&logs, nil)), observer: newObserver(Options{})}
 	mux := chi.NewRouter()
@@ -355,7 +355,7 @@ func TestPanicInTheMiddle(t *testing.T) {
 		}
 		panic("ouch")
 	})
-	s.observer.learn(mux)
+	s.observer.registerRoutes(mux)
 	server := httptest.NewServer(mux)
 	response, err := http.Get(server.URL)
 	if err != nil {
@@ -400,7 +400,7 @@ func TestShortcut(t *testing.T) {
 	}
 }
 
-func TestMoreOfWhatIsNotSoldInTheCurrency(t *testing.T) {
+func TestIncreaseOfProductNotSoldInCurrency(t *testing.T) {
 	sold := new(cart.Catalogue)
 	if err := sold.Put("MUG", cart.Details{UnitPrice: &cart.Money{Amount: 900, Currency: "USD"}}); err != nil {
 		t.Fatal(err)

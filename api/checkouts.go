@@ -69,23 +69,23 @@ func (s *Server) withCart(p *problem, id cart.ID, state *cart.State) *problem {
 
 // GetCheckout reads a checkout.
 func (s *Server) GetCheckout(w http.ResponseWriter, r *http.Request, checkoutID CheckoutID) {
-	s.answerCheckout(w, r, checkoutID, s.checkouts.Get)
+	s.serveCheckout(w, r, checkoutID, s.checkouts.Get)
 }
 
 // CancelCheckout notes that a checkout will not be paid.
 func (s *Server) CancelCheckout(w http.ResponseWriter, r *http.Request, checkoutID CheckoutID) {
-	s.answerCheckout(w, r, checkoutID, s.checkouts.Cancel)
+	s.serveCheckout(w, r, checkoutID, s.checkouts.Cancel)
 }
 
 // CompleteCheckout sells what a checkout offers.
 func (s *Server) CompleteCheckout(w http.ResponseWriter, r *http.Request, checkoutID CheckoutID) {
-	s.answerCheckout(w, r, checkoutID, func(ctx context.Context, id checkout.ID, a cart.Access) (*checkout.Checkout, error) {
-		p, err := parse(r)
+	s.serveCheckout(w, r, checkoutID, func(ctx context.Context, id checkout.ID, a cart.Access) (*checkout.Checkout, error) {
+		p, err := newParser(r)
 		if err != nil {
 			return nil, err
 		}
 		order := p.completion()
-		if err := p.verdict(nil, s.service.Limits()); err != nil {
+		if err := p.finish(nil, s.service.Limits()); err != nil {
 			return nil, err
 		}
 		return s.checkouts.Complete(ctx, id, a, order)
@@ -95,8 +95,8 @@ func (s *Server) CompleteCheckout(w http.ResponseWriter, r *http.Request, checko
 // checkoutAction does something to a checkout for a caller, and returns it as it is then.
 type checkoutAction func(context.Context, checkout.ID, cart.Access) (*checkout.Checkout, error)
 
-func (s *Server) answerCheckout(w http.ResponseWriter, r *http.Request, checkoutID CheckoutID, act checkoutAction) {
-	_, _, err := single(r, "Cart-Token")
+func (s *Server) serveCheckout(w http.ResponseWriter, r *http.Request, checkoutID CheckoutID, act checkoutAction) {
+	_, _, err := singleHeader(r, "Cart-Token")
 	if err == nil && s.checkouts == nil {
 		err = errNoLedger
 	}

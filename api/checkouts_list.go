@@ -36,7 +36,7 @@ func checkoutQueryOf(r *http.Request) (checkout.Query, error) {
 	parameters := parseQuery(r, "cart_id", "state", "cursor", "limit")
 	q := checkout.Query{
 		State: checkout.State(parameters.oneOf("state", "open", "completed", "cancelled", "expired")),
-		After: positionIn(parameters.Get("cursor")),
+		After: parseCursor(parameters.Get("cursor")),
 		Limit: parameters.limit(),
 	}
 	if text := parameters.Get("cart_id"); text != "" {
@@ -44,7 +44,7 @@ func checkoutQueryOf(r *http.Request) (checkout.Query, error) {
 			parameters.invalid("cart_id", "the id of a cart")
 		}
 	}
-	err := parameters.verdict()
+	err := parameters.finish()
 	if err == nil && cursorOf(q) != parameters.Get("cursor") {
 		err = errCursor
 	}
@@ -62,8 +62,8 @@ func cursorOf(q checkout.Query) string {
 }
 
 // positionIn returns the position in what cursorOf wrote, or nil.
-func positionIn(cursor string) *checkout.Position {
-	b, err := base64.RawURLEncoding.DecodeString(brief(cursor))
+func parseCursor(cursor string) *checkout.Position {
+	b, err := base64.RawURLEncoding.DecodeString(truncate(cursor))
 	if err != nil || len(b) < 8+len(checkout.ID{}) {
 		return nil
 	}

@@ -13,19 +13,19 @@ import (
 )
 
 func TestCheckout(t *testing.T) {
-	m := openMall(t)
+	m := openFullShop(t)
 	c := m.cartScene()
 	m.do("POST", c.path+lineItemsPath, `{"sku":"TEE","quantity":2,"options":{"size":"M"},"unit_price":{"amount":2500,"currency":"EUR"},
 		"title":"Tee","image_url":"https://shop.example/tee.png","metadata":{"gift":"yes"}}`, m.storefront...).want(200)
-	m.do("PUT", c.path+"/discount-codes/SPRING", "", c.holder...).want(200)
-	shown := m.do("PATCH", c.path, `{"note":"Ring","email":"a@shop.example","metadata":{"via":"app"}}`, c.holder...)
+	m.do("PUT", c.path+"/discount-codes/SPRING", "", c.credentials...).want(200)
+	shown := m.do("PATCH", c.path, `{"note":"Ring","email":"a@shop.example","metadata":{"via":"app"}}`, c.credentials...)
 	c.seen = shown.header.Get("Cart-Context")
-	m.do("POST", c.path+lineItemsPath, `{"sku":"UNSEEN"}`, c.holder...).want(200)
-	openUnder := func(key string) answer {
-		return m.send(c.request("POST "+openRoute, append(c.holder, "Idempotency-Key", key)...))
+	m.do("POST", c.path+lineItemsPath, `{"sku":"UNSEEN"}`, c.credentials...).want(200)
+	openUnder := func(key string) response {
+		return m.send(c.request("POST "+openRoute, append(c.credentials, "Idempotency-Key", key)...))
 	}
 
-	opened := openUnder("one-tab").want(201).shows(`"cart_id":"` + c.ID + `","customer_id":null,"state":"open"`)
+	opened := openUnder("one-tab").want(201).wantContains(`"cart_id":"` + c.ID + `","customer_id":null,"state":"open"`)
 	path := opened.header.Get("Location")
 	var offer, saw map[string]json.RawMessage
 	opened.decode(&offer)
@@ -35,66 +35,66 @@ func TestCheckout(t *testing.T) {
 			t.Errorf("%s: %s, not %s", field, offer[field], saw[field])
 		}
 	}
-	openUnder("another-tab").want(200).shows(string(opened.body))
-	m.do("GET", path, "", c.holder...).want(200).shows(string(opened.body))
-	m.do("GET", c.path, "", c.holder...).wantUnits(4)
+	openUnder("another-tab").want(200).wantContains(string(opened.body))
+	m.do("GET", path, "", c.credentials...).want(200).wantContains(string(opened.body))
+	m.do("GET", c.path, "", c.credentials...).wantUnits(4)
 
 	for range 2 {
-		m.do("POST", path+"/complete", `{"order_id":"A-1"}`, m.storefront...).want(200).shows(`"state":"completed"`).shows(`"order_id":"A-1"`)
+		m.do("POST", path+"/complete", `{"order_id":"A-1"}`, m.storefront...).want(200).wantContains(`"state":"completed"`).wantContains(`"order_id":"A-1"`)
 	}
-	m.do("GET", c.path, "", c.holder...).wantUnits(1).shows("UNSEEN")
-	if a := openUnder("one-tab").want(201).shows(`"state":"completed"`); a.header.Get("Idempotent-Replayed") != "true" {
+	m.do("GET", c.path, "", c.credentials...).wantUnits(1).wantContains("UNSEEN")
+	if a := openUnder("one-tab").want(201).wantContains(`"state":"completed"`); a.header.Get("Idempotent-Replayed") != "true" {
 		t.Errorf("a replay has %v", a.header)
 	}
 	m.do("POST", path+"/complete", `{"order_id":"A-2"}`, m.storefront...).wantProblem(409, "checkout-closed", "")
-	m.do("POST", path+"/cancel", "", c.holder...).wantProblem(409, "checkout-closed", "")
+	m.do("POST", path+"/cancel", "", c.credentials...).wantProblem(409, "checkout-closed", "")
 
-	stale := openUnder("late").shows(`"cart":{"id":"` + c.ID)
+	stale := openUnder("late").wantContains(`"cart":{"id":"` + c.ID)
 	stale.wantProblem(409, "checkout-conflict", "")
 	c.seen = stale.header.Get("Cart-Context")
-	openUnder("again").want(201).shows("UNSEEN")
+	openUnder("again").want(201).wantContains("UNSEEN")
 }
 
 func TestBadCheckouts(t *testing.T) {
-	m := openMall(t)
+	m := openFullShop(t)
 	c, other := m.guestScene(), m.guestScene()
-	opening := func(headers ...string) answer {
-		return m.do("POST", c.path+"/checkout", "", append(c.holder, headers...)...)
+	opening := func(headers ...string) response {
+		return m.do("POST", c.path+"/checkout", "", append(c.credentials, headers...)...)
 	}
-	complete := func(c scene) answer { return m.send(c.request("POST "+completeRoute, m.storefront...)) }
+	complete := func(c scene) response { return m.send(c.request("POST "+completeRoute, m.storefront...)) }
 	opening().wantProblem(428, "precondition-required", "")
 	opening("Cart-Context", other.seen).wantProblem(400, "malformed-request", "")
 	opening("Cart-Context", c.seen, "If-Match", `"of another time"`).wantProblem(412, "precondition-failed", "")
 	m.do("GET", checkoutsRoute+"/x", "", m.storefront...).wantProblem(404, "checkout-not-found", "")
 
 	second := c
-	second.seen = m.do("POST", c.path+lineItemsPath, `{"sku":"B"}`, c.holder...).header.Get("Cart-Context")
-	second = m.offered(second)
+	second.seen = m.do("POST", c.path+lineItemsPath, `{"sku":"B"}`, c.credentials...).header.Get("Cart-Context")
+	second = m.withCheckout(second)
 	complete(second).want(200)
-	m.send(c.request("GET "+checkoutRoute, c.holder...)).want(200).shows(`"sold_by":"` + second.checkout)
-	complete(c).shows(`"sold_by":"`+second.checkout).wantProblem(409, "checkout-conflict", "")
-	opening("Cart-Context", m.do("GET", c.path, "", c.holder...).wantUnits(0).header.Get("Cart-Context")).wantProblem(422, "validation-failed", "")
+	m.send(c.request("GET "+checkoutRoute, c.credentials...)).want(200).wantContains(`"sold_by":"` + second.checkout)
+	complete(c).wantContains(`"sold_by":"`+second.checkout).wantProblem(409, "checkout-conflict", "")
+	opening("Cart-Context", m.do("GET", c.path, "", c.credentials...).wantUnits(0).header.Get("Cart-Context")).wantProblem(422, "validation-failed", "")
 
 	m.merge(other.created, as("ada")...).want(200)
-	for _, holder := range [][]string{as("ada"), other.holder} {
-		m.send(other.request("POST "+cancelRoute, holder...)).want(200).shows(`"state":"cancelled"`)
+	for _, holder := range [][]string{as("ada"), other.credentials} {
+		m.send(other.request("POST "+cancelRoute, holder...)).want(200).wantContains(`"state":"cancelled"`)
 	}
 	complete(other).wantProblem(409, "checkout-closed", "")
 
 	late, tooLate := m.guestScene(), m.guestScene()
-	m.pass(checkout.DefaultTTL)
-	m.send(late.request("GET "+checkoutRoute, late.holder...)).shows(`"state":"expired"`)
+	m.advance(checkout.DefaultTTL)
+	m.send(late.request("GET "+checkoutRoute, late.credentials...)).wantContains(`"state":"expired"`)
 	complete(late).want(200)
-	m.pass(checkout.LatePayment + time.Minute)
+	m.advance(checkout.LatePayment + time.Minute)
 	complete(tooLate).wantProblem(409, "checkout-closed", "")
 }
 
 func TestWithoutALedger(t *testing.T) {
-	m := openMall(t)
+	m := openFullShop(t)
 	s := m.with(func(o *Options) { o.Checkouts = nil })
 	for route := range routes() {
 		c := m.guestScene()
-		if a := s.send(c.request(route, m.entitled(route, c)...)); strings.Contains(route, "/checkout") {
+		if a := s.send(c.request(route, m.credentialsFor(route, c)...)); strings.Contains(route, "/checkout") {
 			a.wantProblem(503, "checkout-unavailable", "")
 		} else if a.status >= 300 {
 			t.Errorf("%s: %d %s", route, a.status, a.body)
@@ -103,10 +103,10 @@ func TestWithoutALedger(t *testing.T) {
 }
 
 func TestListCheckouts(t *testing.T) {
-	m := openMall(t)
+	m := openFullShop(t)
 	var scenes []scene
 	for range 3 {
-		m.pass(time.Second)
+		m.advance(time.Second)
 		scenes = append(scenes, m.guestScene())
 	}
 	m.send(scenes[1].request("POST "+cancelRoute, m.storefront...)).want(200)
@@ -127,26 +127,26 @@ func TestListCheckouts(t *testing.T) {
 
 // An opening has no body, and leaves a copy of the cart in the ledger.
 func TestCheckoutsCountAsDailyBytes(t *testing.T) {
-	m := openMall(t)
+	m := openFullShop(t)
 	s, c := m.with(func(o *Options) { o.Guard.DailyBytes = 2000 }), m.cartScene()
-	m.do("PATCH", c.path, `{"note":"`+strings.Repeat("x", 2000)+`"}`, c.holder...).want(200)
-	c.checkout = s.send(c.request("POST "+openRoute, c.holder...)).want(201).checkout().ID
-	s.send(c.request("POST "+cancelRoute, c.holder...)).want(200)
-	s.send(c.request("POST "+openRoute, c.holder...)).wantProblem(429, "rate-limited", "")
+	m.do("PATCH", c.path, `{"note":"`+strings.Repeat("x", 2000)+`"}`, c.credentials...).want(200)
+	c.checkout = s.send(c.request("POST "+openRoute, c.credentials...)).want(201).checkout().ID
+	s.send(c.request("POST "+cancelRoute, c.credentials...)).want(200)
+	s.send(c.request("POST "+openRoute, c.credentials...)).wantProblem(429, "rate-limited", "")
 }
 
 func TestDeleteReachesTheLedger(t *testing.T) {
-	m := openMall(t)
-	guest, her := m.guestScene(), m.herScene()
-	for _, c := range []*scene{&guest, &her} {
-		c.seen = m.do("PATCH", c.path, `{"email":"a@shop.example"}`, c.holder...).want(200).header.Get("Cart-Context")
-		*c = m.offered(*c)
-		m.do("DELETE", c.path, "", c.holder...).want(204)
+	m := openFullShop(t)
+	guest, customer := m.guestScene(), m.customerScene()
+	for _, c := range []*scene{&guest, &customer} {
+		c.seen = m.do("PATCH", c.path, `{"email":"a@shop.example"}`, c.credentials...).want(200).header.Get("Cart-Context")
+		*c = m.withCheckout(*c)
+		m.do("DELETE", c.path, "", c.credentials...).want(204)
 	}
 	stopped, stop := context.WithCancel(t.Context())
 	stop()
 	m.options.Checkouts.Run(stopped) // which tells the ledger before it returns
-	m.send(guest.request("GET "+checkoutRoute, m.storefront...)).want(200).shows(`"email":null`)
+	m.send(guest.request("GET "+checkoutRoute, m.storefront...)).want(200).wantContains(`"email":null`)
 	m.send(guest.request("POST "+completeRoute, m.storefront...)).want(200)
-	m.send(her.request("GET "+checkoutRoute, m.storefront...)).want(200).shows(`"email":"a@shop.example"`)
+	m.send(customer.request("GET "+checkoutRoute, m.storefront...)).want(200).wantContains(`"email":"a@shop.example"`)
 }

@@ -16,7 +16,7 @@ import (
 // compressed, those of each cart or checkout by themselves. Ids, addresses, notes and codes go between them as they are.
 
 // longAnswer is from how many bytes on an answer is compressed. A shorter one takes no more than a round trip anyway.
-const longAnswer = 8 << 10
+const minCompressedSize = 8 << 10
 
 // What stands around the lines of a cart or a checkout. No text can imitate it, since its quotes would be escaped.
 var (
@@ -53,7 +53,7 @@ func compress(body []byte) []byte {
 	}
 	end := binary.LittleEndian.AppendUint32([]byte(lastBlock), crc32.ChecksumIEEE(body))
 	zipped := slices.Concat(c.out.Bytes(), binary.LittleEndian.AppendUint32(end, uint32(len(body))))
-	if c.out.Cap() <= maxKept {
+	if c.out.Cap() <= maxPooledSize {
 		compressors.Put(c)
 	}
 	return zipped

@@ -24,7 +24,7 @@ func gunzip(t testing.TB, zipped []byte) (body []byte) {
 	return body
 }
 
-func TestLongAnswersAreCompressed(t *testing.T) {
+func TestLargeResponsesAreCompressed(t *testing.T) {
 	const origin = "https://shop.example"
 	owner := open(t, dev)
 	long := `{"currency":"EUR","line_items":[{"sku":"A"}`
@@ -34,7 +34,7 @@ func TestLongAnswersAreCompressed(t *testing.T) {
 	accepts := []string{"Accept-Encoding", "br, gzip", "Origin", origin}
 	made := owner.do("POST", "/v1/carts", long+"]}", accepts...).want(http.StatusCreated)
 	path := made.header.Get("Location")
-	wantEncoding := func(a answer, encoding string, vary ...string) {
+	wantEncoding := func(a response, encoding string, vary ...string) {
 		t.Helper()
 		if a.header.Get("Content-Encoding") != encoding || !slices.Equal(a.header["Vary"], vary) {
 			t.Errorf("not %q by %v: %v", encoding, vary, a.header)
@@ -43,7 +43,7 @@ func TestLongAnswersAreCompressed(t *testing.T) {
 	wantEncoding(made, "")
 	wantEncoding(owner.do("GET", owner.create(threeLines).path, "", accepts...), "")
 	wantEncoding(owner.do("GET", path+"/explanation", "", accepts...), "gzip", "Accept-Encoding")
-	for _, s := range []*shop{owner, open(t, unhurried).before(&ownerOf{Handler: owner.handler})} {
+	for _, s := range []*shop{owner, open(t, longTimeout).forwardingTo(&handlerOwner{Handler: owner.handler})} {
 		s = s.with(func(o *Options) { o.Guard.Origins = []string{origin} })
 		plain, zipped := s.do("GET", path, ""), s.do("GET", path, "", accepts...)
 		wantEncoding(plain, "", "Origin", "Accept-Encoding")
@@ -59,7 +59,7 @@ func TestLongAnswersAreCompressed(t *testing.T) {
 }
 
 // A line that guesses right makes an answer no shorter, be it the address of its cart or the line of another.
-func TestLengthTellsNoSecret(t *testing.T) {
+func TestCompressedLengthLeaksNoSecret(t *testing.T) {
 	const guess, other = "ada.lovelace@analytical.example", "mary.somerville@physics.example"
 	s := open(t, dev)
 	shown := func(sku string) []byte {
@@ -77,7 +77,7 @@ func TestLengthTellsNoSecret(t *testing.T) {
 	}
 }
 
-func TestCompressLosesNothing(t *testing.T) {
+func TestCompressRoundTrips(t *testing.T) {
 	text := bytes.Repeat([]byte("longer than a block "), 4000)
 	for _, body := range [][]byte{
 		nil, text, slices.Concat(beforeLines, afterLines), slices.Concat(afterLines, beforeLines, text),

@@ -15,22 +15,22 @@ import (
 const maxBody = 64 << 10
 
 // parse prepares to read the body of a request.
-func parse(r *http.Request) (*parser, error) {
-	data, err := contentOf(r)
+func newParser(r *http.Request) (*parser, error) {
+	data, err := readBody(r)
 	return &parser{data: data}, err
 }
 
 // contentOf returns the body of a request, which has come: await is in front. An empty one is of no type.
-func contentOf(r *http.Request) ([]byte, error) {
-	kind, _, err := single(r, "Content-Type")
+func readBody(r *http.Request) ([]byte, error) {
+	kind, _, err := singleHeader(r, "Content-Type")
 	if err != nil {
 		return nil, err
 	}
-	encoding, _, err := single(r, "Content-Encoding")
+	encoding, _, err := singleHeader(r, "Content-Encoding")
 	if err != nil {
 		return nil, err
 	}
-	a, _ := r.Body.(*arrival)
+	a, _ := r.Body.(*bufferedBody)
 	switch {
 	case r.ContentLength == 0, a != nil && a.Len() == 0:
 		return nil, nil
@@ -57,29 +57,29 @@ func isJSON(mediaType, method string) bool {
 }
 
 // arrival is the body of a request, read from its connection.
-type arrival struct {
+type bufferedBody struct {
 	bytes.Buffer
 	from io.LimitedReader
 }
 
-var arrivals = sync.Pool{New: func() any { return new(arrival) }}
+var bodyPool = sync.Pool{New: func() any { return new(bufferedBody) }}
 
 // await reads the body before it calls next, so that a slow client occupies no slot of --max-in-flight. An incomplete body is
 // rejected here for the same reason: thousands of slow requests can time out at the same moment.
 //
 // next gets the body as an arrival, unless it is absent or declared too large.
-func (s *Server) await(next http.Handler) http.Handler {
+func (s *Server) bufferBody(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.ContentLength == 0 || r.ContentLength > maxBody { // the latter is refused unread
 			next.ServeHTTP(w, r)
 			return
 		}
-		body, a := r.Body, arrivals.Get().(*arrival)
+		body, a := r.Body, bodyPool.Get().(*bufferedBody)
 		defer func() {
 			r.Body = body
 			a.Reset()
 			a.from.R = nil
-			arrivals.Put(a)
+			bodyPool.Put(a)
 		}()
 		a.from = io.LimitedReader{R: body, N: maxBody + 1} // one too many is refused, too
 		if _, err := a.ReadFrom(&a.from); err != nil {
@@ -92,4 +92,4 @@ func (s *Server) await(next http.Handler) http.Handler {
 }
 
 // Close does nothing: the connection's own body is the server's to close.
-func (a *arrival) Close() error { return nil }
+func (a *bufferedBody) Close() error { return nil }

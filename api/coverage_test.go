@@ -31,7 +31,7 @@ var seen struct {
 }
 
 // see counts an answer that was held against the document.
-func see(operation string, status int) {
+func recordStatus(operation string, status int) {
 	seen.Lock()
 	defer seen.Unlock()
 	if seen.statuses == nil {
@@ -78,20 +78,20 @@ func unseen() (missing []string) {
 }
 
 // awayStore neither reads nor takes anything while it is away.
-type awayStore struct {
+type flakyStore struct {
 	cart.Store
-	away atomic.Bool
+	down atomic.Bool
 }
 
-func (s *awayStore) Load(ctx context.Context, id cart.ID) (*crdt.State, error) {
-	if s.away.Load() {
+func (s *flakyStore) Load(ctx context.Context, id cart.ID) (*crdt.State, error) {
+	if s.down.Load() {
 		return nil, cart.ErrNoRoom
 	}
 	return s.Store.Load(ctx, id)
 }
 
-func (s *awayStore) Commit(ctx context.Context, changes []cart.Change) error {
-	if s.away.Load() {
+func (s *flakyStore) Commit(ctx context.Context, changes []cart.Change) error {
+	if s.down.Load() {
 		return cart.ErrNoRoom
 	}
 	return s.Store.Commit(ctx, changes)
@@ -99,8 +99,8 @@ func (s *awayStore) Commit(ctx context.Context, changes []cart.Change) error {
 
 // TestRefusals has each operation refused for each reason that is not its own: where the document lists the status for the
 // operation, that is what it answers.
-func TestRefusals(t *testing.T) {
-	store, began := new(awayStore), time.Now()
+func TestSharedErrors(t *testing.T) {
+	store, began := new(flakyStore), time.Now()
 	var ahead atomic.Int64
 	s := open(t, dev, func(_ *Options, o *cart.Options) {
 		store.Store, o.Store = o.Store, store
@@ -110,9 +110,9 @@ func TestRefusals(t *testing.T) {
 	const unknown = "/v1/carts/AAAAAAAAAAAAAAAAAAAAAQ"
 	c := s.create(`{"currency":"EUR","line_items":[{"sku":"A"}]}`)
 	s.do("PUT", c.path+"/discount-codes/USED", "", "Idempotency-Key", "used").want(http.StatusOK)
-	broken, impatient := *s, *s
+	broken, shortTimeout := *s, *s
 	broken.handler = New(Options{Dev: true}) // without a service, so that handlers panic
-	impatient.handler = New(Options{Dev: true, Service: s.service, Timeout: 50 * time.Millisecond})
+	shortTimeout.handler = New(Options{Dev: true, Service: s.service, Timeout: 50 * time.Millisecond})
 	large := strings.Repeat(" ", maxBody+1)
 
 	for _, test := range []struct {
@@ -129,21 +129,21 @@ func TestRefusals(t *testing.T) {
 		{415, "unsupported-media-type", c.path, s, [2]string{"Content-Type", "text/plain"}, nil},
 		{422, "idempotency-key-reused", c.path, s, [2]string{"Idempotency-Key", "used"}, nil},
 		{500, "internal-error", c.path, &broken, [2]string{}, nil},
-		{503, "", unknown, &impatient, [2]string{}, func() { store.away.Store(true) }},
+		{503, "", unknown, &shortTimeout, [2]string{}, func() { store.down.Store(true) }},
 		{410, "cart-expired", c.path, s, [2]string{}, func() {
-			store.away.Store(false)
+			store.down.Store(false)
 			ahead.Store(int64(cart.TimeToLive + time.Hour))
 		}},
 	} {
 		if test.before != nil {
 			test.before()
 		}
-		requests := about(test.path, c.LineItems[0].ID)
+		requests := cartRequests(test.path, c.LineItems[0].ID)
 		if test.status != 400 && test.status != 422 { // a cart that is being made has no context, and needs no key
 			requests = append(requests, [3]string{"POST", "/v1/carts", `{"currency":"EUR"}`})
 		}
 		for _, r := range requests {
-			if !s.lists(r[0], r[1], test.status) || test.problem == "cart-expired" && r[0] == "DELETE" && r[1] == c.path { // it can still be erased
+			if !s.documents(r[0], r[1], test.status) || test.problem == "cart-expired" && r[0] == "DELETE" && r[1] == c.path { // it can still be erased
 				continue
 			}
 			if test.status == http.StatusRequestEntityTooLarge {
@@ -162,8 +162,8 @@ func TestRefusals(t *testing.T) {
 }
 
 // TestRefusalsOfAllRoutes is TestRefusals for the reasons that need no cart.
-func TestRefusalsOfAllRoutes(t *testing.T) {
-	m := openMall(t)
+func TestSharedErrorsOnAllRoutes(t *testing.T) {
+	m := openFullShop(t)
 	c := m.guestScene()
 	broken := m.with(func(o *Options) {
 		o.Verify = func(context.Context, string) (string, time.Time, error) { panic("ouch") }
@@ -175,15 +175,15 @@ func TestRefusalsOfAllRoutes(t *testing.T) {
 		if !strings.Contains(route, "/v1/") {
 			continue
 		}
-		m.send(c.request(route, m.speakingFor("")...)).wantProblem(400, "malformed-request", "")
-		for _, shopper := range [][]string{nil, c.holder, as("ada"), m.admin} {
+		m.send(c.request(route, m.onBehalfOf("")...)).wantProblem(400, "malformed-request", "")
+		for _, shopper := range [][]string{nil, c.credentials, as("ada"), m.admin} {
 			m.send(c.request(route, append(shopper, "Cart-Customer", "ada")...)).wantProblem(403, "forbidden", "")
 		}
 		broken.send(c.request(route, as("ada")...)).wantProblem(500, "internal-error", "")
 		keyless.send(c.request(route, as("ada")...)).wantProblem(503, "customers-unavailable", "")
 		if operation.RequestBody != nil {
-			m.send(c.request(route, append(m.entitled(route, c), "Content-Type", "text/plain")...)).wantProblem(415, "unsupported-media-type", "")
-			large := c.request(route, m.entitled(route, c)...)
+			m.send(c.request(route, append(m.credentialsFor(route, c), "Content-Type", "text/plain")...)).wantProblem(415, "unsupported-media-type", "")
+			large := c.request(route, m.credentialsFor(route, c)...)
 			large.ContentLength = maxBody + 1
 			m.send(large).wantProblem(413, "body-too-large", "")
 		}
@@ -191,7 +191,7 @@ func TestRefusalsOfAllRoutes(t *testing.T) {
 }
 
 // about returns a request for each operation on a cart that has a line.
-func about(cart, line string) [][3]string {
+func cartRequests(cart, line string) [][3]string {
 	requests := append([][3]string{{"GET", "", ""}, {"GET", "/events", ""}, {"POST", "/events/tickets", ""}}, writes(line)...)
 	for i := range requests {
 		requests[i][1] = cart + requests[i][1]
@@ -200,7 +200,7 @@ func about(cart, line string) [][3]string {
 }
 
 // lists reports whether the document has an answer with that status for an operation.
-func (s *shop) lists(method, path string, status int) bool {
+func (s *shop) documents(method, path string, status int) bool {
 	s.t.Helper()
 	route, _, err := s.router.FindRoute(httptest.NewRequest(method, path, nil))
 	if err != nil {
@@ -231,7 +231,7 @@ func TestTooManyKeys(t *testing.T) {
 	for i, w := range writes(c.LineItems[0].ID) {
 		a := s.do(w[0], c.path+w[1], w[2], "Idempotency-Key", fmt.Sprint("one-more-", i))
 		removes := w[0] == "DELETE" && !strings.HasPrefix(w[1], "/discount-codes")
-		if refused := a.status == http.StatusTooManyRequests && a.problem().Type == "/problems/rate-limited"; refused == removes || removes && a.status >= 300 {
+		if rejected := a.status == http.StatusTooManyRequests && a.problem().Type == "/problems/rate-limited"; rejected == removes || removes && a.status >= 300 {
 			t.Errorf("%s %s: %d %s", w[0], w[1], a.status, a.body)
 		}
 	}

@@ -32,7 +32,7 @@ func currencyOf(r *http.Request) (string, error) {
 	if len(values) != 1 {
 		return "", &cart.Error{Reason: cart.Invalid, Pointer: "/currency", Detail: "one currency is needed, as in ?currency=EUR"}
 	}
-	return values[0], rules.CheckCurrency(brief(values[0]))
+	return values[0], rules.CheckCurrency(truncate(values[0]))
 }
 
 // MergeCart merges a guest's cart into the caller's.
@@ -46,20 +46,20 @@ func (s *Server) MergeCart(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, err)
 		return
 	}
-	c := scratches.Get().(*scratch)
+	c := scratchPool.Get().(*scratch)
 	defer c.release()
 	seen := contextFor(r, result.Cart)
 	if seen == nil || q.DryRun { // she comes from the guest's cart, or is to keep hers as it is
 		result.Before = nil
 	}
-	s.show(c, w, r, result.Cart, result.Before, result.State, seen)
+	s.readView(c, w, r, result.Cart, result.Before, result.State, seen)
 	c.body = appendMerged(c.body[:0], &c.view, q.Guest, result.Lines)
 	if q.DryRun { // no node will ever have this state, so it has no context
 		writeJSON(w, r, http.StatusOK, c.body)
 		return
 	}
-	z := c.rendering(s.service)
-	z.write(w, r, http.StatusOK, result.Reached)
+	out := c.rendering(s.service)
+	out.write(w, r, http.StatusOK, result.Reached)
 }
 
 // merge returns no less of her cart than the client has seen. Which cart that is, only the guest's currency tells.
@@ -88,15 +88,15 @@ func contextFor(r *http.Request, id cart.ID) *cart.Context {
 func (s *Server) mergeRequest(w http.ResponseWriter, r *http.Request) (q cart.MergeRequest, err error) {
 	parameters := parseQuery(r, "dry_run")
 	q.Customer, q.DryRun = callerOf(w).customer, parameters.flag("dry_run")
-	if err := parameters.verdict(); err != nil {
+	if err := parameters.finish(); err != nil {
 		return q, err
 	}
-	p, err := parse(r)
+	p, err := newParser(r)
 	if err != nil {
 		return q, err
 	}
 	body := p.merge()
-	if err := p.verdict(nil, s.service.Limits()); err != nil {
+	if err := p.finish(nil, s.service.Limits()); err != nil {
 		return q, err
 	}
 	// Malformed ones are zero, and take the way of wrong ones.

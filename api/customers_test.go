@@ -22,7 +22,7 @@ import (
 )
 
 // wantUnits fails the test unless the answer is a cart of so many units.
-func (a answer) wantUnits(units int64) answer {
+func (a response) wantUnits(units int64) response {
 	a.t.Helper()
 	if a.want(http.StatusOK).cart().TotalQuantity != units {
 		a.t.Errorf("not %d units: %s", units, a.body)
@@ -31,7 +31,7 @@ func (a answer) wantUnits(units int64) answer {
 }
 
 // shows fails the test unless the body has some text.
-func (a answer) shows(text string) answer {
+func (a response) wantContains(text string) response {
 	a.t.Helper()
 	if !strings.Contains(string(a.body), text) {
 		a.t.Errorf("no %s in %d %s", text, a.status, a.body)
@@ -40,11 +40,11 @@ func (a answer) shows(text string) answer {
 }
 
 func TestMyCart(t *testing.T) {
-	m, ada := openMall(t), as("ada")
-	blank := m.do("GET", myCart, "", ada...).wantUnits(0).shows(`"state":"active","customer_id":"ada","currency":"EUR"`)
+	m, ada := openFullShop(t), as("ada")
+	blank := m.do("GET", myCart, "", ada...).wantUnits(0).wantContains(`"state":"active","customer_id":"ada","currency":"EUR"`)
 	path := cartsPath + blank.cart().ID
 	m.do("GET", path, "", ada...).wantUnits(0)
-	m.do("GET", "/v1/carts", "", m.admin...).shows(`"carts":[]`)
+	m.do("GET", "/v1/carts", "", m.admin...).wantContains(`"carts":[]`)
 
 	saw := as("ada", "Cart-Context", blank.header.Get("Cart-Context"), "If-Match", blank.header.Get("ETag"))
 	added := m.do("POST", path+lineItemsPath, `{"sku":"A"}`, saw...).wantUnits(1)
@@ -55,16 +55,16 @@ func TestMyCart(t *testing.T) {
 
 	const priced = `{"sku":"B","unit_price":{"amount":1,"currency":"EUR"}}`
 	m.do("POST", path+lineItemsPath, priced, ada...).wantProblem(422, "validation-failed", "/unit_price")
-	m.do("POST", path+lineItemsPath, priced, m.speakingFor("ada")...).wantUnits(2)
+	m.do("POST", path+lineItemsPath, priced, m.onBehalfOf("ada")...).wantUnits(2)
 	development := m.with(func(o *Options) { o.Dev = true })
 	development.do("GET", myCart, "", "Cart-Customer", "ada").wantUnits(2)
 	development.do("GET", path, "", "Cart-Customer", "bob").want(404)
 
 	m.do("DELETE", path, "", ada...).want(204)
 	last := m.do("POST", path+lineItemsPath, `{"sku":"A"}`, ada...).wantUnits(1)
-	m.pass(rules.CustomerTimeToLive - time.Hour)
+	m.advance(rules.CustomerTimeToLive - time.Hour)
 	m.do("GET", myCart, "", ada...).wantUnits(1)
-	m.pass(2 * time.Hour)
+	m.advance(2 * time.Hour)
 	m.do("GET", myCart, "", as("ada", "If-None-Match", last.header.Get("ETag"))...).wantUnits(0)
 
 	for _, query := range []string{"", "?currency=", "?currency=eur", "?currency=XXX", "?currency=%FF", "?currency=EUR&currency=USD"} {
@@ -73,7 +73,7 @@ func TestMyCart(t *testing.T) {
 }
 
 func TestBadCustomers(t *testing.T) {
-	m := openMall(t)
+	m := openFullShop(t)
 	for name, jwt := range map[string]string{
 		"malformed":         "a.b.c",
 		"of another issuer": edToken("ada", object{"iss": "another"}),
@@ -93,42 +93,42 @@ func TestBadCustomers(t *testing.T) {
 	}
 	m.do("GET", myCart, "", as(strings.Repeat("a", 255))...).want(200)
 	for _, name := range []string{strings.Repeat("a", 256), "a\tb", "\xff"} {
-		m.do("GET", myCart, "", m.speakingFor(name)...).wantProblem(400, "malformed-request", "")
+		m.do("GET", myCart, "", m.onBehalfOf(name)...).wantProblem(400, "malformed-request", "")
 	}
 	plain := open(t, dev)
-	plain.do("GET", myCart, "", as("ada")...).shows("--jwks").wantProblem(401, "unauthorized", "")
+	plain.do("GET", myCart, "", as("ada")...).wantContains("--jwks").wantProblem(401, "unauthorized", "")
 	plain.do("GET", myCart, "", "Cart-Customer", "ada").wantProblem(503, "customers-unavailable", "")
 }
 
 func TestMerge(t *testing.T) {
-	m := openMall(t)
-	hers, guest := m.herScene(), m.cartScene()
-	add := func(c scene) answer {
-		return m.do("POST", c.path+lineItemsPath, `{"sku":"A"}`, append(c.holder, "Idempotency-Key", "queued")...)
+	m := openFullShop(t)
+	customerCart, guest := m.customerScene(), m.cartScene()
+	add := func(c scene) response {
+		return m.do("POST", c.path+lineItemsPath, `{"sku":"A"}`, append(c.credentials, "Idempotency-Key", "queued")...)
 	}
 	add(guest).wantUnits(2)
-	m.do("GET", guest.path, "", as(hers.customer, guest.holder...)...).wantUnits(2)
+	m.do("GET", guest.path, "", as(customerCart.customer, guest.credentials...)...).wantUnits(2)
 	report := `"merge_report":{"cart_id":"` + guest.ID + `","line_items":[`
 	line := `{"id":"` + guest.LineItems[0].ID + `","sku":"A","had":1,"came":2,"now":3}]`
 
-	dry := m.do("POST", mergeRoute+"?dry_run=true", guest.merging(), hers.holder...).wantUnits(3).shows(report + line)
+	dry := m.do("POST", mergeRoute+"?dry_run=true", guest.mergeBody(), customerCart.credentials...).wantUnits(3).wantContains(report + line)
 	if h := dry.header; h.Get("Cart-Context")+h.Get("ETag")+h.Get("Cart-Durability") != "" {
 		t.Errorf("a dry run has %v", h)
 	}
-	m.do("GET", myCart, "", hers.holder...).wantUnits(1)
-	m.do("GET", guest.path, "", guest.holder...).wantUnits(2)
+	m.do("GET", myCart, "", customerCart.credentials...).wantUnits(1)
+	m.do("GET", guest.path, "", guest.credentials...).wantUnits(2)
 
-	merged := m.merge(guest.created, as(hers.customer, "Cart-Context", guest.seen)...).wantUnits(3).shows(report + line)
-	m.merge(guest.created, as(hers.customer, "Cart-Context", merged.header.Get("Cart-Context"))...).wantUnits(3).shows(report + "]")
-	add(hers).wantUnits(3)
+	merged := m.merge(guest.created, as(customerCart.customer, "Cart-Context", guest.seen)...).wantUnits(3).wantContains(report + line)
+	m.merge(guest.created, as(customerCart.customer, "Cart-Context", merged.header.Get("Cart-Context"))...).wantUnits(3).wantContains(report + "]")
+	add(customerCart).wantUnits(3)
 
 	for route, operation := range routes() {
 		if strings.Contains(route, "{cart_id}") && operation.Responses.Status(410) != nil {
-			m.send(guest.request(route, guest.holder...)).shows(`"merged_into":"`+hers.ID+`"`).wantProblem(410, "cart-merged", "")
+			m.send(guest.request(route, guest.credentials...)).wantContains(`"merged_into":"`+customerCart.ID+`"`).wantProblem(410, "cart-merged", "")
 		}
 	}
 	m.do("GET", guest.path, "", as("bob")...).want(404)
-	for _, a := range []answer{m.merge(guest.created, as("bob")...), m.do("GET", guest.path, "", as("bob", guest.holder...)...)} {
+	for _, a := range []response{m.merge(guest.created, as("bob")...), m.do("GET", guest.path, "", as("bob", guest.credentials...)...)} {
 		if a.wantProblem(410, "cart-merged", ""); a.problem().MergedInto != nil {
 			t.Errorf("another customer is told: %s", a.body)
 		}
@@ -136,46 +136,46 @@ func TestMerge(t *testing.T) {
 }
 
 func TestBadMerges(t *testing.T) {
-	m, ada := openMall(t), as("ada")
+	m, ada := openFullShop(t), as("ada")
 	c, erased := m.cartScene(), m.cartScene()
-	m.do("DELETE", erased.path, "", erased.holder...).want(204)
-	unknown := m.do("GET", cartsPath+cart.NewID().String(), "").want(404).anonymous()
+	m.do("DELETE", erased.path, "", erased.credentials...).want(204)
+	unknown := m.do("GET", cartsPath+cart.NewID().String(), "").want(404).normalized()
 	for _, wrong := range [][2]string{{c.ID, erased.token}, {c.ID, "x"}, {erased.ID, erased.token}, {cart.NewID().String(), c.token}, {"x", c.token}} {
-		if a := m.do("POST", mergeRoute, fmt.Sprintf(`{"cart_id":%q,"token":%q}`, wrong[0], wrong[1]), ada...); a.anonymous() != unknown {
-			t.Errorf("%v: %s", wrong, a.anonymous())
+		if a := m.do("POST", mergeRoute, fmt.Sprintf(`{"cart_id":%q,"token":%q}`, wrong[0], wrong[1]), ada...); a.normalized() != unknown {
+			t.Errorf("%v: %s", wrong, a.normalized())
 		}
 	}
-	m.do("POST", mergeRoute, `{"cart_context":"`+erased.seen+`",`+c.merging()[1:], ada...).wantProblem(400, "malformed-request", "")
+	m.do("POST", mergeRoute, `{"cart_context":"`+erased.seen+`",`+c.mergeBody()[1:], ada...).wantProblem(400, "malformed-request", "")
 	for query, status := range map[string]int{"dryrun=true": 400, "dry_run=true&dry_run=false": 400, "dry_run=%": 400, "dry_run": 422, "dry_run=1": 422} {
-		m.do("POST", mergeRoute+"?"+query, c.merging(), ada...).want(status)
+		m.do("POST", mergeRoute+"?"+query, c.mergeBody(), ada...).want(status)
 	}
-	m.pass(cart.TimeToLive + time.Hour)
+	m.advance(cart.TimeToLive + time.Hour)
 	m.merge(c.created, ada...).wantProblem(410, "cart-expired", "")
 	m.do("GET", myCart, "", ada...).wantUnits(0)
 }
 
 func TestStreamsOfALogin(t *testing.T) {
-	m := openMall(t)
+	m := openFullShop(t)
 	server := httptest.NewServer(New(m.options))
 	t.Cleanup(server.Close)
-	guest, hers := m.cartScene(), m.do("GET", myCart, "", as("ada")...).cart().ID
+	guest, customerCart := m.cartScene(), m.do("GET", myCart, "", as("ada")...).cart().ID
 	begin := func(path string, units int64, headers ...string) *events {
 		e := follow(t, server.URL+path, headers...)
 		e.wantRetry()
 		e.want("cart.snapshot", units)
 		return e
 	}
-	ofGuest, byJWT := begin(guest.path+"/events", 1, guest.holder...), begin(cartsPath+hers+"/events", 0, bearer(rsaToken("ada"))...)
+	ofGuest, byJWT := begin(guest.path+"/events", 1, guest.credentials...), begin(cartsPath+customerCart+"/events", 0, bearer(rsaToken("ada"))...)
 
 	m.merge(guest.created, as("ada")...).want(200)
-	if into := ofGuest.want("cart.merged", 0).cart.MergedInto; into == nil || *into != hers {
+	if into := ofGuest.want("cart.merged", 0).cart.MergedInto; into == nil || *into != customerCart {
 		t.Errorf("merged into %v", into)
 	}
 	ofGuest.wantEnd()
 	byJWT.want("cart.updated", 1)
 
 	m.trust(edJWK)
-	m.do("POST", cartsPath+hers+lineItemsPath, `{"sku":"A"}`, as("ada")...).want(200)
+	m.do("POST", cartsPath+customerCart+lineItemsPath, `{"sku":"A"}`, as("ada")...).want(200)
 	byJWT.wantEnd()
 
 	var made Ticket
@@ -188,8 +188,8 @@ func TestStreamsOfALogin(t *testing.T) {
 
 func TestStreamEndsWithItsJWT(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := openMall(t)
-		c, expires := m.herScene(), time.Now().Add(7*time.Second).Truncate(time.Second)
+		m := openFullShop(t)
+		c, expires := m.customerScene(), time.Now().Add(7*time.Second).Truncate(time.Second)
 		m.handler = New(m.options)
 		m.do("GET", c.path+"/events", "", bearer(edToken(c.customer, object{"exp": expires.Unix()}))...).want(200)
 		if leeway := time.Since(expires); leeway != time.Minute {
@@ -208,37 +208,37 @@ func (o ownerOfOne) Forward(id cart.ID, _ bool, try func(http.RoundTripper) bool
 	return id.String() != o.id || !try(o.owner)
 }
 
-func TestMyCartIsPassedOnWithoutAQuery(t *testing.T) {
-	m, store := openMall(t), new(awayStore)
-	c := m.herScene()
-	entry := openMall(t, func(o *Options, co *cart.Options) {
-		o.Forwarder = ownerOfOne{c.ID, &ownerOf{Handler: m.handler}}
+func TestMyCartIsForwardedWithoutStoreLookup(t *testing.T) {
+	m, store := openFullShop(t), new(flakyStore)
+	c := m.customerScene()
+	entry := openFullShop(t, func(o *Options, co *cart.Options) {
+		o.Forwarder = ownerOfOne{c.ID, &handlerOwner{Handler: m.handler}}
 		store.Store, co.Store = co.Store, store
 	})
-	store.away.Store(true)
-	entry.do("GET", myCart, "", c.holder...).wantUnits(1)
+	store.down.Store(true)
+	entry.do("GET", myCart, "", c.credentials...).wantUnits(1)
 }
 
-func TestOwnersThatAreNotSetUpArePassedOver(t *testing.T) {
-	m := openMall(t)
-	c := m.herScene()
+func TestUnconfiguredOwnersAreSkipped(t *testing.T) {
+	m := openFullShop(t)
+	c := m.customerScene()
 	for name, unfit := range map[string]*shop{
 		"no keys of tokens": open(t),
-		"no customer key":   openMall(t, func(_ *Options, o *cart.Options) { o.CustomerKey = nil }).shop,
+		"no customer key":   openFullShop(t, func(_ *Options, o *cart.Options) { o.CustomerKey = nil }).shop,
 		"no ledger":         m.with(func(o *Options) { o.Checkouts = nil }),
 	} {
-		first := &ownerOf{Handler: unfit.handler}
+		first := &handlerOwner{Handler: unfit.handler}
 		route := "GET " + myCartRoute
 		if name == "no ledger" {
 			route = "POST " + openRoute
 		}
-		if a := m.before(first).send(c.request(route, c.holder...)); a.status != 200 || len(first.seen) != 1 {
+		if a := m.forwardingTo(first).send(c.request(route, c.credentials...)); a.status != 200 || len(first.seen) != 1 {
 			t.Errorf("beside an owner with %s: %d %s", name, a.status, a.body)
 		}
 	}
 }
 
-func TestPagesMaySendWhoTheCustomerIs(t *testing.T) {
+func TestCORSAllowsCustomerHeaders(t *testing.T) {
 	const origin, headers = "https://shop.example", "Authorization, Cart-Customer"
 	r, w := httptest.NewRequest("OPTIONS", mergeRoute, nil), httptest.NewRecorder()
 	setHeaders(r, []string{"Origin", origin, "Access-Control-Request-Method", "POST", "Access-Control-Request-Headers", headers})
@@ -248,23 +248,23 @@ func TestPagesMaySendWhoTheCustomerIs(t *testing.T) {
 	}
 }
 
-func TestReadOfACustomerAllocatesNoMore(t *testing.T) {
+func TestCustomerReadAddsNoAllocations(t *testing.T) {
 	if testutil.Race {
 		t.Skip("pools lose what they hold under the race detector")
 	}
-	m := openMall(t)
+	m := openFullShop(t)
 	allocations := func(c scene) float64 {
-		r, w := c.request("GET "+cartRoute, c.holder...), &quiet{header: http.Header{}}
+		r, w := c.request("GET "+cartRoute, c.credentials...), &discardWriter{header: http.Header{}}
 		return testing.AllocsPerRun(1000, func() { m.handler.ServeHTTP(w, r) })
 	}
 	allocations(m.cartScene()) // the ids of the first requests take one less
-	if guest, customer := allocations(m.cartScene()), allocations(m.herScene()); customer > guest {
+	if guest, customer := allocations(m.cartScene()), allocations(m.customerScene()); customer > guest {
 		t.Errorf("%v allocations with a JWT, %v with a token", customer, guest)
 	}
 }
 
 func TestLimitsOfCustomers(t *testing.T) {
-	m := openMall(t)
+	m := openFullShop(t)
 	daily := m.with(func(o *Options) { o.Guard.DailyCarts = 1 })
 	daily.merge(daily.create(`{"currency":"EUR"}`), as("ada")...).want(200)
 
@@ -283,26 +283,26 @@ func TestLimitsOfCustomers(t *testing.T) {
 	if answered == 100 || verified != answered {
 		t.Errorf("%d requests were answered, and %d tokens verified", answered, verified)
 	}
-	limited.do("GET", myCart, "", m.speakingFor("ada")...).want(200)
+	limited.do("GET", myCart, "", m.onBehalfOf("ada")...).want(200)
 }
 
 func TestNoCustomerIsLoggedTracedOrCounted(t *testing.T) {
 	var log bytes.Buffer
-	m, spans := openMall(t), tracetest.NewInMemoryExporter()
-	metrics, _ := measured()
+	m, spans := openFullShop(t), tracetest.NewInMemoryExporter()
+	metrics, _ := withMetrics()
 	s := m.with(func(o *Options) {
 		o.Logged, o.Logger = LogAll, slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))
-		o.Metrics, o.Tracer, o.Forwarder = metrics, trace.NewTracerProvider(trace.WithSyncer(spans)), unable{owners{away}}
+		o.Metrics, o.Tracer, o.Forwarder = metrics, trace.NewTracerProvider(trace.WithSyncer(spans)), nonCreating{owners{unreachable}}
 	})
-	c := m.herScene()
+	c := m.customerScene()
 	for route := range routes() {
-		for _, headers := range [][]string{c.holder, m.speakingFor(c.customer), m.admin} {
+		for _, headers := range [][]string{c.credentials, m.onBehalfOf(c.customer), m.admin} {
 			s.send(c.request(route, headers...))
 		}
 	}
 	s.do("GET", "/v1/carts?customer_id="+c.customer, "", m.admin...).want(200)
 	s.do("PUT", "/v1/customers/"+c.customer, "", m.admin...).want(405)
-	claims := strings.Split(c.holder[1], ".")[1]
+	claims := strings.Split(c.credentials[1], ".")[1]
 	for name, text := range map[string]string{"log": log.String(), "metrics": metrics.text(), "traces": string(must(json.Marshal(spans.GetSpans())))} {
 		if strings.Contains(text, c.customer) || strings.Contains(text, claims) || !strings.Contains(text, customerRoute) {
 			t.Errorf("%s: %s", name, text)

@@ -18,7 +18,7 @@ func (s *Server) deadline(r *http.Request) (context.Context, context.CancelFunc)
 	if timeout := s.timeoutOf(r); timeout != s.timeout {
 		return context.WithTimeout(context.WithoutCancel(r.Context()), timeout)
 	}
-	return writing{s.ending.after(s.timeout), r.Context()}, func() {}
+	return writeContext{s.deadlines.after(s.timeout), r.Context()}, func() {}
 }
 
 // timeoutOf returns how long a request may wait. The usual timeout allows for two calls to a ledger with the default timeout.
@@ -38,30 +38,30 @@ func usesLedger(r *http.Request) bool {
 }
 
 // writing is the context of a write: it ends as one of many, and has the values of its request.
-type writing struct {
+type writeContext struct {
 	context.Context
 	values context.Context //nolint:containedctx // it is a part of this one
 }
 
-func (w writing) Value(key any) any { return w.values.Value(key) }
+func (w writeContext) Value(key any) any { return w.values.Value(key) }
 
 // moment is how much longer than others some writes may wait.
-const moment = 50 * time.Millisecond
+const deadlineSlack = 50 * time.Millisecond
 
 // ending is a context that writes share which come in the same moment: a timer for each would take as long as some changes do.
-type ending struct {
+type sharedDeadline struct {
 	latest atomic.Pointer[context.Context]
 }
 
 // after returns a context that ends after d, and at most a moment later.
-func (e *ending) after(d time.Duration) context.Context {
+func (e *sharedDeadline) after(d time.Duration) context.Context {
 	now := time.Now()
 	if latest := e.latest.Load(); latest != nil {
 		if at, _ := (*latest).Deadline(); at.Sub(now) >= d {
 			return *latest
 		}
 	}
-	ctx, cancel := context.WithDeadline(context.Background(), now.Add(d+moment))
+	ctx, cancel := context.WithDeadline(context.Background(), now.Add(d+deadlineSlack))
 	context.AfterFunc(ctx, cancel)
 	e.latest.Store(&ctx)
 	return ctx

@@ -87,7 +87,7 @@ func TestDurability(t *testing.T) {
 					o.Replicator = region
 				}
 			})
-			check := func(what string, a answer) {
+			check := func(what string, a response) {
 				t.Helper()
 				if got := a.header.Get("Cart-Durability"); !slices.Contains(test.answers, got) {
 					t.Errorf("%s: Cart-Durability is %q, not one of %q", what, got, test.answers)
@@ -129,7 +129,7 @@ func TestDurabilityOfReplay(t *testing.T) {
 }
 
 // A node whose clock is off says so to who wants to write, and that nothing has come of it. What needs no time goes on.
-func TestWritesWhileTheClockIsOff(t *testing.T) {
+func TestWritesDuringClockSkew(t *testing.T) {
 	region := &replicator{}
 	region.peers.Store(1)
 	began, later := time.Now(), new(atomic.Int64)
@@ -151,7 +151,7 @@ func TestWritesWhileTheClockIsOff(t *testing.T) {
 		}
 		a := s.do(w[0], path, w[2])
 		a.wantProblem(http.StatusServiceUnavailable, "not-durable", "")
-		if says := a.problem().Detail; !strings.Contains(says, "clock") || !strings.Contains(says, "nothing was changed") || a.header.Get("Retry-After") != "1" {
+		if message := a.problem().Detail; !strings.Contains(message, "clock") || !strings.Contains(message, "nothing was changed") || a.header.Get("Retry-After") != "1" {
 			t.Errorf("%s %s: %v %s", w[0], w[1], a.header, a.body)
 		}
 	}
@@ -177,12 +177,12 @@ func TestUnknownDurability(t *testing.T) {
 }
 
 // shrunken is the replicator of a cluster in which no other region can be reached.
-type shrunken struct {
+type shrunkenCluster struct {
 	replicator
 	remaining, forgotten int
 }
 
-func (r *shrunken) RegionCounts() (remaining, forgotten int) { return r.remaining, r.forgotten }
+func (r *shrunkenCluster) RegionCounts() (remaining, forgotten int) { return r.remaining, r.forgotten }
 
 func TestDefaultDurabilityFallsBackToRemainingRegions(t *testing.T) {
 	const rejected = ""
@@ -200,13 +200,13 @@ func TestDefaultDurabilityFallsBackToRemainingRegions(t *testing.T) {
 		{cart.InRegions(3), 1, 1, "regions=2", rejected},
 	} {
 		t.Run(fmt.Sprintf("%v, %d remain, %d forgotten", test.configured, test.remaining, test.forgotten), func(t *testing.T) {
-			region := &shrunken{remaining: test.remaining, forgotten: test.forgotten}
+			region := &shrunkenCluster{remaining: test.remaining, forgotten: test.forgotten}
 			region.peers.Store(1)
 			s := open(t, dev, func(o *Options, c *cart.Options) {
 				o.Durability, c.Shared, c.Replicator = test.configured, true, region
 			})
 			path := "/v1/carts/" + s.do("POST", "/v1/carts", `{"currency":"EUR"}`, "Cart-Durability", "default").cart().ID + lineItemsPath
-			owner := &ownerOf{Handler: s.handler}
+			owner := &handlerOwner{Handler: s.handler}
 			for _, at := range []*shop{s, s.with(func(o *Options) { o.Forwarder = owners{owner} })} {
 				a := at.do("POST", path, `{"sku":"A"}`)
 				if test.reached == rejected {
@@ -224,9 +224,9 @@ func TestDefaultDurabilityFallsBackToRemainingRegions(t *testing.T) {
 }
 
 func TestDurabilityInRegions(t *testing.T) {
-	m := openMall(t)
+	m := openFullShop(t)
 	c := m.cartScene()
-	old, owner := versioned{&ownerOf{Handler: m.handler}, 2}, &ownerOf{Handler: m.handler}
+	old, owner := versioned{&handlerOwner{Handler: m.handler}, 2}, &handlerOwner{Handler: m.handler}
 	byDefault := func(f Forwarder) *shop {
 		return m.with(func(o *Options) { o.Durability, o.Forwarder = cart.AllRegions, f })
 	}
@@ -240,7 +240,7 @@ func TestDurabilityInRegions(t *testing.T) {
 		{byDefault(nil), "default", "database"},
 		{byDefault(owners{old, owner}), "", "database; regions=1"},
 	} {
-		headers := c.holder
+		headers := c.credentials
 		if test.asked != "" {
 			headers = append(headers, "Cart-Durability", test.asked)
 		}
@@ -252,10 +252,10 @@ func TestDurabilityInRegions(t *testing.T) {
 		t.Errorf("the old owner got %d requests, the new one %d", len(old.seen), len(owner.seen))
 	}
 	for _, asked := range []string{"regions=0", "regions=65", "regions=", "regions=two"} {
-		m.do("PATCH", c.path, `{}`, append(c.holder, "Cart-Durability", asked)...).wantProblem(400, "malformed-request", "")
+		m.do("PATCH", c.path, `{}`, append(c.credentials, "Cart-Durability", asked)...).wantProblem(400, "malformed-request", "")
 	}
-	m.do("PATCH", c.path, `{"note":"x"}`, append(c.holder, "Cart-Durability", "regions=2")...).wantProblem(503, "not-durable", "")
-	if m.do("GET", c.path, "", c.holder...).cart().Note == nil {
+	m.do("PATCH", c.path, `{"note":"x"}`, append(c.credentials, "Cart-Durability", "regions=2")...).wantProblem(503, "not-durable", "")
+	if m.do("GET", c.path, "", c.credentials...).cart().Note == nil {
 		t.Error("the write that reached too few regions is gone")
 	}
 }

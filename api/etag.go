@@ -14,7 +14,7 @@ import (
 
 // versions returns the versions that the entity tags of a list name, an empty list where none of
 // them is one, and nil where there is no condition.
-func versions(headers []string) []uint64 {
+func ifMatchVersions(headers []string) []uint64 {
 	if len(headers) == 0 {
 		return nil
 	}
@@ -31,7 +31,7 @@ func versions(headers []string) []uint64 {
 }
 
 // matches reports whether a list of entity tags names the current one.
-func matches(headers []string, current string) bool {
+func matchesETag(headers []string, current string) bool {
 	for tag := range entityTags(headers) {
 		if tag == current || tag == "*" {
 			return true
@@ -45,7 +45,7 @@ func entityTags(headers []string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for _, header := range headers {
 			for tag := range strings.SplitSeq(header, ",") {
-				if !yield(original(strings.TrimSpace(tag))) {
+				if !yield(stripProxyEncoding(strings.TrimSpace(tag))) {
 					return
 				}
 			}
@@ -76,12 +76,12 @@ func variantOf(service *cart.Service, v *cart.View) []string {
 	if len(v.State().VV) == 0 {
 		return []string{v.ID.String()}
 	}
-	return ownWarnings(service, v)
+	return customLimitWarnings(service, v)
 }
 
 // ownWarnings returns the warnings of a cart for its entity tag, where the limits of this node bring others than the usual ones.
 // Any other cart has the tag that every release gives it, as all do beside the first: that would not know the longer one.
-func ownWarnings(service *cart.Service, v *cart.View) []string {
+func customLimitWarnings(service *cart.Service, v *cart.View) []string {
 	limits, usual := service.Limits(), cart.DefaultLimits
 	if limits == usual {
 		return nil
@@ -115,7 +115,7 @@ func parseETag(tag string) (version uint64, ok bool) {
 }
 
 // original undoes what a proxy that compresses has made of an entity tag: it names the same cart.
-func original(tag string) string {
+func stripProxyEncoding(tag string) string {
 	tag = strings.TrimPrefix(tag, "W/")
 	end := closingQuote(tag)
 	if len(tag) <= end+1 {

@@ -31,7 +31,7 @@ const (
 
 // endingWith has streams end with a context. That of their connections does not end when a node is told to stop: new ones
 // would not come about then.
-func endingWith(running context.Context) MiddlewareFunc {
+func cancelOnShutdown(running context.Context) MiddlewareFunc {
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			ctx, cancel := context.WithCancel(r.Context())
@@ -45,7 +45,7 @@ func endingWith(running context.Context) MiddlewareFunc {
 // FollowCart sends the cart, and again whenever it has changed. It holds no state and no buffer while it waits: there
 // may be very many.
 func (s *Server) FollowCart(w http.ResponseWriter, r *http.Request, cartID CartID) {
-	q, last, err := s.following(w, r, cartID)
+	q, last, err := s.parseFollowRequest(w, r, cartID)
 	if err != nil {
 		s.fail(w, r, err)
 		return
@@ -67,11 +67,11 @@ func (s *Server) FollowCart(w http.ResponseWriter, r *http.Request, cartID CartI
 	retry := minRetry + rand.N(maxRetry-minRetry)
 	open := t.write(fmt.Appendf(nil, "retry: %d\n\n", retry.Milliseconds()))
 	if open && state != nil {
-		open = t.cart("cart.snapshot", q.Cart, state, last)
+		open = t.sendCart("cart.snapshot", q.Cart, state, last)
 	}
 	end := time.Now().Add(minStream + rand.N(maxStream-minStream-heartbeat))
-	if c := callerOf(w); c.jwt != "" && c.until.Before(end) {
-		end = c.until
+	if c := callerOf(w); c.jwt != "" && c.jwtExpiry.Before(end) {
+		end = c.jwtExpiry
 	}
 	for open && time.Now().Before(end) {
 		ctx, cancel := context.WithTimeout(r.Context(), min(heartbeat, time.Until(end)))
@@ -84,20 +84,20 @@ func (s *Server) FollowCart(w http.ResponseWriter, r *http.Request, cartID CartI
 		case state == nil:
 			open = t.write([]byte(":\n\n"))
 		default:
-			open = t.cart("cart.updated", q.Cart, state, last)
+			open = t.sendCart("cart.updated", q.Cart, state, last)
 		}
 	}
 }
 
 // following reads a request for events, and the id of the last one that its client has got.
-func (s *Server) following(w http.ResponseWriter, r *http.Request, cartID string) (q cart.Request, last string, err error) {
+func (s *Server) parseFollowRequest(w http.ResponseWriter, r *http.Request, cartID string) (q cart.Request, last string, err error) {
 	if q, err = s.request(w, r, cartID); err != nil {
 		return q, "", err
 	}
 	if ticket, err := cart.ParseTicket(q.Cart, r.URL.Query().Get("ticket")); err == nil {
 		q.Access.Ticket = &ticket
 	}
-	if last, _, err = single(r, "Last-Event-Id"); err == nil && last != "" {
+	if last, _, err = singleHeader(r, "Last-Event-Id"); err == nil && last != "" {
 		q.Context, err = cart.ParseContext(q.Cart, last)
 	}
 	return q, last, err
@@ -105,15 +105,15 @@ func (s *Server) following(w http.ResponseWriter, r *http.Request, cartID string
 
 // stream is an answer of events.
 type stream struct {
-	server *Server
-	w      http.ResponseWriter
-	to     *http.ResponseController
+	server  *Server
+	w       http.ResponseWriter
+	control *http.ResponseController
 }
 
 // newStream prepares an answer of events, which may take for ever.
 func (s *Server) newStream(w http.ResponseWriter) *stream {
-	t := &stream{server: s, w: w, to: http.NewResponseController(w)}
-	_ = t.to.SetReadDeadline(time.Time{}) // if it fails, so does writing
+	t := &stream{server: s, w: w, control: http.NewResponseController(w)}
+	_ = t.control.SetReadDeadline(time.Time{}) // if it fails, so does writing
 	h := w.Header()
 	h.Set("Content-Type", eventStream)
 	h.Set("Cache-Control", "no-store")
@@ -122,17 +122,17 @@ func (s *Server) newStream(w http.ResponseWriter) *stream {
 }
 
 // cart sends an event with the cart, unless the last one that the client has got was the same.
-func (t *stream) cart(event string, id cart.ID, state *cart.State, last string) (open bool) {
-	z := t.server.service.RenderState(id, state, t.server.render).(*rendering)
-	seen := strings.Join(z.context, "")
+func (t *stream) sendCart(event string, id cart.ID, state *cart.State, last string) (open bool) {
+	out := t.server.service.RenderState(id, state, t.server.render).(*rendering)
+	seen := strings.Join(out.context, "")
 	if last != "" && seen == last {
 		return true
 	}
-	c := scratches.Get().(*scratch)
+	c := scratchPool.Get().(*scratch)
 	defer c.release()
 	c.body = append(append(c.body[:0], "event: "...), event...)
 	c.body = append(append(c.body, "\nid: "...), seen...)
-	c.body = append(append(c.body, "\ndata: "...), z.body...) // which ends its line
+	c.body = append(append(c.body, "\ndata: "...), out.body...) // which ends its line
 	c.body = append(c.body, '\n')
 	return t.write(c.body)
 }
@@ -152,9 +152,9 @@ func (t *stream) write(b []byte) (open bool) {
 	if callerOf(t.w).revoked() {
 		return false
 	}
-	_ = t.to.SetWriteDeadline(time.Now().Add(eventTimeout)) // as above
+	_ = t.control.SetWriteDeadline(time.Now().Add(eventTimeout)) // as above
 	_, err := t.w.Write(b)
-	return err == nil && t.to.Flush() == nil
+	return err == nil && t.control.Flush() == nil
 }
 
 // stream has an owner of its cart answer a request for events, for as long as it is there, and the client. Then that
@@ -163,8 +163,8 @@ func (y *relay) stream(owner http.RoundTripper) (answered bool) {
 	ctx, cancel := context.WithCancel(y.in.Context())
 	defer cancel()
 	// It may take longer to begin than another answer: where a node has gone, all who followed carts there come at once.
-	late := time.AfterFunc(y.server.timeout, cancel)
-	defer late.Stop()
+	timer := time.AfterFunc(y.server.timeout, cancel)
+	defer timer.Stop()
 	response, err := y.send(ctx, owner)
 	if err == nil {
 		defer response.Body.Close()
@@ -174,16 +174,16 @@ func (y *relay) stream(owner http.RoundTripper) (answered bool) {
 		y.server.newStream(y.w).write(nil)
 		return true
 	case err != nil:
-		y.missed(err)
+		y.logFailedAttempt(err)
 		return false
 	case response.StatusCode != http.StatusOK:
-		return y.answer(response, late)
-	case !late.Stop():
-		y.missed(context.DeadlineExceeded)
+		return y.copyResponse(response, timer)
+	case !timer.Stop():
+		y.logFailedAttempt(context.DeadlineExceeded)
 		return false
 	}
 	t := y.server.newStream(y.w)
-	y.head(response)
+	y.copyHeader(response)
 	piece := make([]byte, 4<<10) // most events fit in it
 	for {
 		n, err := response.Body.Read(piece)

@@ -47,7 +47,7 @@ func (s *shop) serve() *httptest.Server {
 }
 
 // outlast returns when what another request at the server may take is over.
-func outlast(t testing.TB, server *httptest.Server) {
+func waitForServerTimeout(t testing.TB, server *httptest.Server) {
 	t.Helper()
 	conn, err := net.Dial("tcp", server.Listener.Addr().String())
 	if err != nil {
@@ -150,7 +150,7 @@ func TestEvents(t *testing.T) {
 	if first.cart.ID != c.ID {
 		t.Errorf("the cart %s", first.cart.ID)
 	}
-	outlast(t, server)
+	waitForServerTimeout(t, server)
 	second := add()
 	if v := e.want("cart.updated", 2); v.id != second {
 		t.Errorf("the id is %s, not %s", v.id, second)
@@ -175,7 +175,7 @@ func TestEvents(t *testing.T) {
 }
 
 // A stream says that it is there when nothing happens, and that the cart has expired. Then it ends.
-func TestLastEvent(t *testing.T) {
+func TestHeartbeatsAndExpiryEvent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var ahead atomic.Int64
 		s := open(t, func(_ *Options, o *cart.Options) {
@@ -184,7 +184,7 @@ func TestLastEvent(t *testing.T) {
 			o.Elapsed = func() time.Duration { return o.Now().Sub(began) }
 		})
 		c := s.create(`{"currency":"EUR"}`)
-		answered := make(chan answer)
+		answered := make(chan response)
 		go func() { answered <- s.do("GET", c.path+"/events", "", "Cart-Token", c.token) }()
 		time.Sleep(2*heartbeat + heartbeat/2)
 		ahead.Store(int64(cart.TimeToLive))
@@ -196,7 +196,7 @@ func TestLastEvent(t *testing.T) {
 	})
 }
 
-func TestRefusedEvents(t *testing.T) {
+func TestRejectedStreams(t *testing.T) {
 	s := open(t)
 	c := s.create(`{"currency":"EUR"}`)
 	path := c.path + "/events"
@@ -245,7 +245,7 @@ func TestRelayedEvents(t *testing.T) {
 	owner := open(t)
 	c := owner.create(`{"currency":"EUR"}`)
 	there := owner.serve()
-	other := through(open(t), away, at(there))
+	other := forwardThrough(open(t), unreachable, at(there))
 	here := other.serve()
 	url := here.URL + c.path + "/events"
 	e := follow(t, url, "Cart-Token", c.token, "X-Request-Id", "the-client's")
@@ -254,7 +254,7 @@ func TestRelayedEvents(t *testing.T) {
 	}
 	e.wantRetry()
 	e.want("cart.snapshot", 0)
-	outlast(t, here)
+	waitForServerTimeout(t, here)
 	owner.do("POST", c.path+"/line-items", `{"sku":"A"}`, "Cart-Token", c.token).want(http.StatusOK)
 	seen := e.want("cart.updated", 1).id
 	back := follow(t, url, "Cart-Token", c.token, "Last-Event-ID", seen)
@@ -340,23 +340,23 @@ func TestSlowConsumer(t *testing.T) {
 }
 
 // cutOff is a region of one node that hears of no other.
-type cutOff struct{ cart.Replicator }
+type isolatedReplicator struct{ cart.Replicator }
 
-func (cutOff) Replicate([16]byte, []byte, func(uint64))              {}
-func (cutOff) Spread([16]byte, []byte, func(uint64))                 {}
-func (cutOff) Cross([16]byte, []byte, bool, func(uint64))            {}
-func (cutOff) Mark([16]byte, []byte)                                 {}
-func (cutOff) Peers() int                                            { return 0 }
-func (cutOff) Abroad() int                                           { return 0 }
-func (cutOff) Rank([16]byte) int                                     { return 0 }
-func (cutOff) Synced() bool                                          { return true }
-func (cutOff) ClockSkew() (time.Duration, bool)                      { return 0, false }
-func (cutOff) Fetch(_ [16]byte, _ bool, answer func([][]byte, bool)) { answer(nil, true) }
+func (isolatedReplicator) Replicate([16]byte, []byte, func(uint64))              {}
+func (isolatedReplicator) Spread([16]byte, []byte, func(uint64))                 {}
+func (isolatedReplicator) Cross([16]byte, []byte, bool, func(uint64))            {}
+func (isolatedReplicator) Mark([16]byte, []byte)                                 {}
+func (isolatedReplicator) Peers() int                                            { return 0 }
+func (isolatedReplicator) Abroad() int                                           { return 0 }
+func (isolatedReplicator) Rank([16]byte) int                                     { return 0 }
+func (isolatedReplicator) Synced() bool                                          { return true }
+func (isolatedReplicator) ClockSkew() (time.Duration, bool)                      { return 0, false }
+func (isolatedReplicator) Fetch(_ [16]byte, _ bool, answer func([][]byte, bool)) { answer(nil, true) }
 
 // An EventSource that comes back in a region that is behind is not refused, and gets nothing that it has seen.
 func TestEventsInARegionThatIsBehind(t *testing.T) {
 	eu := open(t, dev)
-	us := open(t, func(_ *Options, o *cart.Options) { o.Replicator, o.Shared = cutOff{}, true })
+	us := open(t, func(_ *Options, o *cart.Options) { o.Replicator, o.Shared = isolatedReplicator{}, true })
 	trusted := cart.Access{Trusted: true}
 	id, _, _, err := eu.service.Create(t.Context(), trusted, "EUR", nil, cart.Default)
 	if err != nil {
@@ -401,7 +401,7 @@ func TestEventsInARegionThatIsBehind(t *testing.T) {
 // A silent stream ends at the heartbeat after its key was revoked, and any within an hour.
 func TestStreamsEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		keys, option, exchange := keyed(t, "admin")
+		keys, option, exchange := withAPIKeys(t, "admin")
 		s := open(t, option)
 		c := s.create(`{"currency":"EUR"}`)
 		lasts := func(headers ...string) time.Duration {
@@ -421,7 +421,7 @@ func TestStreamsEnd(t *testing.T) {
 
 // The node that a client came to ends the stream of a revoked key, whatever the owner thinks of it.
 func TestRelayedStreamOfRevokedKey(t *testing.T) {
-	keys, option, exchange := keyed(t, "admin")
+	keys, option, exchange := withAPIKeys(t, "admin")
 	stream, sent := io.Pipe()
 	defer sent.Close()
 	s := open(t, option, func(o *Options, _ *cart.Options) {

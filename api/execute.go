@@ -9,7 +9,7 @@ import (
 
 // change applies a command that is all in the path, and answers with the cart.
 func (s *Server) change(w http.ResponseWriter, r *http.Request, cartID string, step cart.Step) {
-	c := scratches.Get().(*scratch)
+	c := scratchPool.Get().(*scratch)
 	defer c.release()
 	q, err := s.request(w, r, cartID)
 	var result cart.Result
@@ -22,13 +22,13 @@ func (s *Server) change(w http.ResponseWriter, r *http.Request, cartID string, s
 		return
 	}
 	c.body = appendCart(c.body[:0], &c.view, nil)
-	z := c.rendering(s.service)
-	z.write(w, r, http.StatusOK, result.Reached)
+	out := c.rendering(s.service)
+	out.write(w, r, http.StatusOK, result.Reached)
 }
 
 // changeByBody applies the commands that read finds in the body, and answers with the cart.
 func (s *Server) changeByBody(w http.ResponseWriter, r *http.Request, cartID string, read func(*parser) []cart.Step) {
-	c := scratches.Get().(*scratch)
+	c := scratchPool.Get().(*scratch)
 	defer c.release()
 	result, err := s.executeBody(c, w, r, cartID, read)
 	if err != nil {
@@ -36,19 +36,19 @@ func (s *Server) changeByBody(w http.ResponseWriter, r *http.Request, cartID str
 		return
 	}
 	c.body = appendCart(c.body[:0], &c.view, nil)
-	z := c.rendering(s.service)
-	z.write(w, r, http.StatusOK, result.Reached)
+	out := c.rendering(s.service)
+	out.write(w, r, http.StatusOK, result.Reached)
 }
 
 func (s *Server) executeBody(c *scratch, w http.ResponseWriter, r *http.Request, cartID string, read func(*parser) []cart.Step) (cart.Result, error) {
-	content, err := contentOf(r)
+	content, err := readBody(r)
 	if err != nil {
 		return cart.Result{}, err
 	}
 	p := &c.parser
 	p.data = content
 	steps := read(p)
-	if err := p.verdict(steps, s.service.Limits()); err != nil {
+	if err := p.finish(steps, s.service.Limits()); err != nil {
 		return cart.Result{}, err
 	}
 	q, err := s.request(w, r, cartID)
@@ -57,7 +57,7 @@ func (s *Server) executeBody(c *scratch, w http.ResponseWriter, r *http.Request,
 	}
 	q.Steps = steps
 	result, err := s.execute(c, w, r, &q)
-	return result, p.layout.explain(err)
+	return result, p.layout.withPointers(err)
 }
 
 // execute executes a request and makes the view that of the cart after it.
@@ -74,6 +74,6 @@ func (s *Server) execute(c *scratch, w http.ResponseWriter, r *http.Request, q *
 	if q.Context == nil && slices.ContainsFunc(result.Steps, func(step cart.StepResult) bool { return step.Replayed }) {
 		result.Before = nil // the client asks what they changed the first time
 	}
-	s.show(c, w, r, q.Cart, result.Before, result.State, q.Context)
+	s.readView(c, w, r, q.Cart, result.Before, result.State, q.Context)
 	return result, nil
 }

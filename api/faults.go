@@ -11,13 +11,13 @@ import (
 )
 
 // faults are the values of a body that are refused, up to rules.MaxFaults.
-type faults []FieldError
+type fieldErrors []FieldError
 
 // maxPointer bounds what an answer repeats of the client's names, in bytes. No name that is taken comes near it.
 const maxPointer = 1 << 10
 
 // add notes a fault, unless its value has one already. A pointer that is too long becomes that of the object around.
-func (f *faults) add(pointer, detail string) {
+func (f *fieldErrors) add(pointer, detail string) {
 	if len(pointer) > maxPointer {
 		pointer = pointer[:strings.LastIndexByte(pointer[:maxPointer], '/')]
 	}
@@ -27,8 +27,8 @@ func (f *faults) add(pointer, detail string) {
 }
 
 // problem returns the refusal for faults, of which there are some.
-func (f faults) problem(kind problemKind) *problem {
-	return &problem{kind: kind, detail: f[0].Detail, faults: f}
+func (f fieldErrors) problem(kind problemKind) *problem {
+	return &problem{kind: kind, detail: f[0].Detail, fieldErrors: f}
 }
 
 // layout says where a body has what package cart points at.
@@ -38,7 +38,7 @@ type layout struct {
 }
 
 // locate adds the faults that package cart has found in steps.
-func (l layout) locate(f *faults, err error) {
+func (l layout) locate(f *fieldErrors, err error) {
 	for _, step := range rules.Faults(err) {
 		switch e, ok := errors.AsType[*cart.Error](step.Err); {
 		case !ok:
@@ -53,8 +53,8 @@ func (l layout) locate(f *faults, err error) {
 }
 
 // explain makes an error of package cart point into the body.
-func (l layout) explain(err error) error {
-	var f faults
+func (l layout) withPointers(err error) error {
+	var f fieldErrors
 	if l.locate(&f, err); f == nil {
 		return err
 	}
@@ -62,12 +62,12 @@ func (l layout) explain(err error) error {
 }
 
 // verdict ends a body that was read as steps. Where it has faults, those that package cart would find next are told with them.
-func (p *parser) verdict(steps []cart.Step, limits cart.Limits) error {
-	if p.end(); p.faults == nil {
+func (p *parser) finish(steps []cart.Step, limits cart.Limits) error {
+	if p.end(); p.fieldErrors == nil {
 		return p.err
 	}
 	if p.err == nil { // else the steps are cut off
-		p.layout.locate(&p.faults, limits.Check(steps))
+		p.layout.locate(&p.fieldErrors, limits.Check(steps))
 	}
-	return p.faults.problem(validationFailed)
+	return p.fieldErrors.problem(validationFailed)
 }

@@ -34,7 +34,7 @@ type Guard struct {
 }
 
 // arriving is for how many requests there is room for each that is answered at once: the others wait for their bodies.
-const arriving = 4
+const uploadFactor = 4
 
 // crossOrigin answers preflights, and tells browsers what pages of the origins may read.
 func crossOrigin(origins []string) func(http.Handler) http.Handler {
@@ -64,12 +64,12 @@ func crossOrigin(origins []string) func(http.Handler) http.Handler {
 }
 
 // bounded counts the requests that are being answered, and refuses those beyond most, where that is not 0.
-func (s *Server) bounded(n *atomic.Int64, most int, what string) MiddlewareFunc {
+func (s *Server) limitInFlight(n *atomic.Int64, maxCount int, noun string) MiddlewareFunc {
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			defer n.Add(-1)
-			if n.Add(1) > int64(most) && most > 0 {
-				s.fail(w, r, &problem{kind: overloaded, detail: "the node is busy with " + strconv.Itoa(most) + " " + what + " already"})
+			if n.Add(1) > int64(maxCount) && maxCount > 0 {
+				s.fail(w, r, &problem{kind: overloaded, detail: "the node is busy with " + strconv.Itoa(maxCount) + " " + noun + " already"})
 				return
 			}
 			next.ServeHTTP(w, r)
@@ -79,29 +79,29 @@ func (s *Server) bounded(n *atomic.Int64, most int, what string) MiddlewareFunc 
 
 // guards returns what the routes of carts are behind: those whose answers end, and streams of events.
 func (s *Server) guards(o Options) (direct, streams chi.Middlewares) {
-	g, refusals := o.Guard, newLimits(o.Metrics)
+	g, counters := o.Guard, newLimitCounters(o.Metrics)
 	if g.Rate > 0 {
 		l := newLimiter(g.Rate, g.Burst)
-		requests := newHeld(g.Burst, "requests", time.Second, refusals.concurrency)
-		followers := newHeld(cmp.Or(g.ClientStreams, g.Burst), "streams of events", streamRetry, refusals.streams)
-		direct = append(direct, s.limitRate(g, l, refusals.requests, requests))
-		streams = append(streams, s.limitRate(g, l, refusals.requests, followers))
+		requests := newConcurrencyLimiter(g.Burst, "requests", time.Second, counters.concurrency)
+		followers := newConcurrencyLimiter(cmp.Or(g.ClientStreams, g.Burst), "streams of events", streamRetry, counters.streams)
+		direct = append(direct, s.limitRate(g, l, counters.requests, requests))
+		streams = append(streams, s.limitRate(g, l, counters.requests, followers))
 	}
-	there, answered := new(atomic.Int64), new(atomic.Int64)
-	direct = append(direct, s.bounded(there, arriving*g.InFlight, "requests"), s.await, s.bounded(answered, g.InFlight, "requests"))
+	received, handling := new(atomic.Int64), new(atomic.Int64)
+	direct = append(direct, s.limitInFlight(received, uploadFactor*g.InFlight, "requests"), s.bufferBody, s.limitInFlight(handling, g.InFlight, "requests"))
 	if o.Streams == nil {
 		o.Streams = new(atomic.Int64)
 	}
-	streams = append(streams, s.bounded(o.Streams, g.Streams, "streams of events"))
-	direct, streams = append(direct, s.authorize, s.awaitUpgrade), append(streams, s.authorize, s.awaitUpgrade)
+	streams = append(streams, s.limitInFlight(o.Streams, g.Streams, "streams of events"))
+	direct, streams = append(direct, s.authorize, s.rejectUntilUpgraded), append(streams, s.authorize, s.rejectUntilUpgraded)
 	if g.DailyCarts > 0 || g.DailyBytes > 0 {
-		direct = append(direct, s.limitWrites(g, refusals))
+		direct = append(direct, s.limitWrites(g, counters))
 	}
 	if o.Running != nil {
-		streams = append(streams, endingWith(o.Running))
+		streams = append(streams, cancelOnShutdown(o.Running))
 	}
 	if s.forwarder != nil {
-		direct, streams = append(direct, s.passOn(false)), append(streams, s.passOn(true))
+		direct, streams = append(direct, s.forward(false)), append(streams, s.forward(true))
 	}
 	return direct, streams
 }

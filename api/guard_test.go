@@ -25,7 +25,7 @@ func guarded(g Guard) func(*Options, *cart.Options) {
 
 var balancers = []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("2001:db8:1::/48")}
 
-func TestClientOf(t *testing.T) {
+func TestClientAddr(t *testing.T) {
 	for _, test := range []struct {
 		name, remote string
 		forwarded    []string
@@ -50,7 +50,7 @@ func TestClientOf(t *testing.T) {
 		{"no address", "@", []string{"198.51.100.7"}, "invalid IP"},
 	} {
 		r := &http.Request{RemoteAddr: test.remote, Header: http.Header{"X-Forwarded-For": test.forwarded}}
-		if got := clientOf(r, balancers).String(); got != test.want {
+		if got := clientAddr(r, balancers).String(); got != test.want {
 			t.Errorf("%s: %s, not %s", test.name, got, test.want)
 		}
 	}
@@ -63,7 +63,7 @@ func TestClientCannotChooseItsAddress(t *testing.T) {
 			rapid.String(), rapid.SampledFrom([]string{"10.0.0.1", "203.0.113.9", ",", "10.0.0.1, 10.0.0.2", "::1", "[::1]:80"}),
 		)).Draw(t, "lines")
 		r := &http.Request{RemoteAddr: "10.0.0.1:1", Header: http.Header{"X-Forwarded-For": append(lines, "198.51.100.7, 10.0.0.2")}}
-		if got := clientOf(r, balancers).String(); got != "198.51.100.7" {
+		if got := clientAddr(r, balancers).String(); got != "198.51.100.7" {
 			t.Fatalf("taken for %s", got)
 		}
 	})
@@ -76,7 +76,7 @@ func TestRateLimit(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := open(t, guarded(Guard{Rate: 1, Burst: 3, Proxies: balancers}), func(o *Options, _ *cart.Options) { o.Keys = func() *Keys { return keys } })
-	get := func(from, path string, headers ...string) answer {
+	get := func(from, path string, headers ...string) response {
 		r := httptest.NewRequest("GET", path, nil)
 		r.RemoteAddr = "10.0.0.1:1"
 		r.Header.Set("X-Forwarded-For", from)
@@ -90,13 +90,13 @@ func TestRateLimit(t *testing.T) {
 	if policy, left := first.header.Get("RateLimit-Policy"), first.header.Get("RateLimit"); policy != `"default";q=3;w=3` || left != `"default";r=2;t=1` {
 		t.Errorf("RateLimit-Policy %s, RateLimit %s", policy, left)
 	}
-	refused, served := first, 0
-	for ; refused.status == http.StatusNotFound && served < 1000; served++ { // there is a new one each second
-		refused = get("198.51.100.7", unknown)
+	rejected, served := first, 0
+	for ; rejected.status == http.StatusNotFound && served < 1000; served++ { // there is a new one each second
+		rejected = get("198.51.100.7", unknown)
 	}
-	refused.wantProblem(http.StatusTooManyRequests, "rate-limited", "")
-	if served < 3 || refused.header.Get("Retry-After") != "1" || refused.header.Get("RateLimit") != `"default";r=0;t=1` {
-		t.Errorf("after %d: %v", served, refused.header)
+	rejected.wantProblem(http.StatusTooManyRequests, "rate-limited", "")
+	if served < 3 || rejected.header.Get("Retry-After") != "1" || rejected.header.Get("RateLimit") != `"default";r=0;t=1` {
+		t.Errorf("after %d: %v", served, rejected.header)
 	}
 	get("198.51.100.8", unknown).want(http.StatusNotFound)
 	if a := get("198.51.100.7", unknown, "Authorization", "Bearer "+key).want(http.StatusNotFound); a.header.Get("RateLimit") != "" {
@@ -109,10 +109,10 @@ func TestRateLimit(t *testing.T) {
 }
 
 // Who does not read what he asked for leaves room for others.
-func TestHeldRequests(t *testing.T) {
+func TestConcurrencyLimitPerAddress(t *testing.T) {
 	holding, release := make(chan struct{}), make(chan struct{})
-	refusals := newLimits(nil)
-	held := new(Server).limitRate(Guard{}, newLimiter(1_000_000, 2), refusals.requests, newHeld(2, "requests", time.Second, refusals.concurrency))(
+	refusals := newLimitCounters(nil)
+	held := new(Server).limitRate(Guard{}, newLimiter(1_000_000, 2), refusals.requests, newConcurrencyLimiter(2, "requests", time.Second, refusals.concurrency))(
 		http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 			if r.Method == http.MethodPost {
 				holding <- struct{}{}
@@ -145,7 +145,7 @@ func TestHeldRequests(t *testing.T) {
 }
 
 func TestRateOfEachOperation(t *testing.T) {
-	m := openMall(t)
+	m := openFullShop(t)
 	s, c := m.with(func(o *Options) { o.Guard = Guard{Rate: 1, Burst: 1} }), m.guestScene()
 	for route := range routes() {
 		for status := 0; status != http.StatusTooManyRequests && strings.Contains(route, "/v1/"); { // there is one more each second
@@ -158,7 +158,7 @@ func TestLimiter(t *testing.T) {
 	l, now := newLimiter(20, 40), time.Now()
 	taken := func(client string, n int) (ok int) {
 		for range n {
-			if _, taken := l.take(network(netip.MustParseAddr(client), subnet), now); taken {
+			if _, taken := l.take(clientNetwork(netip.MustParseAddr(client), subnetBits), now); taken {
 				ok++
 			}
 		}
@@ -222,8 +222,8 @@ func TestLimiterIsBounded(t *testing.T) {
 func TestInFlight(t *testing.T) {
 	s := open(t, guarded(Guard{InFlight: 3}))
 	c := s.create(`{"currency":"EUR"}`)
-	const slow = 3*arriving - 1
-	answers := make(chan answer, slow)
+	const slow = 3*uploadFactor - 1
+	answers := make(chan response, slow)
 	var bodies []*io.PipeWriter
 	for range slow {
 		r, w := io.Pipe()
@@ -250,7 +250,7 @@ func TestInFlight(t *testing.T) {
 	// One that is being answered does.
 	server := &Server{log: slog.New(slog.DiscardHandler)}
 	entered, leave := make(chan bool), make(chan bool)
-	s.handler = requestID(server.bounded(new(atomic.Int64), 1, "requests")(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	s.handler = requestID(server.limitInFlight(new(atomic.Int64), 1, "requests")(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		entered <- true
 		<-leave
 		server.fail(w, r, cart.ErrNotFound)
@@ -266,10 +266,10 @@ func TestInFlight(t *testing.T) {
 }
 
 // A body that breaks off, or is too large, is refused as it is without a bound.
-func TestAwaitedBodies(t *testing.T) {
+func TestBufferedBodies(t *testing.T) {
 	s := open(t, guarded(Guard{InFlight: 1}))
 	c := s.create(`{"currency":"EUR"}`)
-	post := func(body io.Reader) answer {
+	post := func(body io.Reader) response {
 		r := httptest.NewRequest("POST", c.path+"/line-items", body)
 		r.Header.Set("Content-Type", "application/json")
 		return s.send(r)
@@ -314,7 +314,7 @@ func TestCrossOrigin(t *testing.T) {
 	owner := open(t, dev)
 	s := open(t)
 	s.handler = New(Options{
-		Service: s.service, Forwarder: owners{&ownerOf{Handler: owner.handler}},
+		Service: s.service, Forwarder: owners{&handlerOwner{Handler: owner.handler}},
 		Guard: Guard{Origins: []string{shop, "https://*.shop.example"}, Rate: 1, Burst: 1}, Dev: true,
 	})
 	c := owner.create(`{"currency":"EUR"}`)
@@ -373,7 +373,7 @@ func TestCrossOrigin(t *testing.T) {
 func TestIncompleteBodyTakesNoSlot(t *testing.T) {
 	server := &Server{log: slog.New(slog.DiscardHandler)}
 	s := open(t, guarded(Guard{}))
-	s.handler = requestID(server.await(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+	s.handler = requestID(server.bufferBody(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
 		t.Error("an incomplete request reached the handler")
 	})))
 	r := httptest.NewRequest("POST", "/v1/carts", iotest.ErrReader(io.ErrUnexpectedEOF))

@@ -25,7 +25,7 @@ import (
 const myCart = myCartRoute + "?currency=EUR"
 
 // mall is a shop with customers, checkouts and API keys. Its clients leave a stream of events as soon as it has begun.
-type mall struct {
+type fullShop struct {
 	*shop
 	storefront, admin, spare []string // the headers of API keys
 	revokeSpare              func()
@@ -34,10 +34,10 @@ type mall struct {
 	passed                   atomic.Int64 // time that was skipped
 }
 
-func openMall(t testing.TB, configure ...func(*Options, *cart.Options)) *mall {
+func openFullShop(t testing.TB, configure ...func(*Options, *cart.Options)) *fullShop {
 	t.Helper()
-	keys, withKeys, exchange := keyed(t, "storefront", "admin", "admin,storefront")
-	m := &mall{storefront: bearer(keys[0]), admin: bearer(keys[1]), spare: bearer(keys[2])}
+	keys, withKeys, exchange := withAPIKeys(t, "storefront", "admin", "admin,storefront")
+	m := &fullShop{storefront: bearer(keys[0]), admin: bearer(keys[1]), spare: bearer(keys[2])}
 	m.revokeSpare = func() {
 		exchange(must(ParseKeys(KeyLine(keys[0], Storefront, "") + "\n" + KeyLine(keys[1], Admin, ""))))
 	}
@@ -46,7 +46,7 @@ func openMall(t testing.TB, configure ...func(*Options, *cart.Options)) *mall {
 	sales := must(ledger.Open(t.Context(), t.TempDir(), sqlledger.Options{}))
 	t.Cleanup(func() { _ = sales.Close() })
 	began, key := time.Now(), &rules.CustomerKey{1}
-	m.shop = open(t, slices.Insert(configure, 0, withKeys, unhurried, func(o *Options, co *cart.Options) {
+	m.shop = open(t, slices.Insert(configure, 0, withKeys, longTimeout, func(o *Options, co *cart.Options) {
 		o.Verify = m.verifier.Verify
 		co.CustomerKey = func() (*rules.CustomerKey, error) { return key, nil }
 		co.TicketSecrets = func() [][]byte { return [][]byte{[]byte("secret")} }
@@ -58,10 +58,10 @@ func openMall(t testing.TB, configure ...func(*Options, *cart.Options)) *mall {
 	return m
 }
 
-func (m *mall) pass(d time.Duration) { m.passed.Add(int64(d)) }
+func (m *fullShop) advance(d time.Duration) { m.passed.Add(int64(d)) }
 
 // trust replaces the keys that tokens may be signed with.
-func (m *mall) trust(keys ...object) {
+func (m *fullShop) trust(keys ...object) {
 	m.verifier.SetKeys(must(jwtauth.ParseKeySet(must(json.Marshal(object{"keys": keys})))))
 }
 
@@ -70,40 +70,42 @@ func (s *shop) with(change func(*Options)) *shop {
 	other := *s
 	other.options.Metrics = nil
 	change(&other.options)
-	other.handler = leaving(New(other.options))
+	other.handler = closingStreams(New(other.options))
 	return &other
 }
 
 func (s *shop) withLedger(l checkout.Ledger) *shop {
 	return s.with(func(o *Options) {
-		o.Checkouts = checkout.New(checkout.Options{Carts: patientCarts{s.service}, Ledger: l})
+		o.Checkouts = checkout.New(checkout.Options{Carts: longTimeoutCarts{s.service}, Ledger: l})
 	})
 }
 
 // patientCarts have checkouts wait for the ledger as long as a busy machine needs.
-type patientCarts struct{ *cart.Service }
+type longTimeoutCarts struct{ *cart.Service }
 
-func (c patientCarts) Scheduler() cart.Scheduler { return patientScheduler{c.Service.Scheduler()} }
+func (c longTimeoutCarts) Scheduler() cart.Scheduler {
+	return longTimeoutScheduler{c.Service.Scheduler()}
+}
 
-type patientScheduler struct{ cart.Scheduler }
+type longTimeoutScheduler struct{ cart.Scheduler }
 
-func (patientScheduler) WithTimeout(ctx context.Context, _ time.Duration) (context.Context, context.CancelFunc) {
+func (longTimeoutScheduler) WithTimeout(ctx context.Context, _ time.Duration) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, time.Minute)
 }
 
 // before returns a node that passes requests on to owners.
-func (s *shop) before(all ...http.RoundTripper) *shop {
+func (s *shop) forwardingTo(all ...http.RoundTripper) *shop {
 	other := s.with(func(o *Options) { o.Forwarder = owners(all) })
 	other.handler = New(other.options) // a stream ends with that of its owner
 	return other
 }
 
-func (m *mall) speakingFor(customer string) []string {
+func (m *fullShop) onBehalfOf(customer string) []string {
 	return append(m.storefront, "Cart-Customer", customer)
 }
 
 // entitled returns the headers of the least caller whom a route is for.
-func (m *mall) entitled(route string, c scene) []string {
+func (m *fullShop) credentialsFor(route string, c scene) []string {
 	method, pattern, _ := strings.Cut(route, " ")
 	switch audienceOf(&http.Request{Method: method, Pattern: pattern}) {
 	case backOffice:
@@ -113,54 +115,54 @@ func (m *mall) entitled(route string, c scene) []string {
 	case customers:
 		return as(c.customer)
 	}
-	return c.holder
+	return c.credentials
 }
 
 // scene is all that a request can be about: a cart with one unit of A, an open checkout of that, and a customer.
 type scene struct {
 	created
-	holder                   []string // the headers that open the cart
+	credentials              []string // the headers that open the cart
 	seen, checkout, customer string
 }
 
 // cartScene has a guest's cart, and no checkout yet.
-func (m *mall) cartScene() scene {
+func (m *fullShop) cartScene() scene {
 	c := scene{created: m.create(`{"currency":"EUR","line_items":[{"sku":"A"}]}`), customer: "customer-" + rand.Text()}
-	c.holder = []string{"Cart-Token", c.token}
-	c.seen = m.do("GET", c.path, "", c.holder...).header.Get("Cart-Context")
+	c.credentials = []string{"Cart-Token", c.token}
+	c.seen = m.do("GET", c.path, "", c.credentials...).header.Get("Cart-Context")
 	return c
 }
 
-func (m *mall) guestScene() scene { return m.offered(m.cartScene()) }
+func (m *fullShop) guestScene() scene { return m.withCheckout(m.cartScene()) }
 
 // herScene has the customer's cart, and the token of the guest's that went into it.
-func (m *mall) herScene() scene {
+func (m *fullShop) customerScene() scene {
 	c := m.cartScene()
-	c.holder = as(c.customer)
-	a := m.merge(c.created, c.holder...).want(http.StatusOK)
+	c.credentials = as(c.customer)
+	a := m.merge(c.created, c.credentials...).want(http.StatusOK)
 	c.ID, c.seen = a.cart().ID, a.header.Get("Cart-Context")
 	c.path = cartsPath + c.ID
-	return m.offered(c)
+	return m.withCheckout(c)
 }
 
-func (m *mall) offered(c scene) scene {
+func (m *fullShop) withCheckout(c scene) scene {
 	m.t.Helper()
-	c.checkout = m.send(c.request("POST "+openRoute, c.holder...)).want(http.StatusCreated).checkout().ID
+	c.checkout = m.send(c.request("POST "+openRoute, c.credentials...)).want(http.StatusCreated).checkout().ID
 	return c
 }
 
-func (a answer) checkout() (c Checkout) {
+func (a response) checkout() (c Checkout) {
 	a.t.Helper()
 	a.decode(&c)
 	return c
 }
 
-func (s *shop) merge(guest created, headers ...string) answer {
+func (s *shop) merge(guest created, headers ...string) response {
 	s.t.Helper()
-	return s.do("POST", mergeRoute, guest.merging(), headers...)
+	return s.do("POST", mergeRoute, guest.mergeBody(), headers...)
 }
 
-func (c created) merging() string { return `{"cart_id":"` + c.ID + `","token":"` + c.token + `"}` }
+func (c created) mergeBody() string { return `{"cart_id":"` + c.ID + `","token":"` + c.token + `"}` }
 
 // request returns one that is good for a route, as "GET /v1/carts/{cart_id}", but for its credentials.
 func (c scene) request(route string, headers ...string) *http.Request {
@@ -170,7 +172,7 @@ func (c scene) request(route string, headers ...string) *http.Request {
 		"POST /v1/carts/{cart_id}/line-items":                 `{"sku":"A"}`,
 		"PATCH /v1/carts/{cart_id}/line-items/{line_item_id}": `{"quantity":3}`,
 		"POST /v1/carts/{cart_id}/operations":                 `{"operations":[{"type":"clear"}]}`,
-		"POST /v1/me/cart/merge":                              c.merging(),
+		"POST /v1/me/cart/merge":                              c.mergeBody(),
 		"POST /v1/checkouts/{checkout_id}/complete":           `{"order_id":"A-1"}`,
 	}[route]
 	method, pattern, _ := strings.Cut(route, " ")

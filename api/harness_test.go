@@ -75,7 +75,7 @@ var loadDocument = sync.OnceValues(func() (*openapi3.T, error) {
 func dev(o *Options, _ *cart.Options) { o.Dev = true }
 
 // answer is what a request got.
-type answer struct {
+type response struct {
 	t      testing.TB
 	status int
 	header http.Header
@@ -83,7 +83,7 @@ type answer struct {
 }
 
 // do sends a request: headers are names and values in turn.
-func (s *shop) do(method, path, body string, headers ...string) answer {
+func (s *shop) do(method, path, body string, headers ...string) response {
 	s.t.Helper()
 	var reader io.Reader
 	if body != "" {
@@ -103,20 +103,20 @@ func setHeaders(r *http.Request, headers []string) {
 	}
 }
 
-func (s *shop) send(r *http.Request) answer {
+func (s *shop) send(r *http.Request) response {
 	s.t.Helper()
 	w := httptest.NewRecorder()
 	s.handler.ServeHTTP(w, r)
-	a := answer{t: s.t, status: w.Code, header: w.Header(), body: w.Body.Bytes()}
+	a := response{t: s.t, status: w.Code, header: w.Header(), body: w.Body.Bytes()}
 	if a.header.Get("Content-Encoding") == "gzip" {
 		a.body = gunzip(s.t, a.body)
 	}
-	s.hold(r, a)
+	s.validate(r, a)
 	return a
 }
 
 // hold holds an answer against the document.
-func (s *shop) hold(r *http.Request, a answer) {
+func (s *shop) validate(r *http.Request, a response) {
 	s.t.Helper()
 	if a.header.Get("X-Request-Id") == "" {
 		s.t.Errorf("%s %s: no X-Request-Id", r.Method, r.URL)
@@ -151,24 +151,24 @@ func (s *shop) hold(r *http.Request, a answer) {
 	if err != nil {
 		s.t.Errorf("%s %s: not as the document says: %v", r.Method, r.URL, err)
 	}
-	see(route.Operation.OperationID, a.status)
+	recordStatus(route.Operation.OperationID, a.status)
 }
 
-func (a answer) decode(to any) {
+func (a response) decode(to any) {
 	a.t.Helper()
 	if err := json.Unmarshal(a.body, to); err != nil {
 		a.t.Fatalf("%v: %s", err, a.body)
 	}
 }
 
-func (a answer) problem() (p Problem) {
+func (a response) problem() (p Problem) {
 	a.t.Helper()
 	a.decode(&p)
 	return p
 }
 
 // want fails the test unless the status is as given.
-func (a answer) want(status int) answer {
+func (a response) want(status int) response {
 	a.t.Helper()
 	if a.status != status {
 		a.t.Fatalf("status %d, not %d: %s", a.status, status, a.body)
@@ -177,7 +177,7 @@ func (a answer) want(status int) answer {
 }
 
 // wantProblem fails the test unless the answer is that problem, and points at pointer.
-func (a answer) wantProblem(status int, name, pointer string) {
+func (a response) wantProblem(status int, name, pointer string) {
 	a.t.Helper()
 	if a.status != status {
 		a.t.Errorf("status %d, not %d: %s", a.status, status, a.body)
@@ -193,7 +193,7 @@ func (a answer) wantProblem(status int, name, pointer string) {
 	}
 }
 
-func (a answer) cart() (c Cart) {
+func (a response) cart() (c Cart) {
 	a.t.Helper()
 	a.decode(&c)
 	return c

@@ -120,7 +120,7 @@ func appendResults(b []byte, v *cart.View, operations []operation, results []car
 	return append(b, "]}"...)
 }
 
-func appendFault(b []byte, f FieldError) []byte {
+func appendFieldError(b []byte, f FieldError) []byte {
 	b = appendString(append(b, `{"pointer":`...), f.Pointer)
 	b = appendString(append(b, `,"detail":`...), f.Detail)
 	return append(b, '}')

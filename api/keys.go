@@ -28,7 +28,7 @@ func ParseScopes(text string) (all Scopes, err error) {
 	for name := range strings.SplitSeq(text, ",") {
 		scope, ok := scopeNames[name]
 		if !ok {
-			return 0, fmt.Errorf("%q is not a scope: storefront, admin", brief(name))
+			return 0, fmt.Errorf("%q is not a scope: storefront, admin", truncate(name))
 		}
 		all |= scope
 	}
@@ -113,7 +113,7 @@ func (k *Keys) add(fields []string) error {
 	if len(fields) == 3 {
 		name = fields[2]
 	}
-	if !visible(name, 64) {
+	if !isVisibleASCII(name, 64) {
 		return errors.New("the name is not 1 to 64 visible ASCII characters")
 	}
 	if k.scopes[sum] != 0 {

@@ -13,7 +13,7 @@ import (
 )
 
 // keyed makes keys and has the API take them. They can be exchanged.
-func keyed(t testing.TB, scopes ...string) (keys []string, option func(*Options, *cart.Options), exchange func(*Keys)) {
+func withAPIKeys(t testing.TB, scopes ...string) (keys []string, option func(*Options, *cart.Options), exchange func(*Keys)) {
 	t.Helper()
 	var text strings.Builder
 	for i, names := range scopes {
@@ -54,7 +54,7 @@ func TestParseKeys(t *testing.T) {
 		fmt.Fprintln(&many, KeyLine(NewKey(), Admin, ""))
 	}
 	hash, _, _ := strings.Cut(line, " ")
-	for text, says := range map[string]string{
+	for text, message := range map[string]string{
 		key + " storefront shop":        "line 1: this is the key itself",
 		"\n" + hash[:63] + " admin":     "line 2: it does not begin with a SHA-256",
 		"g" + hash[1:] + " admin":       "line 1: it does not begin with a SHA-256",
@@ -67,7 +67,7 @@ func TestParseKeys(t *testing.T) {
 		many.String():                   "line 1001: more than 1000 keys",
 	} {
 		_, err := ParseKeys(text)
-		if err == nil || !strings.Contains(err.Error(), says) || strings.Contains(err.Error(), hash[:60]) || strings.Contains(err.Error(), key) {
+		if err == nil || !strings.Contains(err.Error(), message) || strings.Contains(err.Error(), hash[:60]) || strings.Contains(err.Error(), key) {
 			t.Errorf("%.80q: %v", text, err)
 		}
 	}
@@ -93,7 +93,7 @@ func FuzzParseKeys(f *testing.F) {
 
 // What is in the Authorization header is an API key that is good, whatever else the request has.
 func TestAuthorization(t *testing.T) {
-	keys, option, exchange := keyed(t, "storefront")
+	keys, option, exchange := withAPIKeys(t, "storefront")
 	s := open(t, dev, option)
 	c := s.create(`{"currency":"EUR"}`)
 	good := "Bearer " + keys[0]

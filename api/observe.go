@@ -33,14 +33,14 @@ const (
 )
 
 // late is after what time an answer is worth a line.
-const late = time.Second
+const slowRequest = time.Second
 
 // observer counts, logs and traces requests.
 type observer struct {
-	logged  Logged
-	log     *slog.Logger
-	tracer  trace.Tracer // nil where nothing is traced
-	relayed bool         // requests come from other nodes
+	logged    Logged
+	log       *slog.Logger
+	tracer    trace.Tracer // nil where nothing is traced
+	forwarded bool         // requests come from other nodes
 
 	proxies  []netip.Prefix
 	identify func(*http.Request) caller
@@ -49,7 +49,7 @@ type observer struct {
 	durations map[route]*durations
 	inFlight  prometheus.Gauge
 	written   prometheus.Counter
-	refusals  *prometheus.CounterVec
+	problems  *prometheus.CounterVec
 	replays   prometheus.Counter
 	panics    prometheus.Counter
 }
@@ -75,7 +75,7 @@ func newObserver(o Options) *observer {
 	metrics := promauto.With(o.Metrics)
 	b := &observer{
 		logged:    o.Logged,
-		relayed:   o.Relayed != nil,
+		forwarded: o.Relayed != nil,
 		log:       o.Logger,
 		proxies:   o.Guard.Proxies,
 		identify:  newAuthenticator(o).identify,
@@ -91,7 +91,7 @@ func newObserver(o Options) *observer {
 		written: metrics.NewCounter(prometheus.CounterOpts{
 			Name: "response_bytes_total", Help: "Bytes of the bodies of answers.",
 		}),
-		refusals: metrics.NewCounterVec(prometheus.CounterOpts{
+		problems: metrics.NewCounterVec(prometheus.CounterOpts{
 			Name: "refusals_total", Help: "Requests that were answered with a problem, by its name.",
 		}, []string{"problem"}),
 		replays: metrics.NewCounter(prometheus.CounterOpts{
@@ -108,7 +108,7 @@ func newObserver(o Options) *observer {
 }
 
 // learn makes the routes of a router known.
-func (b *observer) learn(router chi.Routes) {
+func (b *observer) registerRoutes(router chi.Routes) {
 	b.add(unmatched)
 	_ = chi.Walk(router, func(method, pattern string, _ http.Handler, _ ...func(http.Handler) http.Handler) error {
 		b.add(route{method, pattern})
@@ -160,7 +160,7 @@ func (b *observer) observe(next http.Handler) http.Handler {
 }
 
 // routed has the exchange know the request that the router goes on with, and sets the route of.
-func routed(next http.Handler) http.Handler {
+func trackRequest(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.(*exchange).request = r // observe is around this
 		next.ServeHTTP(w, r)
@@ -178,8 +178,8 @@ func (x *exchange) WriteHeader(status int) {
 func (x *exchange) Write(b []byte) (int, error) {
 	x.begin(http.StatusOK)
 	if x.status >= http.StatusBadRequest && x.bytes == 0 {
-		if name := problemIn(b); name != "" { // made here, or by the node that the request was passed on to
-			x.observer.refusals.WithLabelValues(name).Inc()
+		if name := problemName(b); name != "" { // made here, or by the node that the request was passed on to
+			x.observer.problems.WithLabelValues(name).Inc()
 		}
 	}
 	n, err := x.ResponseWriter.Write(b)
@@ -225,7 +225,7 @@ func (x *exchange) end() {
 	if !x.measured {
 		x.measure()
 	}
-	if x.notable() {
+	if x.shouldLog() {
 		x.log()
 	}
 	*x = exchange{}
@@ -233,12 +233,12 @@ func (x *exchange) end() {
 }
 
 // notable reports whether the exchange is to be logged. Anybody may ask for readiness, as often as he likes.
-func (x *exchange) notable() bool {
+func (x *exchange) shouldLog() bool {
 	switch x.observer.logged {
 	case LogAll:
 		return true
 	case LogFailures:
-		return (x.status >= http.StatusInternalServerError || x.took >= late) && routeOf(x.request).pattern != "/readyz"
+		return (x.status >= http.StatusInternalServerError || x.took >= slowRequest) && routeOf(x.request).pattern != "/readyz"
 	}
 	return false
 }
@@ -256,7 +256,7 @@ func (x *exchange) log() {
 		slog.Int("status", x.status),
 		slog.Int64("bytes", x.bytes),
 		slog.Float64("seconds", time.Since(x.began).Seconds()),
-		slog.String("client", clientOf(x.request, x.observer.proxies).String()),
+		slog.String("client", clientAddr(x.request, x.observer.proxies).String()),
 	}
 	if id, err := cart.ParseID(cartIDOf(x.request)); err == nil { // else it is anything
 		line = append(line, slog.String("cart", id.String()))
@@ -274,7 +274,7 @@ func requestID(next http.Handler) http.Handler {
 	var requests atomic.Uint64
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		id := r.Header["X-Request-Id"]
-		if len(id) != 1 || !visible(id[0], 128) {
+		if len(id) != 1 || !isVisibleASCII(id[0], 128) {
 			id = []string{string(strconv.AppendUint(append(make([]byte, 0, 40), process...), requests.Add(1), 10))}
 		}
 		w.Header()["X-Request-Id"] = id

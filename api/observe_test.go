@@ -19,16 +19,16 @@ import (
 )
 
 // exposed is the metrics of a handler.
-type exposed struct{ *prometheus.Registry }
+type testMetrics struct{ *prometheus.Registry }
 
-func (e exposed) text() string {
+func (e testMetrics) text() string {
 	w := httptest.NewRecorder()
 	promhttp.HandlerFor(e, promhttp.HandlerOpts{}).ServeHTTP(w, httptest.NewRequest("GET", "/metrics", nil))
 	return w.Body.String()
 }
 
 // want fails the test unless the metrics have these lines.
-func (e exposed) want(t *testing.T, lines ...string) {
+func (e testMetrics) want(t *testing.T, lines ...string) {
 	t.Helper()
 	text := e.text()
 	for _, line := range lines {
@@ -39,19 +39,19 @@ func (e exposed) want(t *testing.T, lines ...string) {
 }
 
 // measured has the requests of a handler measured.
-func measured() (exposed, func(*Options, *cart.Options)) {
-	e := exposed{prometheus.NewPedanticRegistry()}
+func withMetrics() (testMetrics, func(*Options, *cart.Options)) {
+	e := testMetrics{prometheus.NewPedanticRegistry()}
 	return e, func(o *Options, _ *cart.Options) { o.Metrics = e }
 }
 
 // TestMetrics: requests are counted by route, whatever is in their paths, and a refusal by its name, also at a node
 // that has only passed it on.
 func TestMetrics(t *testing.T) {
-	metrics, option := measured()
+	metrics, option := withMetrics()
 	owner := open(t, dev, option)
 	c := owner.create(`{"currency":"EUR","line_items":[{"sku":"A"}]}`)
-	passing, option := measured()
-	o := Options{Forwarder: owners{&ownerOf{Handler: owner.handler}}}
+	passing, option := withMetrics()
+	o := Options{Forwarder: owners{&handlerOwner{Handler: owner.handler}}}
 	option(&o, nil)
 	other := *owner
 	other.handler = New(o)
@@ -93,7 +93,7 @@ func TestMetrics(t *testing.T) {
 
 // TestMetricsOfPanics: a handler that panics is counted, and the request is not in flight any more.
 func TestMetricsOfPanics(t *testing.T) {
-	metrics, option := measured()
+	metrics, option := withMetrics()
 	o := Options{Forwarder: owners{panics}}
 	option(&o, nil)
 	New(o).ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("GET", "/v1/carts/AAAAAAAAAAAAAAAAAAAAAA", nil))
@@ -103,7 +103,7 @@ func TestMetricsOfPanics(t *testing.T) {
 
 // TestMetricsOfStreams: a stream of events counts when it begins, with what that took.
 func TestMetricsOfStreams(t *testing.T) {
-	metrics, option := measured()
+	metrics, option := withMetrics()
 	s := open(t, dev, option)
 	c := s.create(`{"currency":"EUR"}`)
 	server := s.serve()
@@ -142,7 +142,7 @@ func TestLog(t *testing.T) {
 		"quick":   {after(0, 200), "INFO", ""},
 		"refused": {after(0, 404), "INFO", ""},
 		"failed":  {after(0, 503), "WARN", "WARN"},
-		"late":    {after(late, 200), "INFO", "INFO"},
+		"late":    {after(slowRequest, 200), "INFO", "INFO"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			for what, level := range map[Logged]string{LogAll: test.all, LogFailures: test.some, LogNothing: ""} {
@@ -172,7 +172,7 @@ func TestLog(t *testing.T) {
 }
 
 // TestLogsTellNoSecrets: whatever a client sends, and wherever, is in no log at any level, and in no trace.
-func TestLogsTellNoSecrets(t *testing.T) {
+func TestLogsContainNoSecrets(t *testing.T) {
 	lines, option := logging(LogAll)
 	spans := tracetest.NewInMemoryExporter()
 	tracer := trace.NewTracerProvider(trace.WithSyncer(spans))
@@ -182,7 +182,7 @@ func TestLogsTellNoSecrets(t *testing.T) {
 	s.do("POST", c.path+"/events/tickets", "", "Cart-Token", c.token).want(http.StatusCreated).decode(&ticket)
 
 	shops := []*shop{s}
-	for _, o := range []http.RoundTripper{&ownerOf{Handler: s.handler}, away, panics} {
+	for _, o := range []http.RoundTripper{&handlerOwner{Handler: s.handler}, unreachable, panics} {
 		other := *s
 		options := Options{Service: s.service, Forwarder: owners{o}, Tracer: tracer}
 		option(&options, nil)
@@ -219,21 +219,21 @@ func TestLogsTellNoSecrets(t *testing.T) {
 			s.do(r[0], r[1], r[2], "Cart-Context", secret)
 		}
 	}
-	said := lines.String()
+	output := lines.String()
 	for _, part := range []string{`"msg":"request"`, `"msg":"request failed"`, `"msg":"an owner did not answer"`} {
-		if !strings.Contains(said, part) {
+		if !strings.Contains(output, part) {
 			t.Errorf("nothing was logged with %s", part)
 		}
 	}
 	for _, span := range spans.GetSpans() {
-		said += span.Name + span.Status.Description + span.SpanContext.TraceState().String()
+		output += span.Name + span.Status.Description + span.SpanContext.TraceState().String()
 		for _, a := range span.Attributes {
-			said += a.Value.String() + "\n"
+			output += a.Value.String() + "\n"
 		}
 	}
 	for _, hidden := range []string{secret, strings.ToUpper(secret), c.token, ticket.Ticket} {
-		if i := strings.Index(said, hidden); i >= 0 {
-			t.Errorf("%s is told: …%s…", hidden, said[max(0, i-200):min(len(said), i+100)])
+		if i := strings.Index(output, hidden); i >= 0 {
+			t.Errorf("%s is told: …%s…", hidden, output[max(0, i-200):min(len(output), i+100)])
 		}
 	}
 }

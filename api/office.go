@@ -47,9 +47,9 @@ func searchOf(r *http.Request) (cart.Search, error) {
 		Limit:         q.limit(),
 	}
 	if err := rules.CheckCustomer(search.Customer); err != nil && search.Customer != "" {
-		q.faults.add("/customer_id", problemOf(err).detail)
+		q.fieldErrors.add("/customer_id", problemOf(err).detail)
 	}
-	return search, q.verdict()
+	return search, q.finish()
 }
 
 // ExplainCart tells why each quantity of a cart is what it is.

@@ -14,7 +14,7 @@ import (
 )
 
 // listed follows the cursors of a list of carts or checkouts, and returns each as its id and state.
-func (m *mall) listed(path string) (all []string) {
+func (m *fullShop) listed(path string) (all []string) {
 	m.t.Helper()
 	for cursor := new(""); cursor != nil; {
 		var page struct {
@@ -31,27 +31,27 @@ func (m *mall) listed(path string) (all []string) {
 }
 
 func TestListCarts(t *testing.T) {
-	m := openMall(t)
+	m := openFullShop(t)
 	expired := m.cartScene().ID + " expired"
-	m.pass(cart.TimeToLive + time.Hour)
+	m.advance(cart.TimeToLive + time.Hour)
 	first, guest := m.cartScene(), m.cartScene()
-	m.pass(time.Minute)
+	m.advance(time.Minute)
 	id := m.merge(guest.created, as("ada")...).want(200).cart().ID
-	m.pass(time.Minute)
+	m.advance(time.Minute)
 	m.do("PATCH", cartsPath+id, `{"note":"x"}`, as("ada")...).want(200)
-	active, merged, hers := first.ID+" active", guest.ID+" merged", id+" active"
+	active, merged, customerCart := first.ID+" active", guest.ID+" merged", id+" active"
 	then := first.UpdatedAt.In(time.FixedZone("", 2*60*60)).Format(time.RFC3339Nano)
 	for query, want := range map[string][]string{
-		"customer_id=&state=&updated_before=&updated_after=&limit=": {expired, active, merged, hers},
+		"customer_id=&state=&updated_before=&updated_after=&limit=": {expired, active, merged, customerCart},
 
-		"limit=1":                      {expired, active, merged, hers},
-		"state=active&limit=1":         {active, hers},
+		"limit=1":                      {expired, active, merged, customerCart},
+		"state=active&limit=1":         {active, customerCart},
 		"state=merged":                 {merged},
 		"state=expired":                {expired},
 		"updated_before=" + then:       {expired},
-		"updated_after=" + then:        {merged, hers},
-		"customer_id=ada&limit=1":      {merged, hers},
-		"customer_id=ada&state=active": {hers},
+		"updated_after=" + then:        {merged, customerCart},
+		"customer_id=ada&limit=1":      {merged, customerCart},
+		"customer_id=ada&state=active": {customerCart},
 		"customer_id=bob":              nil,
 	} {
 		if got := m.listed("/v1/carts?" + query); !slices.Equal(got, want) {
@@ -59,19 +59,19 @@ func TestListCarts(t *testing.T) {
 		}
 	}
 	var page CartList
-	m.do("GET", "/v1/carts?limit=3", "", m.admin...).shows(`"merged_into":"` + id).decode(&page)
+	m.do("GET", "/v1/carts?limit=3", "", m.admin...).wantContains(`"merged_into":"` + id).decode(&page)
 	for _, query := range []string{"cursor=x", "state=active&cursor=" + *page.NextCursor, "customer_id=ada&cursor=" + *page.NextCursor, "customer=ada"} {
 		m.do("GET", "/v1/carts?"+query, "", m.admin...).wantProblem(400, "malformed-request", "")
 	}
 }
 
 func TestExplanation(t *testing.T) {
-	m := openMall(t)
-	hers, guest := m.herScene(), m.cartScene()
-	set := m.do("PATCH", hers.path+"/line-items/"+hers.LineItems[0].ID, `{"quantity":2}`, hers.holder...).want(200).cart()
-	m.merge(guest.created, hers.holder...).wantUnits(3)
+	m := openFullShop(t)
+	customerCart, guest := m.customerScene(), m.cartScene()
+	set := m.do("PATCH", customerCart.path+"/line-items/"+customerCart.LineItems[0].ID, `{"quantity":2}`, customerCart.credentials...).want(200).cart()
+	m.merge(guest.created, customerCart.credentials...).wantUnits(3)
 	var got Explanation
-	m.do("GET", hers.path+"/explanation", "", m.admin...).want(200).decode(&got)
+	m.do("GET", customerCart.path+"/explanation", "", m.admin...).want(200).decode(&got)
 	want := []ExplainedLineItem{{
 		ID: guest.LineItems[0].ID, SKU: "A", Quantity: 3,
 		Sentence: "The quantity is 3: it was set to 2; in the guest's cart " + guest.ID + ", 1 was added.",
@@ -83,7 +83,7 @@ func TestExplanation(t *testing.T) {
 	if !reflect.DeepEqual(got.LineItems, want) {
 		t.Errorf("%+v, not %+v", got.LineItems, want)
 	}
-	m.do("GET", guest.path+"/explanation", "", m.admin...).shows(`"state":"merged"`).shows("The quantity is 1: 1 was added.")
+	m.do("GET", guest.path+"/explanation", "", m.admin...).wantContains(`"state":"merged"`).wantContains("The quantity is 1: 1 was added.")
 	m.do("GET", cartsPath+cart.NewID().String()+"/explanation", "", m.admin...).wantProblem(404, "cart-not-found", "")
 }
 
@@ -95,27 +95,27 @@ type failingLedger struct {
 
 func (l *failingLedger) Erase(ctx context.Context, customer string, carts []cart.ID, now time.Time) error {
 	if l.left--; l.left < 0 {
-		return errAway
+		return errUnreachable
 	}
 	return l.Ledger.Erase(ctx, customer, carts, now)
 }
 
 func TestExportAndErasure(t *testing.T) {
-	m := openMall(t)
-	bystander := m.herScene()
+	m := openFullShop(t)
+	bystander := m.customerScene()
 	for erasures, customer := range []string{"auth0|zoë/1", "100%25 zoë"} {
-		path, her := "/v1/customers/"+url.PathEscape(customer), as(customer)
+		path, credentials := "/v1/customers/"+url.PathEscape(customer), as(customer)
 		guest := m.cartScene()
-		m.do("PATCH", guest.path, `{"email":"zoe@shop.example"}`, guest.holder...).want(200)
-		guest = m.offered(guest)
-		hers := cartsPath + m.merge(guest.created, her...).want(200).cart().ID
-		seen := m.do("POST", hers+lineItemsPath, `{"sku":"SOLD"}`, her...).header.Get("Cart-Context")
-		sale := m.do("POST", hers+"/checkout", "", as(customer, "Cart-Context", seen)...).want(201).header.Get("Location")
+		m.do("PATCH", guest.path, `{"email":"zoe@shop.example"}`, guest.credentials...).want(200)
+		guest = m.withCheckout(guest)
+		customerCart := cartsPath + m.merge(guest.created, credentials...).want(200).cart().ID
+		seen := m.do("POST", customerCart+lineItemsPath, `{"sku":"SOLD"}`, credentials...).header.Get("Cart-Context")
+		sale := m.do("POST", customerCart+"/checkout", "", as(customer, "Cart-Context", seen)...).want(201).header.Get("Location")
 		m.do("POST", sale+"/complete", "", m.storefront...).want(200)
-		m.merge(m.create(`{"currency":"USD"}`), her...).want(200)
+		m.merge(m.create(`{"currency":"USD"}`), credentials...).want(200)
 
 		var export CustomerExport
-		m.do("GET", path, "", m.admin...).want(200).shows("zoe@shop.example").decode(&export)
+		m.do("GET", path, "", m.admin...).want(200).wantContains("zoe@shop.example").decode(&export)
 		if export.CustomerID != customer || len(export.Carts) != 4 || len(export.Checkouts) != 2 || len(export.RemovedLineItems) < 2 {
 			t.Errorf("%+v", export)
 		}
@@ -124,21 +124,21 @@ func TestExportAndErasure(t *testing.T) {
 		m.withLedger(&failingLedger{m.ledger, erasures}).do("DELETE", path, "", m.admin...).wantProblem(503, "checkout-unavailable", "")
 		m.do("DELETE", path, "", m.admin...).want(204)
 
-		m.do("GET", path, "", m.admin...).shows(`"carts":[],"removed_line_items":[],"checkouts":[]`)
+		m.do("GET", path, "", m.admin...).wantContains(`"carts":[],"removed_line_items":[],"checkouts":[]`)
 		for _, list := range []string{cartsRoute, checkoutsRoute} {
-			if a := m.do("GET", list, "", m.admin...).shows(bystander.customer); regexp.MustCompile("zoë|zoe@").Match(a.body) {
+			if a := m.do("GET", list, "", m.admin...).wantContains(bystander.customer); regexp.MustCompile("zoë|zoe@").Match(a.body) {
 				t.Errorf("she is still in %s", a.body)
 			}
 		}
-		m.do("GET", sale, "", m.admin...).shows(`"sku":"SOLD"`)
-		m.do("GET", sale, "", her...).want(404)
-		m.do("GET", guest.path, "", guest.holder...).want(404)
-		m.do("GET", hers, "", as("bob")...).want(404)
-		m.do("GET", hers, "", her...).wantProblem(410, "customer-erased", "")
-		m.do("POST", hers+lineItemsPath, `{"sku":"A"}`, her...).wantProblem(410, "customer-erased", "")
+		m.do("GET", sale, "", m.admin...).wantContains(`"sku":"SOLD"`)
+		m.do("GET", sale, "", credentials...).want(404)
+		m.do("GET", guest.path, "", guest.credentials...).want(404)
+		m.do("GET", customerCart, "", as("bob")...).want(404)
+		m.do("GET", customerCart, "", credentials...).wantProblem(410, "customer-erased", "")
+		m.do("POST", customerCart+lineItemsPath, `{"sku":"A"}`, credentials...).wantProblem(410, "customer-erased", "")
 		m.do("GET", myCart, "", as(customer, "Cart-Context", seen)...).wantProblem(410, "customer-erased", "")
-		again := cartsPath + m.do("GET", myCart, "", her...).wantUnits(0).cart().ID
-		m.do("POST", again+lineItemsPath, `{"sku":"A"}`, her...).wantUnits(1)
+		again := cartsPath + m.do("GET", myCart, "", credentials...).wantUnits(0).cart().ID
+		m.do("POST", again+lineItemsPath, `{"sku":"A"}`, credentials...).wantUnits(1)
 		m.do("DELETE", path, "", m.admin...).want(204)
 	}
 }

@@ -9,14 +9,14 @@ import (
 )
 
 const (
-	pagePeriod = 10 * time.Second
-	leastPage  = 16 << 10 // bytes that any answer counts as
+	pagePeriod    = 10 * time.Second
+	minPageCharge = 16 << 10 // bytes that any answer counts as
 )
 
 // LimitPages holds each address to Guard.PageBytes of what a site serves beside carts and readiness: pages, their files,
 // and the OpenAPI document. They are counted apart from requests for carts, of which one page load would leave none.
 func LimitPages(o Options, next http.Handler) http.Handler {
-	pages, refusals := newQuota(o.Guard.PageBytes, pagePeriod), newLimit(o.Metrics, "pages")
+	pages, counter := newQuota(o.Guard.PageBytes, pagePeriod), newLimitCounter(o.Metrics, "pages")
 	if pages == nil {
 		return next
 	}
@@ -26,13 +26,13 @@ func LimitPages(o Options, next http.Handler) http.Handler {
 			next.ServeHTTP(w, r)
 			return
 		}
-		client, now := network(clientOf(r, o.Guard.Proxies), subnet), time.Now()
-		if wait := pages.wait(client, leastPage, now); wait > 0 {
-			s.fail(w, r, refusals.refuse(wait, "one address gets "+strconv.Itoa(pages.most)+" bytes of pages in "+pagePeriod.String()))
+		client, now := clientNetwork(clientAddr(r, o.Guard.Proxies), subnetBits), time.Now()
+		if wait := pages.wait(client, minPageCharge, now); wait > 0 {
+			s.fail(w, r, counter.reject(wait, "one address gets "+strconv.Itoa(pages.capacity)+" bytes of pages in "+pagePeriod.String()))
 			return
 		}
-		pages.charge(client, leastPage, now)
-		next.ServeHTTP(&meteredPage{ResponseWriter: w, quota: pages, client: client, charged: leastPage}, r)
+		pages.charge(client, minPageCharge, now)
+		next.ServeHTTP(&meteredPage{ResponseWriter: w, quota: pages, client: client, charged: minPageCharge}, r)
 	})
 }
 

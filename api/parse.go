@@ -21,13 +21,13 @@ import (
 // such, and nothing follows. The readers of bodies ask for what they know and refuse the rest. Text that is
 // malformed ends it; past a value that is only wrong it goes on, to find the others.
 type parser struct {
-	data    []byte
-	pos     int
-	pointer []byte // JSON pointer of the value that is being read
-	err     error  // why it has stopped
-	faults  faults
-	layout  layout
-	step    [1]cart.Step // room for the steps of most bodies
+	data        []byte
+	pos         int
+	pointer     []byte // JSON pointer of the value that is being read
+	err         error  // why it has stopped
+	fieldErrors fieldErrors
+	layout      layout
+	step        [1]cart.Step // room for the steps of most bodies
 }
 
 // malformed refuses the text as such.
@@ -42,8 +42,8 @@ func (p *parser) invalid(format string, args ...any) {
 	if p.err != nil {
 		return
 	}
-	if p.faults.add(string(p.pointer), fmt.Sprintf(format, args...)); len(p.faults) == rules.MaxFaults {
-		p.giveUp()
+	if p.fieldErrors.add(string(p.pointer), fmt.Sprintf(format, args...)); len(p.fieldErrors) == rules.MaxFaults {
+		p.abort()
 	}
 }
 
@@ -53,7 +53,7 @@ func (p *parser) invalidMember(name, detail string) {
 }
 
 // giveUp leaves the rest of a body with faults unread.
-func (p *parser) giveUp() { p.err = p.faults.problem(validationFailed) }
+func (p *parser) abort() { p.err = p.fieldErrors.problem(validationFailed) }
 
 // skip passes over a value that was refused.
 func (p *parser) skip() {
@@ -155,7 +155,7 @@ func (p *parser) object(member func(name string)) bool {
 			break
 		}
 		if seen[name] {
-			p.malformed("the name %q comes twice", brief(name))
+			p.malformed("the name %q comes twice", truncate(name))
 			break
 		}
 		seen[name] = true
@@ -188,10 +188,10 @@ func (p *parser) fields(names []string, member func(name string)) bool {
 }
 
 // unknown refuses a member that the API does not have.
-func (p *parser) unknown(name string) { p.malformed("there is no field %q here", brief(name)) }
+func (p *parser) unknown(name string) { p.malformed("there is no field %q here", truncate(name)) }
 
 // brief cuts text of the client's that is repeated in an answer, to at most 64 bytes.
-func brief(s string) string {
+func truncate(s string) string {
 	const limit = 64
 	if len(s) <= limit {
 		return s

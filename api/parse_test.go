@@ -33,7 +33,7 @@ func FuzzBodies(f *testing.F) {
 			"operations": func(p *parser) []cart.Step { return stepsOf(p.operations(true)) },
 		} {
 			p := &parser{data: bytes.Clone(data)}
-			err := p.verdict(read(p), cart.DefaultLimits)
+			err := p.finish(read(p), cart.DefaultLimits)
 			if err == nil && !json.Valid(data) {
 				t.Errorf("%s took %q, which is not JSON", name, data)
 			}
@@ -52,7 +52,7 @@ func FuzzString(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		p := &parser{data: data}
 		got := p.string()
-		if p.verdict(nil, cart.DefaultLimits) != nil {
+		if p.finish(nil, cart.DefaultLimits) != nil {
 			return
 		}
 		var want string

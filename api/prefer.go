@@ -9,18 +9,18 @@ import (
 
 var (
 	returnMinimal = []string{"return=minimal"}
-	byPreference  = []string{"Prefer"}
+	varyPrefer    = []string{"Prefer"}
 )
 
 // show makes the view that of a cart after a change: of the changed lines alone, where the client prefers that and can go on
 // from them. seen is its context, or nil; before is nil where what has changed is not known.
-func (s *Server) show(c *scratch, w http.ResponseWriter, r *http.Request, id cart.ID, before, after *cart.State, seen *cart.Context) {
+func (s *Server) readView(c *scratch, w http.ResponseWriter, r *http.Request, id cart.ID, before, after *cart.State, seen *cart.Context) {
 	if !prefersMinimal(r.Header["Prefer"]) {
 		c.view.Read(id, after, s.service.Limits())
 		return
 	}
 	h := w.Header()
-	vary(h, byPreference)
+	vary(h, varyPrefer)
 	if s.service.ReadChange(&c.view, id, before, after, seen); c.view.Partial {
 		h["Preference-Applied"] = returnMinimal
 	}

@@ -17,7 +17,7 @@ import (
 )
 
 // keeper is a client that keeps its cart by minimal answers.
-type keeper struct {
+type cachingClient struct {
 	*shop
 	path        string
 	credentials []string
@@ -25,21 +25,21 @@ type keeper struct {
 	context     string
 }
 
-func keep(s *shop, path string, credentials ...string) *keeper {
+func newCachingClient(s *shop, path string, credentials ...string) *cachingClient {
 	a := s.do("GET", path, "", credentials...).want(http.StatusOK)
-	k := &keeper{shop: s, path: path, credentials: credentials, context: a.header.Get("Cart-Context")}
+	k := &cachingClient{shop: s, path: path, credentials: credentials, context: a.header.Get("Cart-Context")}
 	a.decode(&k.cart)
 	return k
 }
 
-func (k *keeper) ask(method, path, body string, headers ...string) answer {
+func (k *cachingClient) request(method, path, body string, headers ...string) response {
 	k.t.Helper()
 	headers = slices.Concat(k.credentials, headers, []string{"Prefer", "return=minimal", "Cart-Context", k.context})
 	return k.do(method, path, body, headers...).want(http.StatusOK)
 }
 
 // take updates the cart by an answer, and returns "whole", or how many lines came and went.
-func (k *keeper) take(a answer) string {
+func (k *cachingClient) apply(a response) string {
 	var batch struct{ Cart json.RawMessage }
 	if a.decode(&batch); batch.Cart != nil {
 		a.body = batch.Cart
@@ -55,13 +55,13 @@ func (k *keeper) take(a answer) string {
 }
 
 // change wants an answer of some kind, after which the keeper has just what a read shows.
-func (k *keeper) change(want, method, path, body string, headers ...string) {
+func (k *cachingClient) change(want, method, path, body string, headers ...string) {
 	k.t.Helper()
-	a := k.ask(method, path, body, headers...)
-	if got := k.take(a); got != want || !slices.Contains(a.header["Vary"], "Prefer") {
+	a := k.request(method, path, body, headers...)
+	if got := k.apply(a); got != want || !slices.Contains(a.header["Vary"], "Prefer") {
 		k.t.Errorf("%s %s: %s, not %s: %v %s", method, body, got, want, a.header, a.body)
 	}
-	if read := keep(k.shop, k.path, k.credentials...); !reflect.DeepEqual(k.cart, read.cart) || k.context != read.context {
+	if read := newCachingClient(k.shop, k.path, k.credentials...); !reflect.DeepEqual(k.cart, read.cart) || k.context != read.context {
 		k.t.Errorf("%s %s: kept %+v under %s, not %+v under %s", method, body, k.cart, k.context, read.cart, read.context)
 	}
 	k.do("GET", k.path, "", append([]string{"If-None-Match", a.header.Get("ETag")}, k.credentials...)...).want(http.StatusNotModified)
@@ -69,11 +69,11 @@ func (k *keeper) change(want, method, path, body string, headers ...string) {
 
 const threeLines = `{"currency":"EUR","line_items":[{"sku":"C"},{"sku":"B"},{"sku":"A"}]}`
 
-func TestMinimalAnswers(t *testing.T) {
-	owner := open(t, dev, unhurried)
-	for _, s := range []*shop{owner, open(t, unhurried).before(&ownerOf{Handler: owner.handler})} {
+func TestMinimalResponses(t *testing.T) {
+	owner := open(t, dev, longTimeout)
+	for _, s := range []*shop{owner, open(t, longTimeout).forwardingTo(&handlerOwner{Handler: owner.handler})} {
 		c := owner.create(threeLines)
-		k, lines := keep(s, c.path), c.path+lineItemsPath
+		k, lines := newCachingClient(s, c.path), c.path+lineItemsPath
 		k.change("+1 -0", "POST", lines, `{"sku":"B","unit_price":{"amount":5,"currency":"EUR"}}`)
 		k.change("+1 -0", "POST", lines, `{"sku":"0"}`)
 		k.change("+1 -0", "PATCH", lines+"/"+c.LineItems[0].ID, `{"metadata":{"gift":"yes"}}`)
@@ -88,7 +88,7 @@ func TestMinimalAnswers(t *testing.T) {
 		owner.do("DELETE", lines+"/"+c.LineItems[1].ID, "").want(http.StatusOK)
 		k.change("whole", "DELETE", c.path+"/discount-codes/NONE", "")
 
-		k.ask("POST", lines, `{"sku":"A"}`, "Idempotency-Key", "lost")
+		k.request("POST", lines, `{"sku":"A"}`, "Idempotency-Key", "lost")
 		k.change("whole", "POST", lines, `{"sku":"A"}`, "Idempotency-Key", "lost")
 		k.change("+0 -0", "POST", lines, `{"sku":"A"}`, "Idempotency-Key", "lost")
 		k.change("+0 -4", "DELETE", lines, "")
@@ -96,34 +96,34 @@ func TestMinimalAnswers(t *testing.T) {
 }
 
 // An owner of the first release heeds no preference, and one that is tried second finds the change made.
-func TestOwnersThatAnswerWhole(t *testing.T) {
-	s := open(t, dev, unhurried)
-	owner := &ownerOf{Handler: s.handler}
+func TestOwnersThatReturnWholeCart(t *testing.T) {
+	s := open(t, dev, longTimeout)
+	owner := &handlerOwner{Handler: s.handler}
 	old := roundTrip(func(r *http.Request) (*http.Response, error) {
 		r.Header.Del("Prefer")
 		return owner.RoundTrip(r)
 	})
-	for _, tried := range []owners{{old}, {mute(owner), owner}} {
-		k := keep(open(t, unhurried).before(tried...), s.create(threeLines).path)
-		if got := k.take(k.ask("POST", k.path+lineItemsPath, `{"sku":"D"}`).wantUnits(4)); got != "whole" || len(k.cart.LineItems) != 4 {
+	for _, tried := range []owners{{old}, {dropResponse(owner), owner}} {
+		k := newCachingClient(open(t, longTimeout).forwardingTo(tried...), s.create(threeLines).path)
+		if got := k.apply(k.request("POST", k.path+lineItemsPath, `{"sku":"D"}`).wantUnits(4)); got != "whole" || len(k.cart.LineItems) != 4 {
 			t.Errorf("%s: %+v", got, k.cart)
 		}
 	}
 }
 
-func TestMinimalAnswerWithoutContext(t *testing.T) {
-	s := open(t, dev, unhurried)
+func TestMinimalResponseWithoutContext(t *testing.T) {
+	s := open(t, dev, longTimeout)
 	c := s.create(threeLines)
 	for _, lines := range []int{1, 3} { // and its replay
 		a := s.do("POST", c.path+lineItemsPath, `{"sku":"A"}`, "Prefer", "return=minimal", "Idempotency-Key", "k").wantUnits(4)
-		if len(a.cart().LineItems) != lines || a.header.Get("Cart-Context") != keep(s, c.path).context {
+		if len(a.cart().LineItems) != lines || a.header.Get("Cart-Context") != newCachingClient(s, c.path).context {
 			t.Errorf("%v %s", a.header, a.body)
 		}
 	}
 }
 
 func TestASessionWithoutContextGetsTheWholeCart(t *testing.T) {
-	s := open(t, dev, unhurried)
+	s := open(t, dev, longTimeout)
 	c := s.create(threeLines)
 	server := httptest.NewServer(s.handler)
 	defer server.Close()
@@ -143,33 +143,33 @@ func TestASessionWithoutContextGetsTheWholeCart(t *testing.T) {
 	}
 }
 
-func TestMinimalAnswersToACustomer(t *testing.T) {
-	m := openMall(t)
-	ada := m.speakingFor("ada")
-	k := keep(m.shop, cartsPath+m.do("GET", myCart, "", ada...).cart().ID, ada...)
+func TestMinimalResponsesForCustomer(t *testing.T) {
+	m := openFullShop(t)
+	ada := m.onBehalfOf("ada")
+	k := newCachingClient(m.shop, cartsPath+m.do("GET", myCart, "", ada...).cart().ID, ada...)
 	lines := k.path + lineItemsPath
 	k.change("whole", "POST", lines, `{"sku":"A"}`)
 	k.change("+1 -0", "POST", lines, `{"sku":"Z"}`)
-	k.change("+3 -0", "POST", mergeRoute, m.create(threeLines).merging())
-	m.do("POST", k.path+"/checkout", "", append([]string{"Cart-Context", k.context}, ada...)...).want(http.StatusCreated).shows(`"total_quantity":5`)
+	k.change("+3 -0", "POST", mergeRoute, m.create(threeLines).mergeBody())
+	m.do("POST", k.path+"/checkout", "", append([]string{"Cart-Context", k.context}, ada...)...).want(http.StatusCreated).wantContains(`"total_quantity":5`)
 
-	m.pass(rules.CustomerTimeToLive + time.Hour)
+	m.advance(rules.CustomerTimeToLive + time.Hour)
 	k.change("+1 -3", "POST", lines, `{"sku":"A"}`)
-	m.pass(rules.CustomerTimeToLive + time.Hour)
+	m.advance(rules.CustomerTimeToLive + time.Hour)
 	k.change("whole", "DELETE", k.path+"/discount-codes/NONE", "") // the same events, shown empty
 	k.change("whole", "POST", lines, `{"sku":"B"}`)
 }
 
 // Whoever else writes meanwhile, the lines that a client keeps come to the total that it was told.
-func TestMinimalAnswersAmongWriters(t *testing.T) {
-	s := open(t, dev, unhurried)
+func TestMinimalResponsesWithConcurrentWriters(t *testing.T) {
+	s := open(t, dev, longTimeout)
 	c := s.create(threeLines)
 	var writers sync.WaitGroup
 	for who := range 3 {
-		k := keep(s, c.path)
+		k := newCachingClient(s, c.path)
 		writers.Go(func() {
 			for i := range 5 << who {
-				k.take(k.ask("POST", c.path+lineItemsPath, fmt.Sprintf(`{"sku":"%d-%d"}`, who, i)))
+				k.apply(k.request("POST", c.path+lineItemsPath, fmt.Sprintf(`{"sku":"%d-%d"}`, who, i)))
 				if int64(len(k.cart.LineItems)) != k.cart.TotalQuantity {
 					t.Errorf("%d of %d lines are kept", len(k.cart.LineItems), k.cart.TotalQuantity)
 				}

@@ -15,11 +15,11 @@ import (
 // problem is a refusal on its way to the client. It is an error, so that whatever finds one can
 // return it.
 type problem struct {
-	kind    problemKind
-	detail  string
-	faults  faults
-	header  http.Header
-	members []byte // more of its JSON, each with a comma before
+	kind        problemKind
+	detail      string
+	fieldErrors fieldErrors
+	header      http.Header
+	members     []byte // more of its JSON, each with a comma before
 }
 
 func (p *problem) Error() string { return "api: " + p.kind.name + ": " + p.detail }
@@ -105,7 +105,7 @@ func problemOf(err error) *problem {
 	}
 	p = &problem{kind: kindOf[e.Reason], detail: e.Detail}
 	if p.kind == validationFailed || e.Pointer != "" {
-		p.faults.add(e.Pointer, e.Detail)
+		p.fieldErrors.add(e.Pointer, e.Detail)
 	}
 	if e.MergedInto != (cart.ID{}) {
 		p.members = appendID([]byte(`,"merged_into":`), e.MergedInto)
@@ -120,7 +120,7 @@ func problemOf(err error) *problem {
 const problemStart = `{"type":"/problems/`
 
 // problemIn returns the name of the problem that a body is, or nothing where it is none.
-func problemIn(body []byte) string {
+func problemName(body []byte) string {
 	rest, ok := bytes.CutPrefix(body, []byte(problemStart))
 	if name, _, ended := bytes.Cut(rest, []byte{'"'}); ok && ended {
 		return string(name)
@@ -130,7 +130,7 @@ func problemIn(body []byte) string {
 
 // fail answers with the problem that err is.
 func (s *Server) fail(w http.ResponseWriter, r *http.Request, err error) {
-	p := problemOf(heard(r, err))
+	p := problemOf(maskGeneratedKeyError(r, err))
 	if p.kind == internalError {
 		s.logFailure(w, r, err)
 	}
@@ -154,8 +154,8 @@ func (s *Server) fail(w http.ResponseWriter, r *http.Request, err error) {
 	b = appendString(b, sentence(p.detail))
 	b = append(b, `,"instance":`...)
 	b = appendString(b, instance(r))
-	if len(p.faults) > 0 {
-		b = appendList(append(b, `,"errors":`...), p.faults, appendFault)
+	if len(p.fieldErrors) > 0 {
+		b = appendList(append(b, `,"errors":`...), p.fieldErrors, appendFieldError)
 	}
 	b = append(b, p.members...)
 	b = append(b, "}\n"...)

@@ -8,12 +8,12 @@ import (
 )
 
 // directAndRelayed runs a test at the owner of a cart, and at a node in front of one that takes nothing but plain headers.
-func directAndRelayed(t *testing.T, test func(do func(method, path, body string, headers ...string) answer)) {
+func directAndRelayed(t *testing.T, test func(do func(method, path, body string, headers ...string) response)) {
 	s := open(t)
-	owner := &ownerOf{Handler: s.handler}
-	for _, entry := range []*shop{s, through(s, owner)} {
+	owner := &handlerOwner{Handler: s.handler}
+	for _, entry := range []*shop{s, forwardThrough(s, owner)} {
 		c := s.create(`{"currency":"EUR"}`)
-		test(func(method, path, body string, headers ...string) answer {
+		test(func(method, path, body string, headers ...string) response {
 			return entry.do(method, c.path+path, body, append(headers, "Cart-Token", c.token)...)
 		})
 	}
@@ -26,8 +26,8 @@ func directAndRelayed(t *testing.T, test func(do func(method, path, body string,
 	}
 }
 
-func TestAuthorizationOfOthersIsIgnored(t *testing.T) {
-	directAndRelayed(t, func(do func(method, path, body string, headers ...string) answer) {
+func TestOtherAuthorizationSchemesAreIgnored(t *testing.T) {
+	directAndRelayed(t, func(do func(method, path, body string, headers ...string) response) {
 		for _, value := range []string{"", "Basic YTpi", "Negotiate YII=", `Digest username="a"`} {
 			do("POST", "/line-items", `{"sku":"A"}`, "Authorization", value).want(http.StatusOK)
 			priced := `{"sku":"A","unit_price":{"amount":1,"currency":"EUR"}}`
@@ -38,7 +38,7 @@ func TestAuthorizationOfOthersIsIgnored(t *testing.T) {
 }
 
 func TestEntityTagsBehindProxiesThatCompress(t *testing.T) {
-	directAndRelayed(t, func(do func(method, path, body string, headers ...string) answer) {
+	directAndRelayed(t, func(do func(method, path, body string, headers ...string) response) {
 		for _, form := range []string{`W/"…"`, `"…-gzip"`, `"…--gzip"`, `W/"…-br"`, `"…;gzip"`, `"…"-gzip`} {
 			tag := strings.Replace(form, "…", strings.Trim(do("GET", "", "").header.Get("ETag"), `"`), 1)
 			do("GET", "", "", "If-None-Match", tag).want(http.StatusNotModified)
@@ -47,13 +47,13 @@ func TestEntityTagsBehindProxiesThatCompress(t *testing.T) {
 			do("POST", "/line-items", `{"sku":"A"}`, "If-Match", tag).want(http.StatusPreconditionFailed)
 		}
 	})
-	if tag := `"AAAAAA-gzip"`; original(tag) != tag {
+	if tag := `"AAAAAA-gzip"`; stripProxyEncoding(tag) != tag {
 		t.Error("a tag of cartd's own that ends like a suffix is cut")
 	}
 }
 
 func TestSpellingsOfUTF8(t *testing.T) {
-	directAndRelayed(t, func(do func(method, path, body string, headers ...string) answer) {
+	directAndRelayed(t, func(do func(method, path, body string, headers ...string) response) {
 		for _, kind := range []string{"application/json;charset=utf8", `Application/JSON; Charset="US-ASCII"`} {
 			do("POST", "/line-items", "\ufeff"+`{"sku":"A"}`, "Content-Type", kind).want(http.StatusOK)
 			do("PATCH", "", `{"note":"é"}`, "Content-Type", kind).want(http.StatusOK)

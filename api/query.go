@@ -15,8 +15,8 @@ import (
 // query reads the parameters of a URL as a parser does a body: past a value that is wrong it goes on. An empty one is as if absent.
 type query struct {
 	url.Values
-	err    error
-	faults faults
+	err         error
+	fieldErrors fieldErrors
 }
 
 // parseQuery refuses other parameters than those named: a misspelt filter would list everything, and a misspelt dry run merge.
@@ -28,7 +28,7 @@ func parseQuery(r *http.Request, names ...string) *query {
 	}
 	for name, list := range values {
 		if !slices.Contains(names, name) {
-			q.err = &problem{kind: malformedRequest, detail: fmt.Sprintf("there is no parameter %q here, only %s", brief(name), strings.Join(names, ", "))}
+			q.err = &problem{kind: malformedRequest, detail: fmt.Sprintf("there is no parameter %q here, only %s", truncate(name), strings.Join(names, ", "))}
 		} else if len(list) > 1 {
 			q.err = &problem{kind: malformedRequest, detail: "the parameter " + name + " is there more than once"}
 		}
@@ -37,13 +37,13 @@ func parseQuery(r *http.Request, names ...string) *query {
 }
 
 func (q *query) invalid(name, wanted string) {
-	q.faults.add("/"+name, "the parameter "+name+" has to be "+wanted)
+	q.fieldErrors.add("/"+name, "the parameter "+name+" has to be "+wanted)
 }
 
 // verdict returns what was wrong with the parameters that were read.
-func (q *query) verdict() error {
-	if q.err == nil && q.faults != nil {
-		return q.faults.problem(validationFailed)
+func (q *query) finish() error {
+	if q.err == nil && q.fieldErrors != nil {
+		return q.fieldErrors.problem(validationFailed)
 	}
 	return q.err
 }

@@ -17,15 +17,15 @@ const day = 24 * time.Hour
 // A nil quota has no bound.
 type quota struct {
 	*byAddress[*rate.Limiter]
-	most int
+	capacity int
 }
 
-func newQuota(most int, period time.Duration) *quota {
-	if most == 0 {
+func newQuota(maxCount int, period time.Duration) *quota {
+	if maxCount == 0 {
 		return nil
 	}
-	fresh := func() *rate.Limiter { return rate.NewLimiter(rate.Limit(float64(most)/period.Seconds()), most) }
-	return &quota{newByAddress(2*period, fresh), most} // twice, for what is overdrawn
+	newBucket := func() *rate.Limiter { return rate.NewLimiter(rate.Limit(float64(maxCount)/period.Seconds()), maxCount) }
+	return &quota{newByAddress(2*period, newBucket), maxCount} // twice, for what is overdrawn
 }
 
 // wait returns how long it is until a client has n left, or 0.
@@ -33,30 +33,30 @@ func (q *quota) wait(client netip.Addr, n int, now time.Time) time.Duration {
 	if q == nil || n == 0 {
 		return 0
 	}
-	b := q.of(client, now)
-	lacking := max(float64(min(n, q.most))-b.TokensAt(now), 0)
-	return time.Duration(lacking / float64(b.Limit()) * float64(time.Second))
+	b := q.get(client, now)
+	shortfall := max(float64(min(n, q.capacity))-b.TokensAt(now), 0)
+	return time.Duration(shortfall / float64(b.Limit()) * float64(time.Second))
 }
 
 func (q *quota) charge(client netip.Addr, n int, now time.Time) {
 	if q != nil && n > 0 {
-		q.of(client, now).ReserveN(now, min(n, q.most))
+		q.get(client, now).ReserveN(now, min(n, q.capacity))
 	}
 }
 
 // limitWrites bounds what an address leaves in the store without an API key. It stands behind await.
-func (s *Server) limitWrites(g Guard, refusals limits) MiddlewareFunc {
+func (s *Server) limitWrites(g Guard, counters limitCounters) MiddlewareFunc {
 	carts, space := newQuota(g.DailyCarts, day), newQuota(g.DailyBytes, day)
 	warning := rate.Sometimes{Interval: time.Minute}
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if !callerOf(w).limited() || !takesSpace(r) {
+			if !callerOf(w).limited() || !usesStorage(r) {
 				next.ServeHTTP(w, r)
 				return
 			}
-			client, now := network(writerOf(r, g.Proxies), site), time.Now()
+			client, now := clientNetwork(quotaAddr(r, g.Proxies), siteBits), time.Now()
 			made, size := 0, footprint(r)
-			if makesCart(r) {
+			if createsCart(r) {
 				made = 1
 			}
 			forCarts, forSpace := carts.wait(client, made, now), space.wait(client, size, now)
@@ -72,20 +72,20 @@ func (s *Server) limitWrites(g Guard, refusals limits) MiddlewareFunc {
 				}
 				return
 			}
-			by, flag, what := refusals.carts, "--daily-carts", "make "+strconv.Itoa(g.DailyCarts)+" carts"
+			counter, flag, action := counters.carts, "--daily-carts", "make "+strconv.Itoa(g.DailyCarts)+" carts"
 			if forSpace > forCarts {
-				by, flag, what = refusals.bytes, "--daily-bytes", "write "+strconv.Itoa(g.DailyBytes)+" bytes"
+				counter, flag, action = counters.bytes, "--daily-bytes", "write "+strconv.Itoa(g.DailyBytes)+" bytes"
 			}
 			warning.Do(func() {
 				s.log.Warn("an address has reached a daily limit: if it is a proxy, name it as --trusted-proxy", "address", client, "limit", flag)
 			})
-			s.fail(w, r, by.refuse(max(forCarts, forSpace), "without an API key one address may "+what+" a day"))
+			s.fail(w, r, counter.reject(max(forCarts, forSpace), "without an API key one address may "+action+" a day"))
 		})
 	}
 }
 
 // takesSpace reports whether a request may add to the store. Whoever is over a limit can still remove and erase.
-func takesSpace(r *http.Request) bool {
+func usesStorage(r *http.Request) bool {
 	return hasBody(r) || r.Method == http.MethodPut || r.Pattern == openRoute
 }
 
@@ -98,7 +98,7 @@ const (
 // footprint estimates what a write leaves in the store. It goes by the request, since the cart may be at another node.
 func footprint(r *http.Request) int {
 	var body []byte
-	if a, ok := r.Body.(*arrival); ok {
+	if a, ok := r.Body.(*bufferedBody); ok {
 		body = a.Bytes()
 	}
 	objects, fields := max(bytes.Count(body, []byte{'{'}), 1), bytes.Count(body, []byte{':'})
@@ -107,10 +107,10 @@ func footprint(r *http.Request) int {
 
 // writerOf returns whose daily limits a request counts against. Where no proxy was named, one of the same network is
 // believed: else a single shopper could use up the day of a whole shop. The rate of its requests stays limited as one.
-func writerOf(r *http.Request, proxies []netip.Prefix) netip.Addr {
-	client := clientOf(r, proxies)
-	if len(proxies) == 0 && isUnnamedProxy(r, client, nil) {
-		return clientOf(r, []netip.Prefix{netip.PrefixFrom(client, client.BitLen())})
+func quotaAddr(r *http.Request, proxies []netip.Prefix) netip.Addr {
+	client := clientAddr(r, proxies)
+	if len(proxies) == 0 && isUnconfiguredProxy(r, client, nil) {
+		return clientAddr(r, []netip.Prefix{netip.PrefixFrom(client, client.BitLen())})
 	}
 	return client
 }

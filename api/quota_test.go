@@ -25,9 +25,9 @@ func (s *shop) from(address string) *shop {
 	return &there
 }
 
-func unhurried(o *Options, _ *cart.Options) { o.Timeout = time.Minute }
+func longTimeout(o *Options, _ *cart.Options) { o.Timeout = time.Minute }
 
-func TestQuotaComesBack(t *testing.T) {
+func TestQuotaRefills(t *testing.T) {
 	q, now, client := newQuota(24, day), time.Now(), netip.MustParseAddr("198.51.100.7")
 	for i, step := range []struct {
 		after        time.Duration
@@ -59,12 +59,12 @@ func TestDailyCarts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := open(t, unhurried, guarded(Guard{DailyCarts: 1}), func(o *Options, _ *cart.Options) { o.Keys = func() *Keys { return keys } })
+	s := open(t, longTimeout, guarded(Guard{DailyCarts: 1}), func(o *Options, _ *cart.Options) { o.Keys = func() *Keys { return keys } })
 	s.do("POST", "/v1/carts", `{`).want(http.StatusBadRequest) // does not count
 	c := s.create(body)
-	refused := s.do("POST", "/v1/carts", body)
-	refused.wantProblem(http.StatusTooManyRequests, "rate-limited", "")
-	if wait, _ := strconv.Atoi(refused.header.Get("Retry-After")); wait < 80_000 || wait > 86_400 {
+	rejected := s.do("POST", "/v1/carts", body)
+	rejected.wantProblem(http.StatusTooManyRequests, "rate-limited", "")
+	if wait, _ := strconv.Atoi(rejected.header.Get("Retry-After")); wait < 80_000 || wait > 86_400 {
 		t.Errorf("Retry-After is %d, not about a day", wait)
 	}
 	s.do("POST", c.path+"/line-items", `{"sku":"A"}`).want(http.StatusOK)
@@ -91,8 +91,8 @@ func TestDailyCarts(t *testing.T) {
 
 // However an address writes, and wherever the cart is, no more is stored than it may leave.
 func TestDailyBytes(t *testing.T) {
-	const most = 32 << 10
-	owner := open(t, unhurried, dev)
+	const maxCount = 32 << 10
+	owner := open(t, longTimeout, dev)
 	list := func(format string) string {
 		var items []string
 		for i := range 20 {
@@ -105,13 +105,13 @@ func TestDailyBytes(t *testing.T) {
 		"many fields": `{"type":"add","sku":"#","metadata":{` + list(`"%d":"x"`) + `}}`,
 		"many lines":  list(`{"type":"add","sku":"#-%d"}`),
 	} {
-		for where, forwarder := range map[string]Forwarder{"at an owner": nil, "passed on": owners{&ownerOf{Handler: owner.handler}}} {
+		for where, forwarder := range map[string]Forwarder{"at an owner": nil, "passed on": owners{&handlerOwner{Handler: owner.handler}}} {
 			t.Run(name+" "+where, func(t *testing.T) {
 				s := *owner
 				s.t = t
-				s.handler = New(Options{Service: s.service, Dev: true, Timeout: time.Minute, Forwarder: forwarder, Guard: Guard{DailyBytes: most}})
+				s.handler = New(Options{Service: s.service, Dev: true, Timeout: time.Minute, Forwarder: forwarder, Guard: Guard{DailyBytes: maxCount}})
 				c := s.create(`{"currency":"EUR"}`)
-				last := answer{status: http.StatusOK}
+				last := response{status: http.StatusOK}
 				for i := 0; last.status == http.StatusOK && i < 100; i++ {
 					n := strconv.Itoa(i)
 					last = s.do("POST", c.path+"/operations", `{"operations":[`+strings.ReplaceAll(operations, "#", n)+`]}`, "Idempotency-Key", n)
@@ -122,8 +122,8 @@ func TestDailyBytes(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if stored := len(crdt.AppendState(nil, state)); stored > most || stored < most/20 {
-					t.Errorf("%d bytes are stored, of %d", stored, most)
+				if stored := len(crdt.AppendState(nil, state)); stored > maxCount || stored < maxCount/20 {
+					t.Errorf("%d bytes are stored, of %d", stored, maxCount)
 				}
 			})
 		}
@@ -131,7 +131,7 @@ func TestDailyBytes(t *testing.T) {
 }
 
 func TestBeyondDailyBytes(t *testing.T) {
-	s := open(t, unhurried, guarded(Guard{DailyBytes: 1}))
+	s := open(t, longTimeout, guarded(Guard{DailyBytes: 1}))
 	c := s.create(`{"currency":"EUR","line_items":[{"sku":"A"}]}`)
 	s.do("POST", "/v1/carts", `{"currency":"EUR"}`).want(http.StatusTooManyRequests)
 	s.do("GET", c.path, "").want(http.StatusOK)
@@ -144,7 +144,7 @@ func TestBeyondDailyBytes(t *testing.T) {
 }
 
 func TestStreamsOfAnAddress(t *testing.T) {
-	s := open(t, unhurried, guarded(Guard{Rate: 1_000_000, Burst: 2, ClientStreams: 3}))
+	s := open(t, longTimeout, guarded(Guard{Rate: 1_000_000, Burst: 2, ClientStreams: 3}))
 	server, c := s.serve(), s.create(`{"currency":"EUR"}`)
 	for i := range 3 {
 		if status := follow(t, server.URL+c.path+"/events").status; status != http.StatusOK {

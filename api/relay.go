@@ -34,7 +34,7 @@ type CartMaker interface {
 
 // passOn returns what has an owner of its cart answer a request, or next where that is this node. With stream the
 // answer does not end.
-func (s *Server) passOn(stream bool) MiddlewareFunc {
+func (s *Server) forward(stream bool) MiddlewareFunc {
 	try := (*relay).try
 	if stream {
 		try = (*relay).stream
@@ -48,7 +48,7 @@ func (s *Server) passOn(stream bool) MiddlewareFunc {
 			}
 			var y *relay
 			here := s.forwarder.Forward(id, stream, func(owner http.RoundTripper) bool {
-				if !s.understands(owner, r) {
+				if !s.ownerSupports(owner, r) {
 					return false
 				}
 				if y == nil {
@@ -82,7 +82,7 @@ func (s *Server) destination(w http.ResponseWriter, r *http.Request) (id cart.ID
 		}
 		return id, err == nil // the handler refuses it
 	}
-	if maker, ok := s.forwarder.(CartMaker); reads(r) || !ok || maker.MakesCarts() {
+	if maker, ok := s.forwarder.(CartMaker); isRead(r) || !ok || maker.MakesCarts() {
 		return id, false
 	}
 	return cart.NewID(), true // this node makes no events: any other one is to
@@ -90,52 +90,52 @@ func (s *Server) destination(w http.ResponseWriter, r *http.Request) (id cart.ID
 
 // relay is a request on its way to owners of its cart, and the answer on its way back.
 type relay struct {
-	server   *Server
-	w        http.ResponseWriter
-	in       *http.Request
-	header   http.Header // of the request, for owners
-	body     []byte
-	keyed    bool // the key is not the client's
-	tries    int
-	final    bool // there is no next try
-	err      error
-	deadline time.Time
+	server       *Server
+	w            http.ResponseWriter
+	in           *http.Request
+	header       http.Header // of the request, for owners
+	body         []byte
+	generatedKey bool // the key is not the client's
+	tries        int
+	final        bool // there is no next try
+	err          error
+	deadline     time.Time
 }
 
 // relay reads a request. One that changes something gets a key where it has none: so it counts once, however many
 // owners it is tried at.
 func (s *Server) relay(w http.ResponseWriter, r *http.Request) *relay {
 	y := &relay{server: s, w: w, in: r, header: r.Header.Clone(), deadline: time.Now().Add(s.timeoutOf(r))}
-	endToEnd(y.header)
-	plain(y.header)
+	removeHopByHop(y.header)
+	normalizeHeaders(y.header)
 	if !callerOf(w).trusted() { // owners believe the trace that a node tells of
 		y.header.Del("Traceparent")
 		y.header.Del("Tracestate")
 	}
 	y.header.Del("Expect") // the body is here
 	y.header.Set("X-Request-Id", w.Header().Get("X-Request-Id"))
-	if reads(r) {
+	if isRead(r) {
 		return y
 	}
 	if len(y.header["Cart-Durability"]) == 0 && s.durability != cart.Default { // an owner may have another default
 		y.header.Set("Cart-Durability", s.service.EffectiveDurability(s.durability).String())
 	}
 	if hasBody(r) {
-		content, err := contentOf(r)
+		content, err := readBody(r)
 		if y.err = err; err != nil {
 			return y
 		}
 		y.body = bytes.Clone(content) // a transport may read it later
 		y.header["Content-Type"] = contentType
 	}
-	if y.keyed = len(y.header["Idempotency-Key"]) == 0; y.keyed {
+	if y.generatedKey = len(y.header["Idempotency-Key"]) == 0; y.generatedKey {
 		y.header.Set("Idempotency-Key", rules.DrawKey())
 	}
 	return y
 }
 
 // plain takes out of the headers of a request what proxies have added, which owners of the first release would refuse.
-func plain(h http.Header) {
+func normalizeHeaders(h http.Header) {
 	h["Authorization"] = credentials(h)
 	for _, name := range []string{"If-Match", "If-None-Match"} {
 		h[name] = slices.Collect(entityTags(h[name]))
@@ -158,20 +158,20 @@ func (y *relay) request(r *http.Request) *http.Request {
 	r.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(y.body)), nil }
 	r.Body = http.NoBody
 	if len(y.body) > 0 {
-		r.Body = &arrival{Buffer: *bytes.NewBuffer(y.body)}
+		r.Body = &bufferedBody{Buffer: *bytes.NewBuffer(y.body)}
 	}
 	return r
 }
 
 // patience returns how long an owner may take for its answer. One that waits for a database or for other regions may take
 // long where nothing is wrong with the owner; for others there is time to try three.
-func (y *relay) patience() time.Duration {
-	most := y.server.timeoutOf(y.in) / 4
+func (y *relay) attemptTimeout() time.Duration {
+	timeout := y.server.timeoutOf(y.in) / 4
 	asksLedger := slices.Contains([]string{openRoute, completeRoute, cancelRoute, customerRoute}, y.in.Pattern)
 	if want := y.header.Get("Cart-Durability"); want != "" && want != "default" || asksLedger {
-		most *= 3
+		timeout *= 3
 	}
-	return min(most, time.Until(y.deadline))
+	return min(timeout, time.Until(y.deadline))
 }
 
 // try has an owner answer. Any answer is one, 503 too: the owner has asked the other owners and the database before
@@ -185,21 +185,21 @@ func (y *relay) try(owner http.RoundTripper) (answered bool) {
 	y.tries++
 	ctx, cancel := context.WithCancel(context.WithoutCancel(y.in.Context()))
 	defer cancel()
-	late := time.AfterFunc(y.patience(), cancel)
-	defer late.Stop()
+	timer := time.AfterFunc(y.attemptTimeout(), cancel)
+	defer timer.Stop()
 	response, err := y.send(ctx, owner)
-	if err == nil && y.keyed && response.StatusCode == http.StatusTooManyRequests {
+	if err == nil && y.generatedKey && response.StatusCode == http.StatusTooManyRequests {
 		response.Body.Close()
 		response, err = y.sendKeyless(ctx, owner)
 	}
 	if err != nil {
-		y.missed(err)
+		y.logFailedAttempt(err)
 	} else {
 		defer response.Body.Close()
-		answered = y.answer(response, late)
+		answered = y.copyResponse(response, timer)
 	}
 	if !answered && y.final {
-		y.server.fail(y.w, y.in, errUnheard)
+		y.server.fail(y.w, y.in, errOutcomeUnknown)
 		return true
 	}
 	return answered
@@ -213,26 +213,26 @@ func (y *relay) send(ctx context.Context, owner http.RoundTripper) (*http.Respon
 }
 
 // errUnheard tells of a change that an owner may have made, and that cannot be asked for again so that it counts once.
-var errUnheard = &cart.Error{Reason: cart.NotDurable, Detail: "the node that was to make the change did not answer"}
+var errOutcomeUnknown = &cart.Error{Reason: cart.NotDurable, Detail: "the node that was to make the change did not answer"}
 
 // heard returns err, or what it is to a client whose request this node executes after an owner may have got it: that the cart
 // has no room for the key is no matter of who gave none.
-func heard(r *http.Request, err error) error {
+func maskGeneratedKeyError(r *http.Request, err error) error {
 	_, tried := r.Context().Deadline()
 	if tried && errors.Is(err, &cart.Error{Reason: cart.TooManyOperations}) && rules.KeyDrawn(r.Header.Get("Idempotency-Key")) {
-		return errUnheard
+		return errOutcomeUnknown
 	}
 	return err
 }
 
-var errNoRoom = errors.New("the cart has no room for a key, and an owner that was tried before may have made the change")
+var errKeyQuotaFull = errors.New("the cart has no room for a key, and an owner that was tried before may have made the change")
 
 // sendKeyless sends a request that the cart has no room for the key of, and the client gave none, as the client did.
 // It would count twice, so it is not sent to another owner, nor after another one.
 func (y *relay) sendKeyless(ctx context.Context, owner http.RoundTripper) (*http.Response, error) {
 	y.final = true
 	if y.tries > 1 {
-		return nil, errNoRoom
+		return nil, errKeyQuotaFull
 	}
 	y.header = y.header.Clone()
 	y.header.Del("Idempotency-Key")
@@ -240,42 +240,42 @@ func (y *relay) sendKeyless(ctx context.Context, owner http.RoundTripper) (*http
 }
 
 // largest bounds the answer of an owner, in bytes: no cart is as large.
-const largest = 64 << 20
+const maxRelayedSize = 64 << 20
 
 var errTooLong = errors.New("the answer is longer than any")
 
 // answer passes an answer on when all of it is there. Until then it may come to nothing, and a client that reads slowly does
 // not hold a connection to the owner.
-func (y *relay) answer(response *http.Response, late *time.Timer) (answered bool) {
-	body := relayed.Get().(*bytes.Buffer)
+func (y *relay) copyResponse(response *http.Response, timer *time.Timer) (answered bool) {
+	body := relayBuffers.Get().(*bytes.Buffer)
 	defer func() {
-		if body.Cap() <= maxKept {
+		if body.Cap() <= maxPooledSize {
 			body.Reset()
-			relayed.Put(body)
+			relayBuffers.Put(body)
 		}
 	}()
-	n, err := body.ReadFrom(io.LimitReader(response.Body, largest+1))
+	n, err := body.ReadFrom(io.LimitReader(response.Body, maxRelayedSize+1))
 	switch {
-	case err == nil && n > largest:
+	case err == nil && n > maxRelayedSize:
 		err = errTooLong
-	case err == nil && !late.Stop():
+	case err == nil && !timer.Stop():
 		err = context.DeadlineExceeded
-	case err == nil && y.ownFault(problemIn(body.Bytes())):
-		err = errUnfit
+	case err == nil && y.isOwnerSpecific(problemName(body.Bytes())):
+		err = errOwnerNotConfigured
 	}
 	if err != nil {
-		y.missed(err)
+		y.logFailedAttempt(err)
 		return false
 	}
-	y.head(response)
+	y.copyHeader(response)
 	y.w.Write(body.Bytes()) // the client may be gone; there is nobody to tell
 	return true
 }
 
-var errUnfit = errors.New("it lacks the keys or the ledger for this request")
+var errOwnerNotConfigured = errors.New("it lacks the keys or the ledger for this request")
 
 // ownFault reports whether a problem may be that of one owner's setup, so that another node can do better.
-func (y *relay) ownFault(problem string) bool {
+func (y *relay) isOwnerSpecific(problem string) bool {
 	switch problem {
 	case unauthorized.name:
 		return callerOf(y.w).jwt != "" // which this node has found good
@@ -288,12 +288,12 @@ func (y *relay) ownFault(problem string) bool {
 }
 
 // relayed are the buffers that answers go through.
-var relayed = sync.Pool{New: func() any { return new(bytes.Buffer) }}
+var relayBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
 // head passes on the status and the headers of an answer.
-func (y *relay) head(response *http.Response) {
-	endToEnd(response.Header)
-	if y.keyed {
+func (y *relay) copyHeader(response *http.Response) {
+	removeHopByHop(response.Header)
+	if y.generatedKey {
 		response.Header.Del("Idempotent-Replayed") // of a try before this one
 	}
 	if len(response.Header.Get("Cart-Context")) > rules.MaxContextShown { // of an owner of the first release
@@ -311,14 +311,14 @@ func (y *relay) head(response *http.Response) {
 }
 
 // missed tells why an owner did not answer, or not to the end.
-func (y *relay) missed(err error) {
+func (y *relay) logFailedAttempt(err error) {
 	to := routeOf(y.in)
 	y.server.log.Debug("an owner did not answer", "error", err, "method", to.method, "route", to.pattern,
 		"request_id", y.w.Header().Get("X-Request-Id"))
 }
 
 // endToEnd removes the headers that are about one connection [RFC 9110, 7.6.1].
-func endToEnd(h http.Header) {
+func removeHopByHop(h http.Header) {
 	for _, list := range h["Connection"] {
 		for name := range strings.SplitSeq(list, ",") {
 			h.Del(strings.TrimSpace(name))

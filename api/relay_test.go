@@ -35,9 +35,9 @@ func (o owners) Forward(_ cart.ID, _ bool, try func(http.RoundTripper) bool) (he
 }
 
 // unable are owners that a node needs to make a cart, too.
-type unable struct{ owners }
+type nonCreating struct{ owners }
 
-func (unable) MakesCarts() bool { return false }
+func (nonCreating) MakesCarts() bool { return false }
 
 // roundTrip is a RoundTripper.
 type roundTrip func(*http.Request) (*http.Response, error)
@@ -45,12 +45,12 @@ type roundTrip func(*http.Request) (*http.Response, error)
 func (f roundTrip) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
 
 // ownerOf answers by a handler, which sees a request as it comes over a connection.
-type ownerOf struct {
+type handlerOwner struct {
 	http.Handler
 	seen []*http.Request
 }
 
-func (o *ownerOf) RoundTrip(out *http.Request) (*http.Response, error) {
+func (o *handlerOwner) RoundTrip(out *http.Request) (*http.Response, error) {
 	out.URL.Host = "owner"
 	var wire bytes.Buffer
 	if err := out.Write(&wire); err != nil {
@@ -66,10 +66,10 @@ func (o *ownerOf) RoundTrip(out *http.Request) (*http.Response, error) {
 	return w.Result(), nil
 }
 
-var errAway = errors.New("connection refused")
+var errUnreachable = errors.New("connection refused")
 
 // away is an owner that is not there.
-var away = roundTrip(func(*http.Request) (*http.Response, error) { return nil, errAway })
+var unreachable = roundTrip(func(*http.Request) (*http.Response, error) { return nil, errUnreachable })
 
 // hangs is an owner that takes requests and answers none.
 var hangs = roundTrip(func(r *http.Request) (*http.Response, error) {
@@ -81,7 +81,7 @@ var hangs = roundTrip(func(r *http.Request) (*http.Response, error) {
 var panics = roundTrip(func(*http.Request) (*http.Response, error) { panic("ouch") })
 
 // mute does what a request says, and is gone before it answers.
-func mute(owner http.RoundTripper) http.RoundTripper {
+func dropResponse(owner http.RoundTripper) http.RoundTripper {
 	return roundTrip(func(r *http.Request) (*http.Response, error) {
 		response, err := owner.RoundTrip(r)
 		if err == nil {
@@ -92,7 +92,7 @@ func mute(owner http.RoundTripper) http.RoundTripper {
 }
 
 // through returns a handler that passes everything on to owners.
-func through(s *shop, o ...http.RoundTripper) *shop {
+func forwardThrough(s *shop, o ...http.RoundTripper) *shop {
 	other := *s
 	other.handler = New(Options{Service: s.service, Forwarder: owners(o), Timeout: 400 * time.Millisecond})
 	return &other
@@ -100,9 +100,9 @@ func through(s *shop, o ...http.RoundTripper) *shop {
 
 // Both nodes ask for the key of a back end, and one that is not good goes no further than the first.
 func TestRelayedKeys(t *testing.T) {
-	keys, option, _ := keyed(t, "storefront")
+	keys, option, _ := withAPIKeys(t, "storefront")
 	owner := open(t, option)
-	relayed := &ownerOf{Handler: owner.handler}
+	relayed := &handlerOwner{Handler: owner.handler}
 	entry := open(t, option, func(o *Options, _ *cart.Options) { o.Forwarder = owners{relayed} })
 	c := owner.create(`{"currency":"EUR"}`)
 	const priced = `{"sku":"A","unit_price":{"amount":5,"currency":"EUR"}}`
@@ -116,9 +116,9 @@ func TestRelayedKeys(t *testing.T) {
 }
 
 // A node that passes requests on answers as the owner does.
-func TestRelayedAnswers(t *testing.T) {
+func TestRelayedResponses(t *testing.T) {
 	owner := open(t)
-	other := through(open(t), &ownerOf{Handler: owner.handler})
+	other := forwardThrough(open(t), &handlerOwner{Handler: owner.handler})
 	c := owner.create(`{"currency":"EUR","line_items":[{"sku":"A"}]}`)
 	both := func(method, path, body string, headers ...string) {
 		t.Helper()
@@ -136,7 +136,7 @@ func TestRelayedAnswers(t *testing.T) {
 	if a := other.do("GET", c.path, ""); a.status != http.StatusNotFound {
 		t.Errorf("without a token: %d", a.status)
 	}
-	for _, refused := range [][3]string{
+	for _, rejected := range [][3]string{
 		{"POST", c.path + "/line-items", `{"sku":""}`},
 		{"POST", c.path + "/line-items", `{`},
 		{"POST", c.path + "/operations", `{"operations":[]}`},
@@ -147,7 +147,7 @@ func TestRelayedAnswers(t *testing.T) {
 		{"POST", "/v1/carts/" + strings.Repeat("x", 23) + "/line-items", `{"sku":"A"}`},
 		{"PATCH", c.path + "/line-items/none", `{"quantity":1}`},
 	} {
-		both(refused[0], refused[1], refused[2])
+		both(rejected[0], rejected[1], rejected[2])
 	}
 	both("PATCH", c.path, `{"note":"x"}`, "If-Match", `"AAAAAAAAAAA"`)
 	both("PATCH", c.path, `{"note":"x"}`, "If-None-Match", "*")
@@ -173,17 +173,17 @@ func TestRelayedAnswers(t *testing.T) {
 func TestRelayedCreation(t *testing.T) {
 	owner := open(t)
 	entry := open(t, func(o *Options, _ *cart.Options) {
-		o.Forwarder = unable{owners{away, &ownerOf{Handler: owner.handler}}}
+		o.Forwarder = nonCreating{owners{unreachable, &handlerOwner{Handler: owner.handler}}}
 	})
 	c := entry.create(`{"currency":"EUR","line_items":[{"sku":"A"}]}`)
 	owner.do("GET", c.path, "", "Cart-Token", c.token).want(http.StatusOK)
-	entry = open(t, func(o *Options, _ *cart.Options) { o.Forwarder = unable{owners{away}} })
+	entry = open(t, func(o *Options, _ *cart.Options) { o.Forwarder = nonCreating{owners{unreachable}} })
 	entry.create(`{"currency":"EUR"}`)
 }
 
 // What an owner gets is what the client sent, but for what is about the connection, and with a key.
 func TestRelayedRequests(t *testing.T) {
-	owner := &ownerOf{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	owner := &handlerOwner{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Connection", "close, Cart-Hop")
 		w.Header().Set("Cart-Hop", "1")
 		w.Header().Set("Keep-Alive", "timeout=5")
@@ -192,7 +192,7 @@ func TestRelayedRequests(t *testing.T) {
 		w.WriteHeader(http.StatusTeapot)
 		_, _ = io.Copy(w, r.Body)
 	})}
-	handler := New(Options{Forwarder: owners{away, owner}})
+	handler := New(Options{Forwarder: owners{unreachable, owner}})
 	const path = "/v1/carts/AAAAAAAAAAAAAAAAAAAAAA"
 	do := func(method, path, body string, header http.Header) (*http.Request, *httptest.ResponseRecorder) {
 		t.Helper()
@@ -248,8 +248,8 @@ func TestRelayedRequests(t *testing.T) {
 // TestRelayedRoutes: for each operation on a cart, whatever the request has and lacks, the answer does not depend on
 // whether an owner of the cart gets it from the client or from another node.
 func TestRelayedRoutes(t *testing.T) {
-	m := openMall(t)
-	other := m.before(&ownerOf{Handler: m.handler})
+	m := openFullShop(t)
+	other := m.forwardingTo(&handlerOwner{Handler: m.handler})
 	header := func(name string, values ...string) func(*http.Request) {
 		return func(r *http.Request) { r.Header[name] = values }
 	}
@@ -301,17 +301,17 @@ func TestRelayedRoutes(t *testing.T) {
 			continue
 		}
 		for name, vary := range variants {
-			answers := make([]answer, 2)
+			answers := make([]response, 2)
 			for i, s := range []*shop{m.shop, other} {
 				c := m.cartScene()
-				r := c.request(route, m.entitled(route, c)...)
+				r := c.request(route, m.credentialsFor(route, c)...)
 				r.Header.Set("X-Request-Id", "one")
 				vary(r)
 				answers[i] = s.send(r)
 				answers[i].body = bytes.ReplaceAll(answers[i].body, []byte(c.ID), nil)
 			}
 			direct, relayed := answers[0], answers[1]
-			names := func(a answer) []string { return slices.Sorted(maps.Keys(a.header)) }
+			names := func(a response) []string { return slices.Sorted(maps.Keys(a.header)) }
 			if direct.status != relayed.status || !slices.Equal(names(direct), names(relayed)) || direct.status >= 300 && !bytes.Equal(direct.body, relayed.body) {
 				t.Errorf("%s, %s: %d %v %s, not %d %v %s", route, name,
 					relayed.status, relayed.header, relayed.body, direct.status, direct.header, direct.body)
@@ -324,11 +324,11 @@ func TestRelayedRoutes(t *testing.T) {
 }
 
 // A body that is refused is refused here, as it would be by an owner, who is not asked.
-func TestRelayRefusesBodies(t *testing.T) {
+func TestRelayRejectsBadBodies(t *testing.T) {
 	direct := open(t, dev)
-	other := through(direct, roundTrip(func(*http.Request) (*http.Response, error) {
+	other := forwardThrough(direct, roundTrip(func(*http.Request) (*http.Response, error) {
 		t.Error("an owner was asked")
-		return nil, errAway
+		return nil, errUnreachable
 	}))
 	c := direct.create(`{"currency":"EUR"}`)
 	long := `{"sku":"` + strings.Repeat("x", maxBody) + `"}`
@@ -353,7 +353,7 @@ func TestRelayRefusesBodies(t *testing.T) {
 			return r
 		},
 	} {
-		var answers []answer
+		var answers []response
 		for _, s := range []*shop{direct, other} {
 			r := make()
 			if r.Header.Get("Content-Type") == "" {
@@ -375,18 +375,18 @@ func (brokenReader) Read([]byte) (int, error) { return 0, io.ErrUnexpectedEOF }
 // A write counts once, whoever of the owners did it and did not say so, and also where this node does it in the end.
 func TestRelayedWriteCountsOnce(t *testing.T) {
 	s := open(t, dev)
-	owner := &ownerOf{Handler: s.handler}
+	owner := &handlerOwner{Handler: s.handler}
 	for name, tries := range map[string][]http.RoundTripper{
-		"away":            {away, owner},
+		"away":            {unreachable, owner},
 		"hangs":           {hangs, owner},
-		"mute":            {mute(owner), owner},
-		"mute twice":      {mute(owner), mute(owner), owner},
-		"all away":        {away, away, away},
-		"all mute":        {mute(owner), mute(owner)},
-		"mute, then away": {mute(owner), away},
+		"mute":            {dropResponse(owner), owner},
+		"mute twice":      {dropResponse(owner), dropResponse(owner), owner},
+		"all away":        {unreachable, unreachable, unreachable},
+		"all mute":        {dropResponse(owner), dropResponse(owner)},
+		"mute, then away": {dropResponse(owner), unreachable},
 		"cut off":         {cut(owner, 20), owner},
 	} {
-		other := through(s, tries...)
+		other := forwardThrough(s, tries...)
 		other.handler = New(Options{Service: s.service, Dev: true, Forwarder: owners(tries), Timeout: 400 * time.Millisecond})
 		c := s.create(`{"currency":"EUR"}`)
 		for i, want := range []int64{1, 2, 2} {
@@ -414,9 +414,9 @@ func TestRelayedWriteCountsOnce(t *testing.T) {
 }
 
 // A write without a key goes without one where the cart has no room for more keys. Then it is tried once.
-func TestRelayedWriteWithoutRoomForKeys(t *testing.T) {
+func TestRelayedWriteWithFullKeyQuota(t *testing.T) {
 	s := open(t, dev)
-	full := &ownerOf{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	full := &handlerOwner{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Idempotency-Key") != "" {
 			w.WriteHeader(http.StatusTooManyRequests)
 			return
@@ -425,7 +425,7 @@ func TestRelayedWriteWithoutRoomForKeys(t *testing.T) {
 	})}
 	never := roundTrip(func(*http.Request) (*http.Response, error) {
 		t.Error("it is tried again")
-		return nil, errAway
+		return nil, errUnreachable
 	})
 	c := s.create(`{"currency":"EUR"}`)
 	do := func(headers http.Header, o ...http.RoundTripper) *httptest.ResponseRecorder {
@@ -446,14 +446,14 @@ func TestRelayedWriteWithoutRoomForKeys(t *testing.T) {
 			t.Errorf("%d %v %s", w.Code, w.Header(), w.Body)
 		}
 	}
-	unknown(do(http.Header{}, away, full, never)) // the first one may have made the change, for all one knows
+	unknown(do(http.Header{}, unreachable, full, never)) // the first one may have made the change, for all one knows
 	if w := do(http.Header{"Idempotency-Key": {"mine"}}, full, never); w.Code != http.StatusTooManyRequests {
 		t.Errorf("%d %s", w.Code, w.Body)
 	}
 	tries := 0
 	once := roundTrip(func(r *http.Request) (*http.Response, error) {
 		if tries++; tries == 2 {
-			return mute(full).RoundTrip(r)
+			return dropResponse(full).RoundTrip(r)
 		}
 		return full.RoundTrip(r)
 	})
@@ -466,9 +466,9 @@ func TestRelayedWriteWithoutRoomForKeys(t *testing.T) {
 // Requests without a key use up none of a cart's, wherever they are sent; and who gave none is never told of keys.
 func TestKeylessWritesUseUpNoKeys(t *testing.T) {
 	s := open(t, dev, func(o *Options, _ *cart.Options) { o.Timeout = time.Minute })
-	owner := &ownerOf{Handler: s.handler}
+	owner := &handlerOwner{Handler: s.handler}
 	c := s.create(`{"currency":"EUR"}`)
-	set := func(s *shop, n int, headers ...string) answer {
+	set := func(s *shop, n int, headers ...string) response {
 		t.Helper()
 		operations := make([]string, cart.MaxOperations)
 		for i := range operations {
@@ -487,7 +487,7 @@ func TestKeylessWritesUseUpNoKeys(t *testing.T) {
 	}
 	set(s, 0, "Idempotency-Key", "mine").want(http.StatusOK)
 	set(other, 0, "Idempotency-Key", "mine-too").want(http.StatusOK)
-	set(by(away), 0).wantProblem(http.StatusServiceUnavailable, "not-durable", "") // an owner may have got it
+	set(by(unreachable), 0).wantProblem(http.StatusServiceUnavailable, "not-durable", "") // an owner may have got it
 	set(other, 0).want(http.StatusOK)
 }
 
@@ -504,26 +504,26 @@ func cut(owner http.RoundTripper, after int64) http.RoundTripper {
 }
 
 // answers is an owner that answers with the body that reader reads.
-func answers(reader io.Reader) http.RoundTripper {
+func respondWith(reader io.Reader) http.RoundTripper {
 	return roundTrip(func(*http.Request) (*http.Response, error) {
 		return &http.Response{StatusCode: http.StatusOK, Header: http.Header{}, Body: io.NopCloser(reader)}, nil
 	})
 }
 
 // A long answer goes through whole. Where one ends early, the next owner is asked.
-func TestRelayedAnswerIsLong(t *testing.T) {
+func TestRelayedLargeResponse(t *testing.T) {
 	const path = "/v1/carts/AAAAAAAAAAAAAAAAAAAAAA"
 	long := bytes.Repeat([]byte("0123456789abcde\n"), 20_000)
 	for _, size := range []int{0, 1, 32<<10 - 1, 32 << 10, 32<<10 + 1, len(long)} {
 		w := httptest.NewRecorder()
-		New(Options{Forwarder: owners{answers(bytes.NewReader(long[:size]))}}).ServeHTTP(w, httptest.NewRequest("GET", path, nil))
+		New(Options{Forwarder: owners{respondWith(bytes.NewReader(long[:size]))}}).ServeHTTP(w, httptest.NewRequest("GET", path, nil))
 		if w.Code != http.StatusOK || !bytes.Equal(w.Body.Bytes(), long[:size]) {
 			t.Errorf("%d: %d with %d bytes", size, w.Code, w.Body.Len())
 		}
 	}
 	w := httptest.NewRecorder()
-	cut := answers(io.MultiReader(bytes.NewReader(long), brokenReader{}))
-	New(Options{Forwarder: owners{cut, answers(bytes.NewReader(long))}}).ServeHTTP(w, httptest.NewRequest("GET", path, nil))
+	cut := respondWith(io.MultiReader(bytes.NewReader(long), brokenReader{}))
+	New(Options{Forwarder: owners{cut, respondWith(bytes.NewReader(long))}}).ServeHTTP(w, httptest.NewRequest("GET", path, nil))
 	if w.Code != http.StatusOK || !bytes.Equal(w.Body.Bytes(), long) {
 		t.Errorf("%d with %d bytes", w.Code, w.Body.Len())
 	}
@@ -549,7 +549,7 @@ func TestRelayIsBounded(t *testing.T) {
 				began := time.Now()
 				var starts []time.Duration
 				var all owners
-				for _, o := range append(test.owners, answers(strings.NewReader("done"))) {
+				for _, o := range append(test.owners, respondWith(strings.NewReader("done"))) {
 					all = append(all, roundTrip(func(r *http.Request) (*http.Response, error) {
 						starts = append(starts, time.Since(began))
 						return o.RoundTrip(r)
@@ -576,7 +576,7 @@ func TestStreamMayBeginLate(t *testing.T) {
 		late := roundTrip(func(r *http.Request) (*http.Response, error) {
 			select {
 			case <-time.After(1900 * time.Millisecond):
-				return answers(strings.NewReader("done")).RoundTrip(r)
+				return respondWith(strings.NewReader("done")).RoundTrip(r)
 			case <-r.Context().Done():
 				return nil, r.Context().Err()
 			}
@@ -601,7 +601,7 @@ func TestRelayLeavesTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &Server{timeout: 2 * time.Second, forwarder: owners{hangs, hangs, hangs}, log: slog.New(slog.DiscardHandler), observer: newObserver(Options{})}
 		mux, asked := chi.NewRouter(), 0
-		mux.With(s.passOn(false)).Get(cartRoute, func(_ http.ResponseWriter, r *http.Request) {
+		mux.With(s.forward(false)).Get(cartRoute, func(_ http.ResponseWriter, r *http.Request) {
 			asked++
 			ctx, cancel := s.deadline(r)
 			defer cancel()

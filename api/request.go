@@ -11,18 +11,18 @@ import (
 func (s *Server) request(w http.ResponseWriter, r *http.Request, cartID string) (cart.Request, error) {
 	id, _ := cart.ParseID(cartID) // a malformed one is the zero ID, which no cart has: it takes the way of an unknown one
 	q := cart.Request{Cart: id, Access: callerOf(w).access()}
-	if _, _, err := single(r, "Cart-Token"); err != nil {
+	if _, _, err := singleHeader(r, "Cart-Token"); err != nil {
 		return q, err
 	}
-	seen, ok, err := single(r, "Cart-Context")
+	seen, ok, err := singleHeader(r, "Cart-Context")
 	if ok && err == nil {
 		q.Context, err = cart.ParseContext(id, seen)
 	}
-	if err != nil || reads(r) {
+	if err != nil || isRead(r) {
 		return q, err
 	}
-	q.Key, ok, err = single(r, "Idempotency-Key")
-	if err == nil && ok && !visible(q.Key, cart.MaxOperationKey) {
+	q.Key, ok, err = singleHeader(r, "Idempotency-Key")
+	if err == nil && ok && !isVisibleASCII(q.Key, cart.MaxOperationKey) {
 		err = &problem{
 			kind:   malformedRequest,
 			detail: "Idempotency-Key has to be 1 to " + strconv.Itoa(cart.MaxOperationKey) + " visible ASCII characters",
@@ -31,7 +31,7 @@ func (s *Server) request(w http.ResponseWriter, r *http.Request, cartID string) 
 	if err != nil {
 		return q, err
 	}
-	q.IfMatch = versions(r.Header["If-Match"])
+	q.IfMatch = ifMatchVersions(r.Header["If-Match"])
 	for tag := range entityTags(r.Header["If-None-Match"]) {
 		if version, ok := parseETag(tag); ok {
 			q.IfNoneMatch = append(q.IfNoneMatch, version)
@@ -43,7 +43,7 @@ func (s *Server) request(w http.ResponseWriter, r *http.Request, cartID string) 
 }
 
 // single returns the value of a header that may come once, and whether it is there. Its name is in the canonical form.
-func single(r *http.Request, name string) (value string, ok bool, err error) {
+func singleHeader(r *http.Request, name string) (value string, ok bool, err error) {
 	switch values := r.Header[name]; len(values) {
 	case 0:
 		return "", false, nil
@@ -55,7 +55,7 @@ func single(r *http.Request, name string) (value string, ok bool, err error) {
 
 // durabilityOf returns how safe the write is to be before it is answered.
 func (s *Server) durabilityOf(r *http.Request) (cart.Durability, error) {
-	value, ok, err := single(r, "Cart-Durability")
+	value, ok, err := singleHeader(r, "Cart-Durability")
 	if !ok {
 		return s.service.EffectiveDurability(s.durability), err
 	}
@@ -67,6 +67,6 @@ func (s *Server) durabilityOf(r *http.Request) (cart.Durability, error) {
 }
 
 // reads reports whether a request changes nothing, by its method.
-func reads(r *http.Request) bool { return r.Method == http.MethodGet || r.Method == http.MethodHead }
+func isRead(r *http.Request) bool { return r.Method == http.MethodGet || r.Method == http.MethodHead }
 
-func makesCart(r *http.Request) bool { return r.Method == http.MethodPost && r.Pattern == cartsRoute }
+func createsCart(r *http.Request) bool { return r.Method == http.MethodPost && r.Pattern == cartsRoute }

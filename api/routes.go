@@ -64,7 +64,7 @@ type Server struct {
 	checkouts  *checkout.Service
 	durability cart.Durability
 	timeout    time.Duration
-	ending     ending
+	deadlines  sharedDeadline
 	forwarder  Forwarder
 	ready      func() bool
 	log        *slog.Logger
@@ -98,12 +98,12 @@ func New(o Options) http.Handler {
 		front = append(front, crossOrigin(o.Guard.Origins))
 	}
 	mux := chi.NewRouter()
-	mux.Use(routed, middleware.GetHead)
+	mux.Use(trackRequest, middleware.GetHead)
 	mux.NotFound(func(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, &problem{kind: notFound, detail: "there is no such path"})
 	})
 	mux.MethodNotAllowed(func(w http.ResponseWriter, r *http.Request) {
-		allow := allowed(mux, r.URL.EscapedPath())
+		allow := allowedMethods(mux, r.URL.EscapedPath())
 		if allow == "" { // a method that no path has, on no path
 			s.fail(w, r, &problem{kind: notFound, detail: "there is no such path"})
 			return
@@ -127,7 +127,7 @@ func New(o Options) http.Handler {
 	// These are for everybody, whatever else goes on.
 	mux.Get("/readyz", s.GetReadiness)
 	mux.Get("/openapi.yaml", s.GetOpenAPI)
-	s.observer.learn(mux)
+	s.observer.registerRoutes(mux)
 	return front.Handler(shortcut(
 		direct.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { s.GetCart(w, r, cartIDOf(r)) }),
 		direct.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { s.AddLineItem(w, r, cartIDOf(r)) }),
@@ -194,7 +194,7 @@ func cartIDOf(r *http.Request) CartID {
 }
 
 // allowed lists the methods of a path.
-func allowed(mux *chi.Mux, path string) string {
+func allowedMethods(mux *chi.Mux, path string) string {
 	var methods []string
 	for _, method := range []string{"DELETE", "GET", "PATCH", "POST", "PUT"} {
 		if !mux.Match(chi.NewRouteContext(), method, path) {
@@ -226,7 +226,7 @@ func (s *Server) GetReadiness(w http.ResponseWriter, r *http.Request) {
 }
 
 // visible reports whether s is 1 to limit visible ASCII characters.
-func visible(s string, limit int) bool {
+func isVisibleASCII(s string, limit int) bool {
 	if s == "" || len(s) > limit {
 		return false
 	}

@@ -9,38 +9,38 @@ import (
 )
 
 func TestSessionLogsInAndChecksOut(t *testing.T) {
-	m, ctx := openMall(t), t.Context()
+	m, ctx := openFullShop(t), t.Context()
 	server := httptest.NewServer(m.handler)
 	t.Cleanup(server.Close)
-	hers, session := m.herScene(), &client.Session{HTTP: server.Client()}
+	customerCart, session := m.customerScene(), &client.Session{HTTP: server.Client()}
 	carts := must(client.NewClientWithResponses(server.URL, client.WithHTTPClient(session)))
 	guest := must(carts.CreateCartWithResponse(ctx, client.CartCreate{Currency: "EUR"})).JSON201
 
 	// Neither a look at her cart nor a dry run takes the session from the guest's.
-	session.JWT = edToken(hers.customer, nil)
+	session.JWT = edToken(customerCart.customer, nil)
 	must(carts.GetMyCartWithResponse(ctx, &client.GetMyCartParams{Currency: "EUR"}))
 	must(carts.MergeCartWithResponse(ctx, &client.MergeCartParams{DryRun: new(true)}, client.CartMerge{CartID: guest.ID, Token: guest.Token}))
 	must(carts.AddLineItemWithResponse(ctx, guest.ID, client.LineItemAdd{SKU: "B"}))
-	if merged := must(session.Merge(ctx, carts, guest.ID)); merged.ID != hers.ID || merged.TotalQuantity != 2 || session.Token != "" {
+	if merged := must(session.Merge(ctx, carts, guest.ID)); merged.ID != customerCart.ID || merged.TotalQuantity != 2 || session.Token != "" {
 		t.Fatalf("%+v, with %+v", merged, session)
 	}
 
-	m.do("DELETE", hers.path+"/line-items/"+hers.LineItems[0].ID, "", hers.holder...).want(200)
-	_, err := carts.OpenCheckoutWithResponse(ctx, hers.ID)
+	m.do("DELETE", customerCart.path+"/line-items/"+customerCart.LineItems[0].ID, "", customerCart.credentials...).want(200)
+	_, err := carts.OpenCheckoutWithResponse(ctx, customerCart.ID)
 	if p, ok := errors.AsType[*client.Problem](err); !ok || p.Cart == nil || p.Cart.TotalQuantity != 1 {
 		t.Fatalf("after a removal on another device: %v", err)
 	}
-	offer := must(carts.OpenCheckoutWithResponse(ctx, hers.ID)).JSON201
+	offer := must(carts.OpenCheckoutWithResponse(ctx, customerCart.ID)).JSON201
 
-	session.JWT, session.Customer = "", hers.customer
+	session.JWT, session.Customer = "", customerCart.customer
 	key := client.Header(m.storefront[0], m.storefront[1])
 	must(carts.CompleteCheckoutWithResponse(ctx, offer.ID, client.CheckoutCompletion{}, key))
-	if left := must(carts.GetMyCartWithResponse(ctx, &client.GetMyCartParams{Currency: "EUR"}, key)).JSON200; left.ID != hers.ID || left.TotalQuantity != 0 {
+	if left := must(carts.GetMyCartWithResponse(ctx, &client.GetMyCartParams{Currency: "EUR"}, key)).JSON200; left.ID != customerCart.ID || left.TotalQuantity != 0 {
 		t.Errorf("%+v", left)
 	}
 
-	m.do("DELETE", "/v1/customers/"+hers.customer, "", m.admin...).want(204)
-	if _, err := carts.GetCartWithResponse(ctx, hers.ID, key); err == nil {
+	m.do("DELETE", "/v1/customers/"+customerCart.customer, "", m.admin...).want(204)
+	if _, err := carts.GetCartWithResponse(ctx, customerCart.ID, key); err == nil {
 		t.Error("her cart is still there")
 	}
 	if _, err := carts.GetMyCartWithResponse(ctx, &client.GetMyCartParams{Currency: "EUR"}, key); err != nil {

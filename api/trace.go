@@ -22,7 +22,7 @@ func (x *exchange) trace() {
 	r := x.request
 	ctx := traceContext.Extract(r.Context(), propagation.HeaderCarrier(r.Header))
 	options := serverSpan
-	if parent := trace.SpanContextFromContext(ctx); parent.IsRemote() && !x.caller.trusted() && !x.observer.relayed {
+	if parent := trace.SpanContextFromContext(ctx); parent.IsRemote() && !x.caller.trusted() && !x.observer.forwarded {
 		link := trace.Link{SpanContext: parent.WithTraceState(trace.TraceState{})}
 		options = append([]trace.SpanStartOption{trace.WithNewRoot(), trace.WithLinks(link)}, options...)
 	}

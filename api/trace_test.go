@@ -10,7 +10,7 @@ import (
 )
 
 // A stranger can neither have a request traced nor hide it, also not by way of a node that traces nothing itself.
-func TestStrangersTraceparent(t *testing.T) {
+func TestUntrustedTraceparent(t *testing.T) {
 	s := open(t)
 	c := s.create(`{"currency":"EUR"}`)
 	theirs := strings.Repeat("a", 32)
@@ -19,7 +19,7 @@ func TestStrangersTraceparent(t *testing.T) {
 		o := Options{Service: s.service, Tracer: trace.NewTracerProvider(trace.WithSyncer(spans), trace.WithSampler(trace.ParentBased(sampler)))}
 		if relayed {
 			o.Relayed = func(*http.Request) bool { return false }
-			o = Options{Service: s.service, Forwarder: owners{&ownerOf{Handler: New(o)}}}
+			o = Options{Service: s.service, Forwarder: owners{&handlerOwner{Handler: New(o)}}}
 		}
 		s.handler = New(o)
 		s.do("GET", c.path, "", "Cart-Token", c.token, "Traceparent", "00-"+theirs+"-b7ad6b7169203331-"+flags, "Tracestate", "a=b").want(http.StatusOK)

@@ -14,16 +14,16 @@ type addition struct {
 	wire uint64                   // the version that members announce from which on they know it
 	asks func(*http.Request) bool // by the route, a header, or the body, which has come
 	// alone says that only the node that answers has to know it, so that it need not wait for all.
-	alone bool
+	localOnly bool
 }
 
 // additions are all that came after the first release.
 var additions = []addition{
 	// A client cannot choose the form of its context, and may hold one from before a node was put back.
-	{wire: rules.WireCheckpoints, alone: true, asks: func(r *http.Request) bool {
+	{wire: rules.WireCheckpoints, localOnly: true, asks: func(r *http.Request) bool {
 		return rules.NamesCheckpoints(r.Header.Get("Cart-Context")) || rules.NamesCheckpoints(r.Header.Get("Last-Event-Id"))
 	}},
-	{wire: rules.WireRules, alone: true, asks: needsNewRules},
+	{wire: rules.WireRules, localOnly: true, asks: needsNewRules},
 	{wire: rules.WireCustomers, asks: func(r *http.Request) bool { return isNewRoute(r) || namesCustomer(r) || namesRegions(r) }},
 }
 
@@ -37,13 +37,13 @@ func isNewRoute(r *http.Request) bool {
 }
 
 func namesRegions(r *http.Request) bool {
-	return !reads(r) && strings.Contains(r.Header.Get("Cart-Durability"), "regions=")
+	return !isRead(r) && strings.Contains(r.Header.Get("Cart-Durability"), "regions=")
 }
 
 // awaitUpgrade refuses for the time being what not all nodes know.
-func (s *Server) awaitUpgrade(next http.Handler) http.Handler {
+func (s *Server) rejectUntilUpgraded(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if slices.ContainsFunc(additions, func(a addition) bool { return !a.alone && a.asks(r) && !s.service.AllKnow(a.wire) }) {
+		if slices.ContainsFunc(additions, func(a addition) bool { return !a.localOnly && a.asks(r) && !s.service.AllKnow(a.wire) }) {
 			s.fail(w, r, &problem{kind: upgradePending, detail: "not all nodes know what is asked for yet: nothing was changed"})
 			return
 		}
@@ -58,9 +58,9 @@ type Versioned interface {
 }
 
 // understands reports whether a request may be passed on to an owner.
-func (s *Server) understands(owner http.RoundTripper, r *http.Request) bool {
+func (s *Server) ownerSupports(owner http.RoundTripper, r *http.Request) bool {
 	v, ok := owner.(Versioned)
-	if ok && v.Wire() < rules.WireCustomers && s.durability.Regions() != 0 && !reads(r) {
+	if ok && v.Wire() < rules.WireCustomers && s.durability.Regions() != 0 && !isRead(r) {
 		return false // it cannot be told of this node's default, which holds during an upgrade too
 	}
 	return !ok || !slices.ContainsFunc(additions, func(a addition) bool { return v.Wire() < a.wire && a.asks(r) })

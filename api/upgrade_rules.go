@@ -24,7 +24,7 @@ func needsNewRules(r *http.Request) bool {
 	if _, code, ok := strings.Cut(r.URL.Path, "/discount-codes/"); ok {
 		return code != rules.CanonicalSKU(code)
 	}
-	a, ok := r.Body.(*arrival)
+	a, ok := r.Body.(*bufferedBody)
 	if !ok {
 		return false
 	}

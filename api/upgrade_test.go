@@ -14,28 +14,28 @@ import (
 
 // versioned is an owner that tells its version.
 type versioned struct {
-	*ownerOf
+	*handlerOwner
 	wire uint64
 }
 
 func (v versioned) Wire() uint64 { return v.wire }
 
 // A route and a field are taken for new ones of the next version.
-func TestWhatIsNewWaitsForAllNodes(t *testing.T) {
+func TestNewFeaturesWaitForAllNodes(t *testing.T) {
 	const next = 99
 	before := additions
 	t.Cleanup(func() { additions = before })
 	additions = append(slices.Clip(before),
 		addition{wire: next, asks: func(r *http.Request) bool { return r.Pattern == cartRoute+"/discount-codes/{code}" }},
 		addition{wire: next, asks: func(r *http.Request) bool {
-			p, err := parse(r)
+			p, err := newParser(r)
 			return err == nil && strings.Contains(string(p.data), `"note"`)
 		}},
 	)
 	var known atomic.Uint64
 	s := open(t, dev, func(_ *Options, o *cart.Options) { o.Wire = known.Load })
-	old, upgraded := versioned{&ownerOf{Handler: s.handler}, next - 1}, versioned{&ownerOf{Handler: s.handler}, next}
-	entry, c := through(s, old, upgraded), s.create(`{"currency":"EUR"}`)
+	old, upgraded := versioned{&handlerOwner{Handler: s.handler}, next - 1}, versioned{&handlerOwner{Handler: s.handler}, next}
+	entry, c := forwardThrough(s, old, upgraded), s.create(`{"currency":"EUR"}`)
 	for i, q := range [][3]string{{"PUT", "/discount-codes/X", ""}, {"PATCH", "", `{"note":"x"}`}} {
 		known.Store(next - 1)
 		a := entry.do(q[0], c.path+q[1], q[2])
@@ -54,7 +54,7 @@ func TestWhatIsNewWaitsForAllNodes(t *testing.T) {
 }
 
 // Who holds a context by checkpoints when a node is put back is answered by a node that reads it, and gets one that all read.
-func TestContextOfBeforeANodeWasPutBack(t *testing.T) {
+func TestCheckpointContextAfterRollback(t *testing.T) {
 	var known atomic.Uint64
 	known.Store(rules.WireCheckpoints)
 	s := open(t, func(_ *Options, o *cart.Options) { o.Wire, o.ContextSize, o.Memory = known.Load, 72, 1 })
@@ -67,9 +67,9 @@ func TestContextOfBeforeANodeWasPutBack(t *testing.T) {
 		held = s.do("POST", c.path+"/line-items", `{"sku":"A"}`, "Cart-Token", c.token).header.Get("Cart-Context")
 	}
 	known.Store(1)
-	old := versioned{&ownerOf{Handler: s.handler}, 1}
+	old := versioned{&handlerOwner{Handler: s.handler}, 1}
 	for passedOn := range 2 {
-		held = through(s, old).do("GET", c.path, "", "Cart-Token", c.token, "Cart-Context", held).want(http.StatusOK).header.Get("Cart-Context")
+		held = forwardThrough(s, old).do("GET", c.path, "", "Cart-Token", c.token, "Cart-Context", held).want(http.StatusOK).header.Get("Cart-Context")
 		if held == "" || rules.NamesCheckpoints(held) || len(old.seen) != passedOn {
 			t.Errorf("%q, and the old owner got %d requests", held, len(old.seen))
 		}
@@ -80,18 +80,18 @@ func TestLongContextOfAnOldOwnerIsLeftOut(t *testing.T) {
 	s := open(t)
 	c := s.create(`{"currency":"EUR"}`)
 	old := roundTrip(func(r *http.Request) (*http.Response, error) {
-		response, err := (&ownerOf{Handler: s.handler}).RoundTrip(r)
+		response, err := (&handlerOwner{Handler: s.handler}).RoundTrip(r)
 		if err == nil {
 			response.Header.Set("Cart-Context", strings.Repeat("A", 4<<10))
 		}
 		return response, err
 	})
-	if seen := through(s, old).do("GET", c.path, "", "Cart-Token", c.token).want(http.StatusOK).header.Get("Cart-Context"); seen != "" {
+	if seen := forwardThrough(s, old).do("GET", c.path, "", "Cart-Token", c.token).want(http.StatusOK).header.Get("Cart-Context"); seen != "" {
 		t.Errorf("a context of %d bytes", len(seen))
 	}
 }
 
-func TestWhatTheReleaseWouldRefuseIsAnsweredHere(t *testing.T) {
+func TestNewRulesAreNotForwardedToFirstRelease(t *testing.T) {
 	s := open(t, dev, func(_ *Options, o *cart.Options) { o.Limits = cart.Limits{Lines: 100, Quantity: 1_000_000} })
 	c := s.create(`{"currency":"EUR"}`)
 	for q, passedOn := range map[[3]string]int{
@@ -109,7 +109,7 @@ func TestWhatTheReleaseWouldRefuseIsAnsweredHere(t *testing.T) {
 		{"POST", "/line-items", `{"sku":"A","options":{"a":"` + strings.Repeat("x", 129) + `"}}`}:     0,
 		{"POST", "/operations", `{"operations":[{"type":"set","sku":"A","quantity":0,"title":"a"}]}`}: 0,
 	} {
-		old := versioned{&ownerOf{Handler: s.handler}, 1}
+		old := versioned{&handlerOwner{Handler: s.handler}, 1}
 		entry := *s
 		entry.handler = New(Options{Service: s.service, Dev: true, Forwarder: owners{old}, Timeout: time.Minute})
 		if entry.do(q[0], c.path+q[1], q[2]).want(http.StatusOK); len(old.seen) != passedOn {
@@ -121,17 +121,17 @@ func TestWhatTheReleaseWouldRefuseIsAnsweredHere(t *testing.T) {
 func TestCustomersAndCheckoutsWaitForAllNodes(t *testing.T) {
 	var known atomic.Uint64
 	known.Store(rules.WireCustomers)
-	m := openMall(t, func(_ *Options, o *cart.Options) { o.Wire = known.Load })
+	m := openFullShop(t, func(_ *Options, o *cart.Options) { o.Wire = known.Load })
 	c := m.guestScene()
 	known.Store(rules.WireCustomers - 1)
 	for route, operation := range routes() {
 		if slices.Contains([]string{"customers", "checkouts", "back office"}, operation.Tags[0]) {
-			m.send(c.request(route, m.entitled(route, c)...)).wantProblem(503, "upgrade-pending", "")
+			m.send(c.request(route, m.credentialsFor(route, c)...)).wantProblem(503, "upgrade-pending", "")
 		}
 	}
 	// An old owner would not heed Cart-Customer, and open any cart to the key.
-	for _, headers := range [][]string{as("ada"), m.speakingFor("ada"), {"Cart-Durability", "regions=2"}} {
-		m.do("PATCH", c.path, `{"note":"x"}`, append(headers, c.holder...)...).wantProblem(503, "upgrade-pending", "")
+	for _, headers := range [][]string{as("ada"), m.onBehalfOf("ada"), {"Cart-Durability", "regions=2"}} {
+		m.do("PATCH", c.path, `{"note":"x"}`, append(headers, c.credentials...)...).wantProblem(503, "upgrade-pending", "")
 	}
 	m.do("PATCH", c.path, `{"note":"x"}`, m.storefront...).want(200)
 	m.create(`{"currency":"EUR"}`)

@@ -37,7 +37,7 @@ func TestWalk(t *testing.T) {
 		t.Fatal(err)
 	}
 	w := &walk{doc: doc, generator: generator{Rand: rand.New(rand.NewPCG(seed, 0))}, bodies: map[string]string{}, tags: map[string]string{}}
-	w.mall = openMall(t, dev, limitedTo(1000, 1_000_000), func(o *Options, co *cart.Options) {
+	w.fullShop = openFullShop(t, dev, limitedTo(1000, 1_000_000), func(o *Options, co *cart.Options) {
 		o.Timeout, o.Guard = time.Minute, Guard{Rate: 1e6, Burst: 1e6}
 		var ticks atomic.Int64 // no two writes share a millisecond, so updated_at shows each
 		began := time.Now()
@@ -110,7 +110,7 @@ func trialsOf(t *testing.T, doc *openapi3.T) (all []trial) {
 
 // walk is the cart that both clients are at, and what they were shown.
 type walk struct {
-	*mall
+	*fullShop
 	generator
 	doc          *openapi3.T
 	path, tag    string
@@ -122,7 +122,7 @@ type call struct {
 	trial
 	request *http.Request
 	body    []byte
-	answer  answer
+	answer  response
 }
 
 func (c call) String() string {
@@ -133,11 +133,11 @@ func (c call) String() string {
 func (w *walk) newCart() {
 	w.path = w.create(`{"currency":"EUR","line_items":[{"sku":"MUG","quantity":3,"unit_price":{"amount":950,"currency":"EUR"}}]}`).path
 	w.known = map[string]string{"If-None-Match": `"another"`}
-	w.look()
+	w.refresh()
 }
 
 // look reads the cart, and keeps what requests can refer to.
-func (w *walk) look() {
+func (w *walk) refresh() {
 	a := w.do("GET", w.path, "").want(http.StatusOK)
 	c, seen := a.cart(), a.header.Get("Cart-Context")
 	w.tag = a.header.Get("ETag")
@@ -167,7 +167,7 @@ func (w *walk) round(trials ...trial) (undecided []call) {
 	var written []string
 	for _, c := range calls {
 		w.checkAnswer(c)
-		if !w.judge(c) {
+		if !w.checkOutcome(c) {
 			undecided = append(undecided, c)
 		}
 		if !strings.HasPrefix(c.path, cartRoute) || c.path == openRoute { // it leaves this cart as it is
@@ -183,7 +183,7 @@ func (w *walk) round(trials ...trial) (undecided []call) {
 		w.path = ""
 		return undecided
 	}
-	if w.look(); written == nil && w.tag != before || written != nil && !slices.Contains(written, w.tag) {
+	if w.refresh(); written == nil && w.tag != before || written != nil && !slices.Contains(written, w.tag) {
 		w.t.Errorf("the cart is not as the last write that was taken left it: %s", calls)
 	}
 	return undecided
@@ -204,7 +204,7 @@ func (w *walk) prepare(t trial) call {
 	c, path, header, query := call{trial: t}, t.path, http.Header{}, url.Values{}
 	if !strings.HasPrefix(path, cartsRoute) {
 		defer func(known map[string]string) { w.known = known }(w.known)
-		w.known = w.aside(path, header)
+		w.known = w.separateFixtures(path, header)
 	}
 	for _, ref := range t.parameters {
 		p := ref.Value
@@ -233,35 +233,35 @@ func (w *walk) prepare(t trial) call {
 }
 
 // aside returns what a request can refer to that is about a customer or a checkout. It gets carts of its own, since it may end them.
-func (w *walk) aside(path string, header http.Header) map[string]string {
-	guest, hers := w.guestScene(), w.herScene()
+func (w *walk) separateFixtures(path string, header http.Header) map[string]string {
+	guest, customerCart := w.guestScene(), w.customerScene()
 	if strings.HasPrefix(path, myCartRoute) {
-		header.Set("Cart-Customer", hers.customer)
+		header.Set("Cart-Customer", customerCart.customer)
 	}
 	return map[string]string{
 		"cart_id": guest.ID, "token": guest.token, "cart_context": guest.seen, "checkout_id": guest.checkout,
-		"customer_id": hers.customer, "Cart-Context": hers.seen, "If-None-Match": `"another"`,
+		"customer_id": customerCart.customer, "Cart-Context": customerCart.seen, "If-None-Match": `"another"`,
 	}
 }
 
 // leaver is a client that leaves once a stream has begun.
-type leaver struct {
+type cancelingRecorder struct {
 	*httptest.ResponseRecorder
 	leave func()
 }
 
-func (l leaver) Flush() { l.leave() }
+func (l cancelingRecorder) Flush() { l.leave() }
 
-func (w *walk) exchange(r *http.Request) answer {
+func (w *walk) exchange(r *http.Request) response {
 	ctx, leave := context.WithCancel(r.Context())
 	defer leave()
-	l := leaver{httptest.NewRecorder(), leave}
+	l := cancelingRecorder{httptest.NewRecorder(), leave}
 	w.handler.ServeHTTP(l, r.WithContext(ctx))
-	return answer{t: w.t, status: l.Code, header: l.Header(), body: l.Body.Bytes()}
+	return response{t: w.t, status: l.Code, header: l.Header(), body: l.Body.Bytes()}
 }
 
 // judge holds the outcome of a call against its probe, unless the state of the cart has decided it.
-func (w *walk) judge(c call) (decided bool) {
+func (w *walk) checkOutcome(c call) (decided bool) {
 	a, valid := c.answer, c.valid
 	if c.parameter != nil && c.parameter.Name == "X-Request-Id" { // a wrong one is replaced
 		if (a.header.Get("X-Request-Id") == c.request.Header.Get("X-Request-Id")) != valid {
@@ -301,7 +301,7 @@ func (w *walk) judge(c call) (decided bool) {
 // checkAnswer holds an answer against the document, which has to name all its fields and headers, too.
 func (w *walk) checkAnswer(c call) {
 	a := c.answer
-	w.hold(c.request, a)
+	w.validate(c.request, a)
 	response := c.operation.Responses.Status(a.status)
 	for name := range a.header {
 		if response != nil && !slices.Contains([]string{"Content-Type", "Content-Length", "Cache-Control", "Vary", "X-Accel-Buffering"}, name) &&

@@ -16,19 +16,19 @@ import (
 
 const (
 	// longestSilence ends an attempt. A node answers within 3 s, and one that lost its power never does.
-	longestSilence = 10 * time.Second
+	idleTimeout = 10 * time.Second
 	// maxAnswer caps what is read of an answer, in bytes: a cart of 10,000 lines stays below.
-	maxAnswer = 64 << 20
+	maxResponseSize = 64 << 20
 	// problems begins the type of each problem of cartd; its name follows.
-	problems = "/problems/"
+	problemPrefix = "/problems/"
 )
 
 // exchange sends a request once and reads the answer, unless that is a stream of events. With an error it returns the
 // answer that it is from, if there was one.
 func (s *Session) exchange(r *http.Request) (*http.Response, []byte, error) {
 	ctx, cancel := context.WithCancelCause(r.Context())
-	silence := time.AfterFunc(longestSilence, func() { cancel(errSilence) })
-	defer silence.Stop()
+	idle := time.AfterFunc(idleTimeout, func() { cancel(errIdleTimeout) })
+	defer idle.Stop()
 	response, err := s.doer().Do(r.WithContext(ctx))
 	if err == nil && isStream(response) {
 		response.Body = stream{response.Body, cancel}
@@ -38,31 +38,31 @@ func (s *Session) exchange(r *http.Request) (*http.Response, []byte, error) {
 	var body []byte
 	if err == nil {
 		defer response.Body.Close()
-		body, err = io.ReadAll(io.LimitReader(heard{response.Body, silence, longestSilence}, maxAnswer+1))
+		body, err = io.ReadAll(io.LimitReader(idleReader{response.Body, idle, idleTimeout}, maxResponseSize+1))
 	}
 	switch {
-	case err != nil && errors.Is(context.Cause(ctx), errSilence):
-		return nil, nil, fmt.Errorf("%s %s: %w", r.Method, r.URL.Redacted(), errSilence)
+	case err != nil && errors.Is(context.Cause(ctx), errIdleTimeout):
+		return nil, nil, fmt.Errorf("%s %s: %w", r.Method, r.URL.Redacted(), errIdleTimeout)
 	case err != nil:
 		return nil, nil, err
-	case len(body) > maxAnswer:
-		return response, nil, fmt.Errorf("%s with more than %d bytes", response.Status, maxAnswer)
+	case len(body) > maxResponseSize:
+		return response, nil, fmt.Errorf("%s with more than %d bytes", response.Status, maxResponseSize)
 	}
 	response.Body = io.NopCloser(bytes.NewReader(body))
-	return response, body, judge(r, response, body)
+	return response, body, responseError(r, response, body)
 }
 
-var errSilence = fmt.Errorf("nothing was heard for %v", longestSilence)
+var errIdleTimeout = fmt.Errorf("nothing was heard for %v", idleTimeout)
 
 // heard is a body that puts off the end of an attempt as long as something comes.
-type heard struct {
+type idleReader struct {
 	io.Reader
-	silence *time.Timer
-	longest time.Duration
+	timer   *time.Timer
+	timeout time.Duration
 }
 
-func (h heard) Read(p []byte) (int, error) {
-	h.silence.Reset(h.longest)
+func (h idleReader) Read(p []byte) (int, error) {
+	h.timer.Reset(h.timeout)
 	return h.Reader.Read(p)
 }
 
@@ -79,9 +79,9 @@ func (s stream) Close() error {
 
 // judge returns nil where a node did what a request asks, its *Problem where it refused, and another error where no node
 // has answered, but something on the way to it.
-func judge(r *http.Request, response *http.Response, body []byte) error {
+func responseError(r *http.Request, response *http.Response, body []byte) error {
 	status, kind := response.StatusCode, response.Header.Get("Content-Type")
-	if err := misdirected(r, response); err != nil {
+	if err := redirectError(r, response); err != nil {
 		return err
 	}
 	switch {
@@ -93,7 +93,7 @@ func judge(r *http.Request, response *http.Response, body []byte) error {
 		}
 	default:
 		p := new(Problem)
-		if json.Unmarshal(body, p) == nil && strings.HasPrefix(p.Type, problems) {
+		if json.Unmarshal(body, p) == nil && strings.HasPrefix(p.Type, problemPrefix) {
 			return p
 		}
 	}
@@ -106,10 +106,10 @@ func judge(r *http.Request, response *http.Response, body []byte) error {
 
 // passing reports whether what went wrong may pass by itself: there was no answer, or one that balancers give while they reach
 // no node, or too many clients.
-func passing(response *http.Response, err error) bool {
+func isTransient(response *http.Response, err error) bool {
 	if response == nil {
-		var stranger *tls.CertificateVerificationError
-		return !errors.As(err, &stranger)
+		var certErr *tls.CertificateVerificationError
+		return !errors.As(err, &certErr)
 	}
 	switch status := response.StatusCode; status {
 	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
@@ -142,15 +142,15 @@ func retryAfter(response *http.Response) (time.Duration, bool) {
 }
 
 // problemOf returns the name of the problem that an error is, or nothing.
-func problemOf(err error) string {
+func problemName(err error) string {
 	var p *Problem
 	if !errors.As(err, &p) {
 		return ""
 	}
-	return strings.TrimPrefix(p.Type, problems)
+	return strings.TrimPrefix(p.Type, problemPrefix)
 }
 
 // Error says what was refused and why.
 func (p *Problem) Error() string {
-	return "cartd: " + strings.TrimPrefix(p.Type, problems) + ": " + p.Detail
+	return "cartd: " + strings.TrimPrefix(p.Type, problemPrefix) + ": " + p.Detail
 }

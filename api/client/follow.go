@@ -15,7 +15,7 @@ import (
 
 const (
 	// streamSilence ends a stream: three heartbeats of a node were missed.
-	streamSilence = 45 * time.Second
+	streamIdleTimeout = 45 * time.Second
 	// defaultRetry is the rest after a stream that named none.
 	defaultRetry = 2 * time.Second
 )
@@ -36,9 +36,9 @@ func (s *Session) Follow(ctx context.Context, carts ClientInterface, id CartID) 
 				err = context.Cause(ctx)
 			}
 			switch {
-			case errors.Is(err, errLeft):
+			case errors.Is(err, errStopped):
 				return
-			case err != nil && !errors.Is(err, errOvertaken):
+			case err != nil && !errors.Is(err, errStaleStream):
 				yield(nil, err)
 				return
 			}
@@ -47,8 +47,8 @@ func (s *Session) Follow(ctx context.Context, carts ClientInterface, id CartID) 
 }
 
 var (
-	errLeft      = errors.New("the loop was left")
-	errOvertaken = errors.New("the session may have seen more than the stream")
+	errStopped     = errors.New("the loop was left")
+	errStaleStream = errors.New("the session may have seen more than the stream")
 )
 
 // follower is what lasts from one stream to the next.
@@ -77,30 +77,30 @@ func (f *follower) stream(ctx context.Context, yield func(*Cart, error) bool) er
 	if response.StatusCode != http.StatusOK || !isStream(response) {
 		return fmt.Errorf("%s, which is no stream of events", response.Status)
 	}
-	silence := time.AfterFunc(streamSilence, cancel)
-	defer silence.Stop()
-	lines := bufio.NewScanner(heard{response.Body, silence, streamSilence})
-	lines.Buffer(nil, maxAnswer)
+	idle := time.AfterFunc(streamIdleTimeout, cancel)
+	defer idle.Stop()
+	lines := bufio.NewScanner(idleReader{response.Body, idle, streamIdleTimeout})
+	lines.Buffer(nil, maxResponseSize)
 	for e := range f.events(lines) {
 		if e.name != "cart.snapshot" && e.name != "cart.updated" {
 			continue // of an expiry the next request is told, too
 		}
 		// Only a node can tell which of two contexts is the newer one.
 		if seen := f.session.Context; seen != floor && seen != e.id {
-			return errOvertaken
+			return errStaleStream
 		}
 		cart := new(Cart)
 		if err := json.Unmarshal([]byte(e.data), cart); err != nil {
 			return fmt.Errorf("the event %s: %w", e.name, err)
 		}
 		f.session.Context, f.last, floor = e.id, e.id, e.id
-		silence.Stop()
+		idle.Stop()
 		if !yield(cart, nil) {
-			return errLeft
+			return errStopped
 		}
 	}
 	if errors.Is(lines.Err(), bufio.ErrTooLong) {
-		return fmt.Errorf("an event of more than %d bytes", maxAnswer)
+		return fmt.Errorf("an event of more than %d bytes", maxResponseSize)
 	}
 	return nil
 }

@@ -12,10 +12,10 @@ import (
 )
 
 // stalling is a server whose streams fall silent instead of ending.
-type stalling struct{ *answers }
+type stalling struct{ *scriptedServer }
 
 func (s stalling) Do(r *http.Request) (*http.Response, error) {
-	response, err := s.answers.Do(r)
+	response, err := s.scriptedServer.Do(r)
 	if err == nil && isStream(response) {
 		rest, w := io.Pipe()
 		context.AfterFunc(r.Context(), func() { w.CloseWithError(r.Context().Err()) })
@@ -28,39 +28,39 @@ func TestFollow(t *testing.T) {
 	shown := func(n int) string {
 		return fmt.Sprintf("event: cart.updated\nid: c%d\ndata: {\"total_quantity\":%[1]d}\n\n", n)
 	}
-	events := func(text string) answer {
-		return answer{200, "retry: 1500\n\n" + text, header("Content-Type", "text/event-stream")}
+	events := func(text string) reply {
+		return reply{200, "retry: 1500\n\n" + text, header("Content-Type", "text/event-stream")}
 	}
-	gone := answer{410, `{"type":"/problems/cart-expired","detail":"Gone."}`, nil}
+	gone := reply{410, `{"type":"/problems/cart-expired","detail":"Gone."}`, nil}
 	for _, test := range []struct {
 		name     string
-		answers  []answer
+		answers  []reply
 		stalls   bool
 		answered string // the context that a command brings after the first cart
 		want     string
 	}{
 		{
 			name:    "a stream breaks within an event",
-			answers: []answer{events(shown(1) + ":\n\nevent: new\ndata: x\n\n" + shown(2)[:40]), events(shown(3) + "event: cart.expired\ndata: {}\n\n"), gone},
+			answers: []reply{events(shown(1) + ":\n\nevent: new\ndata: x\n\n" + shown(2)[:40]), events(shown(3) + "event: cart.expired\ndata: {}\n\n"), gone},
 			want:    "0s open(), 1 c1, 1.5s open(c1), 3 c3, 3s open(c3), cartd: cart-expired: Gone.",
 		},
 		{
-			name: "a stream falls silent", answers: []answer{events(shown(1)), events("")}, stalls: true,
+			name: "a stream falls silent", answers: []reply{events(shown(1)), events("")}, stalls: true,
 			want: "0s open(), 1 c1, 46.5s open(c1), context deadline exceeded",
 		},
 		{
-			name: "an event is older than an answer", answers: []answer{events(shown(1) + shown(2)), events(shown(3)), gone}, answered: "c3",
+			name: "an event is older than an answer", answers: []reply{events(shown(1) + shown(2)), events(shown(3)), gone}, answered: "c3",
 			want: "0s open(), 1 c1, 0s open(), 3 c3, 1.5s open(c3), cartd: cart-expired: Gone.",
 		},
 		{
-			name: "an event is that of an answer", answers: []answer{events(shown(1) + shown(2) + shown(3)), gone}, answered: "c2",
+			name: "an event is that of an answer", answers: []reply{events(shown(1) + shown(2) + shown(3)), gone}, answered: "c2",
 			want: "0s open(), 1 c1, 2 c2, 3 c3, 1.5s open(c3), cartd: cart-expired: Gone.",
 		},
-		{name: "no stream", answers: []answer{{200, "{}", nil}}, want: "0s open(), OK, which is no stream of events"},
+		{name: "no stream", answers: []reply{{200, "{}", nil}}, want: "0s open(), OK, which is no stream of events"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				server, began := &answers{list: test.answers}, time.Now()
+				server, began := &scriptedServer{list: test.answers}, time.Now()
 				session := &Session{HTTP: server}
 				if test.stalls {
 					session.HTTP = stalling{server}

@@ -25,15 +25,15 @@ func (s *Session) Merge(ctx context.Context, carts ClientWithResponsesInterface,
 }
 
 // introduce tells who the customer is, if there is one.
-func (s *Session) introduce(h http.Header) {
+func (s *Session) setCustomerHeaders(h http.Header) {
 	if s.JWT != "" {
-		set(h, "Authorization", "Bearer "+s.JWT)
+		setDefault(h, "Authorization", "Bearer "+s.JWT)
 	}
-	set(h, "Cart-Customer", s.Customer)
+	setDefault(h, "Cart-Customer", s.Customer)
 }
 
 // looksAhead reports whether a request reads the customer's cart while s is still about a guest's.
-func (s *Session) looksAhead(r *http.Request) bool {
+func (s *Session) previewsCustomerCart(r *http.Request) bool {
 	return s.Token != "" && strings.HasSuffix(r.URL.Path, "/v1/me/cart")
 }
 

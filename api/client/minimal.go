@@ -14,26 +14,26 @@ func Minimal(_ context.Context, r *http.Request) error {
 }
 
 // Update brings c up to date with the next answer of its session, whether that is minimal or whole.
-func (c *Cart) Update(answer *Cart) {
-	if answer.RemovedLineItemIDs == nil {
-		*c = *answer
+func (c *Cart) Update(response *Cart) {
+	if response.RemovedLineItemIDs == nil {
+		*c = *response
 		return
 	}
 	outdated := make(map[string]bool)
-	for _, id := range answer.RemovedLineItemIDs {
+	for _, id := range response.RemovedLineItemIDs {
 		outdated[id] = true
 	}
-	for _, l := range answer.LineItems {
+	for _, l := range response.LineItems {
 		outdated[l.ID] = true
 	}
 	lines := slices.DeleteFunc(slices.Clone(c.LineItems), func(l LineItem) bool { return outdated[l.ID] })
-	for _, l := range answer.LineItems {
+	for _, l := range response.LineItems {
 		at := len(lines)
 		if l.Position != nil {
 			at, l.Position = min(max(*l.Position, 0), at), nil
 		}
 		lines = slices.Insert(lines, at, l)
 	}
-	*c = *answer
+	*c = *response
 	c.LineItems, c.RemovedLineItemIDs = lines, nil
 }

@@ -54,7 +54,7 @@ func (s *Session) doer() HttpRequestDoer {
 }
 
 // misdirected returns an error where a redirect has changed a request so that the response is no answer to it.
-func misdirected(r *http.Request, response *http.Response) error {
+func redirectError(r *http.Request, response *http.Response) error {
 	switch sent := response.Request; {
 	case sent == nil:
 	case sent.Method != r.Method: // it was made a GET

@@ -19,7 +19,7 @@ func (t transport) RoundTrip(r *http.Request) (*http.Response, error) {
 
 func TestTokenStaysWithItsHost(t *testing.T) {
 	anywhere := func(*http.Request, []*http.Request) error { return nil }
-	for way, kept := range map[string]bool{
+	for chain, kept := range map[string]bool{
 		"https://a.example https://A.example/other":               true,
 		"http://a.example https://a.example":                      true,
 		"https://a.example http://a.example":                      false,
@@ -30,11 +30,11 @@ func TestTokenStaysWithItsHost(t *testing.T) {
 		"https://a.example https://b.example https://a.example":   false,
 	} {
 		for _, policy := range []func(*http.Request, []*http.Request) error{nil, anywhere} {
-			urls, server := strings.Fields(way), new(answers)
+			urls, server := strings.Fields(chain), new(scriptedServer)
 			for _, url := range urls[1:] {
-				server.list = append(server.list, answer{307, "", header("Location", url)})
+				server.list = append(server.list, reply{307, "", header("Location", url)})
 			}
-			server.list = append(server.list, answer{404, `{"type":"/problems/cart-not-found"}`, nil})
+			server.list = append(server.list, reply{404, `{"type":"/problems/cart-not-found"}`, nil})
 			session := &Session{HTTP: &http.Client{Transport: transport{server}, CheckRedirect: policy}, Token: "secret"}
 			carts, err := NewClientWithResponses(urls[0], WithHTTPClient(session))
 			if err != nil {
@@ -42,18 +42,18 @@ func TestTokenStaysWithItsHost(t *testing.T) {
 			}
 			_, err = carts.EraseCartWithResponse(t.Context(), "x")
 			if len(server.got) != len(urls) || (server.got[len(urls)-1].token != "") != kept {
-				t.Errorf("%s: %+v", way, server.got)
+				t.Errorf("%s: %+v", chain, server.got)
 			}
 			// That a cart is not found without its token does not say that it is gone.
-			if err == nil || (problemOf(err) == "cart-not-found") != kept {
-				t.Errorf("%s: %v", way, err)
+			if err == nil || (problemName(err) == "cart-not-found") != kept {
+				t.Errorf("%s: %v", chain, err)
 			}
 		}
 	}
 }
 
 func TestMergeStaysWithItsHost(t *testing.T) {
-	server := &answers{list: []answer{{307, "", header("Location", "https://b.example")}}}
+	server := &scriptedServer{list: []reply{{307, "", header("Location", "https://b.example")}}}
 	session := &Session{HTTP: &http.Client{Transport: transport{server}}, Token: "secret"}
 	carts, err := NewClientWithResponses("https://a.example", WithHTTPClient(session))
 	if err != nil {

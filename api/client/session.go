@@ -15,10 +15,10 @@ import (
 
 const (
 	// defaultPatience is that of a Session that names none, for a request without a deadline.
-	defaultPatience = 10 * time.Second
+	defaultRetryTimeout = 10 * time.Second
 	// Rests between attempts, which double from the first to the longest. A part of each is drawn, so that clients that failed
 	// together do not come back together.
-	firstRest, longestRest = 50 * time.Millisecond, 2 * time.Second
+	minBackoff, maxBackoff = 50 * time.Millisecond, 2 * time.Second
 )
 
 // Session sends the requests of one client about one cart: that which it creates, that whose Token it has, or a customer's.
@@ -45,41 +45,41 @@ type Session struct {
 // whose body cannot be read again, for want of GetBody, is sent once. Of a command that got no other answer than an error it
 // is unknown whether it took effect.
 func (s *Session) Do(r *http.Request) (*http.Response, error) {
-	s.introduce(r.Header)
-	if !creates(r) && !s.looksAhead(r) {
-		set(r.Header, "Cart-Token", s.Token)
-		set(r.Header, "Cart-Context", s.Context)
+	s.setCustomerHeaders(r.Header)
+	if !creates(r) && !s.previewsCustomerCart(r) {
+		setDefault(r.Header, "Cart-Token", s.Token)
+		setDefault(r.Header, "Cart-Context", s.Context)
 		if r.Header.Get("Cart-Context") == "" {
 			r.Header.Del("Prefer") // no node could tell whether the changed lines are all that the copy lacks
 		}
 		if r.Method != http.MethodGet {
-			set(r.Header, "Idempotency-Key", rand.Text())
+			setDefault(r.Header, "Idempotency-Key", rand.Text())
 		}
 	}
-	patient, cancel := s.patient(r.Context())
+	retryCtx, cancel := s.retryContext(r.Context())
 	defer cancel()
-	var before error  // what the attempt before met
-	happened := false // whether one may have taken effect
-	for rest := firstRest; ; rest = min(2*rest, longestRest) {
+	var previous error    // what the attempt before met
+	maybeApplied := false // whether one may have taken effect
+	for backoff := minBackoff; ; backoff = min(2*backoff, maxBackoff) {
 		response, body, err := s.exchange(r)
 		switch {
 		case err == nil:
-			return response, s.learn(r, response, body)
-		case showsCart(err), problemOf(err) == "customer-erased": // her next cart is another one, and this answer has no context
+			return response, s.updateFrom(r, response, body)
+		case includesCart(err), problemName(err) == "customer-erased": // her next cart is another one, and this answer has no context
 			s.Context = response.Header.Get("Cart-Context")
 			return nil, err
-		case happened && erases(r) && problemOf(err) == "cart-not-found":
+		case maybeApplied && erases(r) && problemName(err) == "cart-not-found":
 			return &http.Response{
 				Status: "204 No Content", StatusCode: http.StatusNoContent, Header: response.Header, Body: http.NoBody, Request: r,
 			}, nil
-		case r.Context().Err() != nil && before != nil:
-			return nil, fmt.Errorf("%w; before that: %w", err, before)
+		case r.Context().Err() != nil && previous != nil:
+			return nil, fmt.Errorf("%w; before that: %w", err, previous)
 		}
-		asked, says := retryAfter(response)
-		if !says && !passing(response, err) || !lasts(patient, asked) || !repeatable(r) {
+		delay, hasRetryAfter := retryAfter(response)
+		if !hasRetryAfter && !isTransient(response, err) || !outlasts(retryCtx, delay) || !repeatable(r) {
 			return nil, err
 		}
-		if !sleep(patient, asked+rest/2+mathrand.N(rest/2)) {
+		if !sleep(retryCtx, delay+backoff/2+mathrand.N(backoff/2)) {
 			if cause := context.Cause(r.Context()); cause != nil {
 				return nil, fmt.Errorf("%w; before that: %w", cause, err)
 			}
@@ -88,22 +88,22 @@ func (s *Session) Do(r *http.Request) (*http.Response, error) {
 		if err := rewind(r); err != nil {
 			return nil, err
 		}
-		problem := problemOf(err)
-		before, happened = err, happened || problem == "" || problem == "not-durable"
+		problem := problemName(err)
+		previous, maybeApplied = err, maybeApplied || problem == "" || problem == "not-durable"
 	}
 }
 
 // patient returns a context that lasts as long as a request is sent again.
-func (s *Session) patient(ctx context.Context) (context.Context, context.CancelFunc) {
-	patience := s.Patience
-	if _, ends := ctx.Deadline(); patience == 0 && ends {
+func (s *Session) retryContext(ctx context.Context) (context.Context, context.CancelFunc) {
+	timeout := s.Patience
+	if _, ends := ctx.Deadline(); timeout == 0 && ends {
 		return ctx, func() {}
 	}
-	return context.WithTimeout(ctx, cmp.Or(patience, defaultPatience))
+	return context.WithTimeout(ctx, cmp.Or(timeout, defaultRetryTimeout))
 }
 
 // showsCart reports whether a refusal comes with the cart as it is now.
-func showsCart(err error) bool {
+func includesCart(err error) bool {
 	p, ok := errors.AsType[*Problem](err)
 	return ok && p.Cart != nil
 }
@@ -120,9 +120,9 @@ func erases(r *http.Request) bool {
 }
 
 // learn keeps what an answer says about the cart.
-func (s *Session) learn(r *http.Request, response *http.Response, body []byte) error {
+func (s *Session) updateFrom(r *http.Request, response *http.Response, body []byte) error {
 	switch {
-	case s.looksAhead(r):
+	case s.previewsCustomerCart(r):
 		return nil
 	case merges(r) && r.URL.Query().Get("dry_run") != "true":
 		s.Token = ""
@@ -157,7 +157,7 @@ func rewind(r *http.Request) (err error) {
 }
 
 // lasts reports whether ctx, which has a deadline, is to last for longer than d.
-func lasts(ctx context.Context, d time.Duration) bool {
+func outlasts(ctx context.Context, d time.Duration) bool {
 	deadline, _ := ctx.Deadline()
 	return time.Until(deadline) > d
 }
@@ -175,7 +175,7 @@ func sleep(ctx context.Context, d time.Duration) bool {
 }
 
 // set sets a header that the request does not have yet, to a value that there is.
-func set(h http.Header, name, value string) {
+func setDefault(h http.Header, name, value string) {
 	if value != "" && h.Get(name) == "" {
 		h.Set(name, value)
 	}

@@ -24,20 +24,20 @@ type attempt struct {
 }
 
 // answer is what it gives. Without a status there is none.
-type answer struct {
+type reply struct {
 	status int
 	body   string
 	header http.Header
 }
 
 // answers is a server that gives one answer after the other, and the last one from then on.
-type answers struct {
-	list  []answer
+type scriptedServer struct {
+	list  []reply
 	got   []attempt
 	began time.Time
 }
 
-func (a *answers) Do(r *http.Request) (*http.Response, error) {
+func (a *scriptedServer) Do(r *http.Request) (*http.Response, error) {
 	if a.got == nil {
 		a.began = time.Now()
 	}
@@ -58,29 +58,29 @@ func (a *answers) Do(r *http.Request) (*http.Response, error) {
 
 func header(name, value string) http.Header { return http.Header{name: {value}} }
 
-func TestSessionRepeats(t *testing.T) {
-	const refused = `{"type":"/problems/not-durable","detail":"Not now.","status":503}`
-	later := func(seconds string) answer { return answer{503, refused, header("Retry-After", seconds)} }
-	ok := answer{200, `{"id":"x"}`, header("Cart-Context", "seen")}
+func TestSessionRetries(t *testing.T) {
+	const notDurable = `{"type":"/problems/not-durable","detail":"Not now.","status":503}`
+	later := func(seconds string) reply { return reply{503, notDurable, header("Retry-After", seconds)} }
+	ok := reply{200, `{"id":"x"}`, header("Cart-Context", "seen")}
 	for _, test := range []struct {
 		name     string
-		answers  []answer
+		answers  []reply
 		attempts int
 		waited   time.Duration // at least, until the last attempt
 		err      string
 	}{
-		{"at once", []answer{ok}, 1, 0, ""},
-		{"after a lost connection", []answer{{}, ok}, 2, 0, ""},
-		{"when the node says", []answer{later("3"), ok}, 2, 3 * time.Second, ""},
-		{"past a gateway without a node", []answer{{502, "<html>", nil}, ok}, 2, 0, ""},
-		{"no refusal", []answer{{422, `{"type":"/problems/line-limit","detail":"Full."}`, nil}, ok}, 1, 0, "cartd: line-limit: Full."},
-		{"no fault of the server", []answer{{500, `{"type":"/problems/internal-error","detail":"Ouch."}`, nil}, ok}, 1, 0, "cartd: internal-error: Ouch."},
-		{"not after an hour", []answer{later("3600"), ok}, 1, 0, "cartd: not-durable: Not now."},
-		{"as long as it has patience", []answer{later("3")}, 4, 9 * time.Second, "cartd: not-durable: Not now."},
+		{"at once", []reply{ok}, 1, 0, ""},
+		{"after a lost connection", []reply{{}, ok}, 2, 0, ""},
+		{"when the node says", []reply{later("3"), ok}, 2, 3 * time.Second, ""},
+		{"past a gateway without a node", []reply{{502, "<html>", nil}, ok}, 2, 0, ""},
+		{"no refusal", []reply{{422, `{"type":"/problems/line-limit","detail":"Full."}`, nil}, ok}, 1, 0, "cartd: line-limit: Full."},
+		{"no fault of the server", []reply{{500, `{"type":"/problems/internal-error","detail":"Ouch."}`, nil}, ok}, 1, 0, "cartd: internal-error: Ouch."},
+		{"not after an hour", []reply{later("3600"), ok}, 1, 0, "cartd: not-durable: Not now."},
+		{"as long as it has patience", []reply{later("3")}, 4, 9 * time.Second, "cartd: not-durable: Not now."},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				server := &answers{list: test.answers}
+				server := &scriptedServer{list: test.answers}
 				session := &Session{HTTP: server, Token: "token", Context: "before"}
 				carts, err := NewClientWithResponses("http://cartd.example", WithHTTPClient(session))
 				if err != nil {
@@ -111,8 +111,8 @@ func TestSessionRepeats(t *testing.T) {
 }
 
 // A session goes on with the cart that it has created, and each command has a key of its own.
-func TestSessionOfACart(t *testing.T) {
-	server := &answers{list: []answer{
+func TestSessionTracksCreatedCart(t *testing.T) {
+	server := &scriptedServer{list: []reply{
 		{201, `{"id":"x","token":"new"}`, header("Cart-Context", "1")}, {200, `{}`, header("Cart-Context", "2")}, {200, `{}`, nil},
 	}}
 	session := &Session{HTTP: server, Token: "old", Context: "old"}
@@ -147,7 +147,7 @@ func TestSessionOfACart(t *testing.T) {
 const page = "<html>\r\n<head><title>502 Bad Gateway</title></head>\r\n</html>\r\n"
 
 // TestSessionPastBalancers: what balancers answer while they reach no node is no last word, as long as the request has time.
-func TestSessionPastBalancers(t *testing.T) {
+func TestSessionRetriesLoadBalancerErrors(t *testing.T) {
 	const minute = time.Minute
 	now := func() time.Time { return time.Now().UTC() }
 	date := func(at time.Time) string { return at.Format(http.TimeFormat) }
@@ -213,7 +213,7 @@ func TestSessionPastBalancers(t *testing.T) {
 				if took := time.Since(began); took < test.least || took > test.most {
 					t.Errorf("it took %v", took)
 				}
-				if most := 8 + int(test.most/(longestRest/2)); attempts > most || len(keys) != 1 {
+				if most := 8 + int(test.most/(maxBackoff/2)); attempts > most || len(keys) != 1 {
 					t.Errorf("%d attempts under %d keys", attempts, len(keys))
 				}
 			})
@@ -234,7 +234,7 @@ func respond(r *http.Request, status int, kind, body string) *http.Response {
 }
 
 // TestSessionTakesNoPage: what is no answer of a node is an error, whatever its status, and not a cart that is missing.
-func TestSessionTakesNoPage(t *testing.T) {
+func TestSessionRejectsForeignResponses(t *testing.T) {
 	for _, test := range []struct {
 		name         string
 		status       int
@@ -297,24 +297,24 @@ func TestSessionRedirected(t *testing.T) {
 
 // TestSessionErasesOnce: a cart that is not found is erased, if an attempt before may have done it.
 func TestSessionErasesOnce(t *testing.T) {
-	problem := func(status int, name string) answer {
-		return answer{status, `{"type":"/problems/` + name + `","detail":"So."}`, header("Retry-After", "1")}
+	problem := func(status int, name string) reply {
+		return reply{status, `{"type":"/problems/` + name + `","detail":"So."}`, header("Retry-After", "1")}
 	}
-	gone := answer{404, `{"type":"/problems/cart-not-found","detail":"So."}`, nil}
+	gone := reply{404, `{"type":"/problems/cart-not-found","detail":"So."}`, nil}
 	for _, test := range []struct {
 		name   string
-		before answer
+		before reply
 		erased bool
 	}{
-		{"the answer was lost", answer{}, true},
-		{"a balancer had no answer", answer{504, page, nil}, true},
+		{"the answer was lost", reply{}, true},
+		{"a balancer had no answer", reply{504, page, nil}, true},
 		{"it was not durable", problem(503, "not-durable"), true},
 		{"it was not heeded", problem(503, "overloaded"), false},
 		{"there is no such cart", gone, false},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				carts, err := NewClientWithResponses("http://cartd.example", WithHTTPClient(&Session{HTTP: &answers{list: []answer{test.before, gone}}}))
+				carts, err := NewClientWithResponses("http://cartd.example", WithHTTPClient(&Session{HTTP: &scriptedServer{list: []reply{test.before, gone}}}))
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -322,7 +322,7 @@ func TestSessionErasesOnce(t *testing.T) {
 				if done := err == nil && erased.StatusCode() == http.StatusNoContent; done != test.erased {
 					t.Errorf("%+v, %v", erased, err)
 				}
-				if _, err := carts.ClearLineItemsWithResponse(t.Context(), "x"); problemOf(err) != "cart-not-found" {
+				if _, err := carts.ClearLineItemsWithResponse(t.Context(), "x"); problemName(err) != "cart-not-found" {
 					t.Errorf("to clear a cart that is not there: %v", err)
 				}
 			})
@@ -345,20 +345,20 @@ func TestSessionBrokenConnections(t *testing.T) {
 		{"nothing comes", func(ctx context.Context) (io.Reader, error) {
 			<-ctx.Done()
 			return nil, ctx.Err()
-		}, longestSilence, 1},
+		}, idleTimeout, 1},
 		{"no more comes", func(ctx context.Context) (io.Reader, error) {
 			return io.MultiReader(strings.NewReader(`{"tot`), reader(func([]byte) (int, error) {
 				<-ctx.Done()
 				return 0, ctx.Err()
 			})), nil
-		}, longestSilence, 1},
+		}, idleTimeout, 1},
 		{"it comes slowly", func(context.Context) (io.Reader, error) {
 			text := strings.NewReader(whole)
 			return reader(func(b []byte) (int, error) {
-				time.Sleep(longestSilence - 1)
+				time.Sleep(idleTimeout - 1)
 				return text.Read(b[:1])
 			}), nil
-		}, time.Duration(len(whole)+1) * (longestSilence - 1), 0},
+		}, time.Duration(len(whole)+1) * (idleTimeout - 1), 0},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -396,7 +396,7 @@ type reader func([]byte) (int, error)
 func (r reader) Read(b []byte) (int, error) { return r(b) }
 
 // TestSessionLeavesStreams: events may be silent for as long as they like, and end when they are closed.
-func TestSessionLeavesStreams(t *testing.T) {
+func TestSessionKeepsIdleStreamsOpen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var of context.Context
 		session := &Session{HTTP: doer(func(r *http.Request) (*http.Response, error) {
@@ -425,7 +425,7 @@ func TestSessionLeavesStreams(t *testing.T) {
 // TestSessionSendsOnce: what cannot work the second time is not tried, and the error is there at once.
 func TestSessionSendsOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		server := &answers{list: []answer{{503, page, nil}}}
+		server := &scriptedServer{list: []reply{{503, page, nil}}}
 		carts, err := NewClient("http://cartd.example", WithHTTPClient(&Session{HTTP: server}))
 		if err != nil {
 			t.Fatal(err)
@@ -440,11 +440,11 @@ func TestSessionSendsOnce(t *testing.T) {
 		}
 	})
 
-	stranger := httptest.NewTLSServer(http.NotFoundHandler())
-	defer stranger.Close()
-	stranger.Config.ErrorLog = log.New(io.Discard, "", 0)
+	untrusted := httptest.NewTLSServer(http.NotFoundHandler())
+	defer untrusted.Close()
+	untrusted.Config.ErrorLog = log.New(io.Discard, "", 0)
 	attempts := 0
-	carts, err := NewClient(stranger.URL, WithHTTPClient(&Session{HTTP: doer(func(r *http.Request) (*http.Response, error) {
+	carts, err := NewClient(untrusted.URL, WithHTTPClient(&Session{HTTP: doer(func(r *http.Request) (*http.Response, error) {
 		attempts++
 		return http.DefaultClient.Do(r)
 	})}))
@@ -461,7 +461,7 @@ func TestSessionSendsOnce(t *testing.T) {
 }
 
 // TestSessionTellsAll: an error at the end of a request's time tells what was met before.
-func TestSessionTellsAll(t *testing.T) {
+func TestSessionReportsPreviousError(t *testing.T) {
 	for _, test := range []struct {
 		name string
 		last func(ctx context.Context) error
@@ -487,7 +487,7 @@ func TestSessionTellsAll(t *testing.T) {
 			if err == nil {
 				response.Body.Close()
 			}
-			if !errors.Is(err, context.DeadlineExceeded) || test.name == "in an attempt" && problemOf(err) != "not-durable" || strings.Contains(fmt.Sprint(err), "\n") {
+			if !errors.Is(err, context.DeadlineExceeded) || test.name == "in an attempt" && problemName(err) != "not-durable" || strings.Contains(fmt.Sprint(err), "\n") {
 				t.Errorf("%s: %v", test.name, err)
 			}
 		})
@@ -497,7 +497,7 @@ func TestSessionTellsAll(t *testing.T) {
 // The context of a request ends its attempts.
 func TestSessionEndsWithTheRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		server := &answers{list: []answer{{}}}
+		server := &scriptedServer{list: []reply{{}}}
 		carts, err := NewClient("http://cartd.example", WithHTTPClient(&Session{HTTP: server, Patience: time.Hour}))
 		if err != nil {
 			t.Fatal(err)
@@ -515,8 +515,8 @@ func TestSessionEndsWithTheRequest(t *testing.T) {
 	})
 }
 
-func TestSessionKeepsNoContextOlderThanWhatItWasShown(t *testing.T) {
-	session := &Session{HTTP: &answers{list: []answer{{200, `{"id":"x"}`, header("Etag", `"x"`)}}}, Token: "token", Context: "before"}
+func TestSessionDropsStaleContext(t *testing.T) {
+	session := &Session{HTTP: &scriptedServer{list: []reply{{200, `{"id":"x"}`, header("Etag", `"x"`)}}}, Token: "token", Context: "before"}
 	carts, err := NewClientWithResponses("http://cartd.example", WithHTTPClient(session))
 	if err != nil {
 		t.Fatal(err)
