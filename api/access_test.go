@@ -16,56 +16,56 @@ import (
 // whoMay is what each route of the document answers to each caller, in a scene with a guest's cart. She and the other are customers, for
 // whom the storefront speaks by Cart-Customer. The body of a merge has the token.
 const guestCartAccess = `
-route                                                  nobody token another's ticket other-ticket she other storefront for-her for-other admin bad
-GET    /v1/carts/{cart_id}                             404    200   404       404    404          404 404   200        404     404       200   401
-PATCH  /v1/carts/{cart_id}                             404    200   404       404    404          404 404   200        404     404       403   401
-DELETE /v1/carts/{cart_id}                             404    204   404       404    404          404 404   204        404     404       204   401
-POST   /v1/carts/{cart_id}/line-items                  404    200   404       404    404          404 404   200        404     404       403   401
-DELETE /v1/carts/{cart_id}/line-items                  404    200   404       404    404          404 404   200        404     404       403   401
-PATCH  /v1/carts/{cart_id}/line-items/{line_item_id}   404    200   404       404    404          404 404   200        404     404       403   401
-DELETE /v1/carts/{cart_id}/line-items/{line_item_id}   404    200   404       404    404          404 404   200        404     404       403   401
-PUT    /v1/carts/{cart_id}/discount-codes/{code}       404    200   404       404    404          404 404   200        404     404       403   401
-DELETE /v1/carts/{cart_id}/discount-codes/{code}       404    200   404       404    404          404 404   200        404     404       403   401
-POST   /v1/carts/{cart_id}/operations                  404    200   404       404    404          404 404   200        404     404       403   401
-GET    /v1/carts/{cart_id}/events                      404    200   404       200    404          404 404   200        404     404       200   401
-POST   /v1/carts/{cart_id}/events/tickets              404    201   404       404    404          404 404   201        404     404       201   401
-GET    /v1/carts/{cart_id}/explanation                 401    401   401       401    401          403 403   403        403     403       200   401
-POST   /v1/carts/{cart_id}/checkout                    404    200   404       404    404          404 404   200        404     404       403   401
-GET    /v1/checkouts/{checkout_id}                     404    200   404       404    404          404 404   200        404     404       200   401
-POST   /v1/checkouts/{checkout_id}/cancel              404    200   404       404    404          404 404   200        404     404       403   401
-POST   /v1/checkouts/{checkout_id}/complete            403    403   403       403    403          403 403   200        404     404       403   401
-POST   /v1/me/cart/merge                               401    401   401       401    401          200 200   403        200     200       403   401
-POST   /v1/carts                                       201    201   201       201    201          403 403   201        403     403       403   401
-GET    /v1/me/cart                                     401    401   401       401    401          200 200   403        200     200       403   401
-GET    /v1/carts                                       401    401   401       401    401          403 403   403        403     403       200   401
-GET    /v1/checkouts                                   401    401   401       401    401          403 403   403        403     403       200   401
-GET    /v1/customers/{customer_id}                     401    401   401       401    401          403 403   403        403     403       200   401
-DELETE /v1/customers/{customer_id}                     401    401   401       401    401          403 403   403        403     403       204   401
-GET    /openapi.yaml                                   200    200   200       200    200          200 200   200        200     200       200   200
-GET    /readyz                                         200    200   200       200    200          200 200   200        200     200       200   200
+route                                                  nobody token other-token ticket other-ticket customer other storefront for-customer for-other admin bad
+GET    /v1/carts/{cart_id}                             404    200   404         404    404          404      404   200        404          404       200   401
+PATCH  /v1/carts/{cart_id}                             404    200   404         404    404          404      404   200        404          404       403   401
+DELETE /v1/carts/{cart_id}                             404    204   404         404    404          404      404   204        404          404       204   401
+POST   /v1/carts/{cart_id}/line-items                  404    200   404         404    404          404      404   200        404          404       403   401
+DELETE /v1/carts/{cart_id}/line-items                  404    200   404         404    404          404      404   200        404          404       403   401
+PATCH  /v1/carts/{cart_id}/line-items/{line_item_id}   404    200   404         404    404          404      404   200        404          404       403   401
+DELETE /v1/carts/{cart_id}/line-items/{line_item_id}   404    200   404         404    404          404      404   200        404          404       403   401
+PUT    /v1/carts/{cart_id}/discount-codes/{code}       404    200   404         404    404          404      404   200        404          404       403   401
+DELETE /v1/carts/{cart_id}/discount-codes/{code}       404    200   404         404    404          404      404   200        404          404       403   401
+POST   /v1/carts/{cart_id}/operations                  404    200   404         404    404          404      404   200        404          404       403   401
+GET    /v1/carts/{cart_id}/events                      404    200   404         200    404          404      404   200        404          404       200   401
+POST   /v1/carts/{cart_id}/events/tickets              404    201   404         404    404          404      404   201        404          404       201   401
+GET    /v1/carts/{cart_id}/explanation                 401    401   401         401    401          403      403   403        403          403       200   401
+POST   /v1/carts/{cart_id}/checkout                    404    200   404         404    404          404      404   200        404          404       403   401
+GET    /v1/checkouts/{checkout_id}                     404    200   404         404    404          404      404   200        404          404       200   401
+POST   /v1/checkouts/{checkout_id}/cancel              404    200   404         404    404          404      404   200        404          404       403   401
+POST   /v1/checkouts/{checkout_id}/complete            403    403   403         403    403          403      403   200        404          404       403   401
+POST   /v1/me/cart/merge                               401    401   401         401    401          200      200   403        200          200       403   401
+POST   /v1/carts                                       201    201   201         201    201          403      403   201        403          403       403   401
+GET    /v1/me/cart                                     401    401   401         401    401          200      200   403        200          200       403   401
+GET    /v1/carts                                       401    401   401         401    401          403      403   403        403          403       200   401
+GET    /v1/checkouts                                   401    401   401         401    401          403      403   403        403          403       200   401
+GET    /v1/customers/{customer_id}                     401    401   401         401    401          403      403   403        403          403       200   401
+DELETE /v1/customers/{customer_id}                     401    401   401         401    401          403      403   403        403          403       204   401
+GET    /openapi.yaml                                   200    200   200         200    200          200      200   200        200          200       200   200
+GET    /readyz                                         200    200   200         200    200          200      200   200        200          200       200   200
 `
 
 // whoMayHers is the same where the cart is hers, and the token that of a guest's cart which went into it.
 const customerCartAccess = `
-route                                                  nobody token another's ticket other-ticket she other storefront for-her for-other admin bad
-GET    /v1/carts/{cart_id}                             404    404   404       404    404          200 404   200        200     404       200   401
-PATCH  /v1/carts/{cart_id}                             404    404   404       404    404          200 404   200        200     404       403   401
-DELETE /v1/carts/{cart_id}                             404    404   404       404    404          204 404   204        204     404       204   401
-POST   /v1/carts/{cart_id}/line-items                  404    404   404       404    404          200 404   200        200     404       403   401
-DELETE /v1/carts/{cart_id}/line-items                  404    404   404       404    404          200 404   200        200     404       403   401
-PATCH  /v1/carts/{cart_id}/line-items/{line_item_id}   404    404   404       404    404          200 404   200        200     404       403   401
-DELETE /v1/carts/{cart_id}/line-items/{line_item_id}   404    404   404       404    404          200 404   200        200     404       403   401
-PUT    /v1/carts/{cart_id}/discount-codes/{code}       404    404   404       404    404          200 404   200        200     404       403   401
-DELETE /v1/carts/{cart_id}/discount-codes/{code}       404    404   404       404    404          200 404   200        200     404       403   401
-POST   /v1/carts/{cart_id}/operations                  404    404   404       404    404          200 404   200        200     404       403   401
-GET    /v1/carts/{cart_id}/events                      404    404   404       200    404          200 404   200        200     404       200   401
-POST   /v1/carts/{cart_id}/events/tickets              404    404   404       404    404          201 404   201        201     404       201   401
-GET    /v1/carts/{cart_id}/explanation                 401    401   401       401    401          403 403   403        403     403       200   401
-POST   /v1/carts/{cart_id}/checkout                    404    404   404       404    404          200 404   200        200     404       403   401
-GET    /v1/checkouts/{checkout_id}                     404    404   404       404    404          200 404   200        200     404       200   401
-POST   /v1/checkouts/{checkout_id}/cancel              404    404   404       404    404          200 404   200        200     404       403   401
-POST   /v1/checkouts/{checkout_id}/complete            403    403   403       403    403          403 403   200        200     404       403   401
-POST   /v1/me/cart/merge                               401    401   401       401    401          422 404   403        422     404       403   401
+route                                                  nobody token other-token ticket other-ticket customer other storefront for-customer for-other admin bad
+GET    /v1/carts/{cart_id}                             404    404   404         404    404          200      404   200        200          404       200   401
+PATCH  /v1/carts/{cart_id}                             404    404   404         404    404          200      404   200        200          404       403   401
+DELETE /v1/carts/{cart_id}                             404    404   404         404    404          204      404   204        204          404       204   401
+POST   /v1/carts/{cart_id}/line-items                  404    404   404         404    404          200      404   200        200          404       403   401
+DELETE /v1/carts/{cart_id}/line-items                  404    404   404         404    404          200      404   200        200          404       403   401
+PATCH  /v1/carts/{cart_id}/line-items/{line_item_id}   404    404   404         404    404          200      404   200        200          404       403   401
+DELETE /v1/carts/{cart_id}/line-items/{line_item_id}   404    404   404         404    404          200      404   200        200          404       403   401
+PUT    /v1/carts/{cart_id}/discount-codes/{code}       404    404   404         404    404          200      404   200        200          404       403   401
+DELETE /v1/carts/{cart_id}/discount-codes/{code}       404    404   404         404    404          200      404   200        200          404       403   401
+POST   /v1/carts/{cart_id}/operations                  404    404   404         404    404          200      404   200        200          404       403   401
+GET    /v1/carts/{cart_id}/events                      404    404   404         200    404          200      404   200        200          404       200   401
+POST   /v1/carts/{cart_id}/events/tickets              404    404   404         404    404          201      404   201        201          404       201   401
+GET    /v1/carts/{cart_id}/explanation                 401    401   401         401    401          403      403   403        403          403       200   401
+POST   /v1/carts/{cart_id}/checkout                    404    404   404         404    404          200      404   200        200          404       403   401
+GET    /v1/checkouts/{checkout_id}                     404    404   404         404    404          200      404   200        200          404       200   401
+POST   /v1/checkouts/{checkout_id}/cancel              404    404   404         404    404          200      404   200        200          404       403   401
+POST   /v1/checkouts/{checkout_id}/complete            403    403   403         403    403          403      403   200        200          404       403   401
+POST   /v1/me/cart/merge                               401    401   401         401    401          422      404   403        422          404       403   401
 `
 
 // leaving is a client that leaves a stream of events as soon as it has begun.
@@ -98,13 +98,13 @@ func (m *fullShop) callers() map[string][]credentialSetter {
 	return map[string][]credentialSetter{
 		"nobody":       {withHeaders()},
 		"token":        {func(r *http.Request, c scene) { r.Header.Set("Cart-Token", c.token) }},
-		"another's":    {withHeaders(other.credentials...)},
+		"other-token":  {withHeaders(other.credentials...)},
 		"ticket":       {ticket},
 		"other-ticket": {func(r *http.Request, _ scene) { ticket(r, other) }},
-		"she":          {func(r *http.Request, c scene) { setHeaders(r, as(c.customer)) }},
+		"customer":     {func(r *http.Request, c scene) { setHeaders(r, as(c.customer)) }},
 		"other":        {withHeaders(as("other")...)},
 		"storefront":   {withHeaders(m.storefront...)},
-		"for-her":      {func(r *http.Request, c scene) { setHeaders(r, m.onBehalfOf(c.customer)) }},
+		"for-customer": {func(r *http.Request, c scene) { setHeaders(r, m.onBehalfOf(c.customer)) }},
 		"for-other":    {withHeaders(m.onBehalfOf("other")...)},
 		"admin":        {withHeaders(m.admin...)},
 		"bad":          m.badCallers(),
@@ -145,7 +145,7 @@ func TestAccessMatrix(t *testing.T) {
 		rows, c := strings.Split(strings.TrimSpace(table), "\n"), newScene()
 		head := strings.Fields(rows[0])[1:]
 		if !slices.Equal(slices.Sorted(slices.Values(head)), sortedKeys(callers)) {
-			t.Fatalf("the table has %v", head)
+			t.Fatalf("the table's columns %v do not match the callers", head)
 		}
 		try := func(route, caller, want string) {
 			for place, node := range nodes {
@@ -154,7 +154,7 @@ func TestAccessMatrix(t *testing.T) {
 					show(r, c)
 					switch a := node.send(r); {
 					case strconv.Itoa(a.status) != want:
-						t.Errorf("%s of %s by %s (%d) at %s: %d, not %s: %s", route, c.credentials[0], caller, i, place, a.status, want, a.body)
+						t.Errorf("%s of %s by %s (%d) at %s: got %d, want %s: %s", route, c.credentials[0], caller, i, place, a.status, want, a.body)
 					case a.status == http.StatusNotFound:
 						notFound[a.normalized()] = true
 					case a.status < http.StatusBadRequest && !isRead(r):
@@ -173,14 +173,14 @@ func TestAccessMatrix(t *testing.T) {
 		}
 	}
 	if len(missing) > 0 {
-		t.Errorf("the tables lack %v", sortedKeys(missing))
+		t.Errorf("routes missing from the tables: %v", sortedKeys(missing))
 	}
 	c := m.guestScene()
 	c.ID, c.checkout = cart.NewID().String(), cart.NewID().String()
 	notFound[m.send(c.request("GET "+cartRoute)).normalized()] = true
 	notFound[m.send(c.request("GET "+checkoutRoute)).normalized()] = true
 	if len(notFound) != 2 {
-		t.Errorf("not all 404 are that of an unknown cart or checkout: %q", sortedKeys(notFound))
+		t.Errorf("some 404s differ from those of an unknown cart or checkout: %q", sortedKeys(notFound))
 	}
 }
 
@@ -231,7 +231,7 @@ func TestPrices(t *testing.T) {
 		shows := func(a response, text string) {
 			t.Helper()
 			if a.status >= 300 || !strings.Contains(string(a.body), text) {
-				t.Errorf("no %s: %d %s", text, a.status, a.body)
+				t.Errorf("want %s in the response, got %d %s", text, a.status, a.body)
 			}
 		}
 		shows(send(`{"sku":"TEE"}`), `"title":"Tee","image_url":null,"quantity":1,"unit_price":{"amount":2500,"currency":"EUR"}`)

@@ -10,7 +10,7 @@ var (
 
 var errUnauthorized = &problem{
 	kind:   unauthorized,
-	detail: "the Authorization header has to be Bearer and an API key that is good here",
+	detail: "the API key is unknown or the credential is malformed; send one API key or JWT as a Bearer token",
 	header: invalidTokenChallenge,
 }
 
@@ -79,19 +79,19 @@ func (a audience) scopes() Scopes {
 func (c *caller) checkRoute(r *http.Request) error {
 	switch to, loggedIn := audienceOf(r), c.customer != ""; {
 	case c.isBackEnd() && !c.hasScope(to.scopes()):
-		return &problem{kind: forbidden, detail: "the API key has the scope " + c.scopes.String() + ", which is not for this"}
+		return &problem{kind: forbidden, detail: "the API key's scope (" + c.scopes.String() + ") does not permit this request"}
 	case to == guests && loggedIn:
-		return &problem{kind: notAllowed, detail: "a customer makes no cart: hers is at " + myCartRoute}
+		return &problem{kind: notAllowed, detail: "customers cannot create carts; get the customer's cart from " + myCartRoute}
 	case to == customers && !loggedIn && c.isBackEnd():
-		return &problem{kind: notAllowed, detail: "a back end has to name the customer in Cart-Customer"}
+		return &problem{kind: notAllowed, detail: "this endpoint requires a customer; send the customer ID in Cart-Customer"}
 	case to == customers && !loggedIn:
-		return &problem{kind: noCredentials, detail: "the Authorization header has to be Bearer and a customer's token", header: bearerChallenge}
+		return &problem{kind: noCredentials, detail: "this endpoint requires a customer; send the customer's JWT as a Bearer token", header: bearerChallenge}
 	case to == storefront && !c.hasScope(Storefront):
-		return &problem{kind: notAllowed, detail: "only the shop's back end may do this, with an API key of the scope storefront"}
+		return &problem{kind: notAllowed, detail: "this endpoint requires an API key with the storefront scope"}
 	case to == backOffice && loggedIn:
-		return &problem{kind: notAllowed, detail: "the back office is not for customers"}
+		return &problem{kind: notAllowed, detail: "customers cannot use back office endpoints; send an API key with the admin scope"}
 	case to == backOffice && !c.hasScope(Admin):
-		return &problem{kind: noCredentials, detail: "the Authorization header has to be Bearer and an API key of the scope admin", header: bearerChallenge}
+		return &problem{kind: noCredentials, detail: "this endpoint requires an API key with the admin scope; send it as a Bearer token", header: bearerChallenge}
 	}
 	return nil
 }

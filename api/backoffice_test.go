@@ -55,7 +55,7 @@ func TestListCarts(t *testing.T) {
 		"customer_id=bob":              nil,
 	} {
 		if got := m.listed("/v1/carts?" + query); !slices.Equal(got, want) {
-			t.Errorf("%s: %v, not %v", query, got, want)
+			t.Errorf("%s: got %v, want %v", query, got, want)
 		}
 	}
 	var page CartList
@@ -81,7 +81,7 @@ func TestExplanation(t *testing.T) {
 		},
 	}}
 	if !reflect.DeepEqual(got.LineItems, want) {
-		t.Errorf("%+v, not %+v", got.LineItems, want)
+		t.Errorf("got %+v, want %+v", got.LineItems, want)
 	}
 	m.do("GET", guest.path+"/explanation", "", m.admin...).wantContains(`"state":"merged"`).wantContains("The quantity is 1: 1 was added.")
 	m.do("GET", cartsPath+cart.NewID().String()+"/explanation", "", m.admin...).wantProblem(404, "cart-not-found", "")
@@ -127,7 +127,7 @@ func TestExportAndErasure(t *testing.T) {
 		m.do("GET", path, "", m.admin...).wantContains(`"carts":[],"removed_line_items":[],"checkouts":[]`)
 		for _, list := range []string{cartsRoute, checkoutsRoute} {
 			if a := m.do("GET", list, "", m.admin...).wantContains(bystander.customer); regexp.MustCompile("zoë|zoe@").Match(a.body) {
-				t.Errorf("she is still in %s", a.body)
+				t.Errorf("the erased customer still appears in %s", a.body)
 			}
 		}
 		m.do("GET", sale, "", m.admin...).wantContains(`"sku":"SOLD"`)

@@ -25,10 +25,10 @@ func TestBadBodies(t *testing.T) {
 		status                   int
 		problem, pointer         string
 	}{
-		{"cut off", "POST", "/line-items", `{"sku":`, malformed, "malformed-request", ""},
+		{"truncated", "POST", "/line-items", `{"sku":`, malformed, "malformed-request", ""},
 		{"blank", "POST", "/line-items", ` `, malformed, "malformed-request", ""},
-		{"twice the same name", "POST", "/line-items", `{"sku":"B","sku":"C"}`, malformed, "malformed-request", ""},
-		{"the same name escaped", "POST", "/line-items", `{"sku":"B","\u0073ku":"C"}`, malformed, "malformed-request", ""},
+		{"duplicate field", "POST", "/line-items", `{"sku":"B","sku":"C"}`, malformed, "malformed-request", ""},
+		{"duplicate field, escaped", "POST", "/line-items", `{"sku":"B","\u0073ku":"C"}`, malformed, "malformed-request", ""},
 		{"trailing data", "POST", "/line-items", `{"sku":"B"}{}`, malformed, "malformed-request", ""},
 		{"trailing comma", "POST", "/line-items", `{"sku":"B",}`, malformed, "malformed-request", ""},
 		{"deep", "POST", "/line-items", strings.Repeat(`{"sku":`, 9000), invalid, "validation-failed", "/sku"},
@@ -40,16 +40,16 @@ func TestBadBodies(t *testing.T) {
 		{"lone surrogate", "POST", "/line-items", `{"sku":"\ud800"}`, malformed, "malformed-request", ""},
 		{"array", "POST", "/line-items", `[]`, invalid, "validation-failed", ""},
 		{"unknown field", "POST", "/line-items", add(`"colour":1`), malformed, "malformed-request", ""},
-		{"quantity below", "POST", "/line-items", add(`"quantity":-1`), invalid, "validation-failed", "/quantity"},
+		{"quantity negative", "POST", "/line-items", add(`"quantity":-1`), invalid, "validation-failed", "/quantity"},
 		{"quantity 0", "POST", "/line-items", add(`"quantity":0`), invalid, "validation-failed", "/quantity"},
-		{"quantity of a part", "POST", "/line-items", add(`"quantity":1.5`), invalid, "validation-failed", "/quantity"},
+		{"quantity fractional", "POST", "/line-items", add(`"quantity":1.5`), invalid, "validation-failed", "/quantity"},
 		{"quantity 1e309", "POST", "/line-items", add(`"quantity":1e309`), invalid, "validation-failed", "/quantity"},
 		{"quantity 2^63", "POST", "/line-items", add(`"quantity":9223372036854775808`), invalid, "validation-failed", "/quantity"},
-		{"quantity in words", "POST", "/line-items", add(`"quantity":"1"`), invalid, "validation-failed", "/quantity"},
+		{"quantity a string", "POST", "/line-items", add(`"quantity":"1"`), invalid, "validation-failed", "/quantity"},
 		{"quantity null", "PATCH", line, `{"quantity":null}`, invalid, "validation-failed", "/quantity"},
 		{"quantity 01", "POST", "/line-items", add(`"quantity":01`), malformed, "malformed-request", ""},
-		{"quantity above", "POST", "/line-items", add(`"quantity":10000`), invalid, "validation-failed", "/quantity"},
-		{"quantity above, summed", "POST", "/line-items", `{"sku":"A","quantity":9999}`, invalid, "quantity-limit", "/quantity"},
+		{"quantity too large", "POST", "/line-items", add(`"quantity":10000`), invalid, "validation-failed", "/quantity"},
+		{"summed quantity too large", "POST", "/line-items", `{"sku":"A","quantity":9999}`, invalid, "quantity-limit", "/quantity"},
 		{"no SKU", "POST", "/line-items", `{}`, invalid, "validation-failed", "/sku"},
 		{"SKU empty", "POST", "/line-items", `{"sku":""}`, invalid, "validation-failed", "/sku"},
 		{"SKU blank", "POST", "/line-items", `{"sku":" "}`, invalid, "validation-failed", "/sku"},
@@ -64,36 +64,36 @@ func TestBadBodies(t *testing.T) {
 		{"17 options", "POST", "/line-items", add(`"options":{` + members(17) + `}`), invalid, "validation-failed", "/options"},
 		{"1000 options", "POST", "/line-items", add(`"options":{` + members(1000) + `}`), invalid, "validation-failed", "/options"},
 		{"21 entries", "POST", "/line-items", add(`"metadata":{` + members(21) + `}`), invalid, "validation-failed", "/metadata"},
-		{"price below", "POST", "/line-items", add(`"unit_price":{"amount":-1,"currency":"EUR"}`), invalid, "validation-failed", "/unit_price/amount"},
-		{"price above", "POST", "/line-items", add(`"unit_price":{"amount":100000000001,"currency":"EUR"}`), invalid, "validation-failed", "/unit_price/amount"},
+		{"price negative", "POST", "/line-items", add(`"unit_price":{"amount":-1,"currency":"EUR"}`), invalid, "validation-failed", "/unit_price/amount"},
+		{"price too large", "POST", "/line-items", add(`"unit_price":{"amount":100000000001,"currency":"EUR"}`), invalid, "validation-failed", "/unit_price/amount"},
 		{"price incomplete", "POST", "/line-items", add(`"unit_price":{"amount":1}`), invalid, "validation-failed", "/unit_price"},
-		{"price in no currency", "POST", "/line-items", add(`"unit_price":{"amount":1,"currency":"XYZ"}`), invalid, "validation-failed", "/unit_price/currency"},
+		{"price in an unknown currency", "POST", "/line-items", add(`"unit_price":{"amount":1,"currency":"XYZ"}`), invalid, "validation-failed", "/unit_price/currency"},
 		{"price in another currency", "POST", "/line-items", add(`"unit_price":{"amount":1,"currency":"USD"}`), http.StatusConflict, "currency-mismatch", "/unit_price/currency"},
 		{"title long", "POST", "/line-items", add(`"title":"` + long + `"`), invalid, "validation-failed", "/title"},
-		{"image no URL", "POST", "/line-items", add(`"image_url":"javascript:alert(1)"`), invalid, "validation-failed", "/image_url"},
-		{"set below", "PATCH", line, `{"quantity":-1}`, invalid, "validation-failed", "/quantity"},
-		{"set above", "PATCH", line, `{"quantity":10000}`, invalid, "validation-failed", "/quantity"},
-		{"delta far below", "PATCH", line, `{"quantity_delta":-9223372036854775808}`, invalid, "validation-failed", "/quantity_delta"},
+		{"image not an HTTP URL", "POST", "/line-items", add(`"image_url":"javascript:alert(1)"`), invalid, "validation-failed", "/image_url"},
+		{"set negative", "PATCH", line, `{"quantity":-1}`, invalid, "validation-failed", "/quantity"},
+		{"set too large", "PATCH", line, `{"quantity":10000}`, invalid, "validation-failed", "/quantity"},
+		{"delta too small", "PATCH", line, `{"quantity_delta":-9223372036854775808}`, invalid, "validation-failed", "/quantity_delta"},
 		{"set and delta", "PATCH", line, `{"quantity":1,"quantity_delta":1}`, invalid, "validation-failed", ""},
 		{"nothing to change", "PATCH", line, `{}`, invalid, "validation-failed", ""},
-		{"line not there", "PATCH", "/line-items/AAAAAAAAAAAAAAAAAAAAAQ", `{"quantity":1}`, http.StatusNotFound, "line-item-not-found", ""},
+		{"update of a missing line", "PATCH", "/line-items/AAAAAAAAAAAAAAAAAAAAAQ", `{"quantity":1}`, http.StatusNotFound, "line-item-not-found", ""},
 		{"line malformed", "PATCH", "/line-items/x", `{"quantity":1}`, http.StatusNotFound, "line-item-not-found", ""},
-		{"line not there to remove", "DELETE", "/line-items/x", ``, http.StatusNotFound, "line-item-not-found", ""},
+		{"removal of a missing line", "DELETE", "/line-items/x", ``, http.StatusNotFound, "line-item-not-found", ""},
 		{"note long", "PATCH", "", `{"note":"` + strings.Repeat("x", 2001) + `"}`, invalid, "validation-failed", "/note"},
-		{"e-mail no address", "PATCH", "", `{"email":"ada"}`, invalid, "validation-failed", "/email"},
+		{"email invalid", "PATCH", "", `{"email":"ada"}`, invalid, "validation-failed", "/email"},
 		{"code long", "PUT", "/discount-codes/" + long[:65], ``, invalid, "validation-failed", ""},
 		{"code blank", "PUT", "/discount-codes/%20", ``, invalid, "validation-failed", ""},
 		{"no operations", "POST", "/operations", `{}`, invalid, "validation-failed", "/operations"},
 		{"empty operations", "POST", "/operations", `{"operations":[]}`, invalid, "validation-failed", "/operations"},
 		{"101 operations", "POST", "/operations", `{"operations":[` + strings.Repeat(`{"type":"clear"},`, 100) + `{"type":"clear"}]}`, invalid, "validation-failed", "/operations/100"},
-		{"operation of no type", "POST", "/operations", `{"operations":[{"sku":"A"}]}`, invalid, "validation-failed", "/operations/0/type"},
-		{"operation of another type", "POST", "/operations", `{"operations":[{"type":"add set","sku":"A"}]}`, invalid, "validation-failed", "/operations/0/type"},
-		{"operation on no line", "POST", "/operations", `{"operations":[{"type":"add"}]}`, invalid, "validation-failed", "/operations/0"},
-		{"operation on two", "POST", "/operations", `{"operations":[{"type":"remove","sku":"A","line_item_id":"AAAAAAAAAAAAAAAAAAAAAQ"}]}`, invalid, "validation-failed", "/operations/0"},
-		{"operation id no UUID", "POST", "/operations", `{"operations":[{"type":"clear","operation_id":"1"}]}`, invalid, "validation-failed", "/operations/0/operation_id"},
+		{"operation without a type", "POST", "/operations", `{"operations":[{"sku":"A"}]}`, invalid, "validation-failed", "/operations/0/type"},
+		{"operation with an unknown type", "POST", "/operations", `{"operations":[{"type":"add set","sku":"A"}]}`, invalid, "validation-failed", "/operations/0/type"},
+		{"operation without a line", "POST", "/operations", `{"operations":[{"type":"add"}]}`, invalid, "validation-failed", "/operations/0"},
+		{"operation with both SKU and line ID", "POST", "/operations", `{"operations":[{"type":"remove","sku":"A","line_item_id":"AAAAAAAAAAAAAAAAAAAAAQ"}]}`, invalid, "validation-failed", "/operations/0"},
+		{"operation ID not a UUID", "POST", "/operations", `{"operations":[{"type":"clear","operation_id":"1"}]}`, invalid, "validation-failed", "/operations/0/operation_id"},
 		{"set of unknown line", "POST", "/operations", `{"operations":[{"type":"set","quantity":1,"line_item_id":"AAAAAAAAAAAAAAAAAAAAAQ"}]}`, http.StatusNotFound, "line-item-not-found", "/operations/0"},
-		{"set to nothing said", "POST", "/operations", `{"operations":[{"type":"set","sku":"A"}]}`, invalid, "validation-failed", "/operations/0/quantity"},
-		{"remove of units", "POST", "/operations", `{"operations":[{"type":"remove","sku":"A","quantity":1}]}`, invalid, "validation-failed", "/operations/0/quantity"},
+		{"set without a quantity", "POST", "/operations", `{"operations":[{"type":"set","sku":"A"}]}`, invalid, "validation-failed", "/operations/0/quantity"},
+		{"remove with a quantity", "POST", "/operations", `{"operations":[{"type":"remove","sku":"A","quantity":1}]}`, invalid, "validation-failed", "/operations/0/quantity"},
 		{"operation in another currency", "POST", "/operations", `{"operations":[{"type":"add","sku":"A","unit_price":{"amount":1,"currency":"USD"}}]}`, http.StatusConflict, "currency-mismatch", "/operations/0/unit_price/currency"},
 		{"operation out of range", "POST", "/operations", `{"operations":[{"type":"clear"},{"type":"add","sku":"A","quantity":0}]}`, invalid, "validation-failed", "/operations/1/quantity"},
 	} {
@@ -102,7 +102,7 @@ func TestBadBodies(t *testing.T) {
 			a.t = t
 			a.wantProblem(test.status, test.problem, test.pointer)
 			if after := s.do("GET", c.path, "").want(http.StatusOK).header.Get("ETag"); after != before {
-				t.Errorf("the cart is another one")
+				t.Errorf("the rejected request changed the cart")
 			}
 		})
 	}
@@ -176,12 +176,12 @@ func TestBadRequests(t *testing.T) {
 		s.do("GET", "/"+strings.Repeat("x", 30_000), ""),
 	} {
 		if len(a.body) > 2000 {
-			t.Errorf("an answer of %d bytes: %.200s", len(a.body), a.body)
+			t.Errorf("got a response of %d bytes, want at most 2000: %.200s", len(a.body), a.body)
 		}
 	}
 	a := s.send(post(body(), "Content-Type", json+"; charset=UTF-8", "Cart-Durability", "database")).want(http.StatusOK)
 	if n := a.cart().TotalQuantity; n != 1 {
-		t.Errorf("%d units, of which the requests before made all but one", n)
+		t.Errorf("got %d units, want 1: a rejected request changed the cart", n)
 	}
 }
 
@@ -201,7 +201,7 @@ func TestLineLimit(t *testing.T) {
 	s.do("POST", c.path+"/line-items", `{"sku":"one more"}`).wantProblem(full, "line-limit", "")
 	s.do("POST", c.path+"/operations", `{"operations":[{"type":"set","sku":"one more","quantity":1}]}`).wantProblem(full, "line-limit", "/operations/0")
 	if n := s.do("POST", c.path+"/line-items", `{"sku":"7"}`).want(http.StatusOK).cart().TotalQuantity; n != 1001 {
-		t.Errorf("%d units", n)
+		t.Errorf("got %d units, want 1001", n)
 	}
 }
 
@@ -215,7 +215,7 @@ func TestContextAheadOfNode(t *testing.T) {
 		behind.do(method, c.path, "", "Cart-Context", seen).wantProblem(http.StatusServiceUnavailable, "context-unavailable", "")
 	}
 	if n := behind.do("GET", c.path, "").want(http.StatusOK).cart().TotalQuantity; n != 0 {
-		t.Errorf("%d units", n)
+		t.Errorf("got %d units, want 0", n)
 	}
 }
 
@@ -238,6 +238,6 @@ func TestConcurrentRetriesApplyOnce(t *testing.T) {
 	}
 	attempts.Wait()
 	if n := first.Load(); n != 1 {
-		t.Errorf("%d attempts say that they were the first", n)
+		t.Errorf("%d attempts were not marked as replays, want 1", n)
 	}
 }

@@ -34,7 +34,7 @@ func (p *parser) money() *cart.Money {
 		}
 	})
 	if !ok || !amount || !currency {
-		p.invalid("amount and currency are both needed")
+		p.invalid("amount and currency are both required")
 		return nil
 	}
 	return m
@@ -92,7 +92,7 @@ func (p *parser) detail(name string, d *cart.Details, allowed pricingAllowed) {
 		d.ImageURL = new(p.string())
 	}
 	if !allowed {
-		p.invalid("prices, titles and images are the shop's own: they are not taken from this caller")
+		p.invalid("setting unit_price, title or image_url requires an API key with the storefront scope")
 	}
 }
 
@@ -125,7 +125,7 @@ func (p *parser) lineItem(allowed pricingAllowed) cart.Add {
 		}
 	})
 	if ok && c.Line.SKU == "" {
-		p.invalidMember("sku", "a SKU is needed")
+		p.invalidMember("sku", "sku is required")
 		c.Line.SKU = placeholderSKU
 	}
 	return c
@@ -145,7 +145,7 @@ func (p *parser) newCart(allowed pricingAllowed) (currency string, steps []cart.
 		}
 	})
 	if ok && currency == "" {
-		p.invalidMember("currency", "a currency is needed")
+		p.invalidMember("currency", "currency is required")
 	}
 	return currency, steps
 }
@@ -180,7 +180,7 @@ func (p *parser) linePatch(line cart.LineRef, maxDelta int64) []cart.Step {
 		case "quantity_delta":
 			n := p.integer()
 			if n < -maxDelta || n > maxDelta {
-				p.invalid("a change of %d is not between %d and %d", n, -maxDelta, maxDelta)
+				p.invalid("quantity_delta is %d, but must be between %d and %d", n, -maxDelta, maxDelta)
 			}
 			delta, p.layout.delta = &n, true
 		case "metadata":
@@ -193,9 +193,9 @@ func (p *parser) linePatch(line cart.LineRef, maxDelta int64) []cart.Step {
 	steps := []cart.Step{{Command: describe}}
 	switch {
 	case quantity != nil && delta != nil:
-		p.invalid("quantity and quantity_delta exclude each other")
+		p.invalid("quantity and quantity_delta cannot be combined")
 	case quantity == nil && delta == nil && !described:
-		p.invalid("there is nothing to change: quantity, quantity_delta or metadata is needed")
+		p.invalid("one of quantity, quantity_delta or metadata is required")
 	case quantity != nil:
 		steps = append(steps, cart.Step{Command: cart.Set{Line: line, Quantity: *quantity}})
 	case delta != nil && *delta > 0:
@@ -228,7 +228,7 @@ func (p *parser) operations(allowed pricingAllowed) (list []operation) {
 	ok := p.fields([]string{"operations"}, func(string) {
 		p.array(func(i int) {
 			if i == cart.MaxOperations {
-				p.invalid("at most %d operations are taken at once", cart.MaxOperations)
+				p.invalid("a batch can contain at most %d operations", cart.MaxOperations)
 				p.abort()
 				return
 			}
@@ -236,7 +236,7 @@ func (p *parser) operations(allowed pricingAllowed) (list []operation) {
 		})
 	})
 	if ok && len(list) == 0 {
-		p.invalidMember("operations", "at least one operation is needed")
+		p.invalidMember("operations", "at least one operation is required")
 	}
 	return list
 }
@@ -258,17 +258,17 @@ func (p *parser) operation(allowed pricingAllowed) (o operation) {
 		switch name {
 		case "type":
 			if o.kind = p.string(); !slices.Contains(operationTypes, o.kind) {
-				p.invalid("the type is one of %s", strings.Join(operationTypes, ", "))
+				p.invalid("type must be one of %s", strings.Join(operationTypes, ", "))
 			}
 		case "operation_id":
 			o.id = p.string()
 			if o.step.Key = strings.ToLower(o.id); !isUUID(o.step.Key) {
-				p.invalid("this is not a UUID")
+				p.invalid("operation_id must be a UUID")
 			}
 		case "line_item_id":
 			var err error
 			if line.ID, err = cart.ParseLineID(p.string()); err != nil {
-				p.invalid("this is not the id of a line item")
+				p.invalid("line_item_id is not a valid line item ID")
 			}
 			o.line, byID = line.ID, true
 		case "sku":
@@ -288,21 +288,21 @@ func (p *parser) operation(allowed pricingAllowed) (o operation) {
 	}
 	switch bySKU := line.SKU != ""; {
 	case !slices.Contains(operationTypes, o.kind):
-		p.invalidMember("type", "a type is needed")
+		p.invalidMember("type", "type is required")
 	case o.kind == "clear" && (byID || bySKU || line.Options != nil):
-		p.invalid("clear is about all lines: it takes no line_item_id, sku and options")
+		p.invalid("clear applies to all lines and does not accept line_item_id, sku or options")
 	case o.kind != "clear" && byID == bySKU:
-		p.invalid("either line_item_id or sku is needed")
+		p.invalid("exactly one of line_item_id and sku is required")
 	case byID && line.Options != nil:
-		p.invalid("options go with sku, not with line_item_id")
+		p.invalid("options can be combined with sku, but not with line_item_id")
 	case detailed && o.kind != "add" && o.kind != "set":
-		p.invalid("the fields unit_price, title, image_url and metadata go with add and set")
+		p.invalid("only add and set operations accept unit_price, title, image_url and metadata")
 	}
 	switch {
 	case counted && (o.kind == "remove" || o.kind == "clear"):
-		p.invalidMember("quantity", o.kind+" takes no quantity")
+		p.invalidMember("quantity", o.kind+" does not accept a quantity")
 	case !counted && o.kind == "set":
-		p.invalidMember("quantity", "set needs a quantity")
+		p.invalidMember("quantity", "set requires a quantity")
 	}
 	return o
 }
@@ -353,10 +353,10 @@ func (p *parser) merge() (m CartMerge) {
 		}
 	})
 	if ok && m.CartID == "" {
-		p.invalidMember("cart_id", "the id of the guest's cart is needed")
+		p.invalidMember("cart_id", "the guest cart's cart_id is required")
 	}
 	if ok && m.Token == "" {
-		p.invalidMember("token", "the token of the guest's cart is needed")
+		p.invalidMember("token", "the guest cart's token is required")
 	}
 	return m
 }
@@ -368,7 +368,7 @@ func (p *parser) completion() (order string) {
 	}
 	p.fields([]string{"order_id"}, func(string) {
 		if order = p.string(); order == "" {
-			p.invalid("the id of an order must not be empty")
+			p.invalid("order_id must not be empty")
 		}
 	})
 	return order

@@ -45,7 +45,7 @@ func TestAllFieldErrorsAreReported(t *testing.T) {
 	for _, two := range []string{`{},{},`, `{},{"type":"add","sku":" "},`, `{"type":"add","sku":" ","quantity":0},`} {
 		a := s.do("POST", batch, `{"operations":[`+strings.Repeat(two, 15)+`{"type":"clear"}]}`)
 		if n := len(slices.Compact(a.pointers())); n != rules.MaxFaults {
-			t.Errorf("%d of 30 faults are told: %s", n, a.body)
+			t.Errorf("%d of 30 errors were reported, want rules.MaxFaults: %s", n, a.body)
 		}
 	}
 }
@@ -87,7 +87,7 @@ func TestTextRoundTrips(t *testing.T) {
 		}
 		a := s.do("POST", c.path+"/line-items", with(`{"sku":…}`)).want(http.StatusUnprocessableEntity)
 		if !strings.Contains(a.problem().Detail, fmt.Sprintf("%U", r)) {
-			t.Errorf("%U is not named: %s", r, a.body)
+			t.Errorf("the error does not name %U: %s", r, a.body)
 		}
 	}
 }
@@ -123,7 +123,7 @@ func TestOperationIDInAnyCase(t *testing.T) {
 		var got OperationResults
 		s.do("POST", c.path+"/operations", `{"operations":[{"type":"add","sku":"A","operation_id":"`+id+`"}]}`).want(http.StatusOK).decode(&got)
 		if back := *got.Results[0].OperationID; back != id || got.Cart.TotalQuantity != 1 {
-			t.Errorf("%s came back as %s, with %d units", id, back, got.Cart.TotalQuantity)
+			t.Errorf("operation ID %s was returned as %s with %d units, want the same ID and 1 unit", id, back, got.Cart.TotalQuantity)
 		}
 	}
 	s.do("POST", c.path+"/operations", `{"operations":[{"type":"clear"},{"type":"add","sku":"B","operation_id":"`+upper+`"}]}`).

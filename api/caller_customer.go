@@ -16,7 +16,7 @@ import (
 type Verifier = func(ctx context.Context, jwt string) (customer string, until time.Time, err error)
 
 // ErrNoKeys is the error of a [Verifier] that could not read any keys, so that a token is neither good nor bad.
-var ErrNoKeys = errors.New("api: the keys of customers' tokens could not be read")
+var ErrNoKeys = errors.New("api: cannot load the JWT verification keys")
 
 // maxJWT bounds a customer's token, in bytes.
 const maxJWT = 8 << 10
@@ -45,10 +45,10 @@ func (c *caller) resolveCustomer(r *http.Request) error {
 	case !ok:
 		return err
 	case !c.hasScope(Storefront):
-		return &problem{kind: notAllowed, detail: "Cart-Customer is taken only beside an API key of the scope storefront"}
+		return &problem{kind: notAllowed, detail: "Cart-Customer requires an API key with the storefront scope"}
 	}
 	if err := rules.CheckCustomer(named); err != nil { // an empty one must not leave the key with all carts
-		return &problem{kind: malformedRequest, detail: "in Cart-Customer, " + problemOf(err).detail}
+		return &problem{kind: malformedRequest, detail: "invalid Cart-Customer header: " + problemOf(err).detail}
 	}
 	c.customer = named
 	return nil
@@ -57,19 +57,19 @@ func (c *caller) resolveCustomer(r *http.Request) error {
 func (c *caller) checkJWT(ctx context.Context) error {
 	switch {
 	case c.auth.verify == nil:
-		return invalidJWT("this node takes no tokens of customers: it has neither --jwks nor --jwt-secret-file")
+		return invalidJWT("this node is not configured to verify JWTs; start it with --jwks or --jwt-secret-file")
 	case len(c.jwt) > maxJWT:
-		return invalidJWT("the token has more than 8 KiB")
+		return invalidJWT("the token is malformed: it is longer than 8 KiB")
 	}
 	customer, until, err := c.auth.verify(ctx, c.jwt)
 	switch {
 	case errors.Is(err, ErrNoKeys):
-		return &problem{kind: kindOf[rules.CustomersUnavailable], detail: "the keys of customers' tokens could not be read"}
+		return &problem{kind: kindOf[rules.CustomersUnavailable], detail: "this node could not load the keys for verifying JWTs; retry later"}
 	case err != nil:
 		return invalidJWT(strings.ToValidUTF8(err.Error(), ""))
 	}
 	if err := rules.CheckCustomer(customer); err != nil {
-		return invalidJWT("in the token, " + problemOf(err).detail)
+		return invalidJWT("the token's subject (sub) is invalid: " + problemOf(err).detail)
 	}
 	c.customer, c.jwtExpiry = customer, until
 	return nil

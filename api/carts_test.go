@@ -108,7 +108,7 @@ func TestOperations(t *testing.T) {
 	s.do("POST", c.path+"/operations", `{"operations":[{"type":"clear"},{"type":"add","sku":"A","quantity":9999}, {"type":"add","sku":"A","quantity":9999}]}`).
 		wantProblem(http.StatusUnprocessableEntity, "quantity-limit", "/operations/2/quantity")
 	if q := s.do("GET", c.path, "").cart().TotalQuantity; q != 1 {
-		t.Errorf("a refused list left %d units", q)
+		t.Errorf("got %d units after a rejected batch, want 1", q)
 	}
 }
 
@@ -116,7 +116,7 @@ func TestAccess(t *testing.T) {
 	s := open(t)
 	c, other := s.create(`{"currency":"EUR"}`), s.create(`{"currency":"EUR"}`)
 	if a := s.do("GET", c.path, "", "Cart-Token", c.token).want(http.StatusOK); strings.Contains(string(a.body), c.token) {
-		t.Error("a read shows the token")
+		t.Error("a read exposes the token")
 	}
 	rejected := map[string]response{
 		"no token":       s.do("GET", c.path, ""),
@@ -134,7 +134,7 @@ func TestAccess(t *testing.T) {
 		a.wantProblem(http.StatusNotFound, "cart-not-found", "")
 		path := a.problem().Instance
 		if length := a.header.Get("Content-Length"); length != strconv.Itoa(len(a.body)) {
-			t.Errorf("%s: a length of %s, not %d", name, length, len(a.body))
+			t.Errorf("%s: Content-Length is %s, want %d", name, length, len(a.body))
 		}
 		a.header.Del("X-Request-Id")
 		a.header.Del("Content-Length") // counts the path
@@ -143,7 +143,7 @@ func TestAccess(t *testing.T) {
 			same = text
 		}
 		if same != text {
-			t.Errorf("%s is told apart: %s, not %s", name, text, same)
+			t.Errorf("%s is distinguishable: got %s, want %s", name, text, same)
 		}
 	}
 	s.do("POST", c.path+"/line-items", `{"sku":"A","unit_price":{"amount":1,"currency":"EUR"}}`, "Cart-Token", c.token).
@@ -207,7 +207,7 @@ func TestIfNoneMatch(t *testing.T) {
 		}
 	}
 	if after := s.do("GET", c.path, ""); after.header.Get("ETag") != tag {
-		t.Errorf("%s became %s", before.body, after.body)
+		t.Errorf("rejected writes changed the cart from %s to %s", before.body, after.body)
 	}
 
 	// What is not there is as without the condition.
@@ -263,10 +263,10 @@ func TestContext(t *testing.T) {
 	s.do("POST", c.path+"/line-items", `{"sku":"A","quantity":4}`).want(http.StatusOK)
 	line := c.LineItems[0].ID
 	if q := s.do("DELETE", c.path+"/line-items/"+line, "", "Cart-Context", saw).want(http.StatusOK).cart().TotalQuantity; q != 4 {
-		t.Errorf("removing what was seen left %d units, not the 4 that were not", q)
+		t.Errorf("got %d units after the removal, want the 4 unobserved units", q)
 	}
 	if q := s.do("PATCH", c.path+"/line-items/"+line, `{"quantity":2}`, "Cart-Context", saw).want(http.StatusOK).cart().TotalQuantity; q != 6 {
-		t.Errorf("setting what was seen made %d units, not 2 beside the 4 unseen", q)
+		t.Errorf("got %d units after the set, want 2 plus the 4 unobserved units", q)
 	}
 	for name, text := range map[string]string{
 		"another cart's": s.do("GET", other.path, "").header.Get("Cart-Context"),
@@ -295,7 +295,7 @@ func TestNoSuchPath(t *testing.T) {
 		a := s.do("PUT", path, "")
 		a.wantProblem(http.StatusMethodNotAllowed, "method-not-allowed", "")
 		if got := a.header.Get("Allow"); got != allow {
-			t.Errorf("%s: Allow: %s, not %s", path, got, allow)
+			t.Errorf("%s: Allow is %s, want %s", path, got, allow)
 		}
 	}
 	c := s.create(`{"currency":"EUR"}`)
@@ -304,7 +304,7 @@ func TestNoSuchPath(t *testing.T) {
 		t.Errorf("HEAD: %d %v", head.status, head.header)
 	}
 	if a := s.do("GET", "/openapi.yaml", "").want(http.StatusOK); string(a.body) != string(document) {
-		t.Error("the document is not the embedded one")
+		t.Error("the served document differs from the embedded one")
 	}
 }
 
@@ -338,7 +338,7 @@ func TestPanic(t *testing.T) {
 	a := s.do("GET", "/v1/carts/AAAAAAAAAAAAAAAAAAAAAA", "")
 	a.wantProblem(http.StatusInternalServerError, "internal-error", "")
 	if strings.Contains(string(a.body), "ouch") {
-		t.Errorf("the client is told: %s", a.body)
+		t.Errorf("the response leaks the panic value: %s", a.body)
 	}
 }
 
@@ -363,11 +363,11 @@ func TestPanicAfterPartialResponse(t *testing.T) {
 	}
 	defer response.Body.Close()
 	if body, err := io.ReadAll(response.Body); string(body) != "half" || err == nil {
-		t.Errorf("the answer is %q, with error %v", body, err)
+		t.Errorf("got body %q and error %v, want the partial body and an error", body, err)
 	}
 	server.Close()
 	if !strings.Contains(logs.String(), "ouch") {
-		t.Errorf("logs: %s", logs.String())
+		t.Errorf("the panic was not logged: %s", logs.String())
 	}
 }
 

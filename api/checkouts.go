@@ -10,7 +10,7 @@ import (
 	"cartd/cart/rules"
 )
 
-var errNoLedger = &cart.Error{Reason: checkout.Unavailable, Detail: "there is no ledger: several regions need --ledger-url"}
+var errNoLedger = &cart.Error{Reason: checkout.Unavailable, Detail: "no ledger is configured; checkouts in a multi-region cluster require --ledger-url"}
 
 // OpenCheckout makes an offer of what the client was shown.
 func (s *Server) OpenCheckout(w http.ResponseWriter, r *http.Request, cartID CartID) {
@@ -32,7 +32,7 @@ func (s *Server) OpenCheckout(w http.ResponseWriter, r *http.Request, cartID Car
 
 func (s *Server) open(w http.ResponseWriter, r *http.Request, cartID CartID) (opened checkout.Opened, err error) {
 	if r.Header.Get("Cart-Context") == "" {
-		return opened, &problem{kind: preconditionRequired, detail: "a checkout needs the Cart-Context of the cart that the shopper saw"}
+		return opened, &problem{kind: preconditionRequired, detail: "to open a checkout, send the Cart-Context of the cart that the shopper saw"}
 	}
 	q, err := s.request(w, r, cartID)
 	if err != nil {

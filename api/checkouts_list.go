@@ -41,7 +41,7 @@ func checkoutQueryOf(r *http.Request) (checkout.Query, error) {
 	}
 	if text := parameters.Get("cart_id"); text != "" {
 		if q.Cart, _ = cart.ParseID(text); q.Cart == (cart.ID{}) { // which would mean any
-			parameters.invalid("cart_id", "the id of a cart")
+			parameters.invalid("cart_id", "a valid cart ID")
 		}
 	}
 	err := parameters.finish()

@@ -32,7 +32,7 @@ func TestCheckout(t *testing.T) {
 	shown.decode(&saw)
 	for _, field := range []string{"line_items", "discount_codes", "note", "email", "metadata", "total_quantity", "subtotal"} {
 		if !bytes.Equal(offer[field], saw[field]) {
-			t.Errorf("%s: %s, not %s", field, offer[field], saw[field])
+			t.Errorf("%s: got %s, want %s", field, offer[field], saw[field])
 		}
 	}
 	openUnder("another-tab").want(200).wantContains(string(opened.body))
@@ -44,7 +44,7 @@ func TestCheckout(t *testing.T) {
 	}
 	m.do("GET", c.path, "", c.credentials...).wantUnits(1).wantContains("UNSEEN")
 	if a := openUnder("one-tab").want(201).wantContains(`"state":"completed"`); a.header.Get("Idempotent-Replayed") != "true" {
-		t.Errorf("a replay has %v", a.header)
+		t.Errorf("the replay lacks Idempotent-Replayed: %v", a.header)
 	}
 	m.do("POST", path+"/complete", `{"order_id":"A-2"}`, m.storefront...).wantProblem(409, "checkout-closed", "")
 	m.do("POST", path+"/cancel", "", c.credentials...).wantProblem(409, "checkout-closed", "")
@@ -115,7 +115,7 @@ func TestListCheckouts(t *testing.T) {
 		"limit=2": {first, second, third}, "state=open&limit=1": {first, third}, "cart_id=" + scenes[1].ID: {second}, "state=completed": nil,
 	} {
 		if got := m.listed("/v1/checkouts?" + query); !slices.Equal(got, want) {
-			t.Errorf("%s: %v, not %v", query, got, want)
+			t.Errorf("%s: got %v, want %v", query, got, want)
 		}
 	}
 	var page CheckoutList

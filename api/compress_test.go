@@ -37,7 +37,7 @@ func TestLargeResponsesAreCompressed(t *testing.T) {
 	wantEncoding := func(a response, encoding string, vary ...string) {
 		t.Helper()
 		if a.header.Get("Content-Encoding") != encoding || !slices.Equal(a.header["Vary"], vary) {
-			t.Errorf("not %q by %v: %v", encoding, vary, a.header)
+			t.Errorf("want encoding %q and Vary %v, got %v", encoding, vary, a.header)
 		}
 	}
 	wantEncoding(made, "")
@@ -50,7 +50,7 @@ func TestLargeResponsesAreCompressed(t *testing.T) {
 		wantEncoding(zipped, "gzip", "Origin", "Accept-Encoding")
 		length, _ := strconv.Atoi(zipped.header.Get("Content-Length"))
 		if !bytes.Equal(zipped.body, plain.body) || length == 0 || length > len(plain.body)/4 {
-			t.Errorf("%d bytes for %d: %s", length, len(plain.body), zipped.body)
+			t.Errorf("got %d compressed bytes for %d, want the same body in at most a quarter: %s", length, len(plain.body), zipped.body)
 		}
 		tag := zipped.header.Get("ETag")
 		wantEncoding(s.do("GET", path, "", append(accepts, "If-None-Match", tag)...).want(http.StatusNotModified), "", "Origin", "Accept-Encoding")
@@ -69,11 +69,11 @@ func TestCompressedLengthLeaksNoSecret(t *testing.T) {
 	wrong := shown(guess)
 	right := bytes.ReplaceAll(wrong, []byte(other), []byte(guess))
 	if a, b := len(compress(right)), len(compress(wrong)); a != b {
-		t.Errorf("%d bytes for the right address, %d for a wrong one", a, b)
+		t.Errorf("got %d bytes for a correct guess and %d for a wrong guess, want equal lengths", a, b)
 	}
 	saved := func(next []byte) int { return len(compress(slices.Concat(wrong, next))) - len(compress(next)) }
 	if a, b := saved(shown(guess)), saved(shown(other)); a != b {
-		t.Errorf("%d bytes before the same line, %d before another", a, b)
+		t.Errorf("got %d bytes before an identical line and %d before a different line, want equal lengths", a, b)
 	}
 }
 
@@ -84,7 +84,7 @@ func TestCompressRoundTrips(t *testing.T) {
 		bytes.Repeat(slices.Concat(text, beforeLines, text, afterLines), 2),
 	} {
 		if got := gunzip(t, compress(body)); !bytes.Equal(got, body) {
-			t.Errorf("%d bytes for the %d of %.50q", len(got), len(body), body)
+			t.Errorf("round trip returned %d bytes, want the %d bytes of %.50q", len(got), len(body), body)
 		}
 	}
 }

@@ -35,13 +35,13 @@ func readBody(r *http.Request) ([]byte, error) {
 	case r.ContentLength == 0, a != nil && a.Len() == 0:
 		return nil, nil
 	case kind != contentType[0] && !isJSON(kind, r.Method):
-		return nil, &problem{kind: unsupportedMediaType, detail: "the Content-Type has to be application/json"}
+		return nil, &problem{kind: unsupportedMediaType, detail: "Content-Type must be application/json, in UTF-8"}
 	case encoding != "" && encoding != "identity":
-		return nil, &problem{kind: unsupportedMediaType, detail: "the body must not be encoded"}
+		return nil, &problem{kind: unsupportedMediaType, detail: "Content-Encoding is not supported; send the body uncompressed"}
 	case a == nil || a.Len() > maxBody:
 		return nil, &problem{
 			kind:   bodyTooLarge,
-			detail: "the body may have " + strconv.Itoa(maxBody) + " bytes",
+			detail: "the request body exceeds the limit of " + strconv.Itoa(maxBody) + " bytes",
 			header: http.Header{"Connection": {"close"}}, // rather than that all of it is read
 		}
 	}
@@ -83,6 +83,7 @@ func (s *Server) bufferBody(next http.Handler) http.Handler {
 		}()
 		a.from = io.LimitedReader{R: body, N: maxBody + 1} // one too many is refused, too
 		if _, err := a.ReadFrom(&a.from); err != nil {
+			// Do not reword this detail: released versions of the JavaScript client match it to retry the request.
 			s.fail(w, r, &problem{kind: malformedRequest, detail: "the body ended early"})
 			return
 		}

@@ -52,7 +52,7 @@ func (m exhaustive) Run() int {
 		}
 	}
 	if missing := unseen(); code == 0 && len(missing) > 0 {
-		fmt.Fprintf(os.Stderr, "openapi.yaml has answers that no test of package api has seen: %s\n", strings.Join(missing, ", "))
+		fmt.Fprintf(os.Stderr, "openapi.yaml lists responses that no test in package api covers: %s\n", strings.Join(missing, ", "))
 		return 1
 	}
 	return code
@@ -155,7 +155,7 @@ func TestSharedErrors(t *testing.T) {
 			}
 			a := test.on.do(r[0], r[1], r[2], headers...)
 			if a.status != test.status || test.problem != "" && a.problem().Type != "/problems/"+test.problem {
-				t.Errorf("%s %s: %d %s, not %d %s", r[0], r[1], a.status, a.body, test.status, test.problem)
+				t.Errorf("%s %s: got %d %s, want %d %s", r[0], r[1], a.status, a.body, test.status, test.problem)
 			}
 		}
 	}
@@ -254,7 +254,7 @@ func TestExamplesOfProblems(t *testing.T) {
 		if !slices.ContainsFunc(kinds, func(k problemKind) bool {
 			return example["type"] == "/problems/"+k.name && example["title"] == k.title && fmt.Sprint(example["status"]) == fmt.Sprint(k.status)
 		}) {
-			t.Errorf("the example of %s is no problem of this package: %v", name, example)
+			t.Errorf("the example of %s matches no problem kind: %v", name, example)
 		}
 	}
 }
@@ -275,6 +275,6 @@ func TestProblemTypes(t *testing.T) {
 	}
 	slices.Sort(types)
 	if got, want := fmt.Sprint(doc.Components.Schemas["ProblemType"].Value.Enum), fmt.Sprint(slices.Compact(types)); got != want {
-		t.Errorf("the document has\n%s, not\n%s", got, want)
+		t.Errorf("openapi.yaml lists\n%s, want\n%s", got, want)
 	}
 }

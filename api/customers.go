@@ -30,7 +30,7 @@ func (s *Server) GetMyCart(w http.ResponseWriter, r *http.Request) {
 func currencyOf(r *http.Request) (string, error) {
 	values := r.URL.Query()["currency"]
 	if len(values) != 1 {
-		return "", &cart.Error{Reason: cart.Invalid, Pointer: "/currency", Detail: "one currency is needed, as in ?currency=EUR"}
+		return "", &cart.Error{Reason: cart.Invalid, Pointer: "/currency", Detail: "exactly one currency parameter is required, as in ?currency=EUR"}
 	}
 	return values[0], rules.CheckCurrency(truncate(values[0]))
 }
@@ -106,7 +106,7 @@ func (s *Server) mergeRequest(w http.ResponseWriter, r *http.Request) (q cart.Me
 	if body.CartContext == nil || *body.CartContext == "" {
 		q.Context = contextFor(r, q.Guest)
 	} else if q.Context, err = cart.ParseContext(q.Guest, *body.CartContext); err != nil {
-		return q, &problem{kind: malformedRequest, detail: "the cart_context is malformed, or not that of this cart_id"}
+		return q, &problem{kind: malformedRequest, detail: "the cart_context is malformed or belongs to a different cart than cart_id"}
 	}
 	q.Durability, err = s.durabilityOf(r)
 	return q, err

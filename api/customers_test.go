@@ -25,7 +25,7 @@ import (
 func (a response) wantUnits(units int64) response {
 	a.t.Helper()
 	if a.want(http.StatusOK).cart().TotalQuantity != units {
-		a.t.Errorf("not %d units: %s", units, a.body)
+		a.t.Errorf("want %d units, got %s", units, a.body)
 	}
 	return a
 }
@@ -34,7 +34,7 @@ func (a response) wantUnits(units int64) response {
 func (a response) wantContains(text string) response {
 	a.t.Helper()
 	if !strings.Contains(string(a.body), text) {
-		a.t.Errorf("no %s in %d %s", text, a.status, a.body)
+		a.t.Errorf("want %s in the response, got %d %s", text, a.status, a.body)
 	}
 	return a
 }
@@ -72,25 +72,48 @@ func TestMyCart(t *testing.T) {
 	}
 }
 
-func TestBadCustomers(t *testing.T) {
+// A 401 for a JWT passes on the verifier's error, which names the failed check, and never echoes the token.
+func TestInvalidJWTNamesFailedCheck(t *testing.T) {
 	m := openFullShop(t)
-	for name, jwt := range map[string]string{
-		"malformed":         "a.b.c",
-		"of another issuer": edToken("ada", object{"iss": "another"}),
-		"without an issuer": edToken("ada", object{"iss": nil}),
-		"for anybody":       edToken("ada", object{"aud": nil}),
-		"for ever":          edToken("ada", object{"exp": nil}),
-		"of nobody":         edToken("", nil),
-		"of a long name":    edToken(strings.Repeat("a", 256), nil),
-		"too long":          edToken("ada", object{"more": strings.Repeat("a", maxJWT)}),
-		"of an unknown key": token("EdDSA", "unknown", "ada", nil, signEd),
-		"of another alg":    token("EdDSA", "rsa", "ada", nil, signEd),
-		"of another text":   token("EdDSA", "ed", "ada", nil, func([]byte) []byte { return signEd(nil) }),
+	for _, test := range []struct{ name, jwt, check string }{
+		{"malformed", "not.a.jwt", "malformed"},
+		{"expired", edToken("ada", object{"exp": time.Now().Add(-time.Hour).Unix()}), "expired"},
+		{"not yet valid", edToken("ada", object{"nbf": time.Now().Add(time.Hour).Unix()}), "not yet valid"},
+		{"wrong issuer", edToken("ada", object{"iss": "another"}), "issuer"},
+		{"no issuer", edToken("ada", object{"iss": nil}), "issuer"},
+		{"wrong audience", edToken("ada", object{"aud": "another"}), "audience"},
+		{"no audience", edToken("ada", object{"aud": nil}), "audience"},
+		{"no expiry", edToken("ada", object{"exp": nil}), "(exp)"},
+		{"no subject", edToken("", nil), "missing subject"},
+		{"long subject", edToken(strings.Repeat("a", 256), nil), "subject"},
+		{"too long", edToken("ada", object{"more": strings.Repeat("a", maxJWT)}), "longer than"},
+		{"unknown key", token("EdDSA", "unknown", "ada", nil, signEd), "unknown key"},
+		{"wrong algorithm", token("EdDSA", "rsa", "ada", nil, signEd), "algorithm"},
+		{"wrong signature", token("EdDSA", "ed", "ada", nil, func([]byte) []byte { return signEd(nil) }), "signature"},
 	} {
-		if a := m.do("GET", myCart, "", bearer(jwt)...); a.status != 401 || !strings.Contains(a.header.Get("WWW-Authenticate"), "invalid_token") {
-			t.Errorf("a token %s: %d %v %s", name, a.status, a.header, a.body)
+		a := m.do("GET", myCart, "", bearer(test.jwt)...).want(http.StatusUnauthorized)
+		if got := a.header.Get("WWW-Authenticate"); !strings.Contains(got, "invalid_token") {
+			t.Errorf("%s: WWW-Authenticate is %q, want invalid_token", test.name, got)
+		}
+		p := a.problem()
+		if p.Title != "Invalid JWT" || !strings.Contains(p.Detail, test.check) {
+			t.Errorf("%s: got %q: %q, want Invalid JWT with a detail that contains %q", test.name, p.Title, p.Detail, test.check)
+		}
+		if _, _, err := m.verifier.Verify(t.Context(), test.jwt); len(test.jwt) <= maxJWT && p.Detail != sentence(fmt.Sprint(err)) {
+			t.Errorf("%s: got detail %q, want the verifier's error %q", test.name, p.Detail, err)
+		}
+		for part := range strings.SplitSeq(test.jwt, ".") {
+			if len(part) > 8 && strings.Contains(string(a.body), part) {
+				t.Errorf("%s: the response echoes the token: %s", test.name, a.body)
+			}
 		}
 	}
+	// A credential without three parts could be either a damaged JWT or a damaged API key.
+	m.do("GET", myCart, "", bearer("two.parts")...).want(http.StatusUnauthorized).wantContains("malformed")
+}
+
+func TestBadCustomers(t *testing.T) {
+	m := openFullShop(t)
 	m.do("GET", myCart, "", as(strings.Repeat("a", 255))...).want(200)
 	for _, name := range []string{strings.Repeat("a", 256), "a\tb", "\xff"} {
 		m.do("GET", myCart, "", m.onBehalfOf(name)...).wantProblem(400, "malformed-request", "")
@@ -113,7 +136,7 @@ func TestMerge(t *testing.T) {
 
 	dry := m.do("POST", mergeRoute+"?dry_run=true", guest.mergeBody(), customerCart.credentials...).wantUnits(3).wantContains(report + line)
 	if h := dry.header; h.Get("Cart-Context")+h.Get("ETag")+h.Get("Cart-Durability") != "" {
-		t.Errorf("a dry run has %v", h)
+		t.Errorf("a dry run returned version or durability headers: %v", h)
 	}
 	m.do("GET", myCart, "", customerCart.credentials...).wantUnits(1)
 	m.do("GET", guest.path, "", guest.credentials...).wantUnits(2)
@@ -130,7 +153,7 @@ func TestMerge(t *testing.T) {
 	m.do("GET", guest.path, "", as("bob")...).want(404)
 	for _, a := range []response{m.merge(guest.created, as("bob")...), m.do("GET", guest.path, "", as("bob", guest.credentials...)...)} {
 		if a.wantProblem(410, "cart-merged", ""); a.problem().MergedInto != nil {
-			t.Errorf("another customer is told: %s", a.body)
+			t.Errorf("merged_into leaked to another customer: %s", a.body)
 		}
 	}
 }
@@ -169,7 +192,7 @@ func TestStreamsOfALogin(t *testing.T) {
 
 	m.merge(guest.created, as("ada")...).want(200)
 	if into := ofGuest.want("cart.merged", 0).cart.MergedInto; into == nil || *into != customerCart {
-		t.Errorf("merged into %v", into)
+		t.Errorf("merged_into is %v, want the customer's cart", into)
 	}
 	ofGuest.wantEnd()
 	byJWT.want("cart.updated", 1)
@@ -193,7 +216,7 @@ func TestStreamEndsWithItsJWT(t *testing.T) {
 		m.handler = New(m.options)
 		m.do("GET", c.path+"/events", "", bearer(edToken(c.customer, object{"exp": expires.Unix()}))...).want(200)
 		if leeway := time.Since(expires); leeway != time.Minute {
-			t.Errorf("it ended %v after its token", leeway)
+			t.Errorf("the stream ended %v after its token expired, want 1m", leeway)
 		}
 	})
 }
@@ -223,9 +246,9 @@ func TestUnconfiguredOwnersAreSkipped(t *testing.T) {
 	m := openFullShop(t)
 	c := m.customerScene()
 	for name, unfit := range map[string]*shop{
-		"no keys of tokens": open(t),
-		"no customer key":   openFullShop(t, func(_ *Options, o *cart.Options) { o.CustomerKey = nil }).shop,
-		"no ledger":         m.with(func(o *Options) { o.Checkouts = nil }),
+		"no JWT keys":     open(t),
+		"no customer key": openFullShop(t, func(_ *Options, o *cart.Options) { o.CustomerKey = nil }).shop,
+		"no ledger":       m.with(func(o *Options) { o.Checkouts = nil }),
 	} {
 		first := &handlerOwner{Handler: unfit.handler}
 		route := "GET " + myCartRoute
@@ -233,7 +256,7 @@ func TestUnconfiguredOwnersAreSkipped(t *testing.T) {
 			route = "POST " + openRoute
 		}
 		if a := m.forwardingTo(first).send(c.request(route, c.credentials...)); a.status != 200 || len(first.seen) != 1 {
-			t.Errorf("beside an owner with %s: %d %s", name, a.status, a.body)
+			t.Errorf("forwarding to an owner with %s: %d %s", name, a.status, a.body)
 		}
 	}
 }
@@ -244,13 +267,13 @@ func TestCORSAllowsCustomerHeaders(t *testing.T) {
 	setHeaders(r, []string{"Origin", origin, "Access-Control-Request-Method", "POST", "Access-Control-Request-Headers", headers})
 	New(Options{Guard: Guard{Origins: []string{origin}}}).ServeHTTP(w, r)
 	if got := w.Header().Get("Access-Control-Allow-Headers"); got != headers { // * would not stand for Authorization
-		t.Errorf("%q are allowed", got)
+		t.Errorf("unexpected Access-Control-Allow-Headers %q", got)
 	}
 }
 
 func TestCustomerReadAddsNoAllocations(t *testing.T) {
 	if testutil.Race {
-		t.Skip("pools lose what they hold under the race detector")
+		t.Skip("sync.Pool drops items under the race detector")
 	}
 	m := openFullShop(t)
 	allocations := func(c scene) float64 {
@@ -281,7 +304,7 @@ func TestLimitsOfCustomers(t *testing.T) {
 		answered++
 	}
 	if answered == 100 || verified != answered {
-		t.Errorf("%d requests were answered, and %d tokens verified", answered, verified)
+		t.Errorf("%d requests were served and %d tokens verified, want equal counts below 100", answered, verified)
 	}
 	limited.do("GET", myCart, "", m.onBehalfOf("ada")...).want(200)
 }

@@ -72,12 +72,12 @@ func TestDurability(t *testing.T) {
 		answers []string
 	}{
 		{"alone", 0, false, "default", []string{"database"}},
-		{"alone, the database", 0, false, "database", []string{"database"}},
+		{"alone, database durability", 0, false, "database", []string{"database"}},
 		{"one peer", 1, true, "default", []string{"peers=2"}},
-		{"one peer, the database", 1, true, "database", []string{"database"}},
+		{"one peer, database durability", 1, true, "database", []string{"database"}},
 		{"four peers", 4, true, "default", []string{"peers=2", "peers=3", "peers=4", "peers=5"}},
-		{"one peer, a file each", 1, false, "default", []string{"peers=2"}},
-		{"one peer, a file each, the database", 1, false, "database", []string{"peers=2"}},
+		{"one peer, local stores", 1, false, "default", []string{"peers=2"}},
+		{"one peer, local stores, database durability", 1, false, "database", []string{"peers=2"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			region := &replicator{}
@@ -90,7 +90,7 @@ func TestDurability(t *testing.T) {
 			check := func(what string, a response) {
 				t.Helper()
 				if got := a.header.Get("Cart-Durability"); !slices.Contains(test.answers, got) {
-					t.Errorf("%s: Cart-Durability is %q, not one of %q", what, got, test.answers)
+					t.Errorf("%s: Cart-Durability is %q, want one of %q", what, got, test.answers)
 				}
 			}
 			const asks = "Cart-Durability"
@@ -106,7 +106,7 @@ func TestDurability(t *testing.T) {
 				check(w[0]+" "+w[1], a)
 				if w[0] == "POST" {
 					if got := s.do("GET", path, "").want(http.StatusOK).header.Get("Cart-Durability"); got != "" {
-						t.Errorf("a read tells of durability: %q", got)
+						t.Errorf("a read returned Cart-Durability %q", got)
 					}
 				}
 			}
@@ -123,7 +123,7 @@ func TestDurabilityOfReplay(t *testing.T) {
 	for _, step := range [][2]string{{"default", "peers=2"}, {"default", "peers=2"}, {"database", "database"}} {
 		a := s.do("POST", c.path+"/line-items", `{"sku":"A"}`, "Idempotency-Key", "one", "Cart-Durability", step[0]).want(http.StatusOK)
 		if got := a.header.Get("Cart-Durability"); got != step[1] {
-			t.Errorf("%s: Cart-Durability is %q, not %q", step[0], got, step[1])
+			t.Errorf("%s: Cart-Durability is %q, want %q", step[0], got, step[1])
 		}
 	}
 }
@@ -156,7 +156,7 @@ func TestWritesDuringClockSkew(t *testing.T) {
 		}
 	}
 	if a := s.do("GET", c.path, "").want(http.StatusOK); !bytes.Equal(a.body, before.body) {
-		t.Errorf("%s, not %s", a.body, before.body)
+		t.Errorf("got %s, want %s", a.body, before.body)
 	}
 	s.do("DELETE", c.path, "").want(http.StatusNoContent)
 }
@@ -172,7 +172,7 @@ func TestUnknownDurability(t *testing.T) {
 		}
 	}
 	if a := s.do("GET", c.path, ""); a.header.Get("ETag") == "" || len(a.cart().LineItems) != 1 || a.cart().Note != nil {
-		t.Errorf("a refused write changed the cart: %s", a.body)
+		t.Errorf("a rejected write changed the cart: %s", a.body)
 	}
 }
 
@@ -245,17 +245,17 @@ func TestDurabilityInRegions(t *testing.T) {
 			headers = append(headers, "Cart-Durability", test.asked)
 		}
 		if got := test.at.do("POST", c.path+lineItemsPath, `{"sku":"A"}`, headers...).want(200).header.Get("Cart-Durability"); got != test.reached {
-			t.Errorf("%d: %q, not %q", i, got, test.reached)
+			t.Errorf("case %d: got %q, want %q", i, got, test.reached)
 		}
 	}
 	if len(old.seen) != 0 || len(owner.seen) != 1 {
-		t.Errorf("the old owner got %d requests, the new one %d", len(old.seen), len(owner.seen))
+		t.Errorf("the old owner got %d requests and the new owner %d, want 0 and 1", len(old.seen), len(owner.seen))
 	}
 	for _, asked := range []string{"regions=0", "regions=65", "regions=", "regions=two"} {
 		m.do("PATCH", c.path, `{}`, append(c.credentials, "Cart-Durability", asked)...).wantProblem(400, "malformed-request", "")
 	}
 	m.do("PATCH", c.path, `{"note":"x"}`, append(c.credentials, "Cart-Durability", "regions=2")...).wantProblem(503, "not-durable", "")
 	if m.do("GET", c.path, "", c.credentials...).cart().Note == nil {
-		t.Error("the write that reached too few regions is gone")
+		t.Error("the write that reached too few regions was lost")
 	}
 }

@@ -25,12 +25,12 @@ func TestETag(t *testing.T) {
 	for _, version := range []uint64{0, 1, 1 << 63, 1<<64 - 1} {
 		tag := string(appendETag(nil, version, nil))
 		if got, ok := parseETag(tag); !ok || got != version {
-			t.Errorf("%d is %s is %d", version, tag, got)
+			t.Errorf("version %d was encoded as %s and decoded as %d", version, tag, got)
 		}
 	}
 	for _, tag := range []string{"", `""`, `"AAAAAAAAAA"`, `"AAAAAAAAAA!"`, `"AAAAAAAAAAB"`, `AAAAAAAAAAA`, "\"AAAAAAAAAA\n\""} {
 		if _, ok := parseETag(tag); ok {
-			t.Errorf("%s is taken for an entity tag", tag)
+			t.Errorf("parseETag accepted %s", tag)
 		}
 	}
 }

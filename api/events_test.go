@@ -110,7 +110,7 @@ func (e *events) want(name string, units int64) event {
 	e.t.Helper()
 	v, ok := e.next()
 	if !ok || v.name != name || v.cart.TotalQuantity != units {
-		e.t.Fatalf("%+v, not %s of %d units", v, name, units)
+		e.t.Fatalf("got %+v, want %s with %d units", v, name, units)
 	}
 	return v
 }
@@ -119,7 +119,7 @@ func (e *events) want(name string, units int64) event {
 func (e *events) wantRetry() {
 	e.t.Helper()
 	if v, ok := e.next(); !ok || v.retry == "" || v.name != "" {
-		e.t.Fatalf("%+v, not the time to come back after", v)
+		e.t.Fatalf("got %+v, want a retry field", v)
 	}
 }
 
@@ -127,7 +127,7 @@ func (e *events) wantRetry() {
 func (e *events) wantEnd() {
 	e.t.Helper()
 	if v, ok := e.next(); ok {
-		e.t.Fatalf("%+v, not the end", v)
+		e.t.Fatalf("got %+v, want the end of the stream", v)
 	}
 }
 
@@ -148,12 +148,12 @@ func TestEvents(t *testing.T) {
 	e.wantRetry()
 	first := e.want("cart.snapshot", 1)
 	if first.cart.ID != c.ID {
-		t.Errorf("the cart %s", first.cart.ID)
+		t.Errorf("got a snapshot of the wrong cart %s", first.cart.ID)
 	}
 	waitForServerTimeout(t, server)
 	second := add()
 	if v := e.want("cart.updated", 2); v.id != second {
-		t.Errorf("the id is %s, not %s", v.id, second)
+		t.Errorf("got event ID %s, want %s", v.id, second)
 	}
 
 	// Who comes back gets what it has missed, and nothing if that is nothing.
@@ -219,7 +219,7 @@ func TestTickets(t *testing.T) {
 	var ticket Ticket
 	s.do("POST", c.path+"/events/tickets", "", "Cart-Token", c.token).want(http.StatusCreated).decode(&ticket)
 	if left := ticket.ExpiresAt.Sub(s.now); left <= cart.TicketTime-time.Second || left > cart.TicketTime {
-		t.Errorf("it ends in %v", left)
+		t.Errorf("the ticket expires in %v, want cart.TicketTime", left)
 	}
 	query := "?ticket=" + ticket.Ticket
 	e := follow(t, s.serve().URL+c.path+"/events"+query)
@@ -278,7 +278,7 @@ func TestRelayedEvents(t *testing.T) {
 	w := httptest.NewRecorder()
 	other.handler.ServeHTTP(w, httptest.NewRequest("GET", c.path+"/events", nil).WithContext(stopping))
 	if w.Code != http.StatusOK || w.Header().Get("Content-Type") != "text/event-stream" {
-		t.Errorf("a node that stops answers %d %v", w.Code, w.Header())
+		t.Errorf("a stopping node returned %d %v, want an event stream", w.Code, w.Header())
 	}
 }
 
@@ -329,13 +329,13 @@ func TestSlowConsumer(t *testing.T) {
 	for units != writes+60 {
 		v, ok := e.next()
 		if !ok || v.cart.TotalQuantity < units {
-			t.Fatalf("%d units after %d", v.cart.TotalQuantity, units)
+			t.Fatalf("the stream ended or went backward: %d units after %d", v.cart.TotalQuantity, units)
 		}
 		n, units = n+1, v.cart.TotalQuantity
 	}
 	t.Logf("%d events", n)
 	if n > writes/2 {
-		t.Errorf("%d events of %d writes", n, writes)
+		t.Errorf("got %d events for %d writes, want at most half", n, writes)
 	}
 }
 
@@ -392,7 +392,7 @@ func TestEventsInARegionThatIsBehind(t *testing.T) {
 	second()
 	third()
 	if ended := follow(t, url+cart.Ticket{}.String(), "Last-Event-ID", seen); ended.status != http.StatusServiceUnavailable {
-		t.Errorf("a ticket that has ended gets %d", ended.status)
+		t.Errorf("got %d for an expired ticket, want 503", ended.status)
 	}
 	fourth()
 	e.want("cart.updated", 4)
@@ -411,10 +411,10 @@ func TestStreamsEnd(t *testing.T) {
 		}
 		time.AfterFunc(heartbeat+time.Second, func() { exchange(nil) })
 		if d := lasts("Authorization", "Bearer "+keys[0]); d != 2*heartbeat {
-			t.Errorf("that of a revoked key lasts %v", d)
+			t.Errorf("the stream of a revoked key lasted %v, want two heartbeats", d)
 		}
 		if d := lasts("Cart-Token", c.token); d < minStream || d > maxStream {
-			t.Errorf("that of a shopper lasts %v", d)
+			t.Errorf("a shopper's stream lasted %v, want between minStream and maxStream", d)
 		}
 	})
 }

@@ -69,7 +69,7 @@ func (s *Server) limitInFlight(n *atomic.Int64, maxCount int, noun string) Middl
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			defer n.Add(-1)
 			if n.Add(1) > int64(maxCount) && maxCount > 0 {
-				s.fail(w, r, &problem{kind: overloaded, detail: "the node is busy with " + strconv.Itoa(maxCount) + " " + noun + " already"})
+				s.fail(w, r, &problem{kind: overloaded, detail: "the node has reached its limit of " + strconv.Itoa(maxCount) + " concurrent " + noun + "; retry later"})
 				return
 			}
 			next.ServeHTTP(w, r)
@@ -83,7 +83,7 @@ func (s *Server) guards(o Options) (direct, streams chi.Middlewares) {
 	if g.Rate > 0 {
 		l := newLimiter(g.Rate, g.Burst)
 		requests := newConcurrencyLimiter(g.Burst, "requests", time.Second, counters.concurrency)
-		followers := newConcurrencyLimiter(cmp.Or(g.ClientStreams, g.Burst), "streams of events", streamRetry, counters.streams)
+		followers := newConcurrencyLimiter(cmp.Or(g.ClientStreams, g.Burst), "event streams", streamRetry, counters.streams)
 		direct = append(direct, s.limitRate(g, l, counters.requests, requests))
 		streams = append(streams, s.limitRate(g, l, counters.requests, followers))
 	}
@@ -92,7 +92,7 @@ func (s *Server) guards(o Options) (direct, streams chi.Middlewares) {
 	if o.Streams == nil {
 		o.Streams = new(atomic.Int64)
 	}
-	streams = append(streams, s.limitInFlight(o.Streams, g.Streams, "streams of events"))
+	streams = append(streams, s.limitInFlight(o.Streams, g.Streams, "event streams"))
 	direct, streams = append(direct, s.authorize, s.rejectUntilUpgraded), append(streams, s.authorize, s.rejectUntilUpgraded)
 	if g.DailyCarts > 0 || g.DailyBytes > 0 {
 		direct = append(direct, s.limitWrites(g, counters))

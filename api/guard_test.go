@@ -32,13 +32,13 @@ func TestClientAddr(t *testing.T) {
 		want         string
 	}{
 		{"direct", "198.51.100.7:1", nil, "198.51.100.7"},
-		{"direct, who says to be another", "198.51.100.7:1", []string{"203.0.113.9"}, "198.51.100.7"},
+		{"direct, spoofed header", "198.51.100.7:1", []string{"203.0.113.9"}, "198.51.100.7"},
 		{"one proxy", "10.0.0.1:1", []string{"198.51.100.7"}, "198.51.100.7"},
-		{"one proxy, and a client that wrote something", "10.0.0.1:1", []string{"203.0.113.9, 198.51.100.7"}, "198.51.100.7"},
+		{"one proxy, spoofed header", "10.0.0.1:1", []string{"203.0.113.9, 198.51.100.7"}, "198.51.100.7"},
 		{"two proxies", "10.0.0.1:1", []string{"203.0.113.9, 198.51.100.7, 10.0.0.2"}, "198.51.100.7"},
-		{"two lines", "10.0.0.1:1", []string{"203.0.113.9", "198.51.100.7", "10.0.0.2"}, "198.51.100.7"},
+		{"two header lines", "10.0.0.1:1", []string{"203.0.113.9", "198.51.100.7", "10.0.0.2"}, "198.51.100.7"},
 		{"all are proxies", "10.0.0.1:1", []string{"10.0.0.3, 10.0.0.2"}, "10.0.0.3"},
-		{"the proxy says nothing", "10.0.0.1:1", nil, "10.0.0.1"},
+		{"proxy without the header", "10.0.0.1:1", nil, "10.0.0.1"},
 		{"garbage from the client", "10.0.0.1:1", []string{"<script>, ,,198.51.100.7"}, "198.51.100.7"},
 		{"garbage from the proxy", "10.0.0.1:1", []string{"198.51.100.7, unknown"}, "10.0.0.1"},
 		{"garbage from the second proxy", "10.0.0.1:1", []string{"198.51.100.7, unknown, 10.0.0.2"}, "10.0.0.2"},
@@ -51,7 +51,7 @@ func TestClientAddr(t *testing.T) {
 	} {
 		r := &http.Request{RemoteAddr: test.remote, Header: http.Header{"X-Forwarded-For": test.forwarded}}
 		if got := clientAddr(r, balancers).String(); got != test.want {
-			t.Errorf("%s: %s, not %s", test.name, got, test.want)
+			t.Errorf("%s: got %s, want %s", test.name, got, test.want)
 		}
 	}
 }
@@ -64,7 +64,7 @@ func TestClientCannotChooseItsAddress(t *testing.T) {
 		)).Draw(t, "lines")
 		r := &http.Request{RemoteAddr: "10.0.0.1:1", Header: http.Header{"X-Forwarded-For": append(lines, "198.51.100.7, 10.0.0.2")}}
 		if got := clientAddr(r, balancers).String(); got != "198.51.100.7" {
-			t.Fatalf("taken for %s", got)
+			t.Fatalf("got client address %s, want 198.51.100.7", got)
 		}
 	})
 }
@@ -100,7 +100,7 @@ func TestRateLimit(t *testing.T) {
 	}
 	get("198.51.100.8", unknown).want(http.StatusNotFound)
 	if a := get("198.51.100.7", unknown, "Authorization", "Bearer "+key).want(http.StatusNotFound); a.header.Get("RateLimit") != "" {
-		t.Errorf("who is not limited is told %v", a.header)
+		t.Errorf("an unlimited caller got rate limit headers: %v", a.header)
 	}
 	for range 10 {
 		get("198.51.100.7", "/readyz").want(http.StatusOK)
@@ -132,15 +132,15 @@ func TestConcurrencyLimitPerAddress(t *testing.T) {
 		<-holding
 	}
 	if status := send("GET", "[2001:db8::2]:1"); status != http.StatusTooManyRequests {
-		t.Errorf("a third request of one network: %d", status)
+		t.Errorf("third request from one network: got %d, want 429", status)
 	}
 	if status := send("GET", "198.51.100.7:1"); status != http.StatusOK {
-		t.Errorf("another client: %d", status)
+		t.Errorf("another client: got %d, want 200", status)
 	}
 	close(release)
 	both.Wait()
 	if status := send("GET", "[2001:db8::1]:1"); status != http.StatusOK {
-		t.Errorf("afterwards: %d", status)
+		t.Errorf("after the requests finished: got %d, want 200", status)
 	}
 }
 
@@ -182,7 +182,7 @@ func TestLimiter(t *testing.T) {
 	} {
 		now = now.Add(step.after)
 		if got := taken(step.client, 100); got != step.want {
-			t.Errorf("%s, %v later: %d, not %d", step.client, step.after, got, step.want)
+			t.Errorf("%s, %v later: got %d, want %d", step.client, step.after, got, step.want)
 		}
 	}
 }
@@ -201,20 +201,20 @@ func TestLimiterIsBounded(t *testing.T) {
 			var a [4]byte
 			binary.BigEndian.PutUint32(a[:], uint32(i))
 			if _, ok := l.take(netip.AddrFrom4(a), now); !ok {
-				t.Fatalf("a call of %v was refused", a)
+				t.Fatalf("a request from %v was rejected", a)
 			}
 		}
 	}
 	call(500_000)
 	if n := remembered(); n < bucketShards*shardBuckets || n > 2*bucketShards*shardBuckets {
-		t.Errorf("%d addresses are remembered", n)
+		t.Errorf("%d addresses are tracked, want one to two full generations", n)
 	}
 	for range 2 {
 		now = now.Add(2 * time.Second)
 		call(5000) // at each shard
 	}
 	if n := remembered(); n > 10_000 {
-		t.Errorf("%d addresses are remembered, of 5000 that call", n)
+		t.Errorf("%d addresses are tracked, but only 5000 are active", n)
 	}
 }
 
@@ -244,7 +244,7 @@ func TestInFlight(t *testing.T) {
 		(<-answers).want(http.StatusOK)
 	}
 	if got := s.do("GET", c.path, "").cart().TotalQuantity; got != slow+1 {
-		t.Errorf("%d units, not %d", got, slow+1)
+		t.Errorf("got %d units, want %d", got, slow+1)
 	}
 
 	// One that is being answered does.
@@ -280,7 +280,7 @@ func TestBufferedBodies(t *testing.T) {
 		a := post(body)
 		a.wantProblem(http.StatusRequestEntityTooLarge, "body-too-large", "")
 		if a.header.Get("Connection") != "close" {
-			t.Error("the connection stays open for the rest")
+			t.Error("want Connection: close after an oversized body")
 		}
 	}
 	post(io.MultiReader(strings.NewReader(large[:maxBody]))).want(http.StatusOK)
@@ -295,7 +295,7 @@ func TestStreamsAreBounded(t *testing.T) {
 	c := s.create(`{"currency":"EUR"}`)
 	one, two := follow(t, server.URL+c.path+"/events"), follow(t, server.URL+c.path+"/events")
 	if one.status != http.StatusOK || two.status != http.StatusOK {
-		t.Fatalf("the first two streams: %d, %d", one.status, two.status)
+		t.Fatalf("first two streams: got %d and %d, want 200", one.status, two.status)
 	}
 	s.do("GET", c.path+"/events", "").wantProblem(http.StatusServiceUnavailable, "overloaded", "")
 	s.do("POST", c.path+"/line-items", `{"sku":"A"}`).want(http.StatusOK) // of which they are no part
@@ -305,7 +305,7 @@ func TestStreamsAreBounded(t *testing.T) {
 		status = follow(t, server.URL+c.path+"/events").status
 	}
 	if status != http.StatusOK {
-		t.Errorf("after one has ended: %d", status)
+		t.Errorf("after a stream ended: got %d, want 200", status)
 	}
 }
 

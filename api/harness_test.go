@@ -125,7 +125,7 @@ func (s *shop) validate(r *http.Request, a response) {
 		p := a.problem()
 		if a.header.Get("Content-Type") != "application/problem+json" || p.Status != a.status || p.Title == "" || p.Detail == "" ||
 			!strings.HasPrefix(p.Type, "/problems/") || !strings.HasPrefix(r.URL.EscapedPath(), p.Instance) || p.Instance == "" {
-			s.t.Errorf("%s %s: not a problem: %d %s", r.Method, r.URL, a.status, a.body)
+			s.t.Errorf("%s %s: invalid problem response: %d %s", r.Method, r.URL, a.status, a.body)
 		}
 		if wait := a.status == http.StatusServiceUnavailable || a.status == http.StatusTooManyRequests; wait != (a.header.Get("Retry-After") != "") {
 			s.t.Errorf("%s %s: %d with Retry-After %q", r.Method, r.URL, a.status, a.header.Get("Retry-After"))
@@ -137,7 +137,7 @@ func (s *shop) validate(r *http.Request, a response) {
 	route, parameters, err := s.router.FindRoute(r)
 	if err != nil {
 		if a.status != http.StatusNotFound && a.status != http.StatusMethodNotAllowed {
-			s.t.Errorf("%s %s is not in the document and got %d", r.Method, r.URL, a.status)
+			s.t.Errorf("%s %s is not in openapi.yaml, but returned %d", r.Method, r.URL, a.status)
 		}
 		return
 	}
@@ -149,7 +149,7 @@ func (s *shop) validate(r *http.Request, a response) {
 		Options:                &openapi3filter.Options{IncludeResponseStatus: true},
 	})
 	if err != nil {
-		s.t.Errorf("%s %s: not as the document says: %v", r.Method, r.URL, err)
+		s.t.Errorf("%s %s: the response does not match openapi.yaml: %v", r.Method, r.URL, err)
 	}
 	recordStatus(route.Operation.OperationID, a.status)
 }
@@ -171,7 +171,7 @@ func (a response) problem() (p Problem) {
 func (a response) want(status int) response {
 	a.t.Helper()
 	if a.status != status {
-		a.t.Fatalf("status %d, not %d: %s", a.status, status, a.body)
+		a.t.Fatalf("got status %d, want %d: %s", a.status, status, a.body)
 	}
 	return a
 }
@@ -180,12 +180,12 @@ func (a response) want(status int) response {
 func (a response) wantProblem(status int, name, pointer string) {
 	a.t.Helper()
 	if a.status != status {
-		a.t.Errorf("status %d, not %d: %s", a.status, status, a.body)
+		a.t.Errorf("got status %d, want %d: %s", a.status, status, a.body)
 		return
 	}
 	p := a.problem()
 	if p.Type != "/problems/"+name {
-		a.t.Errorf("%s, not %s: %s", p.Type, name, a.body)
+		a.t.Errorf("got problem %s, want %s: %s", p.Type, name, a.body)
 	}
 	switch {
 	case pointer == "" && len(p.Errors) > 0 && p.Errors[0].Pointer != "", pointer != "" && (len(p.Errors) != 1 || p.Errors[0].Pointer != pointer):

@@ -28,7 +28,7 @@ func ParseScopes(text string) (all Scopes, err error) {
 	for name := range strings.SplitSeq(text, ",") {
 		scope, ok := scopeNames[name]
 		if !ok {
-			return 0, fmt.Errorf("%q is not a scope: storefront, admin", truncate(name))
+			return 0, fmt.Errorf("unknown scope %q; valid scopes are storefront and admin", truncate(name))
 		}
 		all |= scope
 	}
@@ -94,16 +94,16 @@ func (k *Keys) add(fields []string) error {
 	var sum keyHash
 	switch {
 	case strings.HasPrefix(fields[0], keyPrefix):
-		return errors.New("this is the key itself: the file has the line that came with it, and the key is for its holder alone")
+		return errors.New("found an API key instead of its hash; use the hash line that cartd apikey printed, and keep the key secret")
 	case len(fields[0]) != hex.EncodedLen(len(sum)):
-		return errors.New("it does not begin with a SHA-256 in hexadecimal")
+		return errors.New("the first field must be a SHA-256 hash in hexadecimal")
 	case len(fields) < 2 || len(fields) > 3:
-		return errors.New("it is not a SHA-256, scopes, and a name without blanks")
+		return errors.New("expected a SHA-256 hash, scopes and an optional name without spaces")
 	case len(k.scopes) == MaxKeys:
 		return fmt.Errorf("more than %d keys", MaxKeys)
 	}
 	if _, err := hex.Decode(sum[:], []byte(fields[0])); err != nil {
-		return errors.New("it does not begin with a SHA-256 in hexadecimal")
+		return errors.New("the first field must be a SHA-256 hash in hexadecimal")
 	}
 	scopes, err := ParseScopes(fields[1])
 	if err != nil {
@@ -114,10 +114,10 @@ func (k *Keys) add(fields []string) error {
 		name = fields[2]
 	}
 	if !isVisibleASCII(name, 64) {
-		return errors.New("the name is not 1 to 64 visible ASCII characters")
+		return errors.New("the name must be 1 to 64 visible ASCII characters")
 	}
 	if k.scopes[sum] != 0 {
-		return errors.New("the key is there twice")
+		return errors.New("duplicate key")
 	}
 	k.scopes[sum] = scopes
 	k.names = append(k.names, name)

@@ -55,15 +55,15 @@ func TestParseKeys(t *testing.T) {
 	}
 	hash, _, _ := strings.Cut(line, " ")
 	for text, message := range map[string]string{
-		key + " storefront shop":        "line 1: this is the key itself",
-		"\n" + hash[:63] + " admin":     "line 2: it does not begin with a SHA-256",
-		"g" + hash[1:] + " admin":       "line 1: it does not begin with a SHA-256",
-		hash:                            "line 1: it is not a SHA-256, scopes, and a name",
-		hash + " admin the shop":        "line 1: it is not a SHA-256, scopes, and a name",
-		hash + " root":                  `line 1: "root" is not a scope: storefront, admin`,
-		hash + " admin,":                `line 1: "" is not a scope`,
-		hash + " admin über":            "line 1: the name is not 1 to 64 visible",
-		line + "\n" + hash + " admin x": "line 2: the key is there twice",
+		key + " storefront shop":        "line 1: found an API key instead of its hash",
+		"\n" + hash[:63] + " admin":     "line 2: the first field must be a SHA-256",
+		"g" + hash[1:] + " admin":       "line 1: the first field must be a SHA-256",
+		hash:                            "line 1: expected a SHA-256 hash, scopes and an optional name",
+		hash + " admin the shop":        "line 1: expected a SHA-256 hash, scopes and an optional name",
+		hash + " root":                  `line 1: unknown scope "root"; valid scopes are storefront and admin`,
+		hash + " admin,":                `line 1: unknown scope ""`,
+		hash + " admin über":            "line 1: the name must be 1 to 64 visible",
+		line + "\n" + hash + " admin x": "line 2: duplicate key",
 		many.String():                   "line 1001: more than 1000 keys",
 	} {
 		_, err := ParseKeys(text)

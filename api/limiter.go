@@ -17,7 +17,7 @@ type limitCounter struct{ rejected prometheus.Counter }
 
 func newLimitCounter(metrics prometheus.Registerer, name string) limitCounter {
 	return limitCounter{promauto.With(metrics).NewCounter(prometheus.CounterOpts{
-		Name: "rate_limited_total", Help: "Requests that were answered 429 for a limit of their address, by the limit.",
+		Name: "rate_limited_total", Help: "Requests rejected with 429 because the client address exceeded a limit, by limit.",
 		ConstLabels: prometheus.Labels{"limit": name},
 	})}
 }
@@ -116,7 +116,7 @@ func (s *Server) limitRate(g Guard, l *limiter, tooFast limitCounter, concurrent
 			h["Ratelimit-Policy"], h["Ratelimit"] = l.policy, l.remaining[left]
 			if ok {
 				if !concurrent.acquire(network) {
-					s.fail(w, r, concurrent.counter.reject(concurrent.retry, "one address has "+strconv.Itoa(concurrent.maxCount)+" "+concurrent.noun+" at once, and no more"))
+					s.fail(w, r, concurrent.counter.reject(concurrent.retry, "this IP address has reached its limit of "+strconv.Itoa(concurrent.maxCount)+" concurrent "+concurrent.noun+"; retry later"))
 					return
 				}
 				defer concurrent.release(network)
@@ -125,11 +125,11 @@ func (s *Server) limitRate(g Guard, l *limiter, tooFast limitCounter, concurrent
 			}
 			if isUnconfiguredProxy(r, client, g.Proxies) {
 				warnOnce.Do(func() {
-					s.log.Warn("a proxy makes too many requests for one client: to have the limit count its clients, name it as --trusted-proxy",
+					s.log.Warn("rate-limited a proxy as a single client; add it to --trusted-proxy to limit its clients separately",
 						"address", client)
 				})
 			}
-			s.fail(w, r, tooFast.reject(time.Second, "from one address "+strconv.Itoa(g.Rate)+" requests a second are answered"))
+			s.fail(w, r, tooFast.reject(time.Second, "this IP address exceeded its limit of "+strconv.Itoa(g.Rate)+" requests per second; retry later"))
 		})
 	}
 }

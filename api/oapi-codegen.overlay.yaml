@@ -1,21 +1,21 @@
-# What the generator does not see of openapi.yaml.
+# Changes to openapi.yaml that apply only to code generation.
 overlay: 1.0.0
 x-speakeasy-jsonpath: rfc9535
 info:
-  title: What the generated code leaves to the handlers
+  title: Adjustments for the generated server
   version: v1
 actions:
-  # Handlers read headers and queries themselves: the generated binding goes through reflection, at each request.
+  # Handlers parse headers and queries themselves, because the generated binding uses reflection on every request.
   - target: $.paths.*.*.parameters
     remove: true
   - target: $.components.parameters[?(@.in != 'path')]
     remove: true
-  # A shared response would become one more type, equal to Cart or Problem.
+  # Each shared response would generate a redundant type, identical to Cart or Problem.
   - target: $.paths.*.*.responses.*
     remove: true
   - target: $.components.responses
     remove: true
-  # Go has no unions: an operation is one struct with the fields of all types, which are those of an add.
+  # Go has no unions, so Operation is one struct. The fields of AddOperation cover all operation types.
   - target: $.components.schemas.Operation['oneOf', 'discriminator']
     remove: true
   - target: $.components.schemas.Operation
@@ -25,9 +25,9 @@ actions:
         - properties:
             type: {$ref: '#/components/schemas/OperationType'}
             quantity:
-              description: Units to add or take off, 1 where absent; required with `set`. Not with `remove` and `clear`.
+              description: is the number of units to add or subtract (default 1). `set` requires it; `remove` and `clear` reject it.
               type: integer
-  # Schemas that differ only in their bounds are one type, and the type of a problem is a string.
+  # Schemas that differ only in their bounds share one Go type, and Problem.Type is a plain string.
   - target: $.components.schemas['LineItemAdd', 'AddOperation'].properties
     update:
       options: {$ref: '#/components/schemas/LineItemOptions'}
@@ -35,15 +35,15 @@ actions:
   - target: $.components.schemas.LineItem.properties['unit_price', 'subtotal']['$ref']
     remove: true
   - target: $.components.schemas.LineItem.properties['unit_price', 'subtotal']
-    update: {description: is nil where no price is known., type: object, nullable: true, x-go-type: Money}
+    update: {description: is nil if the line has no price., type: object, nullable: true, x-go-type: Money}
   - target: $.components.schemas.AddOperation.properties.operation_id['$ref']
     remove: true
   - target: $.components.schemas.AddOperation.properties.operation_id
-    update: {description: is a UUID under which the operation counts once., type: string}
+    update: {description: is a UUID that makes the operation idempotent., type: string}
   - target: $.components.schemas.Problem.properties.type['$ref']
     remove: true
   - target: $.components.schemas.Problem.properties.type
-    update: {description: 'is what programs compare, such as /problems/cart-not-found.', type: string}
+    update: {description: 'is the machine-readable error type, such as /problems/cart-not-found.', type: string}
   - target: $.components.schemas['SetOperation', 'DecrementOperation', 'RemoveOperation', 'ClearOperation']
     remove: true
   - target: $.components.schemas['LineMoney', 'MetadataInput', 'OptionsInput', 'OperationID', 'ProblemType']

@@ -82,20 +82,20 @@ func newObserver(o Options) *observer {
 		durations: make(map[route]*durations),
 		all: metrics.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "request_duration_seconds",
-			Help:    "How long requests took, by route and class of status; a stream of events until it began.",
+			Help:    "Request latency by route and status class. For event streams, the time until the stream started.",
 			Buckets: []float64{0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5},
 		}, []string{"method", "route", "status"}),
 		inFlight: metrics.NewGauge(prometheus.GaugeOpts{
-			Name: "requests_in_flight", Help: "Requests that are being answered; a stream of events is one until it begins.",
+			Name: "requests_in_flight", Help: "Requests currently being handled. An event stream counts only until it starts.",
 		}),
 		written: metrics.NewCounter(prometheus.CounterOpts{
-			Name: "response_bytes_total", Help: "Bytes of the bodies of answers.",
+			Name: "response_bytes_total", Help: "Bytes written in response bodies.",
 		}),
 		problems: metrics.NewCounterVec(prometheus.CounterOpts{
-			Name: "refusals_total", Help: "Requests that were answered with a problem, by its name.",
+			Name: "refusals_total", Help: "Requests that returned an error, by problem type.",
 		}, []string{"problem"}),
 		replays: metrics.NewCounter(prometheus.CounterOpts{
-			Name: "replays_total", Help: "Requests that had been executed before, under the same Idempotency-Key.",
+			Name: "replays_total", Help: "Requests that were replays of an earlier request with the same Idempotency-Key.",
 		}),
 		panics: metrics.NewCounter(prometheus.CounterOpts{
 			Name: "panics_total", Help: "Requests whose handler panicked.",

@@ -33,7 +33,7 @@ func (e testMetrics) want(t *testing.T, lines ...string) {
 	text := e.text()
 	for _, line := range lines {
 		if !strings.Contains(text, "\n"+line+"\n") {
-			t.Errorf("the metrics have no %s:\n%s", line, text)
+			t.Errorf("the metrics do not contain %s:\n%s", line, text)
 		}
 	}
 }
@@ -86,7 +86,7 @@ func TestMetrics(t *testing.T) {
 	)...)
 	for _, made := range []string{"SPRING", "nobody", "nothing", c.ID} {
 		if strings.Contains(metrics.text()+passing.text(), made) {
-			t.Errorf("%q of a request is in the metrics", made)
+			t.Errorf("request data %q leaked into the metrics", made)
 		}
 	}
 }
@@ -139,10 +139,10 @@ func TestLog(t *testing.T) {
 		owner     http.RoundTripper
 		all, some string // the level, where there is a line
 	}{
-		"quick":   {after(0, 200), "INFO", ""},
-		"refused": {after(0, 404), "INFO", ""},
-		"failed":  {after(0, 503), "WARN", "WARN"},
-		"late":    {after(slowRequest, 200), "INFO", "INFO"},
+		"quick":    {after(0, 200), "INFO", ""},
+		"rejected": {after(0, 404), "INFO", ""},
+		"failed":   {after(0, 503), "WARN", "WARN"},
+		"late":     {after(slowRequest, 200), "INFO", "INFO"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			for what, level := range map[Logged]string{LogAll: test.all, LogFailures: test.some, LogNothing: ""} {
@@ -220,7 +220,7 @@ func TestLogsContainNoSecrets(t *testing.T) {
 		}
 	}
 	output := lines.String()
-	for _, part := range []string{`"msg":"request"`, `"msg":"request failed"`, `"msg":"an owner did not answer"`} {
+	for _, part := range []string{`"msg":"request"`, `"msg":"request failed"`, `"msg":"forwarding to an owner failed"`} {
 		if !strings.Contains(output, part) {
 			t.Errorf("nothing was logged with %s", part)
 		}
@@ -233,7 +233,7 @@ func TestLogsContainNoSecrets(t *testing.T) {
 	}
 	for _, hidden := range []string{secret, strings.ToUpper(secret), c.token, ticket.Ticket} {
 		if i := strings.Index(output, hidden); i >= 0 {
-			t.Errorf("%s is told: …%s…", hidden, output[max(0, i-200):min(len(output), i+100)])
+			t.Errorf("%s leaked: …%s…", hidden, output[max(0, i-200):min(len(output), i+100)])
 		}
 	}
 }

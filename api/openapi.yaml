@@ -6,130 +6,151 @@ info:
     name: Apache-2.0
     url: https://www.apache.org/licenses/LICENSE-2.0
   description: |
-    Shopping carts for storefronts. Any node takes any write to any cart at any time; writes that never met merge into
-    the cart that the shopper meant.
+    The cartd API stores shopping carts for storefronts. Any node accepts writes to any cart at any time, and concurrent
+    writes are merged in a way that preserves the shopper's intent.
 
-    ## Who may
+    ## Authentication
 
-    `POST /v1/carts` is open to anybody. Its answer has a `token`, which is shown once: send it as `Cart-Token` with each
-    request about that cart, and keep it as you would a password. Whoever does not have it is told that there is no such
-    cart.
+    **Guests.** `POST /v1/carts` requires no credentials. The response contains a `token`, which is returned only once.
+    Send it in the `Cart-Token` header of every request for that cart, and protect it like a password. Without the
+    token, the API responds as if the cart did not exist.
 
-    A customer who has logged in sends the JWT of the shop's identity provider, as `Authorization: Bearer …`. It opens her carts,
-    one for each currency, and no others. `GET /v1/me/cart` finds them, and `POST /v1/me/cart/merge` brings in what she chose as a
-    guest.
+    **Customers.** For a logged-in customer, send the JWT from your identity provider as `Authorization: Bearer …`. The
+    JWT grants access only to that customer's carts, one per currency. Use `GET /v1/me/cart` to retrieve a cart, and
+    `POST /v1/me/cart/merge` to merge a guest cart into it at login.
 
-    The back end of a shop sends an API key instead, as `Authorization: Bearer …`, and may have any cart. What a product
-    costs, and how it is called and looks, is the shop's own: `unit_price`, `title` and `image_url` are taken from callers
-    with a key of scope `storefront`, and are 422 from others. Who adds a product without them gets those of the shop's
-    catalogue. Where there is one, nothing else can be added without such a key.
+    **Back ends.** Your own servers send an API key as `Authorization: Bearer …`, and can access any cart.
 
-    A line keeps its price while its quantity changes, by `PATCH` or by `set`; an add takes all that the catalogue says now.
-    Less is always allowed. Without a key, more is allowed only while the product is sold, and not where the back end has
-    given the line a price of its own. With `--legacy-pricing`, shoppers may raise such a line, and `set` takes the
-    catalogue's price. Opening a checkout brings catalogue prices up to date.
+    ## Prices
 
-    ## What a client has seen
+    Only a caller whose API key has the `storefront` scope can set `unit_price`, `title` and `image_url`. Other callers
+    get a 422 if they send these fields. Omitted fields are filled in from the catalog. If a catalog is configured,
+    adding a product that it does not list also requires a `storefront` key.
 
-    Each answer about a cart has a `Cart-Context`. Echo the last one in the next request about that cart: then no node
-    answers with less than you have seen, and a write changes what you have seen and nothing else. A removal takes what
-    was there, and what somebody added meanwhile stays.
+    Changing a line's quantity with `PATCH` or a `set` operation keeps its price. Adding to a line refreshes its price,
+    title and image from the catalog. Opening a checkout updates catalog prices.
 
-    Adds sum up, wherever they were made. Of two concurrent assignments of a quantity the later one stands.
+    A quantity can always be decreased. Without an API key, it can be increased only if the product is still for sale
+    and your back end has not given the line a custom price. With `--legacy-pricing`, shoppers can increase
+    custom-priced lines, and `set` applies the catalog price.
 
-    ## Requests that went unanswered
+    ## Cart context
 
-    Give each command an `Idempotency-Key` of its own, a UUID say, and send it again under that key until it is answered:
-    it counts once. After 503 and 429 wait for as many seconds as `Retry-After` says. A write that is answered with 2xx is
-    durable.
+    Responses that contain a cart include a `Cart-Context` header, which identifies the changes that the client has
+    seen. Send the latest value with your next request for that cart. No node will then return an older state, and your
+    write affects only the changes that you have seen. For example, removing a line keeps any units that another client
+    added in the meantime.
 
-    ## Long carts
+    Concurrent adds are summed, regardless of which nodes accepted them. If a quantity is set twice concurrently, the
+    later write wins.
 
-    With `Prefer: return=minimal` the answer to a change leaves out the lines that stayed as they were. All else, the totals
-    too, is of the whole cart. Such an answer has `Preference-Applied` and `removed_line_item_ids`. To bring a copy of the cart up
-    to date, take out the lines that were removed or are in `line_items`, then put each of `line_items` in at its `position`.
+    ## Idempotent requests
 
-    Send the `Cart-Context` of that copy. Where the cart has changed since, by others or by an earlier try of the same request,
-    the answer is the whole cart. So is that of a node of an earlier release. Without `Cart-Context` nothing is checked: the answer
-    suits a badge or a total, but cannot update a copy, and its context and `ETag` stand for the whole cart.
+    Send a unique `Idempotency-Key`, such as a UUID, with each write. If you get no response, retry with the same key:
+    the write is applied only once. After a 429 or 503, wait for the number of seconds in `Retry-After` before you
+    retry. A 2xx response means that the write is durable.
 
-    Answers of 8 KiB or more with the status 200 come in gzip where `Accept-Encoding` names it, under the same `ETag`; events do
-    not. Only the lines are compressed, those of each cart by themselves, so the length tells nothing of what the other fields say.
+    ## Minimal responses
 
-    ## Rates
+    With `Prefer: return=minimal`, the response to a write omits unchanged lines. All other fields, including the
+    totals, still describe the whole cart. A minimal response has a `Preference-Applied` header and a
+    `removed_line_item_ids` field. To update your copy of the cart, delete the lines listed in `removed_line_item_ids`
+    or `line_items`, then insert each element of `line_items` at its `position`.
 
-    Callers without an API key, customers too, may make so many requests a second from one address, by default 20, and 40 at
-    once; the addresses of an IPv6 network (/64) count as one. `RateLimit-Policy` and `RateLimit` tell so in every answer about
-    carts, and beyond it there is 429 `rate-limited` with `Retry-After`.
+    Send the `Cart-Context` of your copy. If the cart has changed since then, through another client or an earlier
+    attempt of the same request, you get the whole cart instead. Nodes that run an earlier release always return the
+    whole cart. Without `Cart-Context` there is no such check: you can use the response for a badge or a total, but not
+    to update a copy, and its context and `ETag` refer to the whole cart.
 
-    Such an address also has these limits at each node, by default. Beyond them the answer is 429 `rate-limited` too.
+    ## Compression
 
-    - 400 open streams of events. `Retry-After` is 60: meanwhile a page reads the cart now and then, and asks for no ticket.
-    - 50,000 new carts and 256 MiB of writes a day (an IPv6 /56 counts as one address). Both come back evenly over the day, and
-      `Retry-After` says when there is enough for the request. Reads, tickets and `DELETE` are never refused for this.
-    - 16 MiB at once of the node's pages and of this document, which come back within 10 s.
+    If `Accept-Encoding` includes gzip, 200 responses of 8 KiB or more are compressed, with the same `ETag`. Event
+    streams are never compressed. Only the lines are compressed, separately for each cart, so the response length does
+    not leak the contents of other fields.
 
-    A client that leaves its answers unread loses its connection. One HTTP/2 connection carries 100 requests at once.
+    ## Rate limits
 
-    ## Problems
+    Callers without an API key, including customers, are limited per IP address. The default is 20 requests per second,
+    with bursts of 40. An IPv6 /64 network counts as one address. Responses from cart endpoints report the limit in the
+    `RateLimit-Policy` and `RateLimit` headers. Requests over the limit return 429 `rate-limited` with `Retry-After`.
 
-    Every refusal is a problem (RFC 9457), `application/problem+json`. Programs compare `type`, which is
-    `/problems/<name>`; `detail` is for people, and `errors` points at the values that were refused. Beside the names that
-    an operation lists, any path may answer `not-found` (404) where there is no such path, and `method-not-allowed` (405,
-    with `Allow`) where there is no such method.
+    By default, each node also enforces the following limits on these callers. Exceeding one returns 429 `rate-limited`.
 
-    What is not well-formed HTTP does not reach the API. It is answered with a line of text, 400, 417, 431 (headers of more
-    than 32 KiB) or 501, and the connection is closed.
+    - 400 open event streams. `Retry-After` is 60. Until then, poll the cart occasionally and do not request tickets.
+    - 50,000 new carts and 256 MiB of writes per day, where an IPv6 /56 network counts as one address. Both quotas
+      refill evenly over the day, and `Retry-After` says when the request will fit. Reads, tickets and `DELETE` requests
+      are exempt.
+    - A burst of 16 MiB of the node's web pages and this document. This quota refills within 10 seconds.
 
-    ## Bodies
+    The server closes the connection of a client that does not read its responses. An HTTP/2 connection carries up to
+    100 concurrent requests.
 
-    JSON in UTF-8, up to 64 KiB, uncompressed. Unknown fields, duplicate keys, trailing data, invalid UTF-8 and control
-    characters other than line breaks and tabs are refused with 400. Values of a wrong type or out of range are 422, and
-    `errors` lists them all, up to 20; what depends on the cart or the catalogue is judged once they are right. In adds, new
-    carts and operations `null` is as if absent; in a `PATCH` it deletes.
+    ## Errors
 
-    A parameter of a query that is unknown or comes twice is 400 in lists and merges, and a value out of range is 422. A header
-    that may come once and comes twice is 400. HEAD is answered like GET, without the body.
+    Errors are returned as RFC 9457 problem details, with the media type `application/problem+json`. In code, match on
+    `type`, which has the form `/problems/<name>`. `detail` is a human-readable message, and `errors` identifies the
+    invalid values. In addition to the errors listed for each endpoint, an unknown path returns 404 `not-found`, and an
+    unsupported method returns 405 `method-not-allowed` with an `Allow` header.
 
-    Times are RFC 3339 in UTC. Money is an integer in minor units (cents, pence) and an ISO 4217 code; totals are computed
-    from the lines. Lengths in bytes are counted in UTF-8; the `maxLength` of a schema counts characters and is therefore
-    the looser of the two.
+    Malformed HTTP requests are rejected before they reach the API. They get a one-line text response with status 400,
+    417, 431 (headers over 32 KiB) or 501, and the connection is closed.
 
-    ## Text
+    ## Requests
 
-    | text | line breaks, tabs | direction marks | kept |
+    Request bodies must be uncompressed UTF-8 JSON of at most 64 KiB. Unknown fields, duplicate keys, trailing data,
+    invalid UTF-8, and control characters other than line breaks and tabs return 400. Values that have the wrong type or
+    are out of range return 422, and `errors` lists up to 20 of them. Checks that depend on the cart or the catalog run
+    only after all values are valid. When you create a cart, add a line or apply operations, `null` is the same as
+    omitting the field. In a `PATCH`, `null` deletes the field.
+
+    On the list and merge endpoints, an unknown or repeated query parameter returns 400, and an out-of-range value
+    returns 422. Repeating a single-valued header returns 400. `HEAD` behaves like `GET` without the response body.
+
+    Timestamps are in RFC 3339 format, in UTC. A monetary amount is an integer in the currency's minor unit, such as
+    cents, with an ISO 4217 currency code. Totals are computed from the lines. Byte limits refer to the UTF-8 encoding.
+    A schema's `maxLength` counts characters, so the byte limit is the stricter one.
+
+    ## Text fields
+
+    | Field | Line breaks and tabs allowed | Direction marks allowed | Stored |
     |---|---|---|---|
-    | `note`, values of `options` and `metadata` | yes | yes | byte for byte |
-    | `title` | no | yes | byte for byte |
-    | names of `options` and `metadata`, `image_url` | no | no | byte for byte; not blank |
-    | discount codes, `email` | no | no | without spaces and invisible characters around |
-    | `sku` | no | no | likewise, with accents composed (NFC), and `="00420"` as `00420` |
+    | `note`, values in `options` and `metadata` | Yes | Yes | Byte for byte |
+    | `title` | No | Yes | Byte for byte |
+    | Keys in `options` and `metadata`, `image_url` | No | No | Byte for byte; must not be blank |
+    | Discount codes, `email` | No | No | Trimmed of spaces and invisible characters |
+    | `sku` | No | No | Trimmed likewise and normalized to NFC; `="00420"` becomes `00420` |
 
-    Line breaks are LF, CR, VT, FF and U+0085; direction marks U+200E, U+200F, U+061C, U+202A–U+202E and U+2066–U+2069. Where
-    one may not stand, the answer is 422 and names it. A SKU or a code of which nothing is left is 422, and letter case matters
-    in both. A line or a code that an earlier release stored in another spelling can be named as it is shown.
+    Line breaks are LF, CR, VT, FF and U+0085. Direction marks are U+200E, U+200F, U+061C, U+202A–U+202E and
+    U+2066–U+2069. A disallowed character returns a 422 that names the character. SKUs and discount codes are
+    case-sensitive, and return 422 if they are empty after trimming. If an earlier release stored a SKU or code without
+    normalizing it, you can refer to it exactly as the API returns it.
 
     ## Webhooks
 
-    Nodes with `--webhook-url` post `{"type", "timestamp", "data"}` there: `checkout.opened`, `checkout.completed`,
-    `checkout.cancelled` and `checkout.expired` with the `Checkout`, and `cart.abandoned` with the `Cart`. They follow the
-    Standard Webhooks specification: `webhook-id` is the same at each try, `webhook-timestamp` is in seconds, and `webhook-signature`
-    has `v1,` and the base64 of HMAC-SHA256 over id `.` timestamp `.` body, once for each secret. Each comes at least once, in no
-    order. Without a 2xx within 15 s it is tried 10 times in 75 h; a 410 gives it up.
+    Nodes that run with `--webhook-url` post events of the form `{"type", "timestamp", "data"}` to that URL. For
+    `checkout.opened`, `checkout.completed`, `checkout.cancelled` and `checkout.expired`, `data` is a `Checkout`. For
+    `cart.abandoned`, it is a `Cart`.
+
+    Deliveries follow the Standard Webhooks specification. `webhook-id` is the same on every attempt, and
+    `webhook-timestamp` is in seconds. For each secret, `webhook-signature` contains `v1,` followed by the
+    base64-encoded HMAC-SHA256 of `<id>.<timestamp>.<body>`.
+
+    Events are delivered at least once, in any order. If your endpoint does not return a 2xx within 15 seconds, delivery
+    is retried, for up to 10 attempts in 75 hours. Return 410 to stop the retries for an event.
 servers:
   - url: /
-    description: Where this document is served.
+    description: The node that serves this document.
 tags:
-  - {name: carts, description: A cart as a whole.}
-  - {name: line items, description: The products in a cart.}
-  - {name: discount codes, description: Codes that the shopper has entered.}
-  - {name: operations, description: Several commands in one request.}
-  - {name: events, description: Changes as they happen.}
-  - {name: customers, description: The carts of shoppers who have logged in.}
-  - {name: checkouts, description: 'Selling exactly what the shopper saw, once.'}
-  - {name: back office, description: For API keys of the scope `admin`.}
-  - {name: document, description: This description of the API.}
-  - {name: node, description: For load balancers.}
+  - {name: carts, description: 'Create, retrieve, update and erase carts.'}
+  - {name: line items, description: 'Add, update and remove the products in a cart.'}
+  - {name: discount codes, description: Store the discount codes that a shopper enters.}
+  - {name: operations, description: Apply several changes atomically in one request.}
+  - {name: events, description: Stream a cart's changes as they happen.}
+  - {name: customers, description: Access the carts of logged-in shoppers.}
+  - {name: checkouts, description: 'Sell exactly what the shopper saw, at most once.'}
+  - {name: back office, description: Endpoints that require an API key with the `admin` scope.}
+  - {name: document, description: The OpenAPI description of this API.}
+  - {name: node, description: Health checks for load balancers.}
 security:
   - CartToken: []
   - Customer: []
@@ -140,13 +161,15 @@ paths:
     post:
       operationId: CreateCart
       tags: [carts]
-      summary: Create an anonymous cart
+      summary: Create a guest cart
       description: |
-        The answer alone carries `token`, which opens this cart and no other. `Idempotency-Key` is ignored
-        here, because only a hash of the token is kept: a retry makes another cart, and the one that was
-        never answered expires unseen. So `If-None-Match: *` always holds here: there is no cart yet.
+        Creates a cart for a guest. This is the only response that includes the cart's `token`, which grants access to
+        this cart alone.
 
-        A customer gets 403: her cart is at `/v1/me/cart`.
+        `Idempotency-Key` is ignored, because the server stores only a hash of the token. A retry creates another cart,
+        and the unused one eventually expires. `If-None-Match: *` always succeeds, because the cart does not exist yet.
+
+        Customers get a 403 and should use `/v1/me/cart` instead.
       security:
         - {}
         - APIKey: []
@@ -188,26 +211,27 @@ paths:
       tags: [back office]
       summary: List carts
       description: |
-        The longest untouched first, as the region's database has them, which may be some seconds behind. A cart that is not
-        written to meanwhile is on exactly one page; one that is may come again. A parameter that is empty is as if absent.
+        Returns a page of carts, least recently updated first. The results come from the region's database, which can
+        lag by a few seconds. A cart that is not updated while you paginate appears exactly once; an updated cart can
+        appear again. Empty parameters are ignored.
       security:
         - APIKey: []
       parameters:
         - name: customer_id
           in: query
-          description: Only the carts of this customer, and the guests' carts that were merged into them.
+          description: Only return this customer's carts and the guest carts that were merged into them.
           schema: {type: string, maxLength: 255}
         - name: state
           in: query
-          description: Only carts in this state.
+          description: Only return carts in this state.
           schema: {$ref: '#/components/schemas/CartState'}
         - name: updated_before
           in: query
-          description: Only carts that were last written to before this time.
+          description: Only return carts that were last updated before this time.
           schema: {type: string, format: date-time, example: '2036-07-01T00:00:00Z'}
         - name: updated_after
           in: query
-          description: Only carts that were last written to after this time.
+          description: Only return carts that were last updated after this time.
           schema: {type: string, format: date-time, example: '2026-06-01T00:00:00Z'}
         - $ref: '#/components/parameters/Cursor'
         - $ref: '#/components/parameters/PageLimit'
@@ -236,9 +260,10 @@ paths:
     get:
       operationId: GetCart
       tags: [carts]
-      summary: Read a cart
+      summary: Retrieve a cart
       description: |
-        Shows only what is durable. With `Cart-Context`, never less than the client has seen.
+        Returns the cart, including only durable changes. If you send `Cart-Context`, the result is never older than
+        that context.
       parameters:
         - $ref: '#/components/parameters/CartContext'
         - $ref: '#/components/parameters/IfNoneMatch'
@@ -256,7 +281,7 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/Cart'}
         '304':
-          description: The client has this version, by `If-None-Match`.
+          description: The cart's current version matches `If-None-Match`.
           headers:
             Cart-Context: {$ref: '#/components/headers/CartContext'}
             ETag: {$ref: '#/components/headers/ETag'}
@@ -274,10 +299,11 @@ paths:
     patch:
       operationId: UpdateCart
       tags: [carts]
-      summary: Change note, email or metadata
+      summary: Update a cart
       description: |
-        A JSON merge patch (RFC 7396): what is absent stays, `null` deletes. Each of the fields, and each
-        key of `metadata`, is decided by the last writer.
+        Updates the cart's note, email or metadata with a JSON merge patch (RFC 7396). Omitted fields are unchanged, and
+        `null` deletes a field. Concurrent updates are resolved by last writer wins, separately for each field and each
+        `metadata` key.
       parameters:
         - $ref: '#/components/parameters/CartContext'
         - $ref: '#/components/parameters/IdempotencyKey'
@@ -312,17 +338,20 @@ paths:
     delete:
       operationId: EraseCart
       tags: [carts]
-      summary: Erase a cart for good
+      summary: Erase a cart
       description: |
-        Nothing brings an erased cart back. It is answered like an unknown one from then on, so a client
-        whose first attempt went unanswered takes a 404 for done.
+        Permanently erases a guest cart. This cannot be undone. Later requests for the cart return 404, so treat a 404
+        as success if you are retrying after a lost response.
 
-        The 204 waits up to 100 ms for the other nodes of the region. A node that is slower or cut off, and other regions, may
-        show the cart and take changes until the erasure reaches them; such changes are erased with it.
+        The response waits up to 100 ms for the other nodes in the region. Slower or disconnected nodes, and other
+        regions, can still return the cart and accept changes until the erasure reaches them. Those changes are erased
+        too.
 
-        Soon after the response, its checkouts lose their email, note and metadata. An open checkout can still be completed.
+        Shortly after the response, the email, note and metadata are removed from the cart's checkouts. An open checkout
+        can still be completed.
 
-        A customer's cart is emptied instead, and stays hers, with its checkouts. Only the back office erases a customer.
+        A customer cart is emptied instead of erased, and the customer keeps the cart and its checkouts. To erase a
+        customer, use `DELETE /v1/customers/{customer_id}`.
       parameters:
         - $ref: '#/components/parameters/CartContext'
         - $ref: '#/components/parameters/IdempotencyKey'
@@ -332,7 +361,7 @@ paths:
         - $ref: '#/components/parameters/RequestID'
       responses:
         '204':
-          description: Erased.
+          description: The cart was erased, or emptied if it belongs to a customer.
           headers:
             Cart-Durability: {$ref: '#/components/headers/CartDurability'}
             RateLimit: {$ref: '#/components/headers/RateLimit'}
@@ -354,11 +383,12 @@ paths:
     post:
       operationId: AddLineItem
       tags: [line items]
-      summary: Add to a line
+      summary: Add a line item
       description: |
-        Increments the line of this SKU and these options, or makes it. A price, title or image that
-        comes along, or that the catalogue has, replaces the line's. A title or image that the catalogue no longer has goes.
-        A line that was removed comes back as new, without its old price, title, image and metadata, at its old place.
+        Adds units to the line with this SKU and these options, creating the line if necessary. A price, title or image
+        from the request or the catalog replaces the line's current value. A title or image that the catalog no longer
+        has is removed. A previously removed line returns to its original position, without its old price, title, image
+        or metadata.
       parameters:
         - $ref: '#/components/parameters/CartContext'
         - $ref: '#/components/parameters/IdempotencyKey'
@@ -391,8 +421,9 @@ paths:
     delete:
       operationId: ClearLineItems
       tags: [line items]
-      summary: Clear the cart
-      description: Removes of every line what was observed.
+      summary: Remove all line items
+      description: |
+        Removes all units that the client has seen from every line. Units that were added concurrently remain.
       parameters:
         - $ref: '#/components/parameters/CartContext'
         - $ref: '#/components/parameters/IdempotencyKey'
@@ -421,10 +452,10 @@ paths:
     patch:
       operationId: UpdateLineItem
       tags: [line items]
-      summary: Change the quantity or the metadata of a line
+      summary: Update a line item
       description: |
-        `quantity` sets, `quantity_delta` adds or takes off; at most one of them. A quantity of 0, and a
-        delta that leaves nothing, remove the line. A line that is not in the cart is 404.
+        Updates a line's quantity or metadata. Send `quantity` to set the quantity, or `quantity_delta` to increase or
+        decrease it, but not both. The line is removed if no units remain. Returns 404 if the line is not in the cart.
       parameters:
         - $ref: '#/components/parameters/CartContext'
         - $ref: '#/components/parameters/IdempotencyKey'
@@ -460,8 +491,10 @@ paths:
     delete:
       operationId: RemoveLineItem
       tags: [line items]
-      summary: Remove a line
-      description: Removes what was observed of it. A line that is not in the cart is 404.
+      summary: Remove a line item
+      description: |
+        Removes the units of the line that the client has seen. Units that were added concurrently remain. Returns 404
+        if the line is not in the cart.
       parameters:
         - $ref: '#/components/parameters/CartContext'
         - $ref: '#/components/parameters/IdempotencyKey'
@@ -490,10 +523,10 @@ paths:
     put:
       operationId: PutDiscountCode
       tags: [discount codes]
-      summary: Keep a discount code with the cart
+      summary: Add a discount code
       description: |
-        cartd keeps the codes, the shop decides what they are worth. A code that is there already stays;
-        one that is put while somebody else removes it stays, too.
+        Stores a discount code on the cart. cartd only stores codes; your shop decides what they are worth. If the cart
+        already has the code, it keeps it. If a code is added and removed concurrently, the add wins.
       parameters:
         - $ref: '#/components/parameters/CartContext'
         - $ref: '#/components/parameters/IdempotencyKey'
@@ -518,7 +551,9 @@ paths:
       operationId: RemoveDiscountCode
       tags: [discount codes]
       summary: Remove a discount code
-      description: A code that is not with the cart changes nothing and is 200.
+      description: |
+        Removes a discount code from the cart. If the cart does not have the code, nothing changes and the response is
+        200.
       parameters:
         - $ref: '#/components/parameters/CartContext'
         - $ref: '#/components/parameters/IdempotencyKey'
@@ -546,11 +581,13 @@ paths:
     post:
       operationId: ApplyOperations
       tags: [operations]
-      summary: Apply up to 100 commands, all or none
+      summary: Apply a batch of operations
       description: |
-        For what a client queued while it was offline. The operations apply in order; if one is refused,
-        none has happened. Each may carry an id, under which it counts once however often and wherever it
-        is sent. On a line that is absent, `set` assigns; `decrement` and `remove` do nothing.
+        Applies up to 100 operations in order, such as the changes that a client queued while offline. The batch is
+        atomic: if any operation is rejected, none is applied.
+
+        An operation with an `operation_id` is applied only once, no matter how often or to which node you send it. If
+        the line is not in the cart, `set` creates it, and `decrement` and `remove` do nothing.
       parameters:
         - $ref: '#/components/parameters/CartContext'
         - $ref: '#/components/parameters/IdempotencyKey'
@@ -567,7 +604,7 @@ paths:
             example: {operations: [{type: add, sku: MUG, quantity: 2}, {type: decrement, sku: MUG}]}
       responses:
         '200':
-          description: The cart after the last operation, and one result for each.
+          description: The cart after the last operation, and the result of each operation.
           headers:
             Cart-Context: {$ref: '#/components/headers/CartContext'}
             ETag: {$ref: '#/components/headers/ETag'}
@@ -600,24 +637,27 @@ paths:
     get:
       operationId: FollowCart
       tags: [events]
-      summary: Follow a cart
+      summary: Stream cart events
       description: |
-        Server-sent events: the cart as it is, and again whenever it has changed, wherever that was. `data` is the cart
-        as in other answers, on one line, and `id` its `Cart-Context`.
+        Opens a stream of server-sent events. The server sends the current cart, and sends it again whenever it changes
+        on any node. `data` is the cart as a single line of JSON, and `id` is its `Cart-Context`.
 
-        - `cart.snapshot` comes first, unless `Last-Event-ID` is the context of the cart as it is, or of a state that has
-          yet to arrive in this region.
-        - `cart.updated` for each newer state. Who reads slowly misses those in between and gets the newest.
-        - `cart.expired` with `{}`: nothing comes after it.
-        - `cart.merged` with `merged_into`: the guest has logged in, and nothing comes after it.
+        - `cart.snapshot` is the first event. It is omitted if `Last-Event-ID` identifies the current state, or a state
+          that has not reached this region yet.
+        - `cart.updated` is sent for each newer state. A slow client skips intermediate states and receives the latest
+          one.
+        - `cart.expired` has the data `{}` and ends the stream.
+        - `cart.merged` means that the guest logged in. Its data contains `merged_into`, and it ends the stream.
 
-        A comment comes every 15 s. The stream ends with the cart, after an hour at most, at its next event or comment once its
-        API key or the key of its JWT is revoked, when that JWT expires, and at any time when a node stops or carts move between
-        nodes; `retry` says when to come back.
+        The server sends a comment every 15 seconds as a heartbeat. A stream lasts at most an hour. It also ends when
+        the cart is gone, when its JWT expires, and at the next event or heartbeat after its API key or its JWT's
+        signing key is revoked. It can end at any time if a node stops or carts move between nodes. The `retry` field
+        says how long to wait before you reconnect.
 
-        An `EventSource` does so by itself, but gives up for good on any status other than 200, as it gets once its ticket has
-        run out: get another ticket then, and open another one. It does not show the status, which may as well be 429 for too
-        many streams (see "Rates"): wait longer after each attempt that fails, up to a minute, and read the cart meanwhile.
+        An `EventSource` reconnects automatically, but stops permanently on any status other than 200, which happens
+        once its ticket has expired. In that case, create a new ticket and a new `EventSource`. `EventSource` does not
+        expose the status, so the cause could also be a 429 for too many streams (see "Rate limits"). Increase the delay
+        after each failed attempt, up to a minute, and poll the cart in the meantime.
       security:
         - CartToken: []
         - Ticket: []
@@ -630,7 +670,7 @@ paths:
         - $ref: '#/components/parameters/RequestID'
       responses:
         '200':
-          description: The events, each a `CartEvent`.
+          description: A stream of `CartEvent` objects.
           headers:
             RateLimit: {$ref: '#/components/headers/RateLimit'}
             RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
@@ -654,11 +694,11 @@ paths:
     post:
       operationId: CreateTicket
       tags: [events]
-      summary: Get a ticket to follow a cart
+      summary: Create an event stream ticket
       description: |
-        For browsers, whose `EventSource` sends no headers. A ticket opens the events of this cart, at any node, and
-        nothing else; a stream that it has opened goes on after it has run out. The request has no body. It makes a customer's cart
-        that there is not yet.
+        Creates a short-lived credential for browsers, whose `EventSource` cannot send headers. The ticket is valid on
+        any node, and grants access only to this cart's event stream. An open stream continues after its ticket expires.
+        If the cart is a customer cart that has not been saved yet, this request creates it. The request has no body.
       parameters:
         - $ref: '#/components/parameters/CartContext'
         - $ref: '#/components/parameters/RequestID'
@@ -687,8 +727,10 @@ paths:
     get:
       operationId: ExplainCart
       tags: [back office]
-      summary: Tell why each quantity is what it is
-      description: Also of a cart that was merged or has expired, until it is deleted. What was removed has left no entry.
+      summary: Explain a cart's quantities
+      description: |
+        Returns the entries that make up each line's quantity. Also works for merged and expired carts until they are
+        purged. Removed units have no entries.
       security:
         - APIKey: []
       parameters:
@@ -696,7 +738,7 @@ paths:
         - $ref: '#/components/parameters/RequestID'
       responses:
         '200':
-          description: The lines and what makes them.
+          description: The cart and the entries of each line.
           headers:
             RateLimit: {$ref: '#/components/headers/RateLimit'}
             RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
@@ -720,18 +762,20 @@ paths:
       tags: [checkouts]
       summary: Open a checkout
       description: |
-        Makes an offer of exactly what `Cart-Context` showed, with the note and the email as they are now. Without that header the
-        answer is 428, and where it showed no line 422. The request has no body.
+        Opens a checkout for exactly the cart contents that `Cart-Context` identifies, with the cart's current note and
+        email. Returns 428 if the header is missing, and 422 if the cart had no lines at that context. The request has
+        no body.
 
-        Lines added since are not part of the offer. If something was removed or sold since, or its price has changed, the
-        response is 409 with the current cart: show it, and open again with its context.
+        Lines that were added after that context are not part of the offer. If anything in the offer has since been
+        removed, sold or repriced, the response is a 409 that contains the current cart. Show that cart to the shopper,
+        then open a checkout with its context.
 
-        The offer is compared with the catalogue, unless the node runs with `--keep-prices`. An outdated price is a 409, and the
-        returned cart has been repriced. A product that is no longer sold is a 409 with `not_for_sale`. Lines priced by a back end
-        are exempt. A successful opening does not reprice the cart.
+        The offer is checked against the catalog, unless the node runs with `--keep-prices`. An outdated price returns a
+        409 with the repriced cart. A product that is no longer for sale returns a 409 with `not_for_sale`. Lines priced
+        by a back end are exempt. A successful request does not reprice the cart.
 
-        An `Idempotency-Key` names the opening for 48 h, whatever became of the checkout. With another `Cart-Context` it still
-        returns the first offer: use a new key for each cart that is shown.
+        For 48 hours, reusing an `Idempotency-Key` returns the original checkout, regardless of its state and even with
+        a different `Cart-Context`. Use a new key each time you show the cart.
       parameters:
         - name: Cart-Context
           in: header
@@ -743,7 +787,7 @@ paths:
         - $ref: '#/components/parameters/RequestID'
       responses:
         '200':
-          description: The same offer was open already, so two tabs pay one checkout.
+          description: A checkout for the same offer was already open. This lets two tabs share one checkout.
           headers:
             Location: {$ref: '#/components/headers/Location'}
             Idempotent-Replayed: {$ref: '#/components/headers/IdempotentReplayed'}
@@ -782,17 +826,17 @@ paths:
       operationId: ListCheckouts
       tags: [back office]
       summary: List checkouts
-      description: The oldest first. A parameter that is empty is as if absent.
+      description: Returns a page of checkouts, oldest first. Empty parameters are ignored.
       security:
         - APIKey: []
       parameters:
         - name: cart_id
           in: query
-          description: Only checkouts of this cart.
+          description: Only return checkouts of this cart.
           schema: {type: string, pattern: '^[A-Za-z0-9_-]{22}$'}
         - name: state
           in: query
-          description: Only checkouts in this state.
+          description: Only return checkouts in this state.
           schema: {$ref: '#/components/schemas/CheckoutState'}
         - $ref: '#/components/parameters/Cursor'
         - $ref: '#/components/parameters/PageLimit'
@@ -821,8 +865,9 @@ paths:
     get:
       operationId: GetCheckout
       tags: [checkouts]
-      summary: Read a checkout
-      description: For who has its cart, or the cart that this was merged into.
+      summary: Retrieve a checkout
+      description: |
+        Returns the checkout. Requires access to its cart, or to the customer cart into which that cart was merged.
       parameters:
         - $ref: '#/components/parameters/RequestID'
       responses:
@@ -851,11 +896,15 @@ paths:
       tags: [checkouts]
       summary: Complete a checkout
       description: |
-        Its units are sold, and leave the cart. Only for a key of the scope `storefront`, since a browser cannot say that it has paid.
-        Authorise the payment, complete, then capture: so a 409 costs nobody money. After a 503 send it again; it counts once.
-        After `checkout-closed` read the checkout, and release the payment only if it is not completed.
+        Records the sale and removes the sold units from the cart. Requires an API key with the `storefront` scope,
+        because a browser cannot be trusted to confirm a payment.
 
-        One that has expired can be completed for 7 days, if nothing else of its cart was sold meanwhile.
+        Authorize the payment first, then complete the checkout, then capture the payment, so that a 409 never leaves
+        the shopper charged. After a 503, retry: the sale is recorded only once. After `checkout-closed`, retrieve the
+        checkout and release the payment only if the checkout is not completed.
+
+        An expired checkout can still be completed for 7 days, provided that nothing else in its cart has been sold in
+        the meantime.
       security:
         - APIKey: []
         - {APIKey: [], CartCustomer: []}
@@ -868,7 +917,7 @@ paths:
             example: {order_id: A-1042}
       responses:
         '200':
-          description: The checkout, completed now or before.
+          description: The completed checkout. Also returned if it was already completed.
           headers:
             RateLimit: {$ref: '#/components/headers/RateLimit'}
             RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
@@ -895,12 +944,14 @@ paths:
       operationId: CancelCheckout
       tags: [checkouts]
       summary: Cancel a checkout
-      description: It will not be paid, and the cart stays as it is. For who has that, or the cart that it was merged into. The request has no body.
+      description: |
+        Cancels a checkout that will not be paid. The cart is unchanged. Requires access to the checkout's cart, or to
+        the customer cart into which that cart was merged. The request has no body.
       parameters:
         - $ref: '#/components/parameters/RequestID'
       responses:
         '200':
-          description: The checkout, cancelled now or before.
+          description: The canceled checkout. Also returned if it was already canceled.
           headers:
             RateLimit: {$ref: '#/components/headers/RateLimit'}
             RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
@@ -921,10 +972,13 @@ paths:
     get:
       operationId: GetMyCart
       tags: [customers]
-      summary: Read the customer's cart
+      summary: Retrieve the customer's cart
       description: |
-        She has one for each currency, with the same id in all regions. One that there is not yet is shown empty and is not saved;
-        its id is good for all routes of carts, and the first write makes it. 90 days after its last write it is empty again.
+        Returns the customer's cart in the given currency. A customer has one cart per currency, with the same ID in
+        every region.
+
+        If the cart does not exist yet, an empty cart is returned without being saved. Its ID works with all cart
+        endpoints, and the first write creates the cart. The cart is emptied 90 days after its last write.
       security:
         - Customer: []
         - {APIKey: [], CartCustomer: []}
@@ -932,14 +986,14 @@ paths:
         - name: currency
           in: query
           required: true
-          description: ISO 4217 code, upper case.
+          description: Three-letter ISO 4217 currency code, in uppercase.
           schema: {type: string, pattern: '^[A-Z]{3}$', example: EUR}
         - $ref: '#/components/parameters/CartContext'
         - $ref: '#/components/parameters/IfNoneMatch'
         - $ref: '#/components/parameters/RequestID'
       responses:
         '200':
-          description: Her cart.
+          description: The customer's cart.
           headers:
             Cart-Context: {$ref: '#/components/headers/CartContext'}
             ETag: {$ref: '#/components/headers/ETag'}
@@ -950,7 +1004,7 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/Cart'}
         '304':
-          description: The client has this version, by `If-None-Match`.
+          description: The cart's current version matches `If-None-Match`.
           headers:
             Cart-Context: {$ref: '#/components/headers/CartContext'}
             ETag: {$ref: '#/components/headers/ETag'}
@@ -970,22 +1024,29 @@ paths:
     post:
       operationId: MergeCart
       tags: [customers]
-      summary: Merge a guest's cart into the customer's
+      summary: Merge a guest cart
       description: |
-        Into her cart of the same currency: quantities add up, and what was removed from either stays removed. A merge may be
-        repeated, also in two regions at once, and counts once. The guest's cart then answers 410 `cart-merged`; what a node takes
-        for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`. Only a cart
-        that would be over twice as large as one may is refused, with 422 `size-limit`.
+        Merges a guest cart into the customer's cart of the same currency. Quantities are summed, and units that were
+        removed from either cart stay removed. The merge is idempotent, even if it runs in two regions at once.
 
-        A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
-        `Cart-Context` of either cart is heeded, and any other is ignored. Only with that of hers can the answer be minimal.
+        Afterward, requests for the guest cart return 410 `cart-merged`. If a node accepts a write to the guest cart
+        before it learns of the merge, that write is carried over automatically.
+
+        Nothing is dropped if the result exceeds a limit; the cart reports it in `warnings`. The merge is rejected, with
+        422 `size-limit`, only if the result would be more than twice the maximum cart size.
+
+        A wrong token or an unknown cart returns 404. A `cart_id` that names a customer cart returns 422, and a cart
+        that was merged into another customer's cart returns 410.
+
+        You can send the `Cart-Context` of either cart; any other context is ignored. A minimal response requires the
+        context of the customer's cart.
       security:
         - Customer: []
         - {APIKey: [], CartCustomer: []}
       parameters:
         - name: dry_run
           in: query
-          description: With `true` the answer shows what would become of her cart, and nothing changes.
+          description: If `true`, returns a preview of the merged cart without changing anything.
           schema: {type: boolean, default: false}
         - $ref: '#/components/parameters/CartDurability'
         - $ref: '#/components/parameters/Prefer'
@@ -997,11 +1058,13 @@ paths:
             schema: {$ref: '#/components/schemas/CartMerge'}
       responses:
         '200':
-          description: Her cart, and what came. A dry run has no `Cart-Context`, `ETag` and `Cart-Durability`.
+          description: |
+            The customer's cart and a report of the merged lines. A dry run omits `Cart-Context`, `ETag` and
+            `Cart-Durability`.
           headers:
             Cart-Context: {$ref: '#/components/headers/CartContext'}
-            ETag: {description: The version of her cart., schema: {type: string}}
-            Cart-Durability: {description: What held the merge when it was answered., schema: {type: string}}
+            ETag: {description: The version of the customer's cart., schema: {type: string}}
+            Cart-Durability: {description: The durability that the merge reached., schema: {type: string}}
             Preference-Applied: {$ref: '#/components/headers/PreferenceApplied'}
             RateLimit: {$ref: '#/components/headers/RateLimit'}
             RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
@@ -1027,15 +1090,17 @@ paths:
     get:
       operationId: ExportCustomer
       tags: [back office]
-      summary: Read all that is known of a customer
-      description: cartd keeps no list of customers, so one that it has never seen is 200 with nothing, as is one that was erased.
+      summary: Export a customer's data
+      description: |
+        Returns all data that is stored about a customer. cartd keeps no list of customers, so an unknown or erased
+        customer returns 200 with empty lists.
       security:
         - APIKey: []
       parameters:
         - $ref: '#/components/parameters/RequestID'
       responses:
         '200':
-          description: Her data.
+          description: The customer's data.
           headers:
             RateLimit: {$ref: '#/components/headers/RateLimit'}
             RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
@@ -1053,13 +1118,16 @@ paths:
     delete:
       operationId: EraseCustomer
       tags: [back office]
-      summary: Erase a customer for good
+      summary: Erase a customer
       description: |
-        Her carts in all currencies go, and the guests' carts that were merged into them; in a region that is cut off, once it is
-        back. Their ids answer her with 410 `customer-erased`. If she logs in again she has new, empty carts. Their checkouts
-        lose her id, email, note and metadata; what was sold stays.
+        Permanently erases the customer's carts in all currencies, and the guest carts that were merged into them. A
+        disconnected region applies the erasure when it reconnects. The customer ID, email, note and metadata are
+        removed from the checkouts of these carts; the record of what was sold remains.
 
-        After any answer but 204, send the request again: it completes what was begun.
+        Afterward, the customer's requests for the old cart IDs return 410 `customer-erased`. A customer who logs in
+        again gets new, empty carts.
+
+        If the response is not 204, retry the request to finish the erasure.
       security:
         - APIKey: []
       parameters:
@@ -1067,7 +1135,7 @@ paths:
         - $ref: '#/components/parameters/RequestID'
       responses:
         '204':
-          description: Erased.
+          description: The customer was erased.
           headers:
             Cart-Durability: {$ref: '#/components/headers/CartDurability'}
             RateLimit: {$ref: '#/components/headers/RateLimit'}
@@ -1085,7 +1153,7 @@ paths:
     get:
       operationId: GetOpenAPI
       tags: [document]
-      summary: Read this document
+      summary: Retrieve the OpenAPI document
       security: []
       parameters:
         - $ref: '#/components/parameters/RequestID'
@@ -1102,24 +1170,25 @@ paths:
     get:
       operationId: GetReadiness
       tags: [node]
-      summary: Ask whether the node is to be sent requests
+      summary: Check readiness
       description: |
-        For load balancers. A node is not ready while it starts, while it could not acknowledge a write, and from
-        the moment it is told to stop. A node of a region goes on answering for a while then, two seconds by default, so
-        that who asks each second fails no request. What it is that is not ready, the operators' listener tells.
+        Reports whether a load balancer should send requests to this node. A node is not ready while it is starting,
+        while it cannot acknowledge writes, and from the moment it is asked to stop. A stopping node in a cluster keeps
+        serving requests for two seconds by default, so no request fails if the load balancer checks every second. To
+        find out why a node is not ready, use its admin listener.
       security: []
       parameters:
         - $ref: '#/components/parameters/RequestID'
       responses:
         '200':
-          description: Ready.
+          description: The node is ready.
           headers:
             X-Request-Id: {$ref: '#/components/headers/RequestID'}
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Readiness'}
         '503':
-          description: '`not-ready`.'
+          description: '`not-ready`: the node is not ready.'
           headers:
             Retry-After: {$ref: '#/components/headers/RetryAfter'}
             X-Request-Id: {$ref: '#/components/headers/RequestID'}
@@ -1134,215 +1203,239 @@ components:
       in: header
       name: Cart-Token
       description: |
-        256 random bits in base64url, given once when the cart was created; opens that cart alone. A wrong
-        or absent token is answered like an unknown cart: 404. In a region, a request with a token waits up to
-        250 ms before that, for a cart that another node may just have made.
+        The token that is returned once when a guest cart is created: 256 random bits in base64url. It grants access to
+        that cart only. A wrong or missing token returns the same 404 as an unknown cart. In a cluster, a request with a
+        token first waits up to 250 ms, in case another node has just created the cart.
 
     Customer:
       type: http
       scheme: bearer
       bearerFormat: JWT
       description: |
-        A JWT of up to 8 KiB with `iss`, `aud`, `exp` and `sub`, which names the customer in 1 to 255 bytes. It opens her carts,
-        which no `Cart-Token` does; with a `Cart-Token` beside it, that guest's cart too. One that is not good is 401.
+        A JWT of up to 8 KiB with the claims `iss`, `aud`, `exp` and `sub`. `sub` is the customer ID, 1 to 255 bytes
+        long. The JWT grants access to the customer's carts, which a `Cart-Token` never does. If you also send a
+        `Cart-Token`, the request can access that guest cart too. An invalid JWT returns 401, and `detail` says which
+        check failed.
 
     CartCustomer:
       type: apiKey
       in: header
       name: Cart-Customer
       description: |
-        The id of a customer, from a back end that keeps sessions itself, beside its key of the scope `storefront`. It is answered as
-        she would be, but may set prices and complete her checkouts, and has no rate limit.
-        From others it is 403, except at a node with `--dev`.
+        A customer ID, for back ends that manage sessions themselves. Send it with an API key that has the `storefront`
+        scope. The request is treated as the customer's own, except that it can set prices, can complete the customer's
+        checkouts, and is not rate limited. Other callers that send this header get a 403, unless the node runs with
+        `--dev`.
 
     APIKey:
       type: http
       scheme: bearer
       description: |
-        For the shop's own servers, never for browsers: `Authorization: Bearer cartd_…`, a key that `cartd apikey` has
-        made. Its scopes are
+        A secret key for your own servers. Never use it in a browser. Create one with `cartd apikey` and send it as
+        `Authorization: Bearer cartd_…`. A key has one or both of these scopes:
 
-        - `storefront`, for the back end of a shop: it may do everything with any cart, sets prices, titles and
-          images, and completes checkouts.
-        - `admin`, for the back office: it lists, reads and erases carts and customers, and reads checkouts.
-          All else is 403 `forbidden`.
+        - `storefront`, for the shop's back end. Grants full access to any cart, including setting prices, titles and
+          images, and completing checkouts.
+        - `admin`, for the back office. Grants access to list, read and erase carts and customers, and to read
+          checkouts. Other requests return 403 `forbidden`.
 
-        A `Bearer` that is neither a good key nor a good JWT, or a key under another scheme, is 401 `unauthorized`.
-        Other `Authorization` headers, as the `Basic` of a staging proxy, are ignored.
+        A bearer credential that is neither a valid API key nor a valid JWT returns 401 `unauthorized`, as does an API
+        key that is sent with another scheme. Other `Authorization` headers, such as the `Basic` credentials of a
+        staging proxy, are ignored.
 
     Ticket:
       type: apiKey
       in: query
       name: ticket
       description: |
-        From `POST …/events/tickets`; follows that cart for a minute after. A wrong one is answered like an unknown
-        cart: 404. It may end early when a cluster key is removed or an upgrade ends: get another one.
+        A ticket from `POST …/events/tickets`. It can open that cart's event stream for one minute. An invalid ticket
+        returns the same 404 as an unknown cart. A ticket can expire early if a cluster key is removed or an upgrade
+        finishes; in that case, create a new one.
 
   parameters:
     CartID:
       name: cart_id
       in: path
       required: true
-      description: The cart. A malformed id is answered like an unknown one, 404.
+      description: The ID of the cart. A malformed ID returns 404, like an unknown ID.
       schema: {type: string, pattern: '^[A-Za-z0-9_-]{22}$'}
     CheckoutID:
       name: checkout_id
       in: path
       required: true
-      description: The checkout. A malformed id is answered like an unknown one, 404.
+      description: The ID of the checkout. A malformed ID returns 404, like an unknown ID.
       schema: {type: string, pattern: '^[A-Za-z0-9_-]{22}$'}
     CustomerID:
       name: customer_id
       in: path
       required: true
-      description: The `sub` of her tokens, 1 to 255 bytes, percent-encoded where the URL needs it.
+      description: |
+        The ID of the customer, which is the `sub` claim of the customer's JWTs. 1 to 255 bytes, percent-encoded as
+        needed.
       schema: {type: string, minLength: 1, maxLength: 255}
     Cursor:
       name: cursor
       in: query
-      description: The `next_cursor` of the page before. With other filters than that page had, it is 400.
+      description: The `next_cursor` of the previous page. Returns 400 if the filters differ from those of that page.
       schema: {type: string}
     PageLimit:
       name: limit
       in: query
-      description: The most that the page shall have.
+      description: The maximum number of results to return.
       schema: {type: integer, minimum: 1, maximum: 200, default: 100}
     LineItemID:
       name: line_item_id
       in: path
       required: true
-      description: The line, from `id` of a line item. A malformed id is answered like an unknown one, 404.
+      description: The `id` of the line item. A malformed ID returns 404, like an unknown ID.
       schema: {type: string, pattern: '^[A-Za-z0-9_-]{22}$'}
     DiscountCode:
       name: code
       in: path
       required: true
       description: |
-        1 to 64 bytes without the spaces around, percent-encoded where the URL needs it. Case matters. `.` and `..` are no
-        codes: most clients take them out of a path, which is 404 then, and from others they are 422.
+        The discount code, percent-encoded as needed. Case-sensitive, and 1 to 64 bytes after trimming spaces. `.` and
+        `..` are not valid codes: most HTTP clients remove them from the path, which results in a 404, and otherwise
+        they return 422.
       schema: {type: string, minLength: 1, maxLength: 64, pattern: '\S'}
     CartContext:
       name: Cart-Context
       in: header
       description: |
-        The `Cart-Context` of the last answer about this cart: what the client has seen, opaque. A node
-        that has not seen it waits up to 250 ms for it, then answers 503 `context-unavailable`; a client
-        that keeps getting that may read again without the header. Malformed or another cart's: 400. Up to
-        24 KiB.
+        The opaque `Cart-Context` of the latest response for this cart, up to 24 KiB. It identifies the changes that the
+        client has seen. A node that lacks those changes waits up to 250 ms for them, then returns 503
+        `context-unavailable`. If that error persists, you can retrieve the cart without this header. A malformed
+        context, or one from another cart, returns 400.
       schema: {type: string}
     LastEventID:
       name: Last-Event-ID
       in: header
       description: |
-        The `id` of the last event that the client has got, or any `Cart-Context` of the cart: nothing older than that
-        is sent. A region that has not got that state yet answers 200, and sends no event until it has.
+        The `id` of the last event that the client received, or any `Cart-Context` of the cart. The stream never sends
+        an older state. If the region does not have that state yet, it returns 200 and sends no events until the state
+        arrives.
       schema: {type: string}
     IdempotencyKey:
       name: Idempotency-Key
       in: header
       description: |
-        Names this command across its retries, for 48 h at least: 1 to 255 visible ASCII characters, unique per
-        cart. A replay repeats the effect and the status with the current cart. The same key with another
-        body is 422 `idempotency-key-reused`. A cart remembers 5,000 keys; see the answer 429.
+        A key that makes the request safe to retry: 1 to 255 visible ASCII characters, unique within the cart. Keys are
+        remembered for at least 48 hours. A retry is not applied again, and returns the original status with the current
+        cart. Reusing a key with a different body returns 422 `idempotency-key-reused`. A cart remembers up to 5,000
+        keys; see the 429 response.
       schema: {type: string, minLength: 1, maxLength: 255, pattern: '^[!-~]+$'}
     IfMatch:
       name: If-Match
       in: header
       description: |
-        An `ETag` or `*`. 412 where this node knows another version. What a proxy that compresses has made
-        of an `ETag`, as `W/"…"` or `"…-gzip"`, names the same version.
+        An `ETag`, or `*`. Returns 412 if the node has a different version of the cart. An `ETag` that a compressing
+        proxy has rewritten, such as `W/"…"` or `"…-gzip"`, matches the original version.
       schema: {type: string}
     IfNoneMatch:
       name: If-None-Match
       in: header
       description: |
-        One or more `ETag`s, or `*`. Where one of them is the cart's, a read is 304 and a write 412. With `*` a write is 412
-        where there is already what it is for: the discount code or the line of its path, or else the cart. So a `PUT`
-        with `*` enters a code only if it is new. The retry of a write that has taken effect, under its
-        `Idempotency-Key`, is a replay all the same.
+        One or more `ETag` values, or `*`. If one matches the cart, a read returns 304 and a write returns 412.
+
+        With `*`, a write returns 412 if its target already exists. The target is the discount code or line in the path,
+        or otherwise the cart. For example, a `PUT` with `*` adds a code only if it is new. Retrying a successful write
+        with the same `Idempotency-Key` is a replay and does not return 412.
       schema: {type: string}
     CartDurability:
       name: Cart-Durability
       in: header
       description: |
-        What must hold the write before it is answered. `default`: as many nodes as one more than may fail, or
-        the database. `database`: a commit in the database, whatever nodes hold. Where nodes keep a file each
-        there is none, and `database` adds a commit to the file of the node that answers.
+        The durability that the write must reach before the server responds.
 
-        `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
-        builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
-        and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
-        `--durability` counts, lowered to the regions that remain once a lost one is forgotten.
+        - `default`: the write is held by one more node than the number of tolerated failures, or is committed to the
+          database.
+        - `database`: the write is committed to the database, regardless of how many nodes hold it. If each node has its
+          own file instead of a shared database, this adds a commit to the responding node's file.
+        - `regions=N` or `regions=all`: nodes or databases in that many regions hold the write and all changes that it
+          depends on. This takes a round trip between regions. If the regions cannot be reached in time, the response is
+          503 `not-durable`, and the write can still reach them later.
+
+        To require both, send a value such as `database; regions=2`. If you omit the header, the node's `--durability`
+        setting applies. After a lost region has been forgotten, that setting is lowered to the number of remaining
+        regions.
       schema: {type: string, pattern: '^(default|database|(database; ?)?regions=([1-9]|[1-5][0-9]|6[0-4]|all))$', example: default}
     Prefer:
       name: Prefer
       in: header
-      description: With `return=minimal` (RFC 7240) the answer may have the changed lines alone; see "Long carts". Other preferences are ignored.
+      description: |
+        With `return=minimal` (RFC 7240), the response can omit unchanged lines; see "Minimal responses". Other
+        preferences are ignored.
       schema: {type: string}
     RequestID:
       name: X-Request-Id
       in: header
       description: |
-        1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
-        the server makes one up.
+        An ID for the request, which is echoed in the response and included in the logs. 1 to 128 visible ASCII
+        characters. If the header is missing or invalid, the server generates an ID.
       schema: {type: string, maxLength: 128, pattern: '^[!-~]+$'}
 
   headers:
     CartContext:
       description: |
-        What this answer showed, opaque; to be echoed in the next request about this cart. Up to 1 KiB. While
-        nodes are upgraded, and until its first write after that, a cart that is very old may have one of up to
-        3 KiB, or none: then the next request has none either.
+        An opaque value of up to 1 KiB that identifies the changes included in this response. Send it with your next
+        request for this cart.
+
+        During an upgrade, and until the cart's first write after it, a very old cart can have a context of up to 3 KiB,
+        or no context. If the header is absent, omit it from your next request too.
       schema: {type: string}
     ETag:
       description: |
-        The cart's version, a strong entity tag, the same on nodes with equal limits. It changes with each write that the cart records,
-        as `Cart-Context` does, even if the body stays the same: `updated_at` does not tell two writes in one millisecond
-        apart. It also changes where other limits bring other `warnings`, which the conditions of a write disregard.
+        The cart's version, as a strong entity tag. It is the same on all nodes that have the same limits. Like
+        `Cart-Context`, it changes with every write that the cart records, even if the body is identical, which can
+        happen because `updated_at` has millisecond resolution. It also differs if different limits produce different
+        `warnings`; conditional writes ignore that difference.
       required: true
       schema: {type: string}
     Location:
-      description: The path of the cart or the checkout.
+      description: The path of the cart or checkout.
       required: true
       schema: {type: string}
     IdempotentReplayed:
       description: |
-        `true` where all that the request asks was executed before: under this `Idempotency-Key`, or each operation under its
-        `operation_id`. Such a request changes nothing, and uses up no key. Absent otherwise.
+        `true` if the entire request was already applied, either with this `Idempotency-Key` or with the `operation_id`
+        of each operation. A replayed request changes nothing and does not count toward the cart's key limit. Otherwise
+        the header is absent.
       schema: {type: string, enum: ['true']}
     CartDurability:
       description: |
-        What held the write when it was answered: `database`, a commit in the database, or in the file of a node
-        that is alone; or `peers=` and so many nodes, the answering one included. Where regions were asked for, their number
-        follows: `peers=2; regions=2`.
+        The durability that the write had reached when the server responded. `database` means that it was committed to
+        the database, or to a standalone node's file. `peers=N` means that N nodes held it, including the responding
+        node. If you requested regions, their number follows, as in `peers=2; regions=2`.
       required: true
       schema: {type: string, pattern: '^(database|peers=[1-9][0-9]*)(; regions=[1-9][0-9]*)?$'}
     PreferenceApplied:
-      description: The answer has the changed lines alone. Absent where it has the whole cart.
+      description: Present if the response includes only the changed lines. Absent if it includes the whole cart.
       schema: {type: string, enum: [return=minimal]}
     RetryAfter:
-      description: Seconds to wait before the next attempt.
+      description: The number of seconds to wait before you retry.
       required: true
       schema: {type: integer, minimum: 0}
     RateLimit:
       description: |
-        How many requests are left (`r`), and in how many seconds there are more (`t`). Absent where no rate is limited.
+        The number of requests remaining (`r`), and the seconds until more become available (`t`). Absent if the caller
+        is not rate limited.
       schema: {type: string, pattern: '^"default";r=[0-9]+;t=1$'}
     RateLimitPolicy:
-      description: How many requests (`q`) may be made in how many seconds (`w`). Absent where no rate is limited.
+      description: |
+        The number of requests (`q`) allowed per window of `w` seconds. Absent if the caller is not rate limited.
       schema: {type: string, pattern: '^"default";q=[0-9]+;w=[0-9]+$'}
     WWWAuthenticate:
-      description: What is wanted instead. [RFC 6750]
+      description: The authentication challenge, as defined by RFC 6750.
       required: true
       schema: {type: string}
     RequestID:
-      description: The request's id.
+      description: The ID of the request.
       required: true
       schema: {type: string}
 
   responses:
     Cart:
-      description: The cart after the command.
+      description: The updated cart.
       headers:
         Cart-Context: {$ref: '#/components/headers/CartContext'}
         ETag: {$ref: '#/components/headers/ETag'}
@@ -1356,7 +1449,8 @@ components:
         application/json:
           schema: {$ref: '#/components/schemas/Cart'}
     Malformed:
-      description: '`malformed-request`: the body is not the JSON asked for, or a header, the query or a cursor is malformed.'
+      description: |
+        `malformed-request`: the body is not the expected JSON, or a header, the query string or a cursor is malformed.
       headers:
         RateLimit: {$ref: '#/components/headers/RateLimit'}
         RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
@@ -1366,14 +1460,14 @@ components:
           schema: {$ref: '#/components/schemas/Problem'}
           example:
             type: /problems/malformed-request
-            title: The request cannot be read
+            title: Malformed request
             status: 400
-            detail: 'At byte 14 of the body: the string has no end.'
+            detail: 'Invalid JSON body at byte 14: unterminated string.'
             instance: /v1/carts/VfJ5qRGqkUeRDJYwGD4cRw/line-items
     Unauthorized:
       description: |
-        `unauthorized`: the `Bearer` of `Authorization` is no API key or JWT that is good here, a key comes under another
-        scheme, or there is none where one is needed.
+        `unauthorized`: the bearer credential is not a valid API key or JWT, an API key was sent with another scheme, or
+        required credentials are missing. For a JWT, `detail` says which check failed.
       headers:
         WWW-Authenticate: {$ref: '#/components/headers/WWWAuthenticate'}
         RateLimit: {$ref: '#/components/headers/RateLimit'}
@@ -1384,14 +1478,14 @@ components:
           schema: {$ref: '#/components/schemas/Problem'}
           example:
             type: /problems/unauthorized
-            title: The API key is not good
+            title: Invalid API key
             status: 401
-            detail: The Authorization header has to be Bearer and an API key that is good here.
+            detail: The API key is unknown or the credential is malformed; send one API key or JWT as a Bearer token.
             instance: /v1/carts/VfJ5qRGqkUeRDJYwGD4cRw
     Forbidden:
       description: |
-        `forbidden`: the route is not for this caller, or for the scope of this API key; or `Cart-Customer` comes without a key of
-        the scope `storefront`.
+        `forbidden`: the caller or the API key's scope does not permit this request, or `Cart-Customer` was sent without
+        a `storefront` key.
       headers:
         RateLimit: {$ref: '#/components/headers/RateLimit'}
         RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
@@ -1401,17 +1495,18 @@ components:
           schema: {$ref: '#/components/schemas/Problem'}
           example:
             type: /problems/forbidden
-            title: The API key is not for this
+            title: Insufficient API key scope
             status: 403
-            detail: The API key has the scope admin, which is not for this.
+            detail: The API key's scope (admin) does not permit this request.
             instance: /v1/carts/VfJ5qRGqkUeRDJYwGD4cRw/line-items
     CartNotFound:
       description: |
-        `cart-not-found`: unknown, malformed, erased, another's, or the token is wrong. Which of these it
-        is, the answer does not tell.
+        `cart-not-found`: the cart does not exist, was erased or belongs to someone else, the ID is malformed, or the
+        token is wrong. The response does not distinguish between these cases.
 
-        In a region, a request with `Cart-Context` for an unknown cart or another's gets 503 `context-unavailable` instead, since
-        the cart may be on its way. For an erased one it gets 404 if it has any `Cart-Token`, a good ticket or an API key.
+        In a cluster, a request with `Cart-Context` for an unknown cart or someone else's cart returns 503
+        `context-unavailable` instead, because the cart might still be replicating to this node. For an erased cart, it
+        returns 404 if it includes any `Cart-Token`, a valid ticket or an API key.
       headers:
         RateLimit: {$ref: '#/components/headers/RateLimit'}
         RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
@@ -1421,12 +1516,12 @@ components:
           schema: {$ref: '#/components/schemas/Problem'}
           example:
             type: /problems/cart-not-found
-            title: There is no such cart
+            title: Cart not found
             status: 404
             detail: There is no such cart.
             instance: /v1/carts/VfJ5qRGqkUeRDJYwGD4cRw
     LineItemNotFound:
-      description: '`cart-not-found` as elsewhere, or `line-item-not-found`: the cart has no such line.'
+      description: '`line-item-not-found`: the line is not in the cart. Or `cart-not-found`, as for other endpoints.'
       headers:
         RateLimit: {$ref: '#/components/headers/RateLimit'}
         RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
@@ -1436,13 +1531,14 @@ components:
           schema: {$ref: '#/components/schemas/Problem'}
           example:
             type: /problems/line-item-not-found
-            title: There is no such line item in the cart
+            title: Line item not found
             status: 404
             detail: There is no such line in the cart.
             instance: /v1/carts/VfJ5qRGqkUeRDJYwGD4cRw/line-items/kqK0yXbhEjX4jUDYhCcv2Q
     CheckoutNotFound:
       description: |
-        `checkout-not-found`: unknown, malformed or another's. Which of these it is, the answer does not tell.
+        `checkout-not-found`: the checkout does not exist or belongs to someone else, or the ID is malformed. The
+        response does not distinguish between these cases.
       headers:
         RateLimit: {$ref: '#/components/headers/RateLimit'}
         RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
@@ -1452,18 +1548,18 @@ components:
           schema: {$ref: '#/components/schemas/Problem'}
           example:
             type: /problems/checkout-not-found
-            title: There is no such checkout
+            title: Checkout not found
             status: 404
             detail: There is no such checkout.
             instance: /v1/checkouts/p3Xk0mJ1RZ6uYw8dTq2LbA
     CheckoutConflict:
       description: |
-        `checkout-conflict` at an opening: the cart no longer has what the context showed, a price was outdated, or the lines in
-        `not_for_sale` are no longer sold. `cart` is the current cart with up-to-date prices, and `Cart-Context` is its context.
-        At a completion: the checkout `sold_by` came first.
-
-        `checkout-closed`: it was cancelled, or expired more than 7 days ago, and is to be completed; or it was completed, and is to be
-        cancelled or to get another `order_id`.
+        - `checkout-conflict` when opening: the cart no longer contains everything that the context identifies, a price
+          was outdated, or the lines in `not_for_sale` are no longer for sale. `cart` is the current cart with updated
+          prices, and the `Cart-Context` header is its context.
+        - `checkout-conflict` when completing: the checkout in `sold_by` was completed first.
+        - `checkout-closed`: you tried to complete a checkout that was canceled or that expired more than 7 days ago, to
+          cancel a completed checkout, or to complete it again with a different `order_id`.
       headers:
         Cart-Context: {$ref: '#/components/headers/CartContext'}
         RateLimit: {$ref: '#/components/headers/RateLimit'}
@@ -1474,13 +1570,12 @@ components:
           schema: {$ref: '#/components/schemas/Problem'}
           example:
             type: /problems/checkout-closed
-            title: The checkout is closed
+            title: Checkout closed
             status: 409
-            detail: The checkout was cancelled.
+            detail: The checkout was canceled.
             instance: /v1/checkouts/p3Xk0mJ1RZ6uYw8dTq2LbA/complete
     PreconditionRequired:
-      description: |
-        `precondition-required`: there is no `Cart-Context`.
+      description: '`precondition-required`: the `Cart-Context` header is missing.'
       headers:
         RateLimit: {$ref: '#/components/headers/RateLimit'}
         RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
@@ -1490,13 +1585,13 @@ components:
           schema: {$ref: '#/components/schemas/Problem'}
           example:
             type: /problems/precondition-required
-            title: The request has to say what was seen
+            title: Cart-Context required
             status: 428
-            detail: A checkout needs the Cart-Context of the cart that the shopper saw.
+            detail: To open a checkout, send the Cart-Context of the cart that the shopper saw.
             instance: /v1/carts/VfJ5qRGqkUeRDJYwGD4cRw/checkout
     CurrencyMismatch:
       description: |
-        `currency-mismatch`: a price is not in the cart's currency, or the shop does not sell the product in it.
+        `currency-mismatch`: a price is not in the cart's currency, or the product is not sold in that currency.
       headers:
         RateLimit: {$ref: '#/components/headers/RateLimit'}
         RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
@@ -1506,19 +1601,18 @@ components:
           schema: {$ref: '#/components/schemas/Problem'}
           example:
             type: /problems/currency-mismatch
-            title: The price is not in the cart's currency
+            title: Currency mismatch
             status: 409
             detail: A price in USD in a cart in EUR.
             instance: /v1/carts/VfJ5qRGqkUeRDJYwGD4cRw/line-items
     Gone:
       description: |
-        `cart-expired`: 30 days have passed since the last write. After 7 more the cart is deleted, and the answer is 404
-        `cart-not-found`.
-
-        `cart-merged`: the guest has logged in. `merged_into` names the customer's cart, unless the caller is another customer.
-
-        `customer-erased`: the cart was the caller's, and she was erased. `GET /v1/me/cart` without
-        the old `Cart-Context` gives her a new one.
+        - `cart-expired`: the cart has had no writes for 30 days. It is purged 7 days later, and then returns 404
+          `cart-not-found`.
+        - `cart-merged`: the guest logged in. `merged_into` is the ID of the customer's cart, and is omitted if the
+          caller is a different customer.
+        - `customer-erased`: the cart belonged to the calling customer, who has been erased. To get a new cart, call
+          `GET /v1/me/cart` without the old `Cart-Context`.
       headers:
         RateLimit: {$ref: '#/components/headers/RateLimit'}
         RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
@@ -1528,14 +1622,14 @@ components:
           schema: {$ref: '#/components/schemas/Problem'}
           example:
             type: /problems/cart-expired
-            title: The cart has expired
+            title: Cart expired
             status: 410
             detail: 'The cart expired at 2026-07-01T09:30:00Z.'
             instance: /v1/carts/VfJ5qRGqkUeRDJYwGD4cRw
     PreconditionFailed:
       description: |
-        `precondition-failed`: this node knows another version than that of `If-Match`, or it has what `If-None-Match` is
-        not to find.
+        `precondition-failed`: the cart's version on this node does not match `If-Match`, or the `If-None-Match`
+        condition is not met.
       headers:
         RateLimit: {$ref: '#/components/headers/RateLimit'}
         RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
@@ -1545,12 +1639,12 @@ components:
           schema: {$ref: '#/components/schemas/Problem'}
           example:
             type: /problems/precondition-failed
-            title: The cart has changed
+            title: Precondition failed
             status: 412
             detail: The cart has changed since.
             instance: /v1/carts/VfJ5qRGqkUeRDJYwGD4cRw/line-items
     TooLarge:
-      description: '`body-too-large`: more than 64 KiB.'
+      description: '`body-too-large`: the request body exceeds 64 KiB.'
       headers:
         RateLimit: {$ref: '#/components/headers/RateLimit'}
         RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
@@ -1560,12 +1654,12 @@ components:
           schema: {$ref: '#/components/schemas/Problem'}
           example:
             type: /problems/body-too-large
-            title: The body is too large
+            title: Request body too large
             status: 413
-            detail: The body may have 65536 bytes.
+            detail: The request body exceeds the limit of 65536 bytes.
             instance: /v1/carts/VfJ5qRGqkUeRDJYwGD4cRw/line-items
     UnsupportedMediaType:
-      description: '`unsupported-media-type`: the body is not declared as JSON in UTF-8.'
+      description: '`unsupported-media-type`: the request body is not declared as UTF-8 JSON.'
       headers:
         RateLimit: {$ref: '#/components/headers/RateLimit'}
         RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
@@ -1575,21 +1669,21 @@ components:
           schema: {$ref: '#/components/schemas/Problem'}
           example:
             type: /problems/unsupported-media-type
-            title: The body is not of a type that is read here
+            title: Unsupported media type
             status: 415
-            detail: The Content-Type has to be application/json.
+            detail: Content-Type must be application/json, in UTF-8.
             instance: /v1/carts/VfJ5qRGqkUeRDJYwGD4cRw/line-items
     Invalid:
       description: |
-        - `validation-failed`: values of a wrong type or out of range, and products that the shop does not sell.
-        - `line-limit`: too many lines (1,000 by default), or too many different ones since the cart was made (4,000 where the
-          limit is not above 1,000, else 4 times that).
-        - `quantity-limit`: too much of one line (9,999 by default, up to 1,000,000), or more adds and decrements that were not
-          replaced by a set than are kept (2,000 a line, 100,000 a cart).
-        - `size-limit`: the SKUs, options, titles, URLs and metadata of the cart, removed lines included, take more than
-          1,000 KiB, or 1 KiB a line of a higher limit. Or a name of metadata is new to a cart or line whose deleted names take
-          more than 256 KiB, each with 18 bytes more than it has.
-        - `idempotency-key-reused`: this key, or this `operation_id`, came with another command before.
+        - `validation-failed`: a value has the wrong type or is out of range, or the product is not for sale.
+        - `line-limit`: the cart has too many lines (1,000 by default), or has had too many distinct lines over its
+          lifetime (4 times the line limit, and at least 4,000).
+        - `quantity-limit`: a line has too many units (9,999 by default, configurable up to 1,000,000), or there are too
+          many adds and decrements that no set has replaced (2,000 per line, 100,000 per cart).
+        - `size-limit`: the cart's SKUs, options, titles, URLs and metadata, including those of removed lines, exceed
+          1,000 KiB, or 1 KiB per allowed line if the line limit is higher. Also returned for a new metadata key if the
+          deleted keys of that cart or line exceed 256 KiB, counting 18 extra bytes per key.
+        - `idempotency-key-reused`: the `Idempotency-Key` or `operation_id` was already used for a different command.
       headers:
         RateLimit: {$ref: '#/components/headers/RateLimit'}
         RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
@@ -1599,19 +1693,20 @@ components:
           schema: {$ref: '#/components/schemas/Problem'}
           example:
             type: /problems/validation-failed
-            title: A value is out of range
+            title: Validation failed
             status: 422
             detail: A quantity of 0 is not between 1 and 9999.
             instance: /v1/carts/VfJ5qRGqkUeRDJYwGD4cRw/line-items
             errors: [{pointer: /quantity, detail: a quantity of 0 is not between 1 and 9999}]
     TooManyRequests:
       description: |
-        `rate-limited`: the client's address is beyond one of the limits under "Rates", and was not heeded.
+        `rate-limited`: the client's address exceeded one of the limits in "Rate limits". The request was not processed.
 
-        Or the cart remembers 5,000 keys already, or 100,000 operations; `Retry-After` is 3600. A batch takes one key, and
-        its operations count if it has a key or they have ids. While a node of the first release is a member, keys and
-        operations share the 5,000. Those of commands that nothing is left of are forgotten after 48 h, with the next command.
-        Removals of lines, and commands without key and id, are still taken.
+        This error is also returned, with a `Retry-After` of 3600, if the cart already remembers 5,000 idempotency keys
+        or 100,000 operations. A batch uses one key, and its operations count if the batch has a key or the operations
+        have IDs. While the cluster includes a node of the first release, keys and operations share the limit of 5,000.
+        Keys and operations whose effects are no longer in the cart are forgotten at the first command after 48 hours.
+        Line removals, and commands without a key or ID, are still accepted.
       headers:
         Retry-After: {$ref: '#/components/headers/RetryAfter'}
         RateLimit: {$ref: '#/components/headers/RateLimit'}
@@ -1622,12 +1717,13 @@ components:
           schema: {$ref: '#/components/schemas/Problem'}
           example:
             type: /problems/rate-limited
-            title: Too many requests under keys
+            title: Too many idempotency keys
             status: 429
             detail: 'The cart remembers 5000 keys of requests, for 48 hours at least.'
             instance: /v1/carts/VfJ5qRGqkUeRDJYwGD4cRw/line-items
     Internal:
-      description: '`internal-error`: a fault of the server. Whether a command took effect is unknown.'
+      description: |
+        `internal-error`: an unexpected server error occurred. A write might or might not have been applied.
       headers:
         RateLimit: {$ref: '#/components/headers/RateLimit'}
         RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
@@ -1637,19 +1733,21 @@ components:
           schema: {$ref: '#/components/schemas/Problem'}
           example:
             type: /problems/internal-error
-            title: Something went wrong here
+            title: Internal server error
             status: 500
-            detail: The request was not answered; it is in the logs under its X-Request-Id.
+            detail: An unexpected error occurred; search the server logs for this response's X-Request-Id.
             instance: /v1/carts/VfJ5qRGqkUeRDJYwGD4cRw/line-items
     Unavailable:
       description: |
-        `not-durable`: the command may be held, but not safely enough to say so, or was not taken, as
-        `detail` tells; repeat it under the same `Idempotency-Key`. `context-unavailable`: this node has not
-        seen what the client has. `cart-unavailable`: the cart cannot be loaded now. `overloaded`: the node answers as
-        many requests as it may already, and did not heed this one. `upgrade-pending`: the request asks for something
-        that not all nodes know yet, and changed nothing. `customers-unavailable`: the node lacks the keys that it needs for
-        customers. `checkout-unavailable`: there is no ledger, it did not answer in time, or it may have lost the checkout
-        and awaits a restore; send the request again.
+        - `not-durable`: the write was rejected, or it might have been applied without reaching the required durability;
+          `detail` says which. Retry with the same `Idempotency-Key`.
+        - `context-unavailable`: this node has not yet received the changes that `Cart-Context` identifies.
+        - `cart-unavailable`: the cart cannot be loaded right now.
+        - `overloaded`: the node is at its limit of concurrent requests, and did not process this one.
+        - `upgrade-pending`: the request uses a feature that some nodes do not support yet. Nothing was changed.
+        - `customers-unavailable`: the node lacks the keys that it needs to serve customers.
+        - `checkout-unavailable`: the ledger is not configured, did not respond in time, or might have lost the checkout
+          and is awaiting a restore. Retry the request.
       headers:
         Retry-After: {$ref: '#/components/headers/RetryAfter'}
         RateLimit: {$ref: '#/components/headers/RateLimit'}
@@ -1660,31 +1758,32 @@ components:
           schema: {$ref: '#/components/schemas/Problem'}
           example:
             type: /problems/not-durable
-            title: The write is not safe
+            title: Write not durable
             status: 503
             detail: 'The store takes no writes at present: nothing was changed.'
             instance: /v1/carts/VfJ5qRGqkUeRDJYwGD4cRw/line-items
 
   schemas:
     Money:
+      description: An amount of money in one currency.
       type: object
       required: [amount, currency]
       properties:
         amount:
-          description: Integer minor units (cents, pence).
+          description: The amount in the currency's minor unit, such as cents.
           type: integer
           format: int64
           minimum: 0
         currency:
-          description: ISO 4217 code, upper case.
+          description: Three-letter ISO 4217 currency code, in uppercase.
           type: string
           pattern: '^[A-Z]{3}$'
           example: EUR
 
     LineMoney:
       description: |
-        `Money` of a line: its `unit_price`, or its `subtotal`, which is `quantity` × `unit_price`. `null` where no price is
-        known, and for a subtotal beyond 63 bits.
+        A line's `unit_price`, or its `subtotal` (`quantity` × `unit_price`). `null` if the line has no price, or if the
+        subtotal does not fit in 63 bits.
       x-go-type: Money
       type: object
       nullable: true
@@ -1694,7 +1793,7 @@ components:
         currency: {type: string, pattern: '^[A-Z]{3}$', example: EUR}
 
     Price:
-      description: The price of one unit, in the cart's currency; at most 10^11 minor units.
+      description: The price of one unit in the cart's currency, at most 10^11 minor units.
       x-go-type: Money
       type: object
       nullable: true
@@ -1702,19 +1801,21 @@ components:
       required: [amount, currency]
       properties:
         amount:
-          description: Integer minor units (cents, pence), 0 to 10^11.
+          description: The amount in the currency's minor unit, such as cents, from 0 to 10^11.
           type: integer
           format: int64
           minimum: 0
           maximum: 100000000000
         currency:
-          description: ISO 4217 code, upper case; the cart's, else 409 `currency-mismatch`.
+          description: |
+            Three-letter ISO 4217 currency code, in uppercase. Returns 409 `currency-mismatch` if it is not the cart's
+            currency.
           type: string
           pattern: '^[A-Z]{3}$'
           example: EUR
 
     LineItemOptions:
-      description: What tells variants of a SKU apart.
+      description: Key-value pairs that distinguish the variants of a SKU.
       x-go-type: map[string]string
       x-go-type-skip-optional-pointer: true
       type: object
@@ -1724,8 +1825,9 @@ components:
 
     OptionsInput:
       description: |
-        What tells variants of a SKU apart: at most 16 pairs, names of 1 to 64 bytes, values of up to 1,024 bytes, and
-        8 KiB in all with the SKU and 2 bytes a pair. Compared byte by byte, not normalised; `{}` is the same as absent.
+        Key-value pairs that distinguish the variants of a SKU. Up to 16 pairs, with keys of 1 to 64 bytes and values of
+        up to 1,024 bytes. The total, including the SKU and 2 bytes per pair, cannot exceed 8 KiB. Options are compared
+        byte for byte, without normalization. `{}` is the same as omitting the field.
       x-go-type: LineItemOptions
       x-go-type-skip-optional-pointer: true
       type: object
@@ -1735,7 +1837,7 @@ components:
       example: {size: M}
 
     Metadata:
-      description: The shop's own keys. More than 20 only where concurrent writes came together.
+      description: Key-value pairs for your own use. There can be more than 20 only as a result of concurrent writes.
       x-go-type: map[string]string
       x-go-type-skip-optional-pointer: true
       type: object
@@ -1743,8 +1845,8 @@ components:
 
     MetadataInput:
       description: |
-        Keys to set; others stay. Names of 1 to 64 bytes, values of up to 512 bytes. A cart and each of its lines may have
-        20 at a time.
+        Metadata keys to set. Other keys are unchanged. Keys are 1 to 64 bytes, and values up to 512 bytes. A cart and
+        each of its lines can have up to 20 keys at a time.
       x-go-type: Metadata
       x-go-type-skip-optional-pointer: true
       type: object
@@ -1754,8 +1856,8 @@ components:
 
     MetadataPatch:
       description: |
-        Keys to set, and with `null` to delete; others stay. `null` for the whole deletes all. Bounds as
-        of `MetadataInput`, which hold for what results: deleted keys do not count.
+        Metadata keys to set, or to delete with a `null` value. Other keys are unchanged. Set the whole object to `null`
+        to delete all keys. The limits of `MetadataInput` apply to the result, so deleted keys do not count.
       x-go-type: map[string]*string
       x-go-type-skip-optional-pointer: true
       type: object
@@ -1763,11 +1865,14 @@ components:
       additionalProperties: {type: string, maxLength: 512, nullable: true}
 
     LineItem:
+      description: One product with one choice of options in a cart or checkout.
       type: object
       required: [id, sku, options, title, image_url, quantity, unit_price, subtotal, metadata]
       properties:
         id:
-          description: 128 bits in base64url, made from SKU and options; the same in every cart.
+          description: |
+            The ID of the line: 128 bits in base64url. It is derived from the SKU and options, so it is the same in
+            every cart.
           type: string
           pattern: '^[A-Za-z0-9_-]{22}$'
         sku: {type: string, minLength: 1, maxLength: 128, example: TEE-RED}
@@ -1782,7 +1887,9 @@ components:
           nullable: true
           maxLength: 2048
         quantity:
-          description: Units. Above the shop's limit only where concurrent writes summed up or it was lowered, which `warnings` tells.
+          description: |
+            The number of units. It can exceed the configured limit only if concurrent writes were summed or the limit
+            was lowered; the cart's `warnings` then report it.
           type: integer
           minimum: 1
           example: 2
@@ -1790,16 +1897,17 @@ components:
         subtotal: {$ref: '#/components/schemas/LineMoney'}
         metadata: {$ref: '#/components/schemas/Metadata'}
         position:
-          description: Its index among all lines of the cart. Only in a minimal answer.
+          description: The line's index among all lines of the cart. Only present in minimal responses.
           type: integer
           minimum: 0
 
     CartState:
-      description: Only the back office is shown carts that are not `active`.
+      description: The state of a cart. Only back office endpoints return carts that are not `active`.
       type: string
       enum: [active, merged, expired]
 
     Cart:
+      description: A shopping cart that belongs to a guest or a customer.
       type: object
       required:
         - id
@@ -1818,34 +1926,36 @@ components:
         - expires_at
       properties:
         id:
-          description: 128 bits in base64url, which nobody can guess.
+          description: 'The ID of the cart: 128 unguessable bits in base64url.'
           type: string
           pattern: '^[A-Za-z0-9_-]{22}$'
         state: {$ref: '#/components/schemas/CartState'}
         merged_into:
-          description: The customer's cart that it went into. Only where it is `merged`.
+          description: The ID of the customer cart into which this cart was merged. Only present if `state` is `merged`.
           type: string
           pattern: '^[A-Za-z0-9_-]{22}$'
         customer_id:
-          description: Whose cart it is; `null` for a guest's.
+          description: The ID of the customer who owns the cart, or `null` for a guest cart.
           type: string
           nullable: true
         currency:
-          description: ISO 4217 code, fixed at creation.
+          description: Three-letter ISO 4217 currency code. It cannot change after the cart is created.
           type: string
           pattern: '^[A-Z]{3}$'
           example: EUR
         line_items:
-          description: In the order in which they were first added. A minimal answer has only those that changed.
+          description: |
+            The lines, in the order in which they were first added. A minimal response includes only changed lines.
           type: array
           items: {$ref: '#/components/schemas/LineItem'}
         removed_line_item_ids:
-          description: The lines that the change took out of the cart. In every minimal answer, and in no other.
+          description: |
+            The IDs of the lines that the write removed. Always present in minimal responses, and absent otherwise.
           type: array
           items: {type: string, pattern: '^[A-Za-z0-9_-]{22}$'}
           x-go-name: RemovedLineItemIDs
         discount_codes:
-          description: At most 50, sorted by bytes.
+          description: Up to 50 discount codes, in byte order.
           type: array
           items: {type: string, minLength: 1, maxLength: 64}
         note:
@@ -1858,50 +1968,56 @@ components:
           maxLength: 254
         metadata: {$ref: '#/components/schemas/Metadata'}
         total_quantity:
-          description: Units of all lines.
+          description: The total number of units in all lines.
           type: integer
           format: int64
           minimum: 0
         subtotal:
-          description: The sum of the lines' subtotals; lines without a price do not count.
+          description: The sum of the line subtotals, excluding lines without a price.
           allOf: [{$ref: '#/components/schemas/Money'}]
         created_at: {type: string, format: date-time}
         updated_at: {type: string, format: date-time}
         expires_at:
-          description: When the cart will be gone, or a customer's empty, unless it is written to before.
+          description: |
+            The time at which a guest cart expires, or a customer cart is emptied, unless it is updated first.
           type: string
           format: date-time
         warnings:
           description: |
-            Limits that concurrent writes overshot, or that were lowered since, in words. Nothing is dropped for that.
-            Absent where there is none.
+            Human-readable descriptions of the limits that the cart exceeds because of concurrent writes or a lowered
+            limit. Nothing is dropped from the cart. Absent if there are no warnings.
           type: array
           items: {type: string}
 
     CreatedCart:
+      description: A new guest cart and its token.
       allOf:
         - $ref: '#/components/schemas/Cart'
         - type: object
           required: [token]
           properties:
             token:
-              description: What `Cart-Token` wants, 256 random bits in base64url. It is not shown again.
+              description: 'The secret to send as `Cart-Token`: 256 random bits in base64url. It is returned only once.'
               type: string
               pattern: '^[A-Za-z0-9_-]{43}$'
 
     CartMerge:
+      description: The guest cart to merge into the customer's cart.
       type: object
       additionalProperties: false
       required: [cart_id, token]
       properties:
-        cart_id: {description: The guest's cart; not empty., type: string}
-        token: {description: Its token; not empty., type: string}
+        cart_id: {description: The ID of the guest cart. Must not be empty., type: string}
+        token: {description: The token of the guest cart. Must not be empty., type: string}
         cart_context:
-          description: The last `Cart-Context` of the guest's cart. With it the answer has all that the guest was shown.
+          description: |
+            The latest `Cart-Context` of the guest cart. Send it to ensure that the result includes everything the guest
+            saw.
           type: string
           nullable: true
 
     MergedCart:
+      description: A customer's cart after a merge, with a report of the merged lines.
       allOf:
         - $ref: '#/components/schemas/Cart'
         - type: object
@@ -1910,91 +2026,102 @@ components:
             merge_report: {$ref: '#/components/schemas/MergeReport'}
 
     MergeReport:
+      description: The changes that a merge made to the customer's cart.
       type: object
       required: [cart_id, line_items]
       properties:
-        cart_id: {description: The guest's cart., type: string, pattern: '^[A-Za-z0-9_-]{22}$'}
+        cart_id: {description: The ID of the guest cart., type: string, pattern: '^[A-Za-z0-9_-]{22}$'}
         line_items:
-          description: The lines that it brought. A merge that was made before brings none.
+          description: The lines that the guest cart contributed. Empty if the cart had already been merged.
           type: array
           items: {$ref: '#/components/schemas/MergedLineItem'}
 
     MergedLineItem:
+      description: The effect of a merge on one line's quantity.
       type: object
       required: [id, sku, had, came, now]
       properties:
         id: {type: string, pattern: '^[A-Za-z0-9_-]{22}$'}
         sku: {type: string, example: TEE-RED}
-        had: {description: Units in her cart before., type: integer, format: int64, example: 2}
-        came: {description: Units that the guest's cart brought; below zero for a late removal., type: integer, format: int64, example: 1}
-        now: {description: Units in her cart now., type: integer, format: int64, example: 3}
+        had: {description: The quantity in the customer's cart before the merge., type: integer, format: int64, example: 2}
+        came: {description: The quantity that the guest cart contributed. Negative for a late removal., type: integer, format: int64, example: 1}
+        now: {description: The quantity in the customer's cart after the merge., type: integer, format: int64, example: 3}
 
     CartList:
+      description: A page of carts.
       type: object
       required: [carts, next_cursor]
       properties:
         carts:
           type: array
           items: {$ref: '#/components/schemas/Cart'}
-        next_cursor: {description: 'The `cursor` of the next page, or `null` at the end.', type: string, nullable: true}
+        next_cursor: {description: 'The `cursor` for the next page, or `null` on the last page.', type: string, nullable: true}
 
     Explanation:
+      description: A cart and the entries that make up its quantities.
       type: object
       required: [cart, line_items]
       properties:
         cart: {$ref: '#/components/schemas/Cart'}
         line_items:
-          description: The lines that have entries, also where those come to nothing.
+          description: All lines that have entries, including lines whose resulting quantity is zero.
           type: array
           items: {$ref: '#/components/schemas/ExplainedLineItem'}
 
     ExplainedLineItem:
+      description: A line's quantity and the entries that produce it.
       type: object
       required: [id, sku, quantity, sentence, entries]
       properties:
         id: {type: string, pattern: '^[A-Za-z0-9_-]{22}$'}
         sku: {type: string, example: TEE-RED}
         quantity: {type: integer, format: int64, minimum: 0, example: 3}
-        sentence: {description: For people., type: string, example: 'The quantity is 3: it was set to 2 and 1 was added.'}
+        sentence: {description: A human-readable explanation., type: string, example: 'The quantity is 3: it was set to 2 and 1 was added.'}
         entries:
-          description: The oldest first, after those without a time.
+          description: |
+            The line's entries. Entries without a timestamp come first, then the others from oldest to newest.
           type: array
           items: {$ref: '#/components/schemas/ExplainedEntry'}
 
     ExplainedEntry:
+      description: The quantity that one add or set put on a line.
       type: object
       required: [kind, quantity, at, counts, why_not, from_cart]
       properties:
         kind: {type: string, enum: [add, set]}
-        quantity: {description: Below zero for an `add` that took units off., type: integer, format: int64}
+        quantity: {description: The number of units. Negative for an `add` that decreased the quantity., type: integer, format: int64}
         at:
-          description: When it was made. The cart does not keep that for an `add` without an `Idempotency-Key` or `operation_id`.
+          description: |
+            The time at which the entry was created. Not recorded for an `add` without an `Idempotency-Key` or
+            `operation_id`.
           type: string
           format: date-time
           nullable: true
         counts: {type: boolean}
-        why_not: {description: 'What keeps it from counting, for people.', type: string, nullable: true}
-        from_cart: {description: The guest's cart that it came from., type: string, nullable: true, pattern: '^[A-Za-z0-9_-]{22}$'}
+        why_not: {description: A human-readable reason why the entry does not count., type: string, nullable: true}
+        from_cart: {description: The ID of the guest cart from which the entry was merged., type: string, nullable: true, pattern: '^[A-Za-z0-9_-]{22}$'}
 
     CustomerExport:
+      description: All data that is stored about a customer.
       type: object
       required: [customer_id, carts, removed_line_items, checkouts]
       properties:
         customer_id: {type: string}
         carts:
-          description: Hers, and the guests' carts that were merged into them and are not deleted yet.
+          description: The customer's carts, and the merged guest carts that have not been purged yet.
           type: array
           items: {$ref: '#/components/schemas/Cart'}
         removed_line_items:
-          description: What these carts remember of lines that were removed or sold.
+          description: The data that these carts retain about removed or sold lines.
           type: array
           items: {$ref: '#/components/schemas/RemovedLineItem'}
         checkouts:
-          description: Hers, and those of the guests' carts that were merged into hers.
+          description: The checkouts of the customer's carts and of the guest carts that were merged into them.
           type: array
           items: {$ref: '#/components/schemas/Checkout'}
 
     RemovedLineItem:
+      description: The data that a cart retains about a removed or sold line.
       type: object
       required: [sku, options, title, image_url, metadata]
       properties:
@@ -2005,11 +2132,13 @@ components:
         metadata: {type: object, additionalProperties: {type: string}}
 
     CheckoutState:
+      description: The state of a checkout.
       type: string
       enum: [open, completed, cancelled, expired]
 
     Checkout:
-      description: An offer of what a cart showed. It is also the `data` of the webhooks `checkout.*`.
+      description: |
+        A frozen offer of the cart contents that the shopper saw. It is also the `data` of `checkout.*` webhooks.
       type: object
       required:
         - id
@@ -2030,7 +2159,7 @@ components:
       properties:
         id: {type: string, pattern: '^[A-Za-z0-9_-]{22}$'}
         cart_id: {type: string, pattern: '^[A-Za-z0-9_-]{22}$'}
-        customer_id: {description: "Whose cart it was; `null` for a guest's, and once she is erased.", type: string, nullable: true}
+        customer_id: {description: 'The ID of the customer who owned the cart. `null` for a guest cart, or after the customer is erased.', type: string, nullable: true}
         state: {$ref: '#/components/schemas/CheckoutState'}
         line_items:
           type: array
@@ -2043,62 +2172,69 @@ components:
         metadata: {$ref: '#/components/schemas/Metadata'}
         total_quantity: {type: integer, format: int64, minimum: 1}
         subtotal: {$ref: '#/components/schemas/Money'}
-        order_id: {description: What the shop named when it completed the checkout., type: string, nullable: true}
+        order_id: {description: The order ID that you supplied when you completed the checkout., type: string, nullable: true}
         created_at: {type: string, format: date-time}
-        expires_at: {description: From when on it is `expired` if it is still open., type: string, format: date-time}
+        expires_at: {description: The time at which the checkout expires if it is still open., type: string, format: date-time}
         completed_at: {type: string, format: date-time, nullable: true}
         sold_by:
-          description: The id of the completed checkout that makes this one impossible to complete. Absent otherwise.
+          description: |
+            The ID of a completed checkout that prevents this one from being completed. Absent if there is none.
           type: string
           pattern: '^[A-Za-z0-9_-]{22}$'
 
     CheckoutCompletion:
+      description: The parameters for completing a checkout.
       type: object
       additionalProperties: false
       properties:
         order_id:
-          description: The shop's own name for the order, 1 to 255 bytes.
+          description: Your own ID for the order, 1 to 255 bytes.
           type: string
           nullable: true
           minLength: 1
           maxLength: 255
 
     CheckoutList:
+      description: A page of checkouts.
       type: object
       required: [checkouts, next_cursor]
       properties:
         checkouts:
           type: array
           items: {$ref: '#/components/schemas/Checkout'}
-        next_cursor: {description: 'The `cursor` of the next page, or `null` at the end.', type: string, nullable: true}
+        next_cursor: {description: 'The `cursor` for the next page, or `null` on the last page.', type: string, nullable: true}
 
     CartCreate:
+      description: The parameters for creating a guest cart.
       type: object
       additionalProperties: false
       required: [currency]
       properties:
         currency:
-          description: ISO 4217 code, upper case. All prices of the cart are in it.
+          description: Three-letter ISO 4217 currency code, in uppercase. All prices in the cart use this currency.
           type: string
           pattern: '^[A-Z]{3}$'
           example: EUR
         line_items:
-          description: Added in this order; at most as many as a cart may have lines (1,000 by default).
+          description: |
+            The initial lines, which are added in order. Their number cannot exceed the line limit (1,000 by default).
           type: array
           nullable: true
           items: {$ref: '#/components/schemas/LineItemAdd'}
 
     CartPatch:
+      description: The changes to a cart's note, email or metadata.
       type: object
       additionalProperties: false
       properties:
         note:
-          description: Up to 2,000 bytes; `null` deletes.
+          description: A free-form note of up to 2,000 bytes. Send `null` to delete it.
           type: string
           nullable: true
           maxLength: 2000
         email:
-          description: One address of up to 254 bytes; spaces around it go. `null` and `""` delete.
+          description: |
+            A single email address of up to 254 bytes. Surrounding spaces are trimmed. Send `null` or `""` to delete it.
           example: ada@shop.example
           type: string
           nullable: true
@@ -2106,28 +2242,31 @@ components:
         metadata: {$ref: '#/components/schemas/MetadataPatch'}
 
     LineItemAdd:
+      description: The parameters for adding units of a product.
       type: object
       additionalProperties: false
       required: [sku]
       properties:
         sku:
-          description: 1 to 128 bytes.
+          description: The product's SKU, 1 to 128 bytes.
           type: string
           minLength: 1
           maxLength: 128
           pattern: '\S'
           example: TEE-RED
         quantity:
-          description: Units to add, 1 where absent. The line may hold as many as the shop allows, 9,999 by default.
+          description: |
+            The number of units to add. Defaults to 1. The line's total cannot exceed the quantity limit (9,999 by
+            default).
           type: integer
           nullable: true
           minimum: 1
           maximum: 1000000
         options: {$ref: '#/components/schemas/OptionsInput'}
         unit_price: {$ref: '#/components/schemas/Price'}
-        title: {description: Up to 512 bytes., type: string, nullable: true, maxLength: 512}
+        title: {description: "The product's title, up to 512 bytes.", type: string, nullable: true, maxLength: 512}
         image_url:
-          description: An absolute http or https URL of up to 2,048 bytes.
+          description: The URL of the product's image. An absolute HTTP or HTTPS URL of up to 2,048 bytes.
           type: string
           nullable: true
           maxLength: 2048
@@ -2135,31 +2274,34 @@ components:
         metadata: {$ref: '#/components/schemas/MetadataInput'}
 
     LineItemPatch:
+      description: The changes to a line's quantity or metadata.
       type: object
       additionalProperties: false
       minProperties: 1
       not: {required: [quantity, quantity_delta]}
       properties:
         quantity:
-          description: Units that the line shall have, up to the shop's limit, 9,999 by default; 0 removes it.
+          description: The new quantity, up to the quantity limit (9,999 by default). 0 removes the line.
           type: integer
           minimum: 0
           maximum: 1000000
         quantity_delta:
           description: |
-            Units to add or, below zero, to take off, up to the same limit. The line is removed where nothing
-            would be left.
+            The number of units to add, or to subtract if negative, up to the quantity limit. The line is removed if no
+            units remain.
           type: integer
           minimum: -1000000
           maximum: 1000000
         metadata: {$ref: '#/components/schemas/MetadataPatch'}
 
     OperationType:
+      description: The type of an operation.
       type: string
       enum: [add, set, decrement, remove, clear]
 
     OperationID:
-      description: A UUID under which the operation counts once, for 48 h at least. Letter case does not tell two apart.
+      description: |
+        A case-insensitive UUID that ensures the operation is applied only once. It is remembered for at least 48 hours.
       x-go-type: string
       type: string
       nullable: true
@@ -2168,8 +2310,8 @@ components:
 
     Operation:
       description: |
-        A command to one line, or with `clear` to all. The line is named either by `line_item_id`, or by `sku`
-        and `options`. A line that never was in the cart can be named by SKU only.
+        A change to one line, or to all lines for `clear`. Identify the line either by `line_item_id`, or by `sku` and
+        `options`. A line that has never been in the cart must be identified by SKU.
       type: object
       oneOf:
         - $ref: '#/components/schemas/AddOperation'
@@ -2187,26 +2329,28 @@ components:
           clear: '#/components/schemas/ClearOperation'
 
     AddOperation:
-      description: Adds units to a line, or makes it.
+      description: Adds units to a line, creating the line if necessary.
       type: object
       additionalProperties: false
       required: [type]
       properties:
         type: {type: string, enum: [add]}
         operation_id: {$ref: '#/components/schemas/OperationID'}
-        line_item_id: {description: Not with `sku`., type: string, nullable: true, pattern: '^[A-Za-z0-9_-]{22}$'}
-        sku: {description: 1 to 128 bytes., type: string, nullable: true, minLength: 1, maxLength: 128, pattern: '\S'}
+        line_item_id: {description: The ID of the line. Cannot be combined with `sku`., type: string, nullable: true, pattern: '^[A-Za-z0-9_-]{22}$'}
+        sku: {description: "The product's SKU, 1 to 128 bytes.", type: string, nullable: true, minLength: 1, maxLength: 128, pattern: '\S'}
         options: {$ref: '#/components/schemas/OptionsInput'}
         quantity:
-          description: Units to add, 1 where absent. The line may hold as many as the shop allows, 9,999 by default.
+          description: |
+            The number of units to add. Defaults to 1. The line's total cannot exceed the quantity limit (9,999 by
+            default).
           type: integer
           nullable: true
           minimum: 1
           maximum: 1000000
         unit_price: {$ref: '#/components/schemas/Price'}
-        title: {description: Up to 512 bytes., type: string, nullable: true, maxLength: 512}
+        title: {description: "The product's title, up to 512 bytes.", type: string, nullable: true, maxLength: 512}
         image_url:
-          description: An absolute http or https URL of up to 2,048 bytes.
+          description: The URL of the product's image. An absolute HTTP or HTTPS URL of up to 2,048 bytes.
           type: string
           nullable: true
           maxLength: 2048
@@ -2214,25 +2358,27 @@ components:
         metadata: {$ref: '#/components/schemas/MetadataInput'}
 
     SetOperation:
-      description: Assigns the quantity of a line, or makes it. With 0 it removes the line, and writes nothing else about it.
+      description: |
+        Sets a line's quantity, creating the line if necessary. A quantity of 0 removes the line and writes none of its
+        other fields.
       type: object
       additionalProperties: false
       required: [type, quantity]
       properties:
         type: {type: string, enum: [set]}
         operation_id: {$ref: '#/components/schemas/OperationID'}
-        line_item_id: {description: Not with `sku`., type: string, nullable: true, pattern: '^[A-Za-z0-9_-]{22}$'}
-        sku: {description: 1 to 128 bytes., type: string, nullable: true, minLength: 1, maxLength: 128, pattern: '\S'}
+        line_item_id: {description: The ID of the line. Cannot be combined with `sku`., type: string, nullable: true, pattern: '^[A-Za-z0-9_-]{22}$'}
+        sku: {description: "The product's SKU, 1 to 128 bytes.", type: string, nullable: true, minLength: 1, maxLength: 128, pattern: '\S'}
         options: {$ref: '#/components/schemas/OptionsInput'}
         quantity:
-          description: Units that the line shall have, up to the shop's limit, 9,999 by default.
+          description: The new quantity, up to the quantity limit (9,999 by default).
           type: integer
           minimum: 0
           maximum: 1000000
         unit_price: {$ref: '#/components/schemas/Price'}
-        title: {description: Up to 512 bytes., type: string, nullable: true, maxLength: 512}
+        title: {description: "The product's title, up to 512 bytes.", type: string, nullable: true, maxLength: 512}
         image_url:
-          description: An absolute http or https URL of up to 2,048 bytes.
+          description: The URL of the product's image. An absolute HTTP or HTTPS URL of up to 2,048 bytes.
           type: string
           nullable: true
           maxLength: 2048
@@ -2240,37 +2386,37 @@ components:
         metadata: {$ref: '#/components/schemas/MetadataInput'}
 
     DecrementOperation:
-      description: Takes units off a line, and removes it where none would be left.
+      description: Subtracts units from a line, and removes the line if no units remain.
       type: object
       additionalProperties: false
       required: [type]
       properties:
         type: {type: string, enum: [decrement]}
         operation_id: {$ref: '#/components/schemas/OperationID'}
-        line_item_id: {description: Not with `sku`., type: string, nullable: true, pattern: '^[A-Za-z0-9_-]{22}$'}
-        sku: {description: 1 to 128 bytes., type: string, nullable: true, minLength: 1, maxLength: 128, pattern: '\S'}
+        line_item_id: {description: The ID of the line. Cannot be combined with `sku`., type: string, nullable: true, pattern: '^[A-Za-z0-9_-]{22}$'}
+        sku: {description: "The product's SKU, 1 to 128 bytes.", type: string, nullable: true, minLength: 1, maxLength: 128, pattern: '\S'}
         options: {$ref: '#/components/schemas/OptionsInput'}
         quantity:
-          description: Units to take off, 1 where absent; up to the shop's limit, 9,999 by default.
+          description: The number of units to subtract, up to the quantity limit (9,999 by default). Defaults to 1.
           type: integer
           nullable: true
           minimum: 1
           maximum: 1000000
 
     RemoveOperation:
-      description: Removes what was observed of a line.
+      description: Removes the units of a line that the client has seen.
       type: object
       additionalProperties: false
       required: [type]
       properties:
         type: {type: string, enum: [remove]}
         operation_id: {$ref: '#/components/schemas/OperationID'}
-        line_item_id: {description: Not with `sku`., type: string, nullable: true, pattern: '^[A-Za-z0-9_-]{22}$'}
-        sku: {description: 1 to 128 bytes., type: string, nullable: true, minLength: 1, maxLength: 128, pattern: '\S'}
+        line_item_id: {description: The ID of the line. Cannot be combined with `sku`., type: string, nullable: true, pattern: '^[A-Za-z0-9_-]{22}$'}
+        sku: {description: "The product's SKU, 1 to 128 bytes.", type: string, nullable: true, minLength: 1, maxLength: 128, pattern: '\S'}
         options: {$ref: '#/components/schemas/OptionsInput'}
 
     ClearOperation:
-      description: Removes of every line what was observed.
+      description: Removes all units that the client has seen from every line.
       type: object
       additionalProperties: false
       required: [type]
@@ -2279,6 +2425,7 @@ components:
         operation_id: {$ref: '#/components/schemas/OperationID'}
 
     OperationBatch:
+      description: A list of operations to apply atomically, in order.
       type: object
       additionalProperties: false
       required: [operations]
@@ -2290,41 +2437,44 @@ components:
           items: {$ref: '#/components/schemas/Operation'}
 
     OperationResult:
+      description: The result of one operation.
       type: object
       required: [type, operation_id, line_item_id, quantity, replayed]
       properties:
         type: {$ref: '#/components/schemas/OperationType'}
         operation_id:
-          description: As in the request; `null` where it had none.
+          description: The `operation_id` from the request, or `null` if there was none.
           type: string
           format: uuid
           x-go-type: string
           nullable: true
         line_item_id:
-          description: The line; `null` for `clear`.
+          description: The ID of the line, or `null` for `clear`.
           type: string
           pattern: '^[A-Za-z0-9_-]{22}$'
           nullable: true
         quantity:
-          description: Units of the line after this operation; 0 where it is not in the cart.
+          description: The line's quantity after this operation, or 0 if the line is not in the cart.
           type: integer
           minimum: 0
         replayed:
-          description: Whether this operation was executed before, under its id.
+          description: Whether an operation with this ID had already been applied.
           type: boolean
 
     OperationResults:
+      description: The cart after a batch of operations, and the result of each operation.
       type: object
       required: [cart, results]
       properties:
         cart: {$ref: '#/components/schemas/Cart'}
         results:
-          description: One for each operation, in their order.
+          description: One result per operation, in request order.
           type: array
           items: {$ref: '#/components/schemas/OperationResult'}
 
     CartEvent:
-      description: A server-sent event by its fields, with `data` read as JSON. Clients skip events that they do not know.
+      description: |
+        The fields of a server-sent event, with `data` parsed as JSON. Ignore event types that you do not recognize.
       type: object
       oneOf:
         - $ref: '#/components/schemas/CartShownEvent'
@@ -2344,7 +2494,7 @@ components:
       properties:
         event: {type: string, enum: [cart.snapshot, cart.updated]}
         id:
-          description: The `Cart-Context` to send once this cart is shown; empty where it has none.
+          description: The `Cart-Context` to send after you display this cart. Empty if the cart has no context.
           type: string
         data: {$ref: '#/components/schemas/Cart'}
 
@@ -2365,26 +2515,27 @@ components:
           required: [merged_into]
           properties:
             merged_into:
-              description: The customer's cart; `null` for a follower who is another customer.
+              description: The ID of the customer's cart, or `null` if the caller is a different customer.
               type: string
               nullable: true
               pattern: '^[A-Za-z0-9_-]{22}$'
 
     Ticket:
+      description: A short-lived credential for opening one cart's event stream.
       type: object
       required: [ticket, expires_at]
       properties:
         ticket:
-          description: For the parameter `ticket`, 48 characters of base64url.
+          description: 'The value for the `ticket` query parameter: 48 base64url characters.'
           type: string
           pattern: '^[A-Za-z0-9_-]{48}$'
         expires_at:
-          description: Until when it opens a stream, a minute from now.
+          description: The time until which the ticket can open a stream, one minute after its creation.
           type: string
           format: date-time
 
     Readiness:
-      description: A node that is to be sent requests.
+      description: The status of a node that is ready for requests.
       type: object
       required: [status]
       properties:
@@ -2393,7 +2544,8 @@ components:
           enum: [ok]
 
     ProblemType:
-      description: What programs compare. A later release may add to these; a client goes by the status then.
+      description: |
+        The machine-readable error type. Later releases can add types; handle an unknown type by its HTTP status.
       type: string
       enum:
         - /problems/body-too-large
@@ -2431,59 +2583,64 @@ components:
         - /problems/validation-failed
 
     Problem:
-      description: RFC 9457 problem details.
+      description: An error, in the RFC 9457 problem details format.
       type: object
       required: [type, title, status, detail, instance]
       properties:
         type: {$ref: '#/components/schemas/ProblemType'}
         title:
-          description: The problem in words.
+          description: A short, human-readable summary of the error.
           type: string
         status:
-          description: The HTTP status, repeated.
+          description: The HTTP status code of the response.
           type: integer
           minimum: 400
           maximum: 599
         detail:
-          description: What was wrong this time.
+          description: A human-readable explanation of this occurrence of the error.
           type: string
         instance:
           description: The path of the request.
           type: string
         merged_into:
-          description: With `cart-merged`, the customer's cart that it went into.
+          description: For `cart-merged`, the ID of the customer cart into which the cart was merged.
           type: string
           pattern: '^[A-Za-z0-9_-]{22}$'
         sold_by:
-          description: With `checkout-conflict` at a completion, the checkout that came first.
+          description: For a `checkout-conflict` when completing, the ID of the checkout that was completed first.
           type: string
           pattern: '^[A-Za-z0-9_-]{22}$'
         cart: {$ref: '#/components/schemas/Cart'}
         not_for_sale:
-          description: With `checkout-conflict` at an opening, the ids of the lines of `cart` that are no longer sold. Remove them and open again.
+          description: |
+            For a `checkout-conflict` when opening, the IDs of the lines in `cart` that are no longer for sale. Remove
+            these lines and open the checkout again.
           type: array
           minItems: 1
           items: {type: string, pattern: '^[A-Za-z0-9_-]{22}$'}
         errors:
           description: |
-            The parts of the body that were refused. `validation-failed` always has it, with each wrong value, up to 20. Any
-            other problem has it where one value, or one element of `operations` or `line_items`, is the cause:
-            `quantity-limit`, `currency-mismatch`, and in a list also `line-item-not-found`, `line-limit`, `size-limit`, and
-            `idempotency-key-reused` for an `operation_id`.
+            The invalid parts of the request body. For `validation-failed`, this field is always present and lists up to
+            20 invalid values.
+
+            Other errors include it if a single value, or a single element of `operations` or `line_items`, is the
+            cause. This applies to `quantity-limit` and `currency-mismatch`. For list elements, it also applies to
+            `line-item-not-found`, `line-limit`, `size-limit`, and `idempotency-key-reused` for an `operation_id`.
           type: array
           minItems: 1
           maxItems: 20
           items: {$ref: '#/components/schemas/FieldError'}
 
     FieldError:
+      description: One invalid value in a request.
       type: object
       required: [pointer, detail]
       properties:
         pointer:
           description: |
-            JSON pointer (RFC 6901) into the request's body: to the value, or to where one is missing. Empty for the body as
-            a whole and for a discount code. In place of one of more than 1 KiB comes that of the object around. A parameter
-            is named like a field, as `/limit`.
+            A JSON pointer (RFC 6901) to the invalid or missing value in the request body. Empty if the error concerns
+            the whole body or a discount code. A pointer longer than 1 KiB is replaced by the pointer to the enclosing
+            object. Parameters are named like fields, as in `/limit`.
           type: string
           example: /quantity
         detail:

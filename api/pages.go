@@ -28,7 +28,7 @@ func LimitPages(o Options, next http.Handler) http.Handler {
 		}
 		client, now := clientNetwork(clientAddr(r, o.Guard.Proxies), subnetBits), time.Now()
 		if wait := pages.wait(client, minPageCharge, now); wait > 0 {
-			s.fail(w, r, counter.reject(wait, "one address gets "+strconv.Itoa(pages.capacity)+" bytes of pages in "+pagePeriod.String()))
+			s.fail(w, r, counter.reject(wait, "this IP address exceeded its limit of "+strconv.Itoa(pages.capacity)+" bytes of web pages per "+pagePeriod.String()))
 			return
 		}
 		pages.charge(client, minPageCharge, now)

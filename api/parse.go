@@ -33,7 +33,7 @@ type parser struct {
 // malformed refuses the text as such.
 func (p *parser) malformed(format string, args ...any) {
 	if p.err == nil {
-		p.err = &problem{kind: malformedRequest, detail: fmt.Sprintf("at byte %d of the body: ", p.pos) + fmt.Sprintf(format, args...)}
+		p.err = &problem{kind: malformedRequest, detail: fmt.Sprintf("invalid JSON body at byte %d: ", p.pos) + fmt.Sprintf(format, args...)}
 	}
 }
 
@@ -59,7 +59,7 @@ func (p *parser) abort() { p.err = p.fieldErrors.problem(validationFailed) }
 func (p *parser) skip() {
 	rest := json.NewDecoder(bytes.NewReader(p.data[p.pos:]))
 	if rest.Decode(new(json.RawMessage)) != nil {
-		p.malformed("this is not a JSON value")
+		p.malformed("expected a JSON value")
 	}
 	p.pos += int(rest.InputOffset())
 }
@@ -103,7 +103,7 @@ func (p *parser) expect(c byte) bool {
 // end refuses what follows the value.
 func (p *parser) end() {
 	if p.space(); p.err == nil && p.pos < len(p.data) {
-		p.malformed("something follows the JSON value")
+		p.malformed("unexpected data after the JSON value")
 	}
 }
 
@@ -112,11 +112,11 @@ func (p *parser) wrongType(want string) {
 	switch c := p.peek(); {
 	case p.err != nil:
 	case c == 0:
-		p.malformed("the body ends early")
+		p.malformed("unexpected end of input")
 	case strings.IndexByte(`{["-0123456789tfn`, c) < 0:
-		p.malformed("this is not a JSON value")
+		p.malformed("expected a JSON value")
 	default:
-		p.invalid("%s is expected", want)
+		p.invalid("expected %s", want)
 		p.skip()
 	}
 }
@@ -147,7 +147,7 @@ func (p *parser) object(member func(name string)) bool {
 			p.expect(',')
 		}
 		if p.peek() != '"' {
-			p.malformed("a name is expected")
+			p.malformed("expected a field name")
 			break
 		}
 		name := p.name()
@@ -155,7 +155,7 @@ func (p *parser) object(member func(name string)) bool {
 			break
 		}
 		if seen[name] {
-			p.malformed("the name %q comes twice", truncate(name))
+			p.malformed("duplicate field %q", truncate(name))
 			break
 		}
 		seen[name] = true
@@ -188,7 +188,7 @@ func (p *parser) fields(names []string, member func(name string)) bool {
 }
 
 // unknown refuses a member that the API does not have.
-func (p *parser) unknown(name string) { p.malformed("there is no field %q here", truncate(name)) }
+func (p *parser) unknown(name string) { p.malformed("unknown field %q", truncate(name)) }
 
 // brief cuts text of the client's that is repeated in an answer, to at most 64 bytes.
 func truncate(s string) string {
@@ -224,7 +224,7 @@ func (p *parser) null() bool {
 		return false
 	}
 	if !strings.HasPrefix(string(p.data[p.pos:min(len(p.data), p.pos+5)]), "null") {
-		p.malformed("this is not a JSON value")
+		p.malformed("expected a JSON value")
 		return false
 	}
 	p.pos += len("null")
@@ -234,7 +234,7 @@ func (p *parser) null() bool {
 // integer reads a whole number.
 func (p *parser) integer() int64 {
 	if c := p.peek(); c != '-' && (c < '0' || c > '9') {
-		p.wrongType("a whole number")
+		p.wrongType("an integer")
 		return 0
 	}
 	number := p.number()
@@ -242,12 +242,12 @@ func (p *parser) integer() int64 {
 		return 0
 	}
 	if strings.ContainsAny(number, ".eE") {
-		p.invalid("a whole number is expected, without fraction and exponent")
+		p.invalid("expected an integer, without a fraction or exponent")
 		return 0
 	}
 	n, err := strconv.ParseInt(number, 10, 64)
 	if err != nil {
-		p.invalid("the number is not between %d and %d", int64(math.MinInt64), int64(math.MaxInt64))
+		p.invalid("the number must be between %d and %d", int64(math.MinInt64), int64(math.MaxInt64))
 		return 0
 	}
 	return n
@@ -276,7 +276,7 @@ func (p *parser) number() string {
 		p.digits()
 	}
 	if p.pos < len(p.data) && p.data[p.pos] >= '0' && p.data[p.pos] <= '9' {
-		p.malformed("a number must not begin with 0")
+		p.malformed("a number must not have a leading zero")
 	}
 	return string(p.data[start:p.pos])
 }
@@ -287,7 +287,7 @@ func (p *parser) digits() {
 		p.pos++
 	}
 	if p.pos == start {
-		p.malformed("a digit is expected")
+		p.malformed("expected a digit")
 	}
 }
 
@@ -300,7 +300,7 @@ func (p *parser) string() string {
 	return p.text()
 }
 
-const unescaped = "the control character %U in a string is not escaped"
+const unescaped = "unescaped control character %U in a string"
 
 // text reads the string whose quote comes next.
 func (p *parser) text() string {
@@ -320,7 +320,7 @@ func (p *parser) text() string {
 		}
 		p.pos++
 	}
-	p.malformed("the string has no end")
+	p.malformed("unterminated string")
 	return ""
 }
 
@@ -368,18 +368,18 @@ func (p *parser) escaped(start int) string {
 					r = utf8.RuneError
 				}
 				if r == utf8.RuneError {
-					p.malformed("half of a surrogate pair")
+					p.malformed("unpaired UTF-16 surrogate")
 				}
 			}
 			b = utf8.AppendRune(b, r)
 		default:
-			p.malformed("there is no escape \\%c", c)
+			p.malformed("invalid escape sequence \\%c", c)
 		}
 		if p.err != nil {
 			return ""
 		}
 	}
-	p.malformed("the string has no end")
+	p.malformed("unterminated string")
 	return ""
 }
 
@@ -390,7 +390,7 @@ func (p *parser) hex() rune {
 			return rune(n)
 		}
 	}
-	p.malformed("four hexadecimal digits are expected")
+	p.malformed("expected four hexadecimal digits")
 	return utf8.RuneError
 }
 
@@ -400,12 +400,12 @@ func (p *parser) checked(s string) string {
 		return ""
 	}
 	if !utf8.ValidString(s) {
-		p.malformed("the string before is not valid UTF-8")
+		p.malformed("the preceding string is not valid UTF-8")
 		return ""
 	}
 	for _, r := range s {
 		if unicode.IsControl(r) && !unicode.IsSpace(r) {
-			p.malformed("the string before has the control character %U", r)
+			p.malformed("the preceding string contains the control character %U", r)
 			return ""
 		}
 	}

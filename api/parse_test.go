@@ -35,7 +35,7 @@ func FuzzBodies(f *testing.F) {
 			p := &parser{data: bytes.Clone(data)}
 			err := p.finish(read(p), cart.DefaultLimits)
 			if err == nil && !json.Valid(data) {
-				t.Errorf("%s took %q, which is not JSON", name, data)
+				t.Errorf("%s accepted invalid JSON %q", name, data)
 			}
 			if err != nil && problemOf(err).kind == internalError {
 				t.Errorf("%s: %v", name, err)
@@ -57,7 +57,7 @@ func FuzzString(f *testing.F) {
 		}
 		var want string
 		if err := json.Unmarshal(data, &want); err != nil || got != want {
-			t.Errorf("%q is %q, not %q (%v)", data, got, want, err)
+			t.Errorf("parsing %q: got %q, want %q (%v)", data, got, want, err)
 		}
 	})
 }
@@ -70,7 +70,7 @@ func FuzzAppendString(f *testing.F) {
 		s = strings.ToValidUTF8(s, "?")
 		var got string
 		if err := json.Unmarshal(appendString(nil, s), &got); err != nil || got != s {
-			t.Errorf("%q came back as %q (%v)", s, got, err)
+			t.Errorf("%q was decoded as %q (%v)", s, got, err)
 		}
 	})
 }
@@ -86,7 +86,7 @@ func TestControlCharacterIsNamed(t *testing.T) {
 	for text, want := range map[string]string{`"01\u001d21"`: "U+001D", "\"it\u0092s\"": "U+0092", "\"a\nb\"": "U+000A", "\"\\n\t\"": "U+0009"} {
 		p := &parser{data: []byte(text)}
 		if p.string(); p.err == nil || !strings.Contains(problemOf(p.err).detail, want) {
-			t.Errorf("%q: %v, without %s", text, p.err, want)
+			t.Errorf("%q: got %v, want an error that names %s", text, p.err, want)
 		}
 	}
 }

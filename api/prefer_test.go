@@ -59,10 +59,10 @@ func (k *cachingClient) change(want, method, path, body string, headers ...strin
 	k.t.Helper()
 	a := k.request(method, path, body, headers...)
 	if got := k.apply(a); got != want || !slices.Contains(a.header["Vary"], "Prefer") {
-		k.t.Errorf("%s %s: %s, not %s: %v %s", method, body, got, want, a.header, a.body)
+		k.t.Errorf("%s %s: got %s, want %s: %v %s", method, body, got, want, a.header, a.body)
 	}
 	if read := newCachingClient(k.shop, k.path, k.credentials...); !reflect.DeepEqual(k.cart, read.cart) || k.context != read.context {
-		k.t.Errorf("%s %s: kept %+v under %s, not %+v under %s", method, body, k.cart, k.context, read.cart, read.context)
+		k.t.Errorf("%s %s: cached %+v with context %s, want %+v with context %s", method, body, k.cart, k.context, read.cart, read.context)
 	}
 	k.do("GET", k.path, "", append([]string{"If-None-Match", a.header.Get("ETag")}, k.credentials...)...).want(http.StatusNotModified)
 }
@@ -138,7 +138,7 @@ func TestASessionWithoutContextGetsTheWholeCart(t *testing.T) {
 			t.Fatal(err)
 		}
 		if a.Body.Close(); a.Header.Get("Preference-Applied") != want {
-			t.Errorf("not %q: %v", want, a.Header)
+			t.Errorf("want Preference-Applied %q, got %v", want, a.Header)
 		}
 	}
 }
@@ -171,7 +171,7 @@ func TestMinimalResponsesWithConcurrentWriters(t *testing.T) {
 			for i := range 5 << who {
 				k.apply(k.request("POST", c.path+lineItemsPath, fmt.Sprintf(`{"sku":"%d-%d"}`, who, i)))
 				if int64(len(k.cart.LineItems)) != k.cart.TotalQuantity {
-					t.Errorf("%d of %d lines are kept", len(k.cart.LineItems), k.cart.TotalQuantity)
+					t.Errorf("the client has %d lines, want %d", len(k.cart.LineItems), k.cart.TotalQuantity)
 				}
 			}
 		})

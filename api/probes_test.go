@@ -41,7 +41,7 @@ func probesOf(t *testing.T, field string, s *openapi3.Schema) (all []probe) {
 	}
 	var keywords object
 	if text, err := json.Marshal(s); err != nil || json.Unmarshal(text, &keywords) != nil {
-		t.Fatalf("the schema of %s cannot be read: %v", field, err)
+		t.Fatalf("cannot read the schema of %s: %v", field, err)
 	}
 	for _, keyword := range sortedKeys(keywords) {
 		switch keyword {
@@ -67,7 +67,7 @@ func probesOf(t *testing.T, field string, s *openapi3.Schema) (all []probe) {
 				add(" without "+name, false, func(g *generator) any { o := g.complete(s, object{}); delete(o, name); return o })
 			}
 		case "not":
-			add(" with what excludes each other", false, func(g *generator) any { return g.fill(s, object{}, s.Not.Value.Required...) })
+			add(" with mutually exclusive fields", false, func(g *generator) any { return g.fill(s, object{}, s.Not.Value.Required...) })
 		case "properties":
 			for _, name := range sortedKeys(s.Properties) {
 				within("/"+name, name, s.Properties[name].Value, func(g *generator, v any) any { return g.complete(s, object{name: v}) })
@@ -87,7 +87,7 @@ func probesOf(t *testing.T, field string, s *openapi3.Schema) (all []probe) {
 				}
 			}
 		default:
-			t.Fatalf("nothing tries the keyword %s of %s", keyword, field)
+			t.Fatalf("no probe for the keyword %s of %s", keyword, field)
 		}
 	}
 	return all

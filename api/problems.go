@@ -33,53 +33,53 @@ type problemKind struct {
 
 // The kinds of problems that arise in this package.
 var (
-	malformedRequest     = problemKind{"malformed-request", http.StatusBadRequest, "The request cannot be read"}
-	validationFailed     = problemKind{"validation-failed", http.StatusUnprocessableEntity, "A value is out of range"}
-	unsupportedMediaType = problemKind{"unsupported-media-type", http.StatusUnsupportedMediaType, "The body is not of a type that is read here"}
-	bodyTooLarge         = problemKind{"body-too-large", http.StatusRequestEntityTooLarge, "The body is too large"}
-	unauthorized         = problemKind{"unauthorized", http.StatusUnauthorized, "The API key is not good"}
-	badJWT               = problemKind{"unauthorized", http.StatusUnauthorized, "The customer's token is not good"}
-	noCredentials        = problemKind{"unauthorized", http.StatusUnauthorized, "The caller is not known"}
-	notAllowed           = problemKind{"forbidden", http.StatusForbidden, "This is not for the caller"}
-	forbidden            = problemKind{"forbidden", http.StatusForbidden, "The API key is not for this"}
-	notFound             = problemKind{"not-found", http.StatusNotFound, "There is no such path"}
-	methodNotAllowed     = problemKind{"method-not-allowed", http.StatusMethodNotAllowed, "The path has no such method"}
-	preconditionRequired = problemKind{"precondition-required", http.StatusPreconditionRequired, "The request has to say what was seen"}
+	malformedRequest     = problemKind{"malformed-request", http.StatusBadRequest, "Malformed request"}
+	validationFailed     = problemKind{"validation-failed", http.StatusUnprocessableEntity, "Validation failed"}
+	unsupportedMediaType = problemKind{"unsupported-media-type", http.StatusUnsupportedMediaType, "Unsupported media type"}
+	bodyTooLarge         = problemKind{"body-too-large", http.StatusRequestEntityTooLarge, "Request body too large"}
+	unauthorized         = problemKind{"unauthorized", http.StatusUnauthorized, "Invalid API key"}
+	badJWT               = problemKind{"unauthorized", http.StatusUnauthorized, "Invalid JWT"}
+	noCredentials        = problemKind{"unauthorized", http.StatusUnauthorized, "Authentication required"}
+	notAllowed           = problemKind{"forbidden", http.StatusForbidden, "Permission denied"}
+	forbidden            = problemKind{"forbidden", http.StatusForbidden, "Insufficient API key scope"}
+	notFound             = problemKind{"not-found", http.StatusNotFound, "Path not found"}
+	methodNotAllowed     = problemKind{"method-not-allowed", http.StatusMethodNotAllowed, "Method not allowed"}
+	preconditionRequired = problemKind{"precondition-required", http.StatusPreconditionRequired, "Cart-Context required"}
 	rateLimited          = problemKind{"rate-limited", http.StatusTooManyRequests, "Too many requests"}
-	overloaded           = problemKind{"overloaded", http.StatusServiceUnavailable, "The node has too much to do"}
-	notReady             = problemKind{"not-ready", http.StatusServiceUnavailable, "Send requests elsewhere"}
-	upgradePending       = problemKind{"upgrade-pending", http.StatusServiceUnavailable, "The nodes are being upgraded"}
-	internalError        = problemKind{"internal-error", http.StatusInternalServerError, "Something went wrong here"}
+	overloaded           = problemKind{"overloaded", http.StatusServiceUnavailable, "Node overloaded"}
+	notReady             = problemKind{"not-ready", http.StatusServiceUnavailable, "Node not ready"}
+	upgradePending       = problemKind{"upgrade-pending", http.StatusServiceUnavailable, "Upgrade in progress"}
+	internalError        = problemKind{"internal-error", http.StatusInternalServerError, "Internal server error"}
 )
 
 // kindOf maps the reasons of package cart, once and for all.
 var kindOf = map[cart.Reason]problemKind{
-	cart.NotFound:            {"cart-not-found", http.StatusNotFound, "There is no such cart"},
-	cart.LineNotFound:        {"line-item-not-found", http.StatusNotFound, "There is no such line item in the cart"},
-	cart.Expired:             {"cart-expired", http.StatusGone, "The cart has expired"},
+	cart.NotFound:            {"cart-not-found", http.StatusNotFound, "Cart not found"},
+	cart.LineNotFound:        {"line-item-not-found", http.StatusNotFound, "Line item not found"},
+	cart.Expired:             {"cart-expired", http.StatusGone, "Cart expired"},
 	cart.Invalid:             validationFailed,
-	cart.WrongCurrency:       {"currency-mismatch", http.StatusConflict, "The price is not in the cart's currency"},
-	cart.TooManyLines:        {"line-limit", http.StatusUnprocessableEntity, "The cart has too many lines"},
-	cart.QuantityExceeded:    {"quantity-limit", http.StatusUnprocessableEntity, "The line has too many units"},
-	cart.TooLarge:            {"size-limit", http.StatusUnprocessableEntity, "The cart is too large"},
-	cart.TooManyOperations:   {"rate-limited", http.StatusTooManyRequests, "Too many requests under keys"},
-	cart.PreconditionFailed:  {"precondition-failed", http.StatusPreconditionFailed, "The cart has changed"},
-	cart.OperationReused:     {"idempotency-key-reused", http.StatusUnprocessableEntity, "The key was used for something else"},
+	cart.WrongCurrency:       {"currency-mismatch", http.StatusConflict, "Currency mismatch"},
+	cart.TooManyLines:        {"line-limit", http.StatusUnprocessableEntity, "Line limit exceeded"},
+	cart.QuantityExceeded:    {"quantity-limit", http.StatusUnprocessableEntity, "Quantity limit exceeded"},
+	cart.TooLarge:            {"size-limit", http.StatusUnprocessableEntity, "Cart size limit exceeded"},
+	cart.TooManyOperations:   {"rate-limited", http.StatusTooManyRequests, "Too many idempotency keys"},
+	cart.PreconditionFailed:  {"precondition-failed", http.StatusPreconditionFailed, "Precondition failed"},
+	cart.OperationReused:     {"idempotency-key-reused", http.StatusUnprocessableEntity, "Idempotency key reused"},
 	cart.MalformedContext:    malformedRequest,
-	cart.NotDurable:          {"not-durable", http.StatusServiceUnavailable, "The write is not safe"},
-	cart.ContextUnavailable:  {"context-unavailable", http.StatusServiceUnavailable, "This node has not seen what the client has"},
-	cart.Unavailable:         {"cart-unavailable", http.StatusServiceUnavailable, "The cart cannot be loaded"},
-	cart.ServiceOverCapacity: {"cart-unavailable", http.StatusServiceUnavailable, "The cart cannot be loaded"},
+	cart.NotDurable:          {"not-durable", http.StatusServiceUnavailable, "Write not durable"},
+	cart.ContextUnavailable:  {"context-unavailable", http.StatusServiceUnavailable, "Cart context unavailable"},
+	cart.Unavailable:         {"cart-unavailable", http.StatusServiceUnavailable, "Cart unavailable"},
+	cart.ServiceOverCapacity: {"cart-unavailable", http.StatusServiceUnavailable, "Cart unavailable"},
 
-	rules.Merged:               {"cart-merged", http.StatusGone, "The cart was merged into a customer's"},
-	rules.CustomerErased:       {"customer-erased", http.StatusGone, "The customer was erased"},
-	rules.CustomersUnavailable: {"customers-unavailable", http.StatusServiceUnavailable, "Customers cannot be served"},
+	rules.Merged:               {"cart-merged", http.StatusGone, "Cart merged into a customer's cart"},
+	rules.CustomerErased:       {"customer-erased", http.StatusGone, "Customer erased"},
+	rules.CustomersUnavailable: {"customers-unavailable", http.StatusServiceUnavailable, "Customer carts unavailable"},
 	rules.UpgradePending:       upgradePending,
 
-	checkout.NotFound:    {"checkout-not-found", http.StatusNotFound, "There is no such checkout"},
-	checkout.Conflict:    {"checkout-conflict", http.StatusConflict, "What was shown is no longer for sale"},
-	checkout.Closed:      {"checkout-closed", http.StatusConflict, "The checkout is closed"},
-	checkout.Unavailable: {"checkout-unavailable", http.StatusServiceUnavailable, "Checkouts cannot be served"},
+	checkout.NotFound:    {"checkout-not-found", http.StatusNotFound, "Checkout not found"},
+	checkout.Conflict:    {"checkout-conflict", http.StatusConflict, "Checkout conflict"},
+	checkout.Closed:      {"checkout-closed", http.StatusConflict, "Checkout closed"},
+	checkout.Unavailable: {"checkout-unavailable", http.StatusServiceUnavailable, "Checkout unavailable"},
 }
 
 // retryAfter returns how long a client is asked to wait, in seconds, or nothing.
@@ -101,7 +101,7 @@ func problemOf(err error) *problem {
 	}
 	var e *cart.Error
 	if !errors.As(err, &e) {
-		return &problem{kind: internalError, detail: "the request was not answered; it is in the logs under its X-Request-Id"}
+		return &problem{kind: internalError, detail: "an unexpected error occurred; search the server logs for this response's X-Request-Id"}
 	}
 	p = &problem{kind: kindOf[e.Reason], detail: e.Detail}
 	if p.kind == validationFailed || e.Pointer != "" {

@@ -21,7 +21,7 @@ func directAndRelayed(t *testing.T, test func(do func(method, path, body string,
 		tags := slices.Concat(r.Header["If-Match"], r.Header["If-None-Match"])
 		altered := slices.ContainsFunc(tags, func(tag string) bool { return len(tag) != etagLength })
 		if altered || len(r.Header["Authorization"]) > 0 || strings.Contains(r.Header.Get("Content-Type"), ";") {
-			t.Errorf("the owner got %v", r.Header)
+			t.Errorf("the owner got headers that were not normalized: %v", r.Header)
 		}
 	}
 }
@@ -48,7 +48,7 @@ func TestEntityTagsBehindProxiesThatCompress(t *testing.T) {
 		}
 	})
 	if tag := `"AAAAAA-gzip"`; stripProxyEncoding(tag) != tag {
-		t.Error("a tag of cartd's own that ends like a suffix is cut")
+		t.Error("a genuine tag that ends like a proxy suffix was stripped")
 	}
 }
 

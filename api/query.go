@@ -24,20 +24,20 @@ func parseQuery(r *http.Request, names ...string) *query {
 	values, err := url.ParseQuery(r.URL.RawQuery)
 	q := &query{Values: values}
 	if err != nil {
-		q.err = &problem{kind: malformedRequest, detail: "the query is not well-formed"}
+		q.err = &problem{kind: malformedRequest, detail: "the query string is malformed"}
 	}
 	for name, list := range values {
 		if !slices.Contains(names, name) {
-			q.err = &problem{kind: malformedRequest, detail: fmt.Sprintf("there is no parameter %q here, only %s", truncate(name), strings.Join(names, ", "))}
+			q.err = &problem{kind: malformedRequest, detail: fmt.Sprintf("unknown query parameter %q; this endpoint accepts %s", truncate(name), strings.Join(names, ", "))}
 		} else if len(list) > 1 {
-			q.err = &problem{kind: malformedRequest, detail: "the parameter " + name + " is there more than once"}
+			q.err = &problem{kind: malformedRequest, detail: "the parameter " + name + " must not be repeated"}
 		}
 	}
 	return q
 }
 
 func (q *query) invalid(name, wanted string) {
-	q.fieldErrors.add("/"+name, "the parameter "+name+" has to be "+wanted)
+	q.fieldErrors.add("/"+name, "the parameter "+name+" must be "+wanted)
 }
 
 // verdict returns what was wrong with the parameters that were read.
@@ -69,7 +69,7 @@ func (q *query) time(name string) time.Time {
 	value := strings.ReplaceAll(q.Get(name), " ", "+") // of a zone that was not escaped
 	t, err := time.Parse(time.RFC3339, value)
 	if value != "" && err != nil {
-		q.invalid(name, "a time like 2026-07-01T09:30:00Z")
+		q.invalid(name, "an RFC 3339 timestamp, such as 2026-07-01T09:30:00Z")
 	}
 	return t
 }
@@ -83,9 +83,9 @@ func (q *query) limit() int {
 	}
 	n, err := strconv.Atoi(q.Get("limit"))
 	if err != nil || n < 1 || n > cart.MaxPage {
-		q.invalid("limit", "a number from 1 to "+strconv.Itoa(cart.MaxPage))
+		q.invalid("limit", "an integer from 1 to "+strconv.Itoa(cart.MaxPage))
 	}
 	return n
 }
 
-var errCursor = &problem{kind: malformedRequest, detail: "the cursor is malformed, or that of another query"}
+var errCursor = &problem{kind: malformedRequest, detail: "the cursor is malformed or belongs to a query with different filters"}

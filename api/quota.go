@@ -72,14 +72,14 @@ func (s *Server) limitWrites(g Guard, counters limitCounters) MiddlewareFunc {
 				}
 				return
 			}
-			counter, flag, action := counters.carts, "--daily-carts", "make "+strconv.Itoa(g.DailyCarts)+" carts"
+			counter, flag, action := counters.carts, "--daily-carts", "create "+strconv.Itoa(g.DailyCarts)+" carts"
 			if forSpace > forCarts {
 				counter, flag, action = counters.bytes, "--daily-bytes", "write "+strconv.Itoa(g.DailyBytes)+" bytes"
 			}
 			warning.Do(func() {
-				s.log.Warn("an address has reached a daily limit: if it is a proxy, name it as --trusted-proxy", "address", client, "limit", flag)
+				s.log.Warn("a client address has reached a daily limit; if it is a proxy, add it to --trusted-proxy", "address", client, "limit", flag)
 			})
-			s.fail(w, r, counter.reject(max(forCarts, forSpace), "without an API key one address may "+action+" a day"))
+			s.fail(w, r, counter.reject(max(forCarts, forSpace), "daily limit reached: without an API key, an IP address can "+action+" per day"))
 		})
 	}
 }

@@ -44,11 +44,11 @@ func TestQuotaRefills(t *testing.T) {
 		now = now.Add(step.after)
 		q.charge(client, step.charge, now)
 		if got := q.wait(client, step.asks, now).Round(time.Second); got != step.wait {
-			t.Errorf("step %d: wait %v, not %v", i, got, step.wait)
+			t.Errorf("step %d: got wait %v, want %v", i, got, step.wait)
 		}
 	}
 	if n := testing.AllocsPerRun(10, func() { q.wait(client, 1, now); q.charge(client, 1, now) }); n > 0 {
-		t.Errorf("%v allocations", n)
+		t.Errorf("got %v allocations, want 0", n)
 	}
 }
 
@@ -65,7 +65,7 @@ func TestDailyCarts(t *testing.T) {
 	rejected := s.do("POST", "/v1/carts", body)
 	rejected.wantProblem(http.StatusTooManyRequests, "rate-limited", "")
 	if wait, _ := strconv.Atoi(rejected.header.Get("Retry-After")); wait < 80_000 || wait > 86_400 {
-		t.Errorf("Retry-After is %d, not about a day", wait)
+		t.Errorf("Retry-After is %d, want about a day", wait)
 	}
 	s.do("POST", c.path+"/line-items", `{"sku":"A"}`).want(http.StatusOK)
 	s.do("POST", "/v1/carts", body, "Authorization", "Bearer "+key).want(http.StatusCreated)
@@ -75,16 +75,16 @@ func TestDailyCarts(t *testing.T) {
 		status                  int
 	}{
 		{"another address", "192.0.2.2", "", 201},
-		{"the same, who says to be a proxy", "192.0.2.2", "198.51.100.1", 429},
-		{"a site", "[2001:db8:0:1::1]", "", 201},
-		{"another subnet of it", "[2001:db8:0:2::1]", "", 429},
-		{"the next site", "[2001:db8:0:100::1]", "", 201},
-		{"a shopper behind a proxy that was not named", "10.0.0.1", "198.51.100.1", 201},
-		{"another one", "10.0.0.1", "198.51.100.2", 201},
-		{"the first, who says to be a third", "10.0.0.1", "198.51.100.3, 198.51.100.1", 429},
+		{"same address, spoofed header", "192.0.2.2", "198.51.100.1", 429},
+		{"an IPv6 /56", "[2001:db8:0:1::1]", "", 201},
+		{"another subnet of that /56", "[2001:db8:0:2::1]", "", 429},
+		{"the next /56", "[2001:db8:0:100::1]", "", 201},
+		{"a shopper behind an unconfigured proxy", "10.0.0.1", "198.51.100.1", 201},
+		{"a second shopper behind that proxy", "10.0.0.1", "198.51.100.2", 201},
+		{"the first shopper, spoofed header", "10.0.0.1", "198.51.100.3, 198.51.100.1", 429},
 	} {
 		if a := s.from(test.address).do("POST", "/v1/carts", body, "X-Forwarded-For", test.forwarded); a.status != test.status {
-			t.Errorf("%s: %d, not %d", test.who, a.status, test.status)
+			t.Errorf("%s: got %d, want %d", test.who, a.status, test.status)
 		}
 	}
 }
@@ -105,7 +105,7 @@ func TestDailyBytes(t *testing.T) {
 		"many fields": `{"type":"add","sku":"#","metadata":{` + list(`"%d":"x"`) + `}}`,
 		"many lines":  list(`{"type":"add","sku":"#-%d"}`),
 	} {
-		for where, forwarder := range map[string]Forwarder{"at an owner": nil, "passed on": owners{&handlerOwner{Handler: owner.handler}}} {
+		for where, forwarder := range map[string]Forwarder{"at an owner": nil, "forwarded": owners{&handlerOwner{Handler: owner.handler}}} {
 			t.Run(name+" "+where, func(t *testing.T) {
 				s := *owner
 				s.t = t
@@ -123,7 +123,7 @@ func TestDailyBytes(t *testing.T) {
 					t.Fatal(err)
 				}
 				if stored := len(crdt.AppendState(nil, state)); stored > maxCount || stored < maxCount/20 {
-					t.Errorf("%d bytes are stored, of %d", stored, maxCount)
+					t.Errorf("%d bytes are stored, want 5 to 100 percent of the quota of %d", stored, maxCount)
 				}
 			})
 		}
@@ -153,7 +153,7 @@ func TestStreamsOfAnAddress(t *testing.T) {
 	}
 	same := s.from("127.0.0.1")
 	if wait := same.do("GET", c.path+"/events", "").want(http.StatusTooManyRequests).header.Get("Retry-After"); wait != "60" {
-		t.Errorf("Retry-After is %s", wait)
+		t.Errorf("Retry-After is %s, want 60", wait)
 	}
 	same.do("GET", c.path, "").want(http.StatusOK)
 }
@@ -190,7 +190,7 @@ func TestLimitPages(t *testing.T) {
 				statuses[w.Code]++
 			}
 			if statuses[http.StatusOK] != step.served || statuses[http.StatusTooManyRequests] != 100-step.served {
-				t.Errorf("step %d: %v, not %d served", i, statuses, step.served)
+				t.Errorf("step %d: got statuses %v, want %d served", i, statuses, step.served)
 			}
 		}
 	})

@@ -213,7 +213,7 @@ func (y *relay) send(ctx context.Context, owner http.RoundTripper) (*http.Respon
 }
 
 // errUnheard tells of a change that an owner may have made, and that cannot be asked for again so that it counts once.
-var errOutcomeUnknown = &cart.Error{Reason: cart.NotDurable, Detail: "the node that was to make the change did not answer"}
+var errOutcomeUnknown = &cart.Error{Reason: cart.NotDurable, Detail: "the cart's owner did not respond, so the write may have been applied; read the cart before you retry"}
 
 // heard returns err, or what it is to a client whose request this node executes after an owner may have got it: that the cart
 // has no room for the key is no matter of who gave none.
@@ -225,7 +225,7 @@ func maskGeneratedKeyError(r *http.Request, err error) error {
 	return err
 }
 
-var errKeyQuotaFull = errors.New("the cart has no room for a key, and an owner that was tried before may have made the change")
+var errKeyQuotaFull = errors.New("the cart's idempotency key quota is full, and a previously tried owner may have applied the write")
 
 // sendKeyless sends a request that the cart has no room for the key of, and the client gave none, as the client did.
 // It would count twice, so it is not sent to another owner, nor after another one.
@@ -242,7 +242,7 @@ func (y *relay) sendKeyless(ctx context.Context, owner http.RoundTripper) (*http
 // largest bounds the answer of an owner, in bytes: no cart is as large.
 const maxRelayedSize = 64 << 20
 
-var errTooLong = errors.New("the answer is longer than any")
+var errTooLong = errors.New("the owner's response is too large")
 
 // answer passes an answer on when all of it is there. Until then it may come to nothing, and a client that reads slowly does
 // not hold a connection to the owner.
@@ -272,7 +272,7 @@ func (y *relay) copyResponse(response *http.Response, timer *time.Timer) (answer
 	return true
 }
 
-var errOwnerNotConfigured = errors.New("it lacks the keys or the ledger for this request")
+var errOwnerNotConfigured = errors.New("the owner lacks the keys or the ledger that this request needs")
 
 // ownFault reports whether a problem may be that of one owner's setup, so that another node can do better.
 func (y *relay) isOwnerSpecific(problem string) bool {
@@ -313,7 +313,7 @@ func (y *relay) copyHeader(response *http.Response) {
 // missed tells why an owner did not answer, or not to the end.
 func (y *relay) logFailedAttempt(err error) {
 	to := routeOf(y.in)
-	y.server.log.Debug("an owner did not answer", "error", err, "method", to.method, "route", to.pattern,
+	y.server.log.Debug("forwarding to an owner failed", "error", err, "method", to.method, "route", to.pattern,
 		"request_id", y.w.Header().Get("X-Request-Id"))
 }
 

@@ -111,7 +111,7 @@ func TestRelayedKeys(t *testing.T) {
 	}
 	entry.do("POST", c.path+"/line-items", priced, "Authorization", "Bearer x").wantProblem(http.StatusUnauthorized, "unauthorized", "")
 	if len(relayed.seen) != 1 {
-		t.Errorf("the owner has seen %d requests, not one", len(relayed.seen))
+		t.Errorf("the owner got %d requests, want 1", len(relayed.seen))
 	}
 }
 
@@ -125,7 +125,7 @@ func TestRelayedResponses(t *testing.T) {
 		headers = append(headers, "Cart-Token", c.token, "X-Request-Id", "the-client's")
 		direct, relayed := owner.do(method, path, body, headers...), other.do(method, path, body, headers...)
 		if direct.status != relayed.status || !bytes.Equal(direct.body, relayed.body) || fmt.Sprint(direct.header) != fmt.Sprint(relayed.header) {
-			t.Errorf("%s %s: %d %v %s, not %d %v %s", method, path, relayed.status, relayed.header, relayed.body, direct.status, direct.header, direct.body)
+			t.Errorf("%s %s: got %d %v %s, want %d %v %s", method, path, relayed.status, relayed.header, relayed.body, direct.status, direct.header, direct.body)
 		}
 	}
 	tag := owner.do("GET", c.path, "", "Cart-Token", c.token).want(http.StatusOK).header.Get("ETag")
@@ -134,7 +134,7 @@ func TestRelayedResponses(t *testing.T) {
 		both(method, c.path, "", "If-None-Match", tag)
 	}
 	if a := other.do("GET", c.path, ""); a.status != http.StatusNotFound {
-		t.Errorf("without a token: %d", a.status)
+		t.Errorf("without a token: got %d, want 404", a.status)
 	}
 	for _, rejected := range [][3]string{
 		{"POST", c.path + "/line-items", `{"sku":""}`},
@@ -162,10 +162,10 @@ func TestRelayedResponses(t *testing.T) {
 		}
 	}
 	if a := owner.do("GET", c.path, "", "Cart-Token", c.token); a.status != http.StatusNotFound {
-		t.Errorf("it was to be erased: %d %s", a.status, a.body)
+		t.Errorf("got %d %s, want 404 for the erased cart", a.status, a.body)
 	}
 	if a := other.do("POST", "/v1/carts", `{"currency":"EUR"}`).want(http.StatusCreated); owner.do("GET", "/v1/carts/"+a.cart().ID, "").status != http.StatusNotFound {
-		t.Error("a cart was not created where it was asked for")
+		t.Error("cart creation was forwarded, want it handled locally")
 	}
 }
 
@@ -225,7 +225,7 @@ func TestRelayedRequests(t *testing.T) {
 		t.Errorf("%v %s", seen.Header, w.Body)
 	}
 	if w.Header().Get("Idempotent-Replayed") != "" {
-		t.Error("the client is told of a key that it did not give")
+		t.Error("got Idempotent-Replayed for a key that the client did not send")
 	}
 	first := seen.Header.Get("Idempotency-Key")
 	if seen, _ = do("DELETE", path+"/discount-codes/10%25%20OFF", "ignored", http.Header{}); seen.ContentLength > 0 || seen.Header.Get("Idempotency-Key") == first {
@@ -268,10 +268,10 @@ func TestRelayedRoutes(t *testing.T) {
 	}
 	long := strings.Repeat(" ", maxBody+1)
 	variants := map[string]func(*http.Request){
-		"as it should be":           func(*http.Request) {},
+		"valid request":             func(*http.Request) {},
 		"no body":                   body("", "", false),
-		"an empty one in chunks":    body("", "", true),
-		"an empty one of a type":    body("", "text/plain", true),
+		"an empty chunked body":     body("", "", true),
+		"an empty body with a type": body("", "text/plain", true),
 		"an object":                 body("{}", "application/json", false),
 		"an object without a type":  body("{}", "", false),
 		"an object in chunks":       body("{}", "", true),
@@ -285,16 +285,16 @@ func TestRelayedRoutes(t *testing.T) {
 		"another token":             header("Cart-Token", cart.NewToken().String()),
 		"two tokens":                header("Cart-Token", "a", "b"),
 		"a key":                     header("Idempotency-Key", "mine"),
-		"a key that is none":        header("Idempotency-Key", "ü"),
+		"an invalid key":            header("Idempotency-Key", "ü"),
 		"two keys":                  header("Idempotency-Key", "a", "b"),
 		"an empty key":              header("Idempotency-Key", ""),
-		"a context that is none":    header("Cart-Context", "x"),
-		"the database":              header("Cart-Durability", "database"),
-		"a durability that is none": header("Cart-Durability", "x"),
-		"a version that was":        header("If-Match", `"of another time"`),
-		"only what is new":          header("If-None-Match", "*"),
-		"an API key that is none":   header("Authorization", "Bearer x"),
-		"headers of a connection":   header("Connection", "close, X-Hop"),
+		"an invalid context":        header("Cart-Context", "x"),
+		"database durability":       header("Cart-Durability", "database"),
+		"an invalid durability":     header("Cart-Durability", "x"),
+		"an outdated version":       header("If-Match", `"of another time"`),
+		"only if absent":            header("If-None-Match", "*"),
+		"an invalid API key":        header("Authorization", "Bearer x"),
+		"hop-by-hop headers":        header("Connection", "close, X-Hop"),
 	}
 	for route := range routes() {
 		if !strings.Contains(route, "{cart_id}") && route != "GET "+myCartRoute { // any node answers it
@@ -313,10 +313,10 @@ func TestRelayedRoutes(t *testing.T) {
 			direct, relayed := answers[0], answers[1]
 			names := func(a response) []string { return slices.Sorted(maps.Keys(a.header)) }
 			if direct.status != relayed.status || !slices.Equal(names(direct), names(relayed)) || direct.status >= 300 && !bytes.Equal(direct.body, relayed.body) {
-				t.Errorf("%s, %s: %d %v %s, not %d %v %s", route, name,
+				t.Errorf("%s, %s: got %d %v %s, want %d %v %s", route, name,
 					relayed.status, relayed.header, relayed.body, direct.status, direct.header, direct.body)
 			}
-			if name == "as it should be" && direct.status >= 300 {
+			if name == "valid request" && direct.status >= 300 {
 				t.Errorf("%s: %d %s", route, direct.status, direct.body)
 			}
 		}
@@ -327,7 +327,7 @@ func TestRelayedRoutes(t *testing.T) {
 func TestRelayRejectsBadBodies(t *testing.T) {
 	direct := open(t, dev)
 	other := forwardThrough(direct, roundTrip(func(*http.Request) (*http.Response, error) {
-		t.Error("an owner was asked")
+		t.Error("the request was forwarded")
 		return nil, errUnreachable
 	}))
 	c := direct.create(`{"currency":"EUR"}`)
@@ -363,7 +363,7 @@ func TestRelayRejectsBadBodies(t *testing.T) {
 			answers = append(answers, s.send(r))
 		}
 		if a, b := answers[0], answers[1]; a.status < 400 || a.status != b.status || !bytes.Equal(a.body, b.body) || fmt.Sprint(a.header) != fmt.Sprint(b.header) {
-			t.Errorf("%s: %d %v %s, not %d %v %s", name, b.status, b.header, b.body, a.status, a.header, a.body)
+			t.Errorf("%s: got %d %v %s, want %d %v %s", name, b.status, b.header, b.body, a.status, a.header, a.body)
 		}
 	}
 }
@@ -377,14 +377,14 @@ func TestRelayedWriteCountsOnce(t *testing.T) {
 	s := open(t, dev)
 	owner := &handlerOwner{Handler: s.handler}
 	for name, tries := range map[string][]http.RoundTripper{
-		"away":            {unreachable, owner},
-		"hangs":           {hangs, owner},
-		"mute":            {dropResponse(owner), owner},
-		"mute twice":      {dropResponse(owner), dropResponse(owner), owner},
-		"all away":        {unreachable, unreachable, unreachable},
-		"all mute":        {dropResponse(owner), dropResponse(owner)},
-		"mute, then away": {dropResponse(owner), unreachable},
-		"cut off":         {cut(owner, 20), owner},
+		"unreachable":                     {unreachable, owner},
+		"hangs":                           {hangs, owner},
+		"lost response":                   {dropResponse(owner), owner},
+		"two lost responses":              {dropResponse(owner), dropResponse(owner), owner},
+		"all unreachable":                 {unreachable, unreachable, unreachable},
+		"all responses lost":              {dropResponse(owner), dropResponse(owner)},
+		"lost response, then unreachable": {dropResponse(owner), unreachable},
+		"truncated response":              {cut(owner, 20), owner},
 	} {
 		other := forwardThrough(s, tries...)
 		other.handler = New(Options{Service: s.service, Dev: true, Forwarder: owners(tries), Timeout: 400 * time.Millisecond})
@@ -396,19 +396,19 @@ func TestRelayedWriteCountsOnce(t *testing.T) {
 			}
 			a := other.do("POST", c.path+"/line-items", `{"sku":"A"}`, headers...).want(http.StatusOK)
 			if got := a.cart().TotalQuantity; got != want {
-				t.Errorf("%s: %d units, not %d", name, got, want)
+				t.Errorf("%s: got %d units, want %d", name, got, want)
 			}
 		}
 		for _, want := range []int{http.StatusOK, http.StatusPreconditionFailed} {
 			if a := other.do("PUT", c.path+"/discount-codes/NEW", "", "If-None-Match", "*"); a.status != want {
-				t.Errorf("%s: a code that is to be new: %d %s", name, a.status, a.body)
+				t.Errorf("%s: conditional PUT of a code: %d %s", name, a.status, a.body)
 			}
 		}
 		if got := s.do("GET", c.path, "").cart().TotalQuantity; got != 2 {
-			t.Errorf("%s: %d units", name, got)
+			t.Errorf("%s: got %d units, want 2", name, got)
 		}
 		if a := other.do("GET", c.path, "").want(http.StatusOK); a.cart().TotalQuantity != 2 {
-			t.Errorf("%s: a read: %s", name, a.body)
+			t.Errorf("%s: forwarded read returned %s, want 2 units", name, a.body)
 		}
 	}
 }
@@ -424,7 +424,7 @@ func TestRelayedWriteWithFullKeyQuota(t *testing.T) {
 		s.handler.ServeHTTP(w, r)
 	})}
 	never := roundTrip(func(*http.Request) (*http.Response, error) {
-		t.Error("it is tried again")
+		t.Error("the write was retried at another owner")
 		return nil, errUnreachable
 	})
 	c := s.create(`{"currency":"EUR"}`)
@@ -459,7 +459,7 @@ func TestRelayedWriteWithFullKeyQuota(t *testing.T) {
 	})
 	unknown(do(http.Header{}, once, never))
 	if got := s.do("GET", c.path, "").cart().TotalQuantity; got != 2 {
-		t.Errorf("%d units", got)
+		t.Errorf("got %d units, want 2", got)
 	}
 }
 
@@ -541,8 +541,8 @@ func TestRelayIsBounded(t *testing.T) {
 	}{
 		{"one hangs", "", []http.RoundTripper{hangs}, []time.Duration{0, 500 * time.Millisecond}, 500 * time.Millisecond},
 		{"three hang", "", []http.RoundTripper{hangs, hangs, hangs}, []time.Duration{0, 500 * time.Millisecond, time.Second, 1500 * time.Millisecond}, 1500 * time.Millisecond},
-		{"the database", "database", []http.RoundTripper{hangs}, []time.Duration{0, 1500 * time.Millisecond}, 1500 * time.Millisecond},
-		{"the answer stops", "", []http.RoundTripper{stuck}, []time.Duration{0, 500 * time.Millisecond}, 500 * time.Millisecond},
+		{"database durability", "database", []http.RoundTripper{hangs}, []time.Duration{0, 1500 * time.Millisecond}, 1500 * time.Millisecond},
+		{"the response stalls", "", []http.RoundTripper{stuck}, []time.Duration{0, 500 * time.Millisecond}, 500 * time.Millisecond},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -613,7 +613,7 @@ func TestRelayLeavesTime(t *testing.T) {
 		cancel()
 		mux.ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(gone, "GET", "/v1/carts/AAAAAAAAAAAAAAAAAAAAAA", nil))
 		if asked != 1 {
-			t.Errorf("asked %d times", asked)
+			t.Errorf("the local handler ran %d times, want 1", asked)
 		}
 	})
 }

@@ -25,7 +25,7 @@ func (s *Server) request(w http.ResponseWriter, r *http.Request, cartID string) 
 	if err == nil && ok && !isVisibleASCII(q.Key, cart.MaxOperationKey) {
 		err = &problem{
 			kind:   malformedRequest,
-			detail: "Idempotency-Key has to be 1 to " + strconv.Itoa(cart.MaxOperationKey) + " visible ASCII characters",
+			detail: "Idempotency-Key must be 1 to " + strconv.Itoa(cart.MaxOperationKey) + " visible ASCII characters",
 		}
 	}
 	if err != nil {
@@ -50,7 +50,7 @@ func singleHeader(r *http.Request, name string) (value string, ok bool, err erro
 	case 1:
 		return values[0], true, nil
 	}
-	return "", false, &problem{kind: malformedRequest, detail: "the header " + name + " is there more than once"}
+	return "", false, &problem{kind: malformedRequest, detail: "the header " + name + " must not be repeated"}
 }
 
 // durabilityOf returns how safe the write is to be before it is answered.
@@ -61,7 +61,7 @@ func (s *Server) durabilityOf(r *http.Request) (cart.Durability, error) {
 	}
 	want, err := cart.ParseDurability(value)
 	if err != nil {
-		return want, &problem{kind: malformedRequest, detail: "in Cart-Durability, " + err.Error()}
+		return want, &problem{kind: malformedRequest, detail: "invalid Cart-Durability header: " + err.Error()}
 	}
 	return want, nil
 }

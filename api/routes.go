@@ -100,17 +100,17 @@ func New(o Options) http.Handler {
 	mux := chi.NewRouter()
 	mux.Use(trackRequest, middleware.GetHead)
 	mux.NotFound(func(w http.ResponseWriter, r *http.Request) {
-		s.fail(w, r, &problem{kind: notFound, detail: "there is no such path"})
+		s.fail(w, r, &problem{kind: notFound, detail: "no endpoint matches this path; see /openapi.yaml"})
 	})
 	mux.MethodNotAllowed(func(w http.ResponseWriter, r *http.Request) {
 		allow := allowedMethods(mux, r.URL.EscapedPath())
 		if allow == "" { // a method that no path has, on no path
-			s.fail(w, r, &problem{kind: notFound, detail: "there is no such path"})
+			s.fail(w, r, &problem{kind: notFound, detail: "no endpoint matches this path; see /openapi.yaml"})
 			return
 		}
 		s.fail(w, r, &problem{
 			kind:   methodNotAllowed,
-			detail: "the path takes " + allow,
+			detail: "this path supports only " + allow,
 			header: http.Header{"Allow": {allow}},
 		})
 	})
@@ -217,7 +217,7 @@ func (s *Server) GetOpenAPI(w http.ResponseWriter, _ *http.Request) {
 // GetReadiness tells load balancers whether to send requests here.
 func (s *Server) GetReadiness(w http.ResponseWriter, r *http.Request) {
 	if !s.ready() {
-		s.fail(w, r, &problem{kind: notReady, detail: "the node starts, stops, or could not acknowledge a write"})
+		s.fail(w, r, &problem{kind: notReady, detail: "the node is starting, stopping or unable to acknowledge writes; send requests to another node"})
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")

@@ -28,7 +28,7 @@ func TestSessionLogsInAndChecksOut(t *testing.T) {
 	m.do("DELETE", customerCart.path+"/line-items/"+customerCart.LineItems[0].ID, "", customerCart.credentials...).want(200)
 	_, err := carts.OpenCheckoutWithResponse(ctx, customerCart.ID)
 	if p, ok := errors.AsType[*client.Problem](err); !ok || p.Cart == nil || p.Cart.TotalQuantity != 1 {
-		t.Fatalf("after a removal on another device: %v", err)
+		t.Fatalf("after a removal on another device: got %v, want a conflict with the current cart", err)
 	}
 	offer := must(carts.OpenCheckoutWithResponse(ctx, customerCart.ID)).JSON201
 
@@ -41,9 +41,9 @@ func TestSessionLogsInAndChecksOut(t *testing.T) {
 
 	m.do("DELETE", "/v1/customers/"+customerCart.customer, "", m.admin...).want(204)
 	if _, err := carts.GetCartWithResponse(ctx, customerCart.ID, key); err == nil {
-		t.Error("her cart is still there")
+		t.Error("the erased customer's cart is still readable")
 	}
 	if _, err := carts.GetMyCartWithResponse(ctx, &client.GetMyCartParams{Currency: "EUR"}, key); err != nil {
-		t.Errorf("she gets no new cart: %v", err)
+		t.Errorf("the erased customer did not get a new cart: %v", err)
 	}
 }

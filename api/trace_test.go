@@ -27,14 +27,14 @@ func TestUntrustedTraceparent(t *testing.T) {
 	}
 	for _, relayed := range []bool{false, true} {
 		if spans := traced(trace.NeverSample(), "01", relayed); len(spans) != 0 {
-			t.Errorf("relayed %v: it is traced", relayed)
+			t.Errorf("relayed %v: the caller forced the request to be sampled", relayed)
 		}
 		spans := traced(trace.AlwaysSample(), "00", relayed)
 		if len(spans) != 1 || spans[0].Parent.IsValid() || spans[0].SpanContext.TraceState().Len() > 0 {
-			t.Fatalf("relayed %v: not a trace of its own: %+v", relayed, spans)
+			t.Fatalf("relayed %v: want a new root trace, got %+v", relayed, spans)
 		}
 		if links := spans[0].Links; !relayed && (len(links) != 1 || links[0].SpanContext.TraceID().String() != theirs) {
-			t.Errorf("the links are %+v", links)
+			t.Errorf("got links %+v, want one to the caller's trace", links)
 		}
 	}
 }

@@ -61,7 +61,7 @@ func TestCheckpointContextAfterRollback(t *testing.T) {
 	c, held := s.create(`{"currency":"EUR"}`), ""
 	for tries := 0; !rules.NamesCheckpoints(held); tries++ {
 		if tries == 100 {
-			t.Fatal("the cart does not grow old")
+			t.Fatal("the context never used checkpoints")
 		}
 		s.do("POST", "/v1/carts", `{"currency":"EUR"}`) // which evicts it
 		held = s.do("POST", c.path+"/line-items", `{"sku":"A"}`, "Cart-Token", c.token).header.Get("Cart-Context")
@@ -71,7 +71,7 @@ func TestCheckpointContextAfterRollback(t *testing.T) {
 	for passedOn := range 2 {
 		held = forwardThrough(s, old).do("GET", c.path, "", "Cart-Token", c.token, "Cart-Context", held).want(http.StatusOK).header.Get("Cart-Context")
 		if held == "" || rules.NamesCheckpoints(held) || len(old.seen) != passedOn {
-			t.Errorf("%q, and the old owner got %d requests", held, len(old.seen))
+			t.Errorf("got context %q, and the old owner got %d requests", held, len(old.seen))
 		}
 	}
 }
@@ -87,7 +87,7 @@ func TestLongContextOfAnOldOwnerIsLeftOut(t *testing.T) {
 		return response, err
 	})
 	if seen := forwardThrough(s, old).do("GET", c.path, "", "Cart-Token", c.token).want(http.StatusOK).header.Get("Cart-Context"); seen != "" {
-		t.Errorf("a context of %d bytes", len(seen))
+		t.Errorf("got a context of %d bytes, want none", len(seen))
 	}
 }
 
@@ -113,7 +113,7 @@ func TestNewRulesAreNotForwardedToFirstRelease(t *testing.T) {
 		entry := *s
 		entry.handler = New(Options{Service: s.service, Dev: true, Forwarder: owners{old}, Timeout: time.Minute})
 		if entry.do(q[0], c.path+q[1], q[2]).want(http.StatusOK); len(old.seen) != passedOn {
-			t.Errorf("%q: the old owner got it %d times", q, len(old.seen))
+			t.Errorf("%q: unexpectedly forwarded to the old owner %d times", q, len(old.seen))
 		}
 	}
 }

@@ -184,7 +184,7 @@ func (w *walk) round(trials ...trial) (undecided []call) {
 		return undecided
 	}
 	if w.refresh(); written == nil && w.tag != before || written != nil && !slices.Contains(written, w.tag) {
-		w.t.Errorf("the cart is not as the last write that was taken left it: %s", calls)
+		w.t.Errorf("the cart's version does not match the last accepted write: %s", calls)
 	}
 	return undecided
 }
@@ -197,7 +197,7 @@ func (w *walk) prepare(t trial) call {
 		}
 		uuid := openapi3.WithStringFormatValidator("uuid", openapi3.NewRegexpFormatValidator(openapi3.FormatOfStringForUUIDOfRFC4122))
 		if err := s.VisitJSON(v, uuid); (err == nil) != (t.valid || !probed) {
-			w.t.Fatalf("%s %q: the validator has another opinion of %v: %v", t.operation.OperationID, t.name, v, err)
+			w.t.Fatalf("%s %q: the schema validator disagrees with the probe about %v: %v", t.operation.OperationID, t.name, v, err)
 		}
 		return v
 	}
@@ -219,7 +219,7 @@ func (w *walk) prepare(t trial) call {
 		case "query":
 			query.Set(p.Name, text)
 		default:
-			w.t.Fatalf("nothing tries parameters in %s", p.In)
+			w.t.Fatalf("no probe for parameters in %s", p.In)
 		}
 	}
 	if body := t.operation.RequestBody; body != nil {
@@ -293,7 +293,7 @@ func (w *walk) checkOutcome(c call) (decided bool) {
 		}
 	}
 	if !right {
-		w.t.Errorf("valid: %t, but %s", valid, c)
+		w.t.Errorf("unexpected outcome (valid: %t): %s", valid, c)
 	}
 	return true
 }
@@ -306,7 +306,7 @@ func (w *walk) checkAnswer(c call) {
 	for name := range a.header {
 		if response != nil && !slices.Contains([]string{"Content-Type", "Content-Length", "Cache-Control", "Vary", "X-Accel-Buffering"}, name) &&
 			!slices.ContainsFunc(sortedKeys(response.Value.Headers), func(listed string) bool { return strings.EqualFold(listed, name) }) {
-			w.t.Errorf("the document lacks the header %s: %s", name, c)
+			w.t.Errorf("openapi.yaml does not list the header %s: %s", name, c)
 		}
 	}
 	if a.header.Get("Content-Type") == eventStream {
@@ -369,10 +369,10 @@ func (w *walk) checkCart(c Cart, tag string) {
 		sum += l.Subtotal.Amount
 	}
 	if units != c.TotalQuantity || sum != c.Subtotal.Amount {
-		w.t.Errorf("the totals are not %d and %d: %s", units, sum, body)
+		w.t.Errorf("want totals %d and %d, got %s", units, sum, body)
 	}
 	if cmp.Or(w.bodies[tag], body) != body || cmp.Or(w.tags[body], tag) != tag {
-		w.t.Errorf("%s is the tag of %s\nthat tag had: %s\nthat body had: %s", tag, body, w.bodies[tag], w.tags[body])
+		w.t.Errorf("ETag %s was returned for %s\nearlier body for this ETag: %s\nearlier ETag for this body: %s", tag, body, w.bodies[tag], w.tags[body])
 	}
 	w.bodies[tag], w.tags[body] = body, tag
 }

@@ -46,13 +46,13 @@ func (s *Session) exchange(r *http.Request) (*http.Response, []byte, error) {
 	case err != nil:
 		return nil, nil, err
 	case len(body) > maxResponseSize:
-		return response, nil, fmt.Errorf("%s with more than %d bytes", response.Status, maxResponseSize)
+		return response, nil, fmt.Errorf("%s: response body exceeds %d bytes", response.Status, maxResponseSize)
 	}
 	response.Body = io.NopCloser(bytes.NewReader(body))
 	return response, body, responseError(r, response, body)
 }
 
-var errIdleTimeout = fmt.Errorf("nothing was heard for %v", idleTimeout)
+var errIdleTimeout = fmt.Errorf("no data received for %v", idleTimeout)
 
 // heard is a body that puts off the end of an attempt as long as something comes.
 type idleReader struct {
@@ -99,9 +99,9 @@ func responseError(r *http.Request, response *http.Response, body []byte) error 
 	}
 	text := bytes.Join(bytes.Fields(body[:min(len(body), 1000)]), []byte(" "))
 	if later := response.Header.Get("Retry-After"); later != "" {
-		return fmt.Errorf("%s, Retry-After %.50q, which is no answer of cartd: %.200q", response.Status, later, text)
+		return fmt.Errorf("%s, Retry-After %.50q: not a cartd response: %.200q", response.Status, later, text)
 	}
-	return fmt.Errorf("%s, which is no answer of cartd: %.200q", response.Status, text)
+	return fmt.Errorf("%s: not a cartd response: %.200q", response.Status, text)
 }
 
 // passing reports whether what went wrong may pass by itself: there was no answer, or one that balancers give while they reach

@@ -47,8 +47,8 @@ func (s *Session) Follow(ctx context.Context, carts ClientInterface, id CartID) 
 }
 
 var (
-	errStopped     = errors.New("the loop was left")
-	errStaleStream = errors.New("the session may have seen more than the stream")
+	errStopped     = errors.New("iteration stopped")
+	errStaleStream = errors.New("the stream may be behind the session's context")
 )
 
 // follower is what lasts from one stream to the next.
@@ -75,7 +75,7 @@ func (f *follower) stream(ctx context.Context, yield func(*Cart, error) bool) er
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK || !isStream(response) {
-		return fmt.Errorf("%s, which is no stream of events", response.Status)
+		return fmt.Errorf("%s: response is not an event stream", response.Status)
 	}
 	idle := time.AfterFunc(streamIdleTimeout, cancel)
 	defer idle.Stop()
@@ -91,7 +91,7 @@ func (f *follower) stream(ctx context.Context, yield func(*Cart, error) bool) er
 		}
 		cart := new(Cart)
 		if err := json.Unmarshal([]byte(e.data), cart); err != nil {
-			return fmt.Errorf("the event %s: %w", e.name, err)
+			return fmt.Errorf("cannot decode %s event: %w", e.name, err)
 		}
 		f.session.Context, f.last, floor = e.id, e.id, e.id
 		idle.Stop()
@@ -100,7 +100,7 @@ func (f *follower) stream(ctx context.Context, yield func(*Cart, error) bool) er
 		}
 	}
 	if errors.Is(lines.Err(), bufio.ErrTooLong) {
-		return fmt.Errorf("an event of more than %d bytes", maxResponseSize)
+		return fmt.Errorf("event exceeds %d bytes", maxResponseSize)
 	}
 	return nil
 }

@@ -40,23 +40,23 @@ func TestFollow(t *testing.T) {
 		want     string
 	}{
 		{
-			name:    "a stream breaks within an event",
+			name:    "stream breaks mid-event",
 			answers: []reply{events(shown(1) + ":\n\nevent: new\ndata: x\n\n" + shown(2)[:40]), events(shown(3) + "event: cart.expired\ndata: {}\n\n"), gone},
 			want:    "0s open(), 1 c1, 1.5s open(c1), 3 c3, 3s open(c3), cartd: cart-expired: Gone.",
 		},
 		{
-			name: "a stream falls silent", answers: []reply{events(shown(1)), events("")}, stalls: true,
+			name: "stream stalls", answers: []reply{events(shown(1)), events("")}, stalls: true,
 			want: "0s open(), 1 c1, 46.5s open(c1), context deadline exceeded",
 		},
 		{
-			name: "an event is older than an answer", answers: []reply{events(shown(1) + shown(2)), events(shown(3)), gone}, answered: "c3",
+			name: "event is older than a response", answers: []reply{events(shown(1) + shown(2)), events(shown(3)), gone}, answered: "c3",
 			want: "0s open(), 1 c1, 0s open(), 3 c3, 1.5s open(c3), cartd: cart-expired: Gone.",
 		},
 		{
-			name: "an event is that of an answer", answers: []reply{events(shown(1) + shown(2) + shown(3)), gone}, answered: "c2",
+			name: "event matches a response", answers: []reply{events(shown(1) + shown(2) + shown(3)), gone}, answered: "c2",
 			want: "0s open(), 1 c1, 2 c2, 3 c3, 1.5s open(c3), cartd: cart-expired: Gone.",
 		},
-		{name: "no stream", answers: []reply{{200, "{}", nil}}, want: "0s open(), OK, which is no stream of events"},
+		{name: "not a stream", answers: []reply{{200, "{}", nil}}, want: "0s open(), OK: response is not an event stream"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -19,7 +19,7 @@ func (s *Session) Merge(ctx context.Context, carts ClientWithResponsesInterface,
 		return nil, err
 	}
 	if response.JSON200 == nil {
-		return nil, fmt.Errorf("%s, which is no merged cart", response.Status())
+		return nil, fmt.Errorf("%s: response does not contain the merged cart", response.Status())
 	}
 	return response.JSON200, nil
 }

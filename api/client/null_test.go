@@ -16,7 +16,7 @@ func TestNull(t *testing.T) {
 		`{"quantity_delta":-1}`:                      LineItemPatch{QuantityDelta: new(-1)},
 	} {
 		if got, err := json.Marshal(patch); err != nil || string(got) != want {
-			t.Errorf("%s (%v), not %s", got, err, want)
+			t.Errorf("got %s (error %v), want %s", got, err, want)
 		}
 	}
 }

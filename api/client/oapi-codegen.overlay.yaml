@@ -1,28 +1,28 @@
-# What the generator does not see of openapi.yaml.
+# Changes to openapi.yaml that apply only to code generation.
 overlay: 1.0.0
 x-speakeasy-jsonpath: rfc9535
 info:
-  title: What the generated client leaves to Session and Header
+  title: Adjustments for the generated client
   version: v1
 actions:
-  # Session sends headers and keeps what comes back in them. Who wants another one gives it with Header.
+  # Session sets the request headers and tracks the response headers. Callers set other headers with Header.
   - target: $.paths.*.*.parameters[?(@.in != 'query' && @['$ref'] != '#/components/parameters/Cursor' && @['$ref'] != '#/components/parameters/PageLimit')]
     remove: true
   - target: $.components.parameters[?(@.in == 'header')]
     remove: true
   - target: $.paths.*.*.responses.*.headers
     remove: true
-  # Session returns a refusal as an error.
+  # Session returns error responses as Go errors.
   - target: $.paths.*.*.responses['400', '401', '403', '404', '409', '410', '412', '413', '415', '422', '428', '429', '500', '503']
     remove: true
   - target: $.components.responses[?(@.content['application/problem+json'])]
     remove: true
   - target: $.components.responses.*.headers
     remove: true
-  # Both are the same JSON.
+  # The merge patch media type has the same schema as application/json.
   - target: $.paths.*.*.requestBody.content['application/merge-patch+json']
     remove: true
-  # Go has no unions: an operation is one struct with the fields of all types, which are those of an add.
+  # Go has no unions, so Operation is one struct. The fields of AddOperation cover all operation types.
   - target: $.components.schemas.Operation['oneOf', 'discriminator']
     remove: true
   - target: $.components.schemas.Operation
@@ -32,9 +32,9 @@ actions:
         - properties:
             type: {$ref: '#/components/schemas/OperationType'}
             quantity:
-              description: Units to add or take off, 1 where absent; required with `set`. Not with `remove` and `clear`.
+              description: is the number of units to add or subtract (default 1). `set` requires it; `remove` and `clear` reject it.
               type: integer
-  # Schemas that differ only in their bounds are one type, and the type of a problem is a string.
+  # Schemas that differ only in their bounds share one Go type, and Problem.Type is a plain string.
   - target: $.components.schemas['LineItemAdd', 'AddOperation'].properties
     update:
       options: {$ref: '#/components/schemas/LineItemOptions'}
@@ -42,25 +42,26 @@ actions:
   - target: $.components.schemas.LineItem.properties['unit_price', 'subtotal']['$ref']
     remove: true
   - target: $.components.schemas.LineItem.properties['unit_price', 'subtotal']
-    update: {description: is nil where no price is known., type: object, nullable: true, x-go-type: Money}
+    update: {description: is nil if the line has no price., type: object, nullable: true, x-go-type: Money}
   - target: $.components.schemas.AddOperation.properties.operation_id['$ref']
     remove: true
   - target: $.components.schemas.AddOperation.properties.operation_id
-    update: {description: is a UUID under which the operation counts once., type: string}
+    update: {description: is a UUID that makes the operation idempotent., type: string}
   - target: $.components.schemas.Problem.properties.type['$ref']
     remove: true
   - target: $.components.schemas.Problem.properties.type
-    update: {description: 'is what programs compare, such as /problems/cart-not-found.', type: string}
+    update: {description: 'is the machine-readable error type, such as /problems/cart-not-found.', type: string}
   - target: $.components.schemas['SetOperation', 'DecrementOperation', 'RemoveOperation', 'ClearOperation']
     remove: true
   - target: $.components.schemas['LineMoney', 'MetadataInput', 'OptionsInput', 'OperationID', 'ProblemType']
     remove: true
-  # What is different in Go.
+  # Go-specific documentation.
   - target: $.paths['/v1/carts/{cart_id}/events'].get
     update:
       description: |
-        The raw server-sent events; most programs want [Session.Follow]. Who reads them from FollowCart sets Session.Context to
-        the id of each event that is shown. FollowCartWithResponse returns only when the stream has ended.
+        Returns the raw server-sent events. Most programs should use [Session.Follow] instead. A caller that reads the
+        events from FollowCart must set Session.Context to the ID of each event that it displays.
+        FollowCartWithResponse returns only after the stream has ended.
   - target: $.components.schemas.CartPatch
     update:
-      description: leaves what is nil as it is; [Null] and [NullMetadata] delete.
+      description: is an update to a cart. Nil fields are unchanged; use [Null] or [NullMetadata] to delete a field.

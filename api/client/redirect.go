@@ -58,9 +58,9 @@ func redirectError(r *http.Request, response *http.Response) error {
 	switch sent := response.Request; {
 	case sent == nil:
 	case sent.Method != r.Method: // it was made a GET
-		return fmt.Errorf("%s %s was redirected to %s, and not done", r.Method, r.URL.Redacted(), sent.URL.Redacted())
+		return fmt.Errorf("%s %s was redirected to %s as a GET and was not executed", r.Method, r.URL.Redacted(), sent.URL.Redacted())
 	case response.StatusCode == http.StatusNotFound && sent.Header.Get("Cart-Token") == "" && r.Header.Get("Cart-Token") != "":
-		return fmt.Errorf("%s %s was redirected to %s, which is not given the cart's token", r.Method, r.URL.Redacted(), sent.URL.Redacted())
+		return fmt.Errorf("%s %s was redirected to %s, so the cart token was withheld", r.Method, r.URL.Redacted(), sent.URL.Redacted())
 	}
 	return nil
 }

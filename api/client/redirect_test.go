@@ -42,7 +42,7 @@ func TestTokenStaysWithItsHost(t *testing.T) {
 			}
 			_, err = carts.EraseCartWithResponse(t.Context(), "x")
 			if len(server.got) != len(urls) || (server.got[len(urls)-1].token != "") != kept {
-				t.Errorf("%s: %+v", chain, server.got)
+				t.Errorf("%s: unexpected requests: %+v", chain, server.got)
 			}
 			// That a cart is not found without its token does not say that it is gone.
 			if err == nil || (problemName(err) == "cart-not-found") != kept {
@@ -60,6 +60,6 @@ func TestMergeStaysWithItsHost(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := session.Merge(t.Context(), carts, "x"); err == nil || len(server.got) != 1 || session.Token == "" {
-		t.Errorf("%v, after %+v", err, server.got)
+		t.Errorf("got error %v after requests %+v, want an error after one request and the token kept", err, server.got)
 	}
 }

@@ -73,7 +73,7 @@ func (s *Session) Do(r *http.Request) (*http.Response, error) {
 				Status: "204 No Content", StatusCode: http.StatusNoContent, Header: response.Header, Body: http.NoBody, Request: r,
 			}, nil
 		case r.Context().Err() != nil && previous != nil:
-			return nil, fmt.Errorf("%w; before that: %w", err, previous)
+			return nil, fmt.Errorf("%w; previous error: %w", err, previous)
 		}
 		delay, hasRetryAfter := retryAfter(response)
 		if !hasRetryAfter && !isTransient(response, err) || !outlasts(retryCtx, delay) || !repeatable(r) {
@@ -81,7 +81,7 @@ func (s *Session) Do(r *http.Request) (*http.Response, error) {
 		}
 		if !sleep(retryCtx, delay+backoff/2+mathrand.N(backoff/2)) {
 			if cause := context.Cause(r.Context()); cause != nil {
-				return nil, fmt.Errorf("%w; before that: %w", cause, err)
+				return nil, fmt.Errorf("%w; previous error: %w", cause, err)
 			}
 			return nil, err
 		}
@@ -132,7 +132,7 @@ func (s *Session) updateFrom(r *http.Request, response *http.Response, body []by
 			return err
 		}
 		if c.Token == "" {
-			return errors.New("the answer to the creation of a cart has no token")
+			return errors.New("the response to creating a cart has no token")
 		}
 		s.Token, s.Context = c.Token, ""
 	}

@@ -69,14 +69,14 @@ func TestSessionRetries(t *testing.T) {
 		waited   time.Duration // at least, until the last attempt
 		err      string
 	}{
-		{"at once", []reply{ok}, 1, 0, ""},
+		{"first attempt succeeds", []reply{ok}, 1, 0, ""},
 		{"after a lost connection", []reply{{}, ok}, 2, 0, ""},
-		{"when the node says", []reply{later("3"), ok}, 2, 3 * time.Second, ""},
-		{"past a gateway without a node", []reply{{502, "<html>", nil}, ok}, 2, 0, ""},
-		{"no refusal", []reply{{422, `{"type":"/problems/line-limit","detail":"Full."}`, nil}, ok}, 1, 0, "cartd: line-limit: Full."},
-		{"no fault of the server", []reply{{500, `{"type":"/problems/internal-error","detail":"Ouch."}`, nil}, ok}, 1, 0, "cartd: internal-error: Ouch."},
-		{"not after an hour", []reply{later("3600"), ok}, 1, 0, "cartd: not-durable: Not now."},
-		{"as long as it has patience", []reply{later("3")}, 4, 9 * time.Second, "cartd: not-durable: Not now."},
+		{"honors Retry-After", []reply{later("3"), ok}, 2, 3 * time.Second, ""},
+		{"after a 502 from a gateway", []reply{{502, "<html>", nil}, ok}, 2, 0, ""},
+		{"no retry after a 422", []reply{{422, `{"type":"/problems/line-limit","detail":"Full."}`, nil}, ok}, 1, 0, "cartd: line-limit: Full."},
+		{"no retry after a 500", []reply{{500, `{"type":"/problems/internal-error","detail":"Ouch."}`, nil}, ok}, 1, 0, "cartd: internal-error: Ouch."},
+		{"no retry if Retry-After is too long", []reply{later("3600"), ok}, 1, 0, "cartd: not-durable: Not now."},
+		{"until the retry timeout", []reply{later("3")}, 4, 9 * time.Second, "cartd: not-durable: Not now."},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -88,22 +88,22 @@ func TestSessionRetries(t *testing.T) {
 				}
 				_, err = carts.AddLineItemWithResponse(t.Context(), "x", LineItemAdd{SKU: "A"})
 				if err == nil && test.err != "" || err != nil && err.Error() != test.err {
-					t.Errorf("the error is %v, not %s", err, test.err)
+					t.Errorf("got error %v, want %s", err, test.err)
 				}
 				if len(server.got) != test.attempts {
-					t.Fatalf("%d attempts, not %d", len(server.got), test.attempts)
+					t.Fatalf("got %d attempts, want %d", len(server.got), test.attempts)
 				}
 				if last := server.got[len(server.got)-1]; last.at < test.waited || last.at > test.waited+2*time.Second {
-					t.Errorf("the last attempt was after %v, not %v", last.at, test.waited)
+					t.Errorf("last attempt after %v, want %v", last.at, test.waited)
 				}
 				first := server.got[0]
 				for _, a := range server.got {
 					if a.at = first.at; a != first || a.key == "" || a.body != `{"sku":"A"}` || a.token != "token" || a.seen != "before" {
-						t.Errorf("an attempt of %+v after %+v", a, first)
+						t.Errorf("got attempt %+v, want the original request %+v", a, first)
 					}
 				}
 				if want := map[bool]string{true: "seen", false: "before"}[test.err == ""]; session.Context != want {
-					t.Errorf("the session has seen %q, not %q", session.Context, want)
+					t.Errorf("session context is %q, want %q", session.Context, want)
 				}
 			})
 		})
@@ -139,7 +139,7 @@ func TestSessionTracksCreatedCart(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 	if got[1].key == "" || got[2].key != "mine" || got[3].key != "" {
-		t.Errorf("keys: %+v", got)
+		t.Errorf("unexpected idempotency keys: %+v", got)
 	}
 }
 
@@ -164,24 +164,24 @@ func TestSessionRetriesLoadBalancerErrors(t *testing.T) {
 		{"504", 504, nil, 30 * time.Second, 30 * time.Second, 32 * time.Second, ""},
 		{"522", 522, nil, 30 * time.Second, 30 * time.Second, 32 * time.Second, ""},
 		{"429", 429, nil, 30 * time.Second, 30 * time.Second, 32 * time.Second, ""},
-		{"to the end", 503, nil, time.Hour, minute, minute, `503 Service Unavailable, which is no answer of cartd: "<html> <head>`},
-		{"in seconds", 503, func() http.Header { return header("Retry-After", "20") }, 0, 20 * time.Second, 21 * time.Second, ""},
-		{"at a date", 503, func() http.Header { return header("Retry-After", date(now().Add(20*time.Second))) }, 0, 20 * time.Second, 21 * time.Second, ""},
-		{"at a date of a clock that is behind", 503, func() http.Header {
+		{"until the deadline", 503, nil, time.Hour, minute, minute, `503 Service Unavailable: not a cartd response: "<html> <head>`},
+		{"Retry-After in seconds", 503, func() http.Header { return header("Retry-After", "20") }, 0, 20 * time.Second, 21 * time.Second, ""},
+		{"Retry-After as a date", 503, func() http.Header { return header("Retry-After", date(now().Add(20*time.Second))) }, 0, 20 * time.Second, 21 * time.Second, ""},
+		{"date from a slow clock", 503, func() http.Header {
 			behind := now().Add(-time.Hour)
 			return http.Header{"Retry-After": {date(behind.Add(20 * time.Second))}, "Date": {date(behind)}}
 		}, 0, 20 * time.Second, 21 * time.Second, ""},
-		{"at a date of a clock that is ahead", 503, func() http.Header {
+		{"date from a fast clock", 503, func() http.Header {
 			ahead := now().Add(time.Hour)
 			return http.Header{"Retry-After": {date(ahead.Add(20 * time.Second))}, "Date": {date(ahead)}}
 		}, 0, 20 * time.Second, 21 * time.Second, ""},
-		{"at a date that is over", 503, func() http.Header { return header("Retry-After", date(now().Add(-time.Hour))) }, 5 * time.Second, 5 * time.Second, 7 * time.Second, ""},
-		{"at no date", 503, func() http.Header { return header("Retry-After", "soon") }, 5 * time.Second, 5 * time.Second, 7 * time.Second, ""},
-		{"too late, in seconds", 503, func() http.Header { return header("Retry-After", "61") }, 0, 0, 0, "503 Service Unavailable"},
-		{"too late, at a date", 503, func() http.Header { return header("Retry-After", date(now().AddDate(80, 0, 0))) }, 0, 0, 0, "503 Service Unavailable"},
-		{"after more seconds than there are", 503, func() http.Header { return header("Retry-After", "99999999999999999999") }, 0, 0, 0, "503 Service Unavailable"},
-		{"a fault", 500, nil, 0, 0, 0, "500 Internal Server Error, which is no answer of cartd"},
-		{"no way", 404, nil, 0, 0, 0, "404 Not Found, which is no answer of cartd"},
+		{"date in the past", 503, func() http.Header { return header("Retry-After", date(now().Add(-time.Hour))) }, 5 * time.Second, 5 * time.Second, 7 * time.Second, ""},
+		{"invalid Retry-After", 503, func() http.Header { return header("Retry-After", "soon") }, 5 * time.Second, 5 * time.Second, 7 * time.Second, ""},
+		{"seconds beyond the deadline", 503, func() http.Header { return header("Retry-After", "61") }, 0, 0, 0, "503 Service Unavailable"},
+		{"date beyond the deadline", 503, func() http.Header { return header("Retry-After", date(now().AddDate(80, 0, 0))) }, 0, 0, 0, "503 Service Unavailable"},
+		{"seconds overflow", 503, func() http.Header { return header("Retry-After", "99999999999999999999") }, 0, 0, 0, "503 Service Unavailable"},
+		{"server error", 500, nil, 0, 0, 0, "500 Internal Server Error: not a cartd response"},
+		{"no route", 404, nil, 0, 0, 0, "404 Not Found: not a cartd response"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -208,13 +208,13 @@ func TestSessionRetriesLoadBalancerErrors(t *testing.T) {
 				case test.err == "" && (err != nil || added.JSON200.TotalQuantity != 1):
 					t.Errorf("%+v, %v", added, err)
 				case test.err != "" && (err == nil || !strings.Contains(err.Error(), test.err) || strings.ContainsAny(err.Error(), "\r\n")):
-					t.Errorf("the error is %v, not %s", err, test.err)
+					t.Errorf("got error %v, want %s", err, test.err)
 				}
 				if took := time.Since(began); took < test.least || took > test.most {
-					t.Errorf("it took %v", took)
+					t.Errorf("unexpected duration %v", took)
 				}
 				if most := 8 + int(test.most/(maxBackoff/2)); attempts > most || len(keys) != 1 {
-					t.Errorf("%d attempts under %d keys", attempts, len(keys))
+					t.Errorf("got %d attempts with %d keys, want backoff and one key", attempts, len(keys))
 				}
 			})
 		})
@@ -241,12 +241,12 @@ func TestSessionRejectsForeignResponses(t *testing.T) {
 		header, body string
 		err          string
 	}{
-		{"a page", 200, "text/html", page, `200 OK, which is no answer of cartd: "<html> <head><title>`},
-		{"a page for a new cart", 201, "text/html", page, `201 Created, which is no answer of cartd`},
-		{"nothing", 200, "text/plain", "", `200 OK, which is no answer of cartd: ""`},
+		{"HTML page", 200, "text/html", page, `200 OK: not a cartd response: "<html> <head><title>`},
+		{"HTML page with 201", 201, "text/html", page, `201 Created: not a cartd response`},
+		{"nothing", 200, "text/plain", "", `200 OK: not a cartd response: ""`},
 		{"another service", 201, "application/json", `{"ok":true}`, "has no token"},
-		{"a redirect that is not followed", 302, "text/html", page, "302 Found, which is no answer of cartd"},
-		{"a problem of something else", 403, "application/problem+json", `{"type":"about:blank","detail":"No."}`, "403 Forbidden, which is no answer of cartd"},
+		{"unfollowed redirect", 302, "text/html", page, "302 Found: not a cartd response"},
+		{"foreign problem type", 403, "application/problem+json", `{"type":"about:blank","detail":"No."}`, "403 Forbidden: not a cartd response"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			balancer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -265,7 +265,7 @@ func TestSessionRejectsForeignResponses(t *testing.T) {
 				t.Errorf("%+v, %v", created, err)
 			}
 			if session.Token != "mine" {
-				t.Errorf("the session has the token %q", session.Token)
+				t.Errorf("session token changed to %q", session.Token)
 			}
 		})
 	}
@@ -287,11 +287,11 @@ func TestSessionRedirected(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got, err := carts.GetCartWithResponse(t.Context(), "x"); err != nil || got.JSON200.ID != "x" {
-		t.Errorf("a read that is redirected: %+v, %v", got, err)
+		t.Errorf("redirected read: %+v, %v", got, err)
 	}
-	want := "DELETE " + balancer.URL + "/v1/carts/x was redirected to " + node.URL + "/v1/carts/x, and not done"
+	want := "DELETE " + balancer.URL + "/v1/carts/x was redirected to " + node.URL + "/v1/carts/x as a GET and was not executed"
 	if _, err := carts.EraseCartWithResponse(t.Context(), "x"); err == nil || err.Error() != want {
-		t.Errorf("an erasure that is redirected: %v", err)
+		t.Errorf("redirected erasure: unexpected error %v", err)
 	}
 }
 
@@ -306,11 +306,11 @@ func TestSessionErasesOnce(t *testing.T) {
 		before reply
 		erased bool
 	}{
-		{"the answer was lost", reply{}, true},
-		{"a balancer had no answer", reply{504, page, nil}, true},
-		{"it was not durable", problem(503, "not-durable"), true},
-		{"it was not heeded", problem(503, "overloaded"), false},
-		{"there is no such cart", gone, false},
+		{"response lost", reply{}, true},
+		{"gateway timeout", reply{504, page, nil}, true},
+		{"not durable", problem(503, "not-durable"), true},
+		{"not processed", problem(503, "overloaded"), false},
+		{"cart never existed", gone, false},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -323,7 +323,7 @@ func TestSessionErasesOnce(t *testing.T) {
 					t.Errorf("%+v, %v", erased, err)
 				}
 				if _, err := carts.ClearLineItemsWithResponse(t.Context(), "x"); problemName(err) != "cart-not-found" {
-					t.Errorf("to clear a cart that is not there: %v", err)
+					t.Errorf("clearing a missing cart: got %v, want cart-not-found", err)
 				}
 			})
 		})
@@ -339,20 +339,20 @@ func TestSessionBrokenConnections(t *testing.T) {
 		took  time.Duration // and rests
 		more  int           // attempts
 	}{
-		{"cut short", func(context.Context) (io.Reader, error) {
+		{"truncated response", func(context.Context) (io.Reader, error) {
 			return io.MultiReader(strings.NewReader(`{"tot`), iotest.ErrReader(io.ErrUnexpectedEOF)), nil
 		}, 0, 1},
-		{"nothing comes", func(ctx context.Context) (io.Reader, error) {
+		{"no response", func(ctx context.Context) (io.Reader, error) {
 			<-ctx.Done()
 			return nil, ctx.Err()
 		}, idleTimeout, 1},
-		{"no more comes", func(ctx context.Context) (io.Reader, error) {
+		{"stalled response", func(ctx context.Context) (io.Reader, error) {
 			return io.MultiReader(strings.NewReader(`{"tot`), reader(func([]byte) (int, error) {
 				<-ctx.Done()
 				return 0, ctx.Err()
 			})), nil
 		}, idleTimeout, 1},
-		{"it comes slowly", func(context.Context) (io.Reader, error) {
+		{"slow response", func(context.Context) (io.Reader, error) {
 			text := strings.NewReader(whole)
 			return reader(func(b []byte) (int, error) {
 				time.Sleep(idleTimeout - 1)
@@ -384,7 +384,7 @@ func TestSessionBrokenConnections(t *testing.T) {
 					t.Errorf("%+v, %v after %d attempts", added, err, attempts)
 				}
 				if took := time.Since(began); took < test.took || took > test.took+time.Second {
-					t.Errorf("it took %v, not %v", took, test.took)
+					t.Errorf("took %v, want %v", took, test.took)
 				}
 			})
 		})
@@ -413,11 +413,11 @@ func TestSessionKeepsIdleStreamsOpen(t *testing.T) {
 		}
 		time.Sleep(time.Hour)
 		if of.Err() != nil {
-			t.Error("the stream was ended")
+			t.Error("the idle stream was canceled")
 		}
 		events.Body.Close()
 		if of.Err() == nil {
-			t.Error("the stream goes on")
+			t.Error("closing the stream did not cancel its request")
 		}
 	})
 }
@@ -456,7 +456,7 @@ func TestSessionSendsOnce(t *testing.T) {
 		response.Body.Close()
 	}
 	if err == nil || attempts != 1 {
-		t.Errorf("a certificate of somebody else: %v after %d attempts", err, attempts)
+		t.Errorf("untrusted certificate: got %v after %d attempts, want an error after one", err, attempts)
 	}
 }
 
@@ -466,7 +466,7 @@ func TestSessionReportsPreviousError(t *testing.T) {
 		name string
 		last func(ctx context.Context) error
 	}{
-		{"in an attempt", func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }},
+		{"during an attempt", func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }},
 		{"between attempts", func(context.Context) error { return errors.New("reset") }},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -487,7 +487,7 @@ func TestSessionReportsPreviousError(t *testing.T) {
 			if err == nil {
 				response.Body.Close()
 			}
-			if !errors.Is(err, context.DeadlineExceeded) || test.name == "in an attempt" && problemName(err) != "not-durable" || strings.Contains(fmt.Sprint(err), "\n") {
+			if !errors.Is(err, context.DeadlineExceeded) || test.name == "during an attempt" && problemName(err) != "not-durable" || strings.Contains(fmt.Sprint(err), "\n") {
 				t.Errorf("%s: %v", test.name, err)
 			}
 		})
@@ -507,10 +507,10 @@ func TestSessionEndsWithTheRequest(t *testing.T) {
 		began := time.Now()
 		if response, err := carts.GetCart(ctx, "x"); err == nil {
 			response.Body.Close()
-			t.Error("there was an answer")
+			t.Error("got a response, want an error")
 		}
 		if took := time.Since(began); took != time.Minute {
-			t.Errorf("it took %v", took)
+			t.Errorf("took %v, want 1m", took)
 		}
 	})
 }
@@ -522,6 +522,6 @@ func TestSessionDropsStaleContext(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err = carts.AddLineItemWithResponse(t.Context(), "x", LineItemAdd{SKU: "A"}); err != nil || session.Context != "" {
-		t.Errorf("%q, %v", session.Context, err)
+		t.Errorf("got context %q and error %v, want neither", session.Context, err)
 	}
 }
