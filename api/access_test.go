@@ -13,8 +13,9 @@ import (
 	"cartd/cart"
 )
 
-// whoMay is what each route of the document answers to each caller, in a scene with a guest's cart. She and the other are customers, for
-// whom the storefront speaks by Cart-Customer. The body of a merge has the token.
+// guestCartAccess lists the expected status for each route and caller, if the cart is a guest cart. The columns
+// "customer" and "other" send the JWTs of two customers; "for-customer" and "for-other" send a storefront key with
+// Cart-Customer. The body of a merge always contains the cart's token.
 const guestCartAccess = `
 route                                                  nobody token other-token ticket other-ticket customer other storefront for-customer for-other admin bad
 GET    /v1/carts/{cart_id}                             404    200   404         404    404          404      404   200        404          404       200   401
@@ -45,7 +46,8 @@ GET    /openapi.yaml                                   200    200   200         
 GET    /readyz                                         200    200   200         200    200          200      200   200        200          200       200   200
 `
 
-// whoMayHers is the same where the cart is hers, and the token that of a guest's cart which went into it.
+// customerCartAccess is like guestCartAccess for a cart that belongs to "customer". The token is that of a guest cart
+// that was merged into it.
 const customerCartAccess = `
 route                                                  nobody token other-token ticket other-ticket customer other storefront for-customer for-other admin bad
 GET    /v1/carts/{cart_id}                             404    404   404         404    404          200      404   200        200          404       200   401
@@ -68,7 +70,7 @@ POST   /v1/checkouts/{checkout_id}/complete            403    403   403         
 POST   /v1/me/cart/merge                               401    401   401         401    401          422      404   403        422          404       403   401
 `
 
-// leaving is a client that leaves a stream of events as soon as it has begun.
+// closingStreams is middleware that simulates a client that disconnects as soon as an event stream starts.
 func closingStreams(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasSuffix(r.URL.Path, "/events") {
@@ -80,14 +82,14 @@ func closingStreams(next http.Handler) http.Handler {
 	})
 }
 
-// showing has a request show who sends it.
+// credentialSetter adds a caller's credentials to a request.
 type credentialSetter func(*http.Request, scene)
 
 func withHeaders(headers ...string) credentialSetter {
 	return func(r *http.Request, _ scene) { setHeaders(r, headers) }
 }
 
-// callers returns the ways in which each column of whoMay shows who it is.
+// callers returns the credentials to try for each column of the access tables.
 func (m *fullShop) callers() map[string][]credentialSetter {
 	other := m.guestScene()
 	ticket := func(r *http.Request, c scene) {
@@ -111,7 +113,8 @@ func (m *fullShop) callers() map[string][]credentialSetter {
 	}
 }
 
-// badCallers have credentials that are no good, which a good Cart-Token does not make up for. Two were good a moment ago.
+// badCallers returns invalid credentials, each combined with a valid Cart-Token that must not rescue the request. Two
+// of them are valid at first and then revoked.
 func (m *fullShop) badCallers() (all []credentialSetter) {
 	byRemovedKey := rsaToken("ada")
 	m.do("GET", myCart, "", bearer(byRemovedKey)...).want(http.StatusOK)
@@ -184,7 +187,7 @@ func TestAccessMatrix(t *testing.T) {
 	}
 }
 
-// anonymous returns all of a problem but what names its request.
+// normalized returns the headers and body of a problem response, without the parts that identify the request.
 func (a response) normalized() string {
 	header := a.header.Clone()
 	header.Del("X-Request-Id")
@@ -192,7 +195,7 @@ func (a response) normalized() string {
 	return fmt.Sprint(header, strings.Replace(string(a.body), a.problem().Instance, "", 1))
 }
 
-// Prices come from the shop: its back end, or its catalogue.
+// Prices come only from the catalog or from a back end, never from a shopper.
 func TestPrices(t *testing.T) {
 	keys, option, _ := withAPIKeys(t, "storefront")
 	sold := new(cart.Catalogue)
@@ -213,7 +216,7 @@ func TestPrices(t *testing.T) {
 		send := func(item string, headers ...string) response {
 			t.Helper()
 			if strings.Contains(endpoint.before, "operations") {
-				item = item[1:] // its brace is there
+				item = item[1:] // the prefix already has the opening brace
 			}
 			body := endpoint.before + item + endpoint.after
 			if strings.Contains(endpoint.before, "currency") {

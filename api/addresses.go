@@ -12,14 +12,17 @@ import (
 
 const (
 	bucketShards = 64
-	// shardBuckets is how many addresses a shard remembers at least, where it has seen as many: 65,536 in all, and twice as
-	// many at most.
+	// shardBuckets is the number of addresses in one generation of a shard. With two generations, all shards together
+	// track between 65,536 and 131,072 addresses before they forget active ones.
 	shardBuckets = 1024
 )
 
-// byAddress has token buckets for each client address. One that was not used for as long as it takes to fill is as good as
-// new, so it is forgotten. Where more addresses call than are remembered, those that called least recently begin with a
-// full one again: more of them are let through, and nobody is kept out.
+// byAddress holds a token bucket for each client address, in bounded memory. Each shard keeps two generations of
+// buckets, and drops the older one when it rotates.
+//
+// A bucket that is unused for the refill time is full again, so dropping it loses nothing. If there are too many
+// addresses, the least recently seen ones restart with a full bucket. The limit then admits too many requests, but
+// never locks a client out.
 type byAddress[T any] struct {
 	newBucket func() T
 	refill    time.Duration
@@ -27,7 +30,7 @@ type byAddress[T any] struct {
 	shards    [bucketShards]struct {
 		sync.Mutex
 		recent, earlier map[netip.Addr]T
-		turned          time.Time // when the recent ones became the earlier ones
+		turned          time.Time // time of the last rotation
 	}
 }
 
@@ -57,13 +60,14 @@ func (t *byAddress[T]) get(client netip.Addr, now time.Time) T {
 	return b
 }
 
-// Lengths of IPv6 prefixes that count as one client.
+// IPv6 prefix lengths that count as one client.
 const (
-	subnetBits = 64 // in which a device picks any address
-	siteBits   = 56 // which a provider gives to one customer
+	subnetBits = 64 // a device can pick any address in its subnet
+	siteBits   = 56 // the prefix that an ISP assigns to one subscriber
 )
 
-// network returns what counts as one client: an IPv4 address, or an IPv6 network of so many bits.
+// clientNetwork returns the key by which a client is limited: an IPv4 address unchanged, or an IPv6 address masked to
+// the given prefix length.
 func clientNetwork(client netip.Addr, bits int) netip.Addr {
 	if client.Is6() {
 		return netip.PrefixFrom(client, bits).Masked().Addr()
@@ -71,11 +75,12 @@ func clientNetwork(client netip.Addr, bits int) netip.Addr {
 	return client
 }
 
-// clientOf returns the address that a request comes from: that of the connection or, where this is one of the proxies,
-// the one that it added to X-Forwarded-For, and so on from right to left. What is left of the first address that is none
-// of theirs anybody may have written. Where no address stands, the proxy that should have written one is the client.
+// clientAddr returns the address of the client that sent r. It starts with the connection's remote address and, while
+// that is a trusted proxy, walks X-Forwarded-For from right to left. It stops at the first untrusted address, because
+// the client can forge everything to the left of it. If an entry is missing or invalid, it returns the proxy that
+// should have written the entry.
 func clientAddr(r *http.Request, proxies []netip.Prefix) netip.Addr {
-	connection, _ := netip.ParseAddrPort(r.RemoteAddr) // none for all who come by a Unix socket
+	connection, _ := netip.ParseAddrPort(r.RemoteAddr) // the zero address for all Unix socket clients
 	client := connection.Addr().Unmap().WithZone("")
 	if len(proxies) == 0 {
 		return client
@@ -96,7 +101,7 @@ func inPrefixes(prefixes []netip.Prefix, a netip.Addr) bool {
 	return slices.ContainsFunc(prefixes, func(p netip.Prefix) bool { return p.Contains(a) })
 }
 
-// parseAddr reads an address of X-Forwarded-For. Some proxies write it with the client's port.
+// parseAddr parses one entry of X-Forwarded-For. Some proxies include the client's port.
 func parseAddr(s string) (netip.Addr, bool) {
 	a, err := netip.ParseAddr(s)
 	if err != nil {
@@ -107,8 +112,9 @@ func parseAddr(s string) (netip.Addr, bool) {
 	return a.Unmap().WithZone(""), err == nil
 }
 
-// isUnnamedProxy reports whether a client seems to be a proxy of the same network that nobody has named. From farther away
-// anybody may say to be one.
+// isUnconfiguredProxy reports whether client looks like a local proxy that is missing from the trusted proxies: it is
+// the direct peer, has a private or loopback address, and sent X-Forwarded-For. Public addresses do not qualify,
+// because any client can send that header.
 func isUnconfiguredProxy(r *http.Request, client netip.Addr, proxies []netip.Prefix) bool {
 	return r.Header["X-Forwarded-For"] != nil && (client.IsPrivate() || client.IsLoopback()) && client == clientAddr(r, nil) && !inPrefixes(proxies, client)
 }

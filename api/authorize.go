@@ -2,7 +2,7 @@ package api
 
 import "net/http"
 
-// What a 401 asks for. [RFC 6750, 3]
+// WWW-Authenticate challenges for 401 responses. [RFC 6750, 3]
 var (
 	bearerChallenge       = http.Header{"Www-Authenticate": {"Bearer"}}
 	invalidTokenChallenge = http.Header{"Www-Authenticate": {`Bearer error="invalid_token"`}}
@@ -14,8 +14,9 @@ var errUnauthorized = &problem{
 	header: invalidTokenChallenge,
 }
 
-// authorize refuses a request with credentials that are not good, or not for its route. To take it for an anonymous one would
-// hide that something is set up wrongly. Whose a cart is, package cart decides.
+// authorize is middleware that rejects a request whose credentials are invalid or insufficient for its route. Invalid
+// credentials are not treated as anonymous, because that would hide a misconfiguration. Access to an individual cart is
+// checked later, by package cart.
 func (s *Server) authorize(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		c := callerOf(w)
@@ -34,15 +35,15 @@ func (s *Server) authorize(next http.Handler) http.Handler {
 	})
 }
 
-// audience is whom a route is for.
+// audience is the class of callers that may use a route.
 type audience uint8
 
 const (
-	cartHolders    audience = iota // who has the cart
-	holdersOrAdmin                 // they, and the back office
-	guests                         // who is no customer
-	customers                      // who is one
-	storefront                     // the back end of the shop
+	cartHolders    audience = iota // callers with access to the cart
+	holdersOrAdmin                 // the same, or an admin key
+	guests                         // any caller except a customer
+	customers                      // logged-in customers
+	storefront                     // the shop's back end
 	backOffice
 )
 
@@ -64,7 +65,7 @@ func audienceOf(r *http.Request) audience {
 	return cartHolders
 }
 
-// scopes returns those of which an API key needs one.
+// scopes returns the scopes that permit a's routes. An API key needs any one of them.
 func (a audience) scopes() Scopes {
 	switch a {
 	case backOffice:
@@ -75,7 +76,7 @@ func (a audience) scopes() Scopes {
 	return Storefront
 }
 
-// may returns why the route of a request is not for the caller, or nil.
+// checkRoute returns a 401 or 403 problem if the caller may not use r's route, and nil otherwise.
 func (c *caller) checkRoute(r *http.Request) error {
 	switch to, loggedIn := audienceOf(r), c.customer != ""; {
 	case c.isBackEnd() && !c.hasScope(to.scopes()):

@@ -10,12 +10,13 @@ import (
 	"cartd/cart/rules"
 )
 
-// officeDeadline bounds a request of the back office. It is about many carts, so it has more time than a write.
+// officeDeadline returns the context for a back office request. These requests touch many carts, so they get three
+// times the timeout of a write.
 func (s *Server) officeDeadline(r *http.Request) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.WithoutCancel(r.Context()), 3*s.timeoutOf(r))
 }
 
-// ListCarts answers with a page of carts.
+// ListCarts returns a page of carts.
 func (s *Server) ListCarts(w http.ResponseWriter, r *http.Request) {
 	search, err := searchOf(r)
 	var page cart.Page
@@ -52,7 +53,7 @@ func searchOf(r *http.Request) (cart.Search, error) {
 	return search, q.finish()
 }
 
-// ExplainCart tells why each quantity of a cart is what it is.
+// ExplainCart returns the entries that make up each quantity in a cart.
 func (s *Server) ExplainCart(w http.ResponseWriter, r *http.Request, cartID CartID) {
 	q, err := s.request(w, r, cartID)
 	var state *cart.State
@@ -68,7 +69,7 @@ func (s *Server) ExplainCart(w http.ResponseWriter, r *http.Request, cartID Cart
 	writeJSON(w, r, http.StatusOK, append(b, '}'))
 }
 
-// ExportCustomer answers with all that is known of a customer.
+// ExportCustomer returns all stored data about a customer.
 func (s *Server) ExportCustomer(w http.ResponseWriter, r *http.Request, customer CustomerID) {
 	ctx, cancel := s.officeDeadline(r)
 	defer cancel()
@@ -104,10 +105,10 @@ func appendRemoved(b []byte, l cart.LineView) []byte {
 	return append(appendPairs(append(b, `,"metadata":`...), l.Metadata()), '}')
 }
 
-// EraseCustomer erases a customer for good.
+// EraseCustomer permanently erases a customer's carts and personal data.
 func (s *Server) EraseCustomer(w http.ResponseWriter, r *http.Request, customer CustomerID) {
 	erase := s.service.EraseCustomer
-	if s.checkouts != nil { // which erases her carts, too
+	if s.checkouts != nil { // erases the customer from both the ledger and the carts
 		erase = s.checkouts.EraseCustomer
 	}
 	want, err := s.durabilityOf(r)

@@ -11,7 +11,7 @@ func (s *Server) appendListed(b []byte, c cart.Listed) []byte {
 	return s.appendFound(b, cart.Found{ID: c.ID, State: c.State, Stage: s.service.StageOf(c.State)})
 }
 
-// appendFound appends the JSON of a cart as it is stored, whatever has become of it.
+// appendFound appends the JSON of a stored cart, which may be active, merged or expired.
 func (s *Server) appendFound(b []byte, c cart.Found) []byte {
 	var v cart.View
 	v.Read(c.ID, c.State, s.service.Limits())

@@ -13,7 +13,7 @@ import (
 	"cartd/cart/checkout"
 )
 
-// listed follows the cursors of a list of carts or checkouts, and returns each as its id and state.
+// listed pages through a list of carts or checkouts, and returns the ID and state of each element.
 func (m *fullShop) listed(path string) (all []string) {
 	m.t.Helper()
 	for cursor := new(""); cursor != nil; {
@@ -87,7 +87,7 @@ func TestExplanation(t *testing.T) {
 	m.do("GET", cartsPath+cart.NewID().String()+"/explanation", "", m.admin...).wantProblem(404, "cart-not-found", "")
 }
 
-// failingLedger fails after so many erasures.
+// failingLedger is a ledger whose Erase fails after left successful calls.
 type failingLedger struct {
 	checkout.Ledger
 	left int
@@ -120,7 +120,7 @@ func TestExportAndErasure(t *testing.T) {
 			t.Errorf("%+v", export)
 		}
 
-		// The ledger fails before her carts are erased, or after.
+		// The ledger fails before the carts are erased in the first iteration, and afterward in the second.
 		m.withLedger(&failingLedger{m.ledger, erasures}).do("DELETE", path, "", m.admin...).wantProblem(503, "checkout-unavailable", "")
 		m.do("DELETE", path, "", m.admin...).want(204)
 

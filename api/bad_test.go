@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// What bad input gets, and that the cart is unharmed by it.
+// Each invalid body gets the expected problem and leaves the cart unchanged.
 func TestBadBodies(t *testing.T) {
 	s := open(t, dev)
 	c := s.create(`{"currency":"EUR","line_items":[{"sku":"A","quantity":2}]}`)
@@ -117,7 +117,7 @@ func TestBadBodies(t *testing.T) {
 		wantProblem(http.StatusConflict, "currency-mismatch", "/line_items/0/unit_price/currency")
 }
 
-// members returns n members of an object.
+// members returns n comma-separated members for a JSON object.
 func members(n int) string {
 	list := make([]string, n)
 	for i := range list {
@@ -162,14 +162,14 @@ func TestBadRequests(t *testing.T) {
 		})
 	}
 
-	// What may come once is not taken twice, whichever of the two would have been right.
+	// A repeated single-valued header is rejected, even if one of its values is valid.
 	for _, name := range []string{"Cart-Token", "Cart-Context", "Idempotency-Key", "Cart-Durability", "Content-Type", "Content-Encoding"} {
 		r := post(body(), "Content-Type", json)
 		r.Header.Add(name, "default")
 		r.Header.Add(name, "x")
 		s.send(r).wantProblem(http.StatusBadRequest, "malformed-request", "")
 	}
-	// What is repeated of the input is cut.
+	// Client input is truncated when a response quotes it.
 	for _, a := range []response{
 		s.do("POST", c.path+"/line-items", `{"`+strings.Repeat("\u202e", 10_000)+`":1}`),
 		s.do("POST", c.path+"/line-items", `{"sku":"A","options":{"`+strings.Repeat("/", 50_000)+`":1}}`),
@@ -185,7 +185,7 @@ func TestBadRequests(t *testing.T) {
 	}
 }
 
-// A cart takes 1,000 lines and refuses the next one, however it comes.
+// A cart accepts 1,000 lines and rejects one more, through any endpoint.
 func TestLineLimit(t *testing.T) {
 	s := open(t, dev)
 	lines := func(n int) string {
@@ -205,7 +205,7 @@ func TestLineLimit(t *testing.T) {
 	}
 }
 
-// A node that has not seen what a client has says so, and lets it read what there is without the header.
+// A node that is behind the client's context returns 503, but serves its own state if the header is omitted.
 func TestContextAheadOfNode(t *testing.T) {
 	ahead := open(t, dev)
 	c := ahead.create(`{"currency":"EUR"}`)
@@ -219,7 +219,7 @@ func TestContextAheadOfNode(t *testing.T) {
 	}
 }
 
-// However many attempts of one command arrive at once, it counts once, and each is told so.
+// Concurrent requests with the same idempotency key are applied once, and all but one are marked as replays.
 func TestConcurrentRetriesApplyOnce(t *testing.T) {
 	s := open(t, dev)
 	c := s.create(`{"currency":"EUR"}`)

@@ -16,7 +16,7 @@ import (
 	"cartd/cart"
 )
 
-// fiveLines creates a cart of five lines with titles and prices.
+// fiveLines creates a cart with five lines that have titles and prices.
 func fiveLines(s *shop) created {
 	c := s.create(`{"currency":"EUR"}`)
 	for i := range 5 {
@@ -25,14 +25,14 @@ func fiveLines(s *shop) created {
 	return c
 }
 
-// quiet is a ResponseWriter that keeps nothing but the header.
+// discardWriter is a ResponseWriter that keeps the headers and discards the rest.
 type discardWriter struct{ header http.Header }
 
 func (w *discardWriter) Header() http.Header         { return w.header }
 func (w *discardWriter) Write(b []byte) (int, error) { return len(b), nil }
 func (w *discardWriter) WriteHeader(int)             {}
 
-// The handler without sockets: a read of a resident five-line cart.
+// BenchmarkRead measures a read of a resident five-line cart, without sockets.
 func BenchmarkRead(b *testing.B) {
 	s := open(b, dev)
 	c := fiveLines(s)
@@ -44,7 +44,7 @@ func BenchmarkRead(b *testing.B) {
 	}
 }
 
-// What it costs that requests are counted, logged where they fail, and traced: each around a handler that does nothing.
+// BenchmarkObserve measures the overhead of metrics, failure logging and tracing around an empty handler.
 func BenchmarkObserve(b *testing.B) {
 	for _, test := range []struct {
 		name   string
@@ -76,11 +76,11 @@ func BenchmarkObserve(b *testing.B) {
 	}
 }
 
-// What stands in front of the handler, each part alone and all of them: a read of a resident five-line cart, by a page of
-// another origin, that a proxy passes on.
+// BenchmarkMiddleware measures each guard alone and all guards together. The request is a proxied, cross-origin read of
+// a resident five-line cart.
 func BenchmarkMiddleware(b *testing.B) {
 	origins, proxies := []string{"https://shop.example"}, []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}
-	const often = 1_000_000_000 // a second: nothing is refused
+	const often = 1_000_000_000 // requests per second, so that none is rejected
 	guards := []struct {
 		name string
 		Guard
@@ -117,7 +117,8 @@ func BenchmarkMiddleware(b *testing.B) {
 	}
 }
 
-// What a caller is told who may not have a cart, or asks for none that there is: it is to take the same time.
+// BenchmarkNotFound measures the 404 for inaccessible, erased and unknown carts. All cases should take the same time,
+// so that timing does not reveal whether a cart exists.
 func BenchmarkNotFound(b *testing.B) {
 	s := open(b)
 	c, other, erased := s.create(`{"currency":"EUR"}`), s.create(`{"currency":"EUR"}`), s.create(`{"currency":"EUR"}`)
@@ -143,8 +144,8 @@ func BenchmarkNotFound(b *testing.B) {
 	}
 }
 
-// The handler without sockets, with as many clients as a batch of the store has room for: a
-// durable add to a line of a five-line cart. From time to time the line is set, as its entries add up.
+// BenchmarkAdd measures a durable add to a five-line cart, without sockets, with enough clients to fill a commit batch.
+// Every 50th request sets the quantity instead, to keep the line's entries from accumulating.
 func BenchmarkAdd(b *testing.B) {
 	s := open(b, dev)
 	const clients = 32
@@ -170,7 +171,7 @@ func BenchmarkAdd(b *testing.B) {
 	})
 }
 
-// A view to JSON.
+// BenchmarkViewJSON measures building a cart's view and encoding it as JSON.
 func BenchmarkViewJSON(b *testing.B) {
 	s := open(b, dev)
 	c := fiveLines(s)
@@ -192,7 +193,7 @@ func BenchmarkViewJSON(b *testing.B) {
 	b.SetBytes(int64(len(out)))
 }
 
-// The bodies of an add.
+// BenchmarkParse measures parsing the body of an add.
 func BenchmarkParse(b *testing.B) {
 	body := []byte(`{"sku":"SKU-0001","quantity":2,"title":"A title of 24 characters","unit_price":{"amount":2500,"currency":"EUR"}}`)
 	b.ReportAllocs()

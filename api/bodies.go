@@ -8,13 +8,14 @@ import (
 	"cartd/cart/rules"
 )
 
-// The readers of bodies: JSON in, commands out. What only the cart can tell, and ranges, are left to
-// package cart. The commands of a body with faults are good for nothing but to have their ranges checked.
+// The parser methods below decode request bodies into commands. Package cart checks value ranges and everything that
+// depends on the cart's state. If a body has field errors, its commands must not be executed; they serve only to find
+// range errors for the same response.
 
-// pricing is whether a caller's prices, titles and images are taken.
+// pricingAllowed says whether the caller may set prices, titles and images.
 type pricingAllowed bool
 
-// only returns the steps of a body that is one command.
+// singleStep returns c as a one-element list of steps, using the parser's storage to avoid an allocation.
 func (p *parser) singleStep(c cart.Command) []cart.Step {
 	p.step[0].Command = c
 	return p.step[:]
@@ -40,7 +41,7 @@ func (p *parser) money() *cart.Money {
 	return m
 }
 
-// strings reads an object whose values are strings, or null, which is as if absent.
+// strings parses an object of string values. It skips members whose value is null.
 func (p *parser) strings() (pairs []cart.Pair) {
 	p.object(func(name string) {
 		if !p.null() {
@@ -57,8 +58,8 @@ func (p *parser) stringOrNull() *string {
 	return new(p.string())
 }
 
-// mergePatch reads an object whose values are strings, or null where an entry is to go; or null
-// where all are.
+// mergePatch parses a JSON merge patch of metadata. A null value deletes one key, and null in place of the object
+// deletes all keys.
 func (p *parser) mergePatch() (patch cart.MetadataPatch) {
 	if p.null() {
 		patch.DropAll = true
@@ -70,7 +71,7 @@ func (p *parser) mergePatch() (patch cart.MetadataPatch) {
 	return patch
 }
 
-// metadata reads the metadata of an add: an object whose values are strings.
+// metadata parses the metadata of an add, which can set keys but not delete them.
 func (p *parser) metadata() (patch cart.MetadataPatch) {
 	for _, pair := range p.strings() {
 		patch.Edits = append(patch.Edits, cart.MetadataEdit{Name: pair.Name, Value: &pair.Value})
@@ -78,7 +79,8 @@ func (p *parser) metadata() (patch cart.MetadataPatch) {
 	return patch
 }
 
-// detail reads a member that is about a line's registers.
+// detail parses the named field (metadata, unit_price, title or image_url) into d. All but metadata are field errors
+// unless the caller is allowed to set prices.
 func (p *parser) detail(name string, d *cart.Details, allowed pricingAllowed) {
 	switch name {
 	case "metadata":
@@ -96,7 +98,8 @@ func (p *parser) detail(name string, d *cart.Details, allowed pricingAllowed) {
 	}
 }
 
-// anySKU stands in for one that was refused: package cart looks at no options without a SKU.
+// placeholderSKU replaces a missing or invalid SKU, because package cart validates a line's options only if the line
+// has a SKU.
 const placeholderSKU = "?"
 
 func (p *parser) sku() string {
@@ -109,7 +112,7 @@ func (p *parser) sku() string {
 
 var lineItemFields = []string{"sku", "quantity", "options", "unit_price", "title", "image_url", "metadata"}
 
-// lineItem reads the body of an add.
+// lineItem parses a LineItemAdd object.
 func (p *parser) lineItem(allowed pricingAllowed) cart.Add {
 	c := cart.Add{Quantity: 1}
 	ok := p.fields(lineItemFields, func(name string) {
@@ -131,7 +134,7 @@ func (p *parser) lineItem(allowed pricingAllowed) cart.Add {
 	return c
 }
 
-// newCart reads the body of a creation.
+// newCart parses the body of a request to create a cart.
 func (p *parser) newCart(allowed pricingAllowed) (currency string, steps []cart.Step) {
 	p.layout.list = "/line_items"
 	ok := p.fields([]string{"currency", "line_items"}, func(name string) {
@@ -150,7 +153,7 @@ func (p *parser) newCart(allowed pricingAllowed) (currency string, steps []cart.
 	return currency, steps
 }
 
-// cartPatch reads the body of a change of the whole cart.
+// cartPatch parses a CartPatch body, which updates the note, email or metadata.
 func (p *parser) cartPatch() (c cart.Update) {
 	p.object(func(name string) {
 		switch name {
@@ -167,7 +170,8 @@ func (p *parser) cartPatch() (c cart.Update) {
 	return c
 }
 
-// linePatch reads the body of a change of a line that is in the cart.
+// linePatch parses a LineItemPatch body into the steps that update an existing line. maxDelta bounds the absolute value
+// of quantity_delta.
 func (p *parser) linePatch(line cart.LineRef, maxDelta int64) []cart.Step {
 	var quantity, delta *int64
 	described := false
@@ -189,7 +193,7 @@ func (p *parser) linePatch(line cart.LineRef, maxDelta int64) []cart.Step {
 			p.unknown(name)
 		}
 	})
-	// The description comes first: a line that its quantity removes has none.
+	// Update the metadata first, because the quantity change may remove the line.
 	steps := []cart.Step{{Command: describe}}
 	switch {
 	case quantity != nil && delta != nil:
@@ -214,15 +218,15 @@ var (
 	operationFields = append([]string{"type", "operation_id", "line_item_id"}, lineItemFields...)
 )
 
-// operation is one of a list of operations: the step, and what its result repeats.
+// operation is one element of a batch: the step to execute, and the request fields that its result echoes.
 type operation struct {
 	step cart.Step
 	kind string
-	id   string      // as in the request, or empty
-	line cart.LineID // as in the request, or zero
+	id   string      // operation_id as sent, or empty
+	line cart.LineID // line_item_id as sent, or zero
 }
 
-// operations reads the body of a list of operations.
+// operations parses an OperationBatch body.
 func (p *parser) operations(allowed pricingAllowed) (list []operation) {
 	p.layout.list = "/operations"
 	ok := p.fields([]string{"operations"}, func(string) {
@@ -307,7 +311,8 @@ func (p *parser) operation(allowed pricingAllowed) (o operation) {
 	return o
 }
 
-// commandOf returns the command of an operation. One of an unknown type is checked as a set, which has the widest ranges.
+// commandOf returns the command for an operation of the given type. An unknown type becomes a set, which has the widest
+// ranges, so that the other fields can still be validated.
 func commandOf(kind string, line cart.LineRef, quantity int64, details cart.Details) cart.Command {
 	switch kind {
 	case "add":
@@ -322,7 +327,7 @@ func commandOf(kind string, line cart.LineRef, quantity int64, details cart.Deta
 	return cart.Set{Line: line, Quantity: quantity, Details: details}
 }
 
-// isUUID reports whether s is a UUID in lower case. [RFC 9562]
+// isUUID reports whether s is a lowercase UUID. [RFC 9562]
 func isUUID(s string) bool {
 	if len(s) != 36 {
 		return false
@@ -340,7 +345,7 @@ func isUUID(s string) bool {
 	return true
 }
 
-// merge reads the body of a merge.
+// merge parses the body of a login merge request.
 func (p *parser) merge() (m CartMerge) {
 	ok := p.fields([]string{"cart_id", "token", "cart_context"}, func(name string) {
 		switch value := p.string(); name {
@@ -361,7 +366,7 @@ func (p *parser) merge() (m CartMerge) {
 	return m
 }
 
-// completion reads the body of a completion, which may have none.
+// completion parses the optional body of a request to complete a checkout, and returns its order ID.
 func (p *parser) completion() (order string) {
 	if len(p.data) == 0 {
 		return ""

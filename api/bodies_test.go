@@ -50,7 +50,8 @@ func TestAllFieldErrorsAreReported(t *testing.T) {
 	}
 }
 
-// Even a shopper, who may say no price, can send a line back as it was shown.
+// A null field is the same as an omitted field. A shopper, who may not set prices, can therefore send back an unpriced
+// line as it was returned.
 func TestNullEqualsOmitted(t *testing.T) {
 	s := open(t)
 	want := s.create(`{"currency":"EUR","line_items":[{"sku":"A"}]}`).LineItems

@@ -10,24 +10,25 @@ import (
 	"cartd/cart"
 )
 
-// caller is who sends a request, and what they may. It is worked out once, by identify and logIn; all that follows reads it.
+// caller holds the identity and permissions of a request's sender. It is filled in once, by identify and
+// resolveCustomer, and is read-only afterward.
 type caller struct {
-	auth    *authenticator // for one that stays long
-	dev     bool           // is trusted without a key
-	authErr error          // why the credentials are no good; the caller is anonymous then
+	auth    *authenticator // for rechecking credentials during a long stream
+	dev     bool           // trusted without an API key (--dev)
+	authErr error          // why the credentials are invalid; if set, the caller is anonymous
 
-	token    cart.Token // whether it is the right one, only the cart can tell
+	token    cart.Token // not yet verified; package cart compares it with the cart's
 	hasToken bool
 
-	key    keyHash // of a back end
-	scopes Scopes  // likewise; others have none
+	key    keyHash // hash of the back end's API key
+	scopes Scopes  // scopes of that key; zero without a valid key
 
-	customer  string    // by her JWT, or as a back end has named her
-	jwt       string    // not verified before logIn
-	jwtExpiry time.Time // when that expires
+	customer  string    // customer ID, from the JWT or Cart-Customer
+	jwt       string    // unverified until resolveCustomer has run
+	jwtExpiry time.Time // when the JWT stops being accepted
 }
 
-// authenticator knows what callers are told apart by.
+// authenticator holds the keys and settings for identifying callers.
 type authenticator struct {
 	keys         func() *Keys
 	verify       Verifier
@@ -43,7 +44,8 @@ func newAuthenticator(o Options) *authenticator {
 	return a
 }
 
-// identify works out the caller of a request. It refuses nobody: bad credentials have to count against the limits first.
+// identify determines the caller of r. It records invalid credentials in authErr instead of rejecting the request, so
+// that the request still counts against the rate limits.
 func (a *authenticator) identify(r *http.Request) caller {
 	c := caller{auth: a}
 	if values := credentials(r.Header); len(values) > 1 || len(values) == 1 && !c.parseAuthorization(values[0]) {
@@ -55,7 +57,8 @@ func (a *authenticator) identify(r *http.Request) caller {
 	return c
 }
 
-// present reads an Authorization header, and reports whether it has a key that is good, or a JWT that may be.
+// parseAuthorization stores the credential from an Authorization header in c. It reports whether the credential is a
+// valid API key or has the form of a JWT, which is verified later.
 func (c *caller) parseAuthorization(authorization string) (ok bool) {
 	if c.key, ok = bearerKey(authorization); ok {
 		c.scopes = c.auth.keys().scopesOf(c.key)
@@ -67,8 +70,9 @@ func (c *caller) parseAuthorization(authorization string) (ok bool) {
 	return ok
 }
 
-// credentials returns the Authorization headers that are meant for cartd: a browser also sends the password of a staging
-// proxy along. An API key under another scheme is meant for it, and is refused.
+// credentials returns the Authorization headers that are meant for cartd. It skips other schemes, because a browser may
+// also send the password for a staging proxy. An API key is kept under any scheme, so that the wrong scheme results in
+// a 401.
 func credentials(h http.Header) []string {
 	foreign := func(value string) bool {
 		scheme, rest, _ := strings.Cut(value, " ")
@@ -81,8 +85,8 @@ func credentials(h http.Header) []string {
 	return values
 }
 
-// callerOf returns the caller that w answers, which is valid until the handler returns. It travels with the exchange:
-// in the request's context it would cost allocations.
+// callerOf returns the caller of the request that w responds to. The result is valid until the handler returns. The
+// caller is stored in the exchange because a context value would cost allocations.
 func callerOf(w http.ResponseWriter) *caller {
 	for {
 		switch x := w.(type) {
@@ -96,16 +100,17 @@ func callerOf(w http.ResponseWriter) *caller {
 	}
 }
 
-// backEnd reports whether the caller has an API key that is good.
+// isBackEnd reports whether the caller has a valid API key.
 func (c *caller) isBackEnd() bool { return c.scopes != 0 }
 
-// has reports whether the caller may do what one of some scopes is for.
+// hasScope reports whether the caller has at least one of the given scopes. Dev mode grants all scopes.
 func (c *caller) hasScope(scopes Scopes) bool { return c.dev || c.scopes&scopes != 0 }
 
-// trusted reports whether the caller speaks for the shop: may set prices, and have any cart unless it names a customer.
+// trusted reports whether the caller acts for the shop. A trusted caller may set prices, and may access any cart unless
+// it names a customer.
 func (c *caller) trusted() bool { return c.isBackEnd() || c.dev }
 
-// revoked reports whether the caller came with a key or a JWT that has ceased to be good since.
+// revoked reports whether the caller's API key or JWT has become invalid since the request began.
 func (c *caller) revoked() bool {
 	if c.jwt != "" {
 		_, _, err := c.auth.verify(context.Background(), c.jwt)
@@ -114,15 +119,16 @@ func (c *caller) revoked() bool {
 	return c.isBackEnd() && c.auth.keys().scopesOf(c.key) == 0
 }
 
-// limited reports whether the limits for an address apply. They do for customers: anybody can register.
+// limited reports whether per-address limits apply to the caller. They apply to customers too, because anyone can
+// register an account.
 func (c *caller) limited() bool { return !c.isBackEnd() }
 
 func (c *caller) canSetPrices() pricingAllowed { return pricingAllowed(c.trusted()) }
 
-// access returns what the caller shows to a cart.
+// access returns the caller's credentials in the form that package cart checks.
 func (c *caller) access() cart.Access {
 	a := cart.Access{Trusted: c.trusted(), Customer: c.customer}
-	if c.hasToken && (c.customer != "" || !c.isBackEnd()) { // a key alone opens every cart
+	if c.hasToken && (c.customer != "" || !c.isBackEnd()) { // an API key without a customer needs no token
 		a.Token = &c.token
 	}
 	return a

@@ -11,29 +11,35 @@ import (
 	"cartd/cart/rules"
 )
 
-// Verifier checks a customer's JWT, and returns whose it is and until when it is good. It is called for each request, and for each event of a
-// stream. Its error is shown to the client, unless it is [ErrNoKeys].
+// Verifier verifies a customer's JWT and returns the customer ID and the time until which the token is accepted. It is
+// called for every request with a JWT, and before each event of a stream.
+//
+// Any error other than [ErrNoKeys] becomes the detail of a 401 response. Its text should name the failed check and must
+// not quote the token.
 type Verifier = func(ctx context.Context, jwt string) (customer string, until time.Time, err error)
 
-// ErrNoKeys is the error of a [Verifier] that could not read any keys, so that a token is neither good nor bad.
+// ErrNoKeys is returned by a [Verifier] that has no keys and therefore cannot decide whether a token is valid. The
+// request fails with 503 instead of 401.
 var ErrNoKeys = errors.New("api: cannot load the JWT verification keys")
 
-// maxJWT bounds a customer's token, in bytes.
+// maxJWT is the maximum size of a JWT, in bytes.
 const maxJWT = 8 << 10
 
-// bearerJWT returns what an Authorization header has in the form of a JWT.
+// bearerJWT returns the credential in an Authorization header, and reports whether it is a Bearer token with the three
+// parts of a JWT.
 func bearerJWT(authorization string) (jwt string, ok bool) {
 	scheme, jwt, _ := strings.Cut(authorization, " ")
 	return strings.TrimLeft(jwt, " "), strings.EqualFold(scheme, "Bearer") && strings.Count(jwt, ".") == 2
 }
 
-// namesCustomer reports whether a request claims to be a customer's.
+// namesCustomer reports whether r has a Cart-Customer header or a JWT. It verifies neither.
 func namesCustomer(r *http.Request) bool {
 	return len(r.Header["Cart-Customer"]) > 0 ||
 		slices.ContainsFunc(r.Header["Authorization"], func(value string) bool { _, ok := bearerJWT(value); return ok })
 }
 
-// logIn works out which customer the caller is, if any. A signature is dear, so this waits until the limits have let a request in.
+// resolveCustomer sets c.customer from the JWT or the Cart-Customer header, if r has one. Verifying a signature is
+// expensive, so this runs only after the rate limiter has admitted the request.
 func (c *caller) resolveCustomer(r *http.Request) error {
 	if c.jwt != "" {
 		if err := c.checkJWT(r.Context()); err != nil {
@@ -47,7 +53,7 @@ func (c *caller) resolveCustomer(r *http.Request) error {
 	case !c.hasScope(Storefront):
 		return &problem{kind: notAllowed, detail: "Cart-Customer requires an API key with the storefront scope"}
 	}
-	if err := rules.CheckCustomer(named); err != nil { // an empty one must not leave the key with all carts
+	if err := rules.CheckCustomer(named); err != nil { // an empty ID must not give the key access to all carts
 		return &problem{kind: malformedRequest, detail: "invalid Cart-Customer header: " + problemOf(err).detail}
 	}
 	c.customer = named

@@ -7,7 +7,7 @@ import (
 	"cartd/cart"
 )
 
-// CreateCart makes an anonymous cart.
+// CreateCart creates a guest cart and returns it with its token.
 func (s *Server) CreateCart(w http.ResponseWriter, r *http.Request) {
 	c := scratchPool.Get().(*scratch)
 	defer c.release()
@@ -40,7 +40,7 @@ func (s *Server) CreateCart(w http.ResponseWriter, r *http.Request) {
 	out.write(w, r, http.StatusCreated, result.Reached)
 }
 
-// GetCart reads a cart.
+// GetCart returns a cart, or 304 if it matches If-None-Match.
 func (s *Server) GetCart(w http.ResponseWriter, r *http.Request, cartID CartID) {
 	q, err := s.request(w, r, cartID)
 	if err != nil {
@@ -60,7 +60,7 @@ func (s *Server) GetCart(w http.ResponseWriter, r *http.Request, cartID CartID) 
 	out.write(w, r, http.StatusOK, cart.Reached{})
 }
 
-// EraseCart deletes a cart for good.
+// EraseCart permanently erases a guest cart, or empties a customer cart.
 func (s *Server) EraseCart(w http.ResponseWriter, r *http.Request, cartID CartID) {
 	q, err := s.request(w, r, cartID)
 	var reached cart.Reached
@@ -68,7 +68,7 @@ func (s *Server) EraseCart(w http.ResponseWriter, r *http.Request, cartID CartID
 		ctx, cancel := s.deadline(r)
 		defer cancel()
 		erase := s.service.Erase
-		if s.checkouts != nil { // which erases the cart, too
+		if s.checkouts != nil { // erases the cart and also scrubs its checkouts
 			erase = s.checkouts.Erase
 		}
 		reached, err = erase(ctx, &q)
@@ -81,48 +81,48 @@ func (s *Server) EraseCart(w http.ResponseWriter, r *http.Request, cartID CartID
 	w.WriteHeader(http.StatusNoContent)
 }
 
-// UpdateCart changes note, e-mail address or metadata.
+// UpdateCart updates a cart's note, email or metadata.
 func (s *Server) UpdateCart(w http.ResponseWriter, r *http.Request, cartID CartID) {
 	s.changeByBody(w, r, cartID, func(p *parser) []cart.Step {
 		return p.singleStep(p.cartPatch())
 	})
 }
 
-// AddLineItem adds units of a product.
+// AddLineItem adds units of a product to a cart.
 func (s *Server) AddLineItem(w http.ResponseWriter, r *http.Request, cartID CartID) {
 	s.changeByBody(w, r, cartID, func(p *parser) []cart.Step {
 		return p.singleStep(p.lineItem(callerOf(w).canSetPrices()))
 	})
 }
 
-// ClearLineItems removes all lines.
+// ClearLineItems removes all lines from a cart.
 func (s *Server) ClearLineItems(w http.ResponseWriter, r *http.Request, cartID CartID) {
 	s.change(w, r, cartID, cart.Step{Command: cart.Clear{}})
 }
 
-// UpdateLineItem changes the quantity or the metadata of a line.
+// UpdateLineItem updates a line's quantity or metadata.
 func (s *Server) UpdateLineItem(w http.ResponseWriter, r *http.Request, cartID CartID, lineItemID LineItemID) {
 	s.changeByBody(w, r, cartID, func(p *parser) []cart.Step {
 		return p.linePatch(lineOf(lineItemID), s.service.Limits().Quantity)
 	})
 }
 
-// RemoveLineItem removes a line.
+// RemoveLineItem removes a line from a cart.
 func (s *Server) RemoveLineItem(w http.ResponseWriter, r *http.Request, cartID CartID, lineItemID LineItemID) {
 	s.change(w, r, cartID, cart.Step{Command: cart.Remove{Line: lineOf(lineItemID)}})
 }
 
-// PutDiscountCode enters a discount code.
+// PutDiscountCode adds a discount code to a cart.
 func (s *Server) PutDiscountCode(w http.ResponseWriter, r *http.Request, cartID CartID, code DiscountCode) {
 	s.change(w, r, cartID, cart.Step{Command: cart.PutCode{Code: code}})
 }
 
-// RemoveDiscountCode takes a discount code off.
+// RemoveDiscountCode removes a discount code from a cart.
 func (s *Server) RemoveDiscountCode(w http.ResponseWriter, r *http.Request, cartID CartID, code DiscountCode) {
 	s.change(w, r, cartID, cart.Step{Command: cart.RemoveCode{Code: code}})
 }
 
-// ApplyOperations applies a list of operations, all or none.
+// ApplyOperations applies a batch of operations atomically.
 func (s *Server) ApplyOperations(w http.ResponseWriter, r *http.Request, cartID CartID) {
 	c := scratchPool.Get().(*scratch)
 	defer c.release()
@@ -140,7 +140,8 @@ func (s *Server) ApplyOperations(w http.ResponseWriter, r *http.Request, cartID 
 	out.write(w, r, http.StatusOK, result.Reached)
 }
 
-// lineOf names the line of a path. Text that is not an id names no line that there could be.
+// lineOf returns a reference to the line named in a request path. A malformed ID becomes the zero ID, which matches no
+// line.
 func lineOf(lineItemID string) cart.LineRef {
 	id, err := cart.ParseLineID(lineItemID)
 	if err != nil {

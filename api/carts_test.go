@@ -44,7 +44,7 @@ func TestCartLifecycle(t *testing.T) {
 		{"DELETE", "/discount-codes/SPRING", "", 12, 20000, 2},
 		{"DELETE", "/line-items/" + line.ID, "", 4, 0, 1},
 		{"DELETE", "/line-items", "", 0, 0, 0},
-		{"POST", "/line-items", `{"sku":"TEE-RED","options":{"size":"M"}}`, 1, 0, 1}, // as new, without its price
+		{"POST", "/line-items", `{"sku":"TEE-RED","options":{"size":"M"}}`, 1, 0, 1}, // a removed line comes back without its old price
 	}
 	for _, step := range steps {
 		a := s.do(step.method, c.path+step.path, step.body).want(http.StatusOK)
@@ -96,7 +96,7 @@ func TestOperations(t *testing.T) {
 		t.Errorf("%s", a.body)
 	}
 
-	// The queue is sent again, with one more: what was executed is not executed again.
+	// Resend an operation along with new ones. Only the new ones are applied.
 	a = s.do("POST", c.path+"/operations", `{"operations":[{"type":"add","sku":"A","quantity":3,"operation_id":"`+id+`"},
 		{"type":"clear"},{"type":"set","line_item_id":"`+*got.Results[0].LineItemID+`","quantity":1}]}`).want(http.StatusOK)
 	a.decode(&got)
@@ -104,7 +104,7 @@ func TestOperations(t *testing.T) {
 		t.Errorf("%s", a.body)
 	}
 
-	// All or none, and the refusal points at its operation.
+	// A batch is atomic, and the error points to the failing operation.
 	s.do("POST", c.path+"/operations", `{"operations":[{"type":"clear"},{"type":"add","sku":"A","quantity":9999}, {"type":"add","sku":"A","quantity":9999}]}`).
 		wantProblem(http.StatusUnprocessableEntity, "quantity-limit", "/operations/2/quantity")
 	if q := s.do("GET", c.path, "").cart().TotalQuantity; q != 1 {
@@ -137,7 +137,7 @@ func TestAccess(t *testing.T) {
 			t.Errorf("%s: Content-Length is %s, want %d", name, length, len(a.body))
 		}
 		a.header.Del("X-Request-Id")
-		a.header.Del("Content-Length") // counts the path
+		a.header.Del("Content-Length") // depends on the length of the path
 		text := fmt.Sprint(a.header, strings.Replace(string(a.body), path, "", 1))
 		if same == "" {
 			same = text
@@ -172,7 +172,7 @@ func TestConditions(t *testing.T) {
 	s.do("POST", c.path+"/line-items", `{"sku":"A"}`, "If-Match", tag).wantProblem(http.StatusPreconditionFailed, "precondition-failed", "")
 	s.do("POST", c.path+"/line-items", `{"sku":"A"}`, "If-Match", `"garbage"`).wantProblem(http.StatusPreconditionFailed, "precondition-failed", "")
 	s.do("DELETE", c.path, "", "If-Match", tag).wantProblem(http.StatusPreconditionFailed, "precondition-failed", "")
-	// The retry of a write that met its condition is a replay, not a conflict.
+	// Retrying a write whose condition was met is a replay, not a conflict.
 	again := s.do("POST", c.path+"/line-items", `{"sku":"A"}`, "If-Match", tag, "Idempotency-Key", "k").want(http.StatusOK)
 	if again.header.Get("ETag") != after.header.Get("ETag") || again.header.Get("Idempotent-Replayed") != "true" {
 		t.Errorf("%v", again.header)
@@ -181,7 +181,7 @@ func TestConditions(t *testing.T) {
 	s.do("DELETE", c.path, "", "If-Match", s.do("GET", c.path, "").header.Get("ETag")).want(http.StatusNoContent)
 }
 
-// TestIfNoneMatch: a write that is only for what is not there, or not at a version, leaves what is.
+// A write with If-None-Match changes nothing if its target exists (for "*") or the cart has one of the listed versions.
 func TestIfNoneMatch(t *testing.T) {
 	s := open(t, dev)
 	c := s.create(`{"currency":"EUR","line_items":[{"sku":"A"}]}`)
@@ -210,13 +210,13 @@ func TestIfNoneMatch(t *testing.T) {
 		t.Errorf("rejected writes changed the cart from %s to %s", before.body, after.body)
 	}
 
-	// What is not there is as without the condition.
+	// If the target does not exist, the request behaves as if it had no condition.
 	absent := lines + "/" + strings.Repeat("A", 22)
 	s.do("PATCH", absent, `{"quantity":3}`, "If-None-Match", "*").wantProblem(http.StatusNotFound, "line-item-not-found", "")
 	s.do("DELETE", lines+"/x", "", "If-None-Match", "*").wantProblem(http.StatusNotFound, "line-item-not-found", "")
 	s.do("PATCH", "/v1/carts/"+cart.NewID().String(), `{"note":"x"}`, "If-None-Match", "*").wantProblem(http.StatusNotFound, "cart-not-found", "")
 	s.do("DELETE", codes+"NEW", "", "If-None-Match", "*").want(http.StatusOK)
-	for _, replayed := range []string{"", "true"} { // the retry of a write that met its condition is a replay
+	for _, replayed := range []string{"", "true"} { // retrying a write whose condition was met is a replay
 		a := s.do("PUT", codes+"NEW", "", "If-None-Match", "*", "Idempotency-Key", "k").want(http.StatusOK)
 		if a.header.Get("Idempotent-Replayed") != replayed || len(a.cart().DiscountCodes) != 2 {
 			t.Errorf("%v %s", a.header, a.body)
@@ -224,7 +224,7 @@ func TestIfNoneMatch(t *testing.T) {
 	}
 	s.do("PUT", codes+"NEW", "", "If-None-Match", "*", "Idempotency-Key", "another").wantProblem(http.StatusPreconditionFailed, "precondition-failed", "")
 
-	// By now the cart is at another version.
+	// The cart has a new version now, so the old tag no longer blocks writes.
 	for _, w := range writes {
 		if a := s.do(w.method, w.path, w.body, "If-None-Match", tag+`, "x"`); a.status != http.StatusOK && a.status != http.StatusNoContent {
 			t.Errorf("%s %s: %d %s", w.method, w.path, a.status, a.body)
@@ -249,7 +249,7 @@ func TestIdempotencyKey(t *testing.T) {
 	}
 	line := s.do("GET", c.path, "").cart().LineItems[0].ID
 	s.do("DELETE", path+"/"+line, "", "Idempotency-Key", "two").want(http.StatusOK)
-	a := s.do("DELETE", path+"/"+line, "", "Idempotency-Key", "two").want(http.StatusOK) // and not 404
+	a := s.do("DELETE", path+"/"+line, "", "Idempotency-Key", "two").want(http.StatusOK) // a replay, not a 404
 	if a.header.Get("Idempotent-Replayed") != "true" {
 		t.Errorf("%v", a.header)
 	}
@@ -308,7 +308,7 @@ func TestNoSuchPath(t *testing.T) {
 	}
 }
 
-// Load balancers learn whether to send requests, and nothing else.
+// /readyz reports readiness and reveals nothing else.
 func TestReadiness(t *testing.T) {
 	ready := false
 	s := open(t, func(o *Options, _ *cart.Options) { o.Ready = func() bool { return ready } })
@@ -331,7 +331,7 @@ func TestRequestID(t *testing.T) {
 	}
 }
 
-// A handler that panics answers as one that failed.
+// A panic in a handler becomes a 500 that does not reveal the panic value.
 func TestPanic(t *testing.T) {
 	s := open(t, dev)
 	s.handler = New(Options{Forwarder: owners{panics}})
@@ -342,7 +342,7 @@ func TestPanic(t *testing.T) {
 	}
 }
 
-// Where some of the answer was written, nothing is added to it, and the client sees that it ends early.
+// A panic after the response has started aborts the response, so that the client detects the truncation.
 func TestPanicAfterPartialResponse(t *testing.T) {
 	var logs strings.Builder
 	s := &Server{log: slog.New(slog.NewTextHandler(&logs, nil)), observer: newObserver(Options{})}
@@ -371,7 +371,7 @@ func TestPanicAfterPartialResponse(t *testing.T) {
 	}
 }
 
-// The requests that go past the router are answered as the router would have it, however their path is written.
+// Requests that bypass the router get the same responses as routed requests, however their paths are escaped.
 func TestShortcut(t *testing.T) {
 	s := open(t, dev)
 	cart := s.create(`{"currency":"EUR"}`).path

@@ -12,7 +12,7 @@ import (
 
 var errNoLedger = &cart.Error{Reason: checkout.Unavailable, Detail: "no ledger is configured; checkouts in a multi-region cluster require --ledger-url"}
 
-// OpenCheckout makes an offer of what the client was shown.
+// OpenCheckout opens a checkout for the cart contents that the request's Cart-Context identifies.
 func (s *Server) OpenCheckout(w http.ResponseWriter, r *http.Request, cartID CartID) {
 	opened, err := s.open(w, r, cartID)
 	if err != nil {
@@ -56,7 +56,8 @@ func (s *Server) open(w http.ResponseWriter, r *http.Request, cartID CartID) (op
 	return opened, err
 }
 
-// withCart has a problem show a cart, with the context that a client goes on from.
+// withCart adds the given cart state and its Cart-Context header to p, so that the client can retry from that state. It
+// returns p.
 func (s *Server) withCart(p *problem, id cart.ID, state *cart.State) *problem {
 	var v cart.View
 	v.Read(id, state, s.service.Limits())
@@ -67,17 +68,17 @@ func (s *Server) withCart(p *problem, id cart.ID, state *cart.State) *problem {
 	return p
 }
 
-// GetCheckout reads a checkout.
+// GetCheckout returns a checkout.
 func (s *Server) GetCheckout(w http.ResponseWriter, r *http.Request, checkoutID CheckoutID) {
 	s.serveCheckout(w, r, checkoutID, s.checkouts.Get)
 }
 
-// CancelCheckout notes that a checkout will not be paid.
+// CancelCheckout cancels a checkout that will not be paid.
 func (s *Server) CancelCheckout(w http.ResponseWriter, r *http.Request, checkoutID CheckoutID) {
 	s.serveCheckout(w, r, checkoutID, s.checkouts.Cancel)
 }
 
-// CompleteCheckout sells what a checkout offers.
+// CompleteCheckout completes a checkout and records the sale.
 func (s *Server) CompleteCheckout(w http.ResponseWriter, r *http.Request, checkoutID CheckoutID) {
 	s.serveCheckout(w, r, checkoutID, func(ctx context.Context, id checkout.ID, a cart.Access) (*checkout.Checkout, error) {
 		p, err := newParser(r)
@@ -92,7 +93,7 @@ func (s *Server) CompleteCheckout(w http.ResponseWriter, r *http.Request, checko
 	})
 }
 
-// checkoutAction does something to a checkout for a caller, and returns it as it is then.
+// checkoutAction performs an operation on a checkout with the caller's credentials, and returns the resulting checkout.
 type checkoutAction func(context.Context, checkout.ID, cart.Access) (*checkout.Checkout, error)
 
 func (s *Server) serveCheckout(w http.ResponseWriter, r *http.Request, checkoutID CheckoutID, act checkoutAction) {
@@ -104,7 +105,7 @@ func (s *Server) serveCheckout(w http.ResponseWriter, r *http.Request, checkoutI
 	if err == nil {
 		ctx, cancel := s.deadline(r)
 		defer cancel()
-		id, _ := checkout.ParseID(checkoutID) // a malformed one is zero, and takes the way of an unknown one
+		id, _ := checkout.ParseID(checkoutID) // a malformed ID becomes zero and is handled like an unknown ID
 		c, err = act(ctx, id, callerOf(w).access())
 	}
 	if err != nil {

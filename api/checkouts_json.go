@@ -9,7 +9,7 @@ import (
 	"cartd/cart/rules"
 )
 
-// CheckoutJSON returns a checkout as answers and webhooks show it.
+// CheckoutJSON returns the JSON encoding of a checkout, as used in responses and webhooks.
 func CheckoutJSON(c *checkout.Checkout) []byte { return appendCheckout(make([]byte, 0, 2<<10), c) }
 
 func appendCheckout(b []byte, c *checkout.Checkout) []byte {
@@ -36,7 +36,7 @@ func appendCheckout(b []byte, c *checkout.Checkout) []byte {
 	return append(b, '}')
 }
 
-// appendOfferLine appends what appendLine does for the line of a cart.
+// appendOfferLine appends the JSON of a checkout's line, in the same format as appendLine.
 func appendOfferLine(b []byte, l *rules.OfferLine, currency string) []byte {
 	money := func(b []byte, amount int64) []byte { return appendMoney(b, amount, currency) }
 	b = appendID(append(b, `{"id":`...), l.ID)

@@ -11,7 +11,7 @@ import (
 	"cartd/cart/checkout"
 )
 
-// ListCheckouts answers with a page of checkouts.
+// ListCheckouts returns a page of checkouts.
 func (s *Server) ListCheckouts(w http.ResponseWriter, r *http.Request) {
 	q, err := checkoutQueryOf(r)
 	if err == nil && s.checkouts == nil {
@@ -40,7 +40,7 @@ func checkoutQueryOf(r *http.Request) (checkout.Query, error) {
 		Limit: parameters.limit(),
 	}
 	if text := parameters.Get("cart_id"); text != "" {
-		if q.Cart, _ = cart.ParseID(text); q.Cart == (cart.ID{}) { // which would mean any
+		if q.Cart, _ = cart.ParseID(text); q.Cart == (cart.ID{}) { // the zero ID would match all carts
 			parameters.invalid("cart_id", "a valid cart ID")
 		}
 	}
@@ -51,7 +51,8 @@ func checkoutQueryOf(r *http.Request) (checkout.Query, error) {
 	return q, err
 }
 
-// cursorOf returns where a query goes on, with a checksum that binds it to its filters; nothing where it has no position.
+// cursorOf encodes q.After as a pagination cursor, with a checksum that binds it to q's filters. It returns "" if
+// q.After is nil.
 func cursorOf(q checkout.Query) string {
 	if q.After == nil {
 		return ""
@@ -61,7 +62,8 @@ func cursorOf(q checkout.Query) string {
 	return base64.RawURLEncoding.EncodeToString(binary.BigEndian.AppendUint32(b, sum))
 }
 
-// positionIn returns the position in what cursorOf wrote, or nil.
+// parseCursor returns the position in a cursor from cursorOf, or nil if the cursor is malformed. It does not verify the
+// checksum.
 func parseCursor(cursor string) *checkout.Position {
 	b, err := base64.RawURLEncoding.DecodeString(truncate(cursor))
 	if err != nil || len(b) < 8+len(checkout.ID{}) {

@@ -10,13 +10,13 @@ import (
 	"cartd/cart"
 )
 
-// pricedMall is a mall with a catalog that a test can replace.
+// pricedShop is a fullShop with a catalog that a test can replace.
 type pricedShop struct {
 	*fullShop
 	catalog atomic.Pointer[cart.Catalogue]
 }
 
-// openPricedMall sells A for 100 and B for 200, and returns a guest's cart with one unit of A.
+// openPricedShop returns a shop that sells A for 100 and B for 200, and a guest cart with one unit of A.
 func openPricedShop(t *testing.T, configure ...func(*Options, *cart.Options)) (*pricedShop, scene) {
 	m := new(pricedShop)
 	m.fullShop = openFullShop(t, append(configure, func(_ *Options, o *cart.Options) { o.Catalogue = m.catalog.Load })...)

@@ -125,7 +125,8 @@ func TestListCheckouts(t *testing.T) {
 	}
 }
 
-// An opening has no body, and leaves a copy of the cart in the ledger.
+// Opening a checkout counts against the daily byte quota. The request has no body, but the ledger stores a copy of the
+// cart.
 func TestCheckoutsCountAsDailyBytes(t *testing.T) {
 	m := openFullShop(t)
 	s, c := m.with(func(o *Options) { o.Guard.DailyBytes = 2000 }), m.cartScene()
@@ -145,7 +146,7 @@ func TestDeleteReachesTheLedger(t *testing.T) {
 	}
 	stopped, stop := context.WithCancel(t.Context())
 	stop()
-	m.options.Checkouts.Run(stopped) // which tells the ledger before it returns
+	m.options.Checkouts.Run(stopped) // Run flushes queued erasures to the ledger before it returns
 	m.send(guest.request("GET "+checkoutRoute, m.storefront...)).want(200).wantContains(`"email":null`)
 	m.send(guest.request("POST "+completeRoute, m.storefront...)).want(200)
 	m.send(customer.request("GET "+checkoutRoute, m.storefront...)).want(200).wantContains(`"email":"a@shop.example"`)

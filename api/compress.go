@@ -11,36 +11,39 @@ import (
 	"github.com/klauspost/compress/flate"
 )
 
-// The length of compressed text tells how much of it repeats. Who can put a line into a cart, by a link say, and watch the
-// network could so guess whatever is compressed together with it. [Gluck, Harris, Prado 2013, "BREACH"] Hence only lines are
-// compressed, those of each cart or checkout by themselves. Ids, addresses, notes and codes go between them as they are.
+// Compressed length reveals how much of the input repeats. An attacker who can add a line to a cart, for example
+// through a link, and can observe the network could therefore guess any secret that is compressed together with that
+// line. [Gluck, Harris, Prado 2013, "BREACH"] To prevent this, only lines are compressed, separately for each cart or
+// checkout. IDs, email addresses, notes and discount codes are stored uncompressed between them.
 
-// longAnswer is from how many bytes on an answer is compressed. A shorter one takes no more than a round trip anyway.
+// minCompressedSize is the size, in bytes, from which a response is compressed. A smaller response fits in one round
+// trip anyway.
 const minCompressedSize = 8 << 10
 
-// What stands around the lines of a cart or a checkout. No text can imitate it, since its quotes would be escaped.
+// The JSON that delimits the lines of a cart or checkout. User text cannot imitate it, because quotes in strings are
+// escaped.
 var (
 	beforeLines = []byte(`"line_items":[`)
 	afterLines  = []byte(`],"discount_codes":[`)
 )
 
 const (
-	gzipHeader = "\x1f\x8b\x08\x00\x00\x00\x00\x00\x00\xff" // deflate, without a name or a time [RFC 1952, 2.3]
-	lastBlock  = "\x01\x00\x00\xff\xff"                     // which is empty
+	gzipHeader = "\x1f\x8b\x08\x00\x00\x00\x00\x00\x00\xff" // deflate, no file name or timestamp [RFC 1952, 2.3]
+	lastBlock  = "\x01\x00\x00\xff\xff"                     // an empty final block
 )
 
-// compressor is what compressing an answer needs and the next one can use again.
+// compressor holds the reusable state for compressing one response.
 type compressor struct {
 	lines *flate.Writer
 	out   bytes.Buffer
 }
 
 var compressors = sync.Pool{New: func() any {
-	lines, _ := flate.NewWriter(nil, flate.BestSpeed) // that is a level
+	lines, _ := flate.NewWriter(nil, flate.BestSpeed) // fails only for an invalid level
 	return &compressor{lines: lines}
 }}
 
-// compress returns the JSON of an answer in the format of gzip.
+// compress encodes a JSON response body in gzip format, compressing only its lists of lines.
 func compress(body []byte) []byte {
 	c := compressors.Get().(*compressor)
 	c.out.Reset()
@@ -59,7 +62,8 @@ func compress(body []byte) []byte {
 	return zipped
 }
 
-// nextLines returns where the first list of lines is in some JSON: at its end where there is none.
+// nextLines returns the start and end offsets of the first list of lines in text. Both are len(text) if there is no
+// such list.
 func nextLines(text []byte) (from, to int) {
 	before, rest, _ := bytes.Cut(text, beforeLines)
 	n := bytes.Index(rest, afterLines)
@@ -70,7 +74,7 @@ func nextLines(text []byte) (from, to int) {
 	return from, from + n
 }
 
-// store writes text in blocks that are not compressed. [RFC 1951, 3.2.4]
+// store writes text as uncompressed deflate blocks. [RFC 1951, 3.2.4]
 func (c *compressor) store(text []byte) {
 	for block := range slices.Chunk(text, math.MaxUint16) {
 		n := uint16(len(block))
@@ -79,11 +83,12 @@ func (c *compressor) store(text []byte) {
 	}
 }
 
-// deflate writes text in blocks that refer to nothing before them, and end with a whole byte.
+// deflate writes text as compressed blocks that have no back-references to earlier output and that end on a byte
+// boundary.
 func (c *compressor) deflate(text []byte) {
 	if len(text) > 0 {
 		c.lines.Reset(&c.out)
-		_, _ = c.lines.Write(text) // a buffer takes everything
+		_, _ = c.lines.Write(text) // writing to a bytes.Buffer cannot fail
 		_ = c.lines.Flush()
 	}
 }

@@ -58,7 +58,8 @@ func TestLargeResponsesAreCompressed(t *testing.T) {
 	}
 }
 
-// A line that guesses right makes an answer no shorter, be it the address of its cart or the line of another.
+// A line that correctly guesses a secret does not shorten the compressed response. The secrets are the cart's email
+// address and a line of another cart.
 func TestCompressedLengthLeaksNoSecret(t *testing.T) {
 	const guess, other = "ada.lovelace@analytical.example", "mary.somerville@physics.example"
 	s := open(t, dev)

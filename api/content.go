@@ -11,16 +11,17 @@ import (
 	"sync"
 )
 
-// maxBody bounds the body of a request, in bytes.
+// maxBody is the maximum size of a request body, in bytes.
 const maxBody = 64 << 10
 
-// parse prepares to read the body of a request.
+// newParser returns a parser for r's body.
 func newParser(r *http.Request) (*parser, error) {
 	data, err := readBody(r)
 	return &parser{data: data}, err
 }
 
-// contentOf returns the body of a request, which has come: await is in front. An empty one is of no type.
+// readBody returns the body that the bufferBody middleware has read, after checking its type, encoding and size. An
+// empty body needs no Content-Type.
 func readBody(r *http.Request) ([]byte, error) {
 	kind, _, err := singleHeader(r, "Content-Type")
 	if err != nil {
@@ -42,13 +43,13 @@ func readBody(r *http.Request) ([]byte, error) {
 		return nil, &problem{
 			kind:   bodyTooLarge,
 			detail: "the request body exceeds the limit of " + strconv.Itoa(maxBody) + " bytes",
-			header: http.Header{"Connection": {"close"}}, // rather than that all of it is read
+			header: http.Header{"Connection": {"close"}}, // avoids reading the rest of the body
 		}
 	}
 	return bytes.TrimPrefix(a.Bytes(), []byte("\ufeff")), nil
 }
 
-// isJSON reports whether a media type says that a body is in JSON, and in UTF-8.
+// isJSON reports whether mediaType declares UTF-8 JSON. The merge patch type is accepted only for PATCH.
 func isJSON(mediaType, method string) bool {
 	kind, parameters, err := mime.ParseMediaType(mediaType)
 	patch := method == http.MethodPatch && kind == "application/merge-patch+json"
@@ -56,7 +57,7 @@ func isJSON(mediaType, method string) bool {
 	return err == nil && (kind == contentType[0] || patch) && inUTF8
 }
 
-// arrival is the body of a request, read from its connection.
+// bufferedBody is a request body that has been read into memory.
 type bufferedBody struct {
 	bytes.Buffer
 	from io.LimitedReader
@@ -64,13 +65,14 @@ type bufferedBody struct {
 
 var bodyPool = sync.Pool{New: func() any { return new(bufferedBody) }}
 
-// await reads the body before it calls next, so that a slow client occupies no slot of --max-in-flight. An incomplete body is
-// rejected here for the same reason: thousands of slow requests can time out at the same moment.
+// bufferBody is middleware that reads the body before it calls next, so that a slow client occupies no slot of
+// --max-in-flight. An incomplete body is rejected here for the same reason: thousands of slow requests can time out at
+// the same moment.
 //
-// next gets the body as an arrival, unless it is absent or declared too large.
+// next receives the body as a bufferedBody, unless the body is absent or its declared length is too large.
 func (s *Server) bufferBody(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.ContentLength == 0 || r.ContentLength > maxBody { // the latter is refused unread
+		if r.ContentLength == 0 || r.ContentLength > maxBody { // readBody rejects an oversized body without reading it
 			next.ServeHTTP(w, r)
 			return
 		}
@@ -81,7 +83,7 @@ func (s *Server) bufferBody(next http.Handler) http.Handler {
 			a.from.R = nil
 			bodyPool.Put(a)
 		}()
-		a.from = io.LimitedReader{R: body, N: maxBody + 1} // one too many is refused, too
+		a.from = io.LimitedReader{R: body, N: maxBody + 1} // the extra byte detects an oversized body
 		if _, err := a.ReadFrom(&a.from); err != nil {
 			// Do not reword this detail: released versions of the JavaScript client match it to retry the request.
 			s.fail(w, r, &problem{kind: malformedRequest, detail: "the body ended early"})
@@ -92,5 +94,5 @@ func (s *Server) bufferBody(next http.Handler) http.Handler {
 	})
 }
 
-// Close does nothing: the connection's own body is the server's to close.
+// Close does nothing. The HTTP server closes the original body.
 func (a *bufferedBody) Close() error { return nil }

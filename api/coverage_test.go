@@ -24,13 +24,13 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(exhaustive{m}) }
 
-// seen is what the tests of this package were answered: by operation, the statuses.
+// seen records the combinations of operation and status that this package's tests have received.
 var seen struct {
 	sync.Mutex
-	statuses map[string]bool // as "GetCart 200"
+	statuses map[string]bool // keys such as "GetCart 200"
 }
 
-// see counts an answer that was held against the document.
+// recordStatus notes that a response was validated against the OpenAPI document.
 func recordStatus(operation string, status int) {
 	seen.Lock()
 	defer seen.Unlock()
@@ -40,8 +40,8 @@ func recordStatus(operation string, status int) {
 	seen.statuses[fmt.Sprint(operation, " ", status)] = true
 }
 
-// exhaustive runs the tests of the package. Where all of them ran, it fails for each status that the document has for an
-// operation and that no test has seen.
+// exhaustive runs the package's tests. After an unfiltered run, it fails if the OpenAPI document lists a response
+// status that no test has received.
 type exhaustive struct{ *testing.M }
 
 func (m exhaustive) Run() int {
@@ -58,7 +58,7 @@ func (m exhaustive) Run() int {
 	return code
 }
 
-// unseen lists the answers of the document that no test has seen.
+// unseen returns the documented responses that no test has received.
 func unseen() (missing []string) {
 	doc, err := loadDocument()
 	if err != nil {
@@ -77,7 +77,7 @@ func unseen() (missing []string) {
 	return missing
 }
 
-// awayStore neither reads nor takes anything while it is away.
+// flakyStore is a store whose loads and commits fail while down is set.
 type flakyStore struct {
 	cart.Store
 	down atomic.Bool
@@ -97,21 +97,20 @@ func (s *flakyStore) Commit(ctx context.Context, changes []cart.Change) error {
 	return s.Store.Commit(ctx, changes)
 }
 
-// TestRefusals has each operation refused for each reason that is not its own: where the document lists the status for the
-// operation, that is what it answers.
+// TestSharedErrors triggers each error that is common to many operations, on every operation that documents its status.
 func TestSharedErrors(t *testing.T) {
 	store, began := new(flakyStore), time.Now()
 	var ahead atomic.Int64
 	s := open(t, dev, func(_ *Options, o *cart.Options) {
 		store.Store, o.Store = o.Store, store
 		o.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
-		o.Elapsed = func() time.Duration { return time.Since(began) + time.Duration(ahead.Load()) } // time passes: no clock is set
+		o.Elapsed = func() time.Duration { return time.Since(began) + time.Duration(ahead.Load()) } // advance the monotonic clock too, so that this is not a clock step
 	})
 	const unknown = "/v1/carts/AAAAAAAAAAAAAAAAAAAAAQ"
 	c := s.create(`{"currency":"EUR","line_items":[{"sku":"A"}]}`)
 	s.do("PUT", c.path+"/discount-codes/USED", "", "Idempotency-Key", "used").want(http.StatusOK)
 	broken, shortTimeout := *s, *s
-	broken.handler = New(Options{Dev: true}) // without a service, so that handlers panic
+	broken.handler = New(Options{Dev: true}) // no service, so handlers panic
 	shortTimeout.handler = New(Options{Dev: true, Service: s.service, Timeout: 50 * time.Millisecond})
 	large := strings.Repeat(" ", maxBody+1)
 
@@ -139,11 +138,11 @@ func TestSharedErrors(t *testing.T) {
 			test.before()
 		}
 		requests := cartRequests(test.path, c.LineItems[0].ID)
-		if test.status != 400 && test.status != 422 { // a cart that is being made has no context, and needs no key
+		if test.status != 400 && test.status != 422 { // creating a cart ignores Cart-Context and Idempotency-Key
 			requests = append(requests, [3]string{"POST", "/v1/carts", `{"currency":"EUR"}`})
 		}
 		for _, r := range requests {
-			if !s.documents(r[0], r[1], test.status) || test.problem == "cart-expired" && r[0] == "DELETE" && r[1] == c.path { // it can still be erased
+			if !s.documents(r[0], r[1], test.status) || test.problem == "cart-expired" && r[0] == "DELETE" && r[1] == c.path { // an expired cart can still be erased
 				continue
 			}
 			if test.status == http.StatusRequestEntityTooLarge {
@@ -161,7 +160,7 @@ func TestSharedErrors(t *testing.T) {
 	}
 }
 
-// TestRefusalsOfAllRoutes is TestRefusals for the reasons that need no cart.
+// TestSharedErrorsOnAllRoutes is like TestSharedErrors, for errors that do not depend on a cart.
 func TestSharedErrorsOnAllRoutes(t *testing.T) {
 	m := openFullShop(t)
 	c := m.guestScene()
@@ -190,7 +189,7 @@ func TestSharedErrorsOnAllRoutes(t *testing.T) {
 	}
 }
 
-// about returns a request for each operation on a cart that has a line.
+// cartRequests returns the method, path and body of a request for each operation on a cart that contains line.
 func cartRequests(cart, line string) [][3]string {
 	requests := append([][3]string{{"GET", "", ""}, {"GET", "/events", ""}, {"POST", "/events/tickets", ""}}, writes(line)...)
 	for i := range requests {
@@ -199,7 +198,7 @@ func cartRequests(cart, line string) [][3]string {
 	return requests
 }
 
-// lists reports whether the document has an answer with that status for an operation.
+// documents reports whether the OpenAPI document lists status for the operation at method and path.
 func (s *shop) documents(method, path string, status int) bool {
 	s.t.Helper()
 	route, _, err := s.router.FindRoute(httptest.NewRequest(method, path, nil))
@@ -209,13 +208,14 @@ func (s *shop) documents(method, path string, status int) bool {
 	return route.Operation.Responses.Status(status) != nil
 }
 
-// A cart that remembers as many keys as it may takes no command under another one, unless it is a removal.
+// A cart that is at its limit of idempotency keys rejects commands with a new key, except for line removals and
+// erasure.
 func TestTooManyKeys(t *testing.T) {
-	s := open(t, dev, func(o *Options, _ *cart.Options) { o.Timeout = time.Minute }) // for a busy machine
+	s := open(t, dev, func(o *Options, _ *cart.Options) { o.Timeout = time.Minute }) // allows for a busy machine
 	c := s.create(`{"currency":"EUR","line_items":[{"sku":"A"}]}`)
 	id, _ := cart.ParseID(c.ID)
 	steps := []cart.Step{{Command: cart.RemoveCode{Code: "NONE"}}}
-	var clients sync.WaitGroup // so that they share commits
+	var clients sync.WaitGroup // concurrent writes share commits, which is faster
 	for i := range 50 {
 		clients.Go(func() {
 			for j := range 100 {
@@ -237,7 +237,7 @@ func TestTooManyKeys(t *testing.T) {
 	}
 }
 
-// TestExamplesOfProblems holds the examples in the document against the problems that there are.
+// Each example problem in the OpenAPI document has the type, title and status of a real problem.
 func TestExamplesOfProblems(t *testing.T) {
 	doc, err := loadDocument()
 	if err != nil {
@@ -259,7 +259,7 @@ func TestExamplesOfProblems(t *testing.T) {
 	}
 }
 
-// The document names the problems that problems.go has, and no others.
+// The OpenAPI document lists exactly the problem types that problems.go defines.
 func TestProblemTypes(t *testing.T) {
 	doc, err := loadDocument()
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"cartd/cart/rules"
 )
 
-// GetMyCart reads the caller's cart in a currency.
+// GetMyCart returns the calling customer's cart in the requested currency.
 func (s *Server) GetMyCart(w http.ResponseWriter, r *http.Request) {
 	currency, err := currencyOf(r)
 	var id cart.ID
@@ -21,12 +21,12 @@ func (s *Server) GetMyCart(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if seen := r.Header.Get("Cart-Context"); seen != "" {
-		id = s.service.SeenCart(callerOf(w).customer, currency, id, seen) // which may have been erased
+		id = s.service.SeenCart(callerOf(w).customer, currency, id, seen) // the context may belong to an earlier, erased cart
 	}
 	s.GetCart(w, r, id.String())
 }
 
-// currencyOf returns the currency in the query of a request.
+// currencyOf returns the validated currency query parameter of r.
 func currencyOf(r *http.Request) (string, error) {
 	values := r.URL.Query()["currency"]
 	if len(values) != 1 {
@@ -35,7 +35,7 @@ func currencyOf(r *http.Request) (string, error) {
 	return values[0], rules.CheckCurrency(truncate(values[0]))
 }
 
-// MergeCart merges a guest's cart into the caller's.
+// MergeCart merges a guest cart into the calling customer's cart.
 func (s *Server) MergeCart(w http.ResponseWriter, r *http.Request) {
 	q, err := s.mergeRequest(w, r)
 	var result cart.MergeResult
@@ -49,12 +49,12 @@ func (s *Server) MergeCart(w http.ResponseWriter, r *http.Request) {
 	c := scratchPool.Get().(*scratch)
 	defer c.release()
 	seen := contextFor(r, result.Cart)
-	if seen == nil || q.DryRun { // she comes from the guest's cart, or is to keep hers as it is
+	if seen == nil || q.DryRun { // no minimal response: the client has no copy of this cart to update, or must not update it
 		result.Before = nil
 	}
 	s.readView(c, w, r, result.Cart, result.Before, result.State, seen)
 	c.body = appendMerged(c.body[:0], &c.view, q.Guest, result.Lines)
-	if q.DryRun { // no node will ever have this state, so it has no context
+	if q.DryRun { // a previewed state is never stored, so it has no context
 		writeJSON(w, r, http.StatusOK, c.body)
 		return
 	}
@@ -62,7 +62,8 @@ func (s *Server) MergeCart(w http.ResponseWriter, r *http.Request) {
 	out.write(w, r, http.StatusOK, result.Reached)
 }
 
-// merge returns no less of her cart than the client has seen. Which cart that is, only the guest's currency tells.
+// merge performs a login merge. If r's Cart-Context belongs to the customer's cart, the returned state is at least that
+// recent. The check follows the merge because the guest cart's currency determines which customer cart is the target.
 func (s *Server) merge(r *http.Request, q cart.MergeRequest) (cart.MergeResult, error) {
 	ctx, cancel := s.deadline(r)
 	defer cancel()
@@ -76,7 +77,8 @@ func (s *Server) merge(r *http.Request, q cart.MergeRequest) (cart.MergeResult, 
 	return result, err
 }
 
-// contextFor returns the Cart-Context of a request that is about two carts, if it is of this one.
+// contextFor returns r's Cart-Context if it belongs to the cart id, and nil otherwise. A merge request may carry the
+// context of either of its two carts.
 func contextFor(r *http.Request, id cart.ID) *cart.Context {
 	seen, err := cart.ParseContext(id, r.Header.Get("Cart-Context"))
 	if err != nil {
@@ -99,7 +101,7 @@ func (s *Server) mergeRequest(w http.ResponseWriter, r *http.Request) (q cart.Me
 	if err := p.finish(nil, s.service.Limits()); err != nil {
 		return q, err
 	}
-	// Malformed ones are zero, and take the way of wrong ones.
+	// A malformed ID or token becomes zero and is handled like a wrong one.
 	q.Guest, _ = cart.ParseID(body.CartID)
 	token, _ := cart.ParseToken(body.Token)
 	q.Token = &token
@@ -112,7 +114,7 @@ func (s *Server) mergeRequest(w http.ResponseWriter, r *http.Request) (q cart.Me
 	return q, err
 }
 
-// appendMerged appends the JSON of a customer's cart with the report of a merge.
+// appendMerged appends the JSON of a customer's cart, including the merge report.
 func appendMerged(b []byte, v *cart.View, guest cart.ID, lines []rules.MergedLine) []byte {
 	b = appendCartFields(append(b, '{'), v, nil, cart.StageActive)
 	b = appendID(append(b, `,"merge_report":{"cart_id":`...), guest)

@@ -21,7 +21,7 @@ import (
 	"cartd/internal/testutil"
 )
 
-// wantUnits fails the test unless the answer is a cart of so many units.
+// wantUnits fails the test unless the response is a cart with the given total quantity.
 func (a response) wantUnits(units int64) response {
 	a.t.Helper()
 	if a.want(http.StatusOK).cart().TotalQuantity != units {
@@ -30,7 +30,7 @@ func (a response) wantUnits(units int64) response {
 	return a
 }
 
-// shows fails the test unless the body has some text.
+// wantContains fails the test unless the response body contains text.
 func (a response) wantContains(text string) response {
 	a.t.Helper()
 	if !strings.Contains(string(a.body), text) {
@@ -51,7 +51,7 @@ func TestMyCart(t *testing.T) {
 	m.do("GET", myCart, "", as("ada", "If-None-Match", blank.header.Get("ETag"))...).wantUnits(1)
 	m.do("GET", myCart, "", as("ada", "If-None-Match", added.header.Get("ETag"))...).want(304)
 	m.do("GET", myCartRoute+"?currency=USD", "", ada...).wantUnits(0)
-	m.do("GET", myCart, "", as("bob", "If-None-Match", blank.header.Get("ETag"))...).wantUnits(0) // from the cache of the same browser
+	m.do("GET", myCart, "", as("bob", "If-None-Match", blank.header.Get("ETag"))...).wantUnits(0) // a shared browser sends the previous customer's ETag
 
 	const priced = `{"sku":"B","unit_price":{"amount":1,"currency":"EUR"}}`
 	m.do("POST", path+lineItemsPath, priced, ada...).wantProblem(422, "validation-failed", "/unit_price")
@@ -221,7 +221,7 @@ func TestStreamEndsWithItsJWT(t *testing.T) {
 	})
 }
 
-// ownerOfOne is a Forwarder at a node that owns all carts but one.
+// ownerOfOne is a Forwarder that forwards requests for one cart and handles all others locally.
 type ownerOfOne struct {
 	id    string
 	owner http.RoundTripper
@@ -266,7 +266,7 @@ func TestCORSAllowsCustomerHeaders(t *testing.T) {
 	r, w := httptest.NewRequest("OPTIONS", mergeRoute, nil), httptest.NewRecorder()
 	setHeaders(r, []string{"Origin", origin, "Access-Control-Request-Method", "POST", "Access-Control-Request-Headers", headers})
 	New(Options{Guard: Guard{Origins: []string{origin}}}).ServeHTTP(w, r)
-	if got := w.Header().Get("Access-Control-Allow-Headers"); got != headers { // * would not stand for Authorization
+	if got := w.Header().Get("Access-Control-Allow-Headers"); got != headers { // a wildcard would not cover Authorization
 		t.Errorf("unexpected Access-Control-Allow-Headers %q", got)
 	}
 }
@@ -280,7 +280,7 @@ func TestCustomerReadAddsNoAllocations(t *testing.T) {
 		r, w := c.request("GET "+cartRoute, c.credentials...), &discardWriter{header: http.Header{}}
 		return testing.AllocsPerRun(1000, func() { m.handler.ServeHTTP(w, r) })
 	}
-	allocations(m.cartScene()) // the ids of the first requests take one less
+	allocations(m.cartScene()) // warm up: the first requests have short IDs, which saves an allocation
 	if guest, customer := allocations(m.cartScene()), allocations(m.customerScene()); customer > guest {
 		t.Errorf("%v allocations with a JWT, %v with a token", customer, guest)
 	}

@@ -9,10 +9,10 @@ import (
 	"cartd/cart/checkout"
 )
 
-// deadline bounds how long a write may wait. A client that goes away does not end it: its write is
-// on its way, and half a connection closed does not mean that nobody reads the answer.
+// deadline returns the context that bounds how long a write may wait. A client disconnect does not cancel it: the write
+// is already in flight, and a client that half-closed its connection may still read the response.
 func (s *Server) deadline(r *http.Request) (context.Context, context.CancelFunc) {
-	if deadline, ok := r.Context().Deadline(); ok { // owners were tried before
+	if deadline, ok := r.Context().Deadline(); ok { // set by forward after the owners failed to respond
 		return context.WithDeadline(context.WithoutCancel(r.Context()), deadline)
 	}
 	if timeout := s.timeoutOf(r); timeout != s.timeout {
@@ -21,7 +21,8 @@ func (s *Server) deadline(r *http.Request) (context.Context, context.CancelFunc)
 	return writeContext{s.deadlines.after(s.timeout), r.Context()}, func() {}
 }
 
-// timeoutOf returns how long a request may wait. The usual timeout allows for two calls to a ledger with the default timeout.
+// timeoutOf returns the timeout for r. The standard timeout allows for two ledger calls with the default ledger
+// timeout, so routes that use the ledger get more time if that timeout was raised.
 func (s *Server) timeoutOf(r *http.Request) time.Duration {
 	if s.checkouts == nil || s.checkouts.Timeout() <= checkout.DefaultTimeout || !usesLedger(r) {
 		return s.timeout
@@ -37,23 +38,25 @@ func usesLedger(r *http.Request) bool {
 	return false
 }
 
-// writing is the context of a write: it ends as one of many, and has the values of its request.
+// writeContext is the context of a write. It combines a deadline that many writes share with the values of the write's
+// own request.
 type writeContext struct {
 	context.Context
-	values context.Context //nolint:containedctx // it is a part of this one
+	values context.Context //nolint:containedctx // writeContext is itself a context, built from two others
 }
 
 func (w writeContext) Value(key any) any { return w.values.Value(key) }
 
-// moment is how much longer than others some writes may wait.
+// deadlineSlack is the most by which a shared deadline exceeds a write's timeout.
 const deadlineSlack = 50 * time.Millisecond
 
-// ending is a context that writes share which come in the same moment: a timer for each would take as long as some changes do.
+// sharedDeadline lets writes that start within deadlineSlack of each other share one context. A timer for each write
+// would cost as much as some writes themselves.
 type sharedDeadline struct {
 	latest atomic.Pointer[context.Context]
 }
 
-// after returns a context that ends after d, and at most a moment later.
+// after returns a context that expires between d and d+deadlineSlack from now.
 func (e *sharedDeadline) after(d time.Duration) context.Context {
 	now := time.Now()
 	if latest := e.latest.Load(); latest != nil {

@@ -1,16 +1,21 @@
-// Package api serves the carts of a [cart.Service] over HTTP, as openapi.yaml says. The document comes
-// first: routing and types are generated from it, and the tests hold every answer against it.
+// Package api serves the carts of a [cart.Service] over HTTP. The API is defined in openapi.yaml: the router and types
+// are generated from that file, and the tests validate every response against it.
 //
-// A request passes the middleware of New, which names it, works out its caller once for all that follows, measures it and
-// answers for a handler that panics. Where it comes from a client, a [Guard] lets it in or refuses it. A customer's JWT is
-// verified next, and credentials that are no good, or not for this route, are refused. A request for a cart that other nodes own
-// goes to them, where there is a [Forwarder].
+// # Request path
 //
-// The generated router, or for reading a cart and adding to it a shortcut past it, calls a method of [Server]; that reads
-// the headers and the body (a parser that is stricter than encoding/json), hands package cart or checkout its commands, and writes
-// what comes back with encoders that append to a buffer. Whatever goes wrong is a problem (RFC 9457): the reasons of package cart
-// are mapped to their statuses in one table.
+// The middleware that [New] installs assigns a request ID, identifies the caller, records metrics and recovers from
+// panics. A [Guard] then applies rate and concurrency limits to requests that come directly from clients. Next, the
+// customer's JWT is verified, and credentials that are invalid or insufficient for the route are rejected. If there is
+// a [Forwarder], requests for carts that this node does not own are forwarded to an owner.
 //
-// An answer of events goes on for up to an hour: it waits for the next state of the cart in the goroutine of its connection, and sends
-// that whole. So there is no queue, and who reads slowly gets the newest state next.
+// The generated router calls a method of [Server]; the two most common requests, reading a cart and adding a line,
+// bypass the router. The method parses the headers and the body, using a parser that is stricter than encoding/json. It
+// passes the commands to package cart or checkout, and appends the encoded result to a pooled buffer.
+//
+// All errors are returned as RFC 9457 problem details. One table maps each [cart.Reason] to its HTTP status.
+//
+// # Event streams
+//
+// An event stream lasts up to an hour. Its handler waits for the cart's next state and then sends the whole cart. There
+// is no queue, so a slow client skips to the latest state.
 package api

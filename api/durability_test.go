@@ -13,10 +13,10 @@ import (
 	"cartd/cart"
 )
 
-// replicator is a region of so many other nodes, all of which hold what they are sent.
+// replicator fakes a region whose peers acknowledge every change.
 type replicator struct {
 	peers atomic.Int64
-	skew  atomic.Int64 // of the clock of this node, as they say
+	skew  atomic.Int64 // this node's clock skew, as measured by the peers
 }
 
 func (f *replicator) Replicate(_ [16]byte, _ []byte, held func(uint64)) {
@@ -46,7 +46,7 @@ func (f *replicator) ClockSkew() (time.Duration, bool) {
 	return skew, skew != 0
 }
 
-// writes returns each kind of write: method, path below the cart's, body.
+// writes returns one request for each kind of write, as its method, path relative to the cart, and body.
 func writes(line string) [][3]string {
 	return [][3]string{
 		{"POST", "/line-items", `{"sku":"B"}`},
@@ -61,12 +61,12 @@ func writes(line string) [][3]string {
 	}
 }
 
-// A write is answered with the durability that it reached, and with that of the database where it was
-// asked for. The clock stands still, so nothing goes to the database by itself.
+// A write reports the durability that it reached, which is "database" if the client asked for that. The test clock is
+// frozen, so no background flush reaches the database.
 func TestDurability(t *testing.T) {
 	for _, test := range []struct {
 		name    string
-		peers   int64 // other nodes; none: the node is alone
+		peers   int64 // 0 for a standalone node
 		shared  bool
 		asks    string
 		answers []string
@@ -114,7 +114,7 @@ func TestDurability(t *testing.T) {
 	}
 }
 
-// What a replay repeats is as safe as was asked, too.
+// A replay also waits for the durability that it requests.
 func TestDurabilityOfReplay(t *testing.T) {
 	region := &replicator{}
 	region.peers.Store(1)
@@ -128,7 +128,8 @@ func TestDurabilityOfReplay(t *testing.T) {
 	}
 }
 
-// A node whose clock is off says so to who wants to write, and that nothing has come of it. What needs no time goes on.
+// A node with a skewed clock rejects writes, and its error says that nothing was changed. Requests that need no
+// timestamp still work.
 func TestWritesDuringClockSkew(t *testing.T) {
 	region := &replicator{}
 	region.peers.Store(1)
@@ -140,13 +141,13 @@ func TestWritesDuringClockSkew(t *testing.T) {
 	c := s.create(`{"currency":"EUR","line_items":[{"sku":"A"}]}`)
 	before := s.do("GET", c.path, "").want(http.StatusOK)
 	region.skew.Store(int64(time.Hour))
-	later.Store(int64(time.Minute)) // it asks the others again
+	later.Store(int64(time.Minute)) // expire the cached skew check
 	for _, w := range append(writes(c.LineItems[0].ID), [3]string{"POST", "", `{"currency":"EUR"}`}) {
 		path := c.path + w[1]
 		switch {
 		case w[0] == "POST" && w[1] == "":
 			path = "/v1/carts"
-		case w[0] == "DELETE" && !strings.HasPrefix(w[1], "/line-items"): // the cart, and a code that is not in it
+		case w[0] == "DELETE" && !strings.HasPrefix(w[1], "/line-items"): // erasing the cart and removing an absent code need no timestamp
 			continue
 		}
 		a := s.do(w[0], path, w[2])
@@ -161,7 +162,7 @@ func TestWritesDuringClockSkew(t *testing.T) {
 	s.do("DELETE", c.path, "").want(http.StatusNoContent)
 }
 
-// A value that there is not is refused by every write, and changes nothing.
+// Every write rejects an invalid Cart-Durability and changes nothing.
 func TestUnknownDurability(t *testing.T) {
 	s := open(t, dev)
 	c := s.create(`{"currency":"EUR","line_items":[{"sku":"A"}]}`)
@@ -176,7 +177,7 @@ func TestUnknownDurability(t *testing.T) {
 	}
 }
 
-// shrunken is the replicator of a cluster in which no other region can be reached.
+// shrunkenCluster is a replicator that cannot reach any remote region.
 type shrunkenCluster struct {
 	replicator
 	remaining, forgotten int
@@ -193,7 +194,7 @@ func TestDefaultDurabilityFallsBackToRemainingRegions(t *testing.T) {
 	}{
 		{cart.InRegions(2), 1, 1, "regions=1", "peers=2; regions=1"},
 		{cart.Database | cart.InRegions(3), 1, 2, "database; regions=1", "database; regions=1"},
-		{cart.InRegions(2), 1, 0, "regions=2", rejected}, // no other region was heard of yet
+		{cart.InRegions(2), 1, 0, "regions=2", rejected}, // no remote region has been discovered yet
 		{cart.InRegions(2), 2, 0, "regions=2", rejected},
 		{cart.InRegions(2), 3, 1, "regions=2", rejected},
 		{cart.InRegions(3), 2, 1, "regions=2", rejected},

@@ -12,15 +12,15 @@ import (
 	"cartd/cart/rules"
 )
 
-// versions returns the versions that the entity tags of a list name, an empty list where none of
-// them is one, and nil where there is no condition.
+// ifMatchVersions returns the cart versions named by If-Match headers. A nil result means that there is no condition.
+// An empty, non-nil result means that no tag was valid, so the condition always fails.
 func ifMatchVersions(headers []string) []uint64 {
 	if len(headers) == 0 {
 		return nil
 	}
 	list := []uint64{}
 	for tag := range entityTags(headers) {
-		if tag == "*" { // any cart that there is
+		if tag == "*" { // matches any existing cart
 			return nil
 		}
 		if version, ok := parseETag(tag); ok {
@@ -30,7 +30,7 @@ func ifMatchVersions(headers []string) []uint64 {
 	return list
 }
 
-// matches reports whether a list of entity tags names the current one.
+// matchesETag reports whether a list of entity tags contains current or "*".
 func matchesETag(headers []string, current string) bool {
 	for tag := range entityTags(headers) {
 		if tag == current || tag == "*" {
@@ -40,7 +40,7 @@ func matchesETag(headers []string, current string) bool {
 	return false
 }
 
-// entityTags iterates over the members of a list of entity tags, as cartd has made them.
+// entityTags iterates over the entity tags in a list of header values, undoing changes made by proxies.
 func entityTags(headers []string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for _, header := range headers {
@@ -54,11 +54,12 @@ func entityTags(headers []string) iter.Seq[string] {
 }
 
 const (
-	etagLength    = 13 // with its quotes
-	variantLength = 9  // what a variant adds: a dot and its checksum
+	etagLength    = 13 // including the quotes
+	variantLength = 9  // a dot and eight hexadecimal digits
 )
 
-// appendETag appends the entity tag of a version. [RFC 9110, 8.8.3] One that may be shown in several ways has a variant.
+// appendETag appends the entity tag for a cart version. [RFC 9110, 8.8.3] If the same version can have different
+// response bodies, variant is non-nil and its checksum is added to the tag.
 func appendETag(b []byte, version uint64, variant []string) []byte {
 	var raw [8]byte
 	binary.BigEndian.PutUint64(raw[:], version)
@@ -70,8 +71,10 @@ func appendETag(b []byte, version uint64, variant []string) []byte {
 	return append(b, '"')
 }
 
-// variantOf returns what the version of a cart does not tell of its answer, or nil. All carts that there are not yet have one
-// version, and one URL too: a browser would show the next customer what it has kept of the last.
+// variantOf returns the data other than the cart's version that affects the response body, or nil if there is none.
+//
+// For a customer cart that has not been saved yet, this is the cart ID. All such carts share one version and one URL,
+// so a browser would otherwise show one customer the cached cart of the previous customer.
 func variantOf(service *cart.Service, v *cart.View) []string {
 	if len(v.State().VV) == 0 {
 		return []string{v.ID.String()}
@@ -79,8 +82,9 @@ func variantOf(service *cart.Service, v *cart.View) []string {
 	return customLimitWarnings(service, v)
 }
 
-// ownWarnings returns the warnings of a cart for its entity tag, where the limits of this node bring others than the usual ones.
-// Any other cart has the tag that every release gives it, as all do beside the first: that would not know the longer one.
+// customLimitWarnings returns a cart's warnings as its ETag variant, if this node's limits may produce other warnings
+// than the default limits. Otherwise it returns nil, so that the cart has the same tag in every release. It also
+// returns nil while the cluster includes the first release, which cannot parse the longer tag.
 func customLimitWarnings(service *cart.Service, v *cart.View) []string {
 	limits, usual := service.Limits(), cart.DefaultLimits
 	if limits == usual {
@@ -91,10 +95,10 @@ func customLimitWarnings(service *cart.Service, v *cart.View) []string {
 	if !own || !service.AllKnow(rules.WireRules) {
 		return nil
 	}
-	return append([]string{}, v.Warnings...) // none, too, are others
+	return append([]string{}, v.Warnings...) // non-nil even if empty: having no warnings is a variant too
 }
 
-// closingQuote returns where appendETag has ended an entity tag.
+// closingQuote returns the index at which appendETag put the closing quote of tag.
 func closingQuote(tag string) int {
 	if len(tag) > etagLength && tag[etagLength-1] == '.' {
 		return etagLength - 1 + variantLength
@@ -102,7 +106,7 @@ func closingQuote(tag string) int {
 	return etagLength - 1
 }
 
-// parseETag reads the version in what appendETag wrote.
+// parseETag returns the version in an entity tag from appendETag, ignoring any variant.
 func parseETag(tag string) (version uint64, ok bool) {
 	if end := closingQuote(tag); len(tag) != end+1 || tag[0] != '"' || tag[end] != '"' {
 		return 0, false
@@ -114,14 +118,15 @@ func parseETag(tag string) (version uint64, ok bool) {
 	return binary.BigEndian.Uint64(raw[:]), true
 }
 
-// original undoes what a proxy that compresses has made of an entity tag: it names the same cart.
+// stripProxyEncoding removes the weak prefix and the encoding suffix that a compressing proxy may add to an entity tag.
+// The rewritten tag still identifies the same cart version.
 func stripProxyEncoding(tag string) string {
 	tag = strings.TrimPrefix(tag, "W/")
 	end := closingQuote(tag)
 	if len(tag) <= end+1 {
 		return tag
 	}
-	switch strings.Trim(tag[end:], `"`) { // some put theirs behind the quote
+	switch strings.Trim(tag[end:], `"`) { // some proxies put the suffix after the closing quote
 	case "-gzip", "--gzip", ";gzip", "-br", "-deflate", "-zstd":
 		return tag[:end] + `"`
 	}

@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// Under other limits one version of a cart has other warnings: a read has to bring them, and a write need not care.
+// Nodes with different limits return different warnings for the same cart version. A conditional read must return the
+// new warnings, but a conditional write ignores the difference.
 func TestETagCoversWarnings(t *testing.T) {
 	wide := open(t, dev)
 	c := wide.create(`{"currency":"EUR","line_items":[{"sku":"A"},{"sku":"B"}]}`)

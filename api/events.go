@@ -15,22 +15,23 @@ import (
 
 const (
 	eventStream = "text/event-stream"
-	// heartbeat is after what silence a stream says that it is there.
+	// heartbeat is how long a stream may be idle before it sends a keep-alive comment.
 	heartbeat = 15 * time.Second
-	// eventTimeout is how long a client may take to make room for an event. It is longer than heartbeat: over HTTP/2 a
-	// stream ends with its deadline, whether there is anything to write or not.
+	// eventTimeout is the write deadline for one event. It must exceed heartbeat, because an HTTP/2 stream is reset
+	// when its deadline passes, even if no write is in progress.
 	eventTimeout = 30 * time.Second
-	// minRetry and maxRetry are after what time a client comes back. Many that lose a node do not all do so at once.
+	// minRetry and maxRetry bound the reconnection delay that is sent to clients. The delay is randomized so that the
+	// clients of a failed node do not all reconnect at once.
 	minRetry = time.Second
 	maxRetry = 3 * time.Second
-	// minStream and maxStream are after what time a stream ends, so that its client has to show again that it may follow:
-	// a ticket that was seen in a URL is not good for ever.
+	// minStream and maxStream bound the lifetime of a stream. The client must then authenticate again, so a ticket that
+	// leaked through a URL does not grant access indefinitely.
 	minStream = 50 * time.Minute
 	maxStream = time.Hour
 )
 
-// endingWith has streams end with a context. That of their connections does not end when a node is told to stop: new ones
-// would not come about then.
+// cancelOnShutdown returns middleware that cancels a stream's request when running is done. The connection's own
+// context cannot be used for this: it stays alive while the node drains, so that new connections still work.
 func cancelOnShutdown(running context.Context) MiddlewareFunc {
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -42,8 +43,8 @@ func cancelOnShutdown(running context.Context) MiddlewareFunc {
 	}
 }
 
-// FollowCart sends the cart, and again whenever it has changed. It holds no state and no buffer while it waits: there
-// may be very many.
+// FollowCart streams a cart as server-sent events: first its current state, then each newer state. There can be very
+// many streams, so a waiting stream holds neither a cart state nor a buffer.
 func (s *Server) FollowCart(w http.ResponseWriter, r *http.Request, cartID CartID) {
 	q, last, err := s.parseFollowRequest(w, r, cartID)
 	if err != nil {
@@ -51,7 +52,7 @@ func (s *Server) FollowCart(w http.ResponseWriter, r *http.Request, cartID CartI
 		return
 	}
 	follow := s.service.Follow
-	if last != "" { // an EventSource gives up for good on any status but 200
+	if last != "" { // a reconnecting EventSource stops permanently on any status but 200
 		follow = s.service.Resume
 	}
 	follower, state, err := follow(context.WithoutCancel(r.Context()), q.Cart, q.Access, q.Context)
@@ -89,7 +90,7 @@ func (s *Server) FollowCart(w http.ResponseWriter, r *http.Request, cartID CartI
 	}
 }
 
-// following reads a request for events, and the id of the last one that its client has got.
+// parseFollowRequest parses a request for an event stream. last is its Last-Event-ID, or empty.
 func (s *Server) parseFollowRequest(w http.ResponseWriter, r *http.Request, cartID string) (q cart.Request, last string, err error) {
 	if q, err = s.request(w, r, cartID); err != nil {
 		return q, "", err
@@ -103,25 +104,26 @@ func (s *Server) parseFollowRequest(w http.ResponseWriter, r *http.Request, cart
 	return q, last, err
 }
 
-// stream is an answer of events.
+// stream is a response that consists of server-sent events.
 type stream struct {
 	server  *Server
 	w       http.ResponseWriter
 	control *http.ResponseController
 }
 
-// newStream prepares an answer of events, which may take for ever.
+// newStream sets the headers of an event stream and removes the connection's read deadline.
 func (s *Server) newStream(w http.ResponseWriter) *stream {
 	t := &stream{server: s, w: w, control: http.NewResponseController(w)}
-	_ = t.control.SetReadDeadline(time.Time{}) // if it fails, so does writing
+	_ = t.control.SetReadDeadline(time.Time{}) // if this fails, the next write fails too
 	h := w.Header()
 	h.Set("Content-Type", eventStream)
 	h.Set("Cache-Control", "no-store")
-	h.Set("X-Accel-Buffering", "no") // nginx would wait for more
+	h.Set("X-Accel-Buffering", "no") // stops nginx from buffering events
 	return t
 }
 
-// cart sends an event with the cart, unless the last one that the client has got was the same.
+// sendCart sends the cart as the named event, unless its context equals last, the client's Last-Event-ID. It reports
+// whether the stream is still open.
 func (t *stream) sendCart(event string, id cart.ID, state *cart.State, last string) (open bool) {
 	out := t.server.service.RenderState(id, state, t.server.render).(*rendering)
 	seen := strings.Join(out.context, "")
@@ -132,12 +134,13 @@ func (t *stream) sendCart(event string, id cart.ID, state *cart.State, last stri
 	defer c.release()
 	c.body = append(append(c.body[:0], "event: "...), event...)
 	c.body = append(append(c.body, "\nid: "...), seen...)
-	c.body = append(append(c.body, "\ndata: "...), out.body...) // which ends its line
+	c.body = append(append(c.body, "\ndata: "...), out.body...) // the body ends with a newline
 	c.body = append(c.body, '\n')
 	return t.write(c.body)
 }
 
-// end sends the last event, if there is one for what has ended the stream. Else the client comes back, and is told why if it still is so.
+// end sends a final event if the stream ended because the cart expired or was merged. For any other cause it sends
+// nothing: the client reconnects, and gets an error response if the cause persists.
 func (t *stream) end(cause error) {
 	switch e, ok := errors.AsType[*cart.Error](cause); {
 	case ok && e.Reason == cart.Expired:
@@ -147,22 +150,23 @@ func (t *stream) end(cause error) {
 	}
 }
 
-// write sends what it is given at once, and reports whether the client took it. One whose credentials were revoked gets nothing more.
+// write sends and flushes b, and reports whether it succeeded. It sends nothing if the caller's credentials have been
+// revoked.
 func (t *stream) write(b []byte) (open bool) {
 	if callerOf(t.w).revoked() {
 		return false
 	}
-	_ = t.control.SetWriteDeadline(time.Now().Add(eventTimeout)) // as above
+	_ = t.control.SetWriteDeadline(time.Now().Add(eventTimeout)) // if this fails, the write fails too
 	_, err := t.w.Write(b)
 	return err == nil && t.control.Flush() == nil
 }
 
-// stream has an owner of its cart answer a request for events, for as long as it is there, and the client. Then that
-// comes back, and finds another one.
+// stream proxies an event stream from an owner until the owner or the client disconnects. The client then reconnects
+// and may reach another owner. stream returns false if the owner did not respond.
 func (y *relay) stream(owner http.RoundTripper) (answered bool) {
 	ctx, cancel := context.WithCancel(y.in.Context())
 	defer cancel()
-	// It may take longer to begin than another answer: where a node has gone, all who followed carts there come at once.
+	// Allow more time than for other requests: when a node fails, all its streams reconnect at once.
 	timer := time.AfterFunc(y.server.timeout, cancel)
 	defer timer.Stop()
 	response, err := y.send(ctx, owner)
@@ -170,7 +174,7 @@ func (y *relay) stream(owner http.RoundTripper) (answered bool) {
 		defer response.Body.Close()
 	}
 	switch {
-	case y.in.Context().Err() != nil: // this node stops, if it is not the client that has gone
+	case y.in.Context().Err() != nil: // the client disconnected or this node is stopping
 		y.server.newStream(y.w).write(nil)
 		return true
 	case err != nil:
@@ -184,7 +188,7 @@ func (y *relay) stream(owner http.RoundTripper) (answered bool) {
 	}
 	t := y.server.newStream(y.w)
 	y.copyHeader(response)
-	piece := make([]byte, 4<<10) // most events fit in it
+	piece := make([]byte, 4<<10) // large enough for most events
 	for {
 		n, err := response.Body.Read(piece)
 		if n > 0 && !t.write(piece[:n]) || err != nil {
@@ -193,7 +197,7 @@ func (y *relay) stream(owner http.RoundTripper) (answered bool) {
 	}
 }
 
-// CreateTicket makes a ticket to follow a cart.
+// CreateTicket issues a ticket for opening a cart's event stream.
 func (s *Server) CreateTicket(w http.ResponseWriter, r *http.Request, cartID CartID) {
 	q, err := s.request(w, r, cartID)
 	if err != nil {

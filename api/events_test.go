@@ -22,13 +22,13 @@ import (
 
 func init() { openapi3filter.RegisterBodyDecoder("text/event-stream", openapi3filter.FileBodyDecoder) }
 
-// event is a server-sent event, or a comment, which has no name.
+// event is a parsed server-sent event. Comments and retry fields have no name.
 type event struct {
 	name, id, retry string
 	cart            Cart
 }
 
-// events is a stream of them.
+// events is the client side of an event stream.
 type events struct {
 	t      testing.TB
 	status int
@@ -37,7 +37,7 @@ type events struct {
 	end    func()
 }
 
-// serve serves a shop over connections, with time limits that streams outlast.
+// serve starts an HTTP server for the shop, with read and write timeouts so short that streams must outlive them.
 func (s *shop) serve() *httptest.Server {
 	server := httptest.NewUnstartedServer(s.handler)
 	server.Config.ReadTimeout, server.Config.WriteTimeout = 100*time.Millisecond, 100*time.Millisecond
@@ -46,7 +46,7 @@ func (s *shop) serve() *httptest.Server {
 	return server
 }
 
-// outlast returns when what another request at the server may take is over.
+// waitForServerTimeout blocks until the server's timeout for an ordinary request has passed.
 func waitForServerTimeout(t testing.TB, server *httptest.Server) {
 	t.Helper()
 	conn, err := net.Dial("tcp", server.Listener.Addr().String())
@@ -54,12 +54,12 @@ func waitForServerTimeout(t testing.TB, server *httptest.Server) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	if _, err := io.Copy(io.Discard, conn); err != nil { // until the server has waited in vain
+	if _, err := io.Copy(io.Discard, conn); err != nil { // returns when the server closes the idle connection
 		t.Fatal(err)
 	}
 }
 
-// follow opens a stream: headers are names and values in turn.
+// follow opens an event stream. headers holds alternating names and values.
 func follow(t testing.TB, url string, headers ...string) *events {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -79,7 +79,7 @@ func follow(t testing.TB, url string, headers ...string) *events {
 	return &events{t: t, status: response.StatusCode, header: response.Header, lines: bufio.NewReader(response.Body), end: cancel}
 }
 
-// next returns the next event; ok is false at the end.
+// next returns the next event. ok is false at the end of the stream.
 func (e *events) next() (v event, ok bool) {
 	e.t.Helper()
 	for {
@@ -105,7 +105,7 @@ func (e *events) next() (v event, ok bool) {
 	}
 }
 
-// want fails the test unless the next event has that name and so many units.
+// want fails the test unless the next event has the given name and total quantity.
 func (e *events) want(name string, units int64) event {
 	e.t.Helper()
 	v, ok := e.next()
@@ -115,7 +115,7 @@ func (e *events) want(name string, units int64) event {
 	return v
 }
 
-// wantRetry fails the test unless the stream begins with the time to come back after.
+// wantRetry fails the test unless the next item in the stream is a retry field.
 func (e *events) wantRetry() {
 	e.t.Helper()
 	if v, ok := e.next(); !ok || v.retry == "" || v.name != "" {
@@ -156,7 +156,7 @@ func TestEvents(t *testing.T) {
 		t.Errorf("got event ID %s, want %s", v.id, second)
 	}
 
-	// Who comes back gets what it has missed, and nothing if that is nothing.
+	// A client that reconnects gets a snapshot only if it has missed a change.
 	missed := follow(t, url, "Cart-Token", c.token, "Last-Event-ID", first.id)
 	missed.wantRetry()
 	missed.want("cart.snapshot", 2)
@@ -174,7 +174,7 @@ func TestEvents(t *testing.T) {
 	s.do("GET", c.path+"/events", "", "Cart-Token", c.token).wantProblem(http.StatusNotFound, "cart-not-found", "")
 }
 
-// A stream says that it is there when nothing happens, and that the cart has expired. Then it ends.
+// An idle stream sends heartbeats. When the cart expires, it sends cart.expired and ends.
 func TestHeartbeatsAndExpiryEvent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var ahead atomic.Int64
@@ -232,7 +232,7 @@ func TestTickets(t *testing.T) {
 	s.do("GET", another.path+"/events"+query, "").wantProblem(http.StatusNotFound, "cart-not-found", "")
 }
 
-// at sends requests to a server.
+// at returns a RoundTripper that sends all requests to server.
 func at(server *httptest.Server) http.RoundTripper {
 	return roundTrip(func(r *http.Request) (*http.Response, error) {
 		r.URL.Scheme, r.URL.Host = "http", server.Listener.Addr().String()
@@ -240,7 +240,7 @@ func at(server *httptest.Server) http.RoundTripper {
 	})
 }
 
-// A node that passes a stream on sends what the owner of the cart does, for as long as that is there.
+// A non-owner proxies the owner's event stream until the owner disconnects.
 func TestRelayedEvents(t *testing.T) {
 	owner := open(t)
 	c := owner.create(`{"currency":"EUR"}`)
@@ -272,7 +272,7 @@ func TestRelayedEvents(t *testing.T) {
 	e.wantRetry()
 	e.want("cart.snapshot", 1)
 
-	// A node that stops has clients come back, for an EventSource gives up on anything else.
+	// A stopping node returns an empty 200 stream, because an EventSource does not reconnect after any other status.
 	stopping, cancel := context.WithCancel(t.Context())
 	cancel()
 	w := httptest.NewRecorder()
@@ -282,7 +282,7 @@ func TestRelayedEvents(t *testing.T) {
 	}
 }
 
-// A consumer that reads nothing for a while gets the newest state then, and not all that it has missed.
+// A slow client skips to the latest state instead of receiving every state that it missed.
 func TestSlowConsumer(t *testing.T) {
 	s := open(t, dev)
 	var lines []string
@@ -291,7 +291,7 @@ func TestSlowConsumer(t *testing.T) {
 	}
 	c := s.create(`{"currency":"EUR","line_items":[` + strings.Join(lines, ",") + `]}`)
 	server := httptest.NewUnstartedServer(s.handler)
-	server.Config.ConnState = func(conn net.Conn, state http.ConnState) { // buffers would hold all
+	server.Config.ConnState = func(conn net.Conn, state http.ConnState) { // default socket buffers would hold all the events
 		if state == http.StateNew {
 			if err := conn.(*net.TCPConn).SetWriteBuffer(4 << 10); err != nil {
 				t.Error(err)
@@ -319,7 +319,7 @@ func TestSlowConsumer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer func() { // closing the body would read to the end
+	defer func() { // close the connection first: closing the body would read the stream to its end
 		conn.Close()
 		response.Body.Close()
 	}()
@@ -339,7 +339,7 @@ func TestSlowConsumer(t *testing.T) {
 	}
 }
 
-// cutOff is a region of one node that hears of no other.
+// isolatedReplicator fakes a single-node region with no contact to other regions.
 type isolatedReplicator struct{ cart.Replicator }
 
 func (isolatedReplicator) Replicate([16]byte, []byte, func(uint64))              {}
@@ -353,7 +353,7 @@ func (isolatedReplicator) Synced() bool                                         
 func (isolatedReplicator) ClockSkew() (time.Duration, bool)                      { return 0, false }
 func (isolatedReplicator) Fetch(_ [16]byte, _ bool, answer func([][]byte, bool)) { answer(nil, true) }
 
-// An EventSource that comes back in a region that is behind is not refused, and gets nothing that it has seen.
+// An EventSource that reconnects to a lagging region is accepted, and receives no state that it has already seen.
 func TestEventsInARegionThatIsBehind(t *testing.T) {
 	eu := open(t, dev)
 	us := open(t, func(_ *Options, o *cart.Options) { o.Replicator, o.Shared = isolatedReplicator{}, true })
@@ -398,7 +398,7 @@ func TestEventsInARegionThatIsBehind(t *testing.T) {
 	e.want("cart.updated", 4)
 }
 
-// A silent stream ends at the heartbeat after its key was revoked, and any within an hour.
+// An idle stream ends at the first heartbeat after its API key is revoked. Every stream ends within an hour.
 func TestStreamsEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		keys, option, exchange := withAPIKeys(t, "admin")
@@ -419,7 +419,7 @@ func TestStreamsEnd(t *testing.T) {
 	})
 }
 
-// The node that a client came to ends the stream of a revoked key, whatever the owner thinks of it.
+// The forwarding node ends a proxied stream when its API key is revoked, even if the owner keeps sending.
 func TestRelayedStreamOfRevokedKey(t *testing.T) {
 	keys, option, exchange := withAPIKeys(t, "admin")
 	stream, sent := io.Pipe()

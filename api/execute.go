@@ -7,7 +7,7 @@ import (
 	"cartd/cart"
 )
 
-// change applies a command that is all in the path, and answers with the cart.
+// change executes one command that needs no request body, and responds with the cart.
 func (s *Server) change(w http.ResponseWriter, r *http.Request, cartID string, step cart.Step) {
 	c := scratchPool.Get().(*scratch)
 	defer c.release()
@@ -26,7 +26,7 @@ func (s *Server) change(w http.ResponseWriter, r *http.Request, cartID string, s
 	out.write(w, r, http.StatusOK, result.Reached)
 }
 
-// changeByBody applies the commands that read finds in the body, and answers with the cart.
+// changeByBody executes the commands that read parses from the request body, and responds with the cart.
 func (s *Server) changeByBody(w http.ResponseWriter, r *http.Request, cartID string, read func(*parser) []cart.Step) {
 	c := scratchPool.Get().(*scratch)
 	defer c.release()
@@ -60,7 +60,7 @@ func (s *Server) executeBody(c *scratch, w http.ResponseWriter, r *http.Request,
 	return result, p.layout.withPointers(err)
 }
 
-// execute executes a request and makes the view that of the cart after it.
+// execute executes q and loads the resulting cart into c.view.
 func (s *Server) execute(c *scratch, w http.ResponseWriter, r *http.Request, q *cart.Request) (cart.Result, error) {
 	ctx, cancel := s.deadline(r)
 	defer cancel()
@@ -72,7 +72,7 @@ func (s *Server) execute(c *scratch, w http.ResponseWriter, r *http.Request, q *
 		w.Header().Set("Idempotent-Replayed", "true")
 	}
 	if q.Context == nil && slices.ContainsFunc(result.Steps, func(step cart.StepResult) bool { return step.Replayed }) {
-		result.Before = nil // the client asks what they changed the first time
+		result.Before = nil // the lines that the original request changed are unknown, so return the whole cart
 	}
 	s.readView(c, w, r, q.Cart, result.Before, result.State, q.Context)
 	return result, nil

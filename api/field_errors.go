@@ -10,13 +10,15 @@ import (
 	"cartd/cart/rules"
 )
 
-// faults are the values of a body that are refused, up to rules.MaxFaults.
+// fieldErrors lists the invalid values in a request, up to rules.MaxFaults of them.
 type fieldErrors []FieldError
 
-// maxPointer bounds what an answer repeats of the client's names, in bytes. No name that is taken comes near it.
+// maxPointer is the maximum length of a JSON pointer in a response, in bytes. It limits how much client input is
+// echoed. Pointers to valid field names are much shorter.
 const maxPointer = 1 << 10
 
-// add notes a fault, unless its value has one already. A pointer that is too long becomes that of the object around.
+// add records an error for the value at pointer, unless that value already has one or the list is full. An overlong
+// pointer is replaced by the pointer to an enclosing object.
 func (f *fieldErrors) add(pointer, detail string) {
 	if len(pointer) > maxPointer {
 		pointer = pointer[:strings.LastIndexByte(pointer[:maxPointer], '/')]
@@ -26,18 +28,19 @@ func (f *fieldErrors) add(pointer, detail string) {
 	}
 }
 
-// problem returns the refusal for faults, of which there are some.
+// problem returns a problem of the given kind that lists f. f must not be empty.
 func (f fieldErrors) problem(kind problemKind) *problem {
 	return &problem{kind: kind, detail: f[0].Detail, fieldErrors: f}
 }
 
-// layout says where a body has what package cart points at.
+// layout describes the shape of a request body, so that errors from package cart can be mapped to JSON pointers into
+// it.
 type layout struct {
-	list  string // pointer to the array that the steps came from, or empty
-	delta bool   // the quantity is called quantity_delta
+	list  string // JSON pointer to the array that the steps came from, or empty
+	delta bool   // the quantity field is named quantity_delta
 }
 
-// locate adds the faults that package cart has found in steps.
+// locate adds the per-step errors in err to f, with JSON pointers into the request body.
 func (l layout) locate(f *fieldErrors, err error) {
 	for _, step := range rules.Faults(err) {
 		switch e, ok := errors.AsType[*cart.Error](step.Err); {
@@ -52,7 +55,8 @@ func (l layout) locate(f *fieldErrors, err error) {
 	}
 }
 
-// explain makes an error of package cart point into the body.
+// withPointers converts an error from package cart into a problem that points to the invalid fields. It returns err
+// unchanged if no field is at fault.
 func (l layout) withPointers(err error) error {
 	var f fieldErrors
 	if l.locate(&f, err); f == nil {
@@ -61,12 +65,13 @@ func (l layout) withPointers(err error) error {
 	return f.problem(problemOf(err).kind)
 }
 
-// verdict ends a body that was read as steps. Where it has faults, those that package cart would find next are told with them.
+// finish checks that the whole body was consumed and returns the parse error, if any. If there are field errors, it
+// also checks steps against limits, so that one response reports all invalid values.
 func (p *parser) finish(steps []cart.Step, limits cart.Limits) error {
 	if p.end(); p.fieldErrors == nil {
 		return p.err
 	}
-	if p.err == nil { // else the steps are cut off
+	if p.err == nil { // otherwise parsing stopped early and the steps are incomplete
 		p.layout.locate(&p.fieldErrors, limits.Check(steps))
 	}
 	return p.fieldErrors.problem(validationFailed)

@@ -12,45 +12,49 @@ import (
 	"github.com/go-chi/cors"
 )
 
-// Guard is what stands between the API and callers from anywhere. Each part that is zero lets all pass, as it is right for
-// requests that another node has let in before.
+// Guard configures CORS and the limits that protect the API from untrusted clients. A zero field disables its limit.
+// The zero Guard suits forwarded requests, which another node has already admitted.
 type Guard struct {
-	// Origins are those of pages that browsers let call the API, as https://shop.example; one * in each stands for any text.
+	// Origins lists the origins that may call the API from a browser, such as https://shop.example. Each may contain
+	// one * as a wildcard.
 	Origins []string
-	// Rate is how many requests a second a client address may make without an API key, and Burst how many at once; so many
-	// may also be answered at once.
+	// Rate is the number of requests per second that a client address may make without an API key. Burst is the size of
+	// its token bucket, and also its maximum number of concurrent requests.
 	Rate, Burst int
-	// Proxies are whose X-Forwarded-For is believed.
+	// Proxies lists the proxies whose X-Forwarded-For header is trusted.
 	Proxies []netip.Prefix
-	// InFlight is how many requests are answered at once, beside streams of events, and Streams how many of those.
+	// InFlight is the maximum number of requests that the node handles concurrently, excluding event streams. Streams
+	// is the maximum number of open event streams.
 	InFlight, Streams int
-	// ClientStreams is how many streams of events an address may have open where its Rate is limited; Burst where zero.
+	// ClientStreams is the maximum number of open event streams per rate-limited address. If zero, Burst is used.
 	ClientStreams int
-	// DailyCarts is how many carts an address may make in a day without an API key, and DailyBytes how much all its writes may
-	// leave in the store. It may use them at once, and they come back evenly.
+	// DailyCarts is the number of carts that an address may create per day without an API key. DailyBytes is the amount
+	// of storage that its writes may use per day. Both quotas can be used in one burst, and refill evenly.
 	DailyCarts, DailyBytes int
-	// PageBytes is how much an address gets in 10 s of what is behind [LimitPages].
+	// PageBytes is the number of bytes that an address may download per 10 s through [LimitPages].
 	PageBytes int
 }
 
-// arriving is for how many requests there is room for each that is answered at once: the others wait for their bodies.
+// uploadFactor times Guard.InFlight is the limit on all admitted requests, including those whose bodies are still
+// arriving.
 const uploadFactor = 4
 
-// crossOrigin answers preflights, and tells browsers what pages of the origins may read.
+// crossOrigin returns CORS middleware that handles preflight requests and exposes the API's response headers to the
+// given origins.
 func crossOrigin(origins []string) func(http.Handler) http.Handler {
 	exposing := func(more ...string) func(http.Handler) http.Handler {
 		return cors.Handler(cors.Options{
 			AllowedOrigins: origins,
 			AllowedMethods: []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"},
-			AllowedHeaders: []string{"*"}, // monitoring adds its own, and a browser that may not send one sends nothing
+			AllowedHeaders: []string{"*"}, // monitoring tools add headers, and one disallowed header blocks the whole request
 			ExposedHeaders: append([]string{
 				"Cart-Context", "Cart-Durability", "ETag", "Idempotent-Replayed", "Location", "RateLimit", "RateLimit-Policy",
 				"Retry-After", "X-Request-Id",
 			}, more...),
-			MaxAge: 2 * 60 * 60, // seconds; Chromium keeps it for no longer
+			MaxAge: 2 * 60 * 60, // seconds; the maximum that Chromium honors
 		})
 	}
-	// A request without a preference gets the headers of the first release.
+	// Preference-Applied is exposed only for requests with Prefer, so other responses keep the first release's headers.
 	return func(next http.Handler) http.Handler {
 		plain, preferring := exposing()(next), exposing("Preference-Applied")(next)
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -63,7 +67,8 @@ func crossOrigin(origins []string) func(http.Handler) http.Handler {
 	}
 }
 
-// bounded counts the requests that are being answered, and refuses those beyond most, where that is not 0.
+// limitInFlight returns middleware that counts concurrent requests in n and responds with 503 if there are more than
+// maxCount. Zero means no limit. noun names the counted requests in the error message.
 func (s *Server) limitInFlight(n *atomic.Int64, maxCount int, noun string) MiddlewareFunc {
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -77,7 +82,8 @@ func (s *Server) limitInFlight(n *atomic.Int64, maxCount int, noun string) Middl
 	}
 }
 
-// guards returns what the routes of carts are behind: those whose answers end, and streams of events.
+// guards returns the middleware chains for the API's routes: direct for ordinary requests, and streams for event
+// streams.
 func (s *Server) guards(o Options) (direct, streams chi.Middlewares) {
 	g, counters := o.Guard, newLimitCounters(o.Metrics)
 	if g.Rate > 0 {

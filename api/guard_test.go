@@ -56,7 +56,7 @@ func TestClientAddr(t *testing.T) {
 	}
 }
 
-// Whatever a client writes, it is not taken for another one.
+// A client cannot spoof its address with X-Forwarded-For.
 func TestClientCannotChooseItsAddress(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		lines := rapid.SliceOf(rapid.OneOf(
@@ -91,7 +91,7 @@ func TestRateLimit(t *testing.T) {
 		t.Errorf("RateLimit-Policy %s, RateLimit %s", policy, left)
 	}
 	rejected, served := first, 0
-	for ; rejected.status == http.StatusNotFound && served < 1000; served++ { // there is a new one each second
+	for ; rejected.status == http.StatusNotFound && served < 1000; served++ { // the bucket gains a token each second
 		rejected = get("198.51.100.7", unknown)
 	}
 	rejected.wantProblem(http.StatusTooManyRequests, "rate-limited", "")
@@ -108,7 +108,7 @@ func TestRateLimit(t *testing.T) {
 	}
 }
 
-// Who does not read what he asked for leaves room for others.
+// A client with too many unfinished requests is rejected, and other clients are not affected.
 func TestConcurrencyLimitPerAddress(t *testing.T) {
 	holding, release := make(chan struct{}), make(chan struct{})
 	refusals := newLimitCounters(nil)
@@ -148,7 +148,7 @@ func TestRateOfEachOperation(t *testing.T) {
 	m := openFullShop(t)
 	s, c := m.with(func(o *Options) { o.Guard = Guard{Rate: 1, Burst: 1} }), m.guestScene()
 	for route := range routes() {
-		for status := 0; status != http.StatusTooManyRequests && strings.Contains(route, "/v1/"); { // there is one more each second
+		for status := 0; status != http.StatusTooManyRequests && strings.Contains(route, "/v1/"); { // the bucket gains a token each second
 			status = s.send(c.request(route)).status
 		}
 	}
@@ -167,17 +167,17 @@ func TestLimiter(t *testing.T) {
 	for _, step := range []struct {
 		client string
 		after  time.Duration
-		want   int // of 100
+		want   int // requests allowed out of 100
 	}{
 		{"198.51.100.7", 0, 40},
 		{"198.51.100.7", 0, 0},
 		{"198.51.100.8", 0, 40},
 		{"198.51.100.7", 500 * time.Millisecond, 10},
-		{"198.51.100.7", 1900 * time.Millisecond, 38}, // and is not forgotten meanwhile
+		{"198.51.100.7", 1900 * time.Millisecond, 38}, // a generation rotates, but the bucket is kept
 		{"198.51.100.7", 1900 * time.Millisecond, 38},
 		{"198.51.100.7", time.Hour, 40},
 		{"2001:db8::1", 0, 40},
-		{"2001:db8::ffff:ffff:ffff:ffff", 0, 0}, // of the same network
+		{"2001:db8::ffff:ffff:ffff:ffff", 0, 0}, // same /64 network
 		{"2001:db8:0:1::1", 0, 40},
 	} {
 		now = now.Add(step.after)
@@ -187,7 +187,7 @@ func TestLimiter(t *testing.T) {
 	}
 }
 
-// However many addresses call, so many are remembered, and none for longer than it matters.
+// The limiter tracks a bounded number of addresses, and forgets an address once its bucket has refilled.
 func TestLimiterIsBounded(t *testing.T) {
 	l, now := newLimiter(20, 40), time.Now()
 	remembered := func() (n int) {
@@ -211,14 +211,14 @@ func TestLimiterIsBounded(t *testing.T) {
 	}
 	for range 2 {
 		now = now.Add(2 * time.Second)
-		call(5000) // at each shard
+		call(5000) // enough to reach every shard
 	}
 	if n := remembered(); n > 10_000 {
 		t.Errorf("%d addresses are tracked, but only 5000 are active", n)
 	}
 }
 
-// Requests that are on their way in take no place, and what operators and balancers ask needs none.
+// A request whose body is still arriving does not occupy an in-flight slot.
 func TestInFlight(t *testing.T) {
 	s := open(t, guarded(Guard{InFlight: 3}))
 	c := s.create(`{"currency":"EUR"}`)
@@ -230,12 +230,12 @@ func TestInFlight(t *testing.T) {
 		request := httptest.NewRequest("POST", c.path+"/line-items", r)
 		request.Header.Set("Content-Type", "application/json")
 		go func() { answers <- s.send(request) }()
-		if _, err := io.WriteString(w, `{"sku":`); err != nil { // somebody reads it
+		if _, err := io.WriteString(w, `{"sku":`); err != nil { // returns once the server is reading the body
 			t.Fatal(err)
 		}
 		bodies = append(bodies, w)
 	}
-	s.do("POST", c.path+"/line-items", `{"sku":"B"}`).want(http.StatusOK) // the last one that there is room for
+	s.do("POST", c.path+"/line-items", `{"sku":"B"}`).want(http.StatusOK) // the last request that fits under the upload limit
 	for _, w := range bodies {
 		if _, err := io.WriteString(w, `"A"}`); err != nil {
 			t.Fatal(err)
@@ -247,7 +247,7 @@ func TestInFlight(t *testing.T) {
 		t.Errorf("got %d units, want %d", got, slow+1)
 	}
 
-	// One that is being answered does.
+	// A request that is being handled does occupy a slot.
 	server := &Server{log: slog.New(slog.DiscardHandler)}
 	entered, leave := make(chan bool), make(chan bool)
 	s.handler = requestID(server.limitInFlight(new(atomic.Int64), 1, "requests")(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -265,7 +265,7 @@ func TestInFlight(t *testing.T) {
 	}
 }
 
-// A body that breaks off, or is too large, is refused as it is without a bound.
+// With an in-flight limit, truncated and oversized bodies get the same errors as without one.
 func TestBufferedBodies(t *testing.T) {
 	s := open(t, guarded(Guard{InFlight: 1}))
 	c := s.create(`{"currency":"EUR"}`)
@@ -298,10 +298,10 @@ func TestStreamsAreBounded(t *testing.T) {
 		t.Fatalf("first two streams: got %d and %d, want 200", one.status, two.status)
 	}
 	s.do("GET", c.path+"/events", "").wantProblem(http.StatusServiceUnavailable, "overloaded", "")
-	s.do("POST", c.path+"/line-items", `{"sku":"A"}`).want(http.StatusOK) // of which they are no part
+	s.do("POST", c.path+"/line-items", `{"sku":"A"}`).want(http.StatusOK) // streams do not count as in-flight requests
 	one.end()
 	status := http.StatusServiceUnavailable
-	for status == http.StatusServiceUnavailable { // until the node has noticed
+	for status == http.StatusServiceUnavailable { // retry until the node notices the disconnect
 		status = follow(t, server.URL+c.path+"/events").status
 	}
 	if status != http.StatusOK {
@@ -330,7 +330,7 @@ func TestCrossOrigin(t *testing.T) {
 		}
 		return w.Header()
 	}
-	for range 10 { // they do not count
+	for range 10 { // preflight requests are not rate limited
 		for _, origin := range []string{shop, "https://de.shop.example"} {
 			h := preflight(origin, c.path)
 			if h.Get("Access-Control-Allow-Origin") != origin || h.Get("Access-Control-Allow-Methods") != "PATCH" || h.Get("Access-Control-Allow-Headers") == "" {
@@ -345,7 +345,7 @@ func TestCrossOrigin(t *testing.T) {
 	}
 	for _, status := range []int{http.StatusOK, http.StatusTooManyRequests} {
 		a := s.do("GET", c.path, "", "Origin", shop)
-		for a.status != status { // there is a new one each second
+		for a.status != status { // the bucket gains a token each second
 			a = s.do("GET", c.path, "", "Origin", shop)
 		}
 		h := a.header

@@ -24,14 +24,15 @@ import (
 
 const myCart = myCartRoute + "?currency=EUR"
 
-// mall is a shop with customers, checkouts and API keys. Its clients leave a stream of events as soon as it has begun.
+// fullShop is a shop with customers, checkouts and API keys. Its clients disconnect from event streams as soon as they
+// start.
 type fullShop struct {
 	*shop
-	storefront, admin, spare []string // the headers of API keys
+	storefront, admin, spare []string // Authorization headers for API keys
 	revokeSpare              func()
 	verifier                 *jwtauth.Verifier
 	ledger                   checkout.Ledger
-	passed                   atomic.Int64 // time that was skipped
+	passed                   atomic.Int64 // total time skipped by advance
 }
 
 func openFullShop(t testing.TB, configure ...func(*Options, *cart.Options)) *fullShop {
@@ -60,12 +61,12 @@ func openFullShop(t testing.TB, configure ...func(*Options, *cart.Options)) *ful
 
 func (m *fullShop) advance(d time.Duration) { m.passed.Add(int64(d)) }
 
-// trust replaces the keys that tokens may be signed with.
+// trust replaces the keys with which JWTs are verified.
 func (m *fullShop) trust(keys ...object) {
 	m.verifier.SetKeys(must(jwtauth.ParseKeySet(must(json.Marshal(object{"keys": keys})))))
 }
 
-// with returns another node, which has the same carts.
+// with returns another node that shares s's carts but has modified options.
 func (s *shop) with(change func(*Options)) *shop {
 	other := *s
 	other.options.Metrics = nil
@@ -80,7 +81,7 @@ func (s *shop) withLedger(l checkout.Ledger) *shop {
 	})
 }
 
-// patientCarts have checkouts wait for the ledger as long as a busy machine needs.
+// longTimeoutCarts extends the ledger timeout to a minute, so that tests pass on a busy machine.
 type longTimeoutCarts struct{ *cart.Service }
 
 func (c longTimeoutCarts) Scheduler() cart.Scheduler {
@@ -93,10 +94,10 @@ func (longTimeoutScheduler) WithTimeout(ctx context.Context, _ time.Duration) (c
 	return context.WithTimeout(ctx, time.Minute)
 }
 
-// before returns a node that passes requests on to owners.
+// forwardingTo returns a node that forwards requests to the given owners.
 func (s *shop) forwardingTo(all ...http.RoundTripper) *shop {
 	other := s.with(func(o *Options) { o.Forwarder = owners(all) })
-	other.handler = New(other.options) // a stream ends with that of its owner
+	other.handler = New(other.options) // no closingStreams here: the owner ends the stream
 	return other
 }
 
@@ -104,7 +105,7 @@ func (m *fullShop) onBehalfOf(customer string) []string {
 	return append(m.storefront, "Cart-Customer", customer)
 }
 
-// entitled returns the headers of the least caller whom a route is for.
+// credentialsFor returns the headers of the least privileged caller that may use route.
 func (m *fullShop) credentialsFor(route string, c scene) []string {
 	method, pattern, _ := strings.Cut(route, " ")
 	switch audienceOf(&http.Request{Method: method, Pattern: pattern}) {
@@ -118,14 +119,15 @@ func (m *fullShop) credentialsFor(route string, c scene) []string {
 	return c.credentials
 }
 
-// scene is all that a request can be about: a cart with one unit of A, an open checkout of that, and a customer.
+// scene is a fixture with everything that a request can refer to: a cart with one unit of A, an open checkout of that
+// cart, and a customer.
 type scene struct {
 	created
-	credentials              []string // the headers that open the cart
+	credentials              []string // headers that grant access to the cart
 	seen, checkout, customer string
 }
 
-// cartScene has a guest's cart, and no checkout yet.
+// cartScene returns a scene with a guest cart and no checkout.
 func (m *fullShop) cartScene() scene {
 	c := scene{created: m.create(`{"currency":"EUR","line_items":[{"sku":"A"}]}`), customer: "customer-" + rand.Text()}
 	c.credentials = []string{"Cart-Token", c.token}
@@ -135,7 +137,8 @@ func (m *fullShop) cartScene() scene {
 
 func (m *fullShop) guestScene() scene { return m.withCheckout(m.cartScene()) }
 
-// herScene has the customer's cart, and the token of the guest's that went into it.
+// customerScene returns a scene with a customer cart. Its token belongs to the guest cart that was merged into that
+// cart.
 func (m *fullShop) customerScene() scene {
 	c := m.cartScene()
 	c.credentials = as(c.customer)
@@ -164,7 +167,7 @@ func (s *shop) merge(guest created, headers ...string) response {
 
 func (c created) mergeBody() string { return `{"cart_id":"` + c.ID + `","token":"` + c.token + `"}` }
 
-// request returns one that is good for a route, as "GET /v1/carts/{cart_id}", but for its credentials.
+// request returns a valid request for a route such as "GET /v1/carts/{cart_id}". Credentials must be passed in headers.
 func (c scene) request(route string, headers ...string) *http.Request {
 	body := map[string]string{
 		"POST /v1/carts":                                      `{"currency":"EUR"}`,
@@ -192,7 +195,7 @@ func (c scene) request(route string, headers ...string) *http.Request {
 	return r
 }
 
-// routes returns the operations of the document by their routes.
+// routes returns the operations in the OpenAPI document, keyed by method and path.
 func routes() map[string]*openapi3.Operation {
 	all := make(map[string]*openapi3.Operation)
 	for path, item := range must(loadDocument()).Paths.Map() {

@@ -21,12 +21,11 @@ import (
 	"cartd/cart/sqlite"
 )
 
-// shop is the API over a store in a temporary directory. Every answer is held against the OpenAPI
-// document.
+// shop is an API handler with a temporary store. It validates every response against the OpenAPI document.
 type shop struct {
 	t       testing.TB
 	handler http.Handler
-	options Options // of the handler
+	options Options // the options that handler was created with
 	service *cart.Service
 	router  routers.Router
 	now     time.Time
@@ -74,7 +73,7 @@ var loadDocument = sync.OnceValues(func() (*openapi3.T, error) {
 
 func dev(o *Options, _ *cart.Options) { o.Dev = true }
 
-// answer is what a request got.
+// response is a recorded HTTP response with assertion helpers.
 type response struct {
 	t      testing.TB
 	status int
@@ -82,7 +81,7 @@ type response struct {
 	body   []byte
 }
 
-// do sends a request: headers are names and values in turn.
+// do sends a request. headers holds alternating names and values.
 func (s *shop) do(method, path, body string, headers ...string) response {
 	s.t.Helper()
 	var reader io.Reader
@@ -115,7 +114,7 @@ func (s *shop) send(r *http.Request) response {
 	return a
 }
 
-// hold holds an answer against the document.
+// validate checks a response against the OpenAPI document and the conventions for all responses.
 func (s *shop) validate(r *http.Request, a response) {
 	s.t.Helper()
 	if a.header.Get("X-Request-Id") == "" {
@@ -132,7 +131,7 @@ func (s *shop) validate(r *http.Request, a response) {
 		}
 	}
 	if r.Method == http.MethodHead {
-		return // answered like GET; the document does not list it
+		return // the document does not list HEAD operations
 	}
 	route, parameters, err := s.router.FindRoute(r)
 	if err != nil {
@@ -167,7 +166,7 @@ func (a response) problem() (p Problem) {
 	return p
 }
 
-// want fails the test unless the status is as given.
+// want fails the test unless the response has the given status.
 func (a response) want(status int) response {
 	a.t.Helper()
 	if a.status != status {
@@ -176,7 +175,8 @@ func (a response) want(status int) response {
 	return a
 }
 
-// wantProblem fails the test unless the answer is that problem, and points at pointer.
+// wantProblem fails the test unless the response is the named problem with the given status. If pointer is not empty,
+// the problem must have exactly one field error, at that pointer.
 func (a response) wantProblem(status int, name, pointer string) {
 	a.t.Helper()
 	if a.status != status {
@@ -199,7 +199,7 @@ func (a response) cart() (c Cart) {
 	return c
 }
 
-// created is a cart as its client knows it.
+// created is a new cart with its URL path and token.
 type created struct {
 	path  string
 	token string
@@ -217,7 +217,7 @@ func (s *shop) create(body string) created {
 	return created{path: "/v1/carts/" + c.ID, token: c.Token, CreatedCart: c}
 }
 
-// restarted returns a shop with other settings that has a copy of a cart.
+// restarted returns a new shop, configured separately, whose store contains a copy of the cart c.
 func (s *shop) restarted(c created, configure ...func(*Options, *cart.Options)) *shop {
 	s.t.Helper()
 	var store cart.Store

@@ -17,7 +17,8 @@ import (
 	"time"
 )
 
-// This file is the shop's identity provider. It makes its tokens without the library that checks them.
+// The signing keys of a fake identity provider. The tests build their JWTs by hand, independently of the library that
+// verifies them.
 
 var (
 	encode = base64.RawURLEncoding.EncodeToString
@@ -37,7 +38,7 @@ func rsaJWK(kid string) object {
 	return object{"kty": "RSA", "alg": "RS256", "kid": kid, "n": encode(rsaKey().N.Bytes()), "e": "AQAB"}
 }
 
-// token returns a JWT whose claims are good but for some changes, in which nil deletes.
+// token returns a JWT with valid default claims, overridden by changes. A nil value in changes deletes the claim.
 func token(alg, kid, customer string, changes object, sign func([]byte) []byte) string {
 	claims := object{"iss": "login", "aud": "cartd", "sub": customer, "exp": time.Now().Add(time.Hour).Unix()}
 	maps.Copy(claims, changes)
@@ -59,7 +60,8 @@ func rsaToken(customer string) string {
 	})
 }
 
-// macByPublicKey takes the public RSA key for the secret of HS256.
+// macByPublicKey signs text with HS256, using the public RSA key as the secret. A verifier must reject this algorithm
+// confusion.
 func macByPublicKey(text []byte) []byte {
 	mac := hmac.New(sha256.New, pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: must(x509.MarshalPKIXPublicKey(rsaKey().Public()))}))
 	mac.Write(text)
@@ -68,7 +70,7 @@ func macByPublicKey(text []byte) []byte {
 
 func bearer(credential string) []string { return []string{"Authorization", "Bearer " + credential} }
 
-// as returns the headers of a customer.
+// as returns the Authorization header for a customer, followed by more.
 func as(customer string, more ...string) []string {
 	return slices.Clip(append(bearer(edToken(customer, nil)), more...))
 }

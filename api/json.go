@@ -8,13 +8,12 @@ import (
 	"cartd/cart"
 )
 
-// The encoders of responses append to a buffer: no reflection and, in a buffer that is used again,
-// no allocation.
+// Responses are encoded by appending to a buffer. This avoids reflection and, if the buffer is reused, allocations.
 
-// CartJSON returns a cart as answers and webhooks show it.
+// CartJSON returns the JSON encoding of a cart, as used in responses and webhooks.
 func CartJSON(v *cart.View) []byte { return appendCart(nil, v, nil) }
 
-// appendCart appends the JSON of a cart. token is that of a cart just created, or nil.
+// appendCart appends the JSON of a cart. token is nil unless the cart was just created.
 func appendCart(b []byte, v *cart.View, token *cart.Token) []byte {
 	return append(appendCartFields(append(b, '{'), v, token, cart.StageActive), '}')
 }
@@ -92,7 +91,7 @@ func appendLine(b []byte, l *cart.LineView, currency string, withPosition bool) 
 	return append(b, '}')
 }
 
-// appendResults appends the JSON of the answer to a list of operations.
+// appendResults appends the JSON response to a batch of operations.
 func appendResults(b []byte, v *cart.View, operations []operation, results []cart.StepResult) []byte {
 	b = append(b, `{"cart":`...)
 	b = appendCart(b, v, nil)
@@ -108,7 +107,7 @@ func appendResults(b []byte, v *cart.View, operations []operation, results []car
 		b = append(b, `,"line_item_id":`...)
 		line := results[i].Line
 		if line == (cart.LineID{}) {
-			line = o.line // of no line that ever was in the cart
+			line = o.line // the line was never in the cart, so echo the requested ID
 		}
 		b = appendID(b, line)
 		b = append(b, `,"quantity":`...)
@@ -126,7 +125,7 @@ func appendFieldError(b []byte, f FieldError) []byte {
 	return append(b, '}')
 }
 
-// appendID appends the id of a cart, a line or a checkout, or null where it is zero.
+// appendID appends the ID of a cart, line or checkout as a JSON string, or null if the ID is zero.
 func appendID(b []byte, id [16]byte) []byte {
 	if id == [16]byte{} {
 		return append(b, "null"...)
@@ -157,7 +156,7 @@ func appendOptional(b []byte, value func() (string, bool)) []byte {
 	return append(b, "null"...)
 }
 
-// appendNonEmpty appends a string, or null where it is empty.
+// appendNonEmpty appends s as a JSON string, or null if s is empty.
 func appendNonEmpty(b []byte, s string) []byte {
 	return appendOptional(b, func() (string, bool) { return s, s != "" })
 }
@@ -197,7 +196,8 @@ func appendTimeOrNull(b []byte, t time.Time) []byte {
 	return appendTime(b, t)
 }
 
-// appendTime appends t, which is in UTC, to the millisecond. [RFC 3339] Time.Format takes five times as long.
+// appendTime appends t as an RFC 3339 string with millisecond precision. t must be in UTC. This is five times as fast
+// as Time.Format.
 func appendTime(b []byte, t time.Time) []byte {
 	year, month, day := t.Date()
 	hour, minute, second := t.Clock()
@@ -211,7 +211,7 @@ func appendTime(b []byte, t time.Time) []byte {
 	return append(b, 'Z', '"')
 }
 
-// appendDigits appends the last digits of n.
+// appendDigits appends the given number of low-order decimal digits of n, padded with zeros.
 func appendDigits(b []byte, n, digits int) []byte {
 	b = append(b, "0000"[:digits]...)
 	for i := len(b) - 1; n > 0 && digits > 0; i, digits = i-1, digits-1 {
@@ -221,7 +221,7 @@ func appendDigits(b []byte, n, digits int) []byte {
 	return b
 }
 
-// appendString appends the JSON of a string of valid UTF-8.
+// appendString appends s as a JSON string. s must be valid UTF-8.
 func appendString(b []byte, s string) []byte {
 	const hex = "0123456789abcdef"
 	b = append(b, '"')

@@ -11,19 +11,20 @@ import (
 	"strings"
 )
 
-// Scopes are what the holder of an API key may do; none is that of who has no key.
+// Scopes is the set of permissions of an API key. The zero value stands for a caller without a key.
 type Scopes uint8
 
 const (
-	// Storefront is for the back end of a shop: it may do everything with any cart, sets prices, and completes checkouts.
+	// Storefront is the scope for a shop's back end. It grants full access to any cart, including setting prices and
+	// completing checkouts.
 	Storefront Scopes = 1 << iota
-	// Admin is for the back office: it lists, reads and erases carts and customers.
+	// Admin is the scope for the back office. It grants access to list, read and erase carts and customers.
 	Admin
 )
 
 var scopeNames = map[string]Scopes{"storefront": Storefront, "admin": Admin}
 
-// ParseScopes reads the names of one scope or more, with commas between them.
+// ParseScopes parses a comma-separated list of one or more scope names.
 func ParseScopes(text string) (all Scopes, err error) {
 	for name := range strings.SplitSeq(text, ",") {
 		scope, ok := scopeNames[name]
@@ -46,34 +47,35 @@ func (s Scopes) String() string {
 	return strings.Join(names, ",")
 }
 
-// keyPrefix is what those who look for secrets in the wrong places find API keys by.
+// keyPrefix starts every API key, so that secret scanners can detect leaked keys.
 const keyPrefix = "cartd_"
 
-// keyLength is that of an API key, in bytes.
+// keyLength is the length of an API key, in bytes.
 const keyLength = len(keyPrefix) + 2*26
 
-// NewKey draws an API key: 260 random bits in base32.
+// NewKey generates an API key with 260 random bits in base32.
 func NewKey() string { return keyPrefix + rand.Text() + rand.Text() }
 
-// KeyLine returns the line of a key in the text of [ParseKeys].
+// KeyLine returns the line that registers key in a key file. See [ParseKeys] for the format.
 func KeyLine(key string, scopes Scopes, name string) string {
 	sum := sha256.Sum256([]byte(key))
 	return strings.TrimSpace(hex.EncodeToString(sum[:]) + " " + scopes.String() + " " + name)
 }
 
-// MaxKeys is how many API keys a node takes.
+// MaxKeys is the maximum number of API keys that a node accepts.
 const MaxKeys = 1000
 
-// Keys are the API keys that are good. They are known by their SHA-256 alone.
+// Keys is a set of valid API keys. It stores only their SHA-256 hashes.
 type Keys struct {
 	scopes map[keyHash]Scopes
 	names  []string
 }
 
-// ParseKeys reads API keys, one a line: the SHA-256 of the key in hexadecimal, its scopes, and a name if it has one.
-// Empty lines and those that begin with # are for people. No error repeats a hash, which may be a key by mistake.
+// ParseKeys parses a key file. Each line contains a key's SHA-256 hash in hexadecimal, its scopes and an optional name.
+// Blank lines and lines that start with # are ignored.
 //
-// The error names the first line that is wrong. The keys of all other lines are returned with it.
+// The error identifies the first invalid line, and the keys from all valid lines are returned along with it. Errors
+// never quote the hash field, which might contain a real key by mistake.
 func ParseKeys(text string) (*Keys, error) {
 	k := &Keys{scopes: make(map[keyHash]Scopes), names: []string{}}
 	var first error
@@ -124,16 +126,17 @@ func (k *Keys) add(fields []string) error {
 	return nil
 }
 
-// Equal reports whether the same keys are good for the same.
+// Equal reports whether k and other contain the same keys with the same scopes.
 func (k *Keys) Equal(other *Keys) bool { return maps.Equal(k.scopes, other.scopes) }
 
-// Names returns what the keys are called, in their order.
+// Names returns the names of the keys, in file order.
 func (k *Keys) Names() []string { return k.names }
 
-// keyHash is the SHA-256 of an API key.
+// keyHash is the SHA-256 hash of an API key.
 type keyHash [sha256.Size]byte
 
-// bearerKey returns the hash of the key in an Authorization header, if that has the form of one.
+// bearerKey returns the hash of the credential in an Authorization header, if it is a Bearer token with the length of
+// an API key.
 func bearerKey(authorization string) (hash keyHash, ok bool) {
 	scheme, key, _ := strings.Cut(authorization, " ")
 	if !strings.EqualFold(scheme, "Bearer") || len(key) != keyLength {
@@ -142,8 +145,8 @@ func bearerKey(authorization string) (hash keyHash, ok bool) {
 	return sha256.Sum256([]byte(key)), true
 }
 
-// scopesOf returns what the holder of a key may do. What the time of the look-up tells of the hashes of other keys, nobody
-// can make a key from.
+// scopesOf returns the scopes of the key with the given hash, or zero if the key is unknown. The lookup need not take
+// constant time: its timing can leak only hashes, from which no key can be derived.
 func (k *Keys) scopesOf(key keyHash) Scopes {
 	if k == nil {
 		return 0

@@ -12,7 +12,8 @@ import (
 	"cartd/cart"
 )
 
-// keyed makes keys and has the API take them. They can be exchanged.
+// withAPIKeys creates one API key for each list of scopes. It returns the keys, an option that installs them, and a
+// function that replaces the installed keys.
 func withAPIKeys(t testing.TB, scopes ...string) (keys []string, option func(*Options, *cart.Options), exchange func(*Keys)) {
 	t.Helper()
 	var text strings.Builder
@@ -91,7 +92,7 @@ func FuzzParseKeys(f *testing.F) {
 	})
 }
 
-// What is in the Authorization header is an API key that is good, whatever else the request has.
+// A malformed or unknown API key results in a 401, even if the request has a valid Cart-Token or other errors.
 func TestAuthorization(t *testing.T) {
 	keys, option, exchange := withAPIKeys(t, "storefront")
 	s := open(t, dev, option)

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// limit counts the refusals by one of the limits for an address.
+// limitCounter counts the requests that one per-address limit has rejected.
 type limitCounter struct{ rejected prometheus.Counter }
 
 func newLimitCounter(metrics prometheus.Registerer, name string) limitCounter {
@@ -22,50 +22,53 @@ func newLimitCounter(metrics prometheus.Registerer, name string) limitCounter {
 	})}
 }
 
-// refuse returns the problem of a client that is to come back after some time.
+// reject counts a rejection and returns a 429 problem. Its Retry-After is after, rounded up to whole seconds and capped
+// at one day.
 func (l limitCounter) reject(after time.Duration, detail string) *problem {
 	l.rejected.Inc()
 	seconds := int((min(after, day) + time.Second - 1) / time.Second)
 	return &problem{kind: rateLimited, detail: detail, header: http.Header{"Retry-After": {strconv.Itoa(seconds)}}}
 }
 
-// limits are those of the routes of carts.
+// limitCounters holds the counters for the per-address limits of the API's routes.
 type limitCounters struct{ requests, concurrency, streams, carts, bytes limitCounter }
 
 func newLimitCounters(m prometheus.Registerer) limitCounters {
 	return limitCounters{newLimitCounter(m, "requests"), newLimitCounter(m, "concurrency"), newLimitCounter(m, "streams"), newLimitCounter(m, "carts"), newLimitCounter(m, "bytes")}
 }
 
-// limiter bounds the rate of requests of each client address.
+// limiter limits the request rate of each client address.
 type limiter struct {
 	*byAddress[*rate.Limiter]
-	policy    []string   // RateLimit-Policy
-	remaining [][]string // RateLimit, for each number of requests that are left
+	policy    []string   // value of the RateLimit-Policy header
+	remaining [][]string // values of the RateLimit header, indexed by remaining requests
 }
 
-// newLimiter limits each address to so many requests a second, and so many at once.
+// newLimiter returns a limiter that allows each address perSecond requests per second, with the given burst.
 func newLimiter(perSecond, burst int) *limiter {
 	refill := time.Duration(burst) * time.Second / time.Duration(perSecond)
 	l := &limiter{byAddress: newByAddress(refill, func() *rate.Limiter { return rate.NewLimiter(rate.Limit(perSecond), burst) })}
 	window := (burst + perSecond - 1) / perSecond
 	l.policy = []string{`"default";q=` + strconv.Itoa(burst) + `;w=` + strconv.Itoa(window)}
 	for n := range burst + 1 {
-		l.remaining = append(l.remaining, []string{`"default";r=` + strconv.Itoa(n) + `;t=1`}) // there is more within a second
+		l.remaining = append(l.remaining, []string{`"default";r=` + strconv.Itoa(n) + `;t=1`}) // the bucket gains a token within a second
 	}
 	return l
 }
 
-// take takes a request out of the bucket of a client, and returns how many are left in it, or false where there was none.
+// take removes one token from the client's bucket and returns the number of tokens left. ok is false if the bucket was
+// empty.
 func (l *limiter) take(client netip.Addr, now time.Time) (left int, ok bool) {
 	b := l.get(client, now)
 	ok = b.AllowN(now, 1)
 	return max(int(b.TokensAt(now)), 0), ok
 }
 
-// streamRetry is when a client with too many streams is to ask again: they end when somebody closes a page.
+// streamRetry is the Retry-After for a client with too many event streams. It is long because a stream usually ends
+// only when a shopper closes a page.
 const streamRetry = time.Minute
 
-// held bounds what each client has at a time.
+// concurrencyLimiter limits the number of concurrent requests or streams of each client address.
 type concurrencyLimiter struct {
 	maxCount int
 	noun     string
@@ -80,7 +83,7 @@ func newConcurrencyLimiter(maxCount int, noun string, retry time.Duration, l lim
 	return &concurrencyLimiter{maxCount: maxCount, noun: noun, retry: retry, counter: l, active: make(map[netip.Addr]int)}
 }
 
-// take counts one more, unless there are as many as may be.
+// acquire takes one of the client's slots, or returns false if all are in use.
 func (h *concurrencyLimiter) acquire(client netip.Addr) bool {
 	h.Lock()
 	defer h.Unlock()
@@ -99,13 +102,14 @@ func (h *concurrencyLimiter) release(client netip.Addr) {
 	}
 }
 
-// limitRate refuses requests of addresses that make too many, unless they come with an API key. Who reads answers slowly, or
-// follows carts, holds what others need as well: that is bounded by under.
+// limitRate returns middleware that limits the request rate of each address, except for callers with an API key. It
+// also limits their concurrency with concurrent, because slow readers and open streams hold resources that other
+// clients need.
 func (s *Server) limitRate(g Guard, l *limiter, tooFast limitCounter, concurrent *concurrencyLimiter) MiddlewareFunc {
 	var warnOnce sync.Once
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if !callerOf(w).limited() { // a key that is no good is counted, and refused after this
+			if !callerOf(w).limited() { // a request with an invalid key is limited here and rejected later
 				next.ServeHTTP(w, r)
 				return
 			}

@@ -21,26 +21,26 @@ import (
 	"cartd/cart"
 )
 
-// Logged says which requests are logged. No line has a token, a ticket, or anything that is in a cart: so it names the
-// route, and not the path.
+// Logged selects the requests to log. Log lines never contain tokens, tickets or cart contents, so they name the route
+// pattern instead of the path.
 type Logged int
 
-// What can be logged.
+// Values of [Logged].
 const (
-	LogFailures Logged = iota // what is answered with a status of 500 or more, or late
+	LogFailures Logged = iota // requests that are slow or have a 5xx status
 	LogNothing
 	LogAll
 )
 
-// late is after what time an answer is worth a line.
+// slowRequest is the latency from which LogFailures logs a request.
 const slowRequest = time.Second
 
-// observer counts, logs and traces requests.
+// observer records metrics, logs and traces for requests.
 type observer struct {
 	logged    Logged
 	log       *slog.Logger
-	tracer    trace.Tracer // nil where nothing is traced
-	forwarded bool         // requests come from other nodes
+	tracer    trace.Tracer // nil if tracing is off
+	forwarded bool         // all requests are forwarded by other nodes
 
 	proxies  []netip.Prefix
 	identify func(*http.Request) caller
@@ -54,13 +54,14 @@ type observer struct {
 	panics    prometheus.Counter
 }
 
-// route is a method, and the pattern of a path.
+// route is an HTTP method and a path pattern.
 type route struct{ method, pattern string }
 
-// unmatched is the route of all requests that have taken none, whatever their clients made up, or that were refused before.
+// unmatched labels all requests that matched no route or were rejected before routing, so that clients cannot create
+// new label values.
 var unmatched = route{"unmatched", "unmatched"}
 
-// routeOf returns the route that a request has taken.
+// routeOf returns the route that r matched, or unmatched.
 func routeOf(r *http.Request) route {
 	if r.Pattern != "" {
 		return route{r.Method, r.Pattern}
@@ -68,7 +69,7 @@ func routeOf(r *http.Request) route {
 	return unmatched
 }
 
-// durations has the histogram of a route for each first digit of a status, which is made when it is needed.
+// durations holds a route's latency histograms, indexed by the first digit of the status. Each is created on first use.
 type durations [6]func() prometheus.Observer
 
 func newObserver(o Options) *observer {
@@ -107,7 +108,7 @@ func newObserver(o Options) *observer {
 	return b
 }
 
-// learn makes the routes of a router known.
+// registerRoutes prepares the latency histograms for all routes of router.
 func (b *observer) registerRoutes(router chi.Routes) {
 	b.add(unmatched)
 	_ = chi.Walk(router, func(method, pattern string, _ http.Handler, _ ...func(http.Handler) http.Handler) error {
@@ -115,7 +116,7 @@ func (b *observer) registerRoutes(router chi.Routes) {
 		if method == http.MethodGet {
 			b.add(route{http.MethodHead, pattern})
 		}
-		return nil // so nothing fails
+		return nil // so Walk cannot fail
 	})
 }
 
@@ -129,23 +130,24 @@ func (b *observer) add(to route) {
 	b.durations[to] = by
 }
 
-// exchange is a request and its answer, as seen from outside: the ResponseWriter of the handlers.
+// exchange is the ResponseWriter that handlers receive. It records the status, size and latency of the response, and
+// carries the request's caller.
 type exchange struct {
 	http.ResponseWriter
 	observer *observer
 	request  *http.Request
 	caller   caller
-	span     trace.Span // nil where nothing is traced
+	span     trace.Span // nil if tracing is off
 	began    time.Time
-	status   int // 0 before there is one
+	status   int // 0 until the header is written
 	bytes    int64
 	measured bool
-	took     time.Duration // until the answer was there, or a stream of events began
+	took     time.Duration // until the response was complete, or an event stream started
 }
 
 var exchanges = sync.Pool{New: func() any { return new(exchange) }}
 
-// observe is the middleware.
+// observe is middleware that identifies the caller, wraps the ResponseWriter in an exchange and records the outcome.
 func (b *observer) observe(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		x := exchanges.Get().(*exchange)
@@ -154,20 +156,21 @@ func (b *observer) observe(next http.Handler) http.Handler {
 		if b.tracer != nil {
 			x.trace()
 		}
-		defer x.end() // of a handler that panics, too
+		defer x.end() // also runs if the handler panics
 		next.ServeHTTP(x, x.request)
 	})
 }
 
-// routed has the exchange know the request that the router goes on with, and sets the route of.
+// trackRequest is middleware that points the exchange at the router's copy of the request. The router sets the route
+// pattern only on that copy.
 func trackRequest(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.(*exchange).request = r // observe is around this
+		w.(*exchange).request = r // observe always runs first
 		next.ServeHTTP(w, r)
 	})
 }
 
-// Unwrap is for http.ResponseController.
+// Unwrap returns the underlying ResponseWriter, for http.ResponseController.
 func (x *exchange) Unwrap() http.ResponseWriter { return x.ResponseWriter }
 
 func (x *exchange) WriteHeader(status int) {
@@ -178,7 +181,7 @@ func (x *exchange) WriteHeader(status int) {
 func (x *exchange) Write(b []byte) (int, error) {
 	x.begin(http.StatusOK)
 	if x.status >= http.StatusBadRequest && x.bytes == 0 {
-		if name := problemName(b); name != "" { // made here, or by the node that the request was passed on to
+		if name := problemName(b); name != "" { // also counts problems from the owner of a forwarded request
 			x.observer.problems.WithLabelValues(name).Inc()
 		}
 	}
@@ -188,18 +191,18 @@ func (x *exchange) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// begin notes the status, where there is none yet.
+// begin records the response status on the first call, and does nothing afterward.
 func (x *exchange) begin(status int) {
 	if x.status != 0 {
 		return
 	}
 	x.status = status
 	if kind := x.Header()["Content-Type"]; len(kind) == 1 && kind[0] == eventStream {
-		x.measure() // it may go on for ever
+		x.measure() // a stream is long-lived, so measure only the time until it starts
 	}
 }
 
-// measure takes note of how long the answer took, and what it was.
+// measure records the request's latency and status in the metrics, and ends its span.
 func (x *exchange) measure() {
 	x.measured, x.took = true, time.Since(x.began)
 	b, to := x.observer, routeOf(x.request)
@@ -217,10 +220,10 @@ func (x *exchange) measure() {
 	}
 }
 
-// end lets go the exchange, which nobody may write to any more.
+// end measures and logs the request as needed, and returns x to the pool. x must not be used afterward.
 func (x *exchange) end() {
 	if x.status == 0 {
-		x.status = http.StatusOK // as net/http has it
+		x.status = http.StatusOK // the default of net/http
 	}
 	if !x.measured {
 		x.measure()
@@ -232,7 +235,8 @@ func (x *exchange) end() {
 	exchanges.Put(x)
 }
 
-// notable reports whether the exchange is to be logged. Anybody may ask for readiness, as often as he likes.
+// shouldLog reports whether to log the request. LogFailures skips /readyz, because it is unauthenticated and not rate
+// limited.
 func (x *exchange) shouldLog() bool {
 	switch x.observer.logged {
 	case LogAll:
@@ -258,7 +262,7 @@ func (x *exchange) log() {
 		slog.Float64("seconds", time.Since(x.began).Seconds()),
 		slog.String("client", clientAddr(x.request, x.observer.proxies).String()),
 	}
-	if id, err := cart.ParseID(cartIDOf(x.request)); err == nil { // else it is anything
+	if id, err := cart.ParseID(cartIDOf(x.request)); err == nil { // do not log arbitrary client input
 		line = append(line, slog.String("cart", id.String()))
 	}
 	if x.span != nil {
@@ -267,8 +271,8 @@ func (x *exchange) log() {
 	x.observer.log.LogAttrs(x.request.Context(), level, "request", line...)
 }
 
-// requestID names the request, as the client did or with a name of its own: one of the process, and a
-// number.
+// requestID is middleware that sets the X-Request-Id response header. It echoes the client's ID if that is valid, and
+// otherwise generates one from a random per-process prefix and a counter.
 func requestID(next http.Handler) http.Handler {
 	process := rand.Text()[:12] + "-"
 	var requests atomic.Uint64
@@ -282,8 +286,8 @@ func requestID(next http.Handler) http.Handler {
 	})
 }
 
-// recoverer answers a request whose handler panicked. Where some of an answer was written, the client is to see that it
-// ends early.
+// recoverer is middleware that turns a handler's panic into a 500 response. If the response has already started, it
+// aborts the response instead, so that the client can detect the truncation.
 func (s *Server) recoverer(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		defer func() {
@@ -296,7 +300,7 @@ func (s *Server) recoverer(next http.Handler) http.Handler {
 			}
 			s.observer.panics.Inc()
 			err := fmt.Errorf("panic: %v\n%s", v, debug.Stack())
-			if w.(*exchange).status != 0 { // observe is around this
+			if w.(*exchange).status != 0 { // observe always runs first
 				s.logFailure(w, r, err)
 				panic(http.ErrAbortHandler)
 			}

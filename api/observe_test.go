@@ -18,7 +18,7 @@ import (
 	"cartd/cart"
 )
 
-// exposed is the metrics of a handler.
+// testMetrics is a registry that holds a handler's metrics.
 type testMetrics struct{ *prometheus.Registry }
 
 func (e testMetrics) text() string {
@@ -27,7 +27,7 @@ func (e testMetrics) text() string {
 	return w.Body.String()
 }
 
-// want fails the test unless the metrics have these lines.
+// want fails the test unless the metrics output contains all the given lines.
 func (e testMetrics) want(t *testing.T, lines ...string) {
 	t.Helper()
 	text := e.text()
@@ -38,14 +38,14 @@ func (e testMetrics) want(t *testing.T, lines ...string) {
 	}
 }
 
-// measured has the requests of a handler measured.
+// withMetrics returns a registry and an option that records a handler's metrics in it.
 func withMetrics() (testMetrics, func(*Options, *cart.Options)) {
 	e := testMetrics{prometheus.NewPedanticRegistry()}
 	return e, func(o *Options, _ *cart.Options) { o.Metrics = e }
 }
 
-// TestMetrics: requests are counted by route, whatever is in their paths, and a refusal by its name, also at a node
-// that has only passed it on.
+// Requests are counted by route pattern, never by path, and errors are counted by problem name. A node also counts the
+// requests that it only forwards.
 func TestMetrics(t *testing.T) {
 	metrics, option := withMetrics()
 	owner := open(t, dev, option)
@@ -70,7 +70,7 @@ func TestMetrics(t *testing.T) {
 		`refusals_total{problem="not-found"} 1`,
 		`request_duration_seconds_count{method="unmatched",route="unmatched",status="4xx"} 2`,
 		`requests_in_flight 0`,
-		`replays_total 1`, // the owner had executed it when it came by way of the other
+		`replays_total 1`, // the forwarded PUT repeats the direct one
 		`panics_total 0`,
 	}
 	passing.want(t, append(both,
@@ -91,7 +91,7 @@ func TestMetrics(t *testing.T) {
 	}
 }
 
-// TestMetricsOfPanics: a handler that panics is counted, and the request is not in flight any more.
+// A panic is counted, and its request no longer counts as in flight.
 func TestMetricsOfPanics(t *testing.T) {
 	metrics, option := withMetrics()
 	o := Options{Forwarder: owners{panics}}
@@ -101,7 +101,7 @@ func TestMetricsOfPanics(t *testing.T) {
 		`request_duration_seconds_count{method="GET",route="/v1/carts/{cart_id}",status="5xx"} 1`)
 }
 
-// TestMetricsOfStreams: a stream of events counts when it begins, with what that took.
+// An event stream is measured once, when it starts.
 func TestMetricsOfStreams(t *testing.T) {
 	metrics, option := withMetrics()
 	s := open(t, dev, option)
@@ -115,18 +115,19 @@ func TestMetricsOfStreams(t *testing.T) {
 	}
 	metrics.want(t, began...)
 	events.end()
-	server.Close() // when the stream has ended there, too
+	server.Close() // waits until the stream's handler has returned
 	metrics.want(t, began...)
 }
 
-// logging has the requests of a handler logged, and everything else that it logs.
+// logging returns a buffer and an option that sends a handler's logs to it, at all levels. The argument selects the
+// requests to log.
 func logging(what Logged) (*bytes.Buffer, func(*Options, *cart.Options)) {
 	b := new(bytes.Buffer)
 	log := slog.New(slog.NewJSONHandler(b, &slog.HandlerOptions{Level: slog.LevelDebug - 4}))
 	return b, func(o *Options, _ *cart.Options) { o.Logged, o.Logger = what, log }
 }
 
-// TestLog: which requests are logged.
+// TestLog checks which requests each Logged setting logs, and at which level.
 func TestLog(t *testing.T) {
 	const path = "/v1/carts/AAAAAAAAAAAAAAAAAAAAAA"
 	after := func(d time.Duration, status int) http.RoundTripper {
@@ -137,7 +138,7 @@ func TestLog(t *testing.T) {
 	}
 	for name, test := range map[string]struct {
 		owner     http.RoundTripper
-		all, some string // the level, where there is a line
+		all, some string // expected level with LogAll and LogFailures; empty if not logged
 	}{
 		"quick":    {after(0, 200), "INFO", ""},
 		"rejected": {after(0, 404), "INFO", ""},
@@ -171,7 +172,7 @@ func TestLog(t *testing.T) {
 	}
 }
 
-// TestLogsTellNoSecrets: whatever a client sends, and wherever, is in no log at any level, and in no trace.
+// Client data never appears in logs at any level or in traces, whichever part of the request carries it.
 func TestLogsContainNoSecrets(t *testing.T) {
 	lines, option := logging(LogAll)
 	spans := tracetest.NewInMemoryExporter()

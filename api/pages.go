@@ -10,11 +10,12 @@ import (
 
 const (
 	pagePeriod    = 10 * time.Second
-	minPageCharge = 16 << 10 // bytes that any answer counts as
+	minPageCharge = 16 << 10 // minimum charge per response, in bytes
 )
 
-// LimitPages holds each address to Guard.PageBytes of what a site serves beside carts and readiness: pages, their files,
-// and the OpenAPI document. They are counted apart from requests for carts, of which one page load would leave none.
+// LimitPages limits each client address to Guard.PageBytes of web pages, their assets and the OpenAPI document.
+// Requests for /v1/ and /readyz are exempt. Pages have their own quota because one page load would otherwise use up the
+// client's API rate limit.
 func LimitPages(o Options, next http.Handler) http.Handler {
 	pages, counter := newQuota(o.Guard.PageBytes, pagePeriod), newLimitCounter(o.Metrics, "pages")
 	if pages == nil {
@@ -36,7 +37,8 @@ func LimitPages(o Options, next http.Handler) http.Handler {
 	})
 }
 
-// meteredPage charges an answer as soon as its length is known, so that reading slowly puts off nothing.
+// meteredPage is a ResponseWriter that charges a response to the client's quota as soon as its length is known, so that
+// a client cannot defer the charge by reading slowly.
 type meteredPage struct {
 	http.ResponseWriter
 	quota            *quota
@@ -46,7 +48,7 @@ type meteredPage struct {
 
 func (p *meteredPage) Write(b []byte) (int, error) {
 	p.written += len(b)
-	announced, _ := strconv.Atoi(p.Header().Get("Content-Length")) // 0 where there is none
+	announced, _ := strconv.Atoi(p.Header().Get("Content-Length")) // 0 if the header is absent
 	if due := max(announced, p.written) - p.charged; due > 0 {
 		p.quota.charge(p.client, due, time.Now())
 		p.charged += due
@@ -54,5 +56,5 @@ func (p *meteredPage) Write(b []byte) (int, error) {
 	return p.ResponseWriter.Write(b)
 }
 
-// Unwrap is for http.ResponseController.
+// Unwrap returns the underlying ResponseWriter, for http.ResponseController.
 func (p *meteredPage) Unwrap() http.ResponseWriter { return p.ResponseWriter }

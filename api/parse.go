@@ -16,28 +16,29 @@ import (
 	"cartd/cart/rules"
 )
 
-// parser reads one JSON text, and stricter than encoding/json does: a name may come once in an
-// object, strings are valid UTF-8 without control characters but white space, whole numbers are written as
-// such, and nothing follows. The readers of bodies ask for what they know and refuse the rest. Text that is
-// malformed ends it; past a value that is only wrong it goes on, to find the others.
+// parser decodes one JSON document. It is stricter than encoding/json: it rejects duplicate and unknown fields, invalid
+// UTF-8, control characters other than white space, integers with a fraction or exponent, and trailing data.
+//
+// A syntax error stops the parser. After an invalid value it continues, so that one response can report all invalid
+// values.
 type parser struct {
 	data        []byte
 	pos         int
-	pointer     []byte // JSON pointer of the value that is being read
-	err         error  // why it has stopped
+	pointer     []byte // JSON pointer to the current value
+	err         error  // the error that stopped parsing
 	fieldErrors fieldErrors
 	layout      layout
-	step        [1]cart.Step // room for the steps of most bodies
+	step        [1]cart.Step // storage for single-command bodies, to avoid an allocation
 }
 
-// malformed refuses the text as such.
+// malformed stops parsing with a 400 problem, unless parsing has already stopped.
 func (p *parser) malformed(format string, args ...any) {
 	if p.err == nil {
 		p.err = &problem{kind: malformedRequest, detail: fmt.Sprintf("invalid JSON body at byte %d: ", p.pos) + fmt.Sprintf(format, args...)}
 	}
 }
 
-// invalid refuses the value that is being read.
+// invalid records a field error for the current value. Parsing stops once there are rules.MaxFaults errors.
 func (p *parser) invalid(format string, args ...any) {
 	if p.err != nil {
 		return
@@ -47,15 +48,15 @@ func (p *parser) invalid(format string, args ...any) {
 	}
 }
 
-// invalidMember refuses a member of the object that was read, or that it lacks one.
+// invalidMember records a field error for an invalid or missing member of the object that was just parsed.
 func (p *parser) invalidMember(name, detail string) {
 	p.within(name, func() { p.invalid("%s", detail) })
 }
 
-// giveUp leaves the rest of a body with faults unread.
+// abort stops parsing and reports the field errors found so far. There must be at least one.
 func (p *parser) abort() { p.err = p.fieldErrors.problem(validationFailed) }
 
-// skip passes over a value that was refused.
+// skip advances past the next JSON value, which has been reported as invalid.
 func (p *parser) skip() {
 	rest := json.NewDecoder(bytes.NewReader(p.data[p.pos:]))
 	if rest.Decode(new(json.RawMessage)) != nil {
@@ -75,7 +76,7 @@ func (p *parser) space() {
 	}
 }
 
-// peek returns the first byte of the next token, or 0 at the end.
+// peek returns the first byte of the next token, or 0 at the end of the input or after an error.
 func (p *parser) peek() byte {
 	p.space()
 	if p.err != nil || p.pos == len(p.data) {
@@ -100,14 +101,15 @@ func (p *parser) expect(c byte) bool {
 	return false
 }
 
-// end refuses what follows the value.
+// end reports a syntax error if anything but white space follows the top-level value.
 func (p *parser) end() {
 	if p.space(); p.err == nil && p.pos < len(p.data) {
 		p.malformed("unexpected data after the JSON value")
 	}
 }
 
-// wrongType refuses a value because want was expected, unless it is not JSON at all.
+// wrongType records that the next value is not of the type that want describes, and skips the value. If the input is
+// not a JSON value at all, it reports a syntax error instead.
 func (p *parser) wrongType(want string) {
 	switch c := p.peek(); {
 	case p.err != nil:
@@ -123,7 +125,7 @@ func (p *parser) wrongType(want string) {
 
 var pointerEscaper = strings.NewReplacer("~", "~0", "/", "~1")
 
-// within reads a value with name appended to the pointer.
+// within calls read with name temporarily appended to the current JSON pointer.
 func (p *parser) within(name string, read func()) {
 	n := len(p.pointer)
 	p.pointer = append(p.pointer, '/')
@@ -135,7 +137,8 @@ func (p *parser) within(name string, read func()) {
 	p.pointer = p.pointer[:n]
 }
 
-// object reads an object, and reports whether it was one: member reads the value of each name.
+// object parses a JSON object and reports whether it succeeded. It calls member for each key, and member must consume
+// the value.
 func (p *parser) object(member func(name string)) bool {
 	if !p.accept('{') {
 		p.wrongType("an object")
@@ -164,7 +167,7 @@ func (p *parser) object(member func(name string)) bool {
 	return p.err == nil
 }
 
-// name is text for the name of a member. It makes no copy of those that most bodies have.
+// name parses an object key. Unlike text, it does not allocate for the common keys in lineItemFields.
 func (p *parser) name() string {
 	rest := p.data[p.pos+1:]
 	for _, name := range lineItemFields {
@@ -176,7 +179,7 @@ func (p *parser) name() string {
 	return p.text()
 }
 
-// fields reads an object that may have the members of these names, and in which null is as if absent.
+// fields parses an object whose keys must be in names. It calls member for each value that is not null.
 func (p *parser) fields(names []string, member func(name string)) bool {
 	return p.object(func(name string) {
 		if !slices.Contains(names, name) {
@@ -187,10 +190,10 @@ func (p *parser) fields(names []string, member func(name string)) bool {
 	})
 }
 
-// unknown refuses a member that the API does not have.
+// unknown stops parsing because of a field that the API does not define.
 func (p *parser) unknown(name string) { p.malformed("unknown field %q", truncate(name)) }
 
-// brief cuts text of the client's that is repeated in an answer, to at most 64 bytes.
+// truncate shortens client input to 64 bytes and an ellipsis, for quoting in a response.
 func truncate(s string) string {
 	const limit = 64
 	if len(s) <= limit {
@@ -199,7 +202,7 @@ func truncate(s string) string {
 	return strings.ToValidUTF8(s[:limit], "") + "…"
 }
 
-// array reads an array: element reads each value.
+// array parses a JSON array. It calls element for each index, and element must consume the value.
 func (p *parser) array(element func(i int)) {
 	if p.peek() != '[' {
 		p.wrongType("an array")
@@ -218,7 +221,7 @@ func (p *parser) array(element func(i int)) {
 	}
 }
 
-// null reads a null if one comes next.
+// null consumes the next value if it is null, and reports whether it did.
 func (p *parser) null() bool {
 	if p.peek() != 'n' {
 		return false
@@ -231,7 +234,7 @@ func (p *parser) null() bool {
 	return true
 }
 
-// integer reads a whole number.
+// integer parses a JSON number that must be an int64.
 func (p *parser) integer() int64 {
 	if c := p.peek(); c != '-' && (c < '0' || c > '9') {
 		p.wrongType("an integer")
@@ -253,7 +256,7 @@ func (p *parser) integer() int64 {
 	return n
 }
 
-// number reads a number of the JSON grammar.
+// number consumes a JSON number and returns its text.
 func (p *parser) number() string {
 	start := p.pos
 	if p.pos < len(p.data) && p.data[p.pos] == '-' {
@@ -291,7 +294,7 @@ func (p *parser) digits() {
 	}
 }
 
-// string reads a string.
+// string parses a value that must be a JSON string.
 func (p *parser) string() string {
 	if p.peek() != '"' {
 		p.wrongType("a string")
@@ -302,7 +305,7 @@ func (p *parser) string() string {
 
 const unescaped = "unescaped control character %U in a string"
 
-// text reads the string whose quote comes next.
+// text parses a JSON string. The next byte must be its opening quote.
 func (p *parser) text() string {
 	p.pos++
 	start := p.pos
@@ -324,7 +327,8 @@ func (p *parser) text() string {
 	return ""
 }
 
-// escaped reads a string from start whose first escape is next.
+// escaped finishes parsing a string whose contents begin at offset start. The next byte must be the string's first
+// backslash.
 func (p *parser) escaped(start int) string {
 	b := append(make([]byte, 0, 2*(p.pos-start)+16), p.data[start:p.pos]...)
 	for p.pos < len(p.data) {
@@ -394,7 +398,8 @@ func (p *parser) hex() rune {
 	return utf8.RuneError
 }
 
-// checked refuses invalid UTF-8 and control characters. Where line breaks and tabs may stand is up to package cart.
+// checked returns s, or stops parsing if s contains invalid UTF-8 or a control character other than white space.
+// Package cart decides which fields may contain line breaks and tabs.
 func (p *parser) checked(s string) string {
 	if p.err != nil {
 		return ""

@@ -10,8 +10,8 @@ import (
 	"cartd/cart"
 )
 
-// Whatever a body is, reading it ends, with commands or with a problem; and what is read is JSON
-// for encoding/json too.
+// Parsing any input terminates with commands or a client error, and every accepted input is valid JSON for
+// encoding/json too.
 func FuzzBodies(f *testing.F) {
 	for _, body := range []string{
 		`{"sku":"TEE-RED","quantity":2,"options":{"size":"M"},"unit_price":{"amount":2500,"currency":"EUR"},"title":"Red \u00e9\ud83d\ude00","metadata":{"a":"b"}}`,
@@ -44,7 +44,7 @@ func FuzzBodies(f *testing.F) {
 	})
 }
 
-// Strings are read as encoding/json reads them, or refused.
+// The parser either rejects a string or decodes it exactly as encoding/json does.
 func FuzzString(f *testing.F) {
 	for _, s := range []string{`"plain"`, `"\"\\\/\b\f\n\r\t"`, `"\u00e9\ud83d\ude00"`, `"\udc00"`, `"é😀"`, `"\x"`, `"`} {
 		f.Add([]byte(s))
@@ -62,7 +62,7 @@ func FuzzString(f *testing.F) {
 	})
 }
 
-// What the encoder writes, encoding/json reads back.
+// encoding/json decodes the output of appendString to the original string.
 func FuzzAppendString(f *testing.F) {
 	f.Add("plain")
 	f.Add("\"\\\n\t\x00\x7f\u0085\u2028é😀<>&")

@@ -12,8 +12,9 @@ var (
 	varyPrefer    = []string{"Prefer"}
 )
 
-// show makes the view that of a cart after a change: of the changed lines alone, where the client prefers that and can go on
-// from them. seen is its context, or nil; before is nil where what has changed is not known.
+// readView loads the cart after a write into c.view. If the client prefers a minimal response and can apply one to its
+// copy, the view contains only the changed lines. seen is the client's context, or nil. before is the state before the
+// write, or nil if it is unknown.
 func (s *Server) readView(c *scratch, w http.ResponseWriter, r *http.Request, id cart.ID, before, after *cart.State, seen *cart.Context) {
 	if !prefersMinimal(r.Header["Prefer"]) {
 		c.view.Read(id, after, s.service.Limits())
@@ -26,7 +27,8 @@ func (s *Server) readView(c *scratch, w http.ResponseWriter, r *http.Request, id
 	}
 }
 
-// prefersMinimal reports whether the first preference named return is for minimal. [RFC 7240, 2 and 4.2]
+// prefersMinimal reports whether the first "return" preference in the Prefer headers is "minimal". [RFC 7240, 2 and
+// 4.2]
 func prefersMinimal(headers []string) bool {
 	for _, list := range headers {
 		for list != "" {
@@ -41,7 +43,7 @@ func prefersMinimal(headers []string) bool {
 	return false
 }
 
-// cutMember cuts a list at the first comma that is not within quotes. [RFC 9110, 5.6]
+// cutMember splits a header list at the first comma outside a quoted string. [RFC 9110, 5.6]
 func cutMember(list string) (first, rest string) {
 	quoted := false
 	for i := 0; i < len(list); i++ {

@@ -16,7 +16,7 @@ import (
 	"cartd/cart/rules"
 )
 
-// keeper is a client that keeps its cart by minimal answers.
+// cachingClient maintains a copy of its cart by applying minimal responses.
 type cachingClient struct {
 	*shop
 	path        string
@@ -38,7 +38,8 @@ func (k *cachingClient) request(method, path, body string, headers ...string) re
 	return k.do(method, path, body, headers...).want(http.StatusOK)
 }
 
-// take updates the cart by an answer, and returns "whole", or how many lines came and went.
+// apply updates the cached cart from a response. It returns "whole" for a full response, or "+N -M" for a minimal
+// response with N changed and M removed lines.
 func (k *cachingClient) apply(a response) string {
 	var batch struct{ Cart json.RawMessage }
 	if a.decode(&batch); batch.Cart != nil {
@@ -54,7 +55,7 @@ func (k *cachingClient) apply(a response) string {
 	return fmt.Sprintf("+%d -%d", len(shown.LineItems), len(shown.RemovedLineItemIDs))
 }
 
-// change wants an answer of some kind, after which the keeper has just what a read shows.
+// change sends a write and checks that apply returns want. It then checks that the cached cart equals a fresh read.
 func (k *cachingClient) change(want, method, path, body string, headers ...string) {
 	k.t.Helper()
 	a := k.request(method, path, body, headers...)
@@ -95,7 +96,8 @@ func TestMinimalResponses(t *testing.T) {
 	}
 }
 
-// An owner of the first release heeds no preference, and one that is tried second finds the change made.
+// The response is the whole cart if the owner ignores Prefer, as the first release does, or if an earlier attempt
+// already applied the write.
 func TestOwnersThatReturnWholeCart(t *testing.T) {
 	s := open(t, dev, longTimeout)
 	owner := &handlerOwner{Handler: s.handler}
@@ -114,7 +116,7 @@ func TestOwnersThatReturnWholeCart(t *testing.T) {
 func TestMinimalResponseWithoutContext(t *testing.T) {
 	s := open(t, dev, longTimeout)
 	c := s.create(threeLines)
-	for _, lines := range []int{1, 3} { // and its replay
+	for _, lines := range []int{1, 3} { // the second request is a replay, which returns the whole cart
 		a := s.do("POST", c.path+lineItemsPath, `{"sku":"A"}`, "Prefer", "return=minimal", "Idempotency-Key", "k").wantUnits(4)
 		if len(a.cart().LineItems) != lines || a.header.Get("Cart-Context") != newCachingClient(s, c.path).context {
 			t.Errorf("%v %s", a.header, a.body)
@@ -156,11 +158,11 @@ func TestMinimalResponsesForCustomer(t *testing.T) {
 	m.advance(rules.CustomerTimeToLive + time.Hour)
 	k.change("+1 -3", "POST", lines, `{"sku":"A"}`)
 	m.advance(rules.CustomerTimeToLive + time.Hour)
-	k.change("whole", "DELETE", k.path+"/discount-codes/NONE", "") // the same events, shown empty
+	k.change("whole", "DELETE", k.path+"/discount-codes/NONE", "") // expiry emptied the cart without a new event
 	k.change("whole", "POST", lines, `{"sku":"B"}`)
 }
 
-// Whoever else writes meanwhile, the lines that a client keeps come to the total that it was told.
+// With concurrent writers, each client's cached lines still add up to the total in its latest response.
 func TestMinimalResponsesWithConcurrentWriters(t *testing.T) {
 	s := open(t, dev, longTimeout)
 	c := s.create(threeLines)

@@ -14,9 +14,9 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 )
 
-// probe makes values that try one thing that a schema says, and are valid in all else.
+// probe generates values that test one constraint of a schema and satisfy all the others.
 type probe struct {
-	name  string // where, and what, as "/options/k0 beyond maxLength"
+	name  string // location and constraint, such as "/options/k0 beyond maxLength"
 	valid bool
 	draw  func(*generator) any
 }
@@ -25,8 +25,8 @@ type object = map[string]any
 
 func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
 
-// probesOf returns probes on both sides of each keyword of a schema, and of those within it. A keyword that it has none for
-// fails the test. field is what the value is called.
+// probesOf returns valid and invalid probes for each keyword of s and its nested schemas. It fails the test on an
+// unsupported keyword. field is the name of the value that s describes.
 func probesOf(t *testing.T, field string, s *openapi3.Schema) (all []probe) {
 	add := func(name string, valid bool, draw func(*generator) any) { all = append(all, probe{name, valid, draw}) }
 	fixed := func(name string, valid bool, v any) { add(" "+name, valid, func(*generator) any { return v }) }
@@ -46,7 +46,7 @@ func probesOf(t *testing.T, field string, s *openapi3.Schema) (all []probe) {
 	for _, keyword := range sortedKeys(keywords) {
 		switch keyword {
 		case "description", "example", "default", "discriminator", "x-go-type", "x-go-type-skip-optional-pointer":
-		case "nullable": // with the type
+		case "nullable": // covered by "type"
 		case "type":
 			add(" of its type", true, func(g *generator) any { return g.value(field, s) })
 			fixed("of another type", false, 1.5)
@@ -93,11 +93,11 @@ func probesOf(t *testing.T, field string, s *openapi3.Schema) (all []probe) {
 	return all
 }
 
-// generator draws valid values.
+// generator generates random values that satisfy a schema.
 type generator struct {
 	*rand.Rand
-	known map[string]string // by field, what only answers tell: ids, tags, contexts
-	plain bool              // nothing optional, so that a new cart has no reason to refuse
+	known map[string]string // server-issued values by field name: IDs, ETags and contexts
+	plain bool              // omit optional fields, so that a new cart accepts the request
 }
 
 func (g *generator) maybe() bool { return !g.plain && g.IntN(3) == 0 }
@@ -113,9 +113,9 @@ func (g *generator) value(field string, s *openapi3.Schema) any {
 	switch {
 	case field == "line_item_id" && g.maybe():
 		return base64.RawURLEncoding.EncodeToString([]byte("never in a cart!"))
-	case field == "sku" && g.plain: // a line of its own
+	case field == "sku" && g.plain: // a unique SKU gets its own line
 		return fmt.Sprint(g.Uint64())
-	case field == "cursor": // only that of the first page goes with any filters
+	case field == "cursor": // only the empty cursor is valid with all filters
 		return ""
 	case s.Type.Is("boolean"):
 		return g.maybe()
@@ -135,7 +135,7 @@ func (g *generator) value(field string, s *openapi3.Schema) any {
 	return g.sized(s, 1+g.pick(3))
 }
 
-// sized returns the number n, or something of that length.
+// sized returns n for an integer schema, and otherwise a string, array or object of length n.
 func (g *generator) sized(s *openapi3.Schema, n int) any {
 	switch {
 	case s.Type.Is("integer"):
@@ -159,13 +159,13 @@ func (g *generator) sized(s *openapi3.Schema, n int) any {
 	return o
 }
 
-// excluded are the fields that do not go with another one.
+// excluded maps a field to the fields that cannot be combined with it.
 var excluded = map[string][]string{
 	"sku": {"line_item_id"}, "options": {"line_item_id"}, "line_item_id": {"sku", "options"},
 	"quantity": {"quantity_delta"}, "quantity_delta": {"quantity"},
 }
 
-// complete gives an object the fields that it needs, and some that it may have.
+// complete adds all required fields and a random choice of optional fields to o.
 func (g *generator) complete(s *openapi3.Schema, o object) object {
 	present := func(name string) bool {
 		v, has := o[name]
@@ -173,7 +173,7 @@ func (g *generator) complete(s *openapi3.Schema, o object) object {
 	}
 	g.fill(s, o, s.Required...)
 	for _, name := range sortedKeys(s.Properties) {
-		// The document says in words that an operation names its line in one of two ways.
+		// An operation needs either sku or line_item_id. The document states this only in prose.
 		sku, said := o["sku"]
 		needed := name == "sku" || name == "line_item_id" && said && sku == nil || len(o) < int(s.MinProps)
 		if (needed || g.maybe()) && !slices.ContainsFunc(excluded[name], present) {
@@ -183,7 +183,7 @@ func (g *generator) complete(s *openapi3.Schema, o object) object {
 	return o
 }
 
-// fill gives an object those of the fields that it lacks.
+// fill generates a value for each named field that o lacks.
 func (g *generator) fill(s *openapi3.Schema, o object, names ...string) object {
 	for _, name := range names {
 		if _, has := o[name]; !has {

@@ -12,26 +12,26 @@ import (
 	"cartd/cart/rules"
 )
 
-// problem is a refusal on its way to the client. It is an error, so that whatever finds one can
-// return it.
+// problem is an RFC 9457 error response. It implements error, so any function that detects a problem can return it to
+// the handler.
 type problem struct {
 	kind        problemKind
 	detail      string
 	fieldErrors fieldErrors
 	header      http.Header
-	members     []byte // more of its JSON, each with a comma before
+	members     []byte // extra JSON members, each preceded by a comma
 }
 
 func (p *problem) Error() string { return "api: " + p.kind.name + ": " + p.detail }
 
-// problemKind is what a client compares: the name in the problem's type, its status and its title.
+// problemKind holds the fixed parts of a problem: the name in its type URI, its HTTP status and its title.
 type problemKind struct {
 	name   string
 	status int
 	title  string
 }
 
-// The kinds of problems that arise in this package.
+// Kinds of problems that this package detects itself.
 var (
 	malformedRequest     = problemKind{"malformed-request", http.StatusBadRequest, "Malformed request"}
 	validationFailed     = problemKind{"validation-failed", http.StatusUnprocessableEntity, "Validation failed"}
@@ -52,7 +52,7 @@ var (
 	internalError        = problemKind{"internal-error", http.StatusInternalServerError, "Internal server error"}
 )
 
-// kindOf maps the reasons of package cart, once and for all.
+// kindOf is the single mapping from domain error reasons to HTTP problems.
 var kindOf = map[cart.Reason]problemKind{
 	cart.NotFound:            {"cart-not-found", http.StatusNotFound, "Cart not found"},
 	cart.LineNotFound:        {"line-item-not-found", http.StatusNotFound, "Line item not found"},
@@ -82,10 +82,10 @@ var kindOf = map[cart.Reason]problemKind{
 	checkout.Unavailable: {"checkout-unavailable", http.StatusServiceUnavailable, "Checkout unavailable"},
 }
 
-// retryAfter returns how long a client is asked to wait, in seconds, or nothing.
+// retryAfter returns the default Retry-After value for k in seconds, or "" if the client should not retry.
 func (k problemKind) retryAfter() string {
 	switch {
-	case k == kindOf[cart.TooManyOperations]: // a cart forgets keys by the hour
+	case k == kindOf[cart.TooManyOperations]: // a cart takes hours to forget idempotency keys
 		return "3600"
 	case k.status == http.StatusServiceUnavailable, k.status == http.StatusTooManyRequests:
 		return "1"
@@ -93,7 +93,8 @@ func (k problemKind) retryAfter() string {
 	return ""
 }
 
-// problemOf returns what to tell a client of an error.
+// problemOf converts err to the problem that is sent to the client. An unrecognized error becomes a generic 500 that
+// reveals nothing about its cause.
 func problemOf(err error) *problem {
 	var p *problem
 	if errors.As(err, &p) {
@@ -116,10 +117,10 @@ func problemOf(err error) *problem {
 	return p
 }
 
-// problemStart is what the body of a problem begins with; its name follows.
+// problemStart is the prefix of every problem body. The problem's name follows it.
 const problemStart = `{"type":"/problems/`
 
-// problemIn returns the name of the problem that a body is, or nothing where it is none.
+// problemName returns the name of the problem in a response body, or "" if the body is not a problem.
 func problemName(body []byte) string {
 	rest, ok := bytes.CutPrefix(body, []byte(problemStart))
 	if name, _, ended := bytes.Cut(rest, []byte{'"'}); ok && ended {
@@ -128,7 +129,7 @@ func problemName(body []byte) string {
 	return ""
 }
 
-// fail answers with the problem that err is.
+// fail writes err as a problem response, and logs it if it is an internal error.
 func (s *Server) fail(w http.ResponseWriter, r *http.Request, err error) {
 	p := problemOf(maskGeneratedKeyError(r, err))
 	if p.kind == internalError {
@@ -161,22 +162,22 @@ func (s *Server) fail(w http.ResponseWriter, r *http.Request, err error) {
 	b = append(b, "}\n"...)
 	h.Set("Content-Length", strconv.Itoa(len(b)))
 	w.WriteHeader(p.kind.status)
-	w.Write(b) // the client may be gone; there is nobody to tell
+	w.Write(b) // an error means that the client disconnected
 }
 
-// logFailure logs a fault of the server.
+// logFailure logs an internal server error with the request's route and ID.
 func (s *Server) logFailure(w http.ResponseWriter, r *http.Request, err error) {
 	to := routeOf(r)
 	s.log.Error("request failed", "error", err, "method", to.method, "route", to.pattern, "request_id", w.Header().Get("X-Request-Id"))
 }
 
-// instance names the request by its path, of which it shows up to 256 bytes.
+// instance returns r's path, truncated to 256 bytes, for the instance member of a problem.
 func instance(r *http.Request) string {
 	path := strings.ToValidUTF8(r.URL.EscapedPath(), "�")
 	return strings.ToValidUTF8(path[:min(len(path), 256)], "")
 }
 
-// sentence makes a detail a sentence.
+// sentence capitalizes detail and appends a period.
 func sentence(detail string) string {
 	if detail == "" {
 		return ""

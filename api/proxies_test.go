@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// directAndRelayed runs a test at the owner of a cart, and at a node in front of one that takes nothing but plain headers.
+// directAndRelayed runs test against a cart's owner, and then through a forwarding node. It also checks that the owner
+// receives only normalized headers.
 func directAndRelayed(t *testing.T, test func(do func(method, path, body string, headers ...string) response)) {
 	s := open(t)
 	owner := &handlerOwner{Handler: s.handler}

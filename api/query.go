@@ -12,14 +12,16 @@ import (
 	"cartd/cart"
 )
 
-// query reads the parameters of a URL as a parser does a body: past a value that is wrong it goes on. An empty one is as if absent.
+// query parses URL query parameters. Like parser, it collects all invalid values instead of stopping at the first. An
+// empty parameter counts as absent.
 type query struct {
 	url.Values
 	err         error
 	fieldErrors fieldErrors
 }
 
-// parseQuery refuses other parameters than those named: a misspelt filter would list everything, and a misspelt dry run merge.
+// parseQuery parses r's query string, and records an error for any parameter that is repeated or not in names.
+// Otherwise a misspelled filter would list everything, and a misspelled dry_run would perform the merge.
 func parseQuery(r *http.Request, names ...string) *query {
 	values, err := url.ParseQuery(r.URL.RawQuery)
 	q := &query{Values: values}
@@ -40,7 +42,7 @@ func (q *query) invalid(name, wanted string) {
 	q.fieldErrors.add("/"+name, "the parameter "+name+" must be "+wanted)
 }
 
-// verdict returns what was wrong with the parameters that were read.
+// finish returns the problem with the parameters that were read so far, or nil.
 func (q *query) finish() error {
 	if q.err == nil && q.fieldErrors != nil {
 		return q.fieldErrors.problem(validationFailed)
@@ -48,7 +50,8 @@ func (q *query) finish() error {
 	return q.err
 }
 
-// flag reads true or false. A name alone is refused: who sends it does not mean false.
+// flag parses a Boolean parameter, which defaults to false. A name without a value is an error, because the client did
+// not mean false.
 func (q *query) flag(name string) bool {
 	value := q.Get(name)
 	if q.Has(name) && value != "true" && value != "false" {
@@ -66,7 +69,7 @@ func (q *query) oneOf(name string, values ...string) string {
 }
 
 func (q *query) time(name string) time.Time {
-	value := strings.ReplaceAll(q.Get(name), " ", "+") // of a zone that was not escaped
+	value := strings.ReplaceAll(q.Get(name), " ", "+") // an unescaped + in the zone offset was decoded as a space
 	t, err := time.Parse(time.RFC3339, value)
 	if value != "" && err != nil {
 		q.invalid(name, "an RFC 3339 timestamp, such as 2026-07-01T09:30:00Z")
@@ -76,7 +79,7 @@ func (q *query) time(name string) time.Time {
 
 const defaultPage = 100
 
-// limit reads how long a page may be.
+// limit parses the page size parameter.
 func (q *query) limit() int {
 	if q.Get("limit") == "" {
 		return defaultPage

@@ -12,9 +12,11 @@ import (
 
 const day = 24 * time.Hour
 
-// quota is how much of something each address may use in a period. What was used comes back evenly. It is asked before a request
-// and charged when the cost is known, so requests that run at once can overdraw it, which takes that much longer to come back.
-// A nil quota has no bound.
+// quota limits how much of a resource each client address may use per period. Used capacity refills evenly. A nil quota
+// is unlimited.
+//
+// The quota is checked before a request and charged once the cost is known. Concurrent requests can therefore overdraw
+// it, and it then takes correspondingly longer to refill.
 type quota struct {
 	*byAddress[*rate.Limiter]
 	capacity int
@@ -25,10 +27,10 @@ func newQuota(maxCount int, period time.Duration) *quota {
 		return nil
 	}
 	newBucket := func() *rate.Limiter { return rate.NewLimiter(rate.Limit(float64(maxCount)/period.Seconds()), maxCount) }
-	return &quota{newByAddress(2*period, newBucket), maxCount} // twice, for what is overdrawn
+	return &quota{newByAddress(2*period, newBucket), maxCount} // two periods, to allow for an overdraft
 }
 
-// wait returns how long it is until a client has n left, or 0.
+// wait returns how long the client must wait until n units are available, or 0 if they are available now.
 func (q *quota) wait(client netip.Addr, n int, now time.Time) time.Duration {
 	if q == nil || n == 0 {
 		return 0
@@ -44,7 +46,8 @@ func (q *quota) charge(client netip.Addr, n int, now time.Time) {
 	}
 }
 
-// limitWrites bounds what an address leaves in the store without an API key. It stands behind await.
+// limitWrites returns middleware that enforces the daily quotas on new carts and stored bytes, for callers without an
+// API key. It must run after bufferBody.
 func (s *Server) limitWrites(g Guard, counters limitCounters) MiddlewareFunc {
 	carts, space := newQuota(g.DailyCarts, day), newQuota(g.DailyBytes, day)
 	warning := rate.Sometimes{Interval: time.Minute}
@@ -62,8 +65,8 @@ func (s *Server) limitWrites(g Guard, counters limitCounters) MiddlewareFunc {
 			forCarts, forSpace := carts.wait(client, made, now), space.wait(client, size, now)
 			if forCarts == 0 && forSpace == 0 {
 				next.ServeHTTP(w, r)
-				if x := w.(*exchange); x.status < http.StatusBadRequest { // observe is around this
-					if r.Pattern == openRoute && x.status == http.StatusCreated { // the ledger keeps a copy of the cart
+				if x := w.(*exchange); x.status < http.StatusBadRequest { // observe always runs first
+					if r.Pattern == openRoute && x.status == http.StatusCreated { // the ledger stores a copy of the cart
 						size += int(x.bytes)
 					}
 					now = time.Now()
@@ -84,18 +87,20 @@ func (s *Server) limitWrites(g Guard, counters limitCounters) MiddlewareFunc {
 	}
 }
 
-// takesSpace reports whether a request may add to the store. Whoever is over a limit can still remove and erase.
+// usesStorage reports whether r may add data to the store. Removals and erasures do not, so they still work for a
+// client that is over its quota.
 func usesStorage(r *http.Request) bool {
 	return hasBody(r) || r.Method == http.MethodPut || r.Pattern == openRoute
 }
 
-// What a write stores beside the text that it sends, in bytes, generously.
+// Upper estimates of the bytes that a write stores in addition to its request body.
 const (
-	objectFootprint = 256 // of a cart, a line or an operation: ids, keys, and texts from the catalogue
-	fieldFootprint  = 32  // of a register: its time and its writer
+	objectFootprint = 256 // per cart, line or operation: IDs, keys and catalog text
+	fieldFootprint  = 32  // per register: its timestamp and writer
 )
 
-// footprint estimates what a write leaves in the store. It goes by the request, since the cart may be at another node.
+// footprint estimates the number of bytes that a write adds to the store. It looks only at the request, because the
+// cart may be on another node.
 func footprint(r *http.Request) int {
 	var body []byte
 	if a, ok := r.Body.(*bufferedBody); ok {
@@ -105,8 +110,9 @@ func footprint(r *http.Request) int {
 	return len(body) + objects*objectFootprint + fields*fieldFootprint
 }
 
-// writerOf returns whose daily limits a request counts against. Where no proxy was named, one of the same network is
-// believed: else a single shopper could use up the day of a whole shop. The rate of its requests stays limited as one.
+// quotaAddr returns the address whose daily quotas r counts against. If no trusted proxies are configured, it trusts
+// X-Forwarded-For from a proxy on the local network; otherwise one shopper could exhaust the quota of the whole shop.
+// The rate limiter still counts such a proxy as one client.
 func quotaAddr(r *http.Request, proxies []netip.Prefix) netip.Addr {
 	client := clientAddr(r, proxies)
 	if len(proxies) == 0 && isUnconfiguredProxy(r, client, nil) {

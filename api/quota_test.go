@@ -15,7 +15,7 @@ import (
 	"cartd/crdt"
 )
 
-// from returns the shop as the client at an address has it.
+// from returns a copy of s whose requests come from the given address.
 func (s *shop) from(address string) *shop {
 	there := *s
 	there.handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -34,12 +34,12 @@ func TestQuotaRefills(t *testing.T) {
 		charge, asks int
 		wait         time.Duration
 	}{
-		{0, 0, 100, 0}, // more than all needs all
+		{0, 0, 100, 0}, // a request larger than the quota needs only a full bucket
 		{0, 23, 1, 0},
 		{0, 1, 1, time.Hour},
 		{0, 2, 1, 3 * time.Hour}, // overdrawn
 		{23 * time.Hour, 0, 24, 3 * time.Hour},
-		{10 * day, 24, 1, time.Hour}, // nothing is saved up
+		{10 * day, 24, 1, time.Hour}, // unused quota does not accumulate
 	} {
 		now = now.Add(step.after)
 		q.charge(client, step.charge, now)
@@ -60,7 +60,7 @@ func TestDailyCarts(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := open(t, longTimeout, guarded(Guard{DailyCarts: 1}), func(o *Options, _ *cart.Options) { o.Keys = func() *Keys { return keys } })
-	s.do("POST", "/v1/carts", `{`).want(http.StatusBadRequest) // does not count
+	s.do("POST", "/v1/carts", `{`).want(http.StatusBadRequest) // a rejected request is not charged
 	c := s.create(body)
 	rejected := s.do("POST", "/v1/carts", body)
 	rejected.wantProblem(http.StatusTooManyRequests, "rate-limited", "")
@@ -89,7 +89,8 @@ func TestDailyCarts(t *testing.T) {
 	}
 }
 
-// However an address writes, and wherever the cart is, no more is stored than it may leave.
+// An address cannot store more than its daily byte quota, whatever the shape of its writes and whether or not they are
+// forwarded.
 func TestDailyBytes(t *testing.T) {
 	const maxCount = 32 << 10
 	owner := open(t, longTimeout, dev)
@@ -172,7 +173,7 @@ func TestLimitPages(t *testing.T) {
 		for i, step := range []struct {
 			after      time.Duration
 			from, path string
-			served     int // of 100
+			served     int // requests served out of 100
 		}{
 			{0, "192.0.2.1", "/small", 64},
 			{0, "192.0.2.1", "/v1/carts/x", 100},

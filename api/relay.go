@@ -17,23 +17,25 @@ import (
 	"cartd/cart/rules"
 )
 
-// Forwarder finds the nodes that own a cart.
+// Forwarder routes requests to the nodes that own a cart.
 type Forwarder interface {
-	// Forward calls try with one owner of a cart after the other, the best first, until one has answered, and not at
-	// all where this node is an owner. It returns true when this node is to answer itself: it is an owner, or none
-	// has answered. An owner fills in the host of the URL. With stream it takes very many requests at once, whose
-	// answers do not end.
+	// Forward calls try with each owner of the cart in order of preference, until try returns true. If this node is an
+	// owner, it does not call try. It returns true if this node should handle the request itself, because it is an
+	// owner or because no owner responded.
+	//
+	// Each RoundTripper fills in the host of the request URL. If stream is true, it must support very many concurrent
+	// requests with long-lived responses.
 	Forward(id cart.ID, stream bool, try func(owner http.RoundTripper) (answered bool)) (here bool)
 }
 
-// CartMaker is a [Forwarder] whose node cannot always make carts.
+// CartMaker is an optional interface for a [Forwarder] whose node is sometimes unable to create carts.
 type CartMaker interface {
-	// MakesCarts reports whether this node makes carts itself. Else any owner of the new one does.
+	// MakesCarts reports whether this node can create carts. If it cannot, the request is forwarded to another node.
 	MakesCarts() bool
 }
 
-// passOn returns what has an owner of its cart answer a request, or next where that is this node. With stream the
-// answer does not end.
+// forward returns middleware that forwards a request to an owner of its cart. It calls the next handler if this node is
+// an owner or no owner responds. stream says whether the response is an event stream.
 func (s *Server) forward(stream bool) MiddlewareFunc {
 	try := (*relay).try
 	if stream {
@@ -60,7 +62,7 @@ func (s *Server) forward(stream bool) MiddlewareFunc {
 			case !here:
 			case y == nil:
 				next.ServeHTTP(w, r)
-			default: // an owner may have got it, and has less time left than at first
+			default: // an owner may have applied the request, so reuse its idempotency key and the remaining time
 				ctx, cancel := context.WithDeadline(r.Context(), y.deadline)
 				defer cancel()
 				next.ServeHTTP(w, y.request(r.WithContext(ctx)))
@@ -69,55 +71,55 @@ func (s *Server) forward(stream bool) MiddlewareFunc {
 	}
 }
 
-// destination returns the cart whose owners are to answer a request, or false where any node will do.
+// destination returns the cart whose owners should handle r. ok is false if any node can handle it.
 func (s *Server) destination(w http.ResponseWriter, r *http.Request) (id cart.ID, ok bool) {
 	switch named := cartIDOf(r); {
 	case named != "":
-		id, _ = cart.ParseID(named) // as in request
+		id, _ = cart.ParseID(named) // a malformed ID becomes zero, as in Server.request
 		return id, true
 	case r.Pattern == myCartRoute:
 		currency, err := currencyOf(r)
 		if err == nil {
 			id, err = s.service.LikelyCart(callerOf(w).customer, currency)
 		}
-		return id, err == nil // the handler refuses it
+		return id, err == nil // on error, the local handler rejects the request
 	}
 	if maker, ok := s.forwarder.(CartMaker); isRead(r) || !ok || maker.MakesCarts() {
 		return id, false
 	}
-	return cart.NewID(), true // this node makes no events: any other one is to
+	return cart.NewID(), true // this node cannot create events, so a random ID selects another node
 }
 
-// relay is a request on its way to owners of its cart, and the answer on its way back.
+// relay holds the state of one forwarded request across its attempts at different owners.
 type relay struct {
 	server       *Server
 	w            http.ResponseWriter
 	in           *http.Request
-	header       http.Header // of the request, for owners
+	header       http.Header // request headers to send to owners
 	body         []byte
-	generatedKey bool // the key is not the client's
+	generatedKey bool // this node generated the Idempotency-Key
 	tries        int
-	final        bool // there is no next try
+	final        bool // no further owner may be tried
 	err          error
 	deadline     time.Time
 }
 
-// relay reads a request. One that changes something gets a key where it has none: so it counts once, however many
-// owners it is tried at.
+// relay prepares r for forwarding. A write without an Idempotency-Key gets a generated key, so that it is applied only
+// once even if several owners receive it.
 func (s *Server) relay(w http.ResponseWriter, r *http.Request) *relay {
 	y := &relay{server: s, w: w, in: r, header: r.Header.Clone(), deadline: time.Now().Add(s.timeoutOf(r))}
 	removeHopByHop(y.header)
 	normalizeHeaders(y.header)
-	if !callerOf(w).trusted() { // owners believe the trace that a node tells of
+	if !callerOf(w).trusted() { // owners trust the trace context of a forwarded request
 		y.header.Del("Traceparent")
 		y.header.Del("Tracestate")
 	}
-	y.header.Del("Expect") // the body is here
+	y.header.Del("Expect") // the body has already been read
 	y.header.Set("X-Request-Id", w.Header().Get("X-Request-Id"))
 	if isRead(r) {
 		return y
 	}
-	if len(y.header["Cart-Durability"]) == 0 && s.durability != cart.Default { // an owner may have another default
+	if len(y.header["Cart-Durability"]) == 0 && s.durability != cart.Default { // the owner may have a different default
 		y.header.Set("Cart-Durability", s.service.EffectiveDurability(s.durability).String())
 	}
 	if hasBody(r) {
@@ -125,7 +127,7 @@ func (s *Server) relay(w http.ResponseWriter, r *http.Request) *relay {
 		if y.err = err; err != nil {
 			return y
 		}
-		y.body = bytes.Clone(content) // a transport may read it later
+		y.body = bytes.Clone(content) // the transport may read it after the pooled buffer is reused
 		y.header["Content-Type"] = contentType
 	}
 	if y.generatedKey = len(y.header["Idempotency-Key"]) == 0; y.generatedKey {
@@ -134,7 +136,8 @@ func (s *Server) relay(w http.ResponseWriter, r *http.Request) *relay {
 	return y
 }
 
-// plain takes out of the headers of a request what proxies have added, which owners of the first release would refuse.
+// normalizeHeaders removes the credentials of proxies from h and undoes their changes to entity tags. Owners that run
+// the first release would reject both.
 func normalizeHeaders(h http.Header) {
 	h["Authorization"] = credentials(h)
 	for _, name := range []string{"If-Match", "If-None-Match"} {
@@ -142,7 +145,7 @@ func normalizeHeaders(h http.Header) {
 	}
 }
 
-// hasBody reports whether a request is to have a body: where all is in the path, an owner looks at none.
+// hasBody reports whether r's route takes a request body. On other routes, the owner ignores the body.
 func hasBody(r *http.Request) bool {
 	switch r.Pattern {
 	case cartRoute + ticketsPath, openRoute, cancelRoute:
@@ -151,7 +154,7 @@ func hasBody(r *http.Request) bool {
 	return r.Method == http.MethodPost || r.Method == http.MethodPatch
 }
 
-// request makes r the request that is passed on.
+// request gives r the headers and body of the forwarded request, and returns r.
 func (y *relay) request(r *http.Request) *http.Request {
 	r.Header = y.header
 	r.ContentLength = int64(len(y.body))
@@ -163,8 +166,9 @@ func (y *relay) request(r *http.Request) *http.Request {
 	return r
 }
 
-// patience returns how long an owner may take for its answer. One that waits for a database or for other regions may take
-// long where nothing is wrong with the owner; for others there is time to try three.
+// attemptTimeout returns how long one owner has to respond. This is normally a quarter of the request's timeout, which
+// leaves time to try three owners. It is three quarters if the request waits for a database, the ledger or other
+// regions, because a healthy owner can then be slow.
 func (y *relay) attemptTimeout() time.Duration {
 	timeout := y.server.timeoutOf(y.in) / 4
 	asksLedger := slices.Contains([]string{openRoute, completeRoute, cancelRoute, customerRoute}, y.in.Pattern)
@@ -174,9 +178,11 @@ func (y *relay) attemptTimeout() time.Duration {
 	return min(timeout, time.Until(y.deadline))
 }
 
-// try has an owner answer. Any answer is one, 503 too: the owner has asked the other owners and the database before
-// it gave up. There is none when the connection ends first, nothing comes in time, or the owner is not set up for it.
-// The client's going does not end it, as it does not end what is answered here.
+// try forwards the request to one owner and reports whether the client has been sent a response. Even a 503 is passed
+// on, because the owner has already tried its peers and the database. The attempt fails if the connection breaks, the
+// owner times out, or the owner is not configured for the request.
+//
+// As with local requests, a client disconnect does not cancel the attempt.
 func (y *relay) try(owner http.RoundTripper) (answered bool) {
 	if y.err != nil {
 		y.server.fail(y.w, y.in, y.err)
@@ -205,18 +211,20 @@ func (y *relay) try(owner http.RoundTripper) (answered bool) {
 	return answered
 }
 
-// send sends the request to an owner.
+// send sends one copy of the request to owner.
 func (y *relay) send(ctx context.Context, owner http.RoundTripper) (*http.Response, error) {
 	path := &url.URL{Scheme: "https", Path: y.in.URL.Path, RawPath: y.in.URL.RawPath, RawQuery: y.in.URL.RawQuery}
 	r := y.request((&http.Request{Method: y.in.Method, URL: path}).WithContext(ctx))
 	return y.server.observer.send(r, routeOf(y.in), owner)
 }
 
-// errUnheard tells of a change that an owner may have made, and that cannot be asked for again so that it counts once.
+// errOutcomeUnknown is returned if an owner may have applied a write that cannot be retried without the risk of
+// applying it twice.
 var errOutcomeUnknown = &cart.Error{Reason: cart.NotDurable, Detail: "the cart's owner did not respond, so the write may have been applied; read the cart before you retry"}
 
-// heard returns err, or what it is to a client whose request this node executes after an owner may have got it: that the cart
-// has no room for the key is no matter of who gave none.
+// maskGeneratedKeyError replaces a "too many idempotency keys" error with errOutcomeUnknown if this node generated the
+// key and is handling r after forwarding failed. The key limit means nothing to a client that sent no key, and an owner
+// may have applied the write. Other errors are returned unchanged.
 func maskGeneratedKeyError(r *http.Request, err error) error {
 	_, tried := r.Context().Deadline()
 	if tried && errors.Is(err, &cart.Error{Reason: cart.TooManyOperations}) && rules.KeyDrawn(r.Header.Get("Idempotency-Key")) {
@@ -227,8 +235,9 @@ func maskGeneratedKeyError(r *http.Request, err error) error {
 
 var errKeyQuotaFull = errors.New("the cart's idempotency key quota is full, and a previously tried owner may have applied the write")
 
-// sendKeyless sends a request that the cart has no room for the key of, and the client gave none, as the client did.
-// It would count twice, so it is not sent to another owner, nor after another one.
+// sendKeyless resends the request without the generated Idempotency-Key, after the owner reported that the cart's key
+// quota is full. A write without a key could be applied twice, so sendKeyless fails if another owner was already tried,
+// and prevents further attempts.
 func (y *relay) sendKeyless(ctx context.Context, owner http.RoundTripper) (*http.Response, error) {
 	y.final = true
 	if y.tries > 1 {
@@ -239,13 +248,13 @@ func (y *relay) sendKeyless(ctx context.Context, owner http.RoundTripper) (*http
 	return y.send(ctx, owner)
 }
 
-// largest bounds the answer of an owner, in bytes: no cart is as large.
+// maxRelayedSize is the maximum size of an owner's response, in bytes. It exceeds the size of any cart.
 const maxRelayedSize = 64 << 20
 
 var errTooLong = errors.New("the owner's response is too large")
 
-// answer passes an answer on when all of it is there. Until then it may come to nothing, and a client that reads slowly does
-// not hold a connection to the owner.
+// copyResponse reads an owner's entire response, sends it to the client, and reports whether it did so. Buffering lets
+// another owner be tried if the response breaks off, and keeps a slow client from occupying a connection to the owner.
 func (y *relay) copyResponse(response *http.Response, timer *time.Timer) (answered bool) {
 	body := relayBuffers.Get().(*bytes.Buffer)
 	defer func() {
@@ -268,40 +277,41 @@ func (y *relay) copyResponse(response *http.Response, timer *time.Timer) (answer
 		return false
 	}
 	y.copyHeader(response)
-	y.w.Write(body.Bytes()) // the client may be gone; there is nobody to tell
+	y.w.Write(body.Bytes()) // an error means that the client disconnected
 	return true
 }
 
 var errOwnerNotConfigured = errors.New("the owner lacks the keys or the ledger that this request needs")
 
-// ownFault reports whether a problem may be that of one owner's setup, so that another node can do better.
+// isOwnerSpecific reports whether the named problem may be caused by one owner's configuration, so that another node
+// might succeed.
 func (y *relay) isOwnerSpecific(problem string) bool {
 	switch problem {
 	case unauthorized.name:
-		return callerOf(y.w).jwt != "" // which this node has found good
+		return callerOf(y.w).jwt != "" // this node has already verified the JWT
 	case string(rules.CustomersUnavailable):
 		return true
-	case string(checkout.Unavailable): // unless it has waited for the ledger, as any other would
+	case string(checkout.Unavailable): // a slow failure means that the ledger itself is down, for every node
 		return time.Until(y.deadline) > y.server.timeoutOf(y.in)*3/4
 	}
 	return false
 }
 
-// relayed are the buffers that answers go through.
+// relayBuffers pools the buffers for owners' responses.
 var relayBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
-// head passes on the status and the headers of an answer.
+// copyHeader sends the status and headers of an owner's response to the client.
 func (y *relay) copyHeader(response *http.Response) {
 	removeHopByHop(response.Header)
 	if y.generatedKey {
-		response.Header.Del("Idempotent-Replayed") // of a try before this one
+		response.Header.Del("Idempotent-Replayed") // it refers to an earlier forwarding attempt, not to a client retry
 	}
-	if len(response.Header.Get("Cart-Context")) > rules.MaxContextShown { // of an owner of the first release
+	if len(response.Header.Get("Cart-Context")) > rules.MaxContextShown { // only the first release returns such long contexts
 		response.Header.Del("Cart-Context")
 	}
 	h := y.w.Header()
 	for name, values := range response.Header {
-		if name == "Vary" { // this node may have named the origin
+		if name == "Vary" { // keep any Vary: Origin that this node has set
 			vary(h, values)
 		} else {
 			h[name] = values
@@ -310,14 +320,14 @@ func (y *relay) copyHeader(response *http.Response) {
 	y.w.WriteHeader(response.StatusCode)
 }
 
-// missed tells why an owner did not answer, or not to the end.
+// logFailedAttempt logs why an owner did not return a complete, usable response.
 func (y *relay) logFailedAttempt(err error) {
 	to := routeOf(y.in)
 	y.server.log.Debug("forwarding to an owner failed", "error", err, "method", to.method, "route", to.pattern,
 		"request_id", y.w.Header().Get("X-Request-Id"))
 }
 
-// endToEnd removes the headers that are about one connection [RFC 9110, 7.6.1].
+// removeHopByHop removes the headers that apply to a single connection. [RFC 9110, 7.6.1]
 func removeHopByHop(h http.Header) {
 	for _, list := range h["Connection"] {
 		for name := range strings.SplitSeq(list, ",") {

@@ -22,7 +22,7 @@ import (
 	"cartd/cart"
 )
 
-// owners are a Forwarder that has these tried, whatever the cart.
+// owners is a Forwarder that tries the same owners for every cart.
 type owners []http.RoundTripper
 
 func (o owners) Forward(_ cart.ID, _ bool, try func(http.RoundTripper) bool) (here bool) {
@@ -34,17 +34,18 @@ func (o owners) Forward(_ cart.ID, _ bool, try func(http.RoundTripper) bool) (he
 	return true
 }
 
-// unable are owners that a node needs to make a cart, too.
+// nonCreating is a Forwarder whose node cannot create carts itself.
 type nonCreating struct{ owners }
 
 func (nonCreating) MakesCarts() bool { return false }
 
-// roundTrip is a RoundTripper.
+// roundTrip adapts a function to http.RoundTripper.
 type roundTrip func(*http.Request) (*http.Response, error)
 
 func (f roundTrip) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
 
-// ownerOf answers by a handler, which sees a request as it comes over a connection.
+// handlerOwner is an owner backed by a handler. It serializes and reparses each request, as a real connection would,
+// and records it in seen.
 type handlerOwner struct {
 	http.Handler
 	seen []*http.Request
@@ -68,19 +69,19 @@ func (o *handlerOwner) RoundTrip(out *http.Request) (*http.Response, error) {
 
 var errUnreachable = errors.New("connection refused")
 
-// away is an owner that is not there.
+// unreachable is an owner that cannot be connected to.
 var unreachable = roundTrip(func(*http.Request) (*http.Response, error) { return nil, errUnreachable })
 
-// hangs is an owner that takes requests and answers none.
+// hangs is an owner that accepts requests and never responds.
 var hangs = roundTrip(func(r *http.Request) (*http.Response, error) {
 	<-r.Context().Done()
 	return nil, r.Context().Err()
 })
 
-// panics is an owner that should not be asked.
+// panics is an owner that panics on any request.
 var panics = roundTrip(func(*http.Request) (*http.Response, error) { panic("ouch") })
 
-// mute does what a request says, and is gone before it answers.
+// dropResponse wraps an owner so that it executes each request but its response is lost.
 func dropResponse(owner http.RoundTripper) http.RoundTripper {
 	return roundTrip(func(r *http.Request) (*http.Response, error) {
 		response, err := owner.RoundTrip(r)
@@ -91,14 +92,14 @@ func dropResponse(owner http.RoundTripper) http.RoundTripper {
 	})
 }
 
-// through returns a handler that passes everything on to owners.
+// forwardThrough returns a node that forwards all requests to the given owners.
 func forwardThrough(s *shop, o ...http.RoundTripper) *shop {
 	other := *s
 	other.handler = New(Options{Service: s.service, Forwarder: owners(o), Timeout: 400 * time.Millisecond})
 	return &other
 }
 
-// Both nodes ask for the key of a back end, and one that is not good goes no further than the first.
+// Both the forwarding node and the owner check an API key. A request with an invalid key is not forwarded.
 func TestRelayedKeys(t *testing.T) {
 	keys, option, _ := withAPIKeys(t, "storefront")
 	owner := open(t, option)
@@ -115,7 +116,7 @@ func TestRelayedKeys(t *testing.T) {
 	}
 }
 
-// A node that passes requests on answers as the owner does.
+// A forwarded request gets the same response as a direct request to the owner.
 func TestRelayedResponses(t *testing.T) {
 	owner := open(t)
 	other := forwardThrough(open(t), &handlerOwner{Handler: owner.handler})
@@ -169,7 +170,8 @@ func TestRelayedResponses(t *testing.T) {
 	}
 }
 
-// A node that makes no carts, since its clock is off, has another one make them, and answers itself where that is not there.
+// A node that cannot create carts, for example because of clock skew, forwards the request. If no other node is
+// reachable, it handles the request itself.
 func TestRelayedCreation(t *testing.T) {
 	owner := open(t)
 	entry := open(t, func(o *Options, _ *cart.Options) {
@@ -181,7 +183,7 @@ func TestRelayedCreation(t *testing.T) {
 	entry.create(`{"currency":"EUR"}`)
 }
 
-// What an owner gets is what the client sent, but for what is about the connection, and with a key.
+// The owner receives the client's request without hop-by-hop headers, and with an Idempotency-Key added to writes.
 func TestRelayedRequests(t *testing.T) {
 	owner := &handlerOwner{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Connection", "close, Cart-Hop")
@@ -245,8 +247,8 @@ func TestRelayedRequests(t *testing.T) {
 	}
 }
 
-// TestRelayedRoutes: for each operation on a cart, whatever the request has and lacks, the answer does not depend on
-// whether an owner of the cart gets it from the client or from another node.
+// For every cart operation and many valid and invalid requests, the response is the same whether the request reaches
+// the owner directly or is forwarded.
 func TestRelayedRoutes(t *testing.T) {
 	m := openFullShop(t)
 	other := m.forwardingTo(&handlerOwner{Handler: m.handler})
@@ -297,7 +299,7 @@ func TestRelayedRoutes(t *testing.T) {
 		"hop-by-hop headers":        header("Connection", "close, X-Hop"),
 	}
 	for route := range routes() {
-		if !strings.Contains(route, "{cart_id}") && route != "GET "+myCartRoute { // any node answers it
+		if !strings.Contains(route, "{cart_id}") && route != "GET "+myCartRoute { // these routes are not forwarded
 			continue
 		}
 		for name, vary := range variants {
@@ -323,7 +325,7 @@ func TestRelayedRoutes(t *testing.T) {
 	}
 }
 
-// A body that is refused is refused here, as it would be by an owner, who is not asked.
+// The forwarding node rejects an unacceptable body exactly as the owner would, without contacting the owner.
 func TestRelayRejectsBadBodies(t *testing.T) {
 	direct := open(t, dev)
 	other := forwardThrough(direct, roundTrip(func(*http.Request) (*http.Response, error) {
@@ -372,7 +374,8 @@ type brokenReader struct{}
 
 func (brokenReader) Read([]byte) (int, error) { return 0, io.ErrUnexpectedEOF }
 
-// A write counts once, whoever of the owners did it and did not say so, and also where this node does it in the end.
+// A forwarded write is applied once, even if owners apply it without responding or the forwarding node finally handles
+// it itself.
 func TestRelayedWriteCountsOnce(t *testing.T) {
 	s := open(t, dev)
 	owner := &handlerOwner{Handler: s.handler}
@@ -413,7 +416,8 @@ func TestRelayedWriteCountsOnce(t *testing.T) {
 	}
 }
 
-// A write without a key goes without one where the cart has no room for more keys. Then it is tried once.
+// If the cart's key quota is full, a write without a client key is forwarded without a generated key, and only one
+// owner is tried.
 func TestRelayedWriteWithFullKeyQuota(t *testing.T) {
 	s := open(t, dev)
 	full := &handlerOwner{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -446,7 +450,7 @@ func TestRelayedWriteWithFullKeyQuota(t *testing.T) {
 			t.Errorf("%d %v %s", w.Code, w.Header(), w.Body)
 		}
 	}
-	unknown(do(http.Header{}, unreachable, full, never)) // the first one may have made the change, for all one knows
+	unknown(do(http.Header{}, unreachable, full, never)) // the first owner might have applied the write
 	if w := do(http.Header{"Idempotency-Key": {"mine"}}, full, never); w.Code != http.StatusTooManyRequests {
 		t.Errorf("%d %s", w.Code, w.Body)
 	}
@@ -463,7 +467,8 @@ func TestRelayedWriteWithFullKeyQuota(t *testing.T) {
 	}
 }
 
-// Requests without a key use up none of a cart's, wherever they are sent; and who gave none is never told of keys.
+// Generated keys do not count against a cart's quota for client keys, and a client that sent no key never gets an error
+// about keys.
 func TestKeylessWritesUseUpNoKeys(t *testing.T) {
 	s := open(t, dev, func(o *Options, _ *cart.Options) { o.Timeout = time.Minute })
 	owner := &handlerOwner{Handler: s.handler}
@@ -482,16 +487,16 @@ func TestKeylessWritesUseUpNoKeys(t *testing.T) {
 		return &other
 	}
 	other := by(owner)
-	for i := range 51 { // as 5,100 requests
+	for i := range 51 { // equivalent to 5,100 single requests
 		set(other, i).want(http.StatusOK)
 	}
 	set(s, 0, "Idempotency-Key", "mine").want(http.StatusOK)
 	set(other, 0, "Idempotency-Key", "mine-too").want(http.StatusOK)
-	set(by(unreachable), 0).wantProblem(http.StatusServiceUnavailable, "not-durable", "") // an owner may have got it
+	set(by(unreachable), 0).wantProblem(http.StatusServiceUnavailable, "not-durable", "") // an owner might have applied it
 	set(other, 0).want(http.StatusOK)
 }
 
-// cut cuts answers off after so many bytes.
+// cut wraps an owner so that its response bodies fail after the given number of bytes.
 func cut(owner http.RoundTripper, after int64) http.RoundTripper {
 	return roundTrip(func(r *http.Request) (*http.Response, error) {
 		response, err := owner.RoundTrip(r)
@@ -503,14 +508,14 @@ func cut(owner http.RoundTripper, after int64) http.RoundTripper {
 	})
 }
 
-// answers is an owner that answers with the body that reader reads.
+// respondWith returns an owner that responds with status 200 and the contents of reader.
 func respondWith(reader io.Reader) http.RoundTripper {
 	return roundTrip(func(*http.Request) (*http.Response, error) {
 		return &http.Response{StatusCode: http.StatusOK, Header: http.Header{}, Body: io.NopCloser(reader)}, nil
 	})
 }
 
-// A long answer goes through whole. Where one ends early, the next owner is asked.
+// A large response is forwarded intact. If a response is truncated, the next owner is tried.
 func TestRelayedLargeResponse(t *testing.T) {
 	const path = "/v1/carts/AAAAAAAAAAAAAAAAAAAAAA"
 	long := bytes.Repeat([]byte("0123456789abcde\n"), 20_000)
@@ -529,14 +534,15 @@ func TestRelayedLargeResponse(t *testing.T) {
 	}
 }
 
-// An owner has 500 ms, or 1.5 s where the database is waited for, and all of them 2 s; then it is the next one's turn.
+// The next owner is tried after 500 ms, or after 1.5 s if the write waits for the database. All attempts together have
+// 2 s.
 func TestRelayIsBounded(t *testing.T) {
 	const path = "/v1/carts/AAAAAAAAAAAAAAAAAAAAAA"
 	for _, test := range []struct {
 		name       string
 		durability string
 		owners     []http.RoundTripper
-		starts     []time.Duration // of the tries that came to an owner
+		starts     []time.Duration // start time of each attempt
 		took       time.Duration
 	}{
 		{"one hangs", "", []http.RoundTripper{hangs}, []time.Duration{0, 500 * time.Millisecond}, 500 * time.Millisecond},
@@ -569,8 +575,8 @@ func TestRelayIsBounded(t *testing.T) {
 	}
 }
 
-// Streams may take as long to begin as a write: after a node has gone, thousands come at once. A client that is told 503
-// instead does not come back by itself.
+// A forwarded stream gets the full write timeout to start, because thousands of streams reconnect at once when a node
+// fails. An EventSource that got a 503 instead would not reconnect.
 func TestStreamMayBeginLate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		late := roundTrip(func(r *http.Request) (*http.Response, error) {
@@ -589,14 +595,14 @@ func TestStreamMayBeginLate(t *testing.T) {
 	})
 }
 
-// stuck begins an answer and sends none of it.
+// stuck is an owner that sends response headers but never a body.
 var stuck = roundTrip(func(r *http.Request) (*http.Response, error) {
 	body, w := io.Pipe()
 	context.AfterFunc(r.Context(), func() { w.CloseWithError(r.Context().Err()) })
 	return &http.Response{StatusCode: http.StatusOK, Header: http.Header{}, Body: body}, nil
 })
 
-// This node has what time is left when no owner answered, and a client that went away ends nothing.
+// If no owner responds, the local handler gets the remaining time, even if the client has disconnected.
 func TestRelayLeavesTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &Server{timeout: 2 * time.Second, forwarder: owners{hangs, hangs, hangs}, log: slog.New(slog.DiscardHandler), observer: newObserver(Options{})}

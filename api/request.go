@@ -7,9 +7,9 @@ import (
 	"cartd/cart"
 )
 
-// request reads what the headers of a request say about a cart.
+// request builds a cart.Request, without steps, from the cart ID, the caller and r's headers.
 func (s *Server) request(w http.ResponseWriter, r *http.Request, cartID string) (cart.Request, error) {
-	id, _ := cart.ParseID(cartID) // a malformed one is the zero ID, which no cart has: it takes the way of an unknown one
+	id, _ := cart.ParseID(cartID) // a malformed ID becomes zero and is handled like an unknown ID
 	q := cart.Request{Cart: id, Access: callerOf(w).access()}
 	if _, _, err := singleHeader(r, "Cart-Token"); err != nil {
 		return q, err
@@ -42,7 +42,8 @@ func (s *Server) request(w http.ResponseWriter, r *http.Request, cartID string) 
 	return q, err
 }
 
-// single returns the value of a header that may come once, and whether it is there. Its name is in the canonical form.
+// singleHeader returns the value of a header and whether it is present. A repeated header is an error. name must be in
+// canonical form.
 func singleHeader(r *http.Request, name string) (value string, ok bool, err error) {
 	switch values := r.Header[name]; len(values) {
 	case 0:
@@ -53,7 +54,8 @@ func singleHeader(r *http.Request, name string) (value string, ok bool, err erro
 	return "", false, &problem{kind: malformedRequest, detail: "the header " + name + " must not be repeated"}
 }
 
-// durabilityOf returns how safe the write is to be before it is answered.
+// durabilityOf returns the durability that a write must reach: the value of Cart-Durability, or else the node's
+// default.
 func (s *Server) durabilityOf(r *http.Request) (cart.Durability, error) {
 	value, ok, err := singleHeader(r, "Cart-Durability")
 	if !ok {
@@ -66,7 +68,7 @@ func (s *Server) durabilityOf(r *http.Request) (cart.Durability, error) {
 	return want, nil
 }
 
-// reads reports whether a request changes nothing, by its method.
+// isRead reports whether r is a GET or HEAD request.
 func isRead(r *http.Request) bool { return r.Method == http.MethodGet || r.Method == http.MethodHead }
 
 func createsCart(r *http.Request) bool { return r.Method == http.MethodPost && r.Pattern == cartsRoute }

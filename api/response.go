@@ -11,35 +11,36 @@ import (
 	"cartd/internal/base/accept"
 )
 
-// scratch is what answering a request needs and the next one can use again.
+// scratch holds the buffers for handling one request. Scratches are pooled to avoid allocations.
 type scratch struct {
 	parser parser
 	view   cart.View
 	text   []byte
-	body   []byte // of the answer
+	body   []byte // response body
 }
 
 var scratchPool = sync.Pool{New: func() any { return new(scratch) }}
 
-// maxKept bounds what a scratch may hold on to, in bytes.
+// maxPooledSize is the capacity, in bytes, above which a buffer is not returned to its pool.
 const maxPooledSize = 1 << 20
 
 func (c *scratch) release() {
 	if cap(c.body) <= maxPooledSize {
-		c.view.Reset() // it would keep the cart in memory
+		c.view.Reset() // otherwise the pooled view would keep the cart in memory
 		c.parser = parser{pointer: c.parser.pointer[:0]}
 		scratchPool.Put(c)
 	}
 }
 
-// rendering is a cart as it is sent.
+// rendering is the encoded response body for one state of a cart, with the headers that depend on it.
 type rendering struct {
 	body                 []byte
-	context, tag, length []string      // values of headers
-	compressed           func() []byte // returns the body so, where it is long
+	context, tag, length []string      // values of Cart-Context, ETag and Content-Length
+	compressed           func() []byte // returns the gzipped body; nil if the body is too small to compress
 }
 
-// rendering returns what the body of c, which shows the view, is sent as. It is valid as long as that body is.
+// rendering returns the rendering for c.body, which must contain the JSON of c.view. The result aliases c.body, so it
+// is valid only until that buffer is reused.
 func (c *scratch) rendering(service *cart.Service) rendering {
 	c.body = append(c.body, '\n')
 	var out rendering
@@ -65,7 +66,8 @@ func (out *rendering) setBody(body []byte) {
 	}
 }
 
-// render makes the answer to all who read or follow a cart for as long as it stays as it is.
+// render encodes a cart into a rendering that owns its memory. The service caches it for all reads and event streams
+// until the cart changes.
 func (s *Server) render(id cart.ID, state *cart.State) cart.Rendering {
 	c := scratchPool.Get().(*scratch)
 	defer c.release()
@@ -78,14 +80,14 @@ func (s *Server) render(id cart.ID, state *cart.State) cart.Rendering {
 
 // Size implements cart.Rendering.
 func (out *rendering) Size() int {
-	if out.compressed != nil { // which may be made later, and at worst be as long
+	if out.compressed != nil { // reserve space for the lazily compressed copy, which is at worst as large
 		return 256 + 2*cap(out.body)
 	}
 	return 256 + cap(out.body)
 }
 
-// Header values that are always the same. A client may keep a cart to ask whether it is still true, and
-// nobody else may; an answer with a token is kept by no one.
+// Constant header values, shared to avoid allocations. Only the client may cache a cart, and it must revalidate its
+// copy. A response that contains a token must not be cached at all.
 var (
 	contentType        = []string{"application/json"}
 	durabilityDatabase = []string{"database"}
@@ -96,7 +98,8 @@ var (
 	encodingGzip       = []string{"gzip"}
 )
 
-// durabilityHeader says what holds a write, or is nil where there was none.
+// durabilityHeader returns the Cart-Durability header for the durability that a write reached. It returns nil for the
+// zero value, which means that nothing was written.
 func durabilityHeader(r cart.Reached) []string {
 	switch {
 	case r.Regions == 0 && r.Database:
@@ -107,8 +110,8 @@ func durabilityHeader(r cart.Reached) []string {
 	return []string{r.String()}
 }
 
-// identify sets the headers that say which state of a cart the answer is about. Their names are in the canonical form that a
-// Header's methods would bring them into.
+// setVersionHeaders sets the headers that identify the cart's version, and its cache policy. It assigns to the map
+// directly, so the names must be in canonical form.
 func (out *rendering) setVersionHeaders(h http.Header) {
 	if out.context != nil {
 		h["Cart-Context"] = out.context
@@ -117,7 +120,7 @@ func (out *rendering) setVersionHeaders(h http.Header) {
 	h["Cache-Control"] = cacheControl
 }
 
-// write sends the answer to a write, which reached that durability, or to a read, which reached none.
+// write sends the rendering with all its headers. reached is the durability of the write, or the zero value for a read.
 func (out *rendering) write(w http.ResponseWriter, r *http.Request, status int, reached cart.Reached) {
 	h := w.Header()
 	out.setVersionHeaders(h)
@@ -130,7 +133,7 @@ func (out *rendering) write(w http.ResponseWriter, r *http.Request, status int, 
 	out.send(w, r, status)
 }
 
-// writeNotModified tells a reader that it has this rendering.
+// writeNotModified sends a 304 response for this rendering.
 func (out *rendering) writeNotModified(w http.ResponseWriter) {
 	if out.setVersionHeaders(w.Header()); out.compressed != nil {
 		vary(w.Header(), varyEncoding)
@@ -138,8 +141,9 @@ func (out *rendering) writeNotModified(w http.ResponseWriter) {
 	w.WriteHeader(http.StatusNotModified)
 }
 
-// send sends the body, compressed where it is long and the client accepts that. What was just created never is: a cart comes
-// with its token, and limitWrites charges a checkout by the length of its answer.
+// send writes the status and body, using gzip if the body is large and the client accepts it. A 201 response is never
+// compressed: a new cart's body contains its token, and limitWrites charges for a new checkout by the length of the
+// response.
 func (out *rendering) send(w http.ResponseWriter, r *http.Request, status int) {
 	h, body, length := w.Header(), out.body, out.length
 	if out.compressed != nil && status != http.StatusCreated {
@@ -150,12 +154,12 @@ func (out *rendering) send(w http.ResponseWriter, r *http.Request, status int) {
 	}
 	h["Content-Length"], h["Content-Type"] = length, contentType
 	w.WriteHeader(status)
-	w.Write(body) // the client may be gone; there is nobody to tell
+	w.Write(body) // an error means that the client disconnected
 }
 
 func lengthOf(body []byte) []string { return []string{strconv.Itoa(len(body))} }
 
-// vary adds to the headers of a request that its answer depends on.
+// vary appends names to the Vary header.
 func vary(h http.Header, names []string) {
 	if others := h["Vary"]; others != nil {
 		names = slices.Concat(others, names)
@@ -163,7 +167,7 @@ func vary(h http.Header, names []string) {
 	h["Vary"] = names
 }
 
-// writeJSON sends an answer that is no version of a cart, and that nobody is to keep.
+// writeJSON sends an uncacheable JSON response without the ETag and Cart-Context headers.
 func writeJSON(w http.ResponseWriter, r *http.Request, status int, body []byte) {
 	body = append(body, '\n')
 	out := rendering{length: lengthOf(body)}

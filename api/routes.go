@@ -20,45 +20,45 @@ import (
 	"cartd/cart/checkout"
 )
 
-// Options configure the HTTP API. Only Service is required.
+// Options configures the HTTP API. Only Service is required.
 type Options struct {
 	Service *cart.Service
-	// Checkouts sells what is in carts; where nil, there is no checkout.
+	// Checkouts handles checkouts. If it is nil, the checkout endpoints return 503.
 	Checkouts *checkout.Service
-	// Dev trusts callers without an API key as if they had one of all scopes.
+	// Dev grants all scopes to callers without an API key.
 	Dev bool
-	// Relayed, where it is not nil, says that all requests are passed on by other nodes, and reports whether the node
-	// that passed on this one has Dev too. Only then Dev counts here.
+	// Relayed is non-nil if this handler serves only requests that other nodes forward. It reports whether the node
+	// that forwarded a request is also in dev mode. Dev applies to the request only if it returns true.
 	Relayed func(*http.Request) (dev bool)
-	// Keys returns the API keys that are good at present; where nil, none are.
+	// Keys returns the currently valid API keys. If it is nil, all API keys are rejected.
 	Keys func() *Keys
-	// Verify checks the tokens of customers; where nil, none are good.
+	// Verify verifies customers' JWTs. If it is nil, all JWTs are rejected.
 	Verify Verifier
-	// Durability is that of writes which name none.
+	// Durability is the default for writes without a Cart-Durability header.
 	Durability cart.Durability
-	// Timeout bounds how long a write may wait for what it needs; 2 s where zero. What a read waits for,
-	// package cart bounds.
+	// Timeout bounds how long a write may wait. If it is zero, 2 s is used. Package cart applies its own timeouts to
+	// reads.
 	Timeout time.Duration
-	// Forwarder passes on requests for carts that other nodes own; where nil, this node answers all.
+	// Forwarder forwards requests for carts that other nodes own. If it is nil, this node handles all requests.
 	Forwarder Forwarder
 	Guard     Guard
-	// Streams, where it is not nil, is how many clients have a stream of events open.
+	// Streams, if non-nil, is kept up to date with the number of open event streams.
 	Streams *atomic.Int64
-	// Ready reports whether the node is to be sent requests; where nil, it always is.
+	// Ready reports whether load balancers should send requests to this node. If it is nil, the node is always ready.
 	Ready func() bool
-	// Running ends streams of events when it is done; where nil, only their clients do, and what ends the server. All
-	// other requests go on.
+	// Running, if non-nil, ends all event streams when it is done. Other requests are not affected. If it is nil, the
+	// handler does not end streams early on shutdown.
 	Running context.Context
 	Logger  *slog.Logger
-	// Logged says which requests are logged.
+	// Logged selects the requests to log.
 	Logged Logged
-	// Metrics gets the metrics of the requests; where nil, nobody does.
+	// Metrics, if non-nil, is where the request metrics are registered.
 	Metrics prometheus.Registerer
-	// Tracer makes the spans of the requests; where nil, there are none.
+	// Tracer, if non-nil, creates a span for each request.
 	Tracer trace.TracerProvider
 }
 
-// Server answers the HTTP API. Its methods are those of the generated ServerInterface.
+// Server implements the generated [ServerInterface]. Use [New] to create a handler.
 type Server struct {
 	service    *cart.Service
 	checkouts  *checkout.Service
@@ -76,7 +76,7 @@ var _ ServerInterface = (*Server)(nil)
 //go:embed openapi.yaml
 var document []byte
 
-// New returns the handler of the HTTP API.
+// New returns a handler that serves the HTTP API.
 func New(o Options) http.Handler {
 	s := &Server{
 		service: o.Service, checkouts: o.Checkouts, durability: o.Durability,
@@ -104,7 +104,7 @@ func New(o Options) http.Handler {
 	})
 	mux.MethodNotAllowed(func(w http.ResponseWriter, r *http.Request) {
 		allow := allowedMethods(mux, r.URL.EscapedPath())
-		if allow == "" { // a method that no path has, on no path
+		if allow == "" { // chi reports an unknown method even if the path is unknown too
 			s.fail(w, r, &problem{kind: notFound, detail: "no endpoint matches this path; see /openapi.yaml"})
 			return
 		}
@@ -124,7 +124,7 @@ func New(o Options) http.Handler {
 	mux.With(streams...).Get("/v1/carts/{cart_id}/events", func(w http.ResponseWriter, r *http.Request) {
 		s.FollowCart(w, r, cartIDOf(r))
 	})
-	// These are for everybody, whatever else goes on.
+	// These routes bypass authentication and all limits.
 	mux.Get("/readyz", s.GetReadiness)
 	mux.Get("/openapi.yaml", s.GetOpenAPI)
 	s.observer.registerRoutes(mux)
@@ -141,7 +141,7 @@ const (
 	ticketsPath   = "/events/tickets"
 )
 
-// The patterns of routes that middleware tells apart.
+// Route patterns that middleware needs to distinguish.
 const (
 	cartsRoute       = "/v1/carts"
 	cartRoute        = cartsPath + "{cart_id}"
@@ -156,8 +156,9 @@ const (
 	cancelRoute      = checkoutRoute + "/cancel"
 )
 
-// shortcut leads the two requests that most clients make past the router, which allocates for each, and past the generated
-// binding of parameters, which goes through reflection.
+// shortcut dispatches the two most common requests, reading a cart and adding a line, directly to read and add. This
+// avoids the router's allocations and the reflection in the generated parameter binding. All other requests go to
+// others.
 func shortcut(read, add, others http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		path, ofCart := strings.CutPrefix(r.URL.Path, cartsPath)
@@ -176,7 +177,7 @@ func shortcut(read, add, others http.Handler) http.Handler {
 	})
 }
 
-// cartIDOf returns the cart's id in the path of a request, or "".
+// cartIDOf returns the cart ID in r's path, or "" if there is none.
 func cartIDOf(r *http.Request) CartID {
 	escaped := r.URL.RawPath != ""
 	path := r.URL.Path
@@ -193,7 +194,7 @@ func cartIDOf(r *http.Request) CartID {
 	return id
 }
 
-// allowed lists the methods of a path.
+// allowedMethods returns the value of the Allow header for path, or "" if no route matches it.
 func allowedMethods(mux *chi.Mux, path string) string {
 	var methods []string
 	for _, method := range []string{"DELETE", "GET", "PATCH", "POST", "PUT"} {
@@ -207,14 +208,14 @@ func allowedMethods(mux *chi.Mux, path string) string {
 	return strings.Join(methods, ", ")
 }
 
-// GetOpenAPI serves the document that this package is generated from.
+// GetOpenAPI serves the OpenAPI document from which this package is generated.
 func (s *Server) GetOpenAPI(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Type", "application/yaml")
 	w.Header().Set("Cache-Control", "no-cache")
 	w.Write(document)
 }
 
-// GetReadiness tells load balancers whether to send requests here.
+// GetReadiness reports whether load balancers should send requests to this node.
 func (s *Server) GetReadiness(w http.ResponseWriter, r *http.Request) {
 	if !s.ready() {
 		s.fail(w, r, &problem{kind: notReady, detail: "the node is starting, stopping or unable to acknowledge writes; send requests to another node"})
@@ -222,10 +223,10 @@ func (s *Server) GetReadiness(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
-	_ = json.NewEncoder(w).Encode(Readiness{Status: ReadinessStatusOk}) // who asked may be gone
+	_ = json.NewEncoder(w).Encode(Readiness{Status: ReadinessStatusOk}) // an error means that the client disconnected
 }
 
-// visible reports whether s is 1 to limit visible ASCII characters.
+// isVisibleASCII reports whether s consists of 1 to limit visible ASCII characters.
 func isVisibleASCII(s string, limit int) bool {
 	if s == "" || len(s) > limit {
 		return false

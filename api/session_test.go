@@ -16,7 +16,7 @@ func TestSessionLogsInAndChecksOut(t *testing.T) {
 	carts := must(client.NewClientWithResponses(server.URL, client.WithHTTPClient(session)))
 	guest := must(carts.CreateCartWithResponse(ctx, client.CartCreate{Currency: "EUR"})).JSON201
 
-	// Neither a look at her cart nor a dry run takes the session from the guest's.
+	// Neither reading the customer's cart nor a dry run switches the session away from the guest cart.
 	session.JWT = edToken(customerCart.customer, nil)
 	must(carts.GetMyCartWithResponse(ctx, &client.GetMyCartParams{Currency: "EUR"}))
 	must(carts.MergeCartWithResponse(ctx, &client.MergeCartParams{DryRun: new(true)}, client.CartMerge{CartID: guest.ID, Token: guest.Token}))

@@ -10,14 +10,14 @@ import (
 	"go.opentelemetry.io/otel/trace"
 )
 
-// traceContext carries a trace from the caller to the node that answers [W3C Trace Context].
+// traceContext propagates traces in HTTP headers. [W3C Trace Context]
 var traceContext propagation.TraceContext
 
-// trace begins the span of a request. Its attributes are those of OpenTelemetry's conventions, but for the path and the
-// query, in which there are codes and tickets.
+// trace starts the request's span. Its attributes follow the OpenTelemetry conventions, but omit the path and query,
+// which can contain discount codes and tickets.
 //
-// It is below the span of a trusted caller, or of another node. That of a stranger it only links to: who names the
-// trace decides whether it is sampled, and can write into the traces of others.
+// The span continues the trace of a trusted caller or another node. For any other caller it starts a new trace that
+// only links to the caller's span. Otherwise that caller could control sampling and add spans to other people's traces.
 func (x *exchange) trace() {
 	r := x.request
 	ctx := traceContext.Extract(r.Context(), propagation.HeaderCarrier(r.Header))
@@ -40,7 +40,7 @@ func (x *exchange) endSpan(to route) {
 	}
 }
 
-// describe says what became of a request that went out or came in.
+// describe sets the name, route and status of a client or server span.
 func describe(span trace.Span, to route, status int) {
 	span.SetName(to.method + " " + to.pattern)
 	span.SetAttributes(semconv.HTTPRequestMethodKey.String(to.method), semconv.HTTPRoute(to.pattern), semconv.HTTPResponseStatusCode(status))
@@ -49,7 +49,7 @@ func describe(span trace.Span, to route, status int) {
 	}
 }
 
-// send passes a request on, with a span of its own.
+// send forwards r to owner, in a client span if tracing is on.
 func (b *observer) send(r *http.Request, to route, owner http.RoundTripper) (*http.Response, error) {
 	if b.tracer == nil {
 		return owner.RoundTrip(r)
@@ -57,7 +57,7 @@ func (b *observer) send(r *http.Request, to route, owner http.RoundTripper) (*ht
 	ctx, span := b.tracer.Start(r.Context(), "forward", trace.WithSpanKind(trace.SpanKindClient))
 	defer span.End()
 	r = r.WithContext(ctx)
-	r.Header = r.Header.Clone() // an earlier try may still be read
+	r.Header = r.Header.Clone() // the transport may still be reading the headers of an earlier attempt
 	traceContext.Inject(ctx, propagation.HeaderCarrier(r.Header))
 	response, err := owner.RoundTrip(r)
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"go.opentelemetry.io/otel/sdk/trace/tracetest"
 )
 
-// A stranger can neither have a request traced nor hide it, also not by way of a node that traces nothing itself.
+// An untrusted caller can neither force nor suppress sampling, even through a forwarding node that has tracing off.
 func TestUntrustedTraceparent(t *testing.T) {
 	s := open(t)
 	c := s.create(`{"currency":"EUR"}`)

@@ -8,18 +8,19 @@ import (
 	"cartd/cart/rules"
 )
 
-// addition is something that a request may ask for and that nodes of earlier releases do not know: they would refuse it as a
-// mistake, which no client repeats, or not heed what it does.
+// addition is an API feature that earlier releases do not support. An older node would either reject a request that
+// uses it with a client error, which clients do not retry, or ignore its effects.
 type addition struct {
-	wire uint64                   // the version that members announce from which on they know it
-	asks func(*http.Request) bool // by the route, a header, or the body, which has come
-	// alone says that only the node that answers has to know it, so that it need not wait for all.
+	wire uint64                   // the first wire version that supports the feature
+	asks func(*http.Request) bool // reports whether a request uses the feature; may inspect the buffered body
+	// localOnly means that only the node that handles the request must support the feature, so the request need not
+	// wait until all nodes are upgraded.
 	localOnly bool
 }
 
-// additions are all that came after the first release.
+// additions lists the features that were added after the first release.
 var additions = []addition{
-	// A client cannot choose the form of its context, and may hold one from before a node was put back.
+	// A client cannot choose the format of its context, and may still hold one from before a node was rolled back.
 	{wire: rules.WireCheckpoints, localOnly: true, asks: func(r *http.Request) bool {
 		return rules.NamesCheckpoints(r.Header.Get("Cart-Context")) || rules.NamesCheckpoints(r.Header.Get("Last-Event-Id"))
 	}},
@@ -27,7 +28,7 @@ var additions = []addition{
 	{wire: rules.WireCustomers, asks: func(r *http.Request) bool { return isNewRoute(r) || namesCustomer(r) || namesRegions(r) }},
 }
 
-// isNewRoute reports whether the route of a request came with customers and checkouts.
+// isNewRoute reports whether r's route was added in the release that introduced customers and checkouts.
 func isNewRoute(r *http.Request) bool {
 	switch r.Pattern {
 	case myCartRoute, mergeRoute, openRoute, checkoutRoute, completeRoute, cancelRoute:
@@ -40,7 +41,8 @@ func namesRegions(r *http.Request) bool {
 	return !isRead(r) && strings.Contains(r.Header.Get("Cart-Durability"), "regions=")
 }
 
-// awaitUpgrade refuses for the time being what not all nodes know.
+// rejectUntilUpgraded is middleware that responds with 503 upgrade-pending if a request uses a feature that some nodes
+// do not support yet.
 func (s *Server) rejectUntilUpgraded(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if slices.ContainsFunc(additions, func(a addition) bool { return !a.localOnly && a.asks(r) && !s.service.AllKnow(a.wire) }) {
@@ -51,17 +53,18 @@ func (s *Server) rejectUntilUpgraded(next http.Handler) http.Handler {
 	})
 }
 
-// Versioned is an owner that a [Forwarder] hands out and that may be of an earlier release.
+// Versioned is an optional interface for the owners that a [Forwarder] provides. It identifies owners that run an
+// earlier release.
 type Versioned interface {
-	// Wire returns the greatest version that it knows.
+	// Wire returns the highest wire version that the owner supports.
 	Wire() uint64
 }
 
-// understands reports whether a request may be passed on to an owner.
+// ownerSupports reports whether owner supports every feature that r uses, so that r can be forwarded to it.
 func (s *Server) ownerSupports(owner http.RoundTripper, r *http.Request) bool {
 	v, ok := owner.(Versioned)
 	if ok && v.Wire() < rules.WireCustomers && s.durability.Regions() != 0 && !isRead(r) {
-		return false // it cannot be told of this node's default, which holds during an upgrade too
+		return false // the owner cannot honor this node's multi-region default, which also applies during an upgrade
 	}
 	return !ok || !slices.ContainsFunc(additions, func(a addition) bool { return v.Wire() < a.wire && a.asks(r) })
 }

@@ -11,15 +11,15 @@ import (
 	"cartd/cart/rules"
 )
 
-// Bounds of the first release.
+// Limits of the first release.
 const (
 	firstMaxQuantity    = 9999
 	firstMaxOptionValue = 128
-	firstMaxMembers     = 80 // of a patch of metadata
+	firstMaxMembers     = 80 // keys in a metadata patch
 )
 
-// needsNewRules reports whether a node of the first release might refuse what a request says, or store it as it came. Where it
-// errs, a request is answered by a node that does not own the cart, no more.
+// needsNewRules reports whether a node of the first release might reject r's values or store them without normalizing
+// them. A false positive is harmless: the request is then handled by a node that does not own the cart.
 func needsNewRules(r *http.Request) bool {
 	if _, code, ok := strings.Cut(r.URL.Path, "/discount-codes/"); ok {
 		return code != rules.CanonicalSKU(code)
@@ -30,12 +30,12 @@ func needsNewRules(r *http.Request) bool {
 	}
 	var body any
 	if json.Unmarshal([]byte(strings.TrimPrefix(a.String(), "\ufeff")), &body) != nil {
-		return false // to all releases
+		return false // all releases reject malformed JSON
 	}
 	return isNewValue(r.Method, "", body)
 }
 
-// isNewValue is needsNewRules for the value of a field.
+// isNewValue applies the test of needsNewRules to the decoded JSON value of the named field, recursively.
 func isNewValue(method, field string, value any) bool {
 	switch v := value.(type) {
 	case nil:

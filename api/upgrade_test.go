@@ -12,7 +12,7 @@ import (
 	"cartd/cart/rules"
 )
 
-// versioned is an owner that tells its version.
+// versioned is an owner that reports a wire version.
 type versioned struct {
 	*handlerOwner
 	wire uint64
@@ -20,7 +20,8 @@ type versioned struct {
 
 func (v versioned) Wire() uint64 { return v.wire }
 
-// A route and a field are taken for new ones of the next version.
+// The test declares an existing route and field to be features of a future wire version. Requests that use them must
+// wait for all nodes, and must skip older owners.
 func TestNewFeaturesWaitForAllNodes(t *testing.T) {
 	const next = 99
 	before := additions
@@ -45,7 +46,7 @@ func TestNewFeaturesWaitForAllNodes(t *testing.T) {
 		}
 		entry.do("PATCH", c.path, `{"email":"a@shop.example"}`).want(http.StatusOK)
 
-		known.Store(next) // as if the old one had come back just now
+		known.Store(next) // as if the old owner had only just rejoined
 		entry.do(q[0], c.path+q[1], q[2]).want(http.StatusOK)
 		if len(old.seen) != i+1 || len(upgraded.seen) != i+1 {
 			t.Errorf("%v: the old owner got %d requests, the new one %d", q, len(old.seen), len(upgraded.seen))
@@ -53,7 +54,8 @@ func TestNewFeaturesWaitForAllNodes(t *testing.T) {
 	}
 }
 
-// Who holds a context by checkpoints when a node is put back is answered by a node that reads it, and gets one that all read.
+// After a node is rolled back, a request whose context uses checkpoints is handled by a node that can parse it. The
+// response has a context that all nodes can parse.
 func TestCheckpointContextAfterRollback(t *testing.T) {
 	var known atomic.Uint64
 	known.Store(rules.WireCheckpoints)
@@ -63,7 +65,7 @@ func TestCheckpointContextAfterRollback(t *testing.T) {
 		if tries == 100 {
 			t.Fatal("the context never used checkpoints")
 		}
-		s.do("POST", "/v1/carts", `{"currency":"EUR"}`) // which evicts it
+		s.do("POST", "/v1/carts", `{"currency":"EUR"}`) // evicts the cart, so that its next load adds a replica ID
 		held = s.do("POST", c.path+"/line-items", `{"sku":"A"}`, "Cart-Token", c.token).header.Get("Cart-Context")
 	}
 	known.Store(1)
@@ -129,7 +131,7 @@ func TestCustomersAndCheckoutsWaitForAllNodes(t *testing.T) {
 			m.send(c.request(route, m.credentialsFor(route, c)...)).wantProblem(503, "upgrade-pending", "")
 		}
 	}
-	// An old owner would not heed Cart-Customer, and open any cart to the key.
+	// An old owner would ignore Cart-Customer and give the API key access to any cart.
 	for _, headers := range [][]string{as("ada"), m.onBehalfOf("ada"), {"Cart-Durability", "regions=2"}} {
 		m.do("PATCH", c.path, `{"note":"x"}`, append(headers, c.credentials...)...).wantProblem(503, "upgrade-pending", "")
 	}

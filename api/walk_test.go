@@ -23,8 +23,9 @@ import (
 	"cartd/cart"
 )
 
-// TestWalk tries all that the document says of requests: each operation, parameter, media type, field and bound, valid and
-// nearly valid, in an order of the seed and from two clients at once. What is valid has to be taken, and the rest refused.
+// TestWalk tests every operation, parameter, media type, field and bound in the OpenAPI document, with valid and barely
+// invalid values. Two clients send the requests concurrently, in an order that the seed determines. Valid requests must
+// be accepted and all others rejected.
 func TestWalk(t *testing.T) {
 	seed := rand.Uint64()
 	if text := os.Getenv("SEED"); text != "" {
@@ -39,7 +40,7 @@ func TestWalk(t *testing.T) {
 	w := &walk{doc: doc, generator: generator{Rand: rand.New(rand.NewPCG(seed, 0))}, bodies: map[string]string{}, tags: map[string]string{}}
 	w.fullShop = openFullShop(t, dev, limitedTo(1000, 1_000_000), func(o *Options, co *cart.Options) {
 		o.Timeout, o.Guard = time.Minute, Guard{Rate: 1e6, Burst: 1e6}
-		var ticks atomic.Int64 // no two writes share a millisecond, so updated_at shows each
+		var ticks atomic.Int64 // no two writes share a millisecond, so each changes updated_at
 		began := time.Now()
 		co.Elapsed = func() time.Duration { return time.Duration(ticks.Add(1)) * time.Millisecond }
 		co.Now = func() time.Time { return began.Add(co.Elapsed()) }
@@ -61,7 +62,7 @@ func TestWalk(t *testing.T) {
 	for _, trial := range undecided {
 		w.newCart()
 		for _, c := range w.round(trial) {
-			// The greatest change is in range, though no line that is there has room for it.
+			// The maximum delta is in range, but adding it to any existing line exceeds the quantity limit.
 			if c.name != "/quantity_delta at maximum" || c.answer.problem().Type != "/problems/quantity-limit" {
 				t.Errorf("undecided even on a new cart: %s", c)
 			}
@@ -69,7 +70,7 @@ func TestWalk(t *testing.T) {
 	}
 }
 
-// trial is a probe of a parameter of an operation, or of its body in a media type, or of neither.
+// trial is one test request for an operation. It probes one parameter, the body in one media type, or nothing.
 type trial struct {
 	probe
 	method, path string
@@ -90,7 +91,7 @@ func trialsOf(t *testing.T, doc *openapi3.T) (all []trial) {
 				next := base
 				next.parameter = parameter.Value
 				for _, next.probe = range probesOf(t, parameter.Value.Name, parameter.Value.Schema.Value) {
-					if next.name != " of another type" && next.name != " null" { // all is text there
+					if next.name != " of another type" && next.name != " null" { // parameters are always text, so these probes do not apply
 						all = append(all, next)
 					}
 				}
@@ -108,16 +109,16 @@ func trialsOf(t *testing.T, doc *openapi3.T) (all []trial) {
 	return all
 }
 
-// walk is the cart that both clients are at, and what they were shown.
+// walk is the state of TestWalk: the cart that both clients use, and the responses that they have seen.
 type walk struct {
 	*fullShop
 	generator
 	doc          *openapi3.T
 	path, tag    string
-	bodies, tags map[string]string // each by the other
+	bodies, tags map[string]string // body by ETag, and ETag by body
 }
 
-// call is a trial that was made.
+// call is a trial with its request and response.
 type call struct {
 	trial
 	request *http.Request
@@ -136,22 +137,23 @@ func (w *walk) newCart() {
 	w.refresh()
 }
 
-// look reads the cart, and keeps what requests can refer to.
+// refresh reads the cart and records the IDs, ETag and context that later requests can use.
 func (w *walk) refresh() {
 	a := w.do("GET", w.path, "").want(http.StatusOK)
 	c, seen := a.cart(), a.header.Get("Cart-Context")
 	w.tag = a.header.Get("ETag")
 	w.checkCart(c, w.tag)
 	w.known["cart_id"], w.known["If-Match"], w.known["Last-Event-ID"] = c.ID, w.tag, seen
-	if w.known["Cart-Context"] == "" || w.maybe() { // else the clients lag behind
+	if w.known["Cart-Context"] == "" || w.maybe() { // otherwise the clients keep a stale context
 		w.known["Cart-Context"] = seen
 	}
-	if n := w.Int(); len(c.LineItems) > 0 { // one draw, whoever won the last round
+	if n := w.Int(); len(c.LineItems) > 0 { // always draw once, so that the random sequence does not depend on races
 		w.known["line_item_id"] = c.LineItems[n%len(c.LineItems)].ID
 	}
 }
 
-// round makes trials at once, and returns those that were refused for the state of the cart.
+// round runs trials concurrently. It returns the calls that were rejected because of the cart's state, which are
+// inconclusive.
 func (w *walk) round(trials ...trial) (undecided []call) {
 	calls := make([]call, len(trials))
 	for i, trial := range trials {
@@ -170,7 +172,7 @@ func (w *walk) round(trials ...trial) (undecided []call) {
 		if !w.checkOutcome(c) {
 			undecided = append(undecided, c)
 		}
-		if !strings.HasPrefix(c.path, cartRoute) || c.path == openRoute { // it leaves this cart as it is
+		if !strings.HasPrefix(c.path, cartRoute) || c.path == openRoute { // the call does not change this cart
 			continue
 		}
 		erased = erased || c.answer.status == http.StatusNoContent
@@ -232,7 +234,8 @@ func (w *walk) prepare(t trial) call {
 	return c
 }
 
-// aside returns what a request can refer to that is about a customer or a checkout. It gets carts of its own, since it may end them.
+// separateFixtures returns the known values for a request about a customer or checkout. It creates new carts, because
+// the request may merge or erase them.
 func (w *walk) separateFixtures(path string, header http.Header) map[string]string {
 	guest, customerCart := w.guestScene(), w.customerScene()
 	if strings.HasPrefix(path, myCartRoute) {
@@ -244,7 +247,7 @@ func (w *walk) separateFixtures(path string, header http.Header) map[string]stri
 	}
 }
 
-// leaver is a client that leaves once a stream has begun.
+// cancelingRecorder is a ResponseRecorder that disconnects once an event stream has started.
 type cancelingRecorder struct {
 	*httptest.ResponseRecorder
 	leave func()
@@ -260,10 +263,11 @@ func (w *walk) exchange(r *http.Request) response {
 	return response{t: w.t, status: l.Code, header: l.Header(), body: l.Body.Bytes()}
 }
 
-// judge holds the outcome of a call against its probe, unless the state of the cart has decided it.
+// checkOutcome checks that a call was accepted if its probe is valid, and rejected otherwise. It returns false if the
+// cart's state determined the outcome instead.
 func (w *walk) checkOutcome(c call) (decided bool) {
 	a, valid := c.answer, c.valid
-	if c.parameter != nil && c.parameter.Name == "X-Request-Id" { // a wrong one is replaced
+	if c.parameter != nil && c.parameter.Name == "X-Request-Id" { // an invalid ID is replaced, not rejected
 		if (a.header.Get("X-Request-Id") == c.request.Header.Get("X-Request-Id")) != valid {
 			w.t.Errorf("X-Request-Id is %q: %s", a.header.Get("X-Request-Id"), c)
 		}
@@ -281,14 +285,14 @@ func (w *walk) checkOutcome(c call) (decided bool) {
 		}
 	case c.parameter != nil && c.parameter.In == "path":
 		right = a.status == 404 || a.status == 412 || a.status == 422 ||
-			a.status == 400 && c.parameter.Name == "cart_id" && strings.Contains(a.problem().Detail, "Cart-Context") // that of another cart
+			a.status == 400 && c.parameter.Name == "cart_id" && strings.Contains(a.problem().Detail, "Cart-Context") // the context belongs to another cart
 	case c.parameter != nil && c.parameter.In == "query":
 		right = a.status == 422 && slices.Equal(a.pointers(), []string{"/" + c.parameter.Name})
 	case c.parameter != nil, strings.Contains(c.name, "unknown field"):
 		right = a.status == 400
 	default:
 		right = a.status == 422 && !slices.ContainsFunc(a.pointers(), func(p string) bool { return !strings.HasPrefix(p, place) })
-		if !right && strings.Contains(c.name, "metadata beyond maxProperties") { // the cart counts them, and may refuse earlier
+		if !right && strings.Contains(c.name, "metadata beyond maxProperties") { // the limit applies to the whole cart, which may reject the request for another reason first
 			return false
 		}
 	}
@@ -298,7 +302,8 @@ func (w *walk) checkOutcome(c call) (decided bool) {
 	return true
 }
 
-// checkAnswer holds an answer against the document, which has to name all its fields and headers, too.
+// checkAnswer validates a response against the OpenAPI document, which must also list all the response's fields and
+// headers.
 func (w *walk) checkAnswer(c call) {
 	a := c.answer
 	w.validate(c.request, a)
@@ -353,7 +358,7 @@ func (w *walk) checkEvents(c call) {
 	}
 }
 
-// checkCart wants the totals of a cart to add up, and one tag for one body.
+// checkCart checks that a cart's totals match its lines, and that ETags and bodies correspond one to one.
 func (w *walk) checkCart(c Cart, tag string) {
 	text, _ := json.Marshal(c)
 	body := string(text)

@@ -15,16 +15,17 @@ import (
 )
 
 const (
-	// longestSilence ends an attempt. A node answers within 3 s, and one that lost its power never does.
+	// idleTimeout is how long an attempt may go without receiving data. A working node responds within 3 s, and a node
+	// that lost power never responds.
 	idleTimeout = 10 * time.Second
-	// maxAnswer caps what is read of an answer, in bytes: a cart of 10,000 lines stays below.
+	// maxResponseSize is the maximum size of a response body, in bytes. A cart of 10,000 lines is smaller.
 	maxResponseSize = 64 << 20
-	// problems begins the type of each problem of cartd; its name follows.
+	// problemPrefix precedes the name in the type of every cartd problem.
 	problemPrefix = "/problems/"
 )
 
-// exchange sends a request once and reads the answer, unless that is a stream of events. With an error it returns the
-// answer that it is from, if there was one.
+// exchange makes one attempt at r and reads the response body, unless the response is an event stream. If the error was
+// caused by a response, that response is returned too.
 func (s *Session) exchange(r *http.Request) (*http.Response, []byte, error) {
 	ctx, cancel := context.WithCancelCause(r.Context())
 	idle := time.AfterFunc(idleTimeout, func() { cancel(errIdleTimeout) })
@@ -54,7 +55,8 @@ func (s *Session) exchange(r *http.Request) (*http.Response, []byte, error) {
 
 var errIdleTimeout = fmt.Errorf("no data received for %v", idleTimeout)
 
-// heard is a body that puts off the end of an attempt as long as something comes.
+// idleReader resets an idle timer on every read, so that a slow response does not time out while data is still
+// arriving.
 type idleReader struct {
 	io.Reader
 	timer   *time.Timer
@@ -66,7 +68,7 @@ func (h idleReader) Read(p []byte) (int, error) {
 	return h.Reader.Read(p)
 }
 
-// stream is the body of an answer that goes on after its attempt.
+// stream is the body of an event stream, which outlives exchange. Closing it cancels the request's context.
 type stream struct {
 	io.ReadCloser
 	cancel context.CancelCauseFunc
@@ -77,8 +79,8 @@ func (s stream) Close() error {
 	return s.ReadCloser.Close()
 }
 
-// judge returns nil where a node did what a request asks, its *Problem where it refused, and another error where no node
-// has answered, but something on the way to it.
+// responseError classifies a response. It returns nil if a node handled the request successfully, a *Problem if a node
+// rejected it, and another error if the response came from an intermediary such as a proxy.
 func responseError(r *http.Request, response *http.Response, body []byte) error {
 	status, kind := response.StatusCode, response.Header.Get("Content-Type")
 	if err := redirectError(r, response); err != nil {
@@ -104,8 +106,8 @@ func responseError(r *http.Request, response *http.Response, body []byte) error 
 	return fmt.Errorf("%s: not a cartd response: %.200q", response.Status, text)
 }
 
-// passing reports whether what went wrong may pass by itself: there was no answer, or one that balancers give while they reach
-// no node, or too many clients.
+// isTransient reports whether a failed attempt is worth retrying. That is the case for network errors other than
+// certificate errors, for 429, and for the statuses that load balancers return when they cannot reach a node.
 func isTransient(response *http.Response, err error) bool {
 	if response == nil {
 		var certErr *tls.CertificateVerificationError
@@ -115,18 +117,18 @@ func isTransient(response *http.Response, err error) bool {
 	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
 		return true
 	default:
-		return status >= 520 && status <= 530 // those of Cloudflare, for a server that it does not reach
+		return status >= 520 && status <= 530 // Cloudflare's statuses for an unreachable origin
 	}
 }
 
-// retryAfter returns how long an answer asks to wait, and whether it does: for so many seconds, or until a date. That is by
-// the clock of who says so, which need not be right.
+// retryAfter returns the delay in the response's Retry-After header, and reports whether the header is present and
+// valid. A date is interpreted relative to the response's Date header, because the server's clock may be wrong.
 func retryAfter(response *http.Response) (time.Duration, bool) {
 	if response == nil {
 		return 0, false
 	}
 	value := response.Header.Get("Retry-After")
-	seconds, err := strconv.ParseUint(value, 10, 33) // 272 years, as a Duration has
+	seconds, err := strconv.ParseUint(value, 10, 33) // 33 bits of seconds is 272 years, which fits in a Duration
 	if err == nil || errors.Is(err, strconv.ErrRange) {
 		return time.Duration(seconds) * time.Second, true
 	}
@@ -141,7 +143,7 @@ func retryAfter(response *http.Response) (time.Duration, bool) {
 	return max(0, at.Sub(now)), true
 }
 
-// problemOf returns the name of the problem that an error is, or nothing.
+// problemName returns the name of the Problem in err, such as "cart-not-found", or "" if there is none.
 func problemName(err error) string {
 	var p *Problem
 	if !errors.As(err, &p) {
@@ -150,7 +152,7 @@ func problemName(err error) string {
 	return strings.TrimPrefix(p.Type, problemPrefix)
 }
 
-// Error says what was refused and why.
+// Error returns the problem's name and detail.
 func (p *Problem) Error() string {
 	return "cartd: " + strings.TrimPrefix(p.Type, problemPrefix) + ": " + p.Detail
 }

@@ -1,20 +1,36 @@
-// Package client calls the HTTP API of cartd. Its types and the methods of [ClientWithResponses] are generated from the
-// OpenAPI document; a [Session] is what the document asks of a client beside them:
+// Package client provides a Go client for the cartd HTTP API.
+//
+// The request and response types and the methods of [ClientWithResponses] are generated from the OpenAPI document. A
+// [Session] adds credentials, causal consistency and retries. Install it with [WithHTTPClient]:
 //
 //	session := new(client.Session)
 //	carts, err := client.NewClientWithResponses("http://127.0.0.1:8080", client.WithHTTPClient(session))
 //
-// Each request then carries the token of the cart and what this client has seen of it, and is sent again, under one
-// Idempotency-Key, until a node has answered. An answer that is no refusal is in JSON200 or JSON201. A refusal is an error,
-// a [Problem]:
+// A session tracks one cart. It sends the cart's token and the latest Cart-Context with each request, and retries
+// failed requests with the same Idempotency-Key, so that each write is applied once. To set other headers, such as
+// If-Match or Cart-Durability, pass [Header] to a method.
+//
+// # Errors
+//
+// The body of a successful response is in its JSON200 or JSON201 field. If the server rejects a request, the method
+// returns an error that wraps a [*Problem]:
 //
 //	var problem *client.Problem
 //	if errors.As(err, &problem) && problem.Type == "/problems/line-limit" {
+//		// The cart is full.
+//	}
 //
-// [Header] sets any other header of one request, such as If-Match or Cart-Durability. [Null] deletes a field in a patch.
-// [Session.Follow] yields the cart whenever it changes. With [Minimal] and [Cart.Update] a long cart is not sent again with each change.
+// # Updating and following a cart
 //
-// To log a customer in, set Session.JWT, and call [Session.Merge] or GetMyCart. OpenCheckout offers what the session was shown last.
-// If the cart or its prices have changed, the [Problem] has the current Cart: show it before opening again. Remove any lines in
-// Problem.NotForSale first.
+// In a [CartPatch], nil fields are unchanged and [Null] deletes a field. [Session.Follow] yields the cart each time it
+// changes. For large carts, [Minimal] and [Cart.Update] avoid transferring unchanged lines after each write.
+//
+// # Customers and checkout
+//
+// To log a customer in, set [Session.JWT]. Then call [Session.Merge] to merge the guest cart into the customer's cart,
+// or [ClientWithResponses.GetMyCartWithResponse] if there is no guest cart.
+//
+// [ClientWithResponses.OpenCheckoutWithResponse] opens a checkout for the cart as the session last saw it. If the cart
+// or its prices have changed, the returned [Problem] contains the current cart. Show that cart to the shopper, remove
+// any lines listed in [Problem.NotForSale], and open the checkout again.
 package client

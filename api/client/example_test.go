@@ -13,7 +13,7 @@ import (
 	"cartd/cart/sqlite"
 )
 
-// serve serves the API over a store in a temporary directory, until stop.
+// serve starts an API server with a temporary store. Call stop to shut it down.
 func serve() (url string, stop func()) {
 	ctx := context.Background()
 	dir, err := os.MkdirTemp("", "carts")
@@ -37,7 +37,7 @@ func must(err error) {
 
 func Example() {
 	ctx := context.Background()
-	url, stop := serve() // or that of a node
+	url, stop := serve() // in a real program, the URL of a cartd node
 	defer stop()
 
 	session := new(client.Session)
@@ -47,12 +47,12 @@ func Example() {
 	must(err)
 	id := created.JSON201.ID
 
-	// Without a quantity it is one unit.
+	// The quantity defaults to 1.
 	added, err := carts.AddLineItemWithResponse(ctx, id, client.LineItemAdd{SKU: "TEE-RED"})
 	must(err)
 	fmt.Println(added.JSON200.LineItems[0].SKU, added.JSON200.TotalQuantity)
 
-	// A refusal is an error that says which.
+	// A rejected request returns a *client.Problem.
 	_, err = carts.UpdateLineItemWithResponse(ctx, id, added.JSON200.LineItems[0].ID, client.LineItemPatch{Quantity: new(10_000)})
 	var problem *client.Problem
 	if errors.As(err, &problem) {
@@ -63,7 +63,7 @@ func Example() {
 	// /problems/validation-failed /quantity
 }
 
-// shopper returns a session, the client that sends through it, and a new cart with a mug in it.
+// shopper returns a session, a client that uses it, and the ID of a new cart that contains one mug.
 func shopper(url string) (*client.Session, *client.ClientWithResponses, client.CartID) {
 	session := new(client.Session)
 	carts, err := client.NewClientWithResponses(url, client.WithHTTPClient(session))
@@ -83,7 +83,7 @@ func ExampleCartPatch() {
 		Note: new("Ring twice"), Email: new("ada@shop.example"), Metadata: client.MetadataPatch{"channel": new("app")},
 	})
 	must(err)
-	// What is nil stays.
+	// Nil fields, here the note, are unchanged.
 	patched, err := carts.UpdateCartWithResponse(ctx, id, client.CartPatch{Email: client.Null, Metadata: client.NullMetadata})
 	must(err)
 	fmt.Println(*patched.JSON200.Note, patched.JSON200.Email, patched.JSON200.Metadata)
@@ -104,7 +104,7 @@ func ExampleSession_Follow() {
 		switch cart.TotalQuantity {
 		case 1:
 			_, err = phone.AddLineItemWithResponse(ctx, id, client.LineItemAdd{SKU: "MUG", Quantity: new(2)})
-		case 3: // all three were shown, so all three go
+		case 3: // the session has seen all three units, so this removes them all
 			_, err = carts.RemoveLineItemWithResponse(ctx, id, cart.LineItems[0].ID)
 		default:
 			return

@@ -14,19 +14,21 @@ import (
 )
 
 const (
-	// streamSilence ends a stream: three heartbeats of a node were missed.
+	// streamIdleTimeout is how long a stream may be silent before it is reopened. It equals three server heartbeats.
 	streamIdleTimeout = 45 * time.Second
-	// defaultRetry is the rest after a stream that named none.
+	// defaultRetry is the reconnection delay until the server sends one.
 	defaultRetry = 2 * time.Second
 )
 
-// Follow yields the cart as it is, and again whenever it has changed. carts is the client that sends through s.
+// Follow returns an iterator that yields the current cart, and then the new cart after each change. carts must be a
+// client that sends its requests through s.
 //
-// Context is that of the cart yielded last, so a removal takes what the shopper was shown. The body of the loop may send
-// commands, and no cart older than their answers follows. Another goroutine needs a copy of the session, made in that body.
+// Follow sets s.Context to the context of each cart that it yields, so a later removal affects only the units that the
+// shopper saw. The loop body may send requests through s; Follow never yields a cart that is older than their
+// responses. To send requests from another goroutine, copy the session inside the loop body.
 //
-// A stream that breaks is opened again. An error is the last that is yielded: that of ctx, a [Problem] such as cart-expired, or
-// why no node has answered for as long as the session has Patience.
+// Follow reconnects if the stream breaks. Iteration stops after the first error, which is the error of ctx, a
+// [*Problem] such as cart-expired, or the last connection error once [Session.Patience] has run out.
 func (s *Session) Follow(ctx context.Context, carts ClientInterface, id CartID) iter.Seq2[*Cart, error] {
 	return func(yield func(*Cart, error) bool) {
 		f := follower{session: s, carts: carts, id: id, retry: defaultRetry}
@@ -51,20 +53,21 @@ var (
 	errStaleStream = errors.New("the stream may be behind the session's context")
 )
 
-// follower is what lasts from one stream to the next.
+// follower holds the state of Follow that persists across reconnections.
 type follower struct {
 	session *Session
 	carts   ClientInterface
 	id      CartID
-	last    string // the id of the event yielded last
+	last    string // ID of the last event yielded
 	retry   time.Duration
 }
 
-// stream yields the carts of one stream, and returns nil when that has ended.
+// stream opens one event stream and yields its carts. It returns nil if the stream ends and should be reopened after
+// the retry delay.
 func (f *follower) stream(ctx context.Context, yield func(*Cart, error) bool) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	floor := f.session.Context // no event is older
+	floor := f.session.Context // the server sends no event older than this
 	var resume []RequestEditorFn
 	if floor != "" && floor == f.last {
 		resume = append(resume, Header("Last-Event-ID", f.last))
@@ -83,9 +86,9 @@ func (f *follower) stream(ctx context.Context, yield func(*Cart, error) bool) er
 	lines.Buffer(nil, maxResponseSize)
 	for e := range f.events(lines) {
 		if e.name != "cart.snapshot" && e.name != "cart.updated" {
-			continue // of an expiry the next request is told, too
+			continue // if the cart expired, reconnecting returns that error
 		}
-		// Only a node can tell which of two contexts is the newer one.
+		// A request in the loop body changed the context. Only the server can order two contexts, so reconnect.
 		if seen := f.session.Context; seen != floor && seen != e.id {
 			return errStaleStream
 		}
@@ -105,10 +108,10 @@ func (f *follower) stream(ctx context.Context, yield func(*Cart, error) bool) er
 	return nil
 }
 
-// event is a server-sent event of cartd, whose data is on one line.
+// event is a server-sent event. cartd always sends its data on one line.
 type event struct{ name, id, data string }
 
-// events yields the events that have come whole, and notes when to come back.
+// events yields each complete event in lines, and stores the server's reconnection delay in f.retry.
 func (f *follower) events(lines *bufio.Scanner) iter.Seq[event] {
 	return func(yield func(event) bool) {
 		var e event

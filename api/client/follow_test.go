@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// stalling is a server whose streams fall silent instead of ending.
+// stalling is a server whose streams stall instead of ending.
 type stalling struct{ *scriptedServer }
 
 func (s stalling) Do(r *http.Request) (*http.Response, error) {
@@ -36,7 +36,7 @@ func TestFollow(t *testing.T) {
 		name     string
 		answers  []reply
 		stalls   bool
-		answered string // the context that a command brings after the first cart
+		answered string // session context set after the first cart, as if by a write in the loop body
 		want     string
 	}{
 		{

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// Merge merges the guest's cart that s is about into that of its customer, who is named by JWT or Customer. From then on s is about
-// her cart. carts is the client that sends through s.
+// Merge merges the session's guest cart into the cart of the customer that s.JWT or s.Customer identifies. After a
+// successful merge, s tracks the customer's cart. carts must be a client that sends its requests through s.
 func (s *Session) Merge(ctx context.Context, carts ClientWithResponsesInterface, guest CartID) (*MergedCart, error) {
 	body := CartMerge{CartID: guest, Token: s.Token}
 	if s.Context != "" {
@@ -24,7 +24,7 @@ func (s *Session) Merge(ctx context.Context, carts ClientWithResponsesInterface,
 	return response.JSON200, nil
 }
 
-// introduce tells who the customer is, if there is one.
+// setCustomerHeaders adds the customer's credentials to h, if the session has any.
 func (s *Session) setCustomerHeaders(h http.Header) {
 	if s.JWT != "" {
 		setDefault(h, "Authorization", "Bearer "+s.JWT)
@@ -32,10 +32,10 @@ func (s *Session) setCustomerHeaders(h http.Header) {
 	setDefault(h, "Cart-Customer", s.Customer)
 }
 
-// looksAhead reports whether a request reads the customer's cart while s is still about a guest's.
+// previewsCustomerCart reports whether r reads the customer's cart while s still tracks a guest cart.
 func (s *Session) previewsCustomerCart(r *http.Request) bool {
 	return s.Token != "" && strings.HasSuffix(r.URL.Path, "/v1/me/cart")
 }
 
-// merges reports whether a request is a merge, or a dry run of one.
+// merges reports whether r is a merge request, including a dry run.
 func merges(r *http.Request) bool { return strings.HasSuffix(r.URL.Path, "/v1/me/cart/merge") }

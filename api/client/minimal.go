@@ -6,14 +6,15 @@ import (
 	"slices"
 )
 
-// Minimal is a [RequestEditorFn] that asks for the changed lines in the place of the whole cart. It is for a program that keeps
-// the cart, and passes each one that its [Session] is answered with to [Cart.Update].
+// Minimal is a [RequestEditorFn] that asks the server to return only the changed lines instead of the whole cart. A
+// program that uses it must keep a copy of the cart, and pass every cart that its [Session] receives to [Cart.Update].
 func Minimal(_ context.Context, r *http.Request) error {
 	r.Header.Set("Prefer", "return=minimal")
 	return nil
 }
 
-// Update brings c up to date with the next answer of its session, whether that is minimal or whole.
+// Update applies response to c. The response may be minimal or complete, and must be the next cart that the session
+// received after c.
 func (c *Cart) Update(response *Cart) {
 	if response.RemovedLineItemIDs == nil {
 		*c = *response

@@ -2,15 +2,15 @@ package client
 
 import "encoding/json"
 
-// What deletes in a patch, where nil leaves a field as it is. Neither is to be written to.
+// Sentinel values that delete fields in a patch, in which nil leaves a field unchanged. They must not be modified.
 var (
-	// Null is sent as null: as Note or Email of a [CartPatch], and as a value of a [MetadataPatch].
+	// Null is encoded as JSON null. Use it as the Note or Email of a [CartPatch], or as a value in a [MetadataPatch].
 	Null = new(string)
-	// NullMetadata deletes all metadata of a cart or a line.
-	NullMetadata = MetadataPatch{"": Null} // no entry can have that name
+	// NullMetadata deletes all metadata of a cart or line.
+	NullMetadata = MetadataPatch{"": Null} // the empty string is not a valid key
 )
 
-// MarshalJSON writes [Null] and [NullMetadata] as null.
+// MarshalJSON implements [json.Marshaler]. It encodes [Null] and [NullMetadata] as null.
 func (p CartPatch) MarshalJSON() ([]byte, error) {
 	type plain CartPatch
 	return json.Marshal(struct {
@@ -21,7 +21,7 @@ func (p CartPatch) MarshalJSON() ([]byte, error) {
 	}{plain(p), nullableText(p.Email), nullableMetadata(p.Metadata), nullableText(p.Note)})
 }
 
-// MarshalJSON writes [Null] and [NullMetadata] as null.
+// MarshalJSON implements [json.Marshaler]. It encodes [Null] and [NullMetadata] as null.
 func (p LineItemPatch) MarshalJSON() ([]byte, error) {
 	type plain LineItemPatch
 	return json.Marshal(struct {
@@ -30,7 +30,8 @@ func (p LineItemPatch) MarshalJSON() ([]byte, error) {
 	}{nullableMetadata(p.Metadata), plain(p)})
 }
 
-// nullableText returns nil for what is absent, and a pointer to nil for what is null.
+// nullableText converts a patch field for encoding with omitempty. It returns nil to omit the field, and a pointer to
+// nil to encode null.
 func nullableText(text *string) **string {
 	switch text {
 	case nil:
@@ -41,7 +42,8 @@ func nullableText(text *string) **string {
 	return &text
 }
 
-// nullableMetadata is nullableText for metadata.
+// nullableMetadata converts a metadata patch for encoding with omitempty. It returns nil to omit the field, and a
+// pointer to a nil map to encode null.
 func nullableMetadata(patch MetadataPatch) *MetadataPatch {
 	switch {
 	case len(patch) == 0:

@@ -7,11 +7,14 @@ import (
 	"strings"
 )
 
-// maxRedirects is as in net/http.
+// maxRedirects matches the default limit of net/http.
 const maxRedirects = 10
 
-// CheckRedirect is a policy for an [http.Client] that keeps Cart-Token from other hosts and ports, and from HTTP after HTTPS:
-// net/http does not know it for a secret. A [Session] sees to that by itself, unless its HTTP hides the client in another type.
+// CheckRedirect is a redirect policy for an [http.Client]. It removes the Cart-Token header from redirects to another
+// host or port, or from HTTPS to HTTP, because net/http does not know that the header is a secret.
+//
+// A [Session] applies this policy automatically if its HTTP field is nil or an *http.Client. Set it explicitly if you
+// wrap the client in another type.
 func CheckRedirect(next *http.Request, via []*http.Request) error {
 	if len(via) >= maxRedirects {
 		return fmt.Errorf("more than %d redirects", maxRedirects)
@@ -24,14 +27,15 @@ func withholdToken(next *http.Request, via []*http.Request) error {
 		return !strings.EqualFold(r.URL.Host, next.URL.Host) || r.URL.Scheme == "https" && next.URL.Scheme != "https"
 	}) {
 		next.Header.Del("Cart-Token")
-		if merges(via[0]) { // which has the token in its body
+		if merges(via[0]) { // a merge has the token in its body, so do not follow the redirect
 			return http.ErrUseLastResponse
 		}
 	}
 	return nil
 }
 
-// doer returns what sends the requests of the session. A client's own policy for redirects has the last word.
+// doer returns the HTTP client for the session's requests, with the token-protecting redirect policy added. If the
+// client has its own policy, that policy runs afterward and makes the final decision.
 func (s *Session) doer() HttpRequestDoer {
 	given, ok := s.HTTP.(*http.Client)
 	switch {
@@ -53,11 +57,12 @@ func (s *Session) doer() HttpRequestDoer {
 	return &guarded
 }
 
-// misdirected returns an error where a redirect has changed a request so that the response is no answer to it.
+// redirectError returns an error if a redirect changed r's method or removed its token, so that the response does not
+// reflect the original request.
 func redirectError(r *http.Request, response *http.Response) error {
 	switch sent := response.Request; {
 	case sent == nil:
-	case sent.Method != r.Method: // it was made a GET
+	case sent.Method != r.Method: // net/http changed the method to GET
 		return fmt.Errorf("%s %s was redirected to %s as a GET and was not executed", r.Method, r.URL.Redacted(), sent.URL.Redacted())
 	case response.StatusCode == http.StatusNotFound && sent.Header.Get("Cart-Token") == "" && r.Header.Get("Cart-Token") != "":
 		return fmt.Errorf("%s %s was redirected to %s, so the cart token was withheld", r.Method, r.URL.Redacted(), sent.URL.Redacted())

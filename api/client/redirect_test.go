@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// transport has a doer stand in for the network.
+// transport adapts an HttpRequestDoer to http.RoundTripper.
 type transport struct{ HttpRequestDoer }
 
 func (t transport) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -44,7 +44,7 @@ func TestTokenStaysWithItsHost(t *testing.T) {
 			if len(server.got) != len(urls) || (server.got[len(urls)-1].token != "") != kept {
 				t.Errorf("%s: unexpected requests: %+v", chain, server.got)
 			}
-			// That a cart is not found without its token does not say that it is gone.
+			// A 404 for a request whose token was withheld must not be reported as a missing cart.
 			if err == nil || (problemName(err) == "cart-not-found") != kept {
 				t.Errorf("%s: %v", chain, err)
 			}

@@ -14,43 +14,52 @@ import (
 )
 
 const (
-	// defaultPatience is that of a Session that names none, for a request without a deadline.
+	// defaultRetryTimeout is how long a request is retried if it has no deadline and Session.Patience is zero.
 	defaultRetryTimeout = 10 * time.Second
-	// Rests between attempts, which double from the first to the longest. A part of each is drawn, so that clients that failed
-	// together do not come back together.
+	// The delay between attempts doubles from minBackoff to maxBackoff. It is jittered so that clients that failed
+	// together do not retry together.
 	minBackoff, maxBackoff = 50 * time.Millisecond, 2 * time.Second
 )
 
-// Session sends the requests of one client about one cart: that which it creates, that whose Token it has, or a customer's.
-// The zero value is ready for use, by one goroutine at a time. To go on with a cart later, keep Token and Context.
+// A Session sends one client's requests for one cart: a cart that it creates, the cart whose Token it has, or a
+// customer's cart. It implements [HttpRequestDoer].
+//
+// The zero value is ready to use. A Session is not safe for concurrent use by multiple goroutines. To resume with the
+// same cart later, save Token and Context.
 type Session struct {
-	// HTTP sends the requests; http.DefaultClient where nil. For redirects see [CheckRedirect].
+	// HTTP sends the requests. If nil, http.DefaultClient is used. See [CheckRedirect] for the handling of redirects.
 	HTTP HttpRequestDoer
-	// Token opens the cart. It is that of the cart created last.
+	// Token is the guest cart's secret token. Creating a cart sets it.
 	Token string
-	// Context is the Cart-Context of the last answer, or of the last cart of Follow: what this client has seen. A node that has
-	// not seen it refuses with context-unavailable. Where that does not end, a client that forgets Context reads what the node has.
+	// Context is the Cart-Context of the latest response, or of the latest cart that Follow yielded. It identifies the
+	// changes that this client has seen. A node that lacks those changes returns context-unavailable. If that error
+	// persists, clear Context to read the node's current state.
 	Context string
-	// Patience is how long a request is sent again. Where it is zero, that is until the deadline of its context, or for 10 s
-	// if that has none. The end of the context always ends it.
+	// Patience is how long a request is retried. If zero, a request is retried until its context's deadline, or for 10
+	// seconds if there is no deadline. Retries always stop when the request's context is done.
 	Patience time.Duration
-	// JWT logs a customer in; replace it before it expires. [Session.Merge] brings along what she chose as a guest.
+	// JWT authenticates a customer. Replace it before it expires. Call [Session.Merge] to keep the contents of the
+	// guest cart.
 	JWT string
-	// Customer names her instead, for a back end that sends its API key.
+	// Customer is the customer's ID. A back end that sends an API key sets it instead of JWT.
 	Customer string
 }
 
-// Do sends a request until a node has answered it, and returns a refusal as a *Problem. It goes on past lost connections, and
-// past what load balancers say while no node is there, and comes back when the answer says, if that is in time. A request
-// whose body cannot be read again, for want of GetBody, is sent once. Of a command that got no other answer than an error it
-// is unknown whether it took effect.
+// Do sends r with the session's credentials and context, and updates the session from the response. If the server
+// rejects the request, Do returns a [*Problem].
+//
+// Do retries after network errors and temporary failures, including load balancer errors, for as long as
+// [Session.Patience] allows. It honors Retry-After, and returns immediately if that delay exceeds the remaining time. A
+// request that has a body but no GetBody is sent only once.
+//
+// If a write fails without a definite response from the server, it may still have been applied.
 func (s *Session) Do(r *http.Request) (*http.Response, error) {
 	s.setCustomerHeaders(r.Header)
 	if !creates(r) && !s.previewsCustomerCart(r) {
 		setDefault(r.Header, "Cart-Token", s.Token)
 		setDefault(r.Header, "Cart-Context", s.Context)
 		if r.Header.Get("Cart-Context") == "" {
-			r.Header.Del("Prefer") // no node could tell whether the changed lines are all that the copy lacks
+			r.Header.Del("Prefer") // without a context, the server cannot check that a minimal response would update the copy
 		}
 		if r.Method != http.MethodGet {
 			setDefault(r.Header, "Idempotency-Key", rand.Text())
@@ -58,14 +67,14 @@ func (s *Session) Do(r *http.Request) (*http.Response, error) {
 	}
 	retryCtx, cancel := s.retryContext(r.Context())
 	defer cancel()
-	var previous error    // what the attempt before met
-	maybeApplied := false // whether one may have taken effect
+	var previous error    // error of the previous attempt
+	maybeApplied := false // whether an earlier attempt may have taken effect
 	for backoff := minBackoff; ; backoff = min(2*backoff, maxBackoff) {
 		response, body, err := s.exchange(r)
 		switch {
 		case err == nil:
 			return response, s.updateFrom(r, response, body)
-		case includesCart(err), problemName(err) == "customer-erased": // her next cart is another one, and this answer has no context
+		case includesCart(err), problemName(err) == "customer-erased": // customer-erased clears the context, because the next cart is a new one
 			s.Context = response.Header.Get("Cart-Context")
 			return nil, err
 		case maybeApplied && erases(r) && problemName(err) == "cart-not-found":
@@ -93,7 +102,7 @@ func (s *Session) Do(r *http.Request) (*http.Response, error) {
 	}
 }
 
-// patient returns a context that lasts as long as a request is sent again.
+// retryContext returns a context that is done when Do should stop retrying.
 func (s *Session) retryContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	timeout := s.Patience
 	if _, ends := ctx.Deadline(); timeout == 0 && ends {
@@ -102,24 +111,24 @@ func (s *Session) retryContext(ctx context.Context) (context.Context, context.Ca
 	return context.WithTimeout(ctx, cmp.Or(timeout, defaultRetryTimeout))
 }
 
-// showsCart reports whether a refusal comes with the cart as it is now.
+// includesCart reports whether err is a Problem that contains the current cart.
 func includesCart(err error) bool {
 	p, ok := errors.AsType[*Problem](err)
 	return ok && p.Cart != nil
 }
 
-// creates reports whether a request is to create a cart.
+// creates reports whether r creates a cart.
 func creates(r *http.Request) bool {
 	return r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/v1/carts")
 }
 
-// erases reports whether a request is to erase a cart.
+// erases reports whether r erases a cart.
 func erases(r *http.Request) bool {
 	_, id, found := strings.Cut(r.URL.Path, "/v1/carts/")
 	return r.Method == http.MethodDelete && found && !strings.Contains(id, "/")
 }
 
-// learn keeps what an answer says about the cart.
+// updateFrom updates the session's token and context from a successful response.
 func (s *Session) updateFrom(r *http.Request, response *http.Response, body []byte) error {
 	switch {
 	case s.previewsCustomerCart(r):
@@ -136,19 +145,20 @@ func (s *Session) updateFrom(r *http.Request, response *http.Response, body []by
 		}
 		s.Token, s.Context = c.Token, ""
 	}
-	// A cart may be shown without one. The one before would keep a removal from what was shown since.
+	// A cart can be returned without a context. Clear the old context then, or a later removal would miss the units
+	// that this response showed.
 	if seen := response.Header.Get("Cart-Context"); seen != "" || response.StatusCode == http.StatusOK && response.Header.Get("ETag") != "" {
 		s.Context = seen
 	}
 	return nil
 }
 
-// repeatable reports whether the body of a request can be had again.
+// repeatable reports whether r's body can be sent again.
 func repeatable(r *http.Request) bool {
 	return r.Body == nil || r.Body == http.NoBody || r.GetBody != nil
 }
 
-// rewind makes a repeatable request ready to be sent again.
+// rewind resets the body of a repeatable request for the next attempt.
 func rewind(r *http.Request) (err error) {
 	if r.GetBody != nil {
 		r.Body, err = r.GetBody()
@@ -156,13 +166,13 @@ func rewind(r *http.Request) (err error) {
 	return err
 }
 
-// lasts reports whether ctx, which has a deadline, is to last for longer than d.
+// outlasts reports whether ctx's deadline is more than d away. ctx must have a deadline.
 func outlasts(ctx context.Context, d time.Duration) bool {
 	deadline, _ := ctx.Deadline()
 	return time.Until(deadline) > d
 }
 
-// sleep waits, and reports whether ctx lasted as long.
+// sleep waits for d. It returns false if ctx is done first.
 func sleep(ctx context.Context, d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -174,14 +184,14 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// set sets a header that the request does not have yet, to a value that there is.
+// setDefault sets a header, unless value is empty or h already has that header.
 func setDefault(h http.Header, name, value string) {
 	if value != "" && h.Get(name) == "" {
 		h.Set(name, value)
 	}
 }
 
-// Header sets a header of one request.
+// Header returns a [RequestEditorFn] that sets a header on one request.
 func Header(name, value string) RequestEditorFn {
 	return func(_ context.Context, r *http.Request) error {
 		r.Header.Set(name, value)

@@ -16,21 +16,21 @@ import (
 	"time"
 )
 
-// attempt is what a server got.
+// attempt records one request that the server received.
 type attempt struct {
-	at          time.Duration // since the first one
+	at          time.Duration // since the first attempt
 	key, body   string
 	token, seen string
 }
 
-// answer is what it gives. Without a status there is none.
+// reply is a scripted response. A zero status simulates a connection error.
 type reply struct {
 	status int
 	body   string
 	header http.Header
 }
 
-// answers is a server that gives one answer after the other, and the last one from then on.
+// scriptedServer returns its replies in order, and then repeats the last one.
 type scriptedServer struct {
 	list  []reply
 	got   []attempt
@@ -66,7 +66,7 @@ func TestSessionRetries(t *testing.T) {
 		name     string
 		answers  []reply
 		attempts int
-		waited   time.Duration // at least, until the last attempt
+		waited   time.Duration // minimum time until the last attempt
 		err      string
 	}{
 		{"first attempt succeeds", []reply{ok}, 1, 0, ""},
@@ -110,7 +110,7 @@ func TestSessionRetries(t *testing.T) {
 	}
 }
 
-// A session goes on with the cart that it has created, and each command has a key of its own.
+// A session tracks the cart that it created, and each write gets its own idempotency key.
 func TestSessionTracksCreatedCart(t *testing.T) {
 	server := &scriptedServer{list: []reply{
 		{201, `{"id":"x","token":"new"}`, header("Cart-Context", "1")}, {200, `{}`, header("Cart-Context", "2")}, {200, `{}`, nil},
@@ -143,10 +143,10 @@ func TestSessionTracksCreatedCart(t *testing.T) {
 	}
 }
 
-// page is what a balancer says that reaches no node.
+// page is the error page of a load balancer that cannot reach a node.
 const page = "<html>\r\n<head><title>502 Bad Gateway</title></head>\r\n</html>\r\n"
 
-// TestSessionPastBalancers: what balancers answer while they reach no node is no last word, as long as the request has time.
+// A session retries load balancer errors until the request's deadline.
 func TestSessionRetriesLoadBalancerErrors(t *testing.T) {
 	const minute = time.Minute
 	now := func() time.Time { return time.Now().UTC() }
@@ -155,9 +155,9 @@ func TestSessionRetriesLoadBalancerErrors(t *testing.T) {
 		name        string
 		status      int
 		header      func() http.Header
-		back        time.Duration // when a node is reached again
-		least, most time.Duration // until the answer, or the error
-		err         string        // a part of it
+		back        time.Duration // time until a node is reachable again
+		least, most time.Duration // bounds on the duration of the call
+		err         string        // substring of the expected error
 	}{
 		{"502", 502, nil, 30 * time.Second, 30 * time.Second, 32 * time.Second, ""},
 		{"503", 503, nil, 30 * time.Second, 30 * time.Second, 32 * time.Second, ""},
@@ -221,7 +221,7 @@ func TestSessionRetriesLoadBalancerErrors(t *testing.T) {
 	}
 }
 
-// doer answers requests.
+// doer adapts a function to HttpRequestDoer.
 type doer func(*http.Request) (*http.Response, error)
 
 func (d doer) Do(r *http.Request) (*http.Response, error) { return d(r) }
@@ -233,7 +233,7 @@ func respond(r *http.Request, status int, kind, body string) *http.Response {
 	}
 }
 
-// TestSessionTakesNoPage: what is no answer of a node is an error, whatever its status, and not a cart that is missing.
+// A response that does not come from cartd is an error, whatever its status, and is never mistaken for a missing cart.
 func TestSessionRejectsForeignResponses(t *testing.T) {
 	for _, test := range []struct {
 		name         string
@@ -271,7 +271,7 @@ func TestSessionRejectsForeignResponses(t *testing.T) {
 	}
 }
 
-// TestSessionRedirected: a redirect that makes a GET of a command is no answer to it.
+// A redirect that turns a write into a GET is reported as an error.
 func TestSessionRedirected(t *testing.T) {
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
@@ -279,7 +279,7 @@ func TestSessionRedirected(t *testing.T) {
 	}))
 	defer node.Close()
 	balancer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		http.Redirect(w, r, node.URL+r.URL.Path, http.StatusMovedPermanently) // as those do that want HTTPS
+		http.Redirect(w, r, node.URL+r.URL.Path, http.StatusMovedPermanently) // like a proxy that redirects to HTTPS
 	}))
 	defer balancer.Close()
 	carts, err := NewClientWithResponses(balancer.URL, WithHTTPClient(new(Session)))
@@ -295,7 +295,7 @@ func TestSessionRedirected(t *testing.T) {
 	}
 }
 
-// TestSessionErasesOnce: a cart that is not found is erased, if an attempt before may have done it.
+// A 404 for an erasure counts as success only if an earlier attempt may have erased the cart.
 func TestSessionErasesOnce(t *testing.T) {
 	problem := func(status int, name string) reply {
 		return reply{status, `{"type":"/problems/` + name + `","detail":"So."}`, header("Retry-After", "1")}
@@ -330,14 +330,14 @@ func TestSessionErasesOnce(t *testing.T) {
 	}
 }
 
-// TestSessionBrokenConnections: an answer that is cut short, or does not come, is none, and one that takes its time is one.
+// A truncated or stalled response is retried. A slow response that keeps making progress is not.
 func TestSessionBrokenConnections(t *testing.T) {
 	const whole = `{"total_quantity":1}`
 	for _, test := range []struct {
 		name  string
 		first func(ctx context.Context) (io.Reader, error)
-		took  time.Duration // and rests
-		more  int           // attempts
+		took  time.Duration // excluding backoff
+		more  int           // expected number of retries
 	}{
 		{"truncated response", func(context.Context) (io.Reader, error) {
 			return io.MultiReader(strings.NewReader(`{"tot`), iotest.ErrReader(io.ErrUnexpectedEOF)), nil
@@ -395,7 +395,7 @@ type reader func([]byte) (int, error)
 
 func (r reader) Read(b []byte) (int, error) { return r(b) }
 
-// TestSessionLeavesStreams: events may be silent for as long as they like, and end when they are closed.
+// The idle timeout does not apply to an event stream, which ends only when its body is closed.
 func TestSessionKeepsIdleStreamsOpen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var of context.Context
@@ -422,7 +422,7 @@ func TestSessionKeepsIdleStreamsOpen(t *testing.T) {
 	})
 }
 
-// TestSessionSendsOnce: what cannot work the second time is not tried, and the error is there at once.
+// If a retry cannot succeed, the session returns the error immediately.
 func TestSessionSendsOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := &scriptedServer{list: []reply{{503, page, nil}}}
@@ -430,7 +430,7 @@ func TestSessionSendsOnce(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		once := io.MultiReader(strings.NewReader(`{"sku":"A"}`)) // which net/http cannot read again
+		once := io.MultiReader(strings.NewReader(`{"sku":"A"}`)) // net/http cannot rewind this reader
 		response, err := carts.AddLineItemWithBody(t.Context(), "x", "application/json", once)
 		if err == nil {
 			response.Body.Close()
@@ -460,7 +460,7 @@ func TestSessionSendsOnce(t *testing.T) {
 	}
 }
 
-// TestSessionTellsAll: an error at the end of a request's time tells what was met before.
+// When the deadline expires, the error also includes the failure of the previous attempt.
 func TestSessionReportsPreviousError(t *testing.T) {
 	for _, test := range []struct {
 		name string
@@ -494,7 +494,7 @@ func TestSessionReportsPreviousError(t *testing.T) {
 	}
 }
 
-// The context of a request ends its attempts.
+// Retries stop when the request's context is done.
 func TestSessionEndsWithTheRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := &scriptedServer{list: []reply{{}}}
