@@ -377,5 +377,6 @@ func TestIncompleteBodyTakesNoSlot(t *testing.T) {
 		t.Error("an incomplete request reached the handler")
 	})))
 	r := httptest.NewRequest("POST", "/v1/carts", iotest.ErrReader(io.ErrUnexpectedEOF))
-	s.send(r).wantProblem(http.StatusBadRequest, "malformed-request", "")
+	// Released versions of the JavaScript client match this exact detail.
+	s.send(r).wantContains(`"detail":"The body ended early."`).wantProblem(http.StatusBadRequest, "malformed-request", "")
 }

@@ -34,7 +34,10 @@ func (l limitCounter) reject(after time.Duration, detail string) *problem {
 type limitCounters struct{ requests, concurrency, streams, carts, bytes limitCounter }
 
 func newLimitCounters(m prometheus.Registerer) limitCounters {
-	return limitCounters{newLimitCounter(m, "requests"), newLimitCounter(m, "concurrency"), newLimitCounter(m, "streams"), newLimitCounter(m, "carts"), newLimitCounter(m, "bytes")}
+	return limitCounters{
+		newLimitCounter(m, "requests"), newLimitCounter(m, "concurrency"), newLimitCounter(m, "streams"),
+		newLimitCounter(m, "carts"), newLimitCounter(m, "bytes"),
+	}
 }
 
 // limiter limits the request rate of each client address.
@@ -120,7 +123,8 @@ func (s *Server) limitRate(g Guard, l *limiter, tooFast limitCounter, concurrent
 			h["Ratelimit-Policy"], h["Ratelimit"] = l.policy, l.remaining[left]
 			if ok {
 				if !concurrent.acquire(network) {
-					s.fail(w, r, concurrent.counter.reject(concurrent.retry, "this IP address has reached its limit of "+strconv.Itoa(concurrent.maxCount)+" concurrent "+concurrent.noun+"; retry later"))
+					detail := "this IP address has reached its limit of " + strconv.Itoa(concurrent.maxCount) + " concurrent " + concurrent.noun
+					s.fail(w, r, concurrent.counter.reject(concurrent.retry, detail+"; retry later"))
 					return
 				}
 				defer concurrent.release(network)

@@ -47,248 +47,255 @@ const (
 	ReadinessStatusOk ReadinessStatus = "ok"
 )
 
-// Cart defines model for Cart.
+// Cart A shopping cart that belongs to a guest or a customer.
 type Cart struct {
 	CreatedAt time.Time `json:"created_at"`
 
-	// Currency ISO 4217 code, fixed at creation.
+	// Currency Three-letter ISO 4217 currency code. It cannot change after the cart is created.
 	//
 	// Example: EUR
 	Currency string `json:"currency"`
 
-	// CustomerID Whose cart it is; `null` for a guest's.
+	// CustomerID The ID of the customer who owns the cart, or `null` for a guest cart.
 	CustomerID *string `json:"customer_id"`
 
-	// DiscountCodes At most 50, sorted by bytes.
+	// DiscountCodes Up to 50 discount codes, in byte order.
 	DiscountCodes []string `json:"discount_codes"`
 	Email         *string  `json:"email"`
 
-	// ExpiresAt When the cart will be gone, or a customer's empty, unless it is written to before.
+	// ExpiresAt The time at which a guest cart expires, or a customer cart is emptied, unless it is updated first.
 	ExpiresAt time.Time `json:"expires_at"`
 
-	// ID 128 bits in base64url, which nobody can guess.
+	// ID The ID of the cart: 128 unguessable bits in base64url.
 	ID string `json:"id"`
 
-	// LineItems In the order in which they were first added. A minimal answer has only those that changed.
+	// LineItems The lines, in the order in which they were first added. A minimal response includes only changed lines.
 	LineItems []LineItem `json:"line_items"`
 
-	// MergedInto The customer's cart that it went into. Only where it is `merged`.
+	// MergedInto The ID of the customer cart into which this cart was merged. Only present if `state` is `merged`.
 	MergedInto *string `json:"merged_into,omitempty"`
 
-	// Metadata The shop's own keys. More than 20 only where concurrent writes came together.
+	// Metadata Key-value pairs for your own use. There can be more than 20 only as a result of concurrent writes.
 	Metadata Metadata `json:"metadata"`
 	Note     *string  `json:"note"`
 
-	// RemovedLineItemIDs The lines that the change took out of the cart. In every minimal answer, and in no other.
+	// RemovedLineItemIDs The IDs of the lines that the write removed. Always present in minimal responses, and absent otherwise.
 	RemovedLineItemIDs []string `json:"removed_line_item_ids,omitempty"`
 
-	// State Only the back office is shown carts that are not `active`.
+	// State The state of a cart. Only back office endpoints return carts that are not `active`.
 	State CartState `json:"state"`
 
-	// Subtotal The sum of the lines' subtotals; lines without a price do not count.
+	// Subtotal The sum of the line subtotals, excluding lines without a price.
 	Subtotal Money `json:"subtotal"`
 
-	// TotalQuantity Units of all lines.
+	// TotalQuantity The total number of units in all lines.
 	TotalQuantity int64     `json:"total_quantity"`
 	UpdatedAt     time.Time `json:"updated_at"`
 
-	// Warnings Limits that concurrent writes overshot, or that were lowered since, in words. Nothing is dropped for that.
-	// Absent where there is none.
+	// Warnings Human-readable descriptions of the limits that the cart exceeds because of concurrent writes or a lowered
+	// limit. Nothing is dropped from the cart. Absent if there are no warnings.
 	Warnings []string `json:"warnings,omitempty"`
 }
 
-// CartCreate defines model for CartCreate.
+// CartCreate The parameters for creating a guest cart.
 type CartCreate struct {
-	// Currency ISO 4217 code, upper case. All prices of the cart are in it.
+	// Currency Three-letter ISO 4217 currency code, in uppercase. All prices in the cart use this currency.
 	//
 	// Example: EUR
 	Currency string `json:"currency"`
 
-	// LineItems Added in this order; at most as many as a cart may have lines (1,000 by default).
+	// LineItems The initial lines, which are added in order. Their number cannot exceed the line limit (1,000 by default).
 	LineItems []LineItemAdd `json:"line_items,omitempty"`
 }
 
-// CartList defines model for CartList.
+// CartList A page of carts.
 type CartList struct {
 	Carts []Cart `json:"carts"`
 
-	// NextCursor The `cursor` of the next page, or `null` at the end.
+	// NextCursor The `cursor` for the next page, or `null` on the last page.
 	NextCursor *string `json:"next_cursor"`
 }
 
-// CartMerge defines model for CartMerge.
+// CartMerge The guest cart to merge into the customer's cart.
 type CartMerge struct {
-	// CartContext The last `Cart-Context` of the guest's cart. With it the answer has all that the guest was shown.
+	// CartContext The latest `Cart-Context` of the guest cart. Send it to ensure that the result includes everything the guest
+	// saw.
 	CartContext *string `json:"cart_context,omitempty"`
 
-	// CartID The guest's cart; not empty.
+	// CartID The ID of the guest cart. Must not be empty.
 	CartID string `json:"cart_id"`
 
-	// Token Its token; not empty.
+	// Token The token of the guest cart. Must not be empty.
 	Token string `json:"token"`
 }
 
-// CartPatch defines model for CartPatch.
+// CartPatch The changes to a cart's note, email or metadata.
 type CartPatch struct {
-	// Email One address of up to 254 bytes; spaces around it go. `null` and `""` delete.
+	// Email A single email address of up to 254 bytes. Surrounding spaces are trimmed. Send `null` or `""` to delete it.
+	//
 	//
 	// Example: ada@shop.example
 	Email *string `json:"email,omitempty"`
 
-	// Metadata Keys to set, and with `null` to delete; others stay. `null` for the whole deletes all. Bounds as
-	// of `MetadataInput`, which hold for what results: deleted keys do not count.
+	// Metadata Metadata keys to set, or to delete with a `null` value. Other keys are unchanged. Set the whole object to `null`
+	// to delete all keys. The limits of `MetadataInput` apply to the result, so deleted keys do not count.
 	Metadata MetadataPatch `json:"metadata,omitempty"`
 
-	// Note Up to 2,000 bytes; `null` deletes.
+	// Note A free-form note of up to 2,000 bytes. Send `null` to delete it.
 	Note *string `json:"note,omitempty"`
 }
 
-// CartState Only the back office is shown carts that are not `active`.
+// CartState The state of a cart. Only back office endpoints return carts that are not `active`.
 type CartState string
 
-// Checkout An offer of what a cart showed. It is also the `data` of the webhooks `checkout.*`.
+// Checkout A frozen offer of the cart contents that the shopper saw. It is also the `data` of `checkout.*` webhooks.
 type Checkout struct {
 	CartID      string     `json:"cart_id"`
 	CompletedAt *time.Time `json:"completed_at"`
 	CreatedAt   time.Time  `json:"created_at"`
 
-	// CustomerID Whose cart it was; `null` for a guest's, and once she is erased.
+	// CustomerID The ID of the customer who owned the cart. `null` for a guest cart, or after the customer is erased.
 	CustomerID    *string  `json:"customer_id"`
 	DiscountCodes []string `json:"discount_codes"`
 	Email         *string  `json:"email"`
 
-	// ExpiresAt From when on it is `expired` if it is still open.
+	// ExpiresAt The time at which the checkout expires if it is still open.
 	ExpiresAt time.Time  `json:"expires_at"`
 	ID        string     `json:"id"`
 	LineItems []LineItem `json:"line_items"`
 
-	// Metadata The shop's own keys. More than 20 only where concurrent writes came together.
+	// Metadata Key-value pairs for your own use. There can be more than 20 only as a result of concurrent writes.
 	Metadata Metadata `json:"metadata"`
 	Note     *string  `json:"note"`
 
-	// OrderID What the shop named when it completed the checkout.
+	// OrderID The order ID that you supplied when you completed the checkout.
 	OrderID *string `json:"order_id"`
 
-	// SoldBy The id of the completed checkout that makes this one impossible to complete. Absent otherwise.
-	SoldBy        *string       `json:"sold_by,omitempty"`
-	State         CheckoutState `json:"state"`
-	Subtotal      Money         `json:"subtotal"`
-	TotalQuantity int64         `json:"total_quantity"`
+	// SoldBy The ID of a completed checkout that prevents this one from being completed. Absent if there is none.
+	SoldBy *string `json:"sold_by,omitempty"`
+
+	// State The state of a checkout.
+	State CheckoutState `json:"state"`
+
+	// Subtotal An amount of money in one currency.
+	Subtotal      Money `json:"subtotal"`
+	TotalQuantity int64 `json:"total_quantity"`
 }
 
-// CheckoutCompletion defines model for CheckoutCompletion.
+// CheckoutCompletion The parameters for completing a checkout.
 type CheckoutCompletion struct {
-	// OrderID The shop's own name for the order, 1 to 255 bytes.
+	// OrderID Your own ID for the order, 1 to 255 bytes.
 	OrderID *string `json:"order_id,omitempty"`
 }
 
-// CheckoutList defines model for CheckoutList.
+// CheckoutList A page of checkouts.
 type CheckoutList struct {
 	Checkouts []Checkout `json:"checkouts"`
 
-	// NextCursor The `cursor` of the next page, or `null` at the end.
+	// NextCursor The `cursor` for the next page, or `null` on the last page.
 	NextCursor *string `json:"next_cursor"`
 }
 
-// CheckoutState defines model for CheckoutState.
+// CheckoutState The state of a checkout.
 type CheckoutState string
 
-// CreatedCart defines model for CreatedCart.
+// CreatedCart A new guest cart and its token.
 type CreatedCart struct {
 	CreatedAt time.Time `json:"created_at"`
 
-	// Currency ISO 4217 code, fixed at creation.
+	// Currency Three-letter ISO 4217 currency code. It cannot change after the cart is created.
 	//
 	// Example: EUR
 	Currency string `json:"currency"`
 
-	// CustomerID Whose cart it is; `null` for a guest's.
+	// CustomerID The ID of the customer who owns the cart, or `null` for a guest cart.
 	CustomerID *string `json:"customer_id"`
 
-	// DiscountCodes At most 50, sorted by bytes.
+	// DiscountCodes Up to 50 discount codes, in byte order.
 	DiscountCodes []string `json:"discount_codes"`
 	Email         *string  `json:"email"`
 
-	// ExpiresAt When the cart will be gone, or a customer's empty, unless it is written to before.
+	// ExpiresAt The time at which a guest cart expires, or a customer cart is emptied, unless it is updated first.
 	ExpiresAt time.Time `json:"expires_at"`
 
-	// ID 128 bits in base64url, which nobody can guess.
+	// ID The ID of the cart: 128 unguessable bits in base64url.
 	ID string `json:"id"`
 
-	// LineItems In the order in which they were first added. A minimal answer has only those that changed.
+	// LineItems The lines, in the order in which they were first added. A minimal response includes only changed lines.
 	LineItems []LineItem `json:"line_items"`
 
-	// MergedInto The customer's cart that it went into. Only where it is `merged`.
+	// MergedInto The ID of the customer cart into which this cart was merged. Only present if `state` is `merged`.
 	MergedInto *string `json:"merged_into,omitempty"`
 
-	// Metadata The shop's own keys. More than 20 only where concurrent writes came together.
+	// Metadata Key-value pairs for your own use. There can be more than 20 only as a result of concurrent writes.
 	Metadata Metadata `json:"metadata"`
 	Note     *string  `json:"note"`
 
-	// RemovedLineItemIDs The lines that the change took out of the cart. In every minimal answer, and in no other.
+	// RemovedLineItemIDs The IDs of the lines that the write removed. Always present in minimal responses, and absent otherwise.
 	RemovedLineItemIDs []string `json:"removed_line_item_ids,omitempty"`
 
-	// State Only the back office is shown carts that are not `active`.
+	// State The state of a cart. Only back office endpoints return carts that are not `active`.
 	State CartState `json:"state"`
 
-	// Subtotal The sum of the lines' subtotals; lines without a price do not count.
+	// Subtotal The sum of the line subtotals, excluding lines without a price.
 	Subtotal Money `json:"subtotal"`
 
-	// Token What `Cart-Token` wants, 256 random bits in base64url. It is not shown again.
+	// Token The secret to send as `Cart-Token`: 256 random bits in base64url. It is returned only once.
 	Token string `json:"token"`
 
-	// TotalQuantity Units of all lines.
+	// TotalQuantity The total number of units in all lines.
 	TotalQuantity int64     `json:"total_quantity"`
 	UpdatedAt     time.Time `json:"updated_at"`
 
-	// Warnings Limits that concurrent writes overshot, or that were lowered since, in words. Nothing is dropped for that.
-	// Absent where there is none.
+	// Warnings Human-readable descriptions of the limits that the cart exceeds because of concurrent writes or a lowered
+	// limit. Nothing is dropped from the cart. Absent if there are no warnings.
 	Warnings []string `json:"warnings,omitempty"`
 }
 
-// CustomerExport defines model for CustomerExport.
+// CustomerExport All data that is stored about a customer.
 type CustomerExport struct {
-	// Carts Hers, and the guests' carts that were merged into them and are not deleted yet.
+	// Carts The customer's carts, and the merged guest carts that have not been purged yet.
 	Carts []Cart `json:"carts"`
 
-	// Checkouts Hers, and those of the guests' carts that were merged into hers.
+	// Checkouts The checkouts of the customer's carts and of the guest carts that were merged into them.
 	Checkouts  []Checkout `json:"checkouts"`
 	CustomerID string     `json:"customer_id"`
 
-	// RemovedLineItems What these carts remember of lines that were removed or sold.
+	// RemovedLineItems The data that these carts retain about removed or sold lines.
 	RemovedLineItems []RemovedLineItem `json:"removed_line_items"`
 }
 
-// ExplainedEntry defines model for ExplainedEntry.
+// ExplainedEntry The quantity that one add or set put on a line.
 type ExplainedEntry struct {
-	// At When it was made. The cart does not keep that for an `add` without an `Idempotency-Key` or `operation_id`.
+	// At The time at which the entry was created. Not recorded for an `add` without an `Idempotency-Key` or
+	// `operation_id`.
 	At     *time.Time `json:"at"`
 	Counts bool       `json:"counts"`
 
-	// FromCart The guest's cart that it came from.
+	// FromCart The ID of the guest cart from which the entry was merged.
 	FromCart *string            `json:"from_cart"`
 	Kind     ExplainedEntryKind `json:"kind"`
 
-	// Quantity Below zero for an `add` that took units off.
+	// Quantity The number of units. Negative for an `add` that decreased the quantity.
 	Quantity int64 `json:"quantity"`
 
-	// WhyNot What keeps it from counting, for people.
+	// WhyNot A human-readable reason why the entry does not count.
 	WhyNot *string `json:"why_not"`
 }
 
 // ExplainedEntryKind defines model for ExplainedEntry.Kind.
 type ExplainedEntryKind string
 
-// ExplainedLineItem defines model for ExplainedLineItem.
+// ExplainedLineItem A line's quantity and the entries that produce it.
 type ExplainedLineItem struct {
-	// Entries The oldest first, after those without a time.
+	// Entries The line's entries. Entries without a timestamp come first, then the others from oldest to newest.
 	Entries []ExplainedEntry `json:"entries"`
 	ID      string           `json:"id"`
 
 	// Quantity Example: 3
 	Quantity int64 `json:"quantity"`
 
-	// Sentence For people.
+	// Sentence A human-readable explanation.
 	//
 	// Example: The quantity is 3: it was set to 2 and 1 was added.
 	Sentence string `json:"sentence"`
@@ -297,46 +304,50 @@ type ExplainedLineItem struct {
 	SKU string `json:"sku"`
 }
 
-// Explanation defines model for Explanation.
+// Explanation A cart and the entries that make up its quantities.
 type Explanation struct {
+	// Cart A shopping cart that belongs to a guest or a customer.
 	Cart Cart `json:"cart"`
 
-	// LineItems The lines that have entries, also where those come to nothing.
+	// LineItems All lines that have entries, including lines whose resulting quantity is zero.
 	LineItems []ExplainedLineItem `json:"line_items"`
 }
 
-// FieldError defines model for FieldError.
+// FieldError One invalid value in a request.
 type FieldError struct {
-	// Detail Example: a quantity of 0 is not between 1 and 9999
+	// Detail Example: the quantity is 0; it must be between 1 and 9999
 	Detail string `json:"detail"`
 
-	// Pointer JSON pointer (RFC 6901) into the request's body: to the value, or to where one is missing. Empty for the body as
-	// a whole and for a discount code. In place of one of more than 1 KiB comes that of the object around. A parameter
-	// is named like a field, as `/limit`.
+	// Pointer A JSON pointer (RFC 6901) to the invalid or missing value in the request body. Empty if the error concerns
+	// the whole body or a discount code. A pointer longer than 1 KiB is replaced by the pointer to the enclosing
+	// object. Parameters are named like fields, as in `/limit`.
 	//
 	//
 	// Example: /quantity
 	Pointer string `json:"pointer"`
 }
 
-// LineItem defines model for LineItem.
+// LineItem One product with one choice of options in a cart or checkout.
 type LineItem struct {
-	// ID 128 bits in base64url, made from SKU and options; the same in every cart.
+	// ID The ID of the line: 128 bits in base64url. It is derived from the SKU and options, so it is the same in
+	// every cart.
 	ID       string  `json:"id"`
 	ImageURL *string `json:"image_url"`
 
-	// Metadata The shop's own keys. More than 20 only where concurrent writes came together.
+	// Metadata Key-value pairs for your own use. There can be more than 20 only as a result of concurrent writes.
 	Metadata Metadata `json:"metadata"`
 
-	// Options What tells variants of a SKU apart.
+	// Options Key-value pairs that distinguish the variants of a SKU.
 	//
 	// Example: {"size":"M"}
 	Options LineItemOptions `json:"options"`
 
-	// Position Its index among all lines of the cart. Only in a minimal answer.
+	// Position The line's index among all lines of the cart. Only present in minimal responses.
 	Position *int `json:"position,omitempty"`
 
-	// Quantity Units. Above the shop's limit only where concurrent writes summed up or it was lowered, which `warnings` tells.
+	// Quantity The number of units. It can exceed the configured limit only if concurrent writes were summed or the limit
+	// was lowered; the cart's `warnings` then report it.
+	//
 	//
 	// Example: 2
 	Quantity int `json:"quantity"`
@@ -344,139 +355,142 @@ type LineItem struct {
 	// SKU Example: TEE-RED
 	SKU string `json:"sku"`
 
-	// Subtotal is nil where no price is known.
+	// Subtotal is nil if the line has no price.
 	Subtotal *Money `json:"subtotal"`
 
 	// Title Example: Red tee
 	Title *string `json:"title"`
 
-	// UnitPrice is nil where no price is known.
+	// UnitPrice is nil if the line has no price.
 	UnitPrice *Money `json:"unit_price"`
 }
 
-// LineItemAdd defines model for LineItemAdd.
+// LineItemAdd The parameters for adding units of a product.
 type LineItemAdd struct {
-	// ImageURL An absolute http or https URL of up to 2,048 bytes.
+	// ImageURL The URL of the product's image. An absolute HTTP or HTTPS URL of up to 2,048 bytes.
 	//
 	// Example: https://shop.example/tee.png
 	ImageURL *string `json:"image_url,omitempty"`
 
-	// Metadata The shop's own keys. More than 20 only where concurrent writes came together.
+	// Metadata Key-value pairs for your own use. There can be more than 20 only as a result of concurrent writes.
 	Metadata Metadata `json:"metadata,omitempty"`
 
-	// Options What tells variants of a SKU apart.
+	// Options Key-value pairs that distinguish the variants of a SKU.
 	//
 	// Example: {"size":"M"}
 	Options LineItemOptions `json:"options,omitempty"`
 
-	// Quantity Units to add, 1 where absent. The line may hold as many as the shop allows, 9,999 by default.
+	// Quantity The number of units to add. Defaults to 1. The line's total cannot exceed the quantity limit (9,999 by
+	// default).
 	Quantity *int `json:"quantity,omitempty"`
 
-	// SKU 1 to 128 bytes.
+	// SKU The product's SKU, 1 to 128 bytes.
 	//
 	// Example: TEE-RED
 	SKU string `json:"sku"`
 
-	// Title Up to 512 bytes.
+	// Title The product's title, up to 512 bytes.
 	Title *string `json:"title,omitempty"`
 
-	// UnitPrice The price of one unit, in the cart's currency; at most 10^11 minor units.
+	// UnitPrice The price of one unit in the cart's currency, at most 10^11 minor units.
 	UnitPrice *Price `json:"unit_price,omitempty"`
 }
 
-// LineItemOptions What tells variants of a SKU apart.
+// LineItemOptions Key-value pairs that distinguish the variants of a SKU.
 //
 // Example: {"size":"M"}
 type LineItemOptions = map[string]string
 
-// LineItemPatch defines model for LineItemPatch.
+// LineItemPatch The changes to a line's quantity or metadata.
 type LineItemPatch struct {
-	// Metadata Keys to set, and with `null` to delete; others stay. `null` for the whole deletes all. Bounds as
-	// of `MetadataInput`, which hold for what results: deleted keys do not count.
+	// Metadata Metadata keys to set, or to delete with a `null` value. Other keys are unchanged. Set the whole object to `null`
+	// to delete all keys. The limits of `MetadataInput` apply to the result, so deleted keys do not count.
 	Metadata MetadataPatch `json:"metadata,omitempty"`
 
-	// Quantity Units that the line shall have, up to the shop's limit, 9,999 by default; 0 removes it.
+	// Quantity The new quantity, up to the quantity limit (9,999 by default). 0 removes the line.
 	Quantity *int `json:"quantity,omitempty"`
 
-	// QuantityDelta Units to add or, below zero, to take off, up to the same limit. The line is removed where nothing
-	// would be left.
+	// QuantityDelta The number of units to add, or to subtract if negative, up to the quantity limit. The line is removed if no
+	// units remain.
 	QuantityDelta *int `json:"quantity_delta,omitempty"`
 }
 
-// MergeReport defines model for MergeReport.
+// MergeReport The changes that a merge made to the customer's cart.
 type MergeReport struct {
-	// CartID The guest's cart.
+	// CartID The ID of the guest cart.
 	CartID string `json:"cart_id"`
 
-	// LineItems The lines that it brought. A merge that was made before brings none.
+	// LineItems The lines that the guest cart contributed. Empty if the cart had already been merged.
 	LineItems []MergedLineItem `json:"line_items"`
 }
 
-// MergedCart defines model for MergedCart.
+// MergedCart A customer's cart after a merge, with a report of the merged lines.
 type MergedCart struct {
 	CreatedAt time.Time `json:"created_at"`
 
-	// Currency ISO 4217 code, fixed at creation.
+	// Currency Three-letter ISO 4217 currency code. It cannot change after the cart is created.
 	//
 	// Example: EUR
 	Currency string `json:"currency"`
 
-	// CustomerID Whose cart it is; `null` for a guest's.
+	// CustomerID The ID of the customer who owns the cart, or `null` for a guest cart.
 	CustomerID *string `json:"customer_id"`
 
-	// DiscountCodes At most 50, sorted by bytes.
+	// DiscountCodes Up to 50 discount codes, in byte order.
 	DiscountCodes []string `json:"discount_codes"`
 	Email         *string  `json:"email"`
 
-	// ExpiresAt When the cart will be gone, or a customer's empty, unless it is written to before.
+	// ExpiresAt The time at which a guest cart expires, or a customer cart is emptied, unless it is updated first.
 	ExpiresAt time.Time `json:"expires_at"`
 
-	// ID 128 bits in base64url, which nobody can guess.
+	// ID The ID of the cart: 128 unguessable bits in base64url.
 	ID string `json:"id"`
 
-	// LineItems In the order in which they were first added. A minimal answer has only those that changed.
-	LineItems   []LineItem  `json:"line_items"`
+	// LineItems The lines, in the order in which they were first added. A minimal response includes only changed lines.
+	LineItems []LineItem `json:"line_items"`
+
+	// MergeReport The changes that a merge made to the customer's cart.
 	MergeReport MergeReport `json:"merge_report"`
 
-	// MergedInto The customer's cart that it went into. Only where it is `merged`.
+	// MergedInto The ID of the customer cart into which this cart was merged. Only present if `state` is `merged`.
 	MergedInto *string `json:"merged_into,omitempty"`
 
-	// Metadata The shop's own keys. More than 20 only where concurrent writes came together.
+	// Metadata Key-value pairs for your own use. There can be more than 20 only as a result of concurrent writes.
 	Metadata Metadata `json:"metadata"`
 	Note     *string  `json:"note"`
 
-	// RemovedLineItemIDs The lines that the change took out of the cart. In every minimal answer, and in no other.
+	// RemovedLineItemIDs The IDs of the lines that the write removed. Always present in minimal responses, and absent otherwise.
 	RemovedLineItemIDs []string `json:"removed_line_item_ids,omitempty"`
 
-	// State Only the back office is shown carts that are not `active`.
+	// State The state of a cart. Only back office endpoints return carts that are not `active`.
 	State CartState `json:"state"`
 
-	// Subtotal The sum of the lines' subtotals; lines without a price do not count.
+	// Subtotal The sum of the line subtotals, excluding lines without a price.
 	Subtotal Money `json:"subtotal"`
 
-	// TotalQuantity Units of all lines.
+	// TotalQuantity The total number of units in all lines.
 	TotalQuantity int64     `json:"total_quantity"`
 	UpdatedAt     time.Time `json:"updated_at"`
 
-	// Warnings Limits that concurrent writes overshot, or that were lowered since, in words. Nothing is dropped for that.
-	// Absent where there is none.
+	// Warnings Human-readable descriptions of the limits that the cart exceeds because of concurrent writes or a lowered
+	// limit. Nothing is dropped from the cart. Absent if there are no warnings.
 	Warnings []string `json:"warnings,omitempty"`
 }
 
-// MergedLineItem defines model for MergedLineItem.
+// MergedLineItem The effect of a merge on one line's quantity.
 type MergedLineItem struct {
-	// Came Units that the guest's cart brought; below zero for a late removal.
+	// Came The quantity that the guest cart contributed. Negative for a late removal.
 	//
 	// Example: 1
 	Came int64 `json:"came"`
 
-	// Had Units in her cart before.
+	// Had The quantity in the customer's cart before the merge.
 	//
 	// Example: 2
 	Had int64  `json:"had"`
 	ID  string `json:"id"`
 
-	// Now Units in her cart now.
+	// Now The quantity in the customer's cart after the merge.
 	//
 	// Example: 3
 	Now int64 `json:"now"`
@@ -485,131 +499,140 @@ type MergedLineItem struct {
 	SKU string `json:"sku"`
 }
 
-// Metadata The shop's own keys. More than 20 only where concurrent writes came together.
+// Metadata Key-value pairs for your own use. There can be more than 20 only as a result of concurrent writes.
 type Metadata = map[string]string
 
-// MetadataPatch Keys to set, and with `null` to delete; others stay. `null` for the whole deletes all. Bounds as
-// of `MetadataInput`, which hold for what results: deleted keys do not count.
+// MetadataPatch Metadata keys to set, or to delete with a `null` value. Other keys are unchanged. Set the whole object to `null`
+// to delete all keys. The limits of `MetadataInput` apply to the result, so deleted keys do not count.
 type MetadataPatch = map[string]*string
 
-// Money defines model for Money.
+// Money An amount of money in one currency.
 type Money struct {
-	// Amount Integer minor units (cents, pence).
+	// Amount The amount in the currency's minor unit, such as cents.
 	Amount int64 `json:"amount"`
 
-	// Currency ISO 4217 code, upper case.
+	// Currency Three-letter ISO 4217 currency code, in uppercase.
 	//
 	// Example: EUR
 	Currency string `json:"currency"`
 }
 
-// Operation A command to one line, or with `clear` to all. The line is named either by `line_item_id`, or by `sku`
-// and `options`. A line that never was in the cart can be named by SKU only.
+// Operation A change to one line, or to all lines for `clear`. Identify the line either by `line_item_id`, or by `sku` and
+// `options`. A line that has never been in the cart must be identified by SKU.
 type Operation struct {
-	// ImageURL An absolute http or https URL of up to 2,048 bytes.
+	// ImageURL The URL of the product's image. An absolute HTTP or HTTPS URL of up to 2,048 bytes.
 	//
 	// Example: https://shop.example/tee.png
 	ImageURL *string `json:"image_url,omitempty"`
 
-	// LineItemID Not with `sku`.
+	// LineItemID The ID of the line. Cannot be combined with `sku`.
 	LineItemID *string `json:"line_item_id,omitempty"`
 
-	// Metadata The shop's own keys. More than 20 only where concurrent writes came together.
+	// Metadata Key-value pairs for your own use. There can be more than 20 only as a result of concurrent writes.
 	Metadata Metadata `json:"metadata,omitempty"`
 
-	// OperationID is a UUID under which the operation counts once.
+	// OperationID is a UUID that makes the operation idempotent.
 	OperationID *string `json:"operation_id,omitempty"`
 
-	// Options What tells variants of a SKU apart.
+	// Options Key-value pairs that distinguish the variants of a SKU.
 	//
 	// Example: {"size":"M"}
 	Options LineItemOptions `json:"options,omitempty"`
 
-	// Quantity Units to add or take off, 1 where absent; required with `set`. Not with `remove` and `clear`.
+	// Quantity is the number of units to add or subtract (default 1). `set` requires it; `remove` and `clear` reject it.
 	Quantity *int `json:"quantity,omitempty"`
 
-	// SKU 1 to 128 bytes.
+	// SKU The product's SKU, 1 to 128 bytes.
 	SKU *string `json:"sku,omitempty"`
 
-	// Title Up to 512 bytes.
-	Title *string       `json:"title,omitempty"`
-	Type  OperationType `json:"type"`
+	// Title The product's title, up to 512 bytes.
+	Title *string `json:"title,omitempty"`
 
-	// UnitPrice The price of one unit, in the cart's currency; at most 10^11 minor units.
+	// Type The type of an operation.
+	Type OperationType `json:"type"`
+
+	// UnitPrice The price of one unit in the cart's currency, at most 10^11 minor units.
 	UnitPrice *Price `json:"unit_price,omitempty"`
 }
 
-// OperationBatch defines model for OperationBatch.
+// OperationBatch A list of operations to apply atomically, in order.
 type OperationBatch struct {
 	Operations []Operation `json:"operations"`
 }
 
-// OperationResult defines model for OperationResult.
+// OperationResult The result of one operation.
 type OperationResult struct {
-	// LineItemID The line; `null` for `clear`.
+	// LineItemID The ID of the line, or `null` for `clear`.
 	LineItemID *string `json:"line_item_id"`
 
-	// OperationID As in the request; `null` where it had none.
+	// OperationID The `operation_id` from the request, or `null` if there was none.
 	OperationID *string `json:"operation_id"`
 
-	// Quantity Units of the line after this operation; 0 where it is not in the cart.
+	// Quantity The line's quantity after this operation, or 0 if the line is not in the cart.
 	Quantity int `json:"quantity"`
 
-	// Replayed Whether this operation was executed before, under its id.
-	Replayed bool          `json:"replayed"`
-	Type     OperationType `json:"type"`
+	// Replayed Whether an operation with this ID had already been applied.
+	Replayed bool `json:"replayed"`
+
+	// Type The type of an operation.
+	Type OperationType `json:"type"`
 }
 
-// OperationResults defines model for OperationResults.
+// OperationResults The cart after a batch of operations, and the result of each operation.
 type OperationResults struct {
+	// Cart A shopping cart that belongs to a guest or a customer.
 	Cart Cart `json:"cart"`
 
-	// Results One for each operation, in their order.
+	// Results One result per operation, in request order.
 	Results []OperationResult `json:"results"`
 }
 
-// OperationType defines model for OperationType.
+// OperationType The type of an operation.
 type OperationType string
 
-// Price The price of one unit, in the cart's currency; at most 10^11 minor units.
+// Price The price of one unit in the cart's currency, at most 10^11 minor units.
 type Price = Money
 
-// Problem RFC 9457 problem details.
+// Problem An error, in the RFC 9457 problem details format.
 type Problem struct {
+	// Cart A shopping cart that belongs to a guest or a customer.
 	Cart *Cart `json:"cart,omitempty"`
 
-	// Detail What was wrong this time.
+	// Detail A human-readable explanation of this occurrence of the error.
 	Detail string `json:"detail"`
 
-	// Errors The parts of the body that were refused. `validation-failed` always has it, with each wrong value, up to 20. Any
-	// other problem has it where one value, or one element of `operations` or `line_items`, is the cause:
-	// `quantity-limit`, `currency-mismatch`, and in a list also `line-item-not-found`, `line-limit`, `size-limit`, and
-	// `idempotency-key-reused` for an `operation_id`.
+	// Errors The invalid parts of the request body. For `validation-failed`, this field is always present and lists up to
+	// 20 invalid values.
+	//
+	// Other errors include it if a single value, or a single element of `operations` or `line_items`, is the
+	// cause. This applies to `quantity-limit` and `currency-mismatch`. For list elements, it also applies to
+	// `line-item-not-found`, `line-limit`, `size-limit`, and `idempotency-key-reused` for an `operation_id`.
 	Errors []FieldError `json:"errors,omitempty"`
 
 	// Instance The path of the request.
 	Instance string `json:"instance"`
 
-	// MergedInto With `cart-merged`, the customer's cart that it went into.
+	// MergedInto For `cart-merged`, the ID of the customer cart into which the cart was merged.
 	MergedInto *string `json:"merged_into,omitempty"`
 
-	// NotForSale With `checkout-conflict` at an opening, the ids of the lines of `cart` that are no longer sold. Remove them and open again.
+	// NotForSale For a `checkout-conflict` when opening, the IDs of the lines in `cart` that are no longer for sale. Remove
+	// these lines and open the checkout again.
 	NotForSale []string `json:"not_for_sale,omitempty"`
 
-	// SoldBy With `checkout-conflict` at a completion, the checkout that came first.
+	// SoldBy For a `checkout-conflict` when completing, the ID of the checkout that was completed first.
 	SoldBy *string `json:"sold_by,omitempty"`
 
-	// Status The HTTP status, repeated.
+	// Status The HTTP status code of the response.
 	Status int `json:"status"`
 
-	// Title The problem in words.
+	// Title A short, human-readable summary of the error.
 	Title string `json:"title"`
 
-	// Type is what programs compare, such as /problems/cart-not-found.
+	// Type is the machine-readable error type, such as /problems/cart-not-found.
 	Type string `json:"type"`
 }
 
-// Readiness A node that is to be sent requests.
+// Readiness The status of a node that is ready for requests.
 type Readiness struct {
 	Status ReadinessStatus `json:"status"`
 }
@@ -617,7 +640,7 @@ type Readiness struct {
 // ReadinessStatus defines model for Readiness.Status.
 type ReadinessStatus string
 
-// RemovedLineItem defines model for RemovedLineItem.
+// RemovedLineItem The data that a cart retains about a removed or sold line.
 type RemovedLineItem struct {
 	ImageURL *string           `json:"image_url"`
 	Metadata map[string]string `json:"metadata"`
@@ -626,12 +649,12 @@ type RemovedLineItem struct {
 	Title    *string           `json:"title"`
 }
 
-// Ticket defines model for Ticket.
+// Ticket A short-lived credential for opening one cart's event stream.
 type Ticket struct {
-	// ExpiresAt Until when it opens a stream, a minute from now.
+	// ExpiresAt The time until which the ticket can open a stream, one minute after its creation.
 	ExpiresAt time.Time `json:"expires_at"`
 
-	// Ticket For the parameter `ticket`, 48 characters of base64url.
+	// Ticket The value for the `ticket` query parameter: 48 base64url characters.
 	Ticket string `json:"ticket"`
 }
 
@@ -679,25 +702,25 @@ type MergeCartJSONRequestBody = CartMerge
 
 // ServerInterface represents all server handlers.
 type ServerInterface interface {
-	// GetOpenAPI Read this document
+	// GetOpenAPI Retrieve the OpenAPI document
 	// (GET /openapi.yaml)
 	GetOpenAPI(w http.ResponseWriter, r *http.Request)
-	// GetReadiness Ask whether the node is to be sent requests
+	// GetReadiness Check readiness
 	// (GET /readyz)
 	GetReadiness(w http.ResponseWriter, r *http.Request)
 	// ListCarts List carts
 	// (GET /v1/carts)
 	ListCarts(w http.ResponseWriter, r *http.Request)
-	// CreateCart Create an anonymous cart
+	// CreateCart Create a guest cart
 	// (POST /v1/carts)
 	CreateCart(w http.ResponseWriter, r *http.Request)
-	// EraseCart Erase a cart for good
+	// EraseCart Erase a cart
 	// (DELETE /v1/carts/{cart_id})
 	EraseCart(w http.ResponseWriter, r *http.Request, cartID CartID)
-	// GetCart Read a cart
+	// GetCart Retrieve a cart
 	// (GET /v1/carts/{cart_id})
 	GetCart(w http.ResponseWriter, r *http.Request, cartID CartID)
-	// UpdateCart Change note, email or metadata
+	// UpdateCart Update a cart
 	// (PATCH /v1/carts/{cart_id})
 	UpdateCart(w http.ResponseWriter, r *http.Request, cartID CartID)
 	// OpenCheckout Open a checkout
@@ -706,37 +729,37 @@ type ServerInterface interface {
 	// RemoveDiscountCode Remove a discount code
 	// (DELETE /v1/carts/{cart_id}/discount-codes/{code})
 	RemoveDiscountCode(w http.ResponseWriter, r *http.Request, cartID CartID, code DiscountCode)
-	// PutDiscountCode Keep a discount code with the cart
+	// PutDiscountCode Add a discount code
 	// (PUT /v1/carts/{cart_id}/discount-codes/{code})
 	PutDiscountCode(w http.ResponseWriter, r *http.Request, cartID CartID, code DiscountCode)
-	// FollowCart Follow a cart
+	// FollowCart Stream cart events
 	// (GET /v1/carts/{cart_id}/events)
 	FollowCart(w http.ResponseWriter, r *http.Request, cartID CartID)
-	// CreateTicket Get a ticket to follow a cart
+	// CreateTicket Create an event stream ticket
 	// (POST /v1/carts/{cart_id}/events/tickets)
 	CreateTicket(w http.ResponseWriter, r *http.Request, cartID CartID)
-	// ExplainCart Tell why each quantity is what it is
+	// ExplainCart Explain a cart's quantities
 	// (GET /v1/carts/{cart_id}/explanation)
 	ExplainCart(w http.ResponseWriter, r *http.Request, cartID CartID)
-	// ClearLineItems Clear the cart
+	// ClearLineItems Remove all line items
 	// (DELETE /v1/carts/{cart_id}/line-items)
 	ClearLineItems(w http.ResponseWriter, r *http.Request, cartID CartID)
-	// AddLineItem Add to a line
+	// AddLineItem Add a line item
 	// (POST /v1/carts/{cart_id}/line-items)
 	AddLineItem(w http.ResponseWriter, r *http.Request, cartID CartID)
-	// RemoveLineItem Remove a line
+	// RemoveLineItem Remove a line item
 	// (DELETE /v1/carts/{cart_id}/line-items/{line_item_id})
 	RemoveLineItem(w http.ResponseWriter, r *http.Request, cartID CartID, lineItemID LineItemID)
-	// UpdateLineItem Change the quantity or the metadata of a line
+	// UpdateLineItem Update a line item
 	// (PATCH /v1/carts/{cart_id}/line-items/{line_item_id})
 	UpdateLineItem(w http.ResponseWriter, r *http.Request, cartID CartID, lineItemID LineItemID)
-	// ApplyOperations Apply up to 100 commands, all or none
+	// ApplyOperations Apply a batch of operations
 	// (POST /v1/carts/{cart_id}/operations)
 	ApplyOperations(w http.ResponseWriter, r *http.Request, cartID CartID)
 	// ListCheckouts List checkouts
 	// (GET /v1/checkouts)
 	ListCheckouts(w http.ResponseWriter, r *http.Request)
-	// GetCheckout Read a checkout
+	// GetCheckout Retrieve a checkout
 	// (GET /v1/checkouts/{checkout_id})
 	GetCheckout(w http.ResponseWriter, r *http.Request, checkoutID CheckoutID)
 	// CancelCheckout Cancel a checkout
@@ -745,16 +768,16 @@ type ServerInterface interface {
 	// CompleteCheckout Complete a checkout
 	// (POST /v1/checkouts/{checkout_id}/complete)
 	CompleteCheckout(w http.ResponseWriter, r *http.Request, checkoutID CheckoutID)
-	// EraseCustomer Erase a customer for good
+	// EraseCustomer Erase a customer
 	// (DELETE /v1/customers/{customer_id})
 	EraseCustomer(w http.ResponseWriter, r *http.Request, customerID CustomerID)
-	// ExportCustomer Read all that is known of a customer
+	// ExportCustomer Export a customer's data
 	// (GET /v1/customers/{customer_id})
 	ExportCustomer(w http.ResponseWriter, r *http.Request, customerID CustomerID)
-	// GetMyCart Read the customer's cart
+	// GetMyCart Retrieve the customer's cart
 	// (GET /v1/me/cart)
 	GetMyCart(w http.ResponseWriter, r *http.Request)
-	// MergeCart Merge a guest's cart into the customer's
+	// MergeCart Merge a guest cart
 	// (POST /v1/me/cart/merge)
 	MergeCart(w http.ResponseWriter, r *http.Request)
 }
@@ -763,13 +786,13 @@ type ServerInterface interface {
 
 type Unimplemented struct{}
 
-// GetOpenAPI Read this document
+// GetOpenAPI Retrieve the OpenAPI document
 // (GET /openapi.yaml)
 func (_ Unimplemented) GetOpenAPI(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
-// GetReadiness Ask whether the node is to be sent requests
+// GetReadiness Check readiness
 // (GET /readyz)
 func (_ Unimplemented) GetReadiness(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusNotImplemented)
@@ -781,25 +804,25 @@ func (_ Unimplemented) ListCarts(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
-// CreateCart Create an anonymous cart
+// CreateCart Create a guest cart
 // (POST /v1/carts)
 func (_ Unimplemented) CreateCart(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
-// EraseCart Erase a cart for good
+// EraseCart Erase a cart
 // (DELETE /v1/carts/{cart_id})
 func (_ Unimplemented) EraseCart(w http.ResponseWriter, r *http.Request, cartID CartID) {
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
-// GetCart Read a cart
+// GetCart Retrieve a cart
 // (GET /v1/carts/{cart_id})
 func (_ Unimplemented) GetCart(w http.ResponseWriter, r *http.Request, cartID CartID) {
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
-// UpdateCart Change note, email or metadata
+// UpdateCart Update a cart
 // (PATCH /v1/carts/{cart_id})
 func (_ Unimplemented) UpdateCart(w http.ResponseWriter, r *http.Request, cartID CartID) {
 	w.WriteHeader(http.StatusNotImplemented)
@@ -817,55 +840,55 @@ func (_ Unimplemented) RemoveDiscountCode(w http.ResponseWriter, r *http.Request
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
-// PutDiscountCode Keep a discount code with the cart
+// PutDiscountCode Add a discount code
 // (PUT /v1/carts/{cart_id}/discount-codes/{code})
 func (_ Unimplemented) PutDiscountCode(w http.ResponseWriter, r *http.Request, cartID CartID, code DiscountCode) {
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
-// FollowCart Follow a cart
+// FollowCart Stream cart events
 // (GET /v1/carts/{cart_id}/events)
 func (_ Unimplemented) FollowCart(w http.ResponseWriter, r *http.Request, cartID CartID) {
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
-// CreateTicket Get a ticket to follow a cart
+// CreateTicket Create an event stream ticket
 // (POST /v1/carts/{cart_id}/events/tickets)
 func (_ Unimplemented) CreateTicket(w http.ResponseWriter, r *http.Request, cartID CartID) {
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
-// ExplainCart Tell why each quantity is what it is
+// ExplainCart Explain a cart's quantities
 // (GET /v1/carts/{cart_id}/explanation)
 func (_ Unimplemented) ExplainCart(w http.ResponseWriter, r *http.Request, cartID CartID) {
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
-// ClearLineItems Clear the cart
+// ClearLineItems Remove all line items
 // (DELETE /v1/carts/{cart_id}/line-items)
 func (_ Unimplemented) ClearLineItems(w http.ResponseWriter, r *http.Request, cartID CartID) {
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
-// AddLineItem Add to a line
+// AddLineItem Add a line item
 // (POST /v1/carts/{cart_id}/line-items)
 func (_ Unimplemented) AddLineItem(w http.ResponseWriter, r *http.Request, cartID CartID) {
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
-// RemoveLineItem Remove a line
+// RemoveLineItem Remove a line item
 // (DELETE /v1/carts/{cart_id}/line-items/{line_item_id})
 func (_ Unimplemented) RemoveLineItem(w http.ResponseWriter, r *http.Request, cartID CartID, lineItemID LineItemID) {
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
-// UpdateLineItem Change the quantity or the metadata of a line
+// UpdateLineItem Update a line item
 // (PATCH /v1/carts/{cart_id}/line-items/{line_item_id})
 func (_ Unimplemented) UpdateLineItem(w http.ResponseWriter, r *http.Request, cartID CartID, lineItemID LineItemID) {
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
-// ApplyOperations Apply up to 100 commands, all or none
+// ApplyOperations Apply a batch of operations
 // (POST /v1/carts/{cart_id}/operations)
 func (_ Unimplemented) ApplyOperations(w http.ResponseWriter, r *http.Request, cartID CartID) {
 	w.WriteHeader(http.StatusNotImplemented)
@@ -877,7 +900,7 @@ func (_ Unimplemented) ListCheckouts(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
-// GetCheckout Read a checkout
+// GetCheckout Retrieve a checkout
 // (GET /v1/checkouts/{checkout_id})
 func (_ Unimplemented) GetCheckout(w http.ResponseWriter, r *http.Request, checkoutID CheckoutID) {
 	w.WriteHeader(http.StatusNotImplemented)
@@ -895,25 +918,25 @@ func (_ Unimplemented) CompleteCheckout(w http.ResponseWriter, r *http.Request, 
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
-// EraseCustomer Erase a customer for good
+// EraseCustomer Erase a customer
 // (DELETE /v1/customers/{customer_id})
 func (_ Unimplemented) EraseCustomer(w http.ResponseWriter, r *http.Request, customerID CustomerID) {
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
-// ExportCustomer Read all that is known of a customer
+// ExportCustomer Export a customer's data
 // (GET /v1/customers/{customer_id})
 func (_ Unimplemented) ExportCustomer(w http.ResponseWriter, r *http.Request, customerID CustomerID) {
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
-// GetMyCart Read the customer's cart
+// GetMyCart Retrieve the customer's cart
 // (GET /v1/me/cart)
 func (_ Unimplemented) GetMyCart(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
-// MergeCart Merge a guest's cart into the customer's
+// MergeCart Merge a guest cart
 // (POST /v1/me/cart/merge)
 func (_ Unimplemented) MergeCart(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusNotImplemented)

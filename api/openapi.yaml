@@ -1518,7 +1518,7 @@ components:
             type: /problems/cart-not-found
             title: Cart not found
             status: 404
-            detail: There is no such cart.
+            detail: The cart does not exist, or these credentials do not give access to it.
             instance: /v1/carts/VfJ5qRGqkUeRDJYwGD4cRw
     LineItemNotFound:
       description: '`line-item-not-found`: the line is not in the cart. Or `cart-not-found`, as for other endpoints.'
@@ -1533,7 +1533,7 @@ components:
             type: /problems/line-item-not-found
             title: Line item not found
             status: 404
-            detail: There is no such line in the cart.
+            detail: The cart has no such line item.
             instance: /v1/carts/VfJ5qRGqkUeRDJYwGD4cRw/line-items/kqK0yXbhEjX4jUDYhCcv2Q
     CheckoutNotFound:
       description: |
@@ -1550,7 +1550,7 @@ components:
             type: /problems/checkout-not-found
             title: Checkout not found
             status: 404
-            detail: There is no such checkout.
+            detail: The checkout does not exist, or these credentials do not give access to it.
             instance: /v1/checkouts/p3Xk0mJ1RZ6uYw8dTq2LbA
     CheckoutConflict:
       description: |
@@ -1572,7 +1572,7 @@ components:
             type: /problems/checkout-closed
             title: Checkout closed
             status: 409
-            detail: The checkout was canceled.
+            detail: The checkout was canceled and cannot be completed.
             instance: /v1/checkouts/p3Xk0mJ1RZ6uYw8dTq2LbA/complete
     PreconditionRequired:
       description: '`precondition-required`: the `Cart-Context` header is missing.'
@@ -1603,7 +1603,7 @@ components:
             type: /problems/currency-mismatch
             title: Currency mismatch
             status: 409
-            detail: A price in USD in a cart in EUR.
+            detail: The shop's catalog has no price for the product in EUR.
             instance: /v1/carts/VfJ5qRGqkUeRDJYwGD4cRw/line-items
     Gone:
       description: |
@@ -1641,7 +1641,7 @@ components:
             type: /problems/precondition-failed
             title: Precondition failed
             status: 412
-            detail: The cart has changed since.
+            detail: The cart has changed and no longer matches If-Match; read it again and retry.
             instance: /v1/carts/VfJ5qRGqkUeRDJYwGD4cRw/line-items
     TooLarge:
       description: '`body-too-large`: the request body exceeds 64 KiB.'
@@ -1695,9 +1695,9 @@ components:
             type: /problems/validation-failed
             title: Validation failed
             status: 422
-            detail: A quantity of 0 is not between 1 and 9999.
+            detail: The quantity is 0; it must be between 1 and 9999.
             instance: /v1/carts/VfJ5qRGqkUeRDJYwGD4cRw/line-items
-            errors: [{pointer: /quantity, detail: a quantity of 0 is not between 1 and 9999}]
+            errors: [{pointer: /quantity, detail: the quantity is 0; it must be between 1 and 9999}]
     TooManyRequests:
       description: |
         `rate-limited`: the client's address exceeded one of the limits in "Rate limits". The request was not processed.
@@ -1719,7 +1719,7 @@ components:
             type: /problems/rate-limited
             title: Too many idempotency keys
             status: 429
-            detail: 'The cart remembers 5000 keys of requests, for 48 hours at least.'
+            detail: The cart has reached its limit of 5000 idempotency keys, which it keeps for at least 48 hours; retry later.
             instance: /v1/carts/VfJ5qRGqkUeRDJYwGD4cRw/line-items
     Internal:
       description: |
@@ -1760,7 +1760,7 @@ components:
             type: /problems/not-durable
             title: Write not durable
             status: 503
-            detail: 'The store takes no writes at present: nothing was changed.'
+            detail: The node is overloaded and the request timed out; nothing was changed, so retry later.
             instance: /v1/carts/VfJ5qRGqkUeRDJYwGD4cRw/line-items
 
   schemas:
@@ -2645,4 +2645,4 @@ components:
           example: /quantity
         detail:
           type: string
-          example: a quantity of 0 is not between 1 and 9999
+          example: the quantity is 0; it must be between 1 and 9999

@@ -220,7 +220,10 @@ func (y *relay) send(ctx context.Context, owner http.RoundTripper) (*http.Respon
 
 // errOutcomeUnknown is returned if an owner may have applied a write that cannot be retried without the risk of
 // applying it twice.
-var errOutcomeUnknown = &cart.Error{Reason: cart.NotDurable, Detail: "the cart's owner did not respond, so the write may have been applied; read the cart before you retry"}
+var errOutcomeUnknown = &cart.Error{
+	Reason: cart.NotDurable,
+	Detail: "the cart's owner did not respond, so the write may have been applied; read the cart before you retry",
+}
 
 // maskGeneratedKeyError replaces a "too many idempotency keys" error with errOutcomeUnknown if this node generated the
 // key and is handling r after forwarding failed. The key limit means nothing to a client that sent no key, and an owner

@@ -46,7 +46,10 @@ func namesRegions(r *http.Request) bool {
 func (s *Server) rejectUntilUpgraded(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if slices.ContainsFunc(additions, func(a addition) bool { return !a.localOnly && a.asks(r) && !s.service.AllKnow(a.wire) }) {
-			s.fail(w, r, &problem{kind: upgradePending, detail: "this request uses a feature that some nodes do not support yet, so nothing was changed; retry after the upgrade"})
+			s.fail(w, r, &problem{
+				kind:   upgradePending,
+				detail: "this request uses a feature that some nodes do not support yet, so nothing was changed; retry after the upgrade",
+			})
 			return
 		}
 		next.ServeHTTP(w, r)

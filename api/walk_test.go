@@ -11,6 +11,7 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -168,7 +169,7 @@ func (w *walk) round(trials ...trial) (undecided []call) {
 	before, erased := w.tag, false
 	var written []string
 	for _, c := range calls {
-		w.checkAnswer(c)
+		w.checkResponse(c)
 		if !w.checkOutcome(c) {
 			undecided = append(undecided, c)
 		}
@@ -263,6 +264,9 @@ func (w *walk) exchange(r *http.Request) response {
 	return response{t: w.t, status: l.Code, header: l.Header(), body: l.Body.Bytes()}
 }
 
+// tooManyEntries matches the validation error for metadata that is over its limit only together with the cart's.
+var tooManyEntries = regexp.MustCompile(`would \w+ \d+ entries`)
+
 // checkOutcome checks that a call was accepted if its probe is valid, and rejected otherwise. It returns false if the
 // cart's state determined the outcome instead.
 func (w *walk) checkOutcome(c call) (decided bool) {
@@ -279,7 +283,7 @@ func (w *walk) checkOutcome(c call) (decided bool) {
 		right = valid
 	case valid:
 		p := a.problem()
-		if a.status == 404 || a.status == 412 || a.status == 422 && (p.Type != "/problems/validation-failed" || strings.Contains(p.Detail, "would be")) ||
+		if a.status == 404 || a.status == 412 || a.status == 422 && (p.Type != "/problems/validation-failed" || tooManyEntries.MatchString(p.Detail)) ||
 			c.path == openRoute && (a.status == 409 || a.status == 422) {
 			return false
 		}
@@ -302,9 +306,9 @@ func (w *walk) checkOutcome(c call) (decided bool) {
 	return true
 }
 
-// checkAnswer validates a response against the OpenAPI document, which must also list all the response's fields and
+// checkResponse validates a response against the OpenAPI document, which must also list all the response's fields and
 // headers.
-func (w *walk) checkAnswer(c call) {
+func (w *walk) checkResponse(c call) {
 	a := c.answer
 	w.validate(c.request, a)
 	response := c.operation.Responses.Status(a.status)

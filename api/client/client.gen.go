@@ -54,248 +54,255 @@ const (
 	ReadinessStatusOk ReadinessStatus = "ok"
 )
 
-// Cart defines model for Cart.
+// Cart A shopping cart that belongs to a guest or a customer.
 type Cart struct {
 	CreatedAt time.Time `json:"created_at"`
 
-	// Currency ISO 4217 code, fixed at creation.
+	// Currency Three-letter ISO 4217 currency code. It cannot change after the cart is created.
 	//
 	// Example: EUR
 	Currency string `json:"currency"`
 
-	// CustomerID Whose cart it is; `null` for a guest's.
+	// CustomerID The ID of the customer who owns the cart, or `null` for a guest cart.
 	CustomerID *string `json:"customer_id"`
 
-	// DiscountCodes At most 50, sorted by bytes.
+	// DiscountCodes Up to 50 discount codes, in byte order.
 	DiscountCodes []string `json:"discount_codes"`
 	Email         *string  `json:"email"`
 
-	// ExpiresAt When the cart will be gone, or a customer's empty, unless it is written to before.
+	// ExpiresAt The time at which a guest cart expires, or a customer cart is emptied, unless it is updated first.
 	ExpiresAt time.Time `json:"expires_at"`
 
-	// ID 128 bits in base64url, which nobody can guess.
+	// ID The ID of the cart: 128 unguessable bits in base64url.
 	ID string `json:"id"`
 
-	// LineItems In the order in which they were first added. A minimal answer has only those that changed.
+	// LineItems The lines, in the order in which they were first added. A minimal response includes only changed lines.
 	LineItems []LineItem `json:"line_items"`
 
-	// MergedInto The customer's cart that it went into. Only where it is `merged`.
+	// MergedInto The ID of the customer cart into which this cart was merged. Only present if `state` is `merged`.
 	MergedInto *string `json:"merged_into,omitempty"`
 
-	// Metadata The shop's own keys. More than 20 only where concurrent writes came together.
+	// Metadata Key-value pairs for your own use. There can be more than 20 only as a result of concurrent writes.
 	Metadata Metadata `json:"metadata"`
 	Note     *string  `json:"note"`
 
-	// RemovedLineItemIDs The lines that the change took out of the cart. In every minimal answer, and in no other.
+	// RemovedLineItemIDs The IDs of the lines that the write removed. Always present in minimal responses, and absent otherwise.
 	RemovedLineItemIDs []string `json:"removed_line_item_ids,omitempty"`
 
-	// State Only the back office is shown carts that are not `active`.
+	// State The state of a cart. Only back office endpoints return carts that are not `active`.
 	State CartState `json:"state"`
 
-	// Subtotal The sum of the lines' subtotals; lines without a price do not count.
+	// Subtotal The sum of the line subtotals, excluding lines without a price.
 	Subtotal Money `json:"subtotal"`
 
-	// TotalQuantity Units of all lines.
+	// TotalQuantity The total number of units in all lines.
 	TotalQuantity int64     `json:"total_quantity"`
 	UpdatedAt     time.Time `json:"updated_at"`
 
-	// Warnings Limits that concurrent writes overshot, or that were lowered since, in words. Nothing is dropped for that.
-	// Absent where there is none.
+	// Warnings Human-readable descriptions of the limits that the cart exceeds because of concurrent writes or a lowered
+	// limit. Nothing is dropped from the cart. Absent if there are no warnings.
 	Warnings []string `json:"warnings,omitempty"`
 }
 
-// CartCreate defines model for CartCreate.
+// CartCreate The parameters for creating a guest cart.
 type CartCreate struct {
-	// Currency ISO 4217 code, upper case. All prices of the cart are in it.
+	// Currency Three-letter ISO 4217 currency code, in uppercase. All prices in the cart use this currency.
 	//
 	// Example: EUR
 	Currency string `json:"currency"`
 
-	// LineItems Added in this order; at most as many as a cart may have lines (1,000 by default).
+	// LineItems The initial lines, which are added in order. Their number cannot exceed the line limit (1,000 by default).
 	LineItems []LineItemAdd `json:"line_items,omitempty"`
 }
 
-// CartList defines model for CartList.
+// CartList A page of carts.
 type CartList struct {
 	Carts []Cart `json:"carts"`
 
-	// NextCursor The `cursor` of the next page, or `null` at the end.
+	// NextCursor The `cursor` for the next page, or `null` on the last page.
 	NextCursor *string `json:"next_cursor"`
 }
 
-// CartMerge defines model for CartMerge.
+// CartMerge The guest cart to merge into the customer's cart.
 type CartMerge struct {
-	// CartContext The last `Cart-Context` of the guest's cart. With it the answer has all that the guest was shown.
+	// CartContext The latest `Cart-Context` of the guest cart. Send it to ensure that the result includes everything the guest
+	// saw.
 	CartContext *string `json:"cart_context,omitempty"`
 
-	// CartID The guest's cart; not empty.
+	// CartID The ID of the guest cart. Must not be empty.
 	CartID string `json:"cart_id"`
 
-	// Token Its token; not empty.
+	// Token The token of the guest cart. Must not be empty.
 	Token string `json:"token"`
 }
 
-// CartPatch leaves what is nil as it is; [Null] and [NullMetadata] delete.
+// CartPatch is an update to a cart. Nil fields are unchanged; use [Null] or [NullMetadata] to delete a field.
 type CartPatch struct {
-	// Email One address of up to 254 bytes; spaces around it go. `null` and `""` delete.
+	// Email A single email address of up to 254 bytes. Surrounding spaces are trimmed. Send `null` or `""` to delete it.
+	//
 	//
 	// Example: ada@shop.example
 	Email *string `json:"email,omitempty"`
 
-	// Metadata Keys to set, and with `null` to delete; others stay. `null` for the whole deletes all. Bounds as
-	// of `MetadataInput`, which hold for what results: deleted keys do not count.
+	// Metadata Metadata keys to set, or to delete with a `null` value. Other keys are unchanged. Set the whole object to `null`
+	// to delete all keys. The limits of `MetadataInput` apply to the result, so deleted keys do not count.
 	Metadata MetadataPatch `json:"metadata,omitempty"`
 
-	// Note Up to 2,000 bytes; `null` deletes.
+	// Note A free-form note of up to 2,000 bytes. Send `null` to delete it.
 	Note *string `json:"note,omitempty"`
 }
 
-// CartState Only the back office is shown carts that are not `active`.
+// CartState The state of a cart. Only back office endpoints return carts that are not `active`.
 type CartState string
 
-// Checkout An offer of what a cart showed. It is also the `data` of the webhooks `checkout.*`.
+// Checkout A frozen offer of the cart contents that the shopper saw. It is also the `data` of `checkout.*` webhooks.
 type Checkout struct {
 	CartID      string     `json:"cart_id"`
 	CompletedAt *time.Time `json:"completed_at"`
 	CreatedAt   time.Time  `json:"created_at"`
 
-	// CustomerID Whose cart it was; `null` for a guest's, and once she is erased.
+	// CustomerID The ID of the customer who owned the cart. `null` for a guest cart, or after the customer is erased.
 	CustomerID    *string  `json:"customer_id"`
 	DiscountCodes []string `json:"discount_codes"`
 	Email         *string  `json:"email"`
 
-	// ExpiresAt From when on it is `expired` if it is still open.
+	// ExpiresAt The time at which the checkout expires if it is still open.
 	ExpiresAt time.Time  `json:"expires_at"`
 	ID        string     `json:"id"`
 	LineItems []LineItem `json:"line_items"`
 
-	// Metadata The shop's own keys. More than 20 only where concurrent writes came together.
+	// Metadata Key-value pairs for your own use. There can be more than 20 only as a result of concurrent writes.
 	Metadata Metadata `json:"metadata"`
 	Note     *string  `json:"note"`
 
-	// OrderID What the shop named when it completed the checkout.
+	// OrderID The order ID that you supplied when you completed the checkout.
 	OrderID *string `json:"order_id"`
 
-	// SoldBy The id of the completed checkout that makes this one impossible to complete. Absent otherwise.
-	SoldBy        *string       `json:"sold_by,omitempty"`
-	State         CheckoutState `json:"state"`
-	Subtotal      Money         `json:"subtotal"`
-	TotalQuantity int64         `json:"total_quantity"`
+	// SoldBy The ID of a completed checkout that prevents this one from being completed. Absent if there is none.
+	SoldBy *string `json:"sold_by,omitempty"`
+
+	// State The state of a checkout.
+	State CheckoutState `json:"state"`
+
+	// Subtotal An amount of money in one currency.
+	Subtotal      Money `json:"subtotal"`
+	TotalQuantity int64 `json:"total_quantity"`
 }
 
-// CheckoutCompletion defines model for CheckoutCompletion.
+// CheckoutCompletion The parameters for completing a checkout.
 type CheckoutCompletion struct {
-	// OrderID The shop's own name for the order, 1 to 255 bytes.
+	// OrderID Your own ID for the order, 1 to 255 bytes.
 	OrderID *string `json:"order_id,omitempty"`
 }
 
-// CheckoutList defines model for CheckoutList.
+// CheckoutList A page of checkouts.
 type CheckoutList struct {
 	Checkouts []Checkout `json:"checkouts"`
 
-	// NextCursor The `cursor` of the next page, or `null` at the end.
+	// NextCursor The `cursor` for the next page, or `null` on the last page.
 	NextCursor *string `json:"next_cursor"`
 }
 
-// CheckoutState defines model for CheckoutState.
+// CheckoutState The state of a checkout.
 type CheckoutState string
 
-// CreatedCart defines model for CreatedCart.
+// CreatedCart A new guest cart and its token.
 type CreatedCart struct {
 	CreatedAt time.Time `json:"created_at"`
 
-	// Currency ISO 4217 code, fixed at creation.
+	// Currency Three-letter ISO 4217 currency code. It cannot change after the cart is created.
 	//
 	// Example: EUR
 	Currency string `json:"currency"`
 
-	// CustomerID Whose cart it is; `null` for a guest's.
+	// CustomerID The ID of the customer who owns the cart, or `null` for a guest cart.
 	CustomerID *string `json:"customer_id"`
 
-	// DiscountCodes At most 50, sorted by bytes.
+	// DiscountCodes Up to 50 discount codes, in byte order.
 	DiscountCodes []string `json:"discount_codes"`
 	Email         *string  `json:"email"`
 
-	// ExpiresAt When the cart will be gone, or a customer's empty, unless it is written to before.
+	// ExpiresAt The time at which a guest cart expires, or a customer cart is emptied, unless it is updated first.
 	ExpiresAt time.Time `json:"expires_at"`
 
-	// ID 128 bits in base64url, which nobody can guess.
+	// ID The ID of the cart: 128 unguessable bits in base64url.
 	ID string `json:"id"`
 
-	// LineItems In the order in which they were first added. A minimal answer has only those that changed.
+	// LineItems The lines, in the order in which they were first added. A minimal response includes only changed lines.
 	LineItems []LineItem `json:"line_items"`
 
-	// MergedInto The customer's cart that it went into. Only where it is `merged`.
+	// MergedInto The ID of the customer cart into which this cart was merged. Only present if `state` is `merged`.
 	MergedInto *string `json:"merged_into,omitempty"`
 
-	// Metadata The shop's own keys. More than 20 only where concurrent writes came together.
+	// Metadata Key-value pairs for your own use. There can be more than 20 only as a result of concurrent writes.
 	Metadata Metadata `json:"metadata"`
 	Note     *string  `json:"note"`
 
-	// RemovedLineItemIDs The lines that the change took out of the cart. In every minimal answer, and in no other.
+	// RemovedLineItemIDs The IDs of the lines that the write removed. Always present in minimal responses, and absent otherwise.
 	RemovedLineItemIDs []string `json:"removed_line_item_ids,omitempty"`
 
-	// State Only the back office is shown carts that are not `active`.
+	// State The state of a cart. Only back office endpoints return carts that are not `active`.
 	State CartState `json:"state"`
 
-	// Subtotal The sum of the lines' subtotals; lines without a price do not count.
+	// Subtotal The sum of the line subtotals, excluding lines without a price.
 	Subtotal Money `json:"subtotal"`
 
-	// Token What `Cart-Token` wants, 256 random bits in base64url. It is not shown again.
+	// Token The secret to send as `Cart-Token`: 256 random bits in base64url. It is returned only once.
 	Token string `json:"token"`
 
-	// TotalQuantity Units of all lines.
+	// TotalQuantity The total number of units in all lines.
 	TotalQuantity int64     `json:"total_quantity"`
 	UpdatedAt     time.Time `json:"updated_at"`
 
-	// Warnings Limits that concurrent writes overshot, or that were lowered since, in words. Nothing is dropped for that.
-	// Absent where there is none.
+	// Warnings Human-readable descriptions of the limits that the cart exceeds because of concurrent writes or a lowered
+	// limit. Nothing is dropped from the cart. Absent if there are no warnings.
 	Warnings []string `json:"warnings,omitempty"`
 }
 
-// CustomerExport defines model for CustomerExport.
+// CustomerExport All data that is stored about a customer.
 type CustomerExport struct {
-	// Carts Hers, and the guests' carts that were merged into them and are not deleted yet.
+	// Carts The customer's carts, and the merged guest carts that have not been purged yet.
 	Carts []Cart `json:"carts"`
 
-	// Checkouts Hers, and those of the guests' carts that were merged into hers.
+	// Checkouts The checkouts of the customer's carts and of the guest carts that were merged into them.
 	Checkouts  []Checkout `json:"checkouts"`
 	CustomerID string     `json:"customer_id"`
 
-	// RemovedLineItems What these carts remember of lines that were removed or sold.
+	// RemovedLineItems The data that these carts retain about removed or sold lines.
 	RemovedLineItems []RemovedLineItem `json:"removed_line_items"`
 }
 
-// ExplainedEntry defines model for ExplainedEntry.
+// ExplainedEntry The quantity that one add or set put on a line.
 type ExplainedEntry struct {
-	// At When it was made. The cart does not keep that for an `add` without an `Idempotency-Key` or `operation_id`.
+	// At The time at which the entry was created. Not recorded for an `add` without an `Idempotency-Key` or
+	// `operation_id`.
 	At     *time.Time `json:"at"`
 	Counts bool       `json:"counts"`
 
-	// FromCart The guest's cart that it came from.
+	// FromCart The ID of the guest cart from which the entry was merged.
 	FromCart *string            `json:"from_cart"`
 	Kind     ExplainedEntryKind `json:"kind"`
 
-	// Quantity Below zero for an `add` that took units off.
+	// Quantity The number of units. Negative for an `add` that decreased the quantity.
 	Quantity int64 `json:"quantity"`
 
-	// WhyNot What keeps it from counting, for people.
+	// WhyNot A human-readable reason why the entry does not count.
 	WhyNot *string `json:"why_not"`
 }
 
 // ExplainedEntryKind defines model for ExplainedEntry.Kind.
 type ExplainedEntryKind string
 
-// ExplainedLineItem defines model for ExplainedLineItem.
+// ExplainedLineItem A line's quantity and the entries that produce it.
 type ExplainedLineItem struct {
-	// Entries The oldest first, after those without a time.
+	// Entries The line's entries. Entries without a timestamp come first, then the others from oldest to newest.
 	Entries []ExplainedEntry `json:"entries"`
 	ID      string           `json:"id"`
 
 	// Quantity Example: 3
 	Quantity int64 `json:"quantity"`
 
-	// Sentence For people.
+	// Sentence A human-readable explanation.
 	//
 	// Example: The quantity is 3: it was set to 2 and 1 was added.
 	Sentence string `json:"sentence"`
@@ -304,46 +311,50 @@ type ExplainedLineItem struct {
 	SKU string `json:"sku"`
 }
 
-// Explanation defines model for Explanation.
+// Explanation A cart and the entries that make up its quantities.
 type Explanation struct {
+	// Cart A shopping cart that belongs to a guest or a customer.
 	Cart Cart `json:"cart"`
 
-	// LineItems The lines that have entries, also where those come to nothing.
+	// LineItems All lines that have entries, including lines whose resulting quantity is zero.
 	LineItems []ExplainedLineItem `json:"line_items"`
 }
 
-// FieldError defines model for FieldError.
+// FieldError One invalid value in a request.
 type FieldError struct {
-	// Detail Example: a quantity of 0 is not between 1 and 9999
+	// Detail Example: the quantity is 0; it must be between 1 and 9999
 	Detail string `json:"detail"`
 
-	// Pointer JSON pointer (RFC 6901) into the request's body: to the value, or to where one is missing. Empty for the body as
-	// a whole and for a discount code. In place of one of more than 1 KiB comes that of the object around. A parameter
-	// is named like a field, as `/limit`.
+	// Pointer A JSON pointer (RFC 6901) to the invalid or missing value in the request body. Empty if the error concerns
+	// the whole body or a discount code. A pointer longer than 1 KiB is replaced by the pointer to the enclosing
+	// object. Parameters are named like fields, as in `/limit`.
 	//
 	//
 	// Example: /quantity
 	Pointer string `json:"pointer"`
 }
 
-// LineItem defines model for LineItem.
+// LineItem One product with one choice of options in a cart or checkout.
 type LineItem struct {
-	// ID 128 bits in base64url, made from SKU and options; the same in every cart.
+	// ID The ID of the line: 128 bits in base64url. It is derived from the SKU and options, so it is the same in
+	// every cart.
 	ID       string  `json:"id"`
 	ImageURL *string `json:"image_url"`
 
-	// Metadata The shop's own keys. More than 20 only where concurrent writes came together.
+	// Metadata Key-value pairs for your own use. There can be more than 20 only as a result of concurrent writes.
 	Metadata Metadata `json:"metadata"`
 
-	// Options What tells variants of a SKU apart.
+	// Options Key-value pairs that distinguish the variants of a SKU.
 	//
 	// Example: {"size":"M"}
 	Options LineItemOptions `json:"options"`
 
-	// Position Its index among all lines of the cart. Only in a minimal answer.
+	// Position The line's index among all lines of the cart. Only present in minimal responses.
 	Position *int `json:"position,omitempty"`
 
-	// Quantity Units. Above the shop's limit only where concurrent writes summed up or it was lowered, which `warnings` tells.
+	// Quantity The number of units. It can exceed the configured limit only if concurrent writes were summed or the limit
+	// was lowered; the cart's `warnings` then report it.
+	//
 	//
 	// Example: 2
 	Quantity int `json:"quantity"`
@@ -351,139 +362,142 @@ type LineItem struct {
 	// SKU Example: TEE-RED
 	SKU string `json:"sku"`
 
-	// Subtotal is nil where no price is known.
+	// Subtotal is nil if the line has no price.
 	Subtotal *Money `json:"subtotal"`
 
 	// Title Example: Red tee
 	Title *string `json:"title"`
 
-	// UnitPrice is nil where no price is known.
+	// UnitPrice is nil if the line has no price.
 	UnitPrice *Money `json:"unit_price"`
 }
 
-// LineItemAdd defines model for LineItemAdd.
+// LineItemAdd The parameters for adding units of a product.
 type LineItemAdd struct {
-	// ImageURL An absolute http or https URL of up to 2,048 bytes.
+	// ImageURL The URL of the product's image. An absolute HTTP or HTTPS URL of up to 2,048 bytes.
 	//
 	// Example: https://shop.example/tee.png
 	ImageURL *string `json:"image_url,omitempty"`
 
-	// Metadata The shop's own keys. More than 20 only where concurrent writes came together.
+	// Metadata Key-value pairs for your own use. There can be more than 20 only as a result of concurrent writes.
 	Metadata Metadata `json:"metadata,omitempty"`
 
-	// Options What tells variants of a SKU apart.
+	// Options Key-value pairs that distinguish the variants of a SKU.
 	//
 	// Example: {"size":"M"}
 	Options LineItemOptions `json:"options,omitempty"`
 
-	// Quantity Units to add, 1 where absent. The line may hold as many as the shop allows, 9,999 by default.
+	// Quantity The number of units to add. Defaults to 1. The line's total cannot exceed the quantity limit (9,999 by
+	// default).
 	Quantity *int `json:"quantity,omitempty"`
 
-	// SKU 1 to 128 bytes.
+	// SKU The product's SKU, 1 to 128 bytes.
 	//
 	// Example: TEE-RED
 	SKU string `json:"sku"`
 
-	// Title Up to 512 bytes.
+	// Title The product's title, up to 512 bytes.
 	Title *string `json:"title,omitempty"`
 
-	// UnitPrice The price of one unit, in the cart's currency; at most 10^11 minor units.
+	// UnitPrice The price of one unit in the cart's currency, at most 10^11 minor units.
 	UnitPrice *Price `json:"unit_price,omitempty"`
 }
 
-// LineItemOptions What tells variants of a SKU apart.
+// LineItemOptions Key-value pairs that distinguish the variants of a SKU.
 //
 // Example: {"size":"M"}
 type LineItemOptions = map[string]string
 
-// LineItemPatch defines model for LineItemPatch.
+// LineItemPatch The changes to a line's quantity or metadata.
 type LineItemPatch struct {
-	// Metadata Keys to set, and with `null` to delete; others stay. `null` for the whole deletes all. Bounds as
-	// of `MetadataInput`, which hold for what results: deleted keys do not count.
+	// Metadata Metadata keys to set, or to delete with a `null` value. Other keys are unchanged. Set the whole object to `null`
+	// to delete all keys. The limits of `MetadataInput` apply to the result, so deleted keys do not count.
 	Metadata MetadataPatch `json:"metadata,omitempty"`
 
-	// Quantity Units that the line shall have, up to the shop's limit, 9,999 by default; 0 removes it.
+	// Quantity The new quantity, up to the quantity limit (9,999 by default). 0 removes the line.
 	Quantity *int `json:"quantity,omitempty"`
 
-	// QuantityDelta Units to add or, below zero, to take off, up to the same limit. The line is removed where nothing
-	// would be left.
+	// QuantityDelta The number of units to add, or to subtract if negative, up to the quantity limit. The line is removed if no
+	// units remain.
 	QuantityDelta *int `json:"quantity_delta,omitempty"`
 }
 
-// MergeReport defines model for MergeReport.
+// MergeReport The changes that a merge made to the customer's cart.
 type MergeReport struct {
-	// CartID The guest's cart.
+	// CartID The ID of the guest cart.
 	CartID string `json:"cart_id"`
 
-	// LineItems The lines that it brought. A merge that was made before brings none.
+	// LineItems The lines that the guest cart contributed. Empty if the cart had already been merged.
 	LineItems []MergedLineItem `json:"line_items"`
 }
 
-// MergedCart defines model for MergedCart.
+// MergedCart A customer's cart after a merge, with a report of the merged lines.
 type MergedCart struct {
 	CreatedAt time.Time `json:"created_at"`
 
-	// Currency ISO 4217 code, fixed at creation.
+	// Currency Three-letter ISO 4217 currency code. It cannot change after the cart is created.
 	//
 	// Example: EUR
 	Currency string `json:"currency"`
 
-	// CustomerID Whose cart it is; `null` for a guest's.
+	// CustomerID The ID of the customer who owns the cart, or `null` for a guest cart.
 	CustomerID *string `json:"customer_id"`
 
-	// DiscountCodes At most 50, sorted by bytes.
+	// DiscountCodes Up to 50 discount codes, in byte order.
 	DiscountCodes []string `json:"discount_codes"`
 	Email         *string  `json:"email"`
 
-	// ExpiresAt When the cart will be gone, or a customer's empty, unless it is written to before.
+	// ExpiresAt The time at which a guest cart expires, or a customer cart is emptied, unless it is updated first.
 	ExpiresAt time.Time `json:"expires_at"`
 
-	// ID 128 bits in base64url, which nobody can guess.
+	// ID The ID of the cart: 128 unguessable bits in base64url.
 	ID string `json:"id"`
 
-	// LineItems In the order in which they were first added. A minimal answer has only those that changed.
-	LineItems   []LineItem  `json:"line_items"`
+	// LineItems The lines, in the order in which they were first added. A minimal response includes only changed lines.
+	LineItems []LineItem `json:"line_items"`
+
+	// MergeReport The changes that a merge made to the customer's cart.
 	MergeReport MergeReport `json:"merge_report"`
 
-	// MergedInto The customer's cart that it went into. Only where it is `merged`.
+	// MergedInto The ID of the customer cart into which this cart was merged. Only present if `state` is `merged`.
 	MergedInto *string `json:"merged_into,omitempty"`
 
-	// Metadata The shop's own keys. More than 20 only where concurrent writes came together.
+	// Metadata Key-value pairs for your own use. There can be more than 20 only as a result of concurrent writes.
 	Metadata Metadata `json:"metadata"`
 	Note     *string  `json:"note"`
 
-	// RemovedLineItemIDs The lines that the change took out of the cart. In every minimal answer, and in no other.
+	// RemovedLineItemIDs The IDs of the lines that the write removed. Always present in minimal responses, and absent otherwise.
 	RemovedLineItemIDs []string `json:"removed_line_item_ids,omitempty"`
 
-	// State Only the back office is shown carts that are not `active`.
+	// State The state of a cart. Only back office endpoints return carts that are not `active`.
 	State CartState `json:"state"`
 
-	// Subtotal The sum of the lines' subtotals; lines without a price do not count.
+	// Subtotal The sum of the line subtotals, excluding lines without a price.
 	Subtotal Money `json:"subtotal"`
 
-	// TotalQuantity Units of all lines.
+	// TotalQuantity The total number of units in all lines.
 	TotalQuantity int64     `json:"total_quantity"`
 	UpdatedAt     time.Time `json:"updated_at"`
 
-	// Warnings Limits that concurrent writes overshot, or that were lowered since, in words. Nothing is dropped for that.
-	// Absent where there is none.
+	// Warnings Human-readable descriptions of the limits that the cart exceeds because of concurrent writes or a lowered
+	// limit. Nothing is dropped from the cart. Absent if there are no warnings.
 	Warnings []string `json:"warnings,omitempty"`
 }
 
-// MergedLineItem defines model for MergedLineItem.
+// MergedLineItem The effect of a merge on one line's quantity.
 type MergedLineItem struct {
-	// Came Units that the guest's cart brought; below zero for a late removal.
+	// Came The quantity that the guest cart contributed. Negative for a late removal.
 	//
 	// Example: 1
 	Came int64 `json:"came"`
 
-	// Had Units in her cart before.
+	// Had The quantity in the customer's cart before the merge.
 	//
 	// Example: 2
 	Had int64  `json:"had"`
 	ID  string `json:"id"`
 
-	// Now Units in her cart now.
+	// Now The quantity in the customer's cart after the merge.
 	//
 	// Example: 3
 	Now int64 `json:"now"`
@@ -492,131 +506,140 @@ type MergedLineItem struct {
 	SKU string `json:"sku"`
 }
 
-// Metadata The shop's own keys. More than 20 only where concurrent writes came together.
+// Metadata Key-value pairs for your own use. There can be more than 20 only as a result of concurrent writes.
 type Metadata = map[string]string
 
-// MetadataPatch Keys to set, and with `null` to delete; others stay. `null` for the whole deletes all. Bounds as
-// of `MetadataInput`, which hold for what results: deleted keys do not count.
+// MetadataPatch Metadata keys to set, or to delete with a `null` value. Other keys are unchanged. Set the whole object to `null`
+// to delete all keys. The limits of `MetadataInput` apply to the result, so deleted keys do not count.
 type MetadataPatch = map[string]*string
 
-// Money defines model for Money.
+// Money An amount of money in one currency.
 type Money struct {
-	// Amount Integer minor units (cents, pence).
+	// Amount The amount in the currency's minor unit, such as cents.
 	Amount int64 `json:"amount"`
 
-	// Currency ISO 4217 code, upper case.
+	// Currency Three-letter ISO 4217 currency code, in uppercase.
 	//
 	// Example: EUR
 	Currency string `json:"currency"`
 }
 
-// Operation A command to one line, or with `clear` to all. The line is named either by `line_item_id`, or by `sku`
-// and `options`. A line that never was in the cart can be named by SKU only.
+// Operation A change to one line, or to all lines for `clear`. Identify the line either by `line_item_id`, or by `sku` and
+// `options`. A line that has never been in the cart must be identified by SKU.
 type Operation struct {
-	// ImageURL An absolute http or https URL of up to 2,048 bytes.
+	// ImageURL The URL of the product's image. An absolute HTTP or HTTPS URL of up to 2,048 bytes.
 	//
 	// Example: https://shop.example/tee.png
 	ImageURL *string `json:"image_url,omitempty"`
 
-	// LineItemID Not with `sku`.
+	// LineItemID The ID of the line. Cannot be combined with `sku`.
 	LineItemID *string `json:"line_item_id,omitempty"`
 
-	// Metadata The shop's own keys. More than 20 only where concurrent writes came together.
+	// Metadata Key-value pairs for your own use. There can be more than 20 only as a result of concurrent writes.
 	Metadata Metadata `json:"metadata,omitempty"`
 
-	// OperationID is a UUID under which the operation counts once.
+	// OperationID is a UUID that makes the operation idempotent.
 	OperationID *string `json:"operation_id,omitempty"`
 
-	// Options What tells variants of a SKU apart.
+	// Options Key-value pairs that distinguish the variants of a SKU.
 	//
 	// Example: {"size":"M"}
 	Options LineItemOptions `json:"options,omitempty"`
 
-	// Quantity Units to add or take off, 1 where absent; required with `set`. Not with `remove` and `clear`.
+	// Quantity is the number of units to add or subtract (default 1). `set` requires it; `remove` and `clear` reject it.
 	Quantity *int `json:"quantity,omitempty"`
 
-	// SKU 1 to 128 bytes.
+	// SKU The product's SKU, 1 to 128 bytes.
 	SKU *string `json:"sku,omitempty"`
 
-	// Title Up to 512 bytes.
-	Title *string       `json:"title,omitempty"`
-	Type  OperationType `json:"type"`
+	// Title The product's title, up to 512 bytes.
+	Title *string `json:"title,omitempty"`
 
-	// UnitPrice The price of one unit, in the cart's currency; at most 10^11 minor units.
+	// Type The type of an operation.
+	Type OperationType `json:"type"`
+
+	// UnitPrice The price of one unit in the cart's currency, at most 10^11 minor units.
 	UnitPrice *Price `json:"unit_price,omitempty"`
 }
 
-// OperationBatch defines model for OperationBatch.
+// OperationBatch A list of operations to apply atomically, in order.
 type OperationBatch struct {
 	Operations []Operation `json:"operations"`
 }
 
-// OperationResult defines model for OperationResult.
+// OperationResult The result of one operation.
 type OperationResult struct {
-	// LineItemID The line; `null` for `clear`.
+	// LineItemID The ID of the line, or `null` for `clear`.
 	LineItemID *string `json:"line_item_id"`
 
-	// OperationID As in the request; `null` where it had none.
+	// OperationID The `operation_id` from the request, or `null` if there was none.
 	OperationID *string `json:"operation_id"`
 
-	// Quantity Units of the line after this operation; 0 where it is not in the cart.
+	// Quantity The line's quantity after this operation, or 0 if the line is not in the cart.
 	Quantity int `json:"quantity"`
 
-	// Replayed Whether this operation was executed before, under its id.
-	Replayed bool          `json:"replayed"`
-	Type     OperationType `json:"type"`
+	// Replayed Whether an operation with this ID had already been applied.
+	Replayed bool `json:"replayed"`
+
+	// Type The type of an operation.
+	Type OperationType `json:"type"`
 }
 
-// OperationResults defines model for OperationResults.
+// OperationResults The cart after a batch of operations, and the result of each operation.
 type OperationResults struct {
+	// Cart A shopping cart that belongs to a guest or a customer.
 	Cart Cart `json:"cart"`
 
-	// Results One for each operation, in their order.
+	// Results One result per operation, in request order.
 	Results []OperationResult `json:"results"`
 }
 
-// OperationType defines model for OperationType.
+// OperationType The type of an operation.
 type OperationType string
 
-// Price The price of one unit, in the cart's currency; at most 10^11 minor units.
+// Price The price of one unit in the cart's currency, at most 10^11 minor units.
 type Price = Money
 
-// Problem RFC 9457 problem details.
+// Problem An error, in the RFC 9457 problem details format.
 type Problem struct {
+	// Cart A shopping cart that belongs to a guest or a customer.
 	Cart *Cart `json:"cart,omitempty"`
 
-	// Detail What was wrong this time.
+	// Detail A human-readable explanation of this occurrence of the error.
 	Detail string `json:"detail"`
 
-	// Errors The parts of the body that were refused. `validation-failed` always has it, with each wrong value, up to 20. Any
-	// other problem has it where one value, or one element of `operations` or `line_items`, is the cause:
-	// `quantity-limit`, `currency-mismatch`, and in a list also `line-item-not-found`, `line-limit`, `size-limit`, and
-	// `idempotency-key-reused` for an `operation_id`.
+	// Errors The invalid parts of the request body. For `validation-failed`, this field is always present and lists up to
+	// 20 invalid values.
+	//
+	// Other errors include it if a single value, or a single element of `operations` or `line_items`, is the
+	// cause. This applies to `quantity-limit` and `currency-mismatch`. For list elements, it also applies to
+	// `line-item-not-found`, `line-limit`, `size-limit`, and `idempotency-key-reused` for an `operation_id`.
 	Errors []FieldError `json:"errors,omitempty"`
 
 	// Instance The path of the request.
 	Instance string `json:"instance"`
 
-	// MergedInto With `cart-merged`, the customer's cart that it went into.
+	// MergedInto For `cart-merged`, the ID of the customer cart into which the cart was merged.
 	MergedInto *string `json:"merged_into,omitempty"`
 
-	// NotForSale With `checkout-conflict` at an opening, the ids of the lines of `cart` that are no longer sold. Remove them and open again.
+	// NotForSale For a `checkout-conflict` when opening, the IDs of the lines in `cart` that are no longer for sale. Remove
+	// these lines and open the checkout again.
 	NotForSale []string `json:"not_for_sale,omitempty"`
 
-	// SoldBy With `checkout-conflict` at a completion, the checkout that came first.
+	// SoldBy For a `checkout-conflict` when completing, the ID of the checkout that was completed first.
 	SoldBy *string `json:"sold_by,omitempty"`
 
-	// Status The HTTP status, repeated.
+	// Status The HTTP status code of the response.
 	Status int `json:"status"`
 
-	// Title The problem in words.
+	// Title A short, human-readable summary of the error.
 	Title string `json:"title"`
 
-	// Type is what programs compare, such as /problems/cart-not-found.
+	// Type is the machine-readable error type, such as /problems/cart-not-found.
 	Type string `json:"type"`
 }
 
-// Readiness A node that is to be sent requests.
+// Readiness The status of a node that is ready for requests.
 type Readiness struct {
 	Status ReadinessStatus `json:"status"`
 }
@@ -624,7 +647,7 @@ type Readiness struct {
 // ReadinessStatus defines model for Readiness.Status.
 type ReadinessStatus string
 
-// RemovedLineItem defines model for RemovedLineItem.
+// RemovedLineItem The data that a cart retains about a removed or sold line.
 type RemovedLineItem struct {
 	ImageURL *string           `json:"image_url"`
 	Metadata map[string]string `json:"metadata"`
@@ -633,12 +656,12 @@ type RemovedLineItem struct {
 	Title    *string           `json:"title"`
 }
 
-// Ticket defines model for Ticket.
+// Ticket A short-lived credential for opening one cart's event stream.
 type Ticket struct {
-	// ExpiresAt Until when it opens a stream, a minute from now.
+	// ExpiresAt The time until which the ticket can open a stream, one minute after its creation.
 	ExpiresAt time.Time `json:"expires_at"`
 
-	// Ticket For the parameter `ticket`, 48 characters of base64url.
+	// Ticket The value for the `ticket` query parameter: 48 base64url characters.
 	Ticket string `json:"ticket"`
 }
 
@@ -665,49 +688,49 @@ type PageLimit = int
 
 // ListCartsParams defines parameters for ListCarts.
 type ListCartsParams struct {
-	// CustomerID Only the carts of this customer, and the guests' carts that were merged into them.
+	// CustomerID Only return this customer's carts and the guest carts that were merged into them.
 	CustomerID *string `form:"customer_id,omitempty" json:"customer_id,omitempty"`
 
-	// State Only carts in this state.
+	// State Only return carts in this state.
 	State *CartState `form:"state,omitempty" json:"state,omitempty"`
 
-	// UpdatedBefore Only carts that were last written to before this time.
+	// UpdatedBefore Only return carts that were last updated before this time.
 	UpdatedBefore *time.Time `form:"updated_before,omitempty" json:"updated_before,omitempty"`
 
-	// UpdatedAfter Only carts that were last written to after this time.
+	// UpdatedAfter Only return carts that were last updated after this time.
 	UpdatedAfter *time.Time `form:"updated_after,omitempty" json:"updated_after,omitempty"`
 
-	// Cursor The `next_cursor` of the page before. With other filters than that page had, it is 400.
+	// Cursor The `next_cursor` of the previous page. Returns 400 if the filters differ from those of that page.
 	Cursor *Cursor `form:"cursor,omitempty" json:"cursor,omitempty"`
 
-	// Limit The most that the page shall have.
+	// Limit The maximum number of results to return.
 	Limit *PageLimit `form:"limit,omitempty" json:"limit,omitempty"`
 }
 
 // ListCheckoutsParams defines parameters for ListCheckouts.
 type ListCheckoutsParams struct {
-	// CartID Only checkouts of this cart.
+	// CartID Only return checkouts of this cart.
 	CartID *string `form:"cart_id,omitempty" json:"cart_id,omitempty"`
 
-	// State Only checkouts in this state.
+	// State Only return checkouts in this state.
 	State *CheckoutState `form:"state,omitempty" json:"state,omitempty"`
 
-	// Cursor The `next_cursor` of the page before. With other filters than that page had, it is 400.
+	// Cursor The `next_cursor` of the previous page. Returns 400 if the filters differ from those of that page.
 	Cursor *Cursor `form:"cursor,omitempty" json:"cursor,omitempty"`
 
-	// Limit The most that the page shall have.
+	// Limit The maximum number of results to return.
 	Limit *PageLimit `form:"limit,omitempty" json:"limit,omitempty"`
 }
 
 // GetMyCartParams defines parameters for GetMyCart.
 type GetMyCartParams struct {
-	// Currency ISO 4217 code, upper case.
+	// Currency Three-letter ISO 4217 currency code, in uppercase.
 	Currency string `form:"currency" json:"currency"`
 }
 
 // MergeCartParams defines parameters for MergeCart.
 type MergeCartParams struct {
-	// DryRun With `true` the answer shows what would become of her cart, and nothing changes.
+	// DryRun If `true`, returns a preview of the merged cart without changing anything.
 	DryRun *bool `form:"dry_run,omitempty" json:"dry_run,omitempty"`
 }
 
@@ -806,90 +829,102 @@ func WithRequestEditorFn(fn RequestEditorFn) ClientOption {
 // The interface specification for the client above.
 type ClientInterface interface {
 
-	// GetOpenAPI Read this document
+	// GetOpenAPI Retrieve the OpenAPI document
 	//
 	// Corresponds with GET /openapi.yaml (the `GetOpenAPI` operationId).
 	GetOpenAPI(ctx context.Context, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// GetReadiness Ask whether the node is to be sent requests
+	// GetReadiness Check readiness
 	//
-	// For load balancers. A node is not ready while it starts, while it could not acknowledge a write, and from
-	// the moment it is told to stop. A node of a region goes on answering for a while then, two seconds by default, so
-	// that who asks each second fails no request. What it is that is not ready, the operators' listener tells.
+	// Reports whether a load balancer should send requests to this node. A node is not ready while it is starting,
+	// while it cannot acknowledge writes, and from the moment it is asked to stop. A stopping node in a cluster keeps
+	// serving requests for two seconds by default, so no request fails if the load balancer checks every second. To
+	// find out why a node is not ready, use its admin listener.
 	//
 	// Corresponds with GET /readyz (the `GetReadiness` operationId).
 	GetReadiness(ctx context.Context, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// ListCarts List carts
 	//
-	// The longest untouched first, as the region's database has them, which may be some seconds behind. A cart that is not
-	// written to meanwhile is on exactly one page; one that is may come again. A parameter that is empty is as if absent.
+	// Returns a page of carts, least recently updated first. The results come from the region's database, which can
+	// lag by a few seconds. A cart that is not updated while you paginate appears exactly once; an updated cart can
+	// appear again. Empty parameters are ignored.
 	//
 	// Corresponds with GET /v1/carts (the `ListCarts` operationId).
 	ListCarts(ctx context.Context, params *ListCartsParams, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// CreateCartWithBody Create an anonymous cart
+	// CreateCartWithBody Create a guest cart
 	//
-	// The answer alone carries `token`, which opens this cart and no other. `Idempotency-Key` is ignored
-	// here, because only a hash of the token is kept: a retry makes another cart, and the one that was
-	// never answered expires unseen. So `If-None-Match: *` always holds here: there is no cart yet.
+	// Creates a cart for a guest. This is the only response that includes the cart's `token`, which grants access to
+	// this cart alone.
 	//
-	// A customer gets 403: her cart is at `/v1/me/cart`.
+	// `Idempotency-Key` is ignored, because the server stores only a hash of the token. A retry creates another cart,
+	// and the unused one eventually expires. `If-None-Match: *` always succeeds, because the cart does not exist yet.
+	//
+	// Customers get a 403 and should use `/v1/me/cart` instead.
 	//
 	// Takes any type of body and a specified content type.
 	//
 	// Corresponds with POST /v1/carts (the `CreateCart` operationId).
 	CreateCartWithBody(ctx context.Context, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// CreateCart Create an anonymous cart
+	// CreateCart Create a guest cart
 	//
-	// The answer alone carries `token`, which opens this cart and no other. `Idempotency-Key` is ignored
-	// here, because only a hash of the token is kept: a retry makes another cart, and the one that was
-	// never answered expires unseen. So `If-None-Match: *` always holds here: there is no cart yet.
+	// Creates a cart for a guest. This is the only response that includes the cart's `token`, which grants access to
+	// this cart alone.
 	//
-	// A customer gets 403: her cart is at `/v1/me/cart`.
+	// `Idempotency-Key` is ignored, because the server stores only a hash of the token. A retry creates another cart,
+	// and the unused one eventually expires. `If-None-Match: *` always succeeds, because the cart does not exist yet.
+	//
+	// Customers get a 403 and should use `/v1/me/cart` instead.
 	//
 	// Takes a body of the `application/json` content type.
 	//
 	// Corresponds with POST /v1/carts (the `CreateCart` operationId).
 	CreateCart(ctx context.Context, body CreateCartJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// EraseCart Erase a cart for good
+	// EraseCart Erase a cart
 	//
-	// Nothing brings an erased cart back. It is answered like an unknown one from then on, so a client
-	// whose first attempt went unanswered takes a 404 for done.
+	// Permanently erases a guest cart. This cannot be undone. Later requests for the cart return 404, so treat a 404
+	// as success if you are retrying after a lost response.
 	//
-	// The 204 waits up to 100 ms for the other nodes of the region. A node that is slower or cut off, and other regions, may
-	// show the cart and take changes until the erasure reaches them; such changes are erased with it.
+	// The response waits up to 100 ms for the other nodes in the region. Slower or disconnected nodes, and other
+	// regions, can still return the cart and accept changes until the erasure reaches them. Those changes are erased
+	// too.
 	//
-	// Soon after the response, its checkouts lose their email, note and metadata. An open checkout can still be completed.
+	// Shortly after the response, the email, note and metadata are removed from the cart's checkouts. An open checkout
+	// can still be completed.
 	//
-	// A customer's cart is emptied instead, and stays hers, with its checkouts. Only the back office erases a customer.
+	// A customer cart is emptied instead of erased, and the customer keeps the cart and its checkouts. To erase a
+	// customer, use `DELETE /v1/customers/{customer_id}`.
 	//
 	// Corresponds with DELETE /v1/carts/{cart_id} (the `EraseCart` operationId).
 	EraseCart(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// GetCart Read a cart
+	// GetCart Retrieve a cart
 	//
-	// Shows only what is durable. With `Cart-Context`, never less than the client has seen.
+	// Returns the cart, including only durable changes. If you send `Cart-Context`, the result is never older than
+	// that context.
 	//
 	// Corresponds with GET /v1/carts/{cart_id} (the `GetCart` operationId).
 	GetCart(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// UpdateCartWithBody Change note, email or metadata
+	// UpdateCartWithBody Update a cart
 	//
-	// A JSON merge patch (RFC 7396): what is absent stays, `null` deletes. Each of the fields, and each
-	// key of `metadata`, is decided by the last writer.
+	// Updates the cart's note, email or metadata with a JSON merge patch (RFC 7396). Omitted fields are unchanged, and
+	// `null` deletes a field. Concurrent updates are resolved by last writer wins, separately for each field and each
+	// `metadata` key.
 	//
 	// Takes any type of body and a specified content type.
 	//
 	// Corresponds with PATCH /v1/carts/{cart_id} (the `UpdateCart` operationId).
 	UpdateCartWithBody(ctx context.Context, cartID CartID, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// UpdateCart Change note, email or metadata
+	// UpdateCart Update a cart
 	//
-	// A JSON merge patch (RFC 7396): what is absent stays, `null` deletes. Each of the fields, and each
-	// key of `metadata`, is decided by the last writer.
+	// Updates the cart's note, email or metadata with a JSON merge patch (RFC 7396). Omitted fields are unchanged, and
+	// `null` deletes a field. Concurrent updates are resolved by last writer wins, separately for each field and each
+	// `metadata` key.
 	//
 	// Takes a body of the `application/json` content type.
 	//
@@ -898,133 +933,145 @@ type ClientInterface interface {
 
 	// OpenCheckout Open a checkout
 	//
-	// Makes an offer of exactly what `Cart-Context` showed, with the note and the email as they are now. Without that header the
-	// answer is 428, and where it showed no line 422. The request has no body.
+	// Opens a checkout for exactly the cart contents that `Cart-Context` identifies, with the cart's current note and
+	// email. Returns 428 if the header is missing, and 422 if the cart had no lines at that context. The request has
+	// no body.
 	//
-	// Lines added since are not part of the offer. If something was removed or sold since, or its price has changed, the
-	// response is 409 with the current cart: show it, and open again with its context.
+	// Lines that were added after that context are not part of the offer. If anything in the offer has since been
+	// removed, sold or repriced, the response is a 409 that contains the current cart. Show that cart to the shopper,
+	// then open a checkout with its context.
 	//
-	// The offer is compared with the catalogue, unless the node runs with `--keep-prices`. An outdated price is a 409, and the
-	// returned cart has been repriced. A product that is no longer sold is a 409 with `not_for_sale`. Lines priced by a back end
-	// are exempt. A successful opening does not reprice the cart.
+	// The offer is checked against the catalog, unless the node runs with `--keep-prices`. An outdated price returns a
+	// 409 with the repriced cart. A product that is no longer for sale returns a 409 with `not_for_sale`. Lines priced
+	// by a back end are exempt. A successful request does not reprice the cart.
 	//
-	// An `Idempotency-Key` names the opening for 48 h, whatever became of the checkout. With another `Cart-Context` it still
-	// returns the first offer: use a new key for each cart that is shown.
+	// For 48 hours, reusing an `Idempotency-Key` returns the original checkout, regardless of its state and even with
+	// a different `Cart-Context`. Use a new key each time you show the cart.
 	//
 	// Corresponds with POST /v1/carts/{cart_id}/checkout (the `OpenCheckout` operationId).
 	OpenCheckout(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// RemoveDiscountCode Remove a discount code
 	//
-	// A code that is not with the cart changes nothing and is 200.
+	// Removes a discount code from the cart. If the cart does not have the code, nothing changes and the response is
+	// 200.
 	//
 	// Corresponds with DELETE /v1/carts/{cart_id}/discount-codes/{code} (the `RemoveDiscountCode` operationId).
 	RemoveDiscountCode(ctx context.Context, cartID CartID, code DiscountCode, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// PutDiscountCode Keep a discount code with the cart
+	// PutDiscountCode Add a discount code
 	//
-	// cartd keeps the codes, the shop decides what they are worth. A code that is there already stays;
-	// one that is put while somebody else removes it stays, too.
+	// Stores a discount code on the cart. cartd only stores codes; your shop decides what they are worth. If the cart
+	// already has the code, it keeps it. If a code is added and removed concurrently, the add wins.
 	//
 	// Corresponds with PUT /v1/carts/{cart_id}/discount-codes/{code} (the `PutDiscountCode` operationId).
 	PutDiscountCode(ctx context.Context, cartID CartID, code DiscountCode, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// FollowCart Follow a cart
+	// FollowCart Stream cart events
 	//
-	// The raw server-sent events; most programs want [Session.Follow]. Who reads them from FollowCart sets Session.Context to
-	// the id of each event that is shown. FollowCartWithResponse returns only when the stream has ended.
+	// Returns the raw server-sent events. Most programs should use [Session.Follow] instead. A caller that reads the
+	// events from FollowCart must set Session.Context to the ID of each event that it displays.
+	// FollowCartWithResponse returns only after the stream has ended.
 	//
 	// Corresponds with GET /v1/carts/{cart_id}/events (the `FollowCart` operationId).
 	FollowCart(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// CreateTicket Get a ticket to follow a cart
+	// CreateTicket Create an event stream ticket
 	//
-	// For browsers, whose `EventSource` sends no headers. A ticket opens the events of this cart, at any node, and
-	// nothing else; a stream that it has opened goes on after it has run out. The request has no body. It makes a customer's cart
-	// that there is not yet.
+	// Creates a short-lived credential for browsers, whose `EventSource` cannot send headers. The ticket is valid on
+	// any node, and grants access only to this cart's event stream. An open stream continues after its ticket expires.
+	// If the cart is a customer cart that has not been saved yet, this request creates it. The request has no body.
 	//
 	// Corresponds with POST /v1/carts/{cart_id}/events/tickets (the `CreateTicket` operationId).
 	CreateTicket(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// ExplainCart Tell why each quantity is what it is
+	// ExplainCart Explain a cart's quantities
 	//
-	// Also of a cart that was merged or has expired, until it is deleted. What was removed has left no entry.
+	// Returns the entries that make up each line's quantity. Also works for merged and expired carts until they are
+	// purged. Removed units have no entries.
 	//
 	// Corresponds with GET /v1/carts/{cart_id}/explanation (the `ExplainCart` operationId).
 	ExplainCart(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// ClearLineItems Clear the cart
+	// ClearLineItems Remove all line items
 	//
-	// Removes of every line what was observed.
+	// Removes all units that the client has seen from every line. Units that were added concurrently remain.
 	//
 	// Corresponds with DELETE /v1/carts/{cart_id}/line-items (the `ClearLineItems` operationId).
 	ClearLineItems(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// AddLineItemWithBody Add to a line
+	// AddLineItemWithBody Add a line item
 	//
-	// Increments the line of this SKU and these options, or makes it. A price, title or image that
-	// comes along, or that the catalogue has, replaces the line's. A title or image that the catalogue no longer has goes.
-	// A line that was removed comes back as new, without its old price, title, image and metadata, at its old place.
+	// Adds units to the line with this SKU and these options, creating the line if necessary. A price, title or image
+	// from the request or the catalog replaces the line's current value. A title or image that the catalog no longer
+	// has is removed. A previously removed line returns to its original position, without its old price, title, image
+	// or metadata.
 	//
 	// Takes any type of body and a specified content type.
 	//
 	// Corresponds with POST /v1/carts/{cart_id}/line-items (the `AddLineItem` operationId).
 	AddLineItemWithBody(ctx context.Context, cartID CartID, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// AddLineItem Add to a line
+	// AddLineItem Add a line item
 	//
-	// Increments the line of this SKU and these options, or makes it. A price, title or image that
-	// comes along, or that the catalogue has, replaces the line's. A title or image that the catalogue no longer has goes.
-	// A line that was removed comes back as new, without its old price, title, image and metadata, at its old place.
+	// Adds units to the line with this SKU and these options, creating the line if necessary. A price, title or image
+	// from the request or the catalog replaces the line's current value. A title or image that the catalog no longer
+	// has is removed. A previously removed line returns to its original position, without its old price, title, image
+	// or metadata.
 	//
 	// Takes a body of the `application/json` content type.
 	//
 	// Corresponds with POST /v1/carts/{cart_id}/line-items (the `AddLineItem` operationId).
 	AddLineItem(ctx context.Context, cartID CartID, body AddLineItemJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// RemoveLineItem Remove a line
+	// RemoveLineItem Remove a line item
 	//
-	// Removes what was observed of it. A line that is not in the cart is 404.
+	// Removes the units of the line that the client has seen. Units that were added concurrently remain. Returns 404
+	// if the line is not in the cart.
 	//
 	// Corresponds with DELETE /v1/carts/{cart_id}/line-items/{line_item_id} (the `RemoveLineItem` operationId).
 	RemoveLineItem(ctx context.Context, cartID CartID, lineItemID LineItemID, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// UpdateLineItemWithBody Change the quantity or the metadata of a line
+	// UpdateLineItemWithBody Update a line item
 	//
-	// `quantity` sets, `quantity_delta` adds or takes off; at most one of them. A quantity of 0, and a
-	// delta that leaves nothing, remove the line. A line that is not in the cart is 404.
+	// Updates a line's quantity or metadata. Send `quantity` to set the quantity, or `quantity_delta` to increase or
+	// decrease it, but not both. The line is removed if no units remain. Returns 404 if the line is not in the cart.
 	//
 	// Takes any type of body and a specified content type.
 	//
 	// Corresponds with PATCH /v1/carts/{cart_id}/line-items/{line_item_id} (the `UpdateLineItem` operationId).
 	UpdateLineItemWithBody(ctx context.Context, cartID CartID, lineItemID LineItemID, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// UpdateLineItem Change the quantity or the metadata of a line
+	// UpdateLineItem Update a line item
 	//
-	// `quantity` sets, `quantity_delta` adds or takes off; at most one of them. A quantity of 0, and a
-	// delta that leaves nothing, remove the line. A line that is not in the cart is 404.
+	// Updates a line's quantity or metadata. Send `quantity` to set the quantity, or `quantity_delta` to increase or
+	// decrease it, but not both. The line is removed if no units remain. Returns 404 if the line is not in the cart.
 	//
 	// Takes a body of the `application/json` content type.
 	//
 	// Corresponds with PATCH /v1/carts/{cart_id}/line-items/{line_item_id} (the `UpdateLineItem` operationId).
 	UpdateLineItem(ctx context.Context, cartID CartID, lineItemID LineItemID, body UpdateLineItemJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// ApplyOperationsWithBody Apply up to 100 commands, all or none
+	// ApplyOperationsWithBody Apply a batch of operations
 	//
-	// For what a client queued while it was offline. The operations apply in order; if one is refused,
-	// none has happened. Each may carry an id, under which it counts once however often and wherever it
-	// is sent. On a line that is absent, `set` assigns; `decrement` and `remove` do nothing.
+	// Applies up to 100 operations in order, such as the changes that a client queued while offline. The batch is
+	// atomic: if any operation is rejected, none is applied.
+	//
+	// An operation with an `operation_id` is applied only once, no matter how often or to which node you send it. If
+	// the line is not in the cart, `set` creates it, and `decrement` and `remove` do nothing.
 	//
 	// Takes any type of body and a specified content type.
 	//
 	// Corresponds with POST /v1/carts/{cart_id}/operations (the `ApplyOperations` operationId).
 	ApplyOperationsWithBody(ctx context.Context, cartID CartID, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// ApplyOperations Apply up to 100 commands, all or none
+	// ApplyOperations Apply a batch of operations
 	//
-	// For what a client queued while it was offline. The operations apply in order; if one is refused,
-	// none has happened. Each may carry an id, under which it counts once however often and wherever it
-	// is sent. On a line that is absent, `set` assigns; `decrement` and `remove` do nothing.
+	// Applies up to 100 operations in order, such as the changes that a client queued while offline. The batch is
+	// atomic: if any operation is rejected, none is applied.
+	//
+	// An operation with an `operation_id` is applied only once, no matter how often or to which node you send it. If
+	// the line is not in the cart, `set` creates it, and `decrement` and `remove` do nothing.
 	//
 	// Takes a body of the `application/json` content type.
 	//
@@ -1033,32 +1080,37 @@ type ClientInterface interface {
 
 	// ListCheckouts List checkouts
 	//
-	// The oldest first. A parameter that is empty is as if absent.
+	// Returns a page of checkouts, oldest first. Empty parameters are ignored.
 	//
 	// Corresponds with GET /v1/checkouts (the `ListCheckouts` operationId).
 	ListCheckouts(ctx context.Context, params *ListCheckoutsParams, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// GetCheckout Read a checkout
+	// GetCheckout Retrieve a checkout
 	//
-	// For who has its cart, or the cart that this was merged into.
+	// Returns the checkout. Requires access to its cart, or to the customer cart into which that cart was merged.
 	//
 	// Corresponds with GET /v1/checkouts/{checkout_id} (the `GetCheckout` operationId).
 	GetCheckout(ctx context.Context, checkoutID CheckoutID, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// CancelCheckout Cancel a checkout
 	//
-	// It will not be paid, and the cart stays as it is. For who has that, or the cart that it was merged into. The request has no body.
+	// Cancels a checkout that will not be paid. The cart is unchanged. Requires access to the checkout's cart, or to
+	// the customer cart into which that cart was merged. The request has no body.
 	//
 	// Corresponds with POST /v1/checkouts/{checkout_id}/cancel (the `CancelCheckout` operationId).
 	CancelCheckout(ctx context.Context, checkoutID CheckoutID, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// CompleteCheckoutWithBody Complete a checkout
 	//
-	// Its units are sold, and leave the cart. Only for a key of the scope `storefront`, since a browser cannot say that it has paid.
-	// Authorise the payment, complete, then capture: so a 409 costs nobody money. After a 503 send it again; it counts once.
-	// After `checkout-closed` read the checkout, and release the payment only if it is not completed.
+	// Records the sale and removes the sold units from the cart. Requires an API key with the `storefront` scope,
+	// because a browser cannot be trusted to confirm a payment.
 	//
-	// One that has expired can be completed for 7 days, if nothing else of its cart was sold meanwhile.
+	// Authorize the payment first, then complete the checkout, then capture the payment, so that a 409 never leaves
+	// the shopper charged. After a 503, retry: the sale is recorded only once. After `checkout-closed`, retrieve the
+	// checkout and release the payment only if the checkout is not completed.
+	//
+	// An expired checkout can still be completed for 7 days, provided that nothing else in its cart has been sold in
+	// the meantime.
 	//
 	// Takes any type of body and a specified content type.
 	//
@@ -1067,67 +1119,92 @@ type ClientInterface interface {
 
 	// CompleteCheckout Complete a checkout
 	//
-	// Its units are sold, and leave the cart. Only for a key of the scope `storefront`, since a browser cannot say that it has paid.
-	// Authorise the payment, complete, then capture: so a 409 costs nobody money. After a 503 send it again; it counts once.
-	// After `checkout-closed` read the checkout, and release the payment only if it is not completed.
+	// Records the sale and removes the sold units from the cart. Requires an API key with the `storefront` scope,
+	// because a browser cannot be trusted to confirm a payment.
 	//
-	// One that has expired can be completed for 7 days, if nothing else of its cart was sold meanwhile.
+	// Authorize the payment first, then complete the checkout, then capture the payment, so that a 409 never leaves
+	// the shopper charged. After a 503, retry: the sale is recorded only once. After `checkout-closed`, retrieve the
+	// checkout and release the payment only if the checkout is not completed.
+	//
+	// An expired checkout can still be completed for 7 days, provided that nothing else in its cart has been sold in
+	// the meantime.
 	//
 	// Takes a body of the `application/json` content type.
 	//
 	// Corresponds with POST /v1/checkouts/{checkout_id}/complete (the `CompleteCheckout` operationId).
 	CompleteCheckout(ctx context.Context, checkoutID CheckoutID, body CompleteCheckoutJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// EraseCustomer Erase a customer for good
+	// EraseCustomer Erase a customer
 	//
-	// Her carts in all currencies go, and the guests' carts that were merged into them; in a region that is cut off, once it is
-	// back. Their ids answer her with 410 `customer-erased`. If she logs in again she has new, empty carts. Their checkouts
-	// lose her id, email, note and metadata; what was sold stays.
+	// Permanently erases the customer's carts in all currencies, and the guest carts that were merged into them. A
+	// disconnected region applies the erasure when it reconnects. The customer ID, email, note and metadata are
+	// removed from the checkouts of these carts; the record of what was sold remains.
 	//
-	// After any answer but 204, send the request again: it completes what was begun.
+	// Afterward, the customer's requests for the old cart IDs return 410 `customer-erased`. A customer who logs in
+	// again gets new, empty carts.
+	//
+	// If the response is not 204, retry the request to finish the erasure.
 	//
 	// Corresponds with DELETE /v1/customers/{customer_id} (the `EraseCustomer` operationId).
 	EraseCustomer(ctx context.Context, customerID CustomerID, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// ExportCustomer Read all that is known of a customer
+	// ExportCustomer Export a customer's data
 	//
-	// cartd keeps no list of customers, so one that it has never seen is 200 with nothing, as is one that was erased.
+	// Returns all data that is stored about a customer. cartd keeps no list of customers, so an unknown or erased
+	// customer returns 200 with empty lists.
 	//
 	// Corresponds with GET /v1/customers/{customer_id} (the `ExportCustomer` operationId).
 	ExportCustomer(ctx context.Context, customerID CustomerID, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// GetMyCart Read the customer's cart
+	// GetMyCart Retrieve the customer's cart
 	//
-	// She has one for each currency, with the same id in all regions. One that there is not yet is shown empty and is not saved;
-	// its id is good for all routes of carts, and the first write makes it. 90 days after its last write it is empty again.
+	// Returns the customer's cart in the given currency. A customer has one cart per currency, with the same ID in
+	// every region.
+	//
+	// If the cart does not exist yet, an empty cart is returned without being saved. Its ID works with all cart
+	// endpoints, and the first write creates the cart. The cart is emptied 90 days after its last write.
 	//
 	// Corresponds with GET /v1/me/cart (the `GetMyCart` operationId).
 	GetMyCart(ctx context.Context, params *GetMyCartParams, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// MergeCartWithBody Merge a guest's cart into the customer's
+	// MergeCartWithBody Merge a guest cart
 	//
-	// Into her cart of the same currency: quantities add up, and what was removed from either stays removed. A merge may be
-	// repeated, also in two regions at once, and counts once. The guest's cart then answers 410 `cart-merged`; what a node takes
-	// for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`. Only a cart
-	// that would be over twice as large as one may is refused, with 422 `size-limit`.
+	// Merges a guest cart into the customer's cart of the same currency. Quantities are summed, and units that were
+	// removed from either cart stay removed. The merge is idempotent, even if it runs in two regions at once.
 	//
-	// A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
-	// `Cart-Context` of either cart is heeded, and any other is ignored. Only with that of hers can the answer be minimal.
+	// Afterward, requests for the guest cart return 410 `cart-merged`. If a node accepts a write to the guest cart
+	// before it learns of the merge, that write is carried over automatically.
+	//
+	// Nothing is dropped if the result exceeds a limit; the cart reports it in `warnings`. The merge is rejected, with
+	// 422 `size-limit`, only if the result would be more than twice the maximum cart size.
+	//
+	// A wrong token or an unknown cart returns 404. A `cart_id` that names a customer cart returns 422, and a cart
+	// that was merged into another customer's cart returns 410.
+	//
+	// You can send the `Cart-Context` of either cart; any other context is ignored. A minimal response requires the
+	// context of the customer's cart.
 	//
 	// Takes any type of body and a specified content type.
 	//
 	// Corresponds with POST /v1/me/cart/merge (the `MergeCart` operationId).
 	MergeCartWithBody(ctx context.Context, params *MergeCartParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// MergeCart Merge a guest's cart into the customer's
+	// MergeCart Merge a guest cart
 	//
-	// Into her cart of the same currency: quantities add up, and what was removed from either stays removed. A merge may be
-	// repeated, also in two regions at once, and counts once. The guest's cart then answers 410 `cart-merged`; what a node takes
-	// for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`. Only a cart
-	// that would be over twice as large as one may is refused, with 422 `size-limit`.
+	// Merges a guest cart into the customer's cart of the same currency. Quantities are summed, and units that were
+	// removed from either cart stay removed. The merge is idempotent, even if it runs in two regions at once.
 	//
-	// A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
-	// `Cart-Context` of either cart is heeded, and any other is ignored. Only with that of hers can the answer be minimal.
+	// Afterward, requests for the guest cart return 410 `cart-merged`. If a node accepts a write to the guest cart
+	// before it learns of the merge, that write is carried over automatically.
+	//
+	// Nothing is dropped if the result exceeds a limit; the cart reports it in `warnings`. The merge is rejected, with
+	// 422 `size-limit`, only if the result would be more than twice the maximum cart size.
+	//
+	// A wrong token or an unknown cart returns 404. A `cart_id` that names a customer cart returns 422, and a cart
+	// that was merged into another customer's cart returns 410.
+	//
+	// You can send the `Cart-Context` of either cart; any other context is ignored. A minimal response requires the
+	// context of the customer's cart.
 	//
 	// Takes a body of the `application/json` content type.
 	//
@@ -1135,7 +1212,7 @@ type ClientInterface interface {
 	MergeCart(ctx context.Context, params *MergeCartParams, body MergeCartJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 }
 
-// GetOpenAPI Read this document
+// GetOpenAPI Retrieve the OpenAPI document
 //
 // Corresponds with GET /openapi.yaml (the `GetOpenAPI` operationId).
 func (c *Client) GetOpenAPI(ctx context.Context, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -1150,11 +1227,12 @@ func (c *Client) GetOpenAPI(ctx context.Context, reqEditors ...RequestEditorFn) 
 	return c.Client.Do(req)
 }
 
-// GetReadiness Ask whether the node is to be sent requests
+// GetReadiness Check readiness
 //
-// For load balancers. A node is not ready while it starts, while it could not acknowledge a write, and from
-// the moment it is told to stop. A node of a region goes on answering for a while then, two seconds by default, so
-// that who asks each second fails no request. What it is that is not ready, the operators' listener tells.
+// Reports whether a load balancer should send requests to this node. A node is not ready while it is starting,
+// while it cannot acknowledge writes, and from the moment it is asked to stop. A stopping node in a cluster keeps
+// serving requests for two seconds by default, so no request fails if the load balancer checks every second. To
+// find out why a node is not ready, use its admin listener.
 //
 // Corresponds with GET /readyz (the `GetReadiness` operationId).
 func (c *Client) GetReadiness(ctx context.Context, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -1171,8 +1249,9 @@ func (c *Client) GetReadiness(ctx context.Context, reqEditors ...RequestEditorFn
 
 // ListCarts List carts
 //
-// The longest untouched first, as the region's database has them, which may be some seconds behind. A cart that is not
-// written to meanwhile is on exactly one page; one that is may come again. A parameter that is empty is as if absent.
+// Returns a page of carts, least recently updated first. The results come from the region's database, which can
+// lag by a few seconds. A cart that is not updated while you paginate appears exactly once; an updated cart can
+// appear again. Empty parameters are ignored.
 //
 // Corresponds with GET /v1/carts (the `ListCarts` operationId).
 func (c *Client) ListCarts(ctx context.Context, params *ListCartsParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -1187,13 +1266,15 @@ func (c *Client) ListCarts(ctx context.Context, params *ListCartsParams, reqEdit
 	return c.Client.Do(req)
 }
 
-// CreateCartWithBody Create an anonymous cart
+// CreateCartWithBody Create a guest cart
 //
-// The answer alone carries `token`, which opens this cart and no other. `Idempotency-Key` is ignored
-// here, because only a hash of the token is kept: a retry makes another cart, and the one that was
-// never answered expires unseen. So `If-None-Match: *` always holds here: there is no cart yet.
+// Creates a cart for a guest. This is the only response that includes the cart's `token`, which grants access to
+// this cart alone.
 //
-// A customer gets 403: her cart is at `/v1/me/cart`.
+// `Idempotency-Key` is ignored, because the server stores only a hash of the token. A retry creates another cart,
+// and the unused one eventually expires. `If-None-Match: *` always succeeds, because the cart does not exist yet.
+//
+// Customers get a 403 and should use `/v1/me/cart` instead.
 //
 // Takes any type of body and a specified content type.
 //
@@ -1210,13 +1291,15 @@ func (c *Client) CreateCartWithBody(ctx context.Context, contentType string, bod
 	return c.Client.Do(req)
 }
 
-// CreateCart Create an anonymous cart
+// CreateCart Create a guest cart
 //
-// The answer alone carries `token`, which opens this cart and no other. `Idempotency-Key` is ignored
-// here, because only a hash of the token is kept: a retry makes another cart, and the one that was
-// never answered expires unseen. So `If-None-Match: *` always holds here: there is no cart yet.
+// Creates a cart for a guest. This is the only response that includes the cart's `token`, which grants access to
+// this cart alone.
 //
-// A customer gets 403: her cart is at `/v1/me/cart`.
+// `Idempotency-Key` is ignored, because the server stores only a hash of the token. A retry creates another cart,
+// and the unused one eventually expires. `If-None-Match: *` always succeeds, because the cart does not exist yet.
+//
+// Customers get a 403 and should use `/v1/me/cart` instead.
 //
 // Takes a body of the `application/json` content type.
 //
@@ -1233,17 +1316,20 @@ func (c *Client) CreateCart(ctx context.Context, body CreateCartJSONRequestBody,
 	return c.Client.Do(req)
 }
 
-// EraseCart Erase a cart for good
+// EraseCart Erase a cart
 //
-// Nothing brings an erased cart back. It is answered like an unknown one from then on, so a client
-// whose first attempt went unanswered takes a 404 for done.
+// Permanently erases a guest cart. This cannot be undone. Later requests for the cart return 404, so treat a 404
+// as success if you are retrying after a lost response.
 //
-// The 204 waits up to 100 ms for the other nodes of the region. A node that is slower or cut off, and other regions, may
-// show the cart and take changes until the erasure reaches them; such changes are erased with it.
+// The response waits up to 100 ms for the other nodes in the region. Slower or disconnected nodes, and other
+// regions, can still return the cart and accept changes until the erasure reaches them. Those changes are erased
+// too.
 //
-// Soon after the response, its checkouts lose their email, note and metadata. An open checkout can still be completed.
+// Shortly after the response, the email, note and metadata are removed from the cart's checkouts. An open checkout
+// can still be completed.
 //
-// A customer's cart is emptied instead, and stays hers, with its checkouts. Only the back office erases a customer.
+// A customer cart is emptied instead of erased, and the customer keeps the cart and its checkouts. To erase a
+// customer, use `DELETE /v1/customers/{customer_id}`.
 //
 // Corresponds with DELETE /v1/carts/{cart_id} (the `EraseCart` operationId).
 func (c *Client) EraseCart(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -1258,9 +1344,10 @@ func (c *Client) EraseCart(ctx context.Context, cartID CartID, reqEditors ...Req
 	return c.Client.Do(req)
 }
 
-// GetCart Read a cart
+// GetCart Retrieve a cart
 //
-// Shows only what is durable. With `Cart-Context`, never less than the client has seen.
+// Returns the cart, including only durable changes. If you send `Cart-Context`, the result is never older than
+// that context.
 //
 // Corresponds with GET /v1/carts/{cart_id} (the `GetCart` operationId).
 func (c *Client) GetCart(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -1275,10 +1362,11 @@ func (c *Client) GetCart(ctx context.Context, cartID CartID, reqEditors ...Reque
 	return c.Client.Do(req)
 }
 
-// UpdateCartWithBody Change note, email or metadata
+// UpdateCartWithBody Update a cart
 //
-// A JSON merge patch (RFC 7396): what is absent stays, `null` deletes. Each of the fields, and each
-// key of `metadata`, is decided by the last writer.
+// Updates the cart's note, email or metadata with a JSON merge patch (RFC 7396). Omitted fields are unchanged, and
+// `null` deletes a field. Concurrent updates are resolved by last writer wins, separately for each field and each
+// `metadata` key.
 //
 // Takes any type of body and a specified content type.
 //
@@ -1295,10 +1383,11 @@ func (c *Client) UpdateCartWithBody(ctx context.Context, cartID CartID, contentT
 	return c.Client.Do(req)
 }
 
-// UpdateCart Change note, email or metadata
+// UpdateCart Update a cart
 //
-// A JSON merge patch (RFC 7396): what is absent stays, `null` deletes. Each of the fields, and each
-// key of `metadata`, is decided by the last writer.
+// Updates the cart's note, email or metadata with a JSON merge patch (RFC 7396). Omitted fields are unchanged, and
+// `null` deletes a field. Concurrent updates are resolved by last writer wins, separately for each field and each
+// `metadata` key.
 //
 // Takes a body of the `application/json` content type.
 //
@@ -1317,18 +1406,20 @@ func (c *Client) UpdateCart(ctx context.Context, cartID CartID, body UpdateCartJ
 
 // OpenCheckout Open a checkout
 //
-// Makes an offer of exactly what `Cart-Context` showed, with the note and the email as they are now. Without that header the
-// answer is 428, and where it showed no line 422. The request has no body.
+// Opens a checkout for exactly the cart contents that `Cart-Context` identifies, with the cart's current note and
+// email. Returns 428 if the header is missing, and 422 if the cart had no lines at that context. The request has
+// no body.
 //
-// Lines added since are not part of the offer. If something was removed or sold since, or its price has changed, the
-// response is 409 with the current cart: show it, and open again with its context.
+// Lines that were added after that context are not part of the offer. If anything in the offer has since been
+// removed, sold or repriced, the response is a 409 that contains the current cart. Show that cart to the shopper,
+// then open a checkout with its context.
 //
-// The offer is compared with the catalogue, unless the node runs with `--keep-prices`. An outdated price is a 409, and the
-// returned cart has been repriced. A product that is no longer sold is a 409 with `not_for_sale`. Lines priced by a back end
-// are exempt. A successful opening does not reprice the cart.
+// The offer is checked against the catalog, unless the node runs with `--keep-prices`. An outdated price returns a
+// 409 with the repriced cart. A product that is no longer for sale returns a 409 with `not_for_sale`. Lines priced
+// by a back end are exempt. A successful request does not reprice the cart.
 //
-// An `Idempotency-Key` names the opening for 48 h, whatever became of the checkout. With another `Cart-Context` it still
-// returns the first offer: use a new key for each cart that is shown.
+// For 48 hours, reusing an `Idempotency-Key` returns the original checkout, regardless of its state and even with
+// a different `Cart-Context`. Use a new key each time you show the cart.
 //
 // Corresponds with POST /v1/carts/{cart_id}/checkout (the `OpenCheckout` operationId).
 func (c *Client) OpenCheckout(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -1345,7 +1436,8 @@ func (c *Client) OpenCheckout(ctx context.Context, cartID CartID, reqEditors ...
 
 // RemoveDiscountCode Remove a discount code
 //
-// A code that is not with the cart changes nothing and is 200.
+// Removes a discount code from the cart. If the cart does not have the code, nothing changes and the response is
+// 200.
 //
 // Corresponds with DELETE /v1/carts/{cart_id}/discount-codes/{code} (the `RemoveDiscountCode` operationId).
 func (c *Client) RemoveDiscountCode(ctx context.Context, cartID CartID, code DiscountCode, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -1360,10 +1452,10 @@ func (c *Client) RemoveDiscountCode(ctx context.Context, cartID CartID, code Dis
 	return c.Client.Do(req)
 }
 
-// PutDiscountCode Keep a discount code with the cart
+// PutDiscountCode Add a discount code
 //
-// cartd keeps the codes, the shop decides what they are worth. A code that is there already stays;
-// one that is put while somebody else removes it stays, too.
+// Stores a discount code on the cart. cartd only stores codes; your shop decides what they are worth. If the cart
+// already has the code, it keeps it. If a code is added and removed concurrently, the add wins.
 //
 // Corresponds with PUT /v1/carts/{cart_id}/discount-codes/{code} (the `PutDiscountCode` operationId).
 func (c *Client) PutDiscountCode(ctx context.Context, cartID CartID, code DiscountCode, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -1378,10 +1470,11 @@ func (c *Client) PutDiscountCode(ctx context.Context, cartID CartID, code Discou
 	return c.Client.Do(req)
 }
 
-// FollowCart Follow a cart
+// FollowCart Stream cart events
 //
-// The raw server-sent events; most programs want [Session.Follow]. Who reads them from FollowCart sets Session.Context to
-// the id of each event that is shown. FollowCartWithResponse returns only when the stream has ended.
+// Returns the raw server-sent events. Most programs should use [Session.Follow] instead. A caller that reads the
+// events from FollowCart must set Session.Context to the ID of each event that it displays.
+// FollowCartWithResponse returns only after the stream has ended.
 //
 // Corresponds with GET /v1/carts/{cart_id}/events (the `FollowCart` operationId).
 func (c *Client) FollowCart(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -1396,11 +1489,11 @@ func (c *Client) FollowCart(ctx context.Context, cartID CartID, reqEditors ...Re
 	return c.Client.Do(req)
 }
 
-// CreateTicket Get a ticket to follow a cart
+// CreateTicket Create an event stream ticket
 //
-// For browsers, whose `EventSource` sends no headers. A ticket opens the events of this cart, at any node, and
-// nothing else; a stream that it has opened goes on after it has run out. The request has no body. It makes a customer's cart
-// that there is not yet.
+// Creates a short-lived credential for browsers, whose `EventSource` cannot send headers. The ticket is valid on
+// any node, and grants access only to this cart's event stream. An open stream continues after its ticket expires.
+// If the cart is a customer cart that has not been saved yet, this request creates it. The request has no body.
 //
 // Corresponds with POST /v1/carts/{cart_id}/events/tickets (the `CreateTicket` operationId).
 func (c *Client) CreateTicket(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -1415,9 +1508,10 @@ func (c *Client) CreateTicket(ctx context.Context, cartID CartID, reqEditors ...
 	return c.Client.Do(req)
 }
 
-// ExplainCart Tell why each quantity is what it is
+// ExplainCart Explain a cart's quantities
 //
-// Also of a cart that was merged or has expired, until it is deleted. What was removed has left no entry.
+// Returns the entries that make up each line's quantity. Also works for merged and expired carts until they are
+// purged. Removed units have no entries.
 //
 // Corresponds with GET /v1/carts/{cart_id}/explanation (the `ExplainCart` operationId).
 func (c *Client) ExplainCart(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -1432,9 +1526,9 @@ func (c *Client) ExplainCart(ctx context.Context, cartID CartID, reqEditors ...R
 	return c.Client.Do(req)
 }
 
-// ClearLineItems Clear the cart
+// ClearLineItems Remove all line items
 //
-// Removes of every line what was observed.
+// Removes all units that the client has seen from every line. Units that were added concurrently remain.
 //
 // Corresponds with DELETE /v1/carts/{cart_id}/line-items (the `ClearLineItems` operationId).
 func (c *Client) ClearLineItems(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -1449,11 +1543,12 @@ func (c *Client) ClearLineItems(ctx context.Context, cartID CartID, reqEditors .
 	return c.Client.Do(req)
 }
 
-// AddLineItemWithBody Add to a line
+// AddLineItemWithBody Add a line item
 //
-// Increments the line of this SKU and these options, or makes it. A price, title or image that
-// comes along, or that the catalogue has, replaces the line's. A title or image that the catalogue no longer has goes.
-// A line that was removed comes back as new, without its old price, title, image and metadata, at its old place.
+// Adds units to the line with this SKU and these options, creating the line if necessary. A price, title or image
+// from the request or the catalog replaces the line's current value. A title or image that the catalog no longer
+// has is removed. A previously removed line returns to its original position, without its old price, title, image
+// or metadata.
 //
 // Takes any type of body and a specified content type.
 //
@@ -1470,11 +1565,12 @@ func (c *Client) AddLineItemWithBody(ctx context.Context, cartID CartID, content
 	return c.Client.Do(req)
 }
 
-// AddLineItem Add to a line
+// AddLineItem Add a line item
 //
-// Increments the line of this SKU and these options, or makes it. A price, title or image that
-// comes along, or that the catalogue has, replaces the line's. A title or image that the catalogue no longer has goes.
-// A line that was removed comes back as new, without its old price, title, image and metadata, at its old place.
+// Adds units to the line with this SKU and these options, creating the line if necessary. A price, title or image
+// from the request or the catalog replaces the line's current value. A title or image that the catalog no longer
+// has is removed. A previously removed line returns to its original position, without its old price, title, image
+// or metadata.
 //
 // Takes a body of the `application/json` content type.
 //
@@ -1491,9 +1587,10 @@ func (c *Client) AddLineItem(ctx context.Context, cartID CartID, body AddLineIte
 	return c.Client.Do(req)
 }
 
-// RemoveLineItem Remove a line
+// RemoveLineItem Remove a line item
 //
-// Removes what was observed of it. A line that is not in the cart is 404.
+// Removes the units of the line that the client has seen. Units that were added concurrently remain. Returns 404
+// if the line is not in the cart.
 //
 // Corresponds with DELETE /v1/carts/{cart_id}/line-items/{line_item_id} (the `RemoveLineItem` operationId).
 func (c *Client) RemoveLineItem(ctx context.Context, cartID CartID, lineItemID LineItemID, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -1508,10 +1605,10 @@ func (c *Client) RemoveLineItem(ctx context.Context, cartID CartID, lineItemID L
 	return c.Client.Do(req)
 }
 
-// UpdateLineItemWithBody Change the quantity or the metadata of a line
+// UpdateLineItemWithBody Update a line item
 //
-// `quantity` sets, `quantity_delta` adds or takes off; at most one of them. A quantity of 0, and a
-// delta that leaves nothing, remove the line. A line that is not in the cart is 404.
+// Updates a line's quantity or metadata. Send `quantity` to set the quantity, or `quantity_delta` to increase or
+// decrease it, but not both. The line is removed if no units remain. Returns 404 if the line is not in the cart.
 //
 // Takes any type of body and a specified content type.
 //
@@ -1528,10 +1625,10 @@ func (c *Client) UpdateLineItemWithBody(ctx context.Context, cartID CartID, line
 	return c.Client.Do(req)
 }
 
-// UpdateLineItem Change the quantity or the metadata of a line
+// UpdateLineItem Update a line item
 //
-// `quantity` sets, `quantity_delta` adds or takes off; at most one of them. A quantity of 0, and a
-// delta that leaves nothing, remove the line. A line that is not in the cart is 404.
+// Updates a line's quantity or metadata. Send `quantity` to set the quantity, or `quantity_delta` to increase or
+// decrease it, but not both. The line is removed if no units remain. Returns 404 if the line is not in the cart.
 //
 // Takes a body of the `application/json` content type.
 //
@@ -1548,11 +1645,13 @@ func (c *Client) UpdateLineItem(ctx context.Context, cartID CartID, lineItemID L
 	return c.Client.Do(req)
 }
 
-// ApplyOperationsWithBody Apply up to 100 commands, all or none
+// ApplyOperationsWithBody Apply a batch of operations
 //
-// For what a client queued while it was offline. The operations apply in order; if one is refused,
-// none has happened. Each may carry an id, under which it counts once however often and wherever it
-// is sent. On a line that is absent, `set` assigns; `decrement` and `remove` do nothing.
+// Applies up to 100 operations in order, such as the changes that a client queued while offline. The batch is
+// atomic: if any operation is rejected, none is applied.
+//
+// An operation with an `operation_id` is applied only once, no matter how often or to which node you send it. If
+// the line is not in the cart, `set` creates it, and `decrement` and `remove` do nothing.
 //
 // Takes any type of body and a specified content type.
 //
@@ -1569,11 +1668,13 @@ func (c *Client) ApplyOperationsWithBody(ctx context.Context, cartID CartID, con
 	return c.Client.Do(req)
 }
 
-// ApplyOperations Apply up to 100 commands, all or none
+// ApplyOperations Apply a batch of operations
 //
-// For what a client queued while it was offline. The operations apply in order; if one is refused,
-// none has happened. Each may carry an id, under which it counts once however often and wherever it
-// is sent. On a line that is absent, `set` assigns; `decrement` and `remove` do nothing.
+// Applies up to 100 operations in order, such as the changes that a client queued while offline. The batch is
+// atomic: if any operation is rejected, none is applied.
+//
+// An operation with an `operation_id` is applied only once, no matter how often or to which node you send it. If
+// the line is not in the cart, `set` creates it, and `decrement` and `remove` do nothing.
 //
 // Takes a body of the `application/json` content type.
 //
@@ -1592,7 +1693,7 @@ func (c *Client) ApplyOperations(ctx context.Context, cartID CartID, body ApplyO
 
 // ListCheckouts List checkouts
 //
-// The oldest first. A parameter that is empty is as if absent.
+// Returns a page of checkouts, oldest first. Empty parameters are ignored.
 //
 // Corresponds with GET /v1/checkouts (the `ListCheckouts` operationId).
 func (c *Client) ListCheckouts(ctx context.Context, params *ListCheckoutsParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -1607,9 +1708,9 @@ func (c *Client) ListCheckouts(ctx context.Context, params *ListCheckoutsParams,
 	return c.Client.Do(req)
 }
 
-// GetCheckout Read a checkout
+// GetCheckout Retrieve a checkout
 //
-// For who has its cart, or the cart that this was merged into.
+// Returns the checkout. Requires access to its cart, or to the customer cart into which that cart was merged.
 //
 // Corresponds with GET /v1/checkouts/{checkout_id} (the `GetCheckout` operationId).
 func (c *Client) GetCheckout(ctx context.Context, checkoutID CheckoutID, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -1626,7 +1727,8 @@ func (c *Client) GetCheckout(ctx context.Context, checkoutID CheckoutID, reqEdit
 
 // CancelCheckout Cancel a checkout
 //
-// It will not be paid, and the cart stays as it is. For who has that, or the cart that it was merged into. The request has no body.
+// Cancels a checkout that will not be paid. The cart is unchanged. Requires access to the checkout's cart, or to
+// the customer cart into which that cart was merged. The request has no body.
 //
 // Corresponds with POST /v1/checkouts/{checkout_id}/cancel (the `CancelCheckout` operationId).
 func (c *Client) CancelCheckout(ctx context.Context, checkoutID CheckoutID, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -1643,11 +1745,15 @@ func (c *Client) CancelCheckout(ctx context.Context, checkoutID CheckoutID, reqE
 
 // CompleteCheckoutWithBody Complete a checkout
 //
-// Its units are sold, and leave the cart. Only for a key of the scope `storefront`, since a browser cannot say that it has paid.
-// Authorise the payment, complete, then capture: so a 409 costs nobody money. After a 503 send it again; it counts once.
-// After `checkout-closed` read the checkout, and release the payment only if it is not completed.
+// Records the sale and removes the sold units from the cart. Requires an API key with the `storefront` scope,
+// because a browser cannot be trusted to confirm a payment.
 //
-// One that has expired can be completed for 7 days, if nothing else of its cart was sold meanwhile.
+// Authorize the payment first, then complete the checkout, then capture the payment, so that a 409 never leaves
+// the shopper charged. After a 503, retry: the sale is recorded only once. After `checkout-closed`, retrieve the
+// checkout and release the payment only if the checkout is not completed.
+//
+// An expired checkout can still be completed for 7 days, provided that nothing else in its cart has been sold in
+// the meantime.
 //
 // Takes any type of body and a specified content type.
 //
@@ -1666,11 +1772,15 @@ func (c *Client) CompleteCheckoutWithBody(ctx context.Context, checkoutID Checko
 
 // CompleteCheckout Complete a checkout
 //
-// Its units are sold, and leave the cart. Only for a key of the scope `storefront`, since a browser cannot say that it has paid.
-// Authorise the payment, complete, then capture: so a 409 costs nobody money. After a 503 send it again; it counts once.
-// After `checkout-closed` read the checkout, and release the payment only if it is not completed.
+// Records the sale and removes the sold units from the cart. Requires an API key with the `storefront` scope,
+// because a browser cannot be trusted to confirm a payment.
 //
-// One that has expired can be completed for 7 days, if nothing else of its cart was sold meanwhile.
+// Authorize the payment first, then complete the checkout, then capture the payment, so that a 409 never leaves
+// the shopper charged. After a 503, retry: the sale is recorded only once. After `checkout-closed`, retrieve the
+// checkout and release the payment only if the checkout is not completed.
+//
+// An expired checkout can still be completed for 7 days, provided that nothing else in its cart has been sold in
+// the meantime.
 //
 // Takes a body of the `application/json` content type.
 //
@@ -1687,13 +1797,16 @@ func (c *Client) CompleteCheckout(ctx context.Context, checkoutID CheckoutID, bo
 	return c.Client.Do(req)
 }
 
-// EraseCustomer Erase a customer for good
+// EraseCustomer Erase a customer
 //
-// Her carts in all currencies go, and the guests' carts that were merged into them; in a region that is cut off, once it is
-// back. Their ids answer her with 410 `customer-erased`. If she logs in again she has new, empty carts. Their checkouts
-// lose her id, email, note and metadata; what was sold stays.
+// Permanently erases the customer's carts in all currencies, and the guest carts that were merged into them. A
+// disconnected region applies the erasure when it reconnects. The customer ID, email, note and metadata are
+// removed from the checkouts of these carts; the record of what was sold remains.
 //
-// After any answer but 204, send the request again: it completes what was begun.
+// Afterward, the customer's requests for the old cart IDs return 410 `customer-erased`. A customer who logs in
+// again gets new, empty carts.
+//
+// If the response is not 204, retry the request to finish the erasure.
 //
 // Corresponds with DELETE /v1/customers/{customer_id} (the `EraseCustomer` operationId).
 func (c *Client) EraseCustomer(ctx context.Context, customerID CustomerID, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -1708,9 +1821,10 @@ func (c *Client) EraseCustomer(ctx context.Context, customerID CustomerID, reqEd
 	return c.Client.Do(req)
 }
 
-// ExportCustomer Read all that is known of a customer
+// ExportCustomer Export a customer's data
 //
-// cartd keeps no list of customers, so one that it has never seen is 200 with nothing, as is one that was erased.
+// Returns all data that is stored about a customer. cartd keeps no list of customers, so an unknown or erased
+// customer returns 200 with empty lists.
 //
 // Corresponds with GET /v1/customers/{customer_id} (the `ExportCustomer` operationId).
 func (c *Client) ExportCustomer(ctx context.Context, customerID CustomerID, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -1725,10 +1839,13 @@ func (c *Client) ExportCustomer(ctx context.Context, customerID CustomerID, reqE
 	return c.Client.Do(req)
 }
 
-// GetMyCart Read the customer's cart
+// GetMyCart Retrieve the customer's cart
 //
-// She has one for each currency, with the same id in all regions. One that there is not yet is shown empty and is not saved;
-// its id is good for all routes of carts, and the first write makes it. 90 days after its last write it is empty again.
+// Returns the customer's cart in the given currency. A customer has one cart per currency, with the same ID in
+// every region.
+//
+// If the cart does not exist yet, an empty cart is returned without being saved. Its ID works with all cart
+// endpoints, and the first write creates the cart. The cart is emptied 90 days after its last write.
 //
 // Corresponds with GET /v1/me/cart (the `GetMyCart` operationId).
 func (c *Client) GetMyCart(ctx context.Context, params *GetMyCartParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -1743,15 +1860,22 @@ func (c *Client) GetMyCart(ctx context.Context, params *GetMyCartParams, reqEdit
 	return c.Client.Do(req)
 }
 
-// MergeCartWithBody Merge a guest's cart into the customer's
+// MergeCartWithBody Merge a guest cart
 //
-// Into her cart of the same currency: quantities add up, and what was removed from either stays removed. A merge may be
-// repeated, also in two regions at once, and counts once. The guest's cart then answers 410 `cart-merged`; what a node takes
-// for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`. Only a cart
-// that would be over twice as large as one may is refused, with 422 `size-limit`.
+// Merges a guest cart into the customer's cart of the same currency. Quantities are summed, and units that were
+// removed from either cart stay removed. The merge is idempotent, even if it runs in two regions at once.
 //
-// A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
-// `Cart-Context` of either cart is heeded, and any other is ignored. Only with that of hers can the answer be minimal.
+// Afterward, requests for the guest cart return 410 `cart-merged`. If a node accepts a write to the guest cart
+// before it learns of the merge, that write is carried over automatically.
+//
+// Nothing is dropped if the result exceeds a limit; the cart reports it in `warnings`. The merge is rejected, with
+// 422 `size-limit`, only if the result would be more than twice the maximum cart size.
+//
+// A wrong token or an unknown cart returns 404. A `cart_id` that names a customer cart returns 422, and a cart
+// that was merged into another customer's cart returns 410.
+//
+// You can send the `Cart-Context` of either cart; any other context is ignored. A minimal response requires the
+// context of the customer's cart.
 //
 // Takes any type of body and a specified content type.
 //
@@ -1768,15 +1892,22 @@ func (c *Client) MergeCartWithBody(ctx context.Context, params *MergeCartParams,
 	return c.Client.Do(req)
 }
 
-// MergeCart Merge a guest's cart into the customer's
+// MergeCart Merge a guest cart
 //
-// Into her cart of the same currency: quantities add up, and what was removed from either stays removed. A merge may be
-// repeated, also in two regions at once, and counts once. The guest's cart then answers 410 `cart-merged`; what a node takes
-// for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`. Only a cart
-// that would be over twice as large as one may is refused, with 422 `size-limit`.
+// Merges a guest cart into the customer's cart of the same currency. Quantities are summed, and units that were
+// removed from either cart stay removed. The merge is idempotent, even if it runs in two regions at once.
 //
-// A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
-// `Cart-Context` of either cart is heeded, and any other is ignored. Only with that of hers can the answer be minimal.
+// Afterward, requests for the guest cart return 410 `cart-merged`. If a node accepts a write to the guest cart
+// before it learns of the merge, that write is carried over automatically.
+//
+// Nothing is dropped if the result exceeds a limit; the cart reports it in `warnings`. The merge is rejected, with
+// 422 `size-limit`, only if the result would be more than twice the maximum cart size.
+//
+// A wrong token or an unknown cart returns 404. A `cart_id` that names a customer cart returns 422, and a cart
+// that was merged into another customer's cart returns 410.
+//
+// You can send the `Cart-Context` of either cart; any other context is ignored. A minimal response requires the
+// context of the customer's cart.
 //
 // Takes a body of the `application/json` content type.
 //
@@ -2991,18 +3122,19 @@ func WithBaseURL(baseURL string) ClientOption {
 // ClientWithResponsesInterface is the interface specification for the client with responses above.
 type ClientWithResponsesInterface interface {
 
-	// GetOpenAPIWithResponse Read this document
+	// GetOpenAPIWithResponse Retrieve the OpenAPI document
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with GET /openapi.yaml (the `GetOpenAPI` operationId).
 	GetOpenAPIWithResponse(ctx context.Context, reqEditors ...RequestEditorFn) (*GetOpenAPIResponse, error)
 
-	// GetReadinessWithResponse Ask whether the node is to be sent requests
+	// GetReadinessWithResponse Check readiness
 	//
-	// For load balancers. A node is not ready while it starts, while it could not acknowledge a write, and from
-	// the moment it is told to stop. A node of a region goes on answering for a while then, two seconds by default, so
-	// that who asks each second fails no request. What it is that is not ready, the operators' listener tells.
+	// Reports whether a load balancer should send requests to this node. A node is not ready while it is starting,
+	// while it cannot acknowledge writes, and from the moment it is asked to stop. A stopping node in a cluster keeps
+	// serving requests for two seconds by default, so no request fails if the load balancer checks every second. To
+	// find out why a node is not ready, use its admin listener.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
@@ -3011,80 +3143,91 @@ type ClientWithResponsesInterface interface {
 
 	// ListCartsWithResponse List carts
 	//
-	// The longest untouched first, as the region's database has them, which may be some seconds behind. A cart that is not
-	// written to meanwhile is on exactly one page; one that is may come again. A parameter that is empty is as if absent.
+	// Returns a page of carts, least recently updated first. The results come from the region's database, which can
+	// lag by a few seconds. A cart that is not updated while you paginate appears exactly once; an updated cart can
+	// appear again. Empty parameters are ignored.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with GET /v1/carts (the `ListCarts` operationId).
 	ListCartsWithResponse(ctx context.Context, params *ListCartsParams, reqEditors ...RequestEditorFn) (*ListCartsResponse, error)
 
-	// CreateCartWithBodyWithResponse Create an anonymous cart
+	// CreateCartWithBodyWithResponse Create a guest cart
 	//
-	// The answer alone carries `token`, which opens this cart and no other. `Idempotency-Key` is ignored
-	// here, because only a hash of the token is kept: a retry makes another cart, and the one that was
-	// never answered expires unseen. So `If-None-Match: *` always holds here: there is no cart yet.
+	// Creates a cart for a guest. This is the only response that includes the cart's `token`, which grants access to
+	// this cart alone.
 	//
-	// A customer gets 403: her cart is at `/v1/me/cart`.
+	// `Idempotency-Key` is ignored, because the server stores only a hash of the token. A retry creates another cart,
+	// and the unused one eventually expires. `If-None-Match: *` always succeeds, because the cart does not exist yet.
+	//
+	// Customers get a 403 and should use `/v1/me/cart` instead.
 	//
 	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with POST /v1/carts (the `CreateCart` operationId).
 	CreateCartWithBodyWithResponse(ctx context.Context, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*CreateCartResponse, error)
 
-	// CreateCartWithResponse Create an anonymous cart
+	// CreateCartWithResponse Create a guest cart
 	//
-	// The answer alone carries `token`, which opens this cart and no other. `Idempotency-Key` is ignored
-	// here, because only a hash of the token is kept: a retry makes another cart, and the one that was
-	// never answered expires unseen. So `If-None-Match: *` always holds here: there is no cart yet.
+	// Creates a cart for a guest. This is the only response that includes the cart's `token`, which grants access to
+	// this cart alone.
 	//
-	// A customer gets 403: her cart is at `/v1/me/cart`.
+	// `Idempotency-Key` is ignored, because the server stores only a hash of the token. A retry creates another cart,
+	// and the unused one eventually expires. `If-None-Match: *` always succeeds, because the cart does not exist yet.
+	//
+	// Customers get a 403 and should use `/v1/me/cart` instead.
 	//
 	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with POST /v1/carts (the `CreateCart` operationId).
 	CreateCartWithResponse(ctx context.Context, body CreateCartJSONRequestBody, reqEditors ...RequestEditorFn) (*CreateCartResponse, error)
 
-	// EraseCartWithResponse Erase a cart for good
+	// EraseCartWithResponse Erase a cart
 	//
-	// Nothing brings an erased cart back. It is answered like an unknown one from then on, so a client
-	// whose first attempt went unanswered takes a 404 for done.
+	// Permanently erases a guest cart. This cannot be undone. Later requests for the cart return 404, so treat a 404
+	// as success if you are retrying after a lost response.
 	//
-	// The 204 waits up to 100 ms for the other nodes of the region. A node that is slower or cut off, and other regions, may
-	// show the cart and take changes until the erasure reaches them; such changes are erased with it.
+	// The response waits up to 100 ms for the other nodes in the region. Slower or disconnected nodes, and other
+	// regions, can still return the cart and accept changes until the erasure reaches them. Those changes are erased
+	// too.
 	//
-	// Soon after the response, its checkouts lose their email, note and metadata. An open checkout can still be completed.
+	// Shortly after the response, the email, note and metadata are removed from the cart's checkouts. An open checkout
+	// can still be completed.
 	//
-	// A customer's cart is emptied instead, and stays hers, with its checkouts. Only the back office erases a customer.
+	// A customer cart is emptied instead of erased, and the customer keeps the cart and its checkouts. To erase a
+	// customer, use `DELETE /v1/customers/{customer_id}`.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with DELETE /v1/carts/{cart_id} (the `EraseCart` operationId).
 	EraseCartWithResponse(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*EraseCartResponse, error)
 
-	// GetCartWithResponse Read a cart
+	// GetCartWithResponse Retrieve a cart
 	//
-	// Shows only what is durable. With `Cart-Context`, never less than the client has seen.
+	// Returns the cart, including only durable changes. If you send `Cart-Context`, the result is never older than
+	// that context.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with GET /v1/carts/{cart_id} (the `GetCart` operationId).
 	GetCartWithResponse(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*GetCartResponse, error)
 
-	// UpdateCartWithBodyWithResponse Change note, email or metadata
+	// UpdateCartWithBodyWithResponse Update a cart
 	//
-	// A JSON merge patch (RFC 7396): what is absent stays, `null` deletes. Each of the fields, and each
-	// key of `metadata`, is decided by the last writer.
+	// Updates the cart's note, email or metadata with a JSON merge patch (RFC 7396). Omitted fields are unchanged, and
+	// `null` deletes a field. Concurrent updates are resolved by last writer wins, separately for each field and each
+	// `metadata` key.
 	//
 	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with PATCH /v1/carts/{cart_id} (the `UpdateCart` operationId).
 	UpdateCartWithBodyWithResponse(ctx context.Context, cartID CartID, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*UpdateCartResponse, error)
 
-	// UpdateCartWithResponse Change note, email or metadata
+	// UpdateCartWithResponse Update a cart
 	//
-	// A JSON merge patch (RFC 7396): what is absent stays, `null` deletes. Each of the fields, and each
-	// key of `metadata`, is decided by the last writer.
+	// Updates the cart's note, email or metadata with a JSON merge patch (RFC 7396). Omitted fields are unchanged, and
+	// `null` deletes a field. Concurrent updates are resolved by last writer wins, separately for each field and each
+	// `metadata` key.
 	//
 	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -3093,18 +3236,20 @@ type ClientWithResponsesInterface interface {
 
 	// OpenCheckoutWithResponse Open a checkout
 	//
-	// Makes an offer of exactly what `Cart-Context` showed, with the note and the email as they are now. Without that header the
-	// answer is 428, and where it showed no line 422. The request has no body.
+	// Opens a checkout for exactly the cart contents that `Cart-Context` identifies, with the cart's current note and
+	// email. Returns 428 if the header is missing, and 422 if the cart had no lines at that context. The request has
+	// no body.
 	//
-	// Lines added since are not part of the offer. If something was removed or sold since, or its price has changed, the
-	// response is 409 with the current cart: show it, and open again with its context.
+	// Lines that were added after that context are not part of the offer. If anything in the offer has since been
+	// removed, sold or repriced, the response is a 409 that contains the current cart. Show that cart to the shopper,
+	// then open a checkout with its context.
 	//
-	// The offer is compared with the catalogue, unless the node runs with `--keep-prices`. An outdated price is a 409, and the
-	// returned cart has been repriced. A product that is no longer sold is a 409 with `not_for_sale`. Lines priced by a back end
-	// are exempt. A successful opening does not reprice the cart.
+	// The offer is checked against the catalog, unless the node runs with `--keep-prices`. An outdated price returns a
+	// 409 with the repriced cart. A product that is no longer for sale returns a 409 with `not_for_sale`. Lines priced
+	// by a back end are exempt. A successful request does not reprice the cart.
 	//
-	// An `Idempotency-Key` names the opening for 48 h, whatever became of the checkout. With another `Cart-Context` it still
-	// returns the first offer: use a new key for each cart that is shown.
+	// For 48 hours, reusing an `Idempotency-Key` returns the original checkout, regardless of its state and even with
+	// a different `Cart-Context`. Use a new key each time you show the cart.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
@@ -3113,129 +3258,139 @@ type ClientWithResponsesInterface interface {
 
 	// RemoveDiscountCodeWithResponse Remove a discount code
 	//
-	// A code that is not with the cart changes nothing and is 200.
+	// Removes a discount code from the cart. If the cart does not have the code, nothing changes and the response is
+	// 200.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with DELETE /v1/carts/{cart_id}/discount-codes/{code} (the `RemoveDiscountCode` operationId).
 	RemoveDiscountCodeWithResponse(ctx context.Context, cartID CartID, code DiscountCode, reqEditors ...RequestEditorFn) (*RemoveDiscountCodeResponse, error)
 
-	// PutDiscountCodeWithResponse Keep a discount code with the cart
+	// PutDiscountCodeWithResponse Add a discount code
 	//
-	// cartd keeps the codes, the shop decides what they are worth. A code that is there already stays;
-	// one that is put while somebody else removes it stays, too.
+	// Stores a discount code on the cart. cartd only stores codes; your shop decides what they are worth. If the cart
+	// already has the code, it keeps it. If a code is added and removed concurrently, the add wins.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with PUT /v1/carts/{cart_id}/discount-codes/{code} (the `PutDiscountCode` operationId).
 	PutDiscountCodeWithResponse(ctx context.Context, cartID CartID, code DiscountCode, reqEditors ...RequestEditorFn) (*PutDiscountCodeResponse, error)
 
-	// FollowCartWithResponse Follow a cart
+	// FollowCartWithResponse Stream cart events
 	//
-	// The raw server-sent events; most programs want [Session.Follow]. Who reads them from FollowCart sets Session.Context to
-	// the id of each event that is shown. FollowCartWithResponse returns only when the stream has ended.
+	// Returns the raw server-sent events. Most programs should use [Session.Follow] instead. A caller that reads the
+	// events from FollowCart must set Session.Context to the ID of each event that it displays.
+	// FollowCartWithResponse returns only after the stream has ended.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with GET /v1/carts/{cart_id}/events (the `FollowCart` operationId).
 	FollowCartWithResponse(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*FollowCartResponse, error)
 
-	// CreateTicketWithResponse Get a ticket to follow a cart
+	// CreateTicketWithResponse Create an event stream ticket
 	//
-	// For browsers, whose `EventSource` sends no headers. A ticket opens the events of this cart, at any node, and
-	// nothing else; a stream that it has opened goes on after it has run out. The request has no body. It makes a customer's cart
-	// that there is not yet.
+	// Creates a short-lived credential for browsers, whose `EventSource` cannot send headers. The ticket is valid on
+	// any node, and grants access only to this cart's event stream. An open stream continues after its ticket expires.
+	// If the cart is a customer cart that has not been saved yet, this request creates it. The request has no body.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with POST /v1/carts/{cart_id}/events/tickets (the `CreateTicket` operationId).
 	CreateTicketWithResponse(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*CreateTicketResponse, error)
 
-	// ExplainCartWithResponse Tell why each quantity is what it is
+	// ExplainCartWithResponse Explain a cart's quantities
 	//
-	// Also of a cart that was merged or has expired, until it is deleted. What was removed has left no entry.
+	// Returns the entries that make up each line's quantity. Also works for merged and expired carts until they are
+	// purged. Removed units have no entries.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with GET /v1/carts/{cart_id}/explanation (the `ExplainCart` operationId).
 	ExplainCartWithResponse(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*ExplainCartResponse, error)
 
-	// ClearLineItemsWithResponse Clear the cart
+	// ClearLineItemsWithResponse Remove all line items
 	//
-	// Removes of every line what was observed.
+	// Removes all units that the client has seen from every line. Units that were added concurrently remain.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with DELETE /v1/carts/{cart_id}/line-items (the `ClearLineItems` operationId).
 	ClearLineItemsWithResponse(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*ClearLineItemsResponse, error)
 
-	// AddLineItemWithBodyWithResponse Add to a line
+	// AddLineItemWithBodyWithResponse Add a line item
 	//
-	// Increments the line of this SKU and these options, or makes it. A price, title or image that
-	// comes along, or that the catalogue has, replaces the line's. A title or image that the catalogue no longer has goes.
-	// A line that was removed comes back as new, without its old price, title, image and metadata, at its old place.
+	// Adds units to the line with this SKU and these options, creating the line if necessary. A price, title or image
+	// from the request or the catalog replaces the line's current value. A title or image that the catalog no longer
+	// has is removed. A previously removed line returns to its original position, without its old price, title, image
+	// or metadata.
 	//
 	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with POST /v1/carts/{cart_id}/line-items (the `AddLineItem` operationId).
 	AddLineItemWithBodyWithResponse(ctx context.Context, cartID CartID, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*AddLineItemResponse, error)
 
-	// AddLineItemWithResponse Add to a line
+	// AddLineItemWithResponse Add a line item
 	//
-	// Increments the line of this SKU and these options, or makes it. A price, title or image that
-	// comes along, or that the catalogue has, replaces the line's. A title or image that the catalogue no longer has goes.
-	// A line that was removed comes back as new, without its old price, title, image and metadata, at its old place.
+	// Adds units to the line with this SKU and these options, creating the line if necessary. A price, title or image
+	// from the request or the catalog replaces the line's current value. A title or image that the catalog no longer
+	// has is removed. A previously removed line returns to its original position, without its old price, title, image
+	// or metadata.
 	//
 	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with POST /v1/carts/{cart_id}/line-items (the `AddLineItem` operationId).
 	AddLineItemWithResponse(ctx context.Context, cartID CartID, body AddLineItemJSONRequestBody, reqEditors ...RequestEditorFn) (*AddLineItemResponse, error)
 
-	// RemoveLineItemWithResponse Remove a line
+	// RemoveLineItemWithResponse Remove a line item
 	//
-	// Removes what was observed of it. A line that is not in the cart is 404.
+	// Removes the units of the line that the client has seen. Units that were added concurrently remain. Returns 404
+	// if the line is not in the cart.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with DELETE /v1/carts/{cart_id}/line-items/{line_item_id} (the `RemoveLineItem` operationId).
 	RemoveLineItemWithResponse(ctx context.Context, cartID CartID, lineItemID LineItemID, reqEditors ...RequestEditorFn) (*RemoveLineItemResponse, error)
 
-	// UpdateLineItemWithBodyWithResponse Change the quantity or the metadata of a line
+	// UpdateLineItemWithBodyWithResponse Update a line item
 	//
-	// `quantity` sets, `quantity_delta` adds or takes off; at most one of them. A quantity of 0, and a
-	// delta that leaves nothing, remove the line. A line that is not in the cart is 404.
+	// Updates a line's quantity or metadata. Send `quantity` to set the quantity, or `quantity_delta` to increase or
+	// decrease it, but not both. The line is removed if no units remain. Returns 404 if the line is not in the cart.
 	//
 	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with PATCH /v1/carts/{cart_id}/line-items/{line_item_id} (the `UpdateLineItem` operationId).
 	UpdateLineItemWithBodyWithResponse(ctx context.Context, cartID CartID, lineItemID LineItemID, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*UpdateLineItemResponse, error)
 
-	// UpdateLineItemWithResponse Change the quantity or the metadata of a line
+	// UpdateLineItemWithResponse Update a line item
 	//
-	// `quantity` sets, `quantity_delta` adds or takes off; at most one of them. A quantity of 0, and a
-	// delta that leaves nothing, remove the line. A line that is not in the cart is 404.
+	// Updates a line's quantity or metadata. Send `quantity` to set the quantity, or `quantity_delta` to increase or
+	// decrease it, but not both. The line is removed if no units remain. Returns 404 if the line is not in the cart.
 	//
 	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with PATCH /v1/carts/{cart_id}/line-items/{line_item_id} (the `UpdateLineItem` operationId).
 	UpdateLineItemWithResponse(ctx context.Context, cartID CartID, lineItemID LineItemID, body UpdateLineItemJSONRequestBody, reqEditors ...RequestEditorFn) (*UpdateLineItemResponse, error)
 
-	// ApplyOperationsWithBodyWithResponse Apply up to 100 commands, all or none
+	// ApplyOperationsWithBodyWithResponse Apply a batch of operations
 	//
-	// For what a client queued while it was offline. The operations apply in order; if one is refused,
-	// none has happened. Each may carry an id, under which it counts once however often and wherever it
-	// is sent. On a line that is absent, `set` assigns; `decrement` and `remove` do nothing.
+	// Applies up to 100 operations in order, such as the changes that a client queued while offline. The batch is
+	// atomic: if any operation is rejected, none is applied.
+	//
+	// An operation with an `operation_id` is applied only once, no matter how often or to which node you send it. If
+	// the line is not in the cart, `set` creates it, and `decrement` and `remove` do nothing.
 	//
 	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with POST /v1/carts/{cart_id}/operations (the `ApplyOperations` operationId).
 	ApplyOperationsWithBodyWithResponse(ctx context.Context, cartID CartID, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ApplyOperationsResponse, error)
 
-	// ApplyOperationsWithResponse Apply up to 100 commands, all or none
+	// ApplyOperationsWithResponse Apply a batch of operations
 	//
-	// For what a client queued while it was offline. The operations apply in order; if one is refused,
-	// none has happened. Each may carry an id, under which it counts once however often and wherever it
-	// is sent. On a line that is absent, `set` assigns; `decrement` and `remove` do nothing.
+	// Applies up to 100 operations in order, such as the changes that a client queued while offline. The batch is
+	// atomic: if any operation is rejected, none is applied.
+	//
+	// An operation with an `operation_id` is applied only once, no matter how often or to which node you send it. If
+	// the line is not in the cart, `set` creates it, and `decrement` and `remove` do nothing.
 	//
 	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -3244,16 +3399,16 @@ type ClientWithResponsesInterface interface {
 
 	// ListCheckoutsWithResponse List checkouts
 	//
-	// The oldest first. A parameter that is empty is as if absent.
+	// Returns a page of checkouts, oldest first. Empty parameters are ignored.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with GET /v1/checkouts (the `ListCheckouts` operationId).
 	ListCheckoutsWithResponse(ctx context.Context, params *ListCheckoutsParams, reqEditors ...RequestEditorFn) (*ListCheckoutsResponse, error)
 
-	// GetCheckoutWithResponse Read a checkout
+	// GetCheckoutWithResponse Retrieve a checkout
 	//
-	// For who has its cart, or the cart that this was merged into.
+	// Returns the checkout. Requires access to its cart, or to the customer cart into which that cart was merged.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
@@ -3262,7 +3417,8 @@ type ClientWithResponsesInterface interface {
 
 	// CancelCheckoutWithResponse Cancel a checkout
 	//
-	// It will not be paid, and the cart stays as it is. For who has that, or the cart that it was merged into. The request has no body.
+	// Cancels a checkout that will not be paid. The cart is unchanged. Requires access to the checkout's cart, or to
+	// the customer cart into which that cart was merged. The request has no body.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
@@ -3271,11 +3427,15 @@ type ClientWithResponsesInterface interface {
 
 	// CompleteCheckoutWithBodyWithResponse Complete a checkout
 	//
-	// Its units are sold, and leave the cart. Only for a key of the scope `storefront`, since a browser cannot say that it has paid.
-	// Authorise the payment, complete, then capture: so a 409 costs nobody money. After a 503 send it again; it counts once.
-	// After `checkout-closed` read the checkout, and release the payment only if it is not completed.
+	// Records the sale and removes the sold units from the cart. Requires an API key with the `storefront` scope,
+	// because a browser cannot be trusted to confirm a payment.
 	//
-	// One that has expired can be completed for 7 days, if nothing else of its cart was sold meanwhile.
+	// Authorize the payment first, then complete the checkout, then capture the payment, so that a 409 never leaves
+	// the shopper charged. After a 503, retry: the sale is recorded only once. After `checkout-closed`, retrieve the
+	// checkout and release the payment only if the checkout is not completed.
+	//
+	// An expired checkout can still be completed for 7 days, provided that nothing else in its cart has been sold in
+	// the meantime.
 	//
 	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -3284,73 +3444,98 @@ type ClientWithResponsesInterface interface {
 
 	// CompleteCheckoutWithResponse Complete a checkout
 	//
-	// Its units are sold, and leave the cart. Only for a key of the scope `storefront`, since a browser cannot say that it has paid.
-	// Authorise the payment, complete, then capture: so a 409 costs nobody money. After a 503 send it again; it counts once.
-	// After `checkout-closed` read the checkout, and release the payment only if it is not completed.
+	// Records the sale and removes the sold units from the cart. Requires an API key with the `storefront` scope,
+	// because a browser cannot be trusted to confirm a payment.
 	//
-	// One that has expired can be completed for 7 days, if nothing else of its cart was sold meanwhile.
+	// Authorize the payment first, then complete the checkout, then capture the payment, so that a 409 never leaves
+	// the shopper charged. After a 503, retry: the sale is recorded only once. After `checkout-closed`, retrieve the
+	// checkout and release the payment only if the checkout is not completed.
+	//
+	// An expired checkout can still be completed for 7 days, provided that nothing else in its cart has been sold in
+	// the meantime.
 	//
 	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with POST /v1/checkouts/{checkout_id}/complete (the `CompleteCheckout` operationId).
 	CompleteCheckoutWithResponse(ctx context.Context, checkoutID CheckoutID, body CompleteCheckoutJSONRequestBody, reqEditors ...RequestEditorFn) (*CompleteCheckoutResponse, error)
 
-	// EraseCustomerWithResponse Erase a customer for good
+	// EraseCustomerWithResponse Erase a customer
 	//
-	// Her carts in all currencies go, and the guests' carts that were merged into them; in a region that is cut off, once it is
-	// back. Their ids answer her with 410 `customer-erased`. If she logs in again she has new, empty carts. Their checkouts
-	// lose her id, email, note and metadata; what was sold stays.
+	// Permanently erases the customer's carts in all currencies, and the guest carts that were merged into them. A
+	// disconnected region applies the erasure when it reconnects. The customer ID, email, note and metadata are
+	// removed from the checkouts of these carts; the record of what was sold remains.
 	//
-	// After any answer but 204, send the request again: it completes what was begun.
+	// Afterward, the customer's requests for the old cart IDs return 410 `customer-erased`. A customer who logs in
+	// again gets new, empty carts.
+	//
+	// If the response is not 204, retry the request to finish the erasure.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with DELETE /v1/customers/{customer_id} (the `EraseCustomer` operationId).
 	EraseCustomerWithResponse(ctx context.Context, customerID CustomerID, reqEditors ...RequestEditorFn) (*EraseCustomerResponse, error)
 
-	// ExportCustomerWithResponse Read all that is known of a customer
+	// ExportCustomerWithResponse Export a customer's data
 	//
-	// cartd keeps no list of customers, so one that it has never seen is 200 with nothing, as is one that was erased.
+	// Returns all data that is stored about a customer. cartd keeps no list of customers, so an unknown or erased
+	// customer returns 200 with empty lists.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with GET /v1/customers/{customer_id} (the `ExportCustomer` operationId).
 	ExportCustomerWithResponse(ctx context.Context, customerID CustomerID, reqEditors ...RequestEditorFn) (*ExportCustomerResponse, error)
 
-	// GetMyCartWithResponse Read the customer's cart
+	// GetMyCartWithResponse Retrieve the customer's cart
 	//
-	// She has one for each currency, with the same id in all regions. One that there is not yet is shown empty and is not saved;
-	// its id is good for all routes of carts, and the first write makes it. 90 days after its last write it is empty again.
+	// Returns the customer's cart in the given currency. A customer has one cart per currency, with the same ID in
+	// every region.
+	//
+	// If the cart does not exist yet, an empty cart is returned without being saved. Its ID works with all cart
+	// endpoints, and the first write creates the cart. The cart is emptied 90 days after its last write.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with GET /v1/me/cart (the `GetMyCart` operationId).
 	GetMyCartWithResponse(ctx context.Context, params *GetMyCartParams, reqEditors ...RequestEditorFn) (*GetMyCartResponse, error)
 
-	// MergeCartWithBodyWithResponse Merge a guest's cart into the customer's
+	// MergeCartWithBodyWithResponse Merge a guest cart
 	//
-	// Into her cart of the same currency: quantities add up, and what was removed from either stays removed. A merge may be
-	// repeated, also in two regions at once, and counts once. The guest's cart then answers 410 `cart-merged`; what a node takes
-	// for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`. Only a cart
-	// that would be over twice as large as one may is refused, with 422 `size-limit`.
+	// Merges a guest cart into the customer's cart of the same currency. Quantities are summed, and units that were
+	// removed from either cart stay removed. The merge is idempotent, even if it runs in two regions at once.
 	//
-	// A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
-	// `Cart-Context` of either cart is heeded, and any other is ignored. Only with that of hers can the answer be minimal.
+	// Afterward, requests for the guest cart return 410 `cart-merged`. If a node accepts a write to the guest cart
+	// before it learns of the merge, that write is carried over automatically.
+	//
+	// Nothing is dropped if the result exceeds a limit; the cart reports it in `warnings`. The merge is rejected, with
+	// 422 `size-limit`, only if the result would be more than twice the maximum cart size.
+	//
+	// A wrong token or an unknown cart returns 404. A `cart_id` that names a customer cart returns 422, and a cart
+	// that was merged into another customer's cart returns 410.
+	//
+	// You can send the `Cart-Context` of either cart; any other context is ignored. A minimal response requires the
+	// context of the customer's cart.
 	//
 	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with POST /v1/me/cart/merge (the `MergeCart` operationId).
 	MergeCartWithBodyWithResponse(ctx context.Context, params *MergeCartParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*MergeCartResponse, error)
 
-	// MergeCartWithResponse Merge a guest's cart into the customer's
+	// MergeCartWithResponse Merge a guest cart
 	//
-	// Into her cart of the same currency: quantities add up, and what was removed from either stays removed. A merge may be
-	// repeated, also in two regions at once, and counts once. The guest's cart then answers 410 `cart-merged`; what a node takes
-	// for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`. Only a cart
-	// that would be over twice as large as one may is refused, with 422 `size-limit`.
+	// Merges a guest cart into the customer's cart of the same currency. Quantities are summed, and units that were
+	// removed from either cart stay removed. The merge is idempotent, even if it runs in two regions at once.
 	//
-	// A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
-	// `Cart-Context` of either cart is heeded, and any other is ignored. Only with that of hers can the answer be minimal.
+	// Afterward, requests for the guest cart return 410 `cart-merged`. If a node accepts a write to the guest cart
+	// before it learns of the merge, that write is carried over automatically.
+	//
+	// Nothing is dropped if the result exceeds a limit; the cart reports it in `warnings`. The merge is rejected, with
+	// 422 `size-limit`, only if the result would be more than twice the maximum cart size.
+	//
+	// A wrong token or an unknown cart returns 404. A `cart_id` that names a customer cart returns 422, and a cart
+	// that was merged into another customer's cart returns 410.
+	//
+	// You can send the `Cart-Context` of either cart; any other context is ignored. A minimal response requires the
+	// context of the customer's cart.
 	//
 	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -3952,7 +4137,7 @@ func (r MergeCartResponse) StatusCode() int {
 	return 0
 }
 
-// GetOpenAPIWithResponse Read this document
+// GetOpenAPIWithResponse Retrieve the OpenAPI document
 //
 // Returns a wrapper object for the known response body format(s).
 //
@@ -3965,11 +4150,12 @@ func (c *ClientWithResponses) GetOpenAPIWithResponse(ctx context.Context, reqEdi
 	return ParseGetOpenAPIResponse(rsp)
 }
 
-// GetReadinessWithResponse Ask whether the node is to be sent requests
+// GetReadinessWithResponse Check readiness
 //
-// For load balancers. A node is not ready while it starts, while it could not acknowledge a write, and from
-// the moment it is told to stop. A node of a region goes on answering for a while then, two seconds by default, so
-// that who asks each second fails no request. What it is that is not ready, the operators' listener tells.
+// Reports whether a load balancer should send requests to this node. A node is not ready while it is starting,
+// while it cannot acknowledge writes, and from the moment it is asked to stop. A stopping node in a cluster keeps
+// serving requests for two seconds by default, so no request fails if the load balancer checks every second. To
+// find out why a node is not ready, use its admin listener.
 //
 // Returns a wrapper object for the known response body format(s).
 //
@@ -3984,8 +4170,9 @@ func (c *ClientWithResponses) GetReadinessWithResponse(ctx context.Context, reqE
 
 // ListCartsWithResponse List carts
 //
-// The longest untouched first, as the region's database has them, which may be some seconds behind. A cart that is not
-// written to meanwhile is on exactly one page; one that is may come again. A parameter that is empty is as if absent.
+// Returns a page of carts, least recently updated first. The results come from the region's database, which can
+// lag by a few seconds. A cart that is not updated while you paginate appears exactly once; an updated cart can
+// appear again. Empty parameters are ignored.
 //
 // Returns a wrapper object for the known response body format(s).
 //
@@ -3998,13 +4185,15 @@ func (c *ClientWithResponses) ListCartsWithResponse(ctx context.Context, params 
 	return ParseListCartsResponse(rsp)
 }
 
-// CreateCartWithBodyWithResponse Create an anonymous cart
+// CreateCartWithBodyWithResponse Create a guest cart
 //
-// The answer alone carries `token`, which opens this cart and no other. `Idempotency-Key` is ignored
-// here, because only a hash of the token is kept: a retry makes another cart, and the one that was
-// never answered expires unseen. So `If-None-Match: *` always holds here: there is no cart yet.
+// Creates a cart for a guest. This is the only response that includes the cart's `token`, which grants access to
+// this cart alone.
 //
-// A customer gets 403: her cart is at `/v1/me/cart`.
+// `Idempotency-Key` is ignored, because the server stores only a hash of the token. A retry creates another cart,
+// and the unused one eventually expires. `If-None-Match: *` always succeeds, because the cart does not exist yet.
+//
+// Customers get a 403 and should use `/v1/me/cart` instead.
 //
 // Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 //
@@ -4017,13 +4206,15 @@ func (c *ClientWithResponses) CreateCartWithBodyWithResponse(ctx context.Context
 	return ParseCreateCartResponse(rsp)
 }
 
-// CreateCartWithResponse Create an anonymous cart
+// CreateCartWithResponse Create a guest cart
 //
-// The answer alone carries `token`, which opens this cart and no other. `Idempotency-Key` is ignored
-// here, because only a hash of the token is kept: a retry makes another cart, and the one that was
-// never answered expires unseen. So `If-None-Match: *` always holds here: there is no cart yet.
+// Creates a cart for a guest. This is the only response that includes the cart's `token`, which grants access to
+// this cart alone.
 //
-// A customer gets 403: her cart is at `/v1/me/cart`.
+// `Idempotency-Key` is ignored, because the server stores only a hash of the token. A retry creates another cart,
+// and the unused one eventually expires. `If-None-Match: *` always succeeds, because the cart does not exist yet.
+//
+// Customers get a 403 and should use `/v1/me/cart` instead.
 //
 // Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 //
@@ -4036,17 +4227,20 @@ func (c *ClientWithResponses) CreateCartWithResponse(ctx context.Context, body C
 	return ParseCreateCartResponse(rsp)
 }
 
-// EraseCartWithResponse Erase a cart for good
+// EraseCartWithResponse Erase a cart
 //
-// Nothing brings an erased cart back. It is answered like an unknown one from then on, so a client
-// whose first attempt went unanswered takes a 404 for done.
+// Permanently erases a guest cart. This cannot be undone. Later requests for the cart return 404, so treat a 404
+// as success if you are retrying after a lost response.
 //
-// The 204 waits up to 100 ms for the other nodes of the region. A node that is slower or cut off, and other regions, may
-// show the cart and take changes until the erasure reaches them; such changes are erased with it.
+// The response waits up to 100 ms for the other nodes in the region. Slower or disconnected nodes, and other
+// regions, can still return the cart and accept changes until the erasure reaches them. Those changes are erased
+// too.
 //
-// Soon after the response, its checkouts lose their email, note and metadata. An open checkout can still be completed.
+// Shortly after the response, the email, note and metadata are removed from the cart's checkouts. An open checkout
+// can still be completed.
 //
-// A customer's cart is emptied instead, and stays hers, with its checkouts. Only the back office erases a customer.
+// A customer cart is emptied instead of erased, and the customer keeps the cart and its checkouts. To erase a
+// customer, use `DELETE /v1/customers/{customer_id}`.
 //
 // Returns a wrapper object for the known response body format(s).
 //
@@ -4059,9 +4253,10 @@ func (c *ClientWithResponses) EraseCartWithResponse(ctx context.Context, cartID 
 	return ParseEraseCartResponse(rsp)
 }
 
-// GetCartWithResponse Read a cart
+// GetCartWithResponse Retrieve a cart
 //
-// Shows only what is durable. With `Cart-Context`, never less than the client has seen.
+// Returns the cart, including only durable changes. If you send `Cart-Context`, the result is never older than
+// that context.
 //
 // Returns a wrapper object for the known response body format(s).
 //
@@ -4074,10 +4269,11 @@ func (c *ClientWithResponses) GetCartWithResponse(ctx context.Context, cartID Ca
 	return ParseGetCartResponse(rsp)
 }
 
-// UpdateCartWithBodyWithResponse Change note, email or metadata
+// UpdateCartWithBodyWithResponse Update a cart
 //
-// A JSON merge patch (RFC 7396): what is absent stays, `null` deletes. Each of the fields, and each
-// key of `metadata`, is decided by the last writer.
+// Updates the cart's note, email or metadata with a JSON merge patch (RFC 7396). Omitted fields are unchanged, and
+// `null` deletes a field. Concurrent updates are resolved by last writer wins, separately for each field and each
+// `metadata` key.
 //
 // Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 //
@@ -4090,10 +4286,11 @@ func (c *ClientWithResponses) UpdateCartWithBodyWithResponse(ctx context.Context
 	return ParseUpdateCartResponse(rsp)
 }
 
-// UpdateCartWithResponse Change note, email or metadata
+// UpdateCartWithResponse Update a cart
 //
-// A JSON merge patch (RFC 7396): what is absent stays, `null` deletes. Each of the fields, and each
-// key of `metadata`, is decided by the last writer.
+// Updates the cart's note, email or metadata with a JSON merge patch (RFC 7396). Omitted fields are unchanged, and
+// `null` deletes a field. Concurrent updates are resolved by last writer wins, separately for each field and each
+// `metadata` key.
 //
 // Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 //
@@ -4108,18 +4305,20 @@ func (c *ClientWithResponses) UpdateCartWithResponse(ctx context.Context, cartID
 
 // OpenCheckoutWithResponse Open a checkout
 //
-// Makes an offer of exactly what `Cart-Context` showed, with the note and the email as they are now. Without that header the
-// answer is 428, and where it showed no line 422. The request has no body.
+// Opens a checkout for exactly the cart contents that `Cart-Context` identifies, with the cart's current note and
+// email. Returns 428 if the header is missing, and 422 if the cart had no lines at that context. The request has
+// no body.
 //
-// Lines added since are not part of the offer. If something was removed or sold since, or its price has changed, the
-// response is 409 with the current cart: show it, and open again with its context.
+// Lines that were added after that context are not part of the offer. If anything in the offer has since been
+// removed, sold or repriced, the response is a 409 that contains the current cart. Show that cart to the shopper,
+// then open a checkout with its context.
 //
-// The offer is compared with the catalogue, unless the node runs with `--keep-prices`. An outdated price is a 409, and the
-// returned cart has been repriced. A product that is no longer sold is a 409 with `not_for_sale`. Lines priced by a back end
-// are exempt. A successful opening does not reprice the cart.
+// The offer is checked against the catalog, unless the node runs with `--keep-prices`. An outdated price returns a
+// 409 with the repriced cart. A product that is no longer for sale returns a 409 with `not_for_sale`. Lines priced
+// by a back end are exempt. A successful request does not reprice the cart.
 //
-// An `Idempotency-Key` names the opening for 48 h, whatever became of the checkout. With another `Cart-Context` it still
-// returns the first offer: use a new key for each cart that is shown.
+// For 48 hours, reusing an `Idempotency-Key` returns the original checkout, regardless of its state and even with
+// a different `Cart-Context`. Use a new key each time you show the cart.
 //
 // Returns a wrapper object for the known response body format(s).
 //
@@ -4134,7 +4333,8 @@ func (c *ClientWithResponses) OpenCheckoutWithResponse(ctx context.Context, cart
 
 // RemoveDiscountCodeWithResponse Remove a discount code
 //
-// A code that is not with the cart changes nothing and is 200.
+// Removes a discount code from the cart. If the cart does not have the code, nothing changes and the response is
+// 200.
 //
 // Returns a wrapper object for the known response body format(s).
 //
@@ -4147,10 +4347,10 @@ func (c *ClientWithResponses) RemoveDiscountCodeWithResponse(ctx context.Context
 	return ParseRemoveDiscountCodeResponse(rsp)
 }
 
-// PutDiscountCodeWithResponse Keep a discount code with the cart
+// PutDiscountCodeWithResponse Add a discount code
 //
-// cartd keeps the codes, the shop decides what they are worth. A code that is there already stays;
-// one that is put while somebody else removes it stays, too.
+// Stores a discount code on the cart. cartd only stores codes; your shop decides what they are worth. If the cart
+// already has the code, it keeps it. If a code is added and removed concurrently, the add wins.
 //
 // Returns a wrapper object for the known response body format(s).
 //
@@ -4163,10 +4363,11 @@ func (c *ClientWithResponses) PutDiscountCodeWithResponse(ctx context.Context, c
 	return ParsePutDiscountCodeResponse(rsp)
 }
 
-// FollowCartWithResponse Follow a cart
+// FollowCartWithResponse Stream cart events
 //
-// The raw server-sent events; most programs want [Session.Follow]. Who reads them from FollowCart sets Session.Context to
-// the id of each event that is shown. FollowCartWithResponse returns only when the stream has ended.
+// Returns the raw server-sent events. Most programs should use [Session.Follow] instead. A caller that reads the
+// events from FollowCart must set Session.Context to the ID of each event that it displays.
+// FollowCartWithResponse returns only after the stream has ended.
 //
 // Returns a wrapper object for the known response body format(s).
 //
@@ -4179,11 +4380,11 @@ func (c *ClientWithResponses) FollowCartWithResponse(ctx context.Context, cartID
 	return ParseFollowCartResponse(rsp)
 }
 
-// CreateTicketWithResponse Get a ticket to follow a cart
+// CreateTicketWithResponse Create an event stream ticket
 //
-// For browsers, whose `EventSource` sends no headers. A ticket opens the events of this cart, at any node, and
-// nothing else; a stream that it has opened goes on after it has run out. The request has no body. It makes a customer's cart
-// that there is not yet.
+// Creates a short-lived credential for browsers, whose `EventSource` cannot send headers. The ticket is valid on
+// any node, and grants access only to this cart's event stream. An open stream continues after its ticket expires.
+// If the cart is a customer cart that has not been saved yet, this request creates it. The request has no body.
 //
 // Returns a wrapper object for the known response body format(s).
 //
@@ -4196,9 +4397,10 @@ func (c *ClientWithResponses) CreateTicketWithResponse(ctx context.Context, cart
 	return ParseCreateTicketResponse(rsp)
 }
 
-// ExplainCartWithResponse Tell why each quantity is what it is
+// ExplainCartWithResponse Explain a cart's quantities
 //
-// Also of a cart that was merged or has expired, until it is deleted. What was removed has left no entry.
+// Returns the entries that make up each line's quantity. Also works for merged and expired carts until they are
+// purged. Removed units have no entries.
 //
 // Returns a wrapper object for the known response body format(s).
 //
@@ -4211,9 +4413,9 @@ func (c *ClientWithResponses) ExplainCartWithResponse(ctx context.Context, cartI
 	return ParseExplainCartResponse(rsp)
 }
 
-// ClearLineItemsWithResponse Clear the cart
+// ClearLineItemsWithResponse Remove all line items
 //
-// Removes of every line what was observed.
+// Removes all units that the client has seen from every line. Units that were added concurrently remain.
 //
 // Returns a wrapper object for the known response body format(s).
 //
@@ -4226,11 +4428,12 @@ func (c *ClientWithResponses) ClearLineItemsWithResponse(ctx context.Context, ca
 	return ParseClearLineItemsResponse(rsp)
 }
 
-// AddLineItemWithBodyWithResponse Add to a line
+// AddLineItemWithBodyWithResponse Add a line item
 //
-// Increments the line of this SKU and these options, or makes it. A price, title or image that
-// comes along, or that the catalogue has, replaces the line's. A title or image that the catalogue no longer has goes.
-// A line that was removed comes back as new, without its old price, title, image and metadata, at its old place.
+// Adds units to the line with this SKU and these options, creating the line if necessary. A price, title or image
+// from the request or the catalog replaces the line's current value. A title or image that the catalog no longer
+// has is removed. A previously removed line returns to its original position, without its old price, title, image
+// or metadata.
 //
 // Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 //
@@ -4243,11 +4446,12 @@ func (c *ClientWithResponses) AddLineItemWithBodyWithResponse(ctx context.Contex
 	return ParseAddLineItemResponse(rsp)
 }
 
-// AddLineItemWithResponse Add to a line
+// AddLineItemWithResponse Add a line item
 //
-// Increments the line of this SKU and these options, or makes it. A price, title or image that
-// comes along, or that the catalogue has, replaces the line's. A title or image that the catalogue no longer has goes.
-// A line that was removed comes back as new, without its old price, title, image and metadata, at its old place.
+// Adds units to the line with this SKU and these options, creating the line if necessary. A price, title or image
+// from the request or the catalog replaces the line's current value. A title or image that the catalog no longer
+// has is removed. A previously removed line returns to its original position, without its old price, title, image
+// or metadata.
 //
 // Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 //
@@ -4260,9 +4464,10 @@ func (c *ClientWithResponses) AddLineItemWithResponse(ctx context.Context, cartI
 	return ParseAddLineItemResponse(rsp)
 }
 
-// RemoveLineItemWithResponse Remove a line
+// RemoveLineItemWithResponse Remove a line item
 //
-// Removes what was observed of it. A line that is not in the cart is 404.
+// Removes the units of the line that the client has seen. Units that were added concurrently remain. Returns 404
+// if the line is not in the cart.
 //
 // Returns a wrapper object for the known response body format(s).
 //
@@ -4275,10 +4480,10 @@ func (c *ClientWithResponses) RemoveLineItemWithResponse(ctx context.Context, ca
 	return ParseRemoveLineItemResponse(rsp)
 }
 
-// UpdateLineItemWithBodyWithResponse Change the quantity or the metadata of a line
+// UpdateLineItemWithBodyWithResponse Update a line item
 //
-// `quantity` sets, `quantity_delta` adds or takes off; at most one of them. A quantity of 0, and a
-// delta that leaves nothing, remove the line. A line that is not in the cart is 404.
+// Updates a line's quantity or metadata. Send `quantity` to set the quantity, or `quantity_delta` to increase or
+// decrease it, but not both. The line is removed if no units remain. Returns 404 if the line is not in the cart.
 //
 // Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 //
@@ -4291,10 +4496,10 @@ func (c *ClientWithResponses) UpdateLineItemWithBodyWithResponse(ctx context.Con
 	return ParseUpdateLineItemResponse(rsp)
 }
 
-// UpdateLineItemWithResponse Change the quantity or the metadata of a line
+// UpdateLineItemWithResponse Update a line item
 //
-// `quantity` sets, `quantity_delta` adds or takes off; at most one of them. A quantity of 0, and a
-// delta that leaves nothing, remove the line. A line that is not in the cart is 404.
+// Updates a line's quantity or metadata. Send `quantity` to set the quantity, or `quantity_delta` to increase or
+// decrease it, but not both. The line is removed if no units remain. Returns 404 if the line is not in the cart.
 //
 // Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 //
@@ -4307,11 +4512,13 @@ func (c *ClientWithResponses) UpdateLineItemWithResponse(ctx context.Context, ca
 	return ParseUpdateLineItemResponse(rsp)
 }
 
-// ApplyOperationsWithBodyWithResponse Apply up to 100 commands, all or none
+// ApplyOperationsWithBodyWithResponse Apply a batch of operations
 //
-// For what a client queued while it was offline. The operations apply in order; if one is refused,
-// none has happened. Each may carry an id, under which it counts once however often and wherever it
-// is sent. On a line that is absent, `set` assigns; `decrement` and `remove` do nothing.
+// Applies up to 100 operations in order, such as the changes that a client queued while offline. The batch is
+// atomic: if any operation is rejected, none is applied.
+//
+// An operation with an `operation_id` is applied only once, no matter how often or to which node you send it. If
+// the line is not in the cart, `set` creates it, and `decrement` and `remove` do nothing.
 //
 // Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 //
@@ -4324,11 +4531,13 @@ func (c *ClientWithResponses) ApplyOperationsWithBodyWithResponse(ctx context.Co
 	return ParseApplyOperationsResponse(rsp)
 }
 
-// ApplyOperationsWithResponse Apply up to 100 commands, all or none
+// ApplyOperationsWithResponse Apply a batch of operations
 //
-// For what a client queued while it was offline. The operations apply in order; if one is refused,
-// none has happened. Each may carry an id, under which it counts once however often and wherever it
-// is sent. On a line that is absent, `set` assigns; `decrement` and `remove` do nothing.
+// Applies up to 100 operations in order, such as the changes that a client queued while offline. The batch is
+// atomic: if any operation is rejected, none is applied.
+//
+// An operation with an `operation_id` is applied only once, no matter how often or to which node you send it. If
+// the line is not in the cart, `set` creates it, and `decrement` and `remove` do nothing.
 //
 // Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 //
@@ -4343,7 +4552,7 @@ func (c *ClientWithResponses) ApplyOperationsWithResponse(ctx context.Context, c
 
 // ListCheckoutsWithResponse List checkouts
 //
-// The oldest first. A parameter that is empty is as if absent.
+// Returns a page of checkouts, oldest first. Empty parameters are ignored.
 //
 // Returns a wrapper object for the known response body format(s).
 //
@@ -4356,9 +4565,9 @@ func (c *ClientWithResponses) ListCheckoutsWithResponse(ctx context.Context, par
 	return ParseListCheckoutsResponse(rsp)
 }
 
-// GetCheckoutWithResponse Read a checkout
+// GetCheckoutWithResponse Retrieve a checkout
 //
-// For who has its cart, or the cart that this was merged into.
+// Returns the checkout. Requires access to its cart, or to the customer cart into which that cart was merged.
 //
 // Returns a wrapper object for the known response body format(s).
 //
@@ -4373,7 +4582,8 @@ func (c *ClientWithResponses) GetCheckoutWithResponse(ctx context.Context, check
 
 // CancelCheckoutWithResponse Cancel a checkout
 //
-// It will not be paid, and the cart stays as it is. For who has that, or the cart that it was merged into. The request has no body.
+// Cancels a checkout that will not be paid. The cart is unchanged. Requires access to the checkout's cart, or to
+// the customer cart into which that cart was merged. The request has no body.
 //
 // Returns a wrapper object for the known response body format(s).
 //
@@ -4388,11 +4598,15 @@ func (c *ClientWithResponses) CancelCheckoutWithResponse(ctx context.Context, ch
 
 // CompleteCheckoutWithBodyWithResponse Complete a checkout
 //
-// Its units are sold, and leave the cart. Only for a key of the scope `storefront`, since a browser cannot say that it has paid.
-// Authorise the payment, complete, then capture: so a 409 costs nobody money. After a 503 send it again; it counts once.
-// After `checkout-closed` read the checkout, and release the payment only if it is not completed.
+// Records the sale and removes the sold units from the cart. Requires an API key with the `storefront` scope,
+// because a browser cannot be trusted to confirm a payment.
 //
-// One that has expired can be completed for 7 days, if nothing else of its cart was sold meanwhile.
+// Authorize the payment first, then complete the checkout, then capture the payment, so that a 409 never leaves
+// the shopper charged. After a 503, retry: the sale is recorded only once. After `checkout-closed`, retrieve the
+// checkout and release the payment only if the checkout is not completed.
+//
+// An expired checkout can still be completed for 7 days, provided that nothing else in its cart has been sold in
+// the meantime.
 //
 // Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 //
@@ -4407,11 +4621,15 @@ func (c *ClientWithResponses) CompleteCheckoutWithBodyWithResponse(ctx context.C
 
 // CompleteCheckoutWithResponse Complete a checkout
 //
-// Its units are sold, and leave the cart. Only for a key of the scope `storefront`, since a browser cannot say that it has paid.
-// Authorise the payment, complete, then capture: so a 409 costs nobody money. After a 503 send it again; it counts once.
-// After `checkout-closed` read the checkout, and release the payment only if it is not completed.
+// Records the sale and removes the sold units from the cart. Requires an API key with the `storefront` scope,
+// because a browser cannot be trusted to confirm a payment.
 //
-// One that has expired can be completed for 7 days, if nothing else of its cart was sold meanwhile.
+// Authorize the payment first, then complete the checkout, then capture the payment, so that a 409 never leaves
+// the shopper charged. After a 503, retry: the sale is recorded only once. After `checkout-closed`, retrieve the
+// checkout and release the payment only if the checkout is not completed.
+//
+// An expired checkout can still be completed for 7 days, provided that nothing else in its cart has been sold in
+// the meantime.
 //
 // Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 //
@@ -4424,13 +4642,16 @@ func (c *ClientWithResponses) CompleteCheckoutWithResponse(ctx context.Context, 
 	return ParseCompleteCheckoutResponse(rsp)
 }
 
-// EraseCustomerWithResponse Erase a customer for good
+// EraseCustomerWithResponse Erase a customer
 //
-// Her carts in all currencies go, and the guests' carts that were merged into them; in a region that is cut off, once it is
-// back. Their ids answer her with 410 `customer-erased`. If she logs in again she has new, empty carts. Their checkouts
-// lose her id, email, note and metadata; what was sold stays.
+// Permanently erases the customer's carts in all currencies, and the guest carts that were merged into them. A
+// disconnected region applies the erasure when it reconnects. The customer ID, email, note and metadata are
+// removed from the checkouts of these carts; the record of what was sold remains.
 //
-// After any answer but 204, send the request again: it completes what was begun.
+// Afterward, the customer's requests for the old cart IDs return 410 `customer-erased`. A customer who logs in
+// again gets new, empty carts.
+//
+// If the response is not 204, retry the request to finish the erasure.
 //
 // Returns a wrapper object for the known response body format(s).
 //
@@ -4443,9 +4664,10 @@ func (c *ClientWithResponses) EraseCustomerWithResponse(ctx context.Context, cus
 	return ParseEraseCustomerResponse(rsp)
 }
 
-// ExportCustomerWithResponse Read all that is known of a customer
+// ExportCustomerWithResponse Export a customer's data
 //
-// cartd keeps no list of customers, so one that it has never seen is 200 with nothing, as is one that was erased.
+// Returns all data that is stored about a customer. cartd keeps no list of customers, so an unknown or erased
+// customer returns 200 with empty lists.
 //
 // Returns a wrapper object for the known response body format(s).
 //
@@ -4458,10 +4680,13 @@ func (c *ClientWithResponses) ExportCustomerWithResponse(ctx context.Context, cu
 	return ParseExportCustomerResponse(rsp)
 }
 
-// GetMyCartWithResponse Read the customer's cart
+// GetMyCartWithResponse Retrieve the customer's cart
 //
-// She has one for each currency, with the same id in all regions. One that there is not yet is shown empty and is not saved;
-// its id is good for all routes of carts, and the first write makes it. 90 days after its last write it is empty again.
+// Returns the customer's cart in the given currency. A customer has one cart per currency, with the same ID in
+// every region.
+//
+// If the cart does not exist yet, an empty cart is returned without being saved. Its ID works with all cart
+// endpoints, and the first write creates the cart. The cart is emptied 90 days after its last write.
 //
 // Returns a wrapper object for the known response body format(s).
 //
@@ -4474,15 +4699,22 @@ func (c *ClientWithResponses) GetMyCartWithResponse(ctx context.Context, params 
 	return ParseGetMyCartResponse(rsp)
 }
 
-// MergeCartWithBodyWithResponse Merge a guest's cart into the customer's
+// MergeCartWithBodyWithResponse Merge a guest cart
 //
-// Into her cart of the same currency: quantities add up, and what was removed from either stays removed. A merge may be
-// repeated, also in two regions at once, and counts once. The guest's cart then answers 410 `cart-merged`; what a node takes
-// for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`. Only a cart
-// that would be over twice as large as one may is refused, with 422 `size-limit`.
+// Merges a guest cart into the customer's cart of the same currency. Quantities are summed, and units that were
+// removed from either cart stay removed. The merge is idempotent, even if it runs in two regions at once.
 //
-// A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
-// `Cart-Context` of either cart is heeded, and any other is ignored. Only with that of hers can the answer be minimal.
+// Afterward, requests for the guest cart return 410 `cart-merged`. If a node accepts a write to the guest cart
+// before it learns of the merge, that write is carried over automatically.
+//
+// Nothing is dropped if the result exceeds a limit; the cart reports it in `warnings`. The merge is rejected, with
+// 422 `size-limit`, only if the result would be more than twice the maximum cart size.
+//
+// A wrong token or an unknown cart returns 404. A `cart_id` that names a customer cart returns 422, and a cart
+// that was merged into another customer's cart returns 410.
+//
+// You can send the `Cart-Context` of either cart; any other context is ignored. A minimal response requires the
+// context of the customer's cart.
 //
 // Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 //
@@ -4495,15 +4727,22 @@ func (c *ClientWithResponses) MergeCartWithBodyWithResponse(ctx context.Context,
 	return ParseMergeCartResponse(rsp)
 }
 
-// MergeCartWithResponse Merge a guest's cart into the customer's
+// MergeCartWithResponse Merge a guest cart
 //
-// Into her cart of the same currency: quantities add up, and what was removed from either stays removed. A merge may be
-// repeated, also in two regions at once, and counts once. The guest's cart then answers 410 `cart-merged`; what a node takes
-// for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`. Only a cart
-// that would be over twice as large as one may is refused, with 422 `size-limit`.
+// Merges a guest cart into the customer's cart of the same currency. Quantities are summed, and units that were
+// removed from either cart stay removed. The merge is idempotent, even if it runs in two regions at once.
 //
-// A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
-// `Cart-Context` of either cart is heeded, and any other is ignored. Only with that of hers can the answer be minimal.
+// Afterward, requests for the guest cart return 410 `cart-merged`. If a node accepts a write to the guest cart
+// before it learns of the merge, that write is carried over automatically.
+//
+// Nothing is dropped if the result exceeds a limit; the cart reports it in `warnings`. The merge is rejected, with
+// 422 `size-limit`, only if the result would be more than twice the maximum cart size.
+//
+// A wrong token or an unknown cart returns 404. A `cart_id` that names a customer cart returns 422, and a cart
+// that was merged into another customer's cart returns 410.
+//
+// You can send the `Cart-Context` of either cart; any other context is ignored. A minimal response requires the
+// context of the customer's cart.
 //
 // Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 //

@@ -13,18 +13,21 @@ export interface paths {
         };
         /**
          * List carts
-         * @description The longest untouched first, as the region's database has them, which may be some seconds behind. A cart that is not
-         *     written to meanwhile is on exactly one page; one that is may come again. A parameter that is empty is as if absent.
+         * @description Returns a page of carts, least recently updated first. The results come from the region's database, which can
+         *     lag by a few seconds. A cart that is not updated while you paginate appears exactly once; an updated cart can
+         *     appear again. Empty parameters are ignored.
          */
         get: operations["ListCarts"];
         put?: never;
         /**
-         * Create an anonymous cart
-         * @description The answer alone carries `token`, which opens this cart and no other. `Idempotency-Key` is ignored
-         *     here, because only a hash of the token is kept: a retry makes another cart, and the one that was
-         *     never answered expires unseen. So `If-None-Match: *` always holds here: there is no cart yet.
+         * Create a guest cart
+         * @description Creates a cart for a guest. This is the only response that includes the cart's `token`, which grants access to
+         *     this cart alone.
          *
-         *     A customer gets 403: her cart is at `/v1/me/cart`.
+         *     `Idempotency-Key` is ignored, because the server stores only a hash of the token. A retry creates another cart,
+         *     and the unused one eventually expires. `If-None-Match: *` always succeeds, because the cart does not exist yet.
+         *
+         *     Customers get a 403 and should use `/v1/me/cart` instead.
          */
         post: operations["CreateCart"];
         delete?: never;
@@ -38,37 +41,42 @@ export interface paths {
             query?: never;
             header?: never;
             path: {
-                /** @description The cart. A malformed id is answered like an unknown one, 404. */
+                /** @description The ID of the cart. A malformed ID returns 404, like an unknown ID. */
                 cart_id: components["parameters"]["CartID"];
             };
             cookie?: never;
         };
         /**
-         * Read a cart
-         * @description Shows only what is durable. With `Cart-Context`, never less than the client has seen.
+         * Retrieve a cart
+         * @description Returns the cart, including only durable changes. If you send `Cart-Context`, the result is never older than
+         *     that context.
          */
         get: operations["GetCart"];
         put?: never;
         post?: never;
         /**
-         * Erase a cart for good
-         * @description Nothing brings an erased cart back. It is answered like an unknown one from then on, so a client
-         *     whose first attempt went unanswered takes a 404 for done.
+         * Erase a cart
+         * @description Permanently erases a guest cart. This cannot be undone. Later requests for the cart return 404, so treat a 404
+         *     as success if you are retrying after a lost response.
          *
-         *     The 204 waits up to 100 ms for the other nodes of the region. A node that is slower or cut off, and other regions, may
-         *     show the cart and take changes until the erasure reaches them; such changes are erased with it.
+         *     The response waits up to 100 ms for the other nodes in the region. Slower or disconnected nodes, and other
+         *     regions, can still return the cart and accept changes until the erasure reaches them. Those changes are erased
+         *     too.
          *
-         *     Soon after the response, its checkouts lose their email, note and metadata. An open checkout can still be completed.
+         *     Shortly after the response, the email, note and metadata are removed from the cart's checkouts. An open checkout
+         *     can still be completed.
          *
-         *     A customer's cart is emptied instead, and stays hers, with its checkouts. Only the back office erases a customer.
+         *     A customer cart is emptied instead of erased, and the customer keeps the cart and its checkouts. To erase a
+         *     customer, use `DELETE /v1/customers/{customer_id}`.
          */
         delete: operations["EraseCart"];
         options?: never;
         head?: never;
         /**
-         * Change note, email or metadata
-         * @description A JSON merge patch (RFC 7396): what is absent stays, `null` deletes. Each of the fields, and each
-         *     key of `metadata`, is decided by the last writer.
+         * Update a cart
+         * @description Updates the cart's note, email or metadata with a JSON merge patch (RFC 7396). Omitted fields are unchanged, and
+         *     `null` deletes a field. Concurrent updates are resolved by last writer wins, separately for each field and each
+         *     `metadata` key.
          */
         patch: operations["UpdateCart"];
         trace?: never;
@@ -78,7 +86,7 @@ export interface paths {
             query?: never;
             header?: never;
             path: {
-                /** @description The cart. A malformed id is answered like an unknown one, 404. */
+                /** @description The ID of the cart. A malformed ID returns 404, like an unknown ID. */
                 cart_id: components["parameters"]["CartID"];
             };
             cookie?: never;
@@ -86,15 +94,16 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Add to a line
-         * @description Increments the line of this SKU and these options, or makes it. A price, title or image that
-         *     comes along, or that the catalogue has, replaces the line's. A title or image that the catalogue no longer has goes.
-         *     A line that was removed comes back as new, without its old price, title, image and metadata, at its old place.
+         * Add a line item
+         * @description Adds units to the line with this SKU and these options, creating the line if necessary. A price, title or image
+         *     from the request or the catalog replaces the line's current value. A title or image that the catalog no longer
+         *     has is removed. A previously removed line returns to its original position, without its old price, title, image
+         *     or metadata.
          */
         post: operations["AddLineItem"];
         /**
-         * Clear the cart
-         * @description Removes of every line what was observed.
+         * Remove all line items
+         * @description Removes all units that the client has seen from every line. Units that were added concurrently remain.
          */
         delete: operations["ClearLineItems"];
         options?: never;
@@ -107,9 +116,9 @@ export interface paths {
             query?: never;
             header?: never;
             path: {
-                /** @description The cart. A malformed id is answered like an unknown one, 404. */
+                /** @description The ID of the cart. A malformed ID returns 404, like an unknown ID. */
                 cart_id: components["parameters"]["CartID"];
-                /** @description The line, from `id` of a line item. A malformed id is answered like an unknown one, 404. */
+                /** @description The `id` of the line item. A malformed ID returns 404, like an unknown ID. */
                 line_item_id: components["parameters"]["LineItemID"];
             };
             cookie?: never;
@@ -118,16 +127,17 @@ export interface paths {
         put?: never;
         post?: never;
         /**
-         * Remove a line
-         * @description Removes what was observed of it. A line that is not in the cart is 404.
+         * Remove a line item
+         * @description Removes the units of the line that the client has seen. Units that were added concurrently remain. Returns 404
+         *     if the line is not in the cart.
          */
         delete: operations["RemoveLineItem"];
         options?: never;
         head?: never;
         /**
-         * Change the quantity or the metadata of a line
-         * @description `quantity` sets, `quantity_delta` adds or takes off; at most one of them. A quantity of 0, and a
-         *     delta that leaves nothing, remove the line. A line that is not in the cart is 404.
+         * Update a line item
+         * @description Updates a line's quantity or metadata. Send `quantity` to set the quantity, or `quantity_delta` to increase or
+         *     decrease it, but not both. The line is removed if no units remain. Returns 404 if the line is not in the cart.
          */
         patch: operations["UpdateLineItem"];
         trace?: never;
@@ -137,11 +147,12 @@ export interface paths {
             query?: never;
             header?: never;
             path: {
-                /** @description The cart. A malformed id is answered like an unknown one, 404. */
+                /** @description The ID of the cart. A malformed ID returns 404, like an unknown ID. */
                 cart_id: components["parameters"]["CartID"];
                 /**
-                 * @description 1 to 64 bytes without the spaces around, percent-encoded where the URL needs it. Case matters. `.` and `..` are no
-                 *     codes: most clients take them out of a path, which is 404 then, and from others they are 422.
+                 * @description The discount code, percent-encoded as needed. Case-sensitive, and 1 to 64 bytes after trimming spaces. `.` and
+                 *     `..` are not valid codes: most HTTP clients remove them from the path, which results in a 404, and otherwise
+                 *     they return 422.
                  */
                 code: components["parameters"]["DiscountCode"];
             };
@@ -149,15 +160,16 @@ export interface paths {
         };
         get?: never;
         /**
-         * Keep a discount code with the cart
-         * @description cartd keeps the codes, the shop decides what they are worth. A code that is there already stays;
-         *     one that is put while somebody else removes it stays, too.
+         * Add a discount code
+         * @description Stores a discount code on the cart. cartd only stores codes; your shop decides what they are worth. If the cart
+         *     already has the code, it keeps it. If a code is added and removed concurrently, the add wins.
          */
         put: operations["PutDiscountCode"];
         post?: never;
         /**
          * Remove a discount code
-         * @description A code that is not with the cart changes nothing and is 200.
+         * @description Removes a discount code from the cart. If the cart does not have the code, nothing changes and the response is
+         *     200.
          */
         delete: operations["RemoveDiscountCode"];
         options?: never;
@@ -170,7 +182,7 @@ export interface paths {
             query?: never;
             header?: never;
             path: {
-                /** @description The cart. A malformed id is answered like an unknown one, 404. */
+                /** @description The ID of the cart. A malformed ID returns 404, like an unknown ID. */
                 cart_id: components["parameters"]["CartID"];
             };
             cookie?: never;
@@ -178,10 +190,12 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Apply up to 100 commands, all or none
-         * @description For what a client queued while it was offline. The operations apply in order; if one is refused,
-         *     none has happened. Each may carry an id, under which it counts once however often and wherever it
-         *     is sent. On a line that is absent, `set` assigns; `decrement` and `remove` do nothing.
+         * Apply a batch of operations
+         * @description Applies up to 100 operations in order, such as the changes that a client queued while offline. The batch is
+         *     atomic: if any operation is rejected, none is applied.
+         *
+         *     An operation with an `operation_id` is applied only once, no matter how often or to which node you send it. If
+         *     the line is not in the cart, `set` creates it, and `decrement` and `remove` do nothing.
          */
         post: operations["ApplyOperations"];
         delete?: never;
@@ -195,29 +209,32 @@ export interface paths {
             query?: never;
             header?: never;
             path: {
-                /** @description The cart. A malformed id is answered like an unknown one, 404. */
+                /** @description The ID of the cart. A malformed ID returns 404, like an unknown ID. */
                 cart_id: components["parameters"]["CartID"];
             };
             cookie?: never;
         };
         /**
-         * Follow a cart
-         * @description Server-sent events: the cart as it is, and again whenever it has changed, wherever that was. `data` is the cart
-         *     as in other answers, on one line, and `id` its `Cart-Context`.
+         * Stream cart events
+         * @description Opens a stream of server-sent events. The server sends the current cart, and sends it again whenever it changes
+         *     on any node. `data` is the cart as a single line of JSON, and `id` is its `Cart-Context`.
          *
-         *     - `cart.snapshot` comes first, unless `Last-Event-ID` is the context of the cart as it is, or of a state that has
-         *       yet to arrive in this region.
-         *     - `cart.updated` for each newer state. Who reads slowly misses those in between and gets the newest.
-         *     - `cart.expired` with `{}`: nothing comes after it.
-         *     - `cart.merged` with `merged_into`: the guest has logged in, and nothing comes after it.
+         *     - `cart.snapshot` is the first event. It is omitted if `Last-Event-ID` identifies the current state, or a state
+         *       that has not reached this region yet.
+         *     - `cart.updated` is sent for each newer state. A slow client skips intermediate states and receives the latest
+         *       one.
+         *     - `cart.expired` has the data `{}` and ends the stream.
+         *     - `cart.merged` means that the guest logged in. Its data contains `merged_into`, and it ends the stream.
          *
-         *     A comment comes every 15 s. The stream ends with the cart, after an hour at most, at its next event or comment once its
-         *     API key or the key of its JWT is revoked, when that JWT expires, and at any time when a node stops or carts move between
-         *     nodes; `retry` says when to come back.
+         *     The server sends a comment every 15 seconds as a heartbeat. A stream lasts at most an hour. It also ends when
+         *     the cart is gone, when its JWT expires, and at the next event or heartbeat after its API key or its JWT's
+         *     signing key is revoked. It can end at any time if a node stops or carts move between nodes. The `retry` field
+         *     says how long to wait before you reconnect.
          *
-         *     An `EventSource` does so by itself, but gives up for good on any status other than 200, as it gets once its ticket has
-         *     run out: get another ticket then, and open another one. It does not show the status, which may as well be 429 for too
-         *     many streams (see "Rates"): wait longer after each attempt that fails, up to a minute, and read the cart meanwhile.
+         *     An `EventSource` reconnects automatically, but stops permanently on any status other than 200, which happens
+         *     once its ticket has expired. In that case, create a new ticket and a new `EventSource`. `EventSource` does not
+         *     expose the status, so the cause could also be a 429 for too many streams (see "Rate limits"). Increase the delay
+         *     after each failed attempt, up to a minute, and poll the cart in the meantime.
          */
         get: operations["FollowCart"];
         put?: never;
@@ -233,7 +250,7 @@ export interface paths {
             query?: never;
             header?: never;
             path: {
-                /** @description The cart. A malformed id is answered like an unknown one, 404. */
+                /** @description The ID of the cart. A malformed ID returns 404, like an unknown ID. */
                 cart_id: components["parameters"]["CartID"];
             };
             cookie?: never;
@@ -241,10 +258,10 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Get a ticket to follow a cart
-         * @description For browsers, whose `EventSource` sends no headers. A ticket opens the events of this cart, at any node, and
-         *     nothing else; a stream that it has opened goes on after it has run out. The request has no body. It makes a customer's cart
-         *     that there is not yet.
+         * Create an event stream ticket
+         * @description Creates a short-lived credential for browsers, whose `EventSource` cannot send headers. The ticket is valid on
+         *     any node, and grants access only to this cart's event stream. An open stream continues after its ticket expires.
+         *     If the cart is a customer cart that has not been saved yet, this request creates it. The request has no body.
          */
         post: operations["CreateTicket"];
         delete?: never;
@@ -258,14 +275,15 @@ export interface paths {
             query?: never;
             header?: never;
             path: {
-                /** @description The cart. A malformed id is answered like an unknown one, 404. */
+                /** @description The ID of the cart. A malformed ID returns 404, like an unknown ID. */
                 cart_id: components["parameters"]["CartID"];
             };
             cookie?: never;
         };
         /**
-         * Tell why each quantity is what it is
-         * @description Also of a cart that was merged or has expired, until it is deleted. What was removed has left no entry.
+         * Explain a cart's quantities
+         * @description Returns the entries that make up each line's quantity. Also works for merged and expired carts until they are
+         *     purged. Removed units have no entries.
          */
         get: operations["ExplainCart"];
         put?: never;
@@ -281,7 +299,7 @@ export interface paths {
             query?: never;
             header?: never;
             path: {
-                /** @description The cart. A malformed id is answered like an unknown one, 404. */
+                /** @description The ID of the cart. A malformed ID returns 404, like an unknown ID. */
                 cart_id: components["parameters"]["CartID"];
             };
             cookie?: never;
@@ -290,18 +308,20 @@ export interface paths {
         put?: never;
         /**
          * Open a checkout
-         * @description Makes an offer of exactly what `Cart-Context` showed, with the note and the email as they are now. Without that header the
-         *     answer is 428, and where it showed no line 422. The request has no body.
+         * @description Opens a checkout for exactly the cart contents that `Cart-Context` identifies, with the cart's current note and
+         *     email. Returns 428 if the header is missing, and 422 if the cart had no lines at that context. The request has
+         *     no body.
          *
-         *     Lines added since are not part of the offer. If something was removed or sold since, or its price has changed, the
-         *     response is 409 with the current cart: show it, and open again with its context.
+         *     Lines that were added after that context are not part of the offer. If anything in the offer has since been
+         *     removed, sold or repriced, the response is a 409 that contains the current cart. Show that cart to the shopper,
+         *     then open a checkout with its context.
          *
-         *     The offer is compared with the catalogue, unless the node runs with `--keep-prices`. An outdated price is a 409, and the
-         *     returned cart has been repriced. A product that is no longer sold is a 409 with `not_for_sale`. Lines priced by a back end
-         *     are exempt. A successful opening does not reprice the cart.
+         *     The offer is checked against the catalog, unless the node runs with `--keep-prices`. An outdated price returns a
+         *     409 with the repriced cart. A product that is no longer for sale returns a 409 with `not_for_sale`. Lines priced
+         *     by a back end are exempt. A successful request does not reprice the cart.
          *
-         *     An `Idempotency-Key` names the opening for 48 h, whatever became of the checkout. With another `Cart-Context` it still
-         *     returns the first offer: use a new key for each cart that is shown.
+         *     For 48 hours, reusing an `Idempotency-Key` returns the original checkout, regardless of its state and even with
+         *     a different `Cart-Context`. Use a new key each time you show the cart.
          */
         post: operations["OpenCheckout"];
         delete?: never;
@@ -319,7 +339,7 @@ export interface paths {
         };
         /**
          * List checkouts
-         * @description The oldest first. A parameter that is empty is as if absent.
+         * @description Returns a page of checkouts, oldest first. Empty parameters are ignored.
          */
         get: operations["ListCheckouts"];
         put?: never;
@@ -335,14 +355,14 @@ export interface paths {
             query?: never;
             header?: never;
             path: {
-                /** @description The checkout. A malformed id is answered like an unknown one, 404. */
+                /** @description The ID of the checkout. A malformed ID returns 404, like an unknown ID. */
                 checkout_id: components["parameters"]["CheckoutID"];
             };
             cookie?: never;
         };
         /**
-         * Read a checkout
-         * @description For who has its cart, or the cart that this was merged into.
+         * Retrieve a checkout
+         * @description Returns the checkout. Requires access to its cart, or to the customer cart into which that cart was merged.
          */
         get: operations["GetCheckout"];
         put?: never;
@@ -358,7 +378,7 @@ export interface paths {
             query?: never;
             header?: never;
             path: {
-                /** @description The checkout. A malformed id is answered like an unknown one, 404. */
+                /** @description The ID of the checkout. A malformed ID returns 404, like an unknown ID. */
                 checkout_id: components["parameters"]["CheckoutID"];
             };
             cookie?: never;
@@ -367,11 +387,15 @@ export interface paths {
         put?: never;
         /**
          * Complete a checkout
-         * @description Its units are sold, and leave the cart. Only for a key of the scope `storefront`, since a browser cannot say that it has paid.
-         *     Authorise the payment, complete, then capture: so a 409 costs nobody money. After a 503 send it again; it counts once.
-         *     After `checkout-closed` read the checkout, and release the payment only if it is not completed.
+         * @description Records the sale and removes the sold units from the cart. Requires an API key with the `storefront` scope,
+         *     because a browser cannot be trusted to confirm a payment.
          *
-         *     One that has expired can be completed for 7 days, if nothing else of its cart was sold meanwhile.
+         *     Authorize the payment first, then complete the checkout, then capture the payment, so that a 409 never leaves
+         *     the shopper charged. After a 503, retry: the sale is recorded only once. After `checkout-closed`, retrieve the
+         *     checkout and release the payment only if the checkout is not completed.
+         *
+         *     An expired checkout can still be completed for 7 days, provided that nothing else in its cart has been sold in
+         *     the meantime.
          */
         post: operations["CompleteCheckout"];
         delete?: never;
@@ -385,7 +409,7 @@ export interface paths {
             query?: never;
             header?: never;
             path: {
-                /** @description The checkout. A malformed id is answered like an unknown one, 404. */
+                /** @description The ID of the checkout. A malformed ID returns 404, like an unknown ID. */
                 checkout_id: components["parameters"]["CheckoutID"];
             };
             cookie?: never;
@@ -394,7 +418,8 @@ export interface paths {
         put?: never;
         /**
          * Cancel a checkout
-         * @description It will not be paid, and the cart stays as it is. For who has that, or the cart that it was merged into. The request has no body.
+         * @description Cancels a checkout that will not be paid. The cart is unchanged. Requires access to the checkout's cart, or to
+         *     the customer cart into which that cart was merged. The request has no body.
          */
         post: operations["CancelCheckout"];
         delete?: never;
@@ -411,9 +436,12 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Read the customer's cart
-         * @description She has one for each currency, with the same id in all regions. One that there is not yet is shown empty and is not saved;
-         *     its id is good for all routes of carts, and the first write makes it. 90 days after its last write it is empty again.
+         * Retrieve the customer's cart
+         * @description Returns the customer's cart in the given currency. A customer has one cart per currency, with the same ID in
+         *     every region.
+         *
+         *     If the cart does not exist yet, an empty cart is returned without being saved. Its ID works with all cart
+         *     endpoints, and the first write creates the cart. The cart is emptied 90 days after its last write.
          */
         get: operations["GetMyCart"];
         put?: never;
@@ -434,14 +462,21 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Merge a guest's cart into the customer's
-         * @description Into her cart of the same currency: quantities add up, and what was removed from either stays removed. A merge may be
-         *     repeated, also in two regions at once, and counts once. The guest's cart then answers 410 `cart-merged`; what a node takes
-         *     for it before it has heard of the merge follows by itself. Nothing is dropped for a limit: see `warnings`. Only a cart
-         *     that would be over twice as large as one may is refused, with 422 `size-limit`.
+         * Merge a guest cart
+         * @description Merges a guest cart into the customer's cart of the same currency. Quantities are summed, and units that were
+         *     removed from either cart stay removed. The merge is idempotent, even if it runs in two regions at once.
          *
-         *     A wrong token and an unknown cart are 404, a customer's cart is 422, and one that went to somebody else 410. A
-         *     `Cart-Context` of either cart is heeded, and any other is ignored. Only with that of hers can the answer be minimal.
+         *     Afterward, requests for the guest cart return 410 `cart-merged`. If a node accepts a write to the guest cart
+         *     before it learns of the merge, that write is carried over automatically.
+         *
+         *     Nothing is dropped if the result exceeds a limit; the cart reports it in `warnings`. The merge is rejected, with
+         *     422 `size-limit`, only if the result would be more than twice the maximum cart size.
+         *
+         *     A wrong token or an unknown cart returns 404. A `cart_id` that names a customer cart returns 422, and a cart
+         *     that was merged into another customer's cart returns 410.
+         *
+         *     You can send the `Cart-Context` of either cart; any other context is ignored. A minimal response requires the
+         *     context of the customer's cart.
          */
         post: operations["MergeCart"];
         delete?: never;
@@ -455,25 +490,32 @@ export interface paths {
             query?: never;
             header?: never;
             path: {
-                /** @description The `sub` of her tokens, 1 to 255 bytes, percent-encoded where the URL needs it. */
+                /**
+                 * @description The ID of the customer, which is the `sub` claim of the customer's JWTs. 1 to 255 bytes, percent-encoded as
+                 *     needed.
+                 */
                 customer_id: components["parameters"]["CustomerID"];
             };
             cookie?: never;
         };
         /**
-         * Read all that is known of a customer
-         * @description cartd keeps no list of customers, so one that it has never seen is 200 with nothing, as is one that was erased.
+         * Export a customer's data
+         * @description Returns all data that is stored about a customer. cartd keeps no list of customers, so an unknown or erased
+         *     customer returns 200 with empty lists.
          */
         get: operations["ExportCustomer"];
         put?: never;
         post?: never;
         /**
-         * Erase a customer for good
-         * @description Her carts in all currencies go, and the guests' carts that were merged into them; in a region that is cut off, once it is
-         *     back. Their ids answer her with 410 `customer-erased`. If she logs in again she has new, empty carts. Their checkouts
-         *     lose her id, email, note and metadata; what was sold stays.
+         * Erase a customer
+         * @description Permanently erases the customer's carts in all currencies, and the guest carts that were merged into them. A
+         *     disconnected region applies the erasure when it reconnects. The customer ID, email, note and metadata are
+         *     removed from the checkouts of these carts; the record of what was sold remains.
          *
-         *     After any answer but 204, send the request again: it completes what was begun.
+         *     Afterward, the customer's requests for the old cart IDs return 410 `customer-erased`. A customer who logs in
+         *     again gets new, empty carts.
+         *
+         *     If the response is not 204, retry the request to finish the erasure.
          */
         delete: operations["EraseCustomer"];
         options?: never;
@@ -488,7 +530,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Read this document */
+        /** Retrieve the OpenAPI document */
         get: operations["GetOpenAPI"];
         put?: never;
         post?: never;
@@ -506,10 +548,11 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Ask whether the node is to be sent requests
-         * @description For load balancers. A node is not ready while it starts, while it could not acknowledge a write, and from
-         *     the moment it is told to stop. A node of a region goes on answering for a while then, two seconds by default, so
-         *     that who asks each second fails no request. What it is that is not ready, the operators' listener tells.
+         * Check readiness
+         * @description Reports whether a load balancer should send requests to this node. A node is not ready while it is starting,
+         *     while it cannot acknowledge writes, and from the moment it is asked to stop. A stopping node in a cluster keeps
+         *     serving requests for two seconds by default, so no request fails if the load balancer checks every second. To
+         *     find out why a node is not ready, use its admin listener.
          */
         get: operations["GetReadiness"];
         put?: never;
@@ -524,21 +567,22 @@ export interface paths {
 export type webhooks = Record<string, never>;
 export interface components {
     schemas: {
+        /** @description An amount of money in one currency. */
         Money: {
             /**
              * Format: int64
-             * @description Integer minor units (cents, pence).
+             * @description The amount in the currency's minor unit, such as cents.
              */
             amount: number;
             /**
-             * @description ISO 4217 code, upper case.
+             * @description Three-letter ISO 4217 currency code, in uppercase.
              * @example EUR
              */
             currency: string;
         };
         /**
-         * @description `Money` of a line: its `unit_price`, or its `subtotal`, which is `quantity` × `unit_price`. `null` where no price is
-         *     known, and for a subtotal beyond 63 bits.
+         * @description A line's `unit_price`, or its `subtotal` (`quantity` × `unit_price`). `null` if the line has no price, or if the
+         *     subtotal does not fit in 63 bits.
          */
         LineMoney: {
             /** Format: int64 */
@@ -546,21 +590,22 @@ export interface components {
             /** @example EUR */
             currency: string;
         } | null;
-        /** @description The price of one unit, in the cart's currency; at most 10^11 minor units. */
+        /** @description The price of one unit in the cart's currency, at most 10^11 minor units. */
         Price: {
             /**
              * Format: int64
-             * @description Integer minor units (cents, pence), 0 to 10^11.
+             * @description The amount in the currency's minor unit, such as cents, from 0 to 10^11.
              */
             amount: number;
             /**
-             * @description ISO 4217 code, upper case; the cart's, else 409 `currency-mismatch`.
+             * @description Three-letter ISO 4217 currency code, in uppercase. Returns 409 `currency-mismatch` if it is not the cart's
+             *     currency.
              * @example EUR
              */
             currency: string;
         } | null;
         /**
-         * @description What tells variants of a SKU apart.
+         * @description Key-value pairs that distinguish the variants of a SKU.
          * @example {
          *       "size": "M"
          *     }
@@ -569,8 +614,9 @@ export interface components {
             [key: string]: string;
         };
         /**
-         * @description What tells variants of a SKU apart: at most 16 pairs, names of 1 to 64 bytes, values of up to 1,024 bytes, and
-         *     8 KiB in all with the SKU and 2 bytes a pair. Compared byte by byte, not normalised; `{}` is the same as absent.
+         * @description Key-value pairs that distinguish the variants of a SKU. Up to 16 pairs, with keys of 1 to 64 bytes and values of
+         *     up to 1,024 bytes. The total, including the SKU and 2 bytes per pair, cannot exceed 8 KiB. Options are compared
+         *     byte for byte, without normalization. `{}` is the same as omitting the field.
          * @example {
          *       "size": "M"
          *     }
@@ -578,26 +624,30 @@ export interface components {
         OptionsInput: {
             [key: string]: string | null;
         } | null;
-        /** @description The shop's own keys. More than 20 only where concurrent writes came together. */
+        /** @description Key-value pairs for your own use. There can be more than 20 only as a result of concurrent writes. */
         Metadata: {
             [key: string]: string;
         };
         /**
-         * @description Keys to set; others stay. Names of 1 to 64 bytes, values of up to 512 bytes. A cart and each of its lines may have
-         *     20 at a time.
+         * @description Metadata keys to set. Other keys are unchanged. Keys are 1 to 64 bytes, and values up to 512 bytes. A cart and
+         *     each of its lines can have up to 20 keys at a time.
          */
         MetadataInput: {
             [key: string]: string | null;
         } | null;
         /**
-         * @description Keys to set, and with `null` to delete; others stay. `null` for the whole deletes all. Bounds as
-         *     of `MetadataInput`, which hold for what results: deleted keys do not count.
+         * @description Metadata keys to set, or to delete with a `null` value. Other keys are unchanged. Set the whole object to `null`
+         *     to delete all keys. The limits of `MetadataInput` apply to the result, so deleted keys do not count.
          */
         MetadataPatch: {
             [key: string]: string | null;
         } | null;
+        /** @description One product with one choice of options in a cart or checkout. */
         LineItem: {
-            /** @description 128 bits in base64url, made from SKU and options; the same in every cart. */
+            /**
+             * @description The ID of the line: 128 bits in base64url. It is derived from the SKU and options, so it is the same in
+             *     every cart.
+             */
             id: string;
             /** @example TEE-RED */
             sku: string;
@@ -606,49 +656,51 @@ export interface components {
             title: string | null;
             image_url: string | null;
             /**
-             * @description Units. Above the shop's limit only where concurrent writes summed up or it was lowered, which `warnings` tells.
+             * @description The number of units. It can exceed the configured limit only if concurrent writes were summed or the limit
+             *     was lowered; the cart's `warnings` then report it.
              * @example 2
              */
             quantity: number;
             unit_price: components["schemas"]["LineMoney"];
             subtotal: components["schemas"]["LineMoney"];
             metadata: components["schemas"]["Metadata"];
-            /** @description Its index among all lines of the cart. Only in a minimal answer. */
+            /** @description The line's index among all lines of the cart. Only present in minimal responses. */
             position?: number;
         };
         /**
-         * @description Only the back office is shown carts that are not `active`.
+         * @description The state of a cart. Only back office endpoints return carts that are not `active`.
          * @enum {string}
          */
         CartState: "active" | "merged" | "expired";
+        /** @description A shopping cart that belongs to a guest or a customer. */
         Cart: {
-            /** @description 128 bits in base64url, which nobody can guess. */
+            /** @description The ID of the cart: 128 unguessable bits in base64url. */
             id: string;
             state: components["schemas"]["CartState"];
-            /** @description The customer's cart that it went into. Only where it is `merged`. */
+            /** @description The ID of the customer cart into which this cart was merged. Only present if `state` is `merged`. */
             merged_into?: string;
-            /** @description Whose cart it is; `null` for a guest's. */
+            /** @description The ID of the customer who owns the cart, or `null` for a guest cart. */
             customer_id: string | null;
             /**
-             * @description ISO 4217 code, fixed at creation.
+             * @description Three-letter ISO 4217 currency code. It cannot change after the cart is created.
              * @example EUR
              */
             currency: string;
-            /** @description In the order in which they were first added. A minimal answer has only those that changed. */
+            /** @description The lines, in the order in which they were first added. A minimal response includes only changed lines. */
             line_items: components["schemas"]["LineItem"][];
-            /** @description The lines that the change took out of the cart. In every minimal answer, and in no other. */
+            /** @description The IDs of the lines that the write removed. Always present in minimal responses, and absent otherwise. */
             removed_line_item_ids?: string[];
-            /** @description At most 50, sorted by bytes. */
+            /** @description Up to 50 discount codes, in byte order. */
             discount_codes: string[];
             note: string | null;
             email: string | null;
             metadata: components["schemas"]["Metadata"];
             /**
              * Format: int64
-             * @description Units of all lines.
+             * @description The total number of units in all lines.
              */
             total_quantity: number;
-            /** @description The sum of the lines' subtotals; lines without a price do not count. */
+            /** @description The sum of the line subtotals, excluding lines without a price. */
             subtotal: components["schemas"]["Money"];
             /** Format: date-time */
             created_at: string;
@@ -656,69 +708,80 @@ export interface components {
             updated_at: string;
             /**
              * Format: date-time
-             * @description When the cart will be gone, or a customer's empty, unless it is written to before.
+             * @description The time at which a guest cart expires, or a customer cart is emptied, unless it is updated first.
              */
             expires_at: string;
             /**
-             * @description Limits that concurrent writes overshot, or that were lowered since, in words. Nothing is dropped for that.
-             *     Absent where there is none.
+             * @description Human-readable descriptions of the limits that the cart exceeds because of concurrent writes or a lowered
+             *     limit. Nothing is dropped from the cart. Absent if there are no warnings.
              */
             warnings?: string[];
         };
+        /** @description A new guest cart and its token. */
         CreatedCart: components["schemas"]["Cart"] & {
-            /** @description What `Cart-Token` wants, 256 random bits in base64url. It is not shown again. */
+            /** @description The secret to send as `Cart-Token`: 256 random bits in base64url. It is returned only once. */
             token: string;
         };
+        /** @description The guest cart to merge into the customer's cart. */
         CartMerge: {
-            /** @description The guest's cart; not empty. */
+            /** @description The ID of the guest cart. Must not be empty. */
             cart_id: string;
-            /** @description Its token; not empty. */
+            /** @description The token of the guest cart. Must not be empty. */
             token: string;
-            /** @description The last `Cart-Context` of the guest's cart. With it the answer has all that the guest was shown. */
+            /**
+             * @description The latest `Cart-Context` of the guest cart. Send it to ensure that the result includes everything the guest
+             *     saw.
+             */
             cart_context?: string | null;
         };
+        /** @description A customer's cart after a merge, with a report of the merged lines. */
         MergedCart: components["schemas"]["Cart"] & {
             merge_report: components["schemas"]["MergeReport"];
         };
+        /** @description The changes that a merge made to the customer's cart. */
         MergeReport: {
-            /** @description The guest's cart. */
+            /** @description The ID of the guest cart. */
             cart_id: string;
-            /** @description The lines that it brought. A merge that was made before brings none. */
+            /** @description The lines that the guest cart contributed. Empty if the cart had already been merged. */
             line_items: components["schemas"]["MergedLineItem"][];
         };
+        /** @description The effect of a merge on one line's quantity. */
         MergedLineItem: {
             id: string;
             /** @example TEE-RED */
             sku: string;
             /**
              * Format: int64
-             * @description Units in her cart before.
+             * @description The quantity in the customer's cart before the merge.
              * @example 2
              */
             had: number;
             /**
              * Format: int64
-             * @description Units that the guest's cart brought; below zero for a late removal.
+             * @description The quantity that the guest cart contributed. Negative for a late removal.
              * @example 1
              */
             came: number;
             /**
              * Format: int64
-             * @description Units in her cart now.
+             * @description The quantity in the customer's cart after the merge.
              * @example 3
              */
             now: number;
         };
+        /** @description A page of carts. */
         CartList: {
             carts: components["schemas"]["Cart"][];
-            /** @description The `cursor` of the next page, or `null` at the end. */
+            /** @description The `cursor` for the next page, or `null` on the last page. */
             next_cursor: string | null;
         };
+        /** @description A cart and the entries that make up its quantities. */
         Explanation: {
             cart: components["schemas"]["Cart"];
-            /** @description The lines that have entries, also where those come to nothing. */
+            /** @description All lines that have entries, including lines whose resulting quantity is zero. */
             line_items: components["schemas"]["ExplainedLineItem"][];
         };
+        /** @description A line's quantity and the entries that produce it. */
         ExplainedLineItem: {
             id: string;
             /** @example TEE-RED */
@@ -729,41 +792,45 @@ export interface components {
              */
             quantity: number;
             /**
-             * @description For people.
+             * @description A human-readable explanation.
              * @example The quantity is 3: it was set to 2 and 1 was added.
              */
             sentence: string;
-            /** @description The oldest first, after those without a time. */
+            /** @description The line's entries. Entries without a timestamp come first, then the others from oldest to newest. */
             entries: components["schemas"]["ExplainedEntry"][];
         };
+        /** @description The quantity that one add or set put on a line. */
         ExplainedEntry: {
             /** @enum {string} */
             kind: "add" | "set";
             /**
              * Format: int64
-             * @description Below zero for an `add` that took units off.
+             * @description The number of units. Negative for an `add` that decreased the quantity.
              */
             quantity: number;
             /**
              * Format: date-time
-             * @description When it was made. The cart does not keep that for an `add` without an `Idempotency-Key` or `operation_id`.
+             * @description The time at which the entry was created. Not recorded for an `add` without an `Idempotency-Key` or
+             *     `operation_id`.
              */
             at: string | null;
             counts: boolean;
-            /** @description What keeps it from counting, for people. */
+            /** @description A human-readable reason why the entry does not count. */
             why_not: string | null;
-            /** @description The guest's cart that it came from. */
+            /** @description The ID of the guest cart from which the entry was merged. */
             from_cart: string | null;
         };
+        /** @description All data that is stored about a customer. */
         CustomerExport: {
             customer_id: string;
-            /** @description Hers, and the guests' carts that were merged into them and are not deleted yet. */
+            /** @description The customer's carts, and the merged guest carts that have not been purged yet. */
             carts: components["schemas"]["Cart"][];
-            /** @description What these carts remember of lines that were removed or sold. */
+            /** @description The data that these carts retain about removed or sold lines. */
             removed_line_items: components["schemas"]["RemovedLineItem"][];
-            /** @description Hers, and those of the guests' carts that were merged into hers. */
+            /** @description The checkouts of the customer's carts and of the guest carts that were merged into them. */
             checkouts: components["schemas"]["Checkout"][];
         };
+        /** @description The data that a cart retains about a removed or sold line. */
         RemovedLineItem: {
             sku: string;
             options: {
@@ -775,13 +842,16 @@ export interface components {
                 [key: string]: string;
             };
         };
-        /** @enum {string} */
+        /**
+         * @description The state of a checkout.
+         * @enum {string}
+         */
         CheckoutState: "open" | "completed" | "cancelled" | "expired";
-        /** @description An offer of what a cart showed. It is also the `data` of the webhooks `checkout.*`. */
+        /** @description A frozen offer of the cart contents that the shopper saw. It is also the `data` of `checkout.*` webhooks. */
         Checkout: {
             id: string;
             cart_id: string;
-            /** @description Whose cart it was; `null` for a guest's, and once she is erased. */
+            /** @description The ID of the customer who owned the cart. `null` for a guest cart, or after the customer is erased. */
             customer_id: string | null;
             state: components["schemas"]["CheckoutState"];
             line_items: components["schemas"]["LineItem"][];
@@ -792,91 +862,103 @@ export interface components {
             /** Format: int64 */
             total_quantity: number;
             subtotal: components["schemas"]["Money"];
-            /** @description What the shop named when it completed the checkout. */
+            /** @description The order ID that you supplied when you completed the checkout. */
             order_id: string | null;
             /** Format: date-time */
             created_at: string;
             /**
              * Format: date-time
-             * @description From when on it is `expired` if it is still open.
+             * @description The time at which the checkout expires if it is still open.
              */
             expires_at: string;
             /** Format: date-time */
             completed_at: string | null;
-            /** @description The id of the completed checkout that makes this one impossible to complete. Absent otherwise. */
+            /** @description The ID of a completed checkout that prevents this one from being completed. Absent if there is none. */
             sold_by?: string;
         };
+        /** @description The parameters for completing a checkout. */
         CheckoutCompletion: {
-            /** @description The shop's own name for the order, 1 to 255 bytes. */
+            /** @description Your own ID for the order, 1 to 255 bytes. */
             order_id?: string | null;
         };
+        /** @description A page of checkouts. */
         CheckoutList: {
             checkouts: components["schemas"]["Checkout"][];
-            /** @description The `cursor` of the next page, or `null` at the end. */
+            /** @description The `cursor` for the next page, or `null` on the last page. */
             next_cursor: string | null;
         };
+        /** @description The parameters for creating a guest cart. */
         CartCreate: {
             /**
-             * @description ISO 4217 code, upper case. All prices of the cart are in it.
+             * @description Three-letter ISO 4217 currency code, in uppercase. All prices in the cart use this currency.
              * @example EUR
              */
             currency: string;
-            /** @description Added in this order; at most as many as a cart may have lines (1,000 by default). */
+            /** @description The initial lines, which are added in order. Their number cannot exceed the line limit (1,000 by default). */
             line_items?: components["schemas"]["LineItemAdd"][] | null;
         };
+        /** @description The changes to a cart's note, email or metadata. */
         CartPatch: {
-            /** @description Up to 2,000 bytes; `null` deletes. */
+            /** @description A free-form note of up to 2,000 bytes. Send `null` to delete it. */
             note?: string | null;
             /**
-             * @description One address of up to 254 bytes; spaces around it go. `null` and `""` delete.
+             * @description A single email address of up to 254 bytes. Surrounding spaces are trimmed. Send `null` or `""` to delete it.
              * @example ada@shop.example
              */
             email?: string | null;
             metadata?: components["schemas"]["MetadataPatch"];
         };
+        /** @description The parameters for adding units of a product. */
         LineItemAdd: {
             /**
-             * @description 1 to 128 bytes.
+             * @description The product's SKU, 1 to 128 bytes.
              * @example TEE-RED
              */
             sku: string;
-            /** @description Units to add, 1 where absent. The line may hold as many as the shop allows, 9,999 by default. */
+            /**
+             * @description The number of units to add. Defaults to 1. The line's total cannot exceed the quantity limit (9,999 by
+             *     default).
+             */
             quantity?: number | null;
             options?: components["schemas"]["OptionsInput"];
             unit_price?: components["schemas"]["Price"];
-            /** @description Up to 512 bytes. */
+            /** @description The product's title, up to 512 bytes. */
             title?: string | null;
             /**
-             * @description An absolute http or https URL of up to 2,048 bytes.
+             * @description The URL of the product's image. An absolute HTTP or HTTPS URL of up to 2,048 bytes.
              * @example https://shop.example/tee.png
              */
             image_url?: string | null;
             metadata?: components["schemas"]["MetadataInput"];
         };
+        /** @description The changes to a line's quantity or metadata. */
         LineItemPatch: {
-            /** @description Units that the line shall have, up to the shop's limit, 9,999 by default; 0 removes it. */
+            /** @description The new quantity, up to the quantity limit (9,999 by default). 0 removes the line. */
             quantity?: number;
             /**
-             * @description Units to add or, below zero, to take off, up to the same limit. The line is removed where nothing
-             *     would be left.
+             * @description The number of units to add, or to subtract if negative, up to the quantity limit. The line is removed if no
+             *     units remain.
              */
             quantity_delta?: number;
             metadata?: components["schemas"]["MetadataPatch"];
         };
-        /** @enum {string} */
+        /**
+         * @description The type of an operation.
+         * @enum {string}
+         */
         OperationType: "add" | "set" | "decrement" | "remove" | "clear";
         /**
          * Format: uuid
-         * @description A UUID under which the operation counts once, for 48 h at least. Letter case does not tell two apart.
+         * @description A case-insensitive UUID that ensures the operation is applied only once. It is remembered for at least 48 hours.
          * @example 0b6f8a52-6f5c-4f0e-9d7a-9f0f3a1c2b3d
          */
         OperationID: string | null;
         /**
-         * @description A command to one line, or with `clear` to all. The line is named either by `line_item_id`, or by `sku`
-         *     and `options`. A line that never was in the cart can be named by SKU only.
+         * @description A change to one line, or to all lines for `clear`. Identify the line either by `line_item_id`, or by `sku` and
+         *     `options`. A line that has never been in the cart must be identified by SKU.
          */
         Operation: components["schemas"]["AddOperation"] | components["schemas"]["SetOperation"] | components["schemas"]["DecrementOperation"] | components["schemas"]["RemoveOperation"] | components["schemas"]["ClearOperation"];
-        /** @description Adds units to a line, or makes it. */
+        /** @description Adds units to a line, creating the line if necessary. */
         AddOperation: {
             /**
              * @description discriminator enum property added by openapi-typescript
@@ -884,24 +966,30 @@ export interface components {
              */
             type: "add";
             operation_id?: components["schemas"]["OperationID"];
-            /** @description Not with `sku`. */
+            /** @description The ID of the line. Cannot be combined with `sku`. */
             line_item_id?: string | null;
-            /** @description 1 to 128 bytes. */
+            /** @description The product's SKU, 1 to 128 bytes. */
             sku?: string | null;
             options?: components["schemas"]["OptionsInput"];
-            /** @description Units to add, 1 where absent. The line may hold as many as the shop allows, 9,999 by default. */
+            /**
+             * @description The number of units to add. Defaults to 1. The line's total cannot exceed the quantity limit (9,999 by
+             *     default).
+             */
             quantity?: number | null;
             unit_price?: components["schemas"]["Price"];
-            /** @description Up to 512 bytes. */
+            /** @description The product's title, up to 512 bytes. */
             title?: string | null;
             /**
-             * @description An absolute http or https URL of up to 2,048 bytes.
+             * @description The URL of the product's image. An absolute HTTP or HTTPS URL of up to 2,048 bytes.
              * @example https://shop.example/tee.png
              */
             image_url?: string | null;
             metadata?: components["schemas"]["MetadataInput"];
         };
-        /** @description Assigns the quantity of a line, or makes it. With 0 it removes the line, and writes nothing else about it. */
+        /**
+         * @description Sets a line's quantity, creating the line if necessary. A quantity of 0 removes the line and writes none of its
+         *     other fields.
+         */
         SetOperation: {
             /**
              * @description discriminator enum property added by openapi-typescript
@@ -909,24 +997,24 @@ export interface components {
              */
             type: "set";
             operation_id?: components["schemas"]["OperationID"];
-            /** @description Not with `sku`. */
+            /** @description The ID of the line. Cannot be combined with `sku`. */
             line_item_id?: string | null;
-            /** @description 1 to 128 bytes. */
+            /** @description The product's SKU, 1 to 128 bytes. */
             sku?: string | null;
             options?: components["schemas"]["OptionsInput"];
-            /** @description Units that the line shall have, up to the shop's limit, 9,999 by default. */
+            /** @description The new quantity, up to the quantity limit (9,999 by default). */
             quantity: number;
             unit_price?: components["schemas"]["Price"];
-            /** @description Up to 512 bytes. */
+            /** @description The product's title, up to 512 bytes. */
             title?: string | null;
             /**
-             * @description An absolute http or https URL of up to 2,048 bytes.
+             * @description The URL of the product's image. An absolute HTTP or HTTPS URL of up to 2,048 bytes.
              * @example https://shop.example/tee.png
              */
             image_url?: string | null;
             metadata?: components["schemas"]["MetadataInput"];
         };
-        /** @description Takes units off a line, and removes it where none would be left. */
+        /** @description Subtracts units from a line, and removes the line if no units remain. */
         DecrementOperation: {
             /**
              * @description discriminator enum property added by openapi-typescript
@@ -934,15 +1022,15 @@ export interface components {
              */
             type: "decrement";
             operation_id?: components["schemas"]["OperationID"];
-            /** @description Not with `sku`. */
+            /** @description The ID of the line. Cannot be combined with `sku`. */
             line_item_id?: string | null;
-            /** @description 1 to 128 bytes. */
+            /** @description The product's SKU, 1 to 128 bytes. */
             sku?: string | null;
             options?: components["schemas"]["OptionsInput"];
-            /** @description Units to take off, 1 where absent; up to the shop's limit, 9,999 by default. */
+            /** @description The number of units to subtract, up to the quantity limit (9,999 by default). Defaults to 1. */
             quantity?: number | null;
         };
-        /** @description Removes what was observed of a line. */
+        /** @description Removes the units of a line that the client has seen. */
         RemoveOperation: {
             /**
              * @description discriminator enum property added by openapi-typescript
@@ -950,13 +1038,13 @@ export interface components {
              */
             type: "remove";
             operation_id?: components["schemas"]["OperationID"];
-            /** @description Not with `sku`. */
+            /** @description The ID of the line. Cannot be combined with `sku`. */
             line_item_id?: string | null;
-            /** @description 1 to 128 bytes. */
+            /** @description The product's SKU, 1 to 128 bytes. */
             sku?: string | null;
             options?: components["schemas"]["OptionsInput"];
         };
-        /** @description Removes of every line what was observed. */
+        /** @description Removes all units that the client has seen from every line. */
         ClearOperation: {
             /**
              * @description discriminator enum property added by openapi-typescript
@@ -965,29 +1053,32 @@ export interface components {
             type: "clear";
             operation_id?: components["schemas"]["OperationID"];
         };
+        /** @description A list of operations to apply atomically, in order. */
         OperationBatch: {
             operations: components["schemas"]["Operation"][];
         };
+        /** @description The result of one operation. */
         OperationResult: {
             type: components["schemas"]["OperationType"];
             /**
              * Format: uuid
-             * @description As in the request; `null` where it had none.
+             * @description The `operation_id` from the request, or `null` if there was none.
              */
             operation_id: string | null;
-            /** @description The line; `null` for `clear`. */
+            /** @description The ID of the line, or `null` for `clear`. */
             line_item_id: string | null;
-            /** @description Units of the line after this operation; 0 where it is not in the cart. */
+            /** @description The line's quantity after this operation, or 0 if the line is not in the cart. */
             quantity: number;
-            /** @description Whether this operation was executed before, under its id. */
+            /** @description Whether an operation with this ID had already been applied. */
             replayed: boolean;
         };
+        /** @description The cart after a batch of operations, and the result of each operation. */
         OperationResults: {
             cart: components["schemas"]["Cart"];
-            /** @description One for each operation, in their order. */
+            /** @description One result per operation, in request order. */
             results: components["schemas"]["OperationResult"][];
         };
-        /** @description A server-sent event by its fields, with `data` read as JSON. Clients skip events that they do not know. */
+        /** @description The fields of a server-sent event, with `data` parsed as JSON. Ignore event types that you do not recognize. */
         CartEvent: components["schemas"]["CartShownEvent"] | components["schemas"]["CartExpiredEvent"] | components["schemas"]["CartMergedEvent"];
         CartShownEvent: {
             /**
@@ -995,7 +1086,7 @@ export interface components {
              * @enum {string}
              */
             event: "cart.snapshot" | "cart.updated";
-            /** @description The `Cart-Context` to send once this cart is shown; empty where it has none. */
+            /** @description The `Cart-Context` to send after you display this cart. Empty if the cart has no context. */
             id: string;
             data: components["schemas"]["Cart"];
         };
@@ -1014,69 +1105,76 @@ export interface components {
              */
             event: "cart.merged";
             data: {
-                /** @description The customer's cart; `null` for a follower who is another customer. */
+                /** @description The ID of the customer's cart, or `null` if the caller is a different customer. */
                 merged_into: string | null;
             };
         };
+        /** @description A short-lived credential for opening one cart's event stream. */
         Ticket: {
-            /** @description For the parameter `ticket`, 48 characters of base64url. */
+            /** @description The value for the `ticket` query parameter: 48 base64url characters. */
             ticket: string;
             /**
              * Format: date-time
-             * @description Until when it opens a stream, a minute from now.
+             * @description The time until which the ticket can open a stream, one minute after its creation.
              */
             expires_at: string;
         };
-        /** @description A node that is to be sent requests. */
+        /** @description The status of a node that is ready for requests. */
         Readiness: {
             /** @enum {string} */
             status: "ok";
         };
         /**
-         * @description What programs compare. A later release may add to these; a client goes by the status then.
+         * @description The machine-readable error type. Later releases can add types; handle an unknown type by its HTTP status.
          * @enum {string}
          */
         ProblemType: "/problems/body-too-large" | "/problems/cart-expired" | "/problems/cart-merged" | "/problems/cart-not-found" | "/problems/cart-unavailable" | "/problems/checkout-closed" | "/problems/checkout-conflict" | "/problems/checkout-not-found" | "/problems/checkout-unavailable" | "/problems/context-unavailable" | "/problems/currency-mismatch" | "/problems/customer-erased" | "/problems/customers-unavailable" | "/problems/forbidden" | "/problems/idempotency-key-reused" | "/problems/internal-error" | "/problems/line-item-not-found" | "/problems/line-limit" | "/problems/malformed-request" | "/problems/method-not-allowed" | "/problems/not-durable" | "/problems/not-found" | "/problems/not-ready" | "/problems/overloaded" | "/problems/precondition-failed" | "/problems/precondition-required" | "/problems/quantity-limit" | "/problems/rate-limited" | "/problems/size-limit" | "/problems/unauthorized" | "/problems/unsupported-media-type" | "/problems/upgrade-pending" | "/problems/validation-failed";
-        /** @description RFC 9457 problem details. */
+        /** @description An error, in the RFC 9457 problem details format. */
         Problem: {
             type: components["schemas"]["ProblemType"];
-            /** @description The problem in words. */
+            /** @description A short, human-readable summary of the error. */
             title: string;
-            /** @description The HTTP status, repeated. */
+            /** @description The HTTP status code of the response. */
             status: number;
-            /** @description What was wrong this time. */
+            /** @description A human-readable explanation of this occurrence of the error. */
             detail: string;
             /** @description The path of the request. */
             instance: string;
-            /** @description With `cart-merged`, the customer's cart that it went into. */
+            /** @description For `cart-merged`, the ID of the customer cart into which the cart was merged. */
             merged_into?: string;
-            /** @description With `checkout-conflict` at a completion, the checkout that came first. */
+            /** @description For a `checkout-conflict` when completing, the ID of the checkout that was completed first. */
             sold_by?: string;
             cart?: components["schemas"]["Cart"];
-            /** @description With `checkout-conflict` at an opening, the ids of the lines of `cart` that are no longer sold. Remove them and open again. */
+            /**
+             * @description For a `checkout-conflict` when opening, the IDs of the lines in `cart` that are no longer for sale. Remove
+             *     these lines and open the checkout again.
+             */
             not_for_sale?: string[];
             /**
-             * @description The parts of the body that were refused. `validation-failed` always has it, with each wrong value, up to 20. Any
-             *     other problem has it where one value, or one element of `operations` or `line_items`, is the cause:
-             *     `quantity-limit`, `currency-mismatch`, and in a list also `line-item-not-found`, `line-limit`, `size-limit`, and
-             *     `idempotency-key-reused` for an `operation_id`.
+             * @description The invalid parts of the request body. For `validation-failed`, this field is always present and lists up to
+             *     20 invalid values.
+             *
+             *     Other errors include it if a single value, or a single element of `operations` or `line_items`, is the
+             *     cause. This applies to `quantity-limit` and `currency-mismatch`. For list elements, it also applies to
+             *     `line-item-not-found`, `line-limit`, `size-limit`, and `idempotency-key-reused` for an `operation_id`.
              */
             errors?: components["schemas"]["FieldError"][];
         };
+        /** @description One invalid value in a request. */
         FieldError: {
             /**
-             * @description JSON pointer (RFC 6901) into the request's body: to the value, or to where one is missing. Empty for the body as
-             *     a whole and for a discount code. In place of one of more than 1 KiB comes that of the object around. A parameter
-             *     is named like a field, as `/limit`.
+             * @description A JSON pointer (RFC 6901) to the invalid or missing value in the request body. Empty if the error concerns
+             *     the whole body or a discount code. A pointer longer than 1 KiB is replaced by the pointer to the enclosing
+             *     object. Parameters are named like fields, as in `/limit`.
              * @example /quantity
              */
             pointer: string;
-            /** @example a quantity of 0 is not between 1 and 9999 */
+            /** @example the quantity is 0; it must be between 1 and 9999 */
             detail: string;
         };
     };
     responses: {
-        /** @description The cart after the command. */
+        /** @description The updated cart. */
         Cart: {
             headers: {
                 "Cart-Context": components["headers"]["CartContext"];
@@ -1093,7 +1191,7 @@ export interface components {
                 "application/json": components["schemas"]["Cart"];
             };
         };
-        /** @description `malformed-request`: the body is not the JSON asked for, or a header, the query or a cursor is malformed. */
+        /** @description `malformed-request`: the body is not the expected JSON, or a header, the query string or a cursor is malformed. */
         Malformed: {
             headers: {
                 RateLimit: components["headers"]["RateLimit"];
@@ -1105,9 +1203,9 @@ export interface components {
                 /**
                  * @example {
                  *       "type": "/problems/malformed-request",
-                 *       "title": "The request cannot be read",
+                 *       "title": "Malformed request",
                  *       "status": 400,
-                 *       "detail": "At byte 14 of the body: the string has no end.",
+                 *       "detail": "Invalid JSON body at byte 14: unterminated string.",
                  *       "instance": "/v1/carts/VfJ5qRGqkUeRDJYwGD4cRw/line-items"
                  *     }
                  */
@@ -1115,8 +1213,8 @@ export interface components {
             };
         };
         /**
-         * @description `unauthorized`: the `Bearer` of `Authorization` is no API key or JWT that is good here, a key comes under another
-         *     scheme, or there is none where one is needed.
+         * @description `unauthorized`: the bearer credential is not a valid API key or JWT, an API key was sent with another scheme, or
+         *     required credentials are missing. For a JWT, `detail` says which check failed.
          */
         Unauthorized: {
             headers: {
@@ -1130,9 +1228,9 @@ export interface components {
                 /**
                  * @example {
                  *       "type": "/problems/unauthorized",
-                 *       "title": "The API key is not good",
+                 *       "title": "Invalid API key",
                  *       "status": 401,
-                 *       "detail": "The Authorization header has to be Bearer and an API key that is good here.",
+                 *       "detail": "The API key is unknown or the credential is malformed; send one API key or JWT as a Bearer token.",
                  *       "instance": "/v1/carts/VfJ5qRGqkUeRDJYwGD4cRw"
                  *     }
                  */
@@ -1140,8 +1238,8 @@ export interface components {
             };
         };
         /**
-         * @description `forbidden`: the route is not for this caller, or for the scope of this API key; or `Cart-Customer` comes without a key of
-         *     the scope `storefront`.
+         * @description `forbidden`: the caller or the API key's scope does not permit this request, or `Cart-Customer` was sent without
+         *     a `storefront` key.
          */
         Forbidden: {
             headers: {
@@ -1154,9 +1252,9 @@ export interface components {
                 /**
                  * @example {
                  *       "type": "/problems/forbidden",
-                 *       "title": "The API key is not for this",
+                 *       "title": "Insufficient API key scope",
                  *       "status": 403,
-                 *       "detail": "The API key has the scope admin, which is not for this.",
+                 *       "detail": "The API key's scope (admin) does not permit this request.",
                  *       "instance": "/v1/carts/VfJ5qRGqkUeRDJYwGD4cRw/line-items"
                  *     }
                  */
@@ -1164,11 +1262,12 @@ export interface components {
             };
         };
         /**
-         * @description `cart-not-found`: unknown, malformed, erased, another's, or the token is wrong. Which of these it
-         *     is, the answer does not tell.
+         * @description `cart-not-found`: the cart does not exist, was erased or belongs to someone else, the ID is malformed, or the
+         *     token is wrong. The response does not distinguish between these cases.
          *
-         *     In a region, a request with `Cart-Context` for an unknown cart or another's gets 503 `context-unavailable` instead, since
-         *     the cart may be on its way. For an erased one it gets 404 if it has any `Cart-Token`, a good ticket or an API key.
+         *     In a cluster, a request with `Cart-Context` for an unknown cart or someone else's cart returns 503
+         *     `context-unavailable` instead, because the cart might still be replicating to this node. For an erased cart, it
+         *     returns 404 if it includes any `Cart-Token`, a valid ticket or an API key.
          */
         CartNotFound: {
             headers: {
@@ -1181,16 +1280,16 @@ export interface components {
                 /**
                  * @example {
                  *       "type": "/problems/cart-not-found",
-                 *       "title": "There is no such cart",
+                 *       "title": "Cart not found",
                  *       "status": 404,
-                 *       "detail": "There is no such cart.",
+                 *       "detail": "The cart does not exist, or these credentials do not give access to it.",
                  *       "instance": "/v1/carts/VfJ5qRGqkUeRDJYwGD4cRw"
                  *     }
                  */
                 "application/problem+json": components["schemas"]["Problem"];
             };
         };
-        /** @description `cart-not-found` as elsewhere, or `line-item-not-found`: the cart has no such line. */
+        /** @description `line-item-not-found`: the line is not in the cart. Or `cart-not-found`, as for other endpoints. */
         LineItemNotFound: {
             headers: {
                 RateLimit: components["headers"]["RateLimit"];
@@ -1202,16 +1301,19 @@ export interface components {
                 /**
                  * @example {
                  *       "type": "/problems/line-item-not-found",
-                 *       "title": "There is no such line item in the cart",
+                 *       "title": "Line item not found",
                  *       "status": 404,
-                 *       "detail": "There is no such line in the cart.",
+                 *       "detail": "The cart has no such line item.",
                  *       "instance": "/v1/carts/VfJ5qRGqkUeRDJYwGD4cRw/line-items/kqK0yXbhEjX4jUDYhCcv2Q"
                  *     }
                  */
                 "application/problem+json": components["schemas"]["Problem"];
             };
         };
-        /** @description `checkout-not-found`: unknown, malformed or another's. Which of these it is, the answer does not tell. */
+        /**
+         * @description `checkout-not-found`: the checkout does not exist or belongs to someone else, or the ID is malformed. The
+         *     response does not distinguish between these cases.
+         */
         CheckoutNotFound: {
             headers: {
                 RateLimit: components["headers"]["RateLimit"];
@@ -1223,9 +1325,9 @@ export interface components {
                 /**
                  * @example {
                  *       "type": "/problems/checkout-not-found",
-                 *       "title": "There is no such checkout",
+                 *       "title": "Checkout not found",
                  *       "status": 404,
-                 *       "detail": "There is no such checkout.",
+                 *       "detail": "The checkout does not exist, or these credentials do not give access to it.",
                  *       "instance": "/v1/checkouts/p3Xk0mJ1RZ6uYw8dTq2LbA"
                  *     }
                  */
@@ -1233,12 +1335,12 @@ export interface components {
             };
         };
         /**
-         * @description `checkout-conflict` at an opening: the cart no longer has what the context showed, a price was outdated, or the lines in
-         *     `not_for_sale` are no longer sold. `cart` is the current cart with up-to-date prices, and `Cart-Context` is its context.
-         *     At a completion: the checkout `sold_by` came first.
-         *
-         *     `checkout-closed`: it was cancelled, or expired more than 7 days ago, and is to be completed; or it was completed, and is to be
-         *     cancelled or to get another `order_id`.
+         * @description - `checkout-conflict` when opening: the cart no longer contains everything that the context identifies, a price
+         *       was outdated, or the lines in `not_for_sale` are no longer for sale. `cart` is the current cart with updated
+         *       prices, and the `Cart-Context` header is its context.
+         *     - `checkout-conflict` when completing: the checkout in `sold_by` was completed first.
+         *     - `checkout-closed`: you tried to complete a checkout that was canceled or that expired more than 7 days ago, to
+         *       cancel a completed checkout, or to complete it again with a different `order_id`.
          */
         CheckoutConflict: {
             headers: {
@@ -1252,16 +1354,16 @@ export interface components {
                 /**
                  * @example {
                  *       "type": "/problems/checkout-closed",
-                 *       "title": "The checkout is closed",
+                 *       "title": "Checkout closed",
                  *       "status": 409,
-                 *       "detail": "The checkout was cancelled.",
+                 *       "detail": "The checkout was canceled and cannot be completed.",
                  *       "instance": "/v1/checkouts/p3Xk0mJ1RZ6uYw8dTq2LbA/complete"
                  *     }
                  */
                 "application/problem+json": components["schemas"]["Problem"];
             };
         };
-        /** @description `precondition-required`: there is no `Cart-Context`. */
+        /** @description `precondition-required`: the `Cart-Context` header is missing. */
         PreconditionRequired: {
             headers: {
                 RateLimit: components["headers"]["RateLimit"];
@@ -1273,16 +1375,16 @@ export interface components {
                 /**
                  * @example {
                  *       "type": "/problems/precondition-required",
-                 *       "title": "The request has to say what was seen",
+                 *       "title": "Cart-Context required",
                  *       "status": 428,
-                 *       "detail": "A checkout needs the Cart-Context of the cart that the shopper saw.",
+                 *       "detail": "To open a checkout, send the Cart-Context of the cart that the shopper saw.",
                  *       "instance": "/v1/carts/VfJ5qRGqkUeRDJYwGD4cRw/checkout"
                  *     }
                  */
                 "application/problem+json": components["schemas"]["Problem"];
             };
         };
-        /** @description `currency-mismatch`: a price is not in the cart's currency, or the shop does not sell the product in it. */
+        /** @description `currency-mismatch`: a price is not in the cart's currency, or the product is not sold in that currency. */
         CurrencyMismatch: {
             headers: {
                 RateLimit: components["headers"]["RateLimit"];
@@ -1294,9 +1396,9 @@ export interface components {
                 /**
                  * @example {
                  *       "type": "/problems/currency-mismatch",
-                 *       "title": "The price is not in the cart's currency",
+                 *       "title": "Currency mismatch",
                  *       "status": 409,
-                 *       "detail": "A price in USD in a cart in EUR.",
+                 *       "detail": "The shop's catalog has no price for the product in EUR.",
                  *       "instance": "/v1/carts/VfJ5qRGqkUeRDJYwGD4cRw/line-items"
                  *     }
                  */
@@ -1304,13 +1406,12 @@ export interface components {
             };
         };
         /**
-         * @description `cart-expired`: 30 days have passed since the last write. After 7 more the cart is deleted, and the answer is 404
-         *     `cart-not-found`.
-         *
-         *     `cart-merged`: the guest has logged in. `merged_into` names the customer's cart, unless the caller is another customer.
-         *
-         *     `customer-erased`: the cart was the caller's, and she was erased. `GET /v1/me/cart` without
-         *     the old `Cart-Context` gives her a new one.
+         * @description - `cart-expired`: the cart has had no writes for 30 days. It is purged 7 days later, and then returns 404
+         *       `cart-not-found`.
+         *     - `cart-merged`: the guest logged in. `merged_into` is the ID of the customer's cart, and is omitted if the
+         *       caller is a different customer.
+         *     - `customer-erased`: the cart belonged to the calling customer, who has been erased. To get a new cart, call
+         *       `GET /v1/me/cart` without the old `Cart-Context`.
          */
         Gone: {
             headers: {
@@ -1323,7 +1424,7 @@ export interface components {
                 /**
                  * @example {
                  *       "type": "/problems/cart-expired",
-                 *       "title": "The cart has expired",
+                 *       "title": "Cart expired",
                  *       "status": 410,
                  *       "detail": "The cart expired at 2026-07-01T09:30:00Z.",
                  *       "instance": "/v1/carts/VfJ5qRGqkUeRDJYwGD4cRw"
@@ -1333,8 +1434,8 @@ export interface components {
             };
         };
         /**
-         * @description `precondition-failed`: this node knows another version than that of `If-Match`, or it has what `If-None-Match` is
-         *     not to find.
+         * @description `precondition-failed`: the cart's version on this node does not match `If-Match`, or the `If-None-Match`
+         *     condition is not met.
          */
         PreconditionFailed: {
             headers: {
@@ -1347,16 +1448,16 @@ export interface components {
                 /**
                  * @example {
                  *       "type": "/problems/precondition-failed",
-                 *       "title": "The cart has changed",
+                 *       "title": "Precondition failed",
                  *       "status": 412,
-                 *       "detail": "The cart has changed since.",
+                 *       "detail": "The cart has changed and no longer matches If-Match; read it again and retry.",
                  *       "instance": "/v1/carts/VfJ5qRGqkUeRDJYwGD4cRw/line-items"
                  *     }
                  */
                 "application/problem+json": components["schemas"]["Problem"];
             };
         };
-        /** @description `body-too-large`: more than 64 KiB. */
+        /** @description `body-too-large`: the request body exceeds 64 KiB. */
         TooLarge: {
             headers: {
                 RateLimit: components["headers"]["RateLimit"];
@@ -1368,16 +1469,16 @@ export interface components {
                 /**
                  * @example {
                  *       "type": "/problems/body-too-large",
-                 *       "title": "The body is too large",
+                 *       "title": "Request body too large",
                  *       "status": 413,
-                 *       "detail": "The body may have 65536 bytes.",
+                 *       "detail": "The request body exceeds the limit of 65536 bytes.",
                  *       "instance": "/v1/carts/VfJ5qRGqkUeRDJYwGD4cRw/line-items"
                  *     }
                  */
                 "application/problem+json": components["schemas"]["Problem"];
             };
         };
-        /** @description `unsupported-media-type`: the body is not declared as JSON in UTF-8. */
+        /** @description `unsupported-media-type`: the request body is not declared as UTF-8 JSON. */
         UnsupportedMediaType: {
             headers: {
                 RateLimit: components["headers"]["RateLimit"];
@@ -1389,9 +1490,9 @@ export interface components {
                 /**
                  * @example {
                  *       "type": "/problems/unsupported-media-type",
-                 *       "title": "The body is not of a type that is read here",
+                 *       "title": "Unsupported media type",
                  *       "status": 415,
-                 *       "detail": "The Content-Type has to be application/json.",
+                 *       "detail": "Content-Type must be application/json, in UTF-8.",
                  *       "instance": "/v1/carts/VfJ5qRGqkUeRDJYwGD4cRw/line-items"
                  *     }
                  */
@@ -1399,15 +1500,15 @@ export interface components {
             };
         };
         /**
-         * @description - `validation-failed`: values of a wrong type or out of range, and products that the shop does not sell.
-         *     - `line-limit`: too many lines (1,000 by default), or too many different ones since the cart was made (4,000 where the
-         *       limit is not above 1,000, else 4 times that).
-         *     - `quantity-limit`: too much of one line (9,999 by default, up to 1,000,000), or more adds and decrements that were not
-         *       replaced by a set than are kept (2,000 a line, 100,000 a cart).
-         *     - `size-limit`: the SKUs, options, titles, URLs and metadata of the cart, removed lines included, take more than
-         *       1,000 KiB, or 1 KiB a line of a higher limit. Or a name of metadata is new to a cart or line whose deleted names take
-         *       more than 256 KiB, each with 18 bytes more than it has.
-         *     - `idempotency-key-reused`: this key, or this `operation_id`, came with another command before.
+         * @description - `validation-failed`: a value has the wrong type or is out of range, or the product is not for sale.
+         *     - `line-limit`: the cart has too many lines (1,000 by default), or has had too many distinct lines over its
+         *       lifetime (4 times the line limit, and at least 4,000).
+         *     - `quantity-limit`: a line has too many units (9,999 by default, configurable up to 1,000,000), or there are too
+         *       many adds and decrements that no set has replaced (2,000 per line, 100,000 per cart).
+         *     - `size-limit`: the cart's SKUs, options, titles, URLs and metadata, including those of removed lines, exceed
+         *       1,000 KiB, or 1 KiB per allowed line if the line limit is higher. Also returned for a new metadata key if the
+         *       deleted keys of that cart or line exceed 256 KiB, counting 18 extra bytes per key.
+         *     - `idempotency-key-reused`: the `Idempotency-Key` or `operation_id` was already used for a different command.
          */
         Invalid: {
             headers: {
@@ -1420,14 +1521,14 @@ export interface components {
                 /**
                  * @example {
                  *       "type": "/problems/validation-failed",
-                 *       "title": "A value is out of range",
+                 *       "title": "Validation failed",
                  *       "status": 422,
-                 *       "detail": "A quantity of 0 is not between 1 and 9999.",
+                 *       "detail": "The quantity is 0; it must be between 1 and 9999.",
                  *       "instance": "/v1/carts/VfJ5qRGqkUeRDJYwGD4cRw/line-items",
                  *       "errors": [
                  *         {
                  *           "pointer": "/quantity",
-                 *           "detail": "a quantity of 0 is not between 1 and 9999"
+                 *           "detail": "the quantity is 0; it must be between 1 and 9999"
                  *         }
                  *       ]
                  *     }
@@ -1436,12 +1537,13 @@ export interface components {
             };
         };
         /**
-         * @description `rate-limited`: the client's address is beyond one of the limits under "Rates", and was not heeded.
+         * @description `rate-limited`: the client's address exceeded one of the limits in "Rate limits". The request was not processed.
          *
-         *     Or the cart remembers 5,000 keys already, or 100,000 operations; `Retry-After` is 3600. A batch takes one key, and
-         *     its operations count if it has a key or they have ids. While a node of the first release is a member, keys and
-         *     operations share the 5,000. Those of commands that nothing is left of are forgotten after 48 h, with the next command.
-         *     Removals of lines, and commands without key and id, are still taken.
+         *     This error is also returned, with a `Retry-After` of 3600, if the cart already remembers 5,000 idempotency keys
+         *     or 100,000 operations. A batch uses one key, and its operations count if the batch has a key or the operations
+         *     have IDs. While the cluster includes a node of the first release, keys and operations share the limit of 5,000.
+         *     Keys and operations whose effects are no longer in the cart are forgotten at the first command after 48 hours.
+         *     Line removals, and commands without a key or ID, are still accepted.
          */
         TooManyRequests: {
             headers: {
@@ -1455,16 +1557,16 @@ export interface components {
                 /**
                  * @example {
                  *       "type": "/problems/rate-limited",
-                 *       "title": "Too many requests under keys",
+                 *       "title": "Too many idempotency keys",
                  *       "status": 429,
-                 *       "detail": "The cart remembers 5000 keys of requests, for 48 hours at least.",
+                 *       "detail": "The cart has reached its limit of 5000 idempotency keys, which it keeps for at least 48 hours; retry later.",
                  *       "instance": "/v1/carts/VfJ5qRGqkUeRDJYwGD4cRw/line-items"
                  *     }
                  */
                 "application/problem+json": components["schemas"]["Problem"];
             };
         };
-        /** @description `internal-error`: a fault of the server. Whether a command took effect is unknown. */
+        /** @description `internal-error`: an unexpected server error occurred. A write might or might not have been applied. */
         Internal: {
             headers: {
                 RateLimit: components["headers"]["RateLimit"];
@@ -1476,9 +1578,9 @@ export interface components {
                 /**
                  * @example {
                  *       "type": "/problems/internal-error",
-                 *       "title": "Something went wrong here",
+                 *       "title": "Internal server error",
                  *       "status": 500,
-                 *       "detail": "The request was not answered; it is in the logs under its X-Request-Id.",
+                 *       "detail": "An unexpected error occurred; search the server logs for this response's X-Request-Id.",
                  *       "instance": "/v1/carts/VfJ5qRGqkUeRDJYwGD4cRw/line-items"
                  *     }
                  */
@@ -1486,13 +1588,15 @@ export interface components {
             };
         };
         /**
-         * @description `not-durable`: the command may be held, but not safely enough to say so, or was not taken, as
-         *     `detail` tells; repeat it under the same `Idempotency-Key`. `context-unavailable`: this node has not
-         *     seen what the client has. `cart-unavailable`: the cart cannot be loaded now. `overloaded`: the node answers as
-         *     many requests as it may already, and did not heed this one. `upgrade-pending`: the request asks for something
-         *     that not all nodes know yet, and changed nothing. `customers-unavailable`: the node lacks the keys that it needs for
-         *     customers. `checkout-unavailable`: there is no ledger, it did not answer in time, or it may have lost the checkout
-         *     and awaits a restore; send the request again.
+         * @description - `not-durable`: the write was rejected, or it might have been applied without reaching the required durability;
+         *       `detail` says which. Retry with the same `Idempotency-Key`.
+         *     - `context-unavailable`: this node has not yet received the changes that `Cart-Context` identifies.
+         *     - `cart-unavailable`: the cart cannot be loaded right now.
+         *     - `overloaded`: the node is at its limit of concurrent requests, and did not process this one.
+         *     - `upgrade-pending`: the request uses a feature that some nodes do not support yet. Nothing was changed.
+         *     - `customers-unavailable`: the node lacks the keys that it needs to serve customers.
+         *     - `checkout-unavailable`: the ledger is not configured, did not respond in time, or might have lost the checkout
+         *       and is awaiting a restore. Retry the request.
          */
         Unavailable: {
             headers: {
@@ -1506,9 +1610,9 @@ export interface components {
                 /**
                  * @example {
                  *       "type": "/problems/not-durable",
-                 *       "title": "The write is not safe",
+                 *       "title": "Write not durable",
                  *       "status": 503,
-                 *       "detail": "The store takes no writes at present: nothing was changed.",
+                 *       "detail": "The node is overloaded and the request timed out; nothing was changed, so retry later.",
                  *       "instance": "/v1/carts/VfJ5qRGqkUeRDJYwGD4cRw/line-items"
                  *     }
                  */
@@ -1517,110 +1621,132 @@ export interface components {
         };
     };
     parameters: {
-        /** @description The cart. A malformed id is answered like an unknown one, 404. */
+        /** @description The ID of the cart. A malformed ID returns 404, like an unknown ID. */
         CartID: string;
-        /** @description The checkout. A malformed id is answered like an unknown one, 404. */
+        /** @description The ID of the checkout. A malformed ID returns 404, like an unknown ID. */
         CheckoutID: string;
-        /** @description The `sub` of her tokens, 1 to 255 bytes, percent-encoded where the URL needs it. */
+        /**
+         * @description The ID of the customer, which is the `sub` claim of the customer's JWTs. 1 to 255 bytes, percent-encoded as
+         *     needed.
+         */
         CustomerID: string;
-        /** @description The `next_cursor` of the page before. With other filters than that page had, it is 400. */
+        /** @description The `next_cursor` of the previous page. Returns 400 if the filters differ from those of that page. */
         Cursor: string;
-        /** @description The most that the page shall have. */
+        /** @description The maximum number of results to return. */
         PageLimit: number;
-        /** @description The line, from `id` of a line item. A malformed id is answered like an unknown one, 404. */
+        /** @description The `id` of the line item. A malformed ID returns 404, like an unknown ID. */
         LineItemID: string;
         /**
-         * @description 1 to 64 bytes without the spaces around, percent-encoded where the URL needs it. Case matters. `.` and `..` are no
-         *     codes: most clients take them out of a path, which is 404 then, and from others they are 422.
+         * @description The discount code, percent-encoded as needed. Case-sensitive, and 1 to 64 bytes after trimming spaces. `.` and
+         *     `..` are not valid codes: most HTTP clients remove them from the path, which results in a 404, and otherwise
+         *     they return 422.
          */
         DiscountCode: string;
         /**
-         * @description The `Cart-Context` of the last answer about this cart: what the client has seen, opaque. A node
-         *     that has not seen it waits up to 250 ms for it, then answers 503 `context-unavailable`; a client
-         *     that keeps getting that may read again without the header. Malformed or another cart's: 400. Up to
-         *     24 KiB.
+         * @description The opaque `Cart-Context` of the latest response for this cart, up to 24 KiB. It identifies the changes that the
+         *     client has seen. A node that lacks those changes waits up to 250 ms for them, then returns 503
+         *     `context-unavailable`. If that error persists, you can retrieve the cart without this header. A malformed
+         *     context, or one from another cart, returns 400.
          */
         CartContext: string;
         /**
-         * @description The `id` of the last event that the client has got, or any `Cart-Context` of the cart: nothing older than that
-         *     is sent. A region that has not got that state yet answers 200, and sends no event until it has.
+         * @description The `id` of the last event that the client received, or any `Cart-Context` of the cart. The stream never sends
+         *     an older state. If the region does not have that state yet, it returns 200 and sends no events until the state
+         *     arrives.
          */
         LastEventID: string;
         /**
-         * @description Names this command across its retries, for 48 h at least: 1 to 255 visible ASCII characters, unique per
-         *     cart. A replay repeats the effect and the status with the current cart. The same key with another
-         *     body is 422 `idempotency-key-reused`. A cart remembers 5,000 keys; see the answer 429.
+         * @description A key that makes the request safe to retry: 1 to 255 visible ASCII characters, unique within the cart. Keys are
+         *     remembered for at least 48 hours. A retry is not applied again, and returns the original status with the current
+         *     cart. Reusing a key with a different body returns 422 `idempotency-key-reused`. A cart remembers up to 5,000
+         *     keys; see the 429 response.
          */
         IdempotencyKey: string;
         /**
-         * @description An `ETag` or `*`. 412 where this node knows another version. What a proxy that compresses has made
-         *     of an `ETag`, as `W/"…"` or `"…-gzip"`, names the same version.
+         * @description An `ETag`, or `*`. Returns 412 if the node has a different version of the cart. An `ETag` that a compressing
+         *     proxy has rewritten, such as `W/"…"` or `"…-gzip"`, matches the original version.
          */
         IfMatch: string;
         /**
-         * @description One or more `ETag`s, or `*`. Where one of them is the cart's, a read is 304 and a write 412. With `*` a write is 412
-         *     where there is already what it is for: the discount code or the line of its path, or else the cart. So a `PUT`
-         *     with `*` enters a code only if it is new. The retry of a write that has taken effect, under its
-         *     `Idempotency-Key`, is a replay all the same.
+         * @description One or more `ETag` values, or `*`. If one matches the cart, a read returns 304 and a write returns 412.
+         *
+         *     With `*`, a write returns 412 if its target already exists. The target is the discount code or line in the path,
+         *     or otherwise the cart. For example, a `PUT` with `*` adds a code only if it is new. Retrying a successful write
+         *     with the same `Idempotency-Key` is a replay and does not return 412.
          */
         IfNoneMatch: string;
         /**
-         * @description What must hold the write before it is answered. `default`: as many nodes as one more than may fail, or
-         *     the database. `database`: a commit in the database, whatever nodes hold. Where nodes keep a file each
-         *     there is none, and `database` adds a commit to the file of the node that answers.
+         * @description The durability that the write must reach before the server responds.
          *
-         *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
-         *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
-         *     and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
-         *     `--durability` counts, lowered to the regions that remain once a lost one is forgotten.
+         *     - `default`: the write is held by one more node than the number of tolerated failures, or is committed to the
+         *       database.
+         *     - `database`: the write is committed to the database, regardless of how many nodes hold it. If each node has its
+         *       own file instead of a shared database, this adds a commit to the responding node's file.
+         *     - `regions=N` or `regions=all`: nodes or databases in that many regions hold the write and all changes that it
+         *       depends on. This takes a round trip between regions. If the regions cannot be reached in time, the response is
+         *       503 `not-durable`, and the write can still reach them later.
+         *
+         *     To require both, send a value such as `database; regions=2`. If you omit the header, the node's `--durability`
+         *     setting applies. After a lost region has been forgotten, that setting is lowered to the number of remaining
+         *     regions.
          */
         CartDurability: string;
-        /** @description With `return=minimal` (RFC 7240) the answer may have the changed lines alone; see "Long carts". Other preferences are ignored. */
+        /**
+         * @description With `return=minimal` (RFC 7240), the response can omit unchanged lines; see "Minimal responses". Other
+         *     preferences are ignored.
+         */
         Prefer: string;
         /**
-         * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
-         *     the server makes one up.
+         * @description An ID for the request, which is echoed in the response and included in the logs. 1 to 128 visible ASCII
+         *     characters. If the header is missing or invalid, the server generates an ID.
          */
         RequestID: string;
     };
     requestBodies: never;
     headers: {
         /**
-         * @description What this answer showed, opaque; to be echoed in the next request about this cart. Up to 1 KiB. While
-         *     nodes are upgraded, and until its first write after that, a cart that is very old may have one of up to
-         *     3 KiB, or none: then the next request has none either.
+         * @description An opaque value of up to 1 KiB that identifies the changes included in this response. Send it with your next
+         *     request for this cart.
+         *
+         *     During an upgrade, and until the cart's first write after it, a very old cart can have a context of up to 3 KiB,
+         *     or no context. If the header is absent, omit it from your next request too.
          */
         CartContext: string;
         /**
-         * @description The cart's version, a strong entity tag, the same on nodes with equal limits. It changes with each write that the cart records,
-         *     as `Cart-Context` does, even if the body stays the same: `updated_at` does not tell two writes in one millisecond
-         *     apart. It also changes where other limits bring other `warnings`, which the conditions of a write disregard.
+         * @description The cart's version, as a strong entity tag. It is the same on all nodes that have the same limits. Like
+         *     `Cart-Context`, it changes with every write that the cart records, even if the body is identical, which can
+         *     happen because `updated_at` has millisecond resolution. It also differs if different limits produce different
+         *     `warnings`; conditional writes ignore that difference.
          */
         ETag: string;
-        /** @description The path of the cart or the checkout. */
+        /** @description The path of the cart or checkout. */
         Location: string;
         /**
-         * @description `true` where all that the request asks was executed before: under this `Idempotency-Key`, or each operation under its
-         *     `operation_id`. Such a request changes nothing, and uses up no key. Absent otherwise.
+         * @description `true` if the entire request was already applied, either with this `Idempotency-Key` or with the `operation_id`
+         *     of each operation. A replayed request changes nothing and does not count toward the cart's key limit. Otherwise
+         *     the header is absent.
          */
         IdempotentReplayed: "true";
         /**
-         * @description What held the write when it was answered: `database`, a commit in the database, or in the file of a node
-         *     that is alone; or `peers=` and so many nodes, the answering one included. Where regions were asked for, their number
-         *     follows: `peers=2; regions=2`.
+         * @description The durability that the write had reached when the server responded. `database` means that it was committed to
+         *     the database, or to a standalone node's file. `peers=N` means that N nodes held it, including the responding
+         *     node. If you requested regions, their number follows, as in `peers=2; regions=2`.
          */
         CartDurability: string;
-        /** @description The answer has the changed lines alone. Absent where it has the whole cart. */
+        /** @description Present if the response includes only the changed lines. Absent if it includes the whole cart. */
         PreferenceApplied: "return=minimal";
-        /** @description Seconds to wait before the next attempt. */
+        /** @description The number of seconds to wait before you retry. */
         RetryAfter: number;
-        /** @description How many requests are left (`r`), and in how many seconds there are more (`t`). Absent where no rate is limited. */
+        /**
+         * @description The number of requests remaining (`r`), and the seconds until more become available (`t`). Absent if the caller
+         *     is not rate limited.
+         */
         RateLimit: string;
-        /** @description How many requests (`q`) may be made in how many seconds (`w`). Absent where no rate is limited. */
+        /** @description The number of requests (`q`) allowed per window of `w` seconds. Absent if the caller is not rate limited. */
         RateLimitPolicy: string;
-        /** @description What is wanted instead. [RFC 6750] */
+        /** @description The authentication challenge, as defined by RFC 6750. */
         WWWAuthenticate: string;
-        /** @description The request's id. */
+        /** @description The ID of the request. */
         RequestID: string;
     };
     pathItems: never;
@@ -1630,23 +1756,23 @@ export interface operations {
     ListCarts: {
         parameters: {
             query?: {
-                /** @description Only the carts of this customer, and the guests' carts that were merged into them. */
+                /** @description Only return this customer's carts and the guest carts that were merged into them. */
                 customer_id?: string;
-                /** @description Only carts in this state. */
+                /** @description Only return carts in this state. */
                 state?: components["schemas"]["CartState"];
-                /** @description Only carts that were last written to before this time. */
+                /** @description Only return carts that were last updated before this time. */
                 updated_before?: string;
-                /** @description Only carts that were last written to after this time. */
+                /** @description Only return carts that were last updated after this time. */
                 updated_after?: string;
-                /** @description The `next_cursor` of the page before. With other filters than that page had, it is 400. */
+                /** @description The `next_cursor` of the previous page. Returns 400 if the filters differ from those of that page. */
                 cursor?: components["parameters"]["Cursor"];
-                /** @description The most that the page shall have. */
+                /** @description The maximum number of results to return. */
                 limit?: components["parameters"]["PageLimit"];
             };
             header?: {
                 /**
-                 * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
-                 *     the server makes one up.
+                 * @description An ID for the request, which is echoed in the response and included in the logs. 1 to 128 visible ASCII
+                 *     characters. If the header is missing or invalid, the server generates an ID.
                  */
                 "X-Request-Id"?: components["parameters"]["RequestID"];
             };
@@ -1681,19 +1807,24 @@ export interface operations {
             query?: never;
             header?: {
                 /**
-                 * @description What must hold the write before it is answered. `default`: as many nodes as one more than may fail, or
-                 *     the database. `database`: a commit in the database, whatever nodes hold. Where nodes keep a file each
-                 *     there is none, and `database` adds a commit to the file of the node that answers.
+                 * @description The durability that the write must reach before the server responds.
                  *
-                 *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
-                 *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
-                 *     and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
-                 *     `--durability` counts, lowered to the regions that remain once a lost one is forgotten.
+                 *     - `default`: the write is held by one more node than the number of tolerated failures, or is committed to the
+                 *       database.
+                 *     - `database`: the write is committed to the database, regardless of how many nodes hold it. If each node has its
+                 *       own file instead of a shared database, this adds a commit to the responding node's file.
+                 *     - `regions=N` or `regions=all`: nodes or databases in that many regions hold the write and all changes that it
+                 *       depends on. This takes a round trip between regions. If the regions cannot be reached in time, the response is
+                 *       503 `not-durable`, and the write can still reach them later.
+                 *
+                 *     To require both, send a value such as `database; regions=2`. If you omit the header, the node's `--durability`
+                 *     setting applies. After a lost region has been forgotten, that setting is lowered to the number of remaining
+                 *     regions.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
                 /**
-                 * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
-                 *     the server makes one up.
+                 * @description An ID for the request, which is echoed in the response and included in the logs. 1 to 128 visible ASCII
+                 *     characters. If the header is missing or invalid, the server generates an ID.
                  */
                 "X-Request-Id"?: components["parameters"]["RequestID"];
             };
@@ -1744,27 +1875,28 @@ export interface operations {
             query?: never;
             header?: {
                 /**
-                 * @description The `Cart-Context` of the last answer about this cart: what the client has seen, opaque. A node
-                 *     that has not seen it waits up to 250 ms for it, then answers 503 `context-unavailable`; a client
-                 *     that keeps getting that may read again without the header. Malformed or another cart's: 400. Up to
-                 *     24 KiB.
+                 * @description The opaque `Cart-Context` of the latest response for this cart, up to 24 KiB. It identifies the changes that the
+                 *     client has seen. A node that lacks those changes waits up to 250 ms for them, then returns 503
+                 *     `context-unavailable`. If that error persists, you can retrieve the cart without this header. A malformed
+                 *     context, or one from another cart, returns 400.
                  */
                 "Cart-Context"?: components["parameters"]["CartContext"];
                 /**
-                 * @description One or more `ETag`s, or `*`. Where one of them is the cart's, a read is 304 and a write 412. With `*` a write is 412
-                 *     where there is already what it is for: the discount code or the line of its path, or else the cart. So a `PUT`
-                 *     with `*` enters a code only if it is new. The retry of a write that has taken effect, under its
-                 *     `Idempotency-Key`, is a replay all the same.
+                 * @description One or more `ETag` values, or `*`. If one matches the cart, a read returns 304 and a write returns 412.
+                 *
+                 *     With `*`, a write returns 412 if its target already exists. The target is the discount code or line in the path,
+                 *     or otherwise the cart. For example, a `PUT` with `*` adds a code only if it is new. Retrying a successful write
+                 *     with the same `Idempotency-Key` is a replay and does not return 412.
                  */
                 "If-None-Match"?: components["parameters"]["IfNoneMatch"];
                 /**
-                 * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
-                 *     the server makes one up.
+                 * @description An ID for the request, which is echoed in the response and included in the logs. 1 to 128 visible ASCII
+                 *     characters. If the header is missing or invalid, the server generates an ID.
                  */
                 "X-Request-Id"?: components["parameters"]["RequestID"];
             };
             path: {
-                /** @description The cart. A malformed id is answered like an unknown one, 404. */
+                /** @description The ID of the cart. A malformed ID returns 404, like an unknown ID. */
                 cart_id: components["parameters"]["CartID"];
             };
             cookie?: never;
@@ -1785,7 +1917,7 @@ export interface operations {
                     "application/json": components["schemas"]["Cart"];
                 };
             };
-            /** @description The client has this version, by `If-None-Match`. */
+            /** @description The cart's current version matches `If-None-Match`. */
             304: {
                 headers: {
                     "Cart-Context": components["headers"]["CartContext"];
@@ -1812,56 +1944,63 @@ export interface operations {
             query?: never;
             header?: {
                 /**
-                 * @description The `Cart-Context` of the last answer about this cart: what the client has seen, opaque. A node
-                 *     that has not seen it waits up to 250 ms for it, then answers 503 `context-unavailable`; a client
-                 *     that keeps getting that may read again without the header. Malformed or another cart's: 400. Up to
-                 *     24 KiB.
+                 * @description The opaque `Cart-Context` of the latest response for this cart, up to 24 KiB. It identifies the changes that the
+                 *     client has seen. A node that lacks those changes waits up to 250 ms for them, then returns 503
+                 *     `context-unavailable`. If that error persists, you can retrieve the cart without this header. A malformed
+                 *     context, or one from another cart, returns 400.
                  */
                 "Cart-Context"?: components["parameters"]["CartContext"];
                 /**
-                 * @description Names this command across its retries, for 48 h at least: 1 to 255 visible ASCII characters, unique per
-                 *     cart. A replay repeats the effect and the status with the current cart. The same key with another
-                 *     body is 422 `idempotency-key-reused`. A cart remembers 5,000 keys; see the answer 429.
+                 * @description A key that makes the request safe to retry: 1 to 255 visible ASCII characters, unique within the cart. Keys are
+                 *     remembered for at least 48 hours. A retry is not applied again, and returns the original status with the current
+                 *     cart. Reusing a key with a different body returns 422 `idempotency-key-reused`. A cart remembers up to 5,000
+                 *     keys; see the 429 response.
                  */
                 "Idempotency-Key"?: components["parameters"]["IdempotencyKey"];
                 /**
-                 * @description An `ETag` or `*`. 412 where this node knows another version. What a proxy that compresses has made
-                 *     of an `ETag`, as `W/"…"` or `"…-gzip"`, names the same version.
+                 * @description An `ETag`, or `*`. Returns 412 if the node has a different version of the cart. An `ETag` that a compressing
+                 *     proxy has rewritten, such as `W/"…"` or `"…-gzip"`, matches the original version.
                  */
                 "If-Match"?: components["parameters"]["IfMatch"];
                 /**
-                 * @description One or more `ETag`s, or `*`. Where one of them is the cart's, a read is 304 and a write 412. With `*` a write is 412
-                 *     where there is already what it is for: the discount code or the line of its path, or else the cart. So a `PUT`
-                 *     with `*` enters a code only if it is new. The retry of a write that has taken effect, under its
-                 *     `Idempotency-Key`, is a replay all the same.
+                 * @description One or more `ETag` values, or `*`. If one matches the cart, a read returns 304 and a write returns 412.
+                 *
+                 *     With `*`, a write returns 412 if its target already exists. The target is the discount code or line in the path,
+                 *     or otherwise the cart. For example, a `PUT` with `*` adds a code only if it is new. Retrying a successful write
+                 *     with the same `Idempotency-Key` is a replay and does not return 412.
                  */
                 "If-None-Match"?: components["parameters"]["IfNoneMatch"];
                 /**
-                 * @description What must hold the write before it is answered. `default`: as many nodes as one more than may fail, or
-                 *     the database. `database`: a commit in the database, whatever nodes hold. Where nodes keep a file each
-                 *     there is none, and `database` adds a commit to the file of the node that answers.
+                 * @description The durability that the write must reach before the server responds.
                  *
-                 *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
-                 *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
-                 *     and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
-                 *     `--durability` counts, lowered to the regions that remain once a lost one is forgotten.
+                 *     - `default`: the write is held by one more node than the number of tolerated failures, or is committed to the
+                 *       database.
+                 *     - `database`: the write is committed to the database, regardless of how many nodes hold it. If each node has its
+                 *       own file instead of a shared database, this adds a commit to the responding node's file.
+                 *     - `regions=N` or `regions=all`: nodes or databases in that many regions hold the write and all changes that it
+                 *       depends on. This takes a round trip between regions. If the regions cannot be reached in time, the response is
+                 *       503 `not-durable`, and the write can still reach them later.
+                 *
+                 *     To require both, send a value such as `database; regions=2`. If you omit the header, the node's `--durability`
+                 *     setting applies. After a lost region has been forgotten, that setting is lowered to the number of remaining
+                 *     regions.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
                 /**
-                 * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
-                 *     the server makes one up.
+                 * @description An ID for the request, which is echoed in the response and included in the logs. 1 to 128 visible ASCII
+                 *     characters. If the header is missing or invalid, the server generates an ID.
                  */
                 "X-Request-Id"?: components["parameters"]["RequestID"];
             };
             path: {
-                /** @description The cart. A malformed id is answered like an unknown one, 404. */
+                /** @description The ID of the cart. A malformed ID returns 404, like an unknown ID. */
                 cart_id: components["parameters"]["CartID"];
             };
             cookie?: never;
         };
         requestBody?: never;
         responses: {
-            /** @description Erased. */
+            /** @description The cart was erased, or emptied if it belongs to a customer. */
             204: {
                 headers: {
                     "Cart-Durability": components["headers"]["CartDurability"];
@@ -1888,51 +2027,61 @@ export interface operations {
             query?: never;
             header?: {
                 /**
-                 * @description The `Cart-Context` of the last answer about this cart: what the client has seen, opaque. A node
-                 *     that has not seen it waits up to 250 ms for it, then answers 503 `context-unavailable`; a client
-                 *     that keeps getting that may read again without the header. Malformed or another cart's: 400. Up to
-                 *     24 KiB.
+                 * @description The opaque `Cart-Context` of the latest response for this cart, up to 24 KiB. It identifies the changes that the
+                 *     client has seen. A node that lacks those changes waits up to 250 ms for them, then returns 503
+                 *     `context-unavailable`. If that error persists, you can retrieve the cart without this header. A malformed
+                 *     context, or one from another cart, returns 400.
                  */
                 "Cart-Context"?: components["parameters"]["CartContext"];
                 /**
-                 * @description Names this command across its retries, for 48 h at least: 1 to 255 visible ASCII characters, unique per
-                 *     cart. A replay repeats the effect and the status with the current cart. The same key with another
-                 *     body is 422 `idempotency-key-reused`. A cart remembers 5,000 keys; see the answer 429.
+                 * @description A key that makes the request safe to retry: 1 to 255 visible ASCII characters, unique within the cart. Keys are
+                 *     remembered for at least 48 hours. A retry is not applied again, and returns the original status with the current
+                 *     cart. Reusing a key with a different body returns 422 `idempotency-key-reused`. A cart remembers up to 5,000
+                 *     keys; see the 429 response.
                  */
                 "Idempotency-Key"?: components["parameters"]["IdempotencyKey"];
                 /**
-                 * @description An `ETag` or `*`. 412 where this node knows another version. What a proxy that compresses has made
-                 *     of an `ETag`, as `W/"…"` or `"…-gzip"`, names the same version.
+                 * @description An `ETag`, or `*`. Returns 412 if the node has a different version of the cart. An `ETag` that a compressing
+                 *     proxy has rewritten, such as `W/"…"` or `"…-gzip"`, matches the original version.
                  */
                 "If-Match"?: components["parameters"]["IfMatch"];
                 /**
-                 * @description One or more `ETag`s, or `*`. Where one of them is the cart's, a read is 304 and a write 412. With `*` a write is 412
-                 *     where there is already what it is for: the discount code or the line of its path, or else the cart. So a `PUT`
-                 *     with `*` enters a code only if it is new. The retry of a write that has taken effect, under its
-                 *     `Idempotency-Key`, is a replay all the same.
+                 * @description One or more `ETag` values, or `*`. If one matches the cart, a read returns 304 and a write returns 412.
+                 *
+                 *     With `*`, a write returns 412 if its target already exists. The target is the discount code or line in the path,
+                 *     or otherwise the cart. For example, a `PUT` with `*` adds a code only if it is new. Retrying a successful write
+                 *     with the same `Idempotency-Key` is a replay and does not return 412.
                  */
                 "If-None-Match"?: components["parameters"]["IfNoneMatch"];
                 /**
-                 * @description What must hold the write before it is answered. `default`: as many nodes as one more than may fail, or
-                 *     the database. `database`: a commit in the database, whatever nodes hold. Where nodes keep a file each
-                 *     there is none, and `database` adds a commit to the file of the node that answers.
+                 * @description The durability that the write must reach before the server responds.
                  *
-                 *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
-                 *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
-                 *     and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
-                 *     `--durability` counts, lowered to the regions that remain once a lost one is forgotten.
+                 *     - `default`: the write is held by one more node than the number of tolerated failures, or is committed to the
+                 *       database.
+                 *     - `database`: the write is committed to the database, regardless of how many nodes hold it. If each node has its
+                 *       own file instead of a shared database, this adds a commit to the responding node's file.
+                 *     - `regions=N` or `regions=all`: nodes or databases in that many regions hold the write and all changes that it
+                 *       depends on. This takes a round trip between regions. If the regions cannot be reached in time, the response is
+                 *       503 `not-durable`, and the write can still reach them later.
+                 *
+                 *     To require both, send a value such as `database; regions=2`. If you omit the header, the node's `--durability`
+                 *     setting applies. After a lost region has been forgotten, that setting is lowered to the number of remaining
+                 *     regions.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
-                /** @description With `return=minimal` (RFC 7240) the answer may have the changed lines alone; see "Long carts". Other preferences are ignored. */
+                /**
+                 * @description With `return=minimal` (RFC 7240), the response can omit unchanged lines; see "Minimal responses". Other
+                 *     preferences are ignored.
+                 */
                 Prefer?: components["parameters"]["Prefer"];
                 /**
-                 * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
-                 *     the server makes one up.
+                 * @description An ID for the request, which is echoed in the response and included in the logs. 1 to 128 visible ASCII
+                 *     characters. If the header is missing or invalid, the server generates an ID.
                  */
                 "X-Request-Id"?: components["parameters"]["RequestID"];
             };
             path: {
-                /** @description The cart. A malformed id is answered like an unknown one, 404. */
+                /** @description The ID of the cart. A malformed ID returns 404, like an unknown ID. */
                 cart_id: components["parameters"]["CartID"];
             };
             cookie?: never;
@@ -1980,51 +2129,61 @@ export interface operations {
             query?: never;
             header?: {
                 /**
-                 * @description The `Cart-Context` of the last answer about this cart: what the client has seen, opaque. A node
-                 *     that has not seen it waits up to 250 ms for it, then answers 503 `context-unavailable`; a client
-                 *     that keeps getting that may read again without the header. Malformed or another cart's: 400. Up to
-                 *     24 KiB.
+                 * @description The opaque `Cart-Context` of the latest response for this cart, up to 24 KiB. It identifies the changes that the
+                 *     client has seen. A node that lacks those changes waits up to 250 ms for them, then returns 503
+                 *     `context-unavailable`. If that error persists, you can retrieve the cart without this header. A malformed
+                 *     context, or one from another cart, returns 400.
                  */
                 "Cart-Context"?: components["parameters"]["CartContext"];
                 /**
-                 * @description Names this command across its retries, for 48 h at least: 1 to 255 visible ASCII characters, unique per
-                 *     cart. A replay repeats the effect and the status with the current cart. The same key with another
-                 *     body is 422 `idempotency-key-reused`. A cart remembers 5,000 keys; see the answer 429.
+                 * @description A key that makes the request safe to retry: 1 to 255 visible ASCII characters, unique within the cart. Keys are
+                 *     remembered for at least 48 hours. A retry is not applied again, and returns the original status with the current
+                 *     cart. Reusing a key with a different body returns 422 `idempotency-key-reused`. A cart remembers up to 5,000
+                 *     keys; see the 429 response.
                  */
                 "Idempotency-Key"?: components["parameters"]["IdempotencyKey"];
                 /**
-                 * @description An `ETag` or `*`. 412 where this node knows another version. What a proxy that compresses has made
-                 *     of an `ETag`, as `W/"…"` or `"…-gzip"`, names the same version.
+                 * @description An `ETag`, or `*`. Returns 412 if the node has a different version of the cart. An `ETag` that a compressing
+                 *     proxy has rewritten, such as `W/"…"` or `"…-gzip"`, matches the original version.
                  */
                 "If-Match"?: components["parameters"]["IfMatch"];
                 /**
-                 * @description One or more `ETag`s, or `*`. Where one of them is the cart's, a read is 304 and a write 412. With `*` a write is 412
-                 *     where there is already what it is for: the discount code or the line of its path, or else the cart. So a `PUT`
-                 *     with `*` enters a code only if it is new. The retry of a write that has taken effect, under its
-                 *     `Idempotency-Key`, is a replay all the same.
+                 * @description One or more `ETag` values, or `*`. If one matches the cart, a read returns 304 and a write returns 412.
+                 *
+                 *     With `*`, a write returns 412 if its target already exists. The target is the discount code or line in the path,
+                 *     or otherwise the cart. For example, a `PUT` with `*` adds a code only if it is new. Retrying a successful write
+                 *     with the same `Idempotency-Key` is a replay and does not return 412.
                  */
                 "If-None-Match"?: components["parameters"]["IfNoneMatch"];
                 /**
-                 * @description What must hold the write before it is answered. `default`: as many nodes as one more than may fail, or
-                 *     the database. `database`: a commit in the database, whatever nodes hold. Where nodes keep a file each
-                 *     there is none, and `database` adds a commit to the file of the node that answers.
+                 * @description The durability that the write must reach before the server responds.
                  *
-                 *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
-                 *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
-                 *     and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
-                 *     `--durability` counts, lowered to the regions that remain once a lost one is forgotten.
+                 *     - `default`: the write is held by one more node than the number of tolerated failures, or is committed to the
+                 *       database.
+                 *     - `database`: the write is committed to the database, regardless of how many nodes hold it. If each node has its
+                 *       own file instead of a shared database, this adds a commit to the responding node's file.
+                 *     - `regions=N` or `regions=all`: nodes or databases in that many regions hold the write and all changes that it
+                 *       depends on. This takes a round trip between regions. If the regions cannot be reached in time, the response is
+                 *       503 `not-durable`, and the write can still reach them later.
+                 *
+                 *     To require both, send a value such as `database; regions=2`. If you omit the header, the node's `--durability`
+                 *     setting applies. After a lost region has been forgotten, that setting is lowered to the number of remaining
+                 *     regions.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
-                /** @description With `return=minimal` (RFC 7240) the answer may have the changed lines alone; see "Long carts". Other preferences are ignored. */
+                /**
+                 * @description With `return=minimal` (RFC 7240), the response can omit unchanged lines; see "Minimal responses". Other
+                 *     preferences are ignored.
+                 */
                 Prefer?: components["parameters"]["Prefer"];
                 /**
-                 * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
-                 *     the server makes one up.
+                 * @description An ID for the request, which is echoed in the response and included in the logs. 1 to 128 visible ASCII
+                 *     characters. If the header is missing or invalid, the server generates an ID.
                  */
                 "X-Request-Id"?: components["parameters"]["RequestID"];
             };
             path: {
-                /** @description The cart. A malformed id is answered like an unknown one, 404. */
+                /** @description The ID of the cart. A malformed ID returns 404, like an unknown ID. */
                 cart_id: components["parameters"]["CartID"];
             };
             cookie?: never;
@@ -2065,51 +2224,61 @@ export interface operations {
             query?: never;
             header?: {
                 /**
-                 * @description The `Cart-Context` of the last answer about this cart: what the client has seen, opaque. A node
-                 *     that has not seen it waits up to 250 ms for it, then answers 503 `context-unavailable`; a client
-                 *     that keeps getting that may read again without the header. Malformed or another cart's: 400. Up to
-                 *     24 KiB.
+                 * @description The opaque `Cart-Context` of the latest response for this cart, up to 24 KiB. It identifies the changes that the
+                 *     client has seen. A node that lacks those changes waits up to 250 ms for them, then returns 503
+                 *     `context-unavailable`. If that error persists, you can retrieve the cart without this header. A malformed
+                 *     context, or one from another cart, returns 400.
                  */
                 "Cart-Context"?: components["parameters"]["CartContext"];
                 /**
-                 * @description Names this command across its retries, for 48 h at least: 1 to 255 visible ASCII characters, unique per
-                 *     cart. A replay repeats the effect and the status with the current cart. The same key with another
-                 *     body is 422 `idempotency-key-reused`. A cart remembers 5,000 keys; see the answer 429.
+                 * @description A key that makes the request safe to retry: 1 to 255 visible ASCII characters, unique within the cart. Keys are
+                 *     remembered for at least 48 hours. A retry is not applied again, and returns the original status with the current
+                 *     cart. Reusing a key with a different body returns 422 `idempotency-key-reused`. A cart remembers up to 5,000
+                 *     keys; see the 429 response.
                  */
                 "Idempotency-Key"?: components["parameters"]["IdempotencyKey"];
                 /**
-                 * @description An `ETag` or `*`. 412 where this node knows another version. What a proxy that compresses has made
-                 *     of an `ETag`, as `W/"…"` or `"…-gzip"`, names the same version.
+                 * @description An `ETag`, or `*`. Returns 412 if the node has a different version of the cart. An `ETag` that a compressing
+                 *     proxy has rewritten, such as `W/"…"` or `"…-gzip"`, matches the original version.
                  */
                 "If-Match"?: components["parameters"]["IfMatch"];
                 /**
-                 * @description One or more `ETag`s, or `*`. Where one of them is the cart's, a read is 304 and a write 412. With `*` a write is 412
-                 *     where there is already what it is for: the discount code or the line of its path, or else the cart. So a `PUT`
-                 *     with `*` enters a code only if it is new. The retry of a write that has taken effect, under its
-                 *     `Idempotency-Key`, is a replay all the same.
+                 * @description One or more `ETag` values, or `*`. If one matches the cart, a read returns 304 and a write returns 412.
+                 *
+                 *     With `*`, a write returns 412 if its target already exists. The target is the discount code or line in the path,
+                 *     or otherwise the cart. For example, a `PUT` with `*` adds a code only if it is new. Retrying a successful write
+                 *     with the same `Idempotency-Key` is a replay and does not return 412.
                  */
                 "If-None-Match"?: components["parameters"]["IfNoneMatch"];
                 /**
-                 * @description What must hold the write before it is answered. `default`: as many nodes as one more than may fail, or
-                 *     the database. `database`: a commit in the database, whatever nodes hold. Where nodes keep a file each
-                 *     there is none, and `database` adds a commit to the file of the node that answers.
+                 * @description The durability that the write must reach before the server responds.
                  *
-                 *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
-                 *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
-                 *     and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
-                 *     `--durability` counts, lowered to the regions that remain once a lost one is forgotten.
+                 *     - `default`: the write is held by one more node than the number of tolerated failures, or is committed to the
+                 *       database.
+                 *     - `database`: the write is committed to the database, regardless of how many nodes hold it. If each node has its
+                 *       own file instead of a shared database, this adds a commit to the responding node's file.
+                 *     - `regions=N` or `regions=all`: nodes or databases in that many regions hold the write and all changes that it
+                 *       depends on. This takes a round trip between regions. If the regions cannot be reached in time, the response is
+                 *       503 `not-durable`, and the write can still reach them later.
+                 *
+                 *     To require both, send a value such as `database; regions=2`. If you omit the header, the node's `--durability`
+                 *     setting applies. After a lost region has been forgotten, that setting is lowered to the number of remaining
+                 *     regions.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
-                /** @description With `return=minimal` (RFC 7240) the answer may have the changed lines alone; see "Long carts". Other preferences are ignored. */
+                /**
+                 * @description With `return=minimal` (RFC 7240), the response can omit unchanged lines; see "Minimal responses". Other
+                 *     preferences are ignored.
+                 */
                 Prefer?: components["parameters"]["Prefer"];
                 /**
-                 * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
-                 *     the server makes one up.
+                 * @description An ID for the request, which is echoed in the response and included in the logs. 1 to 128 visible ASCII
+                 *     characters. If the header is missing or invalid, the server generates an ID.
                  */
                 "X-Request-Id"?: components["parameters"]["RequestID"];
             };
             path: {
-                /** @description The cart. A malformed id is answered like an unknown one, 404. */
+                /** @description The ID of the cart. A malformed ID returns 404, like an unknown ID. */
                 cart_id: components["parameters"]["CartID"];
             };
             cookie?: never;
@@ -2134,53 +2303,63 @@ export interface operations {
             query?: never;
             header?: {
                 /**
-                 * @description The `Cart-Context` of the last answer about this cart: what the client has seen, opaque. A node
-                 *     that has not seen it waits up to 250 ms for it, then answers 503 `context-unavailable`; a client
-                 *     that keeps getting that may read again without the header. Malformed or another cart's: 400. Up to
-                 *     24 KiB.
+                 * @description The opaque `Cart-Context` of the latest response for this cart, up to 24 KiB. It identifies the changes that the
+                 *     client has seen. A node that lacks those changes waits up to 250 ms for them, then returns 503
+                 *     `context-unavailable`. If that error persists, you can retrieve the cart without this header. A malformed
+                 *     context, or one from another cart, returns 400.
                  */
                 "Cart-Context"?: components["parameters"]["CartContext"];
                 /**
-                 * @description Names this command across its retries, for 48 h at least: 1 to 255 visible ASCII characters, unique per
-                 *     cart. A replay repeats the effect and the status with the current cart. The same key with another
-                 *     body is 422 `idempotency-key-reused`. A cart remembers 5,000 keys; see the answer 429.
+                 * @description A key that makes the request safe to retry: 1 to 255 visible ASCII characters, unique within the cart. Keys are
+                 *     remembered for at least 48 hours. A retry is not applied again, and returns the original status with the current
+                 *     cart. Reusing a key with a different body returns 422 `idempotency-key-reused`. A cart remembers up to 5,000
+                 *     keys; see the 429 response.
                  */
                 "Idempotency-Key"?: components["parameters"]["IdempotencyKey"];
                 /**
-                 * @description An `ETag` or `*`. 412 where this node knows another version. What a proxy that compresses has made
-                 *     of an `ETag`, as `W/"…"` or `"…-gzip"`, names the same version.
+                 * @description An `ETag`, or `*`. Returns 412 if the node has a different version of the cart. An `ETag` that a compressing
+                 *     proxy has rewritten, such as `W/"…"` or `"…-gzip"`, matches the original version.
                  */
                 "If-Match"?: components["parameters"]["IfMatch"];
                 /**
-                 * @description One or more `ETag`s, or `*`. Where one of them is the cart's, a read is 304 and a write 412. With `*` a write is 412
-                 *     where there is already what it is for: the discount code or the line of its path, or else the cart. So a `PUT`
-                 *     with `*` enters a code only if it is new. The retry of a write that has taken effect, under its
-                 *     `Idempotency-Key`, is a replay all the same.
+                 * @description One or more `ETag` values, or `*`. If one matches the cart, a read returns 304 and a write returns 412.
+                 *
+                 *     With `*`, a write returns 412 if its target already exists. The target is the discount code or line in the path,
+                 *     or otherwise the cart. For example, a `PUT` with `*` adds a code only if it is new. Retrying a successful write
+                 *     with the same `Idempotency-Key` is a replay and does not return 412.
                  */
                 "If-None-Match"?: components["parameters"]["IfNoneMatch"];
                 /**
-                 * @description What must hold the write before it is answered. `default`: as many nodes as one more than may fail, or
-                 *     the database. `database`: a commit in the database, whatever nodes hold. Where nodes keep a file each
-                 *     there is none, and `database` adds a commit to the file of the node that answers.
+                 * @description The durability that the write must reach before the server responds.
                  *
-                 *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
-                 *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
-                 *     and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
-                 *     `--durability` counts, lowered to the regions that remain once a lost one is forgotten.
+                 *     - `default`: the write is held by one more node than the number of tolerated failures, or is committed to the
+                 *       database.
+                 *     - `database`: the write is committed to the database, regardless of how many nodes hold it. If each node has its
+                 *       own file instead of a shared database, this adds a commit to the responding node's file.
+                 *     - `regions=N` or `regions=all`: nodes or databases in that many regions hold the write and all changes that it
+                 *       depends on. This takes a round trip between regions. If the regions cannot be reached in time, the response is
+                 *       503 `not-durable`, and the write can still reach them later.
+                 *
+                 *     To require both, send a value such as `database; regions=2`. If you omit the header, the node's `--durability`
+                 *     setting applies. After a lost region has been forgotten, that setting is lowered to the number of remaining
+                 *     regions.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
-                /** @description With `return=minimal` (RFC 7240) the answer may have the changed lines alone; see "Long carts". Other preferences are ignored. */
+                /**
+                 * @description With `return=minimal` (RFC 7240), the response can omit unchanged lines; see "Minimal responses". Other
+                 *     preferences are ignored.
+                 */
                 Prefer?: components["parameters"]["Prefer"];
                 /**
-                 * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
-                 *     the server makes one up.
+                 * @description An ID for the request, which is echoed in the response and included in the logs. 1 to 128 visible ASCII
+                 *     characters. If the header is missing or invalid, the server generates an ID.
                  */
                 "X-Request-Id"?: components["parameters"]["RequestID"];
             };
             path: {
-                /** @description The cart. A malformed id is answered like an unknown one, 404. */
+                /** @description The ID of the cart. A malformed ID returns 404, like an unknown ID. */
                 cart_id: components["parameters"]["CartID"];
-                /** @description The line, from `id` of a line item. A malformed id is answered like an unknown one, 404. */
+                /** @description The `id` of the line item. A malformed ID returns 404, like an unknown ID. */
                 line_item_id: components["parameters"]["LineItemID"];
             };
             cookie?: never;
@@ -2205,53 +2384,63 @@ export interface operations {
             query?: never;
             header?: {
                 /**
-                 * @description The `Cart-Context` of the last answer about this cart: what the client has seen, opaque. A node
-                 *     that has not seen it waits up to 250 ms for it, then answers 503 `context-unavailable`; a client
-                 *     that keeps getting that may read again without the header. Malformed or another cart's: 400. Up to
-                 *     24 KiB.
+                 * @description The opaque `Cart-Context` of the latest response for this cart, up to 24 KiB. It identifies the changes that the
+                 *     client has seen. A node that lacks those changes waits up to 250 ms for them, then returns 503
+                 *     `context-unavailable`. If that error persists, you can retrieve the cart without this header. A malformed
+                 *     context, or one from another cart, returns 400.
                  */
                 "Cart-Context"?: components["parameters"]["CartContext"];
                 /**
-                 * @description Names this command across its retries, for 48 h at least: 1 to 255 visible ASCII characters, unique per
-                 *     cart. A replay repeats the effect and the status with the current cart. The same key with another
-                 *     body is 422 `idempotency-key-reused`. A cart remembers 5,000 keys; see the answer 429.
+                 * @description A key that makes the request safe to retry: 1 to 255 visible ASCII characters, unique within the cart. Keys are
+                 *     remembered for at least 48 hours. A retry is not applied again, and returns the original status with the current
+                 *     cart. Reusing a key with a different body returns 422 `idempotency-key-reused`. A cart remembers up to 5,000
+                 *     keys; see the 429 response.
                  */
                 "Idempotency-Key"?: components["parameters"]["IdempotencyKey"];
                 /**
-                 * @description An `ETag` or `*`. 412 where this node knows another version. What a proxy that compresses has made
-                 *     of an `ETag`, as `W/"…"` or `"…-gzip"`, names the same version.
+                 * @description An `ETag`, or `*`. Returns 412 if the node has a different version of the cart. An `ETag` that a compressing
+                 *     proxy has rewritten, such as `W/"…"` or `"…-gzip"`, matches the original version.
                  */
                 "If-Match"?: components["parameters"]["IfMatch"];
                 /**
-                 * @description One or more `ETag`s, or `*`. Where one of them is the cart's, a read is 304 and a write 412. With `*` a write is 412
-                 *     where there is already what it is for: the discount code or the line of its path, or else the cart. So a `PUT`
-                 *     with `*` enters a code only if it is new. The retry of a write that has taken effect, under its
-                 *     `Idempotency-Key`, is a replay all the same.
+                 * @description One or more `ETag` values, or `*`. If one matches the cart, a read returns 304 and a write returns 412.
+                 *
+                 *     With `*`, a write returns 412 if its target already exists. The target is the discount code or line in the path,
+                 *     or otherwise the cart. For example, a `PUT` with `*` adds a code only if it is new. Retrying a successful write
+                 *     with the same `Idempotency-Key` is a replay and does not return 412.
                  */
                 "If-None-Match"?: components["parameters"]["IfNoneMatch"];
                 /**
-                 * @description What must hold the write before it is answered. `default`: as many nodes as one more than may fail, or
-                 *     the database. `database`: a commit in the database, whatever nodes hold. Where nodes keep a file each
-                 *     there is none, and `database` adds a commit to the file of the node that answers.
+                 * @description The durability that the write must reach before the server responds.
                  *
-                 *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
-                 *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
-                 *     and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
-                 *     `--durability` counts, lowered to the regions that remain once a lost one is forgotten.
+                 *     - `default`: the write is held by one more node than the number of tolerated failures, or is committed to the
+                 *       database.
+                 *     - `database`: the write is committed to the database, regardless of how many nodes hold it. If each node has its
+                 *       own file instead of a shared database, this adds a commit to the responding node's file.
+                 *     - `regions=N` or `regions=all`: nodes or databases in that many regions hold the write and all changes that it
+                 *       depends on. This takes a round trip between regions. If the regions cannot be reached in time, the response is
+                 *       503 `not-durable`, and the write can still reach them later.
+                 *
+                 *     To require both, send a value such as `database; regions=2`. If you omit the header, the node's `--durability`
+                 *     setting applies. After a lost region has been forgotten, that setting is lowered to the number of remaining
+                 *     regions.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
-                /** @description With `return=minimal` (RFC 7240) the answer may have the changed lines alone; see "Long carts". Other preferences are ignored. */
+                /**
+                 * @description With `return=minimal` (RFC 7240), the response can omit unchanged lines; see "Minimal responses". Other
+                 *     preferences are ignored.
+                 */
                 Prefer?: components["parameters"]["Prefer"];
                 /**
-                 * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
-                 *     the server makes one up.
+                 * @description An ID for the request, which is echoed in the response and included in the logs. 1 to 128 visible ASCII
+                 *     characters. If the header is missing or invalid, the server generates an ID.
                  */
                 "X-Request-Id"?: components["parameters"]["RequestID"];
             };
             path: {
-                /** @description The cart. A malformed id is answered like an unknown one, 404. */
+                /** @description The ID of the cart. A malformed ID returns 404, like an unknown ID. */
                 cart_id: components["parameters"]["CartID"];
-                /** @description The line, from `id` of a line item. A malformed id is answered like an unknown one, 404. */
+                /** @description The `id` of the line item. A malformed ID returns 404, like an unknown ID. */
                 line_item_id: components["parameters"]["LineItemID"];
             };
             cookie?: never;
@@ -2294,55 +2483,66 @@ export interface operations {
             query?: never;
             header?: {
                 /**
-                 * @description The `Cart-Context` of the last answer about this cart: what the client has seen, opaque. A node
-                 *     that has not seen it waits up to 250 ms for it, then answers 503 `context-unavailable`; a client
-                 *     that keeps getting that may read again without the header. Malformed or another cart's: 400. Up to
-                 *     24 KiB.
+                 * @description The opaque `Cart-Context` of the latest response for this cart, up to 24 KiB. It identifies the changes that the
+                 *     client has seen. A node that lacks those changes waits up to 250 ms for them, then returns 503
+                 *     `context-unavailable`. If that error persists, you can retrieve the cart without this header. A malformed
+                 *     context, or one from another cart, returns 400.
                  */
                 "Cart-Context"?: components["parameters"]["CartContext"];
                 /**
-                 * @description Names this command across its retries, for 48 h at least: 1 to 255 visible ASCII characters, unique per
-                 *     cart. A replay repeats the effect and the status with the current cart. The same key with another
-                 *     body is 422 `idempotency-key-reused`. A cart remembers 5,000 keys; see the answer 429.
+                 * @description A key that makes the request safe to retry: 1 to 255 visible ASCII characters, unique within the cart. Keys are
+                 *     remembered for at least 48 hours. A retry is not applied again, and returns the original status with the current
+                 *     cart. Reusing a key with a different body returns 422 `idempotency-key-reused`. A cart remembers up to 5,000
+                 *     keys; see the 429 response.
                  */
                 "Idempotency-Key"?: components["parameters"]["IdempotencyKey"];
                 /**
-                 * @description An `ETag` or `*`. 412 where this node knows another version. What a proxy that compresses has made
-                 *     of an `ETag`, as `W/"…"` or `"…-gzip"`, names the same version.
+                 * @description An `ETag`, or `*`. Returns 412 if the node has a different version of the cart. An `ETag` that a compressing
+                 *     proxy has rewritten, such as `W/"…"` or `"…-gzip"`, matches the original version.
                  */
                 "If-Match"?: components["parameters"]["IfMatch"];
                 /**
-                 * @description One or more `ETag`s, or `*`. Where one of them is the cart's, a read is 304 and a write 412. With `*` a write is 412
-                 *     where there is already what it is for: the discount code or the line of its path, or else the cart. So a `PUT`
-                 *     with `*` enters a code only if it is new. The retry of a write that has taken effect, under its
-                 *     `Idempotency-Key`, is a replay all the same.
+                 * @description One or more `ETag` values, or `*`. If one matches the cart, a read returns 304 and a write returns 412.
+                 *
+                 *     With `*`, a write returns 412 if its target already exists. The target is the discount code or line in the path,
+                 *     or otherwise the cart. For example, a `PUT` with `*` adds a code only if it is new. Retrying a successful write
+                 *     with the same `Idempotency-Key` is a replay and does not return 412.
                  */
                 "If-None-Match"?: components["parameters"]["IfNoneMatch"];
                 /**
-                 * @description What must hold the write before it is answered. `default`: as many nodes as one more than may fail, or
-                 *     the database. `database`: a commit in the database, whatever nodes hold. Where nodes keep a file each
-                 *     there is none, and `database` adds a commit to the file of the node that answers.
+                 * @description The durability that the write must reach before the server responds.
                  *
-                 *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
-                 *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
-                 *     and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
-                 *     `--durability` counts, lowered to the regions that remain once a lost one is forgotten.
+                 *     - `default`: the write is held by one more node than the number of tolerated failures, or is committed to the
+                 *       database.
+                 *     - `database`: the write is committed to the database, regardless of how many nodes hold it. If each node has its
+                 *       own file instead of a shared database, this adds a commit to the responding node's file.
+                 *     - `regions=N` or `regions=all`: nodes or databases in that many regions hold the write and all changes that it
+                 *       depends on. This takes a round trip between regions. If the regions cannot be reached in time, the response is
+                 *       503 `not-durable`, and the write can still reach them later.
+                 *
+                 *     To require both, send a value such as `database; regions=2`. If you omit the header, the node's `--durability`
+                 *     setting applies. After a lost region has been forgotten, that setting is lowered to the number of remaining
+                 *     regions.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
-                /** @description With `return=minimal` (RFC 7240) the answer may have the changed lines alone; see "Long carts". Other preferences are ignored. */
+                /**
+                 * @description With `return=minimal` (RFC 7240), the response can omit unchanged lines; see "Minimal responses". Other
+                 *     preferences are ignored.
+                 */
                 Prefer?: components["parameters"]["Prefer"];
                 /**
-                 * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
-                 *     the server makes one up.
+                 * @description An ID for the request, which is echoed in the response and included in the logs. 1 to 128 visible ASCII
+                 *     characters. If the header is missing or invalid, the server generates an ID.
                  */
                 "X-Request-Id"?: components["parameters"]["RequestID"];
             };
             path: {
-                /** @description The cart. A malformed id is answered like an unknown one, 404. */
+                /** @description The ID of the cart. A malformed ID returns 404, like an unknown ID. */
                 cart_id: components["parameters"]["CartID"];
                 /**
-                 * @description 1 to 64 bytes without the spaces around, percent-encoded where the URL needs it. Case matters. `.` and `..` are no
-                 *     codes: most clients take them out of a path, which is 404 then, and from others they are 422.
+                 * @description The discount code, percent-encoded as needed. Case-sensitive, and 1 to 64 bytes after trimming spaces. `.` and
+                 *     `..` are not valid codes: most HTTP clients remove them from the path, which results in a 404, and otherwise
+                 *     they return 422.
                  */
                 code: components["parameters"]["DiscountCode"];
             };
@@ -2368,55 +2568,66 @@ export interface operations {
             query?: never;
             header?: {
                 /**
-                 * @description The `Cart-Context` of the last answer about this cart: what the client has seen, opaque. A node
-                 *     that has not seen it waits up to 250 ms for it, then answers 503 `context-unavailable`; a client
-                 *     that keeps getting that may read again without the header. Malformed or another cart's: 400. Up to
-                 *     24 KiB.
+                 * @description The opaque `Cart-Context` of the latest response for this cart, up to 24 KiB. It identifies the changes that the
+                 *     client has seen. A node that lacks those changes waits up to 250 ms for them, then returns 503
+                 *     `context-unavailable`. If that error persists, you can retrieve the cart without this header. A malformed
+                 *     context, or one from another cart, returns 400.
                  */
                 "Cart-Context"?: components["parameters"]["CartContext"];
                 /**
-                 * @description Names this command across its retries, for 48 h at least: 1 to 255 visible ASCII characters, unique per
-                 *     cart. A replay repeats the effect and the status with the current cart. The same key with another
-                 *     body is 422 `idempotency-key-reused`. A cart remembers 5,000 keys; see the answer 429.
+                 * @description A key that makes the request safe to retry: 1 to 255 visible ASCII characters, unique within the cart. Keys are
+                 *     remembered for at least 48 hours. A retry is not applied again, and returns the original status with the current
+                 *     cart. Reusing a key with a different body returns 422 `idempotency-key-reused`. A cart remembers up to 5,000
+                 *     keys; see the 429 response.
                  */
                 "Idempotency-Key"?: components["parameters"]["IdempotencyKey"];
                 /**
-                 * @description An `ETag` or `*`. 412 where this node knows another version. What a proxy that compresses has made
-                 *     of an `ETag`, as `W/"…"` or `"…-gzip"`, names the same version.
+                 * @description An `ETag`, or `*`. Returns 412 if the node has a different version of the cart. An `ETag` that a compressing
+                 *     proxy has rewritten, such as `W/"…"` or `"…-gzip"`, matches the original version.
                  */
                 "If-Match"?: components["parameters"]["IfMatch"];
                 /**
-                 * @description One or more `ETag`s, or `*`. Where one of them is the cart's, a read is 304 and a write 412. With `*` a write is 412
-                 *     where there is already what it is for: the discount code or the line of its path, or else the cart. So a `PUT`
-                 *     with `*` enters a code only if it is new. The retry of a write that has taken effect, under its
-                 *     `Idempotency-Key`, is a replay all the same.
+                 * @description One or more `ETag` values, or `*`. If one matches the cart, a read returns 304 and a write returns 412.
+                 *
+                 *     With `*`, a write returns 412 if its target already exists. The target is the discount code or line in the path,
+                 *     or otherwise the cart. For example, a `PUT` with `*` adds a code only if it is new. Retrying a successful write
+                 *     with the same `Idempotency-Key` is a replay and does not return 412.
                  */
                 "If-None-Match"?: components["parameters"]["IfNoneMatch"];
                 /**
-                 * @description What must hold the write before it is answered. `default`: as many nodes as one more than may fail, or
-                 *     the database. `database`: a commit in the database, whatever nodes hold. Where nodes keep a file each
-                 *     there is none, and `database` adds a commit to the file of the node that answers.
+                 * @description The durability that the write must reach before the server responds.
                  *
-                 *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
-                 *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
-                 *     and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
-                 *     `--durability` counts, lowered to the regions that remain once a lost one is forgotten.
+                 *     - `default`: the write is held by one more node than the number of tolerated failures, or is committed to the
+                 *       database.
+                 *     - `database`: the write is committed to the database, regardless of how many nodes hold it. If each node has its
+                 *       own file instead of a shared database, this adds a commit to the responding node's file.
+                 *     - `regions=N` or `regions=all`: nodes or databases in that many regions hold the write and all changes that it
+                 *       depends on. This takes a round trip between regions. If the regions cannot be reached in time, the response is
+                 *       503 `not-durable`, and the write can still reach them later.
+                 *
+                 *     To require both, send a value such as `database; regions=2`. If you omit the header, the node's `--durability`
+                 *     setting applies. After a lost region has been forgotten, that setting is lowered to the number of remaining
+                 *     regions.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
-                /** @description With `return=minimal` (RFC 7240) the answer may have the changed lines alone; see "Long carts". Other preferences are ignored. */
+                /**
+                 * @description With `return=minimal` (RFC 7240), the response can omit unchanged lines; see "Minimal responses". Other
+                 *     preferences are ignored.
+                 */
                 Prefer?: components["parameters"]["Prefer"];
                 /**
-                 * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
-                 *     the server makes one up.
+                 * @description An ID for the request, which is echoed in the response and included in the logs. 1 to 128 visible ASCII
+                 *     characters. If the header is missing or invalid, the server generates an ID.
                  */
                 "X-Request-Id"?: components["parameters"]["RequestID"];
             };
             path: {
-                /** @description The cart. A malformed id is answered like an unknown one, 404. */
+                /** @description The ID of the cart. A malformed ID returns 404, like an unknown ID. */
                 cart_id: components["parameters"]["CartID"];
                 /**
-                 * @description 1 to 64 bytes without the spaces around, percent-encoded where the URL needs it. Case matters. `.` and `..` are no
-                 *     codes: most clients take them out of a path, which is 404 then, and from others they are 422.
+                 * @description The discount code, percent-encoded as needed. Case-sensitive, and 1 to 64 bytes after trimming spaces. `.` and
+                 *     `..` are not valid codes: most HTTP clients remove them from the path, which results in a 404, and otherwise
+                 *     they return 422.
                  */
                 code: components["parameters"]["DiscountCode"];
             };
@@ -2442,51 +2653,61 @@ export interface operations {
             query?: never;
             header?: {
                 /**
-                 * @description The `Cart-Context` of the last answer about this cart: what the client has seen, opaque. A node
-                 *     that has not seen it waits up to 250 ms for it, then answers 503 `context-unavailable`; a client
-                 *     that keeps getting that may read again without the header. Malformed or another cart's: 400. Up to
-                 *     24 KiB.
+                 * @description The opaque `Cart-Context` of the latest response for this cart, up to 24 KiB. It identifies the changes that the
+                 *     client has seen. A node that lacks those changes waits up to 250 ms for them, then returns 503
+                 *     `context-unavailable`. If that error persists, you can retrieve the cart without this header. A malformed
+                 *     context, or one from another cart, returns 400.
                  */
                 "Cart-Context"?: components["parameters"]["CartContext"];
                 /**
-                 * @description Names this command across its retries, for 48 h at least: 1 to 255 visible ASCII characters, unique per
-                 *     cart. A replay repeats the effect and the status with the current cart. The same key with another
-                 *     body is 422 `idempotency-key-reused`. A cart remembers 5,000 keys; see the answer 429.
+                 * @description A key that makes the request safe to retry: 1 to 255 visible ASCII characters, unique within the cart. Keys are
+                 *     remembered for at least 48 hours. A retry is not applied again, and returns the original status with the current
+                 *     cart. Reusing a key with a different body returns 422 `idempotency-key-reused`. A cart remembers up to 5,000
+                 *     keys; see the 429 response.
                  */
                 "Idempotency-Key"?: components["parameters"]["IdempotencyKey"];
                 /**
-                 * @description An `ETag` or `*`. 412 where this node knows another version. What a proxy that compresses has made
-                 *     of an `ETag`, as `W/"…"` or `"…-gzip"`, names the same version.
+                 * @description An `ETag`, or `*`. Returns 412 if the node has a different version of the cart. An `ETag` that a compressing
+                 *     proxy has rewritten, such as `W/"…"` or `"…-gzip"`, matches the original version.
                  */
                 "If-Match"?: components["parameters"]["IfMatch"];
                 /**
-                 * @description One or more `ETag`s, or `*`. Where one of them is the cart's, a read is 304 and a write 412. With `*` a write is 412
-                 *     where there is already what it is for: the discount code or the line of its path, or else the cart. So a `PUT`
-                 *     with `*` enters a code only if it is new. The retry of a write that has taken effect, under its
-                 *     `Idempotency-Key`, is a replay all the same.
+                 * @description One or more `ETag` values, or `*`. If one matches the cart, a read returns 304 and a write returns 412.
+                 *
+                 *     With `*`, a write returns 412 if its target already exists. The target is the discount code or line in the path,
+                 *     or otherwise the cart. For example, a `PUT` with `*` adds a code only if it is new. Retrying a successful write
+                 *     with the same `Idempotency-Key` is a replay and does not return 412.
                  */
                 "If-None-Match"?: components["parameters"]["IfNoneMatch"];
                 /**
-                 * @description What must hold the write before it is answered. `default`: as many nodes as one more than may fail, or
-                 *     the database. `database`: a commit in the database, whatever nodes hold. Where nodes keep a file each
-                 *     there is none, and `database` adds a commit to the file of the node that answers.
+                 * @description The durability that the write must reach before the server responds.
                  *
-                 *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
-                 *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
-                 *     and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
-                 *     `--durability` counts, lowered to the regions that remain once a lost one is forgotten.
+                 *     - `default`: the write is held by one more node than the number of tolerated failures, or is committed to the
+                 *       database.
+                 *     - `database`: the write is committed to the database, regardless of how many nodes hold it. If each node has its
+                 *       own file instead of a shared database, this adds a commit to the responding node's file.
+                 *     - `regions=N` or `regions=all`: nodes or databases in that many regions hold the write and all changes that it
+                 *       depends on. This takes a round trip between regions. If the regions cannot be reached in time, the response is
+                 *       503 `not-durable`, and the write can still reach them later.
+                 *
+                 *     To require both, send a value such as `database; regions=2`. If you omit the header, the node's `--durability`
+                 *     setting applies. After a lost region has been forgotten, that setting is lowered to the number of remaining
+                 *     regions.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
-                /** @description With `return=minimal` (RFC 7240) the answer may have the changed lines alone; see "Long carts". Other preferences are ignored. */
+                /**
+                 * @description With `return=minimal` (RFC 7240), the response can omit unchanged lines; see "Minimal responses". Other
+                 *     preferences are ignored.
+                 */
                 Prefer?: components["parameters"]["Prefer"];
                 /**
-                 * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
-                 *     the server makes one up.
+                 * @description An ID for the request, which is echoed in the response and included in the logs. 1 to 128 visible ASCII
+                 *     characters. If the header is missing or invalid, the server generates an ID.
                  */
                 "X-Request-Id"?: components["parameters"]["RequestID"];
             };
             path: {
-                /** @description The cart. A malformed id is answered like an unknown one, 404. */
+                /** @description The ID of the cart. A malformed ID returns 404, like an unknown ID. */
                 cart_id: components["parameters"]["CartID"];
             };
             cookie?: never;
@@ -2512,7 +2733,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description The cart after the last operation, and one result for each. */
+            /** @description The cart after the last operation, and the result of each operation. */
             200: {
                 headers: {
                     "Cart-Context": components["headers"]["CartContext"];
@@ -2549,32 +2770,33 @@ export interface operations {
             query?: never;
             header?: {
                 /**
-                 * @description The `id` of the last event that the client has got, or any `Cart-Context` of the cart: nothing older than that
-                 *     is sent. A region that has not got that state yet answers 200, and sends no event until it has.
+                 * @description The `id` of the last event that the client received, or any `Cart-Context` of the cart. The stream never sends
+                 *     an older state. If the region does not have that state yet, it returns 200 and sends no events until the state
+                 *     arrives.
                  */
                 "Last-Event-ID"?: components["parameters"]["LastEventID"];
                 /**
-                 * @description The `Cart-Context` of the last answer about this cart: what the client has seen, opaque. A node
-                 *     that has not seen it waits up to 250 ms for it, then answers 503 `context-unavailable`; a client
-                 *     that keeps getting that may read again without the header. Malformed or another cart's: 400. Up to
-                 *     24 KiB.
+                 * @description The opaque `Cart-Context` of the latest response for this cart, up to 24 KiB. It identifies the changes that the
+                 *     client has seen. A node that lacks those changes waits up to 250 ms for them, then returns 503
+                 *     `context-unavailable`. If that error persists, you can retrieve the cart without this header. A malformed
+                 *     context, or one from another cart, returns 400.
                  */
                 "Cart-Context"?: components["parameters"]["CartContext"];
                 /**
-                 * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
-                 *     the server makes one up.
+                 * @description An ID for the request, which is echoed in the response and included in the logs. 1 to 128 visible ASCII
+                 *     characters. If the header is missing or invalid, the server generates an ID.
                  */
                 "X-Request-Id"?: components["parameters"]["RequestID"];
             };
             path: {
-                /** @description The cart. A malformed id is answered like an unknown one, 404. */
+                /** @description The ID of the cart. A malformed ID returns 404, like an unknown ID. */
                 cart_id: components["parameters"]["CartID"];
             };
             cookie?: never;
         };
         requestBody?: never;
         responses: {
-            /** @description The events, each a `CartEvent`. */
+            /** @description A stream of `CartEvent` objects. */
             200: {
                 headers: {
                     RateLimit: components["headers"]["RateLimit"];
@@ -2601,20 +2823,20 @@ export interface operations {
             query?: never;
             header?: {
                 /**
-                 * @description The `Cart-Context` of the last answer about this cart: what the client has seen, opaque. A node
-                 *     that has not seen it waits up to 250 ms for it, then answers 503 `context-unavailable`; a client
-                 *     that keeps getting that may read again without the header. Malformed or another cart's: 400. Up to
-                 *     24 KiB.
+                 * @description The opaque `Cart-Context` of the latest response for this cart, up to 24 KiB. It identifies the changes that the
+                 *     client has seen. A node that lacks those changes waits up to 250 ms for them, then returns 503
+                 *     `context-unavailable`. If that error persists, you can retrieve the cart without this header. A malformed
+                 *     context, or one from another cart, returns 400.
                  */
                 "Cart-Context"?: components["parameters"]["CartContext"];
                 /**
-                 * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
-                 *     the server makes one up.
+                 * @description An ID for the request, which is echoed in the response and included in the logs. 1 to 128 visible ASCII
+                 *     characters. If the header is missing or invalid, the server generates an ID.
                  */
                 "X-Request-Id"?: components["parameters"]["RequestID"];
             };
             path: {
-                /** @description The cart. A malformed id is answered like an unknown one, 404. */
+                /** @description The ID of the cart. A malformed ID returns 404, like an unknown ID. */
                 cart_id: components["parameters"]["CartID"];
             };
             cookie?: never;
@@ -2648,27 +2870,27 @@ export interface operations {
             query?: never;
             header?: {
                 /**
-                 * @description The `Cart-Context` of the last answer about this cart: what the client has seen, opaque. A node
-                 *     that has not seen it waits up to 250 ms for it, then answers 503 `context-unavailable`; a client
-                 *     that keeps getting that may read again without the header. Malformed or another cart's: 400. Up to
-                 *     24 KiB.
+                 * @description The opaque `Cart-Context` of the latest response for this cart, up to 24 KiB. It identifies the changes that the
+                 *     client has seen. A node that lacks those changes waits up to 250 ms for them, then returns 503
+                 *     `context-unavailable`. If that error persists, you can retrieve the cart without this header. A malformed
+                 *     context, or one from another cart, returns 400.
                  */
                 "Cart-Context"?: components["parameters"]["CartContext"];
                 /**
-                 * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
-                 *     the server makes one up.
+                 * @description An ID for the request, which is echoed in the response and included in the logs. 1 to 128 visible ASCII
+                 *     characters. If the header is missing or invalid, the server generates an ID.
                  */
                 "X-Request-Id"?: components["parameters"]["RequestID"];
             };
             path: {
-                /** @description The cart. A malformed id is answered like an unknown one, 404. */
+                /** @description The ID of the cart. A malformed ID returns 404, like an unknown ID. */
                 cart_id: components["parameters"]["CartID"];
             };
             cookie?: never;
         };
         requestBody?: never;
         responses: {
-            /** @description The lines and what makes them. */
+            /** @description The cart and the entries of each line. */
             200: {
                 headers: {
                     RateLimit: components["headers"]["RateLimit"];
@@ -2696,31 +2918,32 @@ export interface operations {
                 /** @description The `Cart-Context` of the cart as the shopper saw it. */
                 "Cart-Context": string;
                 /**
-                 * @description An `ETag` or `*`. 412 where this node knows another version. What a proxy that compresses has made
-                 *     of an `ETag`, as `W/"…"` or `"…-gzip"`, names the same version.
+                 * @description An `ETag`, or `*`. Returns 412 if the node has a different version of the cart. An `ETag` that a compressing
+                 *     proxy has rewritten, such as `W/"…"` or `"…-gzip"`, matches the original version.
                  */
                 "If-Match"?: components["parameters"]["IfMatch"];
                 /**
-                 * @description Names this command across its retries, for 48 h at least: 1 to 255 visible ASCII characters, unique per
-                 *     cart. A replay repeats the effect and the status with the current cart. The same key with another
-                 *     body is 422 `idempotency-key-reused`. A cart remembers 5,000 keys; see the answer 429.
+                 * @description A key that makes the request safe to retry: 1 to 255 visible ASCII characters, unique within the cart. Keys are
+                 *     remembered for at least 48 hours. A retry is not applied again, and returns the original status with the current
+                 *     cart. Reusing a key with a different body returns 422 `idempotency-key-reused`. A cart remembers up to 5,000
+                 *     keys; see the 429 response.
                  */
                 "Idempotency-Key"?: components["parameters"]["IdempotencyKey"];
                 /**
-                 * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
-                 *     the server makes one up.
+                 * @description An ID for the request, which is echoed in the response and included in the logs. 1 to 128 visible ASCII
+                 *     characters. If the header is missing or invalid, the server generates an ID.
                  */
                 "X-Request-Id"?: components["parameters"]["RequestID"];
             };
             path: {
-                /** @description The cart. A malformed id is answered like an unknown one, 404. */
+                /** @description The ID of the cart. A malformed ID returns 404, like an unknown ID. */
                 cart_id: components["parameters"]["CartID"];
             };
             cookie?: never;
         };
         requestBody?: never;
         responses: {
-            /** @description The same offer was open already, so two tabs pay one checkout. */
+            /** @description A checkout for the same offer was already open. This lets two tabs share one checkout. */
             200: {
                 headers: {
                     Location: components["headers"]["Location"];
@@ -2765,19 +2988,19 @@ export interface operations {
     ListCheckouts: {
         parameters: {
             query?: {
-                /** @description Only checkouts of this cart. */
+                /** @description Only return checkouts of this cart. */
                 cart_id?: string;
-                /** @description Only checkouts in this state. */
+                /** @description Only return checkouts in this state. */
                 state?: components["schemas"]["CheckoutState"];
-                /** @description The `next_cursor` of the page before. With other filters than that page had, it is 400. */
+                /** @description The `next_cursor` of the previous page. Returns 400 if the filters differ from those of that page. */
                 cursor?: components["parameters"]["Cursor"];
-                /** @description The most that the page shall have. */
+                /** @description The maximum number of results to return. */
                 limit?: components["parameters"]["PageLimit"];
             };
             header?: {
                 /**
-                 * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
-                 *     the server makes one up.
+                 * @description An ID for the request, which is echoed in the response and included in the logs. 1 to 128 visible ASCII
+                 *     characters. If the header is missing or invalid, the server generates an ID.
                  */
                 "X-Request-Id"?: components["parameters"]["RequestID"];
             };
@@ -2812,13 +3035,13 @@ export interface operations {
             query?: never;
             header?: {
                 /**
-                 * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
-                 *     the server makes one up.
+                 * @description An ID for the request, which is echoed in the response and included in the logs. 1 to 128 visible ASCII
+                 *     characters. If the header is missing or invalid, the server generates an ID.
                  */
                 "X-Request-Id"?: components["parameters"]["RequestID"];
             };
             path: {
-                /** @description The checkout. A malformed id is answered like an unknown one, 404. */
+                /** @description The ID of the checkout. A malformed ID returns 404, like an unknown ID. */
                 checkout_id: components["parameters"]["CheckoutID"];
             };
             cookie?: never;
@@ -2851,13 +3074,13 @@ export interface operations {
             query?: never;
             header?: {
                 /**
-                 * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
-                 *     the server makes one up.
+                 * @description An ID for the request, which is echoed in the response and included in the logs. 1 to 128 visible ASCII
+                 *     characters. If the header is missing or invalid, the server generates an ID.
                  */
                 "X-Request-Id"?: components["parameters"]["RequestID"];
             };
             path: {
-                /** @description The checkout. A malformed id is answered like an unknown one, 404. */
+                /** @description The ID of the checkout. A malformed ID returns 404, like an unknown ID. */
                 checkout_id: components["parameters"]["CheckoutID"];
             };
             cookie?: never;
@@ -2873,7 +3096,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description The checkout, completed now or before. */
+            /** @description The completed checkout. Also returned if it was already completed. */
             200: {
                 headers: {
                     RateLimit: components["headers"]["RateLimit"];
@@ -2903,20 +3126,20 @@ export interface operations {
             query?: never;
             header?: {
                 /**
-                 * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
-                 *     the server makes one up.
+                 * @description An ID for the request, which is echoed in the response and included in the logs. 1 to 128 visible ASCII
+                 *     characters. If the header is missing or invalid, the server generates an ID.
                  */
                 "X-Request-Id"?: components["parameters"]["RequestID"];
             };
             path: {
-                /** @description The checkout. A malformed id is answered like an unknown one, 404. */
+                /** @description The ID of the checkout. A malformed ID returns 404, like an unknown ID. */
                 checkout_id: components["parameters"]["CheckoutID"];
             };
             cookie?: never;
         };
         requestBody?: never;
         responses: {
-            /** @description The checkout, cancelled now or before. */
+            /** @description The canceled checkout. Also returned if it was already canceled. */
             200: {
                 headers: {
                     RateLimit: components["headers"]["RateLimit"];
@@ -2941,27 +3164,28 @@ export interface operations {
     GetMyCart: {
         parameters: {
             query: {
-                /** @description ISO 4217 code, upper case. */
+                /** @description Three-letter ISO 4217 currency code, in uppercase. */
                 currency: string;
             };
             header?: {
                 /**
-                 * @description The `Cart-Context` of the last answer about this cart: what the client has seen, opaque. A node
-                 *     that has not seen it waits up to 250 ms for it, then answers 503 `context-unavailable`; a client
-                 *     that keeps getting that may read again without the header. Malformed or another cart's: 400. Up to
-                 *     24 KiB.
+                 * @description The opaque `Cart-Context` of the latest response for this cart, up to 24 KiB. It identifies the changes that the
+                 *     client has seen. A node that lacks those changes waits up to 250 ms for them, then returns 503
+                 *     `context-unavailable`. If that error persists, you can retrieve the cart without this header. A malformed
+                 *     context, or one from another cart, returns 400.
                  */
                 "Cart-Context"?: components["parameters"]["CartContext"];
                 /**
-                 * @description One or more `ETag`s, or `*`. Where one of them is the cart's, a read is 304 and a write 412. With `*` a write is 412
-                 *     where there is already what it is for: the discount code or the line of its path, or else the cart. So a `PUT`
-                 *     with `*` enters a code only if it is new. The retry of a write that has taken effect, under its
-                 *     `Idempotency-Key`, is a replay all the same.
+                 * @description One or more `ETag` values, or `*`. If one matches the cart, a read returns 304 and a write returns 412.
+                 *
+                 *     With `*`, a write returns 412 if its target already exists. The target is the discount code or line in the path,
+                 *     or otherwise the cart. For example, a `PUT` with `*` adds a code only if it is new. Retrying a successful write
+                 *     with the same `Idempotency-Key` is a replay and does not return 412.
                  */
                 "If-None-Match"?: components["parameters"]["IfNoneMatch"];
                 /**
-                 * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
-                 *     the server makes one up.
+                 * @description An ID for the request, which is echoed in the response and included in the logs. 1 to 128 visible ASCII
+                 *     characters. If the header is missing or invalid, the server generates an ID.
                  */
                 "X-Request-Id"?: components["parameters"]["RequestID"];
             };
@@ -2970,7 +3194,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Her cart. */
+            /** @description The customer's cart. */
             200: {
                 headers: {
                     "Cart-Context": components["headers"]["CartContext"];
@@ -2984,7 +3208,7 @@ export interface operations {
                     "application/json": components["schemas"]["Cart"];
                 };
             };
-            /** @description The client has this version, by `If-None-Match`. */
+            /** @description The cart's current version matches `If-None-Match`. */
             304: {
                 headers: {
                     "Cart-Context": components["headers"]["CartContext"];
@@ -3009,26 +3233,34 @@ export interface operations {
     MergeCart: {
         parameters: {
             query?: {
-                /** @description With `true` the answer shows what would become of her cart, and nothing changes. */
+                /** @description If `true`, returns a preview of the merged cart without changing anything. */
                 dry_run?: boolean;
             };
             header?: {
                 /**
-                 * @description What must hold the write before it is answered. `default`: as many nodes as one more than may fail, or
-                 *     the database. `database`: a commit in the database, whatever nodes hold. Where nodes keep a file each
-                 *     there is none, and `database` adds a commit to the file of the node that answers.
+                 * @description The durability that the write must reach before the server responds.
                  *
-                 *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
-                 *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
-                 *     and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
-                 *     `--durability` counts, lowered to the regions that remain once a lost one is forgotten.
+                 *     - `default`: the write is held by one more node than the number of tolerated failures, or is committed to the
+                 *       database.
+                 *     - `database`: the write is committed to the database, regardless of how many nodes hold it. If each node has its
+                 *       own file instead of a shared database, this adds a commit to the responding node's file.
+                 *     - `regions=N` or `regions=all`: nodes or databases in that many regions hold the write and all changes that it
+                 *       depends on. This takes a round trip between regions. If the regions cannot be reached in time, the response is
+                 *       503 `not-durable`, and the write can still reach them later.
+                 *
+                 *     To require both, send a value such as `database; regions=2`. If you omit the header, the node's `--durability`
+                 *     setting applies. After a lost region has been forgotten, that setting is lowered to the number of remaining
+                 *     regions.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
-                /** @description With `return=minimal` (RFC 7240) the answer may have the changed lines alone; see "Long carts". Other preferences are ignored. */
+                /**
+                 * @description With `return=minimal` (RFC 7240), the response can omit unchanged lines; see "Minimal responses". Other
+                 *     preferences are ignored.
+                 */
                 Prefer?: components["parameters"]["Prefer"];
                 /**
-                 * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
-                 *     the server makes one up.
+                 * @description An ID for the request, which is echoed in the response and included in the logs. 1 to 128 visible ASCII
+                 *     characters. If the header is missing or invalid, the server generates an ID.
                  */
                 "X-Request-Id"?: components["parameters"]["RequestID"];
             };
@@ -3041,13 +3273,16 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Her cart, and what came. A dry run has no `Cart-Context`, `ETag` and `Cart-Durability`. */
+            /**
+             * @description The customer's cart and a report of the merged lines. A dry run omits `Cart-Context`, `ETag` and
+             *     `Cart-Durability`.
+             */
             200: {
                 headers: {
                     "Cart-Context": components["headers"]["CartContext"];
-                    /** @description The version of her cart. */
+                    /** @description The version of the customer's cart. */
                     ETag?: string;
-                    /** @description What held the merge when it was answered. */
+                    /** @description The durability that the merge reached. */
                     "Cart-Durability"?: string;
                     "Preference-Applied": components["headers"]["PreferenceApplied"];
                     RateLimit: components["headers"]["RateLimit"];
@@ -3077,20 +3312,23 @@ export interface operations {
             query?: never;
             header?: {
                 /**
-                 * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
-                 *     the server makes one up.
+                 * @description An ID for the request, which is echoed in the response and included in the logs. 1 to 128 visible ASCII
+                 *     characters. If the header is missing or invalid, the server generates an ID.
                  */
                 "X-Request-Id"?: components["parameters"]["RequestID"];
             };
             path: {
-                /** @description The `sub` of her tokens, 1 to 255 bytes, percent-encoded where the URL needs it. */
+                /**
+                 * @description The ID of the customer, which is the `sub` claim of the customer's JWTs. 1 to 255 bytes, percent-encoded as
+                 *     needed.
+                 */
                 customer_id: components["parameters"]["CustomerID"];
             };
             cookie?: never;
         };
         requestBody?: never;
         responses: {
-            /** @description Her data. */
+            /** @description The customer's data. */
             200: {
                 headers: {
                     RateLimit: components["headers"]["RateLimit"];
@@ -3116,31 +3354,39 @@ export interface operations {
             query?: never;
             header?: {
                 /**
-                 * @description What must hold the write before it is answered. `default`: as many nodes as one more than may fail, or
-                 *     the database. `database`: a commit in the database, whatever nodes hold. Where nodes keep a file each
-                 *     there is none, and `database` adds a commit to the file of the node that answers.
+                 * @description The durability that the write must reach before the server responds.
                  *
-                 *     `regions=2`, or another number, and `regions=all`: nodes or databases of that many regions hold the write and all that it
-                 *     builds on. That takes a round trip between regions. Where they cannot be reached in time the answer is 503 `not-durable`,
-                 *     and the write may still arrive. `database; regions=2` asks for both. Without the header, the node's
-                 *     `--durability` counts, lowered to the regions that remain once a lost one is forgotten.
+                 *     - `default`: the write is held by one more node than the number of tolerated failures, or is committed to the
+                 *       database.
+                 *     - `database`: the write is committed to the database, regardless of how many nodes hold it. If each node has its
+                 *       own file instead of a shared database, this adds a commit to the responding node's file.
+                 *     - `regions=N` or `regions=all`: nodes or databases in that many regions hold the write and all changes that it
+                 *       depends on. This takes a round trip between regions. If the regions cannot be reached in time, the response is
+                 *       503 `not-durable`, and the write can still reach them later.
+                 *
+                 *     To require both, send a value such as `database; regions=2`. If you omit the header, the node's `--durability`
+                 *     setting applies. After a lost region has been forgotten, that setting is lowered to the number of remaining
+                 *     regions.
                  */
                 "Cart-Durability"?: components["parameters"]["CartDurability"];
                 /**
-                 * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
-                 *     the server makes one up.
+                 * @description An ID for the request, which is echoed in the response and included in the logs. 1 to 128 visible ASCII
+                 *     characters. If the header is missing or invalid, the server generates an ID.
                  */
                 "X-Request-Id"?: components["parameters"]["RequestID"];
             };
             path: {
-                /** @description The `sub` of her tokens, 1 to 255 bytes, percent-encoded where the URL needs it. */
+                /**
+                 * @description The ID of the customer, which is the `sub` claim of the customer's JWTs. 1 to 255 bytes, percent-encoded as
+                 *     needed.
+                 */
                 customer_id: components["parameters"]["CustomerID"];
             };
             cookie?: never;
         };
         requestBody?: never;
         responses: {
-            /** @description Erased. */
+            /** @description The customer was erased. */
             204: {
                 headers: {
                     "Cart-Durability": components["headers"]["CartDurability"];
@@ -3165,8 +3411,8 @@ export interface operations {
             query?: never;
             header?: {
                 /**
-                 * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
-                 *     the server makes one up.
+                 * @description An ID for the request, which is echoed in the response and included in the logs. 1 to 128 visible ASCII
+                 *     characters. If the header is missing or invalid, the server generates an ID.
                  */
                 "X-Request-Id"?: components["parameters"]["RequestID"];
             };
@@ -3192,8 +3438,8 @@ export interface operations {
             query?: never;
             header?: {
                 /**
-                 * @description 1 to 128 visible ASCII characters, which come back in the answer and stand in the logs. For any other value, or none,
-                 *     the server makes one up.
+                 * @description An ID for the request, which is echoed in the response and included in the logs. 1 to 128 visible ASCII
+                 *     characters. If the header is missing or invalid, the server generates an ID.
                  */
                 "X-Request-Id"?: components["parameters"]["RequestID"];
             };
@@ -3202,7 +3448,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description Ready. */
+            /** @description The node is ready. */
             200: {
                 headers: {
                     "X-Request-Id": components["headers"]["RequestID"];
@@ -3212,7 +3458,7 @@ export interface operations {
                     "application/json": components["schemas"]["Readiness"];
                 };
             };
-            /** @description `not-ready`. */
+            /** @description `not-ready`: the node is not ready. */
             503: {
                 headers: {
                     "Retry-After": components["headers"]["RetryAfter"];
