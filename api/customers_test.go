@@ -299,12 +299,12 @@ func TestLimitsOfCustomers(t *testing.T) {
 			return m.verifier.Verify(ctx, jwt)
 		}
 	})
-	answered := 0
-	for answered < 100 && limited.do("GET", myCart, "", as("ada")...).status == 200 {
-		answered++
+	responded := 0
+	for responded < 100 && limited.do("GET", myCart, "", as("ada")...).status == 200 {
+		responded++
 	}
-	if answered == 100 || verified != answered {
-		t.Errorf("%d requests were served and %d tokens verified, want equal counts below 100", answered, verified)
+	if responded == 100 || verified != responded {
+		t.Errorf("%d requests were served and %d tokens verified, want equal counts below 100", responded, verified)
 	}
 	limited.do("GET", myCart, "", m.onBehalfOf("ada")...).want(200)
 }

@@ -163,7 +163,7 @@ func (t *stream) write(b []byte) (open bool) {
 
 // stream proxies an event stream from an owner until the owner or the client disconnects. The client then reconnects
 // and may reach another owner. stream returns false if the owner did not respond.
-func (y *relay) stream(owner http.RoundTripper) (answered bool) {
+func (y *relay) stream(owner http.RoundTripper) (responded bool) {
 	ctx, cancel := context.WithCancel(y.in.Context())
 	defer cancel()
 	// Allow more time than for other requests: when a node fails, all its streams reconnect at once.

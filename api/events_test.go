@@ -184,11 +184,11 @@ func TestHeartbeatsAndExpiryEvent(t *testing.T) {
 			o.Elapsed = func() time.Duration { return o.Now().Sub(began) }
 		})
 		c := s.create(`{"currency":"EUR"}`)
-		answered := make(chan response)
-		go func() { answered <- s.do("GET", c.path+"/events", "", "Cart-Token", c.token) }()
+		responded := make(chan response)
+		go func() { responded <- s.do("GET", c.path+"/events", "", "Cart-Token", c.token) }()
 		time.Sleep(2*heartbeat + heartbeat/2)
 		ahead.Store(int64(cart.TimeToLive))
-		a := (<-answered).want(http.StatusOK)
+		a := (<-responded).want(http.StatusOK)
 		if _, rest, _ := strings.Cut(string(a.body), "\ndata: {\"id\""); !strings.HasSuffix(rest, "}\n\n:\n\n:\n\n:\n\nevent: cart.expired\ndata: {}\n\n") {
 			t.Errorf("%s", a.body)
 		}

@@ -25,7 +25,7 @@ type Forwarder interface {
 	//
 	// Each RoundTripper fills in the host of the request URL. If stream is true, it must support very many concurrent
 	// requests with long-lived responses.
-	Forward(id cart.ID, stream bool, try func(owner http.RoundTripper) (answered bool)) (here bool)
+	Forward(id cart.ID, stream bool, try func(owner http.RoundTripper) (responded bool)) (here bool)
 }
 
 // CartMaker is an optional interface for a [Forwarder] whose node is sometimes unable to create carts.
@@ -183,7 +183,7 @@ func (y *relay) attemptTimeout() time.Duration {
 // owner times out, or the owner is not configured for the request.
 //
 // As with local requests, a client disconnect does not cancel the attempt.
-func (y *relay) try(owner http.RoundTripper) (answered bool) {
+func (y *relay) try(owner http.RoundTripper) (responded bool) {
 	if y.err != nil {
 		y.server.fail(y.w, y.in, y.err)
 		return true
@@ -202,13 +202,13 @@ func (y *relay) try(owner http.RoundTripper) (answered bool) {
 		y.logFailedAttempt(err)
 	} else {
 		defer response.Body.Close()
-		answered = y.copyResponse(response, timer)
+		responded = y.copyResponse(response, timer)
 	}
-	if !answered && y.final {
+	if !responded && y.final {
 		y.server.fail(y.w, y.in, errOutcomeUnknown)
 		return true
 	}
-	return answered
+	return responded
 }
 
 // send sends one copy of the request to owner.
@@ -258,7 +258,7 @@ var errTooLong = errors.New("the owner's response is too large")
 
 // copyResponse reads an owner's entire response, sends it to the client, and reports whether it did so. Buffering lets
 // another owner be tried if the response breaks off, and keeps a slow client from occupying a connection to the owner.
-func (y *relay) copyResponse(response *http.Response, timer *time.Timer) (answered bool) {
+func (y *relay) copyResponse(response *http.Response, timer *time.Timer) (responded bool) {
 	body := relayBuffers.Get().(*bytes.Buffer)
 	defer func() {
 		if body.Cap() <= maxPooledSize {
