@@ -1,5 +1,6 @@
-# A region of three nodes on one machine, with PostgreSQL, Prometheus and Grafana. It needs Compose 2.23.1, the image, and two
-# secrets in a file .env beside this one: see "A region with Compose" in docs/install.md. Ports open on the loopback only.
+# A three-node region on one machine, with PostgreSQL, Prometheus and Grafana. It needs Compose 2.23.1, the cartd image,
+# and two secrets in a .env file in this directory: see "A region with Compose" in docs/install.md. Ports are published
+# on the loopback interface only.
 name: cartd
 
 x-node: &node
@@ -13,16 +14,16 @@ x-node: &node
     CARTD_CLUSTER_KEY: ${CLUSTER_KEY:?make one with cartd keygen}
     CARTD_DATABASE_URL: postgres://cartd@postgres/cartd?sslmode=disable
     PGPASSWORD: ${POSTGRES_PASSWORD:?choose one}
-    CARTD_DATA_DIR: /data # of what the database lacks when the node stops
+    CARTD_DATA_DIR: /data # for changes that are still unsaved when the node stops
     CARTD_MEMORY: 256MiB
-    CARTD_ADMIN: cartd-1:8081,cartd-2:8081,cartd-3:8081 # whom cartd status asks
+    CARTD_ADMIN: cartd-1:8081,cartd-2:8081,cartd-3:8081 # the nodes that cartd status queries
   healthcheck:
     test: [CMD, cartd, healthcheck, "--admin=127.0.0.1:8081"]
     interval: 5s
     start_period: 30s
-  depends_on: # which also stops the nodes first
+  depends_on: # also stops the nodes before the database
     postgres: {condition: service_healthy}
-  stop_grace_period: 2m # --drain-time, --flush-time and 50 s
+  stop_grace_period: 2m # --drain-time + --flush-time + 50 s
   restart: unless-stopped
   read_only: true
   cap_drop: [ALL]
@@ -50,7 +51,7 @@ services:
     environment:
       POSTGRES_USER: cartd
       POSTGRES_PASSWORD: ${POSTGRES_PASSWORD:?choose one}
-    healthcheck: # by TCP: on its socket the server answers while it is still being set up
+    healthcheck: # over TCP, because the Unix socket already accepts connections during initialization
       test: [CMD, pg_isready, --host=127.0.0.1, --username=cartd]
       interval: 2s
       start_period: 1m
@@ -71,7 +72,7 @@ services:
     image: grafana/grafana:12.1.0
     ports: ["127.0.0.1:3000:3000"]
     environment:
-      GF_AUTH_ANONYMOUS_ENABLED: "true" # to look, not to change
+      GF_AUTH_ANONYMOUS_ENABLED: "true" # read-only access
       GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: /etc/grafana/dashboards/cartd.json
     configs:
       - {source: datasources, target: /etc/grafana/provisioning/datasources/cartd.yaml}

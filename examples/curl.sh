@@ -1,17 +1,18 @@
 #!/bin/sh
-# The life of a cart, with curl and what every Unix has. Each step says what it expects, and the script ends where that is
-# not what it gets.
+# Walks through the life of a cart, using only curl and standard Unix tools. Each step checks its response, and the
+# script exits at the first mismatch.
 #
 #   CARTD_URL=http://127.0.0.1:8080 examples/curl.sh
 #
-# That will do for a node with --dev. Another one needs STOREFRONT_KEY, an API key of that scope, for the login and the checkout.
+# If the node runs without --dev, the login and checkout steps need an API key with the storefront scope in
+# STOREFRONT_KEY.
 set -eu
 
 url=${CARTD_URL:-http://127.0.0.1:8080}
-token= customer= context= # curl leaves out a header that has no value
+token= customer= context= # curl omits headers with empty values
 
-# request METHOD PATH [OPTION...] sends a request with the token of the cart, or for a customer, and with what this client
-# has seen of the cart. It sets status, head and body, and context for the next request.
+# request METHOD PATH [OPTION...] sends a request with the cart token or the customer's credentials, and with the last
+# Cart-Context. It sets status, head and body, and updates context for the next request.
 request() {
 	method=$1 path=$2
 	shift 2
@@ -26,14 +27,14 @@ request() {
 	context=${seen:-$context}
 }
 
-# header NAME prints a header of the last answer.
+# header NAME prints a header of the last response.
 header() { printf '%s\n' "$head" | grep -i "^$1:" | sed 's/^[^:]*: *//'; }
 
-# field NAME prints the values of that name in the last answer, one a line, those of the cart before those of its lines. It
-# will do for ids and numbers: a program has a JSON parser.
+# field NAME prints all values of a JSON field in the last response, one per line. The cart's own value comes before
+# those of its line items. This works only for ids and numbers; real programs should use a JSON parser.
 field() { printf '%s\n' "$body" | tr '{},' '\n\n\n' | sed -n "s/^\"$1\":\"\{0,1\}\([^\"]*\)\"\{0,1\}\$/\1/p"; }
 
-# expect WHAT GOT WANTED ends the script unless it got what it wanted.
+# expect LABEL GOT WANT exits the script unless GOT equals WANT.
 expect() {
 	if [ "$2" != "$3" ]; then
 		printf '%s is "%s" and not "%s", in the answer to %s %s:\n%s\n' "$1" "$2" "$3" "$method" "$path" "$answer" >&2
@@ -44,13 +45,13 @@ expect() {
 
 json='Content-Type: application/json'
 
-# The token comes with this answer alone.
+# Create a cart. Only this response contains its token.
 request POST /v1/carts -H "$json" -d '{"currency":"EUR"}'
 expect status "$status" 201
 cart=/v1/carts/$(field id)
 token=$(field token)
 
-# A command has a key. Sent again, as after an answer that was lost, it counts once.
+# A request with an Idempotency-Key counts once, even if it is retried after a lost response.
 for attempt in first second; do
 	request POST "$cart/line-items" -H "$json" -H 'Idempotency-Key: two-tees' -d '{"sku":"TEE-RED","options":{"size":"M"},"quantity":2}'
 	expect "$attempt total_quantity" "$(field total_quantity)" 2
@@ -58,7 +59,7 @@ done
 expect Idempotent-Replayed "$(header Idempotent-Replayed)" true
 line=$(field id | sed -n 2p)
 
-# Somebody else adds a third one. Who has not seen that removes the two that were there.
+# Another device adds a third tee. A removal with the older context removes only the two tees that it has seen.
 before=$context
 request POST "$cart/line-items" -H "$json" -d '{"sku":"TEE-RED","options":{"size":"M"}}'
 expect total_quantity "$(field total_quantity)" 3
@@ -71,16 +72,16 @@ expect total_quantity "$(field total_quantity)" 5
 request PUT "$cart/discount-codes/SPRING"
 expect status "$status" 200
 
-# Who has this version already gets no body.
+# A conditional read returns no body if the cart has not changed.
 request GET "$cart" -H "If-None-Match: $(header ETag)"
 expect status "$status" 304
 
-# A refusal is a problem: its type is for programs, its detail for people.
+# Errors are problem documents. Programs should check the type; the detail is for people.
 request PATCH "$cart/line-items/$line" -H "$json" -d '{"quantity":10000}'
 expect status "$status" 422
 expect type "$(field type)" /problems/validation-failed
 
-# Several commands at once, all or none.
+# A batch of commands is applied atomically.
 request POST "$cart/operations" -H "$json" -d '{"operations":[{"type":"decrement","sku":"TEE-RED","options":{"size":"M"}},{"type":"add","sku":"MUG"}]}'
 expect total_quantity "$(field total_quantity)" 5
 
@@ -89,13 +90,14 @@ expect status "$status" 204
 request GET "$cart"
 expect status "$status" 404
 
-# Another guest takes two mugs.
+# Another guest creates a cart with two mugs.
 token= context=
 request POST /v1/carts -H "$json" -d '{"currency":"EUR","line_items":[{"sku":"MUG","quantity":2}]}'
 expect status "$status" 201
 guest="{\"cart_id\":\"$(field id | sed 1q)\",\"token\":\"$(field token)\",\"cart_context\":\"$context\"}"
 
-# She logs in. Here the shop's back end says who she is; her browser would send "Authorization: Bearer JWT" instead.
+# The guest logs in. Here the shop's back end identifies the customer. A browser would send "Authorization: Bearer JWT"
+# instead.
 customer=example-$(date +%s)-$$ context=
 request GET '/v1/me/cart?currency=EUR'
 if [ "$status" = 403 ] && [ -z "${STOREFRONT_KEY:-}" ]; then
@@ -107,20 +109,21 @@ cart=/v1/carts/$(field id)
 request POST "$cart/line-items" -H "$json" -d '{"sku":"MUG"}'
 expect total_quantity "$(field total_quantity)" 1
 
-# What she took as a guest comes into her own cart, once.
+# Merge the guest cart into the customer cart. Repeating the merge changes nothing.
 for attempt in first second; do
 	request POST /v1/me/cart/merge -H "$json" -d "$guest"
 	expect "$attempt total_quantity" "$(field total_quantity)" 3
 done
 
-# A checkout offers exactly what she has seen. What she adds while she pays is not sold, and stays.
+# A checkout contains exactly the units that the customer has seen. Units added during payment stay in the cart.
 request POST "$cart/checkout"
 expect status "$status" 201
 checkout=$(header Location)
 request POST "$cart/line-items" -H "$json" -d '{"sku":"MUG"}'
 expect total_quantity "$(field total_quantity)" 4
 
-# Only the back end can say that she has paid: it authorises the payment, completes, and then captures.
+# Only the back end can complete a checkout. It authorizes the payment, completes the checkout, then captures the
+# payment.
 request POST "$checkout/complete" -H "$json" -d '{"order_id":"1001"}'
 expect state "$(field state)" completed
 expect total_quantity "$(field total_quantity)" 3

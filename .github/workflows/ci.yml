@@ -14,7 +14,7 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  # As a newcomer runs it: an ordinary user, and nothing installed but Go.
+  # Runs the tests as a new contributor would: without root, and with only Go installed.
   default:
     runs-on: ubuntu-latest
     timeout-minutes: 20

@@ -1,5 +1,5 @@
-# A region of three nodes on a PostgreSQL that is there already. docs/deployment.md says under "Kubernetes" what to make
-# first, two Secrets and an image, and how to apply this.
+# A three-node region on an existing PostgreSQL database. It needs two Secrets and an image. "Kubernetes" in
+# docs/deployment.md explains how to create them and apply this file.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -8,7 +8,7 @@ metadata:
 spec:
   replicas: 3
   serviceName: cartd-nodes
-  podManagementPolicy: Parallel # a node alone may have to wait for a second one before it is ready
+  podManagementPolicy: Parallel # the first node may not become ready until a second one is running
   minReadySeconds: 10
   selector:
     matchLabels: {app.kubernetes.io/name: cartd}
@@ -16,16 +16,16 @@ spec:
     metadata:
       labels: {app.kubernetes.io/name: cartd}
     spec:
-      enableServiceLinks: false # the Service cartd would set CARTD_PORT and others, which are no settings
+      enableServiceLinks: false # the cartd Service would inject CARTD_PORT and other variables that are not settings
       automountServiceAccountToken: false
-      terminationGracePeriodSeconds: 120 # --drain-time, --flush-time and 50 s
+      terminationGracePeriodSeconds: 120 # --drain-time + --flush-time + 50 s
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
         runAsGroup: 65532
-        fsGroup: 65532 # which may read the key, and write to the volume
+        fsGroup: 65532 # lets cartd read the key and write to the volume
         seccompProfile: {type: RuntimeDefault}
-      topologySpreadConstraints: # what fails together should be one node
+      topologySpreadConstraints: # so that one host or zone failure takes down only one node
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
           whenUnsatisfiable: DoNotSchedule
@@ -38,7 +38,7 @@ spec:
             matchLabels: {app.kubernetes.io/name: cartd}
       containers:
         - name: cartd
-          image: registry.example/cartd:TAG # yours
+          image: registry.example/cartd:TAG # replace with your image
           command: [cartd, serve]
           args:
             - --listen=:8080
@@ -49,7 +49,7 @@ spec:
             - --join=cartd-nodes:7946
             - --cluster-key-file=/etc/cartd/cluster.keys
             - --memory=1GiB
-            - --drain-time=10s # until no proxy of the cluster sends requests here any more
+            - --drain-time=10s # long enough for the cluster's proxies to stop routing requests here
             - --flush-time=1m
             # For customers and webhooks, with the Secret cartd-shop:
             # - --customer-key-file=/etc/cartd-shop/customer.key
@@ -62,18 +62,18 @@ spec:
             - name: POD_IP
               valueFrom:
                 fieldRef: {fieldPath: status.podIP}
-            - name: CARTD_ZONE # empty before Kubernetes 1.35, which does no harm
+            - name: CARTD_ZONE # empty before Kubernetes 1.35, which is harmless
               valueFrom:
                 fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}
             - name: CARTD_DATABASE_URL
               valueFrom:
                 secretKeyRef: {name: cartd-database, key: url}
-            - name: CARTD_LEDGER_URL # for several regions; one alone sells by its own database
+            - name: CARTD_LEDGER_URL # for multiple regions; a single region keeps the ledger in its own database
               valueFrom:
                 secretKeyRef: {name: cartd-ledger, key: url, optional: true}
-            - name: CARTD_DATA_DIR # of what the database lacks when the node stops
+            - name: CARTD_DATA_DIR # for changes that are still unsaved when the node stops
               value: /var/lib/cartd
-            - name: GOMEMLIMIT # nine tenths of the limit below, less --memory: Go does not count resting carts
+            - name: GOMEMLIMIT # 90% of the limit below, minus --memory, because idle carts are outside the Go heap
               value: 1740MiB
           ports:
             - {name: api, containerPort: 8080}
@@ -115,7 +115,7 @@ spec:
         resources:
           requests: {storage: 2Gi} # twice --memory
 ---
-# The API, at nodes that are ready.
+# The public API, served by ready nodes only.
 apiVersion: v1
 kind: Service
 metadata:
@@ -126,7 +126,7 @@ spec:
   ports:
     - {name: api, port: 8080, targetPort: api}
 ---
-# Where nodes find each other, which they have to before they are ready.
+# Peer discovery. It includes unready pods, because nodes must find each other before they become ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -141,7 +141,7 @@ spec:
     - {name: gossip-udp, port: 7946, targetPort: gossip-udp, protocol: UDP}
     - {name: link, port: 7947, targetPort: link}
 ---
-# As many as --tolerate.
+# Keep maxUnavailable equal to --tolerate.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -152,7 +152,8 @@ spec:
   selector:
     matchLabels: {app.kubernetes.io/name: cartd}
 ---
-# The API is for all, the ports of nodes for nodes, and the operators' listener, which asks for no key, for them and Prometheus.
+# The API is open to all clients, and the peer ports only to other nodes. The admin listener has no authentication, so
+# only nodes and Prometheus may reach it.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# What the scripts for releases share.
+# Helpers for the release scripts.
 
 fail() {
 	echo "$0: $*" >&2

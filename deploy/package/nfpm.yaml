@@ -1,7 +1,7 @@
-# The .deb and the .rpm. Sources are named as in the archive.
+# Defines the .deb and .rpm packages. Source paths are relative to the root of the release archive.
 #
-# There are no scripts: nodes are restarted one at a time, not whenever their machines update, and a package without
-# scripts installs where there is no shell.
+# There are no install scripts, for two reasons. Nodes must be restarted one at a time, not whenever their machines
+# update. A package without scripts can also be installed on a system without a shell.
 name: cartd
 version: ${VERSION}
 arch: ${ARCH}
@@ -25,7 +25,7 @@ contents:
   - {src: systemd/*.service, dst: /usr/lib/systemd/system/}
   - {src: systemd/cartd.sysusers, dst: /usr/lib/sysusers.d/cartd.conf}
   - {dst: /etc/cartd, type: dir}
-  # It may hold a password, and systemd reads it as root.
+  # Mode 0600 because the file may contain a password. systemd reads it as root.
   - {src: systemd/cartd.env, dst: /etc/cartd/cartd.env, type: config|noreplace, file_info: {mode: 0600}}
 
   - {dst: /usr/share/doc/cartd, type: dir}

@@ -1,9 +1,11 @@
-# Alerts on the metrics of cartd, one for each way in which a region can fail to keep its promise. The links are
-# to the runbook: put in front of them where your copy of docs/ can be read. Severity: critical is for somebody to
-# be woken up, for writes are refused or could be lost, or a region is on its own; warning is for the next morning.
+# Prometheus alerts for cartd, one per failure mode. Prefix each runbook_url with the address of your copy of docs/.
 #
-# The first two are on what Prometheus says of its own targets: a node that is gone shows no metrics. They expect that the nodes
-# are scraped as the job cartd. Where that has another name: sed -i 's/job="cartd"/job="NAME"/' alerts.yml
+# Severity "critical" should page someone: writes are being rejected or could be lost, or a region is cut off. Severity
+# "warning" can wait until the next morning.
+#
+# A node that is down exports no metrics, so the first two alerts use Prometheus's own `up` metric. They assume that the
+# scrape job is named cartd. For another name, run:
+#   sed -i 's/job="cartd"/job="NAME"/' alerts.yml
 groups:
   - name: cartd
     rules:
@@ -142,7 +144,7 @@ groups:
           description: "{{ $value | humanize1024 }}B are free: less than a tenth, or too little for 12 more hours like the last."
           runbook_url: docs/operations.md#room-is-running-out
 
-      # At this pace, the carts of 37 days take 888 GiB. Lower it to suit your disk.
+      # At this rate, 37 days of carts take 888 GiB. Lower the threshold to suit your disk.
       - alert: CartdStoreGrowing
         expr: cartd_store_size_bytes - min_over_time(cartd_store_size_bytes[30m]) > 512 * 1024 * 1024
         for: 5m
@@ -332,7 +334,8 @@ groups:
           description: "{{ $value | humanize }} times in 10 minutes. A node with the wrong key, or somebody who has no business there."
           runbook_url: docs/operations.md#the-peer-ports-refuse-something
 
-      # Some of these are counted for seconds when a node comes back at its address. One with another key goes on.
+      # These rejections occur for a few seconds when a node restarts at the same address. They persist if a node has
+      # the wrong key.
       - alert: CartdPeerIdentity
         expr: sum by (instance, reason) (increase(cartd_gossip_refused_total{reason=~"link-(certificate|identity)"}[1m])) > 0
         for: 3m

@@ -54,7 +54,7 @@ tests:
               summary: a cannot reach the database
               description: Other nodes hold writes meanwhile, in memory alone. What is lost with them is lost.
               runbook_url: docs/operations.md#the-database-is-down
-      - {eval_time: 3m, alertname: CartdStoreStalled, exp_alerts: []} # which tells of one that can be reached
+      - {eval_time: 3m, alertname: CartdStoreStalled, exp_alerts: []} # fires only if the store is reachable
       - {eval_time: 8m, alertname: CartdDatabaseDown, exp_alerts: []}
 
   - name: one of three nodes is lost, and not replaced
@@ -74,7 +74,7 @@ tests:
               description: 2 nodes are alive, and there were more within the hour.
               runbook_url: docs/operations.md#a-node-is-lost
       - {eval_time: 8m, alertname: CartdTooFewHolders, exp_alerts: []}
-      - {eval_time: 70m, alertname: CartdNodeLost, exp_alerts: []} # it is taken to be gone on purpose
+      - {eval_time: 70m, alertname: CartdNodeLost, exp_alerts: []} # after an hour, the removal counts as intentional
 
   - name: somebody without the key
     interval: 15s
@@ -109,7 +109,7 @@ tests:
               description: Both take writes, and neither gets the other's, if it is there at all.
               runbook_url: docs/operations.md#a-region-cannot-be-reached
       - {eval_time: 7m, alertname: CartdRegionUnreachable, exp_alerts: []}
-      - {eval_time: 7m, alertname: CartdRegionLag, exp_alerts: []} # that it is for a moment when the region is back
+      - {eval_time: 7m, alertname: CartdRegionLag, exp_alerts: []} # a brief lag after reconnecting is normal
       - {eval_time: 7m, alertname: CartdCrossingsDropped, exp_alerts: []}
 
   - name: a region lags, and drops go on
@@ -146,7 +146,7 @@ tests:
       - {series: 'cartd_payloads_refused_total{instance="a", reason="over-memory"}', values: '0x4 1x12 1+1x60'}
     alert_rule_test:
       - {eval_time: 6m, alertname: CartdRegionNeedsSync, exp_alerts: []}
-      - {eval_time: 6m, alertname: CartdChangesRefused, exp_alerts: []} # one was, long ago
+      - {eval_time: 6m, alertname: CartdChangesRefused, exp_alerts: []} # a single earlier rejection does not fire
       - eval_time: 12m
         alertname: CartdRegionNeedsSync
         exp_alerts:

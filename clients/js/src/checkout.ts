@@ -1,19 +1,24 @@
-// The shopper's side of a checkout. Completing it is for the shop's back end.
+// The shopper's side of a checkout. Only the shop's back end can complete one.
 import type { CartClient } from './client.js';
 import type { Ask } from './login.js';
 import { lineKey } from './overlay.js';
 import { errorOf } from './request.js';
 import type { Checkout, CurrentCart } from './types.js';
 
-/** None of these is queued or repeated: their promises are rejected with an error that has the `problem`. */
+/** Checkout calls are never queued or retried. On failure they reject with an error that has a `problem` property. */
 export interface Checkouts {
-  /** Opens a checkout of exactly what `current` shows, once that is saved. The same offer is the same checkout. */
+  /**
+   * Waits for queued commands to be saved, then opens a checkout of exactly the lines in `current`. Opening the same
+   * offer again returns the same checkout.
+   */
   checkout(): Promise<Checkout>;
   readCheckout(id: string): Promise<Checkout>;
   cancelCheckout(id: string): Promise<Checkout>;
 }
 
-/** Whether a cart has the lines that were shown, at their prices as far as these were known. */
+/**
+ * Reports whether `cart` has the same lines and quantities as `shown`, and the same prices wherever `shown` has one.
+ */
 function asShown(shown: CurrentCart, cart: CurrentCart) {
   const lines = new Map(cart.line_items.map((line) => [lineKey(line), line]));
   return lines.size === shown.line_items.length && shown.line_items.every((seen) => {
@@ -28,7 +33,7 @@ export function checkouts(client: CartClient, ask: Ask): Checkouts {
     const response = await ask(method, path, { ...headers, ...(token && { 'Cart-Token': token }) }).catch(() => {});
     const body = await response?.json().catch(() => {});
     if (response?.ok && body?.id) return body;
-    if (body?.type) client.refresh(); // the cart may have changed, or gone
+    if (body?.type) client.refresh(); // The cart may have changed or been deleted.
     throw errorOf(body?.type ? body : { detail: 'The shop does not answer.' });
   };
 

@@ -1,53 +1,62 @@
-// What a page sees of the client.
+// The client's public interface.
 import type { Store } from './store.js';
 import type { Address, CartKey, Command, CurrentCart, Fetch, Line, LineItemAdd, Refusal, Snapshot } from './types.js';
 
 export interface Options {
   url: Address;
-  /** Of the cart that is made when there is none, or none any more. Without it, no cart is ever made. */
+  /**
+   * The currency of the cart that is created if none exists or the old one is gone. If unset, no cart is ever created.
+   */
   currency?: string;
-  /** The cart to begin with where the store has none: one that the shop's back end made, say. */
+  /** The cart to use if the store has none, such as a cart that the shop's back end created. */
   key?: CartKey;
-  /** Where the cart and its queue are kept. By default in IndexedDB, or in memory where there is none. */
+  /** Storage for the cart and its queue. Defaults to IndexedDB, or to memory if IndexedDB is unavailable. */
   store?: Store;
-  /** Under what name. By default there is one cart for each url and key, or else currency. Give one if url is a function. */
+  /**
+   * The cart's name in the store. The default is derived from `url` and `key`, or from `url` and `currency` if there is
+   * no key. Set it if `url` is a function.
+   */
   name?: string;
-  /** Makes the requests, in place of the global function. */
+  /** Replaces the global `fetch`. */
   fetch?: Fetch;
 }
 
 /**
- * A cart and its queue. It dispatches `change` and `refused`. The promise of a command resolves when that is durable. It is
- * rejected with an error that has the `problem` when the command is refused.
+ * A cart and its queue of commands. It dispatches `change` events, and a `refused` event for each rejected command.
+ *
+ * A command's promise resolves once the command is durable. If the command is rejected, the promise rejects with an
+ * error that has a `problem` property.
  */
 export interface CartClient extends EventTarget {
-  /** The last answer, with what is queued laid over it. */
+  /** The cart from the last response, with the queued commands applied optimistically. */
   readonly current: CurrentCart;
-  /** The commands of all tabs that no node has acknowledged, oldest first. */
+  /** The commands from all tabs that no node has acknowledged yet, oldest first. */
   readonly pending: Command[];
-  /** What opens the cart, for the shop's checkout; undefined until there is a cart. */
+  /** The cart's id and token, which the shop needs for checkout. Undefined until the cart exists. */
   readonly key?: CartKey;
-  /** The `Cart-Context` of the last answer. */
+  /** The `Cart-Context` of the last response. */
   readonly context: string;
-  /** Whether the last request failed and will be repeated. */
+  /** Whether the last request failed and will be retried. */
   readonly retrying: boolean;
 
-  /** Adds to a line, or makes it. */
+  /** Adds units to a line, creating the line if necessary. */
   add(item: LineItemAdd): Promise<CurrentCart>;
   /** Sets the quantity of a line; 0 removes it. */
   set(line: Line, quantity: number): Promise<CurrentCart>;
-  /** Takes one unit off a line, or so many. */
+  /** Reduces the quantity of a line by `quantity`, which defaults to 1. */
   decrement(line: Line, quantity?: number): Promise<CurrentCart>;
-  /** Removes what `current` shows of a line. */
+  /** Removes the units of a line that `current` shows. Units added concurrently by another device remain. */
   remove(line: Line): Promise<CurrentCart>;
-  /** Removes all that `current` shows. */
+  /** Removes all units that `current` shows. Units added concurrently by another device remain. */
   clear(): Promise<CurrentCart>;
 
-  /** Keeps the cart up to date while the page is visible, until what is returned is called. */
+  /** Keeps the cart up to date while the page is visible. Returns a function that stops following. */
   follow(): () => void;
-  /** Has the cart read again, or takes it from a stream or a request of the page's own. */
+  /**
+   * Reads the cart again. A page that has its own event stream or request can pass the result as `snapshot` instead.
+   */
   refresh(snapshot?: Snapshot): void;
-  /** Stops sending and following. What is queued stays in the store for the next client. */
+  /** Stops sending and following. Queued commands stay in the store for the next client. */
   close(): void;
 
   addEventListener(type: 'refused', listener: (event: CustomEvent<Refusal>) => void, options?: boolean | AddEventListenerOptions): void;

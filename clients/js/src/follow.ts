@@ -1,9 +1,9 @@
-// The stream of a cart's events.
+// Subscribes to a cart's server-sent events.
 import type { CartClient } from './client.js';
 import { backoff, cartURL, retryAfterOf, type Requester } from './request.js';
 import type { Address, CartKey, Ticket } from './types.js';
 
-/** Hands the events of its cart to a client, until what is returned is called or the client is closed. */
+/** Passes the cart's events to `client` until `closed` aborts or the returned function is called. */
 export function follow(client: CartClient, url: Address, request: Requester, closed: AbortSignal) {
   const following = new AbortController();
   const { signal } = following;
@@ -15,8 +15,8 @@ export function follow(client: CartClient, url: Address, request: Requester, clo
 
   const open = async () => {
     const attempt = ++attempts;
-    // An EventSource does not say why it failed. A read finds out whether the cart is gone, and keeps the page up to
-    // date while there is no stream to be had.
+    // EventSource does not report why it failed. Reading the cart detects whether it is gone, and keeps the page up to
+    // date while streaming is unavailable.
     const retry = (after = 0) => {
       if (attempt !== attempts) return;
       events?.close();
@@ -28,7 +28,7 @@ export function follow(client: CartClient, url: Address, request: Requester, clo
     events?.close();
     clearTimeout(timer);
     key = client.key;
-    // Browsers have six connections to a host: streams of hidden tabs would leave none for the queue.
+    // Browsers allow six connections per host, so streams in hidden tabs could leave none for sending commands.
     if (!key || signal.aborted || globalThis.document?.hidden) return;
     if (!globalThis.EventSource) return retry();
     try {

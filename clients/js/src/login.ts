@@ -1,7 +1,8 @@
-// Keeps a client on the cart of whoever is logged in. It stands between the sender and cartd, so a login is repeated, stored and
-// shared among tabs as everything else is.
+// Switches a client to the logged-in customer's cart. Login wraps the sender's fetch, so a login is retried, persisted
+// and shared between tabs like any other request.
 //
-// The queue goes to the guest's cart first, where its contexts mean something. The read that follows becomes the merge.
+// Queued commands are sent to the guest cart first, because their contexts refer to that cart. The read that follows is
+// replaced with the login merge.
 import type { CartClient, Options } from './client.js';
 import { initial, refuse, sameLines, type Change, type State } from './queue.js';
 import { baseURL, errorOf } from './request.js';
@@ -10,22 +11,25 @@ import type { Cart, Fetch, MergeReport, Problem, Snapshot } from './types.js';
 
 type Fields = Record<string, string>;
 
-/** Returns the headers that name the customer, or nothing for a guest. It is asked before each request. */
+/** Returns the headers that authenticate the customer, or undefined for a guest. It is called before each request. */
 export type Credentials = () => Fields | undefined | Promise<Fields | undefined>;
 
 export interface ShopOptions extends Options {
   credentials?: Credentials;
-  /** Is told that the back office has erased the customer. Her credentials are not used again before the next `logIn`. */
+  /** Called when the customer has been erased. The credentials are then ignored until the next `logIn`. */
   onErased?: () => void;
 }
 
-/** A request to a path below `/v1`, as the shopper. */
+/** Sends a request to a path under `/v1` with the shopper's credentials. */
 export type Ask = (method: string, path: string, headers?: Fields, body?: object) => Promise<Response>;
 
-/** How long cartd may take to answer, in ms. */
+/** The timeout for login and checkout requests, in ms. */
 const patience = 30_000;
 
-/** The queue goes on with her cart, under the same operation ids: all but what would take off units that its user never saw. */
+/**
+ * Moves the queue to the customer cart, keeping the operation ids. It rejects any remove, clear or set that could
+ * remove units that the shopper never saw.
+ */
 const move = (answer: Snapshot): Change => (state) => {
   const unsafe = state.queue.filter(({ command, context }) =>
     command.type !== 'add' && command.type !== 'decrement' && !(context === state.context && sameLines(command, state.cart, answer.cart)));
@@ -45,14 +49,17 @@ export class Login {
   #client?: CartClient;
   #waiting: { resolve(report?: MergeReport): void; reject(error: Error): void }[] = [];
   #report?: MergeReport;
-  /** Whether a node has taken the credentials since `logIn` was called. Until then the cart may be that of the customer before. */
+  /**
+   * Whether a node has accepted the credentials since `logIn` was called. Until then, the stored cart may belong to the
+   * previous customer.
+   */
   #accepted = false;
 
   constructor(options: ShopOptions & { name: string }) {
     this.#options = options;
   }
 
-  /** Takes the client that sends through `fetch`, and returns its `logIn`. */
+  /** Attaches the client whose requests go through `fetch`, and returns that client's `logIn` function. */
   attach(client: CartClient) {
     this.#client = client;
     client.addEventListener('change', () => {
@@ -74,13 +81,13 @@ export class Login {
       method, headers: { ...headers, ...(body && { 'Content-Type': 'application/json' }) }, body: JSON.stringify(body), signal: AbortSignal.timeout(patience),
     }, await this.#customer());
 
-  /** Makes a request of the client's, or the one that is due in its place. */
+  /** Sends the client's request, or replaces it with a login request if the client is not on the customer cart yet. */
   fetch: Fetch = async (url, init) => {
     const customer = await this.#customer();
     if (url.endsWith('/tickets')) return this.#send(url, init, customer);
     const state = await this.#state();
     if (!customer) {
-      // Her cart is not for whoever uses the browser next, even where a node would show it.
+      // After a logout, hide the customer cart from the browser's next user, even if a node would still return it.
       const left = this.#options.credentials && state.cart.customer_id;
       return left ? Response.json({ type: '/problems/cart-not-found', detail: 'The customer has logged out.' }, { status: 404 }) : this.#send(url, init);
     }
@@ -88,10 +95,10 @@ export class Login {
     this.#accepted = response.ok;
     if (response.status === 401 || response.status === 403) {
       this.#fail(await bodyOf(response));
-      throw new Error('the credentials are refused'); // the queue waits for better ones
+      throw new Error('the credentials are refused'); // The queue is kept and retried with new credentials.
     }
     if (response.status === 410 && !this.#waiting.length && (await bodyOf(response)).type === '/problems/customer-erased') {
-      await this.#change(() => ({ erased: true })); // or a tab that was left open would store her id again, with a new cart
+      await this.#change(() => ({ erased: true })); // Otherwise an open tab would create a new cart and store the customer id again.
       this.#options.onErased?.();
     }
     return response;
@@ -103,23 +110,26 @@ export class Login {
     if (key?.token && init.method === 'GET') {
       const merged = await this.#merge(state);
       if (merged.ok || merged.status >= 500 || [401, 403, 404, 410, 429].includes(merged.status)) return this.#enter(state, merged);
-      this.#fail(await bodyOf(merged)); // she goes on as a guest
+      this.#fail(await bodyOf(merged)); // The shopper continues as a guest.
       return this.#send(url, init);
     }
     const response = await this.#send(url, init, key && customer);
     if (!key || key.token) this.#client?.refresh();
-    // Merging once more changes nothing, and shows her cart with all that the guest's had.
+    // The guest cart was merged elsewhere. Merging is idempotent, and returns the customer cart with the guest's lines.
     return response.status === 410 && (await bodyOf(response)).merged_into ? this.#enter(state, await this.#merge(state)) : response;
   }
 
   async #merge({ key, context }: State) {
     const merge = (cart_context?: string) => this.ask('POST', '/me/cart/merge', {}, { cart_id: key?.id, token: key?.token, cart_context });
     const response = await merge(context || undefined);
-    // What this node has not seen of the guest's cart follows by itself.
+    // Merge without the context if this node is behind. The guest's missing changes are merged later as late writes.
     return (await bodyOf(response)).type === '/problems/context-unavailable' ? merge() : response;
   }
 
-  /** Stores her cart, if the response has it, as another tab would. The sender then finds a new round, and begins again. */
+  /**
+   * Stores the customer cart from `response`, if it has one, as another tab would. The sender then sees a new round,
+   * discards its own response and starts over.
+   */
   async #enter(from: State, response: Response) {
     if (!response.ok) return response;
     const { merge_report, ...cart }: Cart & { merge_report?: MergeReport } = await response.clone().json();

@@ -1,14 +1,15 @@
-// Spares a long cart being sent again with each change. The sender is handed whole carts all the same.
+// Avoids downloading a long cart after every change. It requests only the changed lines and rebuilds the full cart, so
+// the sender always sees full carts.
 import type { State } from './queue.js';
 import type { Cart, CurrentLine, Fetch } from './types.js';
 
-/** From how many lines on it is worth it. */
+/** The number of lines from which minimal responses are worthwhile. */
 const longCart = 20;
 
-/** For how long whole carts are asked for after a request that failed, in ms. */
+/** How long to request full carts after a minimal request fails, in ms. */
 const pause = 60_000;
 
-/** The whole cart, from the lines before a change and a minimal answer to it. */
+/** Rebuilds the full cart from the previous lines and a minimal response. */
 function complete(before: CurrentLine[], { removed_line_item_ids: removed = [], line_items: changed, ...cart }: Cart) {
   const outdated = new Set<string | undefined>([...removed, ...changed.map(({ id }) => id)]);
   const line_items = before.filter(({ id }) => !outdated.has(id));
@@ -16,7 +17,10 @@ function complete(before: CurrentLine[], { removed_line_item_ids: removed = [], 
   return { ...cart, line_items };
 }
 
-/** Returns a fetch that prefers minimal answers to operations which go under the context of the stored cart. */
+/**
+ * Wraps `send` to add `Prefer: return=minimal` to batches of operations, if the stored cart is long and the request
+ * carries that cart's context.
+ */
 export function minimal(send: Fetch, stored: () => Promise<State | undefined>): Fetch {
   let pausedUntil = 0;
   return async (url, init) => {
@@ -25,11 +29,11 @@ export function minimal(send: Fetch, stored: () => Promise<State | undefined>): 
     if (lines.length < longCart || new Headers(init.headers).get('Cart-Context') !== state?.context) return send(url, init);
 
     const response = await send(url, { ...init, headers: { ...init.headers, Prefer: 'return=minimal' } }).catch((error) => {
-      pausedUntil = performance.now() + pause; // nodes of the first release let no page of another origin send the header
+      pausedUntil = performance.now() + pause; // The first release does not allow this header in cross-origin requests.
       throw error;
     });
     if (!response.ok) return response;
-    // The body tells which it is: a proxy may not expose Preference-Applied.
+    // Detect a minimal response by its body, because a proxy may not expose Preference-Applied.
     const body = await response.json();
     return Response.json(body.cart?.removed_line_item_ids ? { ...body, cart: complete(lines, body.cart) } : body, { headers: response.headers });
   };

@@ -1,4 +1,4 @@
-// A tab's view of the shared state: it stores commands, and tells what has become of them.
+// One tab's view of the shared state. It stores commands and reports their outcomes.
 import type { CartClient, Options } from './client.js';
 import { follow } from './follow.js';
 import { overlay } from './overlay.js';
@@ -8,13 +8,19 @@ import { createSender } from './sender.js';
 import { defaultName, defaultStore, inTurn, load, transact } from './store.js';
 import type { Command, CurrentCart, Operation, Problem, Refusal } from './types.js';
 
-/** A random UUID. Plain http has no `crypto.randomUUID`. */
+/** Returns a random UUID. `crypto.randomUUID` is unavailable over plain HTTP. */
 const uuid = () => 'xxxxxxxx-xxxx-4xxx-8xxx-xxxxxxxxxxxx'.replace(/x/g, () => (crypto.getRandomValues(new Uint8Array(1))[0] % 16).toString(16));
 
-/** A copy as JSON has it, but for NaN and Infinity: as null they would count as 1, as text they are refused. */
+/**
+ * Copies a value through JSON. NaN and Infinity become strings, which a node rejects. JSON would turn them into null,
+ * which counts as a quantity of 1.
+ */
 const copy = (value: object) => JSON.parse(JSON.stringify(value, (_, v) => (typeof v === 'number' && !isFinite(v) ? `${v}` : v)));
 
-/** Finds the cart of this browser, or makes one. Offline, or with commands left to send, it resolves with what is stored. */
+/**
+ * Opens this browser's cart, creating one if necessary. If the browser is offline or has unsent commands, it resolves
+ * with the stored cart.
+ */
 export async function openCart({
   url, currency, key, fetch, store = defaultStore(), name = defaultName(url, key, currency),
 }: Options): Promise<CartClient> {
@@ -26,7 +32,7 @@ export async function openCart({
   const { signal } = closing;
   const tabs: BroadcastChannel & { unref?(): void } = new BroadcastChannel(name);
   const unstored: Draft[] = [];
-  /** What settles the promises of this tab's commands, by operation id. */
+  /** Callbacks that settle the promises of this tab's commands, by operation id. */
   const promises = new Map<string, (problem?: Problem) => void>();
   let retrying = false;
   let opened: (problem?: Problem) => void;
@@ -46,7 +52,10 @@ export async function openCart({
     dispatch('refused', { command, problem });
   };
 
-  /** Reads the stored state, or changes it. All commands that wait go in at once, since the page may be about to close. */
+  /**
+   * Reads the stored state, or updates it with `change`. All unstored commands are written in one transaction, because
+   * the page may be about to close.
+   */
   const access = (change?: Change) => inTurn(async () => {
     let next = state;
     let count = 0;
@@ -70,7 +79,7 @@ export async function openCart({
     return state;
   });
 
-  /** Tells the page, the other tabs and the sender what has happened since a round. */
+  /** Notifies the page, the other tabs and the sender of all changes since round `since`. */
   const announce = (since: number) => {
     for (const { command, problem, round } of state.refused) {
       if (round >= since) report(command, problem);
@@ -98,7 +107,7 @@ export async function openCart({
         if (problem) reject(errorOf(problem));
         else resolve(client.current);
       }));
-    durable.catch(() => {}); // the page may listen for `refused` instead
+    durable.catch(() => {}); // The page may listen for `refused` instead of awaiting the promise.
     unstored.push({ command, state, pending: client.pending });
     access().catch(send);
     show();
@@ -120,9 +129,9 @@ export async function openCart({
   } satisfies Partial<CartClient>);
   show();
   tabs.onmessage = () => access().catch(send);
-  tabs.unref?.(); // or Node would never exit
+  tabs.unref?.(); // Otherwise the channel would keep Node from exiting.
 
-  // What is left in the queue may be refused, so the caller gets to listen before it is sent.
+  // Defer sending, so that the caller can add a `refused` listener before leftover commands are rejected.
   setTimeout(send);
   const problem = await new Promise<Problem | void>((resolve) => {
     opened = resolve;

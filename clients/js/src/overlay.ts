@@ -1,16 +1,16 @@
-// What commands will make of a cart, as far as a client can tell.
+// Predicts the effect of commands on a cart, for optimistic updates.
 import type { Command, CurrentCart, CurrentLine, Line } from './types.js';
 
-// Nothing here may throw for a malformed command: it is in the queue until a node refuses it.
+// Nothing in this file may throw on a malformed command, which stays in the queue until a node rejects it.
 const chosen = (options: Line['options']) => Object.entries({ ...options }).filter(([, value]) => value !== null);
 
 export const lineKey = ({ sku, options }: Partial<Line>) => JSON.stringify([`${sku}`.trim().normalize(), chosen(options).sort()]);
 
-/** Whether a command is about a line, or about a line that another command is about. */
+/** Reports whether `command` affects the same line as `other`, which is a line or another command. */
 export const touches = (command: Command, other: Partial<Command>) =>
   command.type === 'clear' || other.type === 'clear' || lineKey(command) === lineKey(other);
 
-/** The cart after the commands. */
+/** Returns the cart with the commands applied. */
 export function overlay(cart: Partial<CurrentCart>, commands: Command[]): CurrentCart {
   const currency = cart.currency as string;
   const lines = new Map(cart.line_items?.map((line) => [lineKey(line), line]));

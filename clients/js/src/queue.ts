@@ -1,47 +1,48 @@
-// What is stored of a cart, and how it changes. There is no I/O here.
+// The stored state of a cart, and pure functions that update it.
 //
-// A command other than an add must take off only what its user saw: a snapshot, with the queue laid over it. For a node,
-// a command has seen the request's context and the operations before it in the request, replayed ones included. So such a
-// command keeps its context, and moves on to a later one only if that holds no news of its line. Otherwise it is sent
-// under the old one, behind replays of the commands that were acknowledged meanwhile.
+// A command other than an add must remove only the units that the shopper saw: a snapshot with the queue applied to it.
+// A node considers a command to have observed the request's context and all earlier operations in the request,
+// including replayed ones. Each such command therefore keeps the context in which it was made, and advances to a later
+// context only if no other device has changed its line. Otherwise it is sent with the old context, after replays of the
+// commands that were acknowledged in the meantime.
 import { lineKey, overlay, touches } from './overlay.js';
 import type { CartKey, Command, CurrentCart, Problem, Refusal, Snapshot } from './types.js';
 
-/** How many operations a request may have. */
+/** The maximum number of operations in one request. */
 export const maxOperations = 100;
 
-/** How long a cart is sure to remember an operation's id, in ms. */
+/** How long a cart is guaranteed to remember an operation id, in ms. */
 const retryWindow = 48 * 3600_000;
 
 export interface Entry {
   command: Command;
-  /** When the command was made, or the oldest of its replays. */
+  /** When the command or its oldest replay was created, in Unix ms. */
   at: number;
   context: string;
-  /** The acknowledged commands that its user saw and that its context lacks. */
+  /** Acknowledged commands that the shopper saw but that `context` does not include. */
   replays: Command[];
 }
 
 export interface State {
   key?: CartKey;
-  /** The last answer and its context, or the currency alone. */
+  /** The cart from the last response, or only the currency if there has been none. */
   cart: Partial<CurrentCart>;
   context: string;
   queue: Entry[];
-  /** Recent refusals: one tab may get the answer that another one waits for. */
+  /** Recently rejected commands. They are stored because one tab may receive the response that another tab awaits. */
   refused: (Refusal & { at: number; round: number })[];
-  /** Counts the changes that senders made. Within a round the queue only grows. */
+  /** Incremented each time a sender updates the state. Within a round, the queue only grows. */
   round: number;
-  /** The customer was erased, and has not logged in since. */
+  /** Set if the customer was erased and has not logged in since. */
   erased?: boolean;
 }
 
 export const initial = (key?: CartKey, currency?: string): State => ({ key, cart: { currency }, context: '', queue: [], refused: [], round: 0 });
 
-/** A change of the state: it returns the fields that differ, or nothing. */
+/** A state update. It returns the changed fields, or undefined if there are none. */
 export type Change = (state: State) => Partial<State> | undefined;
 
-/** A command that is not stored yet, with what its tab showed when it was made. */
+/** A command that is not stored yet, with the state and pending commands that its tab showed at the time. */
 export interface Draft {
   command: Command;
   state: State;
@@ -50,10 +51,13 @@ export interface Draft {
 
 export const commandsOf = (entries: { command: Command }[]) => entries.map((entry) => entry.command);
 
-// A time far ahead means that the clock was set back, so the age is unknown.
+// A timestamp far in the future means that the clock was set back, so the age is unknown.
 const recent = (entry: { at: number }) => Math.abs(Date.now() - entry.at) < retryWindow;
 
-/** Their tab may be behind the store, as when a dialog held it up: what it showed as pending may be acknowledged by now. */
+/**
+ * Appends drafts to the queue. Their tab may be behind the store, for example after a dialog blocked it. Commands that
+ * the tab showed as pending but that have since been acknowledged become replays.
+ */
 export function enqueue(state: State, drafts: Draft[]): State {
   const unacknowledged = new Set([...state.queue, ...state.refused, ...drafts].map((entry) => entry.command.operation_id));
   const entries = drafts.map(({ command, state: shown, pending }): Entry => {
@@ -64,10 +68,16 @@ export function enqueue(state: State, drafts: Draft[]): State {
   return { ...state, queue: [...state.queue, ...entries] };
 }
 
-/** Whether it is too late for an entry: its id may be forgotten, or what its user saw fits no request any more. */
+/**
+ * Reports whether an entry can no longer be sent safely, because the cart may have forgotten its operation id or its
+ * replays no longer fit in one request.
+ */
 export const expired = (entry: Entry) => !recent(entry) || entry.replays.length >= maxOperations;
 
-/** The first commands, up to limit, that can share a request, with the replays before them. Adds go under any context. */
+/**
+ * Returns up to `limit` commands from the head of the queue that can share a request, with the replays that must
+ * precede them and the context to send. Adds can be sent with any context.
+ */
 export function nextBatch(queue: Entry[], limit: number): [replays: Command[], commands: Command[], context?: string] {
   const replays = queue[0]?.replays ?? [];
   const commands: Command[] = [];
@@ -83,10 +93,13 @@ export function nextBatch(queue: Entry[], limit: number): [replays: Command[], c
 const quantities = (command: Command, { line_items = [] }: Partial<CurrentCart>) =>
   JSON.stringify(line_items.filter((line) => touches(command, line)).map((line) => lineKey(line) + line.quantity).sort());
 
-/** Whether two carts are equal in the lines that a command is about. */
+/** Reports whether two carts have the same quantities in all lines that `command` affects. */
 export const sameLines = (command: Command, a: Partial<CurrentCart>, b: Partial<CurrentCart>) => quantities(command, a) === quantities(command, b);
 
-/** The first count commands are durable, and answer is the cart after them. */
+/**
+ * Dequeues the first `count` commands, which are now durable, and stores the resulting cart. Each remaining command
+ * other than an add either advances to the new context or records the dequeued commands as replays.
+ */
 export const acknowledge = (count: number, answer: Snapshot): Change => (state) => {
   const done = state.queue.slice(0, count);
   const expected = overlay(state.cart, commandsOf(done));
@@ -95,7 +108,7 @@ export const acknowledge = (count: number, answer: Snapshot): Change => (state) 
     const seen = done.filter((earlier) => touches(entry.command, earlier.command));
     const replays = [...entry.replays, ...commandsOf(seen)];
     const noNews = entry.context === state.context && sameLines(entry.command, expected, answer.cart);
-    // A decrement takes off no more than its quantity, so it need not expire where its replays fit no request.
+    // A decrement removes at most its own quantity, so it can advance instead of expiring if its replays do not fit.
     return noNews || (entry.command.type === 'decrement' && replays.length >= maxOperations)
       ? { ...entry, context: answer.context, replays: [] }
       : { ...entry, replays, at: Math.min(entry.at, ...seen.map((earlier) => earlier.at)) };
@@ -103,13 +116,13 @@ export const acknowledge = (count: number, answer: Snapshot): Change => (state) 
   return { ...answer, queue };
 };
 
-/** Takes the commands from start up to end out of the queue, for all tabs to report. */
+/** Moves the commands in [start, end) from the queue to the rejected list, so that every tab reports them. */
 export const refuse = (start: number, end: number, problem: Problem): Change => (state) => ({
   queue: [...state.queue.slice(0, start), ...state.queue.slice(end)],
   refused: [...state.refused.filter(recent), ...commandsOf(state.queue.slice(start, end)).map((command) => ({ command, at: Date.now(), problem, round: state.round }))],
 });
 
-/** The queue goes on with a cart that was just made. */
+/** Moves the queue to a newly created cart. */
 export const begin = (key: CartKey, answer: Snapshot): Change => (state) => ({
   ...answer,
   key,

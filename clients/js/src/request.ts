@@ -1,4 +1,4 @@
-// A request to cartd, and when to make the next.
+// HTTP requests to cartd, and retry delays.
 import type { Address, CartKey, Fetch, Problem } from './types.js';
 
 export const baseURL = (url: Address) => (typeof url === 'string' ? url : url()).replace(/\/$/, '');
@@ -10,8 +10,8 @@ export const errorOf = (problem: Problem) => Object.assign(new Error(problem.det
 export type Requester = ReturnType<typeof requester>;
 
 /**
- * Returns what reads the cart of key, posts to a path below it or, without a key, makes a cart. Each of the failures before it gives
- * a request more time, for the sake of slow networks.
+ * Returns a function that sends one request. With a `key`, it reads that cart or posts to `path` under it. Without one,
+ * it creates a cart. The timeout is 10 s plus 10 s per previous failure, up to 60 s, to allow for slow networks.
  */
 export const requester = (url: Address, send?: Fetch) => (failures: number, key?: CartKey, path = '', context?: string, body?: object) =>
   (send ?? fetch)(cartURL(url, key) + path, {
@@ -25,8 +25,8 @@ export const requester = (url: Address, send?: Fetch) => (failures: number, key?
     signal: AbortSignal.timeout(10_000 * Math.min(failures + 1, 6)),
   });
 
-/** How long an answer says to wait, in ms; 0 where it does not. */
+/** Returns the response's `Retry-After` in ms, or 0 if it has none. */
 export const retryAfterOf = (response: Response) => 1000 * Number(response.headers.get('Retry-After')) || 0;
 
-/** How long to wait after so many failures, in ms. It is random, so that pages do not all come back at once. */
+/** Returns the exponential backoff in ms after `failures` failures. Jitter keeps pages from all retrying at once. */
 export const backoff = (failures: number, most: number) => Math.min(250 * 2 ** failures, most) * (1 - Math.random() / 2);

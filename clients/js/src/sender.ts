@@ -1,21 +1,24 @@
-// Brings the queue to cartd and the cart back, one request at a time.
+// Sends queued commands to cartd and stores the returned cart, one request at a time.
 //
-// Every tab has a sender, so the queue goes on when one dies. The lock only spares requests: without it, operation ids
-// make a command count once, and of two answers in one round the second is dropped.
+// Every tab has a sender, so the queue keeps draining if a tab dies. The lock only avoids duplicate requests and is not
+// needed for correctness: operation ids make each command count once, and only the first response in a round is stored.
 import { acknowledge, begin, expired, maxOperations, nextBatch, refuse, type Change, type State } from './queue.js';
 import { backoff, retryAfterOf, type Requester } from './request.js';
 import { locked } from './store.js';
 import type { Cart, Problem, Snapshot } from './types.js';
 
-/** After so many `context-unavailable` in a row, what was seen counts as lost, as after the restore of a backup. */
+/**
+ * The number of consecutive `context-unavailable` responses after which the context is considered lost, as happens when
+ * a backup is restored.
+ */
 const contextAttempts = 5;
 
 /**
- * Returns two functions that set the sender going. `send` is for when the state has changed. `hear` takes an event, or has
- * the cart read where there is none.
- * @param currency of a new cart; without it none is made
- * @param access reads the stored state, or changes it
- * @param attempted is told whether a request has to be repeated, and why there is no cart to be had, if so
+ * Returns two functions that wake the sender. Call `send` after the state has changed. Call `refresh` with the snapshot
+ * from an event, or without an argument to read the cart again.
+ * @param currency the currency of a new cart; if undefined, no cart is created
+ * @param access reads or updates the stored state
+ * @param onAttempt called after a request with whether it will be retried, and with the problem if no cart is available
  */
 export function createSender(
   request: Requester,
@@ -26,22 +29,25 @@ export function createSender(
   attempted: (retrying: boolean, problem?: Problem) => void,
 ) {
   let running = false;
-  /** There may be work that the last step did not see. */
+  /** Whether there may be work that the last step did not see. */
   let due = false;
-  /** The cart has to be read. */
+  /** Whether the cart must be read again. */
   let stale = true;
-  /** The last event. It waits for the queue to drain: it may show commands that would be laid over it once more. */
+  /**
+   * The latest event. It is applied only once the queue is empty, because it may already include queued commands, which
+   * would then be shown twice.
+   */
   let heard: Snapshot | undefined;
   let limit = maxOperations;
   let failures = 0;
   let unavailable = 0;
-  /** A context that nodes do not take. */
+  /** A context that the nodes keep rejecting. */
   let lost: string | undefined;
-  /** In ms; 0 where the answer did not say. */
+  /** The last response's `Retry-After` in ms, or 0. */
   let retryAfter = 0;
   let endPause: (() => void) | undefined;
 
-  /** Does the next thing that there is to do, and throws if that has to be repeated after a pause. */
+  /** Performs the next unit of work. It throws if the step must be retried after a delay. */
   const step = async (): Promise<unknown> => {
     const { key, queue, cart, context: last, round } = await access();
     const settle = (change: Change) =>
@@ -56,7 +62,7 @@ export function createSender(
       limit = maxOperations;
       if (event && event.cart.id === key?.id) {
         if (event.cart.updated_at > (cart.updated_at ?? '')) return settle(() => event);
-        stale ||= event.context !== last; // it is late, or merges an earlier write: only a node can tell
+        stale ||= event.context !== last; // The event is out of date or includes an older write. Only a read can decide.
       }
       if (!stale) return (lost = undefined);
     } else if (expired(queue[0])) {
@@ -74,21 +80,22 @@ export function createSender(
     const problem: Problem = body;
     const { token, ...shown }: Cart & { token?: string } = body.cart ?? body;
     unavailable = problem.type === '/problems/context-unavailable' ? unavailable + 1 : 0;
-    if (shown.line_items) { // the status alone may be that of a captive portal, or of an answer that was cut off
+    if (shown.line_items) { // Check the body: a 200 may come from a captive portal, or the response may be truncated.
       const answer = { cart: shown, context: response.headers.get('Cart-Context') ?? '' };
       await settle(key ? acknowledge(count, answer) : begin({ id: shown.id, token }, answer));
       return attempted(false);
     }
 
     stale = due = true;
-    // A slow or broken line is no fault of the commands. Fewer of them may arrive in time.
+    // The request body was truncated by a slow or broken connection, so the commands are not at fault. A smaller batch
+    // may arrive in time. This relies on the exact text of the node's message.
     if (problem.detail === 'The body ended early.') {
       limit = count >> 1 || 1;
       throw problem;
     }
     const unreadable = status === 400 || status === 431;
     if (context && context !== lost && (unreadable || unavailable >= contextAttempts)) return (lost = context);
-    // A proxy's 400, 403 or 404, which has no type, says nothing about a command.
+    // A 400, 403 or 404 without a problem type comes from a proxy, and does not mean that a command is invalid.
     const final = status === 413 || (problem.type && status < 500 && status !== 429) || ((unreadable || unavailable) && context === lost);
     if (!final) {
       retryAfter = retryAfterOf(response);
@@ -97,7 +104,8 @@ export function createSender(
 
     const gone = status === 410 || problem.type === '/problems/cart-not-found';
     if (gone && key && currency) {
-      // An expired cart took none of the commands. An erased or merged one may have, and been ordered with them.
+      // An expired cart accepted none of the commands, so they move to the new cart. An erased or merged cart may have
+      // accepted them, and their units may already have been sold, so they are rejected.
       return settle((state) => ({ ...refuse(0, problem.type === '/problems/cart-expired' ? 0 : queue.length, problem)(state), key: undefined, cart: { currency }, context: '' }));
     }
     if (gone || !count) {
@@ -106,7 +114,8 @@ export function createSender(
       return attempted(false, problem);
     }
 
-    // Where no command is named, as with 413, halving the batch finds it, or a size that is taken.
+    // If the problem does not point to a command, as with 413, halve the batch until the command is isolated or the
+    // batch is small enough.
     const culprit = count > 1 ? Number(problem.errors?.[0]?.pointer.split('/')[2]) - replays.length : 0;
     if (!commands[culprit]) return (limit = count >> 1);
     limit = maxOperations;

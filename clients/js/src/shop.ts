@@ -1,4 +1,4 @@
-// `cartd-client/shop`: the cart of `cartd-client`, with login, checkout, and minimal answers for long carts.
+// `cartd-client/shop` extends `cartd-client` with login, checkout, and minimal responses for long carts.
 import { checkouts, type Checkouts } from './checkout.js';
 import type { CartClient } from './client.js';
 import { Login, type Credentials, type ShopOptions } from './login.js';
@@ -12,13 +12,13 @@ export type { Credentials, ShopOptions };
 
 export interface ShopClient extends CartClient, Checkouts {
   /**
-   * Goes on with the customer's cart, now that `credentials` name her. It resolves once the guest's cart is merged into hers:
-   * with the report, unless another tab was first or there was nothing to merge.
+   * Switches to the cart of the customer that `credentials` identifies. It resolves with the merge report once the
+   * guest cart has been merged. The report is undefined if another tab merged first or there was nothing to merge.
    */
   logIn(): Promise<MergeReport | undefined>;
 }
 
-/** Finds the cart of this browser, which is the customer's while there are credentials. */
+/** Opens this browser's cart: the customer cart if there are credentials, and a guest cart otherwise. */
 export async function openCart(options: ShopOptions): Promise<ShopClient> {
   const { url, currency, key, store = defaultStore(), name = defaultName(url, key, currency) } = options;
   const login = new Login({ ...options, store, name });

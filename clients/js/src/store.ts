@@ -1,20 +1,25 @@
-// The state that the tabs of a browser share.
+// Persistent state that all tabs of a browser share.
 import { get, update, type UseStore } from 'idb-keyval';
 import type { State } from './queue.js';
 import type { Address, CartKey } from './types.js';
 
-/** A store of idb-keyval's `createStore`, or anything that keeps values by name, as a Map does. Its methods may be async. */
+/**
+ * A store from idb-keyval's `createStore`, or any object with `get` and `set`, such as a Map. The methods may be async.
+ */
 export type Store = UseStore | { get(name: string): unknown; set(name: string, value: unknown): unknown };
 
-/** Where there is IndexedDB, none: idb-keyval has its own. */
+/** Returns undefined if IndexedDB is available, which selects idb-keyval's default store, and a Map otherwise. */
 export const defaultStore = () => (globalThis.indexedDB ? undefined : new Map());
 
 export const defaultName = (url: Address, key?: CartKey, currency?: string) => `cartd ${url} ${key?.id ?? currency}`;
 
-/** How long to wait for another tab, in ms. One that is frozen never lets go of its lock. */
+/** How long to wait for another tab's lock, in ms. A frozen tab never releases its lock. */
 const patience = 10_000;
 
-/** Runs a task under a Web Lock, or without where none is to be had, as on plain http. */
+/**
+ * Runs a task under a Web Lock. The task runs without the lock if the wait times out or Web Locks are unavailable, as
+ * over plain HTTP.
+ */
 export async function locked<T>(name: string, task: () => Promise<T>): Promise<T> {
   let result: Promise<T> | undefined;
   await globalThis.navigator?.locks?.request(name, { signal: AbortSignal.timeout(patience) }, () => (result = task())).catch(() => {});
@@ -23,12 +28,12 @@ export async function locked<T>(name: string, task: () => Promise<T>): Promise<T
 
 let last: Promise<unknown> = Promise.resolve();
 
-/** Runs a task when the earlier ones of this page have ended. */
+/** Runs a task after all earlier tasks of this page have settled. */
 export const inTurn = <T>(task: () => Promise<T>) => (last = last.then(task, task));
 
 export const load = async (store: Store | undefined, name: string) =>
   (typeof store === 'object' ? store.get(name) : get(name, store)) as Promise<State | undefined>;
 
-/** Replaces the stored state, with no other tab in between. */
+/** Replaces the stored state atomically with respect to other tabs. */
 export const transact = (store: Store | undefined, name: string, replace: (stored?: State) => State) =>
   typeof store === 'object' ? locked(`${name} store`, async () => store.set(name, replace(await load(store, name)))) : update(name, replace, store);

@@ -1,4 +1,4 @@
-// Tabs, IndexedDB and events, in Chromium, against a real cartd.
+// Tests tabs, IndexedDB and event streams in Chromium, against a real cartd.
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { chromium } from 'playwright-core';
@@ -8,7 +8,10 @@ const browser = await chromium.launch({ executablePath: process.env.CHROMIUM, ar
 const cartd = await new Cartd().start();
 after(() => Promise.all([browser.close(), cartd.kill()]));
 
-/** A profile of its own, and what opens a tab of it, or loads one again, with the cart as `cart`. */
+/**
+ * Creates a browser profile and a proxy. The returned `open` opens a new tab, or reloads `page`, and exposes the client
+ * in it as the global `cart`.
+ */
 async function profile(t) {
   const way = await proxy(t, cartd);
   const context = await browser.newContext();

@@ -1,4 +1,4 @@
-// A real cartd, and proxies before it that fail as a test tells them. `../check` sets the variables.
+// Runs a real cartd behind fault-injecting proxies. `../check` sets the environment variables.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync } from 'node:fs';
@@ -8,7 +8,7 @@ import { pipeline } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { setTimeout } from 'node:timers/promises';
 
-/** The folder in which the package is installed. */
+/** The directory in which the package is installed. */
 export const app = process.env.APP;
 
 export class Cartd {
@@ -32,7 +32,7 @@ export class Cartd {
     if (this.#process.kill('SIGKILL')) await once(this.#process, 'exit');
   }
 
-  /** A request about a cart, as from another device. */
+  /** Sends a request for a cart directly to the node, as another device would. */
   ask({ id, token }, method = 'GET', path = '', body = undefined) {
     return fetch(`${this.url}/v1/carts/${id}${path}`, { method, headers: { 'Cart-Token': token, 'Content-Type': 'application/json' }, body: JSON.stringify(body) });
   }
@@ -48,14 +48,18 @@ export class Cartd {
 
 export const quantities = (cart) => Object.fromEntries(cart.line_items.map(({ sku, quantity }) => [sku, quantity]));
 
-/** An answer for a proxy to give. */
+/** Returns a problem response for the proxy to inject. */
 export const problem = (status, name, headers = {}) => ({ status, headers, body: JSON.stringify({ type: `/problems/${name}`, status, detail: name }) });
 
 const imports = { 'cartd-client': '/node_modules/cartd-client/dist/index.js', 'idb-keyval': '/node_modules/idb-keyval/dist/index.js' };
 
 /**
- * Starts a proxy for the time of a test. It also serves a page that can import the package. Its `fault` is asked about each
- * request: 'drop' loses that, 'short' the end of its body, 'cut' breaks its answer off, and an object is answered instead.
+ * Starts a proxy that runs until the test ends. It also serves a page that can import the package. Its `fault` callback
+ * is called for each request, and may return:
+ * - 'drop' to drop the request
+ * - 'short' to truncate the request body
+ * - 'cut' to truncate the response
+ * - an object, which is sent as the response
  */
 export async function proxy(t, cartd) {
   const way = { requests: [], fault: undefined, batches: () => way.requests.filter(({ operations }) => operations) };
@@ -85,7 +89,7 @@ export async function proxy(t, cartd) {
   return way;
 }
 
-/** Awaits that a function returns something, and returns that. */
+/** Polls `condition` for up to a minute, and returns its first truthy result. */
 export async function until(condition) {
   for (const deadline = performance.now() + 60_000; performance.now() < deadline; await setTimeout(10)) {
     const value = await condition();

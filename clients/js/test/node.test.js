@@ -1,4 +1,4 @@
-// The queue, in Node, against a real cartd.
+// Tests the queue in Node, against a real cartd.
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { createRequire } from 'node:module';
@@ -24,7 +24,7 @@ async function open(t, { way, ...options } = {}) {
   return { cart, way, refused };
 }
 
-/** Holds the next request back, and returns what lets it go on once it has come. */
+/** Blocks the next request. Once that request arrives, resolves with a function that releases it. */
 const hold = (way) =>
   new Promise((held) => {
     way.fault = () => {
@@ -123,7 +123,7 @@ test('a tab that is behind the store removes what it showed', async (t) => {
   const { cart, way } = await open(t, { store, name: 'one' });
   await cart.add(mug);
   const { cart: deaf } = await open(t, { way, store, name: 'another' });
-  await new Promise(setImmediate); // its sender comes to rest
+  await new Promise(setImmediate); // Let the second client's sender become idle.
   await cart.add({ ...mug, quantity: 10 });
   assert.deepEqual(quantities(deaf.current), { MUG: 1 });
   assert.deepEqual(quantities(await deaf.remove(mug)), { MUG: 10 });

@@ -1,4 +1,4 @@
-// The package, as it is installed.
+// Tests the installed package.
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { copyFileSync, readdirSync } from 'node:fs';

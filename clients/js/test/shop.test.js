@@ -1,4 +1,4 @@
-// Login and checkout, in Node, against a real cartd that takes customers' tokens.
+// Tests login and checkout in Node, against a real cartd that accepts customers' JWTs.
 import assert from 'node:assert/strict';
 import { createHmac, randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
@@ -21,7 +21,7 @@ function customer(sub = randomUUID(), seconds = 3600) {
   return { Authorization: `Bearer ${signed}.${createHmac('sha256', secret).update(signed).digest('base64url')}` };
 }
 
-/** A device, on which whoever is `as` is logged in. */
+/** Opens a client on a new device. The result's `as` field holds its credentials, and may be changed. */
 async function open(t, as, options) {
   const device = { as, way: await proxy(t, cartd) };
   device.cart = await openCart({ url: device.way.url, currency: 'EUR', credentials: () => device.as, ...options });
@@ -29,7 +29,7 @@ async function open(t, as, options) {
   return device;
 }
 
-/** A customer with two mugs in her cart. */
+/** Creates a customer whose cart has two mugs, and returns the credentials. */
 async function regular(t) {
   const { as, cart } = await open(t, customer());
   await cart.add({ ...mug, quantity: 2 });
@@ -107,7 +107,7 @@ test('a checkout has what was shown, or is refused', async (t) => {
   assert.deepEqual(quantities(await cart.readCheckout(id)), { MUG: 1 });
   assert.equal((await cart.cancelCheckout(id)).state, 'cancelled');
 
-  cart.add(mug); // whose answer brings the tee, which nobody has seen
+  cart.add(mug); // The response to this add includes the tee, which the shopper has not seen.
   await assert.rejects(cart.checkout(), refusedAs('checkout-conflict'));
   await cartd.ask(cart.key, 'DELETE', '/line-items');
   await assert.rejects(cart.checkout(), refusedAs('checkout-conflict'));

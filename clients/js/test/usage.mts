@@ -1,4 +1,4 @@
-// A program that has to compile against the installed package.
+// This program must compile against the installed package.
 import { openCart, type Problem } from 'cartd-client';
 import { openCart as openShopCart } from 'cartd-client/shop';
 import { createStore } from 'idb-keyval';

@@ -1,20 +1,21 @@
 # shellcheck shell=bash
-# Installs and runs releases in folders, for deploy/package/check and .ci/install. It needs root, but neither systemd nor a
-# container engine: what those would run is read from the unit and from the configuration of the image.
+# Installs and runs releases in a chroot, for deploy/package/check and .ci/install. It needs root, but neither systemd
+# nor a container engine: it reads the commands to run from the unit file and the image's configuration.
 
-# isolated FUNCTION ARGUMENT...: with a network of its own, in which all ports are free. No process outlives it.
+# isolated FUNCTION ARGUMENT...: runs FUNCTION in new network and PID namespaces, so that all ports are free and no
+# process outlives it.
 isolated() {
 	unshare --net --pid --fork --kill-child --mount-proc bash -euo pipefail -c "$(declare -f); ip link set lo up; \"\$@\"" "$0" "$@"
 }
 
-# dpkg_in ROOT ARGUMENT... and rpm_in ROOT ARGUMENT...
+# dpkg_in ROOT ARGUMENT... and rpm_in ROOT ARGUMENT... run the package manager with ROOT as its root directory.
 dpkg_in() {
 	mkdir -p "$1"/var/lib/dpkg/{info,updates}
 	command dpkg --root "$1" --log /dev/null "${@:2}"
 }
 rpm_in() { command rpm --root "$1" --dbpath /var/lib/rpm "${@:2}"; }
 
-# unpack_image LAYOUT TAG ARCH ROOT: the layers into ROOT, and the configuration into ROOT.json.
+# unpack_image LAYOUT TAG ARCH ROOT: extracts the image's layers into ROOT and its configuration into ROOT.json.
 unpack_image() {
 	local blobs=$1/blobs/sha256 index manifest layer
 	index=$(jq -er --arg tag "$2" '.manifests[] | select(.annotations["org.opencontainers.image.ref.name"] == $tag).digest[7:]' "$1/index.json")
@@ -26,7 +27,7 @@ unpack_image() {
 	jq -e .config "$blobs/$(jq -er '.config.digest[7:]' "$blobs/$manifest")" >"$4.json"
 }
 
-# start_image ROOT and start_unit ROOT return when the node is ready.
+# start_image ROOT and start_unit ROOT start a node and wait until it is ready.
 start_image() {
 	local variables command
 	mapfile -t variables < <(jq -r '.Env[]' "$1.json")
