@@ -1,12 +1,13 @@
-// Copies the libraries of the pages from node_modules to static/vendor and docs/vendor, as modules that a browser
-// resolves by itself: they import each other by relative paths. `make vendor` runs it.
+// Copies the web UI's libraries from node_modules to static/vendor and docs/vendor. It rewrites their imports to
+// relative paths, so that browsers can load them without a bundler. `make vendor` runs it.
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { buildSync } from 'esbuild';
 
 /**
- * What a file is made from: `script` says that it is no module and is copied as it is; `types` is its declaration, for
- * tsc alone; `bundle` says that `path` is a source of this repository, which is bundled with the library.
+ * Describes the source of each vendored file. `script` marks a classic script, whose imports are not rewritten. `types`
+ * is the content of its .d.ts file, which only tsc uses. `bundle` means that `path` is a source file of this
+ * repository, to be bundled with the library `from`.
  * @typedef {Record<string, { from: string, path: string, script?: boolean, bundle?: boolean, end?: string, types?: string }>} Files
  */
 
@@ -19,7 +20,7 @@ const app = {
   'signals-core.js': { from: '@preact/signals-core', path: 'dist/signals-core.mjs', types: "export * from '@preact/signals-core';" },
   'signals.js': { from: '@preact/signals', path: 'dist/signals.mjs', types: "export * from '@preact/signals';" },
   'cartd-client.js': { from: 'idb-keyval', path: '../clients/js/src/shop.ts', bundle: true, types: "export * from '../../../clients/js/src/shop.js';" },
-  // uPlot's module is three times as large as its script, which leaves a global variable instead.
+  // uPlot's ES module is three times as large as its classic script, so use the script and export its global.
   'uplot.js': { from: 'uplot', path: 'dist/uPlot.iife.min.js', end: 'export default uPlot;', types: "export { default } from 'uplot';" },
   'uplot.css': { from: 'uplot', path: 'dist/uPlot.min.css' },
 };
@@ -31,7 +32,7 @@ const docs = {
 };
 
 /**
- * Where the imports of one another lead.
+ * Maps the libraries' imports of each other to vendored files.
  * @type {Record<string, string>}
  */
 const specifiers = {
@@ -44,7 +45,10 @@ const specifiers = {
 const source = new URL('node_modules/', import.meta.url);
 const read = (/** @type {string} */ path) => readFileSync(new URL(path, source), 'utf8');
 
-/** A module with all that it imports. The alias takes the library from here, whatever is installed beside the module. */
+/**
+ * Bundles a module with its imports. The alias resolves `library` from web/node_modules, even if another copy is
+ * installed beside the module.
+ */
 const bundleOf = (/** @type {string} */ path, /** @type {string} */ library) =>
   buildSync({
     absWorkingDir: fileURLToPath(new URL('.', import.meta.url)),
@@ -69,7 +73,7 @@ function vendor(/** @type {string} */ folder, /** @type {Files} */ files) {
     writeFileSync(new URL(name, target), [text.trim(), end, ''].filter((part) => part !== undefined).join('\n'));
     if (types) writeFileSync(new URL(name.replace(/js$/, 'd.ts'), target), types + '\n');
     made.set(from, [...(made.get(from) ?? []), name]);
-    // What a bundle has in it, in the file that its bundler writes.
+    // A prebuilt bundle lists the licenses of its contents in a file beside it.
     const bundled = `${from}/${path}.LICENSE.txt`;
     if (existsSync(new URL(bundled, source))) notices += `In ${name}:\n\n${read(bundled).trim()}\n\n\n`;
   }

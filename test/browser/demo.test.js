@@ -1,5 +1,6 @@
 // @ts-check
-// The page of `cartd demo`. All its tests share one demo: each has a cart of its own, and begins with whole links.
+// Tests the pages of `cartd demo`. The tests share one demo, but each has its own cart and starts with all links
+// healed.
 import assert from 'node:assert/strict';
 import { eventually, flawless, inBrowser, paintsWithin, tabTo } from './harness.js';
 import { agree, open, quantityOf, region } from './shop.js';
@@ -26,7 +27,7 @@ inBrowser('a region that is cut off takes writes, and they merge when it is conn
   await page.getByText('2 versions').waitFor();
 
   await page.getByRole('button', { name: 'Reconnect Europe' }).click();
-  await agree(page, 'Enamel mug', 1); // the one that the removal had not seen
+  await agree(page, 'Enamel mug', 1); // the mug that the removal had not seen
   await page.getByText('One cart again').waitFor();
 });
 
@@ -50,7 +51,7 @@ inBrowser('a demo that was started anew is shown anew', {}, async (page) => {
   const another = `event: state\ndata: ${JSON.stringify({ ...state, seed: state.seed + 1 })}\n\n`;
   await page.route('**/demo/events*', (route) => route.fulfill({ contentType: 'text/event-stream', body: another }), { times: 1 });
   const loaded = page.waitForEvent('load');
-  await region(page, 'Europe').getByRole('combobox').selectOption('eu-2'); // which opens a stream
+  await region(page, 'Europe').getByRole('combobox').selectOption('eu-2'); // Selecting another node opens a new stream.
   await loaded;
   await agree(page, 'Enamel mug', 2);
 });
@@ -77,7 +78,7 @@ inBrowser('the keyboard is enough', {}, async (page) => {
   await page.waitForURL('**/map*');
 });
 
-// A node that was killed answers with 503.
+// Requests to a killed node return 503.
 inBrowser('every scenario of the tour passes', { expected: /\b503\b/ }, async (page) => {
   await page.goto('/tour');
   await page.getByRole('button', { name: 'Run all' }).click();
@@ -90,7 +91,7 @@ inBrowser('every scenario of the tour passes', { expected: /\b503\b/ }, async (p
 
 inBrowser('a small screen shows one region at a time', { viewport: { width: 390, height: 844 }, hasTouch: true, isMobile: true }, async (page) => {
   await open(page);
-  /** The regions that are on the screen, at least by half. */
+  /** Returns the titles of the regions that are at least half visible. */
   const seen = () => page.getByRole('region').evaluateAll((regions) => regions
     .filter((region) => Math.abs(region.getBoundingClientRect().left) < innerWidth / 2)
     .map((region) => region.querySelector('h2')?.textContent));
@@ -118,7 +119,7 @@ inBrowser('a drawer says why a line has its quantity', {}, async (page) => {
   assert.deepEqual(await steps.locator('.quantity').allTextContents(), ['2', '0', '1']);
   await flawless(page, 'why');
 
-  // The focus is where arrow keys go through the steps, and where it was before once the drawer is closed.
+  // The slider gets the focus, so arrow keys move between steps. Closing the drawer restores the previous focus.
   await page.keyboard.press('ArrowLeft');
   assert.match(await steps.nth(1).innerText(), /removed it/);
   assert.equal(await steps.nth(1).getAttribute('aria-current'), 'step');

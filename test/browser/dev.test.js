@@ -1,5 +1,5 @@
 // @ts-check
-// The page of `cartd serve --dev`, where a shopper may log in and pay.
+// Tests the page of `cartd serve --dev`, on which a shopper can log in and pay.
 import assert from 'node:assert/strict';
 import { eventually, flawless, inBrowser } from './harness.js';
 import { says } from './shop.js';
@@ -47,7 +47,7 @@ inBrowser('an open tab logs an erased customer out', { expected: /\b410\b/ }, as
   await says(cart(page), /Logged in as Mia/);
   assert.ok((await page.request.delete('/v1/customers/Mia')).ok());
   await page.getByRole('button', { name: 'Log in' }).waitFor();
-  await page.waitForURL(/cart=/); // a guest's
+  await page.waitForURL(/cart=/); // Only a guest cart's id appears in the URL.
   assert.deepEqual((await (await page.request.get('/v1/carts?customer_id=Mia')).json()).carts, []);
 });
 

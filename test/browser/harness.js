@@ -1,6 +1,6 @@
 // @ts-check
-// What the tests of the page share: a page of its own for each, in one browser, which fails its test also by what it
-// logs as an error or what its content security policy refuses.
+// Helpers for the browser tests. Each test gets its own page in a shared browser. A test also fails if its page logs an
+// error or violates the content security policy.
 import assert from 'node:assert/strict';
 import { mkdtempSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -11,30 +11,30 @@ import { chromium } from 'playwright-core';
 
 /** @import { Browser, BrowserContextOptions, Locator, Page } from 'playwright-core' */
 
-/** Where the server is that the tests look at, without a slash at the end. */
+/** The URL of the server under test, without a trailing slash. */
 export const server = process.env.CARTD_URL ?? 'http://127.0.0.1:8080';
 
-/** How long something may take to appear. A machine that runs other tests as well is slow. */
+/** How long to wait for an element or condition, in ms. It is long because other tests may be loading the machine. */
 export const patience = 15_000;
 
 /** @type {Promise<Browser> | undefined} */
 let browser;
 after(async () => (await browser)?.close());
 
-/** The browser of the tests of one file, which starts with the first of them. */
+/** Returns the browser for this test file, launching it on first use. */
 const started = () =>
   (browser ??= chromium.launch({
     executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium',
     args: [
-      '--no-sandbox', // root, which tests often are, has none
+      '--no-sandbox', // The sandbox does not work as root, and tests often run as root.
       '--disable-gpu', '--disable-quic', '--no-first-run', '--disable-background-networking', '--disable-component-update', '--disable-sync',
     ],
   }));
 
 /**
- * Declares a test that has a page of its own.
+ * Declares a test that runs in its own browser context.
  * @param {string} name
- * @param {BrowserContextOptions & { expected?: RegExp }} options of the page, and which of its errors are expected
+ * @param {BrowserContextOptions & { expected?: RegExp }} options context options; `expected` matches errors to ignore
  * @param {(page: Page) => Promise<void>} body
  */
 export function inBrowser(name, { expected, ...options }, body) {
@@ -46,7 +46,7 @@ export function inBrowser(name, { expected, ...options }, body) {
     const errors = [];
     page.on('pageerror', (error) => errors.push(String(error.stack)));
     page.on('console', (message) => {
-      // The browser logs a violation of the policy as an error, too.
+      // This includes violations of the content security policy.
       if (message.type() === 'error') errors.push(`${message.text()} (${message.location().url})`);
     });
     try {
@@ -64,7 +64,7 @@ export function inBrowser(name, { expected, ...options }, body) {
 }
 
 /**
- * Awaits that check passes.
+ * Retries `check` until it stops throwing, for up to `within` ms.
  * @template T
  * @param {() => Promise<T>} check
  * @returns {Promise<T>}
@@ -81,8 +81,8 @@ export async function eventually(check, within = patience) {
 }
 
 /**
- * Declares a test of how soon the browser has painted something, as it says itself, with an empty cache. Other tests may
- * keep the machine busy: a page is fast if it once was, within a minute.
+ * Declares a test that the first contentful paint occurs within `ms`, with an empty cache. Other tests may be loading
+ * the machine, so it retries for a minute and passes if any attempt is fast enough.
  */
 export function paintsWithin(/** @type {number} */ ms, /** @type {string} */ path) {
   test(`something of ${path} is painted within ${ms} ms`, async () => {
@@ -106,13 +106,16 @@ export function paintsWithin(/** @type {number} */ ms, /** @type {string} */ pat
 
 const axe = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
 
-/** What axe finds on the page. @returns {Promise<{ id: string, impact: string }[]>} */
+/**
+ * Returns the accessibility violations that axe finds on the page.
+ * @returns {Promise<{ id: string, impact: string }[]>}
+ */
 async function violations(/** @type {Page} */ page, rules = {}) {
   if (!(await page.evaluate(() => 'axe' in globalThis))) await page.evaluate(axe);
   return page.evaluate(async (rules) => {
-    // Text that is fading in has no contrast yet.
+    // Finish animations first, because text that is fading in has too little contrast.
     for (const animation of document.getAnimations()) if (animation.effect?.getTiming().iterations === 1) animation.finish();
-    // To preload means to make style elements of style sheets, which the page's policy refuses.
+    // Preloading creates inline style elements, which the content security policy blocks.
     const found = await /** @type {any} */ (globalThis).axe.run({ preload: false, resultTypes: ['violations'], ...rules });
     return found.violations.map((/** @type {any} */ { id, impact, help, nodes }) => ({
       id, impact, help, at: nodes.map((/** @type {any} */ node) => `${node.target}: ${node.failureSummary}`),
@@ -120,23 +123,29 @@ async function violations(/** @type {Page} */ page, rules = {}) {
   }, rules);
 }
 
-/** Fails for anything that axe finds in a state of the page, light or dark. With SCREENSHOTS=DIR it leaves pictures of both. */
+/**
+ * Fails on any accessibility violation, in both the light and dark color schemes. With SCREENSHOTS=DIR, it also saves a
+ * screenshot of each, named after `state`.
+ */
 export async function flawless(/** @type {Page} */ page, /** @type {string} */ state) {
   for (const colorScheme of /** @type {const} */ (['dark', 'light'])) {
     await page.emulateMedia({ colorScheme });
-    const found = await violations(page, colorScheme === 'dark' ? { runOnly: ['color-contrast', 'link-in-text-block'] } : {}); // nothing else differs
+    const found = await violations(page, colorScheme === 'dark' ? { runOnly: ['color-contrast', 'link-in-text-block'] } : {}); // Only colors differ.
     if (process.env.SCREENSHOTS) await page.screenshot({ path: join(process.env.SCREENSHOTS, `${state}-${colorScheme}.png`) });
     assert.deepEqual(found, [], `axe has found something in ${state}, ${colorScheme}: ${JSON.stringify(found)}`);
   }
 }
 
-/** Fails for what axe finds serious on a page that is not ours, but by the rules in except. */
+/**
+ * Fails on serious or critical accessibility violations, except those of the rules in `except`. It is for third-party
+ * pages.
+ */
 export async function accessible(/** @type {Page} */ page, /** @type {string[]} */ ...except) {
   const serious = (await violations(page)).filter(({ id, impact }) => (impact === 'serious' || impact === 'critical') && !except.includes(id));
   assert.deepEqual(serious, [], 'axe has found something');
 }
 
-/** Moves the focus to an element as people do who have no mouse, who must also see where it is. */
+/** Presses Tab until `target` has the focus, and checks that the focus is visible. */
 export async function tabTo(/** @type {Page} */ page, /** @type {Locator} */ target) {
   await target.waitFor();
   for (let presses = 0; presses < 300; presses++) {

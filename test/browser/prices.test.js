@@ -1,5 +1,5 @@
 // @ts-check
-// The page of `cartd serve --dev --catalog FILE`, when the file changes before the shopper buys.
+// Tests the page of `cartd serve --dev --catalog FILE` when the file changes before checkout.
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { eventually, flawless, inBrowser } from './harness.js';

@@ -1,5 +1,5 @@
 // @ts-check
-// The page of `cartd serve`.
+// Tests the page of `cartd serve`.
 import assert from 'node:assert/strict';
 import { accessible, eventually, flawless, inBrowser, paintsWithin } from './harness.js';
 
@@ -40,7 +40,7 @@ inBrowser('what is clicked while the node is away outlasts a reload', { expected
   await page.goto('/');
   await page.getByRole('button', { name: 'Add Teapot' }).click();
   await page.getByRole('status').getByText('Not saved yet').waitFor();
-  const second = await page.context().newPage(); // which shows the click once that is stored
+  const second = await page.context().newPage(); // A second tab shows the change only once it is stored.
   await second.route('**/v1/**', (route) => route.abort());
   await second.goto('/');
   await second.getByText('Not saved yet').waitFor();
@@ -82,7 +82,7 @@ inBrowser('line breaks and direction marks stay within their text', {}, async (p
   assert.deepEqual(shown, texts.map(() => [',12,34', true]), 'what follows reads from the left, on one line');
 });
 
-// The node was started without --dev: the page shows tokens, and the catalogue of the node says what things cost.
+// Without --dev, the page authenticates with the cart token, and prices come from the node's catalog.
 inBrowser('prices are those of the catalogue', { expected: /\b422\b/ }, async (page) => {
   await page.goto('/');
   await page.getByRole('button', { name: 'Add Teapot' }).click();
@@ -91,7 +91,7 @@ inBrowser('prices are those of the catalogue', { expected: /\b422\b/ }, async (p
   await page.getByRole('status').getByText('The shop does not sell this.').waitFor();
 });
 
-// The page asks whether there is such a cart.
+// The 404s come from the page checking whether the linked cart exists.
 inBrowser('a link to a cart that does not open leaves the shopper theirs', { expected: /\b404\b/ }, async (page) => {
   await page.goto('/');
   await page.getByRole('button', { name: 'Add Teapot' }).click();
@@ -112,19 +112,19 @@ inBrowser('without --dev nobody is offered to log in or to buy', {}, async (page
   await flawless(page, 'storefront');
 });
 
-// With what the page may do, also after a request: the harness fails for what its policy refuses.
+// Sending requests also checks the content security policy, because the harness fails on any violation.
 for (const colorScheme of /** @type {const} */ (['light', 'dark'])) {
   inBrowser(`the documentation sends requests, ${colorScheme}`, { colorScheme }, async (page) => {
     await page.goto('/docs');
     const create = page.locator('#operations-carts-CreateCart');
     await create.waitFor();
-    await accessible(page, 'nested-interactive'); // the viewer has buttons within buttons
+    await accessible(page, 'nested-interactive'); // Swagger UI nests buttons.
     await create.getByRole('button', { name: '/v1/carts' }).first().click();
     await create.getByRole('button', { name: 'Execute' }).click();
     const answer = await create.locator('.live-responses-table .response-col_description pre').first().innerText();
     const { id } = JSON.parse(answer);
 
-    // It goes on with the token of that cart.
+    // The next request automatically uses the new cart's token.
     const read = page.locator('#operations-carts-GetCart');
     await read.getByRole('button', { name: '/v1/carts' }).first().click();
     await read.getByPlaceholder('cart_id').fill(id);

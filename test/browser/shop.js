@@ -1,5 +1,5 @@
 // @ts-check
-// How the tests use the shop of the demo.
+// Helpers for testing the demo's shop.
 import assert from 'node:assert/strict';
 import { eventually } from './harness.js';
 
@@ -9,27 +9,27 @@ export const titles = ['Europe', 'United States', 'Asia Pacific'];
 
 export const region = (/** @type {Page} */ page, /** @type {string} */ title) => page.getByRole('region', { name: title, exact: true });
 
-/** The quantity of a product that a region shows now. */
+/** Returns the quantity of a product that a region currently shows. */
 export const quantityOf = (/** @type {Page} */ page, /** @type {string} */ title, /** @type {string} */ product) =>
   region(page, title)
     .getByRole('textbox', { name: `Quantity of ${product}` })
     .evaluateAll((fields) => Number(/** @type {HTMLInputElement | undefined} */ (fields[0])?.value ?? 0));
 
-/** Awaits that every region shows a quantity of a product. */
+/** Waits until every region shows the given quantity of a product. */
 export const agree = (/** @type {Page} */ page, /** @type {string} */ product, /** @type {number} */ quantity) =>
   eventually(async () => {
     const shown = await Promise.all(titles.map((title) => quantityOf(page, title, product)));
     assert.deepEqual(shown, titles.map(() => quantity), `${product} in ${titles}`);
   });
 
-/** Opens the shop, whose cart begins with two mugs among others. */
+/** Heals all links and opens the shop. The initial cart includes two mugs. */
 export async function open(/** @type {Page} */ page) {
   assert.ok((await page.request.post('/demo/heal')).ok());
   await page.goto('/');
   await agree(page, 'Enamel mug', 2);
 }
 
-/** Presses a button of a region. */
+/** Clicks a button in a region's column. */
 export const press = (/** @type {Page} */ page, /** @type {string} */ title, /** @type {string} */ name) => region(page, title).getByRole('button', { name }).click();
 
 export async function cutOff(/** @type {Page} */ page, /** @type {string} */ title) {
@@ -37,10 +37,10 @@ export async function cutOff(/** @type {Page} */ page, /** @type {string} */ tit
   await page.getByRole('button', { name: `Reconnect ${title}` }).waitFor();
 }
 
-/** Awaits that an element has a text, whatever its white space. */
+/** Waits until an element's text matches, with white space collapsed. */
 export const says = (/** @type {Locator} */ element, /** @type {RegExp} */ text) => eventually(async () => assert.match((await element.innerText()).replace(/\s+/g, ' '), text));
 
-/** Fails unless an element is wholly in the window, and not covered. */
+/** Fails unless an element is entirely inside the viewport and its center is not covered. */
 export async function inWindow(/** @type {Locator} */ element) {
   assert.ok(await element.evaluate((element) => {
     const { left, top, right, bottom } = element.getBoundingClientRect();

@@ -1,5 +1,5 @@
 // @ts-check
-// What the shop of `cartd demo` tells of a cart: during a cut and after it, at a login, at a purchase, and to everybody.
+// Tests how the shop of `cartd demo` explains partitions, merges, logins and purchases, and that it is accessible.
 import assert from 'node:assert/strict';
 import { execSync } from 'node:child_process';
 import { eventually, flawless, inBrowser } from './harness.js';
@@ -14,7 +14,7 @@ const phone = { viewport: { width: 390, height: 844 }, hasTouch: true, isMobile:
 const receipt = (/** @type {Page} */ page) => page.getByRole('group', { name: 'What became of the changes' });
 const guide = (/** @type {Page} */ page) => page.getByRole('group', { name: 'The first minute' });
 
-/** Opens the shop as somebody who knows it. */
+/** Opens the shop and dismisses the guide. */
 async function enter(/** @type {Page} */ page) {
   await open(page);
   await page.keyboard.press('Escape');
@@ -127,7 +127,7 @@ inBrowser('logins on two sides of a cut make one cart, and say where each unit c
   await says(page.getByRole('dialog'), /A login in the United States brought 1\./);
 });
 
-// A browser logs every answer of 4xx and 5xx, also the two refusals that are the point here.
+// The browser logs every 4xx and 5xx response, including the two rejections that this test expects.
 inBrowser('three regions buy at once, and there is one order', { ...desktop, expected: /\b409\b.*\/complete\)|\b503\b.*\/checkout\)/ }, async (page) => {
   await enter(page);
   await cutOff(page, ap);
@@ -230,7 +230,7 @@ inBrowser('the cart goes on at another node when its node is killed', { ...deskt
   await enter(page);
   await press(page, eu, 'Kill eu-1');
   await says(region(page, eu), /eu-1 was killed\. The cart goes on at eu-2\..*Cotton tee.*Enamel mug.*Rubber plant.*Total €82\.00/);
-  await page.reload(); // so that it is the other node's cart, and not what the page remembers
+  await page.reload(); // Reload to show the other node's cart instead of the page's cached copy.
   await says(region(page, eu), /Total €82\.00/);
   await agree(page, 'Enamel mug', 2);
   await press(page, eu, 'Add Headphones');

@@ -1,5 +1,5 @@
 // @ts-check
-// Shows the node's OpenAPI document, and sends requests to the node.
+// Shows the node's OpenAPI document in Swagger UI, which can send requests to the node.
 
 /** @type {any} */
 const { SwaggerUIBundle } = window;
@@ -17,16 +17,16 @@ const ui = SwaggerUIBundle({
   displayRequestDuration: true,
   syntaxHighlight: { theme: 'obsidian' },
   tryItOutEnabled: true,
-  validatorUrl: 'none', // which is a service elsewhere
+  validatorUrl: 'none', // The default validator is an external service.
   plugins: [{
     statePlugins: {
       spec: {
-        // The viewer shows an answer when it has ended, and a stream of events does not end.
+        // Disable "Try it out" for event streams: Swagger UI shows a response only after it has ended.
         wrapSelectors: { allowTryItOutFor: () => (/** @type {any} */ _state, /** @type {string} */ path) => !path.endsWith('/events') },
       },
     },
   }],
-  // Who has made a cart can go on with it.
+  // Use the token of a newly created cart for later requests.
   responseInterceptor: (/** @type {any} */ response) => {
     if (response.status === 201 && response.obj?.token) ui.preauthorizeApiKey('CartToken', response.obj.token);
     return response;

@@ -1,5 +1,5 @@
 // @ts-check
-// The page of a node.
+// The entry point of a node's page.
 import { shop } from './lib/catalogue.js';
 import { show } from './lib/shell.js';
 import { Storefront } from './views/storefront.js';

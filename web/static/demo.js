@@ -1,8 +1,8 @@
 // @ts-check
-// The page of the demo. Views other than the shop are loaded when they are first shown.
+// The entry point of the demo's page. Views other than the shop are loaded on first use.
 import { computed } from './vendor/signals.js';
 import { connected } from './lib/demo.js';
-import './lib/samples.js'; // the charts of the load begin when the page does
+import './lib/samples.js'; // Start sampling now, so that the load charts have history.
 import { lazy, show } from './lib/shell.js';
 import { Shop } from './views/shop.js';
 

@@ -1,5 +1,5 @@
 // @ts-check
-// Logging in at the shop of a node. With --dev a name is enough: a real shop sends the customer's JWT instead.
+// Login for a node's shop. With --dev a name is enough; a real shop would send the customer's JWT.
 import { html } from '../vendor/html.js';
 import { signal } from '../vendor/signals.js';
 import { trusted } from '../lib/api.js';
@@ -12,17 +12,17 @@ import { Entries, Entry, Receipt } from './receipt.js';
 const item = 'cartd-customer';
 const stored = () => (trusted && localStorage.getItem(item)) || '';
 
-/** Who is logged in, in all tabs; '' for a guest. */
+/** The logged-in customer's name, shared by all tabs; '' for a guest. */
 export const customer = signal(stored());
 addEventListener('storage', () => (customer.value = stored()));
 
-/** What the cart's client needs to follow her. */
+/** The client options that switch to the customer cart. */
 export const session = {
   credentials: () => (stored() ? { 'Cart-Customer': encodeURIComponent(stored()) } : undefined),
   onErased: () => become(''),
 };
 
-/** Her cart right after the login, with the units that the guest's brought. */
+/** The cart's lines right after login. `came` is the quantity from the guest cart. */
 const merged = signal(/** @type {(Line & { came: number })[]} */ ([]));
 
 export const closeWelcome = () => (merged.value = []);
@@ -38,7 +38,7 @@ async function logIn(/** @type {Replica} */ replica, /** @type {string} */ name)
   become(name);
   try {
     const report = await client.logIn();
-    if (!report || (report.line_items.length === 0 && !empty)) return; // an earlier attempt has merged, and its report is gone
+    if (!report || (report.line_items.length === 0 && !empty)) return; // An earlier attempt merged, so its report is lost.
     merged.value = replica.lines.value?.map((line) => ({ ...line, came: report.line_items.find(({ id }) => id === line.id)?.came ?? 0 })) ?? [];
   } catch (error) {
     become('');
@@ -65,7 +65,7 @@ export function Account(/** @type {{ replica: Replica }} */ { replica }) {
     </form>`;
 }
 
-/** Where the units of her cart came from. */
+/** Shows where the units in the customer cart came from. */
 export function Welcome(/** @type {{ replica: Replica, aside: Aside }} */ { replica, aside }) {
   if (merged.value.length === 0) return null;
   const left = (/** @type {Line} */ { key }) => replica.lines.value?.find((line) => line.key === key)?.quantity ?? 0;

@@ -1,5 +1,5 @@
 // @ts-check
-// Things that a customer took out of her cart for later. The browser keeps them, not cartd.
+// Items that a customer has saved for later. They are kept in localStorage, not in cartd.
 import { signal } from '../vendor/signals.js';
 
 /** @import { Line, Replica } from './replica.js' */
@@ -15,7 +15,7 @@ export class Aside {
     this.lines.value = this.#stored();
   }
 
-  /** Takes the units of some lines out of the cart. */
+  /** Moves the given quantities out of the cart. */
   take(/** @type {Line[]} */ lines) {
     this.#store([...this.#stored(), ...lines]);
     for (const line of lines) this.#replica.step(line, -line.quantity);
@@ -26,12 +26,15 @@ export class Aside {
     this.#store([]);
   }
 
-  /** How many units of a line are set aside. */
+  /** Returns how many units of a line are set aside. */
   of(/** @type {Line} */ { key }) {
     return this.lines.value.reduce((sum, line) => sum + (line.key === key ? line.quantity : 0), 0);
   }
 
-  /** Read each time: another tab may have put them back. @returns {Line[]} */
+  /**
+   * Reads localStorage every time, because another tab may have put the items back.
+   * @returns {Line[]}
+   */
   #stored() {
     return JSON.parse(localStorage.getItem(this.#name) ?? '[]');
   }

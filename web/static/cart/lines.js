@@ -1,5 +1,5 @@
 // @ts-check
-// The lines of a cart, as a shopper sees them.
+// Components that display a cart's lines.
 import { html } from '../vendor/html.js';
 import { useSignal } from '../vendor/signals.js';
 import { picture, productOf } from '../lib/catalogue.js';
@@ -9,13 +9,13 @@ import { inline, money } from '../lib/format.js';
 /** @import { Line, Replica } from './replica.js' */
 
 /**
- * A line of the cart. Its children are remarks, which follow the price.
+ * An editable cart line. Its children are shown after the price.
  * @param {{ replica: Replica, line: Line, differs?: boolean, children?: ComponentChildren }} props
  */
 export function Item({ replica, line, differs, children }) {
   const { title, quantity, price } = line;
   const arrival = replica.arrivals.value.get(line.key);
-  // What is being typed stays, whatever arrives meanwhile.
+  // Keep the typed text separately, so that remote changes do not overwrite it.
   const typed = useSignal(/** @type {string | null} */ (null));
   const take = () => {
     const wanted = Number(typed.value);
@@ -39,7 +39,7 @@ export function Item({ replica, line, differs, children }) {
     </li>`;
 }
 
-/** The place of a line that the cart has elsewhere. */
+/** A placeholder for a line that only other regions have. */
 export const Absent = (/** @type {{ line: Line, sold?: boolean, children?: ComponentChildren }} */ { line, sold, children }) =>
   html`<li class="line absent"><${About} line=${line}><span>${sold ? 'sold' : 'not here'}</span>${children}<//></li>`;
 
@@ -57,5 +57,5 @@ export function Title(/** @type {{ line: Line }} */ { line: { title, options } }
   return html`<span class="title"><bdi>${title}</bdi> ${chosen.length > 0 && html`<span class="options">${chosen}</span>`}</span>`;
 }
 
-/** Lines within a sentence: "3 × Enamel mug, 1 × Teapot". */
+/** Formats lines for use in a sentence: "3 × Enamel mug, 1 × Teapot". */
 export const inWords = (/** @type {Line[]} */ lines) => lines.map(({ quantity, title }, i) => html`${i > 0 && ', '}${quantity}\u00a0×\u00a0<bdi>${title}</bdi>`);

@@ -1,5 +1,5 @@
 // @ts-check
-// What a press of "Buy" came to.
+// Shows the result of pressing "Buy".
 import { useEffect, useRef } from '../vendor/hooks.js';
 import { html } from '../vendor/html.js';
 import { money } from '../lib/format.js';
@@ -35,7 +35,7 @@ export const Outcome = (/** @type {{ till: Till }} */ { till: { outcome } }) =>
 
 function Card(/** @type {{ outcome: Result }} */ { outcome }) {
   const card = useRef(/** @type {HTMLElement | null} */ (null));
-  // "Buy" is at the other end of the cart. A phone stays with the region that it shows.
+  // Scroll to the result, which is far from the "Buy" button. Skip regions that are off screen, as on a phone.
   useEffect(() => {
     const { left = -1 } = card.current?.getBoundingClientRect() ?? {};
     if (left >= 0 && left < innerWidth) card.current?.scrollIntoView({ block: 'nearest' });

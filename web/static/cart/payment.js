@@ -1,5 +1,6 @@
 // @ts-check
-// What stands for a payment provider's page, at `?checkout=<id>`. Leaving it cancels nothing: another tab may be paying the same checkout.
+// A stand-in for a payment provider's page, shown for `?checkout=<id>`. Leaving it does not cancel the checkout,
+// because another tab may be paying for it.
 import { useEffect, useRef, useState } from '../vendor/hooks.js';
 import { html } from '../vendor/html.js';
 import { money } from '../lib/format.js';
@@ -27,7 +28,7 @@ export function Payment(/** @type {{ id: string, replica: Replica, till: Till }}
 
   const close = () => dialog.current?.close();
   const pay = () => {
-    close(); // first, or the outcome would not be read aloud
+    close(); // Close first, or screen readers would not announce the outcome.
     void till.complete(checkout);
   };
   return html`

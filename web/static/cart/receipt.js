@@ -1,5 +1,5 @@
 // @ts-check
-// The form in which the page tells what became of a cart: after a cut, a login or a purchase.
+// A receipt is a panel that explains the result of a merge, a login or a purchase.
 import { html } from '../vendor/html.js';
 import { Thumb, Title } from './lines.js';
 
@@ -15,9 +15,12 @@ export const Receipt = ({ title, close, actions, children }) => html`
     ${actions && html`<div class="actions">${actions}</div>`}
   </div>`;
 
-/** A long list scrolls, and so has to take the focus. */
+/** The list of entries. It is focusable so that it can be scrolled with the keyboard. */
 export const Entries = (/** @type {{ children: ComponentChildren }} */ { children }) => html`<ul class="entries" tabindex="0" aria-label="Products">${children}</ul>`;
 
-/** A product, how many there are, and as children why. @param {{ line: Line, count: ComponentChildren, children: ComponentChildren }} props */
+/**
+ * A product and its quantity, with the explanation as children.
+ * @param {{ line: Line, count: ComponentChildren, children: ComponentChildren }} props
+ */
 export const Entry = ({ line, count, children }) => html`
   <li><${Thumb} line=${line} /><${Title} line=${line} /> <span class="count">${count}</span> <p>${children}</p></li>`;

@@ -1,5 +1,5 @@
 // @ts-check
-// A cart as one node shows it, and on top of that what was clicked since: it is seen before the node has answered.
+// Wraps cartd-client in signals. It holds one node's view of a cart, with local changes applied optimistically.
 import { openCart } from '../vendor/cartd-client.js';
 import { batch, computed, signal } from '../vendor/signals.js';
 import { trusted } from '../lib/api.js';
@@ -11,20 +11,23 @@ import { inline, money } from '../lib/format.js';
 
 /**
  * @typedef {object} Line
- * @property {string} key what tells lines apart before the node has named them
- * @property {string} id '' before that
+ * @property {string} key identifies the line, even before a node has assigned its id
+ * @property {string} id '' until a node has assigned it
  * @property {string} sku
  * @property {Record<string, string>} options
  * @property {string} title
  * @property {number} quantity
- * @property {Money | null} price of one
- * @property {{ title?: string, unit_price?: Money }} details as the cart has them
+ * @property {Money | null} price the unit price
+ * @property {{ title?: string, unit_price?: Money }} details the values in the cart, without catalog defaults
  */
 
 /** @param {{ sku: string, options: object }} item */
 const keyOf = ({ sku, options }) => JSON.stringify([sku, Object.entries(options).sort()]);
 
-/** A line as it is shown. What the cart does not know of it, the catalogue does. @returns {Line} */
+/**
+ * Converts a line item for display. A missing title or price comes from the page's catalog.
+ * @returns {Line}
+ */
 export function lineOf(/** @type {CurrentLine} */ { id = '', sku, options, quantity, title, unit_price }) {
   const product = productOf(sku);
   const price = unit_price ?? (product ? { amount: product.price, currency } : null);
@@ -32,13 +35,13 @@ export function lineOf(/** @type {CurrentLine} */ { id = '', sku, options, quant
   return { key: keyOf({ sku, options }), id, sku, options, quantity, title: inline(title ?? product?.title ?? sku), price, details };
 }
 
-/** A product as a new line item, with its usual options where none are chosen. */
+/** Returns a new line item for a product, using the default for each option that is not chosen. */
 export function itemOf(/** @type {Product} */ product, /** @type {Record<string, string>} */ chosen = {}, quantity = 1) {
   const options = Object.fromEntries(Object.entries(product.options).map(([name, values]) => [name, chosen[name] ?? values[0]]));
   return { sku: product.sku, options, quantity, ...(trusted && { title: product.title, unit_price: { amount: product.price, currency } }) };
 }
 
-/** How many changes have arrived anywhere. */
+/** Counts remote line changes in all replicas, to give each highlight a unique key. */
 let arrived = 0;
 
 export class Replica {
@@ -46,31 +49,34 @@ export class Replica {
   /** @type {Promise<ShopClient> | undefined} */
   #client;
 
-  /** What opens the cart. */
+  /** The cart's id and token. */
   key = signal(/** @type {CartKey | undefined} */ (undefined));
 
-  /** The lines, with what was clicked; null until the cart is opened. */
+  /** The lines, including unsaved changes; null until the cart is open. */
   lines = signal(/** @type {Line[] | null} */ (null));
 
-  /** What they come to: "€82.00". */
+  /** The formatted total: "€82.00". */
   total = computed(() => {
     const lines = this.lines.value ?? [];
     return money(lines.reduce((sum, { price, quantity }) => sum + (price?.amount ?? 0) * quantity, 0), lines.find(({ price }) => price)?.price?.currency ?? currency);
   });
 
-  /** Lines that changed, other than by a click here: by key, how many changes had arrived by then. */
+  /** Maps the key of each remotely changed line to the sequence number of its latest change. */
   arrivals = signal(/** @type {ReadonlyMap<string, number>} */ (new Map()));
 
-  /** What has become of the last clicks. */
+  /** Whether local changes are being sent or retried; '' if all are saved. */
   saving = signal(/** @type {'' | 'saving' | 'repeating'} */ (''));
 
-  /** The keys of the lines whose clicks no node has taken, though it was tried. */
+  /** The keys of lines whose changes failed to send and are being retried. */
   unsaved = signal(/** @type {string[]} */ ([]));
 
-  /** Why a click came to nothing. */
+  /** The error message of the last failed action, or ''. */
   refusal = signal('');
 
-  /** The cart is opened when it is first needed: a region may not have it before. @param {ShopOptions} options */
+  /**
+   * The cart is opened on first use, because the region may not have it yet.
+   * @param {ShopOptions} options
+   */
   constructor(options) {
     this.#options = options;
   }
@@ -82,17 +88,17 @@ export class Replica {
     }));
   }
 
-  /** Follows the events of the cart. */
+  /** Subscribes to the cart's events. */
   follow() {
     this.#use((client) => client.follow());
   }
 
-  /** Takes the cart as the node shows it. */
+  /** Updates the cart from a node's event. */
   receive(/** @type {Cart} */ cart, /** @type {string} */ context) {
     this.#use((client) => client.refresh({ cart, context }));
   }
 
-  /** Lets go of the cart, once all clicks are answered. */
+  /** Closes the client once no commands are pending. */
   close() {
     if (!this.#client) return;
     this.#use((client) => {
@@ -102,12 +108,14 @@ export class Replica {
     });
   }
 
-  /** Adds a product. */
   add(/** @type {Product} */ product, /** @type {Record<string, string>} */ chosen = {}) {
     this.#click((client) => client.add(itemOf(product, chosen)));
   }
 
-  /** Puts units into a line, or takes some out. The line may be gone by the time an add arrives, and its details with it. */
+  /**
+   * Changes a line's quantity by `by`. An add repeats the title and price, because the line may be gone when it
+   * arrives.
+   */
   step(/** @type {Line} */ { sku, options, details }, /** @type {number} */ by) {
     this.#click((client) => (by < 0 ? client.decrement({ sku, options }, -by) : client.add({ sku, options, quantity: by, ...(trusted && details) })));
   }

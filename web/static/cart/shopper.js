@@ -1,5 +1,5 @@
 // @ts-check
-// The shopper's cart: its id is in the address, its token in the browser.
+// Tracks the shopper's cart. Its id is in the URL, and its token is in localStorage.
 import { effect, signal } from '../vendor/signals.js';
 import { exists } from '../lib/api.js';
 import { currency } from '../lib/catalogue.js';
@@ -7,30 +7,30 @@ import { address, go, to } from '../lib/page.js';
 
 /** @import { CartKey, Options } from '../vendor/cartd-client.js' */
 
-/** The cart that the demo is about; null while it is being looked for. */
+/** The cart that the demo shows; null while it is being looked up. */
 export const shopper = signal(/** @type {CartKey | null} */ (null));
 
-// A link may lead to another cart, which is then to be found.
+// If the URL names a different cart, look it up again.
 effect(() => {
   const id = address.value.searchParams.get('cart');
   if (id && id !== shopper.peek()?.id) shopper.value = null;
 });
 
-/** Under what name the browser keeps the key of the last cart. */
+/** The localStorage key for the id and token of the last cart. */
 const name = 'cartd-cart';
 
 const last = () => /** @type {CartKey | undefined} */ (JSON.parse(localStorage.getItem(name) ?? 'null') ?? undefined);
 
-/** The cart of the address, where that is not the last one. */
+/** Returns the cart named in the URL, unless it is the last cart used. */
 function linked() {
   const id = address.value.searchParams.get('cart');
   return id && id !== last()?.id ? { id } : undefined;
 }
 
-/** The carts that may be meant, the likeliest first. */
+/** Returns the carts to try, in order of preference. */
 export const candidates = () => [linked(), last()].filter((key) => key !== undefined);
 
-/** Takes a cart as the shopper's. */
+/** Makes a cart the current one, and records it in localStorage and the URL. */
 export function take(/** @type {CartKey} */ { id, token }) {
   localStorage.setItem(name, JSON.stringify({ id, token }));
   shopper.value = { id, token };
@@ -38,12 +38,13 @@ export function take(/** @type {CartKey} */ { id, token }) {
 }
 
 /**
- * How the shop of a node opens its cart: that of a link, which needs --dev, or else the browser's own.
+ * Returns the client options for a node's shop. They open the cart in the URL if it is readable, which needs --dev, and
+ * the browser's own cart otherwise.
  * @returns {Promise<Options>}
  */
 export async function storefrontCart() {
   const key = linked();
-  // The id is what somebody has put into a link, and must not lead anywhere else.
+  // The id comes from the URL and is untrusted, so escape it.
   if (key && (await exists(`/v1/carts/${encodeURIComponent(key.id)}`).catch(() => false))) return { url: '', key };
   return { url: '', currency, key: last(), name };
 }

@@ -1,5 +1,5 @@
 // @ts-check
-// Buying. The page opens a checkout as a shopper does, and completes it as a shop's back end does, which --dev lets anybody.
+// Checkout. The page opens it as a shopper would, and completes it as a back end would, which --dev allows.
 import { signal } from '../vendor/signals.js';
 import { newKey, read, send } from '../lib/api.js';
 
@@ -7,7 +7,7 @@ import { newKey, read, send } from '../lib/api.js';
 /** @import { Replica } from './replica.js' */
 
 /**
- * @typedef {Checkout & { number: number }} Order numbered among those of its cart
+ * @typedef {Checkout & { number: number }} Order `number` counts a cart's orders from 1
  * @typedef {{ is: 'ordered' | 'ordered already', order: Order }
  *   | { is: 'changed' | 'unavailable' }
  *   | { is: 'withdrawn', lines: Checkout['line_items'] }
@@ -18,7 +18,7 @@ import { newKey, read, send } from '../lib/api.js';
 /** @returns {Problem} */
 const problemOf = (/** @type {any} */ error) => error.problem ?? { detail: error.message };
 
-/** Where an order was placed, if a till with a place did. */
+/** Returns the place name encoded in an order's id, if any. */
 export const placeOf = (/** @type {Order} */ { order_id }) => order_id?.split('@')[1];
 
 export class Till {
@@ -28,14 +28,14 @@ export class Till {
   busy = signal(false);
   outcome = signal(/** @type {Outcome | null} */ (null));
 
-  /** @param {Replica} replica @param {() => string} base where the node's API begins @param {string} [place] goes into the ids of its orders */
+  /** @param {Replica} replica @param {() => string} base the node's base URL @param {string} [place] appended to order ids */
   constructor(replica, base, place = '') {
     this.#replica = replica;
     this.#base = base;
     this.#place = place;
   }
 
-  /** Opens a checkout of what is shown, and hands it over to be paid. */
+  /** Opens a checkout of the displayed cart and passes it to `pay`. */
   async open(/** @type {(checkout: Checkout) => unknown} */ pay) {
     this.outcome.value = null;
     this.busy.value = true;
@@ -45,14 +45,19 @@ export class Till {
     this.busy.value = false;
   }
 
-  /** Places the order. Its id is that of this press, which tells it from others that pay the same checkout. */
+  /**
+   * Places the order. The order id is unique to this click, which distinguishes concurrent payments of one checkout.
+   */
   async complete(/** @type {Checkout} */ checkout, id = `${newKey()}@${this.#place}`) {
     this.busy.value = true;
     this.outcome.value = await this.#sell(checkout, id).catch(() => /** @type {Outcome} */ ({ is: 'unconfirmed', again: () => this.complete(checkout, id) }));
     this.busy.value = false;
   }
 
-  /** Throws where it is not known whether the cart is sold. @returns {Promise<Outcome>} */
+  /**
+   * Completes a checkout. It throws if the outcome is unknown.
+   * @returns {Promise<Outcome>}
+   */
   async #sell(/** @type {Checkout} */ { id, cart_id }, /** @type {string} */ order_id) {
     const refusal = await send('POST', `${this.#base()}/v1/checkouts/${id}/complete`, { body: { order_id } }).then(() => null, (error) => {
       if (!error.status || error.status >= 500) throw error;
@@ -73,7 +78,10 @@ export class Till {
     return order && Date.parse(order.completed_at ?? '') > Date.parse(updated_at) ? { is: 'ordered already', order } : { is: 'changed' };
   }
 
-  /** The orders of a cart, as the ledger has them. @returns {Promise<Order[]>} */
+  /**
+   * Reads a cart's completed checkouts from the ledger.
+   * @returns {Promise<Order[]>}
+   */
   async #orders(/** @type {string} */ cart_id) {
     /** @type {Checkout[]} */
     const orders = [];

@@ -1,5 +1,5 @@
 // @ts-check
-// What is below the lines of a cart: its total, and what has become of the last click.
+// The footer of a cart: its total, its buttons, and the status of the last change.
 import { html } from '../vendor/html.js';
 import { inWords } from './lines.js';
 
@@ -8,8 +8,8 @@ import { inWords } from './lines.js';
 /** @import { Till } from './till.js' */
 
 /**
- * Buttons that cannot be pressed are not `disabled`, which would drop the focus.
- * @param {{ replica: Replica, till: Till, aside?: Aside, buy?: () => void }} props without `buy`, the page cannot sell
+ * Buttons use `aria-disabled`, because `disabled` would drop the focus.
+ * @param {{ replica: Replica, till: Till, aside?: Aside, buy?: () => void }} props without `buy`, there is no "Buy" button
  */
 export function Total({ replica, till, aside, buy }) {
   const { lines, total, saving, refusal } = replica;

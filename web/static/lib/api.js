@@ -1,5 +1,5 @@
 // @ts-check
-// Single requests, as the demo and its tour make them. What a shopper clicks goes through cartd-client instead.
+// One-off requests for the demo and its tour. A shopper's changes go through cartd-client instead.
 import { traced } from './exchange.js';
 
 /**
@@ -7,23 +7,26 @@ import { traced } from './exchange.js';
  * @property {unknown} [body]
  * @property {string} [token]
  * @property {string} [customer]
- * @property {string} [context] what the client has seen
- * @property {string} [key] the Idempotency-Key: under one key a request counts once, at whatever nodes
+ * @property {string} [context] the Cart-Context
+ * @property {string} [key] the Idempotency-Key, which makes a request count once across all nodes
  */
 
-/** Whether callers may set prices, name customers and complete checkouts, as they may with --dev. */
+/** Whether callers may set prices, name customers and complete checkouts, as with --dev. */
 export const trusted = document.querySelector('meta[name=cartd-prices]')?.getAttribute('content') === 'true';
 
-/** What an answer other than 2xx says, or why there was none. */
+/** The error for a non-2xx response or a network failure. */
 export class Problem extends Error {
-  /** All that the node said. @type {object | undefined} */
+  /**
+   * The full problem document.
+   * @type {object | undefined}
+   */
   problem;
 
   /**
-   * @param {string} name as in /problems/<name>; 'unreachable' where there was no answer
+   * @param {string} name as in /problems/<name>; 'unreachable' if there was no response
    * @param {string} detail
    * @param {number} [status]
-   * @param {number} [retryAfter] in ms, where repeating the request may help
+   * @param {number} [retryAfter] in ms; set if the request can be retried
    */
   constructor(name, detail, status = 0, retryAfter) {
     super(detail);
@@ -33,11 +36,11 @@ export class Problem extends Error {
   }
 }
 
-/** A new Idempotency-Key of 128 bits; crypto.randomUUID is there on https and localhost alone. */
+/** Returns a random 128-bit Idempotency-Key. crypto.randomUUID needs HTTPS or localhost. */
 export const newKey = () => Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) => byte.toString(16).padStart(2, '0')).join('');
 
 /**
- * Sends a request, and returns an answer of 2xx.
+ * Sends a request and returns the response if its status is 2xx.
  * @param {string} method
  * @param {string} url
  * @param {Options} [options]
@@ -53,7 +56,7 @@ export async function send(method, url, { body, token, customer, context, key = 
   if (context) headers.set('Cart-Context', context);
   const answer = await traced(url, {
     method, headers, body: body === undefined ? undefined : JSON.stringify(body),
-    keepalive: method !== 'GET', // a change is made also when the page is closed at once
+    keepalive: method !== 'GET', // Finish a write even if the page closes.
   }).catch(() => null);
   if (!answer?.ok) throw await problemOf(answer);
   return answer;
@@ -61,7 +64,7 @@ export async function send(method, url, { body, token, customer, context, key = 
 
 export const read = async (/** @type {string} */ url) => (await send('GET', url)).json();
 
-/** Whether there is a cart, or what else a URL names. @throws {Problem} where that cannot be told */
+/** Reports whether the resource at a URL exists. It throws a Problem if the response is inconclusive. */
 export const exists = (/** @type {string} */ url) =>
   send('GET', url).then(() => true, (error) => {
     if ([400, 404, 410].includes(error.status)) return false;

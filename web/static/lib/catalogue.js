@@ -1,5 +1,5 @@
 // @ts-check
-// What the shop of the page sells. A cart knows products by their SKU and options.
+// The products of the example shop. A cart identifies a product by its SKU and options.
 import { html } from '../vendor/html.js';
 import { pictures } from './pictures.js';
 
@@ -11,14 +11,14 @@ import { pictures } from './pictures.js';
  * @property {string} title
  * @property {number} price in cents
  * @property {(colour: string) => VNode} draw
- * @property {string} colour what its picture is drawn in, unless a colour is chosen
- * @property {Record<string, string[]>} options the values to choose from, the usual one first
+ * @property {string} colour the picture's color if the shopper has not chosen one
+ * @property {Record<string, string[]>} options the values of each option, with the default first
  */
 
 export const shop = 'Merge & Sons';
 export const currency = 'EUR';
 
-/** The colours that products come in, by the value of the option `colour`. */
+/** Maps each value of the `colour` option to a CSS color. */
 const colours = /** @type {const} */ ({
   red: '#d9624d',
   yellow: '#efb54d',
@@ -59,14 +59,14 @@ export const products = [
 
 const bySKU = new Map(products.map((product) => [product.sku, product]));
 
-/** The product of a SKU; undefined where the shop does not have it. */
+/** Returns the product with a SKU, or undefined if the shop does not sell it. */
 export const productOf = (/** @type {string} */ sku) => bySKU.get(sku);
 
 /**
- * The picture of a product, a square that fills the width that it is given. It says nothing that the title beside it
- * does not say.
+ * Returns a product's picture, a square that fills its container's width. It is hidden from screen readers, because it
+ * only repeats the title.
  * @param {Product} product
- * @param {Record<string, string>} [options] as chosen
+ * @param {Record<string, string>} [options] the chosen options
  * @returns {VNode}
  */
 export function picture(product, options = {}) {

@@ -1,5 +1,5 @@
 // @ts-check
-// A chart of the last minutes, and the same as a table.
+// A chart of the last few minutes, with an equivalent table.
 import { html } from '../vendor/html.js';
 import { useEffect, useRef, useState } from '../vendor/hooks.js';
 import { signal } from '../vendor/signals.js';
@@ -11,7 +11,7 @@ import { samples } from './samples.js';
 /**
  * @typedef {object} Line
  * @property {string} name
- * @property {string} look the class that gives it its colour
+ * @property {string} look the CSS class that sets its color
  * @property {(sample: Sample) => number} of
  *
  * @typedef {object} Props
@@ -21,14 +21,17 @@ import { samples } from './samples.js';
  * @property {boolean} [logarithmic]
  */
 
-/** The sample that the pointer is at, in all charts; null for the last one. */
+/** The index of the sample under the pointer, shared by all charts; null selects the latest sample. */
 const hovered = signal(/** @type {number | null} */ (null));
 
 const clock = (/** @type {number} */ at) => new Date(at * 1000).toLocaleTimeString('en-GB');
 
 /** @type {UPlot.Scale} */
 const fromZero = { range: { min: { hard: 0 }, max: { pad: 0.1, soft: 1, mode: 1 } } };
-/** Whole decades, with a line at each power of ten. @type {UPlot.Scale} */
+/**
+ * A logarithmic scale that spans whole powers of ten.
+ * @type {UPlot.Scale}
+ */
 const decades = { distr: 3, range: (_, least, most) => [10 ** Math.floor(Math.log10(least || 1)), 10 ** (Math.floor(Math.log10(most || 1)) + 1)] };
 const powers = (/** @type {number} */ least, /** @type {number} */ most) => {
   const from = Math.round(Math.log10(least));
@@ -42,7 +45,7 @@ export function Chart(/** @type {Props} */ { title, lines, format, logarithmic =
 
   useEffect(() => {
     const target = /** @type {HTMLDivElement} */ (place.current);
-    // A canvas does not know the tokens, but elements know what colours they are, in the present scheme.
+    // A canvas cannot use CSS variables, so read the current color from the legend.
     const colour = (/** @type {number} */ line) => () => getComputedStyle(/** @type {HTMLDListElement} */ (legend.current).querySelectorAll('i')[line]).color;
     const axis = { font: '13px system-ui', stroke: () => getComputedStyle(target).color, ticks: { show: false }, grid: { show: false } };
     const plot = new UPlot({
@@ -90,10 +93,10 @@ export function Chart(/** @type {Props} */ { title, lines, format, logarithmic =
     </section>`;
 }
 
-/** A chart as a table, as it was when it was opened: so it can be read in peace. */
+/** A chart's data as a table. The rows are frozen when it opens, so that they do not move while being read. */
 function Table(/** @type {Props} */ { title, lines, format }) {
   const [rows, setRows] = useState(/** @type {Sample[]} */ ([]));
-  /** Seconds between two rows. */
+  /** The time between rows, in seconds. */
   const interval = 10;
   const take = (/** @type {Event & { currentTarget: HTMLDetailsElement }} */ { currentTarget: { open } }) =>
     setRows(open ? samples.value.filter(({ at }, i, all) => i === 0 || Math.floor(at / interval) !== Math.floor(all[i - 1].at / interval)).reverse() : []);

@@ -1,5 +1,5 @@
 // @ts-check
-// The API of the demo: what its regions, nodes and links do, and what is to happen to them.
+// The client for the demo's API, which reports and controls its regions, nodes and links.
 import { computed, effect, signal } from '../vendor/signals.js';
 import { send } from './api.js';
 
@@ -14,23 +14,23 @@ import { send } from './api.js';
  * @property {string} place the title within a sentence: "the United States"
  * @property {string} letter
  * @property {string[]} nodes
- * @property {{ from: string, until: string | null }[]} cuts when it was cut off, the latest last
+ * @property {{ from: string, until: string | null }[]} cuts the periods in which it was cut off, oldest first
  *
  * @typedef {object} Node
  * @property {string} name
  * @property {string} region
  * @property {NodeState} state
  * @property {boolean} ready
- * @property {boolean} bridge whether it talks to other regions
- * @property {number} carts in its memory
+ * @property {boolean} bridge whether it has links to other regions
+ * @property {number} carts the number of resident carts
  * @property {number} memory_bytes
  *
- * @typedef {object} Link one direction, between two regions or two nodes of one
+ * @typedef {object} Link one direction between two regions, or between two nodes of a region
  * @property {string} from
  * @property {string} to
  * @property {boolean} cut
- * @property {boolean} flap cut and healed by turns
- * @property {number} loss the part of messages that is lost
+ * @property {boolean} flap whether it is alternately cut and healed
+ * @property {number} loss the fraction of messages lost
  * @property {number} delay_ms one way
  * @property {number} round_trip_ms
  * @property {number} messages_per_second
@@ -38,8 +38,8 @@ import { send } from './api.js';
  * @property {number} backlog_bytes
  *
  * @typedef {object} Load
- * @property {number} rate requests a second that are wanted
- * @property {number} reads the part of them that reads
+ * @property {number} rate the target requests per second
+ * @property {number} reads the fraction of requests that are reads
  * @property {number} requests_per_second
  * @property {number} p50_ms
  * @property {number} p99_ms
@@ -48,9 +48,9 @@ import { send } from './api.js';
  * @property {number} converged_p99_ms
  * @property {number} errors
  * @property {number} errors_per_second
- * @property {number} acknowledged units that the load was told are in carts
- * @property {number} found those of them that every region shows that can have them
- * @property {number} everywhere those that all regions have shown
+ * @property {number} acknowledged units whose addition was acknowledged
+ * @property {number} found acknowledged units found in every region that could have received them
+ * @property {number} everywhere acknowledged units found in all regions
  * @property {number} carts
  *
  * @typedef {{ seed: number, uptime_seconds: number, regions: Region[], nodes: Node[], links: Link[], load: Load }} State
@@ -58,34 +58,37 @@ import { send } from './api.js';
  * @typedef {object} CartEvent
  * @property {string} node
  * @property {'cart.snapshot' | 'cart.updated' | 'cart.expired' | 'cart.merged' | 'down'} type
- * @property {number} [at] ms since the demo started, as `uptime_seconds`
+ * @property {number} [at] ms since the demo started, on the clock of `uptime_seconds`
  * @property {string} [context]
  * @property {Cart} [cart]
  *
  * @typedef {Partial<Pick<Link, 'cut' | 'flap' | 'loss'>> & { from: string, to: string, delay_ms?: number | null }} LinkChange
  */
 
-/** What the demo said last, twice a second; null until it has said something. */
+/** The demo's latest state, updated twice a second; null until the first update. */
 export const state = signal(/** @type {State | null} */ (null));
 
 export const regionCount = computed(() => state.value?.regions.length ?? 0);
 
-/** Whether the demo is there at all. */
+/** Whether the event stream from the demo is connected. */
 export const connected = signal(true);
 
-/** The nodes to follow, and one cart for all or one for each. There is one stream for all of a tab: browsers allow 6 to a host. */
+/**
+ * The nodes and carts to stream, as comma-separated lists: one cart for all nodes, or one per node. A tab uses a single
+ * stream, because browsers allow six connections per host.
+ */
 export const followed = signal({ cart: '', nodes: '' });
 
 /** @type {Set<(event: CartEvent) => void>} */
 const listeners = new Set();
 
-/** Has a listener told of the events of the followed cart; what is returned takes it off. */
+/** Registers a listener for events of the followed carts, and returns a function that removes it. */
 export function onCart(/** @type {(event: CartEvent) => void} */ listener) {
   listeners.add(listener);
   return () => void listeners.delete(listener);
 }
 
-/** How often the stream had to be opened anew, since it ended for good. */
+/** Incremented to reopen the stream after the browser has given up reconnecting. */
 const ended = signal(0);
 const hidden = signal(document.hidden);
 document.addEventListener('visibilitychange', () => {
@@ -99,7 +102,7 @@ effect(() => {
   const events = new EventSource('/demo/events' + (cart && nodes ? `?${new URLSearchParams({ cart, nodes })}` : ''));
   events.addEventListener('state', ({ data }) => {
     const now = /** @type {State} */ (JSON.parse(data));
-    if (state.value && now.seed !== state.value.seed) return location.reload(); // another demo, without the carts of the last one
+    if (state.value && now.seed !== state.value.seed) return location.reload(); // The demo restarted, so its carts are gone.
     state.value = now;
     connected.value = true;
   });
@@ -114,46 +117,46 @@ effect(() => {
   return () => events.close();
 });
 
-/** Where the API of a node begins. */
+/** Returns the base URL of a node's API. */
 export const baseOf = (/** @type {string} */ node) => `/demo/nodes/${node}`;
 
 /**
  * @param {string} method
  * @param {string} path
  * @param {unknown} [body]
- * @returns {Promise<void>} when it has happened
+ * @returns {Promise<void>} resolves once the change is applied
  */
 async function change(method, path, body) {
   state.value = await (await send(method, `/demo/${path}`, { body })).json();
 }
 
-/** Changes links; what a change does not name stays. */
+/** Updates links. Fields that a change omits keep their values. */
 export const changeLinks = (/** @type {LinkChange[]} */ links) => change('PATCH', 'links', { links });
 
-/** Takes all faults of links back. */
+/** Clears all link faults. */
 export const heal = () => change('POST', 'heal');
 
-/** Kills a node, which loses its memory, pauses it or starts it again. */
+/** Kills, pauses or starts a node. A killed node loses its memory. */
 export const changeNode = (/** @type {string} */ node, /** @type {NodeState} */ state) => change('PATCH', `nodes/${node}`, { state });
 
-/** Sets the rate of the background load, 0 to stop it, and the part of it that reads. */
+/** Sets the background load's request rate and fraction of reads. A rate of 0 stops it. */
 export const changeLoad = (/** @type {Partial<Pick<Load, 'rate' | 'reads'>>} */ load) => change('PATCH', 'load', load);
 
-/** Cuts a region off from the others and from the ledger, or connects it again. */
+/** Cuts a region off from the other regions and the ledger, or reconnects it. */
 export const cutOff = (/** @type {string} */ region, cut = true) => change('PATCH', `regions/${region}`, { cut });
 
-/** The region of a name that the demo gave. */
+/** Returns the region with the given name, which must exist. */
 export const regionOf = (/** @type {string} */ name) => /** @type {Region} */ (state.peek()?.regions.find((region) => region.name === name));
 
-/** Whether a region was cut off. One that is merely left over when all others are was not. */
+/** Reports whether a region was explicitly cut off. It is false if only all other regions were. */
 export const isCutOff = (/** @type {string} */ region) => state.value?.regions.find(({ name }) => name === region)?.cuts.at(-1)?.until === null;
 
-/** Whether a link of a region is cut, one way at least, though neither of its ends was cut off. */
+/** Reports whether one of a region's links is cut in either direction while neither end is cut off. */
 export const isHalfCut = (/** @type {string} */ region) =>
   state.value?.links.some(({ from, to, cut }) => cut && [from, to].includes(region) && !isCutOff(from) && !isCutOff(to));
 
 export const isUp = (/** @type {string} */ node) => state.value?.nodes.some(({ name, ready }) => name === node && ready);
 
-/** The first node of a region that is up; or else that runs, or else its first one. */
+/** Returns a region's first ready node, falling back to its first running node and then to its first node. */
 export const nearest = (/** @type {Region} */ { name, nodes }) =>
   nodes.find(isUp) ?? state.value?.nodes.find((node) => node.region === name && node.state === 'running')?.name ?? nodes[0];

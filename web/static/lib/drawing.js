@@ -1,5 +1,5 @@
 // @ts-check
-// The network as a drawing: whatever is on it opens a menu of what can be done to it.
+// Draws the network. Each region, node and link opens a menu of faults to inject.
 import { useEffect, useRef } from '../vendor/hooks.js';
 import { html } from '../vendor/html.js';
 import { signal, useSignal } from '../vendor/signals.js';
@@ -15,7 +15,7 @@ import { lane, layout } from './geometry.js';
 /** @import { Point } from './geometry.js' */
 
 /**
- * @typedef {object} Thing that has a menu
+ * @typedef {object} Thing a region, node or link that has a menu
  * @property {string} label
  * @property {Point} at
  * @property {Region | Node | Pair} is
@@ -33,7 +33,7 @@ export function Drawing(/** @type {{ state: State }} */ { state }) {
 
   /** @type {Record<string, Thing>} */
   const things = {};
-  /** What makes a part of the drawing a button that opens the menu of a thing. */
+  /** Returns the props that make an SVG element a button that opens the menu for `thing`. */
   const opens = (/** @type {string} */ key, /** @type {Thing} */ thing) => {
     things[key] = thing;
     const open = () => void (chosen.value = key);
@@ -114,7 +114,7 @@ export function Drawing(/** @type {{ state: State }} */ { state }) {
     </div>`;
 }
 
-/** One direction of a link. What flows on it is as fast as there are messages, but calm. */
+/** One direction of a link. Its animation speed grows with the square root of the message rate. */
 function Lane(/** @type {{ link: Link, d: string, far: boolean }} */ { link, d, far }) {
   const path = useRef(/** @type {SVGPathElement | null} */ (null));
   const flow = useRef(/** @type {Animation | undefined} */ (undefined));
@@ -131,7 +131,7 @@ function Lane(/** @type {{ link: Link, d: string, far: boolean }} */ { link, d, 
 }
 
 /**
- * A menu at a place of the drawing, in parts of its size. It takes the focus, and gives it back to what it came from.
+ * A menu at (x, y), given as fractions of the drawing's size. It takes the focus, and returns it to `origin` on Escape.
  * @param {{ label: string, x: number, y: number, origin: string, close: () => void, children?: ComponentChildren }} props
  */
 function Menu({ label, x, y, origin, close, children }) {

@@ -1,5 +1,5 @@
 // @ts-check
-// The last request that was to change a cart, and its answer.
+// Records the last request that changed a cart, and its response.
 import { signal } from '../vendor/signals.js';
 
 /**
@@ -9,7 +9,7 @@ import { signal } from '../vendor/signals.js';
 
 export const exchange = signal(/** @type {Exchange | null} */ (null));
 
-/** `fetch`, which takes note of what is written through the API of a node. No click makes a cart, so that is left out. */
+/** Wraps `fetch` to record writes to a node's API. Cart creation is skipped, because no click causes it. */
 export async function traced(/** @type {string} */ url, /** @type {RequestInit} */ init) {
   if (init.method === 'GET' || !/\/v1\/\w+\//.test(url)) return fetch(url, init);
   const sent = (exchange.value = { url, init });

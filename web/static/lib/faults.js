@@ -1,21 +1,24 @@
 // @ts-check
-// What can be done to the network of the demo, in the words of the map.
+// The faults that the map can inject into the demo's network.
 import { changeLinks, changeNode, cutOff, heal, isCutOff, state } from './demo.js';
 
 /** @import { Link, LinkChange, Node, Region, State } from './demo.js' */
 
 /**
- * @typedef {object} Pair two regions, or two nodes of one, and the links between them
+ * @typedef {object} Pair two regions or nodes, and the links between them
  * @property {string} key
  * @property {[string, string]} ends
- * @property {[Link, Link]} links there and back
+ * @property {[Link, Link]} links one per direction
  */
 
-/** One way, in ms: much more than between any two places on earth. */
+/** The one-way delay of a slow link, in ms. It is far more than between any two places on earth. */
 const slow = 500;
 const loss = 0.3;
 
-/** The pairs that are linked. @returns {Pair[]} */
+/**
+ * Groups the links into pairs of opposite directions.
+ * @returns {Pair[]}
+ */
 export function pairs(/** @type {State} */ { links }) {
   return links.flatMap((there, i) => {
     const back = links.findIndex(({ from, to }) => from === there.to && to === there.from);
@@ -24,7 +27,7 @@ export function pairs(/** @type {State} */ { links }) {
 }
 
 /**
- * What can be wrong with links: how to see it, how to make it so, and how to take it back.
+ * The link faults. `is` detects a fault, `on` injects it and `off` clears it.
  * @type {{ title: string, is: (link: Link) => boolean, on: Omit<LinkChange, 'from' | 'to'>, off: Omit<LinkChange, 'from' | 'to'> }[]}
  */
 export const faults = [
@@ -35,10 +38,10 @@ export const faults = [
 ];
 
 /**
- * What can be done to a region, a node or a pair.
+ * Returns the menu actions for a region, a node or a pair of links.
  * @param {Region | Node | Pair} thing
- * @param {Map<string, string>} titles of regions
- * @returns {{ title: string, on: boolean, act: () => Promise<void> }[]} `on`: it was done, and is taken back
+ * @param {Map<string, string>} titles region titles by name
+ * @returns {{ title: string, on: boolean, act: () => Promise<void> }[]} if `on`, the fault is active and `act` clears it
  */
 export function actionsOn(thing, titles) {
   if ('nodes' in thing) {
@@ -61,17 +64,17 @@ export function actionsOn(thing, titles) {
   ];
 }
 
-/** Whether anything is wrong anywhere. */
+/** Reports whether any link or node has a fault. */
 export const faulty = (/** @type {State} */ { links, nodes }) => links.some((link) => faults.some(({ is }) => is(link))) || nodes.some((node) => node.state !== 'running');
 
-/** Mends everything: links and nodes. */
+/** Clears all link faults and starts all nodes. */
 export async function healAll() {
   await heal();
   for (const { name, state: life } of state.value?.nodes ?? []) if (life !== 'running') await changeNode(name, 'running');
 }
 
 /**
- * Whole situations, each made of a healthy network of so many regions at least. The first region fares badly.
+ * Preset failures. Each starts from a healthy network with at least `regions` regions, and affects the first region.
  * @type {{ title: string, regions: number, words: (state: State) => string, make: (state: State) => Promise<void> }[]}
  */
 export const presets = [
@@ -113,7 +116,7 @@ export const presets = [
 const half = (/** @type {Region[]} */ regions) => Math.ceil(regions.length / 2);
 
 /**
- * Changes the links between regions that `which` picks.
+ * Applies a change to the links between regions that `which` selects.
  * @param {State} state
  * @param {(from: string, to: string, first: string) => boolean} which
  * @param {Omit<LinkChange, 'from' | 'to'>} change

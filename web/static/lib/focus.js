@@ -1,13 +1,18 @@
 // @ts-check
-// When the control that has the focus leaves the page, its neighbour takes over: a browser would begin again at the top.
+// Moves the focus to a neighbor when the focused control is removed. Otherwise the browser would restart at the top.
 
-/** Nothing that removes, buys, cuts or kills: a key that is held down would go on there. No field, which a phone would open. */
+/**
+ * Controls that may inherit the focus. Destructive buttons are excluded because a held key would trigger them, and text
+ * fields because a phone would open its keyboard.
+ */
 const heirs = 'a, button:not(.remove, .close, .buy, .wire *, .account *)';
 
 /** @type {{ control: Element, neighbours: HTMLElement[] } | undefined} */
 let focused;
 
-/** The other controls in a part of the page: those before a control, the nearest first, and then those after it. */
+/**
+ * Returns the other controls in the enclosing `part`: first the preceding ones, nearest first, then the following ones.
+ */
 function around(/** @type {Element} */ control, /** @type {string} */ part) {
   const all = /** @type {HTMLElement[]} */ ([...(control.closest(part)?.querySelectorAll(heirs) ?? [])]);
   const before = all.filter((other) => control.compareDocumentPosition(other) & Node.DOCUMENT_POSITION_PRECEDING);

@@ -1,12 +1,12 @@
 // @ts-check
-// Where things are on the map, in its own units.
+// Computes positions on the map, in SVG user units.
 
 /** @import { Region } from './demo.js' */
 
 /** @typedef {{ x: number, y: number }} Point */
 
 /**
- * The nth of so many points on an ellipse, of which the first one is at the top left.
+ * Returns the nth of `all` points around an ellipse, starting at the top left.
  * @returns {Point}
  */
 function onEllipse(/** @type {Point} */ { x, y }, /** @type {number} */ rx, /** @type {number} */ ry, /** @type {number} */ n, /** @type {number} */ all) {
@@ -15,7 +15,7 @@ function onEllipse(/** @type {Point} */ { x, y }, /** @type {number} */ rx, /** 
 }
 
 /**
- * The size of the map, and the places of regions and nodes by name. What is `narrow` has room for three regions.
+ * Returns the map's size, and the positions of regions and nodes by name. The narrow layout fits up to three regions.
  * @param {Region[]} regions
  * @param {boolean} narrow
  */
@@ -24,7 +24,7 @@ export function layout(regions, narrow) {
   const [width, height] = wide ? [880, 544] : [480, 512];
   /** @type {Map<string, Point>} */
   const at = new Map();
-  // Of three regions, the third one hangs lower than the others stand high.
+  // With three regions, the third is farther below the center than the others are above it, so shift them up.
   const [lift, ry] = regions.length === 3 ? [40, 200] : [-8, 168];
   const middle = { x: width / 2, y: height / 2 - lift };
   regions.forEach(({ name, nodes }, i) => {
@@ -36,7 +36,7 @@ export function layout(regions, narrow) {
 }
 
 /**
- * A line from a to b that begins and ends `gap` from them, `aside` to the right of who goes there.
+ * Returns a line from a to b, shortened by `gap` at both ends and offset by `aside` to the right of its direction.
  * @returns {string} path data
  */
 export function lane(/** @type {Point} */ a, /** @type {Point} */ b, /** @type {number} */ gap, /** @type {number} */ aside) {

@@ -1,14 +1,14 @@
 // @ts-check
-// Where the page is: its address is all that a link to it has to say.
+// Client-side routing. The URL holds all the state that a link to the page needs.
 import { signal } from '../vendor/signals.js';
 
-/** Whether the page belongs to `cartd demo`, which has regions to look at and to cut off. */
+/** Whether the page is served by `cartd demo`. */
 const inDemo = document.querySelector('meta[name=cartd]')?.getAttribute('content') === 'demo';
 
-/** The paths of the views. Any other leads out of the page. */
+/** The paths that are routed in the page. Any other path loads a new page. */
 const paths = inDemo ? ['/', '/login', '/map', '/load', '/tour'] : ['/'];
 
-/** The address, as it is now. */
+/** The current URL. */
 export const address = signal(new URL(location.href));
 
 const follow = () => {
@@ -17,7 +17,7 @@ const follow = () => {
 addEventListener('popstate', follow);
 
 /**
- * The address of a view, with the parameters of this one but for those that are given; null takes one out.
+ * Returns the URL of a view, keeping the current query parameters except for those given. Null removes a parameter.
  * @param {string} path
  * @param {Record<string, string | null>} [parameters]
  */
@@ -31,13 +31,13 @@ export function to(path, parameters = {}) {
   return url.pathname + url.search;
 }
 
-/** Goes to an address of the page; with `replace` the browser's "back" leaves the present one out. */
+/** Navigates within the page. With `replace`, it replaces the current history entry. */
 export function go(/** @type {string} */ href, replace = false) {
   history[replace ? 'replaceState' : 'pushState'](null, '', href);
   follow();
 }
 
-// Links between views are plain ones, which open in a new tab as any other does.
+// Views use ordinary links, so that they can be opened in a new tab. Intercept only plain clicks.
 addEventListener('click', (event) => {
   const link = event.target instanceof Element && event.target.closest('a');
   if (!link || link.target || link.hash || link.origin !== location.origin || !paths.includes(link.pathname)) return;

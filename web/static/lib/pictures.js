@@ -1,6 +1,6 @@
 // @ts-check
-// The pictures of the products: solid shapes on a grid of 96 × 96, lit from the top left. What stands, stands on
-// y = 80. Each is drawn in one main colour, for products come in several.
+// Product pictures: solid shapes on a 96 × 96 grid, lit from the top left, with the ground at y = 80. Each takes its
+// main color as an argument, because products come in several colors.
 import { html } from '../vendor/html.js';
 
 /** @import { ComponentChildren, VNode } from '../vendor/preact.js' */
@@ -12,12 +12,12 @@ const glass = '#cfe3ea';
 const leaf = '#5b9a73';
 const gold = '#efb54d';
 const ink = '#35424f';
-/** What is black and thin, and stands before the tile. */
+/** The color of thin black parts. It is lighter in dark mode, to stay visible against the tile. */
 const rod = 'light-dark(#35424f, #93a3b0)';
 
 // --- shapes, as path data -------------------------------------------------------------------------
 
-/** A rectangle with round corners: r at the top, foot at the bottom. */
+/** A rounded rectangle with corner radius r at the top and foot at the bottom. */
 function box(/** @type {number} */ x, /** @type {number} */ y, /** @type {number} */ w, /** @type {number} */ h, r = 0, foot = r) {
   return `M${x + r} ${y}h${w - 2 * r}a${r} ${r} 0 0 1 ${r} ${r}v${h - r - foot}a${foot} ${foot} 0 0 1 ${-foot} ${foot}h${2 * foot - w}a${foot} ${foot} 0 0 1 ${-foot} ${-foot}v${r + foot - h}a${r} ${r} 0 0 1 ${r} ${-r}z`;
 }
@@ -26,10 +26,10 @@ function disc(/** @type {number} */ x, /** @type {number} */ y, /** @type {numbe
   return `M${x - r} ${y}a${r} ${ry} 0 1 1 ${2 * r} 0a${r} ${ry} 0 1 1 ${-2 * r} 0z`;
 }
 
-/** A polygon "x,y x,y …" whose corners are cut round, r from the corner. */
+/** A polygon "x,y x,y …" whose corners are rounded, starting at distance r from each corner. */
 function polygon(/** @type {string} */ corners, r = 3) {
   const points = corners.split(' ').map((corner) => corner.split(',').map(Number));
-  /** The point r from a towards b, or half-way where that is nearer. */
+  /** The point at distance r from a toward b, but no more than halfway. */
   const towards = (/** @type {number[]} */ a, /** @type {number[]} */ b) => {
     const part = Math.min(0.5, r / Math.hypot(b[0] - a[0], b[1] - a[1]));
     return a.map((from, i) => (from + (b[i] - from) * part).toFixed(1)).join(' ');
@@ -42,14 +42,15 @@ function polygon(/** @type {string} */ corners, r = 3) {
   return `M${path.join('L')}z`;
 }
 
-// --- what fills them ------------------------------------------------------------------------------
+// --- fills and strokes ----------------------------------------------------------------------------
 
 const shade = { fill: '#101c2b', 'fill-opacity': 0.17 };
 const shine = { fill: '#fff', 'fill-opacity': 0.35 };
 
 /**
- * A shape with what is drawn on it. Its far edge lies in shade: there, where the same shape is not when it is moved by
- * depth towards the light. All of it stays within the grid, from whose corner the clip is then measured.
+ * A filled shape with the details `on` drawn over it. The shadow covers the part of the shape that a copy moved by
+ * `depth` toward the light leaves exposed. Everything must stay within the grid, so that the clip path is measured from
+ * the grid's corner.
  */
 const solid = (/** @type {string} */ colour, /** @type {string} */ d, depth = 4, /** @type {ComponentChildren} */ on = null) => html`
   <g clip-path=${`path("${d}")`}>

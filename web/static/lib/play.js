@@ -1,5 +1,5 @@
 // @ts-check
-// Plays a scenario of the tour on the running demo, and compares what every region shows with what it is to show.
+// Runs a tour scenario on the live demo, and compares each region's quantity with the expected one.
 import { computed, signal } from '../vendor/signals.js';
 import { newKey, send } from './api.js';
 import { currency } from './catalogue.js';
@@ -11,21 +11,24 @@ import { pause } from './wait.js';
 /** @import { Scenario, Step } from './tour.js' */
 
 /**
- * @typedef {{ at: string, sent: string, got: string }} Exchange what was asked, of whom, and what was answered
- * @typedef {object} Result of a step
+ * @typedef {{ at: string, sent: string, got: string }} Exchange the target, the request and the response
+ * @typedef {object} Result the result of a step
  * @property {Exchange} [exchange]
- * @property {string[]} [found] the quantity that each region showed in the end, where somebody looked
+ * @property {string[]} [found] each region's final quantity, if the step was checked
  * @property {boolean} [passed]
  */
 
-/** How long regions may take to show what they are to show, in ms. */
+/** How long to wait for the regions to show the expected quantities, in ms. */
 const patience = 15_000;
-/** How long a step is there to be read, in ms. What must not spread has as long to do so. */
+/**
+ * The pause before a step is checked, in ms. It lets the visitor read the step, and gives a change that must not
+ * replicate time to show up.
+ */
 const pace = 600;
 
 const runs = (/** @type {string} */ name) => state.value?.nodes.some((node) => node.name === name && node.state === 'running');
 
-/** Takes all faults back. All is sent at once, since the page may be closing. */
+/** Clears all faults. The requests are sent concurrently, because the page may be closing. */
 function tidy() {
   const down = state.value?.nodes.filter((node) => node.state !== 'running') ?? [];
   return Promise.all([heal(), ...down.map(({ name }) => changeNode(name, 'running'))]);
@@ -37,22 +40,22 @@ export class Play {
   line = '';
   key = newKey();
 
-  /** The steps until now, of which the last one may be under way. */
+  /** The results of the steps so far. The last step may still be running. */
   results = signal(/** @type {Result[]} */ ([]));
   outcome = signal(/** @type {'playing' | 'passed' | 'failed' | 'stopped'} */ ('playing'));
-  /** Why it could not go on. */
+  /** The error that aborted the scenario, or ''. */
   refusal = signal('');
 
   #stopped = false;
-  /** The node that answered last. */
+  /** The node that received the last request. */
   #node = '';
   #killed = '';
   #shown = signal(/** @type {ReadonlyMap<string, { quantity: number, context: string }>} */ (new Map()));
 
-  /** The quantity that each region shows now: several where its nodes differ, '' where none of them runs. */
+  /** The quantity in each region: "2 or 3" if its nodes differ, and '' if none is running. */
   found = computed(() => this.regions.map(({ nodes }) => [...new Set(nodes.filter(runs).map((node) => this.#shown.value.get(node)?.quantity ?? '–'))].join(' or ')));
 
-  /** Plays a scenario, until a step fails. Faults are taken back whatever happens. */
+  /** Runs a scenario until a step fails. It always clears the faults afterward. */
   async run(/** @type {Scenario} */ { steps }) {
     const unfollow = onCart(({ node, cart, context = '' }) => {
       const shown = new Map(this.#shown.value);
@@ -71,7 +74,7 @@ export class Play {
     }
     removeEventListener('pagehide', tidy);
     unfollow();
-    await tidy().catch(() => {}); // the demo has gone
+    await tidy().catch(() => {}); // The demo may have stopped.
     this.outcome.value = this.#stopped ? 'stopped' : passed ? 'passed' : 'failed';
   }
 
@@ -90,13 +93,16 @@ export class Play {
     return true;
   }
 
-  /** Whether all nodes show one version of the cart, as they have to unless a link is cut. */
+  /** Reports whether all running nodes show the same version of the cart, or a link is cut. */
   #agrees() {
     const versions = new Set([...this.#shown.value].filter(([node]) => runs(node)).map(([, { context }]) => context));
     return versions.size === 1 || state.value?.links.some(({ cut }) => cut);
   }
 
-  /** Awaits that something is so, for as long as there is patience. A page that nobody looks at is told nothing. */
+  /**
+   * Waits for a condition, and returns false on timeout or stop. The timeout pauses while the page is hidden, because a
+   * hidden page gets no events.
+   */
   async #becomes(/** @type {() => boolean | undefined} */ so) {
     const tick = 20;
     for (let waited = 0; !so(); waited += document.hidden ? 0 : tick) {
@@ -106,12 +112,12 @@ export class Play {
     return !this.#stopped;
   }
 
-  /** Ends it before the next step. */
+  /** Stops the scenario before its next step. */
   stop() {
     this.#stopped = true;
   }
 
-  /** Makes a cart in a region, and follows it at all nodes. */
+  /** Creates a cart in a region, and follows it on all nodes. */
   async open(/** @type {number} */ place, /** @type {LineItemAdd} */ item) {
     const exchange = await this.ask(place, 'POST', '', { currency, line_items: [item] });
     followed.value = { cart: this.cart, nodes: this.regions.flatMap(({ nodes }) => nodes).join() };
@@ -119,11 +125,11 @@ export class Play {
   }
 
   /**
-   * Sends a request about the cart to a node of a region, or of another one where none of it is up, for somebody who has
-   * seen what the node shows.
+   * Sends a request for the cart to a node in region `place`, or in another region if none is running there. The
+   * request carries the last context from that node.
    * @param {number} place
    * @param {string} method
-   * @param {string} path below the cart's own
+   * @param {string} path relative to the cart's URL
    * @param {unknown} [body]
    * @param {string} [key]
    * @returns {Promise<Exchange>}
@@ -151,7 +157,10 @@ export class Play {
     return this.#links(`PATCH /demo/regions/${this.regions[place].name} {"cut":true}`);
   }
 
-  /** Connects all regions. @returns {Promise<Exchange>} */
+  /**
+   * Reconnects all regions.
+   * @returns {Promise<Exchange>}
+   */
   async heal() {
     await heal();
     return this.#links('POST /demo/heal');
@@ -162,13 +171,13 @@ export class Play {
     return { at: 'demo', sent, got: cut.length > 0 ? `cut: ${cut.join(', ')}` : 'no link is cut' };
   }
 
-  /** Kills the node that answered last. */
+  /** Kills the node that received the last request. */
   kill() {
     this.#killed = this.#node;
     return this.#turn('killed');
   }
 
-  /** Starts it again. */
+  /** Restarts the killed node. */
   restart() {
     return this.#turn('running');
   }

@@ -1,13 +1,13 @@
 // @ts-check
-// What the background load did in the last minutes.
+// Collects the last few minutes of statistics from the background load.
 import { effect, signal } from '../vendor/signals.js';
 import { state } from './demo.js';
 
 /** @import { Load } from './demo.js' */
 
-/** @typedef {Load & { at: number }} Sample at seconds of Unix time */
+/** @typedef {Load & { at: number }} Sample `at` is in Unix seconds */
 
-/** Seconds that are kept. */
+/** How long samples are kept, in seconds. */
 const kept = 300;
 
 export const samples = signal(/** @type {Sample[]} */ ([]));

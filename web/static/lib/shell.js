@@ -1,5 +1,5 @@
 // @ts-check
-// What is around every view, and which view an address shows.
+// The navigation bar and the choice of view by URL.
 import { useEffect } from '../vendor/hooks.js';
 import { html, render } from '../vendor/html.js';
 import { signal } from '../vendor/signals.js';
@@ -11,7 +11,10 @@ import { address, to } from './page.js';
 
 /** @typedef {{ path: string, title: string, view: FunctionComponent }} View */
 
-/** A view that is loaded when it is first shown. @returns {FunctionComponent} */
+/**
+ * Returns a view that is loaded on first use.
+ * @returns {FunctionComponent}
+ */
 export function lazy(/** @type {() => Promise<FunctionComponent>} */ load) {
   const view = signal(/** @type {FunctionComponent} */ (() => null));
   const Missing = () => html`<p role="alert">This view could not be loaded. Reload the page.</p>`;
@@ -37,5 +40,9 @@ function Shell(/** @type {{ views: View[], notice?: ReadonlySignal<string> }} */
     <main><${View} /></main>`;
 }
 
-/** Shows the page. @param {View[]} views @param {ReadonlySignal<string>} [notice] what is wrong with all of them */
+/**
+ * Renders the page.
+ * @param {View[]} views
+ * @param {ReadonlySignal<string>} [notice] an error to show above every view
+ */
 export const show = (views, notice) => render(html`<${Shell} views=${views} notice=${notice} />`, document.body);

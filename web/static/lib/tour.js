@@ -1,6 +1,6 @@
 // @ts-check
-// The tour: what becomes of a line when regions cannot talk, or a node dies. A scenario says what happens, step by step,
-// and what the line then holds: here, and in all other regions.
+// The tour's scenarios, which show how a line merges after a partition or a node failure. Each step gives an action and
+// the expected quantities in the first region and in all others.
 
 /** @import { Exchange, Play } from './play.js' */
 
@@ -9,12 +9,12 @@
  * @property {(...regions: string[]) => string} says
  * @property {(play: Play) => Promise<Exchange>} does
  *
- * @typedef {[act: Act, here?: number, elsewhere?: number]} Step without quantities, nobody looks before the next step
+ * @typedef {[act: Act, here?: number, elsewhere?: number]} Step a step without quantities is not checked
  * @typedef {{ title: string, steps: Step[], why: string }} Scenario
- * @typedef {0 | 1} Place of a region
+ * @typedef {0 | 1} Place a region's index
  */
 
-/** The region that is cut off, and another one. */
+/** The indexes of the region that gets cut off and of another region. */
 const here = 0, there = 1;
 
 const item = (/** @type {number} */ quantity) => ({ sku: 'PLANT', quantity });
@@ -39,7 +39,7 @@ const clear = (/** @type {Place} */ place) => /** @type {Act} */ ({
   says: (...regions) => `Clear the cart in ${regions[place]}`,
   does: (play) => play.ask(place, 'DELETE', '/line-items'),
 });
-/** Adds 1 under the one Idempotency-Key that a play has. */
+/** Adds 1, using the same Idempotency-Key throughout a run. */
 const request = (/** @type {Place} */ place, again = '') => /** @type {Act} */ ({
   says: (...regions) => (again ? `No answer? The same request in ${regions[place]}` : `Add 1 in ${regions[place]}`),
   does: (play) => play.ask(place, 'POST', '/line-items', item(1), play.key),

@@ -3,14 +3,14 @@ import { effect } from '../vendor/signals.js';
 
 export const pause = (/** @type {number} */ ms) => new Promise((done) => setTimeout(done, ms));
 
-/** Awaits that a condition on signals holds, for so many ms at most. */
+/** Waits up to `ms` for a condition on signals to hold. */
 export async function until(/** @type {() => unknown} */ holds, /** @type {number} */ ms) {
   let stop = () => {};
   await Promise.race([pause(ms), new Promise((done) => (stop = effect(() => void (holds() && done(true)))))]);
   stop();
 }
 
-/** Returns what has a task run, one at a time. Calls that come meanwhile make it run once more. */
+/** Returns a function that runs `task`, never concurrently. Any calls during a run cause one more run. */
 export function coalesced(/** @type {() => Promise<unknown>} */ task) {
   let calls = 0;
   return async () => {

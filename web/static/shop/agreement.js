@@ -1,16 +1,18 @@
 // @ts-check
-// Whether the regions show one cart, and how soon they did. Equal contexts are equal carts.
+// Tracks whether the regions have converged, and how quickly. Equal contexts mean equal carts.
 import { signal } from '../vendor/signals.js';
 
-/** How long versions may differ, in ms, before it is worth a word: a change is on its way for about as long. */
+/**
+ * How long versions may differ before that is reported, in ms. It is about the time that a change takes to replicate.
+ */
 const unremarkable = 500;
 
 /**
  * @typedef {object} Verdict
- * @property {number} versions that there are
- * @property {string[]} regions that show the cart
- * @property {boolean} [fresh] whether the page saw the present version arrive in all of them
- * @property {number} [healed] ms from when a cut was healed to when that had made them one
+ * @property {number} versions the number of distinct versions
+ * @property {string[]} regions the regions that show the cart
+ * @property {boolean} [fresh] whether the page saw the current version arrive in all regions
+ * @property {number} [healed] ms from the end of a partition until convergence
  */
 
 export class Agreement {
@@ -21,19 +23,19 @@ export class Agreement {
   #healed = NaN;
   #expected;
 
-  /** What there is to say; what happens within half a second is one thing. */
+  /** The reported state. It omits differences that last less than half a second. */
   verdict = signal(/** @type {Verdict} */ ({ versions: 0, regions: [] }));
 
-  /** @param {() => number} expected how many regions are to show the cart */
+  /** @param {() => number} expected how many regions should show the cart */
   constructor(expected) {
     this.#expected = expected;
   }
 
   /**
-   * Takes note of what a region shows.
+   * Records the context that a region shows.
    * @param {string} region
    * @param {string} context
-   * @param {number} at ms, on one clock for all; NaN where it may have shown that for long
+   * @param {number} at the arrival time in ms, on the demo's clock; NaN if unknown
    */
   show(region, context, at) {
     if (this.#shown.get(region)?.context !== context) {
@@ -42,12 +44,12 @@ export class Agreement {
     }
   }
 
-  /** Takes note that a region shows nothing. */
+  /** Records that a region no longer shows the cart. */
   lose(/** @type {string} */ region) {
     if (this.#shown.delete(region)) this.#judge();
   }
 
-  /** Takes note that a cut was healed, at a time of the same clock. */
+  /** Records that a partition healed at time `at`, on the same clock as in `show`. */
   heal(/** @type {number} */ at) {
     this.#healed = this.#versions > 1 ? at : NaN;
   }

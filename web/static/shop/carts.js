@@ -1,5 +1,5 @@
 // @ts-check
-// Finds the carts that a view of the demo begins with, or makes them.
+// Finds or creates the initial carts of the demo's views.
 import { itemOf } from '../cart/replica.js';
 import { candidates, take } from '../cart/shopper.js';
 import { exists, newKey, Problem, send } from '../lib/api.js';
@@ -13,18 +13,24 @@ import { pause } from '../lib/wait.js';
 /**
  * @typedef {'guest' | 'merging' | 'customer'} Standing
  * @typedef {{ name: string, guest: CartKey, is: Standing }} Device
- * @typedef {{ customer: string, cart?: string, devices: Device[] }} Visit a customer with a device in each region, and her cart once she has logged in
+ * @typedef {{ customer: string, cart?: string, devices: Device[] }} Visit a customer with one device per region; `cart` is set at login
  */
 
-/** What each device has in its cart as a guest, by SKU. @type {[name: string, units: Record<string, number>][]} */
+/**
+ * The initial guest cart of each device, as quantities by SKU.
+ * @type {[name: string, units: Record<string, number>][]}
+ */
 const devices = [['laptop', { MUG: 2, PLANT: 1 }], ['phone', { MUG: 1, HEADPHONES: 1 }], ['tablet', {}], ['desktop', {}], ['TV', {}], ['watch', {}]];
 
 const regions = () => state.value?.regions ?? [];
 
-/** Whether any region has a cart: one that is cut off may be the only one. */
+/** Reports whether any region has a cart. It may exist only in a region that is cut off. */
 const known = (/** @type {CartKey} */ { id }) => exists(`/demo/carts/${encodeURIComponent(id)}/history`);
 
-/** Makes a cart in a region, or else in one that others hear of. @returns {Promise<CartKey>} */
+/**
+ * Creates a cart in a wanted region, falling back to one that is not cut off.
+ * @returns {Promise<CartKey>}
+ */
 async function create(/** @type {Record<string, number>} */ units, /** @type {Region[]} */ ...wanted) {
   const nodes = [...wanted, ...regions().filter(({ name }) => !isCutOff(name)), ...regions()].map(nearest);
   const line_items = products.filter(({ sku }) => units[sku]).map((product) => itemOf(product, {}, units[product.sku]));
@@ -32,7 +38,10 @@ async function create(/** @type {Record<string, number>} */ units, /** @type {Re
   return { id, token };
 }
 
-/** Repeats a task for as long as that may help. @template T @param {() => Promise<T>} task */
+/**
+ * Runs a task, retrying after every retryable error.
+ * @template T @param {() => Promise<T>} task
+ */
 async function patiently(task) {
   for (;;) {
     try {
@@ -44,7 +53,7 @@ async function patiently(task) {
   }
 }
 
-/** Finds the one cart of the shop: that of the address, or else the last one, or else a new one. */
+/** Selects the shop's cart: the one in the URL, else the last one used, else a new one. */
 export const findCart = () => patiently(async () => {
   for (const key of candidates()) {
     if (await known(key)) return take(key);
@@ -54,10 +63,13 @@ export const findCart = () => patiently(async () => {
 
 const item = 'cartd-visit';
 
-/** Keeps a visit over a reload; null forgets it. */
+/** Saves a visit across reloads. Null deletes it. */
 export const keep = (/** @type {Visit | null} */ visit) => sessionStorage.setItem(item, JSON.stringify(visit));
 
-/** Finds the visit of this tab, or begins one, with a customer of its own. @returns {Promise<Visit>} */
+/**
+ * Returns this tab's visit, or starts one with a new customer.
+ * @returns {Promise<Visit>}
+ */
 export const findVisit = () => patiently(async () => {
   /** @type {Visit | null} */
   const last = JSON.parse(sessionStorage.getItem(item) ?? 'null');

@@ -1,5 +1,5 @@
 // @ts-check
-// A column of the shop: a region, the node that it shows, and a cart as it is there.
+// The state of one column of the shop: a region, its selected node, and that node's view of the cart.
 import { computed, signal } from '../vendor/signals.js';
 import { Replica } from '../cart/replica.js';
 import { Till } from '../cart/till.js';
@@ -13,31 +13,31 @@ import { capital } from '../lib/format.js';
 /** @import { CartKey, Credentials } from '../vendor/cartd-client.js' */
 
 export class Column {
-  /** The node that was picked; '' for the nearest that is up. */
+  /** The node that the visitor picked; '' selects the first ready one. */
   picked = signal('');
   node = computed(() => this.picked.value || nearest(this.region));
-  /** Whether the node does not run. */
+  /** Whether the node is killed or paused. */
   down = computed(() => state.value?.nodes.find(({ name }) => name === this.node.value)?.state !== 'running');
-  /** How it is cut off from other regions. */
+  /** 'alone' if the region is cut off, 'half' if only some of its links are cut, and '' otherwise. */
   cut = computed(() => (isCutOff(this.region.name) ? 'alone' : isHalfCut(this.region.name) ? 'half' : ''));
-  /** Whether the region has a second node that runs. Without, it can save nothing while it is cut off. */
+  /** Whether two nodes of the region are running. Otherwise it has no write quorum while cut off. */
   paired = computed(() => (state.value?.nodes.filter((node) => node.region === this.region.name && node.state === 'running').length ?? 0) > 1);
-  /** Whether a node of the region has shown the cart. */
+  /** Whether a node in the region has sent the cart. */
   heard = signal(false);
-  /** Why there is no cart to show, or ''. */
+  /** The message to show instead of the cart, or ''. */
   lack = computed(() => (this.heard.value ? '' : this.down.value ? `${this.node.value} does not answer.` : `${capital(this.region.place)} has not heard of this cart yet.`));
 
-  /** Where the API of the node begins. */
+  /** Returns the base URL of the node's API. */
   base = () => baseOf(this.node.peek());
 
   /** @param {Region} region @param {CartKey} key @param {Credentials} [credentials] */
   constructor(region, key, credentials) {
     this.region = region;
-    // A column stands for a device of its own: it shares its queue with no other one, and with no other tab.
+    // Each column simulates a separate device, so it shares its queue with no other column or tab.
     const replica = new Replica({ url: this.base, key, credentials, fetch: traced, store: new Map(), name: newKey() });
     this.replica = replica;
     this.till = new Till(replica, this.base, region.place);
-    /** The id of its cart, which a login changes. */
+    /** The id of the column's cart. It changes at login. */
     this.cart = computed(() => replica.key.value?.id ?? key.id);
   }
 

@@ -1,5 +1,5 @@
 // @ts-check
-// The columns of the shop together: the cart that they share, whether they agree on it, and how it came to be.
+// The state shared by all columns: their common cart, whether they agree on it, and its history.
 import { computed, effect, signal, untracked } from '../vendor/signals.js';
 import { followed, onCart, state } from '../lib/demo.js';
 import { coalesced } from '../lib/wait.js';
@@ -16,27 +16,30 @@ export class Columns {
   agreement = new Agreement(() => this.sharing.peek().length);
   purchase = new Purchase();
   history = signal(/** @type {History | null} */ (null));
-  /** What became of changes that were made apart, from when the regions agree until it is closed. */
+  /** The receipt for the last concurrent changes. It is set when the regions converge, and cleared when closed. */
   receipt = signal(/** @type {Receipt | null} */ (null));
   /** The columns that show the shared cart. */
   sharing = computed(() => this.all.filter(({ cart }) => cart.value === this.cart.value));
-  /** Whether they show several versions, or some of them none, for longer than a change is on its way. */
+  /** Whether the columns have differed, or some have been missing the cart, for longer than replication takes. */
   apart = computed(() => {
     const { versions, regions } = this.agreement.verdict.value;
     return versions > 1 || (versions === 1 && regions.length < this.sharing.value.length);
   });
-  /** The lines that any of them has, in the order in which they were first added. */
+  /** The union of the columns' lines, in the order in which they were added. */
   lines = computed(() => union(this.sharing.value.map(({ replica }) => replica.lines.value ?? [])));
-  /** All that they ever showed, by id: a receipt also names what is gone. @type {Map<string, Line>} */
+  /**
+   * Every line seen so far, by id, because receipts also name removed lines.
+   * @type {Map<string, Line>}
+   */
   known = new Map();
 
-  /** @param {Column[]} all @param {ReadonlySignal<string>} cart the id of the shared one; '' while each has its own */
+  /** @param {Column[]} all @param {ReadonlySignal<string>} cart the id of the shared cart; '' while each column has its own */
   constructor(all, cart) {
     this.all = all;
     this.cart = cart;
   }
 
-  /** Follows the carts in all regions, until what is returned is called. */
+  /** Follows the carts in all regions, and returns a function that stops following. */
   follow() {
     const stops = [
       this.#followCarts(), this.#followCuts(), ...this.#followHistory(), this.#followReceipts(),
@@ -62,7 +65,10 @@ export class Columns {
     });
   }
 
-  /** What a cut kept apart comes together when it is healed, wherever that was done. A new cut begins a new story. */
+  /**
+   * Watches the link states, so that it also sees changes from other tabs or views. Healing a link starts the
+   * convergence timer, and cutting one clears the receipts.
+   */
   #followCuts() {
     let before = 0;
     return effect(() => {
@@ -78,7 +84,10 @@ export class Columns {
     if (!this.purchase.paying.value) this.purchase.close();
   }
 
-  /** A node may show a change before the demo has noted its arrival: so the history is read once more with the next state. */
+  /**
+   * Reads the history after each cart event, and again at the next state update, because a node may show a change
+   * before the demo has recorded its arrival.
+   */
   #followHistory() {
     let due = false;
     const read = coalesced(() => historyOf(this.cart.peek()).then((history) => (this.history.value = history), () => (due = true)));
@@ -96,13 +105,16 @@ export class Columns {
   }
 
   #followReceipts() {
-    /** The last event of the last receipt. @type {string | undefined} */
+    /**
+     * The id of the last event in the last receipt shown.
+     * @type {string | undefined}
+     */
     let told;
     return effect(() => {
       if (!this.history.value) return;
       const { receipt, events } = this.history.value;
       const last = receipt?.events.at(-1) ?? '';
-      told ??= last === events.at(-1)?.id ? '' : last; // what was over before the page came is no news
+      told ??= last === events.at(-1)?.id ? '' : last; // Skip a receipt from before the page loaded.
       if (!receipt || last === told || this.agreement.verdict.value.versions !== 1) return;
       const running = this.sharing.value.filter(({ down }) => !down.value);
       if (events.some(({ id, seen }) => receipt.events.includes(id) && running.some(({ region }) => !(region.name in seen)))) return;

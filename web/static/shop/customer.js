@@ -1,5 +1,6 @@
 // @ts-check
-// A customer with a device in each region. Each begins with a guest's cart, and goes on with hers once she logs in there.
+// A customer with one device per region. Each device starts with a guest cart, and switches to the customer cart at
+// login.
 import { signal } from '../vendor/signals.js';
 import { Aside } from '../cart/aside.js';
 import { send } from '../lib/api.js';
@@ -17,7 +18,7 @@ import { Columns } from './columns.js';
 export class Customer {
   #id;
   #cart;
-  /** Where she logged in last, while the receipt of that is shown. */
+  /** The device of the latest login, while its receipt is shown. */
   latest = signal(/** @type {Device | null} */ (null));
 
   constructor(/** @type {Region[]} */ regions, /** @type {Visit} */ { customer, cart = '', devices }) {
@@ -31,7 +32,7 @@ export class Customer {
     });
     this.columns = new Columns(this.devices.map(({ column }) => column), this.#cart);
     this.columns.purchase.sales.subscribe((sales) => sales.length > 0 && (this.latest.value = null));
-    for (const device of this.devices) if (device.is.value === 'merging') void this.logIn(device); // a reload came in between
+    for (const device of this.devices) if (device.is.value === 'merging') void this.logIn(device); // Resume after a reload.
   }
 
   deviceOf(/** @type {Column} */ column) {
@@ -53,7 +54,10 @@ export class Customer {
     }
   }
 
-  /** Sends the merge of a device once more. @returns {Promise<MergeReport>} */
+  /**
+   * Repeats a device's login merge.
+   * @returns {Promise<MergeReport>}
+   */
   async mergeAgain(/** @type {Device} */ { column, guest: { id, token } }) {
     const answer = await send('POST', `${column.base()}/v1/me/cart/merge`, { customer: this.#id, body: { cart_id: id, token } });
     return (await answer.json()).merge_report;

@@ -1,5 +1,5 @@
 // @ts-check
-// The shop floor of the demo: the regions side by side, with receipts above them and their history below.
+// The layout of the demo's shop: the regions side by side, with receipts above and the timeline below.
 import { useEffect, useRef } from '../vendor/hooks.js';
 import { html } from '../vendor/html.js';
 import { useSignal } from '../vendor/signals.js';
@@ -17,7 +17,7 @@ import { Why } from './why.js';
 /** @import { Columns } from './columns.js' */
 /** @import { Customer } from './customer.js' */
 
-/** @param {{ columns: Columns, customer?: Customer, children?: ComponentChildren }} props its children stand among the receipts */
+/** @param {{ columns: Columns, customer?: Customer, children?: ComponentChildren }} props the children are shown above the receipts */
 export function Floor({ columns, customer, children }) {
   useEffect(() => columns.follow(), [columns]);
   const regions = useRef(/** @type {HTMLElement | null} */ (null));
@@ -43,7 +43,7 @@ export function Floor({ columns, customer, children }) {
     ${why && html`<${Why} cart=${(asking ?? all[0]).cart.value} line=${why} region=${asking?.region} title=${columns.known.get(why)?.title} />`}`;
 }
 
-/** Where there is room for one region at a time: which one it is, and the others to go to. */
+/** The region switcher for screens that fit only one column. */
 function Dots(/** @type {{ columns: Columns, regions: { current: HTMLElement | null } }} */ { columns: { all: columns }, regions }) {
   const shown = useSignal(0);
   useEffect(() => {

@@ -1,6 +1,6 @@
 // @ts-check
-// The first minute: one button leads a new visitor through the live shop. Where she is follows from what the shop shows, so
-// she may do any step by hand.
+// A one-button guide for new visitors. The current step is derived from the shop's state, so the visitor can also
+// perform any step by hand.
 import { useEffect, useMemo, useRef } from '../vendor/hooks.js';
 import { html } from '../vendor/html.js';
 import { computed, signal } from '../vendor/signals.js';
@@ -21,7 +21,7 @@ function leave() {
   over.value = true;
 }
 
-/** How long a step may take before its button counts again, in ms. */
+/** How long to wait for a step to take effect before handling the next click, in ms. */
 const patience = 10_000;
 
 const mugIn = (/** @type {Column} */ { replica }) => replica.lines.value?.find(({ sku }) => sku === 'MUG');
@@ -42,7 +42,7 @@ function stepsFor(/** @type {Columns} */ { all: [here, there] }) {
   ];
 }
 
-/** The step that is due, or -1 where the cart does not lend itself to them. */
+/** Returns the index of the current step, or -1 if the guide does not apply to the cart's state. */
 function progress(/** @type {Columns} */ { all: [here, there], receipt, history, purchase }, /** @type {number} */ before) {
   if (receipt.value) return 4;
   if (before === 4 || purchase.sales.value.length > 0 || !here.replica.lines.value || !here.paired.value || there.down.value) return -1;
@@ -81,7 +81,7 @@ function Steps(/** @type {{ columns: Columns }} */ { columns }) {
   }, [step]);
   if (step < 0) return null;
 
-  // A press that comes while a step is under way is for the next one.
+  // Clicks are queued, so a click during one step triggers the next.
   const advance = async () => {
     const step = due.value;
     if (over.value || !button.current) return;

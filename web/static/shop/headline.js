@@ -1,5 +1,5 @@
 // @ts-check
-// What the view is about, and whether the regions agree. It says only what the page has compared.
+// The view's title, and whether the regions agree. It reports only comparisons that the page has made.
 import { html } from '../vendor/html.js';
 import { counted, duration, listed, money } from '../lib/format.js';
 

@@ -1,5 +1,5 @@
 // @ts-check
-// Why a cart is as it is: its history, and what that says about one line.
+// Reads a cart's event history, and builds the causal graph of one line.
 import { read } from '../lib/api.js';
 
 /**
@@ -9,39 +9,48 @@ import { read } from '../lib/api.js';
  * @property {string} region
  * @property {string} at
  * @property {'create' | 'add' | 'set' | 'decrement' | 'remove' | 'clear' | 'retry' | 'code' | 'update' | 'erase'} kind
- * @property {'login' | 'sale'} [cause] where no shopper asked for it
+ * @property {'login' | 'sale'} [cause] set if the event was not a shopper's edit
  * @property {string | null} line_item_id null for the whole cart
  * @property {number} quantity
  * @property {string[]} after the latest events that its author had seen
  * @property {string[]} cancelled_by
  * @property {string | null} alias_of
  * @property {boolean} counts
- * @property {number} quantity_after of the line, when this event and all before it are merged
- * @property {Record<string, number>} seen by region, after how many ms it had the event
+ * @property {number} quantity_after the line's quantity after merging this and all earlier events
+ * @property {Record<string, number>} seen the event's replication delay in ms, by region
  *
- * @typedef {object} Receipt of the last time that regions changed the cart without knowing of each other
+ * @typedef {object} Receipt describes the latest concurrent changes
  * @property {string[]} events
  * @property {{ line_item_id: string, sku: string, before: number, after: number, reason: string, last_save: number }[]} lines
  * @property {string} last_save the region that wrote last
  *
  * @typedef {{ line_item_id: string, sku: string, quantity: number, sentence: string }} HistoryLine
- * @typedef {{ earlier: number, events: HistoryEvent[], lines: HistoryLine[], receipt: Receipt | null }} History events stand after all that their
- *   authors had seen; `earlier` is how many came before, of which nothing more is known
+ * @typedef {{ earlier: number, events: HistoryEvent[], lines: HistoryLine[], receipt: Receipt | null }} History events are in causal order;
+ *   `earlier` counts older events that are no longer available
  *
- * @typedef {object} Step an event that changed the quantity of a line; others are meant by their places among the steps
+ * @typedef {object} Step an event that changed the quantity of a line; it refers to other steps by index
  * @property {HistoryEvent} event
- * @property {Set<number>} seen all that its author had seen
- * @property {number[]} parents the latest of them
- * @property {number[]} missed those from before that its author had not seen
- * @property {number[]} takers those that took its units out
+ * @property {Set<number>} seen its causal ancestors
+ * @property {number[]} parents its direct ancestors
+ * @property {number[]} missed earlier steps that were concurrent with it
+ * @property {number[]} takers the steps that canceled its units
  */
 
-/** As a region knows it, or all together. @returns {Promise<History>} */
+/**
+ * Reads the history known to one region, or to all regions if `region` is ''.
+ * @returns {Promise<History>}
+ */
 export const historyOf = (/** @type {string} */ cart, region = '') => read(`/demo/carts/${cart}/history${region && `?region=${region}`}`);
 
-/** What happened to one line. @returns {Step[]} */
+/**
+ * Returns the events that changed a line's quantity, with their causal relations.
+ * @returns {Step[]}
+ */
 export function stepsOf(/** @type {History} */ { events }, /** @type {string} */ line) {
-  /** What each author had seen, of all lines. @type {Map<string, Set<string>>} */
+  /**
+   * The causal ancestors of each event, across all lines.
+   * @type {Map<string, Set<string>>}
+   */
   const seenBy = new Map();
   for (const { id, after } of events) seenBy.set(id, new Set(after.flatMap((parent) => [parent, ...(seenBy.get(parent) ?? [])])));
 

@@ -1,5 +1,5 @@
 // @ts-check
-// The receipt of a merge: what became of each product that was changed while regions were apart.
+// The receipt for a merge. It explains the result for each product that was changed concurrently.
 import { useEffect } from '../vendor/hooks.js';
 import { html } from '../vendor/html.js';
 import { useSignal } from '../vendor/signals.js';
@@ -13,7 +13,8 @@ import { withNames } from './words.js';
 export function MergeReceipt(/** @type {{ columns: Columns }} */ { columns }) {
   const contrast = useSignal(false);
   const receipt = columns.receipt.value;
-  // On a phone, "Reconnect" is pressed far below. A receipt of two quick clicks moves nothing.
+  // After a reconnect, scroll to the receipt, which on a phone is far above the button. Do not scroll for a receipt
+  // caused by two quick clicks.
   useEffect(() => void (receipt && columns.agreement.verdict.peek().healed !== undefined && scrollTo(0, 0)), [receipt]);
   if (!receipt) return null;
   const toggle = html`<button aria-pressed=${contrast.value} onClick=${() => (contrast.value = !contrast.value)}>What if the last save won?</button>`;

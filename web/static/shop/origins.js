@@ -1,5 +1,5 @@
 // @ts-check
-// The receipt of a login: from which device each unit came, as the node explains it where she logged in.
+// The receipt for a login. It shows which device each unit came from, according to the node that handled the login.
 import { useEffect, useMemo } from '../vendor/hooks.js';
 import { html } from '../vendor/html.js';
 import { useSignal } from '../vendor/signals.js';
@@ -15,7 +15,7 @@ import { coalesced } from '../lib/wait.js';
 
 /** @typedef {components['schemas']['Explanation']} Explanation */
 
-/** Where the units of a line came from, and how many of them are older than those of the device. */
+/** Describes where a line's units came from. `older` counts the remaining units from other devices. */
 function originOf(/** @type {Line} */ line, /** @type {Explanation} */ { line_items }, /** @type {Device} */ device, /** @type {Device[]} */ all) {
   const entries = line_items.find(({ id }) => id === line.id)?.entries.filter(({ counts }) => counts) ?? [];
   const from = (/** @type {string | null} */ cart) => entries.reduce((sum, entry) => sum + (entry.from_cart === cart ? entry.quantity : 0), 0);
@@ -25,7 +25,7 @@ function originOf(/** @type {Line} */ line, /** @type {Explanation} */ { line_it
   const since = from(null) + aside;
   const came = listed([own > 0 && `${own} from this ${device.name}`, ...others.map(({ name, units }) => `${units} from the ${name}`), since > 0 && `${since} chosen while logged in`]);
   const went = listed([since < 0 && `${-since} taken off`, aside > 0 && `${aside} set aside`]);
-  const words = went ? `${came}, less ${went}` : came.replace(new RegExp(`^${line.quantity} `), ''); // all from one place: the count stands beside it
+  const words = went ? `${came}, less ${went}` : came.replace(new RegExp(`^${line.quantity} `), ''); // Omit a count that only repeats the line's quantity.
   return { line, words, older: Math.min(line.quantity - own, others.reduce((sum, { units }) => sum + units, 0) - aside) };
 }
 

@@ -1,5 +1,5 @@
 // @ts-check
-// Presses of "Buy" that belong together, and the receipt of what they came to.
+// Groups concurrent presses of "Buy" into one purchase, and shows its receipt.
 import { useEffect } from '../vendor/hooks.js';
 import { html } from '../vendor/html.js';
 import { batch, computed, signal } from '../vendor/signals.js';
@@ -10,21 +10,24 @@ import { pause } from '../lib/wait.js';
 
 /** @import { Column } from './column.js' */
 
-/** How long paying takes, in ms: time to press elsewhere, or to add something. */
+/** The simulated payment time in ms, long enough to press "Buy" elsewhere or add a product. */
 const payment = 1500;
 
 export class Purchase {
-  /** With the total that the button showed. */
+  /** Each press, with the total that its button showed. */
   presses = signal(/** @type {{ column: Column, total: string }[]} */ ([]));
   #columns = computed(() => [...new Set(this.presses.value.map(({ column }) => column))]);
   paying = computed(() => this.#columns.value.some(({ till }) => till.busy.value));
-  /** The orders that they placed. */
+  /** The orders that the presses placed. */
   sales = computed(() => this.#columns.value.flatMap((column) => {
     const outcome = column.till.outcome.value;
     return outcome?.is === 'ordered' ? [{ column, order: outcome.order }] : [];
   }));
 
-  /** Buys what a column shows. That is a new purchase unless one is being paid, or the column still shows what was bought. */
+  /**
+   * Buys a column's cart. This starts a new purchase, unless a payment is in progress or the column is cut off and
+   * still shows the cart that was bought.
+   */
   press(/** @type {Column} */ column) {
     const { till, replica } = column;
     if (till.busy.value || !replica.lines.value?.length) return;

@@ -1,5 +1,5 @@
 // @ts-check
-// A column, from the wire that it hangs on down to its total.
+// Renders one region's column, from its network link down to its total.
 import { html } from '../vendor/html.js';
 import { signal } from '../vendor/signals.js';
 import { Outcome } from '../cart/outcome.js';
@@ -14,12 +14,13 @@ import { Rows } from './rows.js';
 /** @import { Columns } from './columns.js' */
 /** @import { Customer } from './customer.js' */
 
-/** Whether the shelves show everything that there is. */
+/** Whether the shelves are expanded to show all products. */
 const everything = signal(false);
 
 export function Region(/** @type {{ column: Column, columns: Columns, customer?: Customer }} */ { column, columns, customer }) {
   const { region, replica, till, cut } = column;
-  // By the history, not by who showed it first: a region's last node shows its own change only when another region holds it.
+  // Take the origin from the history, not from arrival order: a region's last node shows its own change only after
+  // another region holds it.
   const last = columns.sharing.value.includes(column) ? columns.history.value?.events.at(-1) : undefined;
   const after = last?.seen[region.name];
   const here = last?.region === region.name;
@@ -52,7 +53,7 @@ export function Region(/** @type {{ column: Column, columns: Columns, customer?:
     </section>`;
 }
 
-/** Cuts a region off, and connects it again. */
+/** The button that cuts off or reconnects a region. */
 export function Switch(/** @type {{ column: Column }} */ { column: { region, cut } }) {
   return html`
     <button class=${`switch ${cut.value ? 'reconnect' : ''}`} onClick=${() => cutOff(region.name, cut.value === '')}>
@@ -60,7 +61,7 @@ export function Switch(/** @type {{ column: Column }} */ { column: { region, cut
     </button>`;
 }
 
-/** The node that the column shows, to choose and to kill. */
+/** Controls to select the column's node and to kill it. */
 function Nodes(/** @type {{ column: Column }} */ { column: { region, node, picked, down } }) {
   const kill = () => changeNode(node.value, 'killed').then(() => (picked.value = ''));
   return html`
@@ -73,7 +74,7 @@ function Nodes(/** @type {{ column: Column }} */ { column: { region, node, picke
     </div>`;
 }
 
-/** The region's nodes that do not run, and where the cart is instead. */
+/** Lists the region's stopped nodes, and names the node that serves the cart instead. */
 function Outages(/** @type {{ column: Column }} */ { column: { region, node, down, cut, paired } }) {
   const out = state.value?.nodes.filter((each) => each.region === region.name && each.state !== 'running') ?? [];
   return html`
@@ -87,7 +88,7 @@ function Outages(/** @type {{ column: Column }} */ { column: { region, node, dow
     </div>`;
 }
 
-/** What there is to buy, as pictures. */
+/** The product buttons. */
 function Shelf(/** @type {{ column: Column }} */ { column }) {
   return html`
     <div class="shelf" role="group" aria-label=${`Add to the cart in ${column.region.title}`}>

@@ -1,5 +1,5 @@
 // @ts-check
-// The request behind the last click, as a command to try.
+// Shows the last write request as a curl command, with its response.
 import { html } from '../vendor/html.js';
 import { useSignal } from '../vendor/signals.js';
 import { exchange } from '../lib/exchange.js';
@@ -15,7 +15,7 @@ const asCurl = (/** @type {Exchange} */ { url, init: { method, headers, body } }
   ...(body ? [`-d ${quoted(body)}`] : []),
 ].join(' \\\n  ');
 
-/** What a Cart-Durability means. */
+/** Explains a Cart-Durability header in words. */
 function safety(/** @type {string} */ durability) {
   const peers = /peers=(\d+)/.exec(durability)?.[1];
   return `${peers ? `${peers} nodes held the change` : 'The change was saved'} before the answer (${durability}).`;

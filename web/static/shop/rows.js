@@ -1,5 +1,6 @@
 // @ts-check
-// The lines of a column. Each has one place in all columns of its cart, and says where they differ and what waits to be sent.
+// Renders a column's lines. A line has the same row in every column of its cart, and shows differences and unsent
+// changes.
 import { html } from '../vendor/html.js';
 import { Absent, Item } from '../cart/lines.js';
 import { Badge } from '../lib/badge.js';
@@ -13,11 +14,14 @@ import { changesQuantity, summary } from './words.js';
 
 const lineIn = (/** @type {Column} */ { replica }, /** @type {Line} */ { key }) => replica.lines.value?.find((line) => line.key === key);
 
-/** The changes of a line that a region has. */
+/** Returns the changes to a line that a region has received. */
 const changes = (/** @type {Columns} */ { history }, /** @type {Column} */ { region }, /** @type {Line} */ { id }) =>
   history.value?.events.filter((event) => event.line_item_id === id && changesQuantity(event) && region.name in event.seen) ?? [];
 
-/** What a region did to a line that others have not heard of, or ''. Of a sale, "not sent yet" would seem to mean the parcel. */
+/**
+ * Describes a region's changes to a line that have not reached all other regions, or returns ''. Sales are omitted,
+ * because "not sent yet" would seem to refer to the parcel.
+ */
 function waiting(/** @type {Columns} */ columns, /** @type {Column} */ column, /** @type {Line} */ line) {
   if (!columns.apart.value && !column.cut.value) return '';
   const others = columns.all.filter((other) => other !== column).map(({ region }) => region);

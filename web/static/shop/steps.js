@@ -1,5 +1,5 @@
 // @ts-check
-// What happened to a line, one step below the other, in a graph of who had seen what.
+// Lists a line's events beside their causal graph.
 import { html } from '../vendor/html.js';
 import { useEffect, useRef, useState } from '../vendor/hooks.js';
 import { hue } from '../lib/badge.js';
@@ -9,7 +9,7 @@ import { did, nameOf } from './words.js';
 
 /** @import { Step } from './history.js' */
 
-/** What became of a step or, if it counts, what its author had not seen. */
+/** Explains why a step no longer counts or, if it does count, which steps were concurrent with it. */
 function remark(/** @type {Step[]} */ steps, /** @type {Step} */ { event, takers, missed }) {
   if (takers.length > 0) return `taken out by ${takers.map((place) => nameOf(steps[place].event)).join(' and ')}`;
   if (!event.counts) return event.kind === 'set' ? 'replaced by a later one' : 'sent twice, counts once';
@@ -17,7 +17,7 @@ function remark(/** @type {Step[]} */ steps, /** @type {Step} */ { event, takers
   return missed.length === 1 ? `had not seen ${nameOf(steps[missed[0]].event)}` : '';
 }
 
-/** A line from one step to a later one, in units of lanes and steps. It goes around others that are in its lane. */
+/** Returns the path between two steps, in units of lanes and rows. It bends around other steps in the same lane. */
 function curve(/** @type {number[]} */ lanes, /** @type {number} */ from, /** @type {number} */ to) {
   const [x1, x2] = [lanes[from] + 0.5, lanes[to] + 0.5];
   const bend = x1 === x2 && lanes.slice(from + 1, to).includes(lanes[from]) ? 0.6 : 0;

@@ -1,6 +1,6 @@
 // @ts-check
-// A strip of time: a lane for each region, a mark for each change, a gap for a cut, and a join where it ended. Moments are
-// evenly spaced, since clicks come in bursts.
+// The timeline, with a lane per region, a mark per change, a gap during a partition and a join at its end. Moments are
+// evenly spaced, because clicks come in bursts.
 import { useLayoutEffect, useRef } from '../vendor/hooks.js';
 import { html } from '../vendor/html.js';
 import { computed } from '../vendor/signals.js';
@@ -18,12 +18,12 @@ import { changesQuantity, did, signOf } from './words.js';
 
 /** @typedef {{ at: number, region: string, is: 'change' | 'cut' | 'join', sign: string, words: string, line?: Line }} Moment */
 
-/** As text, which changes with the cuts and not with every state. */
+/** The regions as JSON, so that the signal fires only when their cuts change and not on every state update. */
 const regionsNow = computed(() => JSON.stringify(state.value?.regions ?? []));
 
 const cutAt = (/** @type {Region} */ { cuts }, /** @type {number} */ at) => cuts.some(({ from, until }) => Date.parse(from) <= at && (!until || at < Date.parse(until)));
 
-/** What happened since the cart's first event. */
+/** Returns the changes, cuts and reconnections since the cart's first event, in order. */
 function momentsOf(/** @type {History} */ { events, lines }, /** @type {Region[]} */ regions, /** @type {Map<string, Line>} */ known) {
   /** @type {Moment[]} */
   const moments = events.filter(changesQuantity).map((event) => {

@@ -12,7 +12,10 @@ import { withNames } from './words.js';
 /** @import { Region } from '../lib/demo.js' */
 /** @import { History } from './history.js' */
 
-/** Why a line has its quantity: a drawer beside the shop, which `?why=<line item id>` opens. With `&in=<region>` it knows no more than that. */
+/**
+ * A drawer that explains a line's quantity. `?why=<line item id>` opens it, and `&in=<region>` limits it to the events
+ * known in that region.
+ */
 export function Why(/** @type {{ cart: string, line: string, region?: Region, title?: string }} */ { cart, line, region, title }) {
   const drawer = useRef(/** @type {HTMLDialogElement | null} */ (null));
   const [history, setHistory] = useState(/** @type {History | null} */ (null));
@@ -26,7 +29,7 @@ export function Why(/** @type {{ cart: string, line: string, region?: Region, ti
     void look();
     return onCart(look);
   }, [cart, region]);
-  // A modal dialog takes the focus, keeps it and, when it closes, gives it back.
+  // A modal dialog traps the focus, and restores it on closing.
   const ready = history !== null || refusal !== '';
   useEffect(() => {
     if (ready) drawer.current?.showModal();

@@ -1,5 +1,5 @@
 // @ts-check
-// Events of a cart's history, in words.
+// Describes history events in words.
 import { html } from '../vendor/html.js';
 import { hue } from '../lib/badge.js';
 import { regionOf, state } from '../lib/demo.js';
@@ -9,7 +9,10 @@ import { capital, signed } from '../lib/format.js';
 
 export const changesQuantity = (/** @type {HistoryEvent} */ { line_item_id, kind }) => line_item_id !== null && kind !== 'update';
 
-/** What an event did, what it is called, and its sign. @returns {[did: string, name: string, sign: string]} */
+/**
+ * Returns an event's verb phrase, noun and short sign.
+ * @returns {[did: string, name: string, sign: string]}
+ */
 function wordsFor(/** @type {HistoryEvent} */ { kind, cause, quantity: n }) {
   if (cause === 'sale') return [`sold ${n}`, 'sale', 'sold'];
   if (kind === 'remove' || kind === 'clear') return [kind === 'clear' ? 'cleared the cart' : 'removed it', 'removal', '×'];
@@ -19,16 +22,16 @@ function wordsFor(/** @type {HistoryEvent} */ { kind, cause, quantity: n }) {
   return kind === 'set' ? [`set it to ${n}`, `set to ${n}`, `=${n}`] : [`added ${n}`, `+${n}`, `+${n}`];
 }
 
-/** "The United States added 1" */
+/** Describes an event as a sentence: "The United States added 1". */
 export const did = (/** @type {HistoryEvent} */ event) => `${capital(regionOf(event.region).place)} ${wordsFor(event)[0]}`;
 
-/** "the removal in Europe" */
+/** Describes an event as a noun phrase: "the removal in Europe". */
 export const nameOf = (/** @type {HistoryEvent} */ event) => `the ${wordsFor(event)[1]} in ${regionOf(event.region).place}`;
 
-/** "+1" */
+/** Returns an event's short sign: "+1". */
 export const signOf = (/** @type {HistoryEvent} */ event) => wordsFor(event)[2];
 
-/** What events of one line come to, one after the other: "+2", "set to 5, then −1". */
+/** Summarizes the net effect of a line's events: "+2", "set to 5, then −1". */
 export function summary(/** @type {HistoryEvent[]} */ events) {
   let start = '';
   let by = 0;
@@ -40,7 +43,7 @@ export function summary(/** @type {HistoryEvent[]} */ events) {
   return [start, by && signed(by)].filter(Boolean).join(', then ') || 'changed';
 }
 
-/** A sentence in which regions have their colour. */
+/** Renders a sentence with each region's name in its color. */
 export function withNames(/** @type {string} */ sentence) {
   const names = new Map(state.peek()?.regions.map(({ title, name }) => [title, name]));
   return capital(sentence).split(new RegExp(`(${[...names.keys()].join('|')})`)).map((part, i) =>

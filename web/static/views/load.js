@@ -1,5 +1,5 @@
 // @ts-check
-// What shoppers in the background do to the regions, and how these bear it.
+// The load view, which controls the background load and charts its results.
 import { html } from '../vendor/html.js';
 import { useState } from '../vendor/hooks.js';
 import { Chart } from '../lib/chart.js';
@@ -8,7 +8,7 @@ import { duration } from '../lib/format.js';
 
 /** @import { Line } from '../lib/chart.js' */
 
-/** Requests per second to choose from. */
+/** The selectable rates, in requests per second. */
 const rates = [0, 5, 10, 20, 50, 100, 200, 500, 1000, 2000];
 
 const number = (/** @type {number} */ n) => n.toLocaleString('en');
@@ -66,7 +66,7 @@ export function Load() {
 }
 
 /**
- * Takes effect when it is let go.
+ * A slider that calls `set` when released.
  * @param {{ name: string, max: number, value: number, text: (value: number) => string, set: (value: number) => Promise<void> }} props
  */
 function Slider({ name, max, value, text, set }) {

@@ -1,5 +1,5 @@
 // @ts-check
-// The shop in the demo, with a guest's cart in each region: they become one as their shopper logs in.
+// The login view. Each region starts with a guest cart, and the carts merge as the shopper logs in.
 import { useEffect, useState } from '../vendor/hooks.js';
 import { html } from '../vendor/html.js';
 import { regionCount, state } from '../lib/demo.js';

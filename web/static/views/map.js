@@ -1,5 +1,5 @@
 // @ts-check
-// The map: the regions, their nodes and the links, to look at and to break.
+// The map view, which shows regions, nodes and links, and lets the visitor inject faults.
 import { html } from '../vendor/html.js';
 import { state } from '../lib/demo.js';
 import { Drawing } from '../lib/drawing.js';
@@ -31,7 +31,7 @@ export function RegionMap() {
     </div>`;
 }
 
-/** All that the drawing shows, in words. */
+/** The drawing's data as tables. */
 function Tables(/** @type {{ state: State }} */ { state: { nodes, links } }) {
   const condition = (/** @type {Link} */ link) => faults.filter(({ is }) => is(link)).map(({ title }) => title.toLowerCase()).join(', ') || 'fine';
   return html`

@@ -1,5 +1,5 @@
 // @ts-check
-// The shop in the demo: every region sells to the same shopper, side by side.
+// The demo's shop view, which shows one cart in every region, side by side.
 import { useEffect, useMemo } from '../vendor/hooks.js';
 import { html } from '../vendor/html.js';
 import { signal } from '../vendor/signals.js';

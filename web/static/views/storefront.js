@@ -1,5 +1,5 @@
 // @ts-check
-// The shop on one node: what there is, and the cart beside it.
+// The shop of a single node: the products, with the cart beside them.
 import { useEffect, useLayoutEffect, useMemo, useState } from '../vendor/hooks.js';
 import { html } from '../vendor/html.js';
 import { useSignal } from '../vendor/signals.js';
@@ -19,7 +19,7 @@ import { address, go, to } from '../lib/page.js';
 
 /** @import { Product } from '../lib/catalogue.js' */
 
-/** The cart of a link is only visited: nobody logs in with it. */
+/** Opens the cart. Login is enabled only for the browser's own cart, not for one opened from a link. */
 async function open() {
   const options = await storefrontCart();
   const own = options.currency !== undefined;
@@ -33,7 +33,7 @@ export function Storefront() {
   const key = replica?.key.value;
   useLayoutEffect(() => {
     if (key?.token) take(key);
-    else if (key && own) go(to('/', { cart: null }), true); // a customer's cart is found by her name
+    else if (key && own) go(to('/', { cart: null }), true); // A customer cart is found by the customer's name instead.
   }, [key?.id]);
   const count = replica?.lines.value?.reduce((sum, { quantity }) => sum + quantity, 0) ?? 0;
   return html`
@@ -54,7 +54,7 @@ export function Storefront() {
     </div>`;
 }
 
-/** Only with --dev may a page complete a checkout, so only then does it offer to buy. */
+/** The cart panel. It offers "Buy" only with --dev, because otherwise a page may not complete a checkout. */
 function Basket(/** @type {{ replica: Replica, owner: string }} */ { replica, owner }) {
   const till = useMemo(() => new Till(replica, () => ''), []);
   const aside = useMemo(() => (owner ? new Aside(replica, owner) : undefined), []);
@@ -73,7 +73,7 @@ function Basket(/** @type {{ replica: Replica, owner: string }} */ { replica, ow
     ${checkout && html`<${Payment} key=${checkout} id=${checkout} replica=${replica} till=${till} />`}`;
 }
 
-/** A product, with its options to choose from. */
+/** A product card with its option selectors. */
 function Offer(/** @type {{ product: Product, replica: Replica | null }} */ { product, replica }) {
   const chosen = useSignal(/** @type {Record<string, string>} */ ({}));
   return html`

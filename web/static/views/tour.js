@@ -1,5 +1,5 @@
 // @ts-check
-// The tour: what regions do when they cannot talk, tried on the running demo and compared with what is to come out.
+// The tour view, which runs failure scenarios on the live demo and shows expected and actual quantities.
 import { html } from '../vendor/html.js';
 import { useEffect } from '../vendor/hooks.js';
 import { signal } from '../vendor/signals.js';
@@ -12,12 +12,12 @@ import { connect, cut, scenarios } from '../lib/tour.js';
 /** @import { Result } from '../lib/play.js' */
 /** @import { Scenario, Step } from '../lib/tour.js' */
 
-/** The last play of each scenario. */
+/** The latest run of each scenario. */
 const plays = signal(/** @type {ReadonlyMap<Scenario, Play>} */ (new Map()));
 const open = signal(scenarios[0]);
 const playing = signal(false);
 
-/** Plays scenarios one after the other, until the tour is left. */
+/** Runs scenarios in sequence, until the visitor leaves the tour. */
 async function play(/** @type {Scenario[]} */ ...chosen) {
   playing.value = true;
   for (const scenario of chosen) {
@@ -63,7 +63,7 @@ export function Tour() {
     </div>`;
 }
 
-/** The steps of a scenario: what is to come out of each, and what did. */
+/** The table of a scenario's steps, with their expected and actual results. */
 function Transcript(/** @type {{ scenario: Scenario, play?: Play }} */ { scenario, play: last }) {
   const regions = state.value?.regions ?? [];
   const results = last?.results.value ?? [];
@@ -90,8 +90,8 @@ function Transcript(/** @type {{ scenario: Scenario, play?: Play }} */ { scenari
 }
 
 /**
- * What a step is to lead to and, once it has been made, what was asked, what was answered and what it led to.
- * @param {{ step: Step, apart: boolean, result?: Result, found?: string[] }} props `found` is what regions show now, if this is the last step
+ * One step. It shows the expected quantities before it runs, and the request, response and actual quantities afterward.
+ * @param {{ step: Step, apart: boolean, result?: Result, found?: string[] }} props `found` has the live quantities, for the latest step only
  */
 function Row({ step: [{ says }, ...expected], apart, result, found }) {
   const regions = state.value?.regions ?? [];
