@@ -1,23 +1,25 @@
-// Package web serves the page of a node or of the demo: the files in static, which browsers run as they are.
+// Package web serves the web UI of a node or of the demo. Browsers run the files in static directly, without a build
+// step.
 //
-// [Handler] answers the path of a view with index.html, which says whose page it is. All assets have one hash in their
-// paths, so browsers keep them for ever. app.js, or demo.js in the demo, then shows the view that the address names. Views are
-// functions of signals, and are drawn again when one of these changes. The folder cart has what both shops are made of, shop
-// what the demo adds to that, and lib the rest.
+// [Handler] serves index.html for the path of every view. Its meta tags say whether it belongs to a node or to the
+// demo. All asset paths contain one content hash, so browsers can cache them forever. The entry point, app.js or
+// demo.js, renders the view for the current URL. Views are functions of signals, and render again when a signal
+// changes. The directory cart has the components that both shops share, shop has the demo's additions, and lib has the
+// remaining helpers.
 //
-// The folder docs is a page of its own: it shows the OpenAPI document of a node in Swagger UI, which is larger than all the
-// rest and therefore loaded for nobody else.
+// The directory docs is a separate page, which shows a node's OpenAPI document in Swagger UI. Swagger UI is larger than
+// all other assets together, so no other page loads it.
 //
-// # The way of a click
+// # How a click is handled
 //
-//   - shopper.js has the cart that the page is about: its id is in the address, its token in the browser.
-//   - A click changes a replica of the cart (replica.js): lines.js shows that at once, and cartd-client queues it until a
-//     node takes or refuses it. That is clients/js, which `make vendor` bundles into the folder vendor.
-//   - The cart as a node then has it comes back as an event: on one node by the client; in the demo by lib/demo.js, for the
-//     columns of all regions (columns.js), which agreement.js compares.
-//   - After each event the demo's shop reads the history of the cart (history.js). From that come what waits to be sent (rows.js),
-//     the receipt of a merge (merge.js), the strip of time and the drawer "why".
+//   - shopper.js tracks the current cart. Its id is in the URL, and its token is in localStorage.
+//   - A click changes a local replica of the cart (replica.js), and lines.js shows the change immediately. cartd-client
+//     queues the command until a node accepts or rejects it. `make vendor` bundles that client from clients/js.
+//   - The updated cart comes back as an event. On a node's page, the client receives it. In the demo, lib/demo.js
+//     receives the events for all regions' columns (columns.js), and agreement.js compares them.
+//   - After each event, the demo reads the cart's history (history.js). From it, the demo derives the unsent changes
+//     (rows.js), the merge receipt (merge.js), the timeline and the "why" drawer.
 //
-// lib/demo.js also says what regions, nodes and links do, and changes it. The map and the load show that, and the
-// tour plays what tour.js tells (play.js).
+// lib/demo.js also reports and controls the state of regions, nodes and links. The map and load views display that
+// state, and play.js uses it to run the scenarios in tour.js.
 package web

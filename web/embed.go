@@ -18,34 +18,35 @@ import (
 //go:embed static docs
 var files embed.FS
 
-// contentTypes has the kinds of files that are served. The others are for who reads the sources.
+// contentTypes maps the extensions of served files to their content types. Other embedded files, such as READMEs, are
+// not served.
 var contentTypes = map[string]string{
 	".css": "text/css; charset=utf-8",
 	".js":  "text/javascript; charset=utf-8",
 	".txt": "text/plain; charset=utf-8",
 }
 
-// content is a file as it is sent.
+// content is a response body, both uncompressed and gzipped.
 type content struct {
 	contentType   string
 	plain, zipped []byte
 }
 
-// site is a folder that is embedded. All its assets have one hash, which is in their paths: so they may be cached for
-// ever, and import each other by relative paths.
+// site is an embedded directory, prepared for serving. All its assets share one content hash in their path prefix, so
+// they can be cached forever and can still import each other by relative paths.
 type site struct {
-	assets map[string]*content // by path: /ui/<hash>/app.js
+	assets map[string]*content // by URL path, such as /ui/<hash>/app.js
 	base   string              // /ui/<hash>
 	index  *template.Template
 }
 
-// The sites are made when a path of them is first asked for.
+// Each site is hashed and compressed on first use.
 var (
 	embedded = sync.OnceValue(func() *site { return load("static", "/ui/") })
 	docs     = sync.OnceValue(func() *site { return load("docs", "/docs/") })
 )
 
-// load makes the site of a folder, whose assets are below a path.
+// load builds the site for an embedded directory, with its assets under the given URL prefix.
 func load(folder, below string) *site {
 	served := make(map[string]*content)
 	hash := sha256.New()
@@ -63,7 +64,7 @@ func load(folder, below string) *site {
 		return err
 	})
 	if err != nil {
-		panic(err) // embedded files can be read
+		panic(err) // reading embedded files cannot fail
 	}
 	s := &site{
 		assets: make(map[string]*content, len(served)),
@@ -76,11 +77,12 @@ func load(folder, below string) *site {
 	return s
 }
 
-// staticImport finds what a module needs before it runs. Comments that import types begin with an @.
+// staticImport matches the relative paths in a module's static imports and re-exports. It skips JSDoc type imports,
+// which begin with @.
 var staticImport = regexp.MustCompile(`(?m)(?:^|;)(?:import|export)(?:[\s\w$,{}*]*\bfrom)?\s*["'](\.[^"']+)["']`)
 
-// modules returns the path of a script, and those of all that it needs: the page names them, so that a browser need not find one
-// import after another.
+// modules returns the URL paths of script and of its transitive static imports. The page preloads them, so that the
+// browser does not have to discover the imports one round trip at a time.
 func (s *site) modules(script string) []string {
 	all := []string{s.base + script}
 	for i := 0; i < len(all); i++ {
@@ -96,7 +98,7 @@ func (s *site) modules(script string) []string {
 func newContent(contentType string, text []byte) *content {
 	var zipped bytes.Buffer
 	w, _ := gzip.NewWriterLevel(&zipped, gzip.BestCompression)
-	_, _ = w.Write(text) // to memory, where neither fails
+	_, _ = w.Write(text) // writing to memory cannot fail, nor can Close
 	_ = w.Close()
 	return &content{contentType: contentType, plain: text, zipped: zipped.Bytes()}
 }

@@ -14,28 +14,29 @@ import (
 	"cartd/internal/base/accept"
 )
 
-// Options tell the page where it is.
+// Options configures the web UI.
 type Options struct {
-	// Demo adds the views that need the API of the demo.
+	// Demo adds the views that need the demo's API.
 	Demo bool
-	// Prices says that callers may set prices, as with --dev. The page then also lets them log in and buy.
+	// Prices indicates that callers may set prices, as with --dev. The page then also offers login and checkout.
 	Prices bool
 }
 
-// policy lets the page run its own scripts, styles and requests, and nothing else.
+// policy is the Content-Security-Policy of the web UI. It allows only same-origin scripts, styles and requests.
 const policy = docsPolicy + "; require-trusted-types-for 'script'"
 
-// docsPolicy is that of the documentation. Its viewer writes the descriptions as HTML, which it has cleaned itself.
+// docsPolicy is the Content-Security-Policy of the API documentation. It does not require Trusted Types, because
+// Swagger UI inserts descriptions as HTML after sanitizing them itself.
 const docsPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self' data:; " +
 	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
-// view is a page as it is sent.
+// view is a rendered page with its ETag and Content-Security-Policy.
 type view struct {
 	*content
 	tag, policy string
 }
 
-// Handler serves the pages and their assets, and leaves every other path to next.
+// Handler returns a handler that serves the pages and their assets. It passes requests for all other paths to next.
 func Handler(o Options, next http.Handler) http.Handler {
 	script := "/app.js"
 	if o.Demo {
@@ -59,7 +60,7 @@ func Handler(o Options, next http.Handler) http.Handler {
 			asset = docs().assets[r.URL.Path]
 		}
 		switch header := w.Header(); {
-		case page == nil && asset == nil: // such as the assets of another version
+		case page == nil && asset == nil: // includes assets of another cartd version
 			next.ServeHTTP(w, r)
 		case r.Method != http.MethodGet && r.Method != http.MethodHead:
 			methodNotAllowed(w, r)
@@ -78,7 +79,7 @@ func Handler(o Options, next http.Handler) http.Handler {
 	})
 }
 
-// page returns index.html as it is for o, with the script that it begins with.
+// page renders index.html for o, with script as its entry point.
 func (s *site) page(o Options, script, policy string) view {
 	var text bytes.Buffer
 	err := s.index.Execute(&text, struct {
@@ -87,10 +88,10 @@ func (s *site) page(o Options, script, policy string) view {
 		Modules []string
 	}{o, s.base, s.modules(script)})
 	if err != nil {
-		panic(err) // tests execute it for all options
+		panic(err) // unreachable: tests render the template with all options
 	}
 	hash := sha256.Sum256(text.Bytes())
-	// Weak, since it is the same one whether the page is sent compressed or not.
+	// The ETag is weak because the compressed and uncompressed responses share it.
 	return view{newContent("text/html; charset=utf-8", text.Bytes()), `W/"` + hex.EncodeToString(hash[:8]) + `"`, policy}
 }
 
@@ -103,16 +104,16 @@ func (c *content) serve(w http.ResponseWriter, r *http.Request) {
 		text = c.zipped
 		header.Set("Content-Encoding", "gzip")
 	}
-	header.Set("Content-Length", strconv.Itoa(len(text))) // which ServeContent leaves out of what is compressed
+	header.Set("Content-Length", strconv.Itoa(len(text))) // ServeContent omits it if Content-Encoding is set
 	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(text))
 }
 
-// methodNotAllowed answers as the API does.
+// methodNotAllowed writes the same 405 problem as the API.
 func methodNotAllowed(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Allow", "GET, HEAD")
 	w.Header().Set("Content-Type", "application/problem+json")
 	w.WriteHeader(http.StatusMethodNotAllowed)
-	_ = json.NewEncoder(w).Encode(map[string]any{ // who asked may be gone
+	_ = json.NewEncoder(w).Encode(map[string]any{ // the client may have disconnected
 		"type": "/problems/method-not-allowed", "title": "The path has no such method", "status": http.StatusMethodNotAllowed,
 		"detail": "the path takes GET, HEAD", "instance": r.URL.Path,
 	})

@@ -13,7 +13,7 @@ import (
 	"testing"
 )
 
-// get asks h for a path, with header lines "Name: value".
+// get sends a request to h and returns the response. Each header has the form "Name: value".
 func get(t *testing.T, h http.Handler, method, path string, header ...string) *httptest.ResponseRecorder {
 	t.Helper()
 	r := httptest.NewRequest(method, path, nil)
@@ -84,7 +84,7 @@ func TestPaths(t *testing.T) {
 		{"GET", "/tour", 418, 200},
 		{"DELETE", "/tour", 418, 405},
 		{"GET", "/map/", 418, 418},
-		{"GET", "/docs", 200, 418}, // the demo has no API of its own
+		{"GET", "/docs", 200, 418}, // the demo does not serve the cart API at its root
 		{"POST", "/docs", 405, 418},
 		{"GET", docs().base + "/docs.js", 200, 418},
 		{"GET", docs().base + "/vendor/README.md", 418, 418},
@@ -92,7 +92,7 @@ func TestPaths(t *testing.T) {
 		{"GET", app, 200, 200},
 		{"HEAD", app, 200, 200},
 		{"PUT", app, 405, 405},
-		{"GET", "/ui/0123456789abcdef/app.js", 418, 418}, // of another version
+		{"GET", "/ui/0123456789abcdef/app.js", 418, 418}, // an asset of another version
 		{"GET", "/ui/", 418, 418},
 		{"GET", embedded().base + "/index.html", 418, 418},
 		{"GET", embedded().base + "/vendor/README.md", 418, 418},
@@ -145,7 +145,7 @@ func TestAssetsAreServed(t *testing.T) {
 	}
 }
 
-// TestImportsResolve checks what a module names against the files that are served.
+// TestImportsResolve checks that every import is a relative path to a served file.
 func TestImportsResolve(t *testing.T) {
 	imported := regexp.MustCompile(`\b(?:(?:import|export)[\s\w$,{}*]*\bfrom|import\s*\(?)\s*["']([^"'\n]+)["']`)
 	count := 0
@@ -167,7 +167,8 @@ func TestImportsResolve(t *testing.T) {
 	}
 }
 
-// TestPagesAreWithinTheirPolicies looks for what the policies have a browser refuse.
+// TestPagesFollowContentSecurityPolicy checks the HTML for inline scripts, inline styles and external URLs, which the
+// policies block.
 func TestPagesAreWithinTheirPolicies(t *testing.T) {
 	for _, name := range []string{"static/index.html", "docs/index.html"} {
 		text, err := fs.ReadFile(files, name)

@@ -13,7 +13,7 @@ import (
 	"testing"
 )
 
-// module is where testdata/publish releases cartd.
+// module is the module path under which testdata/publish releases cartd.
 const module = "example.test/shop/cartd.git"
 
 func TestModule(t *testing.T) {
@@ -23,7 +23,8 @@ func TestModule(t *testing.T) {
 		name, value, _ := strings.Cut(variable, "=")
 		t.Setenv(name, value)
 	}
-	// Go also asks example.test whether a shorter path is a module. That ends here.
+	// Go also asks example.test whether a shorter path is a module. A local proxy that returns 404 keeps those requests
+	// off the network.
 	nowhere := httptest.NewServer(http.NotFoundHandler())
 	defer nowhere.Close()
 	t.Setenv("HTTPS_PROXY", nowhere.URL)
@@ -34,7 +35,7 @@ func TestModule(t *testing.T) {
 		if v := run(t, dir, cartd, "--version"); !strings.HasPrefix(v, "cartd v0.1.0 ") || !strings.Contains(v, commit+", 2026-07-01T12:00:00Z") {
 			t.Errorf("it says %q", v)
 		}
-		// Go leaves some of what is in folders named vendor out of a module.
+		// Go omits some files in directories named vendor from a module, so check that the web assets are complete.
 		run(t, dir, "diff", "--recursive", "--brief", "--exclude=*.go", "source/web", "modules/"+module+"@v0.1.0/web")
 
 		shop := t.TempDir()
@@ -88,11 +89,11 @@ func TestModule(t *testing.T) {
 			}
 		}
 		run(t, source, "git", "checkout", "--quiet", "v0.1.0")
-		run(t, source, "go", "list", "-deps", "-test", "./...") // the imports of tests are found, too
+		run(t, source, "go", "list", "-deps", "-test", "./...") // also resolves the imports of tests
 	})
 }
 
-// serve starts a node for the time of a test, and returns its URL.
+// serve starts a node that runs until the test ends, and returns its URL.
 func serve(t *testing.T, cartd string) string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), cartd, "serve", "--listen=127.0.0.1:0", "--admin-listen=127.0.0.1:0", "--data-dir", t.TempDir())
@@ -115,7 +116,7 @@ func serve(t *testing.T, cartd string) string {
 	return ""
 }
 
-// run runs a command in a folder and returns what it printed.
+// run runs a command in dir and returns its trimmed standard output. It fails the test if the command fails.
 func run(t *testing.T, dir, name string, args ...string) string {
 	t.Helper()
 	var stderr strings.Builder

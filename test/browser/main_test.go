@@ -1,7 +1,8 @@
 //go:build e2e
 
-// Package browser tests the pages in a real browser, against real processes. The tests are in *.test.js, written for Node's
-// test runner and Playwright; the Go tests start the servers for them. To run one against a server that is already running:
+// Package browser tests the web UI in a real browser, against real cartd processes. The tests are in *.test.js, and use
+// Node's test runner and Playwright. The Go tests start the servers for them. To run one file against a server that is
+// already running:
 //
 //	CARTD_URL=http://127.0.0.1:8080 CHROMIUM=/usr/bin/chromium node --test test/browser/demo.test.js
 package browser

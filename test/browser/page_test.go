@@ -29,7 +29,7 @@ func TestPage(t *testing.T) {
 	sold, changing := filetest.New(t, catalog), filetest.New(t, catalog)
 	serve := []string{"serve", "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0", "--data-dir"}
 	for _, server := range []struct {
-		name string // of the file with its tests
+		name string // selects the file <name>.test.js
 		args []string
 	}{
 		{"serve", slices.Concat(serve, []string{t.TempDir(), "--catalog", sold})},
@@ -54,8 +54,8 @@ func TestPage(t *testing.T) {
 	}
 }
 
-// readSources looks at every file that the tests depend on: `go test` then knows that a result is outdated, though it
-// sees neither what node reads nor what is in the binary.
+// readSources stats every source file, so that `go test` invalidates its cached result when one changes. The test cache
+// does not track the files that Node reads or that are compiled into the cartd binary.
 func readSources(t *testing.T) {
 	t.Helper()
 	root := os.DirFS(testutil.Path())
@@ -74,7 +74,7 @@ func readSources(t *testing.T) {
 	}
 }
 
-// output collects what a process prints, and looks for the first address in it.
+// output collects a process's output, and sends the first listen address in it to the address channel.
 type output struct {
 	mu      sync.Mutex
 	text    bytes.Buffer
@@ -100,7 +100,7 @@ func (o *output) String() string {
 	return o.text.String()
 }
 
-// start runs cartd until the end of the test, and returns the URL that it serves.
+// start runs cartd until the test ends, and returns its URL.
 func start(t *testing.T, cartd string, args ...string) string {
 	t.Helper()
 	address := make(chan string, 1)
@@ -119,7 +119,7 @@ func start(t *testing.T, cartd string, args ...string) string {
 	select {
 	case at := <-address:
 		t.Cleanup(func() {
-			_ = cmd.Process.Signal(syscall.SIGTERM) // an error means that it has ended
+			_ = cmd.Process.Signal(syscall.SIGTERM) // fails only if the process has already exited
 			select {
 			case <-ended:
 				if failure != nil {

@@ -11,7 +11,7 @@ import (
 	"cartd/internal/testutil"
 )
 
-// TestPrices holds the page to the decimals of every currency that a cart can be in.
+// TestPrices checks that the page formats every supported currency with the same number of decimals as the server.
 func TestPrices(t *testing.T) {
 	testutil.Tool(t, "node")
 	readSources(t)

@@ -8,7 +8,7 @@ import (
 	"cartd/internal/testutil"
 )
 
-// TestAlertRules: Prometheus takes the alerts, and they fire when they should.
+// TestAlertRules checks with promtool that the alert rules are valid and fire as alerts_test.yml expects.
 func TestAlertRules(t *testing.T) {
 	testutil.SkipUnlessLong(t)
 	testutil.Tool(t, "promtool")

@@ -15,7 +15,8 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// TestCompose: cartd takes what deploy/compose.yaml gives each node, and the other services find the nodes and their files.
+// TestCompose checks that cartd accepts each node's settings in deploy/compose.yaml, that Prometheus scrapes every
+// node, and that all mounted files exist.
 func TestCompose(t *testing.T) {
 	dotEnv := map[string]string{"IMAGE": "cartd", "CLUSTER_KEY": strings.TrimSpace(harness.Keygen(t)), "POSTGRES_PASSWORD": "secret"}
 	text := os.Expand(testutil.ReadFile(t, "deploy", "compose.yaml"), func(reference string) string {
@@ -71,7 +72,7 @@ func TestCompose(t *testing.T) {
 	}
 }
 
-// accepted requires "cartd check" to accept the arguments and variables, and returns the configuration that they describe.
+// accepted fails the test unless "cartd check" accepts args and environ. It returns the parsed configuration.
 func accepted(t *testing.T, args, environ []string) node.Config {
 	t.Helper()
 	var out strings.Builder

@@ -17,10 +17,10 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// panelQuery is what a panel or a variable of deploy/grafana/cartd.json asks Prometheus, and how it names the results.
+// panelQuery is the PromQL expression and legend of a panel or variable in deploy/grafana/cartd.json.
 type panelQuery struct{ Expr, LegendFormat string }
 
-// readDashboard returns its queries, with values for the variables.
+// readDashboard returns the dashboard's queries, with sample values substituted for its variables.
 func readDashboard(t *testing.T) (queries []panelQuery) {
 	t.Helper()
 	var d struct {
@@ -54,7 +54,7 @@ func readDashboard(t *testing.T) (queries []panelQuery) {
 	return queries
 }
 
-// TestDashboardParses: Prometheus takes each query, as a rule.
+// TestDashboardParses checks that each query is valid PromQL, by passing it to promtool as a recording rule.
 func TestDashboardParses(t *testing.T) {
 	t.Parallel()
 	testutil.SkipUnlessLong(t)
@@ -77,7 +77,7 @@ var (
 	namedLabels  = regexp.MustCompile(`\b([a-z]\w*)(?:=|!=|=~|!~)"|\b(?:by|on|without|ignoring) \((.*?)\)|\{\{(\w+)\}\}`)
 )
 
-// namesIn returns the words that the groups of a pattern find.
+// namesIn returns the names that pattern's groups capture in text. It splits comma-separated lists.
 func namesIn(text string, pattern *regexp.Regexp) (names []string) {
 	for _, m := range pattern.FindAllStringSubmatch(text, -1) {
 		names = append(names, strings.Split(strings.Join(m[1:], ""), ", ")...)
@@ -85,7 +85,7 @@ func namesIn(text string, pattern *regexp.Regexp) (names []string) {
 	return names
 }
 
-// TestDashboardMetrics: the queries name only metrics that a running node shows, and labels that these have.
+// TestDashboardMetrics checks that the queries use only metrics and labels that a running node exports.
 func TestDashboardMetrics(t *testing.T) {
 	t.Parallel()
 	key := strings.TrimSpace(harness.Keygen(t))
@@ -99,7 +99,7 @@ func TestDashboardMetrics(t *testing.T) {
 	m.Must("GET", "/v1/carts/unknown", "")
 	harness.Await(t, "a request is counted", func() bool { return strings.Contains(m.Get("/metrics"), metrics.HTTPPrefix+"request_duration") })
 
-	shown := map[string][]string{"up": {"instance"}} // which Prometheus adds
+	shown := map[string][]string{"up": {"instance"}} // added by Prometheus, not exported by the node
 	for _, sample := range regexp.MustCompile(`(?m)^(\w+)(.*)$`).FindAllStringSubmatch(m.Get("/metrics"), -1) {
 		shown[sample[1]] = append(namesIn(sample[2], namedLabels), "instance")
 	}
@@ -119,7 +119,7 @@ func TestDashboardMetrics(t *testing.T) {
 	}
 }
 
-// TestDatabaseSize: a node without a data directory tells the size of its tables, and of no disk.
+// TestDatabaseSize checks that a node without a data directory reports the size of its tables, but no disk usage.
 func TestDatabaseSize(t *testing.T) {
 	t.Parallel()
 	m := harness.StartMember(t, strings.TrimSpace(harness.Keygen(t)), nil, "--database-url", pgtest.New(t), "--drain-time", "0s")

@@ -23,7 +23,7 @@ import (
 
 var manifests = filepath.Join("deploy", "kubernetes", "cartd.yaml")
 
-// manifest is what the tests read of an object of Kubernetes.
+// manifest holds the fields of a Kubernetes object that the tests check.
 type manifest struct {
 	Kind     string
 	Metadata struct{ Name string }
@@ -47,14 +47,15 @@ type manifest struct {
 type container struct {
 	Args []string
 	Env  []struct{ Name, Value string }
-	// Ports of TCP and UDP.
+	// Ports lists both TCP and UDP ports.
 	Ports []struct {
 		Number int `yaml:"containerPort"`
 	}
 	Resources struct{ Limits struct{ Memory string } }
 }
 
-// TestManifests: what the manifests say fits what cartd takes, and a node finds others before it is ready.
+// TestManifests checks that the manifests match cartd's flags, ports, shutdown time and memory needs, and that nodes
+// can discover each other before they are ready.
 func TestManifests(t *testing.T) {
 	all := make(map[string]manifest)
 	for d := yaml.NewDecoder(strings.NewReader(testutil.ReadFile(t, manifests))); ; {
@@ -121,7 +122,8 @@ func TestManifests(t *testing.T) {
 	}
 }
 
-// TestManifestsAreOfKubernetes holds them against the types of Kubernetes, which a module of its own has.
+// TestManifestsMatchKubernetesTypes validates the manifests against the Kubernetes API types, using the separate module
+// in .ci/kubernetes.
 func TestManifestsAreOfKubernetes(t *testing.T) {
 	testutil.SkipUnlessRelease(t)
 	t.Parallel()
@@ -134,7 +136,7 @@ func TestManifestsAreOfKubernetes(t *testing.T) {
 	if out, err := run("mod", "download"); err != nil {
 		t.Fatalf("cannot download the Kubernetes types: %v\n%s", err, out)
 	}
-	// Without inlining, the types of Kubernetes compile faster.
+	// The Kubernetes types compile faster without inlining.
 	if out, err := run("run", "-gcflags=k8s.io/...=-l -dwarf=false", ".", testutil.Path(manifests)); err != nil || !strings.Contains(out, "StatefulSet\n") {
 		t.Errorf("%v\n%s", err, out)
 	}

@@ -14,7 +14,8 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// TestSystemdUnit: cartd takes all that the unit sets and cartd.env suggests, and is given the time to stop.
+// TestSystemdUnit checks that cartd accepts every variable in the unit and every example in cartd.env, and that the
+// unit allows enough time for shutdown.
 func TestSystemdUnit(t *testing.T) {
 	keys := filepath.Join(t.TempDir(), "api.keys")
 	scopes, _ := api.ParseScopes("admin")

@@ -8,11 +8,11 @@ import (
 	"github.com/rs/zerolog"
 )
 
-// writeComponents lists the modules that are linked into a program, in CycloneDX.
+// writeComponents writes a CycloneDX software bill of materials for the modules linked into program.
 func writeComponents(w io.Writer, version, program string) error {
 	zerolog.SetGlobalLevel(zerolog.WarnLevel)
 	generator, err := bin.NewGenerator(program, bin.WithVersionOverride(version), bin.WithIncludeStdlib(true),
-		bin.WithShortPURLS(true)) // long ones name the architecture of this machine
+		bin.WithShortPURLS(true)) // long package URLs would include the build machine's architecture
 	if err != nil {
 		return err
 	}

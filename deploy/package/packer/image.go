@@ -24,8 +24,8 @@ type release struct {
 	date              time.Time
 }
 
-// writeImage writes an OCI layout with one tag, the version. Each stage is a folder with the files of an archive, named for
-// its architecture.
+// writeImage writes a multi-platform OCI image layout to dir, tagged with the version. Each stage is a directory that
+// is named after an architecture and contains the files of that architecture's archive.
 func (r release) writeImage(dir string, stages []string) error {
 	var platforms v1.ImageIndex = empty.Index
 	for _, stage := range stages {
@@ -60,7 +60,7 @@ func (r release) image(stage fs.FS, platform *v1.Platform) (v1.Image, error) {
 			Cmd:        []string{"serve"},
 			User:       "65532:65532",
 			WorkingDir: "/data",
-			// The operators' listener asks for no key, so it stays on the loopback.
+			// The admin listener has no authentication, so it keeps its default loopback address.
 			Env:          []string{"PATH=/usr/bin", "CARTD_DATA_DIR=/data", "CARTD_LISTEN=:8080"},
 			ExposedPorts: map[string]struct{}{"8080/tcp": {}},
 			Volumes:      map[string]struct{}{"/data": {}},
@@ -78,7 +78,7 @@ func (r release) image(stage fs.FS, platform *v1.Platform) (v1.Image, error) {
 	return mutate.Append(image, mutate.Addendum{Layer: layer, History: v1.History{Created: created, CreatedBy: "make dist"}})
 }
 
-// folders are those of the image.
+// folders lists the directories to create in the image.
 var folders = []tar.Header{
 	{Name: "data/", Mode: 0o700, Uid: 65532, Gid: 65532},
 	{Name: "tmp/", Mode: 0o1777}, // for cartd restore
@@ -88,10 +88,10 @@ var folders = []tar.Header{
 	{Name: "usr/share/cartd/", Mode: 0o755},
 }
 
-// folderOf says what of a stage goes into the image, and where.
+// folderOf maps the top-level entries of a stage to their directories in the image. Other entries are omitted.
 var folderOf = map[string]string{"cartd": "usr/bin", "LICENSE": "usr/share/cartd", "licences": "usr/share/cartd"}
 
-// writeRoot writes the file system of the image.
+// writeRoot writes the image's root file system to w, and closes w.
 func (r release) writeRoot(w *tar.Writer, stage fs.FS) error {
 	for _, h := range folders {
 		h.Typeflag, h.ModTime = tar.TypeDir, r.date

@@ -1,5 +1,5 @@
-// Command packer does the steps of ../dist that need a library. As one program they compile in a fraction of the time that the
-// commands of those libraries take.
+// Command packer performs the steps of ../dist that need a Go library. This one program compiles in a fraction of the
+// time that the libraries' own commands would take.
 package main
 
 import (

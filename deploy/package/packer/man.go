@@ -9,14 +9,15 @@ import (
 	"github.com/spf13/cobra/doc"
 )
 
-// outline is what the command __outline of a program prints; see internal/base/program.
+// outline is the command tree that a program's __outline command prints; see internal/base/program.
 type outline struct {
 	Use, Short, Long, Example string
 	Flags                     []struct{ Name, Shorthand, Type, Default, Usage string }
 	Commands                  []outline
 }
 
-// writeManPages writes a page for each command of an outline, dated SOURCE_DATE_EPOCH.
+// writeManPages reads an outline from r and writes one man page per command to dir. The pages are dated
+// SOURCE_DATE_EPOCH.
 func writeManPages(r io.Reader, version, dir string) error {
 	var o outline
 	if err := json.NewDecoder(r).Decode(&o); err != nil {
@@ -28,7 +29,7 @@ func writeManPages(r io.Reader, version, dir string) error {
 func (o outline) command() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: o.Use, Short: o.Short, Long: markdown(o.Long), Example: o.Example, DisableAutoGenTag: true,
-		Run: func(*cobra.Command, []string) {}, // without it a command gets no page
+		Run: func(*cobra.Command, []string) {}, // Cobra generates no page for a command without Run
 	}
 	for _, f := range o.Flags {
 		if f.Type == "bool" {
@@ -43,10 +44,12 @@ func (o outline) command() *cobra.Command {
 	return cmd
 }
 
-// Cobra takes help for Markdown, in which https://*.shop.example and CARTLOAD_<FLAG> would lose characters.
+// escape escapes Markdown syntax. Cobra treats help text as Markdown, which would drop characters from
+// https://*.shop.example and CARTLOAD_<FLAG>.
 var escape = strings.NewReplacer(`\`, `\\`, "*", `\*`, "_", `\_`, "<", `\<`).Replace
 
-// markdown returns what shows as a plain text does. Paragraphs with indented lines keep their layout.
+// markdown converts plain text to Markdown that renders the same. Paragraphs with indented lines become code blocks, to
+// keep their layout.
 func markdown(text string) string {
 	paragraphs := strings.Split(text, "\n\n")
 	for i, p := range paragraphs {

@@ -11,7 +11,7 @@ import (
 	_ "github.com/goreleaser/nfpm/v2/rpm"
 )
 
-// writePackage writes a package in the format that its file is named for, dated SOURCE_DATE_EPOCH.
+// writePackage writes a package in the format given by file's extension, dated SOURCE_DATE_EPOCH.
 func writePackage(configFile, file string) error {
 	format := strings.TrimPrefix(filepath.Ext(file), ".")
 	packager, err := nfpm.Get(format)

@@ -1,4 +1,4 @@
-// A shop that makes a cart at the node whose URL it is given.
+// This program uses the released Go client to create a cart on the node whose URL is its argument.
 package main
 
 import (
