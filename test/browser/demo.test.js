@@ -2,15 +2,15 @@
 // Tests the pages of `cartd demo`. The tests share one demo, but each has its own cart and starts with all links
 // healed.
 import assert from 'node:assert/strict';
-import { eventually, flawless, inBrowser, paintsWithin, tabTo } from './harness.js';
-import { agree, open, quantityOf, region } from './shop.js';
+import { eventually, checkAccessibility, inBrowser, paintsWithin, tabTo } from './harness.js';
+import { expectQuantityEverywhere, open, quantityOf, region } from './shop.js';
 
 paintsWithin(1000, '/');
 
 inBrowser('what Europe adds is in the other regions', { viewport: { width: 1280, height: 800 } }, async (page) => {
   await open(page);
   await region(page, 'Europe').getByRole('button', { name: 'Add Headphones' }).click();
-  await agree(page, 'Headphones', 1);
+  await expectQuantityEverywhere(page, 'Headphones', 1);
   await region(page, 'United States').getByText(/ later$/).waitFor();
   const title = await page.getByRole('heading', { name: 'United States' }).boundingBox();
   assert.equal(title?.height, 24, 'the title stays on one line beside the news');
@@ -27,7 +27,7 @@ inBrowser('a region that is cut off takes writes, and they merge when it is conn
   await page.getByText('2 versions').waitFor();
 
   await page.getByRole('button', { name: 'Reconnect Europe' }).click();
-  await agree(page, 'Enamel mug', 1); // the mug that the removal had not seen
+  await expectQuantityEverywhere(page, 'Enamel mug', 1); // the mug that the removal had not seen
   await page.getByText('One cart again').waitFor();
 });
 
@@ -41,7 +41,7 @@ inBrowser('what is being typed stays, whatever arrives', {}, async (page) => {
   await region(page, 'Europe').getByRole('link', { name: 'Why 3 × Enamel mug?' }).waitFor();
   await page.keyboard.type('99');
   await page.keyboard.press('Enter');
-  await agree(page, 'Enamel mug', 9999);
+  await expectQuantityEverywhere(page, 'Enamel mug', 9999);
   assert.ok(await field.evaluate((input) => input.scrollWidth <= input.clientWidth), 'all of it is seen');
 });
 
@@ -53,7 +53,7 @@ inBrowser('a demo that was started anew is shown anew', {}, async (page) => {
   const loaded = page.waitForEvent('load');
   await region(page, 'Europe').getByRole('combobox').selectOption('eu-2'); // Selecting another node opens a new stream.
   await loaded;
-  await agree(page, 'Enamel mug', 2);
+  await expectQuantityEverywhere(page, 'Enamel mug', 2);
 });
 
 inBrowser('the keyboard is enough', {}, async (page) => {
@@ -61,17 +61,17 @@ inBrowser('the keyboard is enough', {}, async (page) => {
   const europe = region(page, 'Europe');
   await tabTo(page, europe.getByRole('button', { name: 'Add Headphones' }));
   await page.keyboard.press('Enter');
-  await agree(page, 'Headphones', 1);
+  await expectQuantityEverywhere(page, 'Headphones', 1);
 
   await tabTo(page, europe.getByRole('textbox', { name: 'Quantity of Headphones' }));
   await page.keyboard.press('Control+A');
   await page.keyboard.type('5');
   await page.keyboard.press('Enter');
-  await agree(page, 'Headphones', 5);
+  await expectQuantityEverywhere(page, 'Headphones', 5);
 
   await tabTo(page, europe.getByRole('button', { name: 'Remove Headphones' }));
   await page.keyboard.press('Space');
-  await agree(page, 'Headphones', 0);
+  await expectQuantityEverywhere(page, 'Headphones', 0);
 
   await tabTo(page, page.getByRole('link', { name: 'Map' }));
   await page.keyboard.press('Enter');
@@ -109,7 +109,7 @@ inBrowser('a drawer says why a line has its quantity', {}, async (page) => {
   await region(page, 'United States').getByRole('button', { name: 'One Enamel mug more' }).click();
   await eventually(async () => assert.equal(await quantityOf(page, 'Asia Pacific', 'Enamel mug'), 3));
   await page.getByRole('button', { name: 'Reconnect Europe' }).click();
-  await agree(page, 'Enamel mug', 1);
+  await expectQuantityEverywhere(page, 'Enamel mug', 1);
 
   const why = region(page, 'Europe').getByRole('link', { name: 'Why 1 × Enamel mug?' });
   await why.press('Enter');
@@ -117,7 +117,7 @@ inBrowser('a drawer says why a line has its quantity', {}, async (page) => {
   await drawer.getByText("+1 in the United States stayed: the removal in Europe had not seen it.").waitFor();
   const steps = drawer.getByRole('listitem');
   assert.deepEqual(await steps.locator('.quantity').allTextContents(), ['2', '0', '1']);
-  await flawless(page, 'why');
+  await checkAccessibility(page, 'why');
 
   // The slider gets the focus, so arrow keys move between steps. Closing the drawer restores the previous focus.
   await page.keyboard.press('ArrowLeft');
@@ -151,6 +151,6 @@ for (const path of ['/map', '/load', '/tour']) {
   inBrowser(`axe finds nothing in ${path}`, {}, async (page) => {
     await page.goto(path);
     await page.getByRole('heading', { level: 1 }).waitFor();
-    await flawless(page, path.slice(1));
+    await checkAccessibility(page, path.slice(1));
   });
 }

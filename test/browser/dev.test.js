@@ -1,8 +1,8 @@
 // @ts-check
 // Tests the page of `cartd serve --dev`, on which a shopper can log in and pay.
 import assert from 'node:assert/strict';
-import { eventually, flawless, inBrowser } from './harness.js';
-import { says } from './shop.js';
+import { eventually, checkAccessibility, inBrowser } from './harness.js';
+import { expectText } from './shop.js';
 
 /** @import { Page } from 'playwright-core' */
 
@@ -19,32 +19,32 @@ inBrowser('a login merges the guest’s cart into hers, in all tabs', {}, async 
   const logIn = async () => {
     await page.getByRole('textbox', { name: 'Your name' }).fill('Zoë');
     await press(page, 'Log in');
-    await says(cart(page), /Logged in as Zoë/);
+    await expectText(cart(page), /Logged in as Zoë/);
   };
   await page.goto('/');
   for (const product of ['Enamel mug', 'Enamel mug', 'Rubber plant']) await press(page, `Add ${product}`);
   await logIn();
   await press(page, 'Log out');
-  await says(cart(page), /Nothing in it yet/);
+  await expectText(cart(page), /Nothing in it yet/);
 
   await press(page, 'Add Enamel mug');
   const second = await secondTab(page);
-  await says(cart(second), /Total €14\.00/);
+  await expectText(cart(second), /Total €14\.00/);
   await logIn();
-  await says(cart(page), /Enamel mug blue 3 1 from this visit and 2 from before Rubber plant 1 1 from before/);
-  await says(cart(second), /Logged in as Zoë.*Total €71\.00/);
-  await flawless(page, 'welcome');
+  await expectText(cart(page), /Enamel mug blue 3 1 from this visit and 2 from before Rubber plant 1 1 from before/);
+  await expectText(cart(second), /Logged in as Zoë.*Total €71\.00/);
+  await checkAccessibility(page, 'welcome');
   await press(page, 'Set the older things aside');
-  await says(cart(second), /Total €14\.00/);
+  await expectText(cart(second), /Total €14\.00/);
   await page.reload();
   await press(page, 'Put back');
-  await says(cart(second), /Total €71\.00/);
+  await expectText(cart(second), /Total €71\.00/);
 });
 
 inBrowser('an open tab logs an erased customer out', { expected: /\b410\b/ }, async (page) => {
   await page.goto('/');
   await press(page, 'Log in');
-  await says(cart(page), /Logged in as Mia/);
+  await expectText(cart(page), /Logged in as Mia/);
   assert.ok((await page.request.delete('/v1/customers/Mia')).ok());
   await page.getByRole('button', { name: 'Log in' }).waitFor();
   await page.waitForURL(/cart=/); // Only a guest cart's id appears in the URL.
@@ -57,13 +57,13 @@ inBrowser('two tabs pay at once: one order, and what was added meanwhile stays',
   const tabs = [page, await secondTab(page)];
   for (const tab of tabs) await press(tab, 'Buy €38.00');
   for (const tab of tabs) await tab.getByRole('dialog').waitFor();
-  await flawless(page, 'payment');
+  await checkAccessibility(page, 'payment');
   const id = new URL(page.url()).searchParams.get('cart');
   await page.request.post(`/v1/carts/${id}/line-items`, { data: { sku: 'MUG', unit_price: { amount: 1400, currency: 'EUR' } } });
   await Promise.all(tabs.map((tab) => press(tab, 'Pay €38.00')));
   const outcomes = await Promise.all(tabs.map((tab) => cart(tab).getByRole('heading', { level: 3 }).textContent()));
   assert.deepEqual(outcomes.sort(), ['Order 1 €38.00', 'This is order 1 already €38.00']);
-  for (const tab of tabs) await says(cart(tab), /Enamel mug.*Total €14\.00/);
+  for (const tab of tabs) await expectText(cart(tab), /Enamel mug.*Total €14\.00/);
   const { checkouts } = await (await page.request.get(`/v1/checkouts?cart_id=${id}`)).json();
   assert.deepEqual(checkouts.map((/** @type {any} */ { state }) => state), ['completed']);
 });
@@ -76,6 +76,6 @@ inBrowser('back from the payment, the cart is still there', {}, async (page) => 
     await page.getByRole('dialog').waitFor();
     await back();
     await eventually(async () => assert.equal(await page.getByRole('dialog').count(), 0));
-    await says(cart(page), /Teapot.*Total €38\.00/);
+    await expectText(cart(page), /Teapot.*Total €38\.00/);
   }
 });

@@ -15,14 +15,14 @@ import { chromium } from 'playwright-core';
 export const server = process.env.CARTD_URL ?? 'http://127.0.0.1:8080';
 
 /** How long to wait for an element or condition, in ms. It is long because other tests may be loading the machine. */
-export const patience = 15_000;
+export const defaultTimeout = 15_000;
 
 /** @type {Promise<Browser> | undefined} */
 let browser;
 after(async () => (await browser)?.close());
 
 /** Returns the browser for this test file, launching it on first use. */
-const started = () =>
+const sharedBrowser = () =>
   (browser ??= chromium.launch({
     executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium',
     args: [
@@ -39,8 +39,8 @@ const started = () =>
  */
 export function inBrowser(name, { expected, ...options }, body) {
   test(name, { timeout: 180_000 }, async (t) => {
-    const context = await (await started()).newContext({ baseURL: server, ...options });
-    context.setDefaultTimeout(patience);
+    const context = await (await sharedBrowser()).newContext({ baseURL: server, ...options });
+    context.setDefaultTimeout(defaultTimeout);
     const page = await context.newPage();
     /** @type {string[]} */
     const errors = [];
@@ -69,7 +69,7 @@ export function inBrowser(name, { expected, ...options }, body) {
  * @param {() => Promise<T>} check
  * @returns {Promise<T>}
  */
-export async function eventually(check, within = patience) {
+export async function eventually(check, within = defaultTimeout) {
   for (const deadline = Date.now() + within; ; ) {
     try {
       return await check();
@@ -87,7 +87,7 @@ export async function eventually(check, within = patience) {
 export function paintsWithin(/** @type {number} */ ms, /** @type {string} */ path) {
   test(`something of ${path} is painted within ${ms} ms`, async () => {
     await eventually(async () => {
-      const context = await (await started()).newContext({ baseURL: server });
+      const context = await (await sharedBrowser()).newContext({ baseURL: server });
       try {
         const page = await context.newPage();
         await page.goto(path);
@@ -127,7 +127,7 @@ async function violations(/** @type {Page} */ page, rules = {}) {
  * Fails on any accessibility violation, in both the light and dark color schemes. With SCREENSHOTS=DIR, it also saves a
  * screenshot of each, named after `state`.
  */
-export async function flawless(/** @type {Page} */ page, /** @type {string} */ state) {
+export async function checkAccessibility(/** @type {Page} */ page, /** @type {string} */ state) {
   for (const colorScheme of /** @type {const} */ (['dark', 'light'])) {
     await page.emulateMedia({ colorScheme });
     const found = await violations(page, colorScheme === 'dark' ? { runOnly: ['color-contrast', 'link-in-text-block'] } : {}); // Only colors differ.
@@ -140,7 +140,7 @@ export async function flawless(/** @type {Page} */ page, /** @type {string} */ s
  * Fails on serious or critical accessibility violations, except those of the rules in `except`. It is for third-party
  * pages.
  */
-export async function accessible(/** @type {Page} */ page, /** @type {string[]} */ ...except) {
+export async function checkSeriousViolations(/** @type {Page} */ page, /** @type {string[]} */ ...except) {
   const serious = (await violations(page)).filter(({ id, impact }) => (impact === 'serious' || impact === 'critical') && !except.includes(id));
   assert.deepEqual(serious, [], 'axe has found something');
 }

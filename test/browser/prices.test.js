@@ -2,8 +2,8 @@
 // Tests the page of `cartd serve --dev --catalog FILE` when the file changes before checkout.
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
-import { eventually, flawless, inBrowser } from './harness.js';
-import { says } from './shop.js';
+import { eventually, checkAccessibility, inBrowser } from './harness.js';
+import { expectText } from './shop.js';
 
 inBrowser('a withdrawn product is named, and a new price is shown before payment', { expected: /\b409\b.*\/checkout\)/ }, async (page) => {
   const cart = page.getByRole('region', { name: 'Your cart' });
@@ -18,21 +18,21 @@ inBrowser('a withdrawn product is named, and a new price is shown before payment
   await sell(3800, 'MUG,Enamel mug,1400,EUR,\n');
   await page.goto('/');
   for (const product of ['Teapot', 'Enamel mug']) await press(`Add ${product}`);
-  await says(cart, /Total €52\.00/);
+  await expectText(cart, /Total €52\.00/);
   await cart.getByText('Saving…').waitFor({ state: 'detached' });
 
   await sell(4200, 'MUG,Enamel mug,1400,EUR,\n');
   await press('Buy €52.00');
-  await says(cart, /Not sold: the cart had changed/);
-  await says(cart, /Total €56\.00/);
-  await flawless(page, 'repriced');
+  await expectText(cart, /Not sold: the cart had changed/);
+  await expectText(cart, /Total €56\.00/);
+  await checkAccessibility(page, 'repriced');
 
   await sell(4000);
   await press('Buy €56.00');
-  await says(cart, /No longer for sale Remove 1\s×\sEnamel mug/);
-  await flawless(page, 'withdrawn');
+  await expectText(cart, /No longer for sale Remove 1\s×\sEnamel mug/);
+  await checkAccessibility(page, 'withdrawn');
   await press('Remove Enamel mug');
   await press('Buy €40.00');
   await press('Pay €40.00');
-  await says(cart, /Order 1 €40\.00/);
+  await expectText(cart, /Order 1 €40\.00/);
 });

@@ -1,7 +1,7 @@
 // @ts-check
 // Tests the page of `cartd serve`.
 import assert from 'node:assert/strict';
-import { accessible, eventually, flawless, inBrowser, paintsWithin } from './harness.js';
+import { checkSeriousViolations, eventually, checkAccessibility, inBrowser, paintsWithin } from './harness.js';
 
 /** @import { Page } from 'playwright-core' */
 
@@ -109,7 +109,7 @@ inBrowser('without --dev nobody is offered to log in or to buy', {}, async (page
   await page.getByRole('button', { name: 'Add Teapot' }).click();
   await page.getByRole('status').getByText('€39.00').waitFor();
   assert.equal(await page.getByRole('button', { name: /Log in|Buy/ }).count(), 0);
-  await flawless(page, 'storefront');
+  await checkAccessibility(page, 'storefront');
 });
 
 // Sending requests also checks the content security policy, because the harness fails on any violation.
@@ -118,11 +118,11 @@ for (const colorScheme of /** @type {const} */ (['light', 'dark'])) {
     await page.goto('/docs');
     const create = page.locator('#operations-carts-CreateCart');
     await create.waitFor();
-    await accessible(page, 'nested-interactive'); // Swagger UI nests buttons.
+    await checkSeriousViolations(page, 'nested-interactive'); // Swagger UI nests buttons.
     await create.getByRole('button', { name: '/v1/carts' }).first().click();
     await create.getByRole('button', { name: 'Execute' }).click();
-    const answer = await create.locator('.live-responses-table .response-col_description pre').first().innerText();
-    const { id } = JSON.parse(answer);
+    const body = await create.locator('.live-responses-table .response-col_description pre').first().innerText();
+    const { id } = JSON.parse(body);
 
     // The next request automatically uses the new cart's token.
     const read = page.locator('#operations-carts-GetCart');

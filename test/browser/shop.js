@@ -16,7 +16,7 @@ export const quantityOf = (/** @type {Page} */ page, /** @type {string} */ title
     .evaluateAll((fields) => Number(/** @type {HTMLInputElement | undefined} */ (fields[0])?.value ?? 0));
 
 /** Waits until every region shows the given quantity of a product. */
-export const agree = (/** @type {Page} */ page, /** @type {string} */ product, /** @type {number} */ quantity) =>
+export const expectQuantityEverywhere = (/** @type {Page} */ page, /** @type {string} */ product, /** @type {number} */ quantity) =>
   eventually(async () => {
     const shown = await Promise.all(titles.map((title) => quantityOf(page, title, product)));
     assert.deepEqual(shown, titles.map(() => quantity), `${product} in ${titles}`);
@@ -26,7 +26,7 @@ export const agree = (/** @type {Page} */ page, /** @type {string} */ product, /
 export async function open(/** @type {Page} */ page) {
   assert.ok((await page.request.post('/demo/heal')).ok());
   await page.goto('/');
-  await agree(page, 'Enamel mug', 2);
+  await expectQuantityEverywhere(page, 'Enamel mug', 2);
 }
 
 /** Clicks a button in a region's column. */
@@ -38,10 +38,10 @@ export async function cutOff(/** @type {Page} */ page, /** @type {string} */ tit
 }
 
 /** Waits until an element's text matches, with white space collapsed. */
-export const says = (/** @type {Locator} */ element, /** @type {RegExp} */ text) => eventually(async () => assert.match((await element.innerText()).replace(/\s+/g, ' '), text));
+export const expectText = (/** @type {Locator} */ element, /** @type {RegExp} */ text) => eventually(async () => assert.match((await element.innerText()).replace(/\s+/g, ' '), text));
 
 /** Fails unless an element is entirely inside the viewport and its center is not covered. */
-export async function inWindow(/** @type {Locator} */ element) {
+export async function expectInViewport(/** @type {Locator} */ element) {
   assert.ok(await element.evaluate((element) => {
     const { left, top, right, bottom } = element.getBoundingClientRect();
     return left >= 0 && top >= 0 && right <= innerWidth && bottom <= innerHeight && element.contains(document.elementFromPoint((left + right) / 2, (top + bottom) / 2));

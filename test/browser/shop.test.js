@@ -2,8 +2,8 @@
 // Tests how the shop of `cartd demo` explains partitions, merges, logins and purchases, and that it is accessible.
 import assert from 'node:assert/strict';
 import { execSync } from 'node:child_process';
-import { eventually, flawless, inBrowser } from './harness.js';
-import { agree, cutOff, inWindow, open, press, quantityOf, region, says, titles } from './shop.js';
+import { eventually, checkAccessibility, inBrowser } from './harness.js';
+import { expectQuantityEverywhere, cutOff, expectInViewport, open, press, quantityOf, region, expectText, titles } from './shop.js';
 
 /** @import { Page } from 'playwright-core' */
 
@@ -15,70 +15,70 @@ const receipt = (/** @type {Page} */ page) => page.getByRole('group', { name: 'W
 const guide = (/** @type {Page} */ page) => page.getByRole('group', { name: 'The first minute' });
 
 /** Opens the shop and dismisses the guide. */
-async function enter(/** @type {Page} */ page) {
+async function openWithoutGuide(/** @type {Page} */ page) {
   await open(page);
   await page.keyboard.press('Escape');
 }
 
 async function set(/** @type {Page} */ page, /** @type {string} */ title, /** @type {number} */ quantity) {
   const field = region(page, title).getByRole('textbox', { name: 'Quantity of Cotton tee' });
-  const answered = page.waitForResponse('**/operations');
+  const responded = page.waitForResponse('**/operations');
   await field.fill(String(quantity));
   await field.press('Enter');
-  await answered;
+  await responded;
 }
 
 inBrowser('a quantity that was replaced is named as replaced', desktop, async (page) => {
-  await enter(page);
+  await openWithoutGuide(page);
   await cutOff(page, eu);
   await set(page, eu, 5);
   await set(page, us, 2);
   await press(page, eu, 'Reconnect');
-  await says(receipt(page), /Cotton tee.* was 1, now 2 .*The 5 was replaced by the 2/);
+  await expectText(receipt(page), /Cotton tee.* was 1, now 2 .*The 5 was replaced by the 2/);
   assert.doesNotMatch(await page.locator('body').innerText(), /lost/i);
-  await flawless(page, 'replaced');
+  await checkAccessibility(page, 'replaced');
 });
 
 inBrowser('the receipt says why a mug that was removed is back', desktop, async (page) => {
-  await enter(page);
+  await openWithoutGuide(page);
   await cutOff(page, eu);
   await press(page, eu, 'Remove Enamel mug');
   await region(page, eu).getByText('removed, not sent yet').waitFor();
   await press(page, us, 'One Enamel mug more');
   await region(page, us).getByText('+1, not sent yet').waitFor();
   await press(page, eu, 'Reconnect');
-  await says(receipt(page), /Enamel mug.* now 1 Europe removed 2\. The United States added 1 meanwhile, which Europe had not seen, so it stays\./);
-  await inWindow(receipt(page));
+  await expectText(receipt(page), /Enamel mug.* now 1 Europe removed 2\. The United States added 1 meanwhile, which Europe had not seen, so it stays\./);
+  await expectInViewport(receipt(page));
   await page.getByRole('button', { name: 'What if the last save won?' }).click();
-  await says(receipt(page), /If the last save won: 3, not 1\./);
+  await expectText(receipt(page), /If the last save won: 3, not 1\./);
   const moments = await page.getByRole('list', { name: 'What happened' }).getByRole('listitem').evaluateAll((all) => all.map((each) => each.getAttribute('title')));
   assert.deepEqual(moments.slice(3), ['Europe was cut off', 'Enamel mug: Europe removed it', 'Enamel mug: The United States added 1', 'Europe was connected again']);
-  await flawless(page, 'receipt');
+  await checkAccessibility(page, 'receipt');
 });
 
 inBrowser('equal numbers are marked while they wait, and add up afterwards', desktop, async (page) => {
-  await enter(page);
+  await openWithoutGuide(page);
   await cutOff(page, eu);
   for (const title of [eu, us]) await press(page, title, 'One Cotton tee more');
   await region(page, eu).getByText('+1, not sent yet', { exact: true }).waitFor();
   await region(page, us).getByText('+1, not sent yet to Europe').waitFor();
-  await flawless(page, 'waiting');
+  await checkAccessibility(page, 'waiting');
   await press(page, eu, 'Reconnect');
-  await says(receipt(page), /Cotton tee.* was 1, now 3 .*1 \+ 1 \+ 1 = 3/);
+  await expectText(receipt(page), /Cotton tee.* was 1, now 3 .*1 \+ 1 \+ 1 = 3/);
   assert.equal(await page.getByText('not sent yet').count(), 0);
 });
 
 inBrowser('the drawer knows no more than its region', desktop, async (page) => {
-  await enter(page);
+  await openWithoutGuide(page);
   await cutOff(page, eu);
   await set(page, us, 4);
   await region(page, eu).getByRole('link', { name: 'Why 1 × Cotton tee?' }).click();
-  await says(page.getByRole('dialog'), /^Why 1 × Cotton tee\? .*Europe added 1\./);
+  await expectText(page.getByRole('dialog'), /^Why 1 × Cotton tee\? .*Europe added 1\./);
 });
 
 inBrowser('only regions that were cut off offer to reconnect', desktop, async (page) => {
   const offers = () => page.getByRole('button', { name: 'Reconnect' }).allTextContents();
-  await enter(page);
+  await openWithoutGuide(page);
   await cutOff(page, eu);
   await cutOff(page, us);
   assert.deepEqual(await offers(), ['Reconnect Europe', 'Reconnect United States']);
@@ -94,10 +94,10 @@ inBrowser('a first visit during a cut keeps what is added, or refuses it in word
   await press(page, us, 'Add Day pack');
   await press(page, eu, 'Add Headphones');
   await region(page, eu).getByRole('status').getByText('Not added: Headphones').waitFor();
-  await flawless(page, 'unheard');
+  await checkAccessibility(page, 'unheard');
   await press(page, eu, 'Reconnect');
-  await agree(page, 'Day pack', 1);
-  await agree(page, 'Headphones', 0);
+  await expectQuantityEverywhere(page, 'Day pack', 1);
+  await expectQuantityEverywhere(page, 'Headphones', 0);
 });
 
 inBrowser('logins on two sides of a cut make one cart, and say where each unit came from', desktop, async (page) => {
@@ -105,46 +105,46 @@ inBrowser('logins on two sides of a cut make one cart, and say where each unit c
   await page.goto('/login');
   await cutOff(page, eu);
   await press(page, eu, 'Log in');
-  await says(page.getByRole('group', { name: 'Mia logged in on her laptop' }), /2 from this laptop/);
+  await expectText(page.getByRole('group', { name: 'Mia logged in on her laptop' }), /2 from this laptop/);
   await press(page, us, 'Log in');
-  const told = page.getByRole('group', { name: 'Mia logged in on her phone' });
-  await says(told, /Enamel mug blue 1 from this phone Headphones/);
+  const loginReceipt = page.getByRole('group', { name: 'Mia logged in on her phone' });
+  await expectText(loginReceipt, /Enamel mug blue 1 from this phone Headphones/);
   await press(page, eu, 'Reconnect');
-  await says(told, /Enamel mug blue 3 1 from this phone and 2 from the laptop/);
-  await says(told, /Rubber plant 1 from the laptop/);
-  await told.getByRole('button', { name: 'Log in again' }).click();
-  await says(told, /nothing changed/);
-  for (const title of [eu, us]) await says(region(page, title), /Buy €200\.00/);
-  await flawless(page, 'login');
+  await expectText(loginReceipt, /Enamel mug blue 3 1 from this phone and 2 from the laptop/);
+  await expectText(loginReceipt, /Rubber plant 1 from the laptop/);
+  await loginReceipt.getByRole('button', { name: 'Log in again' }).click();
+  await expectText(loginReceipt, /nothing changed/);
+  for (const title of [eu, us]) await expectText(region(page, title), /Buy €200\.00/);
+  await checkAccessibility(page, 'login');
 
-  await told.getByRole('button', { name: 'Set the older things aside' }).click();
-  await says(region(page, eu), /Buy €143\.00/);
+  await loginReceipt.getByRole('button', { name: 'Set the older things aside' }).click();
+  await expectText(region(page, eu), /Buy €143\.00/);
   await page.reload();
   await press(page, us, 'Put back');
   await press(page, ap, 'Log in');
-  await agree(page, 'Enamel mug', 3);
+  await expectQuantityEverywhere(page, 'Enamel mug', 3);
   await region(page, ap).getByRole('link', { name: 'Why 1 × Headphones?' }).click();
-  await says(page.getByRole('dialog'), /A login in the United States brought 1\./);
+  await expectText(page.getByRole('dialog'), /A login in the United States brought 1\./);
 });
 
 // The browser logs every 4xx and 5xx response, including the two rejections that this test expects.
 inBrowser('three regions buy at once, and there is one order', { ...desktop, expected: /\b409\b.*\/complete\)|\b503\b.*\/checkout\)/ }, async (page) => {
-  await enter(page);
+  await openWithoutGuide(page);
   await cutOff(page, ap);
   const added = page.waitForResponse('**/operations');
   await page.route('**/complete', (route) => added.then(() => route.continue()));
   const buttons = page.getByRole('button', { name: 'Buy €82.00' });
   assert.equal(await buttons.evaluateAll((all) => all.map((button) => /** @type {HTMLElement} */ (button).click()).length), 3);
   await press(page, us, 'One Enamel mug more');
-  await says(page.getByRole('group', { name: 'What became of the purchase' }), /3 times pressed 1 order €82\.00 seen, and sold 1 × Enamel mug/);
+  await expectText(page.getByRole('group', { name: 'What became of the purchase' }), /3 times pressed 1 order €82\.00 seen, and sold 1 × Enamel mug/);
   await page.getByRole('heading', { name: 'This is order 1 already' }).waitFor();
-  await says(region(page, ap), /Not sold from here The ledger/);
+  await expectText(region(page, ap), /Not sold from here The ledger/);
   await press(page, ap, 'Add Headphones');
   await page.getByText('sold', { exact: true }).first().waitFor();
-  await flawless(page, 'order');
+  await checkAccessibility(page, 'order');
 
   await press(page, ap, 'Reconnect');
-  for (const title of titles) await says(region(page, title), /Total €143\.00/);
+  for (const title of titles) await expectText(region(page, title), /Total €143\.00/);
   const { checkouts } = await (await page.request.get(`/demo/nodes/ap-1/v1/checkouts?state=completed&cart_id=${new URL(page.url()).searchParams.get('cart')}`)).json();
   assert.deepEqual(checkouts.map((/** @type {any} */ { subtotal }) => subtotal.amount), [8200]);
 });
@@ -154,8 +154,8 @@ for (const by of ['the mouse', 'Enter']) {
     await open(page);
     await guide(page).locator(':focus').waitFor();
     for (let presses = 0; presses < 4; presses++) await (by === 'Enter' ? page.keyboard.press('Enter') : page.locator('.primary').click());
-    await says(receipt(page), /Enamel mug.* now 1/);
-    if (by === 'Enter') await flawless(page, 'guided');
+    await expectText(receipt(page), /Enamel mug.* now 1/);
+    if (by === 'Enter') await checkAccessibility(page, 'guided');
   });
 }
 
@@ -164,7 +164,7 @@ inBrowser('the first view is under 140 kB, and Escape ends its guide for good', 
   await guide(page).waitFor();
   const bytes = await page.evaluate(() => performance.getEntries().reduce((sum, entry) => sum + (entry instanceof PerformanceResourceTiming ? entry.transferSize : 0), 0));
   assert.ok(bytes > 0 && bytes < 140_000, `${bytes} bytes`);
-  await flawless(page, 'first');
+  await checkAccessibility(page, 'first');
   await page.keyboard.press('Escape');
   await guide(page).waitFor({ state: 'detached' });
   await open(page);
@@ -172,7 +172,7 @@ inBrowser('the first view is under 140 kB, and Escape ends its guide for good', 
 });
 
 inBrowser('the last request can be copied, and counts once when it is run', { ...desktop, permissions: ['clipboard-read', 'clipboard-write'] }, async (page) => {
-  await enter(page);
+  await openWithoutGuide(page);
   await press(page, eu, 'Add Headphones');
   await page.getByText('The request behind the last click').click();
   await page.getByText('2 nodes held the change').waitFor();
@@ -180,30 +180,30 @@ inBrowser('the last request can be copied, and counts once when it is run', { ..
   await page.getByText('Copied.').waitFor();
   const curl = await page.evaluate(() => navigator.clipboard.readText());
   assert.match(execSync(`${curl} --silent --noproxy '*'`, { encoding: 'utf8' }), /^HTTP\/1.1 200.*"total_quantity":5/s);
-  await flawless(page, 'request');
+  await checkAccessibility(page, 'request');
 });
 
 inBrowser('a phone shows all quantities of a line that differs', phone, async (page) => {
-  await enter(page);
+  await openWithoutGuide(page);
   await cutOff(page, eu);
   await press(page, eu, 'One Enamel mug more');
   const quantities = region(page, eu).locator('.everywhere');
-  await says(quantities, /^E 3 U 2 A 2$/);
-  await inWindow(quantities);
-  await flawless(page, 'phone');
+  await expectText(quantities, /^E 3 U 2 A 2$/);
+  await expectInViewport(quantities);
+  await checkAccessibility(page, 'phone');
 });
 
 inBrowser('the focus stays in the region whose line is removed', desktop, async (page) => {
-  await enter(page);
+  await openWithoutGuide(page);
   for (const product of ['Rubber plant', 'Cotton tee', 'Enamel mug']) {
     await region(page, us).getByRole('button', { name: `Remove ${product}` }).press('Enter');
-    await agree(page, product, 0);
+    await expectQuantityEverywhere(page, product, 0);
     assert.equal(await region(page, us).locator(':focus').count(), 1);
   }
 });
 
 inBrowser('with reduced motion, what has arrived stays marked for 2 s', { ...desktop, reducedMotion: 'reduce' }, async (page) => {
-  await enter(page);
+  await openWithoutGuide(page);
   await press(page, eu, 'One Enamel mug more');
   assert.deepEqual(await region(page, us).locator('.arrival').evaluate((mark) => [0, 1990, 2010].map((ms) => {
     mark.getAnimations()[0].currentTime = ms;
@@ -222,26 +222,26 @@ inBrowser('long titles are whole, and a long cart keeps its headings', desktop, 
     await page.setViewportSize(viewport);
     await lines.nth(99).evaluate((line) => line.scrollIntoView({ block: 'end' }));
     assert.deepEqual(await lines.locator('.title').evaluateAll((all) => all.filter((title) => title.scrollWidth > title.clientWidth).map((title) => title.textContent)), []);
-    for (const seen of [lines.getByText(arabic), page.locator('h1'), page.locator('.verdict'), page.locator(name)]) await inWindow(seen);
+    for (const seen of [lines.getByText(arabic), page.locator('h1'), page.locator('.verdict'), page.locator(name)]) await expectInViewport(seen);
   }
 });
 
 inBrowser('the cart goes on at another node when its node is killed', { ...desktop, expected: /\b503\b.*\/operations\)/ }, async (page) => {
-  await enter(page);
+  await openWithoutGuide(page);
   await press(page, eu, 'Kill eu-1');
-  await says(region(page, eu), /eu-1 was killed\. The cart goes on at eu-2\..*Cotton tee.*Enamel mug.*Rubber plant.*Total €82\.00/);
+  await expectText(region(page, eu), /eu-1 was killed\. The cart goes on at eu-2\..*Cotton tee.*Enamel mug.*Rubber plant.*Total €82\.00/);
   await page.reload(); // Reload to show the other node's cart instead of the page's cached copy.
-  await says(region(page, eu), /Total €82\.00/);
-  await agree(page, 'Enamel mug', 2);
+  await expectText(region(page, eu), /Total €82\.00/);
+  await expectQuantityEverywhere(page, 'Enamel mug', 2);
   await press(page, eu, 'Add Headphones');
   await region(page, us).getByText(/ later$/).waitFor();
   await region(page, eu).getByText('changed here').waitFor();
 
   await press(page, eu, 'Kill eu-2');
-  await says(region(page, eu), /Clicks wait in this page/);
+  await expectText(region(page, eu), /Clicks wait in this page/);
   await press(page, eu, 'One Enamel mug more');
   await region(page, eu).getByText('changed, not saved yet').waitFor();
-  await flawless(page, 'killed');
+  await checkAccessibility(page, 'killed');
   for (const node of ['eu-1', 'eu-2']) await press(page, eu, `Start ${node}`);
-  await agree(page, 'Enamel mug', 3);
+  await expectQuantityEverywhere(page, 'Enamel mug', 3);
 });

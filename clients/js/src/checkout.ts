@@ -1,6 +1,6 @@
 // The shopper's side of a checkout. Only the shop's back end can complete one.
 import type { CartClient } from './client.js';
-import type { Ask } from './login.js';
+import type { ApiRequest } from './login.js';
 import { lineKey } from './overlay.js';
 import { errorOf } from './request.js';
 import type { Checkout, CurrentCart } from './types.js';
@@ -27,10 +27,10 @@ function asShown(shown: CurrentCart, cart: CurrentCart) {
   });
 }
 
-export function checkouts(client: CartClient, ask: Ask): Checkouts {
+export function checkouts(client: CartClient, request: ApiRequest): Checkouts {
   const call = async (method: string, path: string, headers = {}): Promise<Checkout> => {
     const token = client.key?.token;
-    const response = await ask(method, path, { ...headers, ...(token && { 'Cart-Token': token }) }).catch(() => {});
+    const response = await request(method, path, { ...headers, ...(token && { 'Cart-Token': token }) }).catch(() => {});
     const body = await response?.json().catch(() => {});
     if (response?.ok && body?.id) return body;
     if (body?.type) client.refresh(); // The cart may have changed or been deleted.

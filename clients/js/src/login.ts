@@ -4,15 +4,15 @@
 // Queued commands are sent to the guest cart first, because their contexts refer to that cart. The read that follows is
 // replaced with the login merge.
 import type { CartClient, Options } from './client.js';
-import { initial, refuse, sameLines, type Change, type State } from './queue.js';
+import { initial, rejectCommands, sameLines, type Change, type State } from './queue.js';
 import { baseURL, errorOf } from './request.js';
-import { inTurn, load, transact } from './store.js';
+import { serialized, load, transact } from './store.js';
 import type { Cart, Fetch, MergeReport, Problem, Snapshot } from './types.js';
 
-type Fields = Record<string, string>;
+type HeaderMap = Record<string, string>;
 
 /** Returns the headers that authenticate the customer, or undefined for a guest. It is called before each request. */
-export type Credentials = () => Fields | undefined | Promise<Fields | undefined>;
+export type Credentials = () => HeaderMap | undefined | Promise<HeaderMap | undefined>;
 
 export interface ShopOptions extends Options {
   credentials?: Credentials;
@@ -21,24 +21,24 @@ export interface ShopOptions extends Options {
 }
 
 /** Sends a request to a path under `/v1` with the shopper's credentials. */
-export type Ask = (method: string, path: string, headers?: Fields, body?: object) => Promise<Response>;
+export type ApiRequest = (method: string, path: string, headers?: HeaderMap, body?: object) => Promise<Response>;
 
 /** The timeout for login and checkout requests, in ms. */
-const patience = 30_000;
+const requestTimeout = 30_000;
 
 /**
  * Moves the queue to the customer cart, keeping the operation ids. It rejects any remove, clear or set that could
  * remove units that the shopper never saw.
  */
-const move = (answer: Snapshot): Change => (state) => {
+const moveQueue = (snapshot: Snapshot): Change => (state) => {
   const unsafe = state.queue.filter(({ command, context }) =>
-    command.type !== 'add' && command.type !== 'decrement' && !(context === state.context && sameLines(command, state.cart, answer.cart)));
+    command.type !== 'add' && command.type !== 'decrement' && !(context === state.context && sameLines(command, state.cart, snapshot.cart)));
   const problem: Problem = { type: '/problems/cart-merged', detail: 'The cart was merged with another before this change arrived.' };
   return {
-    ...refuse(0, unsafe.length, problem)({ ...state, queue: unsafe }),
-    ...answer,
-    key: { id: answer.cart.id },
-    queue: state.queue.filter((entry) => !unsafe.includes(entry)).map((entry) => ({ ...entry, context: answer.context, replays: [] })),
+    ...rejectCommands(0, unsafe.length, problem)({ ...state, queue: unsafe }),
+    ...snapshot,
+    key: { id: snapshot.cart.id },
+    queue: state.queue.filter((entry) => !unsafe.includes(entry)).map((entry) => ({ ...entry, context: snapshot.context, replays: [] })),
   };
 };
 
@@ -71,25 +71,25 @@ export class Login {
       this.#accepted = false;
       this.#waiting.push({ resolve, reject });
       this.#change(() => ({ erased: false }))
-        .then(() => this.#customer())
+        .then(() => this.#credentials())
         .then((customer) => (customer ? client.refresh() : this.#fail({ detail: 'There are no credentials.' })), reject);
     });
   }
 
-  ask: Ask = async (method, path, headers, body) =>
+  request: ApiRequest = async (method, path, headers, body) =>
     this.#send(`${baseURL(this.#options.url)}/v1${path}`, {
-      method, headers: { ...headers, ...(body && { 'Content-Type': 'application/json' }) }, body: JSON.stringify(body), signal: AbortSignal.timeout(patience),
-    }, await this.#customer());
+      method, headers: { ...headers, ...(body && { 'Content-Type': 'application/json' }) }, body: JSON.stringify(body), signal: AbortSignal.timeout(requestTimeout),
+    }, await this.#credentials());
 
   /** Sends the client's request, or replaces it with a login request if the client is not on the customer cart yet. */
   fetch: Fetch = async (url, init) => {
-    const customer = await this.#customer();
+    const customer = await this.#credentials();
     if (url.endsWith('/tickets')) return this.#send(url, init, customer);
     const state = await this.#state();
     if (!customer) {
       // After a logout, hide the customer cart from the browser's next user, even if a node would still return it.
-      const left = this.#options.credentials && state.cart.customer_id;
-      return left ? Response.json({ type: '/problems/cart-not-found', detail: 'The customer has logged out.' }, { status: 404 }) : this.#send(url, init);
+      const loggedOut = this.#options.credentials && state.cart.customer_id;
+      return loggedOut ? Response.json({ type: '/problems/cart-not-found', detail: 'The customer has logged out.' }, { status: 404 }) : this.#send(url, init);
     }
     const response = await this.#asCustomer(url, init, customer, state);
     this.#accepted = response.ok;
@@ -104,23 +104,23 @@ export class Login {
     return response;
   };
 
-  async #asCustomer(url: string, init: RequestInit, customer: Fields, state: State) {
+  async #asCustomer(url: string, init: RequestInit, customer: HeaderMap, state: State) {
     const { key, queue, cart } = state;
-    if (!key && queue.every(({ command }) => command.type === 'add')) return this.#enter(state, await this.ask('GET', `/me/cart?currency=${cart.currency}`));
+    if (!key && queue.every(({ command }) => command.type === 'add')) return this.#storeCustomerCart(state, await this.request('GET', `/me/cart?currency=${cart.currency}`));
     if (key?.token && init.method === 'GET') {
       const merged = await this.#merge(state);
-      if (merged.ok || merged.status >= 500 || [401, 403, 404, 410, 429].includes(merged.status)) return this.#enter(state, merged);
+      if (merged.ok || merged.status >= 500 || [401, 403, 404, 410, 429].includes(merged.status)) return this.#storeCustomerCart(state, merged);
       this.#fail(await bodyOf(merged)); // The shopper continues as a guest.
       return this.#send(url, init);
     }
     const response = await this.#send(url, init, key && customer);
     if (!key || key.token) this.#client?.refresh();
     // The guest cart was merged elsewhere. Merging is idempotent, and returns the customer cart with the guest's lines.
-    return response.status === 410 && (await bodyOf(response)).merged_into ? this.#enter(state, await this.#merge(state)) : response;
+    return response.status === 410 && (await bodyOf(response)).merged_into ? this.#storeCustomerCart(state, await this.#merge(state)) : response;
   }
 
   async #merge({ key, context }: State) {
-    const merge = (cart_context?: string) => this.ask('POST', '/me/cart/merge', {}, { cart_id: key?.id, token: key?.token, cart_context });
+    const merge = (cart_context?: string) => this.request('POST', '/me/cart/merge', {}, { cart_id: key?.id, token: key?.token, cart_context });
     const response = await merge(context || undefined);
     // Merge without the context if this node is behind. The guest's missing changes are merged later as late writes.
     return (await bodyOf(response)).type === '/problems/context-unavailable' ? merge() : response;
@@ -130,32 +130,32 @@ export class Login {
    * Stores the customer cart from `response`, if it has one, as another tab would. The sender then sees a new round,
    * discards its own response and starts over.
    */
-  async #enter(from: State, response: Response) {
+  async #storeCustomerCart(from: State, response: Response) {
     if (!response.ok) return response;
     const { merge_report, ...cart }: Cart & { merge_report?: MergeReport } = await response.clone().json();
     if (!cart.line_items) return response;
     this.#report = merge_report;
-    const change = move({ cart, context: response.headers.get('Cart-Context') ?? '' });
+    const change = moveQueue({ cart, context: response.headers.get('Cart-Context') ?? '' });
     await this.#change((state) => ({ ...(state.key?.id === from.key?.id && change(state)), round: state.round + 1 }));
     return response;
   }
 
-  async #customer() {
+  async #credentials() {
     const customer = await this.#options.credentials?.();
     return customer && !(await this.#state()).erased ? customer : undefined;
   }
 
   async #state() {
     const { store, name, key, currency } = this.#options;
-    return (await inTurn(() => load(store, name))) ?? initial(key, currency);
+    return (await serialized(() => load(store, name))) ?? initial(key, currency);
   }
 
   #change(change: Change) {
     const { store, name, key, currency } = this.#options;
-    return inTurn(() => transact(store, name, (state = initial(key, currency)) => ({ ...state, ...change(state) })));
+    return serialized(() => transact(store, name, (state = initial(key, currency)) => ({ ...state, ...change(state) })));
   }
 
-  #send(url: string, init: RequestInit, customer?: Fields) {
+  #send(url: string, init: RequestInit, customer?: HeaderMap) {
     return (this.#options.fetch ?? fetch)(url, { ...init, headers: { ...init.headers, ...customer } });
   }
 

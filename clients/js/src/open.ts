@@ -5,7 +5,7 @@ import { overlay } from './overlay.js';
 import { commandsOf, enqueue, initial, type Change, type Draft } from './queue.js';
 import { errorOf, requester } from './request.js';
 import { createSender } from './sender.js';
-import { defaultName, defaultStore, inTurn, load, transact } from './store.js';
+import { defaultName, defaultStore, serialized, load, transact } from './store.js';
 import type { Command, CurrentCart, Operation, Problem, Refusal } from './types.js';
 
 /** Returns a random UUID. `crypto.randomUUID` is unavailable over plain HTTP. */
@@ -56,7 +56,7 @@ export async function openCart({
    * Reads the stored state, or updates it with `change`. All unstored commands are written in one transaction, because
    * the page may be about to close.
    */
-  const access = (change?: Change) => inTurn(async () => {
+  const access = (change?: Change) => serialized(async () => {
     let next = state;
     let count = 0;
     try {
@@ -99,7 +99,7 @@ export async function openCart({
     dispatch('change');
   });
 
-  const make = (operation: Operation) => {
+  const submit = (operation: Operation) => {
     const command: Command = copy({ ...operation, operation_id: uuid() });
     const durable = new Promise<CurrentCart>((resolve, reject) =>
       promises.set(command.operation_id, (problem) => {
@@ -115,11 +115,11 @@ export async function openCart({
   };
 
   Object.assign(client, {
-    add: (item) => make({ ...item, type: 'add' }),
-    set: ({ sku, options }, quantity) => make({ sku, options, quantity, type: 'set' }),
-    decrement: ({ sku, options }, quantity) => make({ sku, options, quantity, type: 'decrement' }),
-    remove: ({ sku, options }) => make({ sku, options, type: 'remove' }),
-    clear: () => make({ type: 'clear' }),
+    add: (item) => submit({ ...item, type: 'add' }),
+    set: ({ sku, options }, quantity) => submit({ sku, options, quantity, type: 'set' }),
+    decrement: ({ sku, options }, quantity) => submit({ sku, options, quantity, type: 'decrement' }),
+    remove: ({ sku, options }) => submit({ sku, options, type: 'remove' }),
+    clear: () => submit({ type: 'clear' }),
     follow: () => follow(client, url, request, signal),
     refresh,
     close() {

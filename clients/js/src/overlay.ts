@@ -2,9 +2,9 @@
 import type { Command, CurrentCart, CurrentLine, Line } from './types.js';
 
 // Nothing in this file may throw on a malformed command, which stays in the queue until a node rejects it.
-const chosen = (options: Line['options']) => Object.entries({ ...options }).filter(([, value]) => value !== null);
+const optionEntries = (options: Line['options']) => Object.entries({ ...options }).filter(([, value]) => value !== null);
 
-export const lineKey = ({ sku, options }: Partial<Line>) => JSON.stringify([`${sku}`.trim().normalize(), chosen(options).sort()]);
+export const lineKey = ({ sku, options }: Partial<Line>) => JSON.stringify([`${sku}`.trim().normalize(), optionEntries(options).sort()]);
 
 /** Reports whether `command` affects the same line as `other`, which is a line or another command. */
 export const touches = (command: Command, other: Partial<Command>) =>
@@ -15,7 +15,7 @@ export function overlay(cart: Partial<CurrentCart>, commands: Command[]): Curren
   const currency = cart.currency as string;
   const lines = new Map(cart.line_items?.map((line) => [lineKey(line), line]));
   for (const { type, operation_id, quantity: units, ...item } of commands) {
-    const line = { ...item, options: Object.fromEntries(chosen(item.options)), quantity: 0, ...lines.get(lineKey(item)) } as CurrentLine;
+    const line = { ...item, options: Object.fromEntries(optionEntries(item.options)), quantity: 0, ...lines.get(lineKey(item)) } as CurrentLine;
     const by = +(units ?? 1);
     line.quantity = type === 'add' ? line.quantity + by : type === 'decrement' ? line.quantity - by : type === 'set' ? by : 0;
     line.subtotal = line.unit_price && { currency, amount: line.unit_price.amount * line.quantity };

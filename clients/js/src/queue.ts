@@ -100,31 +100,31 @@ export const sameLines = (command: Command, a: Partial<CurrentCart>, b: Partial<
  * Dequeues the first `count` commands, which are now durable, and stores the resulting cart. Each remaining command
  * other than an add either advances to the new context or records the dequeued commands as replays.
  */
-export const acknowledge = (count: number, answer: Snapshot): Change => (state) => {
+export const acknowledge = (count: number, snapshot: Snapshot): Change => (state) => {
   const done = state.queue.slice(0, count);
   const expected = overlay(state.cart, commandsOf(done));
   const queue = state.queue.slice(count).map((entry) => {
     if (entry.command.type === 'add') return entry;
     const seen = done.filter((earlier) => touches(entry.command, earlier.command));
     const replays = [...entry.replays, ...commandsOf(seen)];
-    const noNews = entry.context === state.context && sameLines(entry.command, expected, answer.cart);
+    const unchanged = entry.context === state.context && sameLines(entry.command, expected, snapshot.cart);
     // A decrement removes at most its own quantity, so it can advance instead of expiring if its replays do not fit.
-    return noNews || (entry.command.type === 'decrement' && replays.length >= maxOperations)
-      ? { ...entry, context: answer.context, replays: [] }
+    return unchanged || (entry.command.type === 'decrement' && replays.length >= maxOperations)
+      ? { ...entry, context: snapshot.context, replays: [] }
       : { ...entry, replays, at: Math.min(entry.at, ...seen.map((earlier) => earlier.at)) };
   });
-  return { ...answer, queue };
+  return { ...snapshot, queue };
 };
 
 /** Moves the commands in [start, end) from the queue to the rejected list, so that every tab reports them. */
-export const refuse = (start: number, end: number, problem: Problem): Change => (state) => ({
+export const rejectCommands = (start: number, end: number, problem: Problem): Change => (state) => ({
   queue: [...state.queue.slice(0, start), ...state.queue.slice(end)],
   refused: [...state.refused.filter(recent), ...commandsOf(state.queue.slice(start, end)).map((command) => ({ command, at: Date.now(), problem, round: state.round }))],
 });
 
 /** Moves the queue to a newly created cart. */
-export const begin = (key: CartKey, answer: Snapshot): Change => (state) => ({
-  ...answer,
+export const attachCart = (key: CartKey, snapshot: Snapshot): Change => (state) => ({
+  ...snapshot,
   key,
-  queue: state.queue.map((entry) => ({ ...entry, context: answer.context, replays: [] })),
+  queue: state.queue.map((entry) => ({ ...entry, context: snapshot.context, replays: [] })),
 });

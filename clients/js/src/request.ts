@@ -29,4 +29,4 @@ export const requester = (url: Address, send?: Fetch) => (failures: number, key?
 export const retryAfterOf = (response: Response) => 1000 * Number(response.headers.get('Retry-After')) || 0;
 
 /** Returns the exponential backoff in ms after `failures` failures. Jitter keeps pages from all retrying at once. */
-export const backoff = (failures: number, most: number) => Math.min(250 * 2 ** failures, most) * (1 - Math.random() / 2);
+export const backoff = (failures: number, maxDelay: number) => Math.min(250 * 2 ** failures, maxDelay) * (1 - Math.random() / 2);

@@ -2,9 +2,9 @@
 //
 // Every tab has a sender, so the queue keeps draining if a tab dies. The lock only avoids duplicate requests and is not
 // needed for correctness: operation ids make each command count once, and only the first response in a round is stored.
-import { acknowledge, begin, expired, maxOperations, nextBatch, refuse, type Change, type State } from './queue.js';
+import { acknowledge, attachCart, expired, maxOperations, nextBatch, rejectCommands, type Change, type State } from './queue.js';
 import { backoff, retryAfterOf, type Requester } from './request.js';
-import { locked } from './store.js';
+import { withLock } from './store.js';
 import type { Cart, Problem, Snapshot } from './types.js';
 
 /**
@@ -26,7 +26,7 @@ export function createSender(
   currency: string | undefined,
   signal: AbortSignal,
   access: (change?: Change) => Promise<State>,
-  attempted: (retrying: boolean, problem?: Problem) => void,
+  onAttempt: (retrying: boolean, problem?: Problem) => void,
 ) {
   let running = false;
   /** Whether there may be work that the last step did not see. */
@@ -37,12 +37,12 @@ export function createSender(
    * The latest event. It is applied only once the queue is empty, because it may already include queued commands, which
    * would then be shown twice.
    */
-  let heard: Snapshot | undefined;
+  let latestEvent: Snapshot | undefined;
   let limit = maxOperations;
   let failures = 0;
   let unavailable = 0;
   /** A context that the nodes keep rejecting. */
-  let lost: string | undefined;
+  let lostContext: string | undefined;
   /** The last response's `Retry-After` in ms, or 0. */
   let retryAfter = 0;
   let endPause: (() => void) | undefined;
@@ -57,20 +57,20 @@ export function createSender(
       });
 
     if (!queue.length) {
-      const event = heard;
-      heard = undefined;
+      const event = latestEvent;
+      latestEvent = undefined;
       limit = maxOperations;
       if (event && event.cart.id === key?.id) {
         if (event.cart.updated_at > (cart.updated_at ?? '')) return settle(() => event);
         stale ||= event.context !== last; // The event is out of date or includes an older write. Only a read can decide.
       }
-      if (!stale) return (lost = undefined);
+      if (!stale) return (lostContext = undefined);
     } else if (expired(queue[0])) {
-      return settle(refuse(0, 1, { type: '/problems/command-expired', detail: 'It is too late for this change.' }));
+      return settle(rejectCommands(0, 1, { type: '/problems/command-expired', detail: 'It is too late for this change.' }));
     }
 
     stale = false;
-    const [replays, commands, context = last === lost ? '' : last] = nextBatch(key ? queue : [], limit);
+    const [replays, commands, context = last === lostContext ? '' : last] = nextBatch(key ? queue : [], limit);
     const count = commands.length;
     const response = await (count
       ? request(failures, key, '/operations', context, { operations: [...replays, ...commands] })
@@ -81,9 +81,9 @@ export function createSender(
     const { token, ...shown }: Cart & { token?: string } = body.cart ?? body;
     unavailable = problem.type === '/problems/context-unavailable' ? unavailable + 1 : 0;
     if (shown.line_items) { // Check the body: a 200 may come from a captive portal, or the response may be truncated.
-      const answer = { cart: shown, context: response.headers.get('Cart-Context') ?? '' };
-      await settle(key ? acknowledge(count, answer) : begin({ id: shown.id, token }, answer));
-      return attempted(false);
+      const snapshot = { cart: shown, context: response.headers.get('Cart-Context') ?? '' };
+      await settle(key ? acknowledge(count, snapshot) : attachCart({ id: shown.id, token }, snapshot));
+      return onAttempt(false);
     }
 
     stale = due = true;
@@ -94,9 +94,9 @@ export function createSender(
       throw problem;
     }
     const unreadable = status === 400 || status === 431;
-    if (context && context !== lost && (unreadable || unavailable >= contextAttempts)) return (lost = context);
+    if (context && context !== lostContext && (unreadable || unavailable >= contextAttempts)) return (lostContext = context);
     // A 400, 403 or 404 without a problem type comes from a proxy, and does not mean that a command is invalid.
-    const final = status === 413 || (problem.type && status < 500 && status !== 429) || ((unreadable || unavailable) && context === lost);
+    const final = status === 413 || (problem.type && status < 500 && status !== 429) || ((unreadable || unavailable) && context === lostContext);
     if (!final) {
       retryAfter = retryAfterOf(response);
       throw problem;
@@ -106,12 +106,12 @@ export function createSender(
     if (gone && key && currency) {
       // An expired cart accepted none of the commands, so they move to the new cart. An erased or merged cart may have
       // accepted them, and their units may already have been sold, so they are rejected.
-      return settle((state) => ({ ...refuse(0, problem.type === '/problems/cart-expired' ? 0 : queue.length, problem)(state), key: undefined, cart: { currency }, context: '' }));
+      return settle((state) => ({ ...rejectCommands(0, problem.type === '/problems/cart-expired' ? 0 : queue.length, problem)(state), key: undefined, cart: { currency }, context: '' }));
     }
     if (gone || !count) {
       stale = false;
-      await settle(refuse(0, queue.length, problem));
-      return attempted(false, problem);
+      await settle(rejectCommands(0, queue.length, problem));
+      return onAttempt(false, problem);
     }
 
     // If the problem does not point to a command, as with 413, halve the batch until the command is isolated or the
@@ -119,7 +119,7 @@ export function createSender(
     const culprit = count > 1 ? Number(problem.errors?.[0]?.pointer.split('/')[2]) - replays.length : 0;
     if (!commands[culprit]) return (limit = count >> 1);
     limit = maxOperations;
-    return settle(refuse(culprit, culprit + 1, problem));
+    return settle(rejectCommands(culprit, culprit + 1, problem));
   };
 
   const pause = (ms: number) =>
@@ -136,24 +136,24 @@ export function createSender(
       due = false;
       retryAfter = 0;
       try {
-        await locked(name, step);
+        await withLock(name, step);
         failures = 0;
       } catch {
         stale = due = true;
-        attempted(true);
+        onAttempt(true);
         if (!signal.aborted) await pause(retryAfter || backoff(failures++, 10_000));
       }
     }
     running = false;
   };
 
-  const hear = (event?: Snapshot) => {
-    if (event) heard = event;
+  const refresh = (event?: Snapshot) => {
+    if (event) latestEvent = event;
     else stale = true;
     void send();
   };
 
   globalThis.addEventListener?.('online', () => retryAfter || endPause?.(), { signal });
   signal.addEventListener('abort', () => endPause?.());
-  return [send, hear] as const;
+  return [send, refresh] as const;
 }

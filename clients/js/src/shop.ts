@@ -4,7 +4,7 @@ import type { CartClient } from './client.js';
 import { Login, type Credentials, type ShopOptions } from './login.js';
 import { minimal } from './minimal.js';
 import { openCart as open } from './open.js';
-import { defaultName, defaultStore, inTurn, load } from './store.js';
+import { defaultName, defaultStore, serialized, load } from './store.js';
 import type { MergeReport } from './types.js';
 
 export type * from './index.js';
@@ -22,6 +22,6 @@ export interface ShopClient extends CartClient, Checkouts {
 export async function openCart(options: ShopOptions): Promise<ShopClient> {
   const { url, currency, key, store = defaultStore(), name = defaultName(url, key, currency) } = options;
   const login = new Login({ ...options, store, name });
-  const client = await open({ ...options, store, name, fetch: minimal(login.fetch, () => inTurn(() => load(store, name))) });
-  return Object.assign(client, checkouts(client, login.ask), { logIn: login.attach(client) });
+  const client = await open({ ...options, store, name, fetch: minimal(login.fetch, () => serialized(() => load(store, name))) });
+  return Object.assign(client, checkouts(client, login.request), { logIn: login.attach(client) });
 }

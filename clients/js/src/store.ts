@@ -14,26 +14,26 @@ export const defaultStore = () => (globalThis.indexedDB ? undefined : new Map())
 export const defaultName = (url: Address, key?: CartKey, currency?: string) => `cartd ${url} ${key?.id ?? currency}`;
 
 /** How long to wait for another tab's lock, in ms. A frozen tab never releases its lock. */
-const patience = 10_000;
+const lockTimeout = 10_000;
 
 /**
  * Runs a task under a Web Lock. The task runs without the lock if the wait times out or Web Locks are unavailable, as
  * over plain HTTP.
  */
-export async function locked<T>(name: string, task: () => Promise<T>): Promise<T> {
+export async function withLock<T>(name: string, task: () => Promise<T>): Promise<T> {
   let result: Promise<T> | undefined;
-  await globalThis.navigator?.locks?.request(name, { signal: AbortSignal.timeout(patience) }, () => (result = task())).catch(() => {});
+  await globalThis.navigator?.locks?.request(name, { signal: AbortSignal.timeout(lockTimeout) }, () => (result = task())).catch(() => {});
   return result ?? task();
 }
 
 let last: Promise<unknown> = Promise.resolve();
 
 /** Runs a task after all earlier tasks of this page have settled. */
-export const inTurn = <T>(task: () => Promise<T>) => (last = last.then(task, task));
+export const serialized = <T>(task: () => Promise<T>) => (last = last.then(task, task));
 
 export const load = async (store: Store | undefined, name: string) =>
   (typeof store === 'object' ? store.get(name) : get(name, store)) as Promise<State | undefined>;
 
 /** Replaces the stored state atomically with respect to other tabs. */
 export const transact = (store: Store | undefined, name: string, replace: (stored?: State) => State) =>
-  typeof store === 'object' ? locked(`${name} store`, async () => store.set(name, replace(await load(store, name)))) : update(name, replace, store);
+  typeof store === 'object' ? withLock(`${name} store`, async () => store.set(name, replace(await load(store, name)))) : update(name, replace, store);

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { chromium } from 'playwright-core';
-import { Cartd, problem, proxy, until } from './harness.js';
+import { Cartd, problem, startProxy, until } from './harness.js';
 
 const browser = await chromium.launch({ executablePath: process.env.CHROMIUM, args: ['--disable-gpu', '--disable-quic', '--no-first-run', '--disable-background-networking', '--disable-component-update', '--disable-sync'] });
 const cartd = await new Cartd().start();
@@ -13,7 +13,7 @@ after(() => Promise.all([browser.close(), cartd.kill()]));
  * in it as the global `cart`.
  */
 async function profile(t) {
-  const way = await proxy(t, cartd);
+  const proxy = await startProxy(t, cartd);
   const context = await browser.newContext();
   const errors = [];
   context.on('weberror', (error) => errors.push(error.error()));
@@ -23,21 +23,21 @@ async function profile(t) {
   });
   const open = async ({ page, url = '' } = {}) => {
     page ??= await context.newPage();
-    await page.goto(way.url);
+    await page.goto(proxy.url);
     await page.evaluate(async (url) => {
       globalThis.cart = await (await import('cartd-client')).openCart({ url, currency: 'EUR' });
     }, url);
     return page;
   };
-  return { way, context, open };
+  return { proxy, context, open };
 }
 
 const keyOf = (page) => page.evaluate(() => cart.key);
 const settlesAt = (page, units) => until(() => page.evaluate((units) => !cart.pending.length && cart.current.total_quantity === units, units));
 
 test('50 commands count once: a first visit offline, a reload, answers cut off, cartd killed', async (t) => {
-  const { way, open } = await profile(t);
-  way.fault = () => 'drop';
+  const { proxy, open } = await profile(t);
+  proxy.fault = () => 'drop';
   const page = await open();
   await page.evaluate(() => new Promise((stored) => {
     cart.addEventListener('change', stored);
@@ -52,42 +52,42 @@ test('50 commands count once: a first visit offline, a reload, answers cut off, 
   await open({ page });
   assert.deepEqual(await page.evaluate(() => [cart.pending.length, cart.current.total_quantity]), [50, 39]);
 
-  way.fault = ({ operations }) => operations && 'cut';
-  await until(() => way.batches().filter(({ status }) => status === 200).length >= 2);
+  proxy.fault = ({ operations }) => operations && 'cut';
+  await until(() => proxy.batches().filter(({ status }) => status === 200).length >= 2);
   await cartd.kill();
   await open({ page });
   assert.equal(await page.evaluate(() => cart.pending.length), 50);
-  way.fault = undefined;
+  proxy.fault = undefined;
   await cartd.start();
   await settlesAt(page, 39);
-  assert.deepEqual(await cartd.holds(await keyOf(page)), { MUG: 20, CAP: 9, TEE: 10 });
+  assert.deepEqual(await cartd.readQuantities(await keyOf(page)), { MUG: 20, CAP: 9, TEE: 10 });
 });
 
 for (const secure of [true, false]) {
   test(`two tabs share one cart and one queue, ${secure ? 'with' : 'without'} what plain http lacks`, async (t) => {
-    const { way, context, open } = await profile(t);
+    const { proxy, context, open } = await profile(t);
     if (!secure) await context.addInitScript(() => delete Navigator.prototype.locks && delete Crypto.prototype.randomUUID);
     const tabs = await Promise.all([open(), open()]);
-    const refusals = await Promise.all(tabs.map((tab) => tab.evaluate(async () => {
+    const statuses = await Promise.all(tabs.map((tab) => tab.evaluate(async () => {
       for (let i = 0; i < 10; i++) await Promise.all([cart.add({ sku: 'MUG' }), cart.add({ sku: 'TEE' })]);
       return cart.add({ sku: '' }).catch(({ problem }) => problem.status);
     })));
-    assert.deepEqual(refusals, [422, 422]);
+    assert.deepEqual(statuses, [422, 422]);
     for (const tab of tabs) await settlesAt(tab, 40);
-    assert.deepEqual(await cartd.holds(await keyOf(tabs[0])), { MUG: 20, TEE: 20 });
-    if (secure) assert.equal(way.batches().filter(({ status }) => status === 200).flatMap(({ operations }) => operations).length, 40, 'one tab sends at a time');
+    assert.deepEqual(await cartd.readQuantities(await keyOf(tabs[0])), { MUG: 20, TEE: 20 });
+    if (secure) assert.equal(proxy.batches().filter(({ status }) => status === 200).flatMap(({ operations }) => operations).length, 40, 'one tab sends at a time');
   });
 }
 
 test('a tab goes on where another one died with the lock', async (t) => {
-  const { way, open } = await profile(t);
+  const { proxy, open } = await profile(t);
   const dying = await open();
-  way.fault = () => way.batches().length === 1 && new Promise(() => {});
+  proxy.fault = () => proxy.batches().length === 1 && new Promise(() => {});
   await dying.evaluate(() => void cart.add({ sku: 'MUG' }));
-  await until(() => way.batches().length);
-  const heir = await open();
+  await until(() => proxy.batches().length);
+  const survivor = await open();
   await dying.close();
-  await settlesAt(heir, 1);
+  await settlesAt(survivor, 1);
 });
 
 test('a page of another origin follows the cart, and removes what events showed', async (t) => {
@@ -99,19 +99,19 @@ test('a page of another origin follows the cart, and removes what events showed'
   await page.evaluate(() => unfollow());
   await cartd.add(key, 'MUG', 10);
   await page.evaluate(() => cart.remove({ sku: 'MUG' }));
-  assert.deepEqual(await cartd.holds(key), { MUG: 10 });
+  assert.deepEqual(await cartd.readQuantities(key), { MUG: 10 });
 });
 
 test('where streams are refused it reads, and comes back with a new ticket', async (t) => {
-  const { way, open } = await profile(t);
+  const { proxy, open } = await profile(t);
   const page = await open();
   const key = await keyOf(page);
-  const streams = () => way.requests.filter(({ url }) => url.includes('ticket='));
-  way.fault = ({ url }) => url.includes('ticket=') && problem(429, 'rate-limited');
+  const streams = () => proxy.requests.filter(({ url }) => url.includes('ticket='));
+  proxy.fault = ({ url }) => url.includes('ticket=') && problem(429, 'rate-limited');
   await cartd.add(key, 'MUG', 1);
   await page.evaluate(() => void cart.follow());
   await settlesAt(page, 1);
-  way.fault = undefined;
+  proxy.fault = undefined;
   await page.evaluate(() => dispatchEvent(new Event('online')));
   const stream = await until(() => streams().find(({ status }) => status === 200));
   assert.notEqual(stream.url, streams()[0].url);

@@ -33,16 +33,16 @@ export class Cartd {
   }
 
   /** Sends a request for a cart directly to the node, as another device would. */
-  ask({ id, token }, method = 'GET', path = '', body = undefined) {
+  send({ id, token }, method = 'GET', path = '', body = undefined) {
     return fetch(`${this.url}/v1/carts/${id}${path}`, { method, headers: { 'Cart-Token': token, 'Content-Type': 'application/json' }, body: JSON.stringify(body) });
   }
 
   add(key, sku, quantity) {
-    return this.ask(key, 'POST', '/line-items', { sku, quantity });
+    return this.send(key, 'POST', '/line-items', { sku, quantity });
   }
 
-  async holds(key) {
-    return quantities(await (await this.ask(key)).json());
+  async readQuantities(key) {
+    return quantities(await (await this.send(key)).json());
   }
 }
 
@@ -61,23 +61,23 @@ const imports = { 'cartd-client': '/node_modules/cartd-client/dist/index.js', 'i
  * - 'cut' to truncate the response
  * - an object, which is sent as the response
  */
-export async function proxy(t, cartd) {
-  const way = { requests: [], fault: undefined, batches: () => way.requests.filter(({ operations }) => operations) };
+export async function startProxy(t, cartd) {
+  const proxy = { requests: [], fault: undefined, batches: () => proxy.requests.filter(({ operations }) => operations) };
   const server = createServer(async (incoming, outgoing) => {
     const { url, method, headers } = incoming;
     if (url.startsWith('/node_modules/')) return outgoing.writeHead(200, { 'Content-Type': 'text/javascript' }).end(readFileSync(join(app, url)));
     if (!url.startsWith('/v1/')) return outgoing.writeHead(200, { 'Content-Type': 'text/html' }).end(`<script type="importmap">${JSON.stringify({ imports })}</script>`);
     const body = await text(incoming).catch(() => '');
     const seen = { url, at: performance.now(), context: headers['cart-context'], operations: JSON.parse(body || '{}').operations };
-    way.requests.push(seen);
-    const fault = await way.fault?.(seen);
+    proxy.requests.push(seen);
+    const fault = await proxy.fault?.(seen);
     if (fault === 'drop' || !cartd.url) return outgoing.destroy();
     if (fault?.status) return outgoing.writeHead(fault.status, fault.headers).end(fault.body);
-    const passed = request(cartd.url + url, { method, headers }, (answer) => {
-      seen.status = answer.statusCode;
-      outgoing.writeHead(answer.statusCode, answer.headers);
-      if (fault !== 'cut') return pipeline(answer, outgoing, () => {});
-      answer.resume();
+    const passed = request(cartd.url + url, { method, headers }, (response) => {
+      seen.status = response.statusCode;
+      outgoing.writeHead(response.statusCode, response.headers);
+      if (fault !== 'cut') return pipeline(response, outgoing, () => {});
+      response.resume();
       outgoing.write('{', () => outgoing.destroy());
     }).on('error', () => outgoing.destroy());
     if (fault === 'short') passed.write(body.slice(0, -1), () => passed.socket.end());
@@ -85,8 +85,8 @@ export async function proxy(t, cartd) {
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   t.after(() => server.close().closeAllConnections());
-  way.url = `http://127.0.0.1:${server.address().port}`;
-  return way;
+  proxy.url = `http://127.0.0.1:${server.address().port}`;
+  return proxy;
 }
 
 /** Polls `condition` for up to a minute, and returns its first truthy result. */

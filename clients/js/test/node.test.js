@@ -4,7 +4,7 @@ import { execFile } from 'node:child_process';
 import { createRequire } from 'node:module';
 import { after, test } from 'node:test';
 import { promisify } from 'node:util';
-import { Cartd, app, problem, proxy, quantities, until } from './harness.js';
+import { Cartd, app, problem, startProxy, quantities, until } from './harness.js';
 
 const { openCart } = await import(createRequire(`${app}/`).resolve('cartd-client'));
 const cartd = await new Cartd().start();
@@ -15,20 +15,20 @@ const tee = { sku: 'TEE' };
 const times = (n, make) => Array.from({ length: n }, (_, i) => make(i));
 const outcomes = async (promises) => (await Promise.allSettled(promises)).map(({ reason }) => (reason ? reason.problem.type?.split('/')[2] : 'ok'));
 
-async function open(t, { way, ...options } = {}) {
-  way ??= await proxy(t, cartd);
-  const cart = await openCart({ url: way.url, currency: 'EUR', ...options });
+async function open(t, { proxy, ...options } = {}) {
+  proxy ??= await startProxy(t, cartd);
+  const cart = await openCart({ url: proxy.url, currency: 'EUR', ...options });
   t.after(cart.close);
   const refused = [];
   cart.addEventListener('refused', ({ detail }) => refused.push(detail));
-  return { cart, way, refused };
+  return { cart, proxy, refused };
 }
 
 /** Blocks the next request. Once that request arrives, resolves with a function that releases it. */
-const hold = (way) =>
+const hold = (proxy) =>
   new Promise((held) => {
-    way.fault = () => {
-      way.fault = undefined;
+    proxy.fault = () => {
+      proxy.fault = undefined;
       return new Promise(held);
     };
   });
@@ -42,37 +42,37 @@ test('a program imports it, and ends by itself', async () => {
 });
 
 test('commands show at once as the node will have them, and go by the hundred', async (t) => {
-  const { cart, way } = await open(t);
+  const { cart, proxy } = await open(t);
   const promises = [
     cart.add({ sku: 'OLD' }), cart.clear(), cart.add({ sku: 'CAP', options: { a: '1', b: '2' } }), cart.remove({ sku: 'CAP', options: { b: '2', a: '1', c: null } }),
     cart.set(tee, 5), ...times(240, (i) => (i % 2 ? cart.decrement(mug) : cart.add({ ...mug, quantity: 2 }))),
   ];
   assert.deepEqual([quantities(cart.current), cart.current.total_quantity, cart.pending.length], [{ TEE: 5, MUG: 120 }, 125, 245]);
   await Promise.all(promises);
-  assert.deepEqual(cart.current, await (await cartd.ask(cart.key)).json());
+  assert.deepEqual(cart.current, await (await cartd.send(cart.key)).json());
   assert.deepEqual(quantities(cart.current), { TEE: 5, MUG: 120 });
-  assert.deepEqual(way.batches().map(({ operations }) => operations.length), [100, 100, 45]);
-  assert.equal(new Set(way.batches().map(({ context }) => context)).size, 3);
+  assert.deepEqual(proxy.batches().map(({ operations }) => operations.length), [100, 100, 45]);
+  assert.equal(new Set(proxy.batches().map(({ context }) => context)).size, 3);
 });
 
 test('the same commands go again until a node has answered', async (t) => {
-  const { cart, way } = await open(t);
+  const { cart, proxy } = await open(t);
   const faults = [problem(429, 'rate-limited', { 'Retry-After': 1 }), problem(503, 'not-durable'), problem(500, 'internal-error'), 'drop', 'cut', { status: 200, body: '<h1>Log in' }, { status: 404 }];
   for (const fault of faults) {
-    way.requests = [];
-    way.fault = () => way.requests.length === 1 && fault;
+    proxy.requests = [];
+    proxy.fault = () => proxy.requests.length === 1 && fault;
     await cart.add(mug);
-    const [first, second] = way.requests;
+    const [first, second] = proxy.requests;
     assert.deepEqual(second.operations, first.operations);
     if (fault.status === 429) assert.ok(second.at - first.at > 990, 'not before Retry-After');
   }
-  assert.deepEqual(await cartd.holds(cart.key), { MUG: faults.length });
+  assert.deepEqual(await cartd.readQuantities(cart.key), { MUG: faults.length });
 });
 
 for (const [name, fault] of [['a body that did not arrive', 'short'], ["a proxy's own reasons", { status: 400, body: '<h1>Bad Request' }]]) {
   test(`a 400 for ${name} costs no command`, async (t) => {
-    const { cart, way } = await open(t);
-    way.fault = () => way.batches().length <= 2 && fault;
+    const { cart, proxy } = await open(t);
+    proxy.fault = () => proxy.batches().length <= 2 && fault;
     assert.deepEqual(quantities(await cart.add(mug)), { MUG: 1 });
   });
 }
@@ -92,24 +92,24 @@ test('what is refused is reported, and the rest is sent', async (t) => {
   assert.deepEqual(await outcomes([...cases.map(([item]) => cart.add(item)), cart.remove(tee)]), [...cases.map(([, outcome]) => outcome), 'ok']);
   assert.equal(refused.length, 6);
   assert.equal(refused.find(({ problem }) => problem.type === '/problems/quantity-limit').command.quantity, 9999);
-  assert.deepEqual(await cartd.holds(cart.key), { MUG: 1 });
+  assert.deepEqual(await cartd.readQuantities(cart.key), { MUG: 1 });
 });
 
 test('a batch that is too large goes in parts', async (t) => {
-  const { cart, way } = await open(t);
+  const { cart, proxy } = await open(t);
   await Promise.all(times(100, () => cart.add({ ...mug, metadata: { a: 'a'.repeat(500), b: 'b'.repeat(500) } })));
-  assert.deepEqual(way.batches().map(({ status }) => status), [413, 200, 200]);
-  assert.deepEqual(await cartd.holds(cart.key), { MUG: 100 });
+  assert.deepEqual(proxy.batches().map(({ status }) => status), [413, 200, 200]);
+  assert.deepEqual(await cartd.readQuantities(cart.key), { MUG: 100 });
 });
 
 for (const [name, command, left] of [
   ['remove', (cart) => cart.remove(mug), 10], ['clear', (cart) => cart.clear(), 10], ['set', (cart) => cart.set(mug, 1), 11], ['decrement', (cart) => cart.decrement(mug, 7), 10],
 ]) {
   test(`${name} takes what its user saw, though a later answer shows more`, async (t) => {
-    const { cart, way } = await open(t);
+    const { cart, proxy } = await open(t);
     await cart.add(mug);
     cart.add({ ...mug, quantity: 2 });
-    const release = await hold(way);
+    const release = await hold(proxy);
     const done = command(cart);
     await cartd.add(cart.key, 'MUG', 10);
     release();
@@ -120,13 +120,13 @@ for (const [name, command, left] of [
 test('a tab that is behind the store removes what it showed', async (t) => {
   const shared = new Map();
   const store = { get: () => shared.get(''), set: (_, state) => shared.set('', state) };
-  const { cart, way } = await open(t, { store, name: 'one' });
+  const { cart, proxy } = await open(t, { store, name: 'one' });
   await cart.add(mug);
-  const { cart: deaf } = await open(t, { way, store, name: 'another' });
+  const { cart: staleTab } = await open(t, { proxy, store, name: 'another' });
   await new Promise(setImmediate); // Let the second client's sender become idle.
   await cart.add({ ...mug, quantity: 10 });
-  assert.deepEqual(quantities(deaf.current), { MUG: 1 });
-  assert.deepEqual(quantities(await deaf.remove(mug)), { MUG: 10 });
+  assert.deepEqual(quantities(staleTab.current), { MUG: 1 });
+  assert.deepEqual(quantities(await staleTab.remove(mug)), { MUG: 10 });
 });
 
 test('a removal behind more than a request holds is refused only if its line has news', async (t) => {
@@ -135,51 +135,51 @@ test('a removal behind more than a request holds is refused only if its line has
     await cartd.add(cart.key, other, 10);
     times(150, () => cart.add(mug));
     assert.deepEqual(await outcomes([cart.decrement(mug), cart.remove(mug)]), ['ok', outcome]);
-    assert.deepEqual(await cartd.holds(cart.key), left);
+    assert.deepEqual(await cartd.readQuantities(cart.key), left);
   }
 });
 
 for (const [hours, left] of [[47, { MUG: 1, TEE: 1 }], [49, { TEE: 1 }], [-49, { TEE: 1 }]]) {
   test(`a command that is found ${hours} hours later`, async (t) => {
     const store = new Map();
-    const { cart: earlier, way } = await open(t, { store });
+    const { cart: earlier, proxy } = await open(t, { store });
     earlier.add(mug);
-    const release = await hold(way);
+    const release = await hold(proxy);
     earlier.close();
     release('drop');
     const later = Date.now() + hours * 3600_000;
     t.mock.method(Date, 'now', () => later);
-    const { cart, refused } = await open(t, { way, store });
+    const { cart, refused } = await open(t, { proxy, store });
     assert.deepEqual(quantities(await cart.add(tee)), left);
     assert.deepEqual(refused.map(({ problem }) => problem.type), left.MUG ? [] : ['/problems/command-expired']);
   });
 }
 
 test('the queue of an expired cart goes to a new one', async (t) => {
-  const { cart, way } = await open(t);
+  const { cart, proxy } = await open(t);
   const { id } = await cart.add(tee);
-  way.fault = ({ url }) => url.includes(id) && problem(410, 'cart-expired');
+  proxy.fault = ({ url }) => url.includes(id) && problem(410, 'cart-expired');
   await Promise.all([cart.add(mug), cart.remove(tee)]);
   assert.notEqual(cart.key.id, id);
-  assert.deepEqual(await cartd.holds(cart.key), { MUG: 1 });
+  assert.deepEqual(await cartd.readQuantities(cart.key), { MUG: 1 });
 });
 
 test('the queue of an erased cart is reported, and a new cart is made', async (t) => {
-  const { cart, way } = await open(t);
+  const { cart, proxy } = await open(t);
   const { key } = cart;
-  await cartd.ask(key, 'DELETE');
+  await cartd.send(key, 'DELETE');
   assert.deepEqual(await outcomes([cart.add(mug)]), ['cart-not-found']);
   assert.deepEqual(quantities(await cart.add(tee)), { TEE: 1 });
-  assert.deepEqual(await outcomes([openCart({ url: way.url, key }), openCart({ url: way.url, currency: 'euro' })]), ['cart-not-found', 'validation-failed']);
+  assert.deepEqual(await outcomes([openCart({ url: proxy.url, key }), openCart({ url: proxy.url, currency: 'euro' })]), ['cart-not-found', 'validation-failed']);
 });
 
 for (const [status, name] of [[503, 'context-unavailable'], [400, 'malformed-request']]) {
   test(`a context that gets ${name} for good is given up, with the removals that need it`, async (t) => {
-    const { cart, way } = await open(t);
+    const { cart, proxy } = await open(t);
     await cart.add(mug);
     await cartd.add(cart.key, 'MUG', 10);
-    way.requests = [];
-    way.fault = ({ context }) => context === way.requests[0].context && problem(status, name, { 'Retry-After': 0.001 });
+    proxy.requests = [];
+    proxy.fault = ({ context }) => context === proxy.requests[0].context && problem(status, name, { 'Retry-After': 0.001 });
     assert.deepEqual(await outcomes([cart.add(tee), cart.remove(mug)]), ['ok', name]);
     assert.deepEqual(quantities(cart.current), { MUG: 11, TEE: 1 });
     assert.deepEqual(quantities(await cart.remove(mug)), { TEE: 1 });
@@ -187,19 +187,19 @@ for (const [status, name] of [[503, 'context-unavailable'], [400, 'malformed-req
 }
 
 test('an event neither shows a command twice nor takes it back', async (t) => {
-  const { cart, way } = await open(t);
+  const { cart, proxy } = await open(t);
   const event = async () => {
-    const answer = await cartd.ask(cart.key);
-    return { cart: await answer.json(), context: answer.headers.get('Cart-Context') };
+    const response = await cartd.send(cart.key);
+    return { cart: await response.json(), context: response.headers.get('Cart-Context') };
   };
   const late = await event();
   const shown = new Set();
   cart.addEventListener('change', () => shown.add(cart.current.total_quantity));
-  way.fault = () => 'cut';
+  proxy.fault = () => 'cut';
   const added = cart.add(mug);
   await until(() => cart.retrying);
   cart.refresh(await event());
-  way.fault = undefined;
+  proxy.fault = undefined;
   await added;
   cart.refresh(late);
   await new Promise((resolve) => cart.addEventListener('change', resolve));

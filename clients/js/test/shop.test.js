@@ -4,7 +4,7 @@ import { createHmac, randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { after, test } from 'node:test';
-import { Cartd, app, problem, proxy, quantities, until } from './harness.js';
+import { Cartd, app, problem, startProxy, quantities, until } from './harness.js';
 
 const { openCart } = await import(createRequire(`${app}/`).resolve('cartd-client/shop'));
 const secret = randomUUID();
@@ -13,7 +13,7 @@ const cartd = await new Cartd().start(`--jwt-secret-file=${app}/secret`, '--jwt-
 after(() => cartd.kill());
 
 const [mug, tee] = [{ sku: 'MUG' }, { sku: 'TEE' }];
-const refusedAs = (name) => (error) => error.problem.type === `/problems/${name}`;
+const hasProblem = (name) => (error) => error.problem.type === `/problems/${name}`;
 
 function customer(sub = randomUUID(), seconds = 3600) {
   const parts = [{ alg: 'HS256' }, { sub, iss: 'shop', aud: 'cartd', exp: Math.floor(Date.now() / 1000) + seconds }];
@@ -23,14 +23,14 @@ function customer(sub = randomUUID(), seconds = 3600) {
 
 /** Opens a client on a new device. The result's `as` field holds its credentials, and may be changed. */
 async function open(t, as, options) {
-  const device = { as, way: await proxy(t, cartd) };
-  device.cart = await openCart({ url: device.way.url, currency: 'EUR', credentials: () => device.as, ...options });
+  const device = { as, proxy: await startProxy(t, cartd) };
+  device.cart = await openCart({ url: device.proxy.url, currency: 'EUR', credentials: () => device.as, ...options });
   t.after(device.cart.close);
   return device;
 }
 
 /** Creates a customer whose cart has two mugs, and returns the credentials. */
-async function regular(t) {
+async function customerWithMugs(t) {
   const { as, cart } = await open(t, customer());
   await cart.add({ ...mug, quantity: 2 });
   return as;
@@ -38,12 +38,12 @@ async function regular(t) {
 
 test('a login made offline merges the queue once, and takes off nothing of hers', async (t) => {
   const phone = await open(t);
-  phone.way.fault = () => 'cut';
+  phone.proxy.fault = () => 'cut';
   const made = [phone.cart.add(tee), phone.cart.clear(), phone.cart.add(mug)];
   await until(() => phone.cart.retrying);
-  phone.as = await regular(t);
+  phone.as = await customerWithMugs(t);
   const login = phone.cart.logIn();
-  phone.way.fault = undefined;
+  phone.proxy.fault = undefined;
   await Promise.all(made);
   assert.deepEqual((await login).line_items.map(({ sku, had, came, now }) => [sku, had, came, now]), [['MUG', 2, 1, 3]]);
   assert.deepEqual(quantities(await phone.cart.add(tee)), { MUG: 3, TEE: 1 });
@@ -51,15 +51,15 @@ test('a login made offline merges the queue once, and takes off nothing of hers'
 
 test('a queue follows a cart that was merged elsewhere, under its operation ids', async (t) => {
   const phone = await open(t);
-  phone.way.fault = () => 'cut';
+  phone.proxy.fault = () => 'cut';
   const counted = phone.cart.add(mug);
   await until(() => phone.cart.retrying);
-  phone.way.fault = () => 'drop';
+  phone.proxy.fault = () => 'drop';
   const [unsent, unsafe] = [phone.cart.add(tee), phone.cart.remove(mug)];
-  phone.as = await regular(t);
+  phone.as = await customerWithMugs(t);
   await open(t, phone.as, { key: phone.cart.key });
-  phone.way.fault = undefined;
-  await assert.rejects(unsafe, refusedAs('cart-merged'));
+  phone.proxy.fault = undefined;
+  await assert.rejects(unsafe, hasProblem('cart-merged'));
   await counted;
   assert.deepEqual(quantities(await unsent), { MUG: 3, TEE: 1 });
 });
@@ -67,7 +67,7 @@ test('a queue follows a cart that was merged elsewhere, under its operation ids'
 test('a guest whose cart was merged is told of its queue, and begins anew', async (t) => {
   const { cart } = await open(t);
   await open(t, customer(), { key: cart.key });
-  await assert.rejects(cart.add(mug), refusedAs('cart-merged'));
+  await assert.rejects(cart.add(mug), hasProblem('cart-merged'));
   assert.deepEqual(quantities(await cart.add(tee)), { TEE: 1 });
 });
 
@@ -75,7 +75,7 @@ test('the queue waits for a new token, and a logout leaves her cart behind', asy
   const laptop = await open(t, customer('mia'));
   laptop.as = customer('mia', -3600);
   const added = laptop.cart.add(mug);
-  await assert.rejects(laptop.cart.logIn(), refusedAs('unauthorized'));
+  await assert.rejects(laptop.cart.logIn(), hasProblem('unauthorized'));
   laptop.as = customer('mia');
   assert.deepEqual(quantities(await added), { MUG: 1 });
   laptop.as = undefined;
@@ -86,10 +86,10 @@ test('the queue waits for a new token, and a logout leaves her cart behind', asy
 
 test('an erased customer stays a guest, also after a reload, until she logs in', async (t) => {
   const options = { store: new Map(), name: 'erased', onErased: t.mock.fn() };
-  const { as, cart, way } = await open(t, customer(), options);
-  const hers = cart.key.id;
-  way.fault = ({ url }) => url.includes(hers) && problem(410, 'customer-erased');
-  await assert.rejects(cart.add(mug), refusedAs('customer-erased'));
+  const { as, cart, proxy } = await open(t, customer(), options);
+  const customerCartId = cart.key.id;
+  proxy.fault = ({ url }) => url.includes(customerCartId) && problem(410, 'customer-erased');
+  await assert.rejects(cart.add(mug), hasProblem('customer-erased'));
   await until(() => cart.key?.token);
   cart.close();
   const { cart: reloaded } = await open(t, as, options);
@@ -108,17 +108,17 @@ test('a checkout has what was shown, or is refused', async (t) => {
   assert.equal((await cart.cancelCheckout(id)).state, 'cancelled');
 
   cart.add(mug); // The response to this add includes the tee, which the shopper has not seen.
-  await assert.rejects(cart.checkout(), refusedAs('checkout-conflict'));
-  await cartd.ask(cart.key, 'DELETE', '/line-items');
-  await assert.rejects(cart.checkout(), refusedAs('checkout-conflict'));
+  await assert.rejects(cart.checkout(), hasProblem('checkout-conflict'));
+  await cartd.send(cart.key, 'DELETE', '/line-items');
+  await assert.rejects(cart.checkout(), hasProblem('checkout-conflict'));
   await until(() => cart.current.total_quantity === 0);
 });
 
 test('a long cart is kept by its changed lines, and whole where others wrote or the header is refused', async (t) => {
   let shown;
-  let refusing = false;
+  let blockPrefer = false;
   const spy = async (url, init) => {
-    if (refusing && init.headers.Prefer) throw new TypeError('Failed to fetch');
+    if (blockPrefer && init.headers.Prefer) throw new TypeError('Failed to fetch');
     const response = await fetch(url, init);
     shown = (await response.clone().json()).cart?.line_items.length ?? shown;
     return response;
@@ -126,7 +126,7 @@ test('a long cart is kept by its changed lines, and whole where others wrote or 
   const cart = await openCart({ url: cartd.url, currency: 'EUR', name: 'long', fetch: spy });
   t.after(cart.close);
   const expect = async (change, lines) => {
-    assert.deepEqual(await change, await (await cartd.ask(cart.key)).json());
+    assert.deepEqual(await change, await (await cartd.send(cart.key)).json());
     assert.equal(shown, lines);
   };
   await Promise.all(Array.from({ length: 70 }, (_, i) => cart.add({ sku: `S${i}` })));
@@ -136,6 +136,6 @@ test('a long cart is kept by its changed lines, and whole where others wrote or 
   await cartd.add(cart.key, 'TEE', 1);
   await expect(cart.add({ sku: 'S4' }), 71);
   await expect(cart.add({ sku: 'MUG' }), 1);
-  refusing = true;
+  blockPrefer = true;
   await expect(cart.add({ sku: 'S5' }), 72);
 });

@@ -10,9 +10,9 @@ await cart.set(cart.current.line_items[0], 5);
 cart.addEventListener('change', () => cart.current.subtotal.amount satisfies number);
 cart.addEventListener('refused', ({ detail }) => detail.problem.type === '/problems/quantity-limit');
 
-const hers = await openShopCart({ url: '', currency: 'EUR', credentials: async () => ({ Authorization: 'Bearer …' }) });
-(await hers.logIn())?.line_items[0].came satisfies number | undefined;
-(await hers.checkout()).subtotal.amount satisfies number;
+const customerCart = await openShopCart({ url: '', currency: 'EUR', credentials: async () => ({ Authorization: 'Bearer …' }) });
+(await customerCart.logIn())?.line_items[0].came satisfies number | undefined;
+(await customerCart.checkout()).subtotal.amount satisfies number;
 
 // @ts-expect-error: an item needs a SKU
 await cart.add({ quantity: 1 });

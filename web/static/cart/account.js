@@ -42,7 +42,7 @@ async function logIn(/** @type {Replica} */ replica, /** @type {string} */ name)
     merged.value = replica.lines.value?.map((line) => ({ ...line, came: report.line_items.find(({ id }) => id === line.id)?.came ?? 0 })) ?? [];
   } catch (error) {
     become('');
-    replica.refusal.value = /** @type {Error} */ (error).message;
+    replica.errorMessage.value = /** @type {Error} */ (error).message;
   }
 }
 

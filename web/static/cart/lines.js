@@ -19,7 +19,7 @@ export function Item({ replica, line, differs, children }) {
   const typed = useSignal(/** @type {string | null} */ (null));
   const take = () => {
     const wanted = Number(typed.value);
-    if (!typed.value?.trim() || !Number.isInteger(wanted) || wanted < 0 || wanted > 9999) replica.refusal.value = 'A quantity is a whole number from 0 to 9,999.';
+    if (!typed.value?.trim() || !Number.isInteger(wanted) || wanted < 0 || wanted > 9999) replica.errorMessage.value = 'A quantity is a whole number from 0 to 9,999.';
     else if (wanted !== quantity) replica.set(line, wanted);
     typed.value = null;
   };

@@ -19,7 +19,7 @@ export function Payment(/** @type {{ id: string, replica: Replica, till: Till }}
   const [checkout, setCheckout] = useState(/** @type {Checkout | null} */ (null));
   useEffect(() => {
     replica.client.then((client) => client.readCheckout(id)).then(setCheckout, (error) => {
-      replica.refusal.value = error.message;
+      replica.errorMessage.value = error.message;
       leave();
     });
   }, [id]);

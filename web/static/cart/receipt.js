@@ -11,7 +11,7 @@ export const Receipt = ({ title, close, actions, children }) => html`
   <div class="receipt" role="group" aria-label=${title}>
     <h2>${title}</h2>
     <button class="quiet close" aria-label="Close the receipt" onClick=${close}>×</button>
-    <div class="told">${children}</div>
+    <div class="content">${children}</div>
     ${actions && html`<div class="actions">${actions}</div>`}
   </div>`;
 

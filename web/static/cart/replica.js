@@ -71,7 +71,7 @@ export class Replica {
   unsaved = signal(/** @type {string[]} */ ([]));
 
   /** The error message of the last failed action, or ''. */
-  refusal = signal('');
+  errorMessage = signal('');
 
   /**
    * The cart is opened on first use, because the region may not have it yet.
@@ -132,19 +132,19 @@ export class Replica {
   #click(/** @type {(client: ShopClient) => unknown} */ command) {
     this.#use((client) => {
       command(client);
-      this.refusal.value = '';
+      this.errorMessage.value = '';
       this.#show(client);
     });
   }
 
   #use(/** @type {(client: ShopClient) => unknown} */ task) {
-    this.client.then(task, (error) => (this.refusal.value = error.message));
+    this.client.then(task, (error) => (this.errorMessage.value = error.message));
   }
 
   async #open() {
     const client = await openCart(this.#options);
     client.addEventListener('refused', ({ detail }) => {
-      this.refusal.value = detail.problem.detail;
+      this.errorMessage.value = detail.problem.detail;
       this.#show(client);
     });
     client.addEventListener('change', () => {
@@ -153,7 +153,7 @@ export class Replica {
       const changed = this.lines.value?.filter(({ key, quantity }) => before?.find((line) => line.key === key)?.quantity !== quantity) ?? [];
       if (changed.length > 0) this.arrivals.value = new Map([...this.arrivals.value, ...changed.map(({ key }) => /** @type {const} */ ([key, ++arrived]))]);
     });
-    this.refusal.value = '';
+    this.errorMessage.value = '';
     this.#show(client);
     return client;
   }

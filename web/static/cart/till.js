@@ -41,7 +41,7 @@ export class Till {
     this.busy.value = true;
     const client = await this.#replica.client;
     const shown = client.current;
-    await client.checkout().then(pay, async (error) => (this.outcome.value = await this.#whyNot(problemOf(error), shown)));
+    await client.checkout().then(pay, async (error) => (this.outcome.value = await this.#outcomeOfProblem(problemOf(error), shown)));
     this.busy.value = false;
   }
 
@@ -59,18 +59,18 @@ export class Till {
    * @returns {Promise<Outcome>}
    */
   async #sell(/** @type {Checkout} */ { id, cart_id }, /** @type {string} */ order_id) {
-    const refusal = await send('POST', `${this.#base()}/v1/checkouts/${id}/complete`, { body: { order_id } }).then(() => null, (error) => {
+    const problem = await send('POST', `${this.#base()}/v1/checkouts/${id}/complete`, { body: { order_id } }).then(() => null, (error) => {
       if (!error.status || error.status >= 500) throw error;
       return problemOf(error);
     });
     (await this.#replica.client).refresh();
-    const sale = refusal?.sold_by ? await read(`${this.#base()}/v1/checkouts/${refusal.sold_by}`) : { id, cart_id };
+    const sale = problem?.sold_by ? await read(`${this.#base()}/v1/checkouts/${problem.sold_by}`) : { id, cart_id };
     const order = (await this.#orders(sale.cart_id)).find(({ id }) => id === sale.id);
-    return order ? { is: order.order_id === order_id ? 'ordered' : 'ordered already', order } : { is: 'refused', detail: refusal?.detail ?? '' };
+    return order ? { is: order.order_id === order_id ? 'ordered' : 'ordered already', order } : { is: 'refused', detail: problem?.detail ?? '' };
   }
 
   /** @returns {Promise<Outcome>} */
-  async #whyNot(/** @type {Problem} */ { type, detail, cart, not_for_sale }, /** @type {CurrentCart} */ { id = '', updated_at = '' }) {
+  async #outcomeOfProblem(/** @type {Problem} */ { type, detail, cart, not_for_sale }, /** @type {CurrentCart} */ { id = '', updated_at = '' }) {
     if (type === '/problems/checkout-unavailable') return { is: 'unavailable' };
     if (type !== '/problems/checkout-conflict') return { is: 'refused', detail };
     if (cart && not_for_sale) return { is: 'withdrawn', lines: cart.line_items.filter((line) => not_for_sale.includes(line.id)) };

@@ -12,7 +12,7 @@ import { inWords } from './lines.js';
  * @param {{ replica: Replica, till: Till, aside?: Aside, buy?: () => void }} props without `buy`, there is no "Buy" button
  */
 export function Total({ replica, till, aside, buy }) {
-  const { lines, total, saving, refusal } = replica;
+  const { lines, total, saving, errorMessage } = replica;
   const empty = !lines.value?.length;
   const closed = empty || till.busy.value;
   return html`
@@ -26,7 +26,7 @@ export function Total({ replica, till, aside, buy }) {
         </div>`}
       <div role="status" aria-atomic="false">
         ${saving.value === 'repeating' && html`<p class="saving">Not saved yet, trying again</p>`}
-        ${refusal.value && html`<p class="refusal">${refusal.value}</p>`}
+        ${errorMessage.value && html`<p class="error">${errorMessage.value}</p>`}
       </div>
       ${aside && aside.lines.value.length > 0 && html`
         <p class="aside"><span>Set aside: ${inWords(aside.lines.value)}</span><button onClick=${() => aside.putBack()}>Put back</button></p>`}

@@ -54,12 +54,12 @@ export async function send(method, url, { body, token, customer, context, key = 
   if (token) headers.set('Cart-Token', token);
   if (customer) headers.set('Cart-Customer', customer);
   if (context) headers.set('Cart-Context', context);
-  const answer = await traced(url, {
+  const response = await traced(url, {
     method, headers, body: body === undefined ? undefined : JSON.stringify(body),
     keepalive: method !== 'GET', // Finish a write even if the page closes.
   }).catch(() => null);
-  if (!answer?.ok) throw await problemOf(answer);
-  return answer;
+  if (!response?.ok) throw await problemOf(response);
+  return response;
 }
 
 export const read = async (/** @type {string} */ url) => (await send('GET', url)).json();
@@ -71,12 +71,12 @@ export const exists = (/** @type {string} */ url) =>
     throw error;
   });
 
-/** @param {Response | null} answer */
-async function problemOf(answer) {
-  if (!answer) return new Problem('unreachable', 'The node does not answer.', 0, 1000);
-  const problem = await answer.json().catch(() => undefined);
+/** @param {Response | null} response */
+async function problemOf(response) {
+  if (!response) return new Problem('unreachable', 'The node does not answer.', 0, 1000);
+  const problem = await response.json().catch(() => undefined);
   const { type = '', title = '', detail = '' } = problem ?? {};
-  const after = answer.headers.get('Retry-After');
-  const error = new Problem(type.split('/').at(-1), detail || title || `The node answered ${answer.status}.`, answer.status, after === null ? undefined : Number(after) * 1000);
+  const after = response.headers.get('Retry-After');
+  const error = new Problem(type.split('/').at(-1), detail || title || `The node answered ${response.status}.`, response.status, after === null ? undefined : Number(after) * 1000);
   return Object.assign(error, { problem });
 }

@@ -32,10 +32,10 @@ const fromZero = { range: { min: { hard: 0 }, max: { pad: 0.1, soft: 1, mode: 1 
  * A logarithmic scale that spans whole powers of ten.
  * @type {UPlot.Scale}
  */
-const decades = { distr: 3, range: (_, least, most) => [10 ** Math.floor(Math.log10(least || 1)), 10 ** (Math.floor(Math.log10(most || 1)) + 1)] };
-const powers = (/** @type {number} */ least, /** @type {number} */ most) => {
-  const from = Math.round(Math.log10(least));
-  return Array.from({ length: Math.round(Math.log10(most)) - from + 1 }, (_, i) => 10 ** (from + i));
+const decades = { distr: 3, range: (_, low, high) => [10 ** Math.floor(Math.log10(low || 1)), 10 ** (Math.floor(Math.log10(high || 1)) + 1)] };
+const powers = (/** @type {number} */ low, /** @type {number} */ high) => {
+  const from = Math.round(Math.log10(low));
+  return Array.from({ length: Math.round(Math.log10(high)) - from + 1 }, (_, i) => 10 ** (from + i));
 };
 
 export function Chart(/** @type {Props} */ { title, lines, format, logarithmic = false }) {
@@ -54,11 +54,11 @@ export function Chart(/** @type {Props} */ { title, lines, format, logarithmic =
       cursor: { y: false, points: { show: false }, drag: { x: false }, sync: { key: 'samples' } },
       scales: { x: { range: (_, first, last) => [Math.min(first, last - 60), last] }, y: logarithmic ? decades : fromZero },
       axes: [
-        { ...axis, size: 24, incrs: [15, 60], values: (_, times, __, ___, apart) => times.map((at) => clock(at).slice(0, apart < 60 ? 8 : 5)) },
+        { ...axis, size: 24, incrs: [15, 60], values: (_, times, __, ___, step) => times.map((at) => clock(at).slice(0, step < 60 ? 8 : 5)) },
         {
           ...axis, size: 56, space: 32, grid: { stroke: () => getComputedStyle(target).borderTopColor, width: 1 },
           values: (_, values) => values.map(format),
-          ...(logarithmic && { splits: (_, __, least, most) => powers(least, most) }),
+          ...(logarithmic && { splits: (_, __, low, high) => powers(low, high) }),
         },
       ],
       series: [{}, ...lines.map((_, line) => ({ stroke: colour(line), width: 2, points: { show: false } }))],

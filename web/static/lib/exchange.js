@@ -3,8 +3,8 @@
 import { signal } from '../vendor/signals.js';
 
 /**
- * @typedef {{ status: number, durability: string | null, body: string, took: number }} Answer
- * @typedef {{ url: string, init: RequestInit, answer?: Answer }} Exchange
+ * @typedef {{ status: number, durability: string | null, body: string, took: number }} Result
+ * @typedef {{ url: string, init: RequestInit, result?: Result }} Exchange
  */
 
 export const exchange = signal(/** @type {Exchange | null} */ (null));
@@ -16,7 +16,7 @@ export async function traced(/** @type {string} */ url, /** @type {RequestInit} 
   const began = performance.now();
   const response = await fetch(url, init);
   const body = await response.clone().text();
-  const answer = { status: response.status, durability: response.headers.get('Cart-Durability'), body, took: performance.now() - began };
-  if (exchange.peek() === sent) exchange.value = { ...sent, answer };
+  const result = { status: response.status, durability: response.headers.get('Cart-Durability'), body, took: performance.now() - began };
+  if (exchange.peek() === sent) exchange.value = { ...sent, result };
   return response;
 }

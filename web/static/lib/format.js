@@ -42,7 +42,7 @@ export const clock = new Intl.DateTimeFormat('en-GB', { timeStyle: 'medium' }).f
 export const signed = (/** @type {number} */ n) => (n < 0 ? `−${-n}` : `+${n}`);
 
 /** Spells out a small number: "three". */
-export const spelt = (/** @type {number} */ n) => ['no', 'one', 'two', 'three', 'four', 'five', 'six'][n] ?? String(n);
+export const spellOut = (/** @type {number} */ n) => ['no', 'one', 'two', 'three', 'four', 'five', 'six'][n] ?? String(n);
 
 /** Formats a count with its noun: "1 device", "2 devices". */
 export const counted = (/** @type {number} */ n, /** @type {string} */ noun) => `${n} ${noun}${n === 1 ? '' : 's'}`;

@@ -19,17 +19,17 @@ import { pause } from './wait.js';
  */
 
 /** How long to wait for the regions to show the expected quantities, in ms. */
-const patience = 15_000;
+const convergenceTimeout = 15_000;
 /**
  * The pause before a step is checked, in ms. It lets the visitor read the step, and gives a change that must not
  * replicate time to show up.
  */
 const pace = 600;
 
-const runs = (/** @type {string} */ name) => state.value?.nodes.some((node) => node.name === name && node.state === 'running');
+const isRunning = (/** @type {string} */ name) => state.value?.nodes.some((node) => node.name === name && node.state === 'running');
 
 /** Clears all faults. The requests are sent concurrently, because the page may be closing. */
-function tidy() {
+function clearFaults() {
   const down = state.value?.nodes.filter((node) => node.state !== 'running') ?? [];
   return Promise.all([heal(), ...down.map(({ name }) => changeNode(name, 'running'))]);
 }
@@ -44,7 +44,7 @@ export class Play {
   results = signal(/** @type {Result[]} */ ([]));
   outcome = signal(/** @type {'playing' | 'passed' | 'failed' | 'stopped'} */ ('playing'));
   /** The error that aborted the scenario, or ''. */
-  refusal = signal('');
+  errorMessage = signal('');
 
   #stopped = false;
   /** The node that received the last request. */
@@ -53,7 +53,7 @@ export class Play {
   #shown = signal(/** @type {ReadonlyMap<string, { quantity: number, context: string }>} */ (new Map()));
 
   /** The quantity in each region: "2 or 3" if its nodes differ, and '' if none is running. */
-  found = computed(() => this.regions.map(({ nodes }) => [...new Set(nodes.filter(runs).map((node) => this.#shown.value.get(node)?.quantity ?? '–'))].join(' or ')));
+  found = computed(() => this.regions.map(({ nodes }) => [...new Set(nodes.filter(isRunning).map((node) => this.#shown.value.get(node)?.quantity ?? '–'))].join(' or ')));
 
   /** Runs a scenario until a step fails. It always clears the faults afterward. */
   async run(/** @type {Scenario} */ { steps }) {
@@ -63,18 +63,18 @@ export class Play {
       else shown.delete(node);
       this.#shown.value = shown;
     });
-    addEventListener('pagehide', tidy);
+    addEventListener('pagehide', clearFaults);
     let passed = false;
     try {
-      await tidy();
-      await this.#becomes(() => state.value?.nodes.every(({ ready }) => ready));
+      await clearFaults();
+      await this.#waitFor(() => state.value?.nodes.every(({ ready }) => ready));
       passed = await this.#play(steps);
     } catch (error) {
-      this.refusal.value = /** @type {Error} */ (error).message;
+      this.errorMessage.value = /** @type {Error} */ (error).message;
     }
-    removeEventListener('pagehide', tidy);
+    removeEventListener('pagehide', clearFaults);
     unfollow();
-    await tidy().catch(() => {}); // The demo may have stopped.
+    await clearFaults().catch(() => {}); // The demo may have stopped.
     this.outcome.value = this.#stopped ? 'stopped' : passed ? 'passed' : 'failed';
   }
 
@@ -86,7 +86,7 @@ export class Play {
       this.results.value = [...before, { exchange }];
       if (expected.length === 0) continue;
       await pause(pace);
-      const passed = await this.#becomes(() => this.#agrees() && this.found.value.every((found, place) => found === '' || found === String(expected[Math.min(place, 1)])));
+      const passed = await this.#waitFor(() => this.#agrees() && this.found.value.every((found, place) => found === '' || found === String(expected[Math.min(place, 1)])));
       this.results.value = [...before, { exchange, passed, found: this.found.value }];
       if (!passed) return false;
     }
@@ -95,7 +95,7 @@ export class Play {
 
   /** Reports whether all running nodes show the same version of the cart, or a link is cut. */
   #agrees() {
-    const versions = new Set([...this.#shown.value].filter(([node]) => runs(node)).map(([, { context }]) => context));
+    const versions = new Set([...this.#shown.value].filter(([node]) => isRunning(node)).map(([, { context }]) => context));
     return versions.size === 1 || state.value?.links.some(({ cut }) => cut);
   }
 
@@ -103,10 +103,10 @@ export class Play {
    * Waits for a condition, and returns false on timeout or stop. The timeout pauses while the page is hidden, because a
    * hidden page gets no events.
    */
-  async #becomes(/** @type {() => boolean | undefined} */ so) {
+  async #waitFor(/** @type {() => boolean | undefined} */ condition) {
     const tick = 20;
-    for (let waited = 0; !so(); waited += document.hidden ? 0 : tick) {
-      if (waited > patience || this.#stopped) return false;
+    for (let waited = 0; !condition(); waited += document.hidden ? 0 : tick) {
+      if (waited > convergenceTimeout || this.#stopped) return false;
       await pause(tick);
     }
     return !this.#stopped;
@@ -119,7 +119,7 @@ export class Play {
 
   /** Creates a cart in a region, and follows it on all nodes. */
   async open(/** @type {number} */ place, /** @type {LineItemAdd} */ item) {
-    const exchange = await this.ask(place, 'POST', '', { currency, line_items: [item] });
+    const exchange = await this.request(place, 'POST', '', { currency, line_items: [item] });
     followed.value = { cart: this.cart, nodes: this.regions.flatMap(({ nodes }) => nodes).join() };
     return exchange;
   }
@@ -134,20 +134,20 @@ export class Play {
    * @param {string} [key]
    * @returns {Promise<Exchange>}
    */
-  async ask(place, method, path, body, key) {
+  async request(place, method, path, body, key) {
     const nodes = [this.regions[place], ...this.regions].flatMap(({ nodes }) => nodes);
-    this.#node = nodes.find(runs) ?? nodes[0];
+    this.#node = nodes.find(isRunning) ?? nodes[0];
     const about = this.cart && `/${this.cart}`;
-    const answer = await send(method, `${baseOf(this.#node)}/v1/carts${about}${path}`, { body, key, context: this.#shown.value.get(this.#node)?.context });
+    const response = await send(method, `${baseOf(this.#node)}/v1/carts${about}${path}`, { body, key, context: this.#shown.value.get(this.#node)?.context });
     /** @type {Cart} */
-    const cart = await answer.json();
+    const cart = await response.json();
     this.cart = cart.id;
     this.line ||= cart.line_items[0].id;
-    const durability = answer.headers.get('Cart-Durability');
+    const durability = response.headers.get('Cart-Durability');
     return {
       at: this.#node,
       sent: [method, `/v1/carts${about && '/…'}${path}`, body && JSON.stringify(body), key && `Idempotency-Key: ${key}`].filter(Boolean).join(' '),
-      got: `${answer.status}, quantity ${cart.total_quantity}${durability ? `, ${durability}` : ''}`,
+      got: `${response.status}, quantity ${cart.total_quantity}${durability ? `, ${durability}` : ''}`,
     };
   }
 
@@ -174,16 +174,16 @@ export class Play {
   /** Kills the node that received the last request. */
   kill() {
     this.#killed = this.#node;
-    return this.#turn('killed');
+    return this.#setNodeState('killed');
   }
 
   /** Restarts the killed node. */
   restart() {
-    return this.#turn('running');
+    return this.#setNodeState('running');
   }
 
   /** @returns {Promise<Exchange>} */
-  async #turn(/** @type {NodeState} */ to) {
+  async #setNodeState(/** @type {NodeState} */ to) {
     await changeNode(this.#killed, to);
     const now = state.value?.nodes.find(({ name }) => name === this.#killed)?.state;
     return { at: 'demo', sent: `PATCH /demo/nodes/${this.#killed} ${JSON.stringify({ state: to })}`, got: `${this.#killed} is ${now}` };

@@ -25,24 +25,24 @@ const start = (/** @type {Place} */ place, /** @type {number} */ n) => /** @type
 });
 const add = (/** @type {Place} */ place, /** @type {number} */ n) => /** @type {Act} */ ({
   says: (...regions) => `Add ${n} in ${regions[place]}`,
-  does: (play) => play.ask(place, 'POST', '/line-items', item(n)),
+  does: (play) => play.request(place, 'POST', '/line-items', item(n)),
 });
 const set = (/** @type {Place} */ place, /** @type {number} */ n) => /** @type {Act} */ ({
   says: (...regions) => `Set it to ${n} in ${regions[place]}`,
-  does: (play) => play.ask(place, 'PATCH', `/line-items/${play.line}`, { quantity: n }),
+  does: (play) => play.request(place, 'PATCH', `/line-items/${play.line}`, { quantity: n }),
 });
 const remove = (/** @type {Place} */ place) => /** @type {Act} */ ({
   says: (...regions) => `Remove it in ${regions[place]}`,
-  does: (play) => play.ask(place, 'DELETE', `/line-items/${play.line}`),
+  does: (play) => play.request(place, 'DELETE', `/line-items/${play.line}`),
 });
 const clear = (/** @type {Place} */ place) => /** @type {Act} */ ({
   says: (...regions) => `Clear the cart in ${regions[place]}`,
-  does: (play) => play.ask(place, 'DELETE', '/line-items'),
+  does: (play) => play.request(place, 'DELETE', '/line-items'),
 });
 /** Adds 1, using the same Idempotency-Key throughout a run. */
 const request = (/** @type {Place} */ place, again = '') => /** @type {Act} */ ({
   says: (...regions) => (again ? `No answer? The same request in ${regions[place]}` : `Add 1 in ${regions[place]}`),
-  does: (play) => play.ask(place, 'POST', '/line-items', item(1), play.key),
+  does: (play) => play.request(place, 'POST', '/line-items', item(1), play.key),
 });
 /** @type {Act} */
 export const cut = { says: (region) => `Cut ${region} off`, does: (play) => play.cut(here) };
@@ -53,7 +53,7 @@ const kill = { says: () => 'Kill the node that answered', does: (play) => play.k
 /** @type {Act} */
 const restart = { says: () => 'Start it again', does: (play) => play.restart() };
 /** @type {Act} */
-const read = { says: () => 'Ask another node', does: (play) => play.ask(here, 'GET', '') };
+const read = { says: () => 'Ask another node', does: (play) => play.request(here, 'GET', '') };
 
 /** @type {Scenario[]} */
 export const scenarios = [

@@ -5,7 +5,7 @@ import { signal } from '../vendor/signals.js';
 /**
  * How long versions may differ before that is reported, in ms. It is about the time that a change takes to replicate.
  */
-const unremarkable = 500;
+const reportDelay = 500;
 
 /**
  * @typedef {object} Verdict
@@ -67,7 +67,7 @@ export class Agreement {
       this.#timer ??= setTimeout(() => {
         this.#timer = undefined;
         this.verdict.value = this.#now;
-      }, unremarkable);
+      }, reportDelay);
       return;
     }
     clearTimeout(this.#timer);

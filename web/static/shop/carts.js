@@ -42,7 +42,7 @@ async function create(/** @type {Record<string, number>} */ units, /** @type {Re
  * Runs a task, retrying after every retryable error.
  * @template T @param {() => Promise<T>} task
  */
-async function patiently(task) {
+async function withRetries(task) {
   for (;;) {
     try {
       return await task();
@@ -54,7 +54,7 @@ async function patiently(task) {
 }
 
 /** Selects the shop's cart: the one in the URL, else the last one used, else a new one. */
-export const findCart = () => patiently(async () => {
+export const findCart = () => withRetries(async () => {
   for (const key of candidates()) {
     if (await known(key)) return take(key);
   }
@@ -70,7 +70,7 @@ export const keep = (/** @type {Visit | null} */ visit) => sessionStorage.setIte
  * Returns this tab's visit, or starts one with a new customer.
  * @returns {Promise<Visit>}
  */
-export const findVisit = () => patiently(async () => {
+export const findVisit = () => withRetries(async () => {
   /** @type {Visit | null} */
   const last = JSON.parse(sessionStorage.getItem(item) ?? 'null');
   if (last?.devices.length === regions().length && (await known(last.devices[0].guest))) return last;

@@ -23,9 +23,9 @@ export class Column {
   /** Whether two nodes of the region are running. Otherwise it has no write quorum while cut off. */
   paired = computed(() => (state.value?.nodes.filter((node) => node.region === this.region.name && node.state === 'running').length ?? 0) > 1);
   /** Whether a node in the region has sent the cart. */
-  heard = signal(false);
+  hasCart = signal(false);
   /** The message to show instead of the cart, or ''. */
-  lack = computed(() => (this.heard.value ? '' : this.down.value ? `${this.node.value} does not answer.` : `${capital(this.region.place)} has not heard of this cart yet.`));
+  placeholder = computed(() => (this.hasCart.value ? '' : this.down.value ? `${this.node.value} does not answer.` : `${capital(this.region.place)} has not heard of this cart yet.`));
 
   /** Returns the base URL of the node's API. */
   base = () => baseOf(this.node.peek());
@@ -42,7 +42,7 @@ export class Column {
   }
 
   add(/** @type {Product} */ product) {
-    if (this.heard.value) this.replica.add(product);
-    else this.replica.refusal.value = `Not added: ${product.title}. A region can only change a cart that it has.`;
+    if (this.hasCart.value) this.replica.add(product);
+    else this.replica.errorMessage.value = `Not added: ${product.title}. A region can only change a cart that it has.`;
   }
 }

@@ -21,7 +21,7 @@ export class Columns {
   /** The columns that show the shared cart. */
   sharing = computed(() => this.all.filter(({ cart }) => cart.value === this.cart.value));
   /** Whether the columns have differed, or some have been missing the cart, for longer than replication takes. */
-  apart = computed(() => {
+  diverged = computed(() => {
     const { versions, regions } = this.agreement.verdict.value;
     return versions > 1 || (versions === 1 && regions.length < this.sharing.value.length);
   });
@@ -59,7 +59,7 @@ export class Columns {
       const column = this.all.find((column) => column.node.value === node);
       if (!column) return;
       if (cart?.id !== column.cart.value) return this.agreement.lose(column.region.name);
-      column.heard.value = true;
+      column.hasCart.value = true;
       column.replica.receive(cart, context);
       if (cart.id === this.cart.value) this.agreement.show(column.region.name, context, type === 'cart.updated' ? at : NaN);
     });
@@ -109,16 +109,16 @@ export class Columns {
      * The id of the last event in the last receipt shown.
      * @type {string | undefined}
      */
-    let told;
+    let lastShown;
     return effect(() => {
       if (!this.history.value) return;
       const { receipt, events } = this.history.value;
       const last = receipt?.events.at(-1) ?? '';
-      told ??= last === events.at(-1)?.id ? '' : last; // Skip a receipt from before the page loaded.
-      if (!receipt || last === told || this.agreement.verdict.value.versions !== 1) return;
+      lastShown ??= last === events.at(-1)?.id ? '' : last; // Skip a receipt from before the page loaded.
+      if (!receipt || last === lastShown || this.agreement.verdict.value.versions !== 1) return;
       const running = this.sharing.value.filter(({ down }) => !down.value);
       if (events.some(({ id, seen }) => receipt.events.includes(id) && running.some(({ region }) => !(region.name in seen)))) return;
-      told = last;
+      lastShown = last;
       this.receipt.value = receipt;
     });
   }

@@ -50,7 +50,7 @@ export class Customer {
       this.latest.value = device;
     } catch (error) {
       this.#become(device, 'guest');
-      replica.refusal.value = /** @type {Error} */ (error).message;
+      replica.errorMessage.value = /** @type {Error} */ (error).message;
     }
   }
 
@@ -59,8 +59,8 @@ export class Customer {
    * @returns {Promise<MergeReport>}
    */
   async mergeAgain(/** @type {Device} */ { column, guest: { id, token } }) {
-    const answer = await send('POST', `${column.base()}/v1/me/cart/merge`, { customer: this.#id, body: { cart_id: id, token } });
-    return (await answer.json()).merge_report;
+    const response = await send('POST', `${column.base()}/v1/me/cart/merge`, { customer: this.#id, body: { cart_id: id, token } });
+    return (await response.json()).merge_report;
   }
 
   #become(/** @type {Device} */ device, /** @type {Standing} */ is) {

@@ -4,7 +4,7 @@ import { useEffect, useRef } from '../vendor/hooks.js';
 import { html } from '../vendor/html.js';
 import { useSignal } from '../vendor/signals.js';
 import { Badge } from '../lib/badge.js';
-import { spelt } from '../lib/format.js';
+import { spellOut } from '../lib/format.js';
 import { address } from '../lib/page.js';
 import { MergeReceipt } from './merge.js';
 import { PurchaseReceipt } from './purchase.js';
@@ -36,7 +36,7 @@ export function Floor({ columns, customer, children }) {
       ${all.map((column) => html`<${Region} key=${column.region.name} column=${column} columns=${columns} customer=${customer} />`)}
     </div>
     ${buyers > 1 && lines.value.length > 0 && html`
-      <button class="quiet at-once" onClick=${() => sharing.value.forEach((column) => purchase.press(column))}>Press “Buy” in ${spelt(buyers)} regions at once</button>`}
+      <button class="quiet at-once" onClick=${() => sharing.value.forEach((column) => purchase.press(column))}>Press “Buy” in ${spellOut(buyers)} regions at once</button>`}
     <${Timeline} columns=${columns} />
     <${Request} />
     ${all.length > 1 && html`<${Dots} columns=${columns} regions=${regions} />`}

@@ -22,7 +22,7 @@ function leave() {
 }
 
 /** How long to wait for a step to take effect before handling the next click, in ms. */
-const patience = 10_000;
+const stepTimeout = 10_000;
 
 const mugIn = (/** @type {Column} */ { replica }) => replica.lines.value?.find(({ sku }) => sku === 'MUG');
 
@@ -86,7 +86,7 @@ function Steps(/** @type {{ columns: Columns }} */ { columns }) {
     const step = due.value;
     if (over.value || !button.current) return;
     await steps[step]?.act();
-    await until(() => due.value !== step, patience);
+    await until(() => due.value !== step, stepTimeout);
   };
   return html`
     <div class="guide" role="group" aria-label="The first minute">

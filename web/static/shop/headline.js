@@ -6,7 +6,7 @@ import { counted, duration, listed, money } from '../lib/format.js';
 /** @import { ComponentChildren } from '../vendor/preact.js' */
 /** @import { Columns } from './columns.js' */
 
-/** @returns {[verdict: string, words: string, apart?: boolean]} */
+/** @returns {[verdict: string, words: string, diverged?: boolean]} */
 function judge(/** @type {Columns} */ { all, agreement, purchase, sharing, receipt, history }) {
   const { versions, regions, fresh, healed } = agreement.verdict.value;
   const guests = all.length - sharing.value.length;
@@ -19,8 +19,8 @@ function judge(/** @type {Columns} */ { all, agreement, purchase, sharing, recei
   if (guests === all.length) return [counted(guests, 'guest cart'), 'Nobody has logged in yet.'];
   if (versions === 0) return ['', ''];
   if (guests > 0) return [`Her cart, on ${counted(sharing.value.length, 'device')}`, `${counted(guests, 'other')} still ${guests === 1 ? 'has' : 'have'} a guest’s cart.`];
-  const lacking = all.filter(({ region }) => !regions.includes(region.name)).map(({ region }) => region.place);
-  if (lacking.length > 0) return [`In ${regions.length} of ${all.length} regions`, `No node shows the cart in ${listed(lacking)}.`, true];
+  const missing = all.filter(({ region }) => !regions.includes(region.name)).map(({ region }) => region.place);
+  if (missing.length > 0) return [`In ${regions.length} of ${all.length} regions`, `No node shows the cart in ${listed(missing)}.`, true];
   if (all.some(({ replica }) => replica.saving.value === 'repeating')) return ['A change waits', 'What is saved is the same in every region.', true];
   if (healed !== undefined) return ['One cart again', `The same everywhere, ${duration(healed)} after reconnecting.`];
   const delays = Object.values(history.value?.events.at(-1)?.seen ?? {});
@@ -29,11 +29,11 @@ function judge(/** @type {Columns} */ { all, agreement, purchase, sharing, recei
 }
 
 export function Headline(/** @type {{ title: string, lead: ComponentChildren, columns: Columns | null }} */ { title, lead, columns }) {
-  const [verdict, words, apart] = columns ? judge(columns) : [];
+  const [verdict, words, diverged] = columns ? judge(columns) : [];
   return html`
     <div class="headline">
       <h1>${title}</h1>
-      <p class=${`verdict ${apart ? 'apart' : ''}`} aria-live="polite">${verdict}</p>
+      <p class=${`verdict ${diverged ? 'diverged' : ''}`} aria-live="polite">${verdict}</p>
     </div>
     <div class="intro"><p>${lead}</p><p>${words}</p></div>`;
 }

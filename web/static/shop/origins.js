@@ -34,12 +34,12 @@ export function LoginReceipt(/** @type {{ customer: Customer, device: Device }} 
   const explanation = useSignal(/** @type {Explanation | null} */ (null));
   const remark = useSignal('');
   const failed = (/** @type {Error} */ { message }) => (remark.value = message);
-  const explain = useMemo(() => coalesced(() => read(`${column.base()}/v1/carts/${column.cart.value}/explanation`).then((told) => (explanation.value = told), failed)), []);
+  const explain = useMemo(() => coalesced(() => read(`${column.base()}/v1/carts/${column.cart.value}/explanation`).then((result) => (explanation.value = result), failed)), []);
   useEffect(() => void explain(), [column.replica.lines.value]);
 
-  const told = explanation.value;
-  if (!told) return remark.value && html`<p class="refusal">${remark.value}</p>`;
-  const origins = told.cart.line_items.map((item) => originOf(lineOf(item), told, device, customer.devices));
+  const result = explanation.value;
+  if (!result) return remark.value && html`<p class="error">${remark.value}</p>`;
+  const origins = result.cart.line_items.map((item) => originOf(lineOf(item), result, device, customer.devices));
   const older = origins.filter(({ older }) => older > 0).map(({ line, older }) => ({ ...line, quantity: older }));
   const again = () => customer.mergeAgain(device).then(({ line_items: { length } }) => {
     remark.value = length === 0 ? 'Logged in again, and nothing changed: each thing counts once.' : `Logged in again, which brought late changes of ${counted(length, 'product')}.`;

@@ -24,7 +24,7 @@ export function Region(/** @type {{ column: Column, columns: Columns, customer?:
   const last = columns.sharing.value.includes(column) ? columns.history.value?.events.at(-1) : undefined;
   const after = last?.seen[region.name];
   const here = last?.region === region.name;
-  const news = after === undefined || !columns.agreement.verdict.value.fresh ? '' : here ? 'changed here' : `${duration(after)} later`;
+  const arrivalText = after === undefined || !columns.agreement.verdict.value.fresh ? '' : here ? 'changed here' : `${duration(after)} later`;
   const device = customer?.deviceOf(column);
   return html`
     <section class=${`region ${hue(region.name)} ${cut.value}`} aria-labelledby=${`region-${region.name}`}>
@@ -36,7 +36,7 @@ export function Region(/** @type {{ column: Column, columns: Columns, customer?:
       <header>
         <${Badge} region=${region} />
         <h2 id=${`region-${region.name}`}>${region.title}</h2>
-        <span class="news">${{ alone: 'cut off', half: 'partly cut off', '': news }[cut.value]}</span>
+        <span class="arrived">${{ alone: 'cut off', half: 'partly cut off', '': arrivalText }[cut.value]}</span>
       </header>
       <div>
         <${Outages} column=${column} />

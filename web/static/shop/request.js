@@ -32,7 +32,7 @@ function indented(/** @type {string} */ body) {
 export function Request() {
   const copied = useSignal({ curl: '', words: '' });
   if (!exchange.value) return null;
-  const { answer } = exchange.value;
+  const { result } = exchange.value;
   const curl = asCurl(exchange.value);
   const copy = async () => {
     const done = await navigator.clipboard?.writeText(curl).then(() => true, () => false);
@@ -44,8 +44,8 @@ export function Request() {
       <div>
         <p><button onClick=${copy}>Copy as curl</button> <span role="status">${copied.value.curl === curl && copied.value.words}</span></p>
         <pre tabindex="0">${curl}</pre>
-        <p>${answer ? html`<b>${answer.status}</b> after ${duration(answer.took)}. ${answer.durability && safety(answer.durability)}` : 'No answer yet.'}</p>
-        <pre tabindex="0">${answer && indented(answer.body)}</pre>
+        <p>${result ? html`<b>${result.status}</b> after ${duration(result.took)}. ${result.durability && safety(result.durability)}` : 'No answer yet.'}</p>
+        <pre tabindex="0">${result && indented(result.body)}</pre>
       </div>
     </details>`;
 }

@@ -23,21 +23,21 @@ const changes = (/** @type {Columns} */ { history }, /** @type {Column} */ { reg
  * because "not sent yet" would seem to refer to the parcel.
  */
 function waiting(/** @type {Columns} */ columns, /** @type {Column} */ column, /** @type {Line} */ line) {
-  if (!columns.apart.value && !column.cut.value) return '';
+  if (!columns.diverged.value && !column.cut.value) return '';
   const others = columns.all.filter((other) => other !== column).map(({ region }) => region);
   const unsent = changes(columns, column, line).filter(({ region, cause, seen }) =>
     region === column.region.name && cause !== 'sale' && others.some(({ name }) => !(name in seen)));
-  const lacking = others.filter(({ name }) => unsent.some(({ seen }) => !(name in seen)));
+  const missing = others.filter(({ name }) => unsent.some(({ seen }) => !(name in seen)));
   if (unsent.length === 0) return '';
-  return `${summary(unsent)}, not sent yet${lacking.length < others.length ? ` to ${listed(lacking.map(({ place }) => place.replaceAll(' ', '\u00a0')))}` : ''}`;
+  return `${summary(unsent)}, not sent yet${missing.length < others.length ? ` to ${listed(missing.map(({ place }) => place.replaceAll(' ', '\u00a0')))}` : ''}`;
 }
 
 export function Rows(/** @type {{ columns: Columns, column: Column }} */ { columns, column }) {
-  const { replica, region, lack } = column;
+  const { replica, region, placeholder } = column;
   const shared = columns.sharing.value.includes(column);
   const peers = shared ? columns.sharing.value.filter(({ replica }) => replica.lines.value) : [];
   const rows = shared ? columns.lines.value : replica.lines.value ?? [];
-  if (!replica.lines.value) return html`<div class="rows"><p class="empty" key=${lack.value}>${lack.value}</p></div>`;
+  if (!replica.lines.value) return html`<div class="rows"><p class="empty" key=${placeholder.value}>${placeholder.value}</p></div>`;
   if (rows.length === 0) return html`<div class="rows"><p class="empty">Nothing in the cart.</p></div>`;
   return html`
     <ul class="rows">
@@ -51,7 +51,7 @@ export function Rows(/** @type {{ columns: Columns, column: Column }} */ { colum
             ${line?.id && !unsaved && html`
               <a href=${to(address.value.pathname, { why: line.id, in: region.name })} aria-label=${`Why ${line.quantity} × ${line.title}?`}>Why ${line.quantity}?</a>`}
             ${waits && html`<span class="waits">${waits}</span>`}
-            ${differs && columns.apart.value && html`
+            ${differs && columns.diverged.value && html`
               <span class="everywhere">${peers.map((peer) => html`<span><${Badge} region=${peer.region} label /> ${lineIn(peer, row)?.quantity ?? 0}</span>`)}</span>`}
           <//>`;
       })}

@@ -19,24 +19,24 @@ import { withNames } from './words.js';
 export function Why(/** @type {{ cart: string, line: string, region?: Region, title?: string }} */ { cart, line, region, title }) {
   const drawer = useRef(/** @type {HTMLDialogElement | null} */ (null));
   const [history, setHistory] = useState(/** @type {History | null} */ (null));
-  const [refusal, setRefusal] = useState('');
+  const [errorMessage, setErrorMessage] = useState('');
 
   useEffect(() => {
-    const look = coalesced(() => historyOf(cart, region?.name).then((history) => {
+    const reload = coalesced(() => historyOf(cart, region?.name).then((history) => {
       setHistory(history);
-      setRefusal('');
-    }, (error) => setRefusal(error.message)));
-    void look();
-    return onCart(look);
+      setErrorMessage('');
+    }, (error) => setErrorMessage(error.message)));
+    void reload();
+    return onCart(reload);
   }, [cart, region]);
   // A modal dialog traps the focus, and restores it on closing.
-  const ready = history !== null || refusal !== '';
+  const ready = history !== null || errorMessage !== '';
   useEffect(() => {
     if (ready) drawer.current?.showModal();
   }, [ready]);
 
   const close = () => drawer.current?.close();
-  const told = history?.lines.find(({ line_item_id }) => line_item_id === line);
+  const historyLine = history?.lines.find(({ line_item_id }) => line_item_id === line);
   const steps = history ? stepsOf(history, line) : [];
   return html`
     <dialog class="drawer" ref=${drawer} aria-labelledby="why"
@@ -44,15 +44,15 @@ export function Why(/** @type {{ cart: string, line: string, region?: Region, ti
       onClick=${(/** @type {MouseEvent} */ event) => event.target === drawer.current && close()}>
       <div>
         <header>
-          <h2 id="why">Why ${told ? html`${told.quantity} × <bdi>${title ?? productOf(told.sku)?.title ?? told.sku}</bdi>` : 'this quantity'}?</h2>
+          <h2 id="why">Why ${historyLine ? html`${historyLine.quantity} × <bdi>${title ?? productOf(historyLine.sku)?.title ?? historyLine.sku}</bdi>` : 'this quantity'}?</h2>
           ${region && html`<small>as ${region.place} knows it</small>`}
           <button class="quiet" aria-label="Close" onClick=${close}>×</button>
         </header>
-        ${told && html`<p class="sentence">${withNames(told.sentence)}</p>`}
+        ${historyLine && html`<p class="sentence">${withNames(historyLine.sentence)}</p>`}
         ${steps.length > 0 && html`<${Steps} steps=${steps} />`}
         ${history !== null && history.earlier > 0 && html`<p class="legend">The cart had ${history.earlier} events before these.</p>`}
-        ${history && !told && html`<p>Nothing is known of this line.</p>`}
-        ${refusal && html`<p class="refusal">${refusal}</p>`}
+        ${history && !historyLine && html`<p>Nothing is known of this line.</p>`}
+        ${errorMessage && html`<p class="error">${errorMessage}</p>`}
       </div>
     </dialog>`;
 }

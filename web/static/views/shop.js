@@ -5,7 +5,7 @@ import { html } from '../vendor/html.js';
 import { signal } from '../vendor/signals.js';
 import { shopper } from '../cart/shopper.js';
 import { regionCount, state } from '../lib/demo.js';
-import { spelt } from '../lib/format.js';
+import { spellOut } from '../lib/format.js';
 import { findCart } from '../shop/carts.js';
 import { Column } from '../shop/column.js';
 import { Columns } from '../shop/columns.js';
@@ -25,7 +25,7 @@ export function Shop() {
   }, [cart, count]);
   return html`
     <div class="shop" style=${{ '--columns': count || 3 }}>
-      <${Headline} columns=${columns} title=${`One cart, open in ${spelt(count || 3)} ${count === 1 ? 'region' : 'regions'}`}
+      <${Headline} columns=${columns} title=${`One cart, open in ${spellOut(count || 3)} ${count === 1 ? 'region' : 'regions'}`}
         lead=${count === 1 ? leadOfOne : lead} />
       ${columns && html`<${Floor} key=${cart?.id} columns=${columns}><${Guide} columns=${columns} /><//>`}
     </div>`;

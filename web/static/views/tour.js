@@ -79,10 +79,10 @@ function Transcript(/** @type {{ scenario: Scenario, play?: Play }} */ { scenari
           </tr>
         </thead>
         <tbody>
-          ${scenario.steps.map((step, i) => html`<${Row} key=${i} apart=${i >= from && i < until} step=${step} result=${results[i]} found=${i === results.length - 1 ? last?.found.value : undefined} />`)}
+          ${scenario.steps.map((step, i) => html`<${Row} key=${i} partitioned=${i >= from && i < until} step=${step} result=${results[i]} found=${i === results.length - 1 ? last?.found.value : undefined} />`)}
         </tbody>
       </table>
-      ${last?.refusal.value && html`<p class="refusal">${last.refusal.value}</p>`}
+      ${last?.errorMessage.value && html`<p class="error">${last.errorMessage.value}</p>`}
       ${last?.outcome.value === 'passed' && html`
         <p class="sentence">${scenario.why}</p>
         <p><a href=${to('/', { cart: last.cart, why: last.line })}>Open this cart in the shop</a></p>`}
@@ -91,21 +91,21 @@ function Transcript(/** @type {{ scenario: Scenario, play?: Play }} */ { scenari
 
 /**
  * One step. It shows the expected quantities before it runs, and the request, response and actual quantities afterward.
- * @param {{ step: Step, apart: boolean, result?: Result, found?: string[] }} props `found` has the live quantities, for the latest step only
+ * @param {{ step: Step, partitioned: boolean, result?: Result, found?: string[] }} props `found` has the live quantities, for the latest step only
  */
-function Row({ step: [{ says }, ...expected], apart, result, found }) {
+function Row({ step: [{ says }, ...expected], partitioned, result, found }) {
   const regions = state.value?.regions ?? [];
   const wanted = regions.map((_, place) => String(expected[Math.min(place, 1)] ?? ''));
   const shown = wanted.map((quantity, place) => (quantity && result ? (result.found ?? found)?.[place] : quantity));
   const wrong = (/** @type {number} */ place) => result?.passed === false && shown[place] !== wanted[place];
   return html`
-    <tr class=${`${apart ? 'apart' : ''} ${result ? '' : 'planned'}`}>
+    <tr class=${`${partitioned ? 'partitioned' : ''} ${result ? '' : 'planned'}`}>
       <th scope="row">
         ${says(...regions.map(({ title }) => title))}
         ${result?.exchange && html`<code>${result.exchange.at} ← ${result.exchange.sent}</code><code>${result.exchange.at} → ${result.exchange.got}</code>`}
-        ${regions.map(({ title }, place) => wrong(place) && html`<p class="refusal">${title}: expected ${wanted[place]}, found ${shown[place]}</p>`)}
+        ${regions.map(({ title }, place) => wrong(place) && html`<p class="error">${title}: expected ${wanted[place]}, found ${shown[place]}</p>`)}
       </th>
-      ${shown.map((quantity, place) => html`<td key=${place} class=${wrong(place) ? 'refusal' : ''}>${quantity}</td>`)}
+      ${shown.map((quantity, place) => html`<td key=${place} class=${wrong(place) ? 'error' : ''}>${quantity}</td>`)}
       <td>${result?.passed && html`<span role="img" aria-label="as expected">✓</span>`}</td>
     </tr>`;
 }
