@@ -2,7 +2,7 @@
 // Components that display a cart's lines.
 import { html } from '../vendor/html.js';
 import { useSignal } from '../vendor/signals.js';
-import { picture, productOf } from '../lib/catalogue.js';
+import { picture, productOf } from '../lib/catalog.js';
 import { inline, money } from '../lib/format.js';
 
 /** @import { ComponentChildren } from '../vendor/preact.js' */

@@ -3,11 +3,11 @@
 import { openCart } from '../vendor/cartd-client.js';
 import { batch, computed, signal } from '../vendor/signals.js';
 import { trusted } from '../lib/api.js';
-import { currency, productOf } from '../lib/catalogue.js';
+import { currency, productOf } from '../lib/catalog.js';
 import { inline, money } from '../lib/format.js';
 
 /** @import { Cart, CartKey, CurrentLine, Money, ShopClient, ShopOptions } from '../vendor/cartd-client.js' */
-/** @import { Product } from '../lib/catalogue.js' */
+/** @import { Product } from '../lib/catalog.js' */
 
 /**
  * @typedef {object} Line

@@ -2,7 +2,7 @@
 // Tracks the shopper's cart. Its id is in the URL, and its token is in localStorage.
 import { effect, signal } from '../vendor/signals.js';
 import { exists } from '../lib/api.js';
-import { currency } from '../lib/catalogue.js';
+import { currency } from '../lib/catalog.js';
 import { address, go, to } from '../lib/page.js';
 
 /** @import { CartKey, Options } from '../vendor/cartd-client.js' */

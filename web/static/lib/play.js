@@ -2,7 +2,7 @@
 // Runs a tour scenario on the live demo, and compares each region's quantity with the expected one.
 import { computed, signal } from '../vendor/signals.js';
 import { newKey, send } from './api.js';
-import { currency } from './catalogue.js';
+import { currency } from './catalog.js';
 import { baseOf, changeNode, cutOff, followed, heal, onCart, state } from './demo.js';
 import { pause } from './wait.js';
 

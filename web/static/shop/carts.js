@@ -3,7 +3,7 @@
 import { itemOf } from '../cart/replica.js';
 import { candidates, take } from '../cart/shopper.js';
 import { exists, newKey, Problem, send } from '../lib/api.js';
-import { currency, products } from '../lib/catalogue.js';
+import { currency, products } from '../lib/catalog.js';
 import { baseOf, isCutOff, isUp, nearest, state } from '../lib/demo.js';
 import { pause } from '../lib/wait.js';
 

@@ -8,7 +8,7 @@ import { baseOf, isCutOff, isHalfCut, nearest, state } from '../lib/demo.js';
 import { traced } from '../lib/exchange.js';
 import { capital } from '../lib/format.js';
 
-/** @import { Product } from '../lib/catalogue.js' */
+/** @import { Product } from '../lib/catalog.js' */
 /** @import { Region } from '../lib/demo.js' */
 /** @import { CartKey, Credentials } from '../vendor/cartd-client.js' */
 

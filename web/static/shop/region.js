@@ -5,7 +5,7 @@ import { signal } from '../vendor/signals.js';
 import { Outcome } from '../cart/outcome.js';
 import { Total } from '../cart/total.js';
 import { Badge, hue } from '../lib/badge.js';
-import { currency, picture, products } from '../lib/catalogue.js';
+import { currency, picture, products } from '../lib/catalog.js';
 import { changeNode, cutOff, nearest, state } from '../lib/demo.js';
 import { duration, money } from '../lib/format.js';
 import { Rows } from './rows.js';

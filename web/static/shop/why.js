@@ -1,7 +1,7 @@
 // @ts-check
 import { html } from '../vendor/html.js';
 import { useEffect, useRef, useState } from '../vendor/hooks.js';
-import { productOf } from '../lib/catalogue.js';
+import { productOf } from '../lib/catalog.js';
 import { onCart } from '../lib/demo.js';
 import { address, go, to } from '../lib/page.js';
 import { coalesced } from '../lib/wait.js';

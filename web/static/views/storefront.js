@@ -13,11 +13,11 @@ import { storefrontCart, take } from '../cart/shopper.js';
 import { Till } from '../cart/till.js';
 import { Total } from '../cart/total.js';
 import { trusted } from '../lib/api.js';
-import { currency, picture, products, shop } from '../lib/catalogue.js';
+import { currency, picture, products, shop } from '../lib/catalog.js';
 import { money } from '../lib/format.js';
 import { address, go, to } from '../lib/page.js';
 
-/** @import { Product } from '../lib/catalogue.js' */
+/** @import { Product } from '../lib/catalog.js' */
 
 /** Opens the cart. Login is enabled only for the browser's own cart, not for one opened from a link. */
 async function open() {
