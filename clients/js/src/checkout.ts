@@ -34,7 +34,7 @@ export function checkouts(client: CartClient, request: ApiRequest): Checkouts {
     const body = await response?.json().catch(() => {});
     if (response?.ok && body?.id) return body;
     if (body?.type) client.refresh(); // The cart may have changed or been deleted.
-    throw errorOf(body?.type ? body : { detail: 'The shop does not answer.' });
+    throw errorOf(body?.type ? body : { detail: 'The shop is not responding.' });
   };
 
   return {

@@ -72,7 +72,7 @@ export class Login {
       this.#waiting.push({ resolve, reject });
       this.#change(() => ({ erased: false }))
         .then(() => this.#credentials())
-        .then((customer) => (customer ? client.refresh() : this.#fail({ detail: 'There are no credentials.' })), reject);
+        .then((customer) => (customer ? client.refresh() : this.#fail({ detail: 'Cannot log in without credentials.' })), reject);
     });
   }
 
@@ -95,7 +95,7 @@ export class Login {
     this.#accepted = response.ok;
     if (response.status === 401 || response.status === 403) {
       this.#fail(await bodyOf(response));
-      throw new Error('the credentials are refused'); // The queue is kept and retried with new credentials.
+      throw new Error('the credentials were rejected'); // The queue is kept and retried with new credentials.
     }
     if (response.status === 410 && !this.#waiting.length && (await bodyOf(response)).type === '/problems/customer-erased') {
       await this.#change(() => ({ erased: true })); // Otherwise an open tab would create a new cart and store the customer id again.

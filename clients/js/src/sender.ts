@@ -66,7 +66,7 @@ export function createSender(
       }
       if (!stale) return (lostContext = undefined);
     } else if (expired(queue[0])) {
-      return settle(rejectCommands(0, 1, { type: '/problems/command-expired', detail: 'It is too late for this change.' }));
+      return settle(rejectCommands(0, 1, { type: '/problems/command-expired', detail: 'This change expired before it was saved.' }));
     }
 
     stale = false;

@@ -35,7 +35,7 @@ async function profile(t) {
 const keyOf = (page) => page.evaluate(() => cart.key);
 const settlesAt = (page, units) => until(() => page.evaluate((units) => !cart.pending.length && cart.current.total_quantity === units, units));
 
-test('50 commands count once: a first visit offline, a reload, answers cut off, cartd killed', async (t) => {
+test('50 commands count once despite an offline first visit, reloads, truncated responses and a crash', async (t) => {
   const { proxy, open } = await profile(t);
   proxy.fault = () => 'drop';
   const page = await open();
@@ -64,7 +64,7 @@ test('50 commands count once: a first visit offline, a reload, answers cut off, 
 });
 
 for (const secure of [true, false]) {
-  test(`two tabs share one cart and one queue, ${secure ? 'with' : 'without'} what plain http lacks`, async (t) => {
+  test(`two tabs share one cart and one queue, ${secure ? 'with' : 'without'} Web Locks and randomUUID`, async (t) => {
     const { proxy, context, open } = await profile(t);
     if (!secure) await context.addInitScript(() => delete Navigator.prototype.locks && delete Crypto.prototype.randomUUID);
     const tabs = await Promise.all([open(), open()]);
@@ -75,11 +75,11 @@ for (const secure of [true, false]) {
     assert.deepEqual(statuses, [422, 422]);
     for (const tab of tabs) await settlesAt(tab, 40);
     assert.deepEqual(await cartd.readQuantities(await keyOf(tabs[0])), { MUG: 20, TEE: 20 });
-    if (secure) assert.equal(proxy.batches().filter(({ status }) => status === 200).flatMap(({ operations }) => operations).length, 40, 'one tab sends at a time');
+    if (secure) assert.equal(proxy.batches().filter(({ status }) => status === 200).flatMap(({ operations }) => operations).length, 40, 'only one tab should send at a time');
   });
 }
 
-test('a tab goes on where another one died with the lock', async (t) => {
+test('a tab takes over the queue when another tab dies holding the lock', async (t) => {
   const { proxy, open } = await profile(t);
   const dying = await open();
   proxy.fault = () => proxy.batches().length === 1 && new Promise(() => {});
@@ -90,7 +90,7 @@ test('a tab goes on where another one died with the lock', async (t) => {
   await settlesAt(survivor, 1);
 });
 
-test('a page of another origin follows the cart, and removes what events showed', async (t) => {
+test('a cross-origin page follows the cart and removes only the units that events showed', async (t) => {
   const page = await (await profile(t)).open({ url: cartd.url });
   await page.evaluate(() => void (globalThis.unfollow = cart.follow()));
   const key = await keyOf(page);
@@ -102,7 +102,7 @@ test('a page of another origin follows the cart, and removes what events showed'
   assert.deepEqual(await cartd.readQuantities(key), { MUG: 10 });
 });
 
-test('where streams are refused it reads, and comes back with a new ticket', async (t) => {
+test('the client polls while streams are rejected, then reconnects with a new ticket', async (t) => {
   const { proxy, open } = await profile(t);
   const page = await open();
   const key = await keyOf(page);

@@ -95,5 +95,5 @@ export async function until(condition) {
     const value = await condition();
     if (value) return value;
   }
-  throw new Error(`never: ${condition}`);
+  throw new Error(`timed out waiting for ${condition}`);
 }

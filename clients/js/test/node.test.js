@@ -33,7 +33,7 @@ const hold = (proxy) =>
     };
   });
 
-test('a program imports it, and ends by itself', async () => {
+test('a program that uses the client exits without closing it', async () => {
   const program = `import { openCart } from 'cartd-client';
     const cart = await openCart({ url: '${cartd.url}/', currency: 'EUR' });
     console.log(String((await cart.add({ sku: 'MUG', quantity: 2 })).total_quantity));`;
@@ -41,7 +41,7 @@ test('a program imports it, and ends by itself', async () => {
   assert.equal(stdout, '2\n');
 });
 
-test('commands show at once as the node will have them, and go by the hundred', async (t) => {
+test('commands apply optimistically and are sent in batches of 100', async (t) => {
   const { cart, proxy } = await open(t);
   const promises = [
     cart.add({ sku: 'OLD' }), cart.clear(), cart.add({ sku: 'CAP', options: { a: '1', b: '2' } }), cart.remove({ sku: 'CAP', options: { b: '2', a: '1', c: null } }),
@@ -55,7 +55,7 @@ test('commands show at once as the node will have them, and go by the hundred', 
   assert.equal(new Set(proxy.batches().map(({ context }) => context)).size, 3);
 });
 
-test('the same commands go again until a node has answered', async (t) => {
+test('the same commands are retried until a node responds', async (t) => {
   const { cart, proxy } = await open(t);
   const faults = [problem(429, 'rate-limited', { 'Retry-After': 1 }), problem(503, 'not-durable'), problem(500, 'internal-error'), 'drop', 'cut', { status: 200, body: '<h1>Log in' }, { status: 404 }];
   for (const fault of faults) {
@@ -64,20 +64,20 @@ test('the same commands go again until a node has answered', async (t) => {
     await cart.add(mug);
     const [first, second] = proxy.requests;
     assert.deepEqual(second.operations, first.operations);
-    if (fault.status === 429) assert.ok(second.at - first.at > 990, 'not before Retry-After');
+    if (fault.status === 429) assert.ok(second.at - first.at > 990, 'retried before Retry-After had passed');
   }
   assert.deepEqual(await cartd.readQuantities(cart.key), { MUG: faults.length });
 });
 
-for (const [name, fault] of [['a body that did not arrive', 'short'], ["a proxy's own reasons", { status: 400, body: '<h1>Bad Request' }]]) {
-  test(`a 400 for ${name} costs no command`, async (t) => {
+for (const [name, fault] of [['a truncated body', 'short'], ['a proxy error', { status: 400, body: '<h1>Bad Request' }]]) {
+  test(`a 400 for ${name} loses no command`, async (t) => {
     const { cart, proxy } = await open(t);
     proxy.fault = () => proxy.batches().length <= 2 && fault;
     assert.deepEqual(quantities(await cart.add(mug)), { MUG: 1 });
   });
 }
 
-test('what is refused is reported, and the rest is sent', async (t) => {
+test('rejected commands are reported and the others are sent', async (t) => {
   const { cart, refused } = await open(t);
   const cases = [
     [mug, 'ok'],
@@ -95,7 +95,7 @@ test('what is refused is reported, and the rest is sent', async (t) => {
   assert.deepEqual(await cartd.readQuantities(cart.key), { MUG: 1 });
 });
 
-test('a batch that is too large goes in parts', async (t) => {
+test('an oversized batch is split', async (t) => {
   const { cart, proxy } = await open(t);
   await Promise.all(times(100, () => cart.add({ ...mug, metadata: { a: 'a'.repeat(500), b: 'b'.repeat(500) } })));
   assert.deepEqual(proxy.batches().map(({ status }) => status), [413, 200, 200]);
@@ -105,7 +105,7 @@ test('a batch that is too large goes in parts', async (t) => {
 for (const [name, command, left] of [
   ['remove', (cart) => cart.remove(mug), 10], ['clear', (cart) => cart.clear(), 10], ['set', (cart) => cart.set(mug, 1), 11], ['decrement', (cart) => cart.decrement(mug, 7), 10],
 ]) {
-  test(`${name} takes what its user saw, though a later answer shows more`, async (t) => {
+  test(`${name} affects only the units that the shopper saw, even if a later response has more`, async (t) => {
     const { cart, proxy } = await open(t);
     await cart.add(mug);
     cart.add({ ...mug, quantity: 2 });
@@ -117,7 +117,7 @@ for (const [name, command, left] of [
   });
 }
 
-test('a tab that is behind the store removes what it showed', async (t) => {
+test('a stale tab removes only the units that it showed', async (t) => {
   const shared = new Map();
   const store = { get: () => shared.get(''), set: (_, state) => shared.set('', state) };
   const { cart, proxy } = await open(t, { store, name: 'one' });
@@ -129,7 +129,7 @@ test('a tab that is behind the store removes what it showed', async (t) => {
   assert.deepEqual(quantities(await staleTab.remove(mug)), { MUG: 10 });
 });
 
-test('a removal behind more than a request holds is refused only if its line has news', async (t) => {
+test('a removal behind over 100 commands expires only if another device changed its line', async (t) => {
   for (const [other, outcome, left] of [['TEE', 'ok', { TEE: 10 }], ['MUG', 'command-expired', { MUG: 159 }]]) {
     const { cart } = await open(t);
     await cartd.add(cart.key, other, 10);
@@ -140,7 +140,7 @@ test('a removal behind more than a request holds is refused only if its line has
 });
 
 for (const [hours, left] of [[47, { MUG: 1, TEE: 1 }], [49, { TEE: 1 }], [-49, { TEE: 1 }]]) {
-  test(`a command that is found ${hours} hours later`, async (t) => {
+  test(`a stored command aged ${hours} hours ${left.MUG ? 'is sent' : 'expires'}`, async (t) => {
     const store = new Map();
     const { cart: earlier, proxy } = await open(t, { store });
     earlier.add(mug);
@@ -155,7 +155,7 @@ for (const [hours, left] of [[47, { MUG: 1, TEE: 1 }], [49, { TEE: 1 }], [-49, {
   });
 }
 
-test('the queue of an expired cart goes to a new one', async (t) => {
+test('the queue of an expired cart moves to a new cart', async (t) => {
   const { cart, proxy } = await open(t);
   const { id } = await cart.add(tee);
   proxy.fault = ({ url }) => url.includes(id) && problem(410, 'cart-expired');
@@ -164,7 +164,7 @@ test('the queue of an expired cart goes to a new one', async (t) => {
   assert.deepEqual(await cartd.readQuantities(cart.key), { MUG: 1 });
 });
 
-test('the queue of an erased cart is reported, and a new cart is made', async (t) => {
+test('the queue of an erased cart is rejected and a new cart is created', async (t) => {
   const { cart, proxy } = await open(t);
   const { key } = cart;
   await cartd.send(key, 'DELETE');
@@ -174,7 +174,7 @@ test('the queue of an erased cart is reported, and a new cart is made', async (t
 });
 
 for (const [status, name] of [[503, 'context-unavailable'], [400, 'malformed-request']]) {
-  test(`a context that gets ${name} for good is given up, with the removals that need it`, async (t) => {
+  test(`a context that keeps failing with ${name} is dropped, with the removals that need it`, async (t) => {
     const { cart, proxy } = await open(t);
     await cart.add(mug);
     await cartd.add(cart.key, 'MUG', 10);
@@ -186,7 +186,7 @@ for (const [status, name] of [[503, 'context-unavailable'], [400, 'malformed-req
   });
 }
 
-test('an event neither shows a command twice nor takes it back', async (t) => {
+test('an event neither duplicates nor reverts a command', async (t) => {
   const { cart, proxy } = await open(t);
   const event = async () => {
     const response = await cartd.send(cart.key);
@@ -206,7 +206,7 @@ test('an event neither shows a command twice nor takes it back', async (t) => {
   assert.deepEqual([...shown], [1]);
 });
 
-test('what the store does not take is reported, and not sent', async (t) => {
+test('a command that cannot be stored is reported and not sent', async (t) => {
   const store = new Map();
   const { cart, refused } = await open(t, { store });
   t.mock.method(store, 'set', () => Promise.reject(new Error('full')), { times: 1 });

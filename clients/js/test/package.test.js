@@ -9,18 +9,18 @@ import { gzipSync } from 'node:zlib';
 import { buildSync } from 'esbuild';
 import { app } from './harness.js';
 
-test('it is at most 4 KiB, minified and gzipped, with what it imports', (t) => {
+test('the client with its dependencies is at most 4 KiB, minified and gzipped', (t) => {
   const { outputFiles } = buildSync({ stdin: { contents: "export * from 'cartd-client'", resolveDir: app }, bundle: true, minify: true, format: 'esm', write: false });
   const size = gzipSync(outputFiles[0].contents).length;
   t.diagnostic(`${size} bytes`);
   assert.ok(size <= 4096, `${size} bytes`);
 });
 
-test('it has its manual and its licence', () => {
+test('the package includes its README and license', () => {
   assert.deepEqual(readdirSync(join(app, 'node_modules/cartd-client')).sort(), ['LICENSE', 'README.md', 'dist', 'package.json']);
 });
 
-test('its types hold in a strict program', () => {
+test('the types compile in a strict program', () => {
   copyFileSync(new URL('usage.mts', import.meta.url), join(app, 'usage.mts'));
   const tsc = fileURLToPath(new URL('../node_modules/.bin/tsc', import.meta.url));
   const { status, stdout } = spawnSync(tsc, ['--strict', '--noEmit', '--skipDefaultLibCheck', '--module', 'nodenext', 'usage.mts'], { cwd: app, encoding: 'utf8' });

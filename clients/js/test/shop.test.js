@@ -36,7 +36,7 @@ async function customerWithMugs(t) {
   return as;
 }
 
-test('a login made offline merges the queue once, and takes off nothing of hers', async (t) => {
+test('an offline login merges the queue once and removes nothing from the customer cart', async (t) => {
   const phone = await open(t);
   phone.proxy.fault = () => 'cut';
   const made = [phone.cart.add(tee), phone.cart.clear(), phone.cart.add(mug)];
@@ -49,7 +49,7 @@ test('a login made offline merges the queue once, and takes off nothing of hers'
   assert.deepEqual(quantities(await phone.cart.add(tee)), { MUG: 3, TEE: 1 });
 });
 
-test('a queue follows a cart that was merged elsewhere, under its operation ids', async (t) => {
+test('a queue follows a cart that was merged elsewhere, keeping its operation ids', async (t) => {
   const phone = await open(t);
   phone.proxy.fault = () => 'cut';
   const counted = phone.cart.add(mug);
@@ -64,14 +64,14 @@ test('a queue follows a cart that was merged elsewhere, under its operation ids'
   assert.deepEqual(quantities(await unsent), { MUG: 3, TEE: 1 });
 });
 
-test('a guest whose cart was merged is told of its queue, and begins anew', async (t) => {
+test('a guest whose cart was merged has its queue rejected and gets a new cart', async (t) => {
   const { cart } = await open(t);
   await open(t, customer(), { key: cart.key });
   await assert.rejects(cart.add(mug), hasProblem('cart-merged'));
   assert.deepEqual(quantities(await cart.add(tee)), { TEE: 1 });
 });
 
-test('the queue waits for a new token, and a logout leaves her cart behind', async (t) => {
+test('the queue waits for a new token, and a logout switches to a new guest cart', async (t) => {
   const laptop = await open(t, customer('mia'));
   laptop.as = customer('mia', -3600);
   const added = laptop.cart.add(mug);
@@ -84,7 +84,7 @@ test('the queue waits for a new token, and a logout leaves her cart behind', asy
   assert.deepEqual(quantities(laptop.cart.current), {});
 });
 
-test('an erased customer stays a guest, also after a reload, until she logs in', async (t) => {
+test('an erased customer stays a guest across reloads until the next login', async (t) => {
   const options = { store: new Map(), name: 'erased', onErased: t.mock.fn() };
   const { as, cart, proxy } = await open(t, customer(), options);
   const customerCartId = cart.key.id;
@@ -98,7 +98,7 @@ test('an erased customer stays a guest, also after a reload, until she logs in',
   assert.ok(reloaded.current.customer_id);
 });
 
-test('a checkout has what was shown, or is refused', async (t) => {
+test('a checkout contains the lines that were shown or is rejected', async (t) => {
   const { cart } = await open(t);
   cart.add(mug);
   const { id } = await cart.checkout();
@@ -114,7 +114,7 @@ test('a checkout has what was shown, or is refused', async (t) => {
   await until(() => cart.current.total_quantity === 0);
 });
 
-test('a long cart is kept by its changed lines, and whole where others wrote or the header is refused', async (t) => {
+test('a long cart gets minimal responses, unless another device wrote or the header is blocked', async (t) => {
   let shown;
   let blockPrefer = false;
   const spy = async (url, init) => {
