@@ -4,16 +4,16 @@
 name: cartd
 
 x-node: &node
-  image: ${IMAGE:?name the image of cartd}
+  image: ${IMAGE:?set it to the cartd image}
   environment:
     CARTD_LISTEN: ":8080"
     CARTD_ADMIN_LISTEN: ":8081"
     CARTD_GOSSIP_LISTEN: ":7946"
     CARTD_LINK_LISTEN: ":7947"
     CARTD_JOIN: cartd-1:7946,cartd-2:7946,cartd-3:7946
-    CARTD_CLUSTER_KEY: ${CLUSTER_KEY:?make one with cartd keygen}
+    CARTD_CLUSTER_KEY: ${CLUSTER_KEY:?generate a key with cartd keygen}
     CARTD_DATABASE_URL: postgres://cartd@postgres/cartd?sslmode=disable
-    PGPASSWORD: ${POSTGRES_PASSWORD:?choose one}
+    PGPASSWORD: ${POSTGRES_PASSWORD:?choose a password}
     CARTD_DATA_DIR: /data # for changes that are still unsaved when the node stops
     CARTD_MEMORY: 256MiB
     CARTD_ADMIN: cartd-1:8081,cartd-2:8081,cartd-3:8081 # the nodes that cartd status queries
@@ -50,7 +50,7 @@ services:
     image: postgres:17
     environment:
       POSTGRES_USER: cartd
-      POSTGRES_PASSWORD: ${POSTGRES_PASSWORD:?choose one}
+      POSTGRES_PASSWORD: ${POSTGRES_PASSWORD:?choose a password}
     healthcheck: # over TCP, because the Unix socket already accepts connections during initialization
       test: [CMD, pg_isready, --host=127.0.0.1, --username=cartd]
       interval: 2s

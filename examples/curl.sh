@@ -19,9 +19,9 @@ request() {
 	if [ -n "$customer" ]; then
 		set -- -H "Cart-Customer: $customer" -H "Authorization: ${STOREFRONT_KEY:+Bearer $STOREFRONT_KEY}" "$@"
 	fi
-	answer=$(curl -sS -i -X "$method" "$url$path" -H "Cart-Token: $token" -H "Cart-Context: $context" "$@" | tr -d '\r')
-	head=$(printf '%s\n' "$answer" | sed '/^$/q')
-	body=$(printf '%s\n' "$answer" | sed '1,/^$/d')
+	response=$(curl -sS -i -X "$method" "$url$path" -H "Cart-Token: $token" -H "Cart-Context: $context" "$@" | tr -d '\r')
+	head=$(printf '%s\n' "$response" | sed '/^$/q')
+	body=$(printf '%s\n' "$response" | sed '1,/^$/d')
 	status=$(printf '%s\n' "$head" | sed -n '1s/^[^ ]* \([0-9]*\).*/\1/p')
 	seen=$(header Cart-Context)
 	context=${seen:-$context}
@@ -37,7 +37,7 @@ field() { printf '%s\n' "$body" | tr '{},' '\n\n\n' | sed -n "s/^\"$1\":\"\{0,1\
 # expect LABEL GOT WANT exits the script unless GOT equals WANT.
 expect() {
 	if [ "$2" != "$3" ]; then
-		printf '%s is "%s" and not "%s", in the answer to %s %s:\n%s\n' "$1" "$2" "$3" "$method" "$path" "$answer" >&2
+		printf '%s: got "%s", want "%s", in the response to %s %s:\n%s\n' "$1" "$2" "$3" "$method" "$path" "$response" >&2
 		exit 1
 	fi
 	printf '%s %s: %s %s\n' "$method" "$path" "$1" "$2"
@@ -101,7 +101,7 @@ guest="{\"cart_id\":\"$(field id | sed 1q)\",\"token\":\"$(field token)\",\"cart
 customer=example-$(date +%s)-$$ context=
 request GET '/v1/me/cart?currency=EUR'
 if [ "$status" = 403 ] && [ -z "${STOREFRONT_KEY:-}" ]; then
-	echo 'The login and the checkout are left out: they need STOREFRONT_KEY, or a node with --dev.'
+	echo 'Skipping login and checkout: they need STOREFRONT_KEY, or a node with --dev.'
 	exit 0
 fi
 expect status "$status" 200

@@ -25,15 +25,15 @@ func TestModule(t *testing.T) {
 	}
 	// Go also asks example.test whether a shorter path is a module. A local proxy that returns 404 keeps those requests
 	// off the network.
-	nowhere := httptest.NewServer(http.NotFoundHandler())
-	defer nowhere.Close()
-	t.Setenv("HTTPS_PROXY", nowhere.URL)
+	notFound := httptest.NewServer(http.NotFoundHandler())
+	defer notFound.Close()
+	t.Setenv("HTTPS_PROXY", notFound.URL)
 	commit := run(t, source, "git", "rev-parse", "main")
 
 	t.Run("install", func(t *testing.T) {
 		run(t, t.TempDir(), "go", "install", module+"/cmd/cartd@latest")
 		if v := run(t, dir, cartd, "--version"); !strings.HasPrefix(v, "cartd v0.1.0 ") || !strings.Contains(v, commit+", 2026-07-01T12:00:00Z") {
-			t.Errorf("it says %q", v)
+			t.Errorf("cartd --version printed %q, want v0.1.0 with commit %s and its date", v, commit)
 		}
 		// Go omits some files in directories named vendor from a module, so check that the web assets are complete.
 		run(t, dir, "diff", "--recursive", "--brief", "--exclude=*.go", "source/web", "modules/"+module+"@v0.1.0/web")
@@ -43,7 +43,7 @@ func TestModule(t *testing.T) {
 		run(t, shop, "go", "mod", "init", "shop")
 		run(t, shop, "go", "get", module+"/api/client@latest")
 		if got := run(t, shop, "go", "run", ".", serve(t, cartd)); got != "201 EUR" {
-			t.Errorf("the shop got %q", got)
+			t.Errorf("client printed %q, want %q", got, "201 EUR")
 		}
 	})
 
@@ -56,22 +56,22 @@ func TestModule(t *testing.T) {
 		run(t, shop, "go", "build", "-mod=mod")
 	})
 
-	t.Run("refusals", func(t *testing.T) {
-		refuses := func(module, version, says string) {
+	t.Run("invalid arguments", func(t *testing.T) {
+		wantError := func(module, version, want string) {
 			out, err := exec.Command("make", "-C", source, "module", "MODULE="+module, "VERSION="+version).CombinedOutput()
-			if err == nil || !strings.Contains(string(out), says) {
-				t.Errorf("%q, %q: %v\n%s", module, version, err, out)
+			if err == nil || !strings.Contains(string(out), want) {
+				t.Errorf("make module MODULE=%q VERSION=%q: got %v, want an error containing %q\n%s", module, version, err, want, out)
 			}
 		}
-		refuses("", "v0.2.0", "not an address")
-		refuses("https://"+module, "v0.2.0", "not an address")
-		refuses(module, "0.2.0", "not one like")
-		refuses(module, "v0.02.0", "not one like")
-		refuses(module, "v2.0.0", "ends in /v2")
-		refuses(module+"/v2", "v1.0.0", "without /v2")
-		refuses(module, "v0.1.0", "exists")
+		wantError("", "v0.2.0", "invalid MODULE")
+		wantError("https://"+module, "v0.2.0", "invalid MODULE")
+		wantError(module, "0.2.0", "invalid VERSION")
+		wantError(module, "v0.02.0", "invalid VERSION")
+		wantError(module, "v2.0.0", "ends in /v2")
+		wantError(module+"/v2", "v1.0.0", "without /v2")
+		wantError(module, "v0.1.0", "exists")
 		write(t, filepath.Join(source, "README.md"), "changed")
-		refuses(module, "v0.2.0", "commit them")
+		wantError(module, "v0.2.0", "commit them")
 		run(t, source, "git", "restore", "README.md")
 	})
 
@@ -112,7 +112,7 @@ func serve(t *testing.T, cartd string) string {
 		}
 		t.Log(lines.Text())
 	}
-	t.Fatal("cartd has ended")
+	t.Fatal("cartd exited before it started serving")
 	return ""
 }
 

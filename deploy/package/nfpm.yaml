@@ -10,8 +10,8 @@ maintainer: The cartd maintainers
 license: Apache-2.0
 description: |
   shopping-cart service for storefronts in several regions
-  Any node takes any write to any cart, and writes that never met still merge.
-  With cartload, which puts load on cartd and verifies what it kept.
+  Any node accepts any write to any cart, and concurrent writes merge.
+  Includes cartload, a load generator that verifies acknowledged writes.
 deb:
   compression: gzip:6
   fields: {License: Apache-2.0}

@@ -15,8 +15,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "No node of cartd can be scraped"
-          description: "Prometheus has no targets of the job cartd, or none of them answers: all nodes are gone, or nobody watches them."
+          summary: "No cartd node can be scraped"
+          description: "The Prometheus job cartd has no targets, or none of them responds. Either all nodes are down or scraping is misconfigured."
           runbook_url: docs/operations.md#no-metrics-come
 
       - alert: CartdNodeUnreachable
@@ -26,7 +26,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} cannot be scraped"
-          description: "It shows no metrics for 2 minutes, so no other alert tells how it is."
+          description: "Scrapes have failed for 2 minutes, so other alerts for this node cannot fire. Check that it is running and that its admin port is reachable."
           runbook_url: docs/operations.md#no-metrics-come
 
       - alert: CartdWritesRefused
@@ -35,8 +35,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }} refuses writes"
-          description: "Writes are answered 503, {{ $value | humanize }} a second: neither enough nodes nor the database hold them in time, or the clock of the node is off."
+          summary: "{{ $labels.instance }} is rejecting writes"
+          description: "{{ $value | humanize }} writes per second fail with 503. Either they reach neither a write quorum nor the database in time, or the node's clock is wrong."
           runbook_url: docs/operations.md#writes-are-refused
 
       - alert: CartdRequestsFail
@@ -47,8 +47,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Requests at {{ $labels.instance }} fail"
-          description: "{{ $value | humanizePercentage }} are answered with a status of 500 or more."
+          summary: "Requests to {{ $labels.instance }} are failing"
+          description: "{{ $value | humanizePercentage }} of requests return a 5xx status."
           runbook_url: docs/operations.md#requests-fail
 
       - alert: CartdPanics
@@ -56,8 +56,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} ran into a defect of cartd"
-          description: "Handlers of requests panicked. These were answered 500, and the log has where it was."
+          summary: "A request handler panicked on {{ $labels.instance }}"
+          description: "This is a bug in cartd. The affected requests returned 500, and the log shows where the panic occurred."
           runbook_url: docs/operations.md#requests-fail
 
       - alert: CartdRequestsSlow
@@ -68,8 +68,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Requests at {{ $labels.instance }} are slow"
-          description: "One in a hundred takes more than {{ $value | humanizeDuration }}."
+          summary: "Requests to {{ $labels.instance }} are slow"
+          description: "The 99th percentile of request latency is {{ $value | humanizeDuration }}."
           runbook_url: docs/operations.md#requests-are-slow
 
       - alert: CartdNotReady
@@ -79,7 +79,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} is not ready"
-          description: "Its /readyz says 503 for 2 minutes. The checks in the answer say why."
+          description: "/readyz has returned 503 for 2 minutes. Its response lists the failing checks."
           runbook_url: docs/operations.md#a-node-does-not-become-ready
 
       - alert: CartdNodeLost
@@ -88,8 +88,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} sees fewer nodes than it did"
-          description: "{{ $value }} nodes are alive, and there were more within the hour."
+          summary: "{{ $labels.instance }} has lost a cluster member"
+          description: "{{ $value }} nodes are alive, fewer than earlier in the last hour."
           runbook_url: docs/operations.md#a-node-is-lost
 
       - alert: CartdTooFewHolders
@@ -98,8 +98,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }} has too few other nodes to hold writes"
-          description: "{{ $value }} other nodes are linked: writes depend on the database alone."
+          summary: "{{ $labels.instance }} has too few peers for a write quorum"
+          description: "Only {{ $value }} peers are linked, so writes depend on the database alone."
           runbook_url: docs/operations.md#a-node-is-lost
 
       - alert: CartdDatabaseDown
@@ -109,7 +109,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} cannot reach the database"
-          description: "Other nodes hold writes meanwhile, in memory alone. What is lost with them is lost."
+          description: "Unsaved writes are held only in the memory of the nodes, and are lost if those nodes fail."
           runbook_url: docs/operations.md#the-database-is-down
 
       - alert: CartdDatabaseEmptied
@@ -119,7 +119,7 @@ groups:
           severity: critical
         annotations:
           summary: "The database of {{ $labels.instance }} was emptied"
-          description: "Carts that no node has are answered 503 until somebody restores a backup, or says that there is none."
+          description: "Requests for carts that no node has in memory return 503 until you restore a backup or accept the loss."
           runbook_url: docs/operations.md#the-database-was-emptied
 
       - alert: CartdStoreStalled
@@ -128,8 +128,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "The store of {{ $labels.instance }} takes nothing"
-          description: "It can be reached, and has taken no commit for {{ $value | humanizeDuration }}: a full disk, a lock, a standby, a right that is missing. cartd status says which."
+          summary: "Commits are failing on {{ $labels.instance }}"
+          description: "The store is reachable, but no commit has succeeded for {{ $value | humanizeDuration }}. Possible causes are a full disk, a lock, a standby or a missing privilege. Run cartd status for the cause."
           runbook_url: docs/operations.md#the-disk-is-full
 
       - alert: CartdDiskFilling
@@ -141,7 +141,7 @@ groups:
           severity: warning
         annotations:
           summary: "The disk of {{ $labels.instance }} is filling up"
-          description: "{{ $value | humanize1024 }}B are free: less than a tenth, or too little for 12 more hours like the last."
+          description: "{{ $value | humanize1024 }}B are free. That is under 10% of the disk, or will run out within 12 hours at the last hour's rate."
           runbook_url: docs/operations.md#room-is-running-out
 
       # At this rate, 37 days of carts take 888 GiB. Lower the threshold to suit your disk.
@@ -151,8 +151,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The store of {{ $labels.instance }} grows fast"
-          description: "By {{ $value | humanize1024 }}B in 30 minutes: somebody may be making carts to fill it."
+          summary: "The store of {{ $labels.instance }} is growing quickly"
+          description: "It grew by {{ $value | humanize1024 }}B in 30 minutes. A client may be creating carts to fill the disk."
           runbook_url: docs/operations.md#room-is-running-out
 
       - alert: CartdCartsRefused
@@ -161,8 +161,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The store of {{ $labels.instance }} refuses carts"
-          description: "It takes the rest, and refuses what is in {{ $value }} carts: nodes alone hold what was written to them."
+          summary: "The store of {{ $labels.instance }} is rejecting some carts"
+          description: "{{ $value }} carts are quarantined because the store rejects them while accepting others. Their unsaved changes exist only on the nodes."
           runbook_url: docs/operations.md#the-database-refuses
 
       - alert: CartdDatabaseSlow
@@ -171,8 +171,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Commits of {{ $labels.instance }} are slow"
-          description: "One in a hundred takes more than {{ $value | humanizeDuration }}."
+          summary: "Commits on {{ $labels.instance }} are slow"
+          description: "The 99th percentile of commit latency is {{ $value | humanizeDuration }}."
           runbook_url: docs/operations.md#the-database-is-slow
 
       - alert: CartdBacklogGrowing
@@ -181,8 +181,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The database is behind what {{ $labels.instance }} holds"
-          description: "The oldest write that the database lacks is {{ $value | humanizeDuration }} old, and should be 5 s at most."
+          summary: "Unsaved writes are building up on {{ $labels.instance }}"
+          description: "The oldest unsaved write is {{ $value | humanizeDuration }} old. Writes are normally saved within 5 s."
           runbook_url: docs/operations.md#the-database-is-slow
 
       - alert: CartdUnderReplicated
@@ -191,8 +191,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }} has carts that could be lost with one node"
-          description: "Of {{ $value }} carts the database lacks writes that too few live nodes are known to hold."
+          summary: "{{ $labels.instance }} has under-replicated carts"
+          description: "{{ $value }} carts have unsaved writes that too few live nodes are known to hold. One more node failure could lose them."
           runbook_url: docs/operations.md#carts-are-under-replicated
 
       - alert: CartdSlotsUnderReplicated
@@ -202,7 +202,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} sees slots with too few live owners"
-          description: "{{ $value }} of 4096 slots. Their writes go to other nodes, or to the database, until the lost owners are replaced."
+          description: "{{ $value }} of 4096 slots have too few live owners. Their writes go to other nodes or to the database until the lost owners are replaced."
           runbook_url: docs/operations.md#slots-lack-owners
 
       - alert: CartdSlotsHeld
@@ -211,8 +211,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} does not get rid of slots that it does not own"
-          description: "{{ $value }} slots for 15 minutes: their owners do not take what it has of them."
+          summary: "Slot handover is stuck on {{ $labels.instance }}"
+          description: "The node has held {{ $value }} slots that it does not own for 15 minutes, because their owners have not accepted the data."
           runbook_url: docs/operations.md#slots-are-held-for-long
 
       - alert: CartdRegionUnreachable
@@ -221,8 +221,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }} cannot reach the region {{ $labels.region }}"
-          description: "Both take writes, and neither gets the other's, if it is there at all."
+          summary: "{{ $labels.instance }} cannot reach region {{ $labels.region }}"
+          description: "The remote region is down or partitioned. Each side keeps accepting writes, but does not receive the other's."
           runbook_url: docs/operations.md#a-region-cannot-be-reached
 
       - alert: CartdRegionUnfilled
@@ -231,8 +231,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }} was cut off from the region {{ $labels.region }} before it had its carts"
-          description: "In {{ $value }} of 4096 slots, carts that are not here are answered 503."
+          summary: "{{ $labels.instance }} lost contact with region {{ $labels.region }} before the initial sync finished"
+          description: "{{ $value }} of 4096 slots were never synced. In those slots, requests for carts that this region does not have return 503."
           runbook_url: docs/operations.md#a-region-is-being-filled
 
       - alert: CartdRegionDivided
@@ -241,8 +241,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Two groups of nodes tell {{ $labels.instance }} that they are the region {{ $labels.region }}"
-          description: "It is cut in two, or two regions have one name. Writes cross to and from one of them only."
+          summary: "{{ $labels.instance }} sees two separate groups of nodes named region {{ $labels.region }}"
+          description: "Either that region is partitioned, or two regions have the same --region name. Writes replicate to and from only one of the groups."
           runbook_url: docs/operations.md#two-regions-have-one-name
 
       - alert: CartdRegionLag
@@ -251,8 +251,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "What {{ $labels.instance }} gets from the region {{ $labels.region }} is old"
-          description: "Up to {{ $value | humanizeDuration }}, and should be a few milliseconds more than the way takes."
+          summary: "Replication from region {{ $labels.region }} to {{ $labels.instance }} is lagging"
+          description: "Changes arrive up to {{ $value | humanizeDuration }} late. The lag is normally a few milliseconds above the network delay."
           runbook_url: docs/operations.md#a-region-lags
 
       - alert: CartdCrossingsDropped
@@ -261,8 +261,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} drops what is on its way to or from the region {{ $labels.region }}"
-          description: "{{ $value | humanize }} items in 5 minutes. Repair makes up for it, later."
+          summary: "{{ $labels.instance }} is dropping replication traffic to or from region {{ $labels.region }}"
+          description: "{{ $value | humanize }} items were dropped in 5 minutes. Repair delivers the changes later."
           runbook_url: docs/operations.md#a-region-lags
 
       - alert: CartdRegionNeedsSync
@@ -271,8 +271,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} and the region {{ $labels.region }} are not in sync"
-          description: "With {{ $value }} processes there for 5 minutes: what one side has, the other may lack, or refuse. cartd status of both says more."
+          summary: "{{ $labels.instance }} is out of sync with region {{ $labels.region }}"
+          description: "Repair with {{ $value }} nodes in that region has not finished for 5 minutes. One side may be missing or rejecting the other's changes. Run cartd status in both regions."
           runbook_url: docs/operations.md#a-region-lags
 
       - alert: CartdReplicationLag
@@ -282,7 +282,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.peer }} lags behind {{ $labels.instance }}"
-          description: "The oldest change that it has not acknowledged is {{ $value | humanizeDuration }} old."
+          description: "The oldest change that the peer has not acknowledged is {{ $value | humanizeDuration }} old."
           runbook_url: docs/operations.md#a-peer-lags
 
       - alert: CartdNeedsSync
@@ -291,8 +291,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.peer }} is not brought up to date by {{ $labels.instance }}"
-          description: "Something was lost on the way to it 5 minutes ago or longer, and repair does not come to an end."
+          summary: "Repair from {{ $labels.instance }} to {{ $labels.peer }} is not finishing"
+          description: "The peer may have missed changes at least 5 minutes ago, and repair has not yet brought it up to date."
           runbook_url: docs/operations.md#a-peer-lags
 
       - alert: CartdClockSkew
@@ -302,7 +302,7 @@ groups:
           severity: warning
         annotations:
           summary: "The clock of {{ $labels.instance }} is off"
-          description: "It and those of the other nodes are {{ $value | humanizeDuration }} apart. From a minute on the node is not ready."
+          description: "It differs from the other nodes' clocks by {{ $value | humanizeDuration }}. At one minute, the node stops being ready. Check time synchronization."
           runbook_url: docs/operations.md#a-clock-is-off
 
       - alert: CartdRegionClock
@@ -311,8 +311,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The clocks of the region {{ $labels.region }} are off those of {{ $labels.instance }}"
-          description: "They are {{ $value | humanizeDuration }} apart, and decide between what both regions write."
+          summary: "Clocks differ between {{ $labels.instance }} and region {{ $labels.region }}"
+          description: "They differ by {{ $value | humanizeDuration }}. Timestamps decide conflicting writes between regions, so check time synchronization."
           runbook_url: docs/operations.md#a-clock-is-off
 
       - alert: CartdChangesRefused
@@ -321,8 +321,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }} refuses changes from other nodes: {{ $labels.reason }}"
-          description: "For 5 minutes. Only those that sent them hold them: for want of --memory here, or because of a clock."
+          summary: "{{ $labels.instance }} is rejecting changes from peers: {{ $labels.reason }}"
+          description: "This has lasted 5 minutes, so only the senders hold these changes. Either this node has reached --memory or a clock is wrong."
           runbook_url: docs/operations.md#a-peer-lags
 
       - alert: CartdPeerPortRefusals
@@ -330,8 +330,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} refuses what comes to its peer ports: {{ $labels.reason }}"
-          description: "{{ $value | humanize }} times in 10 minutes. A node with the wrong key, or somebody who has no business there."
+          summary: "{{ $labels.instance }} is rejecting traffic on its peer ports: {{ $labels.reason }}"
+          description: "{{ $value | humanize }} rejections in 10 minutes. The source may be a node with the wrong cluster key or an unauthorized client."
           runbook_url: docs/operations.md#the-peer-ports-refuse-something
 
       # These rejections occur for a few seconds when a node restarts at the same address. They persist if a node has
@@ -342,8 +342,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} refuses a process at its link port: {{ $labels.reason }}"
-          description: "For 3 minutes. A node with the wrong key, or somebody who has no business there."
+          summary: "A peer is failing authentication on the link port of {{ $labels.instance }}: {{ $labels.reason }}"
+          description: "This has lasted 3 minutes. The source may be a node with the wrong cluster key or an unauthorized client."
           runbook_url: docs/operations.md#the-peer-ports-refuse-something
 
       - alert: CartdCartInDoubt
@@ -352,8 +352,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Stored carts are damaged, as {{ $labels.instance }} found"
-          description: "{{ $value }} of those that it has read fail their checksum."
+          summary: "{{ $labels.instance }} found damaged carts in the store"
+          description: "{{ $value }} of the stored carts that the node has read fail their checksum."
           runbook_url: docs/operations.md#a-cart-is-in-doubt
 
       - alert: CartdFile
@@ -362,8 +362,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} cannot use the file of --{{ $labels.flag }}"
-          description: "It goes on with what was in it before (of API keys: with the good lines alone), and does not start again with this file."
+          summary: "{{ $labels.instance }} cannot reload the --{{ $labels.flag }} file"
+          description: "The node keeps using the previous contents (for API keys, only the valid lines). Fix the file before restarting, or the node will not start."
           runbook_url: docs/operations.md#a-file-is-no-good
 
       - alert: CartdCustomersUnserved
@@ -372,8 +372,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }} serves no customers"
-          description: "Its customer key is the wrong one, or it has no keys for their tokens. Guests are served."
+          summary: "{{ $labels.instance }} cannot serve logged-in customers"
+          description: "The node has the wrong customer key, or no keys to verify JWTs. Guests are not affected."
           runbook_url: docs/operations.md#customers-are-not-served
 
       - alert: CartdTokenKeysStale
@@ -383,7 +383,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} cannot fetch --jwks"
-          description: "For 10 minutes. The keys from before stay good until it is restarted; tokens of new ones are refused."
+          description: "Fetching has failed for 10 minutes. The cached keys stay valid until the node restarts, but JWTs signed with new keys are rejected."
           runbook_url: docs/operations.md#customers-are-not-served
 
       - alert: CartdLedgerDown
@@ -392,8 +392,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "The ledger does not answer {{ $labels.instance }}"
-          description: "Checkouts are refused with 503 there. Carts go on."
+          summary: "{{ $labels.instance }} cannot reach the ledger"
+          description: "Checkout requests to this node return 503. Carts are not affected."
           runbook_url: docs/operations.md#nothing-is-sold
 
       - alert: CartdLedgersDiffer
@@ -402,8 +402,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }} knows of a node with another ledger"
-          description: "No checkout is opened or completed until all have the same --ledger-url. Carts go on."
+          summary: "{{ $labels.instance }} sees a node that uses a different ledger"
+          description: "Checkouts cannot be opened or completed until all nodes have the same --ledger-url. Carts are not affected."
           runbook_url: docs/operations.md#nothing-is-sold
 
       - alert: CartdLedgerIncomplete
@@ -413,7 +413,7 @@ groups:
           severity: critical
         annotations:
           summary: "The ledger of {{ $labels.instance }} is missing checkouts"
-          description: "It was emptied, replaced or rolled back. Unknown checkouts get 503 until it is restored or accepted."
+          description: "The ledger was emptied, replaced or rolled back. Requests for unknown checkouts return 503 until you restore it or accept the loss."
           runbook_url: docs/operations.md#the-ledger-is-lost
 
       - alert: CartdSoldTwice
@@ -421,8 +421,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Units were sold twice, as {{ $labels.instance }} found"
-          description: "The ledger lost {{ $value }} of its sales and sold their units again. The log names the checkouts."
+          summary: "{{ $labels.instance }} found units that were sold twice"
+          description: "The ledger lost {{ $value }} sales, and their units were sold again. The node's log names the checkouts."
           runbook_url: docs/operations.md#something-was-sold-twice
 
       - alert: CartdCartsUncleared
@@ -431,8 +431,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Carts still have what was sold"
-          description: "Of {{ $value }} sales, for 5 minutes. It cannot be sold again."
+          summary: "Sold units have not been cleared from carts"
+          description: "The units of {{ $value }} sales have stayed in their carts for 5 minutes. They cannot be sold again."
           runbook_url: docs/operations.md#a-cart-still-has-what-was-sold
 
       - alert: CartdWebhooksUnsent
@@ -441,8 +441,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Webhooks are not delivered"
-          description: "The oldest has waited for {{ $value | humanizeDuration }}. After 75 hours it is given up."
+          summary: "Webhooks are not being delivered"
+          description: "The oldest undelivered webhook is {{ $value | humanizeDuration }} old. Retries stop after 75 hours."
           runbook_url: docs/operations.md#webhooks-are-not-delivered
 
       - alert: CartdWebhooksGivenUp
@@ -451,6 +451,6 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Webhooks were given up"
-          description: "{{ $value }} are not tried again until cartd webhooks resend."
+          summary: "Webhooks have run out of retries"
+          description: "{{ $value }} webhooks will not be retried until you run cartd webhooks resend."
           runbook_url: docs/operations.md#webhooks-are-not-delivered

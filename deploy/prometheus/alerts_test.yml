@@ -2,7 +2,7 @@
 rule_files: [alerts.yml]
 evaluation_interval: 15s
 tests:
-  - name: one node is gone, then all are, and come back
+  - name: one node goes down, then all do, then one recovers
     interval: 15s
     input_series:
       - {series: 'up{job="cartd", instance="a"}', values: '1x20 0x60'}
@@ -15,8 +15,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: cartd, instance: a}
             exp_annotations:
-              summary: a cannot be scraped
-              description: It shows no metrics for 2 minutes, so no other alert tells how it is.
+              summary: "a cannot be scraped"
+              description: "Scrapes have failed for 2 minutes, so other alerts for this node cannot fire. Check that it is running and that its admin port is reachable."
               runbook_url: docs/operations.md#no-metrics-come
       - {eval_time: 10m, alertname: CartdNoNodes, exp_alerts: []}
       - eval_time: 12m
@@ -24,12 +24,12 @@ tests:
         exp_alerts: &none
           - exp_labels: {severity: critical}
             exp_annotations:
-              summary: No node of cartd can be scraped
-              description: "Prometheus has no targets of the job cartd, or none of them answers: all nodes are gone, or nobody watches them."
+              summary: "No cartd node can be scraped"
+              description: "The Prometheus job cartd has no targets, or none of them responds. Either all nodes are down or scraping is misconfigured."
               runbook_url: docs/operations.md#no-metrics-come
       - {eval_time: 16m, alertname: CartdNoNodes, exp_alerts: []}
 
-  - name: there are no targets, from the beginning or suddenly
+  - name: targets are missing at the start or disappear later
     interval: 15s
     input_series:
       - {series: 'up{job="cartd", instance="a"}', values: '_x20 1x20 stale _x40'}
@@ -39,7 +39,7 @@ tests:
       - {eval_time: 12m, alertname: CartdNoNodes, exp_alerts: *none}
       - {eval_time: 12m, alertname: CartdNodeUnreachable, exp_alerts: []}
 
-  - name: the database goes away, and comes back
+  - name: the database goes down and recovers
     interval: 15s
     input_series:
       - {series: 'cartd_store_reachable{instance="a"}', values: '1x4 0x20 1x20'}
@@ -51,8 +51,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, instance: a}
             exp_annotations:
-              summary: a cannot reach the database
-              description: Other nodes hold writes meanwhile, in memory alone. What is lost with them is lost.
+              summary: "a cannot reach the database"
+              description: "Unsaved writes are held only in the memory of the nodes, and are lost if those nodes fail."
               runbook_url: docs/operations.md#the-database-is-down
       - {eval_time: 3m, alertname: CartdStoreStalled, exp_alerts: []} # fires only if the store is reachable
       - {eval_time: 8m, alertname: CartdDatabaseDown, exp_alerts: []}
@@ -70,13 +70,13 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
-              summary: a sees fewer nodes than it did
-              description: 2 nodes are alive, and there were more within the hour.
+              summary: "a has lost a cluster member"
+              description: "2 nodes are alive, fewer than earlier in the last hour."
               runbook_url: docs/operations.md#a-node-is-lost
       - {eval_time: 8m, alertname: CartdTooFewHolders, exp_alerts: []}
       - {eval_time: 70m, alertname: CartdNodeLost, exp_alerts: []} # after an hour, the removal counts as intentional
 
-  - name: somebody without the key
+  - name: gossip arrives with the wrong key
     interval: 15s
     input_series:
       - {series: 'cartd_gossip_refused_total{instance="a", reason="gossip-key"}', values: '0x4 3x100'}
@@ -87,8 +87,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: a, reason: gossip-key}
             exp_annotations:
-              summary: "a refuses what comes to its peer ports: gossip-key"
-              description: "3 times in 10 minutes. A node with the wrong key, or somebody who has no business there."
+              summary: "a is rejecting traffic on its peer ports: gossip-key"
+              description: "3 rejections in 10 minutes. The source may be a node with the wrong cluster key or an unauthorized client."
               runbook_url: docs/operations.md#the-peer-ports-refuse-something
       - {eval_time: 20m, alertname: CartdPeerPortRefusals, exp_alerts: []}
 
@@ -105,14 +105,14 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, instance: a, region: us}
             exp_annotations:
-              summary: a cannot reach the region us
-              description: Both take writes, and neither gets the other's, if it is there at all.
+              summary: "a cannot reach region us"
+              description: "The remote region is down or partitioned. Each side keeps accepting writes, but does not receive the other's."
               runbook_url: docs/operations.md#a-region-cannot-be-reached
       - {eval_time: 7m, alertname: CartdRegionUnreachable, exp_alerts: []}
       - {eval_time: 7m, alertname: CartdRegionLag, exp_alerts: []} # a brief lag after reconnecting is normal
       - {eval_time: 7m, alertname: CartdCrossingsDropped, exp_alerts: []}
 
-  - name: a region lags, and drops go on
+  - name: a region lags and traffic keeps being dropped
     interval: 15s
     input_series:
       - {series: 'cartd_region_reachable{instance="a", region="us"}', values: '1x80'}
@@ -125,19 +125,19 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: a, region: us}
             exp_annotations:
-              summary: What a gets from the region us is old
-              description: Up to 8s, and should be a few milliseconds more than the way takes.
+              summary: "Replication from region us to a is lagging"
+              description: "Changes arrive up to 8s late. The lag is normally a few milliseconds above the network delay."
               runbook_url: docs/operations.md#a-region-lags
       - eval_time: 18m
         alertname: CartdCrossingsDropped
         exp_alerts:
           - exp_labels: {severity: warning, instance: a, region: us, what: dropped}
             exp_annotations:
-              summary: a drops what is on its way to or from the region us
-              description: 80 items in 5 minutes. Repair makes up for it, later.
+              summary: "a is dropping replication traffic to or from region us"
+              description: "80 items were dropped in 5 minutes. Repair delivers the changes later."
               runbook_url: docs/operations.md#a-region-lags
 
-  - name: the clocks of a region are off, and it takes nothing
+  - name: a region has skewed clocks and changes are rejected
     interval: 15s
     input_series:
       - {series: 'cartd_region_reachable{instance="a", region="us"}', values: '1x80'}
@@ -152,27 +152,27 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: a, region: us}
             exp_annotations:
-              summary: a and the region us are not in sync
-              description: "With 2 processes there for 5 minutes: what one side has, the other may lack, or refuse. cartd status of both says more."
+              summary: "a is out of sync with region us"
+              description: "Repair with 2 nodes in that region has not finished for 5 minutes. One side may be missing or rejecting the other's changes. Run cartd status in both regions."
               runbook_url: docs/operations.md#a-region-lags
       - eval_time: 12m
         alertname: CartdRegionClock
         exp_alerts:
           - exp_labels: {severity: warning, instance: a, region: us}
             exp_annotations:
-              summary: The clocks of the region us are off those of a
-              description: They are 10m 0s apart, and decide between what both regions write.
+              summary: "Clocks differ between a and region us"
+              description: "They differ by 10m 0s. Timestamps decide conflicting writes between regions, so check time synchronization."
               runbook_url: docs/operations.md#a-clock-is-off
       - eval_time: 12m
         alertname: CartdChangesRefused
         exp_alerts:
           - exp_labels: {severity: critical, instance: a, reason: over-memory}
             exp_annotations:
-              summary: "a refuses changes from other nodes: over-memory"
-              description: "For 5 minutes. Only those that sent them hold them: for want of --memory here, or because of a clock."
+              summary: "a is rejecting changes from peers: over-memory"
+              description: "This has lasted 5 minutes, so only the senders hold these changes. Either this node has reached --memory or a clock is wrong."
               runbook_url: docs/operations.md#a-peer-lags
 
-  - name: a disk that fills is told of in time, and a store that grows; not those that are merely large
+  - name: a filling disk and a growing store fire, but a large stable store does not
     interval: 1m
     input_series:
       - {series: 'cartd_store_disk_bytes{instance="a"}', values: '107374182400x40'}
@@ -187,14 +187,14 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
-              summary: The disk of a is filling up
-              description: "31GiB are free: less than a tenth, or too little for 12 more hours like the last."
+              summary: "The disk of a is filling up"
+              description: "31GiB are free. That is under 10% of the disk, or will run out within 12 hours at the last hour's rate."
               runbook_url: docs/operations.md#room-is-running-out
       - eval_time: 16m
         alertname: CartdStoreGrowing
         exp_alerts:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
-              summary: The store of a grows fast
-              description: "By 1GiB in 30 minutes: somebody may be making carts to fill it."
+              summary: "The store of a is growing quickly"
+              description: "It grew by 1GiB in 30 minutes. A client may be creating carts to fill the disk."
               runbook_url: docs/operations.md#room-is-running-out

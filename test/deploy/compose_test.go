@@ -51,11 +51,11 @@ func TestCompose(t *testing.T) {
 			environ = append(environ, variable+"="+value)
 		}
 		if len(s.Command) == 0 || s.Command[0] != "serve" {
-			t.Fatalf("%s runs %q", name, s.Command)
+			t.Fatalf("%s: got command %q, want serve", name, s.Command)
 		}
 		c := accepted(t, s.Command[1:], environ)
 		if c.Cluster.AdvertiseHost != name || !slices.Contains(c.Cluster.Join, name+c.Cluster.GossipListen) {
-			t.Errorf("%s calls itself %s, and nodes join %s", name, c.Cluster.AdvertiseHost, c.Cluster.Join)
+			t.Errorf("%s: got --advertise-host %s and --join %s, want both to include the service name", name, c.Cluster.AdvertiseHost, c.Cluster.Join)
 		}
 		if !strings.Contains(compose.Configs["prometheus"].Content, name+c.AdminListen) {
 			t.Errorf("Prometheus does not scrape %s", name)
@@ -64,11 +64,11 @@ func TestCompose(t *testing.T) {
 			t.Errorf("%s has no volume for unsaved writes", name)
 		}
 		if s.Grace < c.Cluster.LongestStop() {
-			t.Errorf("%s is killed after %v, and may need %v", name, s.Grace, c.Cluster.LongestStop())
+			t.Errorf("%s has a stop_grace_period of %v, want at least %v", name, s.Grace, c.Cluster.LongestStop())
 		}
 	}
 	if nodes != 3 {
-		t.Errorf("%d nodes", nodes)
+		t.Errorf("got %d nodes, want 3", nodes)
 	}
 }
 

@@ -36,7 +36,7 @@ func readDashboard(t *testing.T) (queries []panelQuery) {
 		queries = append(queries, p.Targets...)
 	}
 	if len(queries) == 0 {
-		t.Fatal("no queries")
+		t.Fatal("the dashboard has no queries")
 	}
 	values := []string{"$__rate_interval", "1m"}
 	for _, v := range d.Templating.List {
@@ -95,7 +95,7 @@ func TestDashboardMetrics(t *testing.T) {
 	m := harness.StartMember(t, key, nil, in("eu", "--customer-key-file", harness.NewKey(t), "--ledger-url", pgtest.New(t))...)
 	others := []*harness.Member{harness.StartMember(t, key, []*harness.Member{m}, in("eu")...), harness.StartMember(t, key, nil, in("us", "--join-wan", m.Debug().WANAddress)...)}
 	defer harness.StopAll(append(others, m))
-	harness.Await(t, "a peer and a region are known", func() bool { z := m.Debug(); return len(z.Links) > 0 && len(z.Regions) > 0 })
+	harness.Await(t, "a peer and a region are known", func() bool { d := m.Debug(); return len(d.Links) > 0 && len(d.Regions) > 0 })
 	m.Must("GET", "/v1/carts/unknown", "")
 	harness.Await(t, "a request is counted", func() bool { return strings.Contains(m.Get("/metrics"), metrics.HTTPPrefix+"request_duration") })
 
@@ -123,8 +123,8 @@ func TestDashboardMetrics(t *testing.T) {
 func TestDatabaseSize(t *testing.T) {
 	t.Parallel()
 	m := harness.StartMember(t, strings.TrimSpace(harness.Keygen(t)), nil, "--database-url", pgtest.New(t), "--drain-time", "0s")
-	harness.Await(t, "the size is shown", func() bool { return strings.Contains(m.Get("/metrics"), "\ncartd_store_size_bytes ") })
+	harness.Await(t, "the store size is exported", func() bool { return strings.Contains(m.Get("/metrics"), "\ncartd_store_size_bytes ") })
 	if disk := m.Debug().Store.Disk; disk != nil {
-		t.Errorf("its disk: %+v", disk)
+		t.Errorf("got disk usage %+v, want none", disk)
 	}
 }

@@ -72,7 +72,7 @@ func TestManifests(t *testing.T) {
 	set := all["StatefulSet cartd"].Spec
 	pod := set.Template.Spec
 	if len(pod.Containers) != 1 {
-		t.Fatalf("%d containers", len(pod.Containers))
+		t.Fatalf("got %d containers, want 1", len(pod.Containers))
 	}
 	cartd := pod.Containers[0]
 	args := strings.NewReplacer("$(POD_IP)", "10.0.0.7", "/etc/cartd/cluster.keys", harness.NewKey(t)).Replace(strings.Join(cartd.Args, "\n"))
@@ -83,7 +83,7 @@ func TestManifests(t *testing.T) {
 		t.Errorf("nodes join %s, which is not the headless Service %q", c.Cluster.Join, set.ServiceName)
 	}
 	if set.PodManagementPolicy != "Parallel" || !nodes.PublishNotReady {
-		t.Error("nodes wait for each other to be ready")
+		t.Error("want podManagementPolicy Parallel and publishNotReadyAddresses, or nodes cannot find each other before they are ready")
 	}
 	for _, service := range []string{"Service cartd", "Service " + set.ServiceName} {
 		if !reflect.DeepEqual(all[service].Spec.Selector, set.Template.Metadata.Labels) {
@@ -91,17 +91,17 @@ func TestManifests(t *testing.T) {
 		}
 	}
 	if links := pod.ServiceLinks; links == nil || *links {
-		t.Error("pods get variables that are no settings")
+		t.Error("want enableServiceLinks: false, or pods get CARTD_ variables that are not settings")
 	}
-	if least := c.Cluster.DrainTime + c.Cluster.FlushTime + 50*time.Second; time.Duration(pod.Grace)*time.Second < least {
-		t.Errorf("a node is killed after %d s, and may need %v", pod.Grace, least)
+	if minGrace := c.Cluster.DrainTime + c.Cluster.FlushTime + 50*time.Second; time.Duration(pod.Grace)*time.Second < minGrace {
+		t.Errorf("got a grace period of %d s, want at least %v", pod.Grace, minGrace)
 	}
 	ports := make(map[string]bool)
 	for _, p := range cartd.Ports {
 		ports[fmt.Sprint(":", p.Number)] = true
 	}
 	if got, want := slices.Sorted(maps.Keys(ports)), []string{c.Cluster.GossipListen, c.Cluster.LinkListen, c.Listen, c.AdminListen}; !slices.Equal(got, want) {
-		t.Errorf("the ports of the container are %s, and cartd listens on %s", got, want)
+		t.Errorf("got container ports %s, want cartd's listen ports %s", got, want)
 	}
 
 	given := make(map[string]string)
@@ -109,22 +109,22 @@ func TestManifests(t *testing.T) {
 		given[e.Name] = e.Value
 		// Values that come from secrets are empty here, so only the name is checked.
 		if _, err := cli.ParseServeFlags(nil, []string{e.Name + "="}); err != nil && strings.Contains(err.Error(), "unknown "+e.Name) {
-			t.Errorf("%s is no setting", e.Name)
+			t.Errorf("%s is not a cartd setting", e.Name)
 		}
 		if e.Name == "CARTD_DATABASE_URL" && e.Value != "" {
-			t.Errorf("%s has its value here, and a password in it", e.Name)
+			t.Errorf("%s has a literal value; it contains a password, so it must come from a Secret", e.Name)
 		}
 	}
 	size := func(text string) int64 { return harness.ServeConfig(t, "--memory", text).Memory }
-	limit, collect := size(cartd.Resources.Limits.Memory+"B"), size(given["GOMEMLIMIT"])
-	if collect+c.Memory > limit*9/10 || collect < 3*c.Memory/2 { // docs/performance.md, "Memory"
-		t.Errorf("a limit of %d bytes and a GOMEMLIMIT of %d for %d bytes of carts", limit, collect, c.Memory)
+	limit, goLimit := size(cartd.Resources.Limits.Memory+"B"), size(given["GOMEMLIMIT"])
+	if goLimit+c.Memory > limit*9/10 || goLimit < 3*c.Memory/2 { // docs/performance.md, "Memory"
+		t.Errorf("got memory limit %d, GOMEMLIMIT %d and --memory %d; want GOMEMLIMIT between 1.5 × --memory and 90%% of the limit minus --memory", limit, goLimit, c.Memory)
 	}
 }
 
 // TestManifestsMatchKubernetesTypes validates the manifests against the Kubernetes API types, using the separate module
 // in .ci/kubernetes.
-func TestManifestsAreOfKubernetes(t *testing.T) {
+func TestManifestsMatchKubernetesTypes(t *testing.T) {
 	testutil.SkipUnlessRelease(t)
 	t.Parallel()
 	run := func(args ...string) (string, error) {

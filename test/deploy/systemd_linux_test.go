@@ -28,10 +28,10 @@ func TestSystemdUnit(t *testing.T) {
 		Replace(testutil.ReadFile(t, "deploy", "package", "cartd.env"))
 	c := accepted(t, nil, regexp.MustCompile(`CARTD_\w+=.*`).FindAllString(unit+suggested, -1))
 	if c.DatabaseURL == "" || !c.HasDataDir || c.DataDir != "/var/lib/cartd" {
-		t.Errorf("beside a database, unsaved writes do not go to /var/lib/cartd: --data-dir is %s", c.DataDir)
+		t.Errorf("got --data-dir %s, want a database URL and /var/lib/cartd for unsaved writes", c.DataDir)
 	}
 	seconds := regexp.MustCompile(`(?m)^TimeoutStopSec=(\d+)$`).FindStringSubmatch(unit)[1]
 	if timeout, _ := time.ParseDuration(seconds + "s"); timeout < c.Cluster.LongestStop() {
-		t.Errorf("a node is killed after %v, and may need %v", timeout, c.Cluster.LongestStop())
+		t.Errorf("got TimeoutStopSec %v, want at least %v", timeout, c.Cluster.LongestStop())
 	}
 }
