@@ -47,7 +47,7 @@ var (
 )
 
 // load builds the site for an embedded directory, with its assets under the given URL prefix.
-func load(folder, below string) *site {
+func load(folder, prefix string) *site {
 	served := make(map[string]*content)
 	hash := sha256.New()
 	err := fs.WalkDir(files, folder, func(name string, _ fs.DirEntry, err error) error {
@@ -68,7 +68,7 @@ func load(folder, below string) *site {
 	}
 	s := &site{
 		assets: make(map[string]*content, len(served)),
-		base:   below + hex.EncodeToString(hash.Sum(nil)[:8]),
+		base:   prefix + hex.EncodeToString(hash.Sum(nil)[:8]),
 		index:  template.Must(template.ParseFS(files, folder+"/index.html")),
 	}
 	for name, c := range served {

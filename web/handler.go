@@ -114,7 +114,7 @@ func methodNotAllowed(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/problem+json")
 	w.WriteHeader(http.StatusMethodNotAllowed)
 	_ = json.NewEncoder(w).Encode(map[string]any{ // the client may have disconnected
-		"type": "/problems/method-not-allowed", "title": "The path has no such method", "status": http.StatusMethodNotAllowed,
-		"detail": "the path takes GET, HEAD", "instance": r.URL.Path,
+		"type": "/problems/method-not-allowed", "title": "Method not allowed", "status": http.StatusMethodNotAllowed,
+		"detail": "this path supports only GET, HEAD", "instance": r.URL.Path,
 	})
 }

@@ -29,18 +29,18 @@ func get(t *testing.T, h http.Handler, method, path string, header ...string) *h
 func expect(t *testing.T, res *httptest.ResponseRecorder, status int, header map[string]string) {
 	t.Helper()
 	if res.Code != status {
-		t.Errorf("status %d, want %d", res.Code, status)
+		t.Errorf("got status %d, want %d", res.Code, status)
 	}
 	for name, want := range header {
 		if got := res.Header().Get(name); got != want {
-			t.Errorf("%s: %q, want %q", name, got, want)
+			t.Errorf("%s: got %q, want %q", name, got, want)
 		}
 	}
 }
 
-var elsewhere = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusTeapot) })
+var fallback = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusTeapot) })
 
-func TestPageTellsWhereItIs(t *testing.T) {
+func TestPageMetaTags(t *testing.T) {
 	for _, c := range []struct {
 		options Options
 		want    []string
@@ -49,7 +49,7 @@ func TestPageTellsWhereItIs(t *testing.T) {
 		{Options{Prices: true}, []string{`name="cartd" content="serve"`, `name="cartd-prices" content="true"`}},
 		{Options{Demo: true, Prices: true}, []string{`name="cartd" content="demo"`, `name="cartd-prices" content="true"`}},
 	} {
-		res := get(t, Handler(c.options, elsewhere), "GET", "/")
+		res := get(t, Handler(c.options, fallback), "GET", "/")
 		expect(t, res, http.StatusOK, map[string]string{
 			"Content-Type": "text/html; charset=utf-8", "Cache-Control": "no-cache", "Content-Security-Policy": policy,
 			"Cross-Origin-Opener-Policy": "same-origin", "Referrer-Policy": "no-referrer",
@@ -62,17 +62,17 @@ func TestPageTellsWhereItIs(t *testing.T) {
 			}
 		}
 		if got := strings.Contains(text, "cartd-prices"); got != c.options.Prices {
-			t.Errorf("%+v: the page has cartd-prices: %t", c.options, got)
+			t.Errorf("%+v: page contains cartd-prices: got %t, want %t", c.options, got, c.options.Prices)
 		}
 	}
 }
 
 func TestPaths(t *testing.T) {
-	serve, demo := Handler(Options{}, elsewhere), Handler(Options{Demo: true}, elsewhere)
+	serve, demo := Handler(Options{}, fallback), Handler(Options{Demo: true}, fallback)
 	app := embedded().base + "/app.js"
 	for _, c := range []struct {
-		method, path       string
-		inServe, inTheDemo int
+		method, path    string
+		inServe, inDemo int
 	}{
 		{"GET", "/", 200, 200},
 		{"HEAD", "/", 200, 200},
@@ -99,27 +99,27 @@ func TestPaths(t *testing.T) {
 		{"GET", embedded().base + "/lib/../app.js", 418, 418},
 	} {
 		if got := get(t, serve, c.method, c.path).Code; got != c.inServe {
-			t.Errorf("serve: %s %s: %d, want %d", c.method, c.path, got, c.inServe)
+			t.Errorf("serve: %s %s: got %d, want %d", c.method, c.path, got, c.inServe)
 		}
-		if got := get(t, demo, c.method, c.path).Code; got != c.inTheDemo {
-			t.Errorf("demo: %s %s: %d, want %d", c.method, c.path, got, c.inTheDemo)
+		if got := get(t, demo, c.method, c.path).Code; got != c.inDemo {
+			t.Errorf("demo: %s %s: got %d, want %d", c.method, c.path, got, c.inDemo)
 		}
 	}
 	res := get(t, serve, "POST", "/")
 	expect(t, res, http.StatusMethodNotAllowed, map[string]string{"Allow": "GET, HEAD", "Content-Type": "application/problem+json"})
 }
 
-func TestPageIsAskedForAgain(t *testing.T) {
-	h := Handler(Options{}, elsewhere)
+func TestPageRevalidation(t *testing.T) {
+	h := Handler(Options{}, fallback)
 	tag := get(t, h, "GET", "/").Header().Get("Etag")
 	expect(t, get(t, h, "GET", "/", "If-None-Match: "+tag, "Accept-Encoding: gzip"), http.StatusNotModified, map[string]string{"Etag": tag})
-	if other := get(t, Handler(Options{Demo: true}, elsewhere), "GET", "/").Header().Get("Etag"); other == tag {
-		t.Error("two pages have one tag")
+	if other := get(t, Handler(Options{Demo: true}, fallback), "GET", "/").Header().Get("Etag"); other == tag {
+		t.Error("the node's page and the demo's page have the same ETag")
 	}
 }
 
 func TestAssetsAreServed(t *testing.T) {
-	h := Handler(Options{}, elsewhere)
+	h := Handler(Options{}, fallback)
 	assets := maps.Clone(embedded().assets)
 	maps.Copy(assets, docs().assets)
 	for name, asset := range assets {
@@ -130,7 +130,7 @@ func TestAssetsAreServed(t *testing.T) {
 		res := get(t, h, "GET", name)
 		expect(t, res, http.StatusOK, want)
 		if res.Body.String() != string(asset.plain) {
-			t.Errorf("%s is not what is embedded", name)
+			t.Errorf("%s: response differs from the embedded file", name)
 		}
 		want["Content-Encoding"] = "gzip"
 		res = get(t, h, "GET", name, "Accept-Encoding: deflate, gzip;q=0.5")
@@ -140,7 +140,7 @@ func TestAssetsAreServed(t *testing.T) {
 			t.Fatalf("%s: %v", name, err)
 		}
 		if text, err := io.ReadAll(unzipped); err != nil || string(text) != string(asset.plain) {
-			t.Errorf("%s is not what is embedded, when it is compressed (%v)", name, err)
+			t.Errorf("%s: decompressed response differs from the embedded file (error: %v)", name, err)
 		}
 	}
 }
@@ -157,33 +157,33 @@ func TestImportsResolve(t *testing.T) {
 			specifier := string(match[1])
 			relative := strings.HasPrefix(specifier, "./") || strings.HasPrefix(specifier, "../")
 			if !relative || embedded().assets[path.Join(path.Dir(name), specifier)] == nil {
-				t.Errorf("%s imports %s, which is not there", name, specifier)
+				t.Errorf("%s imports %s, which is not served", name, specifier)
 			}
 			count++
 		}
 	}
 	if count == 0 {
-		t.Error("no module imports another")
+		t.Error("found no imports to check")
 	}
 }
 
 // TestPagesFollowContentSecurityPolicy checks the HTML for inline scripts, inline styles and external URLs, which the
 // policies block.
-func TestPagesAreWithinTheirPolicies(t *testing.T) {
+func TestPagesFollowContentSecurityPolicy(t *testing.T) {
 	for _, name := range []string{"static/index.html", "docs/index.html"} {
 		text, err := fs.ReadFile(files, name)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if found := regexp.MustCompile(`(?i)<style|<script(?:[^>]*\ssrc=)?[^>]*>[^<]|\s(?:style|on\w+)=|javascript:|https?:`).Find(text); found != nil {
-			t.Errorf("%s has %s", name, found)
+			t.Errorf("%s contains %q, which the content security policy blocks", name, found)
 		}
 		if found := regexp.MustCompile(`(?i)<script(\s+type="module")?>`).Find(text); found != nil {
-			t.Errorf("%s has %s", name, found)
+			t.Errorf("%s contains %q, which the content security policy blocks", name, found)
 		}
 	}
-	if got := get(t, Handler(Options{}, elsewhere), "GET", "/docs").Header().Get("Content-Security-Policy"); got != docsPolicy || strings.Contains(got, "unsafe") {
-		t.Errorf("the policy of the documentation is %s", got)
+	if got := get(t, Handler(Options{}, fallback), "GET", "/docs").Header().Get("Content-Security-Policy"); got != docsPolicy || strings.Contains(got, "unsafe") {
+		t.Errorf("/docs: got policy %q, want %q without unsafe sources", got, docsPolicy)
 	}
 }
 

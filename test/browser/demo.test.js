@@ -7,20 +7,20 @@ import { expectQuantityEverywhere, open, quantityOf, region } from './shop.js';
 
 paintsWithin(1000, '/');
 
-inBrowser('what Europe adds is in the other regions', { viewport: { width: 1280, height: 800 } }, async (page) => {
+inBrowser('an add in Europe reaches the other regions', { viewport: { width: 1280, height: 800 } }, async (page) => {
   await open(page);
   await region(page, 'Europe').getByRole('button', { name: 'Add Headphones' }).click();
   await expectQuantityEverywhere(page, 'Headphones', 1);
   await region(page, 'United States').getByText(/ later$/).waitFor();
   const title = await page.getByRole('heading', { name: 'United States' }).boundingBox();
-  assert.equal(title?.height, 24, 'the title stays on one line beside the news');
+  assert.equal(title?.height, 24, 'the title should stay on one line beside the delay');
 });
 
-inBrowser('a region that is cut off takes writes, and they merge when it is connected again', {}, async (page) => {
+inBrowser('a region that is cut off accepts writes, which merge when it reconnects', {}, async (page) => {
   await open(page);
   await page.getByRole('button', { name: 'Cut off Europe' }).click();
   await page.getByRole('button', { name: 'Reconnect Europe' }).waitFor();
-  await region(page, 'Europe').getByRole('button', { name: 'One Enamel mug more' }).click();
+  await region(page, 'Europe').getByRole('button', { name: 'One more Enamel mug' }).click();
   await region(page, 'United States').getByRole('button', { name: 'Remove Enamel mug' }).click();
   await eventually(async () => assert.equal(await quantityOf(page, 'Asia Pacific', 'Enamel mug'), 0));
   assert.equal(await quantityOf(page, 'Europe', 'Enamel mug'), 3);
@@ -31,21 +31,21 @@ inBrowser('a region that is cut off takes writes, and they merge when it is conn
   await page.getByText('One cart again').waitFor();
 });
 
-inBrowser('what is being typed stays, whatever arrives', {}, async (page) => {
+inBrowser('remote changes do not overwrite a quantity that is being typed', {}, async (page) => {
   await open(page);
   const field = region(page, 'Europe').getByRole('textbox', { name: 'Quantity of Enamel mug' });
   await field.press('Control+A');
   await page.keyboard.type('99');
-  await region(page, 'United States').getByRole('button', { name: 'One Enamel mug more' }).dispatchEvent('click');
+  await region(page, 'United States').getByRole('button', { name: 'One more Enamel mug' }).dispatchEvent('click');
   await eventually(async () => assert.equal(await quantityOf(page, 'Asia Pacific', 'Enamel mug'), 3));
   await region(page, 'Europe').getByRole('link', { name: 'Why 3 × Enamel mug?' }).waitFor();
   await page.keyboard.type('99');
   await page.keyboard.press('Enter');
   await expectQuantityEverywhere(page, 'Enamel mug', 9999);
-  assert.ok(await field.evaluate((input) => input.scrollWidth <= input.clientWidth), 'all of it is seen');
+  assert.ok(await field.evaluate((input) => input.scrollWidth <= input.clientWidth), 'the whole quantity should be visible');
 });
 
-inBrowser('a demo that was started anew is shown anew', {}, async (page) => {
+inBrowser('the page reloads when the demo restarts', {}, async (page) => {
   await open(page);
   const state = await (await page.request.get('/demo/state')).json();
   const another = `event: state\ndata: ${JSON.stringify({ ...state, seed: state.seed + 1 })}\n\n`;
@@ -56,7 +56,7 @@ inBrowser('a demo that was started anew is shown anew', {}, async (page) => {
   await expectQuantityEverywhere(page, 'Enamel mug', 2);
 });
 
-inBrowser('the keyboard is enough', {}, async (page) => {
+inBrowser('the shop can be used with only a keyboard', {}, async (page) => {
   await open(page);
   const europe = region(page, 'Europe');
   await tabTo(page, europe.getByRole('button', { name: 'Add Headphones' }));
@@ -96,17 +96,17 @@ inBrowser('a small screen shows one region at a time', { viewport: { width: 390,
     .filter((region) => Math.abs(region.getBoundingClientRect().left) < innerWidth / 2)
     .map((region) => region.querySelector('h2')?.textContent));
   assert.deepEqual(await seen(), ['Europe']);
-  assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 390, 'the page itself does not scroll sideways');
+  assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 390, 'the page should not scroll horizontally');
   await page.getByRole('button', { name: 'Asia Pacific' }).click();
   await eventually(async () => assert.deepEqual(await seen(), ['Asia Pacific']));
 });
 
-inBrowser('a drawer says why a line has its quantity', {}, async (page) => {
+inBrowser('the drawer explains the quantity of a line', {}, async (page) => {
   await open(page);
   await page.getByRole('button', { name: 'Cut off Europe' }).click();
   await page.getByRole('button', { name: 'Reconnect Europe' }).waitFor();
   await region(page, 'Europe').getByRole('button', { name: 'Remove Enamel mug' }).click();
-  await region(page, 'United States').getByRole('button', { name: 'One Enamel mug more' }).click();
+  await region(page, 'United States').getByRole('button', { name: 'One more Enamel mug' }).click();
   await eventually(async () => assert.equal(await quantityOf(page, 'Asia Pacific', 'Enamel mug'), 3));
   await page.getByRole('button', { name: 'Reconnect Europe' }).click();
   await expectQuantityEverywhere(page, 'Enamel mug', 1);
@@ -125,12 +125,12 @@ inBrowser('a drawer says why a line has its quantity', {}, async (page) => {
   assert.equal(await steps.nth(1).getAttribute('aria-current'), 'step');
   await page.keyboard.press('Escape');
   await drawer.waitFor({ state: 'detached' });
-  assert.ok(await why.evaluate((link) => link === document.activeElement), 'the focus is back');
+  assert.ok(await why.evaluate((link) => link === document.activeElement), 'the focus should return to the link');
 });
 
-inBrowser('the load is as wanted, and nothing is lost', {}, async (page) => {
+inBrowser('the slider sets the load, and no acknowledged unit is lost', {}, async (page) => {
   await page.goto('/load');
-  await page.getByRole('slider', { name: 'Requests a second' }).press('Home');
+  await page.getByRole('slider', { name: 'Requests per second' }).press('Home');
   await eventually(async () => assert.equal((await (await page.request.get('/demo/state')).json()).load.rate, 0));
   const { acknowledged, found } = (await (await page.request.get('/demo/state')).json()).load;
   assert.equal(found, acknowledged);
@@ -138,7 +138,7 @@ inBrowser('the load is as wanted, and nothing is lost', {}, async (page) => {
   await page.getByRole('table', { name: 'Latency, every 10 seconds' }).getByRole('rowheader').first().waitFor();
 });
 
-inBrowser('the load does not count as everywhere what a region could not have', {}, async (page) => {
+inBrowser('units that a region could not receive are not counted as found in every region', {}, async (page) => {
   const state = await (await page.request.get('/demo/state')).json();
   const during = { ...state, load: { ...state.load, acknowledged: 50, found: 50, everywhere: 30 } };
   await page.route('**/demo/events*', (route) => route.fulfill({ contentType: 'text/event-stream', body: `event: state\ndata: ${JSON.stringify(during)}\n\n` }));
@@ -148,7 +148,7 @@ inBrowser('the load does not count as everywhere what a region could not have', 
 });
 
 for (const path of ['/map', '/load', '/tour']) {
-  inBrowser(`axe finds nothing in ${path}`, {}, async (page) => {
+  inBrowser(`${path} has no accessibility violations`, {}, async (page) => {
     await page.goto(path);
     await page.getByRole('heading', { level: 1 }).waitFor();
     await checkAccessibility(page, path.slice(1));

@@ -15,7 +15,7 @@ async function secondTab(/** @type {Page} */ page) {
   return tab;
 }
 
-inBrowser('a login merges the guest’s cart into hers, in all tabs', {}, async (page) => {
+inBrowser('a login merges the guest cart into the customer cart in all tabs', {}, async (page) => {
   const logIn = async () => {
     await page.getByRole('textbox', { name: 'Your name' }).fill('Zoë');
     await press(page, 'Log in');
@@ -51,7 +51,7 @@ inBrowser('an open tab logs an erased customer out', { expected: /\b410\b/ }, as
   assert.deepEqual((await (await page.request.get('/v1/carts?customer_id=Mia')).json()).carts, []);
 });
 
-inBrowser('two tabs pay at once: one order, and what was added meanwhile stays', { expected: /\b409\b.*\/complete\)/ }, async (page) => {
+inBrowser('concurrent payments in two tabs place one order, and later adds stay in the cart', { expected: /\b409\b.*\/complete\)/ }, async (page) => {
   await page.goto('/');
   await press(page, 'Add Teapot');
   const tabs = [page, await secondTab(page)];
@@ -62,13 +62,13 @@ inBrowser('two tabs pay at once: one order, and what was added meanwhile stays',
   await page.request.post(`/v1/carts/${id}/line-items`, { data: { sku: 'MUG', unit_price: { amount: 1400, currency: 'EUR' } } });
   await Promise.all(tabs.map((tab) => press(tab, 'Pay €38.00')));
   const outcomes = await Promise.all(tabs.map((tab) => cart(tab).getByRole('heading', { level: 3 }).textContent()));
-  assert.deepEqual(outcomes.sort(), ['Order 1 €38.00', 'This is order 1 already €38.00']);
+  assert.deepEqual(outcomes.sort(), ['Already bought as order 1 €38.00', 'Order 1 €38.00']);
   for (const tab of tabs) await expectText(cart(tab), /Enamel mug.*Total €14\.00/);
   const { checkouts } = await (await page.request.get(`/v1/checkouts?cart_id=${id}`)).json();
   assert.deepEqual(checkouts.map((/** @type {any} */ { state }) => state), ['completed']);
 });
 
-inBrowser('back from the payment, the cart is still there', {}, async (page) => {
+inBrowser('leaving the payment dialog keeps the cart', {}, async (page) => {
   await page.goto('/');
   await press(page, 'Add Teapot');
   for (const back of [() => page.goBack(), () => page.reload().then(() => press(page, 'Back to the cart'))]) {

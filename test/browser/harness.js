@@ -55,7 +55,7 @@ export function inBrowser(name, { expected, ...options }, body) {
     } catch (error) {
       const path = join(mkdtempSync(join(tmpdir(), 'cartd-page-')), 'page.png');
       await page.screenshot({ path, fullPage: true }).catch(() => {});
-      t.diagnostic(`${page.url()} looked like ${path}; its errors: ${errors.join('\n') || 'none'}`);
+      t.diagnostic(`screenshot of ${page.url()}: ${path}; page errors: ${errors.join('\n') || 'none'}`);
       throw error;
     } finally {
       await context.close();
@@ -85,7 +85,7 @@ export async function eventually(check, within = defaultTimeout) {
  * the machine, so it retries for a minute and passes if any attempt is fast enough.
  */
 export function paintsWithin(/** @type {number} */ ms, /** @type {string} */ path) {
-  test(`something of ${path} is painted within ${ms} ms`, async () => {
+  test(`${path} has its first contentful paint within ${ms} ms`, async () => {
     await eventually(async () => {
       const context = await (await sharedBrowser()).newContext({ baseURL: server });
       try {
@@ -96,7 +96,7 @@ export function paintsWithin(/** @type {number} */ ms, /** @type {string} */ pat
           assert.ok(entry, 'nothing has been painted');
           return entry;
         });
-        assert.ok(paint <= ms, `it was painted after ${paint} ms`);
+        assert.ok(paint <= ms, `first paint after ${paint} ms, want at most ${ms} ms`);
       } finally {
         await context.close();
       }
@@ -132,7 +132,7 @@ export async function checkAccessibility(/** @type {Page} */ page, /** @type {st
     await page.emulateMedia({ colorScheme });
     const found = await violations(page, colorScheme === 'dark' ? { runOnly: ['color-contrast', 'link-in-text-block'] } : {}); // Only colors differ.
     if (process.env.SCREENSHOTS) await page.screenshot({ path: join(process.env.SCREENSHOTS, `${state}-${colorScheme}.png`) });
-    assert.deepEqual(found, [], `axe has found something in ${state}, ${colorScheme}: ${JSON.stringify(found)}`);
+    assert.deepEqual(found, [], `accessibility violations in ${state}, ${colorScheme}: ${JSON.stringify(found)}`);
   }
 }
 
@@ -142,7 +142,7 @@ export async function checkAccessibility(/** @type {Page} */ page, /** @type {st
  */
 export async function checkSeriousViolations(/** @type {Page} */ page, /** @type {string[]} */ ...except) {
   const serious = (await violations(page)).filter(({ id, impact }) => (impact === 'serious' || impact === 'critical') && !except.includes(id));
-  assert.deepEqual(serious, [], 'axe has found something');
+  assert.deepEqual(serious, [], 'serious accessibility violations');
 }
 
 /** Presses Tab until `target` has the focus, and checks that the focus is visible. */
@@ -154,10 +154,10 @@ export async function tabTo(/** @type {Page} */ page, /** @type {Locator} */ tar
         const style = getComputedStyle(element);
         return style.outlineStyle !== 'none' || style.boxShadow !== 'none';
       });
-      assert.ok(seen, `${target} does not show that it has the focus`);
+      assert.ok(seen, `${target} has no visible focus indicator`);
       return;
     }
     await page.keyboard.press('Tab');
   }
-  assert.fail(`the key Tab does not lead to ${target}`);
+  assert.fail(`cannot reach ${target} with the Tab key`);
 }

@@ -126,7 +126,7 @@ func start(t *testing.T, cartd string, args ...string) string {
 					t.Errorf("cartd %s: %v\n%s", args[0], failure, out)
 				}
 			case <-time.After(time.Minute):
-				t.Errorf("cartd %s does not end:\n%s", args[0], out)
+				t.Errorf("cartd %s did not exit within a minute of SIGTERM:\n%s", args[0], out)
 				_ = cmd.Process.Kill()
 				<-ended
 			}
@@ -137,7 +137,7 @@ func start(t *testing.T, cartd string, args ...string) string {
 	case <-time.After(time.Minute):
 		_ = cmd.Process.Kill()
 		<-ended
-		t.Fatalf("cartd %s does not serve:\n%s", args[0], out)
+		t.Fatalf("cartd %s did not start serving within a minute:\n%s", args[0], out)
 	}
 	return ""
 }

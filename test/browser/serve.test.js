@@ -16,11 +16,11 @@ inBrowser('two tabs show one cart', {}, async (page) => {
   const second = await page.context().newPage();
   await second.goto('/');
   assert.equal(await quantity(second), '1');
-  await second.getByRole('button', { name: 'One Teapot more' }).click();
+  await second.getByRole('button', { name: 'One more Teapot' }).click();
   await eventually(async () => assert.equal(await quantity(page), '2'));
 });
 
-inBrowser('a cart that was erased elsewhere gives way to a new one', { expected: /\b404\b/ }, async (page) => {
+inBrowser('a cart that was erased elsewhere is replaced with a new one', { expected: /\b404\b/ }, async (page) => {
   await page.goto('/');
   await page.getByRole('button', { name: 'Add Teapot' }).click();
   await page.getByRole('textbox', { name: 'Quantity of Teapot' }).waitFor();
@@ -35,7 +35,7 @@ inBrowser('a cart that was erased elsewhere gives way to a new one', { expected:
   assert.equal(await page.getByRole('textbox', { name: 'Quantity of Teapot' }).inputValue(), '1');
 });
 
-inBrowser('what is clicked while the node is away outlasts a reload', { expected: /ERR_FAILED/ }, async (page) => {
+inBrowser('a change made while the node is unreachable survives a reload', { expected: /ERR_FAILED/ }, async (page) => {
   await page.route('**/v1/**', (route) => route.abort());
   await page.goto('/');
   await page.getByRole('button', { name: 'Add Teapot' }).click();
@@ -51,7 +51,7 @@ inBrowser('what is clicked while the node is away outlasts a reload', { expected
   await page.getByRole('status').getByText('€39.00').waitFor();
 });
 
-inBrowser('the cart that the page of the first release kept goes on', {}, async (page) => {
+inBrowser('a cart stored by the page of the first release is reused', {}, async (page) => {
   const { id, token } = await (await page.request.post('/v1/carts', { data: { currency: 'EUR', line_items: [{ sku: 'TEAPOT', quantity: 3 }] } })).json();
   await page.addInitScript((key) => localStorage.setItem('cartd-cart', key), JSON.stringify({ id, token }));
   await page.goto('/');
@@ -79,11 +79,11 @@ inBrowser('line breaks and direction marks stay within their text', {}, async (p
     }
     return [places.sort((a, b) => a.left - b.left).map(({ sign }) => sign).join(''), title.clientHeight < 30];
   }));
-  assert.deepEqual(shown, texts.map(() => [',12,34', true]), 'what follows reads from the left, on one line');
+  assert.deepEqual(shown, texts.map(() => [',12,34', true]), 'the following options should read left to right, on one line');
 });
 
 // Without --dev, the page authenticates with the cart token, and prices come from the node's catalog.
-inBrowser('prices are those of the catalogue', { expected: /\b422\b/ }, async (page) => {
+inBrowser('prices come from the catalog', { expected: /\b422\b/ }, async (page) => {
   await page.goto('/');
   await page.getByRole('button', { name: 'Add Teapot' }).click();
   await page.getByRole('region', { name: 'Your cart' }).getByText('€39.00').first().waitFor();
@@ -92,7 +92,7 @@ inBrowser('prices are those of the catalogue', { expected: /\b422\b/ }, async (p
 });
 
 // The 404s come from the page checking whether the linked cart exists.
-inBrowser('a link to a cart that does not open leaves the shopper theirs', { expected: /\b404\b/ }, async (page) => {
+inBrowser('a link to an unavailable cart falls back to the shopper’s own cart', { expected: /\b404\b/ }, async (page) => {
   await page.goto('/');
   await page.getByRole('button', { name: 'Add Teapot' }).click();
   await page.getByRole('textbox', { name: 'Quantity of Teapot' }).waitFor();
@@ -104,7 +104,7 @@ inBrowser('a link to a cart that does not open leaves the shopper theirs', { exp
   }
 });
 
-inBrowser('without --dev nobody is offered to log in or to buy', {}, async (page) => {
+inBrowser('without --dev there are no login or buy buttons', {}, async (page) => {
   await page.goto('/');
   await page.getByRole('button', { name: 'Add Teapot' }).click();
   await page.getByRole('status').getByText('€39.00').waitFor();

@@ -45,5 +45,5 @@ export async function expectInViewport(/** @type {Locator} */ element) {
   assert.ok(await element.evaluate((element) => {
     const { left, top, right, bottom } = element.getBoundingClientRect();
     return left >= 0 && top >= 0 && right <= innerWidth && bottom <= innerHeight && element.contains(document.elementFromPoint((left + right) / 2, (top + bottom) / 2));
-  }), `${element} is not in the window`);
+  }), `${element} is outside the viewport or covered`);
 }

@@ -28,7 +28,7 @@ async function set(/** @type {Page} */ page, /** @type {string} */ title, /** @t
   await responded;
 }
 
-inBrowser('a quantity that was replaced is named as replaced', desktop, async (page) => {
+inBrowser('the receipt reports an overwritten quantity as replaced', desktop, async (page) => {
   await openWithoutGuide(page);
   await cutOff(page, eu);
   await set(page, eu, 5);
@@ -39,12 +39,12 @@ inBrowser('a quantity that was replaced is named as replaced', desktop, async (p
   await checkAccessibility(page, 'replaced');
 });
 
-inBrowser('the receipt says why a mug that was removed is back', desktop, async (page) => {
+inBrowser('the receipt explains why a removed mug is back', desktop, async (page) => {
   await openWithoutGuide(page);
   await cutOff(page, eu);
   await press(page, eu, 'Remove Enamel mug');
   await region(page, eu).getByText('removed, not sent yet').waitFor();
-  await press(page, us, 'One Enamel mug more');
+  await press(page, us, 'One more Enamel mug');
   await region(page, us).getByText('+1, not sent yet').waitFor();
   await press(page, eu, 'Reconnect');
   await expectText(receipt(page), /Enamel mug.* now 1 Europe removed 2\. The United States added 1 meanwhile, which Europe had not seen, so it stays\./);
@@ -56,10 +56,10 @@ inBrowser('the receipt says why a mug that was removed is back', desktop, async 
   await checkAccessibility(page, 'receipt');
 });
 
-inBrowser('equal numbers are marked while they wait, and add up afterwards', desktop, async (page) => {
+inBrowser('equal concurrent adds are marked as unsent, then add up', desktop, async (page) => {
   await openWithoutGuide(page);
   await cutOff(page, eu);
-  for (const title of [eu, us]) await press(page, title, 'One Cotton tee more');
+  for (const title of [eu, us]) await press(page, title, 'One more Cotton tee');
   await region(page, eu).getByText('+1, not sent yet', { exact: true }).waitFor();
   await region(page, us).getByText('+1, not sent yet to Europe').waitFor();
   await checkAccessibility(page, 'waiting');
@@ -68,7 +68,7 @@ inBrowser('equal numbers are marked while they wait, and add up afterwards', des
   assert.equal(await page.getByText('not sent yet').count(), 0);
 });
 
-inBrowser('the drawer knows no more than its region', desktop, async (page) => {
+inBrowser('the drawer shows only the events that its region has', desktop, async (page) => {
   await openWithoutGuide(page);
   await cutOff(page, eu);
   await set(page, us, 4);
@@ -86,7 +86,7 @@ inBrowser('only regions that were cut off offer to reconnect', desktop, async (p
   await eventually(async () => assert.deepEqual(await offers(), ['Reconnect United States']));
 });
 
-inBrowser('a first visit during a cut keeps what is added, or refuses it in words', desktop, async (page) => {
+inBrowser('a first visit during a cut either keeps an add or explains its rejection', desktop, async (page) => {
   await page.request.post('/demo/heal');
   await page.request.patch('/demo/links', { data: { links: ['us', 'ap'].flatMap((far) => [{ from: 'eu', to: far, cut: true }, { from: far, to: 'eu', cut: true }]) } });
   await page.goto('/');
@@ -135,9 +135,9 @@ inBrowser('three regions buy at once, and there is one order', { ...desktop, exp
   await page.route('**/complete', (route) => added.then(() => route.continue()));
   const buttons = page.getByRole('button', { name: 'Buy €82.00' });
   assert.equal(await buttons.evaluateAll((all) => all.map((button) => /** @type {HTMLElement} */ (button).click()).length), 3);
-  await press(page, us, 'One Enamel mug more');
-  await expectText(page.getByRole('group', { name: 'What became of the purchase' }), /3 times pressed 1 order €82\.00 seen, and sold 1 × Enamel mug/);
-  await page.getByRole('heading', { name: 'This is order 1 already' }).waitFor();
+  await press(page, us, 'One more Enamel mug');
+  await expectText(page.getByRole('group', { name: 'What became of the purchase' }), /3 presses 1 order €82\.00 seen, and sold 1 × Enamel mug/);
+  await page.getByRole('heading', { name: 'Already bought as order 1' }).waitFor();
   await expectText(region(page, ap), /Not sold from here The ledger/);
   await press(page, ap, 'Add Headphones');
   await page.getByText('sold', { exact: true }).first().waitFor();
@@ -150,7 +150,7 @@ inBrowser('three regions buy at once, and there is one order', { ...desktop, exp
 });
 
 for (const by of ['the mouse', 'Enter']) {
-  inBrowser(`four presses lead a new visitor to a receipt, with ${by}`, desktop, async (page) => {
+  inBrowser(`four steps of the guide lead a new visitor to a receipt, with ${by}`, desktop, async (page) => {
     await open(page);
     await guide(page).locator(':focus').waitFor();
     for (let presses = 0; presses < 4; presses++) await (by === 'Enter' ? page.keyboard.press('Enter') : page.locator('.primary').click());
@@ -159,7 +159,7 @@ for (const by of ['the mouse', 'Enter']) {
   });
 }
 
-inBrowser('the first view is under 140 kB, and Escape ends its guide for good', desktop, async (page) => {
+inBrowser('the first view is under 140 kB, and Escape dismisses the guide permanently', desktop, async (page) => {
   await open(page);
   await guide(page).waitFor();
   const bytes = await page.evaluate(() => performance.getEntries().reduce((sum, entry) => sum + (entry instanceof PerformanceResourceTiming ? entry.transferSize : 0), 0));
@@ -186,7 +186,7 @@ inBrowser('the last request can be copied, and counts once when it is run', { ..
 inBrowser('a phone shows all quantities of a line that differs', phone, async (page) => {
   await openWithoutGuide(page);
   await cutOff(page, eu);
-  await press(page, eu, 'One Enamel mug more');
+  await press(page, eu, 'One more Enamel mug');
   const quantities = region(page, eu).locator('.everywhere');
   await expectText(quantities, /^E 3 U 2 A 2$/);
   await expectInViewport(quantities);
@@ -202,16 +202,16 @@ inBrowser('the focus stays in the region whose line is removed', desktop, async 
   }
 });
 
-inBrowser('with reduced motion, what has arrived stays marked for 2 s', { ...desktop, reducedMotion: 'reduce' }, async (page) => {
+inBrowser('with reduced motion, a remote change stays highlighted for 2 s', { ...desktop, reducedMotion: 'reduce' }, async (page) => {
   await openWithoutGuide(page);
-  await press(page, eu, 'One Enamel mug more');
+  await press(page, eu, 'One more Enamel mug');
   assert.deepEqual(await region(page, us).locator('.arrival').evaluate((mark) => [0, 1990, 2010].map((ms) => {
     mark.getAnimations()[0].currentTime = ms;
     return getComputedStyle(mark).opacity;
   })), ['1', '1', '0']);
 });
 
-inBrowser('long titles are whole, and a long cart keeps its headings', desktop, async (page) => {
+inBrowser('long titles are not clipped, and headings stay visible in a long cart', desktop, async (page) => {
   const arabic = 'إبريق شاي كبير من النحاس الأحمر مع ستة أكواب صغيرة وصينية مزخرفة للضيوف';
   const line_items = Array.from({ length: 100 }, (_, i) => ({ sku: `S${i}`, title: { 97: 'W'.repeat(60), 98: arabic }[i] ?? `Thing ${i}` }));
   await page.request.post('/demo/heal');
@@ -226,10 +226,10 @@ inBrowser('long titles are whole, and a long cart keeps its headings', desktop, 
   }
 });
 
-inBrowser('the cart goes on at another node when its node is killed', { ...desktop, expected: /\b503\b.*\/operations\)/ }, async (page) => {
+inBrowser('the cart fails over to another node when its node is killed', { ...desktop, expected: /\b503\b.*\/operations\)/ }, async (page) => {
   await openWithoutGuide(page);
   await press(page, eu, 'Kill eu-1');
-  await expectText(region(page, eu), /eu-1 was killed\. The cart goes on at eu-2\..*Cotton tee.*Enamel mug.*Rubber plant.*Total €82\.00/);
+  await expectText(region(page, eu), /eu-1 was killed\. The cart is now served by eu-2\..*Cotton tee.*Enamel mug.*Rubber plant.*Total €82\.00/);
   await page.reload(); // Reload to show the other node's cart instead of the page's cached copy.
   await expectText(region(page, eu), /Total €82\.00/);
   await expectQuantityEverywhere(page, 'Enamel mug', 2);
@@ -238,8 +238,8 @@ inBrowser('the cart goes on at another node when its node is killed', { ...deskt
   await region(page, eu).getByText('changed here').waitFor();
 
   await press(page, eu, 'Kill eu-2');
-  await expectText(region(page, eu), /Clicks wait in this page/);
-  await press(page, eu, 'One Enamel mug more');
+  await expectText(region(page, eu), /Changes are queued in this page/);
+  await press(page, eu, 'One more Enamel mug');
   await region(page, eu).getByText('changed, not saved yet').waitFor();
   await checkAccessibility(page, 'killed');
   for (const node of ['eu-1', 'eu-2']) await press(page, eu, `Start ${node}`);

@@ -12,4 +12,4 @@ show([
   { path: '/map', title: 'Map', view: lazy(async () => (await import('./views/map.js')).RegionMap) },
   { path: '/load', title: 'Load', view: lazy(async () => (await import('./views/load.js')).Load) },
   { path: '/tour', title: 'Tour', view: lazy(async () => (await import('./views/tour.js')).Tour) },
-], computed(() => (connected.value ? '' : 'The demo does not answer. Is it still running?')));
+], computed(() => (connected.value ? '' : 'The demo is not responding. Is it still running?')));

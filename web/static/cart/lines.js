@@ -19,7 +19,7 @@ export function Item({ replica, line, differs, children }) {
   const typed = useSignal(/** @type {string | null} */ (null));
   const take = () => {
     const wanted = Number(typed.value);
-    if (!typed.value?.trim() || !Number.isInteger(wanted) || wanted < 0 || wanted > 9999) replica.errorMessage.value = 'A quantity is a whole number from 0 to 9,999.';
+    if (!typed.value?.trim() || !Number.isInteger(wanted) || wanted < 0 || wanted > 9999) replica.errorMessage.value = 'The quantity must be a whole number from 0 to 9,999.';
     else if (wanted !== quantity) replica.set(line, wanted);
     typed.value = null;
   };
@@ -29,10 +29,10 @@ export function Item({ replica, line, differs, children }) {
       <${About} line=${line}>${price && html`<span>${money(price.amount, price.currency)}</span>`}${children}<//>
       <span class="controls">
         <span class="stepper" role="group" aria-label=${title}>
-          <button aria-label=${`One ${title} less`} onClick=${() => replica.step(line, -1)}>−</button>
+          <button aria-label=${`One less ${title}`} onClick=${() => replica.step(line, -1)}>−</button>
           <input inputmode="numeric" aria-label=${`Quantity of ${title}`} value=${typed.value ?? quantity}
             onInput=${(/** @type {Event & { currentTarget: HTMLInputElement }} */ { currentTarget }) => void (typed.value = currentTarget.value)} onChange=${take} onBlur=${() => void (typed.value = null)} />
-          <button aria-label=${`One ${title} more`} onClick=${() => replica.step(line, 1)}>+</button>
+          <button aria-label=${`One more ${title}`} onClick=${() => replica.step(line, 1)}>+</button>
         </span>
         <button class="remove" aria-label=${`Remove ${title}`} onClick=${() => replica.set(line, 0)}>×</button>
       </span>

@@ -16,15 +16,15 @@ function wordsFor(/** @type {Result} */ outcome) {
     case 'ordered':
       return [`Order ${outcome.order.number}`, html`${inWords(outcome.order.line_items.map(lineOf))}: what this screen showed when you pressed.`];
     case 'ordered already':
-      return [`This is order ${outcome.order.number} already`, `It was bought ${placeOf(outcome.order) ? `in ${placeOf(outcome.order)} first` : 'before'}, and is not sold again.`];
+      return [`Already bought as order ${outcome.order.number}`, `It was bought ${placeOf(outcome.order) ? `in ${placeOf(outcome.order)} first` : 'before'}, and is not sold again.`];
     case 'changed':
-      return ['Not sold: the cart had changed', 'Look at it once more before you buy.'];
+      return ['Not sold: the cart had changed', 'Review it before you buy.'];
     case 'withdrawn':
       return ['No longer for sale', html`Remove ${inWords(outcome.lines.map(lineOf))} from the cart to continue.`];
     case 'unavailable':
-      return ['Not sold from here', 'The ledger, which knows what is sold already, was out of reach. The cart still takes changes.'];
+      return ['Not sold from here', 'The ledger, which records sales, was unreachable. You can still change the cart.'];
     case 'unconfirmed':
-      return ['No answer from the ledger', 'The order may or may not be placed. Asking again cannot make a second one.'];
+      return ['No response from the ledger', 'The order may or may not have been placed. Trying again cannot create a second one.'];
     case 'refused':
       return ['Not sold', outcome.detail];
   }
@@ -46,6 +46,6 @@ function Card(/** @type {{ outcome: Result }} */ { outcome }) {
     <div ref=${card} class=${`sale ${total ? '' : 'unsold'}`}>
       <h3><span>${title}</span> ${total && html`<span>${money(total.amount, total.currency)}</span>`}</h3>
       <p>${words}</p>
-      ${'again' in outcome && html`<button onClick=${outcome.again}>Ask again</button>`}
+      ${'again' in outcome && html`<button onClick=${outcome.again}>Try again</button>`}
     </div>`;
 }

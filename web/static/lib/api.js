@@ -73,10 +73,10 @@ export const exists = (/** @type {string} */ url) =>
 
 /** @param {Response | null} response */
 async function problemOf(response) {
-  if (!response) return new Problem('unreachable', 'The node does not answer.', 0, 1000);
+  if (!response) return new Problem('unreachable', 'The node is not responding.', 0, 1000);
   const problem = await response.json().catch(() => undefined);
   const { type = '', title = '', detail = '' } = problem ?? {};
   const after = response.headers.get('Retry-After');
-  const error = new Problem(type.split('/').at(-1), detail || title || `The node answered ${response.status}.`, response.status, after === null ? undefined : Number(after) * 1000);
+  const error = new Problem(type.split('/').at(-1), detail || title || `The node returned status ${response.status}.`, response.status, after === null ? undefined : Number(after) * 1000);
   return Object.assign(error, { problem });
 }

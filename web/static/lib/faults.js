@@ -81,7 +81,7 @@ export const presets = [
   {
     title: 'Cut a region off',
     regions: 2,
-    words: ({ regions: [first] }) => `${first.title} goes on alone.`,
+    words: ({ regions: [first] }) => `${first.title} keeps running alone.`,
     make: ({ regions: [first] }) => cutOff(first.name),
   },
   {
@@ -96,7 +96,7 @@ export const presets = [
   {
     title: 'One way only',
     regions: 2,
-    words: ({ regions: [first] }) => `${first.title} hears the others, who do not hear it.`,
+    words: ({ regions: [first] }) => `${first.title} can receive but cannot send.`,
     make: (state) => between(state, (from, _, first) => from === first, { cut: true }),
   },
   {
@@ -108,7 +108,7 @@ export const presets = [
   {
     title: 'Lose a node',
     regions: 1,
-    words: ({ nodes: [first] }) => `${first.name} is killed, with what it had in memory.`,
+    words: ({ nodes: [first] }) => `${first.name} is killed and loses its memory.`,
     make: ({ nodes: [first] }) => changeNode(first.name, 'killed'),
   },
 ];

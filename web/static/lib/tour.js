@@ -41,7 +41,7 @@ const clear = (/** @type {Place} */ place) => /** @type {Act} */ ({
 });
 /** Adds 1, using the same Idempotency-Key throughout a run. */
 const request = (/** @type {Place} */ place, again = '') => /** @type {Act} */ ({
-  says: (...regions) => (again ? `No answer? The same request in ${regions[place]}` : `Add 1 in ${regions[place]}`),
+  says: (...regions) => (again ? `No response? Retry it in ${regions[place]}` : `Add 1 in ${regions[place]}`),
   does: (play) => play.request(place, 'POST', '/line-items', item(1), play.key),
 });
 /** @type {Act} */
@@ -49,7 +49,7 @@ export const cut = { says: (region) => `Cut ${region} off`, does: (play) => play
 /** @type {Act} */
 export const connect = { says: (region) => `Connect ${region} again`, does: (play) => play.heal() };
 /** @type {Act} */
-const kill = { says: () => 'Kill the node that answered', does: (play) => play.kill() };
+const kill = { says: () => 'Kill the node that responded', does: (play) => play.kill() };
 /** @type {Act} */
 const restart = { says: () => 'Start it again', does: (play) => play.restart() };
 /** @type {Act} */
@@ -66,7 +66,7 @@ export const scenarios = [
       [add(there, 3), 3, 5],
       [connect, 6, 6],
     ],
-    why: 'Adds are increments, each with a name of its own: they sum.',
+    why: 'Each add is a separate increment, so concurrent adds sum.',
   },
   {
     title: 'One removes, one adds',
@@ -88,7 +88,7 @@ export const scenarios = [
       [add(there, 1), 5, 3],
       [connect, 6, 6],
     ],
-    why: 'The set replaces the 2 that it had seen, and what it had not seen is added.',
+    why: 'The set replaces the 2 that it had seen, and the concurrent add counts on top.',
   },
   {
     title: 'One clears, one adds',
@@ -99,7 +99,7 @@ export const scenarios = [
       [add(there, 1), 0, 3],
       [connect, 1, 1],
     ],
-    why: 'To clear a cart is to remove each line: what it had not seen stays.',
+    why: 'Clearing removes only the units that it had seen, so the concurrent add stays.',
   },
   {
     title: 'One request, sent twice',
@@ -110,7 +110,7 @@ export const scenarios = [
       [request(there, 'again'), 3, 3],
       [connect, 3, 3],
     ],
-    why: 'Under one Idempotency-Key both are one operation: it counts once, even where the two never met.',
+    why: 'Requests with the same Idempotency-Key count once, even if they reach disconnected regions.',
   },
   {
     title: 'A node dies',
@@ -121,6 +121,6 @@ export const scenarios = [
       [read, 3, 3],
       [restart, 3, 3],
     ],
-    why: 'A node answers only when another one holds the write as well.',
+    why: 'A node acknowledges a write only after a second node holds it.',
   },
 ];

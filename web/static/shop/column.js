@@ -25,7 +25,7 @@ export class Column {
   /** Whether a node in the region has sent the cart. */
   hasCart = signal(false);
   /** The message to show instead of the cart, or ''. */
-  placeholder = computed(() => (this.hasCart.value ? '' : this.down.value ? `${this.node.value} does not answer.` : `${capital(this.region.place)} has not heard of this cart yet.`));
+  placeholder = computed(() => (this.hasCart.value ? '' : this.down.value ? `${this.node.value} is not responding.` : `${capital(this.region.place)} has not received this cart yet.`));
 
   /** Returns the base URL of the node's API. */
   base = () => baseOf(this.node.peek());

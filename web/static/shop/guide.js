@@ -35,10 +35,10 @@ function stepsFor(/** @type {Columns} */ { all: [here, there] }) {
   };
   return [
     { words: 'What happens to a cart when the network breaks? See for yourself.', button: `Cut ${a} off`, act: () => cutOff(here.region.name) },
-    { words: `${capital(a)} is on its own now, and its shop still takes changes.`, button: `Remove the mug in ${a}`, act: () => change(here, 'set', 0) },
-    { words: `${capital(b)} has not heard of that, and still shows the mug.`, button: `Add a mug in ${b}`, act: () => change(there, 'step', 1) },
+    { words: `${capital(a)} is on its own now, and its shop still accepts changes.`, button: `Remove the mug in ${a}`, act: () => change(here, 'set', 0) },
+    { words: `${capital(b)} has not received that change, and still shows the mug.`, button: `Add a mug in ${b}`, act: () => change(there, 'step', 1) },
     { words: 'Removed on one side, added on the other. What should the cart hold?', button: `Connect ${a} again`, act: heal },
-    { words: 'The regions agree again. Read below what they made of it.', button: 'Done', act: leave },
+    { words: 'The regions agree again. See below how the changes merged.', button: 'Done', act: leave },
   ];
 }
 

@@ -15,13 +15,13 @@ function judge(/** @type {Columns} */ { all, agreement, purchase, sharing, recei
     const { number, subtotal } = sale.order;
     return ['Sold once', `Order ${number}, ${money(subtotal.amount, subtotal.currency)}.${versions > 1 ? ` The cart has ${versions} versions for now.` : ''}`];
   }
-  if (versions > 1) return [`${versions} versions`, 'They become one when the regions hear of each other.', true];
+  if (versions > 1) return [`${versions} versions`, 'They merge when the regions can reach each other.', true];
   if (guests === all.length) return [counted(guests, 'guest cart'), 'Nobody has logged in yet.'];
   if (versions === 0) return ['', ''];
   if (guests > 0) return [`Her cart, on ${counted(sharing.value.length, 'device')}`, `${counted(guests, 'other')} still ${guests === 1 ? 'has' : 'have'} a guest’s cart.`];
   const missing = all.filter(({ region }) => !regions.includes(region.name)).map(({ region }) => region.place);
   if (missing.length > 0) return [`In ${regions.length} of ${all.length} regions`, `No node shows the cart in ${listed(missing)}.`, true];
-  if (all.some(({ replica }) => replica.saving.value === 'repeating')) return ['A change waits', 'What is saved is the same in every region.', true];
+  if (all.some(({ replica }) => replica.saving.value === 'repeating')) return ['Unsaved change', 'The saved cart is the same in every region.', true];
   if (healed !== undefined) return ['One cart again', `The same everywhere, ${duration(healed)} after reconnecting.`];
   const delays = Object.values(history.value?.events.at(-1)?.seen ?? {});
   const timed = fresh && delays.length === all.length;

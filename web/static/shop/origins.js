@@ -42,7 +42,7 @@ export function LoginReceipt(/** @type {{ customer: Customer, device: Device }} 
   const origins = result.cart.line_items.map((item) => originOf(lineOf(item), result, device, customer.devices));
   const older = origins.filter(({ older }) => older > 0).map(({ line, older }) => ({ ...line, quantity: older }));
   const again = () => customer.mergeAgain(device).then(({ line_items: { length } }) => {
-    remark.value = length === 0 ? 'Logged in again, and nothing changed: each thing counts once.' : `Logged in again, which brought late changes of ${counted(length, 'product')}.`;
+    remark.value = length === 0 ? 'Logged in again, and nothing changed: each item counts once.' : `Logged in again, which merged late changes to ${counted(length, 'product')}.`;
   }, failed);
   const actions = html`
     <button onClick=${again}>Log in again</button>
@@ -51,7 +51,7 @@ export function LoginReceipt(/** @type {{ customer: Customer, device: Device }} 
     <${Receipt} title=${`Mia logged in on her ${name}`} close=${() => (customer.latest.value = null)} actions=${actions}>
       ${origins.length === 0 ? html`<p>Her cart is empty.</p>` : html`
         <${Entries}>${origins.map(({ line, words }) => html`<${Entry} key=${line.key} line=${line} count=${html`<b>${line.quantity}</b>`}>${words}<//>`)}<//>`}
-      ${customer.columns.agreement.verdict.value.versions > 1 && html`<p>${capital(column.region.place)} knows this much. The rest follows when the regions hear of each other.</p>`}
+      ${customer.columns.agreement.verdict.value.versions > 1 && html`<p>${capital(column.region.place)} has received this much so far. The rest arrives when the regions can reach each other.</p>`}
       ${remark.value && html`<p>${remark.value}</p>`}
     <//>`;
 }

@@ -53,7 +53,7 @@ export function PurchaseReceipt(/** @type {{ purchase: Purchase }} */ { purchase
   return html`
     <${Receipt} title="What became of the purchase" close=${() => purchase.close()}>
       <ul class="figures">
-        <li><b>${presses.length}</b> ${presses.length === 1 ? 'time' : 'times'} pressed</li>
+        <li><b>${presses.length}</b> ${presses.length === 1 ? 'press' : 'presses'}</li>
         <li><b>${sales.length}</b> ${sales.length === 1 ? 'order' : 'orders'}</li>
         ${sales.map(({ column, order: { subtotal } }) => {
           const [seen, sold] = [presses.findLast((press) => press.column === column)?.total, money(subtotal.amount, subtotal.currency)];

@@ -18,7 +18,7 @@ const asCurl = (/** @type {Exchange} */ { url, init: { method, headers, body } }
 /** Explains a Cart-Durability header in words. */
 function safety(/** @type {string} */ durability) {
   const peers = /peers=(\d+)/.exec(durability)?.[1];
-  return `${peers ? `${peers} nodes held the change` : 'The change was saved'} before the answer (${durability}).`;
+  return `${peers ? `${peers} nodes held the change` : 'The change was saved'} before the response (${durability}).`;
 }
 
 function indented(/** @type {string} */ body) {
@@ -44,7 +44,7 @@ export function Request() {
       <div>
         <p><button onClick=${copy}>Copy as curl</button> <span role="status">${copied.value.curl === curl && copied.value.words}</span></p>
         <pre tabindex="0">${curl}</pre>
-        <p>${result ? html`<b>${result.status}</b> after ${duration(result.took)}. ${result.durability && safety(result.durability)}` : 'No answer yet.'}</p>
+        <p>${result ? html`<b>${result.status}</b> after ${duration(result.took)}. ${result.durability && safety(result.durability)}` : 'No response yet.'}</p>
         <pre tabindex="0">${result && indented(result.body)}</pre>
       </div>
     </details>`;

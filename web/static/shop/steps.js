@@ -62,5 +62,5 @@ export function Steps(/** @type {{ steps: Step[] }} */ { steps }) {
           </li>`)}
       </ol>
     </div>
-    <p class="legend">Filled: it counts. A line leads to what had seen it.</p>`;
+    <p class="legend">Filled steps still count. Lines lead to the later steps that had seen them.</p>`;
 }

@@ -26,8 +26,8 @@ const lines = {
     { name: 'p99', look: 'medium', of: ({ converged_p99_ms }) => converged_p99_ms },
   ],
   requests: [
-    { name: 'answered', look: 'strong', of: ({ requests_per_second }) => requests_per_second },
-    { name: 'refused or lost', look: 'wrong', of: ({ errors_per_second }) => errors_per_second },
+    { name: 'succeeded', look: 'strong', of: ({ requests_per_second }) => requests_per_second },
+    { name: 'failed', look: 'wrong', of: ({ errors_per_second }) => errors_per_second },
   ],
   units: [
     { name: 'acknowledged', look: 'wrong', of: ({ acknowledged }) => acknowledged },
@@ -46,20 +46,20 @@ export function Load() {
         <div>
           <h1>${number(acknowledged)} acknowledged, <span class=${missing ? 'missing' : ''}>${number(everywhere)} found in every region</span></h1>
           <p>
-            Shoppers in the background add to their carts, and the demo looks for every unit that they were told is there.
+            Shoppers in the background add to their carts, and the demo checks that every acknowledged unit is there.
             ${found > everywhere && ` ${number(found - everywhere)} more were found in the regions that could have them: another was cut off or down when it looked.`}
             ${missing !== 0 && ` ${number(Math.abs(missing))} are ${missing > 0 ? 'missing' : 'too many'}.`}
           </p>
         </div>
         <fieldset>
-          <${Slider} name="Requests a second" max=${rates.length - 1} value=${step} text=${(/** @type {number} */ i) => number(i === step ? rate : rates[i])} set=${(/** @type {number} */ i) => changeLoad({ rate: rates[i] })} />
+          <${Slider} name="Requests per second" max=${rates.length - 1} value=${step} text=${(/** @type {number} */ i) => number(i === step ? rate : rates[i])} set=${(/** @type {number} */ i) => changeLoad({ rate: rates[i] })} />
           <${Slider} name="Reads" max=${100} value=${Math.round(reads * 100)} text=${(/** @type {number} */ percent) => `${percent} %`} set=${(/** @type {number} */ percent) => changeLoad({ reads: percent / 100 })} />
         </fieldset>
       </section>
       <div class="charts">
         <${Chart} title="Latency" lines=${lines.latency} format=${duration} logarithmic />
         <${Chart} title="Convergence lag" lines=${lines.convergence} format=${duration} logarithmic />
-        <${Chart} title="Requests a second" lines=${lines.requests} format=${perSecond} />
+        <${Chart} title="Requests per second" lines=${lines.requests} format=${perSecond} />
         <${Chart} title="Units in carts" lines=${lines.units} format=${number} />
       </div>
     </div>`;

@@ -36,11 +36,11 @@ function Tables(/** @type {{ state: State }} */ { state: { nodes, links } }) {
   const condition = (/** @type {Link} */ link) => faults.filter(({ is }) => is(link)).map(({ title }) => title.toLowerCase()).join(', ') || 'fine';
   return html`
     <details>
-      <summary>The same as tables</summary>
+      <summary>Show as tables</summary>
       <div class="scroll">
         <table>
           <caption>Links, one way each</caption>
-          <thead><tr><th>From</th><th>To</th><th>Condition</th><th class="number">Round trip</th><th class="number">Messages a second</th><th class="number">Backlog</th></tr></thead>
+          <thead><tr><th>From</th><th>To</th><th>Condition</th><th class="number">Round trip</th><th class="number">Messages per second</th><th class="number">Backlog</th></tr></thead>
           <tbody>
             ${links.map((link) => html`
               <tr key=${link.from + link.to}>

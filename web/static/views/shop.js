@@ -13,8 +13,8 @@ import { Floor } from '../shop/floor.js';
 import { Guide } from '../shop/guide.js';
 import { Headline } from '../shop/headline.js';
 
-const lead = 'Every region takes every change at once, and tells the others. Cut one off, change the cart on both sides, connect it again, and read what became of each change.';
-const leadOfOne = 'Two nodes hold every change before it is answered. Kill one, and see the cart go on at another.';
+const lead = 'Every region accepts changes immediately and sends them to the others. Cut one off, change the cart on both sides, reconnect it, and see how the changes merge.';
+const leadOfOne = 'Two nodes hold every change before it is acknowledged. Kill one, and another serves the cart.';
 
 export function Shop() {
   const [cart, count] = [shopper.value, regionCount.value];

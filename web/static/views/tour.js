@@ -44,7 +44,7 @@ export function Tour() {
       <section class="opening">
         <div>
           <h1>Six things that go wrong</h1>
-          <p>Each is done to the running regions, on a cart of its own. Every number is what a region really shows, compared with what it has to show.</p>
+          <p>Each scenario runs on the live regions, with its own cart. Every number is a region’s actual quantity, checked against the expected one.</p>
         </div>
         <button class="primary" disabled=${playing.value || regions.length === 0} onClick=${() => play(...scenarios)}>Run all</button>
       </section>
