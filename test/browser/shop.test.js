@@ -229,7 +229,7 @@ inBrowser('long titles are not clipped, and headings stay visible in a long cart
 inBrowser('the cart fails over to another node when its node is killed', { ...desktop, expected: /\b503\b.*\/operations\)/ }, async (page) => {
   await openWithoutGuide(page);
   await press(page, eu, 'Kill eu-1');
-  await expectText(region(page, eu), /eu-1 was killed\. The cart is now served by eu-2\..*Cotton tee.*Enamel mug.*Rubber plant.*Total €82\.00/);
+  await expectText(region(page, eu), /eu-1 was killed\. Switched to eu-2\..*Cotton tee.*Enamel mug.*Rubber plant.*Total €82\.00/);
   await page.reload(); // Reload to show the other node's cart instead of the page's cached copy.
   await expectText(region(page, eu), /Total €82\.00/);
   await expectQuantityEverywhere(page, 'Enamel mug', 2);

@@ -81,7 +81,7 @@ function Outages(/** @type {{ column: Column }} */ { column: { region, node, dow
     <div role="status">
       ${out.map(({ name, state }, i) => html`
         <p class="outage" key=${name}>
-          <span>${name} was ${state}. ${i === out.length - 1 && (down.value ? 'Changes are queued in this page.' : `The cart is now served by ${node.value}.`)}</span>
+          <span>${name} was ${state}. ${i === out.length - 1 && (down.value ? 'Changes are queued in this page.' : `Switched to ${node.value}.`)}</span>
           <button onClick=${() => changeNode(name, 'running')}>Start<span class="unseen"> ${name}</span></button>
         </p>`)}
       ${cut.value === 'alone' && !paired.value && !down.value && html`<p class="outage">A change is saved once two nodes hold it, and ${node.value} is alone.</p>`}
