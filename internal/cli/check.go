@@ -39,7 +39,7 @@ func checkCommand(environ []string) *cobra.Command {
 			return err
 		},
 	}
-	c.flags(cmd.Flags())
+	c.addTo(cmd)
 	return cmd
 }
 

@@ -34,7 +34,7 @@ func serveCommand(environ []string) *cobra.Command {
 			return serve(cmd, c, environ)
 		},
 	}
-	c.flags(cmd.Flags())
+	c.addTo(cmd)
 	return cmd
 }
 

@@ -1,4 +1,4 @@
-// Command docs writes the command reference at the end of docs/configuration.md, from the help of cartd and cartload.
+// Command docs writes the command reference in docs/configuration.md, from the help of cartd and cartload.
 // Its tests check the links of all pages.
 package main
 
@@ -13,12 +13,16 @@ import (
 	"strings"
 
 	"cartd/internal/base/program"
+	"cartd/internal/cli"
 )
 
 const (
 	repository    = "../../"
 	configuration = "docs/configuration.md"
-	marker        = "<!-- The rest of this page is written by `make generate`. To change it, edit the commands' help. -->\n"
+
+	serveBegin  = "<!-- This section is written by `make generate`. To change it, edit the flags' help or their groups. -->\n"
+	serveEnd    = "<!-- End of the generated section. -->\n"
+	othersBegin = "<!-- The rest of this page is written by `make generate`. To change it, edit the commands' help. -->\n"
 )
 
 func main() {
@@ -33,19 +37,34 @@ func generate(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	prose, _, ok := strings.Cut(string(old), marker)
-	if !ok {
-		return fmt.Errorf("%s lacks the line %q", configuration, marker)
+	cartd, err := outline(ctx, "cartd")
+	if err != nil {
+		return fmt.Errorf("cartd: %w", err)
 	}
-	page := []byte(prose + marker)
-	for _, name := range []string{"cartd", "cartload"} {
-		o, err := outline(ctx, name)
-		if err != nil {
-			return fmt.Errorf("%s: %w", name, err)
-		}
-		page = append(page, reference(o)...)
+	cartload, err := outline(ctx, "cartload")
+	if err != nil {
+		return fmt.Errorf("cartload: %w", err)
 	}
-	return os.WriteFile(repository+configuration, page, 0o600)
+	serve, err := serveReference(cartd, cli.ServeFlagGroups())
+	if err != nil {
+		return err
+	}
+	page, err := fill(string(old), serve, reference(cartd)+reference(cartload))
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(repository+configuration, []byte(page), 0o600)
+}
+
+// fill replaces the two generated parts of a page and keeps the hand-written text around them.
+func fill(page, serve, others string) (string, error) {
+	intro, tail, hasBegin := strings.Cut(page, serveBegin)
+	_, tail, hasEnd := strings.Cut(tail, serveEnd)
+	prose, _, hasOthers := strings.Cut(tail, othersBegin)
+	if !hasBegin || !hasEnd || !hasOthers {
+		return "", fmt.Errorf("%s needs the lines %q, %q and %q, in this order", configuration, serveBegin, serveEnd, othersBegin)
+	}
+	return intro + serveBegin + serve + "\n" + serveEnd + prose + othersBegin + others, nil
 }
 
 // outline builds a program and asks it for its commands.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"cartd/internal/base/program"
+	"cartd/internal/cli"
 )
 
 // command is one that does work itself, as opposed to a group of commands.
@@ -14,16 +15,54 @@ type command struct {
 	name, arguments string // "cartd keys add", "FILE"
 }
 
-// reference returns a Markdown section for each command of a program.
+const (
+	serveName   = "cartd serve"
+	tableHeader = "\n| Flag | Variable | Default | Description |\n|---|---|---|---|\n"
+)
+
+// serveReference returns the section on cartd serve, with one table for each group of flags. It fails unless the groups
+// list every flag exactly once.
+func serveReference(root program.Outline, groups []cli.FlagGroup) (string, error) {
+	all := commands("", root)
+	serve := slices.IndexFunc(all, isServe)
+	if serve < 0 {
+		return "", fmt.Errorf("the command %s does not exist", serveName)
+	}
+	unlisted := slices.Clone(all[serve].Flags)
+	var b strings.Builder
+	fmt.Fprintf(&b, "\n## %s\n\n%s.\n", serveName, escape(all[serve].Short))
+	for _, group := range groups {
+		fmt.Fprintf(&b, "\n### %s\n%s", group.Title, tableHeader)
+		for _, name := range group.Flags {
+			i := slices.IndexFunc(unlisted, func(f program.Flag) bool { return f.Name == name })
+			if i < 0 {
+				return "", fmt.Errorf("group %q: --%s does not exist or is listed twice", group.Title, name)
+			}
+			b.WriteString(row(unlisted[i]))
+			unlisted = slices.Delete(unlisted, i, i+1)
+		}
+	}
+	if len(unlisted) > 0 {
+		return "", fmt.Errorf("--%s has no group; add it to cli.ServeFlagGroups", unlisted[0].Name)
+	}
+	return b.String(), nil
+}
+
+func isServe(c command) bool { return c.name == serveName }
+
+// reference returns a Markdown section for each command of a program, except cartd serve.
 func reference(root program.Outline) string {
 	all := commands("", root)
-	// Most readers come for the settings of a node.
-	if i := slices.IndexFunc(all, func(c command) bool { return c.name == "cartd serve" }); i > 0 {
+	// The section on serve comes earlier on the page, so commands with the same flags link to it.
+	if i := slices.IndexFunc(all, isServe); i > 0 {
 		all = slices.Concat(all[i:i+1], all[:i], all[i+1:])
 	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "\n## %s commands\n", root.Use)
 	for i, c := range all {
+		if isServe(c) {
+			continue
+		}
 		fmt.Fprintf(&b, "\n### %s\n\n%s.\n", c.name, escape(c.Short))
 		if c.arguments != "" {
 			fmt.Fprintf(&b, "Usage: `%s %s`\n", c.name, c.arguments)
@@ -35,7 +74,7 @@ func reference(root program.Outline) string {
 			fmt.Fprintf(&b, "\nTakes the flags of [%s](#%s).\n", all[same].name, strings.ReplaceAll(all[same].name, " ", "-"))
 			continue
 		}
-		b.WriteString("\n| Flag | Variable | Default | Description |\n|---|---|---|---|\n")
+		b.WriteString(tableHeader)
 		for _, f := range c.Flags {
 			b.WriteString(row(f))
 		}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"cartd/internal/base/program"
+	"cartd/internal/cli"
 )
 
 func TestReference(t *testing.T) {
@@ -12,21 +13,34 @@ func TestReference(t *testing.T) {
 		{Name: "header", Shorthand: "H", Type: "stringSlice", Default: "[a,b]", Variable: "CARTD_HEADER", Usage: "a `name`: x|y,\nor <*>"},
 		{Name: "seed", Default: "0", Usage: "seed (default: random)"},
 	}
-	got := reference(program.Outline{Use: "cartd", Commands: []program.Outline{
+	root := program.Outline{Use: "cartd", Commands: []program.Outline{
 		{Use: "keys", Commands: []program.Outline{{Use: "add FILE", Short: "Add a key", Flags: flags}}},
 		{Use: "serve", Short: "Run a node", Flags: flags},
-	}})
+	}}
+	groups := []cli.FlagGroup{{Title: "First", Flags: []string{"seed"}}, {Title: "Second", Flags: []string{"header"}}}
+	serve, err := serveReference(root, groups)
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := serve + reference(root)
 	want := strings.ReplaceAll(`
-## cartd commands
-
-### cartd serve
+## cartd serve
 
 Run a node.
+
+### First
+
+| Flag | Variable | Default | Description |
+|---|---|---|---|
+| '--seed' |  |  | seed (default: random) |
+
+### Second
 
 | Flag | Variable | Default | Description |
 |---|---|---|---|
 | '--header', '-H' | 'CARTD_HEADER' | 'a,b' | a name: x\|y, or \<\*> |
-| '--seed' |  |  | seed (default: random) |
+
+## cartd commands
 
 ### cartd keys add
 
@@ -37,5 +51,20 @@ Takes the flags of [cartd serve](#cartd-serve).
 `, "'", "`")
 	if got != want {
 		t.Errorf("got:%s\nwant:%s", got, want)
+	}
+	for name, bad := range map[string][]cli.FlagGroup{"flag without a group": groups[:1], "flag in two groups": {groups[0], groups[1], groups[0]}} {
+		if _, err := serveReference(root, bad); err == nil {
+			t.Errorf("%s: got no error", name)
+		}
+	}
+}
+
+func TestFillKeepsProse(t *testing.T) {
+	got, err := fill("intro\n"+serveBegin+"old\n"+serveEnd+"prose\n"+othersBegin+"old\n", "serve\n", "others\n")
+	if want := "intro\n" + serveBegin + "serve\n\n" + serveEnd + "prose\n" + othersBegin + "others\n"; err != nil || got != want {
+		t.Errorf("got %q, %v; want %q", got, err, want)
+	}
+	if _, err := fill("intro\n"+othersBegin, "", ""); err == nil {
+		t.Error("page without markers: got no error")
 	}
 }
