@@ -15,12 +15,12 @@ import (
 )
 
 const (
-	adminTimeout   = 3 * time.Second // for a node to answer
-	maxAdminAnswer = 16 << 20        // bytes
+	adminTimeout     = 3 * time.Second // for a node to answer
+	maxAdminResponse = 16 << 20        // bytes
 )
 
 // ask asks all nodes at the same time, and returns the readings in the order of the addresses.
-func (c *adminConfig) ask(ctx context.Context) []status.Reading {
+func (c *adminConfig) fetchStatuses(ctx context.Context) []status.Reading {
 	readings := make([]status.Reading, len(c.addresses))
 	var all sync.WaitGroup
 	for i, address := range c.addresses {
@@ -36,7 +36,7 @@ func (c *adminConfig) ask(ctx context.Context) []status.Reading {
 
 // fetchStatus reads the status of the node whose operators' listener is at an address. Fields that another
 // version of cartd has are left out of it, and are in raw.
-func fetchStatus(ctx context.Context, address string) (z *status.Document, raw []byte, err error) {
+func fetchStatus(ctx context.Context, address string) (doc *status.Document, raw []byte, err error) {
 	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
 	defer cancel()
 	code, raw, err := callAdmin(ctx, http.MethodGet, address, "/debug/cluster")
@@ -46,11 +46,11 @@ func fetchStatus(ctx context.Context, address string) (z *status.Document, raw [
 	case code != http.StatusOK:
 		return nil, nil, fmt.Errorf("%s: %d %s, which is no operators' listener of cartd", address, code, http.StatusText(code))
 	}
-	z = new(status.Document)
-	if err := json.Unmarshal(raw, z); err != nil {
+	doc = new(status.Document)
+	if err := json.Unmarshal(raw, doc); err != nil {
 		return nil, nil, fmt.Errorf("%s: no status of cartd: %w", address, err)
 	}
-	return z, raw, nil
+	return doc, raw, nil
 }
 
 // callAdmin asks the operators' listener at an address.
@@ -67,6 +67,6 @@ func callAdmin(ctx context.Context, method, address, path string) (code int, bod
 		return 0, nil, err
 	}
 	defer response.Body.Close()
-	body, err = io.ReadAll(io.LimitReader(response.Body, maxAdminAnswer))
+	body, err = io.ReadAll(io.LimitReader(response.Body, maxAdminResponse))
 	return response.StatusCode, body, err
 }

@@ -11,13 +11,13 @@ func TestAPIKeyCommand(t *testing.T) {
 			t.Errorf("%s: %s %q", scopes, key, line)
 		}
 	}
-	for args, says := range map[string]string{
+	for args, wantText := range map[string]string{
 		"":                          "--scope is needed",
 		"--scope root":              `"root" is not a scope`,
 		"--scope admin --name über": "--name",
 		"--scope admin FILE":        "unknown command",
 	} {
-		if code, stdout, stderr := runWithInput(t, "", append([]string{"apikey"}, strings.Fields(args)...)...); code != 2 || stdout != "" || !strings.Contains(stderr, says) {
+		if code, stdout, stderr := runWithInput(t, "", append([]string{"apikey"}, strings.Fields(args)...)...); code != 2 || stdout != "" || !strings.Contains(stderr, wantText) {
 			t.Errorf("%q: exit code %d: %s%s", args, code, stdout, stderr)
 		}
 	}

@@ -28,12 +28,12 @@ func TestBackupSettings(t *testing.T) {
 		t.Fatal(err)
 	}
 	into := filepath.Join(dir, "data")
-	nothing, temporary := mustBackUpNothing(t), t.TempDir()
+	nothing, temporary := emptyBackup(t), t.TempDir()
 	t.Setenv("TMPDIR", temporary)
 	for name, test := range map[string]struct {
 		args, environ []string
 		code          int
-		says          string
+		wantText      string
 	}{
 		"backup to nowhere":      {[]string{"backup"}, nil, 2, "accepts 1 arg"},
 		"backup of PostgreSQL":   {[]string{"backup", "--database-url", url, "x"}, nil, 2, "pg_dump"},
@@ -55,7 +55,7 @@ func TestBackupSettings(t *testing.T) {
 	} {
 		var out bytes.Buffer
 		code := Run(t.Context(), test.args, test.environ, &out, &out)
-		if code != test.code || !strings.Contains(out.String(), test.says) || strings.Contains(out.String(), "sesame") {
+		if code != test.code || !strings.Contains(out.String(), test.wantText) || strings.Contains(out.String(), "sesame") {
 			t.Errorf("%s: exit code %d: %s", name, code, &out)
 		}
 	}
@@ -68,7 +68,7 @@ func TestBackupSettings(t *testing.T) {
 }
 
 // mustBackUpNothing returns a backup of a store without carts.
-func mustBackUpNothing(t *testing.T) (file string) {
+func emptyBackup(t *testing.T) (file string) {
 	t.Helper()
 	dir := t.TempDir()
 	store, err := sqlite.Open(t.Context(), dir, sqlite.Options{Logger: slog.New(slog.DiscardHandler)})

@@ -29,7 +29,7 @@ type cartListing struct {
 
 func cartsListCommand(environ []string) *cobra.Command {
 	l := &cartListing{query: make(url.Values)}
-	cmd := officeCommand(environ, &cobra.Command{
+	cmd := apiCommand(environ, &cobra.Command{
 		Use:   "list",
 		Short: "List carts, the longest untouched first",
 		Long: "List the carts of the node's region, the longest untouched first. One that is written meanwhile may come twice.\n\n" +
@@ -47,8 +47,8 @@ func cartsListCommand(environ []string) *cobra.Command {
 	}
 	filter("customer-id", "only the carts of the customer with this `id`", func(id string) (string, error) { return id, checkCustomerID(id) })
 	filter("state", "only those in this `state`: "+cartStates, parseCartState)
-	filter("updated-before", "only those last written before this `time`", parseMoment)
-	filter("updated-after", "only those last written after this `time`", parseMoment)
+	filter("updated-before", "only those last written before this `time`", parseTimeFilter)
+	filter("updated-after", "only those last written after this `time`", parseTimeFilter)
 	f.UintVar(&l.limit, "limit", 0, "stop after this many carts; 0 for all")
 	f.BoolVar(&l.json, "json", false, "print each cart in full, as a line of JSON")
 	return cmd
@@ -65,7 +65,7 @@ func parseCartState(text string) (string, error) {
 }
 
 // parseMoment returns a time, a day or an age as the API takes it.
-func parseMoment(text string) (string, error) {
+func parseTimeFilter(text string) (string, error) {
 	if age, err := time.ParseDuration(text); err == nil && age >= 0 {
 		return time.Now().Add(-age).UTC().Format(time.RFC3339Nano), nil
 	}
@@ -78,7 +78,7 @@ func parseMoment(text string) (string, error) {
 }
 
 // carts yields the carts of all pages. An error comes last.
-func (l *cartListing) carts(ctx context.Context, c *officeClient) iter.Seq2[json.RawMessage, error] {
+func (l *cartListing) carts(ctx context.Context, c *apiClient) iter.Seq2[json.RawMessage, error] {
 	return func(yield func(json.RawMessage, error) bool) {
 		l.query.Set("limit", strconv.Itoa(cartsPerPage))
 		for more := true; more; {
@@ -101,7 +101,7 @@ func (l *cartListing) carts(ctx context.Context, c *officeClient) iter.Seq2[json
 	}
 }
 
-func (l *cartListing) print(cmd *cobra.Command, c *officeClient, _ []string) error {
+func (l *cartListing) print(cmd *cobra.Command, c *apiClient, _ []string) error {
 	var printed uint
 	for cart, err := range l.carts(cmd.Context(), c) {
 		switch {
@@ -133,14 +133,14 @@ func printCartRow(w io.Writer, encoded json.RawMessage, first bool) error {
 	if first {
 		fmt.Fprintf(w, row, "CART", "STATE", "UPDATED (UTC)", "LINES", "UNITS", "SUBTOTAL", "CUSTOMER")
 	}
-	who := "-"
+	customer := "-"
 	if c.CustomerID != nil {
-		who = *c.CustomerID
+		customer = *c.CustomerID
 	}
 	if c.Email != nil {
-		who += " <" + *c.Email + ">"
+		customer += " <" + *c.Email + ">"
 	}
-	_, err := fmt.Fprintf(w, row, c.ID, c.State, c.UpdatedAt.UTC().Format(time.DateTime), len(c.LineItems), c.TotalQuantity, inMajorUnits(c.Subtotal), printable(who))
+	_, err := fmt.Fprintf(w, row, c.ID, c.State, c.UpdatedAt.UTC().Format(time.DateTime), len(c.LineItems), c.TotalQuantity, inMajorUnits(c.Subtotal), printable(customer))
 	return err
 }
 

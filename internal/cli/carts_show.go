@@ -19,12 +19,12 @@ import (
 
 func cartsShowCommand(environ []string) *cobra.Command {
 	var asJSON bool
-	cmd := officeCommand(environ, &cobra.Command{
+	cmd := apiCommand(environ, &cobra.Command{
 		Use:   "show ID",
 		Short: "Show why each quantity of a cart is what it is",
 		Long: "Show each line of a cart with the adds and sets that make its quantity: what a retry or a later set keeps from\n" +
 			"counting, and which guest's cart they came from.",
-	}, func(cmd *cobra.Command, c *officeClient, args []string) error {
+	}, func(cmd *cobra.Command, c *apiClient, args []string) error {
 		var explanation json.RawMessage
 		if err := c.get(cmd.Context(), "/v1/carts/"+args[0]+"/explanation", &explanation); err != nil {
 			return err
@@ -35,11 +35,11 @@ func cartsShowCommand(environ []string) *cobra.Command {
 		return printExplanation(cmd.OutOrStdout(), explanation)
 	})
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON")
-	return takingCartID(cmd)
+	return withCartIDArg(cmd)
 }
 
 // takingCartID has a command take the id of a cart. One in 64 begins with a dash, and would be taken for a flag.
-func takingCartID(cmd *cobra.Command) *cobra.Command {
+func withCartIDArg(cmd *cobra.Command) *cobra.Command {
 	run := cmd.RunE
 	cmd.DisableFlagParsing = true
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -70,17 +70,17 @@ func takingCartID(cmd *cobra.Command) *cobra.Command {
 }
 
 func printExplanation(to io.Writer, encoded json.RawMessage) error {
-	var z api.Explanation
-	if err := json.Unmarshal(encoded, &z); err != nil {
+	var explanation api.Explanation
+	if err := json.Unmarshal(encoded, &explanation); err != nil {
 		return err
 	}
 	w := tabwriter.NewWriter(to, 0, 0, 2, ' ', 0)
-	printCartFacts(w, &z.Cart)
+	printCartFacts(w, &explanation.Cart)
 	details := make(map[string]string) // of the lines that come to something
-	for _, line := range z.Cart.LineItems {
+	for _, line := range explanation.Cart.LineItems {
 		details[line.ID] = lineDetails(line)
 	}
-	for _, line := range z.LineItems {
+	for _, line := range explanation.LineItems {
 		fmt.Fprintf(w, "\n%d × %s\n  %s\n", line.Quantity, printable(line.SKU+details[line.ID]), printable(line.Sentence))
 		for _, e := range line.Entries {
 			remarks := []string{"counts"}

@@ -26,9 +26,9 @@ func checkCommand(environ []string) *cobra.Command {
 			if err := c.load(cmd, environ); err != nil {
 				return err
 			}
-			if source := c.access.catalogue.source(); source.File != "" {
+			if source := c.access.catalog.source(); source.File != "" {
 				log := newLogger(cmd.ErrOrStderr(), isTerminal(cmd.OutOrStdout()))
-				if _, err := reload.Catalogue(source, new(atomic.Pointer[cart.Catalogue]), log); err != nil {
+				if _, err := reload.Catalog(source, new(atomic.Pointer[cart.Catalogue]), log); err != nil {
 					return usageError{err}
 				}
 			}
@@ -46,7 +46,7 @@ func checkCommand(environ []string) *cobra.Command {
 // checkDataDir refuses a directory for the store that a file is in the way of, in the words of the store.
 func (c *config) checkDataDir() error {
 	info, err := os.Stat(c.dataDir)
-	if inTheWay := errors.Is(err, syscall.ENOTDIR) || err == nil && !info.IsDir(); !inTheWay || c.databaseURL != "" {
+	if blocked := errors.Is(err, syscall.ENOTDIR) || err == nil && !info.IsDir(); !blocked || c.databaseURL != "" {
 		return nil
 	}
 	return fmt.Errorf("sqlite: open %s: %w", c.dataDir, os.MkdirAll(c.dataDir, 0o700)) // which can make nothing, and names the file

@@ -13,7 +13,7 @@ import (
 	"cartd/internal/testutil/filetest"
 )
 
-func TestCheckRefusesWhatServeDoes(t *testing.T) {
+func TestCheckRejectsSameSettingsAsServe(t *testing.T) {
 	t.Chdir(t.TempDir())
 	if err := os.WriteFile("junk", []byte("junk\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -21,52 +21,52 @@ func TestCheckRefusesWhatServeDoes(t *testing.T) {
 	const hooks = "--webhook-url http://127.0.0.1:1 --webhook-secret-file "
 	for _, test := range []struct {
 		args, variable string
-		says           string
+		wantText       string
 		serveCode      int // where it is not 2
 	}{
-		{args: "--lisen :80", says: "did you mean --listen?"},
-		{args: "--listen here", says: "--listen"},
-		{args: "--memory 1KiB", says: "less than 1MiB"},
-		{args: "--dev --rate-limit 5", says: "contradict"},
-		{args: "--join 127.0.0.1:1", says: "needs a key"},
-		{args: "--tolerate 3 --cluster-key-file " + newKey(t), says: "--tolerate"},
-		{args: "--otlp-endpoint collector", says: "--otlp-endpoint"},
-		{args: "--database-url mysql://127.0.0.1:1", says: "--database-url"},
-		{args: "--database-url postgres://127.0.0.1:1/x?sslmode=verify-full&sslrootcert=missing", says: "--database-url"},
-		{args: "--cluster-key-file missing", says: "--cluster-key-file"},
-		{args: "--cluster-key-file junk", says: "--cluster-key-file"},
-		{args: "--api-keys-file junk", says: "--api-keys-file"},
-		{args: "--tls-cert junk --tls-key junk", says: "--tls-cert"},
-		{args: "--products missing", says: "--products"},
-		{args: "--catalog junk", says: "--catalog"},
-		{args: "--customer-key-file junk", says: "--customer-key-file"},
-		{args: "--customer-key-file " + filetest.New(t, keygen(t)+keygen(t)), says: "a customer key is one"},
-		{args: "--jwks junk", says: "needs --jwt-issuer"},
-		{args: "--jwt-issuer a", says: "need --jwks"},
-		{args: "--jwks junk --jwt-secret-file junk", says: "contradict"},
-		{args: "--jwt-issuer a --jwt-audience b --jwks junk", says: "not a JWK Set"},
-		{args: "--jwt-issuer a --jwt-audience b --jwks ftp://127.0.0.1:1", says: "--jwks is not a URL"},
-		{args: "--jwt-issuer a --jwt-audience b --jwt-secret-file junk", says: "fewer than 32"},
-		{args: "--jwt-issuer a --jwt-audience b --jwks http://127.0.0.1:1 --cluster-key-file " + newKey(t), says: "need --customer-key-file"},
-		{args: "--ledger-url=", says: "--ledger-url"},
-		{args: "--checkout-ttl 0", says: "--checkout-ttl"},
-		{args: "--ledger-timeout 0", says: "--ledger-timeout"},
-		{args: "--ledger-timeout 1m", says: "--ledger-timeout"},
-		{args: "--abandoned-after -1h", says: "--abandoned-after"},
-		{args: "--webhook-url http://127.0.0.1:1", says: "need each other"},
-		{args: "--webhook-url ftp://127.0.0.1:1 --webhook-secret-file junk", says: "--webhook-url is"},
-		{args: hooks + filetest.New(t, "whsec_c2hvcnQ="), says: "24"},
-		{args: hooks + filetest.New(t, "whsec_"+keygen(t)) + " --cluster-key-file " + newKey(t), says: "needs --ledger-url"},
-		{args: "--durability always", says: "--durability"},
-		{args: "--durability regions=2", says: "--wan-listen"},
-		{args: "--database-lag -1s", says: "--database-lag"},
-		{args: "--data-dir junk", says: "not a directory", serveCode: 1},
-		{args: "--data-dir junk/below", says: "not a directory", serveCode: 1},
-		{variable: "CARTD_PRODUCTS=junk", says: "--products"},
-		{variable: "CARTD_MEMORY=lots", says: "CARTD_MEMORY"},
-		{variable: "CARTD_REGOIN=eu", says: "did you mean CARTD_REGION?"},
+		{args: "--lisen :80", wantText: "did you mean --listen?"},
+		{args: "--listen here", wantText: "--listen"},
+		{args: "--memory 1KiB", wantText: "less than 1MiB"},
+		{args: "--dev --rate-limit 5", wantText: "contradict"},
+		{args: "--join 127.0.0.1:1", wantText: "needs a key"},
+		{args: "--tolerate 3 --cluster-key-file " + newKeyFile(t), wantText: "--tolerate"},
+		{args: "--otlp-endpoint collector", wantText: "--otlp-endpoint"},
+		{args: "--database-url mysql://127.0.0.1:1", wantText: "--database-url"},
+		{args: "--database-url postgres://127.0.0.1:1/x?sslmode=verify-full&sslrootcert=missing", wantText: "--database-url"},
+		{args: "--cluster-key-file missing", wantText: "--cluster-key-file"},
+		{args: "--cluster-key-file junk", wantText: "--cluster-key-file"},
+		{args: "--api-keys-file junk", wantText: "--api-keys-file"},
+		{args: "--tls-cert junk --tls-key junk", wantText: "--tls-cert"},
+		{args: "--products missing", wantText: "--products"},
+		{args: "--catalog junk", wantText: "--catalog"},
+		{args: "--customer-key-file junk", wantText: "--customer-key-file"},
+		{args: "--customer-key-file " + filetest.New(t, keygen(t)+keygen(t)), wantText: "a customer key is one"},
+		{args: "--jwks junk", wantText: "needs --jwt-issuer"},
+		{args: "--jwt-issuer a", wantText: "need --jwks"},
+		{args: "--jwks junk --jwt-secret-file junk", wantText: "contradict"},
+		{args: "--jwt-issuer a --jwt-audience b --jwks junk", wantText: "not a JWK Set"},
+		{args: "--jwt-issuer a --jwt-audience b --jwks ftp://127.0.0.1:1", wantText: "--jwks is not a URL"},
+		{args: "--jwt-issuer a --jwt-audience b --jwt-secret-file junk", wantText: "fewer than 32"},
+		{args: "--jwt-issuer a --jwt-audience b --jwks http://127.0.0.1:1 --cluster-key-file " + newKeyFile(t), wantText: "need --customer-key-file"},
+		{args: "--ledger-url=", wantText: "--ledger-url"},
+		{args: "--checkout-ttl 0", wantText: "--checkout-ttl"},
+		{args: "--ledger-timeout 0", wantText: "--ledger-timeout"},
+		{args: "--ledger-timeout 1m", wantText: "--ledger-timeout"},
+		{args: "--abandoned-after -1h", wantText: "--abandoned-after"},
+		{args: "--webhook-url http://127.0.0.1:1", wantText: "need each other"},
+		{args: "--webhook-url ftp://127.0.0.1:1 --webhook-secret-file junk", wantText: "--webhook-url is"},
+		{args: hooks + filetest.New(t, "whsec_c2hvcnQ="), wantText: "24"},
+		{args: hooks + filetest.New(t, "whsec_"+keygen(t)) + " --cluster-key-file " + newKeyFile(t), wantText: "needs --ledger-url"},
+		{args: "--durability always", wantText: "--durability"},
+		{args: "--durability regions=2", wantText: "--wan-listen"},
+		{args: "--database-lag -1s", wantText: "--database-lag"},
+		{args: "--data-dir junk", wantText: "not a directory", serveCode: 1},
+		{args: "--data-dir junk/below", wantText: "not a directory", serveCode: 1},
+		{variable: "CARTD_PRODUCTS=junk", wantText: "--products"},
+		{variable: "CARTD_MEMORY=lots", wantText: "CARTD_MEMORY"},
+		{variable: "CARTD_REGOIN=eu", wantText: "did you mean CARTD_REGION?"},
 	} {
-		said := func(command string, want int) string {
+		run := func(command string, want int) string {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			var out strings.Builder
@@ -76,31 +76,31 @@ func TestCheckRefusesWhatServeDoes(t *testing.T) {
 			}
 			return out.String()
 		}
-		if check, serve := said("check", 2), said("serve", cmp.Or(test.serveCode, 2)); check != serve || !strings.Contains(check, test.says) {
+		if check, serve := run("check", 2), run("serve", cmp.Or(test.serveCode, 2)); check != serve || !strings.Contains(check, test.wantText) {
 			t.Errorf("%s%s:\ncheck: %sserve: %s", test.variable, test.args, check, serve)
 		}
 	}
 }
 
-func TestCheckTouchesNothing(t *testing.T) {
+func TestCheckHasNoSideEffects(t *testing.T) {
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer taken.Close()
 	dir, address := t.TempDir(), taken.Addr().String()
-	environ := []string{"CARTD_DATA_DIR=" + filepath.Join(dir, "data"), "CARTD_CLUSTER_KEY_FILE=" + newKey(t)}
+	environ := []string{"CARTD_DATA_DIR=" + filepath.Join(dir, "data"), "CARTD_CLUSTER_KEY_FILE=" + newKeyFile(t)}
 	for _, flag := range []string{"--listen", "--admin-listen", "--gossip-listen", "--link-listen"} {
-		checked(t, []string{flag, address}, environ)
+		mustCheck(t, []string{flag, address}, environ)
 	}
-	checked(t, []string{"--database-url", "postgres://" + address + "/silent"}, nil)
+	mustCheck(t, []string{"--database-url", "postgres://" + address + "/silent"}, nil)
 	if made, err := os.ReadDir(dir); err != nil || len(made) > 0 {
 		t.Errorf("it made %v (%v)", made, err)
 	}
 }
 
 // checked requires "cartd check" to accept the arguments and variables.
-func checked(t *testing.T, args, environ []string) {
+func mustCheck(t *testing.T, args, environ []string) {
 	t.Helper()
 	var out strings.Builder
 	if code := Run(t.Context(), append([]string{"check"}, args...), environ, &out, &out); code != 0 {

@@ -42,9 +42,9 @@ func Run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) 
 	if err == nil {
 		return 0
 	}
-	var verdict exitCode
-	if errors.As(err, &verdict) {
-		return int(verdict)
+	var code exitCode
+	if errors.As(err, &code) {
+		return int(code)
 	}
 	fmt.Fprintln(stderr, "cartd:", err)
 	if errors.As(err, new(usageError)) {

@@ -10,12 +10,12 @@ func TestVersionFlag(t *testing.T) {
 	if code, got, _ := cartd(t, "--version"); code != 0 || got != want || !strings.HasPrefix(got, "cartd "+version()) {
 		t.Errorf("exit code %d: %q, and the command says %q", code, got, want)
 	}
-	if code, _, said := cartd(t, "--verzion"); code != 2 || !strings.Contains(said, "did you mean --version?") {
-		t.Errorf("exit code %d: %s", code, said)
+	if code, _, output := cartd(t, "--verzion"); code != 2 || !strings.Contains(output, "did you mean --version?") {
+		t.Errorf("exit code %d: %s", code, output)
 	}
 }
 
-func TestHelpNamesCompletion(t *testing.T) {
+func TestHelpListsCompletion(t *testing.T) {
 	if _, help, _ := cartd(t); !strings.Contains(help, "\n  completion ") || strings.Contains(help, "__") {
 		t.Error(help)
 	}

@@ -19,41 +19,41 @@ func customersCommand(environ []string) *cobra.Command {
 		Args:  usageArgs(cobra.NoArgs),
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	const whatID = "ID is the sub of her tokens, or what the back end sends as Cart-Customer. Put -- before one that begins with a dash."
+	const idHelp = "ID is the sub of her tokens, or what the back end sends as Cart-Customer. Put -- before one that begins with a dash."
 	oneCustomer := usageArgs(cobra.MatchAll(cobra.ExactArgs(1), func(_ *cobra.Command, args []string) error { return checkCustomerID(args[0]) }))
-	cmd.AddCommand(officeCommand(environ, &cobra.Command{
+	cmd.AddCommand(apiCommand(environ, &cobra.Command{
 		Use:   "export ID",
 		Short: "Print all that is known of a customer, as JSON",
-		Long:  "Print a customer's carts, the guests' carts that went into them, and her checkouts, as JSON.\n\n" + whatID,
+		Long:  "Print a customer's carts, the guests' carts that went into them, and her checkouts, as JSON.\n\n" + idHelp,
 		Args:  oneCustomer,
-	}, exportCustomer), officeCommand(environ, &cobra.Command{
+	}, exportCustomer), apiCommand(environ, &cobra.Command{
 		Use:   "erase ID",
 		Short: "Erase a customer in all regions, for good",
 		Long: "Erase a customer's carts, the guests' carts that went into them, and what her checkouts say of her. It cannot be\n" +
-			"undone. A region that is cut off follows when it is reached. After exit code 1, run it again.\n\n" + whatID,
+			"undone. A region that is cut off follows when it is reached. After exit code 1, run it again.\n\n" + idHelp,
 		Args: oneCustomer,
 	}, eraseCustomer))
 	return cmd
 }
 
 func checkCustomerID(id string) error {
-	if refusal, ok := errors.AsType[*rules.Error](rules.CheckCustomer(id)); ok {
-		return errors.New(refusal.Detail)
+	if invalid, ok := errors.AsType[*rules.Error](rules.CheckCustomer(id)); ok {
+		return errors.New(invalid.Detail)
 	}
 	return nil
 }
 
 func customerPath(id string) string { return "/v1/customers/" + url.PathEscape(id) }
 
-func exportCustomer(cmd *cobra.Command, c *officeClient, args []string) error {
-	var known json.RawMessage
-	if err := c.get(cmd.Context(), customerPath(args[0]), &known); err != nil {
+func exportCustomer(cmd *cobra.Command, c *apiClient, args []string) error {
+	var export json.RawMessage
+	if err := c.get(cmd.Context(), customerPath(args[0]), &export); err != nil {
 		return err
 	}
-	return printJSON(cmd.OutOrStdout(), known, "  ")
+	return printJSON(cmd.OutOrStdout(), export, "  ")
 }
 
-func eraseCustomer(cmd *cobra.Command, c *officeClient, args []string) error {
+func eraseCustomer(cmd *cobra.Command, c *apiClient, args []string) error {
 	if _, err := c.call(cmd.Context(), http.MethodDelete, customerPath(args[0]), http.StatusNoContent); err != nil {
 		return fmt.Errorf("the erasure is not confirmed: %w", err)
 	}

@@ -83,11 +83,11 @@ func acceptDatabase(cmd *cobra.Command, p storeConfig, withLedger bool, log *slo
 	if err != nil {
 		return err
 	}
-	says := "is not known to be emptied, and is accepted as it is"
+	result := "is not known to be emptied, and is accepted as it is"
 	if emptied {
-		says = "is accepted as it is: carts that it lacks are answered 404"
+		result = "is accepted as it is: carts that it lacks are answered 404"
 	}
-	fmt.Fprintln(cmd.OutOrStdout(), name, says)
+	fmt.Fprintln(cmd.OutOrStdout(), name, result)
 	return acceptLedger(cmd, p, db, withLedger, log)
 }
 

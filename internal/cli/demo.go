@@ -48,7 +48,7 @@ func demoCommand() *cobra.Command {
 }
 
 // demoAuditTime is how long the carts of the load are looked at in the end, at most. After a partition they may take 5 s.
-const demoAuditTime = 6 * time.Second
+const demoAuditTimeout = 6 * time.Second
 
 // runDemo runs a demonstration until the context of the command ends.
 func runDemo(cmd *cobra.Command, c demoConfig) (err error) {
@@ -92,7 +92,7 @@ func runDemo(cmd *cobra.Command, c demoConfig) (err error) {
 	}
 	<-cmd.Context().Done()
 	err = server.stop()
-	audit, cancel := context.WithTimeout(context.Background(), demoAuditTime)
+	audit, cancel := context.WithTimeout(context.Background(), demoAuditTimeout)
 	defer cancel()
 	if v := cluster.Audit(audit); v.Acknowledged > 0 {
 		fmt.Fprintf(cmd.OutOrStdout(), "  %s\n", v)
@@ -122,13 +122,13 @@ func startDemo(ctx context.Context, c demoConfig, log *slog.Logger) (*demo.Clust
 // demoServer serves the page.
 type demoServer struct {
 	http.Server
-	end  context.CancelFunc // of streams
-	done chan error
+	cancelRequests context.CancelFunc // of streams
+	done           chan error
 }
 
 func serveDemo(l net.Listener, page http.Handler, log *slog.Logger) *demoServer {
 	running, end := context.WithCancel(context.Background())
-	s := &demoServer{end: end, done: make(chan error, 1)}
+	s := &demoServer{cancelRequests: end, done: make(chan error, 1)}
 	s.Handler = page
 	s.ReadHeaderTimeout, s.IdleTimeout, s.MaxHeaderBytes = 5*time.Second, 2*time.Minute, 32<<10
 	s.ErrorLog = slog.NewLogLogger(log.Handler(), slog.LevelWarn)
@@ -139,7 +139,7 @@ func serveDemo(l net.Listener, page http.Handler, log *slog.Logger) *demoServer 
 
 // stop ends all requests.
 func (s *demoServer) stop() error {
-	s.end()
+	s.cancelRequests()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	err := s.Shutdown(ctx)

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-func TestDemoRefuses(t *testing.T) {
-	for _, test := range []struct{ args, says string }{
+func TestDemoRejectsInvalidFlags(t *testing.T) {
+	for _, test := range []struct{ args, wantText string }{
 		{"--regions 0", "--regions is 0, not 1 to 6"},
 		{"--regions 7", "--regions is 7"},
 		{"--regions eu,mars", `"mars"`},
@@ -27,8 +27,8 @@ func TestDemoRefuses(t *testing.T) {
 	} {
 		var out bytes.Buffer
 		code := Run(t.Context(), append([]string{"demo"}, strings.Fields(test.args)...), nil, &out, &out)
-		if said := out.String(); code != 2 || !strings.Contains(said, test.says) || strings.Count(said, "\n") != 1 {
-			t.Errorf("%s: exit code %d: %s", test.args, code, said)
+		if output := out.String(); code != 2 || !strings.Contains(output, test.wantText) || strings.Count(output, "\n") != 1 {
+			t.Errorf("%s: exit code %d: %s", test.args, code, output)
 		}
 	}
 

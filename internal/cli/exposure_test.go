@@ -14,13 +14,13 @@ import (
 )
 
 // askingServer stands in for a PostgreSQL without TLS that asks for a password in some way, and takes none.
-func askingServer(t *testing.T, question pgproto3.BackendMessage) (url string) {
+func passwordServer(t *testing.T, challenge pgproto3.BackendMessage) (url string) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	ask := func(conn net.Conn) { // what fails here, the client notices
+	serve := func(conn net.Conn) { // what fails here, the client notices
 		defer conn.Close()
 		b := pgproto3.NewBackend(conn, conn)
 		first, _ := b.ReceiveStartupMessage()
@@ -28,7 +28,7 @@ func askingServer(t *testing.T, question pgproto3.BackendMessage) (url string) {
 			_, _ = conn.Write([]byte("N"))
 			return
 		}
-		b.Send(question)
+		b.Send(challenge)
 		_ = b.Flush()
 		_, _ = b.Receive()
 		b.Send(&pgproto3.ErrorResponse{Severity: "FATAL", Code: "28P01"})
@@ -37,7 +37,7 @@ func askingServer(t *testing.T, question pgproto3.BackendMessage) (url string) {
 	var serving sync.WaitGroup
 	serving.Go(func() {
 		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
-			ask(conn)
+			serve(conn)
 		}
 	})
 	t.Cleanup(func() {
@@ -48,10 +48,10 @@ func askingServer(t *testing.T, question pgproto3.BackendMessage) (url string) {
 }
 
 // TestExposedDatabase: each command that connects says once that sslmode protects nothing, and that the password went out.
-func TestExposedDatabase(t *testing.T) {
+func TestInsecureDatabaseWarnings(t *testing.T) {
 	t.Parallel()
-	plain := askingServer(t, new(pgproto3.AuthenticationCleartextPassword))
-	scram := askingServer(t, &pgproto3.AuthenticationSASL{AuthMechanisms: []string{"SCRAM-SHA-256"}})
+	plain := passwordServer(t, new(pgproto3.AuthenticationCleartextPassword))
+	scram := passwordServer(t, &pgproto3.AuthenticationSASL{AuthMechanisms: []string{"SCRAM-SHA-256"}})
 	unsaved := filepath.Join(t.TempDir(), "unsaved")
 	if _, err := spill.Write(unsaved, slices.Values([]spill.Change{{Payload: []byte{1}}})); err != nil {
 		t.Fatal(err)
@@ -64,15 +64,15 @@ func TestExposedDatabase(t *testing.T) {
 		scram:                                 {1, 0},
 	} {
 		for _, args := range [][]string{
-			append(listening(), "--database-url", url),
+			append(serveArgs(), "--database-url", url),
 			{"migrate", "--database-url", url},
 			{"database", "accept", "--database-url", url},
 			{"restore", "--database-url", url, unsaved},
 			{"restore", "--data-dir", t.TempDir(), url},
 		} {
-			var said logs
-			code := Run(t.Context(), args, nil, &said, &said)
-			log := said.String()
+			var output logBuffer
+			code := Run(t.Context(), args, nil, &output, &output)
+			log := output.String()
 			got := [2]int{strings.Count(log, `"WARN","msg":"sslmode does not protect`), strings.Count(log, `"ERROR","msg":"the password of the database`)}
 			if code != 1 || got != want || strings.Contains(log, "sesame") {
 				t.Errorf("%q: exit code %d, and %v warnings, not %v:\n%s", args, code, got, want, log)

@@ -12,16 +12,16 @@ import (
 
 // accessConfig is who may do what, and for what price.
 type accessConfig struct {
-	keysFile  string
-	keys      *api.Keys // nil: nobody has one
-	catalogue catalogueConfig
+	keysFile string
+	keys     *api.Keys // nil: nobody has one
+	catalog  catalogConfig
 }
 
 const apiKeysFlag = status.APIKeysFile
 
 func (c *accessConfig) flags(f *pflag.FlagSet) {
 	f.StringVar(&c.keysFile, apiKeysFlag, "", "file of API key hashes, as printed by cartd apikey; reloaded on change")
-	c.catalogue.flags(f)
+	c.catalog.flags(f)
 }
 
 // check reads the keys. The catalogue is read by the node: settings are kept for good, and it is not to be.
@@ -31,5 +31,5 @@ func (c *accessConfig) check() (err error) {
 			return fmt.Errorf("--%s: %w; \"cartd apikey\" makes a key", apiKeysFlag, err)
 		}
 	}
-	return c.catalogue.check()
+	return c.catalog.check()
 }

@@ -20,7 +20,7 @@ const (
 )
 
 // catalogueConfig is the flags of where a node finds what the shop sells.
-type catalogueConfig struct {
+type catalogConfig struct {
 	products, catalog string // files, of which one at most is given
 	currency          string
 	shrinkOK          bool
@@ -28,7 +28,7 @@ type catalogueConfig struct {
 	legacyPricing     bool
 }
 
-func (c *catalogueConfig) flags(f *pflag.FlagSet) {
+func (c *catalogConfig) flags(f *pflag.FlagSet) {
 	f.StringVar(&c.products, productsFlag, "", "price list exported from a shop system or spreadsheet, with prices such as 38.00; reloaded on change")
 	f.StringVar(&c.catalog, catalogFlag, "", "like --"+productsFlag+", with prices in minor units: sku,title,price,currency,image_url")
 	f.BoolVar(&c.shrinkOK, shrinkFlag, false, "reload --"+productsFlag+" even if it has lost more than half of its products")
@@ -37,11 +37,11 @@ func (c *catalogueConfig) flags(f *pflag.FlagSet) {
 	c.currencyFlag(f)
 }
 
-func (c *catalogueConfig) currencyFlag(f *pflag.FlagSet) {
+func (c *catalogConfig) currencyFlag(f *pflag.FlagSet) {
 	f.StringVar(&c.currency, currencyFlag, "", "currency of prices for which the products file names none, such as EUR")
 }
 
-func (c *catalogueConfig) check() error {
+func (c *catalogConfig) check() error {
 	c.currency = strings.ToUpper(strings.TrimSpace(c.currency))
 	switch _, known := rules.Decimals(c.currency); {
 	case c.products != "" && c.catalog != "":
@@ -54,8 +54,8 @@ func (c *catalogueConfig) check() error {
 	return nil
 }
 
-func (c *catalogueConfig) file() string { return cmp.Or(c.products, c.catalog) }
+func (c *catalogConfig) file() string { return cmp.Or(c.products, c.catalog) }
 
-func (c *catalogueConfig) source() reload.CatalogueSource {
-	return reload.CatalogueSource{File: c.file(), MinorUnits: c.catalog != "", Currency: c.currency, ShrinkOK: c.shrinkOK || c.catalog != ""}
+func (c *catalogConfig) source() reload.CatalogSource {
+	return reload.CatalogSource{File: c.file(), MinorUnits: c.catalog != "", Currency: c.currency, ShrinkOK: c.shrinkOK || c.catalog != ""}
 }

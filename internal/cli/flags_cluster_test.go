@@ -36,10 +36,10 @@ func TestClusterSettings(t *testing.T) {
 		return with(append([]string{"--region", "eu", "--wan-listen", ":7948"}, args...)...)
 	}
 	for _, test := range []struct {
-		name    string
-		args    []string
-		environ []string
-		says    string
+		name     string
+		args     []string
+		environ  []string
+		wantText string
 	}{
 		{"join without a key", []string{"--join", "10.0.0.7:7946"}, nil, "cartd keygen"},
 		{"gossip port without a key", []string{"--gossip-listen", ":7946"}, nil, "cartd keygen"},
@@ -91,15 +91,15 @@ func TestClusterSettings(t *testing.T) {
 	} {
 		var out bytes.Buffer
 		code := Run(t.Context(), append([]string{"serve"}, test.args...), test.environ, &out, &out)
-		said := out.String()
-		if code != 2 || !strings.Contains(said, test.says) || strings.Count(said, "\n") != 1 || strings.Contains(said, key[:40]) || strings.Contains(said, others[0][:40]) {
-			t.Errorf("%s: exit code %d: %s", test.name, code, said)
+		output := out.String()
+		if code != 2 || !strings.Contains(output, test.wantText) || strings.Count(output, "\n") != 1 || strings.Contains(output, key[:40]) || strings.Contains(output, others[0][:40]) {
+			t.Errorf("%s: exit code %d: %s", test.name, code, output)
 		}
 	}
 }
 
 func TestJoinMayBeRepeated(t *testing.T) {
-	c := parsed(t, "--cluster-key", strings.TrimSpace(keygen(t)), "--join", "a.example:7946,[fd00::7]:7946", "--join", "10.0.0.7:1")
+	c := mustParse(t, "--cluster-key", strings.TrimSpace(keygen(t)), "--join", "a.example:7946,[fd00::7]:7946", "--join", "10.0.0.7:1")
 	if got := strings.Join(c.cluster.Join, " "); got != "a.example:7946 [fd00::7]:7946 10.0.0.7:1" {
 		t.Errorf("joins %s", got)
 	}

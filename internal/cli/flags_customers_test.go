@@ -8,7 +8,7 @@ import (
 	"cartd/internal/testutil/filetest"
 )
 
-func TestSecretsAsPeopleSaveThem(t *testing.T) {
+func TestSecretFileEncodings(t *testing.T) {
 	jwks, _ := newLogin(t)
 	for text, read := range map[string]func(string) (any, error){
 		"# für alle\n" + keygen(t):                  func(file string) (any, error) { return keyfile.ReadCustomerKey(file) },
@@ -22,9 +22,9 @@ func TestSecretsAsPeopleSaveThem(t *testing.T) {
 		},
 	} {
 		want, _ := read(filetest.New(t, text))
-		for way, saved := range filetest.WaysToSave(text) {
+		for encoding, saved := range filetest.WaysToSave(text) {
 			if got, err := read(filetest.New(t, saved)); err != nil || !reflect.DeepEqual(got, want) {
-				t.Errorf("%.6s, %s: %v", text, way, err)
+				t.Errorf("%.6s, %s: %v", text, encoding, err)
 			}
 		}
 	}

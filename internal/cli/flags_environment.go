@@ -27,10 +27,10 @@ func fromEnvironment(cmd *cobra.Command, environ []string) error {
 	new(config).flags(others)
 	new(adminConfig).flags(others)
 	new(healthConfig).flags(others)
-	new(officeConfig).flags(others)
-	others.VisitAll(func(f *pflag.Flag) { known[variableOf(f)] = nil })
+	new(apiConfig).flags(others)
+	others.VisitAll(func(f *pflag.Flag) { known[envName(f)] = nil })
 	flags.VisitAll(func(f *pflag.Flag) {
-		if name := variableOf(f); name != "" {
+		if name := envName(f); name != "" {
 			known[name] = f
 		}
 	})
@@ -39,7 +39,7 @@ func fromEnvironment(cmd *cobra.Command, environ []string) error {
 	hasLedger := given[ledgerURLFlag] || slices.ContainsFunc(environ, func(s string) bool { return strings.HasPrefix(s, "CARTD_LEDGER_URL=") })
 	for _, entry := range slices.Sorted(slices.Values(environ)) {
 		name, value, _ := strings.Cut(entry, "=")
-		if !strings.HasPrefix(name, envPrefix) || ofService.MatchString(entry) {
+		if !strings.HasPrefix(name, envPrefix) || kubernetesServiceVar.MatchString(entry) {
 			continue
 		}
 		f, ok := known[name]
@@ -49,7 +49,7 @@ func fromEnvironment(cmd *cobra.Command, environ []string) error {
 		case f == nil, f.Changed:
 			continue
 		case f.Name == fsyncElsewhereFlag && hasLedger: // it speaks of that too, wherever the carts are
-		case given[instead[f.Name]]:
+		case given[overriddenBy[f.Name]]:
 			continue
 		}
 		if err := flags.Set(f.Name, value); err != nil {
@@ -61,7 +61,7 @@ func fromEnvironment(cmd *cobra.Command, environ []string) error {
 
 // ofService matches what Kubernetes has in the environment of every container of a namespace about each Service there whose
 // name begins with cartd. It goes by the value, too: CARTD_PORT=8080 is somebody's mistake.
-var ofService = regexp.MustCompile(`^CARTD_([A-Z0-9_]+_)?(` + strings.Join([]string{
+var kubernetesServiceVar = regexp.MustCompile(`^CARTD_([A-Z0-9_]+_)?(` + strings.Join([]string{
 	`SERVICE_HOST=[0-9a-f.:]+`,
 	`SERVICE_PORT(_[A-Z0-9_]+)?=[0-9]+`, // that of a name, too
 	`PORT(_[0-9]+_(TCP|UDP|SCTP))?=(tcp|udp|sctp)://.+`,
@@ -69,7 +69,7 @@ var ofService = regexp.MustCompile(`^CARTD_([A-Z0-9_]+_)?(` + strings.Join([]str
 }, "|") + `)$`)
 
 // instead names the flag that says where carts are kept instead, for what says where they are or how.
-var instead = map[string]string{databaseURLFlag: dataDirFlag, dataDirFlag: databaseURLFlag, fsyncElsewhereFlag: dataDirFlag}
+var overriddenBy = map[string]string{databaseURLFlag: dataDirFlag, dataDirFlag: databaseURLFlag, fsyncElsewhereFlag: dataDirFlag}
 
 // variableOf returns the name of the variable that sets a flag, if there is one.
-func variableOf(f *pflag.Flag) string { return program.Variable("cartd", f) }
+func envName(f *pflag.Flag) string { return program.Variable("cartd", f) }

@@ -12,7 +12,7 @@ import (
 )
 
 // TestServicesOfKubernetes: where Services are named after cartd, each command goes on to what it is to do.
-func TestServicesOfKubernetes(t *testing.T) {
+func TestKubernetesServiceVariablesAreIgnored(t *testing.T) {
 	var environ []string
 	for _, service := range []string{"CARTD", "CARTD_ADMIN", "CARTD_LISTEN", "CARTD_2", "CARTD_SERVICE", "CARTD_PORT"} {
 		for _, variable := range []string{
@@ -24,8 +24,8 @@ func TestServicesOfKubernetes(t *testing.T) {
 		}
 	}
 	for _, test := range []struct {
-		args string
-		says string // which comes after the environment was read
+		args     string
+		wantText string // which comes after the environment was read
 	}{
 		{"serve --max-lines 0", "--max-lines is 0"},
 		{"healthcheck --timeout 0s", "--timeout is 0s"},
@@ -38,8 +38,8 @@ func TestServicesOfKubernetes(t *testing.T) {
 	} {
 		var out bytes.Buffer
 		Run(t.Context(), strings.Fields(test.args), environ, &out, &out)
-		if said := out.String(); !strings.Contains(said, test.says) || strings.Contains(said, "CARTD_") {
-			t.Errorf("%s: %s", test.args, said)
+		if output := out.String(); !strings.Contains(output, test.wantText) || strings.Contains(output, "CARTD_") {
+			t.Errorf("%s: %s", test.args, output)
 		}
 	}
 }

@@ -17,7 +17,7 @@ type observeConfig struct {
 }
 
 // logged has the values of --log-requests.
-var logged = map[string]api.Logged{"none": api.LogNothing, "errors": api.LogFailures, "all": api.LogAll}
+var requestLogModes = map[string]api.Logged{"none": api.LogNothing, "errors": api.LogFailures, "all": api.LogAll}
 
 func (c *observeConfig) flags(f *pflag.FlagSet) {
 	f.StringVar(&c.logRequests, "log-requests", "errors", "which requests to log: none, errors (answered with 5xx, or after more than a second) or all")
@@ -25,7 +25,7 @@ func (c *observeConfig) flags(f *pflag.FlagSet) {
 }
 
 func (c *observeConfig) check() error {
-	if _, ok := logged[c.logRequests]; !ok {
+	if _, ok := requestLogModes[c.logRequests]; !ok {
 		return fmt.Errorf("--log-requests is %q, not none, errors or all", c.logRequests)
 	}
 	if c.otlpEndpoint == "" {

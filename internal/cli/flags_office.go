@@ -16,37 +16,37 @@ import (
 )
 
 // officeConfig says which node a command of the back office asks, and with what key.
-type officeConfig struct{ url, keyFile string }
+type apiConfig struct{ url, keyFile string }
 
-const officeKeyFlag = "api-key-file"
+const adminKeyFlag = "api-key-file"
 
-func (c *officeConfig) flags(f *pflag.FlagSet) {
+func (c *apiConfig) flags(f *pflag.FlagSet) {
 	f.StringVar(&c.url, "url", "http://127.0.0.1:8080", "URL of the HTTP API, at any node or a load balancer")
-	f.StringVar(&c.keyFile, officeKeyFlag, "", "file with an admin API key, as printed by cartd apikey; not needed for a node with --dev")
+	f.StringVar(&c.keyFile, adminKeyFlag, "", "file with an admin API key, as printed by cartd apikey; not needed for a node with --dev")
 }
 
-func (c *officeConfig) client() (*officeClient, error) {
+func (c *apiConfig) client() (*apiClient, error) {
 	u, err := url.Parse(c.url)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil || strings.ContainsAny(c.url, "?#") {
 		return nil, errors.New("--url must be like https://carts.shop.example, without a password or a query")
 	}
-	client := &officeClient{url: strings.TrimRight(c.url, "/")}
+	client := &apiClient{url: strings.TrimRight(c.url, "/")}
 	if c.keyFile != "" {
-		if client.key, err = readOfficeKey(c.keyFile); err != nil {
-			return nil, fmt.Errorf("--%s: %w", officeKeyFlag, err)
+		if client.key, err = readAdminKey(c.keyFile); err != nil {
+			return nil, fmt.Errorf("--%s: %w", adminKeyFlag, err)
 		}
 	}
 	return client, nil
 }
 
 // officeKeyLine is a line with an API key. Others are passed over, so that a file may have all that cartd apikey printed.
-var officeKeyLine = regexp.MustCompile(`(?m)^\s*(cartd_[\w-]{32,})\s*$`)
+var adminKeyLine = regexp.MustCompile(`(?m)^\s*(cartd_[\w-]{32,})\s*$`)
 
 // readOfficeKey returns the one API key of a file. No error shows it.
-func readOfficeKey(name string) (string, error) {
+func readAdminKey(name string) (string, error) {
 	f, err := os.Open(name)
 	if err != nil {
-		if officeKeyLine.MatchString(name) {
+		if adminKeyLine.MatchString(name) {
 			err = errors.New("this is a key, not the name of a file that has it")
 		}
 		return "", err
@@ -56,7 +56,7 @@ func readOfficeKey(name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	switch keys := officeKeyLine.FindAllSubmatch(textfile.Decode(saved), 2); len(keys) {
+	switch keys := adminKeyLine.FindAllSubmatch(textfile.Decode(saved), 2); len(keys) {
 	case 0:
 		return "", fmt.Errorf("%s has no API key, which begins with cartd_; the file of --%s has only their hashes", name, apiKeysFlag)
 	case 1:

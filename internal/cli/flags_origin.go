@@ -12,26 +12,26 @@ import (
 	"golang.org/x/net/idna"
 )
 
-var errNoOrigin = errors.New("not an origin like https://shop.example or https://*.shop.example, without a path, nor *")
+var errInvalidOrigin = errors.New("not an origin like https://shop.example or https://*.shop.example, without a path, nor *")
 
 // originOf returns the origin of pages that a text names, written as browsers send it: that is compared byte for byte.
 // A * stands for the first names of a host, or for all.
-func originOf(text string) (string, error) {
+func normalizeOrigin(text string) (string, error) {
 	text = strings.TrimSpace(text)
 	if text == "*" {
 		return text, nil
 	}
 	scheme, address, _ := strings.Cut(text, "://")
-	address, below := strings.CutPrefix(address, "*.")
+	address, wildcard := strings.CutPrefix(address, "*.")
 	u, err := url.Parse(scheme + "://" + address)
 	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.User != nil || u.Path != "" && u.Path != "/" || strings.ContainsAny(address, "?#") {
-		return "", errNoOrigin
+		return "", errInvalidOrigin
 	}
-	host, err := hostOf(u, below)
+	host, err := normalizeHost(u, wildcard)
 	if err != nil {
 		return "", err
 	}
-	if below {
+	if wildcard {
 		host = "*." + host
 	}
 	port, err := strconv.ParseUint("0"+u.Port(), 10, 16)
@@ -48,30 +48,30 @@ func originOf(text string) (string, error) {
 var defaultPorts = map[string]uint64{"https": 443, "http": 80}
 
 // domains writes names as browsers do [UTS 46]. They take more than there may be in the DNS.
-var domains = idna.New(idna.MapForLookup(), idna.BidiRule(), idna.StrictDomainName(false), idna.CheckHyphens(false))
+var idnaProfile = idna.New(idna.MapForLookup(), idna.BidiRule(), idna.StrictDomainName(false), idna.CheckHyphens(false))
 
 // number matches the last name of a host that browsers take for an IPv4 address.
-var number = regexp.MustCompile(`^([0-9]+|0x[0-9a-f]*)$`)
+var numericLabel = regexp.MustCompile(`^([0-9]+|0x[0-9a-f]*)$`)
 
 // hostOf returns the host of a URL as browsers write it. Below it there are to be others, unless it is an address.
-func hostOf(u *url.URL, below bool) (string, error) {
+func normalizeHost(u *url.URL, wildcard bool) (string, error) {
 	name := u.Hostname()
 	if strings.Contains(name, ":") {
 		a, err := netip.ParseAddr(name)
 		switch b := a.As16(); {
-		case err != nil || a.Zone() != "" || below:
-			return "", errNoOrigin
+		case err != nil || a.Zone() != "" || wildcard:
+			return "", errInvalidOrigin
 		case a.Is4In6(): // which Go writes with dots
 			return fmt.Sprintf("[::ffff:%x:%x]", int(b[12])<<8|int(b[13]), int(b[14])<<8|int(b[15])), nil
 		}
 		return "[" + a.String() + "]", nil
 	}
-	name, err := domains.ToASCII(name)
+	name, err := idnaProfile.ToASCII(name)
 	if err != nil || name == "" || strings.ContainsAny(name, " #%*/:<>?@[\\]^|") {
-		return "", errNoOrigin
+		return "", errInvalidOrigin
 	}
-	if number.MatchString(name[strings.LastIndexByte(name, '.')+1:]) {
-		if _, err := netip.ParseAddr(name); err != nil || below {
+	if numericLabel.MatchString(name[strings.LastIndexByte(name, '.')+1:]) {
+		if _, err := netip.ParseAddr(name); err != nil || wildcard {
 			return "", fmt.Errorf("not an origin: %s is neither a name nor an address like 10.0.0.7", name)
 		}
 	}

@@ -70,12 +70,12 @@ func TestOrigins(t *testing.T) {
 		{"", ""},
 	} {
 		if test.sent == "" {
-			if origin, err := originOf(test.setting); err == nil {
+			if origin, err := normalizeOrigin(test.setting); err == nil {
 				t.Errorf("%q is taken for %s", test.setting, origin)
 			}
 			continue
 		}
-		c := parsed(t, "--cors-origin", test.setting)
+		c := mustParse(t, "--cors-origin", test.setting)
 		node := api.New(api.Options{Guard: c.guard()})
 		r := httptest.NewRequest("OPTIONS", "/v1/carts", nil)
 		r.Header.Set("Origin", test.sent)

@@ -111,7 +111,7 @@ func (c *publicConfig) check(given func(flag string) bool, dev bool) (err error)
 		c.proxies = append(c.proxies, p)
 	}
 	for i, text := range c.corsOrigins {
-		if c.corsOrigins[i], err = originOf(text); err != nil {
+		if c.corsOrigins[i], err = normalizeOrigin(text); err != nil {
 			return fmt.Errorf("--cors-origin is %q, %w", text, err)
 		}
 	}

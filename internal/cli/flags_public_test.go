@@ -13,8 +13,8 @@ func TestPublicSettings(t *testing.T) {
 	cert, key := filetest.WriteCertificate(t, dir, "one")
 	_, otherKey := filetest.WriteCertificate(t, dir, "other")
 	for _, test := range []struct {
-		args string
-		says string
+		args     string
+		wantText string
 	}{
 		{"--rate-limit -1", "--rate-limit is -1"},
 		{"--rate-limit 5 --dev", "contradict"},
@@ -43,21 +43,21 @@ func TestPublicSettings(t *testing.T) {
 	} {
 		var out bytes.Buffer
 		code := Run(t.Context(), append([]string{"serve"}, strings.Fields(test.args)...), nil, &out, &out)
-		if said := out.String(); code != 2 || !strings.Contains(said, test.says) || strings.Count(said, "\n") != 1 {
-			t.Errorf("%s: exit code %d: %s", test.args, code, said)
+		if output := out.String(); code != 2 || !strings.Contains(output, test.wantText) || strings.Count(output, "\n") != 1 {
+			t.Errorf("%s: exit code %d: %s", test.args, code, output)
 		}
 	}
-	c := parsed(t, strings.Fields("--trusted-proxy 10.1.2.3/8 --trusted-proxy ::1 --cors-origin https://shop.example:8443,https://*.shop.example --cors-origin *")...)
+	c := mustParse(t, strings.Fields("--trusted-proxy 10.1.2.3/8 --trusted-proxy ::1 --cors-origin https://shop.example:8443,https://*.shop.example --cors-origin *")...)
 	g := c.guard()
 	if len(g.Proxies) != 2 || g.Proxies[0].String() != "10.0.0.0/8" || g.Proxies[1].String() != "::1/128" || len(g.Origins) != 3 || g.Rate != 20 || g.Burst != 40 {
 		t.Errorf("%+v", g)
 	}
-	if c := parsed(t, "--dev"); c.guard().Rate != 0 {
+	if c := mustParse(t, "--dev"); c.guard().Rate != 0 {
 		t.Error("a rate is limited in development")
 	}
 }
 
-func TestLimitsOfAnAddress(t *testing.T) {
+func TestPerAddressLimits(t *testing.T) {
 	for args, want := range map[string][4]int{ // streams, carts, MiB of writes, MiB of pages
 		"":                      {400, 50_000, 256, 16},
 		"--rate-limit 1":        {400, 50_000, 256, 16},
@@ -68,7 +68,7 @@ func TestLimitsOfAnAddress(t *testing.T) {
 
 		"--rate-limit 40 --client-streams 5 --daily-carts 0 --daily-bytes 2MiB": {5, 0, 2, 32},
 	} {
-		c := parsed(t, strings.Fields(args)...)
+		c := mustParse(t, strings.Fields(args)...)
 		g := c.guard()
 		if got := [4]int{g.ClientStreams, g.DailyCarts, g.DailyBytes >> 20, g.PageBytes >> 20}; got != want {
 			t.Errorf("%q: %v, not %v", args, got, want)

@@ -12,7 +12,7 @@ type byteSize int64
 
 // Set reads 1073741824, 1GiB or 1.5GiB.
 func (b *byteSize) Set(text string) error {
-	for _, unit := range units {
+	for _, unit := range sizeUnits {
 		number, ok := strings.CutSuffix(text, unit.suffix)
 		if !ok {
 			continue
@@ -28,7 +28,7 @@ func (b *byteSize) Set(text string) error {
 }
 
 func (b byteSize) String() string {
-	for _, unit := range units {
+	for _, unit := range sizeUnits {
 		if n := int64(b); n > 0 && n%unit.size == 0 {
 			return strconv.FormatInt(n/unit.size, 10) + unit.suffix
 		}
@@ -39,7 +39,7 @@ func (b byteSize) String() string {
 // Type names the kind of value in the help text.
 func (b *byteSize) Type() string { return "size" }
 
-var units = []struct {
+var sizeUnits = []struct {
 	suffix string
 	size   int64
 }{{"TiB", 1 << 40}, {"GiB", 1 << 30}, {"MiB", 1 << 20}, {"KiB", 1 << 10}, {"B", 1}, {"", 1}}

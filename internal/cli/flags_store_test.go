@@ -12,7 +12,7 @@ func TestDatabaseSettings(t *testing.T) {
 	for name, test := range map[string]struct {
 		args, environ []string
 		code          int
-		says          string
+		wantText      string
 	}{
 		"both to restore":  {[]string{"restore", "--database-url", url, "--data-dir", "x", "y"}, nil, 2, "contradict"},
 		"both flags":       {[]string{"serve", "--database-url", url, "--data-dir", "x", "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0"}, nil, 1, "postgres: open"},
@@ -30,7 +30,7 @@ func TestDatabaseSettings(t *testing.T) {
 	} {
 		var out bytes.Buffer
 		code := Run(t.Context(), test.args, test.environ, &out, &out)
-		if code != test.code || !strings.Contains(out.String(), test.says) || strings.Contains(out.String(), "sesame") {
+		if code != test.code || !strings.Contains(out.String(), test.wantText) || strings.Contains(out.String(), "sesame") {
 			t.Errorf("%s: exit code %d: %s", name, code, &out)
 		}
 	}

@@ -48,7 +48,7 @@ func healthcheckCommand(environ []string) *cobra.Command {
 			ctx, cancel := context.WithTimeout(cmd.Context(), c.timeout)
 			defer cancel()
 			for _, address := range admin.addresses {
-				if err := c.ask(ctx, address); err != nil {
+				if err := c.probe(ctx, address); err != nil {
 					return fmt.Errorf("%s: %w", address, err)
 				}
 			}
@@ -62,7 +62,7 @@ func healthcheckCommand(environ []string) *cobra.Command {
 }
 
 // ask returns why a node is not as it should be, or nil.
-func (c *healthConfig) ask(ctx context.Context, address string) error {
+func (c *healthConfig) probe(ctx context.Context, address string) error {
 	path := "/readyz"
 	if c.live {
 		path = "/livez"
@@ -74,9 +74,9 @@ func (c *healthConfig) ask(ctx context.Context, address string) error {
 	case err != nil || code == http.StatusOK:
 		return err
 	}
-	var says struct{ Checks map[string]string }
-	if err := json.Unmarshal(body, &says); err != nil || code != http.StatusServiceUnavailable {
+	var health struct{ Checks map[string]string }
+	if err := json.Unmarshal(body, &health); err != nil || code != http.StatusServiceUnavailable {
 		return fmt.Errorf("%d %s, which is no operators' listener of cartd", code, http.StatusText(code))
 	}
-	return errors.New(status.NotReady(says.Checks))
+	return errors.New(status.NotReady(health.Checks))
 }

@@ -30,9 +30,9 @@ func TestHealthcheck(t *testing.T) {
 	gone := httptest.NewServer(nil)
 	gone.Close()
 	for name, test := range map[string]struct {
-		args []string
-		code int
-		says string
+		args     []string
+		code     int
+		wantText string
 	}{
 		"ready":               {[]string{"--admin", ready}, 0, "ok\n"},
 		"not ready":           {[]string{"--admin", joining}, 1, "cartd: " + joining + ": not ready: clock: off; joining: finding out\n"},
@@ -45,8 +45,8 @@ func TestHealthcheck(t *testing.T) {
 		"no port":             {[]string{"--admin", "127.0.0.1"}, 2, "--admin is"},
 	} {
 		code, stdout, stderr := cartd(t, append([]string{"healthcheck"}, test.args...)...)
-		if said := stdout + stderr; code != test.code || !strings.Contains(said, test.says) || strings.Count(said, "\n") != 1 {
-			t.Errorf("%s: exit code %d: %s", name, code, said)
+		if output := stdout + stderr; code != test.code || !strings.Contains(output, test.wantText) || strings.Count(output, "\n") != 1 {
+			t.Errorf("%s: exit code %d: %s", name, code, output)
 		}
 	}
 }

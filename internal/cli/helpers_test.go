@@ -53,7 +53,7 @@ func mustBackUp(t *testing.T, dir string) (file string) {
 }
 
 // newKey returns a file with a key.
-func newKey(t testing.TB) string {
+func newKeyFile(t testing.TB) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "key")
 	if err := os.WriteFile(path, []byte(gossip.GenerateKey().Text()), 0o600); err != nil {
@@ -76,7 +76,7 @@ func newLogin(t *testing.T) (jwks, authorization string) {
 }
 
 // parsed returns the settings that arguments of serve make.
-func parsed(t testing.TB, args ...string) config {
+func mustParse(t testing.TB, args ...string) config {
 	t.Helper()
 	var c config
 	f := pflag.NewFlagSet("serve", pflag.ContinueOnError)
@@ -91,25 +91,25 @@ func parsed(t testing.TB, args ...string) config {
 }
 
 // logs is what a node logs.
-type logs struct {
+type logBuffer struct {
 	mu sync.Mutex
 	b  bytes.Buffer
 }
 
-func (l *logs) Write(b []byte) (int, error) {
+func (l *logBuffer) Write(b []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.b.Write(b)
 }
 
-func (l *logs) String() string {
+func (l *logBuffer) String() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.b.String()
 }
 
 // listening returns the arguments of every node that a test starts.
-func listening() []string {
+func serveArgs() []string {
 	return []string{"serve", "--dev", "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0"}
 }
 
@@ -132,10 +132,10 @@ func runWithInput(t testing.TB, stdin string, args ...string) (code int, stdout,
 }
 
 // nodesSay starts an operators' listener that shows a status.
-func nodesSay(t *testing.T, z *status.Document) (address string) {
+func fakeAdmin(t *testing.T, doc *status.Document) (address string) {
 	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		_ = json.NewEncoder(w).Encode(z)
+		_ = json.NewEncoder(w).Encode(doc)
 	}))
 	t.Cleanup(server.Close)
 	return strings.TrimPrefix(server.URL, "http://")

@@ -26,18 +26,18 @@ func keysCommand(environ []string) *cobra.Command {
 	}
 	cmd.AddCommand(keysListCommand(), keysAddCommand(),
 		keysStepCommand(environ, keysStep{
-			name:  "use",
-			short: "Make a key in the file the active one",
-			can:   rotation.CanUse,
-			edit:  (*keyfile.File).Use,
-			did:   "%v is in use",
+			name:       "use",
+			short:      "Make a key in the file the active one",
+			check:      rotation.CanUse,
+			edit:       (*keyfile.File).Use,
+			doneFormat: "%v is in use",
 		}),
 		keysStepCommand(environ, keysStep{
-			name:  "remove",
-			short: "Remove an inactive key from the file",
-			can:   rotation.CanRemove,
-			edit:  (*keyfile.File).Remove,
-			did:   "%v is removed",
+			name:       "remove",
+			short:      "Remove an inactive key from the file",
+			check:      rotation.CanRemove,
+			edit:       (*keyfile.File).Remove,
+			doneFormat: "%v is removed",
 		}),
 		keysStatusCommand(environ))
 	return cmd
@@ -75,7 +75,7 @@ func keysAddCommand() *cobra.Command {
 			"stays in use. A key that the file has already changes nothing.",
 		Args: usageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			f, err := editKeys(cmd, args[0])
+			f, err := openKeyFile(cmd, args[0])
 			if err != nil {
 				return err
 			}
@@ -86,7 +86,7 @@ func keysAddCommand() *cobra.Command {
 				}
 			}
 			fingerprint := key.Fingerprint()
-			says := fmt.Sprintf("%s has %v already; %v is in use", f.Path, fingerprint, f.InUse())
+			result := fmt.Sprintf("%s has %v already; %v is in use", f.Path, fingerprint, f.InUse())
 			if !f.Keys.Has(fingerprint) {
 				if err := f.Add(key); err != nil {
 					return err
@@ -94,14 +94,14 @@ func keysAddCommand() *cobra.Command {
 				if err := f.Write(); err != nil {
 					return err
 				}
-				says = fmt.Sprintf("%s has %v now; %v is in use", f.Path, fingerprint, f.InUse())
+				result = fmt.Sprintf("%s has %v now; %v is in use", f.Path, fingerprint, f.InUse())
 			}
 			if show {
 				fmt.Fprintln(cmd.OutOrStdout(), key.Text())
-				fmt.Fprintln(cmd.ErrOrStderr(), says)
+				fmt.Fprintln(cmd.ErrOrStderr(), result)
 				return nil
 			}
-			fmt.Fprintln(cmd.OutOrStdout(), says)
+			fmt.Fprintln(cmd.OutOrStdout(), result)
 			return nil
 		},
 	}
@@ -112,7 +112,7 @@ func keysAddCommand() *cobra.Command {
 }
 
 // editKeys opens a file of keys, and warns of what its permissions are.
-func editKeys(cmd *cobra.Command, name string) (*keyfile.File, error) {
+func openKeyFile(cmd *cobra.Command, name string) (*keyfile.File, error) {
 	f, err := keyfile.Open(name)
 	if err == nil && fileutil.OthersMayRead(f.Info) {
 		fmt.Fprintf(cmd.ErrOrStderr(), "cartd: every user of this machine can read %s (%v)\n", f.Path, f.Info.Mode().Perm())
@@ -123,9 +123,9 @@ func editKeys(cmd *cobra.Command, name string) (*keyfile.File, error) {
 // keysStep is a step of a rotation, on one node.
 type keysStep struct {
 	name, short string
-	can         func([]rotation.Holder, gossip.Fingerprint) error // why it is not to be taken yet
+	check       func([]rotation.Holder, gossip.Fingerprint) error // why it is not to be taken yet
 	edit        func(*keyfile.File, gossip.Fingerprint) error
-	did         string
+	doneFormat  string
 }
 
 func keysStepCommand(environ []string, s keysStep) *cobra.Command {
@@ -148,7 +148,7 @@ func keysStepCommand(environ []string, s keysStep) *cobra.Command {
 			if err != nil {
 				return usageError{err}
 			}
-			f, err := editKeys(cmd, args[0])
+			f, err := openKeyFile(cmd, args[0])
 			if err != nil {
 				return err
 			}
@@ -156,9 +156,9 @@ func keysStepCommand(environ []string, s keysStep) *cobra.Command {
 				return err
 			}
 			if len(admin.addresses) > 0 {
-				holders, err := rotation.Holders(admin.ask(cmd.Context()))
+				holders, err := rotation.Holders(admin.fetchStatuses(cmd.Context()))
 				if err == nil {
-					err = s.can(holders, fingerprint)
+					err = s.check(holders, fingerprint)
 				}
 				if err != nil {
 					return err
@@ -167,7 +167,7 @@ func keysStepCommand(environ []string, s keysStep) *cobra.Command {
 			if err := f.Write(); err != nil {
 				return err
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), "%s: "+s.did+"\n", f.Path, fingerprint)
+			fmt.Fprintf(cmd.OutOrStdout(), "%s: "+s.doneFormat+"\n", f.Path, fingerprint)
 			return nil
 		},
 	}
@@ -194,18 +194,18 @@ func keysStatusCommand(environ []string) *cobra.Command {
 			if err := admin.check(); err != nil {
 				return usageError{err}
 			}
-			holders, err := rotation.Holders(admin.ask(cmd.Context()))
+			holders, err := rotation.Holders(admin.fetchStatuses(cmd.Context()))
 			for _, h := range holders {
 				fmt.Fprintf(cmd.OutOrStdout(), "%s  %s\n", h.Node, strings.Join(h.Keys, " "))
 			}
 			if err != nil {
 				return err
 			}
-			says, err := rotation.NextStep(holders)
+			next, err := rotation.NextStep(holders)
 			if err != nil {
 				return err
 			}
-			fmt.Fprintln(cmd.OutOrStdout(), says)
+			fmt.Fprintln(cmd.OutOrStdout(), next)
 			return nil
 		},
 	}

@@ -29,11 +29,11 @@ func TestKeys(t *testing.T) {
 	}
 	fresh := filetest.New(t, third.Text()+"\n")
 	for _, step := range []struct {
-		args  []string
-		stdin string
-		code  int
-		says  string
-		keys  []string
+		args     []string
+		stdin    string
+		code     int
+		wantText string
+		keys     []string
 	}{
 		{[]string{"list", link}, "", 0, one + "  in use\n", []string{one}},
 		{[]string{"add", link, "--key-file", "-"}, second.Text() + "\n", 0, "has " + two + " now; " + one + " is in use", []string{one, two}},
@@ -60,13 +60,13 @@ func TestKeys(t *testing.T) {
 		{[]string{"add", path + "none"}, "", 1, "no such file", []string{three}},
 	} {
 		code, stdout, stderr := runWithInput(t, step.stdin, append([]string{"keys"}, step.args...)...)
-		said := stdout + stderr
-		if code != step.code || !strings.Contains(said, step.says) || code != 0 && strings.Count(said, "\n") != 1 {
-			t.Errorf("%v: exit code %d: %s", step.args, code, said)
+		output := stdout + stderr
+		if code != step.code || !strings.Contains(output, step.wantText) || code != 0 && strings.Count(output, "\n") != 1 {
+			t.Errorf("%v: exit code %d: %s", step.args, code, output)
 		}
 		for _, k := range []gossip.Key{first, second, third} {
-			if strings.Contains(said, k.Text()[:40]) {
-				t.Errorf("%v: a key is shown: %s", step.args, said)
+			if strings.Contains(output, k.Text()[:40]) {
+				t.Errorf("%v: a key is shown: %s", step.args, output)
 			}
 		}
 		keys, err := keyfile.ReadKeyring(path)
@@ -108,7 +108,7 @@ func TestKeysAddFresh(t *testing.T) {
 	}
 }
 
-func TestKeysWarnsOfOpenFiles(t *testing.T) {
+func TestKeysWarnsOfWorldReadableFile(t *testing.T) {
 	path := filetest.New(t, keygen(t))
 	if err := os.Chmod(path, 0o644); err != nil {
 		t.Fatal(err)
@@ -119,79 +119,81 @@ func TestKeysWarnsOfOpenFiles(t *testing.T) {
 }
 
 // TestKeysAsksNodes: what is too early is refused, and the file stays as it was.
-func TestKeysAsksNodes(t *testing.T) {
+func TestKeysRejectsPrematureSteps(t *testing.T) {
 	old, fresh := gossip.GenerateKey(), gossip.GenerateKey()
 	one, two := old.Fingerprint().String(), fresh.Fingerprint().String()
-	z := &status.Document{Node: &status.Member{Name: "a", GossipAddress: "10.0.0.1:7946"}, Members: []status.Member{{Name: "b", GossipAddress: "10.0.0.2:7946"}}}
-	admin := nodesSay(t, z)
+	doc := &status.Document{Node: &status.Member{Name: "a", GossipAddress: "10.0.0.1:7946"}, Members: []status.Member{{Name: "b", GossipAddress: "10.0.0.2:7946"}}}
+	admin := fakeAdmin(t, doc)
 	path := filetest.New(t, old.Text()+"\n"+fresh.Text()+"\n")
-	asks := func(wantCode int, says string, args ...string) {
+	expect := func(wantCode int, wantText string, args ...string) {
 		t.Helper()
 		before := filetest.Content(t, path)
 		code, stdout, stderr := runWithInput(t, "", append([]string{"keys"}, args...)...)
-		if code != wantCode || !strings.Contains(stdout+stderr, says) {
+		if code != wantCode || !strings.Contains(stdout+stderr, wantText) {
 			t.Errorf("%v: exit code %d: %s%s", args, code, stdout, stderr)
 		}
 		if code != 0 && filetest.Content(t, path) != before {
 			t.Errorf("%v: the file was changed", args)
 		}
 	}
-	z.Node.Keys, z.Members[0].Keys = []string{one, two}, []string{one}
-	asks(1, two+" is missing at node 10.0.0.2:7946", "status", "--admin", admin)
-	asks(1, two+" cannot be used yet: missing at node 10.0.0.2:7946", "use", path, two, "--admin", admin)
-	z.Members[0].Keys = []string{one, two}
-	asks(1, "connection refused", "use", path, two, "--admin", admin, "--admin", "127.0.0.1:1")
-	asks(0, two+": it can be used now", "status", "--admin", admin)
-	asks(0, two+" is in use", "use", path, two, "--admin", admin)
-	asks(1, one+" cannot be removed yet: in use at nodes 10.0.0.1:7946, 10.0.0.2:7946", "remove", path, one, "--admin", admin)
-	z.Node.Keys, z.Members[0].Keys = []string{two, one}, []string{two, one}
-	z.Files = map[string]status.File{keyFileFlag: {LastError: "line 2 is bad"}}
-	asks(1, "is no good: line 2 is bad", "remove", path, one, "--admin", admin)
-	z.Files = nil
-	asks(0, "10.0.0.2:7946  "+two+" "+one, "status", "--admin", admin)
-	asks(0, one+" is removed", "remove", path, one, "--admin", admin)
-	asks(1, "no cluster key", "status", "--admin", nodesSay(t, new(status.Document)))
-	asks(1, "connection refused", "status", "--admin", "127.0.0.1:1")
+	doc.Node.Keys, doc.Members[0].Keys = []string{one, two}, []string{one}
+	expect(1, two+" is missing at node 10.0.0.2:7946", "status", "--admin", admin)
+	expect(1, two+" cannot be used yet: missing at node 10.0.0.2:7946", "use", path, two, "--admin", admin)
+	doc.Members[0].Keys = []string{one, two}
+	expect(1, "connection refused", "use", path, two, "--admin", admin, "--admin", "127.0.0.1:1")
+	expect(0, two+": it can be used now", "status", "--admin", admin)
+	expect(0, two+" is in use", "use", path, two, "--admin", admin)
+	expect(1, one+" cannot be removed yet: in use at nodes 10.0.0.1:7946, 10.0.0.2:7946", "remove", path, one, "--admin", admin)
+	doc.Node.Keys, doc.Members[0].Keys = []string{two, one}, []string{two, one}
+	doc.Files = map[string]status.File{keyFileFlag: {LastError: "line 2 is bad"}}
+	expect(1, "is no good: line 2 is bad", "remove", path, one, "--admin", admin)
+	doc.Files = nil
+	expect(0, "10.0.0.2:7946  "+two+" "+one, "status", "--admin", admin)
+	expect(0, one+" is removed", "remove", path, one, "--admin", admin)
+	expect(1, "no cluster key", "status", "--admin", fakeAdmin(t, new(status.Document)))
+	expect(1, "connection refused", "status", "--admin", "127.0.0.1:1")
 }
 
 // TestKeysOfAllRegions: a step that this region is ready for waits for the nodes of the others, seen or not.
-func TestKeysOfAllRegions(t *testing.T) {
+func TestKeysWaitsForRemoteRegions(t *testing.T) {
 	old, fresh := gossip.GenerateKey(), gossip.GenerateKey()
 	one, two := old.Fingerprint().String(), fresh.Fingerprint().String()
 	us := status.Member{StartID: "b", Region: "us", GossipAddress: "10.1.0.1:7948", Keys: []string{two, one}}
-	cut := func(z *status.Document) { z.WANMembers, z.Regions[0].Reachable = nil, false }
+	cut := func(doc *status.Document) { doc.WANMembers, doc.Regions[0].Reachable = nil, false }
 	all := []string{"status", "use", "remove"}
 	for name, tt := range map[string]struct {
-		change  func(*status.Document)
-		askUS   bool
-		refused []string
-		says    string
+		change   func(*status.Document)
+		askUS    bool
+		rejected []string
+		wantText string
 	}{
 		"ready":             {change: func(*status.Document) {}},
-		"lacks the key":     {func(z *status.Document) { z.WANMembers[0].Keys = []string{one} }, false, all, "node us/10.1.0.1:7948"},
-		"uses the old key":  {func(z *status.Document) { z.WANMembers[0].Keys = []string{one, two} }, false, []string{"status", "remove"}, "node us/10.1.0.1:7948"},
-		"stale news":        {change: func(z *status.Document) { z.WANMembers[0].Keys = []string{one} }, askUS: true},
-		"an old link":       {func(z *status.Document) { z.Regions[0].Bridges = []status.Link{{Up: true, Key: one}} }, false, []string{"remove"}, "links of node"},
+		"lacks the key":     {func(doc *status.Document) { doc.WANMembers[0].Keys = []string{one} }, false, all, "node us/10.1.0.1:7948"},
+		"uses the old key":  {func(doc *status.Document) { doc.WANMembers[0].Keys = []string{one, two} }, false, []string{"status", "remove"}, "node us/10.1.0.1:7948"},
+		"stale news":        {change: func(doc *status.Document) { doc.WANMembers[0].Keys = []string{one} }, askUS: true},
+		"an old link":       {func(doc *status.Document) { doc.Regions[0].Bridges = []status.Link{{Up: true, Key: one}} }, false, []string{"remove"}, "links of node"},
 		"cut off":           {cut, false, all, "region us cannot be reached"},
 		"cut off and asked": {change: cut, askUS: true},
-		"partly seen":       {func(z *status.Document) { z.Regions[0].Processes = 2 }, false, all, "region us has 2 nodes, and the keys of 1 are known"},
-		"never met":         {func(z *status.Document) { z.WANMembers, z.Regions = nil, nil }, false, all, "has met no region"},
-		"forgotten":         {change: func(z *status.Document) { z.WANMembers, z.Regions, z.ForgottenRegions = nil, nil, []string{"us"} }},
-		"just started":      {func(z *status.Document) { z.Node.State = "joining" }, false, all, "has not met its region"},
+		"partly seen":       {func(doc *status.Document) { doc.Regions[0].Processes = 2 }, false, all, "region us has 2 nodes, and the keys of 1 are known"},
+		"never met":         {func(doc *status.Document) { doc.WANMembers, doc.Regions = nil, nil }, false, all, "has met no region"},
+		"forgotten": {change: func(doc *status.Document) {
+			doc.WANMembers, doc.Regions, doc.ForgottenRegions = nil, nil, []string{"us"}
+		}},
+		"just started": {func(doc *status.Document) { doc.Node.State = "joining" }, false, all, "has not met its region"},
 	} {
-		z := &status.Document{
+		doc := &status.Document{
 			Node:     &status.Member{StartID: "a", Region: "eu", GossipAddress: "10.0.0.1:7946", Keys: []string{two, one}},
 			WANSeeds: 1, WANMembers: []status.Member{us}, Regions: []status.Region{{Region: "us", Reachable: true, Processes: 1}},
 		}
-		tt.change(z)
-		admin := nodesSay(t, z)
+		tt.change(doc)
+		admin := fakeAdmin(t, doc)
 		if tt.askUS {
-			admin += "," + nodesSay(t, &status.Document{Node: &us})
+			admin += "," + fakeAdmin(t, &status.Document{Node: &us})
 		}
 		path := filetest.New(t, fresh.Text()+"\n"+old.Text())
 		for _, args := range [][]string{{"status"}, {"use", path, two}, {"remove", path, one}} {
 			code, _, stderr := runWithInput(t, "", slices.Concat([]string{"keys"}, args, []string{"--admin", admin})...)
-			if refused := slices.Contains(tt.refused, args[0]); refused && (code != 1 || !strings.Contains(stderr, tt.says)) || !refused && code != 0 {
+			if rejected := slices.Contains(tt.rejected, args[0]); rejected && (code != 1 || !strings.Contains(stderr, tt.wantText)) || !rejected && code != 0 {
 				t.Errorf("%s: %s: exit code %d: %s", name, args[0], code, stderr)
 			}
 		}
@@ -199,9 +201,9 @@ func TestKeysOfAllRegions(t *testing.T) {
 }
 
 // TestKeysByForce: nothing in the environment holds up a step that is forced, and nothing there forces one.
-func TestKeysByForce(t *testing.T) {
+func TestKeysForce(t *testing.T) {
 	old, fresh := gossip.GenerateKey(), gossip.GenerateKey()
-	against := "CARTD_ADMIN=" + nodesSay(t, &status.Document{Node: &status.Member{Keys: []string{old.Fingerprint().String()}}})
+	against := "CARTD_ADMIN=" + fakeAdmin(t, &status.Document{Node: &status.Member{Keys: []string{old.Fingerprint().String()}}})
 	for _, tt := range []struct {
 		flags, environ []string
 		code           int
@@ -224,24 +226,24 @@ func TestKeysByForce(t *testing.T) {
 	}
 }
 
-func TestClusterKeysAsSaved(t *testing.T) {
+func TestClusterKeyFileEncodings(t *testing.T) {
 	old, fresh := gossip.GenerateKey(), gossip.GenerateKey()
-	for way, saved := range filetest.WaysToSave("# Zürich\n" + old.Text() + "\n") {
+	for encoding, saved := range filetest.WaysToSave("# Zürich\n" + old.Text() + "\n") {
 		path := filetest.New(t, saved)
 		for _, args := range [][]string{
 			{"keys", "list", path},
 			{"keys", "add", path, "--key-file", "-"},
 			{"keys", "use", path, fresh.Fingerprint().String()},
 		} {
-			if code, _, said := runWithInput(t, filetest.WaysToSave(fresh.Text() + "\n")[way], args...); code != 0 {
-				t.Fatalf("%s: %v: %s", way, args, said)
+			if code, _, output := runWithInput(t, filetest.WaysToSave(fresh.Text() + "\n")[encoding], args...); code != 0 {
+				t.Fatalf("%s: %v: %s", encoding, args, output)
 			}
 		}
 		text := filetest.Content(t, path)
 		if !slices.Equal(strings.Fields(text), []string{"#", "Zürich", fresh.Text(), old.Text()}) {
-			t.Errorf("%s: the file is %q", way, text)
+			t.Errorf("%s: the file is %q", encoding, text)
 		}
-		if way == "PowerShell" && strings.Count(text, "\r\n") != 3 {
+		if encoding == "PowerShell" && strings.Count(text, "\r\n") != 3 {
 			t.Errorf("the ends of lines have changed: %q", text)
 		}
 	}

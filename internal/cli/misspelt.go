@@ -27,11 +27,11 @@ func flagError(cmd *cobra.Command, err error) error {
 // didYouMean asks whether the known name that is nearest to an unknown one was meant, or nothing where none is near: where more
 // than a third of its letters would be wrong. All begin with the prefix.
 func didYouMean(prefix, unknown string, known []string) string {
-	nearest, least := "", max(1, (len(unknown)-len(prefix))/3)+1
+	nearest, best := "", max(1, (len(unknown)-len(prefix))/3)+1
 	for _, name := range known {
-		if max(len(name)-len(unknown), len(unknown)-len(name)) < least {
-			if d := slips(unknown, name); d < least {
-				nearest, least = name, d
+		if max(len(name)-len(unknown), len(unknown)-len(name)) < best {
+			if d := editDistance(unknown, name); d < best {
+				nearest, best = name, d
 			}
 		}
 	}
@@ -43,7 +43,7 @@ func didYouMean(prefix, unknown string, known []string) string {
 
 // slips counts the letters that are missing, too many, wrong, or exchanged with the next one, in the shortest way from one
 // text to the other: the optimal string alignment distance.
-func slips(a, b string) int {
+func editDistance(a, b string) int {
 	d := make([][]int, len(a)+1) // of the beginnings of both, by their lengths
 	for i := range d {
 		d[i] = make([]int, len(b)+1)
@@ -54,11 +54,11 @@ func slips(a, b string) int {
 	}
 	for i := 1; i <= len(a); i++ {
 		for j := 1; j <= len(b); j++ {
-			wrong := 1
+			cost := 1
 			if a[i-1] == b[j-1] {
-				wrong = 0
+				cost = 0
 			}
-			d[i][j] = min(d[i-1][j]+1, d[i][j-1]+1, d[i-1][j-1]+wrong)
+			d[i][j] = min(d[i-1][j]+1, d[i][j-1]+1, d[i-1][j-1]+cost)
 			if i > 1 && j > 1 && a[i-1] == b[j-2] && a[i-2] == b[j-1] {
 				d[i][j] = min(d[i][j], d[i-2][j-2]+1)
 			}

@@ -6,10 +6,10 @@ import (
 	"testing"
 )
 
-func TestMisspelt(t *testing.T) {
+func TestSuggestions(t *testing.T) {
 	for _, test := range []struct {
 		args, variable string
-		says           string
+		wantText       string
 	}{
 		{"serve", "CARTD_REGOIN=eu", "unknown CARTD_REGOIN; did you mean CARTD_REGION?"},
 		{"status", "CARTD_DATABSE_URL=postgres://shop:secret@db/x", "unknown CARTD_DATABSE_URL; did you mean CARTD_DATABASE_URL?"},
@@ -30,8 +30,8 @@ func TestMisspelt(t *testing.T) {
 	} {
 		var out bytes.Buffer
 		code := Run(t.Context(), strings.Fields(test.args), []string{test.variable}, &out, &out)
-		if said := out.String(); code != 2 || said != "cartd: "+test.says+"\n" {
-			t.Errorf("%s %s: exit code %d: %s", test.variable, test.args, code, said)
+		if output := out.String(); code != 2 || output != "cartd: "+test.wantText+"\n" {
+			t.Errorf("%s %s: exit code %d: %s", test.variable, test.args, code, output)
 		}
 	}
 }

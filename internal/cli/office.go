@@ -18,16 +18,16 @@ import (
 )
 
 const (
-	officeTimeout   = 30 * time.Second // for one answer
-	maxOfficeAnswer = 256 << 20        // bytes: a page of the largest carts
+	apiTimeout     = 30 * time.Second // for one answer
+	maxAPIResponse = 256 << 20        // bytes: a page of the largest carts
 	// A request is made so often while the node asks for a pause that is no longer than this.
-	officeAttempts = 4
-	maxOfficePause = 2 * time.Second
+	apiAttempts   = 4
+	maxRetryAfter = 2 * time.Second
 )
 
 // officeCommand makes a command of the back office, which goes through the HTTP API.
-func officeCommand(environ []string, cmd *cobra.Command, do func(*cobra.Command, *officeClient, []string) error) *cobra.Command {
-	var c officeConfig
+func apiCommand(environ []string, cmd *cobra.Command, do func(*cobra.Command, *apiClient, []string) error) *cobra.Command {
+	var c apiConfig
 	c.flags(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := fromEnvironment(cmd, environ); err != nil {
@@ -43,16 +43,16 @@ func officeCommand(environ []string, cmd *cobra.Command, do func(*cobra.Command,
 }
 
 // officeClient asks the HTTP API for the back office.
-type officeClient struct{ url, key string }
+type apiClient struct{ url, key string }
 
 // officeHTTP follows no redirect, which would make a GET of a DELETE.
-var officeHTTP = &http.Client{
-	Timeout:       officeTimeout,
+var apiHTTPClient = &http.Client{
+	Timeout:       apiTimeout,
 	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 }
 
 // get decodes what a path answers.
-func (c *officeClient) get(ctx context.Context, path string, into any) error {
+func (c *apiClient) get(ctx context.Context, path string, into any) error {
 	body, err := c.call(ctx, http.MethodGet, path, http.StatusOK)
 	if err != nil {
 		return err
@@ -64,19 +64,19 @@ func (c *officeClient) get(ctx context.Context, path string, into any) error {
 }
 
 // call makes a request that may be repeated, and returns the body of an answer with the wanted status.
-func (c *officeClient) call(ctx context.Context, method, path string, want int) ([]byte, error) {
+func (c *apiClient) call(ctx context.Context, method, path string, want int) ([]byte, error) {
 	for attempt := 1; ; attempt++ {
-		a, err := c.send(ctx, method, path)
+		response, err := c.send(ctx, method, path)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", c.url, err)
 		}
-		if a.status == want {
-			return a.body, nil
+		if response.status == want {
+			return response.body, nil
 		}
-		seconds, err := strconv.ParseUint(a.header.Get("Retry-After"), 10, 16)
+		seconds, err := strconv.ParseUint(response.header.Get("Retry-After"), 10, 16)
 		pause := time.Duration(seconds) * time.Second
-		if err != nil || pause > maxOfficePause || attempt == officeAttempts {
-			return nil, errors.New(printable(c.refusal(a)))
+		if err != nil || pause > maxRetryAfter || attempt == apiAttempts {
+			return nil, errors.New(printable(c.describeFailure(response)))
 		}
 		select {
 		case <-time.After(pause):
@@ -86,54 +86,54 @@ func (c *officeClient) call(ctx context.Context, method, path string, want int) 
 	}
 }
 
-type officeAnswer struct {
+type apiResponse struct {
 	status int
 	header http.Header
 	body   []byte
 }
 
-func (c *officeClient) send(ctx context.Context, method, path string) (officeAnswer, error) {
+func (c *apiClient) send(ctx context.Context, method, path string) (apiResponse, error) {
 	request, err := http.NewRequestWithContext(ctx, method, c.url+path, nil)
 	if err != nil {
-		return officeAnswer{}, err
+		return apiResponse{}, err
 	}
 	if c.key != "" {
 		request.Header.Set("Authorization", "Bearer "+c.key)
 	}
-	response, err := officeHTTP.Do(request)
+	response, err := apiHTTPClient.Do(request)
 	if err != nil {
 		if e := new(url.Error); errors.As(err, &e) {
 			err = e.Err // the rest is the URL
 		}
-		return officeAnswer{}, err
+		return apiResponse{}, err
 	}
 	defer response.Body.Close()
-	body, err := io.ReadAll(http.MaxBytesReader(nil, response.Body, maxOfficeAnswer))
+	body, err := io.ReadAll(http.MaxBytesReader(nil, response.Body, maxAPIResponse))
 	if errors.As(err, new(*http.MaxBytesError)) {
-		err = fmt.Errorf("the answer has more than %d MiB", maxOfficeAnswer>>20)
+		err = fmt.Errorf("the answer has more than %d MiB", maxAPIResponse>>20)
 	}
-	return officeAnswer{response.StatusCode, response.Header, body}, err
+	return apiResponse{response.StatusCode, response.Header, body}, err
 }
 
 // refusal tells what an answer says, and which flag may mend it.
-func (c *officeClient) refusal(a officeAnswer) string {
-	if to := a.header.Get("Location"); to != "" {
+func (c *apiClient) describeFailure(response apiResponse) string {
+	if to := response.header.Get("Location"); to != "" {
 		return fmt.Sprintf("%s redirects to %s: correct --url", c.url, to)
 	}
 	var p api.Problem
-	if json.Unmarshal(a.body, &p) != nil || p.Type == "" {
-		return fmt.Sprintf("%s answers %d %s, and not as the API of cartd does: is --url that of a node's --listen?", c.url, a.status, http.StatusText(a.status))
+	if json.Unmarshal(response.body, &p) != nil || p.Type == "" {
+		return fmt.Sprintf("%s answers %d %s, and not as the API of cartd does: is --url that of a node's --listen?", c.url, response.status, http.StatusText(response.status))
 	}
 	name := strings.TrimPrefix(p.Type, "/problems/")
-	said := []string{fmt.Sprintf("%s (%d %s)", strings.TrimSuffix(p.Detail, "."), a.status, name)}
+	parts := []string{fmt.Sprintf("%s (%d %s)", strings.TrimSuffix(p.Detail, "."), response.status, name)}
 	for _, e := range p.Errors {
-		said = append(said, strings.TrimPrefix(e.Pointer, "/")+": "+e.Detail)
+		parts = append(parts, strings.TrimPrefix(e.Pointer, "/")+": "+e.Detail)
 	}
 	switch name {
 	case "unauthorized", "forbidden":
-		said = append(said, "--"+officeKeyFlag+" needs a key that the node knows, of the scope admin")
+		parts = append(parts, "--"+adminKeyFlag+" needs a key that the node knows, of the scope admin")
 	case "not-found", "method-not-allowed":
-		said = append(said, "--url has a wrong path, or the node is of a release without the back office")
+		parts = append(parts, "--url has a wrong path, or the node is of a release without the back office")
 	}
-	return strings.Join(said, "; ")
+	return strings.Join(parts, "; ")
 }

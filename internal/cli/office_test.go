@@ -13,25 +13,25 @@ import (
 	"cartd/api"
 )
 
-func TestOfficeTellsOfAnIncompleteList(t *testing.T) {
-	var refused atomic.Int32
+func TestCartsListReportsIncompleteList(t *testing.T) {
+	var rejected atomic.Int32
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !r.URL.Query().Has("cursor") {
 			fmt.Fprint(w, `{"carts":[{"id":"first"}],"next_cursor":"more"}`)
 			return
 		}
-		refused.Add(1)
+		rejected.Add(1)
 		w.Header().Set("Retry-After", "0")
 		http.Error(w, `{"type":"/problems/cart-unavailable","detail":"The store is away."}`, http.StatusServiceUnavailable)
 	}))
 	defer node.Close()
-	code, listed, said := cartd(t, "carts", "list", "--url", node.URL)
-	if code != 1 || !strings.Contains(listed, "first") || !strings.Contains(said, "incomplete: The store is away") || refused.Load() != officeAttempts {
-		t.Errorf("exit code %d after %d attempts: %s%s", code, refused.Load(), listed, said)
+	code, listed, output := cartd(t, "carts", "list", "--url", node.URL)
+	if code != 1 || !strings.Contains(listed, "first") || !strings.Contains(output, "incomplete: The store is away") || rejected.Load() != apiAttempts {
+		t.Errorf("exit code %d after %d attempts: %s%s", code, rejected.Load(), listed, output)
 	}
 }
 
-func TestOfficeKeepsTextText(t *testing.T) {
+func TestOutputEscapesControlCharacters(t *testing.T) {
 	const text, want = "<é\x1b[2J\u009b\u202e\u2028\n\t🙂", `<é\u001b[2J\u009b\u202e\u2028\n\t🙂`
 	if got := printable(text); got != want {
 		t.Errorf("%q", got)
@@ -44,7 +44,7 @@ func TestOfficeKeepsTextText(t *testing.T) {
 	}
 }
 
-func TestOfficeMoney(t *testing.T) {
+func TestInMajorUnits(t *testing.T) {
 	for currency, want := range map[string]string{"EUR": "0.05 EUR", "JPY": "5 JPY", "KWD": "0.005 KWD"} {
 		if got := inMajorUnits(api.Money{Amount: 5, Currency: currency}); got != want {
 			t.Errorf("%s, not %s", got, want)

@@ -27,7 +27,7 @@ func productsCommand(environ []string) *cobra.Command {
 }
 
 func productsCheckCommand(environ []string) *cobra.Command {
-	var c catalogueConfig
+	var c catalogConfig
 	var minorUnits, asJSON bool
 	cmd := &cobra.Command{
 		Use:   "check FILE",
@@ -47,18 +47,18 @@ func productsCheckCommand(environ []string) *cobra.Command {
 			if err := c.check(); err != nil {
 				return usageError{err}
 			}
-			z, err := c.source().Read()
+			report, err := c.source().Read()
 			if err != nil {
 				return err
 			}
 			if asJSON {
 				e := json.NewEncoder(cmd.OutOrStdout())
 				e.SetIndent("", "  ")
-				err = e.Encode(z)
+				err = e.Encode(report)
 			} else {
-				err = printProducts(cmd.OutOrStdout(), z)
+				err = printProducts(cmd.OutOrStdout(), report)
 			}
-			if err == nil && len(z.Faults) > 0 {
+			if err == nil && len(report.Faults) > 0 {
 				return exitCode(1)
 			}
 			return err
@@ -70,28 +70,28 @@ func productsCheckCommand(environ []string) *cobra.Command {
 	return cmd
 }
 
-func printProducts(to io.Writer, z *catalog.Report) error {
+func printProducts(to io.Writer, report *catalog.Report) error {
 	w := tabwriter.NewWriter(to, 0, 0, 2, ' ', 0)
-	if z.Products+z.NotSold > 0 {
-		fmt.Fprintf(w, "%s (%s, %s)\nproducts: %d", z.File, z.Format, z.Encoding, z.Products)
-		for _, currency := range slices.Sorted(maps.Keys(z.Currencies)) {
-			fmt.Fprintf(w, ", %d in %s", z.Currencies[currency], currency)
+	if report.Products+report.NotSold > 0 {
+		fmt.Fprintf(w, "%s (%s, %s)\nproducts: %d", report.File, report.Format, report.Encoding, report.Products)
+		for _, currency := range slices.Sorted(maps.Keys(report.Currencies)) {
+			fmt.Fprintf(w, ", %d in %s", report.Currencies[currency], currency)
 		}
-		fmt.Fprintf(w, "; not sold: %d\n", z.NotSold)
+		fmt.Fprintf(w, "; not sold: %d\n", report.NotSold)
 	}
-	for _, s := range z.Samples {
-		fmt.Fprintf(w, "  %s\t%s\t%s\t%s\n", s.SKU, withoutMarks(s.Title), s.Price, s.ImageURL)
+	for _, s := range report.Samples {
+		fmt.Fprintf(w, "  %s\t%s\t%s\t%s\n", s.SKU, stripBidiControls(s.Title), s.Price, s.ImageURL)
 	}
-	for _, line := range z.WarningLines() {
+	for _, line := range report.WarningLines() {
 		fmt.Fprintln(w, "warning:", line)
 	}
-	for _, line := range z.FaultLines() {
+	for _, line := range report.FaultLines() {
 		fmt.Fprintln(w, "fault:", line)
 	}
 	return w.Flush()
 }
 
 // withoutMarks leaves out the direction marks of a text, which would turn around the rest of a terminal's line.
-func withoutMarks(text string) string {
+func stripBidiControls(text string) string {
 	return strings.Join(strings.FieldsFunc(text, func(r rune) bool { return unicode.Is(unicode.Bidi_Control, r) }), "")
 }

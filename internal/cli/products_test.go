@@ -14,12 +14,12 @@ import (
 	"cartd/internal/testutil/filetest"
 )
 
-func TestCatalogueMayShrink(t *testing.T) {
-	for _, flags := range []catalogueConfig{{products: filetest.New(t, filetest.Products("ABC")), shrinkOK: true}, {catalog: filetest.New(t, filetest.Products("ABC"))}} {
+func TestCatalogMayShrink(t *testing.T) {
+	for _, flags := range []catalogConfig{{products: filetest.New(t, filetest.Products("ABC")), shrinkOK: true}, {catalog: filetest.New(t, filetest.Products("ABC"))}} {
 		c := flags.source()
 		var sold atomic.Pointer[cart.Catalogue]
-		logged := new(logs)
-		w, err := reload.Catalogue(c, &sold, slog.New(slog.NewTextHandler(logged, nil)))
+		logged := new(logBuffer)
+		w, err := reload.Catalog(c, &sold, slog.New(slog.NewTextHandler(logged, nil)))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -34,9 +34,9 @@ func TestProductsCommandLine(t *testing.T) {
 	const example = "../../examples/products.csv"
 	bare := filetest.New(t, "sku,title,price\nA,a,7\n")
 	for _, c := range []struct {
-		args []string
-		code int
-		says string
+		args     []string
+		code     int
+		wantText string
 	}{
 		{[]string{"products", "check", example}, 0, "products: 4, 4 in EUR, 1 in USD; not sold: 1"},
 		{[]string{"products", "check", bare}, 1, "fault: " + bare + `: row 2, column "price", value "7"`},
@@ -47,13 +47,13 @@ func TestProductsCommandLine(t *testing.T) {
 		{[]string{"serve", "--products", bare, "--catalog", bare}, 2, "give one of them"},
 		{[]string{"serve", "--products-shrink-ok"}, 2, "need --products"},
 	} {
-		if code, stdout, stderr := runWithInput(t, "", c.args...); code != c.code || !strings.Contains(stdout+stderr, c.says) {
+		if code, stdout, stderr := runWithInput(t, "", c.args...); code != c.code || !strings.Contains(stdout+stderr, c.wantText) {
 			t.Errorf("%q: exit code %d: %s%s", c.args, code, stdout, stderr)
 		}
 	}
-	var z catalog.Report
+	var report catalog.Report
 	code, stdout, _ := runWithInput(t, "", "products", "check", "--json", bare)
-	if err := json.Unmarshal([]byte(stdout), &z); err != nil || code != 1 || len(z.Faults) != 1 || z.Faults[0].Column != "price" {
+	if err := json.Unmarshal([]byte(stdout), &report); err != nil || code != 1 || len(report.Faults) != 1 || report.Faults[0].Column != "price" {
 		t.Errorf("exit code %d: %s%v", code, stdout, err)
 	}
 }

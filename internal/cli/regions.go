@@ -30,7 +30,7 @@ func regionsCommand(environ []string) *cobra.Command {
 			if err := c.check(); err != nil {
 				return usageError{err}
 			}
-			if err := forgetRegion(cmd.Context(), c.ask(cmd.Context()), args[0]); err != nil {
+			if err := forgetRegion(cmd.Context(), c.fetchStatuses(cmd.Context()), args[0]); err != nil {
 				return err
 			}
 			_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s is forgotten; it is known again as soon as it is reached\n", args[0])
@@ -55,7 +55,7 @@ func forgetRegion(ctx context.Context, readings []status.Reading, name string) e
 	if len(up) == 0 {
 		return status.Failures(readings)
 	}
-	var names, knowing []string
+	var names, targets []string
 	for _, r := range up {
 		known := slices.Clone(r.Status.ForgottenRegions)
 		for _, other := range r.Status.Regions {
@@ -65,14 +65,14 @@ func forgetRegion(ctx context.Context, readings []status.Reading, name string) e
 			known = append(known, other.Region)
 		}
 		if names = append(names, known...); slices.Contains(known, name) {
-			knowing = append(knowing, r.Address)
+			targets = append(targets, r.Address)
 		}
 	}
-	if len(knowing) == 0 {
+	if len(targets) == 0 {
 		return fmt.Errorf("no region %s is known beside that of the nodes%s", name, didYouMean("", name, names))
 	}
 	var errs []error
-	for _, address := range knowing {
+	for _, address := range targets {
 		if err := forgetAt(ctx, address, name); err != nil {
 			errs = append(errs, fmt.Errorf("%s: %w", address, err))
 		}

@@ -45,7 +45,7 @@ func restoreCommand(environ []string) *cobra.Command {
 				return usageError{err}
 			}
 			if p.databaseURL == "" {
-				defer warnOfRoot(cmd.ErrOrStderr(), p.dataDir)
+				defer warnIfOwnedByRoot(cmd.ErrOrStderr(), p.dataDir)
 			}
 			log := newLogger(cmd.ErrOrStderr(), isTerminal(cmd.OutOrStdout()))
 			return restore.Run(cmd.Context(), args[0], p.target(), cmd.OutOrStdout(), log)
@@ -61,7 +61,7 @@ func restoreCommand(environ []string) *cobra.Command {
 }
 
 // warnOfRoot says so where root has restored into a directory that tells of no other owner.
-func warnOfRoot(w io.Writer, dir string) {
+func warnIfOwnedByRoot(w io.Writer, dir string) {
 	if info, err := os.Stat(dir); err == nil && os.Geteuid() == 0 && fileutil.Owns(info) {
 		fmt.Fprintln(w, dir, "belongs to root: if the node runs as another user, chown -R it")
 	}

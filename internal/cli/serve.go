@@ -44,7 +44,7 @@ func serveCommand(environ []string) *cobra.Command {
 // GOGC or GOMEMLIMIT the operator says when it runs.
 //
 // It is 128 MiB at most: a larger budget is for carts at rest, which make no collection longer.
-func garbage(memory byteSize, environ []string) byteSize {
+func ballastSize(memory byteSize, environ []string) byteSize {
 	if slices.ContainsFunc(environ, func(s string) bool { return strings.HasPrefix(s, "GOGC=") || strings.HasPrefix(s, "GOMEMLIMIT=") }) {
 		return 0
 	}
@@ -57,7 +57,7 @@ func serve(cmd *cobra.Command, c config, environ []string) error {
 	hangup := make(chan os.Signal, 1) // nobody reads it: SIGHUP ends no node, and one that follows files reads them again
 	signal.Notify(hangup, syscall.SIGHUP)
 	defer signal.Stop(hangup)
-	ballast := make([]byte, garbage(c.memory, environ))
+	ballast := make([]byte, ballastSize(c.memory, environ))
 	defer runtime.KeepAlive(ballast)
 	n, err := node.Start(cmd.Context(), c.node(), log)
 	switch {
@@ -96,14 +96,14 @@ func clusterAttrs(n *node.Node) []any {
 		return nil
 	}
 	s := n.Region().Status()
-	place := []any{
+	attrs := []any{
 		"region", s.Self.Region, "zone", s.Self.Zone, "start_id", status.StartID(s.Self.Start),
 		"gossip", s.Self.GossipAddr, "link", s.Self.LinkAddr,
 	}
 	if s.WANAddr != "" {
-		place = append(place, "wan", s.WANAddr)
+		attrs = append(attrs, "wan", s.WANAddr)
 	}
-	return place
+	return attrs
 }
 
 func banner(w io.Writer, c config, n *node.Node) {

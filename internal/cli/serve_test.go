@@ -13,11 +13,11 @@ import (
 
 func TestSettings(t *testing.T) {
 	for _, test := range []struct {
-		name    string
-		args    []string
-		environ []string
-		code    int
-		says    string
+		name     string
+		args     []string
+		environ  []string
+		code     int
+		wantText string
 	}{
 		{"unknown flag", []string{"serve", "--nope"}, nil, 2, "--nope"},
 		{"unknown command", []string{"sing"}, nil, 2, "sing"},
@@ -36,15 +36,15 @@ func TestSettings(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 			defer cancel()
 			code := Run(ctx, test.args, test.environ, &stdout, &stderr)
-			said := stdout.String() + stderr.String()
-			if code != test.code || !strings.Contains(said, test.says) || strings.Count(said, "\n") != 1 {
-				t.Errorf("exit code %d, not %d, and said:\n%s", code, test.code, said)
+			output := stdout.String() + stderr.String()
+			if code != test.code || !strings.Contains(output, test.wantText) || strings.Count(output, "\n") != 1 {
+				t.Errorf("exit code %d, not %d, and said:\n%s", code, test.code, output)
 			}
 		})
 	}
 }
 
-func TestGarbage(t *testing.T) {
+func TestBallastSize(t *testing.T) {
 	for _, test := range []struct {
 		memory  byteSize
 		environ []string
@@ -56,14 +56,14 @@ func TestGarbage(t *testing.T) {
 		{1 << 30, []string{"GOGC=200"}, 0},
 		{1 << 30, []string{"GOMEMLIMIT=2GiB"}, 0},
 	} {
-		if got := garbage(test.memory, test.environ); got != test.want {
+		if got := ballastSize(test.memory, test.environ); got != test.want {
 			t.Errorf("%s, %v: %s, not %s", test.memory, test.environ, got, test.want)
 		}
 	}
 }
 
 // Who stops a node that still waits for its database is told of no failure.
-func TestStoppedWhileItStarts(t *testing.T) {
+func TestStopDuringStartup(t *testing.T) {
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -79,7 +79,7 @@ func TestStoppedWhileItStarts(t *testing.T) {
 		}
 	}()
 	var out bytes.Buffer
-	args := append(listening(), "--database-url", "postgres://cartd@"+silent.Addr().String()+"/cartd?sslmode=disable")
+	args := append(serveArgs(), "--database-url", "postgres://cartd@"+silent.Addr().String()+"/cartd?sslmode=disable")
 	if code := Run(ctx, args, nil, &out, &out); code != 0 || !strings.Contains(out.String(), node.ErrInterrupted.Error()) {
 		t.Errorf("exit code %d: %s", code, &out)
 	}

@@ -16,7 +16,7 @@ const (
 )
 
 func membersCommand(environ []string) *cobra.Command {
-	return askingCommand(environ, &cobra.Command{
+	return statusQueryCommand(environ, &cobra.Command{
 		Use:   "members",
 		Short: "Show the nodes of a region, as one of them sees them",
 		Long: "Show the nodes of a region and the links with them, as the node sees them that is asked, which comes first.\n" +
@@ -33,7 +33,7 @@ func membersCommand(environ []string) *cobra.Command {
 }
 
 func statusCommand(environ []string) *cobra.Command {
-	return askingCommand(environ, &cobra.Command{
+	return statusQueryCommand(environ, &cobra.Command{
 		Use:   "status",
 		Short: "Show a region's health and any problems",
 		Long: "Tell whether nodes keep the promise that an acknowledged write is not lost, and take writes; and what is\n" +
@@ -56,7 +56,7 @@ func statusCommand(environ []string) *cobra.Command {
 }
 
 // askingCommand makes a command of one that asks nodes for their status and shows what they say.
-func askingCommand(environ []string, cmd *cobra.Command, show func(io.Writer, []status.Reading) error) *cobra.Command {
+func statusQueryCommand(environ []string, cmd *cobra.Command, show func(io.Writer, []status.Reading) error) *cobra.Command {
 	var c adminConfig
 	cmd.Args = usageArgs(cobra.NoArgs)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -66,7 +66,7 @@ func askingCommand(environ []string, cmd *cobra.Command, show func(io.Writer, []
 		if err := c.check(); err != nil {
 			return usageError{err}
 		}
-		readings, w := c.ask(cmd.Context()), cmd.OutOrStdout()
+		readings, w := c.fetchStatuses(cmd.Context()), cmd.OutOrStdout()
 		if !c.json {
 			return show(w, readings)
 		}

@@ -14,10 +14,10 @@ import (
 
 func TestVacuum(t *testing.T) {
 	dir := t.TempDir()
-	want := func(code int, says string) {
+	want := func(code int, wantText string) {
 		t.Helper()
-		if got, stdout, stderr := cartd(t, "vacuum", "--data-dir", dir); got != code || !strings.Contains(stdout+stderr, says) {
-			t.Fatalf("exit code %d, %s%s; want %d and %q", got, stdout, stderr, code, says)
+		if got, stdout, stderr := cartd(t, "vacuum", "--data-dir", dir); got != code || !strings.Contains(stdout+stderr, wantText) {
+			t.Fatalf("exit code %d, %s%s; want %d and %q", got, stdout, stderr, code, wantText)
 		}
 	}
 	check := func(err error) {

@@ -24,7 +24,7 @@ func webhooksCommand(environ []string) *cobra.Command {
 		Args:  usageArgs(cobra.NoArgs),
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	list := onLedger(environ, true, listWebhooks, &cobra.Command{
+	list := ledgerCommand(environ, true, listWebhooks, &cobra.Command{
 		Use:   "list",
 		Short: "List pending and failed webhooks, oldest first",
 		Args:  usageArgs(cobra.NoArgs),
@@ -35,8 +35,8 @@ func webhooksCommand(environ []string) *cobra.Command {
 }
 
 // onLedger has a command work on the ledger that serve would use with the same settings.
-func onLedger(environ []string, readOnly bool, work func(*cobra.Command, *sqlledger.Ledger, []string) error, cmd *cobra.Command) *cobra.Command {
-	var p ledgerPlace
+func ledgerCommand(environ []string, readOnly bool, work func(*cobra.Command, *sqlledger.Ledger, []string) error, cmd *cobra.Command) *cobra.Command {
+	var p ledgerConfig
 	p.flags(cmd.Flags())
 	cmd.Flags().StringVar(&p.ledgerURL, ledgerURLFlag, "", "the ledger's database, if it is not the carts' store")
 	if !readOnly {
@@ -60,12 +60,12 @@ func onLedger(environ []string, readOnly bool, work func(*cobra.Command, *sqlled
 }
 
 // ledgerPlace is the settings that lead to a ledger.
-type ledgerPlace struct {
+type ledgerConfig struct {
 	storeConfig
 	ledgerURL string
 }
 
-func (p *ledgerPlace) check(given func(flag string) bool) error {
+func (p *ledgerConfig) check(given func(flag string) bool) error {
 	switch {
 	case given(ledgerURLFlag):
 		return checkLedgerURL(p.ledgerURL)
@@ -76,7 +76,7 @@ func (p *ledgerPlace) check(given func(flag string) bool) error {
 }
 
 // open makes no ledger where there is none.
-func (p *ledgerPlace) open(ctx context.Context, readOnly bool) (*sqlledger.Ledger, error) {
+func (p *ledgerConfig) open(ctx context.Context, readOnly bool) (*sqlledger.Ledger, error) {
 	url := cmp.Or(p.ledgerURL, p.databaseURL)
 	if url == "" {
 		return sqlite.OpenExisting(ctx, p.dataDir)

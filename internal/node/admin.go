@@ -17,17 +17,17 @@ import (
 )
 
 // serveOperators starts the listener for operators.
-func (n *Node) serveOperators(ctx context.Context) error {
+func (n *Node) serveAdmin(ctx context.Context) error {
 	admin, err := n.network().Listen(ctx, n.config.AdminListen)
 	if err != nil {
 		return fmt.Errorf("--admin-listen: %w", err)
 	}
-	asked, end := context.WithCancel(context.Background())
+	requests, cancelRequests := context.WithCancel(context.Background())
 	n.admin = &http.Server{
-		Handler: n.guardHost(admin, notForPages(n.adminHandler())), MaxHeaderBytes: maxHeaderBytes,
-		BaseContext: func(net.Listener) context.Context { return asked },
+		Handler: n.guardHost(admin, rejectCrossOrigin(n.adminHandler())), MaxHeaderBytes: maxHeaderBytes,
+		BaseContext: func(net.Listener) context.Context { return requests },
 	}
-	n.admin.RegisterOnShutdown(end) // no stop waits for a profile
+	n.admin.RegisterOnShutdown(cancelRequests) // no stop waits for a profile
 	n.serve(admin, n.admin)
 	n.adminAddr = admin.Addr()
 	return nil
@@ -36,7 +36,7 @@ func (n *Node) serveOperators(ctx context.Context) error {
 // guardHost protects a loopback listener from DNS rebinding. Unless --dev is set, it exempts the health checks and metrics,
 // because a proxy on this machine may pass them on with the original Host.
 func (n *Node) guardHost(l net.Listener, next http.Handler) http.Handler {
-	guarded := n.config.Public.local(l, n.config.AdminListen, next)
+	guarded := n.config.Public.restrictHosts(l, n.config.AdminListen, next)
 	if n.config.Dev {
 		return guarded
 	}
@@ -53,11 +53,11 @@ func (n *Node) guardHost(l net.Listener, next http.Handler) http.Handler {
 func (n *Node) adminHandler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /livez", func(w http.ResponseWriter, _ *http.Request) {
-		report(w, map[string]string{"process": "ok"}, true)
+		writeHealth(w, map[string]string{"process": "ok"}, true)
 	})
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
 		checks, ready := n.allChecks()
-		report(w, checks, ready)
+		writeHealth(w, checks, ready)
 	})
 	mux.HandleFunc("GET /debug/cluster", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
@@ -67,13 +67,13 @@ func (n *Node) adminHandler() http.Handler {
 	})
 	mux.HandleFunc("DELETE /regions/{name}", n.serveForget)
 	mux.Handle("GET /metrics", promhttp.HandlerFor(n.metrics, promhttp.HandlerOpts{ErrorLog: slog.NewLogLogger(n.log.Handler(), slog.LevelError)}))
-	mux.Handle("GET /debug/pprof/", profiles())
+	mux.Handle("GET /debug/pprof/", pprofHandler())
 	return mux
 }
 
 // notForPages refuses what pages of other origins ask of the operators' listener. They may link to it, as Prometheus does to
 // its targets, but not to profiles, which cost the node time whether they are read or not.
-func notForPages(next http.Handler) http.Handler {
+func rejectCrossOrigin(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		mode := r.Header.Get("Sec-Fetch-Mode")
 		link := r.Header.Get("Origin") == "" && (mode == "" || mode == "navigate")
@@ -98,7 +98,7 @@ func (n *Node) serveForget(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusNoContent)
 }
 
-func report(w http.ResponseWriter, checks map[string]string, ok bool) {
+func writeHealth(w http.ResponseWriter, checks map[string]string, ok bool) {
 	w.Header().Set("Content-Type", "application/json")
 	status := "ok"
 	if !ok {
@@ -110,7 +110,7 @@ func report(w http.ResponseWriter, checks map[string]string, ok bool) {
 
 // profiles serves the profiles of the process, but not its command line, in which there may be a key or a password. They take
 // as long as is asked for: pprof has them outlast the limits of the server.
-func profiles() http.Handler {
+func pprofHandler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/debug/pprof/", pprof.Index)
 	mux.HandleFunc("/debug/pprof/profile", pprof.Profile)

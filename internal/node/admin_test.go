@@ -11,7 +11,7 @@ import (
 // TestProfiles: a profile may take longer than other answers, and none tells the command line.
 func TestProfiles(t *testing.T) {
 	t.Parallel()
-	server := httptest.NewUnstartedServer(profiles())
+	server := httptest.NewUnstartedServer(pprofHandler())
 	server.Config.ReadTimeout, server.Config.WriteTimeout = 1500*time.Millisecond, 1500*time.Millisecond
 	server.Start()
 	defer server.Close()

@@ -14,17 +14,17 @@ const (
 )
 
 // timekeeper is a database with a clock of its own.
-type timekeeper interface {
+type databaseClock interface {
 	Time(ctx context.Context) (time.Time, error)
 }
 
 // reportDatabaseTime tells what the clock of the database says, by which the nodes of a region find out whose is off. When it cannot
 // be asked, what it said before goes on counting for a while.
-func reportDatabaseTime(ctx context.Context, db timekeeper, core *gossip.Core) {
+func reportDatabaseTime(ctx context.Context, db databaseClock, core *gossip.Core) {
 	every(ctx, clockEvery, func() {
-		asking, cancel := context.WithTimeout(ctx, clockTimeout)
+		query, cancel := context.WithTimeout(ctx, clockTimeout)
 		defer cancel()
-		if clock, err := db.Time(asking); err == nil {
+		if clock, err := db.Time(query); err == nil {
 			core.Witness(clock)
 		}
 	})

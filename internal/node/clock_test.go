@@ -11,12 +11,12 @@ import (
 )
 
 // clockOf is a database that tells the time, if it answers.
-type clockOf struct {
+type fakeDatabaseClock struct {
 	ahead atomic.Int64
 	hangs atomic.Bool
 }
 
-func (c *clockOf) Time(ctx context.Context) (time.Time, error) {
+func (c *fakeDatabaseClock) Time(ctx context.Context) (time.Time, error) {
 	if c.hangs.Load() {
 		<-ctx.Done()
 		return time.Time{}, ctx.Err()
@@ -30,7 +30,7 @@ func TestDatabaseTime(t *testing.T) {
 			Self: gossip.Member{Start: 1}, Replicas: 3, Tolerate: 1, Now: time.Now,
 			Spawn: func(uint64, func(context.Context)) {}, Wake: func(uint64) {},
 		})
-		db := new(clockOf)
+		db := new(fakeDatabaseClock)
 		db.ahead.Store(int64(48 * time.Hour))
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan struct{})

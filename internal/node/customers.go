@@ -19,21 +19,21 @@ import (
 )
 
 // firstLook bounds how long a start waits for what it can also find out later.
-const firstLook = time.Second
+const startupQueryTimeout = time.Second
 
 var errNoCustomerKey = errors.New("this node has no --customer-key-file")
 
 // customers is what a node knows customers and their carts by.
 type customers struct {
 	guard    *customerkey.Guard // nil where there is no key
-	keyless  error              // why
+	keyErr   error              // why
 	verifier *jwtauth.Verifier  // nil where no token is taken
 	remote   *jwtauth.Remote    // nil where its keys are not fetched
 }
 
 func (c *customers) key() (*rules.CustomerKey, error) {
 	if c.guard == nil {
-		return nil, c.keyless
+		return nil, c.keyErr
 	}
 	return c.guard.Key()
 }
@@ -43,7 +43,7 @@ func (n *Node) guardCustomerKey() {
 	key, err := n.config.customerKey()
 	switch {
 	case err != nil:
-		if n.customers.keyless = err; !errors.Is(err, errNoCustomerKey) {
+		if n.customers.keyErr = err; !errors.Is(err, errNoCustomerKey) {
 			n.log.Warn("this node serves no customers", "why", err)
 		}
 	case n.region == nil:
@@ -80,7 +80,7 @@ func (n *Node) compareCustomerKey(ctx context.Context) {
 	if guard == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, firstLook)
+	ctx, cancel := context.WithTimeout(ctx, startupQueryTimeout)
 	defer cancel()
 	if store, ok := n.store.(cart.Lister); ok && !guard.Inspect(ctx, store) {
 		n.background(func(ctx context.Context) { guard.KeepInspecting(ctx, store) })
@@ -114,20 +114,20 @@ func (n *Node) verifyTokens(o *api.Options) {
 }
 
 // status returns nil for a node that is not meant to serve customers.
-func (c *customers) status() (z *status.Customers) {
+func (c *customers) status() (s *status.Customers) {
 	switch {
 	case c.guard != nil:
-		z = c.guard.Status()
-	case errors.Is(c.keyless, errNoCustomerKey):
+		s = c.guard.Status()
+	case errors.Is(c.keyErr, errNoCustomerKey):
 		return nil
 	default:
-		z = &status.Customers{Refusal: c.keyless.Error()}
+		s = &status.Customers{Refusal: c.keyErr.Error()}
 	}
 	if c.verifier != nil {
-		z.Tokens = &status.Tokens{Keys: c.verifier.Keys()}
+		s.Tokens = &status.Tokens{Keys: c.verifier.Keys()}
 	}
 	if c.remote != nil {
-		z.Tokens.FetchError = textOf(c.remote.Err())
+		s.Tokens.FetchError = errorText(c.remote.Err())
 	}
-	return z
+	return s
 }

@@ -37,7 +37,7 @@ type devPeers struct {
 var errDevOwner = errors.New("it has --dev, and would trust the clients of this node")
 
 // sending prepares a request to an owner, or returns why that is not to be asked.
-func (p *devPeers) sending(r *http.Request, to owner) error {
+func (p *devPeers) prepareOutgoing(r *http.Request, to owner) error {
 	if p.dev {
 		r.Host = devHost
 		return nil
@@ -55,7 +55,7 @@ func (p *devPeers) sending(r *http.Request, to owner) error {
 }
 
 // receiving prepares a request of a peer for fromDev, or returns why that cannot be told.
-func (p *devPeers) receiving(r *http.Request) error {
+func (p *devPeers) prepareIncoming(r *http.Request) error {
 	peer, _ := r.Context().Value(peerKey{}).(uint64)
 	if r.Host != devHost && r.Host != publicHost {
 		if !p.dev {
@@ -105,7 +105,7 @@ func (p *devPeers) probe(ctx context.Context, start uint64) (dev bool, err error
 
 // warn tells of a peer with the other setting, once.
 func (p *devPeers) warn(start uint64) {
-	if _, told := p.warned.LoadOrStore(start, nil); !told {
+	if _, warned := p.warned.LoadOrStore(start, nil); !warned {
 		p.log.Warn("only one of this node and a peer has --dev: it does not count for requests between them",
 			"peer_start_id", status.StartID(start), "peer_has_dev", !p.dev)
 	}

@@ -5,4 +5,4 @@ package node
 import "cartd/internal/ops/status"
 
 // diskOf returns nil: how much room there is, is not known on this system.
-func diskOf(string) *status.Disk { return nil }
+func diskUsage(string) *status.Disk { return nil }

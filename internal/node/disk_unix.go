@@ -9,7 +9,7 @@ import (
 )
 
 // diskOf returns how much room there is in a directory, or nil where that is not known.
-func diskOf(dir string) *status.Disk {
+func diskUsage(dir string) *status.Disk {
 	var fs syscall.Statfs_t
 	if syscall.Statfs(dir, &fs) != nil || fs.Blocks == 0 {
 		return nil

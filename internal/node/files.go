@@ -15,12 +15,12 @@ func (n *Node) watchAPIKeys() {
 }
 
 // watchCatalogue reads what is sold and has the node follow its file, where there is one.
-func (n *Node) watchCatalogue() error {
+func (n *Node) watchCatalog() error {
 	c := n.config.Catalogue
 	if c.File == "" {
 		return nil
 	}
-	w, err := reload.Catalogue(c, &n.catalogue, n.log)
+	w, err := reload.Catalog(c, &n.catalog, n.log)
 	if err != nil {
 		return ConfigError{err}
 	}

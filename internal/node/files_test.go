@@ -12,12 +12,12 @@ import (
 )
 
 // TestCatalogueOfNode: a node tells of a file that it has not taken, stays ready, and keeps no catalogue that is replaced.
-func TestCatalogueOfNode(t *testing.T) {
+func TestCatalogReload(t *testing.T) {
 	path := filetest.New(t, filetest.Products("ABC"))
-	c := loneConfig(t)
+	c := standaloneConfig(t)
 	c.Catalogue.File = path
 	n := mustStart(t, c)
-	first := weak.Make(n.catalogue.Load())
+	first := weak.Make(n.catalog.Load())
 	filetest.ReplaceAged(t, path, filetest.Products("A"), time.Hour)
 	await(t, "the checks tell of the file", func() bool {
 		checks, ready := n.checks()

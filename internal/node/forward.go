@@ -28,8 +28,8 @@ const (
 	maxStreams   = 1000     // on one connection
 	streamWindow = 64 << 10 // bytes that an owner sends ahead of a slow client
 	// An owner that hangs is asked whether it is there after streamSilence, and has streamPing to say so.
-	streamSilence = 2 * time.Second
-	streamPing    = 2 * time.Second
+	streamPingAfter   = 2 * time.Second
+	streamPingTimeout = 2 * time.Second
 )
 
 // forwarder passes requests on to the nodes that own their carts, and counts those that others pass on to this one.
@@ -37,8 +37,8 @@ type forwarder struct {
 	core               *gossip.Core
 	transport, streams *http.Transport // where a host is the start id of a node
 
-	peers     devPeers
-	forOthers atomic.Int64 // requests
+	peers    devPeers
+	received atomic.Int64 // requests
 }
 
 func newForwarder(region *gossip.Node, dev bool, log *slog.Logger) *forwarder {
@@ -64,7 +64,7 @@ func newForwarder(region *gossip.Node, dev bool, log *slog.Logger) *forwarder {
 	f.streams = f.transport.Clone()
 	f.streams.Protocols = new(http.Protocols)
 	f.streams.Protocols.SetUnencryptedHTTP2(true) // as far as it knows
-	f.streams.HTTP2 = &http.HTTP2Config{MaxReceiveBufferPerStream: streamWindow, SendPingTimeout: streamSilence, PingTimeout: streamPing}
+	f.streams.HTTP2 = &http.HTTP2Config{MaxReceiveBufferPerStream: streamWindow, SendPingTimeout: streamPingAfter, PingTimeout: streamPingTimeout}
 	return f
 }
 
@@ -95,12 +95,12 @@ func (f *forwarder) MakesCarts() bool {
 
 // answer has next answer what others pass on. That it came over a connection of theirs is all that tells so, and what
 // they pass on goes no further.
-func (f *forwarder) answer(next http.Handler) http.Handler {
+func (f *forwarder) peerHandler(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if f.peers.receiving(r) != nil {
+		if f.peers.prepareIncoming(r) != nil {
 			panic(http.ErrAbortHandler) // without an answer the peer tries another owner, or answers itself
 		}
-		f.forOthers.Add(1)
+		f.received.Add(1)
 		next.ServeHTTP(w, r)
 	})
 }
@@ -125,7 +125,7 @@ func (o owner) Wire() uint64 { return o.wire }
 
 // RoundTrip sends a request to the node.
 func (o owner) RoundTrip(r *http.Request) (*http.Response, error) {
-	if err := o.peers.sending(r, o); err != nil {
+	if err := o.peers.prepareOutgoing(r, o); err != nil {
 		return nil, err
 	}
 	r.URL.Host = status.StartID(o.start)

@@ -17,7 +17,7 @@ type Hooks struct {
 }
 
 // wrapped returns what f puts in the place of v, or v.
-func wrapped[T any](f func(T) T, v T) T {
+func applyHook[T any](f func(T) T, v T) T {
 	if f == nil {
 		return v
 	}

@@ -10,10 +10,10 @@ import (
 const (
 	// joinTimeout bounds how long a node is not ready because it may lack what other nodes have. While the database
 	// cannot be read it bounds only how long it waits for those that it has no link with.
-	joinTimeout = 10 * time.Second
-	meetTimeout = 2 * time.Second // of that, because it has not met any
+	joinTimeout      = 10 * time.Second
+	localPeerTimeout = 2 * time.Second // of that, because it has not met any
 	// meetAbroadTimeout is longer: the first node of a region waits for others before it reaches other regions.
-	meetAbroadTimeout = 5 * time.Second
+	remotePeerTimeout = 5 * time.Second
 	joinTick          = 20 * time.Millisecond
 )
 
@@ -43,12 +43,12 @@ func (n *Node) mayBeActive(waited time.Duration) bool {
 		return false
 	}
 	core := n.region.Core()
-	met := len(n.config.Cluster.Join) == 0 || core.Peers() > 0 || waited > meetTimeout
-	late := waited > joinTimeout
-	if n.unreachable() != nil {
-		linked, away := n.region.Uncovered()
-		return met && linked == 0 && (away == 0 || late)
+	foundLocal := len(n.config.Cluster.Join) == 0 || core.Peers() > 0 || waited > localPeerTimeout
+	timedOut := waited > joinTimeout
+	if n.databaseErr() != nil {
+		linked, unlinked := n.region.Uncovered()
+		return foundLocal && linked == 0 && (unlinked == 0 || timedOut)
 	}
-	abroad := len(n.config.Cluster.JoinWAN) == 0 || core.Abroad() > 0 || waited > meetAbroadTimeout
-	return met && abroad && n.service.Indexed() && core.Synced() && core.SyncedAbroad() || late
+	foundRemote := len(n.config.Cluster.JoinWAN) == 0 || core.Abroad() > 0 || waited > remotePeerTimeout
+	return foundLocal && foundRemote && n.service.Indexed() && core.Synced() && core.SyncedAbroad() || timedOut
 }

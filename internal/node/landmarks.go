@@ -19,30 +19,30 @@ import (
 // knows the database by, and so notices too when that was emptied while no node ran.
 
 const (
-	inspectEvery  = time.Second
-	landmarksName = "cartd-database.json"
-	maxLandmarks  = 64 << 10 // bytes of that file
+	inspectEvery            = time.Second
+	databaseFingerprintFile = "cartd-database.json"
+	maxDatabaseFingerprint  = 64 << 10 // bytes of that file
 	// landmarksAge is when the file is written though it names the same rows: they expire later by now.
-	landmarksAge = time.Hour
+	resaveDatabaseFingerprintEvery = time.Hour
 )
 
 // watchDatabase inspects the database until ctx is done, and once more then: its first carts may just have come.
 func (n *Node) watchDatabase(ctx context.Context, db *postgres.Store, c *Config) {
-	var kept postgres.Landmarks
-	var keptAt time.Time
+	var saved postgres.Landmarks
+	var savedAt time.Time
 	var warn sync.Once
 	inspect := func(ctx context.Context) {
 		_ = db.Inspect(ctx) // the store tells why it cannot be read, or written to
 		seen := db.Landmarks()
 		if seen.Foreign() { // the file stays as it is, so that a restart does not hide the mistake
-			warn.Do(func() { n.log.Error("the node is not ready", "reason", n.foreignLandmarks()) })
+			warn.Do(func() { n.log.Error("the node is not ready", "reason", n.foreignDataDir()) })
 			return
 		}
-		if !c.HasDataDir || seen.Like(&kept) && time.Since(keptAt) < landmarksAge {
+		if !c.HasDataDir || seen.Like(&saved) && time.Since(savedAt) < resaveDatabaseFingerprintEvery {
 			return
 		}
-		kept, keptAt = *seen, time.Now()
-		if err := replaceJSON(c.DataDir, landmarksName, seen); err != nil {
+		saved, savedAt = *seen, time.Now()
+		if err := replaceJSON(c.DataDir, databaseFingerprintFile, seen); err != nil {
 			n.log.Warn("what the database is known by cannot be kept for the next start", "error", err)
 		}
 	}
@@ -61,29 +61,29 @@ func (n *Node) watchDatabase(ctx context.Context, db *postgres.Store, c *Config)
 }
 
 // foreignLandmarks returns a message for the operator if the data directory was last used with another database, or "".
-func (n *Node) foreignLandmarks() string {
+func (n *Node) foreignDataDir() string {
 	if db, ok := n.store.(*postgres.Store); !ok || !db.Landmarks().Foreign() {
 		return ""
 	}
-	return filepath.Join(n.config.DataDir, landmarksName) +
+	return filepath.Join(n.config.DataDir, databaseFingerprintFile) +
 		" belongs to another database: check --database-url, and if it is right, delete the file and restart the node"
 }
 
 // keptLandmarks returns what the database was known by when a node ran here last.
-func (n *Node) keptLandmarks() *postgres.Landmarks {
+func (n *Node) savedDatabaseFingerprint() *postgres.Landmarks {
 	if !n.config.HasDataDir {
 		return nil
 	}
-	var kept *postgres.Landmarks
-	f, err := os.Open(filepath.Join(n.config.DataDir, landmarksName))
+	var saved *postgres.Landmarks
+	f, err := os.Open(filepath.Join(n.config.DataDir, databaseFingerprintFile))
 	if err == nil {
-		err = errors.Join(json.NewDecoder(io.LimitReader(f, maxLandmarks)).Decode(&kept), f.Close())
+		err = errors.Join(json.NewDecoder(io.LimitReader(f, maxDatabaseFingerprint)).Decode(&saved), f.Close())
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		n.log.Warn("what the database was known by cannot be read; it is taken as it is", "file", landmarksName, "error", err)
+		n.log.Warn("what the database was known by cannot be read; it is taken as it is", "file", databaseFingerprintFile, "error", err)
 		return nil
 	}
-	return kept
+	return saved
 }
 
 // replaceJSON writes a file so that a crash leaves either the old one or the new one.

@@ -28,9 +28,9 @@ func (n *Node) openLedger(ctx context.Context) (err error) {
 	}
 	o := sqlledger.Options{Logger: n.log, Webhooks: c.Checkout.WebhookURL != "", Audited: true}
 	if url := cmp.Or(c.Checkout.LedgerURL, c.DatabaseURL); url != "" {
-		s.ledger, s.at, err = n.connectLedger(ctx, url, o)
+		s.ledger, s.location, err = n.connectLedger(ctx, url, o)
 	} else {
-		s.at = filepath.Join(c.DataDir, fileledger.FileName)
+		s.location = filepath.Join(c.DataDir, fileledger.FileName)
 		s.ledger, err = n.openLedgerFile(ctx, o)
 	}
 	if err != nil {
@@ -47,15 +47,15 @@ func (n *Node) openLedgerFile(ctx context.Context, o sqlledger.Options) (*sqlled
 		return l, err
 	}
 	n.log.Error("the ledger cannot be opened, and nothing is sold: mend or restore the file, and start again", "error", err)
-	n.sales.unopened = err
+	n.sales.openErr = err
 	return sqlledger.New(unopenedLedger{err}, o, nil), nil
 }
 
 // unopenedLedger refuses everything. With no ledger at all, an erasure would succeed and leave the customer in the file.
-type unopenedLedger struct{ why error }
+type unopenedLedger struct{ err error }
 
-func (u unopenedLedger) Run(context.Context, sqlledger.Transaction) error { return u.why }
-func (u unopenedLedger) ID() (string, error)                              { return "", u.why }
+func (u unopenedLedger) Run(context.Context, sqlledger.Transaction) error { return u.err }
+func (u unopenedLedger) ID() (string, error)                              { return "", u.err }
 func (unopenedLedger) Close() error                                       { return nil }
 
 func (n *Node) connectLedger(ctx context.Context, url string, common sqlledger.Options) (l *sqlledger.Ledger, at string, err error) {

@@ -14,18 +14,18 @@ import (
 const (
 	auditLedgerEvery = time.Second
 	// witnessSlack is added to --database-lag for the time that a failover takes to be noticed.
-	witnessSlack = 10 * time.Second
+	failoverSlack = 10 * time.Second
 	// A fingerprint that has only advanced is saved at this interval. An unchanged one is saved again more rarely, in case the
 	// database has lost it.
-	saveFingerprintEvery   = 10 * time.Second
-	resaveFingerprintEvery = time.Minute
+	saveLedgerFingerprintEvery   = 10 * time.Second
+	resaveLedgerFingerprintEvery = time.Minute
 )
 
 // ledgerAuditor notices that the ledger was emptied, replaced or rolled back, also across restarts. Until the operator restores
 // or accepts it, unknown checkouts get 503, because a 404 tells the shop to release the payment.
 type ledgerAuditor struct {
 	ledger *sqlledger.Ledger
-	memory ledgerMemory
+	store  ledgerFingerprintStore
 	gate   func() error // nil result: this node may sell with the ledger
 	lag    time.Duration
 	log    *slog.Logger
@@ -33,17 +33,17 @@ type ledgerAuditor struct {
 	missing atomic.Pointer[[]string] // as of the last audit
 
 	// Only run uses these.
-	recalled bool
-	saved    sqlledger.Fingerprint
-	savedAt  time.Time
-	failing  bool // the last save
+	loaded  bool
+	saved   sqlledger.Fingerprint
+	savedAt time.Time
+	failing bool // the last save
 }
 
 // run audits the ledger until ctx is done, and then saves its last fingerprint.
 func (a *ledgerAuditor) run(ctx context.Context) {
 	every(ctx, auditLedgerEvery, func() {
 		a.audit(ctx)
-		a.save(ctx, saveFingerprintEvery)
+		a.save(ctx, saveLedgerFingerprintEvery)
 	})
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), auditLedgerEvery/2)
 	defer cancel()
@@ -51,9 +51,9 @@ func (a *ledgerAuditor) run(ctx context.Context) {
 }
 
 // recall loads the saved fingerprint, unless that was done. It reports whether it is loaded.
-func (a *ledgerAuditor) recall(ctx context.Context) bool {
-	if !a.recalled {
-		f, err := a.memory.load(ctx)
+func (a *ledgerAuditor) load(ctx context.Context) bool {
+	if !a.loaded {
+		f, err := a.store.load(ctx)
 		if err != nil {
 			return false // the status of the store shows the cause
 		}
@@ -61,16 +61,16 @@ func (a *ledgerAuditor) recall(ctx context.Context) bool {
 			f = a.ledger.Expected() // a checkout may have been opened already
 		}
 		a.ledger.Expect(f)
-		a.recalled, a.saved = true, f
+		a.loaded, a.saved = true, f
 	}
 	return true
 }
 
 func (a *ledgerAuditor) audit(ctx context.Context) {
-	if !a.recall(ctx) {
+	if !a.load(ctx) {
 		return
 	}
-	result, err := a.ledger.Audit(ctx, time.Now(), a.lag+witnessSlack)
+	result, err := a.ledger.Audit(ctx, time.Now(), a.lag+failoverSlack)
 	if err != nil {
 		return // the status of the ledger shows the cause
 	}
@@ -93,11 +93,11 @@ func (a *ledgerAuditor) audit(ctx context.Context) {
 // save saves the expected fingerprint if it names another ledger, or has advanced and was not saved within the interval.
 func (a *ledgerAuditor) save(ctx context.Context, interval time.Duration) {
 	f, age := a.ledger.Expected(), time.Since(a.savedAt)
-	due := f.ID != a.saved.ID || f != a.saved && age >= interval || age >= resaveFingerprintEvery
-	if !a.recalled || f.ID == "" || !due {
+	due := f.ID != a.saved.ID || f != a.saved && age >= interval || age >= resaveLedgerFingerprintEvery
+	if !a.loaded || f.ID == "" || !due {
 		return
 	}
-	err := a.memory.save(ctx, f)
+	err := a.store.save(ctx, f)
 	if err == nil {
 		a.saved, a.savedAt = f, time.Now()
 	} else if !a.failing && ctx.Err() == nil {

@@ -16,9 +16,9 @@ import (
 const ledgerTopic = "ledger"
 
 var (
-	errLedgerUnknown  = errors.New("the ledger has not answered yet")
-	errLedgersDiffer  = errors.New("the ledgers differ")
-	errLedgersUnheard = errors.New("the other nodes have not told their ledgers yet")
+	errLedgerUnknown      = errors.New("the ledger has not answered yet")
+	errLedgersDiffer      = errors.New("the ledgers differ")
+	errLedgersUnannounced = errors.New("the other nodes have not told their ledgers yet")
 )
 
 // ledgerGate keeps a node from selling beside one with another ledger, in which the same units could be sold again.
@@ -27,14 +27,14 @@ type ledgerGate struct {
 	log    *slog.Logger
 	open   atomic.Bool
 
-	mu     sync.Mutex
-	id     string // as the ledger last told it
-	heard  bool   // all others have told theirs, at some time
-	differ error
+	mu           sync.Mutex
+	id           string // as the ledger last told it
+	allAnnounced bool   // all others have told theirs, at some time
+	mismatch     error
 }
 
 // identify notes and announces the id of the ledger.
-func (g *ledgerGate) identify(id string) {
+func (g *ledgerGate) setID(id string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.id = id; g.region != nil {
@@ -43,7 +43,7 @@ func (g *ledgerGate) identify(id string) {
 }
 
 // pass returns why no checkout may be opened or completed, or nil.
-func (g *ledgerGate) pass() error {
+func (g *ledgerGate) check() error {
 	if g.region == nil || g.open.Load() {
 		return nil
 	}
@@ -62,31 +62,31 @@ func (g *ledgerGate) compare() error {
 		return errLedgerUnknown
 	}
 	others, complete := g.region.Announcements(ledgerTopic)
-	var differ error
+	var mismatch error
 	for _, a := range others {
 		if a.Value != g.id {
-			differ = fmt.Errorf("%w: %.8s here, %.8s at %s in %s", errLedgersDiffer, g.id, a.Value, status.ShortName(a.Node), a.Region)
+			mismatch = fmt.Errorf("%w: %.8s here, %.8s at %s in %s", errLedgersDiffer, g.id, a.Value, status.ShortName(a.Node), a.Region)
 		}
 	}
 	switch {
-	case differ != nil && g.differ == nil:
-		g.log.Error("no checkout is opened or completed: give all nodes the same --ledger-url", "why", differ)
-	case differ == nil && g.differ != nil:
+	case mismatch != nil && g.mismatch == nil:
+		g.log.Error("no checkout is opened or completed: give all nodes the same --ledger-url", "why", mismatch)
+	case mismatch == nil && g.mismatch != nil:
 		g.log.Info("all nodes have the same ledger again", "ledger", g.id)
 	}
-	g.differ, g.heard = differ, g.heard || complete
-	g.open.Store(g.heard && differ == nil)
+	g.mismatch, g.allAnnounced = mismatch, g.allAnnounced || complete
+	g.open.Store(g.allAnnounced && mismatch == nil)
 	switch {
-	case differ != nil:
+	case mismatch != nil:
 		return errLedgersDiffer // clients are told this, and no addresses
-	case !g.heard:
-		return errLedgersUnheard
+	case !g.allAnnounced:
+		return errLedgersUnannounced
 	}
 	return nil
 }
 
-func (g *ledgerGate) fill(z *status.Checkout) {
+func (g *ledgerGate) fill(s *status.Checkout) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	z.LedgerID, z.Refusal, z.Uncompared = g.id, textOf(g.differ), g.region != nil && !g.heard
+	s.LedgerID, s.Refusal, s.Uncompared = g.id, errorText(g.mismatch), g.region != nil && !g.allAnnounced
 }

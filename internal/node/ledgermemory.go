@@ -29,14 +29,14 @@ type ledgerNoteStore interface {
 
 // ledgerMemory keeps the fingerprint of the ledger in the database of the carts and in the data directory, if the node has
 // them. The file survives when one database holds both carts and ledger, and is emptied.
-type ledgerMemory struct {
+type ledgerFingerprintStore struct {
 	db  ledgerNoteStore // nil if there is none
 	dir string          // empty if there is none
 	log *slog.Logger
 }
 
-func (n *Node) ledgerMemory() ledgerMemory {
-	m := ledgerMemory{log: n.log}
+func (n *Node) ledgerFingerprintStore() ledgerFingerprintStore {
+	m := ledgerFingerprintStore{log: n.log}
 	m.db, _ = n.store.(ledgerNoteStore)
 	if n.config.usesDataDir() {
 		m.dir = n.config.DataDir
@@ -46,7 +46,7 @@ func (n *Node) ledgerMemory() ledgerMemory {
 
 // load returns the saved fingerprint, or the zero value. If the two copies name different ledgers, the database wins, because
 // the data directory may come from another installation.
-func (m ledgerMemory) load(ctx context.Context) (sqlledger.Fingerprint, error) {
+func (m ledgerFingerprintStore) load(ctx context.Context) (sqlledger.Fingerprint, error) {
 	var shared sqlledger.Fingerprint
 	if m.db != nil {
 		note, err := m.db.LedgerNote(ctx)
@@ -67,7 +67,7 @@ func (m ledgerMemory) load(ctx context.Context) (sqlledger.Fingerprint, error) {
 
 // unlessForeign returns f, or deletes the file if the data directory was last used with another database. Otherwise that file
 // would mark the live ledger as incomplete for all nodes.
-func (m ledgerMemory) unlessForeign(ctx context.Context, f sqlledger.Fingerprint) (sqlledger.Fingerprint, error) {
+func (m ledgerFingerprintStore) unlessForeign(ctx context.Context, f sqlledger.Fingerprint) (sqlledger.Fingerprint, error) {
 	if err := m.db.Inspect(ctx); err != nil {
 		return sqlledger.Fingerprint{}, err
 	}
@@ -77,7 +77,7 @@ func (m ledgerMemory) unlessForeign(ctx context.Context, f sqlledger.Fingerprint
 	return f, nil
 }
 
-func (m ledgerMemory) readFile() ([]byte, error) {
+func (m ledgerFingerprintStore) readFile() ([]byte, error) {
 	if m.dir == "" {
 		return nil, nil
 	}
@@ -92,7 +92,7 @@ func (m ledgerMemory) readFile() ([]byte, error) {
 }
 
 // decode returns the zero value for a note that is absent or unreadable.
-func (m ledgerMemory) decode(note []byte, err error) (f sqlledger.Fingerprint) {
+func (m ledgerFingerprintStore) decode(note []byte, err error) (f sqlledger.Fingerprint) {
 	if err == nil && note != nil {
 		err = json.Unmarshal(note, &f)
 	}
@@ -103,7 +103,7 @@ func (m ledgerMemory) decode(note []byte, err error) (f sqlledger.Fingerprint) {
 	return f
 }
 
-func (m ledgerMemory) save(ctx context.Context, f sqlledger.Fingerprint) error {
+func (m ledgerFingerprintStore) save(ctx context.Context, f sqlledger.Fingerprint) error {
 	note, err := json.Marshal(f)
 	if err != nil {
 		return err

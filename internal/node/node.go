@@ -24,17 +24,17 @@ import (
 // Node is one running cartd: the store, the service on it, in a cluster the connection with the other nodes,
 // and the listeners in front.
 type Node struct {
-	log      *slog.Logger
-	metrics  *prometheus.Registry
-	tracer   trace.TracerProvider // nil where nothing is traced
-	config   Config
-	store    cart.Store
-	storedIn string // where, for logs
-	service  *cart.Service
-	region   *gossip.Node // nil where the node is alone
-	forwards *forwarder   // nil there, too
-	left     bool         // in a stop: the database lacks what other nodes hold, or a file
-	unsaved  unsavedFiles // what the store lacks, while the node stops
+	log           *slog.Logger
+	metrics       *prometheus.Registry
+	tracer        trace.TracerProvider // nil where nothing is traced
+	config        Config
+	store         cart.Store
+	storeLocation string // where, for logs
+	service       *cart.Service
+	region        *gossip.Node // nil where the node is alone
+	forwards      *forwarder   // nil there, too
+	handedOff     bool         // in a stop: the database lacks what other nodes hold, or a file
+	spills        spillFiles   // what the store lacks, while the node stops
 
 	customers customers
 	sales     sales
@@ -42,7 +42,7 @@ type Node struct {
 	files         map[string]*reload.Watch // that are read again when they change, by their flags
 	apiKeys       atomic.Pointer[api.Keys]
 	ticketSecrets atomic.Pointer[[][]byte]
-	catalogue     atomic.Pointer[cart.Catalogue]
+	catalog       atomic.Pointer[cart.Catalogue]
 
 	serving atomic.Bool  // all of the above is there
 	joining atomic.Bool  // it is not known yet what this node lacks
@@ -53,9 +53,9 @@ type Node struct {
 
 	public, admin         *http.Server
 	publicAddr, adminAddr net.Addr
-	served                chan error // what made a listener end
+	serveErrs             chan error // what made a listener end
 
-	stops []stopping // run last to first
+	stops []stopStep // run last to first
 }
 
 // ErrInterrupted is what a start ends with that somebody did not wait for: nothing has failed.
@@ -63,7 +63,7 @@ var ErrInterrupted = errors.New("told to stop while it started")
 
 // Start starts a node. It runs until [Node.Stop], which is needed also when [Node.Wait] has returned an error.
 func Start(ctx context.Context, c Config, log *slog.Logger) (_ *Node, err error) {
-	n := &Node{log: log, config: c, served: make(chan error, 3), files: make(map[string]*reload.Watch)}
+	n := &Node{log: log, config: c, serveErrs: make(chan error, 3), files: make(map[string]*reload.Watch)}
 	n.metrics = metrics.NewRegistry(n.Status)
 	n.running, n.halt = context.WithCancel(context.WithoutCancel(ctx))
 	defer func() {
@@ -80,10 +80,10 @@ func Start(ctx context.Context, c Config, log *slog.Logger) (_ *Node, err error)
 			err = ErrInterrupted
 		}
 	}()
-	if err := n.watchCatalogue(); err != nil {
+	if err := n.watchCatalog(); err != nil {
 		return nil, err
 	}
-	if err := n.serveOperators(ctx); err != nil {
+	if err := n.serveAdmin(ctx); err != nil {
 		return nil, err
 	}
 	if err := n.startTracing(ctx); err != nil {
@@ -92,7 +92,7 @@ func Start(ctx context.Context, c Config, log *slog.Logger) (_ *Node, err error)
 	if err := n.openStore(ctx); err != nil {
 		return nil, err
 	}
-	n.store = wrapped(c.Hooks.Store, n.store)
+	n.store = applyHook(c.Hooks.Store, n.store)
 	if err := n.openLedger(ctx); err != nil {
 		return nil, errors.Join(err, n.store.Close())
 	}
@@ -119,7 +119,7 @@ func Start(ctx context.Context, c Config, log *slog.Logger) (_ *Node, err error)
 		relayed.Relayed = fromDev
 		// Until after the public listener, and with headers that have grown on the way.
 		n.serve(n.region.Requests(), &http.Server{
-			Handler: n.forwards.answer(n.closing(api.New(relayed))), ConnContext: withPeer,
+			Handler: n.forwards.peerHandler(n.withConnectionClose(api.New(relayed))), ConnContext: withPeer,
 			MaxHeaderBytes: 2 * maxHeaderBytes, Protocols: peerProtocols(),
 		})
 		n.onStop(stopTimeout, n.forwards.close)
@@ -134,7 +134,7 @@ func Start(ctx context.Context, c Config, log *slog.Logger) (_ *Node, err error)
 		n.background(n.join)
 		n.background(n.track)
 	}
-	n.warn()
+	n.warnAboutConfig()
 	return n, nil
 }
 
@@ -177,19 +177,19 @@ func every(ctx context.Context, interval time.Duration, f func()) {
 
 // Wait returns when ctx is done, with nil, or when the node cannot go on, with the reason.
 func (n *Node) Wait(ctx context.Context) error {
-	var behind <-chan struct{}
-	f, ok := n.store.(failing)
+	var storeFailure <-chan struct{}
+	f, ok := n.store.(backgroundWriter)
 	if ok {
-		behind = f.Failed()
+		storeFailure = f.Failed()
 	}
 	select {
 	case <-ctx.Done():
 		return nil
-	case err := <-n.served:
+	case err := <-n.serveErrs:
 		return err
 	case <-n.service.Failed():
 		return storeFailed(n.service.Err())
-	case <-behind:
+	case <-storeFailure:
 		return storeFailed(f.Err())
 	}
 }
@@ -201,7 +201,7 @@ func (n *Node) Addr() net.Addr { return n.publicAddr }
 func (n *Node) AdminAddr() net.Addr { return n.adminAddr }
 
 // StoredIn returns the data directory, or the address of the database without its password.
-func (n *Node) StoredIn() string { return n.storedIn }
+func (n *Node) StoredIn() string { return n.storeLocation }
 
 // Service returns the carts of the node.
 func (n *Node) Service() *cart.Service { return n.service }

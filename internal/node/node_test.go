@@ -38,7 +38,7 @@ func await(t *testing.T, what string, holds func() bool) {
 const anyPort = "127.0.0.1:0"
 
 // loneConfig returns the settings of a node that is alone.
-func loneConfig(t *testing.T) Config {
+func standaloneConfig(t *testing.T) Config {
 	c := Defaults()
 	c.Listen, c.AdminListen, c.DataDir = anyPort, anyPort, t.TempDir()
 	return c
@@ -51,7 +51,7 @@ func withTLS(t *testing.T, certFile, keyFile string) Config {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := loneConfig(t)
+	c := standaloneConfig(t)
 	c.Public.Certificate = cert
 	return c
 }
@@ -63,7 +63,7 @@ func regionConfig(t *testing.T, databaseURL string) Config {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := loneConfig(t)
+	c := standaloneConfig(t)
 	c.DatabaseURL, c.Dev = databaseURL, true
 	c.Cluster.Keys, c.Cluster.GossipListen, c.Cluster.LinkListen = &keys, anyPort, anyPort
 	c.Cluster.DrainTime, c.Cluster.FlushTime = 0, time.Second
@@ -85,7 +85,7 @@ func mustStart(t *testing.T, c Config) *Node {
 	return n
 }
 
-func TestPeersLearnOfTLS(t *testing.T) {
+func TestAPIAddrWithTLS(t *testing.T) {
 	cert, key := filetest.WriteCertificate(t, t.TempDir(), "one")
 	n := mustStart(t, withTLS(t, cert, key))
 	if at := n.apiAddr(); at != "https://"+n.Addr().String() {

@@ -28,11 +28,11 @@ func (n *Node) serveClients(public net.Listener, o api.Options) {
 	n.serving.Store(true)
 	site := api.LimitPages(o, web.Handler(web.Options{Prices: c.Dev}, api.New(o)))
 	if c.Dev {
-		site = c.Public.local(public, c.Listen, site)
+		site = c.Public.restrictHosts(public, c.Listen, site)
 	}
-	n.public = &http.Server{Handler: n.closing(c.secured(site)), MaxHeaderBytes: maxHeaderBytes}
+	n.public = &http.Server{Handler: n.withConnectionClose(c.withSecurityHeaders(site)), MaxHeaderBytes: maxHeaderBytes}
 	n.configureServer(n.public)
-	guarded := edge.Guard(n.public, public, c.Public.bounds(log))
+	guarded := edge.Guard(n.public, public, c.Public.edgeOptions(log))
 	n.metrics.MustRegister(metrics.Listener(guarded))
 	n.runServer(guarded, n.public)
 }
@@ -45,26 +45,26 @@ const (
 
 // Values of headers that are always the same.
 var (
-	noSniff = []string{"nosniff"}
-	onlyTLS = []string{"max-age=31536000"} // for a year
+	noSniff    = []string{"nosniff"}
+	hstsMaxAge = []string{"max-age=31536000"} // for a year
 )
 
 // secured has browsers take an answer for what it says it is, and come by TLS once they did.
 // In development they may come without: they would hold all of localhost to it.
-func (c *Config) secured(next http.Handler) http.Handler {
+func (c *Config) withSecurityHeaders(next http.Handler) http.Handler {
 	strict := c.Public.Certificate != nil && !c.Dev
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h := w.Header()
 		h["X-Content-Type-Options"] = noSniff
 		if strict {
-			h["Strict-Transport-Security"] = onlyTLS
+			h["Strict-Transport-Security"] = hstsMaxAge
 		}
 		next.ServeHTTP(w, r)
 	})
 }
 
 // local has a listener that is on the loopback answer its own names alone, among them the one that it was told to listen on.
-func (c *Public) local(l net.Listener, listen string, next http.Handler) http.Handler {
+func (c *Public) restrictHosts(l net.Listener, listen string, next http.Handler) http.Handler {
 	if at, ok := l.Addr().(*net.TCPAddr); !ok || !at.IP.IsLoopback() {
 		return next
 	}
@@ -73,7 +73,7 @@ func (c *Public) local(l net.Listener, listen string, next http.Handler) http.Ha
 
 // bounds returns what clients may hold of the listener. A quarter of the files that the process may have open is left for
 // the store and for other nodes.
-func (c *Public) bounds(log *slog.Logger) edge.Options {
+func (c *Public) edgeOptions(log *slog.Logger) edge.Options {
 	o := edge.Options{Connections: c.MaxConnections, Unread: maxUnread, UnreadPerNetwork: maxUnreadPerNetwork, Proxies: c.Guard.Proxies}
 	if files := fileutil.MaxOpen() / 4 * 3; files < o.Connections {
 		log.Warn("the process may have too few files open for --max-connections: clients get three quarters of them", "connections", files)

@@ -12,28 +12,28 @@ import (
 func (n *Node) checks() (checks map[string]string, ready bool) {
 	checks = map[string]string{"serving": "ok", "store": "ok"}
 	ready = true
-	fail := func(check, why string) { checks[check], ready = why, false }
+	fail := func(check, reason string) { checks[check], ready = reason, false }
 	if !n.serving.Load() {
 		fail("serving", "starting")
 		return checks, ready
 	}
 	if n.running.Err() != nil {
 		fail("serving", "stopping")
-	} else if why := n.foreignLandmarks(); why != "" {
-		fail("serving", why)
+	} else if reason := n.foreignDataDir(); reason != "" {
+		fail("serving", reason)
 	}
 	if flag := n.config.Catalogue.Flag(); n.files[flag] != nil {
-		if why := n.files[flag].Status().Summary(); why != "" {
-			checks[flag] = "what was in the file before stays in use: " + why
+		if reason := n.files[flag].Status().Summary(); reason != "" {
+			checks[flag] = "what was in the file before stays in use: " + reason
 		}
 	}
-	refuses := n.service.Ready()
-	ready = ready && refuses == nil
-	if away := n.unreachable(); away != nil {
-		checks["store"] = away.Error()
-		ready = ready && n.hasHolders()
-	} else if why := cmp.Or(n.service.Stalled(), refuses); why != nil {
-		checks["store"] = why.Error()
+	notReady := n.service.Ready()
+	ready = ready && notReady == nil
+	if unreachable := n.databaseErr(); unreachable != nil {
+		checks["store"] = unreachable.Error()
+		ready = ready && n.canReachQuorum()
+	} else if reason := cmp.Or(n.service.Stalled(), notReady); reason != nil {
+		checks["store"] = reason.Error()
 	}
 	if n.region == nil {
 		return checks, ready
@@ -61,17 +61,17 @@ func (n *Node) allChecks() (checks map[string]string, ready bool) {
 	if !n.serving.Load() {
 		return checks, ready
 	}
-	if why := n.customers.status().Unserved(); why != "" {
-		checks["customers"] = why
+	if reason := n.customers.status().Unserved(); reason != "" {
+		checks["customers"] = reason
 	}
-	if why := n.checkoutStatus().Unserved(); why != "" {
-		checks["ledger"] = why
+	if reason := n.checkoutStatus().Unserved(); reason != "" {
+		checks["ledger"] = reason
 	}
 	return checks, ready
 }
 
 // hasHolders reports whether enough other nodes are there to hold a write, in this region or in others.
-func (n *Node) hasHolders() bool {
+func (n *Node) canReachQuorum() bool {
 	if n.region == nil {
 		return false
 	}

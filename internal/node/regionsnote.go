@@ -19,10 +19,10 @@ import (
 // serving customers and selling, if it did before.
 
 const (
-	noteRegionsEvery = time.Second
-	regionsNoteAge   = time.Minute // when the same is written again: the database may have lost it
-	regionsNoteName  = "cartd-regions.json"
-	maxRegionsNote   = 1 << 20 // bytes of that file
+	saveRegionsNoteEvery   = time.Second
+	resaveRegionsNoteEvery = time.Minute // when the same is written again: the database may have lost it
+	regionsNoteName        = "cartd-regions.json"
+	maxRegionsNote         = 1 << 20 // bytes of that file
 )
 
 type regionsNote struct {
@@ -33,45 +33,45 @@ type regionsNote struct {
 }
 
 // noteStore is the region's database, or a noteDir.
-type noteStore interface {
+type regionsNoteStore interface {
 	RegionsNote(ctx context.Context) ([]byte, error)
 	PutRegionsNote(ctx context.Context, note []byte) error
 }
 
 // noteRegions recalls the note, and keeps it up to date until ctx is done, and once more then.
-func (n *Node) noteRegions(ctx context.Context) {
-	k := noteKeeper{store: noteDir(n.config.DataDir), core: n.region.Core(), region: n.config.Cluster.Region, log: n.log}
-	if db, ok := n.store.(noteStore); ok {
+func (n *Node) saveRegionsNote(ctx context.Context) {
+	k := regionsNoteSaver{store: regionsNoteDir(n.config.DataDir), core: n.region.Core(), region: n.config.Cluster.Region, log: n.log}
+	if db, ok := n.store.(regionsNoteStore); ok {
 		k.store = db
 	} else if n.config.DatabaseURL != "" { // behind a hook
 		return
 	}
 	failing := false
-	every(ctx, noteRegionsEvery, func() {
-		err := k.keep(ctx)
+	every(ctx, saveRegionsNoteEvery, func() {
+		err := k.save(ctx)
 		if err != nil && !failing && ctx.Err() == nil {
 			n.log.Warn("what other regions told cannot be kept for the next start, and will be tried again", "error", err)
 		}
 		failing = err != nil
 	})
-	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), noteRegionsEvery/2)
+	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), saveRegionsNoteEvery/2)
 	defer cancel()
-	_ = k.keep(last) // it would only add the last second
+	_ = k.save(last) // it would only add the last second
 }
 
-type noteKeeper struct {
-	store  noteStore
+type regionsNoteSaver struct {
+	store  regionsNoteStore
 	core   *replication.Core
 	region string
 	log    *slog.Logger
 
-	recalled  bool
+	loaded    bool
 	written   []byte
 	writtenAt time.Time
 }
 
-func (k *noteKeeper) keep(ctx context.Context) error {
-	if err := k.recall(ctx); err != nil {
+func (k *regionsNoteSaver) save(ctx context.Context) error {
+	if err := k.load(ctx); err != nil {
 		return err
 	}
 	others := k.core.Records()
@@ -79,7 +79,7 @@ func (k *noteKeeper) keep(ctx context.Context) error {
 		return nil
 	}
 	note, err := json.Marshal(regionsNote{k.region, others, k.core.Forgotten()})
-	if err != nil || bytes.Equal(note, k.written) && time.Since(k.writtenAt) < regionsNoteAge {
+	if err != nil || bytes.Equal(note, k.written) && time.Since(k.writtenAt) < resaveRegionsNoteEvery {
 		return err
 	}
 	if err = k.store.PutRegionsNote(ctx, note); err == nil {
@@ -89,12 +89,12 @@ func (k *noteKeeper) keep(ctx context.Context) error {
 }
 
 // recall reads the note, unless that was done.
-func (k *noteKeeper) recall(ctx context.Context) error {
-	if k.recalled {
+func (k *regionsNoteSaver) load(ctx context.Context) error {
+	if k.loaded {
 		return nil
 	}
 	encoded, err := k.store.RegionsNote(ctx)
-	if k.recalled = err == nil; err != nil || encoded == nil {
+	if k.loaded = err == nil; err != nil || encoded == nil {
 		return err
 	}
 	var note regionsNote
@@ -108,9 +108,9 @@ func (k *noteKeeper) recall(ctx context.Context) error {
 }
 
 // noteDir is the data directory of a node without a database.
-type noteDir string
+type regionsNoteDir string
 
-func (d noteDir) RegionsNote(context.Context) ([]byte, error) {
+func (d regionsNoteDir) RegionsNote(context.Context) ([]byte, error) {
 	f, err := os.Open(filepath.Join(string(d), regionsNoteName))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -121,6 +121,6 @@ func (d noteDir) RegionsNote(context.Context) ([]byte, error) {
 	return note, errors.Join(err, f.Close())
 }
 
-func (d noteDir) PutRegionsNote(_ context.Context, note []byte) error {
+func (d regionsNoteDir) PutRegionsNote(_ context.Context, note []byte) error {
 	return replaceJSON(string(d), regionsNoteName, json.RawMessage(note))
 }

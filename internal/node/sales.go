@@ -26,29 +26,29 @@ const (
 type sales struct {
 	checkouts atomic.Pointer[checkout.Service]
 	ledger    *sqlledger.Ledger // nil where there is none, or that of the hooks
-	at        string            // where it is, without a password
-	unopened  error             // why its file could not be opened
+	location  string            // where it is, without a password
+	openErr   error             // why its file could not be opened
 	gate      ledgerGate
 	auditor   ledgerAuditor
 	counts    atomic.Pointer[sqlledger.Stats] // as the ledger last told them
 	webhooks  *webhook.Sender                 // nil where none are sent
 }
 
-func (n *Node) sells() bool { return n.sales.ledger != nil || n.config.Hooks.Ledger != nil }
+func (n *Node) hasCheckout() bool { return n.sales.ledger != nil || n.config.Hooks.Ledger != nil }
 
 // prepareSales does what has to come before the carts are served and the other nodes are met.
 func (n *Node) prepareSales(ctx context.Context, o *cart.Options) {
 	s := &n.sales
-	if n.sells() {
+	if n.hasCheckout() {
 		o.GuestErased = s.eraseGuest
 	}
 	if s.ledger != nil {
 		s.gate.region, s.gate.log = n.region, n.log
 		s.identify(ctx)
-		s.auditor = ledgerAuditor{ledger: s.ledger, memory: n.ledgerMemory(), gate: s.gate.pass, lag: n.config.DatabaseLag, log: n.log}
-		briefly, cancel := context.WithTimeout(ctx, firstLook)
+		s.auditor = ledgerAuditor{ledger: s.ledger, store: n.ledgerFingerprintStore(), gate: s.gate.check, lag: n.config.DatabaseLag, log: n.log}
+		loadCtx, cancel := context.WithTimeout(ctx, startupQueryTimeout)
 		defer cancel()
-		s.auditor.recall(briefly) // otherwise the first requests for unknown checkouts get 503
+		s.auditor.load(loadCtx) // otherwise the first requests for unknown checkouts get 503
 	}
 }
 
@@ -63,7 +63,7 @@ func (s *sales) eraseGuest(ctx context.Context, guest cart.ID) error {
 // startSales returns the service of checkouts, or nil where there is no ledger.
 func (n *Node) startSales() *checkout.Service {
 	c, s := &n.config, &n.sales
-	if !n.sells() {
+	if !n.hasCheckout() {
 		return nil
 	}
 	o := checkout.Options{
@@ -74,7 +74,7 @@ func (n *Node) startSales() *checkout.Service {
 		o.Region += "/" + status.ShortName(n.region.Status().Self.Name)
 	}
 	if s.ledger != nil {
-		o.Ledger, o.Gate = s.ledger, s.gate.pass
+		o.Ledger, o.Gate = s.ledger, s.gate.check
 		n.watchLedger()
 		if c.Checkout.WebhookURL != "" {
 			o.AbandonedAfter = c.Checkout.AbandonedAfter
@@ -99,10 +99,10 @@ func (n *Node) watchLedger() {
 
 // identify asks the ledger for its id, which changes when an empty database takes its place.
 func (s *sales) identify(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, firstLook)
+	ctx, cancel := context.WithTimeout(ctx, startupQueryTimeout)
 	defer cancel()
 	if id, err := s.ledger.ID(ctx); err == nil {
-		s.gate.identify(id)
+		s.gate.setID(id)
 	}
 }
 
@@ -131,27 +131,27 @@ func (n *Node) sendWebhooks() {
 // checkoutStatus returns nil where there is no ledger.
 func (n *Node) checkoutStatus() *status.Checkout {
 	s := &n.sales
-	if !n.sells() {
+	if !n.hasCheckout() {
 		return nil
 	}
 	c := s.checkouts.Load().Stats()
-	if refusal, ok := errors.AsType[*cart.Error](c.LedgerErr); ok && refusal.Err != nil {
-		c.LedgerErr = refusal.Err // without what clients are told
+	if cartErr, ok := errors.AsType[*cart.Error](c.LedgerErr); ok && cartErr.Err != nil {
+		c.LedgerErr = cartErr.Err // without what clients are told
 	}
-	z := &status.Checkout{
-		At: s.at, LastError: textOf(cmp.Or(s.unopened, c.LedgerErr)), Unopened: s.unopened != nil, NotSetUp: n.config.neverSetUp(c.LedgerErr),
+	report := &status.Checkout{
+		At: s.location, LastError: errorText(cmp.Or(s.openErr, c.LedgerErr)), Unopened: s.openErr != nil, NotSetUp: n.config.neverSetUp(c.LedgerErr),
 		Opened: c.Opened, Completed: c.Completed, Cancelled: c.Cancelled, Expired: c.Expired, Conflicts: c.Conflicts,
 		Unavailable: c.Unavailable, Abandoned: c.Abandoned, Uncleared: c.Uncleared, NeverCleared: c.NeverCleared,
 	}
-	s.gate.fill(z)
-	z.Incomplete = s.auditor.loss()
+	s.gate.fill(report)
+	report.Incomplete = s.auditor.loss()
 	if l := s.counts.Load(); l != nil {
-		z.Retained, z.Reinstated, z.SoldTwice = l.Retained, l.Reinstated, l.SoldTwice
-		z.Webhooks = status.Webhooks{Unsent: l.Unsent, OldestUnsent: l.OldestUnsent, GivenUp: l.GivenUp}
+		report.Retained, report.Reinstated, report.SoldTwice = l.Retained, l.Reinstated, l.SoldTwice
+		report.Webhooks = status.Webhooks{Unsent: l.Unsent, OldestUnsent: l.OldestUnsent, GivenUp: l.GivenUp}
 	}
 	if s.webhooks != nil {
 		w := s.webhooks.Stats()
-		z.Webhooks.Delivered, z.Webhooks.Failed = w.Delivered, w.Failed
+		report.Webhooks.Delivered, report.Webhooks.Failed = w.Delivered, w.Failed
 	}
-	return z
+	return report
 }

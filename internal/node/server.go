@@ -21,7 +21,7 @@ const (
 // closing has clients close their connection after an answer, from when the node is not ready any more: one
 // that is still open when the listener closes may be closed under a request. So it has after a body in chunks: net/http
 // does not tell whether a length was given as well, by which a proxy may have sent what follows. [RFC 9112, 6.3]
-func (n *Node) closing(next http.Handler) http.Handler {
+func (n *Node) withConnectionClose(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if n.running.Err() != nil || r.TransferEncoding != nil {
 			w.Header().Set("Connection", "close")
@@ -51,7 +51,7 @@ func (n *Node) runServer(l net.Listener, server *http.Server) {
 	go func() {
 		defer close(done)
 		if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
-			n.served <- err
+			n.serveErrs <- err
 		}
 	}()
 	n.onStop(stopTimeout, func(ctx context.Context) error {

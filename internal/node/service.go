@@ -17,7 +17,7 @@ import (
 // Each of these two needs the other: the carts are filled in before the region calls them.
 func (n *Node) startService(ctx context.Context) error {
 	c := n.config
-	o := cart.Options{Store: n.store, Limits: c.Limits, Catalogue: n.catalogue.Load, Memory: c.Memory, Logger: n.log}
+	o := cart.Options{Store: n.store, Limits: c.Limits, Catalogue: n.catalog.Load, Memory: c.Memory, Logger: n.log}
 	o.KeepPrices, o.LegacyPricing = c.KeepPrices, c.LegacyPricing
 	if c.DatabaseURL != "" {
 		o.DatabaseLag = c.DatabaseLag
@@ -58,7 +58,7 @@ func (n *Node) startService(ctx context.Context) error {
 		n.onStop(stopTimeout, n.awaitStandbys)
 		return nil
 	}
-	carts.Carts = wrapped(c.Hooks.Carts, gossip.Carts(n.service))
+	carts.Carts = applyHook(c.Hooks.Carts, gossip.Carts(n.service))
 	if err := n.region.Start(ctx); err != nil {
 		var l *gossip.ListenError
 		if errors.As(err, &l) {
@@ -67,14 +67,14 @@ func (n *Node) startService(ctx context.Context) error {
 		return err
 	}
 	n.onStop(stopTimeout, n.region.Stop)
-	if db, ok := n.store.(timekeeper); ok {
+	if db, ok := n.store.(databaseClock); ok {
 		n.background(func(ctx context.Context) { reportDatabaseTime(ctx, db, n.region.Core()) })
 	}
 	if c.Cluster.WANListen != "" {
-		n.background(n.noteRegions)
+		n.background(n.saveRegionsNote)
 	}
-	left := n.takeUpUnsaved()
-	n.background(func(ctx context.Context) { n.settleUnsaved(ctx, left) })
+	rescan := n.adoptSpills()
+	n.background(func(ctx context.Context) { n.cleanUpSpills(ctx, rescan) })
 	n.onStop(c.Cluster.FlushTime+stopTimeout, n.flush)
 	return nil
 }

@@ -14,42 +14,42 @@ import (
 
 // Status reads the node.
 func (n *Node) Status() *status.Document {
-	z := &status.Document{Version: program.ThisBuild().Short(), Time: time.Now(), Members: []status.Member{}, Links: []status.Link{}}
-	z.Checks, z.Ready = n.allChecks()
+	doc := &status.Document{Version: program.ThisBuild().Short(), Time: time.Now(), Members: []status.Member{}, Links: []status.Link{}}
+	doc.Checks, doc.Ready = n.allChecks()
 	if !n.serving.Load() {
-		return z
+		return doc
 	}
-	z.Streams, z.Customers, z.Checkout = n.streams.Load(), n.customers.status(), n.checkoutStatus()
-	z.Files = make(map[string]status.File, len(n.files))
+	doc.Streams, doc.Customers, doc.Checkout = n.streams.Load(), n.customers.status(), n.checkoutStatus()
+	doc.Files = make(map[string]status.File, len(n.files))
 	for flag, w := range n.files {
-		z.Files[flag] = w.Status()
+		doc.Files[flag] = w.Status()
 	}
 	carts := n.service.Stats()
-	fillCarts(z, carts, n.service.Indexed())
-	fillStore(z, n.store, n.storedIn)
-	if z.Store != nil { // of a kind that it knows
-		fillCommits(z, carts)
+	fillCarts(doc, carts, n.service.Indexed())
+	fillStore(doc, n.store, n.storeLocation)
+	if doc.Store != nil { // of a kind that it knows
+		fillCommits(doc, carts)
 		if n.config.usesDataDir() {
-			z.Store.Disk = diskOf(n.config.DataDir)
+			doc.Store.Disk = diskUsage(n.config.DataDir)
 		}
 	}
 	if n.region != nil {
 		region := n.region.Status()
-		fillCluster(z, region, n.config.Cluster.Tolerate)
+		fillCluster(doc, region, n.config.Cluster.Tolerate)
 		for i, l := range region.Core.Links {
-			z.Links[i].Covered = n.region.Core().Covered(l.Start)
+			doc.Links[i].Covered = n.region.Core().Covered(l.Start)
 		}
-		fillLags(z, carts.Abroad)
-		z.Wire = n.region.Wire()
-		z.Abroad, z.WANSeeds = n.region.Core().Abroad(), len(n.config.Cluster.JoinWAN)
-		z.AwaitsRegions, z.RecalledRegions = n.region.Core().AwaitsRegions(), n.region.Core().Recalled()
-		z.Durability = n.durabilityStatus()
-		z.Forwards.ForOthers = n.forwards.forOthers.Load()
+		fillLags(doc, carts.Abroad)
+		doc.Wire = n.region.Wire()
+		doc.Abroad, doc.WANSeeds = n.region.Core().Abroad(), len(n.config.Cluster.JoinWAN)
+		doc.AwaitsRegions, doc.RecalledRegions = n.region.Core().AwaitsRegions(), n.region.Core().Recalled()
+		doc.Durability = n.durabilityStatus()
+		doc.Forwards.ForOthers = n.forwards.received.Load()
 		offset, bad := n.region.Core().ClockSkew()
-		z.Clock = status.Clock{Offset: offset.Seconds(), Bad: bad}
-		n.tracker.AddDurations(z)
+		doc.Clock = status.Clock{Offset: offset.Seconds(), Bad: bad}
+		n.tracker.AddDurations(doc)
 	}
-	return z
+	return doc
 }
 
 // durabilityStatus describes --durability, or returns nil if it names no regions.
@@ -81,23 +81,23 @@ func (n *Node) track(ctx context.Context) {
 }
 
 // byClockOf returns when something was by the clock as it is now, which may have been set since.
-func byClockOf(z *status.Document, t time.Time) time.Time {
+func adjustToClock(doc *status.Document, t time.Time) time.Time {
 	if t.IsZero() {
 		return t
 	}
-	return z.Time.Add(t.Sub(z.Time))
+	return doc.Time.Add(t.Sub(doc.Time))
 }
 
 // textOf returns what an error says, or "" for none.
-func textOf(err error) string {
+func errorText(err error) string {
 	if err == nil {
 		return ""
 	}
 	return err.Error()
 }
 
-func fillCarts(z *status.Document, s cart.Stats, indexed bool) {
-	z.Carts = &status.Carts{
+func fillCarts(doc *status.Document, s cart.Stats, indexed bool) {
+	doc.Carts = &status.Carts{
 		Resident:        s.Resident,
 		MemoryBytes:     s.Memory,
 		Evicted:         s.Evicted,
@@ -115,7 +115,7 @@ func fillCarts(z *status.Document, s cart.Stats, indexed bool) {
 		Hedges:          s.Hedges,
 		AskedAbroad:     s.AskedAbroad,
 	}
-	z.Refused.Payloads = map[string]int64{
+	doc.Refused.Payloads = map[string]int64{
 		"malformed":   s.Refused.Malformed,
 		"too-new":     s.Refused.TooNew,
 		"over-memory": s.Refused.OverMemory,
@@ -123,20 +123,20 @@ func fillCarts(z *status.Document, s cart.Stats, indexed bool) {
 	}
 }
 
-func fillStore(z *status.Document, store cart.Store, at string) {
+func fillStore(doc *status.Document, store cart.Store, at string) {
 	switch store := store.(type) {
 	case *postgres.Store:
 		s := store.Stats()
-		z.Store = &status.Store{
-			Kind: "postgres", At: at, Reachable: s.Reachable, AwaySince: byClockOf(z, s.AwaySince), Outages: s.Outages,
+		doc.Store = &status.Store{
+			Kind: "postgres", At: at, Reachable: s.Reachable, AwaySince: adjustToClock(doc, s.AwaySince), Outages: s.Outages,
 			Commits: s.Commits, Changes: s.Changes, Conflicts: s.Conflicts, Fragments: s.Fragments,
 			LastBatch: s.LastBatch, LastCommit: s.LastCommit.Seconds(), Damaged: s.Damaged, Newer: s.Newer,
 			Connections: s.Writers.Used + s.Readers.Used, EmptiedSince: store.Landmarks().Emptied, Size: store.Size(),
-			LastError: textOf(s.LastError), Unlisted: textOf(s.Unlisted),
+			LastError: errorText(s.LastError), Unlisted: errorText(s.Unlisted),
 		}
 	case *sqlite.Store:
 		s := store.Stats()
-		z.Store = &status.Store{
+		doc.Store = &status.Store{
 			Kind: "sqlite", At: at, Reachable: true,
 			Commits: s.Commits, Changes: s.Changes,
 			LastBatch: s.LastBatch, LastCommit: s.LastCommit.Seconds(), Damaged: s.Damaged, Newer: s.Newer,
@@ -146,66 +146,66 @@ func fillStore(z *status.Document, store cart.Store, at string) {
 }
 
 // fillCommits tells how the store takes what it is given.
-func fillCommits(z *status.Document, s cart.Stats) {
-	z.Store.Latencies = s.Commits
-	z.Store.Recovering = s.Recovering
-	z.Store.Damaged += s.Incomplete
-	z.Store.StalledSince = s.StalledSince
+func fillCommits(doc *status.Document, s cart.Stats) {
+	doc.Store.Latencies = s.Commits
+	doc.Store.Recovering = s.Recovering
+	doc.Store.Damaged += s.Incomplete
+	doc.Store.StalledSince = s.StalledSince
 	if s.StalledBy != nil {
-		z.Store.StalledBy = s.StalledBy.Error()
+		doc.Store.StalledBy = s.StalledBy.Error()
 	}
-	z.Store.RefusedCarts = s.RefusedCarts
+	doc.Store.RefusedCarts = s.RefusedCarts
 	if s.RefusedBy != nil {
-		z.Store.RefusedBy = s.RefusedBy.Error()
+		doc.Store.RefusedBy = s.RefusedBy.Error()
 	}
 }
 
-func fillCluster(z *status.Document, s gossip.NodeStatus, needed int) {
-	self := memberStatusOf(s.Self)
-	z.Node = &self
+func fillCluster(doc *status.Document, s gossip.NodeStatus, needed int) {
+	self := memberStatus(s.Self)
+	doc.Node = &self
 	for _, m := range s.Members {
-		z.Members = append(z.Members, memberStatusOf(m))
+		doc.Members = append(doc.Members, memberStatus(m))
 	}
 	connections := make(map[uint64]gossip.ConnectionStatus)
 	for _, c := range s.Connections {
-		c.Since = byClockOf(z, c.Since)
+		c.Since = adjustToClock(doc, c.Since)
 		connections[c.Start] = c
 	}
-	z.Needed, z.Outdated = needed, outdated(s)
+	doc.Needed, doc.Outdated = needed, outdated(s)
 	for _, l := range s.Core.Links {
-		z.Links = append(z.Links, linkStatusOf(l, connections[l.Start]))
+		doc.Links = append(doc.Links, linkStatus(l, connections[l.Start]))
 		if l.Up && !l.Draining {
-			z.Linked++
+			doc.Linked++
 		}
 	}
-	z.WANAddress, z.WANStrays = s.WANAddr, s.Strays
-	z.WANSeedsStale, z.ForgottenRegions = s.StaleSeeds, s.Core.Forgotten
+	doc.WANAddress, doc.WANStrays = s.WANAddr, s.Strays
+	doc.WANSeedsStale, doc.ForgottenRegions = s.StaleSeeds, s.Core.Forgotten
 	for _, m := range s.WAN {
-		z.WANMembers = append(z.WANMembers, memberStatusOf(m))
+		doc.WANMembers = append(doc.WANMembers, memberStatus(m))
 	}
 	for _, r := range s.Core.Regions {
 		region := status.Region{
-			Region: r.Region, Reachable: r.Reachable, Since: byClockOf(z, r.Since), Via: r.Via, RoundTrip: r.RoundTrip.Seconds(),
+			Region: r.Region, Reachable: r.Reachable, Since: adjustToClock(doc, r.Since), Via: r.Via, RoundTrip: r.RoundTrip.Seconds(),
 			Sites: r.Sites, Processes: r.Processes, NeedSync: r.NeedSync, Repairing: r.Repairing, OwedStates: r.OwedStates,
 			Crossings: r.Crossings, Repairs: r.Repairs, Unfilled: r.Unfilled, Divided: r.Divided, Bridges: []status.Link{},
 		}
-		region.Crossings.LastDropped = byClockOf(z, r.Crossings.LastDropped)
+		region.Crossings.LastDropped = adjustToClock(doc, r.Crossings.LastDropped)
 		for _, l := range r.Bridges {
-			region.Bridges = append(region.Bridges, linkStatusOf(l, connections[l.Start]))
+			region.Bridges = append(region.Bridges, linkStatus(l, connections[l.Start]))
 		}
-		z.Regions = append(z.Regions, region)
+		doc.Regions = append(doc.Regions, region)
 	}
-	z.Refused.Network, z.Refused.NetworkLast, z.Refused.Crossings = s.Refused, byClockOf(z, s.RefusedAt), s.Core.RefusedCrossings
-	z.Counters = s.Core.Counters
+	doc.Refused.Network, doc.Refused.NetworkLast, doc.Refused.Crossings = s.Refused, adjustToClock(doc, s.RefusedAt), s.Core.RefusedCrossings
+	doc.Counters = s.Core.Counters
 	p := s.Core.Placement
-	z.Slots = &status.Slots{Sites: p.Sites, Own: p.Own, Held: p.Held, UnderReplicated: p.Short, Gained: p.Gained, Lost: p.Lost}
-	z.Forwards.Forwarded, z.Forwards.TakenOver, z.Forwards.Unheeded = p.Forwarded, p.TakenOver, p.Unheeded
+	doc.Slots = &status.Slots{Sites: p.Sites, Own: p.Own, Held: p.Held, UnderReplicated: p.Short, Gained: p.Gained, Lost: p.Lost}
+	doc.Forwards.Forwarded, doc.Forwards.TakenOver, doc.Forwards.Unheeded = p.Forwarded, p.TakenOver, p.Unheeded
 }
 
 // fillLags tells how old what arrived from other regions was.
-func fillLags(z *status.Document, by map[string]cart.Lag) {
-	for i := range z.Regions {
-		r := &z.Regions[i]
+func fillLags(doc *status.Document, by map[string]cart.Lag) {
+	for i := range doc.Regions {
+		r := &doc.Regions[i]
 		lag := by[r.Region]
 		r.Lag, r.Lags = lag.Recent.Seconds(), lag.Latencies
 	}
@@ -233,7 +233,7 @@ func outdated(s gossip.NodeStatus) (names []string) {
 	return names
 }
 
-func memberStatusOf(m gossip.Member) status.Member {
+func memberStatus(m gossip.Member) status.Member {
 	return status.Member{
 		Name:          m.Name,
 		StartID:       status.StartID(m.Start),
@@ -250,8 +250,8 @@ func memberStatusOf(m gossip.Member) status.Member {
 	}
 }
 
-func linkStatusOf(l gossip.LinkStatus, c gossip.ConnectionStatus) status.Link {
-	z := status.Link{
+func linkStatus(l gossip.LinkStatus, c gossip.ConnectionStatus) status.Link {
+	link := status.Link{
 		Peer:          l.Peer,
 		StartID:       status.StartID(l.Start),
 		Up:            l.Up,
@@ -274,7 +274,7 @@ func linkStatusOf(l gossip.LinkStatus, c gossip.ConnectionStatus) status.Link {
 		Counters:      l.Counters,
 	}
 	if !l.Up && c.Error != "" {
-		z.LastError = c.Error // why there is no link is the newer news
+		link.LastError = c.Error // why there is no link is the newer news
 	}
-	return z
+	return link
 }

@@ -12,20 +12,20 @@ import (
 
 const (
 	// stopTimeout bounds how long a stop waits for requests in flight, and then for the store.
-	stopTimeout = 15 * time.Second
-	flushWarn   = 5 * time.Second // when it says that it waits for --flush-time
-	leftTimeout = time.Second     // for the rest, after that
+	stopTimeout              = 15 * time.Second
+	flushWarnAfter           = 5 * time.Second // when it says that it waits for --flush-time
+	closeAfterHandoffTimeout = time.Second     // for the rest, after that
 )
 
 // stopping is a step of a stop, and how long it may take.
-type stopping struct {
-	most time.Duration
-	do   func(context.Context) error
+type stopStep struct {
+	timeout time.Duration
+	do      func(context.Context) error
 }
 
 // onStop adds a step, which is taken before those that are there.
-func (n *Node) onStop(most time.Duration, do func(context.Context) error) {
-	n.stops = append(n.stops, stopping{most, do})
+func (n *Node) onStop(timeout time.Duration, do func(context.Context) error) {
+	n.stops = append(n.stops, stopStep{timeout, do})
 }
 
 // Stop ends the node: not ready, but in a region serving until that is noticed; requests in flight finish, those that
@@ -34,7 +34,7 @@ func (n *Node) Stop() error {
 	n.halt()
 	var errs []error
 	for i := len(n.stops) - 1; i >= 0; i-- {
-		errs = append(errs, within(n.stops[i].most, n.stops[i].do))
+		errs = append(errs, runWithTimeout(n.stops[i].timeout, n.stops[i].do))
 	}
 	n.stops = nil
 	return errors.Join(errs...)
@@ -42,7 +42,7 @@ func (n *Node) Stop() error {
 
 // within calls stop with a context that ends after timeout, and gives up on it a moment later: a write
 // that hangs in the kernel is not to be interrupted, and the process ends all the same.
-func within(timeout time.Duration, stop func(context.Context) error) error {
+func runWithTimeout(timeout time.Duration, stop func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	done := make(chan error, 1)
@@ -62,7 +62,7 @@ func (n *Node) drain(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, n.config.Cluster.DrainTime)
 	defer cancel()
 	n.region.SetState(gossip.Draining)
-	_, _ = n.keepUnsaved() // an error is logged
+	_, _ = n.writeSpill() // an error is logged
 	<-ctx.Done()
 	return nil
 }
@@ -70,27 +70,27 @@ func (n *Node) drain(ctx context.Context) error {
 // flush saves what the nodes of the region hold and the database lacks, or leaves it to the other nodes: as soon as
 // enough of them have it. Until then it keeps it for them, and at last leaves it in a file.
 func (n *Node) flush(ctx context.Context) error {
-	_, _ = n.keepUnsaved() // with what the last requests wrote; an error is logged
+	_, _ = n.writeSpill() // with what the last requests wrote; an error is logged
 	ctx, cancel := context.WithTimeout(ctx, n.config.Cluster.FlushTime)
 	defer cancel()
-	late := time.AfterFunc(flushWarn, func() {
+	warning := time.AfterFunc(flushWarnAfter, func() {
 		n.log.Warn("the database lacks writes, and too few other nodes hold them: the node goes on holding them",
 			"for", n.config.Cluster.FlushTime, "database", n.service.Stalled())
 	})
-	defer late.Stop()
+	defer warning.Stop()
 	err := n.service.Flush(ctx)
 	switch {
 	case err == nil:
-		n.unsaved.clear()
+		n.spills.clear()
 		return nil
 	case errors.Is(err, cart.ErrLeft):
-		n.left = true
+		n.handedOff = true
 		n.log.Warn("the database lacks writes, which are left to the other nodes", "database", n.service.Stalled())
-		n.unsaved.clear()
+		n.spills.clear()
 		return nil
 	}
-	if path, failure := n.keepUnsaved(); failure == nil {
-		n.left = true
+	if path, failure := n.writeSpill(); failure == nil {
+		n.handedOff = true
 		n.log.Warn("the database lacks writes, and too few other nodes hold them: they are in a file, which the next start takes up",
 			"file", path, "database", n.service.Stalled())
 		return nil
@@ -100,7 +100,7 @@ func (n *Node) flush(ctx context.Context) error {
 
 // awaitStandbys gives those of the database a moment to get what a node that is alone has saved last.
 func (n *Node) awaitStandbys(ctx context.Context) error {
-	if n.config.DatabaseURL != "" && n.unreachable() == nil {
+	if n.config.DatabaseURL != "" && n.databaseErr() == nil {
 		_ = n.service.Flush(ctx) // closing tells of what is not saved
 	}
 	return nil
@@ -108,10 +108,10 @@ func (n *Node) awaitStandbys(ctx context.Context) error {
 
 // closeService closes the service. What is left to other nodes need not wait for the database once more.
 func (n *Node) closeService(ctx context.Context) error {
-	if !n.left {
+	if !n.handedOff {
 		return n.service.Close(ctx)
 	}
-	ctx, cancel := context.WithTimeout(ctx, leftTimeout)
+	ctx, cancel := context.WithTimeout(ctx, closeAfterHandoffTimeout)
 	defer cancel()
 	err := n.service.Close(ctx)
 	if errors.Is(err, context.DeadlineExceeded) || errors.As(err, new(cart.RefusedError)) {

@@ -11,7 +11,7 @@ import (
 
 // TestStopKeepsConnections: from when a node is told to stop until its listeners close, connections come about as before, and
 // only streams of events end.
-func TestStopKeepsConnections(t *testing.T) {
+func TestListenersAcceptWhileDraining(t *testing.T) {
 	cert, key := filetest.WriteCertificate(t, t.TempDir(), "one")
 	n := mustStart(t, withTLS(t, cert, key))
 	get := func(url string, protocols ...string) (status int, body []byte) {

@@ -13,7 +13,7 @@ import (
 func (n *Node) openStore(ctx context.Context) (err error) {
 	c := n.config
 	if c.DatabaseURL == "" {
-		n.storedIn = c.DataDir
+		n.storeLocation = c.DataDir
 		// Only a store that was opened goes into the interface: nil in there would not be nil.
 		s, err := sqlite.Open(ctx, c.DataDir, sqlite.Options{Logger: n.log, Replicated: c.Cluster.Keys != nil})
 		if err == nil {
@@ -21,12 +21,12 @@ func (n *Node) openStore(ctx context.Context) (err error) {
 		}
 		return err
 	}
-	if n.storedIn, err = postgres.Address(c.DatabaseURL); err != nil {
+	if n.storeLocation, err = postgres.Address(c.DatabaseURL); err != nil {
 		return err
 	}
 	// The nodes of a cluster hold writes without the database, from the start.
 	o := postgres.Options{Logger: n.log, Lazy: c.Cluster.Keys != nil, FsyncElsewhere: c.FsyncElsewhere}
-	o.Replicated, o.Landmarks = c.Cluster.Keys != nil, n.keptLandmarks()
+	o.Replicated, o.Landmarks = c.Cluster.Keys != nil, n.savedDatabaseFingerprint()
 	if n.tracer != nil {
 		o.Tracer = otelpgx.NewTracer(otelpgx.WithTracerProvider(n.tracer))
 	}
@@ -38,7 +38,7 @@ func (n *Node) openStore(ctx context.Context) (err error) {
 }
 
 // unreachable returns why the database cannot be reached at present, or nil.
-func (n *Node) unreachable() error {
+func (n *Node) databaseErr() error {
 	if s, ok := n.store.(*postgres.Store); ok {
 		return s.Reachable()
 	}
@@ -46,7 +46,7 @@ func (n *Node) unreachable() error {
 }
 
 // failing is a store that writes behind the commits too, where no request is told of a failure.
-type failing interface {
+type backgroundWriter interface {
 	Failed() <-chan struct{}
 	Err() error
 }

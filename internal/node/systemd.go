@@ -57,16 +57,16 @@ func notifyReadiness(ctx context.Context, ready func() (map[string]string, bool)
 		notify(daemon.SdNotifyReady)
 		ticker.Reset(startedEvery)
 	})
-	for told := ""; ; {
+	for last := ""; ; {
 		state := "ready"
 		if checks, ok := ready(); ok {
 			started()
 		} else {
 			state = status.NotReady(checks)
 		}
-		if state != told {
+		if state != last {
 			notify("STATUS=" + state)
-			told = state
+			last = state
 		}
 		select {
 		case <-ticker.C:

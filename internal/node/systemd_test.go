@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-func TestSystemdHearsOfChanges(t *testing.T) {
+func TestNotifyReadiness(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 39*time.Second)
 		defer cancel()

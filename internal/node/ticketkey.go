@@ -23,10 +23,10 @@ func (n *Node) ticketKeys() (gossip.Keyring, error) {
 	fresh := gossip.GenerateKey()
 	if c.usesDataDir() {
 		path := filepath.Join(c.DataDir, ticketKeyName)
-		if kept, err := keyfile.ReadKeyring(path); err == nil {
-			return kept, nil
+		if saved, err := keyfile.ReadKeyring(path); err == nil {
+			return saved, nil
 		}
-		if err := keepKey(path, fresh); err != nil {
+		if err := writeKey(path, fresh); err != nil {
 			n.log.Warn("the key of tickets cannot be kept: they end with this process", "error", err)
 		}
 	}
@@ -34,7 +34,7 @@ func (n *Node) ticketKeys() (gossip.Keyring, error) {
 }
 
 // keepKey writes a file that only its owner may read, whatever was in its place.
-func keepKey(path string, key gossip.Key) error {
+func writeKey(path string, key gossip.Key) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}

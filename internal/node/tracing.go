@@ -9,7 +9,7 @@ import (
 )
 
 // lastSpans bounds how long a stop waits for a collector to take the last spans.
-const lastSpans = 2 * time.Second
+const traceFlushTimeout = 2 * time.Second
 
 // startTracing has spans sent to the collector until stop, where there is one.
 func (n *Node) startTracing(ctx context.Context) error {
@@ -21,6 +21,6 @@ func (n *Node) startTracing(ctx context.Context) error {
 		return fmt.Errorf("--otlp-endpoint: %w", err)
 	}
 	n.tracer = tracer
-	n.onStop(lastSpans, stop)
+	n.onStop(traceFlushTimeout, stop)
 	return nil
 }

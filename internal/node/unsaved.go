@@ -28,31 +28,31 @@ import (
 const UnsavedPrefix = "cartd-unsaved-"
 
 // unsavedFiles are those whose content this node holds, and its store lacked when they were written.
-type unsavedFiles struct {
-	mu     sync.Mutex
-	files  []unsavedFile
-	number int // of the last that was named
+type spillFiles struct {
+	mu       sync.Mutex
+	files    []spillFile
+	sequence int // of the last that was named
 }
 
-type unsavedFile struct {
-	path   string
-	folder int       // its place among the folders
-	taken  bool      // it was taken up
-	carts  []cart.ID // then: those that the store may lack
+type spillFile struct {
+	path    string
+	dirRank int       // its place among the folders
+	adopted bool      // it was taken up
+	carts   []cart.ID // then: those that the store may lack
 }
 
 const (
 	// savedEvery is how often a node that took up something looks whether its store has it.
-	savedEvery = time.Second
+	checkSavedEvery = time.Second
 	// pruneEvery is how often a file that has to stay is rid of carts that were saved or erased.
 	pruneEvery = 5 * time.Minute
 	// A file that nobody has written to for so long, and that has not got its name, is what a node left that was killed.
-	abandonedAfter = 10 * time.Second
+	partialFileTimeout = 10 * time.Second
 )
 
 // unsavedFolders returns where files of unsaved writes may be, the best place first. What is in the temporary folder may be
 // gone after a reboot.
-func (c *Config) unsavedFolders() []string {
+func (c *Config) spillDirs() []string {
 	if c.usesDataDir() {
 		return []string{c.DataDir, os.TempDir()}
 	}
@@ -60,14 +60,14 @@ func (c *Config) unsavedFolders() []string {
 }
 
 // unsavedName returns a new name for a file: it tells the region, and the cluster by the fingerprint of the key in use.
-func (n *Node) unsavedName() string {
+func (n *Node) nextSpillNameLocked() string {
 	self := n.region.Status().Self
-	n.unsaved.number++
-	return fmt.Sprintf("%s%s-%v-%s-%d", UnsavedPrefix, self.Region, self.Keys[0], status.StartID(self.Start), n.unsaved.number)
+	n.spills.sequence++
+	return fmt.Sprintf("%s%s-%v-%s-%d", UnsavedPrefix, self.Region, self.Keys[0], status.StartID(self.Start), n.spills.sequence)
 }
 
 // isOfRegion reports whether a file is one of this region, by its name.
-func (n *Node) isOfRegion(name string) bool {
+func (n *Node) isOwnRegionSpill(name string) bool {
 	self := n.region.Status().Self
 	return slices.ContainsFunc(self.Keys, func(key gossip.Fingerprint) bool {
 		return strings.HasPrefix(name, fmt.Sprintf("%s%s-%v-", UnsavedPrefix, self.Region, key))
@@ -76,27 +76,27 @@ func (n *Node) isOfRegion(name string) bool {
 
 // keepUnsaved writes what this node holds and its store lacks to a file, and deletes those that this one makes up for: all
 // that are in no better place. It returns its path, or none where nothing is lacking, or an error where it is nowhere.
-func (n *Node) keepUnsaved() (path string, err error) {
-	u := &n.unsaved
+func (n *Node) writeSpill() (path string, err error) {
+	u := &n.spills
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	var errs []error
-	for i, dir := range n.config.unsavedFolders() {
-		path := filepath.Join(dir, n.unsavedName())
+	for i, dir := range n.config.spillDirs() {
+		path := filepath.Join(dir, n.nextSpillNameLocked())
 		err := os.MkdirAll(dir, 0o700)
 		written := 0
 		if err == nil {
-			written, err = spill.Write(path, n.lacking())
+			written, err = spill.Write(path, n.unsavedChanges())
 		}
 		if err != nil {
 			errs = append(errs, err)
 			continue
 		}
-		u.remove(func(f *unsavedFile) bool { return f.folder >= i || written == 0 })
+		u.removeLocked(func(f *spillFile) bool { return f.dirRank >= i || written == 0 })
 		if written == 0 {
 			return "", nil
 		}
-		u.files = append(u.files, unsavedFile{path: path, folder: i})
+		u.files = append(u.files, spillFile{path: path, dirRank: i})
 		return path, nil
 	}
 	err = errors.Join(errs...)
@@ -105,15 +105,15 @@ func (n *Node) keepUnsaved() (path string, err error) {
 }
 
 // lacking yields what this node holds and its store lacks.
-func (n *Node) lacking() iter.Seq[spill.Change] {
+func (n *Node) unsavedChanges() iter.Seq[spill.Change] {
 	return func(yield func(spill.Change) bool) {
 		n.service.EachLacking(func(id [16]byte, payload []byte) bool { return yield(spill.Change{ID: id, Payload: payload}) })
 	}
 }
 
 // remove deletes the files for which gone holds. The mutex is held.
-func (u *unsavedFiles) remove(gone func(*unsavedFile) bool) {
-	u.files = slices.DeleteFunc(u.files, func(f unsavedFile) bool {
+func (u *spillFiles) removeLocked(gone func(*spillFile) bool) {
+	u.files = slices.DeleteFunc(u.files, func(f spillFile) bool {
 		if !gone(&f) {
 			return false
 		}
@@ -123,45 +123,45 @@ func (u *unsavedFiles) remove(gone func(*unsavedFile) bool) {
 }
 
 // clear deletes all files: others have what is in them.
-func (u *unsavedFiles) clear() {
+func (u *spillFiles) clear() {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	u.remove(func(*unsavedFile) bool { return true })
+	u.removeLocked(func(*spillFile) bool { return true })
 }
 
 // takeUpUnsaved takes up what nodes of this region held when they ended here, and what their store lacked. It reports
 // whether a file is left that may still be written to.
-func (n *Node) takeUpUnsaved() (left bool) {
-	n.unsaved.mu.Lock()
-	defer n.unsaved.mu.Unlock()
-	for i, dir := range n.config.unsavedFolders() {
+func (n *Node) adoptSpills() (rescan bool) {
+	n.spills.mu.Lock()
+	defer n.spills.mu.Unlock()
+	for i, dir := range n.config.spillDirs() {
 		found, _ := os.ReadDir(dir) // there may be none
 		for _, entry := range found {
 			name, path := entry.Name(), filepath.Join(dir, entry.Name())
 			info, err := entry.Info()
 			switch {
-			case err != nil || !strings.HasPrefix(name, UnsavedPrefix) || n.unsaved.has(path):
+			case err != nil || !strings.HasPrefix(name, UnsavedPrefix) || n.spills.hasLocked(path):
 			case !fileutil.IsOwn(info):
 				n.log.Warn("there are writes that a node left that ran as another user; they are not taken up", "file", path)
-			case !n.isOfRegion(name):
+			case !n.isOwnRegionSpill(name):
 				n.log.Warn("there are writes that a node of another region or cluster left; cartd restore joins them into a store", "file", path)
-			case spill.IsPart(name) && time.Since(info.ModTime()) < abandonedAfter:
-				left = true
+			case spill.IsPart(name) && time.Since(info.ModTime()) < partialFileTimeout:
+				rescan = true
 			default:
-				n.takeUp(path, i)
+				n.adoptSpillLocked(path, i)
 			}
 		}
 	}
-	return left
+	return rescan
 }
 
-func (u *unsavedFiles) has(path string) bool {
-	return slices.ContainsFunc(u.files, func(f unsavedFile) bool { return f.path == path })
+func (u *spillFiles) hasLocked(path string) bool {
+	return slices.ContainsFunc(u.files, func(f spillFile) bool { return f.path == path })
 }
 
 // takeUp takes up the content of a file. It gets another name first: who wrote it may still be there, and delete it.
-func (n *Node) takeUp(path string, folder int) {
-	f := unsavedFile{path: filepath.Join(filepath.Dir(path), n.unsavedName()), folder: folder, taken: true}
+func (n *Node) adoptSpillLocked(path string, dirRank int) {
+	f := spillFile{path: filepath.Join(filepath.Dir(path), n.nextSpillNameLocked()), dirRank: dirRank, adopted: true}
 	if spill.IsPart(path) {
 		f.path = spill.Part(f.path)
 	}
@@ -191,36 +191,36 @@ func (n *Node) takeUp(path string, folder int) {
 		n.log.Error("not all writes that a node left can be taken up; the file stays", "file", f.path, "error", failure)
 		return
 	}
-	n.unsaved.files = append(n.unsaved.files, f)
+	n.spills.files = append(n.spills.files, f)
 }
 
 // settleUnsaved deletes what was taken up as soon as the store has it. With again it looks once more for files that were
 // being written to.
-func (n *Node) settleUnsaved(ctx context.Context, again bool) {
-	ticker := time.NewTicker(savedEvery)
+func (n *Node) cleanUpSpills(ctx context.Context, rescan bool) {
+	ticker := time.NewTicker(checkSavedEvery)
 	defer ticker.Stop()
 	pruning := time.NewTicker(pruneEvery)
 	defer pruning.Stop()
 	for began := time.Now(); ; {
 		select {
 		case <-pruning.C:
-			n.pruneUnsaved()
+			n.pruneSpills()
 		case <-ticker.C:
 		case <-ctx.Done():
 			return
 		}
-		if again && time.Since(began) > abandonedAfter {
-			began, again = time.Now(), n.takeUpUnsaved()
+		if rescan && time.Since(began) > partialFileTimeout {
+			began, rescan = time.Now(), n.adoptSpills()
 		}
-		if n.forgetSaved() == 0 && !again {
+		if n.removeSavedSpills() == 0 && !rescan {
 			return
 		}
 	}
 }
 
 // forgetSaved deletes files that were taken up and whose content the store has, and returns how many are left.
-func (n *Node) forgetSaved() int {
-	u := &n.unsaved
+func (n *Node) removeSavedSpills() int {
+	u := &n.spills
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for i := range u.files {
@@ -229,27 +229,27 @@ func (n *Node) forgetSaved() int {
 			f.carts = f.carts[1:]
 		}
 	}
-	u.remove(func(f *unsavedFile) bool { return f.taken && len(f.carts) == 0 })
+	u.removeLocked(func(f *spillFile) bool { return f.adopted && len(f.carts) == 0 })
 	return len(u.files)
 }
 
 // pruneUnsaved sees to it that the files that were taken up keep no erased cart, however long the store lacks the others.
-func (n *Node) pruneUnsaved() {
-	n.unsaved.mu.Lock()
-	defer n.unsaved.mu.Unlock()
-	for _, f := range n.unsaved.files {
-		if !f.taken {
+func (n *Node) pruneSpills() {
+	n.spills.mu.Lock()
+	defer n.spills.mu.Unlock()
+	for _, f := range n.spills.files {
+		if !f.adopted {
 			continue
 		}
-		if err := n.prune(f.path); err != nil && !errors.Is(err, os.ErrNotExist) { // else another node has taken it up
+		if err := n.pruneSpill(f.path); err != nil && !errors.Is(err, os.ErrNotExist) { // else another node has taken it up
 			n.log.Warn("erased carts may stay in a file of unsaved writes for now", "file", f.path, "error", err)
 		}
 	}
 }
 
 // prune writes a file anew without the carts that the store has, and with the erasure in the place of those that are erased.
-func (n *Node) prune(path string) error {
-	var left []spill.Change
+func (n *Node) pruneSpill(path string) error {
+	var kept []spill.Change
 	changed := false
 	for c, err := range spill.Read(path) {
 		if err != nil && (!spill.IsPart(path) || !errors.Is(err, spill.ErrDamaged)) {
@@ -262,11 +262,11 @@ func (n *Node) prune(path string) error {
 		if erasure := n.service.Erasure(c.ID); erasure != nil && !bytes.Equal(c.Payload, erasure) {
 			c.Payload, changed = erasure, true
 		}
-		left = append(left, c)
+		kept = append(kept, c)
 	}
 	if !changed {
 		return nil
 	}
-	_, err := spill.Write(path, slices.Values(left))
+	_, err := spill.Write(path, slices.Values(kept))
 	return err
 }

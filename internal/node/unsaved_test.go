@@ -18,7 +18,7 @@ import (
 )
 
 // TestErasedLeavesUnsavedFile: a file that stays, because the database is away, loses the erased cart and keeps the other.
-func TestErasedLeavesUnsavedFile(t *testing.T) {
+func TestPruneRemovesErasedCartFromSpill(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	c := regionConfig(t, "postgres://cartd@/cartd?host="+dir)
@@ -29,15 +29,15 @@ func TestErasedLeavesUnsavedFile(t *testing.T) {
 		d := crdt.Event{Replica: 7, At: crdt.TimestampAt(time.Now())}.Add(new(crdt.State), strconv.Itoa(i), 1)
 		changes = append(changes, spill.Change{ID: cart.NewID(), Payload: crdt.AppendDelta(nil, d)})
 	}
-	if _, err := spill.Write(filepath.Join(dir, m.unsavedName()), slices.Values(changes)); err != nil {
+	if _, err := spill.Write(filepath.Join(dir, m.nextSpillNameLocked()), slices.Values(changes)); err != nil {
 		t.Fatal(err)
 	}
-	m.takeUpUnsaved()
+	m.adoptSpills()
 	changes[0].Payload = crdt.AppendDelta(nil, &crdt.Delta{State: crdt.State{Erased: true}})
 	m.service.Deliver(1, changes[0].ID, changes[0].Payload)
-	m.pruneUnsaved()
+	m.pruneSpills()
 
-	files := unsavedPaths(dir)
+	files := spillPaths(dir)
 	if len(files) != 1 {
 		t.Fatalf("files: %v", files)
 	}
@@ -54,7 +54,7 @@ func TestErasedLeavesUnsavedFile(t *testing.T) {
 }
 
 // TestBetterFolder: what was written to a folder that lasts is not deleted for a file in one that may not.
-func TestBetterFolder(t *testing.T) {
+func TestFallbackSpillKeepsPreferredFile(t *testing.T) {
 	server := pgtest.Start(t)
 	worse, better := t.TempDir(), t.TempDir()
 	t.Setenv("TMPDIR", worse)
@@ -72,11 +72,11 @@ func TestBetterFolder(t *testing.T) {
 		t.Fatal(err)
 	}
 	response.Body.Close() // refused, and may take effect
-	count := func(dir string) int { return len(unsavedPaths(dir)) }
+	count := func(dir string) int { return len(spillPaths(dir)) }
 	write := func(dir string, inBetter, inWorse int) {
 		t.Helper()
 		m.config.DataDir = dir
-		if path, err := m.keepUnsaved(); path == "" || err != nil {
+		if path, err := m.writeSpill(); path == "" || err != nil {
 			t.Errorf("%q, %v", path, err)
 		}
 		if b, w := count(better), count(worse); b != inBetter || w != inWorse {
@@ -96,7 +96,7 @@ func TestBetterFolder(t *testing.T) {
 	}
 }
 
-func unsavedPaths(dir string) []string {
+func spillPaths(dir string) []string {
 	paths, _ := filepath.Glob(filepath.Join(dir, UnsavedPrefix+"*")) // the pattern is well-formed
 	return paths
 }

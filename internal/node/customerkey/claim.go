@@ -13,10 +13,10 @@ import (
 const topic = "customer-key"
 
 // standing is how far a key has got. Nodes announce these numbers.
-type standing int
+type stage int
 
 const (
-	given standing = iota
+	configured stage = iota
 	serving
 	used // it has made carts
 )
@@ -24,26 +24,26 @@ const (
 // claim is a key, and what the nodes that have it say.
 type claim struct {
 	fingerprint string
-	standing    standing
+	stage       stage
 	nodes       int
 	holder      string // one of them
 }
 
-func (c claim) announcement() string { return fmt.Sprintf("%s %d", c.fingerprint, c.standing) }
+func (c claim) announcement() string { return fmt.Sprintf("%s %d", c.fingerprint, c.stage) }
 
 // tally sums up by key what this node and the others say.
 func tally(own claim, others []replication.Announcement) (_ claim, rivals []claim) {
 	all := []claim{own}
 	for _, a := range others {
 		c := claim{holder: status.ShortName(a.Node) + " in " + a.Region}
-		if _, err := fmt.Sscan(a.Value, &c.fingerprint, &c.standing); err != nil {
+		if _, err := fmt.Sscan(a.Value, &c.fingerprint, &c.stage); err != nil {
 			continue
 		}
 		i := slices.IndexFunc(all, func(known claim) bool { return known.fingerprint == c.fingerprint })
 		if i < 0 {
 			i, all = len(all), append(all, c)
 		}
-		all[i].standing = max(all[i].standing, c.standing)
+		all[i].stage = max(all[i].stage, c.stage)
 		all[i].nodes += max(1, a.Nodes)
 	}
 	return all[0], all[1:]
@@ -51,13 +51,13 @@ func tally(own claim, others []replication.Announcement) (_ claim, rivals []clai
 
 // compare orders keys by their right to serve.
 func (c claim) compare(rival claim) int {
-	return cmp.Or(cmp.Compare(c.standing, rival.standing), cmp.Compare(c.nodes, rival.nodes), cmp.Compare(c.fingerprint, rival.fingerprint))
+	return cmp.Or(cmp.Compare(c.stage, rival.stage), cmp.Compare(c.nodes, rival.nodes), cmp.Compare(c.fingerprint, rival.fingerprint))
 }
 
 // yields returns why a key may not serve beside another, or nil. Of two, one at least yields.
-func (c claim) yields(rival claim) error {
+func (c claim) checkAgainst(rival claim) error {
 	switch {
-	case c.standing == used && rival.standing == used:
+	case c.stage == used && rival.stage == used:
 		return fmt.Errorf("the customer keys differ, and both have made carts: %s here, %s at %s", c.fingerprint, rival.fingerprint, rival.holder)
 	case c.compare(rival) < 0:
 		return fmt.Errorf("its customer key %s is not that of the nodes that serve: %s at %s", c.fingerprint, rival.fingerprint, rival.holder)

@@ -18,7 +18,7 @@ import (
 
 const reviewEvery = 100 * time.Millisecond
 
-var errUnheard = errors.New("the other nodes have not told their customer keys yet")
+var errKeysUnannounced = errors.New("the other nodes have not told their customer keys yet")
 
 // Cluster is the other nodes of all regions.
 type Cluster interface {
@@ -35,17 +35,17 @@ type Guard struct {
 	serves      atomic.Bool
 	searched    bool // Inspect has come to an end once
 
-	mu       sync.Mutex
-	standing standing
-	foreign  bool // the store has carts of another key
-	rivals   []claim
-	refusal  error
+	mu        sync.Mutex
+	stage     stage
+	foreign   bool // the store has carts of another key
+	rivals    []claim
+	rejection error
 }
 
 // New announces a key.
 func New(key *rules.CustomerKey, cluster Cluster, log *slog.Logger) *Guard {
 	g := &Guard{key: key, fingerprint: keyfile.CustomerFingerprint(key), cluster: cluster, log: log}
-	g.announce()
+	g.announceLocked()
 	return g
 }
 
@@ -65,7 +65,7 @@ func (g *Guard) Follow(ctx context.Context, madeCarts func() bool) {
 	defer ticker.Stop()
 	for {
 		if madeCarts() {
-			g.witness(true, false)
+			g.recordCarts(true, false)
 		}
 		_ = g.review() // which logs it
 		select {
@@ -77,11 +77,11 @@ func (g *Guard) Follow(ctx context.Context, madeCarts func() bool) {
 }
 
 // witness notes that there are carts of this key, or of others.
-func (g *Guard) witness(own, foreign bool) {
+func (g *Guard) recordCarts(own, foreign bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if own {
-		g.standing = used
+		g.stage = used
 	}
 	g.foreign = foreign
 }
@@ -90,54 +90,54 @@ func (g *Guard) witness(own, foreign bool) {
 func (g *Guard) review() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	own, heard := claim{fingerprint: g.fingerprint, standing: g.standing, nodes: 1}, true
+	own, complete := claim{fingerprint: g.fingerprint, stage: g.stage, nodes: 1}, true
 	if g.cluster != nil {
 		var others []replication.Announcement
-		others, heard = g.cluster.Announcements(topic)
+		others, complete = g.cluster.Announcements(topic)
 		own, g.rivals = tally(own, others)
 	}
-	g.refuse(g.judge(own))
+	g.setRejectionLocked(g.checkLocked(own))
 	switch {
-	case own.standing == used:
-		g.standing = used
-	case g.refusal != nil:
-		g.standing = given
-	case heard, own.standing == serving:
-		g.standing = serving
+	case own.stage == used:
+		g.stage = used
+	case g.rejection != nil:
+		g.stage = configured
+	case complete, own.stage == serving:
+		g.stage = serving
 	}
-	g.announce()
-	g.serves.Store(g.refusal == nil && g.standing > given)
-	if g.refusal == nil && g.standing == given {
-		return errUnheard
+	g.announceLocked()
+	g.serves.Store(g.rejection == nil && g.stage > configured)
+	if g.rejection == nil && g.stage == configured {
+		return errKeysUnannounced
 	}
-	return g.refusal
+	return g.rejection
 }
 
-func (g *Guard) judge(own claim) error {
+func (g *Guard) checkLocked(own claim) error {
 	if len(g.rivals) > 0 { // the strongest is named: an operator will fetch that key
-		if err := own.yields(slices.MaxFunc(g.rivals, claim.compare)); err != nil {
+		if err := own.checkAgainst(slices.MaxFunc(g.rivals, claim.compare)); err != nil {
 			return err
 		}
 	}
-	if g.foreign && own.standing != used {
+	if g.foreign && own.stage != used {
 		return fmt.Errorf("its customer key %s is not the one that made the customers' carts in the store", g.fingerprint)
 	}
 	return nil
 }
 
-func (g *Guard) refuse(why error) {
+func (g *Guard) setRejectionLocked(reason error) {
 	switch {
-	case why != nil && g.refusal == nil:
-		g.log.Error("this node serves no customers", "why", why)
-	case why == nil && g.refusal != nil:
+	case reason != nil && g.rejection == nil:
+		g.log.Error("this node serves no customers", "why", reason)
+	case reason == nil && g.rejection != nil:
 		g.log.Info("this node serves customers again", "customer_key", g.fingerprint)
 	}
-	g.refusal = why
+	g.rejection = reason
 }
 
-func (g *Guard) announce() {
+func (g *Guard) announceLocked() {
 	if g.cluster != nil {
-		_ = g.cluster.Announce(topic, claim{fingerprint: g.fingerprint, standing: g.standing}.announcement()) // it is short enough
+		_ = g.cluster.Announce(topic, claim{fingerprint: g.fingerprint, stage: g.stage}.announcement()) // it is short enough
 	}
 }
 
@@ -145,12 +145,12 @@ func (g *Guard) announce() {
 func (g *Guard) Status() *status.Customers {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	z := &status.Customers{Key: g.fingerprint}
-	if g.refusal != nil {
-		z.Refusal = g.refusal.Error()
+	s := &status.Customers{Key: g.fingerprint}
+	if g.rejection != nil {
+		s.Refusal = g.rejection.Error()
 	}
 	for _, r := range g.rivals {
-		z.OtherKeys = append(z.OtherKeys, r.fingerprint+" at "+r.holder)
+		s.OtherKeys = append(s.OtherKeys, r.fingerprint+" at "+r.holder)
 	}
-	return z
+	return s
 }

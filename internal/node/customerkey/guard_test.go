@@ -15,20 +15,20 @@ import (
 // node hears at once what its peers announce.
 type node struct {
 	*Guard
-	told    string
-	peers   []*node
-	joining bool
+	announced string
+	peers     []*node
+	joining   bool
 }
 
 func (n *node) Announce(_, value string) error {
-	n.told = value
+	n.announced = value
 	return nil
 }
 
 func (n *node) Announcements(string) (others []replication.Announcement, complete bool) {
 	for _, p := range n.peers {
 		if p != n {
-			others = append(others, replication.Announcement{Value: p.told, Region: "eu", Node: "peer"})
+			others = append(others, replication.Announcement{Value: p.announced, Region: "eu", Node: "peer"})
 		}
 	}
 	return others, !n.joining
@@ -58,7 +58,7 @@ func meet(nodes ...*node) (serves string) {
 	return serves
 }
 
-func TestWhoServes(t *testing.T) {
+func TestKeyPrecedence(t *testing.T) {
 	for _, keys := range [][2]byte{{1, 2}, {2, 1}} { // whichever wins a tie
 		expect := func(what, want string, nodes ...*node) {
 			t.Helper()
@@ -69,37 +69,37 @@ func TestWhoServes(t *testing.T) {
 		a, b := keys[0], keys[1]
 		expect("all start at once", "-++", start(b), start(a), start(a))
 
-		first, other, heir := start(a), start(b), start(a)
+		first, other, successor := start(a), start(b), start(a)
 		first.joining = true
 		expect("nobody is heard yet", "-", first)
 		first.joining = false
 		expect("alone", "+", first)
 		expect("two come with another key", "--+", other, start(b), first)
-		if z := first.Status(); len(z.OtherKeys) != 1 || !strings.Contains(other.Status().Refusal, z.Key) {
-			t.Errorf("the statuses are %+v and %+v", z, other.Status())
+		if s := first.Status(); len(s.OtherKeys) != 1 || !strings.Contains(other.Status().Refusal, s.Key) {
+			t.Errorf("the statuses are %+v and %+v", s, other.Status())
 		}
 		expect("the first has gone", "+", other)
 		if got := meet(first, other); got != "+-" && got != "-+" {
 			t.Errorf("both have served, without carts: %s", got)
 		}
 
-		first.witness(true, false)
-		expect("one has made carts", "-++", other, first, heir)
-		other.witness(true, false)
-		expect("both have, and the node that did is replaced", "--", other, heir)
-		expect("the other is given the key", "++", start(a), heir)
+		first.recordCarts(true, false)
+		expect("one has made carts", "-++", other, first, successor)
+		other.recordCarts(true, false)
+		expect("both have, and the node that did is replaced", "--", other, successor)
+		expect("the other is given the key", "++", start(a), successor)
 	}
 }
 
-func TestRefusalNamesTheKeyThatServes(t *testing.T) {
+func TestRejectionNamesTheServingKey(t *testing.T) {
 	for _, keys := range [][3]byte{{1, 2, 3}, {1, 3, 2}, {2, 1, 3}, {2, 3, 1}, {3, 1, 2}, {3, 2, 1}} {
 		first, a, b := start(keys[0]), start(keys[1]), start(keys[2])
 		meet(first)
 		if got := meet(a, b, first); got != "--+" { // the strangers hear of each other first
 			t.Errorf("keys %v: %s", keys, got)
 		}
-		for _, stranger := range []*node{a, b} {
-			if why := stranger.Status().Refusal; !strings.Contains(why, first.fingerprint) {
+		for _, mismatched := range []*node{a, b} {
+			if why := mismatched.Status().Refusal; !strings.Contains(why, first.fingerprint) {
 				t.Errorf("keys %v: %s serves, but a stranger says: %s", keys, first.fingerprint, why)
 			}
 		}
@@ -121,7 +121,7 @@ func (s store) List(_ context.Context, q cart.Query) ([]cart.Listed, *cart.Posit
 	return []cart.Listed{c}, &cart.Position{Updated: at + 1}, nil
 }
 
-func TestStoreIsTheWitnessAfterARestart(t *testing.T) {
+func TestStoreDecidesAfterRestart(t *testing.T) {
 	for _, test := range []struct {
 		store store
 		want  string
@@ -136,18 +136,18 @@ func TestStoreIsTheWitnessAfterARestart(t *testing.T) {
 }
 
 // counted counts the pages that are read.
-type counted struct {
+type countingStore struct {
 	store
 	pages int
 }
 
-func (c *counted) List(ctx context.Context, q cart.Query) ([]cart.Listed, *cart.Position, error) {
+func (c *countingStore) List(ctx context.Context, q cart.Query) ([]cart.Listed, *cart.Position, error) {
 	c.pages++
 	return c.store.List(ctx, q)
 }
 
 func TestStoreOfAnotherKeyIsReadOnce(t *testing.T) {
-	n, s := start(1), &counted{store: store{2, 2, 2}}
+	n, s := start(1), &countingStore{store: store{2, 2, 2}}
 	n.Inspect(t.Context(), s)
 	if s.pages = 0; n.Inspect(t.Context(), s) || s.pages != 1 || meet(n) != "-" {
 		t.Errorf("the second look reads %d pages: %+v", s.pages, n.Status())

@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	cartsPerPage  = 32
-	usualErasures = 3 // of one customer; each costs a hash for every cart of another key
-	inspectAgain  = 10 * time.Second
+	cartsPerPage    = 32
+	usualErasures   = 3 // of one customer; each costs a hash for every cart of another key
+	maxInspectDelay = 10 * time.Second
 )
 
 // Inspect looks for a cart in the store that the key made. It reports whether that is settled: there is one, or no customer's cart at
@@ -24,10 +24,10 @@ func (g *Guard) Inspect(ctx context.Context, store cart.Lister) bool {
 		if err != nil {
 			return false // the status of the store tells why
 		}
-		own := slices.ContainsFunc(page, func(c cart.Listed) bool { return g.made(c, erasures) })
+		own := slices.ContainsFunc(page, func(c cart.Listed) bool { return g.derived(c, erasures) })
 		foreign = !own && (foreign || len(page) > 0)
 		if len(page) > 0 || next == nil {
-			g.witness(own, foreign)
+			g.recordCarts(own, foreign)
 			_ = g.review() // which logs it
 		}
 		if own || next == nil || foreign && g.searched {
@@ -39,7 +39,7 @@ func (g *Guard) Inspect(ctx context.Context, store cart.Lister) bool {
 }
 
 // made reports whether the key made a cart, if its customer was erased no more than so many times.
-func (g *Guard) made(c cart.Listed, erasures int) bool {
+func (g *Guard) derived(c cart.Listed, erasures int) bool {
 	customer, _ := rules.CustomerOf(c.State)
 	for number := range erasures + 1 {
 		if g.key.CartID(customer, rules.CurrencyOf(c.State), number) == c.ID {
@@ -51,7 +51,7 @@ func (g *Guard) made(c cart.Listed, erasures int) bool {
 
 // KeepInspecting inspects the store until that is settled, or ctx is done.
 func (g *Guard) KeepInspecting(ctx context.Context, store cart.Lister) {
-	for pause := time.Second; !g.Inspect(ctx, store); pause = min(2*pause, inspectAgain) {
+	for pause := time.Second; !g.Inspect(ctx, store); pause = min(2*pause, maxInspectDelay) {
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():

@@ -7,23 +7,23 @@ import (
 
 // Sizes, in bytes.
 const (
-	requestCost = 20 << 10 // the stack and the buffers of a request
-	fieldCost   = 64       // of a header field, beside its text
-	smallAnswer = 4 << 10  // what net/http keeps back until the handler has returned
+	requestCost   = 20 << 10 // the stack and the buffers of a request
+	fieldCost     = 64       // of a header field, beside its text
+	smallResponse = 4 << 10  // what net/http keeps back until the handler has returned
 )
 
 // answer is a ResponseWriter that notes when it waits for its client.
-type answer struct {
+type response struct {
 	http.ResponseWriter
-	conn    *conn
-	request int // bytes that the request holds
-	latest  int // bytes of the latest write, which a handler that flushes still holds
-	written int
-	refusal bool
-	wait    wait
+	conn         *conn
+	requestBytes int // bytes that the request holds
+	lastWrite    int // bytes of the latest write, which a handler that flushes still holds
+	written      int
+	isError      bool
+	wait         wait
 }
 
-var answers = sync.Pool{New: func() any { return new(answer) }}
+var responsePool = sync.Pool{New: func() any { return new(response) }}
 
 // watch counts the answers of next for as long as they wait.
 func (l *Listener) watch(next http.Handler) http.Handler {
@@ -36,25 +36,25 @@ func (l *Listener) watch(next http.Handler) http.Handler {
 		r.TLS = c.session
 		size, fields := headerSize(r)
 		body := int(min(uint64(r.ContentLength), streamWindow)) // the most where it is unknown
-		a := answers.Get().(*answer)
-		*a = answer{ResponseWriter: w, conn: c, request: requestCost + size + fields*fieldCost + body}
+		resp := responsePool.Get().(*response)
+		*resp = response{ResponseWriter: w, conn: c, requestBytes: requestCost + size + fields*fieldCost + body}
 		if size > l.server.MaxHeaderBytes { // net/http lets up to two buffers more pass
 			w.Header().Set("Connection", "close")
-			http.Error(a, "431 Request Header Fields Too Large", http.StatusRequestHeaderFieldsTooLarge)
+			http.Error(resp, "431 Request Header Fields Too Large", http.StatusRequestHeaderFieldsTooLarge)
 		} else {
-			next.ServeHTTP(a, r)
+			next.ServeHTTP(resp, r)
 		}
-		rest := a.waitFor(0)
-		if a.written <= smallAnswer && (multiplexed || body == 0) { // HTTP/1 reads a body to its end before it answers
-			rest.kind = forSmallAnswer
+		tail := resp.waitFor(0)
+		if resp.written <= smallResponse && (multiplexed || body == 0) { // HTTP/1 reads a body to its end before it answers
+			tail.kind = forSmallResponse
 		}
 		if multiplexed {
-			_ = a.flush(rest) // the client may be gone
+			_ = resp.flush(tail) // the client may be gone
 		} else {
-			l.begin(&c.tail, rest) // until the connection's state changes: a flush would send the answer in chunks
+			l.begin(&c.tail, tail) // until the connection's state changes: a flush would send the answer in chunks
 		}
-		*a = answer{}
-		answers.Put(a)
+		*resp = response{}
+		responsePool.Put(resp)
 	})
 }
 
@@ -70,31 +70,31 @@ func headerSize(r *http.Request) (size, fields int) {
 	return size, fields
 }
 
-func (a *answer) waitFor(bytes int) wait {
-	return wait{conn: a.conn, bytes: a.request + bytes, refusal: a.refusal}
+func (resp *response) waitFor(bytes int) wait {
+	return wait{conn: resp.conn, bytes: resp.requestBytes + bytes, isError: resp.isError}
 }
 
-func (a *answer) WriteHeader(status int) {
-	a.refusal = status >= http.StatusBadRequest
-	a.ResponseWriter.WriteHeader(status)
+func (resp *response) WriteHeader(status int) {
+	resp.isError = status >= http.StatusBadRequest
+	resp.ResponseWriter.WriteHeader(status)
 }
 
-func (a *answer) Write(b []byte) (int, error) {
-	a.latest = len(b)
-	a.written += len(b)
-	a.conn.listener.begin(&a.wait, a.waitFor(len(b)))
-	defer a.conn.listener.end(&a.wait)
-	return a.ResponseWriter.Write(b)
+func (resp *response) Write(b []byte) (int, error) {
+	resp.lastWrite = len(b)
+	resp.written += len(b)
+	resp.conn.listener.begin(&resp.wait, resp.waitFor(len(b)))
+	defer resp.conn.listener.end(&resp.wait)
+	return resp.ResponseWriter.Write(b)
 }
 
 // FlushError is for http.ResponseController.
-func (a *answer) FlushError() error { return a.flush(a.waitFor(a.latest)) }
+func (resp *response) FlushError() error { return resp.flush(resp.waitFor(resp.lastWrite)) }
 
 // Unwrap is for http.ResponseController.
-func (a *answer) Unwrap() http.ResponseWriter { return a.ResponseWriter }
+func (resp *response) Unwrap() http.ResponseWriter { return resp.ResponseWriter }
 
-func (a *answer) flush(w wait) error {
-	a.conn.listener.begin(&a.wait, w)
-	defer a.conn.listener.end(&a.wait)
-	return http.NewResponseController(a.ResponseWriter).Flush()
+func (resp *response) flush(w wait) error {
+	resp.conn.listener.begin(&resp.wait, w)
+	defer resp.conn.listener.end(&resp.wait)
+	return http.NewResponseController(resp.ResponseWriter).Flush()
 }

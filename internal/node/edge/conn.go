@@ -25,17 +25,17 @@ type conn struct {
 	proxy    bool
 
 	// These are the reader's.
-	session *tls.ConnectionState // nil before the handshake
-	refused bool                 // the handshake failed
-	frames  frames
+	session         *tls.ConnectionState // nil before the handshake
+	handshakeFailed bool                 // the handshake failed
+	frames          frameScanner
 
 	// These are under the listener's lock.
-	place      *list.Element // in network.conns
+	element    *list.Element // in network.conns
 	active     bool          // it has a request
 	stalled    int           // how many of its waits last
 	backlog    int           // its part of the network's
 	spareSince uint64        // the listener's turn; 0 while it is not spare
-	gone       bool
+	released   bool
 	tail       wait    // HTTP/1: for the end of an answer, which is written after its handler
 	arriving   []*wait // HTTP/2: for requests that have not reached a handler, oldest first
 	reusable   []*wait // that were among them
@@ -49,10 +49,10 @@ func (c *conn) Read(b []byte) (int, error) {
 	if !ok {
 		return c.Conn.Read(b)
 	}
-	if c.session == nil && !c.refused {
+	if c.session == nil && !c.handshakeFailed {
 		c.handshake(secure)
 	}
-	if c.refused {
+	if c.handshakeFailed {
 		return 0, io.EOF
 	}
 	n, err := secure.Read(b)
@@ -75,7 +75,7 @@ func (c *conn) handshake(secure *tls.Conn) {
 		_ = c.SetReadDeadline(time.Now().Add(server.ReadHeaderTimeout))
 		return
 	}
-	c.refused = true
+	c.handshakeFailed = true
 	if record, ok := errors.AsType[tls.RecordHeaderError](err); ok && record.Conn != nil { // it was no TLS at all
 		_, _ = io.WriteString(c.socket, "HTTP/1.0 400 Bad Request\r\n\r\nThis is an HTTPS server: use https://.\n")
 	}
@@ -96,6 +96,6 @@ func (c *conn) Close() error {
 	err := c.Conn.Close()
 	c.listener.mu.Lock()
 	defer c.listener.mu.Unlock()
-	c.listener.release(c)
+	c.listener.releaseLocked(c)
 	return err
 }

@@ -13,24 +13,24 @@ const (
 )
 
 // frames follows what a client sends just far enough to tell where requests of HTTP/2 begin.
-type frames struct {
-	greeted int  // bytes of the preface that have come
-	http1   bool // something else came
-	header  [9]byte
-	filled  int    // bytes of header
-	payload int    // bytes until the next header
-	stream  uint32 // the latest: headers for that or an earlier one are trailers
+type frameScanner struct {
+	prefaceRead int  // bytes of the preface that have come
+	http1       bool // something else came
+	header      [9]byte
+	filled      int    // bytes of header
+	payload     int    // bytes until the next header
+	stream      uint32 // the latest: headers for that or an earlier one are trailers
 }
 
 // scan takes the next bytes, and returns how many requests begin in them.
-func (f *frames) scan(b []byte) (requests int) {
+func (f *frameScanner) scan(b []byte) (requests int) {
 	for len(b) > 0 && !f.http1 {
 		var n int
 		switch {
-		case f.greeted < len(preface):
-			n = min(len(b), len(preface)-f.greeted)
-			f.http1 = string(b[:n]) != preface[f.greeted:][:n]
-			f.greeted += n
+		case f.prefaceRead < len(preface):
+			n = min(len(b), len(preface)-f.prefaceRead)
+			f.http1 = string(b[:n]) != preface[f.prefaceRead:][:n]
+			f.prefaceRead += n
 		case f.payload > 0:
 			n = min(len(b), f.payload)
 			f.payload -= n
@@ -63,9 +63,9 @@ func (c *conn) requestBegins() time.Duration {
 	} else {
 		w = new(wait)
 	}
-	*w = wait{conn: c, kind: forHeaders, bytes: requestCost + l.server.MaxHeaderBytes, refusal: true}
+	*w = wait{conn: c, kind: forHeaders, bytes: requestCost + l.server.MaxHeaderBytes, isError: true}
 	c.arriving = append(c.arriving, w)
-	l.add(w)
+	l.addLocked(w)
 	if c.network.backlog < maxBacklog {
 		return 0
 	}
@@ -78,7 +78,7 @@ func (c *conn) requestArrived() {
 	defer c.listener.mu.Unlock()
 	if len(c.arriving) > 0 {
 		w := c.arriving[0]
-		c.listener.remove(w)
+		c.listener.removeLocked(w)
 		c.arriving, c.reusable = slices.Delete(c.arriving, 0, 1), append(c.reusable, w)
 	}
 }

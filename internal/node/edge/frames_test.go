@@ -16,7 +16,7 @@ func TestRequestsThatReachNoHandler(t *testing.T) {
 		"headers without an end": func(c *client) {
 			check(c.t, c.framer.WriteHeaders(http2.HeadersFrameParam{StreamID: 3, BlockFragment: []byte{0x82}}))
 			for range 4 {
-				pass(time.Second)
+				advance(time.Second)
 				check(c.t, c.framer.WriteContinuation(3, false, nil))
 			}
 		},
@@ -26,15 +26,15 @@ func TestRequestsThatReachNoHandler(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withSite(t, Options{TLS: selfSigned(t)}, func(t *testing.T, s *site) {
 				c := s.connect("192.0.2.1").get("/204/0")
-				pass(time.Minute)
+				advance(time.Minute)
 				due := time.Now().Add(headerTimeout)
 				send(c)
-				pass(time.Until(due) - sweepEvery)
+				advance(time.Until(due) - sweepEvery)
 				wantOpen(t, "o", c)
 				if n := s.Stats().Unread; n < headerBytes {
 					t.Errorf("%d bytes are counted", n)
 				}
-				pass(counted)
+				advance(untilStalled)
 				wantOpen(t, "x", c)
 			})
 		})
@@ -48,16 +48,16 @@ func TestBacklogSlowsItsNetwork(t *testing.T) {
 			s.connect(from).get("/204/0").get("/204/0")
 			return time.Since(began) >= pace
 		}
-		deaf, following := s.connect("192.0.2.1"), s.connect("198.51.100.1")
+		nonReader, following := s.connect("192.0.2.1"), s.connect("198.51.100.1")
 		for range maxBacklog {
-			deaf.get("/429/100")
+			nonReader.get("/429/100")
 			following.get("/stream")
 		}
-		pass(counted)
+		advance(untilStalled)
 		if own, other := paced("192.0.2.2"), paced("198.51.100.1"); !own || other {
 			t.Errorf("its own network is slowed: %t, another: %t", own, other)
 		}
-		if pass(smallTimeout); paced("192.0.2.1") {
+		if advance(smallTimeout); paced("192.0.2.1") {
 			t.Error("it is slowed when the backlog is gone")
 		}
 	})
@@ -77,7 +77,7 @@ func FuzzFrames(f *testing.F) {
 			}
 		}
 		for start, want := range map[string]int{http2.ClientPreface: 3, "POST /carts HTTP/1.1\r\n\r\n": 0} {
-			var seen frames
+			var seen frameScanner
 			got := 0
 			for b := range slices.Chunk(append([]byte(start), wire.Bytes()...), int(piece)+1) {
 				got += seen.scan(b)

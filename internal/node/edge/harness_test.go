@@ -26,12 +26,12 @@ const (
 	headerTimeout = 5 * time.Second
 	writeTimeout  = 30 * time.Second
 	headerBytes   = 32 << 10
-	counted       = 3 * sweepEvery // after which any wait is
+	untilStalled  = 3 * sweepEvery // after which any wait is
 	proxy         = "10.0.0.1"
 )
 
 // pass lets the time of the bubble pass.
-func pass(d time.Duration) {
+func advance(d time.Duration) {
 	time.Sleep(d)
 	synctest.Wait()
 }
@@ -78,7 +78,7 @@ type site struct {
 	t *testing.T
 }
 
-func answerAsAsked(w http.ResponseWriter, r *http.Request) {
+func respondAsRequested(w http.ResponseWriter, r *http.Request) {
 	var status, size int
 	if _, err := fmt.Sscanf(r.URL.Path, "/%d/%d", &status, &size); err == nil {
 		w.WriteHeader(status)
@@ -102,12 +102,12 @@ func withSite(t *testing.T, o Options, test func(*testing.T, *site)) {
 		}
 		o.Proxies = []netip.Prefix{netip.MustParsePrefix(proxy + "/32")}
 		server := &http.Server{
-			Handler: http.HandlerFunc(answerAsAsked), MaxHeaderBytes: headerBytes, ReadHeaderTimeout: headerTimeout, WriteTimeout: writeTimeout,
+			Handler: http.HandlerFunc(respondAsRequested), MaxHeaderBytes: headerBytes, ReadHeaderTimeout: headerTimeout, WriteTimeout: writeTimeout,
 		}
 		l := Guard(server, &pipes{conns: make(chan net.Conn)}, o)
 		go func() { _ = server.Serve(l) }() // the bubble waits for it
 		t.Cleanup(func() {
-			pass(time.Minute)
+			advance(time.Minute)
 			server.Close()
 			if s := l.Stats(); s.Connections != 0 || s.Unread != 0 || len(l.networks) != 0 || len(l.waits) != 0 || l.sweeping {
 				t.Errorf("in the end: %+v, %d networks, %d waits, sweeping: %t", s, len(l.networks), len(l.waits), l.sweeping)

@@ -45,14 +45,14 @@ type Listener struct {
 	options Options
 	server  *http.Server
 
-	mu       sync.Mutex
-	room     sync.Cond // a connection has become spare or was closed, or the listener was
-	closed   bool
-	networks map[netip.Prefix]*network
-	turn     uint64 // counts the times that a connection became spare
-	waits    []*wait
-	sweeping bool // a sweep is due
-	stats    Stats
+	mu        sync.Mutex
+	available sync.Cond // a connection has become spare or was closed, or the listener was
+	closed    bool
+	networks  map[netip.Prefix]*network
+	spareSeq  uint64 // counts the times that a connection became spare
+	waits     []*wait
+	sweeping  bool // a sweep is due
+	stats     Stats
 }
 
 // network is the clients that count as one. All proxies are in that of the zero prefix.
@@ -73,10 +73,10 @@ func Guard(server *http.Server, inner net.Listener, o Options) *Listener {
 		o.TLS.NextProtos = []string{"h2", "http/1.1"}
 	}
 	l := &Listener{Listener: inner, options: o, server: server, networks: make(map[netip.Prefix]*network)}
-	l.room.L = &l.mu
+	l.available.L = &l.mu
 	server.Handler = l.watch(server.Handler)
 	server.ConnContext = func(ctx context.Context, c net.Conn) context.Context { return context.WithValue(ctx, connKey{}, c) }
-	server.ConnState = l.noteState
+	server.ConnState = l.trackState
 	server.Protocols = new(http.Protocols)
 	server.Protocols.SetHTTP1(true)
 	server.Protocols.SetUnencryptedHTTP2(o.TLS != nil)
@@ -100,13 +100,13 @@ func (l *Listener) Accept() (net.Conn, error) {
 			_ = socket.Close() // nothing was written
 			return nil, net.ErrClosed
 		}
-		if c := l.leastMissed(); c != nil {
-			l.drop(c, &l.stats.Displaced)
+		if c := l.pickVictimLocked(); c != nil {
+			l.dropLocked(c, &l.stats.Displaced)
 		} else {
-			l.room.Wait()
+			l.available.Wait()
 		}
 	}
-	return l.admit(socket), nil
+	return l.registerLocked(socket), nil
 }
 
 // Close stops accepting. Connections that are open stay so, within their bounds.
@@ -114,7 +114,7 @@ func (l *Listener) Close() error {
 	l.mu.Lock()
 	l.closed = true
 	l.mu.Unlock()
-	l.room.Broadcast()
+	l.available.Broadcast()
 	return l.Listener.Close()
 }
 
@@ -125,30 +125,30 @@ func (l *Listener) Stats() Stats {
 	return l.stats
 }
 
-func (l *Listener) noteState(nc net.Conn, state http.ConnState) {
+func (l *Listener) trackState(nc net.Conn, state http.ConnState) {
 	c := nc.(*conn)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.remove(&c.tail)
+	l.removeLocked(&c.tail)
 	c.active = state == http.StateActive
-	l.classify(c)
+	l.classifyLocked(c)
 }
 
 // networkOf returns the network of a client, and whether it is a proxy.
 func (l *Listener) networkOf(client net.Addr) (prefix netip.Prefix, proxy bool) {
 	from, _ := netip.ParseAddrPort(client.String()) // all who have no address count as one
-	a, bits := from.Addr().Unmap().WithZone(""), 56
-	if slices.ContainsFunc(l.options.Proxies, func(p netip.Prefix) bool { return p.Contains(a) }) {
+	addr, bits := from.Addr().Unmap().WithZone(""), 56
+	if slices.ContainsFunc(l.options.Proxies, func(p netip.Prefix) bool { return p.Contains(addr) }) {
 		return netip.Prefix{}, true
 	}
-	if a.Is4() {
+	if addr.Is4() {
 		bits = 24
 	}
-	return netip.PrefixFrom(a, bits).Masked(), false
+	return netip.PrefixFrom(addr, bits).Masked(), false
 }
 
 // admit counts a new connection. It needs l.mu, as do the methods below.
-func (l *Listener) admit(socket net.Conn) *conn {
+func (l *Listener) registerLocked(socket net.Conn) *conn {
 	prefix, proxy := l.networkOf(socket.RemoteAddr())
 	n := l.networks[prefix]
 	if n == nil {
@@ -160,48 +160,48 @@ func (l *Listener) admit(socket net.Conn) *conn {
 	if l.options.TLS != nil {
 		c.Conn = tls.Server(socket, l.options.TLS)
 	}
-	c.place = n.conns.PushBack(c)
+	c.element = n.conns.PushBack(c)
 	n.open++
 	l.stats.Connections++
-	l.classify(c)
+	l.classifyLocked(c)
 	return c
 }
 
 // classify notes whether a connection is spare, after something about it has changed.
-func (l *Listener) classify(c *conn) {
-	n, spare := c.network, !c.gone && !c.proxy && (!c.active || c.stalled > 0)
+func (l *Listener) classifyLocked(c *conn) {
+	n, spare := c.network, !c.released && !c.proxy && (!c.active || c.stalled > 0)
 	switch {
 	case spare && c.spareSince == 0:
-		l.turn++
-		c.spareSince = l.turn
+		l.spareSeq++
+		c.spareSince = l.spareSeq
 		n.spare++
-		n.conns.MoveBefore(c.place, n.divider)
-		l.room.Signal()
+		n.conns.MoveBefore(c.element, n.divider)
+		l.available.Signal()
 	case !spare && c.spareSince != 0:
 		c.spareSince = 0
 		n.spare--
-		n.conns.MoveToBack(c.place)
+		n.conns.MoveToBack(c.element)
 	}
 }
 
 // leastMissed returns the connection that has been spare for longest in the networks that have most spare ones, or nil.
 // Those in use do not count: an office with many open streams would lose each new connection before its first request.
-func (l *Listener) leastMissed() (found *conn) {
-	most := 1
+func (l *Listener) pickVictimLocked() (found *conn) {
+	maxSpare := 1
 	for _, n := range l.networks {
-		if n.spare < most {
+		if n.spare < maxSpare {
 			continue
 		}
-		if c := n.conns.Front().Value.(*conn); found == nil || n.spare > most || c.spareSince < found.spareSince {
-			found, most = c, n.spare
+		if c := n.conns.Front().Value.(*conn); found == nil || n.spare > maxSpare || c.spareSince < found.spareSince {
+			found, maxSpare = c, n.spare
 		}
 	}
 	return found
 }
 
 // drop closes a connection under the server, whose reads and writes then fail, and counts that.
-func (l *Listener) drop(c *conn, count *int) {
-	if c.gone {
+func (l *Listener) dropLocked(c *conn, count *int) {
+	if c.released {
 		return
 	}
 	*count++
@@ -209,21 +209,21 @@ func (l *Listener) drop(c *conn, count *int) {
 		_ = tcp.SetLinger(0) // or the kernel would keep what was not read
 	}
 	_ = c.socket.Close() // the server may have been first
-	l.release(c)
+	l.releaseLocked(c)
 }
 
 // release gives back the place of a connection that was closed.
-func (l *Listener) release(c *conn) {
-	if c.gone {
+func (l *Listener) releaseLocked(c *conn) {
+	if c.released {
 		return
 	}
-	c.gone = true
-	l.classify(c)
+	c.released = true
+	l.classifyLocked(c)
 	n := c.network
-	n.conns.Remove(c.place)
+	n.conns.Remove(c.element)
 	if n.open--; n.open == 0 {
 		delete(l.networks, n.prefix)
 	}
 	l.stats.Connections--
-	l.room.Signal()
+	l.available.Signal()
 }

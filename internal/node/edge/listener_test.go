@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-func TestNewcomerDisplaces(t *testing.T) {
+func TestNewConnectionDisplacesSpareOne(t *testing.T) {
 	for name, test := range map[string]struct{ from, want string }{
 		"the oldest of the largest /24": {"198.51.100.1 192.0.2.1 ::ffff:192.0.2.2", "oxo"},
 		"the oldest of the largest /56": {"2001:db8:0:100::1 2001:db8:0:1::1 2001:db8:0:ff::1", "oxo"},
@@ -37,14 +37,14 @@ func TestNewcomerDisplaces(t *testing.T) {
 
 func TestConnectionsInUseStay(t *testing.T) {
 	withSite(t, Options{Connections: 2}, func(t *testing.T, s *site) {
-		stream, deaf := s.dial("192.0.2.1").get("/stream"), s.dial("192.0.2.1").get("/200/100000")
+		stream, nonReader := s.dial("192.0.2.1").get("/stream"), s.dial("192.0.2.1").get("/200/100000")
 		stream.status()
 		second := s.dial("198.51.100.1").get("/stream")
 		second.status()
-		wantOpen(t, "oxo", stream, deaf, second)
+		wantOpen(t, "oxo", stream, nonReader, second)
 
 		third := s.dial("203.0.113.1")
-		pass(10 * time.Second)
+		advance(10 * time.Second)
 		wantOpen(t, "ooo", stream, second, third)
 		if n := s.Stats().Connections; n != 2 {
 			t.Errorf("%d connections are served", n)
@@ -54,7 +54,7 @@ func TestConnectionsInUseStay(t *testing.T) {
 
 		fourth := s.dial("203.0.113.1")
 		s.Close()
-		pass(0)
+		advance(0)
 		wantOpen(t, "oox", second, third, fourth)
 	})
 }
@@ -63,7 +63,7 @@ func TestIdleHTTP2IsDisplaced(t *testing.T) {
 	withSite(t, Options{Connections: 2, TLS: selfSigned(t)}, func(t *testing.T, s *site) {
 		stream, idle := s.connect("192.0.2.1").get("/stream"), s.connect("192.0.2.1").get("/204/0")
 		check(t, stream.framer.WriteWindowUpdate(1, 100))
-		pass(counted)
+		advance(untilStalled)
 		wantOpen(t, "oxo", stream, idle, s.connect("198.51.100.1"))
 	})
 }
@@ -85,7 +85,7 @@ func TestHTTPS(t *testing.T) {
 				if err != nil || n != size || response.ProtoMajor != version {
 					t.Errorf("%s: %s, %d bytes, %v", path, response.Proto, n, err)
 				}
-				pass(time.Minute)
+				advance(time.Minute)
 			}
 			wantOpen(t, "o", c)
 		})
@@ -95,10 +95,10 @@ func TestHTTPS(t *testing.T) {
 func TestWithoutHandshake(t *testing.T) {
 	withSite(t, Options{TLS: selfSigned(t)}, func(t *testing.T, s *site) {
 		silent, plain := s.dial("192.0.2.1"), s.dial("192.0.2.1").get("/")
-		if said, _ := io.ReadAll(plain); !strings.HasPrefix(string(said), "HTTP/1.0 400") {
-			t.Errorf("plain HTTP is told %q", said)
+		if got, _ := io.ReadAll(plain); !strings.HasPrefix(string(got), "HTTP/1.0 400") {
+			t.Errorf("plain HTTP is told %q", got)
 		}
-		pass(headerTimeout)
+		advance(headerTimeout)
 		wantOpen(t, "xx", silent, plain)
 	})
 }

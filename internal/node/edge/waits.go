@@ -18,7 +18,7 @@ type wait struct {
 	conn    *conn
 	kind    waitKind
 	bytes   int
-	refusal bool
+	isError bool
 
 	position int // in Listener.waits, from 1; 0 where it is not there
 	sweeps   int // that have found it. Unlike a clock, they do not blame the client for a pause of this process.
@@ -28,32 +28,32 @@ type wait struct {
 type waitKind int
 
 const (
-	forAnswer      waitKind = iota // ends with the server's WriteTimeout, or the handler's own deadline
-	forSmallAnswer                 // ends after smallTimeout
-	forHeaders                     // ends after the server's ReadHeaderTimeout
+	forResponse      waitKind = iota // ends with the server's WriteTimeout, or the handler's own deadline
+	forSmallResponse                 // ends after smallTimeout
+	forHeaders                       // ends after the server's ReadHeaderTimeout
 )
 
-func (w *wait) lasts() bool { return w.sweeps > 1 }
+func (w *wait) isStalled() bool { return w.sweeps > 1 }
 
 // age returns how long the wait has taken at least, without an excuse.
 func (w *wait) age() time.Duration { return time.Duration(w.sweeps-w.excused-1) * sweepEvery }
 
 // begin notes a wait in the room that the caller has for it, until end.
-func (l *Listener) begin(room *wait, w wait) {
+func (l *Listener) begin(slot *wait, w wait) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	*room = w
-	l.add(room)
+	*slot = w
+	l.addLocked(slot)
 }
 
 func (l *Listener) end(w *wait) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.remove(w)
+	l.removeLocked(w)
 }
 
 // add notes a wait, under l.mu.
-func (l *Listener) add(w *wait) {
+func (l *Listener) addLocked(w *wait) {
 	l.waits = append(l.waits, w)
 	w.position = len(l.waits)
 	if !l.sweeping {
@@ -63,7 +63,7 @@ func (l *Listener) add(w *wait) {
 }
 
 // remove forgets a wait if it is noted, under l.mu.
-func (l *Listener) remove(w *wait) {
+func (l *Listener) removeLocked(w *wait) {
 	if w.position == 0 {
 		return
 	}
@@ -71,75 +71,75 @@ func (l *Listener) remove(w *wait) {
 	l.waits[last].position = w.position
 	l.waits[w.position-1] = l.waits[last]
 	l.waits, w.position = slices.Delete(l.waits, last, last+1), 0
-	if w.lasts() {
-		l.stall(w, -1)
+	if w.isStalled() {
+		l.countStalledLocked(w, -1)
 	}
 }
 
 // stall counts a wait that lasts in or out, under l.mu.
-func (l *Listener) stall(w *wait, by int) {
+func (l *Listener) countStalledLocked(w *wait, by int) {
 	w.conn.stalled += by
-	if w.kind != forAnswer {
+	if w.kind != forResponse {
 		w.conn.backlog += by
 		w.conn.network.backlog += by
 	}
-	l.classify(w.conn)
+	l.classifyLocked(w.conn)
 }
 
 // sweep closes the connections that are waited for too long, or at too high a cost. It comes again while any is waited for.
 func (l *Listener) sweep() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	var lasting []*wait
+	var stalled []*wait
 	for _, w := range slices.Backward(l.waits) { // remove fills a gap from the end
-		if w.conn.gone {
-			l.remove(w)
+		if w.conn.released {
+			l.removeLocked(w)
 			continue
 		}
-		lasted := w.lasts()
-		if w.sweeps++; !w.lasts() {
+		wasStalled := w.isStalled()
+		if w.sweeps++; !w.isStalled() {
 			continue
 		}
-		if lasting = append(lasting, w); !lasted {
-			l.stall(w, 1)
+		if stalled = append(stalled, w); !wasStalled {
+			l.countStalledLocked(w, 1)
 		}
 	}
-	l.dropOverdue(lasting)
-	l.stats.Unread = l.dropOverBudget(lasting)
+	l.dropOverdueLocked(stalled)
+	l.stats.Unread = l.dropOverBudgetLocked(stalled)
 	if l.sweeping = len(l.waits) > 0; l.sweeping {
 		time.AfterFunc(sweepEvery, l.sweep)
 	}
 }
 
-func (l *Listener) dropOverdue(lasting []*wait) {
+func (l *Listener) dropOverdueLocked(stalled []*wait) {
 	downloading := make(map[*conn]bool) // on a slow line, small answers queue behind large ones
-	for _, w := range lasting {
-		if w.kind == forAnswer {
+	for _, w := range stalled {
+		if w.kind == forResponse {
 			downloading[w.conn] = true
 		}
 	}
-	for _, w := range lasting {
+	for _, w := range stalled {
 		switch {
-		case w.kind == forSmallAnswer && downloading[w.conn]:
+		case w.kind == forSmallResponse && downloading[w.conn]:
 			w.excused++
 		case w.kind == forHeaders && w.age() >= l.server.ReadHeaderTimeout,
-			w.kind == forSmallAnswer && w.age() >= smallTimeout && !w.conn.proxy:
-			l.drop(w.conn, &l.stats.TimedOut)
+			w.kind == forSmallResponse && w.age() >= smallTimeout && !w.conn.proxy:
+			l.dropLocked(w.conn, &l.stats.TimedOut)
 		}
 	}
 }
 
 // dropOverBudget brings each network within its budget, and then all within theirs, so that nobody pays for the excess of
 // another. It returns how many bytes are still held.
-func (l *Listener) dropOverBudget(lasting []*wait) (total int) {
+func (l *Listener) dropOverBudgetLocked(stalled []*wait) (total int) {
 	byConn, byNetwork := make(map[*conn]int), make(map[*network]int)
 	count := func(c *conn, bytes int) {
 		byConn[c] += bytes
 		byNetwork[c.network] += bytes
 		total += bytes
 	}
-	for _, w := range lasting {
-		if !w.conn.gone {
+	for _, w := range stalled {
+		if !w.conn.released {
 			count(w.conn, w.bytes)
 		}
 	}
@@ -149,13 +149,13 @@ func (l *Listener) dropOverBudget(lasting []*wait) (total int) {
 		},
 		func(*wait) bool { return total > l.options.Unread },
 	} {
-		if !slices.ContainsFunc(lasting, over) {
+		if !slices.ContainsFunc(stalled, over) {
 			continue
 		}
-		slices.SortFunc(lasting, firstToGo)
-		for _, w := range lasting {
+		slices.SortFunc(stalled, dropOrder)
+		for _, w := range stalled {
 			if over(w) {
-				l.drop(w.conn, &l.stats.OverBudget)
+				l.dropLocked(w.conn, &l.stats.OverBudget)
 				count(w.conn, -byConn[w.conn])
 			}
 		}
@@ -164,11 +164,11 @@ func (l *Listener) dropOverBudget(lasting []*wait) (total int) {
 }
 
 // firstToGo puts refusals first, and then what has waited longest.
-func firstToGo(a, b *wait) int {
+func dropOrder(resp, b *wait) int {
 	switch {
-	case a.refusal == b.refusal:
-		return cmp.Compare(b.sweeps, a.sweeps)
-	case a.refusal:
+	case resp.isError == b.isError:
+		return cmp.Compare(b.sweeps, resp.sweeps)
+	case resp.isError:
 		return -1
 	}
 	return 1

@@ -16,49 +16,49 @@ func overBothProtocols(t *testing.T, o Options, test func(*testing.T, *site)) {
 	t.Run("HTTP2", func(t *testing.T) { withSite(t, o, test) })
 }
 
-func TestUnreadAnswersEnd(t *testing.T) {
+func TestUnreadResponsesTimeOut(t *testing.T) {
 	overBothProtocols(t, Options{}, func(t *testing.T, s *site) {
 		clients := []*client{s.connect(proxy).get("/404/100")}
 		for _, path := range []string{"/429/100", "/200/100", "/200/100000", "/stream"} {
 			clients = append(clients, s.connect("192.0.2.1").get(path))
 		}
-		pass(smallTimeout - sweepEvery)
+		advance(smallTimeout - sweepEvery)
 		wantOpen(t, "ooooo", clients...)
 		if n := s.Stats().Unread; n < 100_000+5*requestCost {
 			t.Errorf("%d bytes are counted", n)
 		}
-		pass(counted)
+		advance(untilStalled)
 		wantOpen(t, "oxxoo", clients...)
-		pass(writeTimeout)
+		advance(writeTimeout)
 		if stats := s.Stats(); stats.Unread != 0 || stats.TimedOut != 2 {
 			t.Errorf("%+v", stats)
 		}
 	})
 }
 
-func TestSmallAnswerBehindDownload(t *testing.T) {
+func TestSmallResponseBehindDownload(t *testing.T) {
 	withSite(t, Options{TLS: selfSigned(t)}, func(t *testing.T, s *site) {
 		c := s.connect("192.0.2.1").get("/200/50000").get("/200/100")
-		pass(20 * time.Second)
+		advance(20 * time.Second)
 		check(t, c.framer.WriteWindowUpdate(1, 50_000))
-		pass(time.Second) // it has its own time from here on
+		advance(time.Second) // it has its own time from here on
 		check(t, c.framer.WriteWindowUpdate(3, 100))
-		pass(time.Minute)
+		advance(time.Minute)
 		wantOpen(t, "o", c)
 	})
 }
 
 func TestBudgets(t *testing.T) {
-	const large, refusal = " /200/400000", " /404/400000"
+	const large, notFound = " /200/400000", " /404/400000"
 	for name, test := range map[string]struct {
 		requests []string
 		want     string
 	}{
-		"of a network: the slowest": {[]string{"198.51.100.1" + refusal, "192.0.2.1" + large, "192.0.2.2" + large, "192.0.2.3" + large}, "oxoo"},
-		"of a network: refusals":    {[]string{"192.0.2.1" + large, "192.0.2.1" + refusal, "192.0.2.1" + large}, "oxo"},
+		"of a network: the slowest": {[]string{"198.51.100.1" + notFound, "192.0.2.1" + large, "192.0.2.2" + large, "192.0.2.3" + large}, "oxoo"},
+		"of a network: refusals":    {[]string{"192.0.2.1" + large, "192.0.2.1" + notFound, "192.0.2.1" + large}, "oxo"},
 		"one answer above it":       {[]string{"192.0.2.1 /200/1200000"}, "o"},
 		"of all: the slowest":       {slices.Repeat([]string{proxy + large}, 4), "xooo"},
-		"of all: refusals":          {[]string{proxy + large, "192.0.2.1" + large, "198.51.100.1" + refusal, "203.0.113.1" + large}, "ooxo"},
+		"of all: refusals":          {[]string{proxy + large, "192.0.2.1" + large, "198.51.100.1" + notFound, "203.0.113.1" + large}, "ooxo"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			overBothProtocols(t, Options{Unread: 1_500_000, UnreadPerNetwork: 1_000_000}, func(t *testing.T, s *site) {
@@ -66,7 +66,7 @@ func TestBudgets(t *testing.T) {
 				for _, request := range test.requests {
 					from, path, _ := strings.Cut(request, " ")
 					clients = append(clients, s.connect(from).get(path))
-					pass(counted)
+					advance(untilStalled)
 				}
 				wantOpen(t, test.want, clients...)
 				if stats := s.Stats(); stats.Unread > s.options.Unread || stats.OverBudget != strings.Count(test.want, "x") {
@@ -81,7 +81,7 @@ func TestBudgets(t *testing.T) {
 func TestHeadersCount(t *testing.T) {
 	withSite(t, Options{TLS: selfSigned(t)}, func(t *testing.T, s *site) {
 		s.connect("192.0.2.1").get("/404/100", slices.Repeat([]string{"cookie", strings.Repeat("x", 1000)}, 30)...)
-		pass(counted)
+		advance(untilStalled)
 		if n := s.Stats().Unread; n < requestCost+30_000 {
 			t.Errorf("%d bytes are counted", n)
 		}
@@ -91,7 +91,7 @@ func TestHeadersCount(t *testing.T) {
 func TestNoAllocations(t *testing.T) {
 	body := []byte("cart")
 	server := &http.Server{MaxHeaderBytes: headerBytes, Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Write(body) })}
-	c := Guard(server, nil, Options{Unread: 1 << 30, UnreadPerNetwork: 1 << 30}).admit(new(serverEnd))
+	c := Guard(server, nil, Options{Unread: 1 << 30, UnreadPerNetwork: 1 << 30}).registerLocked(new(serverEnd))
 	w, r := new(httptest.ResponseRecorder), httptest.NewRequestWithContext(context.WithValue(t.Context(), connKey{}, c), "GET", "/", nil)
 	server.ReadHeaderTimeout = time.Hour
 	for _, r.ProtoMajor = range []int{1, 2} {

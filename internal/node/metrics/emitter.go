@@ -27,7 +27,7 @@ func (e emitter) histogram(d *prometheus.Desc, l cart.Latencies, labels ...strin
 // emitter emits values. That they have the labels of their descriptions, the test sees to.
 type emitter struct{ out chan<- prometheus.Metric }
 
-func truth(b bool) float64 {
+func boolValue(b bool) float64 {
 	if b {
 		return 1
 	}

@@ -10,11 +10,11 @@ const (
 )
 
 // described are the metrics below.
-var described []*prometheus.Desc
+var statusDescs []*prometheus.Desc
 
 func describe(name, help string, labels ...string) *prometheus.Desc {
 	d := prometheus.NewDesc("cartd_"+name, help, labels, nil)
-	described = append(described, d)
+	statusDescs = append(statusDescs, d)
 	return d
 }
 
@@ -33,7 +33,7 @@ var (
 	mAcknowledged    = describe("writes_acknowledged_total", "Writes that were acknowledged, by what held them; a file of a node that is alone is its database.", "by")
 	mNotDurable      = describe("writes_not_durable_total", "Writes that were refused because neither enough nodes nor the database held them in time.")
 	mHedges          = describe("hedges_total", "Writes that went to the database because peers were late.")
-	mAskedAbroad     = describe("asked_abroad_total", "Times that other regions were asked to hold a cart, since this one could hold a write neither in enough nodes nor in its database.")
+	mAskedRemote     = describe("asked_abroad_total", "Times that other regions were asked to hold a cart, since this one could hold a write neither in enough nodes nor in its database.")
 
 	mRetained        = describe("retained_carts", "Carts of which what was saved is remembered for --database-lag.")
 	mRetainedBytes   = describe("retained_bytes", "Memory that this takes, beside --memory.")
@@ -41,7 +41,7 @@ var (
 	mRetainedResaved = describe("retained_resaved_total", "Such carts that were saved again after the database went back.")
 
 	mStoreReachable   = describe("store_reachable", "Whether the store can be reached.")
-	mStoreAway        = describe("store_away_seconds", "For how long the store cannot be reached; 0 while it can.")
+	mStoreUnreachable = describe("store_away_seconds", "For how long the store cannot be reached; 0 while it can.")
 	mStoreStalled     = describe("store_stalled_seconds", "For how long the store has taken no commit, reachable or not; 0 while it does.")
 	mStoreEmptied     = describe("store_emptied", "Whether the database was emptied, and has been neither restored nor accepted.")
 	mStoreRefused     = describe("store_refused_carts", "Carts of which the store refuses something, though it takes the rest.")
@@ -91,23 +91,23 @@ var (
 	mNeeded      = describe("peers_needed", "Other nodes that have to hold a write, where the database does not.")
 	mClockOffset = describe("clock_offset_seconds", "Median of what the clocks of peers are ahead of this one.")
 
-	mWANMembers      = describe("wan_members", "Nodes of all regions that are alive, this one included.")
-	mBridge          = describe("bridge", "Whether this node talks to other regions.")
-	mAbroad          = describe("holders_abroad", "Processes of other regions that can hold a write.")
-	mRegionReachable = describe("region_reachable", "Whether this node reaches another region, itself or by way of a bridge.", "region")
-	mRegionAway      = describe("region_away_seconds", "For how long it does not; 0 while it does.", "region")
-	mRegionLinks     = describe("region_links", "Links of this node, a bridge, with bridges of another region.", "region")
-	mRegionRoundTrip = describe("region_round_trip_seconds", "Last round trip to another region, by the fastest link of this node, a bridge.", "region")
-	mRegionLag       = describe("region_lag_seconds", "Greatest age of what arrived from another region in the last 10 to 20 s, by the clocks there.", "region")
-	mRegionAge       = describe("region_arrival_age_seconds", "Ages of what arrived from another region, by the clocks there.", "region")
-	mRegionUnfilled  = describe("region_unfilled_slots", "Slots that were never compared with another region: carts of them that are not here are asked for there.", "region")
-	mRegionDivided   = describe("region_divided", "Whether two groups of nodes that know nothing of each other say that they are that region.", "region")
-	mRegionNeedSync  = describe("region_need_sync", "Processes of another region that are to be compared with this one, since something may have been lost.", "region")
-	mRegionClock     = describe("region_clock_offset_seconds", "How far the clocks of another region are ahead of those of this one, by that which is furthest off of the bridges that this node, a bridge, has links with.", "region")
-	mRegionRepairs   = describe("region_repair_sessions_total", "Comparisons with processes of another region that ended, by what they found.", "region", "outcome")
-	mRegionStates    = describe("region_repair_states_sent_total", "Whole carts sent to processes of another region.", "region")
-	mCrossings       = describe("region_crossings_total", "Items between this node and another region, by what became of them.", "region", "what")
-	mCrossingBytes   = describe("region_crossing_bytes_total", "Bytes of such items, by their direction.", "region", "direction")
+	mWANMembers        = describe("wan_members", "Nodes of all regions that are alive, this one included.")
+	mBridge            = describe("bridge", "Whether this node talks to other regions.")
+	mRemoteHolders     = describe("holders_abroad", "Processes of other regions that can hold a write.")
+	mRegionReachable   = describe("region_reachable", "Whether this node reaches another region, itself or by way of a bridge.", "region")
+	mRegionUnreachable = describe("region_away_seconds", "For how long it does not; 0 while it does.", "region")
+	mRegionLinks       = describe("region_links", "Links of this node, a bridge, with bridges of another region.", "region")
+	mRegionRoundTrip   = describe("region_round_trip_seconds", "Last round trip to another region, by the fastest link of this node, a bridge.", "region")
+	mRegionLag         = describe("region_lag_seconds", "Greatest age of what arrived from another region in the last 10 to 20 s, by the clocks there.", "region")
+	mRegionAge         = describe("region_arrival_age_seconds", "Ages of what arrived from another region, by the clocks there.", "region")
+	mRegionUnfilled    = describe("region_unfilled_slots", "Slots that were never compared with another region: carts of them that are not here are asked for there.", "region")
+	mRegionDivided     = describe("region_divided", "Whether two groups of nodes that know nothing of each other say that they are that region.", "region")
+	mRegionNeedSync    = describe("region_need_sync", "Processes of another region that are to be compared with this one, since something may have been lost.", "region")
+	mRegionClock       = describe("region_clock_offset_seconds", "How far the clocks of another region are ahead of those of this one, by that which is furthest off of the bridges that this node, a bridge, has links with.", "region")
+	mRegionRepairs     = describe("region_repair_sessions_total", "Comparisons with processes of another region that ended, by what they found.", "region", "outcome")
+	mRegionStates      = describe("region_repair_states_sent_total", "Whole carts sent to processes of another region.", "region")
+	mCrossings         = describe("region_crossings_total", "Items between this node and another region, by what became of them.", "region", "what")
+	mCrossingBytes     = describe("region_crossing_bytes_total", "Bytes of such items, by their direction.", "region", "direction")
 
 	mCrossingsRefused = describe("crossings_refused_total", "Items from peers about regions that are not known, or that these may not tell of.")
 
@@ -128,9 +128,9 @@ var (
 	mSlotsShort = describe("slots_under_replicated", "Slots with so few live owners that their writes need another node, or the database.")
 	mSlotsMoved = describe("slots_moved_total", "Slots that this node came to own, or ceased to.", "direction")
 
-	mForwarded = describe("requests_forwarded_total", "Requests for carts that this node does not own, by who answered: an owner, or this node because none did.", "by")
-	mUnheeded  = describe("forward_tries_unheeded_total", "Times that an owner did not answer such a request.")
-	mForOthers = describe("requests_for_others_total", "Requests that other nodes passed on to this one.")
+	mForwarded  = describe("requests_forwarded_total", "Requests for carts that this node does not own, by who answered: an owner, or this node because none did.", "by")
+	mUnanswered = describe("forward_tries_unheeded_total", "Times that an owner did not answer such a request.")
+	mForOthers  = describe("requests_for_others_total", "Requests that other nodes passed on to this one.")
 
 	mLinkUp           = describe("link_up", "Whether the link with a peer is up.", "peer")
 	mLinkRoundTrip    = describe("link_round_trip_seconds", "Last round trip on the link.", "peer")

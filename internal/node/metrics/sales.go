@@ -6,10 +6,10 @@ func (e emitter) customers(c *status.Customers) {
 	if c == nil {
 		return
 	}
-	e.gauge(mCustomersServed, truth(c.Unserved() == ""))
+	e.gauge(mCustomersServed, boolValue(c.Unserved() == ""))
 	if c.Tokens != nil {
 		e.gauge(mTokenKeys, float64(c.Tokens.Keys))
-		e.gauge(mTokenKeysStale, truth(c.Tokens.FetchError != ""))
+		e.gauge(mTokenKeysStale, boolValue(c.Tokens.FetchError != ""))
 	}
 }
 
@@ -17,9 +17,9 @@ func (e emitter) checkout(c *status.Checkout) {
 	if c == nil || c.NotSetUp {
 		return
 	}
-	e.gauge(mLedgerReachable, truth(c.LastError == ""))
-	e.gauge(mLedgersDiffer, truth(c.Refusal != ""))
-	e.gauge(mLedgerIncomplete, truth(c.Incomplete != ""))
+	e.gauge(mLedgerReachable, boolValue(c.LastError == ""))
+	e.gauge(mLedgersDiffer, boolValue(c.Refusal != ""))
+	e.gauge(mLedgerIncomplete, boolValue(c.Incomplete != ""))
 	e.counter(mCheckouts, float64(c.Opened), "opened")
 	e.counter(mCheckouts, float64(c.Completed), "completed")
 	e.counter(mCheckouts, float64(c.Cancelled), "cancelled")

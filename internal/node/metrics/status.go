@@ -24,23 +24,23 @@ type collector struct{ read func() *status.Document }
 
 // Describe describes every metric that there can be.
 func (m *collector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range described {
+	for _, d := range statusDescs {
 		out <- d
 	}
 }
 
 // Collect reads the node.
 func (m *collector) Collect(out chan<- prometheus.Metric) {
-	z := m.read()
+	doc := m.read()
 	e := emitter{out}
 	b := program.ThisBuild()
 	e.gauge(mBuild, 1, b.Version, b.Revision, b.GoVersion)
-	e.gauge(mReady, truth(z.Ready))
-	e.gauge(mStreams, float64(z.Streams))
-	for flag, f := range z.Files {
-		e.gauge(mFileGood, truth(f.LastError == ""), flag)
+	e.gauge(mReady, boolValue(doc.Ready))
+	e.gauge(mStreams, float64(doc.Streams))
+	for flag, f := range doc.Files {
+		e.gauge(mFileGood, boolValue(f.LastError == ""), flag)
 	}
-	if c := z.Carts; c != nil {
+	if c := doc.Carts; c != nil {
 		e.gauge(mResident, float64(c.Resident))
 		e.gauge(mCartsMemory, float64(c.MemoryBytes))
 		e.counter(mEvicted, float64(c.Evicted))
@@ -53,17 +53,17 @@ func (m *collector) Collect(out chan<- prometheus.Metric) {
 		e.counter(mNotDurable, float64(c.NotDurable))
 		e.counter(mHedges, float64(c.Hedges))
 		e.counter(mPayloadsRepeated, float64(c.Repeated))
-		e.counter(mAskedAbroad, float64(c.AskedAbroad))
+		e.counter(mAskedRemote, float64(c.AskedAbroad))
 		e.gauge(mRetained, float64(c.Retained.Carts))
 		e.gauge(mRetainedBytes, float64(c.Retained.Bytes))
 		e.counter(mRetainedDropped, float64(c.Retained.Dropped))
 		e.counter(mRetainedResaved, float64(c.Retained.Resaved))
 	}
-	if s := z.Store; s != nil {
-		e.gauge(mStoreReachable, truth(s.Reachable))
-		e.gauge(mStoreAway, secondsSince(s.AwaySince))
+	if s := doc.Store; s != nil {
+		e.gauge(mStoreReachable, boolValue(s.Reachable))
+		e.gauge(mStoreUnreachable, secondsSince(s.AwaySince))
 		e.gauge(mStoreStalled, secondsSince(s.StalledSince))
-		e.gauge(mStoreEmptied, truth(!s.EmptiedSince.IsZero()))
+		e.gauge(mStoreEmptied, boolValue(!s.EmptiedSince.IsZero()))
 		e.gauge(mStoreRefused, float64(s.RefusedCarts))
 		e.histogram(mStoreLatency, s.Latencies)
 		e.counter(mStoreOutages, float64(s.Outages))
@@ -77,74 +77,74 @@ func (m *collector) Collect(out chan<- prometheus.Metric) {
 		e.gauge(mStoreConnections, float64(s.Connections))
 		e.gauge(mStorePending, float64(s.Pending))
 		e.gauge(mStoreJournal, float64(s.Journal))
-		e.room(s)
+		e.storeSpace(s)
 	}
-	e.customers(z.Customers)
-	e.checkout(z.Checkout)
-	for reason, n := range z.Refused.Payloads {
+	e.customers(doc.Customers)
+	e.checkout(doc.Checkout)
+	for reason, n := range doc.Refused.Payloads {
 		e.counter(mPayloadsRefused, float64(n), reason)
 	}
-	if z.Node == nil {
+	if doc.Node == nil {
 		return
 	}
-	e.gauge(mNode, 1, z.Node.Name, z.Node.Region, z.Node.Zone, z.Node.State)
-	e.gauge(mMembers, float64(z.Nodes()))
-	e.gauge(mLinked, float64(z.Linked))
-	e.gauge(mNeeded, float64(z.Needed))
-	e.gauge(mClockOffset, z.Clock.Offset)
-	if z.WANAddress != "" {
-		e.gauge(mWANMembers, float64(1+len(z.WANMembers)))
-		e.gauge(mBridge, truth(z.Node.Bridge))
+	e.gauge(mNode, 1, doc.Node.Name, doc.Node.Region, doc.Node.Zone, doc.Node.State)
+	e.gauge(mMembers, float64(doc.Nodes()))
+	e.gauge(mLinked, float64(doc.Linked))
+	e.gauge(mNeeded, float64(doc.Needed))
+	e.gauge(mClockOffset, doc.Clock.Offset)
+	if doc.WANAddress != "" {
+		e.gauge(mWANMembers, float64(1+len(doc.WANMembers)))
+		e.gauge(mBridge, boolValue(doc.Node.Bridge))
 	}
-	e.gauge(mAbroad, float64(z.Abroad))
-	e.counter(mCrossingsRefused, float64(z.Refused.Crossings))
-	for _, r := range z.Regions {
-		e.region(&r, z.Node.Bridge)
-		if bridge, ahead := z.ClockAbroad(&r); bridge != "" {
+	e.gauge(mRemoteHolders, float64(doc.Abroad))
+	e.counter(mCrossingsRefused, float64(doc.Refused.Crossings))
+	for _, r := range doc.Regions {
+		e.region(&r, doc.Node.Bridge)
+		if bridge, ahead := doc.ClockAbroad(&r); bridge != "" {
 			e.gauge(mRegionClock, ahead, r.Region)
 		}
 	}
-	for reason, n := range z.Refused.Network {
+	for reason, n := range doc.Refused.Network {
 		e.counter(mGossipRefused, float64(n), reason)
 	}
-	e.counter(mRepairs, float64(z.Counters.RepairsEqual), "equal")
-	e.counter(mRepairs, float64(z.Counters.RepairsDone), "repaired")
-	e.counter(mStatesSent, float64(z.Counters.StatesSent))
-	e.counter(mFrames, float64(z.Counters.FramesSent), "sent")
-	e.counter(mFrames, float64(z.Counters.FramesReceived), "received")
-	e.counter(mFrameBytes, float64(z.Counters.BytesSent), "sent")
-	e.counter(mFrameBytes, float64(z.Counters.BytesReceived), "received")
-	e.counter(mFramesRefused, float64(z.Counters.Duplicates), "duplicate")
-	e.counter(mFramesRefused, float64(z.Counters.Gaps), "gap")
-	e.counter(mFramesRefused, float64(z.Counters.Malformed), "malformed")
-	e.counter(mItemsRefused, float64(z.Counters.Refused), "here")
-	e.counter(mItemsRefused, float64(z.Counters.RefusedByPeer), "by peer")
-	e.counter(mOverflows, float64(z.Counters.Overflows))
-	e.counter(mDropped, float64(z.Counters.Dropped))
-	e.gauge(mSites, float64(z.Slots.Sites))
-	e.gauge(mSlots, float64(z.Slots.Own), "own")
-	e.gauge(mSlots, float64(z.Slots.Held), "held")
-	e.gauge(mSlotsShort, float64(z.Slots.UnderReplicated))
-	e.counter(mSlotsMoved, float64(z.Slots.Gained), "gained")
-	e.counter(mSlotsMoved, float64(z.Slots.Lost), "lost")
-	e.counter(mForwarded, float64(z.Forwards.Forwarded), "owner")
-	e.counter(mForwarded, float64(z.Forwards.TakenOver), "here")
-	e.counter(mUnheeded, float64(z.Forwards.Unheeded))
-	e.counter(mForOthers, float64(z.Forwards.ForOthers))
-	for _, l := range z.Links {
-		e.gauge(mLinkUp, truth(l.Up), l.Peer)
+	e.counter(mRepairs, float64(doc.Counters.RepairsEqual), "equal")
+	e.counter(mRepairs, float64(doc.Counters.RepairsDone), "repaired")
+	e.counter(mStatesSent, float64(doc.Counters.StatesSent))
+	e.counter(mFrames, float64(doc.Counters.FramesSent), "sent")
+	e.counter(mFrames, float64(doc.Counters.FramesReceived), "received")
+	e.counter(mFrameBytes, float64(doc.Counters.BytesSent), "sent")
+	e.counter(mFrameBytes, float64(doc.Counters.BytesReceived), "received")
+	e.counter(mFramesRefused, float64(doc.Counters.Duplicates), "duplicate")
+	e.counter(mFramesRefused, float64(doc.Counters.Gaps), "gap")
+	e.counter(mFramesRefused, float64(doc.Counters.Malformed), "malformed")
+	e.counter(mItemsRefused, float64(doc.Counters.Refused), "here")
+	e.counter(mItemsRefused, float64(doc.Counters.RefusedByPeer), "by peer")
+	e.counter(mOverflows, float64(doc.Counters.Overflows))
+	e.counter(mDropped, float64(doc.Counters.Dropped))
+	e.gauge(mSites, float64(doc.Slots.Sites))
+	e.gauge(mSlots, float64(doc.Slots.Own), "own")
+	e.gauge(mSlots, float64(doc.Slots.Held), "held")
+	e.gauge(mSlotsShort, float64(doc.Slots.UnderReplicated))
+	e.counter(mSlotsMoved, float64(doc.Slots.Gained), "gained")
+	e.counter(mSlotsMoved, float64(doc.Slots.Lost), "lost")
+	e.counter(mForwarded, float64(doc.Forwards.Forwarded), "owner")
+	e.counter(mForwarded, float64(doc.Forwards.TakenOver), "here")
+	e.counter(mUnanswered, float64(doc.Forwards.Unheeded))
+	e.counter(mForOthers, float64(doc.Forwards.ForOthers))
+	for _, l := range doc.Links {
+		e.gauge(mLinkUp, boolValue(l.Up), l.Peer)
 		e.gauge(mLinkRoundTrip, l.RoundTrip, l.Peer)
 		e.gauge(mLinkBacklogItems, float64(l.BacklogItems), l.Peer)
 		e.gauge(mLinkBacklogBytes, float64(l.BacklogBytes), l.Peer)
 		e.gauge(mLinkLag, l.Lag, l.Peer)
 		e.gauge(mLinkUnacked, float64(l.UnackedBytes), l.Peer)
-		e.gauge(mLinkNeedsSync, truth(l.NeedsSync), l.Peer)
+		e.gauge(mLinkNeedsSync, boolValue(l.NeedsSync), l.Peer)
 		e.gauge(mLinkClockOffset, l.ClockOffset, l.Peer)
 	}
 }
 
 // room emits what is known of the room that a store takes, and has left.
-func (e emitter) room(s *status.Store) {
+func (e emitter) storeSpace(s *status.Store) {
 	if s.Size > 0 {
 		e.gauge(mStoreSize, float64(s.Size))
 	}
@@ -156,12 +156,12 @@ func (e emitter) room(s *status.Store) {
 
 // region emits what there is to see of another region, from a bridge or not.
 func (e emitter) region(r *status.Region, bridge bool) {
-	e.gauge(mRegionReachable, truth(r.Reachable), r.Region)
+	e.gauge(mRegionReachable, boolValue(r.Reachable), r.Region)
 	away := 0.0
 	if !r.Reachable {
 		away = secondsSince(r.Since)
 	}
-	e.gauge(mRegionAway, away, r.Region)
+	e.gauge(mRegionUnreachable, away, r.Region)
 	if bridge {
 		e.gauge(mRegionLinks, float64(r.Linked()), r.Region)
 		e.gauge(mRegionRoundTrip, r.RoundTrip, r.Region)
@@ -169,7 +169,7 @@ func (e emitter) region(r *status.Region, bridge bool) {
 	e.gauge(mRegionLag, r.Lag, r.Region)
 	e.histogram(mRegionAge, r.Lags, r.Region)
 	e.gauge(mRegionUnfilled, float64(r.Unfilled), r.Region)
-	e.gauge(mRegionDivided, truth(r.Divided), r.Region)
+	e.gauge(mRegionDivided, boolValue(r.Divided), r.Region)
 	e.gauge(mRegionNeedSync, float64(r.NeedSync), r.Region)
 	e.counter(mRegionRepairs, float64(r.Repairs.RepairsEqual), r.Region, "equal")
 	e.counter(mRegionRepairs, float64(r.Repairs.RepairsDone), r.Region, "repaired")

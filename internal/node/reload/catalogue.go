@@ -17,17 +17,17 @@ import (
 
 const (
 	// settled is for how long a file has to be left alone before it is used: what is being written is not whole.
-	settled = time.Second
+	settleTime = time.Second
 	// paused is after how much of that time it is read: a large file takes as long as the rest.
-	paused = settled / 10
+	readAfter = settleTime / 10
 	// catalogueEvery is how often the file is looked at: more often than others, since reading it takes time, too.
-	catalogueEvery = Every / 10
+	catalogEvery = Every / 10
 	// largeCatalogue is the bytes of a file from which on it is worth a collection to give back what reading it took.
-	largeCatalogue = 1 << 20
+	largeCatalog = 1 << 20
 )
 
 // CatalogueSource is a file of what a shop sells, and how it is read.
-type CatalogueSource struct {
+type CatalogSource struct {
 	File       string // empty: there is none
 	MinorUnits bool   // its prices are in them
 	Currency   string // of prices for which it names none
@@ -35,7 +35,7 @@ type CatalogueSource struct {
 }
 
 // Flag returns the one that names the file.
-func (c CatalogueSource) Flag() string {
+func (c CatalogSource) Flag() string {
 	if c.MinorUnits {
 		return status.CatalogFile
 	}
@@ -43,41 +43,41 @@ func (c CatalogueSource) Flag() string {
 }
 
 // Read reads the file once.
-func (c CatalogueSource) Read() (*catalog.Report, error) {
+func (c CatalogSource) Read() (*catalog.Report, error) {
 	return catalog.ReadFile(c.File, catalog.Options{MinorUnits: c.MinorUnits, Currency: c.Currency, Now: time.Now()})
 }
 
 // Catalogue makes what is sold what a file says, and keeps it so.
-func Catalogue(c CatalogueSource, sold *atomic.Pointer[cart.Catalogue], log *slog.Logger) (*Watch, error) {
-	f := &catalogueFile{CatalogueSource: c, read: c.Read, sold: sold, log: log}
+func Catalog(c CatalogSource, current *atomic.Pointer[cart.Catalogue], log *slog.Logger) (*Watch, error) {
+	f := &catalogFile{CatalogSource: c, read: c.Read, current: current, log: log}
 	if _, err := f.load(); err != nil {
 		return nil, fmt.Errorf("--%s: %w", c.Flag(), err)
 	}
-	return &Watch{file: c.File, every: catalogueEvery, log: log, load: f.load}, nil
+	return &Watch{file: c.File, every: catalogEvery, log: log, load: f.load}, nil
 }
 
 // catalogueFile is a file of what a shop sells. It may be large, so it is read again only when it has changed.
-type catalogueFile struct {
-	CatalogueSource
-	read func() (*catalog.Report, error)
-	sold *atomic.Pointer[cart.Catalogue]
-	log  *slog.Logger
+type catalogFile struct {
+	CatalogSource
+	read    func() (*catalog.Report, error)
+	current *atomic.Pointer[cart.Catalogue]
+	log     *slog.Logger
 
 	info fs.FileInfo // when it was last used or refused, or nil
 	err  error       // what was wrong with it then
 
-	pending *catalogueVersion // read since, and waiting for the file to settle
-	tried   bool              // it was read since: an upload that goes on after a pause is not read again until it has settled
+	pending *catalogVersion // read since, and waiting for the file to settle
+	tried   bool            // it was read since: an upload that goes on after a pause is not read again until it has settled
 }
 
 // catalogueVersion is what a file had at one time.
-type catalogueVersion struct {
+type catalogVersion struct {
 	info   fs.FileInfo
 	report *catalog.Report
 }
 
 // load is that of a Watch.
-func (f *catalogueFile) load() (news any, err error) {
+func (f *catalogFile) load() (summary any, err error) {
 	v, err := f.next()
 	switch {
 	case err != nil:
@@ -85,18 +85,18 @@ func (f *catalogueFile) load() (news any, err error) {
 	case v == nil:
 		return nil, f.err
 	}
-	if v.info.Size() >= largeCatalogue {
+	if v.info.Size() >= largeCatalog {
 		defer debug.FreeOSMemory()
 	}
 	f.pending, f.tried = nil, false
-	if f.info, f.err = v.info, f.use(v.report); f.err != nil {
+	if f.info, f.err = v.info, f.apply(v.report); f.err != nil {
 		return nil, f.err
 	}
 	return fmt.Sprint(v.report.Prices, " prices"), nil
 }
 
 // next returns a new version of the file that has settled, or nil. The first one is taken as it is.
-func (f *catalogueFile) next() (*catalogueVersion, error) {
+func (f *catalogFile) next() (*catalogVersion, error) {
 	info, err := os.Stat(f.File)
 	if err != nil || f.pending != nil && !sameVersion(info, f.pending.info) {
 		f.pending = nil
@@ -106,17 +106,17 @@ func (f *catalogueFile) next() (*catalogueVersion, error) {
 		return nil, err
 	case f.info == nil:
 		report, err := f.read()
-		return &catalogueVersion{info, report}, err
-	case sameVersion(info, f.info), writtenWithin(info, paused), f.tried && writtenWithin(info, settled):
+		return &catalogVersion{info, report}, err
+	case sameVersion(info, f.info), writtenWithin(info, readAfter), f.tried && writtenWithin(info, settleTime):
 		return nil, nil
 	case f.pending == nil:
 		f.tried = true
 		var report *catalog.Report
 		if report, err = f.read(); err == nil {
-			f.pending = &catalogueVersion{info, report}
+			f.pending = &catalogVersion{info, report}
 		}
 	}
-	if writtenWithin(info, settled) {
+	if writtenWithin(info, settleTime) {
 		return nil, nil
 	}
 	if after, err := os.Stat(f.File); err != nil || !sameVersion(info, after) {
@@ -132,22 +132,22 @@ func writtenWithin(info fs.FileInfo, d time.Duration) bool {
 }
 
 // use sells what was read, unless it has faults or looks like a part of an export.
-func (f *catalogueFile) use(z *catalog.Report) error {
-	if err := z.Err(); err != nil {
+func (f *catalogFile) apply(report *catalog.Report) error {
+	if err := report.Err(); err != nil {
 		return err
 	}
-	warnings := z.WarningLines()
-	if before := f.sold.Load(); before != nil && 2*z.Products < before.Products() {
-		shrunk := fmt.Sprintf("%s: it has %d products, less than half of the %d before", z.File, z.Products, before.Products())
+	warnings := report.WarningLines()
+	if before := f.current.Load(); before != nil && 2*report.Products < before.Products() {
+		shrunk := fmt.Sprintf("%s: it has %d products, less than half of the %d before", report.File, report.Products, before.Products())
 		if !f.ShrinkOK {
-			return refusedChange{errors.New(shrunk + ": upload all of it; if it is whole, restart the node, or run it with --products-shrink-ok")}
+			return rejectedChangeError{errors.New(shrunk + ": upload all of it; if it is whole, restart the node, or run it with --products-shrink-ok")}
 		}
 		warnings = append(warnings, shrunk)
 	}
 	for _, warning := range warnings {
-		f.log.Warn("the file of products is in use, but may not be what is meant", "file", z.File, "warning", warning)
+		f.log.Warn("the file of products is in use, but may not be what is meant", "file", report.File, "warning", warning)
 	}
-	f.sold.Store(z.Catalogue)
+	f.current.Store(report.Catalogue)
 	return nil
 }
 

@@ -14,19 +14,19 @@ import (
 )
 
 // TestCatalogueFile: a catalogue is read when it has changed, but not while somebody writes it, and is taken if it is whole.
-func TestCatalogueFile(t *testing.T) {
+func TestCatalogFile(t *testing.T) {
 	path := filetest.New(t, filetest.Products("A"))
 	synctest.Test(t, func(t *testing.T) { // so that no time passes
-		var sold atomic.Pointer[cart.Catalogue]
-		w, err := Catalogue(CatalogueSource{File: path}, &sold, slog.New(slog.DiscardHandler))
+		var current atomic.Pointer[cart.Catalogue]
+		w, err := Catalog(CatalogSource{File: path}, &current, slog.New(slog.DiscardHandler))
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, step := range []struct {
-			content string
-			age     time.Duration
-			prices  int
-			says    string
+			content  string
+			age      time.Duration
+			prices   int
+			wantText string
 		}{
 			{filetest.Products("ABCD"), 0, 1, ""}, // it is being written
 			{filetest.Products("ABCD"), time.Hour, 4, ""},
@@ -40,19 +40,19 @@ func TestCatalogueFile(t *testing.T) {
 			filetest.ReplaceAged(t, path, step.content, step.age)
 			for range 2 {
 				w.Reload()
-				if z := w.Status(); sold.Load().Len() != step.prices || !strings.Contains(z.LastError, step.says) || (z.LastError == "") != (step.says == "") {
-					t.Errorf("%q: %d prices, %+v", step.content, sold.Load().Len(), z)
+				if got := w.Status(); current.Load().Len() != step.prices || !strings.Contains(got.LastError, step.wantText) || (got.LastError == "") != (step.wantText == "") {
+					t.Errorf("%q: %d prices, %+v", step.content, current.Load().Len(), got)
 				}
 			}
 		}
-		if z := w.Status(); z.Changes != 2 || z.Failures != 4 {
-			t.Errorf("%+v", z)
+		if got := w.Status(); got.Changes != 2 || got.Failures != 4 {
+			t.Errorf("%+v", got)
 		}
 	})
 }
 
 // TestCatalogueIsReadWhileItSettles: reading and settling overlap, and no part of an upload is sold.
-func TestCatalogueIsReadWhileItSettles(t *testing.T) {
+func TestCatalogIsReadWhileItSettles(t *testing.T) {
 	const ms = time.Millisecond
 	for name, c := range map[string]struct {
 		reading, between time.Duration // the time of a read, and from one write to the next
@@ -66,24 +66,24 @@ func TestCatalogueIsReadWhileItSettles(t *testing.T) {
 		"large, with pauses": {1300 * ms, 910 * ms, 20, 2, 2500 * ms},
 	} {
 		t.Run(name, func(t *testing.T) {
-			source := CatalogueSource{File: filetest.New(t, filetest.Products("A")), ShrinkOK: true}
+			source := CatalogSource{File: filetest.New(t, filetest.Products("A")), ShrinkOK: true}
 			synctest.Test(t, func(t *testing.T) {
 				reads := 0
-				f := &catalogueFile{CatalogueSource: source, sold: new(atomic.Pointer[cart.Catalogue]), log: slog.New(slog.DiscardHandler)}
+				f := &catalogFile{CatalogSource: source, current: new(atomic.Pointer[cart.Catalogue]), log: slog.New(slog.DiscardHandler)}
 				f.read = func() (*catalog.Report, error) {
 					reads++
 					defer time.Sleep(c.reading)
 					return source.Read()
 				}
-				awaitNews := func() {
+				awaitChange := func() {
 					for range 1000 {
-						time.Sleep(catalogueEvery)
-						if news, _ := f.load(); news != nil {
+						time.Sleep(catalogEvery)
+						if summary, _ := f.load(); summary != nil {
 							return
 						}
 					}
 				}
-				awaitNews()
+				awaitChange()
 				for range 2 { // one upload leaves nothing behind for the next
 					reads = 0
 					written := make(chan time.Time, 1)
@@ -95,10 +95,10 @@ func TestCatalogueIsReadWhileItSettles(t *testing.T) {
 						}
 						written <- time.Now()
 					}()
-					awaitNews()
+					awaitChange()
 					used := time.Now()
-					took, prices := used.Sub(<-written), f.sold.Load().Len()
-					if took < settled || took > c.within || reads != c.reads || prices != c.writes+1 {
+					took, prices := used.Sub(<-written), f.current.Load().Len()
+					if took < settleTime || took > c.within || reads != c.reads || prices != c.writes+1 {
 						t.Errorf("%d prices after %v and %d reads", prices, took, reads)
 					}
 				}

@@ -30,7 +30,7 @@ func ReadCertificate(certFile, keyFile string) (*Certificate, error) {
 
 // load puts to use what the files have, and returns until when it is good, or nil where nothing is new. After an error,
 // as while one of the files is new and the other is not, all is as it was.
-func (c *Certificate) load() (news any, err error) {
+func (c *Certificate) load() (summary any, err error) {
 	fresh, err := keyfile.ReadKeyPair(c.certFile, c.keyFile)
 	if err != nil {
 		return nil, err
@@ -53,13 +53,13 @@ func (c *Certificate) TLSConfig() *tls.Config {
 // Watch has the node follow the files, and warn once of a certificate that is out of date, now or later. Such a one is
 // used all the same: a balancer in front may not mind, and the clock may be wrong.
 func (c *Certificate) Watch(log *slog.Logger) *Watch {
-	said := ""
+	last := ""
 	warn := func() {
-		why := c.outOfDate(time.Now())
-		if why != "" && why != said {
+		why := c.validityProblem(time.Now())
+		if why != "" && why != last {
 			log.Warn("a certificate is not valid now: clients that check it will not connect", "file", c.certFile, "why", why)
 		}
-		said = why
+		last = why
 	}
 	warn()
 	return &Watch{file: c.certFile, log: log, load: func() (any, error) {
@@ -69,7 +69,7 @@ func (c *Certificate) Watch(log *slog.Logger) *Watch {
 }
 
 // outOfDate tells of the first certificate of the chain in use that is not valid at a time, if there is one.
-func (c *Certificate) outOfDate(now time.Time) string {
+func (c *Certificate) validityProblem(now time.Time) string {
 	for _, der := range c.current.Load().Certificate {
 		switch cert, err := x509.ParseCertificate(der); {
 		case err != nil: // an authority's, which is for clients to understand

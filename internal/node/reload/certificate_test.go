@@ -11,24 +11,24 @@ import (
 	"cartd/internal/testutil/filetest"
 )
 
-func TestCertificateAsSaved(t *testing.T) {
+func TestCertificateEncodings(t *testing.T) {
 	cert, key := filetest.PEMPair(t, "shop", time.Now())
 	authority, _ := filetest.PEMPair(t, "authority", time.Now())
 	c, err := ReadCertificate(filetest.New(t, cert+authority), filetest.New(t, cert+key))
 	if err != nil {
 		t.Fatal(err)
 	}
-	for way, first := range filetest.WaysToSave(cert) {
+	for encoding, first := range filetest.WaysToSave(cert) {
 		for other, second := range filetest.WaysToSave(authority) {
-			c.certFile, c.keyFile = filetest.New(t, first+second), filetest.New(t, filetest.WaysToSave(key)[way])
-			if news, err := c.load(); news != nil || err != nil {
-				t.Fatalf("%s, then %s, is not the same chain: %v, %v", way, other, news, err)
+			c.certFile, c.keyFile = filetest.New(t, first+second), filetest.New(t, filetest.WaysToSave(key)[encoding])
+			if summary, err := c.load(); summary != nil || err != nil {
+				t.Fatalf("%s, then %s, is not the same chain: %v, %v", encoding, other, summary, err)
 			}
 		}
 	}
 }
 
-func TestCertificateFaults(t *testing.T) {
+func TestCertificateErrors(t *testing.T) {
 	cert, key := filetest.PEMPair(t, "shop", time.Now())
 	authority, otherKey := filetest.PEMPair(t, "authority", time.Now())
 	_, otherKind := filetest.WriteCertificate(t, t.TempDir(), "other")
@@ -36,7 +36,7 @@ func TestCertificateFaults(t *testing.T) {
 	locked := func(kind string, headers map[string]string) string {
 		return string(pem.EncodeToMemory(&pem.Block{Type: kind, Headers: headers, Bytes: []byte("ciphertext")}))
 	}
-	for _, test := range []struct{ cert, key, says string }{
+	for _, test := range []struct{ cert, key, wantText string }{
 		{cert, locked("ENCRYPTED PRIVATE KEY", nil), "KEY is encrypted with a passphrase"},
 		{cert, locked("RSA PRIVATE KEY", map[string]string{"Proc-Type": "4,ENCRYPTED"}), "KEY is encrypted with a passphrase"},
 		{authority + cert, key, `CERT is in the wrong order: the certificate of the key, "shop", is number 2`},
@@ -50,8 +50,8 @@ func TestCertificateFaults(t *testing.T) {
 	} {
 		certFile, keyFile := filetest.New(t, test.cert), filetest.New(t, test.key)
 		_, err := ReadCertificate(certFile, keyFile)
-		if err == nil || !strings.Contains(strings.NewReplacer(certFile, "CERT", keyFile, "KEY").Replace(err.Error()), test.says) {
-			t.Errorf("got %v, want %s", err, test.says)
+		if err == nil || !strings.Contains(strings.NewReplacer(certFile, "CERT", keyFile, "KEY").Replace(err.Error()), test.wantText) {
+			t.Errorf("got %v, want %s", err, test.wantText)
 		}
 	}
 }

@@ -38,7 +38,7 @@ func APIKeys(file string, keys *atomic.Pointer[api.Keys], log *slog.Logger) *Wat
 		case errors.Is(err, syscall.EMFILE), errors.Is(err, syscall.ENFILE): // a flood is not to lock out the shop
 			return nil, err
 		case err != nil:
-			err = partlyTaken{err}
+			err = partialLoadError{err}
 		}
 		if fresh.Equal(keys.Load()) {
 			return nil, err

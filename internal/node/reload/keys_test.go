@@ -26,28 +26,28 @@ func TestKeyWatch(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var has gossip.Keyring
-	var refuse error
+	var applied gossip.Keyring
+	var setErr error
 	logged := new(bytes.Buffer)
 	w := ClusterKeys(path, keys, func(keys gossip.Keyring) error {
-		if refuse == nil {
-			has = keys
+		if setErr == nil {
+			applied = keys
 		}
-		return refuse
+		return setErr
 	}, slog.New(slog.NewTextHandler(logged, nil)))
 	w.Reload()
-	if z := w.Status(); z != (status.File{}) {
-		t.Errorf("nothing has changed: %+v", z)
+	if got := w.Status(); got != (status.File{}) {
+		t.Errorf("nothing has changed: %+v", got)
 	}
 	filetest.Replace(t, path, old.Text()+"\n"+fresh.Text())
 	w.Reload()
 	w.Reload()
-	if z := w.Status(); z != (status.File{Changes: 1}) || !has.Has(fresh.Fingerprint()) {
-		t.Errorf("a key was added: %+v", z)
+	if got := w.Status(); got != (status.File{Changes: 1}) || !applied.Has(fresh.Fingerprint()) {
+		t.Errorf("a key was added: %+v", got)
 	}
-	before := has
+	before := applied
 	failures := int64(0)
-	for name, spoil := range map[string]func(){
+	for name, corrupt := range map[string]func(){
 		"empty":     func() { filetest.Replace(t, path, "") },
 		"malformed": func() { filetest.Replace(t, path, fresh.Text()+"\n"+old.Text()[:43]) },
 		"long":      func() { filetest.Replace(t, path, strings.Repeat(old.Text()+"\n", 1000)) },
@@ -57,27 +57,27 @@ func TestKeyWatch(t *testing.T) {
 		if err := os.RemoveAll(path); err != nil {
 			t.Fatal(err)
 		}
-		spoil()
+		corrupt()
 		failures++
 		w.Reload()
 		w.Reload()
-		if z := w.Status(); z.Failures != failures || z.LastError == "" || z.Changes != 1 || !has.Equal(before) {
-			t.Errorf("%s: %+v", name, z)
+		if got := w.Status(); got.Failures != failures || got.LastError == "" || got.Changes != 1 || !applied.Equal(before) {
+			t.Errorf("%s: %+v", name, got)
 		}
 	}
 	if err := os.RemoveAll(path); err != nil {
 		t.Fatal(err)
 	}
 	filetest.Replace(t, path, fresh.Text())
-	refuse = errors.New("not now")
+	setErr = errors.New("not now")
 	w.Reload()
-	if z := w.Status(); z.LastError != "not now" || !has.Equal(before) {
-		t.Errorf("%+v", z)
+	if got := w.Status(); got.LastError != "not now" || !applied.Equal(before) {
+		t.Errorf("%+v", got)
 	}
-	refuse = nil
+	setErr = nil
 	w.Reload()
-	if z := w.Status(); z.LastError != "" || z.Changes != 2 || has.Has(old.Fingerprint()) {
-		t.Errorf("a key was removed: %+v", z)
+	if got := w.Status(); got.LastError != "" || got.Changes != 2 || applied.Has(old.Fingerprint()) {
+		t.Errorf("a key was removed: %+v", got)
 	}
 	for _, k := range []gossip.Key{old, fresh} {
 		if strings.Contains(logged.String(), k.Text()[:40]) {
@@ -104,7 +104,7 @@ func TestAPIKeysWatch(t *testing.T) {
 	logged := new(bytes.Buffer)
 	w := APIKeys(path, &good, slog.New(slog.NewTextHandler(logged, nil)))
 	const gone = "no file"
-	for _, step := range []struct{ content, names, says string }{
+	for _, step := range []struct{ content, names, wantText string }{
 		{first, "[first]", ""},
 		{first + line, "[first second]", ""},
 		{second + "\n" + first, "[first]", "line 1: this is the key itself"},
@@ -121,32 +121,32 @@ func TestAPIKeysWatch(t *testing.T) {
 		}
 		w.Reload()
 		w.Reload()
-		z, names := w.Status(), fmt.Sprint(good.Load().Names())
-		if names != step.names || !strings.Contains(z.LastError, step.says) || z.PartlyTaken != (step.says != "") {
-			t.Errorf("%.90s: %s are good: %+v", step.content, names, z)
+		got, names := w.Status(), fmt.Sprint(good.Load().Names())
+		if names != step.names || !strings.Contains(got.LastError, step.wantText) || got.PartlyTaken != (step.wantText != "") {
+			t.Errorf("%.90s: %s are good: %+v", step.content, names, got)
 		}
 	}
-	if z := w.Status(); z != (status.File{Changes: 7, Failures: 4}) || strings.Count(logged.String(), "only its good lines") != 4 {
-		t.Errorf("%+v:\n%s", z, logged)
+	if got := w.Status(); got != (status.File{Changes: 7, Failures: 4}) || strings.Count(logged.String(), "only its good lines") != 4 {
+		t.Errorf("%+v:\n%s", got, logged)
 	}
 	if strings.Contains(logged.String(), second) {
 		t.Errorf("a key is in the log:\n%s", logged)
 	}
 }
 
-func TestAPIKeysAsSaved(t *testing.T) {
-	shop, office := api.KeyLine(api.NewKey(), api.Storefront, "shop")+"\n", api.KeyLine(api.NewKey(), api.Admin, "")+"\n"
-	want, err := api.ParseKeys(shop + office)
+func TestAPIKeysEncodings(t *testing.T) {
+	shop, admin := api.KeyLine(api.NewKey(), api.Storefront, "shop")+"\n", api.KeyLine(api.NewKey(), api.Admin, "")+"\n"
+	want, err := api.ParseKeys(shop + admin)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for way, saved := range filetest.WaysToSave("# Zürich\n" + shop + office) {
+	for encoding, saved := range filetest.WaysToSave("# Zürich\n" + shop + admin) {
 		if got, err := keyfile.ReadAPIKeys(filetest.New(t, saved)); err != nil || !got.Equal(want) || !slices.Equal(got.Names(), want.Names()) {
-			t.Errorf("%s: %v, %v", way, got, err)
+			t.Errorf("%s: %v, %v", encoding, got, err)
 		}
 	}
 	wide := filetest.WaysToSave(shop)["PowerShell"]
-	for _, mixed := range []string{wide + office, office + wide} {
+	for _, mixed := range []string{wide + admin, admin + wide} {
 		if _, err := keyfile.ReadAPIKeys(filetest.New(t, mixed)); err == nil || !strings.Contains(err.Error(), "a part of it is UTF-16") {
 			t.Errorf("two encodings: %v", err)
 		}

@@ -35,7 +35,7 @@ func TokenKeys(s TokenKeySource, v *jwtauth.Verifier, log *slog.Logger) *Watch {
 	return &Watch{file: s.File, secret: s.Secret, log: log, load: func() (any, error) {
 		keys, err := s.Read()
 		if keys != nil && err != nil {
-			err = partlyTaken{err}
+			err = partialLoadError{err}
 		}
 		if keys == nil || !v.SetKeys(keys) {
 			return nil, err

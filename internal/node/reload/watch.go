@@ -35,10 +35,10 @@ type Watch struct {
 }
 
 // refusedChange is an error of a file that is no good in the place of the one before it. A node would start with it.
-type refusedChange struct{ error }
+type rejectedChangeError struct{ error }
 
 // partlyTaken is an error of a file whose good lines are in use all the same, and nothing that was in it before.
-type partlyTaken struct{ error }
+type partialLoadError struct{ error }
 
 // Run loads the file again and again, and at SIGHUP, until ctx ends. What cannot be read twice, a pipe, it leaves alone.
 func (w *Watch) Run(ctx context.Context) {
@@ -70,27 +70,27 @@ func (w *Watch) Run(ctx context.Context) {
 func (w *Watch) Reload() {
 	w.loading.Lock()
 	defer w.loading.Unlock()
-	news, err := w.load()
+	summary, err := w.load()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if news != nil {
+	if summary != nil {
 		w.status.Changes++
-		w.log.Info("a file has changed, and is in use as it is now", "file", w.file, "has", news)
+		w.log.Info("a file has changed, and is in use as it is now", "file", w.file, "has", summary)
 	}
-	said := ""
+	message := ""
 	if err != nil {
-		said = err.Error()
+		message = err.Error()
 	}
-	w.status.PartlyTaken = errors.As(err, new(partlyTaken))
-	if said != "" && said != w.status.LastError {
+	w.status.PartlyTaken = errors.As(err, new(partialLoadError))
+	if message != "" && message != w.status.LastError {
 		w.status.Failures++
 		if w.status.PartlyTaken {
-			w.log.Error("a file is no good: only its good lines are in use", "file", w.file, "error", said)
+			w.log.Error("a file is no good: only its good lines are in use", "file", w.file, "error", message)
 		} else {
-			w.log.Error("a file is no good: what was in it before stays in use", "file", w.file, "error", said)
+			w.log.Error("a file is no good: what was in it before stays in use", "file", w.file, "error", message)
 		}
 	}
-	w.status.LastError, w.status.GoodAtStart = said, errors.As(err, new(refusedChange))
+	w.status.LastError, w.status.GoodAtStart = message, errors.As(err, new(rejectedChangeError))
 }
 
 // Status returns what there is to see of the file.

@@ -18,7 +18,7 @@ import (
 )
 
 // spansLost is how often at most a node tells that a collector takes none.
-const spansLost = time.Minute
+const lossLogEvery = time.Minute
 
 // Start has spans sent to the collector at an endpoint until stop, which sends the last ones while its context lasts.
 // The variables of OpenTelemetry say what else there is to say.
@@ -27,7 +27,7 @@ func Start(ctx context.Context, endpoint, instance string, log *slog.Logger) (_ 
 	if err != nil {
 		return nil, nil, err
 	}
-	tellOfOpenTelemetry(log)
+	logOpenTelemetryErrors(log)
 	options := []otlptracehttp.Option{otlptracehttp.WithEndpointURL(u.JoinPath("v1", "traces").String())}
 	if u.Scheme == "http" { // then certificates, which variables may name for other collectors, are an error
 		options = append(options, otlptracehttp.WithTLSClientConfig(nil))
@@ -44,32 +44,32 @@ func Start(ctx context.Context, endpoint, instance string, log *slog.Logger) (_ 
 	if err != nil { // the rest is there
 		log.Warn("OpenTelemetry: something is left out of the resource; OTEL_RESOURCE_ATTRIBUTES are name=value, with commas", "error", err)
 	}
-	provider := sdk.NewTracerProvider(sdk.WithBatcher(&collector{SpanExporter: exporter, log: log}, inBounds(log)), sdk.WithResource(self))
+	provider := sdk.NewTracerProvider(sdk.WithBatcher(&lossLoggingExporter{SpanExporter: exporter, log: log}, validBatchOptions(log)), sdk.WithResource(self))
 	return provider, func(ctx context.Context) error {
-		patient := context.WithoutCancel(ctx)
-		late := context.AfterFunc(ctx, func() { _ = exporter.Shutdown(patient) }) // which ends what waits for the collector
-		defer late()
-		return provider.Shutdown(patient)
+		uncanceled := context.WithoutCancel(ctx)
+		cancelAbort := context.AfterFunc(ctx, func() { _ = exporter.Shutdown(uncanceled) }) // which ends what waits for the collector
+		defer cancelAbort()
+		return provider.Shutdown(uncanceled)
 	}, nil
 }
 
 // collector sends spans. Those that are not taken are lost, which is told now and then.
-type collector struct {
+type lossLoggingExporter struct {
 	sdk.SpanExporter // one batch at a time
 	log              *slog.Logger
 	lost             int // since told
-	told             time.Time
+	loggedAt         time.Time
 }
 
-func (c *collector) ExportSpans(ctx context.Context, spans []sdk.ReadOnlySpan) error {
+func (c *lossLoggingExporter) ExportSpans(ctx context.Context, spans []sdk.ReadOnlySpan) error {
 	err := c.SpanExporter.ExportSpans(ctx, spans)
 	if err == nil {
 		return nil
 	}
 	c.lost += len(spans)
-	if now := time.Now(); now.Sub(c.told) >= spansLost {
+	if now := time.Now(); now.Sub(c.loggedAt) >= lossLogEvery {
 		c.log.Warn("traces are lost: the collector does not take them", "spans", c.lost, "error", err)
-		c.lost, c.told = 0, now
+		c.lost, c.loggedAt = 0, now
 	}
 	return nil
 }

@@ -14,8 +14,8 @@ import (
 
 // tellOfOpenTelemetry has the log tell what OpenTelemetry finds wrong, with its variables above all. It has one place for
 // that in a process.
-func tellOfOpenTelemetry(log *slog.Logger) {
-	otel.SetLogger(logr.New(complaints{log}))
+func logOpenTelemetryErrors(log *slog.Logger) {
+	otel.SetLogger(logr.New(errorSink{log}))
 	otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) {
 		if !errors.Is(err, resource.ErrPartialResource) { // which Start is told of, too
 			log.Warn("OpenTelemetry", "error", err)
@@ -24,29 +24,29 @@ func tellOfOpenTelemetry(log *slog.Logger) {
 }
 
 // complaints logs the errors that come to it, but not the values that come along: there may be a key among them.
-type complaints struct{ log *slog.Logger }
+type errorSink struct{ log *slog.Logger }
 
-func (c complaints) Init(logr.RuntimeInfo) {}
+func (c errorSink) Init(logr.RuntimeInfo) {}
 
-func (c complaints) Enabled(int) bool { return false }
+func (c errorSink) Enabled(int) bool { return false }
 
-func (c complaints) Info(int, string, ...any) {}
+func (c errorSink) Info(int, string, ...any) {}
 
-func (c complaints) Error(err error, what string, _ ...any) {
+func (c errorSink) Error(err error, what string, _ ...any) {
 	c.log.Warn("OpenTelemetry", "error", fmt.Errorf("%s: %w", what, err))
 }
 
-func (c complaints) WithValues(...any) logr.LogSink { return c }
+func (c errorSink) WithValues(...any) logr.LogSink { return c }
 
-func (c complaints) WithName(string) logr.LogSink { return c }
+func (c errorSink) WithName(string) logr.LogSink { return c }
 
 // maxQueuedSpans bounds the queue of spans: room for all is taken at once.
 const maxQueuedSpans = 1 << 24
 
 // inBounds puts the defaults in the place of what OTEL_BSP_… say and no queue can be, or would never rest with.
-func inBounds(log *slog.Logger) sdk.BatchSpanProcessorOption {
+func validBatchOptions(log *slog.Logger) sdk.BatchSpanProcessorOption {
 	return func(o *sdk.BatchSpanProcessorOptions) {
-		said := *o
+		configured := *o
 		if o.MaxQueueSize < 1 || o.MaxQueueSize > maxQueuedSpans {
 			o.MaxQueueSize = sdk.DefaultMaxQueueSize
 		}
@@ -56,7 +56,7 @@ func inBounds(log *slog.Logger) sdk.BatchSpanProcessorOption {
 		if o.BatchTimeout <= 0 {
 			o.BatchTimeout = sdk.DefaultScheduleDelay * time.Millisecond
 		}
-		if *o != said {
+		if *o != configured {
 			log.Warn("OpenTelemetry: what OTEL_BSP_… say is out of range, and the defaults stand",
 				"queue", o.MaxQueueSize, "batch", o.MaxExportBatchSize, "delay", o.BatchTimeout)
 		}
