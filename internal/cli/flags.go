@@ -82,7 +82,7 @@ func (c *config) node() node.Config {
 		Dev:            c.dev,
 		APIKeysFile:    c.access.keysFile,
 		APIKeys:        c.access.keys,
-		Catalogue:      c.access.catalog.source(),
+		Catalog:        c.access.catalog.source(),
 		KeepPrices:     c.access.catalog.keepPrices,
 		LegacyPricing:  c.access.catalog.legacyPricing,
 		Customers:      c.customers.Customers,

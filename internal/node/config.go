@@ -32,7 +32,7 @@ type Config struct {
 	Dev         bool // callers are trusted without an API key
 	APIKeysFile string
 	APIKeys     *api.Keys // as read from that file; nil: nobody has one
-	Catalogue   reload.CatalogSource
+	Catalog     reload.CatalogSource
 
 	KeepPrices    bool // checkouts do not consult the catalog
 	LegacyPricing bool // the price rules of the first release apply

@@ -16,7 +16,7 @@ func (n *Node) watchAPIKeys() {
 
 // watchCatalogue reads what is sold and has the node follow its file, where there is one.
 func (n *Node) watchCatalog() error {
-	c := n.config.Catalogue
+	c := n.config.Catalog
 	if c.File == "" {
 		return nil
 	}

@@ -15,7 +15,7 @@ import (
 func TestCatalogReload(t *testing.T) {
 	path := filetest.New(t, filetest.Products("ABC"))
 	c := standaloneConfig(t)
-	c.Catalogue.File = path
+	c.Catalog.File = path
 	n := mustStart(t, c)
 	first := weak.Make(n.catalog.Load())
 	filetest.ReplaceAged(t, path, filetest.Products("A"), time.Hour)

@@ -22,7 +22,7 @@ func (n *Node) checks() (checks map[string]string, ready bool) {
 	} else if reason := n.foreignDataDir(); reason != "" {
 		fail("serving", reason)
 	}
-	if flag := n.config.Catalogue.Flag(); n.files[flag] != nil {
+	if flag := n.config.Catalog.Flag(); n.files[flag] != nil {
 		if reason := n.files[flag].Status().Summary(); reason != "" {
 			checks[flag] = "what was in the file before stays in use: " + reason
 		}
