@@ -44,11 +44,11 @@ func fetchStatus(ctx context.Context, address string) (doc *status.Document, raw
 	case err != nil:
 		return nil, nil, fmt.Errorf("%s: %w", address, err)
 	case code != http.StatusOK:
-		return nil, nil, fmt.Errorf("%s: %d %s, which is no operators' listener of cartd", address, code, http.StatusText(code))
+		return nil, nil, fmt.Errorf("%s: unexpected response %d %s; is this a node's --admin-listen address?", address, code, http.StatusText(code))
 	}
 	doc = new(status.Document)
 	if err := json.Unmarshal(raw, doc); err != nil {
-		return nil, nil, fmt.Errorf("%s: no status of cartd: %w", address, err)
+		return nil, nil, fmt.Errorf("%s: the response is not a cartd status: %w", address, err)
 	}
 	return doc, raw, nil
 }

@@ -58,7 +58,7 @@ func (c *apiClient) get(ctx context.Context, path string, into any) error {
 		return err
 	}
 	if err := json.Unmarshal(body, into); err != nil {
-		return fmt.Errorf("%s does not answer as the API of cartd does: %w", c.url, err)
+		return fmt.Errorf("the response of %s is not from the cartd API: %w", c.url, err)
 	}
 	return nil
 }
@@ -110,7 +110,7 @@ func (c *apiClient) send(ctx context.Context, method, path string) (apiResponse,
 	defer response.Body.Close()
 	body, err := io.ReadAll(http.MaxBytesReader(nil, response.Body, maxAPIResponse))
 	if errors.As(err, new(*http.MaxBytesError)) {
-		err = fmt.Errorf("the answer has more than %d MiB", maxAPIResponse>>20)
+		err = fmt.Errorf("the response is larger than %d MiB", maxAPIResponse>>20)
 	}
 	return apiResponse{response.StatusCode, response.Header, body}, err
 }
@@ -122,7 +122,7 @@ func (c *apiClient) describeFailure(response apiResponse) string {
 	}
 	var p api.Problem
 	if json.Unmarshal(response.body, &p) != nil || p.Type == "" {
-		return fmt.Sprintf("%s answers %d %s, and not as the API of cartd does: is --url that of a node's --listen?", c.url, response.status, http.StatusText(response.status))
+		return fmt.Sprintf("%s responded with %d %s, which is not from the cartd API; is --url a node's --listen address?", c.url, response.status, http.StatusText(response.status))
 	}
 	name := strings.TrimPrefix(p.Type, "/problems/")
 	parts := []string{fmt.Sprintf("%s (%d %s)", strings.TrimSuffix(p.Detail, "."), response.status, name)}
@@ -131,9 +131,9 @@ func (c *apiClient) describeFailure(response apiResponse) string {
 	}
 	switch name {
 	case "unauthorized", "forbidden":
-		parts = append(parts, "--"+adminKeyFlag+" needs a key that the node knows, of the scope admin")
+		parts = append(parts, "--"+adminKeyFlag+" must name a file with a valid API key that has the admin scope")
 	case "not-found", "method-not-allowed":
-		parts = append(parts, "--url has a wrong path, or the node is of a release without the back office")
+		parts = append(parts, "either the path in --url is wrong, or the node's release is too old for this command")
 	}
 	return strings.Join(parts, "; ")
 }

@@ -16,16 +16,16 @@ func apikeyCommand() *cobra.Command {
 	var name string
 	cmd := &cobra.Command{
 		Use:   "apikey --scope SCOPE",
-		Short: "Print a fresh API key, and its line for --" + apiKeysFlag,
-		Long: "Print a fresh API key, and its line for the file of --" + apiKeysFlag + ".\n\n" +
-			"The key is for its holder, who sends it as \"Authorization: Bearer KEY\". It is not shown again: the line has only its\n" +
-			"SHA-256. Append the line to the file of every node; they notice within a second. To revoke the key, remove the line.\n\n" +
-			"The scope storefront is for the back end of a shop: any cart, and prices. The scope admin is for the back office: it\n" +
-			"reads and erases any cart, and changes none.",
+		Short: "Generate an API key and its line for --" + apiKeysFlag,
+		Long: "Generate an API key and the line to add to --" + apiKeysFlag + ".\n\n" +
+			"Give the key to the client, which sends it as \"Authorization: Bearer KEY\". The key cannot be shown again, because\n" +
+			"the line holds only its SHA-256. Append the line to the file on every node; nodes reload it within a second. To\nrevoke the key, remove the line.\n\n" +
+			"The storefront scope is for a shop's back end: it can access any cart and set prices. The admin scope is for staff:\n" +
+			"it can read and erase any cart, but cannot edit one.",
 		Args: usageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if len(scopes) == 0 {
-				return usageError{errors.New("--scope is needed: storefront, admin, or both")}
+				return usageError{errors.New("--scope is required: storefront, admin, or both")}
 			}
 			all, err := api.ParseScopes(strings.Join(scopes, ","))
 			if err != nil {
@@ -34,9 +34,9 @@ func apikeyCommand() *cobra.Command {
 			key := api.NewKey()
 			line := api.KeyLine(key, all, name)
 			if _, err := api.ParseKeys(line); err != nil {
-				return usageError{fmt.Errorf("--name is %q, not up to 64 visible ASCII characters", name)}
+				return usageError{fmt.Errorf("--name is %q; it must be at most 64 visible ASCII characters", name)}
 			}
-			fmt.Fprintln(cmd.ErrOrStderr(), "The key, which is not shown again, and its line for the file of --"+apiKeysFlag+":")
+			fmt.Fprintln(cmd.ErrOrStderr(), "New API key (shown only once), followed by the line to add to --"+apiKeysFlag+":")
 			_, err = fmt.Fprintln(cmd.OutOrStdout(), key+"\n"+line)
 			return err
 		},

@@ -8,11 +8,11 @@ import (
 func TestAPIKeyCommand(t *testing.T) {
 	for scopes, ends := range map[string]string{"storefront": " storefront shop\n", "admin": " admin shop\n", "storefront,admin": " admin,storefront shop\n"} {
 		if key, line := apikey(t, "--scope", scopes, "--name", "shop"); !strings.HasSuffix(line, ends) {
-			t.Errorf("%s: %s %q", scopes, key, line)
+			t.Errorf("scopes %s: got key %s and line %q, want the scopes and name at the end of the line", scopes, key, line)
 		}
 	}
 	for args, wantText := range map[string]string{
-		"":                          "--scope is needed",
+		"":                          "--scope is required",
 		"--scope root":              `"root" is not a scope`,
 		"--scope admin --name über": "--name",
 		"--scope admin FILE":        "unknown command",

@@ -14,11 +14,11 @@ func backupCommand(environ []string) *cobra.Command {
 	var p storeConfig
 	cmd := &cobra.Command{
 		Use:   "backup FILE",
-		Short: "Copy the carts of a data directory to a file",
-		Long: "Copy the carts of --data-dir to a file, as they are at one point in time. The node may be running; it is not\n" +
-			"disturbed. The copy is checked before it gets its name, and nothing is overwritten. Carts in PostgreSQL are\n" +
-			"backed up by pg_dump, or by archiving its log; see docs/backup.md.\n\n" +
-			"The copy also has the ledger of the directory, and the customer key.",
+		Short: "Back up a data directory to a file",
+		Long: "Write a point-in-time copy of the carts in --data-dir to FILE. The node can keep running during the backup.\n" +
+			"The copy is verified before it is renamed to FILE, and an existing file is never overwritten. To back up\n" +
+			"PostgreSQL, use pg_dump or WAL archiving; see docs/backup.md.\n\n" +
+			"The backup also includes the directory's ledger and the customer key.",
 		Args: usageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := fromEnvironment(cmd, environ); err != nil {
@@ -26,7 +26,7 @@ func backupCommand(environ []string) *cobra.Command {
 			}
 			switch {
 			case cmd.Flags().Changed(databaseURLFlag):
-				return usageError{errors.New("backup is for --data-dir; a PostgreSQL database is backed up by pg_dump, see docs/backup.md")}
+				return usageError{errors.New("backup supports only --data-dir; back up a PostgreSQL database with pg_dump, see docs/backup.md")}
 			case p.dataDir == "":
 				return usageError{errNoDataDir}
 			}
@@ -45,10 +45,10 @@ func backup(cmd *cobra.Command, p storeConfig, file string) error {
 		return err
 	}
 	for _, id := range saved.Damaged {
-		fmt.Fprintln(cmd.ErrOrStderr(), "damaged, in the store too:", id)
+		fmt.Fprintln(cmd.ErrOrStderr(), "cart is damaged in both the store and the backup:", id)
 	}
 	for _, id := range saved.Newer {
-		fmt.Fprintln(cmd.ErrOrStderr(), "newer than this program, copied as it is:", id)
+		fmt.Fprintln(cmd.ErrOrStderr(), "cart was written by a newer release and was copied unchanged:", id)
 	}
 	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: %d carts, %d bytes, checked, in %v\n", file, saved.Carts, saved.Bytes, sinceRounded(begin))
 	return err

@@ -35,23 +35,23 @@ func TestBackupSettings(t *testing.T) {
 		code          int
 		wantText      string
 	}{
-		"backup to nowhere":      {[]string{"backup"}, nil, 2, "accepts 1 arg"},
-		"backup of PostgreSQL":   {[]string{"backup", "--database-url", url, "x"}, nil, 2, "pg_dump"},
-		"backup of the variable": {[]string{"backup", "x"}, []string{"CARTD_DATABASE_URL=" + url}, 2, "pg_dump"},
-		"backup of nothing":      {[]string{"backup", "--data-dir", dir, filepath.Join(dir, "x")}, nil, 1, "there is no store"},
-		"backup of the flag":     {[]string{"backup", "--data-dir", dir, filepath.Join(dir, "x")}, []string{"CARTD_DATABASE_URL=" + url}, 1, "there is no store"},
-		"restore of nothing":     {[]string{"restore"}, nil, 2, "accepts 1 arg"},
-		"restore into two":       {[]string{"restore", "--data-dir", into, "--database-url", url, text}, nil, 2, "contradict"},
-		"restore of no file":     {[]string{"restore", "--data-dir", into, filepath.Join(dir, "none")}, nil, 1, "no such file"},
-		"restore of a text":      {[]string{"restore", "--data-dir", into, text}, nil, 1, "not a database"},
-		"restore of no tables":   {[]string{"restore", "--data-dir", into, empty}, nil, 1, "or empty"},
-		"restore of a dump":      {[]string{"restore", "--data-dir", into, dump}, nil, 1, "pg_restore"},
-		"restore of itself":      {[]string{"restore", "--database-url", url, "postgresql://other@127.0.0.1:1/db?sslmode=disable"}, nil, 2, "both what to restore and where to"},
-		"restore of a stranger":  {[]string{"restore", "--data-dir", into, "mysql://cartd:sesame@127.0.0.1/db"}, nil, 2, "neither a file nor a URL"},
-		"restore of a directory": {[]string{"restore", "--data-dir", into, dir}, nil, 1, "directory"},
-		"restore of no URL":      {[]string{"restore", "--data-dir", into, "postgres://cartd:sesame@127.0.0.1:x/db"}, nil, 2, "not a URL"},
-		"restore of nobody":      {[]string{"restore", "--data-dir", into, url}, nil, 1, "what to restore"},
-		"restore into nobody":    {[]string{"restore", "--database-url", url, nothing}, nil, 1, "postgres: open"},
+		"backup without a file":                {[]string{"backup"}, nil, 2, "accepts 1 arg"},
+		"backup of PostgreSQL":                 {[]string{"backup", "--database-url", url, "x"}, nil, 2, "pg_dump"},
+		"backup of PostgreSQL from a variable": {[]string{"backup", "x"}, []string{"CARTD_DATABASE_URL=" + url}, 2, "pg_dump"},
+		"backup without a store":               {[]string{"backup", "--data-dir", dir, filepath.Join(dir, "x")}, nil, 1, "there is no store"},
+		"--data-dir overrides the variable":    {[]string{"backup", "--data-dir", dir, filepath.Join(dir, "x")}, []string{"CARTD_DATABASE_URL=" + url}, 1, "there is no store"},
+		"restore without a source":             {[]string{"restore"}, nil, 2, "accepts 1 arg"},
+		"restore into two stores":              {[]string{"restore", "--data-dir", into, "--database-url", url, text}, nil, 2, "contradict"},
+		"restore from a missing file":          {[]string{"restore", "--data-dir", into, filepath.Join(dir, "none")}, nil, 1, "no such file"},
+		"restore from a text file":             {[]string{"restore", "--data-dir", into, text}, nil, 1, "not a database"},
+		"restore from an empty file":           {[]string{"restore", "--data-dir", into, empty}, nil, 1, "or empty"},
+		"restore from a pg_dump file":          {[]string{"restore", "--data-dir", into, dump}, nil, 1, "pg_restore"},
+		"restore into the source":              {[]string{"restore", "--database-url", url, "postgresql://other@127.0.0.1:1/db?sslmode=disable"}, nil, 2, "both what to restore and where to"},
+		"restore from a MySQL URL":             {[]string{"restore", "--data-dir", into, "mysql://cartd:sesame@127.0.0.1/db"}, nil, 2, "neither a file nor a URL"},
+		"restore from a directory":             {[]string{"restore", "--data-dir", into, dir}, nil, 1, "directory"},
+		"restore from a malformed URL":         {[]string{"restore", "--data-dir", into, "postgres://cartd:sesame@127.0.0.1:x/db"}, nil, 2, "not a URL"},
+		"restore from an unreachable database": {[]string{"restore", "--data-dir", into, url}, nil, 1, "what to restore"},
+		"restore into an unreachable database": {[]string{"restore", "--database-url", url, nothing}, nil, 1, "postgres: open"},
 	} {
 		var out bytes.Buffer
 		code := Run(t.Context(), test.args, test.environ, &out, &out)
@@ -60,10 +60,10 @@ func TestBackupSettings(t *testing.T) {
 		}
 	}
 	if _, err := os.Stat(into); err == nil {
-		t.Error("a store was made for nothing")
+		t.Error("a failed restore created the data directory")
 	}
 	if left, err := os.ReadDir(temporary); len(left) > 0 || err != nil {
-		t.Errorf("of what was refused %v is left, %v", left, err)
+		t.Errorf("failed restores left the temporary files %v (error: %v)", left, err)
 	}
 }
 

@@ -31,9 +31,9 @@ func cartsListCommand(environ []string) *cobra.Command {
 	l := &cartListing{query: make(url.Values)}
 	cmd := apiCommand(environ, &cobra.Command{
 		Use:   "list",
-		Short: "List carts, the longest untouched first",
-		Long: "List the carts of the node's region, the longest untouched first. One that is written meanwhile may come twice.\n\n" +
-			"A time is like 2026-03-01T12:00:00Z, a day in UTC like 2026-03-01, or so long ago: 90m, 48h.",
+		Short: "List carts, least recently updated first",
+		Long: "List the carts of the node's region, least recently updated first. A cart that is updated during the listing may\nappear twice.\n\n" +
+			"A time is a timestamp (2026-03-01T12:00:00Z), a date in UTC (2026-03-01) or an age (90m, 48h).",
 		Example: "  cartd carts list --state active --updated-before 24h\n  cartd carts list --customer-id 4711 --json",
 		Args:    usageArgs(cobra.NoArgs),
 	}, l.print)
@@ -45,10 +45,10 @@ func cartsListCommand(environ []string) *cobra.Command {
 			return err
 		})
 	}
-	filter("customer-id", "only the carts of the customer with this `id`", func(id string) (string, error) { return id, checkCustomerID(id) })
-	filter("state", "only those in this `state`: "+cartStates, parseCartState)
-	filter("updated-before", "only those last written before this `time`", parseTimeFilter)
-	filter("updated-after", "only those last written after this `time`", parseTimeFilter)
+	filter("customer-id", "only carts of the customer with this `id`", func(id string) (string, error) { return id, checkCustomerID(id) })
+	filter("state", "only carts in this `state`: "+cartStates, parseCartState)
+	filter("updated-before", "only carts last updated before this `time`", parseTimeFilter)
+	filter("updated-after", "only carts last updated after this `time`", parseTimeFilter)
 	f.UintVar(&l.limit, "limit", 0, "stop after this many carts; 0 for all")
 	f.BoolVar(&l.json, "json", false, "print each cart in full, as a line of JSON")
 	return cmd
@@ -61,7 +61,7 @@ func parseCartState(text string) (string, error) {
 	case api.CartStateActive, api.CartStateMerged, api.CartStateExpired:
 		return text, nil
 	}
-	return "", errors.New("not " + cartStates)
+	return "", errors.New("must be " + cartStates)
 }
 
 // parseMoment returns a time, a day or an age as the API takes it.
@@ -74,7 +74,7 @@ func parseTimeFilter(text string) (string, error) {
 			return at.UTC().Format(time.RFC3339Nano), nil
 		}
 	}
-	return "", errors.New("not like 2026-03-01T12:00:00Z, 2026-03-01 or 48h")
+	return "", errors.New("must be a timestamp, date or age, such as 2026-03-01T12:00:00Z, 2026-03-01 or 48h")
 }
 
 // carts yields the carts of all pages. An error comes last.

@@ -21,9 +21,9 @@ func cartsShowCommand(environ []string) *cobra.Command {
 	var asJSON bool
 	cmd := apiCommand(environ, &cobra.Command{
 		Use:   "show ID",
-		Short: "Show why each quantity of a cart is what it is",
-		Long: "Show each line of a cart with the adds and sets that make its quantity: what a retry or a later set keeps from\n" +
-			"counting, and which guest's cart they came from.",
+		Short: "Show a cart and explain its quantities",
+		Long: "Show each line of a cart with the adds and sets that determine its quantity. The output marks entries that do not\n" +
+			"count because of a retry or a later set, and names the guest cart that an entry came from.",
 	}, func(cmd *cobra.Command, c *apiClient, args []string) error {
 		var explanation json.RawMessage
 		if err := c.get(cmd.Context(), "/v1/carts/"+args[0]+"/explanation", &explanation); err != nil {
@@ -59,10 +59,10 @@ func withCartIDArg(cmd *cobra.Command) *cobra.Command {
 			return cmd.Help()
 		}
 		if ids = append(ids, f.Args()...); len(ids) != 1 {
-			return usageError{errors.New("the id of one cart is needed")}
+			return usageError{errors.New("exactly one cart id is required")}
 		}
 		if _, err := rules.ParseID(ids[0]); err != nil {
-			return usageError{fmt.Errorf("%q is not the id of a cart, as cartd carts list shows them", ids[0])}
+			return usageError{fmt.Errorf("%q is not a cart id; cartd carts list shows the ids", ids[0])}
 		}
 		return run(cmd, ids)
 	}
@@ -88,7 +88,7 @@ func printExplanation(to io.Writer, encoded json.RawMessage) error {
 				remarks[0] = "does not count: " + printable(*e.WhyNot)
 			}
 			if e.FromCart != nil {
-				remarks = append(remarks, "from the guest's cart "+*e.FromCart)
+				remarks = append(remarks, "from guest cart "+*e.FromCart)
 			}
 			at := "-"
 			if e.At != nil {

@@ -17,10 +17,10 @@ func checkCommand(environ []string) *cobra.Command {
 	var c config
 	cmd := &cobra.Command{
 		Use:   "check",
-		Short: "Check the settings of serve, and the files that they name",
-		Long: "Check the flags and variables of serve, and read the files that they name: exit code 0, or 2 with what serve would say.\n\n" +
-			"It listens nowhere, opens no store and changes nothing, so it can run beside a node with the same settings. Whether\n" +
-			"ports are free, the store can be written and other nodes answer, only serve finds out.",
+		Short: "Validate the settings of serve and the files that they name",
+		Long: "Validate the flags and variables of serve, and read the files that they name. Exit with 0 if they are valid, or with\n2 and the error that serve would print.\n\n" +
+			"This command opens no port or store and changes nothing, so it can run beside a node with the same settings. It does\n" +
+			"not check that ports are free, that the store is writable or that other nodes respond.",
 		Args: usageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := c.load(cmd, environ); err != nil {

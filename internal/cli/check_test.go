@@ -26,9 +26,9 @@ func TestCheckRejectsSameSettingsAsServe(t *testing.T) {
 	}{
 		{args: "--lisen :80", wantText: "did you mean --listen?"},
 		{args: "--listen here", wantText: "--listen"},
-		{args: "--memory 1KiB", wantText: "less than 1MiB"},
+		{args: "--memory 1KiB", wantText: "at least 1MiB"},
 		{args: "--dev --rate-limit 5", wantText: "contradict"},
-		{args: "--join 127.0.0.1:1", wantText: "needs a key"},
+		{args: "--join 127.0.0.1:1", wantText: "needs a cluster key"},
 		{args: "--tolerate 3 --cluster-key-file " + newKeyFile(t), wantText: "--tolerate"},
 		{args: "--otlp-endpoint collector", wantText: "--otlp-endpoint"},
 		{args: "--database-url mysql://127.0.0.1:1", wantText: "--database-url"},
@@ -53,7 +53,7 @@ func TestCheckRejectsSameSettingsAsServe(t *testing.T) {
 		{args: "--ledger-timeout 0", wantText: "--ledger-timeout"},
 		{args: "--ledger-timeout 1m", wantText: "--ledger-timeout"},
 		{args: "--abandoned-after -1h", wantText: "--abandoned-after"},
-		{args: "--webhook-url http://127.0.0.1:1", wantText: "need each other"},
+		{args: "--webhook-url http://127.0.0.1:1", wantText: "must be set together"},
 		{args: "--webhook-url ftp://127.0.0.1:1 --webhook-secret-file junk", wantText: "--webhook-url is"},
 		{args: hooks + filetest.New(t, "whsec_c2hvcnQ="), wantText: "24"},
 		{args: hooks + filetest.New(t, "whsec_"+keygen(t)) + " --cluster-key-file " + newKeyFile(t), wantText: "needs --ledger-url"},
@@ -95,7 +95,7 @@ func TestCheckHasNoSideEffects(t *testing.T) {
 	}
 	mustCheck(t, []string{"--database-url", "postgres://" + address + "/silent"}, nil)
 	if made, err := os.ReadDir(dir); err != nil || len(made) > 0 {
-		t.Errorf("it made %v (%v)", made, err)
+		t.Errorf("check created %v (error: %v), want no files", made, err)
 	}
 }
 

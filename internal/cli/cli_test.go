@@ -8,7 +8,7 @@ import (
 func TestVersionFlag(t *testing.T) {
 	_, want, _ := cartd(t, "version")
 	if code, got, _ := cartd(t, "--version"); code != 0 || got != want || !strings.HasPrefix(got, "cartd "+version()) {
-		t.Errorf("exit code %d: %q, and the command says %q", code, got, want)
+		t.Errorf("--version: got exit code %d and %q, want 0 and %q", code, got, want)
 	}
 	if code, _, output := cartd(t, "--verzion"); code != 2 || !strings.Contains(output, "did you mean --version?") {
 		t.Errorf("exit code %d: %s", code, output)

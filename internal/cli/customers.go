@@ -15,22 +15,22 @@ import (
 func customersCommand(environ []string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "customers",
-		Short: "Export or erase what is known of a customer",
+		Short: "Export or erase a customer's data",
 		Args:  usageArgs(cobra.NoArgs),
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	const idHelp = "ID is the sub of her tokens, or what the back end sends as Cart-Customer. Put -- before one that begins with a dash."
+	const idHelp = "ID is the sub claim of the customer's tokens, or the Cart-Customer header that the back end sends. If it starts with\na dash, put -- before it."
 	oneCustomer := usageArgs(cobra.MatchAll(cobra.ExactArgs(1), func(_ *cobra.Command, args []string) error { return checkCustomerID(args[0]) }))
 	cmd.AddCommand(apiCommand(environ, &cobra.Command{
 		Use:   "export ID",
-		Short: "Print all that is known of a customer, as JSON",
-		Long:  "Print a customer's carts, the guests' carts that went into them, and her checkouts, as JSON.\n\n" + idHelp,
+		Short: "Print all of a customer's data as JSON",
+		Long:  "Print a customer's carts, the guest carts that were merged into them, and the customer's checkouts as JSON.\n\n" + idHelp,
 		Args:  oneCustomer,
 	}, exportCustomer), apiCommand(environ, &cobra.Command{
 		Use:   "erase ID",
-		Short: "Erase a customer in all regions, for good",
-		Long: "Erase a customer's carts, the guests' carts that went into them, and what her checkouts say of her. It cannot be\n" +
-			"undone. A region that is cut off follows when it is reached. After exit code 1, run it again.\n\n" + idHelp,
+		Short: "Permanently erase a customer in all regions",
+		Long: "Erase a customer's carts, the guest carts that were merged into them, and the customer's data in checkouts. This\n" +
+			"cannot be undone. An unreachable region applies the erasure when it reconnects. If the command exits with 1, run\nit again.\n\n" + idHelp,
 		Args: oneCustomer,
 	}, eraseCustomer))
 	return cmd
@@ -55,7 +55,7 @@ func exportCustomer(cmd *cobra.Command, c *apiClient, args []string) error {
 
 func eraseCustomer(cmd *cobra.Command, c *apiClient, args []string) error {
 	if _, err := c.call(cmd.Context(), http.MethodDelete, customerPath(args[0]), http.StatusNoContent); err != nil {
-		return fmt.Errorf("the erasure is not confirmed: %w", err)
+		return fmt.Errorf("the erasure was not confirmed: %w", err)
 	}
 	_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s is erased\n", printable(args[0]))
 	return err

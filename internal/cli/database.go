@@ -32,10 +32,10 @@ func acceptCommand(environ []string) *cobra.Command {
 		Use:   "accept",
 		Short: "Accept an emptied database or an incomplete ledger without restoring it",
 		Long: "After a database or a ledger has lost data, nodes return 503 for unknown carts or checkouts until cartd restore\n" +
-			"has finished. This command says that there will be no restore. Nodes then return 404, so storefronts forget those\n" +
-			"carts, and shops release the payments of those checkouts. It applies to all nodes, whether they run or not.\n\n" +
+			"has finished. This command declares that there will be no restore. Nodes then return 404, so storefronts forget those\n" +
+			"carts, and shops release the payments of those checkouts. It applies to all nodes, whether or not they are running.\n\n" +
 			"With --database-url, a separate ledger is accepted only if --ledger-url is on the command line.\n" +
-			"If the carts of --database-url are older than the ledger, it also has the nodes clear the lines sold since.",
+			"If the carts in --database-url are older than the ledger, the nodes also clear the lines that were sold since.",
 		Args: usageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			named := cmd.Flags().Changed(ledgerURLFlag)
@@ -53,9 +53,9 @@ func acceptCommand(environ []string) *cobra.Command {
 			return acceptDatabase(cmd, p, named || !p.target().HasSeparateLedger(), log)
 		},
 	}
-	cmd.Flags().StringVar(&p.databaseURL, databaseURLFlag, "", "the database: postgres://user:password@host:5432/database")
-	cmd.Flags().StringVar(&p.ledgerURL, ledgerURLFlag, "", "the ledger's database, if it is not the carts' store")
-	cmd.Flags().StringVar(&p.dataDir, dataDirFlag, "", "the directory of ledger.db, if there is no database")
+	cmd.Flags().StringVar(&p.databaseURL, databaseURLFlag, "", "PostgreSQL database: postgres://user:password@host:5432/database")
+	cmd.Flags().StringVar(&p.ledgerURL, ledgerURLFlag, "", "PostgreSQL database of the ledger, if it is separate from the carts")
+	cmd.Flags().StringVar(&p.dataDir, dataDirFlag, "", "directory that contains ledger.db, if there is no PostgreSQL database")
 	p.fsync.flags(cmd.Flags())
 	return cmd
 }
@@ -83,9 +83,9 @@ func acceptDatabase(cmd *cobra.Command, p storeConfig, withLedger bool, log *slo
 	if err != nil {
 		return err
 	}
-	result := "is not known to be emptied, and is accepted as it is"
+	result := "is accepted; no data loss had been detected"
 	if emptied {
-		result = "is accepted as it is: carts that it lacks are answered 404"
+		result = "is accepted without a restore; missing carts now return 404"
 	}
 	fmt.Fprintln(cmd.OutOrStdout(), name, result)
 	return acceptLedger(cmd, p, db, withLedger, log)
@@ -111,9 +111,9 @@ func acceptLedger(cmd *cobra.Command, p storeConfig, carts cart.Store, accept bo
 		case err != nil:
 			return err
 		case incomplete:
-			fmt.Fprintln(cmd.OutOrStdout(), "the ledger is accepted as it is: missing checkouts are answered 404")
+			fmt.Fprintln(cmd.OutOrStdout(), "the ledger is accepted without a restore; missing checkouts now return 404")
 		default:
-			fmt.Fprintln(cmd.OutOrStdout(), "the ledger is not known to be incomplete, and is accepted as it is")
+			fmt.Fprintln(cmd.OutOrStdout(), "the ledger is accepted; no missing checkouts had been detected")
 		}
 	}
 	return restore.ClearSold(cmd.Context(), carts, l, cmd.OutOrStdout(), log)

@@ -31,9 +31,9 @@ func demoCommand() *cobra.Command {
 	var c demoConfig
 	cmd := &cobra.Command{
 		Use:   "demo",
-		Short: "Run several regions on this machine, with a page that shows them",
-		Long: "Run several regions of nodes in this process, with the latencies that there are between continents, and a page that\n" +
-			"shows their carts and lets you cut, slow down and kill what is in it. Nothing is kept, unless --data-dir says where.",
+		Short: "Run several regions on this machine, with a web page that shows them",
+		Long: "Run several regions in this process, with realistic latencies between them. A web page shows their carts and lets\n" +
+			"you cut or slow down links and kill nodes. Data is discarded at exit unless --data-dir is set.",
 		Args: usageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := c.check(cmd.Flags().Changed); err != nil {
@@ -55,7 +55,7 @@ func runDemo(cmd *cobra.Command, c demoConfig) (err error) {
 	began := time.Now()
 	listener, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", c.port))
 	if errors.Is(err, syscall.EADDRINUSE) {
-		return fmt.Errorf("port %d is in use: give another one as --port, or any that is free by --port 0", c.port)
+		return fmt.Errorf("port %d is in use; choose another with --port, or any free one with --port 0", c.port)
 	}
 	if err != nil {
 		return err
@@ -86,7 +86,7 @@ func runDemo(cmd *cobra.Command, c demoConfig) (err error) {
 		demoBanner(cmd.OutOrStdout(), c, url, file.Name(), time.Since(began))
 		if c.open {
 			if err := openBrowser(url); err != nil {
-				fmt.Fprintln(cmd.ErrOrStderr(), "cartd: no browser can be opened:", err)
+				fmt.Fprintln(cmd.ErrOrStderr(), "cartd: cannot open a browser:", err)
 			}
 		}
 	}
@@ -153,6 +153,6 @@ func (s *demoServer) stop() error {
 }
 
 func demoBanner(w io.Writer, c demoConfig, url, log string, took time.Duration) {
-	fmt.Fprintf(w, "\n  cartd demo   %s\n\n  %s: %d nodes each, ready in %.1f s; they log to %s\n  Ctrl-C ends it.\n\n",
+	fmt.Fprintf(w, "\n  cartd demo   %s\n\n  %s: %d nodes each, ready in %.1f s; they log to %s\n  Press Ctrl-C to stop.\n\n",
 		url, strings.Join(demoRegionNames(c.regions), ", "), c.nodes, took.Seconds(), log)
 }

@@ -34,10 +34,10 @@ type demoConfig struct {
 const maxDemoNodes = 5
 
 func (c *demoConfig) flags(f *pflag.FlagSet) {
-	f.StringVar(&c.regionNames, "regions", "3", fmt.Sprintf("how many regions, 1 to %d, or which: %s", len(demo.Regions), strings.Join(demoRegionNames(demo.Regions), ",")))
+	f.StringVar(&c.regionNames, "regions", "3", fmt.Sprintf("number of regions, 1 to %d, or a list of names from %s", len(demo.Regions), strings.Join(demoRegionNames(demo.Regions), ",")))
 	f.IntVar(&c.nodes, "nodes-per-region", 2, fmt.Sprintf("nodes in each region, 1 to %d", maxDemoNodes))
 	f.DurationVar(&c.latency, "latency", 0, "round-trip time between regions, up to 1s (default: realistic for their locations)")
-	f.Float64Var(&c.loss, "loss", 0, "share of packets between regions that is lost, 0 to 0.5")
+	f.Float64Var(&c.loss, "loss", 0, "fraction of packets lost between regions, 0 to 0.5")
 	f.Uint64Var(&c.seed, "seed", 0, "seed for latencies, packet loss and load (default: random)")
 	f.IntVar(&c.port, "port", 8080, "port of the page on 127.0.0.1; 0 picks a free one")
 	devHostFlag(f, &c.hosts, "the page accepts")
@@ -57,13 +57,13 @@ func demoRegionNames(regions []demo.Region) (names []string) {
 func (c *demoConfig) check(given func(flag string) bool) error {
 	switch {
 	case c.nodes < 1 || c.nodes > maxDemoNodes:
-		return fmt.Errorf("--nodes-per-region is %d, not 1 to %d", c.nodes, maxDemoNodes)
+		return fmt.Errorf("--nodes-per-region is %d; it must be 1 to %d", c.nodes, maxDemoNodes)
 	case c.latency < 0 || c.latency > time.Second:
-		return fmt.Errorf("--latency is %v, not 0 to 1s", c.latency)
+		return fmt.Errorf("--latency is %v; it must be 0 to 1s", c.latency)
 	case !(c.loss >= 0 && c.loss <= 0.5):
-		return fmt.Errorf("--loss is %v, not 0 to 0.5", c.loss)
+		return fmt.Errorf("--loss is %v; it must be 0 to 0.5", c.loss)
 	case c.port < 0 || c.port > 65535:
-		return fmt.Errorf("--port is %d, not 0 to 65535", c.port)
+		return fmt.Errorf("--port is %d; it must be 0 to 65535", c.port)
 	case given(dataDirFlag) && c.dataDir == "":
 		return errNoDataDir
 	}
@@ -80,7 +80,7 @@ func (c *demoConfig) check(given func(flag string) bool) error {
 		return err
 	}
 	if c.nodes*len(c.regions) < 2 {
-		return errors.New("a write is acknowledged when two nodes hold it: --nodes-per-region 1 needs a second region")
+		return errors.New("--nodes-per-region 1 needs a second region, because two nodes must hold each write")
 	}
 	return nil
 }
@@ -89,7 +89,7 @@ func (c *demoConfig) check(given func(flag string) bool) error {
 func (c *demoConfig) chooseRegions() error {
 	if n, err := strconv.Atoi(c.regionNames); err == nil {
 		if n < 1 || n > len(demo.Regions) {
-			return fmt.Errorf("--regions is %d, not 1 to %d", n, len(demo.Regions))
+			return fmt.Errorf("--regions is %d; it must be 1 to %d", n, len(demo.Regions))
 		}
 		c.regions = demo.Regions[:n]
 		return nil
@@ -98,7 +98,7 @@ func (c *demoConfig) chooseRegions() error {
 	for name := range strings.SplitSeq(c.regionNames, ",") {
 		i := slices.Index(demoRegionNames(demo.Regions), strings.TrimSpace(name))
 		if i < 0 {
-			return fmt.Errorf("--regions has %q, which is none of %s", name, strings.Join(demoRegionNames(demo.Regions), ", "))
+			return fmt.Errorf("--regions has the unknown region %q; choose from %s", name, strings.Join(demoRegionNames(demo.Regions), ", "))
 		}
 		if slices.Contains(c.regions, demo.Regions[i]) {
 			return fmt.Errorf("--regions has %s twice", name)

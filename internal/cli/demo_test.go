@@ -9,16 +9,16 @@ import (
 
 func TestDemoRejectsInvalidFlags(t *testing.T) {
 	for _, test := range []struct{ args, wantText string }{
-		{"--regions 0", "--regions is 0, not 1 to 6"},
+		{"--regions 0", "--regions is 0; it must be 1 to 6"},
 		{"--regions 7", "--regions is 7"},
 		{"--regions eu,mars", `"mars"`},
 		{"--regions eu,eu", "--regions has eu twice"},
 		{"--regions=", "--regions"},
-		{"--nodes-per-region 0", "--nodes-per-region is 0, not 1 to 5"},
+		{"--nodes-per-region 0", "--nodes-per-region is 0; it must be 1 to 5"},
 		{"--nodes-per-region 1 --regions us", "two nodes"},
 		{"--latency -1s", "--latency is -1s"},
-		{"--latency 2s", "--latency is 2s, not 0 to 1s"},
-		{"--loss 1", "--loss is 1, not 0 to 0.5"},
+		{"--latency 2s", "--latency is 2s; it must be 0 to 1s"},
+		{"--loss 1", "--loss is 1; it must be 0 to 0.5"},
 		{"--loss NaN", "--loss is NaN"},
 		{"--port 65536", "--port is 65536"},
 		{"--data-dir=", "--data-dir must not be empty"},
@@ -40,6 +40,6 @@ func TestDemoRejectsInvalidFlags(t *testing.T) {
 	_, port, _ := net.SplitHostPort(taken.Addr().String())
 	var out bytes.Buffer
 	if code := Run(t.Context(), []string{"demo", "--port", port}, nil, &out, &out); code != 1 || !strings.Contains(out.String(), "--port 0") {
-		t.Errorf("a port that is taken: exit code %d: %s", code, &out)
+		t.Errorf("port in use: got exit code %d and %s, want 1 and a hint at --port 0", code, &out)
 	}
 }

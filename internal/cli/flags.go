@@ -39,14 +39,14 @@ func (c *config) flags(f *pflag.FlagSet) {
 	defaults := node.Defaults()
 	c.memory = byteSize(defaults.Memory)
 	f.StringVar(&c.listen, "listen", "127.0.0.1:8080", "address of the HTTP API")
-	f.StringVar(&c.adminListen, "admin-listen", "127.0.0.1:8081", "address for operators: /livez, /readyz, /metrics, /debug/cluster, /debug/pprof/")
+	f.StringVar(&c.adminListen, "admin-listen", "127.0.0.1:8081", "address of the admin listener: /livez, /readyz, /metrics, /debug/cluster, /debug/pprof/")
 	f.StringVar(&c.dataDir, dataDirFlag, defaultDataDir, dataDirUsage)
 	f.StringVar(&c.databaseURL, databaseURLFlag, "", databaseURLUsage)
 	c.fsync.flags(f)
 	f.BoolVar(&c.dev, "dev", false, "for development: let any caller open any cart and set prices, without rate limits")
 	f.IntVar(&c.maxLines, "max-lines", defaults.Limits.Lines, "maximum lines per cart, 1 to 10000")
 	f.Int64Var(&c.maxQuantity, "max-quantity", defaults.Limits.Quantity, "maximum units per line, 1 to 1000000")
-	f.Var(&c.memory, "memory", "memory budget for carts, such as 512MiB; the least recently used are evicted; the process needs more")
+	f.Var(&c.memory, "memory", "memory budget for carts, such as 512MiB; the least recently used carts are evicted; the whole process uses more")
 	c.public.flags(f)
 	c.access.flags(f)
 	c.customers.flags(f)
@@ -126,11 +126,11 @@ func (c *config) check(given func(flag string) bool) error {
 	case c.dataDir == "":
 		return errNoDataDir
 	case c.maxLines < 1 || c.maxLines > 10_000:
-		return fmt.Errorf("--max-lines is %d, not 1 to 10000", c.maxLines)
+		return fmt.Errorf("--max-lines is %d; it must be 1 to 10000", c.maxLines)
 	case c.maxQuantity < 1 || c.maxQuantity > 1_000_000:
-		return fmt.Errorf("--max-quantity is %d, not 1 to 1000000", c.maxQuantity)
+		return fmt.Errorf("--max-quantity is %d; it must be 1 to 1000000", c.maxQuantity)
 	case c.memory < 1<<20:
-		return fmt.Errorf("--memory is %s, less than 1MiB", c.memory)
+		return fmt.Errorf("--memory is %s; it must be at least 1MiB", c.memory)
 	}
 	if err := c.fsync.check(given); err != nil {
 		return err
@@ -153,11 +153,11 @@ func (c *config) checkListeners() error {
 	}
 	for i, l := range all {
 		if _, err := net.ResolveTCPAddr("tcp", l.address); err != nil || l.address == "" {
-			return fmt.Errorf("%s is %q, not an address like 127.0.0.1:8080", l.flag, l.address)
+			return fmt.Errorf("%s is %q; it must be an address such as 127.0.0.1:8080", l.flag, l.address)
 		}
 		for _, other := range all[:i] {
 			if l.address == other.address && !strings.HasSuffix(l.address, ":0") {
-				return fmt.Errorf("%s and %s are both %s", other.flag, l.flag, l.address)
+				return fmt.Errorf("%s and %s are both %s; each listener needs its own address", other.flag, l.flag, l.address)
 			}
 		}
 	}

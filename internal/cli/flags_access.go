@@ -28,7 +28,7 @@ func (c *accessConfig) flags(f *pflag.FlagSet) {
 func (c *accessConfig) check() (err error) {
 	if c.keysFile != "" {
 		if c.keys, err = keyfile.ReadAPIKeys(c.keysFile); err != nil {
-			return fmt.Errorf("--%s: %w; \"cartd apikey\" makes a key", apiKeysFlag, err)
+			return fmt.Errorf("--%s: %w; generate a key with \"cartd apikey\"", apiKeysFlag, err)
 		}
 	}
 	return c.catalog.check()

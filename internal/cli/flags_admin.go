@@ -18,7 +18,7 @@ type adminConfig struct {
 
 func (c *adminConfig) addressFlag(f *pflag.FlagSet) {
 	f.StringSliceVar(&c.addresses, "admin", []string{"127.0.0.1:8081"},
-		"--admin-listen addresses of the nodes to ask, host:port; may be repeated")
+		"--admin-listen addresses of the nodes to query, host:port; may be repeated")
 }
 
 func (c *adminConfig) flags(f *pflag.FlagSet) {
@@ -33,7 +33,7 @@ func (c *adminConfig) check() error {
 	for _, address := range c.addresses {
 		host, port, err := net.SplitHostPort(address)
 		if n, _ := strconv.ParseUint(port, 10, 16); err != nil || !isHost(host) || n == 0 {
-			return fmt.Errorf("--admin is %q, not the address of a node's operators' listener like 127.0.0.1:8081", address)
+			return fmt.Errorf("--admin is %q; it must be a node's --admin-listen address, such as 127.0.0.1:8081", address)
 		}
 	}
 	asked := make(map[string]bool)

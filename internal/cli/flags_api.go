@@ -28,7 +28,7 @@ func (c *apiConfig) flags(f *pflag.FlagSet) {
 func (c *apiConfig) client() (*apiClient, error) {
 	u, err := url.Parse(c.url)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil || strings.ContainsAny(c.url, "?#") {
-		return nil, errors.New("--url must be like https://carts.shop.example, without a password or a query")
+		return nil, errors.New("--url must be a URL such as https://carts.shop.example, without a password or a query")
 	}
 	client := &apiClient{url: strings.TrimRight(c.url, "/")}
 	if c.keyFile != "" {
@@ -47,18 +47,18 @@ func readAdminKey(name string) (string, error) {
 	f, err := os.Open(name)
 	if err != nil {
 		if adminKeyLine.MatchString(name) {
-			err = errors.New("this is a key, not the name of a file that has it")
+			err = errors.New("got an API key instead of a file name; put the key in a file")
 		}
 		return "", err
 	}
-	defer f.Close() //nolint:errcheck // it was only read
+	defer f.Close() //nolint:errcheck // the file is read-only, so Close cannot lose data
 	saved, err := io.ReadAll(io.LimitReader(f, keyfile.MaxAPIKeysSize))
 	if err != nil {
 		return "", err
 	}
 	switch keys := adminKeyLine.FindAllSubmatch(textfile.Decode(saved), 2); len(keys) {
 	case 0:
-		return "", fmt.Errorf("%s has no API key, which begins with cartd_; the file of --%s has only their hashes", name, apiKeysFlag)
+		return "", fmt.Errorf("%s contains no API key (keys start with cartd_); note that --%s holds only their hashes", name, apiKeysFlag)
 	case 1:
 		return string(keys[0][1]), nil
 	}

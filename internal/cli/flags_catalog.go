@@ -29,25 +29,25 @@ type catalogConfig struct {
 }
 
 func (c *catalogConfig) flags(f *pflag.FlagSet) {
-	f.StringVar(&c.products, productsFlag, "", "price list exported from a shop system or spreadsheet, with prices such as 38.00; reloaded on change")
+	f.StringVar(&c.products, productsFlag, "", "products file exported from a shop system or spreadsheet, with prices such as 38.00; reloaded on change")
 	f.StringVar(&c.catalog, catalogFlag, "", "like --"+productsFlag+", with prices in minor units: sku,title,price,currency,image_url")
 	f.BoolVar(&c.shrinkOK, shrinkFlag, false, "reload --"+productsFlag+" even if it has lost more than half of its products")
 	f.BoolVar(&c.keepPrices, "keep-prices", false, "open checkouts at the prices in the cart, even if the products file has changed them or no longer sells a product")
-	f.BoolVar(&c.legacyPricing, "legacy-pricing", false, "use the first release's price rules: shoppers may raise a line priced by a back end, and a set operation takes the catalog's price")
+	f.BoolVar(&c.legacyPricing, "legacy-pricing", false, "use the first release's price rules: shoppers may increase the quantity of a line priced by a back end, and a set operation takes the catalog's price")
 	c.currencyFlag(f)
 }
 
 func (c *catalogConfig) currencyFlag(f *pflag.FlagSet) {
-	f.StringVar(&c.currency, currencyFlag, "", "currency of prices for which the products file names none, such as EUR")
+	f.StringVar(&c.currency, currencyFlag, "", "currency of prices that have none in the products file, such as EUR")
 }
 
 func (c *catalogConfig) check() error {
 	c.currency = strings.ToUpper(strings.TrimSpace(c.currency))
 	switch _, known := rules.Decimals(c.currency); {
 	case c.products != "" && c.catalog != "":
-		return fmt.Errorf("--%s and --%s both say what is sold: give one of them", productsFlag, catalogFlag)
+		return fmt.Errorf("--%s and --%s both name a products file; set only one of them", productsFlag, catalogFlag)
 	case c.currency != "" && !known:
-		return fmt.Errorf("--%s is %q, not a currency code of ISO 4217 such as EUR", currencyFlag, c.currency)
+		return fmt.Errorf("--%s is %q; it must be an ISO 4217 currency code such as EUR", currencyFlag, c.currency)
 	case c.file() == "" && (c.currency != "" || c.shrinkOK):
 		return fmt.Errorf("--%s and --%s need --%s", currencyFlag, shrinkFlag, productsFlag)
 	}

@@ -26,7 +26,7 @@ const (
 	maxLedgerTimeout = 10 * time.Second
 )
 
-var errNoLedger = errors.New("--" + webhookURLFlag + " needs --" + ledgerURLFlag + ": these nodes have no database in common")
+var errNoLedger = errors.New("--" + webhookURLFlag + " needs --" + ledgerURLFlag + ", because these nodes do not share a database")
 
 // checkoutConfig is where sales are decided, and who is told of them.
 type checkoutConfig struct{ node.Checkout }
@@ -34,12 +34,12 @@ type checkoutConfig struct{ node.Checkout }
 func (c *checkoutConfig) flags(f *pflag.FlagSet) {
 	defaults := node.Defaults().Checkout
 	f.StringVar(&c.LedgerURL, ledgerURLFlag, "", "PostgreSQL database that records sales, shared by all regions "+
-		"(default: --database-url unless --wan-listen is set, or ledger.db in a single node's --data-dir; otherwise no checkout)")
+		"(default: --database-url unless --wan-listen is set, or ledger.db in a standalone node's --data-dir; otherwise no checkout)")
 	f.DurationVar(&c.LedgerTimeout, "ledger-timeout", defaults.LedgerTimeout, "how long a request waits for each call to the ledger, up to 10s")
 	f.DurationVar(&c.TTL, "checkout-ttl", defaults.TTL, "how long a checkout stays open, up to 24h")
 	f.StringVar(&c.WebhookURL, webhookURLFlag, "", "https or loopback URL that receives webhooks; the same on all nodes")
 	f.StringVar(&c.WebhookSecretFile, webhookSecretFlag, "", "file with one or two webhook signing secrets; reloaded on change")
-	f.DurationVar(&c.AbandonedAfter, "abandoned-after", defaults.AbandonedAfter, "time without a write after which a cart is reported as abandoned; 0 for never")
+	f.DurationVar(&c.AbandonedAfter, "abandoned-after", defaults.AbandonedAfter, "time without a write after which a cart is reported as abandoned; 0 disables")
 }
 
 // check reads the secrets and refuses what is out of range.
@@ -51,21 +51,21 @@ func (c *checkoutConfig) check(given func(flag string) bool) (err error) {
 	}
 	switch {
 	case c.TTL <= 0 || c.TTL > maxCheckoutTTL:
-		return fmt.Errorf("--checkout-ttl is %v, not more than 0 and up to %v", c.TTL, maxCheckoutTTL)
+		return fmt.Errorf("--checkout-ttl is %v; it must be positive and at most %v", c.TTL, maxCheckoutTTL)
 	case c.LedgerTimeout <= 0 || c.LedgerTimeout > maxLedgerTimeout:
 		return fmt.Errorf("--ledger-timeout is %v; it must be positive and at most %v", c.LedgerTimeout, maxLedgerTimeout)
 	case c.AbandonedAfter < 0 || c.AbandonedAfter >= rules.TimeToLive && given("abandoned-after"):
-		return fmt.Errorf("--abandoned-after is %v, not 0 or less than the %v that a cart lives", c.AbandonedAfter, rules.TimeToLive)
+		return fmt.Errorf("--abandoned-after is %v; it must be 0, or positive and less than a cart's lifetime of %v", c.AbandonedAfter, rules.TimeToLive)
 	case c.WebhookURL == "" && c.WebhookSecretFile == "":
 		return nil
 	case c.WebhookURL == "" || c.WebhookSecretFile == "":
-		return fmt.Errorf("--%s and --%s need each other", webhookURLFlag, webhookSecretFlag)
+		return fmt.Errorf("--%s and --%s must be set together", webhookURLFlag, webhookSecretFlag)
 	}
 	if err := loopback.CheckURL(c.WebhookURL); err != nil {
 		return fmt.Errorf("--%s is %w", webhookURLFlag, err)
 	}
 	if c.WebhookSecrets, err = keyfile.ReadWebhookSecrets(c.WebhookSecretFile); err != nil {
-		return fmt.Errorf("--%s: %w; whsec_ before what \"cartd keygen\" prints is a secret", webhookSecretFlag, err)
+		return fmt.Errorf("--%s: %w; to create a secret, put whsec_ before the output of \"cartd keygen\"", webhookSecretFlag, err)
 	}
 	return nil
 }

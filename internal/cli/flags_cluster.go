@@ -50,19 +50,19 @@ func (c *clusterConfig) flags(f *pflag.FlagSet) {
 	defaults := node.Defaults().Cluster
 	f.StringVar(&c.KeyFile, keyFileFlag, "", "file with the cluster keys, from cartd keygen; enables clustering; reloaded on change")
 	f.StringVar(&c.keyText, keyFlag, "", "the cluster key itself; visible in the process list, so prefer --cluster-key-file")
-	f.StringVar(&c.Region, "region", defaults.Region, "region of the node; its nodes share a database")
-	f.StringVar(&c.Zone, "zone", "", "zone of the node: nodes of one zone may fail together")
+	f.StringVar(&c.Region, "region", defaults.Region, "name of the node's region; the nodes of a region share a database")
+	f.StringVar(&c.Zone, "zone", "", "failure zone of the node, such as a rack; a cart's owners are spread over zones")
 	f.StringSliceVar(&c.Join, "join", nil, "gossip addresses of other nodes, host:port; may be repeated")
 	f.StringVar(&c.GossipListen, "gossip-listen", "127.0.0.1:7946", "address for membership gossip within the region, TCP and UDP")
 	f.StringVar(&c.LinkListen, "link-listen", "127.0.0.1:7947", "address for replication and forwarded requests, TCP")
-	f.StringVar(&c.WANListen, wanListenFlag, "", "address for membership gossip between regions, TCP and UDP; needs --region (default none: the region keeps to itself)")
+	f.StringVar(&c.WANListen, wanListenFlag, "", "address for membership gossip between regions, TCP and UDP; needs --region (default: no cross-region replication)")
 	f.StringSliceVar(&c.JoinWAN, "join-wan", nil, "--wan-listen addresses of nodes in other regions, host:port; may be repeated; needed on one node, best set on all")
-	f.StringVar(&c.AdvertiseHost, "advertise-host", "", "host that other nodes reach this one at (default: that of --gossip-listen and --link-listen, or the first private address)")
-	f.StringVar(&c.AdvertiseWAN, "advertise-wan-host", "", "host that nodes of other regions reach this one at (default: that of --advertise-host)")
-	f.IntVar(&c.Replicas, "replicas", defaults.Replicas, fmt.Sprintf("nodes per region that own each cart, 2 to %d", maxReplicas))
-	f.IntVar(&c.Tolerate, "tolerate", defaults.Tolerate, "nodes that may fail at once without losing a write; at least 1 and less than --replicas")
-	f.DurationVar(&c.DrainTime, "drain-time", defaults.DrainTime, fmt.Sprintf("how long a stopping node keeps serving until load balancers notice, 0 to %v", maxDrainTime))
-	f.DurationVar(&c.FlushTime, "flush-time", defaults.FlushTime, fmt.Sprintf("how long a stopping node waits for the database or its peers to take its unsaved writes, %v to %v", minFlushTime, maxFlushTime))
+	f.StringVar(&c.AdvertiseHost, "advertise-host", "", "host at which other nodes reach this node (default: the host of --gossip-listen and --link-listen, or the first private address)")
+	f.StringVar(&c.AdvertiseWAN, "advertise-wan-host", "", "host at which nodes of other regions reach this node (default: the same as --advertise-host)")
+	f.IntVar(&c.Replicas, "replicas", defaults.Replicas, fmt.Sprintf("number of nodes per region that own each cart, 2 to %d", maxReplicas))
+	f.IntVar(&c.Tolerate, "tolerate", defaults.Tolerate, "number of nodes that may fail at once without losing a write; at least 1 and less than --replicas")
+	f.DurationVar(&c.DrainTime, "drain-time", defaults.DrainTime, fmt.Sprintf("how long a stopping node keeps serving, so that load balancers can notice, 0 to %v", maxDrainTime))
+	f.DurationVar(&c.FlushTime, "flush-time", defaults.FlushTime, fmt.Sprintf("how long a stopping node waits for the database or its peers to receive its unsaved writes, %v to %v", minFlushTime, maxFlushTime))
 }
 
 // check reads the keys and refuses what is out of range.
@@ -73,35 +73,35 @@ func (c *clusterConfig) check(given func(flag string) bool) error {
 	if c.Keys == nil {
 		for _, flag := range clusterFlags {
 			if given(flag) {
-				return fmt.Errorf("--%s is for a node that can be joined, and such a node needs a key: "+
-					"make one for all nodes with \"cartd keygen\", and give it as --%s", flag, keyFileFlag)
+				return fmt.Errorf("--%s needs a cluster key: "+
+					"generate one for all nodes with \"cartd keygen\", and pass it in --%s", flag, keyFileFlag)
 			}
 		}
 		return nil
 	}
 	switch {
 	case !isName(c.Region) || c.Region == "":
-		return fmt.Errorf("--region is %q, not 1 to 64 letters, digits, dots, hyphens and underscores", c.Region)
+		return fmt.Errorf("--region is %q; it must be 1 to 64 letters, digits, dots, hyphens or underscores", c.Region)
 	case !isName(c.Zone):
-		return fmt.Errorf("--zone is %q, not up to 64 letters, digits, dots, hyphens and underscores", c.Zone)
+		return fmt.Errorf("--zone is %q; it must be at most 64 letters, digits, dots, hyphens or underscores", c.Zone)
 	case c.Replicas < 2 || c.Replicas > maxReplicas:
-		return fmt.Errorf("--replicas is %d, not 2 to %d", c.Replicas, maxReplicas)
+		return fmt.Errorf("--replicas is %d; it must be 2 to %d", c.Replicas, maxReplicas)
 	case c.Tolerate < 1 || c.Tolerate >= c.Replicas:
-		return fmt.Errorf("--tolerate is %d, not 1 to %d: fewer than --replicas", c.Tolerate, c.Replicas-1)
+		return fmt.Errorf("--tolerate is %d; it must be 1 to %d, which is less than --replicas", c.Tolerate, c.Replicas-1)
 	case c.DrainTime < 0 || c.DrainTime > maxDrainTime:
-		return fmt.Errorf("--drain-time is %v, not 0 to %v", c.DrainTime, maxDrainTime)
+		return fmt.Errorf("--drain-time is %v; it must be 0 to %v", c.DrainTime, maxDrainTime)
 	case c.FlushTime < minFlushTime || c.FlushTime > maxFlushTime:
-		return fmt.Errorf("--flush-time is %v, not %v to %v", c.FlushTime, minFlushTime, maxFlushTime)
+		return fmt.Errorf("--flush-time is %v; it must be %v to %v", c.FlushTime, minFlushTime, maxFlushTime)
 	case given("advertise-host") && !isHost(c.AdvertiseHost):
-		return fmt.Errorf("--advertise-host is %q, not a host that others can reach: a name or an address, without a port", c.AdvertiseHost)
+		return fmt.Errorf("--advertise-host is %q; it must be a host name or IP address that other nodes can reach, without a port", c.AdvertiseHost)
 	case given("advertise-wan-host") && !isHost(c.AdvertiseWAN):
-		return fmt.Errorf("--advertise-wan-host is %q, not a host that others can reach: a name or an address, without a port", c.AdvertiseWAN)
+		return fmt.Errorf("--advertise-wan-host is %q; it must be a host name or IP address that other regions can reach, without a port", c.AdvertiseWAN)
 	case c.AdvertiseWAN != "" && c.WANListen == "":
-		return fmt.Errorf("--advertise-wan-host is for a node that other regions can reach: give --%s", wanListenFlag)
+		return fmt.Errorf("--advertise-wan-host needs --%s", wanListenFlag)
 	case len(c.JoinWAN) > 0 && c.WANListen == "":
-		return fmt.Errorf("--join-wan is for a node that other regions can reach, too: give --%s", wanListenFlag)
+		return fmt.Errorf("--join-wan needs --%s, so that other regions can reach this node", wanListenFlag)
 	case c.WANListen != "" && !given("region"):
-		return fmt.Errorf("--%s is for one of several regions: give each a name of its own, as --region", wanListenFlag)
+		return fmt.Errorf("--%s needs --region; give each region its own name", wanListenFlag)
 	}
 	if err := checkJoin("join", c.Join); err != nil {
 		return err
@@ -114,7 +114,7 @@ func checkJoin(flag string, addresses []string) error {
 	for _, address := range addresses {
 		host, port, err := net.SplitHostPort(address)
 		if n, _ := strconv.ParseUint(port, 10, 16); err != nil || !isHost(host) || n == 0 {
-			return fmt.Errorf("--%s is %q, not the address of a node like 10.0.0.7:7946", flag, address)
+			return fmt.Errorf("--%s is %q; it must be a node's address, such as 10.0.0.7:7946", flag, address)
 		}
 	}
 	return nil
@@ -124,17 +124,17 @@ func checkJoin(flag string, addresses []string) error {
 func (c *clusterConfig) readKeys(given func(flag string) bool) error {
 	switch {
 	case given(keyFlag) && given(keyFileFlag):
-		return errors.New("--cluster-key and --cluster-key-file contradict each other: keys come from one of them")
+		return errors.New("--cluster-key and --cluster-key-file contradict each other; set only one of them")
 	case given(keyFileFlag):
 		keys, err := keyfile.ReadKeyring(c.KeyFile)
 		if err != nil {
-			return fmt.Errorf("--%s: %w; \"cartd keygen\" makes a key", keyFileFlag, err)
+			return fmt.Errorf("--%s: %w; generate a key with \"cartd keygen\"", keyFileFlag, err)
 		}
 		c.Keys = &keys
 	case given(keyFlag):
 		key, err := gossip.ParseKey(c.keyText)
 		if err != nil {
-			return fmt.Errorf("--%s is %w; \"cartd keygen\" makes one", keyFlag, err)
+			return fmt.Errorf("--%s is %w; generate one with \"cartd keygen\"", keyFlag, err)
 		}
 		keys, err := gossip.NewKeyring(key)
 		if err != nil {

@@ -21,8 +21,8 @@ const (
 	jwtSecretFlag   = status.JWTSecretFile
 )
 
-var errNoCustomerKey = errors.New("customers need --" + customerKeyFlag + ", unless the node is alone and has a --data-dir: " +
-	"make one key for all nodes with \"cartd keygen\", and never change it")
+var errNoCustomerKey = errors.New("customers need --" + customerKeyFlag + ", except on a standalone node with a --data-dir: " +
+	"generate one key for all nodes with \"cartd keygen\", and never change it")
 
 // customersConfig is how customers and their carts are known.
 type customersConfig struct {
@@ -34,7 +34,7 @@ type customersConfig struct {
 
 func (c *customersConfig) flags(f *pflag.FlagSet) {
 	f.StringVar(&c.keyFile, customerKeyFlag, "", "file with the key that derives customers' cart ids, from cartd keygen; "+
-		"the same on all nodes, and never changed (default: a single node creates one in --data-dir)")
+		"must be the same on all nodes and never change (default: a standalone node creates one in --data-dir)")
 	f.StringVar(&c.jwks, jwksFlag, "", "file or https URL of the JWK Set that verifies customers' tokens; a file is reloaded on change, a URL hourly")
 	c.signingFlags(f)
 }
@@ -50,18 +50,18 @@ func (c *customersConfig) signingFlags(f *pflag.FlagSet) {
 func (c *customersConfig) check() (err error) {
 	if c.keyFile != "" {
 		if c.Key, err = keyfile.ReadCustomerKey(c.keyFile); err != nil {
-			return fmt.Errorf("--%s: %w; \"cartd keygen\" makes a key", customerKeyFlag, err)
+			return fmt.Errorf("--%s: %w; generate a key with \"cartd keygen\"", customerKeyFlag, err)
 		}
 	}
 	source := reload.TokenKeySource{File: cmp.Or(c.jwks, c.secretFile), Secret: c.secretFile != ""}
 	switch {
 	case c.jwks != "" && c.secretFile != "":
-		return fmt.Errorf("--%s and --%s contradict each other: tokens are checked with one of them", jwksFlag, jwtSecretFlag)
+		return fmt.Errorf("--%s and --%s contradict each other; set only one of them", jwksFlag, jwtSecretFlag)
 	case source.File == "" && c.Tokens.Issuer == "" && c.Tokens.Audience == "":
 	case source.File == "":
 		return fmt.Errorf("--jwt-issuer and --jwt-audience need --%s or --%s", jwksFlag, jwtSecretFlag)
 	case c.Tokens.Issuer == "" || c.Tokens.Audience == "":
-		return fmt.Errorf("--%s needs --jwt-issuer and --jwt-audience: a token for another service is not to open carts", source.Flag())
+		return fmt.Errorf("--%s needs --jwt-issuer and --jwt-audience, so that tokens for other services cannot open carts", source.Flag())
 	case strings.Contains(c.jwks, "://"):
 		if err := loopback.CheckURL(c.jwks); err != nil {
 			return fmt.Errorf("--%s is %w", jwksFlag, err)

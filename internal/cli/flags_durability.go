@@ -26,11 +26,11 @@ func (c *durabilityConfig) flags(f *pflag.FlagSet) {
 func (c *durabilityConfig) check(cluster node.Cluster) (err error) {
 	switch c.level, err = cart.ParseDurability(c.text); {
 	case err != nil:
-		return fmt.Errorf("--durability is %q, not default, database, regions=N or regions=all", c.text)
+		return fmt.Errorf("--durability is %q; it must be default, database, regions=N or regions=all", c.text)
 	case c.level.Regions() > 1 && cluster.WANListen == "":
-		return fmt.Errorf("--durability %s is for one of several regions: give --%s", c.text, wanListenFlag)
+		return fmt.Errorf("--durability %s needs several regions; set --%s", c.text, wanListenFlag)
 	case c.lag < 0:
-		return fmt.Errorf("--database-lag is %v, less than 0", c.lag)
+		return fmt.Errorf("--database-lag is %v; it must not be negative", c.lag)
 	}
 	return nil
 }

@@ -20,20 +20,20 @@ type observeConfig struct {
 var requestLogModes = map[string]api.Logged{"none": api.LogNothing, "errors": api.LogFailures, "all": api.LogAll}
 
 func (c *observeConfig) flags(f *pflag.FlagSet) {
-	f.StringVar(&c.logRequests, "log-requests", "errors", "which requests to log: none, errors (answered with 5xx, or after more than a second) or all")
-	f.StringVar(&c.otlpEndpoint, "otlp-endpoint", "", "send traces to this OpenTelemetry collector, such as http://127.0.0.1:4318 (default none: nothing is traced)")
+	f.StringVar(&c.logRequests, "log-requests", "errors", "which requests to log: none, errors (status 5xx, or slower than a second) or all")
+	f.StringVar(&c.otlpEndpoint, "otlp-endpoint", "", "send traces to this OpenTelemetry collector, such as http://127.0.0.1:4318 (default: no tracing)")
 }
 
 func (c *observeConfig) check() error {
 	if _, ok := requestLogModes[c.logRequests]; !ok {
-		return fmt.Errorf("--log-requests is %q, not none, errors or all", c.logRequests)
+		return fmt.Errorf("--log-requests is %q; it must be none, errors or all", c.logRequests)
 	}
 	if c.otlpEndpoint == "" {
 		return nil
 	}
 	u, err := url.Parse(c.otlpEndpoint)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" {
-		return errors.New("--otlp-endpoint is not the URL of a collector like http://127.0.0.1:4318; what a collector is to be shown goes into OTEL_EXPORTER_OTLP_HEADERS")
+		return errors.New("--otlp-endpoint must be a collector's URL such as http://127.0.0.1:4318; put credentials in OTEL_EXPORTER_OTLP_HEADERS")
 	}
 	return nil
 }

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/net/idna"
 )
 
-var errInvalidOrigin = errors.New("not an origin like https://shop.example or https://*.shop.example, without a path, nor *")
+var errInvalidOrigin = errors.New("not a valid origin: use * or a form such as https://shop.example or https://*.shop.example, without a path")
 
 // originOf returns the origin of pages that a text names, written as browsers send it: that is compared byte for byte.
 // A * stands for the first names of a host, or for all.
@@ -36,7 +36,7 @@ func normalizeOrigin(text string) (string, error) {
 	}
 	port, err := strconv.ParseUint("0"+u.Port(), 10, 16)
 	if err != nil {
-		return "", fmt.Errorf("not an origin: there is no port %s", u.Port())
+		return "", fmt.Errorf("not a valid origin: invalid port %s", u.Port())
 	}
 	if u.Port() != "" && port != defaultPorts[u.Scheme] {
 		host += ":" + strconv.FormatUint(port, 10)
@@ -72,7 +72,7 @@ func normalizeHost(u *url.URL, wildcard bool) (string, error) {
 	}
 	if numericLabel.MatchString(name[strings.LastIndexByte(name, '.')+1:]) {
 		if _, err := netip.ParseAddr(name); err != nil || wildcard {
-			return "", fmt.Errorf("not an origin: %s is neither a name nor an address like 10.0.0.7", name)
+			return "", fmt.Errorf("not a valid origin: %s is neither a host name nor an IP address such as 10.0.0.7", name)
 		}
 	}
 	return name, nil

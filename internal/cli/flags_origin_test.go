@@ -71,7 +71,7 @@ func TestOrigins(t *testing.T) {
 	} {
 		if test.sent == "" {
 			if origin, err := normalizeOrigin(test.setting); err == nil {
-				t.Errorf("%q is taken for %s", test.setting, origin)
+				t.Errorf("%q: got the origin %s, want an error", test.setting, origin)
 			}
 			continue
 		}
@@ -83,7 +83,7 @@ func TestOrigins(t *testing.T) {
 		w := httptest.NewRecorder()
 		node.ServeHTTP(w, r)
 		if got := w.Header().Get("Access-Control-Allow-Origin"); got != test.sent && got != "*" {
-			t.Errorf("%q: pages of %s are refused", test.setting, test.sent)
+			t.Errorf("%q: the origin %s is rejected, want it allowed", test.setting, test.sent)
 		}
 	}
 }

@@ -70,9 +70,9 @@ func (c *publicConfig) flags(f *pflag.FlagSet) {
 	f.StringSliceVar(&c.trustedProxies, "trusted-proxy", nil, "proxies whose X-Forwarded-For is trusted, such as 10.0.0.0/8; needed behind a load balancer; may be repeated")
 	f.StringSliceVar(&c.corsOrigins, "cors-origin", nil, "origin allowed to call the API, such as https://shop.example, https://*.shop.example or *; may be repeated")
 	defaults := node.Defaults().Public
-	f.IntVar(&c.maxInFlight, "max-in-flight", defaults.Guard.InFlight, "maximum concurrent requests, beyond which clients get 503; four times as many may still be uploading")
-	f.IntVar(&c.maxStreams, "max-streams", defaults.Guard.Streams, "maximum open event streams, beyond which clients get 503")
-	f.IntVar(&c.maxConnections, "max-connections", defaults.MaxConnections, "maximum client connections, beyond which a new one replaces an idle one")
+	f.IntVar(&c.maxInFlight, "max-in-flight", defaults.Guard.InFlight, "maximum concurrent requests; further requests get 503; four times as many may still be uploading")
+	f.IntVar(&c.maxStreams, "max-streams", defaults.Guard.Streams, "maximum open event streams; further streams get 503")
+	f.IntVar(&c.maxConnections, "max-connections", defaults.MaxConnections, "maximum client connections; at the limit, a new connection replaces an idle one")
 }
 
 func devHostFlag(f *pflag.FlagSet, hosts *loopback.Hosts, where string) {
@@ -83,19 +83,19 @@ func devHostFlag(f *pflag.FlagSet, hosts *loopback.Hosts, where string) {
 func (c *publicConfig) check(given func(flag string) bool, dev bool) (err error) {
 	switch {
 	case dev && given(rateLimitFlag) && c.rateLimit != 0:
-		return fmt.Errorf("--dev and --%s contradict each other: in development no rate is limited", rateLimitFlag)
+		return fmt.Errorf("--dev and --%s contradict each other: --dev disables rate limits", rateLimitFlag)
 	case c.rateLimit < 0 || c.rateLimit > maxRate:
-		return fmt.Errorf("--%s is %d, not 0 to %d", rateLimitFlag, c.rateLimit, maxRate)
+		return fmt.Errorf("--%s is %d; it must be 0 to %d", rateLimitFlag, c.rateLimit, maxRate)
 	case c.rateBurst < 1 || c.rateBurst > maxBurst:
-		return fmt.Errorf("--%s is %d, not 1 to %d", rateBurstFlag, c.rateBurst, maxBurst)
+		return fmt.Errorf("--%s is %d; it must be 1 to %d", rateBurstFlag, c.rateBurst, maxBurst)
 	case c.maxInFlight < 1:
-		return fmt.Errorf("--max-in-flight is %d, not 1 or more", c.maxInFlight)
+		return fmt.Errorf("--max-in-flight is %d; it must be at least 1", c.maxInFlight)
 	case c.maxStreams < 1:
-		return fmt.Errorf("--max-streams is %d, not 1 or more", c.maxStreams)
+		return fmt.Errorf("--max-streams is %d; it must be at least 1", c.maxStreams)
 	case c.maxConnections <= c.maxStreams:
-		return fmt.Errorf("--max-connections is %d, not more than --max-streams (%d): streams could take all", c.maxConnections, c.maxStreams)
+		return fmt.Errorf("--max-connections is %d; it must be more than --max-streams (%d), or streams could use up all connections", c.maxConnections, c.maxStreams)
 	case (c.tlsCert == "") != (c.tlsKey == ""):
-		return errors.New("--tls-cert and --tls-key go together: a certificate is of use with its key alone")
+		return errors.New("--tls-cert and --tls-key must be set together")
 	}
 	if err := c.checkQuotas(given, dev); err != nil {
 		return err
@@ -106,7 +106,7 @@ func (c *publicConfig) check(given func(flag string) bool, dev bool) (err error)
 	for _, text := range c.trustedProxies {
 		p, err := parsePrefix(text)
 		if err != nil {
-			return fmt.Errorf("--trusted-proxy is %q, not addresses like 10.0.0.0/8: %w", text, err)
+			return fmt.Errorf("--trusted-proxy is %q; it must be an IP address or a range such as 10.0.0.0/8: %w", text, err)
 		}
 		c.proxies = append(c.proxies, p)
 	}
@@ -127,13 +127,13 @@ func (c *publicConfig) checkQuotas(given func(flag string) bool, dev bool) error
 	wanted := given(clientStreamsFlag) || given(dailyCartsFlag) && c.dailyCarts != 0 || given(dailyBytesFlag) && c.dailyBytes != 0
 	switch {
 	case c.clientStreams < 1:
-		return fmt.Errorf("--%s is %d, not 1 or more", clientStreamsFlag, c.clientStreams)
+		return fmt.Errorf("--%s is %d; it must be at least 1", clientStreamsFlag, c.clientStreams)
 	case c.dailyCarts < 0:
-		return fmt.Errorf("--%s is %d, not 0 or more", dailyCartsFlag, c.dailyCarts)
+		return fmt.Errorf("--%s is %d; it must not be negative", dailyCartsFlag, c.dailyCarts)
 	case c.dailyBytes != 0 && c.dailyBytes < 1<<20:
-		return fmt.Errorf("--%s is %s, not 0 or at least 1MiB", dailyBytesFlag, c.dailyBytes)
+		return fmt.Errorf("--%s is %s; it must be 0 or at least 1MiB", dailyBytesFlag, c.dailyBytes)
 	case wanted && (dev || c.rateLimit == 0):
-		return fmt.Errorf("--%s, --%s and --%s contradict --dev and --%s 0, with which no address is limited",
+		return fmt.Errorf("--%s, --%s and --%s contradict --dev and --%s 0, which disable all per-address limits",
 			clientStreamsFlag, dailyCartsFlag, dailyBytesFlag, rateLimitFlag)
 	}
 	if !given(clientStreamsFlag) {
@@ -160,7 +160,7 @@ func parsePrefix(text string) (netip.Prefix, error) {
 	}
 	p, err := netip.ParsePrefix(text)
 	if err == nil && p.Bits() == 0 {
-		err = errors.New("that is everybody, and each could say to be another")
+		err = errors.New("this range covers all addresses, so any client could forge X-Forwarded-For")
 	}
 	return p.Masked(), err
 }

@@ -36,8 +36,8 @@ func TestPublicSettings(t *testing.T) {
 		{"--max-in-flight 0", "--max-in-flight is 0"},
 		{"--max-streams 0", "--max-streams is 0"},
 		{"--max-connections 10000", "--max-connections is 10000"},
-		{"--tls-cert " + cert, "--tls-cert and --tls-key go together"},
-		{"--tls-key " + key, "--tls-cert and --tls-key go together"},
+		{"--tls-cert " + cert, "--tls-cert and --tls-key must be set together"},
+		{"--tls-key " + key, "--tls-cert and --tls-key must be set together"},
 		{"--tls-key none --tls-cert " + cert, "--tls-cert and --tls-key: open none"},
 		{"--tls-cert " + cert + " --tls-key " + otherKey, "--tls-cert and --tls-key: tls: private key does not match"},
 	} {
@@ -53,7 +53,7 @@ func TestPublicSettings(t *testing.T) {
 		t.Errorf("%+v", g)
 	}
 	if c := mustParse(t, "--dev"); c.guard().Rate != 0 {
-		t.Error("a rate is limited in development")
+		t.Error("got a rate limit with --dev, want none")
 	}
 }
 
@@ -71,7 +71,7 @@ func TestPerAddressLimits(t *testing.T) {
 		c := mustParse(t, strings.Fields(args)...)
 		g := c.guard()
 		if got := [4]int{g.ClientStreams, g.DailyCarts, g.DailyBytes >> 20, g.PageBytes >> 20}; got != want {
-			t.Errorf("%q: %v, not %v", args, got, want)
+			t.Errorf("%q: got %v, want %v", args, got, want)
 		}
 	}
 }

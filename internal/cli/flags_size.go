@@ -24,7 +24,7 @@ func (b *byteSize) Set(text string) error {
 		}
 		break
 	}
-	return errors.New("a size is a number of bytes, or one with KiB, MiB, GiB or TiB")
+	return errors.New("must be a number of bytes, optionally followed by KiB, MiB, GiB or TiB")
 }
 
 func (b byteSize) String() string {

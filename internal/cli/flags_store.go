@@ -15,12 +15,12 @@ const (
 	defaultDataDir = "./cartd-data"
 
 	databaseURLFlag  = "database-url"
-	databaseURLUsage = "keep carts in this PostgreSQL database, not in --data-dir: postgres://user:password@host:5432/database"
-	dataDirUsage     = "directory of the SQLite store, created if missing; with --database-url, it keeps unsaved writes when the node stops"
+	databaseURLUsage = "store carts in this PostgreSQL database instead of --data-dir: postgres://user:password@host:5432/database"
+	dataDirUsage     = "directory of the SQLite store, created if missing; with --database-url, a stopping node leaves unsaved writes here"
 )
 
 var (
-	errTwoStores = errors.New("--database-url and --data-dir contradict each other: carts are kept in one of them")
+	errTwoStores = errors.New("--database-url and --data-dir contradict each other; set only one of them")
 	errNoDataDir = errors.New("--data-dir must not be empty")
 )
 
@@ -37,7 +37,7 @@ type storeConfig struct {
 
 func (p *storeConfig) flags(f *pflag.FlagSet) {
 	f.StringVar(&p.dataDir, dataDirFlag, defaultDataDir, "directory of the store")
-	f.StringVar(&p.databaseURL, databaseURLFlag, "", "the PostgreSQL database: postgres://user:password@host:5432/database")
+	f.StringVar(&p.databaseURL, databaseURLFlag, "", "PostgreSQL database: postgres://user:password@host:5432/database")
 }
 
 // check refuses settings that name no store, or two.

@@ -14,19 +14,19 @@ func TestDatabaseSettings(t *testing.T) {
 		code          int
 		wantText      string
 	}{
-		"both to restore":  {[]string{"restore", "--database-url", url, "--data-dir", "x", "y"}, nil, 2, "contradict"},
-		"both flags":       {[]string{"serve", "--database-url", url, "--data-dir", "x", "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0"}, nil, 1, "postgres: open"},
-		"another variable": {[]string{"serve", "--database-url", url, "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0"}, []string{"CARTD_DATA_DIR=x"}, 1, "postgres: open"},
-		"empty":            {[]string{"serve"}, []string{"CARTD_DATABASE_URL="}, 2, "--database-url is not a URL"},
-		"no PostgreSQL":    {[]string{"serve", "--database-url", "mysql://cartd:sesame@127.0.0.1/db"}, nil, 2, "--database-url is not a URL"},
-		"malformed":        {[]string{"serve", "--database-url", "postgres://cartd:sesame@127.0.0.1:x/db"}, nil, 2, "--database-url is not a URL"},
-		"nobody there":     {[]string{"serve", "--database-url", url, "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0"}, nil, 1, "postgres: open"},
-		"fsync of files":   {[]string{"serve", "--database-fsync-elsewhere"}, nil, 2, "needs --database-url"},
-		"fsync of a file":  {[]string{"restore", "--database-fsync-elsewhere", "x"}, nil, 2, "needs --database-url"},
-		"fsync of another": {[]string{"restore", "--data-dir", "x/y/z", "x"}, []string{"CARTD_DATABASE_URL=" + url, "CARTD_DATABASE_FSYNC_ELSEWHERE=true"}, 1, "x: no such file"},
-		"migrate nothing":  {[]string{"migrate"}, nil, 2, "needs --database-url"},
-		"migrate nobody":   {[]string{"migrate", "--database-url", url}, nil, 1, "postgres: migrate"},
-		"misspelt":         {[]string{"migrate"}, []string{"CARTD_DATABSE_URL=" + url}, 2, "unknown CARTD_DATABSE_URL; did you mean CARTD_DATABASE_URL?"},
+		"restore with two stores":                   {[]string{"restore", "--database-url", url, "--data-dir", "x", "y"}, nil, 2, "contradict"},
+		"both flags":                                {[]string{"serve", "--database-url", url, "--data-dir", "x", "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0"}, nil, 1, "postgres: open"},
+		"flag overrides the other store's variable": {[]string{"serve", "--database-url", url, "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0"}, []string{"CARTD_DATA_DIR=x"}, 1, "postgres: open"},
+		"empty":                                   {[]string{"serve"}, []string{"CARTD_DATABASE_URL="}, 2, "--database-url is not a URL"},
+		"no PostgreSQL":                           {[]string{"serve", "--database-url", "mysql://cartd:sesame@127.0.0.1/db"}, nil, 2, "--database-url is not a URL"},
+		"malformed":                               {[]string{"serve", "--database-url", "postgres://cartd:sesame@127.0.0.1:x/db"}, nil, 2, "--database-url is not a URL"},
+		"unreachable database":                    {[]string{"serve", "--database-url", url, "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0"}, nil, 1, "postgres: open"},
+		"fsync flag with SQLite":                  {[]string{"serve", "--database-fsync-elsewhere"}, nil, 2, "needs --database-url"},
+		"fsync flag in a restore into SQLite":     {[]string{"restore", "--database-fsync-elsewhere", "x"}, nil, 2, "needs --database-url"},
+		"--data-dir overrides the fsync variable": {[]string{"restore", "--data-dir", "x/y/z", "x"}, []string{"CARTD_DATABASE_URL=" + url, "CARTD_DATABASE_FSYNC_ELSEWHERE=true"}, 1, "x: no such file"},
+		"migrate without a database":              {[]string{"migrate"}, nil, 2, "needs --database-url"},
+		"migrate an unreachable database":         {[]string{"migrate", "--database-url", url}, nil, 1, "postgres: migrate"},
+		"misspelled":                              {[]string{"migrate"}, []string{"CARTD_DATABSE_URL=" + url}, 2, "unknown CARTD_DATABSE_URL; did you mean CARTD_DATABASE_URL?"},
 	} {
 		var out bytes.Buffer
 		code := Run(t.Context(), test.args, test.environ, &out, &out)

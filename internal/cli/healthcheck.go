@@ -31,8 +31,8 @@ func healthcheckCommand(environ []string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "healthcheck",
 		Short: "Check whether a node is ready, for container probes",
-		Long: "Ask a node whether it is ready, or with --live whether it runs, for the probes of containers: exit code 0 if so, 1\n" +
-			"if not, and one line that says why. Of several nodes all have to be.",
+		Long: "Check whether a node is ready or, with --live, whether it is running. Exit with 0 if it is. Otherwise print the reason\n" +
+			"in one line and exit with 1. With several --admin addresses, all nodes must pass.",
 		Args: usageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			err := fromEnvironment(cmd, environ)
@@ -40,7 +40,7 @@ func healthcheckCommand(environ []string) *cobra.Command {
 				err = admin.check()
 			}
 			if err == nil && c.timeout <= 0 {
-				err = fmt.Errorf("--timeout is %v, and has to be more than 0", c.timeout)
+				err = fmt.Errorf("--timeout is %v; it must be positive", c.timeout)
 			}
 			if err != nil {
 				return usageError{err}
@@ -70,13 +70,13 @@ func (c *healthConfig) probe(ctx context.Context, address string) error {
 	code, body, err := callAdmin(ctx, http.MethodGet, address, path)
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
-		return fmt.Errorf("no answer within %v", c.timeout)
+		return fmt.Errorf("no response within %v", c.timeout)
 	case err != nil || code == http.StatusOK:
 		return err
 	}
 	var health struct{ Checks map[string]string }
 	if err := json.Unmarshal(body, &health); err != nil || code != http.StatusServiceUnavailable {
-		return fmt.Errorf("%d %s, which is no operators' listener of cartd", code, http.StatusText(code))
+		return fmt.Errorf("unexpected response %d %s; is this a node's --admin-listen address?", code, http.StatusText(code))
 	}
 	return errors.New(status.NotReady(health.Checks))
 }

@@ -34,15 +34,15 @@ func TestHealthcheck(t *testing.T) {
 		code     int
 		wantText string
 	}{
-		"ready":               {[]string{"--admin", ready}, 0, "ok\n"},
-		"not ready":           {[]string{"--admin", joining}, 1, "cartd: " + joining + ": not ready: clock: off; joining: finding out\n"},
-		"live":                {[]string{"--admin", joining, "--live"}, 0, "ok\n"},
-		"one of two is ready": {[]string{"--admin", ready + "," + joining}, 1, "not ready"},
-		"something else":      {[]string{"--admin", other}, 1, "404 Not Found, which is no operators' listener of cartd\n"},
-		"nobody":              {[]string{"--admin", strings.TrimPrefix(gone.URL, "http://")}, 1, "refused\n"},
-		"hangs":               {[]string{"--admin", hangs, "--timeout", "20ms"}, 1, "no answer within 20ms\n"},
-		"no time":             {[]string{"--admin", ready, "--timeout", "0s"}, 2, "--timeout is 0s"},
-		"no port":             {[]string{"--admin", "127.0.0.1"}, 2, "--admin is"},
+		"ready":                 {[]string{"--admin", ready}, 0, "ok\n"},
+		"not ready":             {[]string{"--admin", joining}, 1, "cartd: " + joining + ": not ready: clock: off; joining: finding out\n"},
+		"live":                  {[]string{"--admin", joining, "--live"}, 0, "ok\n"},
+		"one of two is ready":   {[]string{"--admin", ready + "," + joining}, 1, "not ready"},
+		"not an admin listener": {[]string{"--admin", other}, 1, "404 Not Found; is this a node's --admin-listen address?\n"},
+		"unreachable":           {[]string{"--admin", strings.TrimPrefix(gone.URL, "http://")}, 1, "refused\n"},
+		"hangs":                 {[]string{"--admin", hangs, "--timeout", "20ms"}, 1, "no response within 20ms\n"},
+		"zero timeout":          {[]string{"--admin", ready, "--timeout", "0s"}, 2, "--timeout is 0s"},
+		"no port":               {[]string{"--admin", "127.0.0.1"}, 2, "--admin is"},
 	} {
 		code, stdout, stderr := cartd(t, append([]string{"healthcheck"}, test.args...)...)
 		if output := stdout + stderr; code != test.code || !strings.Contains(output, test.wantText) || strings.Count(output, "\n") != 1 {

@@ -16,11 +16,11 @@ import (
 func keysCommand(environ []string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "keys",
-		Short: "Change the key of a cluster while it runs",
-		Long: "Change the key of a cluster while it runs. The file of --cluster-key-file may have up to " + fmt.Sprint(gossip.MaxKeys) + " keys, one a\n" +
-			"line: a node uses the first and takes what other nodes do with any of them. It reads the file again when\n" +
-			"it changes. So: add a key on every node; when all have it, use it on every node; when all use it, remove the\n" +
-			"former one on every node. Keys go by their fingerprints, which are no secrets.",
+		Short: "Rotate the cluster key without downtime",
+		Long: "Rotate the cluster key without downtime. The file named by --cluster-key-file holds up to " + fmt.Sprint(gossip.MaxKeys) + " keys, one per line.\n" +
+			"A node uses the first key, accepts all of them from other nodes, and reloads the file when it changes.\n\n" +
+			"Finish each step on every node before you start the next: add the new key, use it, and remove the old key.\n" +
+			"The commands identify keys by their fingerprints, which are not secret.",
 		Args: usageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -70,9 +70,9 @@ func keysAddCommand() *cobra.Command {
 	var show bool
 	cmd := &cobra.Command{
 		Use:   "add FILE",
-		Short: "Add a key to a file: a fresh one, or that of --key-file",
-		Long: "Add a key to a file: a fresh one, or that of --key-file, which all other nodes get. The key that is in use\n" +
-			"stays in use. A key that the file has already changes nothing.",
+		Short: "Add a new key, or the key from --key-file, to a file",
+		Long: "Add a key to FILE. By default a new key is generated; on the other nodes, add that same key with --key-file. The\n" +
+			"active key does not change. Adding a key that is already in the file has no effect.",
 		Args: usageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			f, err := openKeyFile(cmd, args[0])
@@ -105,8 +105,8 @@ func keysAddCommand() *cobra.Command {
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&from, "key-file", "", "file with the one key to add, as cartd keygen prints it; - is the standard input")
-	cmd.Flags().BoolVar(&show, "show", false, "print the key that was added, for the other nodes")
+	cmd.Flags().StringVar(&from, "key-file", "", "file with the key to add, as printed by cartd keygen; - for standard input")
+	cmd.Flags().BoolVar(&show, "show", false, "print the added key, so that you can add it on the other nodes")
 	cmd.Flags().VisitAll(program.NoVariable)
 	return cmd
 }
@@ -115,7 +115,7 @@ func keysAddCommand() *cobra.Command {
 func openKeyFile(cmd *cobra.Command, name string) (*keyfile.File, error) {
 	f, err := keyfile.Open(name)
 	if err == nil && fileutil.OthersMayRead(f.Info) {
-		fmt.Fprintf(cmd.ErrOrStderr(), "cartd: every user of this machine can read %s (%v)\n", f.Path, f.Info.Mode().Perm())
+		fmt.Fprintf(cmd.ErrOrStderr(), "cartd: warning: every user of this machine can read %s (%v); restrict its permissions\n", f.Path, f.Info.Mode().Perm())
 	}
 	return f, err
 }
@@ -172,7 +172,7 @@ func keysStepCommand(environ []string, s keysStep) *cobra.Command {
 		},
 	}
 	cmd.Flags().StringSliceVar(&admin.addresses, "admin", nil,
-		"--admin-listen addresses of nodes to ask first; the step is refused if it is too early; may be repeated")
+		"--admin-listen addresses of nodes to check first; the command fails if they are not ready for this step; may be repeated")
 	cmd.Flags().BoolVar(&force, "force", false, "skip the check with --admin, for a leaked key")
 	program.NoVariable(cmd.Flags().Lookup("force")) // a variable would go on skipping the check
 	return cmd
@@ -182,10 +182,10 @@ func keysStatusCommand(environ []string) *cobra.Command {
 	var admin adminConfig
 	cmd := &cobra.Command{
 		Use:   "status",
-		Short: "Show which node has which keys, and what the next step can be",
-		Long: "Show which node has which keys, and say what the next step can be. The exit code is 0 when there is one or none\n" +
-			"is needed, 1 when it has to wait. A node knows the nodes of all regions that are alive: where some are not, ask again\n" +
-			"later. A region that cannot be reached is waited for.",
+		Short: "Show each node's keys and the next rotation step",
+		Long: "Show each node's keys and the next rotation step. Exit with 0 if that step is safe or none is needed, and with 1 if\n" +
+			"you have to wait. A node reports only the live nodes of all regions, so if some are down, run the command again\n" +
+			"later. While a region is unreachable, the next step has to wait.",
 		Args: usageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := fromEnvironment(cmd, environ); err != nil {

@@ -66,7 +66,7 @@ func TestKeys(t *testing.T) {
 		}
 		for _, k := range []gossip.Key{first, second, third} {
 			if strings.Contains(output, k.Text()[:40]) {
-				t.Errorf("%v: a key is shown: %s", step.args, output)
+				t.Errorf("%v: the output contains a key: %s", step.args, output)
 			}
 		}
 		keys, err := keyfile.ReadKeyring(path)
@@ -170,12 +170,12 @@ func TestKeysWaitsForRemoteRegions(t *testing.T) {
 		"ready":             {change: func(*status.Document) {}},
 		"lacks the key":     {func(doc *status.Document) { doc.WANMembers[0].Keys = []string{one} }, false, all, "node us/10.1.0.1:7948"},
 		"uses the old key":  {func(doc *status.Document) { doc.WANMembers[0].Keys = []string{one, two} }, false, []string{"status", "remove"}, "node us/10.1.0.1:7948"},
-		"stale news":        {change: func(doc *status.Document) { doc.WANMembers[0].Keys = []string{one} }, askUS: true},
+		"outdated gossip":   {change: func(doc *status.Document) { doc.WANMembers[0].Keys = []string{one} }, askUS: true},
 		"an old link":       {func(doc *status.Document) { doc.Regions[0].Bridges = []status.Link{{Up: true, Key: one}} }, false, []string{"remove"}, "links of node"},
 		"cut off":           {cut, false, all, "region us cannot be reached"},
 		"cut off and asked": {change: cut, askUS: true},
 		"partly seen":       {func(doc *status.Document) { doc.Regions[0].Processes = 2 }, false, all, "region us has 2 nodes, and the keys of 1 are known"},
-		"never met":         {func(doc *status.Document) { doc.WANMembers, doc.Regions = nil, nil }, false, all, "has met no region"},
+		"never reached":     {func(doc *status.Document) { doc.WANMembers, doc.Regions = nil, nil }, false, all, "has met no region"},
 		"forgotten": {change: func(doc *status.Document) {
 			doc.WANMembers, doc.Regions, doc.ForgottenRegions = nil, nil, []string{"us"}
 		}},
@@ -244,21 +244,21 @@ func TestClusterKeyFileEncodings(t *testing.T) {
 			t.Errorf("%s: the file is %q", encoding, text)
 		}
 		if encoding == "PowerShell" && strings.Count(text, "\r\n") != 3 {
-			t.Errorf("the ends of lines have changed: %q", text)
+			t.Errorf("the line endings changed: %q", text)
 		}
 	}
 	if key, err := gossip.ParseKey("\ufeff" + old.Text() + "\r"); err != nil || key != old {
-		t.Errorf("a variable that was filled from a file: %v", err)
+		t.Errorf("key with a byte order mark and a carriage return: %v", err)
 	}
 }
 
 func TestKeygen(t *testing.T) {
 	first, second := keygen(t), keygen(t)
 	if first == second {
-		t.Errorf("twice the same key")
+		t.Errorf("keygen printed the same key twice")
 	}
 	if text := strings.TrimSuffix(first, "\n"); len(text) != 44 || len(first) != 45 {
-		t.Errorf("not one line of 44 characters: %q", first)
+		t.Errorf("got %q, want one line of 44 characters", first)
 	} else if _, err := gossip.ParseKey(text); err != nil {
 		t.Error(err)
 	}

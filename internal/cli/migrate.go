@@ -16,17 +16,17 @@ func migrateCommand(environ []string) *cobra.Command {
 	var url, ledgerURL string
 	cmd := &cobra.Command{
 		Use:   "migrate",
-		Short: "Bring the schema of a PostgreSQL database up to date",
-		Long: "Bring the schema of a PostgreSQL database up to date. A node does so too when it starts; this is for a\n" +
-			"database whose schema the node's user may not change. The tables of the ledger go into --ledger-url, or else\n" +
-			"beside the carts.",
+		Short: "Update the schema of a PostgreSQL database",
+		Long: "Update the schema of a PostgreSQL database. Nodes do this at startup, so you need this command only if their\n" +
+			"database user may not change the schema. The ledger's tables are created in --ledger-url, or by default in\n" +
+			"--database-url.",
 		Args: usageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := fromEnvironment(cmd, environ); err != nil {
 				return usageError{err}
 			}
 			if url == "" && ledgerURL == "" {
-				return usageError{errors.New("migrate needs --database-url or --ledger-url; the schema of --data-dir is brought up to date by serve")}
+				return usageError{errors.New("migrate needs --database-url or --ledger-url; cartd serve migrates a --data-dir automatically")}
 			}
 			if err := checkDatabaseURL(url); url != "" && err != nil {
 				return usageError{err}
@@ -37,8 +37,8 @@ func migrateCommand(environ []string) *cobra.Command {
 			return migrate(cmd, url, ledgerURL)
 		},
 	}
-	cmd.Flags().StringVar(&url, databaseURLFlag, "", "the database: postgres://user:password@host:5432/database")
-	cmd.Flags().StringVar(&ledgerURL, ledgerURLFlag, "", "the ledger's database (default: --database-url)")
+	cmd.Flags().StringVar(&url, databaseURLFlag, "", "PostgreSQL database: postgres://user:password@host:5432/database")
+	cmd.Flags().StringVar(&ledgerURL, ledgerURLFlag, "", "PostgreSQL database of the ledger (default: --database-url)")
 	return cmd
 }
 

@@ -18,7 +18,7 @@ import (
 func productsCommand(environ []string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "products",
-		Short: "Check a file of products",
+		Short: "Check a products file",
 		Args:  usageArgs(cobra.NoArgs),
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -31,9 +31,9 @@ func productsCheckCommand(environ []string) *cobra.Command {
 	var minorUnits, asJSON bool
 	cmd := &cobra.Command{
 		Use:   "check FILE",
-		Short: "Check and summarise a file for --" + productsFlag,
-		Long: "Read a file as --" + productsFlag + " does, without a node: how many products it has, in which currencies, the first five as a\n" +
-			"shopper sees them, warnings and faults. Exit code 1 if it has faults: a node would not take it.",
+		Short: "Check and summarize a file for --" + productsFlag,
+		Long: "Read a file the way --" + productsFlag + " does, without starting a node. Print the number of products, their currencies, the\n" +
+			"first five as a shopper sees them, and any warnings and faults. Exit with 1 if there are faults, because a node would\nreject the file.",
 		Args: usageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := fromEnvironment(cmd, environ); err != nil {

@@ -44,7 +44,7 @@ func TestProductsCommandLine(t *testing.T) {
 		{[]string{"products", "check", bare, "--products-currency", "USD", "--minor-units"}, 0, "0.07 USD"},
 		{[]string{"products", "check", bare, "--products-currency", "Euro"}, 2, "ISO 4217"},
 		{[]string{"serve", "--products", bare}, 2, "--products: " + bare + ": row 2"},
-		{[]string{"serve", "--products", bare, "--catalog", bare}, 2, "give one of them"},
+		{[]string{"serve", "--products", bare, "--catalog", bare}, 2, "set only one of them"},
 		{[]string{"serve", "--products-shrink-ok"}, 2, "need --products"},
 	} {
 		if code, stdout, stderr := runWithInput(t, "", c.args...); code != c.code || !strings.Contains(stdout+stderr, c.wantText) {

@@ -18,10 +18,10 @@ func regionsCommand(environ []string) *cobra.Command {
 	forget := &cobra.Command{
 		Use:   "forget NAME",
 		Short: "Forget a region that is permanently lost",
-		Long: "Tell the nodes that a region which cannot be reached will not come back: status and alerts stop telling of it, and\n" +
-			"nothing waits for it. One node is enough; it tells the others, of all regions. No cart is deleted, and a region\n" +
-			"that comes back all the same is known again.\n\n" +
-			"Exit code 1: the region can be reached, or is not known, or no node answers.",
+		Long: "Declare that an unreachable region will not come back. Status and alerts stop reporting it, and nothing waits for it\n" +
+			"any more. It is enough to reach one node, which notifies the nodes of all regions. No cart is deleted. If the region\n" +
+			"does come back, the nodes accept it again.\n\n" +
+			"Exit with 1 if the region is reachable or unknown, or if no node responds.",
 		Args: usageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := fromEnvironment(cmd, environ); err != nil {
@@ -33,14 +33,14 @@ func regionsCommand(environ []string) *cobra.Command {
 			if err := forgetRegion(cmd.Context(), c.fetchStatuses(cmd.Context()), args[0]); err != nil {
 				return err
 			}
-			_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s is forgotten; it is known again as soon as it is reached\n", args[0])
+			_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s is forgotten; it will rejoin if it becomes reachable again\n", args[0])
 			return err
 		},
 	}
 	c.addressFlag(forget.Flags())
 	cmd := &cobra.Command{
 		Use:   "regions",
-		Short: "Tell the nodes about other regions",
+		Short: "Manage remote regions",
 		Args:  usageArgs(cobra.NoArgs),
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -60,7 +60,7 @@ func forgetRegion(ctx context.Context, readings []status.Reading, name string) e
 		known := slices.Clone(r.Status.ForgottenRegions)
 		for _, other := range r.Status.Regions {
 			if other.Region == name && other.Reachable {
-				return fmt.Errorf("%s can be reached from %s: stop its nodes first", name, r.Address)
+				return fmt.Errorf("%s is still reachable from %s; stop its nodes first", name, r.Address)
 			}
 			known = append(known, other.Region)
 		}
@@ -69,7 +69,7 @@ func forgetRegion(ctx context.Context, readings []status.Reading, name string) e
 		}
 	}
 	if len(targets) == 0 {
-		return fmt.Errorf("no region %s is known beside that of the nodes%s", name, didYouMean("", name, names))
+		return fmt.Errorf("the nodes know no remote region named %s%s", name, didYouMean("", name, names))
 	}
 	var errs []error
 	for _, address := range targets {
@@ -88,7 +88,7 @@ func forgetAt(ctx context.Context, address, name string) error {
 	case err != nil, code == http.StatusNoContent:
 		return err
 	case code == http.StatusNotFound:
-		return errors.New("its version cannot forget a region: it does when it is upgraded")
+		return errors.New("this node's release cannot forget a region; it will forget it once it is upgraded")
 	}
 	return fmt.Errorf("%d %q", code, strings.TrimSpace(string(body)))
 }

@@ -20,10 +20,10 @@ func TestForgetRegion(t *testing.T) {
 	}{
 		"lost":               {lost, "us", http.StatusNoContent, ""},
 		"again":              {func(doc *status.Document) { doc.ForgottenRegions = []string{"us"} }, "us", http.StatusNoContent, ""},
-		"reached":            {func(doc *status.Document) { doc.Regions = []status.Region{{Region: "us", Reachable: true}} }, "us", 0, "us can be reached from"},
+		"reached":            {func(doc *status.Document) { doc.Regions = []status.Region{{Region: "us", Reachable: true}} }, "us", 0, "us is still reachable from"},
 		"reached meanwhile":  {lost, "us", http.StatusConflict, "409"},
-		"its own":            {lost, "eu", 0, "no region eu is known"},
-		"an earlier version": {lost, "us", http.StatusNotFound, "its version cannot forget"},
+		"local region":       {lost, "eu", 0, "no remote region named eu"},
+		"an earlier version": {lost, "us", http.StatusNotFound, "release cannot forget"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			asked := make(chan string, 1)
@@ -36,10 +36,10 @@ func TestForgetRegion(t *testing.T) {
 			c.node(doc)
 			err := forgetRegion(t.Context(), []status.Reading{{Err: errors.New("it is lost")}, {Address: server.Listener.Addr().String(), Status: doc}}, c.region)
 			if (err == nil) != (c.wantErr == "") || err != nil && !strings.Contains(err.Error(), c.wantErr) {
-				t.Errorf("%v, not %q", err, c.wantErr)
+				t.Errorf("got %v, want %q", err, c.wantErr)
 			}
 			if (len(asked) > 0) != (c.responseCode != 0) || len(asked) > 0 && <-asked != "DELETE /regions/us" {
-				t.Error("the node was not asked as it should be")
+				t.Error("the node got an unexpected request, or did not get the expected one")
 			}
 		})
 	}

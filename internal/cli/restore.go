@@ -16,18 +16,18 @@ func restoreCommand(environ []string) *cobra.Command {
 	var p storeConfig
 	cmd := &cobra.Command{
 		Use:   "restore FILE|postgres://…",
-		Short: "Join the carts and checkouts of a backup into a store",
-		Long: "Join the carts of a backup, which is a file that cartd backup made or a PostgreSQL database, into the store of\n" +
-			"--data-dir or --database-url. Nothing is overwritten: what the store has newer stays, and what was removed or\n" +
-			"erased in either stays so. It can be repeated, and it moves a shop from one kind of store to the other.\n" +
-			"A file cartd-unsaved-…, which a node left when it ended without its database, is joined the same way.\n" +
-			"A database that was emptied counts as whole again when all of a backup is joined into it.\n\n" +
-			"Checkouts are joined into the ledger. A data directory gets the backup's customer key, and customers' carts that\n" +
-			"another key made are joined into the ids of that one, or of --customer-key-file.\n\n" +
-			"Only the ledger is restored from a ledger.db, from a database without carts, and from the database of\n" +
-			"--database-url itself, which moves its ledger to --ledger-url.\n\n" +
-			"No node may run on the data directory meanwhile; on the database nodes may run. A password for the database that\n" +
-			"is read is best given as PGPASSWORD or in ~/.pgpass: the list of processes shows it otherwise.",
+		Short: "Merge the carts and checkouts of a backup into a store",
+		Long: "Merge the carts of a backup into the store in --data-dir or --database-url. The backup is a file from cartd backup\n" +
+			"or a PostgreSQL database. Nothing is overwritten: newer data in the store is kept, and so are removals and erasures\n" +
+			"on either side. A restore is safe to repeat, and can move a shop between SQLite and PostgreSQL.\n" +
+			"A spill file (cartd-unsaved-…), left by a node that stopped without its database, is restored the same way.\n" +
+			"An emptied database counts as complete again once a whole backup has been restored into it.\n\n" +
+			"Checkouts are merged into the ledger. A data directory also receives the backup's customer key. Customer carts that\n" +
+			"were created with another key are merged into the ids that the backup's key, or --customer-key-file, derives.\n\n" +
+			"Only the ledger is restored if the source is a ledger.db, a database without carts, or --database-url itself. The\n" +
+			"last case moves that database's ledger to --ledger-url.\n\n" +
+			"Stop the node before you restore into a data directory. Nodes that use PostgreSQL can keep running. Pass the source\n" +
+			"database's password in PGPASSWORD or ~/.pgpass, because arguments are visible in the process list.",
 		Args: usageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := fromEnvironment(cmd, environ); err != nil {
@@ -63,6 +63,6 @@ func restoreCommand(environ []string) *cobra.Command {
 // warnOfRoot says so where root has restored into a directory that tells of no other owner.
 func warnIfOwnedByRoot(w io.Writer, dir string) {
 	if info, err := os.Stat(dir); err == nil && os.Geteuid() == 0 && fileutil.Owns(info) {
-		fmt.Fprintln(w, dir, "belongs to root: if the node runs as another user, chown -R it")
+		fmt.Fprintln(w, dir, "is owned by root; if the node runs as another user, change the owner with chown -R")
 	}
 }

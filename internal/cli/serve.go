@@ -22,10 +22,10 @@ func serveCommand(environ []string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "serve",
 		Short: "Run a node",
-		Long: "Run a node, which keeps its carts in an SQLite file, or in a PostgreSQL database with --database-url.\n\n" +
-			"With a cluster key it is one of the nodes of a region: each of them takes any write to any cart, and a write\n" +
-			"is acknowledged when enough of them hold it. They find each other by --join.\n\n" +
-			"Each flag can be given as a variable too: --data-dir as CARTD_DATA_DIR. A flag goes before its variable.",
+		Long: "Run a node. It stores carts in an SQLite file, or in PostgreSQL with --database-url.\n\n" +
+			"With a cluster key, nodes find each other through --join and form a region. Any node accepts any write, and\n" +
+			"acknowledges it once enough nodes hold it.\n\n" +
+			"Each flag also has an environment variable, such as CARTD_DATA_DIR for --data-dir. Flags override environment\nvariables.",
 		Args: usageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := c.load(cmd, environ); err != nil {
@@ -107,7 +107,7 @@ func clusterAttrs(n *node.Node) []any {
 }
 
 func banner(w io.Writer, c config, n *node.Node) {
-	fmt.Fprintf(w, "cartd %s\n  API       %s%s   (the contract: /openapi.yaml)\n  operators http://%s/readyz\n  carts in  %s, up to %s of them in memory\n",
+	fmt.Fprintf(w, "cartd %s\n  API       %s%s   (reference: /openapi.yaml)\n  admin     http://%s/readyz\n  store     %s, with up to %s of carts in memory\n",
 		version(), c.public.scheme(), n.Addr(), n.AdminAddr(), n.StoredIn(), c.memory)
 	if n.Region() != nil {
 		self := n.Region().Status().Self

@@ -38,7 +38,7 @@ func TestSettings(t *testing.T) {
 			code := Run(ctx, test.args, test.environ, &stdout, &stderr)
 			output := stdout.String() + stderr.String()
 			if code != test.code || !strings.Contains(output, test.wantText) || strings.Count(output, "\n") != 1 {
-				t.Errorf("exit code %d, not %d, and said:\n%s", code, test.code, output)
+				t.Errorf("got exit code %d, want %d; output:\n%s", code, test.code, output)
 			}
 		})
 	}
@@ -57,7 +57,7 @@ func TestBallastSize(t *testing.T) {
 		{1 << 30, []string{"GOMEMLIMIT=2GiB"}, 0},
 	} {
 		if got := ballastSize(test.memory, test.environ); got != test.want {
-			t.Errorf("%s, %v: %s, not %s", test.memory, test.environ, got, test.want)
+			t.Errorf("%s, %v: got %s, want %s", test.memory, test.environ, got, test.want)
 		}
 	}
 }

@@ -18,9 +18,9 @@ const (
 func membersCommand(environ []string) *cobra.Command {
 	return statusQueryCommand(environ, &cobra.Command{
 		Use:   "members",
-		Short: "Show the nodes of a region, as one of them sees them",
-		Long: "Show the nodes of a region and the links with them, as the node sees them that is asked, which comes first.\n" +
-			"With several --admin there is a table for each. Exit code 1: a node does not answer.",
+		Short: "Show a region's nodes as one node sees them",
+		Long: "Show a region's nodes and links as the queried node sees them. That node is listed first. With several --admin\n" +
+			"addresses, each node gets its own table. Exit with 1 if a node does not respond.",
 	}, func(w io.Writer, readings []status.Reading) error {
 		for i, r := range status.Answers(readings) {
 			if i > 0 {
@@ -36,10 +36,10 @@ func statusCommand(environ []string) *cobra.Command {
 	return statusQueryCommand(environ, &cobra.Command{
 		Use:   "status",
 		Short: "Show a region's health and any problems",
-		Long: "Tell whether nodes keep the promise that an acknowledged write is not lost, and take writes; and what is\n" +
-			"short if not. It is about the nodes that are asked: give --admin of all of a region to learn of all.\n\n" +
-			"Exit codes: 0 ok, 3 at risk (writes are safe and taken, and the next failure may change that), 4 failing (a\n" +
-			"node refuses writes), 1 no node answers, 2 wrong flags.",
+		Long: "Report whether nodes accept writes and keep acknowledged writes safe, and list any problems. The report covers only\n" +
+			"the queried nodes, so pass the --admin address of every node to check a whole region.\n\n" +
+			"Exit codes: 0 ok, 3 at risk (writes are accepted and safe, but one more failure may change that), 4 failing (a\n" +
+			"node rejects writes), 1 no node responds, 2 invalid flags.",
 	}, func(w io.Writer, readings []status.Reading) error {
 		up := status.Answers(readings)
 		if len(up) == 0 {

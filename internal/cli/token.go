@@ -21,8 +21,8 @@ func tokenCommand(environ []string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "token --sub ID",
 		Short: "Print a customer's token, for development",
-		Long: "Print a token for \"Authorization: Bearer\" that is good at nodes with the same --jwt-secret-file, --jwt-issuer and\n" +
-			"--jwt-audience. In production the shop's login makes the tokens, and nodes check them with --jwks.",
+		Long: "Print a token for \"Authorization: Bearer\" that is valid on nodes with the same --jwt-secret-file, --jwt-issuer and\n" +
+			"--jwt-audience. In production, the shop's identity provider issues the tokens, and nodes verify them with --jwks.",
 		Args: usageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := fromEnvironment(cmd, environ); err != nil {
@@ -44,10 +44,10 @@ func tokenCommand(environ []string) *cobra.Command {
 
 func (c *customersConfig) sign(customer string, ttl time.Duration) (string, error) {
 	if c.secretFile == "" || c.Tokens.Issuer == "" || c.Tokens.Audience == "" {
-		return "", errors.New("token needs --jwt-secret-file, --jwt-issuer and --jwt-audience, as the nodes have them")
+		return "", errors.New("token needs --jwt-secret-file, --jwt-issuer and --jwt-audience, with the same values as the nodes")
 	}
 	if rules.CheckCustomer(customer) != nil {
-		return "", fmt.Errorf("--sub is %q, not 1 to %d bytes of text", customer, rules.MaxCustomer)
+		return "", fmt.Errorf("--sub is %q; it must be 1 to %d bytes of text", customer, rules.MaxCustomer)
 	}
 	secret, err := keyfile.ReadSecret(c.secretFile)
 	if err == nil {

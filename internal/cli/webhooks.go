@@ -29,7 +29,7 @@ func webhooksCommand(environ []string) *cobra.Command {
 		Short: "List pending and failed webhooks, oldest first",
 		Args:  usageArgs(cobra.NoArgs),
 	})
-	list.Flags().Bool("json", false, "print a JSON object for each, one a line")
+	list.Flags().Bool("json", false, "print each webhook as a line of JSON")
 	cmd.AddCommand(list, resendCommand(environ), discardCommand(environ))
 	return cmd
 }
@@ -38,7 +38,7 @@ func webhooksCommand(environ []string) *cobra.Command {
 func ledgerCommand(environ []string, readOnly bool, work func(*cobra.Command, *sqlledger.Ledger, []string) error, cmd *cobra.Command) *cobra.Command {
 	var p ledgerConfig
 	p.flags(cmd.Flags())
-	cmd.Flags().StringVar(&p.ledgerURL, ledgerURLFlag, "", "the ledger's database, if it is not the carts' store")
+	cmd.Flags().StringVar(&p.ledgerURL, ledgerURLFlag, "", "PostgreSQL database of the ledger, if it is separate from the carts")
 	if !readOnly {
 		p.fsync.flags(cmd.Flags())
 	}
@@ -100,7 +100,7 @@ func listWebhooks(cmd *cobra.Command, l *sqlledger.Ledger, _ []string) error {
 		return printWebhooksAsJSON(cmd.OutOrStdout(), events)
 	}
 	if len(events) == 0 {
-		_, err := fmt.Fprintln(cmd.OutOrStdout(), "no webhook waits, and none was given up")
+		_, err := fmt.Fprintln(cmd.OutOrStdout(), "no pending or failed webhooks")
 		return err
 	}
 	w := tabwriter.NewWriter(cmd.OutOrStdout(), 0, 0, 2, ' ', 0)

@@ -20,13 +20,13 @@ func resendCommand(environ []string) *cobra.Command {
 		all: func(ctx context.Context, l *sqlledger.Ledger, f sqlledger.EventFilter) (int, error) {
 			return l.ResendAll(ctx, f, time.Now())
 		},
-		oneDone: "is due: a node with --webhook-url sends it", allDone: "webhooks due",
+		oneDone: "is queued; a node with --webhook-url will send it", allDone: "webhooks queued",
 	}
 	return change.command(environ, &cobra.Command{
 		Use:   "resend [ID…]",
 		Short: "Send webhooks again now, with ten new attempts",
-		Long: "Have the nodes send webhooks now, under the same ids and with ten new attempts. Besides the ids that list shows,\n" +
-			"it accepts checkout_opened_ID and checkout_completed_ID for any checkout, even after their delivery.",
+		Long: "Queue webhooks for immediate delivery, with the same ids and ten new attempts. Besides the ids that list shows,\n" +
+			"the command accepts checkout_opened_ID and checkout_completed_ID for any checkout, even after their delivery.",
 	})
 }
 
@@ -71,7 +71,7 @@ func (c *eventChange) check(ids []string) error {
 	case !c.selectAll && c.filter != (sqlledger.EventFilter{}):
 		return errors.New("--type and --given-up need --all")
 	case c.filter.Type != "" && !slices.Contains(types, c.filter.Type):
-		return fmt.Errorf("--type is %q, not one of %v", c.filter.Type, types)
+		return fmt.Errorf("--type is %q; it must be one of %v", c.filter.Type, types)
 	}
 	return nil
 }

@@ -78,7 +78,7 @@ func rejectCrossOrigin(next http.Handler) http.Handler {
 		mode := r.Header.Get("Sec-Fetch-Mode")
 		link := r.Header.Get("Origin") == "" && (mode == "" || mode == "navigate")
 		if loopback.CrossOrigin(r) && (!link || strings.HasPrefix(r.URL.Path, "/debug/pprof/")) {
-			http.Error(w, "this is not for pages of other origins", http.StatusForbidden)
+			http.Error(w, "the admin listener does not accept cross-origin requests", http.StatusForbidden)
 			return
 		}
 		next.ServeHTTP(w, r)

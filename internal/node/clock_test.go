@@ -42,21 +42,21 @@ func TestDatabaseTime(t *testing.T) {
 			t.Helper()
 			synctest.Wait()
 			if offset, bad := core.ClockSkew(); offset != want || bad != wantBad {
-				t.Errorf("%s: %v %t, want %v %t", when, offset, bad, want, wantBad)
+				t.Errorf("%s: got %v %t, want %v %t", when, offset, bad, want, wantBad)
 			}
 		}
-		expect("at once", 48*time.Hour, true)
+		expect("at startup", 48*time.Hour, true)
 		db.ahead.Store(int64(time.Second))
 		time.Sleep(clockEvery)
-		expect("set right", time.Second, false)
+		expect("after the clock is corrected", time.Second, false)
 		db.hangs.Store(true)
 		time.Sleep(time.Minute)
-		expect("while it hangs", time.Second, false)
+		expect("while the database hangs", time.Second, false)
 		time.Sleep(2 * time.Hour)
-		expect("when it has hung for long", 0, false)
+		expect("after a long hang", 0, false)
 		db.hangs.Store(false)
 		time.Sleep(clockEvery + clockTimeout)
-		expect("when it answers again", time.Second, false)
+		expect("after the database recovers", time.Second, false)
 		cancel()
 		<-done
 	})

@@ -44,7 +44,7 @@ func (n *Node) guardCustomerKey() {
 	switch {
 	case err != nil:
 		if n.customers.keyErr = err; !errors.Is(err, errNoCustomerKey) {
-			n.log.Warn("this node serves no customers", "why", err)
+			n.log.Warn("rejecting customer requests; fix the customer key file and restart the node", "why", err)
 		}
 	case n.region == nil:
 		n.customers.guard = customerkey.New(key, nil, n.log)
@@ -69,7 +69,7 @@ func (c *Config) customerKey() (*rules.CustomerKey, error) {
 		err = keyfile.WriteCustomerKey(file, key)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("its customer key: %w", err)
+		return nil, fmt.Errorf("cannot read or create this node's customer key: %w", err)
 	}
 	return key, nil
 }

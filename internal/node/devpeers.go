@@ -34,7 +34,7 @@ type devPeers struct {
 	warned sync.Map // start ids
 }
 
-var errDevOwner = errors.New("it has --dev, and would trust the clients of this node")
+var errDevOwner = errors.New("the owner runs with --dev and would trust this node's clients")
 
 // sending prepares a request to an owner, or returns why that is not to be asked.
 func (p *devPeers) prepareOutgoing(r *http.Request, to owner) error {
@@ -97,7 +97,7 @@ func (p *devPeers) probe(ctx context.Context, start uint64) (dev bool, err error
 	defer response.Body.Close()
 	dev = response.StatusCode == http.StatusBadRequest
 	if !dev && response.StatusCode != http.StatusUnprocessableEntity {
-		return false, fmt.Errorf("the status %d does not tell whether it has --dev", response.StatusCode)
+		return false, fmt.Errorf("cannot determine whether the peer runs with --dev: unexpected status %d", response.StatusCode)
 	}
 	p.probed.Store(start, dev)
 	return dev, nil
@@ -106,7 +106,7 @@ func (p *devPeers) probe(ctx context.Context, start uint64) (dev bool, err error
 // warn tells of a peer with the other setting, once.
 func (p *devPeers) warn(start uint64) {
 	if _, warned := p.warned.LoadOrStore(start, nil); !warned {
-		p.log.Warn("only one of this node and a peer has --dev: it does not count for requests between them",
+		p.log.Warn("this node and a peer differ in --dev; ignoring --dev for requests forwarded between them",
 			"peer_start_id", status.StartID(start), "peer_has_dev", !p.dev)
 	}
 }

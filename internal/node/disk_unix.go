@@ -14,6 +14,6 @@ func diskUsage(dir string) *status.Disk {
 	if syscall.Statfs(dir, &fs) != nil || fs.Blocks == 0 {
 		return nil
 	}
-	block := int64(fs.Bsize) //nolint:unconvert // its type differs between systems
+	block := int64(fs.Bsize) //nolint:unconvert // the type of Bsize differs between systems
 	return &status.Disk{Bytes: int64(fs.Blocks) * block, Free: max(0, int64(fs.Bavail)) * block}
 }

@@ -19,15 +19,15 @@ func TestCatalogReload(t *testing.T) {
 	n := mustStart(t, c)
 	first := weak.Make(n.catalog.Load())
 	filetest.ReplaceAged(t, path, filetest.Products("A"), time.Hour)
-	await(t, "the checks tell of the file", func() bool {
+	await(t, "the checks report the rejected file", func() bool {
 		checks, ready := n.checks()
 		return ready && strings.Contains(checks[status.ProductsFile], "less than half")
 	})
 	if found := status.Judge(n.Status()); len(found) != 1 || found[0].Level != status.OK {
-		t.Errorf("a restart that would take the file is held up, or nobody is told: %v", found)
+		t.Errorf("got the findings %v, want one that reports the file without blocking a restart", found)
 	}
 	filetest.ReplaceAged(t, path, filetest.Products("AB"), time.Hour)
-	await(t, "the first catalogue is freed", func() bool {
+	await(t, "the first catalog is freed", func() bool {
 		runtime.GC()
 		return first.Value() == nil
 	})
@@ -50,12 +50,12 @@ func TestCertificateMetric(t *testing.T) {
 		return 0
 	}
 	if got := expiry(); got != 1e9+3600 {
-		t.Fatalf("it expires at %v", got)
+		t.Fatalf("got the expiry %v, want that of the first certificate", got)
 	}
 	cert, key = filetest.PEMPair(t, "renewed", time.Unix(2e9, 0))
 	filetest.Replace(t, file, cert+key)
 	n.Reload()
 	if got := expiry(); got != 2e9+3600 {
-		t.Errorf("the new one expires at %v", got)
+		t.Errorf("got the expiry %v, want that of the renewed certificate", got)
 	}
 }

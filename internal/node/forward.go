@@ -50,7 +50,7 @@ func newForwarder(region *gossip.Node, dev bool, log *slog.Logger) *forwarder {
 			}
 			start, err := strconv.ParseUint(host, 16, 64)
 			if err != nil {
-				return nil, fmt.Errorf("no start id: %w", err)
+				return nil, fmt.Errorf("invalid start id: %w", err)
 			}
 			return region.Dial(ctx, start)
 		},

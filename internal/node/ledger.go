@@ -46,7 +46,7 @@ func (n *Node) openLedgerFile(ctx context.Context, o sqlledger.Options) (*sqlled
 	if err == nil || ctx.Err() != nil || errors.Is(err, sqlite.ErrNewerSchema) {
 		return l, err
 	}
-	n.log.Error("the ledger cannot be opened, and nothing is sold: mend or restore the file, and start again", "error", err)
+	n.log.Error("cannot open the ledger, so checkout is unavailable; repair or restore the file, and restart the node", "error", err)
 	n.sales.openErr = err
 	return sqlledger.New(unopenedLedger{err}, o, nil), nil
 }

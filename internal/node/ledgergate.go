@@ -16,9 +16,9 @@ import (
 const ledgerTopic = "ledger"
 
 var (
-	errLedgerUnknown      = errors.New("the ledger has not answered yet")
-	errLedgersDiffer      = errors.New("the ledgers differ")
-	errLedgersUnannounced = errors.New("the other nodes have not told their ledgers yet")
+	errLedgerUnknown      = errors.New("the ledger has not responded yet")
+	errLedgersDiffer      = errors.New("the nodes use different ledgers")
+	errLedgersUnannounced = errors.New("waiting for the other nodes to announce their ledgers")
 )
 
 // ledgerGate keeps a node from selling beside one with another ledger, in which the same units could be sold again.
@@ -70,7 +70,7 @@ func (g *ledgerGate) compare() error {
 	}
 	switch {
 	case mismatch != nil && g.mismatch == nil:
-		g.log.Error("no checkout is opened or completed: give all nodes the same --ledger-url", "why", mismatch)
+		g.log.Error("not opening or completing checkouts; give all nodes the same --ledger-url", "why", mismatch)
 	case mismatch == nil && g.mismatch != nil:
 		g.log.Info("all nodes have the same ledger again", "ledger", g.id)
 	}

@@ -59,7 +59,7 @@ type Node struct {
 }
 
 // ErrInterrupted is what a start ends with that somebody did not wait for: nothing has failed.
-var ErrInterrupted = errors.New("told to stop while it started")
+var ErrInterrupted = errors.New("interrupted during startup")
 
 // Start starts a node. It runs until [Node.Stop], which is needed also when [Node.Wait] has returned an error.
 func Start(ctx context.Context, c Config, log *slog.Logger) (_ *Node, err error) {

@@ -30,7 +30,7 @@ func await(t *testing.T, what string, holds func() bool) {
 		select {
 		case <-tick:
 		case <-deadline:
-			t.Fatalf("waited in vain until %s", what)
+			t.Fatalf("timed out waiting until %s", what)
 		}
 	}
 }
@@ -89,6 +89,6 @@ func TestAPIAddrWithTLS(t *testing.T) {
 	cert, key := filetest.WriteCertificate(t, t.TempDir(), "one")
 	n := mustStart(t, withTLS(t, cert, key))
 	if at := n.apiAddr(); at != "https://"+n.Addr().String() {
-		t.Errorf("other nodes are told %s", at)
+		t.Errorf("got the advertised API address %s, want an https URL", at)
 	}
 }

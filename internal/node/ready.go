@@ -24,7 +24,7 @@ func (n *Node) checks() (checks map[string]string, ready bool) {
 	}
 	if flag := n.config.Catalog.Flag(); n.files[flag] != nil {
 		if reason := n.files[flag].Status().Summary(); reason != "" {
-			checks[flag] = "what was in the file before stays in use: " + reason
+			checks[flag] = "reload failed; keeping the previous contents: " + reason
 		}
 	}
 	notReady := n.service.Ready()
@@ -42,14 +42,14 @@ func (n *Node) checks() (checks map[string]string, ready bool) {
 	checks["peers"] = fmt.Sprintf("%d linked, %d needed", core.Peers(), n.config.Cluster.Tolerate)
 	checks["joining"], checks["clock"] = "ok", "ok"
 	if n.joining.Load() {
-		fail("joining", "finding out what this node lacks")
+		fail("joining", "catching up with the store and peers")
 		if by := n.region.RefusedBy(); len(by) > 0 {
-			fail("joining", fmt.Sprintf("its cluster key is refused by %s: give it the keys of the other nodes", by[0]))
+			fail("joining", fmt.Sprintf("the cluster key was rejected by %s; give this node the same keys as the other nodes", by[0]))
 		}
 	}
 	checks["filling"] = cmp.Or(status.FillProgress(core.Filling()...), "ok")
 	if offset, bad := core.ClockSkew(); bad {
-		fail("clock", fmt.Sprintf("that of this node is off by %s, as most others say", status.InWords(offset.Abs())))
+		fail("clock", fmt.Sprintf("this node's clock differs from the majority by %s", status.InWords(offset.Abs())))
 	}
 	return checks, ready
 }

@@ -50,7 +50,7 @@ func (n *Node) saveRegionsNote(ctx context.Context) {
 	every(ctx, saveRegionsNoteEvery, func() {
 		err := k.save(ctx)
 		if err != nil && !failing && ctx.Err() == nil {
-			n.log.Warn("what other regions told cannot be kept for the next start, and will be tried again", "error", err)
+			n.log.Warn("cannot save the last known state of remote regions; retrying", "error", err)
 		}
 		failing = err != nil
 	})
@@ -99,7 +99,7 @@ func (k *regionsNoteSaver) load(ctx context.Context) error {
 	}
 	var note regionsNote
 	if err := json.Unmarshal(encoded, &note); err != nil {
-		k.log.Warn("the note on other regions is damaged, and counts as none", "error", err)
+		k.log.Warn("the saved state of remote regions is damaged; ignoring it", "error", err)
 	} else if note.Region == k.region {
 		k.core.Recall(note.Others)
 		k.core.RecallForgotten(note.Forgotten)

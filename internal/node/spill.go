@@ -100,7 +100,7 @@ func (n *Node) writeSpill() (path string, err error) {
 		return path, nil
 	}
 	err = errors.Join(errs...)
-	n.log.Error("what the store lacks cannot be written to a file", "error", err)
+	n.log.Error("cannot write unsaved writes to a spill file", "error", err)
 	return "", err
 }
 
@@ -142,9 +142,9 @@ func (n *Node) adoptSpills() (rescan bool) {
 			switch {
 			case err != nil || !strings.HasPrefix(name, UnsavedPrefix) || n.spills.hasLocked(path):
 			case !fileutil.IsOwn(info):
-				n.log.Warn("there are writes that a node left that ran as another user; they are not taken up", "file", path)
+				n.log.Warn("skipping a spill file that belongs to another user; its unsaved writes are not loaded", "file", path)
 			case !n.isOwnRegionSpill(name):
-				n.log.Warn("there are writes that a node of another region or cluster left; cartd restore joins them into a store", "file", path)
+				n.log.Warn("skipping a spill file of another region or cluster; use cartd restore to merge it into its store", "file", path)
 			case spill.IsPart(name) && time.Since(info.ModTime()) < partialFileTimeout:
 				rescan = true
 			default:
@@ -181,14 +181,14 @@ func (n *Node) adoptSpillLocked(path string, dirRank int) {
 			f.carts = append(f.carts, change.ID)
 		case errors.Is(err, cart.ErrNewer):
 			failure = err
-			n.log.Warn("writes that a node left are newer than this program", "file", f.path, "error", err)
+			n.log.Warn("a spill file has writes from a newer release; upgrade this node to load them", "file", f.path, "error", err)
 		case !spill.IsPart(path): // which ends somewhere
 			failure = err
 		}
 	}
-	n.log.Info("took up writes that a node held when it ended, and that the store lacked", "carts", len(f.carts), "file", f.path)
+	n.log.Info("loaded unsaved writes from a spill file", "carts", len(f.carts), "file", f.path)
 	if failure != nil {
-		n.log.Error("not all writes that a node left can be taken up; the file stays", "file", f.path, "error", failure)
+		n.log.Error("cannot load all writes from a spill file; keeping the file", "file", f.path, "error", failure)
 		return
 	}
 	n.spills.files = append(n.spills.files, f)
@@ -242,7 +242,7 @@ func (n *Node) pruneSpills() {
 			continue
 		}
 		if err := n.pruneSpill(f.path); err != nil && !errors.Is(err, os.ErrNotExist) { // else another node has taken it up
-			n.log.Warn("erased carts may stay in a file of unsaved writes for now", "file", f.path, "error", err)
+			n.log.Warn("cannot remove erased carts from a spill file; will retry", "file", f.path, "error", err)
 		}
 	}
 }

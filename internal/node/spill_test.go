@@ -39,7 +39,7 @@ func TestPruneRemovesErasedCartFromSpill(t *testing.T) {
 
 	files := spillPaths(dir)
 	if len(files) != 1 {
-		t.Fatalf("files: %v", files)
+		t.Fatalf("got the files %v, want one", files)
 	}
 	var left []spill.Change
 	for c, err := range spill.Read(files[0]) {
@@ -49,7 +49,7 @@ func TestPruneRemovesErasedCartFromSpill(t *testing.T) {
 		left = append(left, c)
 	}
 	if !reflect.DeepEqual(left, changes) {
-		t.Errorf("the file has %q, not %q", left, changes)
+		t.Errorf("got %q in the file, want %q", left, changes)
 	}
 }
 
@@ -77,22 +77,22 @@ func TestFallbackSpillKeepsPreferredFile(t *testing.T) {
 		t.Helper()
 		m.config.DataDir = dir
 		if path, err := m.writeSpill(); path == "" || err != nil {
-			t.Errorf("%q, %v", path, err)
+			t.Errorf("got %q, %v; want a spill file", path, err)
 		}
 		if b, w := count(better), count(worse); b != inBetter || w != inWorse {
-			t.Errorf("%d files in the better folder and %d in the worse, not %d and %d", b, w, inBetter, inWorse)
+			t.Errorf("got %d files in the preferred directory and %d in the fallback, want %d and %d", b, w, inBetter, inWorse)
 		}
 	}
 	write(better, 1, 0)
 	write(filepath.Join(filetest.New(t, ""), "none"), 1, 1) // no folder can be made in a file
 	write(better, 1, 0)
 	execute("ALTER TABLE carts ADD PRIMARY KEY (id)")
-	await(t, "all is saved", func() bool { return m.Status().Carts.Unsaved == 0 })
+	await(t, "all changes are saved", func() bool { return m.Status().Carts.Unsaved == 0 })
 	if err := m.Stop(); err != nil {
 		t.Error(err)
 	}
 	if b, w := count(better), count(worse); b+w > 0 {
-		t.Errorf("%d and %d files are left", b, w)
+		t.Errorf("got %d and %d files after a clean stop, want none", b, w)
 	}
 }
 

@@ -51,7 +51,7 @@ func runWithTimeout(timeout time.Duration, stop func(context.Context) error) err
 	case err := <-done:
 		return err
 	case <-time.After(timeout + time.Second):
-		return fmt.Errorf("it did not stop within %v", timeout)
+		return fmt.Errorf("a shutdown step did not finish within %v", timeout)
 	}
 }
 
@@ -74,7 +74,7 @@ func (n *Node) flush(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, n.config.Cluster.FlushTime)
 	defer cancel()
 	warning := time.AfterFunc(flushWarnAfter, func() {
-		n.log.Warn("the database lacks writes, and too few other nodes hold them: the node goes on holding them",
+		n.log.Warn("delaying shutdown: unsaved writes have reached neither the database nor enough peers",
 			"for", n.config.Cluster.FlushTime, "database", n.service.Stalled())
 	})
 	defer warning.Stop()
@@ -85,17 +85,17 @@ func (n *Node) flush(ctx context.Context) error {
 		return nil
 	case errors.Is(err, cart.ErrLeft):
 		n.handedOff = true
-		n.log.Warn("the database lacks writes, which are left to the other nodes", "database", n.service.Stalled())
+		n.log.Warn("could not save all writes to the database; leaving them to the peers that hold them", "database", n.service.Stalled())
 		n.spills.clear()
 		return nil
 	}
 	if path, failure := n.writeSpill(); failure == nil {
 		n.handedOff = true
-		n.log.Warn("the database lacks writes, and too few other nodes hold them: they are in a file, which the next start takes up",
+		n.log.Warn("unsaved writes reached neither the database nor enough peers; wrote them to a spill file, which the next start will load",
 			"file", path, "database", n.service.Stalled())
 		return nil
 	}
-	return fmt.Errorf("the database lacks writes, and too few other nodes hold them: %w", err)
+	return fmt.Errorf("unsaved writes may be lost: they reached neither the database, enough peers nor a spill file: %w", err)
 }
 
 // awaitStandbys gives those of the database a moment to get what a node that is alone has saved last.

@@ -32,12 +32,12 @@ func TestListenersAcceptWhileDraining(t *testing.T) {
 	for _, want := range []int{http.StatusOK, http.StatusServiceUnavailable} {
 		for _, to := range [][]string{{public}, {public, "http/1.1"}, {admin}} {
 			if status, body := get(to[0]+"/readyz", to[1:]...); status != want {
-				t.Errorf("%v: %d %s, not %d", to, status, body, want)
+				t.Errorf("%v: got %d %s, want %d", to, status, body, want)
 			}
 		}
 		n.halt() // as stop does before the drain
 	}
 	if _, trace := get(admin + "/debug/pprof/trace?seconds=0.1"); len(trace) == 0 {
-		t.Error("no trace")
+		t.Error("got an empty trace while draining")
 	}
 }

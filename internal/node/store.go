@@ -52,6 +52,6 @@ type backgroundWriter interface {
 }
 
 func storeFailed(err error) error {
-	return fmt.Errorf("the store failed, and what it was asked to write may be lost: no write is acknowledged any more; "+
-		"look after the disk or the database and start again: %w", err)
+	return fmt.Errorf("the store failed, so the node no longer acknowledges writes and those in progress may be lost; "+
+		"check the disk or the database, and restart the node: %w", err)
 }

@@ -26,7 +26,7 @@ func (n *Node) NotifySystemd() (end func()) {
 	var warn sync.Once
 	notify := func(state string) {
 		if _, err := daemon.SdNotify(false, state); err != nil {
-			warn.Do(func() { n.log.Warn("systemd cannot be told how the node is", "error", err) })
+			warn.Do(func() { n.log.Warn("cannot send status notifications to systemd", "error", err) })
 		}
 	}
 	n.background(func(ctx context.Context) { // the last to start, so the first to stop
@@ -39,7 +39,7 @@ func (n *Node) NotifySystemd() (end func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var watchdog sync.WaitGroup
 	if timeout, err := daemon.SdWatchdogEnabled(false); err != nil {
-		n.log.Warn("the watchdog of systemd gets no signs of life", "error", err)
+		n.log.Warn("not sending systemd watchdog keep-alives", "error", err)
 	} else if timeout > 0 {
 		watchdog.Go(func() { feedWatchdog(ctx, timeout, notify) })
 	}

@@ -27,7 +27,7 @@ func (n *Node) ticketKeys() (gossip.Keyring, error) {
 			return saved, nil
 		}
 		if err := writeKey(path, fresh); err != nil {
-			n.log.Warn("the key of tickets cannot be kept: they end with this process", "error", err)
+			n.log.Warn("cannot save the ticket key; event stream tickets will not survive a restart", "error", err)
 		}
 	}
 	return gossip.NewKeyring(fresh)

@@ -10,25 +10,25 @@ import (
 func (n *Node) warnAboutConfig() {
 	c := n.config
 	if c.Dev {
-		n.log.Warn("--dev: every caller is trusted with every cart and with prices, as often as it likes; keep this node to yourself")
+		n.log.Warn("--dev: any caller can open any cart and set prices, without rate limits; do not expose this node")
 	}
 	if c.Customers.KeysFrom.Secret && !c.Dev {
-		n.log.Warn("--jwt-secret-file is for development: whoever can read it can be any customer; --jwks has public keys only")
+		n.log.Warn("--jwt-secret-file is for development: anyone who can read it can impersonate any customer; use --jwks in production")
 	}
 	if n.region == nil {
 		return
 	}
 	if c.DatabaseURL == "" {
-		n.log.Warn("carts are in a file of this node, which can die with it: a write is acknowledged only when other nodes hold it, "+
-			"and not while too few are there; with --database-url the region has a store that all its nodes share",
+		n.log.Warn("this node stores carts in a local file, which can be lost with it, so writes fail unless enough peers hold them; "+
+			"set --database-url to give the region a shared store",
 			"needed", c.Cluster.Tolerate)
 	}
 	if !n.hasCheckout() {
-		n.log.Info("there is no checkout: these nodes have no database in common, and need --ledger-url for it")
+		n.log.Info("checkout is disabled because these nodes do not share a database; set --ledger-url to enable it")
 	}
 	self := n.region.Status().Self
 	if a, err := netip.ParseAddrPort(self.LinkAddr); err == nil && a.Addr().IsLoopback() && joinsOtherMachines(slices.Concat(c.Cluster.Join, c.Cluster.JoinWAN)) {
-		n.log.Warn("nodes on other machines cannot reach this one: it listens on the loopback; see --gossip-listen, --link-listen, --wan-listen and --advertise-host",
+		n.log.Warn("nodes on other machines cannot reach this node because it listens on a loopback address; check --gossip-listen, --link-listen, --wan-listen and --advertise-host",
 			"gossip", self.GossipAddr, "link", self.LinkAddr)
 	}
 }

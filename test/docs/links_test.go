@@ -41,7 +41,7 @@ func TestDeadLinksAreFound(t *testing.T) {
 			test.file:   {Data: []byte(test.text)},
 		})
 		if strings.TrimPrefix(strings.Join(got, "\n"), test.file+": ") != test.dead {
-			t.Errorf("%q: found %q, want %q", test.text, got, test.dead)
+			t.Errorf("%q: got %q, want %q", test.text, got, test.dead)
 		}
 	}
 }

@@ -18,7 +18,7 @@ import (
 
 const reviewEvery = 100 * time.Millisecond
 
-var errKeysUnannounced = errors.New("the other nodes have not told their customer keys yet")
+var errKeysUnannounced = errors.New("waiting for the other nodes to announce their customer keys")
 
 // Cluster is the other nodes of all regions.
 type Cluster interface {
@@ -120,7 +120,7 @@ func (g *Guard) checkLocked(own claim) error {
 		}
 	}
 	if g.foreign && own.stage != used {
-		return fmt.Errorf("its customer key %s is not the one that made the customers' carts in the store", g.fingerprint)
+		return fmt.Errorf("this node's customer key %s is not the key that created the customer carts in the store", g.fingerprint)
 	}
 	return nil
 }
@@ -128,9 +128,9 @@ func (g *Guard) checkLocked(own claim) error {
 func (g *Guard) setRejectionLocked(reason error) {
 	switch {
 	case reason != nil && g.rejection == nil:
-		g.log.Error("this node serves no customers", "why", reason)
+		g.log.Error("rejecting customer requests; give all nodes the same, original --customer-key-file", "why", reason)
 	case reason == nil && g.rejection != nil:
-		g.log.Info("this node serves customers again", "customer_key", g.fingerprint)
+		g.log.Info("accepting customer requests again", "customer_key", g.fingerprint)
 	}
 	g.rejection = reason
 }

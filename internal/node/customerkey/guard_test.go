@@ -63,7 +63,7 @@ func TestKeyPrecedence(t *testing.T) {
 		expect := func(what, want string, nodes ...*node) {
 			t.Helper()
 			if got := meet(nodes...); got != want {
-				t.Errorf("keys %v, %s: %s, want %s", keys, what, got, want)
+				t.Errorf("keys %v, %s: got %s, want %s", keys, what, got, want)
 			}
 		}
 		a, b := keys[0], keys[1]
@@ -71,23 +71,23 @@ func TestKeyPrecedence(t *testing.T) {
 
 		first, other, successor := start(a), start(b), start(a)
 		first.joining = true
-		expect("nobody is heard yet", "-", first)
+		expect("no announcements yet", "-", first)
 		first.joining = false
 		expect("alone", "+", first)
-		expect("two come with another key", "--+", other, start(b), first)
+		expect("two nodes join with another key", "--+", other, start(b), first)
 		if s := first.Status(); len(s.OtherKeys) != 1 || !strings.Contains(other.Status().Refusal, s.Key) {
 			t.Errorf("the statuses are %+v and %+v", s, other.Status())
 		}
-		expect("the first has gone", "+", other)
+		expect("the first node has left", "+", other)
 		if got := meet(first, other); got != "+-" && got != "-+" {
-			t.Errorf("both have served, without carts: %s", got)
+			t.Errorf("both keys have served without creating carts: got %s, want exactly one to serve", got)
 		}
 
 		first.recordCarts(true, false)
-		expect("one has made carts", "-++", other, first, successor)
+		expect("one key has created carts", "-++", other, first, successor)
 		other.recordCarts(true, false)
-		expect("both have, and the node that did is replaced", "--", other, successor)
-		expect("the other is given the key", "++", start(a), successor)
+		expect("both keys have created carts, and the first node is replaced", "--", other, successor)
+		expect("the other node gets the same key", "++", start(a), successor)
 	}
 }
 
@@ -96,11 +96,11 @@ func TestRejectionNamesTheServingKey(t *testing.T) {
 		first, a, b := start(keys[0]), start(keys[1]), start(keys[2])
 		meet(first)
 		if got := meet(a, b, first); got != "--+" { // the strangers hear of each other first
-			t.Errorf("keys %v: %s", keys, got)
+			t.Errorf("keys %v: got %s, want --+", keys, got)
 		}
 		for _, mismatched := range []*node{a, b} {
 			if why := mismatched.Status().Refusal; !strings.Contains(why, first.fingerprint) {
-				t.Errorf("keys %v: %s serves, but a stranger says: %s", keys, first.fingerprint, why)
+				t.Errorf("keys %v: the rejection does not name the serving key %s: %s", keys, first.fingerprint, why)
 			}
 		}
 	}
@@ -130,7 +130,7 @@ func TestStoreDecidesAfterRestart(t *testing.T) {
 		a.Inspect(t.Context(), test.store)
 		b.Inspect(t.Context(), test.store)
 		if got := meet(a, b); got != test.want {
-			t.Errorf("with carts of the keys %v: %s, want %s", test.store, got, test.want)
+			t.Errorf("with carts of the keys %v: got %s, want %s", test.store, got, test.want)
 		}
 	}
 }
@@ -150,9 +150,9 @@ func TestStoreOfAnotherKeyIsReadOnce(t *testing.T) {
 	n, s := start(1), &countingStore{store: store{2, 2, 2}}
 	n.Inspect(t.Context(), s)
 	if s.pages = 0; n.Inspect(t.Context(), s) || s.pages != 1 || meet(n) != "-" {
-		t.Errorf("the second look reads %d pages: %+v", s.pages, n.Status())
+		t.Errorf("the second inspection read %d pages, want 1 and a rejected key: %+v", s.pages, n.Status())
 	}
 	if !n.Inspect(t.Context(), store{1, 2, 2}) || meet(n) != "+" {
-		t.Error("a new cart of its key is not noticed")
+		t.Error("a new cart of the node's key was not detected")
 	}
 }

@@ -32,7 +32,7 @@ func TestRequestsThatReachNoHandler(t *testing.T) {
 				advance(time.Until(due) - sweepEvery)
 				wantOpen(t, "o", c)
 				if n := s.Stats().Unread; n < headerBytes {
-					t.Errorf("%d bytes are counted", n)
+					t.Errorf("got %d unread bytes, want at least the header limit", n)
 				}
 				advance(untilStalled)
 				wantOpen(t, "x", c)
@@ -55,10 +55,10 @@ func TestBacklogSlowsItsNetwork(t *testing.T) {
 		}
 		advance(untilStalled)
 		if own, other := paced("192.0.2.2"), paced("198.51.100.1"); !own || other {
-			t.Errorf("its own network is slowed: %t, another: %t", own, other)
+			t.Errorf("got delays for the same network: %t, for another: %t; want true, false", own, other)
 		}
 		if advance(smallTimeout); paced("192.0.2.1") {
-			t.Error("it is slowed when the backlog is gone")
+			t.Error("requests are still delayed after the backlog has cleared")
 		}
 	})
 }
@@ -83,7 +83,7 @@ func FuzzFrames(f *testing.F) {
 				got += seen.scan(b)
 			}
 			if got != want {
-				t.Errorf("after %q: %d requests, not %d", start, got, want)
+				t.Errorf("after %q: got %d requests, want %d", start, got, want)
 			}
 		}
 	})

@@ -110,7 +110,7 @@ func withSite(t *testing.T, o Options, test func(*testing.T, *site)) {
 			advance(time.Minute)
 			server.Close()
 			if s := l.Stats(); s.Connections != 0 || s.Unread != 0 || len(l.networks) != 0 || len(l.waits) != 0 || l.sweeping {
-				t.Errorf("in the end: %+v, %d networks, %d waits, sweeping: %t", s, len(l.networks), len(l.waits), l.sweeping)
+				t.Errorf("resources remain after the test: %+v, %d networks, %d waits, sweeping: %t", s, len(l.networks), len(l.waits), l.sweeping)
 			}
 		})
 		test(t, &site{l, t})
@@ -208,6 +208,6 @@ func wantOpen(t *testing.T, want string, clients ...*client) {
 		}
 	}
 	if string(got) != want {
-		t.Errorf("the connections are %s, not %s", got, want)
+		t.Errorf("got connections %s, want %s", got, want)
 	}
 }

@@ -13,10 +13,10 @@ import (
 
 func TestNewConnectionDisplacesSpareOne(t *testing.T) {
 	for name, test := range map[string]struct{ from, want string }{
-		"the oldest of the largest /24": {"198.51.100.1 192.0.2.1 ::ffff:192.0.2.2", "oxo"},
-		"the oldest of the largest /56": {"2001:db8:0:100::1 2001:db8:0:1::1 2001:db8:0:ff::1", "oxo"},
-		"the oldest among equals":       {"192.0.2.1 198.51.100.1 2001:db8::1", "xoo"},
-		"no proxy, but its neighbour":   {proxy + " " + proxy + " 10.0.0.2", "oox"},
+		"the oldest of the largest /24":         {"198.51.100.1 192.0.2.1 ::ffff:192.0.2.2", "oxo"},
+		"the oldest of the largest /56":         {"2001:db8:0:100::1 2001:db8:0:1::1 2001:db8:0:ff::1", "oxo"},
+		"the oldest among equals":               {"192.0.2.1 198.51.100.1 2001:db8::1", "xoo"},
+		"a proxy's neighbor, but not the proxy": {proxy + " " + proxy + " 10.0.0.2", "oox"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withSite(t, Options{Connections: 3}, func(t *testing.T, s *site) {
@@ -27,7 +27,7 @@ func TestNewConnectionDisplacesSpareOne(t *testing.T) {
 					clients = append(clients, c)
 				}
 				if status := s.dial("203.0.113.1").get("/200/1").status(); status != http.StatusOK || s.Stats() != (Stats{Connections: 3, Displaced: 1}) {
-					t.Errorf("%d, %+v", status, s.Stats())
+					t.Errorf("got status %d and %+v, want 200 and one displaced connection", status, s.Stats())
 				}
 				wantOpen(t, test.want, clients...)
 			})
@@ -47,7 +47,7 @@ func TestConnectionsInUseStay(t *testing.T) {
 		advance(10 * time.Second)
 		wantOpen(t, "ooo", stream, second, third)
 		if n := s.Stats().Connections; n != 2 {
-			t.Errorf("%d connections are served", n)
+			t.Errorf("got %d connections, want 2", n)
 		}
 		stream.Close()
 		third.get("/stream").status()
@@ -96,7 +96,7 @@ func TestWithoutHandshake(t *testing.T) {
 	withSite(t, Options{TLS: selfSigned(t)}, func(t *testing.T, s *site) {
 		silent, plain := s.dial("192.0.2.1"), s.dial("192.0.2.1").get("/")
 		if got, _ := io.ReadAll(plain); !strings.HasPrefix(string(got), "HTTP/1.0 400") {
-			t.Errorf("plain HTTP is told %q", got)
+			t.Errorf("plain HTTP request: got %q, want status 400", got)
 		}
 		advance(headerTimeout)
 		wantOpen(t, "xx", silent, plain)
@@ -110,7 +110,7 @@ func TestHeaderSize(t *testing.T) {
 			c := s.dial("192.0.2.1")
 			c.send(start + strings.Repeat("x", size-len(start+end)) + end)
 			if got := c.status(); got != want {
-				t.Errorf("%d bytes: %d, not %d", size, got, want)
+				t.Errorf("%d bytes: got %d, want %d", size, got, want)
 			}
 		}
 	})

@@ -25,7 +25,7 @@ func TestUnreadResponsesTimeOut(t *testing.T) {
 		advance(smallTimeout - sweepEvery)
 		wantOpen(t, "ooooo", clients...)
 		if n := s.Stats().Unread; n < 100_000+5*requestCost {
-			t.Errorf("%d bytes are counted", n)
+			t.Errorf("got %d unread bytes, want at least the large response and five requests", n)
 		}
 		advance(untilStalled)
 		wantOpen(t, "oxxoo", clients...)
@@ -54,11 +54,11 @@ func TestBudgets(t *testing.T) {
 		requests []string
 		want     string
 	}{
-		"of a network: the slowest": {[]string{"198.51.100.1" + notFound, "192.0.2.1" + large, "192.0.2.2" + large, "192.0.2.3" + large}, "oxoo"},
-		"of a network: refusals":    {[]string{"192.0.2.1" + large, "192.0.2.1" + notFound, "192.0.2.1" + large}, "oxo"},
-		"one answer above it":       {[]string{"192.0.2.1 /200/1200000"}, "o"},
-		"of all: the slowest":       {slices.Repeat([]string{proxy + large}, 4), "xooo"},
-		"of all: refusals":          {[]string{proxy + large, "192.0.2.1" + large, "198.51.100.1" + notFound, "203.0.113.1" + large}, "ooxo"},
+		"network budget: slowest first":         {[]string{"198.51.100.1" + notFound, "192.0.2.1" + large, "192.0.2.2" + large, "192.0.2.3" + large}, "oxoo"},
+		"network budget: errors first":          {[]string{"192.0.2.1" + large, "192.0.2.1" + notFound, "192.0.2.1" + large}, "oxo"},
+		"one response above the network budget": {[]string{"192.0.2.1 /200/1200000"}, "o"},
+		"total budget: slowest first":           {slices.Repeat([]string{proxy + large}, 4), "xooo"},
+		"total budget: errors first":            {[]string{proxy + large, "192.0.2.1" + large, "198.51.100.1" + notFound, "203.0.113.1" + large}, "ooxo"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			overBothProtocols(t, Options{Unread: 1_500_000, UnreadPerNetwork: 1_000_000}, func(t *testing.T, s *site) {
@@ -83,7 +83,7 @@ func TestHeadersCount(t *testing.T) {
 		s.connect("192.0.2.1").get("/404/100", slices.Repeat([]string{"cookie", strings.Repeat("x", 1000)}, 30)...)
 		advance(untilStalled)
 		if n := s.Stats().Unread; n < requestCost+30_000 {
-			t.Errorf("%d bytes are counted", n)
+			t.Errorf("got %d unread bytes, want at least the request and its headers", n)
 		}
 	})
 }
@@ -104,7 +104,7 @@ func TestNoAllocations(t *testing.T) {
 			server.ConnState(c, http.StateIdle)
 		})
 		if n > 0 {
-			t.Errorf("HTTP/%d: %v allocations for a request", r.ProtoMajor, n)
+			t.Errorf("HTTP/%d: got %v allocations per request, want 0", r.ProtoMajor, n)
 		}
 	}
 }

@@ -9,10 +9,10 @@ import (
 )
 
 var (
-	mConnections        = prometheus.NewDesc("cartd_http_connections", "Connections that clients have open.", nil, nil)
-	mUnread             = prometheus.NewDesc("cartd_http_unread_bytes", "Memory of requests and answers that wait for slow clients.", nil, nil)
+	mConnections        = prometheus.NewDesc("cartd_http_connections", "Open client connections.", nil, nil)
+	mUnread             = prometheus.NewDesc("cartd_http_unread_bytes", "Memory held by requests and responses that are waiting for slow clients.", nil, nil)
 	mConnectionsDropped = prometheus.NewDesc("cartd_http_connections_dropped_total",
-		"Connections that were closed for a newcomer, for being too slow, or for holding too much memory.", []string{"reason"}, nil)
+		"Client connections closed to admit a new one, for being too slow, or for holding too much memory, by reason.", []string{"reason"}, nil)
 )
 
 // Listener tells what clients hold of the public listener.
@@ -28,7 +28,7 @@ func Listener(l *edge.Listener) prometheus.CollectorFunc {
 }
 
 var mCertificateExpiry = prometheus.NewDesc("cartd_tls_certificate_expiry_timestamp_seconds",
-	"When the certificate of --tls-cert that is in use expires, in seconds since 1970.", nil, nil)
+	"Expiry time of the --tls-cert certificate in use, in seconds since the Unix epoch.", nil, nil)
 
 // Certificate tells when the certificate in use expires.
 func Certificate(expires func() time.Time) prometheus.CollectorFunc {

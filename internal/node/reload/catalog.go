@@ -138,14 +138,14 @@ func (f *catalogFile) apply(report *catalog.Report) error {
 	}
 	warnings := report.WarningLines()
 	if before := f.current.Load(); before != nil && 2*report.Products < before.Products() {
-		shrunk := fmt.Sprintf("%s: it has %d products, less than half of the %d before", report.File, report.Products, before.Products())
+		shrunk := fmt.Sprintf("%s: the file has %d products, less than half of the previous %d", report.File, report.Products, before.Products())
 		if !f.ShrinkOK {
-			return rejectedChangeError{errors.New(shrunk + ": upload all of it; if it is whole, restart the node, or run it with --products-shrink-ok")}
+			return rejectedChangeError{errors.New(shrunk + "; upload the whole file or, if this is intended, restart the node or run it with --products-shrink-ok")}
 		}
 		warnings = append(warnings, shrunk)
 	}
 	for _, warning := range warnings {
-		f.log.Warn("the file of products is in use, but may not be what is meant", "file", report.File, "warning", warning)
+		f.log.Warn("loaded the products file with a warning", "file", report.File, "warning", warning)
 	}
 	f.current.Store(report.Catalogue)
 	return nil

@@ -39,7 +39,7 @@ func (c *Certificate) load() (summary any, err error) {
 	if old != nil && slices.EqualFunc(old.Certificate, fresh.Certificate, bytes.Equal) {
 		return nil, nil
 	}
-	return "a certificate until " + fresh.Leaf.NotAfter.Format(time.DateOnly), nil
+	return "a certificate valid until " + fresh.Leaf.NotAfter.Format(time.DateOnly), nil
 }
 
 // TLSConfig returns what connections are made with.
@@ -57,7 +57,7 @@ func (c *Certificate) Watch(log *slog.Logger) *Watch {
 	warn := func() {
 		why := c.validityProblem(time.Now())
 		if why != "" && why != last {
-			log.Warn("a certificate is not valid now: clients that check it will not connect", "file", c.certFile, "why", why)
+			log.Warn("TLS certificate is expired or not yet valid; clients that verify it cannot connect", "file", c.certFile, "why", why)
 		}
 		last = why
 	}
@@ -76,7 +76,7 @@ func (c *Certificate) validityProblem(now time.Time) string {
 		case now.After(cert.NotAfter):
 			return fmt.Sprintf("%s expired at %s: renew it", keyfile.Subject(cert), cert.NotAfter.Format(time.RFC3339))
 		case now.Before(cert.NotBefore):
-			return fmt.Sprintf("%s is not yet valid, until %s: check this machine's clock", keyfile.Subject(cert), cert.NotBefore.Format(time.RFC3339))
+			return fmt.Sprintf("%s is not yet valid (it starts at %s): check this machine's clock", keyfile.Subject(cert), cert.NotBefore.Format(time.RFC3339))
 		}
 	}
 	return ""

@@ -22,7 +22,7 @@ func TestCertificateEncodings(t *testing.T) {
 		for other, second := range filetest.WaysToSave(authority) {
 			c.certFile, c.keyFile = filetest.New(t, first+second), filetest.New(t, filetest.WaysToSave(key)[encoding])
 			if summary, err := c.load(); summary != nil || err != nil {
-				t.Fatalf("%s, then %s, is not the same chain: %v, %v", encoding, other, summary, err)
+				t.Fatalf("certificate as %s, authority as %s: got %v, %v; want an unchanged chain", encoding, other, summary, err)
 			}
 		}
 	}

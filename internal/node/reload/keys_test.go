@@ -37,13 +37,13 @@ func TestKeyWatch(t *testing.T) {
 	}, slog.New(slog.NewTextHandler(logged, nil)))
 	w.Reload()
 	if got := w.Status(); got != (status.File{}) {
-		t.Errorf("nothing has changed: %+v", got)
+		t.Errorf("unchanged file: got %+v, want a zero status", got)
 	}
 	filetest.Replace(t, path, old.Text()+"\n"+fresh.Text())
 	w.Reload()
 	w.Reload()
 	if got := w.Status(); got != (status.File{Changes: 1}) || !applied.Has(fresh.Fingerprint()) {
-		t.Errorf("a key was added: %+v", got)
+		t.Errorf("after adding a key: got %+v, want one change and the new key", got)
 	}
 	before := applied
 	failures := int64(0)
@@ -77,7 +77,7 @@ func TestKeyWatch(t *testing.T) {
 	setErr = nil
 	w.Reload()
 	if got := w.Status(); got.LastError != "" || got.Changes != 2 || applied.Has(old.Fingerprint()) {
-		t.Errorf("a key was removed: %+v", got)
+		t.Errorf("after removing a key: got %+v, want two changes and no old key", got)
 	}
 	for _, k := range []gossip.Key{old, fresh} {
 		if strings.Contains(logged.String(), k.Text()[:40]) {
@@ -85,7 +85,7 @@ func TestKeyWatch(t *testing.T) {
 		}
 	}
 	if n := strings.Count(logged.String(), "level=ERROR"); n != 6 {
-		t.Errorf("%d errors in the log, not 6:\n%s", n, logged)
+		t.Errorf("got %d errors in the log, want 6:\n%s", n, logged)
 	}
 }
 
@@ -123,10 +123,10 @@ func TestAPIKeysWatch(t *testing.T) {
 		w.Reload()
 		got, names := w.Status(), fmt.Sprint(good.Load().Names())
 		if names != step.names || !strings.Contains(got.LastError, step.wantText) || got.PartlyTaken != (step.wantText != "") {
-			t.Errorf("%.90s: %s are good: %+v", step.content, names, got)
+			t.Errorf("%.90s: unexpected valid keys %s or status %+v", step.content, names, got)
 		}
 	}
-	if got := w.Status(); got != (status.File{Changes: 7, Failures: 4}) || strings.Count(logged.String(), "only its good lines") != 4 {
+	if got := w.Status(); got != (status.File{Changes: 7, Failures: 4}) || strings.Count(logged.String(), "only the valid entries") != 4 {
 		t.Errorf("%+v:\n%s", got, logged)
 	}
 	if strings.Contains(logged.String(), second) {
@@ -148,7 +148,7 @@ func TestAPIKeysEncodings(t *testing.T) {
 	wide := filetest.WaysToSave(shop)["PowerShell"]
 	for _, mixed := range []string{wide + admin, admin + wide} {
 		if _, err := keyfile.ReadAPIKeys(filetest.New(t, mixed)); err == nil || !strings.Contains(err.Error(), "a part of it is UTF-16") {
-			t.Errorf("two encodings: %v", err)
+			t.Errorf("mixed encodings: got %v, want an error about UTF-16", err)
 		}
 	}
 }

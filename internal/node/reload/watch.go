@@ -44,11 +44,11 @@ type partialLoadError struct{ error }
 func (w *Watch) Run(ctx context.Context) {
 	info, err := os.Stat(w.file)
 	if err == nil && !info.Mode().IsRegular() {
-		w.log.Info("this is not a regular file: it was read at the start and will not be read again", "file", w.file)
+		w.log.Info("not a regular file; it was read at startup and will not be reloaded", "file", w.file)
 		return
 	}
 	if err == nil && w.secret && fileutil.OthersMayRead(info) {
-		w.log.Warn("every user of this machine can read these keys", "file", w.file, "mode", info.Mode().Perm().String())
+		w.log.Warn("every user of this machine can read this key file; restrict its permissions", "file", w.file, "mode", info.Mode().Perm().String())
 	}
 	hangup := make(chan os.Signal, 1)
 	signal.Notify(hangup, syscall.SIGHUP)
@@ -75,7 +75,7 @@ func (w *Watch) Reload() {
 	defer w.mu.Unlock()
 	if summary != nil {
 		w.status.Changes++
-		w.log.Info("a file has changed, and is in use as it is now", "file", w.file, "has", summary)
+		w.log.Info("reloaded a changed file", "file", w.file, "has", summary)
 	}
 	message := ""
 	if err != nil {
@@ -85,9 +85,9 @@ func (w *Watch) Reload() {
 	if message != "" && message != w.status.LastError {
 		w.status.Failures++
 		if w.status.PartlyTaken {
-			w.log.Error("a file is no good: only its good lines are in use", "file", w.file, "error", message)
+			w.log.Error("reload found errors; using only the valid entries of the file", "file", w.file, "error", message)
 		} else {
-			w.log.Error("a file is no good: what was in it before stays in use", "file", w.file, "error", message)
+			w.log.Error("reload failed; keeping the previous contents", "file", w.file, "error", message)
 		}
 	}
 	w.status.LastError, w.status.GoodAtStart = message, errors.As(err, new(rejectedChangeError))

@@ -42,7 +42,7 @@ func Start(ctx context.Context, endpoint, instance string, log *slog.Logger) (_ 
 		resource.WithAttributes(semconv.ServiceName("cartd"), semconv.ServiceVersion(program.ThisBuild().Short()), semconv.ServiceInstanceID(instance)),
 		resource.WithFromEnv())
 	if err != nil { // the rest is there
-		log.Warn("OpenTelemetry: something is left out of the resource; OTEL_RESOURCE_ATTRIBUTES are name=value, with commas", "error", err)
+		log.Warn("OpenTelemetry: ignoring some resource attributes; OTEL_RESOURCE_ATTRIBUTES must be comma-separated name=value pairs", "error", err)
 	}
 	provider := sdk.NewTracerProvider(sdk.WithBatcher(&lossLoggingExporter{SpanExporter: exporter, log: log}, validBatchOptions(log)), sdk.WithResource(self))
 	return provider, func(ctx context.Context) error {
@@ -68,7 +68,7 @@ func (c *lossLoggingExporter) ExportSpans(ctx context.Context, spans []sdk.ReadO
 	}
 	c.lost += len(spans)
 	if now := time.Now(); now.Sub(c.loggedAt) >= lossLogEvery {
-		c.log.Warn("traces are lost: the collector does not take them", "spans", c.lost, "error", err)
+		c.log.Warn("dropping traces: cannot export them to the collector", "spans", c.lost, "error", err)
 		c.lost, c.loggedAt = 0, now
 	}
 	return nil

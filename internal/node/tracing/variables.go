@@ -57,7 +57,7 @@ func validBatchOptions(log *slog.Logger) sdk.BatchSpanProcessorOption {
 			o.BatchTimeout = sdk.DefaultScheduleDelay * time.Millisecond
 		}
 		if *o != configured {
-			log.Warn("OpenTelemetry: what OTEL_BSP_… say is out of range, and the defaults stand",
+			log.Warn("OpenTelemetry: OTEL_BSP_… settings are out of range; using the defaults for those",
 				"queue", o.MaxQueueSize, "batch", o.MaxExportBatchSize, "delay", o.BatchTimeout)
 		}
 	}
