@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartd/api"
+	"cartd/internal/base/retry"
 )
 
 const (
@@ -78,9 +79,7 @@ func (c *apiClient) call(ctx context.Context, method, path string, want int) ([]
 		if err != nil || pause > maxRetryAfter || attempt == apiAttempts {
 			return nil, errors.New(printable(c.describeFailure(response)))
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, pause) {
 			return nil, ctx.Err()
 		}
 	}

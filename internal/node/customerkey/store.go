@@ -7,6 +7,7 @@ import (
 
 	"cartd/cart"
 	"cartd/cart/rules"
+	"cartd/internal/base/retry"
 )
 
 const (
@@ -51,10 +52,9 @@ func (g *Guard) derived(c cart.Listed, erasures int) bool {
 
 // KeepInspecting inspects the store until that is settled, or ctx is done.
 func (g *Guard) KeepInspecting(ctx context.Context, store cart.Lister) {
-	for pause := time.Second; !g.Inspect(ctx, store); pause = min(2*pause, maxInspectDelay) {
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+	backoff := retry.Backoff{Min: time.Second, Max: maxInspectDelay}
+	for !g.Inspect(ctx, store) {
+		if !retry.Sleep(ctx, backoff.Next()) {
 			return
 		}
 	}
