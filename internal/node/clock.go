@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"cartd/cart/postgres"
 	"cartd/gossip"
 )
 
@@ -17,6 +18,8 @@ const (
 type databaseClock interface {
 	Time(ctx context.Context) (time.Time, error)
 }
+
+var _ databaseClock = (*postgres.Store)(nil)
 
 // reportDatabaseTime tells what the clock of the database says, by which the nodes of a region find out whose is off. When it cannot
 // be asked, what it said before goes on counting for a while.

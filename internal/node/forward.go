@@ -120,6 +120,8 @@ type owner struct {
 	wire      uint64
 }
 
+var _ api.Versioned = owner{}
+
 // Wire implements api.Versioned.
 func (o owner) Wire() uint64 { return o.wire }
 

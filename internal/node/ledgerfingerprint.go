@@ -27,6 +27,8 @@ type ledgerNoteStore interface {
 	Landmarks() *postgres.Landmarks
 }
 
+var _ ledgerNoteStore = (*postgres.Store)(nil)
+
 // ledgerMemory keeps the fingerprint of the ledger in the database of the carts and in the data directory, if the node has
 // them. The file survives when one database holds both carts and ledger, and is emptied.
 type ledgerFingerprintStore struct {

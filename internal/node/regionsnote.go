@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"cartd/cart/postgres"
 	"cartd/gossip/replication"
 )
 
@@ -37,6 +38,11 @@ type regionsNoteStore interface {
 	RegionsNote(ctx context.Context) ([]byte, error)
 	PutRegionsNote(ctx context.Context, note []byte) error
 }
+
+var (
+	_ regionsNoteStore = (*postgres.Store)(nil)
+	_ regionsNoteStore = regionsNoteDir("")
+)
 
 // noteRegions recalls the note, and keeps it up to date until ctx is done, and once more then.
 func (n *Node) saveRegionsNote(ctx context.Context) {

@@ -51,6 +51,8 @@ type backgroundWriter interface {
 	Err() error
 }
 
+var _ backgroundWriter = (*sqlite.Store)(nil)
+
 func storeFailed(err error) error {
 	return fmt.Errorf("the store failed, so the node no longer acknowledges writes and those in progress may be lost; "+
 		"check the disk or the database, and restart the node: %w", err)

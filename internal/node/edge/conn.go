@@ -84,9 +84,18 @@ func (c *conn) handshake(secure *tls.Conn) {
 	}
 }
 
+// closeWriter is a connection that can be half-closed. Both this package and net/http look for it by type assertion.
+type closeWriter interface{ CloseWrite() error }
+
+var (
+	_ closeWriter = (*conn)(nil)
+	_ closeWriter = (*net.TCPConn)(nil)
+	_ closeWriter = (*tls.Conn)(nil)
+)
+
 // CloseWrite lets the server end a refusal while the client still sends.
 func (c *conn) CloseWrite() error {
-	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {
+	if half, ok := c.Conn.(closeWriter); ok {
 		return half.CloseWrite()
 	}
 	return errors.ErrUnsupported

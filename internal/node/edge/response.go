@@ -23,6 +23,14 @@ type response struct {
 	wait         wait
 }
 
+// controllable has the optional methods that [http.ResponseController] looks for by type assertion.
+type controllable interface {
+	FlushError() error
+	Unwrap() http.ResponseWriter
+}
+
+var _ controllable = (*response)(nil)
+
 var responsePool = sync.Pool{New: func() any { return new(response) }}
 
 // watch counts the answers of next for as long as they wait.
