@@ -1,4 +1,4 @@
-// Command cartd keeps shopping carts and serves them over HTTP. Package [cartd/internal/cli] implements its commands.
+// Command cartd stores shopping carts and serves them over HTTP. Package [cartd/internal/cli] implements its commands.
 package main
 
 import (
@@ -12,6 +12,6 @@ import (
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
-	context.AfterFunc(ctx, stop) // a second signal ends the process at once
+	context.AfterFunc(ctx, stop) // restores default handling, so a second signal kills the process
 	os.Exit(cli.Run(ctx, os.Args[1:], os.Environ(), os.Stdout, os.Stderr))
 }

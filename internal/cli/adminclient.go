@@ -15,11 +15,11 @@ import (
 )
 
 const (
-	adminTimeout     = 3 * time.Second // for a node to answer
+	adminTimeout     = 3 * time.Second // per request to an admin listener
 	maxAdminResponse = 16 << 20        // bytes
 )
 
-// ask asks all nodes at the same time, and returns the readings in the order of the addresses.
+// fetchStatuses queries all configured nodes concurrently. It returns one reading per address, in the same order.
 func (c *adminConfig) fetchStatuses(ctx context.Context) []status.Reading {
 	readings := make([]status.Reading, len(c.addresses))
 	var all sync.WaitGroup
@@ -34,8 +34,8 @@ func (c *adminConfig) fetchStatuses(ctx context.Context) []status.Reading {
 	return readings
 }
 
-// fetchStatus reads the status of the node whose operators' listener is at an address. Fields that another
-// version of cartd has are left out of it, and are in raw.
+// fetchStatus reads /debug/cluster from the admin listener at address. It also returns the raw response, which keeps
+// any fields that this release does not know.
 func fetchStatus(ctx context.Context, address string) (doc *status.Document, raw []byte, err error) {
 	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
 	defer cancel()
@@ -53,7 +53,7 @@ func fetchStatus(ctx context.Context, address string) (doc *status.Document, raw
 	return doc, raw, nil
 }
 
-// callAdmin asks the operators' listener at an address.
+// callAdmin sends a request to the admin listener at address, and returns the response's status code and body.
 func callAdmin(ctx context.Context, method, address, path string) (code int, body []byte, err error) {
 	request, err := http.NewRequestWithContext(ctx, method, "http://"+address+path, nil)
 	if err != nil {
@@ -62,7 +62,7 @@ func callAdmin(ctx context.Context, method, address, path string) (code int, bod
 	response, err := http.DefaultClient.Do(request)
 	if err != nil {
 		if e := new(url.Error); errors.As(err, &e) {
-			err = e.Err // the rest is the address
+			err = e.Err // drop the URL; callers add the address
 		}
 		return 0, nil, err
 	}

@@ -19,14 +19,15 @@ import (
 )
 
 const (
-	apiTimeout     = 30 * time.Second // for one answer
-	maxAPIResponse = 256 << 20        // bytes: a page of the largest carts
-	// A request is made so often while the node asks for a pause that is no longer than this.
+	apiTimeout     = 30 * time.Second // per request
+	maxAPIResponse = 256 << 20        // bytes; enough for a page of the largest carts
+	// A request is sent up to apiAttempts times, but is retried only if the response has a Retry-After of at most
+	// maxRetryAfter.
 	apiAttempts   = 4
 	maxRetryAfter = 2 * time.Second
 )
 
-// officeCommand makes a command of the back office, which goes through the HTTP API.
+// apiCommand adds --url and --api-key-file to cmd, and makes it run do with a client for the HTTP API.
 func apiCommand(environ []string, cmd *cobra.Command, do func(*cobra.Command, *apiClient, []string) error) *cobra.Command {
 	var c apiConfig
 	c.flags(cmd.Flags())
@@ -43,16 +44,16 @@ func apiCommand(environ []string, cmd *cobra.Command, do func(*cobra.Command, *a
 	return cmd
 }
 
-// officeClient asks the HTTP API for the back office.
+// apiClient calls the HTTP API with an admin API key, or without a key if key is empty.
 type apiClient struct{ url, key string }
 
-// officeHTTP follows no redirect, which would make a GET of a DELETE.
+// apiHTTPClient does not follow redirects, because a redirect could turn a DELETE into a GET.
 var apiHTTPClient = &http.Client{
 	Timeout:       apiTimeout,
 	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 }
 
-// get decodes what a path answers.
+// get requests path and decodes the JSON response into the value that into points to.
 func (c *apiClient) get(ctx context.Context, path string, into any) error {
 	body, err := c.call(ctx, http.MethodGet, path, http.StatusOK)
 	if err != nil {
@@ -64,7 +65,8 @@ func (c *apiClient) get(ctx context.Context, path string, into any) error {
 	return nil
 }
 
-// call makes a request that may be repeated, and returns the body of an answer with the wanted status.
+// call sends a request, which must be idempotent, and returns the response body if the status is want. It retries if
+// the node responds with a short Retry-After.
 func (c *apiClient) call(ctx context.Context, method, path string, want int) ([]byte, error) {
 	for attempt := 1; ; attempt++ {
 		response, err := c.send(ctx, method, path)
@@ -102,7 +104,7 @@ func (c *apiClient) send(ctx context.Context, method, path string) (apiResponse,
 	response, err := apiHTTPClient.Do(request)
 	if err != nil {
 		if e := new(url.Error); errors.As(err, &e) {
-			err = e.Err // the rest is the URL
+			err = e.Err // drop the URL; the caller adds it
 		}
 		return apiResponse{}, err
 	}
@@ -114,7 +116,8 @@ func (c *apiClient) send(ctx context.Context, method, path string) (apiResponse,
 	return apiResponse{response.StatusCode, response.Header, body}, err
 }
 
-// refusal tells what an answer says, and which flag may mend it.
+// describeFailure formats an unexpected response as an error message. If a wrong flag is the likely cause, the message
+// names that flag.
 func (c *apiClient) describeFailure(response apiResponse) string {
 	if to := response.header.Get("Location"); to != "" {
 		return fmt.Sprintf("%s redirects to %s: correct --url", c.url, to)

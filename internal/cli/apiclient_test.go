@@ -36,7 +36,7 @@ func TestOutputEscapesControlCharacters(t *testing.T) {
 	if got := printable(text); got != want {
 		t.Errorf("%q", got)
 	}
-	encoded, _ := json.Marshal(text) // any string can be
+	encoded, _ := json.Marshal(text) // cannot fail for a string
 	var out strings.Builder
 	var back string
 	if err := errors.Join(printJSON(&out, encoded, " "), json.Unmarshal([]byte(out.String()), &back)); err != nil || back != text || strings.ContainsAny(out.String(), "\u009b\u202e") {

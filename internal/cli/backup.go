@@ -54,5 +54,5 @@ func backup(cmd *cobra.Command, p storeConfig, file string) error {
 	return err
 }
 
-// sinceRounded returns the time since then as people read it.
+// sinceRounded returns the time elapsed since begin, rounded to milliseconds for display.
 func sinceRounded(begin time.Time) time.Duration { return time.Since(begin).Round(time.Millisecond) }

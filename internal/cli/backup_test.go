@@ -11,7 +11,8 @@ import (
 	"cartd/cart/sqlite"
 )
 
-// TestBackupSettings: what cannot be backed up or restored is refused in one line that shows no password.
+// TestBackupSettings checks that backup and restore reject invalid sources and targets, without printing a password or
+// leaving files behind.
 func TestBackupSettings(t *testing.T) {
 	const url = "postgres://cartd:sesame@127.0.0.1:1/db"
 	dir := t.TempDir()
@@ -67,7 +68,7 @@ func TestBackupSettings(t *testing.T) {
 	}
 }
 
-// mustBackUpNothing returns a backup of a store without carts.
+// emptyBackup returns the path of a backup of a store without carts.
 func emptyBackup(t *testing.T) (file string) {
 	t.Helper()
 	dir := t.TempDir()

@@ -20,10 +20,10 @@ import (
 
 const cartsPerPage = 100
 
-// cartListing is which carts are listed, and how.
+// cartListing holds the filters and output options of cartd carts list.
 type cartListing struct {
 	query url.Values
-	limit uint // 0: all
+	limit uint // maximum carts to print; 0 for no limit
 	json  bool
 }
 
@@ -64,7 +64,7 @@ func parseCartState(text string) (string, error) {
 	return "", errors.New("must be " + cartStates)
 }
 
-// parseMoment returns a time, a day or an age as the API takes it.
+// parseTimeFilter converts a timestamp, a date or an age such as 48h to the RFC 3339 timestamp that the API expects.
 func parseTimeFilter(text string) (string, error) {
 	if age, err := time.ParseDuration(text); err == nil && age >= 0 {
 		return time.Now().Add(-age).UTC().Format(time.RFC3339Nano), nil
@@ -77,7 +77,7 @@ func parseTimeFilter(text string) (string, error) {
 	return "", errors.New("must be a timestamp, date or age, such as 2026-03-01T12:00:00Z, 2026-03-01 or 48h")
 }
 
-// carts yields the carts of all pages. An error comes last.
+// carts iterates over the matching carts, fetching pages as needed. If a request fails, it yields the error and stops.
 func (l *cartListing) carts(ctx context.Context, c *apiClient) iter.Seq2[json.RawMessage, error] {
 	return func(yield func(json.RawMessage, error) bool) {
 		l.query.Set("limit", strconv.Itoa(cartsPerPage))
@@ -123,7 +123,8 @@ func (l *cartListing) print(cmd *cobra.Command, c *apiClient, _ []string) error 
 	return nil
 }
 
-// printCartRow has columns of fixed widths, so that a long list is printed as it comes.
+// printCartRow prints one cart as a table row, preceded by the header if first is set. The columns have fixed widths,
+// so that a long list can be printed without buffering it.
 func printCartRow(w io.Writer, encoded json.RawMessage, first bool) error {
 	const row = "%-22s  %-7s  %-19s  %5v  %5v  %14s  %s\n"
 	var c api.Cart
@@ -144,7 +145,7 @@ func printCartRow(w io.Writer, encoded json.RawMessage, first bool) error {
 	return err
 }
 
-// inMajorUnits writes 1250 cents as 12.50 EUR.
+// inMajorUnits formats an amount in the currency's major unit. For example, 1250 cents becomes "12.50 EUR".
 func inMajorUnits(m api.Money) string {
 	decimals, _ := rules.Decimals(m.Currency)
 	digits := fmt.Sprintf("%0*d", decimals+1, m.Amount)

@@ -38,7 +38,8 @@ func cartsShowCommand(environ []string) *cobra.Command {
 	return withCartIDArg(cmd)
 }
 
-// takingCartID has a command take the id of a cart. One in 64 begins with a dash, and would be taken for a flag.
+// withCartIDArg makes cmd take exactly one cart id as its argument. It parses the flags itself, because one id in 64
+// starts with a dash and cobra would treat that id as a flag.
 func withCartIDArg(cmd *cobra.Command) *cobra.Command {
 	run := cmd.RunE
 	cmd.DisableFlagParsing = true
@@ -76,7 +77,7 @@ func printExplanation(to io.Writer, encoded json.RawMessage) error {
 	}
 	w := tabwriter.NewWriter(to, 0, 0, 2, ' ', 0)
 	printCartFacts(w, &explanation.Cart)
-	details := make(map[string]string) // of the lines that come to something
+	details := make(map[string]string) // by line id; only for lines that the cart shows
 	for _, line := range explanation.Cart.LineItems {
 		details[line.ID] = lineDetails(line)
 	}
@@ -123,7 +124,7 @@ func printCartFacts(w io.Writer, c *api.Cart) {
 	}
 }
 
-// lineDetails is what follows the SKU of a line.
+// lineDetails formats a line's options, title and unit price, for printing after its SKU.
 func lineDetails(line api.LineItem) (text string) {
 	for _, name := range slices.Sorted(maps.Keys(line.Options)) {
 		text += " " + name + "=" + line.Options[name]

@@ -43,11 +43,12 @@ func checkCommand(environ []string) *cobra.Command {
 	return cmd
 }
 
-// checkDataDir refuses a directory for the store that a file is in the way of, in the words of the store.
+// checkDataDir returns an error if the SQLite store's directory cannot be created because the path, or one of its
+// parents, is a file. The error has the same text as the one that serve would get from the store.
 func (c *config) checkDataDir() error {
 	info, err := os.Stat(c.dataDir)
 	if blocked := errors.Is(err, syscall.ENOTDIR) || err == nil && !info.IsDir(); !blocked || c.databaseURL != "" {
 		return nil
 	}
-	return fmt.Errorf("sqlite: open %s: %w", c.dataDir, os.MkdirAll(c.dataDir, 0o700)) // which can make nothing, and names the file
+	return fmt.Errorf("sqlite: open %s: %w", c.dataDir, os.MkdirAll(c.dataDir, 0o700)) // MkdirAll must fail here, and names the file
 }

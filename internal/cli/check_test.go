@@ -22,7 +22,7 @@ func TestCheckRejectsSameSettingsAsServe(t *testing.T) {
 	for _, test := range []struct {
 		args, variable string
 		wantText       string
-		serveCode      int // where it is not 2
+		serveCode      int // expected exit code of serve; 0 means 2
 	}{
 		{args: "--lisen :80", wantText: "did you mean --listen?"},
 		{args: "--listen here", wantText: "--listen"},
@@ -99,7 +99,7 @@ func TestCheckHasNoSideEffects(t *testing.T) {
 	}
 }
 
-// checked requires "cartd check" to accept the arguments and variables.
+// mustCheck fails the test unless cartd check accepts args and environ.
 func mustCheck(t *testing.T, args, environ []string) {
 	t.Helper()
 	var out strings.Builder

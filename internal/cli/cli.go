@@ -1,10 +1,10 @@
 // Package cli implements the commands and flags of cartd.
 //
-// Each command is in a file of its name, and flags that commands share are in flags*.go. The serve command runs package
+// Each command is in a file named after it, and shared flags are in flags*.go. The serve command runs package
 // [cartd/internal/node].
 //
-// The exit code is 0 after a clean stop, 1 after a failure at run time, and 2 for invalid settings. The status command exits
-// with 0, 3 or 4 for a region that is ok, at risk or failing, and with 1 if no node responds.
+// The exit code is 0 after a clean stop, 1 after a failure at run time, and 2 for invalid settings. The status command
+// exits with 0, 3 or 4 for a region that is ok, at risk or failing, and with 1 if no node responds.
 package cli
 
 import (
@@ -53,17 +53,19 @@ func Run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) 
 	return 1
 }
 
-// exitCode ends the process without a word: what there is to say, the command has said.
+// exitCode is an error that sets the process's exit code without printing a message. A command returns it after
+// printing its own output.
 type exitCode int
 
 func (e exitCode) Error() string { return fmt.Sprintf("exit code %d", int(e)) }
 
-// usageError is an error in the settings.
+// usageError marks an error as caused by invalid arguments or settings, which results in exit code 2.
 type usageError struct{ error }
 
 func (e usageError) Unwrap() error { return e.error }
 
-// usageArgs makes the errors of a check of arguments usage errors. What is refused where there are commands was to be one.
+// usageArgs wraps an argument validator so that its errors are usage errors. If the command has subcommands, a rejected
+// argument is probably a misspelled one, so the error suggests the closest name.
 func usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		err := check(cmd, args)
@@ -80,5 +82,5 @@ func usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
 	}
 }
 
-// version names the build in logs and reports.
+// version returns the build's version for logs and reports.
 func version() string { return program.ThisBuild().Short() }

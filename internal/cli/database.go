@@ -49,7 +49,8 @@ func acceptCommand(environ []string) *cobra.Command {
 			if p.databaseURL == "" {
 				return acceptLedger(cmd, p, nil, true, log)
 			}
-			// Accepting lost carts must not also give up on the checkouts of a separate ledger, just because its variable is set.
+			// A separate ledger is accepted only if --ledger-url is on the command line. Otherwise an operator who
+			// accepts the loss of carts would also accept the loss of checkouts, just because CARTD_LEDGER_URL is set.
 			return acceptDatabase(cmd, p, named || !p.target().HasSeparateLedger(), log)
 		},
 	}
@@ -91,7 +92,8 @@ func acceptDatabase(cmd *cobra.Command, p storeConfig, withLedger bool, log *slo
 	return acceptLedger(cmd, p, db, withLedger, log)
 }
 
-// acceptLedger accepts the ledger if accept is set, and has sold lines cleared from carts, which may be nil.
+// acceptLedger opens the ledger and, if accept is set, accepts it as complete. It then arranges for sold lines to be
+// cleared from the store carts, which may be nil.
 func acceptLedger(cmd *cobra.Command, p storeConfig, carts cart.Store, accept bool, log *slog.Logger) (err error) {
 	var l *sqlledger.Ledger
 	if p.databaseURL == "" && p.ledgerURL == "" {

@@ -21,7 +21,7 @@ import (
 	"cartd/web"
 )
 
-// The background load: requests per second in all, and the share of them that only read.
+// The demo's background load, as total requests per second and the fraction of them that are reads.
 const (
 	demoRate  = 20
 	demoReads = 0.7
@@ -47,10 +47,11 @@ func demoCommand() *cobra.Command {
 	return cmd
 }
 
-// demoAuditTime is how long the carts of the load are looked at in the end, at most. After a partition they may take 5 s.
+// demoAuditTimeout bounds the final check of the background load's carts. After a partition, they may need 5 s to
+// converge.
 const demoAuditTimeout = 6 * time.Second
 
-// runDemo runs a demonstration until the context of the command ends.
+// runDemo runs the demo until the command's context is done.
 func runDemo(cmd *cobra.Command, c demoConfig) (err error) {
 	began := time.Now()
 	listener, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", c.port))
@@ -60,7 +61,7 @@ func runDemo(cmd *cobra.Command, c demoConfig) (err error) {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = listener.Close() }() // the server has, if it came to that
+	defer func() { _ = listener.Close() }() // already closed if the server ran
 	if c.dataDir == "" {
 		if c.dataDir, err = os.MkdirTemp("", "cartd-demo-"); err != nil {
 			return err
@@ -76,7 +77,7 @@ func runDemo(cmd *cobra.Command, c demoConfig) (err error) {
 	cluster, err := startDemo(cmd.Context(), c, log)
 	switch {
 	case err != nil && cmd.Context().Err() != nil:
-		return nil // it was told to end
+		return nil // interrupted during startup
 	case err != nil:
 		return err
 	}
@@ -100,7 +101,8 @@ func runDemo(cmd *cobra.Command, c demoConfig) (err error) {
 	return errors.Join(err, cluster.Stop())
 }
 
-// openDemoLog opens the file that nodes log to: what they have to say of each fault would bury all else on a terminal.
+// openDemoLog opens the nodes' log file in dir. They log to a file because their messages about each injected fault
+// would flood the terminal.
 func openDemoLog(dir string) (*os.File, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
@@ -119,10 +121,10 @@ func startDemo(ctx context.Context, c demoConfig, log *slog.Logger) (*demo.Clust
 	return demo.Start(ctx, o)
 }
 
-// demoServer serves the page.
+// demoServer serves the demo's web page.
 type demoServer struct {
 	http.Server
-	cancelRequests context.CancelFunc // of streams
+	cancelRequests context.CancelFunc // ends open event streams
 	done           chan error
 }
 
@@ -137,7 +139,7 @@ func serveDemo(l net.Listener, page http.Handler, log *slog.Logger) *demoServer 
 	return s
 }
 
-// stop ends all requests.
+// stop cancels all requests and shuts the server down. Connections that are still busy after a second are closed.
 func (s *demoServer) stop() error {
 	s.cancelRequests()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)

@@ -5,7 +5,7 @@ import (
 	"runtime"
 )
 
-// openBrowser has the system open a page, and does not wait for it.
+// openBrowser opens url in the system's default browser, without waiting for the browser to exit.
 func openBrowser(url string) error {
 	command := []string{"xdg-open"}
 	switch runtime.GOOS {

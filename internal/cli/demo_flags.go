@@ -15,7 +15,7 @@ import (
 	"cartd/internal/demo"
 )
 
-// demoConfig is the settings of a demonstration.
+// demoConfig holds the flags of cartd demo.
 type demoConfig struct {
 	regionNames string
 	regions     []demo.Region
@@ -30,7 +30,7 @@ type demoConfig struct {
 	open        bool
 }
 
-// maxDemoNodes is how many nodes a region of a demonstration may have: all of them share one machine.
+// maxDemoNodes limits the nodes per region, because all nodes of the demo share one machine.
 const maxDemoNodes = 5
 
 func (c *demoConfig) flags(f *pflag.FlagSet) {
@@ -53,7 +53,7 @@ func demoRegionNames(regions []demo.Region) (names []string) {
 	return names
 }
 
-// check refuses what is out of range, and draws a seed where none was given.
+// check validates the flags, and picks a random seed unless --seed is set.
 func (c *demoConfig) check(given func(flag string) bool) error {
 	switch {
 	case c.nodes < 1 || c.nodes > maxDemoNodes:
@@ -85,7 +85,7 @@ func (c *demoConfig) check(given func(flag string) bool) error {
 	return nil
 }
 
-// chooseRegions reads --regions.
+// chooseRegions parses --regions, which is either a count or a list of names, into c.regions.
 func (c *demoConfig) chooseRegions() error {
 	if n, err := strconv.Atoi(c.regionNames); err == nil {
 		if n < 1 || n > len(demo.Regions) {

@@ -13,14 +13,15 @@ import (
 	"cartd/cart/spill"
 )
 
-// askingServer stands in for a PostgreSQL without TLS that asks for a password in some way, and takes none.
+// passwordServer starts a fake PostgreSQL server without TLS and returns its URL. The server sends the given
+// authentication challenge and rejects every password.
 func passwordServer(t *testing.T, challenge pgproto3.BackendMessage) (url string) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	serve := func(conn net.Conn) { // what fails here, the client notices
+	serve := func(conn net.Conn) { // errors are ignored because the client reports them
 		defer conn.Close()
 		b := pgproto3.NewBackend(conn, conn)
 		first, _ := b.ReceiveStartupMessage()
@@ -47,7 +48,8 @@ func passwordServer(t *testing.T, challenge pgproto3.BackendMessage) (url string
 	return "postgres://cartd:sesame@" + l.Addr().String() + "/cartd"
 }
 
-// TestExposedDatabase: each command that connects says once that sslmode protects nothing, and that the password went out.
+// TestInsecureDatabaseWarnings checks that every command that connects to PostgreSQL logs once if sslmode does not
+// protect the connection, and once if the password was sent in plain text.
 func TestInsecureDatabaseWarnings(t *testing.T) {
 	t.Parallel()
 	plain := passwordServer(t, new(pgproto3.AuthenticationCleartextPassword))

@@ -13,13 +13,13 @@ import (
 	"cartd/internal/node"
 )
 
-// config is the flags of serve and check.
+// config holds the flags of serve and check.
 type config struct {
 	listen      string
 	adminListen string
 	dataDir     string
-	hasDataDir  bool   // it was given, and may be used beside a database
-	databaseURL string // holds a password: never to be shown
+	hasDataDir  bool   // --data-dir was set explicitly, so it is used even with a database
+	databaseURL string // may contain a password; never print or log it
 	fsync       fsyncConfig
 	dev         bool
 	maxLines    int
@@ -34,7 +34,7 @@ type config struct {
 	observe     observeConfig
 }
 
-// flags declares the flag of each setting.
+// flags declares all flags of serve on f. Each one also needs an entry in [ServeFlagGroups].
 func (c *config) flags(f *pflag.FlagSet) {
 	defaults := node.Defaults()
 	c.memory = byteSize(defaults.Memory)
@@ -56,7 +56,7 @@ func (c *config) flags(f *pflag.FlagSet) {
 	c.observe.flags(f)
 }
 
-// load completes the flags of a command from the environment, and checks the result.
+// load fills in unset flags from the environment and validates the result. All its errors are usage errors.
 func (c *config) load(cmd *cobra.Command, environ []string) error {
 	if err := fromEnvironment(cmd, environ); err != nil {
 		return usageError{err}
@@ -67,7 +67,7 @@ func (c *config) load(cmd *cobra.Command, environ []string) error {
 	return nil
 }
 
-// node returns what a node is started with, once the flags are checked.
+// node converts the flags to a node's configuration. It is only valid after check has read the files that they name.
 func (c *config) node() node.Config {
 	p := &c.public
 	return node.Config{
@@ -96,8 +96,8 @@ func (c *config) node() node.Config {
 	}
 }
 
-// check refuses settings that are out of range or contradict each other. given tells of a flag
-// whether it was set, by itself or by its variable.
+// check rejects settings that are out of range or contradict each other, and reads the key files. The function given
+// reports whether a flag was set, on the command line or through its variable.
 func (c *config) check(given func(flag string) bool) error {
 	if err := c.public.check(given, c.dev); err != nil {
 		return err
@@ -141,7 +141,7 @@ func (c *config) check(given func(flag string) bool) error {
 	return nil
 }
 
-// checkListeners refuses addresses that nothing can listen on, and one address for two listeners.
+// checkListeners rejects invalid listen addresses, and any address that two listeners share.
 func (c *config) checkListeners() error {
 	type listener struct{ flag, address string }
 	all := []listener{{"--listen", c.listen}, {"--admin-listen", c.adminListen}}
@@ -164,7 +164,7 @@ func (c *config) checkListeners() error {
 	return nil
 }
 
-// ParseServeFlags returns the configuration that "cartd serve" would start a node with, given its arguments and environment.
+// ParseServeFlags returns the node configuration that cartd serve would use with the given arguments and environment.
 func ParseServeFlags(args, environ []string) (node.Config, error) {
 	var c config
 	cmd := &cobra.Command{Use: "serve"}

@@ -10,10 +10,10 @@ import (
 	"cartd/internal/ops/status"
 )
 
-// accessConfig is who may do what, and for what price.
+// accessConfig holds the flags for API keys and the catalog.
 type accessConfig struct {
 	keysFile string
-	keys     *api.Keys // nil: nobody has one
+	keys     *api.Keys // nil without --api-keys-file
 	catalog  catalogConfig
 }
 
@@ -24,7 +24,8 @@ func (c *accessConfig) flags(f *pflag.FlagSet) {
 	c.catalog.flags(f)
 }
 
-// check reads the keys. The catalogue is read by the node: settings are kept for good, and it is not to be.
+// check reads the API keys and validates the catalog flags. It leaves reading the catalog to the node: the
+// configuration lives as long as the process, and would keep the first catalog in memory after a reload.
 func (c *accessConfig) check() (err error) {
 	if c.keysFile != "" {
 		if c.keys, err = keyfile.ReadAPIKeys(c.keysFile); err != nil {

@@ -10,10 +10,10 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// adminConfig says which nodes a command for operators asks.
+// adminConfig holds the flags of commands that query the nodes' admin listeners.
 type adminConfig struct {
-	addresses []string // of the operators' listeners
-	json      bool     // show what they say as it is
+	addresses []string // host:port of each admin listener
+	json      bool     // print the raw responses
 }
 
 func (c *adminConfig) addressFlag(f *pflag.FlagSet) {

@@ -15,7 +15,7 @@ import (
 	"cartd/internal/keyfile"
 )
 
-// officeConfig says which node a command of the back office asks, and with what key.
+// apiConfig holds the flags of commands that call the HTTP API: its URL and the file with the admin API key.
 type apiConfig struct{ url, keyFile string }
 
 const adminKeyFlag = "api-key-file"
@@ -39,10 +39,11 @@ func (c *apiConfig) client() (*apiClient, error) {
 	return client, nil
 }
 
-// officeKeyLine is a line with an API key. Others are passed over, so that a file may have all that cartd apikey printed.
+// adminKeyLine matches a line that contains only an API key. Other lines are ignored, so the key file may hold the
+// whole output of cartd apikey.
 var adminKeyLine = regexp.MustCompile(`(?m)^\s*(cartd_[\w-]{32,})\s*$`)
 
-// readOfficeKey returns the one API key of a file. No error shows it.
+// readAdminKey returns the API key in the named file, which must contain exactly one. Its errors never contain a key.
 func readAdminKey(name string) (string, error) {
 	f, err := os.Open(name)
 	if err != nil {

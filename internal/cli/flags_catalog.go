@@ -19,9 +19,9 @@ const (
 	shrinkFlag   = "products-shrink-ok"
 )
 
-// catalogueConfig is the flags of where a node finds what the shop sells.
+// catalogConfig holds the flags for the products file and the pricing rules.
 type catalogConfig struct {
-	products, catalog string // files, of which one at most is given
+	products, catalog string // file names; at most one is set
 	currency          string
 	shrinkOK          bool
 	keepPrices        bool

@@ -20,7 +20,8 @@ const (
 	webhookURLFlag    = "webhook-url"
 	webhookSecretFlag = status.WebhookSecretFile
 
-	// maxCheckoutTTL keeps an offer, with its week of grace, within the 8 days for which a merged cart's sales count as hers.
+	// maxCheckoutTTL bounds --checkout-ttl. A checkout's lifetime plus its one-week grace period must fit into the 8
+	// days during which the sales of a merged guest cart are attributed to the customer.
 	maxCheckoutTTL = 24 * time.Hour
 	// maxLedgerTimeout keeps a request with several calls to the ledger within the server's write timeout.
 	maxLedgerTimeout = 10 * time.Second
@@ -28,7 +29,7 @@ const (
 
 var errNoLedger = errors.New("--" + webhookURLFlag + " needs --" + ledgerURLFlag + ", because these nodes do not share a database")
 
-// checkoutConfig is where sales are decided, and who is told of them.
+// checkoutConfig holds the flags for the ledger, checkouts and webhooks.
 type checkoutConfig struct{ node.Checkout }
 
 func (c *checkoutConfig) flags(f *pflag.FlagSet) {
@@ -42,9 +43,9 @@ func (c *checkoutConfig) flags(f *pflag.FlagSet) {
 	f.DurationVar(&c.AbandonedAfter, "abandoned-after", defaults.AbandonedAfter, "time without a write after which a cart is reported as abandoned; 0 disables")
 }
 
-// check reads the secrets and refuses what is out of range.
+// check validates the flags and reads the webhook secrets.
 func (c *checkoutConfig) check(given func(flag string) bool) (err error) {
-	if given(ledgerURLFlag) { // an empty one must not lead to another ledger
+	if given(ledgerURLFlag) { // reject an empty URL, which would silently select the default ledger
 		if err := checkLedgerURL(c.LedgerURL); err != nil {
 			return err
 		}
@@ -72,7 +73,7 @@ func (c *checkoutConfig) check(given func(flag string) bool) (err error) {
 
 func checkLedgerURL(url string) error {
 	if err := postgres.CheckURL(url); err != nil {
-		return fmt.Errorf("--%s is %w", ledgerURLFlag, err) // which does not tell the password
+		return fmt.Errorf("--%s is %w", ledgerURLFlag, err) // err never contains the password
 	}
 	return nil
 }

@@ -17,10 +17,10 @@ import (
 	"cartd/internal/ops/status"
 )
 
-// clusterConfig is the flags that make a node one of a region.
+// clusterConfig holds the flags for running a node as a member of a region.
 type clusterConfig struct {
 	node.Cluster
-	keyText string // never to be shown, nor are the keys
+	keyText string // value of --cluster-key; never print or log it, or the parsed keys
 }
 
 const (
@@ -30,17 +30,18 @@ const (
 	wanListenFlag = "wan-listen"
 )
 
-// maxReplicas bounds --replicas: each of them gets every write.
+// maxReplicas bounds --replicas, because every write is sent to every replica.
 const maxReplicas = 16
 
-// Bounds of --drain-time and --flush-time: whoever stops a node waits for both.
+// Bounds of --drain-time and --flush-time. Stopping a node can take as long as both together.
 const (
 	maxDrainTime = time.Minute
 	minFlushTime = time.Second
 	maxFlushTime = time.Hour
 )
 
-// clusterFlags are the flags that mean nothing to a node that is alone.
+// clusterFlags lists the flags that are an error without a cluster key, because they have no effect on a standalone
+// node.
 var clusterFlags = []string{
 	"join", "gossip-listen", "link-listen", "wan-listen", "join-wan", "advertise-host", "advertise-wan-host", "region", "zone",
 	"replicas", "tolerate", "drain-time", "flush-time",
@@ -65,7 +66,7 @@ func (c *clusterConfig) flags(f *pflag.FlagSet) {
 	f.DurationVar(&c.FlushTime, "flush-time", defaults.FlushTime, fmt.Sprintf("how long a stopping node waits for the database or its peers to receive its unsaved writes, %v to %v", minFlushTime, maxFlushTime))
 }
 
-// check reads the keys and refuses what is out of range.
+// check reads the cluster keys and validates the other flags.
 func (c *clusterConfig) check(given func(flag string) bool) error {
 	if err := c.readKeys(given); err != nil {
 		return err
@@ -109,7 +110,7 @@ func (c *clusterConfig) check(given func(flag string) bool) error {
 	return checkJoin("join-wan", c.JoinWAN)
 }
 
-// checkJoin refuses what is no address of a node.
+// checkJoin returns an error unless every address has the form host:port, with a specific host and a nonzero port.
 func checkJoin(flag string, addresses []string) error {
 	for _, address := range addresses {
 		host, port, err := net.SplitHostPort(address)
@@ -120,7 +121,7 @@ func checkJoin(flag string, addresses []string) error {
 	return nil
 }
 
-// readKeys reads the keys from where they were given. No error shows any of them.
+// readKeys sets c.Keys from --cluster-key or --cluster-key-file, if either is set. Its errors never contain a key.
 func (c *clusterConfig) readKeys(given func(flag string) bool) error {
 	switch {
 	case given(keyFlag) && given(keyFileFlag):
@@ -145,7 +146,7 @@ func (c *clusterConfig) readKeys(given func(flag string) bool) error {
 	return nil
 }
 
-// isName reports whether a region or a zone can be called so. None is a name, too.
+// isName reports whether s is a valid region or zone name. It accepts the empty string.
 func isName(s string) bool {
 	const others = "-._"
 	for _, r := range s {
@@ -156,7 +157,7 @@ func isName(s string) bool {
 	return len(s) <= 64
 }
 
-// isHost reports whether s is an address of one host, or a name that could be one's.
+// isHost reports whether s is the IP address of a specific host, or a plausible host name.
 func isHost(s string) bool {
 	if a, err := netip.ParseAddr(s); err == nil {
 		return !a.IsUnspecified()

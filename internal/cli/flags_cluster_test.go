@@ -10,8 +10,8 @@ import (
 	"cartd/gossip"
 )
 
-// TestClusterSettings: a node that can be joined has a key, what is out of range is refused in one line, and no
-// key is shown.
+// TestClusterSettings checks that cluster flags need a key, and that invalid values produce a one-line error that
+// contains no key.
 func TestClusterSettings(t *testing.T) {
 	key := strings.TrimSpace(keygen(t))
 	dir := t.TempDir()

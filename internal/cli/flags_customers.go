@@ -24,7 +24,7 @@ const (
 var errNoCustomerKey = errors.New("customers need --" + customerKeyFlag + ", except on a standalone node with a --data-dir: " +
 	"generate one key for all nodes with \"cartd keygen\", and never change it")
 
-// customersConfig is how customers and their carts are known.
+// customersConfig holds the flags for the customer key and for verifying customers' JWTs.
 type customersConfig struct {
 	node.Customers
 	keyFile    string
@@ -39,14 +39,14 @@ func (c *customersConfig) flags(f *pflag.FlagSet) {
 	c.signingFlags(f)
 }
 
-// signingFlags declares those that cartd token has, too.
+// signingFlags declares the JWT flags that serve shares with cartd token.
 func (c *customersConfig) signingFlags(f *pflag.FlagSet) {
 	f.StringVar(&c.secretFile, jwtSecretFlag, "", "for development: file with the secret of customers' tokens (HS256), 32 bytes or more")
 	f.StringVar(&c.Tokens.Issuer, "jwt-issuer", "", "issuer (iss) of customers' tokens")
 	f.StringVar(&c.Tokens.Audience, "jwt-audience", "", "audience (aud) of customers' tokens")
 }
 
-// check reads the files.
+// check validates the flags and reads the key files. If --jwks is a URL, the node fetches it later.
 func (c *customersConfig) check() (err error) {
 	if c.keyFile != "" {
 		if c.Key, err = keyfile.ReadCustomerKey(c.keyFile); err != nil {

@@ -10,7 +10,7 @@ import (
 	"cartd/internal/node"
 )
 
-// durabilityConfig is what a write is to outlive.
+// durabilityConfig holds --durability and --database-lag, which determine the failures that a write survives.
 type durabilityConfig struct {
 	text  string
 	level cart.Durability

@@ -13,16 +13,17 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// envPrefix is what the variables of all settings begin with.
+// envPrefix is the prefix of all environment variables that set flags.
 const envPrefix = "CARTD_"
 
-// fromEnvironment sets each flag that was not given from its variable: --data-dir from
-// CARTD_DATA_DIR. A CARTD_ variable that no flag goes by is an error: most likely it is misspelt. One
-// that only a flag of another command goes by is none: the commands run in one environment. Neither is one that
-// tells where a Service of Kubernetes is. A variable gives way to the flag that would contradict it, too.
+// fromEnvironment sets each flag that is not on the command line from its variable, such as --data-dir from
+// CARTD_DATA_DIR. It skips a variable that would contradict a flag on the command line; see overriddenBy.
+//
+// An unknown CARTD_ variable is an error, because it is probably misspelled. There are two exceptions: the variables of
+// other commands, since commands often share one environment, and those that Kubernetes sets for a Service.
 func fromEnvironment(cmd *cobra.Command, environ []string) error {
 	flags := cmd.Flags()
-	known := make(map[string]*pflag.Flag) // nil for those of other commands
+	known := make(map[string]*pflag.Flag) // by variable name; nil for the variables of other commands
 	others := pflag.NewFlagSet("", pflag.ContinueOnError)
 	new(config).flags(others)
 	new(adminConfig).flags(others)
@@ -48,28 +49,30 @@ func fromEnvironment(cmd *cobra.Command, environ []string) error {
 			return fmt.Errorf("unknown %s%s", name, didYouMean(envPrefix, name, slices.Sorted(maps.Keys(known))))
 		case f == nil, f.Changed:
 			continue
-		case f.Name == fsyncElsewhereFlag && hasLedger: // it speaks of that too, wherever the carts are
+		case f.Name == fsyncElsewhereFlag && hasLedger: // it also applies to the ledger, so --data-dir does not override it
 		case given[overriddenBy[f.Name]]:
 			continue
 		}
 		if err := flags.Set(f.Name, value); err != nil {
-			return fmt.Errorf("%s=%q: %w", name, value, err) // secrets are texts, which any value is
+			return fmt.Errorf("%s=%q: %w", name, value, err) // never a secret: those are string flags, which accept any value
 		}
 	}
 	return nil
 }
 
-// ofService matches what Kubernetes has in the environment of every container of a namespace about each Service there whose
-// name begins with cartd. It goes by the value, too: CARTD_PORT=8080 is somebody's mistake.
+// kubernetesServiceVar matches the NAME=value entries that Kubernetes adds to every container in a namespace, for each
+// Service whose name starts with cartd. It matches the value too, so that a mistake such as CARTD_PORT=8080 is still
+// reported.
 var kubernetesServiceVar = regexp.MustCompile(`^CARTD_([A-Z0-9_]+_)?(` + strings.Join([]string{
 	`SERVICE_HOST=[0-9a-f.:]+`,
-	`SERVICE_PORT(_[A-Z0-9_]+)?=[0-9]+`, // that of a name, too
+	`SERVICE_PORT(_[A-Z0-9_]+)?=[0-9]+`, // the suffix is for named ports
 	`PORT(_[0-9]+_(TCP|UDP|SCTP))?=(tcp|udp|sctp)://.+`,
 	`PORT_[0-9]+_(TCP|UDP|SCTP)_(PROTO=(tcp|udp|sctp)|PORT=[0-9]+|ADDR=[0-9a-f.:]+)`,
 }, "|") + `)$`)
 
-// instead names the flag that says where carts are kept instead, for what says where they are or how.
+// overriddenBy maps each flag that configures one kind of store to the flag that selects the other kind. If that other
+// flag is on the command line, the first flag's variable is ignored.
 var overriddenBy = map[string]string{databaseURLFlag: dataDirFlag, dataDirFlag: databaseURLFlag, fsyncElsewhereFlag: dataDirFlag}
 
-// variableOf returns the name of the variable that sets a flag, if there is one.
+// envName returns the name of the environment variable that sets f, or "" if there is none.
 func envName(f *pflag.Flag) string { return program.Variable("cartd", f) }

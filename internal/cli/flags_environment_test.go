@@ -11,7 +11,8 @@ import (
 	"cartd/internal/base/program"
 )
 
-// TestServicesOfKubernetes: where Services are named after cartd, each command goes on to what it is to do.
+// TestKubernetesServiceVariablesAreIgnored checks that no command fails on the variables that Kubernetes sets for
+// Services whose names start with cartd.
 func TestKubernetesServiceVariablesAreIgnored(t *testing.T) {
 	var environ []string
 	for _, service := range []string{"CARTD", "CARTD_ADMIN", "CARTD_LISTEN", "CARTD_2", "CARTD_SERVICE", "CARTD_PORT"} {
@@ -25,7 +26,7 @@ func TestKubernetesServiceVariablesAreIgnored(t *testing.T) {
 	}
 	for _, test := range []struct {
 		args     string
-		wantText string // which comes after the environment was read
+		wantText string // output that can only appear after the environment was accepted
 	}{
 		{"serve --max-lines 0", "--max-lines is 0"},
 		{"healthcheck --timeout 0s", "--timeout is 0s"},
@@ -44,7 +45,8 @@ func TestKubernetesServiceVariablesAreIgnored(t *testing.T) {
 	}
 }
 
-// TestListedVariablesAreRead: a command reads the environment if docs/configuration.md lists variables for it.
+// TestListedVariablesAreRead checks that a command reads the environment if docs/configuration.md lists variables for
+// it.
 func TestListedVariablesAreRead(t *testing.T) {
 	var root program.Outline
 	_, text, _ := cartd(t, "__outline")
@@ -52,7 +54,7 @@ func TestListedVariablesAreRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
-	cancel() // so that a command that ignores the variable ends too
+	cancel() // so that a command that ignores the variable still returns
 	var check func(parents []string, commands []program.Outline)
 	check = func(parents []string, commands []program.Outline) {
 		for _, c := range commands {

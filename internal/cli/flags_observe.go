@@ -10,13 +10,13 @@ import (
 	"cartd/api"
 )
 
-// observeConfig says what there is to see of requests, beside metrics.
+// observeConfig holds the flags for request logging and tracing.
 type observeConfig struct {
 	logRequests  string
 	otlpEndpoint string
 }
 
-// logged has the values of --log-requests.
+// requestLogModes maps the values of --log-requests to the API's logging modes.
 var requestLogModes = map[string]api.Logged{"none": api.LogNothing, "errors": api.LogFailures, "all": api.LogAll}
 
 func (c *observeConfig) flags(f *pflag.FlagSet) {

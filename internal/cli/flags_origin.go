@@ -14,8 +14,8 @@ import (
 
 var errInvalidOrigin = errors.New("not a valid origin: use * or a form such as https://shop.example or https://*.shop.example, without a path")
 
-// originOf returns the origin of pages that a text names, written as browsers send it: that is compared byte for byte.
-// A * stands for the first names of a host, or for all.
+// normalizeOrigin converts a --cors-origin value to the form that browsers send in the Origin header, because origins
+// are compared byte for byte. The value may be * for all origins, and its host may start with *. for all subdomains.
 func normalizeOrigin(text string) (string, error) {
 	text = strings.TrimSpace(text)
 	if text == "*" {
@@ -44,16 +44,18 @@ func normalizeOrigin(text string) (string, error) {
 	return u.Scheme + "://" + host, nil
 }
 
-// defaultPorts are left out of an origin.
+// defaultPorts has the port of each scheme that browsers omit from an origin.
 var defaultPorts = map[string]uint64{"https": 443, "http": 80}
 
-// domains writes names as browsers do [UTS 46]. They take more than there may be in the DNS.
+// idnaProfile converts host names to ASCII as browsers do [UTS 46]. Like browsers, it accepts some names that are
+// invalid in the DNS.
 var idnaProfile = idna.New(idna.MapForLookup(), idna.BidiRule(), idna.StrictDomainName(false), idna.CheckHyphens(false))
 
-// number matches the last name of a host that browsers take for an IPv4 address.
+// numericLabel matches a final host name label that makes browsers parse the whole host as an IPv4 address.
 var numericLabel = regexp.MustCompile(`^([0-9]+|0x[0-9a-f]*)$`)
 
-// hostOf returns the host of a URL as browsers write it. Below it there are to be others, unless it is an address.
+// normalizeHost returns the host of u in the form that browsers send. If wildcard is set, the host must be a name,
+// because an IP address has no subdomains.
 func normalizeHost(u *url.URL, wildcard bool) (string, error) {
 	name := u.Hostname()
 	if strings.Contains(name, ":") {
@@ -61,7 +63,7 @@ func normalizeHost(u *url.URL, wildcard bool) (string, error) {
 		switch b := a.As16(); {
 		case err != nil || a.Zone() != "" || wildcard:
 			return "", errInvalidOrigin
-		case a.Is4In6(): // which Go writes with dots
+		case a.Is4In6(): // Go would format the IPv4 part with dots; browsers use hex
 			return fmt.Sprintf("[::ffff:%x:%x]", int(b[12])<<8|int(b[13]), int(b[14])<<8|int(b[15])), nil
 		}
 		return "[" + a.String() + "]", nil

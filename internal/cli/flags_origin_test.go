@@ -7,11 +7,12 @@ import (
 	"cartd/api"
 )
 
-// TestOrigins: what a browser sends for a page is let in, however the page's origin was written in the settings.
+// TestOrigins checks that the Origin header of a browser is allowed however --cors-origin spells that origin, and that
+// invalid origins are rejected.
 func TestOrigins(t *testing.T) {
 	for _, test := range []struct {
 		setting string
-		sent    string // by a browser that shows such a page; nothing where there can be none
+		sent    string // the browser's Origin header; empty if the setting is invalid
 	}{
 		{"https://shop.example", "https://shop.example"},
 		{"https://shop.example:443", "https://shop.example"},
@@ -21,7 +22,7 @@ func TestOrigins(t *testing.T) {
 		{"https://shop.example:", "https://shop.example"},
 		{"https://shop.example/", "https://shop.example"},
 		{"https://shop.example:443/", "https://shop.example"},
-		{" https://shop.example", "https://shop.example"}, // after a comma
+		{" https://shop.example", "https://shop.example"}, // a space after a comma in a list
 		{"HTTPS://Shop.Example", "https://shop.example"},
 		{"https://my_shop.example", "https://my_shop.example"},
 		{"https://r3---shop.example", "https://r3---shop.example"},
@@ -56,7 +57,7 @@ func TestOrigins(t *testing.T) {
 		{"https://", ""},
 		{"https://:443", ""},
 		{"https://shop.example https://other.example", ""},
-		{"https://shop／cart", ""}, // which is a / for browsers
+		{"https://shop／cart", ""}, // browsers map the full-width slash to /
 		{"https://xn--a.example", ""},
 		{"http://10.0.0.256", ""},
 		{"http://127.1", ""},

@@ -15,18 +15,18 @@ import (
 	"cartd/internal/ops/status"
 )
 
-// publicConfig is the flags of what stands between the HTTP API and callers from anywhere.
+// publicConfig holds the flags that protect the public listener: TLS, CORS, trusted proxies and limits.
 type publicConfig struct {
 	tlsCert, tlsKey string
-	certificate     *reload.Certificate // nil without them
+	certificate     *reload.Certificate // nil without --tls-cert
 
-	rateLimit, rateBurst int // requests of an address: a second, and at once
+	rateLimit, rateBurst int // requests per second, and burst size, per client address
 	clientStreams        int
 	dailyCarts           int
 	dailyBytes           byteSize
 	devHosts             loopback.Hosts
 	trustedProxies       []string
-	proxies              []netip.Prefix // the same
+	proxies              []netip.Prefix // trustedProxies, parsed
 	corsOrigins          []string
 
 	maxInFlight, maxStreams, maxConnections int
@@ -42,7 +42,8 @@ const (
 	dailyBytesFlag    = "daily-bytes"
 )
 
-// What one address may have by default. A higher --rate-limit says that addresses stand for more shoppers, so the others grow with it.
+// Default limits per client address. A higher --rate-limit implies that more shoppers share an address, so the other
+// defaults scale with it.
 const (
 	defaultRate          = 20
 	defaultClientStreams = 400
@@ -51,7 +52,8 @@ const (
 	defaultPageBytes     = 16 << 20
 )
 
-// Bounds of settings. For each request of a burst there is a text in memory.
+// Upper bounds of --rate-limit and --rate-burst. The burst is bounded because the limiter keeps a string in memory for
+// each request of a burst.
 const (
 	maxRate  = 1_000_000
 	maxBurst = 100_000
@@ -79,7 +81,7 @@ func devHostFlag(f *pflag.FlagSet, hosts *loopback.Hosts, where string) {
 	f.StringSliceVar((*[]string)(hosts), "dev-host", nil, "host name besides localhost that "+where+", such as shop.test; may be repeated")
 }
 
-// check reads the certificate and refuses what is out of range.
+// check validates the flags, parses the proxies and origins, and reads the TLS certificate.
 func (c *publicConfig) check(given func(flag string) bool, dev bool) (err error) {
 	switch {
 	case dev && given(rateLimitFlag) && c.rateLimit != 0:
@@ -122,7 +124,8 @@ func (c *publicConfig) check(given func(flag string) bool, dev bool) (err error)
 	return err
 }
 
-// checkQuotas refuses limits of an address that are out of range or would not be kept, and settles those that were not given.
+// checkQuotas rejects per-address quotas that are out of range, or that would not be enforced because rate limiting is
+// off. It then computes the defaults of the quotas that are not set.
 func (c *publicConfig) checkQuotas(given func(flag string) bool, dev bool) error {
 	wanted := given(clientStreamsFlag) || given(dailyCartsFlag) && c.dailyCarts != 0 || given(dailyBytesFlag) && c.dailyBytes != 0
 	switch {
@@ -137,7 +140,7 @@ func (c *publicConfig) checkQuotas(given func(flag string) bool, dev bool) error
 			clientStreamsFlag, dailyCartsFlag, dailyBytesFlag, rateLimitFlag)
 	}
 	if !given(clientStreamsFlag) {
-		c.clientStreams = max(c.scaled(defaultClientStreams), c.rateBurst) // which was the limit in the first release
+		c.clientStreams = max(c.scaled(defaultClientStreams), c.rateBurst) // the first release used the burst as this limit
 	}
 	if !given(dailyCartsFlag) {
 		c.dailyCarts = c.scaled(defaultDailyCarts)
@@ -148,12 +151,13 @@ func (c *publicConfig) checkQuotas(given func(flag string) bool, dev bool) error
 	return nil
 }
 
-// scaled returns a default, raised by as much as --rate-limit was.
+// scaled multiplies the default limit n by the ratio of --rate-limit to its default. The result is never less than n.
 func (c *publicConfig) scaled(n int64) int {
 	return int(min(n*int64(max(c.rateLimit, defaultRate))/defaultRate, math.MaxInt))
 }
 
-// parsePrefix reads a range of addresses, or one.
+// parsePrefix parses a trusted proxy, which is a CIDR range or a single IP address. It rejects a range that covers all
+// addresses.
 func parsePrefix(text string) (netip.Prefix, error) {
 	if a, err := netip.ParseAddr(text); err == nil {
 		return netip.PrefixFrom(a, a.BitLen()), nil
@@ -165,7 +169,7 @@ func parsePrefix(text string) (netip.Prefix, error) {
 	return p.Masked(), err
 }
 
-// scheme returns what URLs of the API begin with.
+// scheme returns the URL prefix of the API: "https://" with a certificate, otherwise "http://".
 func (c *publicConfig) scheme() string {
 	if c.certificate != nil {
 		return "https://"
@@ -173,7 +177,7 @@ func (c *publicConfig) scheme() string {
 	return "http://"
 }
 
-// guard returns what stands in front of the API.
+// guard returns the API's CORS, proxy and limit settings. Per-address limits are off with --dev or --rate-limit 0.
 func (c *config) guard() api.Guard {
 	p := &c.public
 	g := api.Guard{Origins: p.corsOrigins, Proxies: p.proxies, InFlight: p.maxInFlight, Streams: p.maxStreams}

@@ -7,10 +7,10 @@ import (
 	"strings"
 )
 
-// byteSize is a number of bytes, written with or without a unit.
+// byteSize is a flag value for a number of bytes, with an optional binary unit such as MiB.
 type byteSize int64
 
-// Set reads 1073741824, 1GiB or 1.5GiB.
+// Set parses a size such as 1073741824, 1GiB or 1.5GiB.
 func (b *byteSize) Set(text string) error {
 	for _, unit := range sizeUnits {
 		number, ok := strings.CutSuffix(text, unit.suffix)
@@ -36,7 +36,7 @@ func (b byteSize) String() string {
 	return "0B"
 }
 
-// Type names the kind of value in the help text.
+// Type returns the placeholder that --help shows for the flag's value.
 func (b *byteSize) Type() string { return "size" }
 
 var sizeUnits = []struct {

@@ -24,10 +24,10 @@ var (
 	errNoDataDir = errors.New("--data-dir must not be empty")
 )
 
-// storeConfig is the settings of where carts are kept.
+// storeConfig holds the flags of commands that open a store or ledger directly, without a node.
 type storeConfig struct {
 	dataDir     string
-	databaseURL string // holds a password: never to be shown
+	databaseURL string // may contain a password; never print or log it
 	fsync       fsyncConfig
 
 	ledgerURL       string
@@ -40,7 +40,7 @@ func (p *storeConfig) flags(f *pflag.FlagSet) {
 	f.StringVar(&p.databaseURL, databaseURLFlag, "", "PostgreSQL database: postgres://user:password@host:5432/database")
 }
 
-// check refuses settings that name no store, or two.
+// check returns an error unless the flags select exactly one store.
 func (p *storeConfig) check(given func(flag string) bool) error {
 	if err := p.fsync.check(given); err != nil {
 		return err
@@ -65,14 +65,15 @@ func (p *storeConfig) target() restore.Target {
 
 func checkDatabaseURL(url string) error {
 	if err := postgres.CheckURL(url); err != nil {
-		return fmt.Errorf("--database-url is %w", err) // which does not tell the password
+		return fmt.Errorf("--database-url is %w", err) // err never contains the password
 	}
 	return nil
 }
 
 const fsyncElsewhereFlag = "database-fsync-elsewhere"
 
-// fsyncConfig says who sees to it that a database keeps what it committed.
+// fsyncConfig holds --database-fsync-elsewhere, which declares that PostgreSQL's commits are durable even with
+// fsync=off.
 type fsyncConfig struct{ elsewhere bool }
 
 func (c *fsyncConfig) flags(f *pflag.FlagSet) {

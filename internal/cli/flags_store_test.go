@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// TestDatabaseSettings: what contradicts itself or cannot be used is refused, and no password shown.
+// TestDatabaseSettings checks that contradictory or unusable database settings are rejected without printing the
+// password.
 func TestDatabaseSettings(t *testing.T) {
 	const url = "postgres://cartd:sesame@127.0.0.1:1/db"
 	for name, test := range map[string]struct {

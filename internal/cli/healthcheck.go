@@ -14,7 +14,7 @@ import (
 	"cartd/internal/ops/status"
 )
 
-// healthConfig says what healthcheck asks.
+// healthConfig holds the flags of cartd healthcheck, except --admin.
 type healthConfig struct {
 	live    bool
 	timeout time.Duration
@@ -61,7 +61,8 @@ func healthcheckCommand(environ []string) *cobra.Command {
 	return cmd
 }
 
-// ask returns why a node is not as it should be, or nil.
+// probe requests /readyz, or /livez with --live, from the node at address. It returns nil if the check passes, and
+// otherwise an error with the reason.
 func (c *healthConfig) probe(ctx context.Context, address string) error {
 	path := "/readyz"
 	if c.live {

@@ -23,7 +23,7 @@ import (
 	"cartd/internal/testutil/filetest"
 )
 
-// apikey runs cartd apikey.
+// apikey runs cartd apikey, and returns the new key and its line for the API keys file.
 func apikey(t testing.TB, args ...string) (key, line string) {
 	t.Helper()
 	code, stdout, stderr := runWithInput(t, "", append([]string{"apikey"}, args...)...)
@@ -34,7 +34,7 @@ func apikey(t testing.TB, args ...string) (key, line string) {
 	return key, line
 }
 
-// cartd runs a command and returns its exit code and what it printed.
+// cartd runs a command, and returns its exit code and output.
 func cartd(t *testing.T, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	var out, err bytes.Buffer
@@ -52,7 +52,7 @@ func mustBackUp(t *testing.T, dir string) (file string) {
 	return file
 }
 
-// newKey returns a file with a key.
+// newKeyFile writes a new cluster key to a temporary file and returns its path.
 func newKeyFile(t testing.TB) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "key")
@@ -62,7 +62,7 @@ func newKeyFile(t testing.TB) string {
 	return path
 }
 
-// newLogin returns a JWK Set, and the Authorization of a customer that it is good for.
+// newLogin returns a JWK Set, and an Authorization header with a customer's JWT that the set verifies.
 func newLogin(t *testing.T) (jwks, authorization string) {
 	t.Helper()
 	public, private, _ := ed25519.GenerateKey(nil)
@@ -75,7 +75,7 @@ func newLogin(t *testing.T) (jwks, authorization string) {
 	return "{\"keys\":[\n" + key + "\n]}\n", "Bearer " + token
 }
 
-// parsed returns the settings that arguments of serve make.
+// mustParse parses and validates arguments of serve.
 func mustParse(t testing.TB, args ...string) config {
 	t.Helper()
 	var c config
@@ -90,7 +90,7 @@ func mustParse(t testing.TB, args ...string) config {
 	return c
 }
 
-// logs is what a node logs.
+// logBuffer collects log output. It is safe for concurrent use.
 type logBuffer struct {
 	mu sync.Mutex
 	b  bytes.Buffer
@@ -108,12 +108,12 @@ func (l *logBuffer) String() string {
 	return l.b.String()
 }
 
-// listening returns the arguments of every node that a test starts.
+// serveArgs returns the arguments that run a development node on free loopback ports.
 func serveArgs() []string {
 	return []string{"serve", "--dev", "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0"}
 }
 
-// runWithInput runs a command of cartd.
+// runWithInput runs a command with the given standard input, and returns its exit code and output.
 func runWithInput(t testing.TB, stdin string, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	if stdin != "" {
@@ -131,7 +131,7 @@ func runWithInput(t testing.TB, stdin string, args ...string) (code int, stdout,
 	return code, out.String(), errs.String()
 }
 
-// nodesSay starts an operators' listener that shows a status.
+// fakeAdmin starts a fake admin listener that responds to every request with the current value of doc.
 func fakeAdmin(t *testing.T, doc *status.Document) (address string) {
 	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -141,7 +141,7 @@ func fakeAdmin(t *testing.T, doc *status.Document) (address string) {
 	return strings.TrimPrefix(server.URL, "http://")
 }
 
-// keygen runs cartd keygen.
+// keygen runs cartd keygen and returns its output.
 func keygen(t *testing.T) string {
 	t.Helper()
 	var stdout, stderr bytes.Buffer

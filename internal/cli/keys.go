@@ -111,7 +111,7 @@ func keysAddCommand() *cobra.Command {
 	return cmd
 }
 
-// editKeys opens a file of keys, and warns of what its permissions are.
+// openKeyFile opens a cluster key file for editing. It prints a warning if all users can read the file.
 func openKeyFile(cmd *cobra.Command, name string) (*keyfile.File, error) {
 	f, err := keyfile.Open(name)
 	if err == nil && fileutil.OthersMayRead(f.Info) {
@@ -120,10 +120,10 @@ func openKeyFile(cmd *cobra.Command, name string) (*keyfile.File, error) {
 	return f, err
 }
 
-// keysStep is a step of a rotation, on one node.
+// keysStep describes a key rotation command that edits one node's key file: use or remove.
 type keysStep struct {
 	name, short string
-	check       func([]rotation.Holder, gossip.Fingerprint) error // why it is not to be taken yet
+	check       func([]rotation.Holder, gossip.Fingerprint) error // returns an error if the step is not safe yet
 	edit        func(*keyfile.File, gossip.Fingerprint) error
 	doneFormat  string
 }
@@ -136,7 +136,7 @@ func keysStepCommand(environ []string, s keysStep) *cobra.Command {
 		Short: s.short,
 		Args:  usageArgs(cobra.ExactArgs(2)),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if force { // nothing stands in its way, not even a misspelt variable
+			if force { // ignore the environment, so that even a misspelled variable cannot block the step
 				admin.addresses = nil
 			} else if err := fromEnvironment(cmd, environ); err != nil {
 				return usageError{err}
@@ -174,7 +174,7 @@ func keysStepCommand(environ []string, s keysStep) *cobra.Command {
 	cmd.Flags().StringSliceVar(&admin.addresses, "admin", nil,
 		"--admin-listen addresses of nodes to check first; the command fails if they are not ready for this step; may be repeated")
 	cmd.Flags().BoolVar(&force, "force", false, "skip the check with --admin, for a leaked key")
-	program.NoVariable(cmd.Flags().Lookup("force")) // a variable would go on skipping the check
+	program.NoVariable(cmd.Flags().Lookup("force")) // a forgotten variable would disable the check permanently
 	return cmd
 }
 

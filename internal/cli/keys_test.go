@@ -14,8 +14,8 @@ import (
 	"cartd/internal/testutil/filetest"
 )
 
-// TestKeys: a file goes through a rotation, keeps its comments, its mode and the link to it, and no key is
-// shown that was not asked for.
+// TestKeys takes a key file through a rotation. The file must keep its comments, its mode and a symlink to it, and no
+// command may print a key.
 func TestKeys(t *testing.T) {
 	first, second, third := gossip.GenerateKey(), gossip.GenerateKey(), gossip.GenerateKey()
 	one, two, three := first.Fingerprint().String(), second.Fingerprint().String(), third.Fingerprint().String()
@@ -89,7 +89,8 @@ func TestKeys(t *testing.T) {
 	}
 }
 
-// A fresh key is printed where that was asked for, alone, and is the one that the file got.
+// TestKeysAddFresh checks that a generated key is printed only with --show. It must then be alone on stdout and match
+// the key in the file.
 func TestKeysAddFresh(t *testing.T) {
 	path := filetest.New(t, keygen(t))
 	if code, stdout, stderr := runWithInput(t, "", "keys", "add", path); code != 0 || stderr != "" || strings.Contains(stdout, "=") {
@@ -118,7 +119,8 @@ func TestKeysWarnsOfWorldReadableFile(t *testing.T) {
 	}
 }
 
-// TestKeysAsksNodes: what is too early is refused, and the file stays as it was.
+// TestKeysRejectsPrematureSteps checks that a step fails, and leaves the file unchanged, until all nodes are ready for
+// it.
 func TestKeysRejectsPrematureSteps(t *testing.T) {
 	old, fresh := gossip.GenerateKey(), gossip.GenerateKey()
 	one, two := old.Fingerprint().String(), fresh.Fingerprint().String()
@@ -154,7 +156,8 @@ func TestKeysRejectsPrematureSteps(t *testing.T) {
 	expect(1, "connection refused", "status", "--admin", "127.0.0.1:1")
 }
 
-// TestKeysOfAllRegions: a step that this region is ready for waits for the nodes of the others, seen or not.
+// TestKeysWaitsForRemoteRegions checks that a step also waits for the nodes of remote regions, even if they are
+// unreachable.
 func TestKeysWaitsForRemoteRegions(t *testing.T) {
 	old, fresh := gossip.GenerateKey(), gossip.GenerateKey()
 	one, two := old.Fingerprint().String(), fresh.Fingerprint().String()
@@ -200,7 +203,7 @@ func TestKeysWaitsForRemoteRegions(t *testing.T) {
 	}
 }
 
-// TestKeysByForce: nothing in the environment holds up a step that is forced, and nothing there forces one.
+// TestKeysForce checks that no environment variable can block a step with --force, and that none can force a step.
 func TestKeysForce(t *testing.T) {
 	old, fresh := gossip.GenerateKey(), gossip.GenerateKey()
 	against := "CARTD_ADMIN=" + fakeAdmin(t, &status.Document{Node: &status.Member{Keys: []string{old.Fingerprint().String()}}})

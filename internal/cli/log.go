@@ -15,7 +15,7 @@ func isTerminal(w io.Writer) bool {
 	return ok && isatty.IsTerminal(f.Fd())
 }
 
-// newLogger logs for people on a terminal and in JSON elsewhere.
+// newLogger returns a logger that writes readable text if terminal is set, and JSON otherwise.
 func newLogger(w io.Writer, terminal bool) *slog.Logger {
 	if terminal {
 		_, plain := os.LookupEnv("NO_COLOR")

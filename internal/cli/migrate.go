@@ -54,7 +54,7 @@ func migrate(cmd *cobra.Command, url, ledgerURL string) error {
 		}
 	}
 	m, err := pgledger.Migrate(cmd.Context(), cmp.Or(ledgerURL, url), log)
-	if err != nil || ledgerURL == "" { // one line for each database that was named
+	if err != nil || ledgerURL == "" { // report the ledger only if --ledger-url named it
 		return err
 	}
 	return reportMigration(cmd.OutOrStdout(), ledgerURL, "the schema of the ledger", m)

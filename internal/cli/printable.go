@@ -9,7 +9,8 @@ import (
 	"unicode"
 )
 
-// printable escapes, as JSON does, what a terminal would obey instead of showing: shoppers write what operators read.
+// printable replaces control characters, bidirectional controls and line separators with JSON-style escapes. Operators
+// print text that shoppers wrote, and that text must not be able to control their terminal.
 func printable(text string) string {
 	var b strings.Builder
 	for _, r := range text {
@@ -27,7 +28,7 @@ func printable(text string) string {
 	return b.String()
 }
 
-// printJSON prints a value with printable strings, in one line if there is no indent.
+// printJSON prints value with its strings escaped by printable. If indent is empty, the output is a single line.
 func printJSON(w io.Writer, value json.RawMessage, indent string) error {
 	var b bytes.Buffer
 	if err := json.Compact(&b, value); err != nil {

@@ -91,7 +91,8 @@ func printProducts(to io.Writer, report *catalog.Report) error {
 	return w.Flush()
 }
 
-// withoutMarks leaves out the direction marks of a text, which would turn around the rest of a terminal's line.
+// stripBidiControls removes bidirectional control characters from text, because they could reverse the rest of the line
+// in a terminal.
 func stripBidiControls(text string) string {
 	return strings.Join(strings.FieldsFunc(text, func(r rune) bool { return unicode.Is(unicode.Bidi_Control, r) }), "")
 }

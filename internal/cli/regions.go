@@ -48,8 +48,8 @@ func regionsCommand(environ []string) *cobra.Command {
 	return cmd
 }
 
-// forgetRegion has the nodes that know a region forget it, unless one of them reaches it. Those that do not answer are no
-// obstacle: they may be the lost ones.
+// forgetRegion makes every node that knows the named region forget it. It fails if any node can still reach that
+// region. Nodes that did not respond are skipped, because they may belong to the lost region.
 func forgetRegion(ctx context.Context, readings []status.Reading, name string) error {
 	up := status.Answers(readings)
 	if len(up) == 0 {

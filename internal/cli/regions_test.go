@@ -15,7 +15,7 @@ func TestForgetRegion(t *testing.T) {
 	for name, c := range map[string]struct {
 		node         func(doc *status.Document)
 		region       string
-		responseCode int // 0 where it is not to be asked
+		responseCode int // status of the DELETE; 0 if the node must not receive it
 		wantErr      string
 	}{
 		"lost":               {lost, "us", http.StatusNoContent, ""},

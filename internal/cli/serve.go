@@ -38,12 +38,12 @@ func serveCommand(environ []string) *cobra.Command {
 	return cmd
 }
 
-// garbage returns how much more memory than it does by itself the garbage collector is to let fill up before it runs. It runs
-// when the heap has doubled, which for few carts is all the time, and takes a tenth of a second of the processors from
-// requests. To have it wait longer, the heap gets something that counts, and takes no memory since nobody touches it. With
-// GOGC or GOMEMLIMIT the operator says when it runs.
+// ballastSize returns the size of a heap ballast: an allocation that makes the garbage collector run less often. It
+// counts toward the heap, but uses no physical memory because it is never touched. The collector runs whenever the heap
+// has doubled, which with few carts is all the time, and takes a tenth of a second of CPU time away from requests.
 //
-// It is 128 MiB at most: a larger budget is for carts at rest, which make no collection longer.
+// The size is an eighth of the memory budget, up to 128 MiB. A larger budget mostly holds idle carts, which do not make
+// collections longer. The size is 0 if the operator tunes the collector with GOGC or GOMEMLIMIT.
 func ballastSize(memory byteSize, environ []string) byteSize {
 	if slices.ContainsFunc(environ, func(s string) bool { return strings.HasPrefix(s, "GOGC=") || strings.HasPrefix(s, "GOMEMLIMIT=") }) {
 		return 0
@@ -54,7 +54,7 @@ func ballastSize(memory byteSize, environ []string) byteSize {
 func serve(cmd *cobra.Command, c config, environ []string) error {
 	terminal := isTerminal(cmd.OutOrStdout())
 	log := newLogger(cmd.ErrOrStderr(), terminal)
-	hangup := make(chan os.Signal, 1) // nobody reads it: SIGHUP ends no node, and one that follows files reads them again
+	hangup := make(chan os.Signal, 1) // never read: it only keeps SIGHUP, which reloads files, from killing the process
 	signal.Notify(hangup, syscall.SIGHUP)
 	defer signal.Stop(hangup)
 	ballast := make([]byte, ballastSize(c.memory, environ))
@@ -79,7 +79,7 @@ func serve(cmd *cobra.Command, c config, environ []string) error {
 	defer n.NotifySystemd()()
 	if err := n.Wait(cmd.Context()); err != nil {
 		log.Error("stopping", "error", err)
-		_ = n.Stop() // what it finds is the same failure
+		_ = n.Stop() // would report the same failure again
 		return err
 	}
 	log.Info("stopping", "reason", "signal")
@@ -90,7 +90,8 @@ func serve(cmd *cobra.Command, c config, environ []string) error {
 	return nil
 }
 
-// clusterAttrs tells where in a cluster the node is, as the attributes of a log line.
+// clusterAttrs returns log attributes with the node's region, zone, start id and peer addresses, or nil for a
+// standalone node.
 func clusterAttrs(n *node.Node) []any {
 	if n.Region() == nil {
 		return nil

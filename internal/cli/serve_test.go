@@ -62,7 +62,7 @@ func TestBallastSize(t *testing.T) {
 	}
 }
 
-// Who stops a node that still waits for its database is told of no failure.
+// TestStopDuringStartup checks that a node exits with 0 if it is stopped while it still waits for its database.
 func TestStopDuringStartup(t *testing.T) {
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"cartd/internal/ops/status"
 )
 
-// Exit codes of status, beside 0 where all is fine and 1 where no node answers.
+// Exit codes of cartd status. It also exits with 0 if the region is healthy, and with 1 if no node responds.
 const (
 	exitAtRisk  exitCode = 3
 	exitFailing exitCode = 4
@@ -55,7 +55,8 @@ func statusCommand(environ []string) *cobra.Command {
 	})
 }
 
-// askingCommand makes a command of one that asks nodes for their status and shows what they say.
+// statusQueryCommand adds --admin and --json to cmd, and makes it fetch the nodes' statuses and print them with show.
+// With --json, it prints the raw responses instead.
 func statusQueryCommand(environ []string, cmd *cobra.Command, show func(io.Writer, []status.Reading) error) *cobra.Command {
 	var c adminConfig
 	cmd.Args = usageArgs(cobra.NoArgs)

@@ -9,12 +9,12 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// flagError makes the refusal of a command line a usage error, which tells what an unknown flag may have been meant to be.
+// flagError converts a flag parsing error to a usage error. For an unknown flag, it suggests the closest known one.
 func flagError(cmd *cobra.Command, err error) error {
 	var unknown *pflag.NotExistError
 	if errors.As(err, &unknown) {
 		name := unknown.GetSpecifiedName()
-		if letters := unknown.GetSpecifiedShortnames(); letters != "" { // -region is taken for -r -e -g …
+		if letters := unknown.GetSpecifiedShortnames(); letters != "" { // pflag parses -region as the shorthands -r -e -g …
 			name, _, _ = strings.Cut(letters, "=")
 		}
 		var known []string
@@ -24,8 +24,9 @@ func flagError(cmd *cobra.Command, err error) error {
 	return usageError{err}
 }
 
-// didYouMean asks whether the known name that is nearest to an unknown one was meant, or nothing where none is near: where more
-// than a third of its letters would be wrong. All begin with the prefix.
+// didYouMean returns a suffix for an error message that suggests the known name closest to unknown. It returns "" if
+// every name needs more than one edit and differs in more than a third of the letters. All names start with prefix,
+// which does not count toward their length.
 func didYouMean(prefix, unknown string, known []string) string {
 	nearest, best := "", max(1, (len(unknown)-len(prefix))/3)+1
 	for _, name := range known {
@@ -41,10 +42,10 @@ func didYouMean(prefix, unknown string, known []string) string {
 	return "; did you mean " + nearest + "?"
 }
 
-// slips counts the letters that are missing, too many, wrong, or exchanged with the next one, in the shortest way from one
-// text to the other: the optimal string alignment distance.
+// editDistance returns the optimal string alignment distance between a and b: the smallest number of insertions,
+// deletions, substitutions and swaps of adjacent bytes that turns one into the other.
 func editDistance(a, b string) int {
-	d := make([][]int, len(a)+1) // of the beginnings of both, by their lengths
+	d := make([][]int, len(a)+1) // d[i][j] is the distance between a[:i] and b[:j]
 	for i := range d {
 		d[i] = make([]int, len(b)+1)
 		d[i][0] = i

@@ -16,7 +16,7 @@ func TestSuggestions(t *testing.T) {
 		{"healthcheck", "CARTD_ADMNI=127.0.0.1:1", "unknown CARTD_ADMNI; did you mean CARTD_ADMIN?"},
 		{"serve", "CARTD_NO_SUCH=1", "unknown CARTD_NO_SUCH"},
 		{"serve", "CARTD_=", "unknown CARTD_"},
-		// These have names as variables of Kubernetes, and other values.
+		// Kubernetes uses these names for a Service, but never with these values.
 		{"serve", "CARTD_PORT=8080", "unknown CARTD_PORT"},
 		{"serve", "CARTD_SERVICE_HOST=", "unknown CARTD_SERVICE_HOST"},
 		{"serve --regoin eu", "", "unknown flag: --regoin; did you mean --region?"},

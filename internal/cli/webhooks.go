@@ -34,7 +34,8 @@ func webhooksCommand(environ []string) *cobra.Command {
 	return cmd
 }
 
-// onLedger has a command work on the ledger that serve would use with the same settings.
+// ledgerCommand adds the store flags to cmd, and makes it run work on the ledger that serve would use with the same
+// settings.
 func ledgerCommand(environ []string, readOnly bool, work func(*cobra.Command, *sqlledger.Ledger, []string) error, cmd *cobra.Command) *cobra.Command {
 	var p ledgerConfig
 	p.flags(cmd.Flags())
@@ -59,7 +60,7 @@ func ledgerCommand(environ []string, readOnly bool, work func(*cobra.Command, *s
 	return cmd
 }
 
-// ledgerPlace is the settings that lead to a ledger.
+// ledgerConfig holds the flags that determine which ledger a command opens.
 type ledgerConfig struct {
 	storeConfig
 	ledgerURL string
@@ -75,7 +76,8 @@ func (p *ledgerConfig) check(given func(flag string) bool) error {
 	return p.storeConfig.check(given)
 }
 
-// open makes no ledger where there is none.
+// open opens an existing ledger, and fails if there is none. It first opens a PostgreSQL ledger read-only, because
+// opening it for writing would create the tables.
 func (p *ledgerConfig) open(ctx context.Context, readOnly bool) (*sqlledger.Ledger, error) {
 	url := cmp.Or(p.ledgerURL, p.databaseURL)
 	if url == "" {
@@ -96,7 +98,7 @@ func listWebhooks(cmd *cobra.Command, l *sqlledger.Ledger, _ []string) error {
 	if err != nil {
 		return err
 	}
-	if asJSON, _ := cmd.Flags().GetBool("json"); asJSON { // the flag is there
+	if asJSON, _ := cmd.Flags().GetBool("json"); asJSON { // cannot fail: list declares the flag
 		return printWebhooksAsJSON(cmd.OutOrStdout(), events)
 	}
 	if len(events) == 0 {

@@ -44,11 +44,12 @@ func discardCommand(environ []string) *cobra.Command {
 	})
 }
 
-// eventChange is a command that changes the events with the given ids, or all that its flags select.
+// eventChange implements a command that changes webhooks in the outbox: either those with the given ids, or all that
+// match its filter flags.
 type eventChange struct {
 	one              func(context.Context, *sqlledger.Ledger, string) error
 	all              func(context.Context, *sqlledger.Ledger, sqlledger.EventFilter) (int, error)
-	oneDone, allDone string // for the output
+	oneDone, allDone string // success messages of one and all
 
 	selectAll bool
 	filter    sqlledger.EventFilter

@@ -13,8 +13,8 @@ import (
 	"testing/fstest"
 )
 
-// TestLinks checks the links of all Markdown files, and the pages and headings that any file mentions: in comments, messages,
-// alerts or the OpenAPI file. Links to other sites are not followed.
+// TestLinks checks the links in all Markdown files. It also checks the pages and headings that any other file mentions,
+// such as in comments, messages, alerts or the OpenAPI file. It does not follow links to other sites.
 func TestLinks(t *testing.T) {
 	for _, link := range deadLinks(t, os.DirFS(repository)) {
 		t.Error("dead link:", link)
@@ -46,7 +46,7 @@ func TestDeadLinksAreFound(t *testing.T) {
 	}
 }
 
-// pageName is how a page is named from the root of the repository.
+// pageName matches the path of a documentation page, relative to the repository root.
 const pageName = `(?:docs/[\w-]+|README|CONTRIBUTING|CHANGELOG|SECURITY)\.md`
 
 var (
@@ -88,7 +88,7 @@ func deadLinks(t *testing.T, files fs.FS) (dead []string) {
 	return slices.Compact(dead)
 }
 
-// links returns what a Markdown file links to, from the root of the repository.
+// links returns the local link targets in a Markdown file, relative to the repository root.
 func links(name, text string) (targets []string) {
 	if path.Ext(name) != ".md" {
 		return nil
@@ -105,7 +105,8 @@ func links(name, text string) (targets []string) {
 	return targets
 }
 
-// mentions returns the pages that a text names, each with its anchor or the heading that is quoted beside it.
+// mentions returns the documentation pages that text refers to. Each includes an anchor if the text has one, or quotes
+// a heading next to the page's name.
 func mentions(text string) (targets []string) {
 	for line := range strings.Lines(text) {
 		if !strings.Contains(line, ".md") {
@@ -128,7 +129,7 @@ func exists(files fs.FS, target string) bool {
 	return err == nil && slices.Contains(anchors(string(text)), anchor)
 }
 
-// anchors returns those that GitHub gives the headings of a page.
+// anchors returns the anchors that GitHub generates for the headings of a Markdown page.
 func anchors(text string) (all []string) {
 	for _, m := range heading.FindAllStringSubmatch(codeBlock.ReplaceAllString(text, ""), -1) {
 		anchor := slug(m[1])

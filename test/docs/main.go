@@ -67,7 +67,7 @@ func fill(page, serve, others string) (string, error) {
 	return intro + serveBegin + serve + "\n" + serveEnd + prose + othersBegin + others, nil
 }
 
-// outline builds a program and asks it for its commands.
+// outline builds the named program and returns its commands and flags, as printed by its hidden __outline command.
 func outline(ctx context.Context, name string) (o program.Outline, err error) {
 	cmd := exec.CommandContext(ctx, "go", "run", repository+"cmd/"+name, "__outline")
 	cmd.Stderr = os.Stderr

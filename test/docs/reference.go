@@ -9,10 +9,10 @@ import (
 	"cartd/internal/cli"
 )
 
-// command is one that does work itself, as opposed to a group of commands.
+// command is a runnable command, as opposed to a group of subcommands.
 type command struct {
 	program.Outline
-	name, arguments string // "cartd keys add", "FILE"
+	name, arguments string // for example "cartd keys add" and "FILE"
 }
 
 const (
@@ -85,7 +85,7 @@ func reference(root program.Outline) string {
 func commands(parent string, o program.Outline) (all []command) {
 	name, arguments, _ := strings.Cut(strings.Replace(o.Use, " [flags]", "", 1), " ")
 	switch {
-	case name == "completion": // Cobra's own, with a command for each shell
+	case name == "completion": // built into cobra; one section covers its subcommands for all shells
 		return []command{{o, parent + name, "bash|fish|powershell|zsh [--no-descriptions]"}}
 	case len(o.Commands) == 0:
 		return []command{{o, parent + name, arguments}}
@@ -102,7 +102,7 @@ func row(f program.Flag) string {
 		names += ", " + code("-"+f.Shorthand)
 	}
 	switch {
-	case strings.Contains(f.Usage, "(default"): // the zero value stands for what the description says
+	case strings.Contains(f.Usage, "(default"): // the description explains the default, so hide the zero value
 		f.Default = ""
 	case strings.HasSuffix(f.Type, "Slice"), strings.HasSuffix(f.Type, "Array"):
 		f.Default = strings.TrimSuffix(strings.TrimPrefix(f.Default, "["), "]")
@@ -117,5 +117,6 @@ func code(text string) string {
 	return "`" + strings.ReplaceAll(text, "|", `\|`) + "`"
 }
 
-// escape makes help text safe in a table cell. Backquotes only tell pflag what to call the value.
+// escape makes help text safe for a Markdown table cell. It removes backquotes, which only mark the value's name for
+// pflag.
 var escape = strings.NewReplacer("`", "", "\n", " ", "|", `\|`, "*", `\*`, "<", `\<`).Replace
