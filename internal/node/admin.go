@@ -16,7 +16,7 @@ import (
 	"cartd/internal/base/loopback"
 )
 
-// serveOperators starts the listener for operators.
+// serveAdmin starts the admin listener.
 func (n *Node) serveAdmin(ctx context.Context) error {
 	admin, err := n.network().Listen(ctx, n.config.AdminListen)
 	if err != nil {
@@ -27,14 +27,14 @@ func (n *Node) serveAdmin(ctx context.Context) error {
 		Handler: n.guardHost(admin, rejectCrossOrigin(n.adminHandler())), MaxHeaderBytes: maxHeaderBytes,
 		BaseContext: func(net.Listener) context.Context { return requests },
 	}
-	n.admin.RegisterOnShutdown(cancelRequests) // no stop waits for a profile
+	n.admin.RegisterOnShutdown(cancelRequests) // so that a running profile does not delay shutdown
 	n.serve(admin, n.admin)
 	n.adminAddr = admin.Addr()
 	return nil
 }
 
-// guardHost protects a loopback listener from DNS rebinding. Unless --dev is set, it exempts the health checks and metrics,
-// because a proxy on this machine may pass them on with the original Host.
+// guardHost protects a loopback admin listener from DNS rebinding. Unless --dev is set, it exempts the health checks
+// and metrics, because a proxy on this machine may forward those requests with the original Host.
 func (n *Node) guardHost(l net.Listener, next http.Handler) http.Handler {
 	guarded := n.config.Public.restrictHosts(l, n.config.AdminListen, next)
 	if n.config.Dev {
@@ -63,7 +63,7 @@ func (n *Node) adminHandler() http.Handler {
 		w.Header().Set("Content-Type", "application/json")
 		e := json.NewEncoder(w)
 		e.SetIndent("", "  ")
-		_ = e.Encode(n.Status()) // who asked may be gone
+		_ = e.Encode(n.Status()) // fails only if the client has disconnected
 	})
 	mux.HandleFunc("DELETE /regions/{name}", n.serveForget)
 	mux.Handle("GET /metrics", promhttp.HandlerFor(n.metrics, promhttp.HandlerOpts{ErrorLog: slog.NewLogLogger(n.log.Handler(), slog.LevelError)}))
@@ -71,8 +71,9 @@ func (n *Node) adminHandler() http.Handler {
 	return mux
 }
 
-// notForPages refuses what pages of other origins ask of the operators' listener. They may link to it, as Prometheus does to
-// its targets, but not to profiles, which cost the node time whether they are read or not.
+// rejectCrossOrigin rejects browser requests from pages of other origins. It allows following a link, such as those on
+// the targets page of Prometheus. Links to profiles are rejected too, because a profile costs CPU time even if the page
+// cannot read it.
 func rejectCrossOrigin(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		mode := r.Header.Get("Sec-Fetch-Mode")
@@ -85,7 +86,8 @@ func rejectCrossOrigin(next http.Handler) http.Handler {
 	})
 }
 
-// serveForget answers DELETE /regions/{name}. No page can have an operator's browser send that, as it could a POST.
+// serveForget handles DELETE /regions/{name}, which forgets a remote region. The method is DELETE because a malicious
+// page can make an operator's browser send a POST, but not a DELETE.
 func (n *Node) serveForget(w http.ResponseWriter, r *http.Request) {
 	err := replication.ErrUnknownRegion
 	if n.serving.Load() && n.region != nil {
@@ -105,11 +107,11 @@ func writeHealth(w http.ResponseWriter, checks map[string]string, ok bool) {
 		status = "failing"
 		w.WriteHeader(http.StatusServiceUnavailable)
 	}
-	_ = json.NewEncoder(w).Encode(map[string]any{"status": status, "checks": checks}) // who asked may be gone
+	_ = json.NewEncoder(w).Encode(map[string]any{"status": status, "checks": checks}) // fails only if the client has disconnected
 }
 
-// profiles serves the profiles of the process, but not its command line, in which there may be a key or a password. They take
-// as long as is asked for: pprof has them outlast the limits of the server.
+// pprofHandler serves the runtime profiles. It omits /debug/pprof/cmdline, because the command line may contain a key
+// or a password. A profile may run longer than the server's timeouts, since package pprof extends the deadline.
 func pprofHandler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/debug/pprof/", pprof.Index)

@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// TestProfiles: a profile may take longer than other answers, and none tells the command line.
+// TestProfiles checks that a profile may take longer than the server's timeouts, and that the command line is not
+// served.
 func TestProfiles(t *testing.T) {
 	t.Parallel()
 	server := httptest.NewUnstartedServer(pprofHandler())

@@ -9,20 +9,21 @@ import (
 )
 
 const (
-	// clockEvery is how often the database is asked for the time, and clockTimeout how old the answer is at most.
+	// clockEvery is the interval between reads of the database's clock. clockTimeout bounds each read, and therefore
+	// the age of its result.
 	clockEvery   = 5 * time.Second
 	clockTimeout = 2 * time.Second
 )
 
-// timekeeper is a database with a clock of its own.
+// databaseClock is a store whose server has its own clock.
 type databaseClock interface {
 	Time(ctx context.Context) (time.Time, error)
 }
 
 var _ databaseClock = (*postgres.Store)(nil)
 
-// reportDatabaseTime tells what the clock of the database says, by which the nodes of a region find out whose is off. When it cannot
-// be asked, what it said before goes on counting for a while.
+// reportDatabaseTime periodically passes the database's time to core until ctx is done. The nodes of a region use it as
+// one more vote on which clock is wrong. While the database is unreachable, its last reading stays valid for a while.
 func reportDatabaseTime(ctx context.Context, db databaseClock, core *gossip.Core) {
 	every(ctx, clockEvery, func() {
 		query, cancel := context.WithTimeout(ctx, clockTimeout)

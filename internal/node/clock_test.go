@@ -10,7 +10,7 @@ import (
 	"cartd/gossip"
 )
 
-// clockOf is a database that tells the time, if it answers.
+// fakeDatabaseClock is a database clock that can run ahead or hang.
 type fakeDatabaseClock struct {
 	ahead atomic.Int64
 	hangs atomic.Bool

@@ -13,25 +13,25 @@ import (
 	"cartd/internal/webhook"
 )
 
-// Config is the settings of a node. Begin with [Defaults]; that they are in range is for the caller to check.
+// Config configures a node. Start from [Defaults]. The caller must validate the values, because [Start] does not.
 type Config struct {
-	Listen      string // for clients
-	AdminListen string // for operators
+	Listen      string // address of the public API
+	AdminListen string // address of the admin listener
 
 	DataDir        string
-	HasDataDir     bool   // it was chosen, and may be used beside a database
-	DatabaseURL    string // holds a password: never to be shown
-	FsyncElsewhere bool   // a database server that runs with fsync=off is taken
+	HasDataDir     bool   // DataDir was set explicitly, so it is used even with a database
+	DatabaseURL    string // may contain a password; never print or log it
+	FsyncElsewhere bool   // accept a PostgreSQL server that runs with fsync=off
 
-	Durability  cart.Durability // of requests that name none
-	DatabaseLag time.Duration   // for which what PostgreSQL has committed may be lost in a failover
+	Durability  cart.Durability // for requests without a Cart-Durability header
+	DatabaseLag time.Duration   // how long after a commit a PostgreSQL failover may still lose it
 
 	Limits cart.Limits
-	Memory int64 // for carts, in bytes
+	Memory int64 // budget for carts, in bytes
 
-	Dev         bool // callers are trusted without an API key
+	Dev         bool // trust callers without an API key
 	APIKeysFile string
-	APIKeys     *api.Keys // as read from that file; nil: nobody has one
+	APIKeys     *api.Keys // initial contents of APIKeysFile; nil if there are no API keys
 	Catalog     reload.CatalogSource
 
 	KeepPrices    bool // checkouts do not consult the catalog
@@ -42,69 +42,71 @@ type Config struct {
 	Public    Public
 	Cluster   Cluster
 
-	Logged       api.Logged // which requests
-	OTLPEndpoint string     // empty: nothing is traced
+	Logged       api.Logged // which requests to log
+	OTLPEndpoint string     // empty disables tracing
 
 	Hooks Hooks
 }
 
-// Customers is how those who log in, and their carts, are known.
+// Customers configures how a node authenticates customers and derives their cart ids.
 type Customers struct {
-	Key *rules.CustomerKey // nil: a node that is alone makes its own
+	Key *rules.CustomerKey // if nil, a standalone node creates its own key
 
 	Tokens   jwtauth.Options
-	KeysFrom reload.TokenKeySource // that their keys were read from, if any
-	KeysURL  string                // that they are fetched from instead
+	KeysFrom reload.TokenKeySource // file that Tokens.Keys were read from, if any
+	KeysURL  string                // URL to fetch the keys from, instead of a file
 }
 
-// TakesTokens reports whether there are keys for them, or will be.
+// TakesTokens reports whether the node accepts customers' JWTs, which requires verification keys or a URL to fetch them
+// from.
 func (c Customers) TakesTokens() bool { return c.Tokens.Keys != nil || c.KeysURL != "" }
 
-// Checkout is where sales are decided, and who is told of them.
+// Checkout configures the ledger, checkouts and webhooks.
 type Checkout struct {
-	LedgerURL     string        // holds a password: never to be shown. Empty: see [Config.HasLedger]
-	TTL           time.Duration // of an open checkout
+	LedgerURL     string        // may contain a password; never log it. If empty, see [Config.HasLedger]
+	TTL           time.Duration // how long a checkout stays open
 	LedgerTimeout time.Duration // for each call to the ledger
 
-	WebhookURL        string // empty: nobody is told
+	WebhookURL        string // empty disables webhooks
 	WebhookSecrets    webhook.Secrets
-	WebhookSecretFile string        // that they were read from, if any
-	AbandonedAfter    time.Duration // 0: never
+	WebhookSecretFile string        // file that WebhookSecrets were read from, if any
+	AbandonedAfter    time.Duration // time without a write until a cart is reported as abandoned; 0 disables
 }
 
-// Public is what stands between the HTTP API and callers from anywhere.
+// Public configures TLS and the limits that protect the public listener from untrusted clients.
 type Public struct {
 	Guard          api.Guard
-	Certificate    *reload.Certificate // nil: no TLS
+	Certificate    *reload.Certificate // nil disables TLS
 	MaxConnections int
-	DevHosts       loopback.Hosts // that listeners on the loopback answer, beside localhost
+	DevHosts       loopback.Hosts // host names besides localhost that loopback listeners accept
 }
 
-// Cluster is what a node needs to be one of a region.
+// Cluster configures a node's membership in a region, and replication between regions.
 type Cluster struct {
-	Keys          *gossip.Keyring // nil: the node is alone
-	KeyFile       string          // that they were read from, if any
+	Keys          *gossip.Keyring // nil for a standalone node
+	KeyFile       string          // file that Keys were read from, if any
 	Region        string
 	Zone          string
 	Join          []string
 	GossipListen  string
 	LinkListen    string
-	WANListen     string // empty: the region keeps to itself
+	WANListen     string // empty disables cross-region replication
 	JoinWAN       []string
 	AdvertiseHost string
-	AdvertiseWAN  string        // host
-	Replicas      int           // owners of a cart
-	Tolerate      int           // nodes that may fail at once
-	DrainTime     time.Duration // for which a node that stops goes on serving
-	FlushTime     time.Duration // for which it then waits for the database, or for other nodes
+	AdvertiseWAN  string        // host advertised to remote regions
+	Replicas      int           // number of owners of each cart
+	Tolerate      int           // number of nodes that may fail at once
+	DrainTime     time.Duration // how long a stopping node keeps serving
+	FlushTime     time.Duration // how long it then waits for the database or peers to get its unsaved writes
 }
 
-// Defaults returns the default limits and times. Where to listen and to keep carts is left open, and no address is limited.
+// Defaults returns a Config with the default limits and timeouts. It has no listen addresses, no store and no
+// per-address rate limits.
 func Defaults() Config {
 	return Config{
 		Limits: cart.Limits{Lines: 1000, Quantity: cart.DefaultLimits.Quantity},
 		Memory: 1 << 30,
-		// With 4096 at once a node that answers 10,000 a second rides out 0.4 s in which its disk does not.
+		// With 4,096 requests in flight, a node that serves 10,000 per second survives a disk stall of 0.4 s.
 		Public:  Public{Guard: api.Guard{InFlight: 4096, Streams: 10_000}, MaxConnections: 15_000},
 		Cluster: Cluster{Region: "local", Replicas: 3, Tolerate: 1, DrainTime: 2 * time.Second, FlushTime: time.Minute},
 		Logged:  api.LogFailures,
@@ -114,20 +116,23 @@ func Defaults() Config {
 	}
 }
 
-// ConfigError is a start that failed for what a setting names, and not for the machine.
+// ConfigError wraps a startup error that is caused by a setting, such as an invalid products file, and not by the
+// machine.
 type ConfigError struct{ error }
 
 func (e ConfigError) Unwrap() error { return e.error }
 
-// LongestStop returns how long whoever stops a node should wait before killing it.
+// LongestStop returns how long a supervisor should wait for a stopping node before killing it.
 func (c Cluster) LongestStop() time.Duration {
 	return c.DrainTime + c.FlushTime + 50*time.Second
 }
 
-// usesDataDir reports whether a node keeps anything there: beside a database, only where it was given one.
+// usesDataDir reports whether the node keeps files in DataDir. With a database, it does so only if DataDir was set
+// explicitly.
 func (c *Config) usesDataDir() bool { return c.DatabaseURL == "" || c.HasDataDir }
 
-// HasCustomerKey reports whether a node is given one, or can keep one of its own.
+// HasCustomerKey reports whether the node will have a customer key: either a configured one, or one that a standalone
+// node keeps in its data directory.
 func (c *Config) HasCustomerKey() bool {
 	return c.Customers.Key != nil || c.Cluster.Keys == nil && c.usesDataDir()
 }

@@ -18,17 +18,18 @@ import (
 	"cartd/internal/ops/status"
 )
 
-// firstLook bounds how long a start waits for what it can also find out later.
+// startupQueryTimeout bounds queries that run during startup but can be repeated later, so that a slow database does
+// not delay the start.
 const startupQueryTimeout = time.Second
 
 var errNoCustomerKey = errors.New("this node has no --customer-key-file")
 
-// customers is what a node knows customers and their carts by.
+// customers holds a node's customer key and JWT verifier.
 type customers struct {
-	guard    *customerkey.Guard // nil where there is no key
-	keyErr   error              // why
-	verifier *jwtauth.Verifier  // nil where no token is taken
-	remote   *jwtauth.Remote    // nil where its keys are not fetched
+	guard    *customerkey.Guard // nil if the node has no customer key
+	keyErr   error              // why guard is nil
+	verifier *jwtauth.Verifier  // nil if the node accepts no JWTs
+	remote   *jwtauth.Remote    // nil unless the JWT keys are fetched from a URL
 }
 
 func (c *customers) key() (*rules.CustomerKey, error) {
@@ -38,7 +39,8 @@ func (c *customers) key() (*rules.CustomerKey, error) {
 	return c.guard.Key()
 }
 
-// guardCustomerKey finds the key and announces it. Guests are served whatever is wrong with it.
+// guardCustomerKey loads the customer key and announces it to the cluster. A missing or unreadable key does not fail
+// the start, because guests can be served without it.
 func (n *Node) guardCustomerKey() {
 	key, err := n.config.customerKey()
 	switch {
@@ -53,7 +55,8 @@ func (n *Node) guardCustomerKey() {
 	}
 }
 
-// customerKey returns the one that was given, or else that of a node that is alone. A file that cannot be read is never replaced.
+// customerKey returns the configured customer key. Without one, a standalone node reads its own key from the data
+// directory, and creates it on first use. An unreadable key file is an error and is never replaced.
 func (c *Config) customerKey() (*rules.CustomerKey, error) {
 	switch {
 	case c.Customers.Key != nil:
@@ -74,7 +77,8 @@ func (c *Config) customerKey() (*rules.CustomerKey, error) {
 	return key, nil
 }
 
-// compareCustomerKey holds the key against the store, and against those of the other nodes.
+// compareCustomerKey checks the customer key against the carts in the store and against the other nodes' keys. The
+// checks continue in the background.
 func (n *Node) compareCustomerKey(ctx context.Context) {
 	guard := n.customers.guard
 	if guard == nil {
@@ -90,7 +94,7 @@ func (n *Node) compareCustomerKey(ctx context.Context) {
 	}
 }
 
-// verifyTokens has the API take customers' tokens, where there are keys for them.
+// verifyTokens configures the API to accept customers' JWTs, if the node has keys for them or a URL to fetch them from.
 func (n *Node) verifyTokens(o *api.Options) {
 	c := n.config.Customers
 	if !c.TakesTokens() {
@@ -113,7 +117,8 @@ func (n *Node) verifyTokens(o *api.Options) {
 	}
 }
 
-// status returns nil for a node that is not meant to serve customers.
+// status returns the state of the customer key and the JWT keys, or nil if the node is not configured to serve
+// customers.
 func (c *customers) status() (s *status.Customers) {
 	switch {
 	case c.guard != nil:

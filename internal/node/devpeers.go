@@ -14,29 +14,30 @@ import (
 	"cartd/internal/ops/status"
 )
 
-// A node says in the Host of what it passes on whether it has --dev. Unlike a header, that is nothing that a client could have
-// a node of any release pass on.
+// A node sets the Host of a forwarded request to show whether it runs with --dev. A custom header would not be safe,
+// because a client could get a node of an older release to forward it. No release lets a client choose the Host.
 const (
 	devHost    = "dev.cartd"
 	publicHost = "public.cartd"
-	// wireDev is the version from which on nodes say so, and heed it.
+	// wireDev is the first wire version whose nodes set and check these hosts.
 	wireDev = 2
 )
 
-// devPeers keeps --dev from speaking for other nodes: it counts only where both the node that a client came to and the owner
-// that answers have it.
+// devPeers keeps one node's --dev from opening up other nodes. A forwarded request is trusted only if both the node
+// that received it and the owner that serves it run with --dev.
 type devPeers struct {
-	dev       bool // this node has it
+	dev       bool // this node runs with --dev
 	transport http.RoundTripper
 	log       *slog.Logger
 
-	probed sync.Map // whether a node of the first release has it, by its start id
-	warned sync.Map // start ids
+	probed sync.Map // start id to bool: whether that first-release node runs with --dev
+	warned sync.Map // start ids of the peers that a warning was logged for
 }
 
 var errDevOwner = errors.New("the owner runs with --dev and would trust this node's clients")
 
-// sending prepares a request to an owner, or returns why that is not to be asked.
+// prepareOutgoing sets the Host of a request that is being forwarded to an owner. It returns an error if the request
+// must not be sent, because the owner is a first-release node that has --dev, or may have it, while this node does not.
 func (p *devPeers) prepareOutgoing(r *http.Request, to owner) error {
 	if p.dev {
 		r.Host = devHost
@@ -54,7 +55,8 @@ func (p *devPeers) prepareOutgoing(r *http.Request, to owner) error {
 	return err
 }
 
-// receiving prepares a request of a peer for fromDev, or returns why that cannot be told.
+// prepareIncoming makes sure that fromDev is correct for a forwarded request. A first-release peer does not mark the
+// Host, so a node with --dev probes that peer. It returns an error if the probe fails.
 func (p *devPeers) prepareIncoming(r *http.Request) error {
 	peer, _ := r.Context().Value(peerKey{}).(uint64)
 	if r.Host != devHost && r.Host != publicHost {
@@ -75,11 +77,13 @@ func (p *devPeers) prepareIncoming(r *http.Request) error {
 	return nil
 }
 
-// fromDev reports whether the node that passed a request on has --dev.
+// fromDev reports whether the node that forwarded r runs with --dev.
 func fromDev(r *http.Request) bool { return r.Host == devHost }
 
-// probe finds out whether a node of the first release has --dev, which it tells nobody. It is asked to make a cart with a price
-// and a durability that there is not. It refuses the first of the two that it does not take, so nothing is made.
+// probe reports whether the first-release node with the given start id runs with --dev, and caches the result. Such a
+// node does not announce the setting, so probe sends it a request to create a cart with a price and an invalid
+// durability. Without --dev, the node rejects the price with 422. With --dev, it rejects the durability with 400.
+// Neither case creates a cart.
 func (p *devPeers) probe(ctx context.Context, start uint64) (dev bool, err error) {
 	if known, ok := p.probed.Load(start); ok {
 		return known.(bool), nil
@@ -103,7 +107,7 @@ func (p *devPeers) probe(ctx context.Context, start uint64) (dev bool, err error
 	return dev, nil
 }
 
-// warn tells of a peer with the other setting, once.
+// warn logs, once per peer, that the peer's --dev setting differs from this node's.
 func (p *devPeers) warn(start uint64) {
 	if _, warned := p.warned.LoadOrStore(start, nil); !warned {
 		p.log.Warn("this node and a peer differ in --dev; ignoring --dev for requests forwarded between them",
@@ -113,7 +117,7 @@ func (p *devPeers) warn(start uint64) {
 
 type peerKey struct{}
 
-// withPeer has the requests of a connection know the start id of the node that they come from.
+// withPeer adds the start id of the connected peer to the context of the connection's requests.
 func withPeer(ctx context.Context, conn net.Conn) context.Context {
 	from, _ := conn.(gossip.RequestConn)
 	return context.WithValue(ctx, peerKey{}, from.Peer)

@@ -4,5 +4,5 @@ package node
 
 import "cartd/internal/ops/status"
 
-// diskOf returns nil: how much room there is, is not known on this system.
+// diskUsage returns nil, because disk space is not reported on this operating system.
 func diskUsage(string) *status.Disk { return nil }

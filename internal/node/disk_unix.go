@@ -8,7 +8,7 @@ import (
 	"cartd/internal/ops/status"
 )
 
-// diskOf returns how much room there is in a directory, or nil where that is not known.
+// diskUsage returns the total and free space of the file system that contains dir, or nil if they are unknown.
 func diskUsage(dir string) *status.Disk {
 	var fs syscall.Statfs_t
 	if syscall.Statfs(dir, &fs) != nil || fs.Blocks == 0 {

@@ -1,10 +1,13 @@
-// Package node puts one cartd together and runs it, for cartd serve, the demo and tests alike.
+// Package node assembles and runs one cartd node. It is used by cartd serve, the demo and tests.
 //
-// [Start] opens the operators' listener first, then the store, the cart service on it, in a cluster the connection with the
-// other nodes, and last the listener for clients. A node of a cluster is ready once it has joined, and forwards requests for
-// carts that it does not own. Each part registers how it stops, and [Node.Stop] takes these steps in reverse: drain, finish
-// requests, save what the store lacks or leave it to peers or a file, close.
+// [Start] opens the admin listener first, then the store and the ledger. It then starts the cart service and, in a
+// cluster, gossip and replication. The public API starts last. A clustered node is ready once it has joined its region,
+// and forwards requests for carts that it does not own.
 //
-// A node touches the addresses, files and database of its [Config], and the temporary folder. It parses no flags, though its
-// messages name them, and of the environment it heeds only the variables of systemd and of the libraries that it uses.
+// Each part registers a shutdown step, and [Node.Stop] runs the steps in reverse order. The node drains, finishes its
+// requests, saves its unsaved changes or leaves them to peers or a spill file, and closes the store.
+//
+// A node uses only the addresses, files and databases in its [Config], and the temporary directory. It parses no flags,
+// although its messages name them. The only environment variables that affect it are those of systemd and of its
+// libraries.
 package node

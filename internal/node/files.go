@@ -5,7 +5,7 @@ import (
 	"cartd/internal/ops/status"
 )
 
-// watchAPIKeys has the node follow the file of API keys, where there is one.
+// watchAPIKeys installs the configured API keys and, if there are any, registers their file for reloading.
 func (n *Node) watchAPIKeys() {
 	c := &n.config
 	n.apiKeys.Store(c.APIKeys)
@@ -14,7 +14,7 @@ func (n *Node) watchAPIKeys() {
 	}
 }
 
-// watchCatalogue reads what is sold and has the node follow its file, where there is one.
+// watchCatalog loads the products file, if one is configured, and registers it for reloading.
 func (n *Node) watchCatalog() error {
 	c := n.config.Catalog
 	if c.File == "" {
@@ -28,7 +28,8 @@ func (n *Node) watchCatalog() error {
 	return nil
 }
 
-// Reload looks at the files of the node at once, as it does by itself every second and at SIGHUP. They have to be regular files.
+// Reload checks all of the node's reloadable files immediately. The node also does this itself, every second and on
+// SIGHUP. The files must be regular files.
 func (n *Node) Reload() {
 	for _, w := range n.files {
 		w.Reload()

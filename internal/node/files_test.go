@@ -11,7 +11,8 @@ import (
 	"cartd/internal/testutil/filetest"
 )
 
-// TestCatalogueOfNode: a node tells of a file that it has not taken, stays ready, and keeps no catalogue that is replaced.
+// TestCatalogReload checks that a node reports a rejected products file but stays ready, and that a replaced catalog
+// can be garbage collected.
 func TestCatalogReload(t *testing.T) {
 	path := filetest.New(t, filetest.Products("ABC"))
 	c := standaloneConfig(t)

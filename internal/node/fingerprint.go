@@ -15,26 +15,28 @@ import (
 	"cartd/internal/base/fileutil"
 )
 
-// What this file has watches the database, whether anybody writes or not. A node with a data directory keeps there what it
-// knows the database by, and so notices too when that was emptied while no node ran.
-
 const (
 	inspectEvery            = time.Second
 	databaseFingerprintFile = "cartd-database.json"
-	maxDatabaseFingerprint  = 64 << 10 // bytes of that file
-	// landmarksAge is when the file is written though it names the same rows: they expire later by now.
+	maxDatabaseFingerprint  = 64 << 10 // size limit of the file, in bytes
+	// resaveDatabaseFingerprintEvery is how often the file is rewritten even if it lists the same rows, because their
+	// expiry times move forward.
 	resaveDatabaseFingerprintEvery = time.Hour
 )
 
-// watchDatabase inspects the database until ctx is done, and once more then: its first carts may just have come.
+// watchDatabase inspects the database every second, even without writes, to detect that it was emptied. If the node has
+// a data directory, it saves the database's fingerprint there, so that it also detects a database that was emptied
+// while no node ran.
+//
+// When ctx is done, it inspects the database one last time, because the first carts may just have been saved.
 func (n *Node) watchDatabase(ctx context.Context, db *postgres.Store, c *Config) {
 	var saved postgres.Landmarks
 	var savedAt time.Time
 	var warn sync.Once
 	inspect := func(ctx context.Context) {
-		_ = db.Inspect(ctx) // the store tells why it cannot be read, or written to
+		_ = db.Inspect(ctx) // the store's status reports the error
 		seen := db.Landmarks()
-		if seen.Foreign() { // the file stays as it is, so that a restart does not hide the mistake
+		if seen.Foreign() { // keep the file unchanged, so that a restart does not hide the mistake
 			warn.Do(func() { n.log.Error("the node is not ready", "reason", n.foreignDataDir()) })
 			return
 		}
@@ -60,7 +62,8 @@ func (n *Node) watchDatabase(ctx context.Context, db *postgres.Store, c *Config)
 	inspect(last)
 }
 
-// foreignLandmarks returns a message for the operator if the data directory was last used with another database, or "".
+// foreignDataDir returns a message for the operator if the data directory was last used with another database.
+// Otherwise it returns "".
 func (n *Node) foreignDataDir() string {
 	if db, ok := n.store.(*postgres.Store); !ok || !db.Landmarks().Foreign() {
 		return ""
@@ -69,7 +72,8 @@ func (n *Node) foreignDataDir() string {
 		" belongs to another database: check --database-url, and if it is right, delete the file and restart the node"
 }
 
-// keptLandmarks returns what the database was known by when a node ran here last.
+// savedDatabaseFingerprint returns the fingerprint that an earlier run saved in the data directory, or nil if it is
+// missing or unreadable.
 func (n *Node) savedDatabaseFingerprint() *postgres.Landmarks {
 	if !n.config.HasDataDir {
 		return nil
@@ -86,7 +90,8 @@ func (n *Node) savedDatabaseFingerprint() *postgres.Landmarks {
 	return saved
 }
 
-// replaceJSON writes a file so that a crash leaves either the old one or the new one.
+// replaceJSON atomically replaces the file name in dir with the JSON encoding of content. A crash leaves either the old
+// file or the new one.
 func replaceJSON(dir, name string, content any) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err

@@ -16,29 +16,31 @@ import (
 	"cartd/internal/ops/status"
 )
 
-// Bounds on the connections to one owner. A request waits for one when all are in use. All may stay for a while when
-// they are not: another one costs more than a request.
+// Limits of the connection pool to one owner. If all connections are busy, a request waits for one. All of them may
+// stay open while idle, because a new connection costs more than a request.
 const (
 	maxOwnerConns    = 128
-	ownerIdleTimeout = 30 * time.Second // less than the owner's
+	ownerIdleTimeout = 30 * time.Second // shorter than the owner's idleTimeout
 )
 
-// Bounds on streams of events, which share connections with HTTP/2.
+// Limits of forwarded event streams, which share HTTP/2 connections.
 const (
-	maxStreams   = 1000     // on one connection
-	streamWindow = 64 << 10 // bytes that an owner sends ahead of a slow client
-	// An owner that hangs is asked whether it is there after streamSilence, and has streamPing to say so.
+	maxStreams   = 1000     // per connection
+	streamWindow = 64 << 10 // bytes that an owner may send ahead of a slow client
+	// To detect a hung owner, a connection is pinged after streamPingAfter without a frame, and closed if there is no
+	// reply within streamPingTimeout.
 	streamPingAfter   = 2 * time.Second
 	streamPingTimeout = 2 * time.Second
 )
 
-// forwarder passes requests on to the nodes that own their carts, and counts those that others pass on to this one.
+// forwarder forwards requests to the owners of their carts, and counts the requests that other nodes forward to this
+// one.
 type forwarder struct {
 	core               *gossip.Core
-	transport, streams *http.Transport // where a host is the start id of a node
+	transport, streams *http.Transport // the host in a request's URL is the owner's start id
 
 	peers    devPeers
-	received atomic.Int64 // requests
+	received atomic.Int64 // requests forwarded to this node
 }
 
 func newForwarder(region *gossip.Node, dev bool, log *slog.Logger) *forwarder {
@@ -63,20 +65,21 @@ func newForwarder(region *gossip.Node, dev bool, log *slog.Logger) *forwarder {
 	f.peers = devPeers{dev: dev, transport: f.transport, log: log}
 	f.streams = f.transport.Clone()
 	f.streams.Protocols = new(http.Protocols)
-	f.streams.Protocols.SetUnencryptedHTTP2(true) // as far as it knows
+	f.streams.Protocols.SetUnencryptedHTTP2(true) // the link is encrypted, but the transport does not know that
 	f.streams.HTTP2 = &http.HTTP2Config{MaxReceiveBufferPerStream: streamWindow, SendPingTimeout: streamPingAfter, PingTimeout: streamPingTimeout}
 	return f
 }
 
-// peerProtocols are what nodes pass requests on by.
+// peerProtocols returns the HTTP versions that the server for forwarded requests accepts.
 func peerProtocols() *http.Protocols {
 	p := new(http.Protocols)
 	p.SetHTTP1(true)
-	p.SetUnencryptedHTTP2(true) // as far as the server knows
+	p.SetUnencryptedHTTP2(true) // the link is encrypted, but the server does not know that
 	return p
 }
 
-// Forward has the owners of a cart tried.
+// Forward implements [api.Forwarder]. It calls try with a transport to each owner of the cart in turn, until one
+// responds. It returns true if this node has to serve the request itself.
 func (f *forwarder) Forward(id cart.ID, stream bool, try func(owner http.RoundTripper) (answered bool)) (here bool) {
 	transport := f.transport
 	if stream {
@@ -87,32 +90,33 @@ func (f *forwarder) Forward(id cart.ID, stream bool, try func(owner http.RoundTr
 
 var _ api.CartMaker = (*forwarder)(nil)
 
-// MakesCarts reports whether the clock of this node is not off: else it makes no events.
+// MakesCarts reports whether this node can create carts. It cannot while its clock is skewed, because it then creates
+// no events.
 func (f *forwarder) MakesCarts() bool {
 	_, off := f.core.ClockSkew()
 	return !off
 }
 
-// answer has next answer what others pass on. That it came over a connection of theirs is all that tells so, and what
-// they pass on goes no further.
+// peerHandler wraps next, the handler for requests that other nodes have forwarded. Such a request is recognized only
+// by arriving on a peer connection, and is never forwarded again.
 func (f *forwarder) peerHandler(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if f.peers.prepareIncoming(r) != nil {
-			panic(http.ErrAbortHandler) // without an answer the peer tries another owner, or answers itself
+			panic(http.ErrAbortHandler) // without a response, the peer tries another owner or serves the request itself
 		}
 		f.received.Add(1)
 		next.ServeHTTP(w, r)
 	})
 }
 
-// close closes the connections that are not in use.
+// close closes the idle connections to owners.
 func (f *forwarder) close(context.Context) error {
 	f.transport.CloseIdleConnections()
 	f.streams.CloseIdleConnections()
 	return nil
 }
 
-// owner is a node that is asked.
+// owner is an [http.RoundTripper] that sends requests to one owner of a cart.
 type owner struct {
 	transport *http.Transport
 	peers     *devPeers
@@ -122,10 +126,10 @@ type owner struct {
 
 var _ api.Versioned = owner{}
 
-// Wire implements api.Versioned.
+// Wire returns the highest wire version that the owner supports. It implements [api.Versioned].
 func (o owner) Wire() uint64 { return o.wire }
 
-// RoundTrip sends a request to the node.
+// RoundTrip sends r to the owner.
 func (o owner) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err := o.peers.prepareOutgoing(r, o); err != nil {
 		return nil, err

@@ -6,17 +6,17 @@ import (
 	"cartd/gossip"
 )
 
-// Hooks let the demo and tests replace a node's network and scheduler, and wrap its parts. Each may be nil.
+// Hooks lets the demo and tests replace a node's network and scheduler, and wrap its parts. Each field may be nil.
 type Hooks struct {
 	Network    gossip.Network
 	Store      func(cart.Store) cart.Store
 	Replicator func(*gossip.Core) cart.Replicator
 	Carts      func(gossip.Carts) gossip.Carts
 	Scheduler  cart.Scheduler
-	Ledger     checkout.Ledger // in place of any other; the node neither closes it nor sends its webhooks
+	Ledger     checkout.Ledger // replaces the configured ledger; the node neither closes it nor sends its webhooks
 }
 
-// wrapped returns what f puts in the place of v, or v.
+// applyHook returns f(v), or v if f is nil.
 func applyHook[T any](f func(T) T, v T) T {
 	if f == nil {
 		return v

@@ -8,18 +8,18 @@ import (
 )
 
 const (
-	// joinTimeout bounds how long a node is not ready because it may lack what other nodes have. While the database
-	// cannot be read it bounds only how long it waits for those that it has no link with.
+	// joinTimeout bounds how long a new node stays unready while it catches up with its peers. During a database
+	// outage, it bounds only the wait for members that the node has no link with.
 	joinTimeout      = 10 * time.Second
-	localPeerTimeout = 2 * time.Second // of that, because it has not met any
-	// meetAbroadTimeout is longer: the first node of a region waits for others before it reaches other regions.
+	localPeerTimeout = 2 * time.Second // how long it waits for a first peer in its region
+	// remotePeerTimeout is how long a new node waits to reach a remote region. It is longer than localPeerTimeout,
+	// because a region's first node waits for local peers before it connects to other regions.
 	remotePeerTimeout = 5 * time.Second
 	joinTick          = 20 * time.Millisecond
 )
 
-// join makes the node an active one as soon as it has met another one, if it knows of any, and has what that
-// has, and what other regions have that can be reached: while the database cannot be read, of it what the database
-// lacks. What it does not find out in time, repair finds later.
+// join waits until mayBeActive returns true, and then marks the node as active. It returns early if ctx is done. If the
+// node becomes active through a timeout, repair later fetches the changes that it is missing.
 func (n *Node) join(ctx context.Context) {
 	ticker := time.NewTicker(joinTick)
 	defer ticker.Stop()
@@ -37,7 +37,12 @@ func (n *Node) join(ctx context.Context) {
 	n.log.Info("active", "linked", core.Peers(), "indexed", n.service.Indexed(), "synced", core.Synced())
 }
 
-// mayBeActive reports whether a node that has waited for so long may be counted on by others.
+// mayBeActive reports whether other nodes may rely on this one, which has been joining for the duration waited. That is
+// never the case while a peer rejects its cluster key.
+//
+// Normally the node must have found a peer, if it has seeds, indexed the store, and synchronized with its peers and the
+// reachable remote regions. After joinTimeout it becomes active regardless. During a database outage, it instead needs
+// the unsaved changes of all linked peers, however long that takes.
 func (n *Node) mayBeActive(waited time.Duration) bool {
 	if len(n.region.RefusedBy()) > 0 {
 		return false

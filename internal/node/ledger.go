@@ -15,12 +15,14 @@ import (
 	"cartd/cart/sqlite"
 )
 
-// HasLedger reports whether a node is given one, or has a store that all who sell share.
+// HasLedger reports whether the node has a ledger. It has one if LedgerURL is set, or if all nodes share its store. The
+// latter is true for a standalone node, and for a single region with a database.
 func (c *Config) HasLedger() bool {
 	return c.Checkout.LedgerURL != "" || c.Cluster.Keys == nil || c.DatabaseURL != "" && c.Cluster.WANListen == ""
 }
 
-// openLedger opens that of the node, if it has one. One that is away or damaged hinders no start: carts do not wait for it.
+// openLedger opens the node's ledger, if it has one. An unreachable or damaged ledger does not fail the start, because
+// carts work without it.
 func (n *Node) openLedger(ctx context.Context) (err error) {
 	c, s := &n.config, &n.sales
 	if c.Hooks.Ledger != nil || !c.HasLedger() {
@@ -40,7 +42,9 @@ func (n *Node) openLedger(ctx context.Context) (err error) {
 	return nil
 }
 
-// openLedgerFile never replaces a file that cannot be opened, nor tries it again: it may be all there is of the sales.
+// openLedgerFile opens the SQLite ledger in the data directory. If the file cannot be opened, it returns a ledger that
+// fails every call. The file is neither replaced nor retried, because it may be the only record of the shop's sales. It
+// returns an error only if ctx is done or the schema is from a newer release.
 func (n *Node) openLedgerFile(ctx context.Context, o sqlledger.Options) (*sqlledger.Ledger, error) {
 	l, err := fileledger.Open(ctx, n.config.DataDir, o)
 	if err == nil || ctx.Err() != nil || errors.Is(err, sqlite.ErrNewerSchema) {
@@ -51,7 +55,8 @@ func (n *Node) openLedgerFile(ctx context.Context, o sqlledger.Options) (*sqlled
 	return sqlledger.New(unopenedLedger{err}, o, nil), nil
 }
 
-// unopenedLedger refuses everything. With no ledger at all, an erasure would succeed and leave the customer in the file.
+// unopenedLedger stands in for a ledger file that could not be opened, and fails every transaction. Running without any
+// ledger would be wrong: an erasure would then succeed and leave the customer's data in the file.
 type unopenedLedger struct{ err error }
 
 func (u unopenedLedger) Run(context.Context, sqlledger.Transaction) error { return u.err }
@@ -71,8 +76,8 @@ func (n *Node) connectLedger(ctx context.Context, url string, common sqlledger.O
 	return l, at, err
 }
 
-// neverSetUp reports whether an error says no more than that a shop has no checkout: nobody asked for a ledger, and the node may
-// not make one in the database of its carts.
+// neverSetUp reports whether the ledger error err only means that the shop does not use checkout. That is the case if
+// neither a ledger nor webhooks are configured, and the node may not create the ledger's tables in the carts' database.
 func (c *Config) neverSetUp(err error) bool {
 	return c.Checkout.LedgerURL == "" && c.Checkout.WebhookURL == "" && errors.Is(err, pgledger.ErrNotMigrated)
 }

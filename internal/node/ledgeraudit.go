@@ -13,30 +13,30 @@ import (
 
 const (
 	auditLedgerEvery = time.Second
-	// witnessSlack is added to --database-lag for the time that a failover takes to be noticed.
+	// failoverSlack is added to --database-lag to allow for the time that it takes to detect a failover.
 	failoverSlack = 10 * time.Second
-	// A fingerprint that has only advanced is saved at this interval. An unchanged one is saved again more rarely, in case the
-	// database has lost it.
+	// A fingerprint of the same ledger that has only advanced is saved at the first interval. An unchanged one is saved
+	// again at the second, in case the database has lost it.
 	saveLedgerFingerprintEvery   = 10 * time.Second
 	resaveLedgerFingerprintEvery = time.Minute
 )
 
-// ledgerAuditor notices that the ledger was emptied, replaced or rolled back, also across restarts. Until the operator restores
-// or accepts it, unknown checkouts get 503, because a 404 tells the shop to release the payment.
+// ledgerAuditor detects that the ledger was emptied, replaced or rolled back, even across restarts. Until the operator
+// restores or accepts the ledger, unknown checkouts get 503, because a 404 would make the shop release the payment.
 type ledgerAuditor struct {
 	ledger *sqlledger.Ledger
 	store  ledgerFingerprintStore
-	gate   func() error // nil result: this node may sell with the ledger
+	gate   func() error // returns nil if this node may sell with the ledger
 	lag    time.Duration
 	log    *slog.Logger
 
-	missing atomic.Pointer[[]string] // as of the last audit
+	missing atomic.Pointer[[]string] // ids of the ledgers whose checkouts were missing at the last audit
 
-	// Only run uses these.
+	// After startup, only the goroutine of run uses these fields.
 	loaded  bool
 	saved   sqlledger.Fingerprint
 	savedAt time.Time
-	failing bool // the last save
+	failing bool // the last save failed
 }
 
 // run audits the ledger until ctx is done, and then saves its last fingerprint.
@@ -50,12 +50,13 @@ func (a *ledgerAuditor) run(ctx context.Context) {
 	a.save(last, 0)
 }
 
-// recall loads the saved fingerprint, unless that was done. It reports whether it is loaded.
+// load reads the saved fingerprint and passes it to the ledger, unless an earlier call has done so. It reports whether
+// the fingerprint is loaded.
 func (a *ledgerAuditor) load(ctx context.Context) bool {
 	if !a.loaded {
 		f, err := a.store.load(ctx)
 		if err != nil {
-			return false // the status of the store shows the cause
+			return false // the store's status reports the error
 		}
 		if f.ID == "" {
 			f = a.ledger.Expected() // a checkout may have been opened already
@@ -72,10 +73,10 @@ func (a *ledgerAuditor) audit(ctx context.Context) {
 	}
 	result, err := a.ledger.Audit(ctx, time.Now(), a.lag+failoverSlack)
 	if err != nil {
-		return // the status of the ledger shows the cause
+		return // the ledger's status reports the error
 	}
-	// Another ledger replaces the expected one only when it has something to lose. So a wrong --ledger-url that is corrected
-	// before any checkout leaves no trace.
+	// A different ledger becomes the expected one only once it contains a checkout. So a wrong --ledger-url that is
+	// corrected before any checkout has no lasting effect.
 	if found := result.Found; found.Latest > 0 && (found.ID == a.ledger.Expected().ID || a.gate() == nil) {
 		a.ledger.Expect(found)
 	}
@@ -90,7 +91,8 @@ func (a *ledgerAuditor) audit(ctx context.Context) {
 	}
 }
 
-// save saves the expected fingerprint if it names another ledger, or has advanced and was not saved within the interval.
+// save saves the expected fingerprint if it is due: immediately if it belongs to a different ledger, after interval if
+// it has advanced, and after resaveLedgerFingerprintEvery if it is unchanged.
 func (a *ledgerAuditor) save(ctx context.Context, interval time.Duration) {
 	f, age := a.ledger.Expected(), time.Since(a.savedAt)
 	due := f.ID != a.saved.ID || f != a.saved && age >= interval || age >= resaveLedgerFingerprintEvery
@@ -106,7 +108,7 @@ func (a *ledgerAuditor) save(ctx context.Context, interval time.Duration) {
 	a.failing = err != nil
 }
 
-// loss describes which checkouts are missing, or returns "".
+// loss describes the data loss that the last audit found, or returns "" if the ledger is complete.
 func (a *ledgerAuditor) loss() string {
 	missing := a.missing.Load()
 	if missing == nil || len(*missing) == 0 {

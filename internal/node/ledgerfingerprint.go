@@ -19,7 +19,7 @@ const (
 	maxLedgerNote  = 4 << 10 // bytes
 )
 
-// ledgerNoteStore is a database of carts.
+// ledgerNoteStore is a cart store that can also hold the ledger's fingerprint, as an opaque note.
 type ledgerNoteStore interface {
 	LedgerNote(ctx context.Context) ([]byte, error)
 	PutLedgerNote(ctx context.Context, note []byte) error
@@ -29,11 +29,12 @@ type ledgerNoteStore interface {
 
 var _ ledgerNoteStore = (*postgres.Store)(nil)
 
-// ledgerMemory keeps the fingerprint of the ledger in the database of the carts and in the data directory, if the node has
-// them. The file survives when one database holds both carts and ledger, and is emptied.
+// ledgerFingerprintStore saves the ledger's fingerprint in the carts' database and in the data directory, whichever the
+// node has. The file is needed if one database holds both the carts and the ledger, because it survives when that
+// database is emptied.
 type ledgerFingerprintStore struct {
-	db  ledgerNoteStore // nil if there is none
-	dir string          // empty if there is none
+	db  ledgerNoteStore // nil if the node has no database
+	dir string          // empty if the node has no data directory
 	log *slog.Logger
 }
 
@@ -67,8 +68,9 @@ func (m ledgerFingerprintStore) load(ctx context.Context) (sqlledger.Fingerprint
 	return shared, nil
 }
 
-// unlessForeign returns f, or deletes the file if the data directory was last used with another database. Otherwise that file
-// would mark the live ledger as incomplete for all nodes.
+// unlessForeign returns f, the fingerprint from the file, unless the data directory was last used with another
+// database. In that case it deletes the file and returns the zero value, because the stale fingerprint would mark the
+// live ledger as incomplete for all nodes.
 func (m ledgerFingerprintStore) unlessForeign(ctx context.Context, f sqlledger.Fingerprint) (sqlledger.Fingerprint, error) {
 	if err := m.db.Inspect(ctx); err != nil {
 		return sqlledger.Fingerprint{}, err
@@ -93,7 +95,8 @@ func (m ledgerFingerprintStore) readFile() ([]byte, error) {
 	return note, errors.Join(err, f.Close())
 }
 
-// decode returns the zero value for a note that is absent or unreadable.
+// decode parses a saved fingerprint. It returns the zero value if note is nil or invalid, or if err, the error from
+// reading it, is not nil.
 func (m ledgerFingerprintStore) decode(note []byte, err error) (f sqlledger.Fingerprint) {
 	if err == nil && note != nil {
 		err = json.Unmarshal(note, &f)

@@ -12,7 +12,7 @@ import (
 	"cartd/internal/ops/status"
 )
 
-// ledgerTopic is under which nodes announce the ids of their ledgers.
+// ledgerTopic is the gossip topic under which nodes announce their ledger ids.
 const ledgerTopic = "ledger"
 
 var (
@@ -21,28 +21,29 @@ var (
 	errLedgersUnannounced = errors.New("waiting for the other nodes to announce their ledgers")
 )
 
-// ledgerGate keeps a node from selling beside one with another ledger, in which the same units could be sold again.
+// ledgerGate blocks checkout while any other node announces a different ledger, because two ledgers could each sell the
+// same units.
 type ledgerGate struct {
-	region *gossip.Node // nil where the node is alone
+	region *gossip.Node // nil for a standalone node
 	log    *slog.Logger
 	open   atomic.Bool
 
 	mu           sync.Mutex
-	id           string // as the ledger last told it
-	allAnnounced bool   // all others have told theirs, at some time
+	id           string // the ledger's most recently read id
+	allAnnounced bool   // all other nodes have announced their ledgers at least once
 	mismatch     error
 }
 
-// identify notes and announces the id of the ledger.
+// setID records the ledger's id and announces it to the other nodes.
 func (g *ledgerGate) setID(id string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.id = id; g.region != nil {
-		_ = g.region.Announce(ledgerTopic, id) // it is short enough
+		_ = g.region.Announce(ledgerTopic, id) // fails only if the value is too long
 	}
 }
 
-// pass returns why no checkout may be opened or completed, or nil.
+// check returns nil if this node may open and complete checkouts, and otherwise an error with the reason.
 func (g *ledgerGate) check() error {
 	if g.region == nil || g.open.Load() {
 		return nil
@@ -50,9 +51,9 @@ func (g *ledgerGate) check() error {
 	return g.compare()
 }
 
-// follow keeps up with the other nodes until ctx is done.
+// follow periodically compares the ledger's id with the other nodes' announcements until ctx is done.
 func (g *ledgerGate) follow(ctx context.Context) {
-	every(ctx, compareLedgersEvery, func() { _ = g.compare() }) // which logs it
+	every(ctx, compareLedgersEvery, func() { _ = g.compare() }) // compare logs a mismatch
 }
 
 func (g *ledgerGate) compare() error {
@@ -78,7 +79,7 @@ func (g *ledgerGate) compare() error {
 	g.open.Store(g.allAnnounced && mismatch == nil)
 	switch {
 	case mismatch != nil:
-		return errLedgersDiffer // clients are told this, and no addresses
+		return errLedgersDiffer // clients see this error, so it omits node addresses
 	case !g.allAnnounced:
 		return errLedgersUnannounced
 	}

@@ -21,47 +21,48 @@ import (
 	"cartd/internal/ops/status"
 )
 
-// Node is one running cartd: the store, the service on it, in a cluster the connection with the other nodes,
-// and the listeners in front.
+// Node is a running cartd node. It consists of the store, the cart service, the listeners and, in a cluster, the
+// connections to other nodes.
 type Node struct {
 	log           *slog.Logger
 	metrics       *prometheus.Registry
-	tracer        trace.TracerProvider // nil where nothing is traced
+	tracer        trace.TracerProvider // nil if tracing is disabled
 	config        Config
 	store         cart.Store
-	storeLocation string // where, for logs
+	storeLocation string // directory or database address, for logs
 	service       *cart.Service
-	region        *gossip.Node // nil where the node is alone
-	forwards      *forwarder   // nil there, too
-	handedOff     bool         // in a stop: the database lacks what other nodes hold, or a file
-	spills        spillFiles   // what the store lacks, while the node stops
+	region        *gossip.Node // nil for a standalone node
+	forwards      *forwarder   // nil for a standalone node
+	handedOff     bool         // shutdown left unsaved changes to peers or a spill file
+	spills        spillFiles   // files with unsaved changes, written at shutdown or adopted at startup
 
 	customers customers
 	sales     sales
 
-	files         map[string]*reload.Watch // that are read again when they change, by their flags
+	files         map[string]*reload.Watch // reloadable files, by flag name
 	apiKeys       atomic.Pointer[api.Keys]
 	ticketSecrets atomic.Pointer[[][]byte]
 	catalog       atomic.Pointer[cart.Catalogue]
 
-	serving atomic.Bool  // all of the above is there
-	joining atomic.Bool  // it is not known yet what this node lacks
-	streams atomic.Int64 // of events, that clients have open
+	serving atomic.Bool  // the fields above are initialized
+	joining atomic.Bool  // the node is still catching up with its peers
+	streams atomic.Int64 // number of open event streams
 	tracker status.Tracker
-	running context.Context // until stop
+	running context.Context // canceled when Stop begins
 	halt    context.CancelFunc
 
 	public, admin         *http.Server
 	publicAddr, adminAddr net.Addr
-	serveErrs             chan error // what made a listener end
+	serveErrs             chan error // errors that ended a listener
 
-	stops []stopStep // run last to first
+	stops []stopStep // run in reverse order
 }
 
-// ErrInterrupted is what a start ends with that somebody did not wait for: nothing has failed.
+// ErrInterrupted is returned by [Start] if its context was canceled during startup. It does not indicate a failure.
 var ErrInterrupted = errors.New("interrupted during startup")
 
-// Start starts a node. It runs until [Node.Stop], which is needed also when [Node.Wait] has returned an error.
+// Start starts a node, which runs until [Node.Stop]. The caller must call Stop even if [Node.Wait] has returned an
+// error.
 func Start(ctx context.Context, c Config, log *slog.Logger) (_ *Node, err error) {
 	n := &Node{log: log, config: c, serveErrs: make(chan error, 3), files: make(map[string]*reload.Watch)}
 	n.metrics = metrics.NewRegistry(n.Status)
@@ -117,7 +118,8 @@ func Start(ctx context.Context, c Config, log *slog.Logger) (_ *Node, err error)
 		n.forwards = newForwarder(n.region, c.Dev, log)
 		relayed := o
 		relayed.Relayed = fromDev
-		// Until after the public listener, and with headers that have grown on the way.
+		// This server starts before the public one, so it stops after it. Its header limit is higher because forwarding
+		// adds headers.
 		n.serve(n.region.Requests(), &http.Server{
 			Handler: n.forwards.peerHandler(n.withConnectionClose(api.New(relayed))), ConnContext: withPeer,
 			MaxHeaderBytes: 2 * maxHeaderBytes, Protocols: peerProtocols(),
@@ -127,7 +129,7 @@ func Start(ctx context.Context, c Config, log *slog.Logger) (_ *Node, err error)
 	}
 	n.serveClients(public, o)
 	for _, w := range n.files {
-		n.background(w.Run) // until after the drain
+		n.background(w.Run) // registered before the drain, so reloading continues during it
 	}
 	if n.region != nil {
 		n.onStop(n.config.Cluster.DrainTime+stopTimeout, n.drain)
@@ -138,7 +140,7 @@ func Start(ctx context.Context, c Config, log *slog.Logger) (_ *Node, err error)
 	return n, nil
 }
 
-// network returns what the node does its I/O through.
+// network returns the network on which the node listens and dials: the real one, unless a hook replaces it.
 func (n *Node) network() gossip.Network {
 	if n.config.Hooks.Network != nil {
 		return n.config.Hooks.Network
@@ -146,7 +148,8 @@ func (n *Node) network() gossip.Network {
 	return gossip.Internet{}
 }
 
-// background runs f beside the rest until stop.
+// background runs f in a new goroutine. It registers a shutdown step that cancels f's context and waits for f to
+// return.
 func (n *Node) background(f func(context.Context)) {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
@@ -161,7 +164,7 @@ func (n *Node) background(f func(context.Context)) {
 	})
 }
 
-// every calls f at once, and then at an interval until ctx is done.
+// every calls f immediately, and then once per interval until ctx is done.
 func every(ctx context.Context, interval time.Duration, f func()) {
 	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
@@ -175,7 +178,7 @@ func every(ctx context.Context, interval time.Duration, f func()) {
 	}
 }
 
-// Wait returns when ctx is done, with nil, or when the node cannot go on, with the reason.
+// Wait blocks until ctx is done, and then returns nil. If a listener or the store fails first, it returns that error.
 func (n *Node) Wait(ctx context.Context) error {
 	var storeFailure <-chan struct{}
 	f, ok := n.store.(backgroundWriter)
@@ -194,17 +197,17 @@ func (n *Node) Wait(ctx context.Context) error {
 	}
 }
 
-// Addr returns where the node listens for clients.
+// Addr returns the address of the public listener.
 func (n *Node) Addr() net.Addr { return n.publicAddr }
 
-// AdminAddr returns where it listens for operators.
+// AdminAddr returns the address of the admin listener.
 func (n *Node) AdminAddr() net.Addr { return n.adminAddr }
 
 // StoredIn returns the data directory, or the address of the database without its password.
 func (n *Node) StoredIn() string { return n.storeLocation }
 
-// Service returns the carts of the node.
+// Service returns the node's cart service.
 func (n *Node) Service() *cart.Service { return n.service }
 
-// Region returns what connects the node with others, or nil where it is alone.
+// Region returns the gossip node that connects this node to its peers, or nil for a standalone node.
 func (n *Node) Region() *gossip.Node { return n.region }

@@ -22,7 +22,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// await waits until a condition holds.
+// await polls holds until it returns true, and fails the test after a minute.
 func await(t *testing.T, what string, holds func() bool) {
 	t.Helper()
 	deadline, tick := time.After(time.Minute), time.Tick(20*time.Millisecond)
@@ -37,14 +37,14 @@ func await(t *testing.T, what string, holds func() bool) {
 
 const anyPort = "127.0.0.1:0"
 
-// loneConfig returns the settings of a node that is alone.
+// standaloneConfig returns the configuration of a standalone node with free ports and a temporary data directory.
 func standaloneConfig(t *testing.T) Config {
 	c := Defaults()
 	c.Listen, c.AdminListen, c.DataDir = anyPort, anyPort, t.TempDir()
 	return c
 }
 
-// withTLS returns those of one that has a certificate.
+// withTLS returns the configuration of a standalone node that uses the given certificate.
 func withTLS(t *testing.T, certFile, keyFile string) Config {
 	t.Helper()
 	cert, err := reload.ReadCertificate(certFile, keyFile)
@@ -56,7 +56,7 @@ func withTLS(t *testing.T, certFile, keyFile string) Config {
 	return c
 }
 
-// regionConfig returns those of the first node of a region, which is quick to stop.
+// regionConfig returns the configuration of a region's first node, with short shutdown times.
 func regionConfig(t *testing.T, databaseURL string) Config {
 	t.Helper()
 	keys, err := gossip.NewKeyring(gossip.GenerateKey())

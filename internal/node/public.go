@@ -16,7 +16,7 @@ import (
 	"cartd/web"
 )
 
-// serveClients serves the API and the pages to everybody.
+// serveClients serves the API and the web pages on the public listener.
 func (n *Node) serveClients(public net.Listener, o api.Options) {
 	c, log := &n.config, n.log
 	o.Guard, o.Streams, o.Logger = c.Public.Guard, &n.streams, log
@@ -37,20 +37,20 @@ func (n *Node) serveClients(public net.Listener, o api.Options) {
 	n.runServer(guarded, n.public)
 }
 
-// How much memory answers may hold that clients are slow to read: all, and those for one network.
+// Memory budgets, in bytes, for responses that clients are slow to read: in total, and per client network.
 const (
 	maxUnread           = 256 << 20
 	maxUnreadPerNetwork = 32 << 20
 )
 
-// Values of headers that are always the same.
+// Constant header values, shared between responses.
 var (
 	noSniff    = []string{"nosniff"}
-	hstsMaxAge = []string{"max-age=31536000"} // for a year
+	hstsMaxAge = []string{"max-age=31536000"} // one year
 )
 
-// secured has browsers take an answer for what it says it is, and come by TLS once they did.
-// In development they may come without: they would hold all of localhost to it.
+// withSecurityHeaders adds headers that disable content sniffing and, with TLS, enable HSTS. It omits HSTS with --dev,
+// because browsers would then require TLS for everything on localhost.
 func (c *Config) withSecurityHeaders(next http.Handler) http.Handler {
 	strict := c.Public.Certificate != nil && !c.Dev
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -63,7 +63,8 @@ func (c *Config) withSecurityHeaders(next http.Handler) http.Handler {
 	})
 }
 
-// local has a listener that is on the loopback answer its own names alone, among them the one that it was told to listen on.
+// restrictHosts protects a loopback listener from DNS rebinding. The returned handler accepts only requests for
+// localhost, the host in listen, or DevHosts. If l is not on a loopback address, it returns next unchanged.
 func (c *Public) restrictHosts(l net.Listener, listen string, next http.Handler) http.Handler {
 	if at, ok := l.Addr().(*net.TCPAddr); !ok || !at.IP.IsLoopback() {
 		return next
@@ -71,8 +72,8 @@ func (c *Public) restrictHosts(l net.Listener, listen string, next http.Handler)
 	return append(loopback.Hosts{listen}, c.DevHosts...).Only(next)
 }
 
-// bounds returns what clients may hold of the listener. A quarter of the files that the process may have open is left for
-// the store and for other nodes.
+// edgeOptions returns the limits and TLS configuration of the public listener. It caps client connections at three
+// quarters of the open-file limit, which leaves the rest for the store and for peers.
 func (c *Public) edgeOptions(log *slog.Logger) edge.Options {
 	o := edge.Options{Connections: c.MaxConnections, Unread: maxUnread, UnreadPerNetwork: maxUnreadPerNetwork, Proxies: c.Guard.Proxies}
 	if files := fileutil.MaxOpen() / 4 * 3; files < o.Connections {

@@ -7,8 +7,8 @@ import (
 	"cartd/internal/ops/status"
 )
 
-// checks returns what each check says, and whether the node is ready. A check that says something else than
-// ok need not be failing: a database that is away is none where enough nodes are there.
+// checks returns the result of each readiness check, and whether the node is ready. A result other than "ok" does not
+// always make the node unready. For example, it stays ready during a database outage if enough peers can hold writes.
 func (n *Node) checks() (checks map[string]string, ready bool) {
 	checks = map[string]string{"serving": "ok", "store": "ok"}
 	ready = true
@@ -54,8 +54,8 @@ func (n *Node) checks() (checks map[string]string, ready bool) {
 	return checks, ready
 }
 
-// allChecks adds what is wrong with customers or checkout. That leaves a node ready: it tends to be so at all nodes at once, and a
-// balancer would take all carts away for it.
+// allChecks is like checks, but also reports problems with customers and checkout. These never make the node unready:
+// they usually affect all nodes at once, so a load balancer would stop all cart traffic.
 func (n *Node) allChecks() (checks map[string]string, ready bool) {
 	checks, ready = n.checks()
 	if !n.serving.Load() {
@@ -70,7 +70,7 @@ func (n *Node) allChecks() (checks map[string]string, ready bool) {
 	return checks, ready
 }
 
-// hasHolders reports whether enough other nodes are there to hold a write, in this region or in others.
+// canReachQuorum reports whether enough peers are available to hold a write, either in this region or in remote ones.
 func (n *Node) canReachQuorum() bool {
 	if n.region == nil {
 		return false
@@ -79,7 +79,7 @@ func (n *Node) canReachQuorum() bool {
 	return core.Peers() >= needed || core.Abroad() >= needed
 }
 
-// Ready reports what /readyz says.
+// Ready reports whether the node is ready, as /readyz does.
 func (n *Node) Ready() bool {
 	_, ready := n.checks()
 	return ready

@@ -16,24 +16,22 @@ import (
 	"cartd/gossip/replication"
 )
 
-// What other regions told last is noted where the carts are. So a region whose nodes all restart while it is cut off goes on
-// serving customers and selling, if it did before.
-
 const (
 	saveRegionsNoteEvery   = time.Second
-	resaveRegionsNoteEvery = time.Minute // when the same is written again: the database may have lost it
+	resaveRegionsNoteEvery = time.Minute // for an unchanged note, in case the database has lost it
 	regionsNoteName        = "cartd-regions.json"
-	maxRegionsNote         = 1 << 20 // bytes of that file
+	maxRegionsNote         = 1 << 20 // size limit of the file, in bytes
 )
 
+// regionsNote is the saved form of the last known state of the remote regions.
 type regionsNote struct {
-	Region string                     `json:"region"` // whose it is: another may begin with a copy of the database
+	Region string                     `json:"region"` // the region that wrote it; a new region may start from a copy of the database
 	Others []replication.RegionRecord `json:"others"`
 
 	Forgotten []string `json:"forgotten,omitempty"` // keeps the fallback of --durability across a restart of all nodes
 }
 
-// noteStore is the region's database, or a noteDir.
+// regionsNoteStore holds the encoded regionsNote. It is the region's database, or a regionsNoteDir.
 type regionsNoteStore interface {
 	RegionsNote(ctx context.Context) ([]byte, error)
 	PutRegionsNote(ctx context.Context, note []byte) error
@@ -44,12 +42,14 @@ var (
 	_ regionsNoteStore = regionsNoteDir("")
 )
 
-// noteRegions recalls the note, and keeps it up to date until ctx is done, and once more then.
+// saveRegionsNote loads the last known state of the remote regions from the store. It then saves that state
+// periodically, and once more when ctx is done. With this note, a region that restarts all its nodes during a partition
+// keeps serving customers and checkouts, if it did so before.
 func (n *Node) saveRegionsNote(ctx context.Context) {
 	k := regionsNoteSaver{store: regionsNoteDir(n.config.DataDir), core: n.region.Core(), region: n.config.Cluster.Region, log: n.log}
 	if db, ok := n.store.(regionsNoteStore); ok {
 		k.store = db
-	} else if n.config.DatabaseURL != "" { // behind a hook
+	} else if n.config.DatabaseURL != "" { // a hook has wrapped the store and hidden these methods
 		return
 	}
 	failing := false
@@ -62,7 +62,7 @@ func (n *Node) saveRegionsNote(ctx context.Context) {
 	})
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), saveRegionsNoteEvery/2)
 	defer cancel()
-	_ = k.save(last) // it would only add the last second
+	_ = k.save(last) // a failure loses only the last second
 }
 
 type regionsNoteSaver struct {
@@ -94,7 +94,8 @@ func (k *regionsNoteSaver) save(ctx context.Context) error {
 	return err
 }
 
-// recall reads the note, unless that was done.
+// load reads the saved note into the replication core, unless an earlier call has done so. It ignores a note that is
+// damaged or was written by another region.
 func (k *regionsNoteSaver) load(ctx context.Context) error {
 	if k.loaded {
 		return nil
@@ -113,7 +114,7 @@ func (k *regionsNoteSaver) load(ctx context.Context) error {
 	return nil
 }
 
-// noteDir is the data directory of a node without a database.
+// regionsNoteDir stores the note as a file in the data directory, for a node without a database.
 type regionsNoteDir string
 
 func (d regionsNoteDir) RegionsNote(context.Context) ([]byte, error) {

@@ -18,25 +18,26 @@ import (
 
 const (
 	compareLedgersEvery = 100 * time.Millisecond
-	identifyLedgerEvery = 250 * time.Millisecond // which takes no round trip
+	identifyLedgerEvery = 250 * time.Millisecond // cheap, because it needs no database round trip
 	countLedgerEvery    = 5 * time.Second
 )
 
-// sales is what a node sells with.
+// sales holds a node's checkout service, its ledger, and the parts that monitor the ledger and send webhooks.
 type sales struct {
 	checkouts atomic.Pointer[checkout.Service]
-	ledger    *sqlledger.Ledger // nil where there is none, or that of the hooks
-	location  string            // where it is, without a password
-	openErr   error             // why its file could not be opened
+	ledger    *sqlledger.Ledger // nil if there is no ledger, or if Hooks.Ledger replaces it
+	location  string            // file path or database address, without a password
+	openErr   error             // set if the ledger file could not be opened
 	gate      ledgerGate
 	auditor   ledgerAuditor
-	counts    atomic.Pointer[sqlledger.Stats] // as the ledger last told them
-	webhooks  *webhook.Sender                 // nil where none are sent
+	counts    atomic.Pointer[sqlledger.Stats] // the ledger's most recently read statistics
+	webhooks  *webhook.Sender                 // nil if webhooks are disabled
 }
 
 func (n *Node) hasCheckout() bool { return n.sales.ledger != nil || n.config.Hooks.Ledger != nil }
 
-// prepareSales does what has to come before the carts are served and the other nodes are met.
+// prepareSales does the checkout setup that must precede the start of the cart service and of gossip. It sets the
+// callback for erased guest carts in o, announces the ledger's id, and loads the ledger's fingerprint.
 func (n *Node) prepareSales(ctx context.Context, o *cart.Options) {
 	s := &n.sales
 	if n.hasCheckout() {
@@ -60,7 +61,8 @@ func (s *sales) eraseGuest(ctx context.Context, guest cart.ID) error {
 	return checkouts.EraseCart(ctx, guest)
 }
 
-// startSales returns the service of checkouts, or nil where there is no ledger.
+// startSales starts the checkout service and its background tasks. It returns the service, or nil if the node has no
+// ledger.
 func (n *Node) startSales() *checkout.Service {
 	c, s := &n.config, &n.sales
 	if !n.hasCheckout() {
@@ -97,7 +99,7 @@ func (n *Node) watchLedger() {
 	}
 }
 
-// identify asks the ledger for its id, which changes when an empty database takes its place.
+// identify reads the ledger's id and passes it to the gate. The id changes if an empty database replaces the ledger.
 func (s *sales) identify(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, startupQueryTimeout)
 	defer cancel()
@@ -128,7 +130,7 @@ func (n *Node) sendWebhooks() {
 	n.background(n.sales.webhooks.Run)
 }
 
-// checkoutStatus returns nil where there is no ledger.
+// checkoutStatus returns the state of checkouts, the ledger and webhooks, or nil if the node has no ledger.
 func (n *Node) checkoutStatus() *status.Checkout {
 	s := &n.sales
 	if !n.hasCheckout() {
@@ -136,7 +138,7 @@ func (n *Node) checkoutStatus() *status.Checkout {
 	}
 	c := s.checkouts.Load().Stats()
 	if cartErr, ok := errors.AsType[*cart.Error](c.LedgerErr); ok && cartErr.Err != nil {
-		c.LedgerErr = cartErr.Err // without what clients are told
+		c.LedgerErr = cartErr.Err // report the cause, not the message for clients
 	}
 	report := &status.Checkout{
 		At: s.location, LastError: errorText(cmp.Or(s.openErr, c.LedgerErr)), Unopened: s.openErr != nil, NotSetUp: n.config.neverSetUp(c.LedgerErr),

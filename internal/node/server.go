@@ -9,18 +9,21 @@ import (
 	"time"
 )
 
-// Bounds on connections. Slow clients lose theirs.
+// Limits of all HTTP servers of a node. A client that exceeds a timeout is disconnected.
 const (
 	readHeaderTimeout = 5 * time.Second
-	readTimeout       = 10 * time.Second // headers and the 64 KiB of a body
-	writeTimeout      = 30 * time.Second // since the headers were read: a body that is too slow gets its answer
+	readTimeout       = 10 * time.Second // for the headers and a body of up to 64 KiB
+	writeTimeout      = 30 * time.Second // from the end of the headers; long enough to respond after a body times out
 	idleTimeout       = 2 * time.Minute
 	maxHeaderBytes    = 32 << 10
 )
 
-// closing has clients close their connection after an answer, from when the node is not ready any more: one
-// that is still open when the listener closes may be closed under a request. So it has after a body in chunks: net/http
-// does not tell whether a length was given as well, by which a proxy may have sent what follows. [RFC 9112, 6.3]
+// withConnectionClose adds "Connection: close" to the response in two cases:
+//
+//   - The node is stopping. A connection that is still open when the listener closes could be closed just as the client
+//     sends a request.
+//   - The request body is chunked. net/http does not reveal whether the request also had a Content-Length, which a
+//     proxy may have used to decide where the next request starts. [RFC 9112, 6.3]
 func (n *Node) withConnectionClose(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if n.running.Err() != nil || r.TransferEncoding != nil {
@@ -30,22 +33,23 @@ func (n *Node) withConnectionClose(next http.Handler) http.Handler {
 	})
 }
 
-// serve serves a listener for operators or other nodes until stop.
+// serve runs the server for the admin listener, or for forwarded requests, until the node stops.
 func (n *Node) serve(l net.Listener, server *http.Server) {
 	n.configureServer(server)
 	server.HTTP2 = &http.HTTP2Config{MaxConcurrentStreams: maxStreams, MaxReceiveBufferPerStream: streamWindow}
 	n.runServer(l, server)
 }
 
-// configureServer sets what all servers of a node have in common.
+// configureServer applies the timeouts and logging that all servers of a node share.
 func (n *Node) configureServer(server *http.Server) {
 	server.ReadHeaderTimeout, server.ReadTimeout = readHeaderTimeout, readTimeout
 	server.WriteTimeout, server.IdleTimeout = writeTimeout, idleTimeout
-	server.DisableGeneralOptionsHandler = true // "OPTIONS *" is a path that there is not
+	server.DisableGeneralOptionsHandler = true // treat "OPTIONS *" like any unknown path
 	server.ErrorLog = slog.NewLogLogger(n.log.Handler(), slog.LevelDebug)
 }
 
-// runServer runs a server until stop.
+// runServer serves l in a new goroutine, and registers a step that shuts the server down gracefully. If the server
+// fails, [Node.Wait] returns the error.
 func (n *Node) runServer(l net.Listener, server *http.Server) {
 	done := make(chan struct{})
 	go func() {

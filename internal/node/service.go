@@ -13,8 +13,8 @@ import (
 	"cartd/internal/ops/status"
 )
 
-// startService starts the service on the store and, in a cluster, what connects it with the other nodes.
-// Each of these two needs the other: the carts are filled in before the region calls them.
+// startService starts the cart service and, in a cluster, the gossip node. Each depends on the other, so the gossip
+// node is created with a placeholder for the service. The placeholder is filled in before the gossip node starts.
 func (n *Node) startService(ctx context.Context) error {
 	c := n.config
 	o := cart.Options{Store: n.store, Limits: c.Limits, Catalogue: n.catalog.Load, Memory: c.Memory, Logger: n.log}
@@ -79,7 +79,7 @@ func (n *Node) startService(ctx context.Context) error {
 	return nil
 }
 
-// setKeys puts other cluster keys to use.
+// setKeys switches gossip and ticket signing to a new set of cluster keys.
 func (n *Node) setKeys(keys gossip.Keyring) error {
 	if err := n.region.SetKeys(keys); err != nil {
 		return err
@@ -108,7 +108,8 @@ func (n *Node) gossipOptions(carts gossip.Carts) gossip.Options {
 	}
 }
 
-// apiAddr returns where other nodes find the HTTP API, or nothing where that is not known.
+// apiAddr returns the address of the HTTP API to advertise to other nodes, prefixed with https:// if it uses TLS. It
+// returns "" if the node listens on all interfaces and has no advertised host.
 func (n *Node) apiAddr() string {
 	host, port, err := net.SplitHostPort(n.publicAddr.String())
 	if err != nil {

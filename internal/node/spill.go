@@ -20,38 +20,40 @@ import (
 	"cartd/internal/ops/status"
 )
 
-// What this file has is for nodes that stop while their database is away: perhaps all of them, and none takes anything
-// from another one. What a node holds and its store lacks it writes to a file, at once, and whoever starts there next takes
-// that up. In between the file goes as soon as the store has everything, or enough other nodes do.
-
-// UnsavedPrefix is what the names of files of unsaved writes begin with.
+// UnsavedPrefix is the prefix of the names of spill files, which hold a stopped node's unsaved changes.
 const UnsavedPrefix = "cartd-unsaved-"
 
-// unsavedFiles are those whose content this node holds, and its store lacked when they were written.
+// spillFiles tracks the spill files that this node has written or adopted. The node also holds their changes in memory.
+//
+// Spill files protect writes if nodes stop during a database outage. All nodes may stop at once, so that none can hand
+// its changes to a peer. A stopping node therefore writes its unsaved changes to a file right away, and the next node
+// that starts with the same directory adopts that file. A file is deleted as soon as the store, or enough peers, have
+// its changes.
 type spillFiles struct {
 	mu       sync.Mutex
 	files    []spillFile
-	sequence int // of the last that was named
+	sequence int // number in the most recent file name
 }
 
 type spillFile struct {
 	path    string
-	dirRank int       // its place among the folders
-	adopted bool      // it was taken up
-	carts   []cart.ID // then: those that the store may lack
+	dirRank int       // index of its directory in spillDirs; lower is better
+	adopted bool      // it was left by another process
+	carts   []cart.ID // if adopted, the carts that may still be unsaved
 }
 
 const (
-	// savedEvery is how often a node that took up something looks whether its store has it.
+	// checkSavedEvery is how often the node checks whether the store has the changes of its adopted files.
 	checkSavedEvery = time.Second
-	// pruneEvery is how often a file that has to stay is rid of carts that were saved or erased.
+	// pruneEvery is how often saved and erased carts are removed from adopted files that are still needed.
 	pruneEvery = 5 * time.Minute
-	// A file that nobody has written to for so long, and that has not got its name, is what a node left that was killed.
+	// partialFileTimeout is how long a file with a temporary name must be unmodified before it is adopted. By then, its
+	// writer must have been killed.
 	partialFileTimeout = 10 * time.Second
 )
 
-// unsavedFolders returns where files of unsaved writes may be, the best place first. What is in the temporary folder may be
-// gone after a reboot.
+// spillDirs returns the directories for spill files, in order of preference. The temporary directory comes last,
+// because a reboot may clear it.
 func (c *Config) spillDirs() []string {
 	if c.usesDataDir() {
 		return []string{c.DataDir, os.TempDir()}
@@ -59,14 +61,15 @@ func (c *Config) spillDirs() []string {
 	return []string{os.TempDir()}
 }
 
-// unsavedName returns a new name for a file: it tells the region, and the cluster by the fingerprint of the key in use.
+// nextSpillNameLocked returns a new, unique name for a spill file. The name includes the region and the fingerprint of
+// the active cluster key, which identifies the cluster. n.spills.mu must be held.
 func (n *Node) nextSpillNameLocked() string {
 	self := n.region.Status().Self
 	n.spills.sequence++
 	return fmt.Sprintf("%s%s-%v-%s-%d", UnsavedPrefix, self.Region, self.Keys[0], status.StartID(self.Start), n.spills.sequence)
 }
 
-// isOfRegion reports whether a file is one of this region, by its name.
+// isOwnRegionSpill reports whether a spill file's name matches this node's region and one of its cluster keys.
 func (n *Node) isOwnRegionSpill(name string) bool {
 	self := n.region.Status().Self
 	return slices.ContainsFunc(self.Keys, func(key gossip.Fingerprint) bool {
@@ -74,8 +77,9 @@ func (n *Node) isOwnRegionSpill(name string) bool {
 	})
 }
 
-// keepUnsaved writes what this node holds and its store lacks to a file, and deletes those that this one makes up for: all
-// that are in no better place. It returns its path, or none where nothing is lacking, or an error where it is nowhere.
+// writeSpill writes all unsaved changes to a new spill file in the first directory that works, and returns its path. It
+// deletes the files that the new one supersedes, except those in a more preferred directory. If nothing is unsaved, it
+// deletes all files and returns "". It logs and returns an error if no directory is writable.
 func (n *Node) writeSpill() (path string, err error) {
 	u := &n.spills
 	u.mu.Lock()
@@ -104,38 +108,38 @@ func (n *Node) writeSpill() (path string, err error) {
 	return "", err
 }
 
-// lacking yields what this node holds and its store lacks.
+// unsavedChanges iterates over the changes that this node holds and the store does not have.
 func (n *Node) unsavedChanges() iter.Seq[spill.Change] {
 	return func(yield func(spill.Change) bool) {
 		n.service.EachLacking(func(id [16]byte, payload []byte) bool { return yield(spill.Change{ID: id, Payload: payload}) })
 	}
 }
 
-// remove deletes the files for which gone holds. The mutex is held.
+// removeLocked deletes and forgets the files for which gone returns true. u.mu must be held.
 func (u *spillFiles) removeLocked(gone func(*spillFile) bool) {
 	u.files = slices.DeleteFunc(u.files, func(f spillFile) bool {
 		if !gone(&f) {
 			return false
 		}
-		_ = os.Remove(f.path) // else the next start takes it up once more, which changes nothing
+		_ = os.Remove(f.path) // on failure, the next start adopts the file again, which is harmless
 		return true
 	})
 }
 
-// clear deletes all files: others have what is in them.
+// clear deletes all spill files. It is called once the store or enough peers have their changes.
 func (u *spillFiles) clear() {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.removeLocked(func(*spillFile) bool { return true })
 }
 
-// takeUpUnsaved takes up what nodes of this region held when they ended here, and what their store lacked. It reports
-// whether a file is left that may still be written to.
+// adoptSpills loads the spill files that earlier nodes of this region left in spillDirs. It reports whether it skipped
+// a partial file that may still be being written, in which case the caller should try again later.
 func (n *Node) adoptSpills() (rescan bool) {
 	n.spills.mu.Lock()
 	defer n.spills.mu.Unlock()
 	for i, dir := range n.config.spillDirs() {
-		found, _ := os.ReadDir(dir) // there may be none
+		found, _ := os.ReadDir(dir) // the directory may not exist
 		for _, entry := range found {
 			name, path := entry.Name(), filepath.Join(dir, entry.Name())
 			info, err := entry.Info()
@@ -159,14 +163,16 @@ func (u *spillFiles) hasLocked(path string) bool {
 	return slices.ContainsFunc(u.files, func(f spillFile) bool { return f.path == path })
 }
 
-// takeUp takes up the content of a file. It gets another name first: who wrote it may still be there, and delete it.
+// adoptSpillLocked loads the changes in one spill file into the cart service. It renames the file first, because the
+// process that wrote it may still be running and could delete it. If some changes cannot be loaded, the file is not
+// tracked, so it is never deleted. n.spills.mu must be held.
 func (n *Node) adoptSpillLocked(path string, dirRank int) {
 	f := spillFile{path: filepath.Join(filepath.Dir(path), n.nextSpillNameLocked()), dirRank: dirRank, adopted: true}
 	if spill.IsPart(path) {
 		f.path = spill.Part(f.path)
 	}
 	switch err := os.Rename(path, f.path); {
-	case errors.Is(err, os.ErrNotExist): // another node was faster
+	case errors.Is(err, os.ErrNotExist): // another node adopted it first
 		return
 	case err != nil:
 		f.path = path
@@ -182,7 +188,7 @@ func (n *Node) adoptSpillLocked(path string, dirRank int) {
 		case errors.Is(err, cart.ErrNewer):
 			failure = err
 			n.log.Warn("a spill file has writes from a newer release; upgrade this node to load them", "file", f.path, "error", err)
-		case !spill.IsPart(path): // which ends somewhere
+		case !spill.IsPart(path): // a partial file is expected to be truncated
 			failure = err
 		}
 	}
@@ -194,8 +200,8 @@ func (n *Node) adoptSpillLocked(path string, dirRank int) {
 	n.spills.files = append(n.spills.files, f)
 }
 
-// settleUnsaved deletes what was taken up as soon as the store has it. With again it looks once more for files that were
-// being written to.
+// cleanUpSpills deletes adopted files as the store receives their changes, and returns when none is left or ctx is
+// done. If rescan is set, it also adopts the partial files that adoptSpills skipped.
 func (n *Node) cleanUpSpills(ctx context.Context, rescan bool) {
 	ticker := time.NewTicker(checkSavedEvery)
 	defer ticker.Stop()
@@ -218,7 +224,8 @@ func (n *Node) cleanUpSpills(ctx context.Context, rescan bool) {
 	}
 }
 
-// forgetSaved deletes files that were taken up and whose content the store has, and returns how many are left.
+// removeSavedSpills deletes the adopted files whose carts have all been saved, and returns the number of remaining
+// files.
 func (n *Node) removeSavedSpills() int {
 	u := &n.spills
 	u.mu.Lock()
@@ -233,7 +240,8 @@ func (n *Node) removeSavedSpills() int {
 	return len(u.files)
 }
 
-// pruneUnsaved sees to it that the files that were taken up keep no erased cart, however long the store lacks the others.
+// pruneSpills removes saved and erased carts from all adopted files. Otherwise an erased cart's data would stay on disk
+// for as long as any other cart in the same file is unsaved.
 func (n *Node) pruneSpills() {
 	n.spills.mu.Lock()
 	defer n.spills.mu.Unlock()
@@ -241,13 +249,14 @@ func (n *Node) pruneSpills() {
 		if !f.adopted {
 			continue
 		}
-		if err := n.pruneSpill(f.path); err != nil && !errors.Is(err, os.ErrNotExist) { // else another node has taken it up
+		if err := n.pruneSpill(f.path); err != nil && !errors.Is(err, os.ErrNotExist) { // a missing file was adopted by another node
 			n.log.Warn("cannot remove erased carts from a spill file; will retry", "file", f.path, "error", err)
 		}
 	}
 }
 
-// prune writes a file anew without the carts that the store has, and with the erasure in the place of those that are erased.
+// pruneSpill rewrites a spill file without the carts that have been saved, and with tombstones in place of erased
+// carts.
 func (n *Node) pruneSpill(path string) error {
 	var kept []spill.Change
 	changed := false

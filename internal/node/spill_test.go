@@ -17,7 +17,8 @@ import (
 	"cartd/internal/testutil/pgtest"
 )
 
-// TestErasedLeavesUnsavedFile: a file that stays, because the database is away, loses the erased cart and keeps the other.
+// TestPruneRemovesErasedCartFromSpill checks that pruning during a database outage replaces an erased cart with its
+// tombstone, and keeps the other cart.
 func TestPruneRemovesErasedCartFromSpill(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -53,7 +54,8 @@ func TestPruneRemovesErasedCartFromSpill(t *testing.T) {
 	}
 }
 
-// TestBetterFolder: what was written to a folder that lasts is not deleted for a file in one that may not.
+// TestFallbackSpillKeepsPreferredFile checks that a spill file in the temporary directory, which a reboot may clear,
+// does not replace one in the data directory.
 func TestFallbackSpillKeepsPreferredFile(t *testing.T) {
 	server := pgtest.Start(t)
 	worse, better := t.TempDir(), t.TempDir()
@@ -71,7 +73,7 @@ func TestFallbackSpillKeepsPreferredFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	response.Body.Close() // refused, and may take effect
+	response.Body.Close() // the write is rejected, but stays in memory as an unsaved change
 	count := func(dir string) int { return len(spillPaths(dir)) }
 	write := func(dir string, inBetter, inWorse int) {
 		t.Helper()
@@ -84,7 +86,7 @@ func TestFallbackSpillKeepsPreferredFile(t *testing.T) {
 		}
 	}
 	write(better, 1, 0)
-	write(filepath.Join(filetest.New(t, ""), "none"), 1, 1) // no folder can be made in a file
+	write(filepath.Join(filetest.New(t, ""), "none"), 1, 1) // creating a directory below a file fails
 	write(better, 1, 0)
 	execute("ALTER TABLE carts ADD PRIMARY KEY (id)")
 	await(t, "all changes are saved", func() bool { return m.Status().Carts.Unsaved == 0 })
@@ -97,6 +99,6 @@ func TestFallbackSpillKeepsPreferredFile(t *testing.T) {
 }
 
 func spillPaths(dir string) []string {
-	paths, _ := filepath.Glob(filepath.Join(dir, UnsavedPrefix+"*")) // the pattern is well-formed
+	paths, _ := filepath.Glob(filepath.Join(dir, UnsavedPrefix+"*")) // cannot fail: the pattern is valid
 	return paths
 }

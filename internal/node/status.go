@@ -12,7 +12,7 @@ import (
 	"cartd/internal/ops/status"
 )
 
-// Status reads the node.
+// Status returns a snapshot of the node's state, as served at /debug/cluster.
 func (n *Node) Status() *status.Document {
 	doc := &status.Document{Version: program.ThisBuild().Short(), Time: time.Now(), Members: []status.Member{}, Links: []status.Link{}}
 	doc.Checks, doc.Ready = n.allChecks()
@@ -27,7 +27,7 @@ func (n *Node) Status() *status.Document {
 	carts := n.service.Stats()
 	fillCarts(doc, carts, n.service.Indexed())
 	fillStore(doc, n.store, n.storeLocation)
-	if doc.Store != nil { // of a kind that it knows
+	if doc.Store != nil { // nil if a hook has wrapped the store
 		fillCommits(doc, carts)
 		if n.config.usesDataDir() {
 			doc.Store.Disk = diskUsage(n.config.DataDir)
@@ -52,7 +52,8 @@ func (n *Node) Status() *status.Document {
 	return doc
 }
 
-// durabilityStatus describes --durability, or returns nil if it names no regions.
+// durabilityStatus returns the configured and the effective --durability, or nil if that setting does not involve
+// regions.
 func (n *Node) durabilityStatus() *status.Durability {
 	configured := n.config.Durability
 	if configured.Regions() == 0 {
@@ -66,7 +67,8 @@ func (n *Node) durabilityStatus() *status.Durability {
 	return &status.Durability{Configured: configured.String(), Effective: effective.String(), Regions: regions}
 }
 
-// track has the node look at its own status until ctx is done.
+// track periodically passes the node's status to the tracker until ctx is done. The tracker uses it to report how long
+// a condition has lasted.
 func (n *Node) track(ctx context.Context) {
 	ticker := time.NewTicker(status.ObserveEvery)
 	defer ticker.Stop()
@@ -80,7 +82,8 @@ func (n *Node) track(ctx context.Context) {
 	}
 }
 
-// byClockOf returns when something was by the clock as it is now, which may have been set since.
+// adjustToClock converts t to the wall clock as of doc.Time, using the monotonic time between the two. This keeps the
+// age of t correct if the wall clock was set in between.
 func adjustToClock(doc *status.Document, t time.Time) time.Time {
 	if t.IsZero() {
 		return t
@@ -88,7 +91,7 @@ func adjustToClock(doc *status.Document, t time.Time) time.Time {
 	return doc.Time.Add(t.Sub(doc.Time))
 }
 
-// textOf returns what an error says, or "" for none.
+// errorText returns the message of err, or "" if err is nil.
 func errorText(err error) string {
 	if err == nil {
 		return ""
@@ -145,7 +148,8 @@ func fillStore(doc *status.Document, store cart.Store, at string) {
 	}
 }
 
-// fillCommits tells how the store takes what it is given.
+// fillCommits adds the cart service's view of the store to doc.Store: commit latencies, stalls, recovery and
+// quarantined carts.
 func fillCommits(doc *status.Document, s cart.Stats) {
 	doc.Store.Latencies = s.Commits
 	doc.Store.Recovering = s.Recovering
@@ -202,7 +206,7 @@ func fillCluster(doc *status.Document, s gossip.NodeStatus, needed int) {
 	doc.Forwards.Forwarded, doc.Forwards.TakenOver, doc.Forwards.Unheeded = p.Forwarded, p.TakenOver, p.Unheeded
 }
 
-// fillLags tells how old what arrived from other regions was.
+// fillLags adds the replication lag of each remote region, which is the age of its changes on arrival.
 func fillLags(doc *status.Document, by map[string]cart.Lag) {
 	for i := range doc.Regions {
 		r := &doc.Regions[i]
@@ -211,7 +215,8 @@ func fillLags(doc *status.Document, by map[string]cart.Lag) {
 	}
 }
 
-// outdated names who keeps what is new from being used.
+// outdated returns the names of the nodes that run an older wire version, and so keep new features disabled. It names a
+// whole remote region if none of that region's outdated nodes is known.
 func outdated(s gossip.NodeStatus) (names []string) {
 	for _, name := range s.Core.Outdated {
 		names = append(names, status.ShortName(name))
@@ -274,7 +279,7 @@ func linkStatus(l gossip.LinkStatus, c gossip.ConnectionStatus) status.Link {
 		Counters:      l.Counters,
 	}
 	if !l.Up && c.Error != "" {
-		link.LastError = c.Error // why there is no link is the newer news
+		link.LastError = c.Error // the connection error is more recent than the link's last error
 	}
 	return link
 }

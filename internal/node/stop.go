@@ -11,25 +11,28 @@ import (
 )
 
 const (
-	// stopTimeout bounds how long a stop waits for requests in flight, and then for the store.
+	// stopTimeout bounds a shutdown step, such as waiting for requests in flight or closing the store.
 	stopTimeout              = 15 * time.Second
-	flushWarnAfter           = 5 * time.Second // when it says that it waits for --flush-time
-	closeAfterHandoffTimeout = time.Second     // for the rest, after that
+	flushWarnAfter           = 5 * time.Second // how long a flush may take before it logs a warning
+	closeAfterHandoffTimeout = time.Second     // replaces stopTimeout for closing the service after a handoff
 )
 
-// stopping is a step of a stop, and how long it may take.
+// stopStep is one step of a node's shutdown, with its time limit.
 type stopStep struct {
 	timeout time.Duration
 	do      func(context.Context) error
 }
 
-// onStop adds a step, which is taken before those that are there.
+// onStop registers a shutdown step. Steps run in reverse order of registration, like deferred calls.
 func (n *Node) onStop(timeout time.Duration, do func(context.Context) error) {
 	n.stops = append(n.stops, stopStep{timeout, do})
 }
 
-// Stop ends the node: not ready, but in a region serving until that is noticed; requests in flight finish, those that
-// other nodes have passed on last; what was accepted is written, or held by enough other nodes, and the operator's listener goes last.
+// Stop shuts the node down, and returns the errors of all steps.
+//
+// The node first becomes unready. In a cluster, it keeps serving for the drain time so that load balancers can notice.
+// It then finishes the requests in flight, first those of clients and then forwarded ones. Next it saves all accepted
+// writes, or leaves them to enough peers or to a spill file. The admin listener closes last.
 func (n *Node) Stop() error {
 	n.halt()
 	var errs []error
@@ -40,8 +43,9 @@ func (n *Node) Stop() error {
 	return errors.Join(errs...)
 }
 
-// within calls stop with a context that ends after timeout, and gives up on it a moment later: a write
-// that hangs in the kernel is not to be interrupted, and the process ends all the same.
+// runWithTimeout calls stop with a context that expires after timeout. If stop has not returned a second later,
+// runWithTimeout abandons it and returns an error. A write that hangs in the kernel cannot be interrupted, and must not
+// keep the process from exiting.
 func runWithTimeout(timeout time.Duration, stop func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
@@ -55,22 +59,22 @@ func runWithTimeout(timeout time.Duration, stop func(context.Context) error) err
 	}
 }
 
-// drain tells the other nodes that this one is about to leave, so that none counts on what it holds, and goes on
-// serving for a while: for those who send requests here until they have noticed that it is not ready. Whoever stops it may
-// have little patience, so what the store lacks goes to a file first.
+// drain announces that this node is leaving, so that peers stop counting it as a holder. It then waits for the drain
+// time, during which the node still serves clients that have not yet noticed that it is unready. Before waiting, it
+// writes the unsaved changes to a spill file, in case the supervisor kills the process early.
 func (n *Node) drain(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, n.config.Cluster.DrainTime)
 	defer cancel()
 	n.region.SetState(gossip.Draining)
-	_, _ = n.writeSpill() // an error is logged
+	_, _ = n.writeSpill() // writeSpill logs any error
 	<-ctx.Done()
 	return nil
 }
 
-// flush saves what the nodes of the region hold and the database lacks, or leaves it to the other nodes: as soon as
-// enough of them have it. Until then it keeps it for them, and at last leaves it in a file.
+// flush waits until the database has all unsaved changes, or until enough peers hold them. If neither happens within
+// the flush time, it leaves them in a spill file. It returns an error only if that fails too.
 func (n *Node) flush(ctx context.Context) error {
-	_, _ = n.writeSpill() // with what the last requests wrote; an error is logged
+	_, _ = n.writeSpill() // now including the last requests; writeSpill logs any error
 	ctx, cancel := context.WithTimeout(ctx, n.config.Cluster.FlushTime)
 	defer cancel()
 	warning := time.AfterFunc(flushWarnAfter, func() {
@@ -98,15 +102,16 @@ func (n *Node) flush(ctx context.Context) error {
 	return fmt.Errorf("unsaved writes may be lost: they reached neither the database, enough peers nor a spill file: %w", err)
 }
 
-// awaitStandbys gives those of the database a moment to get what a node that is alone has saved last.
+// awaitStandbys gives the database's standbys a moment to receive the last writes of a standalone node.
 func (n *Node) awaitStandbys(ctx context.Context) error {
 	if n.config.DatabaseURL != "" && n.databaseErr() == nil {
-		_ = n.service.Flush(ctx) // closing tells of what is not saved
+		_ = n.service.Flush(ctx) // closeService reports any unsaved changes
 	}
 	return nil
 }
 
-// closeService closes the service. What is left to other nodes need not wait for the database once more.
+// closeService closes the cart service. If flush has handed the unsaved changes to peers or a spill file, it waits only
+// briefly for the database, and ignores the failure to save them.
 func (n *Node) closeService(ctx context.Context) error {
 	if !n.handedOff {
 		return n.service.Close(ctx)
@@ -115,7 +120,7 @@ func (n *Node) closeService(ctx context.Context) error {
 	defer cancel()
 	err := n.service.Close(ctx)
 	if errors.Is(err, context.DeadlineExceeded) || errors.As(err, new(cart.RefusedError)) {
-		return nil // as flush said
+		return nil // flush has already logged this
 	}
 	return err
 }

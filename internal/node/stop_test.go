@@ -9,8 +9,8 @@ import (
 	"cartd/internal/testutil/filetest"
 )
 
-// TestStopKeepsConnections: from when a node is told to stop until its listeners close, connections come about as before, and
-// only streams of events end.
+// TestListenersAcceptWhileDraining checks that a stopping node still accepts connections and serves requests until its
+// listeners close. Only event streams end earlier.
 func TestListenersAcceptWhileDraining(t *testing.T) {
 	cert, key := filetest.WriteCertificate(t, t.TempDir(), "one")
 	n := mustStart(t, withTLS(t, cert, key))
@@ -35,7 +35,7 @@ func TestListenersAcceptWhileDraining(t *testing.T) {
 				t.Errorf("%v: got %d %s, want %d", to, status, body, want)
 			}
 		}
-		n.halt() // as stop does before the drain
+		n.halt() // the first thing that Stop does, before the drain
 	}
 	if _, trace := get(admin + "/debug/pprof/trace?seconds=0.1"); len(trace) == 0 {
 		t.Error("got an empty trace while draining")

@@ -14,7 +14,7 @@ func (n *Node) openStore(ctx context.Context) (err error) {
 	c := n.config
 	if c.DatabaseURL == "" {
 		n.storeLocation = c.DataDir
-		// Only a store that was opened goes into the interface: nil in there would not be nil.
+		// Assign n.store only on success, because a nil pointer would make the interface non-nil.
 		s, err := sqlite.Open(ctx, c.DataDir, sqlite.Options{Logger: n.log, Replicated: c.Cluster.Keys != nil})
 		if err == nil {
 			n.store = s
@@ -24,7 +24,7 @@ func (n *Node) openStore(ctx context.Context) (err error) {
 	if n.storeLocation, err = postgres.Address(c.DatabaseURL); err != nil {
 		return err
 	}
-	// The nodes of a cluster hold writes without the database, from the start.
+	// A clustered node connects lazily, because it can accept writes even if the database is down when it starts.
 	o := postgres.Options{Logger: n.log, Lazy: c.Cluster.Keys != nil, FsyncElsewhere: c.FsyncElsewhere}
 	o.Replicated, o.Landmarks = c.Cluster.Keys != nil, n.savedDatabaseFingerprint()
 	if n.tracer != nil {
@@ -37,7 +37,7 @@ func (n *Node) openStore(ctx context.Context) (err error) {
 	return err
 }
 
-// unreachable returns why the database cannot be reached at present, or nil.
+// databaseErr returns an error if PostgreSQL is currently unreachable. It returns nil for any other store.
 func (n *Node) databaseErr() error {
 	if s, ok := n.store.(*postgres.Store); ok {
 		return s.Reachable()
@@ -45,7 +45,8 @@ func (n *Node) databaseErr() error {
 	return nil
 }
 
-// failing is a store that writes behind the commits too, where no request is told of a failure.
+// backgroundWriter is a store that also writes in the background, after commits have returned. No request sees a
+// failure of those writes, so the node has to watch for it.
 type backgroundWriter interface {
 	Failed() <-chan struct{}
 	Err() error

@@ -12,13 +12,14 @@ import (
 	"cartd/internal/ops/status"
 )
 
-// How often the state of a node is looked at for systemd: until it is ready for the first time, and after that.
+// Intervals at which readiness is polled for systemd: before the node is first ready, and afterward.
 const (
 	startingEvery = 50 * time.Millisecond
 	startedEvery  = 2 * time.Second
 )
 
-// NotifySystemd keeps systemd informed, where that has started the node. end is to be called when the node has stopped.
+// NotifySystemd sends readiness, status and watchdog notifications if systemd started the process. The caller must call
+// end after the node has stopped.
 func (n *Node) NotifySystemd() (end func()) {
 	if os.Getenv("NOTIFY_SOCKET") == "" {
 		return func() {}
@@ -29,7 +30,7 @@ func (n *Node) NotifySystemd() (end func()) {
 			warn.Do(func() { n.log.Warn("cannot send status notifications to systemd", "error", err) })
 		}
 	}
-	n.background(func(ctx context.Context) { // the last to start, so the first to stop
+	n.background(func(ctx context.Context) { // started last, so it stops first
 		notifyReadiness(ctx, n.checks, notify)
 		notify(daemon.SdNotifyStopping)
 		notify("STATUS=stopping")
@@ -49,7 +50,8 @@ func (n *Node) NotifySystemd() (end func()) {
 	}
 }
 
-// notifyReadiness tells when the node is ready for the first time, and has `systemctl status` say why whenever it is not.
+// notifyReadiness polls ready until ctx is done. It sends READY=1 when the node first becomes ready. It also sends
+// every change of state, so that `systemctl status` shows why a node is unready.
 func notifyReadiness(ctx context.Context, ready func() (map[string]string, bool), notify func(string)) {
 	ticker := time.NewTicker(startingEvery)
 	defer ticker.Stop()
@@ -76,8 +78,8 @@ func notifyReadiness(ctx context.Context, ready func() (map[string]string, bool)
 	}
 }
 
-// feedWatchdog says what /livez says: that the process runs. A node that is not ready, or stops, may hold writes that no
-// store has, and is not to be killed for it.
+// feedWatchdog sends watchdog keep-alives until ctx is done. Like /livez, they only show that the process is running.
+// An unready or stopping node may hold unsaved writes, so systemd must not kill it.
 func feedWatchdog(ctx context.Context, timeout time.Duration, notify func(string)) {
 	ticker := time.NewTicker(timeout / 3)
 	defer ticker.Stop()

@@ -10,11 +10,12 @@ import (
 	"cartd/internal/keyfile"
 )
 
-// ticketKeyName is the file in which a node that is alone keeps what it signs tickets with. No backup has it.
+// ticketKeyName is the file in which a standalone node keeps its key for signing tickets. Backups do not include it.
 const ticketKeyName = "cartd-tickets.key"
 
-// ticketKeys returns the keys that the secrets of tickets are derived from at the start: those of the cluster, or one of this
-// node's own. Where that cannot be kept, a restart ends the tickets of the last minute, and nothing else.
+// ticketKeys returns the initial keys from which ticket secrets are derived: the cluster keys, or a standalone node's
+// own key. If the node cannot save its own key, the only consequence is that a restart invalidates the tickets of the
+// last minute.
 func (n *Node) ticketKeys() (gossip.Keyring, error) {
 	c := &n.config
 	if c.Cluster.Keys != nil {
@@ -33,7 +34,8 @@ func (n *Node) ticketKeys() (gossip.Keyring, error) {
 	return gossip.NewKeyring(fresh)
 }
 
-// keepKey writes a file that only its owner may read, whatever was in its place.
+// writeKey writes key to a new file that only its owner can read. It removes any existing file first, so that the old
+// permissions do not carry over.
 func writeKey(path string, key gossip.Key) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err

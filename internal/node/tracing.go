@@ -8,10 +8,11 @@ import (
 	"cartd/internal/node/tracing"
 )
 
-// lastSpans bounds how long a stop waits for a collector to take the last spans.
+// traceFlushTimeout bounds how long shutdown waits for the collector to receive the remaining spans.
 const traceFlushTimeout = 2 * time.Second
 
-// startTracing has spans sent to the collector until stop, where there is one.
+// startTracing exports spans to the configured collector until the node stops. It does nothing if there is no OTLP
+// endpoint.
 func (n *Node) startTracing(ctx context.Context) error {
 	if n.config.OTLPEndpoint == "" {
 		return nil

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// warn logs what an operator may not have had in mind.
+// warnAboutConfig logs settings that are valid but risky, or probably unintended.
 func (n *Node) warnAboutConfig() {
 	c := n.config
 	if c.Dev {
@@ -33,7 +33,7 @@ func (n *Node) warnAboutConfig() {
 	}
 }
 
-// joinsElsewhere reports whether some address to join is not on this machine.
+// joinsOtherMachines reports whether any address in join is neither localhost nor a loopback IP address.
 func joinsOtherMachines(join []string) bool {
 	return slices.ContainsFunc(join, func(address string) bool {
 		host, _, _ := net.SplitHostPort(address)

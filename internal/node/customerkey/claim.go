@@ -9,29 +9,31 @@ import (
 	"cartd/internal/ops/status"
 )
 
-// topic is under which nodes announce their keys.
+// topic is the gossip topic under which nodes announce their customer keys.
 const topic = "customer-key"
 
-// standing is how far a key has got. Nodes announce these numbers.
+// stage is how established a key is. A key at a higher stage takes precedence. Nodes announce these numbers, so they
+// must not change.
 type stage int
 
 const (
 	configured stage = iota
 	serving
-	used // it has made carts
+	used // the key has created customer carts
 )
 
-// claim is a key, and what the nodes that have it say.
+// claim summarizes the announcements of all nodes that have the same key.
 type claim struct {
 	fingerprint string
 	stage       stage
 	nodes       int
-	holder      string // one of them
+	holder      string // name of one of these nodes, for messages
 }
 
 func (c claim) announcement() string { return fmt.Sprintf("%s %d", c.fingerprint, c.stage) }
 
-// tally sums up by key what this node and the others say.
+// tally groups this node's claim and the other nodes' announcements by key. It returns the combined claim of this
+// node's key, and the claims of all other keys.
 func tally(own claim, others []replication.Announcement) (_ claim, rivals []claim) {
 	all := []claim{own}
 	for _, a := range others {
@@ -49,12 +51,14 @@ func tally(own claim, others []replication.Announcement) (_ claim, rivals []clai
 	return all[0], all[1:]
 }
 
-// compare orders keys by their right to serve.
+// compare orders two claims by precedence: first by stage, then by number of nodes, then by fingerprint. The greater
+// claim wins.
 func (c claim) compare(rival claim) int {
 	return cmp.Or(cmp.Compare(c.stage, rival.stage), cmp.Compare(c.nodes, rival.nodes), cmp.Compare(c.fingerprint, rival.fingerprint))
 }
 
-// yields returns why a key may not serve beside another, or nil. Of two, one at least yields.
+// checkAgainst returns an error if the key of c must not serve customers because of rival. For any two different keys,
+// at least one gets an error.
 func (c claim) checkAgainst(rival claim) error {
 	switch {
 	case c.stage == used && rival.stage == used:

@@ -1,6 +1,9 @@
-// Package customerkey decides whether a node may serve customers with the key that it has.
+// Package customerkey decides whether a node may serve customers with its customer key.
 //
-// Two keys would give one customer two carts. So each node announces the fingerprint of its key and how far that has got: given,
-// serving, or having made carts. The key that has got furthest serves, and where two have made carts neither does. Across
-// restarts the store is the witness: the ids of its customers' carts tell which key made them.
+// Cart ids are derived from that key, so two different keys would give one customer two carts. To prevent this, each
+// node announces its key's fingerprint and stage: configured, serving, or used to create carts. Only the key at the
+// highest stage serves. If two keys have both created carts, neither does.
+//
+// Stages are not saved. After a restart, a node checks the ids of the customer carts in the store to find out whether
+// its key created them.
 package customerkey

@@ -20,36 +20,36 @@ const reviewEvery = 100 * time.Millisecond
 
 var errKeysUnannounced = errors.New("waiting for the other nodes to announce their customer keys")
 
-// Cluster is the other nodes of all regions.
+// Cluster exchanges announcements with the other nodes of all regions.
 type Cluster interface {
 	Announce(topic, value string) error
 	Announcements(topic string) (others []replication.Announcement, complete bool)
 }
 
-// Guard hands out a key while it may serve.
+// Guard holds a customer key, and returns it only while the node may serve customers with it.
 type Guard struct {
 	key         *rules.CustomerKey
 	fingerprint string
-	cluster     Cluster // nil where the node is alone
+	cluster     Cluster // nil for a standalone node
 	log         *slog.Logger
 	serves      atomic.Bool
-	searched    bool // Inspect has come to an end once
+	searched    bool // Inspect has completed at least one search
 
 	mu        sync.Mutex
 	stage     stage
-	foreign   bool // the store has carts of another key
+	foreign   bool // the store has customer carts, but none from this key
 	rivals    []claim
 	rejection error
 }
 
-// New announces a key.
+// New returns a Guard for key and announces the key to the cluster, which is nil for a standalone node.
 func New(key *rules.CustomerKey, cluster Cluster, log *slog.Logger) *Guard {
 	g := &Guard{key: key, fingerprint: keyfile.CustomerFingerprint(key), cluster: cluster, log: log}
 	g.announceLocked()
 	return g
 }
 
-// Key returns the key, or why it may not be used.
+// Key returns the customer key, or an error if the node must not use it at the moment.
 func (g *Guard) Key() (*rules.CustomerKey, error) {
 	if !g.serves.Load() {
 		if err := g.review(); err != nil {
@@ -59,7 +59,8 @@ func (g *Guard) Key() (*rules.CustomerKey, error) {
 	return g.key, nil
 }
 
-// Follow keeps up with the other nodes until ctx is done. madeCarts tells whether this process has used the key.
+// Follow periodically compares the key with the other nodes' announcements until ctx is done. The callback madeCarts
+// reports whether this process has created carts with the key.
 func (g *Guard) Follow(ctx context.Context, madeCarts func() bool) {
 	ticker := time.NewTicker(reviewEvery)
 	defer ticker.Stop()
@@ -67,7 +68,7 @@ func (g *Guard) Follow(ctx context.Context, madeCarts func() bool) {
 		if madeCarts() {
 			g.recordCarts(true, false)
 		}
-		_ = g.review() // which logs it
+		_ = g.review() // review logs the error
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():
@@ -76,7 +77,8 @@ func (g *Guard) Follow(ctx context.Context, madeCarts func() bool) {
 	}
 }
 
-// witness notes that there are carts of this key, or of others.
+// recordCarts records which customer carts exist. If own is set, this key has created some. If foreign is set, only
+// other keys have.
 func (g *Guard) recordCarts(own, foreign bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -86,7 +88,8 @@ func (g *Guard) recordCarts(own, foreign bool) {
 	g.foreign = foreign
 }
 
-// review decides anew, and returns why the key may not be used.
+// review decides whether the key may serve, and updates and announces its stage. It returns an error if the key must
+// not be used.
 func (g *Guard) review() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -114,7 +117,7 @@ func (g *Guard) review() error {
 }
 
 func (g *Guard) checkLocked(own claim) error {
-	if len(g.rivals) > 0 { // the strongest is named: an operator will fetch that key
+	if len(g.rivals) > 0 { // name the strongest rival, because the operator will install that key
 		if err := own.checkAgainst(slices.MaxFunc(g.rivals, claim.compare)); err != nil {
 			return err
 		}
@@ -137,11 +140,11 @@ func (g *Guard) setRejectionLocked(reason error) {
 
 func (g *Guard) announceLocked() {
 	if g.cluster != nil {
-		_ = g.cluster.Announce(topic, claim{fingerprint: g.fingerprint, stage: g.stage}.announcement()) // it is short enough
+		_ = g.cluster.Announce(topic, claim{fingerprint: g.fingerprint, stage: g.stage}.announcement()) // fails only if the value is too long
 	}
 }
 
-// Status returns what there is to see of the key.
+// Status returns the key's fingerprint, the reason why it is rejected, if any, and the other keys that nodes announce.
 func (g *Guard) Status() *status.Customers {
 	g.mu.Lock()
 	defer g.mu.Unlock()

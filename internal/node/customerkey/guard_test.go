@@ -12,7 +12,7 @@ import (
 	"cartd/gossip/replication"
 )
 
-// node hears at once what its peers announce.
+// node is a Guard with a fake Cluster that delivers its peers' announcements immediately.
 type node struct {
 	*Guard
 	announced string
@@ -40,7 +40,8 @@ func start(key byte) *node {
 	return n
 }
 
-// meet lets nodes hear each other and nobody else, and returns for each whether it serves then: + or -.
+// meet connects the given nodes with each other only, and lets their guards converge. It returns one character per
+// node: + if it serves customers, and - if not.
 func meet(nodes ...*node) (serves string) {
 	for range 3 {
 		for _, n := range nodes {
@@ -59,7 +60,7 @@ func meet(nodes ...*node) (serves string) {
 }
 
 func TestKeyPrecedence(t *testing.T) {
-	for _, keys := range [][2]byte{{1, 2}, {2, 1}} { // whichever wins a tie
+	for _, keys := range [][2]byte{{1, 2}, {2, 1}} { // both orders, so that either key wins a tie
 		expect := func(what, want string, nodes ...*node) {
 			t.Helper()
 			if got := meet(nodes...); got != want {
@@ -95,7 +96,7 @@ func TestRejectionNamesTheServingKey(t *testing.T) {
 	for _, keys := range [][3]byte{{1, 2, 3}, {1, 3, 2}, {2, 1, 3}, {2, 3, 1}, {3, 1, 2}, {3, 2, 1}} {
 		first, a, b := start(keys[0]), start(keys[1]), start(keys[2])
 		meet(first)
-		if got := meet(a, b, first); got != "--+" { // the strangers hear of each other first
+		if got := meet(a, b, first); got != "--+" { // a and b see each other's announcements before that of first
 			t.Errorf("keys %v: got %s, want --+", keys, got)
 		}
 		for _, mismatched := range []*node{a, b} {
@@ -106,7 +107,7 @@ func TestRejectionNamesTheServingKey(t *testing.T) {
 	}
 }
 
-// store has a cart of each of some keys, one a page.
+// store is a fake store with one customer cart for each listed key. It returns one cart per page.
 type store []byte
 
 func (s store) List(_ context.Context, q cart.Query) ([]cart.Listed, *cart.Position, error) {
@@ -135,7 +136,7 @@ func TestStoreDecidesAfterRestart(t *testing.T) {
 	}
 }
 
-// counted counts the pages that are read.
+// countingStore counts the pages that are read from a store.
 type countingStore struct {
 	store
 	pages int

@@ -12,24 +12,27 @@ import (
 
 const (
 	cartsPerPage    = 32
-	usualErasures   = 3 // of one customer; each costs a hash for every cart of another key
+	usualErasures   = 3 // erasures per customer to try after the first page; each costs one hash per cart
 	maxInspectDelay = 10 * time.Second
 )
 
-// Inspect looks for a cart in the store that the key made. It reports whether that is settled: there is one, or no customer's cart at
-// all. Once it has read all in vain, it looks at the newest only. One call runs at a time.
+// Inspect searches the store for a customer cart that was created with this key. It reports whether the question is
+// settled, which means that it found such a cart or that the store has no customer carts. After one complete search
+// without a match, later calls read only the newest page.
+//
+// Inspect must not be called concurrently.
 func (g *Guard) Inspect(ctx context.Context, store cart.Lister) bool {
 	q := cart.Query{Kind: rules.CustomerCart, NewestFirst: true, Limit: cartsPerPage}
 	for foreign, erasures := false, rules.MaxErasures; ; erasures = usualErasures {
 		page, next, err := store.List(ctx, q)
 		if err != nil {
-			return false // the status of the store tells why
+			return false // the store's status reports the error
 		}
 		own := slices.ContainsFunc(page, func(c cart.Listed) bool { return g.derived(c, erasures) })
 		foreign = !own && (foreign || len(page) > 0)
 		if len(page) > 0 || next == nil {
 			g.recordCarts(own, foreign)
-			_ = g.review() // which logs it
+			_ = g.review() // review logs the error
 		}
 		if own || next == nil || foreign && g.searched {
 			g.searched = true
@@ -39,7 +42,8 @@ func (g *Guard) Inspect(ctx context.Context, store cart.Lister) bool {
 	}
 }
 
-// made reports whether the key made a cart, if its customer was erased no more than so many times.
+// derived reports whether the id of c was derived from this key. The id also depends on how often the customer was
+// erased, so it tries every count from 0 to erasures.
 func (g *Guard) derived(c cart.Listed, erasures int) bool {
 	customer, _ := rules.CustomerOf(c.State)
 	for number := range erasures + 1 {
@@ -50,7 +54,7 @@ func (g *Guard) derived(c cart.Listed, erasures int) bool {
 	return false
 }
 
-// KeepInspecting inspects the store until that is settled, or ctx is done.
+// KeepInspecting calls [Guard.Inspect] with exponential backoff until it returns true or ctx is done.
 func (g *Guard) KeepInspecting(ctx context.Context, store cart.Lister) {
 	backoff := retry.Backoff{Min: time.Second, Max: maxInspectDelay}
 	for !g.Inspect(ctx, store) {

@@ -9,39 +9,40 @@ import (
 	"time"
 )
 
-// One packet of HTTP/2 can begin 100 requests, behind which those of others wait for a processor. While a network leaves
-// maxBacklog small answers unread, each of its connections begins one request every pace, and a pace later for each that is its own.
+// One HTTP/2 packet can start 100 requests, which then delay other clients' requests for the CPU. So once a network has
+// maxBacklog stalled small responses or request headers, its new requests are throttled. Each one is delayed by pace,
+// plus another pace for each of the stalled waits that belongs to its own connection.
 const (
 	maxBacklog = 64
 	pace       = 10 * time.Millisecond
 )
 
-// conn is a connection as the server sees it: in plain text.
+// conn is a client connection as the HTTP server sees it. If the listener uses TLS, conn reads and writes plaintext.
 type conn struct {
-	net.Conn // socket, or TLS over it
+	net.Conn // socket itself, or a TLS connection over it
 	socket   net.Conn
 	listener *Listener
 	network  *network
 	proxy    bool
 
-	// These are the reader's.
-	session         *tls.ConnectionState // nil before the handshake
-	handshakeFailed bool                 // the handshake failed
+	// Only the reading goroutine writes these fields.
+	session         *tls.ConnectionState // nil until the handshake has succeeded
+	handshakeFailed bool
 	frames          frameScanner
 
-	// These are under the listener's lock.
-	element    *list.Element // in network.conns
-	active     bool          // it has a request
-	stalled    int           // how many of its waits last
-	backlog    int           // its part of the network's
-	spareSince uint64        // the listener's turn; 0 while it is not spare
+	// These fields are guarded by listener.mu.
+	element    *list.Element // this connection's element in network.conns
+	active     bool          // a request is in progress
+	stalled    int           // number of stalled waits
+	backlog    int           // this connection's share of network.backlog
+	spareSince uint64        // Listener.spareSeq when it became spare; 0 while it is not spare
 	released   bool
-	tail       wait    // HTTP/1: for the end of an answer, which is written after its handler
-	arriving   []*wait // HTTP/2: for requests that have not reached a handler, oldest first
-	reusable   []*wait // that were among them
+	tail       wait    // HTTP/1: the end of a response, which net/http writes after the handler
+	arriving   []*wait // HTTP/2: requests that have not reached a handler, oldest first
+	reusable   []*wait // finished waits from arriving, kept to avoid allocations
 }
 
-// connKey finds the conn in the context of a request.
+// connKey is the context key of a request's *conn.
 type connKey struct{}
 
 func (c *conn) Read(b []byte) (int, error) {
@@ -64,10 +65,11 @@ func (c *conn) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// handshake has as much time as headers have, whose own begins after it.
+// handshake performs the TLS handshake within the server's ReadHeaderTimeout. On success, the same timeout starts again
+// for the request headers.
 func (c *conn) handshake(secure *tls.Conn) {
 	server := c.listener.server
-	_ = c.SetDeadline(time.Now().Add(server.ReadHeaderTimeout)) // if these fail, so does reading
+	_ = c.SetDeadline(time.Now().Add(server.ReadHeaderTimeout)) // if setting a deadline fails, so does the next read
 	err := secure.Handshake()
 	if err == nil {
 		c.session = new(secure.ConnectionState())
@@ -76,7 +78,7 @@ func (c *conn) handshake(secure *tls.Conn) {
 		return
 	}
 	c.handshakeFailed = true
-	if record, ok := errors.AsType[tls.RecordHeaderError](err); ok && record.Conn != nil { // it was no TLS at all
+	if record, ok := errors.AsType[tls.RecordHeaderError](err); ok && record.Conn != nil { // the client did not speak TLS
 		_, _ = io.WriteString(c.socket, "HTTP/1.0 400 Bad Request\r\n\r\nThis is an HTTPS server: use https://.\n")
 	}
 	if server.ErrorLog != nil {
@@ -93,7 +95,8 @@ var (
 	_ closeWriter = (*tls.Conn)(nil)
 )
 
-// CloseWrite lets the server end a refusal while the client still sends.
+// CloseWrite half-closes the connection. With it, net/http can finish an error response while the client is still
+// sending.
 func (c *conn) CloseWrite() error {
 	if half, ok := c.Conn.(closeWriter); ok {
 		return half.CloseWrite()

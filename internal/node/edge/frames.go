@@ -6,23 +6,23 @@ import (
 	"time"
 )
 
-// What is needed of HTTP/2. [RFC 9113, 3.4, 4.1 and 6.2]
+// The HTTP/2 client preface and the type of a HEADERS frame. [RFC 9113, 3.4, 4.1 and 6.2]
 const (
 	preface      = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
 	headersFrame = 1
 )
 
-// frames follows what a client sends just far enough to tell where requests of HTTP/2 begin.
+// frameScanner parses just enough of a client's byte stream to detect the start of each HTTP/2 request.
 type frameScanner struct {
-	prefaceRead int  // bytes of the preface that have come
-	http1       bool // something else came
+	prefaceRead int  // bytes of the preface seen so far
+	http1       bool // the stream did not start with the HTTP/2 preface
 	header      [9]byte
-	filled      int    // bytes of header
-	payload     int    // bytes until the next header
-	stream      uint32 // the latest: headers for that or an earlier one are trailers
+	filled      int    // bytes of header received so far
+	payload     int    // bytes to skip before the next frame header
+	stream      uint32 // highest stream id seen; HEADERS frames up to this id are trailers
 }
 
-// scan takes the next bytes, and returns how many requests begin in them.
+// scan consumes the next bytes from the client, and returns the number of requests that start in them.
 func (f *frameScanner) scan(b []byte) (requests int) {
 	for len(b) > 0 && !f.http1 {
 		var n int
@@ -50,9 +50,11 @@ func (f *frameScanner) scan(b []byte) (requests int) {
 	return requests
 }
 
-// requestBegins waits for a request of HTTP/2 to reach a handler. Either its headers are slow if it does not, or net/http has
-// refused it, with an answer that may lie unread. Both cost the connection, as they do over HTTP/1.
-// It returns how long the request is to be delayed.
+// requestBegins registers a wait for a new HTTP/2 request, which lasts until the request reaches a handler. It returns
+// how long to delay the request if the client's network is being throttled.
+//
+// A request that reaches no handler either has slow headers, or was rejected by net/http with a response that the
+// client may never read. In both cases the wait times out and the connection is closed, as it would be with HTTP/1.
 func (c *conn) requestBegins() time.Duration {
 	l := c.listener
 	l.mu.Lock()
@@ -72,7 +74,8 @@ func (c *conn) requestBegins() time.Duration {
 	return pace * time.Duration(1+c.backlog)
 }
 
-// requestArrived ends the oldest of those waits: a handler does not know its stream.
+// requestArrived ends the oldest wait that requestBegins registered. It cannot pick the matching one, because a handler
+// does not know its stream id.
 func (c *conn) requestArrived() {
 	c.listener.mu.Lock()
 	defer c.listener.mu.Unlock()

@@ -63,7 +63,8 @@ func TestBacklogSlowsItsNetwork(t *testing.T) {
 	})
 }
 
-// Requests are found whatever frames carry, and in whatever pieces they come.
+// FuzzFrames checks that the scanner counts requests correctly for any frame payload, and however the bytes are split
+// into reads.
 func FuzzFrames(f *testing.F) {
 	f.Add([]byte{}, uint8(0))
 	f.Add([]byte("\x00\x00\x00\x01\x05\x00\x00\x00\x09"), uint8(6))
@@ -71,7 +72,7 @@ func FuzzFrames(f *testing.F) {
 	f.Fuzz(func(t *testing.T, payload []byte, piece uint8) {
 		var wire bytes.Buffer
 		framer := http2.NewFramer(&wire, nil)
-		for _, stream := range []uint32{1, 3, 1, 3, 5} { // two of them are trailers
+		for _, stream := range []uint32{1, 3, 1, 3, 5} { // the repeated stream ids are trailers
 			for _, kind := range []http2.FrameType{http2.FramePriority, http2.FrameHeaders, http2.FrameContinuation, http2.FrameData} {
 				check(t, framer.WriteRawFrame(kind, 0, stream, payload))
 			}

@@ -26,17 +26,17 @@ const (
 	headerTimeout = 5 * time.Second
 	writeTimeout  = 30 * time.Second
 	headerBytes   = 32 << 10
-	untilStalled  = 3 * sweepEvery // after which any wait is
+	untilStalled  = 3 * sweepEvery // after this long, every wait counts as stalled
 	proxy         = "10.0.0.1"
 )
 
-// pass lets the time of the bubble pass.
+// advance moves the synctest clock forward by d, and waits until all goroutines are blocked.
 func advance(d time.Duration) {
 	time.Sleep(d)
 	synctest.Wait()
 }
 
-// pipes is a listener of connections without buffers.
+// pipes is a listener for unbuffered in-memory connections.
 type pipes struct {
 	conns chan net.Conn
 	once  sync.Once
@@ -56,7 +56,7 @@ func (p *pipes) Accept() (net.Conn, error) {
 	return nil, net.ErrClosed
 }
 
-// serverEnd is the server's end of a pipe.
+// serverEnd is the server's end of a pipe. It has a fake client address and records whether it was closed.
 type serverEnd struct {
 	net.Conn
 	from   netip.Addr
@@ -72,7 +72,8 @@ func (e *serverEnd) Close() error {
 	return e.Conn.Close()
 }
 
-// site is a guarded server. It answers /STATUS/BYTES as that says, and /stream with one event and no end.
+// site is a test server behind a Listener. For /STATUS/BYTES, it responds with that status and body size. For /stream,
+// it sends one event and keeps the response open.
 type site struct {
 	*Listener
 	t *testing.T
@@ -91,7 +92,8 @@ func respondAsRequested(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// withSite runs a test in a bubble, and checks that nothing is held when its clients have gone.
+// withSite runs test in a synctest bubble. It then checks that the listener holds no resources once the clients have
+// disconnected.
 func withSite(t *testing.T, o Options, test func(*testing.T, *site)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -105,7 +107,7 @@ func withSite(t *testing.T, o Options, test func(*testing.T, *site)) {
 			Handler: http.HandlerFunc(respondAsRequested), MaxHeaderBytes: headerBytes, ReadHeaderTimeout: headerTimeout, WriteTimeout: writeTimeout,
 		}
 		l := Guard(server, &pipes{conns: make(chan net.Conn)}, o)
-		go func() { _ = server.Serve(l) }() // the bubble waits for it
+		go func() { _ = server.Serve(l) }() // synctest waits for this goroutine
 		t.Cleanup(func() {
 			advance(time.Minute)
 			server.Close()
@@ -132,13 +134,13 @@ func check(t *testing.T, err error) {
 	}
 }
 
-// client is a connection that reads no answer unless it is told to.
+// client is a connection that reads a response only when the test says so.
 type client struct {
 	net.Conn
 	t      *testing.T
 	server *serverEnd
 	framer *http2.Framer // nil for HTTP/1
-	opened uint32        // streams
+	opened uint32        // number of streams opened
 }
 
 func (s *site) dial(from string) *client {
@@ -150,7 +152,8 @@ func (s *site) dial(from string) *client {
 	return c
 }
 
-// connect speaks HTTP/2 to a site with TLS, and grants no window for answers. To any other it speaks HTTP/1.
+// connect opens a client connection. If the site uses TLS, the client speaks HTTP/2 with a flow control window of zero,
+// so that responses block. Otherwise it speaks HTTP/1.
 func (s *site) connect(from string) *client {
 	c := s.dial(from)
 	if s.options.TLS == nil {
@@ -159,7 +162,7 @@ func (s *site) connect(from string) *client {
 	secure := tls.Client(c.Conn, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h2"}})
 	c.Conn, c.framer = secure, http2.NewFramer(secure, nil)
 	c.send(http2.ClientPreface)
-	go func() { _, _ = io.Copy(io.Discard, secure) }() // until it is closed
+	go func() { _, _ = io.Copy(io.Discard, secure) }() // runs until the connection is closed
 	check(s.t, c.framer.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize}))
 	return c
 }
@@ -170,7 +173,7 @@ func (c *client) send(text string) {
 	check(c.t, err)
 }
 
-// get asks for a path. The fields are for HTTP/2: names and values in turn.
+// get sends a GET request for path. With HTTP/2, fields adds headers as alternating names and values.
 func (c *client) get(path string, fields ...string) *client {
 	c.t.Helper()
 	defer synctest.Wait()
@@ -189,7 +192,7 @@ func (c *client) get(path string, fields ...string) *client {
 	return c
 }
 
-// status takes what has come of a small answer of HTTP/1.
+// status reads the available part of a small HTTP/1 response and returns its status code.
 func (c *client) status() (status int) {
 	c.t.Helper()
 	_, err := fmt.Fscanf(bufio.NewReader(c), "HTTP/1.1 %d", &status)
@@ -198,7 +201,8 @@ func (c *client) status() (status int) {
 	return status
 }
 
-// wantOpen compares the connections with a pattern: o for one that is open, x for one that the server has closed.
+// wantOpen checks the state of the clients' connections. The pattern want has one character per client: o if it is
+// open, and x if the server has closed it.
 func wantOpen(t *testing.T, want string, clients ...*client) {
 	t.Helper()
 	got := bytes.Repeat([]byte{'o'}, len(clients))

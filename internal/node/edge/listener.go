@@ -11,20 +11,21 @@ import (
 	"sync"
 )
 
-// Options are the bounds of a Listener. All numbers have to be positive.
+// Options sets the limits of a [Listener]. All numbers must be positive.
 type Options struct {
-	// Connections is how many may be open at once.
+	// Connections is the maximum number of open connections.
 	Connections int
-	// Unread is how many bytes of memory all answers may hold that wait for their clients, and UnreadPerNetwork how many those
-	// for one network may.
+	// Unread is the memory budget, in bytes, of all responses that are waiting for slow clients. UnreadPerNetwork is
+	// the same budget for the clients of one network.
 	Unread, UnreadPerNetwork int
-	// Proxies speak for many clients: their connections are never displaced, and only Unread bounds their answers.
+	// Proxies lists trusted proxies. A proxy serves many clients, so its connections are never displaced, and only
+	// Unread limits its responses.
 	Proxies []netip.Prefix
-	// TLS, unless it is nil, makes the listener one of HTTPS, with HTTP/2.
+	// TLS enables HTTPS and HTTP/2. If it is nil, the listener serves plain HTTP/1.
 	TLS *tls.Config
 }
 
-// Stats tell what a Listener holds, and how many connections it has closed for which reason.
+// Stats holds a [Listener]'s current resource usage, and the number of connections that it has closed for each reason.
 type Stats struct {
 	Connections int
 	Unread      int // bytes
@@ -32,41 +33,43 @@ type Stats struct {
 	Displaced, TimedOut, OverBudget int
 }
 
-// Bounds on one connection of HTTP/2.
+// Limits of one HTTP/2 connection.
 const (
-	maxStreams   = 100      // the least that RFC 9113 recommends
-	maxFrame     = 16 << 10 // the least that it allows: a connection keeps a buffer of its largest frame
+	maxStreams   = 100      // the minimum that RFC 9113 recommends
+	maxFrame     = 16 << 10 // the minimum allowed; each connection keeps a buffer as large as its largest frame
 	streamWindow = 64 << 10
 )
 
-// Listener accepts the connections of one server.
+// Listener accepts connections for one HTTP server, and enforces the limits in [Options].
 type Listener struct {
 	net.Listener
 	options Options
 	server  *http.Server
 
 	mu        sync.Mutex
-	available sync.Cond // a connection has become spare or was closed, or the listener was
+	available sync.Cond // signaled when a connection becomes spare or closes, or the listener closes
 	closed    bool
 	networks  map[netip.Prefix]*network
-	spareSeq  uint64 // counts the times that a connection became spare
+	spareSeq  uint64 // incremented whenever a connection becomes spare
 	waits     []*wait
-	sweeping  bool // a sweep is due
+	sweeping  bool // a sweep is scheduled
 	stats     Stats
 }
 
-// network is the clients that count as one. All proxies are in that of the zero prefix.
+// network tracks the connections from one IPv4 /24 or IPv6 /56. All proxies share the network with the zero prefix.
 type network struct {
 	prefix      netip.Prefix
 	open, spare int
-	backlog     int // waits that last, but for downloads and streams, which may be slow
-	// conns has the spare connections, longest first, then divider, then the others. So none allocates when it changes sides.
+	backlog     int // stalled waits, except for downloads and streams, which are allowed to be slow
+	// conns lists the spare connections, oldest first, then divider, then the busy connections. With a single list, a
+	// connection can move between the two groups without an allocation.
 	conns   list.List
 	divider *list.Element
 }
 
-// Guard sets a server up to keep within bounds, and returns the listener to call its Serve with. The server needs its Handler,
-// MaxHeaderBytes, ReadHeaderTimeout and WriteTimeout before; its ConnContext, ConnState, Protocols and HTTP2 are replaced.
+// Guard configures server to enforce the limits in o, and returns the listener to pass to its Serve method. The
+// server's Handler, MaxHeaderBytes, ReadHeaderTimeout and WriteTimeout must already be set. Guard overwrites its
+// ConnContext, ConnState, Protocols and HTTP2.
 func Guard(server *http.Server, inner net.Listener, o Options) *Listener {
 	if o.TLS != nil {
 		o.TLS = o.TLS.Clone()
@@ -82,12 +85,13 @@ func Guard(server *http.Server, inner net.Listener, o Options) *Listener {
 	server.Protocols.SetUnencryptedHTTP2(o.TLS != nil)
 	server.HTTP2 = &http.HTTP2Config{
 		MaxConcurrentStreams: maxStreams, MaxReadFrameSize: maxFrame, MaxReceiveBufferPerStream: streamWindow,
-		WriteByteTimeout: server.WriteTimeout, // a stream that times out stays until its reset is written
+		WriteByteTimeout: server.WriteTimeout, // otherwise a timed-out stream stays until its reset can be written
 	}
 	return l
 }
 
-// Accept returns the next connection. While all are taken and none is spare, it waits.
+// Accept returns the next connection. At the connection limit, it closes a spare connection to make room, or blocks
+// until there is one.
 func (l *Listener) Accept() (net.Conn, error) {
 	socket, err := l.Listener.Accept()
 	if err != nil {
@@ -97,7 +101,7 @@ func (l *Listener) Accept() (net.Conn, error) {
 	defer l.mu.Unlock()
 	for l.stats.Connections >= l.options.Connections {
 		if l.closed {
-			_ = socket.Close() // nothing was written
+			_ = socket.Close() // nothing was written, so no data can be lost
 			return nil, net.ErrClosed
 		}
 		if c := l.pickVictimLocked(); c != nil {
@@ -109,7 +113,7 @@ func (l *Listener) Accept() (net.Conn, error) {
 	return l.registerLocked(socket), nil
 }
 
-// Close stops accepting. Connections that are open stay so, within their bounds.
+// Close stops accepting connections. Open connections stay open, and the limits still apply to them.
 func (l *Listener) Close() error {
 	l.mu.Lock()
 	l.closed = true
@@ -118,7 +122,7 @@ func (l *Listener) Close() error {
 	return l.Listener.Close()
 }
 
-// Stats returns the present numbers.
+// Stats returns a snapshot of the listener's counters.
 func (l *Listener) Stats() Stats {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -134,9 +138,9 @@ func (l *Listener) trackState(nc net.Conn, state http.ConnState) {
 	l.classifyLocked(c)
 }
 
-// networkOf returns the network of a client, and whether it is a proxy.
+// networkOf returns the prefix of the client's network, and whether the client is a trusted proxy.
 func (l *Listener) networkOf(client net.Addr) (prefix netip.Prefix, proxy bool) {
-	from, _ := netip.ParseAddrPort(client.String()) // all who have no address count as one
+	from, _ := netip.ParseAddrPort(client.String()) // all clients without an IP address share one network
 	addr, bits := from.Addr().Unmap().WithZone(""), 56
 	if slices.ContainsFunc(l.options.Proxies, func(p netip.Prefix) bool { return p.Contains(addr) }) {
 		return netip.Prefix{}, true
@@ -147,7 +151,7 @@ func (l *Listener) networkOf(client net.Addr) (prefix netip.Prefix, proxy bool) 
 	return netip.PrefixFrom(addr, bits).Masked(), false
 }
 
-// admit counts a new connection. It needs l.mu, as do the methods below.
+// registerLocked wraps a newly accepted socket in a conn and adds it to its network. l.mu must be held.
 func (l *Listener) registerLocked(socket net.Conn) *conn {
 	prefix, proxy := l.networkOf(socket.RemoteAddr())
 	n := l.networks[prefix]
@@ -167,7 +171,8 @@ func (l *Listener) registerLocked(socket net.Conn) *conn {
 	return c
 }
 
-// classify notes whether a connection is spare, after something about it has changed.
+// classifyLocked moves c between its network's spare and busy connections after c's state has changed. A connection is
+// spare if it is idle or stalled, and is not from a proxy. l.mu must be held.
 func (l *Listener) classifyLocked(c *conn) {
 	n, spare := c.network, !c.released && !c.proxy && (!c.active || c.stalled > 0)
 	switch {
@@ -184,8 +189,11 @@ func (l *Listener) classifyLocked(c *conn) {
 	}
 }
 
-// leastMissed returns the connection that has been spare for longest in the networks that have most spare ones, or nil.
-// Those in use do not count: an office with many open streams would lose each new connection before its first request.
+// pickVictimLocked returns the connection to displace, or nil if none is spare. Among the networks with the most spare
+// connections, it picks the connection that has been spare the longest. l.mu must be held.
+//
+// Busy connections do not count. Otherwise an office with many open event streams would lose each new connection before
+// its first request.
 func (l *Listener) pickVictimLocked() (found *conn) {
 	maxSpare := 1
 	for _, n := range l.networks {
@@ -199,20 +207,22 @@ func (l *Listener) pickVictimLocked() (found *conn) {
 	return found
 }
 
-// drop closes a connection under the server, whose reads and writes then fail, and counts that.
+// dropLocked closes c's socket and increments *count. The server notices when its next read or write fails. l.mu must
+// be held.
 func (l *Listener) dropLocked(c *conn, count *int) {
 	if c.released {
 		return
 	}
 	*count++
 	if tcp, ok := c.socket.(*net.TCPConn); ok && c.stalled > 0 {
-		_ = tcp.SetLinger(0) // or the kernel would keep what was not read
+		_ = tcp.SetLinger(0) // otherwise the kernel would keep the unsent data
 	}
-	_ = c.socket.Close() // the server may have been first
+	_ = c.socket.Close() // the server may have closed it already
 	l.releaseLocked(c)
 }
 
-// release gives back the place of a connection that was closed.
+// releaseLocked removes a closed connection from its network and frees its place under the connection limit. It is safe
+// to call twice. l.mu must be held.
 func (l *Listener) releaseLocked(c *conn) {
 	if c.released {
 		return

@@ -68,7 +68,8 @@ func TestIdleHTTP2IsDisplaced(t *testing.T) {
 	})
 }
 
-// A client that reads is held to no budget, and keeps its connection while it is idle.
+// TestHTTPS checks that the memory budgets do not affect a client that reads its responses, and that its idle
+// connection stays open.
 func TestHTTPS(t *testing.T) {
 	for _, version := range []int{1, 2} {
 		withSite(t, Options{Unread: 1, UnreadPerNetwork: 1, TLS: selfSigned(t)}, func(t *testing.T, s *site) {

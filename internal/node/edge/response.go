@@ -5,19 +5,20 @@ import (
 	"sync"
 )
 
-// Sizes, in bytes.
+// Sizes in bytes, for estimating the memory that a request holds.
 const (
-	requestCost   = 20 << 10 // the stack and the buffers of a request
-	fieldCost     = 64       // of a header field, beside its text
-	smallResponse = 4 << 10  // what net/http keeps back until the handler has returned
+	requestCost   = 20 << 10 // goroutine stack and buffers of one request
+	fieldCost     = 64       // overhead of one header field, besides its text
+	smallResponse = 4 << 10  // net/http buffers up to this much until the handler returns
 )
 
-// answer is a ResponseWriter that notes when it waits for its client.
+// response is an [http.ResponseWriter] that registers a wait with the listener around each write and flush, since
+// either may block on a slow client.
 type response struct {
 	http.ResponseWriter
 	conn         *conn
-	requestBytes int // bytes that the request holds
-	lastWrite    int // bytes of the latest write, which a handler that flushes still holds
+	requestBytes int // estimated memory of the request
+	lastWrite    int // size of the last write, which the handler still holds during a flush
 	written      int
 	isError      bool
 	wait         wait
@@ -33,7 +34,8 @@ var _ controllable = (*response)(nil)
 
 var responsePool = sync.Pool{New: func() any { return new(response) }}
 
-// watch counts the answers of next for as long as they wait.
+// watch wraps next so that the listener tracks each response's memory while it waits for the client. It also enforces
+// the server's MaxHeaderBytes exactly.
 func (l *Listener) watch(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		c := r.Context().Value(connKey{}).(*conn)
@@ -43,30 +45,31 @@ func (l *Listener) watch(next http.Handler) http.Handler {
 		}
 		r.TLS = c.session
 		size, fields := headerSize(r)
-		body := int(min(uint64(r.ContentLength), streamWindow)) // the most where it is unknown
+		body := int(min(uint64(r.ContentLength), streamWindow)) // an unknown length (-1) counts as a full window
 		resp := responsePool.Get().(*response)
 		*resp = response{ResponseWriter: w, conn: c, requestBytes: requestCost + size + fields*fieldCost + body}
-		if size > l.server.MaxHeaderBytes { // net/http lets up to two buffers more pass
+		if size > l.server.MaxHeaderBytes { // net/http allows up to two more buffers
 			w.Header().Set("Connection", "close")
 			http.Error(resp, "431 Request Header Fields Too Large", http.StatusRequestHeaderFieldsTooLarge)
 		} else {
 			next.ServeHTTP(resp, r)
 		}
 		tail := resp.waitFor(0)
-		if resp.written <= smallResponse && (multiplexed || body == 0) { // HTTP/1 reads a body to its end before it answers
+		if resp.written <= smallResponse && (multiplexed || body == 0) { // HTTP/1 reads the rest of the body before it responds
 			tail.kind = forSmallResponse
 		}
 		if multiplexed {
-			_ = resp.flush(tail) // the client may be gone
+			_ = resp.flush(tail) // fails only if the client has disconnected
 		} else {
-			l.begin(&c.tail, tail) // until the connection's state changes: a flush would send the answer in chunks
+			l.begin(&c.tail, tail) // ends at the next state change; flushing here would force chunked encoding
 		}
 		*resp = response{}
 		responsePool.Put(resp)
 	})
 }
 
-// headerSize returns the bytes that the head of a request has in HTTP/1.1, and the number of its fields.
+// headerSize returns the size in bytes that the request line and headers of r would have in HTTP/1.1, and the number of
+// header fields.
 func headerSize(r *http.Request) (size, fields int) {
 	size = len(r.Method) + len(r.RequestURI) + len(r.Host) + len("  HTTP/1.1\r\nHost: \r\n\r\n")
 	for name, values := range r.Header {
@@ -95,10 +98,10 @@ func (resp *response) Write(b []byte) (int, error) {
 	return resp.ResponseWriter.Write(b)
 }
 
-// FlushError is for http.ResponseController.
+// FlushError flushes buffered data to the client. [http.ResponseController] calls it.
 func (resp *response) FlushError() error { return resp.flush(resp.waitFor(resp.lastWrite)) }
 
-// Unwrap is for http.ResponseController.
+// Unwrap returns the underlying writer for [http.ResponseController].
 func (resp *response) Unwrap() http.ResponseWriter { return resp.ResponseWriter }
 
 func (resp *response) flush(w wait) error {

@@ -7,38 +7,41 @@ import (
 )
 
 const (
-	// sweepEvery is how often waits are looked at. One lasts, and is counted, when a second sweep finds it.
+	// sweepEvery is the interval between sweeps. A wait is stalled, and counts against the budgets, once two sweeps
+	// have seen it.
 	sweepEvery = 50 * time.Millisecond
-	// smallTimeout is how long a small answer may wait: any client that reads has room for it.
+	// smallTimeout is how long a small response may wait for its client. It can be short, because any client that reads
+	// at all has buffer space for such a response.
 	smallTimeout = 2 * time.Second
 )
 
-// wait is memory that is held until a client does its part.
+// wait represents memory that the server holds until a client reads a response or finishes sending request headers.
 type wait struct {
 	conn    *conn
 	kind    waitKind
 	bytes   int
 	isError bool
 
-	position int // in Listener.waits, from 1; 0 where it is not there
-	sweeps   int // that have found it. Unlike a clock, they do not blame the client for a pause of this process.
-	excused  int // of them, because it was behind another answer
+	position int // index in Listener.waits plus 1; 0 if not registered
+	sweeps   int // sweeps that have seen it; unlike a clock, this does not count pauses of this process
+	excused  int // sweeps during which it was queued behind a larger response
 }
 
 type waitKind int
 
 const (
-	forResponse      waitKind = iota // ends with the server's WriteTimeout, or the handler's own deadline
-	forSmallResponse                 // ends after smallTimeout
-	forHeaders                       // ends after the server's ReadHeaderTimeout
+	forResponse      waitKind = iota // limited by the server's WriteTimeout, or the handler's own deadline
+	forSmallResponse                 // limited by smallTimeout
+	forHeaders                       // limited by the server's ReadHeaderTimeout
 )
 
 func (w *wait) isStalled() bool { return w.sweeps > 1 }
 
-// age returns how long the wait has taken at least, without an excuse.
+// age returns a lower bound on the duration of the wait, not counting the time that it was queued behind a larger
+// response.
 func (w *wait) age() time.Duration { return time.Duration(w.sweeps-w.excused-1) * sweepEvery }
 
-// begin notes a wait in the room that the caller has for it, until end.
+// begin copies w into slot and registers it until end is called. The caller provides slot to avoid an allocation.
 func (l *Listener) begin(slot *wait, w wait) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -52,7 +55,7 @@ func (l *Listener) end(w *wait) {
 	l.removeLocked(w)
 }
 
-// add notes a wait, under l.mu.
+// addLocked registers w and schedules a sweep if none is pending. l.mu must be held.
 func (l *Listener) addLocked(w *wait) {
 	l.waits = append(l.waits, w)
 	w.position = len(l.waits)
@@ -62,7 +65,7 @@ func (l *Listener) addLocked(w *wait) {
 	}
 }
 
-// remove forgets a wait if it is noted, under l.mu.
+// removeLocked unregisters w. It does nothing if w is not registered. l.mu must be held.
 func (l *Listener) removeLocked(w *wait) {
 	if w.position == 0 {
 		return
@@ -76,7 +79,8 @@ func (l *Listener) removeLocked(w *wait) {
 	}
 }
 
-// stall counts a wait that lasts in or out, under l.mu.
+// countStalledLocked updates the counters of w's connection and network. The argument by is 1 when w becomes stalled,
+// and -1 when a stalled w ends. l.mu must be held.
 func (l *Listener) countStalledLocked(w *wait, by int) {
 	w.conn.stalled += by
 	if w.kind != forResponse {
@@ -86,12 +90,13 @@ func (l *Listener) countStalledLocked(w *wait, by int) {
 	l.classifyLocked(w.conn)
 }
 
-// sweep closes the connections that are waited for too long, or at too high a cost. It comes again while any is waited for.
+// sweep closes the connections whose waits are overdue or exceed a memory budget. It reschedules itself as long as any
+// wait is registered.
 func (l *Listener) sweep() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var stalled []*wait
-	for _, w := range slices.Backward(l.waits) { // remove fills a gap from the end
+	for _, w := range slices.Backward(l.waits) { // backward, because removeLocked moves the last wait into the gap
 		if w.conn.released {
 			l.removeLocked(w)
 			continue
@@ -112,7 +117,7 @@ func (l *Listener) sweep() {
 }
 
 func (l *Listener) dropOverdueLocked(stalled []*wait) {
-	downloading := make(map[*conn]bool) // on a slow line, small answers queue behind large ones
+	downloading := make(map[*conn]bool) // on a slow link, small responses queue behind large ones
 	for _, w := range stalled {
 		if w.kind == forResponse {
 			downloading[w.conn] = true
@@ -129,8 +134,9 @@ func (l *Listener) dropOverdueLocked(stalled []*wait) {
 	}
 }
 
-// dropOverBudget brings each network within its budget, and then all within theirs, so that nobody pays for the excess of
-// another. It returns how many bytes are still held.
+// dropOverBudgetLocked closes connections until the stalled waits fit the memory budgets, and returns the bytes that
+// they still hold. It enforces the per-network budget before the total one, so that one network's excess does not cost
+// another network its connections. l.mu must be held.
 func (l *Listener) dropOverBudgetLocked(stalled []*wait) (total int) {
 	byConn, byNetwork := make(map[*conn]int), make(map[*network]int)
 	count := func(c *conn, bytes int) {
@@ -144,7 +150,7 @@ func (l *Listener) dropOverBudgetLocked(stalled []*wait) (total int) {
 		}
 	}
 	for _, over := range []func(*wait) bool{
-		func(w *wait) bool { // one answer alone may be larger, or it could never be had
+		func(w *wait) bool { // a single response may exceed the budget, or it could never be delivered
 			return !w.conn.proxy && byNetwork[w.conn.network] > max(l.options.UnreadPerNetwork, w.bytes)
 		},
 		func(*wait) bool { return total > l.options.Unread },
@@ -163,7 +169,8 @@ func (l *Listener) dropOverBudgetLocked(stalled []*wait) (total int) {
 	return total
 }
 
-// firstToGo puts refusals first, and then what has waited longest.
+// dropOrder sorts waits in the order in which their connections are closed: error responses first, then the longest
+// waits.
 func dropOrder(resp, b *wait) int {
 	switch {
 	case resp.isError == b.isError:

@@ -41,7 +41,7 @@ func TestSmallResponseBehindDownload(t *testing.T) {
 		c := s.connect("192.0.2.1").get("/200/50000").get("/200/100")
 		advance(20 * time.Second)
 		check(t, c.framer.WriteWindowUpdate(1, 50_000))
-		advance(time.Second) // it has its own time from here on
+		advance(time.Second) // the small response's timeout only starts now
 		check(t, c.framer.WriteWindowUpdate(3, 100))
 		advance(time.Minute)
 		wantOpen(t, "o", c)
@@ -77,7 +77,8 @@ func TestBudgets(t *testing.T) {
 	}
 }
 
-// A field that is repeated takes a byte on the wire, and all its length here.
+// TestHeadersCount checks that headers count against the budget at their decoded size. HPACK compresses a repeated
+// field to one byte on the wire.
 func TestHeadersCount(t *testing.T) {
 	withSite(t, Options{TLS: selfSigned(t)}, func(t *testing.T, s *site) {
 		s.connect("192.0.2.1").get("/404/100", slices.Repeat([]string{"cookie", strings.Repeat("x", 1000)}, 30)...)

@@ -1,5 +1,5 @@
-// Package metrics presents a node to Prometheus: its status document, its listener and its certificate. Requests are counted
-// by package api.
+// Package metrics exports a node's status, public listener and TLS certificate as Prometheus metrics. Request metrics
+// are in package api.
 //
-// It keeps no counts of its own, and reads what it is given at each scrape.
+// The collectors keep no state. They read their sources on every scrape.
 package metrics

@@ -24,7 +24,8 @@ func (e emitter) histogram(d *prometheus.Desc, l cart.Latencies, labels ...strin
 	e.out <- prometheus.MustNewConstHistogram(d, uint64(l.Count), l.Sum.Seconds(), buckets, labels...)
 }
 
-// emitter emits values. That they have the labels of their descriptions, the test sees to.
+// emitter sends constant metrics to a collector's channel. Its methods panic if the labels do not match the
+// description; tests guard against that.
 type emitter struct{ out chan<- prometheus.Metric }
 
 func boolValue(b bool) float64 {
@@ -34,7 +35,7 @@ func boolValue(b bool) float64 {
 	return 0
 }
 
-// secondsSince returns 0 for no time at all.
+// secondsSince returns the seconds elapsed since t, or 0 if t is zero or in the future.
 func secondsSince(t time.Time) float64 {
 	if t.IsZero() {
 		return 0

@@ -15,7 +15,7 @@ var (
 		"Client connections closed to admit a new one, for being too slow, or for holding too much memory, by reason.", []string{"reason"}, nil)
 )
 
-// Listener tells what clients hold of the public listener.
+// Listener returns a collector for the public listener's connections and unread responses.
 func Listener(l *edge.Listener) prometheus.CollectorFunc {
 	return func(out chan<- prometheus.Metric) {
 		e, s := emitter{out}, l.Stats()
@@ -30,7 +30,7 @@ func Listener(l *edge.Listener) prometheus.CollectorFunc {
 var mCertificateExpiry = prometheus.NewDesc("cartd_tls_certificate_expiry_timestamp_seconds",
 	"Expiry time of the --tls-cert certificate in use, in seconds since the Unix epoch.", nil, nil)
 
-// Certificate tells when the certificate in use expires.
+// Certificate returns a collector for the expiry time of the TLS certificate in use.
 func Certificate(expires func() time.Time) prometheus.CollectorFunc {
 	return func(out chan<- prometheus.Metric) { emitter{out}.gauge(mCertificateExpiry, float64(expires().Unix())) }
 }

@@ -2,14 +2,14 @@ package metrics
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// What the names of the metrics of requests begin with: those of clients, and those that other nodes have passed on, which
-// they count as well.
+// Name prefixes of the request metrics. HTTPPrefix is for requests from clients. PeerPrefix is for requests that other
+// nodes have forwarded, which those nodes also count under HTTPPrefix.
 const (
 	HTTPPrefix = "cartd_http_"
 	PeerPrefix = "cartd_peer_http_"
 )
 
-// described are the metrics below.
+// statusDescs lists the descriptions of all metrics that are declared with describe.
 var statusDescs []*prometheus.Desc
 
 func describe(name, help string, labels ...string) *prometheus.Desc {

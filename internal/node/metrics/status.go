@@ -8,7 +8,8 @@ import (
 	"cartd/internal/ops/status"
 )
 
-// NewRegistry returns the metrics of what read reads, and those of the process.
+// NewRegistry returns a registry with the Go runtime and process metrics, and with metrics derived from the status that
+// read returns.
 func NewRegistry(read func() *status.Document) *prometheus.Registry {
 	registry := prometheus.NewPedanticRegistry()
 	registry.MustRegister(
@@ -19,17 +20,17 @@ func NewRegistry(read func() *status.Document) *prometheus.Registry {
 	return registry
 }
 
-// collector collects what a node's status tells, as it is when somebody asks.
+// collector converts a node's status to metrics. It reads the status on every scrape.
 type collector struct{ read func() *status.Document }
 
-// Describe describes every metric that there can be.
+// Describe sends the descriptions of all metrics that Collect may emit.
 func (m *collector) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range statusDescs {
 		out <- d
 	}
 }
 
-// Collect reads the node.
+// Collect reads the node's status and sends it as metrics.
 func (m *collector) Collect(out chan<- prometheus.Metric) {
 	doc := m.read()
 	e := emitter{out}
@@ -143,7 +144,7 @@ func (m *collector) Collect(out chan<- prometheus.Metric) {
 	}
 }
 
-// room emits what is known of the room that a store takes, and has left.
+// storeSpace emits the store's size and the disk's total and free space, omitting any that are unknown.
 func (e emitter) storeSpace(s *status.Store) {
 	if s.Size > 0 {
 		e.gauge(mStoreSize, float64(s.Size))
@@ -154,7 +155,7 @@ func (e emitter) storeSpace(s *status.Store) {
 	}
 }
 
-// region emits what there is to see of another region, from a bridge or not.
+// region emits the metrics of one remote region. Link metrics are included only if this node is a bridge.
 func (e emitter) region(r *status.Region, bridge bool) {
 	e.gauge(mRegionReachable, boolValue(r.Reachable), r.Region)
 	away := 0.0

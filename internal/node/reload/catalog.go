@@ -16,25 +16,29 @@ import (
 )
 
 const (
-	// settled is for how long a file has to be left alone before it is used: what is being written is not whole.
+	// settleTime is how long the file must stay unchanged before it is used, because a file that is still being written
+	// is incomplete.
 	settleTime = time.Second
-	// paused is after how much of that time it is read: a large file takes as long as the rest.
+	// readAfter is how long the file must stay unchanged before reading starts. Reading overlaps with settleTime,
+	// because a large file takes about the rest of that time to read.
 	readAfter = settleTime / 10
-	// catalogueEvery is how often the file is looked at: more often than others, since reading it takes time, too.
+	// catalogEvery is the polling interval of the products file. It is shorter than for other files, because reading
+	// adds its own delay.
 	catalogEvery = Every / 10
-	// largeCatalogue is the bytes of a file from which on it is worth a collection to give back what reading it took.
+	// largeCatalog is the file size in bytes from which a load forces a garbage collection, to return the memory used
+	// for parsing to the operating system.
 	largeCatalog = 1 << 20
 )
 
-// CatalogueSource is a file of what a shop sells, and how it is read.
+// CatalogSource names a products file and the options for reading it.
 type CatalogSource struct {
-	File       string // empty: there is none
-	MinorUnits bool   // its prices are in them
-	Currency   string // of prices for which it names none
-	ShrinkOK   bool   // a change is taken that leaves less than half of the products
+	File       string // empty if there is no products file
+	MinorUnits bool   // prices are in minor units, such as cents
+	Currency   string // for prices without a currency
+	ShrinkOK   bool   // accept a reload that leaves less than half of the products
 }
 
-// Flag returns the one that names the file.
+// Flag returns the name of the flag that sets the file.
 func (c CatalogSource) Flag() string {
 	if c.MinorUnits {
 		return status.CatalogFile
@@ -42,12 +46,12 @@ func (c CatalogSource) Flag() string {
 	return status.ProductsFile
 }
 
-// Read reads the file once.
+// Read reads and parses the file.
 func (c CatalogSource) Read() (*catalog.Report, error) {
 	return catalog.ReadFile(c.File, catalog.Options{MinorUnits: c.MinorUnits, Currency: c.Currency, Now: time.Now()})
 }
 
-// Catalogue makes what is sold what a file says, and keeps it so.
+// Catalog loads a products file into current, and returns a [Watch] that updates current when the file changes.
 func Catalog(c CatalogSource, current *atomic.Pointer[cart.Catalogue], log *slog.Logger) (*Watch, error) {
 	f := &catalogFile{CatalogSource: c, read: c.Read, current: current, log: log}
 	if _, err := f.load(); err != nil {
@@ -56,32 +60,32 @@ func Catalog(c CatalogSource, current *atomic.Pointer[cart.Catalogue], log *slog
 	return &Watch{file: c.File, every: catalogEvery, log: log, load: f.load}, nil
 }
 
-// catalogueFile is a file of what a shop sells. It may be large, so it is read again only when it has changed.
+// catalogFile tracks a products file. The file may be large, so it is read again only if it has changed.
 type catalogFile struct {
 	CatalogSource
 	read    func() (*catalog.Report, error)
 	current *atomic.Pointer[cart.Catalogue]
 	log     *slog.Logger
 
-	info fs.FileInfo // when it was last used or refused, or nil
-	err  error       // what was wrong with it then
+	info fs.FileInfo // of the version that was last applied or rejected; nil before the first load
+	err  error       // why that version was rejected, or nil
 
-	pending *catalogVersion // read since, and waiting for the file to settle
-	tried   bool            // it was read since: an upload that goes on after a pause is not read again until it has settled
+	pending *catalogVersion // a newer version that has been read but has not settled yet
+	tried   bool            // an early read was made; if the upload resumes, wait until it settles
 }
 
-// catalogueVersion is what a file had at one time.
+// catalogVersion is the parsed content of one version of the file, with the metadata that identifies that version.
 type catalogVersion struct {
 	info   fs.FileInfo
 	report *catalog.Report
 }
 
-// load is that of a Watch.
+// load applies the next settled version of the file, if there is one. It implements Watch.load.
 func (f *catalogFile) load() (summary any, err error) {
 	v, err := f.next()
 	switch {
 	case err != nil:
-		return nil, err // and it is tried again: permissions are mended without a change of the file
+		return nil, err // not cached, because fixing permissions does not change the file's version
 	case v == nil:
 		return nil, f.err
 	}
@@ -95,7 +99,8 @@ func (f *catalogFile) load() (summary any, err error) {
 	return fmt.Sprint(v.report.Prices, " prices"), nil
 }
 
-// next returns a new version of the file that has settled, or nil. The first one is taken as it is.
+// next returns a new version of the file once it has settled, or nil if there is none. The first version is returned
+// without waiting.
 func (f *catalogFile) next() (*catalogVersion, error) {
 	info, err := os.Stat(f.File)
 	if err != nil || f.pending != nil && !sameVersion(info, f.pending.info) {
@@ -120,18 +125,20 @@ func (f *catalogFile) next() (*catalogVersion, error) {
 		return nil, nil
 	}
 	if after, err := os.Stat(f.File); err != nil || !sameVersion(info, after) {
-		return nil, nil // it was written to while it was read
+		return nil, nil // the file changed while it was being read
 	}
 	return f.pending, err
 }
 
-// writtenWithin reports whether a file is younger than d. A time in the future is that of another machine, and tells nothing.
+// writtenWithin reports whether the file was modified within the last d. It returns false for a modification time in
+// the future, which comes from another machine's clock and says nothing about the file's age.
 func writtenWithin(info fs.FileInfo, d time.Duration) bool {
 	age := time.Since(info.ModTime())
 	return age >= 0 && age < d
 }
 
-// use sells what was read, unless it has faults or looks like a part of an export.
+// apply makes the parsed catalog the current one. It returns an error instead if the file has faults or, unless
+// ShrinkOK is set, has shrunk so much that it looks like a partial export.
 func (f *catalogFile) apply(report *catalog.Report) error {
 	if err := report.Err(); err != nil {
 		return err

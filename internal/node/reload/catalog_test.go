@@ -13,10 +13,10 @@ import (
 	"cartd/internal/testutil/filetest"
 )
 
-// TestCatalogueFile: a catalogue is read when it has changed, but not while somebody writes it, and is taken if it is whole.
+// TestCatalogFile checks that a changed products file is applied only if it has settled and is complete.
 func TestCatalogFile(t *testing.T) {
 	path := filetest.New(t, filetest.Products("A"))
-	synctest.Test(t, func(t *testing.T) { // so that no time passes
+	synctest.Test(t, func(t *testing.T) { // freezes the clock
 		var current atomic.Pointer[cart.Catalogue]
 		w, err := Catalog(CatalogSource{File: path}, &current, slog.New(slog.DiscardHandler))
 		if err != nil {
@@ -28,14 +28,14 @@ func TestCatalogFile(t *testing.T) {
 			prices   int
 			wantText string
 		}{
-			{filetest.Products("ABCD"), 0, 1, ""}, // it is being written
+			{filetest.Products("ABCD"), 0, 1, ""}, // still being written
 			{filetest.Products("ABCD"), time.Hour, 4, ""},
 			{filetest.Products("ABC") + "D,,9", time.Hour, 4, "row 5: the file is cut off"},
 			{"", time.Hour, 4, "empty"},
 			{filetest.Products(""), time.Hour, 4, "no products"},
 			{filetest.Products("A"), time.Hour, 4, "less than half"},
 			{filetest.Products("A"), time.Minute, 4, "less than half"},
-			{filetest.Products("AB"), -time.Hour, 2, ""}, // by the clock of another machine
+			{filetest.Products("AB"), -time.Hour, 2, ""}, // a future time, from another machine's clock
 		} {
 			filetest.ReplaceAged(t, path, step.content, step.age)
 			for range 2 {
@@ -51,13 +51,14 @@ func TestCatalogFile(t *testing.T) {
 	})
 }
 
-// TestCatalogueIsReadWhileItSettles: reading and settling overlap, and no part of an upload is sold.
+// TestCatalogIsReadWhileItSettles checks that reading overlaps with the settle time, and that a partial upload is never
+// applied.
 func TestCatalogIsReadWhileItSettles(t *testing.T) {
 	const ms = time.Millisecond
 	for name, c := range map[string]struct {
-		reading, between time.Duration // the time of a read, and from one write to the next
+		reading, between time.Duration // duration of a read, and interval between writes
 		writes, reads    int
-		within           time.Duration // of the last write
+		within           time.Duration // maximum time from the last write until it is applied
 	}{
 		"small":              {0, 0, 1, 1, 1200 * ms},
 		"large":              {1300 * ms, 0, 1, 1, 1600 * ms},
@@ -84,11 +85,11 @@ func TestCatalogIsReadWhileItSettles(t *testing.T) {
 					}
 				}
 				awaitChange()
-				for range 2 { // one upload leaves nothing behind for the next
+				for range 2 { // the first upload must not affect the second
 					reads = 0
 					written := make(chan time.Time, 1)
 					go func() {
-						time.Sleep(ms) // never at the instant of a look
+						time.Sleep(ms) // so that no write coincides with a poll
 						for i := range c.writes {
 							time.Sleep(c.between)
 							filetest.ReplaceAged(t, source.File, filetest.Products("ABCDEFGHIJKLMNOPQRSTU"[:i+2]), 0)

@@ -13,13 +13,13 @@ import (
 	"cartd/internal/keyfile"
 )
 
-// Certificate is what the public listener proves itself with. It is read again when its files change.
+// Certificate is the TLS certificate of the public listener. It can be reloaded when its files change.
 type Certificate struct {
 	certFile, keyFile string
 	current           atomic.Pointer[tls.Certificate]
 }
 
-// ReadCertificate reads a chain of certificates and its key.
+// ReadCertificate reads a certificate chain and its private key from PEM files.
 func ReadCertificate(certFile, keyFile string) (*Certificate, error) {
 	c := &Certificate{certFile: certFile, keyFile: keyFile}
 	if _, err := c.load(); err != nil {
@@ -28,8 +28,9 @@ func ReadCertificate(certFile, keyFile string) (*Certificate, error) {
 	return c, nil
 }
 
-// load puts to use what the files have, and returns until when it is good, or nil where nothing is new. After an error,
-// as while one of the files is new and the other is not, all is as it was.
+// load reads both files and installs the certificate. It returns the expiry date for the log, or nil if the chain is
+// unchanged. After an error, the previous certificate stays in use. That happens, for example, while only one of the
+// two files has been replaced.
 func (c *Certificate) load() (summary any, err error) {
 	fresh, err := keyfile.ReadKeyPair(c.certFile, c.keyFile)
 	if err != nil {
@@ -42,7 +43,7 @@ func (c *Certificate) load() (summary any, err error) {
 	return "a certificate valid until " + fresh.Leaf.NotAfter.Format(time.DateOnly), nil
 }
 
-// TLSConfig returns what connections are made with.
+// TLSConfig returns a server configuration that always presents the current certificate.
 func (c *Certificate) TLSConfig() *tls.Config {
 	return &tls.Config{
 		MinVersion:     tls.VersionTLS12,
@@ -50,8 +51,9 @@ func (c *Certificate) TLSConfig() *tls.Config {
 	}
 }
 
-// Watch has the node follow the files, and warn once of a certificate that is out of date, now or later. Such a one is
-// used all the same: a balancer in front may not mind, and the clock may be wrong.
+// Watch returns a [Watch] that reloads the certificate. It logs one warning whenever a certificate in the chain is
+// found to be expired or not yet valid, including right now. Such a certificate is still used, because a load balancer
+// may not verify it, and the local clock may be wrong.
 func (c *Certificate) Watch(log *slog.Logger) *Watch {
 	last := ""
 	warn := func() {
@@ -68,11 +70,12 @@ func (c *Certificate) Watch(log *slog.Logger) *Watch {
 	}}
 }
 
-// outOfDate tells of the first certificate of the chain in use that is not valid at a time, if there is one.
+// validityProblem describes the first certificate in the current chain that is expired or not yet valid at now. It
+// returns "" if all are valid.
 func (c *Certificate) validityProblem(now time.Time) string {
 	for _, der := range c.current.Load().Certificate {
 		switch cert, err := x509.ParseCertificate(der); {
-		case err != nil: // an authority's, which is for clients to understand
+		case err != nil: // a CA certificate that Go cannot parse; clients may still accept it
 		case now.After(cert.NotAfter):
 			return fmt.Sprintf("%s expired at %s: renew it", keyfile.Subject(cert), cert.NotAfter.Format(time.RFC3339))
 		case now.Before(cert.NotBefore):
@@ -82,5 +85,5 @@ func (c *Certificate) validityProblem(now time.Time) string {
 	return ""
 }
 
-// Expires returns when the certificate in use does.
+// Expires returns the expiry time of the current certificate.
 func (c *Certificate) Expires() time.Time { return c.current.Load().Leaf.NotAfter }

@@ -1,5 +1,7 @@
-// Package reload follows the files that may change while a node runs: keys, secrets, the certificate and the catalogue.
+// Package reload reloads the files that may change while a node runs: keys, secrets, the TLS certificate and the
+// products file.
 //
-// Each has a [Watch], which looks at the file periodically and at SIGHUP, puts a good change to use, and logs and reports a bad one.
-// The package only reads files, and starts no goroutine: the node runs each watch.
+// Each file has a [Watch], which checks it periodically and on SIGHUP. A valid change is applied. An invalid one is
+// logged and shown in the node's status. The package never writes files and starts no goroutines; the node runs each
+// watch.
 package reload

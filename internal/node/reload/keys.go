@@ -14,7 +14,8 @@ import (
 	"cartd/internal/webhook"
 )
 
-// ClusterKeys keeps the keys of a node those of its file.
+// ClusterKeys returns a [Watch] that calls set whenever the cluster keys in file change. The argument keys is the
+// keyring that is currently in use.
 func ClusterKeys(file string, keys gossip.Keyring, set func(gossip.Keyring) error, log *slog.Logger) *Watch {
 	return &Watch{file: file, secret: true, log: log, load: func() (any, error) {
 		fresh, err := keyfile.ReadKeyring(file)
@@ -29,13 +30,13 @@ func ClusterKeys(file string, keys gossip.Keyring, set func(gossip.Keyring) erro
 	}}
 }
 
-// APIKeys keeps the API keys that are good those of a file. Nothing that is wrong with the file keeps a key good
-// that has no line in it.
+// APIKeys returns a [Watch] that keeps keys in sync with an API keys file. If the file has errors, only its valid lines
+// apply, so that a mistake elsewhere in the file cannot keep a revoked key valid.
 func APIKeys(file string, keys *atomic.Pointer[api.Keys], log *slog.Logger) *Watch {
 	return &Watch{file: file, log: log, load: func() (any, error) {
 		fresh, err := keyfile.ReadAPIKeys(file)
 		switch {
-		case errors.Is(err, syscall.EMFILE), errors.Is(err, syscall.ENFILE): // a flood is not to lock out the shop
+		case errors.Is(err, syscall.EMFILE), errors.Is(err, syscall.ENFILE): // keep the keys: a connection flood must not lock out the shop
 			return nil, err
 		case err != nil:
 			err = partialLoadError{err}
@@ -48,7 +49,7 @@ func APIKeys(file string, keys *atomic.Pointer[api.Keys], log *slog.Logger) *Wat
 	}}
 }
 
-// WebhookSecrets keeps those that sign webhooks those of a file.
+// WebhookSecrets returns a [Watch] that keeps secrets in sync with a file of webhook signing secrets.
 func WebhookSecrets(file string, secrets *atomic.Pointer[webhook.Secrets], log *slog.Logger) *Watch {
 	return &Watch{file: file, secret: true, log: log, load: func() (any, error) {
 		fresh, err := keyfile.ReadWebhookSecrets(file)

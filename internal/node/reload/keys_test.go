@@ -18,7 +18,8 @@ import (
 	"cartd/internal/testutil/filetest"
 )
 
-// TestKeyWatch: a node gets the keys of its file, and keeps them while that is no good.
+// TestKeyWatch checks that changed cluster keys are applied, and that the previous keys stay in use while the file is
+// invalid.
 func TestKeyWatch(t *testing.T) {
 	old, fresh := gossip.GenerateKey(), gossip.GenerateKey()
 	path := filetest.New(t, old.Text())
@@ -89,7 +90,7 @@ func TestKeyWatch(t *testing.T) {
 	}
 }
 
-// TestAPIKeysWatch: the keys that are good are those that have a line, whatever else is wrong with the file.
+// TestAPIKeysWatch checks that exactly the keys with a valid line are accepted, whatever other errors the file has.
 func TestAPIKeysWatch(t *testing.T) {
 	first := api.KeyLine(api.NewKey(), api.Storefront, "first") + "\n"
 	second := api.NewKey()

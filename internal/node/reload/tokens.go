@@ -8,13 +8,13 @@ import (
 	"cartd/internal/ops/status"
 )
 
-// TokenKeySource is a file with the keys of customers' tokens.
+// TokenKeySource names a file with the keys that verify customers' JWTs.
 type TokenKeySource struct {
-	File   string // empty: there is none
-	Secret bool   // it has one for HS256, not a JWK Set
+	File   string // empty if there is no such file
+	Secret bool   // the file holds an HS256 secret instead of a JWK Set
 }
 
-// Flag returns the one that names the file.
+// Flag returns the name of the flag that sets the file.
 func (s TokenKeySource) Flag() string {
 	if s.Secret {
 		return status.JWTSecretFile
@@ -22,7 +22,7 @@ func (s TokenKeySource) Flag() string {
 	return status.JWKSFile
 }
 
-// Read reads the file once.
+// Read reads and parses the file.
 func (s TokenKeySource) Read() (*jwtauth.KeySet, error) {
 	if s.Secret {
 		return keyfile.ReadSecretKey(s.File)
@@ -30,7 +30,7 @@ func (s TokenKeySource) Read() (*jwtauth.KeySet, error) {
 	return keyfile.ReadKeySet(s.File)
 }
 
-// TokenKeys keeps the keys of a verifier those of a file.
+// TokenKeys returns a [Watch] that keeps the keys of v in sync with the file.
 func TokenKeys(s TokenKeySource, v *jwtauth.Verifier, log *slog.Logger) *Watch {
 	return &Watch{file: s.File, secret: s.Secret, log: log, load: func() (any, error) {
 		keys, err := s.Read()

@@ -15,32 +15,34 @@ import (
 	"cartd/internal/ops/status"
 )
 
-// Every is how often a node looks whether its files have changed. Not every change of a file can be noticed
-// otherwise: Kubernetes replaces a link to a directory above it.
+// Every is the default interval at which a [Watch] polls its file. File system notifications would miss some changes,
+// because Kubernetes updates a file by replacing a symlink to one of its parent directories.
 const Every = time.Second
 
-// Watch has a node follow one of its files.
+// Watch reloads one file and records the outcome for the node's status.
 type Watch struct {
 	file   string
-	secret bool          // others should not be able to read it
-	every  time.Duration // it is looked at; 0: Every
-	// load puts to use what the file has, and returns what the log is to say of it, or nil where nothing is new. After
-	// an error all is as it was, unless that is a partlyTaken.
+	secret bool          // warn if all users can read the file
+	every  time.Duration // polling interval; 0 means Every
+	// load reads the file and applies its contents. It returns a summary for the log, or nil if nothing changed. After
+	// an error the previous contents stay in use, unless the error is a partialLoadError.
 	load func() (news any, err error)
 	log  *slog.Logger
 
-	loading sync.Mutex // one load at a time; it may take long, and the status is read meanwhile
+	loading sync.Mutex // serializes loads; separate from mu so that a slow load does not block Status
 	mu      sync.Mutex
 	status  status.File
 }
 
-// refusedChange is an error of a file that is no good in the place of the one before it. A node would start with it.
+// rejectedChangeError means that a file is valid by itself, but was rejected as a replacement for the previous version.
+// A restarted node would accept it.
 type rejectedChangeError struct{ error }
 
-// partlyTaken is an error of a file whose good lines are in use all the same, and nothing that was in it before.
+// partialLoadError means that a file has errors, but its valid entries have replaced the previous contents anyway.
 type partialLoadError struct{ error }
 
-// Run loads the file again and again, and at SIGHUP, until ctx ends. What cannot be read twice, a pipe, it leaves alone.
+// Run reloads the file periodically and on SIGHUP until ctx is done. It returns immediately if the file is not a
+// regular file, because a pipe, for example, cannot be read twice.
 func (w *Watch) Run(ctx context.Context) {
 	info, err := os.Stat(w.file)
 	if err == nil && !info.Mode().IsRegular() {
@@ -66,7 +68,7 @@ func (w *Watch) Run(ctx context.Context) {
 	}
 }
 
-// Reload follows the file once.
+// Reload checks the file once and applies any change. An error is logged only if it differs from the previous one.
 func (w *Watch) Reload() {
 	w.loading.Lock()
 	defer w.loading.Unlock()
@@ -93,7 +95,7 @@ func (w *Watch) Reload() {
 	w.status.LastError, w.status.GoodAtStart = message, errors.As(err, new(rejectedChangeError))
 }
 
-// Status returns what there is to see of the file.
+// Status returns the file's reload counters and its current error, if any.
 func (w *Watch) Status() status.File {
 	w.mu.Lock()
 	defer w.mu.Unlock()

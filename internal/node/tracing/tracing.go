@@ -1,5 +1,5 @@
-// Package tracing sends spans to an OpenTelemetry collector. It heeds the OTEL_ variables, and sets OpenTelemetry's logger and
-// error handler, of which a process has one.
+// Package tracing exports spans to an OpenTelemetry collector. It honors the standard OTEL_ environment variables, and
+// replaces OpenTelemetry's process-wide logger and error handler.
 package tracing
 
 import (
@@ -17,11 +17,12 @@ import (
 	"cartd/internal/base/program"
 )
 
-// spansLost is how often at most a node tells that a collector takes none.
+// lossLogEvery is the minimum interval between warnings about dropped spans.
 const lossLogEvery = time.Minute
 
-// Start has spans sent to the collector at an endpoint until stop, which sends the last ones while its context lasts.
-// The variables of OpenTelemetry say what else there is to say.
+// Start returns a tracer provider that exports spans to the collector at endpoint, with instance as the service
+// instance id. All other settings come from the OTEL_ variables. The function stop exports the remaining spans, and
+// gives up when its context is done.
 func Start(ctx context.Context, endpoint, instance string, log *slog.Logger) (_ trace.TracerProvider, stop func(context.Context) error, _ error) {
 	u, err := url.Parse(endpoint)
 	if err != nil {
@@ -29,7 +30,7 @@ func Start(ctx context.Context, endpoint, instance string, log *slog.Logger) (_ 
 	}
 	logOpenTelemetryErrors(log)
 	options := []otlptracehttp.Option{otlptracehttp.WithEndpointURL(u.JoinPath("v1", "traces").String())}
-	if u.Scheme == "http" { // then certificates, which variables may name for other collectors, are an error
+	if u.Scheme == "http" { // with plain HTTP, certificates from OTEL_ variables would be an error
 		options = append(options, otlptracehttp.WithTLSClientConfig(nil))
 	}
 	exporter, err := otlptracehttp.New(ctx, options...)
@@ -41,23 +42,23 @@ func Start(ctx context.Context, endpoint, instance string, log *slog.Logger) (_ 
 		resource.WithHost(),
 		resource.WithAttributes(semconv.ServiceName("cartd"), semconv.ServiceVersion(program.ThisBuild().Short()), semconv.ServiceInstanceID(instance)),
 		resource.WithFromEnv())
-	if err != nil { // the rest is there
+	if err != nil { // self still has the valid attributes
 		log.Warn("OpenTelemetry: ignoring some resource attributes; OTEL_RESOURCE_ATTRIBUTES must be comma-separated name=value pairs", "error", err)
 	}
 	provider := sdk.NewTracerProvider(sdk.WithBatcher(&lossLoggingExporter{SpanExporter: exporter, log: log}, validBatchOptions(log)), sdk.WithResource(self))
 	return provider, func(ctx context.Context) error {
 		uncanceled := context.WithoutCancel(ctx)
-		cancelAbort := context.AfterFunc(ctx, func() { _ = exporter.Shutdown(uncanceled) }) // which ends what waits for the collector
+		cancelAbort := context.AfterFunc(ctx, func() { _ = exporter.Shutdown(uncanceled) }) // aborts exports that are waiting for the collector
 		defer cancelAbort()
 		return provider.Shutdown(uncanceled)
 	}, nil
 }
 
-// collector sends spans. Those that are not taken are lost, which is told now and then.
+// lossLoggingExporter drops the spans that it fails to export, and logs their number at most once per lossLogEvery.
 type lossLoggingExporter struct {
-	sdk.SpanExporter // one batch at a time
+	sdk.SpanExporter // called for one batch at a time, so no lock is needed
 	log              *slog.Logger
-	lost             int // since told
+	lost             int // spans dropped since loggedAt
 	loggedAt         time.Time
 }
 

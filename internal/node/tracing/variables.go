@@ -12,18 +12,18 @@ import (
 	sdk "go.opentelemetry.io/otel/sdk/trace"
 )
 
-// tellOfOpenTelemetry has the log tell what OpenTelemetry finds wrong, with its variables above all. It has one place for
-// that in a process.
+// logOpenTelemetryErrors sends OpenTelemetry's internal errors, which are mostly about invalid variables, to log. The
+// setting applies to the whole process.
 func logOpenTelemetryErrors(log *slog.Logger) {
 	otel.SetLogger(logr.New(errorSink{log}))
 	otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) {
-		if !errors.Is(err, resource.ErrPartialResource) { // which Start is told of, too
+		if !errors.Is(err, resource.ErrPartialResource) { // Start logs this error itself
 			log.Warn("OpenTelemetry", "error", err)
 		}
 	}))
 }
 
-// complaints logs the errors that come to it, but not the values that come along: there may be a key among them.
+// errorSink is a [logr.LogSink] that logs only errors. It drops their key-value pairs, which may contain credentials.
 type errorSink struct{ log *slog.Logger }
 
 func (c errorSink) Init(logr.RuntimeInfo) {}
@@ -40,10 +40,11 @@ func (c errorSink) WithValues(...any) logr.LogSink { return c }
 
 func (c errorSink) WithName(string) logr.LogSink { return c }
 
-// maxQueuedSpans bounds the queue of spans: room for all is taken at once.
+// maxQueuedSpans bounds the size of the span queue, because the whole queue is allocated up front.
 const maxQueuedSpans = 1 << 24
 
-// inBounds puts the defaults in the place of what OTEL_BSP_… say and no queue can be, or would never rest with.
+// validBatchOptions returns an option that replaces unusable OTEL_BSP_… settings with the defaults, and logs a warning
+// if it does. Unusable are impossible queue or batch sizes, and a delay that would make the processor spin.
 func validBatchOptions(log *slog.Logger) sdk.BatchSpanProcessorOption {
 	return func(o *sdk.BatchSpanProcessorOptions) {
 		configured := *o
