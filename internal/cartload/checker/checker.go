@@ -10,6 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"cartd/internal/cartload/cartclient"
 )
 
 const (
@@ -140,7 +142,7 @@ func (t Totals) String() string {
 type Run struct {
 	options    Options
 	began      time.Time
-	http       *http.Client
+	api        *cartclient.Client
 	balancer   *Balancer
 	operations atomic.Uint64   // numbers given out
 	running    context.Context // ends what is in flight
@@ -179,13 +181,13 @@ func Start(ctx context.Context, o Options) (*Run, error) {
 	if o.Patience == 0 {
 		o.Patience = DefaultPatience
 	}
-	r := &Run{options: o, began: time.Now(), http: newHTTPClient(o), carts: make([]*cart, o.Carts), followers: make(map[int]*follower)}
+	r := &Run{options: o, began: time.Now(), api: newHTTPClient(o), carts: make([]*cart, o.Carts), followers: make(map[int]*follower)}
 	r.totals.Retries = make(map[string]int64)
 	r.balancer = NewBalancer(o.Nodes)
 	r.running, r.end = context.WithCancel(ctx)
 	r.stopping, r.stop = context.WithCancel(r.running)
 	if o.FollowReady {
-		r.polls.Go(func() { r.balancer.Poll(r.running, r.http) })
+		r.polls.Go(func() { r.balancer.Poll(r.running, r.api.HTTP) })
 	} else {
 		for i := range r.balancer.ready {
 			r.balancer.ready[i].Store(true)
@@ -221,7 +223,7 @@ func (r *Run) Stop() {
 	r.following.Wait()
 	r.end()
 	r.polls.Wait()
-	r.http.CloseIdleConnections()
+	r.api.HTTP.CloseIdleConnections()
 }
 
 // Carts returns the paths of all carts so far, as /v1/carts/ID.

@@ -23,6 +23,7 @@ import (
 	"go.uber.org/goleak"
 
 	"cartd/api"
+	"cartd/internal/cartload/cartclient"
 )
 
 var seedFlag = flag.Uint64("workload.seed", 0, "seed of the clients; 0 draws one")
@@ -590,7 +591,7 @@ func TestEveryAttemptIsSeen(t *testing.T) {
 	o.Observe = func(a Attempt) {
 		if a.Outcome == Unknown {
 			unknown.Add(1)
-			if !a.Connected || a.Problem != noAnswer {
+			if !a.Connected || a.Problem != cartclient.NoResponse {
 				t.Errorf("%+v", a)
 			}
 		}
@@ -610,7 +611,7 @@ func TestRefusedConnection(t *testing.T) {
 	o := f.options(seed(t))
 	var refused atomic.Int64
 	o.Observe = func(a Attempt) {
-		if (a.Node == 1) == a.Connected || (a.Node == 1) != (a.Outcome == Unknown && a.Problem == refusedConnection) {
+		if (a.Node == 1) == a.Connected || (a.Node == 1) != (a.Outcome == Unknown && a.Problem == cartclient.ConnectionRefused) {
 			t.Errorf("%+v", a)
 		}
 		if a.Node == 1 {
@@ -619,7 +620,7 @@ func TestRefusedConnection(t *testing.T) {
 	}
 	r := start(t, o)
 	work(t, r, 300)
-	if z := r.Totals(); refused.Load() == 0 || z.Retries[refusedConnection] != refused.Load() || z.Unknown != 0 {
+	if z := r.Totals(); refused.Load() == 0 || z.Retries[cartclient.ConnectionRefused] != refused.Load() || z.Unknown != 0 {
 		t.Errorf("%d were refused: %v", refused.Load(), z)
 	}
 	if v := auditWithin(t, r, 500*time.Millisecond); v.Unequal != o.Carts || v.Lost+v.Wrong+v.Sessions != 0 {
@@ -673,7 +674,7 @@ func TestHangingNode(t *testing.T) {
 	}
 	var timeouts atomic.Int64
 	o.Observe = func(a Attempt) {
-		if a.Outcome == Unknown && a.Problem == timedOut && a.Node == 1 {
+		if a.Outcome == Unknown && a.Problem == cartclient.TimedOut && a.Node == 1 {
 			timeouts.Add(1)
 		}
 	}

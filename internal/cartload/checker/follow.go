@@ -145,7 +145,7 @@ func (f *follower) stream(ctx context.Context, c *cart, node int, last string) s
 	if last != "" {
 		q.Header.Set("Last-Event-ID", last)
 	}
-	response, err := f.http.Do(q)
+	response, err := f.api.HTTP.Do(q)
 	if err != nil {
 		return last
 	}

@@ -1,12 +1,15 @@
 package checker
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
 	"slices"
 	"strings"
 	"time"
+
+	"cartd/internal/cartload/cartclient"
 )
 
 // end is how the repetition of an operation ended.
@@ -21,37 +24,38 @@ const (
 // repeat sends a request to one node after the other until it is answered, and tells whether an attempt that was
 // not may have had an effect. With letBe an outcome that is unknown stays so.
 func (z *client) repeat(q request, letBe bool) (a answer, happened bool, e end) {
-	began := time.Now()
-	var unavailable time.Time // since when nobody has what the client has seen
-	for {
-		node := z.pick(began.Add(z.options.Patience))
+	e = givenUp
+	var unavailable time.Time // when a node first lacked the client's context or the cart
+	policy := cartclient.Policy{For: z.options.Patience, Delay: func() time.Duration { return z.pause(backoff) }}
+	err := policy.Do(z.running, func(left time.Duration) (d cartclient.Decision) {
+		node := z.pick(time.Now().Add(left))
 		if node < 0 {
 			z.gaveUp(q, "no node is ready")
-			return a, happened, givenUp
+			return d
 		}
 		a = z.send(z.running, q, z.number, node)
 		z.count(a)
 		happened = happened || a.happened
+		missing := a.Problem == contextUnavailable || a.Problem == cartNotFound
 		switch {
 		case a.Outcome == OK:
-			return a, happened, answered
+			e = answered
 		case a.Outcome == Wrong:
 			z.complain(true, "%s at %s: %s", q, z.options.Nodes[node].Name, a.Problem)
-			return a, happened, givenUp
 		case z.running.Err() != nil, letBe && happened:
-			return a, happened, givenUp
-		case a.Problem != contextUnavailable && a.Problem != cartNotFound:
-		case unavailable.IsZero():
-			unavailable = a.Began
-		case time.Since(unavailable) > z.options.Patience/6:
-			return a, happened, forgotten
+		case missing && unavailable.IsZero():
+			unavailable, d.Retry = a.Began, true
+		case missing && time.Since(unavailable) > z.options.Patience/6:
+			e = forgotten
+		default:
+			d.Retry = true
 		}
-		if time.Since(began) > z.options.Patience {
-			z.gaveUp(q, a.Problem)
-			return a, happened, givenUp
-		}
-		z.wait(z.pause(backoff))
+		return d
+	})
+	if errors.Is(err, cartclient.ErrGaveUp) {
+		z.gaveUp(q, a.Problem)
 	}
+	return a, happened, e
 }
 
 func (z *client) gaveUp(q request, why string) {

@@ -5,18 +5,15 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"maps"
 	"net"
 	"net/http"
-	"net/http/httptrace"
 	"regexp"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"cartd/api"
+	"cartd/internal/cartload/cartclient"
 )
 
 // maxAnswer caps what is read of an answer, in bytes: a cart of maxCartWrites writes stays far below.
@@ -49,32 +46,23 @@ type answer struct {
 // during is when what the answer shows was the case.
 func (a *answer) during() span { return span{a.Began, a.Began.Add(a.Took)} }
 
-// Words for attempts that got no answer.
-const (
-	refusedConnection = "connection refused"
-	noConnection      = "no connection"
-	noAnswer          = "no answer"
-	noNode            = "no node" // a page of a load balancer that reaches none, or got no answer from it
-	timedOut          = "timeout"
-)
+// noNode is the problem of an attempt that got a load balancer's error page: the balancer reached no node, or got no response.
+const noNode = "no node"
 
-// newHTTPClient returns the HTTP client of a run. It keeps connections as a load balancer does.
-func newHTTPClient(o Options) *http.Client {
+// newHTTPClient returns the client that a run uses. It keeps idle connections open, as a load balancer does.
+func newHTTPClient(o Options) *cartclient.Client {
 	dial := o.Dial
 	if dial == nil {
 		dial = new(net.Dialer).DialContext
 	}
-	return &http.Client{
-		Transport: &http.Transport{
-			DialContext: dial, TLSClientConfig: o.TLS, Protocols: o.Protocols,
-			MaxIdleConnsPerHost: max(o.Clients, auditors), DisableCompression: true,
-		},
-		// A redirect that is followed would be another request.
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	transport := &http.Transport{
+		DialContext: dial, TLSClientConfig: o.TLS, Protocols: o.Protocols,
+		MaxIdleConnsPerHost: max(o.Clients, auditors), DisableCompression: true,
 	}
+	return &cartclient.Client{HTTP: cartclient.NoRedirects(transport), Header: o.Header, Timeout: o.Timeout, MaxBody: maxAnswer}
 }
 
-// send sends a request once.
+// send makes one attempt at a node and classifies the result.
 func (r *Run) send(ctx context.Context, q request, client, node int) answer {
 	a := answer{Attempt: Attempt{
 		Client: client, Cart: q.number, Node: node, Operation: q.operation, Kind: q.kind, Began: time.Now(),
@@ -82,76 +70,24 @@ func (r *Run) send(ctx context.Context, q request, client, node int) answer {
 	if client >= 0 {
 		a.Region = r.balancer.Regions()[r.region(client)]
 	}
-	status, header := a.exchange(ctx, r.http, r.options.Nodes[node].API()+q.path, q, &r.options)
-	a.Took = time.Since(a.Began)
-	if status > 0 {
-		a.judge(q, status, header)
-	}
-	return a
-}
-
-// exchange returns the status and the header of an answer that arrived whole, of which a has the body; or 0.
-func (a *answer) exchange(ctx context.Context, client *http.Client, url string, q request, o *Options) (status int, header http.Header) {
-	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
-	defer cancel()
-	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		GotConn: func(httptrace.GotConnInfo) { a.Connected = true },
-	})
-	// A body that net/http cannot rewind, even an empty one: it would send the request a second time, unseen,
-	// where a connection that it had kept turns out to be closed.
-	r, err := http.NewRequestWithContext(ctx, q.method, url, io.NopCloser(strings.NewReader(q.body)))
-	if err != nil {
-		a.wrong("%v", err)
-		return 0, nil
-	}
-	r.ContentLength = int64(len(q.body))
-	maps.Copy(r.Header, o.Header)
-	for name, value := range map[string]string{"Cart-Context": q.context, "Cart-Durability": q.durability} {
-		if value != "" {
-			r.Header.Set(name, value)
-		}
-	}
-	if q.body != "" {
-		r.Header.Set("Content-Type", "application/json")
-	}
+	req := cartclient.Request{Method: q.method, Path: q.path, Body: q.body, Context: q.context, Durability: q.durability}
 	if q.cart != nil {
-		r.Header.Set("Cart-Token", q.cart.token)
+		req.Token = q.cart.token
 	}
 	if q.method != http.MethodGet {
-		r.Header.Set("Idempotency-Key", fmt.Sprint("operation-", q.operation))
+		req.Key = fmt.Sprint("operation-", q.operation)
 	}
-	response, err := client.Do(r)
-	if err != nil {
-		a.unanswered(err)
-		return 0, nil
-	}
-	defer response.Body.Close()
-	a.body, err = io.ReadAll(io.LimitReader(response.Body, maxAnswer+1))
+	resp := r.api.Send(ctx, r.options.Nodes[node].API(), req)
+	a.Took, a.Connected, a.body = time.Since(a.Began), resp.Connected, resp.Body
 	switch {
-	case err != nil:
-		a.unanswered(err)
-	case len(a.body) > maxAnswer:
-		a.wrong("more than %d bytes", maxAnswer)
+	case resp.Err == nil:
+		a.judge(q, resp)
+	case errors.Is(resp.Err, cartclient.ErrInvalidRequest), errors.Is(resp.Err, cartclient.ErrTooLarge):
+		a.wrong("%v", resp.Err)
 	default:
-		return response.StatusCode, response.Header
+		a.Outcome, a.happened, a.Problem = Unknown, resp.Connected, resp.Failure()
 	}
-	return 0, nil
-}
-
-// unanswered judges an attempt that got no answer, or only a part of one.
-func (a *answer) unanswered(err error) {
-	a.Outcome, a.happened = Unknown, a.Connected
-	var network net.Error
-	switch {
-	case errors.Is(err, syscall.ECONNREFUSED):
-		a.Problem = refusedConnection
-	case errors.As(err, &network) && network.Timeout():
-		a.Problem = timedOut
-	case !a.Connected:
-		a.Problem = noConnection
-	default:
-		a.Problem = noAnswer
-	}
+	return a
 }
 
 func (a *answer) wrong(format string, args ...any) {
@@ -159,18 +95,19 @@ func (a *answer) wrong(format string, args ...any) {
 }
 
 // judge judges an answer that arrived whole.
-func (a *answer) judge(q request, status int, h http.Header) {
+func (a *answer) judge(q request, resp cartclient.Response) {
+	status, h := resp.Status, resp.Header
 	want := http.StatusOK
 	if q.kind == "create" {
 		want = http.StatusCreated
 	}
 	if status == want {
-		a.context, a.etag, a.Durability = h.Get("Cart-Context"), h.Get("ETag"), h.Get("Cart-Durability")
-		a.replayed = h.Get("Idempotent-Replayed") == "true"
+		a.context, a.etag, a.Durability = resp.Context(), h.Get("ETag"), h.Get("Cart-Durability")
+		a.replayed = resp.Replayed()
 		a.decode(q)
 		return
 	}
-	if status >= http.StatusBadGateway && status <= http.StatusGatewayTimeout && strings.HasPrefix(h.Get("Content-Type"), "text/html") {
+	if status >= http.StatusBadGateway && status <= http.StatusGatewayTimeout && resp.IsHTML() {
 		a.Outcome, a.happened, a.Problem = Unknown, true, noNode
 		return
 	}

@@ -1,33 +1,9 @@
 package endpoint
 
 import (
-	"encoding/json"
-	"errors"
 	"fmt"
-	"mime"
-	"net"
-	"net/http"
 	"strings"
-
-	"cartd/api"
 )
-
-// ProblemOf returns the name of the problem type that an answer tells, and its detail; nothing where it is no problem.
-func ProblemOf(h http.Header, body []byte) (name, detail string) {
-	var p api.Problem
-	if media, _, _ := mime.ParseMediaType(h.Get("Content-Type")); media != "application/problem+json" || json.Unmarshal(body, &p) != nil {
-		return "", ""
-	}
-	return strings.TrimPrefix(p.Type, "/problems/"), p.Detail
-}
-
-// Unanswered names the problem of a request that got no answer, or only a part of one.
-func Unanswered(err error) string {
-	if network, ok := errors.AsType[net.Error](err); ok && network.Timeout() {
-		return "timeout"
-	}
-	return "connection"
-}
 
 // keyAdvice says how to be taken for a back end.
 const keyAdvice = "give an API key of the scope storefront, as -H 'Authorization: Bearer KEY' or -H @FILE"

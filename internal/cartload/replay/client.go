@@ -5,13 +5,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net/http"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"cartd/internal/base/retry"
+	"cartd/internal/cartload/cartclient"
 	"cartd/internal/cartload/checker"
 )
 
@@ -26,13 +27,11 @@ const (
 // client sends requests to cartd, each until it is acknowledged or refused or its time is up, and
 // counts what happened on the way. It may be used by any number of goroutines.
 type client struct {
-	http     *http.Client
-	targets  []string      // base URLs without a slash at the end
-	timeout  time.Duration // of one attempt
-	retryFor time.Duration // of one request, from its first attempt to the start of its last one
-	backoff  backoff
+	api      *cartclient.Client
+	targets  []string                 // base URLs without a slash at the end
+	retryFor time.Duration            // of one request, from its first attempt to the start of its last one
+	backoff  retry.Backoff            // copied for each request
 	context  bool                     // echo Cart-Context
-	header   http.Header              // of every request, beside its own
 	ready    func(target string) bool // whether a target is; or nil, and all are taken for it
 	stats    *stats
 
@@ -42,30 +41,13 @@ type client struct {
 
 func newClient(transport http.RoundTripper, targets []string, timeout, retryFor time.Duration, echo bool) *client {
 	return &client{
-		http: &http.Client{
-			Transport: transport,
-			// A redirect followed would turn a POST into a GET.
-			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-		},
+		api:      &cartclient.Client{HTTP: cartclient.NoRedirects(transport), Timeout: timeout, MaxBody: maxAnswer},
 		targets:  targets,
-		timeout:  timeout,
 		retryFor: retryFor,
-		backoff:  backoff{first: 25 * time.Millisecond, longest: 2 * time.Second},
+		backoff:  retry.Backoff{Min: 25 * time.Millisecond, Max: 2 * time.Second},
 		context:  echo,
 		stats:    newStats(),
 	}
-}
-
-// backoff spaces the attempts of a request: the delay doubles from first to longest, and half of it
-// is drawn, so that clients that failed together do not come back together.
-type backoff struct{ first, longest time.Duration }
-
-func (b backoff) delay(attempt int) time.Duration {
-	d := b.longest
-	if attempt < 32 && b.first<<attempt < b.longest {
-		d = b.first << attempt
-	}
-	return d/2 + rand.N(d/2+1)
 }
 
 // refusal is an answer that no retry would change.
@@ -121,35 +103,24 @@ func (c *client) do(ctx context.Context, h *cartHandle, r request) error {
 	}
 	echo, contextRefusals := h.context, 0
 	answers := c.answers.Load()
-	started := time.Now()
-	for attempt := 1; ; attempt++ {
+	attempts, backoff := 0, c.backoff
+	var a outcome
+	policy := cartclient.Policy{For: c.retryFor, Delay: func() time.Duration {
+		c.stats.retry(a.again)
+		return cartclient.Jitter(backoff.Next())
+	}}
+	err := policy.Do(ctx, func(left time.Duration) cartclient.Decision {
 		targets := h.targets
 		if r.target != "" {
 			targets = []string{r.target}
 		}
-		target := c.target(ctx, targets, c.retryFor-time.Since(started))
+		target := c.target(ctx, targets, left)
 		h.asked = slices.Index(c.targets, target)
-		a := c.attempt(ctx, h, r, target, echo, body)
-		if ctx.Err() != nil && !a.settled() {
-			return context.Cause(ctx)
+		a = c.attempt(ctx, h, r, target, echo, body)
+		attempts++
+		if a.settled() || ctx.Err() != nil {
+			return cartclient.Decision{}
 		}
-		if a.settled() {
-			if a.refused != nil {
-				c.stats.refuse(a.refused.problem)
-				return a.refused
-			}
-			if r.key != "" {
-				c.stats.operations.Add(1)
-			}
-			if a.replayed {
-				c.stats.replayed.Add(1)
-			}
-			if c.context {
-				h.context = a.context
-			}
-			return nil
-		}
-
 		if r.kind == "create" && a.mayHaveHappened {
 			c.stats.abandonedCarts.Add(1)
 		}
@@ -159,20 +130,32 @@ func (c *client) do(ctx context.Context, h *cartHandle, r request) error {
 				c.stats.droppedContexts.Add(1)
 			}
 		}
-		left := c.retryFor - time.Since(started)
-		if left <= 0 || a.retryAfter > left {
-			c.stats.unacknowledged.Add(1)
-			err := &unacknowledged{kind: r.kind, attempts: attempt, last: a.again + ": " + a.detail}
-			if c.answers.Load() == answers {
-				return fmt.Errorf("%w: %w", errNoAnswer, err)
-			}
-			return err
+		return cartclient.Decision{Retry: true, After: a.retryAfter}
+	})
+	switch {
+	case errors.Is(err, cartclient.ErrGaveUp):
+		c.stats.unacknowledged.Add(1)
+		err := &unacknowledged{kind: r.kind, attempts: attempts, last: a.again + ": " + a.detail}
+		if c.answers.Load() == answers {
+			return fmt.Errorf("%w: %w", errNoAnswer, err)
 		}
-		c.stats.retry(a.again)
-		if err := sleep(ctx, min(left, max(c.backoff.delay(attempt-1), a.retryAfter))); err != nil {
-			return err
-		}
+		return err
+	case !a.settled():
+		return context.Cause(ctx)
+	case a.refused != nil:
+		c.stats.refuse(a.refused.problem)
+		return a.refused
 	}
+	if r.key != "" {
+		c.stats.operations.Add(1)
+	}
+	if a.replayed {
+		c.stats.replayed.Add(1)
+	}
+	if c.context {
+		h.context = a.context
+	}
+	return nil
 }
 
 // followReadiness has requests go only to targets whose /readyz says yes, as a load balancer would, until the function that it
@@ -186,7 +169,7 @@ func (c *client) followReadiness(ctx context.Context) (stop func()) {
 	c.ready = func(target string) bool { return balancer.Ready(slices.Index(c.targets, target)) }
 	ctx, cancel := context.WithCancel(ctx)
 	var polling sync.WaitGroup
-	polling.Go(func() { balancer.Poll(ctx, c.http) })
+	polling.Go(func() { balancer.Poll(ctx, c.api.HTTP) })
 	return func() {
 		cancel()
 		polling.Wait()
@@ -204,7 +187,7 @@ func (c *client) target(ctx context.Context, targets []string, patience time.Dur
 		up := targets
 		for {
 			up = slices.DeleteFunc(slices.Clone(targets), func(target string) bool { return !c.ready(target) })
-			if len(up) > 0 || time.Now().After(over) || sleep(ctx, askAgain) != nil {
+			if len(up) > 0 || time.Now().After(over) || !retry.Sleep(ctx, askAgain) {
 				break
 			}
 		}
@@ -216,18 +199,6 @@ func (c *client) target(ctx context.Context, targets []string, patience time.Dur
 		return targets[0]
 	}
 	return targets[(c.hops.Add(1)-1)%uint64(len(targets))]
-}
-
-// sleep waits for d, or for the end of ctx, whose cause it returns then.
-func sleep(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
 }
 
 // stats is what clients count. It may be used by any number of goroutines.

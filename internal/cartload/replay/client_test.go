@@ -18,6 +18,7 @@ import (
 	"go.uber.org/goleak"
 
 	"cartd/api"
+	"cartd/internal/base/retry"
 	"cartd/internal/cartload/display"
 	"cartd/internal/cartload/endpoint"
 	"cartd/internal/cartload/result"
@@ -196,7 +197,7 @@ func TestGivesUpAfterRetryFor(t *testing.T) {
 				if !errors.As(err, &lost) || lost.attempts != len(transport.seen) || errors.Is(err, errNoAnswer) != tt.noAnswer {
 					t.Errorf("got %v after %d attempts", err, len(transport.seen))
 				}
-				if took > c.retryFor+c.timeout {
+				if took > c.retryFor+c.api.Timeout {
 					t.Errorf("after %s", took)
 				}
 				if n := c.stats.unacknowledged.Load(); n != 1 {
@@ -308,7 +309,7 @@ func TestHeader(t *testing.T) {
 		sent = append(sent, r.Header.Get("Authorization"))
 		return respondProblem(http.StatusUnprocessableEntity, "validation-failed")(w, r)
 	}))
-	c.header = http.Header{"Authorization": {"Bearer key"}}
+	c.api.Header = http.Header{"Authorization": {"Bearer key"}}
 	_ = addOne(t.Context(), c.cart()) // it is refused
 	if len(sent) != 1 || sent[0] != "Bearer key" {
 		t.Errorf("%q", sent)
@@ -398,21 +399,6 @@ func TestStopsWhenCancelled(t *testing.T) {
 	}
 }
 
-func TestBackoff(t *testing.T) {
-	b := backoff{first: 20 * time.Millisecond, longest: time.Second}
-	for attempt, most := range []time.Duration{20, 40, 80, 160, 320, 640, 1000, 1000, 1000} {
-		most *= time.Millisecond
-		for range 100 {
-			if d := b.delay(attempt); d < most/2 || d > most {
-				t.Fatalf("attempt %d: %s, want %s to %s", attempt, d, most/2, most)
-			}
-		}
-	}
-	if d := b.delay(1 << 30); d < time.Second/2 || d > time.Second {
-		t.Errorf("%s", d)
-	}
-}
-
 // A connection that breaks in the middle of an answer is no acknowledgement.
 func TestAnswerCutShortIsRepeated(t *testing.T) {
 	var attempts atomic.Int64
@@ -428,7 +414,7 @@ func TestAnswerCutShortIsRepeated(t *testing.T) {
 	transport := endpoint.Servers{}.Transport(1)
 	defer transport.CloseIdleConnections()
 	c := testClient(transport, s.URL)
-	c.backoff = backoff{first: time.Microsecond, longest: time.Microsecond}
+	c.backoff = retry.Backoff{Min: time.Microsecond, Max: time.Microsecond}
 	if err := addOne(t.Context(), c.cart()); err != nil || attempts.Load() != 2 || c.stats.retries["connection"] != 1 {
 		t.Errorf("%v after %d attempts, retries %v", err, attempts.Load(), c.stats.retries)
 	}

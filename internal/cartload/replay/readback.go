@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"cartd/internal/base/retry"
 	"cartd/internal/cartload/driver"
 	"cartd/internal/cartload/endpoint"
 	"cartd/internal/cartload/meter"
@@ -79,7 +80,7 @@ func (r *Replay) awaitCart(ctx context.Context, c replayed, target string) {
 				r.lag = max(r.lag, lag)
 			}
 			return
-		case lag >= r.Converge || sleep(ctx, glanceEvery) != nil:
+		case lag >= r.Converge || !retry.Sleep(ctx, glanceEvery):
 			return
 		}
 	}

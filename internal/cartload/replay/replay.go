@@ -108,7 +108,7 @@ func (r *Replay) Run(ctx context.Context, e meter.Engine) (*result.Result, error
 	defer transport.CloseIdleConnections()
 	r.regions = e.Servers.Regions
 	r.client = newClient(transport, e.Servers.Targets(), r.Timeout, r.RetryFor, r.Context)
-	r.client.header = e.Servers.Header()
+	r.client.api.Header = e.Servers.Header()
 	if r.FollowReady {
 		stop := r.client.followReadiness(ctx)
 		defer stop()

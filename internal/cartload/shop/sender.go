@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"cartd/api"
+	"cartd/internal/cartload/cartclient"
 	"cartd/internal/cartload/driver"
 	"cartd/internal/cartload/endpoint"
 	"cartd/internal/cartload/result"
@@ -124,7 +125,7 @@ func (s *sender) send(kind, target int, q driver.Request) (a driver.Response, o 
 	o.Kind, o.Target = kind, target
 	a, err := s.clients[target].Do(q)
 	if err != nil {
-		o.Problem = endpoint.Unanswered(err)
+		o.Problem = cartclient.ErrorClass(err)
 		return a, o, err.Error()
 	}
 	if a.Status >= 200 && a.Status <= 299 {
@@ -133,7 +134,7 @@ func (s *sender) send(kind, target int, q driver.Request) (a driver.Response, o 
 		}
 		return a, o, ""
 	}
-	name, detail := endpoint.ProblemOf(a.Header, a.Body)
+	name, detail := cartclient.ParseProblem(a.Header, a.Body)
 	if kind == result.Remove && name == "line-item-not-found" {
 		return a, o, "" // the shopper has removed it before
 	}

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"cartd/internal/base/retry"
 )
 
 const (
@@ -44,7 +46,7 @@ func (l *Load) Audit(ctx context.Context) Verdict {
 			carts = append(carts, c)
 		}
 	}
-	for ; len(carts) > 0 && ctx.Err() == nil; pause(ctx, auditAgain) {
+	for ; len(carts) > 0 && ctx.Err() == nil; retry.Sleep(ctx, auditAgain) {
 		carts = l.judge(ctx, carts)
 	}
 	v := Verdict{Acknowledged: l.acknowledged, Found: l.found}

@@ -4,6 +4,9 @@ import (
 	"net/http"
 	"sync"
 	"time"
+
+	"cartd/internal/base/retry"
+	"cartd/internal/cartload/cartclient"
 )
 
 const (
@@ -23,7 +26,7 @@ func (l *Load) follow(c *cart, region int) {
 		return
 	}
 	q := c.request(http.MethodGet, "")
-	q.context = c.context
+	q.Context = c.context
 	l.visits.Go(func() {
 		defer func() { l.followed.Store(time.Now().UnixNano()) }()
 		var asking sync.WaitGroup
@@ -37,7 +40,7 @@ func (l *Load) follow(c *cart, region int) {
 }
 
 // await asks a region until it shows what a request tells of.
-func (l *Load) await(q request, region int, began time.Time) {
+func (l *Load) await(q cartclient.Request, region int, began time.Time) {
 	for time.Since(began) < followFor && l.stopping.Err() == nil {
 		if node := l.ready(region); node >= 0 {
 			if a, err := l.send(l.stopping, node, q); err == nil && a.status == http.StatusOK {
@@ -46,6 +49,6 @@ func (l *Load) await(q request, region int, began time.Time) {
 				return
 			}
 		}
-		pause(l.stopping, askAgain)
+		retry.Sleep(l.stopping, askAgain)
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"cartd/internal/base/retry"
 )
 
 const (
@@ -117,7 +119,7 @@ func (s *shopper) compare(c *cart) {
 		if decided, _ := l.look(l.stopping, c); decided {
 			break
 		}
-		pause(l.stopping, wait)
+		retry.Sleep(l.stopping, wait)
 	}
 	if c.found != c.counted {
 		s.leave(c)

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"cartd/internal/cartload/cartclient"
 	"cartd/internal/cartload/checker"
 )
 
@@ -64,7 +65,7 @@ type State struct {
 // Load is shoppers at work. Its methods may be called by any number of goroutines.
 type Load struct {
 	options  Options
-	client   *http.Client
+	client   *cartclient.Client
 	balancer *checker.Balancer
 	regions  []string
 	shoppers []*shopper
@@ -96,8 +97,11 @@ type Load struct {
 func Start(ctx context.Context, o Options) (*Load, error) {
 	now := time.Now()
 	l := &Load{
-		options:  o,
-		client:   &http.Client{Transport: &http.Transport{DialContext: o.Dial, MaxIdleConnsPerHost: shoppers, DisableCompression: true}},
+		options: o,
+		client: &cartclient.Client{
+			HTTP:    &http.Client{Transport: &http.Transport{DialContext: o.Dial, MaxIdleConnsPerHost: shoppers, DisableCompression: true}},
+			Timeout: timeout, MaxBody: maxAnswer, AllowResend: true,
+		},
 		balancer: checker.NewBalancer(o.Nodes),
 		idle:     make(chan *shopper, shoppers),
 		requests: newWindow(recent, now), converged: newWindow(sampled, now),
@@ -115,7 +119,7 @@ func Start(ctx context.Context, o Options) (*Load, error) {
 	}
 	l.running, l.end = context.WithCancel(ctx)
 	l.stopping, l.stop = context.WithCancel(l.running)
-	l.rest.Go(func() { l.balancer.Poll(l.running, l.client) })
+	l.rest.Go(func() { l.balancer.Poll(l.running, l.client.HTTP) })
 	l.visits.Go(l.open)
 	l.visits.Go(l.clean)
 	return l, nil
@@ -169,7 +173,7 @@ func (l *Load) Stop() {
 	l.visits.Wait()
 	l.end()
 	l.rest.Wait()
-	l.client.CloseIdleConnections()
+	l.client.HTTP.CloseIdleConnections()
 }
 
 // open lets in shoppers when requests are due.

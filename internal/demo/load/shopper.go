@@ -3,15 +3,14 @@ package load
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"net/http"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
+
+	"cartd/internal/cartload/cartclient"
 )
 
 const (
@@ -55,13 +54,6 @@ type cart struct {
 	everywhere int64     // and as seen in all regions
 }
 
-// request is what a shopper wants, whatever the number of attempts.
-type request struct {
-	method, path, body string
-	token, context     string
-	key                string // none: it is a read
-}
-
 // answer is what a shopper got.
 type answer struct {
 	ID      string `json:"id"`
@@ -97,7 +89,7 @@ func (s *shopper) act(due time.Time) {
 }
 
 func (s *shopper) create() bool {
-	a, ok := s.repeat(request{method: http.MethodPost, path: "/v1/carts", body: `{"currency":"EUR"}`, key: s.newKey()})
+	a, ok := s.repeat(cartclient.Request{Method: http.MethodPost, Path: "/v1/carts", Body: `{"currency":"EUR"}`, Key: s.newKey()})
 	if ok {
 		now := time.Now()
 		s.cart.Store(&cart{
@@ -110,7 +102,7 @@ func (s *shopper) create() bool {
 
 func (s *shopper) read(c *cart) bool {
 	q := c.request(http.MethodGet, "")
-	q.context = c.context
+	q.Context = c.context
 	a, ok := s.repeat(q)
 	if !ok {
 		s.leave(c)
@@ -124,8 +116,8 @@ func (s *shopper) add(c *cart) bool {
 	units := 1 + s.random.Int64N(3)
 	c.asked += units
 	q := c.request(http.MethodPost, "/line-items")
-	q.context, q.key = c.context, s.newKey()
-	q.body = fmt.Sprintf(`{"sku":"LOAD-%d","quantity":%d}`, s.random.IntN(products), units)
+	q.Context, q.Key = c.context, s.newKey()
+	q.Body = fmt.Sprintf(`{"sku":"LOAD-%d","quantity":%d}`, s.random.IntN(products), units)
 	a, ok := s.repeat(q)
 	if !ok {
 		s.leave(c) // it may have happened or not
@@ -151,73 +143,48 @@ func (s *shopper) newKey() string {
 	return fmt.Sprintf("%x-%x", s.random.Uint64(), s.random.Uint64())
 }
 
-func (c *cart) request(method, path string) request {
-	return request{method: method, path: "/v1/carts/" + c.id + path, token: c.token}
+func (c *cart) request(method, path string) cartclient.Request {
+	return cartclient.Request{Method: method, Path: "/v1/carts/" + c.id + path, Token: c.token}
 }
 
-// repeat sends a request to one node after the other until it is answered, and reports whether it was.
-func (s *shopper) repeat(q request) (answer, bool) {
+// repeat sends a request to one node after another until it succeeds, fails for good or runs out of time. It reports whether the
+// request succeeded.
+func (s *shopper) repeat(q cartclient.Request) (a answer, ok bool) {
 	l := s.load
-	region := s.region
-	for began, attempts := time.Now(), 0; time.Since(began) < patience && l.stopping.Err() == nil; attempts++ {
-		if attempts == 2 {
-			region = -1 // the whole region may be in trouble, whatever its nodes say
+	region, attempts := s.region, 0
+	policy := cartclient.Policy{For: patience, Delay: func() time.Duration { return cartclient.Jitter(backoff) }}
+	err := policy.Do(l.stopping, func(left time.Duration) cartclient.Decision {
+		if left <= 0 || l.stopping.Err() != nil {
+			return cartclient.Decision{}
 		}
-		if node := l.balancer.Pick(region, s.node, s.random); node >= 0 {
-			s.node = node
-			a, err := l.send(l.running, node, q)
-			if err == nil && a.status < http.StatusBadRequest {
-				return a, true
-			}
+		if attempts++; attempts == 3 {
+			region = -1 // try all regions: this one may be failing even though its nodes report ready
+		}
+		node := l.balancer.Pick(region, s.node, s.random)
+		if node < 0 {
+			return cartclient.Decision{Retry: true}
+		}
+		s.node = node
+		var err error
+		a, err = l.send(l.running, node, q)
+		if ok = err == nil && a.status < http.StatusBadRequest; !ok {
 			l.fail()
-			if err == nil && a.status != http.StatusServiceUnavailable {
-				return a, false // which no repetition changes
-			}
 		}
-		pause(l.stopping, backoff/2+rand.N(backoff/2))
-	}
-	return answer{}, false
+		return cartclient.Decision{Retry: err != nil || a.status == http.StatusServiceUnavailable}
+	})
+	return a, ok && err == nil
 }
 
-// pause returns after d, or when ctx ends.
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
+// send makes one attempt at a node and decodes a successful response.
+func (l *Load) send(ctx context.Context, node int, q cartclient.Request) (a answer, err error) {
+	resp := l.client.Send(ctx, l.options.Nodes[node].API(), q)
+	if resp.Err != nil {
+		return a, resp.Err
 	}
-}
-
-// send sends a request to a node, once.
-func (l *Load) send(ctx context.Context, node int, q request) (a answer, err error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	r, err := http.NewRequestWithContext(ctx, q.method, l.options.Nodes[node].API()+q.path, strings.NewReader(q.body))
-	if err != nil {
-		return a, err
+	if resp.Status == http.StatusOK || resp.Status == http.StatusCreated {
+		err = json.Unmarshal(resp.Body, &a)
 	}
-	for name, value := range map[string]string{"Cart-Token": q.token, "Cart-Context": q.context, "Idempotency-Key": q.key} {
-		if value != "" {
-			r.Header.Set(name, value)
-		}
-	}
-	if q.body != "" {
-		r.Header.Set("Content-Type", "application/json")
-	}
-	response, err := l.client.Do(r)
-	if err != nil {
-		return a, err
-	}
-	defer response.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(response.Body, maxAnswer+1))
-	switch {
-	case err != nil:
-		return a, err
-	case len(body) > maxAnswer:
-		return a, errors.New("load: an answer is too large")
-	case response.StatusCode == http.StatusOK || response.StatusCode == http.StatusCreated:
-		err = json.Unmarshal(body, &a)
-	}
-	a.status, a.context = response.StatusCode, response.Header.Get("Cart-Context")
+	a.status, a.context = resp.Status, resp.Context()
 	return a, err
 }
 
