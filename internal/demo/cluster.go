@@ -19,6 +19,7 @@ import (
 	"cartd/cart/checkout/sqlledger"
 	"cartd/cart/rules"
 	"cartd/gossip"
+	"cartd/internal/base/retry"
 	"cartd/internal/demo/history"
 	"cartd/internal/demo/load"
 	"cartd/internal/demo/network"
@@ -163,9 +164,7 @@ func (c *Cluster) changeNode(ctx context.Context, name string, to Life) error {
 // Ready returns when all nodes are ready and each region reaches the others.
 func (c *Cluster) Ready(ctx context.Context) error {
 	for !c.isReady() {
-		select {
-		case <-time.After(readyTick):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, readyTick) {
 			return ctx.Err()
 		}
 	}

@@ -10,6 +10,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"cartd/internal/base/retry"
 )
 
 const (
@@ -38,9 +40,7 @@ func (c *Cluster) follow(ctx context.Context, n *machine, id string, to *mailbox
 			last, lost = "", true // the page is to hear that it is back, changed or not
 			to.put(cartEvent{Node: n.name, Type: down, At: c.now()})
 		}
-		select {
-		case <-time.After(followAgain):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, followAgain) {
 			return
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"cartd/api"
+	"cartd/internal/base/retry"
 )
 
 // Verdict is what an audit found. A write that changed several lines counts once for each of them.
@@ -70,10 +71,7 @@ func (r *Run) Audit(ctx context.Context) Verdict {
 		left = slices.DeleteFunc(slices.Clone(left), (*inspection).equal)
 		if len(left) > 0 {
 			v.Last = r.differences(left[0])
-			select {
-			case <-ctx.Done():
-			case <-time.After(pollInterval / 4):
-			}
+			retry.Sleep(ctx, pollInterval/4)
 		}
 	}
 	v.Converged = time.Since(began)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"cartd/api"
+	"cartd/internal/base/retry"
 )
 
 const (
@@ -51,18 +52,10 @@ func newView(c *cart) *view {
 
 // shop goes on until the run is stopped.
 func (z *client) shop() {
-	timer := time.NewTimer(z.pause(z.options.Rest))
-	defer timer.Stop()
-	for {
-		select {
-		case <-z.stopping.Done():
-			return
-		case <-timer.C:
-		}
+	for retry.Sleep(z.stopping, z.pause(z.options.Rest)) {
 		if v := z.choose(); v != nil {
 			z.act(v)
 		}
-		timer.Reset(z.pause(z.options.Rest))
 	}
 }
 

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"cartd/internal/base/retry"
 )
 
 // maxSilence is how long a stream may say nothing: a node sends a comment every 15 s.
@@ -77,7 +79,7 @@ func (f *follower) run() {
 			c = next
 			f.follow(c)
 		}
-		f.wait(pollInterval)
+		retry.Sleep(f.running, pollInterval)
 	}
 }
 
@@ -90,7 +92,7 @@ func (f *follower) follow(c *cart) {
 	var reading sync.WaitGroup
 	reading.Go(func() { f.read(ctx, c) })
 	for !f.isDone(c) {
-		f.wait(pollInterval / 10)
+		retry.Sleep(f.running, pollInterval/10)
 	}
 	cancel()
 	reading.Wait()
@@ -123,10 +125,7 @@ func (f *follower) read(ctx context.Context, c *cart) {
 		if node = f.balancer.draw(f.balancer.regions[f.region], node, f.random); node >= 0 {
 			last = f.stream(ctx, c, node, last)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(backoff):
-		}
+		retry.Sleep(ctx, backoff)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"cartd/internal/base/retry"
 	"cartd/internal/cartload/cartclient"
 )
 
@@ -83,7 +84,7 @@ func (z *client) pick(deadline time.Time) int {
 		if time.Now().After(deadline) || z.running.Err() != nil {
 			return -1
 		}
-		z.wait(pollInterval / 10)
+		retry.Sleep(z.running, pollInterval/10)
 	}
 }
 
@@ -93,16 +94,6 @@ func (r *Run) region(client int) int {
 		return -1
 	}
 	return client % len(r.balancer.regions)
-}
-
-// wait returns after d, or when nothing is to be waited for any more.
-func (r *Run) wait(d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-r.running.Done():
-	}
 }
 
 // write makes changes to a cart.

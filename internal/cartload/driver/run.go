@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"cartd/internal/base/retry"
 )
 
 // Worker makes a request, and is called for one at a time. n counts them from 0 on, over all workers.
@@ -80,7 +82,7 @@ func OpenWith(ctx context.Context, workers []Worker, arrivals iter.Seq[time.Dura
 		a := arrival{n: n, due: began.Add(at)}
 		n++
 		if left := time.Until(a.due); left > 2*fine {
-			pause(ctx, left-fine)
+			retry.Sleep(ctx, left-fine)
 			woke = time.Now()
 		}
 		if ctx.Err() != nil {
@@ -120,16 +122,6 @@ func Closed(ctx context.Context, workers []Worker, d time.Duration, r *Recorder)
 	}
 	working.Wait()
 	return context.Cause(ctx)
-}
-
-// pause returns after d, or when ctx ends.
-func pause(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
 }
 
 // Sleep returns after d, later by some microseconds and not by up to a millisecond, as what waits for the runtime's timers.

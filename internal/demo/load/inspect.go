@@ -115,7 +115,8 @@ func (l *Load) count(c *cart, found int64, all bool) {
 // shopper leave the cart.
 func (s *shopper) compare(c *cart) {
 	l := s.load
-	for wait := compareAgain; wait < 2*settled && l.stopping.Err() == nil; wait *= 2 {
+	delays := retry.Backoff{Min: compareAgain, Max: 2 * settled}
+	for wait := delays.Next(); wait < delays.Max && l.stopping.Err() == nil; wait = delays.Next() {
 		if decided, _ := l.look(l.stopping, c); decided {
 			break
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"cartd/gossip"
+	"cartd/internal/base/retry"
 )
 
 // flapEvery is how long a link that flaps is open, and then cut: longer than nodes take to find a connection dead.
@@ -123,12 +124,5 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	if d <= 0 {
 		return ctx.Err() == nil
 	}
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
+	return retry.Sleep(ctx, d)
 }
