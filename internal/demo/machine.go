@@ -185,24 +185,40 @@ func (n *machine) stop() error {
 
 var errDead = errors.New("the process was killed")
 
-// mortal is a store that takes nothing any more when its process is dead. What was committed before is there.
+// mortal wraps a node's store and rejects writes once the process has been killed. Earlier commits stay in the store.
 type mortal struct {
 	cart.Store
-	cart.ExpiryCounter
-	cart.Scrubber
+	// Lister is forwarded because package node looks for it on the outermost store, without following Unwrap.
 	cart.Lister
-	dead atomic.Bool
+	timers cart.PurgeTimerStore
+	dead   atomic.Bool
 }
 
+var _ cart.PurgeTimerStore = (*mortal)(nil)
+
 func (m *mortal) of(s cart.Store) cart.Store {
-	m.Store, m.ExpiryCounter, m.Scrubber, m.Lister = s, s.(cart.ExpiryCounter), s.(cart.Scrubber), s.(cart.Lister) // as all stores of a node are
+	m.Store, m.Lister, m.timers = s, s.(cart.Lister), s.(cart.PurgeTimerStore) // the demo's SQLite stores implement both
 	return m
 }
 
-// Commit commits, or fails for good.
+// Unwrap returns the wrapped store, so that the cart service can find its optional methods.
+func (m *mortal) Unwrap() cart.Store { return m.Store }
+
+// Commit commits the changes, or fails permanently if the process has been killed.
 func (m *mortal) Commit(ctx context.Context, changes []cart.Change) error {
 	if m.dead.Load() {
 		return errDead
 	}
 	return m.Store.Commit(ctx, changes)
+}
+
+// PurgeTimers reads from the wrapped store. It completes [cart.PurgeTimerStore].
+func (m *mortal) PurgeTimers(ctx context.Context) ([]byte, error) { return m.timers.PurgeTimers(ctx) }
+
+// PutPurgeTimers fails if the process has been killed, because the service also saves its timers while it stops.
+func (m *mortal) PutPurgeTimers(ctx context.Context, timers []byte) error {
+	if m.dead.Load() {
+		return errDead
+	}
+	return m.timers.PutPurgeTimers(ctx, timers)
 }
