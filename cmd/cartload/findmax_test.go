@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"cartd/internal/testutil/fakecart"
 )
 
 func TestFindMaxCommand(t *testing.T) {
@@ -29,7 +31,7 @@ func TestFindMaxCommand(t *testing.T) {
 	}
 	shop.answer = func(w http.ResponseWriter, r *http.Request) bool {
 		if r.URL.Path != "/v1/carts" {
-			problem(w, http.StatusServiceUnavailable, "not-durable")
+			fakecart.WriteProblem(w, http.StatusServiceUnavailable, "not-durable")
 		}
 		return r.URL.Path != "/v1/carts"
 	}

@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"go.uber.org/goleak"
+
+	"cartd/internal/testutil/fakecart"
 )
 
 func TestMain(m *testing.M) {
@@ -151,7 +153,8 @@ func TestHelpTellsEveryFlag(t *testing.T) {
 }
 
 func TestMissingAndBadFilesAreTold(t *testing.T) {
-	fake, url := startFake(t)
+	node := new(fakecart.Server).Start(t, 1)[0]
+	url := node.URL
 	good, bad := writeFile(t, oneInvoice), writeFile(t, header+"1,A,TEE,x,,1.00,,\n")
 	for _, tt := range []struct {
 		name string
@@ -169,7 +172,7 @@ func TestMissingAndBadFilesAreTold(t *testing.T) {
 			}
 		})
 	}
-	if n := fake.requests.Load(); n != 0 {
+	if n := node.Requests.Load() + node.Polls.Load(); n != 0 {
 		t.Errorf("%d requests sent of files with an error", n)
 	}
 }

@@ -52,7 +52,7 @@ func TestRealFaults(t *testing.T) {
 	}{
 		"drops": {fakecart.Every(100, fakecart.Fault{Drop: true}), func(r *result.Result) bool { return r.Failed() == 12 }},
 		"errors": {
-			fakecart.Every(20, fakecart.Fault{Delay: time.Second, Refuse: true}),
+			fakecart.Every(20, fakecart.Fault{Delay: time.Second, Reject: true}),
 			func(r *result.Result) bool { return r.All.P99 >= 1000 && r.Failures.Count == 60 },
 		},
 		"tail": {fakecart.Between(1197, 1200, fakecart.Fault{Delay: 3750 * time.Millisecond}), func(r *result.Result) bool { return r.Rate == 300 }},
@@ -78,7 +78,7 @@ func TestRealRateBesideWrk(t *testing.T) {
 	}
 	url := serve(t, &fakecart.Server{Fault: fakecart.Every(1, fakecart.Fault{Delay: 10 * time.Millisecond})})
 	ours := runProcess(t, url, "--closed", "--duration", "5s", "--mix", "browse=1").Runs[0].Rate
-	out, err := exec.CommandContext(t.Context(), "wrk", "-c32", "-d5s", url+"/v1/carts/0").Output()
+	out, err := exec.CommandContext(t.Context(), "wrk", "-c32", "-d5s", "-H", "Cart-Token: "+fakecart.Token("cart-0"), url+"/v1/carts/cart-0").Output()
 	_, rate, _ := strings.Cut(string(out), "Requests/sec:")
 	var theirs float64
 	if _, unread := fmt.Sscan(rate, &theirs); err != nil || unread != nil || math.Abs(ours/theirs-1) > 0.05 {

@@ -12,6 +12,7 @@ import (
 	"cartd/api"
 	"cartd/internal/cartload/display"
 	"cartd/internal/cartload/result"
+	"cartd/internal/testutil/fakecart"
 )
 
 // ofCountries is a file of an invoice for each country.
@@ -27,8 +28,8 @@ func ofCountries(countries ...string) string {
 // regional is a target that is far from the others: of the carts that were made elsewhere it shows nothing in the first
 // answer to a read, half in the second, and then all, unless it never does.
 type regional struct {
-	*fakeCartd
-	never bool
+	server *fakecart.Server
+	never  bool
 
 	mu    sync.Mutex
 	own   map[string]bool // carts that were made here
@@ -37,7 +38,7 @@ type regional struct {
 
 func (r *regional) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	recorded := httptest.NewRecorder()
-	r.fakeCartd.ServeHTTP(recorded, q)
+	r.server.ServeHTTP(recorded, q)
 	var c api.Cart
 	_ = json.Unmarshal(recorded.Body.Bytes(), &c)
 	r.mu.Lock()
@@ -46,11 +47,11 @@ func (r *regional) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	case q.URL.Path == "/v1/carts":
 		r.own[c.ID] = true
 	case q.Method != http.MethodGet && !r.own[c.ID]:
-		problem(w, http.StatusTeapot, "of-another-region")
+		fakecart.WriteProblem(w, http.StatusTeapot, "of-another-region")
 		return
 	case q.Method == http.MethodGet && !r.own[c.ID]:
 		if r.reads[c.ID]++; r.reads[c.ID] == 1 {
-			problem(w, http.StatusNotFound, "cart-not-found")
+			fakecart.WriteProblem(w, http.StatusNotFound, "cart-not-found")
 			return
 		}
 		if r.never || r.reads[c.ID] == 2 {
@@ -66,9 +67,9 @@ func (r *regional) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 
 // startRegions serves so many targets in as many regions, and returns them and the arguments that name them.
 func startRegions(t *testing.T, names ...string) (regions []*regional, args []string) {
-	all := newFake()
+	all := new(fakecart.Server)
 	for _, name := range names {
-		r := &regional{fakeCartd: all, own: make(map[string]bool), reads: make(map[string]int)}
+		r := &regional{server: all, own: make(map[string]bool), reads: make(map[string]int)}
 		s := httptest.NewServer(r)
 		t.Cleanup(s.Close)
 		regions = append(regions, r)

@@ -21,6 +21,7 @@ import (
 	"cartd/api"
 	"cartd/internal/cartload/display"
 	"cartd/internal/cartload/result"
+	"cartd/internal/testutil/fakecart"
 )
 
 // manyInvoices is a file of n invoices with three rows each.
@@ -84,13 +85,10 @@ func TestReplay(t *testing.T) {
 
 // Every kind of wrong that a cart can suffer is found, wherever it happens: exit code 3.
 func TestVerifierCatches(t *testing.T) {
-	third := func(wrong func(command func())) func(*fakeCartd) {
-		return func(f *fakeCartd) {
+	third := func(wrong func(command func())) func(*fakecart.Server) {
+		return func(f *fakecart.Server) {
 			n := 0
-			f.execute = func(_ *fakeCartd, c *fakeCart, key string, command func()) {
-				if c.keys[key] {
-					return
-				}
+			f.Execute = func(command func()) {
 				if n++; n == 3 {
 					wrong(command)
 				} else {
@@ -99,38 +97,29 @@ func TestVerifierCatches(t *testing.T) {
 			}
 		}
 	}
-	// break breaks the connection after the third command was executed.
-	breakAfterThird := func(f *fakeCartd) {
-		var n atomic.Int64
-		f.intercept = func(_ http.ResponseWriter, r *http.Request) bool {
-			if r.Method == http.MethodPost && r.URL.Path != "/v1/carts" && n.Add(1) == 3 {
-				f.routes.ServeHTTP(httptest.NewRecorder(), r)
-				panic(http.ErrAbortHandler)
-			}
-			return false
-		}
-	}
+	// breakAfterThird breaks the connection after executing the third command.
+	breakAfterThird := func(f *fakecart.Server) { f.Fault = fakecart.Between(3, 3, fakecart.Fault{DropResponse: true}) }
 	for _, tt := range []struct {
 		name  string
-		fault func(*fakeCartd)
+		fault func(*fakecart.Server)
 		want  string // empty: nothing is wrong
 	}{
-		{"nothing wrong", func(*fakeCartd) {}, ""},
+		{"nothing wrong", func(*fakecart.Server) {}, ""},
 		{"nothing wrong, an answer is lost", breakAfterThird, ""},
 		{"a write is lost", third(func(func()) {}), "line A: quantity 6, expected 7 (-1)"},
 		{"a write is doubled", third(func(command func()) { command(); command() }), "line A: quantity 8, expected 7 (+1)"},
 		{
 			"a retry is executed again",
-			func(f *fakeCartd) {
+			func(f *fakecart.Server) {
 				breakAfterThird(f)
-				f.execute = func(_ *fakeCartd, _ *fakeCart, _ string, command func()) { command() }
+				f.IgnoreKeys = true
 			},
 			"line A: quantity 8, expected 7 (+1)",
 		},
 		{
 			"a removed line is resurrected",
-			func(f *fakeCartd) {
-				f.show = func(c *api.Cart) {
+			func(f *fakecart.Server) {
+				f.Show = func(_ int, _ *fakecart.Cart, c *api.Cart) {
 					if len(c.LineItems) == 2 {
 						c.LineItems = append(c.LineItems, api.LineItem{SKU: "C", Quantity: 5})
 					}
@@ -140,15 +129,15 @@ func TestVerifierCatches(t *testing.T) {
 		},
 		{
 			"a total is wrong",
-			func(f *fakeCartd) { f.show = func(c *api.Cart) { c.Subtotal.Amount++ } },
+			func(f *fakecart.Server) { f.Show = func(_ int, _ *fakecart.Cart, c *api.Cart) { c.Subtotal.Amount++ } },
 			"subtotal GBP 24.51, expected GBP 24.50",
 		},
 		{
 			"a cart is gone",
-			func(f *fakeCartd) {
-				f.intercept = func(w http.ResponseWriter, r *http.Request) bool {
+			func(f *fakecart.Server) {
+				f.Intercept = func(_ int, w http.ResponseWriter, r *http.Request) bool {
 					if r.Method == http.MethodGet {
-						problem(w, http.StatusNotFound, "cart-not-found")
+						fakecart.WriteProblem(w, http.StatusNotFound, "cart-not-found")
 					}
 					return r.Method == http.MethodGet
 				}
@@ -181,19 +170,17 @@ func TestVerifierCatches(t *testing.T) {
 
 func TestLostAnswersAreReplayed(t *testing.T) {
 	fake, url := startFake(t)
-	var n atomic.Int64
-	fake.intercept = func(_ http.ResponseWriter, r *http.Request) bool {
-		if n.Add(1)%3 == 0 {
-			fake.routes.ServeHTTP(httptest.NewRecorder(), r)
-			panic(http.ErrAbortHandler)
-		}
-		return false
+	n := 0 // counts requests of both kinds
+	fake.Fault = func(int64) fakecart.Fault {
+		n++
+		return fakecart.Fault{DropResponse: n%3 == 0}
 	}
+	fake.CreateFault = fake.Fault
 	code, rep, printed := replayFile(t.Context(), t, manyInvoices(10), "--target", url)
 	if code != exitOK || rep.Mismatches != 0 || display.Sum(rep.Retries) == 0 || rep.Replayed == 0 {
 		t.Errorf("exit code %d: %s", code, printed)
 	}
-	if created := int64(len(fake.carts)); rep.Abandoned != created-rep.Carts {
+	if created := int64(fake.Created); rep.Abandoned != created-rep.Carts {
 		t.Errorf("%d abandoned carts, there are %d", rep.Abandoned, created-rep.Carts)
 	}
 }
@@ -201,9 +188,9 @@ func TestLostAnswersAreReplayed(t *testing.T) {
 func TestRefusedRow(t *testing.T) {
 	fake, url := startFake(t)
 	var n atomic.Int64
-	fake.intercept = func(w http.ResponseWriter, r *http.Request) bool {
+	fake.Intercept = func(_ int, w http.ResponseWriter, r *http.Request) bool {
 		if strings.HasSuffix(r.URL.Path, "/line-items") && n.Add(1) == 2 {
-			problem(w, http.StatusUnprocessableEntity, "line-limit")
+			fakecart.WriteProblem(w, http.StatusUnprocessableEntity, "line-limit")
 			return true
 		}
 		return false
@@ -223,10 +210,10 @@ func TestRefusedRow(t *testing.T) {
 
 func TestUnacknowledgedRowGivesItsCartUp(t *testing.T) {
 	fake, url := startFake(t)
-	fake.intercept = func(w http.ResponseWriter, r *http.Request) bool {
+	fake.Intercept = func(_ int, w http.ResponseWriter, r *http.Request) bool {
 		if strings.Contains(r.URL.Path, "/cart-1/") {
 			w.Header().Set("Retry-After", "60")
-			problem(w, http.StatusServiceUnavailable, "not-durable")
+			fakecart.WriteProblem(w, http.StatusServiceUnavailable, "not-durable")
 			return true
 		}
 		return false
@@ -253,7 +240,7 @@ func TestNobodyThereStopsTheRun(t *testing.T) {
 }
 
 func TestEveryTargetIsReadBack(t *testing.T) {
-	fake := newFake()
+	fake := new(fakecart.Server)
 	good := httptest.NewServer(fake)
 	defer good.Close()
 	var stale sync.Map // what the second target shows: carts without their last line
@@ -284,7 +271,7 @@ func TestEveryTargetIsReadBack(t *testing.T) {
 
 func TestOnlyTheFirstMismatchesAreTold(t *testing.T) {
 	fake, url := startFake(t)
-	fake.show = func(c *api.Cart) { c.TotalQuantity++ }
+	fake.Show = func(_ int, _ *fakecart.Cart, c *api.Cart) { c.TotalQuantity++ }
 	code, rep, printed := replayFile(t.Context(), t, manyInvoices(30), "--target", url)
 	if code != exitWrong || rep.Mismatches != 30 || len(rep.FirstMismatches) != 20 {
 		t.Errorf("exit code %d: %s", code, printed)
@@ -306,10 +293,9 @@ func TestInterrupted(t *testing.T) {
 			ctx, cancel := context.WithCancelCause(t.Context())
 			fake, url := startFake(t)
 			var n atomic.Int64
-			fake.intercept = func(_ http.ResponseWriter, r *http.Request) bool {
+			fake.Intercept = func(_ int, _ http.ResponseWriter, r *http.Request) bool {
 				if tt.at(r, n.Add(1)) {
 					cancel(errors.New("interrupt signal received"))
-					_, _ = io.Copy(io.Discard, r.Body)
 					<-r.Context().Done() // the client has hung up
 					panic(http.ErrAbortHandler)
 				}

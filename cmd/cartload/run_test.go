@@ -203,13 +203,13 @@ func TestFailuresAreToldApart(t *testing.T) {
 		case r.URL.Path == "/v1/carts":
 			return false
 		case r.Method == http.MethodGet:
-			problem(w, http.StatusTooManyRequests, "rate-limited")
+			fakecart.WriteProblem(w, http.StatusTooManyRequests, "rate-limited")
 		case strings.HasSuffix(r.URL.Path, "/operations"): // which all are removals
-			problem(w, http.StatusNotFound, "line-item-not-found")
+			fakecart.WriteProblem(w, http.StatusNotFound, "line-item-not-found")
 		case r.Method == http.MethodDelete:
 			panic(http.ErrAbortHandler)
 		default:
-			problem(w, http.StatusServiceUnavailable, "not-durable")
+			fakecart.WriteProblem(w, http.StatusServiceUnavailable, "not-durable")
 		}
 		return true
 	}
@@ -228,7 +228,7 @@ func TestFailuresAreToldApart(t *testing.T) {
 func TestRunThatCannotBegin(t *testing.T) {
 	shop, url := startCounter(t)
 	shop.answer = func(w http.ResponseWriter, _ *http.Request) bool {
-		problem(w, http.StatusUnprocessableEntity, "invalid-request")
+		fakecart.WriteProblem(w, http.StatusUnprocessableEntity, "invalid-request")
 		return true
 	}
 	code, _, printed := runLoad(t.Context(), t, "--target", url, "--server-pid", "999999999")
@@ -240,7 +240,7 @@ func TestRunThatCannotBegin(t *testing.T) {
 		t.Errorf("exit code %d: %s", code, printed)
 	}
 	shop.answer = func(w http.ResponseWriter, _ *http.Request) bool {
-		problem(w, http.StatusTooManyRequests, "rate-limited")
+		fakecart.WriteProblem(w, http.StatusTooManyRequests, "rate-limited")
 		return true
 	}
 	if code, _, printed = runLoad(t.Context(), t, "--target", url); code != exitFailed || !strings.Contains(printed, "--rate-limit 0") {
@@ -303,7 +303,7 @@ func TestAssert(t *testing.T) {
 }
 
 func TestRounds(t *testing.T) {
-	good, bad := serve(t, new(fakecart.Server)), serve(t, &fakecart.Server{Fault: fakecart.Every(2, fakecart.Fault{Refuse: true})})
+	good, bad := serve(t, new(fakecart.Server)), serve(t, &fakecart.Server{Fault: fakecart.Every(2, fakecart.Fault{Reject: true})})
 	path := filepath.Join(t.TempDir(), "rounds.json")
 	wantRun(t, []string{good, "--against", bad, "--rounds", "3", "--closed", "-n", "100", "--carts", "50", "--json", path, "--fail-if", "err>+1%"},
 		exitWrong, `(?s)1 of 3, old.*1 of 3, new.*2 of 3, new.*2 of 3, old`, `failed, % +0.00 +50.00 .* differs`)
@@ -313,7 +313,7 @@ func TestRounds(t *testing.T) {
 }
 
 func TestResultsOfTwoGenerators(t *testing.T) {
-	good, bad := serve(t, new(fakecart.Server)), serve(t, &fakecart.Server{Fault: fakecart.Every(1, fakecart.Fault{Refuse: true})})
+	good, bad := serve(t, new(fakecart.Server)), serve(t, &fakecart.Server{Fault: fakecart.Every(1, fakecart.Fault{Reject: true})})
 	t.Chdir(t.TempDir())
 	args := []string{"eu=" + good, "us=" + bad, "--closed", "-n", "40", "--carts", "5"}
 	wantRun(t, append(args, "--weights", "eu=1", "--json", "a.json", "--mix", "add=1"), exitOK)

@@ -30,7 +30,7 @@ func TestAuditCounts(t *testing.T) {
 			name: "an add to a shared line is missing",
 			spoil: func(f *fakeRegion, find find) {
 				c, sku := find(sharedPrefix, func(*cart, line, string) bool { return true })
-				f.carts[c.id].lines[sku] -= int(c.lines[sku].(*counter).adds[0].units)
+				f.Carts[c.id].Lines[sku] -= int(c.lines[sku].(*counter).adds[0].units)
 			},
 			want: Verdict{Lost: 1}, atRisk: Verdict{AtRiskLost: 1},
 		},
@@ -38,7 +38,7 @@ func TestAuditCounts(t *testing.T) {
 			name: "a shared line has too much",
 			spoil: func(f *fakeRegion, find find) {
 				c, sku := find(sharedPrefix, func(*cart, line, string) bool { return true })
-				f.carts[c.id].lines[sku]++
+				f.Carts[c.id].Lines[sku]++
 			},
 			want: Verdict{Doubled: 1}, atRisk: Verdict{Doubled: 1},
 		},
@@ -46,7 +46,7 @@ func TestAuditCounts(t *testing.T) {
 			name: "a line that was added once is missing",
 			spoil: func(f *fakeRegion, find find) {
 				c, sku := find(oncePrefix, onceThere)
-				delete(f.carts[c.id].lines, sku)
+				delete(f.Carts[c.id].Lines, sku)
 			},
 			want: Verdict{Lost: 1}, atRisk: Verdict{AtRiskLost: 1},
 		},
@@ -54,7 +54,7 @@ func TestAuditCounts(t *testing.T) {
 			name: "a line that was added once counts twice",
 			spoil: func(f *fakeRegion, find find) {
 				c, sku := find(oncePrefix, onceThere)
-				f.carts[c.id].lines[sku] *= 2
+				f.Carts[c.id].Lines[sku] *= 2
 			},
 			want: Verdict{Doubled: 1}, atRisk: Verdict{Doubled: 1},
 		},
@@ -62,7 +62,7 @@ func TestAuditCounts(t *testing.T) {
 			name: "a line that was added once is there in part",
 			spoil: func(f *fakeRegion, find find) {
 				c, sku := find(oncePrefix, func(c *cart, l line, sku string) bool { return onceThere(c, l, sku) && l.(*once).units > 1 })
-				f.carts[c.id].lines[sku]--
+				f.Carts[c.id].Lines[sku]--
 			},
 			want: Verdict{Lost: 1}, atRisk: Verdict{Lost: 1},
 		},
@@ -70,7 +70,7 @@ func TestAuditCounts(t *testing.T) {
 			name: "a line that was added once and removed is back",
 			spoil: func(f *fakeRegion, find find) {
 				c, sku := find(oncePrefix, onceRemoved)
-				f.carts[c.id].lines[sku] = int(c.lines[sku].(*once).units)
+				f.Carts[c.id].Lines[sku] = int(c.lines[sku].(*once).units)
 			},
 			want: Verdict{Resurfaced: 1}, atRisk: Verdict{AtRiskLost: 1},
 		},
@@ -79,7 +79,7 @@ func TestAuditCounts(t *testing.T) {
 			spoil: func(f *fakeRegion, find find) {
 				c, sku := find(ownPrefix, func(_ *cart, l line, _ string) bool { return last(l).units > 1 })
 				a := c.lines[sku].(*register).assignments
-				f.carts[c.id].lines[sku] = int(a[len(a)-2].units)
+				f.Carts[c.id].Lines[sku] = int(a[len(a)-2].units)
 			},
 			want: Verdict{Lost: 1}, atRisk: Verdict{AtRiskLost: 1},
 		},
@@ -88,7 +88,7 @@ func TestAuditCounts(t *testing.T) {
 			spoil: func(f *fakeRegion, find find) {
 				c, sku := find(ownPrefix, func(_ *cart, l line, _ string) bool { return last(l).units == 0 })
 				a := c.lines[sku].(*register).assignments
-				f.carts[c.id].lines[sku] = int(a[len(a)-2].units)
+				f.Carts[c.id].Lines[sku] = int(a[len(a)-2].units)
 			},
 			want: Verdict{Resurfaced: 1}, atRisk: Verdict{AtRiskLost: 1},
 		},
@@ -96,7 +96,7 @@ func TestAuditCounts(t *testing.T) {
 			name: "two assignments sum up",
 			spoil: func(f *fakeRegion, find find) {
 				c, sku := find(ownPrefix, func(_ *cart, l line, _ string) bool { return last(l).units > 1 })
-				f.carts[c.id].lines[sku] += int(c.lines[sku].(*register).last - 1)
+				f.Carts[c.id].Lines[sku] += int(c.lines[sku].(*register).last - 1)
 			},
 			want: Verdict{Doubled: 1}, atRisk: Verdict{Doubled: 1},
 		},
@@ -104,7 +104,7 @@ func TestAuditCounts(t *testing.T) {
 			name: "there is what nobody has added",
 			spoil: func(f *fakeRegion, find find) {
 				c, _ := find(ownPrefix, func(*cart, line, string) bool { return true })
-				f.carts[c.id].lines["TEE-RED"] = 1
+				f.Carts[c.id].Lines["TEE-RED"] = 1
 			},
 			want: Verdict{Doubled: 1}, atRisk: Verdict{Doubled: 1},
 		},
@@ -118,10 +118,10 @@ func TestAuditCounts(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			f.mu.Lock()
+			f.Lock()
 			before := make(map[string]map[string]int)
-			for id, c := range f.carts {
-				before[id] = maps.Clone(c.lines)
+			for id, c := range f.Carts {
+				before[id] = maps.Clone(c.Lines)
 			}
 			test.spoil(f, func(prefix string, ok func(c *cart, l line, sku string) bool) (*cart, string) {
 				for _, c := range r.all {
@@ -131,11 +131,11 @@ func TestAuditCounts(t *testing.T) {
 						}
 					}
 				}
-				f.mu.Unlock()
+				f.Unlock()
 				t.Fatal("there is no such line to spoil")
 				return nil, ""
 			})
-			f.mu.Unlock()
+			f.Unlock()
 			check := func(want Verdict) {
 				t.Helper()
 				v := audit(t, r)
@@ -155,7 +155,7 @@ func TestAuditCounts(t *testing.T) {
 
 			r.risks = nil
 			for id, lines := range before {
-				f.carts[id].lines = lines
+				f.Carts[id].Lines = lines
 			}
 		})
 	}
@@ -181,9 +181,9 @@ func TestAuditDatabase(t *testing.T) {
 	}
 	r.AtRisk(Risk{From: began, To: time.Now()})
 	for _, c := range r.all {
-		f.mu.Lock()
-		clear(f.carts[c.id].lines)
-		f.mu.Unlock()
+		f.Lock()
+		clear(f.Carts[c.id].Lines)
+		f.Unlock()
 		v := audit(t, r)
 		if lost := map[bool]int{true: v.Lost, false: v.AtRiskLost}[c.number == 1]; lost == 0 {
 			t.Errorf("cart %d is empty: %v", c.number, v)
@@ -193,9 +193,9 @@ func TestAuditDatabase(t *testing.T) {
 		}
 	}
 	emptied := audit(t, r)
-	f.mu.Lock()
-	clear(f.carts)
-	f.mu.Unlock()
+	f.Lock()
+	clear(f.Carts)
+	f.Unlock()
 	if v := auditWithin(t, r, 2*time.Second); v.Lost != emptied.Lost+1 || v.AtRiskLost != emptied.AtRiskLost+1 || v.Unequal != 0 {
 		t.Errorf("without the carts: %v; while they were empty: %v", v, emptied)
 	}

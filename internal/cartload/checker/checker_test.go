@@ -24,6 +24,7 @@ import (
 
 	"cartd/api"
 	"cartd/internal/cartload/cartclient"
+	"cartd/internal/testutil/fakecart"
 )
 
 var seedFlag = flag.Uint64("workload.seed", 0, "seed of the clients; 0 draws one")
@@ -94,7 +95,7 @@ func TestRightRegion(t *testing.T) {
 	t.Parallel()
 	s := seed(t)
 	f := newFakeRegion(t, 3)
-	f.fault = randomFaults(s)
+	f.setFaults(randomFaults(s))
 	var observed atomic.Int64
 	kinds := make(map[string]int)
 	var mu sync.Mutex
@@ -184,75 +185,71 @@ func TestWrongRegions(t *testing.T) {
 	}
 	tests := []test{
 		{name: "an acknowledged add is lost", spoil: func(f *fakeRegion, _ uint64) {
-			f.after = func(c *fakeCart) {
-				for sku, n := range c.lines {
-					if n > 0 && strings.HasPrefix(sku, oncePrefix) && c.version%10 == 0 {
-						delete(c.lines, sku)
+			f.AfterWrite = func(c *fakecart.Cart) {
+				for sku, n := range c.Lines {
+					if n > 0 && strings.HasPrefix(sku, oncePrefix) && c.Version()%10 == 0 {
+						delete(c.Lines, sku)
 						return
 					}
 				}
 			}
 		}, found: func(v Verdict) bool { return v.Lost > 0 && v.Sessions > 0 && v.Doubled+v.Resurfaced == 0 }},
 		{name: "an acknowledged assignment is undone", spoil: func(f *fakeRegion, _ uint64) {
-			f.after = func(c *fakeCart) {
-				for sku, n := range c.lines {
-					if n > 1 && strings.HasPrefix(sku, ownPrefix) && c.version%10 == 0 {
-						c.lines[sku] = n - 1
+			f.AfterWrite = func(c *fakecart.Cart) {
+				for sku, n := range c.Lines {
+					if n > 1 && strings.HasPrefix(sku, ownPrefix) && c.Version()%10 == 0 {
+						c.Lines[sku] = n - 1
 						return
 					}
 				}
 			}
 		}, found: func(v Verdict) bool { return v.Sessions > 0 && v.Doubled == 0 }},
 		{name: "a retry counts twice", spoil: func(f *fakeRegion, s uint64) {
-			f.fault, f.twice = randomFaults(s), func() bool { return true }
+			f.setFaults(randomFaults(s))
+			f.IgnoreKeys = true
 		}, found: func(v Verdict) bool { return v.Doubled > 0 }},
 		{name: "a removed line is back", spoil: func(f *fakeRegion, _ uint64) {
-			f.after = func(c *fakeCart) {
-				before := c.versions[max(0, c.version-10)]
+			f.AfterWrite = func(c *fakecart.Cart) {
+				before := c.OldLines(10)
 				for sku, n := range before {
-					if n > 0 && strings.HasPrefix(sku, oncePrefix) && c.lines[sku] == 0 {
-						c.lines[sku] = n
+					if n > 0 && strings.HasPrefix(sku, oncePrefix) && c.Lines[sku] == 0 {
+						c.Lines[sku] = n
 					}
 				}
 			}
 		}, found: func(v Verdict) bool { return v.Resurfaced > 0 && v.Sessions > 0 && v.Lost+v.Doubled == 0 }},
 		{name: "a node shows what was, behind a context", spoil: func(f *fakeRegion, _ uint64) {
 			behind := nth(3)
-			f.respond = func(node int, w http.ResponseWriter, q *http.Request) bool {
-				c := f.carts[strings.TrimPrefix(q.URL.Path, "/v1/carts/")]
+			f.Intercept = func(node int, w http.ResponseWriter, q *http.Request) bool {
+				c := f.Carts[strings.TrimPrefix(q.URL.Path, "/v1/carts/")]
 				if c == nil || q.Header.Get("Cart-Context") == "" || node != 1 || !behind() {
 					return false
 				}
-				version := max(0, c.version-30)
-				w.Header().Set("Cart-Context", c.contexts[version])
-				w.Header().Set("ETag", `"old"`)
-				fakeJSON(w, fakeLines(c.id, c.versions[version]))
+				c.WriteOld(w, 30, `"old"`)
 				return true
 			}
 		}, found: func(v Verdict) bool { return v.Sessions > 0 }, alone: true},
 		{name: "a line is larger at one node", spoil: func(f *fakeRegion, _ uint64) {
-			f.show = func(node int, c *fakeCart, z *api.Cart) {
-				if node == 2 && c.id == "cart-3" && c.version > 20 && len(z.LineItems) > 0 {
+			f.Show = func(node int, c *fakecart.Cart, z *api.Cart) {
+				if node == 2 && c.ID == "cart-3" && c.Version() > 20 && len(z.LineItems) > 0 {
 					z.LineItems[0].Quantity++
 					z.TotalQuantity++
 				}
 			}
 		}, found: func(v Verdict) bool { return v.Unequal > 0 && v.Lost+v.Doubled+v.Resurfaced == 0 }, within: time.Second},
 		{name: "the ETag is another one at one node", spoil: func(f *fakeRegion, _ uint64) {
-			f.respond = func(node int, w http.ResponseWriter, q *http.Request) bool {
-				c := f.carts[strings.TrimPrefix(q.URL.Path, "/v1/carts/")]
+			f.Intercept = func(node int, w http.ResponseWriter, q *http.Request) bool {
+				c := f.Carts[strings.TrimPrefix(q.URL.Path, "/v1/carts/")]
 				if c == nil || node != 2 || q.Header.Get("Cart-Context") != "" {
 					return false
 				}
-				c.headers(w)
-				w.Header().Set("ETag", `"other"`)
-				fakeJSON(w, f.cart(node, c))
+				c.WriteOld(w, 0, `"other"`)
 				return true
 			}
 		}, found: func(v Verdict) bool { return v.Unequal > 0 && v.Sessions+v.Wrong == 0 }, within: time.Second},
 		{name: "a line shows as two", spoil: func(f *fakeRegion, _ uint64) {
 			double := nth(100)
-			f.show = func(_ int, _ *fakeCart, z *api.Cart) {
+			f.Show = func(_ int, _ *fakecart.Cart, z *api.Cart) {
 				if len(z.LineItems) > 0 && double() {
 					z.LineItems = append(z.LineItems, z.LineItems[0])
 				}
@@ -262,7 +259,7 @@ func TestWrongRegions(t *testing.T) {
 	for name, body := range map[string]string{"no JSON": "{", "another cart": `{"id":"cart-x"}`, "no cart": "[]"} {
 		tests = append(tests, test{name: "200 with " + name, spoil: func(f *fakeRegion, _ uint64) {
 			nonsense := nth(50)
-			f.respond = func(_ int, w http.ResponseWriter, q *http.Request) bool {
+			f.Intercept = func(_ int, w http.ResponseWriter, q *http.Request) bool {
 				if q.Header.Get("Cart-Context") == "" || !nonsense() {
 					return false
 				}
@@ -277,7 +274,7 @@ func TestWrongRegions(t *testing.T) {
 	for name, status := range map[string]int{"a fault": http.StatusInternalServerError, "503 without a problem": http.StatusServiceUnavailable, "a redirect": http.StatusFound} {
 		tests = append(tests, test{name: name, spoil: func(f *fakeRegion, _ uint64) {
 			nonsense := nth(50)
-			f.respond = func(_ int, w http.ResponseWriter, q *http.Request) bool {
+			f.Intercept = func(_ int, w http.ResponseWriter, q *http.Request) bool {
 				if q.Header.Get("Cart-Context") == "" || !nonsense() {
 					return false
 				}
@@ -315,12 +312,7 @@ func TestLateCommands(t *testing.T) {
 	s := seed(t)
 	f := newFakeRegion(t, 2)
 	random := rand.New(rand.NewPCG(s, 1))
-	f.fault = func(*http.Request) fault {
-		if random.IntN(3) == 0 {
-			return late
-		}
-		return none
-	}
+	f.setFaults(func(int64) fakecart.Fault { return fakecart.Fault{Late: random.IntN(3) == 0} })
 	o := f.options(s)
 	o.Carts, o.CartWrites = 6, 120 // of which one is a client's own
 	r := start(t, o)
@@ -342,18 +334,14 @@ func TestUnknownAssignment(t *testing.T) {
 	for _, c := range []*cart{r.cart(0), r.cart(ownedCarts - 1)} {
 		v := newView(c)
 		z.commands(v, set, z.set(v))
-		f.mu.Lock()
-		f.fault = func(*http.Request) fault { return cut }
-		f.mu.Unlock()
+		f.setFaults(fakecart.Every(1, fakecart.Fault{DropResponse: true}))
 		z.write(v, request{kind: add, method: http.MethodPost, path: "/line-items", body: `{"sku":"SHARED-0","quantity":1}`}, true,
 			change{add, sharedPrefix + "0", 1})
 		if v.own != 0 {
 			t.Errorf("cart %d: another line after an add", c.number)
 		}
 		z.write(v, request{kind: set, method: http.MethodPost, path: "/operations", body: `{"operations":[]}`}, true, z.set(v))
-		f.mu.Lock()
-		f.fault = nil
-		f.mu.Unlock()
+		f.setFaults(nil)
 		if v.own != 1 || c.isFull() != (c.owner == 0) {
 			t.Errorf("cart %d, of client %d: own line %d, full %t", c.number, c.owner, v.own, c.isFull())
 		}
@@ -364,7 +352,7 @@ func TestUnknownAssignment(t *testing.T) {
 func TestFollowReady(t *testing.T) {
 	t.Parallel()
 	f := newFakeRegion(t, 3)
-	f.nodes[1].unready.Store(true)
+	f.nodes[1].Unready.Store(true)
 	o := f.options(seed(t))
 	o.FollowReady = true
 	r := start(t, o)
@@ -374,22 +362,22 @@ func TestFollowReady(t *testing.T) {
 		t.Helper()
 		var last []int64
 		for _, n := range f.nodes {
-			last = append(last, n.polls.Load())
+			last = append(last, n.Polls.Load())
 		}
 		await(t, "all nodes were polled", func() bool {
 			for i, n := range f.nodes {
-				if n.polls.Load() < last[i]+times {
+				if n.Polls.Load() < last[i]+times {
 					return false
 				}
 			}
 			return true
 		})
 	}
-	if n := f.nodes[1].requests.Load(); n != 0 {
+	if n := f.nodes[1].Requests.Load(); n != 0 {
 		t.Errorf("%d requests to a node that is not ready", n)
 	}
 	for _, n := range f.nodes {
-		n.unready.Store(true)
+		n.Unready.Store(true)
 	}
 	polled(2) // the answer to the first may have been under way
 	before := done()
@@ -397,10 +385,10 @@ func TestFollowReady(t *testing.T) {
 	if n := done() - before; n > 2*int64(o.Clients) { // one in flight, and one that was about to be
 		t.Errorf("%d attempts while no node is ready", n)
 	}
-	f.nodes[1].unready.Store(false)
-	others := f.nodes[0].requests.Load() + f.nodes[2].requests.Load()
-	await(t, "the node that is ready gets requests", func() bool { return f.nodes[1].requests.Load() > 200 })
-	if n := f.nodes[0].requests.Load() + f.nodes[2].requests.Load() - others; n > 2*int64(o.Clients) {
+	f.nodes[1].Unready.Store(false)
+	others := f.nodes[0].Requests.Load() + f.nodes[2].Requests.Load()
+	await(t, "the node that is ready gets requests", func() bool { return f.nodes[1].Requests.Load() > 200 })
+	if n := f.nodes[0].Requests.Load() + f.nodes[2].Requests.Load() - others; n > 2*int64(o.Clients) {
 		t.Errorf("%d requests to nodes that are not ready", n)
 	}
 	if v := audit(t, r); !v.OK() {
@@ -435,21 +423,21 @@ func TestRegions(t *testing.T) {
 	}
 	r := start(t, o)
 	await(t, "all nodes get requests", func() bool {
-		return !slices.ContainsFunc(f.nodes, func(n *fakeNode) bool { return n.requests.Load() < 50 })
+		return !slices.ContainsFunc(f.nodes, func(n *fakecart.Node) bool { return n.Requests.Load() < 50 })
 	})
 	more := func(writes int64) func() bool {
 		most := r.Totals().Operations + writes
 		return func() bool { return r.Totals().Operations >= most }
 	}
-	f.nodes[1].unready.Store(true)
+	f.nodes[1].Unready.Store(true)
 	early := visited() // before the first poll of all
 	await(t, "there is work", more(100))
 	if n := visited() - early; n != 0 {
 		t.Errorf("%d visits while both regions have nodes", n)
 	}
-	f.nodes[3].unready.Store(true)
+	f.nodes[3].Unready.Store(true)
 	await(t, "clients of the other region come", func() bool { return visited() > 50 })
-	f.nodes[1].unready.Store(false)
+	f.nodes[1].Unready.Store(false)
 	await(t, "they are at home again", func() bool {
 		before := visited()
 		await(t, "there is work", more(100))
@@ -474,21 +462,17 @@ func TestPatience(t *testing.T) {
 		await(t, "there is work", func() bool { return r.Totals().Acknowledged > 100 })
 		if unready {
 			for _, n := range f.nodes {
-				n.unready.Store(true)
+				n.Unready.Store(true)
 			}
 		} else {
-			f.mu.Lock()
-			f.fault = func(*http.Request) fault { return unavailable }
-			f.mu.Unlock()
+			f.setFaults(fakecart.Every(1, fakecart.Fault{Reject: true}))
 		}
 		await(t, "every client has given something up", func() bool { return r.Totals().Wrong > int64(o.Clients) })
 		r.Stop()
 		for _, n := range f.nodes {
-			n.unready.Store(false)
+			n.Unready.Store(false)
 		}
-		f.mu.Lock()
-		f.fault = nil
-		f.mu.Unlock()
+		f.setFaults(nil)
 		v := audit(t, r)
 		if v.Wrong <= o.Clients || len(v.Findings) == 0 || !strings.Contains(v.Findings[0], "nobody takes it") {
 			t.Errorf("%v\n%q", v, v.Findings)
@@ -508,13 +492,13 @@ func TestForgotten(t *testing.T) {
 	o.Carts, o.Patience = 7, 3*time.Second
 	r := start(t, o)
 	await(t, "there is work", func() bool { return r.Totals().Acknowledged > 200 })
-	f.mu.Lock()
+	f.Lock()
 	spoiled := time.Now()
-	for _, c := range f.carts { // of which one is a client's own
-		c.lose(8)
+	for _, c := range f.Carts { // of which one is a client's own
+		c.Rollback(8)
 	}
-	delete(f.carts, "cart-4")
-	f.mu.Unlock()
+	delete(f.Carts, "cart-4")
+	f.Unlock()
 	await(t, "clients go on", func() bool { return r.Totals().Dropped >= 6 })
 	work(t, r, 200)
 	v := auditWithin(t, r, 3*time.Second)
@@ -538,27 +522,24 @@ func TestLaggingRegion(t *testing.T) {
 	o.Carts, o.CartWrites, o.Patience = 2, 1000, 3*time.Second
 	r := start(t, o)
 	await(t, "there is work", func() bool { return r.Totals().Acknowledged > 150 })
-	f.mu.Lock()
-	f.respond = func(_ int, w http.ResponseWriter, q *http.Request) bool {
-		c := f.carts["cart-0"]
+	f.Lock()
+	f.Intercept = func(_ int, w http.ResponseWriter, q *http.Request) bool {
+		c := f.Carts["cart-0"]
 		switch {
 		case !strings.HasPrefix(q.URL.Path, "/v1/carts/cart-0"):
 			return false
 		case q.Header.Get("Cart-Context") != "":
-			fakeProblem(w, http.StatusServiceUnavailable, "context-unavailable")
+			fakecart.WriteProblem(w, http.StatusServiceUnavailable, "context-unavailable")
 		default:
-			version := max(0, c.version-50)
-			w.Header().Set("Cart-Context", c.contexts[version])
-			w.Header().Set("ETag", `"old"`)
-			fakeJSON(w, fakeLines(c.id, c.versions[version]))
+			c.WriteOld(w, 50, `"old"`)
 		}
 		return true
 	}
-	f.mu.Unlock()
+	f.Unlock()
 	await(t, "every client has dropped its context", func() bool { return r.Totals().Dropped >= int64(o.Clients) })
-	f.mu.Lock()
-	f.respond = nil
-	f.mu.Unlock()
+	f.Lock()
+	f.Intercept = nil
+	f.Unlock()
 	work(t, r, 200)
 	if v := audit(t, r); !v.OK() {
 		t.Errorf("%v\n%s", v, strings.Join(v.Findings, "\n"))
@@ -579,7 +560,7 @@ func TestEveryAttemptIsSeen(t *testing.T) {
 			aborted.Add(1)
 			panic(http.ErrAbortHandler)
 		}
-		f.serve(0, w, q)
+		f.ServeHTTP(w, q)
 	}))
 	s.Config.ConnContext = func(ctx context.Context, _ net.Conn) context.Context {
 		return context.WithValue(ctx, used{}, new(atomic.Int64))
@@ -633,7 +614,7 @@ func TestBalancerWithoutNodes(t *testing.T) {
 	t.Parallel()
 	f := newFakeRegion(t, 1)
 	var requests, pages atomic.Int64
-	f.respond = func(_ int, w http.ResponseWriter, _ *http.Request) bool {
+	f.Intercept = func(_ int, w http.ResponseWriter, _ *http.Request) bool {
 		n := requests.Add(1)
 		if n < 100 || n%3 > 0 {
 			return false
@@ -717,7 +698,7 @@ func TestStartFails(t *testing.T) {
 	f := newFakeRegion(t, 1)
 	o := f.options(seed(t))
 	o.Patience = 50 * time.Millisecond
-	f.fault = func(*http.Request) fault { return notDurable }
+	f.setFaults(fakecart.Every(1, fakecart.Fault{NotDurable: true}))
 	if _, err := Start(t.Context(), o); err == nil || !strings.Contains(err.Error(), "not-durable") {
 		t.Error(err)
 	}
@@ -737,7 +718,7 @@ func TestDurabilityAskedFor(t *testing.T) {
 	f := newFakeRegion(t, 1)
 	o := f.options(seed(t))
 	o.Durability = func(int) string { return "database" }
-	f.respond = func(_ int, _ http.ResponseWriter, q *http.Request) bool {
+	f.Intercept = func(_ int, _ http.ResponseWriter, q *http.Request) bool {
 		q.Header.Del("Cart-Durability")
 		return false
 	}

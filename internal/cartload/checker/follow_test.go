@@ -34,7 +34,7 @@ func TestFollow(t *testing.T) {
 	for _, regions := range []int{1, 2, 3} {
 		f := newFakeRegion(t, 4)
 		var resumed atomic.Int64
-		f.end = func(q *http.Request, events int) bool {
+		f.EndStream = func(q *http.Request, events int) bool {
 			if events == 0 && q.Header.Get("Last-Event-ID") != "" {
 				resumed.Add(1)
 			}
@@ -71,7 +71,7 @@ func TestFollowInVain(t *testing.T) {
 	t.Parallel()
 	f := newFakeRegion(t, 2)
 	var blind atomic.Bool
-	f.end = func(q *http.Request, _ int) bool {
+	f.EndStream = func(q *http.Request, _ int) bool {
 		if blind.Load() {
 			<-q.Context().Done()
 		}
@@ -102,7 +102,7 @@ func TestFollowInVain(t *testing.T) {
 func TestOneNodeFollowsNothing(t *testing.T) {
 	t.Parallel()
 	f := newFakeRegion(t, 1)
-	f.end = func(*http.Request, int) bool {
+	f.EndStream = func(*http.Request, int) bool {
 		t.Error("a stream was opened")
 		return true
 	}

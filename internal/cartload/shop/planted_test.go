@@ -52,17 +52,17 @@ func near[N int64 | float64](t *testing.T, what string, got, want N) {
 }
 
 func TestEachDroppedConnectionIsAFailure(t *testing.T) {
-	for http2, arrivals := range map[bool]int64{false: 500, true: 501} { // one finds out whether HTTP/2 is spoken
+	for http2, polls := range map[bool]int64{false: 0, true: 1} { // one request probes for HTTP/2
 		s := &fakecart.Server{Fault: fakecart.Every(100, fakecart.Fault{Drop: true}), CreateFault: fakecart.Every(3, fakecart.Fault{Drop: true})}
 		r := measure(t, s, steady(500, time.Second), http2)
-		if r.Problems["connection"] != 5 || r.Answered != 495 || s.Requests() != arrivals {
+		if r.Problems["connection"] != 5 || r.Answered != 495 || s.Requests() != 500 || s.Polls() != polls {
 			t.Errorf("HTTP/2 %t: %v, and %d requests arrived", http2, r.Problems, s.Requests())
 		}
 	}
 }
 
 func TestSlowErrorsAreInThePercentiles(t *testing.T) {
-	s := &fakecart.Server{Fault: fakecart.Every(20, fakecart.Fault{Delay: time.Second, Refuse: true})}
+	s := &fakecart.Server{Fault: fakecart.Every(20, fakecart.Fault{Delay: time.Second, Reject: true})}
 	r := measure(t, s, steady(200, 2*time.Second), false)
 	near(t, "p99", r.All.P99, 1000)
 	near(t, "errors", r.Failures.Count, 20)
@@ -105,7 +105,7 @@ func TestEarlyStop(t *testing.T) {
 		}
 		l := steady(50, 4*time.Second)
 		l.While = conditions
-		r := measure(t, &fakecart.Server{Fault: fakecart.Between(1, 25, fakecart.Fault{Delay: time.Second / 2, Refuse: true})}, l, false)
+		r := measure(t, &fakecart.Server{Fault: fakecart.Between(1, 25, fakecart.Fault{Delay: time.Second / 2, Reject: true})}, l, false)
 		if r.Judge(conditions); r.Verdicts[0].Held != holds || (r.Stopped == "") != holds || (r.Requests > 51) != holds {
 			t.Errorf("%s: %+v after %d requests", text, r.Verdicts, r.Requests)
 		}
@@ -114,7 +114,7 @@ func TestEarlyStop(t *testing.T) {
 
 func TestMergedPercentilesAreThoseOfAllRequests(t *testing.T) {
 	fast := measure(t, &fakecart.Server{Fault: fakecart.Every(1, fakecart.Fault{Delay: time.Millisecond})}, steady(95, 2*time.Second), false)
-	slow := measure(t, &fakecart.Server{Fault: fakecart.Every(1, fakecart.Fault{Delay: time.Second, Refuse: true})}, steady(5, 2*time.Second), false)
+	slow := measure(t, &fakecart.Server{Fault: fakecart.Every(1, fakecart.Fault{Delay: time.Second, Reject: true})}, steady(5, 2*time.Second), false)
 	node := usage.Process{Name: "node:8081", CPUSeconds: 0.19}
 	fast.Processes, slow.Processes = append(fast.Processes, node), append(slow.Processes, node)
 	sum, warnings, err := result.Merge([]*result.Result{fast, slow})

@@ -16,7 +16,7 @@ func TestPlantedDamageIsFound(t *testing.T) {
 	for name, damage := range map[string]fakecart.Damage{"intact": fakecart.Intact, "lost": fakecart.Lost, "doubled": fakecart.Doubled, "undone": fakecart.Undone} {
 		for trial := range *trials {
 			synctest.Test(t, func(t *testing.T) {
-				s := &fakecart.Server{Damage: damage, After: int64(trial % 100), Fault: fakecart.Every(37, fakecart.Fault{Refuse: true})}
+				s := &fakecart.Server{Damage: damage, DamageAfter: int64(trial % 100), Fault: fakecart.Every(37, fakecart.Fault{Reject: true})}
 				w, err := Start(t.Context(), s.InMemory(t), Options{
 					Duration: time.Hour, Writes: 150, Clients: 3, Carts: 6, Rest: 10 * time.Millisecond, Converge: time.Second, Seed: uint64(trial + 1),
 				})

@@ -3,6 +3,7 @@ package load
 import (
 	"context"
 	"math"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -16,7 +17,6 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 func run(t *testing.T, play func(t *testing.T, w *world, l *Load), verdict func(Verdict) bool) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, "eu", "us", "ap")
-		defer w.close()
 		l := w.start(50)
 		defer l.Stop()
 		play(t, w, l)
@@ -49,8 +49,8 @@ func TestLong(t *testing.T) {
 			t.Errorf("converged in %v to %v ms, not %v", s.ConvergedP50, s.ConvergedP99, lag)
 		}
 		w.change(func() {
-			if w.created < 70 || len(w.carts) > shoppers+10 || len(l.left) > 10 {
-				t.Errorf("%d of %d carts are there, %d wait", len(w.carts), w.created, len(l.left))
+			if w.Created < 70 || len(w.Carts) > shoppers+10 || len(l.left) > 10 {
+				t.Errorf("%d of %d carts are there, %d wait", len(w.Carts), w.Created, len(l.left))
 			}
 		})
 	}, allFound)
@@ -92,7 +92,7 @@ func TestChange(t *testing.T) {
 func TestLost(t *testing.T) {
 	run(t, func(t *testing.T, w *world, l *Load) {
 		time.Sleep(10 * time.Second)
-		w.change(func() { w.lose = true })
+		w.change(func() { w.LoseNext = true })
 		time.Sleep(40 * time.Second)
 		if s := l.State(); s.Found >= s.Acknowledged || s.Found < s.Acknowledged-3 {
 			t.Errorf("%+v", s)
@@ -103,7 +103,7 @@ func TestLost(t *testing.T) {
 // TestErased: a cart that was erased is not missed, even where nobody answered that it is.
 func TestErased(t *testing.T) {
 	run(t, func(t *testing.T, w *world, l *Load) {
-		w.change(func() { w.deaf = true })
+		w.change(func() { w.DropEraseResponses = true })
 		rate := 300.0
 		if err := l.Change(Change{Rate: &rate}); err != nil {
 			t.Fatal(err)
@@ -113,8 +113,8 @@ func TestErased(t *testing.T) {
 			t.Errorf("%+v", s)
 		}
 		w.change(func() {
-			if w.created < shoppers+10 {
-				t.Errorf("%d carts were created, and few of them left", w.created)
+			if w.Created < shoppers+10 {
+				t.Errorf("%d carts were created, and few of them left", w.Created)
 			}
 		})
 	}, allFound)
@@ -124,7 +124,6 @@ func TestErased(t *testing.T) {
 func TestCutShort(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, "eu", "us")
-		defer w.close()
 		l := w.start(50)
 		time.Sleep(20 * time.Second)
 		ctx, cancel := context.WithCancel(t.Context())
@@ -138,7 +137,7 @@ func TestCutShort(t *testing.T) {
 func TestTwice(t *testing.T) {
 	run(t, func(t *testing.T, w *world, l *Load) {
 		time.Sleep(10 * time.Second)
-		w.change(func() { w.twice = true })
+		w.change(func() { w.DoubleNext = true })
 		time.Sleep(20 * time.Second)
 		if s := l.State(); s.Found <= s.Acknowledged || s.Found > s.Acknowledged+3 {
 			t.Errorf("%+v", s)
@@ -151,7 +150,7 @@ func TestSevered(t *testing.T) {
 	run(t, func(t *testing.T, w *world, l *Load) {
 		before := l.State()
 		for _, region := range []string{"us", "eu"} {
-			w.change(func() { w.severed = region })
+			w.change(func() { w.Severed = region })
 			for range 10 {
 				time.Sleep(5 * time.Second)
 				if s := l.State(); s.Acknowledged != s.Found {
@@ -165,7 +164,7 @@ func TestSevered(t *testing.T) {
 			if s.Everywhere > s.Found-1000 {
 				t.Errorf("%s is cut off, and %d of %d units are said to be everywhere", region, s.Everywhere, s.Found)
 			}
-			w.heal()
+			w.Heal()
 			time.Sleep(40 * time.Second)
 			if before = l.State(); before.Everywhere != before.Found {
 				t.Errorf("after the cut: %+v", before)
@@ -178,14 +177,9 @@ func TestSevered(t *testing.T) {
 func TestDown(t *testing.T) {
 	run(t, func(t *testing.T, w *world, l *Load) {
 		time.Sleep(10 * time.Second)
-		for _, down := range [][]string{{"eu-1:80"}, {"eu-1:80", "eu-2:80"}, {"us-1:80"}} {
-			for addr, n := range w.nodes {
-				w.change(func() { n.down = false })
-				for _, a := range down {
-					if a == addr {
-						w.change(func() { n.down = true })
-					}
-				}
+		for _, down := range [][]string{{"eu-1"}, {"eu-1", "eu-2"}, {"us-1"}} {
+			for name, n := range w.Nodes {
+				n.Down.Store(slices.Contains(down, name))
 			}
 			time.Sleep(20 * time.Second)
 			s := l.State()
@@ -200,8 +194,8 @@ func TestDown(t *testing.T) {
 func TestNobody(t *testing.T) {
 	run(t, func(t *testing.T, w *world, l *Load) {
 		for _, down := range []bool{true, false} {
-			for _, n := range w.nodes {
-				w.change(func() { n.down = down })
+			for _, n := range w.Nodes {
+				n.Down.Store(down)
 			}
 			time.Sleep(20 * time.Second)
 		}

@@ -11,27 +11,32 @@ import (
 	"cartd/internal/cartload/endpoint"
 )
 
-// InMemory serves over connections without a network until the test ends, so that synctest can keep the time.
-func (s *Server) InMemory(t testing.TB) endpoint.Servers {
-	p := &pipes{conns: make(chan net.Conn), closed: make(chan struct{})}
-	server := &http.Server{Handler: s, Protocols: driver.OnlyHTTP2()}
-	server.Protocols.SetHTTP1(true)
-	var serving sync.WaitGroup
-	serving.Go(func() { _ = server.Serve(p) }) // until it is closed
-	t.Cleanup(func() {
-		_ = server.Close() // pipes cannot fail to
-		serving.Wait()
-	})
-	return endpoint.Servers{Regions: []endpoint.Region{{Targets: []string{"http://faulty"}}}, Dial: p.dial}
+// InMemory serves over in-memory connections until the test ends, so that the test can run on synctest's fake clock.
+func (s *Server) InMemory(tb testing.TB) endpoint.Servers {
+	return endpoint.Servers{Regions: []endpoint.Region{{Targets: []string{"http://faulty"}}}, Dial: servePipes(tb, s).dial}
 }
 
-// pipes is a listener.
-type pipes struct {
+// servePipes serves HTTP/1.1 and HTTP/2 on a new pipeListener until the test ends.
+func servePipes(tb testing.TB, h http.Handler) *pipeListener {
+	p := &pipeListener{conns: make(chan net.Conn), closed: make(chan struct{})}
+	server := &http.Server{Handler: h, Protocols: driver.OnlyHTTP2()}
+	server.Protocols.SetHTTP1(true)
+	var serving sync.WaitGroup
+	serving.Go(func() { _ = server.Serve(p) }) // returns an error only when the server is closed
+	tb.Cleanup(func() {
+		_ = server.Close() // closing a pipe cannot fail
+		serving.Wait()
+	})
+	return p
+}
+
+// pipeListener is a [net.Listener] whose connections are in-memory pipes.
+type pipeListener struct {
 	conns  chan net.Conn
 	closed chan struct{}
 }
 
-func (p *pipes) Accept() (net.Conn, error) {
+func (p *pipeListener) Accept() (net.Conn, error) {
 	select {
 	case c := <-p.conns:
 		return c, nil
@@ -40,14 +45,14 @@ func (p *pipes) Accept() (net.Conn, error) {
 	}
 }
 
-func (p *pipes) Close() error {
+func (p *pipeListener) Close() error {
 	close(p.closed)
 	return nil
 }
 
-func (p *pipes) Addr() net.Addr { return &net.UnixAddr{} }
+func (p *pipeListener) Addr() net.Addr { return &net.UnixAddr{} }
 
-func (p *pipes) dial(context.Context, string, string) (net.Conn, error) {
+func (p *pipeListener) dial(context.Context, string, string) (net.Conn, error) {
 	here, there := net.Pipe()
 	select {
 	case p.conns <- there:
