@@ -126,14 +126,14 @@ func (f *forgetful) note(path string, body []byte) {
 
 func TestVerifyCatchesOneInTenThousand(t *testing.T) {
 	testutil.SkipUnlessLong(t)
-	const writes = 10_000
+	writes, carts := testutil.Size(1500, 10_000), testutil.Size("45", "300")
 	var f *forgetful
 	url := startCartd(t, func(next http.Handler) http.Handler {
 		f = &forgetful{Handler: next, after: writes / 2, units: make(map[string]int)}
 		return f
 	})
-	code, v, printed := runVerify(t, "--target", url, "--writes", fmt.Sprint(writes), "--duration", "10m", "--clients", "64", "--carts", "300")
-	if code != exitWrong || v.Acknowledged < writes || v.Lost != 1 || v.Doubled != 1 || v.Resurfaced != 1 || v.Sessions+v.Wrong+v.Unequal != 0 {
+	code, v, printed := runVerify(t, "--target", url, "--writes", fmt.Sprint(writes), "--duration", "10m", "--clients", "64", "--carts", carts)
+	if code != exitWrong || v.Acknowledged < int64(writes) || v.Lost != 1 || v.Doubled != 1 || v.Resurfaced != 1 || v.Sessions+v.Wrong+v.Unequal != 0 {
 		t.Errorf("exit code %d: %s", code, printed)
 	}
 	if !strings.Contains(printed, "cartload: writes lost: 1, removals undone: 1, writes counted twice: 1\n") || len(v.Findings) != 3 {
@@ -173,11 +173,11 @@ func twice(url string) []string {
 
 func TestConvergenceLag(t *testing.T) {
 	url := startCartd(t, func(next http.Handler) http.Handler { return next })
-	code, v, printed := runVerify(t, append(twice(url), "--writes", "500", "--assert", "lag.p99<1h")...)
+	code, v, printed := runVerify(t, append(twice(url), "--writes", testutil.Size("250", "500"), "--assert", "lag.p99<1h")...)
 	if code != exitOK || v.Lag == nil || v.Lag.FromAnswer.Count == 0 || v.Lag.Unseen != 0 || v.Lag.FromSend.Max == 0 || !strings.Contains(printed, "in another region") {
 		t.Errorf("exit code %d, %+v: %s", code, v.Lag, printed)
 	}
-	if code, _, printed = runVerify(t, append(twice(url), "--writes", "500", "--assert", "lag.max<1ns")...); code != exitWrong || !strings.Contains(printed, "cartload: lag.max<1ns: it was ") {
+	if code, _, printed = runVerify(t, append(twice(url), "--writes", testutil.Size("250", "500"), "--assert", "lag.max<1ns")...); code != exitWrong || !strings.Contains(printed, "cartload: lag.max<1ns: it was ") {
 		t.Errorf("exit code %d: %s", code, printed)
 	}
 	if code, v, printed = runVerify(t, "--target", url, "--writes", "50"); code != exitOK || v.Lag != nil || !strings.Contains(printed, "nothing to measure") {

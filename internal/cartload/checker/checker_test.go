@@ -24,6 +24,7 @@ import (
 
 	"cartd/api"
 	"cartd/internal/cartload/cartclient"
+	"cartd/internal/testutil"
 	"cartd/internal/testutil/fakecart"
 )
 
@@ -291,7 +292,11 @@ func TestWrongRegions(t *testing.T) {
 			f := newFakeRegion(t, 3)
 			test.spoil(f, s)
 			r := start(t, f.options(s))
-			work(t, r, 400)
+			writes := int64(400)
+			if test.alone { // these faults hit every few requests, whatever the carts contain
+				writes = testutil.Size(150, writes)
+			}
+			work(t, r, writes)
 			v := auditWithin(t, r, cmp.Or(test.within, 20*time.Second))
 			if !test.found(v) || v.OK() {
 				t.Errorf("not caught under its name: %v\n%s", v, strings.Join(v.Findings, "\n"))
@@ -316,7 +321,7 @@ func TestLateCommands(t *testing.T) {
 	o := f.options(s)
 	o.Carts, o.CartWrites = 6, 120 // of which one is a client's own
 	r := start(t, o)
-	work(t, r, 700)
+	work(t, r, testutil.Size[int64](350, 700))
 	if v := audit(t, r); !v.OK() {
 		t.Errorf("%v\n%s", v, strings.Join(v.Findings, "\n"))
 	}
@@ -578,7 +583,7 @@ func TestEveryAttemptIsSeen(t *testing.T) {
 		}
 	}
 	r := start(t, o)
-	work(t, r, 300)
+	work(t, r, testutil.Size[int64](150, 300))
 	if z := r.Totals(); z.Attempts != arrived.Load() || unknown.Load() != aborted.Load() || unknown.Load() == 0 {
 		t.Errorf("%d attempts, %d of them without an answer; %d arrived, %d were not answered", z.Attempts, unknown.Load(), arrived.Load(), aborted.Load())
 	}
@@ -600,7 +605,7 @@ func TestRefusedConnection(t *testing.T) {
 		}
 	}
 	r := start(t, o)
-	work(t, r, 300)
+	work(t, r, testutil.Size[int64](150, 300))
 	if z := r.Totals(); refused.Load() == 0 || z.Retries[cartclient.ConnectionRefused] != refused.Load() || z.Unknown != 0 {
 		t.Errorf("%d were refused: %v", refused.Load(), z)
 	}
@@ -626,7 +631,7 @@ func TestBalancerWithoutNodes(t *testing.T) {
 		return true
 	}
 	r := start(t, f.options(seed(t)))
-	work(t, r, 300)
+	work(t, r, testutil.Size[int64](150, 300))
 	if z := r.Totals(); pages.Load() == 0 || z.Retries[noNode] != pages.Load() {
 		t.Errorf("%d pages: %v", pages.Load(), z)
 	}

@@ -9,12 +9,15 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"cartd/internal/testutil"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // run runs a load in a world of its own, and ends it with an audit.
 func run(t *testing.T, play func(t *testing.T, w *world, l *Load), verdict func(Verdict) bool) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, "eu", "us", "ap")
 		l := w.start(50)
@@ -33,11 +36,12 @@ func allFound(v Verdict) bool { return v.Acknowledged == v.Found && v.Unseen == 
 // TestLong: what shoppers were told is found, and nothing piles up.
 func TestLong(t *testing.T) {
 	run(t, func(t *testing.T, w *world, l *Load) {
-		rate := 200.0
-		if err := l.Change(Change{Rate: &rate}); err != nil {
+		// Without reads, the same number of adds takes less time.
+		rate, reads := 200.0, testutil.Size(0, 0.5)
+		if err := l.Change(Change{Rate: &rate, Reads: &reads}); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(time.Minute)
+		time.Sleep(testutil.Size(36*time.Second, time.Minute))
 		s := l.State()
 		if s.Acknowledged != s.Found || s.Acknowledged < 9000 || s.Errors > 0 || s.Carts < shoppers-10 {
 			t.Errorf("%+v", s)
@@ -73,7 +77,7 @@ func TestChange(t *testing.T) {
 			}
 		}
 		before := l.State()
-		time.Sleep(20 * time.Second)
+		time.Sleep(testutil.Size(compareEvery+time.Second, 20*time.Second))
 		if s := l.State(); s.Acknowledged > before.Acknowledged+100 {
 			t.Errorf("%d units are acknowledged after %d, and shoppers only read", s.Acknowledged, before.Acknowledged)
 		}
@@ -104,11 +108,11 @@ func TestLost(t *testing.T) {
 func TestErased(t *testing.T) {
 	run(t, func(t *testing.T, w *world, l *Load) {
 		w.change(func() { w.DropEraseResponses = true })
-		rate := 300.0
-		if err := l.Change(Change{Rate: &rate}); err != nil {
+		rate, reads := 300.0, testutil.Size(0, 0.5)
+		if err := l.Change(Change{Rate: &rate, Reads: &reads}); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(40 * time.Second)
+		time.Sleep(testutil.Size(25*time.Second, 40*time.Second))
 		if s := l.State(); s.Acknowledged != s.Found {
 			t.Errorf("%+v", s)
 		}
@@ -151,7 +155,7 @@ func TestSevered(t *testing.T) {
 		before := l.State()
 		for _, region := range []string{"us", "eu"} {
 			w.change(func() { w.Severed = region })
-			for range 10 {
+			for range testutil.Size(7, 10) {
 				time.Sleep(5 * time.Second)
 				if s := l.State(); s.Acknowledged != s.Found {
 					t.Fatalf("%s is cut off: %+v", region, s)
@@ -165,7 +169,7 @@ func TestSevered(t *testing.T) {
 				t.Errorf("%s is cut off, and %d of %d units are said to be everywhere", region, s.Everywhere, s.Found)
 			}
 			w.Heal()
-			time.Sleep(40 * time.Second)
+			time.Sleep(testutil.Size(25*time.Second, 40*time.Second))
 			if before = l.State(); before.Everywhere != before.Found {
 				t.Errorf("after the cut: %+v", before)
 			}
@@ -181,7 +185,7 @@ func TestDown(t *testing.T) {
 			for name, n := range w.Nodes {
 				n.Down.Store(slices.Contains(down, name))
 			}
-			time.Sleep(20 * time.Second)
+			time.Sleep(testutil.Size(settled+2*time.Second, 20*time.Second))
 			s := l.State()
 			if s.RequestsPerSecond < 30 || s.ErrorsPerSecond > 0 || s.Acknowledged != s.Found {
 				t.Errorf("without %v: %+v", down, s)
