@@ -56,7 +56,7 @@ that, and at 1,000 requests a second. What a run against cartd measures beyond t
 }
 
 func calibrate(ctx context.Context, f loadFlags, d time.Duration, stdout, stderr io.Writer) error {
-	server, err := startIdle()
+	server, err := startNoopServer()
 	if err != nil {
 		return err
 	}
@@ -72,11 +72,11 @@ func calibrate(ctx context.Context, f loadFlags, d time.Duration, stdout, stderr
 	}
 	defer g.Close()
 
-	most, err := g.Run(ctx, meter.Load{Schedule: f.steady(0, d), Closed: true, Title: "as fast as it can"})
+	hi, err := g.Run(ctx, meter.Load{Schedule: f.steady(0, d), Closed: true, Title: "as fast as it can"})
 	if err != nil {
 		return err
 	}
-	half, err := g.Run(ctx, meter.Load{Schedule: f.steady(most.Rate/2, d), Title: "half of that"})
+	half, err := g.Run(ctx, meter.Load{Schedule: f.steady(hi.Rate/2, d), Title: "half of that"})
 	if err != nil {
 		return err
 	}
@@ -90,13 +90,13 @@ func calibrate(ctx context.Context, f loadFlags, d time.Duration, stdout, stderr
 	for _, row := range []struct {
 		name string
 		*result.Result
-	}{{"as fast as it can", most}, {"half of that", half}, {"1,000 a second", slow}} {
+	}{{"as fast as it can", hi}, {"half of that", half}, {"1,000 a second", slow}} {
 		fmt.Fprintf(t, "%s\t%s\t%.0f\t%.2f\t%.2f\t%.2f\t\n", row.name, display.Thousands(int64(row.Rate)), row.Processes.Generator(), row.All.P50, row.All.P99, row.Lag.P99)
 	}
 	if err := t.Flush(); err != nil {
 		return err
 	}
-	if failed := most.Failed() + half.Failed() + slow.Failed(); failed > 0 {
+	if failed := hi.Failed() + half.Failed() + slow.Failed(); failed > 0 {
 		return fmt.Errorf("%s requests failed, of a server that does nothing", display.Thousands(failed))
 	}
 	_, err = fmt.Fprintf(stdout, "\nThe least latency that can be told here is %.2f ms, and %.2f ms at the 99th percentile.\n", slow.All.P50, slow.All.P99)
@@ -104,7 +104,7 @@ func calibrate(ctx context.Context, f loadFlags, d time.Duration, stdout, stderr
 }
 
 // idle is a process that serves the same answers to everybody, so that its CPU time is told apart.
-type idle struct {
+type noopServer struct {
 	command *exec.Cmd
 	input   io.Closer // whose end is that of the process
 	url     string
@@ -112,12 +112,12 @@ type idle struct {
 
 const idleCommandName = "serve-idle"
 
-func startIdle() (*idle, error) {
+func startNoopServer() (*noopServer, error) {
 	program, err := os.Executable()
 	if err != nil {
 		return nil, err
 	}
-	s := &idle{command: exec.Command(program, idleCommandName)}
+	s := &noopServer{command: exec.Command(program, idleCommandName)}
 	input, err := s.command.StdinPipe()
 	if err != nil {
 		return nil, err
@@ -139,7 +139,7 @@ func startIdle() (*idle, error) {
 	return s, nil
 }
 
-func (s *idle) stop() {
+func (s *noopServer) stop() {
 	_ = s.input.Close()
 	_ = s.command.Wait() // whatever it says, it has ended
 }
@@ -155,7 +155,7 @@ func idleCommand() *cobra.Command {
 			if err != nil {
 				return &exit{exitFailed, err}
 			}
-			server := &http.Server{Handler: http.HandlerFunc(answerIdly)}
+			server := &http.Server{Handler: http.HandlerFunc(serveNoop)}
 			go func() {
 				_, _ = io.Copy(io.Discard, cmd.InOrStdin())
 				_ = server.Close()
@@ -170,19 +170,19 @@ func idleCommand() *cobra.Command {
 }
 
 // idleCart is a cart of five lines as cartd shows it.
-var idleCart = func() []byte {
+var noopCart = func() []byte {
 	line := `{"id":"AAAAAAAAAAAAAAAAAAAAAA","sku":"SKU-0001","options":{},"quantity":2,"title":"A title of 24 characters",` +
 		`"image_url":null,"unit_price":{"amount":1000,"currency":"GBP"},"subtotal":{"amount":2000,"currency":"GBP"},"metadata":{}}`
 	return []byte(`{"id":"AAAAAAAAAAAAAAAAAAAAAA","token":"","currency":"GBP","total_quantity":10,"subtotal":{"amount":10000,"currency":"GBP"},` +
 		`"line_items":[` + line + strings.Repeat(","+line, 4) + `]}`)
 }()
 
-func answerIdly(w http.ResponseWriter, r *http.Request) {
+func serveNoop(w http.ResponseWriter, r *http.Request) {
 	_, _ = io.Copy(io.Discard, r.Body) // the client has gone
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cart-Context", "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA")
 	if r.URL.Path == "/v1/carts" {
 		w.WriteHeader(http.StatusCreated)
 	}
-	w.Write(idleCart)
+	w.Write(noopCart)
 }

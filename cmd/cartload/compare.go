@@ -42,7 +42,7 @@ Exit codes: 0 the runs were compared; 1 they cannot be, or there is too little d
 			if err != nil {
 				return err
 			}
-			return tellComparison(both, thresholds, cmd.OutOrStdout())
+			return printComparison(both, thresholds, cmd.OutOrStdout())
 		},
 	}
 	cmd.Flags().StringArrayVar(&failIf, "fail-if", nil, failIfHelp)
@@ -52,31 +52,31 @@ Exit codes: 0 the runs were compared; 1 they cannot be, or there is too little d
 var errSides = errors.New("compare wants old results and new ones, as: cartload compare old-1.json old-2.json -- new-1.json")
 
 // readSides reads the old runs and the new ones, and says which it took for which. dash is how many paths stand before --.
-func readSides(paths []string, dash int, w io.Writer) (z result.Rounds, err error) {
+func readSides(paths []string, dash int, w io.Writer) (rounds result.Rounds, err error) {
 	if len(paths) == 1 {
-		if z, err = result.Read(paths[0]); err != nil || len(z.Against) == 0 {
-			return z, errors.Join(err, errSides)
+		if rounds, err = result.Read(paths[0]); err != nil || len(rounds.Against) == 0 {
+			return rounds, errors.Join(err, errSides)
 		}
-		nameSides(w, z.Runs[0].Targets, z.Against[0].Targets)
-		return z, nil
+		nameSides(w, rounds.Runs[0].Targets, rounds.Against[0].Targets)
+		return rounds, nil
 	}
 	if i := slices.IndexFunc(paths, func(path string) bool { return strings.HasPrefix(path, "--") }); i >= 0 {
-		return z, fmt.Errorf("%s has to stand before the --", paths[i])
+		return rounds, fmt.Errorf("%s has to stand before the --", paths[i])
 	}
 	if dash <= 0 {
 		dash = firstNew(paths)
 	}
 	if dash == 0 || dash == len(paths) {
-		return z, errSides
+		return rounds, errSides
 	}
-	if z.Runs, err = result.ReadRuns(paths[:dash]); err == nil {
-		z.Against, err = result.ReadRuns(paths[dash:])
+	if rounds.Runs, err = result.ReadRuns(paths[:dash]); err == nil {
+		rounds.Against, err = result.ReadRuns(paths[dash:])
 	}
 	if err != nil {
-		return z, &exit{exitFailed, err}
+		return rounds, &exit{exitFailed, err}
 	}
 	nameSides(w, paths[:dash], paths[dash:])
-	return z, nil
+	return rounds, nil
 }
 
 func nameSides(w io.Writer, before, after []string) {
@@ -104,26 +104,26 @@ func firstNew(paths []string) int {
 }
 
 // tellComparison prints a comparison, and returns an error if the exit code is not 0.
-func tellComparison(z result.Rounds, thresholds []compare.Threshold, w io.Writer) error {
-	c, err := compare.Runs(z.Runs, z.Against, thresholds)
+func printComparison(rounds result.Rounds, thresholds []compare.Threshold, w io.Writer) error {
+	c, err := compare.Runs(rounds.Runs, rounds.Against, thresholds)
 	if err == nil {
 		_, err = fmt.Fprint(w, c)
 	}
 	if err != nil {
 		return &exit{exitFailed, err}
 	}
-	gravest := compare.Passed
+	worst := compare.Passed
 	var reasons []string
 	for _, t := range thresholds {
 		said, why := c.Judge(t)
-		if gravest = max(gravest, said); said == compare.Passed {
+		if worst = max(worst, said); said == compare.Passed {
 			fmt.Fprintln(w, why)
 		} else {
 			reasons = append(reasons, why)
 		}
 	}
-	if gravest == compare.Undecided {
+	if worst == compare.Undecided {
 		return &exit{exitFailed, errors.New(strings.Join(reasons, "; "))}
 	}
-	return broken(strings.Join(reasons, "; "))
+	return checkFailure(strings.Join(reasons, "; "))
 }

@@ -63,7 +63,7 @@ func TestCompareResults(t *testing.T) {
 	}
 }
 
-func TestWhatCannotBeCompared(t *testing.T) {
+func TestIncomparableResults(t *testing.T) {
 	a := writeResult(t, 1, 3, 10, nil)
 	var out bytes.Buffer
 	if code := run(t.Context(), []string{"compare", a, writeResult(t, 1, 3, 10, func(r *result.Result) { r.Connections = 7 })}, &out, &out); code != exitOK || !strings.Contains(out.String(), "not the same") {

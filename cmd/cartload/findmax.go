@@ -88,16 +88,16 @@ Exit codes: 0 a rate was found; 1 the search did not come to its end; 2 usage; 3
 }
 
 // found is the outcome of a search.
-type found struct {
+type searchResult struct {
 	SLO    string  `json:"slo"`
 	Rate   float64 `json:"rate"` // the greatest that holds it, a second; 0: none does
 	Probes []probe `json:"probes"`
 }
 
 // Records returns the tables of all probes for a CSV file, with its header.
-func (z found) Records() [][]string {
+func (search searchResult) Records() [][]string {
 	records := [][]string{append([]string{"rate", "held"}, new(result.Result).Records()[0]...)}
-	for _, p := range z.Probes {
+	for _, p := range search.Probes {
 		for _, record := range p.Result.Records()[1:] {
 			records = append(records, append([]string{fmt.Sprintf("%.3f", p.Rate), strconv.FormatBool(p.Held)}, record...))
 		}
@@ -118,8 +118,8 @@ func (f *findMaxFlags) find(ctx context.Context, e meter.Engine, slo []result.Co
 		return &exit{exitFailed, err}
 	}
 	defer g.Close()
-	z := found{SLO: f.slo}
-	z.Rate, err = meter.FindMax(from, f.precision/100, f.confirm, func(rate float64) (bool, error) {
+	search := searchResult{SLO: f.slo}
+	search.Rate, err = meter.FindMax(from, f.precision/100, f.confirm, func(rate float64) (bool, error) {
 		what := fmt.Sprintf("%.0f a second", rate)
 		if _, err := g.Run(ctx, meter.Load{Schedule: f.steady(rate, f.duration/5), Title: what}); err != nil {
 			return false, err
@@ -130,7 +130,7 @@ func (f *findMaxFlags) find(ctx context.Context, e meter.Engine, slo []result.Co
 		}
 		r.Judge(slo)
 		wrong := r.Broken()
-		z.Probes = append(z.Probes, probe{rate, wrong == "", r})
+		search.Probes = append(search.Probes, probe{rate, wrong == "", r})
 		said := "holds"
 		if wrong != "" {
 			said = wrong
@@ -141,12 +141,12 @@ func (f *findMaxFlags) find(ctx context.Context, e meter.Engine, slo []result.Co
 	if err != nil {
 		return &exit{exitFailed, err}
 	}
-	if err := f.out.write(z); err != nil {
+	if err := f.out.write(search); err != nil {
 		return &exit{exitFailed, err}
 	}
-	if z.Rate == 0 {
+	if search.Rate == 0 {
 		return &exit{exitWrong, fmt.Errorf("%s does not hold at any rate", f.slo)}
 	}
-	fmt.Fprintf(stdout, "\n%s holds up to %s requests a second.\n", f.slo, display.Thousands(int64(z.Rate)))
+	fmt.Fprintf(stdout, "\n%s holds up to %s requests a second.\n", f.slo, display.Thousands(int64(search.Rate)))
 	return nil
 }

@@ -13,7 +13,7 @@ import (
 )
 
 func TestFindMaxCommand(t *testing.T) {
-	shop, url := startCounter(t)
+	shop, url := startRecordingServer(t)
 	path := filepath.Join(t.TempDir(), "found.json")
 	find := func(more ...string) (code int, printed string) {
 		var out bytes.Buffer
@@ -21,15 +21,15 @@ func TestFindMaxCommand(t *testing.T) {
 		return code, out.String()
 	}
 	code, printed := find("--slo", "rate<800,err<1%", "--from", "100", "--precision", "50", "--confirm", "1")
-	var z found
+	var search searchResult
 	content, err := os.ReadFile(path)
 	if err == nil {
-		err = json.Unmarshal(content, &z)
+		err = json.Unmarshal(content, &search)
 	}
-	if err != nil || code != exitOK || z.Rate < 400 || len(z.Probes) < 5 || !strings.Contains(printed, "rate<800,err<1% holds up to ") {
+	if err != nil || code != exitOK || search.Rate < 400 || len(search.Probes) < 5 || !strings.Contains(printed, "rate<800,err<1% holds up to ") {
 		t.Errorf("exit code %d, %v: %s", code, err, printed)
 	}
-	shop.answer = func(w http.ResponseWriter, r *http.Request) bool {
+	shop.respond = func(w http.ResponseWriter, r *http.Request) bool {
 		if r.URL.Path != "/v1/carts" {
 			fakecart.WriteProblem(w, http.StatusServiceUnavailable, "not-durable")
 		}

@@ -118,7 +118,7 @@ func (v durationValue) Set(text string) error {
 }
 
 // takeUnits has a flag read its value as people write it.
-func takeUnits(f *pflag.Flag) {
+func acceptUnits(f *pflag.Flag) {
 	switch f.Value.Type() {
 	case "int", "int64":
 		f.Value = countValue{f.Value}

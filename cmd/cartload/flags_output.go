@@ -78,9 +78,9 @@ func writeJSON(path string, v any) error {
 
 // tell prints a result and writes its files. It returns an error if the exit code is not 0: that with which the load ended, or what
 // does not hold.
-func (f *outputFlags) tell(r *result.Result, ended error, w io.Writer) error {
+func (f *outputFlags) finish(r *result.Result, ended error, w io.Writer) error {
 	if err := errors.Join(ended, r.Print(w), f.write(r)); err != nil {
 		return &exit{exitFailed, err}
 	}
-	return broken(r.Broken())
+	return checkFailure(r.Broken())
 }

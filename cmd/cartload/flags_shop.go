@@ -59,9 +59,9 @@ func (f *loadFlags) check(stderr io.Writer) (meter.Engine, error) {
 func (f *loadFlags) checkShop(regions []string) (err error) {
 	o := &f.options
 	o.Roaming = f.shoppers == "roaming"
-	within := func(flag string, n, least, most float64) {
-		if err == nil && !(n >= least && n <= most) {
-			err = fmt.Errorf("--%s %.10g is not between %.0f and %.0f", flag, n, least, most)
+	within := func(flag string, n, lo, hi float64) {
+		if err == nil && !(n >= lo && n <= hi) {
+			err = fmt.Errorf("--%s %.10g is not between %.0f and %.0f", flag, n, lo, hi)
 		}
 	}
 	within("connections", float64(o.Connections), 1, 10_000)
@@ -73,14 +73,14 @@ func (f *loadFlags) checkShop(regions []string) (err error) {
 	if err != nil {
 		return err
 	}
-	least, most, isRange := strings.Cut(f.cartLines, "-")
+	lo, hi, isRange := strings.Cut(f.cartLines, "-")
 	if !isRange {
-		most = least
+		hi = lo
 	}
 	var bad [2]error
-	o.LeastLines, bad[0] = strconv.Atoi(least)
-	o.MostLines, bad[1] = strconv.Atoi(most)
-	if errors.Join(bad[:]...) != nil || o.LeastLines < 1 || o.LeastLines > o.MostLines || o.MostLines > min(1000, o.Products) {
+	o.MinLines, bad[0] = strconv.Atoi(lo)
+	o.MaxLines, bad[1] = strconv.Atoi(hi)
+	if errors.Join(bad[:]...) != nil || o.MinLines < 1 || o.MinLines > o.MaxLines || o.MaxLines > min(1000, o.Products) {
 		return fmt.Errorf("--cart-lines %q is not from 1 to 1000 lines, as 5 or 1-20, or more than there are --products", f.cartLines)
 	}
 	if o.Mix, err = shop.ParseWeights(f.mix, result.KindNames[:result.Create]); err != nil {

@@ -27,7 +27,7 @@ func TestShortForms(t *testing.T) {
 }
 
 func TestFilesAreTriedFirst(t *testing.T) {
-	shop, url := startCounter(t)
+	shop, url := startRecordingServer(t)
 	kept, nowhere := writeFile(t, oneInvoice), filepath.Join(t.TempDir(), "no", "file")
 	for _, args := range [][]string{{"run", "--json", kept, "--csv"}, {"find-max", "--json"}, {"verify", "--ledger"}, {"replay", kept, "--json"}} {
 		wantRun(t, append(args, nowhere, url), exitFailed, "cannot be written")

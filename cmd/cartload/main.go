@@ -38,7 +38,7 @@ func (e *exit) Error() string { return e.err.Error() }
 func (e *exit) Unwrap() error { return e.err }
 
 // broken returns the error for what does not hold, and nil if that is nothing.
-func broken(what string) error {
+func checkFailure(what string) error {
 	if what == "" {
 		return nil
 	}
@@ -87,7 +87,7 @@ Every flag can also be set as CARTLOAD_<FLAG>, as in CARTLOAD_RATE=1k.`,
 	root.AddCommand(runCommand(), findMaxCommand(), verifyCommand(), replayCommand(), compareCommand(), mergeCommand(), reportCommand(), calibrateCommand(), idleCommand())
 	program.AddCommands(root, root.Args)
 	for _, cmd := range root.Commands() {
-		cmd.Flags().VisitAll(takeUnits)
+		cmd.Flags().VisitAll(acceptUnits)
 	}
 	root.SetArgs(withCommand(root, args))
 

@@ -140,7 +140,7 @@ func TestVersion(t *testing.T) {
 	}
 }
 
-func TestHelpTellsEveryFlag(t *testing.T) {
+func TestHelpListsEveryFlag(t *testing.T) {
 	var stdout bytes.Buffer
 	if code := run(t.Context(), []string{"replay", "--help"}, &stdout, io.Discard); code != exitOK {
 		t.Errorf("exit code %d", code)
@@ -152,7 +152,7 @@ func TestHelpTellsEveryFlag(t *testing.T) {
 	}
 }
 
-func TestMissingAndBadFilesAreTold(t *testing.T) {
+func TestMissingAndBadFilesAreReported(t *testing.T) {
 	node := new(fakecart.Server).Start(t, 1)[0]
 	url := node.URL
 	good, bad := writeFile(t, oneInvoice), writeFile(t, header+"1,A,TEE,x,,1.00,,\n")

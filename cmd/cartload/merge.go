@@ -42,7 +42,7 @@ Exit codes: 0 the results were added up; 1 they cannot be; 2 usage; 3 an --asser
 				fmt.Fprintln(cmd.ErrOrStderr(), "cartload: warning: "+warning)
 			}
 			total.Judge(conditions)
-			return out.tell(total, nil, cmd.OutOrStdout())
+			return out.finish(total, nil, cmd.OutOrStdout())
 		},
 	}
 	cmd.Flags().StringArrayVar(&asserts, "assert", nil, "`condition` that the sum has to hold: "+result.ConditionHelp+"; may be repeated")

@@ -37,11 +37,11 @@ func runProcess(t *testing.T, args ...string) result.Rounds {
 	if out, err := exec.CommandContext(t.Context(), os.Args[0], args...).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	z, err := result.Read(path)
+	results, err := result.Read(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return z
+	return results
 }
 
 func TestRealFaults(t *testing.T) {
@@ -97,8 +97,8 @@ func TestRealEqualRuns(t *testing.T) {
 		for range 100 {
 			pairs.Go(func() error {
 				t.Run(shape.rounds+"x"+shape.duration, func(t *testing.T) {
-					z := runProcess(t, url, "--against", url, "--rounds", shape.rounds, "--duration", shape.duration)
-					c, err := compare.Runs(z.Runs, z.Against, nil)
+					results := runProcess(t, url, "--against", url, "--rounds", shape.rounds, "--duration", shape.duration)
+					c, err := compare.Runs(results.Runs, results.Against, nil)
 					if err != nil {
 						t.Fatal(err)
 					}

@@ -144,5 +144,5 @@ func (f *replayFlags) replay(ctx context.Context, e meter.Engine, conditions []r
 	}
 	r, err := invoices.Run(ctx, e)
 	r.Judge(conditions)
-	return f.out.tell(r, errors.Join(err, e.Logs.Close()), stdout)
+	return f.out.finish(r, errors.Join(err, e.Logs.Close()), stdout)
 }

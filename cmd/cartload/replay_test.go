@@ -168,7 +168,7 @@ func TestVerifierCatches(t *testing.T) {
 	}
 }
 
-func TestLostAnswersAreReplayed(t *testing.T) {
+func TestLostResponsesAreReplayed(t *testing.T) {
 	fake, url := startFake(t)
 	n := 0 // counts requests of both kinds
 	fake.Fault = func(int64) fakecart.Fault {
@@ -185,7 +185,7 @@ func TestLostAnswersAreReplayed(t *testing.T) {
 	}
 }
 
-func TestRefusedRow(t *testing.T) {
+func TestRejectedRow(t *testing.T) {
 	fake, url := startFake(t)
 	var n atomic.Int64
 	fake.Intercept = func(_ int, w http.ResponseWriter, r *http.Request) bool {
@@ -224,7 +224,7 @@ func TestUnacknowledgedRowGivesItsCartUp(t *testing.T) {
 	}
 }
 
-func TestNobodyThereStopsTheRun(t *testing.T) {
+func TestUnresponsiveTargetStopsTheRun(t *testing.T) {
 	_, url := startFake(t)
 	dead := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
 	defer dead.Close()
@@ -269,7 +269,7 @@ func TestEveryTargetIsReadBack(t *testing.T) {
 	}
 }
 
-func TestOnlyTheFirstMismatchesAreTold(t *testing.T) {
+func TestOnlyTheFirstMismatchesAreReported(t *testing.T) {
 	fake, url := startFake(t)
 	fake.Show = func(_ int, _ *fakecart.Cart, c *api.Cart) { c.TotalQuantity++ }
 	code, rep, printed := replayFile(t.Context(), t, manyInvoices(30), "--target", url)
@@ -352,7 +352,7 @@ func TestReplayAtARate(t *testing.T) {
 	}
 }
 
-func TestReplaySkipsWhatNoCartHolds(t *testing.T) {
+func TestReplaySkipsUnrepresentableRows(t *testing.T) {
 	_, url := startFake(t)
 	code, rep, printed := replayFile(t.Context(), t, header+`1,A,TEE,9999,,1,,
 A2,B,Adjust bad debt,1,,700.06,,

@@ -22,11 +22,11 @@ percentile, the convergence lag where it was measured, the tables, and what was 
 The page needs nothing beside itself.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, files []string) error {
-			z, err := result.Read(files[0])
+			results, err := result.Read(files[0])
 			if err != nil {
 				return &exit{exitFailed, err}
 			}
-			page, err := report.HTML(slices.Concat(z.Runs, z.Against))
+			page, err := report.HTML(slices.Concat(results.Runs, results.Against))
 			if err == nil {
 				if output == "" {
 					output = strings.TrimSuffix(files[0], ".json") + ".html"

@@ -181,18 +181,18 @@ func (p *plan) run(ctx context.Context, stdout io.Writer) error {
 		return &exit{exitFailed, err}
 	}
 	if p.rounds > 1 || len(sides) > 1 {
-		z, err := p.takeTurns(ctx, sides, files, stdout)
-		return p.tellRounds(z, errors.Join(err, files.Close()), stdout)
+		results, err := p.runRounds(ctx, sides, files, stdout)
+		return p.finishRounds(results, errors.Join(err, files.Close()), stdout)
 	}
-	r, err := p.once(ctx, sides[0], files)
+	r, err := p.runOnce(ctx, sides[0], files)
 	if err = errors.Join(err, files.Close()); r == nil {
 		return &exit{exitFailed, err}
 	}
-	return p.out.tell(r, err, stdout)
+	return p.out.finish(r, err, stdout)
 }
 
 // once makes the load, with all that goes on before and beside it. There is no result if it did not begin.
-func (p *plan) once(ctx context.Context, g *shop.Generator, files *meter.Logs) (r *result.Result, err error) {
+func (p *plan) runOnce(ctx context.Context, g *shop.Generator, files *meter.Logs) (r *result.Result, err error) {
 	g.Logs, g.Lags = nil, nil
 	if p.warmUp > 0 {
 		rate := p.load.Schedule.Stages[0].From
@@ -200,7 +200,7 @@ func (p *plan) once(ctx context.Context, g *shop.Generator, files *meter.Logs) (
 			return nil, err
 		}
 	}
-	var w *verify.Witnesses
+	var w *verify.Verifier
 	if p.verify {
 		if w, err = verify.Start(ctx, g.Servers, besideLoad(p.options.Seed)); err != nil {
 			return nil, err

@@ -23,7 +23,7 @@ import (
 func TestLogs(t *testing.T) {
 	url := startCartd(t, func(next http.Handler) http.Handler { return next })
 	base := filepath.Join(t.TempDir(), "load")
-	args := append(twice(url), "--verify", "--carts", "10", "--duration", "2500ms")
+	args := append(asTwoTargets(url), "--verify", "--carts", "10", "--duration", "2500ms")
 	for _, format := range []string{".ndjson", ".csv", ".hlog"} {
 		args = append(args, "--log", base+format)
 	}
@@ -103,7 +103,7 @@ func sinceStart(s result.Second) time.Duration {
 }
 
 func TestLogThatCannotBeWritten(t *testing.T) {
-	shop, url := startCounter(t)
+	shop, url := startRecordingServer(t)
 	code, _, printed := runLoad(t.Context(), t, "--target", url, "--log", filepath.Join(t.TempDir(), "no", "load.csv"))
 	if code != exitFailed || !strings.Contains(printed, "no such file") || len(shop.requests) > 0 {
 		t.Errorf("exit code %d: %s", code, printed)

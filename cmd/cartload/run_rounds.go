@@ -62,7 +62,7 @@ func (p *plan) checkRounds() (err error) {
 }
 
 // takeTurns makes the rounds. Each begins with the side that ended the one before, so that a drift favours neither.
-func (p *plan) takeTurns(ctx context.Context, sides []*shop.Generator, files *meter.Logs, stdout io.Writer) (z result.Rounds, err error) {
+func (p *plan) runRounds(ctx context.Context, sides []*shop.Generator, files *meter.Logs, stdout io.Writer) (results result.Rounds, err error) {
 	for round := range p.rounds {
 		for turn := range sides {
 			side := (round + turn) % len(sides)
@@ -70,41 +70,41 @@ func (p *plan) takeTurns(ctx context.Context, sides []*shop.Generator, files *me
 			if len(sides) > 1 {
 				p.load.Title += []string{", old", ", new"}[side]
 			}
-			r, err := p.once(ctx, sides[side], files)
+			r, err := p.runOnce(ctx, sides[side], files)
 			if err != nil {
-				return z, err
+				return results, err
 			}
 			if side == 0 {
-				z.Runs = append(z.Runs, r)
+				results.Runs = append(results.Runs, r)
 			} else {
-				z.Against = append(z.Against, r)
+				results.Against = append(results.Against, r)
 			}
 			fmt.Fprintf(stdout, "%s: %s\n", p.load.Title, r.Brief())
 			if p.earlyStop && r.Broken() != "" {
-				return z, nil
+				return results, nil
 			}
 		}
 	}
-	return z, nil
+	return results, nil
 }
 
 // tellRounds writes the files and compares the sides. It returns an error if the exit code is not 0.
-func (p *plan) tellRounds(z result.Rounds, ended error, stdout io.Writer) error {
-	if len(z.Runs) > 0 {
-		ended = errors.Join(ended, p.out.write(z))
+func (p *plan) finishRounds(results result.Rounds, ended error, stdout io.Writer) error {
+	if len(results.Runs) > 0 {
+		ended = errors.Join(ended, p.out.write(results))
 	}
 	var compared error
-	if len(z.Against) > 0 {
+	if len(results.Against) > 0 {
 		fmt.Fprintln(stdout)
 		nameSides(stdout, p.server.targets, p.against)
-		compared = tellComparison(z, p.thresholds, stdout)
+		compared = printComparison(results, p.thresholds, stdout)
 	}
 	if ended != nil {
 		return &exit{exitFailed, ended}
 	}
-	for _, r := range slices.Concat(z.Runs, z.Against) {
+	for _, r := range slices.Concat(results.Runs, results.Against) {
 		if wrong := r.Broken(); wrong != "" {
-			return broken(strings.Join(r.Targets, ", ") + ": " + wrong)
+			return checkFailure(strings.Join(r.Targets, ", ") + ": " + wrong)
 		}
 	}
 	return compared

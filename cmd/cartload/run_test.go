@@ -24,29 +24,29 @@ import (
 )
 
 // counter is a shop that remembers what was asked of it, and answers as it is told.
-type counter struct {
-	answer func(w http.ResponseWriter, r *http.Request) bool // whether that was the answer; may be nil
+type recordingServer struct {
+	respond func(w http.ResponseWriter, r *http.Request) bool // whether that was the answer; may be nil
 
 	mu       sync.Mutex
 	requests []string // method, path, body
 	headers  []http.Header
 }
 
-func startCounter(t *testing.T) (*counter, string) {
-	c := new(counter)
+func startRecordingServer(t *testing.T) (*recordingServer, string) {
+	c := new(recordingServer)
 	s := httptest.NewServer(c)
 	t.Cleanup(s.Close)
 	return c, s.URL
 }
 
-func (c *counter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (c *recordingServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.requests = append(c.requests, fmt.Sprintf("%s %s %s", r.Method, r.URL.Path, body))
 	c.headers = append(c.headers, r.Header)
 	n := len(c.requests)
-	if c.answer != nil && c.answer(w, r) {
+	if c.respond != nil && c.respond(w, r) {
 		return
 	}
 	w.Header().Set("Cart-Context", fmt.Sprint("context-", n))
@@ -57,7 +57,7 @@ func (c *counter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // kinds returns how many requests of each kind there were.
-func (c *counter) kinds() map[string]int {
+func (c *recordingServer) kinds() map[string]int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	kinds := make(map[string]int)
@@ -97,7 +97,7 @@ func runLoad(ctx context.Context, t *testing.T, args ...string) (code int, r res
 }
 
 func TestRun(t *testing.T) {
-	shop, url := startCounter(t)
+	shop, url := startRecordingServer(t)
 	code, r, printed := runLoad(t.Context(), t, "--target", url, "--rate", "1k", "--duration", "1s", "--carts", "50", "--cart-writes", "20",
 		"--mix", "browse=4,add=3,set=1,remove=1,clear=1", "--seed", "5", "--header", "Authorization: Bearer key", "--warm-up", "100ms")
 	if code != exitOK || r.Requests != 1000 || r.Answered != 1000 || r.Dropped+display.Sum(r.Problems) != 0 || r.Seed != 5 {
@@ -143,7 +143,7 @@ func TestRun(t *testing.T) {
 func TestSameSeedSameRequests(t *testing.T) {
 	var all [3][]string
 	for i, seed := range []string{"7", "7", "8"} {
-		shop, url := startCounter(t)
+		shop, url := startRecordingServer(t)
 		code, _, printed := runLoad(t.Context(), t, "--target", url, "--rate", "2k", "--duration", "200ms", "--carts", "20", "-c", "1",
 			"--seed", seed, "--arrivals", "poisson", "--cart-lines", "1-9", "--cart-writes", "10")
 		if code != exitOK {
@@ -159,12 +159,12 @@ func TestSameSeedSameRequests(t *testing.T) {
 	}
 }
 
-func TestShoppersGoWhereTheyShould(t *testing.T) {
+func TestShoppersFollowWeightsAndRoaming(t *testing.T) {
 	for _, roaming := range []bool{false, true} {
-		var shops []*counter
+		var shops []*recordingServer
 		var args []string
 		for _, region := range []string{"eu", "eu", "us"} {
-			s, url := startCounter(t)
+			s, url := startRecordingServer(t)
 			shops = append(shops, s)
 			args = append(args, "--target", region+"="+url)
 		}
@@ -196,9 +196,9 @@ func TestShoppersGoWhereTheyShould(t *testing.T) {
 	}
 }
 
-func TestFailuresAreToldApart(t *testing.T) {
-	shop, url := startCounter(t)
-	shop.answer = func(w http.ResponseWriter, r *http.Request) bool {
+func TestFailuresAreClassified(t *testing.T) {
+	shop, url := startRecordingServer(t)
+	shop.respond = func(w http.ResponseWriter, r *http.Request) bool {
 		switch {
 		case r.URL.Path == "/v1/carts":
 			return false
@@ -226,8 +226,8 @@ func TestFailuresAreToldApart(t *testing.T) {
 }
 
 func TestRunThatCannotBegin(t *testing.T) {
-	shop, url := startCounter(t)
-	shop.answer = func(w http.ResponseWriter, _ *http.Request) bool {
+	shop, url := startRecordingServer(t)
+	shop.respond = func(w http.ResponseWriter, _ *http.Request) bool {
 		fakecart.WriteProblem(w, http.StatusUnprocessableEntity, "invalid-request")
 		return true
 	}
@@ -239,23 +239,23 @@ func TestRunThatCannotBegin(t *testing.T) {
 	if code != exitFailed || !strings.Contains(printed, url+" refuses a cart: 422 invalid-request: the fake says so") {
 		t.Errorf("exit code %d: %s", code, printed)
 	}
-	shop.answer = func(w http.ResponseWriter, _ *http.Request) bool {
+	shop.respond = func(w http.ResponseWriter, _ *http.Request) bool {
 		fakecart.WriteProblem(w, http.StatusTooManyRequests, "rate-limited")
 		return true
 	}
 	if code, _, printed = runLoad(t.Context(), t, "--target", url); code != exitFailed || !strings.Contains(printed, "--rate-limit 0") {
 		t.Errorf("exit code %d: %s", code, printed)
 	}
-	shop.answer = func(http.ResponseWriter, *http.Request) bool { return true }
+	shop.respond = func(http.ResponseWriter, *http.Request) bool { return true }
 	if code, _, printed = runLoad(t.Context(), t, "--target", url); code != exitFailed || !strings.Contains(printed, "is it cartd?") {
 		t.Errorf("exit code %d: %s", code, printed)
 	}
 }
 
 func TestRunInterrupted(t *testing.T) {
-	shop, url := startCounter(t)
+	shop, url := startRecordingServer(t)
 	ctx, cancel := context.WithCancelCause(t.Context())
-	shop.answer = func(http.ResponseWriter, *http.Request) bool {
+	shop.respond = func(http.ResponseWriter, *http.Request) bool {
 		if len(shop.requests) == 20 {
 			cancel(errors.New("interrupt signal received"))
 		}
@@ -268,9 +268,9 @@ func TestRunInterrupted(t *testing.T) {
 }
 
 func TestInterruptedBeforeTheRun(t *testing.T) {
-	shop, url := startCounter(t)
+	shop, url := startRecordingServer(t)
 	ctx, cancel := context.WithCancelCause(t.Context())
-	shop.answer = func(http.ResponseWriter, *http.Request) bool {
+	shop.respond = func(http.ResponseWriter, *http.Request) bool {
 		if len(shop.requests) == 20 {
 			cancel(errors.New("interrupt signal received"))
 		}
@@ -283,7 +283,7 @@ func TestInterruptedBeforeTheRun(t *testing.T) {
 }
 
 func TestClosedRun(t *testing.T) {
-	_, url := startCounter(t)
+	_, url := startRecordingServer(t)
 	code, r, printed := runLoad(t.Context(), t, "--target", url, "--carts", "10", "--duration", "200ms", "--closed", "-c", "2")
 	if code != exitOK || !r.Closed || r.Answered == 0 || !strings.Contains(printed, "leave out") || strings.Contains(printed, "sent late by") {
 		t.Errorf("exit code %d: %s", code, printed)
@@ -291,7 +291,7 @@ func TestClosedRun(t *testing.T) {
 }
 
 func TestAssert(t *testing.T) {
-	_, url := startCounter(t)
+	_, url := startRecordingServer(t)
 	args := []string{"--target", url, "--carts", "5", "--duration", "100ms", "--assert", "err<1%"}
 	if code, r, printed := runLoad(t.Context(), t, args...); code != exitOK || len(r.Verdicts) != 1 || !r.Verdicts[0].Held {
 		t.Errorf("exit code %d: %s", code, printed)

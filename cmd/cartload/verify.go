@@ -19,10 +19,10 @@ import (
 // verifyFlags is what the command line says of a verification.
 type verifyFlags struct {
 	verify.Options
-	server  serverFlags
-	out     outputFlags
-	asserts []string
-	ledger  string
+	server      serverFlags
+	out         outputFlags
+	asserts     []string
+	historyFile string
 }
 
 func verifyCommand() *cobra.Command {
@@ -81,7 +81,7 @@ func (f *verifyFlags) flags(flags *pflag.FlagSet) {
 	flags.DurationVar(&f.Converge, "converge", 10*time.Second, "how long after the last answer all targets have to show the same")
 	flags.Uint64Var(&f.Seed, "seed", 0, "`number` that the random choices of clients follow from; when they make them, time decides; 0: a new one")
 	flags.StringArrayVar(&f.asserts, "assert", nil, "`condition` that the convergence lag has to hold: "+result.LagHelp+"; may be repeated")
-	flags.StringVar(&f.ledger, "ledger", "", "write all writes to this `file`, a JSON object a line: when each was begun and what became of it")
+	flags.StringVar(&f.historyFile, "ledger", "", "write all writes to this `file`, a JSON object a line: when each was begun and what became of it")
 	f.out.flags(flags)
 }
 
@@ -123,7 +123,7 @@ func (f *verifyFlags) verify(ctx context.Context, conditions []result.Condition,
 	if err != nil {
 		return err
 	}
-	if err := f.out.check(f.ledger); err != nil {
+	if err := f.out.check(f.historyFile); err != nil {
 		return err
 	}
 	if err := e.Servers.Check(ctx); err != nil {
@@ -142,13 +142,13 @@ func (f *verifyFlags) verify(ctx context.Context, conditions []result.Condition,
 		return &exit{exitFailed, err}
 	}
 	err = errors.Join(v.Print(stdout), f.out.write(v))
-	if f.ledger != "" {
-		err = errors.Join(err, w.WriteLedger(f.ledger))
+	if f.historyFile != "" {
+		err = errors.Join(err, w.WriteHistory(f.historyFile))
 	}
 	if err != nil {
 		return &exit{exitFailed, err}
 	}
 	r := result.Result{Verification: v}
 	r.Judge(conditions)
-	return broken(r.Broken())
+	return checkFailure(r.Broken())
 }

@@ -59,7 +59,7 @@ func runVerify(t *testing.T, args ...string) (code int, v result.Verification, p
 
 // forgetful loses an add, doubles another one and undoes a removal, all of which it had acknowledged after so many writes.
 // It does so when the clients have stopped: the first who reads without Cart-Context is the audit.
-type forgetful struct {
+type corruptingHandler struct {
 	http.Handler
 	after int
 
@@ -72,7 +72,7 @@ type forgetful struct {
 
 type operation struct{ path, body string }
 
-func (f *forgetful) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (f *corruptingHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	f.mu.Lock()
 	if r.Method != http.MethodGet {
 		body, _ := io.ReadAll(r.Body)
@@ -91,7 +91,7 @@ func (f *forgetful) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // note chooses what will be spoiled.
-func (f *forgetful) note(path string, body []byte) {
+func (f *corruptingHandler) note(path string, body []byte) {
 	f.writes++
 	var batch api.OperationBatch
 	if cart, isAdd := strings.CutSuffix(path, "/line-items"); isAdd {
@@ -124,12 +124,12 @@ func (f *forgetful) note(path string, body []byte) {
 	}
 }
 
-func TestVerifyCatchesOneInTenThousand(t *testing.T) {
+func TestVerifyCatchesRareCorruption(t *testing.T) {
 	testutil.SkipUnlessLong(t)
 	writes, carts := testutil.Size(1500, 10_000), testutil.Size("45", "300")
-	var f *forgetful
+	var f *corruptingHandler
 	url := startCartd(t, func(next http.Handler) http.Handler {
-		f = &forgetful{Handler: next, after: writes / 2, units: make(map[string]int)}
+		f = &corruptingHandler{Handler: next, after: writes / 2, units: make(map[string]int)}
 		return f
 	})
 	code, v, printed := runVerify(t, "--target", url, "--writes", fmt.Sprint(writes), "--duration", "10m", "--clients", "64", "--carts", carts)
@@ -141,7 +141,7 @@ func TestVerifyCatchesOneInTenThousand(t *testing.T) {
 	}
 }
 
-func TestVerifyLedger(t *testing.T) {
+func TestVerifyWritesHistory(t *testing.T) {
 	url := startCartd(t, func(next http.Handler) http.Handler { return next })
 	path := filepath.Join(t.TempDir(), "ledger.ndjson")
 	code, v, printed := runVerify(t, "--target", url, "--writes", "100", "--ledger", path)
@@ -167,17 +167,17 @@ func TestVerifyLedger(t *testing.T) {
 }
 
 // twice returns targets that are two for whoever does not look closely, and one server.
-func twice(url string) []string {
+func asTwoTargets(url string) []string {
 	return []string{"--target", "eu=" + url, "--target", "us=" + strings.Replace(url, "127.0.0.1", "localhost", 1)}
 }
 
 func TestConvergenceLag(t *testing.T) {
 	url := startCartd(t, func(next http.Handler) http.Handler { return next })
-	code, v, printed := runVerify(t, append(twice(url), "--writes", testutil.Size("250", "500"), "--assert", "lag.p99<1h")...)
+	code, v, printed := runVerify(t, append(asTwoTargets(url), "--writes", testutil.Size("250", "500"), "--assert", "lag.p99<1h")...)
 	if code != exitOK || v.Lag == nil || v.Lag.FromAnswer.Count == 0 || v.Lag.Unseen != 0 || v.Lag.FromSend.Max == 0 || !strings.Contains(printed, "in another region") {
 		t.Errorf("exit code %d, %+v: %s", code, v.Lag, printed)
 	}
-	if code, _, printed = runVerify(t, append(twice(url), "--writes", testutil.Size("250", "500"), "--assert", "lag.max<1ns")...); code != exitWrong || !strings.Contains(printed, "cartload: lag.max<1ns: it was ") {
+	if code, _, printed = runVerify(t, append(asTwoTargets(url), "--writes", testutil.Size("250", "500"), "--assert", "lag.max<1ns")...); code != exitWrong || !strings.Contains(printed, "cartload: lag.max<1ns: it was ") {
 		t.Errorf("exit code %d: %s", code, printed)
 	}
 	if code, v, printed = runVerify(t, "--target", url, "--writes", "50"); code != exitOK || v.Lag != nil || !strings.Contains(printed, "nothing to measure") {
@@ -187,7 +187,7 @@ func TestConvergenceLag(t *testing.T) {
 	// Beside a load, and in its report.
 	path := filepath.Join(t.TempDir(), "result.json")
 	var out bytes.Buffer
-	args := append([]string{"run", "--verify", "--json", path, "--duration", "2s", "--carts", "10"}, twice(url)...)
+	args := append([]string{"run", "--verify", "--json", path, "--duration", "2s", "--carts", "10"}, asTwoTargets(url)...)
 	if code := run(t.Context(), args, &out, &out); code != exitOK || !strings.Contains(out.String(), "from its acknowledgement") {
 		t.Fatalf("exit code %d: %s", code, &out)
 	}

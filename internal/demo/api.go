@@ -17,24 +17,24 @@ const maxBody = 64 << 10 // bytes
 // Handler serves the page, and the API that it uses, /demo/…. It refuses what another site sends to change something.
 func (c *Cluster) Handler(page web.Options) http.Handler {
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /demo/state", func(w http.ResponseWriter, _ *http.Request) { c.tell(w) })
+	mux.HandleFunc("GET /demo/state", func(w http.ResponseWriter, _ *http.Request) { c.writeState(w) })
 	mux.HandleFunc("PATCH /demo/links", c.patchLinks)
 	mux.HandleFunc("POST /demo/heal", func(w http.ResponseWriter, _ *http.Request) {
 		c.heal()
-		c.tell(w)
+		c.writeState(w)
 	})
 	mux.HandleFunc("PATCH /demo/regions/{region}", c.patchRegion)
 	mux.HandleFunc("PATCH /demo/nodes/{node}", c.patchNode)
 	mux.HandleFunc("PATCH /demo/load", c.patchLoad)
 	mux.HandleFunc("GET /demo/events", c.events)
-	mux.HandleFunc("GET /demo/carts/{cart}/history", c.tellHistory)
+	mux.HandleFunc("GET /demo/carts/{cart}/history", c.getHistory)
 	mux.Handle("/demo/nodes/{node}/v1/", c.proxy())
 	mux.Handle("/", web.Handler(page, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		fail(w, r, http.StatusNotFound, "not-found", "There is no such path", "")
+		writeProblem(w, r, http.StatusNotFound, "not-found", "There is no such path", "")
 	})))
 	protection := http.NewCrossOriginProtection()
 	protection.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		fail(w, r, http.StatusForbidden, "forbidden", "Another site may change nothing here", "")
+		writeProblem(w, r, http.StatusForbidden, "forbidden", "Another site may change nothing here", "")
 	}))
 	return protection.Handler(mux)
 }
@@ -43,7 +43,7 @@ func (c *Cluster) Handler(page web.Options) http.Handler {
 func (c *Cluster) proxy() http.Handler {
 	down := func(w http.ResponseWriter, r *http.Request, detail string) {
 		w.Header().Set("Retry-After", "1")
-		fail(w, r, http.StatusServiceUnavailable, "node-down", "The node does not answer", detail)
+		writeProblem(w, r, http.StatusServiceUnavailable, "node-down", "The node does not answer", detail)
 	}
 	proxy := &httputil.ReverseProxy{
 		Transport:     c.client,
@@ -61,14 +61,14 @@ func (c *Cluster) proxy() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		n := c.node(r.PathValue("node"))
 		if n == nil {
-			fail(w, r, http.StatusNotFound, "not-found", "There is no such node", "")
+			writeProblem(w, r, http.StatusNotFound, "not-found", "There is no such node", "")
 			return
 		}
-		if life, _ := n.look(); life != Running {
+		if life, _ := n.status(); life != Running {
 			down(w, r, fmt.Sprintf("%s is %s", n.name, life))
 			return
 		}
-		c.remember(r)
+		c.keepHistory(r)
 		proxy.ServeHTTP(w, r)
 	})
 }
@@ -87,75 +87,75 @@ func (c *Cluster) patchLinks(w http.ResponseWriter, r *http.Request) {
 	var body struct {
 		Links []linkChange `json:"links"`
 	}
-	if !read(w, r, &body) {
+	if !readJSON(w, r, &body) {
 		return
 	}
 	if err := c.changeLinks(body.Links); err != nil {
-		refuse(w, r, err)
+		reject(w, r, err)
 		return
 	}
-	c.tell(w)
+	c.writeState(w)
 }
 
 func (c *Cluster) patchRegion(w http.ResponseWriter, r *http.Request) {
 	var body struct {
 		Cut bool `json:"cut"`
 	}
-	if !read(w, r, &body) {
+	if !readJSON(w, r, &body) {
 		return
 	}
 	if err := c.cutOff(r.PathValue("region"), body.Cut); err != nil {
-		refuse(w, r, err)
+		reject(w, r, err)
 		return
 	}
-	c.tell(w)
+	c.writeState(w)
 }
 
 func (c *Cluster) patchNode(w http.ResponseWriter, r *http.Request) {
 	var body struct {
 		State Life `json:"state"`
 	}
-	if !read(w, r, &body) {
+	if !readJSON(w, r, &body) {
 		return
 	}
 	if err := c.changeNode(r.Context(), r.PathValue("node"), body.State); err != nil {
-		refuse(w, r, err)
+		reject(w, r, err)
 		return
 	}
-	c.tell(w)
+	c.writeState(w)
 }
 
 // tell answers with the state.
-func (c *Cluster) tell(w http.ResponseWriter) { answer(w, c.state()) }
+func (c *Cluster) writeState(w http.ResponseWriter) { writeJSON(w, c.state()) }
 
-func answer(w http.ResponseWriter, body any) {
+func writeJSON(w http.ResponseWriter, body any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
 	_ = json.NewEncoder(w).Encode(body) // who asked may be gone
 }
 
 // read reads a body, or answers that it cannot.
-func read(w http.ResponseWriter, r *http.Request, body any) bool {
+func readJSON(w http.ResponseWriter, r *http.Request, body any) bool {
 	d := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxBody))
 	d.DisallowUnknownFields()
 	if err := d.Decode(body); err != nil {
-		fail(w, r, http.StatusBadRequest, "malformed-request", "The request cannot be read", err.Error())
+		writeProblem(w, r, http.StatusBadRequest, "malformed-request", "The request cannot be read", err.Error())
 		return false
 	}
 	return true
 }
 
 // refuse answers that a request asks for what there is not, or cannot be.
-func refuse(w http.ResponseWriter, r *http.Request, err error) {
-	if errors.Is(err, errNowhere) {
-		fail(w, r, http.StatusNotFound, "not-found", "There is no such region or node", err.Error())
+func reject(w http.ResponseWriter, r *http.Request, err error) {
+	if errors.Is(err, errUnknownName) {
+		writeProblem(w, r, http.StatusNotFound, "not-found", "There is no such region or node", err.Error())
 		return
 	}
-	fail(w, r, http.StatusUnprocessableEntity, "validation-failed", "A value is out of range", err.Error())
+	writeProblem(w, r, http.StatusUnprocessableEntity, "validation-failed", "A value is out of range", err.Error())
 }
 
 // fail answers with a problem, as the API of nodes does.
-func fail(w http.ResponseWriter, r *http.Request, status int, kind, title, detail string) {
+func writeProblem(w http.ResponseWriter, r *http.Request, status int, kind, title, detail string) {
 	w.Header().Set("Content-Type", "application/problem+json")
 	w.Header().Set("Cache-Control", "no-store")
 	w.WriteHeader(status)

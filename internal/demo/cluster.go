@@ -134,7 +134,7 @@ func (c *Cluster) start(ctx context.Context) error {
 	if err := inParallel(first, func(n *machine) error { return n.start(ctx, c, nil, addresses(first, n, wanPort)) }); err != nil {
 		return err
 	}
-	return inParallel(others, func(n *machine) error { return n.start(ctx, c, addresses(c.in(n.region), n, gossipPort), nil) })
+	return inParallel(others, func(n *machine) error { return n.start(ctx, c, addresses(c.nodesOf(n.region), n, gossipPort), nil) })
 }
 
 // Stop ends all nodes, and returns when nothing of the cluster runs any more.
@@ -155,7 +155,7 @@ func (c *Cluster) Stop() error {
 func (c *Cluster) changeNode(ctx context.Context, name string, to Life) error {
 	n := c.node(name)
 	if n == nil {
-		return fmt.Errorf("%w: %q", errNowhere, name)
+		return fmt.Errorf("%w: %q", errUnknownName, name)
 	}
 	defer c.pulse.beat()
 	return n.change(ctx, c, to)
@@ -175,7 +175,7 @@ const readyTick = 20 * time.Millisecond
 
 func (c *Cluster) isReady() bool {
 	for _, n := range c.nodes {
-		if _, p := n.look(); p == nil || !p.Ready() {
+		if _, p := n.status(); p == nil || !p.Ready() {
 			return false
 		}
 		for _, r := range c.options.Regions {
@@ -199,7 +199,7 @@ func (c *Cluster) traffic() map[[2]string]network.Traffic {
 }
 
 // in returns the nodes of a region.
-func (c *Cluster) in(region string) (nodes []*machine) {
+func (c *Cluster) nodesOf(region string) (nodes []*machine) {
 	for _, n := range c.nodes {
 		if n.region == region {
 			nodes = append(nodes, n)
@@ -209,9 +209,9 @@ func (c *Cluster) in(region string) (nodes []*machine) {
 }
 
 // addresses returns a port of all nodes but one.
-func addresses(nodes []*machine, but *machine, port uint16) (all []string) {
+func addresses(nodes []*machine, except *machine, port uint16) (all []string) {
 	for _, n := range nodes {
-		if n != but {
+		if n != except {
 			all = append(all, n.at(port))
 		}
 	}

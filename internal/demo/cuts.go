@@ -32,15 +32,15 @@ func (c *cuts) of(region string) []Cut {
 }
 
 // has reports whether a region is cut off now.
-func (c *cuts) has(region string) bool { return lasts(c.of(region)) }
+func (c *cuts) has(region string) bool { return isOngoing(c.of(region)) }
 
-func lasts(all []Cut) bool { return len(all) > 0 && all[len(all)-1].Until == nil }
+func isOngoing(all []Cut) bool { return len(all) > 0 && all[len(all)-1].Until == nil }
 
 func (c *cuts) set(region string, cut bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch all, now := c.byRegion[region], time.Now().UTC(); {
-	case cut == lasts(all):
+	case cut == isOngoing(all):
 	case cut:
 		c.byRegion[region] = append(all[max(0, len(all)+1-maxCuts):], Cut{From: now})
 	default:
@@ -50,9 +50,9 @@ func (c *cuts) set(region string, cut bool) {
 
 // cutOff cuts a region off, or connects it with all that are not cut off themselves.
 func (c *Cluster) cutOff(region string, cut bool) error {
-	here := c.in(region)
+	here := c.nodesOf(region)
 	if len(here) == 0 {
-		return fmt.Errorf("%w: %q", errNowhere, region)
+		return fmt.Errorf("%w: %q", errUnknownName, region)
 	}
 	c.faults.Lock()
 	defer c.faults.Unlock()
@@ -76,7 +76,7 @@ func (c *Cluster) cutOff(region string, cut bool) error {
 func (c *Cluster) isolated() (regions []string) {
 	for _, a := range c.options.Regions {
 		linked := slices.ContainsFunc(c.options.Regions, func(b Region) bool {
-			here, there := c.in(a.Name), c.in(b.Name)
+			here, there := c.nodesOf(a.Name), c.nodesOf(b.Name)
 			return a != b && (!c.link(a.Name, b.Name, here, there).Cut || !c.link(b.Name, a.Name, there, here).Cut)
 		})
 		if !linked {

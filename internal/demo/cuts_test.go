@@ -35,7 +35,7 @@ func TestCuts(t *testing.T) {
 	expect(c.changeLinks([]linkChange{{From: "us", To: "ap", Cut: new(true)}}), "[us] [us]")
 	c.heal()
 	expect(nil, "[] []")
-	if err := c.cutOff("eu-1", true); !errors.Is(err, errNowhere) {
+	if err := c.cutOff("eu-1", true); !errors.Is(err, errUnknownName) {
 		t.Errorf("a node is taken for a region: %v", err)
 	}
 }

@@ -42,7 +42,7 @@ func (c *Cluster) followed(query url.Values) (map[*machine]string, error) {
 			return nil, err
 		}
 		if n == nil {
-			return nil, fmt.Errorf("%w: %q", errNowhere, name)
+			return nil, fmt.Errorf("%w: %q", errUnknownName, name)
 		}
 		follow[n] = id
 	}
@@ -52,17 +52,17 @@ func (c *Cluster) followed(query url.Values) (map[*machine]string, error) {
 // events sends a page all that it follows, as one stream: the state, and carts at some nodes.
 func (c *Cluster) events(w http.ResponseWriter, r *http.Request) {
 	follow, err := c.followed(r.URL.Query())
-	if errors.Is(err, errNowhere) {
-		refuse(w, r, err)
+	if errors.Is(err, errUnknownName) {
+		reject(w, r, err)
 		return
 	} else if err != nil {
-		fail(w, r, http.StatusNotFound, "cart-not-found", "There is no such cart", "")
+		writeProblem(w, r, http.StatusNotFound, "cart-not-found", "There is no such cart", "")
 		return
 	}
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("Cache-Control", "no-store")
 	to := http.NewResponseController(w)
-	tell := func(event string, data any) bool {
+	send := func(event string, data any) bool {
 		b, err := json.Marshal(data)
 		if err != nil {
 			return false
@@ -76,22 +76,22 @@ func (c *Cluster) events(w http.ResponseWriter, r *http.Request) {
 	var followers sync.WaitGroup
 	defer followers.Wait()
 	defer cancel()
-	news := newMailbox()
+	inbox := newMailbox()
 	for n, id := range follow {
-		followers.Go(func() { c.follow(ctx, n, id, news) })
+		followers.Go(func() { c.follow(ctx, n, id, inbox) })
 	}
 	for {
 		beat := c.pulse.wait()
-		if !tell("state", c.state()) {
+		if !send("state", c.state()) {
 			return
 		}
 		for changed := false; !changed; {
 			select {
 			case <-beat:
 				changed = true
-			case <-news.come:
-				for _, e := range news.take() {
-					if !tell("cart", e) {
+			case <-inbox.ready:
+				for _, e := range inbox.take() {
+					if !send("cart", e) {
 						return
 					}
 				}
@@ -104,14 +104,14 @@ func (c *Cluster) events(w http.ResponseWriter, r *http.Request) {
 
 // mailbox keeps the last event of each node until it is taken: who is slow misses those before.
 type mailbox struct {
-	come chan struct{} // receives when there is one
+	ready chan struct{} // receives when there is one
 
 	mu   sync.Mutex
 	last map[string]cartEvent
 }
 
 func newMailbox() *mailbox {
-	return &mailbox{come: make(chan struct{}, 1), last: make(map[string]cartEvent)}
+	return &mailbox{ready: make(chan struct{}, 1), last: make(map[string]cartEvent)}
 }
 
 func (m *mailbox) put(e cartEvent) {
@@ -119,7 +119,7 @@ func (m *mailbox) put(e cartEvent) {
 	defer m.mu.Unlock()
 	m.last[e.Node] = e
 	select {
-	case m.come <- struct{}{}:
+	case m.ready <- struct{}{}:
 	default:
 	}
 }

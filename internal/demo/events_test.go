@@ -8,7 +8,7 @@ func TestMailbox(t *testing.T) {
 	for i, node := range []string{"a", "b", "a", "c", "b"} {
 		m.put(cartEvent{Node: node, At: float64(i) / 10})
 	}
-	<-m.come
+	<-m.ready
 	var got string
 	for _, e := range m.take() {
 		got += e.Node

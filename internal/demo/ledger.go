@@ -24,7 +24,7 @@ func (c *Cluster) ledgerOf(region string) checkout.Ledger {
 }
 
 // reach makes a call, unless the region is cut off.
-func reach[T any](l *ledger, call func() (T, error)) (none T, err error) {
+func ifReachable[T any](l *ledger, call func() (T, error)) (none T, err error) {
 	if l.cutOff() {
 		return none, errCutOff
 	}
@@ -32,27 +32,27 @@ func reach[T any](l *ledger, call func() (T, error)) (none T, err error) {
 }
 
 func (l *ledger) Survey(ctx context.Context, q checkout.Inquiry) (checkout.Findings, error) {
-	return reach(l, func() (checkout.Findings, error) { return l.Ledger.Survey(ctx, q) })
+	return ifReachable(l, func() (checkout.Findings, error) { return l.Ledger.Survey(ctx, q) })
 }
 
 func (l *ledger) Insert(ctx context.Context, o checkout.Opening) (checkout.Inserted, error) {
-	return reach(l, func() (checkout.Inserted, error) { return l.Ledger.Insert(ctx, o) })
+	return ifReachable(l, func() (checkout.Inserted, error) { return l.Ledger.Insert(ctx, o) })
 }
 
 func (l *ledger) Get(ctx context.Context, id checkout.ID) (checkout.Row, error) {
-	return reach(l, func() (checkout.Row, error) { return l.Ledger.Get(ctx, id) })
+	return ifReachable(l, func() (checkout.Row, error) { return l.Ledger.Get(ctx, id) })
 }
 
 func (l *ledger) Cancel(ctx context.Context, id checkout.ID, now time.Time) (checkout.Head, error) {
-	return reach(l, func() (checkout.Head, error) { return l.Ledger.Cancel(ctx, id, now) })
+	return ifReachable(l, func() (checkout.Head, error) { return l.Ledger.Cancel(ctx, id, now) })
 }
 
 func (l *ledger) List(ctx context.Context, q checkout.Query) ([]checkout.Row, error) {
-	return reach(l, func() ([]checkout.Row, error) { return l.Ledger.List(ctx, q) })
+	return ifReachable(l, func() ([]checkout.Row, error) { return l.Ledger.List(ctx, q) })
 }
 
 func (l *ledger) Due(ctx context.Context, now time.Time, after checkout.ID, limit int) (checkout.Due, error) {
-	return reach(l, func() (checkout.Due, error) { return l.Ledger.Due(ctx, now, after, limit) })
+	return ifReachable(l, func() (checkout.Due, error) { return l.Ledger.Due(ctx, now, after, limit) })
 }
 
 func (l *ledger) Sell(ctx context.Context, s checkout.Sale) (h checkout.Head, soldBy checkout.ID, err error) {

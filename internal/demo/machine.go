@@ -46,7 +46,7 @@ type machine struct {
 	life    Life
 	process *node.Node // nil while it starts
 	host    *network.Host
-	store   *mortal
+	store   *killableStore
 	ended   chan struct{} // closed when nothing of the process before runs any more
 }
 
@@ -62,7 +62,7 @@ func (n *machine) at(port uint16) string { return netip.AddrPortFrom(n.address, 
 func (n *machine) url() string { return "http://" + n.at(apiPort) }
 
 // look returns where the node is in its life, and the process that runs, or nil.
-func (n *machine) look() (Life, *node.Node) {
+func (n *machine) status() (Life, *node.Node) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.life, n.process
@@ -70,7 +70,7 @@ func (n *machine) look() (Life, *node.Node) {
 
 // start starts a process that joins others.
 func (n *machine) start(ctx context.Context, c *Cluster, join, joinWAN []string) error {
-	host, store := c.network.Host(n.name, n.address), new(mortal)
+	host, store := c.network.Host(n.name, n.address), new(killableStore)
 	n.mu.Lock()
 	n.life, n.host, n.store, n.ended = Running, host, store, make(chan struct{})
 	n.mu.Unlock()
@@ -85,7 +85,7 @@ func (n *machine) start(ctx context.Context, c *Cluster, join, joinWAN []string)
 	config.Hooks = node.Hooks{
 		Ledger:     c.ledgerOf(n.region),
 		Network:    host,
-		Store:      store.of,
+		Store:      store.wrap,
 		Replicator: func(next *gossip.Core) cart.Replicator { return c.history.Replicator(n.name, next) },
 		Carts:      func(next gossip.Carts) gossip.Carts { return c.history.Carts(n.name, next) },
 	}
@@ -108,7 +108,7 @@ func (n *machine) start(ctx context.Context, c *Cluster, join, joinWAN []string)
 func (n *machine) change(ctx context.Context, c *Cluster, to Life) error {
 	n.changes.Lock()
 	defer n.changes.Unlock()
-	life, _ := n.look()
+	life, _ := n.status()
 	switch {
 	case to != Running && to != Paused && to != Killed:
 		return fmt.Errorf("state is %q, not %s, %s or %s", to, Running, Paused, Killed)
@@ -123,7 +123,7 @@ func (n *machine) change(ctx context.Context, c *Cluster, to Life) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		}
-		if err := n.start(c.run, c, addresses(c.in(n.region), n, gossipPort), addresses(c.nodes, n, wanPort)); err != nil {
+		if err := n.start(c.run, c, addresses(c.nodesOf(n.region), n, gossipPort), addresses(c.nodes, n, wanPort)); err != nil {
 			return err
 		}
 	}
@@ -186,7 +186,7 @@ func (n *machine) stop() error {
 var errDead = errors.New("the process was killed")
 
 // mortal wraps a node's store and rejects writes once the process has been killed. Earlier commits stay in the store.
-type mortal struct {
+type killableStore struct {
 	cart.Store
 	// Lister is forwarded because package node looks for it on the outermost store, without following Unwrap.
 	cart.Lister
@@ -194,18 +194,18 @@ type mortal struct {
 	dead   atomic.Bool
 }
 
-var _ cart.PurgeTimerStore = (*mortal)(nil)
+var _ cart.PurgeTimerStore = (*killableStore)(nil)
 
-func (m *mortal) of(s cart.Store) cart.Store {
+func (m *killableStore) wrap(s cart.Store) cart.Store {
 	m.Store, m.Lister, m.timers = s, s.(cart.Lister), s.(cart.PurgeTimerStore) // the demo's SQLite stores implement both
 	return m
 }
 
 // Unwrap returns the wrapped store, so that the cart service can find its optional methods.
-func (m *mortal) Unwrap() cart.Store { return m.Store }
+func (m *killableStore) Unwrap() cart.Store { return m.Store }
 
 // Commit commits the changes, or fails permanently if the process has been killed.
-func (m *mortal) Commit(ctx context.Context, changes []cart.Change) error {
+func (m *killableStore) Commit(ctx context.Context, changes []cart.Change) error {
 	if m.dead.Load() {
 		return errDead
 	}
@@ -213,10 +213,12 @@ func (m *mortal) Commit(ctx context.Context, changes []cart.Change) error {
 }
 
 // PurgeTimers reads from the wrapped store. It completes [cart.PurgeTimerStore].
-func (m *mortal) PurgeTimers(ctx context.Context) ([]byte, error) { return m.timers.PurgeTimers(ctx) }
+func (m *killableStore) PurgeTimers(ctx context.Context) ([]byte, error) {
+	return m.timers.PurgeTimers(ctx)
+}
 
 // PutPurgeTimers fails if the process has been killed, because the service also saves its timers while it stops.
-func (m *mortal) PutPurgeTimers(ctx context.Context, timers []byte) error {
+func (m *killableStore) PutPurgeTimers(ctx context.Context, timers []byte) error {
 	if m.dead.Load() {
 		return errDead
 	}

@@ -13,8 +13,8 @@ func TestKilledStoreRejectsWrites(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer inner.Close()
-	store := new(mortal)
-	store.of(inner)
+	store := new(killableStore)
+	store.wrap(inner)
 	if store.Unwrap() != inner {
 		t.Error("Unwrap does not return the wrapped store")
 	}

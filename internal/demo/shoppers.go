@@ -35,7 +35,7 @@ func (c *Cluster) Audit(ctx context.Context) load.Verdict {
 // severed reports whether what one region writes cannot get to another one, or not for long enough: a link between them
 // needs both directions.
 func (c *Cluster) severed(from, to string) bool {
-	here, there := c.in(from), c.in(to)
+	here, there := c.nodesOf(from), c.nodesOf(to)
 	for _, l := range []LinkState{c.link(from, to, here, there), c.link(to, from, there, here)} {
 		if l.Cut || l.Flap || l.Loss >= 1 {
 			return true
@@ -47,7 +47,7 @@ func (c *Cluster) severed(from, to string) bool {
 // reaches reports whether some node that runs knows a way to a region.
 func reaches(nodes []*machine, region string) bool {
 	for _, n := range nodes {
-		life, process := n.look()
+		life, process := n.status()
 		if life != Running || process == nil {
 			continue
 		}
@@ -62,13 +62,13 @@ func reaches(nodes []*machine, region string) bool {
 
 func (c *Cluster) patchLoad(w http.ResponseWriter, r *http.Request) {
 	var change load.Change
-	if !read(w, r, &change) {
+	if !readJSON(w, r, &change) {
 		return
 	}
 	if err := c.load.Change(change); err != nil {
-		refuse(w, r, err)
+		reject(w, r, err)
 		return
 	}
 	c.pulse.beat()
-	c.tell(w)
+	c.writeState(w)
 }

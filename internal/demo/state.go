@@ -72,7 +72,7 @@ func (c *Cluster) state() *State {
 	s := &State{Seed: c.options.Seed, Uptime: time.Since(c.began).Seconds(), Load: c.load.State(), Process: processState()}
 	seen := make(map[*machine]gossip.NodeStatus)
 	for _, n := range c.nodes {
-		life, process := n.look()
+		life, process := n.status()
 		ns := NodeState{Name: n.name, Region: n.region, State: life}
 		if process != nil {
 			status := process.Region().Status()
@@ -84,7 +84,7 @@ func (c *Cluster) state() *State {
 		s.Nodes = append(s.Nodes, ns)
 	}
 	for _, r := range c.options.Regions {
-		here := c.in(r.Name)
+		here := c.nodesOf(r.Name)
 		rs := RegionState{Name: r.Name, Title: r.Title, Place: r.Place, Letter: r.Letter, Cuts: c.cuts.of(r.Name)}
 		for _, n := range here {
 			rs.Nodes = append(rs.Nodes, n.name)
@@ -92,7 +92,7 @@ func (c *Cluster) state() *State {
 		s.Regions = append(s.Regions, rs)
 		for _, to := range c.options.Regions {
 			if to != r {
-				l := c.link(r.Name, to.Name, here, c.in(to.Name))
+				l := c.link(r.Name, to.Name, here, c.nodesOf(to.Name))
 				for _, n := range here {
 					l.toRegion(seen[n].Core.Regions)
 				}

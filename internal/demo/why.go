@@ -28,7 +28,7 @@ func (c *Cluster) newHistory() *history.Recorder {
 func (c *Cluster) states(ctx context.Context, id cart.ID) (map[string][]byte, error) {
 	all := make(map[string][]byte)
 	for _, n := range c.nodes {
-		life, process := n.look()
+		life, process := n.status()
 		if life != Running || process == nil {
 			continue
 		}
@@ -44,7 +44,7 @@ func (c *Cluster) states(ctx context.Context, id cart.ID) (map[string][]byte, er
 }
 
 // remember has the history of the cart kept that a page asks for.
-func (c *Cluster) remember(r *http.Request) {
+func (c *Cluster) keepHistory(r *http.Request) {
 	_, path, _ := strings.Cut(r.URL.Path, "/v1/carts/")
 	text, _, _ := strings.Cut(path, "/")
 	if id, err := cart.ParseID(text); err == nil {
@@ -53,10 +53,10 @@ func (c *Cluster) remember(r *http.Request) {
 }
 
 // tellHistory tells why a cart is as it is, in all regions together or in the one that is asked for.
-func (c *Cluster) tellHistory(w http.ResponseWriter, r *http.Request) {
+func (c *Cluster) getHistory(w http.ResponseWriter, r *http.Request) {
 	region := r.URL.Query().Get("region")
-	if region != "" && len(c.in(region)) == 0 {
-		refuse(w, r, fmt.Errorf("%w: %q", errNowhere, region))
+	if region != "" && len(c.nodesOf(region)) == 0 {
+		reject(w, r, fmt.Errorf("%w: %q", errUnknownName, region))
 		return
 	}
 	id, err := cart.ParseID(r.PathValue("cart"))
@@ -66,10 +66,10 @@ func (c *Cluster) tellHistory(w http.ResponseWriter, r *http.Request) {
 	}
 	switch {
 	case errors.Is(err, cart.ErrNotFound), errors.Is(err, cart.ErrMalformedID):
-		fail(w, r, http.StatusNotFound, "cart-not-found", "There is no such cart", "")
+		writeProblem(w, r, http.StatusNotFound, "cart-not-found", "There is no such cart", "")
 	case err != nil:
-		fail(w, r, http.StatusServiceUnavailable, "cart-unavailable", "The cart cannot be loaded", err.Error())
+		writeProblem(w, r, http.StatusServiceUnavailable, "cart-unavailable", "The cart cannot be loaded", err.Error())
 	default:
-		answer(w, h)
+		writeJSON(w, h)
 	}
 }

@@ -44,7 +44,7 @@ func (v Verdict) String() string {
 		v.Lost, v.Resurfaced, v.Doubled, v.AtRiskLost, v.Sessions, v.Wrong, v.Unequal, v.Converged.Round(time.Millisecond))
 }
 
-func (v *Verdict) find(format string, args ...any) {
+func (v *Verdict) addFinding(format string, args ...any) {
 	if len(v.Findings) < maxFindings {
 		v.Findings = append(v.Findings, fmt.Sprintf(format, args...))
 	}
@@ -66,11 +66,11 @@ func (r *Run) Audit(ctx context.Context) Verdict {
 	}
 	r.mu.Unlock()
 
-	for left := inspections; len(left) > 0 && ctx.Err() == nil; {
-		r.inspect(ctx, left)
-		left = slices.DeleteFunc(slices.Clone(left), (*inspection).equal)
-		if len(left) > 0 {
-			v.Last = r.differences(left[0])
+	for pending := inspections; len(pending) > 0 && ctx.Err() == nil; {
+		r.inspect(ctx, pending)
+		pending = slices.DeleteFunc(slices.Clone(pending), (*inspection).equal)
+		if len(pending) > 0 {
+			v.Last = r.differences(pending[0])
 			retry.Sleep(ctx, pollInterval/4)
 		}
 	}
@@ -80,22 +80,22 @@ func (r *Run) Audit(ctx context.Context) Verdict {
 		case i.equal():
 			i.cart.compare(i.shown[0].cart.LineItems, risks, &v)
 		case i.gone():
-			if risks.fate(i.cart.created) == sure {
+			if risks.fate(i.cart.created) == applied {
 				v.Lost++
-				v.find("cart %s: no node has it", i.cart.id)
+				v.addFinding("cart %s: no node has it", i.cart.id)
 			} else {
 				v.AtRiskLost++
 			}
 			i.cart.compare(nil, risks, &v)
 		default:
 			v.Unequal++
-			v.find("cart %s is not the same everywhere: %s", i.cart.id, r.differences(i))
+			v.addFinding("cart %s is not the same everywhere: %s", i.cart.id, r.differences(i))
 		}
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, c := range r.complaints {
-		v.find("%s", c)
+	for _, c := range r.violations {
+		v.addFinding("%s", c)
 	}
 	return v
 }
@@ -103,18 +103,18 @@ func (r *Run) Audit(ctx context.Context) Verdict {
 // inspection is what the nodes show of a cart.
 type inspection struct {
 	cart  *cart
-	shown []answer // by node; none before the first round was complete
+	shown []response // by node; none before the first round was complete
 }
 
 // inspect reads carts at every node, some at a time. What ctx cuts off is left as it was.
 func (r *Run) inspect(ctx context.Context, all []*inspection) {
 	var working sync.WaitGroup
-	places := make(chan struct{}, auditors)
+	slots := make(chan struct{}, auditors)
 	for _, i := range all {
-		places <- struct{}{}
+		slots <- struct{}{}
 		working.Go(func() {
-			defer func() { <-places }()
-			var shown []answer
+			defer func() { <-slots }()
+			var shown []response
 			for node := range r.options.Nodes {
 				shown = append(shown, r.send(ctx, request{
 					kind: "read", method: http.MethodGet, path: i.cart.path(), cart: i.cart, number: i.cart.number,
@@ -130,14 +130,14 @@ func (r *Run) inspect(ctx context.Context, all []*inspection) {
 
 // equal reports whether all nodes show the cart, and the same of it.
 func (i *inspection) equal() bool {
-	return len(i.shown) > 0 && !slices.ContainsFunc(i.shown, func(a answer) bool {
+	return len(i.shown) > 0 && !slices.ContainsFunc(i.shown, func(a response) bool {
 		return a.Outcome != OK || a.etag != i.shown[0].etag || !bytes.Equal(a.body, i.shown[0].body)
 	})
 }
 
 // gone reports whether no node has the cart.
 func (i *inspection) gone() bool {
-	return len(i.shown) > 0 && !slices.ContainsFunc(i.shown, func(a answer) bool { return a.Problem != cartNotFound })
+	return len(i.shown) > 0 && !slices.ContainsFunc(i.shown, func(a response) bool { return a.Problem != cartNotFound })
 }
 
 // differences tells what each node shows of a cart, up to 1,000 bytes each.
@@ -161,7 +161,7 @@ func (c *cart) compare(lines []api.LineItem, r risks, v *Verdict) {
 		units[l.SKU] = int64(l.Quantity)
 	}
 	for _, sku := range slices.Sorted(maps.Keys(units)) {
-		j := judgement{doubled: 1, why: fmt.Sprintf("%d units, and nobody has added it", units[sku])}
+		j := judgment{doubled: 1, why: fmt.Sprintf("%d units, and nobody has added it", units[sku])}
 		if l := c.lines[sku]; l != nil {
 			j = l.judge(units[sku], r)
 		}
@@ -172,7 +172,7 @@ func (c *cart) compare(lines []api.LineItem, r risks, v *Verdict) {
 		v.ExtraUnits += j.extra
 		v.AtRiskLost += j.atRiskLost
 		if j.why != "" {
-			v.find("cart %s: %s: %s", c.id, sku, j.why)
+			v.addFinding("cart %s: %s: %s", c.id, sku, j.why)
 		}
 	}
 }
@@ -224,7 +224,7 @@ func (c *cart) entries(began time.Time) []entry {
 			continue // it is not settled
 		}
 		end.Time, end.Durability, end.Replayed = began.Add(w.took.to.Sub(began)), w.durability, w.replayed
-		end.Type = map[outcome]string{open: "unknown", failed: "fail", acknowledged: "ok"}[w.outcome]
+		end.Type = map[outcome]string{unknownOutcome: "unknown", failed: "fail", acknowledged: "ok"}[w.outcome]
 		entries = append(entries, end)
 	}
 	return entries

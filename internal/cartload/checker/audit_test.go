@@ -176,8 +176,8 @@ func TestAuditDatabase(t *testing.T) {
 	o.Durability = func(cart int) string { return []string{"", "database"}[cart] }
 	r := start(t, o)
 	work(t, r, 300)
-	if z := r.Totals(); z.ByPeers == 0 || z.ByDatabase == 0 || z.ByPeers+z.ByDatabase != z.Acknowledged {
-		t.Errorf("each cart should have been acknowledged in its own way: %v", z)
+	if got := r.Totals(); got.ByPeers == 0 || got.ByDatabase == 0 || got.ByPeers+got.ByDatabase != got.Acknowledged {
+		t.Errorf("each cart should have been acknowledged in its own way: %v", got)
 	}
 	r.AtRisk(Risk{From: began, To: time.Now()})
 	for _, c := range r.all {
@@ -202,7 +202,7 @@ func TestAuditDatabase(t *testing.T) {
 }
 
 // TestChoose: compared with all ways to choose.
-func TestChoose(t *testing.T) {
+func TestMinExclusionCost(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(seed(t), 0))
 	for range 2000 {
@@ -229,7 +229,7 @@ func TestChoose(t *testing.T) {
 				want = left
 			}
 		}
-		if least, ok := choose(units, cost, sum); ok != (want >= 0) || ok && least != want {
+		if least, ok := minExclusionCost(units, cost, sum); ok != (want >= 0) || ok && least != want {
 			t.Fatalf("to make %d of %v at costs %v: %d %t, not %d", sum, units, cost, least, ok, want)
 		}
 	}
@@ -244,14 +244,14 @@ func TestJudge(t *testing.T) {
 		return span{s, s.Add(time.Second)}
 	}
 	risks := risks{{From: at(10).from, To: at(20).to}}
-	writing := func(z outcome, durability string, minutes int) *write {
-		return &write{outcome: z, durability: durability, took: at(minutes)}
+	writing := func(got outcome, durability string, minutes int) *write {
+		return &write{outcome: got, durability: durability, took: at(minutes)}
 	}
 	acked, atRisk, inDatabase := writing(acknowledged, "peers=2", 1), writing(acknowledged, "peers=2", 15), writing(acknowledged, "database", 15)
-	unknown, refused := writing(open, "", 15), writing(failed, "", 15)
+	unknown, refused := writing(unknownOutcome, "", 15), writing(failed, "", 15)
 
 	adds := func(most int64, during span, writes map[*write][]int64) *counter {
-		l := &counter{most: most, during: during}
+		l := &counter{maxShown: most, during: during}
 		for w, units := range writes {
 			for _, n := range units {
 				l.asked(w, change{Type: add, Units: n})
@@ -278,59 +278,59 @@ func TestJudge(t *testing.T) {
 	}
 	several := map[*write][]int64{acked: {5, 5}, unknown: {2, 7}, refused: {1}}
 	risky := map[*write][]int64{acked: {5}, inDatabase: {5}, atRisk: {2, 7}, unknown: {4}}
-	lost, resurfaced, doubled := judgement{lost: 1}, judgement{resurfaced: 1}, judgement{doubled: 1}
-	missing := func(n int) judgement { return judgement{atRiskLost: n} }
-	fine := judgement{}
+	lost, resurfaced, doubled := judgment{lost: 1}, judgment{resurfaced: 1}, judgment{doubled: 1}
+	missing := func(n int) judgment { return judgment{atRiskLost: n} }
+	fine := judgment{}
 	for _, test := range []struct {
 		name string
 		line line
-		want map[int64]judgement
+		want map[int64]judgment
 	}{
-		{"adds of unknown outcome", adds(0, span{}, several), map[int64]judgement{
+		{"adds of unknown outcome", adds(0, span{}, several), map[int64]judgment{
 			10: fine, 12: fine, 17: fine, 19: fine, 9: lost, 5: lost, 4: {lost: 2}, 0: {lost: 2}, 11: lost, 18: lost, 20: doubled, 30: {doubled: 2},
 		}},
-		{"adds of unknown outcome, one was shown", adds(12, at(1), several), map[int64]judgement{
+		{"adds of unknown outcome, one was shown", adds(12, at(1), several), map[int64]judgment{
 			10: lost, 12: fine, 17: fine, 19: fine,
 		}},
-		{"adds of unknown outcome, one was shown at risk", adds(12, at(12), several), map[int64]judgement{10: fine, 12: fine}},
-		{"adds at risk", adds(0, span{}, risky), map[int64]judgement{
+		{"adds of unknown outcome, one was shown at risk", adds(12, at(12), several), map[int64]judgment{10: fine, 12: fine}},
+		{"adds at risk", adds(0, span{}, risky), map[int64]judgment{
 			23: fine, 19: fine, 16: missing(1), 21: missing(1), 12: missing(1), 14: missing(2), 10: missing(2), 5: lost, 11: lost, 24: doubled,
 		}},
-		{"adds at risk, shown afterwards", adds(19, at(30), risky), map[int64]judgement{19: fine, 16: lost, 21: missing(1)}},
+		{"adds at risk, shown afterwards", adds(19, at(30), risky), map[int64]judgment{19: fine, 16: lost, 21: missing(1)}},
 
-		{"set, then an unknown set", assign(nil, acked, 1, acked, 2, unknown, 3), map[int64]judgement{
+		{"set, then an unknown set", assign(nil, acked, 1, acked, 2, unknown, 3), map[int64]judgment{
 			2: fine, 3: fine, 1: lost, 0: lost, 4: doubled, 5: doubled,
 		}},
-		{"set, then an unknown set that was shown", assign(map[int]span{1: at(1)}, acked, 1, unknown, 2), map[int64]judgement{2: fine, 1: lost}},
-		{"set, then an unknown removal", assign(nil, acked, 1, unknown, 0), map[int64]judgement{0: fine, 1: fine, 2: doubled}},
-		{"set, then an unknown removal that was shown", assign(map[int]span{1: at(1)}, acked, 1, unknown, 0), map[int64]judgement{0: fine, 1: resurfaced}},
-		{"set, then a refused set", assign(nil, acked, 1, refused, 2), map[int64]judgement{1: fine, 0: lost, 2: doubled}},
-		{"set and removed", assign(nil, acked, 1, acked, 2, acked, 0), map[int64]judgement{0: fine, 1: resurfaced, 2: resurfaced, 3: doubled}},
-		{"an unknown set alone", assign(nil, unknown, 1), map[int64]judgement{0: fine, 1: fine, 2: doubled}},
-		{"sets at risk", assign(nil, acked, 1, atRisk, 2, atRisk, 0, atRisk, 3), map[int64]judgement{
+		{"set, then an unknown set that was shown", assign(map[int]span{1: at(1)}, acked, 1, unknown, 2), map[int64]judgment{2: fine, 1: lost}},
+		{"set, then an unknown removal", assign(nil, acked, 1, unknown, 0), map[int64]judgment{0: fine, 1: fine, 2: doubled}},
+		{"set, then an unknown removal that was shown", assign(map[int]span{1: at(1)}, acked, 1, unknown, 0), map[int64]judgment{0: fine, 1: resurfaced}},
+		{"set, then a refused set", assign(nil, acked, 1, refused, 2), map[int64]judgment{1: fine, 0: lost, 2: doubled}},
+		{"set and removed", assign(nil, acked, 1, acked, 2, acked, 0), map[int64]judgment{0: fine, 1: resurfaced, 2: resurfaced, 3: doubled}},
+		{"an unknown set alone", assign(nil, unknown, 1), map[int64]judgment{0: fine, 1: fine, 2: doubled}},
+		{"sets at risk", assign(nil, acked, 1, atRisk, 2, atRisk, 0, atRisk, 3), map[int64]judgment{
 			3: fine, 0: missing(1), 2: missing(2), 1: missing(3), 4: doubled,
 		}},
-		{"sets at risk, one in the database", assign(nil, acked, 1, atRisk, 2, inDatabase, 3, atRisk, 4), map[int64]judgement{
+		{"sets at risk, one in the database", assign(nil, acked, 1, atRisk, 2, inDatabase, 3, atRisk, 4), map[int64]judgment{
 			4: fine, 3: missing(1), 2: lost, 1: lost, 0: lost,
 		}},
-		{"sets at risk, from nothing", assign(nil, atRisk, 1, atRisk, 2), map[int64]judgement{0: missing(2), 1: missing(1), 2: fine}},
-		{"sets at risk, one was shown afterwards", assign(map[int]span{1: at(30)}, acked, 1, atRisk, 2, atRisk, 3), map[int64]judgement{
+		{"sets at risk, from nothing", assign(nil, atRisk, 1, atRisk, 2), map[int64]judgment{0: missing(2), 1: missing(1), 2: fine}},
+		{"sets at risk, one was shown afterwards", assign(map[int]span{1: at(30)}, acked, 1, atRisk, 2, atRisk, 3), map[int64]judgment{
 			1: lost, 2: missing(1), 3: fine,
 		}},
 
-		{"added once", single(acked, span{}, span{}), map[int64]judgement{3: fine, 0: lost, 2: lost, 6: doubled}},
-		{"added once, unknown", single(unknown, span{}, span{}), map[int64]judgement{3: fine, 0: fine, 6: doubled}},
-		{"added once, unknown, and shown", single(unknown, at(1), span{}), map[int64]judgement{3: fine, 0: lost}},
-		{"added once, unknown, and shown at risk", single(unknown, at(15), span{}), map[int64]judgement{3: fine, 0: fine}},
-		{"added once, refused", single(refused, span{}, span{}), map[int64]judgement{3: doubled, 0: fine}},
-		{"added once at risk", single(atRisk, span{}, span{}), map[int64]judgement{3: fine, 0: missing(1), 6: doubled}},
-		{"added once at risk, shown afterwards", single(atRisk, at(30), span{}), map[int64]judgement{3: fine, 0: lost}},
-		{"added and removed", single(acked, span{}, span{}, acked), map[int64]judgement{0: fine, 3: resurfaced, 6: doubled}},
-		{"added, removed, unknown", single(acked, span{}, span{}, unknown), map[int64]judgement{0: fine, 3: fine}},
-		{"added, removed, unknown, and gone", single(acked, span{}, at(1), unknown), map[int64]judgement{0: fine, 3: resurfaced}},
-		{"added, removal refused", single(acked, span{}, span{}, refused), map[int64]judgement{0: lost, 3: fine}},
-		{"added, removed at risk", single(acked, span{}, span{}, atRisk), map[int64]judgement{0: fine, 3: missing(1)}},
-		{"added, removed at risk and by another one", single(acked, span{}, span{}, atRisk, acked), map[int64]judgement{0: fine, 3: resurfaced}},
+		{"added once", single(acked, span{}, span{}), map[int64]judgment{3: fine, 0: lost, 2: lost, 6: doubled}},
+		{"added once, unknown", single(unknown, span{}, span{}), map[int64]judgment{3: fine, 0: fine, 6: doubled}},
+		{"added once, unknown, and shown", single(unknown, at(1), span{}), map[int64]judgment{3: fine, 0: lost}},
+		{"added once, unknown, and shown at risk", single(unknown, at(15), span{}), map[int64]judgment{3: fine, 0: fine}},
+		{"added once, refused", single(refused, span{}, span{}), map[int64]judgment{3: doubled, 0: fine}},
+		{"added once at risk", single(atRisk, span{}, span{}), map[int64]judgment{3: fine, 0: missing(1), 6: doubled}},
+		{"added once at risk, shown afterwards", single(atRisk, at(30), span{}), map[int64]judgment{3: fine, 0: lost}},
+		{"added and removed", single(acked, span{}, span{}, acked), map[int64]judgment{0: fine, 3: resurfaced, 6: doubled}},
+		{"added, removed, unknown", single(acked, span{}, span{}, unknown), map[int64]judgment{0: fine, 3: fine}},
+		{"added, removed, unknown, and gone", single(acked, span{}, at(1), unknown), map[int64]judgment{0: fine, 3: resurfaced}},
+		{"added, removal refused", single(acked, span{}, span{}, refused), map[int64]judgment{0: lost, 3: fine}},
+		{"added, removed at risk", single(acked, span{}, span{}, atRisk), map[int64]judgment{0: fine, 3: missing(1)}},
+		{"added, removed at risk and by another one", single(acked, span{}, span{}, atRisk, acked), map[int64]judgment{0: fine, 3: resurfaced}},
 	} {
 		for units, want := range test.want {
 			got := test.line.judge(units, risks)
@@ -374,16 +374,16 @@ func TestRisk(t *testing.T) {
 		write write
 		want  fate
 	}{
-		{"any node", Risk{}, write{node: 1, durability: peers, took: in}, risky},
-		{"one of the nodes", Risk{Nodes: []int{0, 1}}, write{node: 1, durability: peers, took: in}, risky},
-		{"another node", Risk{Nodes: []int{0, 2}}, write{node: 1, durability: peers, took: in}, sure},
-		{"no node", Risk{Nodes: []int{}}, write{node: 1, durability: peers, took: in}, sure},
-		{"another time", Risk{Nodes: []int{1}, Database: true}, write{node: 1, durability: peers, took: later}, sure},
-		{"the database has it", Risk{}, write{durability: database, took: in}, sure},
-		{"the database is lost, too", Risk{Database: true}, write{durability: database, took: in}, risky},
-		{"another region has it", Risk{Database: true}, write{durability: peers + "; regions=2", took: in}, sure},
-		{"no other region has it", Risk{}, write{durability: peers + "; regions=1", took: in}, risky},
-		{"another database is lost", Risk{Nodes: []int{1}, Database: true}, write{durability: database, took: in}, sure},
+		{"any node", Risk{}, write{node: 1, durability: peers, took: in}, appliedAtRisk},
+		{"one of the nodes", Risk{Nodes: []int{0, 1}}, write{node: 1, durability: peers, took: in}, appliedAtRisk},
+		{"another node", Risk{Nodes: []int{0, 2}}, write{node: 1, durability: peers, took: in}, applied},
+		{"no node", Risk{Nodes: []int{}}, write{node: 1, durability: peers, took: in}, applied},
+		{"another time", Risk{Nodes: []int{1}, Database: true}, write{node: 1, durability: peers, took: later}, applied},
+		{"the database has it", Risk{}, write{durability: database, took: in}, applied},
+		{"the database is lost, too", Risk{Database: true}, write{durability: database, took: in}, appliedAtRisk},
+		{"another region has it", Risk{Database: true}, write{durability: peers + "; regions=2", took: in}, applied},
+		{"no other region has it", Risk{}, write{durability: peers + "; regions=1", took: in}, appliedAtRisk},
+		{"another database is lost", Risk{Nodes: []int{1}, Database: true}, write{durability: database, took: in}, applied},
 	} {
 		test.risk.From, test.risk.To, test.write.outcome = now, now.Add(time.Second), acknowledged
 		if got := (risks{test.risk}).fate(&test.write); got != test.want {

@@ -27,7 +27,7 @@ const (
 	// maxCartWrites keeps a cart below its limits: 5,000 keys, 1,000 lines, 9,999 units of a line.
 	maxCartWrites = 1000
 	// ownedCarts is of how many carts one is a client's own, which clears it now and then.
-	ownedCarts = 6
+	ownedCartEvery = 6
 	// maxFindings is how many findings are told in words.
 	maxFindings = 50
 	// auditors is how many carts an audit reads at a time.
@@ -159,7 +159,7 @@ type Run struct {
 	carts      []*cart // by number
 	all        []*cart // those that were replaced, too
 	totals     Totals
-	complaints []string
+	violations []string
 	risks      risks
 }
 
@@ -199,9 +199,9 @@ func Start(ctx context.Context, o Options) (*Run, error) {
 		if c == nil {
 			err := context.Cause(r.running)
 			r.Stop()
-			return nil, errors.Join(fmt.Errorf("workload: cart %d cannot be created: %v", i, r.complaints), err)
+			return nil, errors.Join(fmt.Errorf("workload: cart %d cannot be created: %v", i, r.violations), err)
 		}
-		r.enter(c)
+		r.install(c)
 	}
 	r.follow()
 	for i := range o.Clients {
@@ -245,7 +245,7 @@ func (r *Run) cart(number int) *cart {
 }
 
 // enter puts a cart in the place of its number.
-func (r *Run) enter(c *cart) {
+func (r *Run) install(c *cart) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.carts[c.number] = c

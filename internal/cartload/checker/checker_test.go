@@ -92,7 +92,7 @@ func auditWithin(t testing.TB, r *Run, d time.Duration) Verdict {
 }
 
 // TestRightRegion: what fails and is repeated, as it is in any region, is nothing to complain about.
-func TestRightRegion(t *testing.T) {
+func TestCorrectRegionPasses(t *testing.T) {
 	t.Parallel()
 	s := seed(t)
 	f := newFakeRegion(t, 3)
@@ -126,21 +126,21 @@ func TestRightRegion(t *testing.T) {
 	if !v.OK() || v.AtRiskLost != 0 {
 		t.Error(v)
 	}
-	z := r.Totals()
-	if z.Attempts != observed.Load() {
-		t.Errorf("%d attempts, and %d were observed", z.Attempts, observed.Load())
+	got := r.Totals()
+	if got.Attempts != observed.Load() {
+		t.Errorf("%d attempts, and %d were observed", got.Attempts, observed.Load())
 	}
-	if z.Operations != z.Acknowledged+z.Failed+z.Unknown || z.ByPeers != z.Acknowledged {
-		t.Errorf("these do not add up: %v", z)
+	if got.Operations != got.Acknowledged+got.Failed+got.Unknown || got.ByPeers != got.Acknowledged {
+		t.Errorf("these do not add up: %v", got)
 	}
-	if z.Replays == 0 || z.Unknown == 0 || z.Refused == 0 || z.Reads == 0 || z.Created <= int64(o.Carts) {
-		t.Errorf("these should not be 0, and carts should have been replaced: %v", z)
+	if got.Replays == 0 || got.Unknown == 0 || got.Refused == 0 || got.Reads == 0 || got.Created <= int64(o.Carts) {
+		t.Errorf("these should not be 0, and carts should have been replaced: %v", got)
 	}
-	ledger(t, r)
+	checkHistory(t, r)
 }
 
 // ledger reads what WriteLedger writes.
-func ledger(t *testing.T, r *Run) {
+func checkHistory(t *testing.T, r *Run) {
 	t.Helper()
 	var b bytes.Buffer
 	if err := r.WriteLedger(&b); err != nil {
@@ -164,14 +164,14 @@ func ledger(t *testing.T, r *Run) {
 		begun[e.Operation] = true
 		types[e.Type]++
 	}
-	z := r.Totals()
-	if want := map[string]int64{"invoke": z.Operations + z.Created, "ok": z.Acknowledged + z.Created, "fail": z.Failed, "unknown": z.Unknown}; !maps.Equal(types, want) {
+	got := r.Totals()
+	if want := map[string]int64{"invoke": got.Operations + got.Created, "ok": got.Acknowledged + got.Created, "fail": got.Failed, "unknown": got.Unknown}; !maps.Equal(types, want) {
 		t.Errorf("the ledger has %v, not %v", types, want)
 	}
 }
 
 // TestWrongRegions: each wrong is caught under its name.
-func TestWrongRegions(t *testing.T) {
+func TestFaultyRegionsAreCaught(t *testing.T) {
 	t.Parallel()
 	nth := func(n int) func() bool {
 		i := 0
@@ -231,10 +231,10 @@ func TestWrongRegions(t *testing.T) {
 			}
 		}, found: func(v Verdict) bool { return v.Sessions > 0 }, alone: true},
 		{name: "a line is larger at one node", spoil: func(f *fakeRegion, _ uint64) {
-			f.Show = func(node int, c *fakecart.Cart, z *api.Cart) {
-				if node == 2 && c.ID == "cart-3" && c.Version() > 20 && len(z.LineItems) > 0 {
-					z.LineItems[0].Quantity++
-					z.TotalQuantity++
+			f.Show = func(node int, c *fakecart.Cart, got *api.Cart) {
+				if node == 2 && c.ID == "cart-3" && c.Version() > 20 && len(got.LineItems) > 0 {
+					got.LineItems[0].Quantity++
+					got.TotalQuantity++
 				}
 			}
 		}, found: func(v Verdict) bool { return v.Unequal > 0 && v.Lost+v.Doubled+v.Resurfaced == 0 }, within: time.Second},
@@ -250,9 +250,9 @@ func TestWrongRegions(t *testing.T) {
 		}, found: func(v Verdict) bool { return v.Unequal > 0 && v.Sessions+v.Wrong == 0 }, within: time.Second},
 		{name: "a line shows as two", spoil: func(f *fakeRegion, _ uint64) {
 			double := nth(100)
-			f.Show = func(_ int, _ *fakecart.Cart, z *api.Cart) {
-				if len(z.LineItems) > 0 && double() {
-					z.LineItems = append(z.LineItems, z.LineItems[0])
+			f.Show = func(_ int, _ *fakecart.Cart, got *api.Cart) {
+				if len(got.LineItems) > 0 && double() {
+					got.LineItems = append(got.LineItems, got.LineItems[0])
 				}
 			}
 		}, found: func(v Verdict) bool { return v.Wrong > 0 && v.Doubled+v.Resurfaced == 0 }},
@@ -335,17 +335,17 @@ func TestUnknownAssignment(t *testing.T) {
 	o := f.options(seed(t))
 	o.Rest = time.Hour // the test is the client
 	r := start(t, o)
-	z := r.newClient(0)
-	for _, c := range []*cart{r.cart(0), r.cart(ownedCarts - 1)} {
+	got := r.newClient(0)
+	for _, c := range []*cart{r.cart(0), r.cart(ownedCartEvery - 1)} {
 		v := newView(c)
-		z.commands(v, set, z.set(v))
+		got.commands(v, set, got.set(v))
 		f.setFaults(fakecart.Every(1, fakecart.Fault{DropResponse: true}))
-		z.write(v, request{kind: add, method: http.MethodPost, path: "/line-items", body: `{"sku":"SHARED-0","quantity":1}`}, true,
+		got.write(v, request{kind: add, method: http.MethodPost, path: "/line-items", body: `{"sku":"SHARED-0","quantity":1}`}, true,
 			change{add, sharedPrefix + "0", 1})
 		if v.own != 0 {
 			t.Errorf("cart %d: another line after an add", c.number)
 		}
-		z.write(v, request{kind: set, method: http.MethodPost, path: "/operations", body: `{"operations":[]}`}, true, z.set(v))
+		got.write(v, request{kind: set, method: http.MethodPost, path: "/operations", body: `{"operations":[]}`}, true, got.set(v))
 		f.setFaults(nil)
 		if v.own != 1 || c.isFull() != (c.owner == 0) {
 			t.Errorf("cart %d, of client %d: own line %d, full %t", c.number, c.owner, v.own, c.isFull())
@@ -457,7 +457,7 @@ func TestRegions(t *testing.T) {
 }
 
 // TestPatience: what nobody takes in time is wrong, whether nodes refuse it or none is ready.
-func TestPatience(t *testing.T) {
+func TestRetryTimeout(t *testing.T) {
 	t.Parallel()
 	for _, unready := range []bool{false, true} {
 		f := newFakeRegion(t, 2)
@@ -489,7 +489,7 @@ func TestPatience(t *testing.T) {
 }
 
 // TestForgotten: where all nodes have lost what a client has seen, it goes on without; and the audit tells.
-func TestForgotten(t *testing.T) {
+func TestContextLost(t *testing.T) {
 	t.Parallel()
 	began := time.Now()
 	f := newFakeRegion(t, 2)
@@ -584,8 +584,8 @@ func TestEveryAttemptIsSeen(t *testing.T) {
 	}
 	r := start(t, o)
 	work(t, r, testutil.Size[int64](150, 300))
-	if z := r.Totals(); z.Attempts != arrived.Load() || unknown.Load() != aborted.Load() || unknown.Load() == 0 {
-		t.Errorf("%d attempts, %d of them without an answer; %d arrived, %d were not answered", z.Attempts, unknown.Load(), arrived.Load(), aborted.Load())
+	if got := r.Totals(); got.Attempts != arrived.Load() || unknown.Load() != aborted.Load() || unknown.Load() == 0 {
+		t.Errorf("%d attempts, %d of them without an answer; %d arrived, %d were not answered", got.Attempts, unknown.Load(), arrived.Load(), aborted.Load())
 	}
 }
 
@@ -606,8 +606,8 @@ func TestRefusedConnection(t *testing.T) {
 	}
 	r := start(t, o)
 	work(t, r, testutil.Size[int64](150, 300))
-	if z := r.Totals(); refused.Load() == 0 || z.Retries[cartclient.ConnectionRefused] != refused.Load() || z.Unknown != 0 {
-		t.Errorf("%d were refused: %v", refused.Load(), z)
+	if got := r.Totals(); refused.Load() == 0 || got.Retries[cartclient.ConnectionRefused] != refused.Load() || got.Unknown != 0 {
+		t.Errorf("%d were refused: %v", refused.Load(), got)
 	}
 	if v := auditWithin(t, r, 500*time.Millisecond); v.Unequal != o.Carts || v.Lost+v.Wrong+v.Sessions != 0 {
 		t.Errorf("one node is down: %v", v)
@@ -632,8 +632,8 @@ func TestBalancerWithoutNodes(t *testing.T) {
 	}
 	r := start(t, f.options(seed(t)))
 	work(t, r, testutil.Size[int64](150, 300))
-	if z := r.Totals(); pages.Load() == 0 || z.Retries[noNode] != pages.Load() {
-		t.Errorf("%d pages: %v", pages.Load(), z)
+	if got := r.Totals(); pages.Load() == 0 || got.Retries[noNode] != pages.Load() {
+		t.Errorf("%d pages: %v", pages.Load(), got)
 	}
 	if v := audit(t, r); !v.OK() {
 		t.Errorf("%v\n%s", v, strings.Join(v.Findings, "\n"))
@@ -689,8 +689,8 @@ func TestHangingNode(t *testing.T) {
 	r.Stop()
 	r.Stop()
 	hanging.Store(false)
-	if z := r.Totals(); z.Wrong != 0 || z.Operations != z.Acknowledged+z.Failed+z.Unknown {
-		t.Errorf("what was cut off is of unknown outcome: %v", z)
+	if got := r.Totals(); got.Wrong != 0 || got.Operations != got.Acknowledged+got.Failed+got.Unknown {
+		t.Errorf("what was cut off is of unknown outcome: %v", got)
 	}
 	if v := audit(t, r); !v.OK() {
 		t.Errorf("%v\n%s", v, strings.Join(v.Findings, "\n"))
@@ -718,7 +718,7 @@ func TestStartFails(t *testing.T) {
 }
 
 // TestDurabilityAskedFor: an acknowledgement by peers where the database was asked for is wrong.
-func TestDurabilityAskedFor(t *testing.T) {
+func TestWeakerDurabilityIsWrong(t *testing.T) {
 	t.Parallel()
 	f := newFakeRegion(t, 1)
 	o := f.options(seed(t))

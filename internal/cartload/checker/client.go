@@ -14,11 +14,11 @@ import (
 
 const (
 	// backoff is how long a client waits before it repeats an operation, on average.
-	backoff = 30 * time.Millisecond
+	retryDelay = 30 * time.Millisecond
 	// sharedLines is how many lines of a cart everybody adds to.
 	sharedLines = 4
 	// mostUnits is how many units an add has at most.
-	mostUnits = 9
+	maxUnits = 9
 )
 
 // client does one thing at a time.
@@ -32,11 +32,11 @@ type client struct {
 
 // view is what a client knows of a cart.
 type view struct {
-	cart      *cart
-	context   string // of the last answer
-	sights    map[string]sight
-	removable []api.LineItem // the lines that were added once, in the last answer
-	own       int            // how many lines it has left to themselves
+	cart         *cart
+	context      string // of the last answer
+	observations map[string]observation
+	removable    []api.LineItem // the lines that were added once, in the last answer
+	own          int            // how many lines it has left to themselves
 }
 
 func (r *Run) newClient(number int) *client {
@@ -47,104 +47,104 @@ func (r *Run) newClient(number int) *client {
 }
 
 func newView(c *cart) *view {
-	return &view{cart: c, context: c.context, sights: make(map[string]sight)}
+	return &view{cart: c, context: c.context, observations: make(map[string]observation)}
 }
 
 // shop goes on until the run is stopped.
-func (z *client) shop() {
-	for retry.Sleep(z.stopping, z.pause(z.options.Rest)) {
-		if v := z.choose(); v != nil {
-			z.act(v)
+func (cl *client) shop() {
+	for retry.Sleep(cl.stopping, cl.randomDelay(cl.options.Rest)) {
+		if v := cl.choose(); v != nil {
+			cl.act(v)
 		}
 	}
 }
 
 // pause draws a time around a mean.
-func (z *client) pause(mean time.Duration) time.Duration {
-	return mean/2 + time.Duration(z.random.Int64N(int64(mean)+1))
+func (cl *client) randomDelay(mean time.Duration) time.Duration {
+	return mean/2 + time.Duration(cl.random.Int64N(int64(mean)+1))
 }
 
 // choose draws one of the carts that the client may use, and nil where a new one was wanted and not to be had.
-func (z *client) choose() *view {
+func (cl *client) choose() *view {
 	for {
-		i := z.random.IntN(z.options.Carts)
-		c := z.cart(i)
-		if c.owner >= 0 && c.owner != z.number {
+		i := cl.random.IntN(cl.options.Carts)
+		c := cl.cart(i)
+		if c.owner >= 0 && c.owner != cl.number {
 			continue // the first cart is everybody's, so this ends
 		}
 		if c.isFull() {
-			if c = z.replace(c); c == nil {
+			if c = cl.replace(c); c == nil {
 				return nil
 			}
 		}
-		if z.views[i] == nil || z.views[i].cart != c {
-			z.views[i] = newView(c)
+		if cl.views[i] == nil || cl.views[i].cart != c {
+			cl.views[i] = newView(c)
 		}
-		return z.views[i]
+		return cl.views[i]
 	}
 }
 
 // act does one thing to a cart.
-func (z *client) act(v *view) {
-	if c, ok := z.mark(v.cart); ok {
-		z.add(v, c)
+func (cl *client) act(v *view) {
+	if c, ok := cl.mark(v.cart); ok {
+		cl.add(v, c)
 		return
 	}
 	once := func() change {
-		return change{add, fmt.Sprintf("%s%d-%d", oncePrefix, z.number, z.operations.Add(1)), z.units()}
+		return change{add, fmt.Sprintf("%s%d-%d", oncePrefix, cl.number, cl.operations.Add(1)), cl.units()}
 	}
 	shared := func() change {
-		return change{add, fmt.Sprint(sharedPrefix, z.random.IntN(sharedLines)), z.units()}
+		return change{add, fmt.Sprint(sharedPrefix, cl.random.IntN(sharedLines)), cl.units()}
 	}
 	if v.cart.owner >= 0 {
 		shared = once // lines that are cleared
 	}
-	n := z.random.IntN(20)
-	if overwrites := n >= 9 && n <= 16; overwrites && z.options.ReadFirst && !z.read(v) {
+	n := cl.random.IntN(20)
+	if overwrites := n >= 9 && n <= 16; overwrites && cl.options.ReadFirst && !cl.read(v) {
 		return
 	}
 	switch {
 	case n < 6:
-		z.add(v, shared())
+		cl.add(v, shared())
 	case n < 9:
-		z.add(v, once())
+		cl.add(v, once())
 	case n < 11:
-		z.commands(v, set, z.set(v))
+		cl.commands(v, set, cl.set(v))
 	case n == 11:
-		if v.sights[z.own(v)].there() {
-			z.commands(v, remove, change{Type: remove, SKU: z.own(v)})
+		if v.observations[cl.ownSKU(v)].present() {
+			cl.commands(v, remove, change{Type: remove, SKU: cl.ownSKU(v)})
 		} else {
-			z.commands(v, set, z.set(v))
+			cl.commands(v, set, cl.set(v))
 		}
 	case n == 12:
-		z.commands(v, "batch", shared(), z.set(v))
+		cl.commands(v, "batch", shared(), cl.set(v))
 	case n < 16 && len(v.removable) > 0:
-		z.remove(v)
+		cl.remove(v)
 	case n == 16 && v.cart.owner >= 0:
-		z.clear(v)
+		cl.clear(v)
 	default:
-		z.read(v)
+		cl.read(v)
 	}
 }
 
-func (z *client) units() int64 { return 1 + z.random.Int64N(mostUnits) }
+func (cl *client) units() int64 { return 1 + cl.random.Int64N(maxUnits) }
 
 // own names the line of the cart that is the client's alone.
-func (z *client) own(v *view) string { return fmt.Sprintf("%s%d-%d", ownPrefix, z.number, v.own) }
+func (cl *client) ownSKU(v *view) string { return fmt.Sprintf("%s%d-%d", ownPrefix, cl.number, v.own) }
 
 // set is the next assignment to the client's own line.
-func (z *client) set(v *view) change {
-	return change{set, z.own(v), v.sights[z.own(v)].units + 1}
+func (cl *client) set(v *view) change {
+	return change{set, cl.ownSKU(v), v.observations[cl.ownSKU(v)].units + 1}
 }
 
 // add adds units to a line. Some unknown outcomes are let be.
-func (z *client) add(v *view, c change) {
+func (cl *client) add(v *view, c change) {
 	body := marshal(api.LineItemAdd{SKU: c.SKU, Quantity: pointer(int(c.Units))})
-	z.write(v, request{kind: add, method: http.MethodPost, path: "/line-items", body: body}, z.random.IntN(3) == 0, c)
+	cl.write(v, request{kind: add, method: http.MethodPost, path: "/line-items", body: body}, cl.random.IntN(3) == 0, c)
 }
 
 // commands sends changes as one request.
-func (z *client) commands(v *view, kind string, changes ...change) {
+func (cl *client) commands(v *view, kind string, changes ...change) {
 	var batch api.OperationBatch
 	for _, c := range changes {
 		o := api.Operation{Type: api.OperationType(c.Type), SKU: &c.SKU}
@@ -153,29 +153,29 @@ func (z *client) commands(v *view, kind string, changes ...change) {
 		}
 		batch.Operations = append(batch.Operations, o)
 	}
-	z.write(v, request{kind: kind, method: http.MethodPost, path: "/operations", body: marshal(batch)}, z.random.IntN(8) == 0, changes...)
+	cl.write(v, request{kind: kind, method: http.MethodPost, path: "/operations", body: marshal(batch)}, cl.random.IntN(8) == 0, changes...)
 }
 
 // remove removes a line that it was shown and that was added once, by whomever.
-func (z *client) remove(v *view) {
-	l := v.removable[z.random.IntN(len(v.removable))]
+func (cl *client) remove(v *view) {
+	l := v.removable[cl.random.IntN(len(v.removable))]
 	c := change{Type: remove, SKU: l.SKU}
-	if z.random.IntN(2) == 0 {
-		z.commands(v, remove, c)
+	if cl.random.IntN(2) == 0 {
+		cl.commands(v, remove, c)
 		return
 	}
-	z.write(v, request{kind: remove, method: http.MethodDelete, path: "/line-items/" + url.PathEscape(l.ID)}, false, c)
+	cl.write(v, request{kind: remove, method: http.MethodDelete, path: "/line-items/" + url.PathEscape(l.ID)}, false, c)
 }
 
 // clear removes all that it has seen of a cart that nobody else uses.
-func (z *client) clear(v *view) {
+func (cl *client) clear(v *view) {
 	var changes []change
-	for sku, s := range v.sights {
-		if s.there() {
+	for sku, s := range v.observations {
+		if s.present() {
 			changes = append(changes, change{Type: remove, SKU: sku})
 		}
 	}
-	z.write(v, request{kind: "clear", method: http.MethodDelete, path: "/line-items"}, false, changes...)
+	cl.write(v, request{kind: "clear", method: http.MethodDelete, path: "/line-items"}, false, changes...)
 }
 
 func marshal(v any) string {

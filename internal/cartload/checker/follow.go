@@ -111,7 +111,7 @@ func (f *follower) isDone(c *cart) bool {
 	for _, s := range f.marks {
 		if f.running.Err() == nil && !s.Acknowledged.IsZero() {
 			s.At = f.node
-			f.tell(s)
+			f.reportLocked(s)
 		}
 	}
 	f.cart, f.marks = nil, nil
@@ -125,7 +125,7 @@ func (f *follower) read(ctx context.Context, c *cart) {
 		if node = f.balancer.draw(f.balancer.regions[f.region], node, f.random); node >= 0 {
 			last = f.stream(ctx, c, node, last)
 		}
-		retry.Sleep(ctx, backoff)
+		retry.Sleep(ctx, retryDelay)
 	}
 }
 
@@ -154,7 +154,7 @@ func (f *follower) stream(ctx context.Context, c *cart, node int, last string) s
 	}
 	id := last
 	lines := bufio.NewScanner(response.Body)
-	lines.Buffer(nil, maxAnswer)
+	lines.Buffer(nil, maxResponse)
 	for lines.Scan() {
 		silence.Reset(maxSilence)
 		name, value, _ := bytes.Cut(lines.Bytes(), []byte(":"))
@@ -162,7 +162,7 @@ func (f *follower) stream(ctx context.Context, c *cart, node int, last string) s
 		case "id":
 			id = strings.TrimPrefix(string(value), " ")
 		case "data":
-			f.shown(c, node, value)
+			f.handleEvent(c, node, value)
 		case "": // the end of an event, or a comment
 			last = id
 		}
@@ -171,7 +171,7 @@ func (f *follower) stream(ctx context.Context, c *cart, node int, last string) s
 }
 
 // shown notes the marks that an event shows.
-func (f *follower) shown(c *cart, node int, data []byte) {
+func (f *follower) handleEvent(c *cart, node int, data []byte) {
 	now := time.Now()
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -182,21 +182,21 @@ func (f *follower) shown(c *cart, node int, data []byte) {
 	for sku, s := range f.marks {
 		if s.Shown.IsZero() && bytes.Contains(data, []byte(`"`+sku+`"`)) {
 			s.Shown, s.At = now, node
-			f.settle(sku, s)
+			f.reportIfCompleteLocked(sku, s)
 		}
 	}
 }
 
 // settle lets go of a mark that was both acknowledged and shown. Either may come first.
-func (f *follower) settle(sku string, s *Sighting) {
+func (f *follower) reportIfCompleteLocked(sku string, s *Sighting) {
 	if !s.Acknowledged.IsZero() && !s.Shown.IsZero() {
 		delete(f.marks, sku)
-		f.tell(s)
+		f.reportLocked(s)
 	}
 }
 
 // tell tells of a write, unless it was acknowledged where it was followed.
-func (f *follower) tell(s *Sighting) {
+func (f *follower) reportLocked(s *Sighting) {
 	from, at := f.options.Nodes[s.From].Region, f.options.Nodes[s.At].Region
 	if from != at || len(f.balancer.regions) == 1 && s.From != s.At {
 		f.options.Follow.Sighted(*s)
@@ -205,12 +205,12 @@ func (f *follower) tell(s *Sighting) {
 
 // mark returns the add of a line that nobody touches again: an event shows the write if and only if it has the line. Half of
 // what clients do to a cart that is followed elsewhere are marks; of the rest it returns false.
-func (z *client) mark(c *cart) (change, bool) {
-	f := z.followers[c.number]
-	if f == nil || !f.follows(c) || len(z.balancer.regions) > 1 && f.region == z.region(z.number) || z.random.IntN(2) > 0 {
+func (cl *client) mark(c *cart) (change, bool) {
+	f := cl.followers[c.number]
+	if f == nil || !f.follows(c) || len(cl.balancer.regions) > 1 && f.region == cl.region(cl.number) || cl.random.IntN(2) > 0 {
 		return change{}, false
 	}
-	return change{add, fmt.Sprintf("%s%d-%d", markPrefix, z.number, z.operations.Add(1)), z.units()}, true
+	return change{add, fmt.Sprintf("%s%d-%d", markPrefix, cl.number, cl.operations.Add(1)), cl.units()}, true
 }
 
 func (f *follower) follows(c *cart) bool {
@@ -224,7 +224,7 @@ func isMark(w *write) bool {
 }
 
 // expect has a write looked for that is about to be sent, if it is a mark.
-func (r *Run) expect(c *cart, w *write) {
+func (r *Run) markSending(c *cart, w *write) {
 	f := r.followers[c.number]
 	if f == nil || !isMark(w) {
 		return
@@ -241,7 +241,7 @@ func (r *Run) expect(c *cart, w *write) {
 }
 
 // heard tells what became of a write that may be expected.
-func (r *Run) heard(c *cart, w *write, a answer) {
+func (r *Run) markSettled(c *cart, w *write, a response) {
 	f := r.followers[c.number]
 	if f == nil || !isMark(w) {
 		return
@@ -254,7 +254,7 @@ func (r *Run) heard(c *cart, w *write, a answer) {
 	case s == nil:
 	case w.outcome == acknowledged:
 		s.From, s.Acknowledged, f.last = a.Node, a.during().to, time.Now()
-		f.settle(sku, s)
+		f.reportIfCompleteLocked(sku, s)
 	default:
 		delete(f.marks, sku)
 	}

@@ -15,10 +15,10 @@ type sightings struct {
 }
 
 func (s *sightings) follow(carts int, within time.Duration) *Follow {
-	return &Follow{Carts: carts, Within: within, Sighted: func(z Sighting) {
+	return &Follow{Carts: carts, Within: within, Sighted: func(seen Sighting) {
 		s.Lock()
 		defer s.Unlock()
-		s.all = append(s.all, z)
+		s.all = append(s.all, seen)
 	}}
 }
 
@@ -54,20 +54,20 @@ func TestFollow(t *testing.T) {
 		if resumed.Load() == 0 {
 			t.Error("no stream was resumed")
 		}
-		for _, z := range s.all {
-			from, at := o.Nodes[z.From].Region, o.Nodes[z.At].Region
-			if z.From == z.At || regions > 1 && from == at {
-				t.Fatalf("of %d regions, %+v was followed where it was written", regions, z)
+		for _, seen := range s.all {
+			from, at := o.Nodes[seen.From].Region, o.Nodes[seen.At].Region
+			if seen.From == seen.At || regions > 1 && from == at {
+				t.Fatalf("of %d regions, %+v was followed where it was written", regions, seen)
 			}
-			if z.Shown.IsZero() || z.Shown.Before(z.Sent) || !z.Acknowledged.After(z.Sent) {
-				t.Fatalf("%+v", z)
+			if seen.Shown.IsZero() || seen.Shown.Before(seen.Sent) || !seen.Acknowledged.After(seen.Sent) {
+				t.Fatalf("%+v", seen)
 			}
 		}
 	}
 }
 
 // TestFollowInVain: what no event shows is told of when its time is over.
-func TestFollowInVain(t *testing.T) {
+func TestFollowReportsUnseenWrites(t *testing.T) {
 	t.Parallel()
 	f := newFakeRegion(t, 2)
 	var blind atomic.Bool
@@ -89,8 +89,8 @@ func TestFollowInVain(t *testing.T) {
 		t.Error(v)
 	}
 	never := 0
-	for _, z := range s.all {
-		if z.Shown.IsZero() {
+	for _, seen := range s.all {
+		if seen.Shown.IsZero() {
 			never++
 		}
 	}

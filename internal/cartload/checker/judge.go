@@ -6,7 +6,7 @@ import (
 )
 
 // judgement is what is wrong with a line: numbers of writes, the fewest that explain what is there.
-type judgement struct {
+type judgment struct {
 	lost, resurfaced, doubled int
 	atRiskLost                int   // which is not wrong
 	missing, extra            int64 // units that were lost, and that were counted twice
@@ -15,10 +15,10 @@ type judgement struct {
 
 // counter is a line that everybody adds to, and nobody takes anything off: for one client it never falls.
 type counter struct {
-	adds   []counted
-	sum    int64 // of all units that were asked for
-	most   int64 // the most units that somebody was shown,
-	during span  // for the last time then
+	adds     []counted
+	sum      int64 // of all units that were asked for
+	maxShown int64 // the most units that somebody was shown,
+	during   span  // for the last time then
 }
 
 type counted struct {
@@ -31,61 +31,61 @@ func (l *counter) asked(w *write, c change) {
 	l.sum += c.Units
 }
 
-func (l *counter) shown(before sight, units int64, during span) (sight, *contradiction) {
+func (l *counter) shown(before observation, units int64, during span) (observation, *violation) {
 	switch {
 	case units > l.sum:
-		return before, never("%d units, of the %d that were asked for in all", units, l.sum)
+		return before, impossibility("%d units, of the %d that were asked for in all", units, l.sum)
 	case units < before.units:
-		return before, behind("%d units after %d", units, before.units)
-	case units >= l.most:
-		l.most, l.during = units, during
+		return before, regression("%d units after %d", units, before.units)
+	case units >= l.maxShown:
+		l.maxShown, l.during = units, during
 	}
-	return sight{units: units}, nil
+	return observation{units: units}, nil
 }
 
-func (l *counter) judge(units int64, r risks) judgement {
-	var least, total int64
+func (l *counter) judge(units int64, r risks) judgment {
+	var acknowledgedUnits, total int64
 	var certain, possible []int64 // units
 	var cost []int                // of those possible: 1 where its absence is a loss
 	for _, a := range l.adds {
 		switch f := r.fate(a.write); f {
-		case sure:
+		case applied:
 			certain = append(certain, a.units)
-			least += a.units
+			acknowledgedUnits += a.units
 			total += a.units
-		case risky, maybe:
+		case appliedAtRisk, maybeApplied:
 			possible = append(possible, a.units)
-			cost = append(cost, int(f-maybe))
+			cost = append(cost, int(f-maybeApplied))
 			total += a.units
 		}
 	}
-	floor := least
-	if r.proven(maybe, l.during) == sure {
-		floor = max(floor, l.most)
+	floor := acknowledgedUnits
+	if r.proven(maybeApplied, l.during) == applied {
+		floor = max(floor, l.maxShown)
 	}
-	why := fmt.Sprintf("%d units are there, %d were acknowledged", units, least)
+	why := fmt.Sprintf("%d units are there, %d were acknowledged", units, acknowledgedUnits)
 	if len(possible) > 0 {
 		why += fmt.Sprintf(", and any of %v may have been added", possible)
 	}
 	switch {
 	case units == total:
-		return judgement{}
+		return judgment{}
 	case units > total:
-		return judgement{doubled: fewest(append(certain, possible...), units-total), extra: units - total, why: fmt.Sprintf("%d too many: %s", units-total, why)}
-	case units < least:
-		return judgement{lost: fewest(certain, least-units), missing: least - units, why: fmt.Sprintf("%d missing: %s", least-units, why)}
+		return judgment{doubled: minWrites(append(certain, possible...), units-total), extra: units - total, why: fmt.Sprintf("%d too many: %s", units-total, why)}
+	case units < acknowledgedUnits:
+		return judgment{lost: minWrites(certain, acknowledgedUnits-units), missing: acknowledgedUnits - units, why: fmt.Sprintf("%d missing: %s", acknowledgedUnits-units, why)}
 	case units < floor:
-		return judgement{lost: 1, missing: floor - units, why: fmt.Sprintf("%d missing: %s, and somebody was shown %d", floor-units, why, l.most)}
+		return judgment{lost: 1, missing: floor - units, why: fmt.Sprintf("%d missing: %s, and somebody was shown %d", floor-units, why, l.maxShown)}
 	}
-	missing, ok := choose(possible, cost, units-least)
+	missing, ok := minExclusionCost(possible, cost, units-acknowledgedUnits)
 	if !ok {
-		return judgement{lost: 1, why: why + ", but no choice of these makes it"}
+		return judgment{lost: 1, why: why + ", but no choice of these makes it"}
 	}
-	return judgement{atRiskLost: missing}
+	return judgment{atRiskLost: missing}
 }
 
 // fewest returns how many of the units it takes at least to make a sum of that much, and 1 at least.
-func fewest(units []int64, sum int64) int {
+func minWrites(units []int64, sum int64) int {
 	units = slices.Sorted(slices.Values(units))
 	n := 0
 	for sum > 0 && n < len(units) {
@@ -97,26 +97,26 @@ func fewest(units []int64, sum int64) int {
 
 // choose returns the least cost of leaving out some of units so that the others make the sum, and whether they
 // can. It takes as many steps as there are units times the sum, both bounded by maxCartWrites.
-func choose(units []int64, cost []int, sum int64) (int, bool) {
+func minExclusionCost(units []int64, cost []int, sum int64) (int, bool) {
 	const impossible = -1
-	least := make([]int, sum+1) // by sum, of the units so far
-	for i := range least {
-		least[i] = impossible
+	best := make([]int, sum+1) // by sum, of the units so far
+	for i := range best {
+		best[i] = impossible
 	}
-	least[0] = 0
+	best[0] = 0
 	for i, n := range units {
 		for s := sum; s >= 0; s-- {
-			without := least[s]
+			without := best[s]
 			if without != impossible {
 				without += cost[i]
 			}
-			if s >= n && least[s-n] != impossible && (without == impossible || least[s-n] < without) {
-				without = least[s-n]
+			if s >= n && best[s-n] != impossible && (without == impossible || best[s-n] < without) {
+				without = best[s-n]
 			}
-			least[s] = without
+			best[s] = without
 		}
 	}
-	return least[sum], least[sum] != impossible
+	return best[sum], best[sum] != impossible
 }
 
 // once is a line that is added once. A client that has seen it may see it go, but not come back.
@@ -136,22 +136,22 @@ func (l *once) asked(w *write, c change) {
 	l.added, l.units = w, c.Units
 }
 
-func (l *once) shown(before sight, units int64, during span) (sight, *contradiction) {
+func (l *once) shown(before observation, units int64, during span) (observation, *violation) {
 	switch {
 	case units == 0 && before.units == 0:
 		return before, nil
 	case units == 0 && len(l.removals) == 0:
-		return before, behind("its %d units were there, and nobody has removed them", l.units)
+		return before, regression("its %d units were there, and nobody has removed them", l.units)
 	case units == 0:
 		l.gone = during
-		return sight{units: l.units, gone: true}, nil
+		return observation{units: l.units, gone: true}, nil
 	case units != l.units:
-		return before, never("%d units of a line that %d were added to, once", units, l.units)
+		return before, impossibility("%d units of a line that %d were added to, once", units, l.units)
 	case before.gone:
-		return before, behind("it was removed, and is back")
+		return before, regression("it was removed, and is back")
 	}
 	l.seen = during
-	return sight{units: units}, nil
+	return observation{units: units}, nil
 }
 
 // removed reports whether a removal was acknowledged.
@@ -160,41 +160,41 @@ func (l *once) removed() bool {
 }
 
 // missing compares that a removal found nothing to remove with what was asked for: in vain after another one only.
-func (l *once) missing(w *write, during span) *contradiction {
-	if !slices.ContainsFunc(l.removals, func(z *write) bool { return z != w }) {
-		return behind("it is not there for one who saw it, and nobody has removed it")
+func (l *once) missing(w *write, during span) *violation {
+	if !slices.ContainsFunc(l.removals, func(other *write) bool { return other != w }) {
+		return regression("it is not there for one who saw it, and nobody has removed it")
 	}
 	l.gone = during
 	return nil
 }
 
-func (l *once) judge(units int64, r risks) judgement {
-	added, removed := r.proven(r.fate(l.added), l.seen), not
+func (l *once) judge(units int64, r risks) judgment {
+	added, removed := r.proven(r.fate(l.added), l.seen), notApplied
 	for _, w := range l.removals {
 		removed = max(removed, r.fate(w))
 	}
 	removed = r.proven(removed, l.gone)
 	switch {
-	case units == 0 && removed > not:
-		return judgement{}
-	case units == 0 && added == sure:
-		return judgement{lost: 1, missing: l.units, why: fmt.Sprintf("the %d units are missing, and nobody has removed them", l.units)}
-	case units == 0 && added == risky:
-		return judgement{atRiskLost: 1}
+	case units == 0 && removed > notApplied:
+		return judgment{}
+	case units == 0 && added == applied:
+		return judgment{lost: 1, missing: l.units, why: fmt.Sprintf("the %d units are missing, and nobody has removed them", l.units)}
+	case units == 0 && added == appliedAtRisk:
+		return judgment{atRiskLost: 1}
 	case units == 0:
-		return judgement{}
+		return judgment{}
 	case units > l.units:
-		return judgement{doubled: 1, extra: units - l.units, why: fmt.Sprintf("%d units of a line that %d were added to, once", units, l.units)}
+		return judgment{doubled: 1, extra: units - l.units, why: fmt.Sprintf("%d units of a line that %d were added to, once", units, l.units)}
 	case units < l.units:
-		return judgement{lost: 1, missing: l.units - units, why: fmt.Sprintf("%d of %d units that were added at once", units, l.units)}
-	case removed == sure:
-		return judgement{resurfaced: 1, why: fmt.Sprintf("the %d units were removed, and are back", units)}
-	case added == not:
-		return judgement{doubled: 1, extra: units, why: fmt.Sprintf("%d units of an add that was refused", units)}
-	case removed == risky:
-		return judgement{atRiskLost: 1}
+		return judgment{lost: 1, missing: l.units - units, why: fmt.Sprintf("%d of %d units that were added at once", units, l.units)}
+	case removed == applied:
+		return judgment{resurfaced: 1, why: fmt.Sprintf("the %d units were removed, and are back", units)}
+	case added == notApplied:
+		return judgment{doubled: 1, extra: units, why: fmt.Sprintf("%d units of an add that was refused", units)}
+	case removed == appliedAtRisk:
+		return judgment{atRiskLost: 1}
 	}
-	return judgement{}
+	return judgment{}
 }
 
 // register is a line that one client alone sets and removes, and leaves to itself after an outcome that it does not
@@ -220,25 +220,25 @@ func (l *register) asked(w *write, c change) {
 	}
 }
 
-func (l *register) shown(before sight, units int64, during span) (sight, *contradiction) {
+func (l *register) shown(before observation, units int64, during span) (observation, *violation) {
 	switch {
 	case units == 0 && before.units == 0:
 		return before, nil
 	case units == 0 && l.removed < before.units:
-		return before, behind("it had %d units, and nobody has removed them", before.units)
+		return before, regression("it had %d units, and nobody has removed them", before.units)
 	case units == 0:
 		// At least the first removal after that has happened, or one that came later.
 		i := l.assignment(before.units)
 		i += slices.IndexFunc(l.assignments[i:], func(a assignment) bool { return a.units == 0 })
 		l.assignments[i].seen = during
-		return sight{units: before.units, gone: true}, nil
+		return observation{units: before.units, gone: true}, nil
 	case units > l.last:
-		return before, never("%d units, and no more than %d were asked for", units, l.last)
+		return before, impossibility("%d units, and no more than %d were asked for", units, l.last)
 	case units < before.units || units == before.units && before.gone:
-		return before, behind("%d units after %s", units, before)
+		return before, regression("%d units after %s", units, before)
 	}
 	l.assignments[l.assignment(units)].seen = during
-	return sight{units: units}, nil
+	return observation{units: units}, nil
 }
 
 // assignment returns the index of the assignment of so many units, or -1.
@@ -246,37 +246,37 @@ func (l *register) assignment(units int64) int {
 	return slices.IndexFunc(l.assignments, func(a assignment) bool { return a.units == units })
 }
 
-func (l *register) judge(units int64, r risks) judgement {
+func (l *register) judge(units int64, r risks) judgment {
 	lost := 0 // acknowledged at risk, and undone if the units are those of an earlier one
 	for i, a := range slices.Backward(l.assignments) {
 		f := r.proven(r.fate(a.write), a.seen)
 		switch {
-		case f == not:
+		case f == notApplied:
 			continue
 		case a.units == units:
-			return judgement{atRiskLost: lost}
-		case f == risky:
+			return judgment{atRiskLost: lost}
+		case f == appliedAtRisk:
 			lost++
-		case f == sure:
+		case f == applied:
 			return l.undone(i, units)
 		}
 	}
 	if units == 0 {
-		return judgement{atRiskLost: lost}
+		return judgment{atRiskLost: lost}
 	}
-	return judgement{doubled: 1, why: fmt.Sprintf("%d units that nobody may have assigned", units)}
+	return judgment{doubled: 1, why: fmt.Sprintf("%d units that nobody may have assigned", units)}
 }
 
 // undone judges units that are there instead of those that assignment i has certainly made.
-func (l *register) undone(i int, units int64) judgement {
+func (l *register) undone(i int, units int64) judgment {
 	a := l.assignments[i]
 	earlier := func(e assignment) bool { return e.units == units }
 	switch {
 	case units > 0 && !slices.ContainsFunc(l.assignments[:i], earlier):
-		return judgement{doubled: 1, why: fmt.Sprintf("%d units that nobody may have assigned: the last were %d", units, a.units)}
+		return judgment{doubled: 1, why: fmt.Sprintf("%d units that nobody may have assigned: the last were %d", units, a.units)}
 	case a.units == 0:
-		return judgement{resurfaced: 1, why: fmt.Sprintf("the %d units were removed, and are back", units)}
+		return judgment{resurfaced: 1, why: fmt.Sprintf("the %d units were removed, and are back", units)}
 	default:
-		return judgement{lost: 1, missing: a.units - units, why: fmt.Sprintf("%d units, and %d were assigned last", units, a.units)}
+		return judgment{lost: 1, missing: a.units - units, why: fmt.Sprintf("%d units, and %d were assigned last", units, a.units)}
 	}
 }

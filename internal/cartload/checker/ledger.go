@@ -17,9 +17,9 @@ func (s span) overlaps(t span) bool { return !s.from.After(t.to) && !t.from.Afte
 type outcome int
 
 const (
-	open         outcome = iota // not settled, or given up after it may have happened
-	failed                      // given up, and certain not to have happened
-	acknowledged                // answered with 2xx
+	unknownOutcome outcome = iota // not settled, or given up after it may have happened
+	failed                        // given up, and certain not to have happened
+	acknowledged                  // answered with 2xx
 )
 
 // write is an operation that changes a cart, whatever the number of its attempts.
@@ -66,7 +66,7 @@ type cart struct {
 	id, token string
 	context   string // of its creation
 	owner     int    // the client that it is the own of, or -1
-	most      int    // writes that it gets
+	maxWrites int    // writes that it gets
 	created   *write
 
 	mu     sync.Mutex
@@ -83,9 +83,9 @@ type line interface {
 	asked(w *write, c change)
 	// shown compares the units that somebody was shown with the last ones that the same client was shown or made
 	// of it, keeps what the answer proves, and returns what the client knows now.
-	shown(before sight, units int64, during span) (after sight, err *contradiction)
+	shown(before observation, units int64, during span) (after observation, err *violation)
 	// judge compares the units that are there in the end with the ledger.
-	judge(units int64, r risks) judgement
+	judge(units int64, r risks) judgment
 }
 
 // newLine returns the ledger of a line that is changed for the first time.
@@ -104,28 +104,28 @@ func (c *cart) begin(w *write) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.writes = append(c.writes, w)
-	if len(c.writes) >= c.most {
+	if len(c.writes) >= c.maxWrites {
 		c.full = true
 	}
-	for _, z := range w.changes {
-		l := c.lines[z.SKU]
+	for _, ch := range w.changes {
+		l := c.lines[ch.SKU]
 		if l == nil {
-			l = newLine(z.SKU)
-			c.lines[z.SKU] = l
+			l = newLine(ch.SKU)
+			c.lines[ch.SKU] = l
 		}
-		l.asked(w, z)
+		l.asked(w, ch)
 	}
 }
 
 // settle enters what became of a write, and the answer where it was acknowledged.
-func (c *cart) settle(w *write, z outcome, a answer) {
+func (c *cart) settle(w *write, result outcome, a response) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	w.outcome, w.took.to = z, time.Now()
-	if z == acknowledged {
+	w.outcome, w.took.to = result, time.Now()
+	if result == acknowledged {
 		w.node, w.durability, w.replayed = a.Node, a.Durability, a.replayed
 	}
-	if z == open && c.owner >= 0 {
+	if result == unknownOutcome && c.owner >= 0 {
 		c.full = true // what a later clear has seen would not be certain
 	}
 }
@@ -144,48 +144,48 @@ func (c *cart) isFull() bool {
 
 // sight is what a client knows of a line, from what it was shown and from its own writes. With the Cart-Context
 // no answer may go behind it.
-type sight struct {
+type observation struct {
 	units int64 // the most that were shown; 0 is none yet
 	gone  bool  // and then the line was not there any more
 }
 
 // there reports whether the line was there.
-func (s sight) there() bool { return s.units > 0 && !s.gone }
+func (s observation) present() bool { return s.units > 0 && !s.gone }
 
 // after returns what the author of a change knows when it is acknowledged.
-func (s sight) after(c change) sight {
+func (s observation) after(c change) observation {
 	switch c.Type {
 	case add:
-		return sight{units: s.units + c.Units}
+		return observation{units: s.units + c.Units}
 	case set:
-		return sight{units: c.Units}
+		return observation{units: c.Units}
 	default:
-		return sight{units: s.units, gone: s.units > 0}
+		return observation{units: s.units, gone: s.units > 0}
 	}
 }
 
 // contradiction is an answer that goes behind what its client knew or, with never, one that may never be.
-type contradiction struct {
-	never bool
-	why   string
+type violation struct {
+	impossible bool
+	why        string
 }
 
-func behind(format string, args ...any) *contradiction {
-	return &contradiction{why: fmt.Sprintf(format, args...)}
+func regression(format string, args ...any) *violation {
+	return &violation{why: fmt.Sprintf(format, args...)}
 }
 
-func never(format string, args ...any) *contradiction {
-	return &contradiction{never: true, why: fmt.Sprintf(format, args...)}
+func impossibility(format string, args ...any) *violation {
+	return &violation{impossible: true, why: fmt.Sprintf(format, args...)}
 }
 
 // fate of a write, from what the ledger knows of it. The greater ones tell more.
 type fate int
 
 const (
-	not   fate = iota // it did not happen
-	maybe             // its outcome is unknown
-	risky             // it was acknowledged, and may be lost all the same
-	sure              // it was acknowledged
+	notApplied    fate = iota // it did not happen
+	maybeApplied              // its outcome is unknown
+	appliedAtRisk             // it was acknowledged, and may be lost all the same
+	applied                   // it was acknowledged
 )
 
 func (k Risk) during() span { return span{k.From, k.To} }
@@ -206,25 +206,25 @@ func (r risks) at(s span) bool {
 func (r risks) fate(w *write) fate {
 	switch {
 	case w.outcome == failed:
-		return not
-	case w.outcome == open:
-		return maybe
+		return notApplied
+	case w.outcome == unknownOutcome:
+		return maybeApplied
 	case slices.ContainsFunc(r, func(k Risk) bool { return k.covers(w) }):
-		return risky
+		return appliedAtRisk
 	default:
-		return sure
+		return applied
 	}
 }
 
 // proven returns sure for what somebody was shown, as only what is durable is shown, and else the fate.
-func (r risks) proven(z fate, shown span) fate {
-	if z != not && !shown.to.IsZero() && !r.at(shown) {
-		return sure
+func (r risks) proven(f fate, shown span) fate {
+	if f != notApplied && !shown.to.IsZero() && !r.at(shown) {
+		return applied
 	}
-	return z
+	return f
 }
 
-func (s sight) String() string {
+func (s observation) String() string {
 	if s.gone {
 		return fmt.Sprintf("%d, and their removal", s.units)
 	}

@@ -17,7 +17,7 @@ import (
 )
 
 // maxAnswer caps what is read of an answer, in bytes: a cart of maxCartWrites writes stays far below.
-const maxAnswer = 4 << 20
+const maxResponse = 4 << 20
 
 // request is what a client wants, whatever the number of attempts.
 type request struct {
@@ -31,20 +31,20 @@ type request struct {
 }
 
 // answer is what an attempt got.
-type answer struct {
+type response struct {
 	Attempt
-	happened bool     // whether the attempt may have had an effect
-	nothing  bool     // the line that was to be removed is not there, which settles the operation
-	cart     api.Cart // of an answer that is OK, unless nothing
-	token    string   // of a cart that was created
-	context  string
-	etag     string
-	body     []byte
-	replayed bool
+	mayHaveApplied bool     // whether the attempt may have had an effect
+	lineMissing    bool     // the line that was to be removed is not there, which settles the operation
+	cart           api.Cart // of an answer that is OK, unless nothing
+	token          string   // of a cart that was created
+	context        string
+	etag           string
+	body           []byte
+	replayed       bool
 }
 
 // during is when what the answer shows was the case.
-func (a *answer) during() span { return span{a.Began, a.Began.Add(a.Took)} }
+func (a *response) during() span { return span{a.Began, a.Began.Add(a.Took)} }
 
 // noNode is the problem of an attempt that got a load balancer's error page: the balancer reached no node, or got no response.
 const noNode = "no node"
@@ -59,12 +59,12 @@ func newHTTPClient(o Options) *cartclient.Client {
 		DialContext: dial, TLSClientConfig: o.TLS, Protocols: o.Protocols,
 		MaxIdleConnsPerHost: max(o.Clients, auditors), DisableCompression: true,
 	}
-	return &cartclient.Client{HTTP: cartclient.NoRedirects(transport), Header: o.Header, Timeout: o.Timeout, MaxBody: maxAnswer}
+	return &cartclient.Client{HTTP: cartclient.NoRedirects(transport), Header: o.Header, Timeout: o.Timeout, MaxBody: maxResponse}
 }
 
 // send makes one attempt at a node and classifies the result.
-func (r *Run) send(ctx context.Context, q request, client, node int) answer {
-	a := answer{Attempt: Attempt{
+func (r *Run) send(ctx context.Context, q request, client, node int) response {
+	a := response{Attempt: Attempt{
 		Client: client, Cart: q.number, Node: node, Operation: q.operation, Kind: q.kind, Began: time.Now(),
 	}}
 	if client >= 0 {
@@ -81,21 +81,21 @@ func (r *Run) send(ctx context.Context, q request, client, node int) answer {
 	a.Took, a.Connected, a.body = time.Since(a.Began), resp.Connected, resp.Body
 	switch {
 	case resp.Err == nil:
-		a.judge(q, resp)
+		a.classify(q, resp)
 	case errors.Is(resp.Err, cartclient.ErrInvalidRequest), errors.Is(resp.Err, cartclient.ErrTooLarge):
 		a.wrong("%v", resp.Err)
 	default:
-		a.Outcome, a.happened, a.Problem = Unknown, resp.Connected, resp.Failure()
+		a.Outcome, a.mayHaveApplied, a.Problem = Unknown, resp.Connected, resp.Failure()
 	}
 	return a
 }
 
-func (a *answer) wrong(format string, args ...any) {
-	a.Outcome, a.happened, a.Problem = Wrong, true, fmt.Sprintf(format, args...)
+func (a *response) wrong(format string, args ...any) {
+	a.Outcome, a.mayHaveApplied, a.Problem = Wrong, true, fmt.Sprintf(format, args...)
 }
 
 // judge judges an answer that arrived whole.
-func (a *answer) judge(q request, resp cartclient.Response) {
+func (a *response) classify(q request, resp cartclient.Response) {
 	status, h := resp.Status, resp.Header
 	want := http.StatusOK
 	if q.kind == "create" {
@@ -108,7 +108,7 @@ func (a *answer) judge(q request, resp cartclient.Response) {
 		return
 	}
 	if status >= http.StatusBadGateway && status <= http.StatusGatewayTimeout && resp.IsHTML() {
-		a.Outcome, a.happened, a.Problem = Unknown, true, noNode
+		a.Outcome, a.mayHaveApplied, a.Problem = Unknown, true, noNode
 		return
 	}
 	var p api.Problem
@@ -121,11 +121,11 @@ func (a *answer) judge(q request, resp cartclient.Response) {
 	switch {
 	case later && status == http.StatusServiceUnavailable:
 		a.Outcome, a.Problem = Refused, name
-		a.happened = name != contextUnavailable && name != "cart-unavailable"
+		a.mayHaveApplied = name != contextUnavailable && name != "cart-unavailable"
 	case later && status == http.StatusTooManyRequests:
 		a.Outcome, a.Problem = Refused, name
 	case name == lineNotFound && q.kind == remove:
-		a.nothing, a.Problem = true, name
+		a.lineMissing, a.Problem = true, name
 	case name == cartNotFound && q.context == "":
 		a.Outcome, a.Problem = Refused, name // this node has not heard of it
 	default:
@@ -141,7 +141,7 @@ const (
 )
 
 // held is what Cart-Durability says: one node alone never acknowledges.
-var held = regexp.MustCompile(`^(database|peers=([2-9]|[1-9][0-9]+))(; regions=[1-9][0-9]*)?$`)
+var validDurability = regexp.MustCompile(`^(database|peers=([2-9]|[1-9][0-9]+))(; regions=[1-9][0-9]*)?$`)
 
 // regionsOf returns the number of regions in a Cart-Durability: 1 where it has none.
 func regionsOf(durability string) int {
@@ -156,7 +156,7 @@ func satisfies(reached, asked string) bool {
 }
 
 // decode reads a cart, and checks what holds for any.
-func (a *answer) decode(q request) {
+func (a *response) decode(q request) {
 	var err error
 	switch {
 	case q.kind == "create":
@@ -193,7 +193,7 @@ func (a *answer) decode(q request) {
 		a.wrong("a total of %d units in %.200s", a.cart.TotalQuantity, a.body)
 	case a.context == "" || a.etag == "":
 		a.wrong("no Cart-Context or no ETag")
-	case q.method != http.MethodGet && !held.MatchString(a.Durability):
+	case q.method != http.MethodGet && !validDurability.MatchString(a.Durability):
 		a.wrong("Cart-Durability is %q", a.Durability)
 	case !satisfies(a.Durability, q.durability):
 		a.wrong("Cart-Durability is %q, and %q was asked for", a.Durability, q.durability)

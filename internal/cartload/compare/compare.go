@@ -13,7 +13,7 @@ import (
 )
 
 // risk is how often equal runs may seem to differ in any metric at all.
-const risk = 0.05
+const alpha = 0.05
 
 // Comparison is what differs between old runs and new ones.
 type Comparison struct {
@@ -28,11 +28,11 @@ type Change struct {
 	metric
 	Old, New  float64
 	Low, High float64 // between which New − Old truly is
-	Lacks     string  // what it would take to tell that; empty if there is enough data
+	Needs     string  // what it would take to tell that; empty if there is enough data
 }
 
 // Differs reports whether the change is more than chance.
-func (c Change) Differs() bool { return c.Lacks == "" && (c.Low > 0 || c.High < 0) }
+func (c Change) Differs() bool { return c.Needs == "" && (c.Low > 0 || c.High < 0) }
 
 // Runs compares by the usual metrics, and by those of thresholds. Each side has a run at least.
 func Runs(before, after []*result.Result, thresholds []Threshold) (*Comparison, error) {
@@ -56,7 +56,7 @@ func Runs(before, after []*result.Result, thresholds []Threshold) (*Comparison, 
 		}
 	}
 	for _, m := range metrics {
-		c.Changes = append(c.Changes, c.changeOf(m, 1-risk/float64(len(metrics)))) // Bonferroni: they share the risk
+		c.Changes = append(c.Changes, c.changeOf(m, 1-alpha/float64(len(metrics)))) // Bonferroni: they share the risk
 	}
 	return c, nil
 }
@@ -64,18 +64,18 @@ func Runs(before, after []*result.Result, thresholds []Threshold) (*Comparison, 
 func (c *Comparison) changeOf(m metric, confidence float64) Change {
 	before, a := m.estimate(c.before)
 	after, b := m.estimate(c.after)
-	z := Change{metric: m, Old: before, New: after}
-	switch few := min(a.samples, b.samples) < leastSamples; {
+	change := Change{metric: m, Old: before, New: after}
+	switch few := min(a.samples, b.samples) < minSamples; {
 	case few && m.name == cpuMetric.name:
-		z.Lacks = fmt.Sprintf("%d runs a side whose servers are on this machine or given with --admin", leastSamples)
+		change.Needs = fmt.Sprintf("%d runs a side whose servers are on this machine or given with --admin", minSamples)
 	case few:
-		z.Lacks = fmt.Sprintf("%d runs or %[1]d seconds a side", leastSamples)
-	case min(c.before.requests(), c.after.requests()) < m.needs:
-		z.Lacks = display.Thousands(int64(m.needs)) + " requests a side"
+		change.Needs = fmt.Sprintf("%d runs or %[1]d seconds a side", minSamples)
+	case min(c.before.requests(), c.after.requests()) < m.minRequests:
+		change.Needs = display.Thousands(int64(m.minRequests)) + " requests a side"
 	default:
-		if z.Low, z.High = welch(a, b, confidence); m.byFactor {
-			z.Low, z.High = before*math.Expm1(z.Low), before*math.Expm1(z.High)
+		if change.Low, change.High = welch(a, b, confidence); m.logScale {
+			change.Low, change.High = before*math.Expm1(change.Low), before*math.Expm1(change.High)
 		}
 	}
-	return z
+	return change
 }

@@ -17,31 +17,31 @@ func (c *Comparison) String() string {
 	t := display.Table{{"", "old", "new", "difference", "95 % confidence", ""}}
 	var lacks []string
 	lacking := make(map[string][]string) // the metrics for each of these
-	for _, z := range c.Changes {
-		if math.IsNaN(z.Old + z.New) {
+	for _, change := range c.Changes {
+		if math.IsNaN(change.Old + change.New) {
 			continue
 		}
-		interval, said := z.amount(z.Low)+" to "+z.amount(z.High), "may be chance"
+		interval, said := change.amount(change.Low)+" to "+change.amount(change.High), "may be chance"
 		switch {
-		case z.Lacks != "":
+		case change.Needs != "":
 			interval, said = "", "too little data"
-			if lacking[z.Lacks] == nil {
-				lacks = append(lacks, z.Lacks)
+			if lacking[change.Needs] == nil {
+				lacks = append(lacks, change.Needs)
 			}
-			lacking[z.Lacks] = append(lacking[z.Lacks], z.name)
-		case z.Differs():
+			lacking[change.Needs] = append(lacking[change.Needs], change.name)
+		case change.Differs():
 			said = "differs"
 		}
-		t.Add(z.label, fmt.Sprintf("%.2f", z.Old), fmt.Sprintf("%.2f", z.New), z.amount(z.New-z.Old), interval, said)
+		t.Add(change.label, fmt.Sprintf("%.2f", change.Old), fmt.Sprintf("%.2f", change.New), change.amount(change.New-change.Old), interval, said)
 	}
-	if z := (Change{Old: c.before.generatorCPU(), New: c.after.generatorCPU()}); z.Old > 0 && z.New > 0 {
-		t.Add("CPU of the generator", fmt.Sprintf("%.1f", z.Old), fmt.Sprintf("%.1f", z.New), z.amount(z.New-z.Old))
+	if change := (Change{Old: c.before.generatorCPU(), New: c.after.generatorCPU()}); change.Old > 0 && change.New > 0 {
+		t.Add("CPU of the generator", fmt.Sprintf("%.1f", change.Old), fmt.Sprintf("%.1f", change.New), change.amount(change.New-change.Old))
 	}
 	b.WriteString(t.Right() + "\n")
 	for _, what := range lacks {
 		fmt.Fprintf(&b, "For %s it takes %s.\n", strings.Join(lacking[what], ", "), what)
 	}
-	if min(len(c.before.runs), len(c.after.runs)) < leastSamples {
+	if min(len(c.before.runs), len(c.after.runs)) < minSamples {
 		b.WriteString("With fewer than 3 runs a side the intervals are rough. For better ones: cartload run OLD --against NEW\n")
 	}
 	return b.String()

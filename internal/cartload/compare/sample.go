@@ -18,23 +18,23 @@ type sample struct {
 
 const (
 	// leastSamples is how many it takes to say how much they scatter.
-	leastSamples = 3
+	minSamples = 3
 	// mostStretches is into how many a run is cut. Seconds that follow each other are alike, and long stretches less so.
-	mostStretches = 6
+	maxSegments = 6
 	// stretchesWorth is as how many runs all stretches of a side count. They share whatever state machine and servers were in, so
 	// counting each would find differences between equal runs.
-	stretchesWorth = 2
+	segmentsWorth = 2
 	// unseenScatter is the share by which equal runs are taken to differ beyond what their stretches show. Without it, runs that are
 	// long and steady enough would always differ.
-	unseenScatter = 0.025
+	betweenRunVariation = 0.025
 )
 
 // side is the old runs, or the new ones.
 type side struct {
-	runs    []sample
-	samples []sample // whose scatter shows chance: the runs if there are enough, or else their stretches
-	worth   float64  // of the samples, in independent runs
-	unseen  float64  // scatter, as a share of the mean
+	runs           []sample
+	samples        []sample // whose scatter shows chance: the runs if there are enough, or else their stretches
+	effectiveRuns  float64  // of the samples, in independent runs
+	extraVariation float64  // scatter, as a share of the mean
 }
 
 func newSide(runs []*result.Result) side {
@@ -42,30 +42,30 @@ func newSide(runs []*result.Result) side {
 	for _, r := range runs {
 		s.runs = append(s.runs, sample{r.Answered, r.Failed(), r.DueSeconds, r.All.Values(), r.Processes})
 	}
-	if len(runs) >= leastSamples {
-		s.samples, s.worth = s.runs, float64(len(runs))
+	if len(runs) >= minSamples {
+		s.samples, s.effectiveRuns = s.runs, float64(len(runs))
 		return s
 	}
-	s.worth, s.unseen = stretchesWorth, unseenScatter
+	s.effectiveRuns, s.extraVariation = segmentsWorth, betweenRunVariation
 	for _, r := range runs {
-		s.samples = append(s.samples, stretches(r)...)
+		s.samples = append(s.samples, segments(r)...)
 	}
 	return s
 }
 
 // stretches cuts a run into parts of whole seconds. What ended after the last request was due belongs to the last part.
-func stretches(r *result.Result) []sample {
+func segments(r *result.Result) []sample {
 	whole := int(max(1, min(r.DueSeconds, float64(len(r.Timeline)))))
-	all := make([]sample, min(whole, mostStretches))
+	all := make([]sample, min(whole, maxSegments))
 	for i := range all {
 		all[i].latency = driver.NewHistogram()
 	}
 	for i, s := range r.Timeline {
-		z := &all[min(i, whole-1)*len(all)/whole]
-		z.answered += s.Answered
-		z.failed += s.Failed
-		z.seconds += max(0, s.Took-max(0, s.Until-r.DueSeconds))
-		z.latency.Merge(s.Values())
+		segment := &all[min(i, whole-1)*len(all)/whole]
+		segment.answered += s.Answered
+		segment.failed += s.Failed
+		segment.seconds += max(0, s.Took-max(0, s.Until-r.DueSeconds))
+		segment.latency.Merge(s.Values())
 	}
 	return all
 }

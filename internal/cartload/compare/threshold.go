@@ -73,19 +73,19 @@ const (
 
 // Judge rules on a threshold that the comparison was made with, and says why.
 func (c *Comparison) Judge(t Threshold) (Ruling, string) {
-	z := c.Changes[slices.IndexFunc(c.Changes, func(z Change) bool { return z.name == t.name })]
+	change := c.Changes[slices.IndexFunc(c.Changes, func(change Change) bool { return change.name == t.name })]
 	limit := t.limit
 	if t.relative {
-		limit *= z.Old / 100
+		limit *= change.Old / 100
 	}
 	beyond := func(difference float64) bool { return difference*t.direction > limit }
-	was := fmt.Sprintf("it went from %.2f to %.2f (%s)", z.Old, z.New, z.amount(z.New-z.Old))
+	was := fmt.Sprintf("it went from %.2f to %.2f (%s)", change.Old, change.New, change.amount(change.New-change.Old))
 	switch {
-	case z.Lacks != "":
-		return Undecided, t.text + ": too little data: it takes " + z.Lacks
-	case beyond(z.New-z.Old) && z.Differs():
+	case change.Needs != "":
+		return Undecided, t.text + ": too little data: it takes " + change.Needs
+	case beyond(change.New-change.Old) && change.Differs():
 		return Exceeded, t.text + ": " + was
-	case beyond(z.Low) || beyond(z.High):
+	case beyond(change.Low) || beyond(change.High):
 		return Passed, t.text + " is neither shown nor ruled out: " + was + "; more rounds would tell"
 	}
 	return Passed, t.text + " is ruled out: " + was

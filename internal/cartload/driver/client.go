@@ -18,9 +18,9 @@ import (
 
 const (
 	// maxAnswer caps the body of an answer, in bytes.
-	maxAnswer = 8 << 20
+	maxResponse = 8 << 20
 	// maxRest is how long a connection may be unused before another one takes its place: servers close those that rest.
-	maxRest = 20 * time.Second
+	maxIdle = 20 * time.Second
 )
 
 // Client sends requests to one server, over one connection that it keeps. One goroutine uses it at a time.
@@ -81,7 +81,7 @@ type Response struct {
 // answer is replaced before anything is sent.
 func (c *Client) Do(q Request) (Response, error) {
 	deadline := time.Now().Add(c.timeout)
-	if time.Since(c.used) > maxRest || c.socket != nil && hungUp(c.socket) {
+	if time.Since(c.used) > maxIdle || c.socket != nil && hungUp(c.socket) {
 		c.Close()
 	}
 	if c.HTTP2 {
@@ -165,12 +165,12 @@ func (c *Client) exchange(q Request, deadline time.Time) (a Response, err error)
 // read reads an answer to its end.
 func (c *Client) read(response *http.Response) (a Response, err error) {
 	c.body.Reset()
-	n, err := c.body.ReadFrom(io.LimitReader(response.Body, maxAnswer+1))
+	n, err := c.body.ReadFrom(io.LimitReader(response.Body, maxResponse+1))
 	switch {
 	case err != nil:
 		return a, err
-	case n > maxAnswer:
-		return a, fmt.Errorf("an answer is longer than %d bytes", maxAnswer)
+	case n > maxResponse:
+		return a, fmt.Errorf("an answer is longer than %d bytes", maxResponse)
 	}
 	return Response{response.StatusCode, response.Header, c.body.Bytes()}, nil
 }

@@ -104,13 +104,13 @@ func (t *Tally) Requests() int64 { return t.Answered + t.Failed() }
 
 // wait is the time before a request was sent or dropped.
 type wait struct {
-	due, over time.Time
-	queued    time.Duration // the part of it in which no worker was free
+	due, ended time.Time
+	queued     time.Duration // the part of it in which no worker was free
 }
 
 func (t *Tally) waited(w wait) {
 	Record(t.Queued, w.queued)
-	Record(t.Lag, w.over.Sub(w.due)-w.queued)
+	Record(t.Lag, w.ended.Sub(w.due)-w.queued)
 	t.DueUntil = later(t.DueUntil, w.due.Add(w.queued))
 }
 
@@ -142,14 +142,14 @@ func (r *Recorder) Take() *Tally {
 }
 
 // keep enters a request that was sent.
-func (r *Recorder) keep(o Outcome, w wait, settled time.Time) {
+func (r *Recorder) record(o Outcome, w wait, settled time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	t, latency := r.tally, settled.Sub(w.due)
 	t.waited(w)
 	Record(t.Kinds[o.Kind], latency)
 	Record(t.Target(o.Target), latency)
-	Record(t.FromSend, settled.Sub(w.over))
+	Record(t.FromSend, settled.Sub(w.ended))
 	if o.Problem == "" {
 		Record(t.Successes, latency)
 		t.Answered++
@@ -166,6 +166,6 @@ func (r *Recorder) drop(w wait) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.tally.waited(w)
-	Record(r.tally.Failures, w.over.Sub(w.due))
+	Record(r.tally.Failures, w.ended.Sub(w.due))
 	r.tally.Dropped++
 }

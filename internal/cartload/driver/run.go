@@ -26,20 +26,20 @@ var errEnd = errors.New("nothing is left to request")
 
 // Open has workers make requests when they fall due, and returns when all were answered or dropped, or no worker has any left,
 // or when ctx has ended and those under way were answered. A request that no worker was free for within patience is dropped.
-func Open(ctx context.Context, workers []Worker, arrivals iter.Seq[time.Duration], patience time.Duration, r *Recorder) error {
+func Open(ctx context.Context, workers []Worker, arrivals iter.Seq[time.Duration], maxWait time.Duration, r *Recorder) error {
 	alarm, err := newAlarm()
 	if err != nil {
 		return err
 	}
 	defer alarm.close()
-	return OpenWith(ctx, workers, arrivals, patience, r, alarm.sleep)
+	return OpenWith(ctx, workers, arrivals, maxWait, r, alarm.sleep)
 }
 
 // fine is the time before a request is due that an alarm keeps, and not a timer of the runtime.
-const fine = 5 * time.Millisecond
+const alarmWindow = 5 * time.Millisecond
 
 // OpenWith is [Open] with another way to sleep than by a timer of the kernel, which knows nothing of simulated time.
-func OpenWith(ctx context.Context, workers []Worker, arrivals iter.Seq[time.Duration], patience time.Duration, r *Recorder, sleep func(time.Duration)) error {
+func OpenWith(ctx context.Context, workers []Worker, arrivals iter.Seq[time.Duration], maxWait time.Duration, r *Recorder, sleep func(time.Duration)) error {
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
 	due := make(chan arrival)
@@ -50,8 +50,8 @@ func OpenWith(ctx context.Context, workers []Worker, arrivals iter.Seq[time.Dura
 		working.Go(func() {
 			var free time.Time // since when this worker is
 			for a := range due {
-				w := wait{due: a.due, over: time.Now(), queued: max(0, free.Sub(a.noticed))}
-				if w.over.Sub(a.due) > patience {
+				w := wait{due: a.due, ended: time.Now(), queued: max(0, free.Sub(a.noticed))}
+				if w.ended.Sub(a.due) > maxWait {
 					r.drop(w)
 					continue
 				}
@@ -63,7 +63,7 @@ func OpenWith(ctx context.Context, workers []Worker, arrivals iter.Seq[time.Dura
 					return
 				}
 				free = time.Now()
-				r.keep(o, w, free)
+				r.record(o, w, free)
 			}
 		})
 	}
@@ -81,8 +81,8 @@ func OpenWith(ctx context.Context, workers []Worker, arrivals iter.Seq[time.Dura
 	for at := range arrivals {
 		a := arrival{n: n, due: began.Add(at)}
 		n++
-		if left := time.Until(a.due); left > 2*fine {
-			retry.Sleep(ctx, left-fine)
+		if left := time.Until(a.due); left > 2*alarmWindow {
+			retry.Sleep(ctx, left-alarmWindow)
 			woke = time.Now()
 		}
 		if ctx.Err() != nil {
@@ -116,7 +116,7 @@ func Closed(ctx context.Context, workers []Worker, d time.Duration, r *Recorder)
 				}
 				sent := now
 				now = time.Now()
-				r.keep(o, wait{due: sent, over: sent}, now)
+				r.record(o, wait{due: sent, ended: sent}, now)
 			}
 		})
 	}

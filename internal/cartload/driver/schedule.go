@@ -149,7 +149,7 @@ func (s Schedule) First(n int64) Schedule {
 }
 
 // Most returns how many requests fall due at most. Random arrivals exceed that once in a billion times.
-func (s Schedule) Most() float64 {
+func (s Schedule) MaxRequests() float64 {
 	if s.Count > 0 {
 		return float64(s.Count)
 	}

@@ -8,28 +8,28 @@ import (
 // keyAdvice says how to be taken for a back end.
 const keyAdvice = "give an API key of the scope storefront, as -H 'Authorization: Bearer KEY' or -H @FILE"
 
-// RefusesPrices reports whether a refusal is that of a server without --dev, which takes prices from back ends only.
-func RefusesPrices(refusal string) bool {
-	return strings.Contains(refusal, "not taken from this caller")
+// RejectsPrices reports whether a refusal is that of a server without --dev, which takes prices from back ends only.
+func RejectsPrices(rejection string) bool {
+	return strings.Contains(rejection, "not taken from this caller")
 }
 
 // Advice says what to do about refusals, which are given in any words that have their problem or detail; or nothing.
-func Advice(refusals string) string {
+func Advice(rejections string) string {
 	switch {
-	case RefusesPrices(refusals):
+	case RejectsPrices(rejections):
 		return "a server without --dev takes prices from back ends only: " + keyAdvice
-	case strings.Contains(refusals, "unauthorized"), strings.Contains(refusals, "forbidden"):
+	case strings.Contains(rejections, "unauthorized"), strings.Contains(rejections, "forbidden"):
 		return keyAdvice
-	case strings.Contains(refusals, "rate-limited"):
+	case strings.Contains(rejections, "rate-limited"):
 		return "the servers limit the rate of each caller: start them with --rate-limit 0 to measure them"
 	}
 	return ""
 }
 
 // Advise adds to a refusal what to do about it, if that is known.
-func Advise(refusal error) error {
-	if text := Advice(refusal.Error()); text != "" {
-		return fmt.Errorf("%w; %s", refusal, text)
+func Advise(rejection error) error {
+	if text := Advice(rejection.Error()); text != "" {
+		return fmt.Errorf("%w; %s", rejection, text)
 	}
-	return refusal
+	return rejection
 }

@@ -68,12 +68,12 @@ func (s Servers) Transport(workers int) *http.Transport {
 }
 
 // reachTimeout is how long it may take to find out that somebody listens at a target.
-const reachTimeout = 5 * time.Second
+const probeTimeout = 5 * time.Second
 
 // Check returns an error that says what to do if no target can be reached.
 func (s Servers) Check(ctx context.Context) (err error) {
 	for _, target := range s.Targets() {
-		if err = s.reach(ctx, target); err == nil {
+		if err = s.probe(ctx, target); err == nil {
 			return nil
 		}
 	}
@@ -83,8 +83,8 @@ func (s Servers) Check(ctx context.Context) (err error) {
 	return err
 }
 
-func (s Servers) reach(ctx context.Context, target string) error {
-	ctx, cancel := context.WithTimeout(ctx, reachTimeout)
+func (s Servers) probe(ctx context.Context, target string) error {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	u, _ := url.Parse(target) // which was parsed before
 	dial := s.Dial
@@ -97,7 +97,7 @@ func (s Servers) reach(ctx context.Context, target string) error {
 	}
 	defer func() { _ = conn.Close() }() // nothing was asked over it
 	if u.Scheme != "https" {
-		return s.greet(target)
+		return s.probeHTTP2(target)
 	}
 	secure := tls.Client(conn, &tls.Config{ServerName: u.Hostname(), RootCAs: s.Roots, NextProtos: []string{"h2", "http/1.1"}})
 	switch err := secure.HandshakeContext(ctx); {
@@ -114,11 +114,11 @@ func (s Servers) reach(ctx context.Context, target string) error {
 }
 
 // greet finds out whether a target without TLS speaks HTTP/2, if that is asked for. Nothing but a request can tell.
-func (s Servers) greet(target string) error {
+func (s Servers) probeHTTP2(target string) error {
 	if !s.HTTP2 {
 		return nil
 	}
-	c := s.Client(target, reachTimeout)
+	c := s.Client(target, probeTimeout)
 	defer c.Close()
 	if _, err := c.Do(driver.Request{Method: http.MethodGet, Path: "/readyz"}); err != nil {
 		return fmt.Errorf("%s does not answer in HTTP/2, which cartd speaks over TLS only: use https://, or leave out --http2 (%w)", target, err)

@@ -23,14 +23,14 @@ import (
 
 // Engine has workers make requests, and measures them and what the processes needed.
 type Engine struct {
-	Servers  endpoint.Servers
-	Workers  []driver.Worker
-	Patience time.Duration       // after which a request is dropped that no worker was free for
-	Watched  []usage.Source      // the processes of the servers
-	Lags     *Lags               // of the verification beside the load; or nil
-	Logs     *Logs               // or nil
-	Stderr   io.Writer           // for what is told meanwhile
-	Sleep    func(time.Duration) // waits until a request is due; nil: a timer of the kernel
+	Servers endpoint.Servers
+	Workers []driver.Worker
+	MaxWait time.Duration       // after which a request is dropped that no worker was free for
+	Watched []usage.Source      // the processes of the servers
+	Lags    *Lags               // of the verification beside the load; or nil
+	Logs    *Logs               // or nil
+	Stderr  io.Writer           // for what is told meanwhile
+	Sleep   func(time.Duration) // waits until a request is due; nil: a timer of the kernel
 }
 
 // Load says when requests are made.
@@ -47,7 +47,7 @@ type Load struct {
 const Forever = time.Duration(math.MaxInt64 / 4)
 
 // errLost stops a load without being its error: the verdicts tell.
-var errLost = errors.New("can no longer hold")
+var errCannotHold = errors.New("can no longer hold")
 
 // Prepare checks that the servers are there and can be watched. If none is named to be watched, it looks for them on this machine.
 func (e *Engine) Prepare(ctx context.Context) error {
@@ -69,7 +69,7 @@ func (e *Engine) Prepare(ctx context.Context) error {
 func (e *Engine) Run(ctx context.Context, l Load) (*result.Result, error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	needed := usage.Watch(e.Watched)
+	readUsage := usage.Watch(e.Watched)
 	m := newMeter(l)
 	m.lags, m.logs, m.giveUp = e.Lags, e.Logs, stop
 	stopMeter := m.start()
@@ -79,13 +79,13 @@ func (e *Engine) Run(ctx context.Context, l Load) (*result.Result, error) {
 	stopMeter()
 
 	r := m.result(e.Servers.Regions, err == nil)
-	r.Targets, r.Connections, r.Processes = e.Servers.Targets(), len(e.Workers), needed()
+	r.Targets, r.Connections, r.Processes = e.Servers.Targets(), len(e.Workers), readUsage()
 	r.Processes.Divide(r.Answered)
 	r.Setup = e.setup(r.Processes)
 	if err != nil {
 		r.Stopped = err.Error()
 	}
-	if errors.Is(err, errLost) {
+	if errors.Is(err, errCannotHold) {
 		r.Lost = m.lost
 		return r, nil
 	}
@@ -97,9 +97,9 @@ func (e *Engine) send(ctx context.Context, l Load, r *driver.Recorder) error {
 	case l.Closed:
 		return driver.Closed(ctx, upTo(l.Schedule.Count, e.Workers), l.Schedule.Duration(), r)
 	case e.Sleep != nil:
-		return driver.OpenWith(ctx, e.Workers, l.Schedule.Arrivals(), e.Patience, r, e.Sleep)
+		return driver.OpenWith(ctx, e.Workers, l.Schedule.Arrivals(), e.MaxWait, r, e.Sleep)
 	}
-	return driver.Open(ctx, e.Workers, l.Schedule.Arrivals(), e.Patience, r)
+	return driver.Open(ctx, e.Workers, l.Schedule.Arrivals(), e.MaxWait, r)
 }
 
 // upTo returns workers that make so many requests together; 0 is any number.

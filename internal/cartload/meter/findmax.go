@@ -37,7 +37,7 @@ func FindMax(from, precision float64, confirmations int, hold func(rate float64)
 		case bad > good*(1+precision):
 			rate = math.Sqrt(good * bad)
 		default:
-			confirmed, err := again(good, confirmations, holds)
+			confirmed, err := confirm(good, confirmations, holds)
 			if confirmed || err != nil {
 				return good, err
 			}
@@ -48,7 +48,7 @@ func FindMax(from, precision float64, confirmations int, hold func(rate float64)
 }
 
 // again reports whether a rate holds so many times more.
-func again(rate float64, times int, holds func(float64) (bool, error)) (bool, error) {
+func confirm(rate float64, times int, holds func(float64) (bool, error)) (bool, error) {
 	for range times {
 		if held, err := holds(rate); !held || err != nil {
 			return false, err

@@ -17,11 +17,11 @@ import (
 type Lags struct {
 	place string // region or target: what the writes have to get to another one of
 
-	mu               sync.Mutex
-	fromAnswer       *hdrhistogram.Histogram
-	fromSend         *hdrhistogram.Histogram
-	fromAnswerLately *hdrhistogram.Histogram // since the last take
-	unseen           int64
+	mu            sync.Mutex
+	fromAck       *hdrhistogram.Histogram
+	fromSend      *hdrhistogram.Histogram
+	recentFromAck *hdrhistogram.Histogram // since the last take
+	unseen        int64
 }
 
 // NewLags returns those of targets in so many regions.
@@ -30,7 +30,7 @@ func NewLags(regions int) *Lags {
 	if regions > 1 {
 		place = "region"
 	}
-	return &Lags{place: place, fromAnswer: driver.NewHistogram(), fromSend: driver.NewHistogram(), fromAnswerLately: driver.NewHistogram()}
+	return &Lags{place: place, fromAck: driver.NewHistogram(), fromSend: driver.NewHistogram(), recentFromAck: driver.NewHistogram()}
 }
 
 // Add enters a write. One that was not seen counts with the time that it was awaited for, as it took no less.
@@ -42,8 +42,8 @@ func (l *Lags) Add(s checker.Sighting) {
 		l.unseen++
 		seen = time.Now()
 	}
-	driver.Record(l.fromAnswer, seen.Sub(s.Acknowledged))
-	driver.Record(l.fromAnswerLately, seen.Sub(s.Acknowledged))
+	driver.Record(l.fromAck, seen.Sub(s.Acknowledged))
+	driver.Record(l.recentFromAck, seen.Sub(s.Acknowledged))
 	driver.Record(l.fromSend, seen.Sub(s.Sent))
 }
 
@@ -51,8 +51,8 @@ func (l *Lags) Add(s checker.Sighting) {
 func (l *Lags) take() *hdrhistogram.Histogram {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	h := l.fromAnswerLately
-	l.fromAnswerLately = driver.NewHistogram()
+	h := l.recentFromAck
+	l.recentFromAck = driver.NewHistogram()
 	return h
 }
 
@@ -60,13 +60,13 @@ func (l *Lags) take() *hdrhistogram.Histogram {
 func (l *Lags) Text() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	z := result.Summarize(l.fromAnswer)
-	return fmt.Sprintf("convergence lag: p50 %.2f ms, p99 %.2f ms, max %.2f ms, of %s writes so far", z.P50, z.P99, z.Max, display.Thousands(z.Count))
+	summary := result.Summarize(l.fromAck)
+	return fmt.Sprintf("convergence lag: p50 %.2f ms, p99 %.2f ms, max %.2f ms, of %s writes so far", summary.P50, summary.P99, summary.Max, display.Thousands(summary.Count))
 }
 
 // Sum returns all that were entered.
 func (l *Lags) Sum() *result.Convergence {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return &result.Convergence{Place: l.place, FromAnswer: result.NewDistribution(l.fromAnswer), FromSend: result.NewDistribution(l.fromSend), Unseen: l.unseen}
+	return &result.Convergence{Place: l.place, FromAnswer: result.NewDistribution(l.fromAck), FromSend: result.NewDistribution(l.fromSend), Unseen: l.unseen}
 }

@@ -50,7 +50,7 @@ func (m *meter) start() (stop func()) {
 			select {
 			case <-ticker.C:
 				m.collect()
-				m.review()
+				m.stopIfHopeless()
 			case <-stopping:
 				return
 			}
@@ -93,15 +93,15 @@ func (m *meter) collect() {
 }
 
 // review stops the load if one of its conditions can no longer hold.
-func (m *meter) review() {
-	most, seconds := m.Schedule.Most(), m.Schedule.Duration().Seconds()
+func (m *meter) stopIfHopeless() {
+	maxRequests, seconds := m.Schedule.MaxRequests(), m.Schedule.Duration().Seconds()
 	if m.Closed {
-		most, seconds = cmp.Or(float64(m.Schedule.Count), math.Inf(1)), min(seconds, m.took.Seconds())
+		maxRequests, seconds = cmp.Or(float64(m.Schedule.Count), math.Inf(1)), min(seconds, m.took.Seconds())
 	}
 	for _, c := range m.While {
-		if m.lost == "" && c.Lost(m.total, most, seconds) {
+		if m.lost == "" && c.Lost(m.total, maxRequests, seconds) {
 			m.lost = c.Text
-			m.giveUp(fmt.Errorf("%s %w", c.Text, errLost))
+			m.giveUp(fmt.Errorf("%s %w", c.Text, errCannotHold))
 		}
 	}
 }

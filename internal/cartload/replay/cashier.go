@@ -15,21 +15,21 @@ import (
 
 // cashier makes a cart of one invoice after the other, a request at a time. A row that is refused changes nothing and the next
 // one follows; after one that was not acknowledged nobody knows what the cart holds, so it is given up.
-type cashier struct {
+type invoiceSender struct {
 	*Replay
 	invoice invoice
 	row     int         // that comes next
 	cart    *cartHandle // of the invoice; nil: there is none yet
 }
 
-func (c *cashier) do(ctx context.Context) driver.Outcome {
+func (c *invoiceSender) do(ctx context.Context) driver.Outcome {
 	if c.cart == nil {
 		inv, ok := c.next()
 		if !ok {
 			return driver.Outcome{End: true}
 		}
 		c.invoice, c.row = inv, 0
-		cart, err := c.client.create(ctx, c.enters(inv.country).Targets)
+		cart, err := c.client.create(ctx, c.entryRegion(inv.country).Targets)
 		c.cart = cart
 		return c.settle(result.Create, err)
 	}
@@ -47,8 +47,8 @@ func (c *cashier) do(ctx context.Context) driver.Outcome {
 }
 
 // settle returns the outcome of a request, which counts for the target of its last attempt.
-func (c *cashier) settle(kind int, err error) driver.Outcome {
-	outcome, target := driver.Outcome{Kind: kind}, c.cart.asked
+func (c *invoiceSender) settle(kind int, err error) driver.Outcome {
+	outcome, target := driver.Outcome{Kind: kind}, c.cart.lastTarget
 	if err != nil {
 		outcome = c.failed(kind, err)
 	}
@@ -57,9 +57,9 @@ func (c *cashier) settle(kind int, err error) driver.Outcome {
 }
 
 // failed notes what became of a request. With that a cart may end, and the run with what is not about that cart.
-func (c *cashier) failed(kind int, err error) driver.Outcome {
-	outcome, ofOneRequest := outcomeOf(kind, err)
-	if !ofOneRequest {
+func (c *invoiceSender) failed(kind int, err error) driver.Outcome {
+	outcome, recoverable := outcomeOf(kind, err)
+	if !recoverable {
 		c.stop(err)
 		c.cart = nil
 		return outcome
@@ -68,8 +68,8 @@ func (c *cashier) failed(kind int, err error) driver.Outcome {
 	defer c.mu.Unlock()
 	at := c.invoice.rows[max(0, c.row-1)]
 	c.failures = append(c.failures, fmt.Sprintf("%s:%d invoice %s: %v", c.invoice.file, at.line, c.invoice.number, err))
-	var refused *refusal
-	if kind == result.Create || !errors.As(err, &refused) {
+	var rejected *rejection
+	if kind == result.Create || !errors.As(err, &rejected) {
 		c.givenUp.Add(1)
 		c.cart = nil
 	}
@@ -77,14 +77,14 @@ func (c *cashier) failed(kind int, err error) driver.Outcome {
 }
 
 // finish keeps a cart that was sent whole, to be read back.
-func (c *cashier) finish() {
+func (c *invoiceSender) finish() {
 	inv := c.invoice
 	c.carts.Add(1)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.done = append(c.done, replayed{
 		invoice: invoice{file: inv.file, number: inv.number, country: inv.country},
-		region:  c.enters(inv.country),
+		region:  c.entryRegion(inv.country),
 		handle:  c.cart,
 		want:    expect(inv.rows),
 	})
@@ -92,13 +92,13 @@ func (c *cashier) finish() {
 }
 
 // outcomeOf returns what a request came to, and whether err is about that request alone, so that others may do better.
-func outcomeOf(kind int, err error) (o driver.Outcome, ofOneRequest bool) {
-	var refused *refusal
+func outcomeOf(kind int, err error) (o driver.Outcome, recoverable bool) {
+	var rejected *rejection
 	var lost *unacknowledged
 	switch {
-	case errors.Is(err, errNoAnswer):
-	case errors.As(err, &refused):
-		return driver.Outcome{Kind: kind, Problem: refused.problem}, true
+	case errors.Is(err, errNoResponse):
+	case errors.As(err, &rejected):
+		return driver.Outcome{Kind: kind, Problem: rejected.problem}, true
 	case errors.As(err, &lost):
 		return driver.Outcome{Kind: kind, Problem: "not acknowledged"}, true
 	}
@@ -106,7 +106,7 @@ func outcomeOf(kind int, err error) (o driver.Outcome, ofOneRequest bool) {
 }
 
 // enters returns the region that takes the invoices of a country.
-func (r *Replay) enters(country string) *endpoint.Region {
+func (r *Replay) entryRegion(country string) *endpoint.Region {
 	return &r.regions[max(0, slices.Index(r.size.countries, country))%len(r.regions)]
 }
 

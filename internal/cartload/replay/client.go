@@ -18,10 +18,10 @@ import (
 
 const (
 	// maxAnswer caps what is read of one answer, in bytes: a cart of 1,000 lines stays far below.
-	maxAnswer = 8 << 20
+	maxResponse = 8 << 20
 	// maxContextRefusals is how often in a row a request is refused for its Cart-Context before it
 	// goes without.
-	maxContextRefusals = 3
+	maxContextRejections = 3
 )
 
 // client sends requests to cartd, each until it is acknowledged or refused or its time is up, and
@@ -35,13 +35,13 @@ type client struct {
 	ready    func(target string) bool // whether a target is; or nil, and all are taken for it
 	stats    *stats
 
-	hops    atomic.Uint64
-	answers atomic.Int64 // of any status
+	hops      atomic.Uint64
+	responses atomic.Int64 // of any status
 }
 
 func newClient(transport http.RoundTripper, targets []string, timeout, retryFor time.Duration, echo bool) *client {
 	return &client{
-		api:      &cartclient.Client{HTTP: cartclient.NoRedirects(transport), Timeout: timeout, MaxBody: maxAnswer},
+		api:      &cartclient.Client{HTTP: cartclient.NoRedirects(transport), Timeout: timeout, MaxBody: maxResponse},
 		targets:  targets,
 		retryFor: retryFor,
 		backoff:  retry.Backoff{Min: 25 * time.Millisecond, Max: 2 * time.Second},
@@ -51,13 +51,13 @@ func newClient(transport http.RoundTripper, targets []string, timeout, retryFor 
 }
 
 // refusal is an answer that no retry would change.
-type refusal struct {
+type rejection struct {
 	kind    string // of the request
 	problem string // the name of the problem type, or "status 418" where the answer is no problem
 	detail  string
 }
 
-func (e *refusal) Error() string {
+func (e *rejection) Error() string {
 	s := fmt.Sprintf("%s refused: %s", e.kind, e.problem)
 	if e.detail != "" {
 		s += ": " + e.detail
@@ -78,7 +78,7 @@ func (e *unacknowledged) Error() string {
 
 // errNoAnswer ends a run: while a request was retried nobody was answered, not even by an error, so
 // going on would take that long for each cart.
-var errNoAnswer = errors.New("no target answers")
+var errNoResponse = errors.New("no target answers")
 
 // request is one command or read, whatever the number of attempts.
 type request struct {
@@ -88,7 +88,7 @@ type request struct {
 	body   any    // to be sent as JSON, or nil
 	key    string // Idempotency-Key, or empty
 	target string // base URL, or empty to hop between those of the cart
-	answer any    // what to decode an answer into, or nil
+	into   any    // what to decode an answer into, or nil
 }
 
 // do sends a request until it is acknowledged, which is nil, or refused, or retryFor is over, or ctx
@@ -101,12 +101,12 @@ func (c *client) do(ctx context.Context, h *cartHandle, r request) error {
 			return err
 		}
 	}
-	echo, contextRefusals := h.context, 0
-	answers := c.answers.Load()
+	echo, contextRejections := h.context, 0
+	answers := c.responses.Load()
 	attempts, backoff := 0, c.backoff
 	var a outcome
 	policy := cartclient.Policy{For: c.retryFor, Delay: func() time.Duration {
-		c.stats.retry(a.again)
+		c.stats.retry(a.retryReason)
 		return cartclient.Jitter(backoff.Next())
 	}}
 	err := policy.Do(ctx, func(left time.Duration) cartclient.Decision {
@@ -115,7 +115,7 @@ func (c *client) do(ctx context.Context, h *cartHandle, r request) error {
 			targets = []string{r.target}
 		}
 		target := c.target(ctx, targets, left)
-		h.asked = slices.Index(c.targets, target)
+		h.lastTarget = slices.Index(c.targets, target)
 		a = c.attempt(ctx, h, r, target, echo, body)
 		attempts++
 		if a.settled() || ctx.Err() != nil {
@@ -124,8 +124,8 @@ func (c *client) do(ctx context.Context, h *cartHandle, r request) error {
 		if r.kind == "create" && a.mayHaveHappened {
 			c.stats.abandonedCarts.Add(1)
 		}
-		if a.again == contextUnavailable && echo != "" {
-			if contextRefusals++; contextRefusals == maxContextRefusals {
+		if a.retryReason == contextUnavailable && echo != "" {
+			if contextRejections++; contextRejections == maxContextRejections {
 				echo = ""
 				c.stats.droppedContexts.Add(1)
 			}
@@ -135,16 +135,16 @@ func (c *client) do(ctx context.Context, h *cartHandle, r request) error {
 	switch {
 	case errors.Is(err, cartclient.ErrGaveUp):
 		c.stats.unacknowledged.Add(1)
-		err := &unacknowledged{kind: r.kind, attempts: attempts, last: a.again + ": " + a.detail}
-		if c.answers.Load() == answers {
-			return fmt.Errorf("%w: %w", errNoAnswer, err)
+		err := &unacknowledged{kind: r.kind, attempts: attempts, last: a.retryReason + ": " + a.detail}
+		if c.responses.Load() == answers {
+			return fmt.Errorf("%w: %w", errNoResponse, err)
 		}
 		return err
 	case !a.settled():
 		return context.Cause(ctx)
-	case a.refused != nil:
-		c.stats.refuse(a.refused.problem)
-		return a.refused
+	case a.rejected != nil:
+		c.stats.reject(a.rejected.problem)
+		return a.rejected
 	}
 	if r.key != "" {
 		c.stats.operations.Add(1)
@@ -177,17 +177,17 @@ func (c *client) followReadiness(ctx context.Context) (stop func()) {
 }
 
 // askAgain is after what time it is looked again whether a target is ready.
-const askAgain = 10 * time.Millisecond
+const readyPollInterval = 10 * time.Millisecond
 
 // target returns where an attempt goes: to the next one of the targets that are ready. It waits until one is, as long as the
 // request has time, and then takes any.
-func (c *client) target(ctx context.Context, targets []string, patience time.Duration) string {
+func (c *client) target(ctx context.Context, targets []string, timeout time.Duration) string {
 	if c.ready != nil {
-		over := time.Now().Add(patience)
+		over := time.Now().Add(timeout)
 		up := targets
 		for {
 			up = slices.DeleteFunc(slices.Clone(targets), func(target string) bool { return !c.ready(target) })
-			if len(up) > 0 || time.Now().After(over) || !retry.Sleep(ctx, askAgain) {
+			if len(up) > 0 || time.Now().After(over) || !retry.Sleep(ctx, readyPollInterval) {
 				break
 			}
 		}
@@ -209,13 +209,13 @@ type stats struct {
 	abandonedCarts  atomic.Int64
 	droppedContexts atomic.Int64
 
-	mu       sync.Mutex       // guards what follows
-	retries  map[string]int64 // by reason
-	refusals map[string]int64 // by problem
+	mu         sync.Mutex       // guards what follows
+	retries    map[string]int64 // by reason
+	rejections map[string]int64 // by problem
 }
 
 func newStats() *stats {
-	return &stats{retries: map[string]int64{}, refusals: map[string]int64{}}
+	return &stats{retries: map[string]int64{}, rejections: map[string]int64{}}
 }
 
 func (s *stats) retry(reason string) {
@@ -224,8 +224,8 @@ func (s *stats) retry(reason string) {
 	s.retries[reason]++
 }
 
-func (s *stats) refuse(problem string) {
+func (s *stats) reject(problem string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.refusals[problem]++
+	s.rejections[problem]++
 }

@@ -17,9 +17,9 @@ const contextUnavailable = "503 context-unavailable"
 
 // outcome is what became of one attempt.
 type outcome struct {
-	refused *refusal // final
-	again   string   // why it is worth another attempt, in few words, or empty
-	detail  string   // with again, in more words
+	rejected    *rejection // final
+	retryReason string     // why it is worth another attempt, in few words, or empty
+	detail      string     // with again, in more words
 
 	retryAfter      time.Duration // what the server asked for
 	mayHaveHappened bool          // with again: the server may have executed it
@@ -28,18 +28,18 @@ type outcome struct {
 }
 
 // settled reports whether the request was acknowledged or refused.
-func (o outcome) settled() bool { return o.again == "" }
+func (o outcome) settled() bool { return o.retryReason == "" }
 
 // attempt sends the request once and classifies the result. An incomplete response counts as no response.
 func (c *client) attempt(ctx context.Context, h *cartHandle, r request, target, echo string, body []byte) outcome {
 	resp := c.api.Send(ctx, target, cartclient.Request{
-		Method: r.method, Path: r.path, Body: string(body), Token: h.token, Context: echo, Key: r.key, DiscardBody: r.answer == nil,
+		Method: r.method, Path: r.path, Body: string(body), Token: h.token, Context: echo, Key: r.key, DiscardBody: r.into == nil,
 	})
 	if resp.Status != 0 {
-		c.answers.Add(1)
+		c.responses.Add(1)
 	}
 	malformed := func(problem, detail string) outcome {
-		return outcome{refused: &refusal{kind: r.kind, problem: problem, detail: detail}}
+		return outcome{rejected: &rejection{kind: r.kind, problem: problem, detail: detail}}
 	}
 	switch {
 	case errors.Is(resp.Err, cartclient.ErrInvalidRequest):
@@ -47,13 +47,13 @@ func (c *client) attempt(ctx context.Context, h *cartHandle, r request, target, 
 	case resp.Success() && resp.IsHTML():
 		return malformed("malformed answer", fmt.Sprintf("status %d with an HTML page", resp.Status))
 	case resp.Err != nil && !errors.Is(resp.Err, cartclient.ErrTooLarge):
-		return outcome{again: cartclient.ErrorClass(resp.Err), detail: resp.Err.Error(), mayHaveHappened: !resp.DialFailed()}
+		return outcome{retryReason: cartclient.ErrorClass(resp.Err), detail: resp.Err.Error(), mayHaveHappened: !resp.DialFailed()}
 	case !resp.Success():
-		return judge(r.kind, resp)
+		return classifyError(r.kind, resp)
 	case resp.Err != nil:
 		return malformed("malformed answer", resp.Err.Error())
-	case r.answer != nil:
-		if err := json.Unmarshal(resp.Body, r.answer); err != nil {
+	case r.into != nil:
+		if err := json.Unmarshal(resp.Body, r.into); err != nil {
 			return malformed("malformed answer", err.Error())
 		}
 	}
@@ -61,12 +61,12 @@ func (c *client) attempt(ctx context.Context, h *cartHandle, r request, target, 
 }
 
 // judge classifies a response whose status is not 2xx as retryable or final.
-func judge(kind string, resp cartclient.Response) outcome {
+func classifyError(kind string, resp cartclient.Response) outcome {
 	status := strconv.Itoa(resp.Status)
 	name, detail := cartclient.ParseProblem(resp.Header, resp.Body)
 	if resp.Status == http.StatusTooManyRequests || resp.Status >= 500 || name == "idempotency-in-progress" {
 		return outcome{
-			again:           strings.TrimSpace(status + " " + name),
+			retryReason:     strings.TrimSpace(status + " " + name),
 			detail:          detail,
 			retryAfter:      resp.RetryAfter(),
 			mayHaveHappened: resp.Status != http.StatusTooManyRequests,
@@ -75,5 +75,5 @@ func judge(kind string, resp cartclient.Response) outcome {
 	if name == "" {
 		name = "status " + status
 	}
-	return outcome{refused: &refusal{kind: kind, problem: name, detail: detail}}
+	return outcome{rejected: &rejection{kind: kind, problem: name, detail: detail}}
 }

@@ -11,12 +11,12 @@ import (
 // cartHandle is a cart that was created: what is needed to send it commands. One goroutine uses it
 // at a time.
 type cartHandle struct {
-	client  *client
-	targets []string // that its requests hop between
-	id      string
-	token   string
-	context string // the last Cart-Context
-	asked   int    // the target of the last attempt, among those of the client
+	client     *client
+	targets    []string // that its requests hop between
+	id         string
+	token      string
+	context    string // the last Cart-Context
+	lastTarget int    // the target of the last attempt, among those of the client
 }
 
 // create creates a cart at one of the targets, to which its requests will go, too. A retry makes another
@@ -30,13 +30,13 @@ func (c *client) create(ctx context.Context, targets []string) (*cartHandle, err
 		method: http.MethodPost,
 		path:   "/v1/carts",
 		body:   api.CartCreate{Currency: currency},
-		answer: &created,
+		into:   &created,
 	})
 	if err != nil {
 		return h, err
 	}
 	if created.ID == "" || created.Token == "" {
-		return h, &refusal{kind: "create", problem: "malformed answer", detail: "no id or no token"}
+		return h, &rejection{kind: "create", problem: "malformed answer", detail: "no id or no token"}
 	}
 	h.id, h.token = created.ID, created.Token
 	return h, nil
@@ -81,15 +81,15 @@ func (h *cartHandle) read(ctx context.Context, target string) (*api.Cart, error)
 
 // glance reads the cart from one target, once and without Cart-Context, and counts nothing. It returns nil
 // where the answer is no cart.
-func (h *cartHandle) glance(ctx context.Context, target string) *api.Cart {
+func (h *cartHandle) readOnce(ctx context.Context, target string) *api.Cart {
 	var cart api.Cart
 	a := h.client.attempt(ctx, h, h.reading(&cart), target, "", nil)
-	if !a.settled() || a.refused != nil {
+	if !a.settled() || a.rejected != nil {
 		return nil
 	}
 	return &cart
 }
 
 func (h *cartHandle) reading(into *api.Cart) request {
-	return request{kind: "read", method: http.MethodGet, path: h.path(), answer: into}
+	return request{kind: "read", method: http.MethodGet, path: h.path(), into: into}
 }

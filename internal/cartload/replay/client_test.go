@@ -145,7 +145,7 @@ func mapsEqual(a, b map[string]int64) bool {
 	return display.Breakdown(a) == display.Breakdown(b)
 }
 
-func TestRetryAfterIsHonoured(t *testing.T) {
+func TestRetryAfterIsHonored(t *testing.T) {
 	began := time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC) // as synctest does
 	in := func(d time.Duration) string { return began.Add(d).Format(http.TimeFormat) }
 	for _, tt := range []struct {
@@ -194,7 +194,7 @@ func TestGivesUpAfterRetryFor(t *testing.T) {
 				err := addOne(t.Context(), c.cart())
 				took := time.Since(started)
 				var lost *unacknowledged
-				if !errors.As(err, &lost) || lost.attempts != len(transport.seen) || errors.Is(err, errNoAnswer) != tt.noAnswer {
+				if !errors.As(err, &lost) || lost.attempts != len(transport.seen) || errors.Is(err, errNoResponse) != tt.noAnswer {
 					t.Errorf("got %v after %d attempts", err, len(transport.seen))
 				}
 				if took > c.retryFor+c.api.Timeout {
@@ -208,22 +208,22 @@ func TestGivesUpAfterRetryFor(t *testing.T) {
 	}
 }
 
-func TestOneCartInTroubleIsNotNoAnswer(t *testing.T) {
+func TestOneHangingCartDoesNotStopTheRun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var c *client
 		transport := scripted(func(w http.ResponseWriter, r *http.Request) error {
-			c.answers.Add(1) // to somebody else
+			c.responses.Add(1) // to somebody else
 			return hang(w, r)
 		})
 		c = testClient(transport)
 		err := addOne(t.Context(), c.cart())
-		if _, ofOneRequest := outcomeOf(result.Add, err); !ofOneRequest {
+		if _, recoverable := outcomeOf(result.Add, err); !recoverable {
 			t.Errorf("got %v", err)
 		}
 	})
 }
 
-func TestRefusedAtOnce(t *testing.T) {
+func TestRejectionIsNotRetried(t *testing.T) {
 	for _, tt := range []struct {
 		name    string
 		step    step
@@ -234,36 +234,36 @@ func TestRefusedAtOnce(t *testing.T) {
 		{"broken problem document", respond(400, "{", "Content-Type", "application/problem+json"), "status 400"},
 		{"a page with status 200", respond(200, "<html>", "Content-Type", "text/html; charset=utf-8"), "malformed answer"},
 		{"redirect", respond(307, "", "Location", "http://b"), "status 307"},
-		{"endless answer", respond(200, strings.Repeat(" ", maxAnswer+1)), "malformed answer"},
+		{"endless answer", respond(200, strings.Repeat(" ", maxResponse+1)), "malformed answer"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			transport := scripted(tt.step)
 			c := testClient(transport)
 			err := addOne(t.Context(), c.cart())
-			var refused *refusal
-			if !errors.As(err, &refused) || refused.problem != tt.problem {
+			var rejected *rejection
+			if !errors.As(err, &rejected) || rejected.problem != tt.problem {
 				t.Errorf("got %v, want %s", err, tt.problem)
 			}
-			if len(transport.seen) != 1 || c.stats.refusals[tt.problem] != 1 || c.stats.operations.Load() != 0 {
-				t.Errorf("%d attempts, refusals %v", len(transport.seen), c.stats.refusals)
+			if len(transport.seen) != 1 || c.stats.rejections[tt.problem] != 1 || c.stats.operations.Load() != 0 {
+				t.Errorf("%d attempts, refusals %v", len(transport.seen), c.stats.rejections)
 			}
 		})
 	}
 }
 
-func TestMalformedCartIsRefused(t *testing.T) {
+func TestMalformedCartIsRejected(t *testing.T) {
 	transport := scripted(respond(200, "{"))
-	var refused *refusal
-	if _, err := testClient(transport).cart().read(t.Context(), "http://a"); !errors.As(err, &refused) {
+	var rejected *rejection
+	if _, err := testClient(transport).cart().read(t.Context(), "http://a"); !errors.As(err, &rejected) {
 		t.Errorf("got %v", err)
 	}
 	transport = scripted(respond(201, "{}"))
-	if _, err := testClient(transport).create(t.Context(), []string{"http://a"}); !errors.As(err, &refused) {
+	if _, err := testClient(transport).create(t.Context(), []string{"http://a"}); !errors.As(err, &rejected) {
 		t.Errorf("got %v", err)
 	}
 }
 
-func TestContextIsDroppedWhereItCannotBeMet(t *testing.T) {
+func TestUnavailableContextIsDropped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		unavailable := respondProblem(503, "context-unavailable", "Retry-After", "1")
 		transport := scripted(unavailable, unavailable, unavailable, respond(200, "{}", "Cart-Context", "newer"))
@@ -372,7 +372,7 @@ func TestRequestsHopBetweenTargets(t *testing.T) {
 	})
 }
 
-func TestStopsWhenCancelled(t *testing.T) {
+func TestStopsWhenCanceled(t *testing.T) {
 	stop := errors.New("stop")
 	for _, tt := range []struct {
 		name string
@@ -400,7 +400,7 @@ func TestStopsWhenCancelled(t *testing.T) {
 }
 
 // A connection that breaks in the middle of an answer is no acknowledgement.
-func TestAnswerCutShortIsRepeated(t *testing.T) {
+func TestTruncatedResponseIsRetried(t *testing.T) {
 	var attempts atomic.Int64
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		if attempts.Add(1) == 1 {

@@ -28,13 +28,13 @@ func (c columns) reader(r io.Reader) *csv.Reader {
 }
 
 // headerWithin is the lines among which the header is looked for: a title or "sep=;" may stand above it.
-const headerWithin = 20
+const maxHeaderLine = 20
 
 // readHeader reads up to the end of the header. It returns the line of that, or of the error.
 func readHeader(r *bufio.Reader) (columns, int, error) {
 	var fewest []string // faults of the line that is most like a header
 	at := 1
-	for line := 1; line <= headerWithin; line++ {
+	for line := 1; line <= maxHeaderLine; line++ {
 		b, err := r.ReadSlice('\n')
 		text := strings.TrimRight(string(b), "\r\n")
 		switch {

@@ -103,10 +103,10 @@ func (e *expected) compare(shown *api.Cart) []string {
 		if n := int64(item.Quantity); n != l.quantity {
 			differ("line %s: quantity %d, expected %d (%+d)", l.sku, n, l.quantity, n-l.quantity)
 		}
-		if !is(item.UnitPrice, l.price) {
+		if !equalsMoney(item.UnitPrice, l.price) {
 			differ("line %s: unit price %s, expected %s", l.sku, amount(item.UnitPrice), pounds(l.price))
 		}
-		if want := l.quantity * l.price; !is(item.Subtotal, want) {
+		if want := l.quantity * l.price; !equalsMoney(item.Subtotal, want) {
 			differ("line %s: subtotal %s, expected %s", l.sku, amount(item.Subtotal), pounds(want))
 		}
 		switch {
@@ -122,7 +122,7 @@ func (e *expected) compare(shown *api.Cart) []string {
 	if shown.TotalQuantity != quantity {
 		differ("total quantity %d, expected %d (%+d)", shown.TotalQuantity, quantity, shown.TotalQuantity-quantity)
 	}
-	if !is(&shown.Subtotal, subtotal) {
+	if !equalsMoney(&shown.Subtotal, subtotal) {
 		differ("subtotal %s, expected %s", amount(&shown.Subtotal), pounds(subtotal))
 	}
 	if shown.Currency != currency {
@@ -131,7 +131,7 @@ func (e *expected) compare(shown *api.Cart) []string {
 	return wrong
 }
 
-func is(m *api.Money, minor int64) bool {
+func equalsMoney(m *api.Money, minor int64) bool {
 	return m != nil && m.Amount == minor && m.Currency == currency
 }
 

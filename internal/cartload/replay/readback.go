@@ -32,7 +32,7 @@ func (r *Replay) check(ctx context.Context, n uint64) driver.Outcome {
 		return driver.Outcome{End: true}
 	}
 	c, target := r.done[n/targets], r.client.targets[n%targets]
-	at := &r.regions[slices.IndexFunc(r.regions, func(z endpoint.Region) bool { return slices.Contains(z.Targets, target) })]
+	at := &r.regions[slices.IndexFunc(r.regions, func(region endpoint.Region) bool { return slices.Contains(region.Targets, target) })]
 	handle := *c.handle // others read the same cart
 	c.handle = &handle
 	if at != c.region {
@@ -44,8 +44,8 @@ func (r *Replay) check(ctx context.Context, n uint64) driver.Outcome {
 	if err == nil {
 		wrong = c.want.compare(shown)
 	} else {
-		var ofOneRequest bool
-		if outcome, ofOneRequest = outcomeOf(result.Browse, err); !ofOneRequest {
+		var recoverable bool
+		if outcome, recoverable = outcomeOf(result.Browse, err); !recoverable {
 			r.stop(err)
 			return outcome
 		}
@@ -63,13 +63,13 @@ func (r *Replay) check(ctx context.Context, n uint64) driver.Outcome {
 }
 
 // glanceEvery is the pause between two looks for a cart that has not arrived in another region.
-const glanceEvery = 20 * time.Millisecond
+const convergePollInterval = 20 * time.Millisecond
 
 // awaitCart returns when a target of another region than the cart's shows it as it is to be, or when the time for that
 // is over.
 func (r *Replay) awaitCart(ctx context.Context, c replayed, target string) {
 	for first := true; ; first = false {
-		shown := c.handle.glance(ctx, target)
+		shown := c.handle.readOnce(ctx, target)
 		lag := time.Since(r.sent)
 		switch {
 		case shown != nil && len(c.want.compare(shown)) == 0:
@@ -80,7 +80,7 @@ func (r *Replay) awaitCart(ctx context.Context, c replayed, target string) {
 				r.lag = max(r.lag, lag)
 			}
 			return
-		case lag >= r.Converge || !retry.Sleep(ctx, glanceEvery):
+		case lag >= r.Converge || !retry.Sleep(ctx, convergePollInterval):
 			return
 		}
 	}

@@ -132,10 +132,10 @@ func (r *Replay) send(ctx context.Context, e meter.Engine) (*result.Result, erro
 	r.invoices, done = iter.Pull2(r.all())
 	defer done()
 	for range r.Concurrency {
-		c := &cashier{Replay: r}
+		c := &invoiceSender{Replay: r}
 		e.Workers = append(e.Workers, func(uint64) driver.Outcome { return c.do(ctx) })
 	}
-	e.Patience = meter.Forever
+	e.MaxWait = meter.Forever
 	stage := driver.Stage{From: r.Rate, To: r.Rate, For: meter.Forever}
 	sent, err := e.Run(ctx, meter.Load{
 		Schedule: driver.Schedule{Stages: []driver.Stage{stage}}, Closed: r.Rate == 0, Title: "sending",

@@ -19,7 +19,7 @@ func (r *Replay) report() *result.Replay {
 		RowsInFiles:    r.size.operations,
 		RowsSkipped:    r.size.skipped,
 		Retries:        s.retries,
-		Refusals:       s.refusals,
+		Refusals:       s.rejections,
 		Unacknowledged: s.unacknowledged.Load(),
 		Replayed:       s.replayed.Load(),
 		Abandoned:      s.abandonedCarts.Load(),
@@ -52,7 +52,7 @@ func (r *Replay) entries() []result.Entry {
 		e := &entries[i]
 		e.Region = r.regions[i].Name
 		for _, country := range r.size.countries {
-			if r.enters(country) == &r.regions[i] {
+			if r.entryRegion(country) == &r.regions[i] {
 				e.Countries = append(e.Countries, country)
 			}
 		}

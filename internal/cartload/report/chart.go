@@ -78,9 +78,9 @@ func linear(to, length float64, label func(float64) string) (scale, []tick) {
 }
 
 // logarithmic returns a scale over whole powers of ten, and its ticks.
-func logarithmic(least, most, length float64, label func(float64) string) (scale, []tick) {
-	first := math.Floor(math.Log10(least))
-	last := max(first+1, math.Ceil(math.Log10(most)))
+func logarithmic(lo, hi, length float64, label func(float64) string) (scale, []tick) {
+	first := math.Floor(math.Log10(lo))
+	last := max(first+1, math.Ceil(math.Log10(hi)))
 	s := scale{from: math.Pow(10, first), to: math.Pow(10, last), log: true, length: length}
 	var ticks []tick
 	for power := first; power <= last; power++ {

@@ -44,7 +44,7 @@ func chartsOf(r *result.Result) []chart {
 	}
 	charts := []chart{
 		overTime(r, "Latency over time, "+r.Since(), func(s result.Second) result.Latency { return s.Latency }),
-		answers(r),
+		throughput(r),
 		byPercentile("Latency by percentile", curves...),
 	}
 	if r.Verification != nil && r.Verification.Lag != nil && r.Verification.Lag.FromAnswer.Count > 0 {
@@ -76,15 +76,15 @@ func overTime(r *result.Result, title string, of func(result.Second) result.Late
 		{"p99", orange, func(l result.Latency) float64 { return l.P99 }},
 		{"max", red, func(l result.Latency) float64 { return l.Max }},
 	}
-	least, most := math.Inf(1), 0.001
+	lo, hi := math.Inf(1), 0.001
 	for _, s := range r.Timeline {
 		if l := of(s); l.Count > 0 {
-			least, most = min(least, l.P50), max(most, l.Max)
+			lo, hi = min(lo, l.P50), max(hi, l.Max)
 		}
 	}
 	var x, y scale
 	x, c.X = linear(r.Seconds, chartWidth, seconds)
-	y, c.Y = logarithmic(max(0.001, min(least, most)), most, chartHeight, milliseconds)
+	y, c.Y = logarithmic(max(0.001, min(lo, hi)), hi, chartHeight, milliseconds)
 	for _, line := range lines {
 		var points []point
 		for _, s := range r.Timeline {
@@ -98,21 +98,21 @@ func overTime(r *result.Result, title string, of func(result.Second) result.Late
 }
 
 // answers draws how many requests were answered in each second, and how many failed.
-func answers(r *result.Result) chart {
+func throughput(r *result.Result) chart {
 	c := chart{Title: "Requests a second"}
 	var answered, failed []point
-	most := 1.0
+	hi := 1.0
 	for _, s := range r.Timeline {
 		if s.Took < 0.5 { // the rest of a load, of which a rate tells little
 			continue
 		}
 		answered = append(answered, point{s.Until, float64(s.Answered) / s.Took})
 		failed = append(failed, point{s.Until, float64(s.Failed) / s.Took})
-		most = max(most, float64(s.Answered)/s.Took, float64(s.Failed)/s.Took)
+		hi = max(hi, float64(s.Answered)/s.Took, float64(s.Failed)/s.Took)
 	}
 	var x, y scale
 	x, c.X = linear(r.Seconds, chartWidth, seconds)
-	y, c.Y = linear(most, chartHeight, plain)
+	y, c.Y = linear(hi, chartHeight, plain)
 	c.draw("answered", blue, x, y, answered)
 	c.draw("failed", red, x, y, failed)
 	return c
@@ -128,23 +128,23 @@ type curve struct {
 // byPercentile draws which latency how many did not exceed. Each nine has as much room.
 func byPercentile(title string, curves ...curve) chart {
 	c := chart{Title: title}
-	nines, least, most := 1.0, math.Inf(1), 0.0
-	for _, z := range curves {
-		nines = max(nines, math.Log10(float64(z.all.TotalCount())))
-		least, most = min(least, float64(z.all.Min())/1000), max(most, float64(z.all.Max())/1000)
+	nines, lo, hi := 1.0, math.Inf(1), 0.0
+	for _, cv := range curves {
+		nines = max(nines, math.Log10(float64(cv.all.TotalCount())))
+		lo, hi = min(lo, float64(cv.all.Min())/1000), max(hi, float64(cv.all.Max())/1000)
 	}
 	x := scale{to: nines, length: chartWidth}
-	y, ticks := logarithmic(max(0.001, least, most/10_000), most, chartHeight, milliseconds)
+	y, ticks := logarithmic(max(0.001, lo, hi/10_000), hi, chartHeight, milliseconds)
 	c.Y = ticks
 	for n := 0.0; n <= nines; n++ {
 		c.X = append(c.X, tick{x.at(n), plain(100-100*math.Pow(10, -n)) + " %"})
 	}
-	for _, z := range curves {
+	for _, cv := range curves {
 		var points []point
 		for n := 0.0; n <= nines; n += nines / 200 {
-			points = append(points, point{n, result.Percentile(z.all, 100-100*math.Pow(10, -n))})
+			points = append(points, point{n, result.Percentile(cv.all, 100-100*math.Pow(10, -n))})
 		}
-		c.draw(z.name, z.color, x, y, points)
+		c.draw(cv.name, cv.color, x, y, points)
 	}
 	return c
 }

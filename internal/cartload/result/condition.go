@@ -21,7 +21,7 @@ const (
 type Condition struct {
 	Text    string
 	Lag     bool    // it is of the convergence lag, and not of latencies
-	what    string  // p, max, err or rate
+	metric  string  // p, max, err or rate
 	percent float64 // of p
 	sign    string
 	limit   float64 // ms, of p and max; a share, of err; a second, of rate
@@ -38,8 +38,8 @@ func ParseConditions(text string) (all []Condition, err error) {
 			return nil, fmt.Errorf("%q is not a condition: %s", part, ConditionHelp)
 		}
 		lag, p, percent, limit := m[1], m[2], m[3], m[7]
-		c := Condition{Text: part, Lag: lag != "", what: p + m[4] + m[5], sign: m[6]}
-		switch c.what {
+		c := Condition{Text: part, Lag: lag != "", metric: p + m[4] + m[5], sign: m[6]}
+		switch c.metric {
 		case "p":
 			if c.percent, err = strconv.ParseFloat(percent, 64); err != nil || c.percent > 100 {
 				return nil, fmt.Errorf("%q: there is no percentile %s", part, percent)
@@ -92,7 +92,7 @@ func (c Condition) judge(r *Result) Verdict {
 		return v
 	}
 	var n float64
-	switch c.what {
+	switch c.metric {
 	case "p":
 		n = Percentile(all, c.percent)
 		v.Measured = fmt.Sprintf("%.2f ms", n)
@@ -131,23 +131,23 @@ func (r *Result) Judge(conditions []Condition) {
 
 // Lost reports whether a load will break the condition even if all its other requests are answered well and at once. It has most
 // requests at most, which may be infinite, and they are due over so many seconds at least.
-func (c Condition) Lost(soFar *driver.Tally, most, seconds float64) bool {
-	if isCeiling := c.sign[0] == '<'; c.Lag || isCeiling == (c.what == "rate") {
+func (c Condition) Lost(soFar *driver.Tally, maxRequests, seconds float64) bool {
+	if isCeiling := c.sign[0] == '<'; c.Lag || isCeiling == (c.metric == "rate") {
 		return false // the rest of the load can always make up for these
 	}
 	failed := float64(soFar.Failed())
-	switch c.what {
+	switch c.metric {
 	case "err":
-		return failed > 0 && (c.limit == 0 || !c.holds(failed/most))
+		return failed > 0 && (c.limit == 0 || !c.holds(failed/maxRequests))
 	case "rate":
-		return !c.holds((most - failed) / seconds)
+		return !c.holds((maxRequests - failed) / seconds)
 	case "max":
 		return !c.holds(float64(soFar.All().Max()) / 1000)
 	}
-	if math.IsInf(most, 1) {
+	if math.IsInf(maxRequests, 1) {
 		return false
 	}
 	best := soFar.All()
-	_ = best.RecordValues(1, max(0, int64(most)-best.TotalCount())) // it is in range
+	_ = best.RecordValues(1, max(0, int64(maxRequests)-best.TotalCount())) // it is in range
 	return !c.holds(Percentile(best, c.percent))
 }

@@ -23,9 +23,9 @@ type Rounds struct {
 }
 
 // Records returns the tables of all runs for a CSV file, with its header.
-func (z Rounds) Records() [][]string {
+func (rounds Rounds) Records() [][]string {
 	records := [][]string{append([]string{"targets", "round"}, new(Result).Records()[0]...)}
-	for _, side := range [][]*Result{z.Runs, z.Against} {
+	for _, side := range [][]*Result{rounds.Runs, rounds.Against} {
 		for i, r := range side {
 			for _, record := range r.Records()[1:] {
 				records = append(records, append([]string{strings.Join(r.Targets, " "), strconv.Itoa(i + 1)}, record...))

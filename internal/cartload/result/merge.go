@@ -57,25 +57,25 @@ func Merge(runs []*Result) (total *Result, warnings []string, err error) {
 // ErrOpenAndClosed refuses to compare or add up such loads.
 var ErrOpenAndClosed = errors.New("one load was open and the other one closed: their latencies are not the same thing")
 
-func (r *Result) addCounts(z *Result) {
-	r.Generators += max(1, z.Generators)
-	r.Connections += z.Connections
-	r.Carts += z.Carts
-	r.Requests += z.Requests
-	r.Answered += z.Answered
-	r.Dropped += z.Dropped
-	r.All = r.All.plus(z.All)
-	r.Stopped = cmp.Or(r.Stopped, z.Stopped)
-	r.Targets = slices.Compact(slices.Sorted(slices.Values(append(r.Targets, z.Targets...))))
-	for problem, n := range z.Problems {
+func (r *Result) addCounts(other *Result) {
+	r.Generators += max(1, other.Generators)
+	r.Connections += other.Connections
+	r.Carts += other.Carts
+	r.Requests += other.Requests
+	r.Answered += other.Answered
+	r.Dropped += other.Dropped
+	r.All = r.All.plus(other.All)
+	r.Stopped = cmp.Or(r.Stopped, other.Stopped)
+	r.Targets = slices.Compact(slices.Sorted(slices.Values(append(r.Targets, other.Targets...))))
+	for problem, n := range other.Problems {
 		r.Problems[problem] += n
 	}
 }
 
-func (r *Result) addLatencies(z *Result) {
-	r.Successes, r.Failures = r.Successes.plus(z.Successes), r.Failures.plus(z.Failures)
-	r.FromSend, r.Queued, r.Lag = r.FromSend.plus(z.FromSend), r.Queued.plus(z.Queued), r.Lag.plus(z.Lag)
-	for _, pair := range [][2]Groups{{r.Latency, z.Latency}, {r.ByTarget, z.ByTarget}, {r.ByRegion, z.ByRegion}} {
+func (r *Result) addLatencies(other *Result) {
+	r.Successes, r.Failures = r.Successes.plus(other.Successes), r.Failures.plus(other.Failures)
+	r.FromSend, r.Queued, r.Lag = r.FromSend.plus(other.FromSend), r.Queued.plus(other.Queued), r.Lag.plus(other.Lag)
+	for _, pair := range [][2]Groups{{r.Latency, other.Latency}, {r.ByTarget, other.ByTarget}, {r.ByRegion, other.ByRegion}} {
 		for name, g := range pair[1] {
 			pair[0].Add(name, g)
 		}
@@ -83,9 +83,9 @@ func (r *Result) addLatencies(z *Result) {
 }
 
 // addTimeline adds the seconds of a run that began so many whole seconds later.
-func (r *Result) addTimeline(z *Result, late float64) {
-	r.Seconds, r.DueSeconds = max(r.Seconds, late+z.Seconds), max(r.DueSeconds, late+z.DueSeconds)
-	for _, s := range z.Timeline {
+func (r *Result) addTimeline(other *Result, late float64) {
+	r.Seconds, r.DueSeconds = max(r.Seconds, late+other.Seconds), max(r.DueSeconds, late+other.DueSeconds)
+	for _, s := range other.Timeline {
 		began := late + math.Round(s.Until-s.Took)
 		i, found := slices.BinarySearchFunc(r.Timeline, began, func(s Second, began float64) int {
 			return cmp.Compare(math.Round(s.Until-s.Took), began)

@@ -20,7 +20,7 @@ func (r *Result) Print(w io.Writer) error {
 	}
 	r.printTotals(&b)
 	fmt.Fprintln(&b, "\nlatency in ms, "+r.Since())
-	printLatencies(&b, slices.DeleteFunc(r.rows(), r.repeats), r.Failed() > 0)
+	printLatencies(&b, slices.DeleteFunc(r.rows(), r.isRedundant), r.Failed() > 0)
 	printAdvice(&b, display.Breakdown(r.Problems))
 	if r.Verification != nil {
 		b.WriteString("\nverified beside the load\n")
@@ -112,8 +112,8 @@ func (r *Result) rows() (rows []latencyRow) {
 }
 
 // repeats reports whether a row says no more than that of all requests.
-func (r *Result) repeats(z latencyRow) bool {
-	return z.by == "target" && len(r.ByTarget) == 1 || z.by == "region" && len(r.ByRegion) == 1 || z.by == "outcome" && r.Failed() == 0
+func (r *Result) isRedundant(row latencyRow) bool {
+	return row.by == "target" && len(r.ByTarget) == 1 || row.by == "region" && len(r.ByRegion) == 1 || row.by == "outcome" && r.Failed() == 0
 }
 
 func printLatencies(b *bytes.Buffer, rows []latencyRow, withFailures bool) {
@@ -121,10 +121,10 @@ func printLatencies(b *bytes.Buffer, rows []latencyRow, withFailures bool) {
 	if withFailures {
 		t[0] = append(t[0], "failed")
 	}
-	for _, z := range rows {
-		cells := append([]string{z.name, display.Thousands(z.Count)}, z.cells(2)...)
-		if withFailures && z.by != phase {
-			cells = append(cells, display.Thousands(z.Failed))
+	for _, row := range rows {
+		cells := append([]string{row.name, display.Thousands(row.Count)}, row.cells(2)...)
+		if withFailures && row.by != phase {
+			cells = append(cells, display.Thousands(row.Failed))
 		}
 		t.Add(cells...)
 	}
@@ -141,32 +141,32 @@ func (l Latency) cells(decimals int) (cells []string) {
 // Records returns the table of latencies for a CSV file, with its header.
 func (r *Result) Records() [][]string {
 	records := [][]string{{"by", "name", "count", "failed", "answered_per_second", "p50_ms", "p90_ms", "p99_ms", "p999_ms", "max_ms"}}
-	for _, z := range r.rows() {
+	for _, row := range r.rows() {
 		var failed, rate string
-		if z.by != phase {
-			failed, rate = fmt.Sprint(z.Failed), fmt.Sprintf("%.3f", float64(z.Count-z.Failed)/r.DueSeconds)
+		if row.by != phase {
+			failed, rate = fmt.Sprint(row.Failed), fmt.Sprintf("%.3f", float64(row.Count-row.Failed)/r.DueSeconds)
 		}
-		records = append(records, append([]string{z.by, z.name, fmt.Sprint(z.Count), failed, rate}, z.cells(3)...))
+		records = append(records, append([]string{row.by, row.name, fmt.Sprint(row.Count), failed, rate}, row.cells(3)...))
 	}
 	return records
 }
 
-func printAdvice(b *bytes.Buffer, refusals string) {
-	if text := endpoint.Advice(refusals); text != "" {
+func printAdvice(b *bytes.Buffer, rejections string) {
+	if text := endpoint.Advice(rejections); text != "" {
 		fmt.Fprintln(b, "\nrefused: "+text)
 	}
 }
 
 // shownAtMost is how many mismatches, and how many failures, a report tells in words.
-const shownAtMost = 20
+const maxShown = 20
 
 // First returns the part of s that a report shows: never nil, for JSON.
 func First[T any](s []T) []T {
-	return append([]T{}, s[:min(len(s), shownAtMost)]...)
+	return append([]T{}, s[:min(len(s), maxShown)]...)
 }
 
 // some prints the first of all things of a kind, one a line.
-func some[T any](b *bytes.Buffer, title string, shown []T, all int) {
+func printFirst[T any](b *bytes.Buffer, title string, shown []T, all int) {
 	if len(shown) == 0 {
 		return
 	}

@@ -85,8 +85,8 @@ func (rep *Replay) write(b *bytes.Buffer) {
 	}
 	t.Add("mismatches", display.Thousands(int64(rep.Mismatches)), fmt.Sprintf("in %s carts read back, p50 %.2f ms, p99 %.2f ms", display.Thousands(rep.CartsReadBack), rep.Reading.P50, rep.Reading.P99))
 	b.WriteString(t.Left())
-	some(b, "refused or not acknowledged", rep.FirstFailures, rep.Failures)
-	some(b, "mismatches", rep.FirstMismatches, rep.Mismatches)
+	printFirst(b, "refused or not acknowledged", rep.FirstFailures, rep.Failures)
+	printFirst(b, "mismatches", rep.FirstMismatches, rep.Mismatches)
 	printAdvice(b, fmt.Sprint(rep.Retries, rep.FirstFailures))
 }
 

@@ -90,7 +90,7 @@ func (v *Verification) write(b *bytes.Buffer) {
 	if v.Lag != nil {
 		v.Lag.write(b)
 	}
-	some(b, "findings", v.Findings, v.AllFindings)
+	printFirst(b, "findings", v.Findings, v.AllFindings)
 	printAdvice(b, fmt.Sprint(v.Retries, v.Findings))
 }
 

@@ -25,11 +25,11 @@ func Open(ctx context.Context, o Options, e meter.Engine) (*Generator, error) {
 	}
 	s := newShop(o, e.Servers)
 	g := &Generator{Engine: e, shop: s, senders: s.senders(o.Connections, o.Timeout)}
-	g.Patience = o.Timeout
-	for _, z := range g.senders {
-		g.Workers = append(g.Workers, z.do)
+	g.MaxWait = o.Timeout
+	for _, snd := range g.senders {
+		g.Workers = append(g.Workers, snd.do)
 	}
-	first := &opening{shop: s}
+	first := &setup{shop: s}
 	stopProgress := progress.Show(first, e.Stderr)
 	defer stopProgress()
 	if err := first.run(ctx, g.senders); err != nil {
@@ -41,8 +41,8 @@ func Open(ctx context.Context, o Options, e meter.Engine) (*Generator, error) {
 
 // Close closes the connections.
 func (g *Generator) Close() {
-	for _, z := range g.senders {
-		z.close()
+	for _, snd := range g.senders {
+		snd.close()
 	}
 }
 
@@ -52,9 +52,9 @@ func (g *Generator) Run(ctx context.Context, l meter.Load) (*result.Result, erro
 	r, err := g.Engine.Run(ctx, l)
 	s.first += 1 << 40 // more than a load can have
 	r.Carts, r.Seed = s.Carts, s.Seed
-	lines := strconv.Itoa(s.LeastLines)
-	if s.MostLines > s.LeastLines {
-		lines += "-" + strconv.Itoa(s.MostLines)
+	lines := strconv.Itoa(s.MinLines)
+	if s.MaxLines > s.MinLines {
+		lines += "-" + strconv.Itoa(s.MaxLines)
 	}
 	maps.Copy(r.Setup, result.Setup{
 		"mix": shares(s.Mix, result.KindNames), "cart-lines": lines, "cart-writes": fmt.Sprint(s.CartWrites), "cart-skew": fmt.Sprint(s.CartSkew),
@@ -70,13 +70,13 @@ func (g *Generator) Run(ctx context.Context, l meter.Load) (*result.Result, erro
 
 // durability returns the Cart-Durability that most writes were answered with so far.
 func (g *Generator) durability() string {
-	writes, most := make(map[string]int64), "unknown"
-	for _, z := range g.senders {
-		for held, n := range z.held {
-			if writes[held] += n; writes[held] > writes[most] {
-				most = held
+	writes, commonest := make(map[string]int64), "unknown"
+	for _, snd := range g.senders {
+		for held, n := range snd.durabilities {
+			if writes[held] += n; writes[held] > writes[commonest] {
+				commonest = held
 			}
 		}
 	}
-	return most
+	return commonest
 }

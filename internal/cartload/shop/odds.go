@@ -12,9 +12,9 @@ import (
 )
 
 // odds draws numbers from 0 on that are not equally likely. Each is the sum of the weights up to its own.
-type odds []float64
+type distribution []float64
 
-func newOdds(weights []float64) odds {
+func newDistribution(weights []float64) distribution {
 	o := slices.Clone(weights)
 	for i := range o[1:] {
 		o[i+1] += o[i]
@@ -24,15 +24,15 @@ func newOdds(weights []float64) odds {
 
 // zipf returns the odds of n things of which the k-th is drawn in proportion to 1/k^skew: with 0 all are equally likely, and
 // with 1 the first one is drawn twice as often as the second.
-func zipf(n int, skew float64) odds {
+func zipf(n int, skew float64) distribution {
 	weights := make([]float64, n)
 	for i := range weights {
 		weights[i] = math.Pow(float64(i+1), -skew)
 	}
-	return newOdds(weights)
+	return newDistribution(weights)
 }
 
-func (o odds) draw(random *rand.Rand) int {
+func (o distribution) draw(random *rand.Rand) int {
 	x := random.Float64() * o[len(o)-1]
 	return sort.Search(len(o), func(i int) bool { return o[i] > x })
 }
@@ -65,7 +65,7 @@ func ParseWeights(text string, names []string) ([]float64, error) {
 
 // shares writes weights in percent, so that those that mean the same look the same.
 func shares(weights []float64, names []string) string {
-	all := newOdds(weights)[len(weights)-1]
+	all := newDistribution(weights)[len(weights)-1]
 	var parts []string
 	for i, weight := range weights {
 		if weight > 0 {

@@ -8,13 +8,13 @@ import (
 	"testing"
 )
 
-func TestOdds(t *testing.T) {
+func TestDistribution(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	for _, test := range []struct {
-		odds odds
+		odds distribution
 		want []float64 // shares
 	}{
-		{newOdds([]float64{0, 3, 0, 1, 0}), []float64{0, 0.75, 0, 0.25, 0}},
+		{newDistribution([]float64{0, 3, 0, 1, 0}), []float64{0, 0.75, 0, 0.25, 0}},
 		{zipf(4, 0), []float64{0.25, 0.25, 0.25, 0.25}},
 		{zipf(3, 1), []float64{6.0 / 11, 3.0 / 11, 2.0 / 11}},
 	} {

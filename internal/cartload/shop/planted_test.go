@@ -26,7 +26,7 @@ func measure(t *testing.T, s *fakecart.Server, l meter.Load, http2 bool) (r *res
 		e := meter.Engine{Servers: s.InMemory(t), Stderr: io.Discard, Sleep: time.Sleep}
 		e.Servers.HTTP2 = http2
 		g, err := Open(t.Context(), Options{
-			Carts: 10, LeastLines: 1, MostLines: 1, CartWrites: 2000, Products: 10, Mix: []float64{1, 1}, Weights: []float64{1},
+			Carts: 10, MinLines: 1, MaxLines: 1, CartWrites: 2000, Products: 10, Mix: []float64{1, 1}, Weights: []float64{1},
 			Connections: 32, Timeout: 5 * time.Second,
 		}, e)
 		if err != nil {

@@ -27,11 +27,11 @@ type visit struct {
 // sender makes requests for whoever's turn it is, over connections of its own.
 type sender struct {
 	*shop
-	clients []*driver.Client // by target
-	source  *rand.PCG
-	random  *rand.Rand
-	header  []driver.Field
-	held    map[string]int64 // writes by the Cart-Durability of their answers
+	clients      []*driver.Client // by target
+	source       *rand.PCG
+	random       *rand.Rand
+	header       []driver.Field
+	durabilities map[string]int64 // writes by the Cart-Durability of their answers
 }
 
 // senders returns n senders. Close their clients after use.
@@ -39,7 +39,7 @@ func (s *shop) senders(n int, timeout time.Duration) []*sender {
 	all := make([]*sender, n)
 	for i := range all {
 		source := rand.NewPCG(0, 0)
-		all[i] = &sender{shop: s, source: source, random: rand.New(source), held: make(map[string]int64)}
+		all[i] = &sender{shop: s, source: source, random: rand.New(source), durabilities: make(map[string]int64)}
 		for _, target := range s.targets {
 			all[i].clients = append(all[i].clients, s.servers.Client(target, timeout))
 		}
@@ -56,12 +56,12 @@ func (s *sender) close() {
 // plan returns what request n is.
 func (s *sender) plan(n uint64) visit {
 	s.source.Seed(s.Seed, s.first+n)
-	v := visit{kind: s.visits.draw(s.random), shopper: s.visitors.draw(s.random)}
-	z := &s.shoppers[v.shopper]
-	v.product, v.units = z.products[s.random.IntN(len(z.products))], 1+s.random.IntN(3)
-	v.target = z.target
+	v := visit{kind: s.kinds.draw(s.random), shopper: s.shopperOdds.draw(s.random)}
+	sh := &s.shoppers[v.shopper]
+	v.product, v.units = sh.products[s.random.IntN(len(sh.products))], 1+s.random.IntN(3)
+	v.target = sh.target
 	if s.Roaming {
-		v.target = s.place(s.random)
+		v.target = s.drawTarget(s.random)
 	}
 	return v
 }
@@ -69,10 +69,10 @@ func (s *sender) plan(n uint64) visit {
 // do makes request n.
 func (s *sender) do(n uint64) driver.Outcome {
 	v := s.plan(n)
-	z := &s.shoppers[v.shopper]
-	cart := z.cart.Load()
+	sh := &s.shoppers[v.shopper]
+	cart := sh.cart.Load()
 	if v.kind != result.Browse && cart.writes.Add(1) > int64(s.CartWrites) {
-		outcome, _ := s.create(z, v.target)
+		outcome, _ := s.create(sh, v.target)
 		return outcome
 	}
 	q := driver.Request{Method: http.MethodPost, Path: cart.path}
@@ -130,7 +130,7 @@ func (s *sender) send(kind, target int, q driver.Request) (a driver.Response, o 
 	}
 	if a.Status >= 200 && a.Status <= 299 {
 		if held := a.Header.Get("Cart-Durability"); held != "" {
-			s.held[held]++
+			s.durabilities[held]++
 		}
 		return a, o, ""
 	}
@@ -143,9 +143,9 @@ func (s *sender) send(kind, target int, q driver.Request) (a driver.Response, o 
 }
 
 // create gives a shopper a new cart with a unit of each of its products.
-func (s *sender) create(z *shopper, target int) (driver.Outcome, error) {
-	lines := make([]string, len(z.products))
-	for i, p := range z.products {
+func (s *sender) create(sh *shopper, target int) (driver.Outcome, error) {
+	lines := make([]string, len(sh.products))
+	for i, p := range sh.products {
 		lines[i] = "{" + s.line(p, 1) + "}"
 	}
 	q := driver.Request{
@@ -156,22 +156,22 @@ func (s *sender) create(z *shopper, target int) (driver.Outcome, error) {
 	q.Header = s.header
 	a, outcome, detail := s.send(result.Create, target, q)
 	if outcome.Problem != "" {
-		return outcome, refusedCart(s.targets[target], outcome.Problem, detail)
+		return outcome, createError(s.targets[target], outcome.Problem, detail)
 	}
 	var created api.CreatedCart
 	if err := json.Unmarshal(a.Body, &created); err != nil || created.ID == "" {
 		outcome.Problem = "malformed answer"
 		return outcome, fmt.Errorf("%s created a cart without an id: is it cartd?", s.targets[target])
 	}
-	cart := &basket{path: "/v1/carts/" + url.PathEscape(created.ID), token: created.Token}
+	cart := &activeCart{path: "/v1/carts/" + url.PathEscape(created.ID), token: created.Token}
 	context := a.Header.Get("Cart-Context")
 	cart.context.Store(&context)
-	z.cart.Store(cart)
+	sh.cart.Store(cart)
 	return outcome, nil
 }
 
 // refusedCart says why a target made no cart, and what to do.
-func refusedCart(target, problem, detail string) error {
+func createError(target, problem, detail string) error {
 	if problem == "404" {
 		return fmt.Errorf("%s has no carts: is it where cartd serves its API?", target)
 	}
@@ -179,7 +179,7 @@ func refusedCart(target, problem, detail string) error {
 	if problem == "connection" && strings.HasPrefix(target, "http:") {
 		return fmt.Errorf("%w; if it serves TLS, use https://", err)
 	}
-	if endpoint.RefusesPrices(detail) {
+	if endpoint.RejectsPrices(detail) {
 		return fmt.Errorf("%w, or leave them out with --prices=false", err)
 	}
 	return err

@@ -11,7 +11,7 @@ import (
 
 // TestPlan: what numbers that follow each other draw is as if they did not.
 func TestPlan(t *testing.T) {
-	o := Options{Carts: 10, LeastLines: 1, MostLines: 1, CartWrites: 1, Products: 10, Mix: []float64{2, 1, 1, 0, 0}, Weights: []float64{1}, Seed: 3}
+	o := Options{Carts: 10, MinLines: 1, MaxLines: 1, CartWrites: 1, Products: 10, Mix: []float64{2, 1, 1, 0, 0}, Weights: []float64{1}, Seed: 3}
 	s := newShop(o, endpoint.Servers{Regions: []endpoint.Region{{Targets: []string{"http://a"}}}}).senders(1, time.Second)[0]
 	const n = 200_000
 	var both [3][10]float64 // by kind and shopper

@@ -18,8 +18,8 @@ const currency = "GBP"
 // Options say what is in a shop, and what its shoppers do.
 type Options struct {
 	Carts       int // at a time: each has a shopper
-	LeastLines  int // of a cart
-	MostLines   int
+	MinLines    int // of a cart
+	MaxLines    int
 	CartWrites  int
 	Products    int
 	ProductSkew float64
@@ -42,7 +42,7 @@ type shop struct {
 	regions  [][]int // the targets of each
 	shoppers []shopper
 
-	visits, visitors, goods, places odds
+	kinds, shopperOdds, productOdds, regionOdds distribution
 	// first is the number of the first request of the present load. Each load has numbers of its own.
 	first uint64
 }
@@ -51,11 +51,11 @@ type shop struct {
 type shopper struct {
 	target   int // unless it roams
 	products []int
-	cart     atomic.Pointer[basket]
+	cart     atomic.Pointer[activeCart]
 }
 
 // basket is a cart that was created.
-type basket struct {
+type activeCart struct {
 	path, token string
 	context     atomic.Pointer[string] // of the last answer
 	writes      atomic.Int64
@@ -64,7 +64,7 @@ type basket struct {
 func newShop(o Options, at endpoint.Servers) *shop {
 	s := &shop{
 		Options: o, servers: at, targets: at.Targets(), shoppers: make([]shopper, o.Carts),
-		visits: newOdds(o.Mix), visitors: zipf(o.Carts, o.CartSkew), goods: zipf(o.Products, o.ProductSkew), places: newOdds(o.Weights),
+		kinds: newDistribution(o.Mix), shopperOdds: zipf(o.Carts, o.CartSkew), productOdds: zipf(o.Products, o.ProductSkew), regionOdds: newDistribution(o.Weights),
 	}
 	n := 0
 	for _, r := range at.Regions {
@@ -77,23 +77,23 @@ func newShop(o Options, at endpoint.Servers) *shop {
 	}
 	random := rand.New(rand.NewPCG(o.Seed, 1<<63)) // no request has that number
 	for i := range s.shoppers {
-		z := &s.shoppers[i]
-		z.target = s.place(random)
-		for lines := o.LeastLines + random.IntN(o.MostLines-o.LeastLines+1); len(z.products) < lines; {
+		sh := &s.shoppers[i]
+		sh.target = s.drawTarget(random)
+		for lines := o.MinLines + random.IntN(o.MaxLines-o.MinLines+1); len(sh.products) < lines; {
 			// Where the most popular ones are in the cart already, drawing one that is not may take long.
-			p := s.goods.draw(random)
-			for slices.Contains(z.products, p) {
+			p := s.productOdds.draw(random)
+			for slices.Contains(sh.products, p) {
 				p = (p + 1) % o.Products
 			}
-			z.products = append(z.products, p)
+			sh.products = append(sh.products, p)
 		}
 	}
 	return s
 }
 
 // place draws a target.
-func (s *shop) place(random *rand.Rand) int {
-	targets := s.regions[s.places.draw(random)]
+func (s *shop) drawTarget(random *rand.Rand) int {
+	targets := s.regions[s.regionOdds.draw(random)]
 	return targets[random.IntN(len(targets))]
 }
 

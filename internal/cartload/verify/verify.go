@@ -35,8 +35,8 @@ type Options struct {
 	Seed        uint64        // 0: a new one
 }
 
-// Witnesses are clients at work that keep a ledger.
-type Witnesses struct {
+// Verifier are clients at work that keep a ledger.
+type Verifier struct {
 	Lags *meter.Lags // nil: there is one target
 
 	clients *checker.Run
@@ -45,7 +45,7 @@ type Witnesses struct {
 }
 
 // Start sets clients to work. Stop them after use.
-func Start(ctx context.Context, at endpoint.Servers, v Options) (w *Witnesses, err error) {
+func Start(ctx context.Context, at endpoint.Servers, v Options) (w *Verifier, err error) {
 	t := at.Transport(v.Clients)
 	o := checker.Options{
 		Carts: v.Carts, Clients: v.Clients, Rest: v.Rest, Seed: cmp.Or(v.Seed, rand.Uint64()), ReadFirst: true,
@@ -57,7 +57,7 @@ func Start(ctx context.Context, at endpoint.Servers, v Options) (w *Witnesses, e
 			o.Nodes = append(o.Nodes, checker.Node{Name: target, Region: r.Name, API: func() string { return target }})
 		}
 	}
-	w = &Witnesses{options: v, began: time.Now()}
+	w = &Verifier{options: v, began: time.Now()}
 	if len(o.Nodes) > 1 {
 		w.Lags = meter.NewLags(len(at.Regions))
 		o.Follow = &checker.Follow{Carts: followed, Within: v.Converge, Sighted: w.Lags.Add}
@@ -69,10 +69,10 @@ func Start(ctx context.Context, at endpoint.Servers, v Options) (w *Witnesses, e
 }
 
 // Stop returns when the clients have ended. It may be called again.
-func (w *Witnesses) Stop() { w.clients.Stop() }
+func (w *Verifier) Stop() { w.clients.Stop() }
 
 // Await returns when the clients have written for long enough, or when ctx ends.
-func (w *Witnesses) Await(ctx context.Context) {
+func (w *Verifier) Await(ctx context.Context) {
 	over := time.After(w.options.Duration)
 	ticker := time.NewTicker(10 * time.Millisecond)
 	defer ticker.Stop()
@@ -88,7 +88,7 @@ func (w *Witnesses) Await(ctx context.Context) {
 }
 
 // Position says how far they are.
-func (w *Witnesses) Position() (done, all int64) {
+func (w *Verifier) Position() (done, all int64) {
 	if w.options.Writes > 0 {
 		return w.clients.Totals().Acknowledged, w.options.Writes
 	}
@@ -96,14 +96,14 @@ func (w *Witnesses) Position() (done, all int64) {
 }
 
 // Text says what they have done so far.
-func (w *Witnesses) Text() string {
+func (w *Verifier) Text() string {
 	t := w.clients.Totals()
 	return fmt.Sprintf("%s writes acknowledged, %s reads, %s attempts repeated, %s answers wrong",
 		display.Thousands(t.Acknowledged), display.Thousands(t.Reads), display.Thousands(display.Sum(t.Retries)), display.Thousands(t.Wrong+t.Sessions))
 }
 
 // Details says how the convergence lag is so far.
-func (w *Witnesses) Details() []string {
+func (w *Verifier) Details() []string {
 	if w.Lags == nil {
 		return nil
 	}
@@ -111,7 +111,7 @@ func (w *Witnesses) Details() []string {
 }
 
 // Audit stops the clients, and compares what all targets show with the ledger.
-func (w *Witnesses) Audit(ctx context.Context) (*result.Verification, error) {
+func (w *Verifier) Audit(ctx context.Context) (*result.Verification, error) {
 	w.clients.Finish()
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
@@ -136,7 +136,7 @@ func (w *Witnesses) Audit(ctx context.Context) (*result.Verification, error) {
 }
 
 // WriteLedger writes all writes to a file.
-func (w *Witnesses) WriteLedger(path string) error {
+func (w *Verifier) WriteHistory(path string) error {
 	file, err := os.Create(path)
 	if err != nil {
 		return err

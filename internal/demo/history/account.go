@@ -8,30 +8,30 @@ import (
 
 // account tells, for a receipt, what each of the line's last steps did and what became of it.
 func (n *line) account(steps []*step) string {
-	deeds := condense(steps)
+	actions := condense(steps)
 	var sentences []string
-	for i, s := range deeds {
-		text := did(s, s.n)
-		if slices.ContainsFunc(deeds[:i], func(t *step) bool { return concurrent(s, t) }) {
+	for i, s := range actions {
+		text := describe(s, s.n)
+		if slices.ContainsFunc(actions[:i], func(t *step) bool { return concurrent(s, t) }) {
 			text += " meanwhile"
 		}
-		sentences = append(sentences, strings.ToUpper(text[:1])+text[1:]+n.fate(s, deeds)+".")
+		sentences = append(sentences, strings.ToUpper(text[:1])+text[1:]+n.fate(s, actions)+".")
 	}
 	if winner := n.last(func(s *step) bool { return s.kind == Set && s.counts }); winner != nil {
-		for _, s := range deeds {
+		for _, s := range actions {
 			if n.superseded(s) && s.n != winner.n {
 				sentences = append(sentences, fmt.Sprintf("The %d was replaced by the %d, which came later.", s.n, winner.n))
 			}
 		}
 	}
-	if sum := n.addition(deeds); sum != "" {
+	if sum := n.addition(actions); sum != "" {
 		sentences = append(sentences, sum)
 	}
 	return strings.Join(sentences, " ")
 }
 
 // condense makes one step of the clicks on + or − that a region made in a row, where they fared alike.
-func condense(steps []*step) (deeds []*step) {
+func condense(steps []*step) (actions []*step) {
 	last := make(map[string]*step)
 	for _, s := range steps {
 		d := last[s.region]
@@ -39,18 +39,18 @@ func condense(steps []*step) (deeds []*step) {
 			d.n += s.n
 			continue
 		}
-		deed := *s
-		deeds, last[s.region] = append(deeds, &deed), &deed
+		action := *s
+		actions, last[s.region] = append(actions, &action), &action
 	}
-	return deeds
+	return actions
 }
 
 // fate returns a clause for a step that does not count, or counts though another one emptied the line.
-func (n *line) fate(s *step, deeds []*step) string {
+func (n *line) fate(s *step, actions []*step) string {
 	if s.live && !n.state.Counts(s.dot) {
 		return ", a request that came twice and does not count twice"
 	}
-	i := slices.IndexFunc(deeds, func(t *step) bool { return t.removes() && concurrent(s, t) })
+	i := slices.IndexFunc(actions, func(t *step) bool { return t.removes() && concurrent(s, t) })
 	if i < 0 || !s.adds() || s.kind == Decrement {
 		return ""
 	}
@@ -60,17 +60,17 @@ func (n *line) fate(s *step, deeds []*step) string {
 	} else if s.n > 1 {
 		outcome = "they stay"
 	}
-	if deeds[i].cause == Sale {
+	if actions[i].cause == Sale {
 		return ", which was no part of the order, so " + outcome
 	}
-	return fmt.Sprintf(", which %s had not seen, so %s", deeds[i].place, outcome)
+	return fmt.Sprintf(", which %s had not seen, so %s", actions[i].place, outcome)
 }
 
 // addition does the sum where several deeds count.
-func (n *line) addition(deeds []*step) string {
+func (n *line) addition(actions []*step) string {
 	var terms []int64
 	earlier := n.sum
-	for _, s := range deeds {
+	for _, s := range actions {
 		if s.adds() {
 			terms, earlier = append(terms, s.signed()), earlier-s.signed()
 		}

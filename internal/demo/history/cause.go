@@ -28,12 +28,12 @@ func (r *Recorder) Sold(id cart.ID) {
 // clearsSale reports whether a step took out nothing but what was there at a sale, and under no key of a client's.
 func (s *step) clearsSale() bool {
 	return s.removes() && s.operation == crdt.OperationID{} &&
-		!slices.ContainsFunc(s.cancelled, func(d crdt.Dot) bool { return !s.request.sold.Has(d) })
+		!slices.ContainsFunc(s.canceled, func(d crdt.Dot) bool { return !s.request.sold.Has(d) })
 }
 
 // soldBefore reports whether a step repeats the clearing of a sale, which any number of regions may do.
-func (z *story) soldBefore(s *step) bool {
-	return s.cause == Sale && slices.ContainsFunc(z.steps, func(t *step) bool { return t.cause == Sale && slices.Equal(t.cancelled, s.cancelled) })
+func (tl *timeline) soldBefore(s *step) bool {
+	return s.cause == Sale && slices.ContainsFunc(tl.steps, func(t *step) bool { return t.cause == Sale && slices.Equal(t.canceled, s.canceled) })
 }
 
 // merges reports whether a request brought events of a guest's cart into the state s.
@@ -42,19 +42,19 @@ func (q *request) merges(s *crdt.State) bool {
 }
 
 // brought returns the steps of a login merge: the guest's entries that no other merge has brought, and what it took out.
-func (z *story) brought(q *request) (steps []*step) {
+func (tl *timeline) mergeSteps(q *request) (steps []*step) {
 	for _, l := range q.delta.Lines {
 		for _, e := range l.Counter {
-			if !z.state.VV.Has(e.Dot) {
-				steps = append(steps, entered(l.Key, e))
+			if !tl.state.VV.Has(e.Dot) {
+				steps = append(steps, entryStep(l.Key, e))
 			}
 		}
 	}
-	cancelled, lines := z.cancelled(q)
+	canceled, lines := tl.canceledEntries(q)
 	for _, line := range lines {
-		steps = append(steps, &step{dot: q.last(), kind: Remove, line: line, cancelled: cancelled[line], n: z.units(cancelled[line])})
+		steps = append(steps, &step{dot: q.last(), kind: Remove, line: line, canceled: canceled[line], n: tl.units(canceled[line])})
 	}
-	z.complete(q, steps)
+	tl.complete(q, steps)
 	for _, s := range steps {
 		s.cause = Login
 	}

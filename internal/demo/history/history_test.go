@@ -147,7 +147,7 @@ func TestBounds(t *testing.T) {
 }
 
 // TestAny plays scripts that nobody thought of: the history ends where the cart does, and has a sentence for each line.
-func TestAny(t *testing.T) {
+func TestRandomScripts(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		w := newWorld(t)
 		w.play("eu-1 create; sync")
@@ -188,7 +188,7 @@ func TestAny(t *testing.T) {
 }
 
 // TestAtOnce has everything called at once, for the race detector.
-func TestAtOnce(t *testing.T) {
+func TestConcurrentUse(t *testing.T) {
 	recorder := New(Options{Regions: regions, States: func(context.Context, cart.ID) (map[string][]byte, error) { return nil, nil }})
 	var working sync.WaitGroup
 	for range 8 {

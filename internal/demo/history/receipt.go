@@ -27,12 +27,12 @@ type ReceiptLine struct {
 }
 
 // receipt returns that of the latest time that regions were apart, or nil.
-func (z *story) receipt() *Receipt {
-	from, to := z.lastDivergence()
+func (tl *timeline) receipt() *Receipt {
+	from, to := tl.lastDivergence()
 	if from == to {
 		return nil
 	}
-	then := z.until(to)
+	then := tl.until(to)
 	steps := then.steps[from:]
 	before := steps[0].before
 	r := &Receipt{LastSave: steps[len(steps)-1].region}
@@ -63,16 +63,16 @@ func (z *story) receipt() *Receipt {
 }
 
 // lastDivergence returns the last run of steps that is contested. A run ends where all later steps follow all earlier ones.
-func (z *story) lastDivergence() (from, to int) {
-	for to = len(z.steps); to > 0; to = from {
+func (tl *timeline) lastDivergence() (from, to int) {
+	for to = len(tl.steps); to > 0; to = from {
 		from = to - 1
 		for i := from; i >= from; i-- {
-			s := z.steps[i]
-			if first := slices.IndexFunc(z.steps[:from], func(t *step) bool { return t.request == s.request || !s.follows(t) }); first >= 0 {
+			s := tl.steps[i]
+			if first := slices.IndexFunc(tl.steps[:from], func(t *step) bool { return t.request == s.request || !s.follows(t) }); first >= 0 {
 				from = first
 			}
 		}
-		if contested(z.steps[from:to]) {
+		if contested(tl.steps[from:to]) {
 			return from, to
 		}
 	}
@@ -95,14 +95,14 @@ func contested(steps []*step) bool {
 func (s *step) byShopper() bool { return s.line != "" && s.kind != Update && s.cause == "" }
 
 // until returns the story as it was after n steps, which end a request.
-func (z *story) until(n int) *story {
-	if n == len(z.steps) {
-		return z
+func (tl *timeline) until(n int) *timeline {
+	if n == len(tl.steps) {
+		return tl
 	}
-	then := &story{state: z.steps[n].before, entries: z.entries}
-	for _, s := range z.steps[:n] {
+	then := &timeline{state: tl.steps[n].before, entries: tl.entries}
+	for _, s := range tl.steps[:n] {
 		was := *s
-		was.live, was.counts = then.judge(s)
+		was.live, was.counts = then.finalStatus(s)
 		then.steps = append(then.steps, &was)
 	}
 	return then

@@ -161,9 +161,9 @@ func (r *record) narrow(s *crdt.State) {
 
 // copy returns what can be read while r goes on.
 func (r *record) copy() *record {
-	z := &record{start: r.start, requests: slices.Clone(r.requests), known: r.known}
-	for i := range z.requests {
-		z.requests[i].seen = maps.Clone(z.requests[i].seen)
+	clone := &record{start: r.start, requests: slices.Clone(r.requests), known: r.known}
+	for i := range clone.requests {
+		clone.requests[i].seen = maps.Clone(clone.requests[i].seen)
 	}
-	return z
+	return clone
 }

@@ -11,12 +11,12 @@ import (
 
 // What is kept, so that memory stays flat however many carts there are.
 const (
-	maxKept      = 200 // carts that somebody asked for
-	maxRecent    = 256 // others, the latest
-	maxRequests  = 500 // of a cart
-	maxUnaskedOf = 16  // requests of a cart that nobody asked for: then it is none of the page's
+	maxKept        = 200 // carts that somebody asked for
+	maxRecent      = 256 // others, the latest
+	maxRequests    = 500 // of a cart
+	maxUnrequested = 16  // requests of a cart that nobody asked for: then it is none of the page's
 	// justMade is how old a cart is at most when its first delta is made. An older one is sent again.
-	justMade = time.Second
+	maxNewCartAge = time.Second
 )
 
 // Options say whom the recorder listens to.
@@ -49,7 +49,7 @@ func (r *Recorder) authored(node string, id cart.ID, delta []byte) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	c := r.carts[id]
-	if c != nil && !c.kept && len(c.requests) == maxUnaskedOf {
+	if c != nil && !c.kept && len(c.requests) == maxUnrequested {
 		delete(r.carts, id)
 		return
 	}
@@ -58,10 +58,10 @@ func (r *Recorder) authored(node string, id cart.ID, delta []byte) {
 		return // no node makes such a thing
 	}
 	if c == nil {
-		if d.Lifetime.Created == 0 || now.Sub(d.Lifetime.Created.Time()) > justMade {
+		if d.Lifetime.Created == 0 || now.Sub(d.Lifetime.Created.Time()) > maxNewCartAge {
 			return
 		}
-		c = r.enter(id, false)
+		c = r.insertLocked(id, false)
 		c.start = new(crdt.State)
 	}
 	c.authored(node, r.options.Regions[node], now, d)
@@ -93,7 +93,7 @@ func (r *Recorder) keep(ctx context.Context, id cart.ID, again bool) (*record, e
 	r.mu.Lock()
 	c := r.carts[id]
 	if c == nil || !c.kept {
-		c = r.enter(id, true)
+		c = r.insertLocked(id, true)
 	}
 	r.clock++
 	c.used = r.clock
@@ -138,15 +138,15 @@ func (r *Recorder) states(ctx context.Context, id cart.ID) (map[string]*crdt.Sta
 
 // enter makes the record of a cart one that is kept, or not, and lets go the one of its kind that was not used for longest
 // where there are too many. r.mu is held.
-func (r *Recorder) enter(id cart.ID, kept bool) *record {
+func (r *Recorder) insertLocked(id cart.ID, kept bool) *record {
 	c := r.carts[id]
 	if c == nil {
 		c = &record{nodes: make(map[string]*node)}
 	}
 	delete(r.carts, id)
-	most := maxRecent
+	limit := maxRecent
 	if kept {
-		most = maxKept
+		limit = maxKept
 	}
 	n, oldest := 0, cart.ID{}
 	for other, o := range r.carts {
@@ -157,7 +157,7 @@ func (r *Recorder) enter(id cart.ID, kept bool) *record {
 			n++
 		}
 	}
-	if n >= most {
+	if n >= limit {
 		delete(r.carts, oldest)
 	}
 	r.clock++
@@ -196,7 +196,7 @@ func (r *Recorder) History(ctx context.Context, id cart.ID, region string) (*His
 			c.narrow(there)
 		}
 		// Where something is missing, it was written before it was recorded, and only came to light now.
-		if h, whole := c.tell(id, r.options); whole || again {
+		if h, whole := c.history(id, r.options); whole || again {
 			return h, nil
 		}
 	}

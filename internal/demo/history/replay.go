@@ -21,7 +21,7 @@ type step struct {
 	line      string
 	n         int64
 	saw       crdt.VV   // what its author had seen
-	cancelled crdt.Dots // the entries that it took out
+	canceled  crdt.Dots // the entries that it took out
 	operation crdt.OperationID
 	alias     *step // the first one under the same operation id
 	after     int64 // quantity of the line
@@ -35,7 +35,7 @@ type step struct {
 func (s *step) sees(t *step) bool { return s.saw.Has(t.dot) }
 
 // story is the replay of a record.
-type story struct {
+type timeline struct {
 	state   *crdt.State
 	steps   []*step
 	entries map[crdt.Dot]placed // all that ever were
@@ -49,48 +49,48 @@ type placed struct {
 
 // replay merges the requests in the order in which they were executed, but those that only their authors have. It
 // tells whether nothing is missing that some of them need.
-func (r *record) replay(o Options) (z *story, whole bool) {
-	z = &story{state: r.start, entries: make(map[crdt.Dot]placed)}
-	z.enter(r.start.Lines)
+func (r *record) replay(o Options) (tl *timeline, whole bool) {
+	tl = &timeline{state: r.start, entries: make(map[crdt.Dot]placed)}
+	tl.indexEntries(r.start.Lines)
 	whole = true
 	for i := range r.requests {
 		q := &r.requests[i]
-		next, err := z.state.Apply(q.delta)
+		next, err := tl.state.Apply(q.delta)
 		if !q.held || err != nil {
 			whole = whole && (err == nil || r.known.Descends(q.delta.Base))
 			continue
 		}
-		z.enter(q.delta.Lines)
-		split := z.split
+		tl.indexEntries(q.delta.Lines)
+		split := tl.split
 		if q.merges(next) {
-			split = z.brought
+			split = tl.mergeSteps
 		}
 		steps := split(q)
 		for _, s := range steps {
 			s.region = o.Regions[q.node]
-			s.place, s.before, s.after = o.Places[s.region], z.state, quantity(next, s.line)
+			s.place, s.before, s.after = o.Places[s.region], tl.state, quantity(next, s.line)
 			if s.clearsSale() {
 				s.cause = Sale
 			}
 		}
-		z.steps, z.state = append(z.steps, slices.DeleteFunc(steps, z.soldBefore)...), next
+		tl.steps, tl.state = append(tl.steps, slices.DeleteFunc(steps, tl.soldBefore)...), next
 	}
-	for _, s := range z.steps {
-		s.live, s.counts = z.judge(s)
+	for _, s := range tl.steps {
+		s.live, s.counts = tl.finalStatus(s)
 	}
-	return z, whole
+	return tl, whole
 }
 
-func (z *story) enter(lines []*crdt.Line) {
+func (tl *timeline) indexEntries(lines []*crdt.Line) {
 	for _, l := range lines {
 		for _, e := range l.Counter {
-			z.entries[e.Dot] = placed{e, l.Key}
+			tl.entries[e.Dot] = placed{e, l.Key}
 		}
 	}
 }
 
 // split returns what the events of a request did. What one of them did to another of them is not told.
-func (z *story) split(q *request) []*step {
+func (tl *timeline) split(q *request) []*step {
 	d := q.delta
 	if d.Erased {
 		return []*step{{id: "erase", request: q, kind: Erase, saw: q.saw}}
@@ -98,12 +98,12 @@ func (z *story) split(q *request) []*step {
 	last := q.last()
 	first := d.Base.Get(last.Replica) + 1
 	// Where an event put an entry on a line, it is that which cancelled others there. So lines are those without one.
-	cancelled, lines := z.cancelled(q)
+	canceled, lines := tl.canceledEntries(q)
 
-	told := make(map[uint64]Kind) // what the events did, by Seq
+	kinds := make(map[uint64]Kind) // what the events did, by Seq
 	note := func(dot crdt.Dot, kind Kind) {
-		if q.made(dot) && told[dot.Seq] == "" {
-			told[dot.Seq] = kind
+		if q.made(dot) && kinds[dot.Seq] == "" {
+			kinds[dot.Seq] = kind
 		}
 	}
 	if d.Lifetime.Created != 0 {
@@ -121,14 +121,14 @@ func (z *story) split(q *request) []*step {
 	var steps []*step
 	for _, l := range d.Lines {
 		for _, e := range l.Counter {
-			s := entered(l.Key, e)
-			s.cancelled = cancelled[l.Key]
+			s := entryStep(l.Key, e)
+			s.canceled = canceled[l.Key]
 			steps = append(steps, s)
 			lines = slices.DeleteFunc(lines, func(line string) bool { return line == l.Key })
-			told[e.Dot.Seq] = s.kind
+			kinds[e.Dot.Seq] = s.kind
 		}
 		for _, r := range l.Registers {
-			if told[r.Stamp.Dot.Seq] == "" {
+			if kinds[r.Stamp.Dot.Seq] == "" {
 				touched[r.Stamp.Dot.Seq] = l.Key
 				note(r.Stamp.Dot, Update)
 			}
@@ -136,7 +136,7 @@ func (z *story) split(q *request) []*step {
 	}
 	for seq := first; seq <= last.Seq; seq++ {
 		dot := crdt.Dot{Replica: last.Replica, Seq: seq}
-		switch kind := told[seq]; {
+		switch kind := kinds[seq]; {
 		case kind == Create, kind == Code, kind == Update:
 			steps = append(steps, &step{dot: dot, kind: kind, line: touched[seq]})
 		case kind != "": // an entry
@@ -150,19 +150,19 @@ func (z *story) split(q *request) []*step {
 				kind = Clear
 			}
 			for _, line := range lines[:n] {
-				steps = append(steps, &step{dot: dot, kind: kind, line: line, cancelled: cancelled[line], n: z.units(cancelled[line])})
+				steps = append(steps, &step{dot: dot, kind: kind, line: line, canceled: canceled[line], n: tl.units(canceled[line])})
 			}
 			lines = lines[n:]
-		case z.discards(d):
+		case tl.discards(d):
 			steps = append(steps, &step{dot: dot, kind: Code})
 		}
 	}
-	z.complete(q, steps)
+	tl.complete(q, steps)
 	return steps
 }
 
 // entered returns the step that put an entry on a line.
-func entered(line string, e crdt.Entry) *step {
+func entryStep(line string, e crdt.Entry) *step {
 	s := &step{dot: e.Dot, kind: Add, line: line, n: e.N}
 	if e.Kind == crdt.Assignment {
 		s.kind = Set
@@ -173,10 +173,10 @@ func entered(line string, e crdt.Entry) *step {
 }
 
 // cancelled returns the entries that a request took out, by line, and these lines. Its own ones are not among them.
-func (z *story) cancelled(q *request) (dots map[string]crdt.Dots, lines []string) {
+func (tl *timeline) canceledEntries(q *request) (dots map[string]crdt.Dots, lines []string) {
 	dots = make(map[string]crdt.Dots)
 	for _, dot := range q.delta.Cancelled {
-		e, known := z.entries[dot]
+		e, known := tl.entries[dot]
 		if !known || q.made(dot) {
 			continue
 		}
@@ -189,12 +189,12 @@ func (z *story) cancelled(q *request) (dots map[string]crdt.Dots, lines []string
 }
 
 // discards reports whether a delta took a discount code off.
-func (z *story) discards(d *crdt.Delta) bool {
-	return slices.ContainsFunc(z.state.Members, func(m crdt.Member) bool { return d.Cancelled.Has(m.Dot) })
+func (tl *timeline) discards(d *crdt.Delta) bool {
+	return slices.ContainsFunc(tl.state.Members, func(m crdt.Member) bool { return d.Cancelled.Has(m.Dot) })
 }
 
 // complete sets what all steps of a request have.
-func (z *story) complete(q *request, steps []*step) {
+func (tl *timeline) complete(q *request, steps []*step) {
 	slices.SortStableFunc(steps, func(a, b *step) int { return a.dot.Compare(b.dot) })
 	for i, s := range steps {
 		s.request = q
@@ -210,13 +210,13 @@ func (z *story) complete(q *request, steps []*step) {
 		if s.dot.Seq > 1 {
 			s.saw = s.saw.With(crdt.Dot{Replica: s.dot.Replica, Seq: s.dot.Seq - 1})
 		}
-		if s.kind == Set || len(s.cancelled) > 0 {
-			s.saw = z.seenBy(s)
+		if s.kind == Set || len(s.canceled) > 0 {
+			s.saw = tl.seenBy(s)
 		}
 		for _, o := range q.delta.Operations {
 			if o.Dot == s.dot {
 				s.operation = o.ID
-				s.alias = z.first(s)
+				s.alias = tl.first(s)
 			}
 		}
 	}
@@ -224,11 +224,11 @@ func (z *story) complete(q *request, steps []*step) {
 
 // seenBy returns what the client had seen for which a node took units out. The node may have had more: whatever stayed of
 // the line, the client had not seen, nor what came after that from the same replica.
-func (z *story) seenBy(s *step) crdt.VV {
+func (tl *timeline) seenBy(s *step) crdt.VV {
 	saw := s.saw
-	if l := z.state.Line(s.line); l != nil {
+	if l := tl.state.Line(s.line); l != nil {
 		for _, e := range l.Counter {
-			if saw.Has(e.Dot) && !s.cancelled.Has(e.Dot) {
+			if saw.Has(e.Dot) && !s.canceled.Has(e.Dot) {
 				saw = saw.With(crdt.Dot{Replica: e.Dot.Replica, Seq: e.Dot.Seq - 1})
 			}
 		}
@@ -237,8 +237,8 @@ func (z *story) seenBy(s *step) crdt.VV {
 }
 
 // first returns the first step that executed the same operation on the same line, or nil.
-func (z *story) first(s *step) *step {
-	for _, t := range z.steps {
+func (tl *timeline) first(s *step) *step {
+	for _, t := range tl.steps {
 		if t.operation == s.operation && t.line == s.line {
 			return t
 		}
@@ -247,29 +247,29 @@ func (z *story) first(s *step) *step {
 }
 
 // units returns how many units some entries of one line made.
-func (z *story) units(dots crdt.Dots) int64 {
+func (tl *timeline) units(dots crdt.Dots) int64 {
 	var l crdt.Line
 	for _, d := range dots {
-		l.Counter = append(l.Counter, z.entries[d].Entry)
+		l.Counter = append(l.Counter, tl.entries[d].Entry)
 	}
 	return new(crdt.State).Quantity(&l)
 }
 
 // judge tells whether the entry of a step is there in the end, and whether the step counts: that of an assignment only if
 // no later one supersedes it.
-func (z *story) judge(s *step) (live, counts bool) {
+func (tl *timeline) finalStatus(s *step) (live, counts bool) {
 	switch s.kind {
 	case Add, Set, Decrement:
 	default:
 		return false, true
 	}
-	l := z.state.Line(s.line)
+	l := tl.state.Line(s.line)
 	if l == nil {
 		return false, false
 	}
 	for _, e := range l.Counter {
 		if e.Dot == s.dot {
-			return true, z.state.Counts(s.dot) && !z.state.Superseded(l, e)
+			return true, tl.state.Counts(s.dot) && !tl.state.Superseded(l, e)
 		}
 	}
 	return false, false

@@ -24,8 +24,8 @@ type reason struct {
 
 // explain says in one sentence why a line has the quantity that it has: because of the latest steps whose authors had not
 // seen each other's, or else because of what was done one after the other.
-func (z *story) explain(l *crdt.Line) string {
-	n := z.line(l)
+func (tl *timeline) explain(l *crdt.Line) string {
+	n := tl.line(l)
 	var best reason
 	// Where several are about the same step, the first one tells most.
 	for _, why := range []func() reason{n.retried, n.outdated, n.overdrawn, n.stayed, n.together, n.removedTwice} {
@@ -39,15 +39,15 @@ func (z *story) explain(l *crdt.Line) string {
 	return best.sentence
 }
 
-func (z *story) line(l *crdt.Line) *line {
-	n := &line{state: z.state}
+func (tl *timeline) line(l *crdt.Line) *line {
+	n := &line{state: tl.state}
 	var before crdt.Dots
 	for _, e := range l.Counter {
-		if z.state.Counts(e.Dot) {
+		if tl.state.Counts(e.Dot) {
 			before = before.With(e.Dot)
 		}
 	}
-	for _, s := range z.steps {
+	for _, s := range tl.steps {
 		if s.line != l.Key || s.kind == Update {
 			continue
 		}
@@ -57,7 +57,7 @@ func (z *story) line(l *crdt.Line) *line {
 			n.sum += s.signed()
 		}
 	}
-	n.before = z.units(before)
+	n.before = tl.units(before)
 	n.sum += n.before
 	return n
 }
@@ -133,7 +133,7 @@ func (n *line) retried() reason {
 		return reason{}
 	}
 	first := retry.alias
-	by := n.last(func(s *step) bool { return s.cancelled.Has(first.dot) || s.cancelled.Has(retry.dot) })
+	by := n.last(func(s *step) bool { return s.canceled.Has(first.dot) || s.canceled.Has(retry.dot) })
 	about := []*step{retry, first}
 	if by != nil {
 		about = append(about, by)
@@ -167,7 +167,7 @@ func (n *line) overdrawn() reason {
 		if a.removes() {
 			a, b = b, a
 		}
-		return a.kind == Decrement && a.counts && b.removes() && slices.ContainsFunc(b.cancelled, a.saw.Has)
+		return a.kind == Decrement && a.counts && b.removes() && slices.ContainsFunc(b.canceled, a.saw.Has)
 	})
 	if a == nil {
 		return reason{}
@@ -237,7 +237,7 @@ func (n *line) together() reason {
 // removedTwice: removals whose authors had not seen each other's took out the same units.
 func (n *line) removedTwice() reason {
 	a, b := n.lastPair(func(a, b *step) bool {
-		return a.removes() && b.removes() && slices.ContainsFunc(a.cancelled, b.cancelled.Has)
+		return a.removes() && b.removes() && slices.ContainsFunc(a.canceled, b.canceled.Has)
 	})
 	if a == nil || n.last(func(s *step) bool { return s.live }) != nil {
 		return reason{}
@@ -271,7 +271,7 @@ func (n *line) inOrder() string {
 		} else {
 			units = s.n
 		}
-		parts, last = append(parts, did(s, units)), s
+		parts, last = append(parts, describe(s, units)), s
 	}
 	switch {
 	case len(parts) == 0:
@@ -283,7 +283,7 @@ func (n *line) inOrder() string {
 }
 
 // did tells that a region did what a step did, with so many units.
-func did(s *step, units int64) string {
+func describe(s *step, units int64) string {
 	switch {
 	case s.cause == Sale:
 		return fmt.Sprintf("%s sold %d", s.place, units)

@@ -137,10 +137,10 @@ func (n *writer) apply(t *testing.T, d *crdt.Delta) {
 // send gives a node what another one has made since the last sync, or all have where from is "".
 func (w *world) send(from, to string) {
 	w.t.Helper()
-	for _, z := range w.sent {
-		if z.from != to && (from == "" || z.from == from) {
-			w.nodes[to].apply(w.t, z.delta)
-			w.recorder.arrived(to, w.id, crdt.AppendDelta(nil, z.delta))
+	for _, msg := range w.sent {
+		if msg.from != to && (from == "" || msg.from == from) {
+			w.nodes[to].apply(w.t, msg.delta)
+			w.recorder.arrived(to, w.id, crdt.AppendDelta(nil, msg.delta))
 		}
 	}
 }

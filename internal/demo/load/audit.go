@@ -40,14 +40,14 @@ func (l *Load) Audit(ctx context.Context) Verdict {
 	l.stop()
 	l.visits.Wait()
 	defer l.Stop()
-	carts := slices.DeleteFunc(slices.Clone(l.left), func(c *cart) bool { return c.whole })
+	carts := slices.DeleteFunc(slices.Clone(l.retired), func(c *cart) bool { return c.converged })
 	for _, s := range l.shoppers {
 		if c := s.cart.Load(); c != nil {
 			carts = append(carts, c)
 		}
 	}
 	for ; len(carts) > 0 && ctx.Err() == nil; retry.Sleep(ctx, auditAgain) {
-		carts = l.judge(ctx, carts)
+		carts = l.auditCarts(ctx, carts)
 	}
 	v := Verdict{Acknowledged: l.acknowledged, Found: l.found}
 	for _, c := range carts {
@@ -57,25 +57,25 @@ func (l *Load) Audit(ctx context.Context) Verdict {
 }
 
 // judge counts what all regions show of some carts now, and returns those that are not whole.
-func (l *Load) judge(ctx context.Context, carts []*cart) (left []*cart) {
+func (l *Load) auditCarts(ctx context.Context, carts []*cart) (left []*cart) {
 	var judging sync.WaitGroup
-	places := make(chan struct{}, auditors)
+	slots := make(chan struct{}, auditors)
 	for _, c := range carts {
-		places <- struct{}{}
+		slots <- struct{}{}
 		judging.Go(func() {
-			defer func() { <-places }()
-			least, most, answered := c.acknowledged, int64(0), false
-			for _, s := range l.show(ctx, c) {
+			defer func() { <-slots }()
+			lowest, highest, answered := c.acknowledged, int64(0), false
+			for _, s := range l.readAllRegions(ctx, c) {
 				if s.node >= 0 {
-					least, most, answered = min(least, s.units), max(most, s.units), true
+					lowest, highest, answered = min(lowest, s.units), max(highest, s.units), true
 				}
 			}
 			switch {
 			case ctx.Err() != nil: // and not all were asked
-			case most > c.asked: // something was counted twice
-				l.count(c, c.acknowledged+most-c.asked, false)
+			case highest > c.requested: // something was counted twice
+				l.count(c, c.acknowledged+highest-c.requested, false)
 			case answered:
-				l.count(c, least, false)
+				l.count(c, lowest, false)
 			}
 		})
 	}

@@ -14,7 +14,7 @@ const (
 	// followFor is how long a region is awaited. What takes longer is no lag but a partition.
 	followFor = 5 * time.Second
 	// askAgain is when a region is asked again that has not seen a write.
-	askAgain = 5 * time.Millisecond
+	followPollInterval = 5 * time.Millisecond
 )
 
 // follow measures how soon the other regions show what a shopper was just told, unless another write is being followed or
@@ -42,13 +42,13 @@ func (l *Load) follow(c *cart, region int) {
 // await asks a region until it shows what a request tells of.
 func (l *Load) await(q cartclient.Request, region int, began time.Time) {
 	for time.Since(began) < followFor && l.stopping.Err() == nil {
-		if node := l.ready(region); node >= 0 {
+		if node := l.readyNode(region); node >= 0 {
 			if a, err := l.send(l.stopping, node, q); err == nil && a.status == http.StatusOK {
 				now := time.Now()
 				l.converged.record(now, now.Sub(began))
 				return
 			}
 		}
-		retry.Sleep(l.stopping, askAgain)
+		retry.Sleep(l.stopping, followPollInterval)
 	}
 }

@@ -12,7 +12,7 @@ import (
 
 const (
 	// settled is how long a region may take to show what gets there. After a partition it takes up to 5 s.
-	settled = 10 * time.Second
+	settleTime = 10 * time.Second
 	// compareEvery is how often a shopper stops to compare its cart in all regions.
 	compareEvery = 10 * time.Second
 	// compareAgain is when it looks again where a region does not show all yet, for the first time; then it takes twice as
@@ -25,21 +25,21 @@ const (
 	cleanAgain = 2 * time.Second
 	// maxLeft bounds the carts that were left and wait for a region: those that were left first are let go, which the other
 	// regions have shown.
-	maxLeft = 10_000
+	maxRetired = 10_000
 )
 
 // sight is what a region shows of a cart.
-type sight struct {
+type regionView struct {
 	node  int // that was asked, or -1 where none answered
 	units int64
 }
 
 // show reads a cart in all regions.
-func (l *Load) show(ctx context.Context, c *cart) []sight {
-	sights := make([]sight, len(l.regions))
+func (l *Load) readAllRegions(ctx context.Context, c *cart) []regionView {
+	sights := make([]regionView, len(l.regions))
 	var reading sync.WaitGroup
 	for i := range sights {
-		sights[i].node = l.ready(i)
+		sights[i].node = l.readyNode(i)
 		if sights[i].node < 0 {
 			continue
 		}
@@ -57,18 +57,18 @@ func (l *Load) show(ctx context.Context, c *cart) []sight {
 
 // look looks at a cart that nobody writes to, and counts what is found where that is certain: decided. It reports whether
 // all regions show all of it.
-func (l *Load) look(ctx context.Context, c *cart) (decided, all bool) {
+func (l *Load) check(ctx context.Context, c *cart) (decided, all bool) {
 	now := time.Now()
-	c.looked = now
+	c.checked = now
 	// The least that is shown by any region, by one that the cart gets to, and by one that it got to in time.
-	lowest, least, late := c.acknowledged, c.acknowledged, c.acknowledged
+	lowest, lowestReachable, late := c.acknowledged, c.acknowledged, c.acknowledged
 	answers, reached := 0, 0
-	for _, s := range l.show(ctx, c) {
+	for _, s := range l.readAllRegions(ctx, c) {
 		if s.node < 0 {
 			continue
 		}
-		if s.units > c.asked { // something was counted twice
-			l.count(c, c.acknowledged+s.units-c.asked, false)
+		if s.units > c.requested { // something was counted twice
+			l.count(c, c.acknowledged+s.units-c.requested, false)
 			return true, false
 		}
 		answers++
@@ -78,8 +78,8 @@ func (l *Load) look(ctx context.Context, c *cart) (decided, all bool) {
 			continue
 		}
 		reached++
-		least = min(least, s.units)
-		if now.Sub(since) > settled && now.Sub(c.written) > settled {
+		lowestReachable = min(lowestReachable, s.units)
+		if now.Sub(since) > settleTime && now.Sub(c.written) > settleTime {
 			late = min(late, s.units)
 		}
 	}
@@ -90,7 +90,7 @@ func (l *Load) look(ctx context.Context, c *cart) (decided, all bool) {
 		return true, false
 	case c.found != c.counted && !all: // what was missing has to be seen everywhere
 		return false, false
-	case answers > 0 && lowest == c.acknowledged, reached > 0 && least == c.acknowledged:
+	case answers > 0 && lowest == c.acknowledged, reached > 0 && lowestReachable == c.acknowledged:
 		l.count(c, c.acknowledged, all)
 		return true, all
 	}
@@ -115,15 +115,15 @@ func (l *Load) count(c *cart, found int64, all bool) {
 // shopper leave the cart.
 func (s *shopper) compare(c *cart) {
 	l := s.load
-	delays := retry.Backoff{Min: compareAgain, Max: 2 * settled}
+	delays := retry.Backoff{Min: compareAgain, Max: 2 * settleTime}
 	for wait := delays.Next(); wait < delays.Max && l.stopping.Err() == nil; wait = delays.Next() {
-		if decided, _ := l.look(l.stopping, c); decided {
+		if decided, _ := l.check(l.stopping, c); decided {
 			break
 		}
 		retry.Sleep(l.stopping, wait)
 	}
 	if c.found != c.counted {
-		s.leave(c)
+		s.retire(c)
 	}
 }
 
@@ -138,23 +138,23 @@ func (l *Load) clean() {
 		case <-ticker.C:
 		}
 		now := time.Now()
-		l.survey(now)
+		l.updateReach(now)
 		l.mu.Lock()
-		left := slices.Clone(l.left)
+		left := slices.Clone(l.retired)
 		l.mu.Unlock()
 		gone := make(map[*cart]bool)
 		for i, c := range left {
 			if time.Since(now) > cleanEvery {
 				break
 			}
-			c.whole = c.whole || len(left)-i > maxLeft
-			if !c.whole && now.Sub(c.looked) > max(cleanAgain, now.Sub(c.written)/4) {
-				_, c.whole = l.look(l.stopping, c)
+			c.converged = c.converged || len(left)-i > maxRetired
+			if !c.converged && now.Sub(c.checked) > max(cleanAgain, now.Sub(c.written)/4) {
+				_, c.converged = l.check(l.stopping, c)
 			}
-			gone[c] = c.whole && l.erase(c)
+			gone[c] = c.converged && l.erase(c)
 		}
 		l.mu.Lock()
-		l.left = slices.DeleteFunc(l.left, func(c *cart) bool { return gone[c] })
+		l.retired = slices.DeleteFunc(l.retired, func(c *cart) bool { return gone[c] })
 		l.mu.Unlock()
 	}
 }
@@ -162,7 +162,7 @@ func (l *Load) clean() {
 // erase erases a cart, and reports whether it is gone.
 func (l *Load) erase(c *cart) bool {
 	for i := range l.regions {
-		if node := l.ready(i); node >= 0 {
+		if node := l.readyNode(i); node >= 0 {
 			a, err := l.send(l.stopping, node, c.request(http.MethodDelete, ""))
 			return err == nil && (a.status == http.StatusNoContent || a.status == http.StatusNotFound)
 		}

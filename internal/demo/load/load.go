@@ -19,11 +19,11 @@ const (
 	// maxRate is the greatest rate, in requests per second.
 	maxRate = 10_000
 
-	shoppers = 60
-	recent   = 5  // seconds that latencies are of
-	sampled  = 30 // seconds that times of convergence are of, which are fewer
+	shoppers           = 60
+	latencySeconds     = 5  // seconds that latencies are of
+	convergenceSeconds = 30 // seconds that times of convergence are of, which are fewer
 	// latest is how late a request may be. When one is later, what else was due by then is left out.
-	latest = time.Second
+	maxLateness = time.Second
 )
 
 // Options say what the shoppers do, and where.
@@ -71,12 +71,12 @@ type Load struct {
 	shoppers []*shopper
 	idle     chan *shopper
 
-	running  context.Context // ends everything
-	end      context.CancelFunc
-	stopping context.Context // begins nothing more
-	stop     context.CancelFunc
-	visits   sync.WaitGroup // what stops
-	rest     sync.WaitGroup // what ends
+	running    context.Context // ends everything
+	end        context.CancelFunc
+	stopping   context.Context // begins nothing more
+	stop       context.CancelFunc
+	visits     sync.WaitGroup // what stops
+	background sync.WaitGroup // what ends
 
 	requests  *window
 	converged *window
@@ -86,7 +86,7 @@ type Load struct {
 	mu           sync.Mutex
 	rate, reads  float64
 	changed      chan struct{} // closed when the rate changes
-	left         []*cart       // that are not known to be whole everywhere
+	retired      []*cart       // that are not known to be whole everywhere
 	acknowledged int64
 	found        int64
 	everywhere   int64
@@ -100,11 +100,11 @@ func Start(ctx context.Context, o Options) (*Load, error) {
 		options: o,
 		client: &cartclient.Client{
 			HTTP:    &http.Client{Transport: &http.Transport{DialContext: o.Dial, MaxIdleConnsPerHost: shoppers, DisableCompression: true}},
-			Timeout: timeout, MaxBody: maxAnswer, AllowResend: true,
+			Timeout: timeout, MaxBody: maxResponse, AllowResend: true,
 		},
 		balancer: checker.NewBalancer(o.Nodes),
 		idle:     make(chan *shopper, shoppers),
-		requests: newWindow(recent, now), converged: newWindow(sampled, now),
+		requests: newWindow(latencySeconds, now), converged: newWindow(convergenceSeconds, now),
 		changed: make(chan struct{}),
 	}
 	if err := l.Change(Change{Rate: &o.Rate, Reads: &o.Reads}); err != nil {
@@ -119,8 +119,8 @@ func Start(ctx context.Context, o Options) (*Load, error) {
 	}
 	l.running, l.end = context.WithCancel(ctx)
 	l.stopping, l.stop = context.WithCancel(l.running)
-	l.rest.Go(func() { l.balancer.Poll(l.running, l.client.HTTP) })
-	l.visits.Go(l.open)
+	l.background.Go(func() { l.balancer.Poll(l.running, l.client.HTTP) })
+	l.visits.Go(l.dispatch)
 	l.visits.Go(l.clean)
 	return l, nil
 }
@@ -172,12 +172,12 @@ func (l *Load) Stop() {
 	l.stop()
 	l.visits.Wait()
 	l.end()
-	l.rest.Wait()
+	l.background.Wait()
 	l.client.HTTP.CloseIdleConnections()
 }
 
 // open lets in shoppers when requests are due.
-func (l *Load) open() {
+func (l *Load) dispatch() {
 	random := rand.New(rand.NewPCG(l.options.Seed, shoppers))
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -205,7 +205,7 @@ func (l *Load) open() {
 			return
 		case s := <-l.idle:
 			wanted := due
-			if time.Since(due) > latest {
+			if time.Since(due) > maxLateness {
 				due = time.Now()
 			}
 			l.visits.Go(func() {
@@ -223,14 +223,14 @@ func (l *Load) fail() {
 }
 
 // leave has a cart looked at until all regions have shown all of it.
-func (l *Load) leave(c *cart) {
+func (l *Load) retire(c *cart) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.left = append(l.left, c)
+	l.retired = append(l.retired, c)
 }
 
 // in returns the nodes of a region, by their places in Options.
-func (l *Load) in(region int) []int {
+func (l *Load) nodesOf(region int) []int {
 	var nodes []int
 	for i, n := range l.options.Nodes {
 		if n.Region == l.regions[region] {
@@ -241,8 +241,8 @@ func (l *Load) in(region int) []int {
 }
 
 // ready draws a node of a region that is ready, and returns -1 where it has none.
-func (l *Load) ready(region int) int {
-	up := slices.DeleteFunc(l.in(region), func(i int) bool { return !l.balancer.Ready(i) })
+func (l *Load) readyNode(region int) int {
+	up := slices.DeleteFunc(l.nodesOf(region), func(i int) bool { return !l.balancer.Ready(i) })
 	if len(up) == 0 {
 		return -1
 	}

@@ -53,8 +53,8 @@ func TestLong(t *testing.T) {
 			t.Errorf("converged in %v to %v ms, not %v", s.ConvergedP50, s.ConvergedP99, lag)
 		}
 		w.change(func() {
-			if w.Created < 70 || len(w.Carts) > shoppers+10 || len(l.left) > 10 {
-				t.Errorf("%d of %d carts are there, %d wait", len(w.Carts), w.Created, len(l.left))
+			if w.Created < 70 || len(w.Carts) > shoppers+10 || len(l.retired) > 10 {
+				t.Errorf("%d of %d carts are there, %d wait", len(w.Carts), w.Created, len(l.retired))
 			}
 		})
 	}, allFound)
@@ -138,7 +138,7 @@ func TestCutShort(t *testing.T) {
 	})
 }
 
-func TestTwice(t *testing.T) {
+func TestDoubledAdd(t *testing.T) {
 	run(t, func(t *testing.T, w *world, l *Load) {
 		time.Sleep(10 * time.Second)
 		w.change(func() { w.DoubleNext = true })
@@ -185,7 +185,7 @@ func TestDown(t *testing.T) {
 			for name, n := range w.Nodes {
 				n.Down.Store(slices.Contains(down, name))
 			}
-			time.Sleep(testutil.Size(settled+2*time.Second, 20*time.Second))
+			time.Sleep(testutil.Size(settleTime+2*time.Second, 20*time.Second))
 			s := l.State()
 			if s.RequestsPerSecond < 30 || s.ErrorsPerSecond > 0 || s.Acknowledged != s.Found {
 				t.Errorf("without %v: %+v", down, s)
@@ -195,7 +195,7 @@ func TestDown(t *testing.T) {
 }
 
 // TestNobody: a load that nobody answers can be stopped, and begins again with the first node.
-func TestNobody(t *testing.T) {
+func TestAllNodesDown(t *testing.T) {
 	run(t, func(t *testing.T, w *world, l *Load) {
 		for _, down := range []bool{true, false} {
 			for _, n := range w.Nodes {

@@ -29,11 +29,11 @@ func since(before time.Time, is bool, now time.Time) time.Time {
 
 // survey finds out which nodes are ready and which regions reach each other now. A region without a node that is ready
 // reaches nobody: what it alone has is not lost, but nobody else can show it.
-func (l *Load) survey(now time.Time) {
+func (l *Load) updateReach(now time.Time) {
 	severed := make(map[[2]int]bool)
 	for i, from := range l.regions {
 		for k, to := range l.regions {
-			severed[[2]int{i, k}] = l.ready(i) < 0 || i != k && l.options.Severed(from, to)
+			severed[[2]int{i, k}] = l.readyNode(i) < 0 || i != k && l.options.Severed(from, to)
 		}
 	}
 	l.mu.Lock()

@@ -15,16 +15,16 @@ import (
 
 const (
 	products = 8   // that there are
-	mostAdds = 100 // to a cart
+	maxAdds  = 100 // to a cart
 
 	// timeout of an attempt: beyond the 2 s that a node takes at most.
 	timeout = 2500 * time.Millisecond
 	// patience is how long a shopper sends a request again.
-	patience = 8 * time.Second
+	retryFor = 8 * time.Second
 	// backoff is how long it waits before that, at most.
-	backoff = 50 * time.Millisecond
+	maxRetryDelay = 50 * time.Millisecond
 
-	maxAnswer = 1 << 20 // bytes
+	maxResponse = 1 << 20 // bytes
 )
 
 // shopper has a cart, and does one thing at a time.
@@ -42,20 +42,20 @@ type cart struct {
 	context   string // of the last answer
 
 	adds         int
-	asked        int64 // units, be it that nobody answered
+	requested    int64 // units, be it that nobody answered
 	acknowledged int64
 	wrote        []bool    // by region: whether it took writes
 	written      time.Time // last, or created
 
-	looked     time.Time // by whoever compared it last
-	whole      bool      // all regions have shown all of it: it is erased, or about to be
+	checked    time.Time // by whoever compared it last
+	converged  bool      // all regions have shown all of it: it is erased, or about to be
 	counted    int64     // in what the load tells as acknowledged
 	found      int64     // and in what it tells as found
 	everywhere int64     // and as seen in all regions
 }
 
 // answer is what a shopper got.
-type answer struct {
+type response struct {
 	ID      string `json:"id"`
 	Token   string `json:"token"`
 	Total   int64  `json:"total_quantity"`
@@ -83,18 +83,18 @@ func (s *shopper) act(due time.Time) {
 		now := time.Now()
 		l.requests.record(now, now.Sub(due))
 	}
-	if c = s.cart.Load(); c != nil && time.Since(c.looked) > compareEvery {
+	if c = s.cart.Load(); c != nil && time.Since(c.checked) > compareEvery {
 		s.compare(c)
 	}
 }
 
 func (s *shopper) create() bool {
-	a, ok := s.repeat(cartclient.Request{Method: http.MethodPost, Path: "/v1/carts", Body: `{"currency":"EUR"}`, Key: s.newKey()})
+	a, ok := s.sendWithRetries(cartclient.Request{Method: http.MethodPost, Path: "/v1/carts", Body: `{"currency":"EUR"}`, Key: s.newKey()})
 	if ok {
 		now := time.Now()
 		s.cart.Store(&cart{
 			id: a.ID, token: a.Token, context: a.context, wrote: make([]bool, len(s.load.regions)), written: now,
-			looked: now.Add(-time.Duration(s.random.Int64N(int64(compareEvery)))), // so that not all do it at once
+			checked: now.Add(-time.Duration(s.random.Int64N(int64(compareEvery)))), // so that not all do it at once
 		})
 	}
 	return ok
@@ -103,9 +103,9 @@ func (s *shopper) create() bool {
 func (s *shopper) read(c *cart) bool {
 	q := c.request(http.MethodGet, "")
 	q.Context = c.context
-	a, ok := s.repeat(q)
+	a, ok := s.sendWithRetries(q)
 	if !ok {
-		s.leave(c)
+		s.retire(c)
 		return false
 	}
 	c.context = a.context
@@ -114,13 +114,13 @@ func (s *shopper) read(c *cart) bool {
 
 func (s *shopper) add(c *cart) bool {
 	units := 1 + s.random.Int64N(3)
-	c.asked += units
+	c.requested += units
 	q := c.request(http.MethodPost, "/line-items")
 	q.Context, q.Key = c.context, s.newKey()
 	q.Body = fmt.Sprintf(`{"sku":"LOAD-%d","quantity":%d}`, s.random.IntN(products), units)
-	a, ok := s.repeat(q)
+	a, ok := s.sendWithRetries(q)
 	if !ok {
-		s.leave(c) // it may have happened or not
+		s.retire(c) // it may have happened or not
 		return false
 	}
 	region := s.load.regionOf(s.node)
@@ -128,15 +128,15 @@ func (s *shopper) add(c *cart) bool {
 	c.wrote[region], c.written = true, time.Now()
 	c.context = a.context
 	s.load.follow(c, region)
-	if c.adds++; c.adds == mostAdds {
-		s.leave(c)
+	if c.adds++; c.adds == maxAdds {
+		s.retire(c)
 	}
 	return true
 }
 
-func (s *shopper) leave(c *cart) {
+func (s *shopper) retire(c *cart) {
 	s.cart.Store(nil)
-	s.load.leave(c)
+	s.load.retire(c)
 }
 
 func (s *shopper) newKey() string {
@@ -149,10 +149,10 @@ func (c *cart) request(method, path string) cartclient.Request {
 
 // repeat sends a request to one node after another until it succeeds, fails for good or runs out of time. It reports whether the
 // request succeeded.
-func (s *shopper) repeat(q cartclient.Request) (a answer, ok bool) {
+func (s *shopper) sendWithRetries(q cartclient.Request) (a response, ok bool) {
 	l := s.load
 	region, attempts := s.region, 0
-	policy := cartclient.Policy{For: patience, Delay: func() time.Duration { return cartclient.Jitter(backoff) }}
+	policy := cartclient.Policy{For: retryFor, Delay: func() time.Duration { return cartclient.Jitter(maxRetryDelay) }}
 	err := policy.Do(l.stopping, func(left time.Duration) cartclient.Decision {
 		if left <= 0 || l.stopping.Err() != nil {
 			return cartclient.Decision{}
@@ -176,7 +176,7 @@ func (s *shopper) repeat(q cartclient.Request) (a answer, ok bool) {
 }
 
 // send makes one attempt at a node and decodes a successful response.
-func (l *Load) send(ctx context.Context, node int, q cartclient.Request) (a answer, err error) {
+func (l *Load) send(ctx context.Context, node int, q cartclient.Request) (a response, err error) {
 	resp := l.client.Send(ctx, l.options.Nodes[node].API(), q)
 	if resp.Err != nil {
 		return a, resp.Err

@@ -8,7 +8,7 @@ import (
 )
 
 // longest is the greatest duration that a window tells from greater ones.
-const longest = time.Minute
+const maxLatency = time.Minute
 
 // window is what was measured in the last seconds.
 type window struct {
@@ -23,12 +23,12 @@ type window struct {
 func newWindow(seconds int, now time.Time) *window {
 	return &window{
 		seconds: seconds, began: now, at: now, failures: make([]int64, seconds),
-		took: hdrhistogram.NewWindowed(seconds, 1, longest.Microseconds(), 2),
+		took: hdrhistogram.NewWindowed(seconds, 1, maxLatency.Microseconds(), 2),
 	}
 }
 
 // move lets go what is too old. The mutex is held.
-func (w *window) move(now time.Time) {
+func (w *window) advanceLocked(now time.Time) {
 	for n := 0; now.Sub(w.at) >= time.Second; n++ {
 		if n == w.seconds { // and so nothing is left
 			w.at = now
@@ -43,14 +43,14 @@ func (w *window) move(now time.Time) {
 func (w *window) record(now time.Time, took time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.move(now)
-	_ = w.took.Current.RecordValue(min(max(took, time.Microsecond), longest).Microseconds()) // it is in range
+	w.advanceLocked(now)
+	_ = w.took.Current.RecordValue(min(max(took, time.Microsecond), maxLatency).Microseconds()) // it is in range
 }
 
 func (w *window) fail(now time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.move(now)
+	w.advanceLocked(now)
 	w.failures[w.seconds-1]++
 }
 
@@ -63,7 +63,7 @@ type summary struct {
 func (w *window) read(now time.Time) summary {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.move(now)
+	w.advanceLocked(now)
 	all := w.took.Merge()
 	seconds := (time.Duration(w.seconds-1)*time.Second + now.Sub(w.at)).Seconds()
 	seconds = max(min(seconds, now.Sub(w.began).Seconds()), 1)

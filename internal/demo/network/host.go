@@ -57,14 +57,14 @@ func (h *Host) set(change func()) {
 }
 
 // lives reports whether something goes in and out.
-func (h *Host) lives() bool {
+func (h *Host) isRunning() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return !h.killed && !h.paused
 }
 
 // running returns when the process runs, or false when it was killed, or the context ended.
-func (h *Host) running(ctx context.Context) bool {
+func (h *Host) waitRunning(ctx context.Context) bool {
 	for {
 		h.mu.Lock()
 		killed, paused, changed := h.killed, h.paused, h.changed
@@ -81,7 +81,7 @@ func (h *Host) running(ctx context.Context) bool {
 }
 
 // hold notes what is to be closed when the process is killed, and closes it where that has happened.
-func (h *Host) hold(e io.Closer) {
+func (h *Host) track(e io.Closer) {
 	h.mu.Lock()
 	killed := h.killed
 	if !killed {
@@ -93,14 +93,14 @@ func (h *Host) hold(e io.Closer) {
 	}
 }
 
-func (h *Host) release(e io.Closer) {
+func (h *Host) untrack(e io.Closer) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	delete(h.ends, e)
 }
 
 // own returns the address of a port of the host.
-func (h *Host) own(addr string) (netip.AddrPort, error) {
+func (h *Host) parseOwnAddr(addr string) (netip.AddrPort, error) {
 	a, err := netip.ParseAddrPort(addr)
 	if err == nil && a.Addr() != h.address {
 		err = fmt.Errorf("%s is no address of %s", addr, h.name)
@@ -110,7 +110,7 @@ func (h *Host) own(addr string) (netip.AddrPort, error) {
 
 // Listen listens for connections at a port of the host's address.
 func (h *Host) Listen(ctx context.Context, addr string) (net.Listener, error) {
-	own, err := h.own(addr)
+	own, err := h.parseOwnAddr(addr)
 	if err != nil {
 		return nil, err
 	}
@@ -129,7 +129,7 @@ func (h *Host) Listen(ctx context.Context, addr string) (net.Listener, error) {
 	if taken {
 		return nil, errors.Join(fmt.Errorf("listen on %s: %w", addr, syscall.EADDRINUSE), bound.Close())
 	}
-	h.hold(l)
+	h.track(l)
 	return l, nil
 }
 
@@ -150,7 +150,7 @@ func (l *listener) Close() error {
 		delete(n.listeners, l.address)
 	}
 	n.mu.Unlock()
-	l.host.release(l)
+	l.host.untrack(l)
 	return l.Listener.Close()
 }
 
@@ -169,7 +169,7 @@ func (h *Host) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	}
 	there, back := n.link(h.name, name), n.link(name, h.name)
 	for _, l := range []*link{there, back} {
-		if !sleep(ctx, l.segment(0)) || !l.pass(ctx) || !h.running(ctx) {
+		if !sleep(ctx, l.segment(0)) || !l.waitOpen(ctx) || !h.waitRunning(ctx) {
 			return nil, fmt.Errorf("dial %s: %w", addr, cmp.Or(ctx.Err(), errKilled))
 		}
 	}

@@ -18,60 +18,60 @@ const (
 
 // link is one direction between two hosts.
 type link struct {
-	mu      sync.Mutex
-	is      Link
-	flapped bool // it flaps, and is cut at present
-	traffic Traffic
-	random  *rand.Rand
-	changed chan struct{} // closed when another one takes its place: the link may be open
+	mu       sync.Mutex
+	settings Link
+	flapped  bool // it flaps, and is cut at present
+	traffic  Traffic
+	random   *rand.Rand
+	changed  chan struct{} // closed when another one takes its place: the link may be open
 }
 
 func (l *link) change(change func(*Link)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	change(&l.is)
-	l.flapped = l.flapped && l.is.Flap
-	l.signal()
+	change(&l.settings)
+	l.flapped = l.flapped && l.settings.Flap
+	l.signalLocked()
 }
 
 // flap cuts the link if it flaps, or opens it.
 func (l *link) flap(cut bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.is.Flap {
+	if l.settings.Flap {
 		l.flapped = cut
-		l.signal()
+		l.signalLocked()
 	}
 }
 
 // signal has those look again who wait for the link. The mutex is held.
-func (l *link) signal() {
+func (l *link) signalLocked() {
 	close(l.changed)
 	l.changed = make(chan struct{})
 }
 
-func (l *link) look() (Link, Traffic) {
+func (l *link) snapshot() (Link, Traffic) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.is, l.traffic
+	return l.settings, l.traffic
 }
 
 // isCut reports whether nothing passes. The mutex is held.
-func (l *link) isCut() bool { return l.is.Cut || l.flapped || l.is.Loss >= 1 }
+func (l *link) isCutLocked() bool { return l.settings.Cut || l.flapped || l.settings.Loss >= 1 }
 
 // isOpen reports whether something passes.
 func (l *link) isOpen() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return !l.isCut()
+	return !l.isCutLocked()
 }
 
 // pass returns when a segment that is due has passed, or false when the context ended. Where it finds the link cut, it is
 // sent again when that is open.
-func (l *link) pass(ctx context.Context) bool {
+func (l *link) waitOpen(ctx context.Context) bool {
 	for {
 		l.mu.Lock()
-		cut, changed := l.isCut(), l.changed
+		cut, changed := l.isCutLocked(), l.changed
 		l.mu.Unlock()
 		if !cut {
 			return true
@@ -91,19 +91,19 @@ func (l *link) pass(ctx context.Context) bool {
 func (l *link) packet(bytes int) (delay time.Duration, lost bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.count(bytes)
-	return l.delay() + l.is.Through.pass(bytes), l.isCut() || l.random.Float64() < l.is.Loss
+	l.countLocked(bytes)
+	return l.delayLocked() + l.settings.Through.pass(bytes), l.isCutLocked() || l.random.Float64() < l.settings.Loss
 }
 
 // segment returns how long a part of a connection takes, which is sent again until it arrives.
 func (l *link) segment(bytes int) (delay time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.count(bytes)
-	delay = l.delay() + l.is.Through.pass(bytes)
-	wait := 2*l.is.Delay + resendAfter
+	l.countLocked(bytes)
+	delay = l.delayLocked() + l.settings.Through.pass(bytes)
+	wait := 2*l.settings.Delay + resendAfter
 	for range maxResends {
-		if l.random.Float64() >= l.is.Loss {
+		if l.random.Float64() >= l.settings.Loss {
 			break
 		}
 		delay += wait
@@ -112,11 +112,11 @@ func (l *link) segment(bytes int) (delay time.Duration) {
 	return delay
 }
 
-func (l *link) delay() time.Duration {
-	return time.Duration(float64(l.is.Delay) * (1 + jitter*(l.random.ExpFloat64()-1)))
+func (l *link) delayLocked() time.Duration {
+	return time.Duration(float64(l.settings.Delay) * (1 + jitter*(l.random.ExpFloat64()-1)))
 }
 
-func (l *link) count(bytes int) {
+func (l *link) countLocked(bytes int) {
 	l.traffic.Messages++
 	l.traffic.Bytes += uint64(bytes)
 }

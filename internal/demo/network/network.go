@@ -70,7 +70,7 @@ func (n *Network) Change(from, to string, change func(*Link)) {
 type Traffic struct{ Messages, Bytes uint64 }
 
 // Look returns what the link from one host to another does, and what has gone there.
-func (n *Network) Look(from, to string) (Link, Traffic) { return n.link(from, to).look() }
+func (n *Network) Look(from, to string) (Link, Traffic) { return n.link(from, to).snapshot() }
 
 // link returns the link from one host to another, by their names.
 func (n *Network) link(from, to string) *link {

@@ -29,7 +29,7 @@ type packets struct {
 
 // ListenPacket listens for datagrams at a port of the host's address.
 func (h *Host) ListenPacket(ctx context.Context, addr string) (gossip.PacketConn, error) {
-	own, err := h.own(addr)
+	own, err := h.parseOwnAddr(addr)
 	if err != nil {
 		return nil, err
 	}
@@ -49,7 +49,7 @@ func (h *Host) ListenPacket(ctx context.Context, addr string) (gossip.PacketConn
 	if taken {
 		return nil, errors.Join(fmt.Errorf("listen on %s: %w", addr, syscall.EADDRINUSE), bound.Close())
 	}
-	h.hold(p)
+	h.track(p)
 	return p, nil
 }
 
@@ -73,7 +73,7 @@ func (p *packets) WriteToUDPAddrPort(b []byte, to netip.AddrPort) (int, error) {
 	n.mu.Unlock()
 	l := n.link(p.host.name, name)
 	delay, lost := l.packet(len(b))
-	if target == nil || lost || !p.host.lives() {
+	if target == nil || lost || !p.host.isRunning() {
 		return len(b), nil
 	}
 	p.mu.Lock()
@@ -90,7 +90,7 @@ func (p *packets) WriteToUDPAddrPort(b []byte, to netip.AddrPort) (int, error) {
 			return // closed
 		}
 		delete(p.timers, timer)
-		if !l.isOpen() || !target.host.lives() {
+		if !l.isOpen() || !target.host.isRunning() {
 			return
 		}
 		_, _ = p.PacketConn.WriteToUDPAddrPort(sent, target.real) // as datagrams are
@@ -115,6 +115,6 @@ func (p *packets) Close() error {
 	}
 	delete(n.sources, p.real)
 	n.mu.Unlock()
-	p.host.release(p)
+	p.host.untrack(p)
 	return p.PacketConn.Close()
 }

@@ -39,12 +39,12 @@ type segment struct {
 func (n *Network) join(near, far *end, there, back *link) {
 	r := &relay{near: near, far: far, there: there, back: back}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
-	near.host.hold(near)
-	far.host.hold(far)
+	near.host.track(near)
+	far.host.track(far)
 	n.runs.Go(func() {
 		r.run()
-		near.host.release(near)
-		far.host.release(far)
+		near.host.untrack(near)
+		far.host.untrack(far)
 	})
 }
 
@@ -57,20 +57,20 @@ func (r *relay) run() {
 		link     *link
 	}{{r.near, r.far, r.there}, {r.far, r.near, r.back}} {
 		flight := make(chan segment, maxFlight)
-		all.Go(func() { r.take(d.from, d.link, flight) })
-		all.Go(func() { r.give(d.to, d.link, flight) })
+		all.Go(func() { r.receive(d.from, d.link, flight) })
+		all.Go(func() { r.deliver(d.to, d.link, flight) })
 	}
 	all.Wait()
 }
 
 // take reads what an end sends and notes when each part of it is due at the other one: in order.
-func (r *relay) take(from *end, l *link, flight chan<- segment) {
+func (r *relay) receive(from *end, l *link, flight chan<- segment) {
 	defer close(flight)
 	b := make([]byte, maxSegment)
 	var last time.Time
 	for open := true; open; {
 		n, err := from.Read(b)
-		open = err == nil && from.host.running(r.ctx)
+		open = err == nil && from.host.waitRunning(r.ctx)
 		s := segment{due: time.Now().Add(l.segment(n))}
 		if s.due.Before(last) {
 			s.due = last
@@ -90,9 +90,9 @@ func (r *relay) take(from *end, l *link, flight chan<- segment) {
 }
 
 // give writes to an end what is due there, and closes it in the end.
-func (r *relay) give(to *end, l *link, flight <-chan segment) {
+func (r *relay) deliver(to *end, l *link, flight <-chan segment) {
 	for s := range flight {
-		if !sleep(r.ctx, time.Until(s.due)) || !l.pass(r.ctx) || !to.host.running(r.ctx) || s.b == nil {
+		if !sleep(r.ctx, time.Until(s.due)) || !l.waitOpen(r.ctx) || !to.host.waitRunning(r.ctx) || s.b == nil {
 			break
 		}
 		if _, err := to.Write(s.b); err != nil {

@@ -39,7 +39,7 @@ func connect(t *testing.T, test func(t *testing.T, p *pair)) {
 }
 
 // say sends words, each by itself, a millisecond apart.
-func say(t *testing.T, conn net.Conn, words ...string) {
+func send(t *testing.T, conn net.Conn, words ...string) {
 	t.Helper()
 	for _, w := range words {
 		if _, err := io.WriteString(conn, w+" "); err != nil {
@@ -50,7 +50,7 @@ func say(t *testing.T, conn net.Conn, words ...string) {
 }
 
 // hear returns what comes within a time.
-func hear(t *testing.T, conn net.Conn, within time.Duration) string {
+func receiveFor(t *testing.T, conn net.Conn, within time.Duration) string {
 	t.Helper()
 	if err := conn.SetReadDeadline(time.Now().Add(within)); err != nil {
 		t.Fatal(err)
@@ -67,11 +67,11 @@ func TestDelayAndOrder(t *testing.T) {
 	connect(t, func(t *testing.T, p *pair) {
 		words := strings.Fields(strings.Repeat("one two three ", 50))
 		began := time.Now()
-		go say(t, p.ab, words...)
-		if got := hear(t, p.ba, 35*time.Millisecond); got != "" {
+		go send(t, p.ab, words...)
+		if got := receiveFor(t, p.ba, 35*time.Millisecond); got != "" {
 			t.Errorf("after %v: %q", time.Since(began), got)
 		}
-		if got := hear(t, p.ba, time.Second); got != strings.Join(words, " ")+" " {
+		if got := receiveFor(t, p.ba, time.Second); got != strings.Join(words, " ")+" " {
 			t.Errorf("heard %q", got)
 		}
 	})
@@ -82,10 +82,10 @@ func TestLoss(t *testing.T) {
 	connect(t, func(t *testing.T, p *pair) {
 		p.Change("a", "b", func(l *Link) { l.Loss = 0.2 })
 		words := strings.Fields(strings.Repeat("one two three ", 50))
-		go say(t, p.ab, words...)
-		if got := hear(t, p.ba, 200*time.Millisecond); len(got) >= 4*len(words) {
+		go send(t, p.ab, words...)
+		if got := receiveFor(t, p.ba, 200*time.Millisecond); len(got) >= 4*len(words) {
 			t.Error("nothing was lost")
-		} else if got += hear(t, p.ba, time.Minute); got != strings.Join(words, " ")+" " {
+		} else if got += receiveFor(t, p.ba, time.Minute); got != strings.Join(words, " ")+" " {
 			t.Errorf("heard %q", got)
 		}
 	})
@@ -96,18 +96,18 @@ func TestCut(t *testing.T) {
 	for name, cut := range map[string]Link{"cut": {Cut: true}, "all lost": {Loss: 1}} {
 		t.Run(name, func(t *testing.T) {
 			connect(t, func(t *testing.T, p *pair) {
-				say(t, p.ab, "before")
+				send(t, p.ab, "before")
 				p.Change("a", "b", func(l *Link) { l.Cut, l.Loss = cut.Cut, cut.Loss })
-				say(t, p.ab, "meanwhile")
-				if got := hear(t, p.ba, time.Minute); got != "" {
+				send(t, p.ab, "meanwhile")
+				if got := receiveFor(t, p.ba, time.Minute); got != "" {
 					t.Errorf("heard %q", got)
 				}
-				say(t, p.ba, "back")
-				if got := hear(t, p.ab, time.Second); got != "back " {
+				send(t, p.ba, "back")
+				if got := receiveFor(t, p.ab, time.Second); got != "back " {
 					t.Errorf("the other way: %q", got)
 				}
 				p.Change("a", "b", func(l *Link) { l.Cut, l.Loss = false, 0 })
-				if got := hear(t, p.ba, time.Second); got != "before meanwhile " {
+				if got := receiveFor(t, p.ba, time.Second); got != "before meanwhile " {
 					t.Errorf("heard %q after the cut", got)
 				}
 			})
@@ -121,8 +121,8 @@ func TestFlap(t *testing.T) {
 		var heard []bool
 		time.Sleep(flapEvery / 2)
 		for range 6 {
-			say(t, p.ab, "there?")
-			heard = append(heard, hear(t, p.ba, flapEvery/4) != "")
+			send(t, p.ab, "there?")
+			heard = append(heard, receiveFor(t, p.ba, flapEvery/4) != "")
 			time.Sleep(flapEvery*3/4 - time.Millisecond)
 		}
 		for i := range heard {
@@ -137,13 +137,13 @@ func TestFlap(t *testing.T) {
 // TestKill: what a process sent arrives, then the end, and nothing that it says later.
 func TestKill(t *testing.T) {
 	connect(t, func(t *testing.T, p *pair) {
-		say(t, p.ab, "before")
+		send(t, p.ab, "before")
 		p.a.Kill()
 		if _, err := io.WriteString(p.ab, "after"); err == nil {
 			t.Error("it can still speak")
 		}
 		began := time.Now()
-		if got := hear(t, p.ba, time.Minute); got != "before " || time.Since(began) > time.Second {
+		if got := receiveFor(t, p.ba, time.Minute); got != "before " || time.Since(began) > time.Second {
 			t.Errorf("heard %q after %v", got, time.Since(began))
 		}
 		if _, err := p.a.Dial(t.Context(), "10.0.0.2:1"); !errors.Is(err, errKilled) {
@@ -155,13 +155,13 @@ func TestKill(t *testing.T) {
 func TestPause(t *testing.T) {
 	connect(t, func(t *testing.T, p *pair) {
 		p.a.Pause()
-		say(t, p.ab, "from")
-		say(t, p.ba, "to")
-		if out, in := hear(t, p.ba, time.Minute), hear(t, p.ab, time.Minute); out+in != "" {
+		send(t, p.ab, "from")
+		send(t, p.ba, "to")
+		if out, in := receiveFor(t, p.ba, time.Minute), receiveFor(t, p.ab, time.Minute); out+in != "" {
 			t.Errorf("it said %q and heard %q", out, in)
 		}
 		p.a.Resume()
-		if out, in := hear(t, p.ba, time.Second), hear(t, p.ab, time.Second); out != "from " || in != "to " {
+		if out, in := receiveFor(t, p.ba, time.Second), receiveFor(t, p.ab, time.Second); out != "from " || in != "to " {
 			t.Errorf("then it said %q and heard %q", out, in)
 		}
 	})
@@ -181,7 +181,7 @@ func TestSlowReader(t *testing.T) {
 		if sent < maxFlight*maxSegment || sent > (maxFlight+4)*maxSegment {
 			t.Errorf("%d bytes are under way", sent)
 		}
-		if got := len(hear(t, p.ba, time.Minute)); got != sent {
+		if got := len(receiveFor(t, p.ba, time.Minute)); got != sent {
 			t.Errorf("%d of %d bytes arrived", got, sent)
 		}
 	})
@@ -192,10 +192,10 @@ func TestBothEndDuringACut(t *testing.T) {
 	connect(t, func(t *testing.T, p *pair) {
 		p.Change("a", "b", func(l *Link) { l.Cut = true })
 		p.Change("b", "a", func(l *Link) { l.Cut = true })
-		say(t, p.ab, "lost")
+		send(t, p.ab, "lost")
 		p.ab.Close()
 		time.Sleep(time.Minute)
-		say(t, p.ba, "lost")
+		send(t, p.ba, "lost")
 		p.ba.Close()
 		synctest.Wait()
 		if n := len(p.a.ends) + len(p.b.ends); n != 0 {
@@ -207,9 +207,9 @@ func TestBothEndDuringACut(t *testing.T) {
 func TestBottleneck(t *testing.T) {
 	connect(t, func(t *testing.T, p *pair) {
 		p.Change("a", "b", func(l *Link) { l.Through = &Bottleneck{Rate: len("one ") + packetHeaders} })
-		say(t, p.ab, "one", "two")
+		send(t, p.ab, "one", "two")
 		for _, want := range []string{"", "one ", "two "} {
-			if got := hear(t, p.ba, time.Second); got != want {
+			if got := receiveFor(t, p.ba, time.Second); got != want {
 				t.Errorf("heard %q, not %q", got, want)
 			}
 		}
