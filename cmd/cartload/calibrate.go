@@ -28,15 +28,16 @@ func calibrateCommand() *cobra.Command {
 	var duration time.Duration
 	cmd := &cobra.Command{
 		Use:   "calibrate [flags]",
-		Short: "Measure the generator itself, against a server that does nothing",
-		Long: `Measures what the generator can do on this machine, and the least latency that it can tell.
+		Short: "Measure the generator's own limits against a no-op server",
+		Long: `Measures the highest rate that the generator reaches on this machine, and the lowest latency that it can measure.
 
-It starts a process that answers every request with the same cart of five lines, and loads it as fast as it can, at half of
-that, and at 1,000 requests a second. What a run against cartd measures beyond that is cartd's, and the network's.`,
+It starts a process that responds to every request with the same five-line cart. It then loads that process at the maximum
+rate, at half that rate, and at 1,000 requests per second. In a run against cartd, any latency beyond these figures is due to
+cartd and the network.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if duration <= 0 {
-				return fmt.Errorf("--duration %s is not above 0", duration)
+				return fmt.Errorf("--duration %s must be above 0", duration)
 			}
 			var f loadFlags
 			f.flags(pflag.NewFlagSet("", pflag.ContinueOnError)) // the defaults
@@ -50,8 +51,8 @@ that, and at 1,000 requests a second. What a run against cartd measures beyond t
 			return nil
 		},
 	}
-	cmd.Flags().IntVarP(&connections, "connections", "c", 64, "most requests at a time, each over a connection of its own, 1 to 10000")
-	cmd.Flags().DurationVar(&duration, "duration", 5*time.Second, "how long each of the three loads takes")
+	cmd.Flags().IntVarP(&connections, "connections", "c", 64, "maximum concurrent requests, each on its own connection, 1 to 10000")
+	cmd.Flags().DurationVar(&duration, "duration", 5*time.Second, "duration of each of the three loads")
 	return cmd
 }
 
@@ -72,34 +73,34 @@ func calibrate(ctx context.Context, f loadFlags, d time.Duration, stdout, stderr
 	}
 	defer g.Close()
 
-	hi, err := g.Run(ctx, meter.Load{Schedule: f.steady(0, d), Closed: true, Title: "as fast as it can"})
+	hi, err := g.Run(ctx, meter.Load{Schedule: f.steady(0, d), Closed: true, Title: "maximum rate"})
 	if err != nil {
 		return err
 	}
-	half, err := g.Run(ctx, meter.Load{Schedule: f.steady(hi.Rate/2, d), Title: "half of that"})
+	half, err := g.Run(ctx, meter.Load{Schedule: f.steady(hi.Rate/2, d), Title: "half the maximum"})
 	if err != nil {
 		return err
 	}
-	slow, err := g.Run(ctx, meter.Load{Schedule: f.steady(1000, d), Title: "1,000 a second"})
+	slow, err := g.Run(ctx, meter.Load{Schedule: f.steady(1000, d), Title: "1,000 per second"})
 	if err != nil {
 		return err
 	}
 
 	t := tabwriter.NewWriter(stdout, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintln(t, "\tanswered a second\tCPU µs a request\tp50 ms\tp99 ms\tsent late by, p99\t")
+	fmt.Fprintln(t, "\tresponses per second\tCPU µs per request\tp50 ms\tp99 ms\tsend delay p99 ms\t")
 	for _, row := range []struct {
 		name string
 		*result.Result
-	}{{"as fast as it can", hi}, {"half of that", half}, {"1,000 a second", slow}} {
+	}{{"maximum rate", hi}, {"half the maximum", half}, {"1,000 per second", slow}} {
 		fmt.Fprintf(t, "%s\t%s\t%.0f\t%.2f\t%.2f\t%.2f\t\n", row.name, display.Thousands(int64(row.Rate)), row.Processes.Generator(), row.All.P50, row.All.P99, row.Lag.P99)
 	}
 	if err := t.Flush(); err != nil {
 		return err
 	}
 	if failed := hi.Failed() + half.Failed() + slow.Failed(); failed > 0 {
-		return fmt.Errorf("%s requests failed, of a server that does nothing", display.Thousands(failed))
+		return fmt.Errorf("%s requests to the no-op server failed", display.Thousands(failed))
 	}
-	_, err = fmt.Fprintf(stdout, "\nThe least latency that can be told here is %.2f ms, and %.2f ms at the 99th percentile.\n", slow.All.P50, slow.All.P99)
+	_, err = fmt.Fprintf(stdout, "\nThe lowest measurable latency on this machine is %.2f ms, and %.2f ms at the 99th percentile.\n", slow.All.P50, slow.All.P99)
 	return err
 }
 
@@ -133,7 +134,7 @@ func startNoopServer() (*noopServer, error) {
 	address, err := bufio.NewReader(output).ReadString('\n')
 	if err != nil {
 		s.stop()
-		return nil, fmt.Errorf("the server that does nothing did not start: %w", err)
+		return nil, fmt.Errorf("cannot start the no-op server: %w", err)
 	}
 	s.url = "http://" + strings.TrimSpace(address)
 	return s, nil

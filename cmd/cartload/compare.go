@@ -14,23 +14,26 @@ import (
 	"cartd/internal/cartload/result"
 )
 
-const failIfHelp = "`change` from old to new that makes the exit code 3 if it is more than chance: " + compare.ThresholdHelp + "; may be repeated"
+const failIfHelp = "exit with code 3 if this `change` from old to new is statistically significant: " + compare.ThresholdHelp + "; may be repeated"
 
 func compareCommand() *cobra.Command {
 	var failIf []string
 	cmd := &cobra.Command{
 		Use:   "compare [flags] OLD… [--] NEW…",
-		Short: "Tell whether results of --json differ by more than chance",
-		Long: `Compares results that cartload run or cartload replay has written with --json.
+		Short: "Test whether --json results differ significantly",
+		Long: `Compares results that cartload run or cartload replay wrote with --json.
 
-Each side may have several runs: files, a folder of them, or a file of --rounds. Put -- between the sides. Without it they are told
-apart by their names (old-1.json old-2.json new-1.json), or else they are the two halves. A file of --against has both sides.
+Each side may have several runs: files, a directory of files, or one file written with --rounds. Put -- between the sides.
+Without it, the sides are split by file name (old-1.json old-2.json new-1.json), or else into two halves. A file written with
+--against contains both sides.
 
-The intervals are Welch's, and hold together: of 100 comparisons of equal runs, 5 find any difference. With three runs a side or
-more they come from how the runs scatter. With fewer they come from stretches of the runs, and are too wide to show
-changes below some 12 %. A warning names each way in which the runs were not the same experiment.
+The confidence intervals are Welch's, and hold jointly at 95 %: of 100 comparisons of equal runs, about 5 report any
+difference. With three or more runs per side, the intervals come from the variation between runs. With fewer, they come from
+segments of each run, and are too wide to detect changes below about 12 %. A warning lists each setting that differs between
+the runs.
 
-Exit codes: 0 the runs were compared; 1 they cannot be, or there is too little data for a --fail-if; 2 usage; 3 a --fail-if is met.`,
+Exit codes: 0 the runs were compared; 1 they cannot be compared, or there is too little data for a --fail-if; 2 usage error;
+3 a --fail-if is met.`,
 		Example: `  cartload compare before.json after.json
   cartload compare --fail-if 'p99>+10%' old-*.json -- new-*.json`,
 		RunE: func(cmd *cobra.Command, paths []string) error {
@@ -49,7 +52,7 @@ Exit codes: 0 the runs were compared; 1 they cannot be, or there is too little d
 	return cmd
 }
 
-var errSides = errors.New("compare wants old results and new ones, as: cartload compare old-1.json old-2.json -- new-1.json")
+var errSides = errors.New("compare needs old results and new ones, as in: cartload compare old-1.json old-2.json -- new-1.json")
 
 // readSides reads the old runs and the new ones, and says which it took for which. dash is how many paths stand before --.
 func readSides(paths []string, dash int, w io.Writer) (rounds result.Rounds, err error) {
@@ -61,7 +64,7 @@ func readSides(paths []string, dash int, w io.Writer) (rounds result.Rounds, err
 		return rounds, nil
 	}
 	if i := slices.IndexFunc(paths, func(path string) bool { return strings.HasPrefix(path, "--") }); i >= 0 {
-		return rounds, fmt.Errorf("%s has to stand before the --", paths[i])
+		return rounds, fmt.Errorf("flag %s must come before the --", paths[i])
 	}
 	if dash <= 0 {
 		dash = firstNew(paths)

@@ -55,7 +55,7 @@ func TestCompareResults(t *testing.T) {
 		if code := run(t.Context(), []string{"compare", a, test.b}, &out, &out); code != exitOK {
 			t.Fatalf("exit code %d: %s", code, &out)
 		}
-		for _, want := range []string{`p50, ms .* ` + test.p50, `p99, ms .* ` + test.p99, `answered a second .* \+0\.0 % .* may be chance`, `of the generator +30\.0 +30\.0 +\+0\.0 %`} {
+		for _, want := range []string{`p50, ms .* ` + test.p50, `p99, ms .* ` + test.p99, `successes per second .* \+0\.0 % .* may be chance`, `of the generator +30\.0 +30\.0 +\+0\.0 %`} {
 			if !regexp.MustCompile(want).Match(out.Bytes()) {
 				t.Errorf("no %q in\n%s", want, &out)
 			}
@@ -74,9 +74,9 @@ func TestIncomparableResults(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, test := range []struct{ b, want string }{
-		{garbage, "is no result of a run"},
+		{garbage, "is not the result of a run"},
 		{garbage + "x", "no such file"},
-		{writeResult(t, 1, 3, 10, func(r *result.Result) { r.Closed = true }), "open and the other one closed"},
+		{writeResult(t, 1, 3, 10, func(r *result.Result) { r.Closed = true }), "open-loop run with a closed-loop run"},
 		{writeResult(t, 1, 3, 10, func(r *result.Result) { r.Timeline[1].Histogram = "AAAA" }), "second 2"},
 	} {
 		var stderr bytes.Buffer

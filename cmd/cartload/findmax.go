@@ -32,16 +32,17 @@ func findMaxCommand() *cobra.Command {
 	var f findMaxFlags
 	cmd := &cobra.Command{
 		Use:   "find-max [flags] [URL…]",
-		Short: "Find the greatest rate at which users do not wait too long",
-		Long: `Finds the greatest rate at which all conditions of --slo hold.
+		Short: "Find the highest request rate that meets a latency objective",
+		Long: `Finds the highest request rate at which all conditions of --slo hold.
 
-The rate doubles until they do not hold; then the gap between the greatest that held and the least that did not is halved
-until it is below --precision. A rate is given up when it fails twice in a row, as a neighbour on the machine may have been in
-the way once, and the one that is found has to hold --confirm times more. Each rate is sent for a fifth of --duration before it
-counts. The load is that of cartload run. What the generator can do itself, which may be less than the servers, cartload
-calibrate tells.
+The rate doubles until the conditions fail. The search then bisects between the highest passing and the lowest failing rate
+until the gap is below --precision. A rate fails only if it fails twice in a row, because another process on the machine may
+have disturbed one run. The final rate must pass --confirm more times. Each rate gets a warm-up of one fifth of --duration.
 
-Exit codes: 0 a rate was found; 1 the search did not come to its end; 2 usage; 3 the conditions do not hold at any rate.`,
+The load is the same as in cartload run. The generator may reach its limit before the servers do; cartload calibrate measures
+that limit.
+
+Exit codes: 0 a rate was found; 1 the search did not finish; 2 usage error; 3 the conditions do not hold at any rate.`,
 		Example: `  cartload find-max --slo 'p99<20ms,err<0.1%' --from 1k`,
 		Args:    targetArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -57,13 +58,13 @@ Exit codes: 0 a rate was found; 1 the search did not come to its end; 2 usage; 3
 			case err != nil:
 				return fmt.Errorf("--from: %w", err)
 			case from < 1:
-				return errors.New("--from is less than 1")
+				return errors.New("--from must be at least 1")
 			case f.duration <= 0:
-				return fmt.Errorf("--duration %s is not above 0", f.duration)
+				return fmt.Errorf("--duration %s must be above 0", f.duration)
 			case !(f.precision >= 1 && f.precision <= 50):
-				return fmt.Errorf("--precision %v is not between 1 and 50", f.precision)
+				return fmt.Errorf("--precision %v must be between 1 and 50", f.precision)
 			case f.confirm < 0:
-				return fmt.Errorf("--confirm %d is negative", f.confirm)
+				return fmt.Errorf("--confirm %d must not be negative", f.confirm)
 			}
 			e, err := f.check(cmd.ErrOrStderr())
 			if err != nil {
@@ -77,11 +78,11 @@ Exit codes: 0 a rate was found; 1 the search did not come to its end; 2 usage; 3
 	}
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	flags.StringVar(&f.slo, "slo", "p99<20ms,err<0.1%", "`conditions` with commas between them: "+result.ConditionHelp)
-	flags.StringVar(&f.from, "from", "500", "`requests` a second to begin with, 1 at least")
+	flags.StringVar(&f.slo, "slo", "p99<20ms,err<0.1%", "comma-separated `conditions` that a rate must meet: "+result.ConditionHelp)
+	flags.StringVar(&f.from, "from", "500", "initial rate in `requests` per second, at least 1")
 	flags.DurationVarP(&f.duration, "duration", "d", 10*time.Second, "how long each rate is measured")
-	flags.Float64Var(&f.precision, "precision", 5, "how close the rate is found, in `percent`, 1 to 50")
-	flags.IntVar(&f.confirm, "confirm", 2, "how often the rate that was found has to hold again")
+	flags.Float64Var(&f.precision, "precision", 5, "precision of the result in `percent`, 1 to 50")
+	flags.IntVar(&f.confirm, "confirm", 2, "number of extra runs in which the final rate must pass")
 	f.out.flags(flags)
 	f.flags(flags)
 	return cmd
@@ -120,7 +121,7 @@ func (f *findMaxFlags) find(ctx context.Context, e meter.Engine, slo []result.Co
 	defer g.Close()
 	search := searchResult{SLO: f.slo}
 	search.Rate, err = meter.FindMax(from, f.precision/100, f.confirm, func(rate float64) (bool, error) {
-		what := fmt.Sprintf("%.0f a second", rate)
+		what := fmt.Sprintf("%.0f per second", rate)
 		if _, err := g.Run(ctx, meter.Load{Schedule: f.steady(rate, f.duration/5), Title: what}); err != nil {
 			return false, err
 		}
@@ -135,7 +136,7 @@ func (f *findMaxFlags) find(ctx context.Context, e meter.Engine, slo []result.Co
 		if wrong != "" {
 			said = wrong
 		}
-		_, err = fmt.Fprintf(stdout, "%8s a second: p50 %.2f ms, p99 %.2f ms; %s\n", display.Thousands(int64(rate)), r.All.P50, r.All.P99, said)
+		_, err = fmt.Fprintf(stdout, "%8s per second: p50 %.2f ms, p99 %.2f ms; %s\n", display.Thousands(int64(rate)), r.All.P50, r.All.P99, said)
 		return wrong == "", err
 	})
 	if err != nil {
@@ -147,6 +148,6 @@ func (f *findMaxFlags) find(ctx context.Context, e meter.Engine, slo []result.Co
 	if search.Rate == 0 {
 		return &exit{exitWrong, fmt.Errorf("%s does not hold at any rate", f.slo)}
 	}
-	fmt.Fprintf(stdout, "\n%s holds up to %s requests a second.\n", f.slo, display.Thousands(int64(search.Rate)))
+	fmt.Fprintf(stdout, "\n%s holds up to %s requests per second.\n", f.slo, display.Thousands(int64(search.Rate)))
 	return nil
 }

@@ -53,7 +53,7 @@ func targetArgs(cmd *cobra.Command, args []string) error {
 	for _, arg := range args {
 		switch {
 		case arg == "true" || arg == "false":
-			return fmt.Errorf("%q belongs to its flag with an equals sign, as --prices=false", arg)
+			return fmt.Errorf("%q must be joined to its flag with an equals sign, as in --prices=false", arg)
 		case !isTarget(arg):
 			return fmt.Errorf("%q is not a URL like http://127.0.0.1:8080", arg)
 		}
@@ -102,7 +102,7 @@ func (v countValue) Set(text string) error {
 		return nil
 	}
 	if n, err := driver.ParseNumber(text); err != nil || v.Value.Set(strconv.FormatFloat(n, 'f', -1, 64)) != nil {
-		return errors.New("it is no whole number, as 500, 10k or 1m")
+		return errors.New("not a whole number such as 500, 10k or 1m")
 	}
 	return nil
 }
@@ -112,7 +112,7 @@ type durationValue struct{ pflag.Value }
 
 func (v durationValue) Set(text string) error {
 	if v.Value.Set(text) != nil {
-		return errors.New("a duration has a unit, as 500ms, 30s or 2m")
+		return errors.New("a duration needs a unit, as in 500ms, 30s or 2m")
 	}
 	return nil
 }
@@ -151,9 +151,9 @@ func checkLag(conditions []result.Condition, verified bool, targets []string) er
 		switch {
 		case !c.Lag:
 		case !verified:
-			return fmt.Errorf("%q: the convergence lag is measured by cartload verify, and by cartload run with --verify", c.Text)
+			return fmt.Errorf("%q: convergence lag is measured only by cartload verify, or by cartload run with --verify", c.Text)
 		case len(targets) < 2:
-			return fmt.Errorf("%q: there is no convergence lag with one --target", c.Text)
+			return fmt.Errorf("%q: convergence lag cannot be measured with one --target", c.Text)
 		}
 	}
 	return nil

@@ -15,14 +15,14 @@ import (
 	"cartd/internal/cartload/result"
 )
 
-const logHelp = "log each second to this `file` as it ends: .ndjson, .csv, or .hlog (HdrHistogram); may be repeated"
+const logHelp = "write each second's measurements to this `file`: .ndjson, .csv or .hlog (HdrHistogram); may be repeated"
 
 // outputFlags name the files that a command writes its result to.
 type outputFlags struct{ json, csv string }
 
 func (f *outputFlags) flags(flags *pflag.FlagSet) {
-	flags.StringVarP(&f.json, "json", "o", "", "write the whole result to this `file`, too, as JSON")
-	flags.StringVar(&f.csv, "csv", "", "write the table of the result to this `file`, too, as CSV")
+	flags.StringVarP(&f.json, "json", "o", "", "also write the full result to this `file` as JSON")
+	flags.StringVar(&f.csv, "csv", "", "also write the result table to this `file` as CSV")
 }
 
 // check finds out before a run whether these files, and some more, can be written after it. It changes none of them.
@@ -34,7 +34,7 @@ func (f *outputFlags) check(more ...string) error {
 			continue
 		}
 		if named[filepath.Clean(path)] {
-			return fmt.Errorf("%s is named for two outputs", path)
+			return fmt.Errorf("%s cannot be used for two outputs", path)
 		}
 		named[filepath.Clean(path)] = true
 		if err := tryWriting(path); err != nil {

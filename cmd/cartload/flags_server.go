@@ -12,8 +12,8 @@ import (
 	"cartd/internal/cartload/usage"
 )
 
-const headerHelp = "`header` of every request, as 'Authorization: Bearer KEY', or @FILE with one a line, which keeps a key " +
-	"out of the list of processes; may be repeated"
+const headerHelp = "`header` to send with every request, such as 'Authorization: Bearer KEY', or @FILE with one header per line, which keeps keys " +
+	"out of the process list; may be repeated"
 
 // serverFlags is what the command line says of the servers, and the way to them.
 type serverFlags struct {
@@ -29,14 +29,14 @@ type serverFlags struct {
 func (f *serverFlags) flags(flags *pflag.FlagSet, several string) {
 	flags.StringSliceVar(&f.targets, "target", []string{"http://127.0.0.1:8080"}, "base `[REGION=]URL` of cartd; may be repeated: "+several)
 	flags.StringArrayVarP(&f.headers, "header", "H", nil, headerHelp)
-	flags.BoolVar(&f.http2, "http2", false, "speak HTTP/2 instead of HTTP/1.1; cartd does so over TLS")
-	flags.StringVar(&f.caFile, "ca-file", "", "`file` of certificates in PEM that TLS trusts beside those of the system")
+	flags.BoolVar(&f.http2, "http2", false, "use HTTP/2 instead of HTTP/1.1; cartd supports it over TLS")
+	flags.StringVar(&f.caFile, "ca-file", "", "PEM `file` of CA certificates to trust in addition to the system's")
 }
 
 // usageFlags adds those of the commands that tell what servers needed.
 func (f *serverFlags) usageFlags(flags *pflag.FlagSet) {
-	flags.StringSliceVar(&f.admins, "admin", nil, "`URL` of a node's --admin-listen, whose /metrics tell its version, CPU time and memory; may be repeated")
-	flags.IntSliceVar(&f.pids, "server-pid", nil, "`pid` of a process whose CPU time and memory are told; may be repeated; without it and --admin those that listen at the targets, if they are on this machine (Linux)")
+	flags.StringSliceVar(&f.admins, "admin", nil, "`URL` of a node's --admin-listen, to read its version, CPU time and memory from /metrics; may be repeated")
+	flags.IntSliceVar(&f.pids, "server-pid", nil, "`pid` of a process whose CPU time and memory to report; may be repeated; without this flag and --admin, the local processes that listen at the targets are used (Linux)")
 }
 
 // engine refuses flags that make no sense, and returns an engine without workers. Call it once: a file may be a pipe.

@@ -27,24 +27,24 @@ type loadFlags struct {
 }
 
 func (f *loadFlags) flags(flags *pflag.FlagSet) {
-	f.server.flags(flags, "shoppers are spread over all")
+	f.server.flags(flags, "shoppers are spread over all targets")
 	f.server.usageFlags(flags)
 	o := &f.options
-	flags.StringVar(&f.weights, "weights", "", "`weights` of the regions, as eu=3,us=1: eu has three times as many shoppers; without it all have as many")
-	flags.IntVarP(&o.Connections, "connections", "c", 64, "most requests at a time, over all targets together, 1 to 10000; as many connections are kept with each target")
-	flags.DurationVar(&o.Timeout, "timeout", 5*time.Second, "how long a request may wait until one of the connections is free, and then as long again for its answer")
+	flags.StringVar(&f.weights, "weights", "", "relative `weights` of the regions: eu=3,us=1 gives eu three times as many shoppers; equal if unset")
+	flags.IntVarP(&o.Connections, "connections", "c", 64, "maximum concurrent requests across all targets, 1 to 10000; this many connections are kept to each target")
+	flags.DurationVar(&o.Timeout, "timeout", 5*time.Second, "how long a request may wait for a free connection, and then again for its response")
 
-	flags.IntVar(&o.Carts, "carts", 1000, "carts in use at a time, 1 to 1000000; they are created before the load begins, each for one shopper")
-	flags.StringVar(&f.cartLines, "cart-lines", "5", "how many `lines` a cart has in the beginning, as 5, or 1-20 for any of these")
-	flags.IntVar(&o.CartWrites, "cart-writes", 100, "writes after which a shopper begins a new cart, 1 to 2000")
-	flags.Float64Var(&o.CartSkew, "cart-skew", 0.8, "how unequally active shoppers are, as the `exponent` of Zipf's law: the k-th makes a share of the requests in proportion to 1/k^exponent, 0 to 3; 0: all make as many")
-	flags.IntVar(&o.Products, "products", 10_000, "products of the shop, 1 to 1000000")
-	flags.Float64Var(&o.ProductSkew, "product-skew", 1, "how unequally popular products are, as the same `exponent`")
-	flags.StringVar(&f.mix, "mix", "browse=70,add=20,set=5,remove=4,clear=1", "`weights` of what shoppers do: browse reads the cart, add, set and remove change a line, clear removes all of them")
-	flags.StringVar(&f.shoppers, "shoppers", "sticky", "`how` shoppers choose a target: sticky: each stays at one; roaming: any, for each request, which shows where what they wrote is late")
-	flags.StringVar(&f.arrivals, "arrivals", "constant", "`how` requests fall due: constant: at even intervals; poisson: at random, as those of many users")
-	flags.BoolVar(&o.Prices, "prices", true, "send titles and prices with products; servers without --dev take these only with an API key (-H): --prices=false leaves them out")
-	flags.Uint64Var(&o.Seed, "seed", 0, "`number` that all random choices follow from: the same one makes the same requests at the same times; 0: a new one, which the result tells")
+	flags.IntVar(&o.Carts, "carts", 1000, "number of carts in use, one per shopper, 1 to 1000000; they are created before the load starts")
+	flags.StringVar(&f.cartLines, "cart-lines", "5", "number of `lines` in a new cart, such as 5, or a range such as 1-20")
+	flags.IntVar(&o.CartWrites, "cart-writes", 100, "number of writes after which a shopper starts a new cart, 1 to 2000")
+	flags.Float64Var(&o.CartSkew, "cart-skew", 0.8, "Zipf `exponent` of shopper activity, 0 to 3: the k-th shopper's share of requests is proportional to 1/k^exponent; 0 is uniform")
+	flags.IntVar(&o.Products, "products", 10_000, "number of distinct products, 1 to 1000000")
+	flags.Float64Var(&o.ProductSkew, "product-skew", 1, "Zipf `exponent` of product popularity, 0 to 3")
+	flags.StringVar(&f.mix, "mix", "browse=70,add=20,set=5,remove=4,clear=1", "relative `weights` of the request kinds: browse reads the cart; add, set and remove change a line; clear removes all lines")
+	flags.StringVar(&f.shoppers, "shoppers", "sticky", "`how` shoppers choose a target: sticky keeps one target; roaming picks one per request, which exposes replication lag")
+	flags.StringVar(&f.arrivals, "arrivals", "constant", "`how` requests are spaced: constant uses even intervals; poisson uses random ones, like many independent users")
+	flags.BoolVar(&o.Prices, "prices", true, "send titles and prices with products; servers without --dev accept these only with an API key (-H), and --prices=false omits them")
+	flags.Uint64Var(&o.Seed, "seed", 0, "random seed: the same `number` sends the same requests at the same times; 0 picks a new seed, which the result reports")
 }
 
 // check refuses flags that make no sense, completes the options, and returns the engine.
@@ -61,7 +61,7 @@ func (f *loadFlags) checkShop(regions []string) (err error) {
 	o.Roaming = f.shoppers == "roaming"
 	within := func(flag string, n, lo, hi float64) {
 		if err == nil && !(n >= lo && n <= hi) {
-			err = fmt.Errorf("--%s %.10g is not between %.0f and %.0f", flag, n, lo, hi)
+			err = fmt.Errorf("--%s %.10g must be between %.0f and %.0f", flag, n, lo, hi)
 		}
 	}
 	within("connections", float64(o.Connections), 1, 10_000)
@@ -81,7 +81,7 @@ func (f *loadFlags) checkShop(regions []string) (err error) {
 	o.MinLines, bad[0] = strconv.Atoi(lo)
 	o.MaxLines, bad[1] = strconv.Atoi(hi)
 	if errors.Join(bad[:]...) != nil || o.MinLines < 1 || o.MinLines > o.MaxLines || o.MaxLines > min(1000, o.Products) {
-		return fmt.Errorf("--cart-lines %q is not from 1 to 1000 lines, as 5 or 1-20, or more than there are --products", f.cartLines)
+		return fmt.Errorf("--cart-lines %q must be a number or range such as 5 or 1-20, from 1 to 1000 and at most --products", f.cartLines)
 	}
 	if o.Mix, err = shop.ParseWeights(f.mix, result.KindNames[:result.Create]); err != nil {
 		return fmt.Errorf("--mix: %w", err)
@@ -94,11 +94,11 @@ func (f *loadFlags) checkShop(regions []string) (err error) {
 	}
 	switch {
 	case f.shoppers != "sticky" && f.shoppers != "roaming":
-		return fmt.Errorf("--shoppers %q is neither sticky nor roaming", f.shoppers)
+		return fmt.Errorf("--shoppers %q must be sticky or roaming", f.shoppers)
 	case f.arrivals != "constant" && f.arrivals != "poisson":
-		return fmt.Errorf("--arrivals %q is neither constant nor poisson", f.arrivals)
+		return fmt.Errorf("--arrivals %q must be constant or poisson", f.arrivals)
 	case o.Timeout <= 0:
-		return fmt.Errorf("--timeout %s is not above 0", o.Timeout)
+		return fmt.Errorf("--timeout %s must be above 0", o.Timeout)
 	}
 	if o.Seed == 0 {
 		o.Seed = rand.Uint64N(1_000_000) + 1 // which can be typed

@@ -61,14 +61,12 @@ const helpWidth = 120
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	root := &cobra.Command{
 		Use:   "cartload",
-		Short: "Put load on cartd and verify what it kept",
-		Long: `Puts load on cartd and verifies what it kept.
+		Short: "Load-test cartd and verify that it keeps every write",
+		Long: `Load-tests cartd and verifies that it keeps every write.
 
-It needs a server: 'cartd serve --dev' starts one where it looks for it, at http://127.0.0.1:8080. Others are named with --target.
-
-Without a command, flags and URLs are those of cartload run. Numbers may end in k or m, as 10k.
-
-Every flag can also be set as CARTLOAD_<FLAG>, as in CARTLOAD_RATE=1k.`,
+cartload needs a server. 'cartd serve --dev' starts one at the default target, http://127.0.0.1:8080; use --target for others.
+Flags and URLs without a command are passed to cartload run. Numbers may end in k or m, as in 10k.
+Every flag can also be set with an environment variable CARTLOAD_<FLAG>, as in CARTLOAD_RATE=1k.`,
 		Example: `  cartload --rate 1k
   cartload run http://10.0.0.7:8080 --against http://10.0.0.8:8080 --fail-if 'p99>+10%'
   cartload find-max --slo 'p99<20ms,err<0.1%'

@@ -61,7 +61,7 @@ func TestUsage(t *testing.T) {
 		{"other scheme", []string{"replay", "--target", "ftp://a", file}, nil, "not a base URL"},
 		{"query", []string{"replay", "--target", "http://a/?b", file}, nil, "not a base URL"},
 		{"a region without a URL", []string{"replay", "--target", "eu=", file}, nil, "not a base URL"},
-		{"regions of some", []string{"replay", "--target", "eu=http://a,http://b", file}, nil, "none at others"},
+		{"regions of some", []string{"replay", "--target", "eu=http://a,http://b", file}, nil, "for all URLs or for none"},
 		{"converge", []string{"replay", "--converge", "-1s", file}, nil, "--converge -1s"},
 		{"empty target", []string{"replay", "--target", "", file}, nil, "--target"},
 		{"format", []string{"replay", "--format", "xml", file}, nil, "xml"},
@@ -70,11 +70,11 @@ func TestUsage(t *testing.T) {
 		{"retry-for without unit", []string{"replay", "--retry-for", "10", file}, nil, "invalid argument"},
 		{"timeout", []string{"replay", "--timeout", "0", file}, nil, "--timeout 0s"},
 		{"files", []string{"run", file}, nil, "is not a URL"},
-		{"rate", []string{"run", "--rate", "fast"}, nil, `--rate: "fast" is no rate`},
+		{"rate", []string{"run", "--rate", "fast"}, nil, `--rate: "fast" is not a rate`},
 		{"no rate", []string{"run", "--rate", "0"}, nil, "--rate is 0"},
 		{"stages", []string{"run", "--stages", "1:2"}, nil, "--stages: stage \"1:2\""},
 		{"closed stages", []string{"run", "--stages", "1:2:3s", "--closed"}, nil, "--closed has no rate"},
-		{"warm-up at nothing", []string{"run", "--stages", "0:2:3s", "--warm-up", "1s"}, nil, "which is 0"},
+		{"warm-up at rate 0", []string{"run", "--stages", "0:2:3s", "--warm-up", "1s"}, nil, "which is 0"},
 		{"arrivals", []string{"run", "--arrivals", "random"}, nil, `--arrivals "random"`},
 		{"mix", []string{"run", "--mix", "buy=1"}, nil, `--mix: "buy"`},
 		{"create in the mix", []string{"run", "--mix", "create=1"}, nil, `--mix: "create"`},
@@ -87,26 +87,26 @@ func TestUsage(t *testing.T) {
 		{"assert of a lag that is not measured", []string{"run", "--assert", "lag.p99<1s"}, nil, "with --verify"},
 		{"assert of a lag at one target", []string{"run", "--verify", "--assert", "lag.p99<1s"}, nil, "with one --target"},
 		{"slo of a lag", []string{"find-max", "--slo", "lag.p99<1s"}, nil, "with --verify"},
-		{"assert of latencies", []string{"verify", "--assert", "p99<1s"}, nil, "lag alone"},
-		{"log", []string{"run", "--log", "load.txt"}, nil, `--log "load.txt" ends in none`},
+		{"assert of latencies", []string{"verify", "--assert", "p99<1s"}, nil, "only convergence lag"},
+		{"log", []string{"run", "--log", "load.txt"}, nil, `--log "load.txt" must end in`},
 		{"slo", []string{"find-max", "--slo", "p99<1"}, nil, `--slo: "p99<1"`},
-		{"from", []string{"find-max", "--from", "0.5"}, nil, "--from is less than 1"},
+		{"from", []string{"find-max", "--from", "0.5"}, nil, "--from must be at least 1"},
 		{"precision", []string{"find-max", "--precision", "0"}, nil, "--precision 0"},
-		{"verify for no time", []string{"verify", "--duration", "0"}, nil, "--duration 0s"},
+		{"verify with zero duration", []string{"verify", "--duration", "0"}, nil, "--duration 0s"},
 		{"verify without clients", []string{"verify", "--clients", "0"}, nil, "--clients 0"},
 		{"verify without carts", []string{"verify", "--carts", "0"}, nil, "--carts 0"},
-		{"verify nowhere", []string{"verify", "--target", "a"}, nil, `--target "a"`},
-		{"verify at once", []string{"verify", "--converge", "0"}, nil, "--converge 0s"},
-		{"calibrate for no time", []string{"calibrate", "--duration", "0"}, nil, "--duration 0s"},
+		{"verify with an invalid target", []string{"verify", "--target", "a"}, nil, `--target "a"`},
+		{"verify with zero converge", []string{"verify", "--converge", "0"}, nil, "--converge 0s"},
+		{"calibrate with zero duration", []string{"calibrate", "--duration", "0"}, nil, "--duration 0s"},
 		{"calibrate connections", []string{"calibrate", "-c", "0"}, nil, "--connections 0"},
 		{"header", []string{"run", "-H", "Authorization: a\r\nb"}, nil, "--header"},
 		{"shoppers", []string{"run", "--shoppers", "lazy"}, nil, `--shoppers "lazy"`},
 		{"semicolon in a mix", []string{"--mix", "add=1;browse=2"}, nil, "a comma, not a semicolon: 'add=1,browse=2'"},
 		{"semicolon between conditions", []string{"find-max", "--slo", "p99<1s;err<1%"}, nil, "a comma"},
 		{"semicolon between targets", []string{"http://a;http://b"}, nil, "a comma"},
-		{"a part of a request", []string{"-n", "1.5"}, nil, "no whole number"},
-		{"too many carts", []string{"--carts", "2m"}, nil, "--carts 2000000 is not between 1 and 1000000"},
-		{"a value apart from its switch", []string{"run", "--prices", "false"}, nil, "--prices=false"},
+		{"fractional request count", []string{"-n", "1.5"}, nil, "not a whole number"},
+		{"too many carts", []string{"--carts", "2m"}, nil, "--carts 2000000 must be between 1 and 1000000"},
+		{"boolean value without equals sign", []string{"run", "--prices", "false"}, nil, "--prices=false"},
 		{"fail-if alone", []string{"run", "--fail-if", "p99>+1%"}, nil, "with --against"},
 		{"against", []string{"run", "--against", "b"}, nil, `--against "b"`},
 		{"ca-file", []string{"run", "--ca-file", file}, nil, "no certificate"},
@@ -173,7 +173,7 @@ func TestMissingAndBadFilesAreReported(t *testing.T) {
 		})
 	}
 	if n := node.Requests.Load() + node.Polls.Load(); n != 0 {
-		t.Errorf("%d requests sent of files with an error", n)
+		t.Errorf("sent %d requests despite an invalid file", n)
 	}
 }
 
@@ -204,7 +204,7 @@ func TestNoServer(t *testing.T) {
 	other := httptest.NewServer(http.NotFoundHandler())
 	defer other.Close()
 	var out bytes.Buffer
-	if code := run(t.Context(), []string{"run", "--target", other.URL}, &out, &out); code != exitFailed || !strings.Contains(out.String(), "is it where cartd serves its API?") {
+	if code := run(t.Context(), []string{"run", "--target", other.URL}, &out, &out); code != exitFailed || !strings.Contains(out.String(), "is this the address of cartd's API?") {
 		t.Errorf("exit code %d: %s", code, &out)
 	}
 }

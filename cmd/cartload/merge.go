@@ -13,13 +13,13 @@ func mergeCommand() *cobra.Command {
 	var asserts []string
 	cmd := &cobra.Command{
 		Use:   "merge [flags] RESULT.json…",
-		Short: "Add up the results of generators that ran side by side",
-		Long: `Adds up results that several generators have written with --json, as if one had made the whole load.
+		Short: "Combine the results of generators that ran in parallel",
+		Long: `Combines results that several generators wrote with --json, as if one generator had sent the whole load.
 
-Counts and histograms are added, so percentiles are those of all requests. Seconds are matched by the generators' clocks. A server
-that several of them have watched counts once.
+Counts and histograms are added, so the percentiles cover all requests. Timelines are aligned by the generators' clocks. A
+server that several generators monitored counts once.
 
-Exit codes: 0 the results were added up; 1 they cannot be; 2 usage; 3 an --assert does not hold.`,
+Exit codes: 0 the results were merged; 1 they cannot be merged; 2 usage error; 3 an --assert does not hold.`,
 		Example: `  cartload merge eu.json us.json --json all.json`,
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, paths []string) error {
@@ -45,7 +45,7 @@ Exit codes: 0 the results were added up; 1 they cannot be; 2 usage; 3 an --asser
 			return out.finish(total, nil, cmd.OutOrStdout())
 		},
 	}
-	cmd.Flags().StringArrayVar(&asserts, "assert", nil, "`condition` that the sum has to hold: "+result.ConditionHelp+"; may be repeated")
+	cmd.Flags().StringArrayVar(&asserts, "assert", nil, "`condition` that the merged result must meet: "+result.ConditionHelp+"; may be repeated")
 	out.flags(cmd.Flags())
 	return cmd
 }

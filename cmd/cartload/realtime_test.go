@@ -21,11 +21,11 @@ import (
 )
 
 // These tests measure in real time, over sockets, with cartload as a process of its own. They want a quiet machine.
-var realTime = flag.Bool("real", false, "run the tests in real time, which take 5 minutes")
+var realTime = flag.Bool("real", false, "run the real-time tests, which take 5 minutes")
 
 func inRealTime(t *testing.T) {
 	if !*realTime {
-		t.Skip("it needs -real")
+		t.Skip("needs -real")
 	}
 }
 

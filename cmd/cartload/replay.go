@@ -32,28 +32,27 @@ func replayCommand() *cobra.Command {
 	var f replayFlags
 	cmd := &cobra.Command{
 		Use:   "replay [flags] [URL…] FILE…",
-		Short: "Send a real shop's invoices as carts, read them back and compare",
-		Long: `Sends a shop's invoices as carts, reads every cart back and compares it with what the file says.
+		Short: "Replay a real shop's invoices as carts and check them",
+		Long: `Sends a shop's invoices as carts, then reads every cart back and compares it with the file.
 
-The format online-retail is CSV with the columns of the UCI data set "Online Retail". An invoice is a
-cart in GBP; its rows are sent in order: a positive quantity as an add with price and title, a negative
-one as a decrement. A server that was started without --dev takes prices from back ends alone: give an API key
-of scope storefront, as -H 'Authorization: Bearer KEY'.
+The online-retail format is CSV with the columns of the UCI data set "Online Retail". Each invoice becomes a
+cart in GBP, and its rows are sent in order: a positive quantity as an add with price and title, a negative
+one as a decrement. A server without --dev accepts prices only from back ends, so pass an API key with the
+storefront scope, as -H 'Authorization: Bearer KEY'.
 
-Files may be UTF-8, UTF-16 or Windows-1252, with commas, semicolons or tabs, and a decimal point or comma.
-Rows that no cart can hold are skipped and counted: adjustments of bad debt, negative prices, prices below
-a penny, and quantities of 0 or beyond 9,999 either way.
+Files may be UTF-8, UTF-16 or Windows-1252, separated by commas, semicolons or tabs, with a decimal point or
+comma. Rows that a cart cannot represent are skipped and counted: bad-debt adjustments, negative prices,
+prices below a penny, and quantities of 0 or beyond 9,999 in either direction.
 
-Where targets are given with their regions, as eu=http://…, each country's invoices enter at one of
-these: the countries are dealt out to the regions in the order in which both appear. Every cart is read
-back from all targets of all regions. Those of the region that it entered at must show it at once, the
-others within --converge of the last answer.
+If targets have regions, as in eu=http://…, each country's invoices go to one region. Countries are assigned
+to regions round-robin, in order of appearance. Every cart is read back from every target. Targets in the
+cart's own region must show it immediately, and the others within --converge of the last response.
 
-Requests are repeated until they are acknowledged, and latencies are until then. Without --rate each cart
-sends its next row when it has the answer to the one before.
+Requests are retried until they are acknowledged, and latencies include the retries. Without --rate, each
+cart sends its next row as soon as the previous one has a response.
 
-Exit codes: 0 all carts are as the file says; 1 the run did not come to its end; 2 usage; 3 a cart
-differs, a request was refused or not acknowledged, or an --assert does not hold.`,
+Exit codes: 0 all carts match the file; 1 the run did not finish; 2 usage error; 3 a cart differs, a request
+was rejected or not acknowledged, or an --assert does not hold.`,
 		Example: `  cartload replay --target eu=http://10.0.0.7:8080 --target us=http://10.1.0.7:8080 2011-*.csv`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			var targets []string
@@ -65,7 +64,7 @@ differs, a request was refused or not acknowledged, or an --assert does not hold
 				}
 			}
 			if len(f.Files) == 0 {
-				return errors.New("replay wants at least one file")
+				return errors.New("replay needs at least one file")
 			}
 			return targetArgs(cmd, targets)
 		},
@@ -86,17 +85,17 @@ differs, a request was refused or not acknowledged, or an --assert does not hold
 	}
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	f.server.flags(flags, "requests hop from one to the next, of one region")
+	f.server.flags(flags, "a cart's requests rotate among the targets of one region")
 	f.server.usageFlags(flags)
 	flags.StringVar(&f.format, "format", "online-retail", "`format` of the files: online-retail")
-	flags.IntVar(&f.Concurrency, "concurrency", 8, "carts that are sent at a time, 1 to 10000, over all targets together; each has one request at a time")
-	flags.DurationVar(&f.RetryFor, "retry-for", time.Minute, "how long a request is retried; 0: not at all")
-	flags.DurationVar(&f.Timeout, "timeout", 10*time.Second, "how long one attempt may take")
-	flags.BoolVar(&f.Context, "context", true, "echo Cart-Context, so that each request sees what those before did, whichever target it goes to")
-	flags.BoolVar(&f.FollowReady, "follow-ready", false, "ask each target for /readyz, ten times a second, and send requests only where it says yes")
-	flags.DurationVar(&f.Converge, "converge", 10*time.Second, "how long after the last answer a cart may be missing or older in other regions than its own")
-	flags.StringVar(&f.rateText, "rate", "", "`requests` a second, as 200 or 1.5k, over all carts; without it as fast as answers come")
-	flags.StringArrayVar(&f.asserts, "assert", nil, "`condition` that the result has to hold: "+result.ConditionHelp+"; may be repeated")
+	flags.IntVar(&f.Concurrency, "concurrency", 8, "number of carts sent concurrently across all targets, 1 to 10000; each has one request in flight")
+	flags.DurationVar(&f.RetryFor, "retry-for", time.Minute, "how long a request is retried; 0 disables retries")
+	flags.DurationVar(&f.Timeout, "timeout", 10*time.Second, "timeout of one attempt")
+	flags.BoolVar(&f.Context, "context", true, "echo Cart-Context, so that each request sees the earlier ones on any target")
+	flags.BoolVar(&f.FollowReady, "follow-ready", false, "poll each target's /readyz ten times per second, and send requests only to ready targets")
+	flags.DurationVar(&f.Converge, "converge", 10*time.Second, "how long after the last response a cart may be missing or stale in remote regions")
+	flags.StringVar(&f.rateText, "rate", "", "total `requests` per second, such as 200 or 1.5k; if unset, each request follows the previous response")
+	flags.StringArrayVar(&f.asserts, "assert", nil, "`condition` that the result must meet: "+result.ConditionHelp+"; may be repeated")
 	flags.StringArrayVar(&f.logs, "log", nil, logHelp)
 	f.out.flags(flags)
 	return cmd
@@ -106,23 +105,23 @@ differs, a request was refused or not acknowledged, or an --assert does not hold
 func (f *replayFlags) check() (conditions []result.Condition, err error) {
 	switch {
 	case f.format != "online-retail":
-		return nil, fmt.Errorf("--format %q is unknown: it is online-retail", f.format)
+		return nil, fmt.Errorf("unknown --format %q: only online-retail is supported", f.format)
 	case f.Concurrency < 1 || f.Concurrency > 10_000:
-		return nil, fmt.Errorf("--concurrency %d is not between 1 and 10000", f.Concurrency)
+		return nil, fmt.Errorf("--concurrency %d must be between 1 and 10000", f.Concurrency)
 	case f.RetryFor < 0:
-		return nil, fmt.Errorf("--retry-for %s is negative", f.RetryFor)
+		return nil, fmt.Errorf("--retry-for %s must not be negative", f.RetryFor)
 	case f.Timeout <= 0:
-		return nil, fmt.Errorf("--timeout %s is not above 0", f.Timeout)
+		return nil, fmt.Errorf("--timeout %s must be above 0", f.Timeout)
 	case f.Converge < 0:
-		return nil, fmt.Errorf("--converge %s is negative", f.Converge)
+		return nil, fmt.Errorf("--converge %s must not be negative", f.Converge)
 	}
 	if f.rateText != "" {
 		if f.Rate, err = driver.ParseRate(f.rateText); err != nil || f.Rate == 0 {
-			return nil, fmt.Errorf("--rate %q is no rate above 0, as 200 or 1.5k", f.rateText)
+			return nil, fmt.Errorf("--rate %q must be a rate above 0, such as 200 or 1.5k", f.rateText)
 		}
 	}
 	if slices.Contains(f.Files, f.out.csv) {
-		return nil, fmt.Errorf("--csv %s would overwrite a file that is replayed", f.out.csv)
+		return nil, fmt.Errorf("--csv %s would overwrite an input file", f.out.csv)
 	}
 	if conditions, err = parseAsserts(f.asserts, false, nil); err != nil {
 		return nil, err

@@ -93,7 +93,7 @@ func TestCountriesEnterAtRegions(t *testing.T) {
 	}
 	for i, r := range regions {
 		if e := rep.Regions[i]; e.Region != want[i].Region || !slices.Equal(e.Countries, want[i].Countries) || e.Carts != want[i].Carts || len(r.own) != e.Carts {
-			t.Errorf("%d carts entered at %+v, not %+v", len(r.own), e, want[i])
+			t.Errorf("%d carts entered at %+v, want %+v", len(r.own), e, want[i])
 		}
 	}
 	if rep.Late != 12 || rep.LateSeconds <= 0 || !strings.Contains(printed, "late in other regions") {

@@ -105,7 +105,7 @@ func TestVerifierCatches(t *testing.T) {
 		want  string // empty: nothing is wrong
 	}{
 		{"nothing wrong", func(*fakecart.Server) {}, ""},
-		{"nothing wrong, an answer is lost", breakAfterThird, ""},
+		{"nothing wrong, a response is lost", breakAfterThird, ""},
 		{"a write is lost", third(func(func()) {}), "line A: quantity 6, expected 7 (-1)"},
 		{"a write is doubled", third(func(command func()) { command(); command() }), "line A: quantity 8, expected 7 (+1)"},
 		{
@@ -142,7 +142,7 @@ func TestVerifierCatches(t *testing.T) {
 					return r.Method == http.MethodGet
 				}
 			},
-			"read refused: cart-not-found",
+			"read rejected: cart-not-found",
 		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -162,7 +162,7 @@ func TestVerifierCatches(t *testing.T) {
 				t.Errorf("got %v, want %s", got, tt.want)
 			}
 			if !strings.Contains(printed, tt.want) {
-				t.Errorf("not told: %s", printed)
+				t.Errorf("mismatch not printed: %s", printed)
 			}
 		})
 	}
@@ -203,7 +203,7 @@ func TestRejectedRow(t *testing.T) {
 	if want := "line B: not in the cart, expected 2"; rep.FirstMismatches[0].What != want {
 		t.Errorf("got %v, want %s", rep.FirstMismatches, want)
 	}
-	if want := "day.csv:3 invoice 1: add refused: line-limit: the fake says so"; rep.FirstFailures[0] != want {
+	if want := "day.csv:3 invoice 1: add rejected: line-limit: the fake says so"; rep.FirstFailures[0] != want {
 		t.Errorf("got %q, want %q", rep.FirstFailures, want)
 	}
 }
@@ -229,7 +229,7 @@ func TestUnresponsiveTargetStopsTheRun(t *testing.T) {
 	dead := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
 	defer dead.Close()
 	code, rep, printed := replayFile(t.Context(), t, manyInvoices(3), "--target", dead.URL, "--retry-for", "0s")
-	if code != exitFailed || rep.result.Stopped == "" || !strings.Contains(printed, "no target answers") {
+	if code != exitFailed || rep.result.Stopped == "" || !strings.Contains(printed, "no target responds") {
 		t.Errorf("exit code %d: %s", code, printed)
 	}
 	// One of two is no reason to stop.
@@ -336,7 +336,7 @@ func TestReplayAtARate(t *testing.T) {
 	if content, err := os.ReadFile(log); err != nil || !strings.Contains(string(content), ",200,") {
 		t.Errorf("%v: %s", err, content)
 	}
-	if code, _, printed = replayFile(t.Context(), t, oneInvoice, "--target", url, "--assert", "max<1ns"); code != exitWrong || !strings.Contains(printed, "cartload: max<1ns: it was") {
+	if code, _, printed = replayFile(t.Context(), t, oneInvoice, "--target", url, "--assert", "max<1ns"); code != exitWrong || !strings.Contains(printed, "cartload: max<1ns: measured") {
 		t.Errorf("exit code %d: %s", code, printed)
 	}
 	path := filepath.Join(t.TempDir(), "result.json")

@@ -15,11 +15,10 @@ func reportCommand() *cobra.Command {
 	var output string
 	cmd := &cobra.Command{
 		Use:   "report [flags] RESULT.json",
-		Short: "Draw a result of --json as one HTML file",
-		Long: `Draws a result that cartload run or cartload replay has written with --json: latencies and answers over time, latencies by
-percentile, the convergence lag where it was measured, the tables, and what was measured. Of --rounds it draws each.
-
-The page needs nothing beside itself.`,
+		Short: "Render a --json result as a single HTML file",
+		Long: `Renders a result that cartload run or cartload replay wrote with --json. The page shows latency and throughput over time,
+latency by percentile, the convergence lag if it was measured, the result tables and the setup. For a file written with
+--rounds, it shows every round. The page is self-contained.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, files []string) error {
 			results, err := result.Read(files[0])
@@ -39,6 +38,6 @@ The page needs nothing beside itself.`,
 			return nil
 		},
 	}
-	cmd.Flags().StringVarP(&output, "output", "o", "", "`file` to write; without it RESULT.html")
+	cmd.Flags().StringVarP(&output, "output", "o", "", "`file` to write; RESULT.html if unset")
 	return cmd
 }

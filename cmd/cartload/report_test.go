@@ -24,7 +24,7 @@ func TestReport(t *testing.T) {
 		t.Fatal(err)
 	}
 	page := string(content)
-	for _, want := range []string{"<h1>100 a second for 1m30s, 0 connections, 0 carts</h1>", "<pre>requests", ">10 ms</text>", ">99.9 %</text>", ">1m20s</text>"} {
+	for _, want := range []string{"<h1>100 per second for 1m30s, 0 connections, 0 carts</h1>", "<pre>requests", ">10 ms</text>", ">99.9 %</text>", ">1m20s</text>"} {
 		if !strings.Contains(page, want) {
 			t.Errorf("no %s", want)
 		}
@@ -40,7 +40,7 @@ func TestReport(t *testing.T) {
 	}
 	for _, never := range []string{"<script", "<link", "src=", "@import", "url(", "NaN", "Inf", "ZgotmplZ"} {
 		if strings.Contains(page, never) {
-			t.Errorf("there is %s", never)
+			t.Errorf("page contains %s", never)
 		}
 	}
 	if code := run(t.Context(), []string{"report", "-o", t.TempDir(), path}, &out, &out); code != exitFailed {

@@ -40,25 +40,25 @@ func runCommand() *cobra.Command {
 	var f runFlags
 	cmd := &cobra.Command{
 		Use:   "run [flags] [URL…]",
-		Short: "Send shoppers at a rate and measure how long they wait",
-		Long: `Sends shoppers to carts at a rate and measures how long they wait.
+		Short: "Send shopper requests at a given rate and measure their latency",
+		Long: `Sends shopper requests at a given rate and measures their latency.
 
-The load is open: requests fall due at --rate, whatever the answers do, as users do not wait for each other. Latencies
-are from the time at which a request was due, so what a server that stalls does to those behind is in them. So are
-requests that failed. Beside them stand the time from the sending, the wait for a free connection, and what the generator
-itself was late by. A request for which no connection is free within --timeout is dropped, and counts as failed.
+By default the load is open-loop: requests are scheduled at --rate regardless of responses, because users do not wait for each
+other. Latency is measured from the time a request was due, so it includes queueing behind a stalled server. Failed requests
+are included too. The result also shows the latency from the time of sending, the wait for a free connection, and the
+generator's own delay. A request that gets no free connection within --timeout is dropped and counts as failed.
 
-With --closed the load is closed: each connection sends its next request when it has its answer. That finds the most that
-servers can do, and its latencies leave out what users would wait (coordinated omission).
+With --closed the load is closed-loop: each connection sends its next request as soon as it has a response. This finds the
+servers' maximum throughput, but its latencies leave out the time that users would wait (coordinated omission).
 
-Each shopper has a cart with products of its own choice, and echoes Cart-Context. Requests are sent once, and never
-repeated. Carts are created before anything is measured.
+Each shopper has a cart with its own set of products, and echoes Cart-Context. Requests are never retried. Carts are created
+before measurement starts.
 
-With --against the load goes to two sets of servers by turns, and the results are compared as by cartload compare: the
-targets are the old side, and --against is the new one.
+With --against, the load alternates between two sets of servers, and the results are compared as in cartload compare. The
+targets are the old side and --against is the new side.
 
-Exit codes: 0 the run came to its end, also where requests failed; 1 it did not, or has too little data for a --fail-if;
-2 usage; 3 an --assert does not hold, a --fail-if is met, or --verify found something.`,
+Exit codes: 0 the run finished, even if requests failed; 1 it did not finish, or has too little data for a --fail-if; 2 usage
+error; 3 an --assert does not hold, a --fail-if is met, or --verify found a violation.`,
 		Example: `  cartload run --rate 1k --duration 1m
   cartload run --stages 0:2k:30s,2k:2k:1m --arrivals poisson --mix browse=9,add=1
   cartload run --target eu=http://10.0.0.7:8080 --target us=http://10.1.0.7:8080 --weights eu=3,us=1 --shoppers roaming
@@ -74,22 +74,22 @@ Exit codes: 0 the run came to its end, also where requests failed; 1 it did not,
 				return err
 			}
 			if f.closed {
-				fmt.Fprintln(cmd.ErrOrStderr(), "cartload: a closed load waits with its servers: its latencies leave out what users would wait while they stall")
+				fmt.Fprintln(cmd.ErrOrStderr(), "cartload: a closed load pauses while a server stalls, so its latencies leave out the time that users would wait")
 			}
 			return p.run(cmd.Context(), cmd.OutOrStdout())
 		},
 	}
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	flags.StringVar(&f.rate, "rate", "100", "`requests` a second, as 200, 1.5k or 600/m")
-	flags.DurationVarP(&f.duration, "duration", "d", 30*time.Second, "how long requests are sent, without --warm-up")
-	flags.Int64VarP(&f.count, "requests", "n", 0, "end after this `number` of requests, up to 100m, however long they take, unless --duration or --stages is given and ends first")
-	flags.StringVar(&f.stages, "stages", "", "`stages` instead of --rate and --duration, each FROM:TO:DURATION, as 0:1k:30s,1k:1k:1m: the rate goes evenly from one value to the other")
-	flags.DurationVar(&f.warmUp, "warm-up", 0, "how long to send at the first rate before anything counts")
-	flags.BoolVar(&f.closed, "closed", false, "instead of a rate: each connection sends its next request when it has its answer, for --duration")
-	flags.StringArrayVar(&f.asserts, "assert", nil, "`condition` that the result has to hold: "+result.ConditionHelp+"; with --verify also "+result.LagHelp+"; may be repeated")
+	flags.StringVar(&f.rate, "rate", "100", "`requests` per second, such as 200, 1.5k or 600/m")
+	flags.DurationVarP(&f.duration, "duration", "d", 30*time.Second, "how long to send requests, not counting --warm-up")
+	flags.Int64VarP(&f.count, "requests", "n", 0, "stop after this `number` of requests, up to 100m; there is no time limit unless --duration or --stages is given")
+	flags.StringVar(&f.stages, "stages", "", "rate `stages` to use instead of --rate and --duration, each FROM:TO:DURATION, such as 0:1k:30s,1k:1k:1m; the rate changes linearly within a stage")
+	flags.DurationVar(&f.warmUp, "warm-up", 0, "how long to send at the initial rate before measuring")
+	flags.BoolVar(&f.closed, "closed", false, "closed loop: instead of following a rate, each connection sends its next request as soon as it has a response, for --duration")
+	flags.StringArrayVar(&f.asserts, "assert", nil, "`condition` that the result must meet: "+result.ConditionHelp+"; with --verify also "+result.LagHelp+"; may be repeated")
 	flags.BoolVar(&f.earlyStop, "early-stop", true, "stop as soon as an --assert can no longer hold")
-	flags.BoolVar(&f.verify, "verify", false, "beside the load, do what cartload verify does, with carts of its own: some 100 operations a second more")
+	flags.BoolVar(&f.verify, "verify", false, "also run cartload verify during the load, on separate carts; adds about 100 operations per second")
 	flags.StringArrayVar(&f.logs, "log", nil, logHelp)
 	f.out.flags(flags)
 	f.roundFlags.flags(flags)
@@ -109,13 +109,13 @@ func (f *runFlags) rates() ([]driver.Stage, error) {
 	case rate == 0:
 		return nil, errors.New("--rate is 0")
 	case f.duration <= 0:
-		return nil, fmt.Errorf("--duration %s is not above 0", f.duration)
+		return nil, fmt.Errorf("--duration %s must be above 0", f.duration)
 	case f.count < 0 || f.count > maxRequests:
-		return nil, fmt.Errorf("--requests %d is not between 1 and 100m", f.count)
+		return nil, fmt.Errorf("--requests %d must be between 1 and 100m", f.count)
 	case f.warmUp < 0:
-		return nil, fmt.Errorf("--warm-up %s is negative", f.warmUp)
+		return nil, fmt.Errorf("--warm-up %s must not be negative", f.warmUp)
 	case f.closed && f.stages != "":
-		return nil, errors.New("--closed has no rate, and so no --stages")
+		return nil, errors.New("--closed has no rate and cannot be combined with --stages")
 	case f.stages == "":
 		return []driver.Stage{{From: rate, To: rate, For: f.duration}}, nil
 	}
@@ -124,7 +124,7 @@ func (f *runFlags) rates() ([]driver.Stage, error) {
 		return nil, fmt.Errorf("--stages: %w", err)
 	}
 	if f.warmUp > 0 && stages[0].From == 0 {
-		return nil, errors.New("--warm-up is at the first rate, which is 0 with these --stages")
+		return nil, errors.New("--warm-up uses the initial rate, which is 0 with these --stages")
 	}
 	return stages, nil
 }

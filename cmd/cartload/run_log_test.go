@@ -48,14 +48,14 @@ func TestLogs(t *testing.T) {
 			t.Fatal(err)
 		}
 		if i.Answered != s.Answered || i.Failed != s.Failed || i.Seconds != s.Took || i.Latency != s.Latency || *i.Convergence != *s.Convergence {
-			t.Errorf("second %d: %+v, not %+v", n, i, s)
+			t.Errorf("second %d: %+v, want %+v", n, i, s)
 		}
 		if off := i.Time.Sub(r.Started.Add(sinceStart(s))).Abs(); off > time.Microsecond {
 			t.Errorf("second %d began %v off", n, off)
 		}
 	}
 	if lines.More() {
-		t.Error("there is more in the NDJSON")
+		t.Error("extra lines in the NDJSON log")
 	}
 
 	rows, err := csv.NewReader(logged[1]).ReadAll()
@@ -67,7 +67,7 @@ func TestLogs(t *testing.T) {
 			"answered": float64(s.Answered), "seconds": s.Took, "p99_ms": s.Latency.P99, "max_ms": s.Latency.Max, "lag_count": float64(s.Convergence.Count), "lag_p50_ms": s.Convergence.P50,
 		} {
 			if got, err := strconv.ParseFloat(rows[n+1][slices.Index(rows[0], column)], 64); err != nil || got != want {
-				t.Errorf("second %d: %s is %v, not %v", n, column, got, want)
+				t.Errorf("second %d: %s is %v, want %v", n, column, got, want)
 			}
 		}
 	}
@@ -85,15 +85,15 @@ func TestLogs(t *testing.T) {
 			}
 			began := r.Started.Add(sinceStart(s))
 			if h.Tag() != want.tag || h.TotalCount() != want.Count || time.UnixMilli(h.StartTimeMs()).Sub(began).Abs() > 2*time.Millisecond {
-				t.Errorf("second %d: tag %q, %d latencies from %v, not %+v from %v", n, h.Tag(), h.TotalCount(), time.UnixMilli(h.StartTimeMs()), want, began)
+				t.Errorf("second %d: tag %q, %d latencies from %v, want %+v from %v", n, h.Tag(), h.TotalCount(), time.UnixMilli(h.StartTimeMs()), want, began)
 			}
 			if p99 := float64(h.ValueAtPercentile(99)) / 1e6; math.Abs(p99-want.P99) > want.P99/500 {
-				t.Errorf("second %d: p99 is %v ms, not %v", n, p99, want.P99)
+				t.Errorf("second %d: p99 is %v ms, want %v", n, p99, want.P99)
 			}
 		}
 	}
 	if h, err := histograms.NextIntervalHistogram(); h != nil || err != nil {
-		t.Errorf("there is more in the HdrHistogram log: %v", err)
+		t.Errorf("extra intervals in the HdrHistogram log: %v", err)
 	}
 }
 

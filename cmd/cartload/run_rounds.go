@@ -26,9 +26,9 @@ type roundFlags struct {
 }
 
 func (f *roundFlags) flags(flags *pflag.FlagSet) {
-	flags.IntVar(&f.rounds, "rounds", 0, "how often the load is made, up to 1000; without it once, or 5 times with --against")
-	flags.StringSliceVar(&f.against, "against", nil, "base `[REGION=]URL` of the new servers, which get the load by turns with the targets; may be repeated")
-	flags.StringSliceVar(&f.againstAdmins, "against-admin", nil, "`URL` like that of --admin, for a node of --against; may be repeated")
+	flags.IntVar(&f.rounds, "rounds", 0, "number of times to run the load, up to 1000; if unset, once, or 5 times with --against")
+	flags.StringSliceVar(&f.against, "against", nil, "base `[REGION=]URL` of the new servers, which alternate with the targets; may be repeated")
+	flags.StringSliceVar(&f.againstAdmins, "against-admin", nil, "admin `URL` of an --against node, like --admin; may be repeated")
 	flags.StringArrayVar(&f.failIf, "fail-if", nil, "with --against: "+failIfHelp)
 }
 
@@ -36,9 +36,9 @@ func (f *roundFlags) flags(flags *pflag.FlagSet) {
 func (p *plan) checkRounds() (err error) {
 	switch {
 	case p.rounds < 0 || p.rounds > 1000:
-		return fmt.Errorf("--rounds %d is not between 1 and 1000", p.rounds)
+		return fmt.Errorf("--rounds %d must be between 1 and 1000", p.rounds)
 	case len(p.against) == 0 && len(p.failIf)+len(p.againstAdmins) > 0:
-		return errors.New("--fail-if and --against-admin go with --against; for a limit on one run there is --assert")
+		return errors.New("--fail-if and --against-admin work only with --against; use --assert to set a limit on one run")
 	case len(p.against) == 0:
 		return nil
 	}

@@ -152,10 +152,10 @@ func TestSameSeedSameRequests(t *testing.T) {
 		all[i] = shop.requests
 	}
 	if len(all[0]) < 300 || !slices.Equal(all[0], all[1]) {
-		t.Errorf("%d and %d requests, which differ", len(all[0]), len(all[1]))
+		t.Errorf("the same seed gave different requests: %d and %d", len(all[0]), len(all[1]))
 	}
 	if slices.Equal(all[0], all[2]) {
-		t.Error("the same requests under another seed")
+		t.Error("a different seed gave the same requests")
 	}
 }
 
@@ -187,7 +187,7 @@ func TestShoppersFollowWeightsAndRoaming(t *testing.T) {
 				}
 			}
 			if share, want := float64(len(s.requests))/2000, []float64{0.375, 0.375, 0.25}[i]; math.Abs(share-want) > 0.05 {
-				t.Errorf("target %d has a share of %v, not %v", i, share, want)
+				t.Errorf("target %d has a share of %v, want %v", i, share, want)
 			}
 		}
 		if strangers > 0 != roaming {
@@ -236,7 +236,7 @@ func TestRunThatCannotBegin(t *testing.T) {
 		t.Errorf("exit code %d: %s", code, printed)
 	}
 	code, _, printed = runLoad(t.Context(), t, "--target", url)
-	if code != exitFailed || !strings.Contains(printed, url+" refuses a cart: 422 invalid-request: the fake says so") {
+	if code != exitFailed || !strings.Contains(printed, url+" cannot create a cart: 422 invalid-request: the fake says so") {
 		t.Errorf("exit code %d: %s", code, printed)
 	}
 	shop.respond = func(w http.ResponseWriter, _ *http.Request) bool {
@@ -297,7 +297,7 @@ func TestAssert(t *testing.T) {
 		t.Errorf("exit code %d: %s", code, printed)
 	}
 	code, r, printed := runLoad(t.Context(), t, append(args, "--assert", "max<1us,rate>0")...)
-	if code != exitWrong || len(r.Verdicts) != 3 || r.Verdicts[1].Held || !strings.Contains(printed, "cartload: max<1us: it was ") {
+	if code != exitWrong || len(r.Verdicts) != 3 || r.Verdicts[1].Held || !strings.Contains(printed, "cartload: max<1us: measured ") {
 		t.Errorf("exit code %d: %s", code, printed)
 	}
 }
@@ -308,7 +308,7 @@ func TestRounds(t *testing.T) {
 	wantRun(t, []string{good, "--against", bad, "--rounds", "3", "--closed", "-n", "100", "--carts", "50", "--json", path, "--fail-if", "err>+1%"},
 		exitWrong, `(?s)1 of 3, old.*1 of 3, new.*2 of 3, new.*2 of 3, old`, `failed, % +0.00 +50.00 .* differs`)
 	wantRun(t, []string{"compare", path, "--fail-if", "err>+60%"}, exitOK, "new: "+bad)
-	wantRun(t, []string{"compare", path, "--fail-if", "p99>+10%"}, exitFailed, "too little data: it takes 1,000 requests")
+	wantRun(t, []string{"compare", path, "--fail-if", "p99>+10%"}, exitFailed, "too little data: needs 1,000 requests")
 	wantRun(t, []string{"report", path}, exitOK)
 }
 
@@ -320,7 +320,7 @@ func TestResultsOfTwoGenerators(t *testing.T) {
 	wantRun(t, append(args, "--weights", "us=1", "--json", "b.json", "--mix", "set=1", "--cart-lines", "2", "-H", "Cart-Durability: database"), exitOK)
 	wantRun(t, []string{"compare", "a.json", "b.json"}, exitOK, `mix: add=100 \| set=100`, `cart-lines: 5 \| 2`, `durability-asked: default \| database`)
 	wantRun(t, []string{"merge", "a.json", "a.json"}, exitFailed, "twice")
-	wantRun(t, []string{"merge", ".", "--csv", "all.csv", "--json", "all.json", "--assert", "err<1%"}, exitWrong, "it was 50%", "differ in mix")
+	wantRun(t, []string{"merge", ".", "--csv", "all.csv", "--json", "all.json", "--assert", "err<1%"}, exitWrong, "measured 50%", "differ in mix")
 	wantRun(t, []string{"report", "all.json"}, exitOK)
 	table, err := os.ReadFile("all.csv")
 	for _, row := range []string{"kind,add,40,0,", "target," + bad + ",40,40,", "region,eu,40,0,", "total,all,80,40,", "outcome,errors,40,40,"} {

@@ -29,21 +29,21 @@ func verifyCommand() *cobra.Command {
 	var f verifyFlags
 	cmd := &cobra.Command{
 		Use:   "verify [flags] [URL…]",
-		Short: "Write to carts and prove that nothing was lost, came back or counts twice",
-		Long: `Has clients write to carts that they share, with a ledger of all that they were told, and then compares that with the carts.
-This is about what is right, not about what is fast: for latencies there is cartload run, which can do this beside (--verify).
+		Short: "Write to carts and check that no write is lost, undone or duplicated",
+		Long: `Runs clients that write to shared carts and record a history of all responses, then compares the history with the carts.
+This command checks correctness. To measure latency, use cartload run, which can verify at the same time (--verify).
 
-Clients add, set, remove, clear and read, each at the targets of one region, and repeat what is not answered at another target
-under the same Idempotency-Key. Each answer is compared with what its client had seen and written before: it may not go back. In
-the end all targets have to show the same of each cart within --converge, and that has to be what the ledger says.
+Clients add, set, remove, clear and read. Each client uses the targets of one region, and retries a request that got no
+response at another target with the same Idempotency-Key. A response must never be older than its client's earlier reads and
+writes. At the end, all targets must converge within --converge, and each cart must match the history.
 
-With several targets it tells the convergence lag: how long after a write was acknowledged, and after it was sent, the events of
-its cart show it at another target, of another region where there are several.
+With several targets, it also reports the convergence lag: the time from a write's acknowledgement, and from its sending, until
+the write appears in the cart's event stream at another target. That target is in another region if there are several.
 
-Servers may be killed, started again and cut off meanwhile, as long as they are all there in the end.
+Servers may be killed, restarted or partitioned during the run, as long as all are reachable at the end.
 
-Exit codes: 0 all that was acknowledged is there, once; 1 the verification did not come to its end; 2 usage; 3 it is not, or an
---assert does not hold.`,
+Exit codes: 0 every acknowledged write is present exactly once; 1 the verification did not finish; 2 usage error; 3 it found a
+violation, or an --assert does not hold.`,
 		Example: `  cartload verify --duration 1m --target http://10.0.0.7:8080 --target http://10.0.0.8:8080 --follow-ready
   cartload verify --target eu=http://10.0.0.7:8080 --target us=http://10.1.0.7:8080`,
 		Args: targetArgs,
@@ -57,7 +57,7 @@ Exit codes: 0 all that was acknowledged is there, once; 1 the verification did n
 			}
 			for _, c := range conditions {
 				if !c.Lag {
-					return fmt.Errorf("--assert: %q: a verification measures the convergence lag alone: %s", c.Text, result.LagHelp)
+					return fmt.Errorf("--assert: %q: verify measures only convergence lag: %s", c.Text, result.LagHelp)
 				}
 			}
 			return f.verify(cmd.Context(), conditions, cmd.OutOrStdout(), cmd.ErrOrStderr())
@@ -69,19 +69,19 @@ Exit codes: 0 all that was acknowledged is there, once; 1 the verification did n
 
 func (f *verifyFlags) flags(flags *pflag.FlagSet) {
 	flags.SortFlags = false
-	f.server.flags(flags, "all have to show the same in the end")
+	f.server.flags(flags, "all targets must converge by the end")
 	flags.DurationVarP(&f.Duration, "duration", "d", 30*time.Second, "how long clients write")
-	flags.Int64VarP(&f.Writes, "writes", "n", 0, "end before --duration, as soon as so many writes are acknowledged; 0: do not")
-	flags.IntVar(&f.Clients, "clients", 16, "clients, 1 to 10000, over all targets together; each makes one request at a time")
-	flags.IntVar(&f.Carts, "carts", 24, "carts in use at a time, 1 to 10000; one in six belongs to one client, and all write to the others")
-	flags.DurationVar(&f.Rest, "rest", 0, "how long a client pauses between two operations, on average")
-	flags.DurationVar(&f.Timeout, "timeout", checker.DefaultTimeout, "how long one attempt may take")
-	flags.DurationVar(&f.RetryFor, "retry-for", checker.DefaultPatience, "how long a request is repeated; then it counts as wrong")
-	flags.BoolVar(&f.FollowReady, "follow-ready", false, "ask each target for /readyz, ten times a second, and send requests only where it says yes")
-	flags.DurationVar(&f.Converge, "converge", 10*time.Second, "how long after the last answer all targets have to show the same")
-	flags.Uint64Var(&f.Seed, "seed", 0, "`number` that the random choices of clients follow from; when they make them, time decides; 0: a new one")
-	flags.StringArrayVar(&f.asserts, "assert", nil, "`condition` that the convergence lag has to hold: "+result.LagHelp+"; may be repeated")
-	flags.StringVar(&f.historyFile, "ledger", "", "write all writes to this `file`, a JSON object a line: when each was begun and what became of it")
+	flags.Int64VarP(&f.Writes, "writes", "n", 0, "stop before --duration once this many writes are acknowledged; 0 means no limit")
+	flags.IntVar(&f.Clients, "clients", 16, "number of clients across all targets, 1 to 10000; each has one request in flight")
+	flags.IntVar(&f.Carts, "carts", 24, "number of carts in use, 1 to 10000; one in six belongs to a single client, and the rest are shared")
+	flags.DurationVar(&f.Rest, "rest", 0, "average pause between a client's operations")
+	flags.DurationVar(&f.Timeout, "timeout", checker.DefaultTimeout, "timeout of one attempt")
+	flags.DurationVar(&f.RetryFor, "retry-for", checker.DefaultPatience, "how long a request is retried before it counts as a violation")
+	flags.BoolVar(&f.FollowReady, "follow-ready", false, "poll each target's /readyz ten times per second, and send requests only to ready targets")
+	flags.DurationVar(&f.Converge, "converge", 10*time.Second, "how long after the last response all targets may take to converge")
+	flags.Uint64Var(&f.Seed, "seed", 0, "seed `number` for the clients' random choices, which does not fix their timing; 0 picks a new seed")
+	flags.StringArrayVar(&f.asserts, "assert", nil, "`condition` that the convergence lag must meet: "+result.LagHelp+"; may be repeated")
+	flags.StringVar(&f.historyFile, "ledger", "", "write the history of all writes to this `file`, one JSON object per line, with the start and outcome of each")
 	f.out.flags(flags)
 }
 
@@ -98,21 +98,21 @@ func besideLoad(seed uint64) verify.Options {
 func (f *verifyFlags) check() error {
 	switch {
 	case f.Duration <= 0:
-		return fmt.Errorf("--duration %s is not above 0", f.Duration)
+		return fmt.Errorf("--duration %s must be above 0", f.Duration)
 	case f.Writes < 0:
-		return fmt.Errorf("--writes %d is negative", f.Writes)
+		return fmt.Errorf("--writes %d must not be negative", f.Writes)
 	case f.Clients < 1 || f.Clients > 10_000:
-		return fmt.Errorf("--clients %d is not between 1 and 10000", f.Clients)
+		return fmt.Errorf("--clients %d must be between 1 and 10000", f.Clients)
 	case f.Carts < 1 || f.Carts > 10_000:
-		return fmt.Errorf("--carts %d is not between 1 and 10000", f.Carts)
+		return fmt.Errorf("--carts %d must be between 1 and 10000", f.Carts)
 	case f.Rest < 0:
-		return fmt.Errorf("--rest %s is negative", f.Rest)
+		return fmt.Errorf("--rest %s must not be negative", f.Rest)
 	case f.Timeout <= 0:
-		return fmt.Errorf("--timeout %s is not above 0", f.Timeout)
+		return fmt.Errorf("--timeout %s must be above 0", f.Timeout)
 	case f.RetryFor <= 0:
-		return fmt.Errorf("--retry-for %s is not above 0", f.RetryFor)
+		return fmt.Errorf("--retry-for %s must be above 0", f.RetryFor)
 	case f.Converge <= 0:
-		return fmt.Errorf("--converge %s is not above 0", f.Converge)
+		return fmt.Errorf("--converge %s must be above 0", f.Converge)
 	}
 	return nil
 }

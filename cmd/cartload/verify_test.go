@@ -177,10 +177,10 @@ func TestConvergenceLag(t *testing.T) {
 	if code != exitOK || v.Lag == nil || v.Lag.FromAnswer.Count == 0 || v.Lag.Unseen != 0 || v.Lag.FromSend.Max == 0 || !strings.Contains(printed, "in another region") {
 		t.Errorf("exit code %d, %+v: %s", code, v.Lag, printed)
 	}
-	if code, _, printed = runVerify(t, append(asTwoTargets(url), "--writes", testutil.Size("250", "500"), "--assert", "lag.max<1ns")...); code != exitWrong || !strings.Contains(printed, "cartload: lag.max<1ns: it was ") {
+	if code, _, printed = runVerify(t, append(asTwoTargets(url), "--writes", testutil.Size("250", "500"), "--assert", "lag.max<1ns")...); code != exitWrong || !strings.Contains(printed, "cartload: lag.max<1ns: measured ") {
 		t.Errorf("exit code %d: %s", code, printed)
 	}
-	if code, v, printed = runVerify(t, "--target", url, "--writes", "50"); code != exitOK || v.Lag != nil || !strings.Contains(printed, "nothing to measure") {
+	if code, v, printed = runVerify(t, "--target", url, "--writes", "50"); code != exitOK || v.Lag != nil || !strings.Contains(printed, "not measured") {
 		t.Errorf("exit code %d: %s", code, printed)
 	}
 
@@ -188,7 +188,7 @@ func TestConvergenceLag(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "result.json")
 	var out bytes.Buffer
 	args := append([]string{"run", "--verify", "--json", path, "--duration", "2s", "--carts", "10"}, asTwoTargets(url)...)
-	if code := run(t.Context(), args, &out, &out); code != exitOK || !strings.Contains(out.String(), "from its acknowledgement") {
+	if code := run(t.Context(), args, &out, &out); code != exitOK || !strings.Contains(out.String(), "since acknowledgement") {
 		t.Fatalf("exit code %d: %s", code, &out)
 	}
 	if code := run(t.Context(), []string{"report", path}, &out, &out); code != exitOK {

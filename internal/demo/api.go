@@ -30,11 +30,11 @@ func (c *Cluster) Handler(page web.Options) http.Handler {
 	mux.HandleFunc("GET /demo/carts/{cart}/history", c.getHistory)
 	mux.Handle("/demo/nodes/{node}/v1/", c.proxy())
 	mux.Handle("/", web.Handler(page, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		writeProblem(w, r, http.StatusNotFound, "not-found", "There is no such path", "")
+		writeProblem(w, r, http.StatusNotFound, "not-found", "Path not found", "")
 	})))
 	protection := http.NewCrossOriginProtection()
 	protection.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		writeProblem(w, r, http.StatusForbidden, "forbidden", "Another site may change nothing here", "")
+		writeProblem(w, r, http.StatusForbidden, "forbidden", "Cross-site requests may not change the demo", "")
 	}))
 	return protection.Handler(mux)
 }
@@ -43,7 +43,7 @@ func (c *Cluster) Handler(page web.Options) http.Handler {
 func (c *Cluster) proxy() http.Handler {
 	down := func(w http.ResponseWriter, r *http.Request, detail string) {
 		w.Header().Set("Retry-After", "1")
-		writeProblem(w, r, http.StatusServiceUnavailable, "node-down", "The node does not answer", detail)
+		writeProblem(w, r, http.StatusServiceUnavailable, "node-down", "The node is not responding", detail)
 	}
 	proxy := &httputil.ReverseProxy{
 		Transport:     c.client,
@@ -61,7 +61,7 @@ func (c *Cluster) proxy() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		n := c.node(r.PathValue("node"))
 		if n == nil {
-			writeProblem(w, r, http.StatusNotFound, "not-found", "There is no such node", "")
+			writeProblem(w, r, http.StatusNotFound, "not-found", "Node not found", "")
 			return
 		}
 		if life, _ := n.status(); life != Running {
@@ -139,7 +139,7 @@ func readJSON(w http.ResponseWriter, r *http.Request, body any) bool {
 	d := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxBody))
 	d.DisallowUnknownFields()
 	if err := d.Decode(body); err != nil {
-		writeProblem(w, r, http.StatusBadRequest, "malformed-request", "The request cannot be read", err.Error())
+		writeProblem(w, r, http.StatusBadRequest, "malformed-request", "Malformed request", err.Error())
 		return false
 	}
 	return true
@@ -148,7 +148,7 @@ func readJSON(w http.ResponseWriter, r *http.Request, body any) bool {
 // refuse answers that a request asks for what there is not, or cannot be.
 func reject(w http.ResponseWriter, r *http.Request, err error) {
 	if errors.Is(err, errUnknownName) {
-		writeProblem(w, r, http.StatusNotFound, "not-found", "There is no such region or node", err.Error())
+		writeProblem(w, r, http.StatusNotFound, "not-found", "Region or node not found", err.Error())
 		return
 	}
 	writeProblem(w, r, http.StatusUnprocessableEntity, "validation-failed", "A value is out of range", err.Error())

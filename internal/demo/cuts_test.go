@@ -36,6 +36,6 @@ func TestCuts(t *testing.T) {
 	c.heal()
 	expect(nil, "[] []")
 	if err := c.cutOff("eu-1", true); !errors.Is(err, errUnknownName) {
-		t.Errorf("a node is taken for a region: %v", err)
+		t.Errorf("cutting off a node name: got %v, want errUnknownName", err)
 	}
 }

@@ -56,7 +56,7 @@ func (c *Cluster) events(w http.ResponseWriter, r *http.Request) {
 		reject(w, r, err)
 		return
 	} else if err != nil {
-		writeProblem(w, r, http.StatusNotFound, "cart-not-found", "There is no such cart", "")
+		writeProblem(w, r, http.StatusNotFound, "cart-not-found", "Cart not found", "")
 		return
 	}
 	w.Header().Set("Content-Type", "text/event-stream")

@@ -34,7 +34,7 @@ func (d *delay) UnmarshalJSON(b []byte) error {
 // maxDelay is one way, in milliseconds: of a connection that takes much longer to be made, nodes do not know that it is.
 const maxDelay = 500
 
-var errUnknownName = errors.New("there is no such region or node")
+var errUnknownName = errors.New("unknown region or node")
 
 // changeLinks makes all changes, or none where one makes no sense.
 func (c *Cluster) changeLinks(changes []linkChange) error {
@@ -46,9 +46,9 @@ func (c *Cluster) changeLinks(changes []linkChange) error {
 		case len(to) == 0:
 			return fmt.Errorf("%w: %q", errUnknownName, l.To)
 		case l.Loss != nil && (*l.Loss < 0 || *l.Loss > 1):
-			return fmt.Errorf("loss is %v, not 0 to 1", *l.Loss)
+			return fmt.Errorf("loss is %v, but must be between 0 and 1", *l.Loss)
 		case l.Delay.ms != nil && (*l.Delay.ms < 0 || *l.Delay.ms > maxDelay):
-			return fmt.Errorf("delay_ms is %v, not 0 to %d", *l.Delay.ms, maxDelay)
+			return fmt.Errorf("delay_ms is %v, but must be between 0 and %d", *l.Delay.ms, maxDelay)
 		}
 	}
 	c.faults.Lock()

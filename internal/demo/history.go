@@ -66,7 +66,7 @@ func (c *Cluster) getHistory(w http.ResponseWriter, r *http.Request) {
 	}
 	switch {
 	case errors.Is(err, cart.ErrNotFound), errors.Is(err, cart.ErrMalformedID):
-		writeProblem(w, r, http.StatusNotFound, "cart-not-found", "There is no such cart", "")
+		writeProblem(w, r, http.StatusNotFound, "cart-not-found", "Cart not found", "")
 	case err != nil:
 		writeProblem(w, r, http.StatusServiceUnavailable, "cart-unavailable", "The cart cannot be loaded", err.Error())
 	default:

@@ -111,7 +111,7 @@ func (n *machine) change(ctx context.Context, c *Cluster, to Life) error {
 	life, _ := n.status()
 	switch {
 	case to != Running && to != Paused && to != Killed:
-		return fmt.Errorf("state is %q, not %s, %s or %s", to, Running, Paused, Killed)
+		return fmt.Errorf("state is %q, but must be %s, %s or %s", to, Running, Paused, Killed)
 	case to == life:
 		return nil
 	case to == Killed:

@@ -40,7 +40,7 @@ func (v Verdict) OK() bool {
 
 // String is for logs.
 func (v Verdict) String() string {
-	return fmt.Sprintf("%d lost, %d resurfaced, %d doubled, %d lost at risk, %d sessions went back, %d wrong, %d carts unequal; the same everywhere within %v",
+	return fmt.Sprintf("%d lost, %d resurfaced, %d doubled, %d lost at risk, %d session violations, %d wrong, %d carts unequal; converged within %v",
 		v.Lost, v.Resurfaced, v.Doubled, v.AtRiskLost, v.Sessions, v.Wrong, v.Unequal, v.Converged.Round(time.Millisecond))
 }
 
@@ -82,14 +82,14 @@ func (r *Run) Audit(ctx context.Context) Verdict {
 		case i.gone():
 			if risks.fate(i.cart.created) == applied {
 				v.Lost++
-				v.addFinding("cart %s: no node has it", i.cart.id)
+				v.addFinding("cart %s: missing on all nodes", i.cart.id)
 			} else {
 				v.AtRiskLost++
 			}
 			i.cart.compare(nil, risks, &v)
 		default:
 			v.Unequal++
-			v.addFinding("cart %s is not the same everywhere: %s", i.cart.id, r.differences(i))
+			v.addFinding("cart %s differs between nodes: %s", i.cart.id, r.differences(i))
 		}
 	}
 	r.mu.Lock()
@@ -161,7 +161,7 @@ func (c *cart) compare(lines []api.LineItem, r risks, v *Verdict) {
 		units[l.SKU] = int64(l.Quantity)
 	}
 	for _, sku := range slices.Sorted(maps.Keys(units)) {
-		j := judgment{doubled: 1, why: fmt.Sprintf("%d units, and nobody has added it", units[sku])}
+		j := judgment{doubled: 1, why: fmt.Sprintf("%d units of a line that no client added", units[sku])}
 		if l := c.lines[sku]; l != nil {
 			j = l.judge(units[sku], r)
 		}

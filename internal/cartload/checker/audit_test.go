@@ -35,7 +35,7 @@ func TestAuditCounts(t *testing.T) {
 			want: Verdict{Lost: 1}, atRisk: Verdict{AtRiskLost: 1},
 		},
 		{
-			name: "a shared line has too much",
+			name: "a shared line has too many units",
 			spoil: func(f *fakeRegion, find find) {
 				c, sku := find(sharedPrefix, func(*cart, line, string) bool { return true })
 				f.Carts[c.id].Lines[sku]++
@@ -59,7 +59,7 @@ func TestAuditCounts(t *testing.T) {
 			want: Verdict{Doubled: 1}, atRisk: Verdict{Doubled: 1},
 		},
 		{
-			name: "a line that was added once is there in part",
+			name: "a line that was added once is partly missing",
 			spoil: func(f *fakeRegion, find find) {
 				c, sku := find(oncePrefix, func(c *cart, l line, sku string) bool { return onceThere(c, l, sku) && l.(*once).units > 1 })
 				f.Carts[c.id].Lines[sku]--
@@ -101,7 +101,7 @@ func TestAuditCounts(t *testing.T) {
 			want: Verdict{Doubled: 1}, atRisk: Verdict{Doubled: 1},
 		},
 		{
-			name: "there is what nobody has added",
+			name: "a line that no client added",
 			spoil: func(f *fakeRegion, find find) {
 				c, _ := find(ownPrefix, func(*cart, line, string) bool { return true })
 				f.Carts[c.id].Lines["TEE-RED"] = 1
@@ -132,7 +132,7 @@ func TestAuditCounts(t *testing.T) {
 					}
 				}
 				f.Unlock()
-				t.Fatal("there is no such line to spoil")
+				t.Fatal("no matching line to corrupt")
 				return nil, ""
 			})
 			f.Unlock()
@@ -144,7 +144,7 @@ func TestAuditCounts(t *testing.T) {
 					t.Errorf("%d findings", len(findings))
 				}
 				if v.Converged, v.Findings = 0, nil; !equal(v, want) {
-					t.Errorf("%v, not %v\n%s", v, want, strings.Join(findings, "\n"))
+					t.Errorf("got %v, want %v\n%s", v, want, strings.Join(findings, "\n"))
 				}
 			}
 			check(test.want)
@@ -177,7 +177,7 @@ func TestAuditDatabase(t *testing.T) {
 	r := start(t, o)
 	work(t, r, 300)
 	if got := r.Totals(); got.ByPeers == 0 || got.ByDatabase == 0 || got.ByPeers+got.ByDatabase != got.Acknowledged {
-		t.Errorf("each cart should have been acknowledged in its own way: %v", got)
+		t.Errorf("want one cart acknowledged by peers and one by the database, got %v", got)
 	}
 	r.AtRisk(Risk{From: began, To: time.Now()})
 	for _, c := range r.all {
@@ -189,7 +189,7 @@ func TestAuditDatabase(t *testing.T) {
 			t.Errorf("cart %d is empty: %v", c.number, v)
 		}
 		if c.number == 0 && v.Lost != 0 {
-			t.Errorf("lost, though at risk: %v", v)
+			t.Errorf("at-risk writes counted as lost: %v", v)
 		}
 	}
 	emptied := audit(t, r)
@@ -230,7 +230,7 @@ func TestMinExclusionCost(t *testing.T) {
 			}
 		}
 		if least, ok := minExclusionCost(units, cost, sum); ok != (want >= 0) || ok && least != want {
-			t.Fatalf("to make %d of %v at costs %v: %d %t, not %d", sum, units, cost, least, ok, want)
+			t.Fatalf("sum %d from %v with costs %v: got %d, %t; want %d", sum, units, cost, least, ok, want)
 		}
 	}
 }
@@ -304,7 +304,7 @@ func TestJudge(t *testing.T) {
 		{"set, then an unknown set that was shown", assign(map[int]span{1: at(1)}, acked, 1, unknown, 2), map[int64]judgment{2: fine, 1: lost}},
 		{"set, then an unknown removal", assign(nil, acked, 1, unknown, 0), map[int64]judgment{0: fine, 1: fine, 2: doubled}},
 		{"set, then an unknown removal that was shown", assign(map[int]span{1: at(1)}, acked, 1, unknown, 0), map[int64]judgment{0: fine, 1: resurfaced}},
-		{"set, then a refused set", assign(nil, acked, 1, refused, 2), map[int64]judgment{1: fine, 0: lost, 2: doubled}},
+		{"set, then a rejected set", assign(nil, acked, 1, refused, 2), map[int64]judgment{1: fine, 0: lost, 2: doubled}},
 		{"set and removed", assign(nil, acked, 1, acked, 2, acked, 0), map[int64]judgment{0: fine, 1: resurfaced, 2: resurfaced, 3: doubled}},
 		{"an unknown set alone", assign(nil, unknown, 1), map[int64]judgment{0: fine, 1: fine, 2: doubled}},
 		{"sets at risk", assign(nil, acked, 1, atRisk, 2, atRisk, 0, atRisk, 3), map[int64]judgment{
@@ -322,23 +322,23 @@ func TestJudge(t *testing.T) {
 		{"added once, unknown", single(unknown, span{}, span{}), map[int64]judgment{3: fine, 0: fine, 6: doubled}},
 		{"added once, unknown, and shown", single(unknown, at(1), span{}), map[int64]judgment{3: fine, 0: lost}},
 		{"added once, unknown, and shown at risk", single(unknown, at(15), span{}), map[int64]judgment{3: fine, 0: fine}},
-		{"added once, refused", single(refused, span{}, span{}), map[int64]judgment{3: doubled, 0: fine}},
+		{"added once, rejected", single(refused, span{}, span{}), map[int64]judgment{3: doubled, 0: fine}},
 		{"added once at risk", single(atRisk, span{}, span{}), map[int64]judgment{3: fine, 0: missing(1), 6: doubled}},
 		{"added once at risk, shown afterwards", single(atRisk, at(30), span{}), map[int64]judgment{3: fine, 0: lost}},
 		{"added and removed", single(acked, span{}, span{}, acked), map[int64]judgment{0: fine, 3: resurfaced, 6: doubled}},
 		{"added, removed, unknown", single(acked, span{}, span{}, unknown), map[int64]judgment{0: fine, 3: fine}},
 		{"added, removed, unknown, and gone", single(acked, span{}, at(1), unknown), map[int64]judgment{0: fine, 3: resurfaced}},
-		{"added, removal refused", single(acked, span{}, span{}, refused), map[int64]judgment{0: lost, 3: fine}},
+		{"added, removal rejected", single(acked, span{}, span{}, refused), map[int64]judgment{0: lost, 3: fine}},
 		{"added, removed at risk", single(acked, span{}, span{}, atRisk), map[int64]judgment{0: fine, 3: missing(1)}},
 		{"added, removed at risk and by another one", single(acked, span{}, span{}, atRisk, acked), map[int64]judgment{0: fine, 3: resurfaced}},
 	} {
 		for units, want := range test.want {
 			got := test.line.judge(units, risks)
 			if (got.why != "") != (got.lost+got.resurfaced+got.doubled > 0) {
-				t.Errorf("%s, %d units: %+v: a reason for what is wrong, and for nothing else", test.name, units, got)
+				t.Errorf("%s, %d units: got %+v, want a reason if and only if there is a violation", test.name, units, got)
 			}
 			if got.why, got.missing, got.extra = "", 0, 0; got != want {
-				t.Errorf("%s, %d units: %+v, not %+v", test.name, units, got, want)
+				t.Errorf("%s, %d units: got %+v, want %+v", test.name, units, got, want)
 			}
 		}
 	}
@@ -351,14 +351,14 @@ func TestNothingToRemove(t *testing.T) {
 	during := span{time.Now(), time.Now()}
 	l := &once{added: added, units: 3, removals: []*write{mine}}
 	if l.missing(mine, during) == nil {
-		t.Error("nobody has removed it")
+		t.Error("got no violation, although no other client removed the line")
 	}
 	l.removals = append(l.removals, unknown)
 	if err := l.missing(mine, during); err != nil {
 		t.Error(err.why)
 	}
 	if j := l.judge(3, nil); j.resurfaced != 1 {
-		t.Errorf("it was gone, and is back: %+v", j)
+		t.Errorf("got %+v, want the line to count as resurfaced", j)
 	}
 }
 
@@ -387,7 +387,7 @@ func TestRisk(t *testing.T) {
 	} {
 		test.risk.From, test.risk.To, test.write.outcome = now, now.Add(time.Second), acknowledged
 		if got := (risks{test.risk}).fate(&test.write); got != test.want {
-			t.Errorf("%s: %d, not %d", test.what, got, test.want)
+			t.Errorf("%s: got %d, want %d", test.what, got, test.want)
 		}
 	}
 }

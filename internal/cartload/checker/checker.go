@@ -132,7 +132,7 @@ type Totals struct {
 
 // String is for logs.
 func (t Totals) String() string {
-	return fmt.Sprintf("%d writes, %d acknowledged (%d by peers, %d by the database, %d of these replays), %d failed, "+
+	return fmt.Sprintf("%d writes, %d acknowledged (%d by peers, %d by the database, %d replayed), %d failed, "+
 		"%d of unknown outcome, %d reads, %d contexts dropped, %d carts, %d attempts, retries: %v",
 		t.Operations, t.Acknowledged, t.ByPeers, t.ByDatabase, t.Replays, t.Failed,
 		t.Unknown, t.Reads, t.Dropped, t.Created, t.Attempts, t.Retries)
@@ -167,13 +167,13 @@ type Run struct {
 // outcome then is unknown. It fails where a cart cannot be created.
 func Start(ctx context.Context, o Options) (*Run, error) {
 	if len(o.Nodes) == 0 || o.Carts < 1 || o.Clients < 1 {
-		return nil, errors.New("workload: nodes, carts and clients are needed")
+		return nil, errors.New("checker: at least one node, cart and client is required")
 	}
 	if o.CartWrites == 0 {
 		o.CartWrites = DefaultCartWrites
 	}
 	if o.CartWrites < 1 || o.CartWrites > maxCartWrites {
-		return nil, fmt.Errorf("workload: a cart gets 1 to %d writes", maxCartWrites)
+		return nil, fmt.Errorf("checker: CartWrites must be between 1 and %d", maxCartWrites)
 	}
 	if o.Timeout == 0 {
 		o.Timeout = DefaultTimeout
@@ -199,7 +199,7 @@ func Start(ctx context.Context, o Options) (*Run, error) {
 		if c == nil {
 			err := context.Cause(r.running)
 			r.Stop()
-			return nil, errors.Join(fmt.Errorf("workload: cart %d cannot be created: %v", i, r.violations), err)
+			return nil, errors.Join(fmt.Errorf("checker: cannot create cart %d: %v", i, r.violations), err)
 		}
 		r.install(c)
 	}

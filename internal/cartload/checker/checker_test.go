@@ -52,7 +52,7 @@ func await(t testing.TB, what string, ready func() bool) {
 		select {
 		case <-ticker.C:
 		case <-deadline:
-			t.Fatalf("waited in vain until %s", what)
+			t.Fatalf("timed out waiting until %s", what)
 		}
 	}
 }
@@ -128,13 +128,13 @@ func TestCorrectRegionPasses(t *testing.T) {
 	}
 	got := r.Totals()
 	if got.Attempts != observed.Load() {
-		t.Errorf("%d attempts, and %d were observed", got.Attempts, observed.Load())
+		t.Errorf("got %d attempts, but observed %d", got.Attempts, observed.Load())
 	}
 	if got.Operations != got.Acknowledged+got.Failed+got.Unknown || got.ByPeers != got.Acknowledged {
-		t.Errorf("these do not add up: %v", got)
+		t.Errorf("totals do not add up: %v", got)
 	}
 	if got.Replays == 0 || got.Unknown == 0 || got.Refused == 0 || got.Reads == 0 || got.Created <= int64(o.Carts) {
-		t.Errorf("these should not be 0, and carts should have been replaced: %v", got)
+		t.Errorf("want replays, unknown outcomes, rejections, reads and replaced carts; got %v", got)
 	}
 	checkHistory(t, r)
 }
@@ -166,7 +166,7 @@ func checkHistory(t *testing.T, r *Run) {
 	}
 	got := r.Totals()
 	if want := map[string]int64{"invoke": got.Operations + got.Created, "ok": got.Acknowledged + got.Created, "fail": got.Failed, "unknown": got.Unknown}; !maps.Equal(types, want) {
-		t.Errorf("the ledger has %v, not %v", types, want)
+		t.Errorf("history has %v, want %v", types, want)
 	}
 }
 
@@ -219,7 +219,7 @@ func TestFaultyRegionsAreCaught(t *testing.T) {
 				}
 			}
 		}, found: func(v Verdict) bool { return v.Resurfaced > 0 && v.Sessions > 0 && v.Lost+v.Doubled == 0 }},
-		{name: "a node shows what was, behind a context", spoil: func(f *fakeRegion, _ uint64) {
+		{name: "a node ignores the context and shows an old version", spoil: func(f *fakeRegion, _ uint64) {
 			behind := nth(3)
 			f.Intercept = func(node int, w http.ResponseWriter, q *http.Request) bool {
 				c := f.Carts[strings.TrimPrefix(q.URL.Path, "/v1/carts/")]
@@ -238,7 +238,7 @@ func TestFaultyRegionsAreCaught(t *testing.T) {
 				}
 			}
 		}, found: func(v Verdict) bool { return v.Unequal > 0 && v.Lost+v.Doubled+v.Resurfaced == 0 }, within: time.Second},
-		{name: "the ETag is another one at one node", spoil: func(f *fakeRegion, _ uint64) {
+		{name: "the ETag differs at one node", spoil: func(f *fakeRegion, _ uint64) {
 			f.Intercept = func(node int, w http.ResponseWriter, q *http.Request) bool {
 				c := f.Carts[strings.TrimPrefix(q.URL.Path, "/v1/carts/")]
 				if c == nil || node != 2 || q.Header.Get("Cart-Context") != "" {
@@ -299,12 +299,12 @@ func TestFaultyRegionsAreCaught(t *testing.T) {
 			work(t, r, writes)
 			v := auditWithin(t, r, cmp.Or(test.within, 20*time.Second))
 			if !test.found(v) || v.OK() {
-				t.Errorf("not caught under its name: %v\n%s", v, strings.Join(v.Findings, "\n"))
+				t.Errorf("verdict does not name the planted fault: %v\n%s", v, strings.Join(v.Findings, "\n"))
 			}
 			if test.alone {
 				v.Sessions, v.Wrong, v.Findings = 0, 0, nil
 				if !v.OK() {
-					t.Errorf("and taken for something else: %v", v)
+					t.Errorf("verdict has unrelated violations: %v", v)
 				}
 			}
 		})
@@ -343,12 +343,12 @@ func TestUnknownAssignment(t *testing.T) {
 		got.write(v, request{kind: add, method: http.MethodPost, path: "/line-items", body: `{"sku":"SHARED-0","quantity":1}`}, true,
 			change{add, sharedPrefix + "0", 1})
 		if v.own != 0 {
-			t.Errorf("cart %d: another line after an add", c.number)
+			t.Errorf("cart %d: the client abandoned its own line after an add", c.number)
 		}
 		got.write(v, request{kind: set, method: http.MethodPost, path: "/operations", body: `{"operations":[]}`}, true, got.set(v))
 		f.setFaults(nil)
 		if v.own != 1 || c.isFull() != (c.owner == 0) {
-			t.Errorf("cart %d, of client %d: own line %d, full %t", c.number, c.owner, v.own, c.isFull())
+			t.Errorf("cart %d, owned by client %d: own line %d, full %t", c.number, c.owner, v.own, c.isFull())
 		}
 	}
 }
@@ -362,7 +362,7 @@ func TestFollowReady(t *testing.T) {
 	o.FollowReady = true
 	r := start(t, o)
 	done := func() int64 { return r.Totals().Attempts }
-	await(t, "there is work", func() bool { return done() > 200 })
+	await(t, "the clients have made progress", func() bool { return done() > 200 })
 	polled := func(times int64) {
 		t.Helper()
 		var last []int64
@@ -436,23 +436,23 @@ func TestRegions(t *testing.T) {
 	}
 	f.nodes[1].Unready.Store(true)
 	early := visited() // before the first poll of all
-	await(t, "there is work", more(100))
+	await(t, "the clients have made progress", more(100))
 	if n := visited() - early; n != 0 {
-		t.Errorf("%d visits while both regions have nodes", n)
+		t.Errorf("%d cross-region requests while both regions have ready nodes", n)
 	}
 	f.nodes[3].Unready.Store(true)
-	await(t, "clients of the other region come", func() bool { return visited() > 50 })
+	await(t, "clients fail over to the other region", func() bool { return visited() > 50 })
 	f.nodes[1].Unready.Store(false)
-	await(t, "they are at home again", func() bool {
+	await(t, "clients return to their own region", func() bool {
 		before := visited()
-		await(t, "there is work", more(100))
+		await(t, "the clients have made progress", more(100))
 		return visited() == before
 	})
 	if v := audit(t, r); !v.OK() {
 		t.Errorf("%v\n%s", v, strings.Join(v.Findings, "\n"))
 	}
 	if want := map[int]string{-1: "", 0: "eu", 1: "us", 2: "eu", 3: "us", 4: "eu", 5: "us"}; !maps.Equal(of, want) {
-		t.Errorf("clients are of %v, not %v", of, want)
+		t.Errorf("got client regions %v, want %v", of, want)
 	}
 }
 
@@ -464,7 +464,7 @@ func TestRetryTimeout(t *testing.T) {
 		o := f.options(seed(t))
 		o.Patience, o.FollowReady = 100*time.Millisecond, unready
 		r := start(t, o)
-		await(t, "there is work", func() bool { return r.Totals().Acknowledged > 100 })
+		await(t, "the clients have made progress", func() bool { return r.Totals().Acknowledged > 100 })
 		if unready {
 			for _, n := range f.nodes {
 				n.Unready.Store(true)
@@ -472,18 +472,18 @@ func TestRetryTimeout(t *testing.T) {
 		} else {
 			f.setFaults(fakecart.Every(1, fakecart.Fault{Reject: true}))
 		}
-		await(t, "every client has given something up", func() bool { return r.Totals().Wrong > int64(o.Clients) })
+		await(t, "every client has given up an operation", func() bool { return r.Totals().Wrong > int64(o.Clients) })
 		r.Stop()
 		for _, n := range f.nodes {
 			n.Unready.Store(false)
 		}
 		f.setFaults(nil)
 		v := audit(t, r)
-		if v.Wrong <= o.Clients || len(v.Findings) == 0 || !strings.Contains(v.Findings[0], "nobody takes it") {
+		if v.Wrong <= o.Clients || len(v.Findings) == 0 || !strings.Contains(v.Findings[0], "no node accepted it") {
 			t.Errorf("%v\n%q", v, v.Findings)
 		}
 		if v.Wrong = 0; !v.OK() {
-			t.Errorf("and taken for something else: %v", v)
+			t.Errorf("verdict has unrelated violations: %v", v)
 		}
 	}
 }
@@ -496,7 +496,7 @@ func TestContextLost(t *testing.T) {
 	o := f.options(seed(t))
 	o.Carts, o.Patience = 7, 3*time.Second
 	r := start(t, o)
-	await(t, "there is work", func() bool { return r.Totals().Acknowledged > 200 })
+	await(t, "the clients have made progress", func() bool { return r.Totals().Acknowledged > 200 })
 	f.Lock()
 	spoiled := time.Now()
 	for _, c := range f.Carts { // of which one is a client's own
@@ -504,18 +504,18 @@ func TestContextLost(t *testing.T) {
 	}
 	delete(f.Carts, "cart-4")
 	f.Unlock()
-	await(t, "clients go on", func() bool { return r.Totals().Dropped >= 6 })
+	await(t, "clients drop their contexts", func() bool { return r.Totals().Dropped >= 6 })
 	work(t, r, 200)
 	v := auditWithin(t, r, 3*time.Second)
 	if v.Lost == 0 {
-		t.Errorf("what is lost is not told: %v", v)
+		t.Errorf("lost writes are not reported: %v", v)
 	}
 	if v.Lost, v.Resurfaced, v.Findings = 0, 0, nil; !v.OK() {
-		t.Errorf("a client that goes on without its context has nothing to complain of: %v", v)
+		t.Errorf("got violations from clients that dropped their context: %v", v)
 	}
 	r.AtRisk(Risk{From: began, To: spoiled.Add(time.Second)})
 	if v := auditWithin(t, r, 3*time.Second); !v.OK() || v.AtRiskLost == 0 {
-		t.Errorf("all of it was at risk: %v\n%s", v, strings.Join(v.Findings, "\n"))
+		t.Errorf("want only at-risk losses, got %v\n%s", v, strings.Join(v.Findings, "\n"))
 	}
 }
 
@@ -526,7 +526,7 @@ func TestLaggingRegion(t *testing.T) {
 	o := f.options(seed(t))
 	o.Carts, o.CartWrites, o.Patience = 2, 1000, 3*time.Second
 	r := start(t, o)
-	await(t, "there is work", func() bool { return r.Totals().Acknowledged > 150 })
+	await(t, "the clients have made progress", func() bool { return r.Totals().Acknowledged > 150 })
 	f.Lock()
 	f.Intercept = func(_ int, w http.ResponseWriter, q *http.Request) bool {
 		c := f.Carts["cart-0"]
@@ -585,7 +585,7 @@ func TestEveryAttemptIsSeen(t *testing.T) {
 	r := start(t, o)
 	work(t, r, testutil.Size[int64](150, 300))
 	if got := r.Totals(); got.Attempts != arrived.Load() || unknown.Load() != aborted.Load() || unknown.Load() == 0 {
-		t.Errorf("%d attempts, %d of them without an answer; %d arrived, %d were not answered", got.Attempts, unknown.Load(), arrived.Load(), aborted.Load())
+		t.Errorf("client saw %d attempts, %d without a response; server saw %d and aborted %d", got.Attempts, unknown.Load(), arrived.Load(), aborted.Load())
 	}
 }
 
@@ -607,7 +607,7 @@ func TestRefusedConnection(t *testing.T) {
 	r := start(t, o)
 	work(t, r, testutil.Size[int64](150, 300))
 	if got := r.Totals(); refused.Load() == 0 || got.Retries[cartclient.ConnectionRefused] != refused.Load() || got.Unknown != 0 {
-		t.Errorf("%d were refused: %v", refused.Load(), got)
+		t.Errorf("%d connections were refused, but the totals are %v", refused.Load(), got)
 	}
 	if v := auditWithin(t, r, 500*time.Millisecond); v.Unequal != o.Carts || v.Lost+v.Wrong+v.Sessions != 0 {
 		t.Errorf("one node is down: %v", v)
@@ -666,7 +666,7 @@ func TestHangingNode(t *testing.T) {
 	}
 	r := start(t, o)
 	hanging.Store(true)
-	await(t, "some attempts had no answer", func() bool { return timeouts.Load() > 5 })
+	await(t, "some attempts timed out", func() bool { return timeouts.Load() > 5 })
 	hanging.Store(false)
 	if v := audit(t, r); !v.OK() {
 		t.Errorf("%v\n%s", v, strings.Join(v.Findings, "\n"))
@@ -690,7 +690,7 @@ func TestHangingNode(t *testing.T) {
 	r.Stop()
 	hanging.Store(false)
 	if got := r.Totals(); got.Wrong != 0 || got.Operations != got.Acknowledged+got.Failed+got.Unknown {
-		t.Errorf("what was cut off is of unknown outcome: %v", got)
+		t.Errorf("want interrupted writes to be of unknown outcome, got %v", got)
 	}
 	if v := audit(t, r); !v.OK() {
 		t.Errorf("%v\n%s", v, strings.Join(v.Findings, "\n"))
@@ -710,10 +710,10 @@ func TestStartFails(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := Start(ctx, o); err == nil {
-		t.Error("started after the end of the context")
+		t.Error("Start succeeded with a canceled context")
 	}
 	if _, err := Start(t.Context(), Options{}); err == nil {
-		t.Error("started without nodes")
+		t.Error("Start succeeded without nodes")
 	}
 }
 

@@ -57,7 +57,7 @@ func TestFollow(t *testing.T) {
 		for _, seen := range s.all {
 			from, at := o.Nodes[seen.From].Region, o.Nodes[seen.At].Region
 			if seen.From == seen.At || regions > 1 && from == at {
-				t.Fatalf("of %d regions, %+v was followed where it was written", regions, seen)
+				t.Fatalf("%d regions: %+v was observed where it was written", regions, seen)
 			}
 			if seen.Shown.IsZero() || seen.Shown.Before(seen.Sent) || !seen.Acknowledged.After(seen.Sent) {
 				t.Fatalf("%+v", seen)

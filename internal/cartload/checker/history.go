@@ -226,7 +226,7 @@ func (r risks) proven(f fate, shown span) fate {
 
 func (s observation) String() string {
 	if s.gone {
-		return fmt.Sprintf("%d, and their removal", s.units)
+		return fmt.Sprintf("%d and then a removal", s.units)
 	}
 	return fmt.Sprint(s.units)
 }

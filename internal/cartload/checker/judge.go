@@ -34,9 +34,9 @@ func (l *counter) asked(w *write, c change) {
 func (l *counter) shown(before observation, units int64, during span) (observation, *violation) {
 	switch {
 	case units > l.sum:
-		return before, impossibility("%d units, of the %d that were asked for in all", units, l.sum)
+		return before, impossibility("%d units, but only %d were requested in total", units, l.sum)
 	case units < before.units:
-		return before, regression("%d units after %d", units, before.units)
+		return before, regression("quantity fell to %d from %d", units, before.units)
 	case units >= l.maxShown:
 		l.maxShown, l.during = units, during
 	}
@@ -63,7 +63,7 @@ func (l *counter) judge(units int64, r risks) judgment {
 	if r.proven(maybeApplied, l.during) == applied {
 		floor = max(floor, l.maxShown)
 	}
-	why := fmt.Sprintf("%d units are there, %d were acknowledged", units, acknowledgedUnits)
+	why := fmt.Sprintf("%d units are present, %d were acknowledged", units, acknowledgedUnits)
 	if len(possible) > 0 {
 		why += fmt.Sprintf(", and any of %v may have been added", possible)
 	}
@@ -75,11 +75,11 @@ func (l *counter) judge(units int64, r risks) judgment {
 	case units < acknowledgedUnits:
 		return judgment{lost: minWrites(certain, acknowledgedUnits-units), missing: acknowledgedUnits - units, why: fmt.Sprintf("%d missing: %s", acknowledgedUnits-units, why)}
 	case units < floor:
-		return judgment{lost: 1, missing: floor - units, why: fmt.Sprintf("%d missing: %s, and somebody was shown %d", floor-units, why, l.maxShown)}
+		return judgment{lost: 1, missing: floor - units, why: fmt.Sprintf("%d missing: %s, and a client saw %d", floor-units, why, l.maxShown)}
 	}
 	missing, ok := minExclusionCost(possible, cost, units-acknowledgedUnits)
 	if !ok {
-		return judgment{lost: 1, why: why + ", but no choice of these makes it"}
+		return judgment{lost: 1, why: why + ", but no combination of these gives that quantity"}
 	}
 	return judgment{atRiskLost: missing}
 }
@@ -141,14 +141,14 @@ func (l *once) shown(before observation, units int64, during span) (observation,
 	case units == 0 && before.units == 0:
 		return before, nil
 	case units == 0 && len(l.removals) == 0:
-		return before, regression("its %d units were there, and nobody has removed them", l.units)
+		return before, regression("its %d units disappeared, but no client removed them", l.units)
 	case units == 0:
 		l.gone = during
 		return observation{units: l.units, gone: true}, nil
 	case units != l.units:
-		return before, impossibility("%d units of a line that %d were added to, once", units, l.units)
+		return before, impossibility("%d units, but the line's only add was for %d", units, l.units)
 	case before.gone:
-		return before, regression("it was removed, and is back")
+		return before, regression("the line reappeared after it was removed")
 	}
 	l.seen = during
 	return observation{units: units}, nil
@@ -162,7 +162,7 @@ func (l *once) removed() bool {
 // missing compares that a removal found nothing to remove with what was asked for: in vain after another one only.
 func (l *once) missing(w *write, during span) *violation {
 	if !slices.ContainsFunc(l.removals, func(other *write) bool { return other != w }) {
-		return regression("it is not there for one who saw it, and nobody has removed it")
+		return regression("line not found although the client had seen it and no other client removed it")
 	}
 	l.gone = during
 	return nil
@@ -178,19 +178,19 @@ func (l *once) judge(units int64, r risks) judgment {
 	case units == 0 && removed > notApplied:
 		return judgment{}
 	case units == 0 && added == applied:
-		return judgment{lost: 1, missing: l.units, why: fmt.Sprintf("the %d units are missing, and nobody has removed them", l.units)}
+		return judgment{lost: 1, missing: l.units, why: fmt.Sprintf("%d units are missing, but no client removed them", l.units)}
 	case units == 0 && added == appliedAtRisk:
 		return judgment{atRiskLost: 1}
 	case units == 0:
 		return judgment{}
 	case units > l.units:
-		return judgment{doubled: 1, extra: units - l.units, why: fmt.Sprintf("%d units of a line that %d were added to, once", units, l.units)}
+		return judgment{doubled: 1, extra: units - l.units, why: fmt.Sprintf("%d units, but the line's only add was for %d", units, l.units)}
 	case units < l.units:
-		return judgment{lost: 1, missing: l.units - units, why: fmt.Sprintf("%d of %d units that were added at once", units, l.units)}
+		return judgment{lost: 1, missing: l.units - units, why: fmt.Sprintf("only %d of the %d units of a single add", units, l.units)}
 	case removed == applied:
-		return judgment{resurfaced: 1, why: fmt.Sprintf("the %d units were removed, and are back", units)}
+		return judgment{resurfaced: 1, why: fmt.Sprintf("%d removed units reappeared", units)}
 	case added == notApplied:
-		return judgment{doubled: 1, extra: units, why: fmt.Sprintf("%d units of an add that was refused", units)}
+		return judgment{doubled: 1, extra: units, why: fmt.Sprintf("%d units from an add that was rejected", units)}
 	case removed == appliedAtRisk:
 		return judgment{atRiskLost: 1}
 	}
@@ -225,7 +225,7 @@ func (l *register) shown(before observation, units int64, during span) (observat
 	case units == 0 && before.units == 0:
 		return before, nil
 	case units == 0 && l.removed < before.units:
-		return before, regression("it had %d units, and nobody has removed them", before.units)
+		return before, regression("its %d units disappeared, but no client removed them", before.units)
 	case units == 0:
 		// At least the first removal after that has happened, or one that came later.
 		i := l.assignment(before.units)
@@ -233,9 +233,9 @@ func (l *register) shown(before observation, units int64, during span) (observat
 		l.assignments[i].seen = during
 		return observation{units: before.units, gone: true}, nil
 	case units > l.last:
-		return before, impossibility("%d units, and no more than %d were asked for", units, l.last)
+		return before, impossibility("%d units, but the largest quantity set was %d", units, l.last)
 	case units < before.units || units == before.units && before.gone:
-		return before, regression("%d units after %s", units, before)
+		return before, regression("quantity went back to %d after %s", units, before)
 	}
 	l.assignments[l.assignment(units)].seen = during
 	return observation{units: units}, nil
@@ -264,7 +264,7 @@ func (l *register) judge(units int64, r risks) judgment {
 	if units == 0 {
 		return judgment{atRiskLost: lost}
 	}
-	return judgment{doubled: 1, why: fmt.Sprintf("%d units that nobody may have assigned", units)}
+	return judgment{doubled: 1, why: fmt.Sprintf("%d units, which no write can have set", units)}
 }
 
 // undone judges units that are there instead of those that assignment i has certainly made.
@@ -273,10 +273,10 @@ func (l *register) undone(i int, units int64) judgment {
 	earlier := func(e assignment) bool { return e.units == units }
 	switch {
 	case units > 0 && !slices.ContainsFunc(l.assignments[:i], earlier):
-		return judgment{doubled: 1, why: fmt.Sprintf("%d units that nobody may have assigned: the last were %d", units, a.units)}
+		return judgment{doubled: 1, why: fmt.Sprintf("%d units, which no write can have set; the last quantity set was %d", units, a.units)}
 	case a.units == 0:
-		return judgment{resurfaced: 1, why: fmt.Sprintf("the %d units were removed, and are back", units)}
+		return judgment{resurfaced: 1, why: fmt.Sprintf("%d removed units reappeared", units)}
 	default:
-		return judgment{lost: 1, missing: a.units - units, why: fmt.Sprintf("%d units, and %d were assigned last", units, a.units)}
+		return judgment{lost: 1, missing: a.units - units, why: fmt.Sprintf("%d units, but the last quantity set was %d", units, a.units)}
 	}
 }

@@ -61,7 +61,7 @@ func (cl *client) sendWithRetries(q request, leaveUnknown bool) (a response, may
 
 func (cl *client) reportGiveUp(q request, why string) {
 	if cl.running.Err() == nil {
-		cl.recordViolation(true, "%s: nobody takes it for %v, at last: %s", q, cl.options.Patience, why)
+		cl.recordViolation(true, "%s: no node accepted it within %v; last failure: %s", q, cl.options.Patience, why)
 	}
 }
 
@@ -195,7 +195,7 @@ func (cl *client) checkResponse(v *view, a response) {
 	v.cart.mu.Lock()
 	defer v.cart.mu.Unlock()
 	for sku, n := range units {
-		err := impossibility("%d units, and nobody has added it", n)
+		err := impossibility("%d units of a line that no client added", n)
 		if l := v.cart.lines[sku]; l != nil {
 			v.observations[sku], err = l.shown(v.observations[sku], n, a.during())
 		}

@@ -180,7 +180,7 @@ func (a *response) decode(q request) {
 	units := make(map[string]int, len(a.cart.LineItems))
 	for _, l := range a.cart.LineItems {
 		if l.Quantity < 1 || units[l.SKU] > 0 {
-			a.wrong("a line of %d units of %s, and another one of %d", l.Quantity, l.SKU, units[l.SKU])
+			a.wrong("empty or duplicate line: %d units of %s, after an earlier line with %d", l.Quantity, l.SKU, units[l.SKU])
 			return
 		}
 		units[l.SKU] = l.Quantity
@@ -188,14 +188,14 @@ func (a *response) decode(q request) {
 	}
 	switch {
 	case a.cart.ID == "" || q.cart != nil && a.cart.ID != q.cart.id:
-		a.wrong("it shows cart %q", a.cart.ID)
+		a.wrong("response is for another cart, %q", a.cart.ID)
 	case a.cart.TotalQuantity != total:
-		a.wrong("a total of %d units in %.200s", a.cart.TotalQuantity, a.body)
+		a.wrong("total quantity %d does not match the lines in %.200s", a.cart.TotalQuantity, a.body)
 	case a.context == "" || a.etag == "":
-		a.wrong("no Cart-Context or no ETag")
+		a.wrong("response has no Cart-Context or no ETag")
 	case q.method != http.MethodGet && !validDurability.MatchString(a.Durability):
 		a.wrong("Cart-Durability is %q", a.Durability)
 	case !satisfies(a.Durability, q.durability):
-		a.wrong("Cart-Durability is %q, and %q was asked for", a.Durability, q.durability)
+		a.wrong("Cart-Durability is %q, but %q was requested", a.Durability, q.durability)
 	}
 }

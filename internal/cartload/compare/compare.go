@@ -67,11 +67,11 @@ func (c *Comparison) changeOf(m metric, confidence float64) Change {
 	change := Change{metric: m, Old: before, New: after}
 	switch few := min(a.samples, b.samples) < minSamples; {
 	case few && m.name == cpuMetric.name:
-		change.Needs = fmt.Sprintf("%d runs a side whose servers are on this machine or given with --admin", minSamples)
+		change.Needs = fmt.Sprintf("%d runs per side, with servers on this machine or given with --admin", minSamples)
 	case few:
-		change.Needs = fmt.Sprintf("%d runs or %[1]d seconds a side", minSamples)
+		change.Needs = fmt.Sprintf("%d runs or %[1]d seconds per side", minSamples)
 	case min(c.before.requests(), c.after.requests()) < m.minRequests:
-		change.Needs = display.Thousands(int64(m.minRequests)) + " requests a side"
+		change.Needs = display.Thousands(int64(m.minRequests)) + " requests per side"
 	default:
 		if change.Low, change.High = welch(a, b, confidence); m.logScale {
 			change.Low, change.High = before*math.Expm1(change.Low), before*math.Expm1(change.High)

@@ -13,7 +13,7 @@ import (
 	"cartd/internal/testutil"
 )
 
-var pairs = flag.Int("pairs", 10, "how many pairs of equal runs of each shape are compared")
+var pairs = flag.Int("pairs", 10, "number of pairs of equal runs to compare for each shape")
 
 // simulate returns runs of 400 requests a second, of which 1 % fail. As on a real machine, latencies drift from second to second,
 // and each run has a level of its own.
@@ -86,7 +86,7 @@ func TestThresholds(t *testing.T) {
 	}
 	for _, text := range []string{"", "p99", "p99<20ms", "p99>20ms", "p99>+10", "p100>+1%", "rate>+1ms", "rate<5%"} {
 		if _, err := ParseThresholds([]string{text}); err == nil {
-			t.Errorf("%q is taken", text)
+			t.Errorf("%q was accepted, want an error", text)
 		}
 	}
 }

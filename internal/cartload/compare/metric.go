@@ -23,7 +23,7 @@ type metric struct {
 
 var (
 	rateMetric = metric{
-		name: "rate", label: "answered a second",
+		name: "rate", label: "successes per second",
 		of:       func(s sample) float64 { return float64(s.answered) / s.seconds },
 		minError: func(s side, rate float64) float64 { return rate / s.requests() },
 	}
@@ -36,7 +36,7 @@ var (
 		},
 	}
 	cpuMetric = metric{
-		name: "cpu", label: "servers' CPU, µs a request", logScale: true,
+		name: "cpu", label: "server CPU, µs per request", logScale: true,
 		of:       func(s sample) float64 { return cmp.Or(s.processes.Servers(), math.NaN()) },
 		minError: func(s side, _ float64) float64 { return cpuTick / s.requests() },
 	}

@@ -12,7 +12,7 @@ import (
 func (c *Comparison) String() string {
 	var b strings.Builder
 	if len(c.Warnings) > 0 {
-		fmt.Fprintf(&b, "warning: what was measured is not the same\n  %s\n\n", strings.Join(c.Warnings, "\n  "))
+		fmt.Fprintf(&b, "warning: the runs' setups are not the same\n  %s\n\n", strings.Join(c.Warnings, "\n  "))
 	}
 	t := display.Table{{"", "old", "new", "difference", "95 % confidence", ""}}
 	var lacks []string
@@ -39,10 +39,10 @@ func (c *Comparison) String() string {
 	}
 	b.WriteString(t.Right() + "\n")
 	for _, what := range lacks {
-		fmt.Fprintf(&b, "For %s it takes %s.\n", strings.Join(lacking[what], ", "), what)
+		fmt.Fprintf(&b, "Comparing %s needs %s.\n", strings.Join(lacking[what], ", "), what)
 	}
 	if min(len(c.before.runs), len(c.after.runs)) < minSamples {
-		b.WriteString("With fewer than 3 runs a side the intervals are rough. For better ones: cartload run OLD --against NEW\n")
+		b.WriteString("With fewer than 3 runs per side, the intervals are rough. For narrower ones, use: cartload run OLD --against NEW\n")
 	}
 	return b.String()
 }

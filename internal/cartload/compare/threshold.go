@@ -79,14 +79,14 @@ func (c *Comparison) Judge(t Threshold) (Ruling, string) {
 		limit *= change.Old / 100
 	}
 	beyond := func(difference float64) bool { return difference*t.direction > limit }
-	was := fmt.Sprintf("it went from %.2f to %.2f (%s)", change.Old, change.New, change.amount(change.New-change.Old))
+	was := fmt.Sprintf("changed from %.2f to %.2f (%s)", change.Old, change.New, change.amount(change.New-change.Old))
 	switch {
 	case change.Needs != "":
-		return Undecided, t.text + ": too little data: it takes " + change.Needs
+		return Undecided, t.text + ": too little data: needs " + change.Needs
 	case beyond(change.New-change.Old) && change.Differs():
 		return Exceeded, t.text + ": " + was
 	case beyond(change.Low) || beyond(change.High):
-		return Passed, t.text + " is neither shown nor ruled out: " + was + "; more rounds would tell"
+		return Passed, t.text + " is neither confirmed nor ruled out: " + was + "; run more rounds to decide"
 	}
 	return Passed, t.text + " is ruled out: " + was
 }

@@ -150,9 +150,9 @@ func (c *Client) exchange(q Request, deadline time.Time) (a Response, err error)
 	if _, err := c.conn.Write(c.out); err != nil {
 		return a, err
 	}
-	response, err := http.ReadResponse(c.reader, nil)       //nolint:bodyclose // it would read what we do not want
+	response, err := http.ReadResponse(c.reader, nil)       //nolint:bodyclose // closing would drain a body that may be too large
 	for err == nil && response.StatusCode < http.StatusOK { // the answer is still to come
-		response, err = http.ReadResponse(c.reader, nil) //nolint:bodyclose // it has none
+		response, err = http.ReadResponse(c.reader, nil) //nolint:bodyclose // a 1xx response has no body
 	}
 	if err != nil {
 		return a, err
@@ -170,7 +170,7 @@ func (c *Client) read(response *http.Response) (a Response, err error) {
 	case err != nil:
 		return a, err
 	case n > maxResponse:
-		return a, fmt.Errorf("an answer is longer than %d bytes", maxResponse)
+		return a, fmt.Errorf("response is longer than %d bytes", maxResponse)
 	}
 	return Response{response.StatusCode, response.Header, c.body.Bytes()}, nil
 }

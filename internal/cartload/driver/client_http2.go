@@ -10,7 +10,7 @@ import (
 )
 
 // ErrNoHTTP2 is the error of a server that answers in HTTP/1.1 although HTTP/2 was asked for.
-var ErrNoHTTP2 = errors.New("the server does not speak HTTP/2")
+var ErrNoHTTP2 = errors.New("the server does not support HTTP/2")
 
 // OnlyHTTP2 returns the protocols of a transport that speaks HTTP/2, with or without TLS.
 func OnlyHTTP2() *http.Protocols {

@@ -127,11 +127,11 @@ func TestClientErrors(t *testing.T) {
 	server, _ := echo(t, true)
 	var unknown *tls.CertificateVerificationError
 	if _, err := testClient(t, server.URL).Do(Request{Method: "GET", Path: "/"}); !errors.As(err, &unknown) {
-		t.Errorf("a certificate that nobody vouches for: %v", err)
+		t.Errorf("untrusted certificate: got %v, want a verification error", err)
 	}
 	server.Close()
 	if _, err := testClient(t, server.URL).Do(Request{Method: "GET", Path: "/"}); !errors.Is(err, syscall.ECONNREFUSED) {
-		t.Errorf("nobody there: %v", err)
+		t.Errorf("closed port: got %v, want ECONNREFUSED", err)
 	}
 	garbage, _ := net.Listen("tcp", "127.0.0.1:0")
 	var accepting sync.WaitGroup
@@ -148,14 +148,14 @@ func TestClientErrors(t *testing.T) {
 		}
 	})
 	if _, err := testClient(t, "http://"+garbage.Addr().String()).Do(Request{Method: "GET", Path: "/"}); err == nil {
-		t.Error("an answer that is not HTTP")
+		t.Error("got no error for a response that is not HTTP")
 	}
 	silent := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, q *http.Request) { <-q.Context().Done() }))
 	defer silent.Close()
 	c := testClient(t, silent.URL)
 	c.timeout = 20 * time.Millisecond
 	if _, err := c.Do(Request{Method: "GET", Path: "/"}); !isTimeout(err) {
-		t.Errorf("no answer: %v", err)
+		t.Errorf("silent server: got %v, want a timeout", err)
 	}
 }
 

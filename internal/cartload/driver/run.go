@@ -22,7 +22,7 @@ type arrival struct {
 }
 
 // errEnd is why a load ends whose workers have nothing left to request.
-var errEnd = errors.New("nothing is left to request")
+var errEnd = errors.New("no requests left")
 
 // Open has workers make requests when they fall due, and returns when all were answered or dropped, or no worker has any left,
 // or when ctx has ended and those under way were answered. A request that no worker was free for within patience is dropped.

@@ -27,7 +27,7 @@ func ParseStages(text string) (stages []Stage, err error) {
 	for part := range strings.SplitSeq(text, ",") {
 		fields := strings.Split(part, ":")
 		if len(fields) != 3 {
-			return nil, fmt.Errorf("stage %q is not FROM:TO:DURATION, as 0:1k:30s", part)
+			return nil, fmt.Errorf("stage %q is not FROM:TO:DURATION, such as 0:1k:30s", part)
 		}
 		var s Stage
 		if s.From, err = ParseRate(fields[0]); err != nil {
@@ -37,7 +37,7 @@ func ParseStages(text string) (stages []Stage, err error) {
 			return nil, fmt.Errorf("stage %q: %w", part, err)
 		}
 		if s.For, err = time.ParseDuration(fields[2]); err != nil || s.For <= 0 {
-			return nil, fmt.Errorf("stage %q: %q is no duration above 0, as 30s", part, fields[2])
+			return nil, fmt.Errorf("stage %q: %q is not a duration above 0, such as 30s", part, fields[2])
 		}
 		stages = append(stages, s)
 	}
@@ -64,7 +64,7 @@ func ParseRate(text string) (float64, error) {
 		rate /= map[string]float64{"s": 1, "m": 60, "min": 60, "h": 3600}[unit] // any other unit puts it out of range
 	}
 	if err != nil || !(rate >= 0 && rate <= MaxRate) { // which NaN is not
-		return 0, fmt.Errorf("%q is no rate from 0 to %d a second, as 200 or 1.5k", text, MaxRate)
+		return 0, fmt.Errorf("%q is not a rate from 0 to %d per second, such as 200 or 1.5k", text, MaxRate)
 	}
 	return rate, nil
 }

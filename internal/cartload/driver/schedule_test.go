@@ -16,8 +16,8 @@ func TestParseStages(t *testing.T) {
 	}
 	for text, why := range map[string]string{
 		"": "FROM:TO:DURATION", "1:2": "FROM:TO:DURATION", "1:2:3s:4": "FROM:TO:DURATION", "1:2:3s,": "FROM:TO:DURATION",
-		"x:2:3s": `"x" is no rate`, "1:-2:3s": `"-2" is no rate`, "NaN:1:1s": "no rate", "Inf:1:1s": "no rate", "1:99999k:1s": "no rate",
-		"1:2:3": `"3" is no duration`, "1:2:0s": "no duration", "1:2:-1s": "no duration",
+		"x:2:3s": `"x" is not a rate`, "1:-2:3s": `"-2" is not a rate`, "NaN:1:1s": "not a rate", "Inf:1:1s": "not a rate", "1:99999k:1s": "not a rate",
+		"1:2:3": `"3" is not a duration`, "1:2:0s": "not a duration", "1:2:-1s": "not a duration",
 	} {
 		if _, err := ParseStages(text); err == nil || !strings.Contains(err.Error(), why) {
 			t.Errorf("%q: %v", text, err)
@@ -64,11 +64,11 @@ func TestPoisson(t *testing.T) {
 		t.Errorf("gaps of 1 ms deviate by %v ms", deviation)
 	}
 	if !slices.Equal(all, slices.Collect(s.Arrivals())) {
-		t.Error("another sequence under the same seed")
+		t.Error("the same seed gave a different sequence")
 	}
 	s.Seed++
 	if slices.Equal(all, slices.Collect(s.Arrivals())) {
-		t.Error("the same sequence under another seed")
+		t.Error("a different seed gave the same sequence")
 	}
 }
 

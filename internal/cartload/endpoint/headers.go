@@ -53,7 +53,7 @@ func readHeaders(name string) (fields []driver.Field, err error) {
 		return nil, err
 	}
 	if len(saved) > maxHeadersFile {
-		return nil, fmt.Errorf("it has more than %d bytes", maxHeadersFile)
+		return nil, fmt.Errorf("file is larger than %d bytes", maxHeadersFile)
 	}
 	for i, line := range strings.Split(string(textfile.Decode(saved)), "\n") {
 		if line = strings.TrimSpace(line); line == "" {
@@ -66,7 +66,7 @@ func readHeaders(name string) (fields []driver.Field, err error) {
 		fields = append(fields, field)
 	}
 	if len(fields) == 0 {
-		return nil, errors.New("it is empty")
+		return nil, errors.New("file is empty")
 	}
 	return fields, nil
 }

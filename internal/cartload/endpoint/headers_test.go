@@ -13,7 +13,7 @@ func TestHeadersFromAFile(t *testing.T) {
 		"\ufeffAuthorization: Bearer k \r\n\r\nB: 2": "[{A 1} {Authorization Bearer k} {B 2}]",
 		"\nsecret\n":                             "line 2 is not NAME: VALUE",
 		" \n":                                    "empty",
-		strings.Repeat("B: 2\n", maxHeadersFile): "more than",
+		strings.Repeat("B: 2\n", maxHeadersFile): "larger than",
 	} {
 		name := filepath.Join(t.TempDir(), "headers")
 		if err := os.WriteFile(name, []byte(saved), 0o600); err != nil {

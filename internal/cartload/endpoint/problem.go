@@ -6,7 +6,7 @@ import (
 )
 
 // keyAdvice says how to be taken for a back end.
-const keyAdvice = "give an API key of the scope storefront, as -H 'Authorization: Bearer KEY' or -H @FILE"
+const keyAdvice = "pass an API key with the storefront scope, as -H 'Authorization: Bearer KEY' or -H @FILE"
 
 // RejectsPrices reports whether a refusal is that of a server without --dev, which takes prices from back ends only.
 func RejectsPrices(rejection string) bool {
@@ -17,11 +17,11 @@ func RejectsPrices(rejection string) bool {
 func Advice(rejections string) string {
 	switch {
 	case RejectsPrices(rejections):
-		return "a server without --dev takes prices from back ends only: " + keyAdvice
+		return "a server without --dev accepts prices only from back ends: " + keyAdvice
 	case strings.Contains(rejections, "unauthorized"), strings.Contains(rejections, "forbidden"):
 		return keyAdvice
 	case strings.Contains(rejections, "rate-limited"):
-		return "the servers limit the rate of each caller: start them with --rate-limit 0 to measure them"
+		return "the servers are rate-limiting cartload: start them with --rate-limit 0 to measure them"
 	}
 	return ""
 }

@@ -39,7 +39,7 @@ func ParseTargets(flag string, texts []string) ([]Region, error) {
 		return nil, errors.New(flag + " is empty")
 	}
 	if len(regions) > 1 && slices.ContainsFunc(regions, func(r Region) bool { return r.Name == "" }) {
-		return nil, errors.New(flag + " has a region at some URLs and none at others")
+		return nil, errors.New(flag + " must name a region for all URLs or for none")
 	}
 	return regions, nil
 }

@@ -93,7 +93,7 @@ func (s Servers) probe(ctx context.Context, target string) error {
 	}
 	conn, err := dial(ctx, "tcp", net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), u.Scheme)))
 	if err != nil {
-		return fmt.Errorf("there is no server at %s (%w): start one with 'cartd serve --dev', or say where it is with --target", target, err)
+		return fmt.Errorf("cannot reach a server at %s (%w): start one with 'cartd serve --dev', or pass its URL with --target", target, err)
 	}
 	defer func() { _ = conn.Close() }() // nothing was asked over it
 	if u.Scheme != "https" {
@@ -102,13 +102,13 @@ func (s Servers) probe(ctx context.Context, target string) error {
 	secure := tls.Client(conn, &tls.Config{ServerName: u.Hostname(), RootCAs: s.Roots, NextProtos: []string{"h2", "http/1.1"}})
 	switch err := secure.HandshakeContext(ctx); {
 	case errors.As(err, new(x509.UnknownAuthorityError)):
-		return fmt.Errorf("%s: %w: give the authority's certificate with --ca-file", target, err)
+		return fmt.Errorf("%s: %w: pass the CA certificate with --ca-file", target, err)
 	case errors.As(err, new(tls.RecordHeaderError)):
-		return fmt.Errorf("%s does not speak TLS: try http://", target)
+		return fmt.Errorf("%s does not use TLS: try http://", target)
 	case err != nil:
 		return fmt.Errorf("%s: %w", target, err)
 	case s.HTTP2 && secure.ConnectionState().NegotiatedProtocol != "h2":
-		return fmt.Errorf("%s does not offer HTTP/2: leave out --http2", target)
+		return fmt.Errorf("%s does not support HTTP/2: remove --http2", target)
 	}
 	return nil
 }
@@ -121,7 +121,7 @@ func (s Servers) probeHTTP2(target string) error {
 	c := s.Client(target, probeTimeout)
 	defer c.Close()
 	if _, err := c.Do(driver.Request{Method: http.MethodGet, Path: "/readyz"}); err != nil {
-		return fmt.Errorf("%s does not answer in HTTP/2, which cartd speaks over TLS only: use https://, or leave out --http2 (%w)", target, err)
+		return fmt.Errorf("%s does not respond over HTTP/2, which cartd supports only with TLS: use https://, or remove --http2 (%w)", target, err)
 	}
 	return nil
 }
@@ -137,7 +137,7 @@ func ReadRoots(path string) (*x509.CertPool, error) {
 		roots = x509.NewCertPool()
 	}
 	if !roots.AppendCertsFromPEM(content) {
-		return nil, fmt.Errorf("%s has no certificate in PEM, which begins with -----BEGIN CERTIFICATE-----", path)
+		return nil, fmt.Errorf("%s contains no certificate in PEM format, which begins with -----BEGIN CERTIFICATE-----", path)
 	}
 	return roots, nil
 }

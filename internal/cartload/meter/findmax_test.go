@@ -16,10 +16,10 @@ func TestFindMax(t *testing.T) {
 	}{
 		{"above", 100, 7300, 0, 6900, 7300},
 		{"below", 5000, 130, 0, 120, 130},
-		{"a neighbour in the way", 100, 7300, 3, 6900, 7300},
-		{"at once", 100, 101, 0, 95, 101},
+		{"noisy neighbor", 100, 7300, 3, 6900, 7300},
+		{"limit just above the start", 100, 101, 0, 95, 101},
 		{"none", 100, 0, 0, 0, 0},
-		{"no end", 100, 1e12, 0, driver.MaxRate, driver.MaxRate},
+		{"no limit", 100, 1e12, 0, driver.MaxRate, driver.MaxRate},
 	} {
 		probes := 0
 		got, err := FindMax(test.from, 0.05, 2, func(rate float64) (bool, error) {

@@ -61,7 +61,7 @@ func (l *Lags) Text() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	summary := result.Summarize(l.fromAck)
-	return fmt.Sprintf("convergence lag: p50 %.2f ms, p99 %.2f ms, max %.2f ms, of %s writes so far", summary.P50, summary.P99, summary.Max, display.Thousands(summary.Count))
+	return fmt.Sprintf("convergence lag: p50 %.2f ms, p99 %.2f ms, max %.2f ms, over %s writes so far", summary.P50, summary.P99, summary.Max, display.Thousands(summary.Count))
 }
 
 // Sum returns all that were entered.

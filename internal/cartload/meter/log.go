@@ -115,7 +115,7 @@ type Logs struct {
 func CheckLogs(paths []string) error {
 	for _, path := range paths {
 		if logFormats[filepath.Ext(path)] == nil {
-			return fmt.Errorf("--log %q ends in none of .ndjson, .csv and .hlog", path)
+			return fmt.Errorf("--log %q must end in .ndjson, .csv or .hlog", path)
 		}
 	}
 	return nil

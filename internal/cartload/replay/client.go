@@ -58,7 +58,7 @@ type rejection struct {
 }
 
 func (e *rejection) Error() string {
-	s := fmt.Sprintf("%s refused: %s", e.kind, e.problem)
+	s := fmt.Sprintf("%s rejected: %s", e.kind, e.problem)
 	if e.detail != "" {
 		s += ": " + e.detail
 	}
@@ -78,7 +78,7 @@ func (e *unacknowledged) Error() string {
 
 // errNoAnswer ends a run: while a request was retried nobody was answered, not even by an error, so
 // going on would take that long for each cart.
-var errNoResponse = errors.New("no target answers")
+var errNoResponse = errors.New("no target responds")
 
 // request is one command or read, whatever the number of attempts.
 type request struct {

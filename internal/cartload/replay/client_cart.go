@@ -36,7 +36,7 @@ func (c *client) create(ctx context.Context, targets []string) (*cartHandle, err
 		return h, err
 	}
 	if created.ID == "" || created.Token == "" {
-		return h, &rejection{kind: "create", problem: "malformed answer", detail: "no id or no token"}
+		return h, &rejection{kind: "create", problem: "malformed answer", detail: "response has no id or no token"}
 	}
 	h.id, h.token = created.ID, created.Token
 	return h, nil

@@ -136,7 +136,7 @@ func TestRetriesUntilAcknowledged(t *testing.T) {
 			t.Errorf("%d operations, %d replayed", n, r)
 		}
 		if took := time.Since(started); took < 10*time.Second {
-			t.Errorf("it took %s, with an attempt that hung", took)
+			t.Errorf("took %s, want at least the timeout of the hanging attempt", took)
 		}
 	})
 }
@@ -168,7 +168,7 @@ func TestRetryAfterIsHonored(t *testing.T) {
 				t.Fatal(err)
 			}
 			if took := time.Since(began); took < tt.least || took > tt.most {
-				t.Errorf("Retry-After: %s: came again after %s", tt.value, took)
+				t.Errorf("Retry-After: %s: retried after %s", tt.value, took)
 			}
 		})
 	}
@@ -181,10 +181,10 @@ func TestGivesUpAfterRetryFor(t *testing.T) {
 		noAnswer bool
 	}{
 		{"errors", respondProblem(503, "not-durable"), false},
-		{"a server that asks for more time than there is", respondProblem(503, "not-durable", "Retry-After", "3600"), false},
-		{"a server that asks for more seconds than there are", respondProblem(503, "not-durable", "Retry-After", "99999999999999999999"), false},
+		{"Retry-After beyond the time limit", respondProblem(503, "not-durable", "Retry-After", "3600"), false},
+		{"Retry-After overflows", respondProblem(503, "not-durable", "Retry-After", "99999999999999999999"), false},
 		{"silence", hang, true},
-		{"nobody there", fail(errDial), true},
+		{"connection refused", fail(errDial), true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -234,7 +234,7 @@ func TestRejectionIsNotRetried(t *testing.T) {
 		{"broken problem document", respond(400, "{", "Content-Type", "application/problem+json"), "status 400"},
 		{"a page with status 200", respond(200, "<html>", "Content-Type", "text/html; charset=utf-8"), "malformed answer"},
 		{"redirect", respond(307, "", "Location", "http://b"), "status 307"},
-		{"endless answer", respond(200, strings.Repeat(" ", maxResponse+1)), "malformed answer"},
+		{"oversized response", respond(200, strings.Repeat(" ", maxResponse+1)), "malformed answer"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			transport := scripted(tt.step)
@@ -323,12 +323,12 @@ func TestAbandonedCarts(t *testing.T) {
 		step step
 		want int64
 	}{
-		{"answer lost", fail(errReset), 1},
-		{"no answer in time", hang, 1},
+		{"response lost", fail(errReset), 1},
+		{"timeout", hang, 1},
 		{"not durable", respondProblem(503, "not-durable"), 1},
 		{"too many requests", respondProblem(429, "rate-limited"), 0},
 		{"not connected", fail(errDial), 0},
-		{"at once", created, 0},
+		{"first attempt succeeds", created, 0},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -464,7 +464,7 @@ func TestFollowsReadiness(t *testing.T) {
 		expect := func(what string, want ...string) {
 			t.Helper()
 			if !slices.Equal(b.went, want) {
-				t.Errorf("%s: requests went to %q, not %q", what, b.went, want)
+				t.Errorf("%s: requests went to %q, want %q", what, b.went, want)
 			}
 			b.went = nil
 		}
@@ -473,7 +473,7 @@ func TestFollowsReadiness(t *testing.T) {
 		b.set("a")
 		time.Sleep(time.Second)
 		adds(2)
-		expect("the other one is", "a", "a")
+		expect("the other is ready", "a", "a")
 		b.set()
 		time.Sleep(time.Second)
 		time.AfterFunc(10*time.Second, func() { b.set("b") })
@@ -487,7 +487,7 @@ func TestFollowsReadiness(t *testing.T) {
 		if _, err := h.read(t.Context(), "http://a"); err != nil {
 			t.Fatal(err)
 		}
-		expect("one in particular was not", "a")
+		expect("the requested target was not ready", "a")
 		b.set()
 		time.Sleep(time.Second)
 		adds(1)

@@ -57,7 +57,7 @@ func readHeader(r *bufio.Reader) (columns, int, error) {
 			}
 		}
 	}
-	return columns{}, at, fmt.Errorf("the header is not that of online-retail: it has %s", strings.Join(fewest, ", "))
+	return columns{}, at, fmt.Errorf("the header does not match the online-retail format: it has %s", strings.Join(fewest, ", "))
 }
 
 // parseHeader finds the columns by their letters, in any case and order. Second names are those of "Online Retail II".

@@ -127,7 +127,7 @@ func readInvoices(r io.Reader, file string, skipped skips) iter.Seq2[invoice, er
 			row.line = line
 			if number != current.number {
 				if seen[number] {
-					fail(line, fmt.Errorf("invoice %s was followed by another one before: its rows must stand together", number))
+					fail(line, fmt.Errorf("invoice %s appears again after another invoice: its rows must be consecutive", number))
 					return
 				}
 				seen[number] = true
@@ -175,7 +175,7 @@ func (c columns) parseRow(record []string) (number string, r row, err error) {
 	case len(r.sku) > maxSKU:
 		return "", row{}, fmt.Errorf("StockCode has %d bytes, at most %d are allowed", len(r.sku), maxSKU)
 	case !utf8.ValidString(number) || !utf8.ValidString(r.sku) || !utf8.ValidString(r.title):
-		return "", row{}, errors.New("not UTF-8, as the rest of the file is") // JSON would replace it, and the title not compare equal
+		return "", row{}, errors.New("not UTF-8, unlike the rest of the file") // JSON would replace it, and the title not compare equal
 	case rounded.MatchString(number) || rounded.MatchString(r.sku):
 		return "", row{}, fmt.Errorf("a spreadsheet has rounded InvoiceNo %q or StockCode %q: export the column as text", number, r.sku)
 	case r.sku == "B" && adjustment.MatchString(number):
@@ -209,7 +209,7 @@ func (c columns) parsePrice(cell string) (int64, error) {
 	text, negative := strings.CutPrefix(rules.Trim(cell), "-")
 	text = rules.Trim(strings.Trim(text, "£"))
 	if ambiguous.MatchString(text) && (c.separator != ',' || strings.Contains(text, ",")) {
-		return 0, fmt.Errorf("unit price %q may have three decimals, or thousands: write it as 1.25 or 1250.00", cell)
+		return 0, fmt.Errorf("unit price %q is ambiguous (three decimals or thousands): write it as 1.25 or 1250.00", cell)
 	}
 	if !strings.Contains(text, ".") && strings.Count(text, ",") == 1 {
 		text = strings.Replace(text, ",", ".", 1)

@@ -83,7 +83,7 @@ func TestReadInvoicesErrors(t *testing.T) {
 		want    string
 	}{
 		{"empty", "", "day.csv:1: the file is empty"},
-		{"other header", "a,b\n", "day.csv:1: the header is not"},
+		{"other header", "a,b\n", "day.csv:1: the header does not match"},
 		{"columns", header + "1,A,TEE\n", "day.csv:2: 3 columns, want 8"},
 		{"no invoice number", header + ",A,TEE,1,,1,,\n", "day.csv:2: InvoiceNo is empty"},
 		{"no SKU", header + "1,,TEE,1,,1,,\n", "day.csv:2: StockCode is empty"},
@@ -97,10 +97,10 @@ func TestReadInvoicesErrors(t *testing.T) {
 		{"ambiguous point", strings.ReplaceAll(header+"1,A,TEE,1,,1.250,,\n", ",", ";"), `day.csv:2: unit price "1.250" may have`},
 		{"rounded", header + "1,4.00638E+12,TEE,1,,1,,\n", "day.csv:2: a spreadsheet has rounded"},
 		{"below a title", "Sales\n\n" + header + "1,A\n", "day.csv:4: 2 columns"},
-		{"column twice", "Sales\nPrice," + header, "day.csv:2: the header is not that of online-retail: it has UnitPrice twice"},
+		{"column twice", "Sales\nPrice," + header, "day.csv:2: the header does not match the online-retail format: it has UnitPrice twice"},
 		{"workbook", "PK\x03\x04\x14", "day.csv:1: this is a workbook"},
 		{"CR", strings.ReplaceAll(oneInvoice, "\n", "\r"), "day.csv:1: lines end with CR alone"},
-		{"invoice apart", header + "1,A,,1,,1,,\n2,A,,1,,1,,\n1,B,,1,,1,,\n", "day.csv:4: invoice 1 was followed"},
+		{"invoice split", header + "1,A,,1,,1,,\n2,A,,1,,1,,\n1,B,,1,,1,,\n", "day.csv:4: invoice 1 appears again"},
 		{"quotes", header + "1,A,\"TEE\"X,1,,1,,\n", "day.csv:2: "},
 		{"open quote", header + "1,A,\"TEE,1,,1,,\n", "day.csv:"},
 	} {
@@ -108,7 +108,7 @@ func TestReadInvoicesErrors(t *testing.T) {
 			var last error
 			for _, err := range readInvoices(strings.NewReader(tt.content), "day.csv", skips{}) {
 				if last != nil {
-					t.Error("something came after the error")
+					t.Error("got another value after the error")
 				}
 				last = err
 			}
@@ -149,7 +149,7 @@ func FuzzReadInvoices(f *testing.F) {
 		ended := false
 		for inv, err := range readInvoices(strings.NewReader(content), "f", skips{}) {
 			if ended {
-				t.Fatal("something came after the error")
+				t.Fatal("got another value after the error")
 			}
 			if err != nil {
 				ended = true

@@ -25,8 +25,8 @@ func TestExpect(t *testing.T) {
 			[]expectedLine{{"A", 5, 0, "TEE", true}},
 		},
 		{"no title at all", []row{{0, "A", "", 2, 100}}, []expectedLine{{"A", 2, 100, "", false}}},
-		{"case tells SKUs apart", []row{{0, "a", "", 1, 1}, {0, "A", "", 2, 1}}, []expectedLine{{"a", 1, 1, "", false}, {"A", 2, 1, "", false}}},
-		{"a return of what is not there", []row{{0, "A", "TEE", -2, 100}}, nil},
+		{"SKUs are case-sensitive", []row{{0, "a", "", 1, 1}, {0, "A", "", 2, 1}}, []expectedLine{{"a", 1, 1, "", false}, {"A", 2, 1, "", false}}},
+		{"a return of a missing line", []row{{0, "A", "TEE", -2, 100}}, nil},
 		{
 			"a return leaves price and title",
 			[]row{{0, "A", "TEE", 5, 100}, {0, "A", "RETURN", -2, 7}},
@@ -75,7 +75,7 @@ func TestCompare(t *testing.T) {
 		change func(c *api.Cart)
 		want   []string
 	}{
-		{"as it should be", func(*api.Cart) {}, nil},
+		{"correct", func(*api.Cart) {}, nil},
 		{"quantity", func(c *api.Cart) { a(c).Quantity = 1 }, []string{"line A: quantity 1, expected 2 (-1)"}},
 		{"price", func(c *api.Cart) { a(c).UnitPrice.Amount = 249 }, []string{"line A: unit price GBP 2.49, expected GBP 2.50"}},
 		{"currency", func(c *api.Cart) { a(c).UnitPrice.Currency = "EUR" }, []string{`line A: unit price 250 of "EUR", expected GBP 2.50`}},
@@ -83,7 +83,7 @@ func TestCompare(t *testing.T) {
 		{"subtotal", func(c *api.Cart) { a(c).Subtotal.Amount++ }, []string{"line A: subtotal GBP 5.01, expected GBP 5.00"}},
 		{"title", func(c *api.Cart) { a(c).Title = new("TEE ") }, []string{`line A: title "TEE ", expected "TEE"`}},
 		{"no title", func(c *api.Cart) { a(c).Title = nil }, []string{`line A: no title, expected "TEE"`}},
-		{"title from nowhere", func(c *api.Cart) { b(c).Title = new("MUG") }, []string{`line B: title "MUG", expected none`}},
+		{"unexpected title", func(c *api.Cart) { b(c).Title = new("MUG") }, []string{`line B: title "MUG", expected none`}},
 		{"line lost", func(c *api.Cart) { c.LineItems = c.LineItems[1:] }, []string{"line A: not in the cart, expected 2"}},
 		{
 			"line resurrected",
@@ -91,7 +91,7 @@ func TestCompare(t *testing.T) {
 			[]string{"line C: 3 in the cart, expected none"},
 		},
 		{
-			"line from nowhere",
+			"unexpected line",
 			func(c *api.Cart) { c.LineItems = append(c.LineItems, api.LineItem{SKU: "X", Quantity: 3}) },
 			[]string{"line X: 3 in the cart, expected none"},
 		},

@@ -57,7 +57,7 @@ func chartsOf(r *result.Result) []chart {
 				return *s.Convergence
 			}),
 			byPercentile("Convergence lag by percentile",
-				curve{"from the acknowledgement of a write", blue, lag.FromAnswer.Values()}, curve{"from its sending", green, lag.FromSend.Values()}),
+				curve{"since the write was acknowledged", blue, lag.FromAnswer.Values()}, curve{"since it was sent", green, lag.FromSend.Values()}),
 		)
 	}
 	return charts
@@ -99,7 +99,7 @@ func overTime(r *result.Result, title string, of func(result.Second) result.Late
 
 // answers draws how many requests were answered in each second, and how many failed.
 func throughput(r *result.Result) chart {
-	c := chart{Title: "Requests a second"}
+	c := chart{Title: "Requests per second"}
 	var answered, failed []point
 	hi := 1.0
 	for _, s := range r.Timeline {

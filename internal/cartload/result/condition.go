@@ -42,19 +42,19 @@ func ParseConditions(text string) (all []Condition, err error) {
 		switch c.metric {
 		case "p":
 			if c.percent, err = strconv.ParseFloat(percent, 64); err != nil || c.percent > 100 {
-				return nil, fmt.Errorf("%q: there is no percentile %s", part, percent)
+				return nil, fmt.Errorf("%q: invalid percentile %s", part, percent)
 			}
 			fallthrough
 		case "max":
 			var d time.Duration
 			if d, err = time.ParseDuration(limit); err != nil {
-				return nil, fmt.Errorf("%q: %q is no duration, as 20ms", part, limit)
+				return nil, fmt.Errorf("%q: %q is not a duration such as 20ms", part, limit)
 			}
 			c.limit = d.Seconds() * 1000
 		case "err":
 			number, isPercent := strings.CutSuffix(limit, "%")
 			if c.limit, err = strconv.ParseFloat(number, 64); err != nil || !isPercent || !(c.limit >= 0 && c.limit <= 100) {
-				return nil, fmt.Errorf("%q: %q is no share, as 0.1%%", part, limit)
+				return nil, fmt.Errorf("%q: %q is not a percentage such as 0.1%%", part, limit)
 			}
 			c.limit /= 100
 		case "rate":
@@ -74,7 +74,7 @@ type Verdict struct {
 	Held      bool   `json:"held"`
 }
 
-func (v Verdict) String() string { return v.Condition + ": it was " + v.Measured }
+func (v Verdict) String() string { return v.Condition + ": measured " + v.Measured }
 
 // judge compares a result with a condition. What was not measured holds none.
 func (c Condition) judge(r *Result) Verdict {

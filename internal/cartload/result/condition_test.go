@@ -48,7 +48,7 @@ func TestConditions(t *testing.T) {
 	}
 	for text, why := range map[string]string{
 		"": "is not a condition", "p99": "is not a condition", "p99=1s": "is not a condition", "avg<1s": "is not a condition", "lag.rate>1": "is not a condition", "lag<1s": "is not a condition", "p99<1s,": `"" is not a condition`,
-		"p101<1s": "no percentile 101", "p99<20": `"20" is no duration`, "err<1": `"1" is no share`, "err<101%": "no share", "err<NaN%": "no share", "rate>x": `"x" is no rate`,
+		"p101<1s": "invalid percentile 101", "p99<20": `"20" is not a duration`, "err<1": `"1" is not a percentage`, "err<101%": "not a percentage", "err<NaN%": "not a percentage", "rate>x": `"x" is not a rate`,
 	} {
 		if _, err := ParseConditions(text); err == nil || !strings.Contains(err.Error(), why) {
 			t.Errorf("%q: %v", text, err)

@@ -46,14 +46,14 @@ func Read(path string) (Rounds, error) {
 		Rounds
 	}
 	if err := json.Unmarshal(content, &file); err != nil {
-		return Rounds{}, fmt.Errorf("%s is not what --json writes: %w", path, err)
+		return Rounds{}, fmt.Errorf("%s is not a result file written by --json: %w", path, err)
 	}
 	if len(file.Runs) == 0 {
 		file.Runs = []*Result{&file.Result}
 	}
 	for _, r := range slices.Concat(file.Runs, file.Against) {
 		if r == nil || r.Requests <= 0 || r.Seconds <= 0 || len(r.Timeline) == 0 {
-			return Rounds{}, fmt.Errorf("%s is no result of a run in which requests were made", path)
+			return Rounds{}, fmt.Errorf("%s is not the result of a run that sent requests", path)
 		}
 		if err := r.check(); err != nil {
 			return Rounds{}, fmt.Errorf("%s: %w", path, err)
@@ -118,7 +118,7 @@ func ReadRuns(paths []string) (runs []*Result, err error) {
 				return nil, err
 			}
 			if len(z.Against) > 0 {
-				return nil, fmt.Errorf("%s has both sides of a comparison: give it to cartload compare alone", file)
+				return nil, fmt.Errorf("%s contains both sides of a comparison: pass it to cartload compare on its own", file)
 			}
 			for _, r := range z.Runs {
 				if slices.ContainsFunc(runs, func(z *Result) bool { return z.Started.Equal(r.Started) && z.All == r.All }) {

@@ -29,10 +29,10 @@ func Merge(runs []*Result) (total *Result, warnings []string, err error) {
 	}
 	detailed := !slices.ContainsFunc(runs, func(r *Result) bool { return r.FromSend.Histogram == "" })
 	if !detailed {
-		warnings = append(warnings, "an earlier cartload kept no histograms by kind, so the sum has the latencies of all requests only")
+		warnings = append(warnings, "a result from an older cartload has no per-kind histograms, so the merged result has only overall latencies")
 	}
 	if slices.ContainsFunc(runs, func(r *Result) bool { return r.Verification != nil || r.Replay != nil || r.Verdicts != nil }) {
-		warnings = append(warnings, "what was asserted, verified or read back is not in the sum: see each result")
+		warnings = append(warnings, "assertions, verifications and replay checks are not merged: see the individual results")
 	}
 	for _, r := range runs {
 		if r.Closed != first.Closed {
@@ -40,7 +40,7 @@ func Merge(runs []*Result) (total *Result, warnings []string, err error) {
 		}
 		late := r.Started.Sub(first.Started).Round(time.Second)
 		if !r.beganWith(first) {
-			warnings = append(warnings, fmt.Sprintf("a run began %v after the first, by its clock: the rate is over the time in which any of them ran", late))
+			warnings = append(warnings, fmt.Sprintf("a run started %v after the first, by its own clock: the rate is averaged over the time in which any run was active", late))
 		}
 		total.addTimeline(r, min(late.Seconds(), math.Ceil(total.DueSeconds)))
 		total.addCounts(r)
@@ -55,7 +55,7 @@ func Merge(runs []*Result) (total *Result, warnings []string, err error) {
 }
 
 // ErrOpenAndClosed refuses to compare or add up such loads.
-var ErrOpenAndClosed = errors.New("one load was open and the other one closed: their latencies are not the same thing")
+var ErrOpenAndClosed = errors.New("cannot combine an open-loop run with a closed-loop run: their latencies are not comparable")
 
 func (r *Result) addCounts(other *Result) {
 	r.Generators += max(1, other.Generators)

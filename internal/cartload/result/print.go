@@ -23,7 +23,7 @@ func (r *Result) Print(w io.Writer) error {
 	printLatencies(&b, slices.DeleteFunc(r.rows(), r.isRedundant), r.Failed() > 0)
 	printAdvice(&b, display.Breakdown(r.Problems))
 	if r.Verification != nil {
-		b.WriteString("\nverified beside the load\n")
+		b.WriteString("\nverification during the load\n")
 		r.Verification.write(&b)
 	}
 	if r.Replay != nil {
@@ -36,7 +36,7 @@ func (r *Result) Print(w io.Writer) error {
 
 // Brief returns the result in one line.
 func (r *Result) Brief() string {
-	text := fmt.Sprintf("%.1f answered a second, p50 %.2f ms, p99 %.2f ms, %s failed", r.Rate, r.All.P50, r.All.P99, display.Thousands(r.Failed()))
+	text := fmt.Sprintf("%.1f successes per second, p50 %.2f ms, p99 %.2f ms, %s failed", r.Rate, r.All.P50, r.All.P99, display.Thousands(r.Failed()))
 	if len(r.Problems) > 0 {
 		text += " (" + display.Breakdown(r.Problems) + ")"
 	}
@@ -49,14 +49,14 @@ func (r *Result) printTotals(b *bytes.Buffer) {
 	if r.Seed > 0 {
 		how += fmt.Sprintf(", seed %d", r.Seed)
 	}
-	rate := fmt.Sprintf("%.1f a second", r.Rate)
+	rate := fmt.Sprintf("%.1f per second", r.Rate)
 	if tail := r.Seconds - r.DueSeconds; tail >= 0.1 {
 		rate += fmt.Sprintf("; the last request ended %.1f s later", tail)
 	}
 	t.Add("requests", display.Thousands(r.Requests), how)
 	t.Add("answered", display.Thousands(r.Answered), rate)
 	t.Add("failed", display.Thousands(display.Sum(r.Problems)), display.Breakdown(r.Problems))
-	t.Add("dropped", display.Thousands(r.Dropped), map[bool]string{true: "no connection was free in time: more of them, or less load"}[r.Dropped > 0])
+	t.Add("dropped", display.Thousands(r.Dropped), map[bool]string{true: "no connection was free in time: raise --connections or lower the rate"}[r.Dropped > 0])
 	for i, p := range r.Processes {
 		name := "generator"
 		if i > 0 {
@@ -66,7 +66,7 @@ func (r *Result) printTotals(b *bytes.Buffer) {
 			t.Add(name, "unknown", p.Unknown)
 			continue
 		}
-		t.Add(name, fmt.Sprintf("%.0f µs", p.PerRequest), fmt.Sprintf("CPU a request, %.2f of a core; %d MB", p.CPUSeconds/r.Seconds, p.Memory>>20))
+		t.Add(name, fmt.Sprintf("%.0f µs", p.PerRequest), fmt.Sprintf("CPU per request, %.2f of a core; %d MB", p.CPUSeconds/r.Seconds, p.Memory>>20))
 	}
 	for _, v := range r.Verdicts {
 		t.Add(v.Condition, v.Measured, map[bool]string{true: "holds", false: "does not hold"}[v.Held])
@@ -153,7 +153,7 @@ func (r *Result) Records() [][]string {
 
 func printAdvice(b *bytes.Buffer, rejections string) {
 	if text := endpoint.Advice(rejections); text != "" {
-		fmt.Fprintln(b, "\nrefused: "+text)
+		fmt.Fprintln(b, "\nrejected: "+text)
 	}
 }
 

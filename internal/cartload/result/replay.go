@@ -56,7 +56,7 @@ func (rep *Replay) Broken() string {
 		}
 	}
 	part(int64(rep.Mismatches), "mismatch", "mismatches")
-	part(display.Sum(rep.Refusals), "request refused", "requests refused")
+	part(display.Sum(rep.Refusals), "request rejected", "requests rejected")
 	part(rep.Unacknowledged, "request not acknowledged", "requests not acknowledged")
 	return strings.Join(parts, ", ")
 }
@@ -72,20 +72,20 @@ func (rep *Replay) write(b *bytes.Buffer) {
 		t.Add("rows skipped", display.Thousands(display.Sum(rep.RowsSkipped)), display.Breakdown(rep.RowsSkipped))
 	}
 	t.Add("retries", display.Thousands(display.Sum(rep.Retries)), display.Breakdown(rep.Retries))
-	t.Add("replayed answers", display.Thousands(rep.Replayed), "")
+	t.Add("replayed responses", display.Thousands(rep.Replayed), "")
 	t.Add("abandoned carts", display.Thousands(rep.Abandoned), "at most")
 	t.Add("contexts dropped", display.Thousands(rep.Dropped), "")
-	t.Add("refusals", display.Thousands(display.Sum(rep.Refusals)), display.Breakdown(rep.Refusals))
+	t.Add("rejections", display.Thousands(display.Sum(rep.Refusals)), display.Breakdown(rep.Refusals))
 	t.Add("unacknowledged", display.Thousands(rep.Unacknowledged), "")
 	for _, e := range rep.Regions {
 		t.Add("entered at "+e.Region, display.Thousands(int64(e.Carts))+" carts", "of "+strings.Join(e.Countries, ", "))
 	}
 	if rep.Late > 0 {
-		t.Add("late in other regions", display.Thousands(int64(rep.Late)), fmt.Sprintf("of the reads, until %.2f s after the last answer", rep.LateSeconds))
+		t.Add("late in other regions", display.Thousands(int64(rep.Late)), fmt.Sprintf("reads, until %.2f s after the last response", rep.LateSeconds))
 	}
 	t.Add("mismatches", display.Thousands(int64(rep.Mismatches)), fmt.Sprintf("in %s carts read back, p50 %.2f ms, p99 %.2f ms", display.Thousands(rep.CartsReadBack), rep.Reading.P50, rep.Reading.P99))
 	b.WriteString(t.Left())
-	printFirst(b, "refused or not acknowledged", rep.FirstFailures, rep.Failures)
+	printFirst(b, "rejected or not acknowledged", rep.FirstFailures, rep.Failures)
 	printFirst(b, "mismatches", rep.FirstMismatches, rep.Mismatches)
 	printAdvice(b, fmt.Sprint(rep.Retries, rep.FirstFailures))
 }

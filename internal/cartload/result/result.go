@@ -118,17 +118,17 @@ func (r *Result) Load() string {
 		parts = append(parts, fmt.Sprintf("%d generators", r.Generators))
 	}
 	if r.Closed {
-		parts = append(parts, "as fast as answers come")
+		parts = append(parts, "closed loop")
 	}
 	for _, s := range r.stages() {
 		if s.From == s.To {
-			parts = append(parts, fmt.Sprintf("%v a second for %v", s.From, s.For))
+			parts = append(parts, fmt.Sprintf("%v per second for %v", s.From, s.For))
 		} else {
-			parts = append(parts, fmt.Sprintf("%v to %v a second in %v", s.From, s.To, s.For))
+			parts = append(parts, fmt.Sprintf("%v to %v per second over %v", s.From, s.To, s.For))
 		}
 	}
 	if r.Arrivals == "poisson" {
-		parts = append(parts, "at random times")
+		parts = append(parts, "Poisson arrivals")
 	}
 	return strings.Join(append(parts, fmt.Sprintf("%d connections", r.Connections), display.Thousands(int64(r.Carts))+" carts"), ", ")
 }
@@ -140,7 +140,7 @@ func (r *Result) Since() string {
 		s = "from when requests were sent"
 	}
 	if r.Replay != nil {
-		s += " until they were acknowledged, with all repetitions"
+		s += " until they were acknowledged, including retries"
 	}
 	return s
 }

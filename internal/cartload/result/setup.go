@@ -15,7 +15,7 @@ type Setup map[string]string
 func Differences(runs []*Result) (all []string) {
 	recorded := slices.DeleteFunc(slices.Clone(runs), func(r *Result) bool { return r.Setup == nil })
 	if len(recorded) < len(runs) {
-		all = append(all, "versions, mix, lines, durability, machine: not recorded by an earlier cartload")
+		all = append(all, "versions, mix, lines, durability, machine: not recorded by an older cartload")
 	}
 	joint := jointSetup(recorded)
 	for _, name := range slices.Sorted(maps.Keys(joint)) {

@@ -45,9 +45,9 @@ func (v *Verification) Broken() string {
 		{v.Lost, "writes lost"},
 		{v.Resurfaced, "removals undone"},
 		{v.Doubled, "writes counted twice"},
-		{v.Sessions, "answers that went back"},
-		{v.Wrong, "answers wrong"},
-		{v.Unequal, "carts not the same everywhere"},
+		{v.Sessions, "stale responses"},
+		{v.Wrong, "invalid responses"},
+		{v.Unequal, "carts that did not converge"},
 	} {
 		if part.n > 0 {
 			parts = append(parts, fmt.Sprintf("%s: %d", part.what, part.n))
@@ -76,15 +76,15 @@ func (v *Verification) write(b *bytes.Buffer) {
 	line("writes acknowledged", v.Acknowledged, fmt.Sprintf("%s by peers, %s by databases; to %s carts", display.Thousands(v.ByPeers), display.Thousands(v.Acknowledged-v.ByPeers), display.Thousands(v.Carts)))
 	line("of unknown outcome", v.Unknown, "")
 	line("reads", v.Reads, "")
-	line("attempts repeated", display.Sum(v.Retries), display.Breakdown(v.Retries))
+	line("retries", display.Sum(v.Retries), display.Breakdown(v.Retries))
 	line("lost", int64(v.Lost), units("missing", v.MissingUnits))
-	line("removed and back", int64(v.Resurfaced), "")
+	line("removals undone", int64(v.Resurfaced), "")
 	line("counted twice", int64(v.Doubled), units("too many", v.ExtraUnits))
-	line("answers that went back", int64(v.Sessions), "behind what their client had read or written")
-	line("wrong answers", int64(v.Wrong), "")
-	line("carts that differ", int64(v.Unequal), fmt.Sprintf("%.2f s after the last answer", v.Converged))
+	line("stale responses", int64(v.Sessions), "older than their client's earlier reads or writes")
+	line("invalid responses", int64(v.Wrong), "")
+	line("carts that differ", int64(v.Unequal), fmt.Sprintf("%.2f s after the last response", v.Converged))
 	if v.Lag == nil {
-		t.Add("convergence lag", "-", "nothing to measure: it takes two targets")
+		t.Add("convergence lag", "-", "not measured: needs two targets")
 	}
 	b.WriteString(t.Left())
 	if v.Lag != nil {
@@ -123,16 +123,16 @@ func (c *Convergence) Where() string {
 }
 
 func (c *Convergence) write(b *bytes.Buffer) {
-	fmt.Fprintln(b, "\nconvergence lag in ms, until the events of a cart show a write "+c.Where())
+	fmt.Fprintln(b, "\nconvergence lag in ms, until a write appears in the cart's event stream "+c.Where())
 	printLatencies(b, c.rows(), false)
 	if c.Unseen > 0 {
-		fmt.Fprintf(b, "%s of these were not shown in time, and count with the time until they were given up\n", display.Thousands(c.Unseen))
+		fmt.Fprintf(b, "%s of these did not appear in time, and count with the time spent waiting for them\n", display.Thousands(c.Unseen))
 	}
 }
 
 func (c *Convergence) rows() []latencyRow {
 	return []latencyRow{
-		{phase, "from its acknowledgement", Group{Distribution: c.FromAnswer}},
-		{phase, "from its sending", Group{Distribution: c.FromSend}},
+		{phase, "since acknowledgement", Group{Distribution: c.FromAnswer}},
+		{phase, "since sending", Group{Distribution: c.FromSend}},
 	}
 }

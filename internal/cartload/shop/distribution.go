@@ -50,9 +50,9 @@ func ParseWeights(text string, names []string) ([]float64, error) {
 		case i < 0:
 			return nil, fmt.Errorf("%q is not one of %s", name, strings.Join(names, ", "))
 		case named[i]:
-			return nil, fmt.Errorf("%q is there twice", name)
+			return nil, fmt.Errorf("%q is given twice", name)
 		case err != nil || !(weight >= 0 && weight <= 1e9): // which NaN is not
-			return nil, fmt.Errorf("%q is not NAME=WEIGHT, as %s=3", part, name)
+			return nil, fmt.Errorf("%q is not NAME=WEIGHT, such as %s=3", part, name)
 		}
 		weights[i], named[i] = weight, true
 		all += weight

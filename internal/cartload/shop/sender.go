@@ -173,14 +173,14 @@ func (s *sender) create(sh *shopper, target int) (driver.Outcome, error) {
 // refusedCart says why a target made no cart, and what to do.
 func createError(target, problem, detail string) error {
 	if problem == "404" {
-		return fmt.Errorf("%s has no carts: is it where cartd serves its API?", target)
+		return fmt.Errorf("%s returns 404 for /v1/carts: is this the address of cartd's API?", target)
 	}
-	err := endpoint.Advise(fmt.Errorf("%s refuses a cart: %s", target, strings.TrimRight(problem+": "+detail, ".: ")))
+	err := endpoint.Advise(fmt.Errorf("%s cannot create a cart: %s", target, strings.TrimRight(problem+": "+detail, ".: ")))
 	if problem == "connection" && strings.HasPrefix(target, "http:") {
 		return fmt.Errorf("%w; if it serves TLS, use https://", err)
 	}
 	if endpoint.RejectsPrices(detail) {
-		return fmt.Errorf("%w, or leave them out with --prices=false", err)
+		return fmt.Errorf("%w, or omit prices with --prices=false", err)
 	}
 	return err
 }

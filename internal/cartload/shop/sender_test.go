@@ -22,7 +22,7 @@ func TestPlan(t *testing.T) {
 	for kind, shoppers := range both {
 		for shopper, got := range shoppers {
 			if want := n / 10 * []float64{0.5, 0.25, 0.25}[kind]; math.Abs(got-want) > 5*math.Sqrt(want) {
-				t.Errorf("shopper %d does %s %v times, not %v", shopper, result.KindNames[kind], got, want)
+				t.Errorf("shopper %d does %s %v times, want %v", shopper, result.KindNames[kind], got, want)
 			}
 		}
 	}

@@ -36,7 +36,7 @@ func Remote(admin string, roots *x509.CertPool) (Source, error) {
 	return func() (Process, error) {
 		p := Process{Name: u.Host + u.Path}
 		if err := p.scrape(client, address+"/metrics"); err != nil {
-			return p, fmt.Errorf("no metrics at %s, which has to be the --admin-listen of a node: %w", p.Name, err)
+			return p, fmt.Errorf("cannot read metrics at %s, which must be a node's --admin-listen address: %w", p.Name, err)
 		}
 		return p, nil
 	}, nil

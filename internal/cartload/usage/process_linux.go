@@ -43,8 +43,8 @@ func serversHere(targets []string) (pids []int) {
 	if err != nil {
 		return nil
 	}
-	sockets, _ := fs.NetTCP() //nolint:staticcheck // instead of it a library for netlink is advised, which this is not worth
-	six, _ := fs.NetTCP6()    //nolint:staticcheck // likewise
+	sockets, _ := fs.NetTCP() //nolint:staticcheck // the recommended netlink library is not worth a dependency here
+	six, _ := fs.NetTCP6()    //nolint:staticcheck // as above
 	sockets = append(sockets, six...)
 	wanted := make(map[string]bool)
 	for _, target := range targets {

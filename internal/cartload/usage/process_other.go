@@ -5,7 +5,7 @@ package usage
 import "errors"
 
 func usageOf(int) (Process, error) {
-	return Process{}, errors.New("the CPU time of processes is read on Linux only")
+	return Process{}, errors.New("process CPU time is available only on Linux")
 }
 
 func serversHere([]string) []int { return nil }

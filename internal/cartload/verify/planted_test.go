@@ -9,7 +9,7 @@ import (
 	"cartd/internal/testutil/fakecart"
 )
 
-var trials = flag.Int("trials", 3, "how often each kind of damage is planted")
+var trials = flag.Int("trials", 3, "number of trials for each kind of damage")
 
 // TestPlantedDamageIsFound: one write is damaged, at another point in each trial, while clients go on writing over it.
 func TestPlantedDamageIsFound(t *testing.T) {
@@ -33,7 +33,7 @@ func TestPlantedDamageIsFound(t *testing.T) {
 					t.Errorf("%s, trial %d, %d units: %+v", name, trial, s.Damaged(), v)
 				}
 				if units := v.MissingUnits + v.ExtraUnits; v.Lost+v.Doubled > 0 && units != int64(s.Damaged()) {
-					t.Errorf("%s, trial %d: %d units told of %d: %q", name, trial, units, s.Damaged(), v.Findings)
+					t.Errorf("%s, trial %d: got %d damaged units, want %d: %q", name, trial, units, s.Damaged(), v.Findings)
 				}
 			})
 		}

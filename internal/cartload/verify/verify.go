@@ -98,7 +98,7 @@ func (w *Verifier) Position() (done, all int64) {
 // Text says what they have done so far.
 func (w *Verifier) Text() string {
 	t := w.clients.Totals()
-	return fmt.Sprintf("%s writes acknowledged, %s reads, %s attempts repeated, %s answers wrong",
+	return fmt.Sprintf("%s writes acknowledged, %s reads, %s retries, %s invalid or stale responses",
 		display.Thousands(t.Acknowledged), display.Thousands(t.Reads), display.Thousands(display.Sum(t.Retries)), display.Thousands(t.Wrong+t.Sessions))
 }
 

@@ -107,7 +107,7 @@ func TestUnknown(t *testing.T) {
 			t.Errorf("%v, want %v", err, want)
 		}
 		if len(r.carts) > 0 {
-			t.Error("it keeps a cart that there is not")
+			t.Error("the recorder kept a record of a missing cart")
 		}
 	}
 }

@@ -114,7 +114,7 @@ func (w *world) write(words []string) {
 		n.seen = n.state.VV
 		return
 	default:
-		w.t.Fatalf("%q is no verb", words[1])
+		w.t.Fatalf("unknown verb %q", words[1])
 	}
 	w.author(words[0], d)
 }

@@ -29,7 +29,7 @@ func (v Verdict) String() string {
 		s = fmt.Sprintf("acknowledged %d units, found %d", v.Acknowledged, v.Found)
 	}
 	if v.Unseen > 0 {
-		s += fmt.Sprintf("; %d more were not looked at in time", v.Unseen)
+		s += fmt.Sprintf("; %d more could not be checked in time", v.Unseen)
 	}
 	return s
 }

@@ -129,9 +129,9 @@ func Start(ctx context.Context, o Options) (*Load, error) {
 func (l *Load) Change(c Change) error {
 	switch {
 	case c.Rate != nil && !(*c.Rate >= 0 && *c.Rate <= maxRate): // so that it holds for NaN
-		return fmt.Errorf("rate is %v, not 0 to %d", *c.Rate, maxRate)
+		return fmt.Errorf("rate is %v, but must be between 0 and %d", *c.Rate, maxRate)
 	case c.Reads != nil && !(*c.Reads >= 0 && *c.Reads <= 1):
-		return fmt.Errorf("reads are %v, not 0 to 1", *c.Reads)
+		return fmt.Errorf("reads is %v, but must be between 0 and 1", *c.Reads)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -47,14 +47,14 @@ func TestLong(t *testing.T) {
 			t.Errorf("%+v", s)
 		}
 		if s.RequestsPerSecond < 150 || s.RequestsPerSecond > 250 {
-			t.Errorf("%v requests per second, not about 200", s.RequestsPerSecond)
+			t.Errorf("%v requests per second, want about 200", s.RequestsPerSecond)
 		}
 		if s.ConvergedP50 < 19 || s.ConvergedP99 > 30 {
-			t.Errorf("converged in %v to %v ms, not %v", s.ConvergedP50, s.ConvergedP99, lag)
+			t.Errorf("converged in %v to %v ms, want %v", s.ConvergedP50, s.ConvergedP99, lag)
 		}
 		w.change(func() {
 			if w.Created < 70 || len(w.Carts) > shoppers+10 || len(l.retired) > 10 {
-				t.Errorf("%d of %d carts are there, %d wait", len(w.Carts), w.Created, len(l.retired))
+				t.Errorf("%d of %d carts remain, %d retired carts are waiting", len(w.Carts), w.Created, len(l.retired))
 			}
 		})
 	}, allFound)
@@ -79,11 +79,11 @@ func TestChange(t *testing.T) {
 		before := l.State()
 		time.Sleep(testutil.Size(compareEvery+time.Second, 20*time.Second))
 		if s := l.State(); s.Acknowledged > before.Acknowledged+100 {
-			t.Errorf("%d units are acknowledged after %d, and shoppers only read", s.Acknowledged, before.Acknowledged)
+			t.Errorf("acknowledged units rose to %d from %d although shoppers only read", s.Acknowledged, before.Acknowledged)
 		}
 		for _, bad := range []float64{-1, math.NaN(), maxRate + 1} {
 			if l.Change(Change{Rate: &bad}) == nil || l.Change(Change{Rate: &none, Reads: &bad}) == nil {
-				t.Errorf("%v is taken", bad)
+				t.Errorf("%v was accepted, want an error", bad)
 			}
 		}
 		if s := l.State(); s.Rate != many || s.Reads != all {
@@ -118,7 +118,7 @@ func TestErased(t *testing.T) {
 		}
 		w.change(func() {
 			if w.Created < shoppers+10 {
-				t.Errorf("%d carts were created, and few of them left", w.Created)
+				t.Errorf("only %d carts were created, so too few were retired", w.Created)
 			}
 		})
 	}, allFound)
@@ -166,7 +166,7 @@ func TestSevered(t *testing.T) {
 				t.Errorf("%d units are acknowledged after %d", s.Acknowledged, before.Acknowledged)
 			}
 			if s.Everywhere > s.Found-1000 {
-				t.Errorf("%s is cut off, and %d of %d units are said to be everywhere", region, s.Everywhere, s.Found)
+				t.Errorf("%s is cut off, but %d of %d units count as found everywhere", region, s.Everywhere, s.Found)
 			}
 			w.Heal()
 			time.Sleep(testutil.Size(25*time.Second, 40*time.Second))

@@ -103,7 +103,7 @@ func (h *Host) untrack(e io.Closer) {
 func (h *Host) parseOwnAddr(addr string) (netip.AddrPort, error) {
 	a, err := netip.ParseAddrPort(addr)
 	if err == nil && a.Addr() != h.address {
-		err = fmt.Errorf("%s is no address of %s", addr, h.name)
+		err = fmt.Errorf("%s is not an address of %s", addr, h.name)
 	}
 	return a, err
 }

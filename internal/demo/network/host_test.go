@@ -30,7 +30,7 @@ func TestDial(t *testing.T) {
 	n, a, b := hosts(t)
 	ctx := t.Context()
 	if _, err := b.Listen(ctx, "10.0.0.1:80"); err == nil {
-		t.Error("it listens at another host's address")
+		t.Error("Listen succeeded on another host's address")
 	}
 	l, err := b.Listen(ctx, "10.0.0.2:80")
 	if err != nil {
@@ -40,10 +40,10 @@ func TestDial(t *testing.T) {
 		t.Errorf("twice: %v", err)
 	}
 	if _, err := a.Dial(ctx, "10.0.0.2:81"); !errors.Is(err, syscall.ECONNREFUSED) {
-		t.Errorf("a port where nobody listens: %v", err)
+		t.Errorf("dialing a closed port: %v", err)
 	}
 	if _, err := a.Dial(ctx, "10.0.0.3:80"); !errors.Is(err, syscall.EHOSTUNREACH) {
-		t.Errorf("a host that there is not: %v", err)
+		t.Errorf("dialing an unknown host: %v", err)
 	}
 	go func() {
 		for {
@@ -131,13 +131,13 @@ func TestPackets(t *testing.T) {
 	n.Change("a", "b", func(l *Link) { *l = Link{} })
 	send("lost")
 	if _, traffic := n.Look("a", "b"); traffic != (Traffic{Messages: 3, Bytes: 12}) {
-		t.Errorf("%+v went there", traffic)
+		t.Errorf("got traffic %+v, want 3 messages of 12 bytes in total", traffic)
 	}
 	idle(t, from.(*packets))
 	b.Resume()
 	send("there")
 	if got := <-come; got != (packet{"there", netip.MustParseAddrPort("10.0.0.1:80")}) {
-		t.Errorf("%+v came", got)
+		t.Errorf("received %+v", got)
 	}
 	n.Change("a", "b", func(l *Link) { l.Delay = time.Hour })
 	send("under way when the port is closed")
@@ -145,7 +145,7 @@ func TestPackets(t *testing.T) {
 	b.Kill()
 	<-done
 	if len(come) > 0 {
-		t.Errorf("%+v came, too", <-come)
+		t.Errorf("unexpectedly received %+v", <-come)
 	}
 }
 
@@ -165,7 +165,7 @@ func idle(t *testing.T, p *packets) {
 		select {
 		case <-ticker.C:
 		case <-deadline:
-			t.Fatalf("%d datagrams are under way", n)
+			t.Fatalf("%d datagrams are still in flight", n)
 		}
 	}
 }

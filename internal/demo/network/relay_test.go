@@ -72,7 +72,7 @@ func TestDelayAndOrder(t *testing.T) {
 			t.Errorf("after %v: %q", time.Since(began), got)
 		}
 		if got := receiveFor(t, p.ba, time.Second); got != strings.Join(words, " ")+" " {
-			t.Errorf("heard %q", got)
+			t.Errorf("received %q", got)
 		}
 	})
 }
@@ -86,7 +86,7 @@ func TestLoss(t *testing.T) {
 		if got := receiveFor(t, p.ba, 200*time.Millisecond); len(got) >= 4*len(words) {
 			t.Error("nothing was lost")
 		} else if got += receiveFor(t, p.ba, time.Minute); got != strings.Join(words, " ")+" " {
-			t.Errorf("heard %q", got)
+			t.Errorf("received %q", got)
 		}
 	})
 }
@@ -100,15 +100,15 @@ func TestCut(t *testing.T) {
 				p.Change("a", "b", func(l *Link) { l.Cut, l.Loss = cut.Cut, cut.Loss })
 				send(t, p.ab, "meanwhile")
 				if got := receiveFor(t, p.ba, time.Minute); got != "" {
-					t.Errorf("heard %q", got)
+					t.Errorf("received %q", got)
 				}
 				send(t, p.ba, "back")
 				if got := receiveFor(t, p.ab, time.Second); got != "back " {
-					t.Errorf("the other way: %q", got)
+					t.Errorf("reverse direction: received %q", got)
 				}
 				p.Change("a", "b", func(l *Link) { l.Cut, l.Loss = false, 0 })
 				if got := receiveFor(t, p.ba, time.Second); got != "before meanwhile " {
-					t.Errorf("heard %q after the cut", got)
+					t.Errorf("received %q after the cut", got)
 				}
 			})
 		})
@@ -127,7 +127,7 @@ func TestFlap(t *testing.T) {
 		}
 		for i := range heard {
 			if heard[i] != (i%2 == 0) {
-				t.Errorf("heard at every other time: %v", heard)
+				t.Errorf("got %v, want every other message to arrive", heard)
 				break
 			}
 		}
@@ -140,14 +140,14 @@ func TestKill(t *testing.T) {
 		send(t, p.ab, "before")
 		p.a.Kill()
 		if _, err := io.WriteString(p.ab, "after"); err == nil {
-			t.Error("it can still speak")
+			t.Error("a killed host can still write")
 		}
 		began := time.Now()
 		if got := receiveFor(t, p.ba, time.Minute); got != "before " || time.Since(began) > time.Second {
-			t.Errorf("heard %q after %v", got, time.Since(began))
+			t.Errorf("received %q after %v", got, time.Since(began))
 		}
 		if _, err := p.a.Dial(t.Context(), "10.0.0.2:1"); !errors.Is(err, errKilled) {
-			t.Errorf("dialled: %v", err)
+			t.Errorf("Dial: got %v, want errKilled", err)
 		}
 	})
 }
@@ -158,11 +158,11 @@ func TestPause(t *testing.T) {
 		send(t, p.ab, "from")
 		send(t, p.ba, "to")
 		if out, in := receiveFor(t, p.ba, time.Minute), receiveFor(t, p.ab, time.Minute); out+in != "" {
-			t.Errorf("it said %q and heard %q", out, in)
+			t.Errorf("paused host sent %q and received %q", out, in)
 		}
 		p.a.Resume()
 		if out, in := receiveFor(t, p.ba, time.Second), receiveFor(t, p.ab, time.Second); out != "from " || in != "to " {
-			t.Errorf("then it said %q and heard %q", out, in)
+			t.Errorf("resumed host sent %q and received %q", out, in)
 		}
 	})
 }
@@ -179,7 +179,7 @@ func TestSlowReader(t *testing.T) {
 			}
 		}
 		if sent < maxFlight*maxSegment || sent > (maxFlight+4)*maxSegment {
-			t.Errorf("%d bytes are under way", sent)
+			t.Errorf("%d bytes are in flight", sent)
 		}
 		if got := len(receiveFor(t, p.ba, time.Minute)); got != sent {
 			t.Errorf("%d of %d bytes arrived", got, sent)
@@ -210,7 +210,7 @@ func TestBottleneck(t *testing.T) {
 		send(t, p.ab, "one", "two")
 		for _, want := range []string{"", "one ", "two "} {
 			if got := receiveFor(t, p.ba, time.Second); got != want {
-				t.Errorf("heard %q, not %q", got, want)
+				t.Errorf("received %q, want %q", got, want)
 			}
 		}
 	})
