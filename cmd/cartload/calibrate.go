@@ -40,7 +40,7 @@ cartd and the network.`,
 				return fmt.Errorf("--duration %s must be above 0", duration)
 			}
 			var f loadFlags
-			f.flags(pflag.NewFlagSet("", pflag.ContinueOnError)) // the defaults
+			f.flags(pflag.NewFlagSet("", pflag.ContinueOnError)) // sets the defaults
 			f.options.Connections = connections
 			if _, err := f.check(cmd.ErrOrStderr()); err != nil {
 				return err
@@ -104,10 +104,11 @@ func calibrate(ctx context.Context, f loadFlags, d time.Duration, stdout, stderr
 	return err
 }
 
-// idle is a process that serves the same answers to everybody, so that its CPU time is told apart.
+// noopServer is a child process that gives the same response to every request. It is a separate process so that its CPU
+// time is not counted as the generator's.
 type noopServer struct {
 	command *exec.Cmd
-	input   io.Closer // whose end is that of the process
+	input   io.Closer // the child's stdin; closing it stops the child
 	url     string
 }
 
@@ -142,10 +143,11 @@ func startNoopServer() (*noopServer, error) {
 
 func (s *noopServer) stop() {
 	_ = s.input.Close()
-	_ = s.command.Wait() // whatever it says, it has ended
+	_ = s.command.Wait() // the exit status does not matter
 }
 
-// idleCommand serves until its input ends, and prints where.
+// idleCommand returns the hidden command that runs the no-op server. The server prints its address and runs until its
+// stdin closes.
 func idleCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:    idleCommandName,
@@ -170,7 +172,7 @@ func idleCommand() *cobra.Command {
 	}
 }
 
-// idleCart is a cart of five lines as cartd shows it.
+// noopCart is a cart of five lines in cartd's response format.
 var noopCart = func() []byte {
 	line := `{"id":"AAAAAAAAAAAAAAAAAAAAAA","sku":"SKU-0001","options":{},"quantity":2,"title":"A title of 24 characters",` +
 		`"image_url":null,"unit_price":{"amount":1000,"currency":"GBP"},"subtotal":{"amount":2000,"currency":"GBP"},"metadata":{}}`
@@ -179,7 +181,7 @@ var noopCart = func() []byte {
 }()
 
 func serveNoop(w http.ResponseWriter, r *http.Request) {
-	_, _ = io.Copy(io.Discard, r.Body) // the client has gone
+	_, _ = io.Copy(io.Discard, r.Body) // fails only if the client has disconnected
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cart-Context", "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA")
 	if r.URL.Path == "/v1/carts" {

@@ -54,7 +54,8 @@ Exit codes: 0 the runs were compared; 1 they cannot be compared, or there is too
 
 var errSides = errors.New("compare needs old results and new ones, as in: cartload compare old-1.json old-2.json -- new-1.json")
 
-// readSides reads the old runs and the new ones, and says which it took for which. dash is how many paths stand before --.
+// readSides reads the old and the new runs, and prints which files it assigned to each side. dash is the number of
+// paths before "--".
 func readSides(paths []string, dash int, w io.Writer) (rounds result.Rounds, err error) {
 	if len(paths) == 1 {
 		if rounds, err = result.Read(paths[0]); err != nil || len(rounds.Against) == 0 {
@@ -88,8 +89,8 @@ func nameSides(w io.Writer, before, after []string) {
 
 var lastNumber = regexp.MustCompile(`\d+([^\d/\\]*)$`)
 
-// firstNew returns where the new side begins: where the names change in more than their last number, if they do so once, or else
-// in the middle. It is 0 if there is no middle.
+// firstNew returns the index of the first path of the new side. If the names change exactly once, ignoring their last
+// number, the new side starts there. Otherwise it starts in the middle. The result is 0 if there is no middle.
 func firstNew(paths []string) int {
 	var changes []int
 	for i := 1; i < len(paths); i++ {
@@ -106,7 +107,7 @@ func firstNew(paths []string) int {
 	return 0
 }
 
-// tellComparison prints a comparison, and returns an error if the exit code is not 0.
+// printComparison compares the two sides and prints the outcome. It returns an error if the exit code must not be 0.
 func printComparison(rounds result.Rounds, thresholds []compare.Threshold, w io.Writer) error {
 	c, err := compare.Runs(rounds.Runs, rounds.Against, thresholds)
 	if err == nil {

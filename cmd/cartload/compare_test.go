@@ -17,7 +17,7 @@ import (
 	"cartd/internal/cartload/usage"
 )
 
-// writeResult writes the result of a run of so many seconds, whose latencies are around a mean, and returns its path.
+// writeResult writes the result of a simulated run with a mean latency of ms milliseconds, and returns its path.
 func writeResult(t *testing.T, seed uint64, seconds int, ms float64, change func(*result.Result)) string {
 	t.Helper()
 	random := rand.New(rand.NewPCG(seed, 0))

@@ -17,7 +17,7 @@ import (
 	"cartd/internal/cartload/shop"
 )
 
-// findMaxFlags is what the command line says of a search.
+// findMaxFlags holds the flags of cartload find-max.
 type findMaxFlags struct {
 	loadFlags
 	slo       string
@@ -88,14 +88,14 @@ Exit codes: 0 a rate was found; 1 the search did not finish; 2 usage error; 3 th
 	return cmd
 }
 
-// found is the outcome of a search.
+// searchResult is the output of cartload find-max.
 type searchResult struct {
 	SLO    string  `json:"slo"`
-	Rate   float64 `json:"rate"` // the greatest that holds it, a second; 0: none does
+	Rate   float64 `json:"rate"` // highest rate per second that meets the SLO; 0 if none does
 	Probes []probe `json:"probes"`
 }
 
-// Records returns the tables of all probes for a CSV file, with its header.
+// Records returns the latency tables of all probes as CSV records, with a header.
 func (search searchResult) Records() [][]string {
 	records := [][]string{append([]string{"rate", "held"}, new(result.Result).Records()[0]...)}
 	for _, p := range search.Probes {
@@ -106,7 +106,7 @@ func (search searchResult) Records() [][]string {
 	return records
 }
 
-// probe is one measurement of a rate.
+// probe is one measurement at one rate.
 type probe struct {
 	Rate   float64        `json:"rate"`
 	Held   bool           `json:"held"`

@@ -17,7 +17,7 @@ const oneInvoice = header +
 	"1,C,HAT,5,2010-12-01 08:26:00,0,17850.0,United Kingdom\n" +
 	"1,C,HAT,-5,2010-12-01 08:26:00,0,17850.0,United Kingdom\n"
 
-// writeFile writes a file of the test's own and returns its path.
+// writeFile writes content to a temporary file and returns its path.
 func writeFile(t testing.TB, content string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "day.csv")

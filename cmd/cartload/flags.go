@@ -16,8 +16,8 @@ import (
 	"cartd/internal/cartload/result"
 )
 
-// flagsFromEnv sets each flag that the command line leaves out from CARTLOAD_<NAME>, if that is
-// there: --retry-for from CARTLOAD_RETRY_FOR.
+// flagsFromEnv sets each flag that is not on the command line from its environment variable, if present. For example,
+// CARTLOAD_RETRY_FOR sets --retry-for.
 func flagsFromEnv(flags *pflag.FlagSet) (err error) {
 	flags.VisitAll(func(f *pflag.Flag) {
 		name := "CARTLOAD_" + strings.ToUpper(strings.ReplaceAll(f.Name, "-", "_"))
@@ -32,7 +32,7 @@ func flagsFromEnv(flags *pflag.FlagSet) (err error) {
 	return err
 }
 
-// withCommand puts run before arguments that name no command, but begin with a target or a flag.
+// withCommand prepends "run" to arguments that name no command but start with a target or a flag.
 func withCommand(root *cobra.Command, args []string) []string {
 	if cmd, _, _ := root.Find(args); cmd != root || len(args) == 0 {
 		return args
@@ -48,7 +48,7 @@ var hostAndPort = regexp.MustCompile(`^[^/=]+:\d+/?$`)
 
 func isTarget(arg string) bool { return strings.Contains(arg, "://") || hostAndPort.MatchString(arg) }
 
-// targetArgs takes the arguments of a command for values of --target.
+// targetArgs treats a command's positional arguments as values of --target.
 func targetArgs(cmd *cobra.Command, args []string) error {
 	for _, arg := range args {
 		switch {
@@ -71,10 +71,11 @@ func withScheme(target string) string {
 	return target
 }
 
-// A URL may have a semicolon of its own, but no host and port after it.
+// semicolonInList matches a semicolon used as a list separator. A URL may contain a semicolon, but not one followed by
+// a host and port.
 var semicolonInList = regexp.MustCompile(`^[^/]*;|;.*:|/s;`)
 
-// checkLists refuses lists that were typed with semicolons.
+// checkLists rejects lists that are separated by semicolons instead of commas.
 func checkLists(flags *pflag.FlagSet) error {
 	for _, name := range []string{"target", "against", "admin", "against-admin", "mix", "weights", "stages", "assert", "slo", "fail-if"} {
 		f := flags.Lookup(name)
@@ -94,7 +95,7 @@ func checkLists(flags *pflag.FlagSet) error {
 	return nil
 }
 
-// countValue is a whole number that may be written with k or m, as 10k.
+// countValue wraps an integer flag so that it accepts the suffixes k and m, as in 10k.
 type countValue struct{ pflag.Value }
 
 func (v countValue) Set(text string) error {
@@ -107,7 +108,7 @@ func (v countValue) Set(text string) error {
 	return nil
 }
 
-// durationValue says how to write a duration that it cannot read.
+// durationValue wraps a duration flag so that its error shows the expected format.
 type durationValue struct{ pflag.Value }
 
 func (v durationValue) Set(text string) error {
@@ -117,7 +118,7 @@ func (v durationValue) Set(text string) error {
 	return nil
 }
 
-// takeUnits has a flag read its value as people write it.
+// acceptUnits wraps integer flags in countValue and duration flags in durationValue.
 func acceptUnits(f *pflag.Flag) {
 	switch f.Value.Type() {
 	case "int", "int64":
@@ -125,12 +126,12 @@ func acceptUnits(f *pflag.Flag) {
 	case "duration":
 		f.Value = durationValue{f.Value}
 		if f.DefValue == "0s" {
-			f.DefValue = "0" // which the help leaves out, whatever the type
+			f.DefValue = "0" // the help omits a default of "0" for any flag type
 		}
 	}
 }
 
-// parseAsserts reads the conditions of --assert.
+// parseAsserts parses the conditions of --assert.
 func parseAsserts(texts []string, verified bool, targets []string) ([]result.Condition, error) {
 	if len(texts) == 0 {
 		return nil, nil
@@ -145,7 +146,7 @@ func parseAsserts(texts []string, verified bool, targets []string) ([]result.Con
 	return conditions, nil
 }
 
-// checkLag refuses conditions of the convergence lag where a command does not measure that.
+// checkLag rejects conditions on the convergence lag if the command will not measure it.
 func checkLag(conditions []result.Condition, verified bool, targets []string) error {
 	for _, c := range conditions {
 		switch {

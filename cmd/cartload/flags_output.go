@@ -17,7 +17,7 @@ import (
 
 const logHelp = "write each second's measurements to this `file`: .ndjson, .csv or .hlog (HdrHistogram); may be repeated"
 
-// outputFlags name the files that a command writes its result to.
+// outputFlags holds the paths that a command writes its result to.
 type outputFlags struct{ json, csv string }
 
 func (f *outputFlags) flags(flags *pflag.FlagSet) {
@@ -25,11 +25,12 @@ func (f *outputFlags) flags(flags *pflag.FlagSet) {
 	flags.StringVar(&f.csv, "csv", "", "also write the result table to this `file` as CSV")
 }
 
-// check finds out before a run whether these files, and some more, can be written after it. It changes none of them.
+// check verifies before a run that the output files and the paths in more are distinct and writable. It modifies none
+// of them.
 func (f *outputFlags) check(more ...string) error {
 	named := make(map[string]bool)
 	for _, path := range append([]string{f.json, f.csv}, more...) {
-		// The reader of a pipe would take a trial for the end.
+		// Skip pipes and devices: a pipe's reader would take a trial open and close as the end of the output.
 		if info, err := os.Stat(path); path == "" || err == nil && !info.Mode().IsRegular() && !info.IsDir() {
 			continue
 		}
@@ -56,7 +57,7 @@ func tryWriting(path string) error {
 	return os.Remove(path)
 }
 
-// write writes the files that are named.
+// write writes v to the JSON and CSV files, if their flags are set.
 func (f *outputFlags) write(v interface{ Records() [][]string }) (err error) {
 	if f.json != "" {
 		err = writeJSON(f.json, v)
@@ -76,8 +77,8 @@ func writeJSON(path string, v any) error {
 	return os.WriteFile(path, append(b, '\n'), 0o666)
 }
 
-// tell prints a result and writes its files. It returns an error if the exit code is not 0: that with which the load ended, or what
-// does not hold.
+// finish prints a result and writes its files. It returns an error if the exit code must not be 0: because the load
+// ended with the error ended, the output failed, or a check failed.
 func (f *outputFlags) finish(r *result.Result, ended error, w io.Writer) error {
 	if err := errors.Join(ended, r.Print(w), f.write(r)); err != nil {
 		return &exit{exitFailed, err}

@@ -15,7 +15,7 @@ import (
 const headerHelp = "`header` to send with every request, such as 'Authorization: Bearer KEY', or @FILE with one header per line, which keeps keys " +
 	"out of the process list; may be repeated"
 
-// serverFlags is what the command line says of the servers, and the way to them.
+// serverFlags holds the flags that name the servers and configure connections to them.
 type serverFlags struct {
 	targets []string
 	headers []string
@@ -25,7 +25,8 @@ type serverFlags struct {
 	pids    []int
 }
 
-// flags adds those that every command with targets has. several says what it does with several.
+// flags registers the flags of every command that has targets. several is the help text on how the command uses
+// multiple targets.
 func (f *serverFlags) flags(flags *pflag.FlagSet, several string) {
 	flags.StringSliceVar(&f.targets, "target", []string{"http://127.0.0.1:8080"}, "base `[REGION=]URL` of cartd; may be repeated: "+several)
 	flags.StringArrayVarP(&f.headers, "header", "H", nil, headerHelp)
@@ -33,13 +34,14 @@ func (f *serverFlags) flags(flags *pflag.FlagSet, several string) {
 	flags.StringVar(&f.caFile, "ca-file", "", "PEM `file` of CA certificates to trust in addition to the system's")
 }
 
-// usageFlags adds those of the commands that tell what servers needed.
+// usageFlags registers the flags of the commands that report the servers' CPU time and memory.
 func (f *serverFlags) usageFlags(flags *pflag.FlagSet) {
 	flags.StringSliceVar(&f.admins, "admin", nil, "`URL` of a node's --admin-listen, to read its version, CPU time and memory from /metrics; may be repeated")
 	flags.IntSliceVar(&f.pids, "server-pid", nil, "`pid` of a process whose CPU time and memory to report; may be repeated; without this flag and --admin, the local processes that listen at the targets are used (Linux)")
 }
 
-// engine refuses flags that make no sense, and returns an engine without workers. Call it once: a file may be a pipe.
+// engine validates the flags and returns an engine without workers. Call it only once, because a header or CA file may
+// be a pipe.
 func (f *serverFlags) engine(stderr io.Writer) (e meter.Engine, err error) {
 	e.Stderr, e.Servers.HTTP2 = stderr, f.http2
 	if e.Servers.Regions, err = endpoint.ParseTargets("--target", f.targets); err != nil {

@@ -18,7 +18,7 @@ import (
 	"cartd/internal/cartload/shop"
 )
 
-// loadFlags is what the command line says of the shop, its shoppers, and the way to them.
+// loadFlags holds the flags that describe the shoppers, their carts and the servers.
 type loadFlags struct {
 	server  serverFlags
 	options shop.Options
@@ -47,7 +47,7 @@ func (f *loadFlags) flags(flags *pflag.FlagSet) {
 	flags.Uint64Var(&o.Seed, "seed", 0, "random seed: the same `number` sends the same requests at the same times; 0 picks a new seed, which the result reports")
 }
 
-// check refuses flags that make no sense, completes the options, and returns the engine.
+// check validates the flags, fills in f.options and returns the engine.
 func (f *loadFlags) check(stderr io.Writer) (meter.Engine, error) {
 	e, err := f.server.engine(stderr)
 	if err != nil {
@@ -101,17 +101,17 @@ func (f *loadFlags) checkShop(regions []string) (err error) {
 		return fmt.Errorf("--timeout %s must be above 0", o.Timeout)
 	}
 	if o.Seed == 0 {
-		o.Seed = rand.Uint64N(1_000_000) + 1 // which can be typed
+		o.Seed = rand.Uint64N(1_000_000) + 1 // short enough to type
 	}
 	return nil
 }
 
-// schedule returns when the requests of stages fall due.
+// schedule returns a schedule of the stages with the configured arrivals and seed.
 func (f *loadFlags) schedule(stages ...driver.Stage) driver.Schedule {
 	return driver.Schedule{Stages: stages, Poisson: f.arrivals == "poisson", Seed: f.options.Seed}
 }
 
-// steady is the schedule of one rate.
+// steady returns a schedule with a constant rate.
 func (f *loadFlags) steady(rate float64, d time.Duration) driver.Schedule {
 	return f.schedule(driver.Stage{From: rate, To: rate, For: d})
 }

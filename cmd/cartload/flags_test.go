@@ -46,7 +46,7 @@ func TestTLSAndHTTP2(t *testing.T) {
 		carts.ServeHTTP(w, r)
 	}))
 	s.TLS = &tls.Config{NextProtos: []string{"h2", "http/1.1"}}
-	s.Config.ErrorLog = log.New(io.Discard, "", 0) // of the client that refuses the certificate
+	s.Config.ErrorLog = log.New(io.Discard, "", 0) // hide the handshake error from the client that rejects the certificate
 	s.StartTLS()
 	defer s.Close()
 	ca := writeFile(t, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.Certificate().Raw})))

@@ -1,7 +1,7 @@
-// Command cartload puts load on cartd and verifies what cartd kept of it.
+// Command cartload load-tests cartd and verifies that it keeps every write.
 //
-// This package has the command line: a file for each command, and flags*.go for what they share. The work is done by the packages
-// in internal/cartload, whose doc.go walks through them.
+// This package holds only the command line: one file per command, and flags*.go for shared flags. The packages in
+// internal/cartload do the work; its doc.go gives an overview.
 package main
 
 import (
@@ -23,12 +23,12 @@ import (
 // Exit codes.
 const (
 	exitOK     = 0
-	exitFailed = 1 // the run did not come to its end
+	exitFailed = 1 // the run did not finish
 	exitUsage  = 2
-	exitWrong  = 3 // what was to hold does not: carts differ, or requests were refused or not acknowledged, or an --assert is broken
+	exitWrong  = 3 // a check failed: carts differ, requests were rejected or not acknowledged, or an --assert does not hold
 )
 
-// exit is an error with an exit code; any other error of a command is one of usage.
+// exit is an error with an exit code. Any other error from a command is treated as a usage error.
 type exit struct {
 	code int
 	err  error
@@ -37,7 +37,7 @@ type exit struct {
 func (e *exit) Error() string { return e.err.Error() }
 func (e *exit) Unwrap() error { return e.err }
 
-// broken returns the error for what does not hold, and nil if that is nothing.
+// checkFailure returns an error with the code exitWrong and the given text, or nil if the text is empty.
 func checkFailure(what string) error {
 	if what == "" {
 		return nil
@@ -46,18 +46,18 @@ func checkFailure(what string) error {
 }
 
 func main() {
-	cobra.EnableCommandSorting = false // the first ones are those that most want
+	cobra.EnableCommandSorting = false // list the most common commands first
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	context.AfterFunc(ctx, stop) // a second signal ends the process at once
+	context.AfterFunc(ctx, stop) // restore the default handler, so that a second signal kills the process
 	code := run(ctx, os.Args[1:], os.Stdout, os.Stderr)
 	stop()
 	os.Exit(code)
 }
 
-// helpWidth is that of the flags in a help, in columns.
+// helpWidth is the column at which flag help wraps.
 const helpWidth = 120
 
-// run is the whole program without the process around it.
+// run executes the command line args and returns the exit code.
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	root := &cobra.Command{
 		Use:   "cartload",

@@ -17,13 +17,13 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	if len(os.Args) > 1 && !strings.HasPrefix(os.Args[1], "-") { // calibrate and some tests start this program with a command
+	if len(os.Args) > 1 && !strings.HasPrefix(os.Args[1], "-") { // calibrate and some tests run this binary as cartload
 		main()
 	}
 	goleak.VerifyTestMain(m)
 }
 
-// wantRun runs cartload, and wants an exit code and a match of each pattern in what it prints.
+// wantRun runs cartload and checks its exit code and that its output matches each pattern.
 func wantRun(t *testing.T, args []string, code int, patterns ...string) {
 	t.Helper()
 	var out bytes.Buffer
@@ -37,7 +37,7 @@ func wantRun(t *testing.T, args []string, code int, patterns ...string) {
 	}
 }
 
-// serve serves until the test ends, and returns the base URL.
+// serve serves h until the test ends, and returns the base URL.
 func serve(t *testing.T, h http.Handler) string {
 	s := httptest.NewServer(h)
 	t.Cleanup(s.Close)
@@ -180,7 +180,7 @@ func TestMissingAndBadFilesAreReported(t *testing.T) {
 func TestFlagsFromEnvironment(t *testing.T) {
 	_, url := startFake(t)
 	t.Setenv("CARTLOAD_TARGET", url)
-	t.Setenv("CARTLOAD_CONCURRENCY", "0") // the command line goes before
+	t.Setenv("CARTLOAD_CONCURRENCY", "0") // the command line overrides this
 	t.Setenv("CARTLOAD_RETRY_FOR", "1s")
 	var stdout, stderr bytes.Buffer
 	code := run(context.Background(), []string{"replay", "--concurrency", "3", writeFile(t, oneInvoice)}, &stdout, &stderr)
@@ -189,7 +189,7 @@ func TestFlagsFromEnvironment(t *testing.T) {
 	}
 }
 
-// TestNoServer: who has not started one is told so at once, whatever the command.
+// Every command fails immediately, with advice, if no server is running.
 func TestNoServer(t *testing.T) {
 	gone := httptest.NewServer(nil)
 	gone.Close()

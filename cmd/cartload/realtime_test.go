@@ -20,7 +20,8 @@ import (
 	"cartd/internal/testutil/fakecart"
 )
 
-// These tests measure in real time, over sockets, with cartload as a process of its own. They want a quiet machine.
+// realTime enables the tests that measure over sockets in real time, with cartload as a separate process. They need a
+// quiet machine.
 var realTime = flag.Bool("real", false, "run the real-time tests, which take 5 minutes")
 
 func inRealTime(t *testing.T) {
@@ -29,7 +30,7 @@ func inRealTime(t *testing.T) {
 	}
 }
 
-// runProcess runs cartload run as a process, and returns the results that it wrote.
+// runProcess runs "cartload run" in a child process and returns the results that it wrote.
 func runProcess(t *testing.T, args ...string) result.Rounds {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "result.json")
@@ -109,7 +110,7 @@ func TestRealEqualRuns(t *testing.T) {
 				return nil
 			})
 		}
-		_ = pairs.Wait() // they tell the test themselves
+		_ = pairs.Wait() // the subtests report their own failures
 		t.Logf("%+v: %d of 100 pairs differ", shape, differ.Load())
 		if differ.Load() > 12 {
 			t.Fail()

@@ -17,7 +17,7 @@ import (
 	"cartd/internal/cartload/result"
 )
 
-// replayFlags is what the command line says of a replay.
+// replayFlags holds the flags of cartload replay.
 type replayFlags struct {
 	replay.Options
 	server   serverFlags
@@ -101,7 +101,7 @@ was rejected or not acknowledged, or an --assert does not hold.`,
 	return cmd
 }
 
-// check refuses flags that make no sense, and returns the conditions.
+// check validates the flags and returns the parsed --assert conditions.
 func (f *replayFlags) check() (conditions []result.Condition, err error) {
 	switch {
 	case f.format != "online-retail":
@@ -129,7 +129,7 @@ func (f *replayFlags) check() (conditions []result.Condition, err error) {
 	return conditions, meter.CheckLogs(f.logs)
 }
 
-// replay runs a replay to its end, prints the result, and returns an error if the exit code is not 0.
+// replay runs the replay and prints its result. It returns an error if the exit code must not be 0.
 func (f *replayFlags) replay(ctx context.Context, e meter.Engine, conditions []result.Condition, stdout io.Writer) error {
 	invoices, err := replay.New(ctx, f.Options)
 	if err == nil {

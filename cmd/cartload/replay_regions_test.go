@@ -15,7 +15,7 @@ import (
 	"cartd/internal/testutil/fakecart"
 )
 
-// ofCountries is a file of an invoice for each country.
+// ofCountries returns a CSV file with one invoice for each given country.
 func ofCountries(countries ...string) string {
 	content := header
 	for i, country := range countries {
@@ -25,14 +25,14 @@ func ofCountries(countries ...string) string {
 	return content
 }
 
-// regional is a target that is far from the others: of the carts that were made elsewhere it shows nothing in the first
-// answer to a read, half in the second, and then all, unless it never does.
+// regional is a target with replication lag. For a cart created in another region, the first read returns 404, the
+// second a partial cart, and later reads the whole cart. If never is set, the cart stays partial.
 type regional struct {
 	server *fakecart.Server
 	never  bool
 
 	mu    sync.Mutex
-	own   map[string]bool // carts that were made here
+	own   map[string]bool // ids of the carts created at this target
 	reads map[string]int
 }
 
@@ -65,7 +65,7 @@ func (r *regional) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	_, _ = recorded.Body.WriteTo(w)
 }
 
-// startRegions serves so many targets in as many regions, and returns them and the arguments that name them.
+// startRegions serves one target per named region. It returns the targets and their --target arguments.
 func startRegions(t *testing.T, names ...string) (regions []*regional, args []string) {
 	all := new(fakecart.Server)
 	for _, name := range names {
@@ -78,8 +78,7 @@ func startRegions(t *testing.T, names ...string) (regions []*regional, args []st
 	return regions, args
 }
 
-// TestCountriesEnterAtRegions: each country's carts are sent to one region, and read back from all, which may be
-// late with those of others.
+// Each country's carts go to one region. They are read back from all regions, and remote regions may lag.
 func TestCountriesEnterAtRegions(t *testing.T) {
 	regions, args := startRegions(t, "eu", "us", "ap")
 	code, rep, printed := replayFile(t.Context(), t, ofCountries("UK", "France", "UK", "Japan", "EIRE", "France"), args...)
@@ -101,7 +100,7 @@ func TestCountriesEnterAtRegions(t *testing.T) {
 	}
 }
 
-// TestRegionThatDiffers: the cart that a region does not show in time is told, with that region.
+// A cart that does not converge in time is reported along with the lagging region.
 func TestRegionThatDiffers(t *testing.T) {
 	regions, args := startRegions(t, "eu", "us")
 	regions[1].never = true

@@ -24,7 +24,7 @@ import (
 	"cartd/internal/testutil/fakecart"
 )
 
-// manyInvoices is a file of n invoices with three rows each.
+// manyInvoices returns a CSV file of n invoices with three rows each.
 func manyInvoices(n int) string {
 	var b strings.Builder
 	b.WriteString(header)
@@ -34,13 +34,14 @@ func manyInvoices(n int) string {
 	return b.String()
 }
 
-// replayResult is what a test looks at.
+// replayResult gives a test direct access to a result and its replay section.
 type replayResult struct {
 	result.Replay
 	result result.Result
 }
 
-// replayFile runs cartload replay on a file and returns the result besides what it printed.
+// replayFile runs cartload replay on a file with the given content. It returns the exit code, the result and the
+// output.
 func replayFile(ctx context.Context, t *testing.T, content string, args ...string) (code int, rep replayResult, printed string) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "report.json")
@@ -83,7 +84,7 @@ func TestReplay(t *testing.T) {
 	}
 }
 
-// Every kind of wrong that a cart can suffer is found, wherever it happens: exit code 3.
+// Every kind of corruption is detected and gives exit code 3.
 func TestVerifierCatches(t *testing.T) {
 	third := func(wrong func(command func())) func(*fakecart.Server) {
 		return func(f *fakecart.Server) {
@@ -102,7 +103,7 @@ func TestVerifierCatches(t *testing.T) {
 	for _, tt := range []struct {
 		name  string
 		fault func(*fakecart.Server)
-		want  string // empty: nothing is wrong
+		want  string // expected mismatch; empty if there must be none
 	}{
 		{"nothing wrong", func(*fakecart.Server) {}, ""},
 		{"nothing wrong, a response is lost", breakAfterThird, ""},
@@ -199,7 +200,7 @@ func TestRejectedRow(t *testing.T) {
 	if code != exitWrong || rep.Refusals["line-limit"] != 1 || rep.Operations != 4 || rep.Failures != 1 {
 		t.Errorf("exit code %d: %s", code, printed)
 	}
-	// The other rows were sent all the same.
+	// The rows after the rejected one were still sent.
 	if want := "line B: not in the cart, expected 2"; rep.FirstMismatches[0].What != want {
 		t.Errorf("got %v, want %s", rep.FirstMismatches, want)
 	}
@@ -232,7 +233,7 @@ func TestUnresponsiveTargetStopsTheRun(t *testing.T) {
 	if code != exitFailed || rep.result.Stopped == "" || !strings.Contains(printed, "no target responds") {
 		t.Errorf("exit code %d: %s", code, printed)
 	}
-	// One of two is no reason to stop.
+	// One dead target out of two does not stop the run.
 	code, rep, printed = replayFile(t.Context(), t, oneInvoice, "--target", dead.URL, "--target", url, "--concurrency", "1", "--retry-for", "300ms")
 	if rep.Operations != 5 {
 		t.Errorf("exit code %d: %s", code, printed)
@@ -243,7 +244,7 @@ func TestEveryTargetIsReadBack(t *testing.T) {
 	fake := new(fakecart.Server)
 	good := httptest.NewServer(fake)
 	defer good.Close()
-	var stale sync.Map // what the second target shows: carts without their last line
+	var stale sync.Map // ids of the carts that the second target showed without their last line
 	behind := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodGet {
 			fake.ServeHTTP(w, r)
@@ -296,7 +297,7 @@ func TestInterrupted(t *testing.T) {
 			fake.Intercept = func(_ int, _ http.ResponseWriter, r *http.Request) bool {
 				if tt.at(r, n.Add(1)) {
 					cancel(errors.New("interrupt signal received"))
-					<-r.Context().Done() // the client has hung up
+					<-r.Context().Done() // wait for the client to disconnect
 					panic(http.ErrAbortHandler)
 				}
 				return false
@@ -321,7 +322,7 @@ func TestReportThatCannotBeWritten(t *testing.T) {
 	}
 }
 
-// TestReplayAtARate: requests fall due at it, and the result is one that the other commands take.
+// With --rate, a replay follows that rate. report and compare accept its result.
 func TestReplayAtARate(t *testing.T) {
 	_, url := startFake(t)
 	began := time.Now()

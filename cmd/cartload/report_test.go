@@ -13,7 +13,7 @@ import (
 func TestReport(t *testing.T) {
 	path := writeResult(t, 1, 90, 10, func(r *result.Result) {
 		r.Targets = []string{`http://a/"><script>`}
-		r.Timeline[3] = result.Second{Until: 4, Took: 1, Failed: 100, Histogram: r.Timeline[3].Histogram} // nothing was answered
+		r.Timeline[3] = result.Second{Until: 4, Took: 1, Failed: 100, Histogram: r.Timeline[3].Histogram} // a second in which every request failed
 	})
 	var out bytes.Buffer
 	if code := run(t.Context(), []string{"report", path}, &out, &out); code != exitOK || out.Len() > 0 {

@@ -19,7 +19,7 @@ import (
 	"cartd/internal/cartload/verify"
 )
 
-// runFlags is what the command line says of a run.
+// runFlags holds the flags of cartload run.
 type runFlags struct {
 	loadFlags
 	rate      string
@@ -97,10 +97,10 @@ error; 3 an --assert does not hold, a --fail-if is met, or --verify found a viol
 	return cmd
 }
 
-// maxRequests keeps it quick to work out when the last one is due.
+// maxRequests limits --requests, because finding the time of the last request iterates over all of them.
 const maxRequests = 100_000_000
 
-// rates returns the stages of the load; of a closed one only their duration counts.
+// rates validates the rate flags and returns the stages of the load. A closed load uses only their duration.
 func (f *runFlags) rates() ([]driver.Stage, error) {
 	rate, err := driver.ParseRate(f.rate)
 	switch {
@@ -129,13 +129,13 @@ func (f *runFlags) rates() ([]driver.Stage, error) {
 	return stages, nil
 }
 
-// plan is a run whose flags make sense.
+// plan is a run whose flags have been validated and parsed.
 type plan struct {
 	*runFlags
 	load       meter.Load
 	conditions []result.Condition
 	thresholds []compare.Threshold
-	sides      []meter.Engine // of the targets, and of --against
+	sides      []meter.Engine // the engine for --target, then the one for --against, if any
 }
 
 func (f *runFlags) plan(stderr io.Writer) (*plan, error) {
@@ -165,7 +165,7 @@ func (f *runFlags) plan(stderr io.Writer) (*plan, error) {
 	return p, f.out.check(f.logs...)
 }
 
-// run makes all loads, prints the result, and returns an error if the exit code is not 0.
+// run executes all rounds and prints the result. It returns an error if the exit code must not be 0.
 func (p *plan) run(ctx context.Context, stdout io.Writer) error {
 	var sides []*shop.Generator
 	for _, e := range p.sides {
@@ -191,7 +191,7 @@ func (p *plan) run(ctx context.Context, stdout io.Writer) error {
 	return p.out.finish(r, err, stdout)
 }
 
-// once makes the load, with all that goes on before and beside it. There is no result if it did not begin.
+// runOnce runs one load, including its warm-up and verification. The result is nil if the measured load never started.
 func (p *plan) runOnce(ctx context.Context, g *shop.Generator, files *meter.Logs) (r *result.Result, err error) {
 	g.Logs, g.Lags = nil, nil
 	if p.warmUp > 0 {

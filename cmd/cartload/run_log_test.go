@@ -19,7 +19,7 @@ import (
 	"cartd/internal/cartload/result"
 )
 
-// TestLogs: what is read from the logs of a run is what its result has.
+// Each log format must match the timeline in the run's result.
 func TestLogs(t *testing.T) {
 	url := startCartd(t, func(next http.Handler) http.Handler { return next })
 	base := filepath.Join(t.TempDir(), "load")
@@ -72,7 +72,7 @@ func TestLogs(t *testing.T) {
 		}
 	}
 
-	// An HdrHistogram log is in nanoseconds, and has a line for the lags after that for the latencies.
+	// An HdrHistogram log is in nanoseconds. Each second has a latency line followed by a lag line.
 	histograms := hdrhistogram.NewHistogramLogReader(logged[2])
 	for n, s := range r.Timeline {
 		for _, want := range []struct {
@@ -97,7 +97,7 @@ func TestLogs(t *testing.T) {
 	}
 }
 
-// sinceStart returns when a second began.
+// sinceStart returns the offset of a second's start from the start of the run.
 func sinceStart(s result.Second) time.Duration {
 	return time.Duration((s.Until - s.Took) * float64(time.Second))
 }

@@ -18,7 +18,7 @@ import (
 	"cartd/internal/cartload/shop"
 )
 
-// roundFlags is what the command line says of a load that is made several times.
+// roundFlags holds the flags for repeating a load and comparing two sets of servers.
 type roundFlags struct {
 	rounds                 int
 	against, againstAdmins []string
@@ -32,7 +32,7 @@ func (f *roundFlags) flags(flags *pflag.FlagSet) {
 	flags.StringArrayVar(&f.failIf, "fail-if", nil, "with --against: "+failIfHelp)
 }
 
-// checkRounds refuses flags that make no sense, and adds the second side.
+// checkRounds validates the round flags and adds the engine for --against to p.sides.
 func (p *plan) checkRounds() (err error) {
 	switch {
 	case p.rounds < 0 || p.rounds > 1000:
@@ -61,7 +61,8 @@ func (p *plan) checkRounds() (err error) {
 	return err
 }
 
-// takeTurns makes the rounds. Each begins with the side that ended the one before, so that a drift favours neither.
+// runRounds runs every round on every side. Each round starts with the side that ended the previous round, so that a
+// drift in the machine's speed favors neither.
 func (p *plan) runRounds(ctx context.Context, sides []*shop.Generator, files *meter.Logs, stdout io.Writer) (results result.Rounds, err error) {
 	for round := range p.rounds {
 		for turn := range sides {
@@ -88,7 +89,7 @@ func (p *plan) runRounds(ctx context.Context, sides []*shop.Generator, files *me
 	return results, nil
 }
 
-// tellRounds writes the files and compares the sides. It returns an error if the exit code is not 0.
+// finishRounds writes the output files and compares the sides. It returns an error if the exit code must not be 0.
 func (p *plan) finishRounds(results result.Rounds, ended error, stdout io.Writer) error {
 	if len(results.Runs) > 0 {
 		ended = errors.Join(ended, p.out.write(results))

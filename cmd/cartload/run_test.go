@@ -23,12 +23,12 @@ import (
 	"cartd/internal/testutil/fakecart"
 )
 
-// counter is a shop that remembers what was asked of it, and answers as it is told.
+// recordingServer is a stub that records every request. It keeps no carts.
 type recordingServer struct {
-	respond func(w http.ResponseWriter, r *http.Request) bool // whether that was the answer; may be nil
+	respond func(w http.ResponseWriter, r *http.Request) bool // reports whether it has responded; may be nil
 
 	mu       sync.Mutex
-	requests []string // method, path, body
+	requests []string // each as "METHOD PATH BODY"
 	headers  []http.Header
 }
 
@@ -56,7 +56,7 @@ func (c *recordingServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// kinds returns how many requests of each kind there were.
+// kinds counts the recorded requests by kind.
 func (c *recordingServer) kinds() map[string]int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -82,7 +82,7 @@ func (c *recordingServer) kinds() map[string]int {
 	return kinds
 }
 
-// runLoad runs cartload run, and returns the result that it wrote.
+// runLoad runs "cartload run" and returns the exit code, the result and the output.
 func runLoad(ctx context.Context, t *testing.T, args ...string) (code int, r result.Result, printed string) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "result.json")
@@ -104,11 +104,11 @@ func TestRun(t *testing.T) {
 		t.Fatalf("exit code %d: %s", code, printed)
 	}
 	kinds := shop.kinds()
-	if all := len(shop.requests); all != 1150 { // with carts and what was not counted
+	if all := len(shop.requests); all != 1150 { // includes the cart creations and the warm-up
 		t.Errorf("%d requests", all)
 	}
 	for kind, want := range map[string]float64{"browse": 0.4, "add": 0.3, "set": 0.1, "remove": 0.1, "clear": 0.1} {
-		// Some of the writes are the beginning of another cart.
+		// Some writes become cart creations, so the shares are approximate.
 		if share := float64(r.Latency[kind].Count) / 1000; math.Abs(share-want) > 0.06 || kinds[kind] < int(r.Latency[kind].Count) {
 			t.Errorf("%s: %v of %v", kind, share, kinds)
 		}
@@ -139,7 +139,7 @@ func TestRun(t *testing.T) {
 	}
 }
 
-// TestSameSeedSameRequests: over one connection, the whole sequence is the same.
+// With one connection, the same seed gives exactly the same sequence of requests.
 func TestSameSeedSameRequests(t *testing.T) {
 	var all [3][]string
 	for i, seed := range []string{"7", "7", "8"} {
@@ -175,7 +175,7 @@ func TestShoppersFollowWeightsAndRoaming(t *testing.T) {
 		if code, _, printed := runLoad(t.Context(), t, args...); code != exitOK {
 			t.Fatalf("exit code %d: %s", code, printed)
 		}
-		strangers := 0 // requests about carts of other targets
+		strangers := 0 // requests for carts that were created at another target
 		for i, s := range shops {
 			own := make(map[string]bool)
 			for n, r := range s.requests {
@@ -204,7 +204,7 @@ func TestFailuresAreClassified(t *testing.T) {
 			return false
 		case r.Method == http.MethodGet:
 			fakecart.WriteProblem(w, http.StatusTooManyRequests, "rate-limited")
-		case strings.HasSuffix(r.URL.Path, "/operations"): // which all are removals
+		case strings.HasSuffix(r.URL.Path, "/operations"): // in this mix, these are all removals
 			fakecart.WriteProblem(w, http.StatusNotFound, "line-item-not-found")
 		case r.Method == http.MethodDelete:
 			panic(http.ErrAbortHandler)

@@ -16,7 +16,7 @@ import (
 	"cartd/internal/cartload/verify"
 )
 
-// verifyFlags is what the command line says of a verification.
+// verifyFlags holds the flags of cartload verify.
 type verifyFlags struct {
 	verify.Options
 	server      serverFlags
@@ -85,16 +85,16 @@ func (f *verifyFlags) flags(flags *pflag.FlagSet) {
 	f.out.flags(flags)
 }
 
-// besideLoad returns the options of a verification that goes on while others make the load: it makes some 100 operations a second.
+// besideLoad returns the options for a verification that runs during a load. It makes about 100 operations per second.
 func besideLoad(seed uint64) verify.Options {
 	var f verifyFlags
-	f.flags(pflag.NewFlagSet("", pflag.ContinueOnError)) // the defaults
+	f.flags(pflag.NewFlagSet("", pflag.ContinueOnError)) // sets the defaults
 	f.Seed = seed
 	f.Clients, f.Carts, f.Rest = 8, 12, 80*time.Millisecond
 	return f.Options
 }
 
-// check refuses flags that make no sense.
+// check validates the flags.
 func (f *verifyFlags) check() error {
 	switch {
 	case f.Duration <= 0:
@@ -117,7 +117,7 @@ func (f *verifyFlags) check() error {
 	return nil
 }
 
-// verify runs a verification to its end, prints the outcome, and returns an error where the exit code is not 0.
+// verify runs the verification and prints its result. It returns an error if the exit code must not be 0.
 func (f *verifyFlags) verify(ctx context.Context, conditions []result.Condition, stdout, stderr io.Writer) error {
 	e, err := f.server.engine(stderr)
 	if err != nil {

@@ -23,7 +23,7 @@ import (
 	"cartd/internal/testutil"
 )
 
-// startCartd serves carts as cartd does, behind a handler that may spoil them, and returns the base URL.
+// startCartd serves the real cart API, wrapped by the middleware spoil, and returns the base URL.
 func startCartd(t *testing.T, spoil func(next http.Handler) http.Handler) string {
 	return serve(t, spoil(api.New(api.Options{Service: startService(t), Dev: true})))
 }
@@ -57,15 +57,16 @@ func runVerify(t *testing.T, args ...string) (code int, v result.Verification, p
 	return code, v, out.String()
 }
 
-// forgetful loses an add, doubles another one and undoes a removal, all of which it had acknowledged after so many writes.
-// It does so when the clients have stopped: the first who reads without Cart-Context is the audit.
+// corruptingHandler loses one add, doubles another and undoes one removal. It picks them from the writes that follow
+// the first after writes. It corrupts the carts once the clients have stopped, which it detects by the audit's first
+// read: only the audit reads without a Cart-Context.
 type corruptingHandler struct {
 	http.Handler
 	after int
 
 	mu                    sync.Mutex
 	writes                int
-	units                 map[string]int // by SKU, of lines that are added to once
+	units                 map[string]int // quantity of each ONCE- line, by SKU
 	lost, doubled, undone *operation
 	spoiled               bool
 }
@@ -90,14 +91,14 @@ func (f *corruptingHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	f.Handler.ServeHTTP(w, r)
 }
 
-// note chooses what will be spoiled.
+// note inspects a write and may pick it for corruption.
 func (f *corruptingHandler) note(path string, body []byte) {
 	f.writes++
 	var batch api.OperationBatch
 	if cart, isAdd := strings.CutSuffix(path, "/line-items"); isAdd {
 		path = cart + "/operations"
 		o := api.Operation{Type: api.OperationTypeAdd}
-		_ = json.Unmarshal(body, &o) // of which an add has no type
+		_ = json.Unmarshal(body, &o) // the body has no type, so Type stays add
 		batch.Operations = append(batch.Operations, o)
 	} else {
 		_ = json.Unmarshal(body, &batch)
@@ -166,7 +167,7 @@ func TestVerifyWritesHistory(t *testing.T) {
 	}
 }
 
-// twice returns targets that are two for whoever does not look closely, and one server.
+// asTwoTargets returns arguments that name one server as two targets in different regions.
 func asTwoTargets(url string) []string {
 	return []string{"--target", "eu=" + url, "--target", "us=" + strings.Replace(url, "127.0.0.1", "localhost", 1)}
 }
@@ -184,7 +185,7 @@ func TestConvergenceLag(t *testing.T) {
 		t.Errorf("exit code %d: %s", code, printed)
 	}
 
-	// Beside a load, and in its report.
+	// The lag is also measured by run --verify, and appears in the HTML report.
 	path := filepath.Join(t.TempDir(), "result.json")
 	var out bytes.Buffer
 	args := append([]string{"run", "--verify", "--json", path, "--duration", "2s", "--carts", "10"}, asTwoTargets(url)...)
@@ -200,7 +201,7 @@ func TestConvergenceLag(t *testing.T) {
 	}
 }
 
-// TestRunVerifies: beside a load, and what it finds makes the run fail.
+// run --verify checks the carts during the load, and a violation makes the run fail.
 func TestRunVerifies(t *testing.T) {
 	for _, loses := range []bool{false, true} {
 		url := startCartd(t, func(next http.Handler) http.Handler {

@@ -6,9 +6,10 @@
 //   - replay: a real shop's invoices as carts, which are read back and compared.
 //   - verify: runs package checker, whose clients record a history of their writes and then audit it.
 //
-// Package endpoint describes the servers and how to reach them. Package driver schedules requests and records their latencies.
-// Package meter runs the workers of shop or replay on the driver, collects the measurements once a second, adds the processes'
-// resource use (usage), and returns a result.
+// Package endpoint describes the servers and how to reach them. Package driver schedules requests and records their
+// latencies. Package cartclient sends and retries the requests of replay and checker. Package meter runs the workers of
+// shop or replay on the driver, collects the measurements once per second, adds the processes' resource use (usage),
+// and returns a result.
 //
 // Package result defines that result: its file format, its tables, its pass conditions, and how several are merged.
 // Packages compare and report only read results. Packages progress and display write to terminals.

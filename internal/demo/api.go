@@ -14,7 +14,7 @@ import (
 
 const maxBody = 64 << 10 // bytes
 
-// Handler serves the page, and the API that it uses, /demo/…. It refuses what another site sends to change something.
+// Handler serves the demo page and its API under /demo/. It rejects cross-site requests that would change state.
 func (c *Cluster) Handler(page web.Options) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /demo/state", func(w http.ResponseWriter, _ *http.Request) { c.writeState(w) })
@@ -39,7 +39,7 @@ func (c *Cluster) Handler(page web.Options) http.Handler {
 	return protection.Handler(mux)
 }
 
-// proxy passes requests on to the nodes' own listeners, and answers as they come.
+// proxy forwards requests to a node's public listener and streams the responses back without buffering.
 func (c *Cluster) proxy() http.Handler {
 	down := func(w http.ResponseWriter, r *http.Request, detail string) {
 		w.Header().Set("Retry-After", "1")
@@ -73,7 +73,7 @@ func (c *Cluster) proxy() http.Handler {
 	})
 }
 
-// node returns the node of a name, or nil.
+// node returns the node with the given name, or nil.
 func (c *Cluster) node(name string) *machine {
 	for _, n := range c.nodes {
 		if n.name == name {
@@ -125,16 +125,16 @@ func (c *Cluster) patchNode(w http.ResponseWriter, r *http.Request) {
 	c.writeState(w)
 }
 
-// tell answers with the state.
+// writeState responds with the cluster's current state.
 func (c *Cluster) writeState(w http.ResponseWriter) { writeJSON(w, c.state()) }
 
 func writeJSON(w http.ResponseWriter, body any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
-	_ = json.NewEncoder(w).Encode(body) // who asked may be gone
+	_ = json.NewEncoder(w).Encode(body) // fails only if the client has disconnected
 }
 
-// read reads a body, or answers that it cannot.
+// readJSON decodes the request body. If that fails, it responds with 400 and returns false.
 func readJSON(w http.ResponseWriter, r *http.Request, body any) bool {
 	d := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxBody))
 	d.DisallowUnknownFields()
@@ -145,7 +145,7 @@ func readJSON(w http.ResponseWriter, r *http.Request, body any) bool {
 	return true
 }
 
-// refuse answers that a request asks for what there is not, or cannot be.
+// reject responds with 404 if err is about an unknown region or node, and with 422 otherwise.
 func reject(w http.ResponseWriter, r *http.Request, err error) {
 	if errors.Is(err, errUnknownName) {
 		writeProblem(w, r, http.StatusNotFound, "not-found", "Region or node not found", err.Error())
@@ -154,12 +154,12 @@ func reject(w http.ResponseWriter, r *http.Request, err error) {
 	writeProblem(w, r, http.StatusUnprocessableEntity, "validation-failed", "A value is out of range", err.Error())
 }
 
-// fail answers with a problem, as the API of nodes does.
+// writeProblem responds with a problem document in the same format as the nodes' API.
 func writeProblem(w http.ResponseWriter, r *http.Request, status int, kind, title, detail string) {
 	w.Header().Set("Content-Type", "application/problem+json")
 	w.Header().Set("Cache-Control", "no-store")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(struct { // who asked may be gone
+	_ = json.NewEncoder(w).Encode(struct { // fails only if the client has disconnected
 		Type     string `json:"type"`
 		Title    string `json:"title"`
 		Status   int    `json:"status"`

@@ -26,46 +26,46 @@ import (
 	"cartd/internal/keyfile"
 )
 
-// Options say what to run.
+// Options configure a demo cluster.
 type Options struct {
 	Regions []Region
-	Nodes   int           // in each region
-	Latency time.Duration // round trip between any two regions; negative: realistic ones
-	Loss    float64       // the share of packets between regions that is lost
+	Nodes   int           // nodes per region
+	Latency time.Duration // round-trip time between any two regions; if negative, realistic times are used
+	Loss    float64       // fraction of packets lost between regions
 	Seed    uint64
-	DataDir string // with a directory for each node, the ledger and the customer key
+	DataDir string // holds a directory per node, the ledger and the customer key
 
-	Rate  float64 // of the background load, in requests per second; 0: none
-	Reads float64 // the share of these that only read
+	Rate  float64 // background load in requests per second; 0 disables it
+	Reads float64 // fraction of background requests that are reads
 
-	Log *slog.Logger // of the nodes
+	Log *slog.Logger // receives the nodes' logs
 }
 
-// Cluster is regions of nodes that run.
+// Cluster is a set of regions whose nodes all run in this process.
 type Cluster struct {
 	options   Options
 	keys      gossip.Keyring
 	customers *rules.CustomerKey
 	ledger    *sqlledger.Ledger
 	network   *network.Network
-	page      *network.Host // whoever asks nodes from outside: it is near to all of them
+	page      *network.Host // the host that outside requests come from; it has no delay to any node
 	client    *http.Transport
-	nodes     []*machine // by region
-	faults    sync.Mutex // held while links change
+	nodes     []*machine // ordered by region
+	faults    sync.Mutex // held while links are changed
 	cuts      cuts
 	began     time.Time
 	pulse     *pulse
 	history   *history.Recorder
 	load      *load.Load
-	run       context.Context // of what runs beside the nodes
+	run       context.Context // context of the background tasks
 	end       context.CancelFunc
 	running   sync.WaitGroup
 }
 
-// discard takes what libraries want to log.
+// discard silences the logs of libraries.
 var discard = log.New(io.Discard, "", 0)
 
-// Start starts all nodes, and returns when they listen. It fails as a whole.
+// Start starts all nodes and returns once they are listening. If any node fails to start, it stops the others.
 func Start(ctx context.Context, o Options) (*Cluster, error) {
 	keys, err := gossip.NewKeyring(gossip.GenerateKey())
 	if err != nil {
@@ -109,7 +109,8 @@ func Start(ctx context.Context, o Options) (*Cluster, error) {
 	return c, nil
 }
 
-// customerKey reads the key of a data directory, or makes it: customers' carts are found by it the next time.
+// customerKey reads the customer key from a data directory, or creates and saves one. Saving it lets the next run find
+// the same customer carts.
 func customerKey(dir string) (*rules.CustomerKey, error) {
 	name := keyfile.OwnCustomerKey(dir)
 	key, err := keyfile.ReadCustomerKey(name)
@@ -121,7 +122,7 @@ func customerKey(dir string) (*rules.CustomerKey, error) {
 	return key, keyfile.WriteCustomerKey(name, key)
 }
 
-// start starts the first node of each region, which waits for no other one there, and then the others.
+// start starts the first node of each region, which has no local peer to join, and then all other nodes.
 func (c *Cluster) start(ctx context.Context) error {
 	var first, others []*machine
 	for i, n := range c.nodes {
@@ -137,9 +138,9 @@ func (c *Cluster) start(ctx context.Context) error {
 	return inParallel(others, func(n *machine) error { return n.start(ctx, c, addresses(c.nodesOf(n.region), n, gossipPort), nil) })
 }
 
-// Stop ends all nodes, and returns when nothing of the cluster runs any more.
+// Stop stops all nodes and waits for all of the cluster's goroutines.
 func (c *Cluster) Stop() error {
-	c.page.Kill() // nobody asks for anything any more
+	c.page.Kill() // cut off all outside requests first
 	if c.load != nil {
 		c.load.Stop()
 	}
@@ -151,7 +152,7 @@ func (c *Cluster) Stop() error {
 	return errors.Join(err, c.ledger.Close())
 }
 
-// changeNode has a node run, pause or be killed.
+// changeNode starts, resumes, pauses or kills the named node.
 func (c *Cluster) changeNode(ctx context.Context, name string, to Life) error {
 	n := c.node(name)
 	if n == nil {
@@ -161,7 +162,7 @@ func (c *Cluster) changeNode(ctx context.Context, name string, to Life) error {
 	return n.change(ctx, c, to)
 }
 
-// Ready returns when all nodes are ready and each region reaches the others.
+// Ready waits until all nodes are ready and every region can reach the others.
 func (c *Cluster) Ready(ctx context.Context) error {
 	for !c.isReady() {
 		if !retry.Sleep(ctx, readyTick) {
@@ -187,7 +188,7 @@ func (c *Cluster) isReady() bool {
 	return true
 }
 
-// traffic returns what has gone over each link.
+// traffic returns the cumulative traffic of each link, keyed by source and destination node.
 func (c *Cluster) traffic() map[[2]string]network.Traffic {
 	all := make(map[[2]string]network.Traffic)
 	for _, from := range c.nodes {
@@ -198,7 +199,7 @@ func (c *Cluster) traffic() map[[2]string]network.Traffic {
 	return all
 }
 
-// in returns the nodes of a region.
+// nodesOf returns the nodes of a region.
 func (c *Cluster) nodesOf(region string) (nodes []*machine) {
 	for _, n := range c.nodes {
 		if n.region == region {
@@ -208,7 +209,7 @@ func (c *Cluster) nodesOf(region string) (nodes []*machine) {
 	return nodes
 }
 
-// addresses returns a port of all nodes but one.
+// addresses returns the address with the given port of each node other than except.
 func addresses(nodes []*machine, except *machine, port uint16) (all []string) {
 	for _, n := range nodes {
 		if n != except {
@@ -218,7 +219,7 @@ func addresses(nodes []*machine, except *machine, port uint16) (all []string) {
 	return all
 }
 
-// inParallel does something with all nodes at the same time.
+// inParallel calls do concurrently for each node, and joins the errors.
 func inParallel(nodes []*machine, do func(*machine) error) error {
 	errs := make([]error, len(nodes))
 	var all sync.WaitGroup

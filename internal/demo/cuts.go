@@ -9,29 +9,30 @@ import (
 	"cartd/internal/demo/network"
 )
 
-// Cut is a time in which a region was cut off: from the others, and from the ledger.
+// Cut is a period in which a region was cut off from the other regions and from the ledger.
 type Cut struct {
 	From  time.Time  `json:"from"`
-	Until *time.Time `json:"until"` // null: it lasts
+	Until *time.Time `json:"until"` // null while the cut is ongoing
 }
 
-// maxCuts is how many cuts of a region are remembered.
+// maxCuts is the number of recent cuts kept per region.
 const maxCuts = 50
 
-// cuts knows which regions were cut off. Links cannot tell: with two of three cut off, the third has none left either.
+// cuts records which regions were cut off, and when. The links alone cannot show this: if two of three regions are cut
+// off, the third has no open links either.
 type cuts struct {
 	mu       sync.Mutex
 	byRegion map[string][]Cut
 }
 
-// of returns the cuts of a region, the latest last.
+// of returns a region's cuts, oldest first.
 func (c *cuts) of(region string) []Cut {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return append([]Cut{}, c.byRegion[region]...)
 }
 
-// has reports whether a region is cut off now.
+// has reports whether a region is currently cut off.
 func (c *cuts) has(region string) bool { return isOngoing(c.of(region)) }
 
 func isOngoing(all []Cut) bool { return len(all) > 0 && all[len(all)-1].Until == nil }
@@ -48,7 +49,7 @@ func (c *cuts) set(region string, cut bool) {
 	}
 }
 
-// cutOff cuts a region off, or connects it with all that are not cut off themselves.
+// cutOff cuts a region off. If cut is false, it reconnects the region to every region that is not itself cut off.
 func (c *Cluster) cutOff(region string, cut bool) error {
 	here := c.nodesOf(region)
 	if len(here) == 0 {
@@ -72,7 +73,7 @@ func (c *Cluster) cutOff(region string, cut bool) error {
 	return nil
 }
 
-// isolated returns the regions whose links with the others are all cut.
+// isolated returns the regions whose links to and from other regions are all cut.
 func (c *Cluster) isolated() (regions []string) {
 	for _, a := range c.options.Regions {
 		linked := slices.ContainsFunc(c.options.Regions, func(b Region) bool {
@@ -86,7 +87,8 @@ func (c *Cluster) isolated() (regions []string) {
 	return regions
 }
 
-// noteCuts follows a change of single links, given who was isolated before. It has cut a region off if it isolated that one alone.
+// noteCuts updates c.cuts after individual links have changed. before lists the regions that were isolated before the
+// change. A region counts as cut off only if it is the only one that the change isolated.
 func (c *Cluster) noteCuts(before []string) {
 	now := c.isolated()
 	for _, region := range before {

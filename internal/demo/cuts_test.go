@@ -9,7 +9,8 @@ import (
 	"cartd/internal/demo/network"
 )
 
-// TestCuts: who counts as cut off, and who has no link left, as regions and single links are cut and connected.
+// TestCuts checks which regions count as cut off and which are isolated, as regions and single links are cut and
+// restored.
 func TestCuts(t *testing.T) {
 	c := &Cluster{options: Options{Regions: Regions[:3]}, network: network.New(1), pulse: newPulse(), cuts: cuts{byRegion: make(map[string][]Cut)}}
 	defer c.network.Close()

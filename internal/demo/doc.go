@@ -1,11 +1,11 @@
-// Package demo runs several regions of production nodes in one process, and lets a person break what is between them.
+// Package demo runs several regions of production nodes in one process, and lets the user inject faults between them.
 //
-// A [Cluster] starts the nodes, each with a data directory and an address of its own in a network of package network,
-// where latencies between regions are real and faults can be made. It kills and pauses nodes, and starts them again.
-// Package history listens to what they send each other, and package load sends shoppers to them. All share one ledger,
-// which a region does not reach while it is cut off.
+// A [Cluster] starts the nodes. Each has its own data directory and its own address on a simulated network (package
+// network), which has realistic latencies between regions. The cluster can kill, pause and restart nodes. Package
+// history records the deltas that nodes exchange, and package load runs background shoppers. All regions share one
+// ledger, which a region cannot reach while it is cut off.
 //
-// [Cluster.Handler] is what the page of the demonstration asks. Under /demo/nodes/NODE/ that is the API of a node, through
-// its real listener; the rest of /demo/ looks at the cluster and changes it. A tab has one stream of events: the state, at
-// each beat of the pulse, and a cart at each of some nodes, from their own streams.
+// [Cluster.Handler] serves the demo page and its API. /demo/nodes/NODE/ proxies to a node's real listener, and the rest
+// of /demo/ inspects and changes the cluster. Each browser tab has one event stream. It carries the cluster's state at
+// every pulse, and relays the cart events of selected nodes.
 package demo

@@ -17,19 +17,20 @@ import (
 	"cartd/cart"
 )
 
-// eventTimeout is how long a page may take to make room for an event.
+// eventTimeout is the write deadline for sending one event to a page.
 const eventTimeout = 30 * time.Second
 
-// cartEvent is what a page is told of a cart at one node.
+// cartEvent reports a cart's state at one node to the page.
 type cartEvent struct {
 	Node    string          `json:"node"`
-	Type    string          `json:"type"`              // as the node says, or down
-	At      float64         `json:"at"`                // milliseconds, on one clock for all nodes
-	Context string          `json:"context,omitempty"` // of the cart
+	Type    string          `json:"type"`              // the node's event type, or "down"
+	At      float64         `json:"at"`                // milliseconds since the cluster started, on one clock for all nodes
+	Context string          `json:"context,omitempty"` // the cart's context
 	Cart    json.RawMessage `json:"cart,omitempty"`
 }
 
-// followed returns the cart to follow at each node. The query has one for all nodes, or one for each.
+// followed returns the id of the cart to follow at each node. The query names either one cart for all nodes or one cart
+// per node.
 func (c *Cluster) followed(query url.Values) (map[*machine]string, error) {
 	follow := make(map[*machine]string)
 	if query.Get("cart") == "" {
@@ -49,7 +50,7 @@ func (c *Cluster) followed(query url.Values) (map[*machine]string, error) {
 	return follow, nil
 }
 
-// events sends a page all that it follows, as one stream: the state, and carts at some nodes.
+// events serves a page's event stream, which combines the cluster's state with cart events from the requested nodes.
 func (c *Cluster) events(w http.ResponseWriter, r *http.Request) {
 	follow, err := c.followed(r.URL.Query())
 	if errors.Is(err, errUnknownName) {
@@ -67,7 +68,7 @@ func (c *Cluster) events(w http.ResponseWriter, r *http.Request) {
 		if err != nil {
 			return false
 		}
-		_ = to.SetWriteDeadline(time.Now().Add(eventTimeout)) // if it fails, so does writing
+		_ = to.SetWriteDeadline(time.Now().Add(eventTimeout)) // if this fails, the write below fails too
 		_, err = fmt.Fprintf(w, "event: %s\ndata: %s\n\n", event, b)
 		return err == nil && to.Flush() == nil
 	}
@@ -102,9 +103,9 @@ func (c *Cluster) events(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// mailbox keeps the last event of each node until it is taken: who is slow misses those before.
+// mailbox keeps only the latest event of each node, so a slow reader skips the earlier ones.
 type mailbox struct {
-	ready chan struct{} // receives when there is one
+	ready chan struct{} // signaled when an event is added
 
 	mu   sync.Mutex
 	last map[string]cartEvent
@@ -124,7 +125,7 @@ func (m *mailbox) put(e cartEvent) {
 	}
 }
 
-// take returns the events in the order in which they came.
+// take removes and returns the events in order of arrival.
 func (m *mailbox) take() []cartEvent {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -133,5 +134,5 @@ func (m *mailbox) take() []cartEvent {
 	return all
 }
 
-// now returns the milliseconds since the start.
+// now returns the milliseconds since the cluster started.
 func (c *Cluster) now() float64 { return milliseconds(time.Since(c.began)) }

@@ -2,7 +2,7 @@ package demo
 
 import "testing"
 
-// TestMailbox: who is slow gets the last event of each node, in the order in which these came.
+// A slow reader gets the latest event of each node, in order of arrival.
 func TestMailbox(t *testing.T) {
 	m := newMailbox()
 	for i, node := range []string{"a", "b", "a", "c", "b"} {

@@ -9,34 +9,34 @@ import (
 	"cartd/internal/demo/network"
 )
 
-// linkChange changes the links in one direction, from a region or a node to another one. What is absent stays.
+// linkChange updates the links from one region or node to another, in one direction. Absent fields keep their values.
 type linkChange struct {
 	From  string   `json:"from"`
 	To    string   `json:"to"`
 	Cut   *bool    `json:"cut"`
 	Flap  *bool    `json:"flap"`
 	Loss  *float64 `json:"loss"`     // 0 to 1
-	Delay delay    `json:"delay_ms"` // one way; null: as at the start
+	Delay delay    `json:"delay_ms"` // one-way delay; null restores the initial value
 }
 
-// delay tells null from what is absent.
+// delay is an optional JSON number that distinguishes null from an absent field.
 type delay struct {
 	given bool
 	ms    *float64
 }
 
-// UnmarshalJSON reads a number or null.
+// UnmarshalJSON accepts a number or null.
 func (d *delay) UnmarshalJSON(b []byte) error {
 	d.given = true
 	return json.Unmarshal(b, &d.ms)
 }
 
-// maxDelay is one way, in milliseconds: of a connection that takes much longer to be made, nodes do not know that it is.
+// maxDelay is the largest one-way delay, in milliseconds. With much more, nodes would time out while connecting.
 const maxDelay = 500
 
 var errUnknownName = errors.New("unknown region or node")
 
-// changeLinks makes all changes, or none where one makes no sense.
+// changeLinks applies all changes, or none if any is invalid.
 func (c *Cluster) changeLinks(changes []linkChange) error {
 	for _, l := range changes {
 		from, to := c.named(l.From), c.named(l.To)
@@ -68,7 +68,7 @@ func (c *Cluster) changeLinks(changes []linkChange) error {
 	return nil
 }
 
-// apply changes a link, which at the start was as configured.
+// apply applies the change to a link. configured holds the link's initial settings.
 func (l *linkChange) apply(to *network.Link, configured network.Link) {
 	if l.Cut != nil {
 		to.Cut = *l.Cut
@@ -87,7 +87,7 @@ func (l *linkChange) apply(to *network.Link, configured network.Link) {
 	}
 }
 
-// heal takes all faults of links back.
+// heal restores all links to their initial settings.
 func (c *Cluster) heal() {
 	c.faults.Lock()
 	defer c.faults.Unlock()
@@ -102,7 +102,7 @@ func (c *Cluster) heal() {
 	c.pulse.beat()
 }
 
-// configured returns the link from one node to another without faults.
+// configured returns the initial settings of the link from one node to another.
 func (c *Cluster) configured(from, to *machine) network.Link {
 	trip := roundTrip(from.region, to.region)
 	if from.region == to.region {
@@ -114,7 +114,7 @@ func (c *Cluster) configured(from, to *machine) network.Link {
 	return network.Link{Delay: trip / 2, Loss: c.options.Loss}
 }
 
-// named returns the node of a name, or those of the region of that name.
+// named returns the node with the given name, or all nodes of the region with that name.
 func (c *Cluster) named(name string) (nodes []*machine) {
 	for _, n := range c.nodes {
 		if n.name == name || n.region == name {

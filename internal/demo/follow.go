@@ -15,16 +15,16 @@ import (
 )
 
 const (
-	maxEvent    = 16 << 20               // bytes: more than the largest cart has
-	followAgain = 100 * time.Millisecond // after a stream ended, or could not be had
+	maxEvent    = 16 << 20               // bytes; larger than the largest cart
+	followAgain = 100 * time.Millisecond // pause before reopening a stream that ended or failed
 )
 
-// down is the type of the event that a node's stream was lost.
+// down is the event type that reports the loss of a node's stream.
 const down = "down"
 
-// follow puts into a mailbox what a node says of a cart, until that has expired or was merged, or the context ends.
+// follow relays a cart's events from one node to a mailbox, until the cart expires or is merged, or ctx ends.
 func (c *Cluster) follow(ctx context.Context, n *machine, id string, to *mailbox) {
-	last, lost := "", false // what the node said last, and whether it has gone since
+	last, lost := "", false // id of the last event, and whether the node has gone down since
 	for {
 		over := false
 		err := c.stream(ctx, n, id, last, func(e cartEvent) {
@@ -35,9 +35,9 @@ func (c *Cluster) follow(ctx context.Context, n *machine, id string, to *mailbox
 		if over {
 			return
 		}
-		// A node that ends a stream in good order wants to be asked again.
+		// A stream that ends cleanly only needs reopening, so the node is not reported as down.
 		if err != nil && !lost && !errors.Is(err, errNoCart) && ctx.Err() == nil {
-			last, lost = "", true // the page is to hear that it is back, changed or not
+			last, lost = "", true // forget the id, so that the page gets an event on recovery even if the cart is unchanged
 			to.put(cartEvent{Node: n.name, Type: down, At: c.now()})
 		}
 		if !retry.Sleep(ctx, followAgain) {
@@ -48,7 +48,7 @@ func (c *Cluster) follow(ctx context.Context, n *machine, id string, to *mailbox
 
 var errNoCart = errors.New("the node does not have the cart")
 
-// stream hands out the events of a cart at a node, after the last one that is known, until they end.
+// stream calls take for each of a cart's events at one node, resuming after the event id last, until the stream ends.
 func (c *Cluster) stream(ctx context.Context, n *machine, id, last string, take func(cartEvent)) error {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, n.url()+"/v1/carts/"+url.PathEscape(id)+"/events", nil)
 	if err != nil {
@@ -71,7 +71,7 @@ func (c *Cluster) stream(ctx context.Context, n *machine, id, last string, take 
 	return errors.New(response.Status)
 }
 
-// readEvents reads server-sent events, each of which has one line of data.
+// readEvents parses server-sent events. Each event must have a single data line.
 func readEvents(r io.Reader, take func(cartEvent)) error {
 	lines := bufio.NewScanner(r)
 	lines.Buffer(nil, maxEvent)

@@ -11,7 +11,7 @@ func TestReadEvents(t *testing.T) {
 		"event: cart.snapshot\nid: A1\ndata: {\"note\":\"a: b\"}\n\n" +
 		":\n\n" +
 		"event: cart.updated\nid: A2\ndata: {}\n\n" +
-		"event: cart.updated\nid: A3\nda" // broken off
+		"event: cart.updated\nid: A3\nda" // truncated
 	var got []string
 	if err := readEvents(strings.NewReader(stream), func(e cartEvent) {
 		got = append(got, e.Type+" "+e.Context+" "+string(e.Cart))

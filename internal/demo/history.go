@@ -11,7 +11,7 @@ import (
 	"cartd/internal/demo/history"
 )
 
-// newHistory returns what listens to the nodes.
+// newHistory returns a recorder for the cluster's nodes.
 func (c *Cluster) newHistory() *history.Recorder {
 	regions := make(map[string]string)
 	for _, n := range c.nodes {
@@ -24,7 +24,7 @@ func (c *Cluster) newHistory() *history.Recorder {
 	return history.New(history.Options{Regions: regions, Places: places, States: c.states})
 }
 
-// states returns what each node that runs has of a cart.
+// states returns the cart's encoded state on each running node that has the cart.
 func (c *Cluster) states(ctx context.Context, id cart.ID) (map[string][]byte, error) {
 	all := make(map[string][]byte)
 	for _, n := range c.nodes {
@@ -43,16 +43,16 @@ func (c *Cluster) states(ctx context.Context, id cart.ID) (map[string][]byte, er
 	return all, nil
 }
 
-// remember has the history of the cart kept that a page asks for.
+// keepHistory makes the recorder keep the history of the cart that a request names, if any.
 func (c *Cluster) keepHistory(r *http.Request) {
 	_, path, _ := strings.Cut(r.URL.Path, "/v1/carts/")
 	text, _, _ := strings.Cut(path, "/")
 	if id, err := cart.ParseID(text); err == nil {
-		_ = c.history.Keep(r.Context(), id) // the node says if there is none
+		_ = c.history.Keep(r.Context(), id) // the node reports a missing cart itself
 	}
 }
 
-// tellHistory tells why a cart is as it is, in all regions together or in the one that is asked for.
+// getHistory serves a cart's history, for all regions together or for the region in the query.
 func (c *Cluster) getHistory(w http.ResponseWriter, r *http.Request) {
 	region := r.URL.Query().Get("region")
 	if region != "" && len(c.nodesOf(region)) == 0 {

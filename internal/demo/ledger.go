@@ -11,8 +11,8 @@ import (
 
 var errCutOff = errors.New("the region is cut off from the ledger")
 
-// ledger is the one ledger of the demonstration as a region reaches it: not while that is cut off. Housekeeping, which decides
-// nothing and which nobody sees, passes all the same.
+// ledger is one region's view of the shared ledger. Its calls fail while the region is cut off. Housekeeping calls
+// still pass through, because they decide nothing and are invisible to users.
 type ledger struct {
 	checkout.Ledger
 	cutOff func() bool
@@ -23,7 +23,7 @@ func (c *Cluster) ledgerOf(region string) checkout.Ledger {
 	return &ledger{Ledger: c.ledger, cutOff: func() bool { return c.cuts.has(region) }, sold: c.history.Sold}
 }
 
-// reach makes a call, unless the region is cut off.
+// ifReachable runs call unless the region is cut off.
 func ifReachable[T any](l *ledger, call func() (T, error)) (none T, err error) {
 	if l.cutOff() {
 		return none, errCutOff
@@ -59,7 +59,7 @@ func (l *ledger) Sell(ctx context.Context, s checkout.Sale) (h checkout.Head, so
 	if l.cutOff() {
 		return h, soldBy, errCutOff
 	}
-	for _, turn := range s.Turns { // before the commit, after which any node may clear the cart
+	for _, turn := range s.Turns { // record the sale before the commit, after which any node may clear the cart
 		l.sold(turn.Cart)
 	}
 	return l.Ledger.Sell(ctx, s)

@@ -15,17 +15,17 @@ import (
 	"cartd/internal/node"
 )
 
-// Life is where a node is in it.
+// Life is the run state of a node.
 type Life string
 
-// What a node can be.
+// The run states of a node.
 const (
 	Running Life = "running"
 	Paused  Life = "paused"
 	Killed  Life = "killed"
 )
 
-// Ports of each node.
+// Ports that every node listens on.
 const (
 	apiPort    = 8080
 	adminPort  = 8081
@@ -34,20 +34,20 @@ const (
 	wanPort    = 7948
 )
 
-// machine is the place of a node: one process after another runs there.
+// machine is a simulated host. It runs one node process at a time, and outlives kills and restarts.
 type machine struct {
 	name    string
 	region  string
 	address netip.Addr
 
-	changes sync.Mutex // held while its life changes
+	changes sync.Mutex // held while the run state changes
 
 	mu      sync.Mutex
 	life    Life
-	process *node.Node // nil while it starts
+	process *node.Node // nil while the node is starting or killed
 	host    *network.Host
 	store   *killableStore
-	ended   chan struct{} // closed when nothing of the process before runs any more
+	ended   chan struct{} // closed once the latest process has completely stopped
 }
 
 func newMachine(region string, number int, address netip.Addr) *machine {
@@ -58,17 +58,17 @@ func newMachine(region string, number int, address netip.Addr) *machine {
 
 func (n *machine) at(port uint16) string { return netip.AddrPortFrom(n.address, port).String() }
 
-// url returns the base URL of the node's API, for whoever is in the network.
+// url returns the base URL of the node's API on the simulated network.
 func (n *machine) url() string { return "http://" + n.at(apiPort) }
 
-// look returns where the node is in its life, and the process that runs, or nil.
+// status returns the run state and the current process, which may be nil.
 func (n *machine) status() (Life, *node.Node) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.life, n.process
 }
 
-// start starts a process that joins others.
+// start starts a node process that joins the given local and WAN addresses.
 func (n *machine) start(ctx context.Context, c *Cluster, join, joinWAN []string) error {
 	host, store := c.network.Host(n.name, n.address), new(killableStore)
 	n.mu.Lock()
@@ -104,7 +104,7 @@ func (n *machine) start(ctx context.Context, c *Cluster, join, joinWAN []string)
 	return nil
 }
 
-// change has the node run, pause or be killed.
+// change moves the node to the given run state, and starts a new process if necessary.
 func (n *machine) change(ctx context.Context, c *Cluster, to Life) error {
 	n.changes.Lock()
 	defer n.changes.Unlock()
@@ -138,7 +138,7 @@ func (n *machine) change(ctx context.Context, c *Cluster, to Life) error {
 	return nil
 }
 
-// resume has a paused node go on.
+// resume resumes the node if it is paused.
 func (n *machine) resume() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -148,8 +148,8 @@ func (n *machine) resume() {
 	}
 }
 
-// kill ends the process as SIGKILL does: from now on nothing of it is heard or written. What is left of it is taken
-// down behind that, until ended is closed.
+// kill simulates SIGKILL: the process immediately loses its network and can no longer commit. Its goroutines are shut
+// down in the background, and n.ended is closed when they are gone.
 func (n *machine) kill() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -160,12 +160,13 @@ func (n *machine) kill() {
 	n.process = nil
 	go func() {
 		defer close(ended)
-		_ = p.Region().Close() // without a word to the others
-		_ = p.Stop()           // that it fails to save anything is the point
+		_ = p.Region().Close() // the network is gone, so peers are not notified
+		_ = p.Stop()           // expected to fail, since a killed process must not save
 	}()
 }
 
-// stop ends the process with all others: nobody is left to be told, and what it holds it saves.
+// stop shuts the process down when the whole cluster stops. It saves the node's changes, but does not notify peers,
+// because they are stopping too.
 func (n *machine) stop() error {
 	n.changes.Lock()
 	defer n.changes.Unlock()
@@ -185,7 +186,7 @@ func (n *machine) stop() error {
 
 var errDead = errors.New("the process was killed")
 
-// mortal wraps a node's store and rejects writes once the process has been killed. Earlier commits stay in the store.
+// killableStore wraps a node's store and rejects writes once the process has been killed. Earlier commits stay in the store.
 type killableStore struct {
 	cart.Store
 	// Lister is forwarded because package node looks for it on the outermost store, without following Unwrap.

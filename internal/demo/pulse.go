@@ -10,28 +10,28 @@ import (
 
 const (
 	pulseEvery = 500 * time.Millisecond
-	rateOver   = 4 // samples
+	rateOver   = 4 // number of sampling intervals that rates are averaged over
 )
 
-// pulse measures the traffic, and tells those who watch when there is something new to see.
+// pulse samples the traffic periodically, and notifies watchers whenever the cluster's state may have changed.
 type pulse struct {
 	mu      sync.Mutex
 	samples []sample
 	next    chan struct{} // closed at the next beat
 }
 
-// sample is what had gone over each link at a time, by the names of its nodes.
+// sample holds the cumulative traffic of each link at one time, keyed by source and destination node.
 type sample struct {
 	at      time.Time
 	traffic map[[2]string]network.Traffic
 }
 
-// rate is what goes over a link in a second.
+// rate is a link's traffic per second.
 type rate struct{ messages, bytes float64 }
 
 func newPulse() *pulse { return &pulse{next: make(chan struct{})} }
 
-// run beats until the context ends.
+// run takes a sample and beats every pulseEvery, until ctx ends.
 func (p *pulse) run(ctx context.Context, measure func() map[[2]string]network.Traffic) {
 	ticker := time.NewTicker(pulseEvery)
 	defer ticker.Stop()
@@ -49,7 +49,7 @@ func (p *pulse) run(ctx context.Context, measure func() map[[2]string]network.Tr
 	}
 }
 
-// beat tells all who wait.
+// beat wakes all watchers.
 func (p *pulse) beat() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -57,14 +57,14 @@ func (p *pulse) beat() {
 	p.next = make(chan struct{})
 }
 
-// wait returns what is closed at the next beat.
+// wait returns a channel that is closed at the next beat.
 func (p *pulse) wait() <-chan struct{} {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.next
 }
 
-// rate returns what went over a link lately.
+// rate returns a link's average traffic over the recent samples.
 func (p *pulse) rate(link [2]string) rate {
 	p.mu.Lock()
 	defer p.mu.Unlock()

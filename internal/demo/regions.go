@@ -5,15 +5,15 @@ import (
 	"time"
 )
 
-// Region is a place where nodes are.
+// Region is a geographic location of nodes.
 type Region struct {
 	Name   string
 	Title  string
-	Place  string // the title within a sentence
-	Letter string // stands for it where there is little room
+	Place  string // the title as used within a sentence
+	Letter string // abbreviation for tight spaces
 }
 
-// Regions are those that there are, in the order in which a number of them is taken.
+// Regions lists the available regions. A demo with n regions uses the first n.
 var Regions = []Region{
 	{"eu", "Europe", "Europe", "E"},
 	{"us", "United States", "the United States", "U"},
@@ -23,8 +23,8 @@ var Regions = []Region{
 	{"oc", "Oceania", "Oceania", "O"},
 }
 
-// roundTrips are milliseconds between regions, in the order of Regions: about what data centres in Frankfurt, Virginia,
-// Singapore, São Paulo, Tokyo and Sydney see of each other.
+// roundTrips holds the round-trip times between regions in milliseconds, indexed like Regions. They approximate the
+// times between data centers in Frankfurt, Virginia, Singapore, São Paulo, Tokyo and Sydney.
 var roundTrips = [][]int{
 	{},
 	{90},
@@ -34,10 +34,10 @@ var roundTrips = [][]int{
 	{290, 200, 95, 310, 105},
 }
 
-// localRoundTrip is that between two nodes of a region.
+// localRoundTrip is the round-trip time between two nodes of one region.
 const localRoundTrip = 500 * time.Microsecond
 
-// roundTrip returns that between two regions, which may be one.
+// roundTrip returns the round-trip time between two regions, which may be the same.
 func roundTrip(from, to string) time.Duration {
 	index := func(name string) int {
 		return slices.IndexFunc(Regions, func(r Region) bool { return r.Name == name })

@@ -9,7 +9,7 @@ import (
 	"cartd/internal/demo/load"
 )
 
-// startLoad sends shoppers to all nodes.
+// startLoad starts the background shoppers on all nodes.
 func (c *Cluster) startLoad() (*load.Load, error) {
 	var nodes []checker.Node
 	for _, n := range c.nodes {
@@ -22,8 +22,8 @@ func (c *Cluster) startLoad() (*load.Load, error) {
 	})
 }
 
-// Audit heals all links, has paused nodes go on, stops the shoppers, and tells whether what they were told is in their
-// carts is there, until ctx ends.
+// Audit heals all links, resumes paused nodes and stops the shoppers. It then checks that all acknowledged writes are
+// present, retrying until ctx ends.
 func (c *Cluster) Audit(ctx context.Context) load.Verdict {
 	c.heal()
 	for _, n := range c.nodes {
@@ -32,8 +32,8 @@ func (c *Cluster) Audit(ctx context.Context) load.Verdict {
 	return c.load.Audit(ctx)
 }
 
-// severed reports whether what one region writes cannot get to another one, or not for long enough: a link between them
-// needs both directions.
+// severed reports whether writes cannot reliably get from one region to another. Replication needs the links in both
+// directions, so a cut or flapping link in either direction counts.
 func (c *Cluster) severed(from, to string) bool {
 	here, there := c.nodesOf(from), c.nodesOf(to)
 	for _, l := range []LinkState{c.link(from, to, here, there), c.link(to, from, there, here)} {
@@ -44,7 +44,7 @@ func (c *Cluster) severed(from, to string) bool {
 	return !reaches(here, to)
 }
 
-// reaches reports whether some node that runs knows a way to a region.
+// reaches reports whether any running node among nodes considers the region reachable.
 func reaches(nodes []*machine, region string) bool {
 	for _, n := range nodes {
 		life, process := n.status()

@@ -9,21 +9,21 @@ import (
 	"cartd/internal/demo/load"
 )
 
-// State is what there is to see of the demonstration.
+// State is a snapshot of the demo for the page.
 type State struct {
 	Seed    uint64        `json:"seed"`
 	Uptime  float64       `json:"uptime_seconds"`
 	Regions []RegionState `json:"regions"`
 	Nodes   []NodeState   `json:"nodes"`
-	Links   []LinkState   `json:"links"` // each direction between two regions, and between two nodes of a region
+	Links   []LinkState   `json:"links"` // both directions between any two regions, and between any two nodes of a region
 	Load    load.State    `json:"load"`
 	Process ProcessState  `json:"process"`
 }
 
-// ProcessState is the process that all of it runs in.
+// ProcessState describes the Go process that runs the whole demo.
 type ProcessState struct {
 	Goroutines uint64 `json:"goroutines"`
-	LiveHeap   uint64 `json:"live_heap_bytes"` // what the last collection of garbage left
+	LiveHeap   uint64 `json:"live_heap_bytes"` // live heap after the last garbage collection
 }
 
 func processState() ProcessState {
@@ -32,17 +32,17 @@ func processState() ProcessState {
 	return ProcessState{Goroutines: m[0].Value.Uint64(), LiveHeap: m[1].Value.Uint64()}
 }
 
-// RegionState is a region.
+// RegionState describes a region.
 type RegionState struct {
 	Name   string   `json:"name"`
 	Title  string   `json:"title"`
-	Place  string   `json:"place"` // the title within a sentence
+	Place  string   `json:"place"` // the title as used within a sentence
 	Letter string   `json:"letter"`
 	Nodes  []string `json:"nodes"`
-	Cuts   []Cut    `json:"cuts"` // the latest last
+	Cuts   []Cut    `json:"cuts"` // oldest first
 }
 
-// NodeState is a node.
+// NodeState describes a node.
 type NodeState struct {
 	Name   string `json:"name"`
 	Region string `json:"region"`
@@ -50,24 +50,24 @@ type NodeState struct {
 	Ready  bool   `json:"ready"`
 	Bridge bool   `json:"bridge"`
 	Carts  int64  `json:"carts"`
-	Memory int64  `json:"memory_bytes"` // of the carts
+	Memory int64  `json:"memory_bytes"` // memory used by carts
 }
 
-// LinkState is one direction of what is between two regions, or two nodes.
+// LinkState describes one direction of the link between two regions or two nodes.
 type LinkState struct {
 	From      string  `json:"from"`
 	To        string  `json:"to"`
 	Cut       bool    `json:"cut"`
 	Flap      bool    `json:"flap"`
 	Loss      float64 `json:"loss"`
-	Delay     float64 `json:"delay_ms"`      // one way, as set
-	RoundTrip float64 `json:"round_trip_ms"` // as nodes measure it; 0 while there is no link
+	Delay     float64 `json:"delay_ms"`      // configured one-way delay
+	RoundTrip float64 `json:"round_trip_ms"` // as measured by the nodes; 0 while they have no link
 	Messages  float64 `json:"messages_per_second"`
 	Bytes     float64 `json:"bytes_per_second"`
-	Backlog   int     `json:"backlog_bytes"` // that wait to be sent, or to be acknowledged
+	Backlog   int     `json:"backlog_bytes"` // bytes not yet sent or not yet acknowledged
 }
 
-// state returns what there is to see now.
+// state returns a snapshot of the demo.
 func (c *Cluster) state() *State {
 	s := &State{Seed: c.options.Seed, Uptime: time.Since(c.began).Seconds(), Load: c.load.State(), Process: processState()}
 	seen := make(map[*machine]gossip.NodeStatus)
@@ -112,7 +112,8 @@ func (c *Cluster) state() *State {
 	return s
 }
 
-// link sums up the links from some nodes to others: cut are they where all are.
+// link summarizes the links from the nodes in here to those in there. The result is cut, or flapping, only if all these
+// links are.
 func (c *Cluster) link(from, to string, here, there []*machine) LinkState {
 	l := LinkState{From: from, To: to, Cut: true, Flap: true}
 	for _, a := range here {
@@ -128,7 +129,7 @@ func (c *Cluster) link(from, to string, here, there []*machine) LinkState {
 	return l
 }
 
-// toRegion adds what a node says of its links with the other region.
+// toRegion adds the round-trip time and backlog that one node reports for the destination region.
 func (l *LinkState) toRegion(regions []replication.RegionStatus) {
 	for _, r := range regions {
 		if r.Region != l.To {
@@ -143,7 +144,7 @@ func (l *LinkState) toRegion(regions []replication.RegionStatus) {
 	}
 }
 
-// toNode adds what a node says of its link with another one.
+// toNode sets the round-trip time and backlog that a node reports for its link to the peer with the given start id.
 func (l *LinkState) toNode(links []replication.LinkStatus, start uint64) {
 	for _, p := range links {
 		if p.Start == start && p.Up {

@@ -17,28 +17,28 @@ import (
 	"cartd/internal/base/retry"
 )
 
-// Verdict is what an audit found. A write that changed several lines counts once for each of them.
+// Verdict counts the violations that an audit found. A write that changed several lines counts once per line.
 type Verdict struct {
-	Lost       int           // acknowledged, or shown to somebody, and missing or undone
-	Resurfaced int           // what an acknowledged removal had seen, and is there again
-	Doubled    int           // more than all that was acknowledged or is unknown makes
-	AtRiskLost int           // missing among the writes that AtRisk named: no violation
-	Sessions   int           // answers that went back behind what the client had seen or written
-	Wrong      int           // answers that may never be, and operations that nobody took in time
-	Unequal    int           // carts that were not the same on all nodes when the context ended
-	Converged  time.Duration // from the call of Audit until all were the same, or the context ended
-	Last       string        // what nodes showed of the cart that was the same last, while it was not
-	Findings   []string      // one sentence each, at most 50
+	Lost       int           // writes that were acknowledged or seen by a client, but are missing or undone
+	Resurfaced int           // lines that reappeared after an acknowledged removal
+	Doubled    int           // writes applied more often than the history allows
+	AtRiskLost int           // missing writes that [Run.AtRisk] had declared at risk; not a violation
+	Sessions   int           // responses older than their client's earlier reads or writes
+	Wrong      int           // impossible responses, and operations that no node accepted in time
+	Unequal    int           // carts that still differed between nodes when the context ended
+	Converged  time.Duration // time from the start of the audit until all nodes agreed or the context ended
+	Last       string        // the nodes' responses for the last cart that still differed
+	Findings   []string      // one sentence per violation, at most 50
 
-	MissingUnits, ExtraUnits int64 // at least, of the writes that were lost and doubled
+	MissingUnits, ExtraUnits int64 // lower bounds on the units of the lost and the doubled writes
 }
 
-// OK reports whether everything that was promised held.
+// OK reports whether the audit found no violation.
 func (v Verdict) OK() bool {
 	return v.Lost+v.Resurfaced+v.Doubled+v.Sessions+v.Wrong+v.Unequal == 0
 }
 
-// String is for logs.
+// String summarizes the verdict in one line.
 func (v Verdict) String() string {
 	return fmt.Sprintf("%d lost, %d resurfaced, %d doubled, %d lost at risk, %d session violations, %d wrong, %d carts unequal; converged within %v",
 		v.Lost, v.Resurfaced, v.Doubled, v.AtRiskLost, v.Sessions, v.Wrong, v.Unequal, v.Converged.Round(time.Millisecond))
@@ -50,9 +50,9 @@ func (v *Verdict) addFinding(format string, args ...any) {
 	}
 }
 
-// Audit reads each cart at every node until all show the same of it, by ETag and body, or until ctx ends, and compares
-// that with the ledger. A cart that is not the same everywhere is not compared. The clients finish first, and the run has
-// stopped when it returns.
+// Audit reads every cart from every node until all nodes return the same ETag and body, or until ctx ends. It then
+// compares each cart that converged with the history. Audit first waits for the clients to finish, and stops the run
+// before it returns.
 func (r *Run) Audit(ctx context.Context) Verdict {
 	r.Finish()
 	defer r.Stop()
@@ -100,13 +100,14 @@ func (r *Run) Audit(ctx context.Context) Verdict {
 	return v
 }
 
-// inspection is what the nodes show of a cart.
+// inspection holds each node's latest response for one cart.
 type inspection struct {
 	cart  *cart
-	shown []response // by node; none before the first round was complete
+	shown []response // indexed by node; nil before the first round
 }
 
-// inspect reads carts at every node, some at a time. What ctx cuts off is left as it was.
+// inspect reads the given carts from every node, a few carts at a time. If ctx interrupts a round, the cart keeps the
+// responses of its previous round.
 func (r *Run) inspect(ctx context.Context, all []*inspection) {
 	var working sync.WaitGroup
 	slots := make(chan struct{}, auditors)
@@ -128,19 +129,19 @@ func (r *Run) inspect(ctx context.Context, all []*inspection) {
 	working.Wait()
 }
 
-// equal reports whether all nodes show the cart, and the same of it.
+// equal reports whether all nodes returned the cart with the same ETag and body.
 func (i *inspection) equal() bool {
 	return len(i.shown) > 0 && !slices.ContainsFunc(i.shown, func(a response) bool {
 		return a.Outcome != OK || a.etag != i.shown[0].etag || !bytes.Equal(a.body, i.shown[0].body)
 	})
 }
 
-// gone reports whether no node has the cart.
+// gone reports whether every node responded with cart-not-found.
 func (i *inspection) gone() bool {
 	return len(i.shown) > 0 && !slices.ContainsFunc(i.shown, func(a response) bool { return a.Problem != cartNotFound })
 }
 
-// differences tells what each node shows of a cart, up to 1,000 bytes each.
+// differences formats each node's response for a cart, with up to 1,000 bytes of each body.
 func (r *Run) differences(i *inspection) string {
 	var s strings.Builder
 	for node, a := range i.shown {
@@ -149,7 +150,7 @@ func (r *Run) differences(i *inspection) string {
 	return s.String()
 }
 
-// compare adds what the lines of the cart tell, in the light of the ledger, to a verdict.
+// compare checks the cart's final lines against its history and adds any violations to v.
 func (c *cart) compare(lines []api.LineItem, r risks, v *Verdict) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -177,21 +178,22 @@ func (c *cart) compare(lines []api.LineItem, r risks, v *Verdict) {
 	}
 }
 
-// entry is a line of the ledger that is written down.
+// entry is one line of the history file. Its JSON form must stay stable.
 type entry struct {
 	Time       time.Time `json:"time"`
-	Type       string    `json:"type"` // invoke; then ok, fail for what certainly did not happen, or unknown
+	Type       string    `json:"type"` // invoke, followed by ok, fail (certainly not applied) or unknown
 	Operation  uint64    `json:"operation"`
-	Client     int       `json:"client"` // -1 is Start
+	Client     int       `json:"client"` // -1 for the cart creations in Start
 	Cart       string    `json:"cart"`
 	Kind       string    `json:"kind"`
-	Changes    []change  `json:"changes,omitempty"`    // with invoke
-	Durability string    `json:"durability,omitempty"` // with ok
-	Replayed   bool      `json:"replayed,omitempty"`   // with ok
+	Changes    []change  `json:"changes,omitempty"`    // only in invoke entries
+	Durability string    `json:"durability,omitempty"` // only in ok entries
+	Replayed   bool      `json:"replayed,omitempty"`   // only in ok entries
 }
 
-// WriteLedger writes the writes of all carts by time, a JSON object a line: when each was begun (invoke), and what
-// became of it (ok, fail or unknown).
+// WriteLedger writes the history of all writes to w in time order, one JSON object per line. Each write has an entry
+// for its start (invoke) and one for its outcome (ok, fail or unknown). The name follows cartload's --ledger flag; the
+// history is unrelated to the sales ledger.
 func (r *Run) WriteLedger(w io.Writer) error {
 	r.mu.Lock()
 	carts := slices.Clone(r.all)
@@ -210,7 +212,8 @@ func (r *Run) WriteLedger(w io.Writer) error {
 	return nil
 }
 
-// entries returns the ledger of a cart. Times count from when the run began, whatever becomes of the wall clock.
+// entries returns the cart's history. Times are monotonic offsets added to began, so that a step of the wall clock
+// cannot reorder them.
 func (c *cart) entries(began time.Time) []entry {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -221,7 +224,7 @@ func (c *cart) entries(began time.Time) []entry {
 		e.Changes = w.changes
 		entries = append(entries, e)
 		if w.took.to.IsZero() {
-			continue // it is not settled
+			continue // still in flight
 		}
 		end.Time, end.Durability, end.Replayed = began.Add(w.took.to.Sub(began)), w.durability, w.replayed
 		end.Type = map[outcome]string{unknownOutcome: "unknown", failed: "fail", acknowledged: "ok"}[w.outcome]

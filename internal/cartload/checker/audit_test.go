@@ -8,11 +8,11 @@ import (
 	"time"
 )
 
-// TestAuditCounts: one write that is undone behind the back of clients that have stopped is one in the verdict, and
-// with AtRisk it is none that counts.
+// TestAuditCounts corrupts one write after the clients have stopped. The verdict must count exactly one violation, or
+// an at-risk loss if AtRisk covers the write.
 func TestAuditCounts(t *testing.T) {
 	t.Parallel()
-	// first returns the first line of a kind that is in the ledger for which ok holds.
+	// find returns a line whose SKU has the prefix and for which ok is true.
 	type find func(prefix string, ok func(c *cart, l line, sku string) bool) (c *cart, sku string)
 	onceRemoved := func(_ *cart, l line, _ string) bool {
 		o := l.(*once)
@@ -148,7 +148,7 @@ func TestAuditCounts(t *testing.T) {
 				}
 			}
 			check(test.want)
-			r.AtRisk(Risk{From: began.Add(-time.Hour), To: began.Add(-time.Minute)}) // nothing was acknowledged then
+			r.AtRisk(Risk{From: began.Add(-time.Hour), To: began.Add(-time.Minute)}) // a window with no acknowledged writes
 			check(test.want)
 			r.AtRisk(Risk{From: began, To: time.Now()})
 			check(test.atRisk)
@@ -166,7 +166,8 @@ func equal(v, w Verdict) bool {
 		v.Sessions == w.Sessions && v.Wrong == w.Wrong && v.Unequal == w.Unequal
 }
 
-// What the database has acknowledged is not at risk; a cart that no node has is lost with all that is in it.
+// Writes that the database acknowledged are not at risk. A cart that is missing on all nodes counts as lost, along with
+// its lines.
 func TestAuditDatabase(t *testing.T) {
 	t.Parallel()
 	f := newFakeRegion(t, 2)
@@ -201,7 +202,7 @@ func TestAuditDatabase(t *testing.T) {
 	}
 }
 
-// TestChoose: compared with all ways to choose.
+// TestMinExclusionCost compares minExclusionCost with a brute-force search.
 func TestMinExclusionCost(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(seed(t), 0))
@@ -235,7 +236,7 @@ func TestMinExclusionCost(t *testing.T) {
 	}
 }
 
-// TestJudge: what several writes of unknown outcome, or at risk, allow.
+// TestJudge checks which final quantities are allowed when writes are at risk or have an unknown outcome.
 func TestJudge(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
@@ -344,7 +345,8 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-// TestNothingToRemove: a removal that finds nothing proves that another one has happened, and is a lie without one.
+// A removal that finds no line proves that another removal was applied. If there is no other removal, it is a
+// violation.
 func TestNothingToRemove(t *testing.T) {
 	t.Parallel()
 	added, unknown, mine := &write{outcome: acknowledged}, new(write), &write{outcome: failed}
@@ -362,7 +364,8 @@ func TestNothingToRemove(t *testing.T) {
 	}
 }
 
-// TestRisk: a risk covers what its nodes acknowledged in its time, and what the database did where it says so.
+// A risk covers the writes that its nodes acknowledged during its window. It covers database commits only if Database
+// is set.
 func TestRisk(t *testing.T) {
 	t.Parallel()
 	now := time.Now()

@@ -15,122 +15,126 @@ import (
 )
 
 const (
-	// DefaultTimeout is how long an attempt waits for its answer: far beyond the 2 s that a node takes at most, as
+	// DefaultTimeout is the default timeout of one attempt. It is far above the 2 s that a node takes at most, because
 	// the machine may be busy.
 	DefaultTimeout = 10 * time.Second
-	// DefaultPatience is how long an operation is repeated.
+	// DefaultPatience is the default time for which an operation is retried.
 	DefaultPatience = 30 * time.Second
 
-	// DefaultCartWrites is how many writes a cart gets: it has up to a hundred lines then.
+	// DefaultCartWrites is the default number of writes per cart. It gives a cart up to about 100 lines.
 	DefaultCartWrites = 400
 
-	// maxCartWrites keeps a cart below its limits: 5,000 keys, 1,000 lines, 9,999 units of a line.
+	// maxCartWrites keeps a cart within cartd's limits of 5,000 idempotency keys, 1,000 lines and 9,999 units per line.
 	maxCartWrites = 1000
-	// ownedCarts is of how many carts one is a client's own, which clears it now and then.
+	// ownedCartEvery means that one cart in this many belongs to a single client, which occasionally clears it.
 	ownedCartEvery = 6
-	// maxFindings is how many findings are told in words.
+	// maxFindings limits the number of violations that are described in words.
 	maxFindings = 50
-	// auditors is how many carts an audit reads at a time.
+	// auditors is the number of carts that an audit reads concurrently.
 	auditors = 4
 )
 
-// Node is where a node is found. Its base URL may change when it is replaced.
+// Node describes a cartd node. API is a function because the node's URL may change when the node is replaced.
 type Node struct {
 	Name string
-	// Region of the node. Clients are spread over the regions, and each goes to nodes of its own, as long as one of
-	// these is ready: what is acknowledged in a region that is cut off, the others cannot show.
+	// Region is the node's region. Clients are spread over the regions, and each uses its own region while that has a
+	// ready node. The reason is that other regions cannot show writes that a partitioned region has acknowledged.
 	Region string
-	API    func() string // base URL of the public listener: http://10.77.0.11:8080
+	API    func() string // returns the base URL of the public listener, such as http://10.77.0.11:8080
 }
 
-// Options say who does what, and where.
+// Options configure a run.
 type Options struct {
 	Nodes   []Node
-	Carts   int           // at work at a time; Start creates them, spread over the nodes
-	Clients int           // each does one thing at a time
-	Rest    time.Duration // mean pause of a client between two operations
-	Seed    uint64        // of what the clients draw; when they do it, time decides
-	// FollowReady sends requests only to nodes whose GET /readyz on the public listener said 200 at the last
-	// poll (each 100 ms), as a load balancer would. While none is ready the clients wait.
+	Carts   int           // carts in use at a time; Start creates them, spread over the nodes
+	Clients int           // each client runs one operation at a time
+	Rest    time.Duration // mean pause between a client's operations
+	Seed    uint64        // seeds the clients' choices, but not their timing
+	// FollowReady sends requests only to nodes whose public /readyz returned 200 at the last poll, as a load balancer
+	// would. Nodes are polled every 100 ms. Clients wait while no node is ready.
 	FollowReady bool
-	// CartWrites is after how many writes a new cart takes the place of one, under the same number: 1 to 1,000;
-	// 0 is DefaultCartWrites.
+	// CartWrites is the number of writes, from 1 to 1,000, after which a cart is replaced by a new one with the same
+	// number. Zero means DefaultCartWrites.
 	CartWrites int
-	// Durability of the next write to a cart: "", "database" or "regions=2" (the Cart-Durability header). Nil asks for nothing.
+	// Durability returns the Cart-Durability header for the next write to a cart: "", "database" or "regions=2". It may
+	// be nil.
 	Durability func(cart int) string
-	// Observe is told of every attempt, from the goroutine that made it: at once by several. May be nil.
+	// Observe is called after every attempt, concurrently, on the goroutine that made the attempt. It may be nil.
 	Observe func(Attempt)
-	// Follow tells how soon writes are seen elsewhere; nil: nobody asks. With one node there is nothing to tell.
+	// Follow enables the measurement of convergence lag. It may be nil, and is ignored if there is only one node.
 	Follow *Follow
-	// Header is sent with every request, beside what the clients set themselves.
+	// Header holds extra headers for every request.
 	Header http.Header
-	// Dial makes the connections; nil is that of net.Dialer.
+	// Dial opens connections. If it is nil, a net.Dialer is used.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
-	// TLS of connections to nodes whose URLs ask for it; nil is what is usual.
+	// TLS configures connections to https URLs. If it is nil, the defaults apply.
 	TLS *tls.Config
-	// Protocols that are spoken; nil is HTTP/1.1.
+	// Protocols selects the HTTP versions. If it is nil, HTTP/1.1 is used.
 	Protocols *http.Protocols
-	// ReadFirst has clients read a cart before they overwrite or remove anything, so that no write covers up a lost one.
+	// ReadFirst makes clients read a cart before they overwrite or remove a line, so that a new write cannot hide a
+	// lost one.
 	ReadFirst bool
-	// Timeout of one attempt; 0 is DefaultTimeout.
+	// Timeout limits one attempt. Zero means DefaultTimeout.
 	Timeout time.Duration
-	// Patience is how long an operation is repeated, waiting for a ready node included. Then it is given up, which
-	// counts as Wrong. 0 is DefaultPatience.
+	// Patience limits the retries of an operation, including the wait for a ready node. An operation that exceeds it is
+	// given up and counts as Wrong. Zero means DefaultPatience.
 	Patience time.Duration
 }
 
-// Outcome is what an attempt came to.
+// Outcome classifies the result of an attempt.
 type Outcome int
 
 const (
-	// OK is an answer that settles the operation: 2xx, or 404 for a line that somebody else has removed.
+	// OK is a response that completes the operation: 2xx, or 404 for a line that another client has removed.
 	OK Outcome = iota
-	// Refused is a problem with Retry-After, 503 or 429; or a cart that the node does not know, asked for without a
+	// Refused is a retryable rejection: 503 or 429 with Retry-After, or cart-not-found for a request without a
 	// Cart-Context.
 	Refused
-	// Unknown is no answer of a node: the connection was refused or reset, or the time was up, or a load balancer has none.
+	// Unknown means that no node responded: the connection was refused or reset, the attempt timed out, or a load
+	// balancer returned its own error page.
 	Unknown
-	// Wrong is an answer that may never be.
+	// Wrong is a response that a correct node never gives.
 	Wrong
 )
 
-// Attempt is one request that was sent once.
+// Attempt records one HTTP request. An operation that is retried has several attempts.
 type Attempt struct {
-	Client     int    // -1 is Start
-	Region     string // of the client; none of Start
-	Cart, Node int    // as numbered by Options
-	Operation  uint64 // the attempts of one operation share it, and its Idempotency-Key
-	Kind       string // one of add, set, remove, clear, batch, read, create
+	Client     int    // -1 for the cart creations in Start
+	Region     string // the client's region; empty if Client is -1
+	Cart, Node int    // the cart's number, and the index in Options.Nodes
+	Operation  uint64 // shared by all attempts of an operation, and part of its Idempotency-Key
+	Kind       string // add, set, remove, clear, batch, read or create
 	Began      time.Time
 	Took       time.Duration
 	Outcome    Outcome
-	Connected  bool // whether there was a connection: false for a refused one
-	// Problem is the type of the problem without /problems/ or, without an answer, "connection refused", "no connection",
-	// "no answer", "no node" or "timeout", or what is wrong. When OK it is empty, or line-item-not-found.
+	Connected  bool // false if no connection was established
+	// Problem is the problem type without "/problems/". If no node responded, it is "connection refused", "no
+	// connection", "no answer", "no node" or "timeout". For a Wrong attempt it describes the violation. For an OK
+	// attempt it is empty or "line-item-not-found".
 	Problem    string
-	Durability string // of an acknowledged write: "peers=2", "database"
+	Durability string // Cart-Durability of an acknowledged write, such as "peers=2" or "database"
 }
 
-// Totals are what the clients have done so far.
+// Totals count the clients' work so far.
 type Totals struct {
-	Operations   int64            // writes that were begun
-	Acknowledged int64            // writes that were
-	ByPeers      int64            // of these, by peers alone
-	ByDatabase   int64            // of these, by the database
-	Replays      int64            // of these, answered as executed by an earlier attempt
-	Failed       int64            // writes that certainly did not happen: given up, or removals that found nothing
-	Unknown      int64            // writes that were given up, and may have happened
-	Reads        int64            // reads that were answered
-	Created      int64            // carts
-	Attempts     int64            // requests sent, of any kind
-	Refused      int64            // attempts that were refused
-	Dropped      int64            // times that a client went on without its Cart-Context
-	Sessions     int64            // see Verdict
-	Wrong        int64            // see Verdict
-	Retries      map[string]int64 // attempts that settled nothing, by Attempt.Problem
+	Operations   int64            // writes started
+	Acknowledged int64            // writes acknowledged
+	ByPeers      int64            // writes acknowledged by peers alone
+	ByDatabase   int64            // writes acknowledged by the database
+	Replays      int64            // acknowledged writes that an earlier attempt had already applied
+	Failed       int64            // writes that were certainly not applied: given up, or removals that found no line
+	Unknown      int64            // writes that were given up but may have been applied
+	Reads        int64            // successful reads
+	Created      int64            // carts created
+	Attempts     int64            // HTTP requests of all kinds
+	Refused      int64            // attempts with the outcome Refused
+	Dropped      int64            // times that a client dropped its Cart-Context
+	Sessions     int64            // see Verdict.Sessions
+	Wrong        int64            // see Verdict.Wrong
+	Retries      map[string]int64 // attempts with the outcome Refused or Unknown, by Attempt.Problem
 }
 
-// String is for logs.
+// String summarizes the totals in one line.
 func (t Totals) String() string {
 	return fmt.Sprintf("%d writes, %d acknowledged (%d by peers, %d by the database, %d replayed), %d failed, "+
 		"%d of unknown outcome, %d reads, %d contexts dropped, %d carts, %d attempts, retries: %v",
@@ -138,33 +142,33 @@ func (t Totals) String() string {
 		t.Unknown, t.Reads, t.Dropped, t.Created, t.Attempts, t.Retries)
 }
 
-// Run is clients at work. Its methods may be called by any number of goroutines.
+// Run is a set of running clients and their history. It is safe for concurrent use.
 type Run struct {
 	options    Options
 	began      time.Time
 	api        *cartclient.Client
 	balancer   *Balancer
-	operations atomic.Uint64   // numbers given out
-	running    context.Context // ends what is in flight
+	operations atomic.Uint64   // last operation number issued
+	running    context.Context // canceled to abort requests in flight
 	end        context.CancelFunc
-	stopping   context.Context // begins nothing more
+	stopping   context.Context // canceled to stop new operations from starting
 	stop       context.CancelFunc
 	clients    sync.WaitGroup
 	polls      sync.WaitGroup
-	replacing  sync.Mutex        // held by who replaces a cart
-	followers  map[int]*follower // by the number of their carts
+	replacing  sync.Mutex        // held while a client replaces a full cart
+	followers  map[int]*follower // keyed by cart number
 	following  sync.WaitGroup
 
 	mu         sync.Mutex
-	carts      []*cart // by number
-	all        []*cart // those that were replaced, too
+	carts      []*cart // current carts, indexed by number
+	all        []*cart // every cart ever created, including replaced ones
 	totals     Totals
 	violations []string
 	risks      risks
 }
 
-// Start creates the carts and sends the clients to work, until Stop. The end of ctx cuts off what is in flight, whose
-// outcome then is unknown. It fails where a cart cannot be created.
+// Start creates the carts and starts the clients, which run until Stop. Canceling ctx aborts the requests in flight,
+// whose outcome is then unknown. Start fails if a cart cannot be created.
 func Start(ctx context.Context, o Options) (*Run, error) {
 	if len(o.Nodes) == 0 || o.Carts < 1 || o.Clients < 1 {
 		return nil, errors.New("checker: at least one node, cart and client is required")
@@ -210,14 +214,14 @@ func Start(ctx context.Context, o Options) (*Run, error) {
 	return r, nil
 }
 
-// Finish returns when every client has finished what it is at. What they wrote is followed on until Stop.
+// Finish stops the clients and waits for their current operations. Event streams are still followed until Stop.
 func (r *Run) Finish() {
 	r.stop()
 	r.clients.Wait()
 }
 
-// Stop returns when every client has finished what it is at, and what is followed was shown or had its time. It may be
-// called again.
+// Stop finishes the clients, waits until every followed write has been seen or has timed out, and closes the
+// connections. It may be called more than once.
 func (r *Run) Stop() {
 	r.Finish()
 	r.following.Wait()
@@ -226,7 +230,7 @@ func (r *Run) Stop() {
 	r.api.HTTP.CloseIdleConnections()
 }
 
-// Carts returns the paths of all carts so far, as /v1/carts/ID.
+// Carts returns the path, /v1/carts/ID, of every cart created so far.
 func (r *Run) Carts() []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -237,14 +241,14 @@ func (r *Run) Carts() []string {
 	return paths
 }
 
-// cart returns the cart of a number.
+// cart returns the current cart with the given number.
 func (r *Run) cart(number int) *cart {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.carts[number]
 }
 
-// enter puts a cart in the place of its number.
+// install makes c the current cart for its number.
 func (r *Run) install(c *cart) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -252,15 +256,16 @@ func (r *Run) install(c *cart) {
 	r.all = append(r.all, c)
 }
 
-// Risk says which writes may be lost, as more failed at once than may. None is that several regions acknowledged.
+// Risk describes writes that may be lost because more components failed at once than cartd tolerates. It never covers a
+// write that several regions acknowledged.
 type Risk struct {
-	From, To time.Time // when they were under way
-	Nodes    []int     // that acknowledged them, as numbered by Options; nil: any
-	Database bool      // those that the database acknowledged as well, and not only those that peers alone did
+	From, To time.Time // covers writes that were in flight during this window
+	Nodes    []int     // indexes of the acknowledging nodes in Options.Nodes; nil means all
+	Database bool      // also covers writes that the database acknowledged, not only those held by peers
 }
 
-// AtRisk says that some writes may be lost. The audit then takes them as of unknown outcome, and counts those that are
-// missing as AtRiskLost. What somebody was shown outside the time of a risk is not at risk.
+// AtRisk declares that the writes covered by k may be lost. The audit treats their outcome as unknown, and counts the
+// missing ones as AtRiskLost. A write that a client saw outside every risk window is not at risk.
 func (r *Run) AtRisk(k Risk) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -42,7 +42,7 @@ func seed(t testing.TB) uint64 {
 	return s
 }
 
-// await waits until ready holds.
+// await polls ready until it returns true, and fails the test after two minutes.
 func await(t testing.TB, what string, ready func() bool) {
 	t.Helper()
 	deadline := time.After(2 * time.Minute)
@@ -67,7 +67,7 @@ func start(t testing.TB, o Options) *Run {
 	return r
 }
 
-// work lets the clients do so many writes more, and stops them.
+// work waits for the given number of further writes and then stops the run.
 func work(t testing.TB, r *Run, writes int64) {
 	t.Helper()
 	began := r.Totals().Operations
@@ -76,7 +76,7 @@ func work(t testing.TB, r *Run, writes int64) {
 	t.Log(r.Totals())
 }
 
-// audit is an audit of a region whose nodes shall come to show the same.
+// audit audits a run whose nodes are expected to converge.
 func audit(t testing.TB, r *Run) Verdict {
 	t.Helper()
 	return auditWithin(t, r, 20*time.Second)
@@ -91,7 +91,7 @@ func auditWithin(t testing.TB, r *Run, d time.Duration) Verdict {
 	return v
 }
 
-// TestRightRegion: what fails and is repeated, as it is in any region, is nothing to complain about.
+// Transient faults and the resulting retries are not violations.
 func TestCorrectRegionPasses(t *testing.T) {
 	t.Parallel()
 	s := seed(t)
@@ -101,7 +101,7 @@ func TestCorrectRegionPasses(t *testing.T) {
 	kinds := make(map[string]int)
 	var mu sync.Mutex
 	o := f.options(s)
-	o.Carts, o.CartWrites = 18, 40 // of which three are a client's own
+	o.Carts, o.CartWrites = 18, 40 // three of the carts are owned by one client each
 	o.Observe = func(a Attempt) {
 		observed.Add(1)
 		mu.Lock()
@@ -139,7 +139,7 @@ func TestCorrectRegionPasses(t *testing.T) {
 	checkHistory(t, r)
 }
 
-// ledger reads what WriteLedger writes.
+// checkHistory checks the output of WriteLedger against the run's totals.
 func checkHistory(t *testing.T, r *Run) {
 	t.Helper()
 	var b bytes.Buffer
@@ -170,7 +170,7 @@ func checkHistory(t *testing.T, r *Run) {
 	}
 }
 
-// TestWrongRegions: each wrong is caught under its name.
+// Each planted fault must be reported as the right kind of violation.
 func TestFaultyRegionsAreCaught(t *testing.T) {
 	t.Parallel()
 	nth := func(n int) func() bool {
@@ -181,7 +181,7 @@ func TestFaultyRegionsAreCaught(t *testing.T) {
 		name   string
 		spoil  func(f *fakeRegion, s uint64)
 		found  func(v Verdict) bool
-		alone  bool // nothing else may be found
+		alone  bool // no violation other than Sessions or Wrong may be found
 		within time.Duration
 	}
 	tests := []test{
@@ -311,7 +311,7 @@ func TestFaultyRegionsAreCaught(t *testing.T) {
 	}
 }
 
-// TestLateCommands: a write that was given up may still happen when its client has gone on.
+// A write that was given up may be applied after its client has moved on.
 func TestLateCommands(t *testing.T) {
 	t.Parallel()
 	s := seed(t)
@@ -319,7 +319,7 @@ func TestLateCommands(t *testing.T) {
 	random := rand.New(rand.NewPCG(s, 1))
 	f.setFaults(func(int64) fakecart.Fault { return fakecart.Fault{Late: random.IntN(3) == 0} })
 	o := f.options(s)
-	o.Carts, o.CartWrites = 6, 120 // of which one is a client's own
+	o.Carts, o.CartWrites = 6, 120 // one cart is owned by a single client
 	r := start(t, o)
 	work(t, r, testutil.Size[int64](350, 700))
 	if v := audit(t, r); !v.OK() {
@@ -327,13 +327,13 @@ func TestLateCommands(t *testing.T) {
 	}
 }
 
-// TestUnknownAssignment: after one the client leaves its line to itself, as it may still come into effect; and a cart
-// of its own wholly, as a clear might not have seen it.
+// After a set with an unknown outcome, the client abandons its own line, because the set may still be applied. It also
+// retires an owned cart, because a later clear might not observe that set.
 func TestUnknownAssignment(t *testing.T) {
 	t.Parallel()
 	f := newFakeRegion(t, 1)
 	o := f.options(seed(t))
-	o.Rest = time.Hour // the test is the client
+	o.Rest = time.Hour // keep the real clients asleep; the test acts as the client
 	r := start(t, o)
 	got := r.newClient(0)
 	for _, c := range []*cart{r.cart(0), r.cart(ownedCartEvery - 1)} {
@@ -353,7 +353,7 @@ func TestUnknownAssignment(t *testing.T) {
 	}
 }
 
-// TestFollowReady: a node that is not ready gets no requests, and while none is ready nobody does.
+// A node that is not ready gets no requests, even if no node is ready.
 func TestFollowReady(t *testing.T) {
 	t.Parallel()
 	f := newFakeRegion(t, 3)
@@ -384,10 +384,10 @@ func TestFollowReady(t *testing.T) {
 	for _, n := range f.nodes {
 		n.Unready.Store(true)
 	}
-	polled(2) // the answer to the first may have been under way
+	polled(2) // the first poll may have been in flight already
 	before := done()
 	polled(3)
-	if n := done() - before; n > 2*int64(o.Clients) { // one in flight, and one that was about to be
+	if n := done() - before; n > 2*int64(o.Clients) { // per client: one attempt in flight and one about to start
 		t.Errorf("%d attempts while no node is ready", n)
 	}
 	f.nodes[1].Unready.Store(false)
@@ -401,7 +401,7 @@ func TestFollowReady(t *testing.T) {
 	}
 }
 
-// TestRegions: clients go to nodes of their own region, and to others only while none of these is ready.
+// Clients use their own region, and fail over only while it has no ready node.
 func TestRegions(t *testing.T) {
 	t.Parallel()
 	f := newFakeRegion(t, 4)
@@ -435,7 +435,7 @@ func TestRegions(t *testing.T) {
 		return func() bool { return r.Totals().Operations >= most }
 	}
 	f.nodes[1].Unready.Store(true)
-	early := visited() // before the first poll of all
+	early := visited() // cross-region requests made before all nodes had been polled
 	await(t, "the clients have made progress", more(100))
 	if n := visited() - early; n != 0 {
 		t.Errorf("%d cross-region requests while both regions have ready nodes", n)
@@ -456,7 +456,7 @@ func TestRegions(t *testing.T) {
 	}
 }
 
-// TestPatience: what nobody takes in time is wrong, whether nodes refuse it or none is ready.
+// An operation that no node accepts in time is a violation, whether the nodes reject it or are not ready.
 func TestRetryTimeout(t *testing.T) {
 	t.Parallel()
 	for _, unready := range []bool{false, true} {
@@ -488,7 +488,8 @@ func TestRetryTimeout(t *testing.T) {
 	}
 }
 
-// TestForgotten: where all nodes have lost what a client has seen, it goes on without; and the audit tells.
+// If all nodes lose writes that a client has seen, the client drops its context and continues. The audit reports the
+// loss.
 func TestContextLost(t *testing.T) {
 	t.Parallel()
 	began := time.Now()
@@ -499,7 +500,7 @@ func TestContextLost(t *testing.T) {
 	await(t, "the clients have made progress", func() bool { return r.Totals().Acknowledged > 200 })
 	f.Lock()
 	spoiled := time.Now()
-	for _, c := range f.Carts { // of which one is a client's own
+	for _, c := range f.Carts { // one cart is owned by a single client
 		c.Rollback(8)
 	}
 	delete(f.Carts, "cart-4")
@@ -519,7 +520,7 @@ func TestContextLost(t *testing.T) {
 	}
 }
 
-// TestLaggingRegion: who goes on without a context may be shown what was, and that is nothing to complain about.
+// A client that has dropped its context may see an older version. That is not a violation.
 func TestLaggingRegion(t *testing.T) {
 	t.Parallel()
 	f := newFakeRegion(t, 2)
@@ -551,8 +552,7 @@ func TestLaggingRegion(t *testing.T) {
 	}
 }
 
-// TestEveryAttemptIsSeen: net/http sends no request twice by itself. The node closes every connection after the second
-// request on it, unanswered.
+// net/http must not resend a request on its own. The server aborts the second request on every connection.
 func TestEveryAttemptIsSeen(t *testing.T) {
 	t.Parallel()
 	f := newFakeRegion(t, 1)
@@ -589,7 +589,7 @@ func TestEveryAttemptIsSeen(t *testing.T) {
 	}
 }
 
-// TestRefusedConnection: an attempt at a node that is down is told as such, had no effect, and another node takes over.
+// An attempt at a stopped node is reported as a refused connection and has no effect. Another node takes over.
 func TestRefusedConnection(t *testing.T) {
 	t.Parallel()
 	f := newFakeRegion(t, 2)
@@ -614,7 +614,7 @@ func TestRefusedConnection(t *testing.T) {
 	}
 }
 
-// TestBalancerWithoutNodes: a page that a load balancer answers while it reaches no node is no wrong answer of one.
+// An error page from a load balancer that reaches no node is not a violation.
 func TestBalancerWithoutNodes(t *testing.T) {
 	t.Parallel()
 	f := newFakeRegion(t, 1)
@@ -640,7 +640,7 @@ func TestBalancerWithoutNodes(t *testing.T) {
 	}
 }
 
-// TestHangingNode: no answer in time is an unknown outcome, and the end of the context cuts off what is in flight.
+// A timeout gives an unknown outcome, and canceling the context aborts the requests in flight.
 func TestHangingNode(t *testing.T) {
 	t.Parallel()
 	f := newFakeRegion(t, 2)
@@ -697,7 +697,7 @@ func TestHangingNode(t *testing.T) {
 	}
 }
 
-// TestStartFails: where no cart can be created.
+// Start fails if it cannot create a cart, if its context is canceled, or if it has no nodes.
 func TestStartFails(t *testing.T) {
 	t.Parallel()
 	f := newFakeRegion(t, 1)
@@ -717,7 +717,7 @@ func TestStartFails(t *testing.T) {
 	}
 }
 
-// TestDurabilityAskedFor: an acknowledgement by peers where the database was asked for is wrong.
+// An acknowledgement by peers is a violation if the request asked for the database.
 func TestWeakerDurabilityIsWrong(t *testing.T) {
 	t.Parallel()
 	f := newFakeRegion(t, 1)

@@ -13,30 +13,30 @@ import (
 )
 
 const (
-	// backoff is how long a client waits before it repeats an operation, on average.
+	// retryDelay is the mean pause before a retry.
 	retryDelay = 30 * time.Millisecond
-	// sharedLines is how many lines of a cart everybody adds to.
+	// sharedLines is the number of lines per cart that all clients add to.
 	sharedLines = 4
-	// mostUnits is how many units an add has at most.
+	// maxUnits is the largest quantity of one add.
 	maxUnits = 9
 )
 
-// client does one thing at a time.
+// client simulates one user, who runs one operation at a time.
 type client struct {
 	*Run
-	number int // -1 is Start
+	number int // -1 for the client that creates carts in Start
 	random *rand.Rand
-	node   int           // that was asked last, or -1
-	views  map[int]*view // by the number of the cart
+	node   int           // node of the last attempt, or -1
+	views  map[int]*view // keyed by cart number
 }
 
-// view is what a client knows of a cart.
+// view is one client's knowledge of a cart.
 type view struct {
 	cart         *cart
-	context      string // of the last answer
+	context      string // Cart-Context of the last response
 	observations map[string]observation
-	removable    []api.LineItem // the lines that were added once, in the last answer
-	own          int            // how many lines it has left to themselves
+	removable    []api.LineItem // ONCE- lines in the last response
+	own          int            // number of own lines abandoned so far, which is the suffix of the current one
 }
 
 func (r *Run) newClient(number int) *client {
@@ -50,7 +50,7 @@ func newView(c *cart) *view {
 	return &view{cart: c, context: c.context, observations: make(map[string]observation)}
 }
 
-// shop goes on until the run is stopped.
+// shop runs operations until the run stops.
 func (cl *client) shop() {
 	for retry.Sleep(cl.stopping, cl.randomDelay(cl.options.Rest)) {
 		if v := cl.choose(); v != nil {
@@ -59,18 +59,18 @@ func (cl *client) shop() {
 	}
 }
 
-// pause draws a time around a mean.
+// randomDelay returns a duration between 0.5 and 1.5 times mean.
 func (cl *client) randomDelay(mean time.Duration) time.Duration {
 	return mean/2 + time.Duration(cl.random.Int64N(int64(mean)+1))
 }
 
-// choose draws one of the carts that the client may use, and nil where a new one was wanted and not to be had.
+// choose picks a random cart that the client may use. It returns nil if that cart is full and cannot be replaced.
 func (cl *client) choose() *view {
 	for {
 		i := cl.random.IntN(cl.options.Carts)
 		c := cl.cart(i)
 		if c.owner >= 0 && c.owner != cl.number {
-			continue // the first cart is everybody's, so this ends
+			continue // cart 0 is always shared, so the loop terminates
 		}
 		if c.isFull() {
 			if c = cl.replace(c); c == nil {
@@ -84,7 +84,7 @@ func (cl *client) choose() *view {
 	}
 }
 
-// act does one thing to a cart.
+// act runs one random operation on a cart.
 func (cl *client) act(v *view) {
 	if c, ok := cl.mark(v.cart); ok {
 		cl.add(v, c)
@@ -97,7 +97,7 @@ func (cl *client) act(v *view) {
 		return change{add, fmt.Sprint(sharedPrefix, cl.random.IntN(sharedLines)), cl.units()}
 	}
 	if v.cart.owner >= 0 {
-		shared = once // lines that are cleared
+		shared = once // owned carts get cleared, so they cannot have grow-only lines
 	}
 	n := cl.random.IntN(20)
 	if overwrites := n >= 9 && n <= 16; overwrites && cl.options.ReadFirst && !cl.read(v) {
@@ -129,21 +129,21 @@ func (cl *client) act(v *view) {
 
 func (cl *client) units() int64 { return 1 + cl.random.Int64N(maxUnits) }
 
-// own names the line of the cart that is the client's alone.
+// ownSKU returns the SKU of the line that only this client writes.
 func (cl *client) ownSKU(v *view) string { return fmt.Sprintf("%s%d-%d", ownPrefix, cl.number, v.own) }
 
-// set is the next assignment to the client's own line.
+// set returns the next assignment for the client's own line, which is one unit more than the last.
 func (cl *client) set(v *view) change {
 	return change{set, cl.ownSKU(v), v.observations[cl.ownSKU(v)].units + 1}
 }
 
-// add adds units to a line. Some unknown outcomes are let be.
+// add adds units to a line. One time in three, it does not retry an attempt with an unknown outcome.
 func (cl *client) add(v *view, c change) {
 	body := marshal(api.LineItemAdd{SKU: c.SKU, Quantity: pointer(int(c.Units))})
 	cl.write(v, request{kind: add, method: http.MethodPost, path: "/line-items", body: body}, cl.random.IntN(3) == 0, c)
 }
 
-// commands sends changes as one request.
+// commands sends changes in one batch request.
 func (cl *client) commands(v *view, kind string, changes ...change) {
 	var batch api.OperationBatch
 	for _, c := range changes {
@@ -156,7 +156,7 @@ func (cl *client) commands(v *view, kind string, changes ...change) {
 	cl.write(v, request{kind: kind, method: http.MethodPost, path: "/operations", body: marshal(batch)}, cl.random.IntN(8) == 0, changes...)
 }
 
-// remove removes a line that it was shown and that was added once, by whomever.
+// remove removes a random ONCE- line that the client has seen, regardless of which client added it.
 func (cl *client) remove(v *view) {
 	l := v.removable[cl.random.IntN(len(v.removable))]
 	c := change{Type: remove, SKU: l.SKU}
@@ -167,7 +167,7 @@ func (cl *client) remove(v *view) {
 	cl.write(v, request{kind: remove, method: http.MethodDelete, path: "/line-items/" + url.PathEscape(l.ID)}, false, c)
 }
 
-// clear removes all that it has seen of a cart that nobody else uses.
+// clear removes every line that the client has seen. The cart must be owned by the client.
 func (cl *client) clear(v *view) {
 	var changes []change
 	for sku, s := range v.observations {
@@ -181,7 +181,7 @@ func (cl *client) clear(v *view) {
 func marshal(v any) string {
 	b, err := json.Marshal(v)
 	if err != nil {
-		panic(err) // these types have nothing that cannot be
+		panic(err) // the request types always marshal
 	}
 	return string(b)
 }

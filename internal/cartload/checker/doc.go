@@ -1,41 +1,41 @@
-// Package checker sends clients to the nodes of a region, or of several, keeps a ledger of what they did, and tells
-// afterwards what was lost, came back, or was counted twice.
+// Package checker runs clients against the nodes of one or more regions, records a history of their operations, and
+// then audits the carts for writes that were lost, undone or applied twice.
 //
-// # What clients do
+// # Operations
 //
-// [Start] creates the carts and sets the clients to work, until [Run.Stop]. A client does one thing at a time to one
-// of the carts, which they share: it adds to lines that only grow (SHARED-…) or to one that is added to once (ONCE-…),
-// sets or removes the line that is its alone (OWN-…), removes a line of the second kind that it has seen, whoever
-// added it, sends a batch, or reads. One cart in six is the own of a client, which clears it now and then.
+// [Start] creates the carts and starts the clients, which run until [Run.Stop]. Clients share the carts, and each runs
+// one operation at a time. It may add to a grow-only line (SHARED-…), add a new line (ONCE-…), remove a ONCE- line that
+// it has seen, set or remove the line that only it writes (OWN-…), send a batch, or read. One cart in six belongs to a
+// single client, which occasionally clears it.
 //
-// Where nodes are of several regions, so are clients: each goes to nodes of its own region, and to those of others while
-// none of these is ready, as a global load balancer would have it ([Balancer]). What it has seen at home the others may
-// lack.
+// If the nodes are in several regions, the clients are spread over them. As with a global load balancer ([Balancer]), a
+// client fails over to other regions only while its own has no ready node. Those regions may not yet have the writes
+// that it has seen.
 //
-// Every write has an Idempotency-Key, and every request the Cart-Context of the client's last answer. A request that
-// is not answered goes to another node under the same key, until its outcome is known; a part of the writes whose
-// outcome is unknown is let be. Where nodes say context-unavailable for a sixth of [Options.Patience] the client
-// drops what it has seen and reads again. A removal that finds nothing is one that did not happen.
+// Every write has an Idempotency-Key, and every request carries the Cart-Context of the client's last response. A
+// failed request is retried at another node with the same key until its outcome is known. Some writes are deliberately
+// left with an unknown outcome. If nodes respond with context-unavailable for one sixth of [Options.Patience], the
+// client drops its context and reads the cart again. A removal that finds no line counts as not applied.
 //
-// net/http must not repeat a request by itself, which it does where a connection that it kept is closed before the
-// answer: the attempt would be counted neither here nor by [Options.Observe]. So requests have bodies that cannot
-// be read twice.
+// Requests go through [cartd/internal/cartload/cartclient], which stops net/http from resending a request on a broken
+// connection. Neither the history nor [Options.Observe] would see such an attempt.
 //
-// # How soon others see it
+// # Convergence lag
 //
-// With [Options.Follow] some carts are followed by their events (GET …/events), each at a node of another region than those
-// who write to it, or at any node of the only region. Clients add lines to these that nobody touches again (MARK-…), so an event
-// shows such a write if and only if it has its line. What matters is when the first one does; the stream goes on at another
-// node where it breaks.
+// With [Options.Follow], the checker follows the event streams of some carts (GET …/events). It reads each stream in a
+// different region from the writers, or at any node if there is one region. Clients add marker lines (MARK-…) to these
+// carts and never touch them again, so an event includes such a write if and only if it has the line. The lag ends at
+// the first such event. A broken stream resumes at another node.
 //
-// # What is compared
+// # Checks
 //
-// Each answer is compared with what its client was shown before and wrote itself. A line that only grows never falls;
-// one that was added once may go, once somebody asked for that, and never comes back; the assignments of a line grow,
-// so nobody is shown a smaller one after a greater one, and no other than its own on the line that is the client's.
+// Each response is checked against the session guarantees: it must include the client's own writes and everything that
+// the client has seen. A grow-only line never shrinks. A ONCE- line disappears only after a removal was requested, and
+// never reappears. Assignments to an OWN- line increase, so no client may see a smaller value after a larger one, and
+// the owner sees only its own value.
 //
-// [Run.Audit] compares what all nodes show in the end. What was acknowledged has happened; what is of unknown outcome
-// has or has not, each for itself; but what somebody was shown was durable, so it has happened, too. Of several
-// explanations the verdict counts that with the fewest writes. Writes that [Run.AtRisk] names are as of unknown
-// outcome, unless somebody was shown them at another time.
+// [Run.Audit] checks the final state on all nodes. An acknowledged write must be present. Each write with an unknown
+// outcome may be present or absent, independently of the others, unless a client has seen it: readers see only durable
+// states. If several explanations fit, the verdict counts the one with the fewest writes. Writes covered by
+// [Run.AtRisk] are treated as having an unknown outcome, unless a client saw them outside the risk window.
 package checker

@@ -15,44 +15,44 @@ import (
 	"cartd/internal/base/retry"
 )
 
-// maxSilence is how long a stream may say nothing: a node sends a comment every 15 s.
+// maxSilence is how long a stream may be silent before it is reopened. A node sends a keep-alive comment every 15 s.
 const maxSilence = 20 * time.Second
 
-// Follow has carts followed by their events, which tells how soon a write is seen elsewhere: in another region where there
-// are several, and else at another node.
+// Follow configures the measurement of convergence lag. The checker reads carts' event streams to find out when a write
+// becomes visible in another region, or at another node if there is only one region.
 type Follow struct {
-	Carts int // at a time; each takes one stream
-	// Within is how long after the last write to a cart it is followed on for those that were not shown.
+	Carts int // number of carts followed at a time, with one stream each
+	// Within is how long after a cart's last write the checker keeps waiting for writes that have not appeared.
 	Within time.Duration
-	// Sighted is told of each write that was followed and acknowledged, from the goroutine of a client or a stream: at once
-	// by several.
+	// Sighted is called once for each followed write that was acknowledged. Client and stream goroutines call it
+	// concurrently.
 	Sighted func(Sighting)
 }
 
-// Sighting is a write that was acknowledged by one node, and followed at another one.
+// Sighting records when a write that one node acknowledged became visible at another node.
 type Sighting struct {
-	From, At     int       // the nodes, as numbered by Options
-	Sent         time.Time // for the first time
+	From, At     int       // indexes in Options.Nodes of the acknowledging and the observing node
+	Sent         time.Time // start of the first attempt
 	Acknowledged time.Time
-	Shown        time.Time // by an event; zero is never
+	Shown        time.Time // arrival of the first event with the write; zero if none arrived
 }
 
-// follower follows one cart after the other, those that take each other's place.
+// follower reads the event stream of the cart with a given number, and then of each cart that replaces it.
 type follower struct {
 	*Run
-	number int // of the carts
-	region int // at whose nodes
+	number int // cart number
+	region int // index of the region whose nodes serve the stream
 	random *rand.Rand
 
 	mu    sync.Mutex
-	cart  *cart                // that is followed; nil while there is none
-	open  bool                 // whether an event has shown it: nothing is a mark before
-	node  int                  // that showed it last
-	marks map[string]*Sighting // that lack an answer or an event, by SKU
-	last  time.Time            // when there was a new one
+	cart  *cart                // the cart being followed, or nil
+	open  bool                 // whether the first event has arrived; no marker is tracked before that
+	node  int                  // node that sent the last event
+	marks map[string]*Sighting // markers waiting for their acknowledgement or their event, by SKU
+	last  time.Time            // when a marker was last sent or acknowledged
 }
 
-// follow starts the followers. They are spread over the regions, and so are the carts that everybody writes to.
+// follow starts the followers. They follow only shared carts, and are spread evenly over the regions.
 func (r *Run) follow() {
 	o := r.options.Follow
 	if o == nil || len(r.options.Nodes) < 2 {
@@ -83,7 +83,7 @@ func (f *follower) run() {
 	}
 }
 
-// follow returns when nothing more of a cart is to be seen.
+// follow reads the events of c until no more are expected.
 func (f *follower) follow(c *cart) {
 	f.mu.Lock()
 	f.cart, f.open = c, false
@@ -98,7 +98,8 @@ func (f *follower) follow(c *cart) {
 	reading.Wait()
 }
 
-// isDone reports whether all that was written to a cart was shown, or will not be. Then no more is expected.
+// isDone reports whether c takes no more writes and all its markers have appeared or timed out. If so, it reports the
+// markers that never appeared and stops tracking c.
 func (f *follower) isDone(c *cart) bool {
 	if f.running.Err() == nil && f.stopping.Err() == nil && !c.isFull() {
 		return false
@@ -118,7 +119,7 @@ func (f *follower) isDone(c *cart) bool {
 	return true
 }
 
-// read reads the events of a cart until ctx ends. Where they end before, it goes on at another node of the region.
+// read reads the events of c until ctx ends. If a stream breaks, it resumes at another node of the follower's region.
 func (f *follower) read(ctx context.Context, c *cart) {
 	last, node := "", -1
 	for ctx.Err() == nil {
@@ -129,7 +130,8 @@ func (f *follower) read(ctx context.Context, c *cart) {
 	}
 }
 
-// stream reads events of a cart from one node until they end. It is given the id of the last event, and returns that.
+// stream reads events from one node until the stream ends. It resumes after the event id last, and returns the id of
+// the last complete event.
 func (f *follower) stream(ctx context.Context, c *cart, node int, last string) string {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -150,7 +152,7 @@ func (f *follower) stream(ctx context.Context, c *cart, node int, last string) s
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		return "" // the node may not have what that event told of: the next stream begins with what there is
+		return "" // the node may not have that event yet, so start the next stream from a snapshot
 	}
 	id := last
 	lines := bufio.NewScanner(response.Body)
@@ -163,14 +165,14 @@ func (f *follower) stream(ctx context.Context, c *cart, node int, last string) s
 			id = strings.TrimPrefix(string(value), " ")
 		case "data":
 			f.handleEvent(c, node, value)
-		case "": // the end of an event, or a comment
+		case "": // a comment, or the blank line that ends an event
 			last = id
 		}
 	}
 	return last
 }
 
-// shown notes the marks that an event shows.
+// handleEvent records the arrival time of each pending marker that an event contains.
 func (f *follower) handleEvent(c *cart, node int, data []byte) {
 	now := time.Now()
 	f.mu.Lock()
@@ -187,7 +189,8 @@ func (f *follower) handleEvent(c *cart, node int, data []byte) {
 	}
 }
 
-// settle lets go of a mark that was both acknowledged and shown. Either may come first.
+// reportIfCompleteLocked reports and forgets a marker once it has been both acknowledged and seen, which may happen in
+// either order. f.mu must be held.
 func (f *follower) reportIfCompleteLocked(sku string, s *Sighting) {
 	if !s.Acknowledged.IsZero() && !s.Shown.IsZero() {
 		delete(f.marks, sku)
@@ -195,7 +198,8 @@ func (f *follower) reportIfCompleteLocked(sku string, s *Sighting) {
 	}
 }
 
-// tell tells of a write, unless it was acknowledged where it was followed.
+// reportLocked passes s to the Sighted callback, unless the write was observed in the region that acknowledged it. With
+// only one region, it compares nodes instead. f.mu must be held.
 func (f *follower) reportLocked(s *Sighting) {
 	from, at := f.options.Nodes[s.From].Region, f.options.Nodes[s.At].Region
 	if from != at || len(f.balancer.regions) == 1 && s.From != s.At {
@@ -203,8 +207,9 @@ func (f *follower) reportLocked(s *Sighting) {
 	}
 }
 
-// mark returns the add of a line that nobody touches again: an event shows the write if and only if it has the line. Half of
-// what clients do to a cart that is followed elsewhere are marks; of the rest it returns false.
+// mark decides whether the client's next operation on c is a marker, and returns the change if so. A marker adds a line
+// that is never touched again, so an event includes the write if and only if it has the line. Markers make up half of
+// the operations on a cart that is followed in another region, or in the only region.
 func (cl *client) mark(c *cart) (change, bool) {
 	f := cl.followers[c.number]
 	if f == nil || !f.follows(c) || len(cl.balancer.regions) > 1 && f.region == cl.region(cl.number) || cl.random.IntN(2) > 0 {
@@ -223,7 +228,7 @@ func isMark(w *write) bool {
 	return len(w.changes) > 0 && strings.HasPrefix(w.changes[0].SKU, markPrefix)
 }
 
-// expect has a write looked for that is about to be sent, if it is a mark.
+// markSending starts tracking w if it is a marker. Call it before w is sent.
 func (r *Run) markSending(c *cart, w *write) {
 	f := r.followers[c.number]
 	if f == nil || !isMark(w) {
@@ -240,7 +245,7 @@ func (r *Run) markSending(c *cart, w *write) {
 	f.marks[w.changes[0].SKU], f.last = &Sighting{Sent: w.took.from}, time.Now()
 }
 
-// heard tells what became of a write that may be expected.
+// markSettled records the outcome of w if it is a tracked marker. A marker that was not acknowledged is dropped.
 func (r *Run) markSettled(c *cart, w *write, a response) {
 	f := r.followers[c.number]
 	if f == nil || !isMark(w) {

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// sightings are what a run that follows carts has told.
+// sightings collects the Sightings that a run reports.
 type sightings struct {
 	sync.Mutex
 	all []Sighting
@@ -28,7 +28,7 @@ func (s *sightings) count() int {
 	return len(s.all)
 }
 
-// TestFollow: streams that break go on after the last event, and what is written meanwhile is seen all the same.
+// A broken stream resumes after its last event, and writes made in the meantime are still seen.
 func TestFollow(t *testing.T) {
 	t.Parallel()
 	for _, regions := range []int{1, 2, 3} {
@@ -66,7 +66,7 @@ func TestFollow(t *testing.T) {
 	}
 }
 
-// TestFollowInVain: what no event shows is told of when its time is over.
+// A write that appears in no event is reported when its time runs out.
 func TestFollowReportsUnseenWrites(t *testing.T) {
 	t.Parallel()
 	f := newFakeRegion(t, 2)

@@ -8,40 +8,40 @@ import (
 	"time"
 )
 
-// span is a time that something took, or when something was the case.
+// span is a time interval.
 type span struct{ from, to time.Time }
 
 func (s span) overlaps(t span) bool { return !s.from.After(t.to) && !t.from.After(s.to) }
 
-// outcome of a write, as far as its client knows.
+// outcome is the result of a write, as far as its client knows.
 type outcome int
 
 const (
-	unknownOutcome outcome = iota // not settled, or given up after it may have happened
-	failed                        // given up, and certain not to have happened
-	acknowledged                  // answered with 2xx
+	unknownOutcome outcome = iota // still in flight, or given up when it may have been applied
+	failed                        // given up, and certainly not applied
+	acknowledged                  // got a 2xx response
 )
 
-// write is an operation that changes a cart, whatever the number of its attempts.
+// write is one operation that changes a cart. It may take several attempts.
 type write struct {
 	id      uint64
 	client  int
 	kind    string
 	changes []change
 
-	took       span // until it was settled or given up
+	took       span // from the start until it was acknowledged or given up
 	outcome    outcome
-	node       int    // that acknowledged it, and
-	durability string // of the acknowledgement
+	node       int    // node that acknowledged it
+	durability string // Cart-Durability of the acknowledgement
 	replayed   bool
 }
 
-// byPeers reports whether nothing but peers held the write when it was acknowledged.
+// byPeers reports whether the write was only in nodes' memory when it was acknowledged.
 func (w *write) byPeers() bool { return strings.HasPrefix(w.durability, "peers=") }
 
-// change is what a write does to one line. A clear is the removal of each line that its author saw.
+// change is the effect of a write on one line. A clear is recorded as a removal of each line that its client had seen.
 type change struct {
-	Type  string `json:"type"` // add, set, remove
+	Type  string `json:"type"` // add, set or remove
 	SKU   string `json:"sku"`
 	Units int64  `json:"units,omitempty"`
 }
@@ -52,43 +52,43 @@ const (
 	remove = "remove"
 )
 
-// What an SKU begins with tells what is done to its line.
+// A SKU's prefix determines how clients use the line.
 const (
-	sharedPrefix = "SHARED-" // everybody adds, and nobody takes anything off
-	oncePrefix   = "ONCE-"   // added once, then perhaps removed by whoever sees it
-	ownPrefix    = "OWN-"    // set and removed by one client alone
-	markPrefix   = "MARK-"   // added once, and left alone
+	sharedPrefix = "SHARED-" // all clients add; none removes
+	oncePrefix   = "ONCE-"   // added once; any client that sees it may remove it
+	ownPrefix    = "OWN-"    // set and removed by a single client
+	markPrefix   = "MARK-"   // added once and never touched again
 )
 
-// cart is one cart, and the ledger of what was done to it.
+// cart is a cart under test, with the history of its writes.
 type cart struct {
-	number    int // as numbered by Options
+	number    int // from 0 to Options.Carts-1; a replacement cart inherits it
 	id, token string
-	context   string // of its creation
-	owner     int    // the client that it is the own of, or -1
-	maxWrites int    // writes that it gets
+	context   string // Cart-Context of the creation response
+	owner     int    // the only client that uses the cart, or -1 if it is shared
+	maxWrites int    // number of writes after which the cart is full
 	created   *write
 
 	mu     sync.Mutex
-	writes []*write // that were begun
+	writes []*write // all writes started so far
 	lines  map[string]line
-	full   bool // another one shall take its place
+	full   bool // the cart is due to be replaced
 }
 
 func (c *cart) path() string { return "/v1/carts/" + c.id }
 
-// line is the ledger of one line. Its methods are called under the cart's lock.
+// line is the history of one line. Its methods must be called with the cart's mutex held.
 type line interface {
-	// asked is told of a change before its first request is sent.
+	// asked records a change before its first attempt is sent.
 	asked(w *write, c change)
-	// shown compares the units that somebody was shown with the last ones that the same client was shown or made
-	// of it, keeps what the answer proves, and returns what the client knows now.
+	// shown checks a quantity in a response against the same client's previous observation of the line. It records
+	// which writes the response proves to be applied, and returns the client's new observation.
 	shown(before observation, units int64, during span) (after observation, err *violation)
-	// judge compares the units that are there in the end with the ledger.
+	// judge compares the final quantity with the history.
 	judge(units int64, r risks) judgment
 }
 
-// newLine returns the ledger of a line that is changed for the first time.
+// newLine returns an empty history of the kind that the SKU's prefix selects.
 func newLine(sku string) line {
 	switch {
 	case strings.HasPrefix(sku, oncePrefix), strings.HasPrefix(sku, markPrefix):
@@ -99,7 +99,7 @@ func newLine(sku string) line {
 	return new(counter)
 }
 
-// begin enters a write of which nothing was sent yet.
+// begin records a write before its first attempt is sent.
 func (c *cart) begin(w *write) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -117,7 +117,7 @@ func (c *cart) begin(w *write) {
 	}
 }
 
-// settle enters what became of a write, and the answer where it was acknowledged.
+// settle records the outcome of a write and, if it was acknowledged, the details of the response.
 func (c *cart) settle(w *write, result outcome, a response) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -126,7 +126,7 @@ func (c *cart) settle(w *write, result outcome, a response) {
 		w.node, w.durability, w.replayed = a.Node, a.Durability, a.replayed
 	}
 	if result == unknownOutcome && c.owner >= 0 {
-		c.full = true // what a later clear has seen would not be certain
+		c.full = true // retire the cart: it would be unclear which lines a later clear observed
 	}
 }
 
@@ -142,17 +142,17 @@ func (c *cart) isFull() bool {
 	return c.full
 }
 
-// sight is what a client knows of a line, from what it was shown and from its own writes. With the Cart-Context
-// no answer may go behind it.
+// observation is one client's knowledge of a line, from responses and from its own writes. A response to a request with
+// a Cart-Context must not be older than this.
 type observation struct {
-	units int64 // the most that were shown; 0 is none yet
-	gone  bool  // and then the line was not there any more
+	units int64 // largest quantity seen; 0 if the line has not been seen
+	gone  bool  // the line was later seen to be removed
 }
 
-// there reports whether the line was there.
+// present reports whether the client last saw the line in the cart.
 func (s observation) present() bool { return s.units > 0 && !s.gone }
 
-// after returns what the author of a change knows when it is acknowledged.
+// after returns the client's observation once its own change c has been acknowledged.
 func (s observation) after(c change) observation {
 	switch c.Type {
 	case add:
@@ -164,7 +164,8 @@ func (s observation) after(c change) observation {
 	}
 }
 
-// contradiction is an answer that goes behind what its client knew or, with never, one that may never be.
+// violation describes an invalid response. If impossible is false, the response was merely older than the client's
+// earlier observations. If it is true, no version of the cart can have looked like that.
 type violation struct {
 	impossible bool
 	why        string
@@ -178,25 +179,25 @@ func impossibility(format string, args ...any) *violation {
 	return &violation{impossible: true, why: fmt.Sprintf(format, args...)}
 }
 
-// fate of a write, from what the ledger knows of it. The greater ones tell more.
+// fate says how certain the history is that a write was applied. Larger values are more certain.
 type fate int
 
 const (
-	notApplied    fate = iota // it did not happen
-	maybeApplied              // its outcome is unknown
-	appliedAtRisk             // it was acknowledged, and may be lost all the same
-	applied                   // it was acknowledged
+	notApplied    fate = iota // certainly not applied
+	maybeApplied              // the outcome is unknown
+	appliedAtRisk             // acknowledged, but covered by a Risk
+	applied                   // acknowledged
 )
 
 func (k Risk) during() span { return span{k.From, k.To} }
 
-// covers reports whether a write that was acknowledged may be lost.
+// covers reports whether the acknowledged write w may be lost under k.
 func (k Risk) covers(w *write) bool {
 	exposed := regionsOf(w.durability) == 1 && (k.Database || w.byPeers())
 	return exposed && w.took.overlaps(k.during()) && (k.Nodes == nil || slices.Contains(k.Nodes, w.node))
 }
 
-// risks are which writes may be lost.
+// risks holds every Risk declared for a run.
 type risks []Risk
 
 func (r risks) at(s span) bool {
@@ -216,7 +217,8 @@ func (r risks) fate(w *write) fate {
 	}
 }
 
-// proven returns sure for what somebody was shown, as only what is durable is shown, and else the fate.
+// proven upgrades f to applied if a client saw the write outside every risk window, because readers see only durable
+// states.
 func (r risks) proven(f fate, shown span) fate {
 	if f != notApplied && !shown.to.IsZero() && !r.at(shown) {
 		return applied

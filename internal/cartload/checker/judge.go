@@ -5,20 +5,20 @@ import (
 	"slices"
 )
 
-// judgement is what is wrong with a line: numbers of writes, the fewest that explain what is there.
+// judgment counts the violations on one line. The counts are the fewest writes that explain the final quantity.
 type judgment struct {
 	lost, resurfaced, doubled int
-	atRiskLost                int   // which is not wrong
-	missing, extra            int64 // units that were lost, and that were counted twice
+	atRiskLost                int   // not a violation
+	missing, extra            int64 // units lost, and units applied twice
 	why                       string
 }
 
-// counter is a line that everybody adds to, and nobody takes anything off: for one client it never falls.
+// counter is the history of a grow-only line that all clients add to. No client may see its quantity decrease.
 type counter struct {
 	adds     []counted
-	sum      int64 // of all units that were asked for
-	maxShown int64 // the most units that somebody was shown,
-	during   span  // for the last time then
+	sum      int64 // total units requested
+	maxShown int64 // largest quantity that any client has seen
+	during   span  // when maxShown was last seen
 }
 
 type counted struct {
@@ -45,8 +45,8 @@ func (l *counter) shown(before observation, units int64, during span) (observati
 
 func (l *counter) judge(units int64, r risks) judgment {
 	var acknowledgedUnits, total int64
-	var certain, possible []int64 // units
-	var cost []int                // of those possible: 1 where its absence is a loss
+	var certain, possible []int64 // units of the adds that were certainly or possibly applied
+	var cost []int                // for each possible add: 1 if its absence is an at-risk loss, else 0
 	for _, a := range l.adds {
 		switch f := r.fate(a.write); f {
 		case applied:
@@ -84,7 +84,7 @@ func (l *counter) judge(units int64, r risks) judgment {
 	return judgment{atRiskLost: missing}
 }
 
-// fewest returns how many of the units it takes at least to make a sum of that much, and 1 at least.
+// minWrites returns the smallest number of elements of units that add up to at least sum. The result is at least 1.
 func minWrites(units []int64, sum int64) int {
 	units = slices.Sorted(slices.Values(units))
 	n := 0
@@ -95,11 +95,12 @@ func minWrites(units []int64, sum int64) int {
 	return max(1, n)
 }
 
-// choose returns the least cost of leaving out some of units so that the others make the sum, and whether they
-// can. It takes as many steps as there are units times the sum, both bounded by maxCartWrites.
+// minExclusionCost finds a subset of units that adds up to sum, and minimizes the total cost of the elements left out.
+// It returns that cost and whether such a subset exists. It takes O(len(units) × sum) steps; maxCartWrites bounds both
+// factors.
 func minExclusionCost(units []int64, cost []int, sum int64) (int, bool) {
 	const impossible = -1
-	best := make([]int, sum+1) // by sum, of the units so far
+	best := make([]int, sum+1) // lowest cost for each sum, using the elements processed so far
 	for i := range best {
 		best[i] = impossible
 	}
@@ -119,13 +120,14 @@ func minExclusionCost(units []int64, cost []int, sum int64) (int, bool) {
 	return best[sum], best[sum] != impossible
 }
 
-// once is a line that is added once. A client that has seen it may see it go, but not come back.
+// once is the history of a line that is added exactly once. A client that has seen the line may see it disappear, but
+// never reappear.
 type once struct {
 	added    *write
 	units    int64
 	removals []*write
-	seen     span // when it was shown for the last time
-	gone     span // when somebody who had seen it was shown the cart without it, for the last time
+	seen     span // when a client last saw the line
+	gone     span // when a client that had seen the line last saw the cart without it
 }
 
 func (l *once) asked(w *write, c change) {
@@ -154,12 +156,12 @@ func (l *once) shown(before observation, units int64, during span) (observation,
 	return observation{units: units}, nil
 }
 
-// removed reports whether a removal was acknowledged.
+// removed reports whether any removal was acknowledged.
 func (l *once) removed() bool {
 	return slices.ContainsFunc(l.removals, func(w *write) bool { return w.outcome == acknowledged })
 }
 
-// missing compares that a removal found nothing to remove with what was asked for: in vain after another one only.
+// missing checks a removal w that found no line. That is valid only if another removal was requested.
 func (l *once) missing(w *write, during span) *violation {
 	if !slices.ContainsFunc(l.removals, func(other *write) bool { return other != w }) {
 		return regression("line not found although the client had seen it and no other client removed it")
@@ -197,18 +199,19 @@ func (l *once) judge(units int64, r risks) judgment {
 	return judgment{}
 }
 
-// register is a line that one client alone sets and removes, and leaves to itself after an outcome that it does not
-// know. Each assignment is greater than those before, so nobody sees a smaller one after a greater one.
+// register is the history of a line that only one client sets and removes. The client abandons the line after a write
+// with an unknown outcome. Each assignment is larger than the previous one, so no client may see a smaller value after
+// a larger one.
 type register struct {
-	assignments []assignment // 0 units are a removal
-	last        int64        // that was assigned
-	removed     int64        // what was the last one when it was removed for the last time
+	assignments []assignment // in order; 0 units means a removal
+	last        int64        // most recent quantity set
+	removed     int64        // value of last at the most recent removal
 }
 
 type assignment struct {
 	write *write
 	units int64
-	seen  span // when its effect was shown for the last time
+	seen  span // when a client last saw its effect
 }
 
 func (l *register) asked(w *write, c change) {
@@ -227,7 +230,7 @@ func (l *register) shown(before observation, units int64, during span) (observat
 	case units == 0 && l.removed < before.units:
 		return before, regression("its %d units disappeared, but no client removed them", before.units)
 	case units == 0:
-		// At least the first removal after that has happened, or one that came later.
+		// The first removal after that assignment, or a later one, must have been applied.
 		i := l.assignment(before.units)
 		i += slices.IndexFunc(l.assignments[i:], func(a assignment) bool { return a.units == 0 })
 		l.assignments[i].seen = during
@@ -241,13 +244,13 @@ func (l *register) shown(before observation, units int64, during span) (observat
 	return observation{units: units}, nil
 }
 
-// assignment returns the index of the assignment of so many units, or -1.
+// assignment returns the index of the assignment with the given quantity, or -1.
 func (l *register) assignment(units int64) int {
 	return slices.IndexFunc(l.assignments, func(a assignment) bool { return a.units == units })
 }
 
 func (l *register) judge(units int64, r risks) judgment {
-	lost := 0 // acknowledged at risk, and undone if the units are those of an earlier one
+	lost := 0 // at-risk assignments that were lost if an earlier assignment matches units
 	for i, a := range slices.Backward(l.assignments) {
 		f := r.proven(r.fate(a.write), a.seen)
 		switch {
@@ -267,7 +270,7 @@ func (l *register) judge(units int64, r risks) judgment {
 	return judgment{doubled: 1, why: fmt.Sprintf("%d units, which no write can have set", units)}
 }
 
-// undone judges units that are there instead of those that assignment i has certainly made.
+// undone classifies a final quantity that differs from assignment i, which was certainly applied.
 func (l *register) undone(i int, units int64) judgment {
 	a := l.assignments[i]
 	earlier := func(e assignment) bool { return e.units == units }

@@ -13,17 +13,18 @@ import (
 	"cartd/internal/cartload/cartclient"
 )
 
-// end is how the repetition of an operation ended.
+// retryResult says why the retries of an operation ended.
 type retryResult int
 
 const (
-	succeeded   retryResult = iota // by an answer that is OK
-	givenUp                        // the outcome is let be, or an answer was wrong, or nobody took it in time
-	contextLost                    // no node has what the client has seen, or the cart
+	succeeded   retryResult = iota // an attempt had the outcome OK
+	givenUp                        // the outcome was left unknown, a response was invalid, or time ran out
+	contextLost                    // no node has the client's context or the cart
 )
 
-// repeat sends a request to one node after the other until it is answered, and tells whether an attempt that was
-// not may have had an effect. With letBe an outcome that is unknown stays so.
+// sendWithRetries sends a request to one node after another until an attempt succeeds or the operation is given up.
+// mayHaveApplied reports whether a failed attempt may have changed the cart. If leaveUnknown is set, such an attempt is
+// not retried.
 func (cl *client) sendWithRetries(q request, leaveUnknown bool) (a response, mayHaveApplied bool, e retryResult) {
 	e = givenUp
 	var unavailable time.Time // when a node first lacked the client's context or the cart
@@ -73,8 +74,8 @@ func (q request) String() string {
 	return s
 }
 
-// pick draws another node than the last one, of another region than its own only where that has none. With FollowReady
-// it waits for one that is ready, and returns -1 where there is none before the deadline.
+// pick chooses a ready node, preferring the client's own region and avoiding the node of the last attempt. If no node
+// is ready, it waits for one, and returns -1 after the deadline.
 func (cl *client) pick(deadline time.Time) int {
 	for {
 		if node := cl.balancer.Pick(cl.region(cl.number), cl.node, cl.random); node >= 0 {
@@ -88,7 +89,7 @@ func (cl *client) pick(deadline time.Time) int {
 	}
 }
 
-// region returns the number of a client's own region; -1 where it is Start, which has none.
+// region returns the index of a client's home region. It returns -1 for client -1, which has none.
 func (r *Run) region(client int) int {
 	if client < 0 {
 		return -1
@@ -96,7 +97,7 @@ func (r *Run) region(client int) int {
 	return client % len(r.balancer.regions)
 }
 
-// write makes changes to a cart.
+// write sends changes to a cart and records the outcome in the history.
 func (cl *client) write(v *view, q request, leaveUnknown bool, changes ...change) {
 	w := &write{id: cl.operations.Add(1), client: cl.number, kind: q.kind, changes: changes, took: span{from: time.Now()}}
 	v.cart.begin(w)
@@ -130,14 +131,14 @@ func (cl *client) write(v *view, q request, leaveUnknown bool, changes ...change
 	}
 }
 
-// leave makes the client take another line of its own where one of the changes was to that and did not succeed.
+// abandonOwnLine switches the client to a new own line if the unsuccessful changes touched the current one.
 func (v *view) abandonOwnLine(changes []change) {
 	if slices.ContainsFunc(changes, func(c change) bool { return strings.HasPrefix(c.SKU, ownPrefix) }) {
 		v.own++
 	}
 }
 
-// nothing is the end of a removal that found nothing to remove: somebody else was faster.
+// checkMissingLine handles a removal that found no line. Another client must have removed the line first.
 func (cl *client) checkMissingLine(v *view, w *write, a response) {
 	v.removable = nil
 	sku := w.changes[0].SKU
@@ -148,7 +149,7 @@ func (cl *client) checkMissingLine(v *view, w *write, a response) {
 	}
 }
 
-// read reads a cart, and reports whether it was shown.
+// read reads and checks a cart, and reports whether the read succeeded.
 func (cl *client) read(v *view) bool {
 	q := request{operation: cl.operations.Add(1), kind: "read", method: http.MethodGet}
 	switch a, _, e := cl.sendWithRetries(v.request(q), false); e {
@@ -162,18 +163,18 @@ func (cl *client) read(v *view) bool {
 	return false
 }
 
-// request completes a request about the cart.
+// request adds the cart's path and the client's context to q.
 func (v *view) request(q request) request {
 	q.path = v.cart.path() + q.path
 	q.cart, q.number, q.context = v.cart, v.cart.number, v.context
 	return q
 }
 
-// forget makes the client go on without what it has seen of a cart, as no node has that. Its own line may have been
-// written behind its back then, as far as it knows, so it takes another one.
+// dropContext discards the client's knowledge of a cart because no node has its context. The client no longer knows the
+// value of its own line, so it switches to a new one.
 func (cl *client) dropContext(v *view) {
 	if v.context == "" || v.cart.owner >= 0 {
-		v.cart.retire() // no node has it, or what a clear has seen would not be certain
+		v.cart.retire() // no node has the cart, or it would be unclear which lines a clear observed
 		return
 	}
 	cl.updateTotals(func(t *Totals) { t.Dropped++ })
@@ -181,7 +182,7 @@ func (cl *client) dropContext(v *view) {
 	cl.read(v)
 }
 
-// shown compares a cart that the client was shown with what it knew.
+// checkResponse compares the cart in a response with the client's earlier observations and records any violations.
 func (cl *client) checkResponse(v *view, a response) {
 	units := make(map[string]int64, len(a.cart.LineItems))
 	v.context, v.removable = a.context, v.removable[:0]
@@ -209,7 +210,7 @@ func (cl *client) checkResponse(v *view, a response) {
 	}
 	for _, l := range a.cart.LineItems {
 		if line, ok := v.cart.lines[l.SKU].(*once); ok && cl.options.ReadFirst && line.removed() {
-			continue // a second removal would cover up that the first was undone
+			continue // a second removal would hide that the first was undone
 		}
 		if strings.HasPrefix(l.SKU, oncePrefix) && v.observations[l.SKU].present() {
 			v.removable = append(v.removable, l)
@@ -223,12 +224,12 @@ func (cl *client) checkResponse(v *view, a response) {
 	}
 }
 
-// about tells which answer is wrong.
+// describe identifies a response in a finding.
 func (cl *client) describe(v *view, a response) string {
 	return fmt.Sprintf("client %d, operation %d (%s), cart %s at %s", cl.number, a.Operation, a.Kind, v.cart.id, cl.options.Nodes[a.Node].Name)
 }
 
-// create creates a cart. A retry makes another one, and the one that was not answered stays unseen.
+// create creates a cart, or returns nil. Each retry creates another cart; one whose response was lost is never used.
 func (cl *client) create(number int) *cart {
 	q := request{
 		operation: cl.operations.Add(1), kind: "create", method: http.MethodPost, path: "/v1/carts", body: `{"currency":"EUR"}`,
@@ -254,18 +255,18 @@ func (cl *client) create(number int) *cart {
 	return c
 }
 
-// isOwned reports whether the carts of a number belong to one client.
+// isOwned reports whether the carts with this number belong to a single client.
 func isOwned(number int) bool { return number%ownedCartEvery == ownedCartEvery-1 }
 
-// replace returns the cart that takes the place of a full one, and nil where none could be created or is needed any more.
+// replace returns the successor of a full cart. It returns nil if creating one fails or the run is stopping.
 func (cl *client) replace(old *cart) *cart {
 	cl.replacing.Lock()
 	defer cl.replacing.Unlock()
 	if c := cl.cart(old.number); c != old {
-		return c // somebody else was faster
+		return c // another client has already replaced it
 	}
 	if cl.stopping.Err() != nil {
-		return nil // many may have waited here for one who tried in vain
+		return nil // many clients may have queued here behind one that failed
 	}
 	c := cl.create(old.number)
 	if c != nil {
@@ -281,7 +282,7 @@ func (r *Run) durability(cart int) string {
 	return r.options.Durability(cart)
 }
 
-// count counts an attempt, and tells who observes.
+// count adds an attempt to the totals and passes it to Options.Observe.
 func (r *Run) count(a response) {
 	r.updateTotals(func(t *Totals) {
 		t.Attempts++
@@ -316,7 +317,7 @@ func (r *Run) updateTotals(count func(*Totals)) {
 	count(&r.totals)
 }
 
-// complain keeps what clients were told and may not be.
+// recordViolation counts a violation as Wrong or as Sessions, and keeps its description for the verdict.
 func (r *Run) recordViolation(wrong bool, format string, args ...any) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -330,7 +331,7 @@ func (r *Run) recordViolation(wrong bool, format string, args ...any) {
 	}
 }
 
-// Totals returns what the clients have done so far.
+// Totals returns a snapshot of the run's counters.
 func (r *Run) Totals() Totals {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -11,26 +11,26 @@ import (
 )
 
 const (
-	// pollInterval is how often a node is asked whether it is ready.
+	// pollInterval is the time between readiness polls of a node.
 	pollInterval = 100 * time.Millisecond
-	// pollTimeout is how long its answer is awaited; without one it is not ready.
+	// pollTimeout limits a poll. A node that does not respond in time is not ready.
 	pollTimeout = 500 * time.Millisecond
 )
 
-// Balancer chooses nodes as a load balancer would: those that said at the last poll that they are ready, of the region
-// that is asked for as long as it has any.
+// Balancer chooses nodes as a load balancer would. It uses the nodes that were ready at the last poll, and prefers the
+// requested region.
 type Balancer struct {
 	nodes   []Node
-	regions [][]int       // the nodes of each, in the order in which they are first named
-	ready   []atomic.Bool // by node
+	regions [][]int       // node indexes per region, with regions in order of first appearance
+	ready   []atomic.Bool // indexed by node
 }
 
-// NewBalancer returns a balancer that takes no node for ready yet.
+// NewBalancer returns a balancer in which no node is ready yet.
 func NewBalancer(nodes []Node) *Balancer {
 	return &Balancer{nodes: nodes, regions: regions(nodes), ready: make([]atomic.Bool, len(nodes))}
 }
 
-// Poll asks all nodes whether they are ready, again and again, until ctx ends.
+// Poll polls the readiness of all nodes until ctx ends.
 func (b *Balancer) Poll(ctx context.Context, client *http.Client) {
 	var polls sync.WaitGroup
 	for i := range b.nodes {
@@ -52,7 +52,7 @@ func (b *Balancer) poll(ctx context.Context, client *http.Client, i int) {
 	}
 }
 
-// Regions returns the names of the regions. By their places here they are numbered.
+// Regions returns the region names. A region's index in the result is its number.
 func (b *Balancer) Regions() []string {
 	names := make([]string, len(b.regions))
 	for i, nodes := range b.regions {
@@ -64,8 +64,8 @@ func (b *Balancer) Regions() []string {
 // Ready reports whether a node was ready at the last poll.
 func (b *Balancer) Ready(node int) bool { return b.ready[node].Load() }
 
-// Pick draws a node that is ready and, unless it is the only one there, not the one that was asked last. Those of other
-// regions are drawn from only where the region has none; a region of -1 is all. It returns -1 where none is ready.
+// Pick returns a random ready node, or -1 if there is none. It avoids the node last unless that is the only candidate.
+// It uses other regions only if the given region has no ready node. A region of -1 means all regions.
 func (b *Balancer) Pick(region, last int, random *rand.Rand) int {
 	if region >= 0 {
 		if node := b.draw(b.regions[region], last, random); node >= 0 {
@@ -101,7 +101,7 @@ func isReady(ctx context.Context, client *http.Client, node Node) bool {
 	return response.StatusCode == http.StatusOK
 }
 
-// regions returns the nodes of each region, in the order in which they are first named.
+// regions groups node indexes by region, with regions in order of first appearance.
 func regions(nodes []Node) (all [][]int) {
 	numbers := make(map[string]int)
 	for i, n := range nodes {

@@ -16,34 +16,34 @@ import (
 	"cartd/internal/cartload/cartclient"
 )
 
-// maxAnswer caps what is read of an answer, in bytes: a cart of maxCartWrites writes stays far below.
+// maxResponse limits a response body, in bytes. A cart with maxCartWrites writes is far smaller.
 const maxResponse = 4 << 20
 
-// request is what a client wants, whatever the number of attempts.
+// request describes an operation. It is the same for all attempts.
 type request struct {
 	operation          uint64
 	kind               string
 	method, path, body string
-	cart               *cart  // nil for its creation
-	number             int    // of the cart
-	context            string // Cart-Context, or empty
-	durability         string // Cart-Durability, or empty
+	cart               *cart  // nil when creating a cart
+	number             int    // cart number
+	context            string // Cart-Context header, or empty
+	durability         string // Cart-Durability header, or empty
 }
 
-// answer is what an attempt got.
+// response is the classified result of one attempt.
 type response struct {
 	Attempt
-	mayHaveApplied bool     // whether the attempt may have had an effect
-	lineMissing    bool     // the line that was to be removed is not there, which settles the operation
-	cart           api.Cart // of an answer that is OK, unless nothing
-	token          string   // of a cart that was created
+	mayHaveApplied bool     // the attempt failed, but may have changed the cart
+	lineMissing    bool     // the line to remove was not found, which completes the operation
+	cart           api.Cart // set if the outcome is OK, unless lineMissing
+	token          string   // Cart-Token of a created cart
 	context        string
 	etag           string
 	body           []byte
 	replayed       bool
 }
 
-// during is when what the answer shows was the case.
+// during returns the interval within which the cart was in the state that the response shows.
 func (a *response) during() span { return span{a.Began, a.Began.Add(a.Took)} }
 
 // noNode is the problem of an attempt that got a load balancer's error page: the balancer reached no node, or got no response.
@@ -94,7 +94,7 @@ func (a *response) wrong(format string, args ...any) {
 	a.Outcome, a.mayHaveApplied, a.Problem = Wrong, true, fmt.Sprintf(format, args...)
 }
 
-// judge judges an answer that arrived whole.
+// classify sets the outcome of an attempt that got a complete response.
 func (a *response) classify(q request, resp cartclient.Response) {
 	status, h := resp.Status, resp.Header
 	want := http.StatusOK
@@ -127,35 +127,36 @@ func (a *response) classify(q request, resp cartclient.Response) {
 	case name == lineNotFound && q.kind == remove:
 		a.lineMissing, a.Problem = true, name
 	case name == cartNotFound && q.context == "":
-		a.Outcome, a.Problem = Refused, name // this node has not heard of it
+		a.Outcome, a.Problem = Refused, name // the cart has not reached this node yet
 	default:
 		a.wrong("%d %.200s", status, a.body)
 	}
 }
 
-// Problems that clients can do something about.
+// Problem types that clients handle specially.
 const (
 	contextUnavailable = "context-unavailable"
 	cartNotFound       = "cart-not-found"
 	lineNotFound       = "line-item-not-found"
 )
 
-// held is what Cart-Durability says: one node alone never acknowledges.
+// validDurability matches a valid Cart-Durability response header. peers=1 is invalid, because one node alone never
+// acknowledges a write.
 var validDurability = regexp.MustCompile(`^(database|peers=([2-9]|[1-9][0-9]+))(; regions=[1-9][0-9]*)?$`)
 
-// regionsOf returns the number of regions in a Cart-Durability: 1 where it has none.
+// regionsOf returns the region count in a Cart-Durability value, or 1 if it has none.
 func regionsOf(durability string) int {
 	_, number, _ := strings.Cut(durability, "regions=")
 	n, _ := strconv.Atoi(number)
 	return max(1, n)
 }
 
-// satisfies reports whether the Cart-Durability of an answer is at least that of its request.
+// satisfies reports whether the durability reached is at least as strong as the durability requested.
 func satisfies(reached, asked string) bool {
 	return regionsOf(reached) >= regionsOf(asked) && (strings.HasPrefix(reached, "database") || !strings.HasPrefix(asked, "database"))
 }
 
-// decode reads a cart, and checks what holds for any.
+// decode parses the cart in a successful response and checks the invariants that hold for every response.
 func (a *response) decode(q request) {
 	var err error
 	switch {

@@ -1,5 +1,6 @@
-// Package compare tells whether runs differ by more than chance. Each side is cut into samples (sample.go), whose scatter in each
-// metric (metric.go) gives Welch's interval (welch.go). A threshold turns that into a ruling (threshold.go).
+// Package compare tests whether two sets of runs differ significantly. Each side is divided into samples (sample.go).
+// The variance of each metric (metric.go) across these samples gives a Welch confidence interval (welch.go). A
+// threshold turns an interval into a ruling (threshold.go).
 package compare
 
 import (
@@ -12,29 +13,30 @@ import (
 	"cartd/internal/cartload/result"
 )
 
-// risk is how often equal runs may seem to differ in any metric at all.
+// alpha is the family-wise significance level: the probability that equal runs appear to differ in at least one metric.
 const alpha = 0.05
 
-// Comparison is what differs between old runs and new ones.
+// Comparison holds the differences between old and new runs.
 type Comparison struct {
-	Warnings []string // in what they were not the same experiment
+	Warnings []string // differences between the runs' setups, and runs that stopped early
 	Changes  []Change
 
 	before, after side
 }
 
-// Change is what became of a metric.
+// Change is the difference in one metric.
 type Change struct {
 	metric
 	Old, New  float64
-	Low, High float64 // between which New − Old truly is
-	Needs     string  // what it would take to tell that; empty if there is enough data
+	Low, High float64 // confidence interval for New − Old
+	Needs     string  // the data needed to compute the interval; empty if there is enough
 }
 
-// Differs reports whether the change is more than chance.
+// Differs reports whether the change is statistically significant.
 func (c Change) Differs() bool { return c.Needs == "" && (c.Low > 0 || c.High < 0) }
 
-// Runs compares by the usual metrics, and by those of thresholds. Each side has a run at least.
+// Runs compares two sides on the standard metrics and on any others that the thresholds name. Each side must have at
+// least one run.
 func Runs(before, after []*result.Result, thresholds []Threshold) (*Comparison, error) {
 	all := slices.Concat(before, after)
 	if slices.ContainsFunc(all, func(r *result.Result) bool { return r.Closed != all[0].Closed }) {
@@ -56,7 +58,7 @@ func Runs(before, after []*result.Result, thresholds []Threshold) (*Comparison, 
 		}
 	}
 	for _, m := range metrics {
-		c.Changes = append(c.Changes, c.changeOf(m, 1-alpha/float64(len(metrics)))) // Bonferroni: they share the risk
+		c.Changes = append(c.Changes, c.changeOf(m, 1-alpha/float64(len(metrics)))) // Bonferroni correction
 	}
 	return c, nil
 }

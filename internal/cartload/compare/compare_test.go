@@ -15,8 +15,8 @@ import (
 
 var pairs = flag.Int("pairs", 10, "number of pairs of equal runs to compare for each shape")
 
-// simulate returns runs of 400 requests a second, of which 1 % fail. As on a real machine, latencies drift from second to second,
-// and each run has a level of its own.
+// simulate returns runs of 400 requests per second, of which 1 % fail. As on a real machine, latency drifts from second
+// to second, and each run has its own baseline.
 func simulate(random *rand.Rand, runs, seconds int, ms float64) (all []*result.Result) {
 	for range runs {
 		r := &result.Result{DueSeconds: float64(seconds), Requests: int64(400 * seconds), Setup: result.Setup{"mix": "add=100"}}

@@ -8,16 +8,17 @@ import (
 	"cartd/internal/cartload/result"
 )
 
-// metric is something that runs are compared by.
+// metric is a quantity on which runs are compared.
 type metric struct {
-	name  string // in a threshold
+	name  string // as written in a threshold
 	label string
-	of    func(sample) float64 // NaN if the sample cannot tell
-	// grain is the least standard error of a value of a side, however little its samples scatter.
+	of    func(sample) float64 // returns NaN if the sample has no value for this metric
+	// minError returns a lower bound on the standard error of a side's value, which applies however little its samples
+	// vary.
 	minError func(s side, value float64) float64
-	// needs is how many requests a side must have.
+	// minRequests is the number of requests that each side needs.
 	minRequests float64
-	// byFactor says that it scatters by factors rather than by amounts, so that logarithms are compared.
+	// logScale is set if the metric varies multiplicatively. Its logarithms are then compared.
 	logScale bool
 }
 
@@ -30,7 +31,8 @@ var (
 	errorMetric = metric{
 		name: "err", label: "failed, %",
 		of: func(s sample) float64 { return 100 * float64(s.failed) / float64(s.answered+s.failed) },
-		// Independent failures scatter by the root of their number, and none is not much less than one.
+		// The standard deviation of a count of independent failures is its square root. Zero failures are treated as
+		// one.
 		minError: func(s side, percent float64) float64 {
 			return 100 * math.Sqrt(max(1, percent/100*s.requests())) / s.requests()
 		},
@@ -43,9 +45,9 @@ var (
 )
 
 const (
-	// cpuTick is the unit in which Linux counts CPU time, in microseconds.
+	// cpuTick is the resolution of CPU time on Linux, in microseconds.
 	cpuTick = 10_000
-	// leastBeyond is how many requests of a side have to be slower than a percentile for it to be compared.
+	// minTailRequests is the number of requests per side that must lie above a percentile for it to be compared.
 	minTailRequests = 10
 )
 
@@ -54,11 +56,11 @@ func percentileMetric(p float64) metric {
 	return metric{
 		name: name, label: name + ", ms", logScale: true, minRequests: math.Round(minTailRequests * 100 / (100 - p)),
 		of:       func(s sample) float64 { return cmp.Or(result.Percentile(s.latency, p), math.NaN()) },
-		minError: func(_ side, ms float64) float64 { return max(0.001, ms/1000) }, // that of the histograms
+		minError: func(_ side, ms float64) float64 { return max(0.001, ms/1000) }, // the histograms' resolution
 	}
 }
 
-// estimate returns the mean of a side's runs, and how sure that is.
+// estimate returns the mean of the metric over a side's runs, and the uncertainty of that mean.
 func (m metric) estimate(s side) (value float64, e estimate) {
 	scaled := m.of
 	if m.logScale {
@@ -74,7 +76,7 @@ func (m metric) estimate(s side) (value float64, e estimate) {
 			n++
 		}
 	}
-	value, unit := e.mean, 1.0 // of the scale, in that of the metric
+	value, unit := e.mean, 1.0 // unit converts an error in the metric's own unit to the scale of e
 	if m.logScale {
 		value = math.Exp(e.mean)
 		unit = value

@@ -8,7 +8,7 @@ import (
 	"cartd/internal/cartload/display"
 )
 
-// String returns the warnings, the table, and what more data would tell.
+// String formats the warnings, the table of changes, and notes on missing data.
 func (c *Comparison) String() string {
 	var b strings.Builder
 	if len(c.Warnings) > 0 {
@@ -16,7 +16,7 @@ func (c *Comparison) String() string {
 	}
 	t := display.Table{{"", "old", "new", "difference", "95 % confidence", ""}}
 	var lacks []string
-	lacking := make(map[string][]string) // the metrics for each of these
+	lacking := make(map[string][]string) // metric names for each entry of lacks
 	for _, change := range c.Changes {
 		if math.IsNaN(change.Old + change.New) {
 			continue
@@ -47,7 +47,8 @@ func (c *Comparison) String() string {
 	return b.String()
 }
 
-// amount writes a difference in percent of the old value; that of a share, or from nothing, as it is.
+// amount formats a difference as a percentage of the old value. It formats the absolute difference if the old value is
+// 0 or the metric is itself a percentage.
 func (c Change) amount(difference float64) string {
 	if c.Old == 0 || c.name == errorMetric.name {
 		return fmt.Sprintf("%+.2f", difference)

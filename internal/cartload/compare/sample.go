@@ -8,33 +8,34 @@ import (
 	"cartd/internal/cartload/usage"
 )
 
-// sample is what a run, or a stretch of one, comes to.
+// sample holds the measurements of a run, or of a segment of one.
 type sample struct {
 	answered, failed int64
 	seconds          float64
 	latency          *hdrhistogram.Histogram
-	processes        usage.Processes // of a whole run only
+	processes        usage.Processes // set only for a whole run
 }
 
 const (
-	// leastSamples is how many it takes to say how much they scatter.
+	// minSamples is the number of samples needed to estimate a variance.
 	minSamples = 3
-	// mostStretches is into how many a run is cut. Seconds that follow each other are alike, and long stretches less so.
+	// maxSegments is the most segments that a run is divided into. Consecutive seconds are correlated, and longer
+	// segments less so.
 	maxSegments = 6
-	// stretchesWorth is as how many runs all stretches of a side count. They share whatever state machine and servers were in, so
-	// counting each would find differences between equal runs.
+	// segmentsWorth is the number of independent runs that all segments of a side count as. Segments share the state of
+	// the machine and the servers, so counting each as independent would find differences between equal runs.
 	segmentsWorth = 2
-	// unseenScatter is the share by which equal runs are taken to differ beyond what their stretches show. Without it, runs that are
-	// long and steady enough would always differ.
+	// betweenRunVariation is the assumed relative variation between equal runs, beyond the variation between their
+	// segments. Without it, two sufficiently long and steady runs would always differ.
 	betweenRunVariation = 0.025
 )
 
-// side is the old runs, or the new ones.
+// side holds either the old or the new runs.
 type side struct {
 	runs           []sample
-	samples        []sample // whose scatter shows chance: the runs if there are enough, or else their stretches
-	effectiveRuns  float64  // of the samples, in independent runs
-	extraVariation float64  // scatter, as a share of the mean
+	samples        []sample // used to estimate the variance: the runs if there are enough, else their segments
+	effectiveRuns  float64  // number of independent runs that the samples count as
+	extraVariation float64  // assumed additional variation, as a fraction of the mean
 }
 
 func newSide(runs []*result.Result) side {
@@ -53,7 +54,8 @@ func newSide(runs []*result.Result) side {
 	return s
 }
 
-// stretches cuts a run into parts of whole seconds. What ended after the last request was due belongs to the last part.
+// segments divides a run into parts of whole seconds. Requests that finished after the schedule ended belong to the
+// last part.
 func segments(r *result.Result) []sample {
 	whole := int(max(1, min(r.DueSeconds, float64(len(r.Timeline)))))
 	all := make([]sample, min(whole, maxSegments))
@@ -70,7 +72,7 @@ func segments(r *result.Result) []sample {
 	return all
 }
 
-// requests returns how many the side has.
+// requests returns the total number of requests in the side's runs.
 func (s side) requests() (n float64) {
 	for _, r := range s.runs {
 		n += float64(r.answered + r.failed)

@@ -9,21 +9,21 @@ import (
 	"time"
 )
 
-// ThresholdHelp is for those who write thresholds.
+// ThresholdHelp gives example thresholds for help and error messages.
 const ThresholdHelp = "p99>+10% or p99>+2ms (any percentile), rate<-5%, cpu>+10%, err>+0.1% (of all requests)"
 
-// Threshold is a change that is too much, as p99>+10%.
+// Threshold is a limit on the change of a metric, such as p99>+10%.
 type Threshold struct {
 	metric
 	text      string
-	direction float64 // 1 for a rise, -1 for a fall
-	limit     float64 // not negative
-	relative  bool    // the limit is in percent of the old value, and not in the unit of the metric
+	direction float64 // 1 limits an increase, -1 a decrease
+	limit     float64 // never negative
+	relative  bool    // limit is a percentage of the old value, not in the metric's unit
 }
 
 var thresholdSyntax = regexp.MustCompile(`^(rate|err|cpu|p(\d\d?(?:\.\d{1,6})?))(>=?\+?|<=?-)(\d+(?:\.\d+)?)(%|[µum]?s)$`)
 
-// ParseThresholds reads thresholds, of which each text may have several with commas between them.
+// ParseThresholds parses thresholds. Each text may hold several, separated by commas.
 func ParseThresholds(texts []string) (all []Threshold, err error) {
 	for _, text := range texts {
 		for part := range strings.SplitSeq(strings.ReplaceAll(text, " ", ""), ",") {
@@ -58,20 +58,20 @@ func parseThreshold(text string) (Threshold, bool) {
 	}
 	d, err := time.ParseDuration(number + unit)
 	t.limit = d.Seconds() * 1000
-	return t, err == nil && percent != "" && strings.ContainsAny(sign, "+-") // p99>20ms would be taken for a ceiling
+	return t, err == nil && percent != "" && strings.ContainsAny(sign, "+-") // require a sign, because p99>20ms would read like an absolute limit
 }
 
-// Ruling is what a comparison says to a threshold. A graver one is greater.
+// Ruling is the result of checking a comparison against a threshold. Larger values are worse.
 type Ruling int
 
-// The rulings.
+// The possible rulings.
 const (
 	Passed    Ruling = iota
 	Undecided        // there is too little data
-	Exceeded         // the change is beyond the threshold, and more than chance
+	Exceeded         // the change is significant and beyond the threshold
 )
 
-// Judge rules on a threshold that the comparison was made with, and says why.
+// Judge returns the ruling for t and an explanation. t must be one of the thresholds passed to [Runs].
 func (c *Comparison) Judge(t Threshold) (Ruling, string) {
 	change := c.Changes[slices.IndexFunc(c.Changes, func(change Change) bool { return change.name == t.name })]
 	limit := t.limit

@@ -5,10 +5,10 @@ import (
 	"slices"
 )
 
-// estimate is a mean, with the variance of that mean as so many samples show it.
+// estimate is a sample mean, the variance of that mean, and the number of samples.
 type estimate struct{ mean, variance, samples float64 }
 
-// welch returns the interval in which the difference of two means lies, with some confidence, whatever the variance of each.
+// welch returns Welch's confidence interval for b.mean − a.mean. It does not assume equal variances.
 func welch(a, b estimate, confidence float64) (low, high float64) {
 	difference, variance := b.mean-a.mean, a.variance+b.variance
 	if variance == 0 {
@@ -19,12 +19,13 @@ func welch(a, b estimate, confidence float64) (low, high float64) {
 	return difference - margin, difference + margin
 }
 
-// student returns the t between whose negative and itself a share of Student's distribution lies. With t = √ν·tan θ the density is
-// in proportion to cos θ to the power of ν−1, which is smooth and has an end, and so is easily summed.
+// student returns the t for which [−t, t] contains the given share of Student's t-distribution. It substitutes t =
+// √ν·tan θ, which makes the density proportional to cos(θ)^(ν−1). That function is smooth on a finite interval, so it
+// is easy to integrate numerically.
 func student(share, freedom float64) float64 {
 	const steps = 4000
 	const step = math.Pi / 2 / steps
-	var area [steps + 1]float64 // up to each step
+	var area [steps + 1]float64 // cumulative integral at each step
 	for i := range steps {
 		area[i+1] = area[i] + math.Pow(math.Cos((float64(i)+0.5)*step), freedom-1)
 	}

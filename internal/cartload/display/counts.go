@@ -1,4 +1,4 @@
-// Package display writes counts and tables for people.
+// Package display formats counts and tables for terminal output.
 package display
 
 import (
@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// Thousands groups the digits of n, which is not negative.
+// Thousands formats n with thousands separators. n must not be negative.
 func Thousands(n int64) string {
 	s := strconv.FormatInt(n, 10)
 	for i := len(s) - 3; i > 0; i -= 3 {
@@ -18,7 +18,7 @@ func Thousands(n int64) string {
 	return s
 }
 
-// Breakdown lists counts, the greatest first.
+// Breakdown formats named counts as a list, largest first.
 func Breakdown(counts map[string]int64) string {
 	names := slices.SortedFunc(maps.Keys(counts), func(a, b string) int {
 		return cmp.Or(cmp.Compare(counts[b], counts[a]), cmp.Compare(a, b))
@@ -29,7 +29,7 @@ func Breakdown(counts map[string]int64) string {
 	return strings.Join(names, ", ")
 }
 
-// Sum adds counts up.
+// Sum returns the total of the counts.
 func Sum(counts map[string]int64) (n int64) {
 	for _, c := range counts {
 		n += c

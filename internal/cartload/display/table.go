@@ -6,23 +6,23 @@ import (
 	"text/tabwriter"
 )
 
-// Table is rows of cells.
+// Table is a list of rows of text cells.
 type Table [][]string
 
-// Add adds a row.
+// Add appends a row.
 func (t *Table) Add(cells ...string) { *t = append(*t, cells) }
 
-// Left returns the table with its cells flush left.
+// Left formats the table with left-aligned cells.
 func (t Table) Left() string { return t.format(0) }
 
-// Right returns the table with its cells flush right, as numbers are.
+// Right formats the table with right-aligned cells, which suits numbers.
 func (t Table) Right() string { return t.format(tabwriter.AlignRight) }
 
 func (t Table) format(flags uint) string {
 	var padded, text strings.Builder
 	w := tabwriter.NewWriter(&padded, 0, 0, 2, ' ', flags)
 	for _, cells := range t {
-		_, _ = io.WriteString(w, strings.Join(cells, "\t")+"\t\n") // to memory
+		_, _ = io.WriteString(w, strings.Join(cells, "\t")+"\t\n") // writing to memory cannot fail
 	}
 	_ = w.Flush()
 	for line := range strings.Lines(padded.String()) {

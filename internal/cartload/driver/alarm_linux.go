@@ -8,9 +8,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// alarm wakes a goroutine to some microseconds. The runtime's own timers are as coarse as a millisecond where nothing else
-// goes on, but it notices at once that a file can be read, and the timer of the kernel is one. A system call that sleeps would
-// keep a processor of the runtime, and may leave nobody to look at the network for 10 ms.
+// alarm sleeps with a precision of a few microseconds, using a timerfd. Go's timers can be a millisecond late in an
+// idle process, but its network poller notices a readable file immediately. A sleeping system call would hold one of
+// the runtime's processors, and could leave the network unpolled for 10 ms.
 type alarm struct {
 	file *os.File
 	raw  syscall.RawConn
@@ -31,7 +31,7 @@ func newAlarm() (*alarm, error) {
 
 func (a *alarm) close() { _ = a.file.Close() }
 
-// sleep returns after d. Nothing is read from the timer, as setting it again clears it.
+// sleep blocks for d. It never reads the timerfd, because setting the timer again clears it.
 func (a *alarm) sleep(d time.Duration) {
 	end := time.Now().Add(d)
 	err := a.raw.Read(func(fd uintptr) (done bool) {

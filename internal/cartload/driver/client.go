@@ -17,36 +17,37 @@ import (
 )
 
 const (
-	// maxAnswer caps the body of an answer, in bytes.
+	// maxResponse limits a response body, in bytes.
 	maxResponse = 8 << 20
-	// maxRest is how long a connection may be unused before another one takes its place: servers close those that rest.
+	// maxIdle is how long a connection may be idle before the client replaces it, because servers close idle
+	// connections.
 	maxIdle = 20 * time.Second
 )
 
-// Client sends requests to one server, over one connection that it keeps. One goroutine uses it at a time.
+// Client sends requests to one server over one persistent connection. It is not safe for concurrent use.
 type Client struct {
-	// Dial makes the connections; nil is that of net.Dialer.
+	// Dial opens connections. If it is nil, a net.Dialer is used.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
-	// Roots are the authorities that TLS trusts; nil are those of the system.
+	// Roots holds the trusted CAs. If it is nil, the system's are used.
 	Roots *x509.CertPool
-	// HTTP2 is spoken instead of HTTP/1.1; without TLS by prior knowledge.
+	// HTTP2 selects HTTP/2 instead of HTTP/1.1. Without TLS, it uses prior knowledge.
 	HTTP2 bool
 
 	timeout       time.Duration
 	address, host string
-	path          string // before that of each request
+	path          string // prefix of every request path
 	tls           *tls.Config
 
 	conn   net.Conn
-	socket syscall.RawConn  // below conn, if it has one
-	h2     *http.ClientConn // instead of conn
-	used   time.Time        // when the connection had its last answer
+	socket syscall.RawConn  // the socket underneath conn; may be nil
+	h2     *http.ClientConn // used instead of conn for HTTP/2
+	used   time.Time        // time of the connection's last response
 	reader *bufio.Reader
 	out    []byte
 	body   bytes.Buffer
 }
 
-// NewClient returns a client for a base URL, http or https. A request may take as long as timeout, connecting included.
+// NewClient returns a client for an http or https base URL. timeout limits each request, including the time to connect.
 func NewClient(base *url.URL, timeout time.Duration) *Client {
 	c := &Client{timeout: timeout, host: base.Host, path: base.EscapedPath()}
 	port := base.Port()
@@ -60,25 +61,25 @@ func NewClient(base *url.URL, timeout time.Duration) *Client {
 	return c
 }
 
-// Request is what is sent. Its texts go out as they are.
+// Request is an HTTP request. Its strings are sent without escaping or validation.
 type Request struct {
 	Method, Path string
-	Header       []Field // beside Host and Content-Length
+	Header       []Field // in addition to Host and Content-Length
 	Body         string
 }
 
-// Field is a line of a header.
+// Field is one HTTP header.
 type Field struct{ Name, Value string }
 
-// Response is an answer that arrived whole.
+// Response is a complete HTTP response.
 type Response struct {
 	Status int
 	Header http.Header
-	Body   []byte // until the next request
+	Body   []byte // valid until the client's next request
 }
 
-// Do sends a request, once: if the connection breaks, that is the error. A connection that the server has closed since its last
-// answer is replaced before anything is sent.
+// Do sends a request exactly once, and returns an error if the connection breaks. If the server has closed the
+// connection since the last response, Do reconnects before sending.
 func (c *Client) Do(q Request) (Response, error) {
 	deadline := time.Now().Add(c.timeout)
 	if time.Since(c.used) > maxIdle || c.socket != nil && hungUp(c.socket) {
@@ -95,10 +96,10 @@ func (c *Client) Do(q Request) (Response, error) {
 	return c.exchange(q, deadline)
 }
 
-// Close closes the connection. The next request makes another one.
+// Close closes the connection. The next request opens a new one.
 func (c *Client) Close() {
 	if c.conn != nil {
-		_ = c.conn.Close() // nothing is under way
+		_ = c.conn.Close() // no request is in flight
 	}
 	if c.h2 != nil {
 		_ = c.h2.Close()
@@ -118,13 +119,13 @@ func (c *Client) connect(deadline time.Time) error {
 		return err
 	}
 	if s, ok := conn.(syscall.Conn); ok {
-		c.socket, _ = s.SyscallConn() // an open connection has one
+		c.socket, _ = s.SyscallConn() // cannot fail on an open connection
 	}
 	if c.tls != nil {
 		c.tls.RootCAs = c.Roots
 		secure := tls.Client(conn, c.tls)
 		if err := secure.HandshakeContext(ctx); err != nil {
-			_ = conn.Close() // the handshake says more
+			_ = conn.Close() // the handshake error is more useful
 			return err
 		}
 		conn = secure
@@ -133,7 +134,7 @@ func (c *Client) connect(deadline time.Time) error {
 	return nil
 }
 
-// exchange sends a request and reads its answer. A connection that cannot be used for another one is closed.
+// exchange sends a request and reads its response. It closes the connection unless it can be reused.
 func (c *Client) exchange(q Request, deadline time.Time) (a Response, err error) {
 	keep := false
 	defer func() {
@@ -151,7 +152,7 @@ func (c *Client) exchange(q Request, deadline time.Time) (a Response, err error)
 		return a, err
 	}
 	response, err := http.ReadResponse(c.reader, nil)       //nolint:bodyclose // closing would drain a body that may be too large
-	for err == nil && response.StatusCode < http.StatusOK { // the answer is still to come
+	for err == nil && response.StatusCode < http.StatusOK { // skip 1xx responses
 		response, err = http.ReadResponse(c.reader, nil) //nolint:bodyclose // a 1xx response has no body
 	}
 	if err != nil {
@@ -162,7 +163,7 @@ func (c *Client) exchange(q Request, deadline time.Time) (a Response, err error)
 	return a, err
 }
 
-// read reads an answer to its end.
+// read reads the whole response body.
 func (c *Client) read(response *http.Response) (a Response, err error) {
 	c.body.Reset()
 	n, err := c.body.ReadFrom(io.LimitReader(response.Body, maxResponse+1))
@@ -175,7 +176,7 @@ func (c *Client) read(response *http.Response) (a Response, err error) {
 	return Response{response.StatusCode, response.Header, c.body.Bytes()}, nil
 }
 
-// write makes the text of a request.
+// write serializes q into c.out.
 func (c *Client) write(q Request) {
 	b := append(append(append(append(c.out[:0], q.Method...), ' '), c.path...), q.Path...)
 	b = append(append(b, " HTTP/1.1\r\nHost: "...), c.host...)

@@ -9,10 +9,10 @@ import (
 	"time"
 )
 
-// ErrNoHTTP2 is the error of a server that answers in HTTP/1.1 although HTTP/2 was asked for.
+// ErrNoHTTP2 is returned if the server responds with HTTP/1.1 although HTTP/2 was requested.
 var ErrNoHTTP2 = errors.New("the server does not support HTTP/2")
 
-// OnlyHTTP2 returns the protocols of a transport that speaks HTTP/2, with or without TLS.
+// OnlyHTTP2 returns a protocol set that allows only HTTP/2, with or without TLS.
 func OnlyHTTP2() *http.Protocols {
 	p := new(http.Protocols)
 	p.SetHTTP2(true)
@@ -20,8 +20,8 @@ func OnlyHTTP2() *http.Protocols {
 	return p
 }
 
-// exchangeHTTP2 sends a request and reads its answer. It uses a single connection of net/http, since a transport would repeat
-// requests on its own.
+// exchangeHTTP2 sends a request and reads its response. It uses an [http.ClientConn] directly, because a Transport
+// would retry requests on its own.
 func (c *Client) exchangeHTTP2(q Request, deadline time.Time) (Response, error) {
 	ctx, cancel := context.WithDeadline(context.Background(), deadline)
 	defer cancel()

@@ -31,7 +31,7 @@ func testClient(t testing.TB, base string) *Client {
 	return c
 }
 
-// echo answers with the request, in the way that its path names, and counts connections.
+// echo starts a server that echoes each request and counts connections. The last path element selects how it responds.
 func echo(t testing.TB, tls bool) (server *httptest.Server, connections *atomic.Int64) {
 	connections = new(atomic.Int64)
 	server = httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
@@ -67,7 +67,7 @@ func echo(t testing.TB, tls bool) (server *httptest.Server, connections *atomic.
 			connections.Add(1)
 		}
 	}
-	server.Config.ErrorLog = log.New(io.Discard, "", 0) // clients that refuse the certificate
+	server.Config.ErrorLog = log.New(io.Discard, "", 0) // hide the handshake errors from clients that reject the certificate
 	if tls {
 		server.StartTLS()
 	} else {
@@ -110,11 +110,11 @@ func TestClient(t *testing.T) {
 				t.Errorf("%s: %v", path, err)
 			}
 		}
-		// A connection that the server has closed is none that failed.
+		// A connection that the server closed between requests must not cause an error.
 		for range 3 {
 			server.CloseClientConnections()
 			for deadline := time.Now().Add(time.Minute); c.socket != nil && !hungUp(c.socket) && time.Now().Before(deadline); {
-				runtime.Gosched() // until the news has arrived
+				runtime.Gosched() // wait for the close to reach the client's socket
 			}
 			if a, err := c.Do(Request{Method: "GET", Path: "/"}); err != nil || a.Status != 200 {
 				t.Errorf("after the server closed the connection: %v", err)
@@ -159,7 +159,7 @@ func TestClientErrors(t *testing.T) {
 	}
 }
 
-// BenchmarkClient compares the client with that of net/http. CPU is that of both ends, the server's being the same.
+// BenchmarkClient compares Client with net/http's client. The times include the server, which is the same for both.
 func BenchmarkClient(b *testing.B) {
 	answer := []byte(strings.Repeat("x", 1400))
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {

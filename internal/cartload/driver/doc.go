@@ -1,19 +1,22 @@
-// Package driver sends requests to servers at the times at which they fall due, and measures how long they take.
+// Package driver sends requests on a schedule and measures their latency.
 //
-// # Open and closed
+// # Open and closed loops
 //
-// The users of a service do not wait for each other: they come at their own rate, however slow it is. So does an open load
-// ([Open]): a [Schedule] says when requests fall due, and each is given to the next worker that is free. Where none is, it
-// waits, and what it waits counts: latencies are from the time at which a request was due. Those from its sending are there
-// as well; they leave out what a server that stalls does to the requests behind, which is known as coordinated omission.
-// A request that no worker had time for within the patience of a user is dropped, and counted with what it had waited.
-// The wait for a worker is kept apart from what the generator itself was late with ([Tally]).
+// A service's users do not wait for each other: they arrive at their own rate, however slow the service is. An
+// open-loop load ([Open]) models this. A [Schedule] says when each request is due, and the next free worker sends it.
+// If no worker is free, the request waits, and that wait is part of its latency. The latency from the time of sending
+// is recorded too, but it hides the effect of a stall on the requests queued behind it. That effect is known as
+// coordinated omission.
 //
-// In a closed load ([Closed]) each worker sends its next request when it has its answer. That finds the most that servers
-// can do, and tells nothing of what users would wait.
+// A request that gets no worker within a time limit is dropped, and recorded with the time that it waited. [Tally]
+// separates the wait for a worker from the generator's own delay.
+//
+// In a closed-loop load ([Closed]), each worker sends its next request as soon as it has a response. This finds the
+// servers' maximum throughput, but does not show how long users would wait.
 //
 // # Cost
 //
-// Generator and servers often share a machine, so [Client] is made to need little: a worker has connections of its own, which
-// it writes to itself, and answers are parsed by net/http. BenchmarkClient compares that with the client of net/http.
+// The generator often shares a machine with the servers, so [Client] is designed to use little CPU. Each worker has its
+// own connections and writes requests to them directly, and net/http only parses the responses. BenchmarkClient
+// compares this with net/http's client.
 package driver

@@ -4,5 +4,5 @@ package driver
 
 import "syscall"
 
-// hungUp cannot tell here, so the next request finds out, and fails.
+// hungUp cannot detect a closed connection on this platform, so the next request on such a connection fails.
 func hungUp(syscall.RawConn) bool { return false }

@@ -7,8 +7,8 @@ import (
 	"syscall"
 )
 
-// hungUp reports whether the server has ended a connection that rests. Anything that can be read then means so: the end itself, an
-// alert of TLS, or a 408. The socket does not block.
+// hungUp reports whether the server has closed an idle connection. Anything readable on an idle connection means that
+// it has: EOF, a TLS alert or a 408 response. The socket is non-blocking, so the peek returns immediately.
 func hungUp(socket syscall.RawConn) bool {
 	var peeked error
 	err := socket.Control(func(fd uintptr) {

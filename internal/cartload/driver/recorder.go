@@ -7,43 +7,43 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// Outcome is what became of a request.
+// Outcome is a worker's report on one request.
 type Outcome struct {
-	Kind    int    // of the request
-	Target  int    // that it went to, counted from 0
-	Problem string // what went wrong, in few words; empty where nothing did
-	End     bool   // there was nothing left to request: this counts nowhere, and the worker is not called again
+	Kind    int    // index of the request's kind
+	Target  int    // index of the target that received it
+	Problem string // short description of the failure; empty on success
+	End     bool   // the worker had no request left; nothing is recorded, and it is not called again
 }
 
-// Tally is what was measured of requests. Latencies are in microseconds, to three digits, and count from when a request was due.
-// Requests that failed are in them, since somebody waited for these too.
+// Tally holds the measurements of a set of requests. Latencies are in microseconds with three significant digits,
+// measured from the time a request was due. They include failed requests, because users wait for those too.
 type Tally struct {
-	Kinds     []*hdrhistogram.Histogram // of those that were sent, by kind
-	Targets   []*hdrhistogram.Histogram // the same by target, up to the last one that had a request
+	Kinds     []*hdrhistogram.Histogram // sent requests, indexed by kind
+	Targets   []*hdrhistogram.Histogram // sent requests, indexed by target, up to the last target that had a request
 	Successes *hdrhistogram.Histogram
-	Failures  *hdrhistogram.Histogram // with those that were dropped
-	FromSend  *hdrhistogram.Histogram // from the sending instead
-	Queued    *hdrhistogram.Histogram // how long requests waited for a free worker
-	Lag       *hdrhistogram.Histogram // how late the generator itself was with them
+	Failures  *hdrhistogram.Histogram // includes dropped requests
+	FromSend  *hdrhistogram.Histogram // latency measured from the time of sending
+	Queued    *hdrhistogram.Histogram // time spent waiting for a free worker
+	Lag       *hdrhistogram.Histogram // the generator's own delay in sending
 
-	Answered                     int64            // well
-	Dropped                      int64            // not sent, as no worker was free in time
-	Problems                     map[string]int64 // by what went wrong, without those that were dropped
+	Answered                     int64            // successful requests
+	Dropped                      int64            // requests not sent because no worker was free in time
+	Problems                     map[string]int64 // failures by Outcome.Problem, excluding dropped requests
 	FailedByKind, FailedByTarget map[int]int64
 
-	// DueUntil is the last moment at which a request fell due, or still waited for a worker.
+	// DueUntil is the latest time at which a request became due or was still waiting for a worker.
 	DueUntil time.Time
 }
 
-// Longest is the greatest latency that is told from greater ones, in microseconds.
+// Longest is the largest latency that a histogram records, in microseconds. Larger values are clamped to it.
 const Longest = int64(time.Hour / time.Microsecond)
 
-// NewHistogram returns an empty histogram of latencies in microseconds.
+// NewHistogram returns an empty histogram for latencies in microseconds.
 func NewHistogram() *hdrhistogram.Histogram { return hdrhistogram.New(1, Longest, 3) }
 
-// Record enters a latency into a histogram of [NewHistogram].
+// Record adds a latency to a histogram created by [NewHistogram].
 func Record(h *hdrhistogram.Histogram, d time.Duration) {
-	_ = h.RecordValue(min(max(1, d.Microseconds()), Longest)) // it is in range
+	_ = h.RecordValue(min(max(1, d.Microseconds()), Longest)) // the value is clamped to the valid range
 }
 
 func newTally(kinds int) *Tally {
@@ -57,7 +57,7 @@ func newTally(kinds int) *Tally {
 	return t
 }
 
-// Target returns the latencies of a target, also of one that had no request.
+// Target returns the histogram of target i, creating it if necessary.
 func (t *Tally) Target(i int) *hdrhistogram.Histogram {
 	for len(t.Targets) <= i {
 		t.Targets = append(t.Targets, NewHistogram())
@@ -65,7 +65,7 @@ func (t *Tally) Target(i int) *hdrhistogram.Histogram {
 	return t.Targets[i]
 }
 
-// Add adds what was measured of other requests of the same kinds.
+// Add merges u into t. Both must have the same number of kinds.
 func (t *Tally) Add(u *Tally) {
 	for i, h := range u.Kinds {
 		t.Kinds[i].Merge(h)
@@ -88,7 +88,7 @@ func (t *Tally) Add(u *Tally) {
 	t.DueUntil = later(t.DueUntil, u.DueUntil)
 }
 
-// All returns the latencies of all requests; those that were dropped have the time that they waited.
+// All returns the latencies of all requests. A dropped request counts with the time that it waited.
 func (t *Tally) All() *hdrhistogram.Histogram {
 	all := NewHistogram()
 	all.Merge(t.Successes)
@@ -96,16 +96,16 @@ func (t *Tally) All() *hdrhistogram.Histogram {
 	return all
 }
 
-// Failed returns how many requests went wrong or were dropped.
+// Failed returns the number of requests that failed or were dropped.
 func (t *Tally) Failed() int64 { return t.Failures.TotalCount() }
 
-// Requests returns how many requests fell due.
+// Requests returns the number of requests that were sent or dropped.
 func (t *Tally) Requests() int64 { return t.Answered + t.Failed() }
 
-// wait is the time before a request was sent or dropped.
+// wait is the period from when a request was due until it was sent or dropped.
 type wait struct {
 	due, ended time.Time
-	queued     time.Duration // the part of it in which no worker was free
+	queued     time.Duration // the part of the period in which no worker was free
 }
 
 func (t *Tally) waited(w wait) {
@@ -121,7 +121,7 @@ func later(a, b time.Time) time.Time {
 	return a
 }
 
-// Recorder keeps what workers measure until somebody takes it.
+// Recorder accumulates the workers' measurements until [Recorder.Take] collects them.
 type Recorder struct {
 	kinds int
 
@@ -129,10 +129,10 @@ type Recorder struct {
 	tally *Tally
 }
 
-// NewRecorder returns a recorder of requests of so many kinds.
+// NewRecorder returns a recorder for the given number of request kinds.
 func NewRecorder(kinds int) *Recorder { return &Recorder{kinds: kinds, tally: newTally(kinds)} }
 
-// Take returns what was measured since the last call.
+// Take returns the measurements since the previous call.
 func (r *Recorder) Take() *Tally {
 	t := newTally(r.kinds)
 	r.mu.Lock()
@@ -141,7 +141,7 @@ func (r *Recorder) Take() *Tally {
 	return t
 }
 
-// keep enters a request that was sent.
+// record records a request that was sent.
 func (r *Recorder) record(o Outcome, w wait, settled time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -161,7 +161,7 @@ func (r *Recorder) record(o Outcome, w wait, settled time.Time) {
 	t.FailedByTarget[o.Target]++
 }
 
-// drop enters a request that was not sent.
+// drop records a request that was never sent.
 func (r *Recorder) drop(w wait) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

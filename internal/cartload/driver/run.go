@@ -11,21 +11,23 @@ import (
 	"cartd/internal/base/retry"
 )
 
-// Worker makes a request, and is called for one at a time. n counts them from 0 on, over all workers.
+// Worker makes one request per call, and is never called concurrently with itself. n numbers the requests of all
+// workers, from 0.
 type Worker func(n uint64) Outcome
 
-// arrival is a request that is due.
+// arrival is a request that has become due.
 type arrival struct {
 	n       uint64
 	due     time.Time
-	noticed time.Time // later than due if the generator overslept, which is no fault of busy workers
+	noticed time.Time // later than due if the generator overslept; that delay is not blamed on busy workers
 }
 
-// errEnd is why a load ends whose workers have nothing left to request.
+// errEnd is the cancellation cause when no worker has a request left.
 var errEnd = errors.New("no requests left")
 
-// Open has workers make requests when they fall due, and returns when all were answered or dropped, or no worker has any left,
-// or when ctx has ended and those under way were answered. A request that no worker was free for within patience is dropped.
+// Open runs an open-loop load: it hands each request to a worker when it is due. A request that gets no worker within
+// maxWait is dropped. Open stops when the arrivals are exhausted, no worker has a request left, or ctx ends. It waits
+// for the requests in flight before it returns.
 func Open(ctx context.Context, workers []Worker, arrivals iter.Seq[time.Duration], maxWait time.Duration, r *Recorder) error {
 	alarm, err := newAlarm()
 	if err != nil {
@@ -35,20 +37,20 @@ func Open(ctx context.Context, workers []Worker, arrivals iter.Seq[time.Duration
 	return OpenWith(ctx, workers, arrivals, maxWait, r, alarm.sleep)
 }
 
-// fine is the time before a request is due that an alarm keeps, and not a timer of the runtime.
+// alarmWindow is the last part of the wait for a request, which uses the precise alarm instead of a Go timer.
 const alarmWindow = 5 * time.Millisecond
 
-// OpenWith is [Open] with another way to sleep than by a timer of the kernel, which knows nothing of simulated time.
+// OpenWith is like [Open], but uses sleep instead of a kernel timer, which would ignore a test's fake clock.
 func OpenWith(ctx context.Context, workers []Worker, arrivals iter.Seq[time.Duration], maxWait time.Duration, r *Recorder, sleep func(time.Duration)) error {
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
 	due := make(chan arrival)
 	var working sync.WaitGroup
-	var left atomic.Int64 // workers
+	var left atomic.Int64 // workers that still have requests
 	left.Store(int64(len(workers)))
 	for _, work := range workers {
 		working.Go(func() {
-			var free time.Time // since when this worker is
+			var free time.Time // when this worker finished its last request
 			for a := range due {
 				w := wait{due: a.due, ended: time.Now(), queued: max(0, free.Sub(a.noticed))}
 				if w.ended.Sub(a.due) > maxWait {
@@ -102,7 +104,8 @@ func OpenWith(ctx context.Context, workers []Worker, arrivals iter.Seq[time.Dura
 	return nil
 }
 
-// Closed has each worker make one request after the other, for so long, or as long as it has any, or until ctx ends.
+// Closed runs a closed-loop load: each worker makes requests back to back until d has passed, it has no request left,
+// or ctx ends.
 func Closed(ctx context.Context, workers []Worker, d time.Duration, r *Recorder) error {
 	var working sync.WaitGroup
 	var n atomic.Uint64
@@ -124,7 +127,7 @@ func Closed(ctx context.Context, workers []Worker, d time.Duration, r *Recorder)
 	return context.Cause(ctx)
 }
 
-// Sleep returns after d, later by some microseconds and not by up to a millisecond, as what waits for the runtime's timers.
+// Sleep sleeps for d. It overshoots by only a few microseconds, whereas Go's timers can overshoot by a millisecond.
 func Sleep(d time.Duration) {
 	alarm, err := newAlarm()
 	if err != nil {

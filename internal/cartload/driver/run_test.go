@@ -17,7 +17,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// pipes is a listener without a network, so that synctest can keep the time.
+// pipes is an in-memory listener, which works with synctest's fake clock.
 type pipes struct {
 	conns  chan net.Conn
 	closed chan struct{}
@@ -50,7 +50,7 @@ func (p *pipes) dial(context.Context, string, string) (net.Conn, error) {
 	}
 }
 
-// get gets a page.
+// get requests "/" and converts the response into an Outcome.
 func get(c *Client) Outcome {
 	switch a, err := c.Do(Request{Method: "GET", Path: "/"}); {
 	case err != nil:
@@ -61,7 +61,8 @@ func get(c *Client) Outcome {
 	return Outcome{}
 }
 
-// load runs a load in a bubble against a handler, and returns what was measured.
+// load calls run with workers that are connected to handler, and returns the measurements. Call it inside a synctest
+// bubble.
 func load(t *testing.T, connections int, handler http.HandlerFunc, run func([]Worker, *Recorder)) *Tally {
 	t.Helper()
 	p := &pipes{conns: make(chan net.Conn), closed: make(chan struct{})}
@@ -90,8 +91,8 @@ func even(rate float64, d time.Duration) Schedule {
 	return Schedule{Stages: []Stage{{rate, rate, d}}}
 }
 
-// TestStallsAreSeen: a server that answers within 1 ms, and once in ten seconds nobody for half a second. Those that came
-// meanwhile have waited, whoever sent them when.
+// The server takes 1 ms per request, but stalls once for half a second. The latencies must include the wait of the
+// requests that became due during the stall.
 func TestStallsAreSeen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var n atomic.Int64
@@ -108,7 +109,7 @@ func TestStallsAreSeen(t *testing.T) {
 		if got.Answered != 1000 || got.Failed() != 0 {
 			t.Errorf("%d answered, %v", got.Answered, got.Problems)
 		}
-		// 50 of 1,000 fell due during the stall, and it took 6 more to catch up.
+		// 50 of the 1,000 requests became due during the stall, and 6 more while the backlog drained.
 		if p99, p90 := got.All().ValueAtPercentile(99), got.All().ValueAtPercentile(90); p99 < 400_000 || p90 > 2000 {
 			t.Errorf("from when they were due: p90 %d µs, p99 %d µs", p90, p99)
 		}
@@ -121,7 +122,7 @@ func TestStallsAreSeen(t *testing.T) {
 	})
 }
 
-// TestDrops: users do not wait for ever for a connection, and those that left are not forgotten.
+// Requests that wait too long for a connection are dropped, and still count in the latencies.
 func TestDrops(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
@@ -142,14 +143,14 @@ func TestDrops(t *testing.T) {
 	})
 }
 
-// TestFailuresAndLatency: all requests have their latency, and successes have theirs apart.
+// Failed requests count in the overall latencies, and successes are also recorded separately.
 func TestFailuresAndLatency(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var n atomic.Int64
 		got := load(t, 20, func(w http.ResponseWriter, q *http.Request) {
 			switch n.Add(1) % 10 {
 			case 0:
-				<-q.Context().Done() // the client has hung up
+				<-q.Context().Done() // wait for the client to time out
 			case 1, 2, 3, 4, 5:
 				w.WriteHeader(http.StatusServiceUnavailable)
 			default:
@@ -182,7 +183,7 @@ func TestClosed(t *testing.T) {
 	})
 }
 
-// TestNothingLeft: a load ends with what there is to request, long before its time, and leaves nothing out.
+// A load ends as soon as all workers have run out of requests, and records every request.
 func TestNothingLeft(t *testing.T) {
 	for name, run := range map[string]func(context.Context, []Worker, *Recorder) error{
 		"open": func(ctx context.Context, workers []Worker, r *Recorder) error {
@@ -197,7 +198,7 @@ func TestNothingLeft(t *testing.T) {
 				began := time.Now()
 				var workers []Worker
 				for i := range 4 {
-					left := 10 * i // of each worker
+					left := 10 * i // this worker's remaining requests
 					workers = append(workers, func(uint64) Outcome {
 						if left == 0 {
 							return Outcome{End: true}
@@ -219,7 +220,7 @@ func TestNothingLeft(t *testing.T) {
 	}
 }
 
-// TestInterrupted: the end of the context is the end of a load, also between requests that are far apart.
+// Canceling the context ends a load immediately, even during a long gap between requests.
 func TestInterrupted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		stop := errors.New("stop")
@@ -237,7 +238,7 @@ func TestInterrupted(t *testing.T) {
 	})
 }
 
-// TestSleep: never too short, whatever the alarm was set to before.
+// The alarm never wakes early, whatever its previous setting was.
 func TestSleep(t *testing.T) {
 	alarm, err := newAlarm()
 	if err != nil {
@@ -254,7 +255,7 @@ func TestSleep(t *testing.T) {
 	}
 }
 
-// TestOversleeping: the backlog of a generator that was held up is not blamed on the server.
+// A backlog caused by a delayed generator is not blamed on the server.
 func TestOversleeping(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, extra := NewRecorder(1), time.Second

@@ -10,19 +10,19 @@ import (
 	"time"
 )
 
-// Stage is a time in which the rate of requests goes evenly from one value to another.
+// Stage is a period in which the request rate changes linearly from one value to another.
 type Stage struct {
-	From, To float64 // requests a second
+	From, To float64 // requests per second
 	For      time.Duration
 }
 
-// String is as ParseStages reads it.
+// String returns the stage in the format that ParseStages accepts.
 func (s Stage) String() string { return fmt.Sprintf("%v:%v:%v", s.From, s.To, s.For) }
 
-// MaxRate is the most requests a second that a stage may have.
+// MaxRate is the highest allowed rate, in requests per second.
 const MaxRate = 10_000_000
 
-// ParseStages reads stages as FROM:TO:DURATION, with commas between them: 0:1k:30s,1k:1k:1m.
+// ParseStages parses comma-separated stages of the form FROM:TO:DURATION, such as 0:1k:30s,1k:1k:1m.
 func ParseStages(text string) (stages []Stage, err error) {
 	for part := range strings.SplitSeq(text, ",") {
 		fields := strings.Split(part, ":")
@@ -44,10 +44,10 @@ func ParseStages(text string) (stages []Stage, err error) {
 	return stages, nil
 }
 
-// ParseNumber reads a number that may end in k for thousands or m for millions: 200, 1.5k, 2M.
+// ParseNumber parses a number with an optional suffix k (thousands) or m (millions), such as 200, 1.5k or 2M.
 func ParseNumber(text string) (float64, error) {
 	text = strings.ToLower(strings.TrimSpace(text))
-	// By an exponent, since 1.001 × 1000 is not 1001 in floating point.
+	// Use an exponent instead of multiplying, because 1.001 × 1000 is not 1001 in floating point.
 	if number, ok := strings.CutSuffix(text, "k"); ok {
 		text = number + "e3"
 	} else if number, ok := strings.CutSuffix(text, "m"); ok {
@@ -56,23 +56,24 @@ func ParseNumber(text string) (float64, error) {
 	return strconv.ParseFloat(text, 64)
 }
 
-// ParseRate reads requests a second, or in the time after a slash: 200, 0.5, 1.5k, 1k/s, 600/m.
+// ParseRate parses a rate such as 200, 0.5, 1.5k, 1k/s or 600/m, and returns it in requests per second.
 func ParseRate(text string) (float64, error) {
 	number, unit, per := strings.Cut(text, "/")
 	rate, err := ParseNumber(number)
 	if per {
-		rate /= map[string]float64{"s": 1, "m": 60, "min": 60, "h": 3600}[unit] // any other unit puts it out of range
+		rate /= map[string]float64{"s": 1, "m": 60, "min": 60, "h": 3600}[unit] // an unknown unit divides by zero, which fails the range check
 	}
-	if err != nil || !(rate >= 0 && rate <= MaxRate) { // which NaN is not
+	if err != nil || !(rate >= 0 && rate <= MaxRate) { // negated so that NaN is rejected too
 		return 0, fmt.Errorf("%q is not a rate from 0 to %d per second, such as 200 or 1.5k", text, MaxRate)
 	}
 	return rate, nil
 }
 
-// expected returns how many requests fall due in the stage.
+// expected returns the expected number of requests in the stage.
 func (s Stage) expected() float64 { return (s.From + s.To) / 2 * s.For.Seconds() }
 
-// at returns when so many requests have fallen due since the stage began: the t that solves From·t + (To-From)/For·t²/2 = n.
+// at returns the offset within the stage at which n requests have become due. It solves From·t + (To-From)/For·t²/2 = n
+// for t.
 func (s Stage) at(n float64) time.Duration {
 	if n == 0 {
 		return 0
@@ -82,15 +83,15 @@ func (s Stage) at(n float64) time.Duration {
 	return min(s.For, time.Duration(t*float64(time.Second)))
 }
 
-// Schedule says when requests fall due.
+// Schedule determines when requests are due.
 type Schedule struct {
 	Stages  []Stage
-	Poisson bool   // at random times that do not know of each other, as those of many users; else evenly
-	Seed    uint64 // of these times
-	Count   int64  // of requests, after which it ends; 0: with its stages
+	Poisson bool   // use independent random arrivals, like those of many users, instead of even spacing
+	Seed    uint64 // seeds the random arrivals
+	Count   int64  // number of requests after which the schedule ends; 0 means no limit
 }
 
-// Duration returns how long all stages take.
+// Duration returns the total length of the stages.
 func (s Schedule) Duration() (d time.Duration) {
 	for _, stage := range s.Stages {
 		d += stage.For
@@ -98,11 +99,11 @@ func (s Schedule) Duration() (d time.Duration) {
 	return d
 }
 
-// Arrivals returns when requests fall due, since the beginning.
+// Arrivals iterates over the times at which requests are due, as offsets from the start.
 func (s Schedule) Arrivals() iter.Seq[time.Duration] {
 	return func(yield func(time.Duration) bool) {
 		random := rand.New(rand.NewPCG(s.Seed, 0))
-		gap := func() float64 { return 1 } // to the next request, in requests that are expected meanwhile
+		gap := func() float64 { return 1 } // distance to the next arrival, in units of expected requests
 		next := 0.0
 		if s.Poisson {
 			gap = random.ExpFloat64
@@ -122,7 +123,7 @@ func (s Schedule) Arrivals() iter.Seq[time.Duration] {
 	}
 }
 
-// First returns the schedule of the first n requests. It ends when the next one would be due.
+// First returns the schedule cut to its first n requests. It ends when the next request would be due.
 func (s Schedule) First(n int64) Schedule {
 	left := s.Duration()
 	var before int64
@@ -148,7 +149,8 @@ func (s Schedule) First(n int64) Schedule {
 	return first
 }
 
-// Most returns how many requests fall due at most. Random arrivals exceed that once in a billion times.
+// MaxRequests returns an upper bound on the number of requests. Poisson arrivals exceed it about once in a billion
+// runs.
 func (s Schedule) MaxRequests() float64 {
 	if s.Count > 0 {
 		return float64(s.Count)

@@ -47,8 +47,8 @@ func TestArrivals(t *testing.T) {
 	}
 }
 
-// TestPoisson: as many requests as at constant times, and gaps as they are where users do not know of each other: their
-// deviation is their mean.
+// Poisson arrivals have the same mean rate as constant ones. Their gaps are exponential, so the standard deviation
+// equals the mean.
 func TestPoisson(t *testing.T) {
 	s := Schedule{Stages: []Stage{{1000, 1000, 100 * time.Second}}, Poisson: true, Seed: 7}
 	all := slices.Collect(s.Arrivals())

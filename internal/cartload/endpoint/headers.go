@@ -13,10 +13,10 @@ import (
 	"cartd/internal/cartload/driver"
 )
 
-// maxHeadersFile is the bytes of a file of headers at most.
+// maxHeadersFile is the size limit of a header file, in bytes.
 const maxHeadersFile = 64 << 10
 
-// ParseHeaders reads the values of --header.
+// ParseHeaders parses the values of --header. Each is "NAME: VALUE" or "@FILE".
 func ParseHeaders(texts []string) (fields []driver.Field, err error) {
 	for _, text := range texts {
 		if name, ok := strings.CutPrefix(text, "@"); ok {
@@ -42,7 +42,7 @@ func parseField(text string) (f driver.Field, ok bool) {
 	return f, httpguts.ValidHeaderFieldName(f.Name) && httpguts.ValidHeaderFieldValue(f.Value)
 }
 
-// readHeaders reads a file of headers. Its errors show nothing of what is in it.
+// readHeaders reads a file with one header per line. Its errors never quote the file, which may contain secrets.
 func readHeaders(name string) (fields []driver.Field, err error) {
 	f, err := os.Open(name)
 	if err != nil {

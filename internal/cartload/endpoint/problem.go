@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// keyAdvice says how to be taken for a back end.
+// keyAdvice explains how to authenticate as a back end.
 const keyAdvice = "pass an API key with the storefront scope, as -H 'Authorization: Bearer KEY' or -H @FILE"
 
 // RejectsPrices reports whether a refusal is that of a server without --dev, which takes prices from back ends only.
@@ -13,7 +13,8 @@ func RejectsPrices(rejection string) bool {
 	return strings.Contains(rejection, "not taken from this caller")
 }
 
-// Advice says what to do about refusals, which are given in any words that have their problem or detail; or nothing.
+// Advice returns a remedy for the rejections described in the given text, or "" if it knows none. The text may have any
+// form, as long as it contains the problem types or details.
 func Advice(rejections string) string {
 	switch {
 	case RejectsPrices(rejections):
@@ -26,7 +27,7 @@ func Advice(rejections string) string {
 	return ""
 }
 
-// Advise adds to a refusal what to do about it, if that is known.
+// Advise appends the remedy from [Advice], if any, to an error.
 func Advise(rejection error) error {
 	if text := Advice(rejection.Error()); text != "" {
 		return fmt.Errorf("%w; %s", rejection, text)

@@ -8,19 +8,19 @@ import (
 	"strings"
 )
 
-// Region is the targets that serve the carts of one region.
+// Region lists the targets of one region.
 type Region struct {
-	Name    string // empty: it is the only one
+	Name    string // empty if the targets have no region names
 	Targets []string
 }
 
-// ParseTargets reads targets, URL or REGION=URL, as base URLs without a slash at the end, by region in the order in
-// which the regions are named. It refuses regions that only some of the targets have.
+// ParseTargets parses targets of the form URL or REGION=URL and groups them by region, in order of first appearance. It
+// removes trailing slashes. It fails if only some targets name a region. flag is used in error messages.
 func ParseTargets(flag string, texts []string) ([]Region, error) {
 	var regions []Region
 	for _, text := range texts {
 		name, base, named := strings.Cut(text, "=")
-		if !named || strings.Contains(name, ":") { // it belongs to the URL
+		if !named || strings.Contains(name, ":") { // the "=", if any, is part of the URL
 			name, base = "", text
 		}
 		u, err := url.Parse(base)

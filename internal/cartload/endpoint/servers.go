@@ -1,4 +1,5 @@
-// Package endpoint says where cartd is, how to talk to it, and what to do if it refuses.
+// Package endpoint describes the cartd servers under test and how to connect to them. It also suggests remedies for
+// common rejections.
 package endpoint
 
 import (
@@ -19,13 +20,13 @@ import (
 	"cartd/internal/cartload/driver"
 )
 
-// Servers says where cartd is, and how to talk to it.
+// Servers holds the target URLs and their connection settings.
 type Servers struct {
 	Regions []Region
-	Fields  []driver.Field // of the header of every request
-	Roots   *x509.CertPool // that TLS trusts; nil: those of the system
+	Fields  []driver.Field // headers for every request
+	Roots   *x509.CertPool // trusted CAs; nil means the system's
 	HTTP2   bool
-	// Dial makes the connections; nil is that of net.Dialer.
+	// Dial opens connections. If it is nil, a net.Dialer is used.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
@@ -37,7 +38,7 @@ func (s Servers) Targets() (targets []string) {
 	return targets
 }
 
-// Header returns the fields for clients that go through net/http.
+// Header returns Fields as an [http.Header].
 func (s Servers) Header() http.Header {
 	header := make(http.Header)
 	for _, f := range s.Fields {
@@ -46,20 +47,20 @@ func (s Servers) Header() http.Header {
 	return header
 }
 
-// Client returns a client with one connection to a target. Close it after use.
+// Client returns a client with one connection to target. The caller must close it.
 func (s Servers) Client(target string, timeout time.Duration) *driver.Client {
-	base, _ := url.Parse(target) // which was parsed before
+	base, _ := url.Parse(target) // ParseTargets has validated it
 	c := driver.NewClient(base, timeout)
 	c.Dial, c.Roots, c.HTTP2 = s.Dial, s.Roots, s.HTTP2
 	return c
 }
 
-// Transport returns a transport that keeps a connection to each target for each worker.
+// Transport returns a transport that keeps one idle connection per worker to each target.
 func (s Servers) Transport(workers int) *http.Transport {
 	t := &http.Transport{
 		Proxy: http.ProxyFromEnvironment, DialContext: s.Dial, TLSClientConfig: &tls.Config{RootCAs: s.Roots},
 		MaxIdleConnsPerHost: workers,
-		DisableCompression:  true, // what is measured is cartd
+		DisableCompression:  true, // measure cartd, not compression
 	}
 	if s.HTTP2 {
 		t.Protocols = driver.OnlyHTTP2()
@@ -67,10 +68,10 @@ func (s Servers) Transport(workers int) *http.Transport {
 	return t
 }
 
-// reachTimeout is how long it may take to find out that somebody listens at a target.
+// probeTimeout limits the check that a target is reachable.
 const probeTimeout = 5 * time.Second
 
-// Check returns an error that says what to do if no target can be reached.
+// Check returns nil if at least one target is reachable. Otherwise its error suggests a remedy.
 func (s Servers) Check(ctx context.Context) (err error) {
 	for _, target := range s.Targets() {
 		if err = s.probe(ctx, target); err == nil {
@@ -86,7 +87,7 @@ func (s Servers) Check(ctx context.Context) (err error) {
 func (s Servers) probe(ctx context.Context, target string) error {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	u, _ := url.Parse(target) // which was parsed before
+	u, _ := url.Parse(target) // ParseTargets has validated it
 	dial := s.Dial
 	if dial == nil {
 		dial = new(net.Dialer).DialContext
@@ -95,7 +96,7 @@ func (s Servers) probe(ctx context.Context, target string) error {
 	if err != nil {
 		return fmt.Errorf("cannot reach a server at %s (%w): start one with 'cartd serve --dev', or pass its URL with --target", target, err)
 	}
-	defer func() { _ = conn.Close() }() // nothing was asked over it
+	defer func() { _ = conn.Close() }() // no request was sent on this connection
 	if u.Scheme != "https" {
 		return s.probeHTTP2(target)
 	}
@@ -113,7 +114,8 @@ func (s Servers) probe(ctx context.Context, target string) error {
 	return nil
 }
 
-// greet finds out whether a target without TLS speaks HTTP/2, if that is asked for. Nothing but a request can tell.
+// probeHTTP2 checks that a target without TLS supports HTTP/2, if HTTP/2 was requested. Without a TLS handshake, only a
+// request can reveal that.
 func (s Servers) probeHTTP2(target string) error {
 	if !s.HTTP2 {
 		return nil
@@ -126,7 +128,7 @@ func (s Servers) probeHTTP2(target string) error {
 	return nil
 }
 
-// ReadRoots returns the authorities of the system and those of a PEM file.
+// ReadRoots returns the system's CA certificates together with those in a PEM file.
 func ReadRoots(path string) (*x509.CertPool, error) {
 	content, err := textfile.ReadFile(path)
 	if err != nil {
@@ -142,7 +144,7 @@ func ReadRoots(path string) (*x509.CertPool, error) {
 	return roots, nil
 }
 
-// Protocol names what is spoken.
+// Protocol returns a description such as "HTTP/2 over TLS".
 func (s Servers) Protocol() string {
 	name := "HTTP/1.1"
 	if s.HTTP2 {

@@ -1,5 +1,5 @@
-// Package meter makes a load with the workers that it is given, and measures it: [Engine.Run] collects and logs each second, stops
-// the load if a condition can no longer hold, and sums it up as a result.
+// Package meter runs a load on a set of workers and measures it. [Engine.Run] collects and logs the measurements every
+// second, stops the load early if a condition can no longer hold, and returns a result.
 package meter
 
 import (
@@ -21,35 +21,37 @@ import (
 	"cartd/internal/cartload/usage"
 )
 
-// Engine has workers make requests, and measures them and what the processes needed.
+// Engine runs loads, and measures their latency and the processes' resource use.
 type Engine struct {
 	Servers endpoint.Servers
 	Workers []driver.Worker
-	MaxWait time.Duration       // after which a request is dropped that no worker was free for
-	Watched []usage.Source      // the processes of the servers
-	Lags    *Lags               // of the verification beside the load; or nil
-	Logs    *Logs               // or nil
-	Stderr  io.Writer           // for what is told meanwhile
-	Sleep   func(time.Duration) // waits until a request is due; nil: a timer of the kernel
+	MaxWait time.Duration       // a request that gets no free worker within this time is dropped
+	Watched []usage.Source      // the server processes whose resource use is measured
+	Lags    *Lags               // convergence lag of a concurrent verification; may be nil
+	Logs    *Logs               // may be nil
+	Stderr  io.Writer           // receives progress output
+	Sleep   func(time.Duration) // waits until a request is due; nil uses a kernel timer
 }
 
-// Load says when requests are made.
+// Load describes the timing of one run.
 type Load struct {
-	Schedule driver.Schedule // of a closed load only the duration and the count matter
+	Schedule driver.Schedule // a closed load uses only the duration and the count
 	Closed   bool
-	While    []result.Condition // it stops as soon as one of these can no longer hold
+	While    []result.Condition // the load stops as soon as one of these can no longer hold
 
-	Title string                   // in the progress, or empty
-	Carts func() (done, all int64) // how far it is, if it ends with its work; nil: with its schedule
+	Title string                   // prefix of the progress line; may be empty
+	Carts func() (done, all int64) // reports progress in carts; if nil, progress follows the schedule
 }
 
-// Forever is the duration of a load that ends with its work or its count.
+// Forever is the duration to use for a load that ends when its work or its request count runs out.
 const Forever = time.Duration(math.MaxInt64 / 4)
 
-// errLost stops a load without being its error: the verdicts tell.
+// errCannotHold stops a load whose condition can no longer hold. Run does not return it, because the verdicts report
+// the failure.
 var errCannotHold = errors.New("can no longer hold")
 
-// Prepare checks that the servers are there and can be watched. If none is named to be watched, it looks for them on this machine.
+// Prepare checks that the servers are reachable and that the watched processes can be read. If Watched is nil, it looks
+// for the server processes on this machine.
 func (e *Engine) Prepare(ctx context.Context) error {
 	if err := e.Servers.Check(ctx); err != nil {
 		return err
@@ -65,7 +67,8 @@ func (e *Engine) Prepare(ctx context.Context) error {
 	return nil
 }
 
-// Run makes a load and returns what was measured, also if ctx ended it, which is the error.
+// Run runs a load and returns its measurements. If ctx ends the load early, Run returns the partial result along with
+// the error.
 func (e *Engine) Run(ctx context.Context, l Load) (*result.Result, error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
@@ -102,7 +105,7 @@ func (e *Engine) send(ctx context.Context, l Load, r *driver.Recorder) error {
 	return driver.Open(ctx, e.Workers, l.Schedule.Arrivals(), e.MaxWait, r)
 }
 
-// upTo returns workers that make so many requests together; 0 is any number.
+// upTo limits the workers to count requests in total. A count of 0 means no limit.
 func upTo(count int64, workers []driver.Worker) (limited []driver.Worker) {
 	for _, work := range workers {
 		limited = append(limited, func(n uint64) driver.Outcome {
@@ -115,7 +118,7 @@ func upTo(count int64, workers []driver.Worker) (limited []driver.Worker) {
 	return limited
 }
 
-// setup returns what any load records of its circumstances.
+// setup returns the setup entries that are common to all kinds of load.
 func (e *Engine) setup(all usage.Processes) result.Setup {
 	var versions []string
 	for _, p := range all[1:] {

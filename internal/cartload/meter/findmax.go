@@ -6,8 +6,9 @@ import (
 	"cartd/internal/cartload/driver"
 )
 
-// FindMax returns the greatest rate that holds, to a precision, and 0 where not even one a second does. It has to hold so many
-// times again; one that fails has to fail twice.
+// FindMax returns the highest rate for which hold returns true, to within the relative precision. It returns 0 if even
+// one request per second fails. A rate fails only if it fails twice in a row, and the final rate must pass
+// confirmations more times.
 func FindMax(from, precision float64, confirmations int, hold func(rate float64) (bool, error)) (float64, error) {
 	holds := func(rate float64) (bool, error) {
 		held, err := hold(rate)
@@ -47,7 +48,7 @@ func FindMax(from, precision float64, confirmations int, hold func(rate float64)
 	}
 }
 
-// again reports whether a rate holds so many times more.
+// confirm reports whether a rate passes the given number of further probes.
 func confirm(rate float64, times int, holds func(float64) (bool, error)) (bool, error) {
 	for range times {
 		if held, err := holds(rate); !held || err != nil {

@@ -10,8 +10,8 @@ import (
 func TestFindMax(t *testing.T) {
 	for _, test := range []struct {
 		name        string
-		from, limit float64 // from which on nothing holds
-		hiccup      int     // the probe that fails whatever its rate
+		from, limit float64 // the initial rate, and the lowest rate that fails
+		hiccup      int     // number of a probe that fails at any rate
 		least, most float64
 	}{
 		{"above", 100, 7300, 0, 6900, 7300},
@@ -30,7 +30,7 @@ func TestFindMax(t *testing.T) {
 			t.Errorf("%s: %v after %d probes, %v", test.name, got, probes, err)
 		}
 	}
-	// What held once and not again is not the greatest rate.
+	// A rate that passes once but fails its confirmation is not the result.
 	held := make(map[float64]int)
 	got, err := FindMax(1000, 0.05, 2, func(rate float64) (bool, error) {
 		held[rate]++

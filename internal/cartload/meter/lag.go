@@ -13,18 +13,18 @@ import (
 	"cartd/internal/cartload/result"
 )
 
-// Lags keeps how long writes take until they are seen elsewhere. It may be used by any number of goroutines.
+// Lags records convergence lag: the time until a write is visible at another target. It is safe for concurrent use.
 type Lags struct {
-	place string // region or target: what the writes have to get to another one of
+	place string // "region" or "target": the kind of place that a write must reach
 
 	mu            sync.Mutex
 	fromAck       *hdrhistogram.Histogram
 	fromSend      *hdrhistogram.Histogram
-	recentFromAck *hdrhistogram.Histogram // since the last take
+	recentFromAck *hdrhistogram.Histogram // reset by take
 	unseen        int64
 }
 
-// NewLags returns those of targets in so many regions.
+// NewLags returns an empty Lags for targets in the given number of regions.
 func NewLags(regions int) *Lags {
 	place := "target"
 	if regions > 1 {
@@ -33,7 +33,7 @@ func NewLags(regions int) *Lags {
 	return &Lags{place: place, fromAck: driver.NewHistogram(), fromSend: driver.NewHistogram(), recentFromAck: driver.NewHistogram()}
 }
 
-// Add enters a write. One that was not seen counts with the time that it was awaited for, as it took no less.
+// Add records one write. A write that was never seen counts with the time spent waiting for it, which is a lower bound.
 func (l *Lags) Add(s checker.Sighting) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -47,7 +47,7 @@ func (l *Lags) Add(s checker.Sighting) {
 	driver.Record(l.fromSend, seen.Sub(s.Sent))
 }
 
-// take returns the lags since the last call, from the answers.
+// take returns the lags, measured from the acknowledgement, that were recorded since the previous call.
 func (l *Lags) take() *hdrhistogram.Histogram {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -56,7 +56,7 @@ func (l *Lags) take() *hdrhistogram.Histogram {
 	return h
 }
 
-// Text says in words how they are so far.
+// Text summarizes the lags so far in one line.
 func (l *Lags) Text() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -64,7 +64,7 @@ func (l *Lags) Text() string {
 	return fmt.Sprintf("convergence lag: p50 %.2f ms, p99 %.2f ms, max %.2f ms, over %s writes so far", summary.P50, summary.P99, summary.Max, display.Thousands(summary.Count))
 }
 
-// Sum returns all that were entered.
+// Sum returns all recorded lags.
 func (l *Lags) Sum() *result.Convergence {
 	l.mu.Lock()
 	defer l.mu.Unlock()

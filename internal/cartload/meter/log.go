@@ -21,21 +21,22 @@ import (
 	"cartd/internal/cartload/result"
 )
 
-// Interval is what a log has of a second, or of what is left of one at the end.
+// Interval is one log entry. It covers one second, or the remainder at the end of a load.
 type Interval struct {
-	Time        time.Time        `json:"time"` // when it began
+	Time        time.Time        `json:"time"` // start of the interval
 	Seconds     float64          `json:"seconds"`
 	Answered    int64            `json:"answered"`
 	Rate        float64          `json:"answered_per_second"`
 	Failed      int64            `json:"failed"`
 	Problems    map[string]int64 `json:"problems"`
-	Latency     result.Latency   `json:"latency"`                   // from when requests were due
-	Convergence *result.Latency  `json:"convergence_lag,omitempty"` // with --verify
+	Latency     result.Latency   `json:"latency"`                   // measured from the time requests were due
+	Convergence *result.Latency  `json:"convergence_lag,omitempty"` // set only with --verify
 
 	latencies, lags *hdrhistogram.Histogram
 }
 
-// logFormats are by the ending of a file. Each returns what writes an interval of a load that began then.
+// logFormats maps a file extension to a constructor. The constructor takes the load's start time and returns a function
+// that writes one interval.
 var logFormats = map[string]func(w io.Writer, began time.Time) func(Interval) error{
 	".ndjson": func(w io.Writer, _ time.Time) func(Interval) error {
 		lines := json.NewEncoder(w)
@@ -47,7 +48,7 @@ var logFormats = map[string]func(w io.Writer, began time.Time) func(Interval) er
 
 func csvLog(w io.Writer, _ time.Time) func(Interval) error {
 	lines := csv.NewWriter(w)
-	_ = lines.Write([]string{ // what fails is told by Error
+	_ = lines.Write([]string{ // lines.Error reports any failure later
 		"time", "seconds", "answered", "answered_per_second", "failed", "problems",
 		"count", "p50_ms", "p90_ms", "p99_ms", "p999_ms", "max_ms",
 		"lag_count", "lag_p50_ms", "lag_p90_ms", "lag_p99_ms", "lag_p999_ms", "lag_max_ms",
@@ -69,7 +70,7 @@ func csvLog(w io.Writer, _ time.Time) func(Interval) error {
 	}
 }
 
-// lagTag is that of the convergence lags in an HdrHistogram log; latencies have none.
+// lagTag marks convergence lags in an HdrHistogram log. Latencies have no tag.
 const lagTag = "convergence-lag"
 
 func hdrLog(w io.Writer, began time.Time) func(Interval) error {
@@ -93,25 +94,25 @@ func hdrLog(w io.Writer, began time.Time) func(Interval) error {
 	}
 }
 
-// inNanoseconds returns latencies in the unit that tools for HdrHistogram logs expect.
+// inNanoseconds converts a histogram from microseconds to nanoseconds, which HdrHistogram log tools expect.
 func inNanoseconds(h *hdrhistogram.Histogram) *hdrhistogram.Histogram {
 	scaled := hdrhistogram.New(1, driver.Longest*2000, 3)
 	for _, b := range h.Distribution() {
 		if b.Count > 0 {
-			_ = scaled.RecordValues(b.To*1000, b.Count) // it is in range
+			_ = scaled.RecordValues(b.To*1000, b.Count) // the value is within the histogram's range
 		}
 	}
 	return scaled
 }
 
-// Logs are the files that a load is logged to.
+// Logs is the set of files that a load's intervals are written to.
 type Logs struct {
 	files  []*os.File
-	writes []func(Interval) error // once there was something to write
-	err    error                  // the first one
+	writes []func(Interval) error // one per file, created at the first write
+	err    error                  // first write error
 }
 
-// CheckLogs refuses files whose ending is not that of a format.
+// CheckLogs returns an error if a path's extension is not a known log format.
 func CheckLogs(paths []string) error {
 	for _, path := range paths {
 		if logFormats[filepath.Ext(path)] == nil {
@@ -121,7 +122,7 @@ func CheckLogs(paths []string) error {
 	return nil
 }
 
-// OpenLogs creates the files.
+// OpenLogs creates the log files.
 func OpenLogs(paths []string) (*Logs, error) {
 	l := new(Logs)
 	for _, path := range paths {
@@ -147,7 +148,7 @@ func (l *Logs) write(i Interval) {
 	}
 }
 
-// Close returns what went wrong before, too.
+// Close closes the files. Its error includes any earlier write error.
 func (l *Logs) Close() error {
 	for _, file := range l.files {
 		l.err = errors.Join(l.err, file.Close())

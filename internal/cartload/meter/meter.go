@@ -15,20 +15,20 @@ import (
 	"cartd/internal/cartload/result"
 )
 
-// meter collects what is measured of a load, once a second.
+// meter collects a load's measurements once per second.
 type meter struct {
 	Load
 	recorder *driver.Recorder
-	lags     *Lags       // of the verification beside the load; or nil
-	logs     *Logs       // or nil
+	lags     *Lags       // convergence lag of a concurrent verification; may be nil
+	logs     *Logs       // may be nil
 	giveUp   func(error) // stops the load
-	lost     string      // the condition for which it was
+	lost     string      // the condition that stopped the load, if any
 	began    time.Time
 	took     time.Duration
 
 	total   *driver.Tally
 	seconds []result.Second
-	settled atomic.Int64 // requests
+	settled atomic.Int64 // requests finished or dropped so far
 	last    atomic.Pointer[result.Second]
 }
 
@@ -39,7 +39,7 @@ func newMeter(l Load) *meter {
 	return m
 }
 
-// start collects until the function that it returns is called.
+// start collects measurements in the background until stop is called.
 func (m *meter) start() (stop func()) {
 	m.began = time.Now()
 	ticker := time.NewTicker(time.Second)
@@ -92,7 +92,7 @@ func (m *meter) collect() {
 	m.last.Store(&s)
 }
 
-// review stops the load if one of its conditions can no longer hold.
+// stopIfHopeless stops the load if one of its conditions can no longer hold.
 func (m *meter) stopIfHopeless() {
 	maxRequests, seconds := m.Schedule.MaxRequests(), m.Schedule.Duration().Seconds()
 	if m.Closed {
@@ -106,7 +106,7 @@ func (m *meter) stopIfHopeless() {
 	}
 }
 
-// unit is that of the position.
+// unit returns the unit of the values that Position returns.
 func (m *meter) unit() string {
 	switch {
 	case m.Carts != nil:
@@ -128,7 +128,7 @@ func (m *meter) Position() (done, all int64) {
 	return int64(min(time.Since(m.began), d).Seconds()), int64(d.Seconds())
 }
 
-// Text says in words how the last second was.
+// Text summarizes the last second in one line.
 func (m *meter) Text() string {
 	s := m.last.Load()
 	done, all := m.Position()

@@ -7,7 +7,7 @@ import (
 	"cartd/internal/cartload/result"
 )
 
-// result sums up a load that has ended; whole, unless it was stopped.
+// result summarizes a finished load. whole is false if the load was stopped early.
 func (m *meter) result(regions []endpoint.Region, whole bool) *result.Result {
 	t := m.total
 	r := &result.Result{
@@ -47,8 +47,9 @@ func (m *meter) result(regions []endpoint.Region, whole bool) *result.Result {
 	return r
 }
 
-// dueFor returns the time in which requests were due. Slow answers at the end do not add to it. A backlog does, for a request is
-// due until a connection is free for it: else servers that fall behind would seem to keep any rate.
+// dueFor returns the length of the period in which requests were due, which is the denominator of the rate. Slow
+// responses at the end do not extend it. A backlog does, because a request stays due until a connection is free.
+// Otherwise a server that falls behind would appear to sustain any rate.
 func (m *meter) dueFor(whole bool) time.Duration {
 	planned, last := m.Schedule.Duration(), m.total.DueUntil.Sub(m.began)
 	switch n := m.total.Requests(); {
@@ -57,6 +58,6 @@ func (m *meter) dueFor(whole bool) time.Duration {
 	case whole && planned < Forever:
 		return max(planned, last)
 	default:
-		return max(time.Microsecond, last+last/time.Duration(max(1, n-1))) // until the next one would have been due
+		return max(time.Microsecond, last+last/time.Duration(max(1, n-1))) // extend to when the next request would have been due
 	}
 }

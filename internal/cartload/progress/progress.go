@@ -1,4 +1,4 @@
-// Package progress tells how far a job is: as a bar on a terminal, and else as lines.
+// Package progress displays the progress of a job: as a bar on a terminal, and as periodic lines elsewhere.
 package progress
 
 import (
@@ -12,20 +12,20 @@ import (
 	"golang.org/x/term"
 )
 
-// How often progress is told: on a terminal it is drawn again, elsewhere lines add up.
+// Update intervals. A terminal is redrawn in place, whereas lines accumulate in other output.
 const (
 	redrawEvery = 100 * time.Millisecond
 	lineEvery   = 5 * time.Second
 )
 
-// job is what progress is told of.
+// job is a task whose progress can be displayed.
 type job interface {
 	Position() (done, all int64)
-	Text() string      // one line
-	Details() []string // more lines, for a terminal
+	Text() string      // returns a one-line summary
+	Details() []string // returns extra lines, shown only on a terminal
 }
 
-// progress tells how far a job is until it is stopped.
+// progress displays one job until it is stopped.
 type progress struct {
 	job      job
 	w        io.Writer
@@ -36,7 +36,7 @@ type progress struct {
 	done sync.WaitGroup
 }
 
-// Show starts to tell on w. Call the function that it returns to end that; what was drawn on a terminal is then gone.
+// Show displays the progress of j on w until stop is called. On a terminal, stop also erases the display.
 func Show(j job, w io.Writer) (stop func()) {
 	p := &progress{
 		job:      j,
@@ -52,7 +52,7 @@ func Show(j job, w io.Writer) (stop func()) {
 	}
 }
 
-// isTerminal reports whether w is a terminal on which can be drawn.
+// isTerminal reports whether w is a terminal that supports escape sequences.
 func isTerminal(w io.Writer) bool {
 	f, ok := w.(*os.File)
 	return ok && term.IsTerminal(int(f.Fd())) && os.Getenv("TERM") != "dumb"
@@ -83,13 +83,13 @@ func (p *progress) run() {
 }
 
 const (
-	// barWidth is that of the bar where there is room, in columns.
+	// barWidth is the maximum width of the bar, in columns.
 	barWidth = 30
-	// erase clears from the line of the cursor to the end of the terminal, and leaves the cursor at the begin of its line.
+	// erase moves the cursor to the start of its line and clears the screen from there down.
 	erase = "\r\x1b[J"
 )
 
-// redraw draws the bar and the lines in the place of those before.
+// redraw replaces the previous display with the current bar and details.
 func (p *progress) redraw() {
 	text := p.job.Text()
 	columns := p.columns()
@@ -110,12 +110,12 @@ func (p *progress) redraw() {
 		fmt.Fprintf(&b, "\n%s", line[:min(len(line), columns-1)])
 	}
 	if len(more) > 0 {
-		fmt.Fprintf(&b, "\r\x1b[%dA", len(more)) // up, so that the next one begins there
+		fmt.Fprintf(&b, "\r\x1b[%dA", len(more)) // move the cursor back up for the next redraw
 	}
 	_, _ = fmt.Fprint(p.w, b.String())
 }
 
-// columns is the width of the terminal, which may change at any time.
+// columns returns the terminal's current width, or 80 if it is unknown.
 func (p *progress) columns() int {
 	if f, ok := p.w.(*os.File); ok {
 		if columns, _, err := term.GetSize(int(f.Fd())); err == nil && columns > 0 {

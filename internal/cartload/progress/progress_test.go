@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// quarter is a job that stays a quarter done.
+// quarter is a job that is always one quarter done.
 type quarter struct{}
 
 func (quarter) Position() (done, all int64) { return 500, 2000 }

@@ -17,26 +17,26 @@ import (
 )
 
 const (
-	// maxAnswer caps what is read of one answer, in bytes: a cart of 1,000 lines stays far below.
+	// maxResponse limits a response body, in bytes. A cart of 1,000 lines is far smaller.
 	maxResponse = 8 << 20
-	// maxContextRefusals is how often in a row a request is refused for its Cart-Context before it
-	// goes without.
+	// maxContextRejections is the number of context-unavailable responses after which a request is sent without its
+	// Cart-Context.
 	maxContextRejections = 3
 )
 
-// client sends requests to cartd, each until it is acknowledged or refused or its time is up, and
-// counts what happened on the way. It may be used by any number of goroutines.
+// client retries each request until it is acknowledged, is rejected or runs out of time, and counts the retries and
+// failures. It is safe for concurrent use.
 type client struct {
 	api      *cartclient.Client
-	targets  []string                 // base URLs without a slash at the end
-	retryFor time.Duration            // of one request, from its first attempt to the start of its last one
+	targets  []string                 // base URLs without a trailing slash
+	retryFor time.Duration            // longest time from a request's first attempt to the start of its last
 	backoff  retry.Backoff            // copied for each request
-	context  bool                     // echo Cart-Context
-	ready    func(target string) bool // whether a target is; or nil, and all are taken for it
+	context  bool                     // whether to echo Cart-Context
+	ready    func(target string) bool // reports a target's readiness; if nil, all targets count as ready
 	stats    *stats
 
 	hops      atomic.Uint64
-	responses atomic.Int64 // of any status
+	responses atomic.Int64 // responses received, with any status
 }
 
 func newClient(transport http.RoundTripper, targets []string, timeout, retryFor time.Duration, echo bool) *client {
@@ -50,10 +50,10 @@ func newClient(transport http.RoundTripper, targets []string, timeout, retryFor 
 	}
 }
 
-// refusal is an answer that no retry would change.
+// rejection is the error for a response that a retry would not change.
 type rejection struct {
-	kind    string // of the request
-	problem string // the name of the problem type, or "status 418" where the answer is no problem
+	kind    string // kind of request
+	problem string // problem type, or text such as "status 418" if the response is not a problem document
 	detail  string
 }
 
@@ -65,34 +65,34 @@ func (e *rejection) Error() string {
 	return s
 }
 
-// unacknowledged is the end of a request's time. Whether it took effect is unknown.
+// unacknowledged is the error for a request that ran out of time. The request may or may not have been applied.
 type unacknowledged struct {
 	kind     string
 	attempts int
-	last     string // why the last attempt was not the last word
+	last     string // why the last attempt failed
 }
 
 func (e *unacknowledged) Error() string {
 	return fmt.Sprintf("%s not acknowledged after %d attempts: %s", e.kind, e.attempts, e.last)
 }
 
-// errNoAnswer ends a run: while a request was retried nobody was answered, not even by an error, so
-// going on would take that long for each cart.
+// errNoResponse stops the run. It means that no request got any response during one request's whole retry period, so
+// every remaining cart would take that long too.
 var errNoResponse = errors.New("no target responds")
 
-// request is one command or read, whatever the number of attempts.
+// request describes one write or read. It is the same for all attempts.
 type request struct {
 	kind   string // create, add, decrement or read
 	method string
 	path   string
-	body   any    // to be sent as JSON, or nil
-	key    string // Idempotency-Key, or empty
-	target string // base URL, or empty to hop between those of the cart
-	into   any    // what to decode an answer into, or nil
+	body   any    // sent as JSON; may be nil
+	key    string // Idempotency-Key header, or empty
+	target string // base URL; if empty, attempts rotate among the cart's targets
+	into   any    // destination for the decoded response; may be nil
 }
 
-// do sends a request until it is acknowledged, which is nil, or refused, or retryFor is over, or ctx
-// is done.
+// do sends a request until it is acknowledged or rejected, retryFor has passed, or ctx ends. It returns nil if the
+// request was acknowledged.
 func (c *client) do(ctx context.Context, h *cartHandle, r request) error {
 	var body []byte
 	if r.body != nil {
@@ -158,8 +158,8 @@ func (c *client) do(ctx context.Context, h *cartHandle, r request) error {
 	return nil
 }
 
-// followReadiness has requests go only to targets whose /readyz says yes, as a load balancer would, until the function that it
-// returns is called.
+// followReadiness polls /readyz and restricts requests to ready targets, as a load balancer would. Call stop to end the
+// polling.
 func (c *client) followReadiness(ctx context.Context) (stop func()) {
 	var nodes []checker.Node
 	for _, target := range c.targets {
@@ -176,11 +176,11 @@ func (c *client) followReadiness(ctx context.Context) (stop func()) {
 	}
 }
 
-// askAgain is after what time it is looked again whether a target is ready.
+// readyPollInterval is how often a waiting request checks for a ready target.
 const readyPollInterval = 10 * time.Millisecond
 
-// target returns where an attempt goes: to the next one of the targets that are ready. It waits until one is, as long as the
-// request has time, and then takes any.
+// target returns the next ready target in round-robin order. If none is ready, it waits for up to timeout and then uses
+// any target.
 func (c *client) target(ctx context.Context, targets []string, timeout time.Duration) string {
 	if c.ready != nil {
 		over := time.Now().Add(timeout)
@@ -201,17 +201,17 @@ func (c *client) target(ctx context.Context, targets []string, timeout time.Dura
 	return targets[(c.hops.Add(1)-1)%uint64(len(targets))]
 }
 
-// stats is what clients count. It may be used by any number of goroutines.
+// stats holds the client's counters. It is safe for concurrent use.
 type stats struct {
 	operations      atomic.Int64 // acknowledged adds and decrements
-	replayed        atomic.Int64 // acknowledged as executed by an earlier attempt
+	replayed        atomic.Int64 // acknowledged requests that an earlier attempt had already applied
 	unacknowledged  atomic.Int64
 	abandonedCarts  atomic.Int64
 	droppedContexts atomic.Int64
 
-	mu         sync.Mutex       // guards what follows
-	retries    map[string]int64 // by reason
-	rejections map[string]int64 // by problem
+	mu         sync.Mutex       // guards the maps below
+	retries    map[string]int64 // keyed by reason
+	rejections map[string]int64 // keyed by problem type
 }
 
 func newStats() *stats {

@@ -15,19 +15,19 @@ import (
 
 const contextUnavailable = "503 context-unavailable"
 
-// outcome is what became of one attempt.
+// outcome is the classified result of one attempt.
 type outcome struct {
-	rejected    *rejection // final
-	retryReason string     // why it is worth another attempt, in few words, or empty
-	detail      string     // with again, in more words
+	rejected    *rejection // set if the request failed for good
+	retryReason string     // short reason to retry; empty if no retry is needed
+	detail      string     // longer explanation of retryReason
 
-	retryAfter      time.Duration // what the server asked for
-	mayHaveHappened bool          // with again: the server may have executed it
+	retryAfter      time.Duration // delay from the Retry-After header
+	mayHaveHappened bool          // the attempt failed, but the server may have applied it
 	context         string
 	replayed        bool
 }
 
-// settled reports whether the request was acknowledged or refused.
+// settled reports whether the request was acknowledged or rejected.
 func (o outcome) settled() bool { return o.retryReason == "" }
 
 // attempt sends the request once and classifies the result. An incomplete response counts as no response.
@@ -60,7 +60,7 @@ func (c *client) attempt(ctx context.Context, h *cartHandle, r request, target, 
 	return outcome{context: resp.Context(), replayed: resp.Replayed()}
 }
 
-// judge classifies a response whose status is not 2xx as retryable or final.
+// classifyError classifies a response whose status is not 2xx as retryable or final.
 func classifyError(kind string, resp cartclient.Response) outcome {
 	status := strconv.Itoa(resp.Status)
 	name, detail := cartclient.ParseProblem(resp.Header, resp.Body)

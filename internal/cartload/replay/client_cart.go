@@ -8,20 +8,19 @@ import (
 	"cartd/api"
 )
 
-// cartHandle is a cart that was created: what is needed to send it commands. One goroutine uses it
-// at a time.
+// cartHandle holds the id, token and context that requests for one cart need. It is not safe for concurrent use.
 type cartHandle struct {
 	client     *client
-	targets    []string // that its requests hop between
+	targets    []string // base URLs that the cart's requests rotate among
 	id         string
 	token      string
-	context    string // the last Cart-Context
-	lastTarget int    // the target of the last attempt, among those of the client
+	context    string // Cart-Context of the last response
+	lastTarget int    // index in client.targets of the last attempt's target
 }
 
-// create creates a cart at one of the targets, to which its requests will go, too. A retry makes another
-// one, so an attempt that may have made one and whose answer never came leaves an abandoned cart. With an error
-// the handle only tells who was asked.
+// create creates a cart whose requests will go to the given targets. Each retry creates another cart, so an attempt
+// whose response was lost may leave an abandoned one. If create fails, only lastTarget is meaningful in the returned
+// handle.
 func (c *client) create(ctx context.Context, targets []string) (*cartHandle, error) {
 	h := &cartHandle{client: c, targets: targets}
 	var created api.CreatedCart
@@ -44,7 +43,7 @@ func (c *client) create(ctx context.Context, targets []string) (*cartHandle, err
 
 func (h *cartHandle) path() string { return "/v1/carts/" + url.PathEscape(h.id) }
 
-// add adds to a line.
+// add adds units to a line.
 func (h *cartHandle) add(ctx context.Context, key string, item api.LineItemAdd) error {
 	return h.client.do(ctx, h, request{
 		kind:   "add",
@@ -55,7 +54,7 @@ func (h *cartHandle) add(ctx context.Context, key string, item api.LineItemAdd) 
 	})
 }
 
-// decrement takes units off a line, and nothing off one that is not there.
+// decrement subtracts units from a line. It does nothing if the line is missing.
 func (h *cartHandle) decrement(ctx context.Context, key, sku string, units int) error {
 	return h.client.do(ctx, h, request{
 		kind:   "decrement",
@@ -70,7 +69,7 @@ func (h *cartHandle) decrement(ctx context.Context, key, sku string, units int) 
 	})
 }
 
-// read reads the cart from one target.
+// read reads the cart from the given target, with retries.
 func (h *cartHandle) read(ctx context.Context, target string) (*api.Cart, error) {
 	var cart api.Cart
 	r := h.reading(&cart)
@@ -79,8 +78,8 @@ func (h *cartHandle) read(ctx context.Context, target string) (*api.Cart, error)
 	return &cart, err
 }
 
-// glance reads the cart from one target, once and without Cart-Context, and counts nothing. It returns nil
-// where the answer is no cart.
+// readOnce reads the cart from the given target in one attempt, without a Cart-Context and without updating the
+// statistics. It returns nil if the attempt fails.
 func (h *cartHandle) readOnce(ctx context.Context, target string) *api.Cart {
 	var cart api.Cart
 	a := h.client.attempt(ctx, h, h.reading(&cart), target, "", nil)

@@ -26,11 +26,11 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// step answers one request, or returns the error of a network.
+// step responds to one request or returns a network error.
 type step func(w http.ResponseWriter, r *http.Request) error
 
-// script is a transport without a network, so that synctest can keep the time. It answers the first
-// request by the first step, and so on; the last step stays.
+// script is an in-memory transport, which works with synctest's fake clock. It handles the n-th request with the n-th
+// step, and repeats the last step after that.
 type script struct {
 	steps []step
 	seen  []*http.Request
@@ -68,7 +68,7 @@ func fail(err error) step {
 	return func(http.ResponseWriter, *http.Request) error { return err }
 }
 
-// hang answers when the attempt's time is up, as a network does.
+// hang blocks until the attempt times out.
 func hang(_ http.ResponseWriter, r *http.Request) error {
 	<-r.Context().Done()
 	return r.Context().Err()
@@ -146,11 +146,11 @@ func mapsEqual(a, b map[string]int64) bool {
 }
 
 func TestRetryAfterIsHonored(t *testing.T) {
-	began := time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC) // as synctest does
+	began := time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC) // the time at which synctest's clock starts
 	in := func(d time.Duration) string { return began.Add(d).Format(http.TimeFormat) }
 	for _, tt := range []struct {
 		value       string
-		clock       time.Duration // how far that of the server is ahead
+		clock       time.Duration // how far the server's clock is ahead
 		least, most time.Duration
 	}{
 		{"7", 0, 7 * time.Second, 7 * time.Second},
@@ -212,7 +212,7 @@ func TestOneHangingCartDoesNotStopTheRun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var c *client
 		transport := scripted(func(w http.ResponseWriter, r *http.Request) error {
-			c.responses.Add(1) // to somebody else
+			c.responses.Add(1) // another cart gets a response
 			return hang(w, r)
 		})
 		c = testClient(transport)
@@ -310,7 +310,7 @@ func TestHeader(t *testing.T) {
 		return respondProblem(http.StatusUnprocessableEntity, "validation-failed")(w, r)
 	}))
 	c.api.Header = http.Header{"Authorization": {"Bearer key"}}
-	_ = addOne(t.Context(), c.cart()) // it is refused
+	_ = addOne(t.Context(), c.cart()) // the rejection is expected
 	if len(sent) != 1 || sent[0] != "Bearer key" {
 		t.Errorf("%q", sent)
 	}
@@ -363,7 +363,7 @@ func TestRequestsHopBetweenTargets(t *testing.T) {
 			urls = append(urls, r.URL.String())
 		}
 		want := []string{
-			"http://a/v1/carts/cart/line-items", "http://b/v1/carts/cart/line-items", // the retry hops, too
+			"http://a/v1/carts/cart/line-items", "http://b/v1/carts/cart/line-items", // a retry moves to the next target too
 			"http://c/base/v1/carts/cart/line-items", "http://a/v1/carts/cart/line-items", "http://b/v1/carts/cart",
 		}
 		if !slices.Equal(urls, want) {
@@ -399,7 +399,7 @@ func TestStopsWhenCanceled(t *testing.T) {
 	}
 }
 
-// A connection that breaks in the middle of an answer is no acknowledgement.
+// A response that breaks off in its body is not an acknowledgement.
 func TestTruncatedResponseIsRetried(t *testing.T) {
 	var attempts atomic.Int64
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -420,10 +420,10 @@ func TestTruncatedResponseIsRetried(t *testing.T) {
 	}
 }
 
-// balanced is two targets of which some are ready. It keeps where requests went.
+// balanced is a transport whose hosts can be marked ready. It records the host of each request.
 type balanced struct {
 	mu    sync.Mutex
-	ready []string // hosts
+	ready []string // host names
 	went  []string
 }
 

@@ -11,28 +11,29 @@ import (
 	"unicode"
 )
 
-// columns is what the header of a file of invoices says: where each value is in a row, from 0.
+// columns describes the layout of an invoice file: the zero-based index of each field, and the separator.
 type columns struct {
 	number, sku, title, quantity, price, country int
 
 	count     int
 	separator rune
-	spaced    bool // a space follows it, and is no part of a title
+	spaced    bool // a space follows each separator and is not part of the value
 }
 
-// reader returns what splits the lines of r.
+// reader returns a CSV reader for this layout.
 func (c columns) reader(r io.Reader) *csv.Reader {
 	in := csv.NewReader(r)
 	in.Comma, in.TrimLeadingSpace = c.separator, c.spaced
 	return in
 }
 
-// headerWithin is the lines among which the header is looked for: a title or "sep=;" may stand above it.
+// maxHeaderLine is the last line that may hold the header. A title or a "sep=;" line may come before it.
 const maxHeaderLine = 20
 
-// readHeader reads up to the end of the header. It returns the line of that, or of the error.
+// readHeader consumes the file up to and including the header. It returns the line number of the header or of the
+// error.
 func readHeader(r *bufio.Reader) (columns, int, error) {
-	var fewest []string // faults of the line that is most like a header
+	var fewest []string // faults of the line that most resembles a header
 	at := 1
 	for line := 1; line <= maxHeaderLine; line++ {
 		b, err := r.ReadSlice('\n')
@@ -60,10 +61,11 @@ func readHeader(r *bufio.Reader) (columns, int, error) {
 	return columns{}, at, fmt.Errorf("the header does not match the online-retail format: it has %s", strings.Join(fewest, ", "))
 }
 
-// parseHeader finds the columns by their letters, in any case and order. Second names are those of "Online Retail II".
+// parseHeader finds the columns by name, ignoring order, case and punctuation. The alternative names come from the
+// "Online Retail II" data set.
 func parseHeader(line string, separator rune) (c columns, faults []string) {
 	c.separator, c.spaced = separator, separator != '\t' && strings.Contains(line, string(separator)+" ")
-	headings, _ := c.reader(strings.NewReader(line)).Read() // what is not CSV lacks the columns
+	headings, _ := c.reader(strings.NewReader(line)).Read() // invalid CSV is reported below as missing columns
 	find := func(names ...string) int {
 		named := func(heading string) bool {
 			words := strings.FieldsFunc(heading, func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })

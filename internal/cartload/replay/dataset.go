@@ -19,31 +19,32 @@ import (
 	"cartd/internal/base/textfile"
 )
 
-// invoice is what a file says about one cart: the rows of one invoice number, in the file's order.
+// invoice holds the rows with one invoice number, in file order. It becomes one cart.
 type invoice struct {
-	file    string // base name
+	file    string // base name of the file
 	number  string
-	country string // of its first row
+	country string // taken from the first row
 	rows    []row
 }
 
-// row is one command: an add where quantity is above zero, else a decrement.
+// row is one command: an add if quantity is positive, and a decrement otherwise.
 type row struct {
-	line     int // of the file, from 1
+	line     int // line number in the file, from 1
 	sku      string
-	title    string // as it stands in the file; empty where there is none
-	quantity int64  // units; not 0, at most maxQuantity either way
-	price    int64  // of one unit, in pence
+	title    string // exactly as in the file; may be empty
+	quantity int64  // never 0, and at most maxQuantity in either direction
+	price    int64  // unit price in pence
 }
 
-// Bounds of what cartd takes as one command.
+// Limits that cartd applies to one command.
 const (
 	maxQuantity = 9_999
 	maxPrice    = 100_000_000_000 // minor units
 	maxSKU      = 128             // bytes
 )
 
-// skip is why a row is left out that is well formed: a shop's books have entries that no cart can hold.
+// skip is the reason for skipping a well-formed row. A shop's accounts have entries that a cart cannot represent. The
+// values appear as keys in JSON reports.
 type skip string
 
 const (
@@ -56,11 +57,10 @@ const (
 
 func (s skip) Error() string { return string(s) }
 
-// skips counts the rows that were left out, by reason.
+// skips counts the skipped rows by reason.
 type skips map[string]int64
 
-// openInvoices reads the invoices of a file in the format online-retail. The error, if there is
-// one, comes last and names the file.
+// openInvoices iterates over the invoices of an online-retail file. An error names the file and ends the iteration.
 func openInvoices(path string, skipped skips) iter.Seq2[invoice, error] {
 	return func(yield func(invoice, error) bool) {
 		f, err := os.Open(path)
@@ -68,7 +68,7 @@ func openInvoices(path string, skipped skips) iter.Seq2[invoice, error] {
 			yield(invoice{}, err)
 			return
 		}
-		defer func() { _ = f.Close() }() // it was only read
+		defer func() { _ = f.Close() }() // read-only, so a close error does not matter
 		for inv, err := range readInvoices(f, filepath.Base(path), skipped) {
 			if !yield(inv, err) {
 				return
@@ -77,9 +77,9 @@ func openInvoices(path string, skipped skips) iter.Seq2[invoice, error] {
 	}
 }
 
-// readInvoices reads the invoices of r, one at a time. All rows of an invoice stand together; a
-// number that comes back later would be a cart that is half replayed, so it is an error. The error,
-// if there is one, comes last; it names the file and the line.
+// readInvoices iterates over the invoices in r. The rows of an invoice must be consecutive: an invoice number that
+// reappears later is an error, because its cart would be replayed only in part. An error names the file and line, and
+// ends the iteration.
 func readInvoices(r io.Reader, file string, skipped skips) iter.Seq2[invoice, error] {
 	return func(yield func(invoice, error) bool) {
 		fail := func(line int, err error) { yield(invoice{}, fmt.Errorf("%s:%d: %w", file, line, err)) }
@@ -97,7 +97,7 @@ func readInvoices(r io.Reader, file string, skipped skips) iter.Seq2[invoice, er
 		}
 		in := cols.reader(lines)
 		in.ReuseRecord = true
-		in.FieldsPerRecord = -1 // checked below, in words
+		in.FieldsPerRecord = -1 // parseRow checks the count and gives a clearer error
 
 		seen := map[string]bool{}
 		current := invoice{file: file}
@@ -144,7 +144,8 @@ func readInvoices(r io.Reader, file string, skipped skips) iter.Seq2[invoice, er
 	}
 }
 
-// csvError puts an error of encoding/csv into the form of the others. It has not seen the lines above the rows.
+// csvError formats an encoding/csv error as "file:line: message". above is the number of lines consumed before the CSV
+// reader started.
 func csvError(file string, above int, err error) error {
 	var parse *csv.ParseError
 	if errors.As(err, &parse) {
@@ -154,14 +155,14 @@ func csvError(file string, above int, err error) error {
 }
 
 var (
-	adjustment   = regexp.MustCompile(`^A\d+$`)                  // an invoice, with the StockCode B: bad debt
-	rounded      = regexp.MustCompile(`^\d([.,]\d+)?E\+\d+$`)    // what a spreadsheet leaves of a long code
-	zeroDecimals = regexp.MustCompile(`[.,]00?$`)                // three might be thousands
-	ambiguous    = regexp.MustCompile(`^[1-9]\d{0,2}[.,]\d{3}$`) // decimals, or thousands
+	adjustment   = regexp.MustCompile(`^A\d+$`)                  // invoice number of a bad-debt adjustment, if the StockCode is B
+	rounded      = regexp.MustCompile(`^\d([.,]\d+)?E\+\d+$`)    // a long code that a spreadsheet turned into scientific notation
+	zeroDecimals = regexp.MustCompile(`[.,]00?$`)                // at most two zeros, because three might mean thousands
+	ambiguous    = regexp.MustCompile(`^[1-9]\d{0,2}[.,]\d{3}$`) // either three decimals or a thousands separator
 	belowPenny   = regexp.MustCompile(`^0\.00+[1-9]\d*$`)
 )
 
-// parseRow reads a row, and the number of its invoice. The error may be a [skip].
+// parseRow parses a row and its invoice number. The error may be a [skip].
 func (c columns) parseRow(record []string) (number string, r row, err error) {
 	if len(record) != c.count {
 		return "", row{}, fmt.Errorf("%d columns, want %d as in the header", len(record), c.count)
@@ -175,7 +176,7 @@ func (c columns) parseRow(record []string) (number string, r row, err error) {
 	case len(r.sku) > maxSKU:
 		return "", row{}, fmt.Errorf("StockCode has %d bytes, at most %d are allowed", len(r.sku), maxSKU)
 	case !utf8.ValidString(number) || !utf8.ValidString(r.sku) || !utf8.ValidString(r.title):
-		return "", row{}, errors.New("not UTF-8, unlike the rest of the file") // JSON would replace it, and the title not compare equal
+		return "", row{}, errors.New("not UTF-8, unlike the rest of the file") // JSON would replace the invalid bytes, and the title would then not match
 	case rounded.MatchString(number) || rounded.MatchString(r.sku):
 		return "", row{}, fmt.Errorf("a spreadsheet has rounded InvoiceNo %q or StockCode %q: export the column as text", number, r.sku)
 	case r.sku == "B" && adjustment.MatchString(number):
@@ -203,8 +204,8 @@ func parseQuantity(cell string) (int64, error) {
 	return quantity, nil
 }
 
-// parsePrice reads pounds with a decimal point or comma, and returns pence. Only where commas separate the columns is
-// a point sure to be the decimal sign.
+// parsePrice parses pounds with a decimal point or comma, and returns pence. A point is known to be the decimal sign
+// only in comma-separated files.
 func (c columns) parsePrice(cell string) (int64, error) {
 	text, negative := strings.CutPrefix(rules.Trim(cell), "-")
 	text = rules.Trim(strings.Trim(text, "£"))
@@ -226,8 +227,8 @@ func (c columns) parsePrice(cell string) (int64, error) {
 	return pence, nil
 }
 
-// parsePence reads an amount in pounds, as in "2.5" or "607.49", without going through a float.
-// Decimals beyond the second must be zero.
+// parsePence converts an amount in pounds, such as "2.5" or "607.49", to pence without using floating point. Any
+// decimals after the second must be zero.
 func parsePence(text string) (int64, error) {
 	pounds, fraction, point := strings.Cut(text, ".")
 	if !digits(pounds) || point && !digits(fraction) {
@@ -246,7 +247,7 @@ func parsePence(text string) (int64, error) {
 	return pence, nil
 }
 
-// digits reports whether s is one or more decimal digits, and nothing else.
+// digits reports whether s consists of one or more decimal digits.
 func digits(s string) bool {
 	return s != "" && strings.Trim(s, "0123456789") == ""
 }

@@ -122,7 +122,7 @@ func TestReadInvoicesErrors(t *testing.T) {
 func TestParsePence(t *testing.T) {
 	for text, want := range map[string]int64{
 		"0": 0, "0.0": 0, "7.9": 790, "2.55": 255, "607.49": 60749, "12": 1200, "0.01": 1, "1.100": 110,
-		"0.29": 29, "1.15": 115, "4.35": 435, // which floats times 100 get wrong
+		"0.29": 29, "1.15": 115, "4.35": 435, // multiplying these by 100 in floating point gives the wrong result
 		"1000000000": maxPrice, "001.5": 150,
 	} {
 		if got, err := parsePence(text); err != nil || got != want {
@@ -176,7 +176,7 @@ func FuzzReadInvoices(f *testing.F) {
 	})
 }
 
-// The days of the fixtures, as far as they are there.
+// TestRealDays reads the optional Online Retail fixtures, if they are present.
 func TestRealDays(t *testing.T) {
 	dir := filepath.Join(testutil.SharedDir(), "data", "online-retail")
 	if _, err := os.Stat(dir); err != nil {
@@ -203,7 +203,7 @@ const oneInvoice = header +
 	"1,C,HAT,5,2010-12-01 08:26:00,0,17850.0,United Kingdom\n" +
 	"1,C,HAT,-5,2010-12-01 08:26:00,0,17850.0,United Kingdom\n"
 
-// writeFile writes a file of the test's own and returns its path.
+// writeFile writes content to a temporary file and returns its path.
 func writeFile(t testing.TB, content string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "day.csv")

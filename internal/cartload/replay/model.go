@@ -6,24 +6,24 @@ import (
 	"cartd/api"
 )
 
-// currency is that of all prices of the format online-retail.
+// currency is the currency of all prices in the online-retail format.
 const currency = "GBP"
 
-// expected is what a cart must show after its commands, computed without cartd.
+// expected is the state that a cart must have after its rows, computed independently of cartd.
 type expected struct {
-	lines []*expectedLine // in the order in which they were first named
+	lines []*expectedLine // in order of first appearance
 	bySKU map[string]*expectedLine
 }
 
 type expectedLine struct {
 	sku      string
-	quantity int64 // 0: not in the cart
+	quantity int64 // 0 if the line is not in the cart
 	price    int64 // minor units
 	title    string
 	titled   bool
 }
 
-// expect computes the cart that the rows leave.
+// expect computes the cart that results from the rows.
 func expect(rows []row) *expected {
 	e := &expected{bySKU: map[string]*expectedLine{}}
 	for _, r := range rows {
@@ -32,9 +32,8 @@ func expect(rows []row) *expected {
 	return e
 }
 
-// apply executes one row. An add carries price and title, and one without a title leaves the
-// earlier one; a decrement carries neither, and takes off no more than there is. A line that was
-// taken off and is added again is as new.
+// apply applies one row. An add sets the price, and sets the title if it has one. A decrement changes neither, and
+// stops at zero. A line that reached zero starts afresh when it is added again.
 func (e *expected) apply(r row) {
 	l := e.bySKU[r.sku]
 	if r.quantity < 0 {
@@ -58,7 +57,7 @@ func (e *expected) apply(r row) {
 	}
 }
 
-// totals returns the lines that are in the cart, their units, and what they cost in minor units.
+// totals returns the number of lines in the cart, their total quantity, and the subtotal in minor units.
 func (e *expected) totals() (lines int, quantity, subtotal int64) {
 	for _, l := range e.lines {
 		if l.quantity > 0 {
@@ -70,7 +69,7 @@ func (e *expected) totals() (lines int, quantity, subtotal int64) {
 	return lines, quantity, subtotal
 }
 
-// compare returns in words each way in which the cart shown is not the expected one.
+// compare describes each difference between shown and the expected cart.
 func (e *expected) compare(shown *api.Cart) []string {
 	var wrong []string
 	differ := func(format string, args ...any) { wrong = append(wrong, fmt.Sprintf(format, args...)) }
@@ -80,7 +79,7 @@ func (e *expected) compare(shown *api.Cart) []string {
 		item := &shown.LineItems[i]
 		l := e.bySKU[item.SKU]
 		switch {
-		case len(item.Options) > 0: // another line than that without
+		case len(item.Options) > 0: // a line with options is distinct from the same SKU without options
 			differ("line %s: %d with options %v, expected none", item.SKU, item.Quantity, item.Options)
 			continue
 		case inCart[item.SKU] != nil:

@@ -11,7 +11,7 @@ func TestExpect(t *testing.T) {
 	for _, tt := range []struct {
 		name string
 		rows []row
-		want []expectedLine // in the cart
+		want []expectedLine // only the lines with a positive quantity
 	}{
 		{"nothing", nil, nil},
 		{

@@ -12,7 +12,8 @@ import (
 	"cartd/internal/cartload/result"
 )
 
-// verify reads every cart back from every target and compares it, and returns how long that took for each.
+// verify reads every cart back from every target and compares it with the model. It returns the latencies of these
+// checks.
 func (r *Replay) verify(ctx context.Context, e meter.Engine) (result.Latency, error) {
 	for range r.Concurrency {
 		e.Workers = append(e.Workers, func(n uint64) driver.Outcome { return r.check(ctx, n) })
@@ -25,7 +26,7 @@ func (r *Replay) verify(ctx context.Context, e meter.Engine) (result.Latency, er
 	return read.All.Latency, err
 }
 
-// check reads a cart from a target, and compares it: n counts the carts, and for each the targets of all regions.
+// check performs the n-th read-back check. n enumerates all pairs of cart and target, across all regions.
 func (r *Replay) check(ctx context.Context, n uint64) driver.Outcome {
 	targets := uint64(len(r.client.targets))
 	if n >= uint64(len(r.done))*targets {
@@ -33,7 +34,7 @@ func (r *Replay) check(ctx context.Context, n uint64) driver.Outcome {
 	}
 	c, target := r.done[n/targets], r.client.targets[n%targets]
 	at := &r.regions[slices.IndexFunc(r.regions, func(region endpoint.Region) bool { return slices.Contains(region.Targets, target) })]
-	handle := *c.handle // others read the same cart
+	handle := *c.handle // copy the handle, because other workers read the same cart concurrently
 	c.handle = &handle
 	if at != c.region {
 		r.awaitCart(ctx, c, target)
@@ -49,7 +50,7 @@ func (r *Replay) check(ctx context.Context, n uint64) driver.Outcome {
 			r.stop(err)
 			return outcome
 		}
-		wrong = []string{err.Error()} // a cart that cannot be read is a mismatch
+		wrong = []string{err.Error()} // an unreadable cart counts as a mismatch
 	}
 	r.readBack.Add(1)
 	r.mu.Lock()
@@ -62,11 +63,11 @@ func (r *Replay) check(ctx context.Context, n uint64) driver.Outcome {
 	return outcome
 }
 
-// glanceEvery is the pause between two looks for a cart that has not arrived in another region.
+// convergePollInterval is the pause between reads of a cart that has not yet converged in a remote region.
 const convergePollInterval = 20 * time.Millisecond
 
-// awaitCart returns when a target of another region than the cart's shows it as it is to be, or when the time for that
-// is over.
+// awaitCart polls a target in a remote region until it shows the expected cart or Converge has passed since the last
+// write.
 func (r *Replay) awaitCart(ctx context.Context, c replayed, target string) {
 	for first := true; ; first = false {
 		shown := c.handle.readOnce(ctx, target)

@@ -1,6 +1,8 @@
-// Package replay sends a shop's invoices as carts. [New] reads the files once to find bad rows (dataset.go). In [Replay.Run] each
-// invoice becomes a cart (cashier.go), through a client that repeats a command until it is acknowledged or refused (client.go). Then
-// every cart is read back (readback.go) and compared with what its rows alone say it must hold (model.go).
+// Package replay sends a shop's invoices to cartd as carts and checks the result.
+//
+// [New] reads the files once to find invalid rows (dataset.go). [Replay.Run] turns each invoice into a cart
+// (sender.go), and retries each command until it is acknowledged or rejected (client.go). It then reads every cart back
+// (readback.go) and compares it with a model computed from the rows alone (model.go).
 package replay
 
 import (
@@ -19,19 +21,19 @@ import (
 	"cartd/internal/cartload/result"
 )
 
-// Options say what is replayed, and how.
+// Options configure a replay.
 type Options struct {
 	Files       []string
-	Concurrency int           // carts at a time
-	Rate        float64       // of requests, a second; 0: as fast as answers come
-	Timeout     time.Duration // of an attempt
+	Concurrency int           // number of carts sent concurrently
+	Rate        float64       // requests per second; 0 runs a closed loop
+	Timeout     time.Duration // limit for one attempt
 	RetryFor    time.Duration
-	Context     bool // echo Cart-Context
+	Context     bool // whether to echo Cart-Context
 	FollowReady bool
-	Converge    time.Duration // that other regions have to show what one has
+	Converge    time.Duration // how long remote regions may take to show a cart
 }
 
-// Replay sends files to cartd as carts and reads them back. Its counters may be read while it runs.
+// Replay sends invoice files to cartd as carts and reads them back. Its atomic counters may be read while it runs.
 type Replay struct {
 	Options
 	client  *client
@@ -39,37 +41,37 @@ type Replay struct {
 	size    size
 
 	stop     context.CancelCauseFunc
-	carts    atomic.Int64 // replayed to their last row
-	givenUp  atomic.Int64 // carts with a command that was not acknowledged
-	readBack atomic.Int64 // reads compared
-	sent     time.Time    // when the last answer came
+	carts    atomic.Int64 // carts whose rows have all been sent
+	givenUp  atomic.Int64 // carts given up after a failed creation or an unacknowledged command
+	readBack atomic.Int64 // read-back checks done
+	sent     time.Time    // when the last response to a write arrived
 
-	mu         sync.Mutex // guards what follows
+	mu         sync.Mutex // guards the fields below
 	invoices   func() (invoice, error, bool)
 	done       []replayed
-	late       int           // reads in other regions that had to be repeated
-	lag        time.Duration // from the last answer until the last of those was as it is to be
-	failures   []string      // what was refused or not acknowledged, in words
+	late       int           // reads in remote regions that had to be repeated
+	lag        time.Duration // time from sent until the last late read matched
+	failures   []string      // descriptions of rejected and unacknowledged requests
 	mismatches []result.Mismatch
 }
 
-// size is what the files hold.
+// size summarizes the contents of the files.
 type size struct {
 	carts, operations int
 	skipped           skips
-	countries         []string // each once, in the order in which they appear
+	countries         []string // distinct, in order of first appearance
 }
 
-// replayed is a cart that was sent to its last row, and what it must show.
+// replayed is a completely sent cart, with its expected state.
 type replayed struct {
 	invoice invoice          // without its rows
-	region  *endpoint.Region // that it entered at
+	region  *endpoint.Region // the region that received the writes
 	handle  *cartHandle
 	want    *expected
 }
 
-// measure reads the files without sending anything, so that a bad row in the last one does not leave
-// half a replay behind.
+// measure reads and counts all files before anything is sent, so that an invalid row in the last file does not leave a
+// partial replay behind.
 func measure(ctx context.Context, files []string) (size, error) {
 	s := size{skipped: skips{}}
 	for _, path := range files {
@@ -90,7 +92,7 @@ func measure(ctx context.Context, files []string) (size, error) {
 	return s, nil
 }
 
-// New reads the files once, and refuses those that have a bad row.
+// New validates the files and returns a replay of them.
 func New(ctx context.Context, o Options) (*Replay, error) {
 	size, err := measure(ctx, o.Files)
 	if err != nil {
@@ -99,8 +101,8 @@ func New(ctx context.Context, o Options) (*Replay, error) {
 	return &Replay{Options: o, size: size}, nil
 }
 
-// Run sends every invoice to the servers of an engine, and then compares every cart that was sent whole. The error is nil also if
-// commands were refused or carts differ: the result tells.
+// Run sends every invoice to the engine's servers and then checks every completely sent cart. Rejected commands and
+// mismatches are reported in the result, not as an error.
 func (r *Replay) Run(ctx context.Context, e meter.Engine) (*result.Result, error) {
 	ctx, r.stop = context.WithCancelCause(ctx)
 	defer r.stop(nil)
@@ -126,7 +128,7 @@ func (r *Replay) Run(ctx context.Context, e meter.Engine) (*result.Result, error
 	return sent, err
 }
 
-// send makes carts of all invoices.
+// send sends all invoices as carts.
 func (r *Replay) send(ctx context.Context, e meter.Engine) (*result.Result, error) {
 	var done func()
 	r.invoices, done = iter.Pull2(r.all())
@@ -151,11 +153,11 @@ func (r *Replay) send(ctx context.Context, e meter.Engine) (*result.Result, erro
 	return sent, err
 }
 
-// all returns the invoices of all files.
+// all iterates over the invoices of all files.
 func (r *Replay) all() iter.Seq2[invoice, error] {
 	return func(yield func(invoice, error) bool) {
 		for _, path := range r.Files {
-			for inv, err := range openInvoices(path, skips{}) { // measure has counted them
+			for inv, err := range openInvoices(path, skips{}) { // measure has already counted the skipped rows
 				if !yield(inv, err) {
 					return
 				}
@@ -164,7 +166,7 @@ func (r *Replay) all() iter.Seq2[invoice, error] {
 	}
 }
 
-// next returns the next invoice, and false where there is none, or none can be read, which ends the run.
+// next returns the next invoice, or false if none is left. A read error stops the run.
 func (r *Replay) next() (invoice, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -7,7 +7,7 @@ import (
 	"cartd/internal/cartload/result"
 )
 
-// report sums a replay up. Nothing of it may be running any more.
+// report summarizes the replay. All workers must have finished.
 func (r *Replay) report() *result.Replay {
 	s := r.client.stats
 	rep := &result.Replay{
@@ -45,7 +45,7 @@ func (r *Replay) report() *result.Replay {
 	return rep
 }
 
-// entries returns what entered at each region.
+// entries returns the countries and the number of carts that each region received.
 func (r *Replay) entries() []result.Entry {
 	entries := make([]result.Entry, len(r.regions))
 	for i := range r.regions {

@@ -13,13 +13,13 @@ import (
 	"cartd/internal/cartload/result"
 )
 
-// cashier makes a cart of one invoice after the other, a request at a time. A row that is refused changes nothing and the next
-// one follows; after one that was not acknowledged nobody knows what the cart holds, so it is given up.
+// invoiceSender sends invoices as carts, one request at a time. A rejected row changes nothing, so the sender continues
+// with the next row. After an unacknowledged row the cart's contents are unknown, so the sender gives that cart up.
 type invoiceSender struct {
 	*Replay
 	invoice invoice
-	row     int         // that comes next
-	cart    *cartHandle // of the invoice; nil: there is none yet
+	row     int         // index of the next row
+	cart    *cartHandle // the current invoice's cart; nil until it is created
 }
 
 func (c *invoiceSender) do(ctx context.Context) driver.Outcome {
@@ -46,7 +46,7 @@ func (c *invoiceSender) do(ctx context.Context) driver.Outcome {
 	return outcome
 }
 
-// settle returns the outcome of a request, which counts for the target of its last attempt.
+// settle converts a request's error into an outcome, attributed to the target of its last attempt.
 func (c *invoiceSender) settle(kind int, err error) driver.Outcome {
 	outcome, target := driver.Outcome{Kind: kind}, c.cart.lastTarget
 	if err != nil {
@@ -56,7 +56,8 @@ func (c *invoiceSender) settle(kind int, err error) driver.Outcome {
 	return outcome
 }
 
-// failed notes what became of a request. With that a cart may end, and the run with what is not about that cart.
+// failed records a failed request. It gives up the cart if necessary, and stops the whole run if the error is not
+// specific to this request.
 func (c *invoiceSender) failed(kind int, err error) driver.Outcome {
 	outcome, recoverable := outcomeOf(kind, err)
 	if !recoverable {
@@ -76,7 +77,7 @@ func (c *invoiceSender) failed(kind int, err error) driver.Outcome {
 	return outcome
 }
 
-// finish keeps a cart that was sent whole, to be read back.
+// finish queues a completely sent cart for reading back.
 func (c *invoiceSender) finish() {
 	inv := c.invoice
 	c.carts.Add(1)
@@ -91,7 +92,8 @@ func (c *invoiceSender) finish() {
 	c.cart = nil
 }
 
-// outcomeOf returns what a request came to, and whether err is about that request alone, so that others may do better.
+// outcomeOf converts an error into an outcome. recoverable is true if the error concerns only this request, so that the
+// run can continue.
 func outcomeOf(kind int, err error) (o driver.Outcome, recoverable bool) {
 	var rejected *rejection
 	var lost *unacknowledged
@@ -105,12 +107,13 @@ func outcomeOf(kind int, err error) (o driver.Outcome, recoverable bool) {
 	return driver.Outcome{End: true}, false
 }
 
-// enters returns the region that takes the invoices of a country.
+// entryRegion returns the region that receives a country's invoices.
 func (r *Replay) entryRegion(country string) *endpoint.Region {
 	return &r.regions[max(0, slices.Index(r.size.countries, country))%len(r.regions)]
 }
 
-// sendRow sends one row. Its line number is its key: keys count per cart.
+// sendRow sends one row. The row's line number serves as its idempotency key, which only has to be unique within the
+// cart.
 func sendRow(ctx context.Context, h *cartHandle, r row) error {
 	key := "row-" + strconv.Itoa(r.line)
 	if r.quantity < 0 {

@@ -8,27 +8,27 @@ import (
 	"time"
 )
 
-// The area of a chart in which lines are drawn, in units of its SVG.
+// The size of a chart's plot area, in SVG units.
 const (
 	chartWidth  = 720.0
 	chartHeight = 200.0
 )
 
-// chart is what report.html draws as SVG.
+// chart holds the data that report.html renders as one SVG chart.
 type chart struct {
 	Title string
 	Lines []chartLine
 	X, Y  []tick
 }
 
-// chartLine is a line of a chart.
+// chartLine is one data series of a chart.
 type chartLine struct {
 	Name   string
 	Color  int
-	Points string // as a polyline has them
+	Points string // in the format of an SVG polyline's points attribute
 }
 
-// Colors of lines, as the page names them.
+// Line colors. The values match the CSS variables in report.html.
 const (
 	blue = iota
 	green
@@ -36,16 +36,16 @@ const (
 	red
 )
 
-// tick is a place on an axis.
+// tick is a labeled position on an axis.
 type tick struct {
 	At    float64
 	Label string
 }
 
-// point is a place in a chart before it is drawn.
+// point is a data point before scaling.
 type point struct{ x, y float64 }
 
-// scale turns values into places on an axis.
+// scale maps values to positions on an axis.
 type scale struct {
 	from, to float64
 	log      bool
@@ -59,7 +59,7 @@ func (s scale) at(v float64) float64 {
 	return s.length * (v - s.from) / (s.to - s.from)
 }
 
-// linear returns a scale from 0 to a value above it, and up to 10 ticks.
+// linear returns a linear scale from 0 to the positive value to, with up to 10 ticks.
 func linear(to, length float64, label func(float64) string) (scale, []tick) {
 	step := math.Pow(10, math.Floor(math.Log10(to)))
 	switch {
@@ -77,7 +77,7 @@ func linear(to, length float64, label func(float64) string) (scale, []tick) {
 	return s, ticks
 }
 
-// logarithmic returns a scale over whole powers of ten, and its ticks.
+// logarithmic returns a log scale that covers lo to hi in whole powers of ten, with one tick per power.
 func logarithmic(lo, hi, length float64, label func(float64) string) (scale, []tick) {
 	first := math.Floor(math.Log10(lo))
 	last := max(first+1, math.Ceil(math.Log10(hi)))
@@ -90,7 +90,7 @@ func logarithmic(lo, hi, length float64, label func(float64) string) (scale, []t
 	return s, ticks
 }
 
-// draw adds a line to a chart.
+// draw scales the points and adds them to the chart as a line.
 func (c *chart) draw(name string, color int, x, y scale, points []point) {
 	var b strings.Builder
 	for _, p := range points {
@@ -99,7 +99,7 @@ func (c *chart) draw(name string, color int, x, y scale, points []point) {
 	c.Lines = append(c.Lines, chartLine{name, color, strings.TrimSpace(b.String())})
 }
 
-// Labels of ticks.
+// plain formats a tick label without a unit.
 func plain(v float64) string { return strconv.FormatFloat(v, 'g', 6, 64) }
 
 func milliseconds(v float64) string { return plain(v) + " ms" }

@@ -1,4 +1,4 @@
-// Package report draws results as one HTML page that needs nothing beside itself.
+// Package report renders results as one self-contained HTML page.
 package report
 
 import (
@@ -18,7 +18,7 @@ var reportPage string
 
 var reportTemplate = template.Must(template.New("report").Parse(reportPage))
 
-// HTML returns a page of results.
+// HTML renders the runs as one page.
 func HTML(runs []*result.Result) ([]byte, error) {
 	var parts []map[string]any
 	for _, r := range runs {
@@ -36,7 +36,7 @@ func HTML(runs []*result.Result) ([]byte, error) {
 	return page.Bytes(), err
 }
 
-// chartsOf draws what there is.
+// chartsOf returns the charts for which r has data.
 func chartsOf(r *result.Result) []chart {
 	curves := []curve{{"all, " + r.Since(), blue, r.All.Values()}}
 	if r.Failures.Count > 0 && r.Successes.Count > 0 {
@@ -63,7 +63,7 @@ func chartsOf(r *result.Result) []chart {
 	return charts
 }
 
-// overTime draws some latencies of each second.
+// overTime charts latency percentiles for each second. of selects the latencies.
 func overTime(r *result.Result, title string, of func(result.Second) result.Latency) chart {
 	c := chart{Title: title}
 	lines := []struct {
@@ -97,13 +97,13 @@ func overTime(r *result.Result, title string, of func(result.Second) result.Late
 	return c
 }
 
-// answers draws how many requests were answered in each second, and how many failed.
+// throughput charts the successful and failed requests in each second.
 func throughput(r *result.Result) chart {
 	c := chart{Title: "Requests per second"}
 	var answered, failed []point
 	hi := 1.0
 	for _, s := range r.Timeline {
-		if s.Took < 0.5 { // the rest of a load, of which a rate tells little
+		if s.Took < 0.5 { // skip the short final interval, whose rate is unreliable
 			continue
 		}
 		answered = append(answered, point{s.Until, float64(s.Answered) / s.Took})
@@ -118,14 +118,14 @@ func throughput(r *result.Result) chart {
 	return c
 }
 
-// curve is latencies that are drawn by percentile.
+// curve is one latency distribution in a percentile chart.
 type curve struct {
 	name  string
 	color int
 	all   *hdrhistogram.Histogram
 }
 
-// byPercentile draws which latency how many did not exceed. Each nine has as much room.
+// byPercentile charts latency against percentile. Each additional nine (90 %, 99 %, 99.9 %) gets the same width.
 func byPercentile(title string, curves ...curve) chart {
 	c := chart{Title: title}
 	nines, lo, hi := 1.0, math.Inf(1), 0.0

@@ -11,25 +11,25 @@ import (
 	"cartd/internal/cartload/driver"
 )
 
-// Examples for those who write conditions.
+// Example conditions for help and error messages.
 const (
 	ConditionHelp = "p99<20ms (any percentile), max<1s, err<0.1%, rate>=1k"
 	LagHelp       = "lag.p99<100ms (any percentile), lag.max<1s"
 )
 
-// Condition is what a result has to hold, as p99<20ms.
+// Condition is a requirement on a result, such as p99<20ms.
 type Condition struct {
 	Text    string
-	Lag     bool    // it is of the convergence lag, and not of latencies
-	metric  string  // p, max, err or rate
-	percent float64 // of p
+	Lag     bool    // applies to the convergence lag instead of request latency
+	metric  string  // "p", "max", "err" or "rate"
+	percent float64 // the percentile, if metric is "p"
 	sign    string
-	limit   float64 // ms, of p and max; a share, of err; a second, of rate
+	limit   float64 // milliseconds for p and max, a fraction for err, and requests per second for rate
 }
 
 var conditionSyntax = regexp.MustCompile(`^(?:(lag\.)?(?:(p)(\d+(?:\.\d+)?)|(max))|(err|rate))(<=|>=|<|>)(.+)$`)
 
-// ParseConditions reads conditions with commas between them.
+// ParseConditions parses a comma-separated list of conditions.
 func ParseConditions(text string) (all []Condition, err error) {
 	for part := range strings.SplitSeq(text, ",") {
 		part = strings.ReplaceAll(part, " ", "")
@@ -67,7 +67,7 @@ func ParseConditions(text string) (all []Condition, err error) {
 	return all, nil
 }
 
-// Verdict is what became of a condition.
+// Verdict records whether a condition held, and the measured value.
 type Verdict struct {
 	Condition string `json:"condition"`
 	Measured  string `json:"measured"`
@@ -76,7 +76,7 @@ type Verdict struct {
 
 func (v Verdict) String() string { return v.Condition + ": measured " + v.Measured }
 
-// judge compares a result with a condition. What was not measured holds none.
+// judge evaluates the condition on r. A condition fails if there are no measurements for it.
 func (c Condition) judge(r *Result) Verdict {
 	measured, all := r.Requests, r.All.Values()
 	if c.Lag {
@@ -122,18 +122,18 @@ func (c Condition) holds(n float64) bool {
 	return n >= c.limit
 }
 
-// Judge adds the verdicts on conditions to a result.
+// Judge evaluates the conditions and appends their verdicts to r.
 func (r *Result) Judge(conditions []Condition) {
 	for _, c := range conditions {
 		r.Verdicts = append(r.Verdicts, c.judge(r))
 	}
 }
 
-// Lost reports whether a load will break the condition even if all its other requests are answered well and at once. It has most
-// requests at most, which may be infinite, and they are due over so many seconds at least.
+// Lost reports whether the condition will fail even if all remaining requests succeed instantly. maxRequests is an
+// upper bound on the load's total requests, and may be infinite. seconds is a lower bound on its duration.
 func (c Condition) Lost(soFar *driver.Tally, maxRequests, seconds float64) bool {
 	if isCeiling := c.sign[0] == '<'; c.Lag || isCeiling == (c.metric == "rate") {
-		return false // the rest of the load can always make up for these
+		return false // the remaining requests can always still satisfy these
 	}
 	failed := float64(soFar.Failed())
 	switch c.metric {
@@ -148,6 +148,6 @@ func (c Condition) Lost(soFar *driver.Tally, maxRequests, seconds float64) bool 
 		return false
 	}
 	best := soFar.All()
-	_ = best.RecordValues(1, max(0, int64(maxRequests)-best.TotalCount())) // it is in range
+	_ = best.RecordValues(1, max(0, int64(maxRequests)-best.TotalCount())) // 1 is within the histogram's range
 	return !c.holds(Percentile(best, c.percent))
 }

@@ -9,7 +9,7 @@ import (
 )
 
 func TestConditions(t *testing.T) {
-	// 1 to 1,000 ms, and one in 1,000 failed.
+	// Latencies range from 1 to 1,000 ms, and one request in 1,001 failed.
 	r := &Result{Requests: 1001, Answered: 1000, Rate: 500}
 	h := driver.NewHistogram()
 	for i := range int64(1000) {

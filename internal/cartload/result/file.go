@@ -16,13 +16,13 @@ import (
 	"cartd/internal/cartload/driver"
 )
 
-// Rounds are the results of a load that was made several times.
+// Rounds holds the results of a load that was run several times.
 type Rounds struct {
 	Runs    []*Result `json:"rounds"`
-	Against []*Result `json:"against,omitempty"` // of other targets, by turns with the first
+	Against []*Result `json:"against,omitempty"` // runs against the --against servers, which alternated with Runs
 }
 
-// Records returns the tables of all runs for a CSV file, with its header.
+// Records returns the latency tables of all runs as CSV records, with a header.
 func (rounds Rounds) Records() [][]string {
 	records := [][]string{append([]string{"targets", "round"}, new(Result).Records()[0]...)}
 	for _, side := range [][]*Result{rounds.Runs, rounds.Against} {
@@ -35,7 +35,7 @@ func (rounds Rounds) Records() [][]string {
 	return records
 }
 
-// Read reads what --json has written. A single result is one round.
+// Read reads a file written by --json. A single result is returned as one round.
 func Read(path string) (Rounds, error) {
 	content, err := textfile.ReadFile(path)
 	if err != nil {
@@ -63,7 +63,7 @@ func Read(path string) (Rounds, error) {
 	return file.Rounds, nil
 }
 
-// check refuses a result that is damaged.
+// check returns an error if any histogram in the result is corrupt.
 func (r *Result) check() error {
 	for i, s := range r.Timeline {
 		if _, err := hdrhistogram.Decode([]byte(s.Histogram)); err != nil {
@@ -82,7 +82,7 @@ func (r *Result) check() error {
 	return nil
 }
 
-// upgrade works out what the first release did not write.
+// upgrade derives the fields that the first release did not write.
 func (r *Result) upgrade() {
 	if r.All.Histogram == "" {
 		all := driver.NewHistogram()
@@ -94,7 +94,8 @@ func (r *Result) upgrade() {
 	if r.DueSeconds <= 0 {
 		r.DueSeconds = r.Seconds
 		if stages := r.stages(); stages != nil && r.Stopped == "" {
-			// Its send lag has the wait for a connection, which is all that could have kept requests due for longer.
+			// In those files, the send lag includes the wait for a connection. Only that wait can extend the period in
+			// which requests were due.
 			planned := driver.Schedule{Stages: stages}.Duration().Seconds()
 			r.DueSeconds = max(planned, min(r.Seconds, planned+r.Lag.Max/1000))
 		}
@@ -102,11 +103,11 @@ func (r *Result) upgrade() {
 	}
 }
 
-// ReadRuns reads the runs of files, and of the JSON files in folders.
+// ReadRuns reads the runs in the given files, and in the JSON files of the given directories.
 func ReadRuns(paths []string) (runs []*Result, err error) {
 	for _, path := range paths {
 		files := []string{path}
-		if names, _ := fs.Glob(os.DirFS(path), "*.json"); len(names) > 0 { // the pattern is good
+		if names, _ := fs.Glob(os.DirFS(path), "*.json"); len(names) > 0 { // the pattern is valid
 			files = nil
 			for _, name := range names {
 				files = append(files, filepath.Join(path, name))

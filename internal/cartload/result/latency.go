@@ -6,7 +6,7 @@ import (
 	"cartd/internal/cartload/driver"
 )
 
-// Latency is what is told of latencies, in milliseconds.
+// Latency summarizes a latency distribution, in milliseconds.
 type Latency struct {
 	Count int64   `json:"count"`
 	P50   float64 `json:"p50_ms"`
@@ -16,31 +16,32 @@ type Latency struct {
 	Max   float64 `json:"max_ms"`
 }
 
-// Summarize returns what is told of a histogram in microseconds.
+// Summarize returns the summary of a histogram whose values are in microseconds.
 func Summarize(h *hdrhistogram.Histogram) Latency {
 	return Latency{
 		Count: h.TotalCount(), P50: Percentile(h, 50), P90: Percentile(h, 90), P99: Percentile(h, 99), P999: Percentile(h, 99.9), Max: float64(h.Max()) / 1000,
 	}
 }
 
-// Percentile is in milliseconds.
+// Percentile returns the p-th percentile of a microsecond histogram, in milliseconds.
 func Percentile(h *hdrhistogram.Histogram, p float64) float64 {
 	return float64(h.ValueAtPercentile(p)) / 1000
 }
 
-// Distribution is latencies with all that was measured of them. They are kept compressed: a histogram takes 200 kB.
+// Distribution is a latency summary together with its full histogram. The histogram is stored compressed, because it
+// otherwise takes 200 kB.
 type Distribution struct {
 	Latency
-	Histogram string `json:"histogram,omitempty"` // in microseconds: HdrHistogram V2, compressed, base64
+	Histogram string `json:"histogram,omitempty"` // microseconds, in compressed base64 HdrHistogram V2 format
 }
 
-// NewDistribution returns that of a histogram in microseconds.
+// NewDistribution returns the distribution of a histogram whose values are in microseconds.
 func NewDistribution(h *hdrhistogram.Histogram) Distribution {
-	encoded, _ := h.Encode(hdrhistogram.V2CompressedEncodingCookieBase) // to memory, which does not fail
+	encoded, _ := h.Encode(hdrhistogram.V2CompressedEncodingCookieBase) // encoding to memory cannot fail
 	return Distribution{Summarize(h), string(encoded)}
 }
 
-// Values returns the histogram, which is empty if none was kept.
+// Values decodes the histogram. The result is empty if no histogram was stored.
 func (d Distribution) Values() *hdrhistogram.Histogram {
 	h := driver.NewHistogram()
 	if kept, err := hdrhistogram.Decode([]byte(d.Histogram)); err == nil {
@@ -49,23 +50,23 @@ func (d Distribution) Values() *hdrhistogram.Histogram {
 	return h
 }
 
-// plus returns the latencies of both.
+// plus returns the merged distribution of d and e.
 func (d Distribution) plus(e Distribution) Distribution {
 	h := d.Values()
 	h.Merge(e.Values())
 	return NewDistribution(h)
 }
 
-// Group is the requests that were sent of one kind, to one target, or to one region.
+// Group holds the measurements of the sent requests of one kind, target or region.
 type Group struct {
 	Distribution
 	Failed int64 `json:"failed"`
 }
 
-// Groups are by name.
+// Groups maps the name of a kind, target or region to its measurements.
 type Groups map[string]Group
 
-// Add adds requests to the group of a name.
+// Add merges g into the named group.
 func (all Groups) Add(name string, g Group) {
 	if before, ok := all[name]; ok {
 		g = Group{before.plus(g.Distribution), before.Failed + g.Failed}

@@ -13,8 +13,8 @@ import (
 	"cartd/internal/cartload/usage"
 )
 
-// Merge adds up the results of generators that ran side by side. Their seconds are matched by their clocks, to the nearest one.
-// The warnings say what to know before trusting the sum.
+// Merge combines the results of generators that ran in parallel. It aligns their timelines by their own clocks, to the
+// nearest second. The warnings describe anything that makes the total less reliable.
 func Merge(runs []*Result) (total *Result, warnings []string, err error) {
 	runs = slices.SortedFunc(slices.Values(runs), func(a, b *Result) int { return a.Started.Compare(b.Started) })
 	first := runs[0]
@@ -23,7 +23,7 @@ func Merge(runs []*Result) (total *Result, warnings []string, err error) {
 		Problems: map[string]int64{}, Latency: Groups{}, ByTarget: Groups{}, ByRegion: Groups{},
 	}
 	for _, d := range Differences(runs) {
-		if !strings.HasPrefix(d, "machine:") { // generators are meant to be on several
+		if !strings.HasPrefix(d, "machine:") { // generators are expected to run on different machines
 			warnings = append(warnings, "the runs differ in "+d)
 		}
 	}
@@ -54,7 +54,7 @@ func Merge(runs []*Result) (total *Result, warnings []string, err error) {
 	return total, warnings, nil
 }
 
-// ErrOpenAndClosed refuses to compare or add up such loads.
+// ErrOpenAndClosed is returned when open-loop and closed-loop runs are compared or merged.
 var ErrOpenAndClosed = errors.New("cannot combine an open-loop run with a closed-loop run: their latencies are not comparable")
 
 func (r *Result) addCounts(other *Result) {
@@ -82,7 +82,7 @@ func (r *Result) addLatencies(other *Result) {
 	}
 }
 
-// addTimeline adds the seconds of a run that began so many whole seconds later.
+// addTimeline merges the timeline of a run that started late whole seconds after r.
 func (r *Result) addTimeline(other *Result, late float64) {
 	r.Seconds, r.DueSeconds = max(r.Seconds, late+other.Seconds), max(r.DueSeconds, late+other.DueSeconds)
 	for _, s := range other.Timeline {
@@ -106,7 +106,8 @@ func (r *Result) addTimeline(other *Result, late float64) {
 	}
 }
 
-// jointStages adds up the rates of runs that began together and whose stages are equally long. Others have no stages in common.
+// jointStages sums the rates of runs that started together and whose stages have equal lengths. For other runs it
+// returns nil.
 func jointStages(runs []*Result) (texts []string) {
 	joint := runs[0].stages()
 	for _, r := range runs[1:] {
@@ -125,15 +126,16 @@ func jointStages(runs []*Result) (texts []string) {
 	return texts
 }
 
-// beganWith reports whether a run was no more than a tenth of its time behind an earlier one.
+// beganWith reports whether r started after first by no more than a tenth of r's duration.
 func (r *Result) beganWith(first *Result) bool {
 	return r.Started.Sub(first.Started).Round(time.Second).Seconds() <= r.DueSeconds/10
 }
 
-// jointProcesses adds up the generators. A server that several of them have watched counts once.
+// jointProcesses sums the generators' resource use and lists the servers. A server that several generators watched
+// counts once.
 func jointProcesses(runs []*Result) usage.Processes {
 	all := usage.Processes{{Name: "cartload"}}
-	places := make(map[string]int) // in all
+	places := make(map[string]int) // index in all, by server
 	for _, r := range runs {
 		for i, p := range r.Processes {
 			key := p.Label()

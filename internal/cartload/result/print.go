@@ -12,7 +12,7 @@ import (
 	"cartd/internal/cartload/endpoint"
 )
 
-// Print writes the result as tables.
+// Print writes the result as text tables.
 func (r *Result) Print(w io.Writer) error {
 	var b bytes.Buffer
 	if r.Stopped != "" {
@@ -34,7 +34,7 @@ func (r *Result) Print(w io.Writer) error {
 	return err
 }
 
-// Brief returns the result in one line.
+// Brief summarizes the result in one line.
 func (r *Result) Brief() string {
 	text := fmt.Sprintf("%.1f successes per second, p50 %.2f ms, p99 %.2f ms, %s failed", r.Rate, r.All.P50, r.All.P99, display.Thousands(r.Failed()))
 	if len(r.Problems) > 0 {
@@ -74,13 +74,14 @@ func (r *Result) printTotals(b *bytes.Buffer) {
 	b.WriteString(t.Left())
 }
 
-// latencyRow is a line of the table of latencies.
+// latencyRow is one row of the latency table. Its by and name values also appear in CSV files, so they must stay
+// stable.
 type latencyRow struct {
 	by, name string
 	Group
 }
 
-// phase is what rows are by that are no group of requests, but a part of the time of each.
+// phase is the by value of rows that show one part of every request's latency, instead of a group of requests.
 const phase = "phase"
 
 func (r *Result) rows() (rows []latencyRow) {
@@ -111,7 +112,7 @@ func (r *Result) rows() (rows []latencyRow) {
 	return rows
 }
 
-// repeats reports whether a row says no more than that of all requests.
+// isRedundant reports whether a row would only repeat the row for all requests.
 func (r *Result) isRedundant(row latencyRow) bool {
 	return row.by == "target" && len(r.ByTarget) == 1 || row.by == "region" && len(r.ByRegion) == 1 || row.by == "outcome" && r.Failed() == 0
 }
@@ -138,7 +139,7 @@ func (l Latency) cells(decimals int) (cells []string) {
 	return cells
 }
 
-// Records returns the table of latencies for a CSV file, with its header.
+// Records returns the latency table as CSV records, with a header.
 func (r *Result) Records() [][]string {
 	records := [][]string{{"by", "name", "count", "failed", "answered_per_second", "p50_ms", "p90_ms", "p99_ms", "p999_ms", "max_ms"}}
 	for _, row := range r.rows() {
@@ -157,15 +158,16 @@ func printAdvice(b *bytes.Buffer, rejections string) {
 	}
 }
 
-// shownAtMost is how many mismatches, and how many failures, a report tells in words.
+// maxShown limits the mismatches, failures and findings that a report lists.
 const maxShown = 20
 
-// First returns the part of s that a report shows: never nil, for JSON.
+// First returns the leading elements of s that a report lists. The result is never nil, so that it encodes as a JSON
+// array.
 func First[T any](s []T) []T {
 	return append([]T{}, s[:min(len(s), maxShown)]...)
 }
 
-// some prints the first of all things of a kind, one a line.
+// printFirst prints the items in shown under a title, one per line. all is the total number of items.
 func printFirst[T any](b *bytes.Buffer, title string, shown []T, all int) {
 	if len(shown) == 0 {
 		return

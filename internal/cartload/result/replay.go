@@ -8,43 +8,43 @@ import (
 	"cartd/internal/cartload/display"
 )
 
-// Replay is what became of the files of a replay.
+// Replay is the result of replaying invoice files.
 type Replay struct {
 	Files   []string `json:"files"`
-	Regions []Entry  `json:"regions,omitempty"` // where more than one is named
+	Regions []Entry  `json:"regions,omitempty"` // set only if there are several regions
 
-	Carts          int64            `json:"carts"` // replayed to the last row
+	Carts          int64            `json:"carts"` // carts whose rows were all sent
 	CartsInFiles   int              `json:"carts_in_files"`
 	CartsGivenUp   int64            `json:"carts_given_up"`
-	Lines          int              `json:"lines"`         // that these carts must show
+	Lines          int              `json:"lines"`         // lines expected in those carts
 	Operations     int64            `json:"operations"`    // acknowledged adds and decrements
-	RowsInFiles    int              `json:"rows_in_files"` // without those skipped
+	RowsInFiles    int              `json:"rows_in_files"` // excludes skipped rows
 	RowsSkipped    map[string]int64 `json:"rows_skipped,omitempty"`
-	Retries        map[string]int64 `json:"retries"`  // by reason
-	Refusals       map[string]int64 `json:"refusals"` // by problem
+	Retries        map[string]int64 `json:"retries"`  // keyed by reason
+	Refusals       map[string]int64 `json:"refusals"` // rejections, keyed by problem type
 	Unacknowledged int64            `json:"unacknowledged"`
-	Replayed       int64            `json:"replayed"` // answered as executed by an earlier attempt
+	Replayed       int64            `json:"replayed"` // acknowledged requests that an earlier attempt had already applied
 	Abandoned      int64            `json:"abandoned_carts_at_most"`
-	Dropped        int64            `json:"contexts_dropped"` // requests that went on without Cart-Context
+	Dropped        int64            `json:"contexts_dropped"` // requests that were retried without their Cart-Context
 
-	Failures        int        `json:"failures"` // commands refused or not acknowledged
+	Failures        int        `json:"failures"` // commands that were rejected or not acknowledged
 	FirstFailures   []string   `json:"first_failures"`
 	CartsReadBack   int64      `json:"carts_read_back"`
-	Reading         Latency    `json:"latency_read_back"` // until a cart was as it is to be, or its time was over
-	Late            int        `json:"late_reads"`        // in other regions, repeated until they were right
-	LateSeconds     float64    `json:"late_seconds"`      // from the last answer to the last of these
+	Reading         Latency    `json:"latency_read_back"` // time per read-back check, including the wait for convergence
+	Late            int        `json:"late_reads"`        // reads in remote regions that had to be repeated until they matched
+	LateSeconds     float64    `json:"late_seconds"`      // time from the last write's response until the last late read matched
 	Mismatches      int        `json:"mismatches"`
 	FirstMismatches []Mismatch `json:"first_mismatches"`
 }
 
-// Entry is what entered at a region.
+// Entry lists the countries and the number of carts that one region received.
 type Entry struct {
 	Region    string   `json:"region"`
 	Countries []string `json:"countries"`
-	Carts     int      `json:"carts"` // replayed to the last row
+	Carts     int      `json:"carts"` // carts whose rows were all sent
 }
 
-// Broken says in one line what makes the run fail that went to its end, or nothing.
+// Broken describes in one line why a finished replay failed. It returns "" if the replay passed.
 func (rep *Replay) Broken() string {
 	var parts []string
 	part := func(n int64, one, many string) {
@@ -97,12 +97,12 @@ func givenUp(n int64) string {
 	return display.Thousands(n) + " given up"
 }
 
-// Mismatch is one way in which a cart is not what its file says.
+// Mismatch is one difference between a cart and its invoice.
 type Mismatch struct {
 	File    string `json:"file"`
 	Invoice string `json:"invoice"`
 	Cart    string `json:"cart"`
-	Region  string `json:"region,omitempty"` // of the target
+	Region  string `json:"region,omitempty"` // the target's region
 	Target  string `json:"target"`
 	What    string `json:"what"`
 }

@@ -1,4 +1,5 @@
-// Package result is what cartload has measured: its file, its tables, the conditions that it has to hold, and the sum of several.
+// Package result defines cartload's measurements: their file format, their tables, the conditions that they must meet,
+// and how several are merged.
 package result
 
 import (
@@ -14,7 +15,7 @@ import (
 	"cartd/internal/cartload/usage"
 )
 
-// Kinds of requests. A cart that had all its writes makes the next one a create.
+// Kinds of requests. When a cart has reached its write limit, the shopper's next write becomes a Create.
 const (
 	Browse = iota
 	Add
@@ -22,18 +23,18 @@ const (
 	Remove
 	Clear
 	Create
-	Decrement // of a replay alone
+	Decrement // used only by replays
 	Kinds
 )
 
-// KindNames are by kind.
+// KindNames holds the name of each kind of request, indexed by kind.
 var KindNames = []string{"browse", "add", "set", "remove", "clear", "create", "decrement"}
 
-// Result is what was measured of a load. Latencies are in milliseconds.
+// Result holds the measurements of one load. Latencies are in milliseconds.
 type Result struct {
 	Started     time.Time `json:"started"`
-	Seconds     float64   `json:"seconds"`     // until the last answer
-	DueSeconds  float64   `json:"due_seconds"` // in which requests were due: rates are over these
+	Seconds     float64   `json:"seconds"`     // duration until the last response
+	DueSeconds  float64   `json:"due_seconds"` // duration in which requests were due; the denominator of rates
 	Targets     []string  `json:"targets"`
 	Closed      bool      `json:"closed"`
 	Arrivals    string    `json:"arrivals,omitempty"` // constant or poisson
@@ -41,60 +42,61 @@ type Result struct {
 	Connections int       `json:"connections"`
 	Carts       int       `json:"carts"`
 	Seed        uint64    `json:"seed,omitempty"`
-	Stopped     string    `json:"stopped,omitempty"` // why the load ended early
-	Lost        string    `json:"-"`                 // the condition that it ended for
+	Stopped     string    `json:"stopped,omitempty"` // why the load ended early, if it did
+	Lost        string    `json:"-"`                 // the condition that stopped the load, if any
 	Setup       Setup     `json:"setup,omitempty"`
-	Generators  int       `json:"generators,omitempty"` // whose results were merged
+	Generators  int       `json:"generators,omitempty"` // number of generators in a merged result
 
-	Requests int64            `json:"requests"` // that fell due
-	Answered int64            `json:"answered"` // well
+	Requests int64            `json:"requests"` // all requests that became due
+	Answered int64            `json:"answered"` // successful requests
 	Rate     float64          `json:"answered_per_second"`
 	Dropped  int64            `json:"dropped"`
-	Problems map[string]int64 `json:"problems"` // what went wrong with the others
+	Problems map[string]int64 `json:"problems"` // failed requests by problem, excluding dropped ones
 
-	Latency   Groups       `json:"latency"` // from when requests were due, by kind
+	Latency   Groups       `json:"latency"` // by kind, measured from the time requests were due
 	ByTarget  Groups       `json:"by_target,omitempty"`
 	ByRegion  Groups       `json:"by_region,omitempty"`
-	All       Distribution `json:"latency_all"` // of all of them
+	All       Distribution `json:"latency_all"` // all requests
 	Successes Distribution `json:"latency_answered"`
-	Failures  Distribution `json:"latency_failed"`    // with those that were dropped
-	FromSend  Distribution `json:"latency_from_send"` // of all, from when they were sent
-	Queued    Distribution `json:"connection_wait"`   // how long they waited for a free connection
-	Lag       Distribution `json:"send_lag"`          // how late the generator itself was with them
+	Failures  Distribution `json:"latency_failed"`    // includes dropped requests
+	FromSend  Distribution `json:"latency_from_send"` // measured from the time of sending
+	Queued    Distribution `json:"connection_wait"`   // time spent waiting for a free connection
+	Lag       Distribution `json:"send_lag"`          // the generator's own delay in sending
 
-	Processes usage.Processes `json:"processes"` // the generator first
+	Processes usage.Processes `json:"processes"` // the generator, then the servers
 	Timeline  []Second        `json:"timeline"`
-	Verdicts  []Verdict       `json:"verdicts,omitempty"` // of --assert
+	Verdicts  []Verdict       `json:"verdicts,omitempty"` // one per --assert condition
 
-	Verification *Verification `json:"verification,omitempty"` // of --verify
-	Replay       *Replay       `json:"replay,omitempty"`       // of cartload replay
+	Verification *Verification `json:"verification,omitempty"` // set with --verify
+	Replay       *Replay       `json:"replay,omitempty"`       // set by cartload replay
 }
 
-// Second is what was measured of the requests that were settled in a second, the last one of a load being shorter or longer.
+// Second holds the measurements of the requests that finished within one second. The last interval of a load may be
+// shorter or longer.
 type Second struct {
-	Until     float64          `json:"until"` // since the load began
+	Until     float64          `json:"until"` // end of the interval, in seconds since the load started
 	Took      float64          `json:"took"`
 	Answered  int64            `json:"answered"`
 	Failed    int64            `json:"failed"`
-	Latency   Latency          `json:"latency"`   // from when they were due
-	Histogram string           `json:"histogram"` // of it, in microseconds: HdrHistogram V2, compressed, base64
+	Latency   Latency          `json:"latency"`   // measured from the time requests were due
+	Histogram string           `json:"histogram"` // the same latencies in microseconds, in compressed base64 HdrHistogram V2 format
 	Problems  map[string]int64 `json:"problems,omitempty"`
 
-	Convergence *Latency `json:"convergence_lag,omitempty"` // of writes that were seen elsewhere in this second
+	Convergence *Latency `json:"convergence_lag,omitempty"` // lag of the writes that became visible elsewhere during this second
 }
 
-// Rate returns the answers a second.
+// Rate returns the successful requests per second.
 func (s *Second) Rate() float64 { return float64(s.Answered) / max(s.Took, 1e-3) }
 
-// Values returns the latencies of the second.
+// Values decodes the second's latency histogram.
 func (s *Second) Values() *hdrhistogram.Histogram {
 	return Distribution{Histogram: s.Histogram}.Values()
 }
 
-// Failed returns how many requests went wrong or were dropped.
+// Failed returns the number of requests that failed or were dropped.
 func (r *Result) Failed() int64 { return r.Requests - r.Answered }
 
-// Broken says in one line what does not hold, or nothing.
+// Broken describes all failed conditions and checks in one line. It returns "" if there are none.
 func (r *Result) Broken() string {
 	var wrong []string
 	for _, v := range r.Verdicts {
@@ -111,7 +113,7 @@ func (r *Result) Broken() string {
 	return strings.Join(slices.DeleteFunc(wrong, func(s string) bool { return s == "" }), "; ")
 }
 
-// Load says in words what the load was.
+// Load describes the load's rate, connections and carts in one line.
 func (r *Result) Load() string {
 	var parts []string
 	if r.Generators > 1 {
@@ -133,7 +135,7 @@ func (r *Result) Load() string {
 	return strings.Join(append(parts, fmt.Sprintf("%d connections", r.Connections), display.Thousands(int64(r.Carts))+" carts"), ", ")
 }
 
-// Since says from when latencies are.
+// Since returns a phrase that says from which point latencies were measured.
 func (r *Result) Since() string {
 	s := "from when requests were due"
 	if r.Closed {
@@ -146,6 +148,6 @@ func (r *Result) Since() string {
 }
 
 func (r *Result) stages() []driver.Stage {
-	stages, _ := driver.ParseStages(strings.Join(r.Stages, ",")) // what String made; a closed load has none
+	stages, _ := driver.ParseStages(strings.Join(r.Stages, ",")) // the stages came from Stage.String; a closed load has none, which gives nil
 	return stages
 }

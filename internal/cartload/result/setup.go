@@ -7,11 +7,11 @@ import (
 	"strings"
 )
 
-// Setup is what was measured, beside the load: versions, machine, durability, and the flags that shape requests, by their names.
-// It has no header but Cart-Durability, since others may be secret.
+// Setup records the circumstances of a run by name: versions, machine, durability, and the flags that shape requests.
+// It includes no header except Cart-Durability, because others may be secret.
 type Setup map[string]string
 
-// Differences tells in which ways the setups of runs differ, each as "mix: add=1 | browse=1".
+// Differences lists the settings that differ between runs, each in the form "mix: add=1 | browse=1".
 func Differences(runs []*Result) (all []string) {
 	recorded := slices.DeleteFunc(slices.Clone(runs), func(r *Result) bool { return r.Setup == nil })
 	if len(recorded) < len(runs) {
@@ -26,7 +26,7 @@ func Differences(runs []*Result) (all []string) {
 	return all
 }
 
-// jointSetup has all values that any of the runs has.
+// jointSetup merges the runs' setups. A setting that differs lists all its values, separated by " | ".
 func jointSetup(runs []*Result) Setup {
 	joint := make(Setup)
 	for _, r := range runs {
@@ -38,7 +38,7 @@ func jointSetup(runs []*Result) Setup {
 	return joint
 }
 
-// Distinct returns what runs have, each once, in their order.
+// Distinct applies of to each run and returns the distinct values in order of first appearance.
 func Distinct(runs []*Result, of func(*Result) string) (values []string) {
 	for _, r := range runs {
 		if v := of(r); !slices.Contains(values, v) {

@@ -9,33 +9,33 @@ import (
 	"cartd/internal/cartload/display"
 )
 
-// Verification is what became of what clients were told.
+// Verification is the result of comparing the clients' history with the carts.
 type Verification struct {
-	Acknowledged int64            `json:"acknowledged"` // writes
-	ByPeers      int64            `json:"by_peers"`     // of these, by nodes and not the database
-	Unknown      int64            `json:"unknown"`      // writes that were not answered, and may have happened
+	Acknowledged int64            `json:"acknowledged"` // acknowledged writes
+	ByPeers      int64            `json:"by_peers"`     // writes acknowledged by peers instead of the database
+	Unknown      int64            `json:"unknown"`      // writes that got no acknowledgement but may have been applied
 	Reads        int64            `json:"reads"`
 	Carts        int64            `json:"carts"`
-	Retries      map[string]int64 `json:"retries"` // by reason
+	Retries      map[string]int64 `json:"retries"` // keyed by reason
 
 	Lost       int      `json:"lost"`
 	Resurfaced int      `json:"resurfaced"`
 	Doubled    int      `json:"doubled"`
-	Sessions   int      `json:"went_back"` // answers behind what their client had read or written
-	Wrong      int      `json:"wrong"`     // answers that may never be, and requests that nobody took in time
-	Unequal    int      `json:"unequal"`   // carts that were not the same at all targets in time
+	Sessions   int      `json:"went_back"` // responses older than their client's earlier reads or writes
+	Wrong      int      `json:"wrong"`     // impossible responses, and requests that no target accepted in time
+	Unequal    int      `json:"unequal"`   // carts that did not converge on all targets in time
 	Converged  float64  `json:"converged_seconds"`
 	Findings   []string `json:"findings"`
 
-	MissingUnits int64 `json:"missing_units"` // of the writes that were lost
-	ExtraUnits   int64 `json:"extra_units"`   // of those that count twice
+	MissingUnits int64 `json:"missing_units"` // units of the lost writes
+	ExtraUnits   int64 `json:"extra_units"`   // units of the doubled writes
 
-	Lag *Convergence `json:"convergence_lag,omitempty"` // none with one target
+	Lag *Convergence `json:"convergence_lag,omitempty"` // nil if there is only one target
 
-	AllFindings int `json:"-"` // of which Findings are the first
+	AllFindings int `json:"-"` // number of findings, of which Findings lists the first
 }
 
-// Broken says in one line what does not hold, or nothing.
+// Broken describes the violations in one line. It returns "" if there are none.
 func (v *Verification) Broken() string {
 	var parts []string
 	for _, part := range []struct {
@@ -56,7 +56,7 @@ func (v *Verification) Broken() string {
 	return strings.Join(parts, ", ")
 }
 
-// Print writes the verification as tables.
+// Print writes the verification as text tables.
 func (v *Verification) Print(w io.Writer) error {
 	var b bytes.Buffer
 	v.write(&b)
@@ -94,7 +94,7 @@ func (v *Verification) write(b *bytes.Buffer) {
 	printAdvice(b, fmt.Sprint(v.Retries, v.Findings))
 }
 
-// Records returns the counts for a CSV file, with its header.
+// Records returns the counts as CSV records, with a header.
 func (v *Verification) Records() [][]string {
 	var values []string
 	for _, n := range []any{v.Acknowledged, v.Unknown, v.Reads, v.Lost, v.MissingUnits, v.Resurfaced, v.Doubled, v.ExtraUnits, v.Sessions, v.Wrong, v.Unequal} {
@@ -106,15 +106,15 @@ func (v *Verification) Records() [][]string {
 	}
 }
 
-// Convergence is how long writes took until the events of their carts showed them elsewhere.
+// Convergence holds the times that writes took to appear in their carts' event streams at another target.
 type Convergence struct {
-	Place      string       `json:"place"` // which was another one: region; or target, where all are of one region
+	Place      string       `json:"place"` // "region" if writes were observed in another region, else "target"
 	FromAnswer Distribution `json:"from_acknowledgement"`
 	FromSend   Distribution `json:"from_sending"`
-	Unseen     int64        `json:"unseen"` // within --converge of the last write to their cart; the others have how long they were awaited
+	Unseen     int64        `json:"unseen"` // writes not seen within --converge of their cart's last write; the distributions count the time spent waiting for them
 }
 
-// Where says where writes had to be seen.
+// Where returns a phrase that says where the writes were observed.
 func (c *Convergence) Where() string {
 	if c.Place == "region" {
 		return "in another region"

@@ -11,7 +11,7 @@ import (
 	"cartd/internal/cartload/driver"
 )
 
-// odds draws numbers from 0 on that are not equally likely. Each is the sum of the weights up to its own.
+// distribution is a discrete probability distribution over 0 to len-1, stored as cumulative weights.
 type distribution []float64
 
 func newDistribution(weights []float64) distribution {
@@ -22,8 +22,8 @@ func newDistribution(weights []float64) distribution {
 	return o
 }
 
-// zipf returns the odds of n things of which the k-th is drawn in proportion to 1/k^skew: with 0 all are equally likely, and
-// with 1 the first one is drawn twice as often as the second.
+// zipf returns a distribution over n items in which the k-th has a weight of 1/k^skew. A skew of 0 is uniform. With a
+// skew of 1, the first item is twice as likely as the second.
 func zipf(n int, skew float64) distribution {
 	weights := make([]float64, n)
 	for i := range weights {
@@ -37,7 +37,7 @@ func (o distribution) draw(random *rand.Rand) int {
 	return sort.Search(len(o), func(i int) bool { return o[i] > x })
 }
 
-// ParseWeights reads weights like browse=3,add=1 as one for each name; those that are left out are 0.
+// ParseWeights parses a list such as browse=3,add=1 and returns one weight per name. Omitted names get 0.
 func ParseWeights(text string, names []string) ([]float64, error) {
 	weights := make([]float64, len(names))
 	named := make([]bool, len(names))
@@ -51,7 +51,7 @@ func ParseWeights(text string, names []string) ([]float64, error) {
 			return nil, fmt.Errorf("%q is not one of %s", name, strings.Join(names, ", "))
 		case named[i]:
 			return nil, fmt.Errorf("%q is given twice", name)
-		case err != nil || !(weight >= 0 && weight <= 1e9): // which NaN is not
+		case err != nil || !(weight >= 0 && weight <= 1e9): // negated so that NaN is rejected too
 			return nil, fmt.Errorf("%q is not NAME=WEIGHT, such as %s=3", part, name)
 		}
 		weights[i], named[i] = weight, true
@@ -63,7 +63,7 @@ func ParseWeights(text string, names []string) ([]float64, error) {
 	return weights, nil
 }
 
-// shares writes weights in percent, so that those that mean the same look the same.
+// shares formats weights as percentages, so that equivalent lists compare equal.
 func shares(weights []float64, names []string) string {
 	all := newDistribution(weights)[len(weights)-1]
 	var parts []string

@@ -12,7 +12,7 @@ func TestDistribution(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	for _, test := range []struct {
 		odds distribution
-		want []float64 // shares
+		want []float64 // probabilities
 	}{
 		{newDistribution([]float64{0, 3, 0, 1, 0}), []float64{0, 0.75, 0, 0.25, 0}},
 		{zipf(4, 0), []float64{0.25, 0.25, 0.25, 0.25}},

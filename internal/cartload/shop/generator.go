@@ -11,14 +11,15 @@ import (
 	"cartd/internal/cartload/result"
 )
 
-// Generator makes one load after the other on a shop.
+// Generator runs successive loads with one set of shoppers and carts.
 type Generator struct {
 	meter.Engine
 	shop    *shop
 	senders []*sender
 }
 
-// Open gives every shopper a cart at the servers of an engine, and the engine its workers. Close the generator after use.
+// Open creates a cart for every shopper on the engine's servers, and returns a generator that is ready to run. The
+// caller must close it.
 func Open(ctx context.Context, o Options, e meter.Engine) (*Generator, error) {
 	if err := e.Prepare(ctx); err != nil {
 		return nil, err
@@ -39,18 +40,19 @@ func Open(ctx context.Context, o Options, e meter.Engine) (*Generator, error) {
 	return g, nil
 }
 
-// Close closes the connections.
+// Close closes the generator's connections.
 func (g *Generator) Close() {
 	for _, snd := range g.senders {
 		snd.close()
 	}
 }
 
-// Run makes a load and returns what was measured, also if ctx ended it, which is the error.
+// Run runs a load and returns its measurements. If ctx ends the load early, Run returns the partial result along with
+// the error.
 func (g *Generator) Run(ctx context.Context, l meter.Load) (*result.Result, error) {
 	s := g.shop
 	r, err := g.Engine.Run(ctx, l)
-	s.first += 1 << 40 // more than a load can have
+	s.first += 1 << 40 // more requests than any load can have
 	r.Carts, r.Seed = s.Carts, s.Seed
 	lines := strconv.Itoa(s.MinLines)
 	if s.MaxLines > s.MinLines {
@@ -68,7 +70,7 @@ func (g *Generator) Run(ctx context.Context, l meter.Load) (*result.Result, erro
 	return r, err
 }
 
-// durability returns the Cart-Durability that most writes were answered with so far.
+// durability returns the most common Cart-Durability response header so far.
 func (g *Generator) durability() string {
 	writes, commonest := make(map[string]int64), "unknown"
 	for _, snd := range g.senders {

@@ -19,7 +19,7 @@ func steady(rate float64, d time.Duration) meter.Load {
 	return meter.Load{Schedule: driver.Schedule{Stages: []driver.Stage{{From: rate, To: rate, For: d}}}}
 }
 
-// measure makes a load over 32 connections in simulated time.
+// measure runs a load over 32 connections on a fake clock.
 func measure(t *testing.T, s *fakecart.Server, l meter.Load, http2 bool) (r *result.Result) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -43,7 +43,7 @@ func measure(t *testing.T, s *fakecart.Server, l meter.Load, http2 bool) (r *res
 	return r
 }
 
-// near wants a number within 2 %.
+// near checks that got is within 2 % of want.
 func near[N int64 | float64](t *testing.T, what string, got, want N) {
 	t.Helper()
 	if !(math.Abs(float64(got-want)) <= 0.02*float64(want)) {
@@ -93,7 +93,7 @@ func TestStallsAreNotBlamedOnTheGenerator(t *testing.T) {
 	near(t, "sent late by", r.Lag.Max, 0.001)
 }
 
-// TestEarlyStop: the first 25 of 200 requests fail after half a second.
+// The first 25 of 200 requests fail after half a second. The load must stop early exactly if its condition cannot hold.
 func TestEarlyStop(t *testing.T) {
 	for text, holds := range map[string]bool{
 		"err<12%": false, "err<=12.5%": true, "p90<100ms": false, "p85<100ms": true, "max<400ms": false, "max<600ms": true,

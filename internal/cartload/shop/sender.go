@@ -17,24 +17,24 @@ import (
 	"cartd/internal/cartload/result"
 )
 
-// visit is what a shopper does in one request.
+// visit holds the random choices for one request.
 type visit struct {
 	kind            int
 	shopper, target int
 	product, units  int
 }
 
-// sender makes requests for whoever's turn it is, over connections of its own.
+// sender is a worker with its own connections. It sends requests on behalf of any shopper.
 type sender struct {
 	*shop
-	clients      []*driver.Client // by target
+	clients      []*driver.Client // indexed by target
 	source       *rand.PCG
 	random       *rand.Rand
 	header       []driver.Field
-	durabilities map[string]int64 // writes by the Cart-Durability of their answers
+	durabilities map[string]int64 // number of writes for each Cart-Durability response header
 }
 
-// senders returns n senders. Close their clients after use.
+// senders returns n senders. The caller must close them.
 func (s *shop) senders(n int, timeout time.Duration) []*sender {
 	all := make([]*sender, n)
 	for i := range all {
@@ -53,7 +53,7 @@ func (s *sender) close() {
 	}
 }
 
-// plan returns what request n is.
+// plan derives request n from the seed and n alone.
 func (s *sender) plan(n uint64) visit {
 	s.source.Seed(s.Seed, s.first+n)
 	v := visit{kind: s.kinds.draw(s.random), shopper: s.shopperOdds.draw(s.random)}
@@ -66,7 +66,7 @@ func (s *sender) plan(n uint64) visit {
 	return v
 }
 
-// do makes request n.
+// do sends request n.
 func (s *sender) do(n uint64) driver.Outcome {
 	v := s.plan(n)
 	sh := &s.shoppers[v.shopper]
@@ -106,7 +106,7 @@ func (s *sender) do(n uint64) driver.Outcome {
 	return outcome
 }
 
-// begin begins the header of a request.
+// begin resets s.header to the headers that every request has.
 func (s *sender) begin(body string) {
 	s.header = append(s.header[:0], s.servers.Fields...)
 	if body != "" {
@@ -120,7 +120,7 @@ func (s *sender) add(name, value string) {
 	}
 }
 
-// send sends a request once, and tells what became of it, and more of that where it went wrong.
+// send sends a request once and classifies the response. If the request failed, detail explains why.
 func (s *sender) send(kind, target int, q driver.Request) (a driver.Response, o driver.Outcome, detail string) {
 	o.Kind, o.Target = kind, target
 	a, err := s.clients[target].Do(q)
@@ -136,13 +136,13 @@ func (s *sender) send(kind, target int, q driver.Request) (a driver.Response, o 
 	}
 	name, detail := cartclient.ParseProblem(a.Header, a.Body)
 	if kind == result.Remove && name == "line-item-not-found" {
-		return a, o, "" // the shopper has removed it before
+		return a, o, "" // not a failure: the shopper had already removed the line
 	}
 	o.Problem = strings.TrimSpace(strconv.Itoa(a.Status) + " " + name)
 	return a, o, detail
 }
 
-// create gives a shopper a new cart with a unit of each of its products.
+// create gives a shopper a new cart with one unit of each of its products.
 func (s *sender) create(sh *shopper, target int) (driver.Outcome, error) {
 	lines := make([]string, len(sh.products))
 	for i, p := range sh.products {
@@ -170,7 +170,7 @@ func (s *sender) create(sh *shopper, target int) (driver.Outcome, error) {
 	return outcome, nil
 }
 
-// refusedCart says why a target made no cart, and what to do.
+// createError explains why a target did not create a cart, and suggests a remedy if it knows one.
 func createError(target, problem, detail string) error {
 	if problem == "404" {
 		return fmt.Errorf("%s returns 404 for /v1/carts: is this the address of cartd's API?", target)

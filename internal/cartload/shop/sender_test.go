@@ -9,12 +9,12 @@ import (
 	"cartd/internal/cartload/result"
 )
 
-// TestPlan: what numbers that follow each other draw is as if they did not.
+// Consecutive request numbers must give statistically independent choices.
 func TestPlan(t *testing.T) {
 	o := Options{Carts: 10, MinLines: 1, MaxLines: 1, CartWrites: 1, Products: 10, Mix: []float64{2, 1, 1, 0, 0}, Weights: []float64{1}, Seed: 3}
 	s := newShop(o, endpoint.Servers{Regions: []endpoint.Region{{Targets: []string{"http://a"}}}}).senders(1, time.Second)[0]
 	const n = 200_000
-	var both [3][10]float64 // by kind and shopper
+	var both [3][10]float64 // counts by kind and shopper
 	for i := range uint64(n) {
 		v := s.plan(i)
 		both[v.kind][v.shopper]++

@@ -12,13 +12,13 @@ import (
 	"cartd/internal/cartload/display"
 )
 
-// opening is the time in which every shopper gets a cart.
+// setup is the phase before the first load, in which every shopper gets a cart.
 type setup struct {
 	shop *shop
-	next atomic.Int64 // shopper
+	next atomic.Int64 // index of the next shopper
 }
 
-// run returns when all have one, or with the first reason why one has not.
+// run creates all shoppers' carts in parallel. It returns the first error.
 func (o *setup) run(ctx context.Context, senders []*sender) error {
 	all, ctx := errgroup.WithContext(ctx)
 	for _, snd := range senders {
@@ -37,13 +37,14 @@ func (o *setup) run(ctx context.Context, senders []*sender) error {
 	return all.Wait()
 }
 
-// A first cart is asked for so many times, and for so many timeouts, at most.
+// Creating a first cart is limited to this many attempts, and to this multiple of the request timeout.
 const (
 	setupAttempts = 20
 	setupTimeouts = 3
 )
 
-// welcome gives a shopper its first cart. Nothing is measured yet, so it asks again: servers that fail now and then are worth a run.
+// createFirstCart creates a shopper's first cart. Unlike measured requests, it retries, so that a server with
+// occasional failures can still be measured.
 func (s *sender) createFirstCart(ctx context.Context, sh *shopper) error {
 	began := time.Now()
 	for attempt := 1; ; attempt++ {

@@ -1,5 +1,5 @@
-// Package shop has the shoppers of a load. [Open] gives each a cart; then each request of [Generator.Run] is one that a shopper
-// makes, drawn by its number and sent once.
+// Package shop simulates the shoppers of a load test. [Open] creates a cart for each shopper. [Generator.Run] then
+// derives each request from its sequence number and sends it once, without retries.
 package shop
 
 import (
@@ -12,52 +12,53 @@ import (
 	"cartd/internal/cartload/endpoint"
 )
 
-// currency is that of all carts.
+// currency is the currency of all carts.
 const currency = "GBP"
 
-// Options say what is in a shop, and what its shoppers do.
+// Options describe the products, the carts and the shoppers' behavior.
 type Options struct {
-	Carts       int // at a time: each has a shopper
-	MinLines    int // of a cart
+	Carts       int // number of carts in use, one per shopper
+	MinLines    int // fewest lines in a new cart
 	MaxLines    int
 	CartWrites  int
 	Products    int
 	ProductSkew float64
 	CartSkew    float64
-	Mix         []float64 // weight of each visit
-	Weights     []float64 // of each region
+	Mix         []float64 // weight of each kind of request
+	Weights     []float64 // weight of each region
 	Roaming     bool
 	Prices      bool
 	Seed        uint64
 
-	Connections int           // requests at a time
-	Timeout     time.Duration // of an answer
+	Connections int           // maximum concurrent requests
+	Timeout     time.Duration // limit for the wait for a connection, and again for the response
 }
 
-// shop is carts and their shoppers. What they do follows from the seed and the number of the request alone, whoever makes it.
+// shop holds the shoppers and their carts. Each request depends only on the seed and its number, not on the worker that
+// sends it.
 type shop struct {
 	Options
 	servers  endpoint.Servers
 	targets  []string
-	regions  [][]int // the targets of each
+	regions  [][]int // target indexes per region
 	shoppers []shopper
 
 	kinds, shopperOdds, productOdds, regionOdds distribution
-	// first is the number of the first request of the present load. Each load has numbers of its own.
+	// first is the number of the current load's first request. Each load uses a separate range of numbers.
 	first uint64
 }
 
-// shopper has one cart after the other, of the same products.
+// shopper uses a succession of carts, always with the same products.
 type shopper struct {
-	target   int // unless it roams
+	target   int // ignored if shoppers roam
 	products []int
 	cart     atomic.Pointer[activeCart]
 }
 
-// basket is a cart that was created.
+// activeCart is a shopper's current cart.
 type activeCart struct {
 	path, token string
-	context     atomic.Pointer[string] // of the last answer
+	context     atomic.Pointer[string] // Cart-Context of the last response
 	writes      atomic.Int64
 }
 
@@ -75,12 +76,13 @@ func newShop(o Options, at endpoint.Servers) *shop {
 		}
 		s.regions = append(s.regions, targets)
 	}
-	random := rand.New(rand.NewPCG(o.Seed, 1<<63)) // no request has that number
+	random := rand.New(rand.NewPCG(o.Seed, 1<<63)) // a stream number that no request uses
 	for i := range s.shoppers {
 		sh := &s.shoppers[i]
 		sh.target = s.drawTarget(random)
 		for lines := o.MinLines + random.IntN(o.MaxLines-o.MinLines+1); len(sh.products) < lines; {
-			// Where the most popular ones are in the cart already, drawing one that is not may take long.
+			// Step to the next unused product instead of drawing again, which could take long once the popular ones are
+			// in the cart.
 			p := s.productOdds.draw(random)
 			for slices.Contains(sh.products, p) {
 				p = (p + 1) % o.Products
@@ -91,13 +93,13 @@ func newShop(o Options, at endpoint.Servers) *shop {
 	return s
 }
 
-// place draws a target.
+// drawTarget picks a region by weight, and then a random target in it.
 func (s *shop) drawTarget(random *rand.Rand) int {
 	targets := s.regions[s.regionOdds.draw(random)]
 	return targets[random.IntN(len(targets))]
 }
 
-// line is the fields of a line of a cart, in JSON.
+// line returns the JSON fields of a cart line, without the enclosing braces.
 func (s *shop) line(product, units int) string {
 	line := `"sku":"` + sku(product) + `","quantity":` + strconv.Itoa(units)
 	if s.Prices {

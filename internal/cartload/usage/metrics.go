@@ -19,7 +19,8 @@ const (
 	maxMetrics    = 16 << 20 // bytes
 )
 
-// Remote is a node that tells of itself at /metrics. admin is its --admin-listen, as a URL or HOST:PORT.
+// Remote returns a source that scrapes a node's /metrics. admin is the node's --admin-listen address, as a URL or
+// HOST:PORT.
 func Remote(admin string, roots *x509.CertPool) (Source, error) {
 	address := strings.TrimSuffix(strings.TrimRight(admin, "/"), "/metrics")
 	if !strings.Contains(address, "://") {

@@ -13,7 +13,7 @@ import (
 	"github.com/prometheus/procfs"
 )
 
-// usageOf returns the CPU time of a process so far, user and system, and its resident memory.
+// usageOf returns a process's total CPU time, user plus system, and its resident memory.
 func usageOf(pid int) (u Process, err error) {
 	p, err := procfs.NewProc(pid)
 	if err != nil {
@@ -27,7 +27,7 @@ func usageOf(pid int) (u Process, err error) {
 	return u, err
 }
 
-// processor returns the model of this machine's, or nothing.
+// processor returns this machine's CPU model, or "" if it is unknown.
 func processor() string {
 	if fs, err := procfs.NewDefaultFS(); err == nil {
 		if all, err := fs.CPUInfo(); err == nil && len(all) > 0 {
@@ -37,7 +37,8 @@ func processor() string {
 	return ""
 }
 
-// serversHere returns the processes that listen where targets are, as far as these are on this machine and may be looked at.
+// serversHere returns the pids of the local processes that listen at the targets. It omits processes that the user may
+// not inspect.
 func serversHere(targets []string) (pids []int) {
 	fs, err := procfs.NewDefaultFS()
 	if err != nil {
@@ -71,7 +72,7 @@ func serversHere(targets []string) (pids []int) {
 	return pids
 }
 
-// addresses returns those of a target's addresses that this machine has.
+// addresses resolves a target and returns the addresses that belong to this machine.
 func addresses(target string) (here []net.TCPAddr) {
 	u, err := url.Parse(target)
 	if err != nil {

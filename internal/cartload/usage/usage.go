@@ -1,4 +1,4 @@
-// Package usage reads the CPU time, memory and version of processes, on this machine or from their metrics.
+// Package usage reads the CPU time, memory and version of processes, either locally or from their metrics.
 package usage
 
 import (
@@ -10,20 +10,20 @@ import (
 	"sync"
 )
 
-// Process is what a process needed.
+// Process holds the resource use of one process.
 type Process struct {
-	PID        int     `json:"pid"`  // 0: it is known by its metrics
-	Name       string  `json:"name"` // of the program, or the address of its metrics
+	PID        int     `json:"pid"`  // 0 if the figures come from metrics
+	Name       string  `json:"name"` // the program name, or the address of its metrics
 	Version    string  `json:"version,omitempty"`
-	CPUSeconds float64 `json:"cpu_seconds"`               // user and system
-	PerRequest float64 `json:"cpu_us_per_request"`        // of those answered
-	Memory     int64   `json:"resident_memory,omitempty"` // bytes, at the end
-	Unknown    string  `json:"unknown,omitempty"`         // why there are no figures
+	CPUSeconds float64 `json:"cpu_seconds"`               // user plus system
+	PerRequest float64 `json:"cpu_us_per_request"`        // CPU time per successful request
+	Memory     int64   `json:"resident_memory,omitempty"` // bytes at the end of the load
+	Unknown    string  `json:"unknown,omitempty"`         // why the figures are missing, if they are
 
-	started float64 // in any unit: it tells a restart
+	started float64 // start time in any unit, used only to detect a restart
 }
 
-// Label names a server in a table.
+// Label returns the process's name for a table.
 func (p Process) Label() string {
 	if p.PID == 0 {
 		return p.Name
@@ -31,10 +31,10 @@ func (p Process) Label() string {
 	return fmt.Sprintf("%s %d", p.Name, p.PID)
 }
 
-// Processes are the generator, which comes first, and the servers.
+// Processes lists the generator first, and then the servers.
 type Processes []Process
 
-// Generator returns its CPU time for a request in microseconds, or 0 if that is not known.
+// Generator returns the generator's CPU time per request in microseconds, or 0 if it is unknown.
 func (all Processes) Generator() float64 {
 	if len(all) == 0 {
 		return 0
@@ -42,7 +42,7 @@ func (all Processes) Generator() float64 {
 	return all[0].PerRequest
 }
 
-// Servers returns their CPU time for a request in microseconds, or 0 unless that of each is known.
+// Servers returns the servers' total CPU time per request in microseconds, or 0 if any server's is unknown.
 func (all Processes) Servers() (us float64) {
 	for _, p := range all[min(1, len(all)):] {
 		if p.Unknown != "" {
@@ -53,17 +53,17 @@ func (all Processes) Servers() (us float64) {
 	return us
 }
 
-// Divide works out the CPU time for each of so many requests.
+// Divide sets each process's PerRequest, given the number of requests.
 func (all Processes) Divide(requests int64) {
 	for i := range all {
 		all[i].PerRequest = all[i].CPUSeconds / float64(max(1, requests)) * 1e6
 	}
 }
 
-// Source reads what a process has needed since it started.
+// Source reads a process's resource use since it started.
 type Source func() (Process, error)
 
-// Local is a process of this machine.
+// Local returns a source for a process on this machine.
 func Local(pid int) Source {
 	return func() (Process, error) {
 		p, err := usageOf(pid)
@@ -74,7 +74,8 @@ func Local(pid int) Source {
 	}
 }
 
-// Listening returns the processes of this machine that listen at targets, as far as they may be looked at.
+// Listening returns sources for the local processes that listen at the targets. It omits processes that the user may
+// not inspect.
 func Listening(targets []string) (sources []Source) {
 	for _, pid := range serversHere(targets) {
 		sources = append(sources, Local(pid))
@@ -82,7 +83,8 @@ func Listening(targets []string) (sources []Source) {
 	return sources
 }
 
-// Watch reads the generator and the servers. The function that it returns reads them again, and tells what they needed meanwhile.
+// Watch reads the resource use of the generator and the sources. The returned function reads it again and returns the
+// difference.
 func Watch(sources []Source) func() Processes {
 	sources = append([]Source{Local(os.Getpid())}, sources...)
 	before := readAll(sources)
@@ -102,7 +104,7 @@ func Watch(sources []Source) func() Processes {
 	}
 }
 
-// readAll reads all at once, so that a slow one does not add to the time of the others.
+// readAll reads all sources concurrently, so that a slow one does not delay the readings of the others.
 func readAll(sources []Source) Processes {
 	all := make(Processes, len(sources))
 	var reading sync.WaitGroup
@@ -118,8 +120,8 @@ func readAll(sources []Source) Processes {
 	return all
 }
 
-// Machine describes the one that the generator runs on.
+// Machine describes the generator's machine: host name, platform and CPU.
 func Machine() string {
-	host, _ := os.Hostname() // the rest is worth telling without
+	host, _ := os.Hostname() // the description is useful even without a host name
 	return strings.TrimSpace(fmt.Sprintf("%s %s/%s, %d cores %s", host, runtime.GOOS, runtime.GOARCH, runtime.NumCPU(), processor()))
 }

@@ -11,7 +11,8 @@ import (
 
 var trials = flag.Int("trials", 3, "number of trials for each kind of damage")
 
-// TestPlantedDamageIsFound: one write is damaged, at another point in each trial, while clients go on writing over it.
+// Each trial damages one write, at a different point, while the clients keep writing to the same cart. The verification
+// must find it.
 func TestPlantedDamageIsFound(t *testing.T) {
 	for name, damage := range map[string]fakecart.Damage{"intact": fakecart.Intact, "lost": fakecart.Lost, "doubled": fakecart.Doubled, "undone": fakecart.Undone} {
 		for trial := range *trials {

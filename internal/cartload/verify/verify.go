@@ -1,5 +1,5 @@
-// Package verify has clients write to carts and keep a ledger, and compares that with the carts in the end. The clients, their
-// ledger and its audit are those of package checker.
+// Package verify adapts package checker to cartload. It runs clients that record a history of their writes, reports
+// their progress, and converts the final audit into a result.
 package verify
 
 import (
@@ -18,33 +18,33 @@ import (
 	"cartd/internal/cartload/result"
 )
 
-// followed is how many carts a verification follows by their events at a time.
+// followed is the number of carts whose event streams are read to measure convergence lag.
 const followed = 8
 
-// Options say who writes, and for how long.
+// Options configure a verification.
 type Options struct {
 	Duration    time.Duration
-	Writes      int64 // acknowledged ones after which it ends before its time; or 0
+	Writes      int64 // stop early after this many acknowledged writes; 0 means no limit
 	Clients     int
 	Carts       int
-	Rest        time.Duration // of a client between two operations, on average
-	Timeout     time.Duration // of an attempt
+	Rest        time.Duration // mean pause between a client's operations
+	Timeout     time.Duration // limit for one attempt
 	RetryFor    time.Duration
 	FollowReady bool
-	Converge    time.Duration // that targets have to show the same
-	Seed        uint64        // 0: a new one
+	Converge    time.Duration // how long the targets may take to converge
+	Seed        uint64        // 0 picks a random seed
 }
 
 // Verifier are clients at work that keep a ledger.
 type Verifier struct {
-	Lags *meter.Lags // nil: there is one target
+	Lags *meter.Lags // nil if there is only one target
 
 	clients *checker.Run
 	options Options
 	began   time.Time
 }
 
-// Start sets clients to work. Stop them after use.
+// Start creates the carts and starts the clients. The caller must call Stop.
 func Start(ctx context.Context, at endpoint.Servers, v Options) (w *Verifier, err error) {
 	t := at.Transport(v.Clients)
 	o := checker.Options{
@@ -68,10 +68,10 @@ func Start(ctx context.Context, at endpoint.Servers, v Options) (w *Verifier, er
 	return w, nil
 }
 
-// Stop returns when the clients have ended. It may be called again.
+// Stop stops the clients and waits for them. It may be called more than once.
 func (w *Verifier) Stop() { w.clients.Stop() }
 
-// Await returns when the clients have written for long enough, or when ctx ends.
+// Await blocks until the configured duration or number of writes is reached, or ctx ends.
 func (w *Verifier) Await(ctx context.Context) {
 	over := time.After(w.options.Duration)
 	ticker := time.NewTicker(10 * time.Millisecond)
@@ -87,7 +87,7 @@ func (w *Verifier) Await(ctx context.Context) {
 	}
 }
 
-// Position says how far they are.
+// Position returns the progress, in writes if there is a write limit and in seconds otherwise.
 func (w *Verifier) Position() (done, all int64) {
 	if w.options.Writes > 0 {
 		return w.clients.Totals().Acknowledged, w.options.Writes
@@ -95,14 +95,14 @@ func (w *Verifier) Position() (done, all int64) {
 	return int64(min(time.Since(w.began), w.options.Duration).Seconds()), int64(w.options.Duration.Seconds())
 }
 
-// Text says what they have done so far.
+// Text summarizes the clients' work so far in one line.
 func (w *Verifier) Text() string {
 	t := w.clients.Totals()
 	return fmt.Sprintf("%s writes acknowledged, %s reads, %s retries, %s invalid or stale responses",
 		display.Thousands(t.Acknowledged), display.Thousands(t.Reads), display.Thousands(display.Sum(t.Retries)), display.Thousands(t.Wrong+t.Sessions))
 }
 
-// Details says how the convergence lag is so far.
+// Details returns a line about the convergence lag so far, if it is measured.
 func (w *Verifier) Details() []string {
 	if w.Lags == nil {
 		return nil
@@ -110,7 +110,7 @@ func (w *Verifier) Details() []string {
 	return []string{"  " + w.Lags.Text()}
 }
 
-// Audit stops the clients, and compares what all targets show with the ledger.
+// Audit stops the clients and compares the carts on all targets with the history.
 func (w *Verifier) Audit(ctx context.Context) (*result.Verification, error) {
 	w.clients.Finish()
 	if ctx.Err() != nil {
@@ -135,7 +135,7 @@ func (w *Verifier) Audit(ctx context.Context) (*result.Verification, error) {
 	return z, nil
 }
 
-// WriteLedger writes all writes to a file.
+// WriteHistory writes the history of all writes to a file.
 func (w *Verifier) WriteHistory(path string) error {
 	file, err := os.Create(path)
 	if err != nil {

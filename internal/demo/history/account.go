@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// account tells, for a receipt, what each of the line's last steps did and what became of it.
+// account returns the receipt text for a line: one sentence per step, with its effect and whether it still counts.
 func (n *line) account(steps []*step) string {
 	actions := condense(steps)
 	var sentences []string
@@ -30,7 +30,7 @@ func (n *line) account(steps []*step) string {
 	return strings.Join(sentences, " ")
 }
 
-// condense makes one step of the clicks on + or − that a region made in a row, where they fared alike.
+// condense merges a region's consecutive adds, or consecutive decrements, into one step if they had the same outcome.
 func condense(steps []*step) (actions []*step) {
 	last := make(map[string]*step)
 	for _, s := range steps {
@@ -45,7 +45,8 @@ func condense(steps []*step) (actions []*step) {
 	return actions
 }
 
-// fate returns a clause for a step that does not count, or counts though another one emptied the line.
+// fate returns a clause for a step that is a duplicate or that survived a concurrent removal. For other steps it
+// returns "".
 func (n *line) fate(s *step, actions []*step) string {
 	if s.live && !n.state.Counts(s.dot) {
 		return ", a request that came twice and does not count twice"
@@ -55,7 +56,7 @@ func (n *line) fate(s *step, actions []*step) string {
 		return ""
 	}
 	outcome := "it stays"
-	if n.sum < s.n { // a decrement has taken some of it
+	if n.sum < s.n { // a decrement has offset some of these units
 		outcome = "that counts"
 	} else if s.n > 1 {
 		outcome = "they stay"
@@ -66,7 +67,7 @@ func (n *line) fate(s *step, actions []*step) string {
 	return fmt.Sprintf(", which %s had not seen, so %s", actions[i].place, outcome)
 }
 
-// addition does the sum where several deeds count.
+// addition returns a sentence with the line's sum, or "" if fewer than two actions contribute to it.
 func (n *line) addition(actions []*step) string {
 	var terms []int64
 	earlier := n.sum

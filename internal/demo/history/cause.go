@@ -7,16 +7,16 @@ import (
 	"cartd/crdt"
 )
 
-// Cause is why an event was made that no shopper asked for.
+// Cause is the reason for an event that no shopper requested directly.
 type Cause string
 
-// The causes of events.
+// The possible causes.
 const (
-	Login Cause = "login" // it came with a guest's cart
-	Sale  Cause = "sale"  // it took out what was bought
+	Login Cause = "login" // the event came from a guest cart in a login merge
+	Sale  Cause = "sale"  // the event cleared sold entries
 )
 
-// Sold takes note that what a cart holds is being bought, which a node then takes out.
+// Sold records that the cart's current contents are being sold, so that their later removal is attributed to the sale.
 func (r *Recorder) Sold(id cart.ID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -25,23 +25,24 @@ func (r *Recorder) Sold(id cart.ID) {
 	}
 }
 
-// clearsSale reports whether a step took out nothing but what was there at a sale, and under no key of a client's.
+// clearsSale reports whether s is a removal without an idempotency key that canceled only sold entries.
 func (s *step) clearsSale() bool {
 	return s.removes() && s.operation == crdt.OperationID{} &&
 		!slices.ContainsFunc(s.canceled, func(d crdt.Dot) bool { return !s.request.sold.Has(d) })
 }
 
-// soldBefore reports whether a step repeats the clearing of a sale, which any number of regions may do.
+// soldBefore reports whether s repeats the clearing of a sale. Any number of regions may clear the same sale.
 func (tl *timeline) soldBefore(s *step) bool {
 	return s.cause == Sale && slices.ContainsFunc(tl.steps, func(t *step) bool { return t.cause == Sale && slices.Equal(t.canceled, s.canceled) })
 }
 
-// merges reports whether a request brought events of a guest's cart into the state s.
+// merges reports whether the request brought a guest cart's events into the state s.
 func (q *request) merges(s *crdt.State) bool {
 	return slices.ContainsFunc(q.delta.VV, func(last crdt.Dot) bool { return q.made(last) && s.Origin(last.Replica) != "" })
 }
 
-// brought returns the steps of a login merge: the guest's entries that no other merge has brought, and what it took out.
+// mergeSteps returns the steps of a login merge: the guest entries that no earlier merge brought in, and the merge's
+// removals.
 func (tl *timeline) mergeSteps(q *request) (steps []*step) {
 	for _, l := range q.delta.Lines {
 		for _, e := range l.Counter {

@@ -1,25 +1,26 @@
-// Package history tells why a cart is as it is: who did what, when and where, what each had seen, and what became of it.
+// Package history explains a cart's state: which events made it, when and where they happened, which events each author
+// had seen, and whether each still counts.
 //
-// A [Recorder] listens to the nodes of a demonstration, all of which run in one process: to each delta that one of them
-// makes ([Recorder.Replicator]) and to each that arrives at one ([Recorder.Carts]). There is one clock, so the order in
-// which deltas are made is one in which each comes after all that its author had seen. That is what makes a history of
-// them ([Recorder.History]): they are merged in this order, and what a line holds after each is what all nodes together
-// knew then.
+// A [Recorder] observes the demo's nodes, which all run in one process. It sees each delta that a node creates
+// ([Recorder.Replicator]) and each delta that a node receives ([Recorder.Carts]). All nodes share one clock, so
+// creation order is a causal order. [Recorder.History] joins the deltas in that order. A line's quantity after each
+// delta is therefore the combined knowledge of all nodes at that time.
 //
 // # What an author had seen
 //
-// The base of a delta says what is needed to join it, which for an add is little. So the recorder follows the version
-// vector of each node, from what it made and what arrived there. A client may have seen less than its node: where it set
-// or removed a line and something of that stayed, it had not seen what stayed.
+// A delta's base lists only the events needed to join it, and an add needs few. The recorder therefore tracks each
+// node's version vector from the deltas that the node created and received. A client may have seen less than its node.
+// If an entry survived a client's set or removal, the client had not seen that entry.
 //
 // # Receipts
 //
-// A [Receipt] is about the events between two versions that all regions had, where several of them wrote in between: what each line
-// held before and after, why, and what it would hold if the last save won.
+// A [Receipt] covers the events between two versions that all regions had, if several regions wrote concurrently in
+// between. For each line it gives the quantity before and after, the reason, and the quantity that last-writer-wins on
+// the whole cart would give.
 //
-// # What is told
+// # Limits
 //
-// An event of which only its author knows is not told yet: no node shows it, and it may be lost. Deltas say what happened
-// to a cart, not which command was called: the clear of a cart of one line is a remove; what found nothing to do, or was
-// undone in the same request, is left out.
+// An event that only its author has is not reported yet, because no node shows it and it may still be lost. Deltas
+// record effects, not commands. Clearing a cart with one line therefore appears as a removal. A command that had no
+// effect, or was undone in the same request, is omitted.
 package history

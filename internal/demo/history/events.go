@@ -8,7 +8,7 @@ import (
 	"cartd/crdt"
 )
 
-// tell tells what is known of a cart, and whether nothing is missing that its events need.
+// history builds the cart's History. whole is false if a recorded event depends on events that the record lacks.
 func (r *record) history(id cart.ID, o Options) (h *History, whole bool) {
 	tl, whole := r.replay(o)
 	h = &History{CartID: id.String(), Events: []Event{}, Lines: []Line{}, Receipt: tl.receipt()}
@@ -55,7 +55,8 @@ func (tl *timeline) event(i int, s *step) Event {
 	return e
 }
 
-// parents returns the events that the author of a step had seen, without those that others of them had seen.
+// parents returns the ids of the direct causal predecessors of step i: the events that its author had seen, minus those
+// that another of these events had seen.
 func (tl *timeline) parents(i int) []string {
 	s := tl.steps[i]
 	ids := []string{}
@@ -66,7 +67,7 @@ func (tl *timeline) parents(i int) []string {
 			continue
 		}
 		past := t.saw
-		for ; ; k-- { // an event may be of several steps
+		for ; ; k-- { // one event may have several steps
 			ids = append(ids, tl.steps[k].id)
 			if k == 0 || tl.steps[k-1].dot != t.dot {
 				break

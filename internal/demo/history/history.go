@@ -2,18 +2,18 @@ package history
 
 import "time"
 
-// History is why a cart is as it is.
+// History explains a cart's current state.
 type History struct {
 	CartID string `json:"cart_id"`
-	// Earlier is how many events came before those that are told of. What they did is in the quantities all the same.
+	// Earlier is the number of events before those in Events. The quantities still include their effects.
 	Earlier uint64  `json:"earlier"`
-	Events  []Event `json:"events"` // in the order in which they were made
-	Lines   []Line  `json:"lines"`  // in the order in which they were first added; removed ones, too
-	// Receipt is that of the last time that regions changed the cart without knowing of each other, or null.
+	Events  []Event `json:"events"` // in creation order
+	Lines   []Line  `json:"lines"`  // in the order they were first added, including removed lines
+	// Receipt describes the most recent concurrent changes in different regions. It is nil if there were none.
 	Receipt *Receipt `json:"receipt"`
 }
 
-// Event is what one command did to one line, or to the cart as a whole. Its name is REPLICA:SEQ; where a command touched
+// Event is the effect of one command on one line or on the whole cart. Its ID is REPLICA:SEQ. If a command touched
 // several lines, the further events are REPLICA:SEQ/1 and so on.
 type Event struct {
 	ID            string           `json:"id"`
@@ -22,18 +22,18 @@ type Event struct {
 	At            time.Time        `json:"at"`
 	Kind          Kind             `json:"kind"`
 	Cause         Cause            `json:"cause,omitempty"`
-	LineItemID    *string          `json:"line_item_id"`   // null: the whole cart
-	Quantity      int64            `json:"quantity"`       // units that it added, set, or took off
-	After         []string         `json:"after"`          // the latest events that its author had seen
-	Cancels       []string         `json:"cancels"`        // the events whose units it took out
-	CancelledBy   []string         `json:"cancelled_by"`   // the events that took out its units
-	AliasOf       *string          `json:"alias_of"`       // the first event under the same Idempotency-Key
-	Counts        bool             `json:"counts"`         // whether the cart is as it is because of it
-	QuantityAfter int64            `json:"quantity_after"` // of the line, with this event and all before it merged
-	Seen          map[string]int64 `json:"seen"`           // by region: milliseconds after At when it first had the event
+	LineItemID    *string          `json:"line_item_id"`   // null if the event concerns the whole cart
+	Quantity      int64            `json:"quantity"`       // units added, set or subtracted
+	After         []string         `json:"after"`          // the latest events that the author had seen
+	Cancels       []string         `json:"cancels"`        // the events whose entries this event canceled
+	CancelledBy   []string         `json:"cancelled_by"`   // the events that canceled this event's entry
+	AliasOf       *string          `json:"alias_of"`       // the first event with the same Idempotency-Key
+	Counts        bool             `json:"counts"`         // whether the event contributes to the current state
+	QuantityAfter int64            `json:"quantity_after"` // the line's quantity after joining this event and all earlier ones
+	Seen          map[string]int64 `json:"seen"`           // for each region, milliseconds from At until the event arrived
 }
 
-// Kind is what an event does.
+// Kind is the type of an event.
 type Kind string
 
 // The kinds of events.
@@ -42,18 +42,18 @@ const (
 	Add       Kind = "add"
 	Set       Kind = "set"
 	Decrement Kind = "decrement"
-	Remove    Kind = "remove" // of one line, be it by a clear
-	Clear     Kind = "clear"  // of several lines
-	Retry     Kind = "retry"  // of the event that it is an alias of
+	Remove    Kind = "remove" // removes one line, even if the command was a clear
+	Clear     Kind = "clear"  // removes several lines
+	Retry     Kind = "retry"  // repeats the event named by AliasOf
 	Code      Kind = "code"
 	Update    Kind = "update"
 	Erase     Kind = "erase"
 )
 
-// Line is why a line has the quantity that it has.
+// Line gives a line's quantity and a sentence that explains it.
 type Line struct {
 	LineItemID string `json:"line_item_id"`
 	SKU        string `json:"sku"`
-	Quantity   int64  `json:"quantity"` // 0: it was removed
+	Quantity   int64  `json:"quantity"` // 0 if the line was removed
 	Sentence   string `json:"sentence"`
 }

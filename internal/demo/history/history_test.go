@@ -20,7 +20,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// TestEvents tells one history in full.
+// TestEvents checks every field of one complete history.
 func TestEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
@@ -64,7 +64,7 @@ func TestEvents(t *testing.T) {
 	})
 }
 
-// TestUnsafe: what only its author has is not told, and gone when the author is.
+// An event that only its author has is not reported until another node receives it.
 func TestUnsafe(t *testing.T) {
 	w := newWorld(t)
 	w.play("eu-1 create; eu-1 add 2; sync; us-1 add 5; us-1 remove; eu-1 add 1; eu-1 to ap-1")
@@ -77,7 +77,7 @@ func TestUnsafe(t *testing.T) {
 	}
 }
 
-// TestLate: of a cart that was not recorded from its beginning, what came before is in the quantities.
+// If recording starts late, the quantities still include the earlier events.
 func TestLate(t *testing.T) {
 	w := newWorld(t)
 	recorder := w.recorder
@@ -112,7 +112,7 @@ func TestUnknown(t *testing.T) {
 	}
 }
 
-// TestBounds: carts that nobody asks for go, and of the others only the latest requests are told.
+// The recorder evicts carts that the page never requested, and keeps only the latest requests of the others.
 func TestBounds(t *testing.T) {
 	w := newWorld(t)
 	for range 2 * maxRecent {
@@ -146,7 +146,7 @@ func TestBounds(t *testing.T) {
 	}
 }
 
-// TestAny plays scripts that nobody thought of: the history ends where the cart does, and has a sentence for each line.
+// For any script, the history must end at the cart's real quantities and have a sentence for each line.
 func TestRandomScripts(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		w := newWorld(t)
@@ -187,7 +187,7 @@ func TestRandomScripts(t *testing.T) {
 	})
 }
 
-// TestAtOnce has everything called at once, for the race detector.
+// TestConcurrentUse calls the recorder from many goroutines, for the race detector.
 func TestConcurrentUse(t *testing.T) {
 	recorder := New(Options{Regions: regions, States: func(context.Context, cart.ID) (map[string][]byte, error) { return nil, nil }})
 	var working sync.WaitGroup
@@ -207,7 +207,7 @@ func TestConcurrentUse(t *testing.T) {
 	working.Wait()
 }
 
-// TestOfRegion: a region is told only what it has, also where the record began while regions were apart.
+// A region's history has only the events that reached it, even if recording started during a partition.
 func TestOfRegion(t *testing.T) {
 	for _, late := range []bool{false, true} {
 		w := newWorld(t)
@@ -223,7 +223,7 @@ func TestOfRegion(t *testing.T) {
 	}
 }
 
-// TestSale: what leaves the cart because it was bought is told once, and not as a shopper's removal.
+// The clearing of a sale is reported once, and not as a shopper's removal.
 func TestSale(t *testing.T) {
 	w := newWorld(t)
 	w.play("eu-1 create; eu-1 add 2; sync")

@@ -5,13 +5,14 @@ import (
 	"cartd/gossip/replication"
 )
 
-// Replicator returns a replicator that tells the recorder what a node makes, and what it is answered.
+// Replicator wraps a node's replicator so that the recorder sees the deltas that the node creates and the payloads that
+// it fetches.
 func (r *Recorder) Replicator(node string, next *replication.Core) cart.Replicator {
 	return &replicator{next, r, node}
 }
 
 type replicator struct {
-	*replication.Core // not the interface, which would hide the optional methods that the service looks for
+	*replication.Core // the concrete type, because an interface would hide the optional methods that the service looks for
 
 	recorder *Recorder
 	node     string
@@ -31,7 +32,7 @@ func (p *replicator) Fetch(id [16]byte, lacking bool, answer func(payloads [][]b
 	})
 }
 
-// Carts returns carts that tell the recorder what arrives at a node.
+// Carts wraps a node's carts so that the recorder sees the payloads that the node receives.
 func (r *Recorder) Carts(node string, next replication.Carts) replication.Carts {
 	return &carts{next, r, node}
 }

@@ -8,25 +8,25 @@ import (
 	"cartd/crdt"
 )
 
-// Receipt tells what became of changes that regions made without knowing of each other's.
+// Receipt explains how concurrent changes in different regions were merged.
 type Receipt struct {
-	Events []string      `json:"events"` // from the last version that all had to the next
-	Lines  []ReceiptLine `json:"lines"`  // first those that more than one side changed
-	// LastSave is the region that wrote last: its cart would be kept if each write saved the whole cart over the one before.
+	Events []string      `json:"events"` // ids of the events between two versions that all regions had
+	Lines  []ReceiptLine `json:"lines"`  // lines with concurrent changes come first
+	// LastSave is the region that wrote last. Its version would win if every write overwrote the whole cart.
 	LastSave string `json:"last_save"`
 }
 
-// ReceiptLine is what became of one line.
+// ReceiptLine explains the merge result for one line.
 type ReceiptLine struct {
 	LineItemID string `json:"line_item_id"`
 	SKU        string `json:"sku"`
 	Before     int64  `json:"before"`
 	After      int64  `json:"after"`
 	Reason     string `json:"reason"`
-	LastSave   int64  `json:"last_save"` // in place of After, if the last save won
+	LastSave   int64  `json:"last_save"` // the value that After would have if the last save won
 }
 
-// receipt returns that of the latest time that regions were apart, or nil.
+// receipt returns the receipt for the most recent divergence between regions, or nil if there was none.
 func (tl *timeline) receipt() *Receipt {
 	from, to := tl.lastDivergence()
 	if from == to {
@@ -62,7 +62,8 @@ func (tl *timeline) receipt() *Receipt {
 	return r
 }
 
-// lastDivergence returns the last run of steps that is contested. A run ends where all later steps follow all earlier ones.
+// lastDivergence returns the bounds of the last contested run of steps. Runs are split at points where every later step
+// follows every earlier one.
 func (tl *timeline) lastDivergence() (from, to int) {
 	for to = len(tl.steps); to > 0; to = from {
 		from = to - 1
@@ -79,10 +80,10 @@ func (tl *timeline) lastDivergence() (from, to int) {
 	return 0, 0
 }
 
-// follows reports whether the node that made s had an earlier step by then.
+// follows reports whether the node that made s already had the earlier step t.
 func (s *step) follows(t *step) bool { return s.request == t.request || s.request.saw.Has(t.dot) }
 
-// contested reports whether shoppers changed quantities in two regions that had not heard of each other's change.
+// contested reports whether the steps include concurrent quantity changes by shoppers in two regions.
 func contested(steps []*step) bool {
 	for i, s := range steps {
 		if s.byShopper() && slices.ContainsFunc(steps[:i], func(t *step) bool { return t.byShopper() && t.region != s.region && !s.follows(t) }) {
@@ -94,7 +95,7 @@ func contested(steps []*step) bool {
 
 func (s *step) byShopper() bool { return s.line != "" && s.kind != Update && s.cause == "" }
 
-// until returns the story as it was after n steps, which end a request.
+// until returns the timeline as it was after the first n steps. n must fall on a request boundary.
 func (tl *timeline) until(n int) *timeline {
 	if n == len(tl.steps) {
 		return tl
@@ -108,7 +109,8 @@ func (tl *timeline) until(n int) *timeline {
 	return then
 }
 
-// lastSave returns the steps that would be left if each saved the whole cart: the last, the last that it followed, and so on.
+// lastSave returns the steps that would survive if every write overwrote the whole cart: the last step, the latest step
+// that it follows, and so on.
 func lastSave(steps []*step) (left []*step) {
 	for _, s := range slices.Backward(steps) {
 		if len(left) == 0 || left[len(left)-1].follows(s) {
@@ -119,7 +121,7 @@ func lastSave(steps []*step) (left []*step) {
 	return left
 }
 
-// execute returns what steps make of a plain number, one after the other.
+// execute applies the steps in order to a plain quantity, without CRDT semantics.
 func execute(units int64, steps []*step) int64 {
 	for _, s := range steps {
 		switch {
@@ -134,7 +136,7 @@ func execute(units int64, steps []*step) int64 {
 	return units
 }
 
-// onLine returns the steps that changed the quantity of a line.
+// onLine returns the steps that changed the quantity of the line with the given key.
 func onLine(steps []*step, key string) []*step {
 	return slices.DeleteFunc(slices.Clone(steps), func(s *step) bool { return s.line != key || s.kind == Update })
 }

@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// TestReceipt begins with 2 of A and 1 of B. Lines read: SKU, before, after, and in brackets what the last save would leave.
+// Each case starts with 2 of A and 1 of B. An expected line gives the SKU, the quantities before and after, the
+// last-save quantity in parentheses, and the reason.
 func TestReceipt(t *testing.T) {
 	const stays = "A 2 1 (3) Europe removed 2. The United States added 1 meanwhile, which Europe had not seen, so it stays."
 	for _, c := range []struct{ script, want string }{

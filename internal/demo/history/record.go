@@ -8,39 +8,39 @@ import (
 	"cartd/crdt"
 )
 
-// record is what is kept of one cart.
+// record holds the recorded deltas of one cart.
 type record struct {
-	// start is what the events before the first request made of the cart; nil as long as that is not known.
+	// start is the cart's state before the first recorded request. It is nil while that state is unknown.
 	start    *crdt.State
-	requests []request // in the order in which they were executed
-	known    crdt.VV   // the events of start and requests
+	requests []request // in execution order
+	known    crdt.VV   // all events in start and requests
 	sold     crdt.VV   // the events before the last sale
 	erased   bool
 	nodes    map[string]*node
-	kept     bool   // somebody asked for it
-	used     uint64 // when it was last asked for or, if never, made
+	kept     bool   // the page has requested this cart
+	used     uint64 // Recorder.clock at the last request for the cart, or at its creation
 }
 
-// request is the events that one request made, as one delta.
+// request holds the delta that one API request created.
 type request struct {
 	node  string
 	at    time.Time
 	delta *crdt.Delta
-	saw   crdt.VV                  // what the node had
-	sold  crdt.VV                  // that of the record, by then
-	seen  map[string]time.Duration // by region: after at
-	// held tells that another node has it. Until then nobody is shown it, and it may be lost with its author.
+	saw   crdt.VV                  // the events that the node had at the time
+	sold  crdt.VV                  // record.sold at the time
+	seen  map[string]time.Duration // for each region, the delay after at until the delta arrived
+	// held is set once another node has the delta. Until then no reader sees it, and it may be lost with its author.
 	held bool
 }
 
-// node is what one node has of the cart.
+// node tracks which of the cart's events one node has.
 type node struct {
 	vv      crdt.VV
 	erased  bool
-	waiting []*crdt.Delta // for events that it lacks
+	waiting []*crdt.Delta // deltas whose base the node does not have yet
 }
 
-// last returns the last event of the request, or none where that erased the cart.
+// last returns the request's last event, or the zero dot if the request erased the cart.
 func (q *request) last() crdt.Dot {
 	for _, d := range q.delta.VV {
 		if d.Seq > q.delta.Base.Get(d.Replica) {
@@ -50,7 +50,7 @@ func (q *request) last() crdt.Dot {
 	return crdt.Dot{}
 }
 
-// made reports whether an event is one of the request.
+// made reports whether the request created the event dot.
 func (q *request) made(dot crdt.Dot) bool { return q.delta.VV.Has(dot) && !q.delta.Base.Has(dot) }
 
 func (r *record) node(name string) *node {
@@ -62,7 +62,8 @@ func (r *record) node(name string) *node {
 	return n
 }
 
-// authored enters a delta that a node of a region has made. What nodes send again is known.
+// authored records a delta that the named node created. It ignores a delta that is already known, since nodes resend
+// deltas.
 func (r *record) authored(name, region string, at time.Time, d *crdt.Delta) {
 	if r.known.Descends(d.VV) && !d.Erased || r.erased {
 		return
@@ -76,7 +77,7 @@ func (r *record) authored(name, region string, at time.Time, d *crdt.Delta) {
 	n.join(d)
 }
 
-// arrived enters that a node of a region took a delta from another one.
+// arrived records that the named node received a delta from another node.
 func (r *record) arrived(name, region string, at time.Time, d *crdt.Delta) {
 	n := r.node(name)
 	n.join(d)
@@ -93,10 +94,11 @@ func (r *record) arrived(name, region string, at time.Time, d *crdt.Delta) {
 	}
 }
 
-// maxWaiting bounds the deltas that a node cannot join yet: repair sends it a whole state in time.
+// maxWaiting limits the deltas that a node cannot join yet. Dropping the oldest is safe, because repair eventually
+// sends the whole state.
 const maxWaiting = 32
 
-// join makes d known to the node, and what waited for that.
+// join adds d to the node's events, along with any waiting deltas that become joinable.
 func (n *node) join(d *crdt.Delta) {
 	n.erased = n.erased || d.Erased
 	if len(n.waiting) == maxWaiting {
@@ -115,7 +117,7 @@ func (n *node) join(d *crdt.Delta) {
 	}
 }
 
-// has reports whether the node has the events of a request, be it that it cannot show them yet.
+// has reports whether the node has received a request's events, even if it cannot join them yet.
 func (n *node) has(q *request) bool {
 	if q.delta.Erased || n.erased {
 		return n.erased
@@ -126,7 +128,7 @@ func (n *node) has(q *request) bool {
 	})
 }
 
-// begin makes what nodes have of the cart its start, and forgets the requests that are part of that.
+// begin sets the start state to the join of the nodes' states, and drops the requests that it already includes.
 func (r *record) begin(states map[string]*crdt.State) {
 	r.start = new(crdt.State)
 	for name, s := range states {
@@ -138,7 +140,8 @@ func (r *record) begin(states map[string]*crdt.State) {
 	r.requests = slices.DeleteFunc(r.requests, func(q request) bool { return r.start.VV.Descends(q.delta.VV) && !q.delta.Erased })
 }
 
-// fold makes the first n requests part of the start, where that is known. What only its author had is gone by now.
+// fold drops the first n requests and joins them into the start state, if that is known. A request that still only its
+// author has is treated as lost.
 func (r *record) fold(n int) {
 	for _, q := range r.requests[:n] {
 		if r.start == nil || !q.held {
@@ -151,7 +154,7 @@ func (r *record) fold(n int) {
 	r.requests = slices.Delete(r.requests, 0, n)
 }
 
-// narrow leaves of a copy what a state has.
+// narrow restricts the record to the events in s. Call it only on a copy.
 func (r *record) narrow(s *crdt.State) {
 	if !s.VV.Descends(r.start.VV) {
 		r.start, r.requests = s, nil
@@ -159,7 +162,7 @@ func (r *record) narrow(s *crdt.State) {
 	r.requests = slices.DeleteFunc(r.requests, func(q request) bool { return !s.VV.Descends(q.delta.VV) || q.delta.Erased && !s.Erased })
 }
 
-// copy returns what can be read while r goes on.
+// copy returns a snapshot of r that can be read without the recorder's lock.
 func (r *record) copy() *record {
 	clone := &record{start: r.start, requests: slices.Clone(r.requests), known: r.known}
 	for i := range clone.requests {

@@ -9,41 +9,43 @@ import (
 	"cartd/crdt"
 )
 
-// What is kept, so that memory stays flat however many carts there are.
+// Limits that keep the recorder's memory bounded, however many carts there are.
 const (
-	maxKept        = 200 // carts that somebody asked for
-	maxRecent      = 256 // others, the latest
-	maxRequests    = 500 // of a cart
-	maxUnrequested = 16  // requests of a cart that nobody asked for: then it is none of the page's
-	// justMade is how old a cart is at most when its first delta is made. An older one is sent again.
+	maxKept        = 200 // carts that the page has requested
+	maxRecent      = 256 // other recently created carts
+	maxRequests    = 500 // requests per cart
+	maxUnrequested = 16  // requests after which a cart that the page never requested is dropped
+	// maxNewCartAge is the greatest age of a cart at its first delta. A creation delta for an older cart is being
+	// resent.
 	maxNewCartAge = time.Second
 )
 
-// Options say whom the recorder listens to.
+// Options configure a Recorder.
 type Options struct {
-	Regions map[string]string // of each node, by its name
-	Places  map[string]string // what sentences call each region: "the United States"
-	// States returns what each node that runs has of a cart that was not recorded from its beginning, by the node's name:
-	// whole states, as cart.Service.State returns them. None: there is no such cart.
+	Regions map[string]string // maps a node name to its region
+	Places  map[string]string // maps a region to its name in a sentence, such as "the United States"
+	// States returns the cart's full state on each running node, by node name, encoded as by cart.Service.State. The
+	// recorder uses it for carts that it did not record from their creation. An empty map means that the cart does not
+	// exist.
 	States func(ctx context.Context, id cart.ID) (map[string][]byte, error)
 }
 
-// Recorder is told of each delta that a node makes, and of each that arrives at one: [Recorder.Replicator] and
-// [Recorder.Carts] see to that. Its methods may be called by any number of goroutines; those without a context do no I/O.
+// Recorder records the deltas that nodes create and receive, through the wrappers [Recorder.Replicator] and
+// [Recorder.Carts]. It is safe for concurrent use. Methods without a context do no I/O.
 type Recorder struct {
 	options Options
 
 	mu    sync.Mutex
 	carts map[cart.ID]*record
-	clock uint64 // counts what was made and asked for
+	clock uint64 // logical clock for least-recently-used eviction
 }
 
-// New returns a recorder.
+// New returns an empty recorder.
 func New(o Options) *Recorder {
 	return &Recorder{options: o, carts: make(map[cart.ID]*record)}
 }
 
-// authored takes a delta that a node has made, before anybody else has it.
+// authored records a delta that a node has just created, before any other node has it.
 func (r *Recorder) authored(node string, id cart.ID, delta []byte) {
 	now := time.Now()
 	r.mu.Lock()
@@ -55,7 +57,7 @@ func (r *Recorder) authored(node string, id cart.ID, delta []byte) {
 	}
 	d, err := crdt.DecodeDelta(delta)
 	if err != nil {
-		return // no node makes such a thing
+		return // cannot happen: nodes create only valid deltas
 	}
 	if c == nil {
 		if d.Lifetime.Created == 0 || now.Sub(d.Lifetime.Created.Time()) > maxNewCartAge {
@@ -70,7 +72,7 @@ func (r *Recorder) authored(node string, id cart.ID, delta []byte) {
 	}
 }
 
-// arrived takes a payload, a delta or a whole state, that a node has taken from another one.
+// arrived records a payload, either a delta or a whole state, that a node accepted from another node.
 func (r *Recorder) arrived(node string, id cart.ID, payload []byte) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -81,14 +83,15 @@ func (r *Recorder) arrived(node string, id cart.ID, payload []byte) {
 	}
 }
 
-// Keep has the history of a cart kept. It is to be called before each request of the page that names a cart: what others
-// make is soon forgotten. It fails as Options.States does, and with cart.ErrNotFound.
+// Keep marks a cart's history as needed. Call it before each request from the page that names a cart, because the
+// recorder soon drops other carts. It returns cart.ErrNotFound or an error from Options.States.
 func (r *Recorder) Keep(ctx context.Context, id cart.ID) error {
 	_, err := r.keep(ctx, id, false)
 	return err
 }
 
-// keep returns the record of a cart, which begins again where it is not known how it began, or where that is wanted.
+// keep marks a cart as kept and returns its record. It reloads the start state from the nodes if that is unknown or
+// again is set.
 func (r *Recorder) keep(ctx context.Context, id cart.ID, again bool) (*record, error) {
 	r.mu.Lock()
 	c := r.carts[id]
@@ -101,7 +104,7 @@ func (r *Recorder) keep(ctx context.Context, id cart.ID, again bool) (*record, e
 		r.mu.Unlock()
 		return c, nil
 	}
-	r.mu.Unlock() // what is made from now on is recorded
+	r.mu.Unlock() // deltas created from here on are recorded, so none is missed during the load
 
 	states, err := r.states(ctx, id)
 	r.mu.Lock()
@@ -116,7 +119,7 @@ func (r *Recorder) keep(ctx context.Context, id cart.ID, again bool) (*record, e
 	return c, nil
 }
 
-// states returns what each node that runs has of a cart.
+// states returns the cart's decoded state on each running node.
 func (r *Recorder) states(ctx context.Context, id cart.ID) (map[string]*crdt.State, error) {
 	payloads, err := r.options.States(ctx, id)
 	if err != nil {
@@ -136,8 +139,8 @@ func (r *Recorder) states(ctx context.Context, id cart.ID) (map[string]*crdt.Sta
 	return states, nil
 }
 
-// enter makes the record of a cart one that is kept, or not, and lets go the one of its kind that was not used for longest
-// where there are too many. r.mu is held.
+// insertLocked creates or updates a cart's record with the given kept flag. If there are too many records with that
+// flag, it evicts the least recently used. r.mu must be held.
 func (r *Recorder) insertLocked(id cart.ID, kept bool) *record {
 	c := r.carts[id]
 	if c == nil {
@@ -166,7 +169,7 @@ func (r *Recorder) insertLocked(id cart.ID, kept bool) *record {
 	return c
 }
 
-// stateIn returns what the nodes of a region have of a cart.
+// stateIn returns the join of the cart's states on the nodes of one region.
 func (r *Recorder) stateIn(ctx context.Context, id cart.ID, region string) (*crdt.State, error) {
 	states, err := r.states(ctx, id)
 	joined := new(crdt.State)
@@ -178,7 +181,8 @@ func (r *Recorder) stateIn(ctx context.Context, id cart.ID, region string) (*crd
 	return joined, err
 }
 
-// History tells why a cart is as it is in a region, or in all together for "", and has its history kept. It fails as Keep does.
+// History explains a cart's state in one region, or in all regions together if region is "". It also keeps the cart,
+// and returns the same errors as Keep.
 func (r *Recorder) History(ctx context.Context, id cart.ID, region string) (*History, error) {
 	for again := false; ; again = true {
 		c, err := r.keep(ctx, id, again)
@@ -195,7 +199,7 @@ func (r *Recorder) History(ctx context.Context, id cart.ID, region string) (*His
 			}
 			c.narrow(there)
 		}
-		// Where something is missing, it was written before it was recorded, and only came to light now.
+		// A missing event was written before recording started and has only now arrived. Reload the start state once.
 		if h, whole := c.history(id, r.options); whole || again {
 			return h, nil
 		}

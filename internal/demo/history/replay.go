@@ -8,47 +8,47 @@ import (
 	"cartd/crdt"
 )
 
-// step is what one event did to one line, or to the cart where line is empty.
+// step is the effect of one event on one line, or on the whole cart if line is empty.
 type step struct {
 	dot       crdt.Dot
 	id        string
 	request   *request
-	before    *crdt.State // all earlier requests, merged
+	before    *crdt.State // the join of all earlier requests
 	region    string
-	place     string // the region, in a sentence
+	place     string // the region's name in a sentence
 	cause     Cause
 	kind      Kind // never Retry
 	line      string
 	n         int64
-	saw       crdt.VV   // what its author had seen
-	canceled  crdt.Dots // the entries that it took out
+	saw       crdt.VV   // the events that the author had seen
+	canceled  crdt.Dots // the entries that the step canceled
 	operation crdt.OperationID
-	alias     *step // the first one under the same operation id
-	after     int64 // quantity of the line
+	alias     *step // the first step with the same operation id, if this is a retry
+	after     int64 // the line's quantity after the request
 
-	// At the end of the history:
-	live   bool // its entry is there
+	// These describe the step at the end of the history.
+	live   bool // its entry has not been canceled
 	counts bool
 }
 
-// sees reports whether the author of s had seen what t did.
+// sees reports whether the author of s had seen the event of t.
 func (s *step) sees(t *step) bool { return s.saw.Has(t.dot) }
 
-// story is the replay of a record.
+// timeline is the result of replaying a record: the final state and the steps that led to it.
 type timeline struct {
 	state   *crdt.State
 	steps   []*step
-	entries map[crdt.Dot]placed // all that ever were
+	entries map[crdt.Dot]placed // every entry, including canceled ones
 }
 
-// placed is an entry on its line.
+// placed is an entry with the key of its line.
 type placed struct {
 	crdt.Entry
 	line string
 }
 
-// replay merges the requests in the order in which they were executed, but those that only their authors have. It
-// tells whether nothing is missing that some of them need.
+// replay joins the requests in execution order, and skips those that only their authors have. whole is false if a
+// request depends on events that the record lacks.
 func (r *record) replay(o Options) (tl *timeline, whole bool) {
 	tl = &timeline{state: r.start, entries: make(map[crdt.Dot]placed)}
 	tl.indexEntries(r.start.Lines)
@@ -89,7 +89,7 @@ func (tl *timeline) indexEntries(lines []*crdt.Line) {
 	}
 }
 
-// split returns what the events of a request did. What one of them did to another of them is not told.
+// split returns the steps of a request. It omits the effects that the request's events had on each other.
 func (tl *timeline) split(q *request) []*step {
 	d := q.delta
 	if d.Erased {
@@ -97,10 +97,11 @@ func (tl *timeline) split(q *request) []*step {
 	}
 	last := q.last()
 	first := d.Base.Get(last.Replica) + 1
-	// Where an event put an entry on a line, it is that which cancelled others there. So lines are those without one.
+	// If an event put an entry on a line, that event also made the line's cancellations. Such lines are removed from
+	// lines below.
 	canceled, lines := tl.canceledEntries(q)
 
-	kinds := make(map[uint64]Kind) // what the events did, by Seq
+	kinds := make(map[uint64]Kind) // the kind of each event, by sequence number
 	note := func(dot crdt.Dot, kind Kind) {
 		if q.made(dot) && kinds[dot.Seq] == "" {
 			kinds[dot.Seq] = kind
@@ -113,11 +114,11 @@ func (tl *timeline) split(q *request) []*step {
 		note(m.Dot, Code)
 	}
 	for _, r := range d.Registers {
-		if !rules.IsCheckpoint(r) { // which any command may note beside
+		if !rules.IsCheckpoint(r) { // any command may also write a checkpoint
 			note(r.Stamp.Dot, Update)
 		}
 	}
-	touched := make(map[uint64]string) // the line of an event that only wrote what is known of it
+	touched := make(map[uint64]string) // the line of each event that changed only a line's registers
 	var steps []*step
 	for _, l := range d.Lines {
 		for _, e := range l.Counter {
@@ -139,8 +140,8 @@ func (tl *timeline) split(q *request) []*step {
 		switch kind := kinds[seq]; {
 		case kind == Create, kind == Code, kind == Update:
 			steps = append(steps, &step{dot: dot, kind: kind, line: touched[seq]})
-		case kind != "": // an entry
-		case len(lines) > 0: // a removal of one line, but that the last one has all that are left
+		case kind != "": // an entry, whose step was added above
+		case len(lines) > 0: // a removal: each event takes one line, and the last takes all remaining lines
 			n := 1
 			if seq == last.Seq {
 				n = len(lines)
@@ -161,7 +162,7 @@ func (tl *timeline) split(q *request) []*step {
 	return steps
 }
 
-// entered returns the step that put an entry on a line.
+// entryStep returns the step that put entry e on a line.
 func entryStep(line string, e crdt.Entry) *step {
 	s := &step{dot: e.Dot, kind: Add, line: line, n: e.N}
 	if e.Kind == crdt.Assignment {
@@ -172,7 +173,8 @@ func entryStep(line string, e crdt.Entry) *step {
 	return s
 }
 
-// cancelled returns the entries that a request took out, by line, and these lines. Its own ones are not among them.
+// canceledEntries returns the entries that a request canceled, grouped by line, and the keys of those lines. It omits
+// entries that the same request created.
 func (tl *timeline) canceledEntries(q *request) (dots map[string]crdt.Dots, lines []string) {
 	dots = make(map[string]crdt.Dots)
 	for _, dot := range q.delta.Cancelled {
@@ -188,12 +190,12 @@ func (tl *timeline) canceledEntries(q *request) (dots map[string]crdt.Dots, line
 	return dots, lines
 }
 
-// discards reports whether a delta took a discount code off.
+// discards reports whether a delta removed a discount code.
 func (tl *timeline) discards(d *crdt.Delta) bool {
 	return slices.ContainsFunc(tl.state.Members, func(m crdt.Member) bool { return d.Cancelled.Has(m.Dot) })
 }
 
-// complete sets what all steps of a request have.
+// complete sorts a request's steps and fills in their request, id, saw, operation and alias fields.
 func (tl *timeline) complete(q *request, steps []*step) {
 	slices.SortStableFunc(steps, func(a, b *step) int { return a.dot.Compare(b.dot) })
 	for i, s := range steps {
@@ -222,8 +224,8 @@ func (tl *timeline) complete(q *request, steps []*step) {
 	}
 }
 
-// seenBy returns what the client had seen for which a node took units out. The node may have had more: whatever stayed of
-// the line, the client had not seen, nor what came after that from the same replica.
+// seenBy infers the events that the client had seen when it set or removed a line. Its node may have had more. The
+// client had not seen an entry that survived, nor any later event of that entry's replica.
 func (tl *timeline) seenBy(s *step) crdt.VV {
 	saw := s.saw
 	if l := tl.state.Line(s.line); l != nil {
@@ -236,7 +238,7 @@ func (tl *timeline) seenBy(s *step) crdt.VV {
 	return saw
 }
 
-// first returns the first step that executed the same operation on the same line, or nil.
+// first returns the earliest step with the same operation id and line as s, or nil.
 func (tl *timeline) first(s *step) *step {
 	for _, t := range tl.steps {
 		if t.operation == s.operation && t.line == s.line {
@@ -246,7 +248,7 @@ func (tl *timeline) first(s *step) *step {
 	return nil
 }
 
-// units returns how many units some entries of one line made.
+// units returns the quantity that the given entries of one line add up to.
 func (tl *timeline) units(dots crdt.Dots) int64 {
 	var l crdt.Line
 	for _, d := range dots {
@@ -255,8 +257,8 @@ func (tl *timeline) units(dots crdt.Dots) int64 {
 	return new(crdt.State).Quantity(&l)
 }
 
-// judge tells whether the entry of a step is there in the end, and whether the step counts: that of an assignment only if
-// no later one supersedes it.
+// finalStatus reports whether a step's entry is live in the final state, and whether the step counts. An assignment
+// counts only if no later one supersedes it.
 func (tl *timeline) finalStatus(s *step) (live, counts bool) {
 	switch s.kind {
 	case Add, Set, Decrement:

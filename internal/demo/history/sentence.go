@@ -8,26 +8,26 @@ import (
 	"cartd/crdt"
 )
 
-// line is what is known of one line in the end.
+// line holds the final state of one line and the steps that led to it.
 type line struct {
-	steps  []*step // that changed its quantity
+	steps  []*step // the steps that changed the quantity
 	state  *crdt.State
-	before int64 // units from before the steps
-	sum    int64 // may be below zero
+	before int64 // units from before the recorded steps
+	sum    int64 // sum of the entries that count; may be negative
 }
 
-// reason is a sentence that explains a quantity, and the place of the latest step that it is about.
+// reason is a sentence that explains a quantity, with the index of the latest step that it mentions.
 type reason struct {
 	sentence string
 	latest   int
 }
 
-// explain says in one sentence why a line has the quantity that it has: because of the latest steps whose authors had not
-// seen each other's, or else because of what was done one after the other.
+// explain returns one sentence that explains a line's quantity. It describes the latest concurrent steps if there are
+// any, and the sequence of steps otherwise.
 func (tl *timeline) explain(l *crdt.Line) string {
 	n := tl.line(l)
 	var best reason
-	// Where several are about the same step, the first one tells most.
+	// The reasons are ordered from most to least informative, which breaks ties about the same step.
 	for _, why := range []func() reason{n.retried, n.outdated, n.overdrawn, n.stayed, n.together, n.removedTwice} {
 		if r := why(); r.sentence != "" && (best.sentence == "" || r.latest > best.latest) {
 			best = r
@@ -62,12 +62,12 @@ func (tl *timeline) line(l *crdt.Line) *line {
 	return n
 }
 
-// adds reports whether the quantity has a part that the step made.
+// adds reports whether the step's entry contributes to the quantity.
 func (s *step) adds() bool { return s.counts && !s.removes() }
 
 func (s *step) removes() bool { return s.kind == Remove || s.kind == Clear }
 
-// signed returns the units of the step's entry.
+// signed returns the step's units, which are negative for a decrement.
 func (s *step) signed() int64 {
 	if s.kind == Decrement {
 		return -s.n
@@ -75,7 +75,7 @@ func (s *step) signed() int64 {
 	return s.n
 }
 
-// noun returns what a sentence calls the step.
+// noun returns the word for the step in a sentence.
 func (s *step) noun() string {
 	switch {
 	case s.cause != "":
@@ -86,14 +86,14 @@ func (s *step) noun() string {
 	return string(s.kind)
 }
 
-// superseded reports whether a later assignment, which had not seen that of the step, counts in its place.
+// superseded reports whether s is an assignment that lost to a later concurrent assignment.
 func (n *line) superseded(s *step) bool {
 	return s.kind == Set && s.live && !s.counts && n.state.Counts(s.dot)
 }
 
 func concurrent(a, b *step) bool { return a.dot != b.dot && !a.sees(b) && !b.sees(a) }
 
-// last returns the last step for which is holds, or nil.
+// last returns the last step that satisfies the predicate, or nil.
 func (n *line) last(is func(s *step) bool) *step {
 	for _, s := range slices.Backward(n.steps) {
 		if is(s) {
@@ -103,7 +103,8 @@ func (n *line) last(is func(s *step) bool) *step {
 	return nil
 }
 
-// lastPair returns the last step, and the last one before it, that are concurrent and for which is holds; or nil.
+// lastPair returns the latest pair of concurrent steps that satisfies the predicate, with a before b. It returns nils
+// if there is none.
 func (n *line) lastPair(is func(a, b *step) bool) (a, b *step) {
 	for i, b := range slices.Backward(n.steps) {
 		for _, a := range slices.Backward(n.steps[:i]) {
@@ -115,7 +116,7 @@ func (n *line) lastPair(is func(a, b *step) bool) (a, b *step) {
 	return nil, nil
 }
 
-// because makes a reason of a sentence about some steps.
+// because formats a reason that mentions the steps in about.
 func (n *line) because(about []*step, format string, args ...any) reason {
 	r := reason{sentence: fmt.Sprintf(format, args...)}
 	for _, s := range about {
@@ -124,7 +125,7 @@ func (n *line) because(about []*step, format string, args ...any) reason {
 	return r
 }
 
-// retried: one operation was executed twice, and counts once or, where one of the two was taken out, not at all.
+// retried explains an operation that was executed twice. It counts once, or not at all if either copy was canceled.
 func (n *line) retried() reason {
 	retry := n.last(func(s *step) bool {
 		return s.alias != nil && (s.live || s.alias.live) && !(s.counts && s.alias.counts)
@@ -149,7 +150,7 @@ func (n *line) retried() reason {
 	return n.because(about, "%s, which the %s in %s took out: it does not come back.", same, by.noun(), in(by))
 }
 
-// outdated: of several assignments the latest one counts.
+// outdated explains concurrent assignments, of which the latest wins.
 func (n *line) outdated() reason {
 	loser := n.last(n.superseded)
 	winner := n.last(func(s *step) bool { return s.kind == Set && s.counts })
@@ -161,7 +162,7 @@ func (n *line) outdated() reason {
 	return n.because(about, "set to %d in %s came later, and replaced the %d in %s.", winner.n, in(winner), loser.n, in(loser))
 }
 
-// overdrawn: what a decrement had counted, a removal took out as well.
+// overdrawn explains a decrement whose units a concurrent removal also canceled.
 func (n *line) overdrawn() reason {
 	a, b := n.lastPair(func(a, b *step) bool {
 		if a.removes() {
@@ -188,7 +189,7 @@ func (n *line) overdrawn() reason {
 	return n.because(about, "%s: it hides as many that %s added.", same, in(more))
 }
 
-// stayed: a removal took out what its author had seen, and nothing else.
+// stayed explains entries that survived a concurrent removal, which cancels only the entries that its author had seen.
 func (n *line) stayed() reason {
 	_, b := n.lastPair(func(a, b *step) bool { return a.removes() && b.adds() || a.adds() && b.removes() })
 	if b == nil {
@@ -214,7 +215,7 @@ func (n *line) stayed() reason {
 	return n.because(about, "%s stayed: the %s in %s had not seen %s.", what, removal.noun(), in(removal), it)
 }
 
-// together: changes whose authors had not seen each other's add up.
+// together explains concurrent changes that add up.
 func (n *line) together() reason {
 	a, b := n.lastPair(func(a, b *step) bool { return a.adds() && b.adds() })
 	if a == nil {
@@ -234,7 +235,7 @@ func (n *line) together() reason {
 	return n.because(about, "%s were made at the same time: they add up%s.", what, below)
 }
 
-// removedTwice: removals whose authors had not seen each other's took out the same units.
+// removedTwice explains concurrent removals that canceled the same entries.
 func (n *line) removedTwice() reason {
 	a, b := n.lastPair(func(a, b *step) bool {
 		return a.removes() && b.removes() && slices.ContainsFunc(a.canceled, b.canceled.Has)
@@ -247,10 +248,10 @@ func (n *line) removedTwice() reason {
 	return n.because(about, "the %s in %s and the %s in %s took out the same units.", a.noun(), in(a), b.noun(), in(b))
 }
 
-// maxInOrder is how many steps are told one by one.
+// maxInOrder is the most steps that a sentence lists individually.
 const maxInOrder = 3
 
-// inOrder tells of what was done one after the other.
+// inOrder describes sequential changes.
 func (n *line) inOrder() string {
 	if removal := n.last((*step).removes); removal != nil && n.last((*step).adds) == nil && n.before == 0 {
 		return fmt.Sprintf("the %s in %s had seen all of it.", removal.noun(), removal.place)
@@ -282,7 +283,7 @@ func (n *line) inOrder() string {
 	return strings.Join(parts, ", then ") + "."
 }
 
-// did tells that a region did what a step did, with so many units.
+// describe returns a clause such as "Europe added 2" for a step with the given units.
 func describe(s *step, units int64) string {
 	switch {
 	case s.cause == Sale:
@@ -299,7 +300,8 @@ func describe(s *step, units int64) string {
 	return fmt.Sprintf("%s added %d", s.place, units)
 }
 
-// names returns how to name who made some steps: by region, or by node where all are of one region.
+// names returns a function that names a step's author. It uses node names if the steps come from different nodes of one
+// region, and region names otherwise.
 func names(about []*step) func(*step) string {
 	nodes := !slices.ContainsFunc(about, func(s *step) bool { return s.region != about[0].region }) &&
 		slices.ContainsFunc(about, func(s *step) bool { return s.request.node != about[0].request.node })
@@ -311,7 +313,8 @@ func names(about []*step) func(*step) string {
 	}
 }
 
-// amounts sums up what steps did to a quantity, for each who made some, and tells whether that were several.
+// amounts describes the steps' net effect on the quantity for each author. many reports whether there are several
+// authors.
 func amounts(steps []*step, in func(*step) string) (text string, many bool) {
 	var parts []string
 	for i, s := range steps {

@@ -2,7 +2,8 @@ package history
 
 import "testing"
 
-// TestSentence has the table "Quantities" of docs/merge-rules.md first: the line holds 2 units that all have seen.
+// The first cases follow the table "Quantities" in docs/merge-rules.md. Each starts with 2 units that all nodes have
+// seen.
 func TestSentence(t *testing.T) {
 	for _, c := range []struct {
 		name, script string

@@ -11,19 +11,19 @@ import (
 	"cartd/crdt"
 )
 
-// world is nodes that write one cart, and the recorder that is told.
+// world simulates nodes that write to one cart, with a recorder that observes them.
 type world struct {
 	t        *testing.T
 	recorder *Recorder
 	id       cart.ID
 	nodes    map[string]*writer
-	sent     []sent // what some may lack, in the order in which it was made
+	sent     []sent // deltas since the last sync, in creation order
 }
 
 type writer struct {
 	replica crdt.ReplicaID
 	state   *crdt.State
-	seen    crdt.VV // by its client; nil: all
+	seen    crdt.VV // the events that the node's client has seen; nil means all
 }
 
 type sent struct {
@@ -54,8 +54,12 @@ func (w *world) states(context.Context, cart.ID) (map[string][]byte, error) {
 	return states, nil
 }
 
-// play plays a script of steps "NODE VERB [LINE [N]] [key=K]", with "NODE to NODE" for that one gets what another one made,
-// "sync" for that all do, and "NODE read" for that its client from now on has only seen what is there now.
+// play runs a script of steps separated by semicolons:
+//
+//   - "NODE VERB [LINE [N]] [key=K]" executes a command.
+//   - "NODE to NODE" delivers the first node's deltas to the second.
+//   - "sync" delivers all deltas to all nodes.
+//   - "NODE read" freezes the context of the node's client at the node's current state.
 func (w *world) play(script string) {
 	w.t.Helper()
 	for part := range strings.SplitSeq(script, ";") {
@@ -134,7 +138,7 @@ func (n *writer) apply(t *testing.T, d *crdt.Delta) {
 	n.state = next
 }
 
-// send gives a node what another one has made since the last sync, or all have where from is "".
+// send delivers the deltas that from has created since the last sync. If from is "", it delivers those of all nodes.
 func (w *world) send(from, to string) {
 	w.t.Helper()
 	for _, msg := range w.sent {
@@ -145,7 +149,7 @@ func (w *world) send(from, to string) {
 	}
 }
 
-// sync gives each node what the others have made.
+// sync delivers all deltas to all nodes.
 func (w *world) sync() {
 	w.t.Helper()
 	for to := range w.nodes {

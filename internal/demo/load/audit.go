@@ -11,18 +11,18 @@ import (
 )
 
 const (
-	auditors   = 8 // carts that an audit looks at at a time
+	auditors   = 8 // number of carts that an audit reads concurrently
 	auditAgain = 200 * time.Millisecond
 )
 
-// Verdict is what a last look at all carts found.
+// Verdict is the result of the final audit of all carts.
 type Verdict struct {
-	Acknowledged int64 // units that shoppers were told are in carts
-	Found        int64 // what each region that has a node that is ready shows of these
-	Unseen       int64 // units that are not among these, as nobody answered in time
+	Acknowledged int64 // units whose adds were acknowledged
+	Found        int64 // acknowledged units that every region with a ready node shows
+	Unseen       int64 // further acknowledged units that could not be checked in time
 }
 
-// String says it in one line.
+// String summarizes the verdict in one line.
 func (v Verdict) String() string {
 	s := fmt.Sprintf("acknowledged = found: %d units", v.Found)
 	if v.Acknowledged != v.Found {
@@ -34,8 +34,8 @@ func (v Verdict) String() string {
 	return s
 }
 
-// Audit stops the shoppers and looks at all carts that are not known to be whole, until they are, or until ctx ends. Links
-// should have been healed before.
+// Audit stops the shoppers and rereads every cart that has not converged, until all have or ctx ends. Heal the links
+// before calling it.
 func (l *Load) Audit(ctx context.Context) Verdict {
 	l.stop()
 	l.visits.Wait()
@@ -56,7 +56,8 @@ func (l *Load) Audit(ctx context.Context) Verdict {
 	return v
 }
 
-// judge counts what all regions show of some carts now, and returns those that are not whole.
+// auditCarts reads the carts in all regions and updates the totals. It returns the carts whose found and acknowledged
+// units still differ.
 func (l *Load) auditCarts(ctx context.Context, carts []*cart) (left []*cart) {
 	var judging sync.WaitGroup
 	slots := make(chan struct{}, auditors)
@@ -71,8 +72,8 @@ func (l *Load) auditCarts(ctx context.Context, carts []*cart) (left []*cart) {
 				}
 			}
 			switch {
-			case ctx.Err() != nil: // and not all were asked
-			case highest > c.requested: // something was counted twice
+			case ctx.Err() != nil: // some regions were not read, so count nothing
+			case highest > c.requested: // an add was applied twice
 				l.count(c, c.acknowledged+highest-c.requested, false)
 			case answered:
 				l.count(c, lowest, false)

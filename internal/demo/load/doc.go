@@ -1,22 +1,23 @@
-// Package load sends shoppers to the regions of a demonstration as long as that runs, and counts all the while whether
-// what they were told is in their carts is there.
+// Package load runs background shoppers against the demo's regions, and continuously checks that their acknowledged
+// writes are present.
 //
-// Package checker does more to carts, and judges the whole ledger of a run at its end. Here runs last for hours, in the
-// memory of their first minute, and a person watches: so shoppers only add, the ledger of a cart is one number, and carts
-// are judged while they are used.
+// Package checker runs more kinds of operations and audits a complete history at the end of a run. This package must
+// instead run for hours in constant memory while a person watches. Its shoppers therefore only add and read, a cart's
+// history is a single total, and carts are checked while they are in use.
 //
 // # Shoppers
 //
-// Requests fall due at random times, at the rate that is wanted; whoever is late counts the time since then, too. Each is
-// made by the next one of a number of shoppers: it reads its cart, or adds to it. They go to the nodes of their region, and
-// to those of others while it has none that is ready ([checker.Balancer]). What is not answered they send again, to another
-// node and under the same Idempotency-Key, for some seconds. After some adds they leave, and begin a new cart.
+// Requests arrive at random times at the configured rate, and latency is measured from the time a request was due. The
+// next idle shopper makes each request, which reads its cart or adds to it. Shoppers use their own region, and fail
+// over while it has no ready node ([checker.Balancer]). They retry a failed request for a few seconds at other nodes,
+// with the same Idempotency-Key. After a number of adds, a shopper retires its cart and creates a new one.
 //
 // # Acknowledged and found
 //
-// Every ten seconds a shopper stops and compares its cart in all regions. When each of them shows all units that were
-// acknowledged, these count as acknowledged and as found. Where one still shows less after ten seconds, they count as
-// acknowledged, and as found what it shows. A region that what was written does not get to is not waited for: one that is
-// cut off, or has no node that is ready. But a cart that was left is looked at until all regions have shown all of it; then
-// it is erased. Only what every region has shown counts as found everywhere.
+// Every ten seconds, a shopper pauses and reads its cart in all regions. Once every region shows all acknowledged
+// units, these count as both acknowledged and found. If a region still shows fewer after ten seconds, all the units
+// count as acknowledged, but only those that it shows count as found.
+//
+// The shopper does not wait for a region that is cut off or has no ready node. A retired cart, however, is reread until
+// all regions show all of it, and is then erased. Only units that every region has shown count as found everywhere.
 package load

@@ -10,15 +10,16 @@ import (
 )
 
 const (
-	followEvery = 250 * time.Millisecond // one write, at most
-	// followFor is how long a region is awaited. What takes longer is no lag but a partition.
+	followEvery = 250 * time.Millisecond // minimum time between two followed writes
+	// followFor limits the wait for a region. A longer delay is a partition, not replication lag.
 	followFor = 5 * time.Second
-	// askAgain is when a region is asked again that has not seen a write.
+	// followPollInterval is the pause before asking a region again for a write that it has not shown yet.
 	followPollInterval = 5 * time.Millisecond
 )
 
-// follow measures how soon the other regions show what a shopper was just told, unless another write is being followed or
-// was a moment ago. A node that is asked with the shopper's Cart-Context answers as soon as it can show that.
+// follow measures how soon the other regions show a write that was just acknowledged. It does nothing if another write
+// is being followed or was followed within followEvery. It reads with the shopper's Cart-Context, so a node responds as
+// soon as it has the write.
 func (l *Load) follow(c *cart, region int) {
 	began := time.Now()
 	last := l.followed.Load()
@@ -39,7 +40,7 @@ func (l *Load) follow(c *cart, region int) {
 	})
 }
 
-// await asks a region until it shows what a request tells of.
+// await polls a region until it can serve the context in q, and records the time since began.
 func (l *Load) await(q cartclient.Request, region int, began time.Time) {
 	for time.Since(began) < followFor && l.stopping.Err() == nil {
 		if node := l.readyNode(region); node >= 0 {

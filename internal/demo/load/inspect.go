@@ -11,30 +11,30 @@ import (
 )
 
 const (
-	// settled is how long a region may take to show what gets there. After a partition it takes up to 5 s.
+	// settleTime is how long a reachable region may take to show a write. Recovery from a partition takes up to 5 s.
 	settleTime = 10 * time.Second
-	// compareEvery is how often a shopper stops to compare its cart in all regions.
+	// compareEvery is how often a shopper pauses to read its cart in all regions.
 	compareEvery = 10 * time.Second
-	// compareAgain is when it looks again where a region does not show all yet, for the first time; then it takes twice as
-	// long each time.
+	// compareAgain is the first delay before rereading a cart that has not converged. The delay then doubles.
 	compareAgain = 50 * time.Millisecond
 
-	// cleanEvery is how often carts that were left are looked at: each again after cleanAgain, or a quarter of the time
-	// since it was written, so that many that wait for a region are no load.
+	// cleanEvery is how often the retired carts are scanned. A cart is reread after cleanAgain or a quarter of the time
+	// since its last write, whichever is longer. Many carts that wait for a partitioned region therefore cause little
+	// load.
 	cleanEvery = 200 * time.Millisecond
 	cleanAgain = 2 * time.Second
-	// maxLeft bounds the carts that were left and wait for a region: those that were left first are let go, which the other
-	// regions have shown.
+	// maxRetired limits the retired carts that wait for a region. Beyond it, the oldest are erased; the other regions
+	// have already shown them.
 	maxRetired = 10_000
 )
 
-// sight is what a region shows of a cart.
+// regionView is the total quantity that one region shows for a cart.
 type regionView struct {
-	node  int // that was asked, or -1 where none answered
+	node  int // the node that responded, or -1 if none did
 	units int64
 }
 
-// show reads a cart in all regions.
+// readAllRegions reads a cart from one ready node in each region.
 func (l *Load) readAllRegions(ctx context.Context, c *cart) []regionView {
 	sights := make([]regionView, len(l.regions))
 	var reading sync.WaitGroup
@@ -55,19 +55,20 @@ func (l *Load) readAllRegions(ctx context.Context, c *cart) []regionView {
 	return sights
 }
 
-// look looks at a cart that nobody writes to, and counts what is found where that is certain: decided. It reports whether
-// all regions show all of it.
+// check reads a cart in all regions and updates the totals if the result is conclusive, which decided reports. all
+// reports whether every region shows every acknowledged unit. The cart must have no write in flight.
 func (l *Load) check(ctx context.Context, c *cart) (decided, all bool) {
 	now := time.Now()
 	c.checked = now
-	// The least that is shown by any region, by one that the cart gets to, and by one that it got to in time.
+	// The smallest total in any region, in a region that the writes can reach, and in one that they have been able to
+	// reach for settleTime.
 	lowest, lowestReachable, late := c.acknowledged, c.acknowledged, c.acknowledged
 	answers, reached := 0, 0
 	for _, s := range l.readAllRegions(ctx, c) {
 		if s.node < 0 {
 			continue
 		}
-		if s.units > c.requested { // something was counted twice
+		if s.units > c.requested { // an add was applied twice
 			l.count(c, c.acknowledged+s.units-c.requested, false)
 			return true, false
 		}
@@ -88,7 +89,7 @@ func (l *Load) check(ctx context.Context, c *cart) (decided, all bool) {
 	case late < c.acknowledged:
 		l.count(c, late, false)
 		return true, false
-	case c.found != c.counted && !all: // what was missing has to be seen everywhere
+	case c.found != c.counted && !all: // units once missing count as found only when every region shows them
 		return false, false
 	case answers > 0 && lowest == c.acknowledged, reached > 0 && lowestReachable == c.acknowledged:
 		l.count(c, c.acknowledged, all)
@@ -97,8 +98,8 @@ func (l *Load) check(ctx context.Context, c *cart) (decided, all bool) {
 	return false, false
 }
 
-// count makes what was acknowledged of a cart, and what was found of that, part of what the load tells. With all, every
-// region has shown that much.
+// count updates the load's totals with a cart's acknowledged and found units. all means that every region has shown the
+// found units.
 func (l *Load) count(c *cart, found int64, all bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -111,8 +112,8 @@ func (l *Load) count(c *cart, found int64, all bool) {
 	}
 }
 
-// compare waits until all regions that the shopper's cart gets to show all of it. One that does not in time makes the
-// shopper leave the cart.
+// compare waits until every reachable region shows all of the shopper's cart. If a region does not do so in time, the
+// shopper retires the cart.
 func (s *shopper) compare(c *cart) {
 	l := s.load
 	delays := retry.Backoff{Min: compareAgain, Max: 2 * settleTime}
@@ -127,7 +128,7 @@ func (s *shopper) compare(c *cart) {
 	}
 }
 
-// clean looks at the carts that were left until the load stops, and erases those that are whole.
+// clean rereads the retired carts and erases those that have converged, until the load stops.
 func (l *Load) clean() {
 	ticker := time.NewTicker(cleanEvery)
 	defer ticker.Stop()
@@ -159,7 +160,7 @@ func (l *Load) clean() {
 	}
 }
 
-// erase erases a cart, and reports whether it is gone.
+// erase erases a cart and reports whether it is gone.
 func (l *Load) erase(c *cart) bool {
 	for i := range l.regions {
 		if node := l.readyNode(i); node >= 0 {

@@ -16,53 +16,53 @@ import (
 )
 
 const (
-	// maxRate is the greatest rate, in requests per second.
+	// maxRate is the highest allowed rate, in requests per second.
 	maxRate = 10_000
 
 	shoppers           = 60
-	latencySeconds     = 5  // seconds that latencies are of
-	convergenceSeconds = 30 // seconds that times of convergence are of, which are fewer
-	// latest is how late a request may be. When one is later, what else was due by then is left out.
+	latencySeconds     = 5  // length of the latency window
+	convergenceSeconds = 30 // length of the convergence window, which gets fewer samples
+	// maxLateness limits the backlog. If a request starts later than this, the other overdue requests are skipped.
 	maxLateness = time.Second
 )
 
-// Options say what the shoppers do, and where.
+// Options configure a load.
 type Options struct {
-	Nodes []checker.Node // of all regions
-	Rate  float64        // requests per second in all, see Change
-	Reads float64        // the share of these that only read
-	Seed  uint64         // of what the shoppers draw; when they do it, time decides
+	Nodes []checker.Node // the nodes of all regions
+	Rate  float64        // total requests per second; see Change for the range
+	Reads float64        // fraction of requests that are reads
+	Seed  uint64         // seeds the shoppers' choices, but not their timing
 	Dial  func(ctx context.Context, network, addr string) (net.Conn, error)
-	// Severed reports whether what one region writes cannot get to another one at present, or not for long enough, since
-	// links are cut. The load gives it 10 s from then on.
+	// Severed reports whether writes currently cannot get from one region to another, because links are cut or keep
+	// flapping. Once it returns false, the load allows 10 s for the writes to arrive.
 	Severed func(from, to string) bool
 }
 
-// Change is a change of what the shoppers do. What is nil stays as it is.
+// Change is an update of a running load. Nil fields keep their values.
 type Change struct {
 	Rate  *float64 `json:"rate"`  // 0 to 10,000
 	Reads *float64 `json:"reads"` // 0 to 1
 }
 
-// State is what the shoppers do and see.
+// State holds the load's settings and current measurements.
 type State struct {
 	Rate              float64 `json:"rate"`
 	Reads             float64 `json:"reads"`
 	RequestsPerSecond float64 `json:"requests_per_second"`
-	P50               float64 `json:"p50_ms"` // of the last seconds, from when a request was due until it was answered
+	P50               float64 `json:"p50_ms"` // recent latency, from the time a request was due until its response
 	P99               float64 `json:"p99_ms"`
 	P999              float64 `json:"p999_ms"`
-	ConvergedP50      float64 `json:"converged_p50_ms"` // from when a write was acknowledged until another region showed it
+	ConvergedP50      float64 `json:"converged_p50_ms"` // time from a write's acknowledgement until another region showed it
 	ConvergedP99      float64 `json:"converged_p99_ms"`
-	Errors            int64   `json:"errors"` // requests that were refused or not answered
+	Errors            int64   `json:"errors"` // attempts that were rejected or got no response
 	ErrorsPerSecond   float64 `json:"errors_per_second"`
-	Acknowledged      int64   `json:"acknowledged"` // units that shoppers were told are in carts, and that had time to converge
-	Found             int64   `json:"found"`        // what each region that can have them shows of these
-	Everywhere        int64   `json:"everywhere"`   // what all regions have shown of these, none left out
-	Carts             int     `json:"carts"`        // in use
+	Acknowledged      int64   `json:"acknowledged"` // acknowledged units that have had time to converge
+	Found             int64   `json:"found"`        // acknowledged units that every reachable region shows
+	Everywhere        int64   `json:"everywhere"`   // acknowledged units that all regions, without exception, have shown
+	Carts             int     `json:"carts"`        // carts in use
 }
 
-// Load is shoppers at work. Its methods may be called by any number of goroutines.
+// Load is a set of running shoppers. It is safe for concurrent use.
 type Load struct {
 	options  Options
 	client   *cartclient.Client
@@ -71,29 +71,29 @@ type Load struct {
 	shoppers []*shopper
 	idle     chan *shopper
 
-	running    context.Context // ends everything
+	running    context.Context // canceled to abort everything, including requests in flight
 	end        context.CancelFunc
-	stopping   context.Context // begins nothing more
+	stopping   context.Context // canceled to stop new requests from starting
 	stop       context.CancelFunc
-	visits     sync.WaitGroup // what stops
-	background sync.WaitGroup // what ends
+	visits     sync.WaitGroup // goroutines that end with stopping
+	background sync.WaitGroup // goroutines that end with running
 
 	requests  *window
 	converged *window
 	errors    atomic.Int64
-	followed  atomic.Int64 // when a write was followed last, in nanoseconds of Unix time; in the future while one is
+	followed  atomic.Int64 // when a write was last followed, in Unix nanoseconds; in the future while one is being followed
 
 	mu           sync.Mutex
 	rate, reads  float64
-	changed      chan struct{} // closed when the rate changes
-	retired      []*cart       // that are not known to be whole everywhere
+	changed      chan struct{} // closed and replaced when the rate changes
+	retired      []*cart       // carts no longer in use that have not been erased yet
 	acknowledged int64
 	found        int64
 	everywhere   int64
 	reach        reach
 }
 
-// Start sends the shoppers to work, until Stop, Audit, or the end of ctx. Nodes need not be ready yet.
+// Start starts the shoppers. They run until Stop or Audit is called or ctx ends. The nodes need not be ready yet.
 func Start(ctx context.Context, o Options) (*Load, error) {
 	now := time.Now()
 	l := &Load{
@@ -125,10 +125,11 @@ func Start(ctx context.Context, o Options) (*Load, error) {
 	return l, nil
 }
 
-// Change changes what the shoppers do, or nothing where something is out of range.
+// Change updates the rate and the fraction of reads. If a value is out of range, it changes nothing and returns an
+// error.
 func (l *Load) Change(c Change) error {
 	switch {
-	case c.Rate != nil && !(*c.Rate >= 0 && *c.Rate <= maxRate): // so that it holds for NaN
+	case c.Rate != nil && !(*c.Rate >= 0 && *c.Rate <= maxRate): // negated so that NaN is rejected too
 		return fmt.Errorf("rate is %v, but must be between 0 and %d", *c.Rate, maxRate)
 	case c.Reads != nil && !(*c.Reads >= 0 && *c.Reads <= 1):
 		return fmt.Errorf("reads is %v, but must be between 0 and 1", *c.Reads)
@@ -146,7 +147,7 @@ func (l *Load) Change(c Change) error {
 	return nil
 }
 
-// State returns what the shoppers do and see.
+// State returns the load's settings and current measurements.
 func (l *Load) State() State {
 	now := time.Now()
 	requests, converged := l.requests.read(now), l.converged.read(now)
@@ -167,7 +168,7 @@ func (l *Load) State() State {
 	}
 }
 
-// Stop returns when nothing runs any more. It may be called again.
+// Stop stops the load and waits for all its goroutines. It may be called more than once.
 func (l *Load) Stop() {
 	l.stop()
 	l.visits.Wait()
@@ -176,7 +177,7 @@ func (l *Load) Stop() {
 	l.client.HTTP.CloseIdleConnections()
 }
 
-// open lets in shoppers when requests are due.
+// dispatch hands each request to an idle shopper when it is due.
 func (l *Load) dispatch() {
 	random := rand.New(rand.NewPCG(l.options.Seed, shoppers))
 	timer := time.NewTimer(0)
@@ -216,20 +217,20 @@ func (l *Load) dispatch() {
 	}
 }
 
-// fail counts what was not answered as it should be.
+// fail counts a failed attempt.
 func (l *Load) fail() {
 	l.errors.Add(1)
 	l.requests.fail(time.Now())
 }
 
-// leave has a cart looked at until all regions have shown all of it.
+// retire queues a cart to be reread until all regions have shown all of it.
 func (l *Load) retire(c *cart) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.retired = append(l.retired, c)
 }
 
-// in returns the nodes of a region, by their places in Options.
+// nodesOf returns the indexes in Options.Nodes of a region's nodes.
 func (l *Load) nodesOf(region int) []int {
 	var nodes []int
 	for i, n := range l.options.Nodes {
@@ -240,7 +241,7 @@ func (l *Load) nodesOf(region int) []int {
 	return nodes
 }
 
-// ready draws a node of a region that is ready, and returns -1 where it has none.
+// readyNode returns a random ready node of a region, or -1 if it has none.
 func (l *Load) readyNode(region int) int {
 	up := slices.DeleteFunc(l.nodesOf(region), func(i int) bool { return !l.balancer.Ready(i) })
 	if len(up) == 0 {

@@ -15,7 +15,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// run runs a load in a world of its own, and ends it with an audit.
+// run plays a scenario against three fake regions on a fake clock, and then checks the verdict of an audit.
 func run(t *testing.T, play func(t *testing.T, w *world, l *Load), verdict func(Verdict) bool) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -33,7 +33,7 @@ func run(t *testing.T, play func(t *testing.T, w *world, l *Load), verdict func(
 
 func allFound(v Verdict) bool { return v.Acknowledged == v.Found && v.Unseen == 0 }
 
-// TestLong: what shoppers were told is found, and nothing piles up.
+// In a long run, all acknowledged units are found and retired carts do not accumulate.
 func TestLong(t *testing.T) {
 	run(t, func(t *testing.T, w *world, l *Load) {
 		// Without reads, the same number of adds takes less time.
@@ -92,7 +92,7 @@ func TestChange(t *testing.T) {
 	}, allFound)
 }
 
-// TestLost: a unit that one region never gets is missed there.
+// An add that never reaches one region is reported as missing.
 func TestLost(t *testing.T) {
 	run(t, func(t *testing.T, w *world, l *Load) {
 		time.Sleep(10 * time.Second)
@@ -104,7 +104,7 @@ func TestLost(t *testing.T) {
 	}, func(v Verdict) bool { return v.Found < v.Acknowledged })
 }
 
-// TestErased: a cart that was erased is not missed, even where nobody answered that it is.
+// An erased cart is not reported as missing, even if the response to the erasure was lost.
 func TestErased(t *testing.T) {
 	run(t, func(t *testing.T, w *world, l *Load) {
 		w.change(func() { w.DropEraseResponses = true })
@@ -124,7 +124,7 @@ func TestErased(t *testing.T) {
 	}, allFound)
 }
 
-// TestCutShort: what an audit has no time for is not lost.
+// Units that an audit has no time to check do not count as lost.
 func TestCutShort(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, "eu", "us")
@@ -149,7 +149,7 @@ func TestDoubledAdd(t *testing.T) {
 	}, func(v Verdict) bool { return v.Found > v.Acknowledged })
 }
 
-// TestSevered: what is written on one side of a cut need not be found on the other one, until it has healed.
+// Writes on one side of a partition need not be found on the other side until it heals.
 func TestSevered(t *testing.T) {
 	run(t, func(t *testing.T, w *world, l *Load) {
 		before := l.State()
@@ -177,7 +177,7 @@ func TestSevered(t *testing.T) {
 	}, allFound)
 }
 
-// TestDown: shoppers go elsewhere while a node, or all of a region, is away.
+// Shoppers fail over while a node or a whole region is down.
 func TestDown(t *testing.T) {
 	run(t, func(t *testing.T, w *world, l *Load) {
 		time.Sleep(10 * time.Second)
@@ -194,7 +194,7 @@ func TestDown(t *testing.T) {
 	}, allFound)
 }
 
-// TestNobody: a load that nobody answers can be stopped, and begins again with the first node.
+// The load survives an outage of all nodes and resumes afterwards.
 func TestAllNodesDown(t *testing.T) {
 	run(t, func(t *testing.T, w *world, l *Load) {
 		for _, down := range []bool{true, false} {

@@ -2,10 +2,11 @@ package load
 
 import "time"
 
-// reach is since when nodes are ready and regions reach each other: the zero time is not at present.
+// reach records since when each node has been ready and each pair of regions connected. The zero time means that it
+// currently is not.
 type reach struct {
-	up     []time.Time   // by node
-	linked [][]time.Time // from a region, to another one
+	up     []time.Time   // indexed by node
+	linked [][]time.Time // indexed by source region, then destination region
 }
 
 func newReach(nodes, regions int) reach {
@@ -16,7 +17,8 @@ func newReach(nodes, regions int) reach {
 	return r
 }
 
-// since returns since when something is so, which was so since before.
+// since returns the time since which a condition has held, given its previous value before and whether the condition is
+// true now. It returns the zero time if the condition is false.
 func since(before time.Time, is bool, now time.Time) time.Time {
 	switch {
 	case !is:
@@ -27,8 +29,8 @@ func since(before time.Time, is bool, now time.Time) time.Time {
 	return before
 }
 
-// survey finds out which nodes are ready and which regions reach each other now. A region without a node that is ready
-// reaches nobody: what it alone has is not lost, but nobody else can show it.
+// updateReach records which nodes are ready and which regions are connected. A region without a ready node reaches no
+// region: writes that only it has are not lost, but no other region can show them.
 func (l *Load) updateReach(now time.Time) {
 	severed := make(map[[2]int]bool)
 	for i, from := range l.regions {
@@ -48,14 +50,15 @@ func (l *Load) updateReach(now time.Time) {
 	}
 }
 
-// linked reports whether one region reaches another one.
+// linked reports whether writes can currently get from one region to another.
 func (l *Load) linked(from, to int) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return !l.reach.linked[from][to].IsZero()
 }
 
-// reaches returns since when what some regions wrote gets to a node, or the zero time.
+// reaches returns the time since which writes from all the regions marked in wrote have been able to reach node. It
+// returns the zero time if one of these regions is cut off from the node's region.
 func (l *Load) reaches(wrote []bool, node int) time.Time {
 	l.mu.Lock()
 	defer l.mu.Unlock()

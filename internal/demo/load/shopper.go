@@ -14,47 +14,47 @@ import (
 )
 
 const (
-	products = 8   // that there are
-	maxAdds  = 100 // to a cart
+	products = 8   // number of distinct SKUs
+	maxAdds  = 100 // adds after which a cart is retired
 
-	// timeout of an attempt: beyond the 2 s that a node takes at most.
+	// timeout limits one attempt. It is above the 2 s that a node takes at most.
 	timeout = 2500 * time.Millisecond
-	// patience is how long a shopper sends a request again.
+	// retryFor is how long a shopper retries a request.
 	retryFor = 8 * time.Second
-	// backoff is how long it waits before that, at most.
+	// maxRetryDelay is the longest pause before a retry.
 	maxRetryDelay = 50 * time.Millisecond
 
 	maxResponse = 1 << 20 // bytes
 )
 
-// shopper has a cart, and does one thing at a time.
+// shopper uses one cart at a time, with one request in flight.
 type shopper struct {
 	load   *Load
 	region int
-	node   int // that was asked last
+	node   int // node of the last attempt
 	random *rand.Rand
-	cart   atomic.Pointer[cart] // nil before it has one
+	cart   atomic.Pointer[cart] // nil while the shopper has no cart
 }
 
-// cart is one cart, and the ledger of it. It is used by one goroutine at a time.
+// cart holds a cart's credentials and its unit counts. It is not safe for concurrent use.
 type cart struct {
 	id, token string
-	context   string // of the last answer
+	context   string // Cart-Context of the last response
 
 	adds         int
-	requested    int64 // units, be it that nobody answered
+	requested    int64 // units sent, whether acknowledged or not
 	acknowledged int64
-	wrote        []bool    // by region: whether it took writes
-	written      time.Time // last, or created
+	wrote        []bool    // indexed by region: whether the region acknowledged a write
+	written      time.Time // time of the last write, or of the creation
 
-	checked    time.Time // by whoever compared it last
-	converged  bool      // all regions have shown all of it: it is erased, or about to be
-	counted    int64     // in what the load tells as acknowledged
-	found      int64     // and in what it tells as found
-	everywhere int64     // and as seen in all regions
+	checked    time.Time // when the cart was last read in all regions
+	converged  bool      // all regions have shown all of it, so it can be erased
+	counted    int64     // this cart's share of Load.acknowledged
+	found      int64     // this cart's share of Load.found
+	everywhere int64     // this cart's share of Load.everywhere
 }
 
-// answer is what a shopper got.
+// response holds the parts of a response that shoppers use.
 type response struct {
 	ID      string `json:"id"`
 	Token   string `json:"token"`
@@ -63,7 +63,8 @@ type response struct {
 	status  int
 }
 
-// act does what was due at a time. Now and then the shopper then compares its cart in all regions.
+// act makes the request that was due at the given time. If compareEvery has passed, the shopper then checks its cart in
+// all regions.
 func (s *shopper) act(due time.Time) {
 	l := s.load
 	l.mu.Lock()
@@ -94,7 +95,7 @@ func (s *shopper) create() bool {
 		now := time.Now()
 		s.cart.Store(&cart{
 			id: a.ID, token: a.Token, context: a.context, wrote: make([]bool, len(s.load.regions)), written: now,
-			checked: now.Add(-time.Duration(s.random.Int64N(int64(compareEvery)))), // so that not all do it at once
+			checked: now.Add(-time.Duration(s.random.Int64N(int64(compareEvery)))), // stagger the shoppers' checks
 		})
 	}
 	return ok
@@ -120,7 +121,7 @@ func (s *shopper) add(c *cart) bool {
 	q.Body = fmt.Sprintf(`{"sku":"LOAD-%d","quantity":%d}`, s.random.IntN(products), units)
 	a, ok := s.sendWithRetries(q)
 	if !ok {
-		s.retire(c) // it may have happened or not
+		s.retire(c) // the add may or may not have been applied
 		return false
 	}
 	region := s.load.regionOf(s.node)
@@ -147,7 +148,7 @@ func (c *cart) request(method, path string) cartclient.Request {
 	return cartclient.Request{Method: method, Path: "/v1/carts/" + c.id + path, Token: c.token}
 }
 
-// repeat sends a request to one node after another until it succeeds, fails for good or runs out of time. It reports whether the
+// sendWithRetries sends a request to one node after another until it succeeds, fails for good or runs out of time. It reports whether the
 // request succeeded.
 func (s *shopper) sendWithRetries(q cartclient.Request) (a response, ok bool) {
 	l := s.load
@@ -188,5 +189,5 @@ func (l *Load) send(ctx context.Context, node int, q cartclient.Request) (a resp
 	return a, err
 }
 
-// regionOf returns the number of a node's region.
+// regionOf returns the index of a node's region.
 func (l *Load) regionOf(node int) int { return slices.Index(l.regions, l.options.Nodes[node].Region) }

@@ -7,17 +7,17 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// longest is the greatest duration that a window tells from greater ones.
+// maxLatency is the largest duration that a window records. Longer ones are clamped to it.
 const maxLatency = time.Minute
 
-// window is what was measured in the last seconds.
+// window holds the latencies and failures of the last few seconds.
 type window struct {
 	mu       sync.Mutex
 	seconds  int
 	began    time.Time
-	at       time.Time // when the present second began
+	at       time.Time // start of the current second
 	took     *hdrhistogram.WindowedHistogram
-	failures []int64 // by second, the present one last
+	failures []int64 // one count per second, ending with the current one
 }
 
 func newWindow(seconds int, now time.Time) *window {
@@ -27,10 +27,10 @@ func newWindow(seconds int, now time.Time) *window {
 	}
 }
 
-// move lets go what is too old. The mutex is held.
+// advanceLocked discards the seconds that have left the window. w.mu must be held.
 func (w *window) advanceLocked(now time.Time) {
 	for n := 0; now.Sub(w.at) >= time.Second; n++ {
-		if n == w.seconds { // and so nothing is left
+		if n == w.seconds { // the whole window has been discarded
 			w.at = now
 			return
 		}
@@ -44,7 +44,7 @@ func (w *window) record(now time.Time, took time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.advanceLocked(now)
-	_ = w.took.Current.RecordValue(min(max(took, time.Microsecond), maxLatency).Microseconds()) // it is in range
+	_ = w.took.Current.RecordValue(min(max(took, time.Microsecond), maxLatency).Microseconds()) // the value is clamped to the valid range
 }
 
 func (w *window) fail(now time.Time) {
@@ -54,10 +54,10 @@ func (w *window) fail(now time.Time) {
 	w.failures[w.seconds-1]++
 }
 
-// summary is what a window tells.
+// summary holds a window's rates and percentiles.
 type summary struct {
 	perSecond, failuresPerSecond float64
-	p50, p99, p999               float64 // milliseconds; 0 where there was nothing
+	p50, p99, p999               float64 // in milliseconds; 0 if the window is empty
 }
 
 func (w *window) read(now time.Time) summary {

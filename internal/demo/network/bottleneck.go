@@ -6,20 +6,20 @@ import (
 )
 
 const (
-	maxPacket     = 1448 // bytes of a connection in one
-	packetHeaders = 52   // bytes of TCP and IP
+	maxPacket     = 1448 // payload bytes per TCP packet
+	packetHeaders = 52   // TCP and IP header bytes per packet
 )
 
-// Bottleneck is a narrow place that links share. What it cannot carry at once waits before it, in order, however much
-// that is.
+// Bottleneck is a bandwidth limit that several links can share. Excess data waits in an unbounded FIFO queue.
 type Bottleneck struct {
-	Rate int // bytes a second, headers of packets included
+	Rate int // bytes per second, including packet headers
 
 	mu   sync.Mutex
-	free time.Time // when all that waits has passed
+	free time.Time // when the queue will be empty
 }
 
-// pass returns after what time so many bytes have passed that come now. Nil holds nothing up.
+// pass queues the given number of bytes and returns the time until they have been transmitted. A nil Bottleneck adds no
+// delay.
 func (b *Bottleneck) pass(bytes int) time.Duration {
 	if b == nil || bytes == 0 {
 		return 0

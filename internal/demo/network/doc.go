@@ -1,10 +1,10 @@
-// Package network is what the nodes of a demonstration talk through: real connections and datagrams on the loopback, with the
-// delays, the losses and the cuts of links between regions put in between.
+// Package network simulates the network between the demo's nodes. It uses real loopback connections and datagrams, and
+// adds the delays, packet loss and partitions of links between regions.
 //
-// Each node is a [Host] with an address of its own, 10.1.0.1 or so, which only hosts of the same [Network] know. What one
-// listens on is a port of the loopback; who dials it gets one end of a relay, and the connection from its other end to
-// that port. The relay takes what either side sends, keeps it for the delay of that direction, in order, and passes it on
-// unless the link is cut. Then it stands still, as in a partition: nothing arrives, and nobody is told.
+// Each node is a [Host] with its own virtual address, such as 10.1.0.1, which only hosts of the same [Network] can
+// reach. A listener is really a loopback port. Dialing it creates a relay between the caller and that port. The relay
+// delays the data in each direction and preserves its order. While a link is cut, the relay stalls, as in a real
+// partition: nothing arrives, and neither side gets an error.
 //
-// What a link does is set for one direction of two hosts, by [Network.Change].
+// [Network.Change] configures the link between two hosts in one direction.
 package network

@@ -16,7 +16,7 @@ import (
 
 var errKilled = errors.New("the process was killed")
 
-// Host is the network as one process sees it.
+// Host is one process's view of the network.
 type Host struct {
 	network *Network
 	name    string
@@ -25,18 +25,18 @@ type Host struct {
 	mu      sync.Mutex
 	killed  bool
 	paused  bool
-	changed chan struct{}          // closed when another one takes its place: killed or paused may have changed
-	ends    map[io.Closer]struct{} // what the process holds of the network, to be closed when it is killed
+	changed chan struct{}          // closed and replaced whenever killed or paused may have changed
+	ends    map[io.Closer]struct{} // the process's listeners and connections, which Kill closes
 }
 
-// Pause has nothing go in or out any more, until Resume. Nobody is told.
+// Pause blocks all traffic to and from the host until Resume. Peers get no error.
 func (h *Host) Pause() { h.set(func() { h.paused = true }) }
 
-// Resume takes back Pause.
+// Resume undoes Pause.
 func (h *Host) Resume() { h.set(func() { h.paused = false }) }
 
-// Kill takes the network away, at once and for good: what the process sent before arrives, and then the ends of its
-// connections.
+// Kill disconnects the host immediately and permanently. Peers still receive the data that it had sent, followed by
+// EOF.
 func (h *Host) Kill() {
 	h.set(func() { h.killed = true })
 	h.mu.Lock()
@@ -44,7 +44,7 @@ func (h *Host) Kill() {
 	h.ends = nil
 	h.mu.Unlock()
 	for e := range ends {
-		_ = e.Close() // its owner finds out
+		_ = e.Close() // the owner gets an error on its next use
 	}
 }
 
@@ -56,14 +56,14 @@ func (h *Host) set(change func()) {
 	h.changed = make(chan struct{})
 }
 
-// lives reports whether something goes in and out.
+// isRunning reports whether the host is neither paused nor killed.
 func (h *Host) isRunning() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return !h.killed && !h.paused
 }
 
-// running returns when the process runs, or false when it was killed, or the context ended.
+// waitRunning blocks while the host is paused. It returns false if the host is killed or ctx ends.
 func (h *Host) waitRunning(ctx context.Context) bool {
 	for {
 		h.mu.Lock()
@@ -80,7 +80,7 @@ func (h *Host) waitRunning(ctx context.Context) bool {
 	}
 }
 
-// hold notes what is to be closed when the process is killed, and closes it where that has happened.
+// track registers e to be closed by Kill. If the host has already been killed, it closes e immediately.
 func (h *Host) track(e io.Closer) {
 	h.mu.Lock()
 	killed := h.killed
@@ -89,7 +89,7 @@ func (h *Host) track(e io.Closer) {
 	}
 	h.mu.Unlock()
 	if killed {
-		_ = e.Close() // its owner finds out
+		_ = e.Close() // the owner gets an error on its next use
 	}
 }
 
@@ -99,7 +99,7 @@ func (h *Host) untrack(e io.Closer) {
 	delete(h.ends, e)
 }
 
-// own returns the address of a port of the host.
+// parseOwnAddr parses addr and checks that its IP address is the host's.
 func (h *Host) parseOwnAddr(addr string) (netip.AddrPort, error) {
 	a, err := netip.ParseAddrPort(addr)
 	if err == nil && a.Addr() != h.address {
@@ -108,7 +108,7 @@ func (h *Host) parseOwnAddr(addr string) (netip.AddrPort, error) {
 	return a, err
 }
 
-// Listen listens for connections at a port of the host's address.
+// Listen listens for connections on a port of the host's address.
 func (h *Host) Listen(ctx context.Context, addr string) (net.Listener, error) {
 	own, err := h.parseOwnAddr(addr)
 	if err != nil {
@@ -133,14 +133,14 @@ func (h *Host) Listen(ctx context.Context, addr string) (net.Listener, error) {
 	return l, nil
 }
 
-// listener is a port that hosts find at another address.
+// listener is a loopback listener that hosts reach under a virtual address.
 type listener struct {
 	net.Listener
 	host    *Host
 	address netip.AddrPort
 }
 
-// Addr returns the address that hosts know.
+// Addr returns the virtual address.
 func (l *listener) Addr() net.Addr { return net.TCPAddrFromAddrPort(l.address) }
 
 func (l *listener) Close() error {
@@ -154,7 +154,8 @@ func (l *listener) Close() error {
 	return l.Listener.Close()
 }
 
-// Dial opens a connection to a port of a host. That takes a round trip and, where a link is cut, until it is not.
+// Dial connects to a port of another host. It takes one round trip, and blocks while the link is cut in either
+// direction.
 func (h *Host) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	to, err := netip.ParseAddrPort(addr)
 	if err != nil {
@@ -189,7 +190,7 @@ func (h *Host) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	return &conn{Conn: mine, local: net.TCPAddrFromAddrPort(from), remote: net.TCPAddrFromAddrPort(to)}, nil
 }
 
-// conn is a connection that was dialled.
+// conn is a dialed connection that reports virtual addresses.
 type conn struct {
 	net.Conn
 	local, remote net.Addr

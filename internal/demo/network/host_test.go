@@ -14,7 +14,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// hosts returns a network of two hosts, which end with the test.
+// hosts returns a network with two hosts, which are killed when the test ends.
 func hosts(t *testing.T) (n *Network, a, b *Host) {
 	n = New(1)
 	a, b = n.Host("a", netip.MustParseAddr("10.0.0.1")), n.Host("b", netip.MustParseAddr("10.0.0.2"))
@@ -66,7 +66,7 @@ func TestDial(t *testing.T) {
 		t.Error(err)
 	}
 
-	// A cut has the next one wait until it is over.
+	// Dial blocks while the link is cut.
 	n.Change("b", "a", func(l *Link) { l.Cut = true })
 	short, cancel := context.WithTimeout(ctx, 50*time.Millisecond)
 	defer cancel()
@@ -75,7 +75,7 @@ func TestDial(t *testing.T) {
 	}
 	n.Change("b", "a", func(l *Link) { l.Cut = false })
 
-	// The ports of a process that was killed are free for the next one, and its connections end.
+	// Killing a host closes its connections and frees its ports for the next process.
 	b.Kill()
 	if _, err := conn.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
 		t.Errorf("read from a process that was killed: %v", err)
@@ -149,7 +149,7 @@ func TestPackets(t *testing.T) {
 	}
 }
 
-// idle waits until nothing is under way.
+// idle waits until p has no datagram in flight.
 func idle(t *testing.T, p *packets) {
 	t.Helper()
 	ticker := time.NewTicker(time.Millisecond)

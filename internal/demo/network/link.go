@@ -8,22 +8,22 @@ import (
 )
 
 const (
-	// jitter is by how much a delay is longer than the shortest, on average, as a share of it.
+	// jitter is the mean random part of a delay, as a fraction of the configured delay.
 	jitter = 0.02
-	// resendAfter is how long a sender waits, beyond a round trip, for the acknowledgement of what was lost, the first time:
-	// as Linux does. Then it waits twice as long.
+	// resendAfter is the first retransmission timeout beyond one round trip, as on Linux. The timeout doubles with each
+	// retransmission.
 	resendAfter = 200 * time.Millisecond
 	maxResends  = 6
 )
 
-// link is one direction between two hosts.
+// link carries traffic from one host to another, in one direction.
 type link struct {
 	mu       sync.Mutex
 	settings Link
-	flapped  bool // it flaps, and is cut at present
+	flapped  bool // the link is flapping and currently in its cut phase
 	traffic  Traffic
 	random   *rand.Rand
-	changed  chan struct{} // closed when another one takes its place: the link may be open
+	changed  chan struct{} // closed and replaced whenever the link may have opened
 }
 
 func (l *link) change(change func(*Link)) {
@@ -34,7 +34,7 @@ func (l *link) change(change func(*Link)) {
 	l.signalLocked()
 }
 
-// flap cuts the link if it flaps, or opens it.
+// flap switches a flapping link to its cut or open phase. It does not affect other links.
 func (l *link) flap(cut bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -44,7 +44,7 @@ func (l *link) flap(cut bool) {
 	}
 }
 
-// signal has those look again who wait for the link. The mutex is held.
+// signalLocked wakes the goroutines that wait for the link to open. l.mu must be held.
 func (l *link) signalLocked() {
 	close(l.changed)
 	l.changed = make(chan struct{})
@@ -56,18 +56,18 @@ func (l *link) snapshot() (Link, Traffic) {
 	return l.settings, l.traffic
 }
 
-// isCut reports whether nothing passes. The mutex is held.
+// isCutLocked reports whether the link blocks all traffic. l.mu must be held.
 func (l *link) isCutLocked() bool { return l.settings.Cut || l.flapped || l.settings.Loss >= 1 }
 
-// isOpen reports whether something passes.
+// isOpen reports whether traffic can pass.
 func (l *link) isOpen() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return !l.isCutLocked()
 }
 
-// pass returns when a segment that is due has passed, or false when the context ended. Where it finds the link cut, it is
-// sent again when that is open.
+// waitOpen blocks until a due segment can pass, and returns false if ctx ends first. If the link was cut, the segment
+// is retransmitted once it opens, which adds another delay.
 func (l *link) waitOpen(ctx context.Context) bool {
 	for {
 		l.mu.Lock()
@@ -87,7 +87,7 @@ func (l *link) waitOpen(ctx context.Context) bool {
 	}
 }
 
-// packet returns how long a datagram takes, or that it is lost.
+// packet counts a datagram, and returns its delay and whether it is lost.
 func (l *link) packet(bytes int) (delay time.Duration, lost bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -95,7 +95,7 @@ func (l *link) packet(bytes int) (delay time.Duration, lost bool) {
 	return l.delayLocked() + l.settings.Through.pass(bytes), l.isCutLocked() || l.random.Float64() < l.settings.Loss
 }
 
-// segment returns how long a part of a connection takes, which is sent again until it arrives.
+// segment counts a TCP segment and returns its delay. A lost segment is retransmitted, so loss only adds delay.
 func (l *link) segment(bytes int) (delay time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

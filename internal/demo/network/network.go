@@ -13,24 +13,25 @@ import (
 	"cartd/internal/base/retry"
 )
 
-// flapEvery is how long a link that flaps is open, and then cut: longer than nodes take to find a connection dead.
+// flapEvery is the length of each open and each cut phase of a flapping link. It is longer than nodes take to detect a
+// dead connection.
 const flapEvery = 4 * time.Second
 
-// Network joins hosts. Its methods may be called by any number of goroutines.
+// Network connects hosts. It is safe for concurrent use.
 type Network struct {
 	seed uint64
 	done chan struct{}
 	runs sync.WaitGroup
 
 	mu        sync.Mutex
-	links     map[[2]string]*link          // by the names of the hosts, from and to
-	names     map[netip.Addr]string        // of hosts, by address
-	listeners map[netip.AddrPort]*listener // by the address that hosts know
-	packets   map[netip.AddrPort]*packets  // the same
-	sources   map[netip.AddrPort]*packets  // by the port of the loopback
+	links     map[[2]string]*link          // keyed by source and destination host name
+	names     map[netip.Addr]string        // host names by address
+	listeners map[netip.AddrPort]*listener // keyed by virtual address
+	packets   map[netip.AddrPort]*packets  // keyed by virtual address
+	sources   map[netip.AddrPort]*packets  // keyed by real loopback address
 }
 
-// New returns a network without hosts. The seed is that of delays and losses.
+// New returns a network without hosts. seed determines the random delays and losses.
 func New(seed uint64) *Network {
 	n := &Network{
 		seed:      seed,
@@ -45,34 +46,34 @@ func New(seed uint64) *Network {
 	return n
 }
 
-// Close returns when nothing of the network runs any more. All hosts were killed before.
+// Close waits for the network's goroutines to end. All hosts must have been killed first.
 func (n *Network) Close() {
 	close(n.done)
 	n.runs.Wait()
 }
 
-// Link is what is done to all that goes from one host to another.
+// Link holds the settings for traffic from one host to another.
 type Link struct {
-	Delay time.Duration // one way, the mean
-	Loss  float64       // the share of what is lost, 0 to 1
+	Delay time.Duration // mean one-way delay
+	Loss  float64       // fraction of packets lost, 0 to 1
 	Cut   bool
-	Flap  bool // cut for some seconds, again and again
+	Flap  bool // alternates between open and cut every few seconds
 
-	Through *Bottleneck // or nil
+	Through *Bottleneck // bandwidth limit; may be nil
 }
 
-// Change changes what the link from one host to another does, also for what is under way.
+// Change updates the link from one host to another. A cut also affects data that is already in flight.
 func (n *Network) Change(from, to string, change func(*Link)) {
 	n.link(from, to).change(change)
 }
 
-// Traffic is what has gone one way.
+// Traffic counts the data sent over a link.
 type Traffic struct{ Messages, Bytes uint64 }
 
-// Look returns what the link from one host to another does, and what has gone there.
+// Look returns the settings and the cumulative traffic of the link from one host to another.
 func (n *Network) Look(from, to string) (Link, Traffic) { return n.link(from, to).snapshot() }
 
-// link returns the link from one host to another, by their names.
+// link returns the link between two named hosts, creating it if necessary.
 func (n *Network) link(from, to string) *link {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -80,14 +81,14 @@ func (n *Network) link(from, to string) *link {
 	l := n.links[key]
 	if l == nil {
 		h := fnv.New64a()
-		_, _ = h.Write([]byte(from + "\x00" + to)) // it cannot fail
+		_, _ = h.Write([]byte(from + "\x00" + to)) // writing to a hash cannot fail
 		l = &link{random: rand.New(rand.NewPCG(n.seed, h.Sum64())), changed: make(chan struct{})}
 		n.links[key] = l
 	}
 	return l
 }
 
-// flap cuts the links that flap, and opens them again.
+// flap toggles the flapping links until the network is closed.
 func (n *Network) flap() {
 	ticker := time.NewTicker(flapEvery)
 	defer ticker.Stop()
@@ -105,8 +106,8 @@ func (n *Network) flap() {
 	}
 }
 
-// Host returns the network as a new process sees it, on the machine of a name and an address. Those of one machine share
-// its links.
+// Host returns the network for a new process on the machine with the given name and address. Processes on the same
+// machine share its links.
 func (n *Network) Host(name string, address netip.Addr) *Host {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -114,12 +115,13 @@ func (n *Network) Host(name string, address netip.Addr) *Host {
 	return &Host{network: n, name: name, address: address, ends: make(map[io.Closer]struct{}), changed: make(chan struct{})}
 }
 
-// loopback is where everything listens in truth.
+// loopback is the real address that every listener binds to.
 const loopback = "127.0.0.1:0"
 
 var _ gossip.Network = (*Host)(nil)
 
-// sleep returns false when the context ended.
+// sleep is like [retry.Sleep], but creates no timer if d is not positive. That is the common case on links without
+// delay.
 func sleep(ctx context.Context, d time.Duration) bool {
 	if d <= 0 {
 		return ctx.Err() == nil

@@ -13,21 +13,21 @@ import (
 	"cartd/gossip"
 )
 
-// maxPackets is how many datagrams of one port are under way at a time. More are lost.
+// maxPackets limits the datagrams in flight from one port. Further datagrams are dropped.
 const maxPackets = 1024
 
-// packets is a port for datagrams that hosts find at another address.
+// packets is a loopback UDP socket that hosts reach under a virtual address.
 type packets struct {
 	gossip.PacketConn
 	host    *Host
 	address netip.AddrPort
-	real    netip.AddrPort // the port of the loopback
+	real    netip.AddrPort // the loopback address
 
 	mu     sync.Mutex
-	timers map[*time.Timer]struct{} // of what is under way; nil when the port is closed
+	timers map[*time.Timer]struct{} // one timer per datagram in flight; nil after Close
 }
 
-// ListenPacket listens for datagrams at a port of the host's address.
+// ListenPacket listens for datagrams on a port of the host's address.
 func (h *Host) ListenPacket(ctx context.Context, addr string) (gossip.PacketConn, error) {
 	own, err := h.parseOwnAddr(addr)
 	if err != nil {
@@ -53,7 +53,7 @@ func (h *Host) ListenPacket(ctx context.Context, addr string) (gossip.PacketConn
 	return p, nil
 }
 
-// ReadFromUDPAddrPort returns the next datagram, with the address of its sender that hosts know.
+// ReadFromUDPAddrPort returns the next datagram and its sender's virtual address.
 func (p *packets) ReadFromUDPAddrPort(b []byte) (int, netip.AddrPort, error) {
 	size, from, err := p.PacketConn.ReadFromUDPAddrPort(b)
 	n := p.host.network
@@ -65,7 +65,7 @@ func (p *packets) ReadFromUDPAddrPort(b []byte) (int, netip.AddrPort, error) {
 	return size, from, err
 }
 
-// WriteToUDPAddrPort sends a datagram, which arrives later, or not at all.
+// WriteToUDPAddrPort sends a datagram. It arrives after the link's delay, unless it is lost.
 func (p *packets) WriteToUDPAddrPort(b []byte, to netip.AddrPort) (int, error) {
 	n := p.host.network
 	n.mu.Lock()
@@ -87,19 +87,19 @@ func (p *packets) WriteToUDPAddrPort(b []byte, to netip.AddrPort) (int, error) {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		if _, wanted := p.timers[timer]; !wanted {
-			return // closed
+			return // the socket has been closed
 		}
 		delete(p.timers, timer)
 		if !l.isOpen() || !target.host.isRunning() {
 			return
 		}
-		_, _ = p.PacketConn.WriteToUDPAddrPort(sent, target.real) // as datagrams are
+		_, _ = p.PacketConn.WriteToUDPAddrPort(sent, target.real) // datagrams may be lost silently
 	})
 	p.timers[timer] = struct{}{}
 	return len(b), nil
 }
 
-// Close closes the port, and loses what is under way.
+// Close closes the socket and drops its datagrams in flight.
 func (p *packets) Close() error {
 	p.mu.Lock()
 	timers := p.timers

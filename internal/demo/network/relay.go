@@ -10,32 +10,32 @@ import (
 )
 
 const (
-	maxSegment = 16 << 10 // bytes: a record of TLS has no more
-	maxFlight  = 512      // segments that are under way, one way: then the sender waits
+	maxSegment = 16 << 10 // bytes; the size of the largest TLS record
+	maxFlight  = 512      // segments in flight per direction before the sender blocks
 )
 
-// relay is the inside of a connection between two hosts.
+// relay carries one connection between two hosts.
 type relay struct {
 	near, far   *end
-	there, back *link // from near to far, and the other way
+	there, back *link // from near to far, and from far to near
 	ctx         context.Context
 	cancel      context.CancelFunc
-	ended       atomic.Int32 // ends that send no more
+	ended       atomic.Int32 // number of ends that have stopped sending
 }
 
-// end is one end of a relay, with the connection to the process there.
+// end is the relay's connection to the process on one host.
 type end struct {
 	net.Conn
 	host *Host
 }
 
-// segment is a part of what one end sends; without bytes, the end of it.
+// segment is a chunk of data in flight. A nil b marks EOF.
 type segment struct {
 	b   []byte
 	due time.Time
 }
 
-// join runs a relay between two ends, until both have closed.
+// join starts a relay between two ends. It runs until both have closed.
 func (n *Network) join(near, far *end, there, back *link) {
 	r := &relay{near: near, far: far, there: there, back: back}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
@@ -48,7 +48,7 @@ func (n *Network) join(near, far *end, there, back *link) {
 	})
 }
 
-// run passes on what either end sends until both have closed.
+// run forwards data in both directions until both ends have closed.
 func (r *relay) run() {
 	defer r.cancel()
 	var all sync.WaitGroup
@@ -63,7 +63,8 @@ func (r *relay) run() {
 	all.Wait()
 }
 
-// take reads what an end sends and notes when each part of it is due at the other one: in order.
+// receive reads from one end and queues each segment with its delivery time. Delivery times never decrease, which
+// preserves the order.
 func (r *relay) receive(from *end, l *link, flight chan<- segment) {
 	defer close(flight)
 	b := make([]byte, maxSegment)
@@ -79,7 +80,7 @@ func (r *relay) receive(from *end, l *link, flight chan<- segment) {
 		if open {
 			s.b = bytes.Clone(b[:n])
 		} else if r.ended.Add(1) == 2 {
-			r.cancel() // nobody is left to read what is under way
+			r.cancel() // both ends are closed, so no reader is left for the data in flight
 		}
 		select {
 		case flight <- s:
@@ -89,7 +90,7 @@ func (r *relay) receive(from *end, l *link, flight chan<- segment) {
 	}
 }
 
-// give writes to an end what is due there, and closes it in the end.
+// deliver writes each queued segment to an end when it is due, and finally closes that end.
 func (r *relay) deliver(to *end, l *link, flight <-chan segment) {
 	for s := range flight {
 		if !sleep(r.ctx, time.Until(s.due)) || !l.waitOpen(r.ctx) || !to.host.waitRunning(r.ctx) || s.b == nil {
@@ -100,6 +101,6 @@ func (r *relay) deliver(to *end, l *link, flight <-chan segment) {
 		}
 	}
 	_ = to.Close()
-	for range flight { // it will not arrive
+	for range flight { // discard the remaining segments
 	}
 }

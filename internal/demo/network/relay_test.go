@@ -11,14 +11,14 @@ import (
 	"time"
 )
 
-// pair is two processes with a connection between them, in a bubble.
+// pair is two connected hosts inside a synctest bubble.
 type pair struct {
 	*Network
 	a, b   *Host
-	ab, ba net.Conn // the ends that the processes have
+	ab, ba net.Conn // a's end and b's end of the connection
 }
 
-// connect runs a test on a connection between hosts a and b, 40 ms one way.
+// connect runs test on a connection between hosts a and b with a one-way delay of 40 ms.
 func connect(t *testing.T, test func(t *testing.T, p *pair)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -38,7 +38,7 @@ func connect(t *testing.T, test func(t *testing.T, p *pair)) {
 	})
 }
 
-// say sends words, each by itself, a millisecond apart.
+// send writes each word separately, one millisecond apart.
 func send(t *testing.T, conn net.Conn, words ...string) {
 	t.Helper()
 	for _, w := range words {
@@ -49,7 +49,7 @@ func send(t *testing.T, conn net.Conn, words ...string) {
 	}
 }
 
-// hear returns what comes within a time.
+// receiveFor returns the data that arrives within the given time.
 func receiveFor(t *testing.T, conn net.Conn, within time.Duration) string {
 	t.Helper()
 	if err := conn.SetReadDeadline(time.Now().Add(within)); err != nil {
@@ -77,7 +77,7 @@ func TestDelayAndOrder(t *testing.T) {
 	})
 }
 
-// TestLoss: what is lost on a connection comes later, and in order.
+// Lost segments arrive late, but in order.
 func TestLoss(t *testing.T) {
 	connect(t, func(t *testing.T, p *pair) {
 		p.Change("a", "b", func(l *Link) { l.Loss = 0.2 })
@@ -91,7 +91,7 @@ func TestLoss(t *testing.T) {
 	})
 }
 
-// TestCut: a cut has one direction stand still, what is under way included, until it is taken back.
+// A cut stalls one direction, including data in flight, until the link is restored.
 func TestCut(t *testing.T) {
 	for name, cut := range map[string]Link{"cut": {Cut: true}, "all lost": {Loss: 1}} {
 		t.Run(name, func(t *testing.T) {
@@ -134,7 +134,7 @@ func TestFlap(t *testing.T) {
 	})
 }
 
-// TestKill: what a process sent arrives, then the end, and nothing that it says later.
+// After a kill, the peer receives the earlier data and then EOF. Later writes fail.
 func TestKill(t *testing.T) {
 	connect(t, func(t *testing.T, p *pair) {
 		send(t, p.ab, "before")
@@ -167,7 +167,7 @@ func TestPause(t *testing.T) {
 	})
 }
 
-// TestSlowReader: who sends waits when too much is under way, and nothing is lost.
+// A sender blocks when too much data is in flight, and no data is lost.
 func TestSlowReader(t *testing.T) {
 	connect(t, func(t *testing.T, p *pair) {
 		sent := 0
@@ -187,7 +187,7 @@ func TestSlowReader(t *testing.T) {
 	})
 }
 
-// TestBothEndDuringACut: a connection that nobody has any more is gone, although its end could not be told.
+// If both ends close during a cut, the relay is released even though neither EOF was delivered.
 func TestBothEndDuringACut(t *testing.T) {
 	connect(t, func(t *testing.T, p *pair) {
 		p.Change("a", "b", func(l *Link) { l.Cut = true })
