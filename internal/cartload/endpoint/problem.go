@@ -8,7 +8,8 @@ import (
 // keyAdvice explains how to authenticate as a back end.
 const keyAdvice = "pass an API key with the storefront scope, as -H 'Authorization: Bearer KEY' or -H @FILE"
 
-// RejectsPrices reports whether a refusal is that of a server without --dev, which takes prices from back ends only.
+// RejectsPrices reports whether the text of a rejection says that only back ends may set prices. A server without
+// --dev responds that way.
 func RejectsPrices(rejection string) bool {
 	return strings.Contains(rejection, "not taken from this caller")
 }

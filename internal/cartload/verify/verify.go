@@ -35,7 +35,7 @@ type Options struct {
 	Seed        uint64        // 0 picks a random seed
 }
 
-// Verifier are clients at work that keep a ledger.
+// Verifier is a running verification.
 type Verifier struct {
 	Lags *meter.Lags // nil if there is only one target
 
