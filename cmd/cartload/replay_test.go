@@ -77,7 +77,7 @@ func TestReplay(t *testing.T) {
 			t.Errorf("latency of %s: %+v", kind, l)
 		}
 	}
-	for _, want := range []string{"carts", "3 of 3", "operations", "7 of 7", "a second", "p99.9", "mismatches"} {
+	for _, want := range []string{"carts", "3 of 3", "operations", "7 of 7", "per second", "p99.9", "mismatches"} {
 		if !strings.Contains(printed, want) {
 			t.Errorf("no %q in\n%s", want, printed)
 		}
