@@ -19,8 +19,8 @@ import (
 
 var demoTime = flag.Duration("demo.time", time.Minute, "how long TestDemoEndures runs the demo")
 
-// TestDemoEndures: with its shoppers at work the demo holds on to nothing, however long it runs, and in the end all that
-// was acknowledged is found.
+// TestDemoEndures runs the demo with its simulated shoppers. Goroutines and heap must not grow over time, and every
+// acknowledged unit must be found at the end.
 func TestDemoEndures(t *testing.T) {
 	t.Parallel()
 	cartd, _ := harness.Build(t)
@@ -31,7 +31,7 @@ func TestDemoEndures(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		_ = cmd.Process.Kill() // an error means that it has ended
+		_ = cmd.Process.Kill() // fails only if it has already exited
 		_ = cmd.Wait()
 	})
 	var url string
@@ -52,7 +52,8 @@ func TestDemoEndures(t *testing.T) {
 		return s
 	}
 
-	// The least of each quarter: what comes and goes is not in it, and what stays is. The first one fills what is bounded.
+	// Record the minimum of each quarter of the run, which filters out transient use but shows leaks. The first quarter
+	// is a warm-up, in which bounded structures fill.
 	var least [4]demo.ProcessState
 	const samples = 10
 	for i := range least {

@@ -20,14 +20,15 @@ import (
 )
 
 const (
-	soakTolerance = 0.1 // the share by which a gauge may end higher or lower
+	soakTolerance = 0.1 // fraction by which a gauge may rise or fall
 	soakGOGC      = 200
 )
 
-// gauge is something that may not grow.
+// gauge is a measured resource that must not grow over time.
 type gauge struct {
 	name string
-	// grain is a difference that means nothing, for what is so small that chance changes it by more than soakTolerance.
+	// noise is an absolute difference that is always tolerated. It is for values so small that random variation exceeds
+	// soakTolerance.
 	grain float64
 }
 
@@ -72,7 +73,8 @@ func wantLevel(t *testing.T, first, last gauges) {
 	t.Logf("\n%v", table)
 }
 
-// measure adds up the processes that are never restarted, the data directories of all, and the database.
+// measure samples all gauges. It sums the nodes that are never restarted, the data directories of all nodes, and the
+// database.
 func (s *soak) measure() gauges {
 	g := make(gauges)
 	for i := range restarted {
@@ -88,10 +90,11 @@ func (s *soak) measure() gauges {
 }
 
 func (g gauges) addProcess(p *harness.Process) {
-	for range 2 { // pools are emptied by the second collection
+	for range 2 { // emptying a sync.Pool takes two collections
 		p.Page("/debug/pprof/heap?gc=1")
 	}
-	// The collector's next goal tells what it found alive. What is allocated has the garbage of these pages, too.
+	// Derive the live heap from the collector's next goal. The allocated size would include the garbage from serving
+	// these pages.
 	g[gauge{name: "heap (KiB)"}] += p.Metric("go_memstats_next_gc_bytes") / (1 + soakGOGC/100) / 1024
 	g[gauge{name: "goroutines"}] += p.Metric("go_goroutines")
 	z := p.Status()
@@ -114,7 +117,7 @@ func (g gauges) addProcess(p *harness.Process) {
 }
 
 func (g gauges) addDatabase(t *testing.T, url string) {
-	// The pools of the nodes grow and shrink with how busy the machine is.
+	// The nodes' connection pools grow and shrink with the machine's load.
 	counts := map[gauge]string{
 		{"database connections", 9}: "SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'client backend'",
 		{name: "tables (KiB)"}:      "SELECT sum(pg_total_relation_size(relid)) / 1024 FROM pg_stat_user_tables",
@@ -131,7 +134,7 @@ func (g gauges) addDatabase(t *testing.T, url string) {
 	harness.NoError(t, conn.Close(t.Context()))
 }
 
-// storedSize returns the bytes of a cart in the store.
+// storedSize returns the size of a cart's stored state in bytes.
 func (s *soak) storedSize(c harness.HeldCart) (size int) {
 	if s.URL != "" {
 		return len(s.Cluster.Row(c.Path()))

@@ -1,6 +1,6 @@
 //go:build release
 
-// Package soak runs nodes and the demo for a long time, and checks that nothing grows.
+// Package soak runs nodes and the demo for a long time, and checks that their resource use does not grow.
 package soak
 
 import (

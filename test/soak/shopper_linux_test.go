@@ -18,33 +18,34 @@ import (
 
 const (
 	soakSKUs = "ABCDEFGHIJKL"
-	// A shopper thinks for a second and up to so much longer.
+	// soakThinkTime is the maximum random delay that a shopper adds to the one second before each click.
 	soakThought = 8 * time.Second
-	// soakPatience is how long a request is repeated: no longer than it is known as a retry.
+	// soakRetryTimeout is how long a request is retried. It must not exceed the time for which nodes recognize a retry.
 	soakPatience = 30 * time.Second
 )
 
-// shop makes one visit after the other. Their kinds come in turn, so that all minutes are alike.
+// shop runs one shopper's visits until ctx is done. It cycles through the kinds of visit, so that the load is the same
+// in every minute.
 func (s *soak) shop(ctx context.Context, shopper int) {
 	for n := shopper; ctx.Err() == nil; n++ {
 		v := &soakVisit{soak: s, ctx: ctx, at: shopper % 3, client: &http.Client{Transport: harness.InsecureClient.Transport.(*http.Transport).Clone()}}
 		v.run(n%4, fmt.Sprintf("customer-%d-%d", shopper, n/4))
 		if v.err != nil && ctx.Err() == nil {
 			s.t.Errorf("shopper %d: %v", shopper, v.err)
-			n += 4 // as another customer, for nobody knows what this one has
+			n += 4 // switch to a new customer, because this one's cart is in an unknown state
 		}
 		s.visits.Add(1)
 	}
 }
 
-// soakVisit is a browser, from when it comes to the shop until it is closed. After an error it does nothing.
+// soakVisit is one browser session in the shop. After the first error, it sends no more requests.
 type soakVisit struct {
 	*soak
 	ctx    context.Context
 	client *http.Client
-	at     int // the node
+	at     int // index of the current node
 	cart   harness.HeldCart
-	seen   string // its context
+	seen   string // the cart's last seen context
 	err    error
 }
 
@@ -58,13 +59,13 @@ func (v *soakVisit) run(kind int, customer string) {
 	v.click("PATCH", v.cart.Path(), fmt.Sprintf(`{"email":"%s@example.com"}`, customer))
 	v.wantUnits(3)
 	switch kind {
-	case 0: // she abandons the cart
+	case 0: // the guest abandons the cart
 	case 1:
-		v.checkOut() // and never pays
+		v.checkOut() // the guest never pays
 	case 2:
 		v.logIn(customer)
 		v.complete(v.checkOut())
-	case 3: // she is back, and leaves her cart to expire
+	case 3: // the customer returns, and leaves the cart to expire
 		v.logIn(customer)
 		v.request("POST", v.checkOut()+"/cancel", "", v.cart.As...)
 		v.wantUnits(3)
@@ -94,13 +95,13 @@ func (v *soakVisit) complete(checkout string) {
 	}
 }
 
-// watch keeps a stream of the cart's events open, until it ends or is stopped.
+// watch reads the cart's event stream in the background, until the stream ends or stop is called.
 func (v *soakVisit) watch() (stop func()) {
 	ctx, cancel := context.WithCancel(v.ctx)
 	r := v.newRequest(ctx, "GET", v.cart.Path()+"/events", "", v.cart.As)
 	var reading sync.WaitGroup
 	reading.Go(func() {
-		if response, err := v.client.Do(r); err == nil { // its node may be the one that is restarted
+		if response, err := v.client.Do(r); err == nil { // may fail if this node is being restarted
 			_, _ = io.Copy(io.Discard, response.Body)
 			response.Body.Close()
 		}
@@ -111,7 +112,7 @@ func (v *soakVisit) watch() (stop func()) {
 	}
 }
 
-// click thinks, and makes a request about the cart as it was seen last.
+// click waits for the think time, and then sends a request with the cart's last seen context.
 func (v *soakVisit) click(method, path, body string) harness.Response {
 	v.pause(time.Second + rand.N(soakThought))
 	a := v.request(method, path, body, append(v.cart.As, "Cart-Context", v.seen)...)
@@ -121,7 +122,7 @@ func (v *soakVisit) click(method, path, body string) harness.Response {
 	return a
 }
 
-// request goes on to the next node where one does not serve it.
+// request sends a request, and retries at the next node after a network error or a response with Retry-After.
 func (v *soakVisit) request(method, path, body string, headers ...string) harness.Response {
 	ctx, cancel := context.WithTimeout(v.ctx, soakPatience)
 	defer cancel()
@@ -145,7 +146,7 @@ func (v *soakVisit) request(method, path, body string, headers ...string) harnes
 }
 
 func (v *soakVisit) newRequest(ctx context.Context, method, path, body string, headers []string) *http.Request {
-	r, _ := http.NewRequestWithContext(ctx, method, v.Node(v.at).API+path, strings.NewReader(body)) // all are well-formed
+	r, _ := http.NewRequestWithContext(ctx, method, v.Node(v.at).API+path, strings.NewReader(body)) // the arguments are always valid
 	if body != "" {
 		r.Header.Set("Content-Type", "application/json")
 	}

@@ -35,12 +35,12 @@ var (
 
 const (
 	soakShoppers = 200
-	// soakWarmUp is when the first of everything has been deleted, so that as much goes as comes.
+	// soakWarmUp is the time to reach a steady state, in which every kind of data is deleted as fast as it is created.
 	soakWarmUp       = 5 * time.Minute
 	samplesPerMinute = 6
-	// restarted is always the same node: the others have to live long to show a leak.
+	// restarted is the index of the only node that is restarted. The others must run for long to reveal a leak.
 	restarted       = 2
-	bytesPerRestart = 32 // that a cart may grow by
+	bytesPerRestart = 32 // maximum growth of a cart per restart
 )
 
 func soakProgram(t *testing.T) string {
@@ -50,15 +50,15 @@ func soakProgram(t *testing.T) string {
 	return program
 }
 
-// soak is a region in which years pass in an hour.
+// soak is a region that runs with shortened timers, so that an hour simulates years.
 type soak struct {
 	*harness.Cluster
 	t                    *testing.T
 	merchant             *harness.Merchant
 	program, database    string
 	dirs                 [3]string
-	products, secrets    string // files
-	certificates         string // a folder
+	products, secrets    string // file paths
+	certificates         string // directory
 	settings             []string
 	visits, sales, hooks atomic.Int64
 }
@@ -70,9 +70,9 @@ func newSoak(t *testing.T) *soak {
 		Cluster: &harness.Cluster{T: t, Key: harness.NewKey(t)}, t: t, merchant: harness.NewMerchant(t), program: soakProgram(t), database: server.URL,
 		products: filetest.New(t, ""), secrets: filetest.New(t, ""), certificates: t.TempDir(),
 	}
-	t.Setenv("GOGC", fmt.Sprint(soakGOGC))      // so that nodes keep no ballast, beside which a leak would look small
-	t.Setenv("GODEBUG", "memprofilerate=32768") // their heaps are small
-	t.Setenv("GOMAXPROCS", "1")                 // on a busy machine, threads that collect garbage wait for each other
+	t.Setenv("GOGC", fmt.Sprint(soakGOGC))      // disables the nodes' heap ballast, which would make a leak look small
+	t.Setenv("GODEBUG", "memprofilerate=32768") // sample more often, because the heaps are small
+	t.Setenv("GOMAXPROCS", "1")                 // on a busy machine, garbage collector threads would wait for each other
 	if *soakStore == "postgres" {
 		s.URL = server.URL
 	}
@@ -106,7 +106,7 @@ func (s *soak) restart(kill bool) {
 	s.AwaitLinked()
 }
 
-// changeFiles changes each file that nodes read again. What is in use stays good.
+// changeFiles modifies every file that the nodes reload. The credentials and products in use stay valid.
 func (s *soak) changeFiles() {
 	after := func(lines int, path, last string) {
 		kept := strings.Split(filetest.Content(s.t, path), "\n")[:lines]
@@ -123,8 +123,8 @@ func (s *soak) changeFiles() {
 	filetest.WriteCertificate(s.t, s.certificates, "shop")
 }
 
-// TestSoak: carts are born, merged, sold and purged, files change, and a node is stopped or killed every minute. In the last
-// minutes the region takes as much of everything as in the first ones after soakWarmUp.
+// TestSoak creates, merges, sells and purges carts, while every minute files change and a node is stopped or killed.
+// The region's resource use in the last minutes must match that in the first minutes after soakWarmUp.
 func TestSoak(t *testing.T) {
 	warmUp, minutes := int(soakWarmUp/time.Minute), int(*soakTime/time.Minute)
 	switch {
@@ -149,7 +149,7 @@ func TestSoak(t *testing.T) {
 	t.Logf("profiles and logs are in %s, and stay there after a failure", evidence)
 	lasting := s.Node(restarted).Guest("EUR")
 	var samples []gauges
-	var sizes []int // of the lasting cart
+	var sizes []int // stored size of the long-lived cart, by minute
 	ticker := time.NewTicker(time.Minute / samplesPerMinute)
 	defer ticker.Stop()
 	for minute := 1; minute <= minutes; minute++ {
@@ -185,7 +185,8 @@ func TestSoak(t *testing.T) {
 	}
 }
 
-// keepEvidence writes down what tells where a leak is: go tool pprof -base heap-10 heap-30.
+// saveProfiles writes the first node's profiles and log to dir. To locate a leak, compare two minutes: go tool pprof
+// -base heap-10 heap-30.
 func (s *soak) keepEvidence(dir string, minute int) {
 	n := s.Node(0)
 	for name, content := range map[string][]byte{

@@ -13,12 +13,13 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// newcomer is a guest of the first release who wants to log in and buy, and is told to wait until no node of it is left.
+// newcomer is a guest who tries to log in and buy during an upgrade. These requests must return upgrade-pending until
+// no node of the first release is left.
 type newcomer struct {
 	mixedRegion
 	as         []string
 	guest, own harness.HeldCart
-	units      int // in her own cart, if she has one
+	units      int // in the customer cart, if it exists
 }
 
 func (r mixedRegion) newcomer() *newcomer {
@@ -59,8 +60,8 @@ func (c *newcomer) wantPending(n *harness.ClusterNode) {
 	}
 }
 
-// wantServed merges two guests' carts, and buys all but the second one: that is there at her next visit, whichever release
-// has held her cart meanwhile.
+// wantServed merges two guest carts, and buys everything except the units of the second. These must still be in the
+// customer cart at the next call, whichever release held the cart meanwhile.
 func (c *newcomer) wantServed(n *harness.ClusterNode) {
 	c.T.Helper()
 	c.own = n.CartOf(c.as, "EUR")

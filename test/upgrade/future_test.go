@@ -14,7 +14,7 @@ import (
 
 var buildingFuture sync.Mutex
 
-// futureProgram builds that release once, and returns its path.
+// futureProgram returns the path of a simulated future release, which it builds on the first call.
 func futureProgram(t testing.TB) string {
 	t.Helper()
 	buildingFuture.Lock()

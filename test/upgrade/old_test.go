@@ -18,17 +18,19 @@ import (
 
 const (
 	oldCartRestarts = 2000
-	// heldSince is the restart from which a client has kept its context: 7 KiB, of the 8 that nginx takes in a request.
+	// heldSince is the restart after which a client saved its context. That context has 7 KiB, and nginx accepts 8 KiB
+	// in a request.
 	heldSince = 600
 )
 
-// oldCart is a cart that got a unit after each of many restarts, and a fresh one with as many, in a region behind nginx.
+// oldCart is a region behind nginx with two carts of equal quantity. The old cart received one unit after each of many
+// restarts, and the fresh cart received all units at once.
 type oldCart struct {
 	mixedRegion
 	nginx      *harness.Process
 	old, fresh string // paths
-	line       string // the path of their line, below these
-	held       string // a context in the released form
+	line       string // path of the carts' only line, relative to the cart
+	held       string // the context at heldSince, in the first release's format
 }
 
 func newOldCart(t testing.TB) *oldCart {
@@ -45,7 +47,7 @@ func newOldCart(t testing.TB) *oldCart {
 	return c
 }
 
-// behindNginx returns a client that reaches nodes in turn, through an nginx with its default buffers.
+// behindNginx returns a client that reaches the nodes in round-robin order, through an nginx with default buffer sizes.
 func behindNginx(t testing.TB, nodes []*harness.ClusterNode) *harness.Process {
 	t.Helper()
 	var apis []string
@@ -55,12 +57,13 @@ func behindNginx(t testing.TB, nodes []*harness.ClusterNode) *harness.Process {
 	return &harness.Process{T: t, API: "http://" + harness.StartBalancer(t, apis).Address}
 }
 
-// keptOpen is a store that outlives its services.
+// keptOpen is a store that ignores Close, so that it can outlive its services.
 type keptOpen struct{ cart.Store }
 
 func (keptOpen) Close() error { return nil }
 
-// ageCart has one service after the other load a cart from a database and add a unit.
+// ageCart simulates many restarts: each of a series of services loads a cart from the database and adds one unit. It
+// returns the cart's path and its context at heldSince.
 func ageCart(t testing.TB, url string) (path, held string) {
 	t.Helper()
 	ctx := t.Context()
@@ -74,7 +77,7 @@ func ageCart(t testing.TB, url string) (path, held string) {
 	var z cart.Result
 	for restarts := range oldCartRestarts + 1 {
 		q.Steps = []cart.Step{{Command: cart.Add{Line: tee, Quantity: 1}}}
-		if restarts == heldSince { // a line takes only 2,000 adds in a row
+		if restarts == heldSince { // a line accepts only 2,000 consecutive adds
 			q.Steps[0].Command = cart.Set{Line: tee, Quantity: heldSince}
 		}
 		s := cart.New(cart.Options{Store: keptOpen{store}, Shared: true})
@@ -127,7 +130,7 @@ func TestUpgradeOldCart(t *testing.T) {
 	}
 	light()
 
-	// A removal takes what its context has seen, in either form.
+	// A removal cancels exactly the entries that its context covers, in either context format.
 	c.Everywhere(c.old, time.Now().Add(time.Minute))
 	seen = c.held
 	seen = ask(c.nginx, "DELETE", c.line, "", -heldSince)
@@ -135,7 +138,8 @@ func TestUpgradeOldCart(t *testing.T) {
 	c.Everywhere(c.old, time.Now().Add(time.Minute))
 	seen = ask(c.nginx, "DELETE", c.line, "", 1-units)
 
-	// Of two nodes at least one owns the cart. A released one answers with a context that is too long for nginx, as it always did.
+	// After two downgrades, at least one first-release node owns the cart. That release has always returned a context
+	// that is too long for nginx.
 	for i := range 2 {
 		c.install(i, released.First.Program(t))
 		c.waitsFor([]int{0, 1}[:i+1]...)
@@ -169,8 +173,8 @@ func TestUpgradeOldCart(t *testing.T) {
 	light()
 }
 
-// BenchmarkOldCart asks for the old cart and the fresh one by turns, each time with the context of its last answer.
-// The aim is an old/fresh of at most 2.
+// BenchmarkOldCart alternates requests for the old and the fresh cart, each with the context of that cart's last
+// response. The target for the old/fresh ratio is at most 2.
 func BenchmarkOldCart(b *testing.B) {
 	c := newOldCart(b)
 	paths := [2]string{c.old, c.fresh}

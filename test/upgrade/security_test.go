@@ -15,7 +15,8 @@ import (
 
 var withoutDev = []string{"--dev=false", "--rate-limit", "0"}
 
-// oddRegion starts two nodes of one program, and a last one of another with other arguments.
+// oddRegion starts a region of three nodes. The first two run program with args, and the third runs oddProgram with
+// oddArgs.
 func oddRegion(t *testing.T, program string, args []string, oddProgram string, oddArgs []string) mixedRegion {
 	t.Helper()
 	common := []string{"--replicas", "2", "--drain-time", "0s"}
@@ -39,7 +40,8 @@ func (r mixedRegion) processes() (all []*harness.Process) {
 	return all
 }
 
-// TestUpgradeTickets: both releases take each other's tickets, and a backup opens nothing once the released node is gone.
+// TestUpgradeTickets checks that the first release and this build accept each other's tickets. Tickets derived from a
+// backup must stop working once the first release is gone.
 func TestUpgradeTickets(t *testing.T) {
 	t.Parallel()
 	r := oddRegion(t, todaysProgram(t), withoutDev, released.First.Program(t), withoutDev)
@@ -71,7 +73,8 @@ func (r mixedRegion) expectTickets(t *testing.T, fromBackup int) {
 	c.ExpectTicket(t, http.StatusNotFound, c.TicketFromBackup(t, time.Hour), all[0])
 }
 
-// TestUpgradeDev: an owner with --dev trusts the clients of another release only where that has it too.
+// TestUpgradeDev checks that an owner with --dev trusts requests forwarded by another release only if the forwarding
+// node also has --dev.
 func TestUpgradeDev(t *testing.T) {
 	t.Parallel()
 	old, second, today := released.First.Program(t), released.Second.Program(t), todaysProgram(t)

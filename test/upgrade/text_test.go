@@ -13,7 +13,8 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// One new node among two of the release, which own a third of the carts without it.
+// TestUpgradeKeepsNewText checks that the first release preserves text that only this build accepts. One node is
+// upgraded, so a third of the carts are owned only by the two old nodes.
 func TestUpgradeKeepsNewText(t *testing.T) {
 	t.Parallel()
 	old := released.First.Program(t)
@@ -48,7 +49,7 @@ func TestUpgradeKeepsNewText(t *testing.T) {
 		shows(r.Node(1).Insist("POST", path+"/line-items", `{"sku":"TEE"}`, "Cart-Context", added.Header.Get("Cart-Context")))
 		carts = append(carts, path)
 	}
-	r.install(0, old) // which has them from the database, as the release saved them
+	r.install(0, old) // this node loads the carts from the database, as the first release saved them
 	for _, path := range carts {
 		shows(r.Node(0).Insist("GET", path, ""))
 	}

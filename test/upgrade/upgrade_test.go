@@ -27,7 +27,8 @@ func todaysProgram(t testing.TB) string {
 	return cartd
 }
 
-// mixedRegion is three nodes of any releases on a database. Two own each cart, and the third passes its requests on.
+// mixedRegion is a region of three nodes, of any releases, on one database. Two nodes own each cart, and the third
+// forwards its requests.
 type mixedRegion struct{ *harness.Cluster }
 
 func newMixedRegion(t testing.TB, url, program string, args ...string) mixedRegion {
@@ -47,7 +48,7 @@ func newMixedRegion(t testing.TB, url, program string, args ...string) mixedRegi
 	return r
 }
 
-// stop ends a node in good order. It has taken nothing for damaged.
+// stop stops node i gracefully, and checks that it logged no damaged cart.
 func (r mixedRegion) stop(i int) {
 	r.T.Helper()
 	n := r.Node(i)
@@ -56,7 +57,7 @@ func (r mixedRegion) stop(i int) {
 	}
 }
 
-// install restarts a node as a program.
+// install restarts node i with the given binary.
 func (r mixedRegion) install(i int, program string) {
 	r.T.Helper()
 	r.stop(i)
@@ -64,7 +65,7 @@ func (r mixedRegion) install(i int, program string) {
 	r.AwaitLinked()
 }
 
-// waitsFor returns when the status of all other nodes names these as outdated, and no more.
+// awaitOutdated waits until every other node's status lists exactly the given nodes as outdated.
 func (r mixedRegion) waitsFor(outdated ...int) {
 	r.T.Helper()
 	var names []string
@@ -94,7 +95,8 @@ const (
 	throughout                              // on old and new nodes, at every step
 )
 
-// TestUpgradeRolling: three nodes are upgraded one by one, one is put back and upgraded again, and shoppers write all along.
+// TestUpgradeRolling upgrades three nodes one by one, then rolls one back and upgrades it again, while shoppers keep
+// writing.
 func TestUpgradeRolling(t *testing.T) {
 	t.Parallel()
 	first, second := released.First, released.Second
@@ -106,7 +108,7 @@ func TestUpgradeRolling(t *testing.T) {
 		route, encoding bool // try the future release's new route and new encoding
 	}{
 		{name: "released to today", from: first.Program, to: todaysProgram, customers: afterUpgrade},
-		// The first release overwrites a row that it cannot decode, so it never meets the new encoding.
+		// The first release overwrites a row that it cannot decode, so this case omits the new encoding.
 		{name: "released to future", from: first.Program, to: futureProgram, route: true},
 		{name: "second release to today", from: second.Program, to: todaysProgram, sameWire: second.MaxWire == gossip.MaxWire, customers: throughout},
 		{name: "second release to future", from: second.Program, to: futureProgram, route: true, encoding: true},
@@ -171,7 +173,7 @@ func TestUpgradeRolling(t *testing.T) {
 	}
 }
 
-// wantNothingRefused fails where a node has not taken a change from another one.
+// wantNoRejectedPayloads fails the test if any node has rejected a payload from a peer.
 func (r mixedRegion) wantNothingRefused() {
 	r.T.Helper()
 	for i, n := range r.Nodes {
@@ -183,7 +185,7 @@ func (r mixedRegion) wantNothingRefused() {
 	}
 }
 
-// createCarts returns carts of one unit, of which each node has made some, and so owns them.
+// createCarts creates six carts with one unit each. It spreads them over the nodes, so that every node owns some.
 func (r mixedRegion) createCarts() (paths []string) {
 	r.T.Helper()
 	for i := range 6 {
@@ -192,7 +194,8 @@ func (r mixedRegion) createCarts() (paths []string) {
 	return paths
 }
 
-// wrap asks the nodes that know the future route for it, which is open only where none is outdated.
+// callFutureRoute calls the future release's new route at each upgraded node. The route must return upgrade-pending
+// while any node is outdated, and succeed otherwise.
 func (r mixedRegion) wrap(paths []string, outdated []int) {
 	r.T.Helper()
 	for i, n := range r.Nodes {
@@ -209,7 +212,8 @@ func (r mixedRegion) wrap(paths []string, outdated []int) {
 	}
 }
 
-// wantRegister has each node write carts: none shows the future register, and the database keeps its value.
+// wantRegister writes to each cart at every node. No response may show the future release's register, and the
+// register's value in the database must remain want.
 func (r mixedRegion) wantRegister(paths []string, want string) {
 	r.T.Helper()
 	for _, path := range paths {
@@ -226,8 +230,8 @@ func (r mixedRegion) wantRegister(paths []string, want string) {
 	}
 }
 
-// meetEncoding has node 0, which is outdated, add to carts that it has in memory and whose rows it can no longer decode.
-// It may refuse that, but not replace them.
+// writeToNewerRows makes the outdated node 0 add to resident carts whose rows it can no longer decode. The node may
+// reject an add, but must not overwrite the row. It returns all the carts, and those whose add was rejected.
 func (r mixedRegion) meetEncoding() (paths, refused []string) {
 	r.T.Helper()
 	newer := func(path string) bool {
@@ -237,7 +241,7 @@ func (r mixedRegion) meetEncoding() (paths, refused []string) {
 	for range 3 {
 		path := r.Node(0).Create(1)
 		r.Node(0).Insist("PATCH", path, `{"note":"of today"}`)
-		for _, n := range r.Nodes[1:] { // one is its other owner
+		for _, n := range r.Nodes[1:] { // one of them is the cart's other owner
 			if !newer(path) {
 				n.Must("PATCH", path, `{"note":"`+variant.FutureNote+`"}`, "Cart-Durability", "database")
 			}
@@ -256,7 +260,8 @@ func (r mixedRegion) meetEncoding() (paths, refused []string) {
 	return paths, refused
 }
 
-// wantEncodingKept repeats the adds that meetEncoding was refused. Then each cart has its add, once, and its note.
+// wantEncodingKept retries the adds that were rejected in writeToNewerRows. Each cart must then have its add exactly
+// once, and the future release's note.
 func (r mixedRegion) wantEncodingKept(paths, refused []string) {
 	r.T.Helper()
 	for _, path := range refused {
@@ -269,7 +274,8 @@ func (r mixedRegion) wantEncodingKept(paths, refused []string) {
 	}
 }
 
-// wantSaved stops the region. A program that has only its database shows carts as all nodes did.
+// wantSaved stops the region and starts program alone on its database. That node must show the carts exactly as the
+// region did.
 func (r mixedRegion) wantSaved(program string, paths []string) {
 	r.T.Helper()
 	shown := make(map[string]harness.Response)

@@ -15,7 +15,8 @@ import (
 	"time"
 )
 
-// PEMPair returns a certificate that is valid for an hour, and its key.
+// PEMPair returns a PEM-encoded self-signed certificate for name, and its private key. The certificate is valid for one
+// hour, starting at from.
 func PEMPair(t *testing.T, name string, from time.Time) (cert, key string) {
 	t.Helper()
 	public, private, err := ed25519.GenerateKey(nil)
@@ -34,7 +35,8 @@ func PEMPair(t *testing.T, name string, from time.Time) (cert, key string) {
 	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})), string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: secret}))
 }
 
-// WriteCertificate writes a certificate for 127.0.0.1 that vouches for itself, and returns its files.
+// WriteCertificate writes a self-signed certificate for name and 127.0.0.1 to dir. It returns the paths of the
+// certificate and its private key.
 func WriteCertificate(t testing.TB, dir, name string) (cert, key string) {
 	t.Helper()
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)

@@ -14,7 +14,8 @@ func inUTF16(order binary.AppendByteOrder, text string) string {
 	return string(b)
 }
 
-// WaysToSave returns the same lines as editors and shells leave them.
+// WaysToSave returns text in the encodings, line endings and padding that various editors and shells produce. The keys
+// name the variants.
 func WaysToSave(text string) map[string]string {
 	ends := func(end string) string { return strings.ReplaceAll(text, "\n", end) }
 	return map[string]string{
@@ -29,7 +30,7 @@ func WaysToSave(text string) map[string]string {
 	}
 }
 
-// Products is a file with a product for each letter.
+// Products returns the contents of a products file that has one product for each character of skus.
 func Products(skus string) string {
 	text := "sku,title,price,currency,image_url\n"
 	for _, sku := range skus {

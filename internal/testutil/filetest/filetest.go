@@ -1,4 +1,5 @@
-// Package filetest gives tests the files that operators give a node, in the test's temporary folders.
+// Package filetest creates the files that a node reads, such as keys, certificates and catalogs, in a test's temporary
+// directories.
 package filetest
 
 import (
@@ -9,7 +10,7 @@ import (
 	"time"
 )
 
-// New writes a file and returns its path.
+// New writes content to a new temporary file and returns its path.
 func New(t testing.TB, content string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "keys")
@@ -19,7 +20,7 @@ func New(t testing.TB, content string) string {
 	return path
 }
 
-// Replace replaces a file at once.
+// Replace atomically replaces the file at path.
 func Replace(t testing.TB, path, content string) {
 	t.Helper()
 	fresh := path + ".fresh"
@@ -28,7 +29,7 @@ func Replace(t testing.TB, path, content string) {
 	}
 }
 
-// ReplaceAged replaces a file by one that was written a while ago.
+// ReplaceAged is like [Replace], but also backdates the file's modification time by age.
 func ReplaceAged(t *testing.T, path, content string, age time.Duration) {
 	t.Helper()
 	Replace(t, path, content)
@@ -38,7 +39,7 @@ func ReplaceAged(t *testing.T, path, content string, age time.Duration) {
 	}
 }
 
-// Content returns what a file has.
+// Content returns the contents of the file at path.
 func Content(t testing.TB, path string) string {
 	t.Helper()
 	b, err := os.ReadFile(path)

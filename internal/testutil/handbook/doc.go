@@ -1,13 +1,13 @@
-// Package handbook has tests do what a page of the documentation says, as it is printed.
+// Package handbook lets tests run the commands of a documentation page exactly as they are printed.
 //
-// [Read] splits a page into sections and their fenced blocks. Blocks marked sh or sql are commands. Each [Scenario]
-// answers for some sections: [Page.Covered] fails where a section has commands and no scenario, without running
-// anything, and [Page.Follow] runs a scenario and fails where it has left out a block of its sections.
+// [Read] splits a page into sections and their fenced code blocks. Blocks marked sh or sql are commands. Each
+// [Scenario] covers some sections. [Page.Covered] fails if a section has commands but no scenario, without running
+// anything. [Page.Follow] runs a scenario, and fails if the scenario skips a command block of its sections.
 //
-// A scenario is given an [Operator], who has a shell. What differs between sites comes from variables
-// ([Operator.Set]). The machine's own systemctl and ssh are out of reach: in their place are stand-ins that act on the
-// processes ([Operator.StandIn]) and folders ([Operator.Host]) of the test.
+// A scenario receives an [Operator], which provides a shell. Site-specific values come from environment variables
+// ([Operator.Set]). The machine's real systemctl and ssh are shadowed by stubs that act on the test's processes
+// ([Operator.StandIn]) and directories ([Operator.Host]).
 //
-// [Section.Run] runs a block, [Section.Says] holds the text to a number or a phrase, and [Section.Shows] holds real
-// output to the messages that the text prints.
+// [Section.Run] runs a block. [Section.Says] checks that the text contains a number or a phrase, and [Section.Shows]
+// checks that real output contains the messages that the text quotes.
 package handbook

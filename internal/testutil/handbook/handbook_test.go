@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// failures keeps what would have failed a test.
+// failures is a testing.TB that records Errorf messages instead of failing the test.
 type failures struct {
 	testing.TB
 	said []string

@@ -15,24 +15,24 @@ import (
 	"cartd/internal/testutil"
 )
 
-// patience bounds the wait for a job.
+// jobTimeout is how long Job.Wait waits for a script to exit.
 const patience = 3 * time.Minute
 
-// Operator has a page and a shell. It is for the goroutine of the test alone.
+// Operator runs the commands of a page in a shell. Only the test's goroutine may use it.
 type Operator struct {
-	// Dir is where commands are run. Every user may write there, and it is gone after the test.
+	// Dir is the working directory of commands. It is world-writable, and is removed after the test.
 	Dir string
-	// User runs the commands; nil is that of the test.
+	// User is the user that commands run as. If it is nil, they run as the test's user.
 	User *syscall.Credential
 
 	tb       testing.TB
 	page     *Page
 	ran      map[block]bool
-	root     string // has Dir, the stand-ins, the hosts and the output of jobs
+	root     string // contains Dir, the stubs, the host directories and the output of jobs
 	environ  []string
 	standIns map[string]func(args ...string) error
 	calls    <-chan call
-	port     int // that stand-ins call
+	port     int // that stubs connect to
 }
 
 func newOperator(tb testing.TB, p *Page, programs []string) *Operator {
@@ -48,7 +48,7 @@ func newOperator(tb testing.TB, p *Page, programs []string) *Operator {
 	o.Set("PATH", strings.Join(append(append([]string{o.folder("bin")}, programs...), os.Getenv("PATH")), ":"))
 	o.Set("HOME", o.Dir)
 	o.Set("TMPDIR", o.folder("tmp"))
-	o.Set("PGHOST", o.Dir) // never the machine's own server
+	o.Set("PGHOST", o.Dir) // keeps commands away from the machine's own server
 	o.listen()
 	o.program("ssh", ssh)
 	o.StandIn("systemctl", func(...string) error { return errors.New("the scenario has no services") })
@@ -69,20 +69,20 @@ func (o *Operator) folder(name string) string {
 	return path
 }
 
-// Set exports a variable to the commands that follow. They have none of the test's own but PATH.
+// Set exports an environment variable to all later commands. Commands inherit only PATH from the test's environment.
 func (o *Operator) Set(name, value string) { o.environ = append(o.environ, name+"="+value) }
 
-// Job is commands that were started.
+// Job is a shell script that has been started.
 type Job struct {
 	o      *Operator
 	script string
 	cmd    *exec.Cmd
-	output string // a file: a pipe would be held open by servers that the commands start
+	output string // path of a file; a pipe would be held open by servers that the script starts
 	done   chan struct{}
 }
 
-// Start starts commands in a bash of their own, which ends at the first that fails or names an unset variable.
-// What they leave in the background is killed when the test ends.
+// Start runs script in a new bash, which exits at the first failing command or unset variable. Processes that the
+// script leaves in the background are killed when the test ends.
 func (o *Operator) Start(script string) *Job {
 	o.tb.Helper()
 	output, err := os.CreateTemp(o.root, "output")
@@ -99,15 +99,15 @@ func (o *Operator) Start(script string) *Job {
 		empty = syscall.Kill(group, 0) != nil
 	}()
 	o.tb.Cleanup(func() {
-		if !j.Ended() || !empty { // the id of an empty group may be another's by now
-			_ = syscall.Kill(group, syscall.SIGKILL) // an error means that all have ended
+		if !j.Ended() || !empty { // the id of an empty process group may have been reused
+			_ = syscall.Kill(group, syscall.SIGKILL) // fails only if all processes have exited
 		}
 		<-j.done
 	})
 	return j
 }
 
-// Ended reports whether the commands have ended.
+// Ended reports whether the script has exited.
 func (j *Job) Ended() bool {
 	select {
 	case <-j.done:
@@ -117,7 +117,7 @@ func (j *Job) Ended() bool {
 	}
 }
 
-// Output returns what was printed so far, to standard output and standard error.
+// Output returns the script's combined standard output and standard error so far.
 func (j *Job) Output() string {
 	j.o.tb.Helper()
 	output, err := os.ReadFile(j.output)
@@ -125,7 +125,8 @@ func (j *Job) Output() string {
 	return string(output)
 }
 
-// Wait returns what the commands printed, and their exit code. Stand-ins act while it waits.
+// Wait waits for the script to exit, and returns its output and exit code. Meanwhile it handles the script's calls to
+// stubs.
 func (j *Job) Wait() (output string, code int) {
 	j.o.tb.Helper()
 	deadline := time.After(patience)
@@ -141,7 +142,7 @@ func (j *Job) Wait() (output string, code int) {
 	}
 }
 
-// Exits is Wait where the exit code is known.
+// Exits waits for the script and returns its output. It ends the test unless the exit code is want.
 func (j *Job) Exits(want int) string {
 	j.o.tb.Helper()
 	output, code := j.Wait()
@@ -151,7 +152,7 @@ func (j *Job) Exits(want int) string {
 	return output
 }
 
-// Succeeds is Exits(0).
+// Succeeds is like [Job.Exits] with exit code 0.
 func (j *Job) Succeeds() string {
 	j.o.tb.Helper()
 	return j.Exits(0)

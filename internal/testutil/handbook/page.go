@@ -7,14 +7,14 @@ import (
 	"testing"
 )
 
-// Page is a file of Markdown.
+// Page is a parsed Markdown file.
 type Page struct {
 	path   string
-	text   map[string]string // by heading, up to the next one of any level
+	text   map[string]string // by heading; a section ends at the next heading of any level
 	blocks []block
 }
 
-// block is what stands between two fences.
+// block is a fenced code block.
 type block struct {
 	section, language, text string
 	line                    int
@@ -27,7 +27,7 @@ var (
 	fence   = regexp.MustCompile("^( *)```(.*)")
 )
 
-// Read reads a page, whose headings all differ.
+// Read parses the Markdown file at path. Its headings must be unique.
 func Read(tb testing.TB, path string) *Page {
 	tb.Helper()
 	content, err := os.ReadFile(path)
@@ -60,11 +60,11 @@ func Read(tb testing.TB, path string) *Page {
 	return p
 }
 
-// Says fails the test unless a section has each phrase, wherever its lines are broken.
+// Says fails the test unless the section contains each phrase. Line breaks are ignored.
 func (p *Page) Says(tb testing.TB, section string, phrases ...string) {
 	tb.Helper()
 	for _, phrase := range phrases {
-		// "5 s" is not in "15 s".
+		// Match whole numbers, so that "5 s" is not found in "15 s".
 		whole := regexp.MustCompile(`(^|\D)` + regexp.QuoteMeta(oneLine(phrase)) + `($|\D)`)
 		if !whole.MatchString(oneLine(p.text[section])) {
 			tb.Errorf("%s, %q does not say %q", p.path, section, phrase)
@@ -74,11 +74,11 @@ func (p *Page) Says(tb testing.TB, section string, phrases ...string) {
 
 func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
 
-// example is a word with a digit in it, without the punctuation behind it.
+// example matches a word that contains a digit, without trailing punctuation.
 var example = regexp.MustCompile(`\S*\d(\S*[\pL\d])?`)
 
-// Has reports whether output has a message as a page prints it. White space does not count, "…" stands for anything,
-// and a word with a digit (a number, a duration, an address) is an example that stands for any word.
+// Has reports whether output contains a message that a page quotes. Differences in white space are ignored. In message,
+// "…" matches any text, and a word with a digit (a number, duration or address) is a placeholder that matches any word.
 func Has(output, message string) bool {
 	parts := strings.Split(oneLine(message), "…")
 	for i, part := range parts {

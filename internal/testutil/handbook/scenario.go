@@ -10,14 +10,15 @@ import (
 	"testing"
 )
 
-// Scenario is something that happens to a shop, and what an operator does then.
+// Scenario is a test that sets up an incident or task and then follows the documented procedure.
 type Scenario struct {
 	Name     string
-	Sections []string // by heading: it runs all of their commands, and may run those of others
+	Sections []string // headings; Run must run all commands of these sections, and may run others
 	Run      func(t *testing.T, o *Operator)
 }
 
-// Covered fails the test for each block of commands that none of the scenarios answers for.
+// Covered fails the test for each command block that belongs to no scenario's sections, and for each listed section
+// that does not exist.
 func (p *Page) Covered(tb testing.TB, scenarios ...Scenario) {
 	tb.Helper()
 	var sections []string
@@ -36,7 +37,8 @@ func (p *Page) Covered(tb testing.TB, scenarios ...Scenario) {
 	}
 }
 
-// Follow runs a scenario, with the programs of some folders before those of the PATH.
+// Follow runs a scenario, and fails the test if it skips a command block of its sections. The directories in programs
+// are prepended to PATH.
 func (p *Page) Follow(t *testing.T, s Scenario, programs ...string) {
 	t.Helper()
 	o := newOperator(t, p, programs)
@@ -53,23 +55,23 @@ func (o *Operator) ranAll(sections []string) {
 	}
 }
 
-// Section is a section of the page in the hands of an operator. Its blocks are named by a part of their text that no
-// other one has.
+// Section lets an operator run and check one section of the page. Its methods select a code block by a substring that
+// no other block of the section contains.
 type Section struct {
 	o       *Operator
 	heading string
 }
 
-// Section returns the section under a heading.
+// Section returns the section with the given heading.
 func (o *Operator) Section(heading string) Section { return Section{o, heading} }
 
-// Says fails the test unless the section has each phrase.
+// Says fails the test unless the section contains each phrase.
 func (s Section) Says(phrases ...string) {
 	s.o.tb.Helper()
 	s.o.page.Says(s.o.tb, s.heading, phrases...)
 }
 
-// Shows fails the test unless the section prints each message, and output [Has] it.
+// Shows fails the test unless the section quotes each message and output contains it, as defined by [Has].
 func (s Section) Shows(output string, messages ...string) {
 	s.o.tb.Helper()
 	s.Says(messages...)
@@ -80,19 +82,19 @@ func (s Section) Shows(output string, messages ...string) {
 	}
 }
 
-// Block returns the text of a block that is no commands: output, or settings.
+// Block returns the text of the non-command block that contains part, such as sample output or settings.
 func (s Section) Block(part string) string {
 	s.o.tb.Helper()
 	return s.find(part, false).text
 }
 
-// Run runs a block of commands, none of which may fail, and returns what they print.
+// Run runs the command block that contains part, and returns its output. It ends the test if a command fails.
 func (s Section) Run(part string) string {
 	s.o.tb.Helper()
 	return s.Start(part).Succeeds()
 }
 
-// Start starts a block of commands. SQL goes to the database of CARTD_DATABASE_URL.
+// Start starts the command block that contains part. A SQL block runs against the database in CARTD_DATABASE_URL.
 func (s Section) Start(part string) *Job {
 	s.o.tb.Helper()
 	b := s.find(part, true)
@@ -103,7 +105,8 @@ func (s Section) Start(part string) *Job {
 	return s.o.Start(b.text)
 }
 
-// Inline starts a command that the section has in its text, between backticks. A "…" at the end stands for the rest of it.
+// Inline starts a command that appears between backticks in the section's text. A trailing "…" in command matches the
+// remainder of the quoted command.
 func (s Section) Inline(command string) *Job {
 	s.o.tb.Helper()
 	pattern := strings.ReplaceAll(regexp.QuoteMeta(command), "…", "[^`]*")

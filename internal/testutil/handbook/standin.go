@@ -13,15 +13,15 @@ import (
 	"sync"
 )
 
-// ssh runs a command in the folder of a host. As with the real one, the words are split again there, and the
-// variables are those of the host.
+// ssh is the script of the ssh stub. It runs a command in a host's directory. Like the real ssh, it splits the
+// arguments again and uses only the host's environment.
 const ssh = `cd "${0%/bin/ssh}/host-$1" 2> /dev/null || { echo "ssh: no host $1" >&2; exit 255; }
 shift
 mapfile -t environ < .environ
 exec env -i PATH="$PATH" HOME="$PWD" PGHOST="$PWD" "${environ[@]}" bash -c "$*"`
 
-// Host returns the folder in which "ssh NAME COMMAND" runs its command, and sets the variables that it has there, as
-// NAME=VALUE. A relative path names another file on each host.
+// Host creates a simulated host and returns the directory in which "ssh NAME COMMAND" runs. environ lists the host's
+// environment variables as NAME=VALUE. A relative path refers to a different file on each host.
 func (o *Operator) Host(name string, environ ...string) (dir string) {
 	o.tb.Helper()
 	dir = o.folder("host-" + name)
@@ -29,22 +29,23 @@ func (o *Operator) Host(name string, environ ...string) (dir string) {
 	return dir
 }
 
-// caller sends its name and arguments to a port, and fails with the answer unless that is empty.
+// stubScript is the script of a stub. It sends its name and arguments to the test's port. If the reply is not empty, it
+// prints the reply and fails.
 const caller = `exec 3<> /dev/tcp/127.0.0.1/%d || exit
 echo "${0##*/} $*" >&3
 read -r failure <&3 || exit
 [[ -z $failure ]] || { echo "$failure" >&2; exit 1; }`
 
-// StandIn has a function act in the place of a program, such as systemctl. It is called by [Job.Wait], so it may
-// end the test. With an error the program exits with 1.
+// StandIn replaces a program, such as systemctl, with a stub that calls act. [Job.Wait] calls act on the test's
+// goroutine, so act may end the test. If act returns an error, the stub exits with code 1.
 func (o *Operator) StandIn(name string, act func(args ...string) error) {
 	o.tb.Helper()
 	o.standIns[name] = act
 	o.program(name, fmt.Sprintf(caller, o.port))
 }
 
-// program puts a script on the PATH. Another process writes it: a file that this one has open while a parallel test
-// forks cannot be executed (ETXTBSY).
+// installScript writes an executable script to a directory on PATH. A child process writes the file: if this process
+// had it open while a parallel test forked, executing it would fail with ETXTBSY.
 func (o *Operator) program(name, script string) {
 	o.tb.Helper()
 	write := exec.Command("sh", "-c", `cat > "$0" && chmod 755 "$0"`, filepath.Join(o.root, "bin", name))
@@ -52,10 +53,10 @@ func (o *Operator) program(name, script string) {
 	o.must(write.Run())
 }
 
-// call is the connection of a stand-in that waits for its answer.
+// call is the connection of a stub that is waiting for its reply.
 type call net.Conn
 
-// listen takes the calls of stand-ins until the test ends.
+// listen accepts connections from stubs until the test ends.
 func (o *Operator) listen() {
 	o.tb.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -72,7 +73,7 @@ func (o *Operator) listen() {
 			select {
 			case calls <- conn:
 			case <-o.tb.Context().Done():
-				_ = conn.Close() // nobody waits for it
+				_ = conn.Close() // the test has ended
 			}
 		}
 	})
@@ -89,7 +90,7 @@ func (o *Operator) answer(c call) {
 	line.Scan()
 	name, args, _ := strings.Cut(line.Text(), " ")
 	act := o.standIns[name]
-	if act == nil { // somebody looks for a process that had this port before
+	if act == nil { // a stray connection, meant for an earlier user of this port
 		return
 	}
 	failure := ""

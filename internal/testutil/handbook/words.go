@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Duration writes a constant of the code as the pages do: "250 ms", "15 s", "a minute", "7 days".
+// Duration formats d in the style of the documentation: "250 ms", "15 s", "a minute", "7 days".
 func Duration(d time.Duration) string {
 	const day = 24 * time.Hour
 	switch {
@@ -19,7 +19,7 @@ func Duration(d time.Duration) string {
 	return fmt.Sprintf("%g s", d.Seconds())
 }
 
-// Period is [Duration] after "every" or "each": "second", "10 s".
+// Period is like [Duration], but for use after "every" or "each": "second", "10 s".
 func Period(d time.Duration) string {
 	switch d {
 	case time.Second:

@@ -15,16 +15,16 @@ import (
 	"cartd/internal/testutil"
 )
 
-// Bouncer is a PgBouncer in front of a server, on a port of the loopback.
+// Bouncer is a PgBouncer that listens on a loopback port in front of a [Server].
 type Bouncer struct {
 	path, address, config, log string
 	settings                   []string
-	server                     *Server   // whose user it runs as
+	server                     *Server   // PgBouncer runs as this server's user
 	cmd                        *exec.Cmd // nil while it is not running
 }
 
-// Bouncer starts a PgBouncer in front of the server, as its user, with settings like "pool_mode=transaction" beside
-// the defaults.
+// Bouncer starts a PgBouncer in front of s, running as the same user. settings, such as "pool_mode=transaction", are
+// added to the defaults.
 func (s *Server) Bouncer(tb testing.TB, settings ...string) *Bouncer {
 	tb.Helper()
 	path := testutil.Tool(tb, "pgbouncer")
@@ -33,7 +33,7 @@ func (s *Server) Bouncer(tb testing.TB, settings ...string) *Bouncer {
 		tb.Fatal(err)
 	}
 	address := free.Addr().String()
-	_, port, _ := net.SplitHostPort(address) // it was made by the listener
+	_, port, _ := net.SplitHostPort(address) // a listener's address is well-formed
 	b := &Bouncer{
 		path: path, address: address, server: s,
 		config: filepath.Join(s.dir, "pgbouncer-"+port+".ini"), log: filepath.Join(s.dir, "pgbouncer-"+port+".log"),
@@ -52,7 +52,7 @@ func (b *Bouncer) configure(s *Server) error {
 	return errors.Join(os.WriteFile(b.config, []byte(strings.Join(lines, "\n")+"\n"), 0o600), b.server.own(b.config))
 }
 
-// Lead has the pooler go to another server soon. Its clients stay.
+// Lead points the pooler at another server. The change takes effect asynchronously, and clients stay connected.
 func (b *Bouncer) Lead(tb testing.TB, to *Server) {
 	tb.Helper()
 	if err := errors.Join(b.configure(to), b.cmd.Process.Signal(syscall.SIGHUP)); err != nil {
@@ -60,12 +60,12 @@ func (b *Bouncer) Lead(tb testing.TB, to *Server) {
 	}
 }
 
-// URL returns that of a database of the server, through the pooler.
+// URL returns the URL that reaches the named database through the pooler.
 func (b *Bouncer) URL(database string) string {
 	return "postgres://cartd@" + b.address + "/" + database + "?sslmode=disable"
 }
 
-// Start starts a pooler that was stopped, and waits until it listens.
+// Start starts a stopped pooler and waits until it accepts connections.
 func (b *Bouncer) Start(tb testing.TB) {
 	tb.Helper()
 	logs, err := os.OpenFile(b.log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
@@ -91,18 +91,18 @@ func (b *Bouncer) Start(tb testing.TB) {
 		select {
 		case <-ticker.C:
 		case <-deadline:
-			out, _ := os.ReadFile(b.log) // for the message alone
+			out, _ := os.ReadFile(b.log) // only used in the failure message
 			tb.Fatalf("pgtest: the pooler does not start: %v\n%s", err, out)
 		}
 	}
 }
 
-// Stop ends the pooler at once, with all connections through it.
+// Stop kills the pooler, which closes all its connections.
 func (b *Bouncer) Stop() {
 	if b.cmd == nil {
 		return
 	}
-	_ = b.cmd.Process.Kill() // it may have ended; to a signal some versions wait for their clients
-	_ = b.cmd.Wait()         // that it was ended is no news
+	_ = b.cmd.Process.Kill() // it may have exited; on other signals, some versions wait for their clients
+	_ = b.cmd.Wait()         // only reports the kill
 	b.cmd = nil
 }

@@ -1,11 +1,13 @@
-// Package pgtest gives tests a PostgreSQL.
+// Package pgtest provides PostgreSQL servers and schemas for tests.
 //
-// New gives a test an empty schema of its own, on the server that DATABASE_URL names or, without
-// it, on a throwaway server that the first test of the binary starts: in a temporary directory, on
-// a Unix socket there, from the binaries on the PATH or in /usr/lib/postgresql. Start gives a test a
-// throwaway server of its own, to be killed and started again, and StartWith one in a network namespace or with
-// files that Init made. Such a server can have a Standby, and a PgBouncer in front. Without the binaries, the
-// default tier skips the test and the other tiers fail it.
+// [New] gives a test its own empty schema on the server in DATABASE_URL. If that variable is not set, the first call
+// starts a temporary server that the whole test binary shares. That server listens on a Unix socket in a temporary
+// directory, and uses the binaries on PATH or in /usr/lib/postgresql.
 //
-// A test binary that uses New calls Close when its tests are done.
+// [Start] gives a test a dedicated server, which the test may kill and restart. [StartWith] can also run it in a
+// network namespace, or from files that [Init] created. A dedicated server can have a standby, and a PgBouncer in front
+// of it.
+//
+// If the binaries are missing, the default tier skips the test and the other tiers fail it. A test binary that uses New
+// must call [Close] after its tests.
 package pgtest

@@ -5,8 +5,8 @@ import (
 	"os/exec"
 )
 
-// enter has a command run in a network namespace, unless that has no name. Who enters one is root, and only then
-// the user of the command.
+// inNamespace returns a command that runs cmd in the named network namespace, or cmd itself if the name is empty.
+// Entering a namespace requires root, so nsenter switches to cmd's user only afterwards.
 func enter(namespace string, cmd *exec.Cmd) *exec.Cmd {
 	if namespace == "" {
 		return cmd

@@ -7,7 +7,7 @@ import (
 	"os/exec"
 )
 
-// enter makes a command that fails: there are network namespaces on Linux only.
+// inNamespace makes cmd fail unless namespace is empty, because only Linux has network namespaces.
 func enter(namespace string, cmd *exec.Cmd) *exec.Cmd {
 	if namespace != "" {
 		cmd.Err = errors.New("network namespaces are there on Linux only")

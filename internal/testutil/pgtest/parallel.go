@@ -6,9 +6,9 @@ import (
 	"strconv"
 )
 
-// RaiseParallelism has at least four tests run at a time, unless -parallel says otherwise. It is for the TestMain of tests
-// that wait for servers more than they work, and parses the flags.
+// RaiseParallelism raises the default of -parallel to at least four, and parses the flags. Call it in the TestMain of
+// tests that spend most of their time waiting for servers.
 func RaiseParallelism() {
-	_ = flag.Set("test.parallel", strconv.Itoa(max(4, runtime.GOMAXPROCS(0)))) // a test binary has that flag
+	_ = flag.Set("test.parallel", strconv.Itoa(max(4, runtime.GOMAXPROCS(0)))) // every test binary has this flag
 	flag.Parse()
 }

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// Pause has the server hang until Resume: it is there, and does nothing. It returns the ids of its processes.
+// Pause suspends all server processes until [Server.Resume], so that the server appears to hang. It returns their pids.
 func (s *Server) Pause(tb testing.TB) []int {
 	tb.Helper()
 	pids, err := processes(s.Pid())
@@ -23,7 +23,7 @@ func (s *Server) Pause(tb testing.TB) []int {
 	return pids
 }
 
-// Resume lets a server go on.
+// Resume continues a paused server.
 func (s *Server) Resume(tb testing.TB) {
 	tb.Helper()
 	if err := s.resume(); err != nil {
@@ -39,8 +39,8 @@ func (s *Server) resume() error {
 
 func (s *Server) killAll() error { return KillPostmaster(s.Pid()) }
 
-// KillPostmaster kills a server's first process and all its children. Backends would otherwise outlive it for a while,
-// and go on to commit.
+// KillPostmaster kills a postmaster and all its children. Backends would otherwise outlive it for a while and keep
+// committing.
 func KillPostmaster(pid int) error {
 	pids, err := processes(pid)
 	return errors.Join(err, signalAll(pids, syscall.SIGKILL))
@@ -48,14 +48,15 @@ func KillPostmaster(pid int) error {
 
 func signalAll(pids []int, signal syscall.Signal) (err error) {
 	for _, pid := range pids {
-		if e := syscall.Kill(pid, signal); !errors.Is(e, syscall.ESRCH) { // it has ended by itself
+		if e := syscall.Kill(pid, signal); !errors.Is(e, syscall.ESRCH) { // ESRCH means that it has already exited
 			err = errors.Join(err, e)
 		}
 	}
 	return err
 }
 
-// processes returns the ids of a server's processes. It stops the first one, so that it starts no more.
+// processes returns the pids of a postmaster and its children. It first suspends the postmaster, so that no new
+// children appear.
 func processes(postmaster int) ([]int, error) {
 	pids := []int{postmaster}
 	if err := syscall.Kill(postmaster, syscall.SIGSTOP); err != nil {
@@ -65,9 +66,9 @@ func processes(postmaster int) ([]int, error) {
 	for _, path := range all {
 		b, err := os.ReadFile(path)
 		if err != nil {
-			continue // it has ended
+			continue // the process has exited
 		}
-		// After the name, which is in parentheses: the state, and the id of the process that started it.
+		// The state and the parent's pid follow the command name, which is in parentheses.
 		fields := bytes.Fields(b[bytes.LastIndexByte(b, ')')+1:])
 		if parent, err := strconv.Atoi(string(fields[1])); err != nil || parent != postmaster {
 			continue

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// Pause skips the test: it needs /proc.
+// Pause skips the test, because pausing a server requires /proc.
 func (s *Server) Pause(tb testing.TB) []int {
 	tb.Skip("a server can be paused on Linux only")
 	return nil

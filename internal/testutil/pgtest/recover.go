@@ -9,10 +9,12 @@ import (
 	"cartd/internal/testutil"
 )
 
-// Dir returns the directory of the server, which has its data in "data", and where Run runs programs.
+// Dir returns the server's directory. Its subdirectory "data" holds the database, and [Server.Run] uses it as the
+// working directory.
 func (s *Server) Dir() string { return s.dir }
 
-// Programs returns the folder of psql, pg_ctl and the like, or calls [testutil.Missing].
+// Programs returns the directory that contains psql, pg_ctl and the other PostgreSQL programs, or calls
+// [testutil.Missing].
 func Programs(tb testing.TB) string {
 	tb.Helper()
 	dir, err := binaries()
@@ -22,7 +24,7 @@ func Programs(tb testing.TB) string {
 	return dir
 }
 
-// Run runs one of the server's programs, such as pg_dump, as its user, and returns what it prints.
+// Run runs a PostgreSQL program, such as pg_dump, as the server's user and returns its output.
 func (s *Server) Run(tb testing.TB, program string, args ...string) string {
 	tb.Helper()
 	out, err := s.command(program, args...).CombinedOutput()
@@ -46,7 +48,7 @@ func (s *Server) Database(tb testing.TB, name string) string {
 	return u.String()
 }
 
-// Wipe replaces the data of a server that was stopped or killed by those that it began with.
+// Wipe resets the data directory to its initial contents. The server must not be running.
 func (s *Server) Wipe(tb testing.TB) {
 	tb.Helper()
 	if err := errors.Join(os.RemoveAll(s.data()), s.fill()); err != nil {

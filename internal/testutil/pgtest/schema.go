@@ -16,14 +16,14 @@ import (
 	"cartd/internal/testutil"
 )
 
-// shared is the server of the test binary.
+// shared is the server that all tests of this binary share.
 var shared struct {
 	mu     sync.Mutex
 	server *Server
 	err    error
 }
 
-// TB is what New needs of a testing.TB.
+// TB is the subset of [testing.TB] that [New] needs.
 type TB interface {
 	Helper()
 	Cleanup(f func())
@@ -34,7 +34,7 @@ type TB interface {
 
 var _ TB = testing.TB(nil)
 
-// New returns a URL under which a test finds an empty schema, which is gone after the test.
+// New creates an empty schema and returns a URL that selects it. The schema is dropped after the test.
 func New(tb TB) string {
 	tb.Helper()
 	server, err := serverURL()
@@ -46,7 +46,7 @@ func New(tb TB) string {
 	}
 	u, err := url.Parse(server)
 	if err != nil {
-		tb.Fatal("DATABASE_URL is no URL") // the error would tell the password
+		tb.Fatal("DATABASE_URL is no URL") // err would reveal the password
 	}
 	schema := "test_" + strings.ToLower(rand.Text())
 	if err := Exec(server, "CREATE SCHEMA "+schema); err != nil {
@@ -79,7 +79,7 @@ func serverURL() (string, error) {
 	return shared.server.URL, nil
 }
 
-// Close ends the server that New started, if it did.
+// Close stops and removes the shared server, if [New] started one.
 func Close() error {
 	shared.mu.Lock()
 	defer shared.mu.Unlock()
@@ -89,7 +89,7 @@ func Close() error {
 	return shared.server.remove()
 }
 
-// Count returns how many rows a table has.
+// Count returns the number of rows in a table.
 func Count(url, table string) (rows int, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
@@ -101,8 +101,8 @@ func Count(url, table string) (rows int, err error) {
 	return rows, errors.Join(err, conn.Close(ctx))
 }
 
-// Exec executes a statement on a connection of its own. One that locks several tables, as TRUNCATE does, can end in a deadlock
-// with nodes at work; it is then rolled back, and tried again.
+// Exec executes a statement on a new connection. It retries after a deadlock, because a statement that locks several
+// tables, such as TRUNCATE, can deadlock with running nodes.
 func Exec(url, statement string, args ...any) error {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()

@@ -19,54 +19,58 @@ import (
 	"cartd/internal/testutil"
 )
 
-// ErrNoBinaries says that there is nothing to start a server from.
+// ErrNoBinaries means that the PostgreSQL server binaries were not found.
 var ErrNoBinaries = errors.New("PostgreSQL is not installed, and DATABASE_URL is not set")
 
-// patience bounds every wait for a server.
+// waitTimeout limits every wait for a server.
 const patience = 60 * time.Second
 
-// Server is a throwaway server.
+// Server is a temporary PostgreSQL server.
 type Server struct {
-	// URL is that of its database, for a superuser without a password.
+	// URL connects to the server's default database as a superuser, without a password.
 	URL string
 
 	bin, dir string
 	options  Options
 	attr     *syscall.SysProcAttr
 	cmd      *exec.Cmd // nil while it is not running
-	paused   []int     // the processes that Pause stopped
+	paused   []int     // pids that Pause suspended
 }
 
-// Options say where and how a server runs.
+// Options configures a [Server].
 type Options struct {
-	// Settings like "fsync=off", beside the defaults.
+	// Settings are added to the default configuration, for example "fsync=off".
 	Settings []string
-	// Dir is a folder for all its files, which is made; none: a temporary one. It is removed with the server.
+	// Dir is the directory for all of the server's files. It is created at the start and removed with the server. If it
+	// is empty, a temporary directory is used.
 	Dir string
-	// Log is the file that the server's output is added to; none: one in Dir.
+	// Log is the file that the server's output is appended to. If it is empty, a file in Dir is used.
 	Log string
-	// Data is a folder that Init made, whose content the server starts with; none: an empty database.
+	// Data is a directory created by [Init], which is copied as the initial data. If it is empty, the server starts
+	// with an empty database.
 	Data string
-	// Namespace is the network namespace to run in, by the name that ip-netns(8) gave it; none: that of
-	// the test. It needs Linux and root.
+	// Namespace is the ip-netns(8) name of the network namespace to run in, which requires Linux and root. If it is
+	// empty, the server runs in the test's namespace.
 	Namespace string
-	// Address is an IP address to listen on, at Port, for everyone of its network; none: only a Unix socket.
+	// Address is an IP address to listen on, at [Port]. All clients in its subnet are trusted. If it is empty, the
+	// server listens only on a Unix socket.
 	Address string
 }
 
-// Port is where a server listens that was given an address.
+// Port is the TCP port of a server that has an [Options.Address].
 const Port = 5432
 
-// Pid returns the id of the process that started the server's others, while it runs.
+// Pid returns the pid of the postmaster. The server must be running.
 func (s *Server) Pid() int { return s.cmd.Process.Pid }
 
-// Start starts a server for a test, with settings like "fsync=off" beside the defaults.
+// Start starts a dedicated server for a test. settings, such as "fsync=off", are added to the defaults.
 func Start(tb testing.TB, settings ...string) *Server {
 	tb.Helper()
 	return StartWith(tb, Options{Settings: settings})
 }
 
-// StartWith starts a server for a test. A server of its own makes a test too slow for the default tier, which skips it.
+// StartWith starts a dedicated server for a test. In the default tier it skips the test, because a dedicated server is
+// too slow.
 func StartWith(tb testing.TB, o Options) *Server {
 	tb.Helper()
 	if _, benchmark := tb.(*testing.B); !benchmark {
@@ -97,7 +101,7 @@ func BinDir(tb testing.TB) string {
 	return dir
 }
 
-// binaries returns the folder of initdb and postgres.
+// binaries returns the directory that contains initdb and postgres.
 func binaries() (string, error) {
 	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb") // the pattern is well-formed
 	if path, err := exec.LookPath("initdb"); err == nil {
@@ -115,8 +119,8 @@ func binaries() (string, error) {
 	return "", ErrNoBinaries
 }
 
-// Init makes the files of a database, for Options.Data, in a folder that is made. Arguments are those of initdb,
-// like "--wal-segsize=1".
+// Init creates dir and initializes a database in it, for use as [Options.Data]. args, such as "--wal-segsize=1", are
+// passed to initdb.
 func Init(dir string, args ...string) error {
 	s, err := place(Options{Dir: dir})
 	if err != nil {
@@ -139,14 +143,14 @@ func create(o Options) (*Server, error) {
 	return s, nil
 }
 
-// place makes the folder of a server.
+// newServer creates a server's directory. It neither initializes nor starts the server.
 func place(o Options) (s *Server, err error) {
 	s = &Server{options: o}
 	if s.bin, err = binaries(); err != nil {
 		return nil, err
 	}
 	if s.dir = o.Dir; s.dir == "" {
-		s.dir, err = os.MkdirTemp("", "pg") // the path of a socket has at most 107 bytes
+		s.dir, err = os.MkdirTemp("", "pg") // short, because a socket path is limited to 107 bytes
 	} else {
 		err = os.Mkdir(s.dir, 0o700)
 	}
@@ -160,7 +164,7 @@ func place(o Options) (s *Server, err error) {
 	return s, nil
 }
 
-// fill makes the files of the database.
+// initData fills the data directory from Options.Data or from the empty template.
 func (s *Server) fill() error {
 	data := s.data()
 	if s.options.Data == "" {
@@ -200,7 +204,7 @@ func (s *Server) command(name string, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// Restart starts a server that was stopped or killed, on the same data, and waits until it answers.
+// Restart starts a stopped or killed server on its existing data, and waits until it accepts connections.
 func (s *Server) Restart(tb testing.TB) {
 	tb.Helper()
 	if err := s.start(); err != nil {
@@ -221,7 +225,7 @@ func (s *Server) start() error {
 			return err
 		}
 		s.cmd = enter(s.options.Namespace, s.command("postgres", args...))
-		s.cmd.Stdout, s.cmd.Stderr = logs, logs // files: no goroutine has to copy
+		s.cmd.Stdout, s.cmd.Stderr = logs, logs // a file needs no goroutine to copy the output
 		err = errors.Join(s.cmd.Start(), logs.Close())
 		if err != nil {
 			s.cmd = nil
@@ -232,14 +236,14 @@ func (s *Server) start() error {
 			return nil
 		}
 		if !ended || ctx.Err() != nil {
-			out, _ := os.ReadFile(s.log()) // for the message alone
+			out, _ := os.ReadFile(s.log()) // only used in the error message
 			return fmt.Errorf("pgtest: the server does not start: %w\n%s", err, out)
 		}
-		// It ends where processes of a server that was killed still use its memory: once more.
+		// PostgreSQL exits if processes of a killed server still use its shared memory. Try again.
 	}
 }
 
-// answers waits until the server takes connections, or has ended.
+// awaitStartup waits until the server accepts connections or exits.
 func (s *Server) answers(ctx context.Context) (ended bool, err error) {
 	ticker := time.NewTicker(10 * time.Millisecond)
 	defer ticker.Stop()
@@ -259,10 +263,10 @@ func (s *Server) answers(ctx context.Context) (ended bool, err error) {
 	}
 }
 
-// Ended reports whether the server is not running: by itself, or because it was stopped or killed.
+// Ended reports whether the server is not running, because it was stopped or killed, or exited by itself.
 func (s *Server) Ended() bool { return s.cmd == nil || s.hasEnded() }
 
-// Stop ends the server as an operator would who does not wait for its clients.
+// Stop performs a fast shutdown, which does not wait for clients to disconnect.
 func (s *Server) Stop(tb testing.TB) {
 	tb.Helper()
 	if err := s.end(syscall.SIGINT); err != nil {
@@ -270,7 +274,7 @@ func (s *Server) Stop(tb testing.TB) {
 	}
 }
 
-// Kill ends the server as a crash would.
+// Kill kills the server, to simulate a crash.
 func (s *Server) Kill(tb testing.TB) {
 	tb.Helper()
 	if s.cmd == nil {
@@ -294,12 +298,12 @@ func (s *Server) end(signal syscall.Signal) error {
 }
 
 func (s *Server) wait() {
-	_ = s.cmd.Wait() // that it was killed is no news
+	_ = s.cmd.Wait() // only reports the signal
 	s.cmd = nil
 }
 
-// remove ends the server and removes its files. Processes of one that was killed may still be there
-// for a moment, and write.
+// remove shuts the server down and deletes its files. It retries the deletion, because processes of a killed server may
+// keep writing for a moment.
 func (s *Server) remove() error {
 	err := s.end(syscall.SIGQUIT)
 	for range 100 {

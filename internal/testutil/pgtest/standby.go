@@ -5,13 +5,13 @@ import (
 	"testing"
 )
 
-// Standby starts a server that follows this one, until Promote.
+// Standby starts a server that replicates from s until it is promoted.
 func (s *Server) Standby(tb testing.TB) *Server {
 	tb.Helper()
 	return s.StandbyWith(tb, Options{})
 }
 
-// StandbyWith is Standby with options. It follows over the network where this server has an address.
+// StandbyWith is like [Server.Standby], but takes options. The standby connects over TCP if s has an address.
 func (s *Server) StandbyWith(tb testing.TB, o Options) *Server {
 	tb.Helper()
 	standby, err := place(o)
@@ -28,13 +28,14 @@ func (s *Server) StandbyWith(tb testing.TB, o Options) *Server {
 	return standby
 }
 
-// Promote makes a server of its own of a standby, which takes writes when it returns.
+// Promote promotes a standby to a primary, and waits until it accepts writes.
 func (s *Server) Promote(tb testing.TB) {
 	tb.Helper()
 	s.Run(tb, "pg_ctl", "promote", "--wait", "--pgdata="+s.data())
 }
 
-// Either returns the URL of whichever of two servers answers as it is asked to.
+// Either returns a multi-host URL that lists both s and other. The client connects to the first one that meets its
+// requirements.
 func (s *Server) Either(other *Server) string {
 	return "postgres://cartd@/postgres?host=" + s.dir + "," + other.dir
 }

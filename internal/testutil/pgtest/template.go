@@ -8,8 +8,8 @@ import (
 	"sync"
 )
 
-// template is an archive of the files of an empty database: to unpack it takes an eighth of the time of initdb. It is kept in
-// memory, so that nobody has to remove it.
+// template returns a tar archive of an empty database. Unpacking it takes an eighth of the time of initdb. It is kept
+// in memory, so it needs no cleanup.
 var template = sync.OnceValues(func() (archive []byte, err error) {
 	s, err := place(Options{})
 	if err != nil {
@@ -21,7 +21,7 @@ var template = sync.OnceValues(func() (archive []byte, err error) {
 	return archive, errors.Join(err, s.remove())
 })
 
-// unpackTemplate gives the server an empty database.
+// unpackTemplate fills the data directory with an empty database.
 func (s *Server) unpackTemplate() error {
 	archive, err := template()
 	if err != nil {

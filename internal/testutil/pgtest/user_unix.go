@@ -10,10 +10,10 @@ import (
 	"syscall"
 )
 
-// runAs returns how to run a server, which refuses to run as root: as another user then, who owns
-// dir from now on.
+// runAs returns the process attributes for a server. PostgreSQL cannot run as root, so under root runAs selects an
+// unprivileged user and makes that user the owner of dir.
 func runAs(dir string) (*syscall.SysProcAttr, error) {
-	attr := &syscall.SysProcAttr{Setpgid: true} // an interrupted test ends it in its own order
+	attr := &syscall.SysProcAttr{Setpgid: true} // shields the server from Ctrl-C, so that the test controls the shutdown order
 	if os.Geteuid() != 0 {
 		return attr, nil
 	}
@@ -36,7 +36,8 @@ func runAs(dir string) (*syscall.SysProcAttr, error) {
 	return nil, errors.New("pgtest: neither a user postgres nor a user nobody to run a server as")
 }
 
-// User returns who may run a server, and owns dir from now on; nil is the user of the test.
+// User returns the credentials of a user that may run PostgreSQL, and makes that user the owner of dir. It returns nil
+// if the test's own user can run it.
 func User(tb TB, dir string) *syscall.Credential {
 	tb.Helper()
 	attr, err := runAs(dir)
@@ -46,7 +47,7 @@ func User(tb TB, dir string) *syscall.Credential {
 	return attr.Credential
 }
 
-// own gives a file to the user that the server runs as.
+// own makes the server's user the owner of path.
 func (s *Server) own(path string) error {
 	if u := s.attr.Credential; u != nil {
 		return os.Chown(path, int(u.Uid), int(u.Gid))

@@ -8,15 +8,15 @@ import (
 	"strings"
 )
 
-// caller is a program that compiles as long as some packages export all that they did when it was written, with the same types.
-// It holds them neither to the values of constants nor to struct literals without keys.
+// caller generates a program that compiles only as long as some packages keep all their exported names, with the same
+// types. It does not check the values of constants, or unkeyed struct literals.
 type caller struct {
-	mayGrow []string          // interfaces that it does not implement
-	imports map[string]string // names by path
+	mayGrow []string          // interfaces that may gain methods, so the program does not implement them
+	imports map[string]string // import names by path
 	uses    []string
 }
 
-// writeCaller returns the source of the caller of some packages.
+// writeCaller returns the source of a program that uses every exported name of packages.
 func writeCaller(packages []*types.Package, mayGrow ...string) string {
 	c := caller{mayGrow: mayGrow, imports: make(map[string]string)}
 	for _, p := range packages {
@@ -39,14 +39,15 @@ func (c *caller) qualify(p *types.Package) string {
 }
 
 func (c *caller) spell(t types.Type) string {
-	return strings.ReplaceAll(types.TypeString(t, c.qualify), "#rv", "rv") // the compiler's names for some results
+	return strings.ReplaceAll(types.TypeString(t, c.qualify), "#rv", "rv") // the compiler names some results #rv1, #rv2 and so on
 }
 
 func (c *caller) use(format string, args ...any) {
 	c.uses = append(c.uses, fmt.Sprintf(format, args...))
 }
 
-// points demands the very type of what a pointer points to: a value may be assignable to others, too.
+// assertPointsTo asserts that the expression pointer has the type *t. Comparing pointers checks type identity, whereas
+// a value may also be assignable to other types.
 func (c *caller) points(pointer string, t types.Type) { c.use("var _ *%s = %s", c.spell(t), pointer) }
 
 func (c *caller) object(name string, o types.Object) {
@@ -56,7 +57,7 @@ func (c *caller) object(name string, o types.Object) {
 		if types.Default(t) == t {
 			c.use("const _ = %s", name)
 		} else {
-			c.use("{ type own %s; const _ own = %s }", types.Default(t), name) // which takes only what has no type
+			c.use("{ type own %s; const _ own = %s }", types.Default(t), name) // compiles only for an untyped constant
 		}
 	case *types.Var:
 		c.points("&"+name, t)
@@ -95,7 +96,7 @@ func (c *caller) typeName(name string, t types.Type) {
 	}
 }
 
-// methods uses the exported methods of a type, and returns them as an interface lists them.
+// methods asserts that t has each of its exported methods, and returns their signatures in interface syntax.
 func (c *caller) methods(t types.Type) (all []string) {
 	for m := range types.NewMethodSet(t).Methods() {
 		if m.Obj().Exported() {
@@ -107,7 +108,8 @@ func (c *caller) methods(t types.Type) (all []string) {
 	return all
 }
 
-// fields uses the exported fields that t has from a struct, which it is or embeds.
+// fields asserts the types of the exported fields that t gets from the struct from, which is t's underlying type or is
+// embedded in it.
 func (c *caller) fields(t types.Type, from *types.Struct) {
 	for f := range from.Fields() {
 		if found, _, _ := types.LookupFieldOrMethod(t, true, f.Pkg(), f.Name()); found == f && f.Exported() {

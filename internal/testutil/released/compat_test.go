@@ -15,17 +15,17 @@ import (
 	"cartd/internal/testutil"
 )
 
-// mayGrow are the interfaces that cartd alone implements.
+// mayGrow lists the interfaces that may gain methods, because only cartd implements them.
 var mayGrow = []string{
 	// Generated, with methods for each route.
 	"cartd/api.ServerInterface", "cartd/api/client.ClientInterface", "cartd/api/client.ClientWithResponsesInterface",
-	// What gossip.Core and cart.Service are to each other.
+	// The interfaces between gossip.Core and cart.Service.
 	"cartd/cart.Replicator", "cartd/gossip.Carts",
 }
 
 func TestCompat(t *testing.T) {
 	testutil.SkipUnlessRelease(t)
-	module := output(t, ".", "go", "list", "-m") // make module renames it
+	module := output(t, ".", "go", "list", "-m") // "make module" changes the module path
 	current := make(map[string]*types.Package)
 	for _, p := range importable(t, testutil.Path()) {
 		current["cartd"+strings.TrimPrefix(p.Path(), module)] = p
@@ -55,7 +55,7 @@ func checkExports(t *testing.T, packages []*types.Package, module string) {
 	t.Logf("%d lines use %d packages", strings.Count(source, "\n"), len(packages))
 }
 
-// importable returns the packages of a module that others can import.
+// importable returns the packages of the module in dir that other modules can import.
 func importable(t *testing.T, dir string) (packages []*types.Package) {
 	list := func(args ...string) string {
 		return output(t, dir, "go", append([]string{"list", "-buildvcs=false"}, args...)...)
@@ -150,7 +150,7 @@ func typeCheck(source string, imports types.Importer) (*types.Package, error) {
 	return (&types.Config{Importer: imports}).Check(file.Name.Name, files, []*ast.File{file}, nil)
 }
 
-// only imports one package.
+// singleImporter is a types.Importer that returns the same package for every path.
 type only struct{ *types.Package }
 
 func (o only) Import(string) (*types.Package, error) { return o.Package, nil }

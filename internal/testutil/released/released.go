@@ -18,7 +18,7 @@ type Release struct {
 }
 
 var (
-	// First has guests' carts only.
+	// First supports only guest carts.
 	First = Release{Commit: "835a449", MaxWire: 1}
 	// Second adds customers, checkout and webhooks.
 	Second = Release{Commit: "93647b8", MaxWire: 3}
@@ -39,7 +39,7 @@ func (r Release) Sources(tb testing.TB) string {
 	})
 }
 
-// building keeps parallel tests from building the same release side by side.
+// building prevents parallel tests from building the same release concurrently.
 var building sync.Mutex
 
 // Program returns the path of the release's cartd binary.
@@ -80,7 +80,7 @@ func (r Release) cached(tb testing.TB, name string, create func(dir string)) str
 	return path
 }
 
-// output runs a command in a folder and returns what it printed.
+// output runs a command in dir and returns its trimmed standard output.
 func output(tb testing.TB, dir, name string, args ...string) string {
 	tb.Helper()
 	var stderr bytes.Buffer

@@ -1,5 +1,6 @@
-// Package wallclock lets tests set the wall clock of one process. The kernel has one for all, so the program is built
-// with another time.Now ([Build]), which adds what a file says ([Set]). The monotonic clock is left as it is.
+// Package wallclock lets tests set the wall clock of a single process. The kernel's wall clock is shared by all
+// processes, so [Build] links the program with a patched time.Now, which adds an offset that [Set] writes to a file.
+// The monotonic clock is unaffected.
 package wallclock
 
 import (
@@ -18,21 +19,23 @@ import (
 	"time"
 )
 
-// Variable names the file in the environment of the process. It must be there at the start.
+// Variable is the environment variable that holds the path of the offset file. The file must exist when the process
+// starts.
 const Variable = "WALL_CLOCK"
 
-// addition is a further file of the main package.
+// addition is a source file that Build adds to the main package.
 //
 //go:embed testdata/ahead.go
 var addition []byte
 
-// readsClock is where time.Now reads the clocks of the machine.
+// readsClock matches the statement in time.Now that reads the system clocks.
 var readsClock = regexp.MustCompile(`(?m)^func Now\(\) Time \{\n\t(\w+), \w+, \w+ := \w+\(\)$`)
 
-// Build builds the main package in dir with a clock that can be set. binary is an absolute path; scratch files are left
-// beside it.
+// Build builds the main package in dir with an adjustable clock. binary is the absolute path of the result; temporary
+// files are left beside it.
 //
-// Only the linker is given the patched package time. The compiler would rebuild all that imports it, which takes minutes.
+// The patched package time is passed only to the linker. Passing it to the compiler would rebuild every package that
+// imports it, which takes minutes.
 func Build(ctx context.Context, dir, binary string) error {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
@@ -57,11 +60,11 @@ func Build(ctx context.Context, dir, binary string) error {
 	return err
 }
 
-// importEntry has "go list" print a line of the linker's -importcfg.
+// importEntry is a "go list" template that prints a line of the linker's -importcfg file.
 const importEntry = "{{if .Export}}packagefile {{.ImportPath}}={{.Export}}{{end}}"
 
-// compileTime compiles the patched package time, and returns its importEntry. The patch moves no line and defines no
-// symbol, because the linker refuses a package whose export data has changed.
+// compileTime compiles the patched package time and returns its importEntry. The patch must not move a line or define a
+// symbol, because the linker rejects a package whose export data has changed.
 func compileTime(ctx context.Context, dir, overlay string) (string, error) {
 	root, err := runGo(ctx, dir, "env", "GOROOT")
 	if err != nil {
@@ -83,7 +86,7 @@ func compileTime(ctx context.Context, dir, overlay string) (string, error) {
 	return runGo(ctx, dir, "list", "-export", "-f", importEntry, "-overlay", overlay, "time")
 }
 
-// writeOverlay writes a file for -overlay that gives path another content.
+// writeOverlay writes a file for the go command's -overlay flag that replaces the contents of path.
 func writeOverlay(overlay, path string, content []byte) error {
 	list, err := json.Marshal(map[string]any{"Replace": map[string]string{path: overlay + ".go"}})
 	if err != nil {
@@ -106,12 +109,13 @@ func runGo(ctx context.Context, dir string, args ...string) (string, error) {
 	return strings.TrimSpace(string(out)), nil
 }
 
-// Set has the clock of a file be so far ahead, in whole seconds, from now on.
+// Set writes a clock offset to file. Processes that use the file then run ahead by that duration, truncated to whole
+// seconds.
 func Set(file string, ahead time.Duration) error {
 	f, err := os.OpenFile(file, os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
-	_, err = f.WriteAt(binary.NativeEndian.AppendUint64(nil, uint64(ahead/time.Second)), 0) // at once, as one word
+	_, err = f.WriteAt(binary.NativeEndian.AppendUint64(nil, uint64(ahead/time.Second)), 0) // one word, so that the update is atomic
 	return errors.Join(err, f.Close())
 }

@@ -28,8 +28,8 @@ func mustBackUp(t *testing.T, dir string) (file string) {
 
 const addTee = `{"sku":"TEE-RED","quantity":1}`
 
-// A backup that is made while carts are written has all that was acknowledged before, and what is restored of
-// the last one is what the node shows, byte for byte.
+// TestBackupUnderLoad checks that a backup taken during writes contains every write acknowledged before it began.
+// Restoring a final backup must reproduce the node's responses byte for byte.
 func TestBackupUnderLoad(t *testing.T) {
 	harness.Build(t)
 	t.Parallel()
@@ -84,12 +84,12 @@ func TestBackupUnderLoad(t *testing.T) {
 	into := t.TempDir()
 	harness.MustRestore(t, harness.RestoreCounts{Changed: len(paths)}, "--data-dir", into, file)
 	harness.Start(t, into).WantShown(want)
-	harness.MustRestore(t, harness.RestoreCounts{Unchanged: len(paths)}, "--data-dir", dir, mustBackUp(t, dir)) // of a node that is stopped
+	harness.MustRestore(t, harness.RestoreCounts{Unchanged: len(paths)}, "--data-dir", dir, mustBackUp(t, dir)) // backs up a stopped node
 }
 
-// What an older backup has is joined with what the store has: nothing newer is lost, what was removed stays
-// removed, and what was erased stays erased. Into an empty store it brings what was, and a second time
-// nothing. A cart that is damaged is told of and left out.
+// TestRestore checks that restoring an older backup joins it with the store: newer writes survive, and removals and
+// erasures stay in effect. Restoring into an empty store recreates the old carts, and repeating that changes nothing. A
+// damaged cart is reported and skipped.
 func TestRestore(t *testing.T) {
 	harness.Build(t)
 	t.Parallel()
@@ -146,10 +146,12 @@ func TestRestore(t *testing.T) {
 	}
 }
 
-// damage changes a byte of carts in a store or a backup, which has so much. The journal has them otherwise.
+// damage corrupts the checksums of the given carts in file, which is a store or a backup. counts is the expected result
+// of restoring file. The file is first rewritten by a restore, because the carts might otherwise be only in the
+// journal.
 func damage(t *testing.T, file string, has harness.RestoreCounts, paths ...string) {
 	t.Helper()
-	// Opened as a store once, the backup has snapshots of all carts.
+	// After a restore, every cart has a snapshot row.
 	dir := t.TempDir()
 	harness.MustRestore(t, has, "--data-dir", dir, file)
 	if err := os.Rename(filepath.Join(dir, "cartd.db"), file); err != nil {
@@ -171,7 +173,7 @@ func damage(t *testing.T, file string, has harness.RestoreCounts, paths ...strin
 	}
 }
 
-// A cart that is damaged in the store is replaced by that of a backup.
+// TestRestoreOfADamagedCart checks that a restore replaces a damaged cart in the store with the backup's copy.
 func TestRestoreOfADamagedCart(t *testing.T) {
 	harness.Build(t)
 	t.Parallel()
@@ -193,7 +195,7 @@ func TestRestoreOfADamagedCart(t *testing.T) {
 	harness.Start(t, dir).WantShown(want)
 }
 
-// A shop moves from a file to PostgreSQL, and back.
+// TestRestoreIntoPostgres moves carts from SQLite to PostgreSQL and back.
 func TestRestoreIntoPostgres(t *testing.T) {
 	harness.Build(t)
 	t.Parallel()
@@ -213,8 +215,8 @@ func TestRestoreIntoPostgres(t *testing.T) {
 	harness.Start(t, back).WantShown(want)
 }
 
-// A dump that is restored into a second database is joined into the first one while nodes run there: nothing
-// newer is lost, and what the database lost since, it gets back.
+// TestRestoreOfADump loads a pg_dump into a second database, and joins that into the live database while a node runs.
+// Newer writes must survive, and a cart that the live database lost must return.
 func TestRestoreOfADump(t *testing.T) {
 	harness.Build(t)
 	t.Parallel()

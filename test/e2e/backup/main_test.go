@@ -1,6 +1,6 @@
 //go:build e2e
 
-// Package backup tests backup and restore, and the files of unsaved writes.
+// Package backup tests backup, restore and spill files.
 package backup
 
 import (

@@ -25,10 +25,10 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// newerEncoding is one of a later release.
+// newerEncoding is a cart encoding that only a later release could decode.
 var newerEncoding = []byte("\x02what a later release knows")
 
-// makeNewer gives the row of a cart that encoding, and returns its id.
+// makeNewer overwrites a cart's row with newerEncoding and a valid checksum. It returns the cart's id.
 func makeNewer(t *testing.T, driver, database, path string) string {
 	t.Helper()
 	id, err := cart.ParseID(filepath.Base(path))
@@ -47,7 +47,8 @@ func makeNewer(t *testing.T, driver, database, path string) string {
 	return id.String()
 }
 
-// wantNewer checks what clients and operators are told of the one cart that is newer.
+// wantNewer checks that the API, status, metrics and log all report the cart at path as newer. It must be the only such
+// cart.
 func wantNewer(p *harness.Process, path string) {
 	p.T.Helper()
 	if a := p.Must("GET", path, ""); a.Status != http.StatusServiceUnavailable || !strings.Contains(a.Problem.Detail, "newer release") {
@@ -59,7 +60,8 @@ func wantNewer(p *harness.Process, path string) {
 	harness.Await(p.T, "it is logged", func() bool { return strings.Contains(p.Output(), "a stored cart is newer than this program") })
 }
 
-// wantToldNewer runs a command that has to name a cart as newer, and returns its output.
+// wantReportedNewer runs a command, checks that it reports the cart id as newer and not as damaged, and returns its
+// standard output.
 func wantToldNewer(t *testing.T, id string, exit int, args ...string) string {
 	t.Helper()
 	code, stdout, stderr := harness.Cartd(t, args...)
@@ -101,7 +103,7 @@ func TestNewerInBackupAndRestore(t *testing.T) {
 	wantNewer(harness.Start(t, dir), path)
 }
 
-// Files of unsaved writes stay where they are newer, also those that were not finished.
+// TestNewerSpillFiles checks that a node keeps spill files in a newer format, even if they are incomplete.
 func TestNewerUnsavedFiles(t *testing.T) {
 	harness.Build(t)
 	t.Parallel()

@@ -23,7 +23,7 @@ func restoreWith(t *testing.T, args ...string) string {
 	return stdout
 }
 
-// wantOwn checks how many units a customer has, and returns the path of her cart.
+// wantOwn checks the total quantity in a customer's cart, and returns the cart's path.
 func wantOwn(p *harness.Process, customer string, units int64) string {
 	p.T.Helper()
 	a := p.AsCustomer(customer, 200, "GET", harness.OwnCart, "")
@@ -38,7 +38,8 @@ func setUnits(p *harness.Process, path string, units int) {
 	p.MustDo("POST", path+"/operations", fmt.Sprintf(`{"operations":[{"type":"set","sku":"TEE-RED","quantity":%d}]}`, units))
 }
 
-// bringGuest has a customer log in with a cart in which a quantity was set, and returns its path.
+// mergeGuest creates a guest cart, sets a quantity in it and merges it into the customer's cart. It returns the guest
+// cart's path.
 func bringGuest(p *harness.Process, customer string, units int) string {
 	p.T.Helper()
 	guest := p.MustDo("POST", "/v1/carts", `{"currency":"EUR"}`).Cart
@@ -47,7 +48,8 @@ func bringGuest(p *harness.Process, customer string, units int) string {
 	return "/v1/carts/" + guest.ID
 }
 
-// A disk is lost, and the new node serves customers with a key of its own until the backup is found.
+// TestRestoreUnderAnotherCustomerKey simulates a lost disk. The replacement node serves customers with a new customer
+// key until the backup is restored.
 func TestRestoreUnderAnotherCustomerKey(t *testing.T) {
 	t.Parallel()
 	lost, dir := t.TempDir(), t.TempDir()
@@ -71,7 +73,7 @@ func TestRestoreUnderAnotherCustomerKey(t *testing.T) {
 	paying := p.OfferAll(p.AddToOwn("newcomer", 9)).Header.Get("Location")
 	interimFile := mustBackUp(t, dir)
 
-	for _, file := range []string{file, file, interimFile, file} { // again; to the other key, and back
+	for _, file := range []string{file, file, interimFile, file} { // restore twice, then switch to the other key and back
 		p.Terminate()
 		restoreWith(t, "--data-dir", dir, file)
 		p = harness.Start(t, dir)
@@ -131,7 +133,7 @@ func TestShopMovesWithCustomersAndSales(t *testing.T) {
 	}
 	p.MustDo("GET", sale, "")
 
-	dir, key = t.TempDir(), harness.NewKey(t) // back, and the key is lost
+	dir, key = t.TempDir(), harness.NewKey(t) // move back to SQLite, without the original key
 	restoreWith(t, "--data-dir", dir, "--customer-key-file", key, url)
 	p = harness.Start(t, dir, "--customer-key-file", key)
 	wantOwn(p, "anna", 2)
@@ -158,7 +160,7 @@ func TestErasureFollowsACartToAnotherKey(t *testing.T) {
 	wantOwn(p, "ben", 7)
 	p.AsCustomer("anna", 404, "GET", guest, "")
 
-	standIn := t.TempDir() // where he shops after he has come back
+	standIn := t.TempDir() // a node where ben shops after the erasure
 	harness.Start(t, standIn).AddToOwn("ben", 3)
 	restoreWith(t, "--data-dir", shop, mustBackUp(t, standIn))
 	wantOwn(harness.Start(t, shop), "ben", 10)

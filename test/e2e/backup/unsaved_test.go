@@ -25,8 +25,8 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// TestAllStopWithoutDatabase: the database is away, and all nodes are told to stop. Some are given no time. What they
-// acknowledged is there when others start in their place, with the database or without.
+// TestAllStopWithoutDatabase stops all nodes during a database outage, either gracefully or by killing them while they
+// drain. Their successors must show every acknowledged write, both before and after the database returns.
 func TestAllStopWithoutDatabase(t *testing.T) {
 	t.Parallel()
 	harness.Build(t)
@@ -95,7 +95,7 @@ func TestAllStopWithoutDatabase(t *testing.T) {
 				return a.Status == http.StatusOK && a.Cart.TotalQuantity == units[path]
 			}
 			for path := range units {
-				if path != old { // of which it is not known what the database has
+				if path != old { // this cart needs its snapshot from the database
 					harness.Await(t, "a cart that the database lacks is there", func() bool { return wants(next.Node(0), path) })
 				}
 			}
@@ -122,14 +122,14 @@ func TestAllStopWithoutDatabase(t *testing.T) {
 	}
 }
 
-// TestRestoreUnsaved: what a node left in a file can be joined into any store.
+// TestRestoreSpillFile checks that "cartd restore" joins a spill file into any store.
 func TestRestoreUnsaved(t *testing.T) {
 	harness.Build(t)
 	t.Parallel()
 	dir, into := t.TempDir(), t.TempDir()
 	p := harness.Start(t, dir)
 	paths := []string{p.Create(1), p.Create(2)}
-	harness.MustRestore(t, harness.RestoreCounts{Changed: 2}, "--data-dir", into, mustBackUp(t, dir)) // as they were
+	harness.MustRestore(t, harness.RestoreCounts{Changed: 2}, "--data-dir", into, mustBackUp(t, dir)) // the carts before the adds below
 	for _, path := range paths {
 		p.MustDo("POST", path+"/line-items", addTee)
 	}
@@ -178,7 +178,8 @@ func TestRestoreUnsaved(t *testing.T) {
 	}
 }
 
-// TestTakeUp: a node takes up the files of its region, also one that was not finished, and leaves others alone.
+// TestSpillFilesAreLoaded checks that a starting node loads its own region's spill files, including incomplete ones,
+// and ignores those of other regions.
 func TestTakeUp(t *testing.T) {
 	harness.Build(t)
 	t.Parallel()
@@ -230,11 +231,11 @@ func TestTakeUp(t *testing.T) {
 	of := func(region string) string {
 		return fmt.Sprint(node.UnsavedPrefix, region, "-", keys.Fingerprints()[0], "-")
 	}
-	put(of("local")+"0-1", 4, false, changes[0]) // its end is missing: it stays
+	put(of("local")+"0-1", 4, false, changes[0]) // truncated, so it is not removed
 	put(of("local")+"1-1", 0, false, changes[1])
 	put(spill.Part(of("local")+"2-1.7"), 4, true, changes[2])
 	put(of("elsewhere")+"3-1", 0, false, changes[3])
-	put(spill.Part(of("local")+"4-1.7"), 4, false, changes[4]) // somebody may be at it still
+	put(spill.Part(of("local")+"4-1.7"), 4, false, changes[4]) // recent, so another process may still be writing it
 	c := harness.NewClusterWith(t, key, 1, server.URL, "--data-dir", dir)
 	shown := func(i int) int {
 		return c.Node(0).Must("GET", "/v1/carts/"+changes[i].ID.String(), "", "Cart-Token", tokens[i].String()).Status
@@ -255,8 +256,8 @@ func TestTakeUp(t *testing.T) {
 	}
 }
 
-// TestStopLeavesNothing: a node that is told to stop just after a write, with a database that works, leaves no file. One whose
-// folder takes no second file keeps the first.
+// TestStopLeavesNoSpillFile checks that a node with a working database leaves no spill file if it stops just after a
+// write.
 func TestStopLeavesNothing(t *testing.T) {
 	harness.Build(t)
 	t.Parallel()
@@ -271,7 +272,7 @@ func TestStopLeavesNothing(t *testing.T) {
 	}
 }
 
-// nowhere is a store that keeps nothing.
+// discardStore is a store that discards all commits.
 type nowhere struct{ cart.Store }
 
 func (nowhere) Commit(context.Context, []cart.Change) error { return nil }
@@ -286,7 +287,7 @@ func (nowhere) Expired(context.Context, crdt.Timestamp) (expired, all int, err e
 	return 0, 0, nil
 }
 
-// unsavedIn returns all that is in a data directory, but what the database is known by.
+// unsavedIn lists the entries of a data directory, except for the database fingerprint file.
 func unsavedIn(dir string) ([]os.DirEntry, error) {
 	all, err := os.ReadDir(dir)
 	return slices.DeleteFunc(all, func(e os.DirEntry) bool { return strings.Contains(e.Name(), "cartd-database.json") }), err

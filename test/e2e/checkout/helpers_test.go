@@ -13,7 +13,7 @@ import (
 
 var ledgerFull = flag.Bool("ledger.full", false, "crash at every statement of a sale, keep the ledger away for 30 s, and wait out a lease")
 
-// cartdWebhooks runs that command and returns what it printed.
+// cartdWebhooks runs "cartd webhooks" with args and storeArgs, and returns its standard output.
 func cartdWebhooks(t testing.TB, where []string, args ...string) string {
 	t.Helper()
 	code, stdout, stderr := harness.CartdWithInput(t, "", slices.Concat([]string{"webhooks"}, args, where)...)
@@ -23,7 +23,7 @@ func cartdWebhooks(t testing.TB, where []string, args ...string) string {
 	return stdout
 }
 
-// onBothLedgers runs a test with the arguments for SQLite, and with those for PostgreSQL.
+// onBothLedgers runs test twice in parallel, with the store flags for SQLite and for PostgreSQL.
 func onBothLedgers(t *testing.T, test func(t *testing.T, where []string)) {
 	t.Run("SQLite", func(t *testing.T) {
 		t.Parallel()

@@ -18,7 +18,8 @@ import (
 	"cartd/test/internal/variant"
 )
 
-// TestCheckoutCrashes kills a node within each transaction of a sale. The cart is cleared between the last two.
+// TestCheckoutCrashes crashes a node inside each transaction of a sale. The cart is cleared between the last two
+// transactions.
 func TestCheckoutCrashes(t *testing.T) {
 	t.Parallel()
 	harness.Build(t)
@@ -26,7 +27,7 @@ func TestCheckoutCrashes(t *testing.T) {
 	variant.Crashing(t).Build("cmd/cartd", program)
 	onBothLedgers(t, func(t *testing.T, where []string) {
 		c := crashingNode{t: t, program: program, plan: filetest.New(t, ""), where: where}
-		c.hooks = harness.ReceiveWebhooks(t, func(*http.Request, []byte) int { return http.StatusBadGateway }) // so all events stay in the outbox
+		c.hooks = harness.ReceiveWebhooks(t, func(*http.Request, []byte) int { return http.StatusBadGateway }) // keeps all events in the outbox
 		c.restart()
 		stride := 5
 		if *ledgerFull {
@@ -47,7 +48,7 @@ func TestCheckoutCrashes(t *testing.T) {
 	})
 }
 
-// saleStep is a method of the ledger, with the state of the checkout before and after its commit.
+// saleStep names a ledger method, and the checkout's state before and after that method commits.
 type saleStep struct{ method, before, after string }
 
 type crashingNode struct {
@@ -74,7 +75,8 @@ func (c *crashingNode) restart() {
 	}
 }
 
-// try crashes a sale of two units, of a cart that has a third, and reports whether that was after the commit.
+// try sells two of a cart's three units, crashes the node at the given point of step, and checks the recovery. It
+// reports whether the crash came after the commit.
 func (c *crashingNode) try(step saleStep, point int) (committed bool) {
 	u := c.NewPurchase()
 	harness.Expect(c.t, http.StatusOK, c.Process, "POST", u.Path()+"/line-items", `{"sku":"TEE-RED"}`)
@@ -94,7 +96,7 @@ func (c *crashingNode) try(step saleStep, point int) (committed bool) {
 }
 
 func (c *crashingNode) crash(u harness.Purchase, step saleStep, point int) (committed bool) {
-	// What comes before the step is done unarmed: the work in the background calls some of the same methods.
+	// Run the earlier steps before arming the crash, because background work calls some of the same ledger methods.
 	path, body, headers := u.Path()+"/checkout", "", u.Opening
 	if step.before != "" {
 		path, body, headers = harness.CompletionPath(harness.Expect(c.t, http.StatusCreated, c.Process, "POST", path, body, headers...).Cart.ID), "{}", nil
@@ -104,13 +106,13 @@ func (c *crashingNode) crash(u harness.Purchase, step saleStep, point int) (comm
 	}
 	c.arm(fmt.Sprint(step.method, " ", point))
 	harness.Await(c.t, "the node crashes in "+step.method, func() bool {
-		_, _ = c.Call("POST", path, body, headers...) // no answer is expected
+		_, _ = c.Call("POST", path, body, headers...) // the crash prevents a response
 		return c.Ended()
 	})
 	return strings.Contains(c.Output(), "crash after the commit")
 }
 
-// want checks that checkout, outbox and cart agree.
+// want checks that the checkout has the given state, and that the outbox and the cart are consistent with it.
 func (c *crashingNode) want(u harness.Purchase, state, when string) {
 	want := map[string]struct{ events, units int }{"": {0, 3}, "open": {1, 3}, "completed": {2, 1}}[state]
 	got, events := c.CheckoutStates(u), strings.Count(cartdWebhooks(c.t, c.where, "list", "--json"), u.Cart)

@@ -15,7 +15,8 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// TestLedgerGone has the ledger hang, and then crash, while shoppers add and buy.
+// TestLedgerGone pauses and then kills the ledger while shoppers add to carts and buy. Adds must keep working, and each
+// purchase must be sold exactly once.
 func TestLedgerGone(t *testing.T) {
 	t.Parallel()
 	harness.Build(t)
@@ -58,7 +59,7 @@ func TestLedgerGone(t *testing.T) {
 	t.Logf("%d sales, %d refusals, and an add before each request", r.sold.Load(), r.refused.Load())
 }
 
-// rush is shoppers who insist on buying.
+// buyerLoad is a workload of shoppers that retry each checkout until it is completed.
 type rush struct {
 	t             *testing.T
 	sold, refused atomic.Int64
@@ -68,7 +69,7 @@ type rush struct {
 
 type insistentBuyer struct {
 	harness.Purchase
-	added int // since she saw her cart
+	added int // units added after the checkout's context
 }
 
 func (r *rush) shop(ctx context.Context, at *harness.Process) {
@@ -83,7 +84,7 @@ func (r *rush) shop(ctx context.Context, at *harness.Process) {
 	}
 }
 
-// write makes a request for a cart, which has one try.
+// write sends a cart write, which must succeed on the first attempt.
 func (r *rush) write(at *harness.Process, path, body string) harness.Response {
 	a, err := at.Call("POST", path, body)
 	if err != nil || a.Status/100 != 2 {
@@ -92,7 +93,7 @@ func (r *rush) write(at *harness.Process, path, body string) harness.Response {
 	return a
 }
 
-// insist repeats a request for a checkout until it is served, and adds to the cart before each try.
+// retry repeats a checkout request until it succeeds, and adds a unit to the cart before each attempt.
 func (r *rush) insist(b *insistentBuyer, at *harness.Process, path, body string, headers ...string) harness.Response {
 	for pace := time.Tick(25 * time.Millisecond); !r.t.Failed(); <-pace {
 		r.write(at, b.Path()+"/line-items", `{"sku":"TEE-RED"}`)
@@ -108,7 +109,7 @@ func (r *rush) insist(b *insistentBuyer, at *harness.Process, path, body string,
 	return harness.Response{}
 }
 
-// TestLedgerFailsOver promotes a standby of the region's database that has missed a sale.
+// TestLedgerFailsOver promotes a standby that missed a sale, and checks that the sold units cannot be sold again.
 func TestLedgerFailsOver(t *testing.T) {
 	t.Parallel()
 	harness.Build(t)

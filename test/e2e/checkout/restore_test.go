@@ -111,7 +111,8 @@ func TestLostLedgerFileIsAccepted(t *testing.T) {
 	awaitStatusCode(p, "GET", paid, "", http.StatusNotFound)
 }
 
-// The store is damaged and comes back from last night's backup. The ledger is intact.
+// TestOldCartsWithAnIntactLedger restores the store from a backup that predates a sale, together with the current
+// ledger. The sold lines must be cleared again.
 func TestOldCartsWithAnIntactLedger(t *testing.T) {
 	t.Parallel()
 	for name, order := range map[string][]int{"carts first": {0, 1}, "ledger first": {1, 0}} {
@@ -123,7 +124,7 @@ func TestOldCartsWithAnIntactLedger(t *testing.T) {
 			mustCartd(t, "backup", "--data-dir", old, backup)
 			sale, paid := p.SellAll(bought), openCheckout(p)
 			harness.Await(t, "the sale is marked as cleared", func() bool { return query(t, old, "SELECT count(*) FROM cartd_ledger_uncleared") == 0 })
-			// A restore clears the sales of a ledger's last hour anyway.
+			// Backdate the sales by two hours, because a restore clears those of the ledger's last hour in any case.
 			query(t, old, "UPDATE cartd_ledger_checkouts SET completed_at = completed_at - 7200000 RETURNING 1")
 			p.Kill() // the write-ahead log stays beside the ledger
 

@@ -11,8 +11,8 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// A commit that stopped waiting for the standby is visible on the primary. Neither the node that made it nor another node
-// may take it for durable.
+// TestNoAcknowledgementWithoutTheSynchronousStandby cancels a commit's wait for the standby, which leaves the commit
+// visible on the primary. Neither the committing node nor another node may treat it as durable.
 func TestNoAcknowledgementWithoutTheSynchronousStandby(t *testing.T) {
 	t.Parallel()
 	primary := pgtest.Start(t)

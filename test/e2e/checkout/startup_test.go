@@ -46,7 +46,8 @@ func TestLedgerAtTheStart(t *testing.T) {
 	p.SellAll(p.Create(1))
 }
 
-// A shop of the first release whose role may make no tables runs on, and sells once the owner has made them.
+// TestRoleCannotCreateLedger simulates an upgrade from the first release with a database role that cannot create
+// tables. The node must keep serving carts, and start selling once the owner has created the ledger's tables.
 func TestRoleThatMayMakeNoLedger(t *testing.T) {
 	t.Parallel()
 	db := pgtest.Start(t)
@@ -130,7 +131,7 @@ func TestLedgerTimeout(t *testing.T) {
 	url := pgtest.Start(t).URL
 	p := harness.Start(t, t.TempDir(), "--ledger-url", url, "--ledger-timeout", "10s")
 	paid := openCheckout(p)
-	// Longer than both the default timeout of the ledger and that of a request.
+	// The delay exceeds both the default ledger timeout and the request timeout.
 	harness.NoError(t, pgtest.Exec(url, `CREATE FUNCTION slow() RETURNS TRIGGER AS 'BEGIN PERFORM pg_sleep(2.5); RETURN NEW; END' LANGUAGE plpgsql;
 		CREATE TRIGGER slow BEFORE INSERT ON cartd_ledger_uncleared FOR EACH ROW EXECUTE FUNCTION slow()`))
 	p.MustDo("POST", paid+"/complete", "{}")

@@ -23,7 +23,7 @@ func TestWebhooksOutliveTheirSender(t *testing.T) {
 				t.Errorf("%v before the first start: exit code %d: %s", args, code, stderr)
 			}
 		}
-		var status, hanging atomic.Int32 // 0: it hangs
+		var status, hanging atomic.Int32 // a status of 0 makes the receiver hang
 		var taken sync.Map
 		args := append(harness.ReceiveWebhooks(t, func(r *http.Request, body []byte) int {
 			answer := int(status.Load())
@@ -51,7 +51,7 @@ func TestWebhooksOutliveTheirSender(t *testing.T) {
 			t.Errorf("after the kill:\n%s", list)
 		}
 		if !*ledgerFull {
-			cartdWebhooks(t, where, resend...) // ends the leases
+			cartdWebhooks(t, where, resend...) // releases the dead node's leases
 		}
 		status.Store(http.StatusBadGateway)
 		p = harness.StartOn(t, args...)

@@ -17,9 +17,9 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// TestCluster: clients go from node to node while one is killed and replaced, the database is killed and
-// started again, and a node is stopped and replaced. No write that was acknowledged is lost, none is counted
-// twice, and in the end all nodes show the same, and so does one that has it from the database alone.
+// TestCluster runs clients that switch between nodes, while nodes are killed, stopped and replaced, and the database is
+// killed and restarted. No acknowledged write may be lost or counted twice. At the end, all nodes must agree with each
+// other and with a new node that has only the database.
 func TestCluster(t *testing.T) {
 	harness.Build(t)
 	t.Parallel()
@@ -31,7 +31,7 @@ func TestCluster(t *testing.T) {
 	server := pgtest.Start(t)
 	c := harness.NewCluster(t, 3, server.URL)
 	r := harness.StartWorkload(c, checker.Options{Carts: 36, Clients: 12, Rest: 12 * time.Millisecond, Seed: seed})
-	// more returns when so many more operations were acknowledged and reads answered, and so much time is over.
+	// progress waits until the given numbers of further writes and reads have succeeded, and minDuration has passed.
 	more := func(what string, operations, reads int64, least time.Duration) {
 		t.Helper()
 		began, before := time.Now(), r.Totals()
@@ -74,7 +74,7 @@ func TestCluster(t *testing.T) {
 	more("and replaced", 300, 60, 0)
 
 	r.Stop()
-	within, cancel := context.WithTimeout(t.Context(), time.Minute) // how long it took is logged
+	within, cancel := context.WithTimeout(t.Context(), time.Minute) // generous; the actual duration is logged
 	defer cancel()
 	verdict, totals := r.Audit(within), r.Totals()
 	t.Logf("%v; in all: %v", verdict, totals)
@@ -116,8 +116,8 @@ func TestCluster(t *testing.T) {
 	}
 }
 
-// TestClusterNotDurable: what neither enough nodes nor the database hold is refused in time and not shown, and
-// its retry counts once.
+// TestClusterNotDurable checks that a write that cannot be made durable is rejected promptly, and that its retry counts
+// once. A write that neither a quorum nor the database holds must stay invisible.
 func TestClusterNotDurable(t *testing.T) {
 	harness.Build(t)
 	t.Parallel()
@@ -141,7 +141,7 @@ func TestClusterNotDurable(t *testing.T) {
 		}
 		t.Logf("%s: refused after %v: %s", what, took.Round(time.Millisecond), a.Problem.Detail)
 	}
-	// counted repeats refused writes, at whichever node, when the database is back.
+	// retryAll retries each rejected write at every node, and checks that it counts once. The database must be back.
 	counted := func(keys []string) {
 		t.Helper()
 		for _, key := range keys {
@@ -158,12 +158,12 @@ func TestClusterNotDurable(t *testing.T) {
 		}
 	}
 
-	for i := range c.Nodes { // which all have it in memory then
+	for i := range c.Nodes { // make the cart resident on every node
 		harness.Await(t, "the node has the cart", func() bool { return c.Node(i).Must("GET", path, "").Cart.TotalQuantity == 1 })
 	}
 	const (
-		inTime = 4 * time.Second // the deadline of a request is 2 s
-		atOnce = 2 * time.Second // 500 ms, when the machine is not busy
+		inTime = 4 * time.Second // the request timeout is 2 s
+		atOnce = 2 * time.Second // takes 500 ms on an idle machine
 	)
 	gone, back := func() { server.Kill(t) }, func() { server.Restart(t) }
 	hangs, goesOn := func() { server.Pause(t) }, func() { server.Resume(t) }

@@ -19,13 +19,13 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// findsThat reports whether a node has a finding with these words.
+// hasFinding reports whether one of the node's status findings contains words.
 func findsThat(p *harness.Process, words string) bool {
 	z := p.Status()
 	return slices.ContainsFunc(status.Judge(&z), func(f status.Finding) bool { return strings.Contains(f.Says, words) })
 }
 
-// A node that is alone, and to which nobody writes, tells what became of its database.
+// TestDatabaseIsWatched checks that an idle standalone node reports when its database is emptied or unreachable.
 func TestDatabaseIsWatched(t *testing.T) {
 	t.Parallel()
 	harness.Build(t)
@@ -102,7 +102,8 @@ func TestNodeThatIsBackEndsUnderReplication(t *testing.T) {
 	}
 }
 
-// A node whose data directory was used with another database is unready and names the file. Other nodes are unaffected.
+// TestForeignDataDirectory checks that a node whose data directory was used with another database is not ready, and
+// names the fingerprint file. Other nodes must be unaffected.
 func TestForeignDataDirectory(t *testing.T) {
 	t.Parallel()
 	harness.Build(t)
@@ -114,7 +115,7 @@ func TestForeignDataDirectory(t *testing.T) {
 	live.Create(1)
 
 	file := filepath.Join(dir, "cartd-database.json")
-	for range 2 { // a restart does not hide it
+	for range 2 { // the problem must persist across a restart
 		p = harness.StartOn(t, "--database-url", url, "--data-dir", dir)
 		if ready := p.ReadyStatus(); ready != http.StatusServiceUnavailable || !findsThat(p, file) {
 			t.Errorf("/readyz returns %d; checks: %v", ready, p.Status().Checks)

@@ -20,21 +20,22 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// headless is a DNS server that knows one name, as Kubernetes has it for a headless Service: with the addresses of those pods
-// that are ready, or of all.
+// headless is a DNS server that simulates a Kubernetes headless Service. It resolves one name to the addresses of the
+// ready pods, or of all pods.
 type headless struct {
 	name    string
 	conn    net.PacketConn
 	mu      sync.Mutex
-	all     bool // publishNotReadyAddresses
+	all     bool // like publishNotReadyAddresses
 	pods    map[netip.Addr]*harness.Member
 	lookups int
 }
 
-// nameServer is the DNS server that this process asks; nil: those of the machine.
+// nameServer is the address of the DNS server that this process uses. If it is nil, the system's servers are used.
 var nameServer atomic.Pointer[string]
 
-// lookUp has names looked up there. It is set before any node runs: what one began may go on for a moment after it ended.
+// installResolver makes the default resolver honor nameServer. It must be called before any node starts, because a
+// lookup can briefly outlive its node and would race with a later change.
 func lookUp() {
 	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
 		if at := nameServer.Load(); at != nil {
@@ -44,7 +45,7 @@ func lookUp() {
 	}}
 }
 
-// startHeadless has this process look names up at a headless Service until the test ends.
+// startHeadless starts a headless DNS server, and directs this process's lookups to it until the test ends.
 func startHeadless(t *testing.T, name string) *headless {
 	t.Helper()
 	conn, err := net.ListenPacket("udp", "127.0.0.1:0")
@@ -67,7 +68,7 @@ func startHeadless(t *testing.T, name string) *headless {
 	return h
 }
 
-// serve answers until the connection is closed.
+// serve responds to queries until the connection is closed.
 func (h *headless) serve() {
 	b := make([]byte, 512)
 	for {
@@ -80,7 +81,7 @@ func (h *headless) serve() {
 			continue
 		}
 		if answer, err := h.answer(q).Pack(); err == nil {
-			_, _ = h.conn.WriteTo(answer, from) // who asked may be gone
+			_, _ = h.conn.WriteTo(answer, from) // the client may be gone
 		}
 	}
 }
@@ -127,17 +128,17 @@ func (h *headless) looked() int {
 	return h.lookups
 }
 
-// TestDiscovery: nodes that join the name of a headless Service find each other where it lists them before they are ready.
-// Where it does not, and a node alone cannot hold a write, each waits for the others.
+// TestDiscovery starts nodes that join the name of a headless Service. They find each other only if the Service lists
+// pods that are not ready. Otherwise they wait for each other, because a single node cannot make a write durable.
 func TestDiscovery(t *testing.T) {
-	const name = "cartd-nodes." // with a dot at the end, that it is looked up once each time, and not in other domains
+	const name = "cartd-nodes." // the trailing dot disables search domains, so each lookup is one query
 	_, port, err := net.SplitHostPort(harness.FreeAddress(t))
 	if err != nil {
 		t.Fatal(err)
 	}
 	service := startHeadless(t, strings.TrimSuffix(name, "."))
 	var pods []*harness.Member
-	for _, host := range []string{"127.0.1.1", "127.0.1.2", "127.0.1.3"} { // Linux has all of 127.0.0.0/8
+	for _, host := range []string{"127.0.1.1", "127.0.1.2", "127.0.1.3"} { // Linux routes all of 127.0.0.0/8 to loopback
 		l, err := net.Listen("tcp", net.JoinHostPort(host, port))
 		if err != nil {
 			t.Skipf("no address for each node on this machine: %v", err)

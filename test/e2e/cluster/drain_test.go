@@ -16,8 +16,8 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// TestDrain: a node that is told to stop says that it is not ready, and goes on taking connections and requests
-// until balancers have noticed. Connections end with an answer, not under a request.
+// TestDrain checks that a stopping node fails /readyz, but keeps accepting connections and requests so that load
+// balancers have time to notice. It must close connections after a response, never during a request.
 func TestDrain(t *testing.T) {
 	harness.Build(t)
 	cert, key := filetest.WriteCertificate(t, t.TempDir(), "one")
@@ -47,7 +47,7 @@ func testDrain(t *testing.T, args ...string) {
 	})
 	units, began := int64(1), time.Now()
 	elsewhere := func(key string) (a harness.Response) {
-		harness.Await(t, "the other node has a write saved", func() bool { // which a busy database may not do in time
+		harness.Await(t, "the other node has a write saved", func() bool { // a busy database may cause a 503
 			a = other.Must("POST", path+"/line-items", `{"sku":"TEE-RED"}`, "Idempotency-Key", key)
 			return a.Status == http.StatusOK
 		})
@@ -58,16 +58,16 @@ func testDrain(t *testing.T, args ...string) {
 		var a harness.Response
 		var err error
 		key := "leaver-" + strconv.FormatInt(units, 10)
-		harness.Await(t, "the leaver has a write saved", func() bool { // by the database, which may be busy
+		harness.Await(t, "the leaver has a write saved", func() bool { // this needs the database, which may be busy
 			a, err = leaver.Call("POST", path+"/line-items", `{"sku":"TEE-RED"}`, "Idempotency-Key", key)
 			return err != nil || a.Status != http.StatusServiceUnavailable
 		})
-		if err != nil { // the listener is closed, maybe after the write was refused, which may take effect
+		if err != nil { // the listener is closed; an earlier attempt that got 503 may still take effect
 			elsewhere(key)
 			break
 		}
 		units++
-		if a.Status != http.StatusOK || a.Header.Get("Cart-Durability") == "" || !a.Closes && len(args) == 0 { // HTTP/2 says it apart
+		if a.Status != http.StatusOK || a.Header.Get("Cart-Durability") == "" || !a.Closes && len(args) == 0 { // HTTP/2 signals the close in a separate frame
 			t.Fatalf("%d %v %s", a.Status, a.Header, a.Body)
 		}
 		if a = elsewhere(strconv.FormatInt(units, 10)); a.Header.Get("Cart-Durability") != "database" {

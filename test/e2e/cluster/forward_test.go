@@ -19,7 +19,8 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// TestForward: of four nodes two own a cart, and every request works at every node, whatever its headers say.
+// TestForward checks that every request works at every node if only two of four nodes own the cart. Client headers must
+// not affect forwarding.
 func TestForward(t *testing.T) {
 	harness.Build(t)
 	t.Parallel()
@@ -66,7 +67,7 @@ func TestForward(t *testing.T) {
 		}
 	}
 
-	// No header keeps a request from being passed on, and none has it passed on twice.
+	// No header may prevent forwarding or cause a second hop.
 	path := c.Node(0).Create(1)
 	first, strangers := c.Roles(path)
 	total := func() (forwarded uint64, forOthers int64) {
@@ -96,8 +97,8 @@ func TestForward(t *testing.T) {
 	}
 }
 
-// TestForwardToNobody: the first owner of a cart hangs, and then dies under a stream of writes at a node that does
-// not own the cart. Every write is acknowledged and counts once.
+// TestForwardToFailedOwner sends writes to non-owners while the cart's first owner hangs, and later while it is killed.
+// Every write must be acknowledged and count once.
 func TestForwardToNobody(t *testing.T) {
 	harness.Build(t)
 	t.Parallel()
@@ -114,7 +115,7 @@ func TestForwardToNobody(t *testing.T) {
 		}
 		units.Add(1)
 	}
-	for _, n := range strangers { // which have connections to it then
+	for _, n := range strangers { // opens connections to the first owner
 		add(n)
 	}
 
@@ -177,7 +178,7 @@ func TestForwardToNobody(t *testing.T) {
 	}
 }
 
-// TestForwardEnds: nodes that passed requests on leave nothing behind when they stop.
+// TestForwardShutdown checks that stopping nodes end their forwarded streams and leak no goroutines.
 func TestForwardEnds(t *testing.T) {
 	url := pgtest.New(t)
 	ignore := goleak.IgnoreCurrent()

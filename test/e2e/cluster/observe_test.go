@@ -25,15 +25,15 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// fakeCollector takes spans by OTLP over HTTP.
+// fakeCollector receives spans by OTLP over HTTP.
 type fakeCollector struct {
 	*httptest.Server
 	mu        sync.Mutex
 	spans     []*otlp.Span
-	resources []string // where they came from: attributes as name=value
+	resources []string // resource attributes as name=value
 }
 
-// startCollector starts one that takes spans from who shows a key.
+// startCollector starts a collector that accepts only requests whose Key header equals key.
 func startCollector(t *testing.T, key string) *fakeCollector {
 	c := new(fakeCollector)
 	c.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -58,7 +58,7 @@ func startCollector(t *testing.T, key string) *fakeCollector {
 	return c
 }
 
-// trace returns the spans of a trace by their ids, and how many there are of each name.
+// trace returns a trace's spans by id, and the number of spans with each name.
 func (c *fakeCollector) trace(id string) (spans map[string]*otlp.Span, names map[string]int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -72,8 +72,8 @@ func (c *fakeCollector) trace(id string) (spans map[string]*otlp.Span, names map
 	return spans, names
 }
 
-// TestTrace: a write at a node that does not own the cart is one trace, from its caller to the statement that brings it to
-// the database.
+// TestTrace checks that a forwarded write produces one trace, from the caller's span to the SQL statement that saves
+// the write.
 func TestTrace(t *testing.T) {
 	t.Setenv("OTEL_EXPORTER_OTLP_HEADERS", "key=sesame")
 	t.Setenv("OTEL_BSP_SCHEDULE_DELAY", "50")
@@ -95,7 +95,7 @@ func TestTrace(t *testing.T) {
 		if m.Must("GET", path, ""); m.Debug().Forwards.Forwarded > 0 {
 			stranger = m
 		}
-		harness.Await(t, "the cart is saved", func() bool { return m.Debug().Carts.Unsaved == 0 }) // else the next write is with this one
+		harness.Await(t, "the cart is saved", func() bool { return m.Debug().Carts.Unsaved == 0 }) // otherwise the next write would be saved together with the creation
 	}
 	if stranger == nil {
 		t.Fatal("all nodes own the cart")
@@ -129,7 +129,8 @@ func TestTrace(t *testing.T) {
 	}
 }
 
-// TestVariablesOfOpenTelemetry: whatever they say, a node runs, and sends its traces; the log tells what was not heeded.
+// TestOpenTelemetryVariables checks that a node starts and exports traces even with invalid OTEL_ variables, and logs
+// the ones that it ignores.
 func TestVariablesOfOpenTelemetry(t *testing.T) {
 	certificate, _ := filetest.WriteCertificate(t, t.TempDir(), "collector")
 	for _, test := range []struct{ variable, resource, logged string }{
@@ -163,7 +164,7 @@ func TestVariablesOfOpenTelemetry(t *testing.T) {
 				t.Fatal(err)
 			}
 			response.Body.Close()
-			if err := n.Stop(); err != nil { // which sends the spans
+			if err := n.Stop(); err != nil { // flushes the spans
 				t.Error(err)
 			}
 			collector.mu.Lock()
@@ -183,8 +184,8 @@ func TestVariablesOfOpenTelemetry(t *testing.T) {
 	}
 }
 
-// TestCollectorAway: a collector that hangs or is not there keeps nothing from working, and a node from nothing but its end,
-// for a moment.
+// TestCollectorUnavailable checks that a hanging or unreachable collector does not affect requests, and delays shutdown
+// only briefly.
 func TestCollectorAway(t *testing.T) {
 	t.Setenv("OTEL_BSP_SCHEDULE_DELAY", "10")
 	database := pgtest.New(t)

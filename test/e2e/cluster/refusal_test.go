@@ -11,8 +11,8 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// TestDatabaseRefuses: a right is taken away while shoppers write. The region goes on, says what the database answers, and
-// saves everything when the right is back.
+// TestDatabaseRejectsWrites revokes the nodes' table privileges while shoppers write. The region must keep serving,
+// report the database's error, and save everything once the privileges are restored.
 func TestDatabaseRefuses(t *testing.T) {
 	harness.Build(t)
 	t.Parallel()
@@ -38,7 +38,7 @@ func TestDatabaseRefuses(t *testing.T) {
 			i++
 			if a := c.Node(i%3).Must("POST", path+"/line-items", `{"sku":"TEE-RED"}`); a.Status == http.StatusOK {
 				units[path]++
-			} else if a.Problem.Type != "/problems/cart-unavailable" { // it was not in memory there
+			} else if a.Problem.Type != "/problems/cart-unavailable" { // returned if the cart was not resident on that node
 				t.Errorf("%d %s", a.Status, a.Body)
 			}
 		}

@@ -20,12 +20,12 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// TestKeyRotation: three processes change their key by their files, as an operator does it, and acknowledge
-// every write meanwhile. In the end the former key opens nothing.
+// TestKeyRotation rotates the cluster key of three processes by editing their key files, as an operator would. Every
+// write must be acknowledged meanwhile, and the old key must be rejected afterwards.
 func TestKeyRotation(t *testing.T) {
 	harness.Build(t)
 	t.Parallel()
-	t.Run("files", func(t *testing.T) { testKeyRotation(t, "") }) // a write needs a link
+	t.Run("files", func(t *testing.T) { testKeyRotation(t, "") }) // with local stores, every write needs a working link
 	t.Run("two owners", func(t *testing.T) { testKeyRotation(t, pgtest.New(t), "--replicas", "2") })
 }
 
@@ -68,7 +68,7 @@ func testKeyRotation(t *testing.T, url string, args ...string) {
 		before := units.Load()
 		harness.Await(t, "writes are acknowledged", func() bool { return units.Load() > before+100 })
 	}
-	// keys runs a command on the file of a node until it is not too early for it.
+	// keys runs "cartd keys" until it succeeds. The command fails while the nodes are not ready for that step.
 	keys := func(args ...string) {
 		t.Helper()
 		said := ""

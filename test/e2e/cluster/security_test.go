@@ -23,13 +23,13 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// publicRegion is five nodes without --dev, of which two own a cart.
+// publicRegion is a region of five nodes without --dev, with two owners per cart.
 type publicRegion struct {
-	files           map[string]string // by their flags
+	files           map[string]string // paths by flag name
 	members         []*harness.Member
-	nodes           []*harness.Process // the same
+	nodes           []*harness.Process // clients of members, in the same order
 	clusterKey      string
-	bearer, keyLine string // of a back end
+	bearer, keyLine string // a back end's Authorization value, and its line in the API keys file
 }
 
 func newPublicRegion(t *testing.T) *publicRegion {
@@ -50,7 +50,7 @@ func newPublicRegion(t *testing.T) *publicRegion {
 	return r
 }
 
-// replace changes the file of a flag, and returns when all nodes have read it.
+// replace rewrites the file that flag names, and makes every node reload it.
 func (r *publicRegion) replace(t *testing.T, flag, content string) {
 	t.Helper()
 	filetest.Replace(t, r.files[flag], content)
@@ -59,7 +59,8 @@ func (r *publicRegion) replace(t *testing.T, flag, content string) {
 	}
 }
 
-// TestSecurityInRegion: who gets in does not depend on which node is asked, nor on which one answers.
+// TestSecurityInRegion checks that authorization does not depend on which node receives a request or which node serves
+// it.
 func TestSecurityInRegion(t *testing.T) {
 	t.Parallel()
 	r := newPublicRegion(t)
@@ -92,7 +93,8 @@ func (r *publicRegion) testTicketsInRotation(t *testing.T) {
 	c.ExpectTicket(t, http.StatusNotFound, before, r.nodes...)
 }
 
-// The line of a key is removed, and a mistake is made in another.
+// testRevokedKey removes a key from the API keys file and adds a malformed line at the same time. The revocation must
+// still take effect, also for open streams.
 func (r *publicRegion) testRevokedKey(t *testing.T) {
 	key, line := harness.APIKey(t, "--scope", "admin")
 	r.replace(t, status.APIKeysFile, r.keyLine+line)
@@ -124,7 +126,8 @@ func (r *publicRegion) testRevokedKey(t *testing.T) {
 	}
 }
 
-// The log tells which trace a request became a part of.
+// testTraceparent checks that a node continues a back end's trace but not a shopper's. It finds the trace ids in the
+// request log.
 func (r *publicRegion) testTraceparent(t *testing.T) {
 	c := harness.NewGuestCart(t, r.nodes[0])
 	shoppers, backEnds := strings.Repeat("a", 32), strings.Repeat("b", 32)
@@ -153,7 +156,7 @@ func (r *publicRegion) testErasedCart(t *testing.T) {
 		harness.Expect(t, http.StatusNotFound, at, "GET", erased.Path, "", "Cart-Context", erased.Context, "Cart-Token", erased.Token)
 		harness.Expect(t, http.StatusNotFound, at, "POST", erased.Path+"/line-items", harness.OneTee, "Cart-Context", erased.Context, "Authorization", r.bearer)
 	}
-	var strangers sync.WaitGroup // each waits for the cart
+	var strangers sync.WaitGroup // concurrent, because each request waits for the cart
 	for i, at := range r.nodes {
 		for name, c := range map[string]harness.GuestCart{"an erased cart": erased, "another's cart": kept} {
 			strangers.Go(func() {
@@ -180,7 +183,8 @@ func (r *publicRegion) testGift(t *testing.T) {
 	}
 }
 
-// Somebody joins a node with --dev, to look at something.
+// testDev joins a node with --dev to the region, as an operator might for debugging. That must not open carts to the
+// clients of the other nodes.
 func (r *publicRegion) testDev(t *testing.T) {
 	odd := harness.StartMember(t, r.clusterKey, r.members, "--data-dir", t.TempDir(), "--replicas", "2", "--drain-time", "0s")
 	harness.AwaitPlaced(t, append(slices.Clone(r.members), odd)...)
@@ -192,7 +196,8 @@ func (r *publicRegion) testDev(t *testing.T) {
 	}
 }
 
-// TestTicketsOfLoneNode: it signs with a key of its own, which outlasts it where it has a directory.
+// TestTicketsOfLoneNode checks that a standalone node signs tickets with its own key, which survives a restart if the
+// node has a data directory.
 func TestTicketsOfLoneNode(t *testing.T) {
 	t.Parallel()
 	restart := func(t *testing.T, status int, meanwhile func(), args ...string) {

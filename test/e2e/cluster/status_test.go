@@ -14,7 +14,7 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// TestOperatorsCommands asks the nodes of a region, and one that is alone.
+// TestOperatorCommands runs "cartd status" and "cartd members" against a two-node region and a one-node region.
 func TestOperatorsCommands(t *testing.T) {
 	t.Parallel()
 	url := pgtest.New(t)
@@ -41,7 +41,7 @@ func TestOperatorsCommands(t *testing.T) {
 		t.Errorf("exit code %d: %s", code, stdout)
 	}
 
-	// Nobody else can hold a write of this one, and its file acknowledges nothing.
+	// This node has no peer to hold a write, and a local store does not acknowledge writes in a cluster.
 	if code, stdout, _ := harness.Cartd(t, "status", "--admin", single.AdminAddr().String()); code != harness.StatusFailing || !strings.HasPrefix(stdout, "failing: ") {
 		t.Errorf("exit code %d: %s", code, stdout)
 	}
@@ -56,13 +56,14 @@ func TestOperatorsCommands(t *testing.T) {
 	if code, stdout, stderr := harness.Cartd(t, "status", "--admin", b.AdminAddr().String()); code != 1 || stdout != "" || strings.Count(stderr, "\n") != 1 {
 		t.Errorf("exit code %d: %s%s", code, stdout, stderr)
 	}
-	// The API is no operators' listener.
+	// The API listener must not be mistaken for the admin listener.
 	if code, _, stderr := harness.Cartd(t, "status", "--admin", a.Addr().String()); code != 1 || !strings.Contains(stderr, "no operators' listener") {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 }
 
-// A node that is alone has a status, too, and its commands run in the environment of serve.
+// TestOperatorCommandsStandalone runs the commands against a standalone node. They must tolerate environment variables
+// that are meant for serve.
 func TestOperatorsCommandsAlone(t *testing.T) {
 	p := harness.Start(t, t.TempDir())
 	address := strings.TrimPrefix(p.Admin, "http://")

@@ -12,16 +12,16 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// files is a region of nodes that keep a file each.
+// localStoreRegion is a region whose nodes each have their own SQLite store.
 type files struct {
 	t     *testing.T
 	key   string
 	args  []string
 	dirs  []string
-	nodes []*harness.Process // by directory; nil where none runs
+	nodes []*harness.Process // indexed like dirs; nil if the node is not running
 }
 
-// start starts a node on a directory, which joins those that run.
+// start starts node i on its directory, and joins it to the running nodes.
 func (f *files) start(i int) {
 	f.t.Helper()
 	args := append([]string{"--cluster-key-file", f.key, "--gossip-listen", "127.0.0.1:0", "--link-listen", "127.0.0.1:0"}, f.args...)
@@ -33,7 +33,7 @@ func (f *files) start(i int) {
 	f.nodes[i] = harness.Start(f.t, f.dirs[i], args...)
 }
 
-// wantReadable waits until every node shows so many units in each cart.
+// wantReadable waits until every non-nil node shows at least the given number of units in each cart.
 func wantReadable(t *testing.T, nodes []*harness.Process, carts map[string]int64) {
 	t.Helper()
 	for path, units := range carts {
@@ -49,8 +49,8 @@ func wantReadable(t *testing.T, nodes []*harness.Process, carts map[string]int64
 	}
 }
 
-// A region of nodes on files: one is killed with the last answer, and the others show what it has acknowledged. So it is when
-// all were killed and have started again.
+// TestSurvivorsWithLocalStores kills a node right after its last response, and checks that the others show all writes
+// that it acknowledged. The same must hold after all nodes are killed and restarted.
 func TestSurvivorsOnFiles(t *testing.T) {
 	t.Parallel()
 	for _, tolerate := range []int{1, 2} {
@@ -97,7 +97,8 @@ func TestSurvivorsOnFiles(t *testing.T) {
 	}
 }
 
-// A region whose database is away: one node is killed with the last answer, and the others show what it has acknowledged.
+// TestSurvivorsWithoutDatabase kills a node right after its last response during a database outage. The other nodes
+// must show all writes that it acknowledged.
 func TestSurvivorsWithoutDatabase(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Start(t)

@@ -30,7 +30,8 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// minuteHand is a cart.Scheduler on which waits of minutes pass as the test says. Those of seconds or hours take their time.
+// minuteClock is a cart.Scheduler whose timers of at least a minute and under an hour fire only when the test advances
+// it. Shorter and longer timers use real time.
 type minuteHand struct {
 	mu     sync.Mutex
 	now    time.Duration
@@ -65,7 +66,7 @@ func (h *minuteHand) After(d time.Duration) (<-chan struct{}, func()) {
 	return done, func() {}
 }
 
-// advance lets time pass, and returns how many still wait.
+// advance moves the clock forward by d, and returns the number of timers that are still pending.
 func (h *minuteHand) advance(d time.Duration) (waiting int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -79,10 +80,10 @@ func (h *minuteHand) advance(d time.Duration) (waiting int) {
 	return len(h.alarms)
 }
 
-// forgetful is a region with two owners a cart, whose minutes pass as the test says.
+// erasureRegion is an in-process region with two owners per cart, driven by a minuteClock.
 type forgetful struct {
 	t        *testing.T
-	key, url string // no URL: each node has files
+	key, url string // if url is empty, each node has a local store
 	clock    minuteHand
 	logs     harness.LogBuffer
 	nodes    []*harness.Member
@@ -90,7 +91,7 @@ type forgetful struct {
 	stores   []cart.Store
 }
 
-// growTo starts nodes until there are so many.
+// growTo starts nodes until the region has size of them, and waits for the handover to finish.
 func (f *forgetful) growTo(size int) {
 	const free = "127.0.0.1:0"
 	for len(f.nodes) < size {
@@ -124,7 +125,8 @@ func (f *forgetful) await(what string, holds func(*status.Document) bool) {
 	}
 }
 
-// pass lets time pass. A minute is long enough for all that is under way.
+// advance moves the clock forward by d, one minute at a time. Before each step it waits for replication and saving,
+// which would finish within a real minute.
 func (f *forgetful) pass(d time.Duration) {
 	for range d / time.Minute {
 		f.await("all is sent and saved", func(z *status.Document) bool {
@@ -135,7 +137,7 @@ func (f *forgetful) pass(d time.Duration) {
 	}
 }
 
-// ask repeats a request at one of the nodes while that answers 503, as on a busy machine.
+// request sends a request to a node, and retries after a 503, which a busy machine can cause.
 func (f *forgetful) ask(node int, method, path, body string) (a harness.Response) {
 	key := rand.Text()
 	harness.Await(f.t, "a request is taken", func() bool {
@@ -147,7 +149,7 @@ func (f *forgetful) ask(node int, method, path, body string) (a harness.Response
 
 func shopperAddress(i int) string { return fmt.Sprintf("shopper%03d@example.com", i) }
 
-// search returns where each address is: in which files, tables or logs.
+// search maps each shopper's email address to the files, tables and logs that contain it.
 func (f *forgetful) search() map[string][]string {
 	places := map[string]string{"the log": f.logs.String()}
 	for _, dir := range f.dirs {
@@ -200,7 +202,8 @@ func (f *forgetful) tables() string {
 	return string(all)
 }
 
-// standIn gives all stores a change of a cart that builds on one which they lack, as a node has it that stood in for an owner.
+// commitFragment commits a delta that contains address to every store, without the delta's base. A node that
+// substituted for an owner stores such fragments.
 func (f *forgetful) standIn(id, address string) {
 	parsedID, err := cart.ParseID(id)
 	if err != nil {
@@ -215,8 +218,8 @@ func (f *forgetful) standIn(id, address string) {
 	}
 }
 
-// TestErasedIsGone: an hour after 60 of 120 carts were erased in a region of five, no file, table or log has one of them.
-// The first two nodes once owned them all.
+// TestErasedIsGone erases 60 of 120 carts in a region of five nodes. An hour later, no file, table or log may contain
+// their data. The region starts with two nodes, so these once owned all carts.
 func TestErasedIsGone(t *testing.T) {
 	t.Parallel()
 	t.Run("files", func(t *testing.T) { testErasedIsGone(t, "") })
@@ -231,7 +234,7 @@ func testErasedIsGone(t *testing.T, url string) {
 	f.growTo(2)
 	ids := make([]string, 120)
 	for i := range ids {
-		ids[i] = f.ask(i, "POST", "/v1/carts", `{"currency":"EUR"}`).Cart.ID // one that is repeated may leave another cart
+		ids[i] = f.ask(i, "POST", "/v1/carts", `{"currency":"EUR"}`).Cart.ID // a retried creation may leave an extra cart
 		if a := f.ask(i, "PATCH", "/v1/carts/"+ids[i], fmt.Sprintf(`{"email":%q}`, shopperAddress(i))); a.Status != http.StatusOK {
 			t.Fatalf("%d %s", a.Status, a.Body)
 		}

@@ -108,7 +108,7 @@ func TestNewcomerWithAnotherCustomerKey(t *testing.T) {
 	}
 	harness.Await(t, "both are named", func() bool { return len(first.Debug().Customers.OtherKeys) == 2 })
 	first.AwaitOwn(200, "Cart-Customer", "anna")
-	for i := range 30 { // of whose carts a stranger owns some
+	for i := range 30 { // the node with the wrong key owns some of these carts
 		first.AddToOwn(fmt.Sprint("customer-", i), 1)
 	}
 }

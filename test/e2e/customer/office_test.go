@@ -15,7 +15,7 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// officeDesk is a node, and somebody who runs commands against it.
+// officeClient runs back-office commands against one node.
 type officeDesk struct {
 	*harness.Process
 	shop *harness.Merchant
@@ -26,7 +26,7 @@ func newOfficeDesk(t *testing.T) officeDesk {
 	return officeDesk{&harness.StartWithoutDev(t, m.Args("--data-dir", t.TempDir())...).Process, m}
 }
 
-// command returns what a command prints, and fails unless it ends with a code.
+// command runs a cartd command, checks that it exits with code, and returns its combined output.
 func (d officeDesk) command(code int, args ...string) string {
 	d.T.Helper()
 	var out strings.Builder
@@ -49,7 +49,7 @@ func TestOfficeListsAllPages(t *testing.T) {
 	t.Parallel()
 	d := newOfficeDesk(t)
 	d.wantWords(d.command(0, "carts", "list"), "no carts")
-	const cartsPerPage = 100 // as "cartd carts list" requests them
+	const cartsPerPage = 100 // the page size of "cartd carts list"
 	ids := make([]string, cartsPerPage+3)
 	for i := range ids {
 		ids[i] = d.Guest("JPY").ID

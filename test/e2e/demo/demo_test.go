@@ -25,16 +25,17 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// demonstration is a demo that runs in this process, and a page of it.
+// demonstration is a "cartd demo" that runs in this process. Its methods send the requests that the demo's page would
+// send.
 type demonstration struct {
 	t    *testing.T
 	url  string
 	stop context.CancelFunc
-	done chan int // its exit code
+	done chan int // receives the exit code
 	out  *harness.LogBuffer
 }
 
-// startDemonstration runs the command, and returns when it says where the page is.
+// startDemonstration runs "cartd demo" and waits until it prints its URL.
 func startDemonstration(t *testing.T, args ...string) *demonstration {
 	t.Helper()
 	ctx, stop := context.WithCancel(t.Context())
@@ -48,7 +49,7 @@ func startDemonstration(t *testing.T, args ...string) *demonstration {
 	return d
 }
 
-// call sends a request and reads the answer into v.
+// call sends a request and decodes the response into v, unless v is nil.
 func (d *demonstration) call(method, path, body string, v any) (status int) {
 	d.t.Helper()
 	r, err := http.NewRequestWithContext(d.t.Context(), method, d.url+path, strings.NewReader(body))
@@ -71,7 +72,7 @@ func (d *demonstration) call(method, path, body string, v any) (status int) {
 	return response.StatusCode
 }
 
-// change changes what runs, and returns the state after it.
+// change sends a request to the demo's control API, and returns the resulting state.
 func (d *demonstration) change(method, path, body string) (s demo.State) {
 	d.t.Helper()
 	if status := d.call(method, "/demo/"+path, body, &s); status != http.StatusOK {
@@ -89,14 +90,15 @@ func (d *demonstration) add(node, id string) (c api.Cart) {
 	return c
 }
 
-// quantity returns what a node shows of a cart.
+// quantity returns the cart's total quantity at a node.
 func (d *demonstration) quantity(node, id string) int64 {
 	var c api.Cart
 	d.call("GET", "/demo/nodes/"+node+"/v1/carts/"+id, "", &c)
 	return c.TotalQuantity
 }
 
-// follow returns the events of a cart at a node, as its type and quantity, until it is closed.
+// follow streams a cart's events from a node. Each event is sent to the channel as its type and total quantity, until
+// stop is called.
 func (d *demonstration) follow(node, id string) (events chan string, closed func()) {
 	d.t.Helper()
 	response, err := http.Get(d.url + "/demo/events?cart=" + id + "&nodes=" + node) //nolint:bodyclose // closed closes it
@@ -135,8 +137,8 @@ func (d *demonstration) awaitEverywhere(id string, quantity int64) {
 	}
 }
 
-// TestDemo: regions that are cut off from each other go on and agree afterwards; what a node acknowledged before it was
-// killed is there; and nothing is left of it all.
+// TestDemo checks that partitioned regions keep serving and converge after healing, and that a killed node's
+// acknowledged writes survive. The demo must leave no files or goroutines behind.
 func TestDemo(t *testing.T) {
 	before := goleak.IgnoreCurrent()
 	dir := t.TempDir()
@@ -185,7 +187,7 @@ func TestDemo(t *testing.T) {
 	d.awaitEverywhere(c.ID, 4)
 	expect("cart.snapshot 4")
 	d.add("us-1", c.ID)
-	expect("cart.updated 5", "cart.snapshot 5") // a node that has just started may end its streams when it gets its slots
+	expect("cart.updated 5", "cart.snapshot 5") // a restarted node may end its streams when it receives its slots
 
 	var why history.History
 	if status := d.call("GET", "/demo/carts/"+c.ID+"/history", "", &why); status != http.StatusOK || len(why.Events) != 6 || why.Lines[0].Quantity != 5 {
@@ -201,13 +203,13 @@ func TestDemo(t *testing.T) {
 	if left, err := filepath.Glob(filepath.Join(dir, "*")); len(left) > 0 || err != nil {
 		t.Errorf("left behind: %v, %v", left, err)
 	}
-	// memberlist does not wait for probes that are under way, its own or those for others; they end by themselves.
+	// memberlist does not wait for direct or indirect probes in flight. They end by themselves.
 	const probe = "github.com/hashicorp/memberlist.(*Memberlist)."
 	goleak.VerifyNone(t, before, goleak.IgnoreAnyFunction(probe+"probeNode"), goleak.IgnoreAnyFunction(probe+"sendPingAndWaitForAck"),
 		goleak.IgnoreAnyFunction(probe+"handleIndirectPing.func2"))
 }
 
-// TestDemoKeepsCarts: with a directory, carts are there the next time.
+// TestDemoKeepsCarts checks that carts survive a restart of the demo if it has --data-dir.
 func TestDemoKeepsCarts(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -228,7 +230,7 @@ func TestDemoKeepsCarts(t *testing.T) {
 	}
 }
 
-// TestDemoIsForThisMachine: no other name leads to it, and no other site changes anything.
+// TestDemoIsLocalOnly checks that the demo rejects non-local Host headers and cross-origin writes.
 func TestDemoIsForThisMachine(t *testing.T) {
 	t.Parallel()
 	d := startDemonstration(t, "--regions", "eu", "--no-load")

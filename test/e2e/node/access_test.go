@@ -12,7 +12,8 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// TestAccess: a node sells what is in its catalogue, and knows its back ends by their keys until they are revoked.
+// TestAccess checks that a node takes prices from its catalog, and accepts explicit prices only with an API key that
+// has not been revoked.
 func TestAccess(t *testing.T) {
 	key, line := harness.APIKey(t, "--scope", "storefront", "--name", "shop")
 	keys := filetest.New(t, line)

@@ -24,8 +24,8 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// A failed fsync may have dropped what it was to write: nothing is acknowledged after it, the
-// process ends and says why, and whoever was told that a write is safe finds it after the restart.
+// TestFailedFsync checks that a failed fsync, which may have dropped data, makes the process exit with an explanation.
+// Nothing may be acknowledged after the failure, and earlier acknowledged writes must survive the restart.
 func TestFailedFsync(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -50,7 +50,8 @@ func TestFailedFsync(t *testing.T) {
 	}
 }
 
-// A used-up quota fails writes, and nothing else, as a full disk does: when there is room again so do writes.
+// TestExhaustedQuota checks that an exhausted disk quota fails only writes, like a full disk, and that writes resume
+// when space is available.
 func TestUsedUpQuota(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -75,8 +76,8 @@ func TestUsedUpQuota(t *testing.T) {
 	}
 }
 
-// tamper has strace inject something into system calls of the process, until restore is called. It skips the test where
-// that cannot be done.
+// injectFault uses strace to inject fault into the given system calls of p, until restore is called. It skips the test
+// if strace cannot attach.
 func tamper(p *harness.Process, calls, what string) (restore func()) {
 	t := p.T
 	t.Helper()
@@ -103,7 +104,7 @@ func tamper(p *harness.Process, calls, what string) (restore func()) {
 		}
 	}()
 	restore = sync.OnceFunc(func() {
-		_ = inject.Process.Signal(syscall.SIGTERM) // it lets go of the process; an error means that it has ended
+		_ = inject.Process.Signal(syscall.SIGTERM) // strace detaches; an error means that it has already exited
 		<-ended
 		_ = inject.Wait()
 	})
@@ -116,8 +117,8 @@ func tamper(p *harness.Process, calls, what string) (restore func()) {
 	return restore
 }
 
-// A full disk fails writes, and nothing else: reads go on, what was acknowledged stays, and when
-// there is room again so do writes, by themselves.
+// TestFullDisk checks that a full disk fails only writes. Reads must continue, acknowledged writes must survive, and
+// writes must resume by themselves when space is available.
 func TestFullDisk(t *testing.T) {
 	t.Parallel()
 	harness.Build(t)
@@ -130,7 +131,7 @@ func TestFullDisk(t *testing.T) {
 			t.Errorf("unmount: %v", err)
 		}
 	})
-	// The filler leaves some room, and gives back what it takes to have snapshots beside the journal.
+	// The filler leaves a little free space. Removing it frees enough for snapshots beside the journal.
 	filler := filepath.Join(dir, "filler")
 	if err := os.WriteFile(filler, make([]byte, 3<<19), 0o600); err != nil {
 		t.Fatal(err)
@@ -191,7 +192,8 @@ func TestFullDisk(t *testing.T) {
 	p.Kill()
 }
 
-// A cart whose stored row is damaged is refused, whole, and no other is.
+// TestDamagedSnapshot checks that all requests for a cart with a damaged row are rejected, and that other carts are
+// unaffected.
 func TestDamagedSnapshot(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -237,8 +239,7 @@ func TestDamagedSnapshot(t *testing.T) {
 	}
 }
 
-// A stop under load: requests in flight are answered, nothing that was acknowledged is lost, and
-// the process ends with 0.
+// TestStopUnderLoad checks that a node that is stopped during writes exits with code 0 and loses no acknowledged write.
 func TestStopUnderLoad(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -274,14 +275,14 @@ func TestStopUnderLoad(t *testing.T) {
 	p2 := harness.Start(t, dir)
 	for range clients {
 		l := <-results
-		// One more than was acknowledged may be there: its answer went down with the connection.
+		// One unacknowledged write may have been applied, if its response was lost with the connection.
 		if a := p2.Must("GET", l.path, ""); a.Cart.TotalQuantity < l.acked || a.Cart.TotalQuantity > l.acked+1 {
 			t.Errorf("%d units acknowledged, %d found", l.acked, a.Cart.TotalQuantity)
 		}
 	}
 }
 
-// A second process on the data directory of a running one is refused.
+// TestDataDirectoryInUse checks that a second process cannot start on a running node's data directory.
 func TestDataDirectoryInUse(t *testing.T) {
 	dir := t.TempDir()
 	harness.Start(t, dir)

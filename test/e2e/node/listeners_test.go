@@ -19,7 +19,7 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// wantSample fails the test unless the metrics of a node have that line.
+// wantSample fails the test unless the node's metrics contain line.
 func wantSample(t *testing.T, n *node.Node, line string) {
 	t.Helper()
 	if _, all := harness.Visit(t, "http://"+n.AdminAddr().String()+"/metrics"); !strings.Contains(all, "\n"+line+"\n") {
@@ -43,7 +43,7 @@ func TestLoopbackListenersRefuseOtherHosts(t *testing.T) {
 		{public.AdminAddr(), "/debug/pprof/", "Host rebound.example", 421},
 		{public.AdminAddr(), "/metrics/../debug/cluster", "Host rebound.example", 421},
 		{public.AdminAddr(), "/regions/eu", "Host rebound.example", 421},
-		{public.AdminAddr(), "/livez", "Host cartd-1.shop.example:9443", 200}, // behind a proxy that keeps Host
+		{public.AdminAddr(), "/livez", "Host cartd-1.shop.example:9443", 200}, // behind a proxy that preserves Host
 		{public.AdminAddr(), "/readyz", "Host cartd-1.shop.example:9443", 200},
 		{public.AdminAddr(), "/metrics", "Host cartd-1.shop.example:9443", 200},
 		{public.AdminAddr(), "/metrics", "Origin https://other.example", 403},
@@ -116,7 +116,8 @@ func TestUnreadRefusalsEnd(t *testing.T) {
 	wantSample(t, n, `cartd_http_connections_dropped_total{reason="timeout"} 1`)
 }
 
-// The node that a client comes to counts its carts and bytes, whichever node answers.
+// TestDailyLimitsInRegion checks that the node that receives a request counts it against the client's daily limits,
+// even if another node serves it.
 func TestDailyLimitsInRegion(t *testing.T) {
 	t.Parallel()
 	args := []string{
@@ -136,7 +137,7 @@ func TestDailyLimitsInRegion(t *testing.T) {
 		harness.Expect(t, http.StatusTooManyRequests, &m.Process, "POST", "/v1/carts", `{"currency":"EUR"}`)
 		wantSample(t, m.Node, `cartd_http_rate_limited_total{limit="carts"} 1`)
 	}
-	body := `{"sku":"A"}` + strings.Repeat(" ", 63_000) // 16 of them fit
+	body := `{"sku":"A"}` + strings.Repeat(" ", 63_000) // 16 such bodies fit in --daily-bytes
 	for _, m := range members {
 		for range 16 {
 			harness.Expect(t, http.StatusOK, &m.Process, "POST", c.Path+"/line-items", body, "Cart-Token", c.Token)

@@ -13,7 +13,8 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// TestLoad: a node takes all that shoppers do, and cartload finds its process by itself.
+// TestLoad checks that a node serves every kind of request in cartload's mix, and that cartload finds the node's
+// process by itself.
 func TestLoad(t *testing.T) {
 	t.Parallel()
 	_, cartload := harness.Build(t)

@@ -17,8 +17,8 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// What only a connection without an HTTP client can send, and that it neither changes the cart nor costs anybody else an
-// answer. What net/http refuses by itself it tells with a line of text.
+// TestMalformedRequests sends invalid HTTP over raw connections. Such requests must neither change the cart nor affect
+// other clients. If net/http rejects a request itself, the response is plain text instead of a problem.
 func TestMalformedRequests(t *testing.T) {
 	p := harness.Start(t, t.TempDir())
 	path := p.Create(2)
@@ -31,7 +31,7 @@ func TestMalformedRequests(t *testing.T) {
 	for _, test := range []struct {
 		name, text string
 		status     int
-		answer     string // the problem, or a content type where there is none
+		answer     string // problem type, or the content type if the response is not a problem
 		closes     bool
 	}{
 		{"no HTTP", "hello\r\n\r\n", 400, byItself, true},
@@ -42,7 +42,7 @@ func TestMalformedRequests(t *testing.T) {
 		{"header of 64 KiB", get + "X-Long: " + strings.Repeat("x", 64<<10) + "\r\n\r\n", 431, byItself, true},
 		{"two lengths", post + "Content-Length: 4\r\nContent-Length: 11\r\n\r\n" + `{"sku":"A"}`, 400, byItself, true},
 		{"an encoding on the way", post + "Transfer-Encoding: gzip, chunked\r\n\r\n0\r\n\r\n", 501, byItself, true},
-		// The length does not count. [RFC 9112, 6.3]
+		// Transfer-Encoding overrides Content-Length. [RFC 9112, 6.3]
 		{"length and chunks", post + "Content-Length: 11\r\n" + chunked + "\r\n5\r\n{\"sku\r\n0\r\n\r\n", 400, "malformed-request", true},
 		{"body cut off", post + "Content-Length: 100\r\n\r\n" + `{"sku":"A"}`, 400, "malformed-request", false},
 		{"chunks cut off", post + chunked + "\r\nb\r\n{\"sku\":\"A\"}\r\n", 400, "malformed-request", true},
@@ -61,7 +61,7 @@ func TestMalformedRequests(t *testing.T) {
 			if err := conn.SetDeadline(time.Now().Add(20 * time.Second)); err != nil {
 				t.Fatal(err)
 			}
-			_, _ = io.WriteString(conn, test.text) // the server may have closed the connection before its end
+			_, _ = io.WriteString(conn, test.text) // the server may close the connection before reading everything
 			_ = conn.(*net.TCPConn).CloseWrite()
 			response, err := http.ReadResponse(bufio.NewReader(conn), nil)
 			if err != nil {
@@ -69,7 +69,7 @@ func TestMalformedRequests(t *testing.T) {
 			}
 			defer response.Body.Close()
 			body, err := io.ReadAll(response.Body)
-			if err != nil && !errors.Is(err, syscall.ECONNRESET) { // what was not read of the request resets the connection
+			if err != nil && !errors.Is(err, syscall.ECONNRESET) { // closing with unread request data resets the connection
 				t.Fatal(err)
 			}
 			answer := response.Header.Get("Content-Type")

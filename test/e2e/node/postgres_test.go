@@ -14,8 +14,8 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// The data is in PostgreSQL: a node that is killed and one that is started find it there. Without
-// PostgreSQL writes are refused and reads of resident carts go on; when it is back, so are writes.
+// TestPostgres checks that carts in PostgreSQL survive a node's crash. While PostgreSQL is down, writes must be
+// rejected and resident carts must stay readable. Writes must resume when it returns.
 func TestPostgres(t *testing.T) {
 	t.Parallel()
 	harness.Build(t)
@@ -62,7 +62,7 @@ func TestMigrateCommand(t *testing.T) {
 	url := pgtest.New(t)
 	for _, want := range []string{"the schema went from version 0 to 1", "the schema is up to date, at version 1"} {
 		var stdout, stderr bytes.Buffer
-		// It runs in the environment of serve.
+		// migrate must tolerate environment variables that are meant for serve.
 		code := cli.Run(t.Context(), []string{"migrate"}, []string{"CARTD_DATABASE_URL=" + url, "CARTD_LISTEN=:80"}, &stdout, &stderr)
 		if code != 0 || !strings.Contains(stdout.String(), want) {
 			t.Fatalf("exit code %d, %s%s", code, &stdout, &stderr)
@@ -70,7 +70,8 @@ func TestMigrateCommand(t *testing.T) {
 	}
 }
 
-// TestFsyncElsewhere: a server that runs with fsync=off is taken at the word of who runs the node, and of nobody else.
+// TestFsyncElsewhere checks that cartd writes to a server with fsync=off only if the operator passes
+// --database-fsync-elsewhere.
 func TestFsyncElsewhere(t *testing.T) {
 	t.Parallel()
 	harness.Build(t)
@@ -91,11 +92,11 @@ func TestFsyncElsewhere(t *testing.T) {
 	p.Terminate()
 	harness.MustRestore(t, harness.RestoreCounts{}, "--database-url", url, "--database-fsync-elsewhere", file)
 	dir := t.TempDir()
-	harness.MustRestore(t, harness.RestoreCounts{Changed: 1}, "--data-dir", dir, url) // which is only read
+	harness.MustRestore(t, harness.RestoreCounts{Changed: 1}, "--data-dir", dir, url) // a restore source needs no flag, because it is only read
 	harness.Start(t, dir).WantShown(want)
 }
 
-// emptyBackup makes a backup without a cart, and returns its name.
+// emptyBackup writes a backup of an empty store to file, and returns file.
 func emptyBackup(t *testing.T, file string) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -106,7 +107,7 @@ func emptyBackup(t *testing.T, file string) string {
 	return file
 }
 
-// TestBehindPooler: migrate, a node, and a restore from there and to there work through PgBouncer.
+// TestBehindPooler checks that migrate, serve and restore, as both source and target, work through PgBouncer.
 func TestBehindPooler(t *testing.T) {
 	t.Parallel()
 	harness.Build(t)

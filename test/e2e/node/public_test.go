@@ -41,7 +41,7 @@ func TestHTTPS(t *testing.T) {
 		}
 	}
 
-	// Bounds are those of the node, not of a connection.
+	// --max-streams applies to the node, not to each connection.
 	r, err := http.NewRequest("POST", "https://"+addr+"/v1/carts", strings.NewReader(`{"currency":"EUR"}`))
 	if err != nil {
 		t.Fatal(err)
@@ -67,7 +67,7 @@ func TestHTTPS(t *testing.T) {
 		}
 	}
 
-	// The name in the certificate that a client is shown.
+	// shown returns the name in the node's certificate, or the handshake error.
 	shown := func(versions ...uint16) string {
 		c := &tls.Config{InsecureSkipVerify: true}
 		if len(versions) > 0 {
@@ -100,7 +100,7 @@ func TestHTTPS(t *testing.T) {
 	harness.Await(t, "the new certificate is shown", func() bool { return shown() == "other" })
 }
 
-// Who is slow to say what he wants is cut off.
+// TestSlowHeaders checks that the node closes a connection that does not finish its request headers in time.
 func TestSlowHeaders(t *testing.T) {
 	t.Parallel()
 	n := harness.StartPublic(t)

@@ -17,16 +17,15 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// The days of a real shop, or an invented one where they are not at hand, are replayed while the
-// server is killed twice and started again on the same data. cartload then compares every line and
-// total with the files: an acknowledged operation that was lost, or one that was counted twice,
-// makes it end with 3.
+// TestReplay replays real or synthetic invoices while the node is killed twice and restarted on the same data. cartload
+// then compares every line and total with the files, and exits with code 3 if an acknowledged operation was lost or
+// counted twice.
 func TestReplay(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
 		name  string
 		files []string
-		kills []int64 // after so many answers
+		kills []int64 // response counts at which the node is killed
 	}{
 		{"invented day, killed twice", []string{harness.InventedDay(t)}, []int64{300, 900}},
 		{"three days", harness.RealDays(t), nil},
@@ -47,7 +46,7 @@ func replay(t *testing.T, files []string, kills []int64) {
 	address := harness.FreeAddress(t)
 	p := harness.Start(t, dir, "--listen", address)
 
-	// The proxy counts answers, so that the kills come in the middle.
+	// The proxy counts responses, so that the kills happen during the replay.
 	target := &url.URL{Scheme: "http", Host: address}
 	reverse := httputil.NewSingleHostReverseProxy(target)
 	reverse.ErrorHandler = func(http.ResponseWriter, *http.Request, error) { panic(http.ErrAbortHandler) }

@@ -20,8 +20,8 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// TestIdleStreams: a node has 10,000 streams of events open within 1 GiB of memory, as make streams prints it. All are
-// told of a write to their cart, and none holds up a stop.
+// TestIdleStreams checks that a node holds 10,000 open event streams within 1 GiB of memory; "make streams" prints the
+// figures. Every stream must receive a write to its cart, and none may block shutdown.
 func TestIdleStreams(t *testing.T) {
 	harness.Build(t)
 	const carts, streams, budget = 1000, 10_000, 1 << 30
@@ -77,7 +77,7 @@ func TestIdleStreams(t *testing.T) {
 	t.Logf("it stops in %v", time.Since(began).Round(time.Millisecond))
 }
 
-// inParallel calls f with 0 to n-1, from some goroutines, and fails the test where f does.
+// inParallel calls f for 0 to n-1 on several goroutines, and ends the test if a call fails.
 func inParallel(t *testing.T, n int, f func(i int) error) {
 	t.Helper()
 	const workers = 16
@@ -96,7 +96,7 @@ func inParallel(t *testing.T, n int, f func(i int) error) {
 	}
 }
 
-// awaitEvent reads a stream up to the next cart.
+// awaitEvent reads an event stream up to its next data line.
 func awaitEvent(conn net.Conn) error {
 	if err := conn.SetReadDeadline(time.Now().Add(20 * time.Second)); err != nil {
 		return err
@@ -110,8 +110,8 @@ func awaitEvent(conn net.Conn) error {
 	return fmt.Errorf("no event came: %w", lines.Err())
 }
 
-// TestSlowConnections: 5,000 clients that send a byte now and then, half of them of headers and half of bodies, hold up
-// nobody else, and lose their connections in time. make streams prints the memory that they take.
+// TestSlowConnections opens 5,000 connections that trickle bytes, half in their headers and half in their bodies. They
+// must not block other clients, and must eventually be closed. "make streams" prints the memory that they use.
 func TestSlowConnections(t *testing.T) {
 	harness.Build(t)
 	const slow, budget = 5000, 512 << 20
@@ -119,7 +119,7 @@ func TestSlowConnections(t *testing.T) {
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil || files.Cur < slow+500 {
 		t.Skipf("a process may have %d files open (%v)", files.Cur, err)
 	}
-	p := harness.Start(t, t.TempDir(), "--max-in-flight", "1000") // in development no rate is limited: all of them get in
+	p := harness.Start(t, t.TempDir(), "--max-in-flight", "1000") // --dev disables rate limits, so all connections are admitted
 	path := p.Create(1)
 	before := p.Memory("VmRSS")
 
@@ -141,7 +141,7 @@ func TestSlowConnections(t *testing.T) {
 		ends.Go(func() {
 			defer open.Add(-1)
 			defer conn.Close()
-			_, _ = io.Copy(io.Discard, conn) // until the node closes it, in whatever way
+			_, _ = io.Copy(io.Discard, conn) // returns when the node closes or resets the connection
 		})
 	}
 	ends.Go(func() {
@@ -149,7 +149,7 @@ func TestSlowConnections(t *testing.T) {
 		defer now.Stop()
 		for ; open.Load() > 0; <-now.C {
 			for _, conn := range conns {
-				_, _ = conn.Write([]byte{' '}) // it may be closed
+				_, _ = conn.Write([]byte{' '}) // the connection may be closed
 			}
 		}
 	})

@@ -17,7 +17,7 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// supervised is a node, and the socket at which the test plays systemd.
+// supervised is a node whose systemd notifications go to a socket of the test.
 type supervised struct {
 	*harness.Process
 	socket net.PacketConn
@@ -38,7 +38,7 @@ func supervise(t *testing.T, args ...string) *supervised {
 	return &supervised{Process: harness.LaunchCommand(t, cmd), socket: socket}
 }
 
-// expect waits for messages that begin so, in this order. Others may come in between.
+// expect waits for notifications with the given prefixes, in order. It skips any others.
 func (s *supervised) expect(prefixes ...string) {
 	s.T.Helper()
 	_ = s.socket.SetReadDeadline(time.Now().Add(time.Minute))
@@ -78,7 +78,8 @@ func TestSystemdIsNotified(t *testing.T) {
 	}
 }
 
-// A node without its database and without other nodes is not ready, but alive, until the end of its stop.
+// TestSystemdWaitsForANode checks that a node without a database or peers never reports readiness, but sends watchdog
+// keep-alives, even while it stops.
 func TestSystemdWaitsForANode(t *testing.T) {
 	t.Parallel()
 	s := supervise(t, "--cluster-key-file", harness.NewKey(t), "--gossip-listen", "127.0.0.1:0", "--link-listen", "127.0.0.1:0",

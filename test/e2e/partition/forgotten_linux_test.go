@@ -21,7 +21,7 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// person is a customer whose name is in all that she writes, so that it can be searched for.
+// person is a customer whose writes all contain the customer's name, so that the test can search for leftover data.
 type person struct {
 	name        string
 	as          []string
@@ -48,11 +48,12 @@ func (p *person) shop(n *harness.ClusterNode, currency string) harness.HeldCart 
 	return c
 }
 
-// logIn has her buy something as a guest, turn back from another payment, and merge that cart.
+// logIn buys one item as a guest, opens a second checkout without paying, and merges the guest cart into the given
+// cart.
 func (p *person) logIn(m *harness.Merchant, n *harness.ClusterNode, into harness.HeldCart) {
 	n.T.Helper()
 	guest := n.Guest("EUR")
-	n.Operate(guest, "add", "SOLD", 1) // the ledger keeps what was sold
+	n.Operate(guest, "add", "SOLD", 1) // this SKU omits the name, because the ledger keeps sold lines
 	p.sign(n, guest)
 	paid := n.Offer(guest)
 	harness.Expect(n.T, http.StatusOK, n.Process, "POST", paid+"/complete", "{}", m.BackEnd...)
@@ -61,7 +62,7 @@ func (p *person) logIn(m *harness.Merchant, n *harness.ClusterNode, into harness
 	n.Merge(guest, into)
 }
 
-// records returns all that the regions keep, log and tell the back office, by its place.
+// records returns the contents of all tables, files, logs and back-office responses of both regions, keyed by location.
 func (w *continents) records(people ...*person) map[string]string {
 	w.T.Helper()
 	all := make(map[string]string)
@@ -102,7 +103,8 @@ func (w *continents) records(people ...*person) map[string]string {
 	return all
 }
 
-// foundIn returns the places that have her name, a line for each. PostgreSQL shows bytes in hexadecimal.
+// foundIn lists the locations in records that contain p's name, one per line. It also searches for the name in
+// hexadecimal, which is how PostgreSQL prints bytea values.
 func (p *person) foundIn(records map[string]string) (places string) {
 	for _, place := range slices.Sorted(maps.Keys(records)) {
 		if text := records[place]; strings.Contains(text, p.name) || strings.Contains(text, hex.EncodeToString([]byte(p.name))) {
@@ -112,12 +114,13 @@ func (p *person) foundIn(records map[string]string) (places string) {
 	return places
 }
 
-// TestLoginsAreErased: a customer with carts in three currencies and two merged ones is erased while a region is cut off, where
-// she goes on shopping. After the heal nothing has her id, e-mail or SKUs. Another one shows that they would be found.
+// TestLoginsAreErased erases a customer who has carts in three currencies and two merged guest carts, while the
+// customer keeps shopping in a partitioned region. After healing, the customer's id, email address and SKUs must be
+// gone everywhere. A second customer, who is not erased, proves that the search would find them.
 func TestLoginsAreErased(t *testing.T) {
 	harness.Build(t)
 	t.Parallel()
-	deaf := httptest.NewServer(http.NotFoundHandler()) // so that webhooks stay in the outbox
+	deaf := httptest.NewServer(http.NotFoundHandler()) // keeps webhooks in the outbox
 	t.Cleanup(deaf.Close)
 	w := newContinents(t, pgtest.New(t), "", "--log-requests", "all",
 		"--webhook-url", deaf.URL, "--webhook-secret-file", filetest.New(t, "whsec_"+strings.Repeat("c2VjcmV0", 4)))
@@ -141,7 +144,8 @@ func TestLoginsAreErased(t *testing.T) {
 	}
 	w.heal()
 
-	// Nobody asks for her carts before they are gone from tables and lists, which would help with that.
+	// Do not request the erased carts until they are gone from tables and lists, because a request would help to erase
+	// them.
 	harness.Eventually(t, func() error {
 		records := w.records()
 		maps.DeleteFunc(records, func(place, _ string) bool { return strings.HasPrefix(place, "file ") })

@@ -26,8 +26,9 @@ import (
 
 var linearCheckouts = flag.Int64("checkouts", 40, "how many checkouts TestCheckoutsAreLinearizable opens at least")
 
-// TestCheckoutsAreLinearizable: buyers with three tabs each add, set, remove, log in, and open, complete and cancel checkouts at
-// all nodes of two regions, while nodes are killed and the regions are cut off from each other.
+// TestCheckoutsAreLinearizable checks concurrent checkouts against salesModel while nodes are killed and two regions
+// are partitioned. Each buyer has three tabs that edit carts, log in, and open, complete and cancel checkouts at random
+// nodes.
 func TestCheckoutsAreLinearizable(t *testing.T) {
 	harness.Build(t)
 	t.Parallel()
@@ -67,7 +68,7 @@ func TestCheckoutsAreLinearizable(t *testing.T) {
 	}
 }
 
-// market is two regions of three nodes.
+// market is a deployment of two regions with three nodes each.
 type market struct {
 	*continents
 	began  time.Time
@@ -83,7 +84,8 @@ func newMarket(t *testing.T) *market {
 	return &market{continents: w, began: time.Now()}
 }
 
-// disturb brings on one fault after another until so many checkouts are opened, and returns in how many rounds.
+// injectFaults repeats a partition, a kill, a heal and a restart until the given number of checkouts has been opened.
+// It returns the number of rounds.
 func (m *market) disturb(checkouts int64) (rounds int) {
 	goOn := func() {
 		for enough := m.opened.Load() + min(checkouts/4, 250); m.opened.Load() < enough && !m.T.Failed(); {
@@ -106,7 +108,8 @@ func anyOf[T any](all []T) T { return all[rand.IntN(len(all))] }
 
 func (m *market) anySite() *harness.Site { return anyOf([]*harness.Site{m.eu, m.us}) }
 
-// request is sent to a node of a region, and then under the same key to any node, until one knows the cart and can tell.
+// request sends a request to a random node of the given region. After an error, a 503 or cart-not-found, it retries
+// with the same idempotency key in any region.
 func (m *market) request(in *harness.Site, method, path, body string, headers ...string) harness.Response {
 	ctx, cancel := context.WithTimeout(m.T.Context(), 2*time.Minute)
 	defer cancel()
@@ -123,16 +126,16 @@ func (m *market) request(in *harness.Site, method, path, body string, headers ..
 	}
 }
 
-// outcome returns the name of a problem, or else the state of the cart or checkout.
+// outcome returns the response's problem type, or else the state of its cart or checkout.
 func outcome(a harness.Response) string {
 	return strings.TrimPrefix(a.Problem.Type, "/problems/") + string(a.Cart.State)
 }
 
-// A buyer's adds and sets each have a quantity of their own, a power of two, so quantities tell which of them count. A unitSet has
-// a bit for each.
+// Each add or set of a buyer uses a distinct power of two as its quantity, so a line's quantity shows which writes it
+// includes. A unitSet has one bit per write.
 const (
 	buyersSKUs   = "ABC"
-	unitsOfALine = 13 // together within the limit of a line
+	unitsOfALine = 13 // writes per line; their sum stays within a line's quantity limit
 )
 
 func units(a harness.Response) (u unitSet) {
@@ -144,14 +147,14 @@ func units(a harness.Response) (u unitSet) {
 
 func lineUnits(line int) unitSet { return (1<<unitsOfALine - 1) << (unitsOfALine * line) }
 
-// buyer is a person, and what her tabs were told.
+// buyer is one shopper, and the history of responses that the shopper's tabs received.
 type buyer struct {
 	*market
 	asGuest, own harness.HeldCart
 	loggedIn     atomic.Bool
 	writes       atomic.Int32
 
-	ofGuest, sets, acknowledged, maybeRemoved, gone atomic.Uint64 // of units
+	ofGuest, sets, acknowledged, maybeRemoved, gone atomic.Uint64 // each is a unitSet
 
 	mu      sync.Mutex
 	offers  []saleOffer
@@ -175,7 +178,8 @@ func (m *market) serveBuyer() *buyer {
 	return b
 }
 
-// got reports whether an answer has the first of some outcomes, and fails the test where it has none of them.
+// got reports whether the response's outcome is outcomes[0]. It fails the test if the outcome is not in outcomes at
+// all.
 func (b *buyer) got(a harness.Response, outcomes ...string) bool {
 	b.T.Helper()
 	if !slices.Contains(outcomes, outcome(a)) {
@@ -213,7 +217,7 @@ func having(c harness.HeldCart, saw harness.Response) []string {
 	return append([]string{"Cart-Context", saw.Header.Get("Cart-Context")}, c.As...)
 }
 
-// write adds, sets or removes, and returns what the tab sees then.
+// write performs a random add, set or removal, and returns the cart as the tab reads it afterwards.
 func (b *buyer) write(in *harness.Site, c harness.HeldCart, saw harness.Response) harness.Response {
 	n := int(b.writes.Add(1)) - 1
 	line, unit, quantity := n/unitsOfALine, unitSet(1)<<n, 1<<(n%unitsOfALine)
@@ -233,7 +237,7 @@ func (b *buyer) write(in *harness.Site, c harness.HeldCart, saw harness.Response
 	}
 	body := fmt.Sprintf(`{"operations":[{"type":%q,"sku":"%c","quantity":%d,"operation_id":"00000000-0000-4000-8000-%012d"}]}`,
 		verb, buyersSKUs[line], quantity, n)
-	for _, in := range anyOf([][]*harness.Site{{in}, {in}, {b.anySite(), in}}) { // as if an answer had been lost
+	for _, in := range anyOf([][]*harness.Site{{in}, {in}, {b.anySite(), in}}) { // sometimes sent twice, as if a response had been lost
 		if b.got(b.request(in, "POST", c.Path()+"/operations", body, headers...), "", "cart-merged") {
 			b.acknowledged.Or(unit)
 			b.gone.Or(removes)
@@ -257,7 +261,7 @@ func (b *buyer) open(in *harness.Site, c harness.HeldCart, saw harness.Response)
 	b.record(saleCall{verb: "open", offer: b.offerOf(a.Cart.ID)}, called, a, units(saw))
 }
 
-// close completes or cancels one of her last checkouts.
+// close completes or cancels one of the buyer's three most recent checkouts.
 func (b *buyer) close(in *harness.Site, verb string) {
 	b.mu.Lock()
 	offers := b.offers
@@ -275,12 +279,12 @@ func (b *buyer) close(in *harness.Site, verb string) {
 	b.record(saleCall{verb: verb, offer: b.offerOf(o.id)}, called, a, o.units)
 }
 
-// offerOf returns the number of a checkout, or -1. b.mu is locked.
+// offerIndexLocked returns the index of a checkout in b.offers, or -1. The caller must hold b.mu.
 func (b *buyer) offerOf(id string) int {
 	return slices.IndexFunc(b.offers, func(o saleOffer) bool { return o.id == id })
 }
 
-// record adds an answer to the history. b.mu is locked.
+// recordLocked appends a call and its response to the history. The caller must hold b.mu.
 func (b *buyer) record(call saleCall, called time.Duration, a harness.Response, shown unitSet) {
 	if a.Cart.ID != "" && units(a) != shown {
 		b.T.Errorf("the context showed %b: %s", shown, a.Body)
@@ -291,12 +295,13 @@ func (b *buyer) record(call saleCall, called time.Duration, a harness.Response, 
 	b.history = append(b.history, porcupine.Operation{Input: call, Call: int64(called), Return: int64(time.Since(b.began))})
 }
 
-// checkCart returns when all nodes show her cart alike, with what nobody bought or removed and nothing that somebody did.
+// checkCart waits until all nodes agree on the buyer's cart. The cart must contain every acknowledged unit that was
+// neither sold nor removed, and no unit that was.
 func (b *buyer) checkCart() {
 	gone := b.gone.Load()
 	kept := b.acknowledged.Load() &^ (gone | b.maybeRemoved.Load())
 	for line := range buyersSKUs {
-		if sets := b.sets.Load() & lineUnits(line); bits.OnesCount64(sets) > 1 { // one may have lost to another
+		if sets := b.sets.Load() & lineUnits(line); bits.OnesCount64(sets) > 1 { // one concurrent set may have overridden another
 			kept &^= sets
 		}
 	}

@@ -9,20 +9,20 @@ import (
 )
 
 type (
-	unitSet  = uint64 // of one person's adds and sets
-	offerSet = uint64 // of her checkouts
+	unitSet  = uint64 // one bit for each add or set of a buyer
+	offerSet = uint64 // one bit for each checkout of a buyer
 )
 
 const maxOffers = 64
 
-// saleOffer is a checkout, as it was opened.
+// saleOffer describes a checkout at the time it was opened.
 type saleOffer struct {
 	id           string
 	units        unitSet
-	hers, guests bool // it is of her own cart; it has something of the one that she had as a guest
+	hers, guests bool // opened on the customer cart; includes units from the guest cart
 }
 
-// saleCall is a request about an offer, and its answer.
+// saleCall is a request that concerns an offer, together with its outcome.
 type saleCall struct {
 	verb    string
 	offer   int
@@ -30,14 +30,14 @@ type saleCall struct {
 	soldBy  int
 }
 
-// sales is what one place that decides everything would know.
+// sales is the state of the sequential model, as a single central server would keep it.
 type sales struct {
 	opened, completed, cancelled offerSet
-	before                       [maxOffers]offerSet // what was completed when each was opened
+	before                       [maxOffers]offerSet // for each offer, the offers that were completed before it was opened
 	sold                         unitSet
 }
 
-// salesModel specifies one person's checkouts, one request at a time.
+// salesModel returns the sequential specification of one buyer's checkouts.
 func salesModel(offers []saleOffer) porcupine.Model {
 	return porcupine.Model{
 		Init: func() any { return sales{} },

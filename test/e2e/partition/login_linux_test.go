@@ -22,14 +22,15 @@ import (
 
 var loginKills = flag.Int("logins.kills", 2, "at how many moments the node is killed that merges carts")
 
-// continents is a shop in two regions that can be cut off from each other. Two nodes of each own a cart, and eu has three.
+// twoRegions is a deployment of two regions that a test can partition. As newTwoRegions starts it, eu has three nodes,
+// us has two, and a cart has two owners in each.
 type continents struct {
 	*harness.Merchant
 	eu, us *harness.Site
-	ledger string // its URL
+	ledger string // URL
 }
 
-// newContinents starts the regions on their databases; the nodes of one that has none have a file each.
+// newTwoRegions starts both regions. If a region's database URL is empty, its nodes use local stores.
 func newContinents(t *testing.T, euDatabase, usDatabase string, args ...string) *continents {
 	t.Helper()
 	w := &continents{Merchant: harness.NewMerchant(t), ledger: pgtest.New(t)}
@@ -67,7 +68,7 @@ func (w *continents) cut() { harness.Between((*harness.Route).Cut, w.eu, w.us) }
 
 func (w *continents) heal() { harness.Between((*harness.Route).Mend, w.eu, w.us) }
 
-// all returns when a check holds at each node.
+// awaitAll waits until check succeeds at every node.
 func (w *continents) all(check func(*harness.Process) error) {
 	w.T.Helper()
 	for _, m := range w.machines() {
@@ -75,7 +76,7 @@ func (w *continents) all(check func(*harness.Process) error) {
 	}
 }
 
-// show returns when all nodes show a cart alike, with these quantities.
+// awaitCart waits until all nodes agree on the cart and it has the quantities in want.
 func (w *continents) show(c harness.HeldCart, want harness.Quantities) {
 	w.T.Helper()
 	w.all(func(p *harness.Process) error {
@@ -87,7 +88,7 @@ func (w *continents) show(c harness.HeldCart, want harness.Quantities) {
 	})
 }
 
-// refuse returns when all nodes answer for a cart with a problem.
+// awaitProblem waits until every node responds to a read of the cart with the given problem type.
 func (w *continents) refuse(c harness.HeldCart, problem string) {
 	w.T.Helper()
 	w.all(func(p *harness.Process) error {
@@ -98,16 +99,18 @@ func (w *continents) refuse(c harness.HeldCart, problem string) {
 	})
 }
 
-// traveller is a customer who shops in both regions.
+// traveler is a customer who shops in both regions.
 type traveller struct {
 	own              harness.HeldCart
-	both, inEU, inUS harness.HeldCart // her carts as a guest, by the regions that know them
+	both, inEU, inUS harness.HeldCart // guest carts, named after the regions that have them
 }
 
-// travellerHas is what she has in the end. Of the tees, three are her own, and each guest's cart has set some.
+// travelerQuantities is the expected final content of a traveler's cart. Three tees come from the customer cart, and
+// the others from one set in each guest cart.
 var travellerHas = harness.Quantities{"TEE": 3 + 5 + 10 + 20, "MUG": 2, "BAG": 1}
 
-// travel has customers shop before and after the regions are cut off.
+// travel creates the given number of travelers, who shop before and after it partitions the regions. It leaves the
+// partition in place.
 func (w *continents) travel(customers int) []traveller {
 	w.T.Helper()
 	eu, us := w.eu.Node(1), w.us.Node(0)
@@ -141,8 +144,9 @@ func (w *continents) travel(customers int) []traveller {
 	return all
 }
 
-// mergeAtOnce merges a traveller's carts at the first node of each region, while something else happens. It returns how far
-// each had come. She repeats a merge only if she has no answer and still finds her guest's cart.
+// mergeAtOnce concurrently merges a traveler's guest carts at the first node of each region, while meanwhile runs. It
+// returns how far each merge had progressed. A merge is retried only if it got no response or a 503, and the guest cart
+// still exists.
 func (w *continents) mergeAtOnce(v traveller, meanwhile func()) (outcomes []string) {
 	w.T.Helper()
 	merges := []struct {
@@ -152,7 +156,7 @@ func (w *continents) mergeAtOnce(v traveller, meanwhile func()) (outcomes []stri
 	answers := make([]harness.Response, len(merges))
 	var merging sync.WaitGroup
 	for i, m := range merges {
-		merging.Go(func() { answers[i], _ = m.in.Node(0).Call("POST", harness.MergePath, m.guest.Merging(), v.own.As...) }) // the node may die
+		merging.Go(func() { answers[i], _ = m.in.Node(0).Call("POST", harness.MergePath, m.guest.Merging(), v.own.As...) }) // the node may be killed
 	}
 	meanwhile()
 	merging.Wait()
@@ -174,7 +178,7 @@ func (w *continents) mergeAtOnce(v traveller, meanwhile func()) (outcomes []stri
 	return outcomes
 }
 
-// reunite heals the cut. Then each traveller has one cart.
+// reunite heals the partition, and waits until each traveler's carts have merged into one.
 func (w *continents) reunite(travellers []traveller) {
 	w.T.Helper()
 	w.heal()
@@ -190,7 +194,8 @@ func (w *continents) reunite(travellers []traveller) {
 	}
 }
 
-// TestLogins has all its scenes in one pair of regions, which take longer to start than a scene does.
+// TestLogins checks login merges during partitions and crashes. All its scenarios share one pair of regions, because
+// starting them takes longer than a scenario.
 func TestLogins(t *testing.T) {
 	harness.Build(t)
 	t.Parallel()
@@ -211,11 +216,11 @@ func TestLogins(t *testing.T) {
 	for _, v := range travellers {
 		victim := w.eu.Machines[0]
 		outcomes := w.mergeAtOnce(v, func() {
-			driver.Sleep(moment) // any moment has to do
+			driver.Sleep(moment) // any timing must work
 			victim.Kill()
 		})
 		t.Logf("killed after %v: %q", moment, outcomes)
-		if slices.Contains(outcomes, "not begun") { // the moments close in on the middle of a merge
+		if slices.Contains(outcomes, "not begun") { // adjust the delay toward the middle of a merge
 			moment = moment * 3 / 2
 		} else {
 			moment = moment * 3 / 4
@@ -237,7 +242,8 @@ func TestLogins(t *testing.T) {
 	})
 }
 
-// mergeAnywhere makes guests' carts at each node, which owns them, and merges them at each. One node does not own her cart.
+// mergeAnywhere merges a guest cart for every pair of creating and merging node in eu. The creating node owns the guest
+// cart, and one node does not own the customer cart.
 func (w *continents) mergeAnywhere() {
 	w.T.Helper()
 	own := w.eu.Node(0).CartOf(w.Login(rand.Text(), time.Hour), "EUR")
@@ -257,11 +263,11 @@ func (w *continents) mergeAnywhere() {
 	w.show(own, want)
 }
 
-// writeLate changes guests' carts in one region that the other has merged. That reaches the customer, although nobody asks
-// for those carts again.
+// writeLate changes guest carts in one region while the other region merges them. The late writes must reach the
+// customer cart, although the guest carts are never requested again.
 func (w *continents) writeLate(heal func()) {
 	w.T.Helper()
-	saved := []string{"Cart-Durability", "database"} // nothing else outlives all nodes
+	saved := []string{"Cart-Durability", "database"} // only saved writes survive a crash of all nodes
 	us := w.us.Node(0)
 	own := us.CartOf(w.Login(rand.Text(), time.Hour), "EUR")
 	var guests []harness.HeldCart

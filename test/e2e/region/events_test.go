@@ -21,19 +21,20 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// eventSource follows a cart as a browser's EventSource does: it comes back when a stream ends.
+// eventSource follows a cart's events like a browser's EventSource, which reconnects when a stream ends.
 type eventSource struct {
-	connects atomic.Int64 // streams that it has had
+	connects atomic.Int64 // number of streams opened
 
 	mu       sync.Mutex
-	cart     api.Cart // of the last event
-	last     string   // its id
+	cart     api.Cart // from the last event
+	last     string   // id of the last event
 	expired  bool
 	refusals []int // statuses other than 200, after which a browser would give up
 	units    []int64
 }
 
-// follow follows a cart at a node, or at whichever node is then at its place, until the test ends.
+// follow streams a cart's events until the test ends. It calls node before each connection, so it finds a replaced
+// node.
 func follow(t testing.TB, node func() *harness.ClusterNode, path string) *eventSource {
 	t.Helper()
 	e := new(eventSource)
@@ -55,7 +56,7 @@ func follow(t testing.TB, node func() *harness.ClusterNode, path string) *eventS
 	return e
 }
 
-// connect reads a stream to its end, and returns when to come back.
+// connect reads one stream to its end, and returns the delay before reconnecting.
 func (e *eventSource) connect(ctx context.Context, url string) (retry time.Duration) {
 	retry = time.Second
 	r, err := http.NewRequestWithContext(ctx, "GET", url, nil)
@@ -112,7 +113,7 @@ func (e *eventSource) take(event map[string]string) {
 	}
 }
 
-// shows returns whether the last event had so many units.
+// shows returns a condition for harness.Await: the last event had the given total quantity.
 func (e *eventSource) shows(units int64) func() bool {
 	return func() bool {
 		e.mu.Lock()
@@ -121,8 +122,8 @@ func (e *eventSource) shows(units int64) func() bool {
 	}
 }
 
-// TestEventsFromAnyNode: of four nodes two own a cart, and each of them tells who follows it of what is written at any
-// other one. When an owner hangs, dies or stops, its followers come back and are told of what they missed.
+// TestEventsFromAnyNode checks that a stream at any of four nodes receives writes made at any node, although only two
+// own the cart. If an owner hangs, dies or stops, its clients must reconnect and catch up.
 func TestEventsFromAnyNode(t *testing.T) {
 	harness.Build(t)
 	t.Parallel()
@@ -198,8 +199,8 @@ func TestEventsFromAnyNode(t *testing.T) {
 	told("an owner was stopped and replaced")
 }
 
-// TestEventsFromOtherRegions: who follows a cart in one region is told of what is written in another, and after the two
-// were cut off from each other, of what was written meanwhile.
+// TestEventsFromOtherRegions checks that a stream in one region receives writes made in another, including those made
+// during a partition.
 func TestEventsFromOtherRegions(t *testing.T) {
 	harness.Build(t)
 	t.Parallel()

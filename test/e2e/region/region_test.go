@@ -21,7 +21,8 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// TestRegion: two nodes take each other's carts, and tell operators of it.
+// TestRegion checks that two nodes replicate each other's carts, and report each other in their status, logs and
+// metrics.
 func TestRegion(t *testing.T) {
 	t.Parallel()
 	t.Run("database", func(t *testing.T) { testRegion(t, true, "--database-url", pgtest.New(t)) })
@@ -47,7 +48,7 @@ func testRegion(t *testing.T, shared bool, args ...string) {
 
 	path := a.Create(1)
 	units := int64(1)
-	// A write that both hold says so. A busy machine may be too slow for that, and goes to the database.
+	// Expect a write that both nodes acknowledge. Retry, because on a busy machine the database may acknowledge first.
 	harness.Await(t, "both nodes hold a write", func() bool { units++; return a.Add(path) == "peers=2" })
 	want := "peers=2"
 	if shared {
@@ -99,7 +100,7 @@ func testRegion(t *testing.T, shared bool, args ...string) {
 		}
 	}
 
-	// A node that is left alone takes writes only where there is a database.
+	// A node without peers accepts writes only if it has a shared database.
 	b.Halt()
 	harness.Await(t, "the other node has gone", func() bool { return a.Debug().Linked == 0 })
 	if !shared {
@@ -115,8 +116,8 @@ func testRegion(t *testing.T, shared bool, args ...string) {
 	}
 }
 
-// TestRegionWithoutDatabase: nodes that start while the database is away take writes, and save them when it
-// is back.
+// TestRegionWithoutDatabase checks that nodes that start during a database outage accept writes, and save them when the
+// database returns.
 func TestRegionWithoutDatabase(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Start(t)
@@ -147,7 +148,8 @@ func TestRegionWithoutDatabase(t *testing.T) {
 		return a.Must("GET", path, "").Cart.TotalQuantity == units && b.Must("GET", path, "").Cart.TotalQuantity == units
 	})
 
-	// A node that stops without the database leaves what that lacks in a file, where too few others are there to hold it.
+	// A node that stops during an outage writes its unsaved changes to a spill file if too few peers remain to hold
+	// them.
 	server.Stop(t)
 	if got := b.Add(path); got != "peers=2" {
 		t.Errorf("reached %q", got)
@@ -167,7 +169,8 @@ func TestRegionWithoutDatabase(t *testing.T) {
 	}
 }
 
-// TestRegions: bridges of two regions are linked, and operators see which region can be reached.
+// TestRegions checks that the bridges of two regions link up, and that status and metrics show which regions are
+// reachable.
 func TestRegions(t *testing.T) {
 	t.Parallel()
 	key := strings.TrimSpace(harness.Keygen(t))
@@ -220,7 +223,7 @@ func TestRegions(t *testing.T) {
 	}
 }
 
-// TestPortInUse: the error names the flag of the port.
+// TestPortInUse checks that the error for a port in use names the corresponding flag.
 func TestPortInUse(t *testing.T) {
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -245,7 +248,7 @@ func TestPortInUse(t *testing.T) {
 	}
 }
 
-// A node that is alone tells operators of its carts and its store, and of no cluster.
+// TestStatusAlone checks that a standalone node reports its carts and store, but no cluster.
 func TestStatusAlone(t *testing.T) {
 	t.Parallel()
 	n, err := node.Start(t.Context(), harness.ServeConfig(t, "--data-dir", t.TempDir(), "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0"),

@@ -22,7 +22,7 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// restart starts processes in the place of those that were killed.
+// restart replaces all of the cluster's killed nodes with new processes.
 func restart(c *harness.Cluster) {
 	c.T.Helper()
 	for i := range c.Nodes {
@@ -30,12 +30,12 @@ func restart(c *harness.Cluster) {
 	}
 }
 
-// freeze holds the processes of a region until thaw.
+// freeze suspends all processes of a region until thaw.
 func freeze(c *harness.Cluster) { c.Signal(syscall.SIGSTOP) }
 
 func thaw(c *harness.Cluster) { c.Signal(syscall.SIGCONT) }
 
-// seen returns what a node shows of carts: their contexts, by path.
+// cartContexts returns the context of each cart at node i, keyed by path.
 func seen(c *harness.Cluster, i int, paths []string) map[string]string {
 	c.T.Helper()
 	contexts := make(map[string]string)
@@ -49,10 +49,12 @@ func seen(c *harness.Cluster, i int, paths []string) map[string]string {
 	return contexts
 }
 
-// TestRegionIsLost: clients go from node to node of two regions, while all nodes of one are killed and come back: once
-// with their database, and once with an empty one, when the clients have gone elsewhere. The other region goes on taking
-// writes. Before a node that came back is ready it has what was written meanwhile. Nothing is lost, nothing counts twice,
-// and in the end all show the same, and so does a node that has it from the database that was empty.
+// TestRegionIsLost kills and restarts all nodes of one region while clients switch between the nodes of two. The region
+// returns once with its database, and once with an empty database after the clients have moved away.
+//
+// The other region must keep accepting writes, and a restarted node must catch up before it is ready. No write may be
+// lost or counted twice. At the end, all nodes must agree with each other and with a new node that has only the
+// refilled database.
 func TestRegionIsLost(t *testing.T) {
 	harness.Build(t)
 	t.Parallel()
@@ -66,10 +68,10 @@ func TestRegionIsLost(t *testing.T) {
 	harness.AwaitRegions(t, regions)
 	kept, lost := regions[0], regions[1]
 
-	var down atomic.Bool // the nodes of the region that is lost
+	var down atomic.Bool // whether the lost region's nodes are down
 	var refusedWrites atomic.Int64
 	all := &harness.Cluster{T: t, Nodes: append(append([]*harness.ClusterNode(nil), kept.Nodes...), lost.Nodes...)}
-	// direct sends those who ask the region that is lost to the nodes of a region.
+	// redirect sends the lost region's clients to the nodes of the given region.
 	direct := func(to *harness.Cluster) {
 		for i := range lost.Nodes {
 			all.Set(len(kept.Nodes)+i, to.Node(i))
@@ -99,13 +101,13 @@ func TestRegionIsLost(t *testing.T) {
 		what  string
 		empty bool
 	}{{"with its database", false}, {"with an empty database", true}} {
-		if back.empty { // no promise covers what its database alone has
+		if back.empty { // writes that only the lost database has are not guaranteed to survive
 			direct(kept)
 			more("the clients are elsewhere", 200, 40)
 		}
 		killed := time.Now()
 		lost.KillAll()
-		r.AtRisk(checker.Risk{From: killed.Add(-flushWindow), To: time.Now()}) // so many nodes failed at once
+		r.AtRisk(checker.Risk{From: killed.Add(-flushWindow), To: time.Now()}) // more nodes failed at once than are tolerated
 		down.Store(true)
 		harness.Await(t, "the other region notices", func() bool { return !kept.Node(0).Status().Regions[0].Reachable })
 		more("a region is lost", 400, 80)
@@ -124,7 +126,7 @@ func TestRegionIsLost(t *testing.T) {
 			harness.Await(t, "a node is ready that came back "+back.what, func() bool { return lost.Node(i).ReadyStatus() == http.StatusOK })
 		}
 		t.Logf("ready after %.1f s %s", time.Since(began).Seconds(), back.what)
-		freeze(kept) // so that nothing is fetched from there any more
+		freeze(kept) // prevents further fetches from the other region
 		for path, context := range before {
 			for i := range lost.Nodes {
 				if a := lost.Node(i).Must("GET", path, "", "Cart-Context", context); a.Status != http.StatusOK {
@@ -173,10 +175,10 @@ func TestRegionIsLost(t *testing.T) {
 	}
 }
 
-// flushWindow is how long a database may lack what nodes hold.
+// flushWindow is how long an acknowledged write may remain unsaved.
 const flushWindow = 5 * time.Second
 
-// empty drops the schema that a URL names, and makes it again.
+// emptySchema drops and recreates the schema that a database URL selects.
 func empty(t testing.TB, database string) {
 	t.Helper()
 	u, err := url.Parse(database)
@@ -191,8 +193,8 @@ func empty(t testing.TB, database string) {
 	}
 }
 
-// TestHoldersAbroad: a region whose database is away, and of whose nodes one is left, takes writes all the same: another
-// region holds them. When its database is back, that has them.
+// TestRemoteHolders checks that a region with one surviving node and no database still accepts writes, because another
+// region holds them. The writes must be saved when the database returns.
 func TestHoldersAbroad(t *testing.T) {
 	harness.Build(t)
 	t.Parallel()
@@ -240,12 +242,12 @@ func TestHoldersAbroad(t *testing.T) {
 	}
 }
 
-// deaf is a node that takes nothing from other regions.
+// rejectingCarts makes a node reject every payload from other regions.
 type deaf struct{ gossip.Carts }
 
 func (deaf) Arrive(string, bool, [16]byte, []byte) (held, lacks bool) { return false, false }
 
-// TestRegionTakesNothing: a region that is reached, and refuses what it is sent, is at risk.
+// TestRegionRejectsPayloads checks that status reports a risk if a remote region is reachable but rejects all payloads.
 func TestRegionTakesNothing(t *testing.T) {
 	t.Parallel()
 	key := strings.TrimSpace(harness.Keygen(t))
@@ -272,7 +274,8 @@ func TestRegionTakesNothing(t *testing.T) {
 	})
 }
 
-// TestNoRegionToReach: a node that no other region answers starts all the same, and says that it knows none.
+// TestNoRegionToReach checks that a node eventually becomes ready if no --join-wan address responds, and reports that
+// it knows no other region.
 func TestNoRegionToReach(t *testing.T) {
 	t.Parallel()
 	key := strings.TrimSpace(harness.Keygen(t))
@@ -286,8 +289,8 @@ func TestNoRegionToReach(t *testing.T) {
 	}
 }
 
-// TestReplayRegions: the days of a real shop, or an invented one, are replayed over three regions, each country's invoices
-// at one of them. Every node of every region then shows every cart as the files say.
+// TestReplayRegions replays real or synthetic invoices over three regions, sending each country's invoices to one
+// region. Every node must then show every cart as the files specify.
 func TestReplayRegions(t *testing.T) {
 	_, cartload := harness.Build(t)
 	t.Parallel()

@@ -35,7 +35,7 @@ func TestRegionRestartsWithoutTheOther(t *testing.T) {
 	us.Halt()
 	eu.Halt()
 
-	// These do not meet each other.
+	// These nodes do not discover each other.
 	eu = region("eu", joins...)
 	otherLedger := region("eu", slices.Concat(joins, []string{"--ledger-url", pgtest.New(t)})...)
 	sa = region("sa", onFiles...)

@@ -19,7 +19,7 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// TestBehindBalancer: clients behind a balancer go on when their nodes, or it, went away and came back.
+// TestBehindBalancer checks that clients behind a load balancer recover from an outage of the nodes or of the balancer.
 func TestBehindBalancer(t *testing.T) {
 	harness.NeedNginx(t)
 	harness.Build(t)
@@ -30,12 +30,13 @@ func TestBehindBalancer(t *testing.T) {
 	t.Run("session", func(t *testing.T) { sessionBehind(t, b, r) })
 }
 
-// loadBehind has cartload meet a balancer in maintenance, which is no wrong answer of a node.
+// loadBehind runs cartload while the balancer serves a maintenance page. cartload must retry, and not count the page as
+// a wrong response from a node.
 func loadBehind(t *testing.T, b *harness.Balancer, nodes []string) {
 	_, cartload := harness.Build(t)
 	for _, test := range []struct {
 		args []string
-		met  string // what the retries are counted as
+		met  string // the key under which cartload counts the retries
 	}{
 		{[]string{"replay", harness.InventedDay(t)}, `"503": `},
 		{[]string{"verify", "--duration", "5s", "--clients", "4", "--rest", "10ms"}, `"no node": `},
@@ -63,7 +64,7 @@ func loadBehind(t *testing.T, b *harness.Balancer, nodes []string) {
 	}
 }
 
-// met sends requests, and counts what they meet on their way.
+// countingClient is an HTTP client that counts the outcomes of its requests.
 type met struct {
 	http *http.Client
 	mu   sync.Mutex
@@ -90,7 +91,7 @@ func (m *met) count(what string) int {
 	return m.seen[what]
 }
 
-// sessionBehind has a session of the Go client add to a cart while something is away. Each addition counts once.
+// sessionBehind adds to a cart through a Go client session during several kinds of outage. Each add must count once.
 func sessionBehind(t *testing.T, b *harness.Balancer, r *rolling) {
 	transport := new(http.Transport)
 	defer transport.CloseIdleConnections()
@@ -102,7 +103,7 @@ func sessionBehind(t *testing.T, b *harness.Balancer, r *rolling) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	created, err := carts.CreateCartWithResponse(ctx, client.CartCreate{Currency: "EUR"},
-		client.Header("Cart-Durability", "database")) // for all nodes are killed at once
+		client.Header("Cart-Durability", "database")) // because all nodes will be killed at once
 	if err != nil {
 		t.Fatal(err)
 	}

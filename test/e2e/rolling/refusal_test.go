@@ -11,8 +11,8 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// TestReplayWhileDatabaseRefuses: the days of a real shop, or an invented one, are replayed while the database takes nothing
-// for ten seconds. No request fails, and every cart is what the files say.
+// TestReplayWhileDatabaseRejectsWrites replays real or synthetic invoices while the database rejects all commits for
+// ten seconds. No request may fail, and every cart must match the files.
 func TestReplayWhileDatabaseRefuses(t *testing.T) {
 	harness.Build(t)
 	t.Parallel()
@@ -23,7 +23,7 @@ func TestReplayWhileDatabaseRefuses(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	files := harness.Days(t) // again and again, while the fault lasts
+	files := harness.Days(t) // replayed repeatedly while the fault lasts
 	replays := harness.Repeat(func() bool { return r.replay(files) })
 	everywhere := func(what string, so func(z status.Document) bool) {
 		t.Helper()

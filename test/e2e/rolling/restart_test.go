@@ -17,10 +17,9 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// TestRollingRestart: the days of a real shop, or an invented one, are replayed at three nodes, where requests hop
-// from one to the next, while one node after the other is stopped and started again. No request fails, not
-// even by a refused connection, and every cart is what the files say. Nor does anything get lost that others write to carts
-// that they share.
+// TestRollingRestart restarts three nodes one by one, while real or synthetic invoices are replayed across all of them.
+// No request may fail, not even with a refused connection, and every cart must match the files. A second workload
+// checks that concurrent writes to shared carts are not lost.
 func TestRollingRestart(t *testing.T) {
 	harness.Build(t)
 	cert, key := filetest.WriteCertificate(t, t.TempDir(), "one")
@@ -31,7 +30,7 @@ func TestRollingRestart(t *testing.T) {
 			if args != nil {
 				r.certificate = cert
 			}
-			files := harness.Days(t) // again and again, while the fault lasts
+			files := harness.Days(t) // replayed repeatedly during the restarts
 			replays := harness.Repeat(func() bool { return r.replay(files) })
 			verifications := harness.Repeat(r.verify)
 			for i := range r.nodes {
@@ -42,9 +41,8 @@ func TestRollingRestart(t *testing.T) {
 	}
 }
 
-// TestRestartsDuringAnOutage: while the database is away writes are acknowledged, and then one node after the other is
-// stopped, or killed, and another takes its place, each only when the one before is ready. When the database is back,
-// nothing is lost.
+// TestRestartsDuringAnOutage acknowledges writes during a database outage, and then stops or kills each node in turn.
+// Each replacement becomes ready before the next node goes down. No write may be missing when the database returns.
 func TestRestartsDuringAnOutage(t *testing.T) {
 	t.Parallel()
 	harness.Build(t)
@@ -78,7 +76,7 @@ func TestRestartsDuringAnOutage(t *testing.T) {
 			})
 			i := 0
 			for path := range units {
-				if i++; i <= 20 { // what they build on, only the database has in the end
+				if i++; i <= 20 { // after the restarts, only the database has the base of these deltas
 					r.add(i%3, path)
 					units[path]++
 				}
@@ -89,7 +87,7 @@ func TestRestartsDuringAnOutage(t *testing.T) {
 			for i := range r.nodes {
 				test.restart(r, i)
 			}
-			path := r.nodes[0].Create(1) // with newcomers alone
+			path := r.nodes[0].Create(1) // only restarted nodes are left
 			r.add(1, path)
 			units[path] = 2
 			r.database.Restart(t)
@@ -114,7 +112,7 @@ func TestRestartsDuringAnOutage(t *testing.T) {
 	}
 }
 
-// add adds a unit to a cart, at a node.
+// add adds one unit to a cart at node i.
 func (r *rolling) add(i int, path string) {
 	r.t.Helper()
 	if a := r.nodes[i].Must("POST", path+"/line-items", `{"sku":"TEE-RED"}`); a.Status != http.StatusOK {
@@ -122,14 +120,14 @@ func (r *rolling) add(i int, path string) {
 	}
 }
 
-// rolling is three nodes on a database, each with addresses of its own that it keeps over a restart.
+// rolling is a region of three nodes on one database. Each node keeps its addresses across restarts.
 type rolling struct {
 	t           *testing.T
 	database    *pgtest.Server
 	args        [][]string
 	apis        []string
 	nodes       []*harness.Process
-	certificate string // the file of the one that clients take, where there is one
+	certificate string // path of the certificate that clients trust; empty without TLS
 }
 
 func newRolling(t *testing.T, args ...string) *rolling {
@@ -167,13 +165,13 @@ func (r *rolling) launch(i int) *harness.Process {
 	return p
 }
 
-// verify has clients write for some seconds at all nodes that are ready, and reports whether all was well.
+// verify runs "cartload verify" for five seconds against the ready nodes, and reports whether it passed.
 func (r *rolling) verify() bool {
 	_, err := r.load("verify", "--duration", "5s", "--clients", "4", "--rest", "10ms")
 	return err == nil
 }
 
-// load has cartload send requests to all nodes that are ready. An error is one of the test.
+// load runs a cartload command against the ready nodes. If the command fails, load also fails the test.
 func (r *rolling) load(command string, args ...string) (out []byte, err error) {
 	_, cartload := harness.Build(r.t)
 	cmd := exec.CommandContext(r.t.Context(), cartload, append([]string{command, "--follow-ready", "--target", strings.Join(r.apis, ",")}, args...)...)
@@ -184,7 +182,7 @@ func (r *rolling) load(command string, args ...string) (out []byte, err error) {
 	return out, err
 }
 
-// replay replays files at all nodes that are ready, and reports whether all was well.
+// replay replays files against the ready nodes, and reports whether that succeeded without retries or mismatches.
 func (r *rolling) replay(files []string) bool {
 	resultFile := filepath.Join(r.t.TempDir(), "result.json")
 	out, err := r.load("replay", append([]string{"--concurrency", "1", "--json", resultFile}, files...)...)
@@ -209,21 +207,21 @@ func (r *rolling) replay(files []string) bool {
 	return true
 }
 
-// restart stops a node and starts it again. It returns when the node is ready.
+// restart stops node i gracefully, starts it again and waits until it is ready.
 func (r *rolling) restart(i int) {
 	r.t.Helper()
 	r.end(i)
 	r.start(i)
 }
 
-// replace kills a node and starts it again. It returns when the node is ready.
+// replace kills node i, starts it again and waits until it is ready.
 func (r *rolling) replace(i int) {
 	r.t.Helper()
 	r.nodes[i].Kill()
 	r.start(i)
 }
 
-// end stops a node in good order.
+// stop stops node i gracefully and requires exit code 0.
 func (r *rolling) end(i int) {
 	r.t.Helper()
 	if code := r.nodes[i].Terminate(); code != 0 {

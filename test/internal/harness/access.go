@@ -18,13 +18,13 @@ import (
 	"cartd/cart"
 )
 
-// GuestCart is a cart as its shopper knows it.
+// GuestCart is a guest cart with its token, its URL path and the context of its creation.
 type GuestCart struct {
 	api.CreatedCart
 	Path, Context string
 }
 
-// NewGuestCart makes a cart, of which that node is the first owner.
+// NewGuestCart creates a guest cart at the given node, which becomes its first owner.
 func NewGuestCart(t testing.TB, at *Process) GuestCart {
 	t.Helper()
 	a := Expect(t, http.StatusCreated, at, "POST", "/v1/carts", `{"currency":"EUR"}`)
@@ -42,7 +42,8 @@ func (c GuestCart) Ticket(t testing.TB, at *Process) string {
 	return made.Ticket
 }
 
-// TicketFromBackup makes a ticket as the first release does, from what is stored of the cart.
+// TicketFromBackup signs a ticket with the token's hash, as the first release does. That hash is stored with the cart,
+// so a backup is enough to derive this ticket.
 func (c GuestCart) TicketFromBackup(t testing.TB, lasts time.Duration) string {
 	t.Helper()
 	id, badID := cart.ParseID(c.ID)
@@ -64,10 +65,10 @@ func (c GuestCart) ExpectTicket(t testing.TB, status int, ticket string, nodes .
 	}
 }
 
-// GiftLine is a line with a price, which only a trusted caller may add.
+// GiftLine is the body of a request that adds a line with an explicit price. Only a trusted caller may send it.
 const GiftLine = `{"sku":"MUG","unit_price":{"amount":0,"currency":"EUR"}}`
 
-// ExpectClosed fails the test unless the cart opens for its token alone, and takes no price from that.
+// ExpectClosed checks that each node requires the cart's token, and rejects an explicit price from the token's holder.
 func (c GuestCart) ExpectClosed(t testing.TB, nodes ...*Process) {
 	t.Helper()
 	for _, at := range nodes {
@@ -79,7 +80,7 @@ func (c GuestCart) ExpectClosed(t testing.TB, nodes ...*Process) {
 	}
 }
 
-// ExpectOpen fails the test unless anybody may follow the cart and set prices in it.
+// ExpectOpen checks that each node lets an anonymous caller stream the cart's events and set prices.
 func (c GuestCart) ExpectOpen(t testing.TB, nodes ...*Process) {
 	t.Helper()
 	for _, at := range nodes {
@@ -88,7 +89,8 @@ func (c GuestCart) ExpectOpen(t testing.TB, nodes ...*Process) {
 	}
 }
 
-// Stream follows the cart, for a minute at most.
+// Stream opens the cart's event stream with the given Authorization header. The stream is closed after a minute at
+// most.
 func (c GuestCart) Stream(t *testing.T, at *Process, bearer string) io.Reader {
 	t.Helper()
 	Expect(t, http.StatusOK, at, "HEAD", c.Path+"/events", "", "Authorization", bearer)

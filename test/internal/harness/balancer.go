@@ -13,7 +13,7 @@ import (
 	"cartd/internal/testutil"
 )
 
-// Balancer is an nginx in front of nodes, as Debian has it.
+// Balancer is an nginx load balancer in front of nodes. It works with Debian's build of nginx.
 type Balancer struct {
 	t       testing.TB
 	Address string
@@ -27,7 +27,7 @@ func NeedNginx(t testing.TB) {
 	testutil.Tool(t, "nginx")
 }
 
-// StartBalancer starts a balancer, which ends with the test.
+// StartBalancer starts a balancer for the given base URLs. It is stopped when the test ends.
 func StartBalancer(t testing.TB, nodes []string) *Balancer {
 	t.Helper()
 	b := &Balancer{t: t, Address: FreeAddress(t), dir: t.TempDir()}
@@ -36,7 +36,8 @@ func StartBalancer(t testing.TB, nodes []string) *Balancer {
 	return b
 }
 
-// Nodes returns what sends requests to nodes in turn. One that does not answer is left out for a second.
+// Nodes returns a configuration that distributes requests over urls in round-robin order. A node that fails is skipped
+// for one second.
 func (b *Balancer) Nodes(urls []string) string {
 	var upstream strings.Builder
 	for _, url := range urls {
@@ -46,12 +47,12 @@ func (b *Balancer) Nodes(urls []string) string {
 	server { listen %s; location / { proxy_pass http://nodes; proxy_set_header Host $http_host; } }`, &upstream, b.Address)
 }
 
-// Maintenance returns what answers all requests with a page that says 503, and not when to come back.
+// Maintenance returns a configuration that responds to every request with a 503 page, without Retry-After.
 func (b *Balancer) Maintenance() string {
 	return fmt.Sprintf("server { listen %s; location / { return 503; } }", b.Address)
 }
 
-// Serve starts the balancer with a configuration, in place of one that runs.
+// Serve starts nginx with the given server configuration, after stopping any running instance.
 func (b *Balancer) Serve(what string) {
 	b.t.Helper()
 	b.Stop()
@@ -82,7 +83,7 @@ http {
 	})
 }
 
-// Requests returns how many requests were answered.
+// Requests returns the number of requests that the balancer has served.
 func (b *Balancer) Requests() int {
 	b.t.Helper()
 	log, err := os.ReadFile(filepath.Join(b.dir, "requests"))
@@ -92,12 +93,12 @@ func (b *Balancer) Requests() int {
 	return bytes.Count(log, []byte("\n"))
 }
 
-// Stop ends the balancer, with all its connections.
+// Stop kills nginx, which closes all its connections.
 func (b *Balancer) Stop() {
 	if b.process == nil {
 		return
 	}
-	_ = b.process.Process.Kill() // an error means that it has ended
+	_ = b.process.Process.Kill() // fails only if it has already exited
 	_ = b.process.Wait()
 	b.process = nil
 }

@@ -18,8 +18,8 @@ import (
 
 // Purchase is a cart together with the headers that open its checkout.
 type Purchase struct {
-	Cart    string   // its id
-	Opening []string // headers
+	Cart    string   // cart id
+	Opening []string // header names and values
 }
 
 // PurchaseOf returns the purchase of a cart, given the response that created the cart.
@@ -42,7 +42,8 @@ func (u Purchase) Path() string { return "/v1/carts/" + u.Cart }
 // CompletionPath returns the URL path that completes a checkout.
 func CompletionPath(checkoutID string) string { return "/v1/checkouts/" + checkoutID + "/complete" }
 
-// Pay opens and completes a checkout, or repeats that, and returns its id.
+// Pay opens and completes a checkout for u, and returns the checkout's id. Calling it again for the same purchase is a
+// retry.
 func (p *Process) Pay(u Purchase) string {
 	p.T.Helper()
 	id := Expect(p.T, http.StatusCreated, p, "POST", u.Path()+"/checkout", "", u.Opening...).Cart.ID
@@ -50,7 +51,7 @@ func (p *Process) Pay(u Purchase) string {
 	return id
 }
 
-// CheckoutStates returns those of the checkouts of a cart, with blanks between.
+// CheckoutStates returns the states of the cart's checkouts, separated by spaces.
 func (p *Process) CheckoutStates(u Purchase) string {
 	p.T.Helper()
 	var page struct{ Checkouts []struct{ State string } }
@@ -72,8 +73,8 @@ func (p *Process) AwaitUnits(u Purchase, want int) {
 	})
 }
 
-// ReceiveWebhooks starts a receiver that checks signatures with the specification's own library, and answers with the status that
-// take returns. It returns the arguments of nodes that send there.
+// ReceiveWebhooks starts a webhook receiver and returns the flags that make a node send to it. The receiver verifies
+// signatures with the Standard Webhooks reference library, and responds with the status that handle returns.
 func ReceiveWebhooks(t testing.TB, take func(r *http.Request, body []byte) int) []string {
 	t.Helper()
 	secret := "whsec_" + base64.StdEncoding.EncodeToString([]byte(rand.Text()))
@@ -95,13 +96,14 @@ func ReceiveWebhooks(t testing.TB, take func(r *http.Request, body []byte) int) 
 	return []string{"--webhook-url", server.URL, "--webhook-secret-file", filetest.New(t, secret)}
 }
 
-// OfferAll asks for a checkout of what is in a cart, at a node with --dev.
+// OfferAll tries to open a checkout for the current contents of the cart at path. The node must run with --dev.
 func (p *Process) OfferAll(path string) Response {
 	p.T.Helper()
 	return p.Must("POST", path+"/checkout", "", "Cart-Context", p.Must("GET", path, "").Header.Get("Cart-Context"))
 }
 
-// SellAll sells what is in a cart as soon as the node can, and returns the path of the checkout.
+// SellAll opens and completes a checkout for the cart at path, retrying until it succeeds. It returns the checkout's
+// path.
 func (p *Process) SellAll(path string) (checkout string) {
 	p.T.Helper()
 	Await(p.T, "a checkout is completed", func() bool {
@@ -113,7 +115,8 @@ func (p *Process) SellAll(path string) (checkout string) {
 	return checkout
 }
 
-// WantNoSale checks that carts are served, and checkouts are not.
+// WantNoSale checks that the node creates carts but reports checkout as unavailable, without revealing an internal
+// address.
 func (p *Process) WantNoSale() {
 	p.T.Helper()
 	if a := p.OfferAll(p.Create(1)); a.Problem.Type != "/problems/checkout-unavailable" || strings.Contains(string(a.Body), "127.0.0.1") {

@@ -17,15 +17,15 @@ import (
 	"cartd/internal/ops/status"
 )
 
-// Cluster is the nodes of a region, each a process, on one database.
+// Cluster is a region whose nodes run as separate processes and share one database.
 type Cluster struct {
 	T    testing.TB
-	URL  string // of the database; none: each node has a file
-	Key  string // the file
+	URL  string // database URL; if empty, each node has a local store
+	Key  string // path of the cluster key file
 	Args []string
 
 	mu    sync.Mutex
-	Nodes []*ClusterNode // one that died stays until it is replaced
+	Nodes []*ClusterNode // a dead node stays listed until it is replaced
 }
 
 // ClusterNode is a process in a [Cluster].
@@ -34,7 +34,7 @@ type ClusterNode struct {
 	Gossip, WAN, StartID string // WAN is empty without --wan-listen
 }
 
-// NewCluster starts so many nodes, with further arguments. They are ready then.
+// NewCluster starts size nodes with the extra flags in args, and waits until they are linked and ready.
 func NewCluster(t testing.TB, size int, url string, args ...string) *Cluster {
 	t.Helper()
 	return NewClusterWith(t, NewKey(t), size, url, args...)
@@ -52,7 +52,7 @@ func NewClusterWith(t testing.TB, key string, size int, url string, args ...stri
 	return c
 }
 
-// AwaitLinked returns when all nodes are ready, and linked with each other and nobody else.
+// AwaitLinked waits until every node is ready and is linked to exactly the cluster's other nodes.
 func (c *Cluster) AwaitLinked() {
 	c.T.Helper()
 	for _, n := range c.Nodes {
@@ -60,7 +60,7 @@ func (c *Cluster) AwaitLinked() {
 	}
 }
 
-// Launch starts a node that joins those that are there.
+// Launch starts a node that joins the existing nodes. It does not add the node to c.Nodes.
 func (c *Cluster) Launch() *ClusterNode {
 	c.T.Helper()
 	cartd, _ := Build(c.T)
@@ -88,7 +88,7 @@ func (c *Cluster) LaunchProgram(cartd, gossipAt string) *ClusterNode {
 	return n
 }
 
-// Replace starts a process in the place of one that has ended, and returns when it is ready.
+// Replace starts a new process in place of node i, which must have exited, and waits until it is ready.
 func (c *Cluster) Replace(i int) {
 	c.T.Helper()
 	n := c.Launch()
@@ -113,7 +113,8 @@ func (c *Cluster) Node(i int) *ClusterNode {
 	return c.Nodes[i]
 }
 
-// Everywhere returns when all nodes show the same of a cart, by ETag and byte for byte, and returns that.
+// Everywhere waits until all nodes return the same ETag and body for the cart at path, and returns that response. It
+// ends the test if they still differ at deadline.
 func (c *Cluster) Everywhere(path string, deadline time.Time) Response {
 	c.T.Helper()
 	for {
@@ -140,7 +141,8 @@ func (c *Cluster) Everywhere(path string, deadline time.Time) Response {
 	}
 }
 
-// Roles returns the first owner of a cart, and the nodes that do not own it.
+// Roles returns the first owner of the cart at path, and the nodes that do not own it. It identifies them by reading
+// the cart at every node and comparing the forwarding counters.
 func (c *Cluster) Roles(path string) (first *ClusterNode, strangers []*ClusterNode) {
 	c.T.Helper()
 	answered := make(map[*ClusterNode]int64)
@@ -165,7 +167,7 @@ func (c *Cluster) Roles(path string) (first *ClusterNode, strangers []*ClusterNo
 	return nil, nil
 }
 
-// Placed returns when every node is active for all others.
+// Placed waits until every node sees all members as active.
 func (c *Cluster) Placed() {
 	c.T.Helper()
 	for _, n := range c.Nodes {
@@ -176,7 +178,7 @@ func (c *Cluster) Placed() {
 	}
 }
 
-// KillAll kills the nodes of a region, which has none then that is to be counted on.
+// KillAll kills all nodes of the region.
 func (c *Cluster) KillAll() {
 	for i := range c.Nodes {
 		c.Node(i).Kill()
@@ -193,7 +195,7 @@ func (c *Cluster) Signal(s syscall.Signal) {
 	}
 }
 
-// Row returns the encoded state that the database has of a cart.
+// Row returns the encoded state in the cart's database row.
 func (c *Cluster) Row(path string) (state []byte) {
 	c.T.Helper()
 	id, err := cart.ParseID(strings.TrimPrefix(path, "/v1/carts/"))

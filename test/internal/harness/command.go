@@ -24,7 +24,7 @@ func ServeConfig(t testing.TB, args ...string) node.Config {
 	return c
 }
 
-// APIKey runs cartd apikey.
+// APIKey runs "cartd apikey", and returns the new key and its line for the API keys file.
 func APIKey(t testing.TB, args ...string) (key, line string) {
 	t.Helper()
 	code, stdout, stderr := CartdWithInput(t, "", append([]string{"apikey"}, args...)...)
@@ -35,7 +35,7 @@ func APIKey(t testing.TB, args ...string) (key, line string) {
 	return key, line
 }
 
-// Cartd runs a command and returns its exit code and what it printed.
+// Cartd runs a cartd command in this process, and returns its exit code and output.
 func Cartd(t *testing.T, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	var out, err bytes.Buffer
@@ -43,10 +43,10 @@ func Cartd(t *testing.T, args ...string) (code int, stdout, stderr string) {
 	return code, out.String(), err.String()
 }
 
-// RestoreCounts is what restore tells of the carts.
+// RestoreCounts holds the numbers of carts that "cartd restore" reports, by outcome.
 type RestoreCounts struct{ Changed, Unchanged, expired, Damaged, Erased int }
 
-// MustRestore restores with the given arguments and checks what became of the carts.
+// MustRestore runs "cartd restore" with args, and ends the test unless it reports the counts in want.
 func MustRestore(t *testing.T, want RestoreCounts, args ...string) {
 	t.Helper()
 	code, stdout, stderr := Cartd(t, append([]string{"restore"}, args...)...)
@@ -67,7 +67,7 @@ func MustRestore(t *testing.T, want RestoreCounts, args ...string) {
 	}
 }
 
-// NewKey returns a file with a key.
+// NewKey writes a random key to a temporary file and returns its path.
 func NewKey(t testing.TB) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "key")
@@ -77,7 +77,8 @@ func NewKey(t testing.TB) string {
 	return path
 }
 
-// CartdWithInput runs a command of cartd.
+// CartdWithInput is like [Cartd], but also supplies standard input. If stdin is not empty, it replaces os.Stdin during
+// the call.
 func CartdWithInput(t testing.TB, stdin string, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	if stdin != "" {
@@ -95,7 +96,7 @@ func CartdWithInput(t testing.TB, stdin string, args ...string) (code int, stdou
 	return code, out.String(), errs.String()
 }
 
-// Keygen runs cartd keygen.
+// Keygen runs "cartd keygen" and returns its output.
 func Keygen(t *testing.T) string {
 	t.Helper()
 	var stdout, stderr bytes.Buffer

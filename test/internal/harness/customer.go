@@ -24,13 +24,13 @@ const (
 // MergePath is the URL path that merges a guest's cart at login.
 const MergePath = "/v1/me/cart/merge"
 
-// Merchant is what a shop has beside its nodes: a login, a back end and a back office.
+// Merchant holds the credentials of a shop's other systems: its login service, back end and back office.
 type Merchant struct {
 	T                          testing.TB
 	Signer                     ed25519.PrivateKey
-	BackEnd, Office            []string // headers
-	JWKS, APIKeys, customerKey string   // files for the nodes
-	OfficeKey                  string   // the file for the commands
+	BackEnd, Office            []string // Authorization headers, as name and value
+	JWKS, APIKeys, customerKey string   // paths of the files that nodes read
+	OfficeKey                  string   // path of the API key file for the back-office commands
 }
 
 // NewMerchant generates a merchant's keys and writes its files.
@@ -49,7 +49,7 @@ func NewMerchant(t testing.TB) *Merchant {
 	}
 }
 
-// JWKS returns the set of the public halves of keys, whose ids count from 1.
+// JWKS returns a JWK Set with the public parts of keys. Key ids are numbered from 1.
 func JWKS(keys ...ed25519.PrivateKey) string {
 	var set []string
 	for i, key := range keys {
@@ -64,7 +64,7 @@ func CustomerPath(id string) string { return "/v1/customers/" + url.PathEscape(i
 
 func asBearer(token string) []string { return []string{"Authorization", "Bearer " + token} }
 
-// Args returns the arguments of its nodes, which trust nobody, and further ones.
+// Args returns the flags of a node that runs without --dev and accepts the merchant's credentials, followed by more.
 func (m *Merchant) Args(more ...string) []string {
 	return append([]string{
 		"--dev=false", "--rate-limit", "0", "--api-keys-file", m.APIKeys, "--customer-key-file", m.customerKey,
@@ -72,7 +72,7 @@ func (m *Merchant) Args(more ...string) []string {
 	}, more...)
 }
 
-// Login returns the headers of a customer, which are good for so long.
+// Login returns the Authorization header of a customer, with a JWT that expires after ttl.
 func (m *Merchant) Login(customer string, long time.Duration) []string {
 	token := jwt.NewWithClaims(jwt.SigningMethodEdDSA, jwt.MapClaims{
 		"iss": merchantIssuer, "aud": merchantAudience, "sub": customer, "exp": time.Now().Add(long).Unix(),
@@ -85,13 +85,13 @@ func (m *Merchant) Login(customer string, long time.Duration) []string {
 	return asBearer(signed)
 }
 
-// HeldCart is a cart, and the headers that open it.
+// HeldCart is a cart id together with the headers that authorize access to the cart.
 type HeldCart struct {
 	ID string
 	As []string
 }
 
-// HeldByGuest returns the cart that an answer has created.
+// HeldByGuest returns the guest cart that a response to POST /v1/carts describes.
 func HeldByGuest(a Response) HeldCart {
 	return HeldCart{a.Cart.ID, []string{"Cart-Token", a.Cart.Token}}
 }
@@ -102,7 +102,7 @@ func (c HeldCart) Path() string { return "/v1/carts/" + c.ID }
 // Merging returns the body of the request that merges a guest's cart.
 func (c HeldCart) Merging() string { return fmt.Sprintf(`{"cart_id":%q,"token":%q}`, c.ID, c.As[1]) }
 
-// The requests below are repeated while they are answered with 503.
+// The request helpers below retry while the response is 503.
 
 // Guest creates a guest's cart.
 func (p *Process) Guest(currency string) HeldCart {
@@ -116,7 +116,8 @@ func (p *Process) CartOf(customer []string, currency string) HeldCart {
 	return HeldCart{Expect(p.T, http.StatusOK, p, "GET", "/v1/me/cart?currency="+currency, "", customer...).Cart.ID, customer}
 }
 
-// Operate executes an add, a set, a decrement or, without a quantity, a remove.
+// Operate applies one operation to the cart. kind is "add", "set", "decrement" or "remove". A quantity of 0 is omitted,
+// as "remove" requires.
 func (p *Process) Operate(c HeldCart, kind, sku string, quantity int, headers ...string) Response {
 	p.T.Helper()
 	operation := fmt.Sprintf(`"type":%q,"sku":%q`, kind, sku)
@@ -136,14 +137,14 @@ func (p *Process) Merge(guest, into HeldCart, headers ...string) Response {
 	return Expect(p.T, http.StatusOK, p, "POST", MergePath, guest.Merging(), append(headers, into.As...)...)
 }
 
-// Offer opens a checkout of what the node shows of a cart, and returns its path.
+// Offer opens a checkout for the cart as this node currently shows it, and returns the checkout's path.
 func (p *Process) Offer(c HeldCart) string {
 	p.T.Helper()
 	seen := Expect(p.T, http.StatusOK, p, "GET", c.Path(), "", c.As...).Header.Get("Cart-Context")
 	return Expect(p.T, http.StatusCreated, p, "POST", c.Path()+"/checkout", "", append(c.As, "Cart-Context", seen)...).Header.Get("Location")
 }
 
-// Quantities is the quantities of a cart.
+// Quantities maps each SKU in a cart to its quantity.
 type Quantities map[string]int
 
 // Quantities returns the quantities of the cart in the response.
@@ -163,7 +164,7 @@ func TokenFlags(flag, value string) []string {
 	return []string{flag, value, "--jwt-issuer", "login", "--jwt-audience", "carts"}
 }
 
-// NewLogin returns a JWK Set, and the Authorization of a customer that it is good for.
+// NewLogin returns a JWK Set, and a customer's Authorization header value that the set verifies.
 func NewLogin(t *testing.T) (jwks, authorization string) {
 	t.Helper()
 	public, private, _ := ed25519.GenerateKey(nil)
@@ -176,7 +177,8 @@ func NewLogin(t *testing.T) (jwks, authorization string) {
 	return "{\"keys\":[\n" + key + "\n]}\n", "Bearer " + token
 }
 
-// AsCustomer sends a request of a customer's to a node with --dev, and wants a status.
+// AsCustomer sends a request on behalf of a customer, and ends the test unless the response has the given status. The
+// node must run with --dev.
 func (p *Process) AsCustomer(customer string, status int, method, path, body string) Response {
 	p.T.Helper()
 	a := p.Must(method, path, body, "Cart-Customer", customer)
@@ -194,7 +196,7 @@ func (p *Process) AddToOwn(customer string, units int) string {
 	return path
 }
 
-// AwaitOwn returns when a customer who asks for her cart gets a status.
+// AwaitOwn waits until a request for the customer's own cart, with the given headers, returns status.
 func (p *Process) AwaitOwn(status int, headers ...string) {
 	p.T.Helper()
 	Await(p.T, fmt.Sprint("a customer gets ", status), func() bool { return p.Must("GET", OwnCart, "", headers...).Status == status })

@@ -17,7 +17,7 @@ func ConnectTo(t testing.TB, url string) *pgx.Conn {
 	return conn
 }
 
-// TablesOf asks for the tables of a schema, so that a test misses none that is added.
+// TablesOf lists the tables in the current schema, so that tests also cover tables that are added later.
 func TablesOf(t testing.TB, conn *pgx.Conn) (names []string) {
 	t.Helper()
 	if err := conn.QueryRow(t.Context(), "SELECT array_agg(tablename::text) FROM pg_tables WHERE schemaname = current_schema()").Scan(&names); err != nil {
@@ -26,7 +26,7 @@ func TablesOf(t testing.TB, conn *pgx.Conn) (names []string) {
 	return names
 }
 
-// Query returns the text that a statement returns.
+// Query runs a statement that returns a single text value, and returns that value.
 func Query(t *testing.T, url, statement string, args ...any) (text string) {
 	t.Helper()
 	conn, err := pgx.Connect(t.Context(), url)

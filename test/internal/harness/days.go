@@ -11,8 +11,9 @@ import (
 	"cartd/internal/testutil"
 )
 
-// InventedDay writes a day of invoices in the format of the real ones: the same products again,
-// returns, prices of 0, empty descriptions, and one long invoice; of three countries.
+// InventedDay writes one day of synthetic invoices in the format of [RealDays], and returns the file's path. The
+// invoices come from three countries, and include repeated products, returns, zero prices, empty descriptions and one
+// very long invoice.
 func InventedDay(t *testing.T) string {
 	t.Helper()
 	random := rand.New(rand.NewPCG(1, 2))
@@ -61,7 +62,7 @@ func InventedDay(t *testing.T) string {
 	return path
 }
 
-// RealDays returns the files with the days of a real shop, or nil if the shared fixtures are not available.
+// RealDays returns the paths of a real shop's daily invoice files, or nil if the shared fixtures are not available.
 func RealDays(t *testing.T) []string {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(testutil.SharedDir(), "data", "online-retail", "*.csv"))
@@ -69,7 +70,7 @@ func RealDays(t *testing.T) []string {
 	return files
 }
 
-// Days returns [RealDays], or one invented day if there are none.
+// Days returns [RealDays] if they are available, and otherwise one [InventedDay].
 func Days(t *testing.T) []string {
 	t.Helper()
 	if files := RealDays(t); len(files) > 0 {

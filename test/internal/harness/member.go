@@ -16,7 +16,7 @@ import (
 	"cartd/internal/ops/status"
 )
 
-// LogBuffer is what a node logs.
+// LogBuffer collects a node's log. It is safe for concurrent use.
 type LogBuffer struct {
 	mu sync.Mutex
 	b  bytes.Buffer
@@ -34,7 +34,7 @@ func (l *LogBuffer) String() string {
 	return l.b.String()
 }
 
-// Member is a node in this process, and a client of it.
+// Member is a node that runs inside the test's process. The embedded Process serves only as its HTTP client.
 type Member struct {
 	*node.Node
 	Process
@@ -42,7 +42,7 @@ type Member struct {
 	Key  string
 }
 
-// StartMember starts a node of a region whose other nodes are given; args say where its carts are.
+// StartMember starts an in-process node that joins others. args must select the store.
 func StartMember(t testing.TB, key string, others []*Member, args ...string) *Member {
 	t.Helper()
 	const free = "127.0.0.1:0"
@@ -61,7 +61,7 @@ func StartMember(t testing.TB, key string, others []*Member, args ...string) *Me
 	return m
 }
 
-// Halt stops the node, if it runs.
+// Halt stops the node if it is running, and checks that its log does not contain the cluster key.
 func (m *Member) Halt() {
 	m.Process.T.Helper()
 	if err := m.Stop(); err != nil {
@@ -72,7 +72,7 @@ func (m *Member) Halt() {
 	}
 }
 
-// Debug reads /debug/cluster, in which nothing is but what status has.
+// Debug returns /debug/cluster. It ends the test if the response has a field that status.Document does not declare.
 func (m *Member) Debug() (z status.Document) {
 	m.Process.T.Helper()
 	d := json.NewDecoder(strings.NewReader(m.Get("/debug/cluster")))
@@ -83,7 +83,7 @@ func (m *Member) Debug() (z status.Document) {
 	return z
 }
 
-// Get reads from the operators' listener.
+// Get returns the response body for path on the admin listener.
 func (m *Member) Get(path string) string {
 	m.Process.T.Helper()
 	response, err := http.Get(m.Process.Admin + path)
@@ -98,8 +98,8 @@ func (m *Member) Get(path string) string {
 	return string(b)
 }
 
-// Add adds a unit to the cart at path and returns the durability that was reached. What was not durable it
-// repeats under one key, as clients do: then it counts once.
+// Add adds one unit to the cart at path and returns the response's Cart-Durability header. Like a real client, it
+// retries a write that was not durable with the same idempotency key, so the write counts once.
 func (m *Member) Add(path string, headers ...string) (reached string) {
 	m.Process.T.Helper()
 	headers = append(headers, "Idempotency-Key", rand.Text())
@@ -123,7 +123,7 @@ func (m *Member) WantReady() {
 	Await(m.Process.T, "the node is ready", func() bool { return m.ReadyStatus() == http.StatusOK })
 }
 
-// StartPublic starts a node that is alone, in this process, as the internet would meet it.
+// StartPublic starts an in-process node with production defaults and a local store.
 func StartPublic(t *testing.T, args ...string) *node.Node {
 	t.Helper()
 	args = append(args, "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0", "--data-dir", t.TempDir())
@@ -139,16 +139,16 @@ func StartPublic(t *testing.T, args ...string) *node.Node {
 	return n
 }
 
-// StopAll stops nodes at the same time.
+// StopAll stops the nodes concurrently.
 func StopAll(nodes []*Member) {
 	var all sync.WaitGroup
 	for _, m := range nodes {
-		all.Go(func() { _ = m.Stop() }) // the last one has nobody to hand over to
+		all.Go(func() { _ = m.Stop() }) // the last node has no peer to hand over to
 	}
 	all.Wait()
 }
 
-// AllActive returns whether the node knows so many nodes and all are active.
+// AllActive returns a condition for [Await]: the node knows size members, including itself, and all are active.
 func (m *Member) AllActive(size int) func() bool {
 	return func() bool {
 		z := m.Debug()
@@ -156,7 +156,7 @@ func (m *Member) AllActive(size int) func() bool {
 	}
 }
 
-// StartWithoutDev starts a node in this process.
+// StartWithoutDev starts an in-process node without --dev and without rate limits.
 func StartWithoutDev(t *testing.T, args ...string) *Member {
 	t.Helper()
 	m := &Member{Logs: new(LogBuffer), Key: rand.Text()}

@@ -15,7 +15,7 @@ import (
 	"cartd/internal/ops/status"
 )
 
-// ReadyStatus returns the status of /readyz, or 0 where nobody answers.
+// ReadyStatus returns the status code of /readyz, or 0 if the request fails.
 func (p *Process) ReadyStatus() int {
 	response, err := http.Get(p.Admin + "/readyz")
 	if err != nil {
@@ -25,7 +25,7 @@ func (p *Process) ReadyStatus() int {
 	return response.StatusCode
 }
 
-// Metric returns a value of /metrics, by its name and labels.
+// Metric returns the value of a sample in /metrics. name includes the labels.
 func (p *Process) Metric(name string) float64 {
 	p.T.Helper()
 	line := regexp.MustCompile(`(?m)^` + regexp.QuoteMeta(name) + ` (.*)$`).FindSubmatch(p.Page("/metrics"))
@@ -39,7 +39,7 @@ func (p *Process) Metric(name string) float64 {
 	return value
 }
 
-// Page returns what the operators' listener answers.
+// Page returns the response body for path on the admin listener.
 func (p *Process) Page(path string) []byte {
 	p.T.Helper()
 	response, err := http.Get(p.Admin + path)
@@ -54,7 +54,7 @@ func (p *Process) Page(path string) []byte {
 	return content
 }
 
-// Status reads /debug/cluster.
+// Status returns the node's /debug/cluster document.
 func (p *Process) Status() (z status.Document) {
 	p.T.Helper()
 	response, err := http.Get(p.Admin + "/debug/cluster")
@@ -80,7 +80,7 @@ func AwaitPlaced(t *testing.T, members ...*Member) {
 	}
 }
 
-// Memory returns a field of the memory of the process, in bytes: VmRSS, what it has, or VmHWM, the most that it has had.
+// Memory returns a field of /proc/PID/status in bytes: VmRSS for the current resident size, or VmHWM for its peak.
 func (p *Process) Memory(field string) int64 {
 	p.T.Helper()
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.Cmd.Process.Pid))
@@ -96,7 +96,7 @@ func (p *Process) Memory(field string) int64 {
 	return kib << 10
 }
 
-// AwaitCheck returns when a node is ready, and a check of /readyz says something.
+// AwaitCheck waits until the node is ready and the named check in /readyz contains text.
 func (p *Process) AwaitCheck(name, says string) {
 	p.T.Helper()
 	Await(p.T, "/readyz says "+says, func() bool {
@@ -120,7 +120,8 @@ func (p *Process) awaitReady(want bool) {
 	})
 }
 
-// AwaitStatus returns when cartd status says something.
+// AwaitStatus waits until the output of "cartd status" contains text. Runs of white space in the output count as one
+// space.
 func (p *Process) AwaitStatus(t *testing.T, says string) {
 	t.Helper()
 	Await(t, "cartd status says "+says, func() bool {

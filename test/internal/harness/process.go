@@ -28,12 +28,12 @@ type Process struct {
 
 	mu   sync.Mutex
 	logs bytes.Buffer
-	done chan struct{} // closed when it has ended and its logs are read
+	done chan struct{} // closed after the process has exited and its log has been read
 }
 
-// Environment is what child processes get: nothing of the settings that the tests run under.
+// Environment returns the environment for child processes. It omits the variables that would configure cartd.
 func Environment() []string {
-	environ := []string{"TMPDIR=" + Dir()} // of what nodes leave there that nobody starts again
+	environ := []string{"TMPDIR=" + Dir()} // so that Main removes the files of nodes that are never restarted
 	for _, e := range os.Environ() {
 		if !strings.HasPrefix(e, "CARTD_") && !strings.HasPrefix(e, "TMPDIR=") && !strings.HasPrefix(e, "NOTIFY_SOCKET=") {
 			environ = append(environ, e)
@@ -42,8 +42,7 @@ func Environment() []string {
 	return environ
 }
 
-// Start starts cartd on a data directory and waits until it serves. Listening addresses are free
-// ones unless args say otherwise.
+// Start starts cartd on a data directory and waits until it serves. It listens on free ports unless args override them.
 func Start(t testing.TB, dir string, args ...string) *Process {
 	t.Helper()
 	p := Launch(t, dir, args...)
@@ -53,7 +52,7 @@ func Start(t testing.TB, dir string, args ...string) *Process {
 	return p
 }
 
-// Launch starts cartd and returns when it serves or has ended.
+// Launch is like [Start], but also returns if cartd exits instead of serving.
 func Launch(t testing.TB, dir string, args ...string) *Process {
 	t.Helper()
 	cartd, _ := Build(t)
@@ -122,7 +121,7 @@ func (p *Process) Output() string {
 
 // Kill kills the process and waits for it to exit.
 func (p *Process) Kill() {
-	_ = p.Cmd.Process.Kill() // an error means that it has ended
+	_ = p.Cmd.Process.Kill() // fails only if it has already exited
 	<-p.done
 }
 
@@ -136,7 +135,7 @@ func (p *Process) Ended() bool {
 	}
 }
 
-// ExitCode waits until the process has ended.
+// ExitCode waits for the process to exit and returns its exit code.
 func (p *Process) ExitCode() int {
 	p.T.Helper()
 	select {
@@ -157,7 +156,7 @@ func (p *Process) Terminate() int {
 	return p.ExitCode()
 }
 
-// StartOn starts cartd with the store that args say.
+// StartOn is like [Start], but args must select the store.
 func StartOn(t testing.TB, args ...string) *Process {
 	t.Helper()
 	cartd, _ := Build(t)

@@ -7,10 +7,11 @@ import (
 	"cartd/internal/ops/status"
 )
 
-// RegionOn is a region, and the database that it is on.
+// RegionOn is the name of a region and the URL of its database.
 type RegionOn struct{ Name, Database string }
 
-// StartRegions starts regions of so many nodes each, with further arguments.
+// StartRegions starts the given regions with size nodes each, and joins them to each other. more holds extra flags for
+// all nodes.
 func StartRegions(t testing.TB, size int, places []RegionOn, more ...string) (regions []*Cluster) {
 	t.Helper()
 	key := NewKey(t)
@@ -24,7 +25,7 @@ func StartRegions(t testing.TB, size int, places []RegionOn, more ...string) (re
 	return regions
 }
 
-// AwaitRegions returns when each node reaches all other regions, and is in sync with them.
+// AwaitRegions waits until every node reaches all other regions and is in sync with them.
 func AwaitRegions(t testing.TB, regions []*Cluster) {
 	t.Helper()
 	for _, r := range regions {
@@ -34,7 +35,7 @@ func AwaitRegions(t testing.TB, regions []*Cluster) {
 	}
 }
 
-// Reaches reports whether a node reaches so many other regions, and is in sync with them.
+// Reaches reports whether the node knows exactly the given number of remote regions, and all are reachable and in sync.
 func (n *ClusterNode) Reaches(regions int) bool {
 	all := n.Status().Regions
 	return len(all) == regions && !slices.ContainsFunc(all, func(r status.Region) bool { return !r.Reachable || r.NeedSync > 0 })

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Milliseconds returns the milliseconds that so many in a hundred do not exceed.
+// Milliseconds returns a percentile (0 to 100) of the sorted durations in milliseconds, or 0 if there are none.
 func Milliseconds(sorted []time.Duration, percentile float64) float64 {
 	if len(sorted) == 0 {
 		return 0
@@ -15,7 +15,7 @@ func Milliseconds(sorted []time.Duration, percentile float64) float64 {
 	return sorted[min(len(sorted)-1, int(percentile/100*float64(len(sorted))))].Seconds() * 1000
 }
 
-// Grid is rows of cells, of which the first is the heading.
+// Grid is a table. Its first row is the header.
 type Grid [][]string
 
 // String returns the table in Markdown.
@@ -30,10 +30,10 @@ func (t Grid) String() string {
 	return b.String()
 }
 
-// Spread is where values lie.
+// Spread is the minimum, median (Middle) and maximum of a sample.
 type Spread struct{ least, Middle, greatest float64 }
 
-// SpreadOf returns the least, the median and the greatest of some values.
+// SpreadOf returns the minimum, median and maximum of values.
 func SpreadOf(values []float64) Spread {
 	n := len(values)
 	if n == 0 {
@@ -43,7 +43,8 @@ func SpreadOf(values []float64) Spread {
 	return Spread{values[0], (values[(n-1)/2] + values[n/2]) / 2, values[n-1]}
 }
 
-// Text returns the median and, where values differ, the others: to three digits or, from 100 on, whole numbers.
+// Text formats the median, followed by the range if the values differ. It prints two decimals if the median is below
+// 10, one if it is below 100, and otherwise none.
 func (s Spread) Text(unit string) string {
 	decimals := 2
 	for limit := 10.0; decimals > 0 && s.Middle >= limit; limit *= 10 {

@@ -21,17 +21,17 @@ import (
 	"cartd/api"
 )
 
-// Response is what a request got.
+// Response is an HTTP response, with its body decoded as a cart or a problem.
 type Response struct {
 	Status  int
 	Header  http.Header
-	Closes  bool // the connection, after it
+	Closes  bool // the server closes the connection after this response
 	Body    []byte
 	Cart    api.CreatedCart
 	Problem api.Problem
 }
 
-// Call sends a request with a JSON body, or none where body is empty.
+// Call sends a request to the node's API. body is JSON, or empty for none. headers alternates names and values.
 func (p *Process) Call(method, path, body string, headers ...string) (Response, error) {
 	r, err := http.NewRequest(method, p.API+path, strings.NewReader(body))
 	if err != nil {
@@ -46,14 +46,14 @@ func (p *Process) Call(method, path, body string, headers ...string) (Response, 
 	return Send(InsecureClient, r)
 }
 
-// InsecureClient is a client for nodes whose certificate vouches for itself. It speaks HTTP/2 with them.
+// InsecureClient accepts the self-signed certificates of test nodes, and uses HTTP/2 over TLS.
 var InsecureClient = func() *http.Client {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.TLSClientConfig = &tls.Config{InsecureSkipVerify: true}
 	return &http.Client{Transport: transport}
 }()
 
-// Send sends a request.
+// Send sends r, then reads and decodes the response.
 func Send(client *http.Client, r *http.Request) (Response, error) {
 	response, err := client.Do(r)
 	if err != nil {
@@ -94,7 +94,8 @@ func (p *Process) Create(n int) string {
 	return "/v1/carts/" + a.Cart.ID
 }
 
-// Shown is what a node shows of some carts. It is asked again while it finds out which nodes are gone that may have one.
+// Shown returns the status, ETag and body of each cart, keyed by path. A missing cart is just "404". It retries after a
+// 503, which a node returns until it knows whether the nodes that might hold the cart are gone.
 func (p *Process) Shown(paths []string) map[string]string {
 	p.T.Helper()
 	all := make(map[string]string)
@@ -112,7 +113,7 @@ func (p *Process) Shown(paths []string) map[string]string {
 	return all
 }
 
-// WantShown checks that a node shows the same as before.
+// WantShown checks that the node's responses match an earlier result of [Process.Shown].
 func (p *Process) WantShown(want map[string]string) {
 	p.T.Helper()
 	for path, before := range want {
@@ -140,12 +141,13 @@ func (p *Process) RemoveLines(path string) {
 	}
 }
 
-// SameCart reports whether two answers show a cart, and the same of it.
+// SameCart reports whether both responses are 200 and have the same ETag and body.
 func SameCart(a, b Response) bool {
 	return a.Status == http.StatusOK && b.Status == http.StatusOK && a.Header.Get("ETag") == b.Header.Get("ETag") && string(a.Body) == string(b.Body)
 }
 
-// NeverRead opens a connection of HTTP/2 that grants no window for answers, and sends 100 requests with 30 KB of cookies each.
+// NeverRead opens an HTTP/2 connection with a flow-control window of zero, so the server cannot send response bodies.
+// It then sends 100 requests with 30 KB of cookies each.
 func NeverRead(dialer *net.Dialer, address string) (net.Conn, error) {
 	wire := bytes.NewBufferString(http2.ClientPreface)
 	var block bytes.Buffer
@@ -173,7 +175,8 @@ func NeverRead(dialer *net.Dialer, address string) (net.Conn, error) {
 	return conn, nil
 }
 
-// Expect repeats a request while a busy machine has it answered with 503, and fails the test unless it then has a status.
+// Expect sends a request and ends the test unless the response has the given status. It retries with the same
+// idempotency key after a 503, which a busy machine can cause.
 func Expect(t testing.TB, status int, at *Process, method, path, body string, headers ...string) (a Response) {
 	t.Helper()
 	headers = append([]string{"Idempotency-Key", rand.Text()}, headers...)
@@ -190,7 +193,8 @@ func Expect(t testing.TB, status int, at *Process, method, path, body string, he
 	return a
 }
 
-// Insist repeats a request under one key while it is answered with 503, until the database has what it writes.
+// Insist sends a request with "Cart-Durability: database" and requires a 200 response. It retries with the same
+// idempotency key after a 503.
 func (p *Process) Insist(method, path, body string, headers ...string) (a Response) {
 	p.T.Helper()
 	headers = append([]string{"Idempotency-Key", rand.Text(), "Cart-Durability", "database"}, headers...)
@@ -207,7 +211,8 @@ func (p *Process) Insist(method, path, body string, headers ...string) (a Respon
 // OneTee is the body of a request that adds one unit.
 const OneTee = `{"sku":"TEE-RED"}`
 
-// Visit gets a URL over a connection of its own, uncompressed. Headers, Host too, are names and values in turn.
+// Visit sends a GET request on a new connection, without compression. headers alternates names and values, and may
+// include Host.
 func Visit(t *testing.T, url string, headers ...string) (status int, body string) {
 	t.Helper()
 	r, err := http.NewRequest("GET", url, nil)

@@ -10,21 +10,22 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// Route is a part of the network, which can be cut or made narrow. Nodes advertise its addresses in the place of their own.
+// Route is a set of TCP and UDP proxies that simulates a network path, which a test can cut or throttle. Nodes
+// advertise the proxies' addresses instead of their own.
 type Route struct {
 	t       *testing.T
-	width   *rate.Limiter // of all its connections together
+	width   *rate.Limiter // shared by all connections
 	running sync.WaitGroup
 
 	mu   sync.Mutex
-	open context.Context // until it is cut
+	open context.Context // canceled when the route is cut
 	end  context.CancelFunc
 }
 
-// routeChunk is how many bytes a route passes on at a time.
+// routeChunk is the maximum number of bytes that a route forwards at a time.
 const routeChunk = 2 << 10
 
-// NewRoute returns an open route, which ends with the test.
+// NewRoute returns an open route, which is closed when the test ends.
 func NewRoute(t *testing.T) *Route {
 	r := &Route{t: t, width: rate.NewLimiter(rate.Inf, routeChunk)}
 	r.open, r.end = context.WithCancel(t.Context())
@@ -32,7 +33,7 @@ func NewRoute(t *testing.T) *Route {
 	return r
 }
 
-// Cut ends all connections, and lets nothing through.
+// Cut closes all connections and blocks further traffic.
 func (r *Route) Cut() { r.end() }
 
 // Narrow limits the route's bandwidth.
@@ -42,7 +43,7 @@ func (r *Route) Narrow(bytesPerSecond rate.Limit) { r.width.SetLimit(bytesPerSec
 // connections never resume: call Cut before Mend.
 func (r *Route) Stall() { r.Narrow(0) }
 
-// Mend takes back cut and narrow.
+// Mend undoes Cut and Narrow.
 func (r *Route) Mend() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -58,7 +59,7 @@ func (r *Route) untilCut() context.Context {
 	return r.open
 }
 
-// Lead passes on what comes to one address to another one, TCP and UDP, until the test ends.
+// Lead forwards TCP and UDP traffic from one address to another until the test ends.
 func (r *Route) Lead(from, to string) {
 	r.t.Helper()
 	tcp, err := net.Listen("tcp", from)
@@ -78,7 +79,7 @@ func (r *Route) Lead(from, to string) {
 			r.running.Go(func() { r.relay(conn, to) })
 		}
 	})
-	r.running.Go(func() { // one way will do: memberlist answers to the advertised address
+	r.running.Go(func() { // one direction is enough, because memberlist replies to the advertised address
 		for packet := make([]byte, 64<<10); ; {
 			n, _, err := udp.ReadFrom(packet)
 			if err != nil {

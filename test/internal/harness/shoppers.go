@@ -12,10 +12,11 @@ import (
 	"cartd/internal/cartload/checker"
 )
 
-// ClusterSeed replays the requests of a failed run.
+// ClusterSeed is the -cluster.seed flag, which replays the requests of a failed run.
 var ClusterSeed = flag.Uint64("cluster.seed", 0, "seed of the clients of TestCluster; 0 draws one")
 
-// StartWorkload sends clients to the nodes, wherever these are.
+// StartWorkload starts checker clients against the cluster. The clients follow a node to its new address when it is
+// replaced.
 func StartWorkload(c *Cluster, o checker.Options) *checker.Run {
 	c.T.Helper()
 	for i := range c.Nodes {
@@ -29,14 +30,14 @@ func StartWorkload(c *Cluster, o checker.Options) *checker.Run {
 	return r
 }
 
-// Shoppers are at work while an operator is.
+// Shoppers is a background workload that runs while a test operates on the nodes.
 type Shoppers struct {
 	*checker.Run
 	T *testing.T
 }
 
-// SendShoppers sends a few shoppers to those nodes of some regions that are ready, and returns when they are at work.
-// They outwait an outage.
+// SendShoppers starts a light workload against the ready nodes of the given regions, and waits for its first
+// acknowledged writes. The clients retry long enough to outlast an outage.
 func SendShoppers(t *testing.T, regions ...*Cluster) Shoppers {
 	t.Helper()
 	o := checker.Options{
@@ -63,14 +64,14 @@ func SendShoppers(t *testing.T, regions ...*Cluster) Shoppers {
 	return s
 }
 
-// Served returns when some more writes were acknowledged.
+// Served waits until 20 more writes have been acknowledged.
 func (s Shoppers) Served() {
 	s.T.Helper()
 	before := s.Totals().Acknowledged
 	Await(s.T, "shoppers are served", func() bool { return s.Totals().Acknowledged >= before+20 })
 }
 
-// StopAndAudit sends the shoppers home, and fails the test unless every node shows all that was acknowledged, once.
+// StopAndAudit stops the workload, and checks that every node shows each acknowledged write exactly once.
 func (s Shoppers) StopAndAudit() {
 	s.T.Helper()
 	s.Stop()

@@ -19,7 +19,7 @@ import (
 	"cartd/internal/testutil/wallclock"
 )
 
-// Each machine has addresses of its own on the loopback, and these ports there: a node comes back where it was.
+// Each machine has its own loopback addresses and uses these fixed ports, so a restarted node keeps its addresses.
 const (
 	APIPort    = ":18180"
 	AdminPort  = ":18181"
@@ -29,7 +29,7 @@ const (
 )
 
 var (
-	firstHost = 1<<16 + rand.Uint32N(250<<16) // so that two runs hardly meet
+	firstHost = 1<<16 + rand.Uint32N(250<<16) // random, so that concurrent test runs rarely collide
 	hostsMade atomic.Uint32
 )
 
@@ -39,28 +39,28 @@ func NewHost() string {
 	return netip.AddrFrom4([4]byte{127, byte(n >> 16), byte(n >> 8), byte(n)}).String()
 }
 
-// Site is the machines of a region, and their database.
+// Site is a simulated region: its machines, their database and the routes between them.
 type Site struct {
 	*Cluster
 	Machines []*Machine
 	Server   *pgtest.Server
-	Root     string // the URL of the database for a superuser
+	Root     string // database URL for a superuser
 	Program  string
-	WAN      *Route // to the ports of --wan-listen
-	Bridges  *Route // from other regions to the link ports
+	WAN      *Route // carries traffic to the --wan-listen ports
+	Bridges  *Route // carries traffic from other regions to the link ports
 }
 
-// Machine is where a node runs.
+// Machine is a simulated host for one node. Its addresses and files outlive the process.
 type Machine struct {
 	*Process
 	Site            *Site
-	Host            string // that it listens at
-	inside, Outside string // the hosts that its region and other regions reach it at
+	Host            string // IP address that the node listens on
+	inside, Outside string // IP addresses advertised to its own region and to other regions
 	Dir, Key, Clock string
-	Links           *Route // from its region to its link port
+	Links           *Route // carries traffic from its own region to its link port
 }
 
-// NewSite makes machines, whose nodes are yet to be started.
+// NewSite creates size machines without starting their nodes.
 func NewSite(t *testing.T, key string, size int, args ...string) *Site {
 	t.Helper()
 	s := &Site{Cluster: &Cluster{T: t, Args: args, Nodes: make([]*ClusterNode, size)}, WAN: NewRoute(t), Bridges: NewRoute(t)}
@@ -80,19 +80,21 @@ func NewSite(t *testing.T, key string, size int, args ...string) *Site {
 	return s
 }
 
-// blankServer returns files that servers start with: a copy costs less than initdb.
+// blankServer returns an initialized PostgreSQL data directory. Copying it is faster than running initdb for each
+// server.
 var blankServer = sync.OnceValues(func() (string, error) {
 	dir := filepath.Join(Dir(), "postgres")
 	return dir, pgtest.Init(dir)
 })
 
-// Install starts PostgreSQL with the names of the page: the database cartd is that of the role cartd, which is no superuser.
+// Install starts PostgreSQL with the names that the documentation uses: the database cartd is owned by the role cartd,
+// which is not a superuser.
 func (s *Site) Install(o pgtest.Options) {
 	s.T.Helper()
 	data, err := blankServer()
 	NoError(s.T, err)
 	o.Data, o.Address = data, NewHost()
-	if o.Dir == "" && hasRoom(inMemory) { // a dozen servers that sync hold each other up on one disk
+	if o.Dir == "" && hasRoom(inMemory) { // a dozen servers that fsync to one disk slow each other down
 		o.Dir = filepath.Join(inMemory, "cartd-pg-"+o.Address)
 	}
 	s.Server = pgtest.StartWith(s.T, o)
@@ -112,19 +114,19 @@ func hasRoom(dir string) bool {
 	return syscall.Statfs(dir, &fs) == nil && fs.Bavail*uint64(fs.Bsize) > 1<<30
 }
 
-// SQL has the superuser execute statements in the database of the nodes.
+// SQL executes statements as the superuser in the nodes' database.
 func (s *Site) SQL(statements string) {
 	s.T.Helper()
 	NoError(s.T, pgtest.Exec(s.Root, statements))
 }
 
-// Administer is like SQL, but connects to another database than the nodes'.
+// Administer is like SQL, but connects to the database postgres.
 func (s *Site) Administer(statements string) {
 	s.T.Helper()
 	NoError(s.T, pgtest.Exec(strings.TrimSuffix(s.Root, "cartd")+"postgres", statements))
 }
 
-// StartAll starts all nodes, and returns when they are ready.
+// StartAll starts all nodes and waits until they are ready.
 func (s *Site) StartAll() {
 	s.T.Helper()
 	for _, m := range s.Machines {
@@ -135,7 +137,7 @@ func (s *Site) StartAll() {
 	}
 }
 
-// StopAll tells all nodes to stop at once.
+// StopAll sends SIGTERM to all nodes at once, and requires clean exits.
 func (s *Site) StopAll() {
 	s.T.Helper()
 	s.Signal(syscall.SIGTERM)
@@ -144,14 +146,15 @@ func (s *Site) StopAll() {
 	}
 }
 
-// Dialled returns the machine whose links with its region all go by its own route: the smaller start id dials.
+// Dialled returns the machine with the highest start id. The node with the smaller id dials each link, so all of this
+// machine's links within the region pass through its Links route.
 func (s *Site) Dialled() *Machine {
 	return slices.MaxFunc(s.Machines, func(a, b *Machine) int {
 		return strings.Compare(a.Status().Node.StartID, b.Status().Node.StartID)
 	})
 }
 
-// Start starts the node, with further arguments, and returns when it serves.
+// Start starts the node with the extra flags in more, and waits until it serves.
 func (m *Machine) Start(more ...string) {
 	m.Site.T.Helper()
 	if m.Launch(more...); m.API == "" {
@@ -166,7 +169,7 @@ func (m *Machine) Launch(more ...string) {
 	i := slices.Index(s.Machines, m)
 	args := []string{
 		wallclock.Variable + "=" + m.Clock,
-		"GOMAXPROCS=1", // dozens run at once
+		"GOMAXPROCS=1", // dozens of nodes run at once
 		s.Program, "serve", "--dev", "--data-dir", m.Dir, "--cluster-key-file", m.Key,
 		"--listen", m.Host + APIPort, "--admin-listen", m.Host + AdminPort, "--zone", fmt.Sprint("rack-", i+1),
 		"--gossip-listen", m.Host + gossipPort, "--link-listen", m.Host + LinkPort, "--advertise-host", m.inside,
@@ -186,7 +189,7 @@ func (m *Machine) Launch(more ...string) {
 	s.Set(i, &ClusterNode{Process: m.Process})
 }
 
-// Restart stops the node in order, and starts it again.
+// Restart stops the node gracefully and starts it again.
 func (m *Machine) Restart(more ...string) {
 	m.T.Helper()
 	m.Stop()
@@ -208,7 +211,7 @@ func (m *Machine) EndsWell() {
 	}
 }
 
-// Between does something to all routes between regions.
+// Between calls do for every route that carries traffic from other regions to the given ones.
 func Between(do func(*Route), regions ...*Site) {
 	for _, s := range regions {
 		do(s.WAN)

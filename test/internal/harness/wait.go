@@ -5,10 +5,11 @@ import (
 	"time"
 )
 
-// Await waits until ready holds.
+// Await polls ready until it returns true, and ends the test after a minute. what describes the condition for the
+// failure message.
 func Await(t testing.TB, what string, ready func() bool) {
 	t.Helper()
-	deadline := time.After(time.Minute) // where news of a member is lost, the next comparison of all members has it, in 15 or 30 s
+	deadline := time.After(time.Minute) // a lost membership update is repaired by the next full state sync, after 15 or 30 s
 	ticker := time.NewTicker(20 * time.Millisecond)
 	defer ticker.Stop()
 	for !ready() {
@@ -20,7 +21,8 @@ func Await(t testing.TB, what string, ready func() bool) {
 	}
 }
 
-// Repeat works until it fails or the function that it returns is called, which tells how often that was.
+// Repeat calls work in a background loop until work returns false or stop is called. stop waits for the loop to end and
+// returns the number of successful calls.
 func Repeat(work func() bool) (stop func() int) {
 	stopping, done := make(chan struct{}), make(chan int)
 	go func() {
