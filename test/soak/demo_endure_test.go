@@ -67,11 +67,11 @@ func TestDemoEndures(t *testing.T) {
 		t.Logf("after %v: %+v, %+v", *demoTime*time.Duration(i+1)/time.Duration(len(least)), least[i], state().Load)
 	}
 	if before, after := least[1], least[3]; after.Goroutines > before.Goroutines+before.Goroutines/4 || after.LiveHeap > before.LiveHeap+before.LiveHeap/2 {
-		t.Errorf("it grew from %+v to %+v", before, after)
+		t.Errorf("resource use grew from %+v to %+v", before, after)
 	}
 	l := state().Load
 	if l.Acknowledged == 0 || l.Found != l.Acknowledged {
-		t.Errorf("%d units were acknowledged, and %d are found", l.Acknowledged, l.Found)
+		t.Errorf("%d units were acknowledged, but %d were found", l.Acknowledged, l.Found)
 	}
 	if err := cmd.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)

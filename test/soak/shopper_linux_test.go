@@ -74,7 +74,7 @@ func (v *soakVisit) run(kind int, customer string) {
 
 func (v *soakVisit) wantUnits(n int64) {
 	if a := v.click("GET", v.cart.Path(), ""); v.err == nil && a.Cart.TotalQuantity != n {
-		v.err = fmt.Errorf("not %d units: %s", n, a.Body)
+		v.err = fmt.Errorf("want %d units, got %s", n, a.Body)
 	}
 }
 
@@ -132,7 +132,7 @@ func (v *soakVisit) request(method, path, body string, headers ...string) harnes
 		a, err := harness.Send(v.client, v.newRequest(ctx, method, path, body, headers))
 		switch {
 		case ctx.Err() != nil:
-			v.err = fmt.Errorf("%s %s is not served: %s", method, path, refused)
+			v.err = fmt.Errorf("%s %s timed out; last failure: %s", method, path, refused)
 		case err != nil, a.Header.Get("Retry-After") != "":
 			refused = fmt.Appendf(nil, "%v %s", err, a.Body)
 			v.pause(time.Second)

@@ -28,9 +28,9 @@ import (
 )
 
 var (
-	soakTime  = flag.Duration("soak.time", 0, "how long TestSoak runs, which is skipped without")
-	soakStore = flag.String("soak.store", "postgres", "where its carts are: postgres, or sqlite for a file at each node")
-	soakLeak  = flag.Bool("soak.leak", false, "plant leaks, which it has to fail for")
+	soakTime  = flag.Duration("soak.time", 0, "how long TestSoak runs; 0 skips it")
+	soakStore = flag.String("soak.store", "postgres", "the store for TestSoak: postgres, or sqlite for a local store on each node")
+	soakLeak  = flag.Bool("soak.leak", false, "plant leaks, to check that TestSoak detects them")
 )
 
 const (
@@ -129,11 +129,11 @@ func TestSoak(t *testing.T) {
 	warmUp, minutes := int(soakWarmUp/time.Minute), int(*soakTime/time.Minute)
 	switch {
 	case *soakTime == 0:
-		t.Skip("takes half an hour: make soak")
+		t.Skip("takes half an hour; run make soak")
 	case minutes < warmUp+3:
-		t.Fatalf("it takes %d minutes to tell anything", warmUp+3)
+		t.Fatalf("-soak.time must be at least %d minutes", warmUp+3)
 	case *soakStore != "postgres" && *soakStore != "sqlite":
-		t.Fatalf("the store is %q, not postgres or sqlite", *soakStore)
+		t.Fatalf("-soak.store is %q, want postgres or sqlite", *soakStore)
 	}
 	s := newSoak(t)
 	ctx, sendHome := context.WithCancel(t.Context())
@@ -146,7 +146,7 @@ func TestSoak(t *testing.T) {
 
 	evidence, err := os.MkdirTemp("", "cartd-soak") //nolint:usetesting // it outlives a test that fails
 	harness.NoError(t, err)
-	t.Logf("profiles and logs are in %s, and stay there after a failure", evidence)
+	t.Logf("profiles and logs are in %s, which is kept if the test fails", evidence)
 	lasting := s.Node(restarted).Guest("EUR")
 	var samples []gauges
 	var sizes []int // stored size of the long-lived cart, by minute
@@ -162,22 +162,22 @@ func TestSoak(t *testing.T) {
 		}
 		sizes = append(sizes, s.storedSize(lasting))
 		s.keepEvidence(evidence, minute)
-		t.Logf("minute %d: %d visits, %d sales, %d webhooks; the lasting cart has %d bytes; %v",
+		t.Logf("minute %d: %d visits, %d sales, %d webhooks; the long-lived cart has %d bytes; %v",
 			minute, s.visits.Load(), s.sales.Load(), s.hooks.Load(), sizes[minute-1], medians(samples[len(samples)-samplesPerMinute:]))
 	}
 
 	window := min(5, (minutes-warmUp)/3) * samplesPerMinute
 	wantLevel(t, medians(samples[warmUp*samplesPerMinute:][:window]), medians(samples[len(samples)-window:]))
 	grown := (sizes[minutes-1] - sizes[0]) / (minutes - 1)
-	if t.Logf("the lasting cart grew by %d bytes a restart", grown); grown > bytesPerRestart {
-		t.Errorf("that is more than %d", bytesPerRestart)
+	if t.Logf("the long-lived cart grew by %d bytes per restart", grown); grown > bytesPerRestart {
+		t.Errorf("want at most %d bytes per restart", bytesPerRestart)
 	}
 	if s.sales.Load() == 0 || s.hooks.Load() < s.sales.Load() {
 		t.Errorf("%d webhooks for %d sales", s.hooks.Load(), s.sales.Load())
 	}
 	for name, file := range s.Node(0).Status().Files {
 		if file.Changes == 0 || file.LastError != "" {
-			t.Errorf("--%s was not read again: %+v", name, file)
+			t.Errorf("--%s was not reloaded: %+v", name, file)
 		}
 	}
 	if !t.Failed() {

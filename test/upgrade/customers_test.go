@@ -55,7 +55,7 @@ func (c *newcomer) wantPending(n *harness.ClusterNode) {
 		n.Must("DELETE", harness.CustomerPath(c.as[1]), ""),
 	} {
 		if a.Status != http.StatusServiceUnavailable || a.Problem.Type != "/problems/upgrade-pending" || a.Header.Get("Retry-After") == "" {
-			c.T.Errorf("beside the first release: %d %v %s", a.Status, a.Header, a.Body)
+			c.T.Errorf("with a first-release node in the region: got %d %v %s, want 503 upgrade-pending with Retry-After", a.Status, a.Header, a.Body)
 		}
 	}
 }
@@ -82,7 +82,7 @@ func (c *newcomer) wantUnits(units int) {
 	c.T.Helper()
 	c.units = units
 	for i, n := range c.Nodes {
-		harness.Await(c.T, fmt.Sprintf("node %d shows her %d mugs", i, units), func() bool {
+		harness.Await(c.T, fmt.Sprintf("node %d shows %d mugs in the customer cart", i, units), func() bool {
 			return maps.Equal(n.Must("GET", c.own.Path(), "", c.as...).Quantities(), harness.Quantities{"MUG": units})
 		})
 	}

@@ -109,7 +109,7 @@ func TestUpgradeOldCart(t *testing.T) {
 		t.Helper()
 		a := at.Insist(method, c.old+path, body, "Cart-Context", seen)
 		if units += more; a.Cart.TotalQuantity != units {
-			t.Fatalf("%s %s: %d units, not %d", method, path, a.Cart.TotalQuantity, units)
+			t.Fatalf("%s %s: got %d units, want %d", method, path, a.Cart.TotalQuantity, units)
 		}
 		return a.Header.Get("Cart-Context")
 	}
@@ -118,14 +118,14 @@ func TestUpgradeOldCart(t *testing.T) {
 		for range c.Nodes {
 			seen = ask(c.nginx, "POST", "/line-items", harness.OneTee, 1)
 			if read := ask(c.nginx, "GET", "", "", 0); min(len(seen), len(read)) == 0 || max(len(seen), len(read)) >= 1<<10 {
-				t.Fatalf("contexts of %d and %d bytes", len(seen), len(read))
+				t.Fatalf("got contexts of %d and %d bytes, want between 1 and 1023", len(seen), len(read))
 			}
 			c.nginx.Insist("POST", c.fresh+"/line-items", harness.OneTee)
 		}
 		more := len(c.Row(c.old)) - len(c.Row(c.fresh))
-		t.Logf("a context of %d bytes; %d bytes more are stored than of a fresh cart", len(seen), more)
+		t.Logf("the context has %d bytes; the old cart's row is %d bytes larger than the fresh cart's", len(seen), more)
 		if more > 64<<10 {
-			t.Error("that is more than 64 KiB")
+			t.Error("want the row at most 64 KiB larger")
 		}
 	}
 	light()
@@ -147,10 +147,10 @@ func TestUpgradeOldCart(t *testing.T) {
 		for range c.Nodes[i+1:] {
 			c.Everywhere(c.old, time.Now().Add(time.Minute))
 			if context := ask(c.nginx, "POST", "/line-items", harness.OneTee, 1); rules.NamesCheckpoints(context) {
-				t.Errorf("a context that the released node would refuse: %s", context)
+				t.Errorf("got a context that the first release would reject: %s", context)
 			}
 			if a := c.nginx.Insist("GET", c.old, ""); rules.NamesCheckpoints(a.Header.Get("Cart-Context")) {
-				t.Errorf("a context that the released node would refuse: %v", a.Header)
+				t.Errorf("got a context that the first release would reject: %v", a.Header)
 			}
 		}
 		c.Node(i).Insist("POST", c.old+"/line-items", harness.OneTee, "Cart-Context", c.held)

@@ -83,12 +83,12 @@ func TestUpgradeDev(t *testing.T) {
 		args                []string
 		expect              func(harness.GuestCart, testing.TB, ...*harness.Process)
 	}{
-		{"released owner", today, old, withoutDev, harness.GuestCart.ExpectClosed},
-		{"today's owner", old, today, withoutDev, harness.GuestCart.ExpectClosed},
-		{"all have it", old, today, nil, harness.GuestCart.ExpectOpen},
+		{"first release owner", today, old, withoutDev, harness.GuestCart.ExpectClosed},
+		{"current owner", old, today, withoutDev, harness.GuestCart.ExpectClosed},
+		{"dev on all nodes", old, today, nil, harness.GuestCart.ExpectOpen},
 		{"owner of the second release", today, second, withoutDev, harness.GuestCart.ExpectClosed},
-		{"today's owner beside the second release", second, today, withoutDev, harness.GuestCart.ExpectClosed},
-		{"all have it with the second release", second, today, nil, harness.GuestCart.ExpectOpen},
+		{"current owner beside the second release", second, today, withoutDev, harness.GuestCart.ExpectClosed},
+		{"dev on all nodes with the second release", second, today, nil, harness.GuestCart.ExpectOpen},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()

@@ -77,7 +77,7 @@ func (r mixedRegion) waitsFor(outdated ...int) {
 		if slices.Contains(outdated, i) {
 			continue
 		}
-		harness.Await(r.T, fmt.Sprintf("the status of node %d waits for %v", i, names), func() bool {
+		harness.Await(r.T, fmt.Sprintf("the status of node %d lists %v as outdated", i, names), func() bool {
 			var out bytes.Buffer
 			cli.Run(r.T.Context(), []string{"status", "--admin", strings.TrimPrefix(n.Admin, "http://")}, nil, &out, &out)
 			told := n.Status().Outdated
@@ -179,7 +179,7 @@ func (r mixedRegion) wantNothingRefused() {
 	for i, n := range r.Nodes {
 		for reason, count := range n.Status().Refused.Payloads {
 			if count > 0 {
-				r.T.Errorf("node %d has refused %d payloads: %s", i, count, reason)
+				r.T.Errorf("node %d rejected %d payloads: %s", i, count, reason)
 			}
 		}
 	}
@@ -205,7 +205,7 @@ func (r mixedRegion) wrap(paths []string, outdated []int) {
 			} else if !slices.Contains(outdated, i) {
 				a := n.Must("PUT", path+variant.FutureRoute, "")
 				if a.Status != http.StatusServiceUnavailable || a.Problem.Type != "/problems/upgrade-pending" || a.Header.Get("Retry-After") == "" {
-					r.T.Fatalf("node %d, while %v are outdated: %d %v %s", i, outdated, a.Status, a.Header, a.Body)
+					r.T.Fatalf("node %d, while %v are outdated: got %d %v %s, want 503 upgrade-pending with Retry-After", i, outdated, a.Status, a.Header, a.Body)
 				}
 			}
 		}
@@ -224,7 +224,7 @@ func (r mixedRegion) wantRegister(paths []string, want string) {
 				r.T.Fatal(err)
 			}
 			if got, _ := state.Registers.Get(variant.FutureRegister); got != want || bytes.Contains(a.Body, []byte(variant.FutureValue)) {
-				r.T.Errorf("node %d saved %q for %q, and shows %s", i, got, want, a.Body)
+				r.T.Errorf("node %d saved register %q, want %q, and must not show it: %s", i, got, want, a.Body)
 			}
 		}
 	}
@@ -248,9 +248,9 @@ func (r mixedRegion) meetEncoding() (paths, refused []string) {
 		}
 		harness.Await(r.T, "the row has the future encoding", func() bool { return newer(path) })
 		a := r.Node(0).Must("POST", path+"/line-items", harness.OneTee, "Idempotency-Key", "outdated", "Cart-Durability", "database")
-		r.T.Logf("an add to a newer cart: %d %s", a.Status, a.Problem.Type)
+		r.T.Logf("add to a newer cart: %d %s", a.Status, a.Problem.Type)
 		if a.Status != http.StatusOK && a.Status != http.StatusServiceUnavailable || !newer(path) {
-			r.T.Errorf("%d %s, and the row is %q", a.Status, a.Body, r.Row(path))
+			r.T.Errorf("got %d %s and row %q, want 200 or 503 and an unchanged encoding", a.Status, a.Body, r.Row(path))
 		}
 		paths = append(paths, path)
 		if a.Status != http.StatusOK {
@@ -269,7 +269,7 @@ func (r mixedRegion) wantEncodingKept(paths, refused []string) {
 	}
 	for _, path := range paths {
 		if a := r.Everywhere(path, time.Now().Add(time.Minute)); a.Cart.TotalQuantity != 2 || !bytes.Contains(a.Body, []byte(variant.FutureNote)) {
-			r.T.Errorf("not two units and the note: %s", a.Body)
+			r.T.Errorf("want two units and the note, got %s", a.Body)
 		}
 	}
 }
@@ -288,7 +288,7 @@ func (r mixedRegion) wantSaved(program string, paths []string) {
 	alone := harness.LaunchCommand(r.T, exec.Command(program, append(harness.ServeArgs(), "--database-url", r.URL)...))
 	for path, want := range shown {
 		if got := alone.Insist("GET", path, ""); !harness.SameCart(got, want) {
-			r.T.Errorf("the database has %s, not %s", got.Body, want.Body)
+			r.T.Errorf("from the database: got %s, want %s", got.Body, want.Body)
 		}
 	}
 }

@@ -23,7 +23,7 @@ func (f *failures) Errorf(format string, args ...any) {
 func (f *failures) want(parts ...string) {
 	f.Helper()
 	if !slices.EqualFunc(f.said, parts, strings.Contains) {
-		f.TB.Errorf("it failed with %q, not with %q", f.said, parts)
+		f.TB.Errorf("got failures %q, want %q", f.said, parts)
 	}
 	f.said = nil
 }
@@ -46,7 +46,7 @@ func TestPromises(t *testing.T) {
 	s.Shows("[::1]:80: away for\n  12ms: no route (again)", s.Block("away"))
 	f.want()
 	s.Shows("[::1]:80: back for 12ms: no route (again)", s.Block("away"), "no route")
-	f.want(`does not say "no route"`, "which is not in")
+	f.want(`does not say "no route"`, "which is missing from the output")
 }
 
 func TestShell(t *testing.T) {
@@ -61,15 +61,15 @@ func TestShell(t *testing.T) {
 			return errors.New(strings.Join(args, "+"))
 		})
 		if said := o.Section("Restart").Start("systemctl").Exits(1); said != "systemctl: start+cartd\n" {
-			t.Errorf("the stand-in said %q", said)
+			t.Errorf("unexpected output of the stub: %q", said)
 		}
 		if said := o.Section("Restart").Inline("echo …").Succeeds(); said != "all is well\n" {
-			t.Errorf("the command in the text said %q", said)
+			t.Errorf("unexpected output of the inline command: %q", said)
 		}
 		o.Section("Hosts").Start("ssh").Exits(255)
 		o.Host("one", "ZONE=a b")
 		if said := o.Section("Hosts").Run("ssh"); said != "hello\nhost-one a b\n" {
-			t.Errorf("the host said %q", said)
+			t.Errorf("unexpected output of ssh: %q", said)
 		}
 	}})
 }

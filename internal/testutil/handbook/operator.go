@@ -137,7 +137,7 @@ func (j *Job) Wait() (output string, code int) {
 		case <-j.done:
 			return j.Output(), j.cmd.ProcessState.ExitCode()
 		case <-deadline:
-			j.o.tb.Fatalf("no end of\n%s\nwhich printed\n%s", j.script, j.Output())
+			j.o.tb.Fatalf("timed out waiting for script:\n%s\noutput:\n%s", j.script, j.Output())
 		}
 	}
 }
@@ -147,7 +147,7 @@ func (j *Job) Exits(want int) string {
 	j.o.tb.Helper()
 	output, code := j.Wait()
 	if code != want {
-		j.o.tb.Fatalf("exit code %d, not %d, of\n%s\nwhich printed\n%s", code, want, j.script, output)
+		j.o.tb.Fatalf("got exit code %d, want %d; script:\n%s\noutput:\n%s", code, want, j.script, output)
 	}
 	return output
 }

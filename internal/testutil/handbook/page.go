@@ -49,13 +49,13 @@ func Read(tb testing.TB, path string) *Page {
 			open.text += strings.TrimPrefix(line, indent) + "\n"
 		case h != nil:
 			if section = h[1]; p.text[section] != "" {
-				tb.Fatalf("%s:%d: a second section %q", path, i+1, section)
+				tb.Fatalf("%s:%d: duplicate section %q", path, i+1, section)
 			}
 		}
 		p.text[section] += line + "\n"
 	}
 	if open != nil {
-		tb.Fatalf("%s:%d: the block has no end", path, open.line)
+		tb.Fatalf("%s:%d: unterminated code block", path, open.line)
 	}
 	return p
 }

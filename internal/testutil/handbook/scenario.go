@@ -77,7 +77,7 @@ func (s Section) Shows(output string, messages ...string) {
 	s.Says(messages...)
 	for _, message := range messages {
 		if !Has(output, message) {
-			s.o.tb.Errorf("%s, %q prints %q, which is not in:\n%s", s.o.page.path, s.heading, message, output)
+			s.o.tb.Errorf("%s, %q quotes %q, which is missing from the output:\n%s", s.o.page.path, s.heading, message, output)
 		}
 	}
 }
@@ -123,7 +123,7 @@ func (s Section) find(part string, commands bool) block {
 		return b.section != s.heading || b.commands() != commands || !strings.Contains(b.text, part)
 	})
 	if len(found) != 1 {
-		s.o.tb.Fatalf("%s, %q has %d blocks with %q, not one", s.o.page.path, s.heading, len(found), part)
+		s.o.tb.Fatalf("%s, %q has %d blocks that contain %q, want 1", s.o.page.path, s.heading, len(found), part)
 	}
 	return found[0]
 }

@@ -92,7 +92,7 @@ func (b *Bouncer) Start(tb testing.TB) {
 		case <-ticker.C:
 		case <-deadline:
 			out, _ := os.ReadFile(b.log) // only used in the failure message
-			tb.Fatalf("pgtest: the pooler does not start: %v\n%s", err, out)
+			tb.Fatalf("pgtest: PgBouncer did not start: %v\n%s", err, out)
 		}
 	}
 }

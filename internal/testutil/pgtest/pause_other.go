@@ -9,7 +9,7 @@ import (
 
 // Pause skips the test, because pausing a server requires /proc.
 func (s *Server) Pause(tb testing.TB) []int {
-	tb.Skip("a server can be paused on Linux only")
+	tb.Skip("pausing a server requires Linux")
 	return nil
 }
 

@@ -46,7 +46,7 @@ func New(tb TB) string {
 	}
 	u, err := url.Parse(server)
 	if err != nil {
-		tb.Fatal("DATABASE_URL is no URL") // err would reveal the password
+		tb.Fatal("DATABASE_URL is not a valid URL") // err would reveal the password
 	}
 	schema := "test_" + strings.ToLower(rand.Text())
 	if err := Exec(server, "CREATE SCHEMA "+schema); err != nil {
@@ -54,7 +54,7 @@ func New(tb TB) string {
 	}
 	tb.Cleanup(func() {
 		if err := Exec(server, "DROP SCHEMA "+schema+" CASCADE"); err != nil {
-			tb.Errorf("drop the schema: %v", err)
+			tb.Errorf("cannot drop the schema: %v", err)
 		}
 	})
 	q := u.Query()

@@ -13,9 +13,9 @@ func TestExecOutlastsDeadlocks(t *testing.T) {
 		}
 	}
 	if rows, err := Count(url, "done"); rows != 1 || err != nil {
-		t.Errorf("it took effect %d times: %v", rows, err)
+		t.Errorf("got %d rows and error %v, want 1 row", rows, err)
 	}
 	if Exec(url, "SELECT 1/0") == nil {
-		t.Error("another error is not returned")
+		t.Error("Exec returned nil for a division by zero")
 	}
 }

@@ -237,7 +237,7 @@ func (s *Server) start() error {
 		}
 		if !ended || ctx.Err() != nil {
 			out, _ := os.ReadFile(s.log()) // only used in the error message
-			return fmt.Errorf("pgtest: the server does not start: %w\n%s", err, out)
+			return fmt.Errorf("pgtest: server did not start: %w\n%s", err, out)
 		}
 		// PostgreSQL exits if processes of a killed server still use its shared memory. Try again.
 	}

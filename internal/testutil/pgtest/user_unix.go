@@ -33,7 +33,7 @@ func runAs(dir string) (*syscall.SysProcAttr, error) {
 		attr.Credential = &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}
 		return attr, os.Chown(dir, int(uid), int(gid))
 	}
-	return nil, errors.New("pgtest: neither a user postgres nor a user nobody to run a server as")
+	return nil, errors.New("pgtest: cannot run a server as root, and the users postgres and nobody do not exist")
 }
 
 // User returns the credentials of a user that may run PostgreSQL, and makes that user the owner of dir. It returns nil

@@ -136,7 +136,7 @@ func TestCallerCatchesWhatBreaks(t *testing.T) {
 			t.Fatal(err)
 		}
 		if _, err := typeCheck(source, only{after}); (err != nil) != test.breaks {
-			t.Errorf("%q became %q: %v", test.from, test.to, err)
+			t.Errorf("replacing %q with %q: unexpected type check result: %v", test.from, test.to, err)
 		}
 	}
 }

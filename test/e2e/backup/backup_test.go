@@ -52,7 +52,7 @@ func TestBackupUnderLoad(t *testing.T) {
 					default:
 					}
 					if a, err := p.Call("POST", paths[(i+n*clients)%len(paths)]+"/line-items", addTee); err != nil || a.Status >= 300 {
-						t.Errorf("%d %s %v", a.Status, a.Body, err)
+						t.Errorf("add failed: %d %s %v", a.Status, a.Body, err)
 						return
 					}
 				}
@@ -71,7 +71,7 @@ func TestBackupUnderLoad(t *testing.T) {
 		for i, path := range paths {
 			got, now := restored.MustDo("GET", path, "").Cart.TotalQuantity, p.MustDo("GET", path, "").Cart.TotalQuantity
 			if got < before[i] || got > now {
-				t.Errorf("%d units are restored; %d were there when the backup began, and %d later", got, before[i], now)
+				t.Errorf("restored %d units, want between %d (before the backup) and %d (after it)", got, before[i], now)
 			}
 		}
 		restored.Kill()
@@ -105,11 +105,11 @@ func TestRestore(t *testing.T) {
 	young := p.Create(4)
 	now := p.Shown(append(old, young))
 	if now[erased] != "404" {
-		t.Fatalf("an erased cart is %s", now[erased])
+		t.Fatalf("erased cart: got %s, want 404", now[erased])
 	}
 
 	if code, _, stderr := harness.Cartd(t, "restore", "--data-dir", dir, file); code != 1 || !strings.Contains(stderr, "a node is running") {
-		t.Errorf("into a store that is in use: exit code %d, %s", code, stderr)
+		t.Errorf("restore into a store in use: exit code %d, %s", code, stderr)
 	}
 	newer := mustBackUp(t, dir)
 	p.Terminate()
@@ -138,11 +138,11 @@ func TestRestore(t *testing.T) {
 	harness.MustRestore(t, harness.RestoreCounts{Changed: 2, Damaged: 1}, "--data-dir", into, file)
 	p = harness.Start(t, into)
 	if got := p.Shown([]string{kept})[kept]; got != "404" {
-		t.Errorf("the cart that is damaged in the backup is %s", got)
+		t.Errorf("cart that is damaged in the backup: got %s, want 404", got)
 	}
 	p.WantShown(map[string]string{removed: then[removed], erased: then[erased]})
 	if after, err := os.ReadFile(file); err != nil || !bytes.Equal(before, after) {
-		t.Errorf("the backup was changed, %v", err)
+		t.Errorf("restore modified the backup (read error: %v)", err)
 	}
 }
 
@@ -249,9 +249,9 @@ func TestRestoreOfADump(t *testing.T) {
 
 	third := server.Database(t, "nothing")
 	if code, _, stderr := harness.Cartd(t, "restore", "--database-url", server.URL, third); code != 1 || !strings.Contains(stderr, "of something else, or empty") {
-		t.Errorf("of a database that is not cartd's: exit code %d, %s", code, stderr)
+		t.Errorf("restore from a database without cartd's schema: exit code %d, %s", code, stderr)
 	}
 	if err := pgtest.Exec(third, "CREATE TABLE goose_db_version ()"); err != nil {
-		t.Errorf("what was only to be read was changed: %v", err)
+		t.Errorf("restore modified its source database: %v", err)
 	}
 }

@@ -52,12 +52,12 @@ func makeNewer(t *testing.T, driver, database, path string) string {
 func wantNewer(p *harness.Process, path string) {
 	p.T.Helper()
 	if a := p.Must("GET", path, ""); a.Status != http.StatusServiceUnavailable || !strings.Contains(a.Problem.Detail, "newer release") {
-		p.T.Errorf("%d %s", a.Status, a.Body)
+		p.T.Errorf("got %d %s, want 503 for a newer cart", a.Status, a.Body)
 	}
 	if s := p.Status().Store; s.Newer != 1 || s.Damaged != 0 || !strings.Contains(string(p.Page("/metrics")), "cartd_store_newer_carts 1") {
-		p.T.Errorf("in the metrics, or here, it is not counted as newer: %+v", s)
+		p.T.Errorf("want 1 newer and 0 damaged carts in both metrics and status; status: %+v", s)
 	}
-	harness.Await(p.T, "it is logged", func() bool { return strings.Contains(p.Output(), "a stored cart is newer than this program") })
+	harness.Await(p.T, "the newer cart is logged", func() bool { return strings.Contains(p.Output(), "a stored cart is newer than this program") })
 }
 
 // wantReportedNewer runs a command, checks that it reports the cart id as newer and not as damaged, and returns its
@@ -81,7 +81,7 @@ func TestNewerRowOfACartInMemory(t *testing.T) {
 	p.MustDo("POST", path+"/line-items", addTee)
 	wantNewer(p, path)
 	if n := harness.Query(t, url, "SELECT count(*)::TEXT FROM carts JOIN fragments USING (id) WHERE state = $1", newerEncoding); n != "1" {
-		t.Errorf("%s fragments beside the newer row", n)
+		t.Errorf("got %s fragments beside the newer row, want 1", n)
 	}
 }
 
@@ -98,7 +98,7 @@ func TestNewerInBackupAndRestore(t *testing.T) {
 	wantToldNewer(t, id, 1, "restore", "--data-dir", dir, older)
 	wantToldNewer(t, id, 0, "backup", "--data-dir", dir, file)
 	if said := wantToldNewer(t, id, 1, "restore", "--data-dir", t.TempDir(), file); !strings.Contains(said, " 1 changed") {
-		t.Errorf("the other cart is not restored: %s", said)
+		t.Errorf("the other cart was not restored: %s", said)
 	}
 	wantNewer(harness.Start(t, dir), path)
 }
@@ -125,11 +125,11 @@ func TestNewerUnsavedFiles(t *testing.T) {
 	}
 	id := changes[0].ID.String()
 	if said := wantToldNewer(t, id, 1, "restore", "--data-dir", t.TempDir(), byChange); !strings.Contains(said, "1 changes") {
-		t.Errorf("the other change is not restored: %s", said)
+		t.Errorf("the other change was not restored: %s", said)
 	}
 	n := harness.NewClusterWith(t, key, 1, pgtest.New(t), "--data-dir", dir).Node(0)
 	n.Terminate()
 	if left, err := filepath.Glob(spill.Part(name + "*")); err != nil || len(left) != 2 || !strings.Contains(n.Output(), id) {
-		t.Errorf("left: %v, %v; the log: %s", left, err, n.Output())
+		t.Errorf("want 2 remaining files and the cart's id in the log; got %v, %v; log: %s", left, err, n.Output())
 	}
 }

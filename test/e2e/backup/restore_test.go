@@ -28,7 +28,7 @@ func wantOwn(p *harness.Process, customer string, units int64) string {
 	p.T.Helper()
 	a := p.AsCustomer(customer, 200, "GET", harness.OwnCart, "")
 	if a.Cart.TotalQuantity != units {
-		p.T.Errorf("%s has %d units, not %d", customer, a.Cart.TotalQuantity, units)
+		p.T.Errorf("%s has %d units, want %d", customer, a.Cart.TotalQuantity, units)
 	}
 	return "/v1/carts/" + a.Cart.ID
 }
@@ -82,19 +82,19 @@ func TestRestoreUnderAnotherCustomerKey(t *testing.T) {
 		}
 	}
 	if now := wantOwn(p, "anna", 432); now != hers {
-		t.Errorf("her cart was %s, and is %s", hers, now)
+		t.Errorf("the customer's cart moved from %s to %s", hers, now)
 	}
 	for _, path := range []string{interim, guest} {
 		if a := p.Must("GET", path, ""); a.Status != 410 || !strings.Contains(string(a.Body), filepath.Base(hers)) {
-			t.Errorf("%s does not lead to her cart: %s", path, a.Body)
+			t.Errorf("%s does not point to the customer's cart: %s", path, a.Body)
 		}
 	}
 	p.AsCustomer("anna", 410, "GET", interim, "")
 	if body := string(p.MustDo("GET", sale, "").Body); !strings.Contains(body, "completed") || strings.Contains(body, "erased later") {
-		t.Errorf("the sale to a customer who was erased: %s", body)
+		t.Errorf("want a completed sale without the erased customer's id, got %s", body)
 	}
 	p.MustDo("POST", paying+"/complete", "{}")
-	harness.Await(t, "what was paid leaves her cart", func() bool { return p.AsCustomer("newcomer", 200, "GET", harness.OwnCart, "").Cart.TotalQuantity == 0 })
+	harness.Await(t, "the sold lines are cleared", func() bool { return p.AsCustomer("newcomer", 200, "GET", harness.OwnCart, "").Cart.TotalQuantity == 0 })
 	p.MustDo("DELETE", "/v1/customers/anna", "")
 	for _, path := range []string{interim, guest, erasedGuest} {
 		harness.Await(t, path+" is erased", func() bool { return p.Must("GET", path, "").Status == 404 })
@@ -112,7 +112,7 @@ func TestRestoreKeepsAKeyThatAloneHasMadeCarts(t *testing.T) {
 	keyOf := func(dir string) string { return filetest.Content(t, keyfile.OwnCustomerKey(dir)) }
 	for dir, want := range map[string]string{unused: keyOf(other), used: keyOf(used)} {
 		if restoreWith(t, "--data-dir", dir, mustBackUp(t, other)); keyOf(dir) != want {
-			t.Errorf("the wrong key stays; the store's had made carts: %v", dir == used)
+			t.Errorf("restore kept the wrong customer key (store's key had created carts: %v)", dir == used)
 		}
 	}
 }
@@ -124,12 +124,12 @@ func TestShopMovesWithCustomersAndSales(t *testing.T) {
 	hers, sale := p.AddToOwn("anna", 2), p.SellAll(p.Create(1))
 	file := mustBackUp(t, dir)
 	if said := restoreWith(t, "--database-url", url, file); !strings.Contains(said, "the nodes need the backup's customer key") {
-		t.Errorf("nothing is said of the key:\n%s", said)
+		t.Errorf("restore does not mention the customer key:\n%s", said)
 	}
 	restoreWith(t, "--database-url", url, "--customer-key-file", key, file)
 	p = harness.Start(t, t.TempDir(), "--database-url", url, "--customer-key-file", key)
 	if now := wantOwn(p, "anna", 2); now != hers {
-		t.Errorf("her cart was %s, and is %s", hers, now)
+		t.Errorf("the customer's cart moved from %s to %s", hers, now)
 	}
 	p.MustDo("GET", sale, "")
 

@@ -30,7 +30,7 @@ import (
 func TestAllStopWithoutDatabase(t *testing.T) {
 	t.Parallel()
 	harness.Build(t)
-	for name, patience := range map[string]bool{"in peace": true, "in a hurry": false} {
+	for name, patience := range map[string]bool{"graceful": true, "killed while draining": false} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()
@@ -45,13 +45,13 @@ func TestAllStopWithoutDatabase(t *testing.T) {
 				t.Helper()
 				a := c.Node(len(units)%3).Must("POST", path+"/line-items", `{"sku":"TEE-RED"}`)
 				if a.Status != http.StatusOK {
-					t.Fatalf("%d %s", a.Status, a.Body)
+					t.Fatalf("got %d %s, want 200", a.Status, a.Body)
 				}
 				units[path]++
 			}
 			old := c.Node(0).Create(1)
 			units[old] = 1
-			harness.Await(t, "it is saved, and in memory everywhere", func() bool {
+			harness.Await(t, "the cart is saved and resident on every node", func() bool {
 				for _, n := range c.Nodes {
 					if n.Must("GET", old, "").Status != http.StatusOK || n.Status().Carts.Unsaved > 0 {
 						return false
@@ -72,7 +72,7 @@ func TestAllStopWithoutDatabase(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			harness.Await(t, "all have written a file", func() bool {
+			harness.Await(t, "every node has written a spill file", func() bool {
 				for _, n := range c.Nodes {
 					found, err := filepath.Glob(filepath.Join(dir, node.UnsavedPrefix+"*"+n.StartID+"-?"))
 					if err != nil || len(found) == 0 {
@@ -96,16 +96,16 @@ func TestAllStopWithoutDatabase(t *testing.T) {
 			}
 			for path := range units {
 				if path != old { // this cart needs its snapshot from the database
-					harness.Await(t, "a cart that the database lacks is there", func() bool { return wants(next.Node(0), path) })
+					harness.Await(t, "an unsaved cart is readable", func() bool { return wants(next.Node(0), path) })
 				}
 			}
 			server.Restart(t)
 			for _, n := range next.Nodes {
 				for path := range units {
-					harness.Await(t, "all is there", func() bool { return wants(n, path) })
+					harness.Await(t, "every cart is readable", func() bool { return wants(n, path) })
 				}
 			}
-			harness.Await(t, "no file is left", func() bool {
+			harness.Await(t, "all spill files are removed", func() bool {
 				left, err := unsavedIn(dir)
 				return err == nil && len(left) == 0
 			})
@@ -115,7 +115,7 @@ func TestAllStopWithoutDatabase(t *testing.T) {
 			fresh := harness.StartOn(t, "--database-url", server.URL)
 			for path, want := range units {
 				if a := fresh.Must("GET", path, ""); a.Status != http.StatusOK || a.Cart.TotalQuantity != want {
-					t.Errorf("the database has %d %s, not %d units", a.Status, a.Body, want)
+					t.Errorf("from the database: got %d %s, want %d units", a.Status, a.Body, want)
 				}
 			}
 		})
@@ -174,7 +174,7 @@ func TestRestoreUnsaved(t *testing.T) {
 		t.Fatal(err)
 	}
 	if code, _, stderr := harness.Cartd(t, "restore", "--data-dir", into, file); code != 1 || !strings.Contains(stderr, "damaged") {
-		t.Errorf("a file that is cut off: exit code %d: %s", code, stderr)
+		t.Errorf("restore of a truncated file: exit code %d: %s", code, stderr)
 	}
 }
 
@@ -242,17 +242,17 @@ func TestTakeUp(t *testing.T) {
 	}
 	for i, want := range []int{http.StatusOK, http.StatusOK, http.StatusOK, http.StatusNotFound, http.StatusNotFound} {
 		if got := shown(i); got != want {
-			t.Errorf("cart %d: %d, not %d", i, got, want)
+			t.Errorf("cart %d: got status %d, want %d", i, got, want)
 		}
 	}
-	harness.Await(t, "nobody was", func() bool { return shown(4) == http.StatusOK })
-	harness.Await(t, "what was taken up is saved, and the others are left", func() bool {
+	harness.Await(t, "the abandoned partial file is loaded", func() bool { return shown(4) == http.StatusOK })
+	harness.Await(t, "only the truncated file and the other region's file remain", func() bool {
 		left, err := unsavedIn(dir)
 		return err == nil && len(left) == 2
 	})
 	damaged, err := filepath.Glob(filepath.Join(dir, of("local")+"*"))
 	if err != nil || len(damaged) != 1 || shown(3) != http.StatusNotFound {
-		t.Errorf("%v, %v", damaged, err)
+		t.Errorf("want one truncated file left and the other region's cart unknown; got files %v, %v", damaged, err)
 	}
 }
 
@@ -268,7 +268,7 @@ func TestStopLeavesNothing(t *testing.T) {
 		t.Errorf("exit code %d", code)
 	}
 	if left, err := unsavedIn(dir); err != nil || len(left) > 0 {
-		t.Errorf("%v is left, %v", left, err)
+		t.Errorf("got leftover files %v, error %v", left, err)
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 	"cartd/test/internal/harness"
 )
 
-var ledgerFull = flag.Bool("ledger.full", false, "crash at every statement of a sale, keep the ledger away for 30 s, and wait out a lease")
+var ledgerFull = flag.Bool("ledger.full", false, "crash at every statement of a sale, keep the ledger down for 30 s, and wait for webhook leases to expire")
 
 // cartdWebhooks runs "cartd webhooks" with args and storeArgs, and returns its standard output.
 func cartdWebhooks(t testing.TB, where []string, args ...string) string {

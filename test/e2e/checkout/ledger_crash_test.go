@@ -44,7 +44,7 @@ func TestCheckoutCrashes(t *testing.T) {
 				committed = c.try(step, point)
 			}
 		}
-		t.Logf("%d crashes; the cart was right %v after a restart at the latest", c.crashes, c.slowest.Round(time.Millisecond))
+		t.Logf("%d crashes; slowest recovery of a cart: %v", c.crashes, c.slowest.Round(time.Millisecond))
 	})
 }
 
@@ -91,7 +91,7 @@ func (c *crashingNode) try(step saleStep, point int) (committed bool) {
 	c.want(u, state, what)
 	c.crashes, c.slowest = c.crashes+1, max(c.slowest, time.Since(began))
 	c.Pay(u)
-	c.want(u, "completed", what+", and a retry")
+	c.want(u, "completed", what+" and a retry")
 	return committed
 }
 
@@ -117,7 +117,7 @@ func (c *crashingNode) want(u harness.Purchase, state, when string) {
 	want := map[string]struct{ events, units int }{"": {0, 3}, "open": {1, 3}, "completed": {2, 1}}[state]
 	got, events := c.CheckoutStates(u), strings.Count(cartdWebhooks(c.t, c.where, "list", "--json"), u.Cart)
 	if got != state || events != want.events {
-		c.t.Fatalf("%s: the checkouts are %q with %d events, not %q with %d", when, got, events, state, want.events)
+		c.t.Fatalf("%s: got checkouts %q with %d events, want %q with %d", when, got, events, state, want.events)
 	}
 	c.AwaitUnits(u, want.units)
 }

@@ -37,26 +37,26 @@ func TestLedgerGone(t *testing.T) {
 		from, since := n.Load(), time.Now()
 		harness.Await(t, what, func() bool { return t.Failed() || n.Load() >= from+4 && time.Since(since) >= atLeast })
 	}
-	grows("something is sold", &r.sold, 0)
+	grows("checkouts are completed", &r.sold, 0)
 	ledger.Pause(t)
-	grows("checkouts are refused", &r.refused, away/2)
+	grows("checkouts are rejected", &r.refused, away/2)
 	ledger.Resume(t)
 	ledger.Kill(t)
 	late := c.Launch()
-	harness.Await(t, "a node that starts meanwhile is ready", func() bool { return late.ReadyStatus() == http.StatusOK })
-	grows("checkouts are refused", &r.refused, away/2)
+	harness.Await(t, "a node started during the outage is ready", func() bool { return late.ReadyStatus() == http.StatusOK })
+	grows("checkouts are rejected", &r.refused, away/2)
 	ledger.Restart(t)
-	grows("checkouts go on", &r.sold, 0)
+	grows("checkouts are completed again", &r.sold, 0)
 	stop()
 	shoppers.Wait()
 
 	for _, b := range r.buyers {
 		if states := late.CheckoutStates(b.Purchase); states != "completed" {
-			t.Errorf("the checkouts of cart %s are %q", b.Cart, states)
+			t.Errorf("cart %s: got checkouts %q, want one completed", b.Cart, states)
 		}
 		late.AwaitUnits(b.Purchase, b.added)
 	}
-	t.Logf("%d sales, %d refusals, and an add before each request", r.sold.Load(), r.refused.Load())
+	t.Logf("%d sales and %d rejections, with an add before each request", r.sold.Load(), r.refused.Load())
 }
 
 // buyerLoad is a workload of shoppers that retry each checkout until it is completed.
@@ -128,7 +128,7 @@ func TestLedgerFailsOver(t *testing.T) {
 	standby.Restart(t)
 	standby.Promote(t)
 	if a := harness.Expect(t, http.StatusConflict, c.Node(1).Process, "POST", harness.CompletionPath(secondTab), "{}"); !bytes.Contains(a.Body, []byte(sold)) {
-		t.Errorf("not sold by %s: %s", sold, a.Body)
+		t.Errorf("the conflict does not name checkout %s: %s", sold, a.Body)
 	}
 	c.Node(1).AwaitUnits(u, 1)
 }

@@ -48,7 +48,7 @@ func wantIncomplete(t *testing.T, p *harness.Process, paid string) {
 	harness.Await(t, "status shows the loss", func() bool {
 		incomplete := p.Status().Checkout.Incomplete != ""
 		if a := p.Must("POST", paid+"/complete", "{}"); a.Status != http.StatusServiceUnavailable {
-			t.Fatalf("a lost checkout gets %d %s", a.Status, a.Body)
+			t.Fatalf("lost checkout: got %d %s, want 503", a.Status, a.Body)
 		}
 		return incomplete
 	})
@@ -88,7 +88,7 @@ func TestMovingTheLedger(t *testing.T) {
 		p = harness.StartOn(t, moved...)
 		wantIncomplete(t, p, paid)
 		if out := mustCartd(t, slices.Concat([]string{"restore", source}, moved)...); !strings.Contains(out, " 1 checkouts are joined") {
-			t.Errorf("restore prints %q", out)
+			t.Errorf("unexpected output of restore: %q", out)
 		}
 		p.MustDo("POST", paid+"/complete", "{}")
 		awaitStatusCode(p, "GET", unknownCheckout, "", http.StatusNotFound)
@@ -134,7 +134,7 @@ func TestOldCartsWithAnIntactLedger(t *testing.T) {
 			p = harness.Start(t, dir)
 			harness.Await(t, "the sold lines are cleared", func() bool { return p.MustDo("GET", bought, "").Cart.TotalQuantity == 0 })
 			if got := p.MustDo("GET", unsold, "").Cart.TotalQuantity; got != 3 {
-				t.Errorf("an unsold cart has %d units", got)
+				t.Errorf("unsold cart: got %d units, want 3", got)
 			}
 			p.MustDo("GET", sale, "")
 			p.MustDo("POST", paid+"/complete", "{}")

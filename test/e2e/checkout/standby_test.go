@@ -39,7 +39,7 @@ func TestNoAcknowledgementWithoutTheSynchronousStandby(t *testing.T) {
 		t.Helper()
 		for _, a := range []harness.Response{add(p), complete(p)} {
 			if a.Status != http.StatusServiceUnavailable {
-				t.Errorf("without the standby: %d %s", a.Status, a.Body)
+				t.Errorf("without the standby: got %d %s, want 503", a.Status, a.Body)
 			}
 		}
 	}
@@ -53,9 +53,9 @@ func TestNoAcknowledgementWithoutTheSynchronousStandby(t *testing.T) {
 
 	standby.Restart(t)
 	for _, p := range []*harness.Process{second, first} {
-		harness.Await(t, "both are acknowledged", func() bool { return add(p).Status == http.StatusOK && complete(p).Status == http.StatusOK })
+		harness.Await(t, "the add and the completion are acknowledged", func() bool { return add(p).Status == http.StatusOK && complete(p).Status == http.StatusOK })
 		if got := add(p); got.Cart.TotalQuantity != 2 || got.Header.Get("Cart-Durability") != "database" {
-			t.Errorf("the write has reached %q: %s", got.Header.Get("Cart-Durability"), got.Body)
+			t.Errorf("got durability %q and cart %s, want database and 2 units", got.Header.Get("Cart-Durability"), got.Body)
 		}
 	}
 }

@@ -69,7 +69,7 @@ func TestRoleThatMayMakeNoLedger(t *testing.T) {
 	p.MustDo("GET", "/v1/customers/anna", "")
 	p.MustDo("DELETE", "/v1/customers/anna", "")
 	if code, stdout, _ := harness.Cartd(t, "status", "--admin", strings.TrimPrefix(p.Admin, "http://")); code != 0 {
-		t.Errorf("a rolling upgrade would wait for ever:\n%s", stdout)
+		t.Errorf("cartd status fails, which would block a rolling upgrade:\n%s", stdout)
 	}
 	asOwner("")
 	p.SellAll(p.Create(1))
@@ -84,7 +84,7 @@ func TestLedgersAreCompared(t *testing.T) {
 	for _, m := range []*harness.Member{first, other} {
 		m.AwaitCheck("ledger", "the ledgers differ")
 		if m.WantNoSale(); !strings.Contains(m.Logs.String(), "the ledgers differ") {
-			t.Errorf("the log does not say why:\n%s", m.Logs)
+			t.Errorf("the log does not report the ledger mismatch:\n%s", m.Logs)
 		}
 	}
 	other.Halt()
@@ -94,8 +94,8 @@ func TestLedgersAreCompared(t *testing.T) {
 func TestDamagedLedgerStopsNoCarts(t *testing.T) {
 	t.Parallel()
 	for name, damage := range map[string]func([]byte) []byte{
-		"no database": func([]byte) []byte { return bytes.Repeat([]byte("rubbish "), 1024) },
-		"cut short":   func(b []byte) []byte { return b[:len(b)/2] },
+		"garbage":   func([]byte) []byte { return bytes.Repeat([]byte("rubbish "), 1024) },
+		"truncated": func(b []byte) []byte { return b[:len(b)/2] },
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
@@ -114,13 +114,13 @@ func TestDamagedLedgerStopsNoCarts(t *testing.T) {
 			p.AwaitCheck("ledger", file)
 			p.AwaitStatus(t, "cannot be opened, and nothing is sold: "+file)
 			if a := p.Must("DELETE", "/v1/customers/anna", ""); a.Status != http.StatusServiceUnavailable {
-				t.Errorf("an erasure that cannot reach her checkouts gets %d %s", a.Status, a.Body)
+				t.Errorf("erasure without the ledger: got %d %s, want 503", a.Status, a.Body)
 			}
 			if code := p.Terminate(); code != 0 || !strings.Contains(p.Output(), "the ledger cannot be opened") {
-				t.Errorf("exit code %d, after\n%s", code, p.Output())
+				t.Errorf("exit code %d; log:\n%s", code, p.Output())
 			}
 			if left, err := os.ReadFile(file); err != nil || !bytes.Equal(left, damage(whole)) {
-				t.Errorf("the file was not left alone: %v", err)
+				t.Errorf("the damaged file was modified (read error: %v)", err)
 			}
 		})
 	}

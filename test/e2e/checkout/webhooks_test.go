@@ -42,28 +42,28 @@ func TestWebhooksOutliveTheirSender(t *testing.T) {
 		first := p.Pay(p.NewPurchase())
 		harness.Await(t, "the receiver hangs", func() bool { return hanging.Load() >= 2 })
 		second := p.Pay(p.NewPurchase())
-		harness.Await(t, "all are under way", func() bool { return hanging.Load() >= 4 })
+		harness.Await(t, "all four webhooks are in flight", func() bool { return hanging.Load() >= 4 })
 		p.Kill()
 
 		ids := []string{"checkout_opened_" + first, "checkout_completed_" + first, "checkout_opened_" + second, "checkout_completed_" + second}
 		resend := append([]string{"resend"}, ids...)
 		if list := cartdWebhooks(t, where, "list"); strings.Count(list, "checkout_") != len(ids) {
-			t.Errorf("after the kill:\n%s", list)
+			t.Errorf("want four webhooks in the outbox after the kill:\n%s", list)
 		}
 		if !*ledgerFull {
 			cartdWebhooks(t, where, resend...) // releases the dead node's leases
 		}
 		status.Store(http.StatusBadGateway)
 		p = harness.StartOn(t, args...)
-		harness.Await(t, "all are sent again, and fail", func() bool { return strings.Count(cartdWebhooks(t, where, "list"), "status 502") == len(ids) })
+		harness.Await(t, "all webhooks are resent and fail", func() bool { return strings.Count(cartdWebhooks(t, where, "list"), "status 502") == len(ids) })
 		cartdWebhooks(t, where, "discard", ids[0])
 		if said := cartdWebhooks(t, where, "discard", "--all", "--type", "checkout.opened"); said != "webhooks discarded: 1\n" {
-			t.Errorf("discard --all prints %q", said)
+			t.Errorf("unexpected output of discard --all: %q", said)
 		}
 		status.Store(http.StatusNoContent)
 		cartdWebhooks(t, where, "resend", ids[0], ids[2])
 		cartdWebhooks(t, where, "resend", "--all")
-		harness.Await(t, "all are delivered", func() bool { return cartdWebhooks(t, where, "list", "--json") == "" })
+		harness.Await(t, "all webhooks are delivered", func() bool { return cartdWebhooks(t, where, "list", "--json") == "" })
 
 		var last struct {
 			Type string
@@ -71,12 +71,12 @@ func TestWebhooksOutliveTheirSender(t *testing.T) {
 		}
 		for _, id := range ids {
 			if body, ok := taken.Load(id); !ok || json.Unmarshal(body.([]byte), &last) != nil {
-				t.Fatalf("%s: %s", id, body)
+				t.Fatalf("webhook %s is missing or malformed: %s", id, body)
 			}
 		}
 		want := bytes.TrimSpace(harness.Expect(t, http.StatusOK, p, "GET", "/v1/checkouts/"+second, "").Body)
 		if last.Type != "checkout.completed" || !bytes.Equal(last.Data, want) {
-			t.Errorf("%s with\n%s, not\n%s", last.Type, last.Data, want)
+			t.Errorf("got %s with\n%s\nwant checkout.completed with\n%s", last.Type, last.Data, want)
 		}
 		for _, args := range []string{"discard", "discard --all x", "discard --given-up x", "resend --all --type nonsense"} {
 			if code, _, stderr := harness.CartdWithInput(t, "", append(strings.Fields("webhooks "+args), where...)...); code != 2 {
@@ -84,7 +84,7 @@ func TestWebhooksOutliveTheirSender(t *testing.T) {
 			}
 		}
 		if code, _, stderr := harness.CartdWithInput(t, "", append([]string{"webhooks", "resend", "x"}, where...)...); code != 1 || !strings.Contains(stderr, "no such event: x") {
-			t.Errorf("an unknown id: exit code %d: %s", code, stderr)
+			t.Errorf("resend of an unknown id: exit code %d: %s", code, stderr)
 		}
 	})
 }

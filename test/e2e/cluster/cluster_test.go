@@ -40,44 +40,44 @@ func TestCluster(t *testing.T) {
 			return z.Acknowledged >= before.Acknowledged+operations && z.Reads >= before.Reads+reads && time.Since(began) >= least
 		})
 		z := r.Totals()
-		t.Logf("%s: %d in %.1f s; so far %v", what, z.Acknowledged-before.Acknowledged, time.Since(began).Seconds(), z)
+		t.Logf("%s: %d writes in %.1f s; totals: %v", what, z.Acknowledged-before.Acknowledged, time.Since(began).Seconds(), z)
 	}
 
-	more("writes and reads at three nodes", 500, 100, 0)
+	more("three nodes serve the workload", 500, 100, 0)
 	c.Node(1).Kill()
-	more("at two, one was killed", 500, 100, 0)
+	more("two nodes serve after a kill", 500, 100, 0)
 	c.Replace(1)
-	more("one was replaced", 500, 100, 0)
+	more("the replacement node serves", 500, 100, 0)
 
 	server.Kill(t)
 	before := r.Totals().ByPeers
-	more("the database was killed", 500, 100, 3*time.Second)
+	more("the nodes serve without the database", 500, 100, 3*time.Second)
 	c.Node(0).Kill()
-	more("and one of the three nodes", 500, 100, 0)
+	more("two nodes serve without the database", 500, 100, 0)
 	c.Replace(0)
-	more("the node was replaced", 300, 60, 0)
+	more("a replacement node serves without the database", 300, 60, 0)
 	if n := r.Totals().ByPeers - before; n < 500 {
-		t.Errorf("without the database nodes took %d writes", n)
+		t.Errorf("peers acknowledged %d writes during the outage, want at least 500", n)
 	}
 	if z := c.Node(1).Status(); z.Store.Reachable {
-		t.Errorf("a node does not tell that the database is away: %+v", z.Store)
+		t.Errorf("status reports the killed database as reachable: %+v", z.Store)
 	}
 	server.Restart(t)
-	more("the database is back", 500, 100, 0)
+	more("the nodes serve with the restarted database", 500, 100, 0)
 
 	stopped := c.Node(2)
 	if code := stopped.Terminate(); code != 0 {
 		t.Errorf("exit code %d:\n%s", code, stopped.Output())
 	}
-	more("at two, one was stopped", 300, 60, 0)
+	more("two nodes serve after a graceful stop", 300, 60, 0)
 	c.Replace(2)
-	more("and replaced", 300, 60, 0)
+	more("the stopped node's replacement serves", 300, 60, 0)
 
 	r.Stop()
 	within, cancel := context.WithTimeout(t.Context(), time.Minute) // generous; the actual duration is logged
 	defer cancel()
 	verdict, totals := r.Audit(within), r.Totals()
-	t.Logf("%v; in all: %v", verdict, totals)
+	t.Logf("%v; totals: %v", verdict, totals)
 	for _, finding := range verdict.Findings {
 		t.Error(finding)
 	}
@@ -85,7 +85,7 @@ func TestCluster(t *testing.T) {
 		t.Error(verdict)
 	}
 	if n := totals.Retries["timeout"]; n > 0 {
-		t.Errorf("%d requests had no answer for %v", n, checker.DefaultTimeout)
+		t.Errorf("%d requests timed out after %v", n, checker.DefaultTimeout)
 	}
 	last := make(map[string]harness.Response)
 	for _, path := range r.Carts() {
@@ -100,13 +100,13 @@ func TestCluster(t *testing.T) {
 	}
 	for i, n := range c.Nodes {
 		if code := n.ExitCode(); code != 0 {
-			t.Errorf("node %d stopped with %d:\n%s", i, code, n.Output())
+			t.Errorf("node %d exited with code %d:\n%s", i, code, n.Output())
 		}
 	}
 	fresh := harness.StartOn(t, "--database-url", server.URL)
 	for path, a := range last {
 		if got := fresh.Must("GET", path, ""); !harness.SameCart(got, a) {
-			t.Errorf("the database has %d %s %s, not %s %s", got.Status, got.Header.Get("ETag"), got.Body, a.Header.Get("ETag"), a.Body)
+			t.Errorf("from the database: got %d %s %s, want %s %s", got.Status, got.Header.Get("ETag"), got.Body, a.Header.Get("ETag"), a.Body)
 		}
 	}
 	if t.Failed() {
@@ -134,12 +134,12 @@ func TestClusterNotDurable(t *testing.T) {
 	refused := func(what string, a harness.Response, took, most time.Duration) {
 		t.Helper()
 		if a.Status != http.StatusServiceUnavailable || a.Problem.Type != "/problems/not-durable" || a.Header.Get("Retry-After") == "" {
-			t.Errorf("%s: %d %v %s, not 503 not-durable with Retry-After", what, a.Status, a.Header, a.Body)
+			t.Errorf("%s: got %d %v %s, want 503 not-durable with Retry-After", what, a.Status, a.Header, a.Body)
 		}
 		if took > most {
-			t.Errorf("%s: refused after %v", what, took)
+			t.Errorf("%s: rejected too late, after %v", what, took)
 		}
-		t.Logf("%s: refused after %v: %s", what, took.Round(time.Millisecond), a.Problem.Detail)
+		t.Logf("%s: rejected after %v: %s", what, took.Round(time.Millisecond), a.Problem.Detail)
 	}
 	// retryAll retries each rejected write at every node, and checks that it counts once. The database must be back.
 	counted := func(keys []string) {
@@ -154,7 +154,7 @@ func TestClusterNotDurable(t *testing.T) {
 		}
 		units += int64(len(keys))
 		if a := c.Everywhere(path, time.Now().Add(5*time.Second)); a.Cart.TotalQuantity != units {
-			t.Errorf("%d units, not %d: %s", a.Cart.TotalQuantity, units, a.Body)
+			t.Errorf("got %d units, want %d: %s", a.Cart.TotalQuantity, units, a.Body)
 		}
 	}
 
@@ -174,17 +174,17 @@ func TestClusterNotDurable(t *testing.T) {
 	}{{"gone", gone, back}, {"hanging", hangs, goesOn}} {
 		var keys []string
 		for i := range c.Nodes {
-			harness.Await(t, "the node has the database", func() bool { return c.Node(i).Status().Store.Reachable })
+			harness.Await(t, "the node reaches the database", func() bool { return c.Node(i).Status().Store.Reachable })
 		}
 		test.fails()
 		for i := range c.Nodes {
 			keys = append(keys, fmt.Sprint("database-", test.what, i))
 			a, took := add(i, keys[i], "Cart-Durability", "database")
-			refused("the database asked for, "+test.what, a, took, inTime)
+			refused("database durability with the database "+test.what, a, took, inTime)
 		}
 		for i := range c.Nodes {
 			if a, took := add(i, fmt.Sprint("peers-", test.what, i)); a.Status != http.StatusOK || !strings.HasPrefix(a.Header.Get("Cart-Durability"), "peers=") {
-				t.Errorf("the database not asked for: %d %s after %v", a.Status, a.Body, took)
+				t.Errorf("default durability: got %d %s after %v, want 200 acknowledged by peers", a.Status, a.Body, took)
 			}
 			units++
 		}
@@ -200,14 +200,14 @@ func TestClusterNotDurable(t *testing.T) {
 		fails, back func()
 	}{{"hanging", hangs, goesOn}, {"gone", gone, back}} {
 		var keys []string
-		harness.Await(t, "the node has the database", func() bool { return c.Node(0).ReadyStatus() == http.StatusOK })
+		harness.Await(t, "the node reaches the database", func() bool { return c.Node(0).ReadyStatus() == http.StatusOK })
 		test.fails()
 		for i := range 3 {
 			keys = append(keys, fmt.Sprint("nobody-", test.what, i))
 			a, took := add(0, keys[i])
-			refused("one node of three, the database "+test.what, a, took, atOnce)
+			refused("last surviving node with the database "+test.what, a, took, atOnce)
 			if a := c.Node(0).Must("GET", path, ""); a.Status != http.StatusOK || a.Cart.TotalQuantity != units {
-				t.Errorf("%d %s: it shows what is not durable", a.Status, a.Body)
+				t.Errorf("got %d %s, want only the durable units", a.Status, a.Body)
 			}
 		}
 		test.back()

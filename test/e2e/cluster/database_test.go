@@ -48,7 +48,7 @@ func TestDatabaseIsWatched(t *testing.T) {
 		t.Helper()
 		a := p.Must("GET", path, "")
 		if found := findsThat(p, "was emptied"); a.Status != status || found != (status == http.StatusServiceUnavailable) {
-			t.Fatalf("got %d %s, want %d; found emptied: %v", a.Status, a.Body, status, found)
+			t.Fatalf("got %d %s, want %d; reported as emptied: %v", a.Status, a.Body, status, found)
 		}
 	}
 	path, unknown := p.Create(1), "/v1/carts/"+cart.NewID().String()
@@ -73,15 +73,15 @@ func TestDatabaseIsWatched(t *testing.T) {
 	want(path, http.StatusOK)
 
 	execute(url, "TRUNCATE carts")
-	harness.Await(t, "it is noticed without a request", func() bool { return findsThat(p, "was emptied") })
+	harness.Await(t, "the node notices the emptied database without a request", func() bool { return findsThat(p, "was emptied") })
 	command("accepted as it is", "database", "accept")
 	want(unknown, http.StatusNotFound)
 
 	execute(server.URL, "ALTER DATABASE shop ALLOW_CONNECTIONS false")
 	execute(server.URL, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = 'shop'")
-	harness.Await(t, "it is away", func() bool { return findsThat(p, "away for") && findsThat(p, "not currently accepting connections") })
+	harness.Await(t, "the node reports the database as unreachable", func() bool { return findsThat(p, "away for") && findsThat(p, "not currently accepting connections") })
 	execute(server.URL, "ALTER DATABASE shop ALLOW_CONNECTIONS true")
-	harness.Await(t, "it is back", func() bool { return p.Status().Store.Reachable })
+	harness.Await(t, "the node reaches the database again", func() bool { return p.Status().Store.Reachable })
 }
 
 func TestNodeThatIsBackEndsUnderReplication(t *testing.T) {
@@ -96,7 +96,7 @@ func TestNodeThatIsBackEndsUnderReplication(t *testing.T) {
 	harness.Await(t, "the cart is under-replicated", func() bool { return findsThat(p.Process, "live nodes are known to hold") })
 	c.Replace(2)
 	for i := range 3 {
-		harness.Await(t, "the loss is made good", func() bool {
+		harness.Await(t, "the cart is fully replicated again", func() bool {
 			return !findsThat(c.Node(i).Process, "live nodes are known to hold") && !findsThat(c.Node(i).Process, "needs sync")
 		})
 	}
@@ -122,7 +122,7 @@ func TestForeignDataDirectory(t *testing.T) {
 		}
 		p.Terminate()
 		if a := live.Must("GET", "/v1/carts/"+cart.NewID().String(), ""); a.Status != http.StatusNotFound {
-			t.Fatalf("an unknown cart at the other node: %d %s", a.Status, a.Body)
+			t.Fatalf("unknown cart at the other node: got %d %s, want 404", a.Status, a.Body)
 		}
 	}
 	harness.NoError(t, os.Remove(file))

@@ -141,7 +141,7 @@ func TestDiscovery(t *testing.T) {
 	for _, host := range []string{"127.0.1.1", "127.0.1.2", "127.0.1.3"} { // Linux routes all of 127.0.0.0/8 to loopback
 		l, err := net.Listen("tcp", net.JoinHostPort(host, port))
 		if err != nil {
-			t.Skipf("no address for each node on this machine: %v", err)
+			t.Skipf("cannot listen on a separate loopback address per node: %v", err)
 		}
 		l.Close()
 		key := strings.TrimSpace(harness.Keygen(t))
@@ -161,10 +161,10 @@ func TestDiscovery(t *testing.T) {
 		service.pods[netip.MustParseAddr(host)] = m
 		service.mu.Unlock()
 	}
-	harness.Await(t, "each node has looked for others twice", func() bool { return service.looked() >= 2*len(pods) })
+	harness.Await(t, "each node has looked up the name twice", func() bool { return service.looked() >= 2*len(pods) })
 	for _, m := range pods {
 		if m.ReadyStatus() == http.StatusOK || m.Region().Core().Peers() > 0 {
-			t.Errorf("a node found others that no name leads to: %s", m.Get("/readyz"))
+			t.Errorf("a node is ready or has peers before DNS lists any: %s", m.Get("/readyz"))
 		}
 	}
 	service.mu.Lock()

@@ -37,17 +37,17 @@ func testDrain(t *testing.T, args ...string) {
 		t.Fatal(err)
 	}
 	ready := func() int { return leaver.Must("GET", "/readyz", "").Status }
-	harness.Await(t, "the public listener says that the node is not ready", func() bool { return ready() == http.StatusServiceUnavailable })
+	harness.Await(t, "/readyz fails on the public listener", func() bool { return ready() == http.StatusServiceUnavailable })
 	if got := leaver.ReadyStatus(); got != http.StatusServiceUnavailable {
-		t.Errorf("the operators' listener says %d", got)
+		t.Errorf("/readyz on the admin listener: got %d, want 503", got)
 	}
-	harness.Await(t, "the other node knows", func() bool {
+	harness.Await(t, "the other node sees the draining state", func() bool {
 		z := other.Status()
 		return len(z.Members) == 1 && z.Members[0].State == "draining" && z.Linked == 0
 	})
 	units, began := int64(1), time.Now()
 	elsewhere := func(key string) (a harness.Response) {
-		harness.Await(t, "the other node has a write saved", func() bool { // a busy database may cause a 503
+		harness.Await(t, "the other node acknowledges a write", func() bool { // a busy database may cause a 503
 			a = other.Must("POST", path+"/line-items", `{"sku":"TEE-RED"}`, "Idempotency-Key", key)
 			return a.Status == http.StatusOK
 		})
@@ -58,7 +58,7 @@ func testDrain(t *testing.T, args ...string) {
 		var a harness.Response
 		var err error
 		key := "leaver-" + strconv.FormatInt(units, 10)
-		harness.Await(t, "the leaver has a write saved", func() bool { // this needs the database, which may be busy
+		harness.Await(t, "the draining node acknowledges a write", func() bool { // this needs the database, which may be busy
 			a, err = leaver.Call("POST", path+"/line-items", `{"sku":"TEE-RED"}`, "Idempotency-Key", key)
 			return err != nil || a.Status != http.StatusServiceUnavailable
 		})
@@ -68,24 +68,24 @@ func testDrain(t *testing.T, args ...string) {
 		}
 		units++
 		if a.Status != http.StatusOK || a.Header.Get("Cart-Durability") == "" || !a.Closes && len(args) == 0 { // HTTP/2 signals the close in a separate frame
-			t.Fatalf("%d %v %s", a.Status, a.Header, a.Body)
+			t.Fatalf("got %d %v %s, want a durable 200 that closes the connection", a.Status, a.Header, a.Body)
 		}
 		if a = elsewhere(strconv.FormatInt(units, 10)); a.Header.Get("Cart-Durability") != "database" {
-			t.Fatalf("the other node counts on the one that leaves: %d %v %s", a.Status, a.Header, a.Body)
+			t.Fatalf("the other node counts the draining node as a holder: %d %v %s", a.Status, a.Header, a.Body)
 		}
 	}
 	t.Logf("%d requests in %v", units, time.Since(began))
 	if units < 10 {
-		t.Errorf("it took %d requests while it drained", units)
+		t.Errorf("got %d requests during the drain, want at least 10", units)
 	}
 	if code := leaver.ExitCode(); code != 0 {
 		t.Errorf("exit code %d:\n%s", code, leaver.Output())
 	}
 	if conn, err := net.Dial("tcp", leaver.API[strings.LastIndexByte(leaver.API, '/')+1:]); err == nil {
 		conn.Close()
-		t.Error("it still takes connections")
+		t.Error("the stopped node still accepts connections")
 	}
 	if got := other.Must("GET", path, "").Cart.TotalQuantity; got != units {
-		t.Errorf("%d units, not %d", got, units)
+		t.Errorf("got %d units, want %d", got, units)
 	}
 }

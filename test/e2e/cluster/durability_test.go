@@ -18,11 +18,11 @@ func TestDefaultDurability(t *testing.T) {
 	create := func(headers ...string) harness.Response {
 		return m.Must("POST", "/v1/carts", `{"currency":"EUR"}`, headers...)
 	}
-	harness.Await(t, "the region alone holds a write", func() bool { return create("Cart-Durability", "database").Status == 201 })
+	harness.Await(t, "a write with database durability succeeds", func() bool { return create("Cart-Durability", "database").Status == 201 })
 	if a := create(); a.Problem.Type != "/problems/not-durable" {
-		t.Errorf("without another region: %d %s", a.Status, a.Body)
+		t.Errorf("without another region: got %d %s, want not-durable", a.Status, a.Body)
 	}
 	if z := m.Debug().Checkout; z != nil {
-		t.Errorf("one of several regions has a ledger of its own: %+v", z)
+		t.Errorf("a node of a multi-region deployment uses a regional ledger: %+v", z)
 	}
 }

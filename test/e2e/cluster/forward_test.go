@@ -32,7 +32,7 @@ func TestForward(t *testing.T) {
 		for j, at := range c.Nodes {
 			a := at.Must("GET", path, "")
 			if a.Status != http.StatusOK || a.Cart.TotalQuantity != units {
-				t.Fatalf("a cart of node %d at node %d: %d %s", i, j, a.Status, a.Body)
+				t.Fatalf("cart created at node %d, read at node %d: %d %s", i, j, a.Status, a.Body)
 			}
 			line = a.Cart.LineItems[0].ID
 			for _, w := range [][3]string{
@@ -46,7 +46,7 @@ func TestForward(t *testing.T) {
 				a := at.Must(w[0], path+w[1], w[2], "X-Request-Id", "mine", "Cart-Context", a.Header.Get("Cart-Context"))
 				if a.Status != http.StatusOK || a.Header.Get("X-Request-Id") != "mine" || a.Header.Get("Cart-Context") == "" || a.Header.Get("ETag") == "" ||
 					a.Header.Get("Cart-Durability") == "" || a.Header.Get("Idempotent-Replayed") != "" || a.Closes {
-					t.Errorf("%s %s of node %d at node %d: %d %v %s", w[0], w[1], i, j, a.Status, a.Header, a.Body)
+					t.Errorf("%s %s on a cart created at node %d, sent to node %d: %d %v %s", w[0], w[1], i, j, a.Status, a.Header, a.Body)
 				}
 				if w[0] != "PUT" && w[1] != "" && w[0] != "DELETE" {
 					units++
@@ -59,11 +59,11 @@ func TestForward(t *testing.T) {
 				t.Errorf("If-None-Match at node %d: %d %s", j, a.Status, a.Body)
 			}
 			if a := at.Must("POST", path+"/line-items", `{"sku":"`+strings.Repeat("x", 64<<10)+`"}`); a.Status != http.StatusRequestEntityTooLarge {
-				t.Errorf("a long body at node %d: %d %s", j, a.Status, a.Body)
+				t.Errorf("oversized body at node %d: got %d %s, want 413", j, a.Status, a.Body)
 			}
 		}
 		if a := c.Everywhere(path, time.Now().Add(10*time.Second)); a.Cart.TotalQuantity != units {
-			t.Errorf("%d units, not %d", a.Cart.TotalQuantity, units)
+			t.Errorf("got %d units, want %d", a.Cart.TotalQuantity, units)
 		}
 	}
 
@@ -87,7 +87,7 @@ func TestForward(t *testing.T) {
 		n.Must("GET", path, "", forged...)
 		forwarded, forOthers := total()
 		if int64(forwarded-forwardedBefore) != want || forOthers-forOthersBefore != want {
-			t.Errorf("%d passed on, %d answered for others, not %d", forwarded-forwardedBefore, forOthers-forOthersBefore, want)
+			t.Errorf("got %d requests forwarded and %d served for peers, want %d of each", forwarded-forwardedBefore, forOthers-forOthersBefore, want)
 		}
 	}
 	for _, n := range c.Nodes {
@@ -111,7 +111,7 @@ func TestForwardToNobody(t *testing.T) {
 		t.Helper()
 		a := n.Must("POST", path+"/line-items", `{"sku":"TEE-RED"}`)
 		if a.Status != http.StatusOK {
-			t.Errorf("%d %v %s", a.Status, a.Header, a.Body)
+			t.Errorf("got %d %v %s, want 200", a.Status, a.Header, a.Body)
 		}
 		units.Add(1)
 	}
@@ -125,7 +125,7 @@ func TestForwardToNobody(t *testing.T) {
 	for _, n := range strangers {
 		began := time.Now()
 		add(n)
-		t.Logf("while the first owner hangs: %v", time.Since(began).Round(time.Millisecond))
+		t.Logf("write latency while the first owner hangs: %v", time.Since(began).Round(time.Millisecond))
 	}
 	failed := func() (tries uint64) {
 		for _, n := range strangers {
@@ -134,16 +134,16 @@ func TestForwardToNobody(t *testing.T) {
 		return tries
 	}
 	if n := failed(); n == 0 {
-		t.Error("no try failed")
+		t.Error("no forwarding attempt failed, so the fault had no effect")
 	}
 	if err := first.Cmd.Process.Signal(syscall.SIGCONT); err != nil {
 		t.Fatal(err)
 	}
 	if a := c.Everywhere(path, time.Now().Add(10*time.Second)); a.Cart.TotalQuantity != units.Load() {
-		t.Errorf("it hung: %d units, not %d", a.Cart.TotalQuantity, units.Load())
+		t.Errorf("after the hang: got %d units, want %d", a.Cart.TotalQuantity, units.Load())
 	}
 	for _, n := range c.Nodes {
-		harness.Await(t, "all are linked again", func() bool { return n.Status().Linked == len(c.Nodes)-1 })
+		harness.Await(t, "all nodes are linked again", func() bool { return n.Status().Linked == len(c.Nodes)-1 })
 	}
 
 	var writing sync.WaitGroup
@@ -171,10 +171,10 @@ func TestForwardToNobody(t *testing.T) {
 	more()
 	close(stop)
 	writing.Wait()
-	t.Logf("%d tries failed when it died", failed()-before)
+	t.Logf("%d forwarding attempts failed after the kill", failed()-before)
 	c.Nodes = slices.DeleteFunc(c.Nodes, func(n *harness.ClusterNode) bool { return n == first })
 	if a := c.Everywhere(path, time.Now().Add(10*time.Second)); a.Cart.TotalQuantity != units.Load() {
-		t.Errorf("it died: %d units, not %d", a.Cart.TotalQuantity, units.Load())
+		t.Errorf("after the kill: got %d units, want %d", a.Cart.TotalQuantity, units.Load())
 	}
 }
 
@@ -198,7 +198,7 @@ func TestForwardEnds(t *testing.T) {
 		return all
 	}
 	path := nodes[0].Create(1)
-	harness.Await(t, "requests are passed on", func() bool {
+	harness.Await(t, "requests are forwarded", func() bool {
 		for _, n := range nodes {
 			n.Add(path)
 		}
@@ -207,7 +207,7 @@ func TestForwardEnds(t *testing.T) {
 	page := nodes[0].Get("/metrics")
 	for _, line := range []string{`cartd_requests_forwarded_total{by="owner"} `, "cartd_forward_tries_unheeded_total 0", "cartd_requests_for_others_total "} {
 		if !strings.Contains(page, "\n"+line) {
-			t.Errorf("no %q in the metrics:\n%s", line, page)
+			t.Errorf("metrics do not contain %q:\n%s", line, page)
 		}
 	}
 	var streams []io.Reader
@@ -225,7 +225,7 @@ func TestForwardEnds(t *testing.T) {
 	for _, stream := range streams {
 		events, err := io.ReadAll(stream)
 		if err != nil || !strings.Contains(string(events), "\nevent: cart.snapshot\n") {
-			t.Errorf("a stream ends with %v after %q", err, events)
+			t.Errorf("stream ended with error %v after %q, want a snapshot and a clean end", err, events)
 		}
 	}
 	http.DefaultClient.CloseIdleConnections()

@@ -102,13 +102,13 @@ func TestTrace(t *testing.T) {
 	}
 	const trace, caller = "0af7651916cd43dd8448eb211c80319c", "b7ad6b7169203331"
 	if a := stranger.Must("POST", path+"/line-items", `{"sku":"TEE-RED"}`, "Traceparent", "00-"+trace+"-"+caller+"-01"); a.Status != http.StatusOK {
-		t.Fatalf("%d %s", a.Status, a.Body)
+		t.Fatalf("got %d %s, want 200", a.Status, a.Body)
 	}
 	const counted = `request_duration_seconds_count{method="POST",route="/v1/carts/{cart_id}/line-items",status="2xx"} 1`
 	for _, m := range nodes {
 		page := m.Get("/metrics")
 		if strings.Contains(page, metrics.HTTPPrefix+counted) != (m == stranger) || strings.Contains(page, metrics.PeerPrefix+counted) != (m == nodes[0]) {
-			t.Errorf("the request is not counted once for its client and once for the node that passed it on:\n%s", page)
+			t.Errorf("want the request counted once as a client request and once as a forwarded request:\n%s", page)
 		}
 	}
 	const request = "POST /v1/carts/{cart_id}/line-items"
@@ -121,10 +121,10 @@ func TestTrace(t *testing.T) {
 		parent := hex.EncodeToString(s.ParentSpanId)
 		above := spans[parent]
 		if above == nil && parent != caller {
-			t.Errorf("%s is below nothing; there are %v", s.Name, names)
+			t.Errorf("span %s has no parent; spans: %v", s.Name, names)
 		}
 		if want := map[string]string{"await durability": request, "commit": "await durability", "INSERT": "commit"}[s.Name]; want != "" && above.GetName() != want {
-			t.Errorf("%s is below %q, not %s", s.Name, above.GetName(), want)
+			t.Errorf("span %s has parent %q, want %s", s.Name, above.GetName(), want)
 		}
 	}
 }
@@ -170,15 +170,15 @@ func TestVariablesOfOpenTelemetry(t *testing.T) {
 			collector.mu.Lock()
 			defer collector.mu.Unlock()
 			if len(collector.spans) == 0 {
-				t.Error("nothing was traced")
+				t.Error("the collector received no spans")
 			}
 			for _, want := range strings.Fields(test.resource) {
 				if !slices.Contains(collector.resources, want) {
-					t.Errorf("%s is not among %q", want, collector.resources)
+					t.Errorf("resource attribute %s is missing from %q", want, collector.resources)
 				}
 			}
 			if lines := said.String(); !strings.Contains(lines, test.logged) || strings.Count(lines, "OpenTelemetry") != min(len(test.logged), 1) || strings.Contains(lines, "secret") {
-				t.Errorf("the log says %s", lines)
+				t.Errorf("unexpected log: %s", lines)
 			}
 		})
 	}
@@ -203,11 +203,11 @@ func TestCollectorAway(t *testing.T) {
 			m.Add(path)
 		}
 		if name == "gone" {
-			harness.Await(t, "the log tells that traces are lost", func() bool { return strings.Contains(m.Logs.String(), "traces are lost") })
+			harness.Await(t, "the export failure is logged", func() bool { return strings.Contains(m.Logs.String(), "traces are lost") })
 		}
 		m.Halt()
 		if said := m.Logs.String(); strings.Count(said, "traces are lost") != 1 {
-			t.Errorf("%s: not one line about it:\n%s", name, said)
+			t.Errorf("%s: want exactly one log line about the export failure:\n%s", name, said)
 		}
 	}
 	hangs.Close()

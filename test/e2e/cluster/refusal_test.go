@@ -39,18 +39,18 @@ func TestDatabaseRefuses(t *testing.T) {
 			if a := c.Node(i%3).Must("POST", path+"/line-items", `{"sku":"TEE-RED"}`); a.Status == http.StatusOK {
 				units[path]++
 			} else if a.Problem.Type != "/problems/cart-unavailable" { // returned if the cart was not resident on that node
-				t.Errorf("%d %s", a.Status, a.Body)
+				t.Errorf("got %d %s, want 200 or cart-unavailable", a.Status, a.Body)
 			}
 		}
 	}
 	const answer = "42501"
-	harness.Await(t, "a node says what the database answers", func() bool {
+	harness.Await(t, "a node reports the database's error", func() bool {
 		write()
 		return strings.Contains(c.Node(0).Status().Checks["store"], answer)
 	})
 	for _, n := range c.Nodes {
 		if status := n.ReadyStatus(); status != http.StatusOK {
-			t.Errorf("/readyz: %d", status)
+			t.Errorf("/readyz: got %d, want 200", status)
 		}
 	}
 	if code, said, _ := harness.Cartd(t, "status", "--admin", strings.TrimPrefix(c.Node(0).Admin, "http://")); code != 3 || !strings.Contains(said, answer) {
@@ -59,13 +59,13 @@ func TestDatabaseRefuses(t *testing.T) {
 	write()
 	execute("GRANT ALL ON carts, fragments TO clerk")
 	for _, n := range c.Nodes {
-		harness.Await(t, "all is saved", func() bool { return n.Status().Carts.Unsaved == 0 })
+		harness.Await(t, "all carts are saved", func() bool { return n.Status().Carts.Unsaved == 0 })
 		n.Kill()
 	}
 	fresh := harness.StartOn(t, "--database-url", url)
 	for path, want := range units {
 		if a := fresh.Must("GET", path, ""); a.Status != http.StatusOK || a.Cart.TotalQuantity != want {
-			t.Errorf("the database has %d %s, not %d units", a.Status, a.Body, want)
+			t.Errorf("from the database: got %d %s, want %d units", a.Status, a.Body, want)
 		}
 	}
 }

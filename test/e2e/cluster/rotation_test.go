@@ -55,7 +55,7 @@ func testKeyRotation(t *testing.T, url string, args ...string) {
 			for ctx.Err() == nil {
 				a, err := n.Call("POST", path+"/line-items", `{"sku":"TEE-RED"}`)
 				if err != nil || a.Status != http.StatusOK {
-					t.Errorf("a write: %d %s %v", a.Status, a.Body, err)
+					t.Errorf("write failed: %d %s %v", a.Status, a.Body, err)
 					return
 				}
 				units.Add(1)
@@ -108,7 +108,7 @@ func testKeyRotation(t *testing.T, url string, args ...string) {
 		keys("remove", file, former.Fingerprint().String())
 	}
 	for i, n := range c.Nodes {
-		harness.Await(t, "all have the new key alone", func() bool {
+		harness.Await(t, "all nodes use only the new key", func() bool {
 			z := n.Status()
 			for _, m := range append(z.Members, *z.Node) {
 				if fmt.Sprint(m.Keys) != "["+fingerprint+"]" {
@@ -123,7 +123,7 @@ func testKeyRotation(t *testing.T, url string, args ...string) {
 			return z.Linked == 2
 		})
 		if f := n.Status().Files[status.ClusterKeysFile]; f.Failures != 0 || f.Changes == 0 {
-			t.Errorf("node %d: %+v", i, f)
+			t.Errorf("node %d did not reload its key file cleanly: %+v", i, f)
 		}
 	}
 	keys("status")
@@ -131,29 +131,29 @@ func testKeyRotation(t *testing.T, url string, args ...string) {
 	stop()
 	writing.Wait()
 	if a := c.Everywhere(path, time.Now().Add(5*time.Second)); a.Cart.TotalQuantity != units.Load() {
-		t.Errorf("%d units, not %d", a.Cart.TotalQuantity, units.Load())
+		t.Errorf("got %d units, want %d", a.Cart.TotalQuantity, units.Load())
 	}
 	for i, n := range c.Nodes {
 		for reason, count := range n.Status().Refused.Network {
 			if count != 0 {
-				t.Errorf("node %d refused %d: %s", i, count, reason)
+				t.Errorf("node %d rejected network traffic %d times: %s", i, count, reason)
 			}
 		}
 	}
 
 	c.Key = filetest.New(t, former.Text())
 	stranger := c.Launch()
-	harness.Await(t, "the former key is refused", func() bool { return c.Node(0).Status().Refused.Network["gossip-key"] > 0 })
+	harness.Await(t, "the old key is rejected", func() bool { return c.Node(0).Status().Refused.Network["gossip-key"] > 0 })
 	if z := stranger.Status(); len(z.Members) != 0 || z.Linked != 0 {
-		t.Errorf("a node with the former key has met %v", z.Members)
+		t.Errorf("a node with the old key sees members %v", z.Members)
 	}
 	for i, n := range append(c.Nodes, stranger) {
 		if z := n.Status(); n != stranger && z.Linked != 2 {
-			t.Errorf("node %d has %d links", i, z.Linked)
+			t.Errorf("node %d has %d links, want 2", i, z.Linked)
 		}
 		for _, k := range []gossip.Key{former, key} {
 			if strings.Contains(n.Output(), k.Text()[:40]) {
-				t.Errorf("a key is in the log of node %d", i)
+				t.Errorf("the log of node %d contains a cluster key", i)
 			}
 		}
 	}

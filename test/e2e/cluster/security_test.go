@@ -120,7 +120,7 @@ func (r *publicRegion) testRevokedKey(t *testing.T) {
 	}
 	for i, at := range r.nodes {
 		if toRevoked, toGood := shows(revoked[i]), shows(good[i]); toRevoked || !toGood {
-			t.Errorf("node %d shows the change to the revoked key: %v, to the good one: %v", i, toRevoked, toGood)
+			t.Errorf("node %d streamed the change to the revoked key: %v, to the valid key: %v; want false, true", i, toRevoked, toGood)
 		}
 		harness.Expect(t, http.StatusUnauthorized, at, "GET", c.Path, "", "Authorization", "Bearer "+key)
 	}
@@ -135,13 +135,13 @@ func (r *publicRegion) testTraceparent(t *testing.T) {
 		name := fmt.Sprint("shopper-", i)
 		harness.Expect(t, http.StatusOK, &m.Process, "GET", c.Path, "", "Cart-Token", c.Token, "Traceparent", "00-"+shoppers+"-b7ad6b7169203331-01", "X-Request-Id", name)
 		harness.Expect(t, http.StatusOK, &m.Process, "GET", c.Path, "", "Authorization", r.bearer, "Traceparent", "00-"+backEnds+"-b7ad6b7169203331-01")
-		harness.Await(t, "both are logged", func() bool {
+		harness.Await(t, "both requests are logged", func() bool {
 			return strings.Contains(m.Logs.String(), name) && strings.Contains(m.Logs.String(), backEnds)
 		})
 	}
 	for i, m := range r.members {
 		if strings.Contains(m.Logs.String(), shoppers) {
-			t.Errorf("node %d has taken the trace of a shopper", i)
+			t.Errorf("node %d continued a shopper's trace", i)
 		}
 	}
 }
@@ -158,10 +158,10 @@ func (r *publicRegion) testErasedCart(t *testing.T) {
 	}
 	var strangers sync.WaitGroup // concurrent, because each request waits for the cart
 	for i, at := range r.nodes {
-		for name, c := range map[string]harness.GuestCart{"an erased cart": erased, "another's cart": kept} {
+		for name, c := range map[string]harness.GuestCart{"an erased cart": erased, "another shopper's cart": kept} {
 			strangers.Go(func() {
 				if a, err := at.Call("GET", c.Path, "", "Cart-Context", c.Context); err != nil || a.Status != http.StatusServiceUnavailable {
-					t.Errorf("node %d tells a stranger %s from an unknown one: %d, %v", i, name, a.Status, err)
+					t.Errorf("node %d lets an unauthorized caller distinguish %s from an unknown cart: %d, %v", i, name, a.Status, err)
 				}
 			})
 		}
@@ -192,7 +192,7 @@ func (r *publicRegion) testDev(t *testing.T) {
 	c.ExpectClosed(t, r.nodes...)
 	c.ExpectOpen(t, &odd.Process)
 	if !strings.Contains(odd.Logs.String(), "only one of this node and a peer has --dev") {
-		t.Errorf("it has answered for nobody, or does not warn:\n%s", odd.Logs)
+		t.Errorf("the --dev node served no forwarded request, or logged no warning:\n%s", odd.Logs)
 	}
 }
 
@@ -220,7 +220,7 @@ func TestTicketsOfLoneNode(t *testing.T) {
 		restart(t, http.StatusOK, func() {}, "--data-dir", dir)
 		restart(t, http.StatusNotFound, func() { filetest.Replace(t, key, "cut off") }, "--data-dir", dir)
 		if info, err := os.Stat(key); err != nil || fileutil.OthersMayRead(info) {
-			t.Errorf("others may read the key, or there is none: %v", err)
+			t.Errorf("the ticket key is missing or readable by other users: %v", err)
 		}
 	})
 	t.Run("database", func(t *testing.T) {

@@ -26,7 +26,7 @@ func TestOperatorsCommands(t *testing.T) {
 	single := harness.StartMember(t, key, nil, "--data-dir", t.TempDir())
 	admin := a.AdminAddr().String() + "," + b.AdminAddr().String()
 
-	harness.Await(t, "the region is fine", func() bool {
+	harness.Await(t, "status reports the region as ok", func() bool {
 		code, stdout, _ := harness.Cartd(t, "status", "--admin", admin)
 		return code == 0 && strings.HasPrefix(stdout, "ok: ") && strings.Count(stdout, " up ") == 2
 	})
@@ -73,7 +73,7 @@ func TestOperatorsCommandsAlone(t *testing.T) {
 		t.Errorf("exit code %d: %s", code, &out)
 	}
 	if code, stdout, _ := harness.Cartd(t, "status", "--json", "--admin", address+","+address); code != 0 || strings.Count(stdout, `"checks"`) != 1 {
-		t.Errorf("a node that was named twice was not asked once: exit code %d: %s", code, stdout)
+		t.Errorf("want a node that is listed twice to be queried once: exit code %d: %s", code, stdout)
 	}
 	if code, stdout, _ := harness.Cartd(t, "members", "--admin", address); code != 0 || stdout != "This node is alone: it has no cluster key.\n" {
 		t.Errorf("exit code %d: %s", code, stdout)

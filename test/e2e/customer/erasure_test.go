@@ -115,7 +115,7 @@ func (f *forgetful) growTo(size int) {
 		}
 		f.nodes = append(f.nodes, &harness.Member{Node: n, Process: harness.Process{T: f.t, API: "http://" + n.Addr().String()}})
 	}
-	f.await("the slots are with their owners", func(z *status.Document) bool { return z.Ready && z.Slots.Sites == size && z.Slots.Held == 0 })
+	f.await("all slots are handed over to their owners", func(z *status.Document) bool { return z.Ready && z.Slots.Sites == size && z.Slots.Held == 0 })
 }
 
 func (f *forgetful) await(what string, holds func(*status.Document) bool) {
@@ -129,18 +129,18 @@ func (f *forgetful) await(what string, holds func(*status.Document) bool) {
 // which would finish within a real minute.
 func (f *forgetful) pass(d time.Duration) {
 	for range d / time.Minute {
-		f.await("all is sent and saved", func(z *status.Document) bool {
+		f.await("all changes are replicated and saved", func(z *status.Document) bool {
 			return z.Carts.Unsaved == 0 && !slices.ContainsFunc(z.Links, func(l status.Link) bool { return !l.Up || l.BacklogItems > 0 })
 		})
 		f.clock.advance(time.Minute)
-		harness.Await(f.t, "all nodes wait again", func() bool { return f.clock.advance(0) == len(f.nodes) })
+		harness.Await(f.t, "every node has set its next timer", func() bool { return f.clock.advance(0) == len(f.nodes) })
 	}
 }
 
 // request sends a request to a node, and retries after a 503, which a busy machine can cause.
 func (f *forgetful) ask(node int, method, path, body string) (a harness.Response) {
 	key := rand.Text()
-	harness.Await(f.t, "a request is taken", func() bool {
+	harness.Await(f.t, "the request is served", func() bool {
 		a = f.nodes[node%len(f.nodes)].Must(method, path, body, "Idempotency-Key", key)
 		return a.Status != http.StatusServiceUnavailable
 	})
@@ -236,7 +236,7 @@ func testErasedIsGone(t *testing.T, url string) {
 	for i := range ids {
 		ids[i] = f.ask(i, "POST", "/v1/carts", `{"currency":"EUR"}`).Cart.ID // a retried creation may leave an extra cart
 		if a := f.ask(i, "PATCH", "/v1/carts/"+ids[i], fmt.Sprintf(`{"email":%q}`, shopperAddress(i))); a.Status != http.StatusOK {
-			t.Fatalf("%d %s", a.Status, a.Body)
+			t.Fatalf("got %d %s, want 200", a.Status, a.Body)
 		}
 	}
 	f.growTo(5)
@@ -245,7 +245,7 @@ func testErasedIsGone(t *testing.T, url string) {
 	}
 	f.pass(time.Minute)
 	if found := f.search(); len(found) != len(ids) {
-		t.Fatalf("%d addresses are found before any is erased", len(found))
+		t.Fatalf("found %d addresses before the erasure, want 120", len(found))
 	}
 	for i := 0; i < len(ids); i += 2 {
 		f.ask(i, "DELETE", "/v1/carts/"+ids[i], "")
@@ -256,10 +256,10 @@ func testErasedIsGone(t *testing.T, url string) {
 	for i, id := range ids {
 		address, kept := shopperAddress(i), i%2 == 1
 		if places := found[address]; (places != nil) != kept || slices.Contains(places, "the log") {
-			t.Errorf("%s, kept: %t, is in %q", address, kept, places)
+			t.Errorf("%s (kept: %t) was found in %q", address, kept, places)
 		}
 		if a := f.ask(i, "GET", "/v1/carts/"+id, ""); strings.Contains(string(a.Body), address) != kept {
-			t.Errorf("%s, kept: %t, is answered %d %s", address, kept, a.Status, a.Body)
+			t.Errorf("%s (kept: %t): got %d %s", address, kept, a.Status, a.Body)
 		}
 	}
 }

@@ -47,7 +47,7 @@ func TestKeysOfTokensFollowTheirFile(t *testing.T) {
 		n.Reload()
 		a, b := p.Must("GET", harness.OwnCart, "", "Authorization", old), p.Must("GET", harness.OwnCart, "", "Authorization", fresh)
 		if a.Status != step.old || b.Status != step.fresh {
-			t.Errorf("%+v: %d and %d", step, a.Status, b.Status)
+			t.Errorf("%+v: got %d for the old token and %d for the new one", step, a.Status, b.Status)
 		}
 	}
 }
@@ -81,12 +81,12 @@ func TestOwnCustomerKey(t *testing.T) {
 		p.AwaitCheck("customers", says)
 		p.Create(1)
 		if p.Kill(); filetest.Content(t, file) != text {
-			t.Error("the file was replaced")
+			t.Error("the node overwrote the key file")
 		}
 	}
 	filetest.Replace(t, file, key)
 	if again := harness.Start(t, dir).AddToOwn("anna", 1); again != path {
-		t.Errorf("her cart was %s, and is %s", path, again)
+		t.Errorf("the customer's cart moved from %s to %s", path, again)
 	}
 }
 
@@ -106,7 +106,7 @@ func TestNewcomerWithAnotherCustomerKey(t *testing.T) {
 		m.AwaitCheck("customers", first.Debug().Customers.Key)
 		m.AsCustomer("anna", 503, "GET", harness.OwnCart, "")
 	}
-	harness.Await(t, "both are named", func() bool { return len(first.Debug().Customers.OtherKeys) == 2 })
+	harness.Await(t, "status lists both conflicting keys", func() bool { return len(first.Debug().Customers.OtherKeys) == 2 })
 	first.AwaitOwn(200, "Cart-Customer", "anna")
 	for i := range 30 { // the node with the wrong key owns some of these carts
 		first.AddToOwn(fmt.Sprint("customer-", i), 1)

@@ -31,7 +31,7 @@ func (d officeDesk) command(code int, args ...string) string {
 	d.T.Helper()
 	var out strings.Builder
 	if got := cli.Run(d.T.Context(), args, []string{"CARTD_URL=" + d.API + "/", "CARTD_API_KEY_FILE=" + d.shop.OfficeKey}, &out, &out); got != code {
-		d.T.Errorf("%q ends with %d, not %d: %s", args, got, code, &out)
+		d.T.Errorf("%q: got exit code %d, want %d: %s", args, got, code, &out)
 	}
 	return out.String()
 }
@@ -40,7 +40,7 @@ func (d officeDesk) wantWords(text string, words ...string) {
 	d.T.Helper()
 	for _, w := range words {
 		if !strings.Contains(text, w) {
-			d.T.Errorf("no %q in:\n%s", w, text)
+			d.T.Errorf("output does not contain %q:\n%s", w, text)
 		}
 	}
 }
@@ -71,7 +71,7 @@ func TestOfficeListsAllPages(t *testing.T) {
 			}
 		}
 		if got != want {
-			t.Errorf("%q lists %d carts, not %d", args, got, want)
+			t.Errorf("%q lists %d carts, want %d", args, got, want)
 		}
 	}
 }
@@ -93,7 +93,7 @@ func TestOfficeShowsExportsAndErases(t *testing.T) {
 	d.wantWords(shown, `ring\nstate  paid`, "3 × MUG\n", "set 2", "from the guest's cart "+guest.ID, "1 × TEE size=M  Red tee  at 12.05 EUR")
 	for _, text := range []string{d.command(0, "customers", "export", name), d.command(0, "carts", "show", "--json", own.ID)} {
 		if d.wantWords(text, name, own.ID, guest.ID); !json.Valid([]byte(text)) {
-			t.Errorf("no JSON: %s", text)
+			t.Errorf("invalid JSON: %s", text)
 		}
 	}
 	d.wantWords(d.command(0, "customers", "erase", name), name+" is erased")
@@ -132,7 +132,7 @@ func TestOfficeErrors(t *testing.T) {
 	} {
 		said := d.command(test.code, strings.Fields(test.args)...)
 		if d.wantWords(said, test.said); strings.Contains(said, storefront) {
-			t.Errorf("the key is shown: %s", said)
+			t.Errorf("the output contains the API key: %s", said)
 		}
 	}
 }

@@ -159,7 +159,7 @@ func TestDemo(t *testing.T) {
 		}
 	}
 	if eu, us := d.add("eu-1", c.ID), d.add("us-1", c.ID); eu.TotalQuantity != 2 || us.TotalQuantity != 2 {
-		t.Errorf("cut off, one shows %d and the other one %d", eu.TotalQuantity, us.TotalQuantity)
+		t.Errorf("during the partition: got %d units in eu and %d in us, want 2 each", eu.TotalQuantity, us.TotalQuantity)
 	}
 	d.change("POST", "heal", "")
 	d.awaitEverywhere(c.ID, 3)
@@ -168,7 +168,7 @@ func TestDemo(t *testing.T) {
 	expect := func(want ...string) {
 		t.Helper()
 		if got := <-events; !slices.Contains(want, got) {
-			t.Errorf("the page is told %q, not %q", got, want)
+			t.Errorf("got event %q, want one of %q", got, want)
 		}
 	}
 	expect("cart.snapshot 3")
@@ -177,11 +177,11 @@ func TestDemo(t *testing.T) {
 	d.change("PATCH", "nodes/eu-1", `{"state":"killed"}`)
 	expect("down 0")
 	if got := d.quantity("eu-2", c.ID); got != 4 {
-		t.Errorf("the other node shows %d", got)
+		t.Errorf("the surviving node shows %d units, want 4", got)
 	}
 	var down api.Problem
 	if status := d.call("GET", "/demo/nodes/eu-1/v1/carts/"+c.ID, "", &down); status != http.StatusServiceUnavailable || down.Type != "/problems/node-down" {
-		t.Errorf("a node that was killed: %d, %+v", status, down)
+		t.Errorf("killed node: got %d %+v, want 503 node-down", status, down)
 	}
 	d.change("PATCH", "nodes/eu-1", `{"state":"running"}`)
 	d.awaitEverywhere(c.ID, 4)
@@ -191,7 +191,7 @@ func TestDemo(t *testing.T) {
 
 	var why history.History
 	if status := d.call("GET", "/demo/carts/"+c.ID+"/history", "", &why); status != http.StatusOK || len(why.Events) != 6 || why.Lines[0].Quantity != 5 {
-		t.Errorf("%d: %+v", status, why)
+		t.Errorf("unexpected history: %d %+v", status, why)
 	}
 
 	d.stop()

@@ -42,13 +42,13 @@ func TestAccess(t *testing.T) {
 	}
 	const priced = `{"currency":"EUR","line_items":[{"sku":"TEE","unit_price":{"amount":100,"currency":"EUR"}}]}`
 	if status, a := create(`{"currency":"EUR","line_items":[{"sku":"TEE","quantity":2}]}`, ""); status != http.StatusCreated || !strings.Contains(a, `"subtotal":{"amount":5000,`) {
-		t.Errorf("%d %s", status, a)
+		t.Errorf("catalog price: got %d %s, want 201 with a subtotal of 5000", status, a)
 	}
 	if status, a := create(priced, ""); status != http.StatusUnprocessableEntity {
-		t.Errorf("%d %s", status, a)
+		t.Errorf("explicit price without a key: got %d %s, want 422", status, a)
 	}
 	if status, a := create(priced, key); status != http.StatusCreated || !strings.Contains(a, `"subtotal":{"amount":100,`) || !strings.Contains(a, `"title":"Tee"`) {
-		t.Errorf("%d %s", status, a)
+		t.Errorf("explicit price with a key: got %d %s, want 201 with a subtotal of 100 and the catalog's title", status, a)
 	}
 	filetest.Replace(t, keys, "")
 	harness.Await(t, "the key is revoked", func() bool {

@@ -35,18 +35,18 @@ func TestFailedFsync(t *testing.T) {
 
 	a, err := p.Call("POST", before+"/line-items", `{"sku":"TEE-RED","quantity":1}`)
 	if err == nil && (a.Status != http.StatusServiceUnavailable || a.Problem.Type != "/problems/not-durable") {
-		t.Errorf("a write whose fsync failed got %d %s, not 503 not-durable", a.Status, a.Body)
+		t.Errorf("write with a failed fsync: got %d %s, want 503 not-durable", a.Status, a.Body)
 	}
 	if code := p.ExitCode(); code != 1 {
-		t.Errorf("exit code %d, not 1", code)
+		t.Errorf("got exit code %d, want 1", code)
 	}
 	if out := p.Output(); !strings.Contains(out, "cartd: the store failed") {
-		t.Errorf("the last words do not tell what happened:\n%s", out)
+		t.Errorf("the log does not explain the exit:\n%s", out)
 	}
 
 	p = harness.Start(t, dir)
 	if a := p.Must("GET", before, ""); a.Status != http.StatusOK || a.Cart.TotalQuantity < 3 {
-		t.Errorf("after the restart the acknowledged write is %d %s", a.Status, a.Body)
+		t.Errorf("after the restart: got %d %s, want at least 3 units", a.Status, a.Body)
 	}
 }
 
@@ -59,17 +59,17 @@ func TestUsedUpQuota(t *testing.T) {
 	before := p.Create(3)
 	restore := tamper(p, "pwrite64", "error=EDQUOT")
 	if a := p.Must("POST", before+"/line-items", `{"sku":"TEE-RED","quantity":1}`, "Idempotency-Key", "more"); a.Status != http.StatusServiceUnavailable || a.Problem.Type != "/problems/not-durable" {
-		t.Errorf("a write beyond the quota got %d %s, not 503 not-durable", a.Status, a.Body)
+		t.Errorf("write over the quota: got %d %s, want 503 not-durable", a.Status, a.Body)
 	}
 	harness.Await(t, "the node is not ready", func() bool { return p.ReadyStatus() == http.StatusServiceUnavailable })
 	if a := p.Must("GET", before, ""); a.Status != http.StatusOK || a.Cart.TotalQuantity != 3 {
-		t.Errorf("a read got %d %s", a.Status, a.Body)
+		t.Errorf("read: got %d %s, want 3 units", a.Status, a.Body)
 	}
 
 	restore()
 	harness.Await(t, "the node is ready again", func() bool { return p.ReadyStatus() == http.StatusOK })
 	if a := p.Must("POST", before+"/line-items", `{"sku":"TEE-RED","quantity":1}`, "Idempotency-Key", "more"); a.Status != http.StatusOK || a.Cart.TotalQuantity != 4 {
-		t.Errorf("the retry got %d %s", a.Status, a.Body)
+		t.Errorf("retry: got %d %s, want 4 units", a.Status, a.Body)
 	}
 	if code := p.Terminate(); code != 0 {
 		t.Errorf("exit code %d:\n%s", code, p.Output())
@@ -124,7 +124,7 @@ func TestFullDisk(t *testing.T) {
 	harness.Build(t)
 	dir := t.TempDir()
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=2m"); err != nil {
-		t.Skipf("a small file system cannot be mounted here: %v", err)
+		t.Skipf("cannot mount a tmpfs: %v", err)
 	}
 	t.Cleanup(func() {
 		if err := syscall.Unmount(dir, 0); err != nil {
@@ -145,7 +145,7 @@ func TestFullDisk(t *testing.T) {
 	var refusedPath string
 	for i := 0; refused.Status == 0; i++ {
 		if i == 5000 {
-			t.Fatal("2 MB of disk took 5000 carts")
+			t.Fatal("5000 carts did not fill a 2 MB disk")
 		}
 		a := p.Must("POST", "/v1/carts", `{"currency":"EUR","line_items":[{"sku":"TEE-RED","quantity":2}]}`)
 		if a.Status != http.StatusCreated {
@@ -160,12 +160,12 @@ func TestFullDisk(t *testing.T) {
 		}
 	}
 	if refused.Status != http.StatusServiceUnavailable || refused.Problem.Type != "/problems/not-durable" || refused.Header.Get("Retry-After") == "" {
-		t.Errorf("without room a write got %d %s, not 503 not-durable with Retry-After", refused.Status, refused.Body)
+		t.Errorf("write on a full disk: got %d %s, want 503 not-durable with Retry-After", refused.Status, refused.Body)
 	}
 	harness.Await(t, "the node is not ready", func() bool { return p.ReadyStatus() == http.StatusServiceUnavailable })
 	for path, quantity := range quantities {
 		if a := p.Must("GET", path, ""); a.Status != http.StatusOK || a.Cart.TotalQuantity != quantity {
-			t.Fatalf("without room a read got %d %s", a.Status, a.Body)
+			t.Fatalf("read on a full disk: got %d %s", a.Status, a.Body)
 		}
 	}
 
@@ -175,7 +175,7 @@ func TestFullDisk(t *testing.T) {
 	harness.Await(t, "the node is ready again", func() bool { return p.ReadyStatus() == http.StatusOK })
 	if refusedPath != "" {
 		if a := p.Must("PATCH", refusedPath, fmt.Sprintf(`{"note":%q}`, note), "Idempotency-Key", "note"); a.Status != http.StatusOK || a.Header.Get("Idempotent-Replayed") != "true" {
-			t.Errorf("the retry of the write that waited for room got %d, replayed %q", a.Status, a.Header.Get("Idempotent-Replayed"))
+			t.Errorf("retry of the rejected write: got %d with Idempotent-Replayed %q, want 200 and true", a.Status, a.Header.Get("Idempotent-Replayed"))
 		}
 	}
 	quantities[p.Create(5)] = 5
@@ -228,11 +228,11 @@ func TestDamagedSnapshot(t *testing.T) {
 	for _, request := range [][3]string{{"GET", damaged, ""}, {"POST", damaged + "/line-items", `{"sku":"X"}`}, {"DELETE", damaged, ""}} {
 		a := p.Must(request[0], request[1], request[2])
 		if a.Status != http.StatusServiceUnavailable || a.Problem.Type != "/problems/cart-unavailable" || a.Header.Get("Retry-After") == "" {
-			t.Errorf("%s of the damaged cart got %d %s, not 503 cart-unavailable", request[0], a.Status, a.Body)
+			t.Errorf("%s of the damaged cart: got %d %s, want 503 cart-unavailable", request[0], a.Status, a.Body)
 		}
 	}
 	if a := p.Must("GET", sound, ""); a.Status != http.StatusOK || a.Cart.TotalQuantity != 4 {
-		t.Errorf("the other cart got %d %s", a.Status, a.Body)
+		t.Errorf("intact cart: got %d %s, want 4 units", a.Status, a.Body)
 	}
 	if !strings.Contains(p.Output(), "damaged") {
 		t.Errorf("the damage is not in the logs:\n%s", p.Output())
@@ -291,6 +291,6 @@ func TestDataDirectoryInUse(t *testing.T) {
 		t.Errorf("exit code %d", code)
 	}
 	if out := p.Output(); strings.Count(out, "\n") != 1 || !strings.Contains(out, "in use") {
-		t.Errorf("not one clear line:\n%s", out)
+		t.Errorf("want one line that says the directory is in use:\n%s", out)
 	}
 }

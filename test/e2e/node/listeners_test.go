@@ -23,7 +23,7 @@ import (
 func wantSample(t *testing.T, n *node.Node, line string) {
 	t.Helper()
 	if _, all := harness.Visit(t, "http://"+n.AdminAddr().String()+"/metrics"); !strings.Contains(all, "\n"+line+"\n") {
-		t.Errorf("the metrics lack %s", line)
+		t.Errorf("metrics do not contain %s", line)
 	}
 }
 
@@ -66,7 +66,7 @@ func TestPagesAreLimited(t *testing.T) {
 		for _, link := range regexp.MustCompile(`(?:src|href)="(/[^"]*)"`).FindAllStringSubmatch(html, -1) {
 			status, file := harness.Visit(t, base+link[1])
 			if status != http.StatusOK {
-				t.Fatalf("%s at the first visit: %d", link[1], status)
+				t.Fatalf("first request for %s: got %d, want 200", link[1], status)
 			}
 			if len(file) > 1<<20 {
 				viewer = link[1]
@@ -78,7 +78,7 @@ func TestPagesAreLimited(t *testing.T) {
 		status, _ = harness.Visit(t, base+viewer)
 	}
 	if cart, _ := harness.Visit(t, base+"/v1/carts/x"); status != http.StatusTooManyRequests || cart != http.StatusNotFound {
-		t.Errorf("%s again and again: %d, and then a cart: %d", viewer, status, cart)
+		t.Errorf("repeated requests for %s: got %d, want 429; then a cart: got %d, want 404", viewer, status, cart)
 	}
 	wantSample(t, n, `cartd_http_rate_limited_total{limit="pages"} 1`)
 	wantSample(t, n, `cartd_http_rate_limited_total{limit="requests"} 0`)
@@ -111,7 +111,7 @@ func TestUnreadRefusalsEnd(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := io.Copy(io.Discard, conn); errors.Is(err, os.ErrDeadlineExceeded) {
-		t.Error("the connection stays open")
+		t.Error("the node did not close the connection")
 	}
 	wantSample(t, n, `cartd_http_connections_dropped_total{reason="timeout"} 1`)
 }

@@ -38,6 +38,6 @@ func TestLoad(t *testing.T) {
 		t.Errorf("%v\n%s", err, said)
 	}
 	if runtime.GOOS == "linux" && (len(result.Processes) != 2 || result.Processes[1].PID != p.Cmd.Process.Pid) {
-		t.Errorf("processes %v, of which one should be %d", result.Processes, p.Cmd.Process.Pid)
+		t.Errorf("got processes %v, want two, the second with pid %d", result.Processes, p.Cmd.Process.Pid)
 	}
 }

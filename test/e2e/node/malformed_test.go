@@ -34,21 +34,21 @@ func TestMalformedRequests(t *testing.T) {
 		answer     string // problem type, or the content type if the response is not a problem
 		closes     bool
 	}{
-		{"no HTTP", "hello\r\n\r\n", 400, byItself, true},
+		{"not HTTP", "hello\r\n\r\n", 400, byItself, true},
 		{"no host", "GET " + path + " HTTP/1.1\r\n\r\n", 400, byItself, true},
 		{"NUL in a header", get + "Cart-Token: a\x00b\r\n\r\n", 400, byItself, true},
-		{"blank before a colon", get + "Content-Length : 3\r\n\r\n", 400, byItself, true},
+		{"space before a colon", get + "Content-Length : 3\r\n\r\n", 400, byItself, true},
 		{"header of 32 KiB", get + "X-Long: " + strings.Repeat("x", 32<<10) + "\r\n\r\n", 431, byItself, true},
 		{"header of 64 KiB", get + "X-Long: " + strings.Repeat("x", 64<<10) + "\r\n\r\n", 431, byItself, true},
 		{"two lengths", post + "Content-Length: 4\r\nContent-Length: 11\r\n\r\n" + `{"sku":"A"}`, 400, byItself, true},
-		{"an encoding on the way", post + "Transfer-Encoding: gzip, chunked\r\n\r\n0\r\n\r\n", 501, byItself, true},
+		{"unsupported transfer encoding", post + "Transfer-Encoding: gzip, chunked\r\n\r\n0\r\n\r\n", 501, byItself, true},
 		// Transfer-Encoding overrides Content-Length. [RFC 9112, 6.3]
 		{"length and chunks", post + "Content-Length: 11\r\n" + chunked + "\r\n5\r\n{\"sku\r\n0\r\n\r\n", 400, "malformed-request", true},
-		{"body cut off", post + "Content-Length: 100\r\n\r\n" + `{"sku":"A"}`, 400, "malformed-request", false},
-		{"chunks cut off", post + chunked + "\r\nb\r\n{\"sku\":\"A\"}\r\n", 400, "malformed-request", true},
-		{"no chunk", post + chunked + "\r\nzz\r\n", 400, "malformed-request", true},
+		{"truncated body", post + "Content-Length: 100\r\n\r\n" + `{"sku":"A"}`, 400, "malformed-request", false},
+		{"truncated chunks", post + chunked + "\r\nb\r\n{\"sku\":\"A\"}\r\n", 400, "malformed-request", true},
+		{"invalid chunk size", post + chunked + "\r\nzz\r\n", 400, "malformed-request", true},
 		{"endless chunks", post + chunked + "\r\n" + strings.Repeat(chunk, 1024), 413, "body-too-large", true},
-		{"65 KiB to come", post + "Content-Length: 66560\r\nExpect: 100-continue\r\n\r\n", 413, "body-too-large", true},
+		{"65 KiB announced", post + "Content-Length: 66560\r\nExpect: 100-continue\r\n\r\n", 413, "body-too-large", true},
 		{"unknown method", "BREW " + path + " HTTP/1.1\r\nHost: localhost\r\n\r\n", 405, "method-not-allowed", false},
 		{"traversal", "GET /v1/carts/../../readyz HTTP/1.1\r\nHost: localhost\r\n\r\n", 404, "not-found", false},
 	} {
@@ -78,11 +78,11 @@ func TestMalformedRequests(t *testing.T) {
 				answer, _, _ = strings.Cut(answer, `"`)
 			}
 			if response.StatusCode != test.status || answer != test.answer || response.Close != test.closes {
-				t.Errorf("%d %s, closes: %t, not %d %s, closes: %t: %s",
+				t.Errorf("got %d %s (closes: %t), want %d %s (closes: %t): %s",
 					response.StatusCode, answer, response.Close, test.status, test.answer, test.closes, body)
 			}
 			if after := p.Must("GET", path, ""); after.Status != http.StatusOK || after.Header.Get("ETag") != before {
-				t.Errorf("the cart is another one: %d %s", after.Status, after.Body)
+				t.Errorf("the cart changed: %d %s", after.Status, after.Body)
 			}
 		})
 	}

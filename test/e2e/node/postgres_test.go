@@ -40,14 +40,14 @@ func TestPostgres(t *testing.T) {
 	const add = `{"sku":"TEE-RED","quantity":1}`
 	a := p.Must("POST", path+"/line-items", add, "Idempotency-Key", "one")
 	if a.Status != http.StatusServiceUnavailable || a.Problem.Type != "/problems/not-durable" || a.Header.Get("Retry-After") == "" {
-		t.Errorf("without PostgreSQL a write got %d %s, not 503 not-durable with Retry-After", a.Status, a.Body)
+		t.Errorf("write without PostgreSQL: got %d %s, want 503 not-durable with Retry-After", a.Status, a.Body)
 	}
 	harness.Await(t, "the node is not ready", func() bool { return p.ReadyStatus() == http.StatusServiceUnavailable })
 	wantQuantity(5)
 	server.Restart(t)
 	harness.Await(t, "the node is ready again", func() bool { return p.ReadyStatus() == http.StatusOK })
 	if a := p.Must("POST", path+"/line-items", add, "Idempotency-Key", "one"); a.Status >= 300 || a.Cart.TotalQuantity != 6 {
-		t.Errorf("the retry got %d %s", a.Status, a.Body)
+		t.Errorf("retry: got %d %s, want 6 units", a.Status, a.Body)
 	}
 	if code := p.Terminate(); code != 0 {
 		t.Errorf("exit code %d:\n%s", code, p.Output())
@@ -87,7 +87,7 @@ func TestFsyncElsewhere(t *testing.T) {
 	path := p.Create(3)
 	want := p.Shown([]string{path})
 	if !strings.Contains(p.Output(), "--database-fsync-elsewhere says that its storage keeps") {
-		t.Errorf("nothing says whose word is taken:\n%s", p.Output())
+		t.Errorf("the log does not mention that the node relies on --database-fsync-elsewhere:\n%s", p.Output())
 	}
 	p.Terminate()
 	harness.MustRestore(t, harness.RestoreCounts{}, "--database-url", url, "--database-fsync-elsewhere", file)

@@ -63,7 +63,7 @@ func TestHTTPS(t *testing.T) {
 		}
 		defer response.Body.Close()
 		if response.StatusCode != want || response.ProtoMajor != 2 {
-			t.Errorf("a stream: %s %s, not %d", response.Proto, response.Status, want)
+			t.Errorf("stream: got %s %s, want HTTP/2 and %d", response.Proto, response.Status, want)
 		}
 	}
 
@@ -92,12 +92,12 @@ func TestHTTPS(t *testing.T) {
 	}
 	n.Reload()
 	if f := n.Status().Files[status.CertificateFile]; f.Changes != 0 || f.LastError == "" || shown() != "one" {
-		t.Errorf("with half of a new pair: %+v, and %s is shown", f, shown())
+		t.Errorf("with a new certificate but the old key: got file status %+v and certificate %s", f, shown())
 	}
 	if err := os.Rename(otherKey, key); err != nil {
 		t.Fatal(err)
 	}
-	harness.Await(t, "the new certificate is shown", func() bool { return shown() == "other" })
+	harness.Await(t, "the new certificate is served", func() bool { return shown() == "other" })
 }
 
 // TestSlowHeaders checks that the node closes a connection that does not finish its request headers in time.
@@ -105,8 +105,8 @@ func TestSlowHeaders(t *testing.T) {
 	t.Parallel()
 	n := harness.StartPublic(t)
 	for what, request := range map[string]string{
-		"a header that does not end": "GET / HTTP/1.1\r\nHost: cartd\r\nX: ",
-		"nothing":                    "",
+		"unterminated header": "GET / HTTP/1.1\r\nHost: cartd\r\nX: ",
+		"nothing":             "",
 	} {
 		t.Run(what, func(t *testing.T) {
 			t.Parallel()

@@ -27,13 +27,13 @@ func TestReplay(t *testing.T) {
 		files []string
 		kills []int64 // response counts at which the node is killed
 	}{
-		{"invented day, killed twice", []string{harness.InventedDay(t)}, []int64{300, 900}},
+		{"synthetic day, killed twice", []string{harness.InventedDay(t)}, []int64{300, 900}},
 		{"three days", harness.RealDays(t), nil},
 		{"three days, killed twice", harness.RealDays(t), []int64{1500, 5000}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			if len(test.files) == 0 {
-				t.Skip("no real days: set SHARED_DIR")
+				t.Skip("real invoices not found; set SHARED_DIR to use them")
 			}
 			replay(t, test.files, test.kills)
 		})

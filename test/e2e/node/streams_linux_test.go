@@ -27,7 +27,7 @@ func TestIdleStreams(t *testing.T) {
 	const carts, streams, budget = 1000, 10_000, 1 << 30
 	var files syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil || files.Cur < streams+500 {
-		t.Skipf("a process may have %d files open (%v)", files.Cur, err)
+		t.Skipf("the open-file limit of %d is too low (error: %v)", files.Cur, err)
 	}
 	p := harness.Start(t, t.TempDir())
 	paths := make([]string, carts)
@@ -54,27 +54,27 @@ func TestIdleStreams(t *testing.T) {
 		return awaitEvent(conns[i])
 	})
 	if n := p.Status().Streams; n != streams {
-		t.Errorf("%d streams are open", n)
+		t.Errorf("got %d open streams, want 10000", n)
 	}
 	idle := p.Memory("VmRSS")
 	t.Logf("%d streams: %d MiB, %d KiB each", streams, idle>>20, (idle-before)/streams>>10)
 
 	for _, path := range paths {
 		if a := p.Must("POST", path+"/line-items", `{"sku":"TEE-RED"}`); a.Status != http.StatusOK {
-			t.Fatalf("%d %s", a.Status, a.Body)
+			t.Fatalf("got %d %s, want 200", a.Status, a.Body)
 		}
 	}
 	inParallel(t, streams, func(i int) error { return awaitEvent(conns[i]) })
 	most := p.Memory("VmHWM")
-	t.Logf("%d MiB at most, when all were told of a write", most>>20)
+	t.Logf("peak after notifying all streams: %d MiB", most>>20)
 	if most > budget {
-		t.Errorf("%d bytes of memory, more than %d", most, budget)
+		t.Errorf("peak memory is %d bytes, want at most %d", most, budget)
 	}
 	began := time.Now()
 	if code := p.Terminate(); code != 0 {
 		t.Errorf("exit code %d:\n%s", code, p.Output())
 	}
-	t.Logf("it stops in %v", time.Since(began).Round(time.Millisecond))
+	t.Logf("shutdown took %v", time.Since(began).Round(time.Millisecond))
 }
 
 // inParallel calls f for 0 to n-1 on several goroutines, and ends the test if a call fails.
@@ -107,7 +107,7 @@ func awaitEvent(conn net.Conn) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("no event came: %w", lines.Err())
+	return fmt.Errorf("no event received: %w", lines.Err())
 }
 
 // TestSlowConnections opens 5,000 connections that trickle bytes, half in their headers and half in their bodies. They
@@ -117,7 +117,7 @@ func TestSlowConnections(t *testing.T) {
 	const slow, budget = 5000, 512 << 20
 	var files syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil || files.Cur < slow+500 {
-		t.Skipf("a process may have %d files open (%v)", files.Cur, err)
+		t.Skipf("the open-file limit of %d is too low (error: %v)", files.Cur, err)
 	}
 	p := harness.Start(t, t.TempDir(), "--max-in-flight", "1000") // --dev disables rate limits, so all connections are admitted
 	path := p.Create(1)
@@ -157,7 +157,7 @@ func TestSlowConnections(t *testing.T) {
 	for open.Load() > 0 {
 		began := time.Now()
 		if a := p.Must("POST", path+"/operations", `{"operations":[{"type":"set","sku":"TEE-RED","quantity":1}]}`); a.Status != http.StatusOK {
-			t.Fatalf("meanwhile another client got %d %s", a.Status, a.Body)
+			t.Fatalf("concurrent client: got %d %s, want 200", a.Status, a.Body)
 		}
 		latencies = append(latencies, time.Since(began))
 	}
@@ -167,6 +167,6 @@ func TestSlowConnections(t *testing.T) {
 	t.Logf("%d slow connections: %d MiB at most, %d KiB each; %d requests of another client meanwhile, p50 %.1f ms, p99 %.1f ms",
 		slow, most>>20, (most-before)/slow>>10, len(latencies), harness.Milliseconds(latencies, 50), harness.Milliseconds(latencies, 99))
 	if most > budget {
-		t.Errorf("%d bytes of memory, more than %d", most, budget)
+		t.Errorf("peak memory is %d bytes, want at most %d", most, budget)
 	}
 }

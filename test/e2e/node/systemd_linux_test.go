@@ -45,7 +45,7 @@ func (s *supervised) expect(prefixes ...string) {
 	for buffer := make([]byte, 4096); len(prefixes) > 0; {
 		n, _, err := s.socket.ReadFrom(buffer)
 		if err != nil {
-			s.T.Fatalf("no %s after %q: %v\n%s", prefixes[0], slices.Compact(s.heard), err, s.Output())
+			s.T.Fatalf("did not receive %s after %q: %v\n%s", prefixes[0], slices.Compact(s.heard), err, s.Output())
 		}
 		s.heard = append(s.heard, string(buffer[:n]))
 		if strings.HasPrefix(string(buffer[:n]), prefixes[0]) {
@@ -66,7 +66,7 @@ func TestSystemdIsNotified(t *testing.T) {
 	s := supervise(t)
 	s.expect("READY=1")
 	if status := s.ReadyStatus(); status != http.StatusOK {
-		t.Errorf("/readyz says %d", status)
+		t.Errorf("/readyz: got %d, want 200", status)
 	}
 	s.send(syscall.SIGHUP) // a reload
 	s.expect("WATCHDOG=1", "WATCHDOG=1")
@@ -88,6 +88,6 @@ func TestSystemdWaitsForANode(t *testing.T) {
 	s.send(syscall.SIGTERM)
 	s.expect("STOPPING=1", "EXTEND_TIMEOUT_USEC=710000000", "WATCHDOG=1", "WATCHDOG=1")
 	if slices.Contains(s.heard, "READY=1") {
-		t.Errorf("it said %q", s.heard)
+		t.Errorf("the node reported readiness: %q", s.heard)
 	}
 }

@@ -140,7 +140,7 @@ func TestLoginsAreErased(t *testing.T) {
 	erased.fill(us, abroad)
 	seen := harness.Expect(t, http.StatusOK, us.Process, "GET", abroad.Path(), "", erased.as...).Header.Get("Cart-Context")
 	if a := us.Must("POST", abroad.Path()+"/checkout", "", append(erased.as, "Cart-Context", seen)...); a.Status < http.StatusBadRequest {
-		t.Errorf("the ledger has erased her, and takes %s", a.Body)
+		t.Errorf("the ledger accepted a checkout for an erased customer: %s", a.Body)
 	}
 	w.heal()
 
@@ -150,7 +150,7 @@ func TestLoginsAreErased(t *testing.T) {
 		records := w.records()
 		maps.DeleteFunc(records, func(place, _ string) bool { return strings.HasPrefix(place, "file ") })
 		if places := erased.foundIn(records); places != "" {
-			return fmt.Errorf("she is in:\n%s", places)
+			return fmt.Errorf("the erased customer was found in:\n%s", places)
 		}
 		return nil
 	})
@@ -170,12 +170,12 @@ func TestLoginsAreErased(t *testing.T) {
 	}
 	records := w.records(erased, kept)
 	if places := erased.foundIn(records); places != "" {
-		t.Errorf("she is in:\n%s", places)
+		t.Errorf("the erased customer was found in:\n%s", places)
 	}
 	places := kept.foundIn(records)
 	for _, want := range []string{"table carts of eu", "of the ledger", "file ", "answer /v1/carts of", "answer /v1/checkouts of", "/explanation"} {
 		if !strings.Contains(places, want) {
-			t.Errorf("who was not erased is in no %q:\n%s", want, places)
+			t.Errorf("the other customer was not found in %q, only in:\n%s", want, places)
 		}
 	}
 

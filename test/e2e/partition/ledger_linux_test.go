@@ -23,7 +23,7 @@ func TestDifferentLedgersSellNothing(t *testing.T) {
 	id := harness.Expect(t, http.StatusCreated, eu.Process, "POST", u.Path()+"/checkout", "", u.Opening...).Cart.ID
 	us := region("us", pgtest.New(t), "--join-wan", eu.WAN)
 	for _, n := range []*harness.ClusterNode{eu, us} {
-		harness.Await(t, "/readyz and the log say why", func() bool {
+		harness.Await(t, "/readyz and the log report the ledger mismatch", func() bool {
 			const why = "the ledgers differ"
 			admin := harness.Member{Process: harness.Process{T: t, Admin: n.Admin}}
 			return strings.Contains(admin.Get("/readyz"), why) && strings.Contains(n.Output(), why)
@@ -31,7 +31,7 @@ func TestDifferentLedgersSellNothing(t *testing.T) {
 		other := n.NewPurchase()
 		for _, a := range []harness.Response{n.Must("POST", other.Path()+"/checkout", "", other.Opening...), n.Must("POST", harness.CompletionPath(id), "{}")} {
 			if a.Problem.Type != "/problems/checkout-unavailable" {
-				t.Errorf("%d %s", a.Status, a.Body)
+				t.Errorf("got %d %s, want checkout-unavailable", a.Status, a.Body)
 			}
 		}
 	}

@@ -24,7 +24,7 @@ import (
 	"cartd/test/internal/harness"
 )
 
-var linearCheckouts = flag.Int64("checkouts", 40, "how many checkouts TestCheckoutsAreLinearizable opens at least")
+var linearCheckouts = flag.Int64("checkouts", 40, "minimum number of checkouts that TestCheckoutsAreLinearizable opens")
 
 // TestCheckoutsAreLinearizable checks concurrent checkouts against salesModel while nodes are killed and two regions
 // are partitioned. Each buyer has three tabs that edit carts, log in, and open, complete and cancel checkouts at random
@@ -183,7 +183,7 @@ func (m *market) serveBuyer() *buyer {
 func (b *buyer) got(a harness.Response, outcomes ...string) bool {
 	b.T.Helper()
 	if !slices.Contains(outcomes, outcome(a)) {
-		b.T.Errorf("none of %v: %d %s", outcomes, a.Status, a.Body)
+		b.T.Errorf("want one of %v, got %d %s", outcomes, a.Status, a.Body)
 	}
 	return outcome(a) == outcomes[0]
 }
@@ -287,7 +287,7 @@ func (b *buyer) offerOf(id string) int {
 // recordLocked appends a call and its response to the history. The caller must hold b.mu.
 func (b *buyer) record(call saleCall, called time.Duration, a harness.Response, shown unitSet) {
 	if a.Cart.ID != "" && units(a) != shown {
-		b.T.Errorf("the context showed %b: %s", shown, a.Body)
+		b.T.Errorf("the checkout differs from the units %b of its context: %s", shown, a.Body)
 	}
 	if call.outcome, call.soldBy = outcome(a), -1; a.Problem.SoldBy != nil {
 		call.soldBy = b.offerOf(*a.Problem.SoldBy)
@@ -308,7 +308,7 @@ func (b *buyer) checkCart() {
 	b.all(func(p *harness.Process) error {
 		a, first := p.Must("GET", b.own.Path(), "", b.own.As...), b.eu.Node(0).Must("GET", b.own.Path(), "", b.own.As...)
 		if !harness.SameCart(a, first) || kept&^units(a) != 0 || gone&units(a) != 0 {
-			return fmt.Errorf("%s lacks %b and still has %b: %s\nthe first node: %s", p.API, kept&^units(a), gone&units(a), a.Body, first.Body)
+			return fmt.Errorf("%s is missing units %b and has extra units %b: %s\nfirst node: %s", p.API, kept&^units(a), gone&units(a), a.Body, first.Body)
 		}
 		return nil
 	})

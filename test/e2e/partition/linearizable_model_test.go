@@ -82,15 +82,15 @@ func TestSalesModelRefuses(t *testing.T) {
 	sell := func(i int) saleCall { return saleCall{verb: "complete", offer: i, outcome: "completed"} }
 	for name, calls := range map[string][]saleCall{
 		"two tabs, two orders":      {open(0), open(1), sell(0), sell(1)},
-		"an offer of what was sold": {open(0), sell(0), open(2)},
+		"an offer of sold units":    {open(0), sell(0), open(2)},
 		"a conflict without a race": {open(0), sell(0), open(1), {"complete", 1, "checkout-conflict", 0}},
-		"cancelled, and sold":       {open(0), {verb: "cancel", outcome: "cancelled"}, sell(0)},
+		"sold after cancellation":   {open(0), {verb: "cancel", outcome: "cancelled"}, sell(0)},
 	} {
 		var history []porcupine.Operation
 		for i, c := range calls {
 			history = append(history, porcupine.Operation{Input: c, Call: int64(2 * i), Return: int64(2*i + 1)})
 			if legal := porcupine.CheckOperations(salesModel(offers), history); legal != (i < len(calls)-1) {
-				t.Errorf("%s, up to call %d: legal is %v", name, i, legal)
+				t.Errorf("%s, up to call %d: got linearizable = %v", name, i, legal)
 			}
 		}
 	}

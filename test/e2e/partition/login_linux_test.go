@@ -20,7 +20,7 @@ import (
 	"cartd/test/internal/harness"
 )
 
-var loginKills = flag.Int("logins.kills", 2, "at how many moments the node is killed that merges carts")
+var loginKills = flag.Int("logins.kills", 2, "how many times TestLogins kills a node during a merge")
 
 // twoRegions is a deployment of two regions that a test can partition. As newTwoRegions starts it, eu has three nodes,
 // us has two, and a cart has two owners in each.
@@ -82,7 +82,7 @@ func (w *continents) show(c harness.HeldCart, want harness.Quantities) {
 	w.all(func(p *harness.Process) error {
 		a, first := p.Must("GET", c.Path(), "", c.As...), w.eu.Node(0).Must("GET", c.Path(), "", c.As...)
 		if !harness.SameCart(a, first) || !maps.Equal(a.Quantities(), want) {
-			return fmt.Errorf("not %v at both:\n%s: %s\nthe first node: %s", want, p.API, a.Body, first.Body)
+			return fmt.Errorf("want %v at both nodes:\n%s: %s\nfirst node: %s", want, p.API, a.Body, first.Body)
 		}
 		return nil
 	})
@@ -93,7 +93,7 @@ func (w *continents) refuse(c harness.HeldCart, problem string) {
 	w.T.Helper()
 	w.all(func(p *harness.Process) error {
 		if a := p.Must("GET", c.Path(), "", c.As...); a.Problem.Type != "/problems/"+problem {
-			return fmt.Errorf("%s: %s, not %s", p.API, a.Body, problem)
+			return fmt.Errorf("%s: got %s, want %s", p.API, a.Body, problem)
 		}
 		return nil
 	})
@@ -165,9 +165,9 @@ func (w *continents) mergeAtOnce(v traveller, meanwhile func()) (outcomes []stri
 		switch a, other := answers[i], m.in.Node(1); {
 		case a.Status == http.StatusOK:
 		case a.Status != 0 && a.Status != http.StatusServiceUnavailable:
-			w.T.Fatalf("a merge: %s", a.Body)
+			w.T.Fatalf("merge failed: %s", a.Body)
 		case other.Must("GET", m.guest.Path(), "", m.guest.As...).Status == http.StatusGone:
-			outcome = "done without an answer"
+			outcome = "done without a response"
 		case bytes.Contains(other.Merge(m.guest, v.own).Body, []byte(`"came"`)):
 			outcome = "not begun"
 		default:
@@ -186,7 +186,7 @@ func (w *continents) reunite(travellers []traveller) {
 	for _, v := range travellers {
 		w.show(v.own, travellerHas)
 	}
-	w.T.Logf("all nodes show the right lines %v after the heal", time.Since(began).Round(time.Millisecond))
+	w.T.Logf("all nodes converged %v after the heal", time.Since(began).Round(time.Millisecond))
 	for _, v := range travellers {
 		for _, guest := range []harness.HeldCart{v.both, v.inEU, v.inUS} {
 			w.refuse(guest, "cart-merged")
@@ -201,7 +201,7 @@ func TestLogins(t *testing.T) {
 	t.Parallel()
 	w := newContinents(t, pgtest.Start(t).URL, pgtest.Start(t).URL)
 
-	t.Log("each node merges, whichever of the carts it owns")
+	t.Log("every node merges, whether or not it owns the carts")
 	w.mergeAnywhere()
 
 	t.Log("both regions merge at once")
@@ -256,7 +256,7 @@ func (w *continents) mergeAnywhere() {
 			merged := merger.Merge(guest, own)
 			retried := maker.Operate(own, "add", key, 2, "Idempotency-Key", key, "Cart-Context", merged.Header.Get("Cart-Context"))
 			if merged.Quantities()[key] != 2 || retried.Quantities()[key] != 2 {
-				w.T.Errorf("not two of %s after the merge, and after the guest's add was repeated:\n%s\n%s", key, merged.Body, retried.Body)
+				w.T.Errorf("want 2 of %s after the merge and after retrying the guest's add:\n%s\n%s", key, merged.Body, retried.Body)
 			}
 		}
 	}
@@ -288,5 +288,5 @@ func (w *continents) writeLate(heal func()) {
 	heal()
 	began := time.Now()
 	w.show(own, harness.Quantities{"MUG": len(guests)})
-	w.T.Logf("all nodes show them %v after the heal", time.Since(began).Round(time.Millisecond))
+	w.T.Logf("all nodes showed the late writes %v after the heal", time.Since(began).Round(time.Millisecond))
 }

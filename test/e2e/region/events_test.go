@@ -138,25 +138,25 @@ func TestEventsFromAnyNode(t *testing.T) {
 	told := func(what string) {
 		t.Helper()
 		for i, e := range sources {
-			harness.Await(t, "who follows the cart at node "+strconv.Itoa(i)+" is told: "+what, e.shows(units))
+			harness.Await(t, "the stream at node "+strconv.Itoa(i)+" is up to date after "+what, e.shows(units))
 		}
 		t.Logf("%.1f s: %s", time.Since(began).Seconds(), what)
 	}
 	add := func(n *harness.ClusterNode) {
 		t.Helper()
 		if a := n.Must("POST", path+"/line-items", `{"sku":"TEE-RED"}`); a.Status != http.StatusOK {
-			t.Fatalf("%d %s", a.Status, a.Body)
+			t.Fatalf("got %d %s, want 200", a.Status, a.Body)
 		}
 		units++
 	}
-	told("the cart")
+	told("the initial snapshot")
 	for _, n := range c.Nodes {
 		add(n)
 		told("a write")
 	}
 	for i, e := range sources {
 		if n := e.connects.Load(); n != 1 {
-			t.Errorf("who follows at node %d has connected %d times", i, n)
+			t.Errorf("the stream at node %d connected %d times, want 1", i, n)
 		}
 	}
 
@@ -167,14 +167,14 @@ func TestEventsFromAnyNode(t *testing.T) {
 	add(strangers[0])
 	for i, e := range sources {
 		if c.Node(i) != first {
-			harness.Await(t, "an owner hangs, and others tell", e.shows(units))
+			harness.Await(t, "the other nodes stream a write while an owner hangs", e.shows(units))
 		}
 	}
 	t.Logf("%.1f s: an owner hung", time.Since(began).Seconds())
 	if err := first.Cmd.Process.Signal(syscall.SIGCONT); err != nil {
 		t.Fatal(err)
 	}
-	told("it goes on")
+	told("the owner resumed")
 
 	for i := range c.Nodes {
 		if c.Node(i) == first {
@@ -217,13 +217,13 @@ func TestEventsFromOtherRegions(t *testing.T) {
 	told := func(sources []*eventSource) {
 		t.Helper()
 		for i, e := range sources {
-			harness.Await(t, "follower "+strconv.Itoa(i)+" is told of a write", e.shows(units))
+			harness.Await(t, "follower "+strconv.Itoa(i)+" receives a write", e.shows(units))
 		}
 	}
 	add := func(n *harness.ClusterNode) {
 		t.Helper()
 		if a := n.Must("POST", path+"/line-items", `{"sku":"TEE-RED"}`); a.Status != http.StatusOK {
-			t.Fatalf("%d %s", a.Status, a.Body)
+			t.Fatalf("got %d %s, want 200", a.Status, a.Body)
 		}
 		units++
 	}
@@ -235,14 +235,14 @@ func TestEventsFromOtherRegions(t *testing.T) {
 	}
 	eu, us := regions[0], regions[1]
 	freeze(us)
-	harness.Await(t, "the region is cut off", func() bool { return !eu.Node(0).Reaches(1) })
+	harness.Await(t, "the other region is unreachable", func() bool { return !eu.Node(0).Reaches(1) })
 	add(eu.Node(0))
 	told(sources[:2])
 	thaw(us)
 	told(sources)
 	for i, e := range sources {
 		if n := e.connects.Load(); n != 1 {
-			t.Errorf("follower %d has connected %d times", i, n)
+			t.Errorf("follower %d connected %d times, want 1", i, n)
 		}
 	}
 }

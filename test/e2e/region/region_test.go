@@ -40,7 +40,7 @@ func testRegion(t *testing.T, shared bool, args ...string) {
 	a := harness.StartMember(t, key, nil, append(where(), "--zone", "one")...)
 	b := harness.StartMember(t, key, []*harness.Member{a}, append(where(), "--zone", "two")...)
 	if !shared && !strings.Contains(a.Logs.String(), "can die with it") {
-		t.Error("the log does not tell what a file of one's own means")
+		t.Error("the log does not warn about the risk of a local store")
 	}
 	harness.Await(t, "the nodes are linked", func() bool { return a.Debug().Linked == 1 && b.Debug().Linked == 1 })
 	a.WantReady()
@@ -55,12 +55,12 @@ func testRegion(t *testing.T, shared bool, args ...string) {
 		want = "database"
 	}
 	if got := b.Add(path, "Cart-Durability", "database"); got != want {
-		t.Errorf("reached %q, not %q", got, want)
+		t.Errorf("got durability %q, want %q", got, want)
 	}
 	units++
 	seen := a.Must("GET", path, "").Header.Get("Cart-Context")
 	if got := b.Must("GET", path, "", "Cart-Context", seen); got.Status != http.StatusOK {
-		t.Errorf("%d %s", got.Status, got.Body)
+		t.Errorf("read with the peer's context: got %d %s, want 200", got.Status, got.Body)
 	}
 	harness.Await(t, "both nodes show all units", func() bool {
 		return a.Must("GET", path, "").Cart.TotalQuantity == units && b.Must("GET", path, "").Cart.TotalQuantity == units
@@ -73,13 +73,13 @@ func testRegion(t *testing.T, shared bool, args ...string) {
 		}
 		z := m.Debug()
 		if z.Node == nil || len(z.Members) != 1 || len(z.Links) != 1 || z.Carts == nil || z.Store == nil {
-			t.Fatalf("incomplete: %s", m.Get("/debug/cluster"))
+			t.Fatalf("incomplete status: %s", m.Get("/debug/cluster"))
 		}
 		self := status.StartID(other.Region().Status().Self.Start)
 		if z.Members[0].StartID != self || z.Members[0].Region != "local" || z.Members[0].LinkAddress == "" ||
 			z.Links[0].StartID != self || !z.Links[0].Up || z.Links[0].Peer != z.Members[0].Name ||
 			z.Needed != 1 || !z.Ready || z.Carts.Resident != 1 || !z.Carts.Indexed || !z.Store.Reachable {
-			t.Errorf("it does not tell of the other node: %s", m.Get("/debug/cluster"))
+			t.Errorf("status does not describe the peer correctly: %s", m.Get("/debug/cluster"))
 		}
 		if said := m.Logs.String(); !strings.Contains(said, `"peer":"`+z.Links[0].Peer) {
 			t.Errorf("the log does not name the peer:\n%s", said)
@@ -91,7 +91,7 @@ func testRegion(t *testing.T, shared bool, args ...string) {
 			"cartd_store_reachable 1", "cartd_ready 1", "go_goroutines ", "process_cpu_seconds_total ",
 		} {
 			if !strings.Contains(page, "\n"+line) {
-				t.Errorf("no %q in the metrics:\n%s", line, page)
+				t.Errorf("metrics do not contain %q:\n%s", line, page)
 			}
 		}
 		problems, err := promtest.GatherAndLint(metrics.NewRegistry(m.Node.Status))
@@ -102,17 +102,17 @@ func testRegion(t *testing.T, shared bool, args ...string) {
 
 	// A node without peers accepts writes only if it has a shared database.
 	b.Halt()
-	harness.Await(t, "the other node has gone", func() bool { return a.Debug().Linked == 0 })
+	harness.Await(t, "the other node has left", func() bool { return a.Debug().Linked == 0 })
 	if !shared {
 		harness.Await(t, "the node is not ready", func() bool { return a.ReadyStatus() == http.StatusServiceUnavailable })
 		if got := a.Must("POST", path+"/line-items", `{"sku":"TEE-RED"}`); got.Status != http.StatusServiceUnavailable {
-			t.Errorf("%d %s", got.Status, got.Body)
+			t.Errorf("write without a peer: got %d %s, want 503", got.Status, got.Body)
 		}
 		return
 	}
 	a.WantReady()
 	if got := a.Add(path); got != "database" {
-		t.Errorf("reached %q alone", got)
+		t.Errorf("without a peer: got durability %q, want database", got)
 	}
 }
 
@@ -125,23 +125,23 @@ func TestRegionWithoutDatabase(t *testing.T) {
 	key := strings.TrimSpace(harness.Keygen(t))
 	a := harness.StartMember(t, key, nil, "--database-url", server.URL)
 	if code := a.ReadyStatus(); code != http.StatusServiceUnavailable {
-		t.Errorf("a node with neither peers nor a database is ready: %d", code)
+		t.Errorf("/readyz without peers or a database: got %d, want 503", code)
 	}
 	b := harness.StartMember(t, key, []*harness.Member{a}, "--database-url", server.URL, "--flush-time", "3s")
 	a.WantReady()
 	b.WantReady()
 	path := a.Create(1)
 	if got := a.Add(path); got != "peers=2" {
-		t.Errorf("reached %q", got)
+		t.Errorf("got durability %q, want peers=2", got)
 	}
 	units := int64(2)
 	if z := a.Debug(); z.Store.Reachable || z.Carts.Unsaved == 0 || z.Checks["store"] == "ok" {
-		t.Errorf("it does not tell of the database: %+v %+v %v", z.Store, z.Carts, z.Checks)
+		t.Errorf("status does not report the database outage: %+v %+v %v", z.Store, z.Carts, z.Checks)
 	}
 	server.Restart(t)
 	harness.Await(t, "the database has everything", func() bool { z := a.Debug(); return z.Store.Reachable && z.Carts.Unsaved == 0 })
 	if got := b.Add(path, "Cart-Durability", "database"); got != "database" {
-		t.Errorf("reached %q", got)
+		t.Errorf("got durability %q, want database", got)
 	}
 	units++
 	harness.Await(t, "both nodes show all units", func() bool {
@@ -152,7 +152,7 @@ func TestRegionWithoutDatabase(t *testing.T) {
 	// them.
 	server.Stop(t)
 	if got := b.Add(path); got != "peers=2" {
-		t.Errorf("reached %q", got)
+		t.Errorf("got durability %q, want peers=2", got)
 	}
 	units++
 	if err := b.Stop(); err != nil || !strings.Contains(b.Logs.String(), "too few other nodes hold them: they are in a file") {
@@ -160,12 +160,12 @@ func TestRegionWithoutDatabase(t *testing.T) {
 	}
 	left, _ := filepath.Glob(filepath.Join(os.TempDir(), node.UnsavedPrefix+"*-"+b.Node.Status().Node.StartID+"-*")) //nolint:usetesting // where the node has put it
 	if len(left) != 1 || os.Remove(left[0]) != nil {
-		t.Errorf("it has left %q", left)
+		t.Errorf("got spill files %q, want one", left)
 	}
 	server.Restart(t)
 	harness.Await(t, "the database has everything", func() bool { z := a.Debug(); return z.Store.Reachable && z.Carts.Unsaved == 0 })
 	if got := a.Must("GET", path, ""); got.Cart.TotalQuantity != units {
-		t.Errorf("%d units, not %d", got.Cart.TotalQuantity, units)
+		t.Errorf("got %d units, want %d", got.Cart.TotalQuantity, units)
 	}
 }
 
@@ -202,14 +202,14 @@ func TestRegions(t *testing.T) {
 	page := c.Get("/metrics")
 	for _, line := range []string{"cartd_wan_members 3", "cartd_bridge 1", `cartd_region_reachable{region="eu"} 1`, "cartd_members 1", `cartd_region_links{region="eu"} 2`} {
 		if !strings.Contains(page, "\n"+line) {
-			t.Errorf("no %q in the metrics:\n%s", line, page)
+			t.Errorf("metrics do not contain %q:\n%s", line, page)
 		}
 	}
 	problems, err := promtest.GatherAndLint(metrics.NewRegistry(c.Node.Status))
 	if err != nil || len(problems) > 0 {
 		t.Errorf("metrics: %v %v", problems, err)
 	}
-	harness.Await(t, "status shows the ways between the regions", func() bool {
+	harness.Await(t, "status shows that the regions reach each other", func() bool {
 		_, said, _ := harness.Cartd(t, "status", "--admin", a.AdminAddr().String()+","+b.AdminAddr().String()+","+c.AdminAddr().String())
 		return strings.Contains(said, "\neu      us     reached ") && strings.Contains(said, "\nus      eu     reached ")
 	})
@@ -217,7 +217,7 @@ func TestRegions(t *testing.T) {
 	b.Halt()
 	harness.Await(t, "one bridge is left", func() bool { return reached(c, "eu", 1) })
 	a.Halt()
-	harness.Await(t, "the region is out of reach", func() bool { return strings.Contains(c.Get("/metrics"), `cartd_region_reachable{region="eu"} 0`) })
+	harness.Await(t, "the region is unreachable", func() bool { return strings.Contains(c.Get("/metrics"), `cartd_region_reachable{region="eu"} 0`) })
 	if _, said, _ := harness.Cartd(t, "status", "--admin", c.AdminAddr().String()); !strings.Contains(said, "eu cannot be reached for ") {
 		t.Errorf("%s", said)
 	}

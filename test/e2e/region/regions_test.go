@@ -93,26 +93,26 @@ func TestRegionIsLost(t *testing.T) {
 			return z.Acknowledged >= before.Acknowledged+operations && z.Reads >= before.Reads+reads
 		})
 		z := r.Totals()
-		t.Logf("%s: %d in %.1f s; so far %v", what, z.Acknowledged-before.Acknowledged, time.Since(began).Seconds(), z)
+		t.Logf("%s: %d writes in %.1f s; totals: %v", what, z.Acknowledged-before.Acknowledged, time.Since(began).Seconds(), z)
 	}
 
-	more("writes and reads in two regions", 500, 100)
+	more("both regions serve the workload", 500, 100)
 	for _, back := range []struct {
 		what  string
 		empty bool
 	}{{"with its database", false}, {"with an empty database", true}} {
 		if back.empty { // writes that only the lost database has are not guaranteed to survive
 			direct(kept)
-			more("the clients are elsewhere", 200, 40)
+			more("the other region serves all clients", 200, 40)
 		}
 		killed := time.Now()
 		lost.KillAll()
 		r.AtRisk(checker.Risk{From: killed.Add(-flushWindow), To: time.Now()}) // more nodes failed at once than are tolerated
 		down.Store(true)
 		harness.Await(t, "the other region notices", func() bool { return !kept.Node(0).Status().Regions[0].Reachable })
-		more("a region is lost", 400, 80)
+		more("the surviving region serves the workload", 400, 80)
 		if n := refusedWrites.Load(); n > 0 {
-			t.Errorf("%d writes were refused where a region was left", n)
+			t.Errorf("the surviving region rejected %d writes", n)
 		}
 		down.Store(false)
 		if back.empty {
@@ -123,27 +123,27 @@ func TestRegionIsLost(t *testing.T) {
 		began := time.Now()
 		restart(lost)
 		for i := range lost.Nodes {
-			harness.Await(t, "a node is ready that came back "+back.what, func() bool { return lost.Node(i).ReadyStatus() == http.StatusOK })
+			harness.Await(t, "a node is ready after restarting "+back.what, func() bool { return lost.Node(i).ReadyStatus() == http.StatusOK })
 		}
 		t.Logf("ready after %.1f s %s", time.Since(began).Seconds(), back.what)
 		freeze(kept) // prevents further fetches from the other region
 		for path, context := range before {
 			for i := range lost.Nodes {
 				if a := lost.Node(i).Must("GET", path, "", "Cart-Context", context); a.Status != http.StatusOK {
-					t.Errorf("node %d is ready %s, and of %s lacks what was written before: %d %s", i, back.what, path, a.Status, a.Body)
+					t.Errorf("node %d is ready %s, but is missing earlier writes to %s: %d %s", i, back.what, path, a.Status, a.Body)
 				}
 			}
 		}
 		thaw(kept)
 		direct(lost)
-		more("it is back "+back.what, 400, 80)
+		more("the region serves again "+back.what, 400, 80)
 	}
 
 	r.Stop()
 	within, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
 	verdict, totals := r.Audit(within), r.Totals()
-	t.Logf("%v; in all: %v", verdict, totals)
+	t.Logf("%v; totals: %v", verdict, totals)
 	for _, finding := range verdict.Findings {
 		t.Error(finding)
 	}
@@ -158,14 +158,14 @@ func TestRegionIsLost(t *testing.T) {
 		c.Signal(syscall.SIGTERM)
 		for i := range c.Nodes {
 			if code := c.Node(i).ExitCode(); code != 0 {
-				t.Errorf("a node stopped with %d:\n%s", code, c.Node(i).Output())
+				t.Errorf("a node exited with code %d:\n%s", code, c.Node(i).Output())
 			}
 		}
 	}
 	fresh := harness.StartOn(t, "--database-url", us)
 	for path, a := range last {
 		if got := fresh.Must("GET", path, ""); !harness.SameCart(got, a) {
-			t.Errorf("the database that was empty has %d %s %s, not %s %s", got.Status, got.Header.Get("ETag"), got.Body, a.Header.Get("ETag"), a.Body)
+			t.Errorf("from the refilled database: got %d %s %s, want %s %s", got.Status, got.Header.Get("ETag"), got.Body, a.Header.Get("ETag"), a.Body)
 		}
 	}
 	if t.Failed() {
@@ -208,9 +208,9 @@ func TestHoldersAbroad(t *testing.T) {
 
 	server.Kill(t)
 	eu.Node(1).Kill()
-	harness.Await(t, "the node notices", func() bool { z := left.Status(); return z.Linked == 0 && !z.Store.Reachable })
+	harness.Await(t, "the node notices both failures", func() bool { z := left.Status(); return z.Linked == 0 && !z.Store.Reachable })
 	if code := left.ReadyStatus(); code != http.StatusOK {
-		t.Errorf("%d: a node is not ready whose writes another region holds", code)
+		t.Errorf("/readyz: got %d, want 200 while another region can hold writes", code)
 	}
 	for range 10 {
 		a := left.Must("POST", path+"/line-items", `{"sku":"TEE-RED"}`)
@@ -218,17 +218,17 @@ func TestHoldersAbroad(t *testing.T) {
 			t.Fatalf("%d %v %s\n%s", a.Status, a.Header, a.Body, left.Output())
 		}
 		if units++; a.Cart.TotalQuantity != units {
-			t.Errorf("%d units, not %d", a.Cart.TotalQuantity, units)
+			t.Errorf("write: got %d units, want %d", a.Cart.TotalQuantity, units)
 		}
 		if a := left.Must("GET", path, ""); a.Cart.TotalQuantity != units {
-			t.Errorf("%d units are shown, not %d", a.Cart.TotalQuantity, units)
+			t.Errorf("read: got %d units, want %d", a.Cart.TotalQuantity, units)
 		}
 	}
 	if a := left.Must("POST", path+"/line-items", `{"sku":"TEE-RED"}`, "Cart-Durability", "database"); a.Status != http.StatusServiceUnavailable {
-		t.Errorf("without the database it answers %d %s", a.Status, a.Body)
+		t.Errorf("database durability without the database: got %d %s, want 503", a.Status, a.Body)
 	}
 	for i := range us.Nodes {
-		harness.Await(t, "the other region shows it", func() bool { return us.Node(i).Must("GET", path, "").Cart.TotalQuantity == units })
+		harness.Await(t, "the other region shows the writes", func() bool { return us.Node(i).Must("GET", path, "").Cart.TotalQuantity == units })
 	}
 
 	server.Restart(t)
@@ -238,7 +238,7 @@ func TestHoldersAbroad(t *testing.T) {
 	left.Kill()
 	fresh := harness.StartOn(t, "--database-url", server.URL)
 	if got := fresh.Must("GET", path, ""); !harness.SameCart(got, shown) {
-		t.Errorf("the database has %d %s, not %s", got.Status, got.Body, shown.Body)
+		t.Errorf("from the database: got %d %s, want %s", got.Status, got.Body, shown.Body)
 	}
 }
 
@@ -266,9 +266,9 @@ func TestRegionTakesNothing(t *testing.T) {
 		}
 	}()
 	eu.WantReady()
-	harness.Await(t, "the region is reached", func() bool { z := eu.Debug(); return len(z.Regions) == 1 && z.Regions[0].Reachable })
+	harness.Await(t, "the other region is reachable", func() bool { z := eu.Debug(); return len(z.Regions) == 1 && z.Regions[0].Reachable })
 	eu.Create(1)
-	harness.Await(t, "the node tells that the other region takes nothing", func() bool {
+	harness.Await(t, "status reports that the other region is out of sync", func() bool {
 		code, said, _ := harness.Cartd(t, "status", "--admin", eu.AdminAddr().String())
 		return code == harness.StatusAtRisk && strings.Contains(said, "\n  sync       us is not in sync for ")
 	})
@@ -281,7 +281,7 @@ func TestNoRegionToReach(t *testing.T) {
 	key := strings.TrimSpace(harness.Keygen(t))
 	m := harness.StartMember(t, key, nil, "--database-url", pgtest.New(t), "--region", "eu", "--wan-listen", "127.0.0.1:0", "--join-wan", "127.0.0.1:1")
 	if z := m.Debug(); z.Ready || z.Checks["joining"] == "ok" {
-		t.Errorf("it waits for no other region: %v", z.Checks)
+		t.Errorf("the node did not wait for other regions: %v", z.Checks)
 	}
 	m.WantReady()
 	if _, said, _ := harness.Cartd(t, "status", "--admin", m.AdminAddr().String()); !strings.Contains(said, "no other one is known") {
@@ -311,7 +311,7 @@ func TestReplayRegions(t *testing.T) {
 	}
 	for _, p := range places {
 		if !strings.Contains(string(said), "entered at "+p.Name) {
-			t.Errorf("nothing entered at %s", p.Name)
+			t.Errorf("no requests were sent to region %s", p.Name)
 		}
 	}
 	if t.Failed() {

@@ -26,7 +26,7 @@ func TestRegionRestartsWithoutTheOther(t *testing.T) {
 	onFiles := []string{"--data-dir", t.TempDir(), "--join-wan", us.Debug().WANAddress}
 	sa := region("sa", onFiles...)
 	for _, m := range []*harness.Member{eu, sa} {
-		harness.Await(t, "both others have told their ledgers", func() bool {
+		harness.Await(t, "both other regions have announced their ledgers", func() bool {
 			told, complete := m.Region().Announcements("ledger")
 			return complete && len(told) == 2
 		})
@@ -45,7 +45,7 @@ func TestRegionRestartsWithoutTheOther(t *testing.T) {
 	eu.SellAll(eu.AddToOwn("anna", 1))
 	eu.AwaitStatus(t, "not heard of since the start: sa, us")
 	if eu.Region().Core().CaughtUp() {
-		t.Error("it has caught up with a region that it only remembers")
+		t.Error("the node claims to have caught up with a region that it has not reached since its restart")
 	}
 
 	sa.AwaitOwn(http.StatusOK, "Cart-Customer", "anna")
@@ -57,6 +57,6 @@ func TestRegionRestartsWithoutTheOther(t *testing.T) {
 	copied.WantReady()
 	copied.AwaitStatus(t, "customers and checkout wait until another region is heard of")
 	if a := copied.OfferAll(copied.Create(1)); a.Problem.Type != "/problems/upgrade-pending" {
-		t.Errorf("a region that never heard of another answers %d %s", a.Status, a.Body)
+		t.Errorf("checkout in a region that never reached another: got %d %s, want upgrade-pending", a.Status, a.Body)
 	}
 }

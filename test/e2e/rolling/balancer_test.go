@@ -49,10 +49,10 @@ func loadBehind(t *testing.T, b *harness.Balancer, nodes []string) {
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}
-		harness.Await(t, "it has begun", func() bool { return b.Requests() > sent+100 })
+		harness.Await(t, "cartload has started sending", func() bool { return b.Requests() > sent+100 })
 		b.Serve(b.Maintenance())
 		sent = b.Requests()
-		harness.Await(t, "it has met the maintenance", func() bool { return b.Requests() > sent+20 })
+		harness.Await(t, "cartload has hit the maintenance page", func() bool { return b.Requests() > sent+20 })
 		b.Serve(b.Nodes(nodes))
 		if err := cmd.Wait(); err != nil {
 			t.Errorf("%v: %v\n%s", test.args, err, &out)
@@ -71,7 +71,7 @@ type met struct {
 	seen map[string]int // by status
 }
 
-const noAnswer = "no answer"
+const noAnswer = "no response"
 
 func (m *met) Do(r *http.Request) (*http.Response, error) {
 	response, err := m.http.Do(r)
@@ -130,11 +130,11 @@ func sessionBehind(t *testing.T, b *harness.Balancer, r *rolling) {
 		go func() {
 			answer, err := carts.AddLineItemWithResponse(ctx, created.JSON201.ID, client.LineItemAdd{SKU: "TEE-RED"})
 			if err == nil && answer.JSON200.TotalQuantity != int64(i+1) {
-				err = fmt.Errorf("%d units, not %d", answer.JSON200.TotalQuantity, i+1)
+				err = fmt.Errorf("got %d units, want %d", answer.JSON200.TotalQuantity, i+1)
 			}
 			added <- err
 		}()
-		harness.Await(t, "the request has met that "+test.name, func() bool { return len(added) > 0 || on.count(test.meets) >= before+3 })
+		harness.Await(t, "the request is retried in the case: "+test.name, func() bool { return len(added) > 0 || on.count(test.meets) >= before+3 })
 		test.back()
 		if err := <-added; err != nil {
 			t.Errorf("%s: %v", test.name, err)

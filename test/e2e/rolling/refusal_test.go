@@ -33,11 +33,11 @@ func TestReplayWhileDatabaseRefuses(t *testing.T) {
 	}
 	everywhere("the database has some carts", func(z status.Document) bool { return z.Store.Commits > 0 })
 	execute("ALTER TABLE carts DROP CONSTRAINT carts_pkey")
-	everywhere("the database has refused everything for ten seconds", func(z status.Document) bool {
+	everywhere("commits have failed for ten seconds", func(z status.Document) bool {
 		return !z.Store.StalledSince.IsZero() && z.Time.Sub(z.Store.StalledSince) > 10*time.Second
 	})
 	execute("ALTER TABLE carts ADD PRIMARY KEY (id)")
-	everywhere("the database takes commits", func(z status.Document) bool { return z.Store.StalledSince.IsZero() })
+	everywhere("commits succeed again", func(z status.Document) bool { return z.Store.StalledSince.IsZero() })
 	t.Logf("replayed %d times", replays())
-	everywhere("all is saved", func(z status.Document) bool { return z.Carts.Unsaved == 0 })
+	everywhere("all carts are saved", func(z status.Document) bool { return z.Carts.Unsaved == 0 })
 }

@@ -57,7 +57,7 @@ func TestRestartsDuringAnOutage(t *testing.T) {
 			for i := range 60 {
 				units[r.nodes[i%3].Create(1)] = 1
 			}
-			harness.Await(t, "all is saved", func() bool {
+			harness.Await(t, "all carts are saved", func() bool {
 				for _, n := range r.nodes {
 					if n.Status().Carts.Unsaved > 0 {
 						return false
@@ -66,7 +66,7 @@ func TestRestartsDuringAnOutage(t *testing.T) {
 				return true
 			})
 			r.database.Kill(t)
-			harness.Await(t, "the nodes know", func() bool {
+			harness.Await(t, "all nodes notice the outage", func() bool {
 				for _, n := range r.nodes {
 					if n.Status().Store.Reachable {
 						return false
@@ -93,7 +93,7 @@ func TestRestartsDuringAnOutage(t *testing.T) {
 			r.database.Restart(t)
 			for i := range r.nodes {
 				for path, want := range units {
-					harness.Await(t, "the node shows what was acknowledged", func() bool {
+					harness.Await(t, "the node shows all acknowledged writes", func() bool {
 						a := r.nodes[i].Must("GET", path, "")
 						return a.Status == http.StatusOK && a.Cart.TotalQuantity == want
 					})
@@ -105,7 +105,7 @@ func TestRestartsDuringAnOutage(t *testing.T) {
 			fresh := harness.StartOn(t, "--database-url", r.database.URL)
 			for path, want := range units {
 				if a := fresh.Must("GET", path, ""); a.Status != http.StatusOK || a.Cart.TotalQuantity != want {
-					t.Errorf("the database has %d %s, not %d units", a.Status, a.Body, want)
+					t.Errorf("from the database: got %d %s, want %d units", a.Status, a.Body, want)
 				}
 			}
 		})

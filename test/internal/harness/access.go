@@ -103,7 +103,7 @@ func (c GuestCart) Stream(t *testing.T, at *Process, bearer string) io.Reader {
 	q.Header.Set("Authorization", bearer)
 	response, err := http.DefaultClient.Do(q)
 	if err != nil || response.StatusCode != http.StatusOK {
-		t.Fatalf("%v, %v", response, err)
+		t.Fatalf("cannot open the event stream: response %v, error %v", response, err)
 	}
 	t.Cleanup(func() { response.Body.Close() })
 	return response.Body

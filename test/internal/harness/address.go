@@ -47,6 +47,6 @@ func FreeAddress(t testing.TB) string {
 			return address
 		}
 	}
-	t.Fatal("no port is free")
+	t.Fatal("cannot find a free port")
 	return ""
 }

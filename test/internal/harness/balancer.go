@@ -73,7 +73,7 @@ http {
 	if err := b.process.Start(); err != nil {
 		b.t.Fatal(err)
 	}
-	Await(b.t, "the balancer answers", func() bool {
+	Await(b.t, "the balancer responds", func() bool {
 		response, err := http.Get("http://" + b.Address)
 		if err != nil {
 			return false

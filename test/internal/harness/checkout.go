@@ -88,7 +88,7 @@ func ReceiveWebhooks(t testing.TB, take func(r *http.Request, body []byte) int) 
 			return // the sender was killed
 		}
 		if err := verifier.Verify(body, r.Header); err != nil {
-			t.Errorf("%v: %s", err, body)
+			t.Errorf("invalid webhook signature: %v: %s", err, body)
 		}
 		w.WriteHeader(take(r, body))
 	}))
@@ -120,6 +120,6 @@ func (p *Process) SellAll(path string) (checkout string) {
 func (p *Process) WantNoSale() {
 	p.T.Helper()
 	if a := p.OfferAll(p.Create(1)); a.Problem.Type != "/problems/checkout-unavailable" || strings.Contains(string(a.Body), "127.0.0.1") {
-		p.T.Errorf("a checkout gets %d %s", a.Status, a.Body)
+		p.T.Errorf("got %d %s, want checkout-unavailable without an address", a.Status, a.Body)
 	}
 }

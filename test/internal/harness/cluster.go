@@ -93,7 +93,7 @@ func (c *Cluster) Replace(i int) {
 	c.T.Helper()
 	n := c.Launch()
 	if old := c.Node(i); n.StartID == old.StartID {
-		c.T.Errorf("the new process has the start id of the old one, %s", n.StartID)
+		c.T.Errorf("the new process reuses start id %s", n.StartID)
 	}
 	Await(c.T, "the new node is ready", func() bool { return n.ReadyStatus() == http.StatusOK })
 	c.Set(i, n)
@@ -133,9 +133,9 @@ func (c *Cluster) Everywhere(path string, deadline time.Time) Response {
 		}
 		if time.Now().After(deadline) {
 			for i, a := range all {
-				c.T.Errorf("node %d shows %d %s %s", i, a.Status, a.Header.Get("ETag"), a.Body)
+				c.T.Errorf("node %d returns %d %s %s", i, a.Status, a.Header.Get("ETag"), a.Body)
 			}
-			c.T.Fatalf("%s is not the same everywhere in time", path)
+			c.T.Fatalf("timed out waiting for %s to converge", path)
 		}
 		<-time.After(20 * time.Millisecond)
 	}
@@ -152,7 +152,7 @@ func (c *Cluster) Roles(path string) (first *ClusterNode, strangers []*ClusterNo
 	for _, n := range c.Nodes {
 		before := n.Status().Forwards.Forwarded
 		if a := n.Must("GET", path, ""); a.Status != http.StatusOK {
-			c.T.Fatalf("%d %s", a.Status, a.Body)
+			c.T.Fatalf("got %d %s, want 200", a.Status, a.Body)
 		}
 		if n.Status().Forwards.Forwarded > before {
 			strangers = append(strangers, n)
@@ -163,7 +163,7 @@ func (c *Cluster) Roles(path string) (first *ClusterNode, strangers []*ClusterNo
 			return n, strangers
 		}
 	}
-	c.T.Fatalf("of %d nodes %d do not own the cart, and nobody answered for another", len(c.Nodes), len(strangers))
+	c.T.Fatalf("no node served a forwarded request (%d nodes, %d non-owners)", len(c.Nodes), len(strangers))
 	return nil, nil
 }
 

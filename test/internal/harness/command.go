@@ -63,7 +63,7 @@ func MustRestore(t *testing.T, want RestoreCounts, args ...string) {
 		}
 	}
 	if got != want {
-		t.Fatalf("restore tells of %+v, not %+v:\n%s%s", got, want, stdout, stderr)
+		t.Fatalf("restore: got counts %+v, want %+v:\n%s%s", got, want, stdout, stderr)
 	}
 }
 

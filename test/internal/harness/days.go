@@ -76,6 +76,6 @@ func Days(t *testing.T) []string {
 	if files := RealDays(t); len(files) > 0 {
 		return files
 	}
-	t.Log("no real days: set SHARED_DIR")
+	t.Log("real invoices not found; set SHARED_DIR to use them")
 	return []string{InventedDay(t)}
 }

@@ -68,7 +68,7 @@ func (m *Member) Halt() {
 		m.Process.T.Errorf("stop: %v\n%s", err, m.Logs)
 	}
 	if strings.Contains(m.Logs.String(), m.Key) {
-		m.Process.T.Errorf("the key is in the log")
+		m.Process.T.Errorf("the log contains the cluster key")
 	}
 }
 

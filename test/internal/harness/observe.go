@@ -30,7 +30,7 @@ func (p *Process) Metric(name string) float64 {
 	p.T.Helper()
 	line := regexp.MustCompile(`(?m)^` + regexp.QuoteMeta(name) + ` (.*)$`).FindSubmatch(p.Page("/metrics"))
 	if line == nil {
-		p.T.Fatalf("there is no metric %s", name)
+		p.T.Fatalf("metric %s not found", name)
 	}
 	value, err := strconv.ParseFloat(string(line[1]), 64)
 	if err != nil {
@@ -99,7 +99,7 @@ func (p *Process) Memory(field string) int64 {
 // AwaitCheck waits until the node is ready and the named check in /readyz contains text.
 func (p *Process) AwaitCheck(name, says string) {
 	p.T.Helper()
-	Await(p.T, "/readyz says "+says, func() bool {
+	Await(p.T, "/readyz contains "+says, func() bool {
 		response, err := http.Get(p.Admin + "/readyz")
 		if err != nil {
 			return false
@@ -114,7 +114,7 @@ func (p *Process) awaitReady(want bool) {
 	p.T.Helper()
 	Eventually(p.T, func() error {
 		if (p.ReadyStatus() == http.StatusOK) != want {
-			return fmt.Errorf("ready is not %v: %v", want, p.Status().Checks)
+			return fmt.Errorf("want ready = %v; checks: %v", want, p.Status().Checks)
 		}
 		return nil
 	})
@@ -124,7 +124,7 @@ func (p *Process) awaitReady(want bool) {
 // space.
 func (p *Process) AwaitStatus(t *testing.T, says string) {
 	t.Helper()
-	Await(t, "cartd status says "+says, func() bool {
+	Await(t, "cartd status prints "+says, func() bool {
 		_, stdout, _ := Cartd(t, "status", "--admin", strings.TrimPrefix(p.Admin, "http://"))
 		return strings.Contains(strings.Join(strings.Fields(stdout), " "), says)
 	})

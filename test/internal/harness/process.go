@@ -107,7 +107,7 @@ func LaunchCommand(t testing.TB, cmd *exec.Cmd) *Process {
 		p.API, p.Admin = at[0], at[1]
 	case <-p.done:
 	case <-time.After(30 * time.Second):
-		t.Fatalf("cartd neither serves nor ends:\n%s", p.Output())
+		t.Fatalf("timed out waiting for cartd to serve or exit:\n%s", p.Output())
 	}
 	return p
 }
@@ -142,7 +142,7 @@ func (p *Process) ExitCode() int {
 	case <-p.done:
 		return p.Cmd.ProcessState.ExitCode()
 	case <-time.After(30 * time.Second):
-		p.T.Fatalf("cartd does not end:\n%s", p.Output())
+		p.T.Fatalf("timed out waiting for cartd to exit:\n%s", p.Output())
 		return -1
 	}
 }

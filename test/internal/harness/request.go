@@ -101,7 +101,7 @@ func (p *Process) Shown(paths []string) map[string]string {
 	all := make(map[string]string)
 	for _, path := range paths {
 		var a Response
-		Await(p.T, "the node can tell whether there is such a cart", func() bool {
+		Await(p.T, "the node knows whether the cart exists", func() bool {
 			a = p.Must("GET", path, "")
 			return a.Status != http.StatusServiceUnavailable
 		})
@@ -118,7 +118,7 @@ func (p *Process) WantShown(want map[string]string) {
 	p.T.Helper()
 	for path, before := range want {
 		if got := p.Shown([]string{path})[path]; got != before {
-			p.T.Errorf("%s is %s, and was %s", path, got, before)
+			p.T.Errorf("%s: got %s, want %s", path, got, before)
 		}
 	}
 }
@@ -188,7 +188,7 @@ func Expect(t testing.TB, status int, at *Process, method, path, body string, he
 		return a.Status != http.StatusServiceUnavailable
 	})
 	if a.Status != status {
-		t.Fatalf("%s %s%s: %d, not %d: %s", method, at.API, path, a.Status, status, a.Body)
+		t.Fatalf("%s %s%s: got %d, want %d: %s", method, at.API, path, a.Status, status, a.Body)
 	}
 	return a
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // ClusterSeed is the -cluster.seed flag, which replays the requests of a failed run.
-var ClusterSeed = flag.Uint64("cluster.seed", 0, "seed of the clients of TestCluster; 0 draws one")
+var ClusterSeed = flag.Uint64("cluster.seed", 0, "random seed for the workload's clients; 0 picks one")
 
 // StartWorkload starts checker clients against the cluster. The clients follow a node to its new address when it is
 // replaced.
@@ -78,7 +78,7 @@ func (s Shoppers) StopAndAudit() {
 	within, cancel := context.WithTimeout(s.T.Context(), time.Minute)
 	defer cancel()
 	verdict := s.Audit(within)
-	s.T.Logf("%v; in all: %v", verdict, s.Totals())
+	s.T.Logf("%v; totals: %v", verdict, s.Totals())
 	if !verdict.OK() {
 		s.T.Errorf("the audit failed:\n%s", strings.Join(verdict.Findings, "\n"))
 	}

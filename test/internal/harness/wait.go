@@ -16,7 +16,7 @@ func Await(t testing.TB, what string, ready func() bool) {
 		select {
 		case <-ticker.C:
 		case <-deadline:
-			t.Fatalf("waited in vain until %s", what)
+			t.Fatalf("timed out waiting until %s", what)
 		}
 	}
 }
@@ -61,7 +61,7 @@ func Eventually(t testing.TB, check func() error) {
 			return
 		}
 		if time.Now().After(deadline) {
-			t.Fatal("waited in vain: ", err)
+			t.Fatal("timed out; last error: ", err)
 		}
 	}
 }
