@@ -54,19 +54,19 @@ func TestDemoEndures(t *testing.T) {
 
 	// Record the minimum of each quarter of the run, which filters out transient use but shows leaks. The first quarter
 	// is a warm-up, in which bounded structures fill.
-	var least [4]demo.ProcessState
+	var minimum [4]demo.ProcessState
 	const samples = 10
-	for i := range least {
-		least[i] = state().Process
+	for i := range minimum {
+		minimum[i] = state().Process
 		for range samples {
-			<-time.After(*demoTime / time.Duration(len(least)*samples))
+			<-time.After(*demoTime / time.Duration(len(minimum)*samples))
 			s := state()
-			least[i].Goroutines = min(least[i].Goroutines, s.Process.Goroutines)
-			least[i].LiveHeap = min(least[i].LiveHeap, s.Process.LiveHeap)
+			minimum[i].Goroutines = min(minimum[i].Goroutines, s.Process.Goroutines)
+			minimum[i].LiveHeap = min(minimum[i].LiveHeap, s.Process.LiveHeap)
 		}
-		t.Logf("after %v: %+v, %+v", *demoTime*time.Duration(i+1)/time.Duration(len(least)), least[i], state().Load)
+		t.Logf("after %v: %+v, %+v", *demoTime*time.Duration(i+1)/time.Duration(len(minimum)), minimum[i], state().Load)
 	}
-	if before, after := least[1], least[3]; after.Goroutines > before.Goroutines+before.Goroutines/4 || after.LiveHeap > before.LiveHeap+before.LiveHeap/2 {
+	if before, after := minimum[1], minimum[3]; after.Goroutines > before.Goroutines+before.Goroutines/4 || after.LiveHeap > before.LiveHeap+before.LiveHeap/2 {
 		t.Errorf("resource use grew from %+v to %+v", before, after)
 	}
 	l := state().Load

@@ -29,7 +29,7 @@ type gauge struct {
 	name string
 	// noise is an absolute difference that is always tolerated. It is for values so small that random variation exceeds
 	// soakTolerance.
-	grain float64
+	noise float64
 }
 
 type gauges map[gauge]float64
@@ -39,11 +39,11 @@ func (g gauges) sorted() []gauge {
 }
 
 func (g gauges) String() string {
-	var said []string
+	var parts []string
 	for _, k := range g.sorted() {
-		said = append(said, fmt.Sprintf("%s %.0f", k.name, g[k]))
+		parts = append(parts, fmt.Sprintf("%s %.0f", k.name, g[k]))
 	}
-	return strings.Join(said, ", ")
+	return strings.Join(parts, ", ")
 }
 
 func medians(samples []gauges) gauges {
@@ -53,20 +53,20 @@ func medians(samples []gauges) gauges {
 			values[k] = append(values[k], value)
 		}
 	}
-	z := make(gauges)
+	result := make(gauges)
 	for k := range values {
-		z[k] = harness.SpreadOf(values[k]).Middle
+		result[k] = harness.SpreadOf(values[k]).Middle
 	}
-	return z
+	return result
 }
 
-func wantLevel(t *testing.T, first, last gauges) {
+func wantStable(t *testing.T, first, last gauges) {
 	t.Helper()
 	table := harness.Grid{{"median of", "the first minutes", "the last minutes", "change"}}
 	for _, k := range last.sorted() {
 		change := last[k] - first[k]
 		table = append(table, []string{k.name, fmt.Sprintf("%.0f", first[k]), fmt.Sprintf("%.0f", last[k]), fmt.Sprintf("%+.1f %%", 100*change/max(1, first[k]))})
-		if math.Abs(change) > max(soakTolerance*first[k], k.grain) {
+		if math.Abs(change) > max(soakTolerance*first[k], k.noise) {
 			t.Errorf("%s went from %.0f to %.0f", k.name, first[k], last[k])
 		}
 	}
@@ -97,11 +97,11 @@ func (g gauges) addProcess(p *harness.Process) {
 	// these pages.
 	g[gauge{name: "heap (KiB)"}] += p.Metric("go_memstats_next_gc_bytes") / (1 + soakGOGC/100) / 1024
 	g[gauge{name: "goroutines"}] += p.Metric("go_goroutines")
-	z := p.Status()
-	g[gauge{name: "resident carts"}] += float64(z.Carts.Resident)
-	if z.Store.Kind == "sqlite" {
-		g[gauge{"journal (KiB)", 256}] += float64(z.Store.Journal >> 10)
-		g[gauge{name: "store (KiB)"}] += float64(z.Store.Size >> 10)
+	doc := p.Status()
+	g[gauge{name: "resident carts"}] += float64(doc.Carts.Resident)
+	if doc.Store.Kind == "sqlite" {
+		g[gauge{"journal (KiB)", 256}] += float64(doc.Store.Journal >> 10)
+		g[gauge{name: "store (KiB)"}] += float64(doc.Store.Size >> 10)
 	}
 	proc, err := procfs.NewProc(p.Cmd.Process.Pid)
 	harness.NoError(p.T, err)

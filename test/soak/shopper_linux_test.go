@@ -19,9 +19,9 @@ import (
 const (
 	soakSKUs = "ABCDEFGHIJKL"
 	// soakThinkTime is the maximum random delay that a shopper adds to the one second before each click.
-	soakThought = 8 * time.Second
+	soakThinkTime = 8 * time.Second
 	// soakRetryTimeout is how long a request is retried. It must not exceed the time for which nodes recognize a retry.
-	soakPatience = 30 * time.Second
+	soakRetryTimeout = 30 * time.Second
 )
 
 // shop runs one shopper's visits until ctx is done. It cycles through the kinds of visit, so that the load is the same
@@ -114,7 +114,7 @@ func (v *soakVisit) watch() (stop func()) {
 
 // click waits for the think time, and then sends a request with the cart's last seen context.
 func (v *soakVisit) click(method, path, body string) harness.Response {
-	v.pause(time.Second + rand.N(soakThought))
+	v.pause(time.Second + rand.N(soakThinkTime))
 	a := v.request(method, path, body, append(v.cart.As, "Cart-Context", v.seen)...)
 	if seen := a.Header.Get("Cart-Context"); seen != "" {
 		v.seen = seen
@@ -124,17 +124,17 @@ func (v *soakVisit) click(method, path, body string) harness.Response {
 
 // request sends a request, and retries at the next node after a network error or a response with Retry-After.
 func (v *soakVisit) request(method, path, body string, headers ...string) harness.Response {
-	ctx, cancel := context.WithTimeout(v.ctx, soakPatience)
+	ctx, cancel := context.WithTimeout(v.ctx, soakRetryTimeout)
 	defer cancel()
 	headers = append(headers, "Idempotency-Key", crand.Text())
-	var refused []byte
+	var lastFailure []byte
 	for ; v.err == nil; v.at = (v.at + 1) % 3 {
 		a, err := harness.Send(v.client, v.newRequest(ctx, method, path, body, headers))
 		switch {
 		case ctx.Err() != nil:
-			v.err = fmt.Errorf("%s %s timed out; last failure: %s", method, path, refused)
+			v.err = fmt.Errorf("%s %s timed out; last failure: %s", method, path, lastFailure)
 		case err != nil, a.Header.Get("Retry-After") != "":
-			refused = fmt.Appendf(nil, "%v %s", err, a.Body)
+			lastFailure = fmt.Appendf(nil, "%v %s", err, a.Body)
 			v.pause(time.Second)
 		case a.Status >= http.StatusMultipleChoices:
 			v.err = fmt.Errorf("%s %s: %s", method, path, a.Body)

@@ -136,18 +136,18 @@ func TestSoak(t *testing.T) {
 		t.Fatalf("-soak.store is %q, want postgres or sqlite", *soakStore)
 	}
 	s := newSoak(t)
-	ctx, sendHome := context.WithCancel(t.Context())
+	ctx, stopShoppers := context.WithCancel(t.Context())
 	var shopping sync.WaitGroup
 	defer shopping.Wait()
-	defer sendHome()
+	defer stopShoppers()
 	for i := range soakShoppers {
 		shopping.Go(func() { s.shop(ctx, i) })
 	}
 
-	evidence, err := os.MkdirTemp("", "cartd-soak") //nolint:usetesting // it outlives a test that fails
+	profileDir, err := os.MkdirTemp("", "cartd-soak") //nolint:usetesting // it outlives a test that fails
 	harness.NoError(t, err)
-	t.Logf("profiles and logs are in %s, which is kept if the test fails", evidence)
-	lasting := s.Node(restarted).Guest("EUR")
+	t.Logf("profiles and logs are in %s, which is kept if the test fails", profileDir)
+	longLived := s.Node(restarted).Guest("EUR")
 	var samples []gauges
 	var sizes []int // stored size of the long-lived cart, by minute
 	ticker := time.NewTicker(time.Minute / samplesPerMinute)
@@ -157,17 +157,17 @@ func TestSoak(t *testing.T) {
 		s.restart(minute%2 == 0)
 		for i := range samplesPerMinute {
 			<-ticker.C
-			s.Node(i%3).Operate(lasting, "set", soakSKUs[:1], 1+i, "Cart-Durability", "database")
+			s.Node(i%3).Operate(longLived, "set", soakSKUs[:1], 1+i, "Cart-Durability", "database")
 			samples = append(samples, s.measure())
 		}
-		sizes = append(sizes, s.storedSize(lasting))
-		s.keepEvidence(evidence, minute)
+		sizes = append(sizes, s.storedSize(longLived))
+		s.saveProfiles(profileDir, minute)
 		t.Logf("minute %d: %d visits, %d sales, %d webhooks; the long-lived cart has %d bytes; %v",
 			minute, s.visits.Load(), s.sales.Load(), s.hooks.Load(), sizes[minute-1], medians(samples[len(samples)-samplesPerMinute:]))
 	}
 
 	window := min(5, (minutes-warmUp)/3) * samplesPerMinute
-	wantLevel(t, medians(samples[warmUp*samplesPerMinute:][:window]), medians(samples[len(samples)-window:]))
+	wantStable(t, medians(samples[warmUp*samplesPerMinute:][:window]), medians(samples[len(samples)-window:]))
 	grown := (sizes[minutes-1] - sizes[0]) / (minutes - 1)
 	if t.Logf("the long-lived cart grew by %d bytes per restart", grown); grown > bytesPerRestart {
 		t.Errorf("want at most %d bytes per restart", bytesPerRestart)
@@ -181,13 +181,13 @@ func TestSoak(t *testing.T) {
 		}
 	}
 	if !t.Failed() {
-		harness.NoError(t, os.RemoveAll(evidence))
+		harness.NoError(t, os.RemoveAll(profileDir))
 	}
 }
 
 // saveProfiles writes the first node's profiles and log to dir. To locate a leak, compare two minutes: go tool pprof
 // -base heap-10 heap-30.
-func (s *soak) keepEvidence(dir string, minute int) {
+func (s *soak) saveProfiles(dir string, minute int) {
 	n := s.Node(0)
 	for name, content := range map[string][]byte{
 		fmt.Sprint("heap-", minute):       n.Page("/debug/pprof/heap"),

@@ -39,8 +39,8 @@ func newOldCart(t testing.TB) *oldCart {
 	url := pgtest.New(t)
 	c := new(oldCart)
 	c.old, c.held = ageCart(t, url)
-	c.mixedRegion = newMixedRegion(t, url, todaysProgram(t))
-	c.waitsFor()
+	c.mixedRegion = newMixedRegion(t, url, currentProgram(t))
+	c.awaitOutdated()
 	c.nginx = behindNginx(t, c.Nodes)
 	c.fresh = c.nginx.Create(oldCartRestarts)
 	c.line = "/line-items/" + c.nginx.Insist("GET", c.old, "").Cart.LineItems[0].ID
@@ -74,7 +74,7 @@ func ageCart(t testing.TB, url string) (path, held string) {
 	defer store.Close()
 	q := cart.Request{Access: cart.Access{Trusted: true}}
 	tee := cart.LineRef{SKU: "TEE-RED"}
-	var z cart.Result
+	var result cart.Result
 	for restarts := range oldCartRestarts + 1 {
 		q.Steps = []cart.Step{{Command: cart.Add{Line: tee, Quantity: 1}}}
 		if restarts == heldSince { // a line accepts only 2,000 consecutive adds
@@ -82,20 +82,20 @@ func ageCart(t testing.TB, url string) (path, held string) {
 		}
 		s := cart.New(cart.Options{Store: keptOpen{store}, Shared: true})
 		if restarts == 0 {
-			q.Cart, _, z, err = s.Create(ctx, q.Access, "EUR", nil, cart.Database)
+			q.Cart, _, result, err = s.Create(ctx, q.Access, "EUR", nil, cart.Database)
 		} else {
-			z, err = s.Execute(ctx, &q)
+			result, err = s.Execute(ctx, &q)
 		}
 		if err := errors.Join(err, s.Close(ctx)); err != nil {
 			t.Fatal(err)
 		}
 		if restarts == heldSince {
 			var v cart.View
-			v.Read(q.Cart, z.State, cart.DefaultLimits)
+			v.Read(q.Cart, result.State, cart.DefaultLimits)
 			held = string(v.AppendContext(nil))
 		}
 	}
-	if n := len(z.State.VV); n <= oldCartRestarts {
+	if n := len(result.State.VV); n <= oldCartRestarts {
 		t.Fatalf("only %d replica ids have written", n)
 	}
 	return "/v1/carts/" + q.Cart.String(), held
@@ -105,7 +105,7 @@ func TestUpgradeOldCart(t *testing.T) {
 	t.Parallel()
 	c := newOldCart(t)
 	units, seen := int64(oldCartRestarts), c.held
-	ask := func(at *harness.Process, method, path, body string, more int64) (context string) {
+	request := func(at *harness.Process, method, path, body string, more int64) (context string) {
 		t.Helper()
 		a := at.Insist(method, c.old+path, body, "Cart-Context", seen)
 		if units += more; a.Cart.TotalQuantity != units {
@@ -113,11 +113,11 @@ func TestUpgradeOldCart(t *testing.T) {
 		}
 		return a.Header.Get("Cart-Context")
 	}
-	light := func() {
+	wantCompact := func() {
 		t.Helper()
 		for range c.Nodes {
-			seen = ask(c.nginx, "POST", "/line-items", harness.OneTee, 1)
-			if read := ask(c.nginx, "GET", "", "", 0); min(len(seen), len(read)) == 0 || max(len(seen), len(read)) >= 1<<10 {
+			seen = request(c.nginx, "POST", "/line-items", harness.OneTee, 1)
+			if read := request(c.nginx, "GET", "", "", 0); min(len(seen), len(read)) == 0 || max(len(seen), len(read)) >= 1<<10 {
 				t.Fatalf("got contexts of %d and %d bytes, want between 1 and 1023", len(seen), len(read))
 			}
 			c.nginx.Insist("POST", c.fresh+"/line-items", harness.OneTee)
@@ -128,25 +128,25 @@ func TestUpgradeOldCart(t *testing.T) {
 			t.Error("want the row at most 64 KiB larger")
 		}
 	}
-	light()
+	wantCompact()
 
 	// A removal cancels exactly the entries that its context covers, in either context format.
 	c.Everywhere(c.old, time.Now().Add(time.Minute))
 	seen = c.held
-	seen = ask(c.nginx, "DELETE", c.line, "", -heldSince)
-	ask(c.nginx, "POST", "/line-items", harness.OneTee, 1)
+	seen = request(c.nginx, "DELETE", c.line, "", -heldSince)
+	request(c.nginx, "POST", "/line-items", harness.OneTee, 1)
 	c.Everywhere(c.old, time.Now().Add(time.Minute))
-	seen = ask(c.nginx, "DELETE", c.line, "", 1-units)
+	seen = request(c.nginx, "DELETE", c.line, "", 1-units)
 
 	// After two downgrades, at least one first-release node owns the cart. That release has always returned a context
 	// that is too long for nginx.
 	for i := range 2 {
 		c.install(i, released.First.Program(t))
-		c.waitsFor([]int{0, 1}[:i+1]...)
+		c.awaitOutdated([]int{0, 1}[:i+1]...)
 		c.nginx = behindNginx(t, c.Nodes[i+1:])
 		for range c.Nodes[i+1:] {
 			c.Everywhere(c.old, time.Now().Add(time.Minute))
-			if context := ask(c.nginx, "POST", "/line-items", harness.OneTee, 1); rules.NamesCheckpoints(context) {
+			if context := request(c.nginx, "POST", "/line-items", harness.OneTee, 1); rules.NamesCheckpoints(context) {
 				t.Errorf("got a context that the first release would reject: %s", context)
 			}
 			if a := c.nginx.Insist("GET", c.old, ""); rules.NamesCheckpoints(a.Header.Get("Cart-Context")) {
@@ -157,12 +157,12 @@ func TestUpgradeOldCart(t *testing.T) {
 		units++
 	}
 	for i := range 2 {
-		c.install(i, todaysProgram(t))
+		c.install(i, currentProgram(t))
 	}
-	c.waitsFor()
+	c.awaitOutdated()
 	c.Everywhere(c.old, time.Now().Add(time.Minute))
 	c.nginx = behindNginx(t, c.Nodes)
-	light()
+	wantCompact()
 
 	// The second release reads the checkpoints that this build wrote, and accepts contexts that name them.
 	for i := range 2 {
@@ -170,7 +170,7 @@ func TestUpgradeOldCart(t *testing.T) {
 	}
 	c.Everywhere(c.old, time.Now().Add(time.Minute))
 	c.nginx = behindNginx(t, c.Nodes)
-	light()
+	wantCompact()
 }
 
 // BenchmarkOldCart alternates requests for the old and the fresh cart, each with the context of that cart's last

@@ -19,7 +19,7 @@ func TestUpgradeRepricing(t *testing.T) {
 	selling := func(price string) []string {
 		return []string{"--replicas", "3", "--products", filetest.New(t, "sku,price,currency\nMUG,"+price+",EUR\n")}
 	}
-	r := oddRegion(t, todaysProgram(t), selling("15.00"), released.Second.Program(t), selling("14.00"))
+	r := oddRegion(t, currentProgram(t), selling("15.00"), released.Second.Program(t), selling("14.00"))
 	current, old := r.Node(0), r.Node(2)
 	c := old.Guest("EUR")
 	before := old.Operate(c, "add", "MUG", 1).Cart
@@ -38,5 +38,5 @@ func TestUpgradeRepricing(t *testing.T) {
 	if sold := old.MustDo("GET", old.SellAll(c.Path()), ""); sold.Cart.Subtotal.Amount != 1500 {
 		t.Errorf("the old node sold %s", sold.Body)
 	}
-	r.wantNothingRefused()
+	r.wantNoRejectedPayloads()
 }

@@ -44,18 +44,18 @@ func (r mixedRegion) processes() (all []*harness.Process) {
 // backup must stop working once the first release is gone.
 func TestUpgradeTickets(t *testing.T) {
 	t.Parallel()
-	r := oddRegion(t, todaysProgram(t), withoutDev, released.First.Program(t), withoutDev)
+	r := oddRegion(t, currentProgram(t), withoutDev, released.First.Program(t), withoutDev)
 	r.expectTickets(t, http.StatusOK)
-	r.install(2, todaysProgram(t))
+	r.install(2, currentProgram(t))
 	r.Placed()
-	r.waitsFor()
+	r.awaitOutdated()
 	r.expectTickets(t, http.StatusNotFound)
 }
 
 // TestUpgradeTicketsOfSecondRelease checks that both releases accept each other's tickets and reject one derived from a backup.
 func TestUpgradeTicketsOfSecondRelease(t *testing.T) {
 	t.Parallel()
-	oddRegion(t, todaysProgram(t), withoutDev, released.Second.Program(t), withoutDev).expectTickets(t, http.StatusNotFound)
+	oddRegion(t, currentProgram(t), withoutDev, released.Second.Program(t), withoutDev).expectTickets(t, http.StatusNotFound)
 }
 
 // expectTickets checks that every node accepts every node's tickets, and responds with fromBackup to one derived from a backup.
@@ -77,18 +77,18 @@ func (r mixedRegion) expectTickets(t *testing.T, fromBackup int) {
 // node also has --dev.
 func TestUpgradeDev(t *testing.T) {
 	t.Parallel()
-	old, second, today := released.First.Program(t), released.Second.Program(t), todaysProgram(t)
+	old, second, current := released.First.Program(t), released.Second.Program(t), currentProgram(t)
 	for _, test := range []struct {
 		name, others, owner string
 		args                []string
 		expect              func(harness.GuestCart, testing.TB, ...*harness.Process)
 	}{
-		{"first release owner", today, old, withoutDev, harness.GuestCart.ExpectClosed},
-		{"current owner", old, today, withoutDev, harness.GuestCart.ExpectClosed},
-		{"dev on all nodes", old, today, nil, harness.GuestCart.ExpectOpen},
-		{"owner of the second release", today, second, withoutDev, harness.GuestCart.ExpectClosed},
-		{"current owner beside the second release", second, today, withoutDev, harness.GuestCart.ExpectClosed},
-		{"dev on all nodes with the second release", second, today, nil, harness.GuestCart.ExpectOpen},
+		{"first release owner", current, old, withoutDev, harness.GuestCart.ExpectClosed},
+		{"current owner", old, current, withoutDev, harness.GuestCart.ExpectClosed},
+		{"dev on all nodes", old, current, nil, harness.GuestCart.ExpectOpen},
+		{"owner of the second release", current, second, withoutDev, harness.GuestCart.ExpectClosed},
+		{"current owner beside the second release", second, current, withoutDev, harness.GuestCart.ExpectClosed},
+		{"dev on all nodes with the second release", second, current, nil, harness.GuestCart.ExpectOpen},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()

@@ -19,7 +19,7 @@ func TestUpgradeKeepsNewText(t *testing.T) {
 	t.Parallel()
 	old := released.First.Program(t)
 	r := newMixedRegion(t, pgtest.New(t), old)
-	r.install(0, todaysProgram(t))
+	r.install(0, currentProgram(t))
 	text := "\u200fשלום\r\n\tIda\u0085"
 	long := strings.Repeat("ü", 500)
 	add, err := json.Marshal(map[string]any{

@@ -21,7 +21,7 @@ import (
 	"cartd/test/internal/variant"
 )
 
-func todaysProgram(t testing.TB) string {
+func currentProgram(t testing.TB) string {
 	t.Helper()
 	cartd, _ := harness.Build(t)
 	return cartd
@@ -66,7 +66,7 @@ func (r mixedRegion) install(i int, program string) {
 }
 
 // awaitOutdated waits until every other node's status lists exactly the given nodes as outdated.
-func (r mixedRegion) waitsFor(outdated ...int) {
+func (r mixedRegion) awaitOutdated(outdated ...int) {
 	r.T.Helper()
 	var names []string
 	for _, i := range outdated {
@@ -80,9 +80,9 @@ func (r mixedRegion) waitsFor(outdated ...int) {
 		harness.Await(r.T, fmt.Sprintf("the status of node %d lists %v as outdated", i, names), func() bool {
 			var out bytes.Buffer
 			cli.Run(r.T.Context(), []string{"status", "--admin", strings.TrimPrefix(n.Admin, "http://")}, nil, &out, &out)
-			told := n.Status().Outdated
-			return slices.Equal(slices.Sorted(slices.Values(told)), names) &&
-				strings.Contains(out.String(), "what is new waits for "+strings.Join(told, ", ")) == (len(names) > 0)
+			reported := n.Status().Outdated
+			return slices.Equal(slices.Sorted(slices.Values(reported)), names) &&
+				strings.Contains(out.String(), "what is new waits for "+strings.Join(reported, ", ")) == (len(names) > 0)
 		})
 	}
 }
@@ -107,12 +107,12 @@ func TestUpgradeRolling(t *testing.T) {
 		customers       customerSupport
 		route, encoding bool // try the future release's new route and new encoding
 	}{
-		{name: "released to today", from: first.Program, to: todaysProgram, customers: afterUpgrade},
+		{name: "first release to current", from: first.Program, to: currentProgram, customers: afterUpgrade},
 		// The first release overwrites a row that it cannot decode, so this case omits the new encoding.
-		{name: "released to future", from: first.Program, to: futureProgram, route: true},
-		{name: "second release to today", from: second.Program, to: todaysProgram, sameWire: second.MaxWire == gossip.MaxWire, customers: throughout},
+		{name: "first release to future", from: first.Program, to: futureProgram, route: true},
+		{name: "second release to current", from: second.Program, to: currentProgram, sameWire: second.MaxWire == gossip.MaxWire, customers: throughout},
 		{name: "second release to future", from: second.Program, to: futureProgram, route: true, encoding: true},
-		{name: "today to future", from: todaysProgram, to: futureProgram, route: true, encoding: true},
+		{name: "current to future", from: currentProgram, to: futureProgram, route: true, encoding: true},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
@@ -124,9 +124,9 @@ func TestUpgradeRolling(t *testing.T) {
 			}
 			r := newMixedRegion(t, pgtest.New(t), from, common...)
 			s := harness.SendShoppers(t, r.Cluster)
-			var wrapped, encoded, refused []string
+			var futureCarts, encoded, rejected []string
 			if test.route {
-				wrapped = r.createCarts()
+				futureCarts = r.createCarts()
 			}
 			newcomer := r.newcomer()
 			args := map[string][]string{from: r.Args, to: r.Args}
@@ -143,8 +143,8 @@ func TestUpgradeRolling(t *testing.T) {
 				}
 				r.Args = args[program]
 				r.install(i, program)
-				r.waitsFor(outdated...)
-				r.wrap(wrapped, outdated)
+				r.awaitOutdated(outdated...)
+				r.callFutureRoute(futureCarts, outdated)
 				switch test.customers {
 				case afterUpgrade:
 					newcomer.try(outdated)
@@ -153,28 +153,28 @@ func TestUpgradeRolling(t *testing.T) {
 				}
 				s.Served()
 				if !test.encoding {
-					r.wantNothingRefused()
+					r.wantNoRejectedPayloads()
 				}
 			}
 			step(0, to, 1, 2)
 			step(1, to, 2)
-			r.wantRegister(wrapped, "")
+			r.wantRegister(futureCarts, "")
 			step(2, to)
 			step(0, from, 0)
-			r.wantRegister(wrapped, variant.FutureValue)
+			r.wantRegister(futureCarts, variant.FutureValue)
 			if test.encoding {
-				encoded, refused = r.meetEncoding()
+				encoded, rejected = r.writeToNewerRows()
 			}
 			step(0, to)
 			s.StopAndAudit()
-			r.wantEncodingKept(encoded, refused)
-			r.wantSaved(to, slices.Concat(s.Carts(), wrapped, encoded))
+			r.wantEncodingKept(encoded, rejected)
+			r.wantSaved(to, slices.Concat(s.Carts(), futureCarts, encoded))
 		})
 	}
 }
 
 // wantNoRejectedPayloads fails the test if any node has rejected a payload from a peer.
-func (r mixedRegion) wantNothingRefused() {
+func (r mixedRegion) wantNoRejectedPayloads() {
 	r.T.Helper()
 	for i, n := range r.Nodes {
 		for reason, count := range n.Status().Refused.Payloads {
@@ -196,7 +196,7 @@ func (r mixedRegion) createCarts() (paths []string) {
 
 // callFutureRoute calls the future release's new route at each upgraded node. The route must return upgrade-pending
 // while any node is outdated, and succeed otherwise.
-func (r mixedRegion) wrap(paths []string, outdated []int) {
+func (r mixedRegion) callFutureRoute(paths []string, outdated []int) {
 	r.T.Helper()
 	for i, n := range r.Nodes {
 		for _, path := range paths {
@@ -232,7 +232,7 @@ func (r mixedRegion) wantRegister(paths []string, want string) {
 
 // writeToNewerRows makes the outdated node 0 add to resident carts whose rows it can no longer decode. The node may
 // reject an add, but must not overwrite the row. It returns all the carts, and those whose add was rejected.
-func (r mixedRegion) meetEncoding() (paths, refused []string) {
+func (r mixedRegion) writeToNewerRows() (paths, rejected []string) {
 	r.T.Helper()
 	newer := func(path string) bool {
 		_, err := crdt.DecodeState(r.Row(path))
@@ -254,17 +254,17 @@ func (r mixedRegion) meetEncoding() (paths, refused []string) {
 		}
 		paths = append(paths, path)
 		if a.Status != http.StatusOK {
-			refused = append(refused, path)
+			rejected = append(rejected, path)
 		}
 	}
-	return paths, refused
+	return paths, rejected
 }
 
 // wantEncodingKept retries the adds that were rejected in writeToNewerRows. Each cart must then have its add exactly
 // once, and the future release's note.
-func (r mixedRegion) wantEncodingKept(paths, refused []string) {
+func (r mixedRegion) wantEncodingKept(paths, rejected []string) {
 	r.T.Helper()
-	for _, path := range refused {
+	for _, path := range rejected {
 		r.Node(0).Insist("POST", path+"/line-items", harness.OneTee, "Idempotency-Key", "outdated")
 	}
 	for _, path := range paths {

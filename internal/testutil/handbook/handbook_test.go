@@ -13,32 +13,32 @@ import (
 // failures is a testing.TB that records Errorf messages instead of failing the test.
 type failures struct {
 	testing.TB
-	said []string
+	messages []string
 }
 
 func (f *failures) Errorf(format string, args ...any) {
-	f.said = append(f.said, fmt.Sprintf(format, args...))
+	f.messages = append(f.messages, fmt.Sprintf(format, args...))
 }
 
 func (f *failures) want(parts ...string) {
 	f.Helper()
-	if !slices.EqualFunc(f.said, parts, strings.Contains) {
-		f.TB.Errorf("got failures %q, want %q", f.said, parts)
+	if !slices.EqualFunc(f.messages, parts, strings.Contains) {
+		f.TB.Errorf("got failures %q, want %q", f.messages, parts)
 	}
-	f.said = nil
+	f.messages = nil
 }
 
-func TestBlocksThatAreLeftOut(t *testing.T) {
+func TestSkippedBlocksFail(t *testing.T) {
 	f, p := &failures{TB: t}, Read(t, "testdata/page.md")
 	p.Covered(f, Scenario{Sections: []string{"Restart", "Gone"}})
 	f.want(`no section "Gone"`, `the commands of "Hosts"`)
 	o := newOperator(f, p, nil)
 	o.Section("Restart").Start("systemctl").Exits(1)
-	o.ranAll([]string{"Restart", "Hosts"})
+	o.checkAllRan([]string{"Restart", "Hosts"})
 	f.want(`"Hosts" was not run`)
 }
 
-func TestPromises(t *testing.T) {
+func TestSaysAndShows(t *testing.T) {
 	f := &failures{TB: t}
 	s := newOperator(f, Read(t, "testdata/page.md"), nil).Section("Restart")
 	s.Says("within 15 s", "5 s", "ssh")
@@ -60,16 +60,16 @@ func TestShell(t *testing.T) {
 			}
 			return errors.New(strings.Join(args, "+"))
 		})
-		if said := o.Section("Restart").Start("systemctl").Exits(1); said != "systemctl: start+cartd\n" {
-			t.Errorf("unexpected output of the stub: %q", said)
+		if output := o.Section("Restart").Start("systemctl").Exits(1); output != "systemctl: start+cartd\n" {
+			t.Errorf("unexpected output of the stub: %q", output)
 		}
-		if said := o.Section("Restart").Inline("echo …").Succeeds(); said != "all is well\n" {
-			t.Errorf("unexpected output of the inline command: %q", said)
+		if output := o.Section("Restart").Inline("echo …").Succeeds(); output != "all is well\n" {
+			t.Errorf("unexpected output of the inline command: %q", output)
 		}
 		o.Section("Hosts").Start("ssh").Exits(255)
 		o.Host("one", "ZONE=a b")
-		if said := o.Section("Hosts").Run("ssh"); said != "hello\nhost-one a b\n" {
-			t.Errorf("unexpected output of ssh: %q", said)
+		if output := o.Section("Hosts").Run("ssh"); output != "hello\nhost-one a b\n" {
+			t.Errorf("unexpected output of ssh: %q", output)
 		}
 	}})
 }

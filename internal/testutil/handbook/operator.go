@@ -16,7 +16,7 @@ import (
 )
 
 // jobTimeout is how long Job.Wait waits for a script to exit.
-const patience = 3 * time.Minute
+const jobTimeout = 3 * time.Minute
 
 // Operator runs the commands of a page in a shell. Only the test's goroutine may use it.
 type Operator struct {
@@ -44,13 +44,13 @@ func newOperator(tb testing.TB, p *Page, programs []string) *Operator {
 	o.must(err)
 	tb.Cleanup(func() { o.must(os.RemoveAll(o.root)) })
 	o.must(os.Chmod(o.root, 0o755))
-	o.Dir = o.folder("home")
-	o.Set("PATH", strings.Join(append(append([]string{o.folder("bin")}, programs...), os.Getenv("PATH")), ":"))
+	o.Dir = o.mkdir("home")
+	o.Set("PATH", strings.Join(append(append([]string{o.mkdir("bin")}, programs...), os.Getenv("PATH")), ":"))
 	o.Set("HOME", o.Dir)
-	o.Set("TMPDIR", o.folder("tmp"))
+	o.Set("TMPDIR", o.mkdir("tmp"))
 	o.Set("PGHOST", o.Dir) // keeps commands away from the machine's own server
 	o.listen()
-	o.program("ssh", ssh)
+	o.installScript("ssh", ssh)
 	o.StandIn("systemctl", func(...string) error { return errors.New("the scenario has no services") })
 	return o
 }
@@ -62,7 +62,7 @@ func (o *Operator) must(err error) {
 	}
 }
 
-func (o *Operator) folder(name string) string {
+func (o *Operator) mkdir(name string) string {
 	o.tb.Helper()
 	path := filepath.Join(o.root, name)
 	o.must(errors.Join(os.MkdirAll(path, 0o700), os.Chmod(path, 0o777)))
@@ -129,11 +129,11 @@ func (j *Job) Output() string {
 // stubs.
 func (j *Job) Wait() (output string, code int) {
 	j.o.tb.Helper()
-	deadline := time.After(patience)
+	deadline := time.After(jobTimeout)
 	for {
 		select {
 		case c := <-j.o.calls:
-			j.o.answer(c)
+			j.o.handleCall(c)
 		case <-j.done:
 			return j.Output(), j.cmd.ProcessState.ExitCode()
 		case <-deadline:

@@ -20,7 +20,7 @@ type block struct {
 	line                    int
 }
 
-func (b block) commands() bool { return b.language == "sh" || b.language == "sql" }
+func (b block) isCommand() bool { return b.language == "sh" || b.language == "sql" }
 
 var (
 	heading = regexp.MustCompile(`^#+ (.*)`)

@@ -31,7 +31,7 @@ func (p *Page) Covered(tb testing.TB, scenarios ...Scenario) {
 		}
 	}
 	for _, b := range p.blocks {
-		if b.commands() && !slices.Contains(sections, b.section) {
+		if b.isCommand() && !slices.Contains(sections, b.section) {
 			tb.Errorf("%s:%d: no scenario runs the commands of %q", p.path, b.line, b.section)
 		}
 	}
@@ -43,13 +43,13 @@ func (p *Page) Follow(t *testing.T, s Scenario, programs ...string) {
 	t.Helper()
 	o := newOperator(t, p, programs)
 	s.Run(t, o)
-	o.ranAll(s.Sections)
+	o.checkAllRan(s.Sections)
 }
 
-func (o *Operator) ranAll(sections []string) {
+func (o *Operator) checkAllRan(sections []string) {
 	o.tb.Helper()
 	for _, b := range o.page.blocks {
-		if b.commands() && slices.Contains(sections, b.section) && !o.ran[b] {
+		if b.isCommand() && slices.Contains(sections, b.section) && !o.ran[b] {
 			o.tb.Errorf("%s:%d: this block of %q was not run", o.page.path, b.line, b.section)
 		}
 	}
@@ -120,7 +120,7 @@ func (s Section) Inline(command string) *Job {
 func (s Section) find(part string, commands bool) block {
 	s.o.tb.Helper()
 	found := slices.DeleteFunc(slices.Clone(s.o.page.blocks), func(b block) bool {
-		return b.section != s.heading || b.commands() != commands || !strings.Contains(b.text, part)
+		return b.section != s.heading || b.isCommand() != commands || !strings.Contains(b.text, part)
 	})
 	if len(found) != 1 {
 		s.o.tb.Fatalf("%s, %q has %d blocks that contain %q, want 1", s.o.page.path, s.heading, len(found), part)

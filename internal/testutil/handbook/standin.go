@@ -24,14 +24,14 @@ exec env -i PATH="$PATH" HOME="$PWD" PGHOST="$PWD" "${environ[@]}" bash -c "$*"`
 // environment variables as NAME=VALUE. A relative path refers to a different file on each host.
 func (o *Operator) Host(name string, environ ...string) (dir string) {
 	o.tb.Helper()
-	dir = o.folder("host-" + name)
+	dir = o.mkdir("host-" + name)
 	o.must(os.WriteFile(filepath.Join(dir, ".environ"), []byte(strings.Join(environ, "\n")), 0o644))
 	return dir
 }
 
 // stubScript is the script of a stub. It sends its name and arguments to the test's port. If the reply is not empty, it
 // prints the reply and fails.
-const caller = `exec 3<> /dev/tcp/127.0.0.1/%d || exit
+const stubScript = `exec 3<> /dev/tcp/127.0.0.1/%d || exit
 echo "${0##*/} $*" >&3
 read -r failure <&3 || exit
 [[ -z $failure ]] || { echo "$failure" >&2; exit 1; }`
@@ -41,12 +41,12 @@ read -r failure <&3 || exit
 func (o *Operator) StandIn(name string, act func(args ...string) error) {
 	o.tb.Helper()
 	o.standIns[name] = act
-	o.program(name, fmt.Sprintf(caller, o.port))
+	o.installScript(name, fmt.Sprintf(stubScript, o.port))
 }
 
 // installScript writes an executable script to a directory on PATH. A child process writes the file: if this process
 // had it open while a parallel test forked, executing it would fail with ETXTBSY.
-func (o *Operator) program(name, script string) {
+func (o *Operator) installScript(name, script string) {
 	o.tb.Helper()
 	write := exec.Command("sh", "-c", `cat > "$0" && chmod 755 "$0"`, filepath.Join(o.root, "bin", name))
 	write.Stdin = strings.NewReader("#!/usr/bin/env bash\n" + script + "\n")
@@ -83,7 +83,7 @@ func (o *Operator) listen() {
 	})
 }
 
-func (o *Operator) answer(c call) {
+func (o *Operator) handleCall(c call) {
 	o.tb.Helper()
 	defer func() { o.must(c.Close()) }()
 	line := bufio.NewScanner(c)

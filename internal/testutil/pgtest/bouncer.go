@@ -81,7 +81,7 @@ func (b *Bouncer) Start(tb testing.TB) {
 	b.cmd = cmd
 	ticker := time.NewTicker(10 * time.Millisecond)
 	defer ticker.Stop()
-	deadline := time.After(patience)
+	deadline := time.After(waitTimeout)
 	for {
 		conn, err := net.Dial("tcp", b.address)
 		if err == nil {

@@ -7,7 +7,7 @@ import (
 
 // inNamespace returns a command that runs cmd in the named network namespace, or cmd itself if the name is empty.
 // Entering a namespace requires root, so nsenter switches to cmd's user only afterwards.
-func enter(namespace string, cmd *exec.Cmd) *exec.Cmd {
+func inNamespace(namespace string, cmd *exec.Cmd) *exec.Cmd {
 	if namespace == "" {
 		return cmd
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 // inNamespace makes cmd fail unless namespace is empty, because only Linux has network namespaces.
-func enter(namespace string, cmd *exec.Cmd) *exec.Cmd {
+func inNamespace(namespace string, cmd *exec.Cmd) *exec.Cmd {
 	if namespace != "" {
 		cmd.Err = errors.New("network namespaces require Linux")
 	}

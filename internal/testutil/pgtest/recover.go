@@ -51,7 +51,7 @@ func (s *Server) Database(tb testing.TB, name string) string {
 // Wipe resets the data directory to its initial contents. The server must not be running.
 func (s *Server) Wipe(tb testing.TB) {
 	tb.Helper()
-	if err := errors.Join(os.RemoveAll(s.data()), s.fill()); err != nil {
+	if err := errors.Join(os.RemoveAll(s.data()), s.initData()); err != nil {
 		tb.Fatal(err)
 	}
 }

@@ -91,7 +91,7 @@ func Close() error {
 
 // Count returns the number of rows in a table.
 func Count(url, table string) (rows int, err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 	defer cancel()
 	conn, err := pgx.Connect(ctx, url)
 	if err != nil {
@@ -104,7 +104,7 @@ func Count(url, table string) (rows int, err error) {
 // Exec executes a statement on a new connection. It retries after a deadlock, because a statement that locks several
 // tables, such as TRUNCATE, can deadlock with running nodes.
 func Exec(url, statement string, args ...any) error {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 	defer cancel()
 	conn, err := pgx.Connect(ctx, url)
 	if err != nil {
@@ -113,7 +113,7 @@ func Exec(url, statement string, args ...any) error {
 	const deadlockDetected = "40P01"
 	for {
 		_, err = conn.Exec(ctx, statement, args...)
-		if refusal, ok := errors.AsType[*pgconn.PgError](err); !ok || refusal.Code != deadlockDetected {
+		if pgErr, ok := errors.AsType[*pgconn.PgError](err); !ok || pgErr.Code != deadlockDetected {
 			return errors.Join(err, conn.Close(ctx))
 		}
 	}

@@ -2,7 +2,7 @@ package pgtest
 
 import "testing"
 
-func TestExecOutlastsDeadlocks(t *testing.T) {
+func TestExecRetriesAfterDeadlock(t *testing.T) {
 	url := Start(t).URL
 	for _, statement := range []string{
 		"CREATE SEQUENCE tries; CREATE TABLE done (try BIGINT)",

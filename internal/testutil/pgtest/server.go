@@ -23,7 +23,7 @@ import (
 var ErrNoBinaries = errors.New("PostgreSQL is not installed, and DATABASE_URL is not set")
 
 // waitTimeout limits every wait for a server.
-const patience = 60 * time.Second
+const waitTimeout = 60 * time.Second
 
 // Server is a temporary PostgreSQL server.
 type Server struct {
@@ -122,7 +122,7 @@ func binaries() (string, error) {
 // Init creates dir and initializes a database in it, for use as [Options.Data]. args, such as "--wal-segsize=1", are
 // passed to initdb.
 func Init(dir string, args ...string) error {
-	s, err := place(Options{Dir: dir})
+	s, err := newServer(Options{Dir: dir})
 	if err != nil {
 		return err
 	}
@@ -130,11 +130,11 @@ func Init(dir string, args ...string) error {
 }
 
 func create(o Options) (*Server, error) {
-	s, err := place(o)
+	s, err := newServer(o)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.fill(); err != nil {
+	if err := s.initData(); err != nil {
 		return nil, errors.Join(err, s.remove())
 	}
 	if err := s.start(); err != nil {
@@ -144,7 +144,7 @@ func create(o Options) (*Server, error) {
 }
 
 // newServer creates a server's directory. It neither initializes nor starts the server.
-func place(o Options) (s *Server, err error) {
+func newServer(o Options) (s *Server, err error) {
 	s = &Server{options: o}
 	if s.bin, err = binaries(); err != nil {
 		return nil, err
@@ -165,7 +165,7 @@ func place(o Options) (s *Server, err error) {
 }
 
 // initData fills the data directory from Options.Data or from the empty template.
-func (s *Server) fill() error {
+func (s *Server) initData() error {
 	data := s.data()
 	if s.options.Data == "" {
 		if err := s.unpackTemplate(); err != nil {
@@ -217,21 +217,21 @@ func (s *Server) start() error {
 	for _, setting := range s.options.Settings {
 		args = append(args, "-c", setting)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 	defer cancel()
 	for {
 		logs, err := os.OpenFile(s.log(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 		if err != nil {
 			return err
 		}
-		s.cmd = enter(s.options.Namespace, s.command("postgres", args...))
+		s.cmd = inNamespace(s.options.Namespace, s.command("postgres", args...))
 		s.cmd.Stdout, s.cmd.Stderr = logs, logs // a file needs no goroutine to copy the output
 		err = errors.Join(s.cmd.Start(), logs.Close())
 		if err != nil {
 			s.cmd = nil
 			return err
 		}
-		ended, err := s.answers(ctx)
+		ended, err := s.awaitStartup(ctx)
 		if err == nil {
 			return nil
 		}
@@ -244,7 +244,7 @@ func (s *Server) start() error {
 }
 
 // awaitStartup waits until the server accepts connections or exits.
-func (s *Server) answers(ctx context.Context) (ended bool, err error) {
+func (s *Server) awaitStartup(ctx context.Context) (ended bool, err error) {
 	ticker := time.NewTicker(10 * time.Millisecond)
 	defer ticker.Stop()
 	for {

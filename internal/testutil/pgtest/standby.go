@@ -14,7 +14,7 @@ func (s *Server) Standby(tb testing.TB) *Server {
 // StandbyWith is like [Server.Standby], but takes options. The standby connects over TCP if s has an address.
 func (s *Server) StandbyWith(tb testing.TB, o Options) *Server {
 	tb.Helper()
-	standby, err := place(o)
+	standby, err := newServer(o)
 	if err != nil {
 		tb.Fatal(err)
 	}

@@ -11,7 +11,7 @@ import (
 // template returns a tar archive of an empty database. Unpacking it takes an eighth of the time of initdb. It is kept
 // in memory, so it needs no cleanup.
 var template = sync.OnceValues(func() (archive []byte, err error) {
-	s, err := place(Options{})
+	s, err := newServer(Options{})
 	if err != nil {
 		return nil, err
 	}

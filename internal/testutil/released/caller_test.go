@@ -38,7 +38,7 @@ func (c *caller) qualify(p *types.Package) string {
 	return c.imports[p.Path()]
 }
 
-func (c *caller) spell(t types.Type) string {
+func (c *caller) typeString(t types.Type) string {
 	return strings.ReplaceAll(types.TypeString(t, c.qualify), "#rv", "rv") // the compiler names some results #rv1, #rv2 and so on
 }
 
@@ -48,21 +48,23 @@ func (c *caller) use(format string, args ...any) {
 
 // assertPointsTo asserts that the expression pointer has the type *t. Comparing pointers checks type identity, whereas
 // a value may also be assignable to other types.
-func (c *caller) points(pointer string, t types.Type) { c.use("var _ *%s = %s", c.spell(t), pointer) }
+func (c *caller) assertPointsTo(pointer string, t types.Type) {
+	c.use("var _ *%s = %s", c.typeString(t), pointer)
+}
 
 func (c *caller) object(name string, o types.Object) {
 	switch t := o.Type(); o.(type) {
 	case *types.Const:
-		c.points("new("+name+")", types.Default(t))
+		c.assertPointsTo("new("+name+")", types.Default(t))
 		if types.Default(t) == t {
 			c.use("const _ = %s", name)
 		} else {
 			c.use("{ type own %s; const _ own = %s }", types.Default(t), name) // compiles only for an untyped constant
 		}
 	case *types.Var:
-		c.points("&"+name, t)
+		c.assertPointsTo("&"+name, t)
 	case *types.Func:
-		c.points("new("+name+")", t)
+		c.assertPointsTo("new("+name+")", t)
 	case *types.TypeName:
 		c.typeName(name, t)
 	}
@@ -70,7 +72,7 @@ func (c *caller) object(name string, o types.Object) {
 
 func (c *caller) typeName(name string, t types.Type) {
 	if alias, ok := t.(*types.Alias); ok {
-		c.points("new("+name+")", alias.Rhs())
+		c.assertPointsTo("new("+name+")", alias.Rhs())
 		return
 	}
 	if types.Comparable(t) {
@@ -92,7 +94,7 @@ func (c *caller) typeName(name string, t types.Type) {
 			c.use("var _ %s = interface{ %s }(nil)", name, strings.Join(methods, "; "))
 		}
 	default:
-		c.use("_ = (*%s)(new(%s))", c.spell(u), name)
+		c.use("_ = (*%s)(new(%s))", c.typeString(u), name)
 	}
 }
 
@@ -100,8 +102,8 @@ func (c *caller) typeName(name string, t types.Type) {
 func (c *caller) methods(t types.Type) (all []string) {
 	for m := range types.NewMethodSet(t).Methods() {
 		if m.Obj().Exported() {
-			method := m.Obj().Name() + strings.TrimPrefix(c.spell(m.Type()), "func")
-			c.use("var _ interface{ %s } = *new(%s)", method, c.spell(t))
+			method := m.Obj().Name() + strings.TrimPrefix(c.typeString(m.Type()), "func")
+			c.use("var _ interface{ %s } = *new(%s)", method, c.typeString(t))
 			all = append(all, method)
 		}
 	}
@@ -113,7 +115,7 @@ func (c *caller) methods(t types.Type) (all []string) {
 func (c *caller) fields(t types.Type, from *types.Struct) {
 	for f := range from.Fields() {
 		if found, _, _ := types.LookupFieldOrMethod(t, true, f.Pkg(), f.Name()); found == f && f.Exported() {
-			c.points("&new("+c.spell(t)+")."+f.Name(), f.Type())
+			c.assertPointsTo("&new("+c.typeString(t)+")."+f.Name(), f.Type())
 		}
 		inner := f.Type()
 		if p, ok := inner.(*types.Pointer); ok {

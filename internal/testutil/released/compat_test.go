@@ -94,7 +94,7 @@ func (Cart) Total() int64 { return 0 }
 func (*Cart) Clear() {}
 `
 
-func TestCallerCatchesWhatBreaks(t *testing.T) {
+func TestCallerDetectsBreakingChanges(t *testing.T) {
 	before, err := typeCheck(shop, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -135,7 +135,7 @@ func TestCallerCatchesWhatBreaks(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := typeCheck(source, only{after}); (err != nil) != test.breaks {
+		if _, err := typeCheck(source, singleImporter{after}); (err != nil) != test.breaks {
 			t.Errorf("replacing %q with %q: unexpected type check result: %v", test.from, test.to, err)
 		}
 	}
@@ -151,6 +151,6 @@ func typeCheck(source string, imports types.Importer) (*types.Package, error) {
 }
 
 // singleImporter is a types.Importer that returns the same package for every path.
-type only struct{ *types.Package }
+type singleImporter struct{ *types.Package }
 
-func (o only) Import(string) (*types.Package, error) { return o.Package, nil }
+func (o singleImporter) Import(string) (*types.Package, error) { return o.Package, nil }

@@ -68,13 +68,13 @@ func (r Release) cached(tb testing.TB, name string, create func(dir string)) str
 	if _, err := os.Stat(path); err == nil {
 		return path
 	}
-	aside := path + "." + rand.Text()
-	if err := os.MkdirAll(aside, 0o755); err != nil {
+	tmpDir := path + "." + rand.Text()
+	if err := os.MkdirAll(tmpDir, 0o755); err != nil {
 		tb.Fatal(err)
 	}
-	defer os.RemoveAll(aside) //nolint:errcheck // what is left in a cache does no harm
-	create(aside)
-	if err := os.Rename(filepath.Join(aside, name), path); err != nil && !os.IsExist(err) { // another test may have been faster
+	defer os.RemoveAll(tmpDir) //nolint:errcheck // what is left in a cache does no harm
+	create(tmpDir)
+	if err := os.Rename(filepath.Join(tmpDir, name), path); err != nil && !os.IsExist(err) { // another test may have been faster
 		tb.Fatal(err)
 	}
 	return path

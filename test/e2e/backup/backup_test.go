@@ -102,8 +102,8 @@ func TestRestore(t *testing.T) {
 	p.MustDo("POST", kept+"/line-items", addTee)
 	p.RemoveLines(removed)
 	p.MustDo("DELETE", erased, "")
-	young := p.Create(4)
-	now := p.Shown(append(old, young))
+	newCart := p.Create(4)
+	now := p.Shown(append(old, newCart))
 	if now[erased] != "404" {
 		t.Fatalf("erased cart: got %s, want 404", now[erased])
 	}
@@ -149,11 +149,11 @@ func TestRestore(t *testing.T) {
 // damage corrupts the checksums of the given carts in file, which is a store or a backup. counts is the expected result
 // of restoring file. The file is first rewritten by a restore, because the carts might otherwise be only in the
 // journal.
-func damage(t *testing.T, file string, has harness.RestoreCounts, paths ...string) {
+func damage(t *testing.T, file string, counts harness.RestoreCounts, paths ...string) {
 	t.Helper()
 	// After a restore, every cart has a snapshot row.
 	dir := t.TempDir()
-	harness.MustRestore(t, has, "--data-dir", dir, file)
+	harness.MustRestore(t, counts, "--data-dir", dir, file)
 	if err := os.Rename(filepath.Join(dir, "cartd.db"), file); err != nil {
 		t.Fatal(err)
 	}

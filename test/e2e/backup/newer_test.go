@@ -62,7 +62,7 @@ func wantNewer(p *harness.Process, path string) {
 
 // wantReportedNewer runs a command, checks that it reports the cart id as newer and not as damaged, and returns its
 // standard output.
-func wantToldNewer(t *testing.T, id string, exit int, args ...string) string {
+func wantReportedNewer(t *testing.T, id string, exit int, args ...string) string {
 	t.Helper()
 	code, stdout, stderr := harness.Cartd(t, args...)
 	if code != exit || !strings.Contains(stderr, id) || !strings.Contains(stderr, "newer than") || strings.Contains(stderr, "damaged") {
@@ -95,16 +95,16 @@ func TestNewerInBackupAndRestore(t *testing.T) {
 	p.Terminate()
 	older := mustBackUp(t, dir)
 	id := makeNewer(t, "sqlite", filepath.Join(dir, "cartd.db"), path)
-	wantToldNewer(t, id, 1, "restore", "--data-dir", dir, older)
-	wantToldNewer(t, id, 0, "backup", "--data-dir", dir, file)
-	if said := wantToldNewer(t, id, 1, "restore", "--data-dir", t.TempDir(), file); !strings.Contains(said, " 1 changed") {
-		t.Errorf("the other cart was not restored: %s", said)
+	wantReportedNewer(t, id, 1, "restore", "--data-dir", dir, older)
+	wantReportedNewer(t, id, 0, "backup", "--data-dir", dir, file)
+	if output := wantReportedNewer(t, id, 1, "restore", "--data-dir", t.TempDir(), file); !strings.Contains(output, " 1 changed") {
+		t.Errorf("the other cart was not restored: %s", output)
 	}
 	wantNewer(harness.Start(t, dir), path)
 }
 
 // TestNewerSpillFiles checks that a node keeps spill files in a newer format, even if they are incomplete.
-func TestNewerUnsavedFiles(t *testing.T) {
+func TestNewerSpillFiles(t *testing.T) {
 	harness.Build(t)
 	t.Parallel()
 	dir, key := t.TempDir(), harness.NewKey(t)
@@ -113,19 +113,19 @@ func TestNewerUnsavedFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	name := filepath.Join(dir, fmt.Sprint(node.UnsavedPrefix, "local-", keys.Fingerprints()[0], "-"))
-	byChange, byHead, old := spill.Part(name+"0-1.7"), spill.Part(name+"1-1.7"), time.Now().Add(-time.Hour)
+	byChange, byHeader, old := spill.Part(name+"0-1.7"), spill.Part(name+"1-1.7"), time.Now().Add(-time.Hour)
 	changes := []spill.Change{
 		{ID: cart.NewID(), Payload: newerEncoding},
 		{ID: cart.NewID(), Payload: crdt.AppendDelta(nil, &crdt.Delta{State: crdt.State{Erased: true}})},
 	}
 	_, err = spill.Write(byChange, slices.Values(changes))
-	err = errors.Join(err, os.WriteFile(byHead, []byte("cartd unsaved 2\n"), 0o600), os.Chtimes(byChange, old, old), os.Chtimes(byHead, old, old))
+	err = errors.Join(err, os.WriteFile(byHeader, []byte("cartd unsaved 2\n"), 0o600), os.Chtimes(byChange, old, old), os.Chtimes(byHeader, old, old))
 	if err != nil {
 		t.Fatal(err)
 	}
 	id := changes[0].ID.String()
-	if said := wantToldNewer(t, id, 1, "restore", "--data-dir", t.TempDir(), byChange); !strings.Contains(said, "1 changes") {
-		t.Errorf("the other change was not restored: %s", said)
+	if output := wantReportedNewer(t, id, 1, "restore", "--data-dir", t.TempDir(), byChange); !strings.Contains(output, "1 changes") {
+		t.Errorf("the other change was not restored: %s", output)
 	}
 	n := harness.NewClusterWith(t, key, 1, pgtest.New(t), "--data-dir", dir).Node(0)
 	n.Terminate()

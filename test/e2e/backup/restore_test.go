@@ -40,7 +40,7 @@ func setUnits(p *harness.Process, path string, units int) {
 
 // mergeGuest creates a guest cart, sets a quantity in it and merges it into the customer's cart. It returns the guest
 // cart's path.
-func bringGuest(p *harness.Process, customer string, units int) string {
+func mergeGuest(p *harness.Process, customer string, units int) string {
 	p.T.Helper()
 	guest := p.MustDo("POST", "/v1/carts", `{"currency":"EUR"}`).Cart
 	setUnits(p, "/v1/carts/"+guest.ID, units)
@@ -54,10 +54,10 @@ func TestRestoreUnderAnotherCustomerKey(t *testing.T) {
 	t.Parallel()
 	lost, dir := t.TempDir(), t.TempDir()
 	p := harness.Start(t, lost)
-	hers := p.AddToOwn("anna", 1)
-	setUnits(p, hers, 2)
+	customerCart := p.AddToOwn("anna", 1)
+	setUnits(p, customerCart, 2)
 	sale := p.SellAll(p.AddToOwn("erased later", 1))
-	erasedGuest := bringGuest(p, "erased later", 5)
+	erasedGuest := mergeGuest(p, "erased later", 5)
 	p.AddToOwn("erased before", 1)
 	p.MustDo("DELETE", "/v1/customers/erased before", "")
 	file := mustBackUp(t, lost)
@@ -66,7 +66,7 @@ func TestRestoreUnderAnotherCustomerKey(t *testing.T) {
 	p = harness.Start(t, dir)
 	interim := p.AddToOwn("anna", 1)
 	setUnits(p, interim, 30)
-	guest := bringGuest(p, "anna", 400)
+	guest := mergeGuest(p, "anna", 400)
 	p.MustDo("DELETE", "/v1/customers/erased later", "")
 	p.AddToOwn("erased later", 7)
 	p.AddToOwn("erased before", 8)
@@ -81,11 +81,11 @@ func TestRestoreUnderAnotherCustomerKey(t *testing.T) {
 			wantOwn(p, customer, units)
 		}
 	}
-	if now := wantOwn(p, "anna", 432); now != hers {
-		t.Errorf("the customer's cart moved from %s to %s", hers, now)
+	if now := wantOwn(p, "anna", 432); now != customerCart {
+		t.Errorf("the customer's cart moved from %s to %s", customerCart, now)
 	}
 	for _, path := range []string{interim, guest} {
-		if a := p.Must("GET", path, ""); a.Status != 410 || !strings.Contains(string(a.Body), filepath.Base(hers)) {
+		if a := p.Must("GET", path, ""); a.Status != 410 || !strings.Contains(string(a.Body), filepath.Base(customerCart)) {
 			t.Errorf("%s does not point to the customer's cart: %s", path, a.Body)
 		}
 	}
@@ -101,7 +101,7 @@ func TestRestoreUnderAnotherCustomerKey(t *testing.T) {
 	}
 }
 
-func TestRestoreKeepsAKeyThatAloneHasMadeCarts(t *testing.T) {
+func TestRestoreReplacesOnlyAnUnusedCustomerKey(t *testing.T) {
 	t.Parallel()
 	other, unused, used := t.TempDir(), t.TempDir(), t.TempDir()
 	harness.Start(t, other).Terminate()
@@ -121,15 +121,15 @@ func TestShopMovesWithCustomersAndSales(t *testing.T) {
 	t.Parallel()
 	dir, url, key := t.TempDir(), pgtest.New(t), filepath.Join(t.TempDir(), "key")
 	p := harness.Start(t, dir)
-	hers, sale := p.AddToOwn("anna", 2), p.SellAll(p.Create(1))
+	customerCart, sale := p.AddToOwn("anna", 2), p.SellAll(p.Create(1))
 	file := mustBackUp(t, dir)
-	if said := restoreWith(t, "--database-url", url, file); !strings.Contains(said, "the nodes need the backup's customer key") {
-		t.Errorf("restore does not mention the customer key:\n%s", said)
+	if output := restoreWith(t, "--database-url", url, file); !strings.Contains(output, "the nodes need the backup's customer key") {
+		t.Errorf("restore does not mention the customer key:\n%s", output)
 	}
 	restoreWith(t, "--database-url", url, "--customer-key-file", key, file)
 	p = harness.Start(t, t.TempDir(), "--database-url", url, "--customer-key-file", key)
-	if now := wantOwn(p, "anna", 2); now != hers {
-		t.Errorf("the customer's cart moved from %s to %s", hers, now)
+	if now := wantOwn(p, "anna", 2); now != customerCart {
+		t.Errorf("the customer's cart moved from %s to %s", customerCart, now)
 	}
 	p.MustDo("GET", sale, "")
 
@@ -144,7 +144,7 @@ func TestErasureFollowsACartToAnotherKey(t *testing.T) {
 	t.Parallel()
 	shop, dir, key := t.TempDir(), t.TempDir(), harness.NewKey(t)
 	p := harness.Start(t, shop)
-	guest := bringGuest(p, "anna", 1)
+	guest := mergeGuest(p, "anna", 1)
 	p.AddToOwn("ben", 1)
 	before := mustBackUp(t, shop)
 	p.MustDo("DELETE", "/v1/customers/anna", "")
@@ -160,9 +160,9 @@ func TestErasureFollowsACartToAnotherKey(t *testing.T) {
 	wantOwn(p, "ben", 7)
 	p.AsCustomer("anna", 404, "GET", guest, "")
 
-	standIn := t.TempDir() // a node where ben shops after the erasure
-	harness.Start(t, standIn).AddToOwn("ben", 3)
-	restoreWith(t, "--data-dir", shop, mustBackUp(t, standIn))
+	interim := t.TempDir() // a node where ben shops after the erasure
+	harness.Start(t, interim).AddToOwn("ben", 3)
+	restoreWith(t, "--data-dir", shop, mustBackUp(t, interim))
 	wantOwn(harness.Start(t, shop), "ben", 10)
 }
 

@@ -30,13 +30,13 @@ import (
 func TestAllStopWithoutDatabase(t *testing.T) {
 	t.Parallel()
 	harness.Build(t)
-	for name, patience := range map[string]bool{"graceful": true, "killed while draining": false} {
+	for name, graceful := range map[string]bool{"graceful": true, "killed while draining": false} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()
 			server := pgtest.Start(t)
 			drain := "100ms"
-			if !patience {
+			if !graceful {
 				drain = "1m"
 			}
 			c := harness.NewCluster(t, 3, server.URL, "--data-dir", dir, "--drain-time", drain, "--flush-time", "1s")
@@ -82,7 +82,7 @@ func TestAllStopWithoutDatabase(t *testing.T) {
 				return true
 			})
 			for _, n := range c.Nodes {
-				if !patience {
+				if !graceful {
 					n.Kill()
 				} else if code := n.ExitCode(); code != 0 {
 					t.Errorf("exit code %d\n%s", code, n.Output())
@@ -123,7 +123,7 @@ func TestAllStopWithoutDatabase(t *testing.T) {
 }
 
 // TestRestoreSpillFile checks that "cartd restore" joins a spill file into any store.
-func TestRestoreUnsaved(t *testing.T) {
+func TestRestoreSpillFile(t *testing.T) {
 	harness.Build(t)
 	t.Parallel()
 	dir, into := t.TempDir(), t.TempDir()
@@ -180,7 +180,7 @@ func TestRestoreUnsaved(t *testing.T) {
 
 // TestSpillFilesAreLoaded checks that a starting node loads its own region's spill files, including incomplete ones,
 // and ignores those of other regions.
-func TestTakeUp(t *testing.T) {
+func TestSpillFilesAreLoaded(t *testing.T) {
 	harness.Build(t)
 	t.Parallel()
 	dir := t.TempDir()
@@ -191,7 +191,7 @@ func TestTakeUp(t *testing.T) {
 		t.Fatal(err)
 	}
 	path := filepath.Join(t.TempDir(), "whole")
-	s := cart.New(cart.Options{Store: nowhere{}})
+	s := cart.New(cart.Options{Store: discardStore{}})
 	var changes []spill.Change
 	var tokens []cart.Token
 	for range 5 {
@@ -258,7 +258,7 @@ func TestTakeUp(t *testing.T) {
 
 // TestStopLeavesNoSpillFile checks that a node with a working database leaves no spill file if it stops just after a
 // write.
-func TestStopLeavesNothing(t *testing.T) {
+func TestStopLeavesNoSpillFile(t *testing.T) {
 	harness.Build(t)
 	t.Parallel()
 	dir := t.TempDir()
@@ -273,17 +273,17 @@ func TestStopLeavesNothing(t *testing.T) {
 }
 
 // discardStore is a store that discards all commits.
-type nowhere struct{ cart.Store }
+type discardStore struct{ cart.Store }
 
-func (nowhere) Commit(context.Context, []cart.Change) error { return nil }
+func (discardStore) Commit(context.Context, []cart.Change) error { return nil }
 
-func (nowhere) Purge(context.Context, crdt.Timestamp) (int, error) { return 0, nil }
+func (discardStore) Purge(context.Context, crdt.Timestamp) (int, error) { return 0, nil }
 
-func (nowhere) Load(context.Context, cart.ID) (*crdt.State, error) { return nil, cart.ErrNotFound }
+func (discardStore) Load(context.Context, cart.ID) (*crdt.State, error) { return nil, cart.ErrNotFound }
 
-func (nowhere) Close() error { return nil }
+func (discardStore) Close() error { return nil }
 
-func (nowhere) Expired(context.Context, crdt.Timestamp) (expired, all int, err error) {
+func (discardStore) Expired(context.Context, crdt.Timestamp) (expired, all int, err error) {
 	return 0, 0, nil
 }
 

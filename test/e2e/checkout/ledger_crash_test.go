@@ -25,8 +25,8 @@ func TestCheckoutCrashes(t *testing.T) {
 	harness.Build(t)
 	program := filepath.Join(t.TempDir(), "cartd")
 	variant.Crashing(t).Build("cmd/cartd", program)
-	onBothLedgers(t, func(t *testing.T, where []string) {
-		c := crashingNode{t: t, program: program, plan: filetest.New(t, ""), where: where}
+	onBothLedgers(t, func(t *testing.T, storeArgs []string) {
+		c := crashingNode{t: t, program: program, plan: filetest.New(t, ""), where: storeArgs}
 		c.hooks = harness.ReceiveWebhooks(t, func(*http.Request, []byte) int { return http.StatusBadGateway }) // keeps all events in the outbox
 		c.restart()
 		stride := 5

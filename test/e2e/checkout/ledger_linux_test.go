@@ -22,11 +22,11 @@ func TestLedgerGone(t *testing.T) {
 	harness.Build(t)
 	ledger := pgtest.Start(t)
 	c := harness.NewCluster(t, 2, "", "--ledger-url", ledger.URL)
-	away := time.Second
+	outage := time.Second
 	if *ledgerFull {
-		away = 30 * time.Second
+		outage = 30 * time.Second
 	}
-	r := &rush{t: t}
+	r := &buyerLoad{t: t}
 	ctx, stop := context.WithCancel(t.Context())
 	var shoppers sync.WaitGroup
 	t.Cleanup(shoppers.Wait)
@@ -39,12 +39,12 @@ func TestLedgerGone(t *testing.T) {
 	}
 	grows("checkouts are completed", &r.sold, 0)
 	ledger.Pause(t)
-	grows("checkouts are rejected", &r.refused, away/2)
+	grows("checkouts are rejected", &r.rejected, outage/2)
 	ledger.Resume(t)
 	ledger.Kill(t)
 	late := c.Launch()
 	harness.Await(t, "a node started during the outage is ready", func() bool { return late.ReadyStatus() == http.StatusOK })
-	grows("checkouts are rejected", &r.refused, away/2)
+	grows("checkouts are rejected", &r.rejected, outage/2)
 	ledger.Restart(t)
 	grows("checkouts are completed again", &r.sold, 0)
 	stop()
@@ -56,27 +56,27 @@ func TestLedgerGone(t *testing.T) {
 		}
 		late.AwaitUnits(b.Purchase, b.added)
 	}
-	t.Logf("%d sales and %d rejections, with an add before each request", r.sold.Load(), r.refused.Load())
+	t.Logf("%d sales and %d rejections, with an add before each request", r.sold.Load(), r.rejected.Load())
 }
 
 // buyerLoad is a workload of shoppers that retry each checkout until it is completed.
-type rush struct {
-	t             *testing.T
-	sold, refused atomic.Int64
-	mu            sync.Mutex
-	buyers        []*insistentBuyer
+type buyerLoad struct {
+	t              *testing.T
+	sold, rejected atomic.Int64
+	mu             sync.Mutex
+	buyers         []*retryingBuyer
 }
 
-type insistentBuyer struct {
+type retryingBuyer struct {
 	harness.Purchase
 	added int // units added after the checkout's context
 }
 
-func (r *rush) shop(ctx context.Context, at *harness.Process) {
+func (r *buyerLoad) shop(ctx context.Context, at *harness.Process) {
 	for ctx.Err() == nil && !r.t.Failed() {
-		b := &insistentBuyer{Purchase: harness.PurchaseOf(r.write(at, "/v1/carts", harness.TwoTees))}
-		opened := r.insist(b, at, b.Path()+"/checkout", "", b.Opening...)
-		r.insist(b, at, harness.CompletionPath(opened.Cart.ID), "{}")
+		b := &retryingBuyer{Purchase: harness.PurchaseOf(r.write(at, "/v1/carts", harness.TwoTees))}
+		opened := r.retry(b, at, b.Path()+"/checkout", "", b.Opening...)
+		r.retry(b, at, harness.CompletionPath(opened.Cart.ID), "{}")
 		r.sold.Add(1)
 		r.mu.Lock()
 		r.buyers = append(r.buyers, b)
@@ -85,7 +85,7 @@ func (r *rush) shop(ctx context.Context, at *harness.Process) {
 }
 
 // write sends a cart write, which must succeed on the first attempt.
-func (r *rush) write(at *harness.Process, path, body string) harness.Response {
+func (r *buyerLoad) write(at *harness.Process, path, body string) harness.Response {
 	a, err := at.Call("POST", path, body)
 	if err != nil || a.Status/100 != 2 {
 		r.t.Errorf("%s: %d %s %v", path, a.Status, a.Body, err)
@@ -94,7 +94,7 @@ func (r *rush) write(at *harness.Process, path, body string) harness.Response {
 }
 
 // retry repeats a checkout request until it succeeds, and adds a unit to the cart before each attempt.
-func (r *rush) insist(b *insistentBuyer, at *harness.Process, path, body string, headers ...string) harness.Response {
+func (r *buyerLoad) retry(b *retryingBuyer, at *harness.Process, path, body string, headers ...string) harness.Response {
 	for pace := time.Tick(25 * time.Millisecond); !r.t.Failed(); <-pace {
 		r.write(at, b.Path()+"/line-items", `{"sku":"TEE-RED"}`)
 		b.added++
@@ -104,7 +104,7 @@ func (r *rush) insist(b *insistentBuyer, at *harness.Process, path, body string,
 		case a.Status != http.StatusServiceUnavailable || a.Problem.Type != "/problems/checkout-unavailable" || a.Header.Get("Retry-After") == "":
 			r.t.Errorf("%s: %d %s %v", path, a.Status, a.Body, err)
 		}
-		r.refused.Add(1)
+		r.rejected.Add(1)
 	}
 	return harness.Response{}
 }

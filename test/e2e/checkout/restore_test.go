@@ -75,13 +75,13 @@ func TestEmptiedLedger(t *testing.T) {
 
 func TestMovingTheLedger(t *testing.T) {
 	t.Parallel()
-	onBothLedgers(t, func(t *testing.T, where []string) {
-		source := where[1]
-		if where[0] == "--data-dir" {
+	onBothLedgers(t, func(t *testing.T, storeArgs []string) {
+		source := storeArgs[1]
+		if storeArgs[0] == "--data-dir" {
 			source = filepath.Join(source, "ledger.db")
 		}
-		moved := slices.Concat(where, []string{"--ledger-url", pgtest.Start(t).URL})
-		p := harness.StartOn(t, where...)
+		moved := slices.Concat(storeArgs, []string{"--ledger-url", pgtest.Start(t).URL})
+		p := harness.StartOn(t, storeArgs...)
 		paid := openCheckout(p)
 		p.Terminate()
 
@@ -92,7 +92,7 @@ func TestMovingTheLedger(t *testing.T) {
 		}
 		p.MustDo("POST", paid+"/complete", "{}")
 		awaitStatusCode(p, "GET", unknownCheckout, "", http.StatusNotFound)
-		if code, _, stderr := harness.Cartd(t, slices.Concat([]string{"restore", source}, where)...); code != 2 {
+		if code, _, stderr := harness.Cartd(t, slices.Concat([]string{"restore", source}, storeArgs)...); code != 2 {
 			t.Errorf("restoring a ledger into itself: exit code %d: %s", code, stderr)
 		}
 	})

@@ -18,21 +18,21 @@ import (
 	"cartd/test/internal/harness"
 )
 
-func TestLoneNodeSellsAndTells(t *testing.T) {
+func TestStandaloneNodeSellsAndSendsWebhooks(t *testing.T) {
 	t.Parallel()
-	var told harness.LogBuffer
-	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(&told, r.Body) }))
+	var received harness.LogBuffer
+	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(&received, r.Body) }))
 	defer receiver.Close()
 	p := harness.Start(t, t.TempDir(), "--webhook-url", receiver.URL, "--webhook-secret-file", filetest.New(t, "whsec_"+harness.Keygen(t)),
 		"--checkout-ttl", "1s", "--abandoned-after", "1s")
 	p.SellAll(p.Create(1))
 	p.OfferAll(p.AddToOwn("anna", 1))
 	for _, event := range []string{"checkout.opened", "checkout.completed", "checkout.expired", "cart.abandoned"} {
-		harness.Await(t, event, func() bool { return strings.Contains(told.String(), event) })
+		harness.Await(t, event, func() bool { return strings.Contains(received.String(), event) })
 	}
 }
 
-func TestLedgerAtTheStart(t *testing.T) {
+func TestLedgerAtStartup(t *testing.T) {
 	t.Parallel()
 	db := pgtest.Start(t, "fsync=off")
 	if p := harness.Launch(t, t.TempDir(), "--ledger-url", db.URL); p.ExitCode() != 1 || !strings.Contains(p.Output(), "fsync=off") {
@@ -48,7 +48,7 @@ func TestLedgerAtTheStart(t *testing.T) {
 
 // TestRoleCannotCreateLedger simulates an upgrade from the first release with a database role that cannot create
 // tables. The node must keep serving carts, and start selling once the owner has created the ledger's tables.
-func TestRoleThatMayMakeNoLedger(t *testing.T) {
+func TestRoleCannotCreateLedger(t *testing.T) {
 	t.Parallel()
 	db := pgtest.Start(t)
 	asOwner := func(statements string) {
@@ -91,7 +91,7 @@ func TestLedgersAreCompared(t *testing.T) {
 	first.SellAll(first.Create(1))
 }
 
-func TestDamagedLedgerStopsNoCarts(t *testing.T) {
+func TestDamagedLedgerDoesNotAffectCarts(t *testing.T) {
 	t.Parallel()
 	for name, damage := range map[string]func([]byte) []byte{
 		"garbage":   func([]byte) []byte { return bytes.Repeat([]byte("rubbish "), 1024) },

@@ -17,26 +17,26 @@ import (
 func TestWebhooksOutliveTheirSender(t *testing.T) {
 	t.Parallel()
 	harness.Build(t)
-	onBothLedgers(t, func(t *testing.T, where []string) {
+	onBothLedgers(t, func(t *testing.T, storeArgs []string) {
 		for _, args := range [][]string{{"webhooks", "resend", "x"}, {"webhooks", "list"}} {
-			if code, _, stderr := harness.CartdWithInput(t, "", append(args, where...)...); code != 1 || !strings.Contains(stderr, "there is no ledger") {
+			if code, _, stderr := harness.CartdWithInput(t, "", append(args, storeArgs...)...); code != 1 || !strings.Contains(stderr, "there is no ledger") {
 				t.Errorf("%v before the first start: exit code %d: %s", args, code, stderr)
 			}
 		}
 		var status, hanging atomic.Int32 // a status of 0 makes the receiver hang
-		var taken sync.Map
+		var delivered sync.Map
 		args := append(harness.ReceiveWebhooks(t, func(r *http.Request, body []byte) int {
-			answer := int(status.Load())
-			switch answer {
+			code := int(status.Load())
+			switch code {
 			case 0:
 				hanging.Add(1)
 				<-r.Context().Done()
 				return http.StatusGatewayTimeout
 			case http.StatusNoContent:
-				taken.Store(r.Header.Get("Webhook-Id"), body)
+				delivered.Store(r.Header.Get("Webhook-Id"), body)
 			}
-			return answer
-		}), where...)
+			return code
+		}), storeArgs...)
 
 		p := harness.StartOn(t, args...)
 		first := p.Pay(p.NewPurchase())
@@ -47,30 +47,30 @@ func TestWebhooksOutliveTheirSender(t *testing.T) {
 
 		ids := []string{"checkout_opened_" + first, "checkout_completed_" + first, "checkout_opened_" + second, "checkout_completed_" + second}
 		resend := append([]string{"resend"}, ids...)
-		if list := cartdWebhooks(t, where, "list"); strings.Count(list, "checkout_") != len(ids) {
+		if list := cartdWebhooks(t, storeArgs, "list"); strings.Count(list, "checkout_") != len(ids) {
 			t.Errorf("want four webhooks in the outbox after the kill:\n%s", list)
 		}
 		if !*ledgerFull {
-			cartdWebhooks(t, where, resend...) // releases the dead node's leases
+			cartdWebhooks(t, storeArgs, resend...) // releases the dead node's leases
 		}
 		status.Store(http.StatusBadGateway)
 		p = harness.StartOn(t, args...)
-		harness.Await(t, "all webhooks are resent and fail", func() bool { return strings.Count(cartdWebhooks(t, where, "list"), "status 502") == len(ids) })
-		cartdWebhooks(t, where, "discard", ids[0])
-		if said := cartdWebhooks(t, where, "discard", "--all", "--type", "checkout.opened"); said != "webhooks discarded: 1\n" {
-			t.Errorf("unexpected output of discard --all: %q", said)
+		harness.Await(t, "all webhooks are resent and fail", func() bool { return strings.Count(cartdWebhooks(t, storeArgs, "list"), "status 502") == len(ids) })
+		cartdWebhooks(t, storeArgs, "discard", ids[0])
+		if output := cartdWebhooks(t, storeArgs, "discard", "--all", "--type", "checkout.opened"); output != "webhooks discarded: 1\n" {
+			t.Errorf("unexpected output of discard --all: %q", output)
 		}
 		status.Store(http.StatusNoContent)
-		cartdWebhooks(t, where, "resend", ids[0], ids[2])
-		cartdWebhooks(t, where, "resend", "--all")
-		harness.Await(t, "all webhooks are delivered", func() bool { return cartdWebhooks(t, where, "list", "--json") == "" })
+		cartdWebhooks(t, storeArgs, "resend", ids[0], ids[2])
+		cartdWebhooks(t, storeArgs, "resend", "--all")
+		harness.Await(t, "all webhooks are delivered", func() bool { return cartdWebhooks(t, storeArgs, "list", "--json") == "" })
 
 		var last struct {
 			Type string
 			Data json.RawMessage
 		}
 		for _, id := range ids {
-			if body, ok := taken.Load(id); !ok || json.Unmarshal(body.([]byte), &last) != nil {
+			if body, ok := delivered.Load(id); !ok || json.Unmarshal(body.([]byte), &last) != nil {
 				t.Fatalf("webhook %s is missing or malformed: %s", id, body)
 			}
 		}
@@ -79,11 +79,11 @@ func TestWebhooksOutliveTheirSender(t *testing.T) {
 			t.Errorf("got %s with\n%s\nwant checkout.completed with\n%s", last.Type, last.Data, want)
 		}
 		for _, args := range []string{"discard", "discard --all x", "discard --given-up x", "resend --all --type nonsense"} {
-			if code, _, stderr := harness.CartdWithInput(t, "", append(strings.Fields("webhooks "+args), where...)...); code != 2 {
+			if code, _, stderr := harness.CartdWithInput(t, "", append(strings.Fields("webhooks "+args), storeArgs...)...); code != 2 {
 				t.Errorf("%s: exit code %d: %s", args, code, stderr)
 			}
 		}
-		if code, _, stderr := harness.CartdWithInput(t, "", append([]string{"webhooks", "resend", "x"}, where...)...); code != 1 || !strings.Contains(stderr, "no such event: x") {
+		if code, _, stderr := harness.CartdWithInput(t, "", append([]string{"webhooks", "resend", "x"}, storeArgs...)...); code != 1 || !strings.Contains(stderr, "no such event: x") {
 			t.Errorf("resend of an unknown id: exit code %d: %s", code, stderr)
 		}
 	})

@@ -32,51 +32,51 @@ func TestCluster(t *testing.T) {
 	c := harness.NewCluster(t, 3, server.URL)
 	r := harness.StartWorkload(c, checker.Options{Carts: 36, Clients: 12, Rest: 12 * time.Millisecond, Seed: seed})
 	// progress waits until the given numbers of further writes and reads have succeeded, and minDuration has passed.
-	more := func(what string, operations, reads int64, least time.Duration) {
+	progress := func(what string, operations, reads int64, minDuration time.Duration) {
 		t.Helper()
 		began, before := time.Now(), r.Totals()
 		harness.Await(t, what, func() bool {
-			z := r.Totals()
-			return z.Acknowledged >= before.Acknowledged+operations && z.Reads >= before.Reads+reads && time.Since(began) >= least
+			now := r.Totals()
+			return now.Acknowledged >= before.Acknowledged+operations && now.Reads >= before.Reads+reads && time.Since(began) >= minDuration
 		})
-		z := r.Totals()
-		t.Logf("%s: %d writes in %.1f s; totals: %v", what, z.Acknowledged-before.Acknowledged, time.Since(began).Seconds(), z)
+		now := r.Totals()
+		t.Logf("%s: %d writes in %.1f s; totals: %v", what, now.Acknowledged-before.Acknowledged, time.Since(began).Seconds(), now)
 	}
 
-	more("three nodes serve the workload", 500, 100, 0)
+	progress("three nodes serve the workload", 500, 100, 0)
 	c.Node(1).Kill()
-	more("two nodes serve after a kill", 500, 100, 0)
+	progress("two nodes serve after a kill", 500, 100, 0)
 	c.Replace(1)
-	more("the replacement node serves", 500, 100, 0)
+	progress("the replacement node serves", 500, 100, 0)
 
 	server.Kill(t)
 	before := r.Totals().ByPeers
-	more("the nodes serve without the database", 500, 100, 3*time.Second)
+	progress("the nodes serve without the database", 500, 100, 3*time.Second)
 	c.Node(0).Kill()
-	more("two nodes serve without the database", 500, 100, 0)
+	progress("two nodes serve without the database", 500, 100, 0)
 	c.Replace(0)
-	more("a replacement node serves without the database", 300, 60, 0)
+	progress("a replacement node serves without the database", 300, 60, 0)
 	if n := r.Totals().ByPeers - before; n < 500 {
 		t.Errorf("peers acknowledged %d writes during the outage, want at least 500", n)
 	}
-	if z := c.Node(1).Status(); z.Store.Reachable {
-		t.Errorf("status reports the killed database as reachable: %+v", z.Store)
+	if doc := c.Node(1).Status(); doc.Store.Reachable {
+		t.Errorf("status reports the killed database as reachable: %+v", doc.Store)
 	}
 	server.Restart(t)
-	more("the nodes serve with the restarted database", 500, 100, 0)
+	progress("the nodes serve with the restarted database", 500, 100, 0)
 
 	stopped := c.Node(2)
 	if code := stopped.Terminate(); code != 0 {
 		t.Errorf("exit code %d:\n%s", code, stopped.Output())
 	}
-	more("two nodes serve after a graceful stop", 300, 60, 0)
+	progress("two nodes serve after a graceful stop", 300, 60, 0)
 	c.Replace(2)
-	more("the stopped node's replacement serves", 300, 60, 0)
+	progress("the stopped node's replacement serves", 300, 60, 0)
 
 	r.Stop()
-	within, cancel := context.WithTimeout(t.Context(), time.Minute) // generous; the actual duration is logged
+	auditCtx, cancel := context.WithTimeout(t.Context(), time.Minute) // generous; the actual duration is logged
 	defer cancel()
-	verdict, totals := r.Audit(within), r.Totals()
+	verdict, totals := r.Audit(auditCtx), r.Totals()
 	t.Logf("%v; totals: %v", verdict, totals)
 	for _, finding := range verdict.Findings {
 		t.Error(finding)
@@ -131,18 +131,18 @@ func TestClusterNotDurable(t *testing.T) {
 		a := c.Node(i).Must("POST", path+"/line-items", `{"sku":"TEE-RED"}`, append(headers, "Idempotency-Key", key)...)
 		return a, time.Since(began)
 	}
-	refused := func(what string, a harness.Response, took, most time.Duration) {
+	wantRejected := func(what string, a harness.Response, took, limit time.Duration) {
 		t.Helper()
 		if a.Status != http.StatusServiceUnavailable || a.Problem.Type != "/problems/not-durable" || a.Header.Get("Retry-After") == "" {
 			t.Errorf("%s: got %d %v %s, want 503 not-durable with Retry-After", what, a.Status, a.Header, a.Body)
 		}
-		if took > most {
+		if took > limit {
 			t.Errorf("%s: rejected too late, after %v", what, took)
 		}
 		t.Logf("%s: rejected after %v: %s", what, took.Round(time.Millisecond), a.Problem.Detail)
 	}
 	// retryAll retries each rejected write at every node, and checks that it counts once. The database must be back.
-	counted := func(keys []string) {
+	retryAll := func(keys []string) {
 		t.Helper()
 		for _, key := range keys {
 			for i := range c.Nodes {
@@ -166,12 +166,12 @@ func TestClusterNotDurable(t *testing.T) {
 		atOnce = 2 * time.Second // takes 500 ms on an idle machine
 	)
 	gone, back := func() { server.Kill(t) }, func() { server.Restart(t) }
-	hangs, goesOn := func() { server.Pause(t) }, func() { server.Resume(t) }
+	hang, resume := func() { server.Pause(t) }, func() { server.Resume(t) }
 
 	for _, test := range []struct {
 		what        string
 		fails, back func()
-	}{{"gone", gone, back}, {"hanging", hangs, goesOn}} {
+	}{{"gone", gone, back}, {"hanging", hang, resume}} {
 		var keys []string
 		for i := range c.Nodes {
 			harness.Await(t, "the node reaches the database", func() bool { return c.Node(i).Status().Store.Reachable })
@@ -180,7 +180,7 @@ func TestClusterNotDurable(t *testing.T) {
 		for i := range c.Nodes {
 			keys = append(keys, fmt.Sprint("database-", test.what, i))
 			a, took := add(i, keys[i], "Cart-Durability", "database")
-			refused("database durability with the database "+test.what, a, took, inTime)
+			wantRejected("database durability with the database "+test.what, a, took, inTime)
 		}
 		for i := range c.Nodes {
 			if a, took := add(i, fmt.Sprint("peers-", test.what, i)); a.Status != http.StatusOK || !strings.HasPrefix(a.Header.Get("Cart-Durability"), "peers=") {
@@ -189,7 +189,7 @@ func TestClusterNotDurable(t *testing.T) {
 			units++
 		}
 		test.back()
-		counted(keys)
+		retryAll(keys)
 	}
 
 	c.Node(1).Kill()
@@ -198,19 +198,19 @@ func TestClusterNotDurable(t *testing.T) {
 	for _, test := range []struct {
 		what        string
 		fails, back func()
-	}{{"hanging", hangs, goesOn}, {"gone", gone, back}} {
+	}{{"hanging", hang, resume}, {"gone", gone, back}} {
 		var keys []string
 		harness.Await(t, "the node reaches the database", func() bool { return c.Node(0).ReadyStatus() == http.StatusOK })
 		test.fails()
 		for i := range 3 {
 			keys = append(keys, fmt.Sprint("nobody-", test.what, i))
 			a, took := add(0, keys[i])
-			refused("last surviving node with the database "+test.what, a, took, atOnce)
+			wantRejected("last surviving node with the database "+test.what, a, took, atOnce)
 			if a := c.Node(0).Must("GET", path, ""); a.Status != http.StatusOK || a.Cart.TotalQuantity != units {
 				t.Errorf("got %d %s, want only the durable units", a.Status, a.Body)
 			}
 		}
 		test.back()
-		counted(keys)
+		retryAll(keys)
 	}
 }

@@ -20,9 +20,9 @@ import (
 )
 
 // hasFinding reports whether one of the node's status findings contains words.
-func findsThat(p *harness.Process, words string) bool {
-	z := p.Status()
-	return slices.ContainsFunc(status.Judge(&z), func(f status.Finding) bool { return strings.Contains(f.Says, words) })
+func hasFinding(p *harness.Process, words string) bool {
+	doc := p.Status()
+	return slices.ContainsFunc(status.Judge(&doc), func(f status.Finding) bool { return strings.Contains(f.Says, words) })
 }
 
 // TestDatabaseIsWatched checks that an idle standalone node reports when its database is emptied or unreachable.
@@ -37,9 +37,9 @@ func TestDatabaseIsWatched(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	command := func(says string, args ...string) {
+	command := func(wantOutput string, args ...string) {
 		t.Helper()
-		if code, stdout, stderr := harness.Cartd(t, append(args, "--database-url", url)...); code != 0 || !strings.Contains(stdout, says) {
+		if code, stdout, stderr := harness.Cartd(t, append(args, "--database-url", url)...); code != 0 || !strings.Contains(stdout, wantOutput) {
 			t.Fatalf("%v: exit code %d, %s%s", args, code, stdout, stderr)
 		}
 	}
@@ -47,7 +47,7 @@ func TestDatabaseIsWatched(t *testing.T) {
 	want := func(path string, status int) {
 		t.Helper()
 		a := p.Must("GET", path, "")
-		if found := findsThat(p, "was emptied"); a.Status != status || found != (status == http.StatusServiceUnavailable) {
+		if found := hasFinding(p, "was emptied"); a.Status != status || found != (status == http.StatusServiceUnavailable) {
 			t.Fatalf("got %d %s, want %d; reported as emptied: %v", a.Status, a.Body, status, found)
 		}
 	}
@@ -73,18 +73,18 @@ func TestDatabaseIsWatched(t *testing.T) {
 	want(path, http.StatusOK)
 
 	execute(url, "TRUNCATE carts")
-	harness.Await(t, "the node notices the emptied database without a request", func() bool { return findsThat(p, "was emptied") })
+	harness.Await(t, "the node notices the emptied database without a request", func() bool { return hasFinding(p, "was emptied") })
 	command("accepted as it is", "database", "accept")
 	want(unknown, http.StatusNotFound)
 
 	execute(server.URL, "ALTER DATABASE shop ALLOW_CONNECTIONS false")
 	execute(server.URL, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = 'shop'")
-	harness.Await(t, "the node reports the database as unreachable", func() bool { return findsThat(p, "away for") && findsThat(p, "not currently accepting connections") })
+	harness.Await(t, "the node reports the database as unreachable", func() bool { return hasFinding(p, "away for") && hasFinding(p, "not currently accepting connections") })
 	execute(server.URL, "ALTER DATABASE shop ALLOW_CONNECTIONS true")
 	harness.Await(t, "the node reaches the database again", func() bool { return p.Status().Store.Reachable })
 }
 
-func TestNodeThatIsBackEndsUnderReplication(t *testing.T) {
+func TestReplacementNodeRestoresReplication(t *testing.T) {
 	t.Parallel()
 	harness.Build(t)
 	server := pgtest.Start(t)
@@ -93,11 +93,11 @@ func TestNodeThatIsBackEndsUnderReplication(t *testing.T) {
 	p := c.Node(0)
 	p.Create(1)
 	c.Node(2).Kill()
-	harness.Await(t, "the cart is under-replicated", func() bool { return findsThat(p.Process, "live nodes are known to hold") })
+	harness.Await(t, "the cart is under-replicated", func() bool { return hasFinding(p.Process, "live nodes are known to hold") })
 	c.Replace(2)
 	for i := range 3 {
 		harness.Await(t, "the cart is fully replicated again", func() bool {
-			return !findsThat(c.Node(i).Process, "live nodes are known to hold") && !findsThat(c.Node(i).Process, "needs sync")
+			return !hasFinding(c.Node(i).Process, "live nodes are known to hold") && !hasFinding(c.Node(i).Process, "needs sync")
 		})
 	}
 }
@@ -117,7 +117,7 @@ func TestForeignDataDirectory(t *testing.T) {
 	file := filepath.Join(dir, "cartd-database.json")
 	for range 2 { // the problem must persist across a restart
 		p = harness.StartOn(t, "--database-url", url, "--data-dir", dir)
-		if ready := p.ReadyStatus(); ready != http.StatusServiceUnavailable || !findsThat(p, file) {
+		if ready := p.ReadyStatus(); ready != http.StatusServiceUnavailable || !hasFinding(p, file) {
 			t.Errorf("/readyz returns %d; checks: %v", ready, p.Status().Checks)
 		}
 		p.Terminate()

@@ -36,7 +36,7 @@ var nameServer atomic.Pointer[string]
 
 // installResolver makes the default resolver honor nameServer. It must be called before any node starts, because a
 // lookup can briefly outlive its node and would race with a later change.
-func lookUp() {
+func installResolver() {
 	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
 		if at := nameServer.Load(); at != nil {
 			network, address = "udp", *at
@@ -80,26 +80,26 @@ func (h *headless) serve() {
 		if err != nil || q.Unpack(b[:n]) != nil || len(q.Questions) != 1 {
 			continue
 		}
-		if answer, err := h.answer(q).Pack(); err == nil {
-			_, _ = h.conn.WriteTo(answer, from) // the client may be gone
+		if response, err := h.respond(q).Pack(); err == nil {
+			_, _ = h.conn.WriteTo(response, from) // the client may be gone
 		}
 	}
 }
 
-func (h *headless) answer(q dnsmessage.Message) *dnsmessage.Message {
-	asked := q.Questions[0]
+func (h *headless) respond(q dnsmessage.Message) *dnsmessage.Message {
+	question := q.Questions[0]
 	a := &dnsmessage.Message{Header: dnsmessage.Header{ID: q.ID, Response: true, RecursionAvailable: true}, Questions: q.Questions}
 	var listed []netip.Addr
-	if label, _, _ := strings.Cut(asked.Name.String(), "."); label == h.name {
-		listed = h.listed(asked.Type)
+	if label, _, _ := strings.Cut(question.Name.String(), "."); label == h.name {
+		listed = h.listed(question.Type)
 	}
 	if len(listed) == 0 {
 		a.RCode = dnsmessage.RCodeNameError
 	}
 	for _, addr := range listed {
-		if asked.Type == dnsmessage.TypeA {
+		if question.Type == dnsmessage.TypeA {
 			a.Answers = append(a.Answers, dnsmessage.Resource{
-				Header: dnsmessage.ResourceHeader{Name: asked.Name, Type: asked.Type, Class: asked.Class},
+				Header: dnsmessage.ResourceHeader{Name: question.Name, Type: question.Type, Class: question.Class},
 				Body:   &dnsmessage.AResource{A: addr.As4()},
 			})
 		}
@@ -108,10 +108,10 @@ func (h *headless) answer(q dnsmessage.Message) *dnsmessage.Message {
 }
 
 // listed returns the addresses of the pods that the Service lists.
-func (h *headless) listed(asked dnsmessage.Type) (listed []netip.Addr) {
+func (h *headless) listed(question dnsmessage.Type) (listed []netip.Addr) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if asked == dnsmessage.TypeA {
+	if question == dnsmessage.TypeA {
 		h.lookups++
 	}
 	for addr, pod := range h.pods {
@@ -122,7 +122,7 @@ func (h *headless) listed(asked dnsmessage.Type) (listed []netip.Addr) {
 	return listed
 }
 
-func (h *headless) looked() int {
+func (h *headless) lookupCount() int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.lookups
@@ -161,7 +161,7 @@ func TestDiscovery(t *testing.T) {
 		service.pods[netip.MustParseAddr(host)] = m
 		service.mu.Unlock()
 	}
-	harness.Await(t, "each node has looked up the name twice", func() bool { return service.looked() >= 2*len(pods) })
+	harness.Await(t, "each node has looked up the name twice", func() bool { return service.lookupCount() >= 2*len(pods) })
 	for _, m := range pods {
 		if m.ReadyStatus() == http.StatusOK || m.Region().Core().Peers() > 0 {
 			t.Errorf("a node is ready or has peers before DNS lists any: %s", m.Get("/readyz"))

@@ -31,19 +31,19 @@ func TestDrain(t *testing.T) {
 
 func testDrain(t *testing.T, args ...string) {
 	c := harness.NewCluster(t, 2, pgtest.Start(t).URL, args...)
-	leaver, other := c.Node(0), c.Node(1)
-	path := leaver.Create(1)
-	if err := leaver.Cmd.Process.Signal(syscall.SIGTERM); err != nil {
+	draining, other := c.Node(0), c.Node(1)
+	path := draining.Create(1)
+	if err := draining.Cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
-	ready := func() int { return leaver.Must("GET", "/readyz", "").Status }
+	ready := func() int { return draining.Must("GET", "/readyz", "").Status }
 	harness.Await(t, "/readyz fails on the public listener", func() bool { return ready() == http.StatusServiceUnavailable })
-	if got := leaver.ReadyStatus(); got != http.StatusServiceUnavailable {
+	if got := draining.ReadyStatus(); got != http.StatusServiceUnavailable {
 		t.Errorf("/readyz on the admin listener: got %d, want 503", got)
 	}
 	harness.Await(t, "the other node sees the draining state", func() bool {
-		z := other.Status()
-		return len(z.Members) == 1 && z.Members[0].State == "draining" && z.Linked == 0
+		doc := other.Status()
+		return len(doc.Members) == 1 && doc.Members[0].State == "draining" && doc.Linked == 0
 	})
 	units, began := int64(1), time.Now()
 	elsewhere := func(key string) (a harness.Response) {
@@ -54,12 +54,12 @@ func testDrain(t *testing.T, args ...string) {
 		units++
 		return a
 	}
-	for !leaver.Ended() {
+	for !draining.Ended() {
 		var a harness.Response
 		var err error
 		key := "leaver-" + strconv.FormatInt(units, 10)
 		harness.Await(t, "the draining node acknowledges a write", func() bool { // this needs the database, which may be busy
-			a, err = leaver.Call("POST", path+"/line-items", `{"sku":"TEE-RED"}`, "Idempotency-Key", key)
+			a, err = draining.Call("POST", path+"/line-items", `{"sku":"TEE-RED"}`, "Idempotency-Key", key)
 			return err != nil || a.Status != http.StatusServiceUnavailable
 		})
 		if err != nil { // the listener is closed; an earlier attempt that got 503 may still take effect
@@ -78,10 +78,10 @@ func testDrain(t *testing.T, args ...string) {
 	if units < 10 {
 		t.Errorf("got %d requests during the drain, want at least 10", units)
 	}
-	if code := leaver.ExitCode(); code != 0 {
-		t.Errorf("exit code %d:\n%s", code, leaver.Output())
+	if code := draining.ExitCode(); code != 0 {
+		t.Errorf("exit code %d:\n%s", code, draining.Output())
 	}
-	if conn, err := net.Dial("tcp", leaver.API[strings.LastIndexByte(leaver.API, '/')+1:]); err == nil {
+	if conn, err := net.Dial("tcp", draining.API[strings.LastIndexByte(draining.API, '/')+1:]); err == nil {
 		conn.Close()
 		t.Error("the stopped node still accepts connections")
 	}

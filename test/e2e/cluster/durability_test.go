@@ -22,7 +22,7 @@ func TestDefaultDurability(t *testing.T) {
 	if a := create(); a.Problem.Type != "/problems/not-durable" {
 		t.Errorf("without another region: got %d %s, want not-durable", a.Status, a.Body)
 	}
-	if z := m.Debug().Checkout; z != nil {
-		t.Errorf("a node of a multi-region deployment uses a regional ledger: %+v", z)
+	if checkout := m.Debug().Checkout; checkout != nil {
+		t.Errorf("a node of a multi-region deployment uses a regional ledger: %+v", checkout)
 	}
 }

@@ -69,11 +69,11 @@ func TestForward(t *testing.T) {
 
 	// No header may prevent forwarding or cause a second hop.
 	path := c.Node(0).Create(1)
-	first, strangers := c.Roles(path)
+	first, nonOwners := c.Roles(path)
 	total := func() (forwarded uint64, forOthers int64) {
 		for _, n := range c.Nodes {
-			z := n.Status().Forwards
-			forwarded, forOthers = forwarded+z.Forwarded, forOthers+z.ForOthers
+			counters := n.Status().Forwards
+			forwarded, forOthers = forwarded+counters.Forwarded, forOthers+counters.ForOthers
 		}
 		return forwarded, forOthers
 	}
@@ -83,7 +83,7 @@ func TestForward(t *testing.T) {
 	}
 	for _, n := range c.Nodes {
 		forwardedBefore, forOthersBefore := total()
-		want := map[bool]int64{true: 1}[slices.Contains(strangers, n)]
+		want := map[bool]int64{true: 1}[slices.Contains(nonOwners, n)]
 		n.Must("GET", path, "", forged...)
 		forwarded, forOthers := total()
 		if int64(forwarded-forwardedBefore) != want || forOthers-forOthersBefore != want {
@@ -91,22 +91,22 @@ func TestForward(t *testing.T) {
 		}
 	}
 	for _, n := range c.Nodes {
-		if z := n.Status().Forwards; z.Unheeded != 0 || z.TakenOver != 0 {
-			t.Errorf("%+v", z)
+		if counters := n.Status().Forwards; counters.Unheeded != 0 || counters.TakenOver != 0 {
+			t.Errorf("%+v", counters)
 		}
 	}
 }
 
 // TestForwardToFailedOwner sends writes to non-owners while the cart's first owner hangs, and later while it is killed.
 // Every write must be acknowledged and count once.
-func TestForwardToNobody(t *testing.T) {
+func TestForwardToFailedOwner(t *testing.T) {
 	harness.Build(t)
 	t.Parallel()
 	c := harness.NewCluster(t, 4, pgtest.Start(t).URL, "--replicas", "2")
 	c.Placed()
 	path, units := c.Node(0).Create(1), atomic.Int64{}
 	units.Store(1)
-	first, strangers := c.Roles(path)
+	first, nonOwners := c.Roles(path)
 	add := func(n *harness.ClusterNode) {
 		t.Helper()
 		a := n.Must("POST", path+"/line-items", `{"sku":"TEE-RED"}`)
@@ -115,20 +115,20 @@ func TestForwardToNobody(t *testing.T) {
 		}
 		units.Add(1)
 	}
-	for _, n := range strangers { // opens connections to the first owner
+	for _, n := range nonOwners { // opens connections to the first owner
 		add(n)
 	}
 
 	if err := first.Cmd.Process.Signal(syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
-	for _, n := range strangers {
+	for _, n := range nonOwners {
 		began := time.Now()
 		add(n)
 		t.Logf("write latency while the first owner hangs: %v", time.Since(began).Round(time.Millisecond))
 	}
 	failed := func() (tries uint64) {
-		for _, n := range strangers {
+		for _, n := range nonOwners {
 			tries += n.Status().Forwards.Unheeded
 		}
 		return tries
@@ -148,7 +148,7 @@ func TestForwardToNobody(t *testing.T) {
 
 	var writing sync.WaitGroup
 	stop := make(chan struct{})
-	for _, n := range append(strangers, strangers...) {
+	for _, n := range append(nonOwners, nonOwners...) {
 		writing.Go(func() {
 			for {
 				select {
@@ -179,7 +179,7 @@ func TestForwardToNobody(t *testing.T) {
 }
 
 // TestForwardShutdown checks that stopping nodes end their forwarded streams and leak no goroutines.
-func TestForwardEnds(t *testing.T) {
+func TestForwardShutdown(t *testing.T) {
 	url := pgtest.New(t)
 	ignore := goleak.IgnoreCurrent()
 	key := strings.TrimSpace(harness.Keygen(t))

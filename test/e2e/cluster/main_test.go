@@ -10,6 +10,6 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	lookUp()
+	installResolver()
 	harness.Main(m)
 }

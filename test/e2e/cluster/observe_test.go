@@ -85,29 +85,29 @@ func TestTrace(t *testing.T) {
 	}
 	for _, m := range nodes {
 		harness.Await(t, "the slots are placed", func() bool {
-			z := m.Debug()
-			return z.Linked == 2 && z.Slots.Sites == 3 && z.Slots.Held == 0 && z.Ready
+			doc := m.Debug()
+			return doc.Linked == 2 && doc.Slots.Sites == 3 && doc.Slots.Held == 0 && doc.Ready
 		})
 	}
 	path := nodes[0].Create(1)
-	var stranger *harness.Member
+	var nonOwner *harness.Member
 	for _, m := range nodes {
 		if m.Must("GET", path, ""); m.Debug().Forwards.Forwarded > 0 {
-			stranger = m
+			nonOwner = m
 		}
 		harness.Await(t, "the cart is saved", func() bool { return m.Debug().Carts.Unsaved == 0 }) // otherwise the next write would be saved together with the creation
 	}
-	if stranger == nil {
+	if nonOwner == nil {
 		t.Fatal("all nodes own the cart")
 	}
 	const trace, caller = "0af7651916cd43dd8448eb211c80319c", "b7ad6b7169203331"
-	if a := stranger.Must("POST", path+"/line-items", `{"sku":"TEE-RED"}`, "Traceparent", "00-"+trace+"-"+caller+"-01"); a.Status != http.StatusOK {
+	if a := nonOwner.Must("POST", path+"/line-items", `{"sku":"TEE-RED"}`, "Traceparent", "00-"+trace+"-"+caller+"-01"); a.Status != http.StatusOK {
 		t.Fatalf("got %d %s, want 200", a.Status, a.Body)
 	}
 	const counted = `request_duration_seconds_count{method="POST",route="/v1/carts/{cart_id}/line-items",status="2xx"} 1`
 	for _, m := range nodes {
 		page := m.Get("/metrics")
-		if strings.Contains(page, metrics.HTTPPrefix+counted) != (m == stranger) || strings.Contains(page, metrics.PeerPrefix+counted) != (m == nodes[0]) {
+		if strings.Contains(page, metrics.HTTPPrefix+counted) != (m == nonOwner) || strings.Contains(page, metrics.PeerPrefix+counted) != (m == nodes[0]) {
 			t.Errorf("want the request counted once as a client request and once as a forwarded request:\n%s", page)
 		}
 	}
@@ -131,7 +131,7 @@ func TestTrace(t *testing.T) {
 
 // TestOpenTelemetryVariables checks that a node starts and exports traces even with invalid OTEL_ variables, and logs
 // the ones that it ignores.
-func TestVariablesOfOpenTelemetry(t *testing.T) {
+func TestOpenTelemetryVariables(t *testing.T) {
 	certificate, _ := filetest.WriteCertificate(t, t.TempDir(), "collector")
 	for _, test := range []struct{ variable, resource, logged string }{
 		{"OTEL_RESOURCE_ATTRIBUTES=team=shop,", "team=shop", "OTEL_RESOURCE_ATTRIBUTES"},
@@ -152,10 +152,10 @@ func TestVariablesOfOpenTelemetry(t *testing.T) {
 		t.Run(test.variable, func(t *testing.T) {
 			name, value, _ := strings.Cut(test.variable, "=")
 			t.Setenv(name, value)
-			collector, said := startCollector(t, ""), new(harness.LogBuffer)
+			collector, output := startCollector(t, ""), new(harness.LogBuffer)
 			const free = "127.0.0.1:0"
 			c := harness.ServeConfig(t, "--otlp-endpoint", collector.URL, "--listen", free, "--admin-listen", free, "--data-dir", t.TempDir())
-			n, err := node.Start(t.Context(), c, slog.New(slog.NewJSONHandler(said, nil)))
+			n, err := node.Start(t.Context(), c, slog.New(slog.NewJSONHandler(output, nil)))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -177,7 +177,7 @@ func TestVariablesOfOpenTelemetry(t *testing.T) {
 					t.Errorf("resource attribute %s is missing from %q", want, collector.resources)
 				}
 			}
-			if lines := said.String(); !strings.Contains(lines, test.logged) || strings.Count(lines, "OpenTelemetry") != min(len(test.logged), 1) || strings.Contains(lines, "secret") {
+			if lines := output.String(); !strings.Contains(lines, test.logged) || strings.Count(lines, "OpenTelemetry") != min(len(test.logged), 1) || strings.Contains(lines, "secret") {
 				t.Errorf("unexpected log: %s", lines)
 			}
 		})
@@ -186,17 +186,17 @@ func TestVariablesOfOpenTelemetry(t *testing.T) {
 
 // TestCollectorUnavailable checks that a hanging or unreachable collector does not affect requests, and delays shutdown
 // only briefly.
-func TestCollectorAway(t *testing.T) {
+func TestCollectorUnavailable(t *testing.T) {
 	t.Setenv("OTEL_BSP_SCHEDULE_DELAY", "10")
 	database := pgtest.New(t)
 	before := goleak.IgnoreCurrent()
-	hangs := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+	hang := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body)
 		<-r.Context().Done()
 	}))
 	gone := httptest.NewServer(nil)
 	gone.Close()
-	for name, url := range map[string]string{"hangs": hangs.URL, "gone": gone.URL} {
+	for name, url := range map[string]string{"hangs": hang.URL, "gone": gone.URL} {
 		m := harness.StartMember(t, strings.TrimSpace(harness.Keygen(t)), nil, "--database-url", database, "--otlp-endpoint", url)
 		path := m.Create(1)
 		for range 20 {
@@ -206,11 +206,11 @@ func TestCollectorAway(t *testing.T) {
 			harness.Await(t, "the export failure is logged", func() bool { return strings.Contains(m.Logs.String(), "traces are lost") })
 		}
 		m.Halt()
-		if said := m.Logs.String(); strings.Count(said, "traces are lost") != 1 {
-			t.Errorf("%s: want exactly one log line about the export failure:\n%s", name, said)
+		if output := m.Logs.String(); strings.Count(output, "traces are lost") != 1 {
+			t.Errorf("%s: want exactly one log line about the export failure:\n%s", name, output)
 		}
 	}
-	hangs.Close()
+	hang.Close()
 	http.DefaultClient.CloseIdleConnections()
 	goleak.VerifyNone(t, before)
 }

@@ -13,7 +13,7 @@ import (
 
 // TestDatabaseRejectsWrites revokes the nodes' table privileges while shoppers write. The region must keep serving,
 // report the database's error, and save everything once the privileges are restored.
-func TestDatabaseRefuses(t *testing.T) {
+func TestDatabaseRejectsWrites(t *testing.T) {
 	harness.Build(t)
 	t.Parallel()
 	server := pgtest.Start(t)
@@ -43,18 +43,18 @@ func TestDatabaseRefuses(t *testing.T) {
 			}
 		}
 	}
-	const answer = "42501"
+	const sqlState = "42501"
 	harness.Await(t, "a node reports the database's error", func() bool {
 		write()
-		return strings.Contains(c.Node(0).Status().Checks["store"], answer)
+		return strings.Contains(c.Node(0).Status().Checks["store"], sqlState)
 	})
 	for _, n := range c.Nodes {
 		if status := n.ReadyStatus(); status != http.StatusOK {
 			t.Errorf("/readyz: got %d, want 200", status)
 		}
 	}
-	if code, said, _ := harness.Cartd(t, "status", "--admin", strings.TrimPrefix(c.Node(0).Admin, "http://")); code != 3 || !strings.Contains(said, answer) {
-		t.Errorf("exit code %d: %s", code, said)
+	if code, output, _ := harness.Cartd(t, "status", "--admin", strings.TrimPrefix(c.Node(0).Admin, "http://")); code != 3 || !strings.Contains(output, sqlState) {
+		t.Errorf("exit code %d: %s", code, output)
 	}
 	write()
 	execute("GRANT ALL ON carts, fragments TO clerk")

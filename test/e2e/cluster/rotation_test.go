@@ -30,11 +30,11 @@ func TestKeyRotation(t *testing.T) {
 }
 
 func testKeyRotation(t *testing.T, url string, args ...string) {
-	former := gossip.GenerateKey()
+	oldKey := gossip.GenerateKey()
 	c := &harness.Cluster{T: t, URL: url, Args: args}
 	var files, admins []string
 	for range 3 {
-		c.Key = filetest.New(t, former.Text()+"\n")
+		c.Key = filetest.New(t, oldKey.Text()+"\n")
 		n := c.Launch()
 		c.Nodes, files, admins = append(c.Nodes, n), append(files, c.Key), append(admins, "--admin", strings.TrimPrefix(n.Admin, "http://"))
 	}
@@ -71,15 +71,15 @@ func testKeyRotation(t *testing.T, url string, args ...string) {
 	// keys runs "cartd keys" until it succeeds. The command fails while the nodes are not ready for that step.
 	keys := func(args ...string) {
 		t.Helper()
-		said := ""
+		output := ""
 		harness.Await(t, strings.Join(args, " "), func() bool {
 			code, stdout, stderr := harness.CartdWithInput(t, "", append(append([]string{"keys"}, args...), admins...)...)
 			if code == 0 {
 				return true
 			}
-			if stdout+stderr != said {
-				said = stdout + stderr
-				t.Logf("%s: %s", strings.Join(args, " "), said)
+			if stdout+stderr != output {
+				output = stdout + stderr
+				t.Logf("%s: %s", strings.Join(args, " "), output)
 			}
 			return false
 		})
@@ -105,22 +105,22 @@ func testKeyRotation(t *testing.T, url string, args ...string) {
 	}
 	more()
 	for _, file := range files {
-		keys("remove", file, former.Fingerprint().String())
+		keys("remove", file, oldKey.Fingerprint().String())
 	}
 	for i, n := range c.Nodes {
 		harness.Await(t, "all nodes use only the new key", func() bool {
-			z := n.Status()
-			for _, m := range append(z.Members, *z.Node) {
+			doc := n.Status()
+			for _, m := range append(doc.Members, *doc.Node) {
 				if fmt.Sprint(m.Keys) != "["+fingerprint+"]" {
 					return false
 				}
 			}
-			for _, l := range z.Links {
+			for _, l := range doc.Links {
 				if !l.Up || l.Key != fingerprint {
 					return false
 				}
 			}
-			return z.Linked == 2
+			return doc.Linked == 2
 		})
 		if f := n.Status().Files[status.ClusterKeysFile]; f.Failures != 0 || f.Changes == 0 {
 			t.Errorf("node %d did not reload its key file cleanly: %+v", i, f)
@@ -141,17 +141,17 @@ func testKeyRotation(t *testing.T, url string, args ...string) {
 		}
 	}
 
-	c.Key = filetest.New(t, former.Text())
-	stranger := c.Launch()
+	c.Key = filetest.New(t, oldKey.Text())
+	outsider := c.Launch()
 	harness.Await(t, "the old key is rejected", func() bool { return c.Node(0).Status().Refused.Network["gossip-key"] > 0 })
-	if z := stranger.Status(); len(z.Members) != 0 || z.Linked != 0 {
-		t.Errorf("a node with the old key sees members %v", z.Members)
+	if doc := outsider.Status(); len(doc.Members) != 0 || doc.Linked != 0 {
+		t.Errorf("a node with the old key sees members %v", doc.Members)
 	}
-	for i, n := range append(c.Nodes, stranger) {
-		if z := n.Status(); n != stranger && z.Linked != 2 {
-			t.Errorf("node %d has %d links, want 2", i, z.Linked)
+	for i, n := range append(c.Nodes, outsider) {
+		if doc := n.Status(); n != outsider && doc.Linked != 2 {
+			t.Errorf("node %d has %d links, want 2", i, doc.Linked)
 		}
-		for _, k := range []gossip.Key{former, key} {
+		for _, k := range []gossip.Key{oldKey, key} {
 			if strings.Contains(n.Output(), k.Text()[:40]) {
 				t.Errorf("the log of node %d contains a cluster key", i)
 			}

@@ -156,17 +156,17 @@ func (r *publicRegion) testErasedCart(t *testing.T) {
 		harness.Expect(t, http.StatusNotFound, at, "GET", erased.Path, "", "Cart-Context", erased.Context, "Cart-Token", erased.Token)
 		harness.Expect(t, http.StatusNotFound, at, "POST", erased.Path+"/line-items", harness.OneTee, "Cart-Context", erased.Context, "Authorization", r.bearer)
 	}
-	var strangers sync.WaitGroup // concurrent, because each request waits for the cart
+	var requests sync.WaitGroup // concurrent, because each request waits for the cart
 	for i, at := range r.nodes {
 		for name, c := range map[string]harness.GuestCart{"an erased cart": erased, "another shopper's cart": kept} {
-			strangers.Go(func() {
+			requests.Go(func() {
 				if a, err := at.Call("GET", c.Path, "", "Cart-Context", c.Context); err != nil || a.Status != http.StatusServiceUnavailable {
 					t.Errorf("node %d lets an unauthorized caller distinguish %s from an unknown cart: %d, %v", i, name, a.Status, err)
 				}
 			})
 		}
 	}
-	strangers.Wait()
+	requests.Wait()
 }
 
 func (r *publicRegion) testGift(t *testing.T) {
@@ -186,13 +186,13 @@ func (r *publicRegion) testGift(t *testing.T) {
 // testDev joins a node with --dev to the region, as an operator might for debugging. That must not open carts to the
 // clients of the other nodes.
 func (r *publicRegion) testDev(t *testing.T) {
-	odd := harness.StartMember(t, r.clusterKey, r.members, "--data-dir", t.TempDir(), "--replicas", "2", "--drain-time", "0s")
-	harness.AwaitPlaced(t, append(slices.Clone(r.members), odd)...)
-	c := harness.NewGuestCart(t, &odd.Process)
+	devNode := harness.StartMember(t, r.clusterKey, r.members, "--data-dir", t.TempDir(), "--replicas", "2", "--drain-time", "0s")
+	harness.AwaitPlaced(t, append(slices.Clone(r.members), devNode)...)
+	c := harness.NewGuestCart(t, &devNode.Process)
 	c.ExpectClosed(t, r.nodes...)
-	c.ExpectOpen(t, &odd.Process)
-	if !strings.Contains(odd.Logs.String(), "only one of this node and a peer has --dev") {
-		t.Errorf("the --dev node served no forwarded request, or logged no warning:\n%s", odd.Logs)
+	c.ExpectOpen(t, &devNode.Process)
+	if !strings.Contains(devNode.Logs.String(), "only one of this node and a peer has --dev") {
+		t.Errorf("the --dev node served no forwarded request, or logged no warning:\n%s", devNode.Logs)
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 )
 
 // TestOperatorCommands runs "cartd status" and "cartd members" against a two-node region and a one-node region.
-func TestOperatorsCommands(t *testing.T) {
+func TestOperatorCommands(t *testing.T) {
 	t.Parallel()
 	url := pgtest.New(t)
 	key := strings.TrimSpace(harness.Keygen(t))
@@ -37,7 +37,7 @@ func TestOperatorsCommands(t *testing.T) {
 		t.Errorf("exit code %d: %s%s", code, stdout, stderr)
 	}
 	code, stdout, _ = harness.Cartd(t, "status", "--json", "--admin", a.AdminAddr().String())
-	if z := new(status.Document); code != 0 || json.Unmarshal([]byte(stdout), z) != nil || z.Node.Name != a.Region().Status().Self.Name {
+	if doc := new(status.Document); code != 0 || json.Unmarshal([]byte(stdout), doc) != nil || doc.Node.Name != a.Region().Status().Self.Name {
 		t.Errorf("exit code %d: %s", code, stdout)
 	}
 
@@ -64,7 +64,7 @@ func TestOperatorsCommands(t *testing.T) {
 
 // TestOperatorCommandsStandalone runs the commands against a standalone node. They must tolerate environment variables
 // that are meant for serve.
-func TestOperatorsCommandsAlone(t *testing.T) {
+func TestOperatorCommandsStandalone(t *testing.T) {
 	p := harness.Start(t, t.TempDir())
 	address := strings.TrimPrefix(p.Admin, "http://")
 	var out bytes.Buffer

@@ -13,7 +13,7 @@ import (
 )
 
 // localStoreRegion is a region whose nodes each have their own SQLite store.
-type files struct {
+type localStoreRegion struct {
 	t     *testing.T
 	key   string
 	args  []string
@@ -22,7 +22,7 @@ type files struct {
 }
 
 // start starts node i on its directory, and joins it to the running nodes.
-func (f *files) start(i int) {
+func (f *localStoreRegion) start(i int) {
 	f.t.Helper()
 	args := append([]string{"--cluster-key-file", f.key, "--gossip-listen", "127.0.0.1:0", "--link-listen", "127.0.0.1:0"}, f.args...)
 	for _, n := range f.nodes {
@@ -51,13 +51,13 @@ func wantReadable(t *testing.T, nodes []*harness.Process, carts map[string]int64
 
 // TestSurvivorsWithLocalStores kills a node right after its last response, and checks that the others show all writes
 // that it acknowledged. The same must hold after all nodes are killed and restarted.
-func TestSurvivorsOnFiles(t *testing.T) {
+func TestSurvivorsWithLocalStores(t *testing.T) {
 	t.Parallel()
 	for _, tolerate := range []int{1, 2} {
 		t.Run(fmt.Sprint("tolerate ", tolerate), func(t *testing.T) {
 			t.Parallel()
 			size := tolerate + 1
-			f := &files{t: t, key: harness.NewKey(t), args: []string{"--tolerate", strconv.Itoa(tolerate)}, nodes: make([]*harness.Process, size)}
+			f := &localStoreRegion{t: t, key: harness.NewKey(t), args: []string{"--tolerate", strconv.Itoa(tolerate)}, nodes: make([]*harness.Process, size)}
 			for range size {
 				f.dirs = append(f.dirs, t.TempDir())
 			}

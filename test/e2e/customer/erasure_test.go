@@ -32,17 +32,17 @@ import (
 
 // minuteClock is a cart.Scheduler whose timers of at least a minute and under an hour fire only when the test advances
 // it. Shorter and longer timers use real time.
-type minuteHand struct {
+type minuteClock struct {
 	mu     sync.Mutex
 	now    time.Duration
 	alarms map[chan struct{}]time.Duration
 }
 
-func (*minuteHand) Go(f func()) { go f() }
+func (*minuteClock) Go(f func()) { go f() }
 
-func (*minuteHand) Yield() { runtime.Gosched() }
+func (*minuteClock) Yield() { runtime.Gosched() }
 
-func (*minuteHand) Wait(a, b, c <-chan struct{}) {
+func (*minuteClock) Wait(a, b, c <-chan struct{}) {
 	select {
 	case <-a:
 	case <-b:
@@ -50,11 +50,11 @@ func (*minuteHand) Wait(a, b, c <-chan struct{}) {
 	}
 }
 
-func (*minuteHand) WithTimeout(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
+func (*minuteClock) WithTimeout(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, d)
 }
 
-func (h *minuteHand) After(d time.Duration) (<-chan struct{}, func()) {
+func (h *minuteClock) After(d time.Duration) (<-chan struct{}, func()) {
 	if d < time.Minute || d >= time.Hour {
 		ctx, cancel := context.WithTimeout(context.Background(), d)
 		return ctx.Done(), cancel
@@ -67,7 +67,7 @@ func (h *minuteHand) After(d time.Duration) (<-chan struct{}, func()) {
 }
 
 // advance moves the clock forward by d, and returns the number of timers that are still pending.
-func (h *minuteHand) advance(d time.Duration) (waiting int) {
+func (h *minuteClock) advance(d time.Duration) (waiting int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.now += d
@@ -81,10 +81,10 @@ func (h *minuteHand) advance(d time.Duration) (waiting int) {
 }
 
 // erasureRegion is an in-process region with two owners per cart, driven by a minuteClock.
-type forgetful struct {
+type erasureRegion struct {
 	t        *testing.T
 	key, url string // if url is empty, each node has a local store
-	clock    minuteHand
+	clock    minuteClock
 	logs     harness.LogBuffer
 	nodes    []*harness.Member
 	dirs     []string
@@ -92,7 +92,7 @@ type forgetful struct {
 }
 
 // growTo starts nodes until the region has size of them, and waits for the handover to finish.
-func (f *forgetful) growTo(size int) {
+func (f *erasureRegion) growTo(size int) {
 	const free = "127.0.0.1:0"
 	for len(f.nodes) < size {
 		args := append(harness.ServeArgs()[1:], "--gossip-listen", free, "--link-listen", free, "--cluster-key-file", f.key, "--replicas", "2",
@@ -115,10 +115,10 @@ func (f *forgetful) growTo(size int) {
 		}
 		f.nodes = append(f.nodes, &harness.Member{Node: n, Process: harness.Process{T: f.t, API: "http://" + n.Addr().String()}})
 	}
-	f.await("all slots are handed over to their owners", func(z *status.Document) bool { return z.Ready && z.Slots.Sites == size && z.Slots.Held == 0 })
+	f.await("all slots are handed over to their owners", func(doc *status.Document) bool { return doc.Ready && doc.Slots.Sites == size && doc.Slots.Held == 0 })
 }
 
-func (f *forgetful) await(what string, holds func(*status.Document) bool) {
+func (f *erasureRegion) await(what string, holds func(*status.Document) bool) {
 	f.t.Helper()
 	for _, m := range f.nodes {
 		harness.Await(f.t, what, func() bool { return holds(m.Node.Status()) })
@@ -127,10 +127,10 @@ func (f *forgetful) await(what string, holds func(*status.Document) bool) {
 
 // advance moves the clock forward by d, one minute at a time. Before each step it waits for replication and saving,
 // which would finish within a real minute.
-func (f *forgetful) pass(d time.Duration) {
+func (f *erasureRegion) advance(d time.Duration) {
 	for range d / time.Minute {
-		f.await("all changes are replicated and saved", func(z *status.Document) bool {
-			return z.Carts.Unsaved == 0 && !slices.ContainsFunc(z.Links, func(l status.Link) bool { return !l.Up || l.BacklogItems > 0 })
+		f.await("all changes are replicated and saved", func(doc *status.Document) bool {
+			return doc.Carts.Unsaved == 0 && !slices.ContainsFunc(doc.Links, func(l status.Link) bool { return !l.Up || l.BacklogItems > 0 })
 		})
 		f.clock.advance(time.Minute)
 		harness.Await(f.t, "every node has set its next timer", func() bool { return f.clock.advance(0) == len(f.nodes) })
@@ -138,7 +138,7 @@ func (f *forgetful) pass(d time.Duration) {
 }
 
 // request sends a request to a node, and retries after a 503, which a busy machine can cause.
-func (f *forgetful) ask(node int, method, path, body string) (a harness.Response) {
+func (f *erasureRegion) request(node int, method, path, body string) (a harness.Response) {
 	key := rand.Text()
 	harness.Await(f.t, "the request is served", func() bool {
 		a = f.nodes[node%len(f.nodes)].Must(method, path, body, "Idempotency-Key", key)
@@ -150,7 +150,7 @@ func (f *forgetful) ask(node int, method, path, body string) (a harness.Response
 func shopperAddress(i int) string { return fmt.Sprintf("shopper%03d@example.com", i) }
 
 // search maps each shopper's email address to the files, tables and logs that contain it.
-func (f *forgetful) search() map[string][]string {
+func (f *erasureRegion) search() map[string][]string {
 	places := map[string]string{"the log": f.logs.String()}
 	for _, dir := range f.dirs {
 		files, _ := filepath.Glob(filepath.Join(dir, "*")) // the pattern is well-formed
@@ -176,7 +176,7 @@ func (f *forgetful) search() map[string][]string {
 
 // withoutUnusedSpace returns the path of a compacted copy if file is a SQLite database, and otherwise file. Only cartd vacuum
 // removes the stale copies that SQLite occasionally leaves in unused page space.
-func (f *forgetful) withoutUnusedSpace(file string) string {
+func (f *erasureRegion) withoutUnusedSpace(file string) string {
 	if filepath.Ext(file) != ".db" {
 		return file
 	}
@@ -188,7 +188,7 @@ func (f *forgetful) withoutUnusedSpace(file string) string {
 	return compact
 }
 
-func (f *forgetful) tables() string {
+func (f *erasureRegion) tables() string {
 	ctx := f.t.Context()
 	conn, err := pgx.Connect(ctx, f.url)
 	if err != nil {
@@ -204,7 +204,7 @@ func (f *forgetful) tables() string {
 
 // commitFragment commits a delta that contains address to every store, without the delta's base. A node that
 // substituted for an owner stores such fragments.
-func (f *forgetful) standIn(id, address string) {
+func (f *erasureRegion) commitFragment(id, address string) {
 	parsedID, err := cart.ParseID(id)
 	if err != nil {
 		f.t.Fatal(err)
@@ -228,29 +228,29 @@ func TestErasedIsGone(t *testing.T) {
 
 func testErasedIsGone(t *testing.T, url string) {
 	t.Parallel()
-	f := &forgetful{t: t, key: harness.NewKey(t), url: url}
+	f := &erasureRegion{t: t, key: harness.NewKey(t), url: url}
 	f.clock.alarms = make(map[chan struct{}]time.Duration)
 	defer func() { harness.StopAll(f.nodes) }()
 	f.growTo(2)
 	ids := make([]string, 120)
 	for i := range ids {
-		ids[i] = f.ask(i, "POST", "/v1/carts", `{"currency":"EUR"}`).Cart.ID // a retried creation may leave an extra cart
-		if a := f.ask(i, "PATCH", "/v1/carts/"+ids[i], fmt.Sprintf(`{"email":%q}`, shopperAddress(i))); a.Status != http.StatusOK {
+		ids[i] = f.request(i, "POST", "/v1/carts", `{"currency":"EUR"}`).Cart.ID // a retried creation may leave an extra cart
+		if a := f.request(i, "PATCH", "/v1/carts/"+ids[i], fmt.Sprintf(`{"email":%q}`, shopperAddress(i))); a.Status != http.StatusOK {
 			t.Fatalf("got %d %s, want 200", a.Status, a.Body)
 		}
 	}
 	f.growTo(5)
 	for i := range 10 {
-		f.standIn(ids[i], shopperAddress(i))
+		f.commitFragment(ids[i], shopperAddress(i))
 	}
-	f.pass(time.Minute)
+	f.advance(time.Minute)
 	if found := f.search(); len(found) != len(ids) {
 		t.Fatalf("found %d addresses before the erasure, want 120", len(found))
 	}
 	for i := 0; i < len(ids); i += 2 {
-		f.ask(i, "DELETE", "/v1/carts/"+ids[i], "")
+		f.request(i, "DELETE", "/v1/carts/"+ids[i], "")
 	}
-	f.pass(time.Hour)
+	f.advance(time.Hour)
 
 	found := f.search()
 	for i, id := range ids {
@@ -258,7 +258,7 @@ func testErasedIsGone(t *testing.T, url string) {
 		if places := found[address]; (places != nil) != kept || slices.Contains(places, "the log") {
 			t.Errorf("%s (kept: %t) was found in %q", address, kept, places)
 		}
-		if a := f.ask(i, "GET", "/v1/carts/"+id, ""); strings.Contains(string(a.Body), address) != kept {
+		if a := f.request(i, "GET", "/v1/carts/"+id, ""); strings.Contains(string(a.Body), address) != kept {
 			t.Errorf("%s (kept: %t): got %d %s", address, kept, a.Status, a.Body)
 		}
 	}

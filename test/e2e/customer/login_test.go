@@ -14,7 +14,7 @@ import (
 	"cartd/test/internal/harness"
 )
 
-func TestTokenIsGoodAtANode(t *testing.T) {
+func TestNodeAcceptsGeneratedToken(t *testing.T) {
 	t.Parallel()
 	secret := strings.Repeat("s", 32)
 	p := harness.Start(t, t.TempDir(), harness.TokenFlags("--jwt-secret-file", filetest.New(t, secret+"\r\n"))...)
@@ -32,7 +32,7 @@ func TestTokenIsGoodAtANode(t *testing.T) {
 	}
 }
 
-func TestKeysOfTokensFollowTheirFile(t *testing.T) {
+func TestJWKSFileIsReloaded(t *testing.T) {
 	t.Parallel()
 	jwks, old := harness.NewLogin(t)
 	file := filetest.New(t, jwks)
@@ -52,7 +52,7 @@ func TestKeysOfTokensFollowTheirFile(t *testing.T) {
 	}
 }
 
-func TestNodeStartsBeforeItsLogin(t *testing.T) {
+func TestNodeStartsBeforeJWKSIsAvailable(t *testing.T) {
 	t.Parallel()
 	file := filetest.New(t, "not yet")
 	login := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, file) }))
@@ -74,11 +74,11 @@ func TestOwnCustomerKey(t *testing.T) {
 	p.Kill()
 	file := keyfile.OwnCustomerKey(dir)
 	key := filetest.Content(t, file)
-	for text, says := range map[string]string{harness.Keygen(t): "is not the one that made", "junk": file} {
+	for text, wantText := range map[string]string{harness.Keygen(t): "is not the one that made", "junk": file} {
 		filetest.Replace(t, file, text)
 		p = harness.Start(t, dir)
 		p.AsCustomer("anna", 503, "GET", harness.OwnCart, "")
-		p.AwaitCheck("customers", says)
+		p.AwaitCheck("customers", wantText)
 		p.Create(1)
 		if p.Kill(); filetest.Content(t, file) != text {
 			t.Error("the node overwrote the key file")
@@ -90,7 +90,7 @@ func TestOwnCustomerKey(t *testing.T) {
 	}
 }
 
-func TestNewcomerWithAnotherCustomerKey(t *testing.T) {
+func TestJoiningWithAnotherCustomerKey(t *testing.T) {
 	t.Parallel()
 	cluster, key := strings.TrimSpace(harness.Keygen(t)), harness.NewKey(t)
 	in := func(region, keyFile string, others []*harness.Member, args ...string) *harness.Member {
@@ -100,9 +100,9 @@ func TestNewcomerWithAnotherCustomerKey(t *testing.T) {
 	first := in("eu", key, nil)
 	first.AwaitOwn(200, "Cart-Customer", "anna")
 	second := in("eu", key, []*harness.Member{first})
-	strangers := []*harness.Member{in("eu", harness.NewKey(t), []*harness.Member{first}), in("us", harness.NewKey(t), nil, "--join-wan", first.Debug().WANAddress)}
-	defer harness.StopAll(append(strangers, first, second))
-	for _, m := range strangers {
+	mismatched := []*harness.Member{in("eu", harness.NewKey(t), []*harness.Member{first}), in("us", harness.NewKey(t), nil, "--join-wan", first.Debug().WANAddress)}
+	defer harness.StopAll(append(mismatched, first, second))
+	for _, m := range mismatched {
 		m.AwaitCheck("customers", first.Debug().Customers.Key)
 		m.AsCustomer("anna", 503, "GET", harness.OwnCart, "")
 	}

@@ -16,18 +16,18 @@ import (
 )
 
 // officeClient runs back-office commands against one node.
-type officeDesk struct {
+type officeClient struct {
 	*harness.Process
 	shop *harness.Merchant
 }
 
-func newOfficeDesk(t *testing.T) officeDesk {
+func newOfficeClient(t *testing.T) officeClient {
 	m := harness.NewMerchant(t)
-	return officeDesk{&harness.StartWithoutDev(t, m.Args("--data-dir", t.TempDir())...).Process, m}
+	return officeClient{&harness.StartWithoutDev(t, m.Args("--data-dir", t.TempDir())...).Process, m}
 }
 
 // command runs a cartd command, checks that it exits with code, and returns its combined output.
-func (d officeDesk) command(code int, args ...string) string {
+func (d officeClient) command(code int, args ...string) string {
 	d.T.Helper()
 	var out strings.Builder
 	if got := cli.Run(d.T.Context(), args, []string{"CARTD_URL=" + d.API + "/", "CARTD_API_KEY_FILE=" + d.shop.OfficeKey}, &out, &out); got != code {
@@ -36,7 +36,7 @@ func (d officeDesk) command(code int, args ...string) string {
 	return out.String()
 }
 
-func (d officeDesk) wantWords(text string, words ...string) {
+func (d officeClient) wantWords(text string, words ...string) {
 	d.T.Helper()
 	for _, w := range words {
 		if !strings.Contains(text, w) {
@@ -47,7 +47,7 @@ func (d officeDesk) wantWords(text string, words ...string) {
 
 func TestOfficeListsAllPages(t *testing.T) {
 	t.Parallel()
-	d := newOfficeDesk(t)
+	d := newOfficeClient(t)
 	d.wantWords(d.command(0, "carts", "list"), "no carts")
 	const cartsPerPage = 100 // the page size of "cartd carts list"
 	ids := make([]string, cartsPerPage+3)
@@ -78,7 +78,7 @@ func TestOfficeListsAllPages(t *testing.T) {
 
 func TestOfficeShowsExportsAndErases(t *testing.T) {
 	t.Parallel()
-	d := newOfficeDesk(t)
+	d := newOfficeClient(t)
 	const name = "auth0|zoë/100% ?#"
 	own, guest := d.CartOf(d.shop.Login(name, time.Hour), "EUR"), d.Guest("EUR")
 	d.Operate(own, "set", "MUG", 2)
@@ -102,13 +102,13 @@ func TestOfficeShowsExportsAndErases(t *testing.T) {
 
 func TestOfficeErrors(t *testing.T) {
 	t.Parallel()
-	d := newOfficeDesk(t)
+	d := newOfficeClient(t)
 	storefront := strings.TrimPrefix(d.shop.BackEnd[1], "Bearer ")
 	moved := httptest.NewServer(http.RedirectHandler(d.API, http.StatusFound))
 	defer moved.Close()
 	for _, test := range []struct {
-		code       int
-		args, said string
+		code         int
+		args, output string
 	}{
 		{0, "carts show --help", "--api-key-file"},
 		{1, "carts show -AAAAAAAAAAAAAAAAAAAAA --json", "404 cart-not-found"},
@@ -130,9 +130,9 @@ func TestOfficeErrors(t *testing.T) {
 		{1, "customers erase zoe --url " + moved.URL, "not confirmed: " + moved.URL + " redirects"},
 		{2, "customers erase " + strings.Repeat("z", 256), "the id of a customer"},
 	} {
-		said := d.command(test.code, strings.Fields(test.args)...)
-		if d.wantWords(said, test.said); strings.Contains(said, storefront) {
-			t.Errorf("the output contains the API key: %s", said)
+		output := d.command(test.code, strings.Fields(test.args)...)
+		if d.wantWords(output, test.output); strings.Contains(output, storefront) {
+			t.Errorf("the output contains the API key: %s", output)
 		}
 	}
 }

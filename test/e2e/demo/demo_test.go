@@ -99,9 +99,9 @@ func (d *demonstration) quantity(node, id string) int64 {
 
 // follow streams a cart's events from a node. Each event is sent to the channel as its type and total quantity, until
 // stop is called.
-func (d *demonstration) follow(node, id string) (events chan string, closed func()) {
+func (d *demonstration) follow(node, id string) (events chan string, stop func()) {
 	d.t.Helper()
-	response, err := http.Get(d.url + "/demo/events?cart=" + id + "&nodes=" + node) //nolint:bodyclose // closed closes it
+	response, err := http.Get(d.url + "/demo/events?cart=" + id + "&nodes=" + node) //nolint:bodyclose // stop closes it
 	if err != nil {
 		d.t.Fatal(err)
 	}
@@ -164,7 +164,7 @@ func TestDemo(t *testing.T) {
 	d.change("POST", "heal", "")
 	d.awaitEverywhere(c.ID, 3)
 
-	events, closed := d.follow("eu-1", c.ID)
+	events, stop := d.follow("eu-1", c.ID)
 	expect := func(want ...string) {
 		t.Helper()
 		if got := <-events; !slices.Contains(want, got) {
@@ -189,13 +189,13 @@ func TestDemo(t *testing.T) {
 	d.add("us-1", c.ID)
 	expect("cart.updated 5", "cart.snapshot 5") // a restarted node may end its streams when it receives its slots
 
-	var why history.History
-	if status := d.call("GET", "/demo/carts/"+c.ID+"/history", "", &why); status != http.StatusOK || len(why.Events) != 6 || why.Lines[0].Quantity != 5 {
-		t.Errorf("unexpected history: %d %+v", status, why)
+	var explanation history.History
+	if status := d.call("GET", "/demo/carts/"+c.ID+"/history", "", &explanation); status != http.StatusOK || len(explanation.Events) != 6 || explanation.Lines[0].Quantity != 5 {
+		t.Errorf("unexpected history: %d %+v", status, explanation)
 	}
 
 	d.stop()
-	closed()
+	stop()
 	http.DefaultClient.CloseIdleConnections()
 	if code := <-d.done; code != 0 {
 		t.Errorf("exit code %d: %s", code, d.out)
@@ -231,7 +231,7 @@ func TestDemoKeepsCarts(t *testing.T) {
 }
 
 // TestDemoIsLocalOnly checks that the demo rejects non-local Host headers and cross-origin writes.
-func TestDemoIsForThisMachine(t *testing.T) {
+func TestDemoIsLocalOnly(t *testing.T) {
 	t.Parallel()
 	d := startDemonstration(t, "--regions", "eu", "--no-load")
 	for _, test := range []struct {

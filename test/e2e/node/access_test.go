@@ -17,9 +17,9 @@ import (
 func TestAccess(t *testing.T) {
 	key, line := harness.APIKey(t, "--scope", "storefront", "--name", "shop")
 	keys := filetest.New(t, line)
-	catalogue := filetest.New(t, "sku,title,price,currency,image_url\nTEE,Tee,2500,EUR,\n")
-	n := harness.StartPublic(t, "--api-keys-file", keys, "--catalog", catalogue)
-	create := func(body string, key string) (status int, answer string) {
+	catalog := filetest.New(t, "sku,title,price,currency,image_url\nTEE,Tee,2500,EUR,\n")
+	n := harness.StartPublic(t, "--api-keys-file", keys, "--catalog", catalog)
+	create := func(body string, key string) (status int, response string) {
 		t.Helper()
 		r, err := http.NewRequestWithContext(t.Context(), "POST", "http://"+n.Addr().String()+"/v1/carts", strings.NewReader(body))
 		if err != nil {

@@ -31,7 +31,7 @@ func TestFailedFsync(t *testing.T) {
 	dir := t.TempDir()
 	p := harness.Start(t, dir)
 	before := p.Create(3)
-	tamper(p, "fsync,fdatasync", "error=EIO")
+	injectFault(p, "fsync,fdatasync", "error=EIO")
 
 	a, err := p.Call("POST", before+"/line-items", `{"sku":"TEE-RED","quantity":1}`)
 	if err == nil && (a.Status != http.StatusServiceUnavailable || a.Problem.Type != "/problems/not-durable") {
@@ -52,12 +52,12 @@ func TestFailedFsync(t *testing.T) {
 
 // TestExhaustedQuota checks that an exhausted disk quota fails only writes, like a full disk, and that writes resume
 // when space is available.
-func TestUsedUpQuota(t *testing.T) {
+func TestExhaustedQuota(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	p := harness.Start(t, dir)
 	before := p.Create(3)
-	restore := tamper(p, "pwrite64", "error=EDQUOT")
+	restore := injectFault(p, "pwrite64", "error=EDQUOT")
 	if a := p.Must("POST", before+"/line-items", `{"sku":"TEE-RED","quantity":1}`, "Idempotency-Key", "more"); a.Status != http.StatusServiceUnavailable || a.Problem.Type != "/problems/not-durable" {
 		t.Errorf("write over the quota: got %d %s, want 503 not-durable", a.Status, a.Body)
 	}
@@ -78,11 +78,11 @@ func TestUsedUpQuota(t *testing.T) {
 
 // injectFault uses strace to inject fault into the given system calls of p, until restore is called. It skips the test
 // if strace cannot attach.
-func tamper(p *harness.Process, calls, what string) (restore func()) {
+func injectFault(p *harness.Process, calls, fault string) (restore func()) {
 	t := p.T
 	t.Helper()
 	strace := testutil.Tool(t, "strace")
-	inject := exec.Command(strace, "-f", "-p", strconv.Itoa(p.Cmd.Process.Pid), "-e", "trace="+calls, "-e", "inject="+calls+":"+what)
+	inject := exec.Command(strace, "-f", "-p", strconv.Itoa(p.Cmd.Process.Pid), "-e", "trace="+calls, "-e", "inject="+calls+":"+fault)
 	stderr, err := inject.StderrPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -92,7 +92,7 @@ func tamper(p *harness.Process, calls, what string) (restore func()) {
 	}
 	attached := make(chan struct{})
 	ended := make(chan struct{})
-	var said strings.Builder
+	var output strings.Builder
 	go func() {
 		defer close(ended)
 		lines := bufio.NewScanner(stderr)
@@ -100,7 +100,7 @@ func tamper(p *harness.Process, calls, what string) (restore func()) {
 			if first && strings.Contains(lines.Text(), "attached") {
 				close(attached)
 			}
-			said.WriteString(lines.Text() + "\n")
+			output.WriteString(lines.Text() + "\n")
 		}
 	}()
 	restore = sync.OnceFunc(func() {
@@ -112,7 +112,7 @@ func tamper(p *harness.Process, calls, what string) (restore func()) {
 	select {
 	case <-attached:
 	case <-ended:
-		t.Skipf("strace cannot attach here: %s", said.String())
+		t.Skipf("strace cannot attach here: %s", output.String())
 	}
 	return restore
 }
@@ -141,26 +141,26 @@ func TestFullDisk(t *testing.T) {
 
 	note := strings.Repeat("x", 1500)
 	quantities := make(map[string]int64)
-	var refused harness.Response
-	var refusedPath string
-	for i := 0; refused.Status == 0; i++ {
+	var rejected harness.Response
+	var rejectedPath string
+	for i := 0; rejected.Status == 0; i++ {
 		if i == 5000 {
 			t.Fatal("5000 carts did not fill a 2 MB disk")
 		}
 		a := p.Must("POST", "/v1/carts", `{"currency":"EUR","line_items":[{"sku":"TEE-RED","quantity":2}]}`)
 		if a.Status != http.StatusCreated {
-			refused = a
+			rejected = a
 			break
 		}
 		path := "/v1/carts/" + a.Cart.ID
 		quantities[path] = 2
 		a = p.Must("PATCH", path, fmt.Sprintf(`{"note":%q}`, note), "Idempotency-Key", "note")
 		if a.Status != http.StatusOK {
-			refused, refusedPath = a, path
+			rejected, rejectedPath = a, path
 		}
 	}
-	if refused.Status != http.StatusServiceUnavailable || refused.Problem.Type != "/problems/not-durable" || refused.Header.Get("Retry-After") == "" {
-		t.Errorf("write on a full disk: got %d %s, want 503 not-durable with Retry-After", refused.Status, refused.Body)
+	if rejected.Status != http.StatusServiceUnavailable || rejected.Problem.Type != "/problems/not-durable" || rejected.Header.Get("Retry-After") == "" {
+		t.Errorf("write on a full disk: got %d %s, want 503 not-durable with Retry-After", rejected.Status, rejected.Body)
 	}
 	harness.Await(t, "the node is not ready", func() bool { return p.ReadyStatus() == http.StatusServiceUnavailable })
 	for path, quantity := range quantities {
@@ -173,8 +173,8 @@ func TestFullDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	harness.Await(t, "the node is ready again", func() bool { return p.ReadyStatus() == http.StatusOK })
-	if refusedPath != "" {
-		if a := p.Must("PATCH", refusedPath, fmt.Sprintf(`{"note":%q}`, note), "Idempotency-Key", "note"); a.Status != http.StatusOK || a.Header.Get("Idempotent-Replayed") != "true" {
+	if rejectedPath != "" {
+		if a := p.Must("PATCH", rejectedPath, fmt.Sprintf(`{"note":%q}`, note), "Idempotency-Key", "note"); a.Status != http.StatusOK || a.Header.Get("Idempotent-Replayed") != "true" {
 			t.Errorf("retry of the rejected write: got %d with Idempotent-Replayed %q, want 200 and true", a.Status, a.Header.Get("Idempotent-Replayed"))
 		}
 	}
@@ -198,7 +198,7 @@ func TestDamagedSnapshot(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	p := harness.Start(t, dir)
-	damaged, sound := p.Create(3), p.Create(4)
+	damaged, intact := p.Create(3), p.Create(4)
 	if code := p.Terminate(); code != 0 {
 		t.Fatalf("exit code %d:\n%s", code, p.Output())
 	}
@@ -231,7 +231,7 @@ func TestDamagedSnapshot(t *testing.T) {
 			t.Errorf("%s of the damaged cart: got %d %s, want 503 cart-unavailable", request[0], a.Status, a.Body)
 		}
 	}
-	if a := p.Must("GET", sound, ""); a.Status != http.StatusOK || a.Cart.TotalQuantity != 4 {
+	if a := p.Must("GET", intact, ""); a.Status != http.StatusOK || a.Cart.TotalQuantity != 4 {
 		t.Errorf("intact cart: got %d %s, want 4 units", a.Status, a.Body)
 	}
 	if !strings.Contains(p.Output(), "damaged") {
@@ -245,14 +245,14 @@ func TestStopUnderLoad(t *testing.T) {
 	dir := t.TempDir()
 	p := harness.Start(t, dir)
 	const clients = 8
-	type ledger struct {
+	type tally struct {
 		path  string
 		acked int64
 	}
-	results := make(chan ledger, clients)
+	results := make(chan tally, clients)
 	started := make(chan struct{}, clients)
 	for range clients {
-		l := ledger{path: p.Create(1), acked: 1}
+		l := tally{path: p.Create(1), acked: 1}
 		go func() {
 			defer func() { results <- l }()
 			for i := 0; ; i++ {

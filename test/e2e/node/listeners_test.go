@@ -27,7 +27,7 @@ func wantSample(t *testing.T, n *node.Node, line string) {
 	}
 }
 
-func TestLoopbackListenersRefuseOtherHosts(t *testing.T) {
+func TestLoopbackListenersRejectOtherHosts(t *testing.T) {
 	dev, public := harness.StartPublic(t, "--dev"), harness.StartPublic(t)
 	for _, test := range []struct {
 		at      net.Addr
@@ -84,7 +84,7 @@ func TestPagesAreLimited(t *testing.T) {
 	wantSample(t, n, `cartd_http_rate_limited_total{limit="requests"} 0`)
 }
 
-func TestIdleConnectionsKeepNobodyOut(t *testing.T) {
+func TestIdleConnectionsAreDisplaced(t *testing.T) {
 	n := harness.StartPublic(t, "--max-connections", "2", "--max-streams", "1")
 	for i := range 3 {
 		client := &http.Client{Transport: new(http.Transport), Timeout: 20 * time.Second}
@@ -98,7 +98,7 @@ func TestIdleConnectionsKeepNobodyOut(t *testing.T) {
 	wantSample(t, n, `cartd_http_connections_dropped_total{reason="displaced"} 1`)
 }
 
-func TestUnreadRefusalsEnd(t *testing.T) {
+func TestUnreadErrorResponsesTimeOut(t *testing.T) {
 	t.Parallel()
 	cert, key := filetest.WriteCertificate(t, t.TempDir(), "one")
 	n := harness.StartPublic(t, "--tls-cert", cert, "--tls-key", key)

@@ -27,21 +27,21 @@ func TestMalformedRequests(t *testing.T) {
 	post := "POST " + path + "/line-items HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
 	const chunked = "Transfer-Encoding: chunked\r\n"
 	chunk := fmt.Sprintf("400\r\n%s\r\n", strings.Repeat(" ", 0x400))
-	const byItself = "text/plain; charset=utf-8"
+	const plainText = "text/plain; charset=utf-8"
 	for _, test := range []struct {
 		name, text string
 		status     int
-		answer     string // problem type, or the content type if the response is not a problem
+		problem    string // problem type, or the content type if the response is not a problem
 		closes     bool
 	}{
-		{"not HTTP", "hello\r\n\r\n", 400, byItself, true},
-		{"no host", "GET " + path + " HTTP/1.1\r\n\r\n", 400, byItself, true},
-		{"NUL in a header", get + "Cart-Token: a\x00b\r\n\r\n", 400, byItself, true},
-		{"space before a colon", get + "Content-Length : 3\r\n\r\n", 400, byItself, true},
-		{"header of 32 KiB", get + "X-Long: " + strings.Repeat("x", 32<<10) + "\r\n\r\n", 431, byItself, true},
-		{"header of 64 KiB", get + "X-Long: " + strings.Repeat("x", 64<<10) + "\r\n\r\n", 431, byItself, true},
-		{"two lengths", post + "Content-Length: 4\r\nContent-Length: 11\r\n\r\n" + `{"sku":"A"}`, 400, byItself, true},
-		{"unsupported transfer encoding", post + "Transfer-Encoding: gzip, chunked\r\n\r\n0\r\n\r\n", 501, byItself, true},
+		{"not HTTP", "hello\r\n\r\n", 400, plainText, true},
+		{"no host", "GET " + path + " HTTP/1.1\r\n\r\n", 400, plainText, true},
+		{"NUL in a header", get + "Cart-Token: a\x00b\r\n\r\n", 400, plainText, true},
+		{"space before a colon", get + "Content-Length : 3\r\n\r\n", 400, plainText, true},
+		{"header of 32 KiB", get + "X-Long: " + strings.Repeat("x", 32<<10) + "\r\n\r\n", 431, plainText, true},
+		{"header of 64 KiB", get + "X-Long: " + strings.Repeat("x", 64<<10) + "\r\n\r\n", 431, plainText, true},
+		{"two lengths", post + "Content-Length: 4\r\nContent-Length: 11\r\n\r\n" + `{"sku":"A"}`, 400, plainText, true},
+		{"unsupported transfer encoding", post + "Transfer-Encoding: gzip, chunked\r\n\r\n0\r\n\r\n", 501, plainText, true},
 		// Transfer-Encoding overrides Content-Length. [RFC 9112, 6.3]
 		{"length and chunks", post + "Content-Length: 11\r\n" + chunked + "\r\n5\r\n{\"sku\r\n0\r\n\r\n", 400, "malformed-request", true},
 		{"truncated body", post + "Content-Length: 100\r\n\r\n" + `{"sku":"A"}`, 400, "malformed-request", false},
@@ -72,14 +72,14 @@ func TestMalformedRequests(t *testing.T) {
 			if err != nil && !errors.Is(err, syscall.ECONNRESET) { // closing with unread request data resets the connection
 				t.Fatal(err)
 			}
-			answer := response.Header.Get("Content-Type")
-			if answer == "application/problem+json" {
-				_, answer, _ = strings.Cut(string(body), `"type":"/problems/`)
-				answer, _, _ = strings.Cut(answer, `"`)
+			problem := response.Header.Get("Content-Type")
+			if problem == "application/problem+json" {
+				_, problem, _ = strings.Cut(string(body), `"type":"/problems/`)
+				problem, _, _ = strings.Cut(problem, `"`)
 			}
-			if response.StatusCode != test.status || answer != test.answer || response.Close != test.closes {
+			if response.StatusCode != test.status || problem != test.problem || response.Close != test.closes {
 				t.Errorf("got %d %s (closes: %t), want %d %s (closes: %t): %s",
-					response.StatusCode, answer, response.Close, test.status, test.answer, test.closes, body)
+					response.StatusCode, problem, response.Close, test.status, test.problem, test.closes, body)
 			}
 			if after := p.Must("GET", path, ""); after.Status != http.StatusOK || after.Header.Get("ETag") != before {
 				t.Errorf("the cart changed: %d %s", after.Status, after.Body)

@@ -121,9 +121,9 @@ func TestSlowHeaders(t *testing.T) {
 			if err := conn.SetReadDeadline(time.Now().Add(20 * time.Second)); err != nil {
 				t.Fatal(err)
 			}
-			answer, err := io.ReadAll(conn)
-			if errors.Is(err, os.ErrDeadlineExceeded) || len(answer) > 0 && !bytes.HasPrefix(answer, []byte("HTTP/1.1 4")) {
-				t.Errorf("%v: %s", err, answer)
+			response, err := io.ReadAll(conn)
+			if errors.Is(err, os.ErrDeadlineExceeded) || len(response) > 0 && !bytes.HasPrefix(response, []byte("HTTP/1.1 4")) {
+				t.Errorf("%v: %s", err, response)
 			}
 		})
 	}

@@ -50,10 +50,10 @@ func replay(t *testing.T, files []string, kills []int64) {
 	target := &url.URL{Scheme: "http", Host: address}
 	reverse := httputil.NewSingleHostReverseProxy(target)
 	reverse.ErrorHandler = func(http.ResponseWriter, *http.Request, error) { panic(http.ErrAbortHandler) }
-	var answers atomic.Int64
+	var responses atomic.Int64
 	due := make(chan struct{}, len(kills))
 	reverse.ModifyResponse = func(*http.Response) error {
-		n := answers.Add(1)
+		n := responses.Add(1)
 		for _, at := range kills {
 			if n == at {
 				due <- struct{}{}
@@ -68,8 +68,8 @@ func replay(t *testing.T, files []string, kills []int64) {
 	defer cancel()
 	load := exec.CommandContext(ctx, cartload, append([]string{"replay", "--target", proxy.URL, "--format", "online-retail"}, files...)...)
 	load.Env = harness.Environment()
-	var said strings.Builder
-	load.Stdout, load.Stderr = &said, &said
+	var output strings.Builder
+	load.Stdout, load.Stderr = &output, &output
 	if err := load.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -81,13 +81,13 @@ func replay(t *testing.T, files []string, kills []int64) {
 			p.Kill()
 			p = harness.Start(t, dir, "--listen", address)
 		case err := <-ended:
-			t.Fatalf("cartload ended before the server was killed: %v\n%s", err, said.String())
+			t.Fatalf("cartload ended before the server was killed: %v\n%s", err, output.String())
 		}
 	}
 	if err := <-ended; err != nil {
-		t.Errorf("cartload: %v\n%s\n%s", err, said.String(), p.Output())
+		t.Errorf("cartload: %v\n%s\n%s", err, output.String(), p.Output())
 	}
-	t.Logf("\n%s", said.String())
+	t.Logf("\n%s", output.String())
 	if code := p.Terminate(); code != 0 {
 		t.Errorf("exit code %d:\n%s", code, p.Output())
 	}

@@ -65,10 +65,10 @@ func TestIdleStreams(t *testing.T) {
 		}
 	}
 	inParallel(t, streams, func(i int) error { return awaitEvent(conns[i]) })
-	most := p.Memory("VmHWM")
-	t.Logf("peak after notifying all streams: %d MiB", most>>20)
-	if most > budget {
-		t.Errorf("peak memory is %d bytes, want at most %d", most, budget)
+	peak := p.Memory("VmHWM")
+	t.Logf("peak after notifying all streams: %d MiB", peak>>20)
+	if peak > budget {
+		t.Errorf("peak memory is %d bytes, want at most %d", peak, budget)
 	}
 	began := time.Now()
 	if code := p.Terminate(); code != 0 {
@@ -163,10 +163,10 @@ func TestSlowConnections(t *testing.T) {
 	}
 	ends.Wait()
 	slices.Sort(latencies)
-	most := p.Memory("VmHWM")
+	peak := p.Memory("VmHWM")
 	t.Logf("%d slow connections: %d MiB at most, %d KiB each; %d requests of another client meanwhile, p50 %.1f ms, p99 %.1f ms",
-		slow, most>>20, (most-before)/slow>>10, len(latencies), harness.Milliseconds(latencies, 50), harness.Milliseconds(latencies, 99))
-	if most > budget {
-		t.Errorf("peak memory is %d bytes, want at most %d", most, budget)
+		slow, peak>>20, (peak-before)/slow>>10, len(latencies), harness.Milliseconds(latencies, 50), harness.Milliseconds(latencies, 99))
+	if peak > budget {
+		t.Errorf("peak memory is %d bytes, want at most %d", peak, budget)
 	}
 }

@@ -20,8 +20,8 @@ import (
 // supervised is a node whose systemd notifications go to a socket of the test.
 type supervised struct {
 	*harness.Process
-	socket net.PacketConn
-	heard  []string
+	socket   net.PacketConn
+	received []string
 }
 
 func supervise(t *testing.T, args ...string) *supervised {
@@ -45,9 +45,9 @@ func (s *supervised) expect(prefixes ...string) {
 	for buffer := make([]byte, 4096); len(prefixes) > 0; {
 		n, _, err := s.socket.ReadFrom(buffer)
 		if err != nil {
-			s.T.Fatalf("did not receive %s after %q: %v\n%s", prefixes[0], slices.Compact(s.heard), err, s.Output())
+			s.T.Fatalf("did not receive %s after %q: %v\n%s", prefixes[0], slices.Compact(s.received), err, s.Output())
 		}
-		s.heard = append(s.heard, string(buffer[:n]))
+		s.received = append(s.received, string(buffer[:n]))
 		if strings.HasPrefix(string(buffer[:n]), prefixes[0]) {
 			prefixes = prefixes[1:]
 		}
@@ -87,7 +87,7 @@ func TestSystemdWaitsForANode(t *testing.T) {
 	s.expect("STATUS=not ready: ", "WATCHDOG=1", "WATCHDOG=1")
 	s.send(syscall.SIGTERM)
 	s.expect("STOPPING=1", "EXTEND_TIMEOUT_USEC=710000000", "WATCHDOG=1", "WATCHDOG=1")
-	if slices.Contains(s.heard, "READY=1") {
-		t.Errorf("the node reported readiness: %q", s.heard)
+	if slices.Contains(s.received, "READY=1") {
+		t.Errorf("the node reported readiness: %q", s.received)
 	}
 }

@@ -32,10 +32,10 @@ type person struct {
 func (p *person) fill(n *harness.ClusterNode, c harness.HeldCart) {
 	n.T.Helper()
 	n.Operate(c, "add", "SKU-"+p.name, 1)
-	p.sign(n, c)
+	p.setDetails(n, c)
 }
 
-func (p *person) sign(n *harness.ClusterNode, c harness.HeldCart) {
+func (p *person) setDetails(n *harness.ClusterNode, c harness.HeldCart) {
 	n.T.Helper()
 	harness.Expect(n.T, http.StatusOK, n.Process, "PATCH", c.Path(), fmt.Sprintf(`{"email":"%s@example.com","note":"for %[1]s","metadata":{"name":%[1]q}}`, p.name), c.As...)
 }
@@ -54,7 +54,7 @@ func (p *person) logIn(m *harness.Merchant, n *harness.ClusterNode, into harness
 	n.T.Helper()
 	guest := n.Guest("EUR")
 	n.Operate(guest, "add", "SOLD", 1) // this SKU omits the name, because the ledger keeps sold lines
-	p.sign(n, guest)
+	p.setDetails(n, guest)
 	paid := n.Offer(guest)
 	harness.Expect(n.T, http.StatusOK, n.Process, "POST", paid+"/complete", "{}", m.BackEnd...)
 	p.fill(n, guest)
@@ -63,7 +63,7 @@ func (p *person) logIn(m *harness.Merchant, n *harness.ClusterNode, into harness
 }
 
 // records returns the contents of all tables, files, logs and back-office responses of both regions, keyed by location.
-func (w *continents) records(people ...*person) map[string]string {
+func (w *twoRegions) records(people ...*person) map[string]string {
 	w.T.Helper()
 	all := make(map[string]string)
 	for name, url := range map[string]string{"eu": w.eu.URL, "us": w.us.URL, "the ledger": w.ledger} {
@@ -120,26 +120,26 @@ func (p *person) foundIn(records map[string]string) (places string) {
 func TestLoginsAreErased(t *testing.T) {
 	harness.Build(t)
 	t.Parallel()
-	deaf := httptest.NewServer(http.NotFoundHandler()) // keeps webhooks in the outbox
-	t.Cleanup(deaf.Close)
-	w := newContinents(t, pgtest.New(t), "", "--log-requests", "all",
-		"--webhook-url", deaf.URL, "--webhook-secret-file", filetest.New(t, "whsec_"+strings.Repeat("c2VjcmV0", 4)))
+	failingReceiver := httptest.NewServer(http.NotFoundHandler()) // keeps webhooks in the outbox
+	t.Cleanup(failingReceiver.Close)
+	w := newTwoRegions(t, pgtest.New(t), "", "--log-requests", "all",
+		"--webhook-url", failingReceiver.URL, "--webhook-secret-file", filetest.New(t, "whsec_"+strings.Repeat("c2VjcmV0", 4)))
 	eu, us := w.eu.Node(0), w.us.Node(0)
 	erased, kept := &person{name: "ermengarde"}, &person{name: "konstantina"}
 	for _, p := range []*person{erased, kept} {
 		p.as = w.Login(p.name, time.Hour)
 		p.logIn(w.Merchant, eu, p.shop(eu, "EUR"))
 		p.shop(eu, "GBP")
-		w.show(p.own[0], harness.Quantities{"SKU-" + p.name: 2})
+		w.awaitCart(p.own[0], harness.Quantities{"SKU-" + p.name: 2})
 	}
 	w.cut()
 	kept.shop(us, "USD")
-	abroad := erased.shop(us, "USD")
+	remoteCart := erased.shop(us, "USD")
 	erased.logIn(w.Merchant, us, erased.own[0])
 	harness.Expect(t, http.StatusNoContent, eu.Process, "DELETE", harness.CustomerPath(erased.name), "", w.Office...)
-	erased.fill(us, abroad)
-	seen := harness.Expect(t, http.StatusOK, us.Process, "GET", abroad.Path(), "", erased.as...).Header.Get("Cart-Context")
-	if a := us.Must("POST", abroad.Path()+"/checkout", "", append(erased.as, "Cart-Context", seen)...); a.Status < http.StatusBadRequest {
+	erased.fill(us, remoteCart)
+	seen := harness.Expect(t, http.StatusOK, us.Process, "GET", remoteCart.Path(), "", erased.as...).Header.Get("Cart-Context")
+	if a := us.Must("POST", remoteCart.Path()+"/checkout", "", append(erased.as, "Cart-Context", seen)...); a.Status < http.StatusBadRequest {
 		t.Errorf("the ledger accepted a checkout for an erased customer: %s", a.Body)
 	}
 	w.heal()
@@ -155,10 +155,10 @@ func TestLoginsAreErased(t *testing.T) {
 		return nil
 	})
 	for _, c := range erased.own {
-		w.refuse(c, "customer-erased")
+		w.awaitProblem(c, "customer-erased")
 	}
 	for _, c := range erased.guests {
-		w.refuse(c, "cart-not-found")
+		w.awaitProblem(c, "cart-not-found")
 	}
 	for _, m := range w.us.Machines { // they use SQLite
 		m.Stop()
@@ -181,5 +181,5 @@ func TestLoginsAreErased(t *testing.T) {
 
 	again := eu.CartOf(erased.as, "EUR")
 	eu.Operate(again, "add", "MUG", 1)
-	w.show(again, harness.Quantities{"MUG": 1})
+	w.awaitCart(again, harness.Quantities{"MUG": 1})
 }

@@ -11,7 +11,7 @@ import (
 	"cartd/test/internal/harness"
 )
 
-func TestDifferentLedgersSellNothing(t *testing.T) {
+func TestDifferentLedgersBlockSales(t *testing.T) {
 	t.Parallel()
 	harness.Build(t)
 	key, ledger := harness.NewKey(t), pgtest.New(t)

@@ -44,7 +44,7 @@ func TestCheckoutsAreLinearizable(t *testing.T) {
 		})
 	}
 	t.Cleanup(shopping.Wait)
-	kills := m.disturb(*linearCheckouts)
+	kills := m.injectFaults(*linearCheckouts)
 	closing.Store(true)
 	shopping.Wait()
 
@@ -70,24 +70,24 @@ func TestCheckoutsAreLinearizable(t *testing.T) {
 
 // market is a deployment of two regions with three nodes each.
 type market struct {
-	*continents
+	*twoRegions
 	began  time.Time
 	opened atomic.Int64
 }
 
 func newMarket(t *testing.T) *market {
-	w, key := &continents{Merchant: harness.NewMerchant(t), ledger: pgtest.New(t)}, gossip.GenerateKey().Text()
+	w, key := &twoRegions{Merchant: harness.NewMerchant(t), ledger: pgtest.New(t)}, gossip.GenerateKey().Text()
 	w.eu = harness.NewSite(t, key, 3, w.Args("--ledger-url", w.ledger, "--region", "eu")...)
 	w.us = harness.NewSite(t, key, 3, w.Args("--ledger-url", w.ledger, "--region", "us", "--join-wan", w.eu.Machines[0].Outside+harness.WANPort)...)
 	w.eu.URL, w.us.URL = pgtest.New(t), pgtest.New(t)
 	w.start()
-	return &market{continents: w, began: time.Now()}
+	return &market{twoRegions: w, began: time.Now()}
 }
 
 // injectFaults repeats a partition, a kill, a heal and a restart until the given number of checkouts has been opened.
 // It returns the number of rounds.
-func (m *market) disturb(checkouts int64) (rounds int) {
-	goOn := func() {
+func (m *market) injectFaults(checkouts int64) (rounds int) {
+	awaitProgress := func() {
 		for enough := m.opened.Load() + min(checkouts/4, 250); m.opened.Load() < enough && !m.T.Failed(); {
 			before := m.opened.Load()
 			harness.Await(m.T, "a checkout is opened", func() bool { return m.opened.Load() > before || m.T.Failed() })
@@ -96,7 +96,7 @@ func (m *market) disturb(checkouts int64) (rounds int) {
 	for ; m.opened.Load() < checkouts && !m.T.Failed(); rounds++ {
 		victim := anyOf(m.machines())
 		for _, step := range []func(){m.cut, victim.Kill, m.heal, func() { victim.Start() }} {
-			goOn()
+			awaitProgress()
 			step()
 		}
 		victim.Site.AwaitLinked()
@@ -213,7 +213,7 @@ func (b *buyer) logIn(in *harness.Site) {
 	b.loggedIn.Store(b.got(b.request(in, "POST", harness.MergePath, b.asGuest.Merging(), b.own.As...), "active"))
 }
 
-func having(c harness.HeldCart, saw harness.Response) []string {
+func withContext(c harness.HeldCart, saw harness.Response) []string {
 	return append([]string{"Cart-Context", saw.Header.Get("Cart-Context")}, c.As...)
 }
 
@@ -226,7 +226,7 @@ func (b *buyer) write(in *harness.Site, c harness.HeldCart, saw harness.Response
 	}
 	verb, headers, removes := "add", c.As, unitSet(0)
 	if kind := rand.IntN(8); kind < 3 {
-		if verb, headers, removes = "set", having(c, saw), units(saw)&lineUnits(line); kind == 0 {
+		if verb, headers, removes = "set", withContext(c, saw), units(saw)&lineUnits(line); kind == 0 {
 			unit, quantity = 0, 0
 		}
 		b.sets.Or(unit)
@@ -248,17 +248,17 @@ func (b *buyer) write(in *harness.Site, c harness.HeldCart, saw harness.Response
 
 func (b *buyer) open(in *harness.Site, c harness.HeldCart, saw harness.Response) {
 	called := time.Since(b.began)
-	a := b.request(in, "POST", c.Path()+"/checkout", "", having(c, saw)...)
+	a := b.request(in, "POST", c.Path()+"/checkout", "", withContext(c, saw)...)
 	if b.got(a, "open", "completed", "cancelled", "checkout-conflict", "cart-merged"); a.Cart.ID == "" {
 		return
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.offerOf(a.Cart.ID) < 0 {
-		b.offers = append(b.offers, saleOffer{id: a.Cart.ID, units: units(saw), hers: c.ID == b.own.ID, guests: units(saw)&b.ofGuest.Load() != 0})
+	if b.offerIndexLocked(a.Cart.ID) < 0 {
+		b.offers = append(b.offers, saleOffer{id: a.Cart.ID, units: units(saw), customerCart: c.ID == b.own.ID, hasGuestUnits: units(saw)&b.ofGuest.Load() != 0})
 		b.opened.Add(1)
 	}
-	b.record(saleCall{verb: "open", offer: b.offerOf(a.Cart.ID)}, called, a, units(saw))
+	b.recordLocked(saleCall{verb: "open", offer: b.offerIndexLocked(a.Cart.ID)}, called, a, units(saw))
 }
 
 // close completes or cancels one of the buyer's three most recent checkouts.
@@ -276,21 +276,21 @@ func (b *buyer) close(in *harness.Site, verb string) {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.record(saleCall{verb: verb, offer: b.offerOf(o.id)}, called, a, o.units)
+	b.recordLocked(saleCall{verb: verb, offer: b.offerIndexLocked(o.id)}, called, a, o.units)
 }
 
 // offerIndexLocked returns the index of a checkout in b.offers, or -1. The caller must hold b.mu.
-func (b *buyer) offerOf(id string) int {
+func (b *buyer) offerIndexLocked(id string) int {
 	return slices.IndexFunc(b.offers, func(o saleOffer) bool { return o.id == id })
 }
 
 // recordLocked appends a call and its response to the history. The caller must hold b.mu.
-func (b *buyer) record(call saleCall, called time.Duration, a harness.Response, shown unitSet) {
+func (b *buyer) recordLocked(call saleCall, called time.Duration, a harness.Response, shown unitSet) {
 	if a.Cart.ID != "" && units(a) != shown {
 		b.T.Errorf("the checkout differs from the units %b of its context: %s", shown, a.Body)
 	}
 	if call.outcome, call.soldBy = outcome(a), -1; a.Problem.SoldBy != nil {
-		call.soldBy = b.offerOf(*a.Problem.SoldBy)
+		call.soldBy = b.offerIndexLocked(*a.Problem.SoldBy)
 	}
 	b.history = append(b.history, porcupine.Operation{Input: call, Call: int64(called), Return: int64(time.Since(b.began))})
 }
@@ -305,7 +305,7 @@ func (b *buyer) checkCart() {
 			kept &^= sets
 		}
 	}
-	b.all(func(p *harness.Process) error {
+	b.awaitAll(func(p *harness.Process) error {
 		a, first := p.Must("GET", b.own.Path(), "", b.own.As...), b.eu.Node(0).Must("GET", b.own.Path(), "", b.own.As...)
 		if !harness.SameCart(a, first) || kept&^units(a) != 0 || gone&units(a) != 0 {
 			return fmt.Errorf("%s is missing units %b and has extra units %b: %s\nfirst node: %s", p.API, kept&^units(a), gone&units(a), a.Body, first.Body)

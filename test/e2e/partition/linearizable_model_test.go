@@ -17,9 +17,9 @@ const maxOffers = 64
 
 // saleOffer describes a checkout at the time it was opened.
 type saleOffer struct {
-	id           string
-	units        unitSet
-	hers, guests bool // opened on the customer cart; includes units from the guest cart
+	id                          string
+	units                       unitSet
+	customerCart, hasGuestUnits bool // opened on the customer cart; includes units from the guest cart
 }
 
 // saleCall is a request that concerns an offer, together with its outcome.
@@ -32,9 +32,9 @@ type saleCall struct {
 
 // sales is the state of the sequential model, as a single central server would keep it.
 type sales struct {
-	opened, completed, cancelled offerSet
-	before                       [maxOffers]offerSet // for each offer, the offers that were completed before it was opened
-	sold                         unitSet
+	opened, completed, canceled offerSet
+	before                      [maxOffers]offerSet // for each offer, the offers that were completed before it was opened
+	sold                        unitSet
 }
 
 // salesModel returns the sequential specification of one buyer's checkouts.
@@ -57,18 +57,18 @@ func (s *sales) step(offers []saleOffer, c saleCall) (legal bool) {
 		return c.verb == "open" && o.units&s.sold == 0
 	case s.completed&this != 0:
 		return c.outcome == map[string]string{"open": "completed", "complete": "completed", "cancel": "checkout-closed"}[c.verb]
-	case s.cancelled&this != 0:
+	case s.canceled&this != 0:
 		return c.outcome == map[string]string{"open": "cancelled", "complete": "checkout-closed", "cancel": "cancelled"}[c.verb]
 	case c.verb == "open":
 		return c.outcome == "open"
 	case c.verb == "cancel":
-		s.cancelled |= this
+		s.canceled |= this
 		return c.outcome == "cancelled"
 	case c.outcome == "checkout-conflict":
 		return c.soldBy >= 0 && since>>c.soldBy&1 != 0
 	}
 	for i, rival := range offers {
-		if since>>i&1 != 0 && (rival.hers && o.hers || rival.guests && o.guests) {
+		if since>>i&1 != 0 && (rival.customerCart && o.customerCart || rival.hasGuestUnits && o.hasGuestUnits) {
 			return false
 		}
 	}
@@ -76,8 +76,8 @@ func (s *sales) step(offers []saleOffer, c saleCall) (legal bool) {
 	return c.outcome == "completed"
 }
 
-func TestSalesModelRefuses(t *testing.T) {
-	offers := []saleOffer{{units: 1, hers: true}, {units: 2, hers: true}, {units: 3, hers: true}}
+func TestSalesModelRejectsIllegalHistories(t *testing.T) {
+	offers := []saleOffer{{units: 1, customerCart: true}, {units: 2, customerCart: true}, {units: 3, customerCart: true}}
 	open := func(i int) saleCall { return saleCall{verb: "open", offer: i, outcome: "open"} }
 	sell := func(i int) saleCall { return saleCall{verb: "complete", offer: i, outcome: "completed"} }
 	for name, calls := range map[string][]saleCall{

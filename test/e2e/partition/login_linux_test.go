@@ -24,16 +24,16 @@ var loginKills = flag.Int("logins.kills", 2, "how many times TestLogins kills a 
 
 // twoRegions is a deployment of two regions that a test can partition. As newTwoRegions starts it, eu has three nodes,
 // us has two, and a cart has two owners in each.
-type continents struct {
+type twoRegions struct {
 	*harness.Merchant
 	eu, us *harness.Site
 	ledger string // URL
 }
 
 // newTwoRegions starts both regions. If a region's database URL is empty, its nodes use local stores.
-func newContinents(t *testing.T, euDatabase, usDatabase string, args ...string) *continents {
+func newTwoRegions(t *testing.T, euDatabase, usDatabase string, args ...string) *twoRegions {
 	t.Helper()
-	w := &continents{Merchant: harness.NewMerchant(t), ledger: pgtest.New(t)}
+	w := &twoRegions{Merchant: harness.NewMerchant(t), ledger: pgtest.New(t)}
 	key := gossip.GenerateKey().Text()
 	args = append(args, "--replicas", "2", "--drain-time", "0s", "--ledger-url", w.ledger)
 	w.eu = harness.NewSite(t, key, 3, w.Args(append(args, "--region", "eu")...)...)
@@ -50,11 +50,11 @@ func newContinents(t *testing.T, euDatabase, usDatabase string, args ...string) 
 	return w
 }
 
-func (w *continents) machines() []*harness.Machine {
+func (w *twoRegions) machines() []*harness.Machine {
 	return slices.Concat(w.eu.Machines, w.us.Machines)
 }
 
-func (w *continents) start() {
+func (w *twoRegions) start() {
 	w.T.Helper()
 	for _, m := range w.machines() {
 		m.Start()
@@ -64,12 +64,12 @@ func (w *continents) start() {
 	harness.AwaitRegions(w.T, []*harness.Cluster{w.eu.Cluster, w.us.Cluster})
 }
 
-func (w *continents) cut() { harness.Between((*harness.Route).Cut, w.eu, w.us) }
+func (w *twoRegions) cut() { harness.Between((*harness.Route).Cut, w.eu, w.us) }
 
-func (w *continents) heal() { harness.Between((*harness.Route).Mend, w.eu, w.us) }
+func (w *twoRegions) heal() { harness.Between((*harness.Route).Mend, w.eu, w.us) }
 
 // awaitAll waits until check succeeds at every node.
-func (w *continents) all(check func(*harness.Process) error) {
+func (w *twoRegions) awaitAll(check func(*harness.Process) error) {
 	w.T.Helper()
 	for _, m := range w.machines() {
 		harness.Eventually(w.T, func() error { return check(m.Process) })
@@ -77,9 +77,9 @@ func (w *continents) all(check func(*harness.Process) error) {
 }
 
 // awaitCart waits until all nodes agree on the cart and it has the quantities in want.
-func (w *continents) show(c harness.HeldCart, want harness.Quantities) {
+func (w *twoRegions) awaitCart(c harness.HeldCart, want harness.Quantities) {
 	w.T.Helper()
-	w.all(func(p *harness.Process) error {
+	w.awaitAll(func(p *harness.Process) error {
 		a, first := p.Must("GET", c.Path(), "", c.As...), w.eu.Node(0).Must("GET", c.Path(), "", c.As...)
 		if !harness.SameCart(a, first) || !maps.Equal(a.Quantities(), want) {
 			return fmt.Errorf("want %v at both nodes:\n%s: %s\nfirst node: %s", want, p.API, a.Body, first.Body)
@@ -89,9 +89,9 @@ func (w *continents) show(c harness.HeldCart, want harness.Quantities) {
 }
 
 // awaitProblem waits until every node responds to a read of the cart with the given problem type.
-func (w *continents) refuse(c harness.HeldCart, problem string) {
+func (w *twoRegions) awaitProblem(c harness.HeldCart, problem string) {
 	w.T.Helper()
-	w.all(func(p *harness.Process) error {
+	w.awaitAll(func(p *harness.Process) error {
 		if a := p.Must("GET", c.Path(), "", c.As...); a.Problem.Type != "/problems/"+problem {
 			return fmt.Errorf("%s: got %s, want %s", p.API, a.Body, problem)
 		}
@@ -100,21 +100,21 @@ func (w *continents) refuse(c harness.HeldCart, problem string) {
 }
 
 // traveler is a customer who shops in both regions.
-type traveller struct {
+type traveler struct {
 	own              harness.HeldCart
 	both, inEU, inUS harness.HeldCart // guest carts, named after the regions that have them
 }
 
 // travelerQuantities is the expected final content of a traveler's cart. Three tees come from the customer cart, and
 // the others from one set in each guest cart.
-var travellerHas = harness.Quantities{"TEE": 3 + 5 + 10 + 20, "MUG": 2, "BAG": 1}
+var travelerQuantities = harness.Quantities{"TEE": 3 + 5 + 10 + 20, "MUG": 2, "BAG": 1}
 
 // travel creates the given number of travelers, who shop before and after it partitions the regions. It leaves the
 // partition in place.
-func (w *continents) travel(customers int) []traveller {
+func (w *twoRegions) travel(customers int) []traveler {
 	w.T.Helper()
 	eu, us := w.eu.Node(1), w.us.Node(0)
-	all := make([]traveller, customers)
+	all := make([]traveler, customers)
 	for i := range all {
 		v := &all[i]
 		v.own, v.both = us.CartOf(w.Login(rand.Text(), time.Hour), "EUR"), eu.Guest("EUR")
@@ -124,8 +124,8 @@ func (w *continents) travel(customers int) []traveller {
 		eu.Operate(v.both, "add", "PEN", 1)
 	}
 	for _, v := range all {
-		w.show(v.own, harness.Quantities{"TEE": 2, "CAP": 1})
-		w.show(v.both, harness.Quantities{"TEE": 5, "PEN": 1})
+		w.awaitCart(v.own, harness.Quantities{"TEE": 2, "CAP": 1})
+		w.awaitCart(v.both, harness.Quantities{"TEE": 5, "PEN": 1})
 	}
 	w.cut()
 	for i := range all {
@@ -147,22 +147,22 @@ func (w *continents) travel(customers int) []traveller {
 // mergeAtOnce concurrently merges a traveler's guest carts at the first node of each region, while meanwhile runs. It
 // returns how far each merge had progressed. A merge is retried only if it got no response or a 503, and the guest cart
 // still exists.
-func (w *continents) mergeAtOnce(v traveller, meanwhile func()) (outcomes []string) {
+func (w *twoRegions) mergeAtOnce(v traveler, meanwhile func()) (outcomes []string) {
 	w.T.Helper()
 	merges := []struct {
 		in    *harness.Site
 		guest harness.HeldCart
 	}{{w.eu, v.both}, {w.us, v.both}, {w.eu, v.inEU}, {w.us, v.inUS}}
-	answers := make([]harness.Response, len(merges))
+	responses := make([]harness.Response, len(merges))
 	var merging sync.WaitGroup
 	for i, m := range merges {
-		merging.Go(func() { answers[i], _ = m.in.Node(0).Call("POST", harness.MergePath, m.guest.Merging(), v.own.As...) }) // the node may be killed
+		merging.Go(func() { responses[i], _ = m.in.Node(0).Call("POST", harness.MergePath, m.guest.Merging(), v.own.As...) }) // the node may be killed
 	}
 	meanwhile()
 	merging.Wait()
 	for i, m := range merges {
 		outcome := "answered"
-		switch a, other := answers[i], m.in.Node(1); {
+		switch a, other := responses[i], m.in.Node(1); {
 		case a.Status == http.StatusOK:
 		case a.Status != 0 && a.Status != http.StatusServiceUnavailable:
 			w.T.Fatalf("merge failed: %s", a.Body)
@@ -179,17 +179,17 @@ func (w *continents) mergeAtOnce(v traveller, meanwhile func()) (outcomes []stri
 }
 
 // reunite heals the partition, and waits until each traveler's carts have merged into one.
-func (w *continents) reunite(travellers []traveller) {
+func (w *twoRegions) reunite(travelers []traveler) {
 	w.T.Helper()
 	w.heal()
 	began := time.Now()
-	for _, v := range travellers {
-		w.show(v.own, travellerHas)
+	for _, v := range travelers {
+		w.awaitCart(v.own, travelerQuantities)
 	}
 	w.T.Logf("all nodes converged %v after the heal", time.Since(began).Round(time.Millisecond))
-	for _, v := range travellers {
+	for _, v := range travelers {
 		for _, guest := range []harness.HeldCart{v.both, v.inEU, v.inUS} {
-			w.refuse(guest, "cart-merged")
+			w.awaitProblem(guest, "cart-merged")
 		}
 	}
 }
@@ -199,36 +199,36 @@ func (w *continents) reunite(travellers []traveller) {
 func TestLogins(t *testing.T) {
 	harness.Build(t)
 	t.Parallel()
-	w := newContinents(t, pgtest.Start(t).URL, pgtest.Start(t).URL)
+	w := newTwoRegions(t, pgtest.Start(t).URL, pgtest.Start(t).URL)
 
 	t.Log("every node merges, whether or not it owns the carts")
 	w.mergeAnywhere()
 
 	t.Log("both regions merge at once")
-	travellers := w.travel(1)
+	travelers := w.travel(1)
 	began := time.Now()
-	w.mergeAtOnce(travellers[0], func() {})
-	moment := time.Since(began)
-	w.reunite(travellers)
+	w.mergeAtOnce(travelers[0], func() {})
+	delay := time.Since(began)
+	w.reunite(travelers)
 
 	t.Log("the merging node is killed")
-	travellers = w.travel(*loginKills)
-	for _, v := range travellers {
+	travelers = w.travel(*loginKills)
+	for _, v := range travelers {
 		victim := w.eu.Machines[0]
 		outcomes := w.mergeAtOnce(v, func() {
-			driver.Sleep(moment) // any timing must work
+			driver.Sleep(delay) // any timing must work
 			victim.Kill()
 		})
-		t.Logf("killed after %v: %q", moment, outcomes)
+		t.Logf("killed after %v: %q", delay, outcomes)
 		if slices.Contains(outcomes, "not begun") { // adjust the delay toward the middle of a merge
-			moment = moment * 3 / 2
+			delay = delay * 3 / 2
 		} else {
-			moment = moment * 3 / 4
+			delay = delay * 3 / 4
 		}
 		victim.Start()
 		w.eu.AwaitLinked()
 	}
-	w.reunite(travellers)
+	w.reunite(travelers)
 
 	t.Log("late writes arrive")
 	w.writeLate(w.heal)
@@ -244,7 +244,7 @@ func TestLogins(t *testing.T) {
 
 // mergeAnywhere merges a guest cart for every pair of creating and merging node in eu. The creating node owns the guest
 // cart, and one node does not own the customer cart.
-func (w *continents) mergeAnywhere() {
+func (w *twoRegions) mergeAnywhere() {
 	w.T.Helper()
 	own := w.eu.Node(0).CartOf(w.Login(rand.Text(), time.Hour), "EUR")
 	want := make(harness.Quantities)
@@ -260,12 +260,12 @@ func (w *continents) mergeAnywhere() {
 			}
 		}
 	}
-	w.show(own, want)
+	w.awaitCart(own, want)
 }
 
 // writeLate changes guest carts in one region while the other region merges them. The late writes must reach the
 // customer cart, although the guest carts are never requested again.
-func (w *continents) writeLate(heal func()) {
+func (w *twoRegions) writeLate(heal func()) {
 	w.T.Helper()
 	saved := []string{"Cart-Durability", "database"} // only saved writes survive a crash of all nodes
 	us := w.us.Node(0)
@@ -277,7 +277,7 @@ func (w *continents) writeLate(heal func()) {
 		guests = append(guests, guest)
 	}
 	for _, guest := range guests {
-		w.show(guest, harness.Quantities{"PEN": 1})
+		w.awaitCart(guest, harness.Quantities{"PEN": 1})
 	}
 	w.cut()
 	for _, guest := range guests {
@@ -287,6 +287,6 @@ func (w *continents) writeLate(heal func()) {
 	}
 	heal()
 	began := time.Now()
-	w.show(own, harness.Quantities{"MUG": len(guests)})
+	w.awaitCart(own, harness.Quantities{"MUG": len(guests)})
 	w.T.Logf("all nodes showed the late writes %v after the heal", time.Since(began).Round(time.Millisecond))
 }

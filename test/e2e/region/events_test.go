@@ -25,12 +25,12 @@ import (
 type eventSource struct {
 	connects atomic.Int64 // number of streams opened
 
-	mu       sync.Mutex
-	cart     api.Cart // from the last event
-	last     string   // id of the last event
-	expired  bool
-	refusals []int // statuses other than 200, after which a browser would give up
-	units    []int64
+	mu            sync.Mutex
+	cart          api.Cart // from the last event
+	last          string   // id of the last event
+	expired       bool
+	errorStatuses []int // statuses other than 200, after which a browser would give up
+	units         []int64
 }
 
 // follow streams a cart's events until the test ends. It calls node before each connection, so it finds a replaced
@@ -42,9 +42,9 @@ func follow(t testing.TB, node func() *harness.ClusterNode, path string) *eventS
 	var running sync.WaitGroup
 	running.Go(func() {
 		for ctx.Err() == nil {
-			retry := e.connect(ctx, node().API+path+"/events")
+			delay := e.connect(ctx, node().API+path+"/events")
 			select {
-			case <-time.After(retry):
+			case <-time.After(delay):
 			case <-ctx.Done():
 			}
 		}
@@ -57,11 +57,11 @@ func follow(t testing.TB, node func() *harness.ClusterNode, path string) *eventS
 }
 
 // connect reads one stream to its end, and returns the delay before reconnecting.
-func (e *eventSource) connect(ctx context.Context, url string) (retry time.Duration) {
-	retry = time.Second
+func (e *eventSource) connect(ctx context.Context, url string) (delay time.Duration) {
+	delay = time.Second
 	r, err := http.NewRequestWithContext(ctx, "GET", url, nil)
 	if err != nil {
-		return retry
+		return delay
 	}
 	e.mu.Lock()
 	if e.last != "" {
@@ -70,14 +70,14 @@ func (e *eventSource) connect(ctx context.Context, url string) (retry time.Durat
 	e.mu.Unlock()
 	response, err := http.DefaultClient.Do(r)
 	if err != nil {
-		return retry
+		return delay
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
 		e.mu.Lock()
 		defer e.mu.Unlock()
-		e.refusals = append(e.refusals, response.StatusCode)
-		return retry
+		e.errorStatuses = append(e.errorStatuses, response.StatusCode)
+		return delay
 	}
 	e.connects.Add(1)
 	event := make(map[string]string)
@@ -90,16 +90,16 @@ func (e *eventSource) connect(ctx context.Context, url string) (retry time.Durat
 		}
 		if lines.Text() == "" {
 			if ms, err := strconv.Atoi(event["retry"]); err == nil {
-				retry = time.Duration(ms) * time.Millisecond
+				delay = time.Duration(ms) * time.Millisecond
 			}
-			e.take(event)
+			e.handle(event)
 			clear(event)
 		}
 	}
-	return retry
+	return delay
 }
 
-func (e *eventSource) take(event map[string]string) {
+func (e *eventSource) handle(event map[string]string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	switch event["event"] {
@@ -135,7 +135,7 @@ func TestEventsFromAnyNode(t *testing.T) {
 		sources = append(sources, follow(t, func() *harness.ClusterNode { return c.Node(i) }, path))
 	}
 	began := time.Now()
-	told := func(what string) {
+	awaitDelivery := func(what string) {
 		t.Helper()
 		for i, e := range sources {
 			harness.Await(t, "the stream at node "+strconv.Itoa(i)+" is up to date after "+what, e.shows(units))
@@ -149,10 +149,10 @@ func TestEventsFromAnyNode(t *testing.T) {
 		}
 		units++
 	}
-	told("the initial snapshot")
+	awaitDelivery("the initial snapshot")
 	for _, n := range c.Nodes {
 		add(n)
-		told("a write")
+		awaitDelivery("a write")
 	}
 	for i, e := range sources {
 		if n := e.connects.Load(); n != 1 {
@@ -160,11 +160,11 @@ func TestEventsFromAnyNode(t *testing.T) {
 		}
 	}
 
-	first, strangers := c.Roles(path)
+	first, nonOwners := c.Roles(path)
 	if err := first.Cmd.Process.Signal(syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
-	add(strangers[0])
+	add(nonOwners[0])
 	for i, e := range sources {
 		if c.Node(i) != first {
 			harness.Await(t, "the other nodes stream a write while an owner hangs", e.shows(units))
@@ -174,29 +174,29 @@ func TestEventsFromAnyNode(t *testing.T) {
 	if err := first.Cmd.Process.Signal(syscall.SIGCONT); err != nil {
 		t.Fatal(err)
 	}
-	told("the owner resumed")
+	awaitDelivery("the owner resumed")
 
 	for i := range c.Nodes {
 		if c.Node(i) == first {
 			first.Kill()
-			add(strangers[0])
+			add(nonOwners[0])
 			c.Replace(i)
 		}
 	}
-	told("an owner was killed and replaced")
+	awaitDelivery("an owner was killed and replaced")
 
-	_, strangers = c.Roles(path)
+	_, nonOwners = c.Roles(path)
 	for i := range c.Nodes {
-		if n := c.Node(i); !slices.Contains(strangers, n) {
+		if n := c.Node(i); !slices.Contains(nonOwners, n) {
 			if code := n.Terminate(); code != 0 {
 				t.Errorf("exit code %d:\n%s", code, n.Output())
 			}
-			add(strangers[0])
+			add(nonOwners[0])
 			c.Replace(i)
 			break
 		}
 	}
-	told("an owner was stopped and replaced")
+	awaitDelivery("an owner was stopped and replaced")
 }
 
 // TestEventsFromOtherRegions checks that a stream in one region receives writes made in another, including those made
@@ -214,7 +214,7 @@ func TestEventsFromOtherRegions(t *testing.T) {
 			sources = append(sources, follow(t, func() *harness.ClusterNode { return r.Node(i) }, path))
 		}
 	}
-	told := func(sources []*eventSource) {
+	awaitDelivery := func(sources []*eventSource) {
 		t.Helper()
 		for i, e := range sources {
 			harness.Await(t, "follower "+strconv.Itoa(i)+" receives a write", e.shows(units))
@@ -230,16 +230,16 @@ func TestEventsFromOtherRegions(t *testing.T) {
 	for _, r := range regions {
 		for i := range r.Nodes {
 			add(r.Node(i))
-			told(sources)
+			awaitDelivery(sources)
 		}
 	}
 	eu, us := regions[0], regions[1]
 	freeze(us)
 	harness.Await(t, "the other region is unreachable", func() bool { return !eu.Node(0).Reaches(1) })
 	add(eu.Node(0))
-	told(sources[:2])
+	awaitDelivery(sources[:2])
 	thaw(us)
-	told(sources)
+	awaitDelivery(sources)
 	for i, e := range sources {
 		if n := e.connects.Load(); n != 1 {
 			t.Errorf("follower %d connected %d times, want 1", i, n)

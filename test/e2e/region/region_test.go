@@ -30,15 +30,15 @@ func TestRegion(t *testing.T) {
 }
 
 func testRegion(t *testing.T, shared bool, args ...string) {
-	where := func() []string {
+	storeArgs := func() []string {
 		if shared {
 			return args
 		}
 		return []string{"--data-dir", t.TempDir()}
 	}
 	key := strings.TrimSpace(harness.Keygen(t))
-	a := harness.StartMember(t, key, nil, append(where(), "--zone", "one")...)
-	b := harness.StartMember(t, key, []*harness.Member{a}, append(where(), "--zone", "two")...)
+	a := harness.StartMember(t, key, nil, append(storeArgs(), "--zone", "one")...)
+	b := harness.StartMember(t, key, []*harness.Member{a}, append(storeArgs(), "--zone", "two")...)
 	if !shared && !strings.Contains(a.Logs.String(), "can die with it") {
 		t.Error("the log does not warn about the risk of a local store")
 	}
@@ -71,22 +71,22 @@ func testRegion(t *testing.T, shared bool, args ...string) {
 		if m == a {
 			other = b
 		}
-		z := m.Debug()
-		if z.Node == nil || len(z.Members) != 1 || len(z.Links) != 1 || z.Carts == nil || z.Store == nil {
+		doc := m.Debug()
+		if doc.Node == nil || len(doc.Members) != 1 || len(doc.Links) != 1 || doc.Carts == nil || doc.Store == nil {
 			t.Fatalf("incomplete status: %s", m.Get("/debug/cluster"))
 		}
 		self := status.StartID(other.Region().Status().Self.Start)
-		if z.Members[0].StartID != self || z.Members[0].Region != "local" || z.Members[0].LinkAddress == "" ||
-			z.Links[0].StartID != self || !z.Links[0].Up || z.Links[0].Peer != z.Members[0].Name ||
-			z.Needed != 1 || !z.Ready || z.Carts.Resident != 1 || !z.Carts.Indexed || !z.Store.Reachable {
+		if doc.Members[0].StartID != self || doc.Members[0].Region != "local" || doc.Members[0].LinkAddress == "" ||
+			doc.Links[0].StartID != self || !doc.Links[0].Up || doc.Links[0].Peer != doc.Members[0].Name ||
+			doc.Needed != 1 || !doc.Ready || doc.Carts.Resident != 1 || !doc.Carts.Indexed || !doc.Store.Reachable {
 			t.Errorf("status does not describe the peer correctly: %s", m.Get("/debug/cluster"))
 		}
-		if said := m.Logs.String(); !strings.Contains(said, `"peer":"`+z.Links[0].Peer) {
-			t.Errorf("the log does not name the peer:\n%s", said)
+		if output := m.Logs.String(); !strings.Contains(output, `"peer":"`+doc.Links[0].Peer) {
+			t.Errorf("the log does not name the peer:\n%s", output)
 		}
 		page := m.Get("/metrics")
 		for _, line := range []string{
-			"cartd_members 2", `cartd_link_up{peer="` + z.Links[0].Peer + `"} 1`, "cartd_peers_linked 1", "cartd_carts_resident 1",
+			"cartd_members 2", `cartd_link_up{peer="` + doc.Links[0].Peer + `"} 1`, "cartd_peers_linked 1", "cartd_carts_resident 1",
 			`cartd_gossip_refused_total{reason="link-plaintext"} 0`, `cartd_payloads_refused_total{reason="malformed"} 0`,
 			"cartd_store_reachable 1", "cartd_ready 1", "go_goroutines ", "process_cpu_seconds_total ",
 		} {
@@ -135,11 +135,11 @@ func TestRegionWithoutDatabase(t *testing.T) {
 		t.Errorf("got durability %q, want peers=2", got)
 	}
 	units := int64(2)
-	if z := a.Debug(); z.Store.Reachable || z.Carts.Unsaved == 0 || z.Checks["store"] == "ok" {
-		t.Errorf("status does not report the database outage: %+v %+v %v", z.Store, z.Carts, z.Checks)
+	if doc := a.Debug(); doc.Store.Reachable || doc.Carts.Unsaved == 0 || doc.Checks["store"] == "ok" {
+		t.Errorf("status does not report the database outage: %+v %+v %v", doc.Store, doc.Carts, doc.Checks)
 	}
 	server.Restart(t)
-	harness.Await(t, "the database has everything", func() bool { z := a.Debug(); return z.Store.Reachable && z.Carts.Unsaved == 0 })
+	harness.Await(t, "the database has everything", func() bool { doc := a.Debug(); return doc.Store.Reachable && doc.Carts.Unsaved == 0 })
 	if got := b.Add(path, "Cart-Durability", "database"); got != "database" {
 		t.Errorf("got durability %q, want database", got)
 	}
@@ -163,7 +163,7 @@ func TestRegionWithoutDatabase(t *testing.T) {
 		t.Errorf("got spill files %q, want one", left)
 	}
 	server.Restart(t)
-	harness.Await(t, "the database has everything", func() bool { z := a.Debug(); return z.Store.Reachable && z.Carts.Unsaved == 0 })
+	harness.Await(t, "the database has everything", func() bool { doc := a.Debug(); return doc.Store.Reachable && doc.Carts.Unsaved == 0 })
 	if got := a.Must("GET", path, ""); got.Cart.TotalQuantity != units {
 		t.Errorf("got %d units, want %d", got.Cart.TotalQuantity, units)
 	}
@@ -185,18 +185,18 @@ func TestRegions(t *testing.T) {
 	b := startIn("eu", []*harness.Member{a}, a)
 	c := startIn("us", nil, b)
 	reached := func(m *harness.Member, region string, bridges int) bool {
-		z := m.Debug()
-		return z.Node.Bridge && len(z.Regions) == 1 && z.Regions[0].Region == region && z.Regions[0].Reachable &&
-			len(z.Regions[0].Bridges) == bridges && !slices.ContainsFunc(z.Regions[0].Bridges, func(l status.Link) bool { return !l.Up })
+		doc := m.Debug()
+		return doc.Node.Bridge && len(doc.Regions) == 1 && doc.Regions[0].Region == region && doc.Regions[0].Reachable &&
+			len(doc.Regions[0].Bridges) == bridges && !slices.ContainsFunc(doc.Regions[0].Bridges, func(l status.Link) bool { return !l.Up })
 	}
 	harness.Await(t, "the regions reach each other", func() bool {
 		return reached(a, "us", 1) && reached(b, "us", 1) && reached(c, "eu", 2)
 	})
 
-	if z := a.Debug(); len(z.WANMembers) != 2 || len(z.Members) != 1 || len(z.Links) != 1 || z.Linked != 1 || z.WANAddress != a.Region().Status().WANAddr {
+	if doc := a.Debug(); len(doc.WANMembers) != 2 || len(doc.Members) != 1 || len(doc.Links) != 1 || doc.Linked != 1 || doc.WANAddress != a.Region().Status().WANAddr {
 		t.Errorf("%s", a.Get("/debug/cluster"))
 	}
-	if z := c.Debug(); len(z.Members) != 0 || len(z.Links) != 0 || z.Linked != 0 || !z.Regions[0].Bridges[0].Up || z.Regions[0].Bridges[0].Key == "" {
+	if doc := c.Debug(); len(doc.Members) != 0 || len(doc.Links) != 0 || doc.Linked != 0 || !doc.Regions[0].Bridges[0].Up || doc.Regions[0].Bridges[0].Key == "" {
 		t.Errorf("%s", c.Get("/debug/cluster"))
 	}
 	page := c.Get("/metrics")
@@ -210,16 +210,16 @@ func TestRegions(t *testing.T) {
 		t.Errorf("metrics: %v %v", problems, err)
 	}
 	harness.Await(t, "status shows that the regions reach each other", func() bool {
-		_, said, _ := harness.Cartd(t, "status", "--admin", a.AdminAddr().String()+","+b.AdminAddr().String()+","+c.AdminAddr().String())
-		return strings.Contains(said, "\neu      us     reached ") && strings.Contains(said, "\nus      eu     reached ")
+		_, output, _ := harness.Cartd(t, "status", "--admin", a.AdminAddr().String()+","+b.AdminAddr().String()+","+c.AdminAddr().String())
+		return strings.Contains(output, "\neu      us     reached ") && strings.Contains(output, "\nus      eu     reached ")
 	})
 
 	b.Halt()
 	harness.Await(t, "one bridge is left", func() bool { return reached(c, "eu", 1) })
 	a.Halt()
 	harness.Await(t, "the region is unreachable", func() bool { return strings.Contains(c.Get("/metrics"), `cartd_region_reachable{region="eu"} 0`) })
-	if _, said, _ := harness.Cartd(t, "status", "--admin", c.AdminAddr().String()); !strings.Contains(said, "eu cannot be reached for ") {
-		t.Errorf("%s", said)
+	if _, output, _ := harness.Cartd(t, "status", "--admin", c.AdminAddr().String()); !strings.Contains(output, "eu cannot be reached for ") {
+		t.Errorf("%s", output)
 	}
 }
 
@@ -258,7 +258,7 @@ func TestStatusAlone(t *testing.T) {
 	}
 	m := &harness.Member{Node: n, Process: harness.Process{T: t, Admin: "http://" + n.AdminAddr().String()}, Logs: new(harness.LogBuffer), Key: "none"}
 	defer m.Halt()
-	if z := m.Debug(); z.Node != nil || len(z.Members)+len(z.Links) > 0 || z.Carts == nil || z.Store.Kind != "sqlite" || !z.Ready || len(z.Checks) != 2 {
+	if doc := m.Debug(); doc.Node != nil || len(doc.Members)+len(doc.Links) > 0 || doc.Carts == nil || doc.Store.Kind != "sqlite" || !doc.Ready || len(doc.Checks) != 2 {
 		t.Errorf("%s", m.Get("/debug/cluster"))
 	}
 	if page := m.Get("/metrics"); strings.Contains(page, "cartd_members") || !strings.Contains(page, "\ncartd_carts_resident 0\n") {

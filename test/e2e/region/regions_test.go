@@ -36,7 +36,7 @@ func freeze(c *harness.Cluster) { c.Signal(syscall.SIGSTOP) }
 func thaw(c *harness.Cluster) { c.Signal(syscall.SIGCONT) }
 
 // cartContexts returns the context of each cart at node i, keyed by path.
-func seen(c *harness.Cluster, i int, paths []string) map[string]string {
+func cartContexts(c *harness.Cluster, i int, paths []string) map[string]string {
 	c.T.Helper()
 	contexts := make(map[string]string)
 	for _, path := range paths {
@@ -69,10 +69,10 @@ func TestRegionIsLost(t *testing.T) {
 	kept, lost := regions[0], regions[1]
 
 	var down atomic.Bool // whether the lost region's nodes are down
-	var refusedWrites atomic.Int64
+	var rejectedWrites atomic.Int64
 	all := &harness.Cluster{T: t, Nodes: append(append([]*harness.ClusterNode(nil), kept.Nodes...), lost.Nodes...)}
 	// redirect sends the lost region's clients to the nodes of the given region.
-	direct := func(to *harness.Cluster) {
+	redirect := func(to *harness.Cluster) {
 		for i := range lost.Nodes {
 			all.Set(len(kept.Nodes)+i, to.Node(i))
 		}
@@ -81,45 +81,45 @@ func TestRegionIsLost(t *testing.T) {
 		Carts: 36, Clients: 8, Rest: 12 * time.Millisecond, Seed: seed,
 		Observe: func(a checker.Attempt) {
 			if down.Load() && a.Node < len(kept.Nodes) && a.Problem == "not-durable" {
-				refusedWrites.Add(1)
+				rejectedWrites.Add(1)
 			}
 		},
 	})
-	more := func(what string, operations, reads int64) {
+	progress := func(what string, operations, reads int64) {
 		t.Helper()
 		began, before := time.Now(), r.Totals()
 		harness.Await(t, what, func() bool {
-			z := r.Totals()
-			return z.Acknowledged >= before.Acknowledged+operations && z.Reads >= before.Reads+reads
+			now := r.Totals()
+			return now.Acknowledged >= before.Acknowledged+operations && now.Reads >= before.Reads+reads
 		})
-		z := r.Totals()
-		t.Logf("%s: %d writes in %.1f s; totals: %v", what, z.Acknowledged-before.Acknowledged, time.Since(began).Seconds(), z)
+		now := r.Totals()
+		t.Logf("%s: %d writes in %.1f s; totals: %v", what, now.Acknowledged-before.Acknowledged, time.Since(began).Seconds(), now)
 	}
 
-	more("both regions serve the workload", 500, 100)
+	progress("both regions serve the workload", 500, 100)
 	for _, back := range []struct {
 		what  string
 		empty bool
 	}{{"with its database", false}, {"with an empty database", true}} {
 		if back.empty { // writes that only the lost database has are not guaranteed to survive
-			direct(kept)
-			more("the other region serves all clients", 200, 40)
+			redirect(kept)
+			progress("the other region serves all clients", 200, 40)
 		}
 		killed := time.Now()
 		lost.KillAll()
 		r.AtRisk(checker.Risk{From: killed.Add(-flushWindow), To: time.Now()}) // more nodes failed at once than are tolerated
 		down.Store(true)
 		harness.Await(t, "the other region notices", func() bool { return !kept.Node(0).Status().Regions[0].Reachable })
-		more("the surviving region serves the workload", 400, 80)
-		if n := refusedWrites.Load(); n > 0 {
+		progress("the surviving region serves the workload", 400, 80)
+		if n := rejectedWrites.Load(); n > 0 {
 			t.Errorf("the surviving region rejected %d writes", n)
 		}
 		down.Store(false)
 		if back.empty {
-			empty(t, us)
+			emptySchema(t, us)
 		}
 
-		before := seen(kept, 0, r.Carts())
+		before := cartContexts(kept, 0, r.Carts())
 		began := time.Now()
 		restart(lost)
 		for i := range lost.Nodes {
@@ -135,14 +135,14 @@ func TestRegionIsLost(t *testing.T) {
 			}
 		}
 		thaw(kept)
-		direct(lost)
-		more("the region serves again "+back.what, 400, 80)
+		redirect(lost)
+		progress("the region serves again "+back.what, 400, 80)
 	}
 
 	r.Stop()
-	within, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	auditCtx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
-	verdict, totals := r.Audit(within), r.Totals()
+	verdict, totals := r.Audit(auditCtx), r.Totals()
 	t.Logf("%v; totals: %v", verdict, totals)
 	for _, finding := range verdict.Findings {
 		t.Error(finding)
@@ -179,7 +179,7 @@ func TestRegionIsLost(t *testing.T) {
 const flushWindow = 5 * time.Second
 
 // emptySchema drops and recreates the schema that a database URL selects.
-func empty(t testing.TB, database string) {
+func emptySchema(t testing.TB, database string) {
 	t.Helper()
 	u, err := url.Parse(database)
 	if err != nil {
@@ -195,7 +195,7 @@ func empty(t testing.TB, database string) {
 
 // TestRemoteHolders checks that a region with one surviving node and no database still accepts writes, because another
 // region holds them. The writes must be saved when the database returns.
-func TestHoldersAbroad(t *testing.T) {
+func TestRemoteHolders(t *testing.T) {
 	harness.Build(t)
 	t.Parallel()
 	server := pgtest.Start(t)
@@ -208,7 +208,7 @@ func TestHoldersAbroad(t *testing.T) {
 
 	server.Kill(t)
 	eu.Node(1).Kill()
-	harness.Await(t, "the node notices both failures", func() bool { z := left.Status(); return z.Linked == 0 && !z.Store.Reachable })
+	harness.Await(t, "the node notices both failures", func() bool { doc := left.Status(); return doc.Linked == 0 && !doc.Store.Reachable })
 	if code := left.ReadyStatus(); code != http.StatusOK {
 		t.Errorf("/readyz: got %d, want 200 while another region can hold writes", code)
 	}
@@ -232,7 +232,7 @@ func TestHoldersAbroad(t *testing.T) {
 	}
 
 	server.Restart(t)
-	harness.Await(t, "the database has everything", func() bool { z := left.Status(); return z.Store.Reachable && z.Carts.Unsaved == 0 })
+	harness.Await(t, "the database has everything", func() bool { doc := left.Status(); return doc.Store.Reachable && doc.Carts.Unsaved == 0 })
 	shown := left.Must("GET", path, "")
 	us.KillAll()
 	left.Kill()
@@ -243,19 +243,21 @@ func TestHoldersAbroad(t *testing.T) {
 }
 
 // rejectingCarts makes a node reject every payload from other regions.
-type deaf struct{ gossip.Carts }
+type rejectingCarts struct{ gossip.Carts }
 
-func (deaf) Arrive(string, bool, [16]byte, []byte) (held, lacks bool) { return false, false }
+func (rejectingCarts) Arrive(string, bool, [16]byte, []byte) (held, missing bool) {
+	return false, false
+}
 
 // TestRegionRejectsPayloads checks that status reports a risk if a remote region is reachable but rejects all payloads.
-func TestRegionTakesNothing(t *testing.T) {
+func TestRegionRejectsPayloads(t *testing.T) {
 	t.Parallel()
 	key := strings.TrimSpace(harness.Keygen(t))
 	eu := harness.StartMember(t, key, nil, "--database-url", pgtest.New(t), "--region", "eu", "--wan-listen", "127.0.0.1:0")
 	const free = "127.0.0.1:0"
 	c := harness.ServeConfig(t, "--database-url", pgtest.New(t), "--region", "us", "--wan-listen", free, "--join-wan", eu.Debug().WANAddress, "--cluster-key", key,
 		"--listen", free, "--admin-listen", free, "--gossip-listen", free, "--link-listen", free)
-	c.Hooks.Carts = func(carts gossip.Carts) gossip.Carts { return deaf{carts} }
+	c.Hooks.Carts = func(carts gossip.Carts) gossip.Carts { return rejectingCarts{carts} }
 	us, err := node.Start(t.Context(), c, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
@@ -266,11 +268,11 @@ func TestRegionTakesNothing(t *testing.T) {
 		}
 	}()
 	eu.WantReady()
-	harness.Await(t, "the other region is reachable", func() bool { z := eu.Debug(); return len(z.Regions) == 1 && z.Regions[0].Reachable })
+	harness.Await(t, "the other region is reachable", func() bool { doc := eu.Debug(); return len(doc.Regions) == 1 && doc.Regions[0].Reachable })
 	eu.Create(1)
 	harness.Await(t, "status reports that the other region is out of sync", func() bool {
-		code, said, _ := harness.Cartd(t, "status", "--admin", eu.AdminAddr().String())
-		return code == harness.StatusAtRisk && strings.Contains(said, "\n  sync       us is not in sync for ")
+		code, output, _ := harness.Cartd(t, "status", "--admin", eu.AdminAddr().String())
+		return code == harness.StatusAtRisk && strings.Contains(output, "\n  sync       us is not in sync for ")
 	})
 }
 
@@ -280,12 +282,12 @@ func TestNoRegionToReach(t *testing.T) {
 	t.Parallel()
 	key := strings.TrimSpace(harness.Keygen(t))
 	m := harness.StartMember(t, key, nil, "--database-url", pgtest.New(t), "--region", "eu", "--wan-listen", "127.0.0.1:0", "--join-wan", "127.0.0.1:1")
-	if z := m.Debug(); z.Ready || z.Checks["joining"] == "ok" {
-		t.Errorf("the node did not wait for other regions: %v", z.Checks)
+	if doc := m.Debug(); doc.Ready || doc.Checks["joining"] == "ok" {
+		t.Errorf("the node did not wait for other regions: %v", doc.Checks)
 	}
 	m.WantReady()
-	if _, said, _ := harness.Cartd(t, "status", "--admin", m.AdminAddr().String()); !strings.Contains(said, "no other one is known") {
-		t.Errorf("%s", said)
+	if _, output, _ := harness.Cartd(t, "status", "--admin", m.AdminAddr().String()); !strings.Contains(output, "no other one is known") {
+		t.Errorf("%s", output)
 	}
 }
 
@@ -303,14 +305,14 @@ func TestReplayRegions(t *testing.T) {
 			targets = append(targets, places[i].Name+"="+n.API)
 		}
 	}
-	said, err := exec.CommandContext(t.Context(), cartload,
+	output, err := exec.CommandContext(t.Context(), cartload,
 		append([]string{"replay", "--target", strings.Join(targets, ",")}, harness.Days(t)...)...).CombinedOutput()
-	t.Logf("\n%s", said)
+	t.Logf("\n%s", output)
 	if err != nil {
 		t.Errorf("cartload: %v", err)
 	}
 	for _, p := range places {
-		if !strings.Contains(string(said), "entered at "+p.Name) {
+		if !strings.Contains(string(output), "entered at "+p.Name) {
 			t.Errorf("no requests were sent to region %s", p.Name)
 		}
 	}

@@ -27,8 +27,8 @@ func TestRegionRestartsWithoutTheOther(t *testing.T) {
 	sa := region("sa", onFiles...)
 	for _, m := range []*harness.Member{eu, sa} {
 		harness.Await(t, "both other regions have announced their ledgers", func() bool {
-			told, complete := m.Region().Announcements("ledger")
-			return complete && len(told) == 2
+			announced, complete := m.Region().Announcements("ledger")
+			return complete && len(announced) == 2
 		})
 	}
 	sa.Halt()

@@ -35,8 +35,8 @@ func TestBehindBalancer(t *testing.T) {
 func loadBehind(t *testing.T, b *harness.Balancer, nodes []string) {
 	_, cartload := harness.Build(t)
 	for _, test := range []struct {
-		args []string
-		met  string // the key under which cartload counts the retries
+		args     []string
+		retryKey string // the key under which cartload counts the retries
 	}{
 		{[]string{"replay", harness.InventedDay(t)}, `"503": `},
 		{[]string{"verify", "--duration", "5s", "--clients", "4", "--rest", "10ms"}, `"no node": `},
@@ -58,24 +58,24 @@ func loadBehind(t *testing.T, b *harness.Balancer, nodes []string) {
 			t.Errorf("%v: %v\n%s", test.args, err, &out)
 		}
 		result, err := os.ReadFile(file)
-		if err != nil || !strings.Contains(string(result), test.met) {
-			t.Errorf("%v: %v, no retries for %s in %s", test.args, err, test.met, result)
+		if err != nil || !strings.Contains(string(result), test.retryKey) {
+			t.Errorf("%v: %v, no retries for %s in %s", test.args, err, test.retryKey, result)
 		}
 	}
 }
 
 // countingClient is an HTTP client that counts the outcomes of its requests.
-type met struct {
+type countingClient struct {
 	http *http.Client
 	mu   sync.Mutex
 	seen map[string]int // by status
 }
 
-const noAnswer = "no response"
+const noResponse = "no response"
 
-func (m *met) Do(r *http.Request) (*http.Response, error) {
+func (m *countingClient) Do(r *http.Request) (*http.Response, error) {
 	response, err := m.http.Do(r)
-	what := noAnswer
+	what := noResponse
 	if err == nil {
 		what = response.Status
 	}
@@ -85,7 +85,7 @@ func (m *met) Do(r *http.Request) (*http.Response, error) {
 	return response, err
 }
 
-func (m *met) count(what string) int {
+func (m *countingClient) count(what string) int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.seen[what]
@@ -95,7 +95,7 @@ func (m *met) count(what string) int {
 func sessionBehind(t *testing.T, b *harness.Balancer, r *rolling) {
 	transport := new(http.Transport)
 	defer transport.CloseIdleConnections()
-	on := &met{http: &http.Client{Transport: transport}, seen: make(map[string]int)}
+	on := &countingClient{http: &http.Client{Transport: transport}, seen: make(map[string]int)}
 	carts, err := client.NewClientWithResponses("http://"+b.Address, client.WithHTTPClient(&client.Session{HTTP: on}))
 	if err != nil {
 		t.Fatal(err)
@@ -122,15 +122,15 @@ func sessionBehind(t *testing.T, b *harness.Balancer, r *rolling) {
 			}
 		}},
 		{"maintenance", "503 Service Temporarily Unavailable", func() { b.Serve(b.Maintenance()) }, resume},
-		{"the balancer is gone", noAnswer, b.Stop, resume},
+		{"the balancer is gone", noResponse, b.Stop, resume},
 	} {
 		test.away()
 		before := on.count(test.meets)
 		added := make(chan error, 1)
 		go func() {
-			answer, err := carts.AddLineItemWithResponse(ctx, created.JSON201.ID, client.LineItemAdd{SKU: "TEE-RED"})
-			if err == nil && answer.JSON200.TotalQuantity != int64(i+1) {
-				err = fmt.Errorf("got %d units, want %d", answer.JSON200.TotalQuantity, i+1)
+			response, err := carts.AddLineItemWithResponse(ctx, created.JSON201.ID, client.LineItemAdd{SKU: "TEE-RED"})
+			if err == nil && response.JSON200.TotalQuantity != int64(i+1) {
+				err = fmt.Errorf("got %d units, want %d", response.JSON200.TotalQuantity, i+1)
 			}
 			added <- err
 		}()

@@ -100,7 +100,7 @@ func TestRestartsDuringAnOutage(t *testing.T) {
 				}
 			}
 			for i := range r.nodes {
-				r.end(i)
+				r.stop(i)
 			}
 			fresh := harness.StartOn(t, "--database-url", r.database.URL)
 			for path, want := range units {
@@ -200,8 +200,8 @@ func (r *rolling) replay(files []string) bool {
 	if err == nil {
 		err = json.Unmarshal(content, &result)
 	}
-	if z := result.Replay; err != nil || len(z.Retries) > 0 || z.Mismatches > 0 || z.Operations == 0 {
-		r.t.Errorf("%v %+v\n%s", err, z, out)
+	if replay := result.Replay; err != nil || len(replay.Retries) > 0 || replay.Mismatches > 0 || replay.Operations == 0 {
+		r.t.Errorf("%v %+v\n%s", err, replay, out)
 		return false
 	}
 	return true
@@ -210,7 +210,7 @@ func (r *rolling) replay(files []string) bool {
 // restart stops node i gracefully, starts it again and waits until it is ready.
 func (r *rolling) restart(i int) {
 	r.t.Helper()
-	r.end(i)
+	r.stop(i)
 	r.start(i)
 }
 
@@ -222,7 +222,7 @@ func (r *rolling) replace(i int) {
 }
 
 // stop stops node i gracefully and requires exit code 0.
-func (r *rolling) end(i int) {
+func (r *rolling) stop(i int) {
 	r.t.Helper()
 	if code := r.nodes[i].Terminate(); code != 0 {
 		r.t.Errorf("exit code %d:\n%s", code, r.nodes[i].Output())

@@ -44,14 +44,14 @@ func (c GuestCart) Ticket(t testing.TB, at *Process) string {
 
 // TicketFromBackup signs a ticket with the token's hash, as the first release does. That hash is stored with the cart,
 // so a backup is enough to derive this ticket.
-func (c GuestCart) TicketFromBackup(t testing.TB, lasts time.Duration) string {
+func (c GuestCart) TicketFromBackup(t testing.TB, ttl time.Duration) string {
 	t.Helper()
 	id, badID := cart.ParseID(c.ID)
 	token, badToken := cart.ParseToken(c.Token)
 	if err := errors.Join(badID, badToken); err != nil {
 		t.Fatal(err)
 	}
-	stored, end := sha256.Sum256(token[:]), binary.BigEndian.AppendUint32(nil, uint32(time.Now().Add(lasts).Unix()))
+	stored, end := sha256.Sum256(token[:]), binary.BigEndian.AppendUint32(nil, uint32(time.Now().Add(ttl).Unix()))
 	mac := hmac.New(sha256.New, stored[:])
 	mac.Write(slices.Concat([]byte("cartd: follow"), id[:], end))
 	return base64.RawURLEncoding.EncodeToString(mac.Sum(end))

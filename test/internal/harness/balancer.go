@@ -53,7 +53,7 @@ func (b *Balancer) Maintenance() string {
 }
 
 // Serve starts nginx with the given server configuration, after stopping any running instance.
-func (b *Balancer) Serve(what string) {
+func (b *Balancer) Serve(servers string) {
 	b.t.Helper()
 	b.Stop()
 	config := fmt.Sprintf(`daemon off; master_process off; pid %[1]s/pid;
@@ -64,7 +64,7 @@ http {
 	fastcgi_temp_path %[1]s/fastcgi; uwsgi_temp_path %[1]s/uwsgi; scgi_temp_path %[1]s/scgi;
 	%[2]s
 }
-`, b.dir, what)
+`, b.dir, servers)
 	path, log := filepath.Join(b.dir, "nginx.conf"), filepath.Join(b.dir, "log")
 	if err := os.WriteFile(path, []byte(config), 0o600); err != nil {
 		b.t.Fatal(err)

@@ -75,7 +75,7 @@ func (p *Process) AwaitUnits(u Purchase, want int) {
 
 // ReceiveWebhooks starts a webhook receiver and returns the flags that make a node send to it. The receiver verifies
 // signatures with the Standard Webhooks reference library, and responds with the status that handle returns.
-func ReceiveWebhooks(t testing.TB, take func(r *http.Request, body []byte) int) []string {
+func ReceiveWebhooks(t testing.TB, handle func(r *http.Request, body []byte) int) []string {
 	t.Helper()
 	secret := "whsec_" + base64.StdEncoding.EncodeToString([]byte(rand.Text()))
 	verifier, err := standard.NewWebhook(secret)
@@ -90,7 +90,7 @@ func ReceiveWebhooks(t testing.TB, take func(r *http.Request, body []byte) int) 
 		if err := verifier.Verify(body, r.Header); err != nil {
 			t.Errorf("invalid webhook signature: %v: %s", err, body)
 		}
-		w.WriteHeader(take(r, body))
+		w.WriteHeader(handle(r, body))
 	}))
 	t.Cleanup(server.Close)
 	return []string{"--webhook-url", server.URL, "--webhook-secret-file", filetest.New(t, secret)}

@@ -70,11 +70,11 @@ func (c *Cluster) Launch() *ClusterNode {
 // LaunchProgram starts a node from any build of cartd, at the given gossip address.
 func (c *Cluster) LaunchProgram(cartd, gossipAt string) *ClusterNode {
 	c.T.Helper()
-	where := []string{"--database-url", c.URL}
+	storeArgs := []string{"--database-url", c.URL}
 	if c.URL == "" {
-		where = []string{"--data-dir", c.T.TempDir()}
+		storeArgs = []string{"--data-dir", c.T.TempDir()}
 	}
-	args := append(append(ServeArgs(), where...), "--cluster-key-file", c.Key, "--gossip-listen", gossipAt, "--link-listen", "127.0.0.1:0")
+	args := append(append(ServeArgs(), storeArgs...), "--cluster-key-file", c.Key, "--gossip-listen", gossipAt, "--link-listen", "127.0.0.1:0")
 	args = append(args, c.Args...)
 	for _, n := range c.Nodes {
 		args = append(args, "--join", n.Gossip)
@@ -83,8 +83,8 @@ func (c *Cluster) LaunchProgram(cartd, gossipAt string) *ClusterNode {
 	if n.API == "" {
 		c.T.Fatalf("cartd did not start:\n%s", n.Output())
 	}
-	z := n.Status()
-	n.Gossip, n.WAN, n.StartID = z.Node.GossipAddress, z.WANAddress, z.Node.StartID
+	doc := n.Status()
+	n.Gossip, n.WAN, n.StartID = doc.Node.GossipAddress, doc.WANAddress, doc.Node.StartID
 	return n
 }
 
@@ -143,11 +143,11 @@ func (c *Cluster) Everywhere(path string, deadline time.Time) Response {
 
 // Roles returns the first owner of the cart at path, and the nodes that do not own it. It identifies them by reading
 // the cart at every node and comparing the forwarding counters.
-func (c *Cluster) Roles(path string) (first *ClusterNode, strangers []*ClusterNode) {
+func (c *Cluster) Roles(path string) (first *ClusterNode, nonOwners []*ClusterNode) {
 	c.T.Helper()
-	answered := make(map[*ClusterNode]int64)
+	servedForPeers := make(map[*ClusterNode]int64)
 	for _, n := range c.Nodes {
-		answered[n] = n.Status().Forwards.ForOthers
+		servedForPeers[n] = n.Status().Forwards.ForOthers
 	}
 	for _, n := range c.Nodes {
 		before := n.Status().Forwards.Forwarded
@@ -155,15 +155,15 @@ func (c *Cluster) Roles(path string) (first *ClusterNode, strangers []*ClusterNo
 			c.T.Fatalf("got %d %s, want 200", a.Status, a.Body)
 		}
 		if n.Status().Forwards.Forwarded > before {
-			strangers = append(strangers, n)
+			nonOwners = append(nonOwners, n)
 		}
 	}
 	for _, n := range c.Nodes {
-		if n.Status().Forwards.ForOthers > answered[n] {
-			return n, strangers
+		if n.Status().Forwards.ForOthers > servedForPeers[n] {
+			return n, nonOwners
 		}
 	}
-	c.T.Fatalf("no node served a forwarded request (%d nodes, %d non-owners)", len(c.Nodes), len(strangers))
+	c.T.Fatalf("no node served a forwarded request (%d nodes, %d non-owners)", len(c.Nodes), len(nonOwners))
 	return nil, nil
 }
 
@@ -172,8 +172,8 @@ func (c *Cluster) Placed() {
 	c.T.Helper()
 	for _, n := range c.Nodes {
 		Await(c.T, "all nodes are active", func() bool {
-			z := n.Status()
-			return len(z.Members) == len(c.Nodes)-1 && !slices.ContainsFunc(append(z.Members, *z.Node), func(m status.Member) bool { return m.State != "active" })
+			doc := n.Status()
+			return len(doc.Members) == len(c.Nodes)-1 && !slices.ContainsFunc(append(doc.Members, *doc.Node), func(m status.Member) bool { return m.State != "active" })
 		})
 	}
 }

@@ -87,9 +87,9 @@ func CartdWithInput(t testing.TB, stdin string, args ...string) (code int, stdou
 			t.Fatal(err)
 		}
 		defer in.Close()
-		former := os.Stdin
+		saved := os.Stdin
 		os.Stdin = in
-		defer func() { os.Stdin = former }()
+		defer func() { os.Stdin = saved }()
 	}
 	var out, errs bytes.Buffer
 	code = cli.Run(t.Context(), args, nil, &out, &errs)

@@ -73,9 +73,9 @@ func (m *Merchant) Args(more ...string) []string {
 }
 
 // Login returns the Authorization header of a customer, with a JWT that expires after ttl.
-func (m *Merchant) Login(customer string, long time.Duration) []string {
+func (m *Merchant) Login(customer string, ttl time.Duration) []string {
 	token := jwt.NewWithClaims(jwt.SigningMethodEdDSA, jwt.MapClaims{
-		"iss": merchantIssuer, "aud": merchantAudience, "sub": customer, "exp": time.Now().Add(long).Unix(),
+		"iss": merchantIssuer, "aud": merchantAudience, "sub": customer, "exp": time.Now().Add(ttl).Unix(),
 	})
 	token.Header["kid"] = "1"
 	signed, err := token.SignedString(m.Signer)
@@ -149,11 +149,11 @@ type Quantities map[string]int
 
 // Quantities returns the quantities of the cart in the response.
 func (a Response) Quantities() Quantities {
-	z := make(Quantities)
+	quantities := make(Quantities)
 	for _, line := range a.Cart.LineItems {
-		z[line.SKU] += line.Quantity
+		quantities[line.SKU] += line.Quantity
 	}
-	return z
+	return quantities
 }
 
 // OwnCart is the URL path of the calling customer's cart.

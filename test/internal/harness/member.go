@@ -73,14 +73,14 @@ func (m *Member) Halt() {
 }
 
 // Debug returns /debug/cluster. It ends the test if the response has a field that status.Document does not declare.
-func (m *Member) Debug() (z status.Document) {
+func (m *Member) Debug() (doc status.Document) {
 	m.Process.T.Helper()
 	d := json.NewDecoder(strings.NewReader(m.Get("/debug/cluster")))
 	d.DisallowUnknownFields()
-	if err := d.Decode(&z); err != nil {
+	if err := d.Decode(&doc); err != nil {
 		m.Process.T.Fatal(err)
 	}
-	return z
+	return doc
 }
 
 // Get returns the response body for path on the admin listener.
@@ -151,8 +151,8 @@ func StopAll(nodes []*Member) {
 // AllActive returns a condition for [Await]: the node knows size members, including itself, and all are active.
 func (m *Member) AllActive(size int) func() bool {
 	return func() bool {
-		z := m.Debug()
-		return len(z.Members) == size-1 && !slices.ContainsFunc(append(z.Members, *z.Node), func(o status.Member) bool { return o.State != "active" })
+		doc := m.Debug()
+		return len(doc.Members) == size-1 && !slices.ContainsFunc(append(doc.Members, *doc.Node), func(o status.Member) bool { return o.State != "active" })
 	}
 }
 

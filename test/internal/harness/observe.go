@@ -55,17 +55,17 @@ func (p *Process) Page(path string) []byte {
 }
 
 // Status returns the node's /debug/cluster document.
-func (p *Process) Status() (z status.Document) {
+func (p *Process) Status() (doc status.Document) {
 	p.T.Helper()
 	response, err := http.Get(p.Admin + "/debug/cluster")
 	if err != nil {
 		p.T.Fatalf("%v\n%s", err, p.Output())
 	}
 	defer response.Body.Close()
-	if err := json.NewDecoder(response.Body).Decode(&z); err != nil {
+	if err := json.NewDecoder(response.Body).Decode(&doc); err != nil {
 		p.T.Fatal(err)
 	}
-	return z
+	return doc
 }
 
 // AwaitPlaced waits until the members have settled the ownership of all slots.
@@ -73,9 +73,9 @@ func AwaitPlaced(t *testing.T, members ...*Member) {
 	t.Helper()
 	for _, m := range members {
 		Await(t, "the slots are placed", func() bool {
-			z := m.Debug()
-			return z.Ready && z.Linked == len(members)-1 && z.Slots.Sites == len(members) &&
-				!slices.ContainsFunc(z.Members, func(o status.Member) bool { return o.State != "active" })
+			doc := m.Debug()
+			return doc.Ready && doc.Linked == len(members)-1 && doc.Slots.Sites == len(members) &&
+				!slices.ContainsFunc(doc.Members, func(o status.Member) bool { return o.State != "active" })
 		})
 	}
 }
@@ -97,16 +97,16 @@ func (p *Process) Memory(field string) int64 {
 }
 
 // AwaitCheck waits until the node is ready and the named check in /readyz contains text.
-func (p *Process) AwaitCheck(name, says string) {
+func (p *Process) AwaitCheck(name, text string) {
 	p.T.Helper()
-	Await(p.T, "/readyz contains "+says, func() bool {
+	Await(p.T, "/readyz contains "+text, func() bool {
 		response, err := http.Get(p.Admin + "/readyz")
 		if err != nil {
 			return false
 		}
 		defer response.Body.Close()
-		var z struct{ Checks map[string]string }
-		return json.NewDecoder(response.Body).Decode(&z) == nil && response.StatusCode == http.StatusOK && strings.Contains(z.Checks[name], says)
+		var ready struct{ Checks map[string]string }
+		return json.NewDecoder(response.Body).Decode(&ready) == nil && response.StatusCode == http.StatusOK && strings.Contains(ready.Checks[name], text)
 	})
 }
 
@@ -122,10 +122,10 @@ func (p *Process) awaitReady(want bool) {
 
 // AwaitStatus waits until the output of "cartd status" contains text. Runs of white space in the output count as one
 // space.
-func (p *Process) AwaitStatus(t *testing.T, says string) {
+func (p *Process) AwaitStatus(t *testing.T, text string) {
 	t.Helper()
-	Await(t, "cartd status prints "+says, func() bool {
+	Await(t, "cartd status prints "+text, func() bool {
 		_, stdout, _ := Cartd(t, "status", "--admin", strings.TrimPrefix(p.Admin, "http://"))
-		return strings.Contains(strings.Join(strings.Fields(stdout), " "), says)
+		return strings.Contains(strings.Join(strings.Fields(stdout), " "), text)
 	})
 }

@@ -12,10 +12,10 @@ type RegionOn struct{ Name, Database string }
 
 // StartRegions starts the given regions with size nodes each, and joins them to each other. more holds extra flags for
 // all nodes.
-func StartRegions(t testing.TB, size int, places []RegionOn, more ...string) (regions []*Cluster) {
+func StartRegions(t testing.TB, size int, specs []RegionOn, more ...string) (regions []*Cluster) {
 	t.Helper()
 	key := NewKey(t)
-	for _, p := range places {
+	for _, p := range specs {
 		args := append([]string{"--region", p.Name, "--wan-listen", "127.0.0.1:0"}, more...)
 		for _, r := range regions {
 			args = append(args, "--join-wan", r.Node(0).WAN)

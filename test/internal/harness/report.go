@@ -31,7 +31,7 @@ func (t Grid) String() string {
 }
 
 // Spread is the minimum, median (Middle) and maximum of a sample.
-type Spread struct{ least, Middle, greatest float64 }
+type Spread struct{ minimum, Middle, maximum float64 }
 
 // SpreadOf returns the minimum, median and maximum of values.
 func SpreadOf(values []float64) Spread {
@@ -50,8 +50,8 @@ func (s Spread) Text(unit string) string {
 	for limit := 10.0; decimals > 0 && s.Middle >= limit; limit *= 10 {
 		decimals--
 	}
-	if s.least == s.greatest {
+	if s.minimum == s.maximum {
 		return fmt.Sprintf("%.*f%s", decimals, s.Middle, unit)
 	}
-	return fmt.Sprintf("%.*f%s (%.*f to %.*f)", decimals, s.Middle, unit, decimals, s.least, decimals, s.greatest)
+	return fmt.Sprintf("%.*f%s (%.*f to %.*f)", decimals, s.Middle, unit, decimals, s.minimum, decimals, s.maximum)
 }

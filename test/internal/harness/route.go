@@ -13,13 +13,13 @@ import (
 // Route is a set of TCP and UDP proxies that simulates a network path, which a test can cut or throttle. Nodes
 // advertise the proxies' addresses instead of their own.
 type Route struct {
-	t       *testing.T
-	width   *rate.Limiter // shared by all connections
-	running sync.WaitGroup
+	t         *testing.T
+	bandwidth *rate.Limiter // shared by all connections
+	running   sync.WaitGroup
 
-	mu   sync.Mutex
-	open context.Context // canceled when the route is cut
-	end  context.CancelFunc
+	mu     sync.Mutex
+	open   context.Context // canceled when the route is cut
+	cancel context.CancelFunc
 }
 
 // routeChunk is the maximum number of bytes that a route forwards at a time.
@@ -27,17 +27,17 @@ const routeChunk = 2 << 10
 
 // NewRoute returns an open route, which is closed when the test ends.
 func NewRoute(t *testing.T) *Route {
-	r := &Route{t: t, width: rate.NewLimiter(rate.Inf, routeChunk)}
-	r.open, r.end = context.WithCancel(t.Context())
+	r := &Route{t: t, bandwidth: rate.NewLimiter(rate.Inf, routeChunk)}
+	r.open, r.cancel = context.WithCancel(t.Context())
 	t.Cleanup(r.running.Wait)
 	return r
 }
 
 // Cut closes all connections and blocks further traffic.
-func (r *Route) Cut() { r.end() }
+func (r *Route) Cut() { r.cancel() }
 
 // Narrow limits the route's bandwidth.
-func (r *Route) Narrow(bytesPerSecond rate.Limit) { r.width.SetLimit(bytesPerSecond) }
+func (r *Route) Narrow(bytesPerSecond rate.Limit) { r.bandwidth.SetLimit(bytesPerSecond) }
 
 // Stall stops forwarding within one chunk but keeps TCP connections open, like a network that drops all packets. Stalled
 // connections never resume: call Cut before Mend.
@@ -47,9 +47,9 @@ func (r *Route) Stall() { r.Narrow(0) }
 func (r *Route) Mend() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.width.SetLimit(rate.Inf)
+	r.bandwidth.SetLimit(rate.Inf)
 	if r.open.Err() != nil {
-		r.open, r.end = context.WithCancel(r.t.Context())
+		r.open, r.cancel = context.WithCancel(r.t.Context())
 	}
 }
 
@@ -105,7 +105,7 @@ func (r *Route) relay(near net.Conn, to string) {
 		defer cancel()
 		for chunk := make([]byte, routeChunk); ; {
 			n, err := from.Read(chunk)
-			if err != nil || r.width.WaitN(ctx, n) != nil {
+			if err != nil || r.bandwidth.WaitN(ctx, n) != nil {
 				return
 			}
 			if _, err := to.Write(chunk[:n]); err != nil {

@@ -75,9 +75,9 @@ func (s Shoppers) Served() {
 func (s Shoppers) StopAndAudit() {
 	s.T.Helper()
 	s.Stop()
-	within, cancel := context.WithTimeout(s.T.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(s.T.Context(), time.Minute)
 	defer cancel()
-	verdict := s.Audit(within)
+	verdict := s.Audit(ctx)
 	s.T.Logf("%v; totals: %v", verdict, s.Totals())
 	if !verdict.OK() {
 		s.T.Errorf("the audit failed:\n%s", strings.Join(verdict.Findings, "\n"))

@@ -94,7 +94,7 @@ func (s *Site) Install(o pgtest.Options) {
 	data, err := blankServer()
 	NoError(s.T, err)
 	o.Data, o.Address = data, NewHost()
-	if o.Dir == "" && hasRoom(inMemory) { // a dozen servers that fsync to one disk slow each other down
+	if o.Dir == "" && hasFreeSpace(inMemory) { // a dozen servers that fsync to one disk slow each other down
 		o.Dir = filepath.Join(inMemory, "cartd-pg-"+o.Address)
 	}
 	s.Server = pgtest.StartWith(s.T, o)
@@ -109,7 +109,7 @@ func (s *Site) Install(o pgtest.Options) {
 
 const inMemory = "/dev/shm"
 
-func hasRoom(dir string) bool {
+func hasFreeSpace(dir string) bool {
 	var fs syscall.Statfs_t
 	return syscall.Statfs(dir, &fs) == nil && fs.Bavail*uint64(fs.Bsize) > 1<<30
 }
