@@ -27,16 +27,6 @@ func mustCartd(t *testing.T, args ...string) string {
 	return stdout
 }
 
-// openCheckout opens a checkout of a new cart as soon as the node can, and returns its path.
-func openCheckout(p *harness.Process) (path string) {
-	cart := p.Create(1)
-	harness.Await(p.T, "a checkout opens", func() bool {
-		path = p.OfferAll(cart).Header.Get("Location")
-		return path != ""
-	})
-	return path
-}
-
 func awaitStatusCode(p *harness.Process, method, path, body string, want int) {
 	p.T.Helper()
 	harness.Await(p.T, method+" "+path+" gets "+http.StatusText(want), func() bool { return p.Must(method, path, body).Status == want })
@@ -59,7 +49,7 @@ func TestEmptiedLedger(t *testing.T) {
 	t.Parallel()
 	url := pgtest.Start(t).URL
 	p := harness.StartOn(t, "--database-url", url)
-	paid := openCheckout(p)
+	paid := p.OpenCheckout()
 	awaitStatusCode(p, "GET", unknownCheckout, "", http.StatusNotFound)
 	harness.NoError(t, pgtest.Exec(url, "DROP SCHEMA public CASCADE; CREATE SCHEMA public"))
 	wantIncomplete(t, p, paid)
@@ -82,7 +72,7 @@ func TestMovingTheLedger(t *testing.T) {
 		}
 		moved := slices.Concat(storeArgs, []string{"--ledger-url", pgtest.Start(t).URL})
 		p := harness.StartOn(t, storeArgs...)
-		paid := openCheckout(p)
+		paid := p.OpenCheckout()
 		p.Terminate()
 
 		p = harness.StartOn(t, moved...)
@@ -102,7 +92,7 @@ func TestLostLedgerFileIsAccepted(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	p := harness.Start(t, dir)
-	paid := openCheckout(p)
+	paid := p.OpenCheckout()
 	p.Terminate()
 	harness.NoError(t, os.Remove(filepath.Join(dir, "ledger.db")))
 	p = harness.Start(t, dir)
@@ -122,7 +112,7 @@ func TestOldCartsWithAnIntactLedger(t *testing.T) {
 			p := harness.Start(t, old)
 			bought, unsold := p.Create(2), p.Create(3)
 			mustCartd(t, "backup", "--data-dir", old, backup)
-			sale, paid := p.SellAll(bought), openCheckout(p)
+			sale, paid := p.SellAll(bought), p.OpenCheckout()
 			harness.Await(t, "the sale is marked as cleared", func() bool { return query(t, old, "SELECT count(*) FROM cartd_ledger_uncleared") == 0 })
 			// Backdate the sales by two hours, because a restore clears those of the ledger's last hour in any case.
 			query(t, old, "UPDATE cartd_ledger_checkouts SET completed_at = completed_at - 7200000 RETURNING 1")
@@ -157,7 +147,7 @@ func TestForeignDataDirectoryLeavesTheLedgerComplete(t *testing.T) {
 	live := harness.StartOn(t, "--database-url", server.URL)
 	live.Create(1)
 	staging := harness.Start(t, dir, "--database-url", server.Database(t, "staging"))
-	openCheckout(staging)
+	staging.OpenCheckout()
 	staging.Terminate()
 
 	foreign := harness.Start(t, dir, "--database-url", server.URL)

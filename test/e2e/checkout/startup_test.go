@@ -130,7 +130,7 @@ func TestLedgerTimeout(t *testing.T) {
 	t.Parallel()
 	url := pgtest.Start(t).URL
 	p := harness.Start(t, t.TempDir(), "--ledger-url", url, "--ledger-timeout", "10s")
-	paid := openCheckout(p)
+	paid := p.OpenCheckout()
 	// The delay exceeds both the default ledger timeout and the request timeout.
 	harness.NoError(t, pgtest.Exec(url, `CREATE FUNCTION slow() RETURNS TRIGGER AS 'BEGIN PERFORM pg_sleep(2.5); RETURN NEW; END' LANGUAGE plpgsql;
 		CREATE TRIGGER slow BEFORE INSERT ON cartd_ledger_uncleared FOR EACH ROW EXECUTE FUNCTION slow()`))

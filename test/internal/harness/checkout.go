@@ -102,6 +102,18 @@ func (p *Process) OfferAll(path string) Response {
 	return p.Must("POST", path+"/checkout", "", "Cart-Context", p.Must("GET", path, "").Header.Get("Cart-Context"))
 }
 
+// OpenCheckout creates a cart with one unit and opens a checkout for it, retrying until that succeeds. It returns the
+// checkout's path. The node must run with --dev.
+func (p *Process) OpenCheckout() (path string) {
+	p.T.Helper()
+	cart := p.Create(1)
+	Await(p.T, "a checkout opens", func() bool {
+		path = p.OfferAll(cart).Header.Get("Location")
+		return path != ""
+	})
+	return path
+}
+
 // SellAll opens and completes a checkout for the cart at path, retrying until it succeeds. It returns the checkout's
 // path.
 func (p *Process) SellAll(path string) (checkout string) {
