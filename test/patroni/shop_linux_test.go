@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"cartd/api"
+	"cartd/internal/base/retry"
 	"cartd/test/internal/harness"
 )
 
@@ -169,12 +170,7 @@ func (s *shop) try(method, path, body string, headers ...string) (r harness.Resp
 
 // sleep waits for about one pause, and reports whether ctx is still active.
 func sleep(ctx context.Context) bool {
-	select {
-	case <-time.After(pause/2 + mathrand.N(pause)):
-		return true
-	case <-ctx.Done():
-		return false
-	}
+	return retry.Sleep(ctx, pause/2+mathrand.N(pause))
 }
 
 // awaitSales waits until checkouts that are opened from now on have been sold, which takes every step of a purchase.

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"cartd/internal/base/retry"
 	"cartd/test/internal/harness"
 )
 
@@ -114,7 +115,7 @@ func (v *soakVisit) watch() (stop func()) {
 
 // click waits for the think time, and then sends a request with the cart's last seen context.
 func (v *soakVisit) click(method, path, body string) harness.Response {
-	v.pause(time.Second + rand.N(soakThinkTime))
+	retry.Sleep(v.ctx, time.Second+rand.N(soakThinkTime))
 	a := v.request(method, path, body, append(v.cart.As, "Cart-Context", v.seen)...)
 	if seen := a.Header.Get("Cart-Context"); seen != "" {
 		v.seen = seen
@@ -135,7 +136,7 @@ func (v *soakVisit) request(method, path, body string, headers ...string) harnes
 			v.err = fmt.Errorf("%s %s timed out; last failure: %s", method, path, lastFailure)
 		case err != nil, a.Header.Get("Retry-After") != "":
 			lastFailure = fmt.Appendf(nil, "%v %s", err, a.Body)
-			v.pause(time.Second)
+			retry.Sleep(v.ctx, time.Second)
 		case a.Status >= http.StatusMultipleChoices:
 			v.err = fmt.Errorf("%s %s: %s", method, path, a.Body)
 		default:
@@ -156,11 +157,4 @@ func (v *soakVisit) newRequest(ctx context.Context, method, path, body string, h
 		}
 	}
 	return r
-}
-
-func (v *soakVisit) pause(d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-v.ctx.Done():
-	}
 }

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"cartd/api"
+	"cartd/internal/base/retry"
 	"cartd/internal/testutil/pgtest"
 	"cartd/test/internal/harness"
 )
@@ -42,11 +43,7 @@ func follow(t testing.TB, node func() *harness.ClusterNode, path string) *eventS
 	var running sync.WaitGroup
 	running.Go(func() {
 		for ctx.Err() == nil {
-			delay := e.connect(ctx, node().API+path+"/events")
-			select {
-			case <-time.After(delay):
-			case <-ctx.Done():
-			}
+			retry.Sleep(ctx, e.connect(ctx, node().API+path+"/events"))
 		}
 	})
 	t.Cleanup(func() {
