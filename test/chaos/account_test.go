@@ -18,81 +18,83 @@ func (p period) overlaps(began, ended time.Time) bool {
 }
 
 // account is what shoppers got, attempt by attempt.
-type account struct {
+type attemptLog struct {
 	mu       sync.Mutex
 	attempts []checker.Attempt
 }
 
-func (a *account) observe(z checker.Attempt) {
+func (a *attemptLog) observe(attempt checker.Attempt) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.attempts = append(a.attempts, z)
+	a.attempts = append(a.attempts, attempt)
 }
 
 // since returns the attempts that began at a time or later.
-func (a *account) since(from time.Time) []checker.Attempt {
+func (a *attemptLog) since(from time.Time) []checker.Attempt {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	var late []checker.Attempt
-	for _, z := range a.attempts {
-		if !z.Began.Before(from) {
-			late = append(late, z)
+	var recent []checker.Attempt
+	for _, attempt := range a.attempts {
+		if !attempt.Began.Before(from) {
+			recent = append(recent, attempt)
 		}
 	}
-	return late
+	return recent
 }
 
 // share is how many of all attempts were answered as they should be.
-type share struct {
-	good, all int
-	failures  map[string]int // the others, by what they got
+type successRate struct {
+	succeeded, total int
+	failures         map[string]int // the others, by what they got
 }
 
 // availability returns the share of attempts that succeeded, of those that no period of their node overlaps, and whose
 // failure is not forgiven.
-func availability(attempts []checker.Attempt, away [][]period, forgives func(checker.Attempt) bool) share {
-	s := share{failures: make(map[string]int)}
-	for _, z := range attempts {
-		ended := z.Began.Add(z.Took)
-		if slices.ContainsFunc(away[z.Node], func(p period) bool { return p.overlaps(z.Began, ended) }) {
+func availability(attempts []checker.Attempt, excused [][]period, isExpected func(checker.Attempt) bool) successRate {
+	s := successRate{failures: make(map[string]int)}
+	for _, a := range attempts {
+		ended := a.Began.Add(a.Took)
+		if slices.ContainsFunc(excused[a.Node], func(p period) bool { return p.overlaps(a.Began, ended) }) {
 			continue
 		}
-		if z.Outcome != checker.OK && forgives(z) {
+		if a.Outcome != checker.OK && isExpected(a) {
 			continue
 		}
-		s.all++
-		if z.Outcome == checker.OK {
-			s.good++
+		s.total++
+		if a.Outcome == checker.OK {
+			s.succeeded++
 		} else {
-			s.failures[fmt.Sprintf("%s at node %d: %s", z.Kind, z.Node+1, z.Problem)]++
+			s.failures[fmt.Sprintf("%s at node %d: %s", a.Kind, a.Node+1, a.Problem)]++
 		}
 	}
 	return s
 }
 
 // atLeast reports whether at least so many of 100,000 succeeded. Without attempts nothing is known, and it is not so.
-func (s share) atLeast(of100000 int) bool { return s.all > 0 && s.good*100_000 >= of100000*s.all }
+func (s successRate) atLeast(of100000 int) bool {
+	return s.total > 0 && s.succeeded*100_000 >= of100000*s.total
+}
 
 // most is 99.9 %, in parts of 100,000.
-const most = 99_900
+const threeNines = 99_900
 
-func (s share) String() string {
-	if s.all == 0 {
+func (s successRate) String() string {
+	if s.total == 0 {
 		return "none asked"
 	}
-	return percent(s.good*100_000/s.all) + " %"
+	return percent(s.succeeded*100_000/s.total) + " %"
 }
 
 // percent writes parts of 100,000 as percents.
 func percent(of100000 int) string { return fmt.Sprintf("%d.%03d", of100000/1000, of100000%1000) }
 
-func isWrite(z checker.Attempt) bool { return z.Kind != "read" }
+func isWrite(a checker.Attempt) bool { return a.Kind != "read" }
 
 // longestGap returns the longest time between two times, in which no write was acknowledged.
 func longestGap(attempts []checker.Attempt, from, to time.Time) time.Duration {
 	acknowledged := []time.Time{from, to}
-	for _, z := range attempts {
-		if at := z.Began.Add(z.Took); isWrite(z) && z.Outcome == checker.OK && at.After(from) && at.Before(to) {
+	for _, a := range attempts {
+		if at := a.Began.Add(a.Took); isWrite(a) && a.Outcome == checker.OK && at.After(from) && at.Before(to) {
 			acknowledged = append(acknowledged, at)
 		}
 	}
@@ -107,29 +109,29 @@ func longestGap(attempts []checker.Attempt, from, to time.Time) time.Duration {
 // takeOver returns the longest time, over all carts, until the first write to a cart was acknowledged after a kill:
 // since the kill where a write was on its way then, otherwise since the first one that was sent. A cart whose
 // writes were not acknowledged counts until the end.
-func takeOver(attempts []checker.Attempt, killed, end time.Time) time.Duration {
-	wanted, acknowledged := make(map[int]time.Time), make(map[int]time.Time)
-	for _, z := range attempts {
-		ended := z.Began.Add(z.Took)
-		if !isWrite(z) || ended.Before(killed) {
+func longestTakeover(attempts []checker.Attempt, killed, end time.Time) time.Duration {
+	firstWrite, acknowledged := make(map[int]time.Time), make(map[int]time.Time)
+	for _, a := range attempts {
+		ended := a.Began.Add(a.Took)
+		if !isWrite(a) || ended.Before(killed) {
 			continue
 		}
-		since := z.Began
+		since := a.Began
 		if since.Before(killed) {
 			since = killed
 		}
-		if first, ok := wanted[z.Cart]; !ok || since.Before(first) {
-			wanted[z.Cart] = since
+		if first, ok := firstWrite[a.Cart]; !ok || since.Before(first) {
+			firstWrite[a.Cart] = since
 		}
-		if z.Outcome != checker.OK {
+		if a.Outcome != checker.OK {
 			continue
 		}
-		if first, ok := acknowledged[z.Cart]; !ok || ended.Before(first) {
-			acknowledged[z.Cart] = ended
+		if first, ok := acknowledged[a.Cart]; !ok || ended.Before(first) {
+			acknowledged[a.Cart] = ended
 		}
 	}
 	longest := time.Duration(0)
-	for cart, since := range wanted {
+	for cart, since := range firstWrite {
 		until, ok := acknowledged[cart]
 		if !ok {
 			until = end

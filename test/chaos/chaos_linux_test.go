@@ -30,9 +30,9 @@ var (
 
 const (
 	// converge is the time until all nodes have to be equal, after the fault was undone.
-	converge = 5 * time.Second
+	maxConvergence = 5 * time.Second
 	// takesOver is the time until somebody has to take the writes of a node that died.
-	takesOver = time.Second
+	maxTakeover = time.Second
 	// flushWindow is how long a write may be in the memory of nodes alone.
 	flushWindow = 5 * time.Second
 	// crossWindow is how long a write may be in one region alone, while there is a way to the others.
@@ -42,13 +42,13 @@ const (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // prepared is what all clusters of a run share.
-type prepared struct {
+type fixture struct {
 	ctx   context.Context // done when the run is interrupted
 	dir   string
 	cartd string // the binary
 	// clocked returns one whose clock on the wall can be set, or why there is none. It is built when it is asked for.
-	clocked func() (string, error)
-	data    string // the files of an empty database
+	clockedBinary func() (string, error)
+	emptyDatabase string // the files of an empty database
 }
 
 // TestChaos has each nemesis at work in a cluster of its own.
@@ -56,7 +56,7 @@ func TestChaos(t *testing.T) {
 	if *chaosNemesis == "" {
 		t.Skip("nemeses are asked for: make chaos")
 	}
-	chosen, err := selected(*chaosNemesis)
+	chosen, err := selectNemeses(*chaosNemesis)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -64,7 +64,7 @@ func TestChaos(t *testing.T) {
 	if seed == 0 {
 		seed = rand.Uint64()
 	}
-	p := prepare(t)
+	p := newFixture(t)
 	t.Logf("SEED=%d", seed)
 	var rows []row
 	for _, n := range chosen {
@@ -72,17 +72,17 @@ func TestChaos(t *testing.T) {
 			t.Fatal("interrupted")
 		}
 		t.Run(n.name, func(t *testing.T) {
-			if _, err := exec.LookPath(n.needs); n.needs != "" && err != nil {
-				t.Fatalf("%s is not installed; make test-deps installs it", n.needs)
+			if _, err := exec.LookPath(n.requiredTool); n.requiredTool != "" && err != nil {
+				t.Fatalf("%s is not installed; make test-deps installs it", n.requiredTool)
 			}
-			rows = append(rows, try(newCluster(t, p, n, seed, *chaosDuration), n))
+			rows = append(rows, runNemesis(newCluster(t, p, n, seed, *chaosDuration), n))
 		})
 	}
-	fmt.Printf("\n%d carts, %d nodes a region, %d clients, faults of %v, SEED=%d\n\n%s\n", carts, size, clients, *chaosDuration, seed, table(rows))
+	fmt.Printf("\n%d carts, %d nodes a region, %d clients, faults of %v, SEED=%d\n\n%s\n", carts, regionSize, clients, *chaosDuration, seed, table(rows))
 }
 
 // prepare sets up the files that all clusters share. The run was requested explicitly, so a missing tool fails it.
-func prepare(t *testing.T) *prepared {
+func newFixture(t *testing.T) *fixture {
 	t.Helper()
 	if !testutil.Long() {
 		t.Fatal("chaos tests need -tags release; use make chaos")
@@ -100,8 +100,8 @@ func prepare(t *testing.T) *prepared {
 	}
 	ctx, stop := signal.NotifyContext(t.Context(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // the second signal ends the process
-	dir := workFolder(os.Getpid())
-	p := &prepared{ctx: ctx, dir: dir, cartd: filepath.Join(dir, "cartd"), data: filepath.Join(dir, "database")}
+	dir := workDir(os.Getpid())
+	p := &fixture{ctx: ctx, dir: dir, cartd: filepath.Join(dir, "cartd"), emptyDatabase: filepath.Join(dir, "database")}
 	t.Cleanup(func() {
 		if err := removeRun(os.Getpid()); err != nil {
 			t.Error(err)
@@ -110,8 +110,8 @@ func prepare(t *testing.T) *prepared {
 	if err := os.Mkdir(dir, 0o755); err != nil { // the database's user goes through it
 		t.Fatal(err)
 	}
-	var both sync.WaitGroup
-	var built, made error
+	var wg sync.WaitGroup
+	var buildErr, initErr error
 	sources := *chaosCartd
 	if info, err := os.Stat(sources); sources == "" {
 		sources = testutil.Path()
@@ -120,27 +120,27 @@ func prepare(t *testing.T) *prepared {
 	} else if !info.IsDir() {
 		p.cartd, sources = sources, ""
 	}
-	both.Go(func() {
+	wg.Go(func() {
 		if sources != "" {
-			built = build(ctx, sources, p.cartd)
+			buildErr = build(ctx, sources, p.cartd)
 		}
 	})
-	p.clocked = sync.OnceValues(func() (string, error) { return buildClocked(ctx, sources, dir) })
+	p.clockedBinary = sync.OnceValues(func() (string, error) { return buildClocked(ctx, sources, dir) })
 	// With segments of 1 MiB the log needs a new file soon, and so finds out that the disk is full.
-	both.Go(func() { made = pgtest.Init(p.data, "--wal-segsize=1") })
-	both.Wait()
-	if err := errors.Join(built, made); err != nil {
+	wg.Go(func() { initErr = pgtest.Init(p.emptyDatabase, "--wal-segsize=1") })
+	wg.Wait()
+	if err := errors.Join(buildErr, initErr); err != nil {
 		t.Fatal(err)
 	}
 	return p
 }
 
 // try has a nemesis at work in a cluster, and checks what came of it.
-func try(c *cluster, n nemesis) row {
+func runNemesis(c *cluster, n nemesis) row {
 	t := c.t
 	t.Helper()
 	var durability func(cart int) string
-	if n.loses > 0 {
+	if n.lossWindow > 0 {
 		durability = func(cart int) string {
 			if cart%4 == 0 {
 				return ""
@@ -148,86 +148,86 @@ func try(c *cluster, n nemesis) row {
 			return "database"
 		}
 	}
-	c.start(durability)
+	c.startShoppers(durability)
 	began := time.Now()
-	c.pass(warmUp + n.loses) // so that there are writes that may not be lost
+	c.sleep(warmUp + n.lossWindow) // so that there are writes that may not be lost
 
 	before := make(map[*exec.Cmd]int) // a process that is started counts from 0
-	for _, n := range c.atWork() {
+	for _, n := range c.startedNodes() {
 		before[n.cmd] = n.statesSent()
 	}
-	c.broken = time.Now()
+	c.faultStart = time.Now()
 	n.fault(c)
-	undone := time.Now()
-	if n.loses > 0 {
+	faultEnd := time.Now()
+	if n.lossWindow > 0 {
 		// Who was shown what is lost now would ask for it for 5 s, before going on without. Nobody waits for answers.
 		for _, n := range c.nodes {
-			n.leave()
+			n.excuse()
 		}
-		c.cutOff()
+		c.cancelRequests()
 	}
 	c.shoppers.Stop()
-	worked := time.Since(began)
-	ctx, cancel := context.WithTimeout(c.ctx, patience)
+	elapsed := time.Since(began)
+	ctx, cancel := context.WithTimeout(c.ctx, waitTimeout)
 	defer cancel()
 	audit := time.Now()
 	verdict := c.shoppers.Audit(ctx)
 
-	attempts := c.account.since(c.broken)
-	z := row{
+	attempts := c.attempts.since(c.faultStart)
+	result := row{
 		nemesis:      n.name,
 		totals:       c.shoppers.Totals(),
 		verdict:      verdict,
-		availability: availability(attempts, c.away(), c.forgives),
-		gap:          longestGap(attempts, c.broken, undone),
-		convergence:  audit.Sub(undone) + verdict.Converged,
+		availability: availability(attempts, c.excusedPeriods(), c.isExpectedFailure),
+		gap:          longestGap(attempts, c.faultStart, faultEnd),
+		convergence:  audit.Sub(faultEnd) + verdict.Converged,
 	}
 	for _, n := range c.nodes {
-		z.statesSent += n.statesSent() - before[n.cmd]
+		result.statesSent += n.statesSent() - before[n.cmd]
 	}
 	if n.kills {
-		z.takeOver = takeOver(c.account.since(began), c.broken, undone)
+		result.takeover = longestTakeover(c.attempts.since(began), c.faultStart, faultEnd)
 	}
 	for _, r := range c.regions {
 		if r.server == nil || verdict.Lost > 0 {
 			continue
 		}
 		c.await("the database has all carts", func() bool {
-			r.revive() // it may have taken until now to find that it cannot recover
-			return r.stored() >= len(c.shoppers.Carts())
+			r.restartIfExited() // it may have taken until now to find that it cannot recover
+			return r.storedCarts() >= len(c.shoppers.Carts())
 		})
 	}
-	t.Logf("%.0f requests/s; %v", float64(z.totals.Attempts)/worked.Seconds(), z.totals)
-	judge(t, n, z)
-	return z
+	t.Logf("%.0f requests/s; %v", float64(result.totals.Attempts)/elapsed.Seconds(), result.totals)
+	checkGuarantees(t, n, result)
+	return result
 }
 
 // judge checks what the documentation promises.
-func judge(t *testing.T, n nemesis, z row) {
+func checkGuarantees(t *testing.T, n nemesis, result row) {
 	t.Helper()
-	if v := z.verdict; !v.OK() {
+	if v := result.verdict; !v.OK() {
 		t.Errorf("%d lost, %d resurfaced, %d doubled, %d sessions, %d wrong, %d unequal",
 			v.Lost, v.Resurfaced, v.Doubled, v.Sessions, v.Wrong, v.Unequal)
 	}
-	for _, finding := range z.verdict.Findings {
+	for _, finding := range result.verdict.Findings {
 		t.Log(finding)
 	}
-	if z.convergence > converge && !n.standby { // of so many carts it is the audit that takes the time
-		t.Errorf("all nodes are equal %v after the fault was undone, not within %v; before: %s", z.convergence, converge, z.verdict.Last)
+	if result.convergence > maxConvergence && !n.standby { // of so many carts it is the audit that takes the time
+		t.Errorf("all nodes are equal %v after the fault was undone, not within %v; before: %s", result.convergence, maxConvergence, result.verdict.Last)
 	}
-	if len(z.availability.failures) > 0 {
+	if len(result.availability.failures) > 0 {
 		t.Logf("%d of %d attempts at nodes that have to answer were not answered as they should be: %v",
-			z.availability.all-z.availability.good, z.availability.all, z.availability.failures)
+			result.availability.total-result.availability.succeeded, result.availability.total, result.availability.failures)
 	}
-	if n.available > 0 && !z.availability.atLeast(n.available) {
-		t.Errorf("availability is %v, not %s %%", z.availability, percent(n.available))
+	if n.minAvailability > 0 && !result.availability.atLeast(n.minAvailability) {
+		t.Errorf("availability is %v, not %s %%", result.availability, percent(n.minAvailability))
 	}
 	// The one that is back gets a cart from each of the others at most, and as much is left for what these owe each other.
-	if most := 2 * (size - 1) * carts; n.kills && z.statesSent > most {
-		t.Errorf("nodes sent %d carts to repair others, more than %d: there are %d", z.statesSent, most, carts)
+	if limit := 2 * (regionSize - 1) * carts; n.kills && result.statesSent > limit {
+		t.Errorf("nodes sent %d carts to repair others, more than %d: there are %d", result.statesSent, limit, carts)
 	}
-	if n.kills && (z.gap > takesOver || z.takeOver > takesOver) {
-		t.Errorf("for %v nothing was acknowledged, and for %v nothing of a cart that somebody wrote, not at most %v", z.gap, z.takeOver, takesOver)
+	if n.kills && (result.gap > maxTakeover || result.takeover > maxTakeover) {
+		t.Errorf("for %v nothing was acknowledged, and for %v nothing of a cart that somebody wrote, not at most %v", result.gap, result.takeover, maxTakeover)
 	}
 }
 
@@ -239,14 +239,14 @@ func build(ctx context.Context, sources, binary string) error {
 	return nil
 }
 
-func TestSelected(t *testing.T) {
+func TestSelectNemeses(t *testing.T) {
 	for list, want := range map[string]int{"all": len(nemeses), "kill": 1, "kill, loss": 2} {
-		if got, err := selected(list); err != nil || len(got) != want || want < 3 && got[0].name != "kill" {
+		if got, err := selectNemeses(list); err != nil || len(got) != want || want < 3 && got[0].name != "kill" {
 			t.Errorf("%q: %d, %v", list, len(got), err)
 		}
 	}
 	for _, list := range []string{"", "kil", "kill,", "kill,all"} {
-		if _, err := selected(list); err == nil {
+		if _, err := selectNemeses(list); err == nil {
 			t.Errorf("%q names nemeses", list)
 		}
 	}

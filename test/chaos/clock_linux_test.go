@@ -21,9 +21,9 @@ func buildClocked(ctx context.Context, sources, dir string) (binary string, err 
 }
 
 // useClocks makes the cluster run a program whose clock can be set. It skips the test if a prebuilt program is being tested.
-func (c *cluster) useClocks(p *prepared) {
+func (c *cluster) useClocks(p *fixture) {
 	c.t.Helper()
-	cartd, err := p.clocked()
+	cartd, err := p.clockedBinary()
 	if errors.Is(err, errNoSources) {
 		c.t.Skip(err)
 	} else if err != nil {
@@ -33,63 +33,63 @@ func (c *cluster) useClocks(p *prepared) {
 }
 
 // clock returns the file that says how far the clock of the node is ahead. It is made with the node.
-func (n *node) clock() string { return filepath.Join(n.region.cluster.dir, n.name+".clock") }
+func (n *node) clockFile() string { return filepath.Join(n.region.cluster.dir, n.name+".clock") }
 
 // setClock has the clock of the node be so far ahead, in whole seconds, from now on.
 func (n *node) setClock(ahead time.Duration) {
 	n.t.Helper()
-	if err := wallclock.Set(n.clock(), ahead); err != nil {
+	if err := wallclock.Set(n.clockFile(), ahead); err != nil {
 		n.t.Fatal(err)
 	}
 }
 
 // isAhead checks that the clock of the node is that far ahead: that there is a fault.
-func (n *node) isAhead(want time.Duration) {
+func (n *node) checkClockOffset(want time.Duration) {
 	n.t.Helper()
-	if is := time.Until(n.status().Time); (is - want).Abs() > patience {
-		n.t.Errorf("the clock of %s is %v ahead, not %v: there is no fault", n.name, is, want)
+	if got := time.Until(n.status().Time); (got - want).Abs() > waitTimeout {
+		n.t.Errorf("the clock of %s is %v ahead, not %v: there is no fault", n.name, got, want)
 	}
 }
 
 // fiveWeeks and some days are how long a cart is kept that nobody writes to.
-const fiveWeeks = 40 * 24 * time.Hour
+const pastExpiry = 40 * 24 * time.Hour
 
 // clockAhead: a node is started with a clock that is weeks ahead, which is set right after half of the time. Then it leaps
 // an hour ahead, again and again.
 func clockAhead(c *cluster) {
 	v := c.victim()
-	v.leave()
+	v.excuse()
 	v.terminate()
-	before := v.region.stored()
-	v.setClock(fiveWeeks)
+	before := v.region.storedCarts()
+	v.setClock(pastExpiry)
 	v.start()
-	c.pass(c.duration / 2)
-	v.isAhead(fiveWeeks)
-	if after := v.region.stored(); after < before || before == 0 {
+	c.sleep(c.duration / 2)
+	v.checkClockOffset(pastExpiry)
+	if after := v.region.storedCarts(); after < before || before == 0 {
 		c.t.Errorf("the database had %d carts, and has %d", before, after)
 	}
 	v.setClock(0)
-	v.back()
-	for time.Since(c.broken) < c.duration {
-		v.leave()
+	v.awaitRecovery()
+	for time.Since(c.faultStart) < c.duration {
+		v.excuse()
 		v.setClock(time.Hour)
-		c.pass(200 * time.Millisecond)
+		c.sleep(200 * time.Millisecond)
 		v.setClock(0)
-		v.back()
-		c.pass(time.Second)
+		v.awaitRecovery()
+		c.sleep(time.Second)
 	}
 }
 
 // clockBack: the clocks of all nodes are an hour ahead, and are set right at the same time.
 func clockBack(c *cluster) {
 	for _, n := range c.nodes {
-		n.isAhead(time.Hour)
+		n.checkClockOffset(time.Hour)
 	}
 	for _, n := range c.nodes {
 		n.setClock(0)
 	}
-	c.rest()
+	c.sleepUntilFaultEnd()
 	for _, n := range c.nodes {
-		n.isAhead(0)
+		n.checkClockOffset(0)
 	}
 }

@@ -17,16 +17,16 @@ import (
 )
 
 const (
-	size  = 3 // nodes of a region at work, unless a nemesis wants more
-	carts = 60
+	regionSize = 3 // nodes of a region at work, unless a nemesis wants more
+	carts      = 60
 	// So many clients rest for so long between two operations, on average, that some are left while others wait for
 	// a node that hangs: until it is not ready any more, or for long.
-	clients = 60
-	pause   = 100 * time.Millisecond
-	long    = 3 * time.Second
-	warmUp  = 2 * time.Second // of work before something goes wrong
+	clients        = 60
+	thinkTime      = 100 * time.Millisecond
+	requestTimeout = 3 * time.Second
+	warmUp         = 2 * time.Second // of work before something goes wrong
 
-	patience = 30 * time.Second // bounds every wait for a host, and the audit
+	waitTimeout = 30 * time.Second // bounds every wait for a host, and the audit
 )
 
 // cluster is one region or several, and the shoppers.
@@ -45,20 +45,20 @@ type cluster struct {
 	regions []*region
 	nodes   []*node // of all regions
 
-	account  account
-	shoppers *checker.Run
-	cutOff   context.CancelFunc // has shoppers give up what they are at
-	broken   time.Time          // when the fault began
-	wrecked  *region            // which lost what nobody else had; or nil
+	attempts       attemptLog
+	shoppers       *checker.Run
+	cancelRequests context.CancelFunc // has shoppers give up what they are at
+	faultStart     time.Time          // when the fault began
+	killedRegion   *region            // which lost what nobody else had; or nil
 }
 
 // newCluster starts a cluster, whose nodes are ready then. It is gone after the test; where that fails, what tells of
 // it is kept.
-func newCluster(t *testing.T, p *prepared, n nemesis, seed uint64, duration time.Duration) *cluster {
+func newCluster(t *testing.T, p *fixture, n nemesis, seed uint64, duration time.Duration) *cluster {
 	t.Helper()
 	c := &cluster{
 		t: t, ctx: p.ctx, dir: filepath.Join(p.dir, n.name), cartd: p.cartd, key: filepath.Join(p.dir, n.name, "key"),
-		nemesis: n, size: cmp.Or(n.nodes, size), seed: seed, random: rand.New(rand.NewPCG(seed, 0)), duration: duration,
+		nemesis: n, size: cmp.Or(n.nodes, regionSize), seed: seed, random: rand.New(rand.NewPCG(seed, 0)), duration: duration,
 	}
 	if n.clocks {
 		c.useClocks(p)
@@ -82,7 +82,7 @@ func newCluster(t *testing.T, p *prepared, n nemesis, seed uint64, duration time
 	}
 	t.Cleanup(func() {
 		if t.Failed() && c.ctx.Err() == nil {
-			c.report(n.name)
+			c.saveDiagnostics(n.name)
 		}
 		for _, n := range c.nodes {
 			n.kill()
@@ -96,7 +96,7 @@ func newCluster(t *testing.T, p *prepared, n nemesis, seed uint64, duration time
 			n.start()
 		}
 	}
-	for _, n := range c.atWork() {
+	for _, n := range c.startedNodes() {
 		n.awaitReady()
 		c.await(n.name+" is linked with the others", func() bool { return n.status().isInSync(c) })
 	}
@@ -104,7 +104,7 @@ func newCluster(t *testing.T, p *prepared, n nemesis, seed uint64, duration time
 }
 
 // atWork returns the nodes that were started.
-func (c *cluster) atWork() []*node {
+func (c *cluster) startedNodes() []*node {
 	return slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return n.cmd == nil })
 }
 
@@ -112,14 +112,14 @@ func (c *cluster) atWork() []*node {
 func (c *cluster) victim() *node { return c.nodes[c.random.IntN(len(c.nodes))] }
 
 // victims returns one of the regions.
-func (c *cluster) victims() *region { return c.regions[c.random.IntN(len(c.regions))] }
+func (c *cluster) victimRegion() *region { return c.regions[c.random.IntN(len(c.regions))] }
 
 // start sends the shoppers to work.
-func (c *cluster) start(durability func(cart int) string) {
+func (c *cluster) startShoppers(durability func(cart int) string) {
 	c.t.Helper()
 	o := checker.Options{
-		TLS: credentials().clients(), Carts: carts, Clients: clients, Rest: pause, Seed: c.seed, FollowReady: true, Timeout: long,
-		Durability: durability, Observe: c.account.observe,
+		TLS: testCertificate().clientConfig(), Carts: carts, Clients: clients, Rest: thinkTime, Seed: c.seed, FollowReady: true, Timeout: requestTimeout,
+		Durability: durability, Observe: c.attempts.observe,
 		// A cart is replaced as late as can be: a region that is cut off knows nothing of the new one.
 		CartWrites: 1000,
 	}
@@ -131,25 +131,25 @@ func (c *cluster) start(durability func(cart int) string) {
 	}
 	ctx, cancel := context.WithCancel(c.ctx)
 	c.t.Cleanup(cancel)
-	c.cutOff = cancel
+	c.cancelRequests = cancel
 	var err error
 	if c.shoppers, err = checker.Start(ctx, o); err != nil {
 		c.t.Fatal(err)
 	}
 	c.t.Cleanup(func() {
-		c.cutOff() // where the test failed, nobody may be there to answer them
+		c.cancelRequests() // where the test failed, nobody may be there to answer them
 		c.shoppers.Stop()
 	})
 }
 
 // rest lets the time go by that is left of the fault.
-func (c *cluster) rest() {
+func (c *cluster) sleepUntilFaultEnd() {
 	c.t.Helper()
-	c.pass(time.Until(c.broken.Add(c.duration)))
+	c.sleep(time.Until(c.faultStart.Add(c.duration)))
 }
 
 // pass lets time go by.
-func (c *cluster) pass(d time.Duration) {
+func (c *cluster) sleep(d time.Duration) {
 	c.t.Helper()
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -161,9 +161,9 @@ func (c *cluster) pass(d time.Duration) {
 }
 
 // await waits until something is so.
-func (c *cluster) await(what string, so func() bool) {
+func (c *cluster) await(what string, condition func() bool) {
 	c.t.Helper()
-	for deadline := time.Now().Add(patience); !so(); c.pass(20 * time.Millisecond) {
+	for deadline := time.Now().Add(waitTimeout); !condition(); c.sleep(20 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			c.t.Fatalf("waited in vain until %s", what)
 		}
@@ -171,22 +171,22 @@ func (c *cluster) await(what string, so func() bool) {
 }
 
 // away returns when nodes were not such that have to answer.
-func (c *cluster) away() (all [][]period) {
+func (c *cluster) excusedPeriods() (all [][]period) {
 	for _, n := range c.nodes {
 		n.mu.Lock()
-		all = append(all, append([]period(nil), n.away...))
+		all = append(all, append([]period(nil), n.excused...))
 		n.mu.Unlock()
 	}
 	return all
 }
 
 // forgives reports whether an attempt failed as it had to: who has seen what nobody has any more is told to come back.
-func (c *cluster) forgives(z checker.Attempt) bool {
-	return c.wrecked != nil && z.Region == c.wrecked.name && z.Problem == "context-unavailable"
+func (c *cluster) isExpectedFailure(a checker.Attempt) bool {
+	return c.killedRegion != nil && a.Region == c.killedRegion.name && a.Problem == "context-unavailable"
 }
 
 // report keeps what tells of a failure, and says where.
-func (c *cluster) report(name string) {
+func (c *cluster) saveDiagnostics(name string) {
 	dir, err := os.MkdirTemp("", namespacePrefix+"failed-"+name+"-")
 	if err != nil {
 		c.t.Error(err)
@@ -197,7 +197,7 @@ func (c *cluster) report(name string) {
 		if err != nil {
 			body = []byte(err.Error())
 		}
-		c.keep(filepath.Join(dir, n.name+".debug.json"), body)
+		c.writeFile(filepath.Join(dir, n.name+".debug.json"), body)
 	}
 	logs, _ := filepath.Glob(filepath.Join(c.dir, "*.log")) // the pattern is well-formed
 	for _, path := range logs {
@@ -205,20 +205,20 @@ func (c *cluster) report(name string) {
 		if err != nil {
 			c.t.Error(err)
 		}
-		c.keep(filepath.Join(dir, filepath.Base(path)), content)
+		c.writeFile(filepath.Join(dir, filepath.Base(path)), content)
 	}
 	if c.shoppers != nil {
 		c.shoppers.Stop()
-		var ledger strings.Builder
-		if err := c.shoppers.WriteLedger(&ledger); err != nil {
+		var history strings.Builder
+		if err := c.shoppers.WriteLedger(&history); err != nil {
 			c.t.Error(err)
 		}
-		c.keep(filepath.Join(dir, "ledger.ndjson"), []byte(ledger.String()))
+		c.writeFile(filepath.Join(dir, "ledger.ndjson"), []byte(history.String()))
 	}
 	c.t.Logf("the logs, the ledger and what the nodes say are in %s", dir)
 }
 
-func (c *cluster) keep(path string, content []byte) {
+func (c *cluster) writeFile(path string, content []byte) {
 	if err := os.WriteFile(path, content, 0o600); err != nil {
 		c.t.Error(err)
 	}

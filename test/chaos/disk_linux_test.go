@@ -54,10 +54,10 @@ func (r *region) fill() (free func()) {
 func (r *region) disk() string { return filepath.Join(r.cluster.dir, "disk") }
 
 // inject tampers with every fsync of the database, as --inject of strace has it, until stop is called.
-func (r *region) inject(what string) (stop func()) {
+func (r *region) injectFsyncFault(fault string) (stop func()) {
 	r.t.Helper()
 	pids := r.server.Pause(r.t) // no process comes that is not seen here
-	stop = r.cluster.tamper(pids, "fsync,fdatasync", what)
+	stop = r.cluster.injectSyscallFault(pids, "fsync,fdatasync", fault)
 	r.server.Resume(r.t)
 	return stop
 }
@@ -65,16 +65,16 @@ func (r *region) inject(what string) (stop func()) {
 func (c *cluster) straceLog() string { return filepath.Join(c.dir, "strace.log") }
 
 // tamper tampers with system calls of processes, as --inject of strace has it, until stop is called.
-func (c *cluster) tamper(pids []int, calls, what string) (stop func()) {
+func (c *cluster) injectSyscallFault(pids []int, calls, fault string) (stop func()) {
 	c.t.Helper()
-	args := []string{"-f", "-q", "-o", c.straceLog(), "-e", "trace=" + calls, "-e", "inject=" + calls + ":" + what}
+	args := []string{"-f", "-q", "-o", c.straceLog(), "-e", "trace=" + calls, "-e", "inject=" + calls + ":" + fault}
 	for _, pid := range pids {
 		args = append(args, "-p", strconv.Itoa(pid))
 	}
 	strace := exec.Command("strace", args...)
 	strace.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	var said bytes.Buffer
-	strace.Stderr = &said
+	var stderr bytes.Buffer
+	strace.Stderr = &stderr
 	if err := strace.Start(); err != nil {
 		c.t.Fatal(err)
 	}
@@ -91,7 +91,7 @@ func (c *cluster) tamper(pids []int, calls, what string) (stop func()) {
 	c.await("strace is attached", func() bool {
 		select {
 		case <-done:
-			c.t.Fatalf("strace: %s", said.String())
+			c.t.Fatalf("strace: %s", stderr.String())
 		default:
 		}
 		return !hasUntraced(pids)

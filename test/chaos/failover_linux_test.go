@@ -10,8 +10,8 @@ import (
 
 // With so many carts and the least memory that a node takes, most carts are not in it.
 const (
-	manyCarts   = 2500
-	leastMemory = "1MiB"
+	manyCarts = 2500
+	minMemory = "1MiB"
 )
 
 // standby is a second server of a region's database, on a host of its own.
@@ -21,7 +21,7 @@ type standby struct {
 }
 
 func (r *region) addStandby(net *network) {
-	h := net.plug(r.host.name + "-standby")
+	h := net.addHost(r.host.name + "-standby")
 	dir := filepath.Join(r.cluster.dir, h.name)
 	o := pgtest.Options{Dir: dir, Log: dir + ".log", Namespace: h.namespace, Address: h.address.String()}
 	r.standby = &standby{h, r.server.StandbyWith(r.t, o)}
@@ -32,11 +32,11 @@ func (r *region) addStandby(net *network) {
 func failOver(c *cluster) {
 	r := c.regions[0]
 	r.standby.host.drop(r.host)
-	c.pass(c.duration * 2 / 3)
+	c.sleep(c.duration * 2 / 3)
 	for _, n := range c.nodes {
-		z := n.status().Carts
-		c.t.Logf("%s has %d of %d carts in memory", n.name, z.Resident, manyCarts)
-		if z.Resident > manyCarts/2 {
+		stats := n.status().Carts
+		c.t.Logf("%s has %d of %d carts in memory", n.name, stats.Resident, manyCarts)
+		if stats.Resident > manyCarts/2 {
 			c.t.Error("most carts are in memory: there was no fault")
 		}
 	}
@@ -48,17 +48,17 @@ func failOver(c *cluster) {
 func failOverAfterRestarts(c *cluster) {
 	r := c.regions[0]
 	r.standby.host.drop(r.host)
-	c.pass(c.duration / 3)
+	c.sleep(c.duration / 3)
 	r.replaceNodes()
 	r.promote()
-	c.pass(c.duration / 3)
+	c.sleep(c.duration / 3)
 }
 
 // promote kills the database, and has the standby take its place.
 func (r *region) promote() {
 	r.t.Helper()
 	r.server.Kill(r.t)
-	r.t.Logf("the standby is %v behind", time.Since(r.cluster.broken).Round(time.Second))
+	r.t.Logf("the standby is %v behind", time.Since(r.cluster.faultStart).Round(time.Second))
 	r.standby.server.Promote(r.t)
 	r.server = r.standby.server
 	if r.standby.host.heal() == 0 {

@@ -24,60 +24,60 @@ type nemesis struct {
 	fault func(c *cluster)
 	// available is how many of 100,000 attempts have to succeed at nodes that run and are not cut off; 0: nothing is
 	// promised.
-	available int
+	minAvailability int
 	// kills says that a node dies, so that others have to take over, and how many carts have to be repaired is bounded.
 	kills bool
 	// loses says that more dies at once than is tolerated: what was acknowledged for so long before may be lost then,
 	// if nothing has it that is left.
-	loses time.Duration
-	disk  int64 // bytes for the database, 0: enough
+	lossWindow time.Duration
+	diskSize   int64 // bytes for the database, 0: enough
 	// pooled says that the nodes reach their database by a pooler.
 	pooled bool
 	// standby says that the database has one, and that there are more carts than nodes have memory for.
 	standby bool
 	// files says that each node keeps a file of its own, and there is no database.
-	files    bool
-	replicas int  // owners of a cart; 0: what is usual
-	tls      bool // clients speak it
+	localStores bool
+	replicas    int  // owners of a cart; 0: what is usual
+	tls         bool // clients speak it
 	// clocks says that the clocks of nodes can be set. They are ahead by so much at the start.
-	clocks bool
-	ahead  time.Duration
-	needs  string
+	clocks       bool
+	ahead        time.Duration
+	requiredTool string
 }
 
 var nemeses = []nemesis{
-	{name: "kill", fault: kill, available: most, kills: true},
-	{name: "pause", fault: pauseNode, available: most},
-	{name: "isolate", fault: isolate, available: most},
-	{name: "one-way", fault: oneWay, available: most},
-	{name: "loss", fault: loss, available: 99_000},
-	{name: "database-killed", fault: killDatabase, available: most},
-	{name: "database-paused", fault: pauseDatabase, available: most},
-	{name: "disk-full", fault: fillDisk, available: most, disk: 64 << 20},
-	{name: "slow-fsync", fault: slowFsync, available: most, needs: "strace"},
-	{name: "failing-fsync", fault: failingFsync, available: most, needs: "strace"},
-	{name: "database-refuses", fault: refuseAll, available: most, pooled: true, needs: "pgbouncer"},
+	{name: "kill", fault: kill, minAvailability: threeNines, kills: true},
+	{name: "pause", fault: pauseNode, minAvailability: threeNines},
+	{name: "isolate", fault: isolate, minAvailability: threeNines},
+	{name: "one-way", fault: oneWay, minAvailability: threeNines},
+	{name: "loss", fault: loss, minAvailability: 99_000},
+	{name: "database-killed", fault: killDatabase, minAvailability: threeNines},
+	{name: "database-paused", fault: pauseDatabase, minAvailability: threeNines},
+	{name: "disk-full", fault: fillDisk, minAvailability: threeNines, diskSize: 64 << 20},
+	{name: "slow-fsync", fault: slowFsync, minAvailability: threeNines, requiredTool: "strace"},
+	{name: "failing-fsync", fault: failingFsync, minAvailability: threeNines, requiredTool: "strace"},
+	{name: "database-refuses", fault: rejectQueries, minAvailability: threeNines, pooled: true, requiredTool: "pgbouncer"},
 	{name: "database-failover", fault: failOver, standby: true},
 	{name: "database-failover-restarts", fault: failOverAfterRestarts, standby: true},
-	{name: "kill-all", fault: killAll, loses: flushWindow},
-	{name: "rolling-restart", fault: rollingRestart, available: 100_000},
-	{name: "rolling-restart-tls", fault: rollingRestart, available: 100_000, tls: true},
-	{name: "owner-paused", nodes: 5, files: true, replicas: 2, fault: pauseNode, available: most},
-	{name: "slow-disk", nodes: 2, files: true, fault: slowDisk, available: most, needs: "strace"},
-	{name: "clock-ahead", clocks: true, fault: clockAhead, available: most},
-	{name: "clock-back", clocks: true, ahead: time.Hour, fault: clockBack, available: most},
-	{name: "regions-cut", regions: 2, fault: cutRegions, available: most},
-	{name: "regions-one-way", regions: 2, fault: cutRegionsOneWay, available: most},
-	{name: "regions-loss", regions: 2, fault: regionsLoss, available: most},
-	{name: "bridges-killed", regions: 2, fault: killBridges, available: most},
-	{name: "region-killed", regions: 2, fault: killRegion, available: most, loses: crossWindow},
-	{name: "database-wiped", regions: 2, fault: wipeDatabase, available: most},
-	{name: "region-wiped", regions: 2, fault: wipeRegion, available: most, loses: crossWindow},
-	{name: "resize", regions: 2, spare: true, fault: resize, available: 100_000},
+	{name: "kill-all", fault: killAll, lossWindow: flushWindow},
+	{name: "rolling-restart", fault: rollingRestart, minAvailability: 100_000},
+	{name: "rolling-restart-tls", fault: rollingRestart, minAvailability: 100_000, tls: true},
+	{name: "owner-paused", nodes: 5, localStores: true, replicas: 2, fault: pauseNode, minAvailability: threeNines},
+	{name: "slow-disk", nodes: 2, localStores: true, fault: slowDisk, minAvailability: threeNines, requiredTool: "strace"},
+	{name: "clock-ahead", clocks: true, fault: clockAhead, minAvailability: threeNines},
+	{name: "clock-back", clocks: true, ahead: time.Hour, fault: clockBack, minAvailability: threeNines},
+	{name: "regions-cut", regions: 2, fault: cutRegions, minAvailability: threeNines},
+	{name: "regions-one-way", regions: 2, fault: cutRegionsOneWay, minAvailability: threeNines},
+	{name: "regions-loss", regions: 2, fault: regionsLoss, minAvailability: threeNines},
+	{name: "bridges-killed", regions: 2, fault: killBridges, minAvailability: threeNines},
+	{name: "region-killed", regions: 2, fault: killRegion, minAvailability: threeNines, lossWindow: crossWindow},
+	{name: "database-wiped", regions: 2, fault: wipeDatabase, minAvailability: threeNines},
+	{name: "region-wiped", regions: 2, fault: wipeRegion, minAvailability: threeNines, lossWindow: crossWindow},
+	{name: "resize", regions: 2, spare: true, fault: resize, minAvailability: 100_000},
 }
 
 // selected returns the nemeses of a list of names with commas between them; "all" are all.
-func selected(list string) (all []nemesis, err error) {
+func selectNemeses(list string) (all []nemesis, err error) {
 	if list == "all" {
 		return nemeses, nil
 	}
@@ -98,43 +98,43 @@ func selected(list string) (all []nemesis, err error) {
 // kill: a node dies, and half-way it is back, with an empty memory.
 func kill(c *cluster) {
 	v := c.victim()
-	v.leave()
+	v.excuse()
 	v.kill()
-	c.pass(c.duration / 2)
+	c.sleep(c.duration / 2)
 	v.start()
-	v.back()
-	c.rest()
+	v.awaitRecovery()
+	c.sleepUntilFaultEnd()
 }
 
 // pauseNode: a node hangs.
 func pauseNode(c *cluster) {
 	v := c.victim()
-	v.leave()
+	v.excuse()
 	v.signal(syscall.SIGSTOP)
-	c.rest()
+	c.sleepUntilFaultEnd()
 	v.signal(syscall.SIGCONT)
 }
 
 // isolate: a node is cut off from the other nodes and the database, and not from clients.
 func isolate(c *cluster) {
 	v := c.victim()
-	v.leave()
+	v.excuse()
 	for _, h := range c.hosts() {
 		if h != v.host {
 			v.drop(h)
 			h.drop(v.host)
 		}
 	}
-	c.rest()
+	c.sleepUntilFaultEnd()
 	c.heal()
 }
 
 // oneWay: a node does not get what another one sends.
 func oneWay(c *cluster) {
-	i := c.random.IntN(size)
-	from, to := c.nodes[i], c.nodes[(i+1+c.random.IntN(size-1))%size]
+	i := c.random.IntN(regionSize)
+	from, to := c.nodes[i], c.nodes[(i+1+c.random.IntN(regionSize-1))%regionSize]
 	to.drop(from.host)
-	c.rest()
+	c.sleepUntilFaultEnd()
 	c.heal()
 }
 
@@ -147,7 +147,7 @@ func loss(c *cluster) {
 			}
 		}
 	}
-	c.rest()
+	c.sleepUntilFaultEnd()
 	c.heal()
 }
 
@@ -179,7 +179,7 @@ func (c *cluster) hosts() (all []*host) {
 func killDatabase(c *cluster) {
 	server := c.regions[0].server
 	server.Kill(c.t)
-	c.rest()
+	c.sleepUntilFaultEnd()
 	server.Restart(c.t)
 }
 
@@ -187,7 +187,7 @@ func killDatabase(c *cluster) {
 func pauseDatabase(c *cluster) {
 	server := c.regions[0].server
 	server.Pause(c.t)
-	c.rest()
+	c.sleepUntilFaultEnd()
 	server.Resume(c.t)
 }
 
@@ -195,90 +195,90 @@ func pauseDatabase(c *cluster) {
 func fillDisk(c *cluster) {
 	r := c.regions[0]
 	free := r.fill()
-	c.rest()
+	c.sleepUntilFaultEnd()
 	free()
-	r.said(r.serverLog(), "No space left on device")
-	r.revive()
+	r.checkLogged(r.serverLog(), "No space left on device")
+	r.restartIfExited()
 }
 
 // slowFsync: an fsync of the database takes half a second.
 func slowFsync(c *cluster) {
 	const delay = 500 * time.Millisecond
 	r := c.regions[0]
-	stop := r.inject(fmt.Sprintf("delay_enter=%d", delay.Microseconds()))
-	c.rest()
+	stop := r.injectFsyncFault(fmt.Sprintf("delay_enter=%d", delay.Microseconds()))
+	c.sleepUntilFaultEnd()
 	stop()
-	r.said(c.straceLog(), "(DELAYED)")
+	r.checkLogged(c.straceLog(), "(DELAYED)")
 }
 
 // failingFsync: every fsync of the database fails. It ends all connections then, and cannot recover.
 func failingFsync(c *cluster) {
 	r := c.regions[0]
-	stop := r.inject("error=EIO")
-	c.rest()
+	stop := r.injectFsyncFault("error=EIO")
+	c.sleepUntilFaultEnd()
 	stop()
-	r.said(c.straceLog(), "(INJECTED)")
-	r.revive()
+	r.checkLogged(c.straceLog(), "(INJECTED)")
+	r.restartIfExited()
 }
 
 // slowDisk: the disk of a node reads slowly, and somebody asks the other one for carts that do not exist.
 func slowDisk(c *cluster) {
 	const delay = time.Second
 	v := c.victim()
-	v.leave()
+	v.excuse()
 	// Of so few carts SQLite has all pages in memory: it is the locks of each transaction that take so long.
-	stop := c.tamper([]int{v.cmd.Process.Pid}, "pread64,fcntl", fmt.Sprintf("delay_enter=%d", delay.Microseconds()))
-	answers := c.askForNothing(v)
+	stop := c.injectSyscallFault([]int{v.cmd.Process.Pid}, "pread64,fcntl", fmt.Sprintf("delay_enter=%d", delay.Microseconds()))
+	responses := c.readUnknownCarts(v)
 	stop()
-	v.back()
-	v.region.said(c.straceLog(), "(DELAYED)")
-	asked := 0
-	for _, n := range answers {
-		asked += n
+	v.awaitRecovery()
+	v.region.checkLogged(c.straceLog(), "(DELAYED)")
+	total := 0
+	for _, n := range responses {
+		total += n
 	}
-	c.t.Logf("who asked for carts that do not exist got %v", answers)
-	if answers["404"]*10 < asked*9 { // the first questions wait until it is known that the node is slow
+	c.t.Logf("who asked for carts that do not exist got %v", responses)
+	if responses["404"]*10 < total*9 { // the first questions wait until it is known that the node is slow
 		c.t.Error("fewer than nine in ten were told that there is none")
 	}
 }
 
 // askForNothing asks all nodes but one for carts that do not exist, as long as the fault goes on, and returns how often they
 // answered what.
-func (c *cluster) askForNothing(except *node) map[string]int {
-	const atOnce = 10
-	answers := make(map[string]int)
+func (c *cluster) readUnknownCarts(except *node) map[string]int {
+	const concurrency = 10
+	responses := make(map[string]int)
 	var mu sync.Mutex
-	var asking sync.WaitGroup
-	for i := range atOnce * len(c.nodes) {
+	var wg sync.WaitGroup
+	for i := range concurrency * len(c.nodes) {
 		n := c.nodes[i%len(c.nodes)]
 		if n == except {
 			continue
 		}
-		asking.Go(func() {
-			for time.Since(c.broken) < c.duration && c.ctx.Err() == nil {
+		wg.Go(func() {
+			for time.Since(c.faultStart) < c.duration && c.ctx.Err() == nil {
 				status, _, err := get(n.url(apiPort, "/v1/carts/"+rand.Text()[:21]+"A"))
-				answer := strconv.Itoa(status)
+				response := strconv.Itoa(status)
 				if err != nil {
-					answer = err.Error()
+					response = err.Error()
 				}
 				mu.Lock()
-				answers[answer]++
+				responses[response]++
 				mu.Unlock()
 				time.Sleep(100 * time.Millisecond)
 			}
 		})
 	}
-	asking.Wait()
-	return answers
+	wg.Wait()
+	return responses
 }
 
 // killAll: all nodes die at once, and half-way they are back.
 func killAll(c *cluster) {
 	r := c.regions[0]
-	r.kill(checker.Risk{From: c.broken.Add(-flushWindow)})
-	c.pass(c.duration / 2)
+	r.kill(checker.Risk{From: c.faultStart.Add(-flushWindow)})
+	c.sleep(c.duration / 2)
 	r.start()
-	c.rest()
+	c.sleepUntilFaultEnd()
 }
 
 // rollingRestart: the nodes are stopped and started again, one after the other, each of them once at least.
@@ -289,7 +289,7 @@ func rollingRestart(c *cluster) {
 			n.start()
 			n.awaitReady()
 		}
-		if time.Since(c.broken) >= c.duration {
+		if time.Since(c.faultStart) >= c.duration {
 			return
 		}
 	}

@@ -84,7 +84,7 @@ func (n *network) address(i byte) netip.Addr {
 }
 
 // plug makes a host.
-func (n *network) plug(name string) *host {
+func (n *network) addHost(name string) *host {
 	n.t.Helper()
 	i := len(n.hosts) + 1
 	h := &host{
@@ -94,10 +94,10 @@ func (n *network) plug(name string) *host {
 		address:   n.address(byte(10 + i)),
 	}
 	n.hosts = append(n.hosts, h)
-	plug := fmt.Sprintf("%s-%d", n.bridge, i)
+	veth := fmt.Sprintf("%s-%d", n.bridge, i)
 	ip(n.t, "netns", "add", h.namespace)
-	ip(n.t, "link", "add", plug, "type", "veth", "peer", "name", "eth0", "netns", h.namespace)
-	ip(n.t, "link", "set", plug, "master", n.bridge, "up")
+	ip(n.t, "link", "add", veth, "type", "veth", "peer", "name", "eth0", "netns", h.namespace)
+	ip(n.t, "link", "set", veth, "master", n.bridge, "up")
 	ip(n.t, "-n", h.namespace, "address", "add", netip.PrefixFrom(h.address, n.prefix.Bits()).String(), "dev", "eth0")
 	ip(n.t, "-n", h.namespace, "link", "set", "lo", "up")
 	ip(n.t, "-n", h.namespace, "link", "set", "eth0", "up")

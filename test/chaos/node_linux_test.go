@@ -25,8 +25,8 @@ type node struct {
 	cmd  *exec.Cmd     // of the process that runs or ran last
 	done chan struct{} // closed when it has ended
 
-	mu   sync.Mutex
-	away []period // when it was not one that has to answer
+	mu      sync.Mutex
+	excused []period // when it was not one that has to answer
 }
 
 func (n *node) url(port int, path string) string {
@@ -52,11 +52,11 @@ func (n *node) start() {
 	at := func(host *host, port int) string { return host.address.String() + ":" + strconv.Itoa(port) }
 	on := func(port int) string { return at(n.host, port) }
 	c := n.region.cluster
-	var others, abroad []string
+	var others, remote []string
 	for _, o := range c.nodes {
 		switch {
 		case o.region != n.region:
-			abroad = append(abroad, at(o.host, wanPort))
+			remote = append(remote, at(o.host, wanPort))
 		case o != n:
 			others = append(others, at(o.host, gossipPort))
 		}
@@ -77,22 +77,22 @@ func (n *node) start() {
 		args = append(args, "--data-dir", filepath.Join(c.dir, n.name))
 	}
 	if c.nemesis.standby {
-		args = append(args, "--memory", leastMemory)
+		args = append(args, "--memory", minMemory)
 	}
 	if c.nemesis.replicas > 0 {
 		args = append(args, "--replicas", strconv.Itoa(c.nemesis.replicas))
 	}
 	if c.nemesis.tls {
-		cert, key := credentials().write(n.t, c.dir)
+		cert, key := testCertificate().write(n.t, c.dir)
 		args = append(args, "--tls-cert", cert, "--tls-key", key)
 	}
-	if len(abroad) > 0 {
-		args = append(args, "--region", n.region.name, "--wan-listen", on(wanPort), "--join-wan", strings.Join(abroad, ","))
+	if len(remote) > 0 {
+		args = append(args, "--region", n.region.name, "--wan-listen", on(wanPort), "--join-wan", strings.Join(remote, ","))
 	}
 	n.cmd = n.exec(c.cartd, args...)
 	n.cmd.Env = append(environment(), "TMPDIR="+c.dir)
 	if c.nemesis.clocks {
-		n.cmd.Env = append(n.cmd.Env, "WALL_CLOCK="+n.clock())
+		n.cmd.Env = append(n.cmd.Env, "WALL_CLOCK="+n.clockFile())
 	}
 	n.cmd.Stdout, n.cmd.Stderr = logs, logs
 	n.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // an interrupted test ends it in its own order
@@ -138,13 +138,13 @@ func (n *node) kill() {
 func (n *node) terminate() {
 	n.t.Helper()
 	n.signal(syscall.SIGTERM)
-	n.region.cluster.await(n.name+" has stopped", n.hasEnded)
+	n.region.cluster.await(n.name+" has stopped", n.hasExited)
 	if code := n.cmd.ProcessState.ExitCode(); code != 0 {
 		n.t.Errorf("%s: exit code %d after SIGTERM", n.name, code)
 	}
 }
 
-func (n *node) hasEnded() bool {
+func (n *node) hasExited() bool {
 	select {
 	case <-n.done:
 		return true
@@ -157,7 +157,7 @@ func (n *node) hasEnded() bool {
 func (n *node) awaitReady() {
 	n.t.Helper()
 	n.region.cluster.await(n.name+" is ready", func() bool {
-		if n.hasEnded() {
+		if n.hasExited() {
 			n.t.Fatalf("%s has ended: %v", n.name, n.cmd.ProcessState)
 		}
 		status, _, err := get(n.url(apiPort, "/readyz"))
@@ -166,19 +166,19 @@ func (n *node) awaitReady() {
 }
 
 // leave says that the node need not answer from now on.
-func (n *node) leave() {
+func (n *node) excuse() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.away = append(n.away, period{from: time.Now()})
+	n.excused = append(n.excused, period{from: time.Now()})
 }
 
 // back returns when the node is ready, and says that it has to answer again.
-func (n *node) back() {
+func (n *node) awaitRecovery() {
 	n.t.Helper()
 	n.awaitReady()
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.away[len(n.away)-1].to = time.Now()
+	n.excused[len(n.excused)-1].to = time.Now()
 }
 
 // status is what is read of /debug/cluster.
@@ -198,25 +198,25 @@ type status struct {
 
 // isInSync reports whether the node has links with all others of its region, and has been compared with every other
 // region.
-func (z status) isInSync(c *cluster) bool {
-	for _, r := range z.Regions {
+func (s status) isInSync(c *cluster) bool {
+	for _, r := range s.Regions {
 		if !r.Reachable || r.NeedSync > 0 {
 			return false
 		}
 	}
-	return z.Linked == c.size-1 && z.Carts.Indexed && len(z.Regions) == len(c.regions)-1
+	return s.Linked == c.size-1 && s.Carts.Indexed && len(s.Regions) == len(c.regions)-1
 }
 
-func (n *node) status() (z status) {
+func (n *node) status() (s status) {
 	n.t.Helper()
 	_, body, err := get(n.url(adminPort, "/debug/cluster"))
 	if err == nil {
-		err = json.Unmarshal(body, &z)
+		err = json.Unmarshal(body, &s)
 	}
 	if err != nil {
 		n.t.Fatalf("%s: /debug/cluster: %v", n.name, err)
 	}
-	return z
+	return s
 }
 
 // statesSent returns how many carts the node has sent to others to repair them, since its start.
@@ -242,7 +242,7 @@ func (n *node) statesSent() int {
 
 // client asks nodes about themselves, each time over a new connection: one to a host that was cut off could hang.
 var client = http.Client{
-	Timeout: 2 * time.Second, Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: credentials().clients()},
+	Timeout: 2 * time.Second, Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: testCertificate().clientConfig()},
 }
 
 func get(url string) (status int, body []byte, err error) {

@@ -18,10 +18,10 @@ func attempt(node, from, to int, outcome checker.Outcome) checker.Attempt {
 
 func TestAvailability(t *testing.T) {
 	const good, bad = checker.OK, checker.Refused
-	forgives := func(z checker.Attempt) bool { return z.Problem == "forgiven" }
-	forgiven := attempt(1, 100, 200, bad)
-	forgiven.Problem = "forgiven"
-	away := [][]period{{{at(100), at(200)}, {at(300), time.Time{}}}, nil}
+	isExpected := func(a checker.Attempt) bool { return a.Problem == "forgiven" }
+	expected := attempt(1, 100, 200, bad)
+	expected.Problem = "forgiven"
+	excused := [][]period{{{at(100), at(200)}, {at(300), time.Time{}}}, nil}
 	for _, test := range []struct {
 		what      string
 		attempt   checker.Attempt
@@ -35,17 +35,17 @@ func TestAvailability(t *testing.T) {
 		{"between", attempt(0, 201, 299, good), 1, 1},
 		{"away for good", attempt(0, 1000, 1001, bad), 0, 0},
 		{"another node", attempt(1, 100, 200, bad), 0, 1},
-		{"forgiven", forgiven, 0, 0},
+		{"forgiven", expected, 0, 0},
 		{"no answer", attempt(1, 100, 200, checker.Unknown), 0, 1},
 		{"an answer that may never be", attempt(1, 100, 200, checker.Wrong), 0, 1},
 	} {
-		if s := availability([]checker.Attempt{test.attempt}, away, forgives); s.good != test.good || s.all != test.all {
-			t.Errorf("%s: %d of %d, not %d of %d", test.what, s.good, s.all, test.good, test.all)
+		if s := availability([]checker.Attempt{test.attempt}, excused, isExpected); s.succeeded != test.good || s.total != test.all {
+			t.Errorf("%s: %d of %d, not %d of %d", test.what, s.succeeded, s.total, test.good, test.all)
 		}
 	}
 }
 
-func TestShare(t *testing.T) {
+func TestSuccessRate(t *testing.T) {
 	for _, test := range []struct {
 		good, all int
 		text      string
@@ -58,12 +58,12 @@ func TestShare(t *testing.T) {
 		{99_999, 100_000, "99.999 %", true},
 		{0, 7, "0.000 %", false},
 	} {
-		s := share{good: test.good, all: test.all}
-		if s.String() != test.text || s.atLeast(most) != test.enough {
-			t.Errorf("%d of %d: %v, %v", test.good, test.all, s, s.atLeast(most))
+		s := successRate{succeeded: test.good, total: test.all}
+		if s.String() != test.text || s.atLeast(threeNines) != test.enough {
+			t.Errorf("%d of %d: %v, %v", test.good, test.all, s, s.atLeast(threeNines))
 		}
 	}
-	if (share{good: 99_999, all: 100_000}).atLeast(100_000) {
+	if (successRate{succeeded: 99_999, total: 100_000}).atLeast(100_000) {
 		t.Error("99.999 % are all")
 	}
 }
@@ -89,11 +89,11 @@ func TestLongestGap(t *testing.T) {
 	}
 }
 
-func TestTakeOver(t *testing.T) {
+func TestLongestTakeover(t *testing.T) {
 	const good, bad = checker.OK, checker.Unknown
-	of := func(cart int, z checker.Attempt) checker.Attempt {
-		z.Cart = cart
-		return z
+	of := func(cart int, got checker.Attempt) checker.Attempt {
+		got.Cart = cart
+		return got
 	}
 	for _, test := range []struct {
 		what     string
@@ -111,18 +111,18 @@ func TestTakeOver(t *testing.T) {
 			90,
 		},
 	} {
-		if z := takeOver(test.attempts, at(0), at(1000)); z != at(test.ms).Sub(start) {
-			t.Errorf("%s: %v, not %d ms", test.what, z, test.ms)
+		if got := longestTakeover(test.attempts, at(0), at(1000)); got != at(test.ms).Sub(start) {
+			t.Errorf("%s: %v, not %d ms", test.what, got, test.ms)
 		}
 	}
 }
 
 func TestTable(t *testing.T) {
-	z := row{
+	r := row{
 		nemesis:      "kill",
 		totals:       checker.Totals{Operations: 5, Acknowledged: 4, Refused: 3},
 		verdict:      checker.Verdict{Lost: 6, AtRiskLost: 7, Resurfaced: 8, Doubled: 9, Sessions: 10},
-		availability: share{good: 1999, all: 2000},
+		availability: successRate{succeeded: 1999, total: 2000},
 		gap:          1234 * time.Millisecond,
 		convergence:  time.Second,
 		statesSent:   11,
@@ -131,7 +131,7 @@ func TestTable(t *testing.T) {
 |---|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|
 | kill | 5 | 4 | 3 | 6 | 7 | 8 | 9 | 10 | 99.950 % | 1.23 s | – | 1.00 s | 11 |
 `
-	if got := table([]row{z}); got != want {
+	if got := table([]row{r}); got != want {
 		t.Errorf("\n%s", got)
 	}
 }

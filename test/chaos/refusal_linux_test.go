@@ -14,53 +14,53 @@ import (
 )
 
 // clerk is the role that nodes have behind a pooler. It is no superuser, so that it can lose its rights.
-const clerk = "clerk"
+const pooledRole = "clerk"
 
 const poolerPort = 6432
 
 // refuseAll: the database answers all the time, and refuses what nodes ask, for one reason after the other. No answer ends
 // a node.
-func refuseAll(c *cluster) {
+func rejectQueries(c *cluster) {
 	r := c.regions[0]
-	for i, fault := range []func(*region, func()){revokeRights, restoreOverLiveTables, restartPooler} {
-		until := c.broken.Add(c.duration * time.Duration(i+1) / 3)
-		fault(r, func() { c.pass(time.Until(until)) })
+	for i, fault := range []func(*region, func()){revokePrivileges, restoreOverLiveTables, restartPooler} {
+		until := c.faultStart.Add(c.duration * time.Duration(i+1) / 3)
+		fault(r, func() { c.sleep(time.Until(until)) })
 		for _, n := range r.nodes {
-			if n.hasEnded() {
+			if n.hasExited() {
 				c.t.Errorf("%s has ended: %v", n.name, n.cmd.ProcessState)
 				n.start() // as whatever looks after it would do
 				n.awaitReady()
 			}
 		}
 	}
-	r.said(r.serverLog(), "permission denied for table carts")
-	r.said(r.poolerLog(), "got SIGTERM")
+	r.checkLogged(r.serverLog(), "permission denied for table carts")
+	r.checkLogged(r.poolerLog(), "got SIGTERM")
 }
 
 // revokeRights: the tables become somebody else's, as after a migration that was run by hand.
-func revokeRights(r *region, rest func()) {
+func revokePrivileges(r *region, wait func()) {
 	r.t.Helper()
-	r.execute("ALTER TABLE carts OWNER TO cartd; REVOKE ALL ON carts FROM " + clerk)
-	rest()
-	r.execute("ALTER TABLE carts OWNER TO " + clerk)
+	r.execute("ALTER TABLE carts OWNER TO cartd; REVOKE ALL ON carts FROM " + pooledRole)
+	wait()
+	r.execute("ALTER TABLE carts OWNER TO " + pooledRole)
 }
 
 // restoreOverLiveTables: somebody restores a dump into the database while it is in use, and for a while its tables are
 // missing, or have no keys.
-func restoreOverLiveTables(r *region, rest func()) {
+func restoreOverLiveTables(r *region, wait func()) {
 	r.t.Helper()
 	dump := filepath.Join(r.server.Dir(), "dump")
 	r.server.Run(r.t, "pg_dump", "-h", r.server.Dir(), "-U", "cartd", "-Fc", "-f", dump, "postgres")
 	r.server.Run(r.t, "pg_restore", "-h", r.server.Dir(), "-U", "cartd", "--clean", "--if-exists", "-d", "postgres", dump)
-	rest()
+	wait()
 }
 
 // restartPooler: the pooler ends, and is started again.
-func restartPooler(r *region, rest func()) {
+func restartPooler(r *region, wait func()) {
 	r.t.Helper()
 	r.stopPooler()
 	r.startPooler()
-	rest()
+	wait()
 }
 
 func (r *region) execute(statements string) {
@@ -73,9 +73,9 @@ func (r *region) execute(statements string) {
 func (r *region) poolerLog() string { return filepath.Join(r.server.Dir(), "pooler.log") }
 
 // pool has the nodes of the region reach their database by a pooler, on the same host.
-func (r *region) pool() {
+func (r *region) setUpPooler() {
 	r.t.Helper()
-	r.execute("CREATE ROLE " + clerk + " LOGIN; GRANT ALL ON SCHEMA public TO " + clerk)
+	r.execute("CREATE ROLE " + pooledRole + " LOGIN; GRANT ALL ON SCHEMA public TO " + pooledRole)
 	settings := fmt.Sprintf(`[databases]
 postgres = host=%s port=%d user=%s
 [pgbouncer]
@@ -85,7 +85,7 @@ unix_socket_dir =
 auth_type = any
 pool_mode = transaction
 logfile = %s
-`, r.host.address, pgtest.Port, clerk, r.host.address, poolerPort, r.poolerLog())
+`, r.host.address, pgtest.Port, pooledRole, r.host.address, poolerPort, r.poolerLog())
 	if *chaosCartd != "" { // it may know no pooler
 		settings = strings.Replace(settings, "transaction", "session", 1) + "ignore_startup_parameters = statement_timeout\n"
 	}

@@ -26,7 +26,7 @@ func TestRegionDestroyed(t *testing.T) {
 	if *chaosDestructions == 0 {
 		t.Skip("it is asked for: make chaos-region")
 	}
-	p, seed := prepare(t), cmp.Or(*chaosSeed, rand.Uint64())
+	p, seed := newFixture(t), cmp.Or(*chaosSeed, rand.Uint64())
 	t.Logf("SEED=%d", seed)
 	for run := 0; run < *chaosDestructions && p.ctx.Err() == nil; run++ {
 		t.Run(fmt.Sprint(run), func(t *testing.T) {
@@ -35,13 +35,13 @@ func TestRegionDestroyed(t *testing.T) {
 	}
 }
 
-func destroyRegion(c *cluster, lineFirst bool) {
-	t, doomed := c.t, c.victims()
+func destroyRegion(c *cluster, partitionFirst bool) {
+	t, doomed := c.t, c.victimRegion()
 	survivors := slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return n.region == doomed })
 	var writes, confirmed atomic.Int64
 	var auditing atomic.Bool
 	o := checker.Options{
-		Carts: 12, Clients: clients, Rest: 5 * pause, Seed: c.seed, FollowReady: true, Timeout: long,
+		Carts: 12, Clients: clients, Rest: 5 * thinkTime, Seed: c.seed, FollowReady: true, Timeout: requestTimeout,
 		Durability: func(int) string { return []string{"", "regions=2"}[writes.Add(1)%2] },
 		Observe: func(a checker.Attempt) {
 			if c.nodes[a.Node].region == doomed && strings.HasSuffix(a.Durability, "regions=2") {
@@ -52,13 +52,13 @@ func destroyRegion(c *cluster, lineFirst bool) {
 	for i, n := range c.nodes {
 		o.Nodes = append(o.Nodes, checker.Node{Name: n.name, Region: n.region.name, API: func() string {
 			if auditing.Load() {
-				return survivors[i%size].url(apiPort, "")
+				return survivors[i%regionSize].url(apiPort, "")
 			}
 			return n.url(apiPort, "")
 		}})
 	}
-	shopping, cutOff := context.WithCancel(c.ctx)
-	defer cutOff()
+	shopping, cancelRequests := context.WithCancel(c.ctx)
+	defer cancelRequests()
 	var err error
 	if c.shoppers, err = checker.Start(shopping, o); err != nil {
 		t.Fatal(err)
@@ -66,29 +66,29 @@ func destroyRegion(c *cluster, lineFirst bool) {
 	t.Cleanup(c.shoppers.Stop)
 	c.await("the region has acknowledged writes with regions=2", func() bool { return confirmed.Load() >= 50 })
 
-	c.broken = time.Now()
-	if lineFirst {
+	c.faultStart = time.Now()
+	if partitionFirst {
 		for _, to := range survivors {
 			for _, from := range doomed.nodes {
 				to.drop(from.host)
 			}
 		}
-		c.pass(5 * pause)
+		c.sleep(5 * thinkTime)
 	}
-	doomed.kill(checker.Risk{From: c.broken.Add(-crossWindow), Database: true})
+	doomed.kill(checker.Risk{From: c.faultStart.Add(-crossWindow), Database: true})
 	doomed.server.Kill(t)
-	cutOff() // there are no two regions any more
+	cancelRequests() // there are no two regions any more
 	c.shoppers.Stop()
 
 	auditing.Store(true)
-	ctx, cancel := context.WithTimeout(c.ctx, patience)
+	ctx, cancel := context.WithTimeout(c.ctx, waitTimeout)
 	defer cancel()
 	v := c.shoppers.Audit(ctx)
 	t.Logf("%d writes acknowledged, %d by %s with regions=2: %v", c.shoppers.Totals().Acknowledged, confirmed.Load(), doomed.name, v)
 	if !v.OK() {
 		t.Error(strings.Join(v.Findings, "\n"))
 	}
-	if lineFirst && v.AtRiskLost == 0 {
+	if partitionFirst && v.AtRiskLost == 0 {
 		t.Error("no write without the header was lost: there was no fault")
 	}
 }

@@ -31,7 +31,7 @@ type region struct {
 }
 
 // newRegion starts the database of a region.
-func newRegion(c *cluster, net *network, p *prepared, n nemesis, i int) *region {
+func newRegion(c *cluster, net *network, p *fixture, n nemesis, i int) *region {
 	c.t.Helper()
 	r := &region{t: c.t, cluster: c}
 	prefix := ""
@@ -43,28 +43,28 @@ func newRegion(c *cluster, net *network, p *prepared, n nemesis, i int) *region 
 	if n.spare && i == 0 {
 		nodes++
 	}
-	r.host = net.plug(prefix + "database")
+	r.host = net.addHost(prefix + "database")
 	for i := range nodes {
-		h := net.plug(fmt.Sprint(prefix, "node-", i+1))
+		h := net.addHost(fmt.Sprint(prefix, "node-", i+1))
 		r.nodes = append(r.nodes, &node{host: h, region: r, log: filepath.Join(c.dir, h.name+".log")})
 	}
-	if n.files {
+	if n.localStores {
 		return r
 	}
 	home := c.dir
-	if n.disk > 0 {
+	if n.diskSize > 0 {
 		home = r.disk()
-		mount(c.t, home, n.disk)
+		mount(c.t, home, n.diskSize)
 	}
 	r.server = pgtest.StartWith(c.t, pgtest.Options{
-		Dir: filepath.Join(home, r.host.name), Data: p.data, Log: r.serverLog(),
+		Dir: filepath.Join(home, r.host.name), Data: p.emptyDatabase, Log: r.serverLog(),
 		Namespace: r.host.namespace, Address: r.host.address.String(),
 	})
 	if n.standby {
 		r.addStandby(net)
 	}
 	if n.pooled {
-		r.pool()
+		r.setUpPooler()
 	}
 	return r
 }
@@ -74,7 +74,7 @@ func (r *region) databaseURL() string {
 		return fmt.Sprintf("postgres://cartd@%s:%d,%s:%[2]d/postgres?sslmode=disable", r.host.address, pgtest.Port, r.standby.host.address)
 	}
 	if r.pooler != nil {
-		return fmt.Sprintf("postgres://%s@%s:%d/postgres?sslmode=disable", clerk, r.host.address, poolerPort)
+		return fmt.Sprintf("postgres://%s@%s:%d/postgres?sslmode=disable", pooledRole, r.host.address, poolerPort)
 	}
 	return fmt.Sprintf("postgres://cartd@%s:%d/postgres?sslmode=disable", r.host.address, pgtest.Port)
 }
@@ -83,23 +83,23 @@ func (r *region) serverLog() string { return filepath.Join(r.cluster.dir, r.host
 
 // kill has all nodes die at once. What they acknowledged is at risk, as far as at says; its end and its nodes are
 // filled in.
-func (r *region) kill(at checker.Risk) {
+func (r *region) kill(risk checker.Risk) {
 	r.t.Helper()
 	for _, n := range r.nodes {
-		n.leave()
+		n.excuse()
 		n.signal(syscall.SIGKILL)
 	}
 	for _, n := range r.nodes {
 		<-n.done
 	}
-	at.To = time.Now()
+	risk.To = time.Now()
 	for i, n := range r.cluster.nodes {
 		if n.region == r {
-			at.Nodes = append(at.Nodes, i)
+			risk.Nodes = append(risk.Nodes, i)
 		}
 	}
-	r.cluster.shoppers.AtRisk(at)
-	r.cluster.wrecked = r
+	r.cluster.shoppers.AtRisk(risk)
+	r.cluster.killedRegion = r
 }
 
 // start starts all nodes, and returns when they are ready and have to answer again.
@@ -109,12 +109,12 @@ func (r *region) start() {
 		n.start()
 	}
 	for _, n := range r.nodes {
-		n.back()
+		n.awaitRecovery()
 	}
 }
 
 // stored returns how many carts the database has: none while it cannot tell.
-func (r *region) stored() int {
+func (r *region) storedCarts() int {
 	n, err := pgtest.Count(r.server.URL, "carts")
 	if err != nil {
 		return 0
@@ -123,21 +123,21 @@ func (r *region) stored() int {
 }
 
 // said checks that a log has what shows that there was a fault.
-func (r *region) said(path, what string) {
+func (r *region) checkLogged(path, text string) {
 	r.t.Helper()
 	log, err := os.ReadFile(path)
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	n := bytes.Count(log, []byte(what))
-	r.t.Logf("%s: %d times", what, n)
+	n := bytes.Count(log, []byte(text))
+	r.t.Logf("%s: %d times", text, n)
 	if n == 0 {
-		r.t.Errorf("%s does not say %q: there was no fault", filepath.Base(path), what)
+		r.t.Errorf("%s does not say %q: there was no fault", filepath.Base(path), text)
 	}
 }
 
 // revive has the database run again if it has ended.
-func (r *region) revive() {
+func (r *region) restartIfExited() {
 	r.t.Helper()
 	if r.server.Ended() {
 		r.t.Log("the database has ended, and is started again")

@@ -13,11 +13,11 @@ type row struct {
 	nemesis      string
 	totals       checker.Totals
 	verdict      checker.Verdict
-	availability share
+	availability successRate
 	gap          time.Duration
 	convergence  time.Duration // since the fault was undone
 	statesSent   int
-	takeOver     time.Duration // 0: nobody had to
+	takeover     time.Duration // 0: nobody had to
 }
 
 // table writes rows as a table in Markdown.
@@ -28,13 +28,13 @@ func table(rows []row) string {
 	b.WriteString("|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|\n")
 	for _, r := range rows {
 		t, v := r.totals, r.verdict
-		takeOver := "–"
-		if r.takeOver > 0 {
-			takeOver = seconds(r.takeOver)
+		takeover := "–"
+		if r.takeover > 0 {
+			takeover = seconds(r.takeover)
 		}
 		fmt.Fprintf(&b, "| %s | %d | %d | %d | %d | %d | %d | %d | %d | %v | %s | %s | %s | %d |\n",
 			r.nemesis, t.Operations, t.Acknowledged, t.Refused, v.Lost, v.AtRiskLost, v.Resurfaced, v.Doubled, v.Sessions,
-			r.availability, seconds(r.gap), takeOver, seconds(r.convergence), r.statesSent)
+			r.availability, seconds(r.gap), takeover, seconds(r.convergence), r.statesSent)
 	}
 	return b.String()
 }

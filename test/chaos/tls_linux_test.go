@@ -22,40 +22,40 @@ type certificate struct {
 }
 
 // certified is the name in it, whatever addresses nodes have.
-const certified = "cartd.test"
+const serverName = "cartd.test"
 
 // credentials returns the certificate of this run.
-var credentials = sync.OnceValue(func() *certificate {
+var testCertificate = sync.OnceValue(func() *certificate {
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		panic(err)
 	}
-	z := &certificate{roots: x509.NewCertPool()}
-	template := &x509.Certificate{SerialNumber: big.NewInt(1), DNSNames: []string{certified}, NotAfter: time.Now().AddDate(1, 0, 0)}
-	if z.der, err = x509.CreateCertificate(rand.Reader, template, template, private.Public(), private); err != nil {
+	c := &certificate{roots: x509.NewCertPool()}
+	template := &x509.Certificate{SerialNumber: big.NewInt(1), DNSNames: []string{serverName}, NotAfter: time.Now().AddDate(1, 0, 0)}
+	if c.der, err = x509.CreateCertificate(rand.Reader, template, template, private.Public(), private); err != nil {
 		panic(err)
 	}
-	if z.key, err = x509.MarshalPKCS8PrivateKey(private); err != nil {
+	if c.key, err = x509.MarshalPKCS8PrivateKey(private); err != nil {
 		panic(err)
 	}
-	parsed, err := x509.ParseCertificate(z.der)
+	parsed, err := x509.ParseCertificate(c.der)
 	if err != nil {
 		panic(err)
 	}
-	z.roots.AddCert(parsed)
-	return z
+	c.roots.AddCert(parsed)
+	return c
 })
 
 // clients returns what clients go by.
-func (z *certificate) clients() *tls.Config {
-	return &tls.Config{RootCAs: z.roots, ServerName: certified, MinVersion: tls.VersionTLS12}
+func (c *certificate) clientConfig() *tls.Config {
+	return &tls.Config{RootCAs: c.roots, ServerName: serverName, MinVersion: tls.VersionTLS12}
 }
 
 // write writes the files that a node reads.
-func (z *certificate) write(t *testing.T, dir string) (cert, key string) {
+func (c *certificate) write(t *testing.T, dir string) (cert, key string) {
 	t.Helper()
 	cert, key = filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
-	for path, block := range map[string]*pem.Block{cert: {Type: "CERTIFICATE", Bytes: z.der}, key: {Type: "PRIVATE KEY", Bytes: z.key}} {
+	for path, block := range map[string]*pem.Block{cert: {Type: "CERTIFICATE", Bytes: c.der}, key: {Type: "PRIVATE KEY", Bytes: c.key}} {
 		if err := os.WriteFile(path, pem.EncodeToMemory(block), 0o600); err != nil {
 			t.Fatal(err)
 		}
