@@ -80,7 +80,7 @@ const threeNines = 99_900
 
 func (s successRate) String() string {
 	if s.total == 0 {
-		return "none asked"
+		return "no attempts"
 	}
 	return percent(s.succeeded*100_000/s.total) + " %"
 }

@@ -22,10 +22,10 @@ import (
 )
 
 var (
-	chaosNemesis  = flag.String("chaos.nemesis", "", "nemeses that TestChaos runs, with commas, or all; it is skipped without")
-	chaosDuration = flag.Duration("chaos.duration", 15*time.Second, "how long each of them is at work")
-	chaosCartd    = flag.String("chaos.cartd", "", "the program to try, to compare with, or the folder of its sources; none: what is here is built")
-	chaosSeed     = flag.Uint64("chaos.seed", 0, "seed of the shoppers and of the choice of victims; 0 draws one")
+	chaosNemesis  = flag.String("chaos.nemesis", "", "comma-separated nemeses for TestChaos to run, or all; the test is skipped if empty")
+	chaosDuration = flag.Duration("chaos.duration", 15*time.Second, "duration of each fault")
+	chaosCartd    = flag.String("chaos.cartd", "", "cartd binary or source directory to test, for comparison (default: build this checkout)")
+	chaosSeed     = flag.Uint64("chaos.seed", 0, "seed for the shoppers and the choice of victims; 0 picks a random one")
 )
 
 const (
@@ -54,7 +54,7 @@ type fixture struct {
 // TestChaos has each nemesis at work in a cluster of its own.
 func TestChaos(t *testing.T) {
 	if *chaosNemesis == "" {
-		t.Skip("nemeses are asked for: make chaos")
+		t.Skip("-chaos.nemesis is not set; use make chaos")
 	}
 	chosen, err := selectNemeses(*chaosNemesis)
 	if err != nil {
@@ -78,7 +78,7 @@ func TestChaos(t *testing.T) {
 			rows = append(rows, runNemesis(newCluster(t, p, n, seed, *chaosDuration), n))
 		})
 	}
-	fmt.Printf("\n%d carts, %d nodes a region, %d clients, faults of %v, SEED=%d\n\n%s\n", carts, regionSize, clients, *chaosDuration, seed, table(rows))
+	fmt.Printf("\n%d carts, %d nodes per region, %d clients, faults of %v, SEED=%d\n\n%s\n", carts, regionSize, clients, *chaosDuration, seed, table(rows))
 }
 
 // prepare sets up the files that all clusters share. The run was requested explicitly, so a missing tool fails it.
@@ -206,28 +206,28 @@ func runNemesis(c *cluster, n nemesis) row {
 func checkGuarantees(t *testing.T, n nemesis, result row) {
 	t.Helper()
 	if v := result.verdict; !v.OK() {
-		t.Errorf("%d lost, %d resurfaced, %d doubled, %d sessions, %d wrong, %d unequal",
+		t.Errorf("audit failed: %d lost, %d resurfaced, %d doubled, %d session violations, %d wrong, %d unequal",
 			v.Lost, v.Resurfaced, v.Doubled, v.Sessions, v.Wrong, v.Unequal)
 	}
 	for _, finding := range result.verdict.Findings {
 		t.Log(finding)
 	}
 	if result.convergence > maxConvergence && !n.standby { // of so many carts it is the audit that takes the time
-		t.Errorf("all nodes are equal %v after the fault was undone, not within %v; before: %s", result.convergence, maxConvergence, result.verdict.Last)
+		t.Errorf("nodes converged %v after the fault ended, want at most %v; last difference: %s", result.convergence, maxConvergence, result.verdict.Last)
 	}
 	if len(result.availability.failures) > 0 {
-		t.Logf("%d of %d attempts at nodes that have to answer were not answered as they should be: %v",
+		t.Logf("%d of %d attempts failed at nodes that were not excused: %v",
 			result.availability.total-result.availability.succeeded, result.availability.total, result.availability.failures)
 	}
 	if n.minAvailability > 0 && !result.availability.atLeast(n.minAvailability) {
-		t.Errorf("availability is %v, not %s %%", result.availability, percent(n.minAvailability))
+		t.Errorf("availability is %v, want at least %s %%", result.availability, percent(n.minAvailability))
 	}
 	// The one that is back gets a cart from each of the others at most, and as much is left for what these owe each other.
 	if limit := 2 * (regionSize - 1) * carts; n.kills && result.statesSent > limit {
-		t.Errorf("nodes sent %d carts to repair others, more than %d: there are %d", result.statesSent, limit, carts)
+		t.Errorf("repair sent %d states, want at most %d for %d carts", result.statesSent, limit, carts)
 	}
 	if n.kills && (result.gap > maxTakeover || result.takeover > maxTakeover) {
-		t.Errorf("for %v nothing was acknowledged, and for %v nothing of a cart that somebody wrote, not at most %v", result.gap, result.takeover, maxTakeover)
+		t.Errorf("longest gap between acknowledged writes is %v and longest takeover of a cart is %v, want at most %v", result.gap, result.takeover, maxTakeover)
 	}
 }
 
@@ -242,12 +242,12 @@ func build(ctx context.Context, sources, binary string) error {
 func TestSelectNemeses(t *testing.T) {
 	for list, want := range map[string]int{"all": len(nemeses), "kill": 1, "kill, loss": 2} {
 		if got, err := selectNemeses(list); err != nil || len(got) != want || want < 3 && got[0].name != "kill" {
-			t.Errorf("%q: %d, %v", list, len(got), err)
+			t.Errorf("selectNemeses(%q) returned %d nemeses, error %v", list, len(got), err)
 		}
 	}
 	for _, list := range []string{"", "kil", "kill,", "kill,all"} {
 		if _, err := selectNemeses(list); err == nil {
-			t.Errorf("%q names nemeses", list)
+			t.Errorf("selectNemeses(%q) succeeded, want an error", list)
 		}
 	}
 }

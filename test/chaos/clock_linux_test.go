@@ -47,7 +47,7 @@ func (n *node) setClock(ahead time.Duration) {
 func (n *node) checkClockOffset(want time.Duration) {
 	n.t.Helper()
 	if got := time.Until(n.status().Time); (got - want).Abs() > waitTimeout {
-		n.t.Errorf("the clock of %s is %v ahead, not %v: there is no fault", n.name, got, want)
+		n.t.Errorf("the clock of %s is %v ahead, want %v: the fault had no effect", n.name, got, want)
 	}
 }
 
@@ -66,7 +66,7 @@ func clockAhead(c *cluster) {
 	c.sleep(c.duration / 2)
 	v.checkClockOffset(pastExpiry)
 	if after := v.region.storedCarts(); after < before || before == 0 {
-		c.t.Errorf("the database had %d carts, and has %d", before, after)
+		c.t.Errorf("the database has %d carts, had %d before the fault; want some carts and none deleted", before, after)
 	}
 	v.setClock(0)
 	v.awaitRecovery()

@@ -98,7 +98,7 @@ func newCluster(t *testing.T, p *fixture, n nemesis, seed uint64, duration time.
 	}
 	for _, n := range c.startedNodes() {
 		n.awaitReady()
-		c.await(n.name+" is linked with the others", func() bool { return n.status().isInSync(c) })
+		c.await(n.name+" is linked with its peers", func() bool { return n.status().isInSync(c) })
 	}
 	return c
 }
@@ -165,7 +165,7 @@ func (c *cluster) await(what string, condition func() bool) {
 	c.t.Helper()
 	for deadline := time.Now().Add(waitTimeout); !condition(); c.sleep(20 * time.Millisecond) {
 		if time.Now().After(deadline) {
-			c.t.Fatalf("waited in vain until %s", what)
+			c.t.Fatalf("timed out waiting until %s", what)
 		}
 	}
 }
@@ -215,7 +215,7 @@ func (c *cluster) saveDiagnostics(name string) {
 		}
 		c.writeFile(filepath.Join(dir, "ledger.ndjson"), []byte(history.String()))
 	}
-	c.t.Logf("the logs, the ledger and what the nodes say are in %s", dir)
+	c.t.Logf("logs, request history and node status saved in %s", dir)
 }
 
 func (c *cluster) writeFile(path string, content []byte) {

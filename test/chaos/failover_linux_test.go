@@ -37,7 +37,7 @@ func failOver(c *cluster) {
 		stats := n.status().Carts
 		c.t.Logf("%s has %d of %d carts in memory", n.name, stats.Resident, manyCarts)
 		if stats.Resident > manyCarts/2 {
-			c.t.Error("most carts are in memory: there was no fault")
+			c.t.Error("most carts are resident, so the failover does not test the others")
 		}
 	}
 	r.promote()
@@ -62,7 +62,7 @@ func (r *region) promote() {
 	r.standby.server.Promote(r.t)
 	r.server = r.standby.server
 	if r.standby.host.heal() == 0 {
-		r.t.Error("the standby missed no packet: there was no fault")
+		r.t.Error("no packet to the standby was dropped: the fault had no effect")
 	}
 }
 

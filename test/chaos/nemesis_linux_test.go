@@ -88,7 +88,7 @@ func selectNemeses(list string) (all []nemesis, err error) {
 			for _, n := range nemeses {
 				names = append(names, n.name)
 			}
-			return nil, fmt.Errorf("there is no nemesis %q; there are %s", name, strings.Join(names, ", "))
+			return nil, fmt.Errorf("unknown nemesis %q; choose from %s", name, strings.Join(names, ", "))
 		}
 		all = append(all, nemeses[i])
 	}
@@ -160,7 +160,7 @@ func (c *cluster) heal() {
 	}
 	c.t.Logf("%d packets were dropped", dropped)
 	if dropped == 0 {
-		c.t.Error("no packet was dropped: there was no fault")
+		c.t.Error("no packet was dropped: the fault had no effect")
 	}
 }
 
@@ -236,9 +236,9 @@ func slowDisk(c *cluster) {
 	for _, n := range responses {
 		total += n
 	}
-	c.t.Logf("who asked for carts that do not exist got %v", responses)
+	c.t.Logf("responses to reads of unknown carts: %v", responses)
 	if responses["404"]*10 < total*9 { // the first questions wait until it is known that the node is slow
-		c.t.Error("fewer than nine in ten were told that there is none")
+		c.t.Error("fewer than 90% of the reads of unknown carts returned 404")
 	}
 }
 

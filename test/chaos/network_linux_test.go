@@ -72,7 +72,7 @@ func freePrefix(t *testing.T) netip.Prefix {
 			return prefix
 		}
 	}
-	t.Fatal("198.18.0.0/15 is all in use")
+	t.Fatal("no free /24 in 198.18.0.0/15")
 	return netip.Prefix{}
 }
 
@@ -126,7 +126,7 @@ func (h *host) heal() (dropped int) {
 		if fields := strings.Fields(line); len(fields) > 2 && fields[2] == "DROP" {
 			n, err := strconv.Atoi(fields[0])
 			if err != nil {
-				h.t.Fatalf("iptables: %q", line)
+				h.t.Fatalf("cannot parse iptables output %q", line)
 			}
 			dropped += n
 		}

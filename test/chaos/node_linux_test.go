@@ -140,7 +140,7 @@ func (n *node) terminate() {
 	n.signal(syscall.SIGTERM)
 	n.region.cluster.await(n.name+" has stopped", n.hasExited)
 	if code := n.cmd.ProcessState.ExitCode(); code != 0 {
-		n.t.Errorf("%s: exit code %d after SIGTERM", n.name, code)
+		n.t.Errorf("%s: exit code %d after SIGTERM, want 0", n.name, code)
 	}
 }
 
@@ -158,7 +158,7 @@ func (n *node) awaitReady() {
 	n.t.Helper()
 	n.region.cluster.await(n.name+" is ready", func() bool {
 		if n.hasExited() {
-			n.t.Fatalf("%s has ended: %v", n.name, n.cmd.ProcessState)
+			n.t.Fatalf("%s exited unexpectedly: %v", n.name, n.cmd.ProcessState)
 		}
 		status, _, err := get(n.url(apiPort, "/readyz"))
 		return err == nil && status == http.StatusOK

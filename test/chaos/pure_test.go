@@ -28,19 +28,19 @@ func TestAvailability(t *testing.T) {
 		good, all int
 	}{
 		{"before", attempt(0, 50, 99, bad), 0, 1},
-		{"ends while it is away", attempt(0, 50, 100, bad), 0, 0},
-		{"begins while it is away", attempt(0, 200, 250, bad), 0, 0},
-		{"all of it while it is away", attempt(0, 120, 130, good), 0, 0},
-		{"away in the middle of it", attempt(0, 50, 250, bad), 0, 0},
+		{"ends in an excused period", attempt(0, 50, 100, bad), 0, 0},
+		{"begins in an excused period", attempt(0, 200, 250, bad), 0, 0},
+		{"inside an excused period", attempt(0, 120, 130, good), 0, 0},
+		{"spans an excused period", attempt(0, 50, 250, bad), 0, 0},
 		{"between", attempt(0, 201, 299, good), 1, 1},
-		{"away for good", attempt(0, 1000, 1001, bad), 0, 0},
+		{"excused period without an end", attempt(0, 1000, 1001, bad), 0, 0},
 		{"another node", attempt(1, 100, 200, bad), 0, 1},
 		{"forgiven", expected, 0, 0},
-		{"no answer", attempt(1, 100, 200, checker.Unknown), 0, 1},
-		{"an answer that may never be", attempt(1, 100, 200, checker.Wrong), 0, 1},
+		{"no response", attempt(1, 100, 200, checker.Unknown), 0, 1},
+		{"invalid response", attempt(1, 100, 200, checker.Wrong), 0, 1},
 	} {
 		if s := availability([]checker.Attempt{test.attempt}, excused, isExpected); s.succeeded != test.good || s.total != test.all {
-			t.Errorf("%s: %d of %d, not %d of %d", test.what, s.succeeded, s.total, test.good, test.all)
+			t.Errorf("%s: got %d of %d, want %d of %d", test.what, s.succeeded, s.total, test.good, test.all)
 		}
 	}
 }
@@ -51,7 +51,7 @@ func TestSuccessRate(t *testing.T) {
 		text      string
 		enough    bool
 	}{
-		{0, 0, "none asked", false},
+		{0, 0, "no attempts", false},
 		{1000, 1000, "100.000 %", true},
 		{999, 1000, "99.900 %", true},
 		{998, 999, "99.899 %", false},
@@ -60,11 +60,11 @@ func TestSuccessRate(t *testing.T) {
 	} {
 		s := successRate{succeeded: test.good, total: test.all}
 		if s.String() != test.text || s.atLeast(threeNines) != test.enough {
-			t.Errorf("%d of %d: %v, %v", test.good, test.all, s, s.atLeast(threeNines))
+			t.Errorf("%d of %d: String() = %v, atLeast(threeNines) = %v", test.good, test.all, s, s.atLeast(threeNines))
 		}
 	}
 	if (successRate{succeeded: 99_999, total: 100_000}).atLeast(100_000) {
-		t.Error("99.999 % are all")
+		t.Error("99.999 % satisfies a target of 100 %")
 	}
 }
 
@@ -78,13 +78,13 @@ func TestLongestGap(t *testing.T) {
 		ms       int
 	}{
 		{"nothing acknowledged", []checker.Attempt{attempt(0, 0, 400, bad), read}, 1000},
-		{"at the begin", []checker.Attempt{attempt(0, 0, 700, good), attempt(0, 0, 900, good)}, 700},
+		{"at the start", []checker.Attempt{attempt(0, 0, 700, good), attempt(0, 0, 900, good)}, 700},
 		{"at the end", []checker.Attempt{attempt(0, 0, 100, good), attempt(0, 0, 300, good)}, 700},
 		{"between, out of order", []checker.Attempt{attempt(0, 0, 800, good), attempt(0, 790, 795, good), attempt(0, 0, 200, good)}, 595},
 		{"outside", []checker.Attempt{attempt(0, -10, -5, good), attempt(0, 900, 2000, good), attempt(0, 0, 400, good)}, 600},
 	} {
 		if gap := longestGap(test.attempts, at(0), at(1000)); gap != at(test.ms).Sub(start) {
-			t.Errorf("%s: %v, not %d ms", test.what, gap, test.ms)
+			t.Errorf("%s: got %v, want %d ms", test.what, gap, test.ms)
 		}
 	}
 }
@@ -100,9 +100,9 @@ func TestLongestTakeover(t *testing.T) {
 		attempts []checker.Attempt
 		ms       int
 	}{
-		{"nobody wrote", []checker.Attempt{attempt(0, -100, -1, good)}, 0},
-		{"on its way in the kill", []checker.Attempt{attempt(0, -50, 10, bad), attempt(1, 30, 70, good)}, 70},
-		{"answered elsewhere", []checker.Attempt{attempt(0, -50, 10, bad), attempt(1, -5, 20, good), attempt(1, 400, 700, good)}, 20},
+		{"no writes after the kill", []checker.Attempt{attempt(0, -100, -1, good)}, 0},
+		{"in flight at the kill", []checker.Attempt{attempt(0, -50, 10, bad), attempt(1, 30, 70, good)}, 70},
+		{"acknowledged by another node", []checker.Attempt{attempt(0, -50, 10, bad), attempt(1, -5, 20, good), attempt(1, 400, 700, good)}, 20},
 		{"later", []checker.Attempt{attempt(1, 300, 340, good), attempt(1, 500, 900, good)}, 40},
 		{"never", []checker.Attempt{attempt(1, 300, 340, bad)}, 700},
 		{
@@ -112,7 +112,7 @@ func TestLongestTakeover(t *testing.T) {
 		},
 	} {
 		if got := longestTakeover(test.attempts, at(0), at(1000)); got != at(test.ms).Sub(start) {
-			t.Errorf("%s: %v, not %d ms", test.what, got, test.ms)
+			t.Errorf("%s: got %v, want %d ms", test.what, got, test.ms)
 		}
 	}
 }

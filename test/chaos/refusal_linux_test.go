@@ -27,7 +27,7 @@ func rejectQueries(c *cluster) {
 		fault(r, func() { c.sleep(time.Until(until)) })
 		for _, n := range r.nodes {
 			if n.hasExited() {
-				c.t.Errorf("%s has ended: %v", n.name, n.cmd.ProcessState)
+				c.t.Errorf("%s exited unexpectedly: %v", n.name, n.cmd.ProcessState)
 				n.start() // as whatever looks after it would do
 				n.awaitReady()
 			}
@@ -105,7 +105,7 @@ func (r *region) startPooler() {
 	if err := r.pooler.Start(); err != nil {
 		r.t.Fatal(err)
 	}
-	r.cluster.await("the pooler takes connections", func() bool {
+	r.cluster.await("the pooler accepts connections", func() bool {
 		conn, err := net.Dial("tcp", netip.AddrPortFrom(r.host.address, poolerPort).String())
 		if err == nil {
 			_ = conn.Close()

@@ -15,7 +15,7 @@ import (
 	"cartd/internal/cartload/checker"
 )
 
-var chaosDestructions = flag.Int("chaos.destructions", 0, "how often TestRegionDestroyed destroys one; it is skipped without")
+var chaosDestructions = flag.Int("chaos.destructions", 0, "number of runs of TestRegionDestroyed; the test is skipped if 0")
 
 // All hosts and the database of a region are destroyed at once, while every other write asks for two regions. The region that is
 // left has all of these, and shows every cart.
@@ -24,7 +24,7 @@ var chaosDestructions = flag.Int("chaos.destructions", 0, "how often TestRegionD
 // the hosts do, and writes without the header have to be lost.
 func TestRegionDestroyed(t *testing.T) {
 	if *chaosDestructions == 0 {
-		t.Skip("it is asked for: make chaos-region")
+		t.Skip("-chaos.destructions is not set; use make chaos-region")
 	}
 	p, seed := newFixture(t), cmp.Or(*chaosSeed, rand.Uint64())
 	t.Logf("SEED=%d", seed)
@@ -89,6 +89,6 @@ func destroyRegion(c *cluster, partitionFirst bool) {
 		t.Error(strings.Join(v.Findings, "\n"))
 	}
 	if partitionFirst && v.AtRiskLost == 0 {
-		t.Error("no write without the header was lost: there was no fault")
+		t.Error("no write without regions=2 was lost: the fault had no effect")
 	}
 }

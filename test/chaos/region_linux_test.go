@@ -132,7 +132,7 @@ func (r *region) checkLogged(path, text string) {
 	n := bytes.Count(log, []byte(text))
 	r.t.Logf("%s: %d times", text, n)
 	if n == 0 {
-		r.t.Errorf("%s does not say %q: there was no fault", filepath.Base(path), text)
+		r.t.Errorf("%s does not contain %q: the fault had no effect", filepath.Base(path), text)
 	}
 }
 
@@ -140,7 +140,7 @@ func (r *region) checkLogged(path, text string) {
 func (r *region) restartIfExited() {
 	r.t.Helper()
 	if r.server.Ended() {
-		r.t.Log("the database has ended, and is started again")
+		r.t.Log("PostgreSQL has exited; restarting it")
 		r.server.Restart(r.t)
 	}
 }

@@ -62,7 +62,7 @@ func killBridges(c *cluster) {
 func (r *region) bridge() *node {
 	r.t.Helper()
 	var bridges []*node
-	r.cluster.await("there is a bridge", func() bool {
+	r.cluster.await("the region has a bridge", func() bool {
 		for _, n := range r.nodes {
 			if n.status().Node.Bridge {
 				bridges = append(bridges, n)
