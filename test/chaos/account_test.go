@@ -9,15 +9,15 @@ import (
 	"cartd/internal/cartload/checker"
 )
 
-// period is a while during which a node was not one that has to answer. One without an end goes on.
+// period is a time span during which a node is excused from responding. A zero end means that it is still ongoing.
 type period struct{ from, to time.Time }
 
-// overlaps reports whether some of the time from began to ended is in the period.
+// overlaps reports whether the interval from began to ended intersects p.
 func (p period) overlaps(began, ended time.Time) bool {
 	return !ended.Before(p.from) && (p.to.IsZero() || !began.After(p.to))
 }
 
-// account is what shoppers got, attempt by attempt.
+// attemptLog records the outcome of every request attempt that the shoppers make.
 type attemptLog struct {
 	mu       sync.Mutex
 	attempts []checker.Attempt
@@ -29,7 +29,7 @@ func (a *attemptLog) observe(attempt checker.Attempt) {
 	a.attempts = append(a.attempts, attempt)
 }
 
-// since returns the attempts that began at a time or later.
+// since returns the attempts that began at or after from.
 func (a *attemptLog) since(from time.Time) []checker.Attempt {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -42,14 +42,14 @@ func (a *attemptLog) since(from time.Time) []checker.Attempt {
 	return recent
 }
 
-// share is how many of all attempts were answered as they should be.
+// successRate counts how many attempts succeeded.
 type successRate struct {
 	succeeded, total int
-	failures         map[string]int // the others, by what they got
+	failures         map[string]int // failed attempts, counted by kind, node and problem
 }
 
-// availability returns the share of attempts that succeeded, of those that no period of their node overlaps, and whose
-// failure is not forgiven.
+// availability returns the success rate of attempts. It ignores attempts that overlap an excused period of their node,
+// and failures for which isExpected returns true. excused is indexed by node.
 func availability(attempts []checker.Attempt, excused [][]period, isExpected func(checker.Attempt) bool) successRate {
 	s := successRate{failures: make(map[string]int)}
 	for _, a := range attempts {
@@ -70,12 +70,12 @@ func availability(attempts []checker.Attempt, excused [][]period, isExpected fun
 	return s
 }
 
-// atLeast reports whether at least so many of 100,000 succeeded. Without attempts nothing is known, and it is not so.
+// atLeast reports whether at least of100000 in 100,000 attempts succeeded. It returns false if there were no attempts.
 func (s successRate) atLeast(of100000 int) bool {
 	return s.total > 0 && s.succeeded*100_000 >= of100000*s.total
 }
 
-// most is 99.9 %, in parts of 100,000.
+// threeNines is 99.9%, in parts per 100,000.
 const threeNines = 99_900
 
 func (s successRate) String() string {
@@ -85,12 +85,12 @@ func (s successRate) String() string {
 	return percent(s.succeeded*100_000/s.total) + " %"
 }
 
-// percent writes parts of 100,000 as percents.
+// percent formats parts per 100,000 as a percentage.
 func percent(of100000 int) string { return fmt.Sprintf("%d.%03d", of100000/1000, of100000%1000) }
 
 func isWrite(a checker.Attempt) bool { return a.Kind != "read" }
 
-// longestGap returns the longest time between two times, in which no write was acknowledged.
+// longestGap returns the longest interval between from and to in which no write was acknowledged.
 func longestGap(attempts []checker.Attempt, from, to time.Time) time.Duration {
 	acknowledged := []time.Time{from, to}
 	for _, a := range attempts {
@@ -106,9 +106,9 @@ func longestGap(attempts []checker.Attempt, from, to time.Time) time.Duration {
 	return longest
 }
 
-// takeOver returns the longest time, over all carts, until the first write to a cart was acknowledged after a kill:
-// since the kill where a write was on its way then, otherwise since the first one that was sent. A cart whose
-// writes were not acknowledged counts until the end.
+// longestTakeover returns the longest time that any cart waited for its first acknowledged write after a kill. A cart's
+// wait starts at the kill if a write was in flight then, and otherwise when its next write was sent. If no write was
+// acknowledged, the wait lasts until end.
 func longestTakeover(attempts []checker.Attempt, killed, end time.Time) time.Duration {
 	firstWrite, acknowledged := make(map[int]time.Time), make(map[int]time.Time)
 	for _, a := range attempts {

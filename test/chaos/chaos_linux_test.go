@@ -29,29 +29,29 @@ var (
 )
 
 const (
-	// converge is the time until all nodes have to be equal, after the fault was undone.
+	// maxConvergence is how soon after the end of a fault all nodes must show the same carts.
 	maxConvergence = 5 * time.Second
-	// takesOver is the time until somebody has to take the writes of a node that died.
+	// maxTakeover is how soon after a node dies the other nodes must accept writes to its carts.
 	maxTakeover = time.Second
-	// flushWindow is how long a write may be in the memory of nodes alone.
+	// flushWindow is how long an acknowledged write may exist only in the nodes' memory.
 	flushWindow = 5 * time.Second
-	// crossWindow is how long a write may be in one region alone, while there is a way to the others.
+	// crossWindow is how long a write may exist in only one region while the remote regions are reachable.
 	crossWindow = time.Second
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// prepared is what all clusters of a run share.
+// fixture holds the binaries and files that all clusters of a run share.
 type fixture struct {
-	ctx   context.Context // done when the run is interrupted
+	ctx   context.Context // canceled when the run is interrupted
 	dir   string
-	cartd string // the binary
-	// clocked returns one whose clock on the wall can be set, or why there is none. It is built when it is asked for.
+	cartd string // path of the binary
+	// clockedBinary returns the path of a cartd binary whose wall clock can be set. The first call builds it.
 	clockedBinary func() (string, error)
-	emptyDatabase string // the files of an empty database
+	emptyDatabase string // data directory of an empty database
 }
 
-// TestChaos has each nemesis at work in a cluster of its own.
+// TestChaos runs each selected nemesis against a fresh cluster and prints a table of the results.
 func TestChaos(t *testing.T) {
 	if *chaosNemesis == "" {
 		t.Skip("-chaos.nemesis is not set; use make chaos")
@@ -81,7 +81,7 @@ func TestChaos(t *testing.T) {
 	fmt.Printf("\n%d carts, %d nodes per region, %d clients, faults of %v, SEED=%d\n\n%s\n", carts, regionSize, clients, *chaosDuration, seed, table(rows))
 }
 
-// prepare sets up the files that all clusters share. The run was requested explicitly, so a missing tool fails it.
+// newFixture sets up the files that all clusters share. The run was requested explicitly, so a missing tool fails it.
 func newFixture(t *testing.T) *fixture {
 	t.Helper()
 	if !testutil.Long() {
@@ -99,7 +99,7 @@ func newFixture(t *testing.T) *fixture {
 		t.Fatal(err)
 	}
 	ctx, stop := signal.NotifyContext(t.Context(), os.Interrupt, syscall.SIGTERM)
-	context.AfterFunc(ctx, stop) // the second signal ends the process
+	context.AfterFunc(ctx, stop) // a second signal terminates the process
 	dir := workDir(os.Getpid())
 	p := &fixture{ctx: ctx, dir: dir, cartd: filepath.Join(dir, "cartd"), emptyDatabase: filepath.Join(dir, "database")}
 	t.Cleanup(func() {
@@ -107,7 +107,7 @@ func newFixture(t *testing.T) *fixture {
 			t.Error(err)
 		}
 	})
-	if err := os.Mkdir(dir, 0o755); err != nil { // the database's user goes through it
+	if err := os.Mkdir(dir, 0o755); err != nil { // the PostgreSQL user must be able to traverse it
 		t.Fatal(err)
 	}
 	var wg sync.WaitGroup
@@ -126,7 +126,7 @@ func newFixture(t *testing.T) *fixture {
 		}
 	})
 	p.clockedBinary = sync.OnceValues(func() (string, error) { return buildClocked(ctx, sources, dir) })
-	// With segments of 1 MiB the log needs a new file soon, and so finds out that the disk is full.
+	// With 1 MiB segments, PostgreSQL soon needs a new WAL file and therefore notices a full disk.
 	wg.Go(func() { initErr = pgtest.Init(p.emptyDatabase, "--wal-segsize=1") })
 	wg.Wait()
 	if err := errors.Join(buildErr, initErr); err != nil {
@@ -135,7 +135,8 @@ func newFixture(t *testing.T) *fixture {
 	return p
 }
 
-// try has a nemesis at work in a cluster, and checks what came of it.
+// runNemesis injects the fault of n while shoppers use the cluster. It then audits the carts, checks the guarantees and
+// returns the results.
 func runNemesis(c *cluster, n nemesis) row {
 	t := c.t
 	t.Helper()
@@ -150,9 +151,9 @@ func runNemesis(c *cluster, n nemesis) row {
 	}
 	c.startShoppers(durability)
 	began := time.Now()
-	c.sleep(warmUp + n.lossWindow) // so that there are writes that may not be lost
+	c.sleep(warmUp + n.lossWindow) // some writes must be older than the loss window
 
-	before := make(map[*exec.Cmd]int) // a process that is started counts from 0
+	before := make(map[*exec.Cmd]int) // keyed by process, because a restart resets the counter
 	for _, n := range c.startedNodes() {
 		before[n.cmd] = n.statesSent()
 	}
@@ -160,7 +161,8 @@ func runNemesis(c *cluster, n nemesis) row {
 	n.fault(c)
 	faultEnd := time.Now()
 	if n.lossWindow > 0 {
-		// Who was shown what is lost now would ask for it for 5 s, before going on without. Nobody waits for answers.
+		// A shopper that saw a lost write would retry with its context for 5 s before dropping it. Cancel the requests
+		// instead of waiting.
 		for _, n := range c.nodes {
 			n.excuse()
 		}
@@ -193,7 +195,7 @@ func runNemesis(c *cluster, n nemesis) row {
 			continue
 		}
 		c.await("the database has all carts", func() bool {
-			r.restartIfExited() // it may have taken until now to find that it cannot recover
+			r.restartIfExited() // PostgreSQL may only now have given up its crash recovery
 			return r.storedCarts() >= len(c.shoppers.Carts())
 		})
 	}
@@ -202,7 +204,7 @@ func runNemesis(c *cluster, n nemesis) row {
 	return result
 }
 
-// judge checks what the documentation promises.
+// checkGuarantees fails the test if result violates a documented guarantee.
 func checkGuarantees(t *testing.T, n nemesis, result row) {
 	t.Helper()
 	if v := result.verdict; !v.OK() {
@@ -212,7 +214,7 @@ func checkGuarantees(t *testing.T, n nemesis, result row) {
 	for _, finding := range result.verdict.Findings {
 		t.Log(finding)
 	}
-	if result.convergence > maxConvergence && !n.standby { // of so many carts it is the audit that takes the time
+	if result.convergence > maxConvergence && !n.standby { // with manyCarts, the audit itself takes most of the time
 		t.Errorf("nodes converged %v after the fault ended, want at most %v; last difference: %s", result.convergence, maxConvergence, result.verdict.Last)
 	}
 	if len(result.availability.failures) > 0 {
@@ -222,7 +224,8 @@ func checkGuarantees(t *testing.T, n nemesis, result row) {
 	if n.minAvailability > 0 && !result.availability.atLeast(n.minAvailability) {
 		t.Errorf("availability is %v, want at least %s %%", result.availability, percent(n.minAvailability))
 	}
-	// The one that is back gets a cart from each of the others at most, and as much is left for what these owe each other.
+	// The restarted node receives each cart at most once from each peer. The same amount again is allowed for repair
+	// among the peers.
 	if limit := 2 * (regionSize - 1) * carts; n.kills && result.statesSent > limit {
 		t.Errorf("repair sent %d states, want at most %d for %d carts", result.statesSent, limit, carts)
 	}
@@ -231,7 +234,7 @@ func checkGuarantees(t *testing.T, n nemesis, result row) {
 	}
 }
 
-// build builds the program from its sources.
+// build compiles cartd from the source directory and writes it to binary.
 func build(ctx context.Context, sources, binary string) error {
 	if out, err := exec.CommandContext(ctx, "go", "build", "-C", sources, "-buildvcs=false", "-o", binary, "./cmd/cartd").CombinedOutput(); err != nil {
 		return fmt.Errorf("go build: %w\n%s", err, out)

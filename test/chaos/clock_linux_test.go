@@ -32,10 +32,10 @@ func (c *cluster) useClocks(p *fixture) {
 	c.cartd = cartd
 }
 
-// clock returns the file that says how far the clock of the node is ahead. It is made with the node.
+// clockFile returns the path of the file that holds the node's clock offset. newCluster creates the file.
 func (n *node) clockFile() string { return filepath.Join(n.region.cluster.dir, n.name+".clock") }
 
-// setClock has the clock of the node be so far ahead, in whole seconds, from now on.
+// setClock sets the node's wall clock ahead of real time by the given offset, in whole seconds.
 func (n *node) setClock(ahead time.Duration) {
 	n.t.Helper()
 	if err := wallclock.Set(n.clockFile(), ahead); err != nil {
@@ -43,7 +43,7 @@ func (n *node) setClock(ahead time.Duration) {
 	}
 }
 
-// isAhead checks that the clock of the node is that far ahead: that there is a fault.
+// checkClockOffset checks that the node's clock is ahead by want, which proves that the fault took effect.
 func (n *node) checkClockOffset(want time.Duration) {
 	n.t.Helper()
 	if got := time.Until(n.status().Time); (got - want).Abs() > waitTimeout {
@@ -51,11 +51,11 @@ func (n *node) checkClockOffset(want time.Duration) {
 	}
 }
 
-// fiveWeeks and some days are how long a cart is kept that nobody writes to.
+// pastExpiry is longer than an unused cart is kept, which is a little over five weeks.
 const pastExpiry = 40 * 24 * time.Hour
 
-// clockAhead: a node is started with a clock that is weeks ahead, which is set right after half of the time. Then it leaps
-// an hour ahead, again and again.
+// clockAhead restarts a node with its clock weeks ahead and corrects the clock halfway through the fault. For the
+// remaining time, the clock repeatedly jumps an hour ahead and back.
 func clockAhead(c *cluster) {
 	v := c.victim()
 	v.excuse()
@@ -80,7 +80,7 @@ func clockAhead(c *cluster) {
 	}
 }
 
-// clockBack: the clocks of all nodes are an hour ahead, and are set right at the same time.
+// clockBack sets the clocks of all nodes back at the same time. They start an hour ahead.
 func clockBack(c *cluster) {
 	for _, n := range c.nodes {
 		n.checkClockOffset(time.Hour)

@@ -17,43 +17,43 @@ import (
 )
 
 const (
-	regionSize = 3 // nodes of a region at work, unless a nemesis wants more
+	regionSize = 3 // running nodes per region, unless the nemesis overrides it
 	carts      = 60
-	// So many clients rest for so long between two operations, on average, that some are left while others wait for
-	// a node that hangs: until it is not ready any more, or for long.
+	// Each client pauses for thinkTime between operations, on average. The values leave some clients active while
+	// others are stuck at a hung node, which lasts until the node is no longer ready or requestTimeout passes.
 	clients        = 60
 	thinkTime      = 100 * time.Millisecond
 	requestTimeout = 3 * time.Second
-	warmUp         = 2 * time.Second // of work before something goes wrong
+	warmUp         = 2 * time.Second // load before the fault starts
 
 	waitTimeout = 30 * time.Second // bounds every wait for a host, and the audit
 )
 
-// cluster is one region or several, and the shoppers.
+// cluster is the system under test, with one or more regions, and the shoppers that use it.
 type cluster struct {
 	t        *testing.T
-	ctx      context.Context // done when the run is interrupted
-	dir      string          // for its files
-	cartd    string          // the binary
+	ctx      context.Context // canceled when the run is interrupted
+	dir      string          // holds the cluster's files
+	cartd    string          // path of the binary
 	nemesis  nemesis
-	size     int    // nodes of a region at work
-	key      string // the file
+	size     int    // running nodes per region
+	key      string // path of the cluster key file
 	seed     uint64
 	random   *rand.Rand    // chooses victims
-	duration time.Duration // of the fault
+	duration time.Duration // how long the fault lasts
 
 	regions []*region
-	nodes   []*node // of all regions
+	nodes   []*node // the nodes of all regions
 
 	attempts       attemptLog
 	shoppers       *checker.Run
-	cancelRequests context.CancelFunc // has shoppers give up what they are at
-	faultStart     time.Time          // when the fault began
-	killedRegion   *region            // which lost what nobody else had; or nil
+	cancelRequests context.CancelFunc // aborts the shoppers' in-flight requests
+	faultStart     time.Time
+	killedRegion   *region // the region that may have lost the only copy of some writes, or nil
 }
 
-// newCluster starts a cluster, whose nodes are ready then. It is gone after the test; where that fails, what tells of
-// it is kept.
+// newCluster starts a cluster and waits until its nodes are ready and in sync. The cluster is removed when the test
+// ends. If the test fails, its diagnostics are saved first.
 func newCluster(t *testing.T, p *fixture, n nemesis, seed uint64, duration time.Duration) *cluster {
 	t.Helper()
 	c := &cluster{
@@ -63,7 +63,7 @@ func newCluster(t *testing.T, p *fixture, n nemesis, seed uint64, duration time.
 	if n.clocks {
 		c.useClocks(p)
 	}
-	if err := os.Mkdir(c.dir, 0o755); err != nil { // the database's user goes through it
+	if err := os.Mkdir(c.dir, 0o755); err != nil { // the PostgreSQL user must be able to traverse it
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
@@ -103,24 +103,24 @@ func newCluster(t *testing.T, p *fixture, n nemesis, seed uint64, duration time.
 	return c
 }
 
-// atWork returns the nodes that were started.
+// startedNodes returns the nodes that have been started at least once.
 func (c *cluster) startedNodes() []*node {
 	return slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return n.cmd == nil })
 }
 
-// victim returns one of the nodes.
+// victim returns a random node.
 func (c *cluster) victim() *node { return c.nodes[c.random.IntN(len(c.nodes))] }
 
-// victims returns one of the regions.
+// victimRegion returns a random region.
 func (c *cluster) victimRegion() *region { return c.regions[c.random.IntN(len(c.regions))] }
 
-// start sends the shoppers to work.
+// startShoppers starts the load. If durability is not nil, it returns the Cart-Durability header for each cart.
 func (c *cluster) startShoppers(durability func(cart int) string) {
 	c.t.Helper()
 	o := checker.Options{
 		TLS: testCertificate().clientConfig(), Carts: carts, Clients: clients, Rest: thinkTime, Seed: c.seed, FollowReady: true, Timeout: requestTimeout,
 		Durability: durability, Observe: c.attempts.observe,
-		// A cart is replaced as late as can be: a region that is cut off knows nothing of the new one.
+		// Replace carts as late as possible, because a partitioned region does not know the replacement.
 		CartWrites: 1000,
 	}
 	if c.nemesis.standby {
@@ -137,18 +137,18 @@ func (c *cluster) startShoppers(durability func(cart int) string) {
 		c.t.Fatal(err)
 	}
 	c.t.Cleanup(func() {
-		c.cancelRequests() // where the test failed, nobody may be there to answer them
+		c.cancelRequests() // after a failure, no node may be left to respond
 		c.shoppers.Stop()
 	})
 }
 
-// rest lets the time go by that is left of the fault.
+// sleepUntilFaultEnd sleeps for the remaining duration of the fault.
 func (c *cluster) sleepUntilFaultEnd() {
 	c.t.Helper()
 	c.sleep(time.Until(c.faultStart.Add(c.duration)))
 }
 
-// pass lets time go by.
+// sleep waits for d. It fails the test if the run is interrupted.
 func (c *cluster) sleep(d time.Duration) {
 	c.t.Helper()
 	timer := time.NewTimer(d)
@@ -160,7 +160,7 @@ func (c *cluster) sleep(d time.Duration) {
 	}
 }
 
-// await waits until something is so.
+// await polls condition until it is true, and fails the test after waitTimeout.
 func (c *cluster) await(what string, condition func() bool) {
 	c.t.Helper()
 	for deadline := time.Now().Add(waitTimeout); !condition(); c.sleep(20 * time.Millisecond) {
@@ -170,7 +170,7 @@ func (c *cluster) await(what string, condition func() bool) {
 	}
 }
 
-// away returns when nodes were not such that have to answer.
+// excusedPeriods returns, for each node, the periods in which it did not have to respond.
 func (c *cluster) excusedPeriods() (all [][]period) {
 	for _, n := range c.nodes {
 		n.mu.Lock()
@@ -180,12 +180,14 @@ func (c *cluster) excusedPeriods() (all [][]period) {
 	return all
 }
 
-// forgives reports whether an attempt failed as it had to: who has seen what nobody has any more is told to come back.
+// isExpectedFailure reports whether a is a context-unavailable error from the killed region. That is the correct
+// response to a shopper whose context includes a lost write.
 func (c *cluster) isExpectedFailure(a checker.Attempt) bool {
 	return c.killedRegion != nil && a.Region == c.killedRegion.name && a.Problem == "context-unavailable"
 }
 
-// report keeps what tells of a failure, and says where.
+// saveDiagnostics copies each node's /debug/cluster, the logs and the shoppers' history to a new temporary directory,
+// and logs its path.
 func (c *cluster) saveDiagnostics(name string) {
 	dir, err := os.MkdirTemp("", namespacePrefix+"failed-"+name+"-")
 	if err != nil {

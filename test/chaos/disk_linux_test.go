@@ -14,7 +14,7 @@ import (
 	"cartd/internal/testutil/pgtest"
 )
 
-// mount makes a folder that is a disk of its own.
+// mount creates dir and mounts a tmpfs of size bytes on it.
 func mount(t *testing.T, dir string, size int64) {
 	t.Helper()
 	if err := os.Mkdir(dir, 0o755); err != nil {
@@ -25,8 +25,8 @@ func mount(t *testing.T, dir string, size int64) {
 	}
 }
 
-// fill fills the disk of the database, and returns what frees it. The database begins a new file of its log
-// before, so that the next commit finds out.
+// fill fills the database's disk and returns a function that frees the space. It first makes PostgreSQL switch to a new
+// WAL file, so that the next commit hits the full disk.
 func (r *region) fill() (free func()) {
 	r.t.Helper()
 	if err := pgtest.Exec(r.server.URL, "SELECT pg_switch_wal()"); err != nil {
@@ -50,13 +50,14 @@ func (r *region) fill() (free func()) {
 	}
 }
 
-// disk is the folder where the disk of the database is, if that has one of its own.
+// disk returns the mount point of the database's disk. It exists only if the nemesis sets diskSize.
 func (r *region) disk() string { return filepath.Join(r.cluster.dir, "disk") }
 
-// inject tampers with every fsync of the database, as --inject of strace has it, until stop is called.
+// injectFsyncFault applies fault, in the syntax of strace's --inject, to every fsync of the database until stop is
+// called.
 func (r *region) injectFsyncFault(fault string) (stop func()) {
 	r.t.Helper()
-	pids := r.server.Pause(r.t) // no process comes that is not seen here
+	pids := r.server.Pause(r.t) // while paused, PostgreSQL cannot fork a process that strace would miss
 	stop = r.cluster.injectSyscallFault(pids, "fsync,fdatasync", fault)
 	r.server.Resume(r.t)
 	return stop
@@ -64,7 +65,8 @@ func (r *region) injectFsyncFault(fault string) (stop func()) {
 
 func (c *cluster) straceLog() string { return filepath.Join(c.dir, "strace.log") }
 
-// tamper tampers with system calls of processes, as --inject of strace has it, until stop is called.
+// injectSyscallFault applies fault, in the syntax of strace's --inject, to the given system calls of the processes
+// until stop is called.
 func (c *cluster) injectSyscallFault(pids []int, calls, fault string) (stop func()) {
 	c.t.Helper()
 	args := []string{"-f", "-q", "-o", c.straceLog(), "-e", "trace=" + calls, "-e", "inject=" + calls + ":" + fault}
@@ -81,10 +83,10 @@ func (c *cluster) injectSyscallFault(pids []int, calls, fault string) (stop func
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		_ = strace.Wait() // it ends by a signal
+		_ = strace.Wait() // strace exits on a signal
 	}()
 	stop = func() {
-		_ = strace.Process.Signal(syscall.SIGTERM) // it lets go of the processes; an error means that it has ended
+		_ = strace.Process.Signal(syscall.SIGTERM) // strace detaches; an error means that it has already exited
 		<-done
 	}
 	c.t.Cleanup(stop)
@@ -99,7 +101,7 @@ func (c *cluster) injectSyscallFault(pids []int, calls, fault string) (stop func
 	return stop
 }
 
-// hasUntraced reports whether nobody traces one of some processes.
+// hasUntraced reports whether any of the processes has no tracer attached.
 func hasUntraced(pids []int) bool {
 	for _, pid := range pids {
 		status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))

@@ -1,52 +1,56 @@
-// Package chaos has no code but tests: three nodes and a PostgreSQL, or two regions of as many, each a host of its own
-// in a network namespace, shoppers at work, and one thing at a time that goes wrong. It checks what the documentation
-// promises, by what the shoppers got and by what the carts show in the end.
+// Package chaos contains fault-injection tests. A cluster is one or two regions, each with three nodes and a PostgreSQL
+// server. Every process has its own network namespace. Simulated shoppers use the cluster while a nemesis injects one
+// fault. The tests check the documented guarantees against the shoppers' responses and the final carts.
 //
-// # The way of a run
+// # How a run works
 //
-// Each nemesis has a cluster of its own: a bridge and network namespaces on it, four of a region, for a database and
-// three nodes. Regions are cut off from each other by rules for packets between their hosts. The shoppers of
-// [cartd/internal/cartload/checker] are in the root namespace, on the bridge's own address, and send requests
-// to nodes that say they are ready, as a load balancer would. Of two regions each has half of the shoppers, who work on
-// the same carts and stay in their region while it has a ready node: who goes back and forth while the regions are cut
-// off is told to come back, as her own writes go before an answer. They work for a while; the nemesis does its work for
-// as long as it was given, and undoes it; the shoppers stop at once. That is on purpose: from then on nothing but the
-// nodes themselves can bring the nodes together, since no request makes them look at a cart. Then the carts are
-// read at every node of all regions until all show the same, and are compared with the ledger of the shoppers. In the
-// end every database has every cart.
+// Each nemesis gets a fresh cluster: a Linux bridge with four network namespaces per region, one for the database and
+// three for the nodes. Packet filter rules between the hosts partition the regions.
+//
+// The shoppers of [cartd/internal/cartload/checker] run in the root namespace, on the bridge's own address. Like a load
+// balancer, they send requests to nodes that report ready. With two regions, each region has half of the shoppers, and
+// all of them use the same carts. A shopper stays in its region as long as the region has a ready node. A shopper that
+// switched regions during a partition would be asked to retry, because read-your-writes takes priority over
+// availability.
+//
+// After a warm-up, the nemesis injects its fault for the given duration and then removes it. The shoppers stop
+// immediately. This is deliberate: no further request makes a node look at a cart, so the nodes must converge by
+// themselves. The audit then reads the carts from every node of every region until all agree, and compares them with
+// the shoppers' history. Finally, every database must contain every cart.
 //
 // # What is checked
 //
-//   - Nothing acknowledged is lost, nothing removed comes back, nothing is counted twice, no session goes back in
-//     time, and no answer is one that may never be.
-//   - All nodes show the same of every cart within 5 s after the fault was undone.
-//   - Nodes that run and are not cut off answer 99.9 % of what they are sent. The time of an attempt counts as a
-//     whole: one at a node that was killed, paused, cut off or stopped meanwhile, and not seen ready again since,
-//     is left out. In a rolling restart all attempts count, and all succeed. While every fifth packet is lost, it
-//     is 99 %. Nothing is promised after all nodes died: who was shown what is lost now is told to come back.
-//   - What all nodes of a single region lost at once had been acknowledged by peers alone, and in the 5 s before. What a
-//     region lost that has another one beside it, in the last second; also what its database had acknowledged, where
-//     that is lost as well, and nothing that the other region acknowledged. Until who was shown it gives up to ask for
-//     it, "context-unavailable" is the right answer, and not counted.
-//   - After a kill somebody takes over within a second: for every cart that somebody wanted to write. The nodes
-//     repair the one that is back without sending each other everything again and again.
-//   - A node whose clock is wrong need not answer until it says that it is ready. The others have to, and no cart is deleted.
-//   - A failover of the database has 2,000 carts, most of them in no memory. These are unavailable while there is no database,
-//     and to read them all takes its time: availability and convergence are told, and not judged.
-//   - The fault was one: packets were dropped, the database was missed, the clock was off.
+//   - No acknowledged write is lost, no removed line reappears, no write counts twice, no session goes back in time,
+//     and no response is one that the API must never give.
+//   - All nodes show the same state of every cart within 5 s after the fault ends.
+//   - Nodes that are running and not isolated serve 99.9% of their requests. An attempt is ignored if any part of it
+//     falls between the time that its node was killed, paused, isolated or stopped and the time that the node was seen
+//     ready again. In a rolling restart, all attempts count and all must succeed. With 20% packet loss, the target is
+//     99%. There is no target after all nodes have died, because shoppers that saw a lost write are asked to retry.
+//   - If all nodes of a single-region cluster die at once, they may lose only writes that peers alone acknowledged in
+//     the last 5 s. With a second region, the window is 1 s. It includes writes that the database acknowledged if the
+//     database is lost too, but never writes that the other region acknowledged. Until a shopper drops a context that
+//     includes a lost write, "context-unavailable" is the correct response and is not counted.
+//   - After a kill, other nodes accept writes within a second, for every cart that a shopper tried to write. Repair
+//     brings the restarted node up to date without repeatedly sending every cart.
+//   - A node with a wrong clock is excused until it reports ready. The other nodes must keep serving, and no cart may
+//     be deleted.
+//   - A database failover runs with so many carts that most are not resident. Those carts are unavailable while there
+//     is no database, and reading them all is slow, so availability and convergence are reported but not checked.
+//   - The fault took effect: packets were dropped, the database failed, or the clock was wrong.
 //
-// Some clusters have no database, and a file for each node. A clock that can be set takes a program that is built with
-// another time.Now, which is made from the toolchain's own: the first time that takes minutes.
+// Some clusters have no shared database, and each node has a local store instead. The clock faults need a binary with a
+// replacement for time.Now, which is derived from the toolchain's own. The first such build takes minutes.
 //
-// # Running it
+// # Running the tests
 //
-//	make chaos                                      all of it, for 15 s each
-//	make chaos NEMESIS=kill,isolate DURATION=4s     some of it
-//	make chaos NEMESIS=kill SEED=17                 the same victim and the same shoppers again
-//	make chaos NEMESIS=clock-back CARTD=../old      the program whose sources are there
+//	make chaos                                      all nemeses, for 15 s each
+//	make chaos NEMESIS=kill,isolate DURATION=4s     selected nemeses
+//	make chaos NEMESIS=kill SEED=17                 the same victim and shoppers as an earlier run
+//	make chaos NEMESIS=clock-back CARTD=../old      a build of another source directory
 //
-// It needs Linux, root, iproute2, iptables, the binaries of PostgreSQL, and for some of it strace. All that is made
-// carries the id of the process in its name and is removed in the end; what a run left that was killed is
-// removed by the next one. A failure leaves a directory with the logs, the ledger and what the nodes say of
-// themselves, and tells where.
+// The tests need Linux, root, iproute2, iptables and the PostgreSQL binaries. Some nemeses also need strace. Everything
+// that a run creates has the process id in its name and is removed at the end. If a run is killed, the next run cleans
+// up after it. A failed test prints the path of a directory with the logs, the shoppers' history and each node's
+// status.
 package chaos

@@ -8,13 +8,13 @@ import (
 	"cartd/internal/testutil/pgtest"
 )
 
-// With so many carts and the least memory that a node takes, most carts are not in it.
+// With this many carts and the smallest allowed --memory, most carts are not resident.
 const (
 	manyCarts = 2500
 	minMemory = "1MiB"
 )
 
-// standby is a second server of a region's database, on a host of its own.
+// standby is a PostgreSQL standby of a region's database, on its own host.
 type standby struct {
 	host   *host
 	server *pgtest.Server
@@ -27,8 +27,8 @@ func (r *region) addStandby(net *network) {
 	r.standby = &standby{h, r.server.StandbyWith(r.t, o)}
 }
 
-// failOver: the standby gets nothing for two thirds of the time, and then takes the place of the database, which has died.
-// Each node is replaced after that, so that nothing is left but what they saved.
+// failOver cuts the standby off from the primary for two thirds of the fault, then kills the primary and promotes the
+// standby. It then replaces every node, so that only saved changes survive.
 func failOver(c *cluster) {
 	r := c.regions[0]
 	r.standby.host.drop(r.host)
@@ -44,7 +44,8 @@ func failOver(c *cluster) {
 	r.replaceNodes()
 }
 
-// failOverAfterRestarts: no node that saved what the standby lacks is there any more when it is promoted.
+// failOverAfterRestarts replaces every node before it promotes the lagging standby. None of the processes that first
+// saved the standby's missing changes is left at the failover.
 func failOverAfterRestarts(c *cluster) {
 	r := c.regions[0]
 	r.standby.host.drop(r.host)
@@ -54,7 +55,7 @@ func failOverAfterRestarts(c *cluster) {
 	c.sleep(c.duration / 3)
 }
 
-// promote kills the database, and has the standby take its place.
+// promote kills the primary and promotes the standby.
 func (r *region) promote() {
 	r.t.Helper()
 	r.server.Kill(r.t)
@@ -66,7 +67,7 @@ func (r *region) promote() {
 	}
 }
 
-// replaceNodes stops one node after the other, and starts a new one that finds no file of it.
+// replaceNodes restarts the nodes one at a time. It deletes their spill files, so that each starts as a new node.
 func (r *region) replaceNodes() {
 	r.t.Helper()
 	for _, n := range r.nodes {

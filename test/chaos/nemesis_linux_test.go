@@ -13,33 +13,33 @@ import (
 	"cartd/internal/cartload/checker"
 )
 
-// nemesis is something that goes wrong.
+// nemesis describes a fault, the cluster that it needs, and the guarantees that must hold.
 type nemesis struct {
 	name    string
-	regions int // 0: one
-	nodes   int // of a region; 0: size
-	// spare says that the first region has a node more that is not at work yet.
+	regions int // 0 means one
+	nodes   int // per region; 0 means regionSize
+	// spare gives the first region an extra node that is not started initially.
 	spare bool
-	// fault does it and returns when it has undone it, after the duration that the cluster was given.
+	// fault injects the fault, and returns after removing it at the end of the cluster's duration.
 	fault func(c *cluster)
-	// available is how many of 100,000 attempts have to succeed at nodes that run and are not cut off; 0: nothing is
-	// promised.
+	// minAvailability is how many of 100,000 attempts must succeed at nodes that are running and not isolated. Zero
+	// disables the check.
 	minAvailability int
-	// kills says that a node dies, so that others have to take over, and how many carts have to be repaired is bounded.
+	// kills is set if a node dies. It enables the checks of takeover time and of the number of repaired carts.
 	kills bool
-	// loses says that more dies at once than is tolerated: what was acknowledged for so long before may be lost then,
-	// if nothing has it that is left.
+	// lossWindow is set if more nodes die at once than the cluster tolerates. Writes that were acknowledged within this
+	// time before the fault may be lost, unless a survivor has them.
 	lossWindow time.Duration
-	diskSize   int64 // bytes for the database, 0: enough
-	// pooled says that the nodes reach their database by a pooler.
+	diskSize   int64 // bytes available to the database; 0 means no limit
+	// pooled puts a connection pooler between the nodes and their database.
 	pooled bool
-	// standby says that the database has one, and that there are more carts than nodes have memory for.
+	// standby gives the database a standby, and the cluster more carts than fit in the nodes' memory.
 	standby bool
-	// files says that each node keeps a file of its own, and there is no database.
+	// localStores gives each node its own SQLite file instead of a shared database.
 	localStores bool
-	replicas    int  // owners of a cart; 0: what is usual
-	tls         bool // clients speak it
-	// clocks says that the clocks of nodes can be set. They are ahead by so much at the start.
+	replicas    int  // owners per cart; 0 means the default
+	tls         bool // clients connect with TLS
+	// clocks makes the nodes' clocks settable. Their initial offset is ahead.
 	clocks       bool
 	ahead        time.Duration
 	requiredTool string
@@ -76,7 +76,7 @@ var nemeses = []nemesis{
 	{name: "resize", regions: 2, spare: true, fault: resize, minAvailability: 100_000},
 }
 
-// selected returns the nemeses of a list of names with commas between them; "all" are all.
+// selectNemeses returns the nemeses named in a comma-separated list, or every nemesis if list is "all".
 func selectNemeses(list string) (all []nemesis, err error) {
 	if list == "all" {
 		return nemeses, nil
@@ -95,7 +95,7 @@ func selectNemeses(list string) (all []nemesis, err error) {
 	return all, nil
 }
 
-// kill: a node dies, and half-way it is back, with an empty memory.
+// kill kills a node and restarts it, with empty memory, halfway through the fault.
 func kill(c *cluster) {
 	v := c.victim()
 	v.excuse()
@@ -106,7 +106,7 @@ func kill(c *cluster) {
 	c.sleepUntilFaultEnd()
 }
 
-// pauseNode: a node hangs.
+// pauseNode freezes a node with SIGSTOP.
 func pauseNode(c *cluster) {
 	v := c.victim()
 	v.excuse()
@@ -115,7 +115,7 @@ func pauseNode(c *cluster) {
 	v.signal(syscall.SIGCONT)
 }
 
-// isolate: a node is cut off from the other nodes and the database, and not from clients.
+// isolate cuts a node off from the other nodes and the database. Clients can still reach it.
 func isolate(c *cluster) {
 	v := c.victim()
 	v.excuse()
@@ -129,7 +129,7 @@ func isolate(c *cluster) {
 	c.heal()
 }
 
-// oneWay: a node does not get what another one sends.
+// oneWay drops all packets from one node to another, in one direction only.
 func oneWay(c *cluster) {
 	i := c.random.IntN(regionSize)
 	from, to := c.nodes[i], c.nodes[(i+1+c.random.IntN(regionSize-1))%regionSize]
@@ -138,7 +138,7 @@ func oneWay(c *cluster) {
 	c.heal()
 }
 
-// loss: each packet between hosts is lost with a probability of 20 %.
+// loss drops each packet between hosts with a probability of 20%.
 func loss(c *cluster) {
 	for _, to := range c.hosts() {
 		for _, from := range c.hosts() {
@@ -151,7 +151,8 @@ func loss(c *cluster) {
 	c.heal()
 }
 
-// heal has all hosts take all packets. That some were dropped before shows that there was a fault.
+// heal removes the packet filters of all hosts. It fails the test if no packet was dropped, because the fault then had
+// no effect.
 func (c *cluster) heal() {
 	c.t.Helper()
 	dropped := 0
@@ -164,7 +165,7 @@ func (c *cluster) heal() {
 	}
 }
 
-// hosts returns all hosts.
+// hosts returns the hosts of all nodes and primary databases.
 func (c *cluster) hosts() (all []*host) {
 	for _, r := range c.regions {
 		all = append(all, r.host)
@@ -175,7 +176,7 @@ func (c *cluster) hosts() (all []*host) {
 	return all
 }
 
-// killDatabase: the database dies.
+// killDatabase kills PostgreSQL and restarts it at the end of the fault.
 func killDatabase(c *cluster) {
 	server := c.regions[0].server
 	server.Kill(c.t)
@@ -183,7 +184,7 @@ func killDatabase(c *cluster) {
 	server.Restart(c.t)
 }
 
-// pauseDatabase: the database hangs.
+// pauseDatabase freezes PostgreSQL for the duration of the fault.
 func pauseDatabase(c *cluster) {
 	server := c.regions[0].server
 	server.Pause(c.t)
@@ -191,7 +192,7 @@ func pauseDatabase(c *cluster) {
 	server.Resume(c.t)
 }
 
-// fillDisk: there is no room left for the database.
+// fillDisk fills the database's disk for the duration of the fault.
 func fillDisk(c *cluster) {
 	r := c.regions[0]
 	free := r.fill()
@@ -201,7 +202,7 @@ func fillDisk(c *cluster) {
 	r.restartIfExited()
 }
 
-// slowFsync: an fsync of the database takes half a second.
+// slowFsync delays every fsync of the database by half a second.
 func slowFsync(c *cluster) {
 	const delay = 500 * time.Millisecond
 	r := c.regions[0]
@@ -211,7 +212,7 @@ func slowFsync(c *cluster) {
 	r.checkLogged(c.straceLog(), "(DELAYED)")
 }
 
-// failingFsync: every fsync of the database fails. It ends all connections then, and cannot recover.
+// failingFsync makes every fsync of the database fail. PostgreSQL then closes all connections and cannot recover.
 func failingFsync(c *cluster) {
 	r := c.regions[0]
 	stop := r.injectFsyncFault("error=EIO")
@@ -221,12 +222,12 @@ func failingFsync(c *cluster) {
 	r.restartIfExited()
 }
 
-// slowDisk: the disk of a node reads slowly, and somebody asks the other one for carts that do not exist.
+// slowDisk delays one node's disk reads while clients ask the other node for carts that do not exist.
 func slowDisk(c *cluster) {
 	const delay = time.Second
 	v := c.victim()
 	v.excuse()
-	// Of so few carts SQLite has all pages in memory: it is the locks of each transaction that take so long.
+	// With so few carts, SQLite has all pages cached. The delay comes from the file locks of each transaction.
 	stop := c.injectSyscallFault([]int{v.cmd.Process.Pid}, "pread64,fcntl", fmt.Sprintf("delay_enter=%d", delay.Microseconds()))
 	responses := c.readUnknownCarts(v)
 	stop()
@@ -237,13 +238,13 @@ func slowDisk(c *cluster) {
 		total += n
 	}
 	c.t.Logf("responses to reads of unknown carts: %v", responses)
-	if responses["404"]*10 < total*9 { // the first questions wait until it is known that the node is slow
+	if responses["404"]*10 < total*9 { // the first lookups wait until the node is known to be slow
 		c.t.Error("fewer than 90% of the reads of unknown carts returned 404")
 	}
 }
 
-// askForNothing asks all nodes but one for carts that do not exist, as long as the fault goes on, and returns how often they
-// answered what.
+// readUnknownCarts requests nonexistent carts from every node but except until the fault ends. It returns the number of
+// responses by status code or error.
 func (c *cluster) readUnknownCarts(except *node) map[string]int {
 	const concurrency = 10
 	responses := make(map[string]int)
@@ -272,7 +273,7 @@ func (c *cluster) readUnknownCarts(except *node) map[string]int {
 	return responses
 }
 
-// killAll: all nodes die at once, and half-way they are back.
+// killAll kills all nodes at once and restarts them halfway through the fault.
 func killAll(c *cluster) {
 	r := c.regions[0]
 	r.kill(checker.Risk{From: c.faultStart.Add(-flushWindow)})
@@ -281,7 +282,7 @@ func killAll(c *cluster) {
 	c.sleepUntilFaultEnd()
 }
 
-// rollingRestart: the nodes are stopped and started again, one after the other, each of them once at least.
+// rollingRestart gracefully restarts the nodes one at a time until the fault ends. Every node restarts at least once.
 func rollingRestart(c *cluster) {
 	for {
 		for _, n := range c.nodes {

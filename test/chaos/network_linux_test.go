@@ -14,13 +14,13 @@ import (
 	"testing"
 )
 
-// What this package makes is found by its name, in which the id of the process comes after this.
+// Everything that a run creates is named with one of these prefixes and the process id, so that cleanup can find it.
 const (
-	namespacePrefix = "cartd-chaos-" // of namespaces, and of the folder in the folder for temporary files
-	linkPrefix      = "cc"           // of a bridge and what is plugged into it: such a name has at most 15 bytes
+	namespacePrefix = "cartd-chaos-" // for namespaces and the temporary directory
+	linkPrefix      = "cc"           // for the bridge and its veth devices, whose names are limited to 15 bytes
 )
 
-// network is a bridge with hosts plugged into it. The root namespace has an address there, too.
+// network is a Linux bridge with hosts attached. The root namespace also has an address on it.
 type network struct {
 	t      *testing.T
 	bridge string
@@ -36,7 +36,7 @@ type host struct {
 	address   netip.Addr
 }
 
-// newNetwork makes a network, which is gone after the test.
+// newNetwork creates a network that is removed when the test ends.
 func newNetwork(t *testing.T) *network {
 	t.Helper()
 	n := &network{t: t, bridge: linkPrefix + strconv.Itoa(os.Getpid()), prefix: freePrefix(t)}
@@ -51,15 +51,15 @@ func newNetwork(t *testing.T) *network {
 	return n
 }
 
-// freePrefix returns 256 addresses of those that are set aside for tests of networks (RFC 2544), of which this machine
-// has none. Where to look first depends on the process, so that two of them hardly meet.
+// freePrefix returns a /24 of the benchmarking range (RFC 2544) that no local interface uses. The search starts at an
+// offset derived from the process id, so that concurrent runs rarely collide.
 func freePrefix(t *testing.T) netip.Prefix {
 	t.Helper()
 	own, err := net.InterfaceAddrs()
 	if err != nil {
 		t.Fatal(err)
 	}
-	const all = 2 * 256 // in 198.18.0.0/15
+	const all = 2 * 256 // the number of /24 prefixes in 198.18.0.0/15
 	for i := range all {
 		k := (os.Getpid() + i) % all
 		prefix := netip.PrefixFrom(netip.AddrFrom4([4]byte{198, byte(18 + k/256), byte(k), 0}), 24)
@@ -76,14 +76,14 @@ func freePrefix(t *testing.T) netip.Prefix {
 	return netip.Prefix{}
 }
 
-// address returns an address of the network.
+// address returns the address in the network whose last byte is i.
 func (n *network) address(i byte) netip.Addr {
 	a := n.prefix.Addr().As4()
 	a[3] = i
 	return netip.AddrFrom4(a)
 }
 
-// plug makes a host.
+// addHost creates a network namespace and attaches it to the bridge.
 func (n *network) addHost(name string) *host {
 	n.t.Helper()
 	i := len(n.hosts) + 1
@@ -104,20 +104,21 @@ func (n *network) addHost(name string) *host {
 	return h
 }
 
-// exec returns a command in the host. It is the process that is started, no child of it.
+// exec returns a command that runs in the host's namespace. The started process is the program itself, not a parent of
+// it.
 func (h *host) exec(name string, args ...string) *exec.Cmd {
 	return exec.Command("ip", append([]string{"netns", "exec", h.namespace, name}, args...)...)
 }
 
-// drop has the host take no packet any more that another one sends to it, or only so many by chance where options of
-// iptables say so.
+// drop makes h drop incoming packets that the host from sends. Optional iptables match options can limit this to a
+// random share.
 func (h *host) drop(from *host, options ...string) {
 	h.t.Helper()
 	args := append([]string{"netns", "exec", h.namespace, "iptables", "-A", "INPUT", "-s", from.address.String()}, options...)
 	ip(h.t, append(args, "-j", "DROP")...)
 }
 
-// heal has the host take all packets, and returns how many were dropped.
+// heal removes the host's packet filters and returns how many packets they dropped.
 func (h *host) heal() (dropped int) {
 	h.t.Helper()
 	list := ip(h.t, "netns", "exec", h.namespace, "iptables", "-nvxL", "INPUT")
@@ -134,7 +135,7 @@ func (h *host) heal() (dropped int) {
 	return dropped
 }
 
-// ip runs a command of iproute2, and returns what it printed.
+// ip runs ip(8) and returns its output.
 func ip(t *testing.T, args ...string) string {
 	t.Helper()
 	out, err := exec.Command("ip", args...).CombinedOutput()
@@ -144,8 +145,8 @@ func ip(t *testing.T, args ...string) string {
 	return string(out)
 }
 
-// removeNetwork removes the hosts and the bridge of a process, and ends what runs in the hosts. What is not
-// there is removed already.
+// removeNetwork deletes the namespaces and the bridge of the run with the given process id, and kills the processes in
+// those namespaces. Parts that are already gone are not an error.
 func removeNetwork(pid int) (err error) {
 	namespaces, _ := filepath.Glob(fmt.Sprintf("/run/netns/%s%d-*", namespacePrefix, pid)) // the pattern is well-formed
 	for _, path := range namespaces {
@@ -154,17 +155,18 @@ func removeNetwork(pid int) (err error) {
 		err = errors.Join(err, e)
 		for field := range strings.FieldsSeq(string(pids)) {
 			if p, e := strconv.Atoi(field); e == nil {
-				_ = syscall.Kill(p, syscall.SIGKILL) // it may have ended
+				_ = syscall.Kill(p, syscall.SIGKILL) // the process may have exited
 			}
 		}
 		err = errors.Join(err, exec.Command("ip", "netns", "delete", name).Run())
 	}
-	// A pair of interfaces goes with either of them; that of a namespace goes a moment after the last process there.
+	// Deleting either end of a veth pair deletes both. The end inside a namespace disappears shortly after the
+	// namespace's last process exits.
 	links, _ := filepath.Glob(fmt.Sprintf("/sys/class/net/%s%d*", linkPrefix, pid))
 	for _, path := range links {
 		name := filepath.Base(path)
 		if suffix := strings.TrimPrefix(name, linkPrefix+strconv.Itoa(pid)); suffix != "" && suffix[0] != '-' {
-			continue // of a process whose id begins like this one
+			continue // belongs to a run whose process id starts with the same digits
 		}
 		if out, e := exec.Command("ip", "link", "delete", name).CombinedOutput(); e != nil && !strings.Contains(string(out), "Cannot find device") {
 			err = errors.Join(err, fmt.Errorf("ip link delete %s: %w: %s", name, e, out))

@@ -16,17 +16,17 @@ import (
 	"time"
 )
 
-// node is a cartd on a host of its own. It keeps its addresses when it is started again.
+// node is a cartd process on its own host. It keeps its addresses across restarts.
 type node struct {
 	*host
 	region *region
-	log    string // the file
+	log    string // path of the log file
 
-	cmd  *exec.Cmd     // of the process that runs or ran last
-	done chan struct{} // closed when it has ended
+	cmd  *exec.Cmd     // the current or most recent process
+	done chan struct{} // closed when that process exits
 
 	mu      sync.Mutex
-	excused []period // when it was not one that has to answer
+	excused []period // periods in which the node did not have to respond
 }
 
 func (n *node) url(port int, path string) string {
@@ -37,7 +37,7 @@ func (n *node) url(port int, path string) string {
 	return fmt.Sprintf("%s://%s:%d%s", scheme, n.address, port, path)
 }
 
-// Ports of a node on its host.
+// Ports that a node listens on.
 const (
 	apiPort    = 8080
 	adminPort  = 8081
@@ -46,7 +46,7 @@ const (
 	wanPort    = 7948
 )
 
-// start starts the process.
+// start starts the node's process. It does not wait until the node is ready.
 func (n *node) start() {
 	n.t.Helper()
 	at := func(host *host, port int) string { return host.address.String() + ":" + strconv.Itoa(port) }
@@ -95,7 +95,7 @@ func (n *node) start() {
 		n.cmd.Env = append(n.cmd.Env, "WALL_CLOCK="+n.clockFile())
 	}
 	n.cmd.Stdout, n.cmd.Stderr = logs, logs
-	n.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // an interrupted test ends it in its own order
+	n.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // keep Ctrl-C from reaching it; the test stops it during cleanup
 	if err := n.cmd.Start(); err != nil {
 		n.t.Fatal(err)
 	}
@@ -106,7 +106,7 @@ func (n *node) start() {
 	}(n.cmd, n.done)
 }
 
-// environment is what nodes get: nothing of the settings that the tests run under.
+// environment returns the test's environment without CARTD_ variables, so that they do not configure the nodes.
 func environment() []string {
 	var environ []string
 	for _, e := range os.Environ() {
@@ -117,7 +117,6 @@ func environment() []string {
 	return environ
 }
 
-// signal sends the process a signal.
 func (n *node) signal(s syscall.Signal) {
 	n.t.Helper()
 	if err := n.cmd.Process.Signal(s); err != nil {
@@ -125,16 +124,16 @@ func (n *node) signal(s syscall.Signal) {
 	}
 }
 
-// kill ends the process, as a crash would.
+// kill simulates a crash with SIGKILL and waits for the process to exit.
 func (n *node) kill() {
 	if n.cmd == nil {
 		return
 	}
-	_ = n.cmd.Process.Kill() // an error means that it has ended
+	_ = n.cmd.Process.Kill() // an error means that it has already exited
 	<-n.done
 }
 
-// terminate asks the process to end, as an operator would, and waits until it has.
+// terminate stops the node gracefully with SIGTERM, waits for it to exit, and checks the exit code.
 func (n *node) terminate() {
 	n.t.Helper()
 	n.signal(syscall.SIGTERM)
@@ -153,7 +152,7 @@ func (n *node) hasExited() bool {
 	}
 }
 
-// awaitReady waits until the node says that it is ready.
+// awaitReady waits until /readyz returns 200.
 func (n *node) awaitReady() {
 	n.t.Helper()
 	n.region.cluster.await(n.name+" is ready", func() bool {
@@ -165,14 +164,14 @@ func (n *node) awaitReady() {
 	})
 }
 
-// leave says that the node need not answer from now on.
+// excuse starts a period in which attempts at the node do not count toward availability.
 func (n *node) excuse() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.excused = append(n.excused, period{from: time.Now()})
 }
 
-// back returns when the node is ready, and says that it has to answer again.
+// awaitRecovery waits until the node is ready, and then ends the period that excuse started.
 func (n *node) awaitRecovery() {
 	n.t.Helper()
 	n.awaitReady()
@@ -181,9 +180,9 @@ func (n *node) awaitRecovery() {
 	n.excused[len(n.excused)-1].to = time.Now()
 }
 
-// status is what is read of /debug/cluster.
+// status holds the fields of /debug/cluster that the tests use.
 type status struct {
-	Time    time.Time // by the clock of the node
+	Time    time.Time // according to the node's clock
 	Node    struct{ Bridge bool }
 	Linked  int
 	Regions []struct {
@@ -196,8 +195,8 @@ type status struct {
 	}
 }
 
-// isInSync reports whether the node has links with all others of its region, and has been compared with every other
-// region.
+// isInSync reports whether the node is linked with all peers in its region, has indexed its store, and has completed
+// repair with every remote region.
 func (s status) isInSync(c *cluster) bool {
 	for _, r := range s.Regions {
 		if !r.Reachable || r.NeedSync > 0 {
@@ -219,7 +218,7 @@ func (n *node) status() (s status) {
 	return s
 }
 
-// statesSent returns how many carts the node has sent to others to repair them, since its start.
+// statesSent returns how many cart states the node has sent for repair since it started.
 func (n *node) statesSent() int {
 	n.t.Helper()
 	_, body, err := get(n.url(adminPort, "/metrics"))
@@ -240,7 +239,8 @@ func (n *node) statesSent() int {
 	return 0
 }
 
-// client asks nodes about themselves, each time over a new connection: one to a host that was cut off could hang.
+// client queries the nodes. It uses a new connection for each request, because an old connection to a partitioned host
+// could hang.
 var client = http.Client{
 	Timeout: 2 * time.Second, Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: testCertificate().clientConfig()},
 }

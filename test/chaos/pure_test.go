@@ -11,7 +11,7 @@ var start = time.Date(2026, 11, 23, 12, 0, 0, 0, time.UTC)
 
 func at(ms int) time.Time { return start.Add(time.Duration(ms) * time.Millisecond) }
 
-// attempt is one at a node, from one millisecond to another.
+// attempt returns an add at node that starts and ends at the given milliseconds.
 func attempt(node, from, to int, outcome checker.Outcome) checker.Attempt {
 	return checker.Attempt{Node: node, Kind: "add", Began: at(from), Took: at(to).Sub(at(from)), Outcome: outcome}
 }

@@ -13,13 +13,14 @@ import (
 	"cartd/internal/testutil/pgtest"
 )
 
-// clerk is the role that nodes have behind a pooler. It is no superuser, so that it can lose its rights.
+// pooledRole is the PostgreSQL role that nodes use behind a pooler. It is not a superuser, so its privileges can be
+// revoked.
 const pooledRole = "clerk"
 
 const poolerPort = 6432
 
-// refuseAll: the database answers all the time, and refuses what nodes ask, for one reason after the other. No answer ends
-// a node.
+// rejectQueries keeps the database running but makes the nodes' queries fail, for three different reasons in turn. No
+// error may make a node exit.
 func rejectQueries(c *cluster) {
 	r := c.regions[0]
 	for i, fault := range []func(*region, func()){revokePrivileges, restoreOverLiveTables, restartPooler} {
@@ -28,7 +29,7 @@ func rejectQueries(c *cluster) {
 		for _, n := range r.nodes {
 			if n.hasExited() {
 				c.t.Errorf("%s exited unexpectedly: %v", n.name, n.cmd.ProcessState)
-				n.start() // as whatever looks after it would do
+				n.start() // as a process supervisor would
 				n.awaitReady()
 			}
 		}
@@ -37,7 +38,7 @@ func rejectQueries(c *cluster) {
 	r.checkLogged(r.poolerLog(), "got SIGTERM")
 }
 
-// revokeRights: the tables become somebody else's, as after a migration that was run by hand.
+// revokePrivileges gives the carts table to another owner until wait returns, as a manual migration might.
 func revokePrivileges(r *region, wait func()) {
 	r.t.Helper()
 	r.execute("ALTER TABLE carts OWNER TO cartd; REVOKE ALL ON carts FROM " + pooledRole)
@@ -45,8 +46,8 @@ func revokePrivileges(r *region, wait func()) {
 	r.execute("ALTER TABLE carts OWNER TO " + pooledRole)
 }
 
-// restoreOverLiveTables: somebody restores a dump into the database while it is in use, and for a while its tables are
-// missing, or have no keys.
+// restoreOverLiveTables restores a dump into the database while it is in use. For a short time, the tables are missing
+// or have no primary keys.
 func restoreOverLiveTables(r *region, wait func()) {
 	r.t.Helper()
 	dump := filepath.Join(r.server.Dir(), "dump")
@@ -55,7 +56,7 @@ func restoreOverLiveTables(r *region, wait func()) {
 	wait()
 }
 
-// restartPooler: the pooler ends, and is started again.
+// restartPooler stops PgBouncer and starts it again.
 func restartPooler(r *region, wait func()) {
 	r.t.Helper()
 	r.stopPooler()
@@ -72,7 +73,7 @@ func (r *region) execute(statements string) {
 
 func (r *region) poolerLog() string { return filepath.Join(r.server.Dir(), "pooler.log") }
 
-// pool has the nodes of the region reach their database by a pooler, on the same host.
+// setUpPooler starts PgBouncer on the database's host. The region's nodes then connect through it.
 func (r *region) setUpPooler() {
 	r.t.Helper()
 	r.execute("CREATE ROLE " + pooledRole + " LOGIN; GRANT ALL ON SCHEMA public TO " + pooledRole)
@@ -86,7 +87,7 @@ auth_type = any
 pool_mode = transaction
 logfile = %s
 `, r.host.address, pgtest.Port, pooledRole, r.host.address, poolerPort, r.poolerLog())
-	if *chaosCartd != "" { // it may know no pooler
+	if *chaosCartd != "" { // another build may not support transaction pooling
 		settings = strings.Replace(settings, "transaction", "session", 1) + "ignore_startup_parameters = statement_timeout\n"
 	}
 	if err := os.WriteFile(r.poolerSettings(), []byte(settings), 0o644); err != nil { //nolint:gosec // the pooler's user reads it
@@ -101,7 +102,7 @@ func (r *region) poolerSettings() string { return filepath.Join(r.server.Dir(), 
 func (r *region) startPooler() {
 	r.t.Helper()
 	r.pooler = r.host.exec("pgbouncer", "-u", "postgres", r.poolerSettings())
-	r.pooler.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // an interrupted test ends it in its own order
+	r.pooler.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // keep Ctrl-C from reaching it; the test stops it during cleanup
 	if err := r.pooler.Start(); err != nil {
 		r.t.Fatal(err)
 	}
@@ -115,6 +116,6 @@ func (r *region) startPooler() {
 }
 
 func (r *region) stopPooler() {
-	_ = r.pooler.Process.Signal(syscall.SIGTERM) // an error means that it has ended
+	_ = r.pooler.Process.Signal(syscall.SIGTERM) // an error means that it has already exited
 	_ = r.pooler.Wait()
 }

@@ -17,11 +17,11 @@ import (
 
 var chaosDestructions = flag.Int("chaos.destructions", 0, "number of runs of TestRegionDestroyed; the test is skipped if 0")
 
-// All hosts and the database of a region are destroyed at once, while every other write asks for two regions. The region that is
-// left has all of these, and shows every cart.
+// TestRegionDestroyed kills all nodes and the database of a region at once, while every second write requires
+// regions=2. The surviving region must have all of those writes and serve every cart.
 //
-// Between namespaces a write crosses too fast to be caught on its way. So in every other run the line goes dead a moment before
-// the hosts do, and writes without the header have to be lost.
+// Between namespaces, replication is too fast for the kill to catch a write in flight. Every second run therefore
+// partitions the regions shortly before the kill, and expects to lose some writes without the header.
 func TestRegionDestroyed(t *testing.T) {
 	if *chaosDestructions == 0 {
 		t.Skip("-chaos.destructions is not set; use make chaos-region")
@@ -77,7 +77,7 @@ func destroyRegion(c *cluster, partitionFirst bool) {
 	}
 	doomed.kill(checker.Risk{From: c.faultStart.Add(-crossWindow), Database: true})
 	doomed.server.Kill(t)
-	cancelRequests() // there are no two regions any more
+	cancelRequests() // writes with regions=2 can no longer succeed
 	c.shoppers.Stop()
 
 	auditing.Store(true)

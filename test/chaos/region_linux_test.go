@@ -14,23 +14,23 @@ import (
 	"cartd/internal/testutil/pgtest"
 )
 
-// regionNames are those of regions, where there are several.
+// regionNames are the names used in clusters with more than one region.
 var regionNames = []string{"eu", "us"}
 
-// region is nodes and a database, each on a host of its own.
+// region is a group of nodes and their database, each on its own host.
 type region struct {
 	t       *testing.T
 	cluster *cluster
-	name    string // none where it is the only one
+	name    string // empty in a single-region cluster
 
-	nodes   []*node        // one that is not at work from the begin comes last
-	host    *host          // of the database
-	server  *pgtest.Server // nil: nodes have files of their own
-	pooler  *exec.Cmd      // in front of it; nil: there is none
-	standby *standby       // likewise
+	nodes   []*node        // a spare node comes last
+	host    *host          // the database's host
+	server  *pgtest.Server // nil if the nodes have local stores
+	pooler  *exec.Cmd      // nil without a connection pooler
+	standby *standby       // nil without a standby
 }
 
-// newRegion starts the database of a region.
+// newRegion creates the hosts of the i-th region and starts its database. It does not start the nodes.
 func newRegion(c *cluster, net *network, p *fixture, n nemesis, i int) *region {
 	c.t.Helper()
 	r := &region{t: c.t, cluster: c}
@@ -81,8 +81,8 @@ func (r *region) databaseURL() string {
 
 func (r *region) serverLog() string { return filepath.Join(r.cluster.dir, r.host.name+".log") }
 
-// kill has all nodes die at once. What they acknowledged is at risk, as far as at says; its end and its nodes are
-// filled in.
+// kill kills all nodes of the region at once, and reports to the checker that the writes described by risk may be lost.
+// It fills in risk.To and risk.Nodes.
 func (r *region) kill(risk checker.Risk) {
 	r.t.Helper()
 	for _, n := range r.nodes {
@@ -102,7 +102,7 @@ func (r *region) kill(risk checker.Risk) {
 	r.cluster.killedRegion = r
 }
 
-// start starts all nodes, and returns when they are ready and have to answer again.
+// start restarts all nodes after kill, waits until they are ready, and ends their excused periods.
 func (r *region) start() {
 	r.t.Helper()
 	for _, n := range r.nodes {
@@ -113,7 +113,7 @@ func (r *region) start() {
 	}
 }
 
-// stored returns how many carts the database has: none while it cannot tell.
+// storedCarts returns the number of carts in the database, or 0 if the query fails.
 func (r *region) storedCarts() int {
 	n, err := pgtest.Count(r.server.URL, "carts")
 	if err != nil {
@@ -122,7 +122,7 @@ func (r *region) storedCarts() int {
 	return n
 }
 
-// said checks that a log has what shows that there was a fault.
+// checkLogged checks that the log at path contains text, which proves that the fault took effect.
 func (r *region) checkLogged(path, text string) {
 	r.t.Helper()
 	log, err := os.ReadFile(path)
@@ -136,7 +136,7 @@ func (r *region) checkLogged(path, text string) {
 	}
 }
 
-// revive has the database run again if it has ended.
+// restartIfExited restarts PostgreSQL if it is no longer running.
 func (r *region) restartIfExited() {
 	r.t.Helper()
 	if r.server.Ended() {

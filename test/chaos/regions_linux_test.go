@@ -6,9 +6,9 @@ import (
 	"cartd/internal/cartload/checker"
 )
 
-// Nemeses of several regions.
+// Nemeses for clusters with two regions.
 
-// between does something to each pair of hosts with nodes of two regions, in either direction.
+// eachRemotePair calls do for every ordered pair of nodes in different regions.
 func (c *cluster) eachRemotePair(do func(to, from *node)) {
 	for _, to := range c.nodes {
 		for _, from := range c.nodes {
@@ -19,14 +19,14 @@ func (c *cluster) eachRemotePair(do func(to, from *node)) {
 	}
 }
 
-// cutRegions: no packet goes from one region to the other.
+// cutRegions drops all packets between the regions.
 func cutRegions(c *cluster) {
 	c.eachRemotePair(func(to, from *node) { to.drop(from.host) })
 	c.sleepUntilFaultEnd()
 	c.heal()
 }
 
-// cutRegionsOneWay: a region does not get what the other one sends.
+// cutRegionsOneWay drops all packets from one region to the other, in one direction only.
 func cutRegionsOneWay(c *cluster) {
 	victim := c.victimRegion()
 	c.eachRemotePair(func(to, from *node) {
@@ -38,7 +38,7 @@ func cutRegionsOneWay(c *cluster) {
 	c.heal()
 }
 
-// regionsLoss: each packet between the regions is lost with a probability of 20 %.
+// regionsLoss drops each packet between the regions with a probability of 20%.
 func regionsLoss(c *cluster) {
 	c.eachRemotePair(func(to, from *node) {
 		to.drop(from.host, "-m", "statistic", "--mode", "random", "--probability", "0.2")
@@ -47,7 +47,7 @@ func regionsLoss(c *cluster) {
 	c.heal()
 }
 
-// killBridges: a bridge of one region dies and comes back, then one of the other region, and so on.
+// killBridges repeatedly kills and restarts a bridge, alternating between the regions.
 func killBridges(c *cluster) {
 	for killed := 0; killed < len(c.regions) || time.Since(c.faultStart) < c.duration; killed++ {
 		b := c.regions[killed%len(c.regions)].bridge()
@@ -58,7 +58,7 @@ func killBridges(c *cluster) {
 	}
 }
 
-// bridge returns one of the bridges of the region.
+// bridge returns a random bridge of the region, waiting until there is one.
 func (r *region) bridge() *node {
 	r.t.Helper()
 	var bridges []*node
@@ -73,7 +73,7 @@ func (r *region) bridge() *node {
 	return bridges[r.cluster.random.IntN(len(bridges))]
 }
 
-// killRegion: all of a region dies at once, with its database, and half-way it is back.
+// killRegion kills all nodes and the database of a region at once, and restarts them halfway through the fault.
 func killRegion(c *cluster) {
 	r := c.victimRegion()
 	r.kill(checker.Risk{From: c.faultStart.Add(-crossWindow)})
@@ -84,7 +84,7 @@ func killRegion(c *cluster) {
 	c.sleepUntilFaultEnd()
 }
 
-// wipeDatabase: the database of a region is stopped, and half-way it is back, empty.
+// wipeDatabase stops a region's database and restarts it empty halfway through the fault.
 func wipeDatabase(c *cluster) {
 	r := c.victimRegion()
 	r.server.Stop(c.t)
@@ -94,8 +94,8 @@ func wipeDatabase(c *cluster) {
 	c.sleepUntilFaultEnd()
 }
 
-// wipeRegion: all of a region dies at once, and what comes back half-way is empty: all it is to have the other
-// region has.
+// wipeRegion is like killRegion, but the database comes back empty. The region must recover all carts from the remote
+// region.
 func wipeRegion(c *cluster) {
 	r := c.victimRegion()
 	r.kill(checker.Risk{From: c.faultStart.Add(-crossWindow), Database: true})
@@ -107,11 +107,11 @@ func wipeRegion(c *cluster) {
 	c.sleepUntilFaultEnd()
 }
 
-// resize: a region gets a fourth node, one of the others is told to stop, is started again, and so on. In the end it has
-// four.
+// resize repeatedly starts the first region's stopped node and gracefully stops another one, so that the region
+// alternates between three and four nodes. It ends with four.
 func resize(c *cluster) {
 	nodes := c.regions[0].nodes
-	out := regionSize // the one that is not there
+	out := regionSize // index of the stopped node
 	for {
 		nodes[out].start()
 		nodes[out].awaitReady()

@@ -10,17 +10,17 @@ import (
 	"syscall"
 )
 
-// workFolder returns the folder for the files of a run, by the id of its process.
+// workDir returns the temporary directory of the run with the given process id.
 func workDir(pid int) string {
 	return filepath.Join(os.TempDir(), namespacePrefix+strconv.Itoa(pid))
 }
 
-// removeRun removes all that a run made: processes, network, mounts and files.
+// removeRun removes a run's processes, network, mounts and files.
 func removeRun(pid int) error {
 	return errors.Join(removeNetwork(pid), unmount(workDir(pid)), os.RemoveAll(workDir(pid)))
 }
 
-// removeStale removes what runs left that were killed.
+// removeStale cleans up after earlier runs that were killed.
 func removeStale() (err error) {
 	stale := make(map[int]bool)
 	for _, pattern := range []string{"/run/netns/" + namespacePrefix + "*", filepath.Join(os.TempDir(), namespacePrefix+"*")} {
@@ -41,13 +41,14 @@ func removeStale() (err error) {
 	return err
 }
 
-// isRun reports whether a process runs tests of this package, which could be another one that got the id since.
+// isChaosTest reports whether pid is a test process of this package. It checks the name, because an unrelated process
+// may have reused the id.
 func isChaosTest(pid int) bool {
 	name, err := os.ReadFile(fmt.Sprintf("/proc/%d/comm", pid))
 	return err == nil && strings.TrimSpace(string(name)) == "chaos.test"
 }
 
-// unmount unmounts what is mounted below a folder.
+// unmount unmounts every file system below dir.
 func unmount(dir string) (err error) {
 	mounts, err := os.ReadFile("/proc/self/mounts")
 	for line := range strings.Lines(string(mounts)) {

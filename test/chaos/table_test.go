@@ -8,19 +8,19 @@ import (
 	"cartd/internal/cartload/checker"
 )
 
-// row is what a run of a nemesis found.
+// row holds the results of one nemesis.
 type row struct {
 	nemesis      string
 	totals       checker.Totals
 	verdict      checker.Verdict
 	availability successRate
 	gap          time.Duration
-	convergence  time.Duration // since the fault was undone
+	convergence  time.Duration // measured from the end of the fault
 	statesSent   int
-	takeover     time.Duration // 0: nobody had to
+	takeover     time.Duration // 0 if no takeover was needed
 }
 
-// table writes rows as a table in Markdown.
+// table formats rows as a Markdown table.
 func table(rows []row) string {
 	var b strings.Builder
 	b.WriteString("| nemesis | operations | acknowledged | refused | lost | at risk, lost | resurfaced | doubled | sessions " +

@@ -15,16 +15,16 @@ import (
 	"time"
 )
 
-// certificate is what all nodes show to clients, where these speak TLS.
+// certificate is the self-signed certificate that all nodes present to TLS clients.
 type certificate struct {
 	der, key []byte
 	roots    *x509.CertPool
 }
 
-// certified is the name in it, whatever addresses nodes have.
+// serverName is the name in the certificate. It is independent of the nodes' addresses.
 const serverName = "cartd.test"
 
-// credentials returns the certificate of this run.
+// testCertificate returns the run's certificate, generating it on first use.
 var testCertificate = sync.OnceValue(func() *certificate {
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -46,12 +46,12 @@ var testCertificate = sync.OnceValue(func() *certificate {
 	return c
 })
 
-// clients returns what clients go by.
+// clientConfig returns a TLS configuration that trusts the certificate.
 func (c *certificate) clientConfig() *tls.Config {
 	return &tls.Config{RootCAs: c.roots, ServerName: serverName, MinVersion: tls.VersionTLS12}
 }
 
-// write writes the files that a node reads.
+// write saves the certificate and its key as PEM files in dir and returns their paths.
 func (c *certificate) write(t *testing.T, dir string) (cert, key string) {
 	t.Helper()
 	cert, key = filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
