@@ -30,18 +30,18 @@ func BenchmarkCheckout(b *testing.B) {
 	if *benchRounds == 0 {
 		b.Skip("takes minutes: make bench-checkout")
 	}
-	var z results
+	var res results
 	b.Run("trips", func(b *testing.B) {
 		opening, completing := ledgerRoundTrips(b)
-		z.aims = append(z.aims,
-			aim{what: "round trips to the ledger, opening", reach: 2, measured: []float64{float64(opening)}},
-			aim{what: "round trips to the ledger, completing", reach: 2, measured: []float64{float64(completing)}})
+		res.measurements = append(res.measurements,
+			measurement{name: "round trips to the ledger, opening", limit: 2, values: []float64{float64(opening)}},
+			measurement{name: "round trips to the ledger, completing", limit: 2, values: []float64{float64(completing)}})
 	})
-	b.Run("rate", func(b *testing.B) { measureSales(b, &z) })
-	b.Run("latency", func(b *testing.B) { measureSaleLatency(b, &z) })
-	b.Run("webhooks", func(b *testing.B) { measureWebhooks(b, &z) })
-	b.Run("adds", func(b *testing.B) { compareAdds(b, &z) })
-	z.print()
+	b.Run("rate", func(b *testing.B) { measureSales(b, &res) })
+	b.Run("latency", func(b *testing.B) { measureSaleLatency(b, &res) })
+	b.Run("webhooks", func(b *testing.B) { measureWebhooks(b, &res) })
+	b.Run("adds", func(b *testing.B) { compareAdds(b, &res) })
+	res.print()
 }
 
 func TestLedgerRoundTrips(t *testing.T) {
@@ -81,9 +81,9 @@ func countRoundTrips(t testing.TB, database string, trips *atomic.Int64) string 
 		_ = listener.Close()
 		relays.Wait()
 	})
-	pass := func(to, from net.Conn, passing onWrite) {
+	relay := func(to, from net.Conn, onData onWrite) {
 		relays.Go(func() {
-			_, _ = io.Copy(to, io.TeeReader(from, passing)) // until either has gone
+			_, _ = io.Copy(to, io.TeeReader(from, onData)) // until either has gone
 			_ = to.Close()
 		})
 	}
@@ -95,10 +95,10 @@ func countRoundTrips(t testing.TB, database string, trips *atomic.Int64) string 
 				t.Error(errors.Join(err, client.Close()))
 				return
 			}
-			var asked atomic.Bool
-			pass(client, server, func() { asked.Store(false) })
-			pass(server, client, func() {
-				if !asked.Swap(true) {
+			var awaitingReply atomic.Bool
+			relay(client, server, func() { awaitingReply.Store(false) })
+			relay(server, client, func() {
+				if !awaitingReply.Swap(true) {
 					trips.Add(1)
 				}
 			})
@@ -119,76 +119,76 @@ func (f onWrite) Write(b []byte) (int, error) {
 }
 
 // till sells carts at a node.
-type till struct {
+type seller struct {
 	load
 	node                *harness.Process
 	database            string
 	contexts, checkouts []string // by cart
 }
 
-func newTill(b *testing.B, args ...string) *till {
+func newSeller(b *testing.B, args ...string) *seller {
 	database := pgtest.New(b)
 	p := harness.StartOn(b, append(args, "--database-url", database)...)
 	p.Pay(p.NewPurchase()) // the ledger is there
-	return &till{load: load{tb: b, targets: targetsOf(p)}, node: p, database: database}
+	return &seller{load: load{tb: b, targets: targetsOf(p)}, node: p, database: database}
 }
 
 // stock makes the carts that are sold next.
-func (t *till) stock(n int) {
+func (t *seller) createCarts(n int) {
 	t.carts, t.contexts, t.checkouts = make([]string, n), make([]string, n), make([]string, n)
 	t.each(16, n, func(c *driver.Client, i int) error {
 		a, err := post(c, "/v1/carts", newCart)
 		t.carts[i], t.contexts[i] = cartID(a.Body), a.Header.Get("Cart-Context")
-		return failureOf(a, err)
+		return checkResponse(a, err)
 	})
 }
 
-func failureOf(a driver.Response, err error) error {
+func checkResponse(a driver.Response, err error) error {
 	if err == nil && a.Status/100 != 2 {
 		return fmt.Errorf("%d %s", a.Status, a.Body)
 	}
 	return err
 }
 
-func (t *till) offer(c *driver.Client, i int) error {
+func (t *seller) offer(c *driver.Client, i int) error {
 	a, err := c.Do(driver.Request{Method: "POST", Path: cartPath + t.carts[i] + "/checkout", Header: []driver.Field{
 		{Name: "Cart-Context", Value: t.contexts[i]}, {Name: "Idempotency-Key", Value: rand.Text()},
 	}})
 	t.checkouts[i] = cartID(a.Body)
-	return failureOf(a, err)
+	return checkResponse(a, err)
 }
 
-func (t *till) complete(c *driver.Client, i int) error {
-	return failureOf(post(c, harness.CompletionPath(t.checkouts[i]), fmt.Sprintf(`{"order_id":"order-%06d"}`, i)))
+func (t *seller) complete(c *driver.Client, i int) error {
+	return checkResponse(post(c, harness.CompletionPath(t.checkouts[i]), fmt.Sprintf(`{"order_id":"order-%06d"}`, i)))
 }
 
 // sellAll returns the sales a second.
-func (t *till) sellAll() float64 {
+func (t *seller) sellAll() float64 {
 	began := time.Now()
 	t.each(16, len(t.carts), func(c *driver.Client, i int) error { return errors.Join(t.offer(c, i), t.complete(c, i)) })
 	return float64(len(t.carts)) / time.Since(began).Seconds()
 }
 
 // atLeast enters a rate as the time that so many take, which is to be a second at most.
-func (z *results) atLeast(n float64, what string, rates []float64) {
-	a := aim{what: fmt.Sprintf("%v %s, at %s", n, what, harness.SpreadOf(rates).Text("/s")), unit: " s", reach: 1}
+func (res *results) addRate(n float64, what string, rates []float64) {
+	a := measurement{name: fmt.Sprintf("%v %s, at %s", n, what, harness.SpreadOf(rates).Text("/s")), unit: " s", limit: 1}
 	for _, rate := range rates {
-		a.measured = append(a.measured, n/rate)
+		a.values = append(a.values, n/rate)
 	}
-	z.aims = append(z.aims, a)
+	res.measurements = append(res.measurements, a)
 }
 
-func measureSales(b *testing.B, z *results) {
+func measureSales(b *testing.B, res *results) {
 	const perRound = 2000
-	t := newTill(b)
+	t := newSeller(b)
 	var rates, costs []float64
 	for range *benchRounds {
-		t.stock(perRound)
+		t.createCarts(perRound)
 		before := cpuOf(b, t.node.Cmd.Process.Pid)
 		rates = append(rates, t.sellAll())
 		costs = append(costs, (cpuOf(b, t.node.Cmd.Process.Pid)-before)*1000/perRound)
 	}
-	z.atLeast(300, "checkouts opened and completed", rates)
+	res.addRate(300, "checkouts opened and completed", rates)
 	var size float64
 	conn := harness.ConnectTo(b, t.database)
 	err := conn.QueryRow(b.Context(), `SELECT sum(pg_total_relation_size(tablename::text))::float8 FROM pg_tables
@@ -196,22 +196,22 @@ func measureSales(b *testing.B, z *results) {
 	if err := errors.Join(err, conn.Close(b.Context())); err != nil {
 		b.Fatal(err)
 	}
-	z.aims = append(z.aims, aim{what: "processor time of the node for a sale", unit: " ms", measured: costs},
-		aim{what: "ledger a sale, with indexes and dead rows", unit: " KiB", reach: 3, measured: []float64{size / 1024 / float64(perRound*len(rates))}})
+	res.measurements = append(res.measurements, measurement{name: "processor time of the node for a sale", unit: " ms", values: costs},
+		measurement{name: "ledger a sale, with indexes and dead rows", unit: " KiB", limit: 3, values: []float64{size / 1024 / float64(perRound*len(rates))}})
 }
 
 // measureSaleLatency has openings and completions take turns, beside a receiver of webhooks that hangs.
-func measureSaleLatency(b *testing.B, z *results) {
+func measureSaleLatency(b *testing.B, res *results) {
 	const rate, seconds = 50, 6
-	t := newTill(b, harness.ReceiveWebhooks(b, func(r *http.Request, _ []byte) int {
+	t := newSeller(b, harness.ReceiveWebhooks(b, func(r *http.Request, _ []byte) int {
 		<-r.Context().Done()
 		return http.StatusGatewayTimeout
 	})...)
-	aims := []aim{
-		{what: "opening at 50/s, median", unit: " ms", reach: 5},
-		{what: "opening at 50/s, p99", unit: " ms", reach: 30},
-		{what: "completing at 50/s, median", unit: " ms", reach: 5},
-		{what: "completing at 50/s, p99", unit: " ms", reach: 30},
+	measurements := []measurement{
+		{name: "opening at 50/s, median", unit: " ms", limit: 5},
+		{name: "opening at 50/s, p99", unit: " ms", limit: 30},
+		{name: "completing at 50/s, median", unit: " ms", limit: 5},
+		{name: "completing at 50/s, p99", unit: " ms", limit: 30},
 	}
 	const sales = rate*seconds + 1
 	var workers []driver.Worker
@@ -230,7 +230,7 @@ func measureSaleLatency(b *testing.B, z *results) {
 		})
 	}
 	for range *benchRounds {
-		t.stock(2 * sales)
+		t.createCarts(2 * sales)
 		t.each(16, sales, t.offer)
 		r := driver.NewRecorder(2)
 		s := driver.Schedule{Stages: []driver.Stage{{From: 2 * rate, To: 2 * rate, For: seconds * time.Second}}}
@@ -239,18 +239,18 @@ func measureSaleLatency(b *testing.B, z *results) {
 		if err != nil || tally.Failed() > 0 {
 			b.Fatal(err, tally.Problems)
 		}
-		for i := range aims {
-			aims[i].measured = append(aims[i].measured, msAt(tally.Kinds[i/2], []float64{50, 99}[i%2]))
+		for i := range measurements {
+			measurements[i].values = append(measurements[i].values, msAt(tally.Kinds[i/2], []float64{50, 99}[i%2]))
 		}
 	}
-	z.aims = append(z.aims, aims...)
+	res.measurements = append(res.measurements, measurements...)
 }
 
 // measureWebhooks has a backlog grow that the receiver refuses, and makes all of it due at once.
-func measureWebhooks(b *testing.B, z *results) {
-	var taking atomic.Bool
-	t := newTill(b, harness.ReceiveWebhooks(b, func(*http.Request, []byte) int {
-		if taking.Load() {
+func measureWebhooks(b *testing.B, res *results) {
+	var accepting atomic.Bool
+	t := newSeller(b, harness.ReceiveWebhooks(b, func(*http.Request, []byte) int {
+		if accepting.Load() {
 			return http.StatusNoContent
 		}
 		return http.StatusBadGateway
@@ -262,13 +262,13 @@ func measureWebhooks(b *testing.B, z *results) {
 	}
 	var rates []float64
 	for range *benchRounds {
-		taking.Store(false)
-		t.stock(1500)
+		accepting.Store(false)
+		t.createCarts(1500)
 		t.sellAll()
 		harness.Await(b, "all have failed twice, and wait for minutes", func() (done bool) {
 			return conn.QueryRow(b.Context(), "SELECT min(tries) >= 2 FROM cartd_ledger_outbox").Scan(&done) == nil && done
 		})
-		taking.Store(true)
+		accepting.Store(true)
 		due, err := conn.Exec(b.Context(), "UPDATE cartd_ledger_outbox SET due_at = occurred_at")
 		if err != nil {
 			b.Fatal(err)
@@ -277,26 +277,26 @@ func measureWebhooks(b *testing.B, z *results) {
 		harness.Await(b, "all are delivered", drained)
 		rates = append(rates, float64(due.RowsAffected())/time.Since(began).Seconds())
 	}
-	z.atLeast(500, "webhooks to the loopback", rates)
+	res.addRate(500, "webhooks to the loopback", rates)
 }
 
 // compareAdds has the first release, which has no checkout, and this one add by turns.
-func compareAdds(b *testing.B, z *results) {
-	today, _ := harness.Build(b)
+func compareAdds(b *testing.B, res *results) {
+	current, _ := harness.Build(b)
 	var loads [2]load
-	for i, program := range []string{released.First.Program(b), today} {
+	for i, program := range []string{released.First.Program(b), current} {
 		p := harness.LaunchCommand(b, exec.Command(program, append(harness.ServeArgs(), "--database-url", pgtest.New(b))...))
 		loads[i] = load{tb: b, targets: targetsOf(p)}
 		loads[i].prepare(10_000)
 	}
-	a := aim{what: "adds a second, as a multiple of the first release's, in 20 paired rounds", unit: "×"}
+	a := measurement{name: "adds a second, as a multiple of the first release's, in 20 paired rounds", unit: "×"}
 	for round := range 20 {
 		var rates [2]float64
 		for _, i := range []int{round % 2, 1 - round%2} {
-			o := loads[i].closed(addToCart, *benchDuration/3)
-			rates[i] = float64(o.answered) / o.took.Seconds()
+			o := loads[i].closedLoop(addToCart, *benchDuration/3)
+			rates[i] = float64(o.completed) / o.took.Seconds()
 		}
-		a.measured = append(a.measured, rates[1]/rates[0])
+		a.values = append(a.values, rates[1]/rates[0])
 	}
-	z.aims = append(z.aims, a)
+	res.measurements = append(res.measurements, a)
 }

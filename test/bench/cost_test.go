@@ -17,13 +17,13 @@ import (
 
 // cost is what requests take when a system gets as many as it can answer. Processor time is in µs a request.
 type cost struct {
-	rate              float64 // requests a second
-	nodes, stores, by float64 // processor time: of all nodes, of their databases, and of who sends the requests
-	least             float64 // that of the handler, in the same seconds
+	rate                  float64 // requests a second
+	nodes, stores, client float64 // processor time: of all nodes, of their databases, and of who sends the requests
+	baseline              float64 // that of the handler, in the same seconds
 }
 
 // multiple returns the processor time of the nodes as a multiple of the handler's.
-func (c cost) multiple() float64 { return c.nodes / c.least }
+func (c cost) multiple() float64 { return c.nodes / c.baseline }
 
 // cpu returns the seconds of processor that the system has used.
 func (s system) cpu(tb testing.TB) (nodes, stores float64) {
@@ -38,38 +38,38 @@ func (s system) cpu(tb testing.TB) (nodes, stores float64) {
 
 // measureCost sends the system requests for so long. The machine is faster in one second than in the next, so the handler gets
 // some before each. What the system does meanwhile counts, until finish returns.
-func (s system) measureCost(l *load, least *harness.Process, do call, long time.Duration, finish func()) cost {
+func (s system) measureCost(l *load, baseline *harness.Process, do call, d time.Duration, finish func()) cost {
 	tb := l.tb
-	h := &load{tb: tb, targets: targetsOf(least), carts: l.carts}
+	h := &load{tb: tb, targets: targetsOf(baseline), carts: l.carts}
 	nodesBefore, storesBefore := s.cpu(tb)
-	leastBefore := cpuOf(tb, least.Cmd.Process.Pid)
+	baselineBefore := cpuOf(tb, baseline.Cmd.Process.Pid)
 	var took time.Duration
-	var answered, byHandler int64
+	var completed, byHandler int64
 	var own float64
-	for took < long {
-		byHandler += h.closed(do, 300*time.Millisecond).answered
+	for took < d {
+		byHandler += h.closedLoop(do, 300*time.Millisecond).completed
 		before := ownCPU(tb)
-		z := l.closed(do, time.Second)
-		answered, took, own = answered+z.answered, took+z.took, own+ownCPU(tb)-before
+		res := l.closedLoop(do, time.Second)
+		completed, took, own = completed+res.completed, took+res.took, own+ownCPU(tb)-before
 	}
 	finish()
 	nodes, stores := s.cpu(tb)
-	perCall := 1e6 / float64(answered) // µs a request, of a second
+	perCall := 1e6 / float64(completed) // µs a request, of a second
 	return cost{
-		rate:  float64(answered) / took.Seconds(),
-		nodes: (nodes - nodesBefore) * perCall, stores: (stores - storesBefore) * perCall, by: own * perCall,
-		least: (cpuOf(tb, least.Cmd.Process.Pid) - leastBefore) * 1e6 / float64(byHandler),
+		rate:  float64(completed) / took.Seconds(),
+		nodes: (nodes - nodesBefore) * perCall, stores: (stores - storesBefore) * perCall, client: own * perCall,
+		baseline: (cpuOf(tb, baseline.Cmd.Process.Pid) - baselineBefore) * 1e6 / float64(byHandler),
 	}
 }
 
 // settle returns when the nodes have saved what they acknowledged, and have nothing left to do behind that.
-func settle(nodes []*harness.Process) {
-	seldom := time.Tick(250 * time.Millisecond) // to answer costs a node processor time
+func awaitSaved(nodes []*harness.Process) {
+	tick := time.Tick(250 * time.Millisecond) // to answer costs a node processor time
 	for _, n := range nodes {
 		if n.Admin != "http://" { // the handler has none
 			harness.Await(n.T, "a node has saved everything", func() bool {
-				if z := n.Status(); z.Carts.Unsaved+z.Store.Pending > 0 {
-					<-seldom
+				if res := n.Status(); res.Carts.Unsaved+res.Store.Pending > 0 {
+					<-tick
 					return false
 				}
 				return true
@@ -101,14 +101,14 @@ func cpuOf(tb testing.TB, pid int) (seconds float64) {
 			}
 			return n
 		}
-		is := filepath.Base(filepath.Dir(path)) == strconv.Itoa(pid)
-		if is || number(4) == pid {
+		isTarget := filepath.Base(filepath.Dir(path)) == strconv.Itoa(pid)
+		if isTarget || number(4) == pid {
 			seconds += float64(number(14)+number(15)) / ticks
 		}
-		if is { // and of those that have ended
+		if isTarget { // and of those that have ended
 			seconds += float64(number(16)+number(17)) / ticks
 		}
-		found = found || is
+		found = found || isTarget
 	}
 	if !found {
 		tb.Fatalf("there is no process %d", pid)

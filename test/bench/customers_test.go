@@ -21,7 +21,7 @@ import (
 const benchCustomers = 2000
 
 // clientele is the customers of a node. Each has a cart of five lines, and another one as a guest.
-type clientele struct {
+type customerSet struct {
 	load
 	node        *harness.Process
 	names       []string
@@ -31,13 +31,13 @@ type clientele struct {
 // fiveAdds gives a customer's cart the lines of newCart.
 var fiveAdds = strings.NewReplacer(`"currency":"EUR","line_items"`, `"operations"`, `{"sku"`, `{"type":"add","sku"`).Replace(newCart)
 
-func newClientele(b *testing.B, m *harness.Merchant, size int, node *harness.Process) *clientele {
-	c := &clientele{load{tb: b, targets: targetsOf(node)}, node, make([]string, size), make([]harness.HeldCart, size), make([]harness.HeldCart, size)}
+func newCustomerSet(b *testing.B, m *harness.Merchant, size int, node *harness.Process) *customerSet {
+	c := &customerSet{load{tb: b, targets: targetsOf(node)}, node, make([]string, size), make([]harness.HeldCart, size), make([]harness.HeldCart, size)}
 	c.each(16, size, func(client *driver.Client, i int) (err error) {
-		do := func(r driver.Request) (z harness.Response) {
-			body, failure := served(client, r)
-			err = cmp.Or(err, failure, json.Unmarshal(body, &z.Cart))
-			return z
+		do := func(r driver.Request) (res harness.Response) {
+			body, failure := doChecked(client, r)
+			err = cmp.Or(err, failure, json.Unmarshal(body, &res.Cart))
+			return res
 		}
 		c.names[i] = rand.Text()
 		as := m.Login(c.names[i], time.Hour)
@@ -51,25 +51,25 @@ func newClientele(b *testing.B, m *harness.Merchant, size int, node *harness.Pro
 
 // cost makes a request for each customer, so many times, and returns the µs of processor that the node takes for one, until
 // it is saved.
-func (c *clientele) cost(times int, request func(customer int) driver.Request) float64 {
+func (c *customerSet) cost(times int, request func(customer int) driver.Request) float64 {
 	used := func() float64 {
-		settle([]*harness.Process{c.node})
+		awaitSaved([]*harness.Process{c.node})
 		return cpuOf(c.tb, c.node.Cmd.Process.Pid)
 	}
 	before, n := used(), times*len(c.own)
 	c.each(32, n, func(client *driver.Client, i int) error {
-		_, err := served(client, request(i%len(c.own)))
+		_, err := doChecked(client, request(i%len(c.own)))
 		return err
 	})
 	return (used() - before) * 1e6 / float64(n)
 }
 
 // read is the cost of reading carts, which are unpacked then.
-func (c *clientele) read(times int, carts []harness.HeldCart) float64 {
+func (c *customerSet) read(times int, carts []harness.HeldCart) float64 {
 	return c.cost(times, func(i int) driver.Request { return requestAs(carts[i].As, "GET", carts[i].Path(), "") })
 }
 
-func served(client *driver.Client, r driver.Request) (body []byte, err error) {
+func doChecked(client *driver.Client, r driver.Request) (body []byte, err error) {
 	a, err := client.Do(r)
 	if err == nil && a.Status >= http.StatusMultipleChoices {
 		err = fmt.Errorf("%s %s: %s", r.Method, r.Path, a.Body)
@@ -83,71 +83,71 @@ func requestAs(as []string, method, path, body string) driver.Request {
 		r.Header = append(r.Header, driver.Field{Name: header[0], Value: header[1]})
 	}
 	if body != "" {
-		r.Header = append(r.Header, ofJSON...)
+		r.Header = append(r.Header, jsonHeader...)
 	}
 	return r
 }
 
 // ratioOf enters the processor time of one request as a multiple of another's, by round.
-func (z *results) ratioOf(what string, reach float64, one, other []float64) {
-	a := aim{what: fmt.Sprintf("%s: processor time, %.0f to %.0f µs", what, harness.SpreadOf(one).Middle, harness.SpreadOf(other).Middle), unit: "×", reach: reach}
+func (res *results) addCPURatio(what string, limit float64, one, other []float64) {
+	a := measurement{name: fmt.Sprintf("%s: processor time, %.0f to %.0f µs", what, harness.SpreadOf(one).Middle, harness.SpreadOf(other).Middle), unit: "×", limit: limit}
 	for i := range one {
-		a.measured = append(a.measured, one[i]/other[i])
+		a.values = append(a.values, one[i]/other[i])
 	}
-	z.aims = append(z.aims, a)
+	res.measurements = append(res.measurements, a)
 }
 
 // measureJWT reads customers' carts and guests' by turns.
-func measureJWT(b *testing.B, z *results) {
+func measureJWT(b *testing.B, res *results) {
 	m := harness.NewMerchant(b)
-	c := newClientele(b, m, benchCustomers, harness.Start(b, b.TempDir(), m.Args()...))
+	c := newCustomerSet(b, m, benchCustomers, harness.Start(b, b.TempDir(), m.Args()...))
 	c.read(1, c.own)
 	c.read(1, c.guests)
 	var withJWT, withToken []float64
 	for range *benchRounds {
-		var own, guests, turns float64
-		for began := time.Now(); time.Since(began) < *benchDuration; turns++ {
+		var own, guests, batches float64
+		for began := time.Now(); time.Since(began) < *benchDuration; batches++ {
 			own, guests = own+c.read(10, c.own), guests+c.read(10, c.guests)
 		}
-		withJWT, withToken = append(withJWT, own/turns), append(withToken, guests/turns)
+		withJWT, withToken = append(withJWT, own/batches), append(withToken, guests/batches)
 	}
-	z.ratioOf("read with a JWT, to one with a Cart-Token", 1.1, withJWT, withToken)
+	res.addCPURatio("read with a JWT, to one with a Cart-Token", 1.1, withJWT, withToken)
 }
 
 // measureMerge has guests log in, and others add. A merge has two carts saved, and so it is held against an add that has
 // one saved, and against one of many that share a snapshot, as in measureCall.
-func measureMerge(b *testing.B, z *results) {
+func measureMerge(b *testing.B, res *results) {
 	m := harness.NewMerchant(b)
 	node := harness.Start(b, b.TempDir(), m.Args()...)
 	var merged, single, ofMany []float64
 	for range *benchRounds {
-		c := newClientele(b, m, 2*benchCustomers, node)
+		c := newCustomerSet(b, m, 2*benchCustomers, node)
 		c.read(1, c.own)
 		c.read(1, c.guests)
 		merged = append(merged, c.cost(1, func(i int) driver.Request {
 			return requestAs(c.own[i].As, "POST", harness.MergePath, c.guests[i].Merging())
 		}))
 
-		c = newClientele(b, m, 2*benchCustomers, node)
+		c = newCustomerSet(b, m, 2*benchCustomers, node)
 		c.read(1, c.guests)
 		add := func(i int) driver.Request {
 			return requestAs(m.BackEnd, "POST", c.guests[i].Path()+addPath, adds[i%len(adds)])
 		}
 		single, ofMany = append(single, c.cost(1, add)), append(ofMany, c.cost(10, add))
 	}
-	z.ratioOf("merge of two carts of five lines, to a single add, one node", 4, merged, single)
-	z.ratioOf("to one of ten adds to a cart", 4, merged, ofMany)
+	res.addCPURatio("merge of two carts of five lines, to a single add, one node", 4, merged, single)
+	res.addCPURatio("to one of ten adds to a cart", 4, merged, ofMany)
 }
 
 // measureErasure erases customers who have logged in and opened a checkout.
-func measureErasure(b *testing.B, z *results) {
+func measureErasure(b *testing.B, res *results) {
 	const customers = 10
 	m := harness.NewMerchant(b)
 	region := harness.NewCluster(b, 3, pgtest.Start(b).URL, m.Args()...)
 	for setup, node := range []*harness.Process{harness.Start(b, b.TempDir(), m.Args()...), region.Node(0).Process} {
-		a := aim{what: fmt.Sprintf("slowest of %d erasures of a customer, %s", customers, setups[oneNode+setup].name), unit: " ms", reach: 1000}
+		a := measurement{name: fmt.Sprintf("slowest of %d erasures of a customer, %s", customers, setups[oneNode+setup].name), unit: " ms", limit: 1000}
 		for range *benchRounds {
-			c := newClientele(b, m, customers, node)
+			c := newCustomerSet(b, m, customers, node)
 			var slowest time.Duration
 			for i, name := range c.names {
 				node.Merge(c.guests[i], c.own[i])
@@ -156,8 +156,8 @@ func measureErasure(b *testing.B, z *results) {
 				harness.Expect(b, http.StatusNoContent, node, "DELETE", harness.CustomerPath(name), "", m.Office...)
 				slowest = max(slowest, time.Since(began))
 			}
-			a.measured = append(a.measured, slowest.Seconds()*1000)
+			a.values = append(a.values, slowest.Seconds()*1000)
 		}
-		z.aims = append(z.aims, a)
+		res.measurements = append(res.measurements, a)
 	}
 }

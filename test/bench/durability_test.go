@@ -23,14 +23,14 @@ func BenchmarkTwoRegions(b *testing.B) {
 	if *benchRounds == 0 {
 		b.Skip("takes a minute: make bench-regions")
 	}
-	spareCollections() // this process is the way, too
+	reduceGC() // this process is the way, too
 
 	const far = "127.0.0.2" // where the nodes of one region find those of the other
-	var way lateness
+	var overshoot delayErrors
 	regions := harness.StartRegions(b, 3, []harness.RegionOn{{Name: "eu", Database: pgtest.New(b)}, {Name: "us", Database: pgtest.New(b)}}, "--wan-listen", far+":0", "--advertise-wan-host", far)
 	eu := regions[0].Nodes
 	for _, n := range slices.Concat(eu, regions[1].Nodes) {
-		(&delayed{b, far, oneWay, &way}).open(portOf(b, n.Status().Node.LinkAddress))
+		(&delayProxy{b, far, oneWay, &overshoot}).open(portOf(b, n.Status().Node.LinkAddress))
 	}
 	harness.AwaitRegions(b, regions)
 	carts := make([]string, 100)
@@ -44,23 +44,23 @@ func BenchmarkTwoRegions(b *testing.B) {
 		workers[i] = func(n uint64) driver.Outcome { return addInTwoRegions(client, carts[n%uint64(len(carts))], n) }
 	}
 	schedule := driver.Schedule{Stages: []driver.Stage{{From: 200, To: 200, For: *benchDuration}}, Poisson: true}
-	median := aim{what: "add with regions=2: median", unit: " ms"}
-	p99 := aim{what: "p99", unit: " ms", reach: 90}
-	late := aim{what: "the way late itself, p99", unit: " ms"}
+	median := measurement{name: "add with regions=2: median", unit: " ms"}
+	p99 := measurement{name: "p99", unit: " ms", limit: 90}
+	late := measurement{name: "the way late itself, p99", unit: " ms"}
 	for range *benchRounds {
 		recorder := driver.NewRecorder(1)
-		runtime.GC() // not when answers are waited for
-		way.take()   // what came before
+		runtime.GC()     // not when answers are waited for
+		overshoot.take() // what came before
 		err := driver.Open(b.Context(), workers, schedule.Arrivals(), 5*time.Second, recorder)
 		tally := recorder.Take()
 		if err != nil || tally.Failed() > 0 {
 			b.Fatalf("%d of %d adds failed: %v, %v", tally.Failed(), tally.Requests(), tally.Problems, err)
 		}
-		median.measured = append(median.measured, msAt(tally.All(), 50))
-		p99.measured = append(p99.measured, msAt(tally.All(), 99))
-		late.measured = append(late.measured, harness.Milliseconds(slices.Sorted(slices.Values(way.take())), 99))
+		median.values = append(median.values, msAt(tally.All(), 50))
+		p99.values = append(p99.values, msAt(tally.All(), 99))
+		late.values = append(late.values, harness.Milliseconds(slices.Sorted(slices.Values(overshoot.take())), 99))
 	}
-	(&results{aims: []aim{median, p99, late}}).print()
+	(&results{measurements: []measurement{median, p99, late}}).print()
 }
 
 func addInTwoRegions(client *driver.Client, cart string, n uint64) driver.Outcome {

@@ -47,8 +47,8 @@ func floodOfRequests(b *testing.B) {
 	p := harness.LaunchCommand(b, exec.Command(cartd, "serve", "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0", "--data-dir", b.TempDir(),
 		"--rate-limit", strconv.Itoa(limit), "--rate-burst", strconv.Itoa(2*limit)))
 	shopper, flood := newCaller(b, p.API, "127.0.0.2", 1), newCaller(b, p.API, "127.0.0.3", 10)
-	refused := besideFlood(b, shopper, 0.9*limit, func(r *driver.Recorder) { flood.keep(10*limit, r) }).Kinds[tooMany]
-	b.ReportMetric(msAt(refused, 99), "refused-p99-ms")
+	rejected := measureDuringFlood(b, shopper, 0.9*limit, func(r *driver.Recorder) { flood.sendAtRate(10*limit, r) }).Kinds[rateLimited]
+	b.ReportMetric(msAt(rejected, 99), "refused-p99-ms")
 }
 
 // floodOfUnreadAndCarts has one client send 1,000 requests a second whose answers it never reads, and another one make carts
@@ -61,15 +61,15 @@ func floodOfUnreadAndCarts(b *testing.B) {
 	p := harness.LaunchCommand(b, exec.Command(cartd, "serve", "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0", "--data-dir", dir,
 		"--tls-cert", cert, "--tls-key", key, "--daily-bytes", fmt.Sprint(daily)))
 
-	var each [5]*caller
-	for i := range each {
-		each[i] = newCaller(b, p.API, fmt.Sprint("127.0.1.", i+1), 1)
+	var callers [5]*caller
+	for i := range callers {
+		callers[i] = newCaller(b, p.API, fmt.Sprint("127.0.1.", i+1), 1)
 	}
-	shoppers := &caller{tb: b, workers: []driver.Worker{func(n uint64) driver.Outcome { return each[int(n)%len(each)].workers[0](n) }}}
+	shoppers := &caller{tb: b, workers: []driver.Worker{func(n uint64) driver.Outcome { return callers[int(n)%len(callers)].workers[0](n) }}}
 	client := clientAt(b, p.API, "127.0.2.1")
-	hoarder := &caller{tb: b, workers: []driver.Worker{func(uint64) driver.Outcome { return floodOutcome(post(client, "/v1/carts", body)) }}}
+	creator := &caller{tb: b, workers: []driver.Worker{func(uint64) driver.Outcome { return floodOutcome(post(client, "/v1/carts", body)) }}}
 	var held []net.Conn
-	deaf := &caller{tb: b, workers: []driver.Worker{func(uint64) driver.Outcome {
+	nonReader := &caller{tb: b, workers: []driver.Worker{func(uint64) driver.Outcome {
 		conn, err := harness.NeverRead(dialerAt("127.0.3.1"), strings.TrimPrefix(p.API, "https://"))
 		if err != nil {
 			return driver.Outcome{Problem: err.Error()}
@@ -79,10 +79,10 @@ func floodOfUnreadAndCarts(b *testing.B) {
 	}}}
 
 	before, unread := p.Memory("VmRSS"), 0.0
-	besideFlood(b, shoppers, 0.9*addressRate*float64(len(each)), func(r *driver.Recorder) {
+	measureDuringFlood(b, shoppers, 0.9*addressRate*float64(len(callers)), func(r *driver.Recorder) {
 		var other sync.WaitGroup
-		other.Go(func() { hoarder.keep(addressRate, r) })
-		deaf.keep(10, r)
+		other.Go(func() { creator.sendAtRate(addressRate, r) })
+		nonReader.sendAtRate(10, r)
 		other.Wait()
 		unread = max(unread, p.Metric("cartd_http_unread_bytes"))
 		for _, conn := range held { // so that the quiet time is quiet
@@ -126,25 +126,25 @@ func heavyCart() string {
 }
 
 // besideFlood reports the latencies of shoppers without and with a flood, and returns what became of that.
-func besideFlood(b *testing.B, shoppers *caller, rate float64, flood func(*driver.Recorder)) *driver.Tally {
-	alone, beside, beyond := driver.NewRecorder(2), driver.NewRecorder(2), driver.NewRecorder(2)
+func measureDuringFlood(b *testing.B, shoppers *caller, rate float64, flood func(*driver.Recorder)) *driver.Tally {
+	quietRecorder, floodedRecorder, floodRecorder := driver.NewRecorder(2), driver.NewRecorder(2), driver.NewRecorder(2)
 	// A disk that still writes the program out would spoil the first quiet time, and flatter the ratio.
 	syscall.Sync()
-	shoppers.keep(rate, driver.NewRecorder(2))
+	shoppers.sendAtRate(rate, driver.NewRecorder(2))
 	for b.Loop() {
 		for range *benchRounds {
-			shoppers.keep(rate, alone)
+			shoppers.sendAtRate(rate, quietRecorder)
 			var other sync.WaitGroup
-			other.Go(func() { flood(beyond) })
-			shoppers.keep(rate, beside)
+			other.Go(func() { flood(floodRecorder) })
+			shoppers.sendAtRate(rate, floodedRecorder)
 			other.Wait()
 		}
 	}
-	quiet, flooded, flooding := alone.Take(), beside.Take(), beyond.Take()
-	if n := quiet.Kinds[tooMany].TotalCount() + flooded.Kinds[tooMany].TotalCount(); n > 0 {
+	quiet, flooded, flooding := quietRecorder.Take(), floodedRecorder.Take(), floodRecorder.Take()
+	if n := quiet.Kinds[rateLimited].TotalCount() + flooded.Kinds[rateLimited].TotalCount(); n > 0 {
 		b.Errorf("%d requests within the limit were refused", n)
 	}
-	if flooding.Kinds[tooMany].TotalCount() == 0 {
+	if flooding.Kinds[rateLimited].TotalCount() == 0 {
 		b.Error("nothing of the flood was refused")
 	}
 	for _, t := range []*driver.Tally{quiet, flooded, flooding} {
@@ -153,10 +153,10 @@ func besideFlood(b *testing.B, shoppers *caller, rate float64, flood func(*drive
 		}
 	}
 	for _, percent := range []float64{50, 99} {
-		b.ReportMetric(msAt(quiet.Kinds[heeded], percent), fmt.Sprintf("quiet-p%v-ms", percent))
-		b.ReportMetric(msAt(flooded.Kinds[heeded], percent), fmt.Sprintf("flooded-p%v-ms", percent))
+		b.ReportMetric(msAt(quiet.Kinds[accepted], percent), fmt.Sprintf("quiet-p%v-ms", percent))
+		b.ReportMetric(msAt(flooded.Kinds[accepted], percent), fmt.Sprintf("flooded-p%v-ms", percent))
 	}
-	ratio := msAt(flooded.Kinds[heeded], 99) / msAt(quiet.Kinds[heeded], 99)
+	ratio := msAt(flooded.Kinds[accepted], 99) / msAt(quiet.Kinds[accepted], 99)
 	if ratio > 2 {
 		b.Logf("MISSED: the shoppers' p99 is %.1f times the usual, and the aim is twice at most", ratio)
 	}
@@ -167,8 +167,8 @@ func besideFlood(b *testing.B, shoppers *caller, rate float64, flood func(*drive
 
 // The kinds of answers that are measured.
 const (
-	heeded  = iota
-	tooMany // 429
+	accepted    = iota
+	rateLimited // 429
 )
 
 // caller is a client at an address of its own, with a cart, and some connections.
@@ -210,17 +210,17 @@ func newCaller(tb testing.TB, target, address string, connections int) *caller {
 
 func (c *caller) create(client *driver.Client) {
 	c.tb.Helper()
-	answer, err := post(client, "/v1/carts", `{"currency":"EUR","line_items":[{"sku":"TEE-RED"}]}`)
+	response, err := post(client, "/v1/carts", `{"currency":"EUR","line_items":[{"sku":"TEE-RED"}]}`)
 	var created api.CreatedCart
-	if err != nil || json.Unmarshal(answer.Body, &created) != nil || answer.Status != http.StatusCreated {
-		c.tb.Fatalf("create: %v, %d %s", err, answer.Status, answer.Body)
+	if err != nil || json.Unmarshal(response.Body, &created) != nil || response.Status != http.StatusCreated {
+		c.tb.Fatalf("create: %v, %d %s", err, response.Status, response.Body)
 	}
 	c.path = cartPath + created.ID
-	c.header = []driver.Field{ofJSON[0], {Name: "Cart-Token", Value: created.Token}}
+	c.header = []driver.Field{jsonHeader[0], {Name: "Cart-Token", Value: created.Token}}
 }
 
 // keep has the workers send at a constant rate.
-func (c *caller) keep(rate float64, r *driver.Recorder) {
+func (c *caller) sendAtRate(rate float64, r *driver.Recorder) {
 	load := driver.Schedule{Stages: []driver.Stage{{From: rate, To: rate, For: *benchDuration}}}
 	if err := driver.Open(c.tb.Context(), c.workers, load.Arrivals(), math.MaxInt64, r); err != nil {
 		c.tb.Error(err)
@@ -237,16 +237,16 @@ func (c *caller) call(client *driver.Client, n uint64) driver.Outcome {
 	return floodOutcome(client.Do(request))
 }
 
-func floodOutcome(answer driver.Response, err error) driver.Outcome {
+func floodOutcome(response driver.Response, err error) driver.Outcome {
 	switch {
 	case err != nil:
 		return driver.Outcome{Problem: err.Error()}
-	case answer.Status == http.StatusOK, answer.Status == http.StatusCreated:
-		return driver.Outcome{Kind: heeded}
-	case answer.Status == http.StatusTooManyRequests:
-		return driver.Outcome{Kind: tooMany}
+	case response.Status == http.StatusOK, response.Status == http.StatusCreated:
+		return driver.Outcome{Kind: accepted}
+	case response.Status == http.StatusTooManyRequests:
+		return driver.Outcome{Kind: rateLimited}
 	}
-	return driver.Outcome{Problem: strconv.Itoa(answer.Status)}
+	return driver.Outcome{Problem: strconv.Itoa(response.Status)}
 }
 
 // unreadPerNetwork is how much of its answers one network may leave unread, by docs/deployment.md.

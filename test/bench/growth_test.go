@@ -20,7 +20,7 @@ const (
 
 // measureGrowth measures what a node needs in a region of 3 and of 24 nodes, with as many carts and adds for each node. The
 // nodes are in this process, on files of their own, with real links.
-func measureGrowth(b *testing.B, z *results) {
+func measureGrowth(b *testing.B, res *results) {
 	details := harness.Grid{{"nodes", "memory for carts, KB", "sent for an add: items", "frames", "bytes", "at rest, in a second: frames", "bytes"}}
 	var memory, sent []float64
 	for _, size := range []int{3, 24} {
@@ -32,9 +32,11 @@ func measureGrowth(b *testing.B, z *results) {
 			})
 			g.create(size * growthCarts)
 			<-time.After(10 * time.Second) // carts at rest are packed
-			steady(g.resident)
-			memory = append(memory, float64(g.resident())/float64(size))
-			adds := func() float64 { return float64(g.open(addOnce, float64(size*growthRate), *benchDuration).answered) }
+			awaitStable(g.residentBytes)
+			memory = append(memory, float64(g.residentBytes())/float64(size))
+			adds := func() float64 {
+				return float64(g.openLoop(addWithKey, float64(size*growthRate), *benchDuration).completed)
+			}
 			adds() // until nodes have the connections with each other by which they pass requests on
 			busy := g.traffic(adds)
 			sent = append(sent, busy.bytes)
@@ -46,27 +48,27 @@ func measureGrowth(b *testing.B, z *results) {
 		})
 	}
 	flat := func(what string, values []float64) {
-		a := aim{what: what + ", 24 nodes against 3", unit: "×", reach: 1.1}
+		a := measurement{name: what + ", 24 nodes against 3", unit: "×", limit: 1.1}
 		if len(values) == 2 {
-			a.measured = []float64{values[1] / values[0]}
+			a.values = []float64{values[1] / values[0]}
 		}
-		z.aims = append(z.aims, a)
+		res.measurements = append(res.measurements, a)
 	}
 	flat("memory for as many carts", memory)
 	flat("traffic for an add", sent)
-	z.details = append(z.details, details)
+	res.details = append(res.details, details)
 }
 
 // growth is a region whose nodes are in this process.
-type growth struct {
+type growthRegion struct {
 	load
 	key   string
 	nodes []*harness.Member
 }
 
-func startGrowth(b *testing.B, size int) *growth {
+func startGrowth(b *testing.B, size int) *growthRegion {
 	b.Helper()
-	g := &growth{load: load{tb: b}, key: gossip.GenerateKey().Text()}
+	g := &growthRegion{load: load{tb: b}, key: gossip.GenerateKey().Text()}
 	for range size {
 		g.join()
 	}
@@ -75,7 +77,7 @@ func startGrowth(b *testing.B, size int) *growth {
 }
 
 // join starts a node.
-func (g *growth) join() *harness.Member {
+func (g *growthRegion) join() *harness.Member {
 	g.tb.Helper()
 	n := harness.StartMember(g.tb, strings.TrimSpace(g.key), g.nodes, "--data-dir", g.tb.TempDir(), "--drain-time", "0s")
 	g.nodes = append(g.nodes, n)
@@ -84,7 +86,7 @@ func (g *growth) join() *harness.Member {
 }
 
 // awaitActive returns when all nodes know each other.
-func (g *growth) awaitActive() {
+func (g *growthRegion) awaitActive() {
 	g.tb.Helper()
 	for _, n := range g.nodes {
 		n.WantReady()
@@ -94,23 +96,23 @@ func (g *growth) awaitActive() {
 }
 
 // settle returns when nothing is on its way between the nodes, and each keeps the slots that it owns and no other.
-func (g *growth) settle() {
+func (g *growthRegion) settle() {
 	g.tb.Helper()
 	for _, n := range g.nodes {
 		harness.Await(g.tb, "the region is at rest", func() bool {
 			s := n.Region().Status().Core
-			z := n.Debug()
-			rest := s.Placement.Sites == len(g.nodes) && s.Placement.Held == 0 && z.Carts.Unsaved == 0 && z.Carts.Indexed
+			res := n.Debug()
+			quiet := s.Placement.Sites == len(g.nodes) && s.Placement.Held == 0 && res.Carts.Unsaved == 0 && res.Carts.Indexed
 			for _, l := range s.Links {
-				rest = rest && l.BacklogItems == 0 && l.OwedStates == 0 && !l.NeedsSync
+				quiet = quiet && l.BacklogItems == 0 && l.OwedStates == 0 && !l.NeedsSync
 			}
-			return rest
+			return quiet
 		})
 	}
 }
 
 // create creates carts at all nodes by turns. No node but their owners has them.
-func (g *growth) create(carts int) {
+func (g *growthRegion) create(carts int) {
 	g.tb.Helper()
 	g.carts = make([]string, carts)
 	g.each(1, carts, func(c *driver.Client, i int) error {
@@ -122,7 +124,7 @@ func (g *growth) create(carts int) {
 }
 
 // steady returns when a number has been the same for 3 s, or after 20 s.
-func steady(read func() int64) {
+func awaitStable(read func() int64) {
 	last, since, end := read(), time.Now(), time.Now().Add(20*time.Second)
 	for time.Since(since) < 3*time.Second && time.Now().Before(end) {
 		<-time.After(300 * time.Millisecond)
@@ -133,7 +135,7 @@ func steady(read func() int64) {
 }
 
 // resident returns the bytes that the carts in memory need, as the nodes reckon.
-func (g *growth) resident() (bytes int64) {
+func (g *growthRegion) residentBytes() (bytes int64) {
 	for _, n := range g.nodes {
 		bytes += n.Debug().Carts.MemoryBytes
 	}
@@ -144,7 +146,7 @@ func (g *growth) resident() (bytes int64) {
 type traffic struct{ items, frames, bytes float64 }
 
 // traffic returns that of all nodes while something is done, for each time that it tells.
-func (g *growth) traffic(do func() (times float64)) traffic {
+func (g *growthRegion) traffic(do func() (times float64)) traffic {
 	before := g.counters()
 	times := do()
 	after := g.counters()
@@ -157,12 +159,12 @@ func (g *growth) traffic(do func() (times float64)) traffic {
 }
 
 // counters returns those of all nodes, added up.
-func (g *growth) counters() (z gossip.Counters) {
+func (g *growthRegion) counters() (res gossip.Counters) {
 	for _, n := range g.nodes {
 		c := n.Region().Status().Core.Counters
-		z.ItemsSent += c.ItemsSent
-		z.FramesSent += c.FramesSent
-		z.BytesSent += c.BytesSent
+		res.ItemsSent += c.ItemsSent
+		res.FramesSent += c.FramesSent
+		res.BytesSent += c.BytesSent
 	}
-	return z
+	return res
 }

@@ -31,11 +31,11 @@ func (l *load) dial(i int) *driver.Client {
 	return driver.NewClient(&url.URL{Scheme: "http", Host: l.targets[i%len(l.targets)]}, time.Minute)
 }
 
-var ofJSON = []driver.Field{{Name: "Content-Type", Value: "application/json"}}
+var jsonHeader = []driver.Field{{Name: "Content-Type", Value: "application/json"}}
 
 // post sends a body in JSON.
 func post(c *driver.Client, path, body string) (driver.Response, error) {
-	return c.Do(driver.Request{Method: "POST", Path: path, Header: ofJSON, Body: body})
+	return c.Do(driver.Request{Method: "POST", Path: path, Header: jsonHeader, Body: body})
 }
 
 func get(c *driver.Client, path string) (driver.Response, error) {
@@ -50,11 +50,11 @@ const (
 // skus are those of the lines that every cart has.
 var skus = []string{"SKU-0000", "SKU-0001", "SKU-0002", "SKU-0003", "SKU-0004"}
 
-var adds = func() (z []string) {
+var adds = func() (bodies []string) {
 	for _, sku := range skus {
-		z = append(z, fmt.Sprintf(`{"sku":%q,"quantity":1}`, sku))
+		bodies = append(bodies, fmt.Sprintf(`{"sku":%q,"quantity":1}`, sku))
 	}
-	return z
+	return bodies
 }()
 
 // prepare creates so many carts of five lines, and has each node load them.
@@ -66,11 +66,11 @@ func (l *load) prepare(carts int) {
 		l.carts[i] = id
 		return err
 	})
-	l.use()
+	l.wakeCarts()
 }
 
 // use has each node read all carts, which then has them unpacked in memory.
-func (l *load) use() {
+func (l *load) wakeCarts() {
 	l.tb.Helper()
 	l.each(16, len(l.carts)*len(l.targets), func(c *driver.Client, i int) error {
 		a, err := readCart(c, l.carts[i/len(l.targets)], 0)
@@ -140,28 +140,28 @@ func addToCart(c *driver.Client, cart string, line int) (driver.Response, error)
 
 // addOnce is addToCart as a shop sends it, with a key under which a retry counts once. What a node passes on without one gets
 // one.
-func addOnce(c *driver.Client, cart string, line int) (driver.Response, error) {
+func addWithKey(c *driver.Client, cart string, line int) (driver.Response, error) {
 	key := driver.Field{Name: "Idempotency-Key", Value: crand.Text()}
-	return c.Do(driver.Request{Method: "POST", Path: cartPath + cart + addPath, Header: append([]driver.Field{key}, ofJSON...), Body: adds[line]})
+	return c.Do(driver.Request{Method: "POST", Path: cartPath + cart + addPath, Header: append([]driver.Field{key}, jsonHeader...), Body: adds[line]})
 }
 
 // What acknowledged a write.
 const (
 	byDatabase = iota // and what is a read
 	byPeers
-	acknowledgers
+	numAckKinds
 )
 
 // outcome is what became of requests.
-type outcome struct {
-	took              time.Duration
-	answered, byPeers int64
-	latencies         *hdrhistogram.Histogram // from when a request was due, in microseconds
-	late              *hdrhistogram.Histogram // from when it was due until it was sent
+type loadResult struct {
+	took               time.Duration
+	completed, byPeers int64
+	latencies          *hdrhistogram.Histogram // from when a request was due, in microseconds
+	sendLag            *hdrhistogram.Histogram // from when it was due until it was sent
 }
 
 // run has so many connections send requests for random carts, and tells what became of that.
-func (l *load) run(do call, connections int, work func([]driver.Worker, *driver.Recorder) error) *outcome {
+func (l *load) run(do call, connections int, work func([]driver.Worker, *driver.Recorder) error) *loadResult {
 	l.tb.Helper()
 	var workers []driver.Worker
 	for i := range connections {
@@ -183,7 +183,7 @@ func (l *load) run(do call, connections int, work func([]driver.Worker, *driver.
 			return driver.Outcome{Kind: byDatabase}
 		})
 	}
-	r := driver.NewRecorder(acknowledgers)
+	r := driver.NewRecorder(numAckKinds)
 	runtime.GC() // not when answers are waited for
 	began := time.Now()
 	if err := work(workers, r); err != nil {
@@ -193,11 +193,11 @@ func (l *load) run(do call, connections int, work func([]driver.Worker, *driver.
 	if t.Failed() > 0 {
 		l.tb.Errorf("%d of %d requests failed: %v", t.Failed(), t.Requests(), t.Problems)
 	}
-	return &outcome{took: time.Since(began), answered: t.Answered, byPeers: t.Kinds[byPeers].TotalCount(), latencies: t.All(), late: t.Lag}
+	return &loadResult{took: time.Since(began), completed: t.Answered, byPeers: t.Kinds[byPeers].TotalCount(), latencies: t.All(), sendLag: t.Lag}
 }
 
 // closed sends requests as fast as answers come, over 32 connections.
-func (l *load) closed(do call, d time.Duration) *outcome {
+func (l *load) closedLoop(do call, d time.Duration) *loadResult {
 	l.tb.Helper()
 	return l.run(do, 32, func(workers []driver.Worker, r *driver.Recorder) error {
 		return driver.Closed(l.tb.Context(), workers, d, r)
@@ -205,7 +205,7 @@ func (l *load) closed(do call, d time.Duration) *outcome {
 }
 
 // open sends requests at a constant rate, whatever the answers do: there are as many connections as it takes.
-func (l *load) open(do call, rate float64, d time.Duration) *outcome {
+func (l *load) openLoop(do call, rate float64, d time.Duration) *loadResult {
 	l.tb.Helper()
 	return l.run(do, 128, func(workers []driver.Worker, r *driver.Recorder) error {
 		s := driver.Schedule{Stages: []driver.Stage{{From: rate, To: rate, For: d}}}

@@ -21,43 +21,43 @@ func BenchmarkLongCarts(b *testing.B) {
 		b.Skip("takes minutes: make bench-long")
 	}
 	const carts = 100 // of each length
-	ways := []wayToAdd{
-		{name: "minimal", what: "minimal answers", reach: 1.5, minimal: true},
-		{name: "keyed", what: "minimal answers and an Idempotency-Key", reach: 1.5, minimal: true, keyed: true},
-		{name: "whole", what: "whole answers"},
-		{name: "gzip", what: "whole answers in gzip", gzip: true},
+	variants := []addVariant{
+		{name: "minimal", description: "minimal answers", limit: 1.5, minimal: true},
+		{name: "keyed", description: "minimal answers and an Idempotency-Key", limit: 1.5, minimal: true, keyed: true},
+		{name: "whole", description: "whole answers"},
+		{name: "gzip", description: "whole answers in gzip", gzip: true},
 	}
-	dir, all := b.TempDir(), len(ways)*carts*(*benchRounds)
-	short, long := copies(b, dir, 5, all), copies(b, dir, 1000, all)
-	var z results
-	for _, way := range ways {
-		b.Run(way.name, func(b *testing.B) {
+	dir, all := b.TempDir(), len(variants)*carts*(*benchRounds)
+	short, long := storeCopies(b, dir, 5, all), storeCopies(b, dir, 1000, all)
+	var res results
+	for _, variant := range variants {
+		b.Run(variant.name, func(b *testing.B) {
 			p := harness.Start(b, dir)
 			defer p.Terminate()
-			a := aim{what: "add to 1,000 lines against one to five, " + way.what + ": processor time", unit: "×", reach: way.reach}
-			var least []float64
+			a := measurement{name: "add to 1,000 lines against one to five, " + variant.description + ": processor time", unit: "×", limit: variant.limit}
+			var baseline []float64
 			for range *benchRounds {
-				µs := way.measure(b, p, short[:carts], 5)
-				least, a.measured = append(least, µs), append(a.measured, way.measure(b, p, long[:carts], 1000)/µs)
+				µs := variant.measure(b, p, short[:carts], 5)
+				baseline, a.values = append(baseline, µs), append(a.values, variant.measure(b, p, long[:carts], 1000)/µs)
 				short, long = short[carts:], long[carts:]
 			}
-			a.least = fmt.Sprintf("%.0f µs with five", harness.SpreadOf(least).Middle)
-			z.aims = append(z.aims, a)
+			a.baseline = fmt.Sprintf("%.0f µs with five", harness.SpreadOf(baseline).Middle)
+			res.measurements = append(res.measurements, a)
 		})
 	}
-	z.print()
+	res.print()
 }
 
 // wayToAdd is what clients send with their adds, beside the context of their last answer.
-type wayToAdd struct {
-	name, what           string
-	reach                float64
+type addVariant struct {
+	name, description    string
+	limit                float64
 	minimal, keyed, gzip bool
 }
 
 // measure returns the processor time of an add, in µs. Each cart has one client, who adds to five lines that are spread over it,
 // as often in a long cart as in a short one.
-func (w wayToAdd) measure(b *testing.B, p *harness.Process, carts []string, lines int) float64 {
+func (w addVariant) measure(b *testing.B, p *harness.Process, carts []string, lines int) float64 {
 	const connections = 25 // a divisor of the carts, so each stays with one
 	l := &load{tb: b, targets: targetsOf(p)}
 	contexts := make([]string, len(carts))
@@ -80,8 +80,8 @@ func (w wayToAdd) measure(b *testing.B, p *harness.Process, carts []string, line
 }
 
 // add adds a unit to a line, and returns the next context.
-func (w wayToAdd) add(c *driver.Client, cart, seen string, line int) (string, error) {
-	header := append([]driver.Field{{Name: "Cart-Context", Value: seen}}, ofJSON...)
+func (w addVariant) add(c *driver.Client, cart, seen string, line int) (string, error) {
+	header := append([]driver.Field{{Name: "Cart-Context", Value: seen}}, jsonHeader...)
 	if w.minimal {
 		header = append(header, driver.Field{Name: "Prefer", Value: "return=minimal"})
 	}

@@ -30,14 +30,14 @@ func BenchmarkNarrowWay(b *testing.B) {
 	if *benchRounds == 0 {
 		b.Skip("takes minutes: make bench-narrow")
 	}
-	w := &narrowWorld{b: b, network: network.New(1), key: strings.TrimSpace(gossip.GenerateKey().Text())}
+	w := &narrowCluster{b: b, network: network.New(1), key: strings.TrimSpace(gossip.GenerateKey().Text())}
 	b.Cleanup(w.network.Close)
-	eu, us := w.region("eu"), w.region("us")
+	eu, us := w.startRegion("eu"), w.startRegion("us")
 	for _, m := range slices.Concat(eu, us) {
 		m.WantReady()
 	}
 	for n := range 10_000 {
-		stockCart(eu[0], n < 10)
+		createSizedCart(eu[0], n < 10)
 	}
 	harness.Await(b, "us has all carts", func() bool { return *eu[0].Service().Digests() == *us[0].Service().Digests() })
 	ids, bytes := cartsOf(eu[0]), 0
@@ -50,18 +50,18 @@ func BenchmarkNarrowWay(b *testing.B) {
 	}
 	need := time.Duration(bytes) * time.Second / narrowRate
 
-	w.narrow()
-	ap := w.region("ap")
+	w.throttle()
+	ap := w.startRegion("ap")
 	began := time.Now()
 	for _, m := range ap {
 		m.WantReady()
 	}
-	var crossings []time.Duration
+	var delays []time.Duration
 	for n := 0; slices.ContainsFunc(ap, func(m *harness.Member) bool { return len(m.Region().Core().Filling()) > 0 }); n++ {
 		if time.Since(began) > 4*need {
 			b.Fatalf("%d carts after %v\n%s", len(cartsOf(ap[0])), time.Since(began), ap[0].Logs)
 		}
-		crossings = append(crossings, crossingTime(eu[n%2], ap[0]), crossingTime(us[n%2], ap[1]), crossingTime(ap[n%2], eu[0]))
+		delays = append(delays, replicationDelay(eu[n%2], ap[0]), replicationDelay(us[n%2], ap[1]), replicationDelay(ap[n%2], eu[0]))
 	}
 	took, has := time.Since(began), cartsOf(ap[0])
 	for id := range ids {
@@ -69,17 +69,17 @@ func BenchmarkNarrowWay(b *testing.B) {
 			b.Fatalf("ap is filled, and lacks %x", id)
 		}
 	}
-	slices.Sort(crossings)
+	slices.Sort(delays)
 	b.Logf("%d carts of %d bytes need %v and took %v; %d new ones crossed meanwhile; links that were lost: %d", len(ids), bytes,
-		need.Round(time.Second), took.Round(time.Second), len(crossings), strings.Count(ap[0].Logs.String()+ap[1].Logs.String(), "link down"))
+		need.Round(time.Second), took.Round(time.Second), len(delays), strings.Count(ap[0].Logs.String()+ap[1].Logs.String(), "link down"))
 	b.ReportMetric(0, "ns/op")
 	b.ReportMetric(took.Seconds()/need.Seconds(), "took/needed")
-	b.ReportMetric(float64(crossings[len(crossings)/2].Milliseconds()), "ms-median-crossing")
-	b.ReportMetric(float64(slices.Max(crossings).Milliseconds()), "ms-slowest-crossing")
+	b.ReportMetric(float64(delays[len(delays)/2].Milliseconds()), "ms-median-crossing")
+	b.ReportMetric(float64(slices.Max(delays).Milliseconds()), "ms-slowest-crossing")
 }
 
 // narrowWorld is regions of two nodes and a PostgreSQL each.
-type narrowWorld struct {
+type narrowCluster struct {
 	b       *testing.B
 	network *network.Network
 	key     string
@@ -87,7 +87,7 @@ type narrowWorld struct {
 }
 
 // region starts one.
-func (w *narrowWorld) region(name string) (nodes []*harness.Member) {
+func (w *narrowCluster) startRegion(name string) (nodes []*harness.Member) {
 	w.regions++
 	url := pgtest.Start(w.b).URL
 	for i := range byte(2) {
@@ -103,7 +103,7 @@ func (w *narrowWorld) region(name string) (nodes []*harness.Member) {
 		c := harness.ServeConfig(w.b, append(args, "--region", name, "--cluster-key", w.key, "--database-url", url)...)
 		host := w.network.Host(fmt.Sprint(name, i), addr)
 		w.b.Cleanup(host.Kill)
-		c.Hooks.Network = openHost{host}
+		c.Hooks.Network = loopbackHost{host}
 		m := &harness.Member{Logs: new(harness.LogBuffer), Key: w.key}
 		n, err := node.Start(w.b.Context(), c, slog.New(slog.NewJSONHandler(m.Logs, nil)))
 		if err != nil {
@@ -117,9 +117,9 @@ func (w *narrowWorld) region(name string) (nodes []*harness.Member) {
 }
 
 // openHost is a host whose ports for clients are those of the loopback.
-type openHost struct{ *network.Host }
+type loopbackHost struct{ *network.Host }
 
-func (h openHost) Listen(ctx context.Context, addr string) (net.Listener, error) {
+func (h loopbackHost) Listen(ctx context.Context, addr string) (net.Listener, error) {
 	if addr == "127.0.0.1:0" {
 		return gossip.Internet{}.Listen(ctx, addr)
 	}
@@ -127,7 +127,7 @@ func (h openHost) Listen(ctx context.Context, addr string) (net.Listener, error)
 }
 
 // narrow lays the way to ap and back.
-func (w *narrowWorld) narrow() {
+func (w *narrowCluster) throttle() {
 	there, back := &network.Bottleneck{Rate: narrowRate}, &network.Bottleneck{Rate: narrowRate}
 	for _, old := range []string{"eu0", "eu1", "us0", "us1"} {
 		for _, joiner := range []string{"ap0", "ap1"} {
@@ -138,7 +138,7 @@ func (w *narrowWorld) narrow() {
 }
 
 // stockCart makes a cart of one line, or of 1 MB.
-func stockCart(m *harness.Member, large bool) {
+func createSizedCart(m *harness.Member, large bool) {
 	path := m.Create(1)
 	for batch := 0; large && batch < 20; batch++ {
 		adds := make([]string, 20)
@@ -165,7 +165,7 @@ func cartsOf(m *harness.Member) map[[16]byte]bool {
 }
 
 // crossingTime makes a cart at a node, and returns when another one had it, without asking for it.
-func crossingTime(from, to *harness.Member) time.Duration {
+func replicationDelay(from, to *harness.Member) time.Duration {
 	id, err := cart.ParseID(strings.TrimPrefix(from.Create(1), "/v1/carts/"))
 	if err != nil {
 		from.Process.T.Fatal(err)

@@ -16,12 +16,12 @@ import (
 	"cartd/test/internal/harness"
 )
 
-func needPeers(t *testing.T) {
+func needBaselines(t *testing.T) {
 	testutil.Tool(t, "redis-server")
 }
 
 // gist returns the status of an answer and what all services show of a cart, but its id.
-func gist(t *testing.T, a harness.Response) string {
+func summarize(t *testing.T, a harness.Response) string {
 	t.Helper()
 	if a.Status >= http.StatusBadRequest {
 		return fmt.Sprint(a.Status)
@@ -41,39 +41,39 @@ func gist(t *testing.T, a harness.Response) string {
 
 // shopAt sends the requests of the benchmarks, and others that a service could be faster for getting wrong. It returns the gist of
 // each answer.
-func shopAt(t *testing.T, p *harness.Process, unknown string) (answers []string) {
-	ask := func(method, path, body string) string {
+func runShoppingScript(t *testing.T, p *harness.Process, unknown string) (summaries []string) {
+	send := func(method, path, body string) string {
 		a := p.Must(method, path, body)
-		answers = append(answers, fmt.Sprintf("%s %s: %s", method, body, gist(t, a)))
+		summaries = append(summaries, fmt.Sprintf("%s %s: %s", method, body, summarize(t, a)))
 		return a.Cart.ID
 	}
-	id, empty := ask("POST", "/v1/carts", newCart), ask("POST", "/v1/carts", `{"currency":"USD"}`)
+	id, empty := send("POST", "/v1/carts", newCart), send("POST", "/v1/carts", `{"currency":"USD"}`)
 	for _, add := range slices.Concat(adds, []string{
 		`{"sku":"NEW"}`,
 		`{"sku":"NEW","quantity":3,"title":"\"New\"","unit_price":{"amount":7,"currency":"EUR"}}`,
 		`{"sku":"NEW","quantity":-1}`,
 		`{"sku":`,
 	}) {
-		ask("POST", cartPath+id+addPath, add)
+		send("POST", cartPath+id+addPath, add)
 	}
 	l := &load{tb: t, targets: targetsOf(p)}
 	l.each(16, 200, func(c *driver.Client, i int) error {
 		_, err := addToCart(c, id, i%len(adds))
 		return err
 	})
-	ask("GET", cartPath+id, "")
-	ask("GET", cartPath+empty, "")
-	ask("POST", unknown+addPath, adds[0])
-	ask("GET", unknown, "")
-	return answers
+	send("GET", cartPath+id, "")
+	send("GET", cartPath+empty, "")
+	send("POST", unknown+addPath, adds[0])
+	send("GET", unknown, "")
+	return summaries
 }
 
-func TestPeersAnswerAlike(t *testing.T) {
-	needPeers(t)
+func TestPeersRespondLikeCartd(t *testing.T) {
+	needBaselines(t)
 	unknown := harness.Start(t, t.TempDir()).Create(1) // a cart of another shop
-	want := shopAt(t, harness.Start(t, t.TempDir()), unknown)
+	want := runShoppingScript(t, harness.Start(t, t.TempDir()), unknown)
 	for _, s := range []setup{onRedis, onRedisReplica, onPostgres} {
-		for i, got := range shopAt(t, s.start(t).nodes[0], unknown) {
+		for i, got := range runShoppingScript(t, s.start(t).nodes[0], unknown) {
 			if got != want[i] {
 				t.Errorf("%s:\n%s\ncartd:\n%s", s.name, got, want[i])
 			}
@@ -82,13 +82,13 @@ func TestPeersAnswerAlike(t *testing.T) {
 }
 
 func TestPeersHandlersShowTheSameCart(t *testing.T) {
-	needPeers(t)
+	needBaselines(t)
 	node := harness.Start(t, t.TempDir())
 	path := cartPath + node.Must("POST", "/v1/carts", newCart).Cart.ID
-	want := gist(t, node.Must("GET", path, ""))
+	want := summarize(t, node.Must("GET", path, ""))
 	for _, p := range append(startLinkedHandlers(t).nodes, startHandler(t)) {
 		for _, a := range []harness.Response{p.Must("GET", path, ""), p.Must("POST", path+addPath, adds[0])} {
-			if got := gist(t, a); got != want {
+			if got := summarize(t, a); got != want {
 				t.Errorf("handler:\n%s\ncartd:\n%s", got, want)
 			}
 		}
@@ -99,7 +99,7 @@ func TestPeersHandlersShowTheSameCart(t *testing.T) {
 }
 
 func TestPeersWaitForTheReplica(t *testing.T) {
-	needPeers(t)
+	needBaselines(t)
 	s := onRedisReplica.start(t)
 	path := s.nodes[0].Create(1)
 	s.stores[1].Kill(t)

@@ -15,18 +15,18 @@ type contender struct {
 	setup
 	system
 	load        *load
-	reads, adds []turn
+	reads, adds []sample
 }
 
 // settle ends a turn: what cartd saves later counts against it, and does not disturb the next contender.
-func (c *contender) settle() { settle(c.nodes) }
+func (c *contender) settle() { awaitSaved(c.nodes) }
 
 func startContenders(b *testing.B, all ...setup) (contenders []*contender) {
 	for _, s := range all {
 		c := &contender{setup: s, system: s.start(b)}
 		c.load = &load{tb: b, targets: targetsOf(c.nodes...)}
 		c.load.prepare(benchCarts)
-		c.load.closed(addToCart, time.Second) // for its heap to grow
+		c.load.closedLoop(addToCart, time.Second) // for its heap to grow
 		contenders = append(contenders, c)
 	}
 	for _, c := range contenders {
@@ -40,17 +40,17 @@ func BenchmarkPeers(b *testing.B) {
 	if *benchRounds == 0 {
 		b.Skip("takes minutes: make bench-peers")
 	}
-	spareCollections()
-	least := startHandler(b)
+	reduceGC()
+	baseline := startHandler(b)
 	all := startContenders(b, bareHandler, onRedis, onRedisReplica, onPostgres, cartdAlone, cartdRegion)
 	for range *benchRounds {
 		for _, c := range all {
-			measure := func(do call, long time.Duration) (t turn) {
-				t.at[calm] = c.load.open(do, benchRate, *benchDuration/2)
-				t.cost = c.measureCost(c.load, least, do, long, c.settle)
+			measure := func(do call, d time.Duration) (t sample) {
+				t.at[fixedRate] = c.load.openLoop(do, benchRate, *benchDuration/2)
+				t.cost = c.measureCost(c.load, baseline, do, d, c.settle)
 				return t
 			}
-			c.load.use()
+			c.load.wakeCarts()
 			c.reads = append(c.reads, measure(readCart, *benchDuration/3))
 			c.adds = append(c.adds, measure(addToCart, *benchDuration))
 		}
@@ -58,36 +58,36 @@ func BenchmarkPeers(b *testing.B) {
 	heading := []string{"processor time of all processes, µs", "against the handler", "p50 at 1,000/s, ms", "p99, ms"}
 	reads, adds := harness.Grid{append([]string{"a read"}, heading...)}, harness.Grid{append(append([]string{"an add"}, heading...), "it survives")}
 	for _, c := range all {
-		reads = append(reads, peerCells(c.name, c.reads))
-		adds = append(adds, append(peerCells(c.name, c.adds), c.survives))
+		reads = append(reads, contenderCells(c.name, c.reads))
+		adds = append(adds, append(contenderCells(c.name, c.adds), c.survives))
 	}
 	(&results{details: []harness.Grid{adds, reads}}).print()
 }
 
-func peerCells(name string, rounds []turn) []string {
-	over := func(of func(turn) float64) harness.Spread { return harness.SpreadOf(each(rounds, of)) }
+func contenderCells(name string, rounds []sample) []string {
+	over := func(of func(sample) float64) harness.Spread { return harness.SpreadOf(each(rounds, of)) }
 	return []string{
 		name,
-		fmt.Sprintf("%.0f", over(func(t turn) float64 { return t.nodes + t.stores }).Middle),
-		over(func(t turn) float64 { return (t.nodes + t.stores) / t.least }).Text("×"),
-		fmt.Sprintf("%.2f", over(func(t turn) float64 { return msAt(t.at[calm].latencies, 50) }).Middle),
-		over(func(t turn) float64 { return msAt(t.at[calm].latencies, 99) }).Text(""),
+		fmt.Sprintf("%.0f", over(func(t sample) float64 { return t.nodes + t.stores }).Middle),
+		over(func(t sample) float64 { return (t.nodes + t.stores) / t.baseline }).Text("×"),
+		fmt.Sprintf("%.2f", over(func(t sample) float64 { return msAt(t.at[fixedRate].latencies, 50) }).Middle),
+		over(func(t sample) float64 { return msAt(t.at[fixedRate].latencies, 99) }).Text(""),
 	}
 }
 
 // measureLimits enters what cartd cannot do without: sending its answers, being three processes, and exchanging frames.
-func measureLimits(b *testing.B, z *results) {
-	least := startHandler(b)
-	all := startContenders(b, dressedHandler, threeHandlers, linkedHandlers)
+func measureLimits(b *testing.B, res *results) {
+	baseline := startHandler(b)
+	all := startContenders(b, handlerWithHeaders, threeHandlers, linkedHandlers)
 	dressed := all[0]
 	for range *benchRounds {
-		dressed.reads = append(dressed.reads, turn{cost: dressed.measureCost(dressed.load, least, readCart, *benchDuration, dressed.settle)})
+		dressed.reads = append(dressed.reads, sample{cost: dressed.measureCost(dressed.load, baseline, readCart, *benchDuration, dressed.settle)})
 		for _, c := range all {
-			c.adds = append(c.adds, turn{cost: c.measureCost(c.load, least, addToCart, *benchDuration, c.settle)})
+			c.adds = append(c.adds, sample{cost: c.measureCost(c.load, baseline, addToCart, *benchDuration, c.settle)})
 		}
 	}
-	z.aims = append(z.aims, cpuAim("read, "+dressed.name, dressed.reads, 0))
+	res.measurements = append(res.measurements, cpuMeasurement("read, "+dressed.name, dressed.reads, 0))
 	for _, c := range all {
-		z.aims = append(z.aims, cpuAim("add, "+c.name, c.adds, 0))
+		res.measurements = append(res.measurements, cpuMeasurement("add, "+c.name, c.adds, 0))
 	}
 }

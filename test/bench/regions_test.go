@@ -28,14 +28,14 @@ const (
 // measureRegions measures how long after a write was acknowledged in one region it is shown in another one. The links between
 // the regions are delayed by oneWay, either way. While adds go to random carts in the first region, connections add to carts
 // of their own, and look for that in the other region, at a node after the other, until it is there.
-func measureRegions(b *testing.B, z *results) {
+func measureRegions(b *testing.B, res *results) {
 	const far = "127.0.0.2" // where the nodes of one region find those of the other
-	var way lateness
+	var overshoot delayErrors
 	regions := harness.StartRegions(b, 3, []harness.RegionOn{{Name: "eu", Database: pgtest.New(b)}, {Name: "us", Database: pgtest.New(b)}}, "--wan-listen", far+":0", "--advertise-wan-host", far)
 	var targets [2][]string
 	for i, r := range regions {
 		for _, n := range r.Nodes {
-			(&delayed{b, far, oneWay, &way}).open(portOf(b, n.Status().Node.LinkAddress))
+			(&delayProxy{b, far, oneWay, &overshoot}).open(portOf(b, n.Status().Node.LinkAddress))
 			targets[i] = append(targets[i], target(n.Process))
 		}
 	}
@@ -44,32 +44,32 @@ func measureRegions(b *testing.B, z *results) {
 	l.prepare(1000)
 	details := harness.Grid{{"adds/s in one region", "looked for in the other", "shown there after p50, ms", "p90, ms", "p99, ms", "acknowledged in p99, ms", "the way late itself, p99, ms"}}
 	for _, rate := range []float64{200, benchRate} {
-		way.take() // what came before
+		overshoot.take() // what came before
 		v := measureVisibility(l, targets[1], rate, time.Duration(*benchRounds)**benchDuration)
-		late := way.take()
-		for _, times := range [][]time.Duration{v.shown, v.acked, late} {
+		late := overshoot.take()
+		for _, times := range [][]time.Duration{v.visible, v.acked, late} {
 			slices.Sort(times)
 		}
-		const reach = 50 // the way, and 10 ms
+		const limit = 50 // the way, and 10 ms
 		delay := float64(oneWay.Milliseconds())
-		z.aims = append(z.aims, aim{
-			what: fmt.Sprintf("visible in another region, %.0f ms away, with %.0f adds/s: p99", delay, rate), unit: " ms", reach: reach,
-			measured: []float64{harness.Milliseconds(v.shown, 99)}, least: fmt.Sprintf("%.1f ms", delay+harness.Milliseconds(late, 99)), noisy: delay+harness.Milliseconds(late, 99) > reach,
+		res.measurements = append(res.measurements, measurement{
+			name: fmt.Sprintf("visible in another region, %.0f ms away, with %.0f adds/s: p99", delay, rate), unit: " ms", limit: limit,
+			values: []float64{harness.Milliseconds(v.visible, 99)}, baseline: fmt.Sprintf("%.1f ms", delay+harness.Milliseconds(late, 99)), noisy: delay+harness.Milliseconds(late, 99) > limit,
 		})
-		cells := []string{fmt.Sprint(rate), fmt.Sprint(len(v.shown))}
-		for _, value := range []float64{harness.Milliseconds(v.shown, 50), harness.Milliseconds(v.shown, 90), harness.Milliseconds(v.shown, 99), harness.Milliseconds(v.acked, 99), harness.Milliseconds(late, 99)} {
+		cells := []string{fmt.Sprint(rate), fmt.Sprint(len(v.visible))}
+		for _, value := range []float64{harness.Milliseconds(v.visible, 50), harness.Milliseconds(v.visible, 90), harness.Milliseconds(v.visible, 99), harness.Milliseconds(v.acked, 99), harness.Milliseconds(late, 99)} {
 			cells = append(cells, fmt.Sprintf("%.1f", value))
 		}
 		details = append(details, cells)
 	}
-	z.details = append(z.details, details)
+	res.details = append(res.details, details)
 }
 
 // visibility is how long it took until another region showed what was acknowledged, from the answer on, and until the answer.
-type visibility struct{ shown, acked []time.Duration }
+type visibility struct{ visible, acked []time.Duration }
 
 // measureVisibility adds at a rate for so long, and looks for other adds elsewhere.
-func measureVisibility(l *load, elsewhere []string, rate float64, d time.Duration) (z visibility) {
+func measureVisibility(l *load, remote []string, rate float64, d time.Duration) (res visibility) {
 	l.tb.Helper()
 	var probing sync.WaitGroup
 	var mu sync.Mutex
@@ -77,21 +77,21 @@ func measureVisibility(l *load, elsewhere []string, rate float64, d time.Duratio
 	end := time.Now().Add(d)
 	for i := range probeCarts {
 		probing.Go(func() {
-			p := &probe{load: l, other: &load{tb: l.tb, targets: elsewhere}, i: i}
+			p := &probe{load: l, other: &load{tb: l.tb, targets: remote}, i: i}
 			errs[i] = p.run(end)
 			mu.Lock()
 			defer mu.Unlock()
-			z.shown, z.acked = append(z.shown, p.shown...), append(z.acked, p.acked...)
+			res.visible, res.acked = append(res.visible, p.visible...), append(res.acked, p.acked...)
 		})
 	}
-	l.open(addToCart, rate, d)
+	l.openLoop(addToCart, rate, d)
 	probing.Wait()
 	for _, err := range errs {
 		if err != nil {
 			l.tb.Fatal(err)
 		}
 	}
-	return z
+	return res
 }
 
 // probe adds to a cart again and again, and looks for each add in another region.
@@ -102,42 +102,42 @@ type probe struct {
 }
 
 func (p *probe) run(end time.Time) error {
-	here, there := p.load.dial(p.i), p.other.dial(p.i)
-	defer here.Close()
-	defer there.Close()
+	local, remote := p.load.dial(p.i), p.other.dial(p.i)
+	defer local.Close()
+	defer remote.Close()
 	driver.Sleep(time.Duration(p.i) * probeInterval) // so that they take turns
-	a, err := post(here, "/v1/carts", `{"currency":"EUR"}`)
+	a, err := post(local, "/v1/carts", `{"currency":"EUR"}`)
 	if err != nil || a.Status != 201 {
 		return fmt.Errorf("create: %d %s: %w", a.Status, a.Body, err)
 	}
 	id := cartID(a.Body)
-	if err := p.await(there, id, 0, time.Now().Add(probeTimeout)); err != nil {
+	if err := p.await(remote, id, 0, time.Now().Add(probeTimeout)); err != nil {
 		return err
 	}
-	turns := time.NewTicker(probeCarts * probeInterval)
-	defer turns.Stop()
+	ticker := time.NewTicker(probeCarts * probeInterval)
+	defer ticker.Stop()
 	for units := 1; time.Now().Before(end); units++ {
 		began := time.Now()
-		if a, err = post(here, cartPath+id+addPath, adds[0]); err != nil || a.Status != 200 {
+		if a, err = post(local, cartPath+id+addPath, adds[0]); err != nil || a.Status != 200 {
 			return fmt.Errorf("add: %d %s: %w", a.Status, a.Body, err)
 		}
 		done := time.Now()
 		driver.Sleep(oneWay - 5*time.Millisecond) // it cannot be there yet, and looking takes what the nodes need
-		if err := p.await(there, id, units, done.Add(probeTimeout)); err != nil {
+		if err := p.await(remote, id, units, done.Add(probeTimeout)); err != nil {
 			return err
 		}
 		p.acked = append(p.acked, done.Sub(began))
-		p.shown = append(p.shown, time.Since(done))
-		<-turns.C
+		p.visible = append(p.visible, time.Since(done))
+		<-ticker.C
 	}
 	return nil
 }
 
 // await returns when the other region shows so many units.
-func (p *probe) await(there *driver.Client, id string, units int, deadline time.Time) error {
+func (p *probe) await(remote *driver.Client, id string, units int, deadline time.Time) error {
 	want := []byte(`"total_quantity":` + strconv.Itoa(units) + ",")
 	for time.Now().Before(deadline) {
-		a, err := get(there, cartPath+id)
+		a, err := get(remote, cartPath+id)
 		if err != nil {
 			return err
 		}
@@ -159,26 +159,26 @@ func portOf(tb testing.TB, address string) string {
 
 // delayed is a host on the loopback at whose ports what is sent arrives later, at the same port of 127.0.0.1, and what
 // comes back as well.
-type delayed struct {
+type delayProxy struct {
 	tb    testing.TB
 	host  string
 	delay time.Duration
-	late  *lateness
+	late  *delayErrors
 }
 
 // lateness is by how much what was delayed was later than that, as the machine was busy.
-type lateness struct {
+type delayErrors struct {
 	mu    sync.Mutex
 	times []time.Duration
 }
 
-func (l *lateness) add(d time.Duration) {
+func (l *delayErrors) add(d time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.times = append(l.times, d)
 }
 
-func (l *lateness) take() []time.Duration {
+func (l *delayErrors) take() []time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	times := l.times
@@ -187,7 +187,7 @@ func (l *lateness) take() []time.Duration {
 }
 
 // open opens a port until the test ends.
-func (d *delayed) open(port string) {
+func (d *delayProxy) open(port string) {
 	d.tb.Helper()
 	listener, err := net.Listen("tcp", net.JoinHostPort(d.host, port))
 	if err != nil {
@@ -232,22 +232,22 @@ type chunk struct {
 }
 
 // pipe passes on what it reads, each byte later by the delay, whatever else is on its way.
-func (d *delayed) pipe(to, from net.Conn) {
-	way := make(chan chunk, 1<<16)
+func (d *delayProxy) pipe(to, from net.Conn) {
+	queue := make(chan chunk, 1<<16)
 	go func() {
-		defer close(way)
+		defer close(queue)
 		for {
 			b := make([]byte, 16<<10)
 			n, err := from.Read(b)
 			if n > 0 {
-				way <- chunk{b[:n], time.Now().Add(d.delay)}
+				queue <- chunk{b[:n], time.Now().Add(d.delay)}
 			}
 			if err != nil {
 				return
 			}
 		}
 	}()
-	for c := range way {
+	for c := range queue {
 		for left := time.Until(c.due); left > 0; left = time.Until(c.due) {
 			driver.Sleep(left)
 		}
@@ -257,6 +257,6 @@ func (d *delayed) pipe(to, from net.Conn) {
 		}
 	}
 	_, _ = to.Close(), from.Close() // one end is closed, and so is the other
-	for range way {                 // what was read after that
+	for range queue {               // what was read after that
 	}
 }

@@ -13,47 +13,47 @@ import (
 
 // results are what the benchmarks of processes print.
 type results struct {
-	aims    []aim
-	details []harness.Grid
+	measurements []measurement
+	details      []harness.Grid
 }
 
 // aim is a number to reach, and what was measured.
-type aim struct {
-	what, unit string
-	reach      float64   // at most; 0: there is no aim
-	measured   []float64 // by round; none: it could not be
-	least      string    // what the machine needs for it without cartd
+type measurement struct {
+	name, unit string
+	limit      float64   // at most; 0: there is no aim
+	values     []float64 // by round; none: it could not be
+	baseline   string    // what the machine needs for it without cartd
 	noisy      bool      // that is more than the aim
 }
 
-func (a aim) cells() []string {
-	limit := ""
-	if a.reach != 0 {
-		limit = fmt.Sprintf("≤ %v%s", a.reach, a.unit)
+func (a measurement) cells() []string {
+	target := ""
+	if a.limit != 0 {
+		target = fmt.Sprintf("≤ %v%s", a.limit, a.unit)
 	}
 	verdict := ""
-	s := harness.SpreadOf(a.measured)
+	s := harness.SpreadOf(a.values)
 	switch {
-	case len(a.measured) == 0:
-		return []string{a.what, limit, "not measured", "", a.least}
-	case a.reach == 0:
-	case s.Middle <= a.reach:
+	case len(a.values) == 0:
+		return []string{a.name, target, "not measured", "", a.baseline}
+	case a.limit == 0:
+	case s.Middle <= a.limit:
 		verdict = "yes"
 	case a.noisy:
 		verdict = "the machine is too busy to tell"
 	default:
 		verdict = "no"
 	}
-	return []string{a.what, limit, s.Text(a.unit), verdict, a.least}
+	return []string{a.name, target, s.Text(a.unit), verdict, a.baseline}
 }
 
-func (z *results) print() {
-	aims := harness.Grid{{"what", "aim", "measured", "reached", "without cartd"}}
-	for _, a := range z.aims {
-		aims = append(aims, a.cells())
+func (res *results) print() {
+	measurements := harness.Grid{{"what", "aim", "measured", "reached", "without cartd"}}
+	for _, a := range res.measurements {
+		measurements = append(measurements, a.cells())
 	}
 	fmt.Printf("\n%d rounds of %v, %d processors: median (least to greatest). Latencies count from when a request was due.\n", *benchRounds, *benchDuration, runtime.NumCPU())
-	for _, t := range append([]harness.Grid{aims}, z.details...) {
+	for _, t := range append([]harness.Grid{measurements}, res.details...) {
 		if len(t) > 1 {
 			fmt.Printf("\n%v", t)
 		}

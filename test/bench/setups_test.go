@@ -23,15 +23,15 @@ type setup struct {
 }
 
 var (
-	bareHandler    = setup{"handler", "nothing", func(tb testing.TB) system { return serving(startHandler(tb)) }}
-	dressedHandler = setup{"handler with cartd's headers, length and timeouts", "nothing", func(tb testing.TB) system { return serving(startPeer(tb, "dressed")) }}
-	threeHandlers  = setup{"three handlers", "nothing", startThreeHandlers}
-	linkedHandlers = setup{"three handlers with links", "nothing", startLinkedHandlers}
-	onRedis        = setup{"Redis, `appendfsync always`", survivesCrash, func(tb testing.TB) system { return startOnRedis(tb, 0) }}
-	onRedisReplica = setup{"the same with a replica, `WAIT 1`", survivesCrash + "; a lost machine, after a failover", func(tb testing.TB) system { return startOnRedis(tb, 1) }}
-	onPostgres     = setup{"PostgreSQL, a row a line", survivesCrash, startOnPostgres}
-	cartdAlone     = setup{"cartd, one node on SQLite", survivesCrash, func(tb testing.TB) system { return serving(harness.Start(tb, tb.TempDir())) }}
-	cartdRegion    = setup{"cartd, three nodes on PostgreSQL", "a lost machine, without a failover; a power cut of all only once it is saved, within 5 s", startThreeNodes}
+	bareHandler        = setup{"handler", "nothing", func(tb testing.TB) system { return serving(startHandler(tb)) }}
+	handlerWithHeaders = setup{"handler with cartd's headers, length and timeouts", "nothing", func(tb testing.TB) system { return serving(startBaseline(tb, "dressed")) }}
+	threeHandlers      = setup{"three handlers", "nothing", startThreeHandlers}
+	linkedHandlers     = setup{"three handlers with links", "nothing", startLinkedHandlers}
+	onRedis            = setup{"Redis, `appendfsync always`", survivesCrash, func(tb testing.TB) system { return startOnRedis(tb, 0) }}
+	onRedisReplica     = setup{"the same with a replica, `WAIT 1`", survivesCrash + "; a lost machine, after a failover", func(tb testing.TB) system { return startOnRedis(tb, 1) }}
+	onPostgres         = setup{"PostgreSQL, a row a line", survivesCrash, startOnPostgres}
+	cartdAlone         = setup{"cartd, one node on SQLite", survivesCrash, func(tb testing.TB) system { return serving(harness.Start(tb, tb.TempDir())) }}
+	cartdRegion        = setup{"cartd, three nodes on PostgreSQL", "a lost machine, without a failover; a power cut of all only once it is saved, within 5 s", startThreeNodes}
 )
 
 const survivesCrash = "a crash or a power cut"
@@ -68,7 +68,7 @@ func startThreeNodes(tb testing.TB) system {
 	return s
 }
 
-var buildPeers = sync.OnceValues(func() (string, error) {
+var buildBaselines = sync.OnceValues(func() (string, error) {
 	path := filepath.Join(harness.Dir(), "peers")
 	if out, err := exec.Command("go", "build", "-C", "baselines", "-o", path).CombinedOutput(); err != nil {
 		return "", fmt.Errorf("go build: %w\n%s", err, out)
@@ -77,9 +77,9 @@ var buildPeers = sync.OnceValues(func() (string, error) {
 })
 
 // startPeer starts one of the services in test/bench/baselines.
-func startPeer(tb testing.TB, args ...string) *harness.Process {
+func startBaseline(tb testing.TB, args ...string) *harness.Process {
 	tb.Helper()
-	path, err := buildPeers()
+	path, err := buildBaselines()
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -91,7 +91,7 @@ func startPeer(tb testing.TB, args ...string) *harness.Process {
 }
 
 // startHandler starts the baseline: a process that parses requests and sends a prepared answer.
-func startHandler(tb testing.TB) *harness.Process { return startPeer(tb, "handler") }
+func startHandler(tb testing.TB) *harness.Process { return startBaseline(tb, "handler") }
 
 func startThreeHandlers(tb testing.TB) system {
 	return serving(startHandler(tb), startHandler(tb), startHandler(tb))
@@ -99,13 +99,13 @@ func startThreeHandlers(tb testing.TB) system {
 
 func startLinkedHandlers(tb testing.TB) system {
 	a, b, c := harness.FreeAddress(tb), harness.FreeAddress(tb), harness.FreeAddress(tb)
-	return serving(startPeer(tb, "linked", a), startPeer(tb, "linked", b, a), startPeer(tb, "linked", c, a, b))
+	return serving(startBaseline(tb, "linked", a), startBaseline(tb, "linked", b, a), startBaseline(tb, "linked", c, a, b))
 }
 
 func startOnPostgres(tb testing.TB) system {
 	// All rows are in memory, which the planner is told. More connections share more commits, and switch more often.
 	server := pgtest.Start(tb, "random_page_cost=1.1", "plan_cache_mode=force_generic_plan")
-	return system{[]*harness.Process{startPeer(tb, "postgres", server.URL+"&pool_max_conns=8")}, []storeServer{server}}
+	return system{[]*harness.Process{startBaseline(tb, "postgres", server.URL+"&pool_max_conns=8")}, []storeServer{server}}
 }
 
 func startOnRedis(tb testing.TB, replicas int) system {
@@ -116,7 +116,7 @@ func startOnRedis(tb testing.TB, replicas int) system {
 		s.stores = append(s.stores, startRedis(tb, "--port", "0", "--replicaof", "127.0.0.1", port))
 	}
 	harness.Await(tb, "the replicas follow", func() bool { return strings.Count(primary.info(), "state=online") == replicas })
-	s.nodes = []*harness.Process{startPeer(tb, "redis", primary.socket, strconv.Itoa(replicas))}
+	s.nodes = []*harness.Process{startBaseline(tb, "redis", primary.socket, strconv.Itoa(replicas))}
 	return s
 }
 

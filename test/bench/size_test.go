@@ -25,7 +25,7 @@ import (
 	"cartd/test/internal/harness"
 )
 
-var benchResting = flag.Int("bench.carts", 1_000_000, "carts at the larger node of BenchmarkSize")
+var benchIdleCarts = flag.Int("bench.carts", 1_000_000, "carts at the larger node of BenchmarkSize")
 
 // BenchmarkSize compares a node on SQLite that has many carts at rest with one that has few, as make bench-size prints it.
 func BenchmarkSize(b *testing.B) {
@@ -33,51 +33,53 @@ func BenchmarkSize(b *testing.B) {
 		b.Skip("takes minutes: make bench-size")
 	}
 	b.Setenv("GODEBUG", os.Getenv("GODEBUG")+",gctrace=1")
-	few, many := startFilled(b, benchCarts), startFilled(b, *benchResting)
-	many.settle()
-	var z results
-	byTurns := func(what string, most float64, milliseconds func(*filled) float64) {
+	few, many := startFilled(b, benchCarts), startFilled(b, *benchIdleCarts)
+	many.awaitIdle()
+	var res results
+	compare := func(what string, limit float64, milliseconds func(*filledNode) float64) {
 		var ofFew, ofMany, ratios []float64
 		for range *benchRounds {
 			x, y := milliseconds(few), milliseconds(many)
 			ofFew, ofMany, ratios = append(ofFew, x), append(ofMany, y), append(ratios, y/x)
 		}
-		z.aims = append(z.aims,
-			aim{what: fmt.Sprintf("%s, %d carts", what, benchCarts), unit: " ms", measured: ofFew},
-			aim{what: fmt.Sprintf("%s, %d carts", what, *benchResting), unit: " ms", measured: ofMany},
-			aim{what: what + ", many against few", unit: "×", reach: most, measured: ratios})
+		res.measurements = append(res.measurements,
+			measurement{name: fmt.Sprintf("%s, %d carts", what, benchCarts), unit: " ms", values: ofFew},
+			measurement{name: fmt.Sprintf("%s, %d carts", what, *benchIdleCarts), unit: " ms", values: ofMany},
+			measurement{name: what + ", many against few", unit: "×", limit: limit, values: ratios})
 	}
-	p99 := func(do call) func(*filled) float64 {
-		return func(n *filled) float64 { return msAt(n.shoppers.open(do, benchRate, *benchDuration).latencies, 99) }
+	p99 := func(do call) func(*filledNode) float64 {
+		return func(n *filledNode) float64 {
+			return msAt(n.shoppers.openLoop(do, benchRate, *benchDuration).latencies, 99)
+		}
 	}
-	byTurns("a garbage collection", 1, (*filled).collect)
-	byTurns("p99 of a read at 1,000/s", 1.3, p99(readCart))
-	byTurns("p99 of an add at 1,000/s", 1.3, p99(addToCart))
-	if resident := many.Status().Carts.Resident; resident != int64(*benchResting) {
+	compare("a garbage collection", 1, (*filledNode).collect)
+	compare("p99 of a read at 1,000/s", 1.3, p99(readCart))
+	compare("p99 of an add at 1,000/s", 1.3, p99(addToCart))
+	if resident := many.Status().Carts.Resident; resident != int64(*benchIdleCarts) {
 		b.Errorf("%d carts are resident", resident)
 	}
 	more := float64(many.Memory("VmRSS") - few.Memory("VmRSS"))
-	z.aims = append(z.aims,
-		aim{what: "memory of the process after that", unit: " MiB", reach: 6 << 10, measured: []float64{float64(many.Memory("VmRSS") >> 20)}},
-		aim{what: "its peak", unit: " MiB", measured: []float64{float64(many.Memory("VmHWM") >> 20)}},
-		aim{what: "memory for each cart more", unit: " B", measured: []float64{more / float64(*benchResting-benchCarts)}},
-		aim{what: "from the start until the node is ready", unit: " s", reach: 2, measured: []float64{many.ready.Seconds()}})
-	z.print()
+	res.measurements = append(res.measurements,
+		measurement{name: "memory of the process after that", unit: " MiB", limit: 6 << 10, values: []float64{float64(many.Memory("VmRSS") >> 20)}},
+		measurement{name: "its peak", unit: " MiB", values: []float64{float64(many.Memory("VmHWM") >> 20)}},
+		measurement{name: "memory for each cart more", unit: " B", values: []float64{more / float64(*benchIdleCarts-benchCarts)}},
+		measurement{name: "from the start until the node is ready", unit: " s", limit: 2, values: []float64{many.ready.Seconds()}})
+	res.print()
 }
 
 // filled is a node that has all of its carts in memory.
-type filled struct {
+type filledNode struct {
 	*harness.Process
 
 	shoppers *load
 	ready    time.Duration // after its start
 }
 
-func startFilled(b *testing.B, carts int) *filled {
+func startFilled(b *testing.B, carts int) *filledNode {
 	dir := b.TempDir()
-	ids := copies(b, dir, 5, carts)
+	ids := storeCopies(b, dir, 5, carts)
 	began := time.Now()
-	n := &filled{Process: harness.Start(b, dir, "--memory", "1TiB")}
+	n := &filledNode{Process: harness.Start(b, dir, "--memory", "1TiB")}
 	harness.Await(b, "the node is ready", func() bool { return n.ReadyStatus() == http.StatusOK })
 	n.ready = time.Since(began)
 	n.shoppers = &load{tb: b, targets: targetsOf(n.Process)}
@@ -93,15 +95,15 @@ func startFilled(b *testing.B, carts int) *filled {
 }
 
 // settle waits until the carts rest.
-func (n *filled) settle() {
+func (n *filledNode) awaitIdle() {
 	<-time.After(20 * time.Second)
-	steady(func() int64 { return n.Status().Carts.MemoryBytes })
+	awaitStable(func() int64 { return n.Status().Carts.MemoryBytes })
 }
 
 var forcedCollection = regexp.MustCompile(`(?m)^gc \d+ .*%: (\S+) ms clock.*\(forced\)$`)
 
 // collect has the node collect its garbage, and returns how many milliseconds that took by the runtime's trace.
-func (n *filled) collect() (milliseconds float64) {
+func (n *filledNode) collect() (milliseconds float64) {
 	logged := len(n.Output())
 	n.Page("/debug/pprof/heap?gc=1")
 	var line []string
@@ -121,7 +123,7 @@ func (n *filled) collect() (milliseconds float64) {
 
 // copies puts n carts of so many lines into a store, and returns their ids. The first is made by a node, each line with a title of
 // 24 bytes, a price and an operation id.
-func copies(b *testing.B, dir string, lines, n int) (ids []string) {
+func storeCopies(b *testing.B, dir string, lines, n int) (ids []string) {
 	b.Helper()
 	p := harness.Start(b, dir)
 	path := p.Must("POST", "/v1/carts", `{"currency":"EUR"}`).Cart.ID
@@ -159,10 +161,10 @@ func copyRow(b *testing.B, dir string, original cart.ID, ids []cart.ID) {
 	harness.NoError(b, err)
 	tx, err := db.Begin()
 	harness.NoError(b, err)
-	const alike = "revision, state, expires_at, expires_hour, kind, updated_at"
-	_, err = tx.Exec("CREATE TEMP TABLE original AS SELECT "+alike+" FROM carts WHERE id = ?", original[:])
+	const columns = "revision, state, expires_at, expires_hour, kind, updated_at"
+	_, err = tx.Exec("CREATE TEMP TABLE original AS SELECT "+columns+" FROM carts WHERE id = ?", original[:])
 	harness.NoError(b, err)
-	insert, err := tx.Prepare("INSERT INTO carts (id, checksum, labelled, version, " + alike + ") SELECT ?1, ?2, ?2, ?3, " + alike + " FROM original")
+	insert, err := tx.Prepare("INSERT INTO carts (id, checksum, labelled, version, " + columns + ") SELECT ?1, ?2, ?2, ?3, " + columns + " FROM original")
 	harness.NoError(b, err)
 	defer insert.Close()
 	for _, id := range ids {

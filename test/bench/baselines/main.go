@@ -47,13 +47,13 @@ func serve(args []string) error {
 
 func newServer(ctx context.Context, args []string) (*http.Server, error) {
 	if len(args) == 1 && args[0] == "dressed" {
-		return newDressed()
+		return newServerWithHeaders()
 	}
-	h, err := choose(ctx, args)
+	h, err := handlerForArgs(ctx, args)
 	return &http.Server{Handler: h}, err
 }
 
-func choose(ctx context.Context, args []string) (http.Handler, error) {
+func handlerForArgs(ctx context.Context, args []string) (http.Handler, error) {
 	switch {
 	case len(args) == 1 && args[0] == "handler":
 		return newHandler(0, func() {})

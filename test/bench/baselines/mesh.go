@@ -86,7 +86,7 @@ func (m *mesh) link(conn net.Conn) {
 	go func() { fail(m.read(l)) }()
 }
 
-func (l *link) poke() {
+func (l *link) notify() {
 	select {
 	case l.wake <- struct{}{}:
 	default:
@@ -94,7 +94,7 @@ func (l *link) poke() {
 }
 
 // unsent returns how many changes wait for a link. m.mu is locked.
-func (m *mesh) unsent(l *link) int { return m.held + len(m.waiting) - l.sent }
+func (m *mesh) unsentLocked(l *link) int { return m.held + len(m.waiting) - l.sent }
 
 // replicate makes a change, and returns when a peer has it.
 func (m *mesh) replicate() {
@@ -102,8 +102,8 @@ func (m *mesh) replicate() {
 	m.mu.Lock()
 	m.waiting = append(m.waiting, held)
 	for _, l := range m.links {
-		if m.unsent(l) == 1 {
-			l.poke()
+		if m.unsentLocked(l) == 1 {
+			l.notify()
 		}
 	}
 	m.mu.Unlock()
@@ -111,15 +111,15 @@ func (m *mesh) replicate() {
 }
 
 func (m *mesh) write(l *link) error {
-	again := time.NewTimer(0)
+	timer := time.NewTimer(0)
 	var frame []byte
 	for {
 		select {
 		case <-l.wake:
 			runtime.Gosched() // who can run now may have more for the frame
-		case <-again.C:
+		case <-timer.C:
 		}
-		if frame = m.next(l, frame[:0], again); len(frame) == 0 {
+		if frame = m.next(l, frame[:0], timer); len(frame) == 0 {
 			continue
 		}
 		if _, err := l.conn.Write(frame); err != nil {
@@ -129,19 +129,19 @@ func (m *mesh) write(l *link) error {
 }
 
 // next appends a frame if one is due, or sets the timer for when it will be.
-func (m *mesh) next(l *link, b []byte, again *time.Timer) []byte {
+func (m *mesh) next(l *link, b []byte, timer *time.Timer) []byte {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	changes, now := m.unsent(l), time.Now()
+	changes, now := m.unsentLocked(l), time.Now()
 	switch pause := nagle - now.Sub(l.sentAt); {
 	case l.ackDue:
 	case changes == 0:
 		return b
 	case l.acked < l.sent && pause > 0:
-		again.Reset(pause)
+		timer.Reset(pause)
 		return b
 	}
-	again.Stop()
+	timer.Stop()
 	l.ackDue = false
 	if changes > 0 {
 		l.sent, l.sentAt = l.sent+changes, now
@@ -162,12 +162,12 @@ func (m *mesh) read(l *link) error {
 		if _, err := r.Discard((received - l.received) * changeSize); err != nil {
 			return err
 		}
-		m.take(l, acked, received)
+		m.handleFrame(l, acked, received)
 	}
 }
 
 // take notes the counts of a frame, and lets go who waited for it.
-func (m *mesh) take(l *link, acked, received int) {
+func (m *mesh) handleFrame(l *link, acked, received int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for ; m.held < acked; m.held++ {
@@ -176,7 +176,7 @@ func (m *mesh) take(l *link, acked, received int) {
 	}
 	l.ackDue = l.ackDue || received > l.received
 	l.acked, l.received = acked, received
-	if l.ackDue || m.unsent(l) > 0 {
-		l.poke()
+	if l.ackDue || m.unsentLocked(l) > 0 {
+		l.notify()
 	}
 }

@@ -13,9 +13,9 @@ import (
 
 // A cart is a hash with its currency and, for each line, these prefixes before the SKU.
 const (
-	quantityOf = "q:"
-	titleOf    = "t:"
-	priceOf    = "p:"
+	quantityPrefix = "q:"
+	titlePrefix    = "t:"
+	pricePrefix    = "p:"
 )
 
 // addScript adds to a cart, if there is one. It takes the lifetime, a field and its increment, then fields and their values.
@@ -25,8 +25,8 @@ if #ARGV > 3 then redis.call('HSET', KEYS[1], unpack(ARGV, 4)) end
 return redis.call('HINCRBY', KEYS[1], ARGV[2], ARGV[3])`
 
 const (
-	maxPipeline = 256 // requests
-	replicaTime = 2 * time.Second
+	maxPipeline    = 256 // requests
+	replicaTimeout = 2 * time.Second
 )
 
 // redisStore sends concurrent requests as one pipeline, so that they share system calls, the fsync and the WAIT, as those of
@@ -72,12 +72,12 @@ func (s *redisStore) add(_ context.Context, id string, l line) (cart, error) {
 }
 
 func (s *redisStore) addCommand(id string, l line) []any {
-	command := []any{"EVALSHA", s.addSHA, 1, id, int(lifetime / time.Second), quantityOf + l.SKU, l.Quantity}
+	command := []any{"EVALSHA", s.addSHA, 1, id, int(lifetime / time.Second), quantityPrefix + l.SKU, l.Quantity}
 	if l.Title != nil {
-		command = append(command, titleOf+l.SKU, *l.Title)
+		command = append(command, titlePrefix+l.SKU, *l.Title)
 	}
 	if l.UnitPrice != nil {
-		command = append(command, priceOf+l.SKU, l.UnitPrice.Amount)
+		command = append(command, pricePrefix+l.SKU, l.UnitPrice.Amount)
 	}
 	return command
 }
@@ -118,7 +118,7 @@ func (s *redisStore) execute(ctx context.Context, batch []*redisRequest) error {
 	}
 	var wait *redis.Cmd
 	if wrote && s.replicas > 0 {
-		wait = p.Do(ctx, "WAIT", s.replicas, replicaTime.Milliseconds())
+		wait = p.Do(ctx, "WAIT", s.replicas, replicaTimeout.Milliseconds())
 	}
 	if _, err := p.Exec(ctx); err != nil || wait == nil {
 		return err
@@ -133,7 +133,7 @@ func (s *redisStore) execute(ctx context.Context, batch []*redisRequest) error {
 func cartOfHash(id string, fields map[string]string) (c cart, err error) {
 	c = cart{ID: id, Currency: fields["currency"], Lines: make([]line, 0, len(fields)/3)}
 	for field, quantity := range fields {
-		sku, found := strings.CutPrefix(field, quantityOf)
+		sku, found := strings.CutPrefix(field, quantityPrefix)
 		if !found {
 			continue
 		}
@@ -141,10 +141,10 @@ func cartOfHash(id string, fields map[string]string) (c cart, err error) {
 		if l.Quantity, err = strconv.ParseInt(quantity, 10, 64); err != nil {
 			return cart{}, err
 		}
-		if title, found := fields[titleOf+sku]; found {
+		if title, found := fields[titlePrefix+sku]; found {
 			l.Title = &title
 		}
-		if price, found := fields[priceOf+sku]; found {
+		if price, found := fields[pricePrefix+sku]; found {
 			l.UnitPrice = new(money)
 			if l.UnitPrice.Amount, err = strconv.ParseInt(price, 10, 64); err != nil {
 				return cart{}, err

@@ -30,7 +30,7 @@ var (
 func newService(s store) http.Handler {
 	ctx := context.Background() // drivers pay for watching one that can end
 	r := chi.NewRouter()
-	r.Post("/v1/carts", answer(http.StatusCreated, func(r *http.Request) (c cart, err error) {
+	r.Post("/v1/carts", cartHandler(http.StatusCreated, func(r *http.Request) (c cart, err error) {
 		if err := decode(r, &c); err != nil {
 			return cart{}, err
 		}
@@ -40,10 +40,10 @@ func newService(s store) http.Handler {
 		c.ID = rand.Text()
 		return s.create(ctx, c)
 	}))
-	r.Get("/v1/carts/{id}", answer(http.StatusOK, func(r *http.Request) (cart, error) {
+	r.Get("/v1/carts/{id}", cartHandler(http.StatusOK, func(r *http.Request) (cart, error) {
 		return s.read(ctx, chi.URLParam(r, "id"))
 	}))
-	r.Post("/v1/carts/{id}/line-items", answer(http.StatusOK, func(r *http.Request) (cart, error) {
+	r.Post("/v1/carts/{id}/line-items", cartHandler(http.StatusOK, func(r *http.Request) (cart, error) {
 		l := line{Quantity: 1}
 		if err := decode(r, &l); err != nil {
 			return cart{}, err
@@ -64,7 +64,7 @@ func decode(r *http.Request, into any) error {
 }
 
 // answer returns a handler that sends the cart of do with a status, or its error.
-func answer(status int, do func(*http.Request) (cart, error)) http.HandlerFunc {
+func cartHandler(status int, do func(*http.Request) (cart, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		var body []byte
 		c, err := do(r)
