@@ -28,7 +28,7 @@ import (
 // BenchmarkCheckout measures one node whose carts and ledger are in PostgreSQL, with carts of five lines.
 func BenchmarkCheckout(b *testing.B) {
 	if *benchRounds == 0 {
-		b.Skip("takes minutes: make bench-checkout")
+		b.Skip("takes minutes; use make bench-checkout")
 	}
 	var res results
 	b.Run("trips", func(b *testing.B) {
@@ -48,7 +48,7 @@ func TestLedgerRoundTrips(t *testing.T) {
 	t.Parallel()
 	harness.Build(t)
 	if opening, completing := ledgerRoundTrips(t); opening != 2 || completing != 2 {
-		t.Errorf("opening takes %d round trips, and completing %d", opening, completing)
+		t.Errorf("opening takes %d round trips and completing takes %d, want 2 each", opening, completing)
 	}
 }
 
@@ -196,8 +196,8 @@ func measureSales(b *testing.B, res *results) {
 	if err := errors.Join(err, conn.Close(b.Context())); err != nil {
 		b.Fatal(err)
 	}
-	res.measurements = append(res.measurements, measurement{name: "processor time of the node for a sale", unit: " ms", values: costs},
-		measurement{name: "ledger a sale, with indexes and dead rows", unit: " KiB", limit: 3, values: []float64{size / 1024 / float64(perRound*len(rates))}})
+	res.measurements = append(res.measurements, measurement{name: "node CPU time per sale", unit: " ms", values: costs},
+		measurement{name: "ledger size per sale, with indexes and dead rows", unit: " KiB", limit: 3, values: []float64{size / 1024 / float64(perRound*len(rates))}})
 }
 
 // measureSaleLatency has openings and completions take turns, beside a receiver of webhooks that hangs.
@@ -265,7 +265,7 @@ func measureWebhooks(b *testing.B, res *results) {
 		accepting.Store(false)
 		t.createCarts(1500)
 		t.sellAll()
-		harness.Await(b, "all have failed twice, and wait for minutes", func() (done bool) {
+		harness.Await(b, "every webhook has failed twice and is in a long backoff", func() (done bool) {
 			return conn.QueryRow(b.Context(), "SELECT min(tries) >= 2 FROM cartd_ledger_outbox").Scan(&done) == nil && done
 		})
 		accepting.Store(true)
@@ -274,10 +274,10 @@ func measureWebhooks(b *testing.B, res *results) {
 			b.Fatal(err)
 		}
 		began := time.Now()
-		harness.Await(b, "all are delivered", drained)
+		harness.Await(b, "every webhook is delivered", drained)
 		rates = append(rates, float64(due.RowsAffected())/time.Since(began).Seconds())
 	}
-	res.addRate(500, "webhooks to the loopback", rates)
+	res.addRate(500, "webhooks delivered over loopback", rates)
 }
 
 // compareAdds has the first release, which has no checkout, and this one add by turns.
@@ -289,7 +289,7 @@ func compareAdds(b *testing.B, res *results) {
 		loads[i] = load{tb: b, targets: targetsOf(p)}
 		loads[i].prepare(10_000)
 	}
-	a := measurement{name: "adds a second, as a multiple of the first release's, in 20 paired rounds", unit: "×"}
+	a := measurement{name: "adds per second relative to the first release, in 20 paired rounds", unit: "×"}
 	for round := range 20 {
 		var rates [2]float64
 		for _, i := range []int{round % 2, 1 - round%2} {

@@ -67,7 +67,7 @@ func awaitSaved(nodes []*harness.Process) {
 	tick := time.Tick(250 * time.Millisecond) // to answer costs a node processor time
 	for _, n := range nodes {
 		if n.Admin != "http://" { // the handler has none
-			harness.Await(n.T, "a node has saved everything", func() bool {
+			harness.Await(n.T, "the node has no unsaved changes", func() bool {
 				if res := n.Status(); res.Carts.Unsaved+res.Store.Pending > 0 {
 					<-tick
 					return false
@@ -111,7 +111,7 @@ func cpuOf(tb testing.TB, pid int) (seconds float64) {
 		found = found || isTarget
 	}
 	if !found {
-		tb.Fatalf("there is no process %d", pid)
+		tb.Fatalf("process %d not found", pid)
 	}
 	return seconds
 }

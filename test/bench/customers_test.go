@@ -90,7 +90,7 @@ func requestAs(as []string, method, path, body string) driver.Request {
 
 // ratioOf enters the processor time of one request as a multiple of another's, by round.
 func (res *results) addCPURatio(what string, limit float64, one, other []float64) {
-	a := measurement{name: fmt.Sprintf("%s: processor time, %.0f to %.0f µs", what, harness.SpreadOf(one).Middle, harness.SpreadOf(other).Middle), unit: "×", limit: limit}
+	a := measurement{name: fmt.Sprintf("%s: CPU time, %.0f vs. %.0f µs", what, harness.SpreadOf(one).Middle, harness.SpreadOf(other).Middle), unit: "×", limit: limit}
 	for i := range one {
 		a.values = append(a.values, one[i]/other[i])
 	}
@@ -111,7 +111,7 @@ func measureJWT(b *testing.B, res *results) {
 		}
 		withJWT, withToken = append(withJWT, own/batches), append(withToken, guests/batches)
 	}
-	res.addCPURatio("read with a JWT, to one with a Cart-Token", 1.1, withJWT, withToken)
+	res.addCPURatio("read with a JWT vs. with a Cart-Token", 1.1, withJWT, withToken)
 }
 
 // measureMerge has guests log in, and others add. A merge has two carts saved, and so it is held against an add that has
@@ -135,8 +135,8 @@ func measureMerge(b *testing.B, res *results) {
 		}
 		single, ofMany = append(single, c.cost(1, add)), append(ofMany, c.cost(10, add))
 	}
-	res.addCPURatio("merge of two carts of five lines, to a single add, one node", 4, merged, single)
-	res.addCPURatio("to one of ten adds to a cart", 4, merged, ofMany)
+	res.addCPURatio("merge of two five-line carts vs. a single add, one node", 4, merged, single)
+	res.addCPURatio("the same vs. one of ten adds to a cart", 4, merged, ofMany)
 }
 
 // measureErasure erases customers who have logged in and opened a checkout.

@@ -21,7 +21,7 @@ import (
 // three nodes of a region that is 40 ms from the other.
 func BenchmarkTwoRegions(b *testing.B) {
 	if *benchRounds == 0 {
-		b.Skip("takes a minute: make bench-regions")
+		b.Skip("takes a minute; use make bench-regions")
 	}
 	reduceGC() // this process is the way, too
 
@@ -46,7 +46,7 @@ func BenchmarkTwoRegions(b *testing.B) {
 	schedule := driver.Schedule{Stages: []driver.Stage{{From: 200, To: 200, For: *benchDuration}}, Poisson: true}
 	median := measurement{name: "add with regions=2: median", unit: " ms"}
 	p99 := measurement{name: "p99", unit: " ms", limit: 90}
-	late := measurement{name: "the way late itself, p99", unit: " ms"}
+	late := measurement{name: "extra delay of the proxy, p99", unit: " ms"}
 	for range *benchRounds {
 		recorder := driver.NewRecorder(1)
 		runtime.GC()     // not when answers are waited for

@@ -34,7 +34,7 @@ const addressRate = 20
 // take turns. make bench-flood runs it.
 func BenchmarkFlood(b *testing.B) {
 	if *benchRounds == 0 {
-		b.Skip("-bench.rounds is not given")
+		b.Skip("-bench.rounds is not set; use make bench-flood")
 	}
 	b.Run("requests", floodOfRequests)
 	b.Run("unread-and-carts", floodOfUnreadAndCarts)
@@ -89,7 +89,7 @@ func floodOfUnreadAndCarts(b *testing.B) {
 			conn.Close()
 		}
 		held = nil
-		harness.Await(b, "no answer waits", func() bool { return p.Metric("cartd_http_unread_bytes") == 0 })
+		harness.Await(b, "the node has no unread responses", func() bool { return p.Metric("cartd_http_unread_bytes") == 0 })
 	})
 	grown := p.Memory("VmHWM") - before
 	if code := p.Terminate(); code != 0 {
@@ -108,7 +108,7 @@ func floodOfUnreadAndCarts(b *testing.B) {
 		b.ReportMetric(float64(size.is)/(1<<20), what+"-MiB")
 		b.ReportMetric(float64(size.most)/(1<<20), what+"-bound-MiB")
 		if size.is > size.most {
-			b.Errorf("%s: %d bytes, more than %d", what, size.is, size.most)
+			b.Errorf("%s: %d bytes, want at most %d", what, size.is, size.most)
 		}
 	}
 }
@@ -142,10 +142,10 @@ func measureDuringFlood(b *testing.B, shoppers *caller, rate float64, flood func
 	}
 	quiet, flooded, flooding := quietRecorder.Take(), floodedRecorder.Take(), floodRecorder.Take()
 	if n := quiet.Kinds[rateLimited].TotalCount() + flooded.Kinds[rateLimited].TotalCount(); n > 0 {
-		b.Errorf("%d requests within the limit were refused", n)
+		b.Errorf("%d requests within the limit were rejected", n)
 	}
 	if flooding.Kinds[rateLimited].TotalCount() == 0 {
-		b.Error("nothing of the flood was refused")
+		b.Error("no request of the flood was rejected")
 	}
 	for _, t := range []*driver.Tally{quiet, flooded, flooding} {
 		if t.Failed() > 0 {
@@ -158,7 +158,7 @@ func measureDuringFlood(b *testing.B, shoppers *caller, rate float64, flood func
 	}
 	ratio := msAt(flooded.Kinds[accepted], 99) / msAt(quiet.Kinds[accepted], 99)
 	if ratio > 2 {
-		b.Logf("MISSED: the shoppers' p99 is %.1f times the usual, and the aim is twice at most", ratio)
+		b.Logf("MISSED: the shoppers' p99 is %.1f times that without a flood; the target is at most 2", ratio)
 	}
 	b.ReportMetric(ratio, "p99-ratio")
 	b.ReportMetric(0, "ns/op")

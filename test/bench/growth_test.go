@@ -21,7 +21,7 @@ const (
 // measureGrowth measures what a node needs in a region of 3 and of 24 nodes, with as many carts and adds for each node. The
 // nodes are in this process, on files of their own, with real links.
 func measureGrowth(b *testing.B, res *results) {
-	details := harness.Grid{{"nodes", "memory for carts, KB", "sent for an add: items", "frames", "bytes", "at rest, in a second: frames", "bytes"}}
+	details := harness.Grid{{"nodes", "memory for carts, KB", "sent per add: items", "frames", "bytes", "sent per idle second: frames", "bytes"}}
 	var memory, sent []float64
 	for _, size := range []int{3, 24} {
 		b.Run(fmt.Sprint(size), func(b *testing.B) {
@@ -48,14 +48,14 @@ func measureGrowth(b *testing.B, res *results) {
 		})
 	}
 	flat := func(what string, values []float64) {
-		a := measurement{name: what + ", 24 nodes against 3", unit: "×", limit: 1.1}
+		a := measurement{name: what + ", 24 nodes vs. 3", unit: "×", limit: 1.1}
 		if len(values) == 2 {
 			a.values = []float64{values[1] / values[0]}
 		}
 		res.measurements = append(res.measurements, a)
 	}
-	flat("memory for as many carts", memory)
-	flat("traffic for an add", sent)
+	flat("cart memory per node", memory)
+	flat("traffic per add", sent)
 	res.details = append(res.details, details)
 }
 
@@ -99,7 +99,7 @@ func (g *growthRegion) awaitActive() {
 func (g *growthRegion) settle() {
 	g.tb.Helper()
 	for _, n := range g.nodes {
-		harness.Await(g.tb, "the region is at rest", func() bool {
+		harness.Await(g.tb, "the region has settled", func() bool {
 			s := n.Region().Status().Core
 			res := n.Debug()
 			quiet := s.Placement.Sites == len(g.nodes) && s.Placement.Held == 0 && res.Carts.Unsaved == 0 && res.Carts.Indexed

@@ -18,14 +18,14 @@ import (
 // a node on SQLite, as make bench-long prints it. Each round has carts of its own, since adds make them heavier.
 func BenchmarkLongCarts(b *testing.B) {
 	if *benchRounds == 0 {
-		b.Skip("takes minutes: make bench-long")
+		b.Skip("takes minutes; use make bench-long")
 	}
 	const carts = 100 // of each length
 	variants := []addVariant{
-		{name: "minimal", description: "minimal answers", limit: 1.5, minimal: true},
-		{name: "keyed", description: "minimal answers and an Idempotency-Key", limit: 1.5, minimal: true, keyed: true},
-		{name: "whole", description: "whole answers"},
-		{name: "gzip", description: "whole answers in gzip", gzip: true},
+		{name: "minimal", description: "minimal responses", limit: 1.5, minimal: true},
+		{name: "keyed", description: "minimal responses and an Idempotency-Key", limit: 1.5, minimal: true, keyed: true},
+		{name: "whole", description: "full responses"},
+		{name: "gzip", description: "full responses with gzip", gzip: true},
 	}
 	dir, all := b.TempDir(), len(variants)*carts*(*benchRounds)
 	short, long := storeCopies(b, dir, 5, all), storeCopies(b, dir, 1000, all)
@@ -34,14 +34,14 @@ func BenchmarkLongCarts(b *testing.B) {
 		b.Run(variant.name, func(b *testing.B) {
 			p := harness.Start(b, dir)
 			defer p.Terminate()
-			a := measurement{name: "add to 1,000 lines against one to five, " + variant.description + ": processor time", unit: "×", limit: variant.limit}
+			a := measurement{name: "add to 1,000 lines vs. five, " + variant.description + ": CPU time", unit: "×", limit: variant.limit}
 			var baseline []float64
 			for range *benchRounds {
 				µs := variant.measure(b, p, short[:carts], 5)
 				baseline, a.values = append(baseline, µs), append(a.values, variant.measure(b, p, long[:carts], 1000)/µs)
 				short, long = short[carts:], long[carts:]
 			}
-			a.baseline = fmt.Sprintf("%.0f µs with five", harness.SpreadOf(baseline).Middle)
+			a.baseline = fmt.Sprintf("%.0f µs with five lines", harness.SpreadOf(baseline).Middle)
 			res.measurements = append(res.measurements, a)
 		})
 	}
@@ -98,7 +98,7 @@ func (w addVariant) add(c *driver.Client, cart, seen string, line int) (string, 
 	case a.Status != 200:
 		return "", fmt.Errorf("add: %d %s", a.Status, a.Body)
 	case w.minimal && a.Header.Get("Preference-Applied") == "":
-		return "", errors.New("the answer is not minimal")
+		return "", errors.New("the response has no Preference-Applied header")
 	}
 	return strings.Clone(a.Header.Get("Cart-Context")), nil
 }

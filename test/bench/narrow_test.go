@@ -28,7 +28,7 @@ const narrowRate = 250_000 // bytes a second
 // 2 Mbit/s, with a round trip of 100 ms.
 func BenchmarkNarrowWay(b *testing.B) {
 	if *benchRounds == 0 {
-		b.Skip("takes minutes: make bench-narrow")
+		b.Skip("takes minutes; use make bench-narrow")
 	}
 	w := &narrowCluster{b: b, network: network.New(1), key: strings.TrimSpace(gossip.GenerateKey().Text())}
 	b.Cleanup(w.network.Close)
@@ -39,7 +39,7 @@ func BenchmarkNarrowWay(b *testing.B) {
 	for n := range 10_000 {
 		createSizedCart(eu[0], n < 10)
 	}
-	harness.Await(b, "us has all carts", func() bool { return *eu[0].Service().Digests() == *us[0].Service().Digests() })
+	harness.Await(b, "region us has all carts", func() bool { return *eu[0].Service().Digests() == *us[0].Service().Digests() })
 	ids, bytes := cartsOf(eu[0]), 0
 	for id := range ids {
 		state, err := eu[0].Service().Durable(b.Context(), id)
@@ -59,18 +59,18 @@ func BenchmarkNarrowWay(b *testing.B) {
 	var delays []time.Duration
 	for n := 0; slices.ContainsFunc(ap, func(m *harness.Member) bool { return len(m.Region().Core().Filling()) > 0 }); n++ {
 		if time.Since(began) > 4*need {
-			b.Fatalf("%d carts after %v\n%s", len(cartsOf(ap[0])), time.Since(began), ap[0].Logs)
+			b.Fatalf("region ap has only %d carts after %v\n%s", len(cartsOf(ap[0])), time.Since(began), ap[0].Logs)
 		}
 		delays = append(delays, replicationDelay(eu[n%2], ap[0]), replicationDelay(us[n%2], ap[1]), replicationDelay(ap[n%2], eu[0]))
 	}
 	took, has := time.Since(began), cartsOf(ap[0])
 	for id := range ids {
 		if !has[id] {
-			b.Fatalf("ap is filled, and lacks %x", id)
+			b.Fatalf("region ap reports that it is filled, but cart %x is missing", id)
 		}
 	}
 	slices.Sort(delays)
-	b.Logf("%d carts of %d bytes need %v and took %v; %d new ones crossed meanwhile; links that were lost: %d", len(ids), bytes,
+	b.Logf("%d carts, %d bytes: the bandwidth allows %v, took %v; %d new carts replicated meanwhile; %d links lost", len(ids), bytes,
 		need.Round(time.Second), took.Round(time.Second), len(delays), strings.Count(ap[0].Logs.String()+ap[1].Logs.String(), "link down"))
 	b.ReportMetric(0, "ns/op")
 	b.ReportMetric(took.Seconds()/need.Seconds(), "took/needed")
@@ -171,7 +171,7 @@ func replicationDelay(from, to *harness.Member) time.Duration {
 		from.Process.T.Fatal(err)
 	}
 	began := time.Now()
-	harness.Await(from.Process.T, "a new cart has crossed", func() (has bool) {
+	harness.Await(from.Process.T, "a new cart has reached the remote region", func() (has bool) {
 		to.Service().EachVersion(id, func(first [16]byte, _ uint64) bool {
 			has = first == id
 			return false

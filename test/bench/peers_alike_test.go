@@ -93,7 +93,7 @@ func TestPeersHandlersShowTheSameCart(t *testing.T) {
 			}
 		}
 		if a := p.Must("POST", path+addPath, `{"sku":`); a.Status != http.StatusBadRequest {
-			t.Errorf("an add that does not parse: %d", a.Status)
+			t.Errorf("malformed add: got status %d, want 400", a.Status)
 		}
 	}
 }
@@ -106,6 +106,6 @@ func TestPeersWaitForTheReplica(t *testing.T) {
 	c := (&load{tb: t, targets: targetsOf(s.nodes...)}).dial(0)
 	defer c.Close()
 	if a, err := post(c, path+addPath, adds[0]); err != nil || !strings.Contains(string(a.Body), "0 of 1 replicas") {
-		t.Errorf("an add without the replica: %d %s, %v", a.Status, a.Body, err)
+		t.Errorf("add while the replica is down: got %d %s, %v; want a replication error", a.Status, a.Body, err)
 	}
 }

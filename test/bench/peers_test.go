@@ -38,7 +38,7 @@ func startContenders(b *testing.B, all ...setup) (contenders []*contender) {
 // BenchmarkPeers compares cartd with what a shop would pick instead, as make bench-peers prints it.
 func BenchmarkPeers(b *testing.B) {
 	if *benchRounds == 0 {
-		b.Skip("takes minutes: make bench-peers")
+		b.Skip("takes minutes; use make bench-peers")
 	}
 	reduceGC()
 	baseline := startHandler(b)
@@ -55,8 +55,8 @@ func BenchmarkPeers(b *testing.B) {
 			c.adds = append(c.adds, measure(addToCart, *benchDuration))
 		}
 	}
-	heading := []string{"processor time of all processes, µs", "against the handler", "p50 at 1,000/s, ms", "p99, ms"}
-	reads, adds := harness.Grid{append([]string{"a read"}, heading...)}, harness.Grid{append(append([]string{"an add"}, heading...), "it survives")}
+	heading := []string{"CPU time of all processes, µs", "relative to the handler", "p50 at 1,000/s, ms", "p99, ms"}
+	reads, adds := harness.Grid{append([]string{"read"}, heading...)}, harness.Grid{append(append([]string{"add"}, heading...), "an acknowledged add survives")}
 	for _, c := range all {
 		reads = append(reads, contenderCells(c.name, c.reads))
 		adds = append(adds, append(contenderCells(c.name, c.adds), c.survives))

@@ -42,7 +42,7 @@ func measureRegions(b *testing.B, res *results) {
 	harness.AwaitRegions(b, regions)
 	l := &load{tb: b, targets: targets[0]}
 	l.prepare(1000)
-	details := harness.Grid{{"adds/s in one region", "looked for in the other", "shown there after p50, ms", "p90, ms", "p99, ms", "acknowledged in p99, ms", "the way late itself, p99, ms"}}
+	details := harness.Grid{{"adds/s in one region", "probe writes", "visible remotely after p50, ms", "p90, ms", "p99, ms", "acknowledged in p99, ms", "extra delay of the proxy, p99, ms"}}
 	for _, rate := range []float64{200, benchRate} {
 		overshoot.take() // what came before
 		v := measureVisibility(l, targets[1], rate, time.Duration(*benchRounds)**benchDuration)
@@ -146,7 +146,7 @@ func (p *probe) await(remote *driver.Client, id string, units int, deadline time
 		}
 		driver.Sleep(probePause)
 	}
-	return fmt.Errorf("the other region does not show %d units of %s within %v", units, id, probeTimeout)
+	return fmt.Errorf("the remote region did not show %d units in cart %s within %v", units, id, probeTimeout)
 }
 
 func portOf(tb testing.TB, address string) string {

@@ -40,7 +40,7 @@ func (a measurement) cells() []string {
 	case s.Middle <= a.limit:
 		verdict = "yes"
 	case a.noisy:
-		verdict = "the machine is too busy to tell"
+		verdict = "inconclusive: machine too busy"
 	default:
 		verdict = "no"
 	}
@@ -52,7 +52,7 @@ func (res *results) print() {
 	for _, a := range res.measurements {
 		measurements = append(measurements, a.cells())
 	}
-	fmt.Printf("\n%d rounds of %v, %d processors: median (least to greatest). Latencies count from when a request was due.\n", *benchRounds, *benchDuration, runtime.NumCPU())
+	fmt.Printf("\n%d rounds of %v on %d CPUs: median (min to max). Latencies are measured from the scheduled send time.\n", *benchRounds, *benchDuration, runtime.NumCPU())
 	for _, t := range append([]harness.Grid{measurements}, res.details...) {
 		if len(t) > 1 {
 			fmt.Printf("\n%v", t)

@@ -17,8 +17,8 @@ import (
 )
 
 var (
-	benchRounds   = flag.Int("bench.rounds", 0, "how often the benchmarks of processes measure, which are skipped without")
-	benchDuration = flag.Duration("bench.duration", 3*time.Second, "how long they measure at a time")
+	benchRounds   = flag.Int("bench.rounds", 0, "number of measurement rounds; benchmarks that start processes are skipped if 0")
+	benchDuration = flag.Duration("bench.duration", 3*time.Second, "duration of each measurement")
 )
 
 const (
@@ -32,7 +32,7 @@ const (
 // are sub-benchmarks.
 func BenchmarkService(b *testing.B) {
 	if *benchRounds == 0 {
-		b.Skip("takes minutes: make bench-service")
+		b.Skip("takes minutes; use make bench-service")
 	}
 	reduceGC()
 	var res results
@@ -44,7 +44,7 @@ func BenchmarkService(b *testing.B) {
 		t := measureCall(b, "adds", addToCart, max(*benchDuration, maxSaveInterval), &res)
 		t.addCPU(&res, "durable add, one node on SQLite", oneNode, 2.6)
 		t.addP99(&res, "p99 at 1,000/s, one node", oneNode, fixedRate, 1.5)
-		t.addCPU(&res, "durable add, three nodes of a region, PostgreSQL apart", threeNodes, 0)
+		t.addCPU(&res, "durable add, three nodes of a region, excluding PostgreSQL", threeNodes, 0)
 		t.addReplicationCost(&res, 1.4)
 		t.addP99(&res, "p99 at 1,000/s, three nodes", threeNodes, fixedRate, 0.7)
 		t.addP99(&res, "p99 at half of the maximum rate, three nodes", threeNodes, halfMaxRate, 5)
@@ -103,17 +103,17 @@ func measureCall(b *testing.B, name string, do call, d time.Duration, res *resul
 		name string
 		of   func(t sample) float64
 	}{
-		{name + "/s at most", func(t sample) float64 { return t.rate }},
-		{"processor time of the nodes, µs", func(t sample) float64 { return t.nodes }},
-		{"of the handler in the same seconds, µs", func(t sample) float64 { return t.baseline }},
+		{name + "/s, maximum", func(t sample) float64 { return t.rate }},
+		{"CPU time of the nodes, µs", func(t sample) float64 { return t.nodes }},
+		{"of the handler in the same period, µs", func(t sample) float64 { return t.baseline }},
 		{"of PostgreSQL, µs", func(t sample) float64 { return t.stores }},
-		{"of who sends them, µs", func(t sample) float64 { return t.client }},
+		{"of the load generator, µs", func(t sample) float64 { return t.client }},
 		{"at 1,000/s: p50, ms", func(t sample) float64 { return msAt(t.at[fixedRate].latencies, 50) }},
 		{"p99, ms", func(t sample) float64 { return msAt(t.at[fixedRate].latencies, 99) }},
-		{"of which sent late, p99, ms", func(t sample) float64 { return msAt(t.at[fixedRate].sendLag, 99) }},
+		{"of which send lag, p99, ms", func(t sample) float64 { return msAt(t.at[fixedRate].sendLag, 99) }},
 		{"at half of the maximum: p50, ms", func(t sample) float64 { return msAt(t.at[halfMaxRate].latencies, 50) }},
 		{"p99, ms", func(t sample) float64 { return msAt(t.at[halfMaxRate].latencies, 99) }},
-		{"of which sent late, p99, ms", func(t sample) float64 { return msAt(t.at[halfMaxRate].sendLag, 99) }},
+		{"of which send lag, p99, ms", func(t sample) float64 { return msAt(t.at[halfMaxRate].sendLag, 99) }},
 		{"acknowledged by peers, %", func(t sample) float64 {
 			return 100 * float64(t.at[fixedRate].byPeers) / float64(t.at[fixedRate].completed)
 		}},
@@ -151,7 +151,7 @@ func measureSample(b *testing.B, s system, baseline *harness.Process, do call, d
 // cpuAim returns the processor time of the nodes as a multiple of the handler's in the same seconds.
 func cpuMeasurement(what string, rounds []sample, limit float64) measurement {
 	baseline := fmt.Sprintf("%.0f µs", harness.SpreadOf(each(rounds, func(t sample) float64 { return t.baseline })).Middle)
-	return measurement{name: what + ": processor time", unit: "×", limit: limit, values: each(rounds, sample.multiple), baseline: baseline}
+	return measurement{name: what + ": CPU time", unit: "×", limit: limit, values: each(rounds, sample.multiple), baseline: baseline}
 }
 
 // cpu enters the processor time of a setup.
@@ -167,7 +167,7 @@ func (all samples) addCPU(res *results, what string, setup int, limit float64) {
 // replication enters the processor time of three nodes as a multiple of one's in the same round. Each is first divided by the
 // handler's in its own seconds, which takes out the changing speed of the machine.
 func (all samples) addReplicationCost(res *results, limit float64) {
-	a := measurement{name: "three nodes against one, PostgreSQL apart", unit: "×", limit: limit}
+	a := measurement{name: "three nodes vs. one, excluding PostgreSQL", unit: "×", limit: limit}
 	for round, three := range all[threeNodes] {
 		a.values = append(a.values, three.multiple()/all[oneNode][round].multiple())
 	}
@@ -203,7 +203,7 @@ func targetsOf(nodes ...*harness.Process) (targets []string) {
 
 // measureHealing has make chaos cut two regions off from each other, and enters how long after that all nodes are equal.
 func measureHealing(b *testing.B, res *results) {
-	a := measurement{name: "all nodes are equal after a partition of regions", unit: " s", limit: 5}
+	a := measurement{name: "convergence after a partition between regions", unit: " s", limit: 5}
 	defer func() { res.measurements = append(res.measurements, a) }()
 	out, err := exec.Command("go", "test", "-tags", "release", testutil.Path("test", "chaos"), "-run", "^TestChaos$", "-count", "1", "-v", "-chaos.nemesis", "regions-cut").CombinedOutput()
 	if err != nil {
@@ -226,6 +226,6 @@ func measureHealing(b *testing.B, res *results) {
 		}
 	}
 	if a.values == nil {
-		b.Logf("make chaos measured nothing:\n%s", out) // it needs root
+		b.Logf("the chaos test reported no convergence time:\n%s", out) // it needs root
 	}
 }

@@ -29,9 +29,9 @@ var (
 	linkedHandlers     = setup{"three handlers with links", "nothing", startLinkedHandlers}
 	onRedis            = setup{"Redis, `appendfsync always`", survivesCrash, func(tb testing.TB) system { return startOnRedis(tb, 0) }}
 	onRedisReplica     = setup{"the same with a replica, `WAIT 1`", survivesCrash + "; a lost machine, after a failover", func(tb testing.TB) system { return startOnRedis(tb, 1) }}
-	onPostgres         = setup{"PostgreSQL, a row a line", survivesCrash, startOnPostgres}
+	onPostgres         = setup{"PostgreSQL, one row per line", survivesCrash, startOnPostgres}
 	cartdAlone         = setup{"cartd, one node on SQLite", survivesCrash, func(tb testing.TB) system { return serving(harness.Start(tb, tb.TempDir())) }}
-	cartdRegion        = setup{"cartd, three nodes on PostgreSQL", "a lost machine, without a failover; a power cut of all only once it is saved, within 5 s", startThreeNodes}
+	cartdRegion        = setup{"cartd, three nodes on PostgreSQL", "a lost machine, without a failover; a power cut of all nodes only once saved, within 5 s", startThreeNodes}
 )
 
 const survivesCrash = "a crash or a power cut"
@@ -85,7 +85,7 @@ func startBaseline(tb testing.TB, args ...string) *harness.Process {
 	}
 	p := harness.LaunchCommand(tb, exec.Command(path, args...))
 	if p.API == "" {
-		tb.Fatalf("peers %v did not start:\n%s", args, p.Output())
+		tb.Fatalf("baseline service %v did not start:\n%s", args, p.Output())
 	}
 	return p
 }
@@ -115,7 +115,7 @@ func startOnRedis(tb testing.TB, replicas int) system {
 	for range replicas {
 		s.stores = append(s.stores, startRedis(tb, "--port", "0", "--replicaof", "127.0.0.1", port))
 	}
-	harness.Await(tb, "the replicas follow", func() bool { return strings.Count(primary.info(), "state=online") == replicas })
+	harness.Await(tb, "the replicas are online", func() bool { return strings.Count(primary.info(), "state=online") == replicas })
 	s.nodes = []*harness.Process{startBaseline(tb, "redis", primary.socket, strconv.Itoa(replicas))}
 	return s
 }
@@ -136,7 +136,7 @@ func startRedis(tb testing.TB, args ...string) redisServer {
 		tb.Fatalf("%v: install the package redis-server", err)
 	}
 	tb.Cleanup(func() { r.Kill(tb) })
-	harness.Await(tb, "Redis answers", func() bool { return strings.Contains(r.info(), "\nloading:0") })
+	harness.Await(tb, "Redis is ready", func() bool { return strings.Contains(r.info(), "\nloading:0") })
 	return r
 }
 

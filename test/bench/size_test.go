@@ -25,12 +25,12 @@ import (
 	"cartd/test/internal/harness"
 )
 
-var benchIdleCarts = flag.Int("bench.carts", 1_000_000, "carts at the larger node of BenchmarkSize")
+var benchIdleCarts = flag.Int("bench.carts", 1_000_000, "number of carts on the larger node of BenchmarkSize")
 
 // BenchmarkSize compares a node on SQLite that has many carts at rest with one that has few, as make bench-size prints it.
 func BenchmarkSize(b *testing.B) {
 	if *benchRounds == 0 {
-		b.Skip("takes minutes: make bench-size")
+		b.Skip("takes minutes; use make bench-size")
 	}
 	b.Setenv("GODEBUG", os.Getenv("GODEBUG")+",gctrace=1")
 	few, many := startFilled(b, benchCarts), startFilled(b, *benchIdleCarts)
@@ -45,25 +45,25 @@ func BenchmarkSize(b *testing.B) {
 		res.measurements = append(res.measurements,
 			measurement{name: fmt.Sprintf("%s, %d carts", what, benchCarts), unit: " ms", values: ofFew},
 			measurement{name: fmt.Sprintf("%s, %d carts", what, *benchIdleCarts), unit: " ms", values: ofMany},
-			measurement{name: what + ", many against few", unit: "×", limit: limit, values: ratios})
+			measurement{name: what + ", many vs. few", unit: "×", limit: limit, values: ratios})
 	}
 	p99 := func(do call) func(*filledNode) float64 {
 		return func(n *filledNode) float64 {
 			return msAt(n.shoppers.openLoop(do, benchRate, *benchDuration).latencies, 99)
 		}
 	}
-	compare("a garbage collection", 1, (*filledNode).collect)
+	compare("garbage collection", 1, (*filledNode).collect)
 	compare("p99 of a read at 1,000/s", 1.3, p99(readCart))
 	compare("p99 of an add at 1,000/s", 1.3, p99(addToCart))
 	if resident := many.Status().Carts.Resident; resident != int64(*benchIdleCarts) {
-		b.Errorf("%d carts are resident", resident)
+		b.Errorf("%d carts are resident, want all", resident)
 	}
 	more := float64(many.Memory("VmRSS") - few.Memory("VmRSS"))
 	res.measurements = append(res.measurements,
-		measurement{name: "memory of the process after that", unit: " MiB", limit: 6 << 10, values: []float64{float64(many.Memory("VmRSS") >> 20)}},
-		measurement{name: "its peak", unit: " MiB", values: []float64{float64(many.Memory("VmHWM") >> 20)}},
-		measurement{name: "memory for each cart more", unit: " B", values: []float64{more / float64(*benchIdleCarts-benchCarts)}},
-		measurement{name: "from the start until the node is ready", unit: " s", limit: 2, values: []float64{many.ready.Seconds()}})
+		measurement{name: "process memory afterward", unit: " MiB", limit: 6 << 10, values: []float64{float64(many.Memory("VmRSS") >> 20)}},
+		measurement{name: "peak process memory", unit: " MiB", values: []float64{float64(many.Memory("VmHWM") >> 20)}},
+		measurement{name: "memory per additional cart", unit: " B", values: []float64{more / float64(*benchIdleCarts-benchCarts)}},
+		measurement{name: "time from start to ready", unit: " s", limit: 2, values: []float64{many.ready.Seconds()}})
 	res.print()
 }
 
@@ -107,7 +107,7 @@ func (n *filledNode) collect() (milliseconds float64) {
 	logged := len(n.Output())
 	n.Page("/debug/pprof/heap?gc=1")
 	var line []string
-	harness.Await(n.T, "the collection is traced", func() bool {
+	harness.Await(n.T, "gctrace reports the collection", func() bool {
 		line = forcedCollection.FindStringSubmatch(n.Output()[logged:])
 		return line != nil
 	})
