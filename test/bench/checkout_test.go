@@ -25,7 +25,7 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// BenchmarkCheckout measures one node whose carts and ledger are in PostgreSQL, with carts of five lines.
+// BenchmarkCheckout measures checkouts of five-line carts on one node whose carts and ledger are in PostgreSQL.
 func BenchmarkCheckout(b *testing.B) {
 	if *benchRounds == 0 {
 		b.Skip("takes minutes; use make bench-checkout")
@@ -52,7 +52,8 @@ func TestLedgerRoundTrips(t *testing.T) {
 	}
 }
 
-// ledgerRoundTrips counts on the wire. It takes the least of some sales: the work in the background is counted too.
+// ledgerRoundTrips counts, on the wire, the round trips to the ledger for opening and for completing a checkout. It
+// returns the minimum over several sales, because background work is counted too.
 func ledgerRoundTrips(t testing.TB) (opening, completing int64) {
 	var trips atomic.Int64
 	p := harness.Start(t, t.TempDir(), "--ledger-url", countRoundTrips(t, pgtest.New(t), &trips))
@@ -68,7 +69,8 @@ func ledgerRoundTrips(t testing.TB) (opening, completing int64) {
 	return opening, completing
 }
 
-// countRoundTrips returns the URL of a relay to a database, which counts each time that a client sends after it has received.
+// countRoundTrips starts a proxy for database and returns its URL. The proxy increments trips whenever a client sends
+// after having received.
 func countRoundTrips(t testing.TB, database string, trips *atomic.Int64) string {
 	config, errConfig := pgconn.ParseConfig(database)
 	relayed, errURL := url.Parse(database)
@@ -83,7 +85,7 @@ func countRoundTrips(t testing.TB, database string, trips *atomic.Int64) string 
 	})
 	relay := func(to, from net.Conn, onData onWrite) {
 		relays.Go(func() {
-			_, _ = io.Copy(to, io.TeeReader(from, onData)) // until either has gone
+			_, _ = io.Copy(to, io.TeeReader(from, onData)) // until either side closes
 			_ = to.Close()
 		})
 	}
@@ -118,22 +120,22 @@ func (f onWrite) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// till sells carts at a node.
+// seller opens and completes checkouts on one node.
 type seller struct {
 	load
 	node                *harness.Process
 	database            string
-	contexts, checkouts []string // by cart
+	contexts, checkouts []string // indexed by cart
 }
 
 func newSeller(b *testing.B, args ...string) *seller {
 	database := pgtest.New(b)
 	p := harness.StartOn(b, append(args, "--database-url", database)...)
-	p.Pay(p.NewPurchase()) // the ledger is there
+	p.Pay(p.NewPurchase()) // ensures that the ledger is ready
 	return &seller{load: load{tb: b, targets: targetsOf(p)}, node: p, database: database}
 }
 
-// stock makes the carts that are sold next.
+// createCarts creates the n carts to sell next.
 func (t *seller) createCarts(n int) {
 	t.carts, t.contexts, t.checkouts = make([]string, n), make([]string, n), make([]string, n)
 	t.each(16, n, func(c *driver.Client, i int) error {
@@ -162,14 +164,15 @@ func (t *seller) complete(c *driver.Client, i int) error {
 	return checkResponse(post(c, harness.CompletionPath(t.checkouts[i]), fmt.Sprintf(`{"order_id":"order-%06d"}`, i)))
 }
 
-// sellAll returns the sales a second.
+// sellAll opens and completes a checkout for every cart, and returns the sales per second.
 func (t *seller) sellAll() float64 {
 	began := time.Now()
 	t.each(16, len(t.carts), func(c *driver.Client, i int) error { return errors.Join(t.offer(c, i), t.complete(c, i)) })
 	return float64(len(t.carts)) / time.Since(began).Seconds()
 }
 
-// atLeast enters a rate as the time that so many take, which is to be a second at most.
+// addRate records rates, which should be at least n per second. Limits are upper bounds, so each rate is recorded as
+// the time that n operations take, with a limit of one second.
 func (res *results) addRate(n float64, what string, rates []float64) {
 	a := measurement{name: fmt.Sprintf("%v %s, at %s", n, what, harness.SpreadOf(rates).Text("/s")), unit: " s", limit: 1}
 	for _, rate := range rates {
@@ -200,7 +203,7 @@ func measureSales(b *testing.B, res *results) {
 		measurement{name: "ledger size per sale, with indexes and dead rows", unit: " KiB", limit: 3, values: []float64{size / 1024 / float64(perRound*len(rates))}})
 }
 
-// measureSaleLatency has openings and completions take turns, beside a receiver of webhooks that hangs.
+// measureSaleLatency measures alternating openings and completions while the webhook receiver hangs.
 func measureSaleLatency(b *testing.B, res *results) {
 	const rate, seconds = 50, 6
 	t := newSeller(b, harness.ReceiveWebhooks(b, func(r *http.Request, _ []byte) int {
@@ -246,7 +249,8 @@ func measureSaleLatency(b *testing.B, res *results) {
 	res.measurements = append(res.measurements, measurements...)
 }
 
-// measureWebhooks has a backlog grow that the receiver refuses, and makes all of it due at once.
+// measureWebhooks measures the delivery rate of webhooks. It builds a backlog while the receiver rejects them, and then
+// makes all of them due at once.
 func measureWebhooks(b *testing.B, res *results) {
 	var accepting atomic.Bool
 	t := newSeller(b, harness.ReceiveWebhooks(b, func(*http.Request, []byte) int {
@@ -280,7 +284,8 @@ func measureWebhooks(b *testing.B, res *results) {
 	res.addRate(500, "webhooks delivered over loopback", rates)
 }
 
-// compareAdds has the first release, which has no checkout, and this one add by turns.
+// compareAdds compares the add rate of this build with that of the first release, which has no checkout. The two run
+// alternately.
 func compareAdds(b *testing.B, res *results) {
 	current, _ := harness.Build(b)
 	var loads [2]load

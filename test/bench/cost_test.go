@@ -15,17 +15,17 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// cost is what requests take when a system gets as many as it can answer. Processor time is in µs a request.
+// cost is the throughput and CPU use of a system under maximum load. CPU times are in µs per request.
 type cost struct {
-	rate                  float64 // requests a second
-	nodes, stores, client float64 // processor time: of all nodes, of their databases, and of who sends the requests
-	baseline              float64 // that of the handler, in the same seconds
+	rate                  float64 // requests per second
+	nodes, stores, client float64 // CPU time of all nodes, of their databases, and of the load generator
+	baseline              float64 // CPU time of the baseline handler, measured in the same period
 }
 
-// multiple returns the processor time of the nodes as a multiple of the handler's.
+// multiple returns the nodes' CPU time as a multiple of the baseline handler's.
 func (c cost) multiple() float64 { return c.nodes / c.baseline }
 
-// cpu returns the seconds of processor that the system has used.
+// cpu returns the CPU seconds that the system's nodes and stores have used.
 func (s system) cpu(tb testing.TB) (nodes, stores float64) {
 	for _, n := range s.nodes {
 		nodes += cpuOf(tb, n.Cmd.Process.Pid)
@@ -36,8 +36,9 @@ func (s system) cpu(tb testing.TB) (nodes, stores float64) {
 	return nodes, stores
 }
 
-// measureCost sends the system requests for so long. The machine is faster in one second than in the next, so the handler gets
-// some before each. What the system does meanwhile counts, until finish returns.
+// measureCost puts the system under maximum load for d. The machine's speed varies from second to second, so each
+// second of load is preceded by a short run against the baseline handler. All CPU time that the system uses counts,
+// until finish returns.
 func (s system) measureCost(l *load, baseline *harness.Process, do call, d time.Duration, finish func()) cost {
 	tb := l.tb
 	h := &load{tb: tb, targets: targetsOf(baseline), carts: l.carts}
@@ -54,7 +55,7 @@ func (s system) measureCost(l *load, baseline *harness.Process, do call, d time.
 	}
 	finish()
 	nodes, stores := s.cpu(tb)
-	perCall := 1e6 / float64(completed) // µs a request, of a second
+	perCall := 1e6 / float64(completed) // converts total seconds to µs per request
 	return cost{
 		rate:  float64(completed) / took.Seconds(),
 		nodes: (nodes - nodesBefore) * perCall, stores: (stores - storesBefore) * perCall, client: own * perCall,
@@ -62,11 +63,11 @@ func (s system) measureCost(l *load, baseline *harness.Process, do call, d time.
 	}
 }
 
-// settle returns when the nodes have saved what they acknowledged, and have nothing left to do behind that.
+// awaitSaved waits until the nodes have saved all acknowledged writes and their stores have no pending work.
 func awaitSaved(nodes []*harness.Process) {
-	tick := time.Tick(250 * time.Millisecond) // to answer costs a node processor time
+	tick := time.Tick(250 * time.Millisecond) // poll slowly, because status requests use the node's CPU
 	for _, n := range nodes {
-		if n.Admin != "http://" { // the handler has none
+		if n.Admin != "http://" { // baseline services have no admin listener
 			harness.Await(n.T, "the node has no unsaved changes", func() bool {
 				if res := n.Status(); res.Carts.Unsaved+res.Store.Pending > 0 {
 					<-tick
@@ -78,21 +79,21 @@ func awaitSaved(nodes []*harness.Process) {
 	}
 }
 
-// cpuOf returns the seconds of processor that a process has used, and those that it started.
+// cpuOf returns the CPU seconds used by a process and its children.
 func cpuOf(tb testing.TB, pid int) (seconds float64) {
 	tb.Helper()
 	all, err := filepath.Glob("/proc/[0-9]*/stat")
 	if err != nil {
 		tb.Fatal(err)
 	}
-	const ticks = 100 // a second, on every Linux that Go runs on
+	const ticks = 100 // clock ticks per second, on every Linux that Go supports
 	found := false
 	for _, path := range all {
 		content, err := os.ReadFile(path)
 		if err != nil {
-			continue // it has ended
+			continue // the process has exited
 		}
-		// After the name, which is in parentheses: the state, the parent, …; see proc(5).
+		// The fields after the parenthesized name start with field 3, the state. See proc(5).
 		fields := strings.Fields(string(content[bytes.LastIndexByte(content, ')')+1:]))
 		number := func(i int) int {
 			n, err := strconv.Atoi(fields[i-3])
@@ -105,7 +106,7 @@ func cpuOf(tb testing.TB, pid int) (seconds float64) {
 		if isTarget || number(4) == pid {
 			seconds += float64(number(14)+number(15)) / ticks
 		}
-		if isTarget { // and of those that have ended
+		if isTarget { // add the children that have exited
 			seconds += float64(number(16)+number(17)) / ticks
 		}
 		found = found || isTarget
@@ -116,7 +117,7 @@ func cpuOf(tb testing.TB, pid int) (seconds float64) {
 	return seconds
 }
 
-// ownCPU returns the seconds of processor that this process has used.
+// ownCPU returns the CPU seconds that this process has used.
 func ownCPU(tb testing.TB) float64 {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {

@@ -20,7 +20,7 @@ import (
 
 const benchCustomers = 2000
 
-// clientele is the customers of a node. Each has a cart of five lines, and another one as a guest.
+// customerSet is a set of customers on one node. Each has a customer cart and a guest cart, both with five lines.
 type customerSet struct {
 	load
 	node        *harness.Process
@@ -28,7 +28,7 @@ type customerSet struct {
 	own, guests []harness.HeldCart
 }
 
-// fiveAdds gives a customer's cart the lines of newCart.
+// fiveAdds is a batch of operations that adds the lines of newCart to an existing cart.
 var fiveAdds = strings.NewReplacer(`"currency":"EUR","line_items"`, `"operations"`, `{"sku"`, `{"type":"add","sku"`).Replace(newCart)
 
 func newCustomerSet(b *testing.B, m *harness.Merchant, size int, node *harness.Process) *customerSet {
@@ -49,8 +49,8 @@ func newCustomerSet(b *testing.B, m *harness.Merchant, size int, node *harness.P
 	return c
 }
 
-// cost makes a request for each customer, so many times, and returns the µs of processor that the node takes for one, until
-// it is saved.
+// cost sends the request the given number of times for each customer. It returns the node's CPU time per request in µs,
+// including the time to save the changes.
 func (c *customerSet) cost(times int, request func(customer int) driver.Request) float64 {
 	used := func() float64 {
 		awaitSaved([]*harness.Process{c.node})
@@ -64,7 +64,7 @@ func (c *customerSet) cost(times int, request func(customer int) driver.Request)
 	return (used() - before) * 1e6 / float64(n)
 }
 
-// read is the cost of reading carts, which are unpacked then.
+// read returns the cost of reading the carts. As a side effect, it wakes idle carts.
 func (c *customerSet) read(times int, carts []harness.HeldCart) float64 {
 	return c.cost(times, func(i int) driver.Request { return requestAs(carts[i].As, "GET", carts[i].Path(), "") })
 }
@@ -88,7 +88,7 @@ func requestAs(as []string, method, path, body string) driver.Request {
 	return r
 }
 
-// ratioOf enters the processor time of one request as a multiple of another's, by round.
+// addCPURatio records, for each round, the CPU time in one as a multiple of that in other.
 func (res *results) addCPURatio(what string, limit float64, one, other []float64) {
 	a := measurement{name: fmt.Sprintf("%s: CPU time, %.0f vs. %.0f µs", what, harness.SpreadOf(one).Middle, harness.SpreadOf(other).Middle), unit: "×", limit: limit}
 	for i := range one {
@@ -97,7 +97,7 @@ func (res *results) addCPURatio(what string, limit float64, one, other []float64
 	res.measurements = append(res.measurements, a)
 }
 
-// measureJWT reads customers' carts and guests' by turns.
+// measureJWT compares reads of customer carts, which use a JWT, with reads of guest carts. The two alternate.
 func measureJWT(b *testing.B, res *results) {
 	m := harness.NewMerchant(b)
 	c := newCustomerSet(b, m, benchCustomers, harness.Start(b, b.TempDir(), m.Args()...))
@@ -114,8 +114,8 @@ func measureJWT(b *testing.B, res *results) {
 	res.addCPURatio("read with a JWT vs. with a Cart-Token", 1.1, withJWT, withToken)
 }
 
-// measureMerge has guests log in, and others add. A merge has two carts saved, and so it is held against an add that has
-// one saved, and against one of many that share a snapshot, as in measureCall.
+// measureMerge compares the cost of a login merge with that of an add. A merge saves two carts, so it is compared both
+// with a single add, which saves one, and with one of many adds that share a snapshot, as in measureCall.
 func measureMerge(b *testing.B, res *results) {
 	m := harness.NewMerchant(b)
 	node := harness.Start(b, b.TempDir(), m.Args()...)
@@ -139,7 +139,7 @@ func measureMerge(b *testing.B, res *results) {
 	res.addCPURatio("the same vs. one of ten adds to a cart", 4, merged, ofMany)
 }
 
-// measureErasure erases customers who have logged in and opened a checkout.
+// measureErasure measures the time to erase a customer who has logged in and opened a checkout.
 func measureErasure(b *testing.B, res *results) {
 	const customers = 10
 	m := harness.NewMerchant(b)

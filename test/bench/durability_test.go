@@ -17,15 +17,16 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// BenchmarkTwoRegions measures adds with Cart-Durability: regions=2, from when they are due: 200 a second to 100 carts, at all
-// three nodes of a region that is 40 ms from the other.
+// BenchmarkTwoRegions measures the latency of adds with Cart-Durability: regions=2, counted from their scheduled send
+// time. It sends 200 adds per second to 100 carts, through all three nodes of a region. The one-way delay to the remote
+// region is 40 ms.
 func BenchmarkTwoRegions(b *testing.B) {
 	if *benchRounds == 0 {
 		b.Skip("takes a minute; use make bench-regions")
 	}
-	reduceGC() // this process is the way, too
+	reduceGC() // this process also runs the delay proxies
 
-	const far = "127.0.0.2" // where the nodes of one region find those of the other
+	const far = "127.0.0.2" // the address at which nodes reach the remote region
 	var overshoot delayErrors
 	regions := harness.StartRegions(b, 3, []harness.RegionOn{{Name: "eu", Database: pgtest.New(b)}, {Name: "us", Database: pgtest.New(b)}}, "--wan-listen", far+":0", "--advertise-wan-host", far)
 	eu := regions[0].Nodes
@@ -49,8 +50,8 @@ func BenchmarkTwoRegions(b *testing.B) {
 	late := measurement{name: "extra delay of the proxy, p99", unit: " ms"}
 	for range *benchRounds {
 		recorder := driver.NewRecorder(1)
-		runtime.GC()     // not when answers are waited for
-		overshoot.take() // what came before
+		runtime.GC()     // collect now, not during the measurement
+		overshoot.take() // discard earlier samples
 		err := driver.Open(b.Context(), workers, schedule.Arrivals(), 5*time.Second, recorder)
 		tally := recorder.Take()
 		if err != nil || tally.Failed() > 0 {

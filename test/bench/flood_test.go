@@ -30,8 +30,8 @@ import (
 // addressRate is the default of --rate-limit, in requests per second.
 const addressRate = 20
 
-// BenchmarkFlood tells what shoppers notice of clients that go to the limits of a node and beyond. Quiet and flooded times
-// take turns. make bench-flood runs it.
+// BenchmarkFlood measures how clients that reach or exceed a node's limits affect ordinary shoppers. Quiet and flooded
+// periods alternate. Run it with make bench-flood.
 func BenchmarkFlood(b *testing.B) {
 	if *benchRounds == 0 {
 		b.Skip("-bench.rounds is not set; use make bench-flood")
@@ -40,9 +40,9 @@ func BenchmarkFlood(b *testing.B) {
 	b.Run("unread-and-carts", floodOfUnreadAndCarts)
 }
 
-// floodOfRequests has one address send ten times as many requests as it may.
+// floodOfRequests floods the node from one address at ten times its rate limit.
 func floodOfRequests(b *testing.B) {
-	const limit = 100 // a second: five times the default, for as many more latencies
+	const limit = 100 // per second; five times the default, to get five times as many latency samples
 	cartd, _ := harness.Build(b)
 	p := harness.LaunchCommand(b, exec.Command(cartd, "serve", "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0", "--data-dir", b.TempDir(),
 		"--rate-limit", strconv.Itoa(limit), "--rate-burst", strconv.Itoa(2*limit)))
@@ -51,8 +51,9 @@ func floodOfRequests(b *testing.B) {
 	b.ReportMetric(msAt(rejected, 99), "refused-p99-ms")
 }
 
-// floodOfUnreadAndCarts has one client send 1,000 requests a second whose answers it never reads, and another one make carts
-// of 50 KB as fast as it may. The node has its defaults, but for a daily limit that is reached near the end.
+// floodOfUnreadAndCarts floods the node with two clients. One sends 1,000 requests per second and never reads the
+// responses. The other creates 50 KB carts as fast as the rate limit allows. The node uses its defaults, except for a
+// daily limit that is reached near the end.
 func floodOfUnreadAndCarts(b *testing.B) {
 	body, dir := heavyCart(), b.TempDir()
 	daily := max(int64(float64(*benchRounds*addressRate*len(body))*benchDuration.Seconds()), 1<<20)
@@ -85,7 +86,7 @@ func floodOfUnreadAndCarts(b *testing.B) {
 		nonReader.sendAtRate(10, r)
 		other.Wait()
 		unread = max(unread, p.Metric("cartd_http_unread_bytes"))
-		for _, conn := range held { // so that the quiet time is quiet
+		for _, conn := range held { // end the flood before the next quiet period
 			conn.Close()
 		}
 		held = nil
@@ -101,9 +102,9 @@ func floodOfUnreadAndCarts(b *testing.B) {
 	}
 	for what, size := range map[string]struct{ is, most int64 }{
 		"unread": {int64(unread), unreadPerNetwork},
-		// The heap doubles between two collections, and has an eighth of --memory to spare.
+		// The heap doubles between collections, and has an eighth of --memory as headroom.
 		"memory": {grown, 2 * (unreadPerNetwork + daily + (1<<30)/8)},
-		"disk":   {store.Size(), daily + 1<<20}, // with the shoppers' carts
+		"disk":   {store.Size(), daily + 1<<20}, // including the shoppers' carts
 	} {
 		b.ReportMetric(float64(size.is)/(1<<20), what+"-MiB")
 		b.ReportMetric(float64(size.most)/(1<<20), what+"-bound-MiB")
@@ -113,7 +114,7 @@ func floodOfUnreadAndCarts(b *testing.B) {
 	}
 }
 
-// heavyCart returns a new cart of five lines whose metadata are full.
+// heavyCart returns the request body for a cart of five lines, each with the maximum amount of metadata.
 func heavyCart() string {
 	var fields, lines []string
 	for i := range cart.MaxMetadata {
@@ -125,10 +126,12 @@ func heavyCart() string {
 	return `{"currency":"EUR","line_items":[` + strings.Join(lines, ",") + `]}`
 }
 
-// besideFlood reports the latencies of shoppers without and with a flood, and returns what became of that.
+// measureDuringFlood reports the shoppers' latencies with and without flood running. It returns the tally of the
+// flood's own requests.
 func measureDuringFlood(b *testing.B, shoppers *caller, rate float64, flood func(*driver.Recorder)) *driver.Tally {
 	quietRecorder, floodedRecorder, floodRecorder := driver.NewRecorder(2), driver.NewRecorder(2), driver.NewRecorder(2)
-	// A disk that still writes the program out would spoil the first quiet time, and flatter the ratio.
+	// Finish writing the binary to disk. That I/O would slow the first quiet period and make the ratio look better than
+	// it is.
 	syscall.Sync()
 	shoppers.sendAtRate(rate, driver.NewRecorder(2))
 	for b.Loop() {
@@ -165,13 +168,13 @@ func measureDuringFlood(b *testing.B, shoppers *caller, rate float64, flood func
 	return flooding
 }
 
-// The kinds of answers that are measured.
+// The kinds of responses whose latencies are recorded.
 const (
 	accepted    = iota
 	rateLimited // 429
 )
 
-// caller is a client at an address of its own, with a cart, and some connections.
+// caller is a client with its own source address, one cart, and one or more connections.
 type caller struct {
 	tb      testing.TB
 	path    string
@@ -183,7 +186,7 @@ func dialerAt(address string) *net.Dialer {
 	return &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(address)}}
 }
 
-// clientAt returns a client that comes from an address, and takes any certificate.
+// clientAt returns a client for target that connects from the given source address and accepts any certificate.
 func clientAt(tb testing.TB, target, address string) *driver.Client {
 	scheme, host, _ := strings.Cut(target, "://")
 	client := driver.NewClient(&url.URL{Scheme: "http", Host: host}, time.Minute)
@@ -219,7 +222,7 @@ func (c *caller) create(client *driver.Client) {
 	c.header = []driver.Field{jsonHeader[0], {Name: "Cart-Token", Value: created.Token}}
 }
 
-// keep has the workers send at a constant rate.
+// sendAtRate sends rate requests per second for -bench.duration.
 func (c *caller) sendAtRate(rate float64, r *driver.Recorder) {
 	load := driver.Schedule{Stages: []driver.Stage{{From: rate, To: rate, For: *benchDuration}}}
 	if err := driver.Open(c.tb.Context(), c.workers, load.Arrivals(), math.MaxInt64, r); err != nil {
@@ -227,11 +230,11 @@ func (c *caller) sendAtRate(rate float64, r *driver.Recorder) {
 	}
 }
 
-// call reads and adds by turns.
+// call sends the n-th request. Adds and reads alternate.
 func (c *caller) call(client *driver.Client, n uint64) driver.Outcome {
 	request := driver.Request{Method: "GET", Path: c.path, Header: c.header}
 	if n%2 == 0 {
-		body := fmt.Sprintf(`{"sku":"TEE-%d"}`, n/2%11) // one line takes only 2,000 adds
+		body := fmt.Sprintf(`{"sku":"TEE-%d"}`, n/2%11) // a line accepts only 2,000 adds
 		request = driver.Request{Method: "POST", Path: c.path + addPath, Header: c.header, Body: body}
 	}
 	return floodOutcome(client.Do(request))
@@ -249,5 +252,5 @@ func floodOutcome(response driver.Response, err error) driver.Outcome {
 	return driver.Outcome{Problem: strconv.Itoa(response.Status)}
 }
 
-// unreadPerNetwork is how much of its answers one network may leave unread, by docs/deployment.md.
+// unreadPerNetwork is the limit on unread response bytes per client network, as documented in docs/deployment.md.
 const unreadPerNetwork = 32 << 20

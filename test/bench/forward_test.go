@@ -14,8 +14,8 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// BenchmarkForward compares a request at an owner of its cart with one at a node that passes it on: processor time
-// of the three nodes, which are in this process, and of the client. The two take turns.
+// BenchmarkForward compares a request sent to an owner of its cart with one that another node must forward. The two
+// alternate. The CPU time covers the client and all three nodes, which run in this process.
 func BenchmarkForward(b *testing.B) {
 	key, url := gossip.GenerateKey().Text(), pgtest.Start(b).URL
 	var nodes []*harness.Member
@@ -30,7 +30,7 @@ func BenchmarkForward(b *testing.B) {
 	for i := range 5 {
 		nodes[0].Must("POST", path+"/line-items", fmt.Sprintf(`{"sku":"SKU-%d"}`, i))
 	}
-	owner, other := nodes[0], nodes[0] // which the counters tell
+	owner, other := nodes[0], nodes[0] // identified below by their forwarding counters
 	for _, n := range nodes {
 		before := n.Debug().Forwards.Forwarded
 		if n.Must("GET", path, ""); n.Debug().Forwards.Forwarded > before {
@@ -47,7 +47,7 @@ func BenchmarkForward(b *testing.B) {
 			var cpu, took [2]float64
 			for i := range b.N {
 				for j, n := range []*harness.Member{owner, other} {
-					if (i+j)%2 == 1 { // by turns, who is first
+					if (i+j)%2 == 1 { // alternate which node goes first
 						j, n = 1-j, map[*harness.Member]*harness.Member{owner: other, other: owner}[n]
 					}
 					began, before := time.Now(), ownCPU(b)

@@ -14,12 +14,12 @@ import (
 )
 
 const (
-	growthCarts = 300 // for each node of a region
-	growthRate  = 20  // adds a second, for each node: 24 of them share the processors
+	growthCarts = 300 // per node
+	growthRate  = 20  // adds per second and node; up to 24 nodes share the CPUs
 )
 
-// measureGrowth measures what a node needs in a region of 3 and of 24 nodes, with as many carts and adds for each node. The
-// nodes are in this process, on files of their own, with real links.
+// measureGrowth compares the memory and traffic per node in regions of 3 and 24 nodes, with the same number of carts
+// and adds per node. The nodes run in this process, with local stores and real links.
 func measureGrowth(b *testing.B, res *results) {
 	details := harness.Grid{{"nodes", "memory for carts, KB", "sent per add: items", "frames", "bytes", "sent per idle second: frames", "bytes"}}
 	var memory, sent []float64
@@ -31,13 +31,13 @@ func measureGrowth(b *testing.B, res *results) {
 				return benchDuration.Seconds() * float64(size)
 			})
 			g.create(size * growthCarts)
-			<-time.After(10 * time.Second) // carts at rest are packed
+			<-time.After(10 * time.Second) // until the carts are idle
 			awaitStable(g.residentBytes)
 			memory = append(memory, float64(g.residentBytes())/float64(size))
 			adds := func() float64 {
 				return float64(g.openLoop(addWithKey, float64(size*growthRate), *benchDuration).completed)
 			}
-			adds() // until nodes have the connections with each other by which they pass requests on
+			adds() // warm up the connections that nodes use for forwarding
 			busy := g.traffic(adds)
 			sent = append(sent, busy.bytes)
 			cells := []string{fmt.Sprint(size)}
@@ -59,7 +59,7 @@ func measureGrowth(b *testing.B, res *results) {
 	res.details = append(res.details, details)
 }
 
-// growth is a region whose nodes are in this process.
+// growthRegion is a region whose nodes run in this process.
 type growthRegion struct {
 	load
 	key   string
@@ -76,7 +76,7 @@ func startGrowth(b *testing.B, size int) *growthRegion {
 	return g
 }
 
-// join starts a node.
+// join starts a node and adds it to the region.
 func (g *growthRegion) join() *harness.Member {
 	g.tb.Helper()
 	n := harness.StartMember(g.tb, strings.TrimSpace(g.key), g.nodes, "--data-dir", g.tb.TempDir(), "--drain-time", "0s")
@@ -85,7 +85,7 @@ func (g *growthRegion) join() *harness.Member {
 	return n
 }
 
-// awaitActive returns when all nodes know each other.
+// awaitActive waits until all nodes are active and linked with each other, and the region has settled.
 func (g *growthRegion) awaitActive() {
 	g.tb.Helper()
 	for _, n := range g.nodes {
@@ -95,7 +95,7 @@ func (g *growthRegion) awaitActive() {
 	g.settle()
 }
 
-// settle returns when nothing is on its way between the nodes, and each keeps the slots that it owns and no other.
+// settle waits until no data is in flight between the nodes and no node still holds a slot for handover.
 func (g *growthRegion) settle() {
 	g.tb.Helper()
 	for _, n := range g.nodes {
@@ -111,7 +111,7 @@ func (g *growthRegion) settle() {
 	}
 }
 
-// create creates carts at all nodes by turns. No node but their owners has them.
+// create creates carts round-robin across the nodes. Afterward, only its owners have each cart.
 func (g *growthRegion) create(carts int) {
 	g.tb.Helper()
 	g.carts = make([]string, carts)
@@ -123,7 +123,7 @@ func (g *growthRegion) create(carts int) {
 	g.settle()
 }
 
-// steady returns when a number has been the same for 3 s, or after 20 s.
+// awaitStable waits until read has returned the same value for 3 s, but at most 20 s.
 func awaitStable(read func() int64) {
 	last, since, end := read(), time.Now(), time.Now().Add(20*time.Second)
 	for time.Since(since) < 3*time.Second && time.Now().Before(end) {
@@ -134,7 +134,7 @@ func awaitStable(read func() int64) {
 	}
 }
 
-// resident returns the bytes that the carts in memory need, as the nodes reckon.
+// residentBytes returns the sum of the nodes' own estimates of their cart memory.
 func (g *growthRegion) residentBytes() (bytes int64) {
 	for _, n := range g.nodes {
 		bytes += n.Debug().Carts.MemoryBytes
@@ -142,10 +142,10 @@ func (g *growthRegion) residentBytes() (bytes int64) {
 	return bytes
 }
 
-// traffic is what nodes send to their peers.
+// traffic is the amount of data that nodes send to their peers.
 type traffic struct{ items, frames, bytes float64 }
 
-// traffic returns that of all nodes while something is done, for each time that it tells.
+// traffic returns the traffic of all nodes while do runs, divided by the number that do returns.
 func (g *growthRegion) traffic(do func() (times float64)) traffic {
 	before := g.counters()
 	times := do()
@@ -158,7 +158,7 @@ func (g *growthRegion) traffic(do func() (times float64)) traffic {
 	}
 }
 
-// counters returns those of all nodes, added up.
+// counters returns the sum of all nodes' send counters.
 func (g *growthRegion) counters() (res gossip.Counters) {
 	for _, n := range g.nodes {
 		c := n.Region().Status().Core.Counters

@@ -20,7 +20,7 @@ import (
 	"cartd/internal/cartload/driver"
 )
 
-// load is what sends requests to nodes.
+// load is a load generator for a set of nodes and carts.
 type load struct {
 	tb      testing.TB
 	targets []string // host:port
@@ -33,7 +33,7 @@ func (l *load) dial(i int) *driver.Client {
 
 var jsonHeader = []driver.Field{{Name: "Content-Type", Value: "application/json"}}
 
-// post sends a body in JSON.
+// post sends a POST request with a JSON body.
 func post(c *driver.Client, path, body string) (driver.Response, error) {
 	return c.Do(driver.Request{Method: "POST", Path: path, Header: jsonHeader, Body: body})
 }
@@ -47,7 +47,7 @@ const (
 	addPath  = "/line-items"
 )
 
-// skus are those of the lines that every cart has.
+// skus are the SKUs of the five lines in every cart.
 var skus = []string{"SKU-0000", "SKU-0001", "SKU-0002", "SKU-0003", "SKU-0004"}
 
 var adds = func() (bodies []string) {
@@ -57,7 +57,7 @@ var adds = func() (bodies []string) {
 	return bodies
 }()
 
-// prepare creates so many carts of five lines, and has each node load them.
+// prepare creates the given number of five-line carts and reads each through every node.
 func (l *load) prepare(carts int) {
 	l.tb.Helper()
 	l.carts = make([]string, carts)
@@ -69,7 +69,7 @@ func (l *load) prepare(carts int) {
 	l.wakeCarts()
 }
 
-// use has each node read all carts, which then has them unpacked in memory.
+// wakeCarts reads every cart through every node, so that the carts are awake.
 func (l *load) wakeCarts() {
 	l.tb.Helper()
 	l.each(16, len(l.carts)*len(l.targets), func(c *driver.Client, i int) error {
@@ -81,7 +81,7 @@ func (l *load) wakeCarts() {
 	})
 }
 
-// newCart is the request for a cart of five lines.
+// newCart is the request body that creates a cart of five lines.
 var newCart = func() string {
 	var lines []string
 	for i, sku := range skus {
@@ -99,14 +99,15 @@ func createCart(c *driver.Client) (id string, err error) {
 	return cartID(a.Body), err
 }
 
-// cartID returns the id in the answer to the creation of a cart.
+// cartID extracts the id from the response body of a create request.
 func cartID(created []byte) string {
-	_, id, _ := strings.Cut(string(created), `"id":"`) // that of the cart comes before those of its lines
+	_, id, _ := strings.Cut(string(created), `"id":"`) // the cart's id precedes the ids of its lines
 	id, _, _ = strings.Cut(id, `"`)
 	return id
 }
 
-// each calls f for 0 to n-1, over so many connections with every node by turns: number i with node i, and so on.
+// each calls f concurrently for i from 0 to n-1, using the given number of connections per node. Call i goes to node i
+// modulo the number of nodes.
 func (l *load) each(connections, n int, f func(c *driver.Client, i int) error) {
 	l.tb.Helper()
 	workers := connections * len(l.targets)
@@ -127,7 +128,7 @@ func (l *load) each(connections, n int, f func(c *driver.Client, i int) error) {
 	}
 }
 
-// call is a request that is measured, for a line of a cart of five.
+// call sends the request that is being measured, for one line of a five-line cart.
 type call func(c *driver.Client, cart string, line int) (driver.Response, error)
 
 func readCart(c *driver.Client, cart string, _ int) (driver.Response, error) {
@@ -138,36 +139,36 @@ func addToCart(c *driver.Client, cart string, line int) (driver.Response, error)
 	return post(c, cartPath+cart+addPath, adds[line])
 }
 
-// addOnce is addToCart as a shop sends it, with a key under which a retry counts once. What a node passes on without one gets
-// one.
+// addWithKey is addToCart with an Idempotency-Key, as a shop would send it. A node that forwards a write without a key
+// generates one anyway.
 func addWithKey(c *driver.Client, cart string, line int) (driver.Response, error) {
 	key := driver.Field{Name: "Idempotency-Key", Value: crand.Text()}
 	return c.Do(driver.Request{Method: "POST", Path: cartPath + cart + addPath, Header: append([]driver.Field{key}, jsonHeader...), Body: adds[line]})
 }
 
-// What acknowledged a write.
+// Kinds of responses, by how the write was acknowledged.
 const (
-	byDatabase = iota // and what is a read
+	byDatabase = iota // also used for reads
 	byPeers
 	numAckKinds
 )
 
-// outcome is what became of requests.
+// loadResult summarizes one load run.
 type loadResult struct {
 	took               time.Duration
 	completed, byPeers int64
-	latencies          *hdrhistogram.Histogram // from when a request was due, in microseconds
-	sendLag            *hdrhistogram.Histogram // from when it was due until it was sent
+	latencies          *hdrhistogram.Histogram // from the scheduled send time to the response, in microseconds
+	sendLag            *hdrhistogram.Histogram // from the scheduled to the actual send time
 }
 
-// run has so many connections send requests for random carts, and tells what became of that.
+// run sends requests for random carts over the given number of connections. The work function schedules the requests.
 func (l *load) run(do call, connections int, work func([]driver.Worker, *driver.Recorder) error) *loadResult {
 	l.tb.Helper()
 	var workers []driver.Worker
 	for i := range connections {
 		c := l.dial(i)
 		defer c.Close()
-		if _, err := readCart(c, l.carts[0], 0); err != nil { // a connection takes longer than a request
+		if _, err := readCart(c, l.carts[0], 0); err != nil { // connect before measuring, because that takes longer than a request
 			l.tb.Fatal(err)
 		}
 		workers = append(workers, func(uint64) driver.Outcome {
@@ -184,7 +185,7 @@ func (l *load) run(do call, connections int, work func([]driver.Worker, *driver.
 		})
 	}
 	r := driver.NewRecorder(numAckKinds)
-	runtime.GC() // not when answers are waited for
+	runtime.GC() // collect now, not during the measurement
 	began := time.Now()
 	if err := work(workers, r); err != nil {
 		l.tb.Fatal(err)
@@ -196,7 +197,7 @@ func (l *load) run(do call, connections int, work func([]driver.Worker, *driver.
 	return &loadResult{took: time.Since(began), completed: t.Answered, byPeers: t.Kinds[byPeers].TotalCount(), latencies: t.All(), sendLag: t.Lag}
 }
 
-// closed sends requests as fast as answers come, over 32 connections.
+// closedLoop runs a closed-loop load for d: each of 32 connections sends its next request as soon as it has a response.
 func (l *load) closedLoop(do call, d time.Duration) *loadResult {
 	l.tb.Helper()
 	return l.run(do, 32, func(workers []driver.Worker, r *driver.Recorder) error {
@@ -204,7 +205,8 @@ func (l *load) closedLoop(do call, d time.Duration) *loadResult {
 	})
 }
 
-// open sends requests at a constant rate, whatever the answers do: there are as many connections as it takes.
+// openLoop runs an open-loop load for d: it sends requests at a constant rate, with enough connections that slow
+// responses do not hold it back.
 func (l *load) openLoop(do call, rate float64, d time.Duration) *loadResult {
 	l.tb.Helper()
 	return l.run(do, 128, func(workers []driver.Worker, r *driver.Recorder) error {

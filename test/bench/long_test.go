@@ -14,8 +14,9 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// BenchmarkLongCarts compares the processor time of adds to carts of 1,000 lines with that of the same adds to carts of five, at
-// a node on SQLite, as make bench-long prints it. Each round has carts of its own, since adds make them heavier.
+// BenchmarkLongCarts compares the CPU time of adds to carts of 1,000 lines with the same adds to carts of five lines,
+// on a node with SQLite. Each round uses fresh carts, because adds make a cart's state grow. Run it with make
+// bench-long.
 func BenchmarkLongCarts(b *testing.B) {
 	if *benchRounds == 0 {
 		b.Skip("takes minutes; use make bench-long")
@@ -48,17 +49,17 @@ func BenchmarkLongCarts(b *testing.B) {
 	res.print()
 }
 
-// wayToAdd is what clients send with their adds, beside the context of their last answer.
+// addVariant selects the headers that clients send with their adds, in addition to the context of their last response.
 type addVariant struct {
 	name, description    string
 	limit                float64
 	minimal, keyed, gzip bool
 }
 
-// measure returns the processor time of an add, in µs. Each cart has one client, who adds to five lines that are spread over it,
-// as often in a long cart as in a short one.
+// measure returns the CPU time per add in µs. Each cart has one client, which adds to five lines spread evenly over the
+// cart. Long and short carts get the same number of adds.
 func (w addVariant) measure(b *testing.B, p *harness.Process, carts []string, lines int) float64 {
-	const connections = 25 // a divisor of the carts, so each stays with one
+	const connections = 25 // divides the number of carts, so each cart stays on one connection
 	l := &load{tb: b, targets: targetsOf(p)}
 	contexts := make([]string, len(carts))
 	l.each(connections, len(carts), func(c *driver.Client, i int) error {
@@ -79,7 +80,7 @@ func (w addVariant) measure(b *testing.B, p *harness.Process, carts []string, li
 	return (cpuOf(b, p.Cmd.Process.Pid) - before) * 1e6 / float64(n)
 }
 
-// add adds a unit to a line, and returns the next context.
+// add adds one unit to a line and returns the response's context.
 func (w addVariant) add(c *driver.Client, cart, seen string, line int) (string, error) {
 	header := append([]driver.Field{{Name: "Cart-Context", Value: seen}}, jsonHeader...)
 	if w.minimal {

@@ -22,10 +22,10 @@ import (
 	"cartd/test/internal/harness"
 )
 
-const narrowRate = 250_000 // bytes a second
+const narrowRate = 250_000 // bytes per second
 
-// BenchmarkNarrowWay has a third region join two with 10,000 carts, 10 of them of 1 MB. All its links share one way of
-// 2 Mbit/s, with a round trip of 100 ms.
+// BenchmarkNarrowWay measures how a new region is filled over a slow network. It joins two regions that have 10,000
+// carts, 10 of them of 1 MB. All its links share 2 Mbit/s and have a round-trip time of 100 ms.
 func BenchmarkNarrowWay(b *testing.B) {
 	if *benchRounds == 0 {
 		b.Skip("takes minutes; use make bench-narrow")
@@ -78,7 +78,7 @@ func BenchmarkNarrowWay(b *testing.B) {
 	b.ReportMetric(float64(slices.Max(delays).Milliseconds()), "ms-slowest-crossing")
 }
 
-// narrowWorld is regions of two nodes and a PostgreSQL each.
+// narrowCluster is a set of regions on a simulated network, each with two nodes and a PostgreSQL server.
 type narrowCluster struct {
 	b       *testing.B
 	network *network.Network
@@ -86,7 +86,7 @@ type narrowCluster struct {
 	regions byte
 }
 
-// region starts one.
+// startRegion starts a region and returns its nodes.
 func (w *narrowCluster) startRegion(name string) (nodes []*harness.Member) {
 	w.regions++
 	url := pgtest.Start(w.b).URL
@@ -116,7 +116,7 @@ func (w *narrowCluster) startRegion(name string) (nodes []*harness.Member) {
 	return nodes
 }
 
-// openHost is a host whose ports for clients are those of the loopback.
+// loopbackHost is a simulated host whose API and admin listeners use the real loopback interface.
 type loopbackHost struct{ *network.Host }
 
 func (h loopbackHost) Listen(ctx context.Context, addr string) (net.Listener, error) {
@@ -126,7 +126,7 @@ func (h loopbackHost) Listen(ctx context.Context, addr string) (net.Listener, er
 	return h.Host.Listen(ctx, addr)
 }
 
-// narrow lays the way to ap and back.
+// throttle limits the bandwidth and adds delay between region ap and the other regions, in both directions.
 func (w *narrowCluster) throttle() {
 	there, back := &network.Bottleneck{Rate: narrowRate}, &network.Bottleneck{Rate: narrowRate}
 	for _, old := range []string{"eu0", "eu1", "us0", "us1"} {
@@ -137,7 +137,7 @@ func (w *narrowCluster) throttle() {
 	}
 }
 
-// stockCart makes a cart of one line, or of 1 MB.
+// createSizedCart creates a cart of one line, or of 1 MB if large is set.
 func createSizedCart(m *harness.Member, large bool) {
 	path := m.Create(1)
 	for batch := 0; large && batch < 20; batch++ {
@@ -164,7 +164,8 @@ func cartsOf(m *harness.Member) map[[16]byte]bool {
 	return ids
 }
 
-// crossingTime makes a cart at a node, and returns when another one had it, without asking for it.
+// replicationDelay creates a cart on one node and returns the time until it appears in the other node's index. It does
+// not request the cart there.
 func replicationDelay(from, to *harness.Member) time.Duration {
 	id, err := cart.ParseID(strings.TrimPrefix(from.Create(1), "/v1/carts/"))
 	if err != nil {

@@ -20,7 +20,7 @@ func needBaselines(t *testing.T) {
 	testutil.Tool(t, "redis-server")
 }
 
-// gist returns the status of an answer and what all services show of a cart, but its id.
+// summarize returns a response's status and the cart fields that all services have in common, except the id.
 func summarize(t *testing.T, a harness.Response) string {
 	t.Helper()
 	if a.Status >= http.StatusBadRequest {
@@ -39,8 +39,8 @@ func summarize(t *testing.T, a harness.Response) string {
 	return string(text)
 }
 
-// shopAt sends the requests of the benchmarks, and others that a service could be faster for getting wrong. It returns the gist of
-// each answer.
+// runShoppingScript sends the benchmarks' requests, and others that a service could mishandle to gain speed. It returns
+// a summary of each response.
 func runShoppingScript(t *testing.T, p *harness.Process, unknown string) (summaries []string) {
 	send := func(method, path, body string) string {
 		a := p.Must(method, path, body)
@@ -70,7 +70,7 @@ func runShoppingScript(t *testing.T, p *harness.Process, unknown string) (summar
 
 func TestPeersRespondLikeCartd(t *testing.T) {
 	needBaselines(t)
-	unknown := harness.Start(t, t.TempDir()).Create(1) // a cart of another shop
+	unknown := harness.Start(t, t.TempDir()).Create(1) // a cart that the services under test do not have
 	want := runShoppingScript(t, harness.Start(t, t.TempDir()), unknown)
 	for _, s := range []setup{onRedis, onRedisReplica, onPostgres} {
 		for i, got := range runShoppingScript(t, s.start(t).nodes[0], unknown) {

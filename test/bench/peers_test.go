@@ -10,7 +10,7 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// contender is a setup that runs beside others, with its carts and what was measured of it, by round.
+// contender is a running setup in a comparison, with its carts and one sample per round.
 type contender struct {
 	setup
 	system
@@ -18,7 +18,8 @@ type contender struct {
 	reads, adds []sample
 }
 
-// settle ends a turn: what cartd saves later counts against it, and does not disturb the next contender.
+// settle waits for deferred saves at the end of a measurement, so that they count against cartd and do not disturb the
+// next contender.
 func (c *contender) settle() { awaitSaved(c.nodes) }
 
 func startContenders(b *testing.B, all ...setup) (contenders []*contender) {
@@ -26,7 +27,7 @@ func startContenders(b *testing.B, all ...setup) (contenders []*contender) {
 		c := &contender{setup: s, system: s.start(b)}
 		c.load = &load{tb: b, targets: targetsOf(c.nodes...)}
 		c.load.prepare(benchCarts)
-		c.load.closedLoop(addToCart, time.Second) // for its heap to grow
+		c.load.closedLoop(addToCart, time.Second) // let its heap grow
 		contenders = append(contenders, c)
 	}
 	for _, c := range contenders {
@@ -35,7 +36,8 @@ func startContenders(b *testing.B, all ...setup) (contenders []*contender) {
 	return contenders
 }
 
-// BenchmarkPeers compares cartd with what a shop would pick instead, as make bench-peers prints it.
+// BenchmarkPeers compares cartd with the alternatives that a shop would use: cart services on Redis and on PostgreSQL.
+// Here "peers" means these baselines, not cartd nodes. Run it with make bench-peers.
 func BenchmarkPeers(b *testing.B) {
 	if *benchRounds == 0 {
 		b.Skip("takes minutes; use make bench-peers")
@@ -75,7 +77,8 @@ func contenderCells(name string, rounds []sample) []string {
 	}
 }
 
-// measureLimits enters what cartd cannot do without: sending its answers, being three processes, and exchanging frames.
+// measureLimits records the costs that cartd cannot avoid: sending its responses, running as three processes, and
+// exchanging frames.
 func measureLimits(b *testing.B, res *results) {
 	baseline := startHandler(b)
 	all := startContenders(b, handlerWithHeaders, threeHandlers, linkedHandlers)

@@ -18,18 +18,19 @@ import (
 )
 
 const (
-	oneWay        = 40 * time.Millisecond // between the regions
+	oneWay        = 40 * time.Millisecond // one-way delay between the regions
 	probeCarts    = 20
-	probeInterval = 50 * time.Millisecond // between two writes that are looked for in the other region
-	probePause    = time.Millisecond      // between two looks
+	probeInterval = 50 * time.Millisecond // between two probe writes
+	probePause    = time.Millisecond      // between two polls of the remote region
 	probeTimeout  = 10 * time.Second
 )
 
-// measureRegions measures how long after a write was acknowledged in one region it is shown in another one. The links between
-// the regions are delayed by oneWay, either way. While adds go to random carts in the first region, connections add to carts
-// of their own, and look for that in the other region, at a node after the other, until it is there.
+// measureRegions measures the time from a write's acknowledgement in one region until it is visible in the other. Links
+// between the regions are delayed by oneWay in each direction. While background adds go to random carts in the first
+// region, each probe adds to its own cart and polls the remote region until the add appears. The probes are spread over
+// the nodes.
 func measureRegions(b *testing.B, res *results) {
-	const far = "127.0.0.2" // where the nodes of one region find those of the other
+	const far = "127.0.0.2" // the address at which nodes reach the remote region
 	var overshoot delayErrors
 	regions := harness.StartRegions(b, 3, []harness.RegionOn{{Name: "eu", Database: pgtest.New(b)}, {Name: "us", Database: pgtest.New(b)}}, "--wan-listen", far+":0", "--advertise-wan-host", far)
 	var targets [2][]string
@@ -44,13 +45,13 @@ func measureRegions(b *testing.B, res *results) {
 	l.prepare(1000)
 	details := harness.Grid{{"adds/s in one region", "probe writes", "visible remotely after p50, ms", "p90, ms", "p99, ms", "acknowledged in p99, ms", "extra delay of the proxy, p99, ms"}}
 	for _, rate := range []float64{200, benchRate} {
-		overshoot.take() // what came before
+		overshoot.take() // discard earlier samples
 		v := measureVisibility(l, targets[1], rate, time.Duration(*benchRounds)**benchDuration)
 		late := overshoot.take()
 		for _, times := range [][]time.Duration{v.visible, v.acked, late} {
 			slices.Sort(times)
 		}
-		const limit = 50 // the way, and 10 ms
+		const limit = 50 // the one-way delay plus 10 ms
 		delay := float64(oneWay.Milliseconds())
 		res.measurements = append(res.measurements, measurement{
 			name: fmt.Sprintf("visible in another region, %.0f ms away, with %.0f adds/s: p99", delay, rate), unit: " ms", limit: limit,
@@ -65,10 +66,12 @@ func measureRegions(b *testing.B, res *results) {
 	res.details = append(res.details, details)
 }
 
-// visibility is how long it took until another region showed what was acknowledged, from the answer on, and until the answer.
+// visibility holds two times for each probe write: from its response until the remote region showed it, and from its
+// request until its response.
 type visibility struct{ visible, acked []time.Duration }
 
-// measureVisibility adds at a rate for so long, and looks for other adds elsewhere.
+// measureVisibility sends background adds at rate for d, while probes measure when their own adds appear at the remote
+// nodes.
 func measureVisibility(l *load, remote []string, rate float64, d time.Duration) (res visibility) {
 	l.tb.Helper()
 	var probing sync.WaitGroup
@@ -94,10 +97,10 @@ func measureVisibility(l *load, remote []string, rate float64, d time.Duration) 
 	return res
 }
 
-// probe adds to a cart again and again, and looks for each add in another region.
+// probe repeatedly adds to one cart and waits for each add to appear in the remote region.
 type probe struct {
 	load, other *load
-	i           int // which node it begins with
+	i           int // selects the probe's nodes and start time
 	visibility
 }
 
@@ -105,7 +108,7 @@ func (p *probe) run(end time.Time) error {
 	local, remote := p.load.dial(p.i), p.other.dial(p.i)
 	defer local.Close()
 	defer remote.Close()
-	driver.Sleep(time.Duration(p.i) * probeInterval) // so that they take turns
+	driver.Sleep(time.Duration(p.i) * probeInterval) // stagger the probes
 	a, err := post(local, "/v1/carts", `{"currency":"EUR"}`)
 	if err != nil || a.Status != 201 {
 		return fmt.Errorf("create: %d %s: %w", a.Status, a.Body, err)
@@ -122,7 +125,7 @@ func (p *probe) run(end time.Time) error {
 			return fmt.Errorf("add: %d %s: %w", a.Status, a.Body, err)
 		}
 		done := time.Now()
-		driver.Sleep(oneWay - 5*time.Millisecond) // it cannot be there yet, and looking takes what the nodes need
+		driver.Sleep(oneWay - 5*time.Millisecond) // the add cannot have arrived yet, and polling takes CPU time from the nodes
 		if err := p.await(remote, id, units, done.Add(probeTimeout)); err != nil {
 			return err
 		}
@@ -133,7 +136,7 @@ func (p *probe) run(end time.Time) error {
 	return nil
 }
 
-// await returns when the other region shows so many units.
+// await polls the remote region until the cart has the given total quantity.
 func (p *probe) await(remote *driver.Client, id string, units int, deadline time.Time) error {
 	want := []byte(`"total_quantity":` + strconv.Itoa(units) + ",")
 	for time.Now().Before(deadline) {
@@ -157,8 +160,8 @@ func portOf(tb testing.TB, address string) string {
 	return port
 }
 
-// delayed is a host on the loopback at whose ports what is sent arrives later, at the same port of 127.0.0.1, and what
-// comes back as well.
+// delayProxy listens on a loopback address and relays connections to the same port of 127.0.0.1, adding a delay in both
+// directions.
 type delayProxy struct {
 	tb    testing.TB
 	host  string
@@ -166,7 +169,7 @@ type delayProxy struct {
 	late  *delayErrors
 }
 
-// lateness is by how much what was delayed was later than that, as the machine was busy.
+// delayErrors records by how much a delayProxy overshot its delay because the machine was busy.
 type delayErrors struct {
 	mu    sync.Mutex
 	times []time.Duration
@@ -186,7 +189,7 @@ func (l *delayErrors) take() []time.Duration {
 	return times
 }
 
-// open opens a port until the test ends.
+// open proxies port until the test ends.
 func (d *delayProxy) open(port string) {
 	d.tb.Helper()
 	listener, err := net.Listen("tcp", net.JoinHostPort(d.host, port))
@@ -200,11 +203,11 @@ func (d *delayProxy) open(port string) {
 		for {
 			in, err := listener.Accept()
 			if err != nil {
-				return // it is closed
+				return // the listener is closed
 			}
 			out, err := net.Dial("tcp", net.JoinHostPort("127.0.0.1", port))
 			if err != nil {
-				_ = in.Close() // who dialled finds the node away
+				_ = in.Close() // the dialer sees the node as down
 				continue
 			}
 			mu.Lock()
@@ -225,13 +228,13 @@ func (d *delayProxy) open(port string) {
 	})
 }
 
-// chunk is what was read at once.
+// chunk is the data of one read and the time at which to deliver it.
 type chunk struct {
 	b   []byte
 	due time.Time
 }
 
-// pipe passes on what it reads, each byte later by the delay, whatever else is on its way.
+// pipe copies from one connection to the other. It delays every byte by d.delay, however much data is in flight.
 func (d *delayProxy) pipe(to, from net.Conn) {
 	queue := make(chan chunk, 1<<16)
 	go func() {
@@ -256,7 +259,7 @@ func (d *delayProxy) pipe(to, from net.Conn) {
 			break
 		}
 	}
-	_, _ = to.Close(), from.Close() // one end is closed, and so is the other
-	for range queue {               // what was read after that
+	_, _ = to.Close(), from.Close() // closing one side closes the other
+	for range queue {               // drain the queue, so that the reader can exit
 	}
 }

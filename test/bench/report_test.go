@@ -11,19 +11,19 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// results are what the benchmarks of processes print.
+// results collects the tables that a benchmark prints.
 type results struct {
 	measurements []measurement
 	details      []harness.Grid
 }
 
-// aim is a number to reach, and what was measured.
+// measurement is one row of the report: the measured values and their target.
 type measurement struct {
 	name, unit string
-	limit      float64   // at most; 0: there is no aim
-	values     []float64 // by round; none: it could not be
-	baseline   string    // what the machine needs for it without cartd
-	noisy      bool      // that is more than the aim
+	limit      float64   // upper bound; 0 means no target
+	values     []float64 // one per round; empty if nothing could be measured
+	baseline   string    // the same figure on this machine without cartd
+	noisy      bool      // the baseline alone exceeds the limit
 }
 
 func (a measurement) cells() []string {

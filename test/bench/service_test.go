@@ -23,13 +23,13 @@ var (
 
 const (
 	benchCarts      = 10_000
-	benchRate       = 1000             // requests a second
-	warmUp          = 3 * time.Second  // in which a process gets from the system what memory it needs; the handler has its own
-	maxSaveInterval = 10 * time.Second // how long a node waits at most until it saves what has changed, when it has much to do
+	benchRate       = 1000             // requests per second
+	warmUp          = 3 * time.Second  // lets a process get its memory from the OS; the handler has its own warm-up
+	maxSaveInterval = 10 * time.Second // the longest that a busy node waits before saving changes
 )
 
-// BenchmarkService compares what is aimed at with what is reached, as make bench-service prints it. Its parts
-// are sub-benchmarks.
+// BenchmarkService compares the service's measured performance with its targets, in one sub-benchmark per topic. Run it
+// with make bench-service.
 func BenchmarkService(b *testing.B) {
 	if *benchRounds == 0 {
 		b.Skip("takes minutes; use make bench-service")
@@ -59,38 +59,39 @@ func BenchmarkService(b *testing.B) {
 	res.print()
 }
 
-// spareCollections has the load take less from the nodes, and be late less often.
+// reduceGC turns off garbage collection in the load generator below 4 GiB. The generator then takes less CPU time from
+// the nodes and sends fewer requests late.
 func reduceGC() {
 	debug.SetGCPercent(-1)
 	debug.SetMemoryLimit(4 << 30)
 }
 
-// setups are what requests are sent to, by turns.
+// setups are the systems that measureCall compares.
 var setups = [...]setup{handler: bareHandler, oneNode: cartdAlone, threeNodes: cartdRegion}
 
 const (
-	handler = iota // the least that a server in Go needs
+	handler = iota // the minimum cost of an HTTP server in Go
 	oneNode
 	threeNodes
 )
 
-// turn is what was measured of a setup in a round.
+// sample holds the measurements of one setup in one round.
 type sample struct {
 	cost
 	at [2]*loadResult
 }
 
-// The rates at which latencies are measured.
+// The request rates at which latencies are measured. They index sample.at.
 const (
 	fixedRate   = iota // benchRate
-	halfMaxRate        // half of the maximum
+	halfMaxRate        // half of the maximum rate
 )
 
-// turns are those of all setups, by round.
+// samples is indexed by setup and then by round.
 type samples [len(setups)][]sample
 
-// measureCall measures a request at all setups by turns, as what else the machine does varies. Each turn begins with
-// fresh processes and carts, and has the processor time of so long.
+// measureCall measures one kind of request on every setup. The setups alternate, because the machine's background load
+// varies. Each sample starts with fresh processes and carts, and measures CPU time for d.
 func measureCall(b *testing.B, name string, do call, d time.Duration, res *results) (all samples) {
 	baseline := startHandler(b)
 	defer baseline.Kill()
@@ -139,22 +140,22 @@ func measureSample(b *testing.B, s system, baseline *harness.Process, do call, d
 	l := &load{tb: b, targets: targetsOf(s.nodes...)}
 	l.prepare(benchCarts)
 	awaitSaved(s.nodes)
-	l.wakeCarts() // some seconds have passed
+	l.wakeCarts() // the carts may have become idle while waiting
 	t.at[fixedRate] = l.openLoop(do, benchRate, *benchDuration)
 
 	l.closedLoop(do, warmUp)
-	t.cost = s.measureCost(l, baseline, do, d, func() {}) // as much is unsaved at the end as after the warm-up
+	t.cost = s.measureCost(l, baseline, do, d, func() {}) // the unsaved backlog is the same at the end as after the warm-up
 	t.at[halfMaxRate] = l.openLoop(do, t.rate/2, *benchDuration)
 	return t
 }
 
-// cpuAim returns the processor time of the nodes as a multiple of the handler's in the same seconds.
+// cpuMeasurement returns the nodes' CPU time as a multiple of the baseline handler's in the same period.
 func cpuMeasurement(what string, rounds []sample, limit float64) measurement {
 	baseline := fmt.Sprintf("%.0f µs", harness.SpreadOf(each(rounds, func(t sample) float64 { return t.baseline })).Middle)
 	return measurement{name: what + ": CPU time", unit: "×", limit: limit, values: each(rounds, sample.multiple), baseline: baseline}
 }
 
-// cpu enters the processor time of a setup.
+// addCPU records the CPU time of a setup. For three nodes, it also records the total with PostgreSQL.
 func (all samples) addCPU(res *results, what string, setup int, limit float64) {
 	a := cpuMeasurement(what, all[setup], limit)
 	res.measurements = append(res.measurements, a)
@@ -164,8 +165,8 @@ func (all samples) addCPU(res *results, what string, setup int, limit float64) {
 	}
 }
 
-// replication enters the processor time of three nodes as a multiple of one's in the same round. Each is first divided by the
-// handler's in its own seconds, which takes out the changing speed of the machine.
+// addReplicationCost records the CPU time of three nodes as a multiple of one node's in the same round. Each is first
+// divided by the baseline handler's time in the same period, which cancels out changes in the machine's speed.
 func (all samples) addReplicationCost(res *results, limit float64) {
 	a := measurement{name: "three nodes vs. one, excluding PostgreSQL", unit: "×", limit: limit}
 	for round, three := range all[threeNodes] {
@@ -174,7 +175,7 @@ func (all samples) addReplicationCost(res *results, limit float64) {
 	res.measurements = append(res.measurements, a)
 }
 
-// p99 enters a latency of a setup. Where the handler alone takes longer than is aimed at, nobody can tell.
+// addP99 records the p99 latency of a setup. A miss is inconclusive if the baseline handler alone exceeds the limit.
 func (all samples) addP99(res *results, what string, setup, rate int, limit float64) {
 	of := func(t sample) float64 { return msAt(t.at[rate].latencies, 99) }
 	a := measurement{name: what, unit: " ms", limit: limit, values: each(all[setup], of)}
@@ -183,7 +184,7 @@ func (all samples) addP99(res *results, what string, setup, rate int, limit floa
 	res.measurements = append(res.measurements, a)
 }
 
-// each returns a value of each turn.
+// each maps every sample to a value.
 func each(all []sample, of func(t sample) float64) (values []float64) {
 	for _, t := range all {
 		values = append(values, of(t))
@@ -191,7 +192,7 @@ func each(all []sample, of func(t sample) float64) (values []float64) {
 	return values
 }
 
-// target is where the load finds a node, as host:port.
+// target returns the node's API address as host:port.
 func target(p *harness.Process) string { return strings.TrimPrefix(p.API, "http://") }
 
 func targetsOf(nodes ...*harness.Process) (targets []string) {
@@ -201,7 +202,8 @@ func targetsOf(nodes ...*harness.Process) (targets []string) {
 	return targets
 }
 
-// measureHealing has make chaos cut two regions off from each other, and enters how long after that all nodes are equal.
+// measureHealing runs the regions-cut chaos test and records how long the nodes take to converge after the partition
+// heals.
 func measureHealing(b *testing.B, res *results) {
 	a := measurement{name: "convergence after a partition between regions", unit: " s", limit: 5}
 	defer func() { res.measurements = append(res.measurements, a) }()
@@ -226,6 +228,6 @@ func measureHealing(b *testing.B, res *results) {
 		}
 	}
 	if a.values == nil {
-		b.Logf("the chaos test reported no convergence time:\n%s", out) // it needs root
+		b.Logf("the chaos test reported no convergence time:\n%s", out) // the test needs root
 	}
 }

@@ -15,10 +15,10 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// setup is something that the benchmarks send requests to.
+// setup describes a system that the benchmarks can start and measure.
 type setup struct {
 	name     string
-	survives string // what an acknowledged add does
+	survives string // the failures that an acknowledged add survives
 	start    func(testing.TB) system
 }
 
@@ -36,13 +36,13 @@ var (
 
 const survivesCrash = "a crash or a power cut"
 
-// system is the processes of a setup.
+// system holds the running processes of a setup.
 type system struct {
-	nodes  []*harness.Process // they answer requests
+	nodes  []*harness.Process // the processes that serve requests
 	stores []storeServer
 }
 
-// storeServer is a PostgreSQL or a Redis.
+// storeServer is a PostgreSQL or Redis server.
 type storeServer interface {
 	Pid() int
 	Kill(testing.TB)
@@ -76,7 +76,7 @@ var buildBaselines = sync.OnceValues(func() (string, error) {
 	return path, nil
 })
 
-// startPeer starts one of the services in test/bench/baselines.
+// startBaseline starts one of the services in test/bench/baselines.
 func startBaseline(tb testing.TB, args ...string) *harness.Process {
 	tb.Helper()
 	path, err := buildBaselines()
@@ -90,7 +90,7 @@ func startBaseline(tb testing.TB, args ...string) *harness.Process {
 	return p
 }
 
-// startHandler starts the baseline: a process that parses requests and sends a prepared answer.
+// startHandler starts the baseline handler, which parses requests and sends a canned response.
 func startHandler(tb testing.TB) *harness.Process { return startBaseline(tb, "handler") }
 
 func startThreeHandlers(tb testing.TB) system {
@@ -103,7 +103,8 @@ func startLinkedHandlers(tb testing.TB) system {
 }
 
 func startOnPostgres(tb testing.TB) system {
-	// All rows are in memory, which the planner is told. More connections share more commits, and switch more often.
+	// The planner settings reflect that all rows are in memory. The pool size is a trade-off: more connections share
+	// more commits, but cause more context switches.
 	server := pgtest.Start(tb, "random_page_cost=1.1", "plan_cache_mode=force_generic_plan")
 	return system{[]*harness.Process{startBaseline(tb, "postgres", server.URL+"&pool_max_conns=8")}, []storeServer{server}}
 }
@@ -125,7 +126,7 @@ type redisServer struct {
 	socket string
 }
 
-// startRedis starts a Redis that syncs each write before it answers, and takes no snapshots beside that.
+// startRedis starts a Redis server that syncs each write before it replies, and takes no snapshots.
 func startRedis(tb testing.TB, args ...string) redisServer {
 	tb.Helper()
 	dir := tb.TempDir()
@@ -141,7 +142,7 @@ func startRedis(tb testing.TB, args ...string) redisServer {
 }
 
 func (r redisServer) info() string {
-	out, _ := exec.Command("redis-cli", "-s", r.socket, "info").Output() // empty until it listens
+	out, _ := exec.Command("redis-cli", "-s", r.socket, "info").Output() // empty until the server listens
 	return string(out)
 }
 

@@ -27,7 +27,7 @@ import (
 
 var benchIdleCarts = flag.Int("bench.carts", 1_000_000, "number of carts on the larger node of BenchmarkSize")
 
-// BenchmarkSize compares a node on SQLite that has many carts at rest with one that has few, as make bench-size prints it.
+// BenchmarkSize compares a SQLite node that has many idle carts with one that has few. Run it with make bench-size.
 func BenchmarkSize(b *testing.B) {
 	if *benchRounds == 0 {
 		b.Skip("takes minutes; use make bench-size")
@@ -67,12 +67,12 @@ func BenchmarkSize(b *testing.B) {
 	res.print()
 }
 
-// filled is a node that has all of its carts in memory.
+// filledNode is a node whose carts are all resident.
 type filledNode struct {
 	*harness.Process
 
 	shoppers *load
-	ready    time.Duration // after its start
+	ready    time.Duration // time from start to ready
 }
 
 func startFilled(b *testing.B, carts int) *filledNode {
@@ -87,14 +87,15 @@ func startFilled(b *testing.B, carts int) *filledNode {
 		_, err := readCart(c, ids[i], 0)
 		return err
 	})
-	// All ids would keep the benchmark's own collector busy. Of so many, hardly any is asked for twice.
+	// Keep only a sample of the ids, because all of them would keep the benchmark's own garbage collector busy. The
+	// sample is large enough that a cart is rarely requested twice.
 	for i := 0; i < carts; i += max(1, carts/500_000) {
 		n.shoppers.carts = append(n.shoppers.carts, strings.Clone(ids[i]))
 	}
 	return n
 }
 
-// settle waits until the carts rest.
+// awaitIdle waits until the carts are idle.
 func (n *filledNode) awaitIdle() {
 	<-time.After(20 * time.Second)
 	awaitStable(func() int64 { return n.Status().Carts.MemoryBytes })
@@ -102,7 +103,7 @@ func (n *filledNode) awaitIdle() {
 
 var forcedCollection = regexp.MustCompile(`(?m)^gc \d+ .*%: (\S+) ms clock.*\(forced\)$`)
 
-// collect has the node collect its garbage, and returns how many milliseconds that took by the runtime's trace.
+// collect forces a garbage collection in the node and returns its duration in milliseconds, as reported by gctrace.
 func (n *filledNode) collect() (milliseconds float64) {
 	logged := len(n.Output())
 	n.Page("/debug/pprof/heap?gc=1")
@@ -121,8 +122,8 @@ func (n *filledNode) collect() (milliseconds float64) {
 	return milliseconds
 }
 
-// copies puts n carts of so many lines into a store, and returns their ids. The first is made by a node, each line with a title of
-// 24 bytes, a price and an operation id.
+// storeCopies puts n identical carts with the given number of lines into the store in dir, and returns their ids. A
+// node creates the original, in which each line has a 24-byte title, a price and an operation id.
 func storeCopies(b *testing.B, dir string, lines, n int) (ids []string) {
 	b.Helper()
 	p := harness.Start(b, dir)
@@ -150,7 +151,8 @@ func storeCopies(b *testing.B, dir string, lines, n int) (ids []string) {
 	return ids
 }
 
-// copyRow stores a cart under other ids as well. It goes past the store, whose journal and syncs would take several times as long.
+// copyRow copies the row of the original cart to each of ids. It bypasses the store, whose journal and syncs would take
+// several times as long.
 func copyRow(b *testing.B, dir string, original cart.ID, ids []cart.ID) {
 	db, err := sql.Open("sqlite", "file:"+filepath.Join(dir, "cartd.db")+"?_pragma=journal_mode(off)")
 	harness.NoError(b, err)

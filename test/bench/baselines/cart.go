@@ -10,7 +10,7 @@ import (
 // lifetime is how long a cart is kept after its last change.
 const lifetime = 30 * 24 * time.Hour
 
-// cart has those of cartd's fields that no shop can do without.
+// cart has the subset of cartd's fields that every shop needs.
 type cart struct {
 	ID            string `json:"id"`
 	Currency      string `json:"currency"`
@@ -19,7 +19,7 @@ type cart struct {
 	Subtotal      money  `json:"subtotal"`
 }
 
-// line is a line of a cart, or an add to one. An add without a title or a price leaves these as they are.
+// line is a cart line or a request to add to one. An add without a title or price leaves the existing value unchanged.
 type line struct {
 	SKU       string  `json:"sku"`
 	Quantity  int64   `json:"quantity"`
@@ -34,7 +34,7 @@ type money struct {
 
 func (l line) invalid() bool { return l.SKU == "" || l.Quantity < 1 }
 
-// render returns the cart as JSON, with its totals and its lines by SKU.
+// render returns the cart as JSON, with its totals and with its lines sorted by SKU.
 func (c cart) render() ([]byte, error) {
 	slices.SortFunc(c.Lines, func(a, b line) int { return strings.Compare(a.SKU, b.SKU) })
 	c.Subtotal.Currency = c.Currency

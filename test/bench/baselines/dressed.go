@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-const cartdResponseSize = 1500 // bytes, about those of cartd's cart of five lines
+const cartdResponseSize = 1500 // bytes, about the size of cartd's response for a cart of five lines
 
-// dressedHeaders are those that cartd sends with every cart, beside its type and length.
+// cartdHeaders are the headers that cartd sends with every cart, besides Content-Type and Content-Length.
 var cartdHeaders = http.Header{
 	"Cache-Control":          {"private, no-cache"},
 	"Cart-Context":           {"AQFoENNfYLTqJgbocy459Pm8SHKKwnE"},
@@ -17,8 +17,8 @@ var cartdHeaders = http.Header{
 	"X-Request-Id":           {"SHH7HYODRLNJ-10001"},
 }
 
-// newDressed returns a server that does only what cartd's HTTP contract asks of net/http: the handler's answers with cartd's
-// headers and length, under cartd's timeouts.
+// newServerWithHeaders returns the baseline handler with cartd's response headers, response length and timeouts. It
+// shows what cartd's HTTP contract alone costs in net/http.
 func newServerWithHeaders() (*http.Server, error) {
 	h, err := newHandler(cartdResponseSize, func() {})
 	return &http.Server{

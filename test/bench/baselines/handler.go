@@ -9,8 +9,8 @@ import (
 	"github.com/go-chi/chi/v5"
 )
 
-// newHandler returns the least that a cart service on net/http does: it routes a request, parses an add, calls added, and sends
-// a prepared cart of five lines: some 700 bytes, or padded to a greater size.
+// newHandler returns the minimal cart service on net/http. It routes a request, parses an add and calls added, and
+// sends a canned cart of five lines. The response has about 700 bytes, and is padded to size if that is larger.
 func newHandler(size int, added func()) (http.Handler, error) {
 	c := cart{ID: rand.Text(), Currency: "EUR"}
 	for i := range int64(5) {

@@ -1,13 +1,13 @@
-// Peers provides the baselines of the benchmarks in test/bench: small services that take the same requests to create a cart, read
-// it and add to it. It is a module of its own, so that cartd does not depend on its libraries.
+// Peers provides the baselines for the benchmarks in test/bench: small services that accept cartd's requests to create
+// a cart, read it and add to it. It is a separate module, so that cartd does not depend on its libraries.
 //
-//	peers handler                    parses a request and sends a prepared answer
-//	peers dressed                    the handler, with the headers, the length and the timeouts of cartd's answers
+//	peers handler                    parses a request and sends a canned response
+//	peers dressed                    the handler, with cartd's response headers, response length and timeouts
 //	peers linked LISTEN [PEER...]    the handler, but an add waits until a peer has acknowledged 90 bytes
-//	peers redis SOCKET REPLICAS      a hash a cart; a write waits for so many replicas
-//	peers postgres URL               a row a line
+//	peers redis SOCKET REPLICAS      one hash per cart; a write waits for REPLICAS replicas
+//	peers postgres URL               one row per line
 //
-// Each listens on a free port of the loopback, which it logs as cartd does, and runs until it is killed.
+// Each service listens on a free loopback port, logs the address in cartd's format, and runs until it is killed.
 package main
 
 import (
@@ -23,7 +23,7 @@ import (
 
 func main() {
 	slog.SetDefault(slog.New(slog.NewJSONHandler(os.Stderr, nil)))
-	debug.SetGCPercent(400) // a small heap would be collected all the time
+	debug.SetGCPercent(400) // the heap is small and would otherwise be collected constantly
 	fail(serve(os.Args[1:]))
 }
 

@@ -15,24 +15,24 @@ import (
 )
 
 const (
-	changeSize = 90               // bytes, about those of an add between two nodes of cartd
-	nagle      = time.Millisecond // between two frames while one is unacknowledged, as in cartd
+	changeSize = 90               // bytes, about the size of an add on a link between cartd nodes
+	nagle      = time.Millisecond // minimum time between frames while one is unacknowledged, as in cartd
 )
 
-// mesh does only what the links of a region cannot do without: it sends each peer some bytes for a change, over TLS, and waits
-// for the first acknowledgement. A frame is the counts of changes received and sent so far, then the new changes. A link that
-// fails ends the process.
+// mesh does the minimum work of replication in a region: for each change, it sends some bytes to every peer over TLS
+// and waits for the first acknowledgement. A frame holds the numbers of changes received and sent so far, followed by
+// the new changes. The process exits if a link fails.
 type mesh struct {
-	mu      sync.Mutex // guards the links' fields, too
+	mu      sync.Mutex // also guards the fields of each link
 	links   []*link
-	held    int             // changes that a peer has acknowledged
-	waiting []chan struct{} // for each of the later ones
+	held    int             // number of changes that a peer has acknowledged
+	waiting []chan struct{} // one per unacknowledged change, in order
 }
 
 type link struct {
 	conn                  net.Conn
 	wake                  chan struct{}
-	sent, acked, received int // changes
+	sent, acked, received int // numbers of changes
 	sentAt                time.Time
 	ackDue                bool
 }
@@ -66,7 +66,8 @@ func joinMesh(listen string, peers []string) (*mesh, error) {
 	return m, nil
 }
 
-// anonymousTLS encrypts without checking who the peer is: only its cost matters here.
+// anonymousTLS returns a configuration that encrypts without authenticating the peer. Only the cost of TLS matters
+// here.
 func anonymousTLS() (*tls.Config, error) {
 	public, private, err := ed25519.GenerateKey(nil)
 	if err != nil {
@@ -93,10 +94,10 @@ func (l *link) notify() {
 	}
 }
 
-// unsent returns how many changes wait for a link. m.mu is locked.
+// unsentLocked returns the number of changes not yet sent on l. The caller must hold m.mu.
 func (m *mesh) unsentLocked(l *link) int { return m.held + len(m.waiting) - l.sent }
 
-// replicate makes a change, and returns when a peer has it.
+// replicate creates a change and waits until a peer acknowledges it.
 func (m *mesh) replicate() {
 	held := make(chan struct{})
 	m.mu.Lock()
@@ -116,7 +117,7 @@ func (m *mesh) write(l *link) error {
 	for {
 		select {
 		case <-l.wake:
-			runtime.Gosched() // who can run now may have more for the frame
+			runtime.Gosched() // runnable goroutines may add changes to this frame
 		case <-timer.C:
 		}
 		if frame = m.next(l, frame[:0], timer); len(frame) == 0 {
@@ -128,7 +129,7 @@ func (m *mesh) write(l *link) error {
 	}
 }
 
-// next appends a frame if one is due, or sets the timer for when it will be.
+// next appends a frame to b if one is due. If changes are waiting but the frame is not due yet, it sets timer instead.
 func (m *mesh) next(l *link, b []byte, timer *time.Timer) []byte {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -166,7 +167,7 @@ func (m *mesh) read(l *link) error {
 	}
 }
 
-// take notes the counts of a frame, and lets go who waited for it.
+// handleFrame records the counts of a received frame and releases the callers whose changes it acknowledges.
 func (m *mesh) handleFrame(l *link, acked, received int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

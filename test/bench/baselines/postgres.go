@@ -7,7 +7,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// No column that changes has an index, and pages have room to spare, so that updates are heap-only.
+// schema indexes no column that changes and leaves free space in each page, so that updates are heap-only (HOT).
 const schema = `
 CREATE TABLE carts (
 	id         text COLLATE "C" PRIMARY KEY,
@@ -37,10 +37,10 @@ SELECT currency, coalesce(sku, ''), coalesce(quantity, 0), title, price
 FROM carts LEFT JOIN lines ON cart_id = id WHERE id = $1 AND expires_at > now()`
 )
 
-// postgresStore keeps a row for each cart and each line. pgx prepares a statement once for each connection of the pool.
+// postgresStore keeps one row per cart and one per line. pgx prepares each statement once per pooled connection.
 type postgresStore struct{ pool *pgxpool.Pool }
 
-// openPostgres makes the tables in an empty database.
+// openPostgres connects to an empty database and creates the tables.
 func openPostgres(ctx context.Context, url string) (store, error) {
 	pool, err := pgxpool.New(ctx, url)
 	if err != nil {
@@ -77,7 +77,7 @@ func queueUpsert(b *pgx.Batch, id string, l line) {
 	b.Queue(upsertLine, id, lifetime, l.SKU, l.Quantity, l.Title, price)
 }
 
-// readAfter sends a batch and a read of the cart as one pipeline, which is one transaction.
+// readAfter sends the batch b, followed by a read of the cart, as one pipeline. A pipeline is a single transaction.
 func (s postgresStore) readAfter(ctx context.Context, id string, b *pgx.Batch) (cart, error) {
 	c := cart{ID: id, Lines: make([]line, 0, 8)}
 	b.Queue(selectCart, id).Query(func(rows pgx.Rows) error {
@@ -88,7 +88,7 @@ func (s postgresStore) readAfter(ctx context.Context, id string, b *pgx.Batch) (
 			if price != nil {
 				l.UnitPrice = &money{Amount: *price}
 			}
-			if l.SKU != "" { // else the cart is empty
+			if l.SKU != "" { // an empty cart yields one row without a SKU
 				c.Lines = append(c.Lines, l)
 			}
 			return nil

@@ -11,14 +11,15 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// A cart is a hash with its currency and, for each line, these prefixes before the SKU.
+// A cart is a hash. It has a currency field and, for each line, fields named by one of these prefixes and the SKU.
 const (
 	quantityPrefix = "q:"
 	titlePrefix    = "t:"
 	pricePrefix    = "p:"
 )
 
-// addScript adds to a cart, if there is one. It takes the lifetime, a field and its increment, then fields and their values.
+// addScript adds to a cart if the cart exists. Its arguments are the lifetime, a field and its increment, and then
+// field-value pairs to set.
 const addScript = `
 if redis.call('EXPIRE', KEYS[1], ARGV[1]) == 0 then return 0 end
 if #ARGV > 3 then redis.call('HSET', KEYS[1], unpack(ARGV, 4)) end
@@ -29,8 +30,8 @@ const (
 	replicaTimeout = 2 * time.Second
 )
 
-// redisStore sends concurrent requests as one pipeline, so that they share system calls, the fsync and the WAIT, as those of
-// cartd share a commit or a frame.
+// redisStore sends concurrent requests as one pipeline. They then share system calls, the fsync and the WAIT, just as
+// cartd's requests share a commit or a frame.
 type redisStore struct {
 	client   *redis.Client
 	replicas int
@@ -38,7 +39,7 @@ type redisStore struct {
 	requests chan *redisRequest
 }
 
-// redisRequest is commands that change a cart, if any, and a read of it.
+// redisRequest is a read of a cart, preceded by zero or more commands that change it.
 type redisRequest struct {
 	id     string
 	writes [][]any
@@ -94,7 +95,7 @@ func (s *redisStore) readAfter(id string, writes ...[]any) (cart, error) {
 func (s *redisStore) pipeline(ctx context.Context) {
 	var batch []*redisRequest
 	for first := range s.requests {
-		runtime.Gosched() // who can run now may have more for the pipeline
+		runtime.Gosched() // runnable goroutines may add requests to this pipeline
 		batch = append(batch[:0], first)
 		for range len(s.requests) {
 			batch = append(batch, <-s.requests)

@@ -11,8 +11,8 @@ import (
 	"github.com/go-chi/chi/v5"
 )
 
-// store keeps carts. Each method takes one round trip and returns the cart as it is then, without a currency where there is no
-// such cart. A write is atomic, renews the cart's lifetime, and is durable when it returns.
+// store keeps carts. Each method takes one round trip and returns the resulting cart. An empty currency means that the
+// cart does not exist. A write is atomic, renews the cart's lifetime, and is durable when it returns.
 type store interface {
 	create(ctx context.Context, c cart) (cart, error)
 	read(ctx context.Context, id string) (cart, error)
@@ -26,9 +26,9 @@ var (
 	errInvalid   = errors.New("invalid request")
 )
 
-// newService returns a cart service that keeps nothing itself.
+// newService returns a stateless cart service on top of s.
 func newService(s store) http.Handler {
-	ctx := context.Background() // drivers pay for watching one that can end
+	ctx := context.Background() // a cancelable context would cost the drivers time to watch
 	r := chi.NewRouter()
 	r.Post("/v1/carts", cartHandler(http.StatusCreated, func(r *http.Request) (c cart, err error) {
 		if err := decode(r, &c); err != nil {
@@ -63,7 +63,7 @@ func decode(r *http.Request, into any) error {
 	return nil
 }
 
-// answer returns a handler that sends the cart of do with a status, or its error.
+// cartHandler returns a handler that calls do, and responds with the cart and status or with the error.
 func cartHandler(status int, do func(*http.Request) (cart, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		var body []byte
