@@ -18,14 +18,14 @@ import (
 
 func TestHandbookBackup(t *testing.T) {
 	followPage(t, "backup.md",
-		handbook.Scenario{Name: "file", Run: restoreAFile, Sections: []string{"Restoring a data directory", "Testing a backup"}},
-		handbook.Scenario{Name: "archive", Run: recoverFromTheArchive, Sections: []string{
+		handbook.Scenario{Name: "file", Run: restoreSQLiteBackup, Sections: []string{"Restoring a data directory", "Testing a backup"}},
+		handbook.Scenario{Name: "archive", Run: recoverFromArchive, Sections: []string{
 			"Backing up PostgreSQL", "From a second server", "From the archive",
 		}},
-		handbook.Scenario{Name: "dump", Run: recoverFromADump, Sections: []string{"From a dump beside it", "From a dump"}},
-		handbook.Scenario{Name: "empty", Run: fillAnEmptyDatabase},
-		handbook.Scenario{Name: "ledger-file", Run: salvageTheLedger},
-		handbook.Scenario{Name: "ledger-moved", Run: moveTheLedger, Sections: []string{"Moving the ledger"}},
+		handbook.Scenario{Name: "dump", Run: recoverFromDump, Sections: []string{"From a dump beside it", "From a dump"}},
+		handbook.Scenario{Name: "empty", Run: recoverEmptiedDatabase},
+		handbook.Scenario{Name: "ledger-file", Run: recoverWithIntactLedger},
+		handbook.Scenario{Name: "ledger-moved", Run: moveLedger, Sections: []string{"Moving the ledger"}},
 	)
 	page := readPage(t, "backup.md")
 	page.Says(t, "Restoring a data directory", "progress every "+handbook.Period(newSources(t).duration("internal/ops/restore", "reportRestoring")))
@@ -34,7 +34,7 @@ func TestHandbookBackup(t *testing.T) {
 
 // loneService starts a node on DATA_DIR that systemctl stops and starts. It has a user of its own where the test is root, who
 // owns the directory above, as in /var/lib.
-func loneService(t *testing.T, o *handbook.Operator) *harness.Cluster {
+func startSingleNodeService(t *testing.T, o *handbook.Operator) *harness.Cluster {
 	dir := filepath.Join(o.Dir, "cartd")
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)
@@ -61,22 +61,22 @@ func loneService(t *testing.T, o *handbook.Operator) *harness.Cluster {
 }
 
 // rehearse looks a cart up in a backup, in a shell that has the settings of a region.
-func rehearse(t *testing.T, o *handbook.Operator, backup, path string) {
+func verifyBackup(t *testing.T, o *handbook.Operator, backup, path string) {
 	o.Set("FILE", backup)
 	o.Set("ID", filepath.Base(path))
 	o.Set("PORT", strings.TrimPrefix(harness.FreeAddress(t), "127.0.0.1:"))
 	o.Set("CARTD_CLUSTER_KEY_FILE", "of-the-shop") // there is none: a node that went by it would not start
-	if said := o.Section("Testing a backup").Run("curl"); !strings.Contains(said, " 0 damaged") || !strings.Contains(said, `"sku":"TEE-RED"`) {
-		t.Errorf("the rehearsal does not show the cart:\n%s", said)
+	if output := o.Section("Testing a backup").Run("curl"); !strings.Contains(output, " 0 damaged") || !strings.Contains(output, `"sku":"TEE-RED"`) {
+		t.Errorf("the rehearsal does not show the cart:\n%s", output)
 	}
 }
 
 // A node is backed up and restored, then its store is ruined, and at last it moves to PostgreSQL and back.
-func restoreAFile(t *testing.T, o *handbook.Operator) {
-	c := loneService(t, o)
+func restoreSQLiteBackup(t *testing.T, o *handbook.Operator) {
+	c := startSingleNodeService(t, o)
 	shop := harness.SendShoppers(t, c)
 	removed, erased := c.Node(0).Create(1), c.Node(0).Create(2)
-	backup, back := o.Section("Backing up a data directory"), o.Section("Restoring a data directory")
+	backup, restore := o.Section("Backing up a data directory"), o.Section("Restoring a data directory")
 
 	o.Set("FILE", "first.db")
 	backup.Inline("cartd backup …").Succeeds()
@@ -89,17 +89,17 @@ func restoreAFile(t *testing.T, o *handbook.Operator) {
 	c.Node(0).MustDo("DELETE", erased, "")
 	want := c.Node(0).Shown([]string{removed, erased})
 	shop.Served()
-	back.Run("a store in use")
+	restore.Run("a store in use")
 	c.Node(0).WantShown(want)
 	o.Section("Erased carts").Says(fmt.Sprint("harmless and returns ", c.Node(0).Must("DELETE", erased, "").Status))
-	rehearse(t, o, "first.db", removed)
+	verifyBackup(t, o, "first.db", removed)
 	shop.Served()
 
 	c.Node(0).Terminate() // so that the backup has all that the auditor knows of
 	o.Set("FILE", "second.db")
 	backup.Inline("cartd backup …").Succeeds()
 	o.Start(`head -c 8192 /dev/urandom > "$DATA_DIR/cartd.db"; ! systemctl start cartd`).Succeeds()
-	back.Run(".damaged")
+	restore.Run(".damaged")
 	shop.Served()
 
 	moving, url := o.Section("Moving to PostgreSQL"), pgtest.New(t)

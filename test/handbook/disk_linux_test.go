@@ -39,7 +39,7 @@ func (d smallDisk) fill(t *testing.T) {
 	}
 }
 
-func (d smallDisk) makeRoom(t *testing.T) {
+func (d smallDisk) freeSpace(t *testing.T) {
 	t.Helper()
 	harness.NoError(t, os.Remove(d.path("ballast")))
 }

@@ -11,10 +11,10 @@ import (
 )
 
 // nodesSay starts an operators' listener that shows a status.
-func nodesSay(t *testing.T, z *status.Document) (address string) {
+func serveStatus(t *testing.T, doc *status.Document) (address string) {
 	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		_ = json.NewEncoder(w).Encode(z)
+		_ = json.NewEncoder(w).Encode(doc)
 	}))
 	t.Cleanup(server.Close)
 	return strings.TrimPrefix(server.URL, "http://")

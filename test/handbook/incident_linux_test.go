@@ -27,7 +27,7 @@ type incident struct {
 }
 
 // turnTo opens another entry.
-func (in *incident) turnTo(heading string) { in.Section = in.o.Section(heading) }
+func (in *incident) goToSection(heading string) { in.Section = in.o.Section(heading) }
 
 // site makes the machines of a region, and starts its database.
 func (in *incident) site(size int, args ...string) *harness.Site {
@@ -38,15 +38,15 @@ func (in *incident) site(size int, args ...string) *harness.Site {
 }
 
 // region opens a shop of three nodes.
-func (in *incident) region(args ...string) *harness.Site {
+func (in *incident) startRegion(args ...string) *harness.Site {
 	in.t.Helper()
 	s := in.site(3, args...)
-	in.open(s)
+	in.start(s)
 	return s
 }
 
 // open starts the nodes, sends shoppers, and returns when all is well. The database at hand is that of the first site.
-func (in *incident) open(sites ...*harness.Site) {
+func (in *incident) start(sites ...*harness.Site) {
 	in.t.Helper()
 	var all []*harness.Cluster
 	for _, s := range sites {
@@ -54,23 +54,23 @@ func (in *incident) open(sites ...*harness.Site) {
 		all = append(all, s.Cluster)
 	}
 	in.o.Set("CARTD_DATABASE_URL", sites[0].URL)
-	in.begin(all...)
+	in.startMonitoring(all...)
 }
 
 // alone opens a shop of one node, with files.
-func (in *incident) alone(dir string) *harness.Process {
+func (in *incident) startSingleNode(dir string) *harness.Process {
 	in.t.Helper()
 	p := harness.Start(in.t, dir)
-	in.begin(&harness.Cluster{T: in.t, Nodes: []*harness.ClusterNode{{Process: p}}})
+	in.startMonitoring(&harness.Cluster{T: in.t, Nodes: []*harness.ClusterNode{{Process: p}}})
 	return p
 }
 
-func (in *incident) begin(regions ...*harness.Cluster) {
+func (in *incident) startMonitoring(regions ...*harness.Cluster) {
 	in.t.Helper()
 	in.watch(regions...)
 	in.awaitOK()
 	in.shoppers = in.slowShoppers(regions)
-	in.silent()
+	in.awaitNoAlerts()
 }
 
 // slowShoppers make a fifth of the load of sendShoppers: a dozen drills run at once.
@@ -98,11 +98,11 @@ func (in *incident) watch(regions ...*harness.Cluster) {
 }
 
 // over returns when the status is ok, shoppers are served, and no alert fires.
-func (in *incident) over() {
+func (in *incident) awaitResolved() {
 	in.t.Helper()
 	in.awaitOK()
 	in.shoppers.Served()
-	in.silent()
+	in.awaitNoAlerts()
 }
 
 func (in *incident) awaitOK() {
@@ -121,13 +121,13 @@ func (in *incident) statusOf(admins string) func() string {
 }
 
 // sees returns when cartd status has printed each of some messages of the entry.
-func (in *incident) sees(messages ...string) {
+func (in *incident) awaitStatus(messages ...string) {
 	in.t.Helper()
-	in.reads(in.status, messages...)
+	in.awaitOutput(in.status, messages...)
 }
 
 // reads is sees for any source, such as a log.
-func (in *incident) reads(source func() string, messages ...string) {
+func (in *incident) awaitOutput(source func() string, messages ...string) {
 	in.t.Helper()
 	in.Says(messages...)
 	for _, message := range messages {
@@ -146,7 +146,7 @@ func (in *incident) awaitText(source func() string, message string) {
 }
 
 // gets returns when a node answers a read with a status, and with a problem that the entry names, if one is given.
-func (in *incident) gets(p *harness.Process, path string, status int, problem string, headers ...string) {
+func (in *incident) awaitResponse(p *harness.Process, path string, status int, problem string, headers ...string) {
 	in.t.Helper()
 	in.Says(problem)
 	harness.Eventually(in.t, func() error {
@@ -158,7 +158,7 @@ func (in *incident) gets(p *harness.Process, path string, status int, problem st
 }
 
 // keepsOn does something five times a second, until stop or the end of the test.
-func (in *incident) keepsOn(work func()) (stop func()) {
+func (in *incident) repeat(work func()) (stop func()) {
 	tick := time.Tick(200 * time.Millisecond)
 	end := harness.Repeat(func() bool {
 		work()
@@ -171,8 +171,8 @@ func (in *incident) keepsOn(work func()) (stop func()) {
 }
 
 // keepsPosting sends a write to a node again and again, ready or not, and whatever the answer.
-func (in *incident) keepsPosting(p *harness.Process, path, body string, headers ...string) (stop func()) {
-	return in.keepsOn(func() { _, _ = p.Call(http.MethodPost, path, body, headers...) })
+func (in *incident) repeatPost(p *harness.Process, path, body string, headers ...string) (stop func()) {
+	return in.repeat(func() { _, _ = p.Call(http.MethodPost, path, body, headers...) })
 }
 
 // coldCarts stores carts that no node has in memory, before the shop is opened, and returns their paths.

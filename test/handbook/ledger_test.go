@@ -59,8 +59,8 @@ func (r *recovery) oldCheckout() string {
 }
 
 // The store is ruined after a backup, and the ledger beside it is intact.
-func salvageTheLedger(t *testing.T, o *handbook.Operator) {
-	c := loneService(t, o)
+func recoverWithIntactLedger(t *testing.T, o *handbook.Operator) {
+	c := startSingleNodeService(t, o)
 	bought := c.Node(0).Create(2)
 	o.Set("FILE", "night.db")
 	o.Section("Backing up a data directory").Inline("cartd backup …").Succeeds()
@@ -75,7 +75,7 @@ func salvageTheLedger(t *testing.T, o *handbook.Operator) {
 }
 
 // The ledger gets a database of its own. Later the carts go back to an older dump, and the ledger does not.
-func moveTheLedger(t *testing.T, o *handbook.Operator) {
+func moveLedger(t *testing.T, o *handbook.Operator) {
 	r := newDatabase(t, o)
 	r.do("createdb --owner=cartd ledger")
 	ledger := strings.Replace(r.url, "/cartd?", "/ledger?", 1)

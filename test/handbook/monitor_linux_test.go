@@ -22,11 +22,11 @@ import (
 // monitor has the real alerting rules judge real scrapes. So that nobody waits for "for: 15m", the scrapes at both ends
 // of a few seconds are played in a loop, as a phase: gauges have their two values by turns, and counters grow as they did.
 type monitor struct {
-	t       *testing.T
-	targets []string // base URLs of operators' listeners
-	alerts  []alert
-	history []phase
-	ended   map[string]bool // of each alert that has fired
+	t        *testing.T
+	targets  []string // base URLs of operators' listeners
+	alerts   []alert
+	history  []phase
+	resolved map[string]bool // of each alert that has fired
 }
 
 const (
@@ -45,38 +45,38 @@ type phase [2]scrape
 func newMonitor(t *testing.T) *monitor {
 	t.Helper()
 	testutil.Tool(t, "promtool")
-	return &monitor{t: t, alerts: readAlerts(t), ended: make(map[string]bool)}
+	return &monitor{t: t, alerts: readAlerts(t), resolved: make(map[string]bool)}
 }
 
 // fires returns when the alerts fire together.
-func (m *monitor) fires(alerts ...string) {
+func (m *monitor) awaitFiring(alerts ...string) {
 	m.t.Helper()
-	m.until(len(alerts), func(a string) bool { return slices.Contains(alerts, a) })
+	m.awaitAlertCount(len(alerts), func(a string) bool { return slices.Contains(alerts, a) })
 	for _, a := range alerts {
-		m.ended[a] = false
+		m.resolved[a] = false
 	}
 }
 
 // ends returns when an alert does not fire any more, whatever others do.
-func (m *monitor) ends(alert string) {
+func (m *monitor) awaitCleared(alert string) {
 	m.t.Helper()
-	m.until(0, func(a string) bool { return a == alert })
+	m.awaitAlertCount(0, func(a string) bool { return a == alert })
 }
 
 // silent returns when no alert fires. Those on latency and room count only once they were provoked: a busy machine fires them, too.
-func (m *monitor) silent() {
+func (m *monitor) awaitNoAlerts() {
 	m.t.Helper()
-	m.until(0, func(a string) bool {
-		_, provoked := m.ended[a]
+	m.awaitAlertCount(0, func(a string) bool {
+		_, provoked := m.resolved[a]
 		return provoked || a != "CartdRequestsSlow" && a != "CartdDatabaseSlow" && a != "CartdDiskFilling"
 	})
-	for a := range m.ended {
-		m.ended[a] = true
+	for a := range m.resolved {
+		m.resolved[a] = true
 	}
 }
 
 // until adds the first phase to the history at whose end so many alerts fire of those that count.
-func (m *monitor) until(want int, counts func(alert string) bool) {
+func (m *monitor) awaitAlertCount(want int, counts func(alert string) bool) {
 	m.t.Helper()
 	rules := slices.DeleteFunc(slices.Clone(m.alerts), func(a alert) bool { return !counts(a.Alert) })
 	harness.Eventually(m.t, func() error {
@@ -126,7 +126,7 @@ func fetchPage(url string) (string, error) {
 var counterSeries = regexp.MustCompile(`^\w+_(total|count|bucket)\{`)
 
 // stretch returns the values of a series, as promtool reads them.
-func stretch(history []phase, series string) string {
+func expandSeries(history []phase, series string) string {
 	var values strings.Builder
 	total := 0.0
 	for _, p := range history {
@@ -164,7 +164,7 @@ func (m *monitor) query(history []phase, expr, label string, alerts ...alert) (v
 	}
 	var input []object
 	for series := range all {
-		input = append(input, object{"series": series, "values": stretch(history, series)})
+		input = append(input, object{"series": series, "values": expandSeries(history, series)})
 	}
 	rules, err := yaml.Marshal(object{"groups": []object{{"name": "cartd", "rules": alerts}}})
 	harness.NoError(m.t, err)

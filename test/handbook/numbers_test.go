@@ -145,8 +145,8 @@ func TestRunbookNumbers(t *testing.T) {
 		if err != nil { // a, each, …
 			n = 1
 		}
-		if is := code.constant(f.folder, f.expr); is != n*int64(unitOf[unit]) {
-			t.Errorf("%q: %s is %d in %s", f.phrase, f.expr, is, f.folder)
+		if got := code.constant(f.folder, f.expr); got != n*int64(unitOf[unit]) {
+			t.Errorf("%q: %s is %d in %s", f.phrase, f.expr, got, f.folder)
 		}
 	}
 	for _, phrase := range checked {

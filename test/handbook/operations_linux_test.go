@@ -20,34 +20,34 @@ type drill struct {
 
 var drills = []drill{
 	{"region-lags", regionLags, []string{"A region lags"}, []string{"CartdRegionLag", "CartdRegionNeedsSync"}},
-	{"region-lost", regionIsLostForGood, []string{"A region is lost for good"}, []string{"CartdRegionUnreachable"}},
+	{"region-lost", regionIsLostPermanently, []string{"A region is lost for good"}, []string{"CartdRegionUnreachable"}},
 	{"region-filled", regionIsFilled, []string{"A region is being filled"}, []string{"CartdRegionUnfilled"}},
-	{"name-twice", nameIsTakenTwice, []string{"Two regions have one name"}, []string{"CartdRegionDivided"}},
-	{"crossings-dropped", crossingsAreDropped, []string{"A region lags"}, []string{"CartdCrossingsDropped"}},
-	{"memory", peerLacksMemory, []string{"A peer lags"}, []string{"CartdNeedsSync", "CartdChangesRefused"}},
+	{"name-twice", regionNameIsDuplicated, []string{"Two regions have one name"}, []string{"CartdRegionDivided"}},
+	{"crossings-dropped", remoteChangesAreDropped, []string{"A region lags"}, []string{"CartdCrossingsDropped"}},
+	{"memory", peerIsOutOfMemory, []string{"A peer lags"}, []string{"CartdNeedsSync", "CartdChangesRefused"}},
 	{
 		"clock", clockIsOff,
 		[]string{"A clock is off", "A node does not become ready"},
 		[]string{"CartdClockSkew", "CartdRegionClock", "CartdNotReady"},
 	},
 	{"region-cut", regionIsCutOff, []string{"A region cannot be reached"}, []string{"CartdRegionUnreachable"}},
-	{"in-doubt", cartIsInDoubt, []string{"A cart is in doubt"}, []string{"CartdCartInDoubt"}},
+	{"in-doubt", cartIsDamaged, []string{"A cart is in doubt"}, []string{"CartdCartInDoubt"}},
 	{"customers", customersAreNotServed, []string{"Customers are not served"}, []string{"CartdCustomersUnserved", "CartdTokenKeysStale"}},
 	{
-		"ledger", nothingIsSold,
+		"ledger", ledgerIsUnavailable,
 		[]string{"Nothing is sold", "The ledger is lost"},
 		[]string{"CartdLedgerDown", "CartdLedgersDiffer", "CartdLedgerIncomplete"},
 	},
 	{
-		"sales", salesNeedAPerson,
+		"sales", salesNeedIntervention,
 		[]string{"Webhooks are not delivered", "A cart still has what was sold", "Something was sold twice"},
 		[]string{"CartdWebhooksUnsent", "CartdWebhooksGivenUp", "CartdCartsUncleared", "CartdSoldTwice"},
 	},
-	{"refuses-all", databaseRefusesAll, []string{"The database refuses"}, nil},
-	{"refuses-carts", databaseRefusesCarts, []string{"The database refuses"}, []string{"CartdCartsRefused"}},
+	{"refuses-all", databaseRejectsAllWrites, []string{"The database refuses"}, nil},
+	{"refuses-carts", databaseRejectsCarts, []string{"The database refuses"}, []string{"CartdCartsRefused"}},
 	{"disk-full", databaseDiskIsFull, []string{"The disk is full"}, []string{"CartdStoreStalled"}},
-	{"room", roomRunsOut, []string{"Room is running out"}, []string{"CartdDiskFilling", "CartdStoreGrowing"}},
-	{"disk-full-alone", ownDiskIsFull, []string{"The disk is full"}, []string{"CartdStoreStalled"}},
+	{"room", diskSpaceRunsLow, []string{"Room is running out"}, []string{"CartdDiskFilling", "CartdStoreGrowing"}},
+	{"disk-full-alone", localDiskIsFull, []string{"The disk is full"}, []string{"CartdStoreStalled"}},
 	{
 		"database-slow", databaseIsSlow,
 		[]string{"The database is slow", "Requests are slow"},
@@ -59,14 +59,14 @@ var drills = []drill{
 		[]string{"CartdDatabaseDown", "CartdUnderReplicated"},
 	},
 	{"database-emptied", databaseIsEmptied, []string{"The database was emptied"}, []string{"CartdDatabaseEmptied"}},
-	{"writes-refused", writesAreRefused, []string{"Writes are refused", "Requests fail"}, []string{"CartdWritesRefused", "CartdRequestsFail"}},
-	{"left-in-a-file", writesAreLeft, []string{"Writes are left in a file"}, nil},
-	{"no-metrics", noMetricsCome, []string{"No metrics come", "Reading `cartd status`"}, []string{"CartdNoNodes", "CartdNodeUnreachable"}},
+	{"writes-refused", writesAreRejected, []string{"Writes are refused", "Requests fail"}, []string{"CartdWritesRefused", "CartdRequestsFail"}},
+	{"left-in-a-file", writesAreSpilled, []string{"Writes are left in a file"}, nil},
+	{"no-metrics", metricsAreMissing, []string{"No metrics come", "Reading `cartd status`"}, []string{"CartdNoNodes", "CartdNodeUnreachable"}},
 	{"node-lost", nodeIsLost, []string{"A node is lost"}, []string{"CartdNodeLost", "CartdTooFewHolders"}},
-	{"slots", slotsLackOwners, []string{"Slots lack owners", "Slots are held for long"}, []string{"CartdSlotsUnderReplicated", "CartdSlotsHeld"}},
+	{"slots", slotsUnderReplicated, []string{"Slots lack owners", "Slots are held for long"}, []string{"CartdSlotsUnderReplicated", "CartdSlotsHeld"}},
 	{"peer-lags", peerLags, []string{"A peer lags"}, []string{"CartdReplicationLag"}},
-	{"peer-ports", peerPortsRefuse, []string{"The peer ports refuse something"}, []string{"CartdPeerPortRefusals", "CartdPeerIdentity"}},
-	{"file", fileIsNoGood, []string{"A file is no good"}, []string{"CartdFile"}},
+	{"peer-ports", peerPortsRejectConnections, []string{"The peer ports refuse something"}, []string{"CartdPeerPortRefusals", "CartdPeerIdentity"}},
+	{"file", keyFileIsInvalid, []string{"A file is no good"}, []string{"CartdFile"}},
 	{"rolling-restart", restartOneByOne, []string{"Rolling restart and upgrade"}, nil},
 	{"no-start", regionDoesNotStart, []string{"A region does not start"}, nil},
 	{"panic", handlerPanics, []string{"Requests fail"}, []string{"CartdPanics"}},
@@ -84,10 +84,10 @@ func TestHandbookOperations(t *testing.T) {
 func (d drill) follow(t *testing.T, o *handbook.Operator) {
 	in := &incident{Section: o.Section(d.sections[0]), monitor: newMonitor(t), t: t, o: o, key: harness.Keygen(t)}
 	d.run(in)
-	in.over()
+	in.awaitResolved()
 	in.shoppers.StopAndAudit()
 	for _, a := range d.alerts {
-		if !in.ended[a] {
+		if !in.resolved[a] {
 			t.Errorf("%s was not seen to fire and end", a)
 		}
 	}

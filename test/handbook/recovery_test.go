@@ -43,9 +43,9 @@ func newDatabase(t *testing.T, o *handbook.Operator) *recovery {
 		o.Set(name, filepath.Join(o.Dir, strings.ToLower(name)))
 	}
 	t.Cleanup(func() {
-		said, _ := o.Start(`for d in "$PGDATA" "$PGDATA.second"; do pg_ctl stop -m immediate -D "$d" || true; done; tail -n 40 *.log`).Wait()
+		output, _ := o.Start(`for d in "$PGDATA" "$PGDATA.second"; do pg_ctl stop -m immediate -D "$d" || true; done; tail -n 40 *.log`).Wait()
 		if t.Failed() {
-			t.Log(said)
+			t.Log(output)
 		}
 	})
 	r.newServer()
@@ -80,7 +80,7 @@ func (r *recovery) coldCart() string {
 }
 
 // restingCart makes a cart that the nodes have in memory and take for saved. No later write will save it again.
-func (r *recovery) restingCart() {
+func (r *recovery) createSavedCart() {
 	n := r.region.Node(0)
 	path := n.Create(1)
 	harness.Await(r.t, "the cart is saved", func() bool { return r.has(5432, path) })
@@ -111,7 +111,7 @@ func (r *recovery) deleteByHand(path string) {
 }
 
 // unavailable checks that all nodes answer for a cart as the page says they do while it is missing.
-func (r *recovery) unavailable(path string) {
+func (r *recovery) checkUnavailable(path string) {
 	r.t.Helper()
 	for _, n := range r.region.Nodes {
 		a := n.Must("GET", path, "")
@@ -129,9 +129,9 @@ func (r *recovery) finish() {
 			r.t.Errorf("it is said to be done, and the database lacks %s", path)
 		}
 	}
-	z := r.region.Node(0).Status()
-	z.Store.Recovering = true // as it was, for too short a time to be sure to see it
-	done.Shows(r.o.Start("cartd status --admin "+nodesSay(r.t, &z)).Exits(harness.StatusAtRisk), "at risk", "is being given what it lacks")
+	doc := r.region.Node(0).Status()
+	doc.Store.Recovering = true // as it was, for too short a time to be sure to see it
+	done.Shows(r.o.Start("cartd status --admin "+serveStatus(r.t, &doc)).Exits(harness.StatusAtRisk), "at risk", "is being given what it lacks")
 
 	r.shop.Stop()
 	for _, n := range r.region.Nodes { // the last writes of the shoppers, which SIGKILL would not wait for
@@ -147,7 +147,7 @@ func (r *recovery) finish() {
 
 // A row is deleted and fetched from a second server. Later the database crashes and is recovered at the fourth try, and later
 // still its machine is lost. All is done with one base backup.
-func recoverFromTheArchive(t *testing.T, o *handbook.Operator) {
+func recoverFromArchive(t *testing.T, o *handbook.Operator) {
 	r := newRecovery(t, o)
 	prepare, second, lost := o.Section("Backing up PostgreSQL"), o.Section("From a second server"), o.Section("From the archive")
 	prepare.Run("archive_mode")
@@ -160,7 +160,7 @@ func recoverFromTheArchive(t *testing.T, o *handbook.Operator) {
 	second.Run("archive_mode = off")
 	second.Inline("cartd restore …").Succeeds()
 	awaitCompletion(r.region.Node(0).Process, paying, http.StatusOK)
-	rehearse(t, o, "postgres:///cartd?port=5433", deleted)
+	verifyBackup(t, o, "postgres:///cartd?port=5433", deleted)
 	second.Inline("pg_ctl stop …").Succeeds()
 	if !r.has(5432, deleted) {
 		t.Error("the deleted cart is not back")
@@ -171,7 +171,7 @@ func recoverFromTheArchive(t *testing.T, o *handbook.Operator) {
 
 	later := r.coldCart() // at the end of the log, which is not archived
 	r.do("pg_ctl stop -m immediate")
-	r.unavailable(later)
+	r.checkUnavailable(later)
 	lost.Run("ls -t")
 	lost.Run("recovery.signal")
 	if r.has(5433, later) {
@@ -179,8 +179,8 @@ func recoverFromTheArchive(t *testing.T, o *handbook.Operator) {
 	}
 	lost.Inline("if pg_ctl status…").Succeeds()
 	o.Set("UNTIL", "2200-01-01 00:00:00+00")
-	if said, code := lost.Start("recovery.signal").Wait(); code == 0 {
-		t.Errorf("a recovery to a time that the log does not reach succeeded:\n%s", said)
+	if output, code := lost.Start("recovery.signal").Wait(); code == 0 {
+		t.Errorf("a recovery to a time that the log does not reach succeeded:\n%s", output)
 	}
 	o.Set("UNTIL", "")
 	for range 2 { // both give the archive the same last piece of the old timeline
@@ -190,7 +190,7 @@ func recoverFromTheArchive(t *testing.T, o *handbook.Operator) {
 	if !r.has(5433, later) {
 		t.Error("the recovery lacks what was written after the second server and the first try had branched off")
 	}
-	r.unavailable(later)
+	r.checkUnavailable(later)
 	lost.Inline("pg_ctl stop …").Succeeds()
 	o.Section("The database is lost").Inline("until cartd status…").Succeeds()
 	lost.Inline(`rm -rf "$PGDATA.lost" "$PGDATA.timeline"`).Succeeds()
@@ -198,7 +198,7 @@ func recoverFromTheArchive(t *testing.T, o *handbook.Operator) {
 	last, paying := r.coldCart(), openCheckout(r.region.Node(0).Process)
 	r.do(`log=$(psql -XAtc 'SELECT pg_walfile_name(pg_switch_wal())' postgres); until [ -e "$ARCHIVE/$log" ]; do sleep 0.1; done`)
 	r.erase(deleted)
-	r.restingCart()
+	r.createSavedCart()
 	r.loseMachine()
 	r.shop.Served()
 	lost.Run("ls -t")
@@ -212,7 +212,7 @@ func recoverFromTheArchive(t *testing.T, o *handbook.Operator) {
 }
 
 // A row is deleted and fetched from a dump. Later the machine is lost, and a new server gets the same dump.
-func recoverFromADump(t *testing.T, o *handbook.Operator) {
+func recoverFromDump(t *testing.T, o *handbook.Operator) {
 	r := newRecovery(t, o)
 	deleted, cold, paying := r.coldCart(), r.coldCart(), openCheckout(r.region.Node(0).Process)
 	o.Section("Backing up PostgreSQL").Inline("pg_dump …").Succeeds()
@@ -224,7 +224,7 @@ func recoverFromADump(t *testing.T, o *handbook.Operator) {
 	r.region.Node(1).WantShown(map[string]string{deleted: r.want[deleted]})
 
 	r.erase(deleted)
-	r.restingCart()
+	r.createSavedCart()
 	alone := harness.StartOn(t, "--database-url", r.url)
 	gone := alone.Create(1) // after the dump, and in no node's memory
 	seen := alone.MustDo("GET", gone, "").Header.Get("Cart-Context")
@@ -232,7 +232,7 @@ func recoverFromADump(t *testing.T, o *handbook.Operator) {
 	r.loseMachine()
 	r.newServer()
 	r.shop.Served()
-	r.unavailable(cold)
+	r.checkUnavailable(cold)
 	restore := o.Section("From a dump").Start("RENAME")
 	harness.Await(t, "the cart is back", func() bool {
 		a := r.region.Node(0).Must("GET", cold, "")
@@ -257,15 +257,15 @@ func recoverFromADump(t *testing.T, o *handbook.Operator) {
 }
 
 // The database is replaced by an empty one, twice: once there is a dump, and once there is none.
-func fillAnEmptyDatabase(t *testing.T, o *handbook.Operator) {
+func recoverEmptiedDatabase(t *testing.T, o *handbook.Operator) {
 	r := newRecovery(t, o)
 	entry := readPage(t, "operations.md")
 	entry.Says(t, "The database was emptied", "was emptied", "`cartd database accept`")
 	replace := func(cold string) {
 		r.do("dropdb --force cartd; createdb --owner=cartd cartd")
 		r.do(`until [[ $(cartd status) == *"was emptied"* ]]; do sleep 0.25; done`)
-		r.unavailable(cold)
-		r.restingCart()
+		r.checkUnavailable(cold)
+		r.createSavedCart()
 		r.shop.Served()
 	}
 

@@ -14,7 +14,7 @@ import (
 // The drills that take more than one region.
 
 // abroad makes a region of two nodes that joins another one.
-func (in *incident) abroad(name string, joins *harness.Site) *harness.Site {
+func (in *incident) remoteSite(name string, joins *harness.Site) *harness.Site {
 	in.t.Helper()
 	return in.site(2, "--region", name, "--join-wan", joins.Machines[0].Outside+harness.WANPort)
 }
@@ -23,33 +23,33 @@ func (in *incident) abroad(name string, joins *harness.Site) *harness.Site {
 func (in *incident) twoRegions(size int, args ...string) (us, eu *harness.Site) {
 	in.t.Helper()
 	us = in.site(size, append(args, "--region", "us")...)
-	eu = in.abroad("eu", us)
-	in.open(us, eu)
+	eu = in.remoteSite("eu", us)
+	in.start(us, eu)
 	return us, eu
 }
 
 func regionIsCutOff(in *incident) {
 	us, eu := in.twoRegions(2)
-	in.turnTo("Reading `cartd status`")
-	in.sees("reached", "ROUND TRIP", "LAG", "LINKS", "SENT", "RECEIVED", "DROPPED", "TO SYNC")
+	in.goToSection("Reading `cartd status`")
+	in.awaitStatus("reached", "ROUND TRIP", "LAG", "LINKS", "SENT", "RECEIVED", "DROPPED", "TO SYNC")
 
-	in.turnTo("A region cannot be reached")
-	there, here := eu.Machines[0].Process, us.Machines[0].Process
-	path := there.Create(1)
-	in.gets(here, path, http.StatusOK, "")
+	in.goToSection("A region cannot be reached")
+	remote, local := eu.Machines[0].Process, us.Machines[0].Process
+	path := remote.Create(1)
+	in.awaitResponse(local, path, http.StatusOK, "")
 	harness.Between((*harness.Route).Cut, us, eu)
-	in.sees("eu cannot be reached for 4s")
-	in.fires("CartdRegionUnreachable")
+	in.awaitStatus("eu cannot be reached for 4s")
+	in.awaitFiring("CartdRegionUnreachable")
 	in.shoppers.Served()
-	seen := there.Must("POST", path+"/line-items", oneUnit).Header.Get("Cart-Context")
-	in.gets(here, path, http.StatusServiceUnavailable, "context-unavailable", "Cart-Context", seen)
-	in.gets(here, path, http.StatusOK, "")
+	seen := remote.Must("POST", path+"/line-items", oneUnit).Header.Get("Cart-Context")
+	in.awaitResponse(local, path, http.StatusServiceUnavailable, "context-unavailable", "Cart-Context", seen)
+	in.awaitResponse(local, path, http.StatusOK, "")
 	harness.Between((*harness.Route).Mend, us, eu)
-	in.gets(here, path, http.StatusOK, "", "Cart-Context", seen)
+	in.awaitResponse(local, path, http.StatusOK, "", "Cart-Context", seen)
 }
 
 // regionIsLostForGood loses eu with a write that has not crossed, forgets it, and builds it again.
-func regionIsLostForGood(in *incident) {
+func regionIsLostPermanently(in *incident) {
 	us, eu := in.twoRegions(2)
 	in.Shows(in.Inline("cartd regions forget eu").Exits(1), "eu can be reached")
 	harness.Between((*harness.Route).Cut, us, eu)
@@ -57,16 +57,16 @@ func regionIsLostForGood(in *incident) {
 	eu.StopAll()
 	harness.Between((*harness.Route).Mend, us, eu)
 	in.watch(us.Cluster)
-	in.fires("CartdRegionUnreachable")
+	in.awaitFiring("CartdRegionUnreachable")
 
 	in.o.Set("LOST_DATABASE_URL", eu.URL)
 	in.Inline("cartd restore …").Succeeds()
-	in.gets(us.Machines[0].Process, stranded, http.StatusOK, "")
+	in.awaitResponse(us.Machines[0].Process, stranded, http.StatusOK, "")
 	in.Inline("cartd regions forget eu").Succeeds()
 	in.rollingRestart(us)
-	in.over()
+	in.awaitResolved()
 
-	in.turnTo("A region is lost for good")
+	in.goToSection("A region is lost for good")
 	eu.Administer("DROP DATABASE cartd")
 	eu.Administer("CREATE DATABASE cartd OWNER cartd")
 	for _, m := range eu.Machines {
@@ -74,95 +74,95 @@ func regionIsLostForGood(in *incident) {
 	}
 	eu.StartAll()
 	in.watch(us.Cluster, eu.Cluster)
-	in.gets(eu.Machines[0].Process, stranded, http.StatusOK, "")
+	in.awaitResponse(eu.Machines[0].Process, stranded, http.StatusOK, "")
 }
 
 // regionIsFilled cuts a new region off before it has all carts.
 func regionIsFilled(in *incident) {
 	eu := in.site(2, "--region", "eu")
-	in.open(eu)
+	in.start(eu)
 	var paths []string
 	for range 100 {
 		paths = append(paths, "/v1/carts/"+eu.Machines[0].Must("POST", "/v1/carts", bulkyCart()).Cart.ID)
 	}
-	us := in.abroad("us", eu)
+	us := in.remoteSite("us", eu)
 	eu.Bridges.Narrow(20_000)
 	us.Bridges.Narrow(20_000)
 	us.StartAll()
 	in.watch(eu.Cluster, us.Cluster)
 	m := us.Machines[0]
-	in.reads(in.statusOf(m.Host+harness.AdminPort), "1200 of 4096 slots compared with eu", "are asked for there")
+	in.awaitOutput(in.statusOf(m.Host+harness.AdminPort), "1200 of 4096 slots compared with eu", "are asked for there")
 	harness.Between((*harness.Route).Cut, us, eu)
-	in.reads(in.statusOf(m.Host+harness.AdminPort), "are answered 503")
-	in.fires("CartdRegionUnfilled")
-	answered := make(map[int]int)
+	in.awaitOutput(in.statusOf(m.Host+harness.AdminPort), "are answered 503")
+	in.awaitFiring("CartdRegionUnfilled")
+	statuses := make(map[int]int)
 	for _, path := range paths {
-		answered[m.Must("GET", path, "").Status]++
+		statuses[m.Must("GET", path, "").Status]++
 	}
-	if answered[http.StatusNotFound] > 0 || answered[http.StatusServiceUnavailable] == 0 {
-		in.t.Errorf("carts of eu are answered %v", answered)
+	if statuses[http.StatusNotFound] > 0 || statuses[http.StatusServiceUnavailable] == 0 {
+		in.t.Errorf("carts of eu are answered %v", statuses)
 	}
 	harness.Between((*harness.Route).Mend, us, eu)
 	for _, path := range paths {
-		in.gets(m.Process, path, http.StatusOK, "")
+		in.awaitResponse(m.Process, path, http.StatusOK, "")
 	}
 }
 
-func nameIsTakenTwice(in *incident) {
+func regionNameIsDuplicated(in *incident) {
 	us, eu := in.twoRegions(2)
-	second := in.abroad("eu", us)
+	second := in.remoteSite("eu", us)
 	second.StartAll()
 	path := second.Machines[0].Create(1)
-	in.sees("two groups of nodes say they are eu")
-	in.fires("CartdRegionDivided")
+	in.awaitStatus("two groups of nodes say they are eu")
+	in.awaitFiring("CartdRegionDivided")
 	second.StopAll()
 	second.Args = append(second.Args, "--region", "ap")
 	second.StartAll()
 	in.watch(us.Cluster, eu.Cluster, second.Cluster)
-	in.gets(eu.Machines[0].Process, path, http.StatusOK, "")
+	in.awaitResponse(eu.Machines[0].Process, path, http.StatusOK, "")
 }
 
 // regionLags has more written than the way carries.
 func regionLags(in *incident) {
 	us, eu := in.twoRegions(2)
 	harness.Between((*harness.Route).Cut, us, eu)
-	stop := in.keepsPosting(eu.Machines[0].Process, "/v1/carts", bulkyCart())
-	in.fires("CartdRegionUnreachable")
+	stop := in.repeatPost(eu.Machines[0].Process, "/v1/carts", bulkyCart())
+	in.awaitFiring("CartdRegionUnreachable")
 	for _, s := range []*harness.Site{us, eu} {
 		s.WAN.Mend()
 		s.Bridges.Mend()
 		s.Bridges.Narrow(40_000)
 	}
-	in.sees("us is not in sync for 45s")
-	in.fires("CartdRegionLag", "CartdRegionNeedsSync")
-	in.reads(in.findingsLater(us), "what arrives from eu is up to 8s old")
+	in.awaitStatus("us is not in sync for 45s")
+	in.awaitFiring("CartdRegionLag", "CartdRegionNeedsSync")
+	in.awaitOutput(in.findingsAfterCatchUp(us), "what arrives from eu is up to 8s old")
 	stop()
 	harness.Between((*harness.Route).Mend, us, eu)
 }
 
 // crossingsAreDropped has bridges without links with the owners in their own region.
-func crossingsAreDropped(in *incident) {
+func remoteChangesAreDropped(in *incident) {
 	us, eu := in.twoRegions(3, "--replicas", "2")
 	for _, m := range us.Machines {
 		m.Links.Cut()
 	}
-	in.keepsPosting(eu.Machines[0].Process, "/v1/carts", `{"currency":"EUR"}`)
-	in.fires("CartdCrossingsDropped")
-	in.reads(in.findingsLater(us), "dropped on the way")
+	in.repeatPost(eu.Machines[0].Process, "/v1/carts", `{"currency":"EUR"}`)
+	in.awaitFiring("CartdCrossingsDropped")
+	in.awaitOutput(in.findingsAfterCatchUp(us), "dropped on the way")
 	for _, m := range us.Machines {
 		m.Links.Mend()
 	}
 }
 
 // findingsLater tells what the nodes of a site find when the time is over in which other regions may catch up.
-func (in *incident) findingsLater(s *harness.Site) func() string {
+func (in *incident) findingsAfterCatchUp(s *harness.Site) func() string {
 	return func() (all string) {
 		for _, m := range s.Machines {
-			z := m.Status()
-			for i := range z.Regions {
-				z.Regions[i].Since = z.Regions[i].Since.Add(-status.CatchUp)
+			doc := m.Status()
+			for i := range doc.Regions {
+				doc.Regions[i].Since = doc.Regions[i].Since.Add(-status.CatchUp)
 			}
-			for _, f := range status.Judge(&z) {
+			for _, f := range status.Judge(&doc) {
 				all += f.About + " " + f.String() + "\n"
 			}
 		}
@@ -171,11 +171,11 @@ func (in *incident) findingsLater(s *harness.Site) func() string {
 }
 
 func clockIsOff(in *incident) {
-	program := in.clocked()
+	program := in.buildClocked()
 	us := in.site(3, "--region", "us")
 	eu := harness.NewSite(in.t, in.key, 2, "--region", "eu", "--join-wan", us.Machines[0].Outside+harness.WANPort) // on files: no database has another time
 	us.Program, eu.Program = program, program
-	in.open(us, eu)
+	in.start(us, eu)
 	set := func(ahead time.Duration, machines ...*harness.Machine) {
 		for _, m := range machines {
 			harness.NoError(in.t, wallclock.Set(m.Clock, ahead))
@@ -184,24 +184,24 @@ func clockIsOff(in *incident) {
 
 	m := us.Machines[2]
 	set(90*time.Second, m)
-	in.sees("1m30s off most other nodes")
-	in.fires("CartdClockSkew", "CartdNotReady")
-	in.turnTo("A node does not become ready")
+	in.awaitStatus("1m30s off most other nodes")
+	in.awaitFiring("CartdClockSkew", "CartdNotReady")
+	in.goToSection("A node does not become ready")
 	in.o.Set("NODE", m.Host+harness.AdminPort)
 	in.awaitText(in.Inline("curl …").Succeeds, `"clock":"that of this node is off by`)
 	set(0, m)
-	in.over()
+	in.awaitResolved()
 
-	in.turnTo("A clock is off")
+	in.goToSection("A clock is off")
 	set(-10*time.Minute, eu.Machines...)
-	in.sees("is 10m0s behind those here")
-	in.fires("CartdRegionClock")
+	in.awaitStatus("is 10m0s behind those here")
+	in.awaitFiring("CartdRegionClock")
 	in.shoppers.Served()
 	set(0, eu.Machines...)
 }
 
 // clocked builds a cartd whose clock can be set.
-func (in *incident) clocked() (program string) {
+func (in *incident) buildClocked() (program string) {
 	in.t.Helper()
 	program = filepath.Join(in.t.TempDir(), "cartd")
 	harness.NoError(in.t, wallclock.Build(in.t.Context(), testutil.Path("cmd", "cartd"), program))

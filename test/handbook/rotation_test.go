@@ -62,36 +62,36 @@ func (h *keyHosts) region(size int, args ...string) *harness.Cluster {
 		c.Nodes, h.names, h.files = append(c.Nodes, c.Launch()), append(h.names, name), append(h.files, c.Key)
 	}
 	c.AwaitLinked()
-	h.on(h.names...)
+	h.selectHosts(h.names...)
 	return c
 }
 
 // on has the blocks that follow go to some hosts.
-func (h *keyHosts) on(names ...string) { h.o.Set("NODES", strings.Join(names, " ")) }
+func (h *keyHosts) selectHosts(names ...string) { h.o.Set("NODES", strings.Join(names, " ")) }
 
 // add takes the first step, and returns the fingerprint that it prints.
 func (h *keyHosts) add() string {
 	s := h.o.Section("The three steps")
-	said := s.Run("keys add")
-	s.Shows(said, "has 3f2a7c15 now")
-	fresh := strings.Fields(said)[2]
+	output := s.Run("keys add")
+	s.Shows(output, "has 3f2a7c15 now")
+	fresh := strings.Fields(output)[2]
 	h.o.Set("NEW", fresh)
 	return fresh
 }
 
 // awaitAnswer repeats a command of a section until it exits with a code and prints a message of that section.
-func awaitAnswer(t *testing.T, s handbook.Section, command string, code int, message string) (said string) {
+func awaitCommand(t *testing.T, s handbook.Section, command string, code int, message string) (output string) {
 	t.Helper()
 	s.Says(message)
-	defer func() { t.Logf("%s:\n%s", command, said) }()
+	defer func() { t.Logf("%s:\n%s", command, output) }()
 	pace := time.Tick(250 * time.Millisecond)
 	harness.Await(t, command+" says "+message, func() bool {
 		<-pace
 		var got int
-		said, got = s.Inline(command).Wait()
-		return got == code && handbook.Has(said, message)
+		output, got = s.Inline(command).Wait()
+		return got == code && handbook.Has(output, message)
 	})
-	return said
+	return output
 }
 
 // The operator asks one region, and forgets the other one at each step.
@@ -103,7 +103,7 @@ func rotateInTwoRegions(t *testing.T, o *handbook.Operator) {
 	o.Set("CARTD_ADMIN", adminsOf(eu))
 	shop := harness.SendShoppers(t, eu, us)
 	steps := o.Section("The three steps")
-	held := func(step, message string) *handbook.Job {
+	startBlockedStep := func(step, message string) *handbook.Job {
 		steps.Says(message)
 		before, job := filetest.Content(t, h.files[0]), steps.Start(step)
 		harness.Await(t, "the step waits for us", func() bool { return handbook.Has(job.Output(), message+"us/") })
@@ -113,23 +113,23 @@ func rotateInTwoRegions(t *testing.T, o *handbook.Operator) {
 		return job
 	}
 
-	h.on(h.names[:3]...)
+	h.selectHosts(h.names[:3]...)
 	fresh := h.add()
-	awaitAnswer(t, steps, "cartd keys status", 1, "missing at node …")
-	use := held("keys use", "missing at node …")
+	awaitCommand(t, steps, "cartd keys status", 1, "missing at node …")
+	use := startBlockedStep("keys use", "missing at node …")
 	filetest.Replace(t, h.files[3], filetest.Content(t, h.files[0]))
 	use.Succeeds()
 
-	h.on(h.names...)
-	remove := held("keys remove", "in use at node …")
-	h.on(h.names[3])
+	h.selectHosts(h.names...)
+	remove := startBlockedStep("keys remove", "in use at node …")
+	h.selectHosts(h.names[3])
 	steps.Run("keys use")
 	steps.Shows(remove.Succeeds(), "no other key")
 
 	harness.AwaitRegions(t, []*harness.Cluster{eu, us})
 	for _, n := range slices.Concat(eu.Nodes, us.Nodes) {
-		z := n.Status()
-		if keys := slices.Compact(append(rotation.LinkKeys(&z), z.Node.Keys...)); !slices.Equal(keys, []string{fresh}) {
+		doc := n.Status()
+		if keys := slices.Compact(append(rotation.LinkKeys(&doc), doc.Node.Keys...)); !slices.Equal(keys, []string{fresh}) {
 			t.Errorf("a node and its links have the keys %v, not %s alone", keys, fresh)
 		}
 	}
@@ -137,11 +137,11 @@ func rotateInTwoRegions(t *testing.T, o *handbook.Operator) {
 	shop.StopAndAudit()
 
 	us.KillAll()
-	awaitAnswer(t, steps, "cartd keys status", 1, "region us cannot be reached")
+	awaitCommand(t, steps, "cartd keys status", 1, "region us cannot be reached")
 	o.Start("until cartd regions forget us; do sleep 1; done; until cartd keys status; do sleep 1; done").Succeeds()
 }
 
-const refusedGossip = `cartd_gossip_refused_total{reason="gossip-key"}`
+const rejectedGossip = `cartd_gossip_refused_total{reason="gossip-key"}`
 
 // A file is spoilt, a node is down while the key changes, and a key is used too early.
 func rotateWithMistakes(t *testing.T, o *handbook.Operator) {
@@ -166,14 +166,14 @@ func rotateWithMistakes(t *testing.T, o *handbook.Operator) {
 
 	c.Node(2).Terminate()
 	o.Set("CARTD_ADMIN", adminsOf(&harness.Cluster{Nodes: c.Nodes[:2]}))
-	h.on(h.names[:2]...)
+	h.selectHosts(h.names[:2]...)
 	h.add()
 	steps.Run("keys use")
 	steps.Run("keys remove")
 	c.Set(2, c.Launch())
 	o.Set("CARTD_ADMIN", adminsOf(&harness.Cluster{Nodes: c.Nodes[2:]}))
-	awaitAnswer(t, s, "cartd healthcheck", 1, "its cluster key is refused by …")
-	harness.Await(t, "the others count it", func() bool { return c.Node(0).Metric(refusedGossip) > 0 })
+	awaitCommand(t, s, "cartd healthcheck", 1, "its cluster key is refused by …")
+	harness.Await(t, "the others count it", func() bool { return c.Node(0).Metric(rejectedGossip) > 0 })
 	shop.Served()
 	if code := c.Node(2).ReadyStatus(); code != http.StatusServiceUnavailable {
 		t.Errorf("/readyz of a node with a removed key is %d", code)
@@ -203,19 +203,19 @@ func rotateLeakedKey(t *testing.T, o *handbook.Operator) {
 		o.Host(name, "CARTD_ADMIN="+adminsOf(c), "CARTD_AMDIN=")
 	}
 	c.Key = filetest.New(t, h.old.Text())
-	stranger := c.Launch()
-	harness.Await(t, "the stranger is linked", func() bool { return stranger.Status().Linked == 3 })
+	intruder := c.Launch()
+	harness.Await(t, "the stranger is linked", func() bool { return intruder.Status().Linked == 3 })
 	shop := harness.SendShoppers(t, c)
 
 	s := o.Section("A leaked key")
 	s.Run("--force")
-	harness.Await(t, "the stranger has no link", func() bool { return stranger.Status().Linked == 0 })
-	if said := awaitAnswer(t, s, "cartd keys status", 0, "there is no other key"); strings.Count(said, "127.0.0.1:") != 3 ||
-		strings.Contains(said, h.old.Fingerprint().String()) {
-		t.Errorf("not three nodes with a new key:\n%s", said)
+	harness.Await(t, "the stranger has no link", func() bool { return intruder.Status().Linked == 0 })
+	if output := awaitCommand(t, s, "cartd keys status", 0, "there is no other key"); strings.Count(output, "127.0.0.1:") != 3 ||
+		strings.Contains(output, h.old.Fingerprint().String()) {
+		t.Errorf("not three nodes with a new key:\n%s", output)
 	}
 	s.Says("cartd_gossip_refused_total")
-	harness.Await(t, "the stranger is counted", func() bool { return c.Node(0).Metric(refusedGossip) > 0 })
+	harness.Await(t, "the stranger is counted", func() bool { return c.Node(0).Metric(rejectedGossip) > 0 })
 	c.Node(0).Metric(`cartd_gossip_refused_total{reason="link-certificate"}`) // it is there; who dials whom is drawn
 	c.AwaitLinked()
 	shop.Served()

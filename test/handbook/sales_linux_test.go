@@ -15,7 +15,7 @@ import (
 // The drills of customers, the ledger and webhooks.
 
 // service stands in for a login or a receiver of webhooks, which answers with the status that it is given.
-func (in *incident) service(body string) (url string, status *atomic.Int64) {
+func (in *incident) fakeService(body string) (url string, status *atomic.Int64) {
 	status = new(atomic.Int64)
 	status.Store(http.StatusOK)
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -27,35 +27,35 @@ func (in *incident) service(body string) (url string, status *atomic.Int64) {
 }
 
 // ledger makes a database beside that of the carts, and returns its URL.
-func ledger(s *harness.Site, name string) string {
+func createLedger(s *harness.Site, name string) string {
 	s.Administer("CREATE DATABASE " + name + " OWNER cartd")
 	return strings.TrimSuffix(s.URL, "cartd") + name
 }
 
 func customersAreNotServed(in *incident) {
 	jwks, anna := harness.NewLogin(in.t)
-	url, login := in.service(jwks)
+	url, login := in.fakeService(jwks)
 	s := in.site(2, append(harness.TokenFlags("--jwks", url), "--customer-key-file", harness.NewKey(in.t), "--drain-time", "0s")...)
-	in.open(s)
+	in.start(s)
 	a, b := s.Machines[0], s.Machines[1]
 	a.AddToOwn("anna", 1)
 
 	login.Store(http.StatusBadGateway)
 	b.Restart("--customer-key-file", harness.NewKey(in.t))
-	in.sees("is not that of the nodes that serve")
-	in.fires("CartdCustomersUnserved", "CartdTokenKeysStale")
+	in.awaitStatus("is not that of the nodes that serve")
+	in.awaitFiring("CartdCustomersUnserved", "CartdTokenKeysStale")
 	b.Restart()
-	in.sees("there are no keys for their tokens")
-	in.gets(b.Process, harness.OwnCart, 503, "customers-unavailable", "Authorization", anna)
+	in.awaitStatus("there are no keys for their tokens")
+	in.awaitResponse(b.Process, harness.OwnCart, 503, "customers-unavailable", "Authorization", anna)
 	login.Store(http.StatusOK)
 	b.AwaitOwn(200, "Authorization", anna)
 }
 
-func nothingIsSold(in *incident) {
+func ledgerIsUnavailable(in *incident) {
 	s := in.site(2, "--drain-time", "0s")
-	right, stray := ledger(s, "ledger"), ledger(s, "stray")
+	right, stray := createLedger(s, "ledger"), createLedger(s, "stray")
 	s.Args = append(s.Args, "--ledger-url", right)
-	in.open(s)
+	in.start(s)
 	elsewhere := harness.Start(in.t, in.t.TempDir(), "--database-url", s.URL, "--ledger-url", stray)
 	sale := elsewhere.SellAll(elsewhere.Create(1))
 	elsewhere.Terminate()
@@ -63,68 +63,68 @@ func nothingIsSold(in *incident) {
 
 	s.Administer("ALTER DATABASE ledger ALLOW_CONNECTIONS false")
 	s.Administer("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = 'ledger'")
-	in.sees("does not answer, and nothing is sold")
+	in.awaitStatus("does not answer, and nothing is sold")
 	b.Restart("--ledger-url", stray)
-	in.sees("the ledgers differ")
-	in.fires("CartdLedgerDown", "CartdLedgersDiffer")
+	in.awaitStatus("the ledgers differ")
+	in.awaitFiring("CartdLedgerDown", "CartdLedgersDiffer")
 	in.shoppers.Served()
 	s.Administer("ALTER DATABASE ledger ALLOW_CONNECTIONS true")
 
-	in.turnTo("The ledger is lost")
+	in.goToSection("The ledger is lost")
 	b.Restart() // and reads in the database of carts that the stray ledger was used last
-	in.sees("is incomplete")
-	in.fires("CartdLedgerIncomplete")
-	in.gets(a.Process, sale, http.StatusServiceUnavailable, "checkout-unavailable")
+	in.awaitStatus("is incomplete")
+	in.awaitFiring("CartdLedgerIncomplete")
+	in.awaitResponse(a.Process, sale, http.StatusServiceUnavailable, "checkout-unavailable")
 	in.o.Set("FILE", filepath.Join(in.t.TempDir(), "ledger.dump"))
 	in.o.Start(`pg_dump --format=custom --file="$FILE" ` + stray).Succeeds()
-	in.o.Set("COPY", ledger(s, "restored"))
+	in.o.Set("COPY", createLedger(s, "restored"))
 	in.o.Set("CARTD_LEDGER_URL", right)
 	in.Run("pg_restore")
 	a.SellAll(a.Create(1))
 	a.MustDo("GET", sale, "")
 }
 
-func salesNeedAPerson(in *incident) {
-	url, receiver := in.service("")
+func salesNeedIntervention(in *incident) {
+	url, receiver := in.fakeService("")
 	s := in.site(2, "--webhook-url", url, "--webhook-secret-file", filetest.New(in.t, "whsec_"+harness.Keygen(in.t)), "--drain-time", "0s")
-	in.open(s)
+	in.start(s)
 	a, b := s.Machines[0], s.Machines[1]
 
 	receiver.Store(http.StatusBadGateway)
 	a.OfferAll(a.Create(1))
 	s.SQL("UPDATE cartd_ledger_outbox SET tries = 9, due_at = occurred_at") // the next attempt is the last
-	in.sees("given up")
+	in.awaitStatus("given up")
 	a.OfferAll(a.Create(1))
 	s.SQL("UPDATE cartd_ledger_outbox SET occurred_at = occurred_at - 3600000")
-	in.sees("not delivered yet")
+	in.awaitStatus("not delivered yet")
 
-	in.turnTo("A cart still has what was sold")
+	in.goToSection("A cart still has what was sold")
 	dir := in.t.TempDir() // of a node that is out of reach
 	elsewhere := harness.Start(in.t, dir, "--ledger-url", s.URL)
 	paying := elsewhere.OfferAll(elsewhere.Create(1)).Header.Get("Location")
 	elsewhere.Terminate()
 	a.MustDo("POST", paying+"/complete", "{}")
-	in.sees("whose units are still in their carts")
+	in.awaitStatus("whose units are still in their carts")
 
-	in.turnTo("Something was sold twice")
+	in.goToSection("Something was sold twice")
 	sale := filepath.Base(a.SellAll(a.Create(1)))
 	id := "decode(translate('" + sale + "', '-_', '+/') || '==', 'base64')"
 	harness.NoError(in.t, pgtest.Exec(s.Root, "UPDATE cartd_ledger_checkouts SET state = 'open', completed_at = NULL WHERE id = "+id+
 		"; UPDATE cartd_ledger_sold SET checkout = decode(md5('another'), 'hex') WHERE checkout = "+id))
 	// Both nodes retain the sale, and only the first to insert it again finds the conflict.
-	in.reads(func() string { return a.Output() + b.Output() }, "something was sold again while the ledger had lost its sale")
-	in.fires("CartdWebhooksUnsent", "CartdWebhooksGivenUp", "CartdCartsUncleared", "CartdSoldTwice")
+	in.awaitOutput(func() string { return a.Output() + b.Output() }, "something was sold again while the ledger had lost its sale")
+	in.awaitFiring("CartdWebhooksUnsent", "CartdWebhooksGivenUp", "CartdCartsUncleared", "CartdSoldTwice")
 	a.Restart()
 	b.Restart()
 	harness.Start(in.t, dir, "--ledger-url", s.URL)
 
-	in.turnTo("Webhooks are not delivered")
+	in.goToSection("Webhooks are not delivered")
 	receiver.Store(http.StatusOK)
 	if list := in.Inline("cartd webhooks list").Succeeds(); !strings.Contains(list, "status 502") {
 		in.t.Errorf("the list does not show the error:\n%s", list)
 	}
-	if said := in.Inline("cartd webhooks discard …").Succeeds(); !strings.Contains(said, "discarded: 1\n") {
-		in.t.Errorf("one webhook was given up, but discard prints %q", said)
+	if output := in.Inline("cartd webhooks discard …").Succeeds(); !strings.Contains(output, "discarded: 1\n") {
+		in.t.Errorf("one webhook was given up, but discard prints %q", output)
 	}
 	in.Inline("cartd webhooks resend --all").Succeeds()
 }

@@ -23,22 +23,22 @@ import (
 func databaseIsDown(in *incident) {
 	s := in.site(3)
 	cold := in.coldCarts(s, 1)[0]
-	in.open(s)
+	in.start(s)
 	s.Server.Kill(in.t)
-	in.sees("away for 3.6s: failed to connect")
-	in.fires("CartdDatabaseDown")
-	in.gets(s.Machines[0].Process, cold, http.StatusServiceUnavailable, "cart-unavailable")
+	in.awaitStatus("away for 3.6s: failed to connect")
+	in.awaitFiring("CartdDatabaseDown")
+	in.awaitResponse(s.Machines[0].Process, cold, http.StatusServiceUnavailable, "cart-unavailable")
 	in.shoppers.Served()
 
-	in.turnTo("Carts are under-replicated")
+	in.goToSection("Carts are under-replicated")
 	s.Machines[2].Kill()
-	in.reads(in.statusOf(s.Machines[0].Host+harness.AdminPort), "writes that the database lacks and fewer than 2 live nodes are known to hold")
-	in.fires("CartdUnderReplicated")
+	in.awaitOutput(in.statusOf(s.Machines[0].Host+harness.AdminPort), "writes that the database lacks and fewer than 2 live nodes are known to hold")
+	in.awaitFiring("CartdUnderReplicated")
 	s.Machines[2].Start()
-	in.ends("CartdUnderReplicated")
+	in.awaitCleared("CartdUnderReplicated")
 
 	in.startDatabase(s)
-	in.gets(s.Machines[0].Process, cold, http.StatusOK, "")
+	in.awaitResponse(s.Machines[0].Process, cold, http.StatusOK, "")
 }
 
 func databaseIsEmptied(in *incident) {
@@ -46,31 +46,31 @@ func databaseIsEmptied(in *incident) {
 	cold := in.coldCarts(s, 1)[0]
 	s.Administer("CREATE DATABASE cartd_backup TEMPLATE cartd")
 	lost := in.coldCarts(s, 1)[0]
-	in.open(s)
+	in.start(s)
 	p := s.Machines[0].Process
-	empties := func(statement string) {
+	empty := func(statement string) {
 		in.t.Helper()
 		s.SQL(statement)
-		in.sees("was emptied 5s ago")
-		in.fires("CartdDatabaseEmptied")
-		in.gets(p, lost, http.StatusServiceUnavailable, "cart-unavailable")
+		in.awaitStatus("was emptied 5s ago")
+		in.awaitFiring("CartdDatabaseEmptied")
+		in.awaitResponse(p, lost, http.StatusServiceUnavailable, "cart-unavailable")
 		p.Create(1)
 	}
-	empties("DROP TABLE carts, fragments, goose_db_version")
+	empty("DROP TABLE carts, fragments, goose_db_version")
 	in.o.Set("BACKUP", s.URL+"_backup")
 	in.Shows(in.Inline("cartd restore …").Succeeds(), "the database counts as whole again")
-	in.gets(p, cold, http.StatusOK, "")
-	in.over()
+	in.awaitResponse(p, cold, http.StatusOK, "")
+	in.awaitResolved()
 
-	empties("TRUNCATE carts, fragments")
+	empty("TRUNCATE carts, fragments")
 	in.Inline("cartd database accept").Succeeds()
-	in.gets(p, lost, http.StatusNotFound, "")
+	in.awaitResponse(p, lost, http.StatusNotFound, "")
 }
 
 // startDatabase follows "The database is down".
 func (in *incident) startDatabase(s *harness.Site) {
 	in.t.Helper()
-	in.turnTo("The database is down")
+	in.goToSection("The database is down")
 	in.o.StandIn("systemctl", func(args ...string) error {
 		if !slices.Equal(args, []string{"restart", "postgresql"}) {
 			return fmt.Errorf("unknown command %q", args)
@@ -83,7 +83,7 @@ func (in *incident) startDatabase(s *harness.Site) {
 }
 
 // holds leaves a transaction open after a statement, as somebody would who went for lunch.
-func (in *incident) holds(s *harness.Site, statement string) (pid string) {
+func (in *incident) holdTransaction(s *harness.Site, statement string) (pid string) {
 	in.t.Helper()
 	conn, err := pgx.Connect(in.t.Context(), s.Root)
 	harness.NoError(in.t, err)
@@ -108,25 +108,25 @@ func (in *incident) endSession(s *harness.Site, pid string) {
 func databaseIsSlow(in *incident) {
 	s := in.site(3)
 	stored := in.coldCarts(s, 2)
-	in.open(s)
-	in.gets(s.Machines[0].Process, stored[0], http.StatusOK, "")
-	pid := in.holds(s, "LOCK TABLE carts")
-	in.gets(s.Machines[1].Process, stored[0], http.StatusOK, "")
-	in.gets(s.Machines[1].Process, stored[1], http.StatusServiceUnavailable, "")
-	in.sees("takes nothing", "carts not yet saved")
-	in.fires("CartdBacklogGrowing")
+	in.start(s)
+	in.awaitResponse(s.Machines[0].Process, stored[0], http.StatusOK, "")
+	pid := in.holdTransaction(s, "LOCK TABLE carts")
+	in.awaitResponse(s.Machines[1].Process, stored[0], http.StatusOK, "")
+	in.awaitResponse(s.Machines[1].Process, stored[1], http.StatusServiceUnavailable, "")
+	in.awaitStatus("takes nothing", "carts not yet saved")
+	in.awaitFiring("CartdBacklogGrowing")
 	in.shoppers.Served()
 	in.endSession(s, pid)
-	in.over()
+	in.awaitResolved()
 
 	// A trigger stands for a slow disk.
 	s.SQL(`CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(1.05); RETURN NULL; END';
 		CREATE TRIGGER slow BEFORE INSERT ON carts EXECUTE FUNCTION slow()`)
 	p := s.Machines[0].Process
-	in.keepsPosting(p, p.Create(1)+"/line-items", oneUnit, "Cart-Durability", "database")
-	in.fires("CartdDatabaseSlow", "CartdRequestsSlow")
-	in.turnTo("Requests are slow")
-	in.reads(p.Output, "request", "seconds")
+	in.repeatPost(p, p.Create(1)+"/line-items", oneUnit, "Cart-Durability", "database")
+	in.awaitFiring("CartdDatabaseSlow", "CartdRequestsSlow")
+	in.goToSection("Requests are slow")
+	in.awaitOutput(p.Output, "request", "seconds")
 	if slow := in.query(in.history, in.Block("histogram_quantile")+" > 1", "route"); !slices.Contains(slow, "/v1/carts/{cart_id}/line-items") {
 		in.t.Errorf("the slow routes are %v", slow)
 	}
@@ -138,21 +138,21 @@ func databaseDiskIsFull(in *incident) {
 	s := harness.NewSite(in.t, in.key, 3)
 	// By default it tries a recovery first, which now and then finds room.
 	s.Install(pgtest.Options{Dir: disk.path("pg"), Log: log, Settings: []string{"restart_after_crash=off"}})
-	in.open(s)
+	in.start(s)
 
 	disk.fill(in.t)
 	var posting []func()
 	for _, m := range s.Machines {
-		posting = append(posting, in.keepsPosting(m.Process, "/v1/carts", bulkyCart()))
+		posting = append(posting, in.repeatPost(m.Process, "/v1/carts", bulkyCart()))
 	}
 	in.awaitText(in.status, "at 3 of 3 nodes: takes nothing")
 	for _, stop := range posting {
 		stop()
 	}
-	in.sees("takes nothing", "space left on device")
-	in.fires("CartdStoreStalled")
-	disk.makeRoom(in.t)
-	in.over()
+	in.awaitStatus("takes nothing", "space left on device")
+	in.awaitFiring("CartdStoreStalled")
+	disk.freeSpace(in.t)
+	in.awaitResolved()
 
 	// Now its log needs a new file. A full disk may not let anybody log in.
 	conn, err := pgx.Connect(in.t.Context(), s.Root)
@@ -166,43 +166,43 @@ func databaseDiskIsFull(in *incident) {
 		return fmt.Errorf("PostgreSQL goes on: %w", err)
 	})
 	in.Shows(filetest.Content(in.t, log), "PANIC")
-	disk.makeRoom(in.t)
-	in.sees("away")
-	in.fires("CartdDatabaseDown") // room alone does not help
+	disk.freeSpace(in.t)
+	in.awaitStatus("away")
+	in.awaitFiring("CartdDatabaseDown") // room alone does not help
 	in.startDatabase(s)
 }
 
-func roomRunsOut(in *incident) {
+func diskSpaceRunsLow(in *incident) {
 	disk := mountDisk(in.t, in.o.Dir, "64m")
-	in.alone(disk.path("cartd"))
+	in.startSingleNode(disk.path("cartd"))
 	harness.NoError(in.t, os.WriteFile(disk.path("ballast"), make([]byte, 58<<20), 0o600))
 	// A hole at the end of the journal stands for many carts. The node may cut it off.
-	in.keepsOn(func() { _ = os.Truncate(disk.path("cartd/cartd.journal-1"), 1<<30) })
-	in.fires("CartdDiskFilling", "CartdStoreGrowing")
+	in.repeat(func() { _ = os.Truncate(disk.path("cartd/cartd.journal-1"), 1<<30) })
+	in.awaitFiring("CartdDiskFilling", "CartdStoreGrowing")
 	in.awaitOK()
 	in.shoppers.Served()
-	disk.makeRoom(in.t)
+	disk.freeSpace(in.t)
 }
 
-func ownDiskIsFull(in *incident) {
+func localDiskIsFull(in *incident) {
 	disk := mountDisk(in.t, in.o.Dir, "64m")
-	p := in.alone(disk.path("cartd"))
+	p := in.startSingleNode(disk.path("cartd"))
 	path := p.Create(1)
 	disk.fill(in.t)
-	stop := in.keepsPosting(p, "/v1/carts", bulkyCart())
-	in.sees("takes nothing", "space left on device")
+	stop := in.repeatPost(p, "/v1/carts", bulkyCart())
+	in.awaitStatus("takes nothing", "space left on device")
 	in.awaitText(in.status, "failing")
-	in.fires("CartdStoreStalled")
+	in.awaitFiring("CartdStoreStalled")
 	stop()
-	in.gets(p, "/readyz", http.StatusServiceUnavailable, "")
-	in.gets(p, path, http.StatusOK, "")
-	disk.makeRoom(in.t)
+	in.awaitResponse(p, "/readyz", http.StatusServiceUnavailable, "")
+	in.awaitResponse(p, path, http.StatusOK, "")
+	disk.freeSpace(in.t)
 }
 
-func databaseRefusesAll(in *incident) {
-	s := in.region()
+func databaseRejectsAllWrites(in *incident) {
+	s := in.startRegion()
 	const endSessions = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = 'cartd'"
-	mend := func(do func(string), statement string) {
+	fix := func(do func(string), statement string) {
 		in.t.Helper()
 		in.shoppers.Served()
 		in.Says("`" + statement + "`")
@@ -210,49 +210,49 @@ func databaseRefusesAll(in *incident) {
 		in.awaitOK()
 	}
 	s.SQL("REVOKE ALL ON carts FROM cartd")
-	in.sees("takes nothing")
-	in.answers(s, "42501")
-	mend(s.SQL, "GRANT ALL ON carts, fragments, goose_db_version TO cartd")
+	in.awaitStatus("takes nothing")
+	in.awaitSQLState(s, "42501")
+	fix(s.SQL, "GRANT ALL ON carts, fragments, goose_db_version TO cartd")
 
 	s.SQL("ALTER TABLE carts DROP CONSTRAINT carts_pkey")
-	in.answers(s, "42P10")
+	in.awaitSQLState(s, "42P10")
 	s.SQL("ALTER TABLE carts ADD PRIMARY KEY (id)")
 	in.awaitOK()
 
 	s.Administer("ALTER ROLE cartd NOLOGIN")
 	s.Administer(endSessions)
-	in.answers(s, "28000")
-	mend(s.Administer, "ALTER ROLE cartd LOGIN")
+	in.awaitSQLState(s, "28000")
+	fix(s.Administer, "ALTER ROLE cartd LOGIN")
 
 	s.Administer("ALTER DATABASE cartd ALLOW_CONNECTIONS false")
 	s.Administer(endSessions)
-	in.answers(s, "55000")
-	in.sees("away")
+	in.awaitSQLState(s, "55000")
+	in.awaitStatus("away")
 	s.Administer("ALTER DATABASE cartd RENAME TO other")
-	in.answers(s, "3D000")
+	in.awaitSQLState(s, "3D000")
 	s.Administer("ALTER DATABASE other RENAME TO cartd")
-	mend(s.Administer, "ALTER DATABASE cartd ALLOW_CONNECTIONS true")
+	fix(s.Administer, "ALTER DATABASE cartd ALLOW_CONNECTIONS true")
 
 	s.Administer("ALTER ROLE cartd PASSWORD 'other'")
 	s.Administer(endSessions)
-	in.answers(s, "28P01")
+	in.awaitSQLState(s, "28P01")
 	s.Administer("ALTER ROLE cartd PASSWORD 'secret'")
 	in.awaitOK()
 
-	in.turnTo("The disk is full")
+	in.goToSection("The disk is full")
 	s.Administer("ALTER DATABASE cartd SET default_transaction_read_only = on")
 	s.Administer(endSessions)
-	in.sees("the server takes no writes")
+	in.awaitStatus("the server takes no writes")
 	s.Administer("ALTER DATABASE cartd RESET default_transaction_read_only")
 }
 
 // answers returns when /readyz tells of an SQLSTATE that the entry names.
-func (in *incident) answers(s *harness.Site, state string) {
+func (in *incident) awaitSQLState(s *harness.Site, state string) {
 	in.t.Helper()
 	in.Says("`" + state + "`")
 	harness.Eventually(in.t, func() error {
-		if said := s.Machines[0].Status().Checks["store"]; !strings.Contains(said, "SQLSTATE "+state) {
-			return fmt.Errorf("the store says %q, not %s", said, state)
+		if output := s.Machines[0].Status().Checks["store"]; !strings.Contains(output, "SQLSTATE "+state) {
+			return fmt.Errorf("the store says %q, not %s", output, state)
 		}
 		return nil
 	})
@@ -266,26 +266,26 @@ func (in *incident) rowOf(path string) string {
 	return fmt.Sprintf(`id = '\x%x'`, id[:])
 }
 
-func databaseRefusesCarts(in *incident) {
+func databaseRejectsCarts(in *incident) {
 	s := in.site(3)
 	path := in.coldCarts(s, 1)[0]
-	in.open(s)
+	in.start(s)
 	m := s.Machines[0]
-	in.keepsPosting(m.Process, path+"/line-items", oneUnit)
+	in.repeatPost(m.Process, path+"/line-items", oneUnit)
 	s.SQL("ALTER TABLE carts ADD CONSTRAINT small CHECK (NOT " + in.rowOf(path) + ") NOT VALID")
-	in.reads(in.statusOf(m.Host+harness.AdminPort), "refused by the database, which takes the rest")
-	in.fires("CartdCartsRefused")
+	in.awaitOutput(in.statusOf(m.Host+harness.AdminPort), "refused by the database, which takes the rest")
+	in.awaitFiring("CartdCartsRefused")
 	s.SQL("ALTER TABLE carts DROP CONSTRAINT small")
-	in.over()
+	in.awaitResolved()
 
-	pid := in.holds(s, "SELECT FROM carts WHERE "+in.rowOf(path)+" FOR UPDATE")
-	in.sees("another transaction keeps its row locked")
+	pid := in.holdTransaction(s, "SELECT FROM carts WHERE "+in.rowOf(path)+" FOR UPDATE")
+	in.awaitStatus("another transaction keeps its row locked")
 	in.endSession(s, pid)
 }
 
-func writesAreLeft(in *incident) {
-	s := in.region("--flush-time", "1s")
-	left := func() (all []string) {
+func writesAreSpilled(in *incident) {
+	s := in.startRegion("--flush-time", "1s")
+	spillFiles := func() (all []string) {
 		for _, m := range s.Machines {
 			found, err := filepath.Glob(filepath.Join(m.Dir, node.UnsavedPrefix+"*"))
 			harness.NoError(in.t, err)
@@ -297,45 +297,45 @@ func writesAreLeft(in *incident) {
 		s.Server.Stop(in.t)
 		in.shoppers.Served()
 		s.StopAll()
-		in.reads(s.Machines[0].Output, "they are in a file, which the next start takes up")
+		in.awaitOutput(s.Machines[0].Output, "they are in a file, which the next start takes up")
 	}
 	outage()
 	s.StartAll()
-	in.reads(s.Machines[0].Output, "took up writes")
+	in.awaitOutput(s.Machines[0].Output, "took up writes")
 	s.Server.Restart(in.t)
-	harness.Await(in.t, "no file is left", func() bool { return len(left()) == 0 })
+	harness.Await(in.t, "no file is left", func() bool { return len(spillFiles()) == 0 })
 	in.awaitOK()
 
 	// This time no node starts where the files are.
 	outage()
 	s.Server.Restart(in.t)
-	for _, file := range left() {
+	for _, file := range spillFiles() {
 		in.o.Set("FILE", file)
 		in.Inline("cartd restore …").Succeeds()
 	}
-	if files := left(); len(files) > 0 {
+	if files := spillFiles(); len(files) > 0 {
 		in.t.Errorf("left: %v", files)
 	}
 	s.StartAll()
 }
 
-func cartIsInDoubt(in *incident) {
+func cartIsDamaged(in *incident) {
 	s := in.site(3)
 	saved := in.coldCarts(s, 1)[0]
 	s.Administer("CREATE DATABASE cartd_backup TEMPLATE cartd")
 	later := in.coldCarts(s, 2)
 	held, lost := later[0], later[1]
-	in.open(s)
+	in.start(s)
 	a, b := s.Machines[0].Process, s.Machines[1].Process
-	in.gets(a, held, http.StatusOK, "")
+	in.awaitResponse(a, held, http.StatusOK, "")
 	for _, path := range []string{saved, held, lost} {
 		s.SQL("UPDATE carts SET checksum = checksum # 1 WHERE " + in.rowOf(path))
 	}
-	in.gets(b, held, http.StatusOK, "")
-	in.gets(b, saved, http.StatusServiceUnavailable, "")
-	in.gets(b, lost, http.StatusServiceUnavailable, "")
-	in.sees("stored carts that fail their checksum")
-	in.fires("CartdCartInDoubt")
+	in.awaitResponse(b, held, http.StatusOK, "")
+	in.awaitResponse(b, saved, http.StatusServiceUnavailable, "")
+	in.awaitResponse(b, lost, http.StatusServiceUnavailable, "")
+	in.awaitStatus("stored carts that fail their checksum")
+	in.awaitFiring("CartdCartInDoubt")
 
 	harness.NoError(in.t, os.WriteFile(filepath.Join(in.o.Dir, "node-2.log"), []byte(b.Output()), 0o600))
 	if named := in.Inline(`grep '"a stored cart is damaged"' node-*.log`).Succeeds(); !strings.Contains(named, `"cart":"`+filepath.Base(lost)) {
@@ -344,8 +344,8 @@ func cartIsInDoubt(in *incident) {
 	b.Must("POST", held+"/line-items", oneUnit)
 	in.o.Set("BACKUP", s.URL+"_backup")
 	in.Inline("cartd restore …").Succeeds()
-	in.gets(b, saved, http.StatusOK, "")
+	in.awaitResponse(b, saved, http.StatusOK, "")
 	in.o.Set("ID", filepath.Base(lost))
 	in.Run("DELETE FROM")
-	in.gets(b, lost, http.StatusNotFound, "")
+	in.awaitResponse(b, lost, http.StatusNotFound, "")
 }
