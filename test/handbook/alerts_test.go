@@ -38,7 +38,7 @@ func readAlerts(t *testing.T) (alerts []alert) {
 		alerts = append(alerts, g.Rules...)
 	}
 	if len(alerts) == 0 {
-		t.Fatal("no alerts")
+		t.Fatal("alerts.yml defines no alerts")
 	}
 	return alerts
 }
@@ -68,15 +68,15 @@ func TestAlerts(t *testing.T) {
 	for _, a := range readAlerts(t) {
 		names := metricName.FindAllString(a.Expr, -1)
 		if len(names) == 0 {
-			t.Errorf("%s is on no metric", a.Alert)
+			t.Errorf("%s uses no metric", a.Alert)
 		}
 		for _, name := range names {
 			if !exposed[name] {
-				t.Errorf("%s: /metrics has no %s", a.Alert, name)
+				t.Errorf("%s: /metrics does not expose %s", a.Alert, name)
 			}
 		}
 		if s := a.Labels.Severity; s != "critical" && s != "warning" {
-			t.Errorf("%s: severity %q", a.Alert, s)
+			t.Errorf("%s: got severity %q, want critical or warning", a.Alert, s)
 		}
 		if a.Annotations.Summary == "" || a.Annotations.Description == "" {
 			t.Errorf("%s has no summary or no description", a.Alert)

@@ -67,7 +67,7 @@ func verifyBackup(t *testing.T, o *handbook.Operator, backup, path string) {
 	o.Set("PORT", strings.TrimPrefix(harness.FreeAddress(t), "127.0.0.1:"))
 	o.Set("CARTD_CLUSTER_KEY_FILE", "of-the-shop") // there is none: a node that went by it would not start
 	if output := o.Section("Testing a backup").Run("curl"); !strings.Contains(output, " 0 damaged") || !strings.Contains(output, `"sku":"TEE-RED"`) {
-		t.Errorf("the rehearsal does not show the cart:\n%s", output)
+		t.Errorf("testing the backup does not show the cart:\n%s", output)
 	}
 }
 
@@ -118,7 +118,7 @@ func restoreSQLiteBackup(t *testing.T, o *handbook.Operator) {
 	o.Start("systemctl start cartd").Succeeds()
 	c.Node(0).WantShown(want)
 	if sale := c.Node(0).MustDo("GET", paying, ""); !strings.Contains(string(sale.Body), `"state":"completed"`) {
-		t.Errorf("the sale has not moved back: %s", sale.Body)
+		t.Errorf("the sale was not migrated back to SQLite: %s", sale.Body)
 	}
 	shop.Served()
 	shop.StopAndAudit()

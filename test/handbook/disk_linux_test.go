@@ -19,7 +19,7 @@ func mountDisk(t *testing.T, in, size string) smallDisk {
 	dir := filepath.Join(in, "disk")
 	harness.NoError(t, os.Mkdir(dir, 0o755))
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size="+size); err != nil {
-		t.Skipf("a small file system cannot be mounted here: %v", err)
+		t.Skipf("cannot mount a tmpfs: %v", err)
 	}
 	t.Cleanup(func() { harness.NoError(t, syscall.Unmount(dir, syscall.MNT_DETACH)) })
 	return smallDisk(dir)

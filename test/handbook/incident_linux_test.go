@@ -139,7 +139,7 @@ func (in *incident) awaitText(source func() string, message string) {
 	in.t.Helper()
 	harness.Eventually(in.t, func() error {
 		if text := source(); !handbook.Has(text, message) {
-			return fmt.Errorf("no %q in\n%s", message, text)
+			return fmt.Errorf("%q not found in\n%s", message, text)
 		}
 		return nil
 	})
@@ -151,7 +151,7 @@ func (in *incident) awaitResponse(p *harness.Process, path string, status int, p
 	in.Says(problem)
 	harness.Eventually(in.t, func() error {
 		if a := p.Must("GET", path, "", headers...); a.Status != status || !strings.HasSuffix(a.Problem.Type, problem) {
-			return fmt.Errorf("%s is %d %s, not %d %s", path, a.Status, a.Body, status, problem)
+			return fmt.Errorf("GET %s: got %d %s, want %d %s", path, a.Status, a.Body, status, problem)
 		}
 		return nil
 	})

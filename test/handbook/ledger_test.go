@@ -25,10 +25,10 @@ func openCheckout(p *harness.Process) (path string) {
 // awaitCompletion completes a checkout until it gets the wanted status. Before that, only 503 is acceptable.
 func awaitCompletion(p *harness.Process, path string, want int) {
 	p.T.Helper()
-	harness.Await(p.T, fmt.Sprint("completing a checkout gets ", want), func() bool {
+	harness.Await(p.T, fmt.Sprint("completing a checkout returns ", want), func() bool {
 		a := p.Must("POST", path+"/complete", "{}")
 		if a.Status != want && a.Status != http.StatusServiceUnavailable {
-			p.T.Fatalf("completing a checkout gets %d, want %d: %s", a.Status, want, a.Body)
+			p.T.Fatalf("completing a checkout: got %d, want %d: %s", a.Status, want, a.Body)
 		}
 		return a.Status == want
 	})

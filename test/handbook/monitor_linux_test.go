@@ -85,7 +85,7 @@ func (m *monitor) awaitAlertCount(want int, counts func(alert string) bool) {
 		history := append(m.history, phase{first, m.scrape()})
 		firing := m.query(history, `count by (alertname) (ALERTS{alertstate="firing"})`, "alertname", rules...)
 		if len(firing) != want {
-			return fmt.Errorf("%d alerts should fire, and %v do", want, firing)
+			return fmt.Errorf("want %d firing alerts, got %v", want, firing)
 		}
 		m.t.Logf("firing: %v", firing)
 		m.history = history

@@ -170,7 +170,7 @@ func keyFileIsInvalid(in *incident) {
 	listed := in.Inline(`cartd keys list "$FILE"`).Exits(1)
 	for _, output := range []string{listed, m.Output(), m.Status().Files[status.ClusterKeysFile].LastError} {
 		if !strings.Contains(output, "line 2") {
-			in.t.Errorf("the wrong line is not named: %s", output)
+			in.t.Errorf("the output does not name the invalid line: %s", output)
 		}
 	}
 	in.shoppers.Served()
@@ -209,7 +209,7 @@ func (in *incident) rollingRestart(s *harness.Site) {
 		return nil
 	})
 	if in.Run("systemctl restart"); !slices.Equal(restarted, hosts) {
-		in.t.Errorf("restarted %v of %v", restarted, hosts)
+		in.t.Errorf("restarted %v, want %v", restarted, hosts)
 	}
 }
 
@@ -220,7 +220,7 @@ func regionDoesNotStart(in *incident) {
 	wantExit := func(p *harness.Process, code int, message string) {
 		in.t.Helper()
 		if got := p.ExitCode(); got != code {
-			in.t.Errorf("exit code %d, not %d: %s", got, code, p.Output())
+			in.t.Errorf("got exit code %d, want %d: %s", got, code, p.Output())
 		}
 		in.Shows(p.Output(), message)
 	}

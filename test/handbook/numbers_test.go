@@ -146,17 +146,17 @@ func TestRunbookNumbers(t *testing.T) {
 			n = 1
 		}
 		if got := code.constant(f.folder, f.expr); got != n*int64(unitOf[unit]) {
-			t.Errorf("%q: %s is %d in %s", f.phrase, f.expr, got, f.folder)
+			t.Errorf("the docs say %q, but %s is %d in %s", f.phrase, f.expr, got, f.folder)
 		}
 	}
 	for _, phrase := range checked {
 		if !strings.Contains(text, phrase) {
-			t.Errorf("no page says %q", phrase)
+			t.Errorf("no page contains %q", phrase)
 		}
 		text = strings.Replace(text, phrase, "…", 1)
 	}
 	for _, at := range quantity.FindAllStringIndex(text, -1) {
-		t.Errorf("no figure for %q", text[max(0, at[0]-40):at[1]])
+		t.Errorf("the number in %q is not checked; add it to figures or noFigures", text[max(0, at[0]-40):at[1]])
 	}
 }
 
@@ -184,11 +184,11 @@ func TestRunbookRareMessages(t *testing.T) {
 		literals := code.literals(folder)
 		for _, message := range messages {
 			if !strings.Contains(text, "`"+message+"`") {
-				t.Errorf("no page prints %q", message)
+				t.Errorf("no page quotes %q", message)
 			}
 			for part := range strings.SplitSeq(message, "…") {
 				if !strings.Contains(literals, strings.TrimSpace(part)) {
-					t.Errorf("%s does not say %q", folder, part)
+					t.Errorf("no string literal in %s contains %q", folder, part)
 				}
 			}
 		}
@@ -218,7 +218,7 @@ func newSources(t *testing.T) *sources {
 // Import gives the package time, which is all that the constants need.
 func (s *sources) Import(path string) (*types.Package, error) {
 	if path != "time" {
-		return nil, fmt.Errorf("%s is left out", path)
+		return nil, fmt.Errorf("package %s is deliberately not imported", path)
 	}
 	return s.standard.Import(path)
 }
@@ -248,7 +248,7 @@ func (s *sources) constant(folder, expr string) int64 {
 	}
 	result, err := types.Eval(s.set, s.packages[folder], token.NoPos, expr)
 	if err != nil || result.Value == nil {
-		s.t.Errorf("%s is no constant of %s: %v", expr, folder, err)
+		s.t.Errorf("%s is not a constant in %s: %v", expr, folder, err)
 		return 0
 	}
 	n, _ := constant.Int64Val(result.Value)

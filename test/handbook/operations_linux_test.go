@@ -88,7 +88,7 @@ func (d drill) follow(t *testing.T, o *handbook.Operator) {
 	in.shoppers.StopAndAudit()
 	for _, a := range d.alerts {
 		if !in.resolved[a] {
-			t.Errorf("%s was not seen to fire and end", a)
+			t.Errorf("alert %s did not both fire and resolve", a)
 		}
 	}
 }

@@ -126,7 +126,7 @@ func (r *recovery) finish() {
 	done.Inline("until cartd status…").Succeeds()
 	for path, shown := range r.want {
 		if shown != "404" && !r.has(5432, path) {
-			r.t.Errorf("it is said to be done, and the database lacks %s", path)
+			r.t.Errorf("the status reports that recovery is complete, but %s is missing from the database", path)
 		}
 	}
 	doc := r.region.Node(0).Status()
@@ -135,7 +135,7 @@ func (r *recovery) finish() {
 
 	r.shop.Stop()
 	for _, n := range r.region.Nodes { // the last writes of the shoppers, which SIGKILL would not wait for
-		harness.Await(r.t, "nothing is unsaved", func() bool { return n.Status().Carts.Unsaved == 0 })
+		harness.Await(r.t, "the node has no unsaved changes", func() bool { return n.Status().Carts.Unsaved == 0 })
 	}
 	r.region.KillAll()
 	for i, n := range harness.NewCluster(r.t, len(r.region.Nodes), r.url).Nodes {
@@ -163,10 +163,10 @@ func recoverFromArchive(t *testing.T, o *handbook.Operator) {
 	verifyBackup(t, o, "postgres:///cartd?port=5433", deleted)
 	second.Inline("pg_ctl stop …").Succeeds()
 	if !r.has(5432, deleted) {
-		t.Error("the deleted cart is not back")
+		t.Error("the deleted cart was not restored")
 	}
 	if archived := r.do(`ls "$ARCHIVE"`); strings.Contains(archived, ".history") {
-		t.Errorf("the second server has archived:\n%s", archived)
+		t.Errorf("the second server wrote to the archive:\n%s", archived)
 	}
 
 	later := r.coldCart() // at the end of the log, which is not archived
@@ -180,7 +180,7 @@ func recoverFromArchive(t *testing.T, o *handbook.Operator) {
 	lost.Inline("if pg_ctl status…").Succeeds()
 	o.Set("UNTIL", "2200-01-01 00:00:00+00")
 	if output, code := lost.Start("recovery.signal").Wait(); code == 0 {
-		t.Errorf("a recovery to a time that the log does not reach succeeded:\n%s", output)
+		t.Errorf("recovery to a time beyond the end of the WAL succeeded, want an error:\n%s", output)
 	}
 	o.Set("UNTIL", "")
 	for range 2 { // both give the archive the same last piece of the old timeline
@@ -188,7 +188,7 @@ func recoverFromArchive(t *testing.T, o *handbook.Operator) {
 		lost.Run("recovery.signal")
 	}
 	if !r.has(5433, later) {
-		t.Error("the recovery lacks what was written after the second server and the first try had branched off")
+		t.Error("the recovery is missing a cart written after the timelines of the second server and the first attempt branched off")
 	}
 	r.checkUnavailable(later)
 	lost.Inline("pg_ctl stop …").Succeeds()
@@ -204,7 +204,7 @@ func recoverFromArchive(t *testing.T, o *handbook.Operator) {
 	lost.Run("ls -t")
 	lost.Run("recovery.signal")
 	if !r.has(5433, last) {
-		t.Error("the second recovery lacks what was archived after the first")
+		t.Error("the second recovery is missing a cart archived after the first")
 	}
 	lost.Inline("pg_ctl stop …").Succeeds()
 	awaitCompletion(r.region.Node(0).Process, paying, http.StatusOK)
@@ -234,10 +234,10 @@ func recoverFromDump(t *testing.T, o *handbook.Operator) {
 	r.shop.Served()
 	r.checkUnavailable(cold)
 	restore := o.Section("From a dump").Start("RENAME")
-	harness.Await(t, "the cart is back", func() bool {
+	harness.Await(t, "the cart is restored", func() bool {
 		a := r.region.Node(0).Must("GET", cold, "")
 		if a.Status == http.StatusNotFound {
-			t.Fatal("a cart of the dump is 404")
+			t.Fatal("got 404 for a cart that is in the dump")
 		}
 		return a.Status == http.StatusOK
 	})

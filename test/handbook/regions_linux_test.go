@@ -100,7 +100,7 @@ func regionIsFilled(in *incident) {
 		statuses[m.Must("GET", path, "").Status]++
 	}
 	if statuses[http.StatusNotFound] > 0 || statuses[http.StatusServiceUnavailable] == 0 {
-		in.t.Errorf("carts of eu are answered %v", statuses)
+		in.t.Errorf("reads of eu's carts returned %v, want some 503 and no 404", statuses)
 	}
 	harness.Between((*harness.Route).Mend, us, eu)
 	for _, path := range paths {

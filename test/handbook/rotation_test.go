@@ -106,7 +106,7 @@ func rotateInTwoRegions(t *testing.T, o *handbook.Operator) {
 	startBlockedStep := func(step, message string) *handbook.Job {
 		steps.Says(message)
 		before, job := filetest.Content(t, h.files[0]), steps.Start(step)
-		harness.Await(t, "the step waits for us", func() bool { return handbook.Has(job.Output(), message+"us/") })
+		harness.Await(t, "the step waits for region us", func() bool { return handbook.Has(job.Output(), message+"us/") })
 		if job.Ended() || filetest.Content(t, h.files[0]) != before {
 			t.Fatalf("%s did not wait:\n%s", step, job.Output())
 		}
@@ -130,7 +130,7 @@ func rotateInTwoRegions(t *testing.T, o *handbook.Operator) {
 	for _, n := range slices.Concat(eu.Nodes, us.Nodes) {
 		doc := n.Status()
 		if keys := slices.Compact(append(rotation.LinkKeys(&doc), doc.Node.Keys...)); !slices.Equal(keys, []string{fresh}) {
-			t.Errorf("a node and its links have the keys %v, not %s alone", keys, fresh)
+			t.Errorf("a node and its links use keys %v, want only %s", keys, fresh)
 		}
 	}
 	shop.Served()
@@ -153,14 +153,14 @@ func rotateWithMistakes(t *testing.T, o *handbook.Operator) {
 	s.Says("`cartd_file_good` to 0", "exits with 2")
 	filetest.Replace(t, h.files[2], h.old.Text()[:30])
 	c.Signal(syscall.SIGHUP)
-	harness.Await(t, "the node tells of its file", func() bool {
+	harness.Await(t, "the node reports its invalid key file", func() bool {
 		n := c.Node(2)
 		return strings.Contains(n.Status().Files[status.ClusterKeysFile].LastError, "line 1") && strings.Contains(n.Output(), "line 1") &&
 			n.Metric(`cartd_file_good{flag="cluster-key-file"}`) == 0
 	})
 	c.AwaitLinked()
 	if code := harness.Launch(t, t.TempDir(), "--cluster-key-file", h.files[2]).ExitCode(); code != 2 {
-		t.Errorf("a node that starts with that file exits with %d", code)
+		t.Errorf("starting with an invalid key file: got exit code %d, want 2", code)
 	}
 	filetest.Replace(t, h.files[2], h.old.Text())
 
@@ -173,10 +173,10 @@ func rotateWithMistakes(t *testing.T, o *handbook.Operator) {
 	c.Set(2, c.Launch())
 	o.Set("CARTD_ADMIN", adminsOf(&harness.Cluster{Nodes: c.Nodes[2:]}))
 	awaitCommand(t, s, "cartd healthcheck", 1, "its cluster key is refused by …")
-	harness.Await(t, "the others count it", func() bool { return c.Node(0).Metric(rejectedGossip) > 0 })
+	harness.Await(t, "the other nodes count the rejected gossip", func() bool { return c.Node(0).Metric(rejectedGossip) > 0 })
 	shop.Served()
 	if code := c.Node(2).ReadyStatus(); code != http.StatusServiceUnavailable {
-		t.Errorf("/readyz of a node with a removed key is %d", code)
+		t.Errorf("/readyz of a node with a removed key: got %d, want 503", code)
 	}
 	keys := filetest.Content(t, h.files[0])
 	filetest.Replace(t, h.files[2], keys)
@@ -184,11 +184,11 @@ func rotateWithMistakes(t *testing.T, o *handbook.Operator) {
 
 	early := gossip.GenerateKey().Text() + "\n"
 	filetest.Replace(t, h.files[2], early+keys)
-	harness.Await(t, "the node is taken for dead", func() bool { return len(c.Node(0).Status().Members) == 1 })
+	harness.Await(t, "the node is considered dead", func() bool { return len(c.Node(0).Status().Members) == 1 })
 	for _, file := range h.files[:2] {
 		filetest.Replace(t, file, keys+early)
 	}
-	harness.Await(t, "it is found again", func() bool { return len(c.Node(0).Status().Members) == 2 })
+	harness.Await(t, "the node has rejoined", func() bool { return len(c.Node(0).Status().Members) == 2 })
 	c.AwaitLinked()
 	shop.Served()
 	shop.StopAndAudit()
@@ -204,18 +204,18 @@ func rotateLeakedKey(t *testing.T, o *handbook.Operator) {
 	}
 	c.Key = filetest.New(t, h.old.Text())
 	intruder := c.Launch()
-	harness.Await(t, "the stranger is linked", func() bool { return intruder.Status().Linked == 3 })
+	harness.Await(t, "the intruder is linked", func() bool { return intruder.Status().Linked == 3 })
 	shop := harness.SendShoppers(t, c)
 
 	s := o.Section("A leaked key")
 	s.Run("--force")
-	harness.Await(t, "the stranger has no link", func() bool { return intruder.Status().Linked == 0 })
+	harness.Await(t, "the intruder has no link", func() bool { return intruder.Status().Linked == 0 })
 	if output := awaitCommand(t, s, "cartd keys status", 0, "there is no other key"); strings.Count(output, "127.0.0.1:") != 3 ||
 		strings.Contains(output, h.old.Fingerprint().String()) {
-		t.Errorf("not three nodes with a new key:\n%s", output)
+		t.Errorf("want three nodes that have only the new key, got:\n%s", output)
 	}
 	s.Says("cartd_gossip_refused_total")
-	harness.Await(t, "the stranger is counted", func() bool { return c.Node(0).Metric(rejectedGossip) > 0 })
+	harness.Await(t, "the intruder's gossip is counted as rejected", func() bool { return c.Node(0).Metric(rejectedGossip) > 0 })
 	c.Node(0).Metric(`cartd_gossip_refused_total{reason="link-certificate"}`) // it is there; who dials whom is drawn
 	c.AwaitLinked()
 	shop.Served()

@@ -124,7 +124,7 @@ func salesNeedIntervention(in *incident) {
 		in.t.Errorf("the list does not show the error:\n%s", list)
 	}
 	if output := in.Inline("cartd webhooks discard …").Succeeds(); !strings.Contains(output, "discarded: 1\n") {
-		in.t.Errorf("one webhook was given up, but discard prints %q", output)
+		in.t.Errorf("discard printed %q, want one discarded webhook", output)
 	}
 	in.Inline("cartd webhooks resend --all").Succeeds()
 }

@@ -128,7 +128,7 @@ func databaseIsSlow(in *incident) {
 	in.goToSection("Requests are slow")
 	in.awaitOutput(p.Output, "request", "seconds")
 	if slow := in.query(in.history, in.Block("histogram_quantile")+" > 1", "route"); !slices.Contains(slow, "/v1/carts/{cart_id}/line-items") {
-		in.t.Errorf("the slow routes are %v", slow)
+		in.t.Errorf("got slow routes %v, want the add route among them", slow)
 	}
 	s.SQL("CREATE OR REPLACE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END'")
 }
@@ -163,7 +163,7 @@ func databaseDiskIsFull(in *incident) {
 			return nil
 		}
 		_, err := conn.Exec(in.t.Context(), "SELECT pg_switch_wal(), txid_current()")
-		return fmt.Errorf("PostgreSQL goes on: %w", err)
+		return fmt.Errorf("PostgreSQL is still running: %w", err)
 	})
 	in.Shows(filetest.Content(in.t, log), "PANIC")
 	disk.freeSpace(in.t)
@@ -252,7 +252,7 @@ func (in *incident) awaitSQLState(s *harness.Site, state string) {
 	in.Says("`" + state + "`")
 	harness.Eventually(in.t, func() error {
 		if output := s.Machines[0].Status().Checks["store"]; !strings.Contains(output, "SQLSTATE "+state) {
-			return fmt.Errorf("the store says %q, not %s", output, state)
+			return fmt.Errorf("the store check reports %q, want SQLSTATE %s", output, state)
 		}
 		return nil
 	})
@@ -303,7 +303,7 @@ func writesAreSpilled(in *incident) {
 	s.StartAll()
 	in.awaitOutput(s.Machines[0].Output, "took up writes")
 	s.Server.Restart(in.t)
-	harness.Await(in.t, "no file is left", func() bool { return len(spillFiles()) == 0 })
+	harness.Await(in.t, "all spill files are gone", func() bool { return len(spillFiles()) == 0 })
 	in.awaitOK()
 
 	// This time no node starts where the files are.
@@ -314,7 +314,7 @@ func writesAreSpilled(in *incident) {
 		in.Inline("cartd restore …").Succeeds()
 	}
 	if files := spillFiles(); len(files) > 0 {
-		in.t.Errorf("left: %v", files)
+		in.t.Errorf("spill files remain after the restore: %v", files)
 	}
 	s.StartAll()
 }
@@ -339,7 +339,7 @@ func cartIsDamaged(in *incident) {
 
 	harness.NoError(in.t, os.WriteFile(filepath.Join(in.o.Dir, "node-2.log"), []byte(b.Output()), 0o600))
 	if named := in.Inline(`grep '"a stored cart is damaged"' node-*.log`).Succeeds(); !strings.Contains(named, `"cart":"`+filepath.Base(lost)) {
-		in.t.Errorf("%s is not named:\n%s", lost, named)
+		in.t.Errorf("the log does not name the damaged cart %s:\n%s", lost, named)
 	}
 	b.Must("POST", held+"/line-items", oneUnit)
 	in.o.Set("BACKUP", s.URL+"_backup")
