@@ -32,8 +32,8 @@ func TestHandbookBackup(t *testing.T) {
 	page.Says(t, "Restoring a data directory", "more than "+handbook.Duration(cart.TimeToPurge)+" ago")
 }
 
-// loneService starts a node on DATA_DIR that systemctl stops and starts. It has a user of its own where the test is root, who
-// owns the directory above, as in /var/lib.
+// startSingleNodeService starts a node on DATA_DIR and installs a fake systemctl that stops and starts it. If the test
+// runs as root, the node runs as a separate user and root owns the parent directory, as with /var/lib.
 func startSingleNodeService(t *testing.T, o *handbook.Operator) *harness.Cluster {
 	dir := filepath.Join(o.Dir, "cartd")
 	if err := os.Mkdir(dir, 0o700); err != nil {
@@ -60,18 +60,19 @@ func startSingleNodeService(t *testing.T, o *handbook.Operator) *harness.Cluster
 	return c
 }
 
-// rehearse looks a cart up in a backup, in a shell that has the settings of a region.
+// verifyBackup follows "Testing a backup" to look up a cart in the backup. The shell has the settings of a region.
 func verifyBackup(t *testing.T, o *handbook.Operator, backup, path string) {
 	o.Set("FILE", backup)
 	o.Set("ID", filepath.Base(path))
 	o.Set("PORT", strings.TrimPrefix(harness.FreeAddress(t), "127.0.0.1:"))
-	o.Set("CARTD_CLUSTER_KEY_FILE", "of-the-shop") // there is none: a node that went by it would not start
+	o.Set("CARTD_CLUSTER_KEY_FILE", "of-the-shop") // the file does not exist, so a node that used this setting would not start
 	if output := o.Section("Testing a backup").Run("curl"); !strings.Contains(output, " 0 damaged") || !strings.Contains(output, `"sku":"TEE-RED"`) {
 		t.Errorf("testing the backup does not show the cart:\n%s", output)
 	}
 }
 
-// A node is backed up and restored, then its store is ruined, and at last it moves to PostgreSQL and back.
+// restoreSQLiteBackup backs up and restores a node, then recovers from a corrupted store, and finally migrates to
+// PostgreSQL and back.
 func restoreSQLiteBackup(t *testing.T, o *handbook.Operator) {
 	c := startSingleNodeService(t, o)
 	shop := harness.SendShoppers(t, c)
@@ -95,7 +96,7 @@ func restoreSQLiteBackup(t *testing.T, o *handbook.Operator) {
 	verifyBackup(t, o, "first.db", removed)
 	shop.Served()
 
-	c.Node(0).Terminate() // so that the backup has all that the auditor knows of
+	c.Node(0).Terminate() // the backup must contain every write in the checker's history
 	o.Set("FILE", "second.db")
 	backup.Inline("cartd backup …").Succeeds()
 	o.Start(`head -c 8192 /dev/urandom > "$DATA_DIR/cartd.db"; ! systemctl start cartd`).Succeeds()

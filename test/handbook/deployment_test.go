@@ -11,7 +11,8 @@ func TestHandbookDeployment(t *testing.T) {
 	followPage(t, "deployment.md", handbook.Scenario{Name: "settings", Run: checkSettings})
 }
 
-// checkSettings gives the settings of the page to cartd check, which connects to none of their addresses.
+// checkSettings runs cartd check with the page's example settings. The command does not connect to the addresses in
+// them.
 func checkSettings(_ *testing.T, o *handbook.Operator) {
 	o.Start("umask 077; cartd keygen > cluster.keys; cartd keygen > customer.key").Succeeds()
 	for _, section := range []string{"A region", "Several regions"} {

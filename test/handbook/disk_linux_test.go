@@ -10,10 +10,10 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// smallDisk is the folder of a file system that can be filled.
+// smallDisk is the mount point of a file system that is small enough to fill.
 type smallDisk string
 
-// mountDisk needs root, and skips the test without.
+// mountDisk mounts a tmpfs of the given size below the directory in. That needs root; the test is skipped if it fails.
 func mountDisk(t *testing.T, in, size string) smallDisk {
 	t.Helper()
 	dir := filepath.Join(in, "disk")
@@ -25,7 +25,7 @@ func mountDisk(t *testing.T, in, size string) smallDisk {
 	return smallDisk(dir)
 }
 
-// fill takes what room there is.
+// fill uses up all free space.
 func (d smallDisk) fill(t *testing.T) {
 	t.Helper()
 	f, err := os.OpenFile(d.path("ballast"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)

@@ -11,13 +11,14 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// readPage reads a page of docs.
+// readPage reads the named page in the docs directory.
 func readPage(t *testing.T, name string) *handbook.Page {
 	t.Helper()
 	return handbook.Read(t, testutil.Path("docs", name))
 }
 
-// followPage checks that the scenarios leave out no commands of a page and, in the release tier, runs them side by side.
+// followPage checks that the scenarios cover every command on a page. In the release tier, it also runs them in
+// parallel.
 func followPage(t *testing.T, name string, scenarios ...handbook.Scenario) {
 	t.Helper()
 	t.Parallel()
@@ -28,7 +29,7 @@ func followPage(t *testing.T, name string, scenarios ...handbook.Scenario) {
 			testutil.SkipUnlessRelease(t)
 			t.Parallel()
 			harness.Build(t)
-			if err := os.Chmod(harness.Dir(), 0o755); err != nil { // other users run cartd, too
+			if err := os.Chmod(harness.Dir(), 0o755); err != nil { // some scenarios run cartd as another user
 				t.Fatal(err)
 			}
 			page.Follow(t, s, harness.Dir(), pgtest.Programs(t))
@@ -36,7 +37,7 @@ func followPage(t *testing.T, name string, scenarios ...handbook.Scenario) {
 	}
 }
 
-// adminsOf returns the value of CARTD_ADMIN that names the present nodes of some regions.
+// adminsOf returns a CARTD_ADMIN value that lists the current nodes of the regions.
 func adminsOf(regions ...*harness.Cluster) string {
 	var all []string
 	for _, c := range regions {

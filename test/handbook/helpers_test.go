@@ -10,7 +10,7 @@ import (
 	"cartd/internal/ops/status"
 )
 
-// nodesSay starts an operators' listener that shows a status.
+// serveStatus starts a fake admin listener that responds with doc, and returns its address.
 func serveStatus(t *testing.T, doc *status.Document) (address string) {
 	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

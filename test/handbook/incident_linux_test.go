@@ -15,21 +15,22 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// incident is what a scenario of the runbook has: an operator with an entry open, Prometheus, and shoppers.
+// incident is the state of a runbook drill: a simulated operator, the current runbook entry, the alert monitor, and the
+// shoppers.
 type incident struct {
 	handbook.Section
 	*monitor
 	t        *testing.T
 	o        *handbook.Operator
-	key      string // of the cluster
-	admins   string // as CARTD_ADMIN
+	key      string // the cluster key
+	admins   string // the value of CARTD_ADMIN
 	shoppers harness.Shoppers
 }
 
-// turnTo opens another entry.
+// goToSection makes the entry with the given heading the current one.
 func (in *incident) goToSection(heading string) { in.Section = in.o.Section(heading) }
 
-// site makes the machines of a region, and starts its database.
+// site sets up the machines of a region and starts its database, but not its nodes.
 func (in *incident) site(size int, args ...string) *harness.Site {
 	in.t.Helper()
 	s := harness.NewSite(in.t, in.key, size, args...)
@@ -37,7 +38,7 @@ func (in *incident) site(size int, args ...string) *harness.Site {
 	return s
 }
 
-// region opens a shop of three nodes.
+// startRegion starts a region of three nodes, with shoppers.
 func (in *incident) startRegion(args ...string) *harness.Site {
 	in.t.Helper()
 	s := in.site(3, args...)
@@ -45,7 +46,8 @@ func (in *incident) startRegion(args ...string) *harness.Site {
 	return s
 }
 
-// open starts the nodes, sends shoppers, and returns when all is well. The database at hand is that of the first site.
+// start starts the sites' nodes and the shoppers, and waits until the cluster is healthy. The operator's
+// CARTD_DATABASE_URL is that of the first site.
 func (in *incident) start(sites ...*harness.Site) {
 	in.t.Helper()
 	var all []*harness.Cluster
@@ -57,7 +59,7 @@ func (in *incident) start(sites ...*harness.Site) {
 	in.startMonitoring(all...)
 }
 
-// alone opens a shop of one node, with files.
+// startSingleNode starts one node with a local store in dir, and the shoppers.
 func (in *incident) startSingleNode(dir string) *harness.Process {
 	in.t.Helper()
 	p := harness.Start(in.t, dir)
@@ -73,12 +75,12 @@ func (in *incident) startMonitoring(regions ...*harness.Cluster) {
 	in.awaitNoAlerts()
 }
 
-// slowShoppers make a fifth of the load of sendShoppers: a dozen drills run at once.
+// slowShoppers starts shoppers with a fifth of the load of harness.SendShoppers, because a dozen drills run at once.
 func (in *incident) slowShoppers(regions []*harness.Cluster) harness.Shoppers {
 	in.t.Helper()
 	o := checker.Options{Carts: 6, Clients: 2, Rest: 200 * time.Millisecond, Seed: *harness.ClusterSeed, FollowReady: true, Patience: 5 * time.Minute}
 	for r, c := range regions {
-		for _, n := range c.Nodes { // which come back at their addresses
+		for _, n := range c.Nodes { // restarted nodes keep their addresses
 			o.Nodes = append(o.Nodes, checker.Node{Name: n.API, Region: fmt.Sprint(r), API: func() string { return n.API }})
 		}
 	}
@@ -88,7 +90,7 @@ func (in *incident) slowShoppers(regions []*harness.Cluster) harness.Shoppers {
 	return harness.Shoppers{Run: run, T: in.t}
 }
 
-// watch names the nodes of some regions to cartd status and to Prometheus.
+// watch points cartd status and the alert monitor at the nodes of the regions.
 func (in *incident) watch(regions ...*harness.Cluster) {
 	in.admins, in.targets = adminsOf(regions...), nil
 	in.o.Set("CARTD_ADMIN", in.admins)
@@ -97,7 +99,7 @@ func (in *incident) watch(regions ...*harness.Cluster) {
 	}
 }
 
-// over returns when the status is ok, shoppers are served, and no alert fires.
+// awaitResolved waits until the status is ok, shoppers are served, and no alert fires.
 func (in *incident) awaitResolved() {
 	in.t.Helper()
 	in.awaitOK()
@@ -110,7 +112,7 @@ func (in *incident) awaitOK() {
 	in.awaitText(in.status, "ok: every acknowledged write is held by")
 }
 
-// status returns what cartd status prints.
+// status returns the output of cartd status.
 func (in *incident) status() string { return in.statusOf(in.admins)() }
 
 func (in *incident) statusOf(admins string) func() string {
@@ -120,13 +122,13 @@ func (in *incident) statusOf(admins string) func() string {
 	}
 }
 
-// sees returns when cartd status has printed each of some messages of the entry.
+// awaitStatus checks that the current entry quotes each message, and waits until cartd status has printed each.
 func (in *incident) awaitStatus(messages ...string) {
 	in.t.Helper()
 	in.awaitOutput(in.status, messages...)
 }
 
-// reads is sees for any source, such as a log.
+// awaitOutput is like awaitStatus, but reads any source, such as a log.
 func (in *incident) awaitOutput(source func() string, messages ...string) {
 	in.t.Helper()
 	in.Says(messages...)
@@ -145,7 +147,8 @@ func (in *incident) awaitText(source func() string, message string) {
 	})
 }
 
-// gets returns when a node answers a read with a status, and with a problem that the entry names, if one is given.
+// awaitResponse waits until a GET of path returns status. If problem is not empty, the response must have that problem
+// type and the current entry must mention it.
 func (in *incident) awaitResponse(p *harness.Process, path string, status int, problem string, headers ...string) {
 	in.t.Helper()
 	in.Says(problem)
@@ -157,7 +160,7 @@ func (in *incident) awaitResponse(p *harness.Process, path string, status int, p
 	})
 }
 
-// keepsOn does something five times a second, until stop or the end of the test.
+// repeat calls work five times per second until stop is called or the test ends.
 func (in *incident) repeat(work func()) (stop func()) {
 	tick := time.Tick(200 * time.Millisecond)
 	end := harness.Repeat(func() bool {
@@ -170,12 +173,13 @@ func (in *incident) repeat(work func()) (stop func()) {
 	return stop
 }
 
-// keepsPosting sends a write to a node again and again, ready or not, and whatever the answer.
+// repeatPost repeatedly sends a write to a node, whether or not the node is ready, and ignores the responses.
 func (in *incident) repeatPost(p *harness.Process, path, body string, headers ...string) (stop func()) {
 	return in.repeat(func() { _, _ = p.Call(http.MethodPost, path, body, headers...) })
 }
 
-// coldCarts stores carts that no node has in memory, before the shop is opened, and returns their paths.
+// coldCarts stores n carts that no node has in memory, and returns their paths. Call it before starting the site's
+// nodes.
 func (in *incident) coldCarts(s *harness.Site, n int) (paths []string) {
 	in.t.Helper()
 	p := harness.StartOn(in.t, "--database-url", s.URL)
@@ -188,12 +192,13 @@ func (in *incident) coldCarts(s *harness.Site, n int) (paths []string) {
 
 const oneUnit = `{"sku":"TEE-RED"}`
 
-// bulkyCart returns the body that creates a cart of some 40 KB, which do not compress.
+// bulkyCart returns a request body that creates a cart of about 40 KB. The content is random, so that it compresses
+// poorly.
 func bulkyCart() string {
 	lines := make([]string, 20)
 	for i := range lines {
 		name := make([]byte, 1000)
-		_, _ = rand.Read(name) // it never fails
+		_, _ = rand.Read(name) // never fails
 		lines[i] = fmt.Sprintf(`{"sku":"BULK-%d","image_url":"https://shop.example/%x"}`, i, name)
 	}
 	return `{"currency":"EUR","line_items":[` + strings.Join(lines, ",") + `]}`

@@ -12,7 +12,7 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// openCheckout opens a checkout of a new cart as soon as the node can, and returns its path.
+// openCheckout creates a cart, retries until a checkout for it opens, and returns the checkout's path.
 func openCheckout(p *harness.Process) (path string) {
 	cart := p.Create(1)
 	harness.Await(p.T, "a checkout opens", func() bool {
@@ -22,7 +22,8 @@ func openCheckout(p *harness.Process) (path string) {
 	return path
 }
 
-// awaitCompletion completes a checkout until it gets the wanted status. Before that, only 503 is acceptable.
+// awaitCompletion retries completing a checkout until the response has the status want. Any other status except 503
+// fails the test.
 func awaitCompletion(p *harness.Process, path string, want int) {
 	p.T.Helper()
 	harness.Await(p.T, fmt.Sprint("completing a checkout returns ", want), func() bool {
@@ -58,7 +59,8 @@ func (r *recovery) oldCheckout() string {
 	return path
 }
 
-// The store is ruined after a backup, and the ledger beside it is intact.
+// recoverWithIntactLedger corrupts the store after a backup and restores it. The ledger file beside it is intact, and
+// its later checkouts must survive.
 func recoverWithIntactLedger(t *testing.T, o *handbook.Operator) {
 	c := startSingleNodeService(t, o)
 	bought := c.Node(0).Create(2)
@@ -74,7 +76,8 @@ func recoverWithIntactLedger(t *testing.T, o *handbook.Operator) {
 	awaitEmpty(c.Node(0).Process, bought)
 }
 
-// The ledger gets a database of its own. Later the carts go back to an older dump, and the ledger does not.
+// moveLedger moves the ledger to its own database. It then rolls the carts back to an older dump while the ledger stays
+// current.
 func moveLedger(t *testing.T, o *handbook.Operator) {
 	r := newDatabase(t, o)
 	r.do("createdb --owner=cartd ledger")
@@ -91,7 +94,7 @@ func moveLedger(t *testing.T, o *handbook.Operator) {
 	start := func() { p = harness.StartOn(t, "--database-url", r.url, "--ledger-url", ledger) }
 	start()
 	p.AwaitStatus(t, "is incomplete")
-	o.Start("cartd database accept").Succeeds() // the carts only
+	o.Start("cartd database accept").Succeeds() // applies only to the carts
 	awaitCompletion(p, early, http.StatusServiceUnavailable)
 	awaitCompletion(p, late, http.StatusServiceUnavailable)
 	moving.Run("--ledger-only")

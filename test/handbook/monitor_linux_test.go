@@ -19,25 +19,26 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// monitor has the real alerting rules judge real scrapes. So that nobody waits for "for: 15m", the scrapes at both ends
-// of a few seconds are played in a loop, as a phase: gauges have their two values by turns, and counters grow as they did.
+// monitor evaluates the real alerting rules on real scrapes. To avoid waiting out a rule's "for: 15m", it takes two
+// scrapes a few seconds apart and repeats them to fill a long phase. Gauges alternate between their two values, and
+// counters keep growing by their observed increase.
 type monitor struct {
 	t        *testing.T
-	targets  []string // base URLs of operators' listeners
+	targets  []string // base URLs of the admin listeners
 	alerts   []alert
 	history  []phase
-	resolved map[string]bool // of each alert that has fired
+	resolved map[string]bool // for each alert that has fired, whether it has resolved
 }
 
 const (
 	scrapeWindow = 2 * time.Second
 	phaseStep    = 30 * time.Second
-	phaseSteps   = 34 // longer than any rule waits
+	phaseSteps   = 34 // makes a phase longer than any rule's "for" duration
 	// evaluateEvery is an odd number of steps, so that the rules see both values of a gauge.
 	evaluateEvery = 3 * phaseStep
 )
 
-// scrape has the value of each series.
+// scrape maps each series to its value.
 type scrape map[string]float64
 
 type phase [2]scrape
@@ -48,7 +49,7 @@ func newMonitor(t *testing.T) *monitor {
 	return &monitor{t: t, alerts: readAlerts(t), resolved: make(map[string]bool)}
 }
 
-// fires returns when the alerts fire together.
+// awaitFiring waits until all the alerts fire at the same time.
 func (m *monitor) awaitFiring(alerts ...string) {
 	m.t.Helper()
 	m.awaitAlertCount(len(alerts), func(a string) bool { return slices.Contains(alerts, a) })
@@ -57,13 +58,14 @@ func (m *monitor) awaitFiring(alerts ...string) {
 	}
 }
 
-// ends returns when an alert does not fire any more, whatever others do.
+// awaitCleared waits until alert no longer fires, regardless of other alerts.
 func (m *monitor) awaitCleared(alert string) {
 	m.t.Helper()
 	m.awaitAlertCount(0, func(a string) bool { return a == alert })
 }
 
-// silent returns when no alert fires. Those on latency and room count only once they were provoked: a busy machine fires them, too.
+// awaitNoAlerts waits until no alert fires. It ignores the latency and disk space alerts unless the drill provoked
+// them, because a busy machine also triggers them.
 func (m *monitor) awaitNoAlerts() {
 	m.t.Helper()
 	m.awaitAlertCount(0, func(a string) bool {
@@ -75,13 +77,14 @@ func (m *monitor) awaitNoAlerts() {
 	}
 }
 
-// until adds the first phase to the history at whose end so many alerts fire of those that count.
+// awaitAlertCount scrapes phases until, at the end of one, exactly want of the alerts selected by counts fire. It
+// appends that phase to the history.
 func (m *monitor) awaitAlertCount(want int, counts func(alert string) bool) {
 	m.t.Helper()
 	rules := slices.DeleteFunc(slices.Clone(m.alerts), func(a alert) bool { return !counts(a.Alert) })
 	harness.Eventually(m.t, func() error {
 		first := m.scrape()
-		<-time.After(scrapeWindow) // what is measured
+		<-time.After(scrapeWindow) // the interval over which counters grow
 		history := append(m.history, phase{first, m.scrape()})
 		firing := m.query(history, `count by (alertname) (ALERTS{alertstate="firing"})`, "alertname", rules...)
 		if len(firing) != want {
@@ -125,7 +128,7 @@ func fetchPage(url string) (string, error) {
 
 var counterSeries = regexp.MustCompile(`^\w+_(total|count|bucket)\{`)
 
-// stretch returns the values of a series, as promtool reads them.
+// expandSeries returns the values of a series over the whole history, in promtool's notation.
 func expandSeries(history []phase, series string) string {
 	var values strings.Builder
 	total := 0.0
@@ -144,8 +147,9 @@ func expandSeries(history []phase, series string) string {
 	return strings.TrimSpace(values.String())
 }
 
-// query returns a label of each result of an expression at the end of a history. promtool is told to expect none, and
-// lists what it got. It is given only the rules and series that matter, since it takes much of a drill's processor time.
+// query evaluates expr at the end of history and returns the given label of each result. It runs a promtool test that
+// expects no results, and parses the actual ones from the failure. promtool gets only the relevant rules and series,
+// because it accounts for much of a drill's CPU time.
 func (m *monitor) query(history []phase, expr, label string, alerts ...alert) (values []string) {
 	m.t.Helper()
 	type object = map[string]any
@@ -157,7 +161,7 @@ func (m *monitor) query(history []phase, expr, label string, alerts ...alert) (v
 	for _, p := range history {
 		for series, last := range p[1] {
 			name, _, _ := strings.Cut(series, "{")
-			if slices.Contains(metrics, name) && (last != p[0][series] || !counterSeries.MatchString(series)) { // no counter at rest
+			if slices.Contains(metrics, name) && (last != p[0][series] || !counterSeries.MatchString(series)) { // skip unchanged counters
 				all[series] = true
 			}
 		}

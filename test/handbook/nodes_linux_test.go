@@ -24,7 +24,7 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// The drills of what befalls the nodes of one region.
+// Drills for node failures within one region.
 
 func metricsAreMissing(in *incident) {
 	s := in.startRegion()
@@ -45,7 +45,7 @@ func nodeIsLost(in *incident) {
 	b := s.Dialled()
 	others := slices.DeleteFunc(slices.Clone(s.Machines), func(m *harness.Machine) bool { return m == b })
 	a, c := others[0], others[1]
-	b.Links.Cut() // first: once it is dead, the finding on its links lasts for seconds only
+	b.Links.Cut() // cut first: once the node is dead, the status reports its links for only a few seconds
 	in.awaitText(in.status, "that with 10.0.0.8:7946 is down")
 	b.Kill()
 	b.Links.Mend()
@@ -90,7 +90,8 @@ func writesAreRejected(in *incident) {
 	s.Server.Restart(in.t)
 }
 
-// slotsLackOwners cuts the links of a node that stays a member. One that died would be replaced before any alert fires.
+// slotsUnderReplicated cuts the links of a node that remains a member. A dead node would be replaced before any alert
+// fired.
 func slotsUnderReplicated(in *incident) {
 	links := in.startRegion("--replicas", "2").Dialled().Links
 	links.Cut()
@@ -117,7 +118,7 @@ func peerIsOutOfMemory(in *incident) {
 	small := s.Machines[2]
 	small.Restart("--memory", "1MiB")
 	in.awaitOK()
-	s.Server.Stop(in.t) // what is saved needs no memory
+	s.Server.Stop(in.t) // saved changes would need no memory
 	stop := in.repeatPost(s.Machines[0].Process, "/v1/carts", bulkyCart())
 	in.awaitOutput(in.statusOf(small.Host+harness.AdminPort), "refused changes from other nodes")
 	in.awaitOutput(in.statusOf(s.Machines[0].Host+harness.AdminPort), "needs sync")
@@ -153,7 +154,7 @@ func peerPortsRejectConnections(in *incident) {
 	open.Lead(port, a.Host+harness.LinkPort)
 	in.repeat(func() {
 		if conn, err := stranger.DialContext(in.t.Context(), "tcp", port); err == nil {
-			_, _ = conn.Read(make([]byte, 1)) // until it is refused
+			_, _ = conn.Read(make([]byte, 1)) // wait for the rejection
 			conn.Close()
 		}
 	})
@@ -182,7 +183,7 @@ func restartOneByOne(in *incident) {
 	in.rollingRestart(in.startRegion())
 }
 
-// rollingRestart follows that entry.
+// rollingRestart follows the runbook entry on rolling restarts.
 func (in *incident) rollingRestart(s *harness.Site) {
 	in.t.Helper()
 	in.goToSection("Rolling restart and upgrade")
@@ -196,7 +197,7 @@ func (in *incident) rollingRestart(s *harness.Site) {
 			return fmt.Errorf("unknown command %q", args)
 		}
 		m := s.Machines[slices.Index(hosts, args[0])]
-		// A request without its body keeps the node stopping until that was seen.
+		// A request whose body never arrives keeps the node in its stopping state until the status has shown it.
 		slow, err := net.Dial("tcp", m.Host+harness.APIPort)
 		harness.NoError(in.t, err)
 		_, _ = fmt.Fprint(slow, "POST /v1/carts HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 2\r\n\r\n")
@@ -245,7 +246,8 @@ func regionDoesNotStart(in *incident) {
 	m.Start()
 }
 
-// handlerPanics has the real handler in this process, without a service behind it: no request is known that makes a node panic.
+// handlerPanics runs the real API handler in this process with a nil service, because no known request makes a real
+// node panic.
 func handlerPanics(in *incident) {
 	in.startSingleNode(in.t.TempDir())
 	registry, log := prometheus.NewRegistry(), new(harness.LogBuffer)

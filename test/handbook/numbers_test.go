@@ -23,14 +23,14 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// figure is a number that a page gives, and where it is from.
+// figure links a number in the docs to the constant that it comes from.
 type figure struct {
-	phrase string // with the number between braces
-	folder string // of a package
-	expr   string // of its constants
+	phrase string // text in the docs, with the number in braces
+	folder string // the package's directory
+	expr   string // a constant expression in that package
 }
 
-// figures returns those of the pages that prose reads.
+// figures lists the numbers in the pages that prose returns.
 func figures(t *testing.T) []figure {
 	t.Helper()
 	const here = "internal/cli"
@@ -112,7 +112,7 @@ func figures(t *testing.T) []figure {
 	}
 }
 
-// noFigures look like figures, and are advice, margins, or those of other programs.
+// noFigures are phrases whose numbers have no constant in cartd: advice, safety margins, or settings of other programs.
 var noFigures = []string{"PgBouncer waits 15 s", "clears after an hour", "plus 50 s"}
 
 var (
@@ -125,14 +125,14 @@ var (
 	}
 )
 
-// prose returns the pages on running cartd without their blocks, in one line.
+// prose returns the operators' pages as a single line, without their code blocks.
 func prose(t *testing.T) string {
 	t.Helper()
 	pages := testutil.ReadFile(t, operations) + testutil.ReadFile(t, "docs/deployment.md") + testutil.ReadFile(t, "docs/observability.md")
 	return strings.Join(strings.Fields(fencedBlock.ReplaceAllString(pages, "")), " ")
 }
 
-// TestRunbookNumbers: each duration and size on the pages is that of the code.
+// TestRunbookNumbers checks that every duration and size in the operators' pages matches the code.
 func TestRunbookNumbers(t *testing.T) {
 	text, code := prose(t), newSources(t)
 	checked := slices.Clone(noFigures)
@@ -142,7 +142,7 @@ func TestRunbookNumbers(t *testing.T) {
 		checked = append(checked, before+number+after)
 		count, unit, _ := strings.Cut(number, " ")
 		n, err := strconv.ParseInt(count, 10, 64)
-		if err != nil { // a, each, …
+		if err != nil { // a word such as "a" or "every"
 			n = 1
 		}
 		if got := code.constant(f.folder, f.expr); got != n*int64(unitOf[unit]) {
@@ -160,8 +160,8 @@ func TestRunbookNumbers(t *testing.T) {
 	}
 }
 
-// TestRunbookRareMessages: the code has those messages of the page that no drill waits for. They take minutes or days to
-// come, pass too soon, or are provoked by the tests of their packages.
+// TestRunbookRareMessages checks that the code contains the documented messages that no drill waits for. These messages
+// take minutes or days to appear, disappear too quickly, or are provoked by their own packages' tests.
 func TestRunbookRareMessages(t *testing.T) {
 	text, code := prose(t)+testutil.ReadFile(t, "docs/security.md"), newSources(t)
 	for folder, messages := range map[string][]string{
@@ -195,7 +195,7 @@ func TestRunbookRareMessages(t *testing.T) {
 	}
 }
 
-// sources reads what the packages of this module do not export.
+// sources reads unexported constants and string literals from this module's source code.
 type sources struct {
 	t        *testing.T
 	set      *token.FileSet
@@ -204,7 +204,7 @@ type sources struct {
 }
 
 func newSources(t *testing.T) *sources {
-	// importer.Default finds nothing in a test that was built with -trimpath.
+	// importer.Default finds no packages in a test built with -trimpath.
 	compiled := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) {
 		file, err := exec.Command("go", "list", "-export", "-f", "{{.Export}}", path).Output()
 		if err != nil {
@@ -215,7 +215,7 @@ func newSources(t *testing.T) *sources {
 	return &sources{t, token.NewFileSet(), compiled, make(map[string]*types.Package)}
 }
 
-// Import gives the package time, which is all that the constants need.
+// Import implements types.Importer. It provides only package time, which is all that the constants need.
 func (s *sources) Import(path string) (*types.Package, error) {
 	if path != "time" {
 		return nil, fmt.Errorf("package %s is deliberately not imported", path)
@@ -239,12 +239,12 @@ func (s *sources) parse(folder string) (all []*ast.File) {
 	return all
 }
 
-// constant evaluates an expression in a package.
+// constant evaluates the constant expression expr in the package in folder.
 func (s *sources) constant(folder, expr string) int64 {
 	s.t.Helper()
 	if s.packages[folder] == nil {
 		lenient := types.Config{Importer: s, IgnoreFuncBodies: true, Error: func(error) {}}
-		s.packages[folder], _ = lenient.Check(folder, s.set, s.parse(folder), nil) // the other imports are missed
+		s.packages[folder], _ = lenient.Check(folder, s.set, s.parse(folder), nil) // errors about the other imports are expected
 	}
 	result, err := types.Eval(s.set, s.packages[folder], token.NoPos, expr)
 	if err != nil || result.Value == nil {
@@ -260,7 +260,7 @@ func (s *sources) duration(folder, expr string) time.Duration {
 	return time.Duration(s.constant(folder, expr))
 }
 
-// literals returns those of a package, one a line.
+// literals returns all basic literals of the package in folder, one per line.
 func (s *sources) literals(folder string) string {
 	s.t.Helper()
 	var all strings.Builder

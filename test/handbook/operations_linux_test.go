@@ -10,12 +10,12 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// drill provokes the situation of some entries of the runbook, and ends it as they say.
+// drill provokes the incident that some runbook entries describe, and resolves it by following them.
 type drill struct {
 	name     string
 	run      func(*incident)
-	sections []string // the first is open at the start
-	alerts   []string // that have to fire, and to end
+	sections []string // headings of the entries; the drill starts at the first
+	alerts   []string // alerts that must fire and then resolve
 }
 
 var drills = []drill{
@@ -72,7 +72,8 @@ var drills = []drill{
 	{"panic", handlerPanics, []string{"Requests fail"}, []string{"CartdPanics"}},
 }
 
-// TestHandbookOperations: what the runbook says is seen, what it says to do ends the alerts, and nothing is lost.
+// TestHandbookOperations runs the drills. Each checks that the runbook's symptoms appear, that its remedy resolves the
+// alerts, and that no write is lost.
 func TestHandbookOperations(t *testing.T) {
 	var scenarios []handbook.Scenario
 	for _, d := range drills {
@@ -93,7 +94,7 @@ func (d drill) follow(t *testing.T, o *handbook.Operator) {
 	}
 }
 
-// TestAlertsAreDrilled: each alert is provoked by a drill of the entry that it leads to.
+// TestAlertsAreDrilled checks that each alert is provoked by a drill of the runbook entry that it links to.
 func TestAlertsAreDrilled(t *testing.T) {
 	entries := headings(testutil.ReadFile(t, operations))
 	for _, a := range readAlerts(t) {

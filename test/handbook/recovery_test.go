@@ -15,15 +15,15 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// recovery is a region with shoppers, on a PostgreSQL that the operator runs, as its user. Its servers listen on sockets in the
-// operator's folder alone, so the ports of the page are free.
+// recovery is a region with shoppers, on a PostgreSQL server that the operator manages as the server's user. The
+// servers listen only on Unix sockets in the operator's directory, so the port numbers in the docs are always free.
 type recovery struct {
 	t      *testing.T
 	o      *handbook.Operator
 	url    string
 	region *harness.Cluster
 	shop   harness.Shoppers
-	want   map[string]string // what is to be shown in the end of carts that shoppers do not touch
+	want   map[string]string // by path, the expected final content of carts that the shoppers do not use
 }
 
 func newRecovery(t *testing.T, o *handbook.Operator) *recovery {
@@ -53,7 +53,7 @@ func newDatabase(t *testing.T, o *handbook.Operator) *recovery {
 	return r
 }
 
-// do does something that is not on the page.
+// do runs a script that is not from the docs and returns its trimmed output.
 func (r *recovery) do(script string) string {
 	r.t.Helper()
 	return strings.TrimSpace(r.o.Start(script).Succeeds())
@@ -70,7 +70,7 @@ func (r *recovery) loseMachine() { r.do(`pg_ctl stop -m immediate; rm -r "$PGDAT
 
 func (r *recovery) now() string { return harness.Query(r.t, r.url, "SELECT now()::text") }
 
-// coldCart returns a new cart that the database alone has.
+// coldCart creates a cart that exists only in the database, and returns its path.
 func (r *recovery) coldCart() string {
 	p := harness.StartOn(r.t, "--database-url", r.url)
 	defer p.Kill()
@@ -79,7 +79,8 @@ func (r *recovery) coldCart() string {
 	return path
 }
 
-// restingCart makes a cart that the nodes have in memory and take for saved. No later write will save it again.
+// createSavedCart creates a cart that is resident and that the nodes consider saved. No later write causes it to be
+// saved again.
 func (r *recovery) createSavedCart() {
 	n := r.region.Node(0)
 	path := n.Create(1)
@@ -92,7 +93,7 @@ func (r *recovery) erase(path string) {
 	r.want[path] = "404"
 }
 
-// row is the end of a statement about the row of a cart.
+// row returns the FROM and WHERE clauses that select the row of the cart at path.
 func (r *recovery) row(path string) string {
 	id, err := cart.ParseID(filepath.Base(path))
 	if err != nil {
@@ -101,7 +102,7 @@ func (r *recovery) row(path string) string {
 	return fmt.Sprintf(`FROM carts WHERE id = '\x%x'`, id[:])
 }
 
-// has reports whether the server on a port has a cart.
+// has reports whether the PostgreSQL server on port has the cart at path.
 func (r *recovery) has(port int, path string) bool {
 	return harness.Query(r.t, strings.Replace(r.url, "5432", fmt.Sprint(port), 1), "SELECT count(*)::text "+r.row(path)) == "1"
 }
@@ -110,7 +111,8 @@ func (r *recovery) deleteByHand(path string) {
 	harness.Query(r.t, r.url, "DELETE "+r.row(path)+" RETURNING ''")
 }
 
-// unavailable checks that all nodes answer for a cart as the page says they do while it is missing.
+// checkUnavailable checks that every node gives the documented response for a cart that is missing while the database
+// is lost.
 func (r *recovery) checkUnavailable(path string) {
 	r.t.Helper()
 	for _, n := range r.region.Nodes {
@@ -119,8 +121,8 @@ func (r *recovery) checkUnavailable(path string) {
 	}
 }
 
-// finish checks that the database has all carts as soon as the page says so. Then it kills the nodes and has new ones audited,
-// which know the database alone.
+// finish checks that the database has all carts as soon as the documented wait for recovery ends. It then kills the
+// nodes and audits new ones, which can read only from the database.
 func (r *recovery) finish() {
 	done := r.o.Section("The database is lost")
 	done.Inline("until cartd status…").Succeeds()
@@ -130,11 +132,11 @@ func (r *recovery) finish() {
 		}
 	}
 	doc := r.region.Node(0).Status()
-	doc.Store.Recovering = true // as it was, for too short a time to be sure to see it
+	doc.Store.Recovering = true // the real state is too brief to observe reliably
 	done.Shows(r.o.Start("cartd status --admin "+serveStatus(r.t, &doc)).Exits(harness.StatusAtRisk), "at risk", "is being given what it lacks")
 
 	r.shop.Stop()
-	for _, n := range r.region.Nodes { // the last writes of the shoppers, which SIGKILL would not wait for
+	for _, n := range r.region.Nodes { // wait for the shoppers' last writes, which SIGKILL would lose
 		harness.Await(r.t, "the node has no unsaved changes", func() bool { return n.Status().Carts.Unsaved == 0 })
 	}
 	r.region.KillAll()
@@ -145,8 +147,8 @@ func (r *recovery) finish() {
 	r.shop.StopAndAudit()
 }
 
-// A row is deleted and fetched from a second server. Later the database crashes and is recovered at the fourth try, and later
-// still its machine is lost. All is done with one base backup.
+// recoverFromArchive uses one base backup for three recoveries. First it restores a deleted row from a second server.
+// Then the database crashes and is recovered on the fourth attempt. Finally the database's machine is lost.
 func recoverFromArchive(t *testing.T, o *handbook.Operator) {
 	r := newRecovery(t, o)
 	prepare, second, lost := o.Section("Backing up PostgreSQL"), o.Section("From a second server"), o.Section("From the archive")
@@ -169,7 +171,7 @@ func recoverFromArchive(t *testing.T, o *handbook.Operator) {
 		t.Errorf("the second server wrote to the archive:\n%s", archived)
 	}
 
-	later := r.coldCart() // at the end of the log, which is not archived
+	later := r.coldCart() // in the last WAL segment, which is not archived
 	r.do("pg_ctl stop -m immediate")
 	r.checkUnavailable(later)
 	lost.Run("ls -t")
@@ -183,7 +185,7 @@ func recoverFromArchive(t *testing.T, o *handbook.Operator) {
 		t.Errorf("recovery to a time beyond the end of the WAL succeeded, want an error:\n%s", output)
 	}
 	o.Set("UNTIL", "")
-	for range 2 { // both give the archive the same last piece of the old timeline
+	for range 2 { // both attempts archive the same last segment of the old timeline
 		lost.Inline("if pg_ctl status…").Succeeds()
 		lost.Run("recovery.signal")
 	}
@@ -211,7 +213,8 @@ func recoverFromArchive(t *testing.T, o *handbook.Operator) {
 	r.finish()
 }
 
-// A row is deleted and fetched from a dump. Later the machine is lost, and a new server gets the same dump.
+// recoverFromDump restores a deleted row from a dump. Then the database's machine is lost, and the same dump is
+// restored to a new server.
 func recoverFromDump(t *testing.T, o *handbook.Operator) {
 	r := newRecovery(t, o)
 	deleted, cold, paying := r.coldCart(), r.coldCart(), openCheckout(r.region.Node(0).Process)
@@ -226,7 +229,7 @@ func recoverFromDump(t *testing.T, o *handbook.Operator) {
 	r.erase(deleted)
 	r.createSavedCart()
 	alone := harness.StartOn(t, "--database-url", r.url)
-	gone := alone.Create(1) // after the dump, and in no node's memory
+	gone := alone.Create(1) // not in the dump or in any node's memory
 	seen := alone.MustDo("GET", gone, "").Header.Get("Cart-Context")
 	alone.Kill()
 	r.loseMachine()
@@ -256,7 +259,7 @@ func recoverFromDump(t *testing.T, o *handbook.Operator) {
 	o.Section("When the database goes back in time").Says(fmt.Sprintf("gets %d `%s`", a.Status, filepath.Base(a.Problem.Type)))
 }
 
-// The database is replaced by an empty one, twice: once there is a dump, and once there is none.
+// recoverEmptiedDatabase replaces the database with an empty one twice: first with a dump to restore, then without.
 func recoverEmptiedDatabase(t *testing.T, o *handbook.Operator) {
 	r := newRecovery(t, o)
 	entry := readPage(t, "operations.md")

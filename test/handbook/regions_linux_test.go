@@ -11,15 +11,15 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// The drills that take more than one region.
+// Drills that need more than one region.
 
-// abroad makes a region of two nodes that joins another one.
+// remoteSite sets up a region of two nodes that will join the given site over the WAN.
 func (in *incident) remoteSite(name string, joins *harness.Site) *harness.Site {
 	in.t.Helper()
 	return in.site(2, "--region", name, "--join-wan", joins.Machines[0].Outside+harness.WANPort)
 }
 
-// twoRegions opens a shop in us, with so many nodes, and in eu.
+// twoRegions starts region us with size nodes and region eu with two, and the shoppers.
 func (in *incident) twoRegions(size int, args ...string) (us, eu *harness.Site) {
 	in.t.Helper()
 	us = in.site(size, append(args, "--region", "us")...)
@@ -48,7 +48,8 @@ func regionIsCutOff(in *incident) {
 	in.awaitResponse(local, path, http.StatusOK, "", "Cart-Context", seen)
 }
 
-// regionIsLostForGood loses eu with a write that has not crossed, forgets it, and builds it again.
+// regionIsLostPermanently loses region eu with a write that has not reached region us. It then forgets the region and
+// rebuilds it.
 func regionIsLostPermanently(in *incident) {
 	us, eu := in.twoRegions(2)
 	in.Shows(in.Inline("cartd regions forget eu").Exits(1), "eu can be reached")
@@ -77,7 +78,7 @@ func regionIsLostPermanently(in *incident) {
 	in.awaitResponse(eu.Machines[0].Process, stranded, http.StatusOK, "")
 }
 
-// regionIsFilled cuts a new region off before it has all carts.
+// regionIsFilled partitions a new region before it has received all carts.
 func regionIsFilled(in *incident) {
 	eu := in.site(2, "--region", "eu")
 	in.start(eu)
@@ -122,7 +123,7 @@ func regionNameIsDuplicated(in *incident) {
 	in.awaitResponse(eu.Machines[0].Process, path, http.StatusOK, "")
 }
 
-// regionLags has more written than the way carries.
+// regionLags writes more data than the link between the regions can carry.
 func regionLags(in *incident) {
 	us, eu := in.twoRegions(2)
 	harness.Between((*harness.Route).Cut, us, eu)
@@ -140,7 +141,8 @@ func regionLags(in *incident) {
 	harness.Between((*harness.Route).Mend, us, eu)
 }
 
-// crossingsAreDropped has bridges without links with the owners in their own region.
+// remoteChangesAreDropped cuts the links between a region's bridges and its owners, so that the bridges cannot relay
+// changes.
 func remoteChangesAreDropped(in *incident) {
 	us, eu := in.twoRegions(3, "--replicas", "2")
 	for _, m := range us.Machines {
@@ -154,7 +156,8 @@ func remoteChangesAreDropped(in *incident) {
 	}
 }
 
-// findingsLater tells what the nodes of a site find when the time is over in which other regions may catch up.
+// findingsAfterCatchUp returns a function that lists the status findings of a site's nodes, as if the grace period for
+// remote regions to catch up had passed.
 func (in *incident) findingsAfterCatchUp(s *harness.Site) func() string {
 	return func() (all string) {
 		for _, m := range s.Machines {
@@ -173,7 +176,7 @@ func (in *incident) findingsAfterCatchUp(s *harness.Site) func() string {
 func clockIsOff(in *incident) {
 	program := in.buildClocked()
 	us := in.site(3, "--region", "us")
-	eu := harness.NewSite(in.t, in.key, 2, "--region", "eu", "--join-wan", us.Machines[0].Outside+harness.WANPort) // on files: no database has another time
+	eu := harness.NewSite(in.t, in.key, 2, "--region", "eu", "--join-wan", us.Machines[0].Outside+harness.WANPort) // local stores, so that no database clock disagrees
 	us.Program, eu.Program = program, program
 	in.start(us, eu)
 	set := func(ahead time.Duration, machines ...*harness.Machine) {
@@ -200,7 +203,7 @@ func clockIsOff(in *incident) {
 	set(0, eu.Machines...)
 }
 
-// clocked builds a cartd whose clock can be set.
+// buildClocked builds a cartd binary whose wall clock can be set, and returns its path.
 func (in *incident) buildClocked() (program string) {
 	in.t.Helper()
 	program = filepath.Join(in.t.TempDir(), "cartd")

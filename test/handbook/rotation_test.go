@@ -32,7 +32,7 @@ func TestHandbookRotation(t *testing.T) {
 	page.Says(t, "A leaked key", "closed within "+handbook.Duration(2*reload.Every), fmt.Sprintf("sleep %d", 3*reload.Every/time.Second))
 }
 
-// keyHosts are hosts with a node and a file of keys each.
+// keyHosts is a set of simulated hosts, each with a node and its own cluster key file.
 type keyHosts struct {
 	t     *testing.T
 	o     *handbook.Operator
@@ -52,7 +52,7 @@ func newKeyHosts(t *testing.T, o *handbook.Operator) *keyHosts {
 	return h
 }
 
-// region starts nodes on so many more hosts.
+// region adds size hosts and starts a region on them.
 func (h *keyHosts) region(size int, args ...string) *harness.Cluster {
 	c := &harness.Cluster{T: h.t, URL: pgtest.New(h.t), Args: args}
 	for range size {
@@ -66,10 +66,10 @@ func (h *keyHosts) region(size int, args ...string) *harness.Cluster {
 	return c
 }
 
-// on has the blocks that follow go to some hosts.
+// selectHosts sets NODES, the hosts on which the following command blocks act.
 func (h *keyHosts) selectHosts(names ...string) { h.o.Set("NODES", strings.Join(names, " ")) }
 
-// add takes the first step, and returns the fingerprint that it prints.
+// add runs the first rotation step and returns the fingerprint of the new key.
 func (h *keyHosts) add() string {
 	s := h.o.Section("The three steps")
 	output := s.Run("keys add")
@@ -79,7 +79,7 @@ func (h *keyHosts) add() string {
 	return fresh
 }
 
-// awaitAnswer repeats a command of a section until it exits with a code and prints a message of that section.
+// awaitCommand repeats a command from section s until it exits with code and prints message, which s must quote.
 func awaitCommand(t *testing.T, s handbook.Section, command string, code int, message string) (output string) {
 	t.Helper()
 	s.Says(message)
@@ -94,7 +94,8 @@ func awaitCommand(t *testing.T, s handbook.Section, command string, code int, me
 	return output
 }
 
-// The operator asks one region, and forgets the other one at each step.
+// rotateInTwoRegions rotates the key while the operator queries only one region and skips the other at each step. The
+// next step must wait for the skipped region.
 func rotateInTwoRegions(t *testing.T, o *handbook.Operator) {
 	h := newKeyHosts(t, o)
 	eu := h.region(3, "--region", "eu", "--wan-listen", "127.0.0.1:0")
@@ -143,7 +144,8 @@ func rotateInTwoRegions(t *testing.T, o *handbook.Operator) {
 
 const rejectedGossip = `cartd_gossip_refused_total{reason="gossip-key"}`
 
-// A file is spoilt, a node is down while the key changes, and a key is used too early.
+// rotateWithMistakes makes three mistakes: it corrupts a key file, rotates while a node is down, and uses a key too
+// early.
 func rotateWithMistakes(t *testing.T, o *handbook.Operator) {
 	h := newKeyHosts(t, o)
 	c := h.region(3)
@@ -194,7 +196,8 @@ func rotateWithMistakes(t *testing.T, o *handbook.Operator) {
 	shop.StopAndAudit()
 }
 
-// A fourth node has the key, and takes no step. CARTD_ADMIN is exported on all hosts, beside a misspelt variable.
+// rotateLeakedKey locks out a fourth node that has the leaked key and takes no part in the rotation. All hosts export
+// CARTD_ADMIN and a misspelled variable.
 func rotateLeakedKey(t *testing.T, o *handbook.Operator) {
 	h := newKeyHosts(t, o)
 	c := h.region(3)
@@ -216,7 +219,7 @@ func rotateLeakedKey(t *testing.T, o *handbook.Operator) {
 	}
 	s.Says("cartd_gossip_refused_total")
 	harness.Await(t, "the intruder's gossip is counted as rejected", func() bool { return c.Node(0).Metric(rejectedGossip) > 0 })
-	c.Node(0).Metric(`cartd_gossip_refused_total{reason="link-certificate"}`) // it is there; who dials whom is drawn
+	c.Node(0).Metric(`cartd_gossip_refused_total{reason="link-certificate"}`) // check only that it exists: which side dials is random
 	c.AwaitLinked()
 	shop.Served()
 	shop.StopAndAudit()

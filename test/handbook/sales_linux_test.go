@@ -12,9 +12,10 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// The drills of customers, the ledger and webhooks.
+// Drills for customers, the ledger and webhooks.
 
-// service stands in for a login or a receiver of webhooks, which answers with the status that it is given.
+// fakeService starts a stand-in for a login service or a webhook receiver. It responds with body and the current value
+// of status.
 func (in *incident) fakeService(body string) (url string, status *atomic.Int64) {
 	status = new(atomic.Int64)
 	status.Store(http.StatusOK)
@@ -26,7 +27,7 @@ func (in *incident) fakeService(body string) (url string, status *atomic.Int64) 
 	return s.URL, status
 }
 
-// ledger makes a database beside that of the carts, and returns its URL.
+// createLedger creates a database on the site's PostgreSQL server and returns its URL.
 func createLedger(s *harness.Site, name string) string {
 	s.Administer("CREATE DATABASE " + name + " OWNER cartd")
 	return strings.TrimSuffix(s.URL, "cartd") + name
@@ -71,7 +72,7 @@ func ledgerIsUnavailable(in *incident) {
 	s.Administer("ALTER DATABASE ledger ALLOW_CONNECTIONS true")
 
 	in.goToSection("The ledger is lost")
-	b.Restart() // and reads in the database of carts that the stray ledger was used last
+	b.Restart() // it learns from the cart database that the stray ledger was used last
 	in.awaitStatus("is incomplete")
 	in.awaitFiring("CartdLedgerIncomplete")
 	in.awaitResponse(a.Process, sale, http.StatusServiceUnavailable, "checkout-unavailable")
@@ -92,14 +93,14 @@ func salesNeedIntervention(in *incident) {
 
 	receiver.Store(http.StatusBadGateway)
 	a.OfferAll(a.Create(1))
-	s.SQL("UPDATE cartd_ledger_outbox SET tries = 9, due_at = occurred_at") // the next attempt is the last
+	s.SQL("UPDATE cartd_ledger_outbox SET tries = 9, due_at = occurred_at") // makes the next attempt the last
 	in.awaitStatus("given up")
 	a.OfferAll(a.Create(1))
 	s.SQL("UPDATE cartd_ledger_outbox SET occurred_at = occurred_at - 3600000")
 	in.awaitStatus("not delivered yet")
 
 	in.goToSection("A cart still has what was sold")
-	dir := in.t.TempDir() // of a node that is out of reach
+	dir := in.t.TempDir() // the store of a node that the others cannot reach
 	elsewhere := harness.Start(in.t, dir, "--ledger-url", s.URL)
 	paying := elsewhere.OfferAll(elsewhere.Create(1)).Header.Get("Location")
 	elsewhere.Terminate()

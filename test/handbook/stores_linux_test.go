@@ -18,7 +18,7 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// The drills of what befalls a database or a disk.
+// Drills for database and disk failures.
 
 func databaseIsDown(in *incident) {
 	s := in.site(3)
@@ -67,7 +67,7 @@ func databaseIsEmptied(in *incident) {
 	in.awaitResponse(p, lost, http.StatusNotFound, "")
 }
 
-// startDatabase follows "The database is down".
+// startDatabase restarts PostgreSQL by following the runbook entry for a database outage.
 func (in *incident) startDatabase(s *harness.Site) {
 	in.t.Helper()
 	in.goToSection("The database is down")
@@ -82,7 +82,8 @@ func (in *incident) startDatabase(s *harness.Site) {
 	in.Inline("pg_isready …").Succeeds()
 }
 
-// holds leaves a transaction open after a statement, as somebody would who went for lunch.
+// holdTransaction runs statement in a transaction that it leaves open, like a forgotten session. It returns the
+// backend's process id.
 func (in *incident) holdTransaction(s *harness.Site, statement string) (pid string) {
 	in.t.Helper()
 	conn, err := pgx.Connect(in.t.Context(), s.Root)
@@ -93,7 +94,7 @@ func (in *incident) holdTransaction(s *harness.Site, statement string) (pid stri
 	return fmt.Sprint(conn.PgConn().PID())
 }
 
-// endSession follows "The database is slow".
+// endSession terminates the session with the given pid by following the runbook entry for a slow database.
 func (in *incident) endSession(s *harness.Site, pid string) {
 	in.t.Helper()
 	entry := in.o.Section("The database is slow")
@@ -119,7 +120,7 @@ func databaseIsSlow(in *incident) {
 	in.endSession(s, pid)
 	in.awaitResolved()
 
-	// A trigger stands for a slow disk.
+	// A trigger simulates a slow disk.
 	s.SQL(`CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(1.05); RETURN NULL; END';
 		CREATE TRIGGER slow BEFORE INSERT ON carts EXECUTE FUNCTION slow()`)
 	p := s.Machines[0].Process
@@ -136,7 +137,7 @@ func databaseIsSlow(in *incident) {
 func databaseDiskIsFull(in *incident) {
 	disk, log := mountDisk(in.t, in.o.Dir, "128m"), filepath.Join(in.o.Dir, "postgres.log")
 	s := harness.NewSite(in.t, in.key, 3)
-	// By default it tries a recovery first, which now and then finds room.
+	// By default, PostgreSQL attempts crash recovery, which occasionally finds enough space.
 	s.Install(pgtest.Options{Dir: disk.path("pg"), Log: log, Settings: []string{"restart_after_crash=off"}})
 	in.start(s)
 
@@ -154,7 +155,7 @@ func databaseDiskIsFull(in *incident) {
 	disk.freeSpace(in.t)
 	in.awaitResolved()
 
-	// Now its log needs a new file. A full disk may not let anybody log in.
+	// Now force a new WAL file. Connect first, because a full disk may prevent logins.
 	conn, err := pgx.Connect(in.t.Context(), s.Root)
 	harness.NoError(in.t, err)
 	defer func() { _ = conn.Close(in.t.Context()) }()
@@ -168,7 +169,7 @@ func databaseDiskIsFull(in *incident) {
 	in.Shows(filetest.Content(in.t, log), "PANIC")
 	disk.freeSpace(in.t)
 	in.awaitStatus("away")
-	in.awaitFiring("CartdDatabaseDown") // room alone does not help
+	in.awaitFiring("CartdDatabaseDown") // freeing space is not enough
 	in.startDatabase(s)
 }
 
@@ -176,7 +177,7 @@ func diskSpaceRunsLow(in *incident) {
 	disk := mountDisk(in.t, in.o.Dir, "64m")
 	in.startSingleNode(disk.path("cartd"))
 	harness.NoError(in.t, os.WriteFile(disk.path("ballast"), make([]byte, 58<<20), 0o600))
-	// A hole at the end of the journal stands for many carts. The node may cut it off.
+	// Extending the journal with a hole simulates many carts. Repeat it, because the node may truncate the file.
 	in.repeat(func() { _ = os.Truncate(disk.path("cartd/cartd.journal-1"), 1<<30) })
 	in.awaitFiring("CartdDiskFilling", "CartdStoreGrowing")
 	in.awaitOK()
@@ -246,7 +247,7 @@ func databaseRejectsAllWrites(in *incident) {
 	s.Administer("ALTER DATABASE cartd RESET default_transaction_read_only")
 }
 
-// answers returns when /readyz tells of an SQLSTATE that the entry names.
+// awaitSQLState waits until the node's store check reports an SQLSTATE, which the current entry must mention.
 func (in *incident) awaitSQLState(s *harness.Site, state string) {
 	in.t.Helper()
 	in.Says("`" + state + "`")
@@ -258,7 +259,7 @@ func (in *incident) awaitSQLState(s *harness.Site, state string) {
 	})
 }
 
-// rowOf returns the condition that selects the row of a cart.
+// rowOf returns an SQL condition that selects the row of the cart at path.
 func (in *incident) rowOf(path string) string {
 	in.t.Helper()
 	id, err := cart.ParseID(filepath.Base(path))
@@ -306,7 +307,7 @@ func writesAreSpilled(in *incident) {
 	harness.Await(in.t, "all spill files are gone", func() bool { return len(spillFiles()) == 0 })
 	in.awaitOK()
 
-	// This time no node starts where the files are.
+	// This time, restore the spill files by hand, as if no node started on those machines.
 	outage()
 	s.Server.Restart(in.t)
 	for _, file := range spillFiles() {
