@@ -70,7 +70,7 @@ linters:
             - cartd/internal/base/dualjson$
             - cartd/internal/base/pack$
             - cartd/internal/base/slots$
-        # Pure packages reach neither files nor the network.
+        # Pure packages use neither files nor the network.
         pure:
           list-mode: lax
           files:
@@ -245,7 +245,7 @@ linters:
             - github.com/go-logr/logr
             - github.com/prometheus/client_golang
             - go.opentelemetry.io/otel
-        # The load tool knows cartd only through its HTTP API.
+        # The load generator uses cartd only through its HTTP API.
         cartload:
           list-mode: strict
           files:
@@ -340,12 +340,12 @@ linters:
             - pgregory.net/rapid
     errcheck:
       exclude-functions:
-        # They cannot fail.
+        # These cannot fail.
         - (*github.com/cespare/xxhash/v2.Digest).Write
         - (*github.com/cespare/xxhash/v2.Digest).WriteString
-        # The client has gone, and there is nobody else to tell.
+        # A failed write means that the client has disconnected, so the error cannot be reported.
         - (net/http.ResponseWriter).Write
-        # What these report has been reported before: by the read, by Rows.Err, by the failed statement.
+        # Any error from these was already returned by the read, by Rows.Err or by the failed statement.
         - (io.ReadCloser).Close
         - (*database/sql.Rows).Close
         - (*database/sql.Tx).Rollback
@@ -364,7 +364,7 @@ linters:
       static-msg: true
       key-naming-case: snake
     staticcheck:
-      # The default, without the rewrites that only another taste would ask for.
+      # The default checks, without the rewrites that are purely a matter of style.
       checks: [all, -ST1000, -ST1003, -ST1016, -ST1020, -ST1021, -ST1022, -QF1001, -QF1008]
     usetesting:
       os-temp-dir: true
@@ -372,18 +372,18 @@ linters:
   exclusions:
     generated: strict
     rules:
-      # A command line has nowhere to report that its terminal is gone.
+      # A command cannot report that writing to its terminal failed.
       - path: ^(cmd|internal/(cli|ops))/
         source: fmt\.Fprint
         linters: [errcheck]
-      # A test that tears down what it started has nothing to do about it.
+      # A test cannot act on errors during teardown.
       - path: (_test\.go$|^test/internal/)
         source: \.(Close|Kill|Wait)\(\)$|os\.Remove(All)?\(
         linters: [errcheck]
-      # The responses of a fake transport, which nobody has sent.
+      # These responses come from a fake transport and hold no connection.
       - path: ^internal/cartload/replay/client_test\.go$
         linters: [bodyclose]
-      # The error is in the interface, for those commands that can fail.
+      # The interface returns an error because some commands can fail.
       - path: ^cart/rules/command\.go$
         text: '\.apply - result 1 \(error\) is always nil'
         linters: [unparam]

@@ -49,7 +49,7 @@ run: ## run a node in development mode on 127.0.0.1:8080
 test: ## run the default tier: fast tests that need only Go
 	@$(GO) test $(PACKAGES)
 
-check: fmt-check lint generate-check test ## run what every change must pass: format, linters, generated code, default tier
+check: fmt-check lint generate-check test ## run the checks that every change must pass: format, linters, generated code, default tier
 
 test-deps: ## install the tools of the slow tiers (Debian; uses sudo unless you are root)
 	@.ci/deps
@@ -63,38 +63,38 @@ e2e: ## run the end-to-end tier: full test sizes, real processes, PostgreSQL fai
 fmt: ## format the sources (gofumpt, goimports)
 	@$(LINTER) fmt ./...
 
-fmt-check: ## fail when a source is not formatted, and show the difference
+fmt-check: ## fail if a source file is not formatted, and show the difference
 	@$(LINTER) fmt --diff ./...
 
-lint: ## run the linters of .golangci.yml
+lint: ## run the linters configured in .golangci.yml
 	@$(LINTER) run ./...
 
-generate: ## write the generated code anew
+generate: ## regenerate the generated code
 	@$(GO) generate ./...
 
-generate-check: ## fail when the generated code was out of date
+generate-check: ## fail if the generated code is out of date
 	@before=$$($(SOURCES) | LC_ALL=C sort | xargs cksum docs/configuration.md); \
 	$(GO) generate ./... || exit 1; \
 	after=$$($(SOURCES) | LC_ALL=C sort | xargs cksum docs/configuration.md); \
 	if [ "$$before" != "$$after" ]; then \
-		echo 'generated code was out of date; it has been written anew: review and commit it' >&2; exit 1; \
+		echo 'generated code was out of date and has been regenerated; review and commit it' >&2; exit 1; \
 	fi
 
-vendor: web/node_modules/.package-lock.json ## copy the libraries of the pages to where they are served from, as pinned in web/package.json (npm)
+vendor: web/node_modules/.package-lock.json ## copy the web UI's libraries, as pinned in web/package.json, to the directories that cartd serves (npm)
 	@cd web && node vendor.js
 
-web-check: web/node_modules/.package-lock.json ## check the types of the web UI, and that nobody has edited its libraries (npm)
+web-check: web/node_modules/.package-lock.json ## type-check the web UI, and check that its vendored libraries are unmodified (npm)
 	@cd web && node_modules/.bin/tsc
 	@before=$$(cksum web/*/vendor/*); \
 	$(MAKE) --no-print-directory vendor || exit 1; \
 	if [ "$$before" != "$$(cksum web/*/vendor/*)" ]; then \
-		echo 'the vendored libraries were not what `make vendor` writes; they are now: review and commit them' >&2; exit 1; \
+		echo 'the vendored libraries differed from the output of `make vendor` and have been rewritten; review and commit them' >&2; exit 1; \
 	fi
 
-client-types: clients/js/node_modules/.package-lock.json ## write the types of the client for pages anew, from api/openapi.yaml (npm)
+client-types: clients/js/node_modules/.package-lock.json ## regenerate the JavaScript client's types from api/openapi.yaml (npm)
 	@cd clients/js && npm run --silent generate
 
-client-check: clients/js/node_modules/.package-lock.json ## check the client for pages: types, size, its package, and its queue against a real cartd (npm, Chromium)
+client-check: clients/js/node_modules/.package-lock.json ## check the JavaScript client: types, size, packaging, and its queue against a real cartd (npm, Chromium)
 	@cd clients/js && npm run --silent check
 
 openapi-check: .ci/openapi/node_modules/.package-lock.json ## lint api/openapi.yaml with Redocly, and compile its schemas with Ajv (npm)
@@ -105,22 +105,22 @@ workflow-check: ## check the GitHub Actions workflow (actionlint)
 
 ##@ Races, fuzzing and simulation
 
-# Left out unless PACKAGES names them: packages that start no goroutines, and those that only test other processes.
+# make race skips these unless PACKAGES names them: packages that start no goroutines, and those that only test other processes.
 SEQUENTIAL := crdt|cart/rules|gossip/replication|internal/(base/(pack|textfile)|cartload/compare|catalog)|test/(sim|docs|mutation|internal/.*)
 PROCESSES  := test/(browser|chaos|handbook|smoke|e2e/(partition|rolling))
 RACE_PACKAGES = $(if $(filter ./...,$(PACKAGES)),$(shell $(GO) list -tags e2e ./... | grep -Ev '/($(SEQUENTIAL)|$(PROCESSES))$$'),$(PACKAGES))
 # SQLite is translated C whose memory the detector cannot see, so it is not instrumented. Omitting DWARF shortens the build.
 RACE_FLAGS := -race -tags e2e -gcflags=all=-dwarf=false $(foreach package,sqlite/lib libc memory,'-gcflags=modernc.org/$(package)=-dwarf=false -race=false')
 
-race: ## run the default and end-to-end tests that stay in one process under the race detector (C compiler)
+race: ## run the in-process tests of the default and end-to-end tiers under the race detector (C compiler)
 	@CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) test $(RACE_FLAGS) -vet=off -timeout 20m $(RACE_PACKAGES)
 
-# CI compiles ahead of time, while other tests wait for their processes.
+# CI uses this target to compile the race build early, while other tests are waiting for their processes.
 race-build:
 	@CGO_ENABLED=1 $(GO) list $(RACE_FLAGS) -export -test -f '{{""}}' $(RACE_PACKAGES)
 
 INSTRUMENT = -fuzz .
-fuzz: ## run every fuzz target of PACKAGES for FUZZTIME, guided by coverage
+fuzz: ## run every fuzz target in PACKAGES for FUZZTIME, guided by coverage
 	@work=$$(mktemp -d); trap 'rm -rf "$$work"' EXIT; \
 	dirs=$$($(GO) list -f '{{.Dir}}' $(PACKAGES)) || exit 1; \
 	for dir in $$dirs; do \
@@ -133,18 +133,18 @@ fuzz: ## run every fuzz target of PACKAGES for FUZZTIME, guided by coverage
 		done; \
 	done
 
-# A count, not a duration: a target that the deadline interrupts in the middle of an input is reported as failed.
+# FUZZTIME is a count here, because Go reports a failure if a deadline interrupts a target in the middle of an input.
 # Instrumenting only this module avoids compiling all dependencies again.
 fuzz-smoke: FUZZTIME = 2000x
 fuzz-smoke: INSTRUMENT = -gcflags=./...=-d=libfuzzer
-fuzz-smoke: fuzz ## the same with 2,000 inputs per target, guided by the coverage of cartd's own code
+fuzz-smoke: fuzz ## like fuzz, but with 2,000 inputs per target and coverage of only cartd's own code
 
-sim: ## simulate a region under SEEDS seeds, or under one, with its trace: SEED=17
+sim: ## simulate a region with SEEDS seeds; SEED=17 replays one seed and prints its trace
 	@$(if $(SEED),SEED='$(SEED)',SEEDS='$(SEEDS)') $(GO) test ./test/sim -run '^TestSimulation$$' -count=1 -v -timeout 2h
 
 ##@ Release tier (Linux, root, Git history, make test-deps)
 
-release-check: ## run the whole tier, with the short versions of the long runs
+release-check: ## run the whole release tier, with short versions of the long runs
 	@$(MAKE) --no-print-directory --keep-going -j1 $(RELEASE_CHECKS)
 
 release-checks:
@@ -154,16 +154,16 @@ chaos-short: ## run every chaos fault for 4 s, and destroy one region
 	@$(RELEASE) ./internal/testutil/wallclock
 	@$(MAKE) --no-print-directory --keep-going -j1 chaos chaos-region DURATION=4s ROUNDS=1
 
-handbook: ## run the commands of the operators' pages as printed, under load; ONLY=Backup/dump
+handbook: ## run the commands in the operators' docs verbatim, under load; ONLY=Backup/dump selects a scenario
 	@$(RELEASE) ./test/handbook -run '^TestHandbook$(ONLY)' -v -parallel 12 -timeout 30m
 
-released: ## check the stored data and responses of both releases, with the scripts in SHARED_DIR
+released: ## check compatibility with the stored data and responses of both releases, using the scripts in SHARED_DIR
 	@SHARED_DIR='$(SHARED_DIR)' .ci/released
 
 upgrade: ## upgrade regions from each release and to a simulated future one; ONLY=Rolling or OldCart
 	@$(RELEASE) ./test/upgrade -run '^TestUpgrade$(ONLY)' -v -timeout 30m
 
-patroni: ## sell through the failovers of a synchronous Patroni cluster, COUNT times; CARTD= tries another binary
+patroni: ## run checkouts during failovers of a synchronous Patroni cluster, COUNT times; CARTD= tests another binary
 	@$(RELEASE) ./test/patroni -v -count $(COUNT) -timeout $$(($(COUNT) * 15))m $(if $(CARTD),-patroni.cartd $(abspath $(CARTD)))
 
 compat: ## compile a program that uses every Go name that a release exported, and compare the JSON tags
@@ -181,44 +181,44 @@ peers-check: ## test the benchmarks' baseline services and the ledger's round tr
 deploy-check: ## check the alerts, the dashboard and the Kubernetes manifests with the tools that read them
 	@$(RELEASE) ./test/deploy
 
-inputs: ## try the requests and product files of real shops in SHARED_DIR
+inputs: ## test with the requests and products files of real shops in SHARED_DIR
 	@SHARED_DIR='$(SHARED_DIR)' .ci/inputs
 
 module-check: ## release a copy of the sources, install cartd from there, and import its packages
 	@$(GO) test -C deploy/package -count=1 .
 
-package-check: ## build and install the packages, and run the README, API guide and install page as printed
+package-check: ## build and install the packages, and run the commands in the README, API guide and install page verbatim
 	@work=$$(mktemp -d); trap 'rm -rf "$$work"' EXIT; \
 	deploy/package/dist v0.1.0 "$$work/dist" "$$($(GO) env GOHOSTARCH)" && deploy/package/check "$$work/dist" && .ci/readme "$$work/dist"
 
 ##@ Long runs at full size
 
 chaos: DURATION ?= 15s
-chaos: ## regions of hosts under one fault after another, or NEMESIS=kill,loss, for DURATION (15s) each; CARTD= tries another build, or the sources in a folder (Linux, root)
+chaos: ## inject each fault, or NEMESIS=kill,loss, into a cluster for DURATION (15s); CARTD= tests another binary or source directory (Linux, root)
 	@$(RELEASE) ./test/chaos -run '^TestChaos$$' -v -timeout 1h \
 		-chaos.nemesis '$(or $(NEMESIS),all)' -chaos.duration $(DURATION) $(if $(SEED),-chaos.seed $(SEED)) \
 		$(if $(CARTD),-chaos.cartd $(abspath $(CARTD)))
 
 chaos-region: ROUNDS = 20
-chaos-region: ## a region is destroyed while shoppers write with regions=2, ROUNDS (20) times (Linux, root)
+chaos-region: ## destroy a region while shoppers write with regions=2, ROUNDS (20) times (Linux, root)
 	@$(RELEASE) ./test/chaos -run '^TestRegionDestroyed$$' -v -timeout 1h -chaos.destructions $(ROUNDS) $(if $(SEED),-chaos.seed $(SEED))
 
 logins: ROUNDS = 10
-logins: ## customers log in and are erased in regions that are cut off, and the merging node is killed at ROUNDS (10) moments (Linux, PostgreSQL)
+logins: ## log in and erase customers in partitioned regions, and kill the merging node at ROUNDS (10) points (Linux, PostgreSQL)
 	@$(E2E) ./test/e2e/partition -run '^TestLogins' -v -logins.kills $(ROUNDS)
 
-linearizable: ## 10,000 checkouts at six nodes under kills and partitions (Linux, PostgreSQL)
+linearizable: ## run 10,000 checkouts on six nodes under kills and partitions (Linux, PostgreSQL)
 	@$(E2E) ./test/e2e/partition -run Linearizable -v -timeout 1h -checkouts 10000
 
-ledger-faults: ## kill a node at every statement of a sale and while it sends webhooks, and keep the ledger away for 30 s (Linux, PostgreSQL)
+ledger-faults: ## kill a node at every statement of a sale and while it sends webhooks, and take the ledger down for 30 s (Linux, PostgreSQL)
 	@$(E2E) ./test/e2e/checkout -run '^Test(CheckoutCrashes|LedgerGone|WebhooksOutliveTheirSender)$$' -v -ledger.full
 
 soak: DURATION ?= 30m
-soak: ## three nodes, 200 shoppers and a restart every minute, with lifetimes of minutes, for DURATION (30m): nothing may grow; STORE=sqlite; LEAK=1 plants one (Linux, PostgreSQL)
+soak: ## check for leaks for DURATION (30m) with three nodes, 200 shoppers, a restart every minute and lifetimes of minutes; STORE=sqlite; LEAK=1 plants a leak (Linux, PostgreSQL)
 	@$(RELEASE) ./test/soak -run '^TestSoak$$' -v -timeout 0 -soak.time $(DURATION) $(if $(STORE),-soak.store $(STORE)) $(if $(LEAK),-soak.leak)
 
 endure: DURATION ?= 1h
-endure: ## run the demo with its load for DURATION (1h): it may not grow, and all that was acknowledged has to be found
+endure: ## run the demo under load for DURATION (1h), and check for leaks and lost writes
 	@$(RELEASE) ./test/soak -run '^TestDemoEndures$$' -v -timeout 24h -demo.time $(DURATION)
 
 ##@ Benchmarks
@@ -226,62 +226,62 @@ endure: ## run the demo with its load for DURATION (1h): it may not grow, and al
 # The setting that docs/performance.md recommends for a node, under "Processors".
 bench-service bench-peers bench-checkout bench-size bench-long bench-flood bench-regions: export GODEBUG := schedtrace=2147483647
 
-bench: ## run the benchmarks BENCH of PACKAGES, COUNT times
+bench: ## run the benchmarks that match BENCH in PACKAGES, COUNT times
 	@$(GO) test -run '^$$' -bench '$(BENCH)' -benchmem -count $(COUNT) $(PACKAGES)
 
 bench-service: DURATION ?= 3s
-bench-service: ## what the service aims at, against what it reaches, in ROUNDS rounds of DURATION (3s) a measurement; ONLY=read,add,limits,jwt,merge,erasure,regions,growth,healing (Linux, PostgreSQL, root for healing)
+bench-service: ## measure the service against its targets, in ROUNDS rounds of DURATION (3s) per measurement; ONLY=read,add,limits,jwt,merge,erasure,regions,growth,healing (Linux, PostgreSQL, root for healing)
 	@$(RELEASE) -run '^$$' -bench '^BenchmarkService$$/^($(or $(subst $(comma),|,$(ONLY)),.*))$$' -benchtime 1x -timeout 2h ./test/bench -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
 
 bench-peers: DURATION ?= 3s
-bench-peers: ## cartd beside services on Redis and on PostgreSQL, in ROUNDS rounds with DURATION (3s) of adds (Linux, Redis, PostgreSQL)
+bench-peers: ## compare cartd with cart services on Redis and on PostgreSQL, in ROUNDS rounds with DURATION (3s) of adds (Linux, Redis, PostgreSQL)
 	@$(RELEASE) -run '^TestPeers' -bench '^BenchmarkPeers$$' -benchtime 1x -timeout 1h ./test/bench -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
 
-bench-checkout: ## what checkout aims at, against what it reaches, in ROUNDS rounds; ONLY=trips,rate,latency,webhooks,adds (Linux, PostgreSQL, git history)
+bench-checkout: ## measure checkout against its targets, in ROUNDS rounds; ONLY=trips,rate,latency,webhooks,adds (Linux, PostgreSQL, Git history)
 	@$(RELEASE) -run '^$$' -bench '^BenchmarkCheckout$$/^($(or $(subst $(comma),|,$(ONLY)),.*))$$' -benchtime 1x -timeout 1h ./test/bench -bench.rounds $(ROUNDS)
 
 bench-size: ROUNDS = 9
 bench-size: DURATION ?= 3s
-bench-size: ## a node with CARTS (1000000) resting carts, in ROUNDS (9) rounds, and how soon one wakes (Linux)
+bench-size: ## measure a node with CARTS (1000000) idle carts in ROUNDS (9) rounds, and the time to wake a cart (Linux)
 	@$(GO) test -run '^$$' -bench '^BenchmarkWake$$' -benchtime 20000x ./cart
 	@$(RELEASE) -run '^$$' -bench '^BenchmarkSize$$' -benchtime 1x -timeout 1h ./test/bench -bench.rounds $(ROUNDS) -bench.duration $(DURATION) -bench.carts $(CARTS)
 
 bench-long: DURATION ?= 3s
-bench-long: ## adds to carts of 1,000 lines against adds to carts of five (Linux)
+bench-long: ## compare adds to carts of 1,000 lines with adds to carts of five (Linux)
 	@$(RELEASE) -run '^$$' -bench '^BenchmarkLongCarts$$' -benchtime 1x -timeout 1h ./test/bench -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
 
 bench-flood: ROUNDS = 12
 bench-flood: DURATION ?= 2s
-bench-flood: ## what shoppers notice while others flood the node, never read, or make carts, in ROUNDS (12) rounds of DURATION (2s) without and with them (Linux)
+bench-flood: ## measure shoppers' latency with and without clients that flood the node, never read, or create large carts, in ROUNDS (12) rounds of DURATION (2s) (Linux)
 	@$(RELEASE) -run '^$$' -bench '^BenchmarkFlood$$' -benchtime 1x -timeout 1h ./test/bench -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
 
-bench-narrow: ## a third region joins two with 10,000 carts over 2 Mbit/s and 100 ms (PostgreSQL)
+bench-narrow: ## measure how a third region fetches 10,000 carts over 2 Mbit/s with a 100 ms round trip (PostgreSQL)
 	@$(RELEASE) -run '^$$' -bench '^BenchmarkNarrowWay$$' -benchtime 1x -timeout 1h ./test/bench -bench.rounds 1
 
 bench-regions: DURATION ?= 15s
-bench-regions: ## adds with Cart-Durability: regions=2, at 200/s and 40 ms one way, in ROUNDS rounds of DURATION (15s) (Linux, PostgreSQL)
+bench-regions: ## measure adds with Cart-Durability: regions=2 at 200/s and a one-way delay of 40 ms, in ROUNDS rounds of DURATION (15s) (Linux, PostgreSQL)
 	@$(RELEASE) -run '^$$' -bench '^BenchmarkTwoRegions$$' -benchtime 1x ./test/bench -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
 
 bench-old: ROUNDS = 1000
-bench-old: ## a cart that lived through 2,000 restarts against a fresh one, ROUNDS (1000, at most 2000) requests of each kind by turns (PostgreSQL, nginx)
+bench-old: ## compare a cart written across 2,000 restarts with a fresh one, alternating ROUNDS (1000, at most 2000) requests of each kind (PostgreSQL, nginx)
 	@$(RELEASE) -run '^$$' -bench '^BenchmarkOldCart$$' -benchtime $(ROUNDS)x -timeout 1h ./test/upgrade
 
-streams: ## memory of a node with 10,000 idle streams of events, and with 5,000 slow connections (Linux)
+streams: ## measure a node's memory with 10,000 idle event streams, and with 5,000 slow connections (Linux)
 	@$(E2E) ./test/e2e/node -run '^Test(IdleStreams|SlowConnections)$$' -v
 
 ##@ Building and packaging
 
-build: ## build bin/cartd and bin/cartload, static programs
+build: ## build the static binaries bin/cartd and bin/cartload
 	@mkdir -p bin
 	@CGO_ENABLED=0 $(GO) build -trimpath -o bin/ ./cmd/cartd ./cmd/cartload
 
-module: ## tag HEAD as a release that go install finds: MODULE=example.com/shop/cartd VERSION=v0.1.0
+module: ## tag HEAD as a release that go install can fetch: MODULE=example.com/shop/cartd VERSION=v0.1.0
 	@deploy/package/module '$(MODULE)' '$(VERSION)'
 
-dist: ## write archives, packages and an image for ARCHS to DIST: VERSION=v0.1.0, and SIGN_KEY=FILE to sign their sums (Linux)
+dist: ## write archives, packages and an image for ARCHS to DIST: VERSION=v0.1.0; SIGN_KEY=FILE signs the checksums (Linux)
 	@deploy/package/dist '$(VERSION)' '$(DIST)' $(ARCHS)
 
-clean: ## remove what the other targets built
+clean: ## remove build outputs
 	@rm -rf bin dist
 	@find . -name '*.prof' -type f -not -path './.git/*' -exec rm -f {} +
 	@find . -name '*.test' -type f -not -path './.git/*' -exec rm -f {} +

@@ -1,5 +1,5 @@
-// Command kubernetes holds manifests against the types of Kubernetes, as its API server decodes them: a field that there is
-// not, or that comes twice, is an error. It is a module of its own, for cartd needs nothing of Kubernetes.
+// Command kubernetes validates manifests by decoding them strictly, as the Kubernetes API server does: an unknown or
+// duplicate field is an error. It is a separate module, so that cartd does not depend on Kubernetes.
 package main
 
 import (
@@ -27,7 +27,7 @@ func main() {
 	}
 }
 
-// check prints what a file of manifests has.
+// check decodes each manifest in the file at path and prints its kind.
 func check(path string) error {
 	types := runtime.NewScheme()
 	for _, add := range []func(*runtime.Scheme) error{

@@ -1,4 +1,4 @@
-// Fails unless the tools that users bring accept the OpenAPI document: Redocly's linter, and Ajv for each schema.
+// Checks that common tools accept the OpenAPI document: Redocly lints it, and Ajv compiles each schema.
 import { readFileSync } from "node:fs";
 import redocly from "@redocly/openapi-core";
 import Ajv from "ajv";
@@ -7,10 +7,10 @@ const file = process.argv[2];
 const faults = [];
 
 const excused = new Set([
-  // These two refuse nobody.
+  // These two routes have no 4xx response.
   "operation-4xx-response #/paths/~1readyz/get/responses",
   "operation-4xx-response #/paths/~1openapi.yaml/get/responses",
-  // OpenAPI 3.0 has no place for the items of a stream but an extension.
+  // OpenAPI 3.0 can describe the items of a stream only in an extension, so this schema looks unused.
   "no-unused-components #/components/schemas/CartEvent",
 ]);
 
