@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"cartd/gossip"
+	"cartd/internal/base/retry"
 	"cartd/internal/cartload/checker"
 )
 
@@ -151,11 +152,7 @@ func (c *cluster) sleepUntilFaultEnd() {
 // sleep waits for d. It fails the test if the run is interrupted.
 func (c *cluster) sleep(d time.Duration) {
 	c.t.Helper()
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-c.ctx.Done():
+	if !retry.Sleep(c.ctx, d) {
 		c.t.Fatal("interrupted")
 	}
 }
