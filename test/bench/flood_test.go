@@ -48,7 +48,7 @@ func floodOfRequests(b *testing.B) {
 		"--rate-limit", strconv.Itoa(limit), "--rate-burst", strconv.Itoa(2*limit)))
 	shopper, flood := newCaller(b, p.API, "127.0.0.2", 1), newCaller(b, p.API, "127.0.0.3", 10)
 	rejected := measureDuringFlood(b, shopper, 0.9*limit, func(r *driver.Recorder) { flood.sendAtRate(10*limit, r) }).Kinds[rateLimited]
-	b.ReportMetric(msAt(rejected, 99), "refused-p99-ms")
+	b.ReportMetric(msAt(rejected, 99), "rejected-p99-ms")
 }
 
 // floodOfUnreadAndCarts floods the node with two clients. One sends 1,000 requests per second and never reads the

@@ -48,7 +48,7 @@ func (a measurement) cells() []string {
 }
 
 func (res *results) print() {
-	measurements := harness.Grid{{"what", "aim", "measured", "reached", "without cartd"}}
+	measurements := harness.Grid{{"measurement", "target", "result", "met", "without cartd"}}
 	for _, a := range res.measurements {
 		measurements = append(measurements, a.cells())
 	}

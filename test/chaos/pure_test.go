@@ -23,7 +23,7 @@ func TestAvailability(t *testing.T) {
 	expected.Problem = "forgiven"
 	excused := [][]period{{{at(100), at(200)}, {at(300), time.Time{}}}, nil}
 	for _, test := range []struct {
-		what      string
+		name      string
 		attempt   checker.Attempt
 		good, all int
 	}{
@@ -35,12 +35,12 @@ func TestAvailability(t *testing.T) {
 		{"between", attempt(0, 201, 299, good), 1, 1},
 		{"excused period without an end", attempt(0, 1000, 1001, bad), 0, 0},
 		{"another node", attempt(1, 100, 200, bad), 0, 1},
-		{"forgiven", expected, 0, 0},
+		{"expected failure", expected, 0, 0},
 		{"no response", attempt(1, 100, 200, checker.Unknown), 0, 1},
 		{"invalid response", attempt(1, 100, 200, checker.Wrong), 0, 1},
 	} {
 		if s := availability([]checker.Attempt{test.attempt}, excused, isExpected); s.succeeded != test.good || s.total != test.all {
-			t.Errorf("%s: got %d of %d, want %d of %d", test.what, s.succeeded, s.total, test.good, test.all)
+			t.Errorf("%s: got %d of %d, want %d of %d", test.name, s.succeeded, s.total, test.good, test.all)
 		}
 	}
 }
@@ -73,7 +73,7 @@ func TestLongestGap(t *testing.T) {
 	read := attempt(0, 0, 500, good)
 	read.Kind = "read"
 	for _, test := range []struct {
-		what     string
+		name     string
 		attempts []checker.Attempt
 		ms       int
 	}{
@@ -84,7 +84,7 @@ func TestLongestGap(t *testing.T) {
 		{"outside", []checker.Attempt{attempt(0, -10, -5, good), attempt(0, 900, 2000, good), attempt(0, 0, 400, good)}, 600},
 	} {
 		if gap := longestGap(test.attempts, at(0), at(1000)); gap != at(test.ms).Sub(start) {
-			t.Errorf("%s: got %v, want %d ms", test.what, gap, test.ms)
+			t.Errorf("%s: got %v, want %d ms", test.name, gap, test.ms)
 		}
 	}
 }
@@ -96,7 +96,7 @@ func TestLongestTakeover(t *testing.T) {
 		return got
 	}
 	for _, test := range []struct {
-		what     string
+		name     string
 		attempts []checker.Attempt
 		ms       int
 	}{
@@ -112,7 +112,7 @@ func TestLongestTakeover(t *testing.T) {
 		},
 	} {
 		if got := longestTakeover(test.attempts, at(0), at(1000)); got != at(test.ms).Sub(start) {
-			t.Errorf("%s: got %v, want %d ms", test.what, got, test.ms)
+			t.Errorf("%s: got %v, want %d ms", test.name, got, test.ms)
 		}
 	}
 }
@@ -127,7 +127,7 @@ func TestTable(t *testing.T) {
 		convergence:  time.Second,
 		statesSent:   11,
 	}
-	const want = `| nemesis | operations | acknowledged | refused | lost | at risk, lost | resurfaced | doubled | sessions | availability | longest gap | take-over | convergence | states sent |
+	const want = `| nemesis | operations | acknowledged | rejected | lost | at risk, lost | resurfaced | doubled | sessions | availability | longest gap | takeover | convergence | states sent |
 |---|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|
 | kill | 5 | 4 | 3 | 6 | 7 | 8 | 9 | 10 | 99.950 % | 1.23 s | – | 1.00 s | 11 |
 `

@@ -23,8 +23,8 @@ type row struct {
 // table formats rows as a Markdown table.
 func table(rows []row) string {
 	var b strings.Builder
-	b.WriteString("| nemesis | operations | acknowledged | refused | lost | at risk, lost | resurfaced | doubled | sessions " +
-		"| availability | longest gap | take-over | convergence | states sent |\n")
+	b.WriteString("| nemesis | operations | acknowledged | rejected | lost | at risk, lost | resurfaced | doubled | sessions " +
+		"| availability | longest gap | takeover | convergence | states sent |\n")
 	b.WriteString("|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|\n")
 	for _, r := range rows {
 		t, v := r.totals, r.verdict
