@@ -260,7 +260,7 @@ func measureWebhooks(b *testing.B, res *results) {
 		return http.StatusBadGateway
 	})...)
 	conn := harness.ConnectTo(b, t.database)
-	defer conn.Close(b.Context()) //nolint:errcheck // nothing is under way
+	defer conn.Close(b.Context()) //nolint:errcheck // no query is in progress
 	drained := func() (done bool) {
 		return conn.QueryRow(b.Context(), "SELECT count(due_at) = 0 FROM cartd_ledger_outbox").Scan(&done) == nil && done
 	}

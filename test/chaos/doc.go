@@ -1,5 +1,5 @@
 // Package chaos contains fault-injection tests. A cluster is one or two regions, each with three nodes and a PostgreSQL
-// server. Every process has its own network namespace. Simulated shoppers use the cluster while a nemesis injects one
+// server. Each of them has its own network namespace. Simulated shoppers use the cluster while a nemesis injects one
 // fault. The tests check the documented guarantees against the shoppers' responses and the final carts.
 //
 // # How a run works

@@ -84,7 +84,7 @@ func writesAreRejected(in *incident) {
 	in.awaitResponse(a.Process, "/readyz", http.StatusServiceUnavailable, "not-ready")
 	in.Shows(a.Must("POST", path+"/line-items", oneUnit).Problem.Type, "not-durable")
 
-	s.Machines[1].Start() // "Start lost nodes first"
+	s.Machines[1].Start() // the runbook says to start lost nodes first
 	s.Machines[2].Start()
 	in.awaitCleared("CartdWritesRefused")
 	s.Server.Restart(in.t)
