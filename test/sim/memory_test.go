@@ -25,12 +25,12 @@ func (n *node) memory(id cart.ID) (mem memory) {
 	shard := reflect.ValueOf(n.service).Elem().FieldByName("shards").Index(int(id[0]))
 	if r := shard.FieldByName("carts").MapIndex(key); r.IsValid() {
 		r = r.Elem()
-		mem.resident, mem.nonOwned = true, shard.FieldByName("visitors").MapIndex(key).IsValid()
+		mem.resident, mem.nonOwned = true, shard.FieldByName("nonOwned").MapIndex(key).IsValid()
 		mem.latest = (*crdt.State)(r.FieldByName("latest").UnsafePointer())
 		mem.durable = (*crdt.State)(r.FieldByName("durable").UnsafePointer())
 	}
 	slot := shard.FieldByName("slots").Index(int(id[1] >> 4))
-	if c, ok := (*offheap.Log)(slot.FieldByName("resting").Addr().UnsafePointer()).Get(id); ok {
+	if c, ok := (*offheap.Log)(slot.FieldByName("idle").Addr().UnsafePointer()).Get(id); ok {
 		const tenureAt, stateAt = 16, 21 // offsets in package cart's encoding of an idle cart
 		mem.resident, mem.idle = true, slices.Clone(c[stateAt:])
 		mem.nonOwned = uint64(binary.LittleEndian.Uint32(c[tenureAt:])) != slot.FieldByName("tenure").Uint()
@@ -60,7 +60,7 @@ func (n *node) mayLoad(id cart.ID) bool {
 
 // ticks returns the Service's counter of janitor ticks.
 func (n *node) ticks() *atomic.Int64 {
-	return (*atomic.Int64)(reflect.ValueOf(n.service).Elem().FieldByName("tick").Addr().UnsafePointer())
+	return (*atomic.Int64)(reflect.ValueOf(n.service).Elem().FieldByName("janitor").FieldByName("tick").Addr().UnsafePointer())
 }
 
 // state returns the cart's latest state, decoding it if the cart is idle. It returns nil if the cart is not resident.
