@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"cartd/cart"
+	"cartd/cart/rules"
 )
 
 // guestCartAccess lists the expected status for each route and caller, if the cart is a guest cart. The columns
@@ -179,7 +180,7 @@ func TestAccessMatrix(t *testing.T) {
 		t.Errorf("routes missing from the tables: %v", sortedKeys(missing))
 	}
 	c := m.guestScene()
-	c.ID, c.checkout = cart.NewID().String(), cart.NewID().String()
+	c.ID, c.checkout = rules.NewID().String(), rules.NewID().String()
 	notFound[m.send(c.request("GET "+cartRoute)).normalized()] = true
 	notFound[m.send(c.request("GET "+checkoutRoute)).normalized()] = true
 	if len(notFound) != 2 {
@@ -198,13 +199,13 @@ func (a response) normalized() string {
 // Prices come only from the catalog or from a back end, never from a shopper.
 func TestPrices(t *testing.T) {
 	keys, option, _ := withAPIKeys(t, "storefront")
-	sold := new(cart.Catalogue)
+	sold := new(rules.Catalogue)
 	for currency, amount := range map[string]int64{"EUR": 2500, "USD": 2700} {
-		if err := sold.Put("TEE", cart.Details{UnitPrice: &cart.Money{Amount: amount, Currency: currency}, Title: new("Tee")}); err != nil {
+		if err := sold.Put("TEE", rules.Details{UnitPrice: &rules.Money{Amount: amount, Currency: currency}, Title: new("Tee")}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	s := open(t, option, func(_ *Options, o *cart.Options) { o.Catalogue = func() *cart.Catalogue { return sold } })
+	s := open(t, option, func(_ *Options, o *cart.Options) { o.Catalogue = func() *rules.Catalogue { return sold } })
 	withKey := []string{"Authorization", "Bearer " + keys[0]}
 	const own = `{"sku":"TEE","unit_price":{"amount":1,"currency":"EUR"}}`
 	for _, endpoint := range []struct{ before, after, pointer string }{

@@ -8,6 +8,7 @@ import (
 	"cartd/cart"
 	"cartd/cart/checkout"
 	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 // officeDeadline returns the context for a back office request. These requests touch many carts, so they get three
@@ -56,7 +57,7 @@ func searchOf(r *http.Request) (cart.Search, error) {
 // ExplainCart returns the entries that make up each quantity in a cart.
 func (s *Server) ExplainCart(w http.ResponseWriter, r *http.Request, cartID CartID) {
 	q, err := s.request(w, r, cartID)
-	var state *cart.State
+	var state *rules.State
 	if err == nil {
 		state, err = s.service.Inspect(context.WithoutCancel(r.Context()), q.Cart, q.Access, q.Context)
 	}
@@ -64,7 +65,7 @@ func (s *Server) ExplainCart(w http.ResponseWriter, r *http.Request, cartID Cart
 		s.fail(w, r, err)
 		return
 	}
-	b := s.appendListed([]byte(`{"cart":`), cart.Listed{ID: q.Cart, State: state})
+	b := s.appendListed([]byte(`{"cart":`), store.Listed{ID: q.Cart, State: state})
 	b = appendList(append(b, `,"line_items":`...), rules.Explain(state), appendExplainedLine)
 	writeJSON(w, r, http.StatusOK, append(b, '}'))
 }
@@ -73,7 +74,7 @@ func (s *Server) ExplainCart(w http.ResponseWriter, r *http.Request, cartID Cart
 func (s *Server) ExportCustomer(w http.ResponseWriter, r *http.Request, customer CustomerID) {
 	ctx, cancel := s.officeDeadline(r)
 	defer cancel()
-	var carts []cart.Listed
+	var carts []store.Listed
 	err := rules.CheckCustomer(customer)
 	if err == nil {
 		carts, err = s.service.CartsOf(ctx, customer)
@@ -88,7 +89,7 @@ func (s *Server) ExportCustomer(w http.ResponseWriter, r *http.Request, customer
 	}
 	b := appendString([]byte(`{"customer_id":`), customer)
 	b = appendList(append(b, `,"carts":`...), carts, s.appendListed)
-	var removed []cart.LineView
+	var removed []rules.LineView
 	for _, c := range carts {
 		removed = append(removed, rules.RemovedLines(c.State)...)
 	}
@@ -97,7 +98,7 @@ func (s *Server) ExportCustomer(w http.ResponseWriter, r *http.Request, customer
 	writeJSON(w, r, http.StatusOK, append(b, '}'))
 }
 
-func appendRemoved(b []byte, l cart.LineView) []byte {
+func appendRemoved(b []byte, l rules.LineView) []byte {
 	b = appendString(append(b, `{"sku":`...), l.SKU)
 	b = appendPairs(append(b, `,"options":`...), l.Options())
 	b = appendOptional(append(b, `,"title":`...), l.Title)
@@ -115,7 +116,7 @@ func (s *Server) EraseCustomer(w http.ResponseWriter, r *http.Request, customer 
 	if err == nil {
 		err = rules.CheckCustomer(customer)
 	}
-	var reached cart.Reached
+	var reached store.Reached
 	if err == nil {
 		ctx, cancel := s.officeDeadline(r)
 		defer cancel()

@@ -5,15 +5,16 @@ import (
 
 	"cartd/cart"
 	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
-func (s *Server) appendListed(b []byte, c cart.Listed) []byte {
+func (s *Server) appendListed(b []byte, c store.Listed) []byte {
 	return s.appendFound(b, cart.Found{ID: c.ID, State: c.State, Stage: s.service.StageOf(c.State)})
 }
 
 // appendFound appends the JSON of a stored cart, which may be active, merged or expired.
 func (s *Server) appendFound(b []byte, c cart.Found) []byte {
-	var v cart.View
+	var v rules.View
 	v.Read(c.ID, c.State, s.service.Limits())
 	b = appendCartFields(append(b, '{'), &v, nil, c.Stage)
 	if into, ok := rules.MergedInto(c.State); ok {

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"cartd/cart"
 	"cartd/cart/checkout"
+	"cartd/cart/rules"
 )
 
 // listed pages through a list of carts or checkouts, and returns the ID and state of each element.
@@ -33,7 +33,7 @@ func (m *fullShop) listed(path string) (all []string) {
 func TestListCarts(t *testing.T) {
 	m := openFullShop(t)
 	expired := m.cartScene().ID + " expired"
-	m.advance(cart.TimeToLive + time.Hour)
+	m.advance(rules.TimeToLive + time.Hour)
 	first, guest := m.cartScene(), m.cartScene()
 	m.advance(time.Minute)
 	id := m.merge(guest.created, as("ada")...).want(200).cart().ID
@@ -84,7 +84,7 @@ func TestExplanation(t *testing.T) {
 		t.Errorf("got %+v, want %+v", got.LineItems, want)
 	}
 	m.do("GET", guest.path+"/explanation", "", m.admin...).wantContains(`"state":"merged"`).wantContains("The quantity is 1: 1 was added.")
-	m.do("GET", cartsPath+cart.NewID().String()+"/explanation", "", m.admin...).wantProblem(404, "cart-not-found", "")
+	m.do("GET", cartsPath+rules.NewID().String()+"/explanation", "", m.admin...).wantProblem(404, "cart-not-found", "")
 }
 
 // failingLedger is a ledger whose Erase fails after left successful calls.
@@ -93,7 +93,7 @@ type failingLedger struct {
 	left int
 }
 
-func (l *failingLedger) Erase(ctx context.Context, customer string, carts []cart.ID, now time.Time) error {
+func (l *failingLedger) Erase(ctx context.Context, customer string, carts []rules.ID, now time.Time) error {
 	if l.left--; l.left < 0 {
 		return errUnreachable
 	}

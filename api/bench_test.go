@@ -14,6 +14,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"cartd/cart"
+	"cartd/cart/rules"
 )
 
 // fiveLines creates a cart with five lines that have titles and prices.
@@ -127,7 +128,7 @@ func BenchmarkNotFound(b *testing.B) {
 		{"another's", c.path, other.token},
 		{"no-token", c.path, ""},
 		{"erased", erased.path, erased.token},
-		{"unknown", "/v1/carts/" + cart.NewID().String(), c.token},
+		{"unknown", "/v1/carts/" + rules.NewID().String(), c.token},
 		{"malformed", "/v1/carts/x", c.token},
 	} {
 		b.Run(rejected.name, func(b *testing.B) {
@@ -175,7 +176,7 @@ func BenchmarkAdd(b *testing.B) {
 func BenchmarkViewJSON(b *testing.B) {
 	s := open(b, dev)
 	c := fiveLines(s)
-	id, err := cart.ParseID(c.ID)
+	id, err := rules.ParseID(c.ID)
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -183,11 +184,11 @@ func BenchmarkViewJSON(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	var v cart.View
+	var v rules.View
 	var out []byte
 	b.ReportAllocs()
 	for b.Loop() {
-		v.Read(id, state, cart.DefaultLimits)
+		v.Read(id, state, rules.DefaultLimits)
 		out = appendCart(out[:0], &v, nil)
 	}
 	b.SetBytes(int64(len(out)))
@@ -200,7 +201,7 @@ func BenchmarkParse(b *testing.B) {
 	for b.Loop() {
 		p := &parser{data: body}
 		p.lineItem(true)
-		if err := p.finish(nil, cart.DefaultLimits); err != nil {
+		if err := p.finish(nil, rules.DefaultLimits); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"cartd/cart"
 	"cartd/cart/rules"
 )
 
@@ -16,13 +15,13 @@ import (
 type pricingAllowed bool
 
 // singleStep returns c as a one-element list of steps, using the parser's storage to avoid an allocation.
-func (p *parser) singleStep(c cart.Command) []cart.Step {
+func (p *parser) singleStep(c rules.Command) []rules.Step {
 	p.step[0].Command = c
 	return p.step[:]
 }
 
-func (p *parser) money() *cart.Money {
-	m := &cart.Money{}
+func (p *parser) money() *rules.Money {
+	m := &rules.Money{}
 	var amount, currency bool
 	ok := p.object(func(name string) {
 		switch name {
@@ -42,10 +41,10 @@ func (p *parser) money() *cart.Money {
 }
 
 // strings parses an object of string values. It skips members whose value is null.
-func (p *parser) strings() (pairs []cart.Pair) {
+func (p *parser) strings() (pairs []rules.Pair) {
 	p.object(func(name string) {
 		if !p.null() {
-			pairs = append(pairs, cart.Pair{Name: name, Value: p.string()})
+			pairs = append(pairs, rules.Pair{Name: name, Value: p.string()})
 		}
 	})
 	return pairs
@@ -60,28 +59,28 @@ func (p *parser) stringOrNull() *string {
 
 // mergePatch parses a JSON merge patch of metadata. A null value deletes one key, and null in place of the object
 // deletes all keys.
-func (p *parser) mergePatch() (patch cart.MetadataPatch) {
+func (p *parser) mergePatch() (patch rules.MetadataPatch) {
 	if p.null() {
 		patch.DropAll = true
 		return patch
 	}
 	p.object(func(name string) {
-		patch.Edits = append(patch.Edits, cart.MetadataEdit{Name: name, Value: p.stringOrNull()})
+		patch.Edits = append(patch.Edits, rules.MetadataEdit{Name: name, Value: p.stringOrNull()})
 	})
 	return patch
 }
 
 // metadata parses the metadata of an add, which can set keys but not delete them.
-func (p *parser) metadata() (patch cart.MetadataPatch) {
+func (p *parser) metadata() (patch rules.MetadataPatch) {
 	for _, pair := range p.strings() {
-		patch.Edits = append(patch.Edits, cart.MetadataEdit{Name: pair.Name, Value: &pair.Value})
+		patch.Edits = append(patch.Edits, rules.MetadataEdit{Name: pair.Name, Value: &pair.Value})
 	}
 	return patch
 }
 
 // detail parses the named field (metadata, unit_price, title or image_url) into d. All but metadata are field errors
 // unless the caller is allowed to set prices.
-func (p *parser) detail(name string, d *cart.Details, allowed pricingAllowed) {
+func (p *parser) detail(name string, d *rules.Details, allowed pricingAllowed) {
 	switch name {
 	case "metadata":
 		d.Metadata = p.metadata()
@@ -113,8 +112,8 @@ func (p *parser) sku() string {
 var lineItemFields = []string{"sku", "quantity", "options", "unit_price", "title", "image_url", "metadata"}
 
 // lineItem parses a LineItemAdd object.
-func (p *parser) lineItem(allowed pricingAllowed) cart.Add {
-	c := cart.Add{Quantity: 1}
+func (p *parser) lineItem(allowed pricingAllowed) rules.Add {
+	c := rules.Add{Quantity: 1}
 	ok := p.fields(lineItemFields, func(name string) {
 		switch name {
 		case "sku":
@@ -135,11 +134,11 @@ func (p *parser) lineItem(allowed pricingAllowed) cart.Add {
 }
 
 // newCart parses the body of a request to create a cart.
-func (p *parser) newCart(allowed pricingAllowed) (currency string, steps []cart.Step) {
+func (p *parser) newCart(allowed pricingAllowed) (currency string, steps []rules.Step) {
 	p.layout.list = "/line_items"
 	ok := p.fields([]string{"currency", "line_items"}, func(name string) {
 		if name == "line_items" {
-			p.array(func(int) { steps = append(steps, cart.Step{Command: p.lineItem(allowed)}) })
+			p.array(func(int) { steps = append(steps, rules.Step{Command: p.lineItem(allowed)}) })
 			return
 		}
 		currency = p.string()
@@ -154,7 +153,7 @@ func (p *parser) newCart(allowed pricingAllowed) (currency string, steps []cart.
 }
 
 // cartPatch parses a CartPatch body, which updates the note, email or metadata.
-func (p *parser) cartPatch() (c cart.Update) {
+func (p *parser) cartPatch() (c rules.Update) {
 	p.object(func(name string) {
 		switch name {
 		case "note":
@@ -172,10 +171,10 @@ func (p *parser) cartPatch() (c cart.Update) {
 
 // linePatch parses a LineItemPatch body into the steps that update an existing line. maxDelta bounds the absolute value
 // of quantity_delta.
-func (p *parser) linePatch(line cart.LineRef, maxDelta int64) []cart.Step {
+func (p *parser) linePatch(line rules.LineRef, maxDelta int64) []rules.Step {
 	var quantity, delta *int64
 	described := false
-	describe := cart.Describe{Line: line}
+	describe := rules.Describe{Line: line}
 	p.object(func(name string) {
 		switch name {
 		case "quantity":
@@ -194,18 +193,18 @@ func (p *parser) linePatch(line cart.LineRef, maxDelta int64) []cart.Step {
 		}
 	})
 	// Update the metadata first, because the quantity change may remove the line.
-	steps := []cart.Step{{Command: describe}}
+	steps := []rules.Step{{Command: describe}}
 	switch {
 	case quantity != nil && delta != nil:
 		p.invalid("quantity and quantity_delta cannot be combined")
 	case quantity == nil && delta == nil && !described:
 		p.invalid("one of quantity, quantity_delta or metadata is required")
 	case quantity != nil:
-		steps = append(steps, cart.Step{Command: cart.Set{Line: line, Quantity: *quantity}})
+		steps = append(steps, rules.Step{Command: rules.Set{Line: line, Quantity: *quantity}})
 	case delta != nil && *delta > 0:
-		steps = append(steps, cart.Step{Command: cart.Add{Line: line, Quantity: *delta}})
+		steps = append(steps, rules.Step{Command: rules.Add{Line: line, Quantity: *delta}})
 	case delta != nil && *delta < 0:
-		steps = append(steps, cart.Step{Command: cart.Decrement{Line: line, Quantity: -*delta}})
+		steps = append(steps, rules.Step{Command: rules.Decrement{Line: line, Quantity: -*delta}})
 	}
 	if describe.Metadata.Empty() && len(steps) > 1 {
 		steps = steps[1:]
@@ -220,10 +219,10 @@ var (
 
 // operation is one element of a batch: the step to execute, and the request fields that its result echoes.
 type operation struct {
-	step cart.Step
+	step rules.Step
 	kind string
-	id   string      // operation_id as sent, or empty
-	line cart.LineID // line_item_id as sent, or zero
+	id   string       // operation_id as sent, or empty
+	line rules.LineID // line_item_id as sent, or zero
 }
 
 // operations parses an OperationBatch body.
@@ -231,8 +230,8 @@ func (p *parser) operations(allowed pricingAllowed) (list []operation) {
 	p.layout.list = "/operations"
 	ok := p.fields([]string{"operations"}, func(string) {
 		p.array(func(i int) {
-			if i == cart.MaxOperations {
-				p.invalid("a batch can contain at most %d operations", cart.MaxOperations)
+			if i == rules.MaxOperations {
+				p.invalid("a batch can contain at most %d operations", rules.MaxOperations)
 				p.abort()
 				return
 			}
@@ -245,8 +244,8 @@ func (p *parser) operations(allowed pricingAllowed) (list []operation) {
 	return list
 }
 
-func stepsOf(operations []operation) []cart.Step {
-	steps := make([]cart.Step, len(operations))
+func stepsOf(operations []operation) []rules.Step {
+	steps := make([]rules.Step, len(operations))
 	for i, o := range operations {
 		steps[i] = o.step
 	}
@@ -254,8 +253,8 @@ func stepsOf(operations []operation) []cart.Step {
 }
 
 func (p *parser) operation(allowed pricingAllowed) (o operation) {
-	var line cart.LineRef
-	var details cart.Details
+	var line rules.LineRef
+	var details rules.Details
 	var byID, counted, detailed bool
 	n := int64(1)
 	ok := p.fields(operationFields, func(name string) {
@@ -271,7 +270,7 @@ func (p *parser) operation(allowed pricingAllowed) (o operation) {
 			}
 		case "line_item_id":
 			var err error
-			if line.ID, err = cart.ParseLineID(p.string()); err != nil {
+			if line.ID, err = rules.ParseLineID(p.string()); err != nil {
 				p.invalid("line_item_id is not a valid line item ID")
 			}
 			o.line, byID = line.ID, true
@@ -313,18 +312,18 @@ func (p *parser) operation(allowed pricingAllowed) (o operation) {
 
 // commandOf returns the command for an operation of the given type. An unknown type becomes a set, which has the widest
 // ranges, so that the other fields can still be validated.
-func commandOf(kind string, line cart.LineRef, quantity int64, details cart.Details) cart.Command {
+func commandOf(kind string, line rules.LineRef, quantity int64, details rules.Details) rules.Command {
 	switch kind {
 	case "add":
-		return cart.Add{Line: line, Quantity: quantity, Details: details}
+		return rules.Add{Line: line, Quantity: quantity, Details: details}
 	case "decrement":
-		return cart.Decrement{Line: line, Quantity: quantity}
+		return rules.Decrement{Line: line, Quantity: quantity}
 	case "remove":
-		return cart.Remove{Line: line}
+		return rules.Remove{Line: line}
 	case "clear":
-		return cart.Clear{}
+		return rules.Clear{}
 	}
-	return cart.Set{Line: line, Quantity: quantity, Details: details}
+	return rules.Set{Line: line, Quantity: quantity, Details: details}
 }
 
 // isUUID reports whether s is a lowercase UUID. [RFC 9562]

@@ -104,7 +104,7 @@ func TestPatchDeletesAnyNumberOfNames(t *testing.T) {
 }
 
 func limitedTo(lines int, quantity int64) func(*Options, *cart.Options) {
-	return func(_ *Options, o *cart.Options) { o.Limits = cart.Limits{Lines: lines, Quantity: quantity} }
+	return func(_ *Options, o *cart.Options) { o.Limits = rules.Limits{Lines: lines, Quantity: quantity} }
 }
 
 func TestDeltaUsesConfiguredLimit(t *testing.T) {

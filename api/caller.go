@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"cartd/cart"
+	"cartd/cart/rules"
 )
 
 // caller holds the identity and permissions of a request's sender. It is filled in once, by identify and
@@ -17,7 +18,7 @@ type caller struct {
 	dev     bool           // trusted without an API key (--dev)
 	authErr error          // why the credentials are invalid; if set, the caller is anonymous
 
-	token    cart.Token // not yet verified; package cart compares it with the cart's
+	token    rules.Token // not yet verified; package cart compares it with the cart's
 	hasToken bool
 
 	key    keyHash // hash of the back end's API key
@@ -52,7 +53,7 @@ func (a *authenticator) identify(r *http.Request) caller {
 		return caller{authErr: errUnauthorized}
 	}
 	c.dev = a.dev && !c.isBackEnd() && (a.forwardedDev == nil || a.forwardedDev(r))
-	token, err := cart.ParseToken(r.Header.Get("Cart-Token"))
+	token, err := rules.ParseToken(r.Header.Get("Cart-Token"))
 	c.token, c.hasToken = token, err == nil
 	return c
 }

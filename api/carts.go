@@ -4,7 +4,8 @@ import (
 	"context"
 	"net/http"
 
-	"cartd/cart"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 // CreateCart creates a guest cart and returns it with its token.
@@ -57,13 +58,13 @@ func (s *Server) GetCart(w http.ResponseWriter, r *http.Request, cartID CartID) 
 		out.writeNotModified(w)
 		return
 	}
-	out.write(w, r, http.StatusOK, cart.Reached{})
+	out.write(w, r, http.StatusOK, store.Reached{})
 }
 
 // EraseCart permanently erases a guest cart, or empties a customer cart.
 func (s *Server) EraseCart(w http.ResponseWriter, r *http.Request, cartID CartID) {
 	q, err := s.request(w, r, cartID)
-	var reached cart.Reached
+	var reached store.Reached
 	if err == nil {
 		ctx, cancel := s.deadline(r)
 		defer cancel()
@@ -83,43 +84,43 @@ func (s *Server) EraseCart(w http.ResponseWriter, r *http.Request, cartID CartID
 
 // UpdateCart updates a cart's note, email or metadata.
 func (s *Server) UpdateCart(w http.ResponseWriter, r *http.Request, cartID CartID) {
-	s.changeByBody(w, r, cartID, func(p *parser) []cart.Step {
+	s.changeByBody(w, r, cartID, func(p *parser) []rules.Step {
 		return p.singleStep(p.cartPatch())
 	})
 }
 
 // AddLineItem adds units of a product to a cart.
 func (s *Server) AddLineItem(w http.ResponseWriter, r *http.Request, cartID CartID) {
-	s.changeByBody(w, r, cartID, func(p *parser) []cart.Step {
+	s.changeByBody(w, r, cartID, func(p *parser) []rules.Step {
 		return p.singleStep(p.lineItem(callerOf(w).canSetPrices()))
 	})
 }
 
 // ClearLineItems removes all lines from a cart.
 func (s *Server) ClearLineItems(w http.ResponseWriter, r *http.Request, cartID CartID) {
-	s.change(w, r, cartID, cart.Step{Command: cart.Clear{}})
+	s.change(w, r, cartID, rules.Step{Command: rules.Clear{}})
 }
 
 // UpdateLineItem updates a line's quantity or metadata.
 func (s *Server) UpdateLineItem(w http.ResponseWriter, r *http.Request, cartID CartID, lineItemID LineItemID) {
-	s.changeByBody(w, r, cartID, func(p *parser) []cart.Step {
+	s.changeByBody(w, r, cartID, func(p *parser) []rules.Step {
 		return p.linePatch(lineOf(lineItemID), s.service.Limits().Quantity)
 	})
 }
 
 // RemoveLineItem removes a line from a cart.
 func (s *Server) RemoveLineItem(w http.ResponseWriter, r *http.Request, cartID CartID, lineItemID LineItemID) {
-	s.change(w, r, cartID, cart.Step{Command: cart.Remove{Line: lineOf(lineItemID)}})
+	s.change(w, r, cartID, rules.Step{Command: rules.Remove{Line: lineOf(lineItemID)}})
 }
 
 // PutDiscountCode adds a discount code to a cart.
 func (s *Server) PutDiscountCode(w http.ResponseWriter, r *http.Request, cartID CartID, code DiscountCode) {
-	s.change(w, r, cartID, cart.Step{Command: cart.PutCode{Code: code}})
+	s.change(w, r, cartID, rules.Step{Command: rules.PutCode{Code: code}})
 }
 
 // RemoveDiscountCode removes a discount code from a cart.
 func (s *Server) RemoveDiscountCode(w http.ResponseWriter, r *http.Request, cartID CartID, code DiscountCode) {
-	s.change(w, r, cartID, cart.Step{Command: cart.RemoveCode{Code: code}})
+	s.change(w, r, cartID, rules.Step{Command: rules.RemoveCode{Code: code}})
 }
 
 // ApplyOperations applies a batch of operations atomically.
@@ -127,7 +128,7 @@ func (s *Server) ApplyOperations(w http.ResponseWriter, r *http.Request, cartID 
 	c := scratchPool.Get().(*scratch)
 	defer c.release()
 	var operations []operation
-	result, err := s.executeBody(c, w, r, cartID, func(p *parser) []cart.Step {
+	result, err := s.executeBody(c, w, r, cartID, func(p *parser) []rules.Step {
 		operations = p.operations(callerOf(w).canSetPrices())
 		return stepsOf(operations)
 	})
@@ -142,10 +143,10 @@ func (s *Server) ApplyOperations(w http.ResponseWriter, r *http.Request, cartID 
 
 // lineOf returns a reference to the line named in a request path. A malformed ID becomes the zero ID, which matches no
 // line.
-func lineOf(lineItemID string) cart.LineRef {
-	id, err := cart.ParseLineID(lineItemID)
+func lineOf(lineItemID string) rules.LineRef {
+	id, err := rules.ParseLineID(lineItemID)
 	if err != nil {
-		id = cart.LineID{}
+		id = rules.LineID{}
 	}
-	return cart.LineRef{ID: id, Required: true}
+	return rules.LineRef{ID: id, Required: true}
 }

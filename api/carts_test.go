@@ -14,6 +14,7 @@ import (
 	"github.com/go-chi/chi/v5"
 
 	"cartd/cart"
+	"cartd/cart/rules"
 )
 
 func TestCartLifecycle(t *testing.T) {
@@ -122,7 +123,7 @@ func TestAccess(t *testing.T) {
 		"no token":       s.do("GET", c.path, ""),
 		"another's":      s.do("GET", c.path, "", "Cart-Token", other.token),
 		"garbage":        s.do("GET", c.path, "", "Cart-Token", "garbage"),
-		"unknown cart":   s.do("GET", "/v1/carts/"+cart.NewID().String(), "", "Cart-Token", c.token),
+		"unknown cart":   s.do("GET", "/v1/carts/"+rules.NewID().String(), "", "Cart-Token", c.token),
 		"malformed cart": s.do("GET", "/v1/carts/nope", "", "Cart-Token", c.token),
 		"traversal":      s.do("GET", "/v1/carts/..%2f..%2fetc", "", "Cart-Token", c.token),
 	}
@@ -149,10 +150,10 @@ func TestAccess(t *testing.T) {
 	s.do("POST", c.path+"/line-items", `{"sku":"A","unit_price":{"amount":1,"currency":"EUR"}}`, "Cart-Token", c.token).
 		wantProblem(http.StatusUnprocessableEntity, "validation-failed", "/unit_price")
 
-	s.now = s.now.Add(cart.TimeToLive + time.Hour)
+	s.now = s.now.Add(rules.TimeToLive + time.Hour)
 	s.do("GET", c.path, "", "Cart-Token", c.token).wantProblem(http.StatusGone, "cart-expired", "")
 	s.do("GET", c.path, "").wantProblem(http.StatusNotFound, "cart-not-found", "")
-	s.now = s.now.Add(cart.TimeToPurge)
+	s.now = s.now.Add(rules.TimeToPurge)
 	s.do("GET", c.path, "", "Cart-Token", c.token).wantProblem(http.StatusNotFound, "cart-not-found", "")
 }
 
@@ -214,7 +215,7 @@ func TestIfNoneMatch(t *testing.T) {
 	absent := lines + "/" + strings.Repeat("A", 22)
 	s.do("PATCH", absent, `{"quantity":3}`, "If-None-Match", "*").wantProblem(http.StatusNotFound, "line-item-not-found", "")
 	s.do("DELETE", lines+"/x", "", "If-None-Match", "*").wantProblem(http.StatusNotFound, "line-item-not-found", "")
-	s.do("PATCH", "/v1/carts/"+cart.NewID().String(), `{"note":"x"}`, "If-None-Match", "*").wantProblem(http.StatusNotFound, "cart-not-found", "")
+	s.do("PATCH", "/v1/carts/"+rules.NewID().String(), `{"note":"x"}`, "If-None-Match", "*").wantProblem(http.StatusNotFound, "cart-not-found", "")
 	s.do("DELETE", codes+"NEW", "", "If-None-Match", "*").want(http.StatusOK)
 	for _, replayed := range []string{"", "true"} { // retrying a write whose condition was met is a replay
 		a := s.do("PUT", codes+"NEW", "", "If-None-Match", "*", "Idempotency-Key", "k").want(http.StatusOK)
@@ -401,13 +402,13 @@ func TestShortcut(t *testing.T) {
 }
 
 func TestIncreaseOfProductNotSoldInCurrency(t *testing.T) {
-	sold := new(cart.Catalogue)
-	if err := sold.Put("MUG", cart.Details{UnitPrice: &cart.Money{Amount: 900, Currency: "USD"}}); err != nil {
+	sold := new(rules.Catalogue)
+	if err := sold.Put("MUG", rules.Details{UnitPrice: &rules.Money{Amount: 900, Currency: "USD"}}); err != nil {
 		t.Fatal(err)
 	}
 	before := open(t)
 	c := before.create(`{"currency":"EUR","line_items":[{"sku":"MUG","quantity":2}]}`)
-	s := before.restarted(c, func(_ *Options, o *cart.Options) { o.Catalogue = func() *cart.Catalogue { return sold } })
+	s := before.restarted(c, func(_ *Options, o *cart.Options) { o.Catalogue = func() *rules.Catalogue { return sold } })
 	line := c.path + "/line-items/" + c.LineItems[0].ID
 	s.do("PATCH", line, `{"quantity":3}`, "Cart-Token", c.token).wantProblem(http.StatusConflict, "currency-mismatch", "/quantity")
 	s.do("PATCH", line, `{"quantity":1}`, "Cart-Token", c.token).want(http.StatusOK)

@@ -10,7 +10,7 @@ import (
 	"cartd/cart/rules"
 )
 
-var errNoLedger = &cart.Error{Reason: checkout.Unavailable, Detail: "no ledger is configured; checkouts in a multi-region cluster require --ledger-url"}
+var errNoLedger = &rules.Error{Reason: checkout.Unavailable, Detail: "no ledger is configured; checkouts in a multi-region cluster require --ledger-url"}
 
 // OpenCheckout opens a checkout for the cart contents that the request's Cart-Context identifies.
 func (s *Server) OpenCheckout(w http.ResponseWriter, r *http.Request, cartID CartID) {
@@ -58,8 +58,8 @@ func (s *Server) open(w http.ResponseWriter, r *http.Request, cartID CartID) (op
 
 // withCart adds the given cart state and its Cart-Context header to p, so that the client can retry from that state. It
 // returns p.
-func (s *Server) withCart(p *problem, id cart.ID, state *cart.State) *problem {
-	var v cart.View
+func (s *Server) withCart(p *problem, id rules.ID, state *rules.State) *problem {
+	var v rules.View
 	v.Read(id, state, s.service.Limits())
 	p.members = appendCart(append(p.members, `,"cart":`...), &v, nil)
 	if seen := s.service.AppendContext(nil, &v); len(seen) > 0 {

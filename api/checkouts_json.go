@@ -4,7 +4,6 @@ import (
 	"iter"
 	"strconv"
 
-	"cartd/cart"
 	"cartd/cart/checkout"
 	"cartd/cart/rules"
 )
@@ -58,7 +57,7 @@ func appendOrNull[T any](b []byte, value *T, encode func([]byte, T) []byte) []by
 	return encode(b, *value)
 }
 
-func eachPair(pairs []cart.Pair) iter.Seq2[string, string] {
+func eachPair(pairs []rules.Pair) iter.Seq2[string, string] {
 	return func(yield func(string, string) bool) {
 		for _, p := range pairs {
 			if !yield(p.Name, p.Value) {

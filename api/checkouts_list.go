@@ -7,8 +7,8 @@ import (
 	"net/http"
 	"slices"
 
-	"cartd/cart"
 	"cartd/cart/checkout"
+	"cartd/cart/rules"
 )
 
 // ListCheckouts returns a page of checkouts.
@@ -40,7 +40,7 @@ func checkoutQueryOf(r *http.Request) (checkout.Query, error) {
 		Limit: parameters.limit(),
 	}
 	if text := parameters.Get("cart_id"); text != "" {
-		if q.Cart, _ = cart.ParseID(text); q.Cart == (cart.ID{}) { // the zero ID would match all carts
+		if q.Cart, _ = rules.ParseID(text); q.Cart == (rules.ID{}) { // the zero ID would match all carts
 			parameters.invalid("cart_id", "a valid cart ID")
 		}
 	}

@@ -8,12 +8,13 @@ import (
 	"time"
 
 	"cartd/cart"
+	"cartd/cart/rules"
 )
 
 // pricedShop is a fullShop with a catalog that a test can replace.
 type pricedShop struct {
 	*fullShop
-	catalog atomic.Pointer[cart.Catalogue]
+	catalog atomic.Pointer[rules.Catalogue]
 }
 
 // openPricedShop returns a shop that sells A for 100 and B for 200, and a guest cart with one unit of A.
@@ -25,9 +26,9 @@ func openPricedShop(t *testing.T, configure ...func(*Options, *cart.Options)) (*
 }
 
 func (m *pricedShop) sell(prices map[string]int64) {
-	c := new(cart.Catalogue)
+	c := new(rules.Catalogue)
 	for sku, amount := range prices {
-		if err := c.Put(sku, cart.Details{UnitPrice: &cart.Money{Amount: amount, Currency: "EUR"}}); err != nil {
+		if err := c.Put(sku, rules.Details{UnitPrice: &rules.Money{Amount: amount, Currency: "EUR"}}); err != nil {
 			m.t.Fatal(err)
 		}
 	}

@@ -19,6 +19,8 @@ import (
 	"go.uber.org/goleak"
 
 	"cartd/cart"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -79,30 +81,30 @@ func unseen() (missing []string) {
 
 // flakyStore is a store whose loads and commits fail while down is set.
 type flakyStore struct {
-	cart.Store
+	store.Store
 	down atomic.Bool
 }
 
-func (s *flakyStore) Load(ctx context.Context, id cart.ID) (*crdt.State, error) {
+func (s *flakyStore) Load(ctx context.Context, id rules.ID) (*crdt.State, error) {
 	if s.down.Load() {
-		return nil, cart.ErrNoRoom
+		return nil, store.ErrUnavailable
 	}
 	return s.Store.Load(ctx, id)
 }
 
-func (s *flakyStore) Commit(ctx context.Context, changes []cart.Change) error {
+func (s *flakyStore) Commit(ctx context.Context, changes []store.Change) error {
 	if s.down.Load() {
-		return cart.ErrNoRoom
+		return store.ErrUnavailable
 	}
 	return s.Store.Commit(ctx, changes)
 }
 
 // TestSharedErrors triggers each error that is common to many operations, on every operation that documents its status.
 func TestSharedErrors(t *testing.T) {
-	store, began := new(flakyStore), time.Now()
+	db, began := new(flakyStore), time.Now()
 	var ahead atomic.Int64
 	s := open(t, dev, func(_ *Options, o *cart.Options) {
-		store.Store, o.Store = o.Store, store
+		db.Store, o.Store = o.Store, db
 		o.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
 		o.Elapsed = func() time.Duration { return time.Since(began) + time.Duration(ahead.Load()) } // advance the monotonic clock too, so that this is not a clock step
 	})
@@ -128,10 +130,10 @@ func TestSharedErrors(t *testing.T) {
 		{415, "unsupported-media-type", c.path, s, [2]string{"Content-Type", "text/plain"}, nil},
 		{422, "idempotency-key-reused", c.path, s, [2]string{"Idempotency-Key", "used"}, nil},
 		{500, "internal-error", c.path, &broken, [2]string{}, nil},
-		{503, "", unknown, &shortTimeout, [2]string{}, func() { store.down.Store(true) }},
+		{503, "", unknown, &shortTimeout, [2]string{}, func() { db.down.Store(true) }},
 		{410, "cart-expired", c.path, s, [2]string{}, func() {
-			store.down.Store(false)
-			ahead.Store(int64(cart.TimeToLive + time.Hour))
+			db.down.Store(false)
+			ahead.Store(int64(rules.TimeToLive + time.Hour))
 		}},
 	} {
 		if test.before != nil {
@@ -213,8 +215,8 @@ func (s *shop) documents(method, path string, status int) bool {
 func TestTooManyKeys(t *testing.T) {
 	s := open(t, dev, func(o *Options, _ *cart.Options) { o.Timeout = time.Minute }) // allows for a busy machine
 	c := s.create(`{"currency":"EUR","line_items":[{"sku":"A"}]}`)
-	id, _ := cart.ParseID(c.ID)
-	steps := []cart.Step{{Command: cart.RemoveCode{Code: "NONE"}}}
+	id, _ := rules.ParseID(c.ID)
+	steps := []rules.Step{{Command: rules.RemoveCode{Code: "NONE"}}}
 	var clients sync.WaitGroup // concurrent writes share commits, which is faster
 	for i := range 50 {
 		clients.Go(func() {

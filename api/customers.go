@@ -12,7 +12,7 @@ import (
 // GetMyCart returns the calling customer's cart in the requested currency.
 func (s *Server) GetMyCart(w http.ResponseWriter, r *http.Request) {
 	currency, err := currencyOf(r)
-	var id cart.ID
+	var id rules.ID
 	if err == nil {
 		id, err = s.service.CustomerCart(context.WithoutCancel(r.Context()), callerOf(w).customer, currency)
 	}
@@ -30,7 +30,7 @@ func (s *Server) GetMyCart(w http.ResponseWriter, r *http.Request) {
 func currencyOf(r *http.Request) (string, error) {
 	values := r.URL.Query()["currency"]
 	if len(values) != 1 {
-		return "", &cart.Error{Reason: cart.Invalid, Pointer: "/currency", Detail: "exactly one currency parameter is required, as in ?currency=EUR"}
+		return "", &rules.Error{Reason: rules.Invalid, Pointer: "/currency", Detail: "exactly one currency parameter is required, as in ?currency=EUR"}
 	}
 	return values[0], rules.CheckCurrency(truncate(values[0]))
 }
@@ -79,8 +79,8 @@ func (s *Server) merge(r *http.Request, q cart.MergeRequest) (cart.MergeResult, 
 
 // contextFor returns r's Cart-Context if it belongs to the cart id, and nil otherwise. A merge request may carry the
 // context of either of its two carts.
-func contextFor(r *http.Request, id cart.ID) *cart.Context {
-	seen, err := cart.ParseContext(id, r.Header.Get("Cart-Context"))
+func contextFor(r *http.Request, id rules.ID) *rules.Context {
+	seen, err := rules.ParseContext(id, r.Header.Get("Cart-Context"))
 	if err != nil {
 		return nil
 	}
@@ -102,12 +102,12 @@ func (s *Server) mergeRequest(w http.ResponseWriter, r *http.Request) (q cart.Me
 		return q, err
 	}
 	// A malformed ID or token becomes zero and is handled like a wrong one.
-	q.Guest, _ = cart.ParseID(body.CartID)
-	token, _ := cart.ParseToken(body.Token)
+	q.Guest, _ = rules.ParseID(body.CartID)
+	token, _ := rules.ParseToken(body.Token)
 	q.Token = &token
 	if body.CartContext == nil || *body.CartContext == "" {
 		q.Context = contextFor(r, q.Guest)
-	} else if q.Context, err = cart.ParseContext(q.Guest, *body.CartContext); err != nil {
+	} else if q.Context, err = rules.ParseContext(q.Guest, *body.CartContext); err != nil {
 		return q, &problem{kind: malformedRequest, detail: "the cart_context is malformed or belongs to a different cart than cart_id"}
 	}
 	q.Durability, err = s.durabilityOf(r)
@@ -115,7 +115,7 @@ func (s *Server) mergeRequest(w http.ResponseWriter, r *http.Request) (q cart.Me
 }
 
 // appendMerged appends the JSON of a customer's cart, including the merge report.
-func appendMerged(b []byte, v *cart.View, guest cart.ID, lines []rules.MergedLine) []byte {
+func appendMerged(b []byte, v *rules.View, guest rules.ID, lines []rules.MergedLine) []byte {
 	b = appendCartFields(append(b, '{'), v, nil, cart.StageActive)
 	b = appendID(append(b, `,"merge_report":{"cart_id":`...), guest)
 	b = appendList(append(b, `,"line_items":`...), lines, func(b []byte, l rules.MergedLine) []byte {

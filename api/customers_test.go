@@ -162,8 +162,8 @@ func TestBadMerges(t *testing.T) {
 	m, ada := openFullShop(t), as("ada")
 	c, erased := m.cartScene(), m.cartScene()
 	m.do("DELETE", erased.path, "", erased.credentials...).want(204)
-	unknown := m.do("GET", cartsPath+cart.NewID().String(), "").want(404).normalized()
-	for _, wrong := range [][2]string{{c.ID, erased.token}, {c.ID, "x"}, {erased.ID, erased.token}, {cart.NewID().String(), c.token}, {"x", c.token}} {
+	unknown := m.do("GET", cartsPath+rules.NewID().String(), "").want(404).normalized()
+	for _, wrong := range [][2]string{{c.ID, erased.token}, {c.ID, "x"}, {erased.ID, erased.token}, {rules.NewID().String(), c.token}, {"x", c.token}} {
 		if a := m.do("POST", mergeRoute, fmt.Sprintf(`{"cart_id":%q,"token":%q}`, wrong[0], wrong[1]), ada...); a.normalized() != unknown {
 			t.Errorf("%v: %s", wrong, a.normalized())
 		}
@@ -172,7 +172,7 @@ func TestBadMerges(t *testing.T) {
 	for query, status := range map[string]int{"dryrun=true": 400, "dry_run=true&dry_run=false": 400, "dry_run=%": 400, "dry_run": 422, "dry_run=1": 422} {
 		m.do("POST", mergeRoute+"?"+query, c.mergeBody(), ada...).want(status)
 	}
-	m.advance(cart.TimeToLive + time.Hour)
+	m.advance(rules.TimeToLive + time.Hour)
 	m.merge(c.created, ada...).wantProblem(410, "cart-expired", "")
 	m.do("GET", myCart, "", ada...).wantUnits(0)
 }
@@ -227,7 +227,7 @@ type ownerOfOne struct {
 	owner http.RoundTripper
 }
 
-func (o ownerOfOne) Forward(id cart.ID, _ bool, try func(http.RoundTripper) bool) (here bool) {
+func (o ownerOfOne) Forward(id rules.ID, _ bool, try func(http.RoundTripper) bool) (here bool) {
 	return id.String() != o.id || !try(o.owner)
 }
 

@@ -12,7 +12,7 @@
 // bypass the router. The method parses the headers and the body, using a parser that is stricter than encoding/json. It
 // passes the commands to package cart or checkout, and appends the encoded result to a pooled buffer.
 //
-// All errors are returned as RFC 9457 problem details. One table maps each [cart.Reason] to its HTTP status.
+// All errors are returned as RFC 9457 problem details. One table maps each [rules.Reason] to its HTTP status.
 //
 // # Event streams
 //

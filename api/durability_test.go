@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"cartd/cart"
+	"cartd/cart/store"
 )
 
 // replicator fakes a region whose peers acknowledge every change.
@@ -188,17 +189,17 @@ func (r *shrunkenCluster) RegionCounts() (remaining, forgotten int) { return r.r
 func TestDefaultDurabilityFallsBackToRemainingRegions(t *testing.T) {
 	const rejected = ""
 	for _, test := range []struct {
-		configured           cart.Durability
+		configured           store.Durability
 		remaining, forgotten int
 		forwarded, reached   string
 	}{
-		{cart.InRegions(2), 1, 1, "regions=1", "peers=2; regions=1"},
-		{cart.Database | cart.InRegions(3), 1, 2, "database; regions=1", "database; regions=1"},
-		{cart.InRegions(2), 1, 0, "regions=2", rejected}, // no remote region has been discovered yet
-		{cart.InRegions(2), 2, 0, "regions=2", rejected},
-		{cart.InRegions(2), 3, 1, "regions=2", rejected},
-		{cart.InRegions(3), 2, 1, "regions=2", rejected},
-		{cart.InRegions(3), 1, 1, "regions=2", rejected},
+		{store.InRegions(2), 1, 1, "regions=1", "peers=2; regions=1"},
+		{store.Database | store.InRegions(3), 1, 2, "database; regions=1", "database; regions=1"},
+		{store.InRegions(2), 1, 0, "regions=2", rejected}, // no remote region has been discovered yet
+		{store.InRegions(2), 2, 0, "regions=2", rejected},
+		{store.InRegions(2), 3, 1, "regions=2", rejected},
+		{store.InRegions(3), 2, 1, "regions=2", rejected},
+		{store.InRegions(3), 1, 1, "regions=2", rejected},
 	} {
 		t.Run(fmt.Sprintf("%v, %d remain, %d forgotten", test.configured, test.remaining, test.forgotten), func(t *testing.T) {
 			region := &shrunkenCluster{remaining: test.remaining, forgotten: test.forgotten}
@@ -229,7 +230,7 @@ func TestDurabilityInRegions(t *testing.T) {
 	c := m.cartScene()
 	old, owner := versioned{&handlerOwner{Handler: m.handler}, 2}, &handlerOwner{Handler: m.handler}
 	byDefault := func(f Forwarder) *shop {
-		return m.with(func(o *Options) { o.Durability, o.Forwarder = cart.AllRegions, f })
+		return m.with(func(o *Options) { o.Durability, o.Forwarder = store.AllRegions, f })
 	}
 	for i, test := range []struct {
 		at             *shop

@@ -75,7 +75,7 @@ func appendETag(b []byte, version uint64, variant []string) []byte {
 //
 // For a customer cart that has not been saved yet, this is the cart ID. All such carts share one version and one URL,
 // so a browser would otherwise show one customer the cached cart of the previous customer.
-func variantOf(service *cart.Service, v *cart.View) []string {
+func variantOf(service *cart.Service, v *rules.View) []string {
 	if len(v.State().VV) == 0 {
 		return []string{v.ID.String()}
 	}
@@ -85,8 +85,8 @@ func variantOf(service *cart.Service, v *cart.View) []string {
 // customLimitWarnings returns a cart's warnings as its ETag variant, if this node's limits may produce other warnings
 // than the default limits. Otherwise it returns nil, so that the cart has the same tag in every release. It also
 // returns nil while the cluster includes the first release, which cannot parse the longer tag.
-func customLimitWarnings(service *cart.Service, v *cart.View) []string {
-	limits, usual := service.Limits(), cart.DefaultLimits
+func customLimitWarnings(service *cart.Service, v *rules.View) []string {
+	limits, usual := service.Limits(), rules.DefaultLimits
 	if limits == usual {
 		return nil
 	}

@@ -99,7 +99,7 @@ func (s *Server) parseFollowRequest(w http.ResponseWriter, r *http.Request, cart
 		q.Access.Ticket = &ticket
 	}
 	if last, _, err = singleHeader(r, "Last-Event-Id"); err == nil && last != "" {
-		q.Context, err = cart.ParseContext(q.Cart, last)
+		q.Context, err = rules.ParseContext(q.Cart, last)
 	}
 	return q, last, err
 }
@@ -124,7 +124,7 @@ func (s *Server) newStream(w http.ResponseWriter) *stream {
 
 // sendCart sends the cart as the named event, unless its context equals last, the client's Last-Event-ID. It reports
 // whether the stream is still open.
-func (t *stream) sendCart(event string, id cart.ID, state *cart.State, last string) (open bool) {
+func (t *stream) sendCart(event string, id rules.ID, state *rules.State, last string) (open bool) {
 	out := t.server.service.RenderState(id, state, t.server.render).(*rendering)
 	seen := strings.Join(out.context, "")
 	if last != "" && seen == last {
@@ -142,8 +142,8 @@ func (t *stream) sendCart(event string, id cart.ID, state *cart.State, last stri
 // end sends a final event if the stream ended because the cart expired or was merged. For any other cause it sends
 // nothing: the client reconnects, and gets an error response if the cause persists.
 func (t *stream) end(cause error) {
-	switch e, ok := errors.AsType[*cart.Error](cause); {
-	case ok && e.Reason == cart.Expired:
+	switch e, ok := errors.AsType[*rules.Error](cause); {
+	case ok && e.Reason == rules.Expired:
 		t.write([]byte("event: cart.expired\ndata: {}\n\n"))
 	case ok && e.Reason == rules.Merged:
 		t.write(fmt.Appendf(nil, "event: cart.merged\ndata: {\"merged_into\":%s}\n\n", appendID(nil, e.MergedInto)))

@@ -18,6 +18,8 @@ import (
 	"github.com/getkin/kin-openapi/openapi3filter"
 
 	"cartd/cart"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 func init() { openapi3filter.RegisterBodyDecoder("text/event-stream", openapi3filter.FileBodyDecoder) }
@@ -187,7 +189,7 @@ func TestHeartbeatsAndExpiryEvent(t *testing.T) {
 		responded := make(chan response)
 		go func() { responded <- s.do("GET", c.path+"/events", "", "Cart-Token", c.token) }()
 		time.Sleep(2*heartbeat + heartbeat/2)
-		ahead.Store(int64(cart.TimeToLive))
+		ahead.Store(int64(rules.TimeToLive))
 		a := (<-responded).want(http.StatusOK)
 		if _, rest, _ := strings.Cut(string(a.body), "\ndata: {\"id\""); !strings.HasSuffix(rest, "}\n\n:\n\n:\n\n:\n\nevent: cart.expired\ndata: {}\n\n") {
 			t.Errorf("%s", a.body)
@@ -358,7 +360,7 @@ func TestEventsInARegionThatIsBehind(t *testing.T) {
 	eu := open(t, dev)
 	us := open(t, func(_ *Options, o *cart.Options) { o.Replicator, o.Shared = isolatedReplicator{}, true })
 	trusted := cart.Access{Trusted: true}
-	id, _, _, err := eu.service.Create(t.Context(), trusted, "EUR", nil, cart.Default)
+	id, _, _, err := eu.service.Create(t.Context(), trusted, "EUR", nil, store.Default)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -432,7 +434,7 @@ func TestRelayedStreamOfRevokedKey(t *testing.T) {
 	})
 	server := httptest.NewServer(s.handler)
 	t.Cleanup(server.Close)
-	e := follow(t, server.URL+cartsPath+cart.NewID().String()+"/events", "Authorization", "Bearer "+keys[0])
+	e := follow(t, server.URL+cartsPath+rules.NewID().String()+"/events", "Authorization", "Bearer "+keys[0])
 	e.wantRetry()
 	exchange(nil)
 	if _, err := fmt.Fprint(sent, "event: cart.updated\ndata: {}\n\n"); err != nil {

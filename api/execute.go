@@ -5,16 +5,17 @@ import (
 	"slices"
 
 	"cartd/cart"
+	"cartd/cart/rules"
 )
 
 // change executes one command that needs no request body, and responds with the cart.
-func (s *Server) change(w http.ResponseWriter, r *http.Request, cartID string, step cart.Step) {
+func (s *Server) change(w http.ResponseWriter, r *http.Request, cartID string, step rules.Step) {
 	c := scratchPool.Get().(*scratch)
 	defer c.release()
 	q, err := s.request(w, r, cartID)
 	var result cart.Result
 	if err == nil {
-		q.Steps = []cart.Step{step}
+		q.Steps = []rules.Step{step}
 		result, err = s.execute(c, w, r, &q)
 	}
 	if err != nil {
@@ -27,7 +28,7 @@ func (s *Server) change(w http.ResponseWriter, r *http.Request, cartID string, s
 }
 
 // changeByBody executes the commands that read parses from the request body, and responds with the cart.
-func (s *Server) changeByBody(w http.ResponseWriter, r *http.Request, cartID string, read func(*parser) []cart.Step) {
+func (s *Server) changeByBody(w http.ResponseWriter, r *http.Request, cartID string, read func(*parser) []rules.Step) {
 	c := scratchPool.Get().(*scratch)
 	defer c.release()
 	result, err := s.executeBody(c, w, r, cartID, read)
@@ -40,7 +41,7 @@ func (s *Server) changeByBody(w http.ResponseWriter, r *http.Request, cartID str
 	out.write(w, r, http.StatusOK, result.Reached)
 }
 
-func (s *Server) executeBody(c *scratch, w http.ResponseWriter, r *http.Request, cartID string, read func(*parser) []cart.Step) (cart.Result, error) {
+func (s *Server) executeBody(c *scratch, w http.ResponseWriter, r *http.Request, cartID string, read func(*parser) []rules.Step) (cart.Result, error) {
 	content, err := readBody(r)
 	if err != nil {
 		return cart.Result{}, err
@@ -71,7 +72,7 @@ func (s *Server) execute(c *scratch, w http.ResponseWriter, r *http.Request, q *
 	if result.Replayed {
 		w.Header().Set("Idempotent-Replayed", "true")
 	}
-	if q.Context == nil && slices.ContainsFunc(result.Steps, func(step cart.StepResult) bool { return step.Replayed }) {
+	if q.Context == nil && slices.ContainsFunc(result.Steps, func(step rules.StepResult) bool { return step.Replayed }) {
 		result.Before = nil // the lines that the original request changed are unknown, so return the whole cart
 	}
 	s.readView(c, w, r, q.Cart, result.Before, result.State, q.Context)

@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"cartd/cart"
 	"cartd/cart/rules"
 )
 
@@ -43,7 +42,7 @@ type layout struct {
 // locate adds the per-step errors in err to f, with JSON pointers into the request body.
 func (l layout) locate(f *fieldErrors, err error) {
 	for _, step := range rules.Faults(err) {
-		switch e, ok := errors.AsType[*cart.Error](step.Err); {
+		switch e, ok := errors.AsType[*rules.Error](step.Err); {
 		case !ok:
 		case l.list != "":
 			f.add(l.list+"/"+strconv.Itoa(step.Step)+e.Pointer, e.Detail)
@@ -67,7 +66,7 @@ func (l layout) withPointers(err error) error {
 
 // finish checks that the whole body was consumed and returns the parse error, if any. If there are field errors, it
 // also checks steps against limits, so that one response reports all invalid values.
-func (p *parser) finish(steps []cart.Step, limits cart.Limits) error {
+func (p *parser) finish(steps []rules.Step, limits rules.Limits) error {
 	if p.end(); p.fieldErrors == nil {
 		return p.err
 	}

@@ -17,6 +17,7 @@ import (
 	"pgregory.net/rapid"
 
 	"cartd/cart"
+	"cartd/cart/rules"
 )
 
 func guarded(g Guard) func(*Options, *cart.Options) {
@@ -253,7 +254,7 @@ func TestInFlight(t *testing.T) {
 	s.handler = requestID(server.limitInFlight(new(atomic.Int64), 1, "requests")(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		entered <- true
 		<-leave
-		server.fail(w, r, cart.ErrNotFound)
+		server.fail(w, r, rules.ErrNotFound)
 	})))
 	for range 2 {
 		done := make(chan bool)

@@ -18,7 +18,9 @@ import (
 	"github.com/getkin/kin-openapi/routers/gorillamux"
 
 	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/cart/sqlite"
+	"cartd/cart/store"
 )
 
 // shop is an API handler with a temporary store. It validates every response against the OpenAPI document.
@@ -34,12 +36,12 @@ type shop struct {
 func open(t testing.TB, configure ...func(*Options, *cart.Options)) *shop {
 	t.Helper()
 	s := &shop{t: t, now: time.Now()}
-	store, err := sqlite.Open(t.Context(), t.TempDir(), sqlite.Options{})
+	db, err := sqlite.Open(t.Context(), t.TempDir(), sqlite.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	began := s.now
-	o, co := Options{}, cart.Options{Store: store, Now: func() time.Time { return s.now }, Elapsed: func() time.Duration { return s.now.Sub(began) }}
+	o, co := Options{}, cart.Options{Store: db, Now: func() time.Time { return s.now }, Elapsed: func() time.Duration { return s.now.Sub(began) }}
 	for _, c := range configure {
 		c(&o, &co)
 	}
@@ -220,12 +222,12 @@ func (s *shop) create(body string) created {
 // restarted returns a new shop, configured separately, whose store contains a copy of the cart c.
 func (s *shop) restarted(c created, configure ...func(*Options, *cart.Options)) *shop {
 	s.t.Helper()
-	var store cart.Store
-	other := open(s.t, append(configure, func(_ *Options, o *cart.Options) { store = o.Store })...)
-	id, _ := cart.ParseID(c.ID)
+	var db store.Store
+	other := open(s.t, append(configure, func(_ *Options, o *cart.Options) { db = o.Store })...)
+	id, _ := rules.ParseID(c.ID)
 	state, err := s.service.Read(s.t.Context(), id, cart.Access{Trusted: true}, nil)
 	if err == nil {
-		err = store.Commit(s.t.Context(), []cart.Change{{ID: id, State: state}})
+		err = db.Commit(s.t.Context(), []store.Change{{ID: id, State: state}})
 	}
 	if err != nil {
 		s.t.Fatal(err)

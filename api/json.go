@@ -6,19 +6,20 @@ import (
 	"time"
 
 	"cartd/cart"
+	"cartd/cart/rules"
 )
 
 // Responses are encoded by appending to a buffer. This avoids reflection and, if the buffer is reused, allocations.
 
 // CartJSON returns the JSON encoding of a cart, as used in responses and webhooks.
-func CartJSON(v *cart.View) []byte { return appendCart(nil, v, nil) }
+func CartJSON(v *rules.View) []byte { return appendCart(nil, v, nil) }
 
 // appendCart appends the JSON of a cart. token is nil unless the cart was just created.
-func appendCart(b []byte, v *cart.View, token *cart.Token) []byte {
+func appendCart(b []byte, v *rules.View, token *rules.Token) []byte {
 	return append(appendCartFields(append(b, '{'), v, token, cart.StageActive), '}')
 }
 
-func appendCartFields(b []byte, v *cart.View, token *cart.Token, stage cart.Stage) []byte {
+func appendCartFields(b []byte, v *rules.View, token *rules.Token, stage cart.Stage) []byte {
 	b = append(b, `"id":"`...)
 	b, _ = v.ID.AppendText(b)
 	if token != nil {
@@ -57,7 +58,7 @@ func appendCartFields(b []byte, v *cart.View, token *cart.Token, stage cart.Stag
 	b = append(b, `,"expires_at":`...)
 	b = appendTime(b, v.ExpiresAt())
 	if v.Partial {
-		b = appendList(append(b, `,"removed_line_item_ids":`...), v.Removed, func(b []byte, id cart.LineID) []byte { return appendID(b, id) })
+		b = appendList(append(b, `,"removed_line_item_ids":`...), v.Removed, func(b []byte, id rules.LineID) []byte { return appendID(b, id) })
 	}
 	if len(v.Warnings) > 0 {
 		b = append(b, `,"warnings":`...)
@@ -66,7 +67,7 @@ func appendCartFields(b []byte, v *cart.View, token *cart.Token, stage cart.Stag
 	return b
 }
 
-func appendLine(b []byte, l *cart.LineView, currency string, withPosition bool) []byte {
+func appendLine(b []byte, l *rules.LineView, currency string, withPosition bool) []byte {
 	b = append(b, `{"id":"`...)
 	b, _ = l.ID.AppendText(b)
 	b = append(b, `","sku":`...)
@@ -92,7 +93,7 @@ func appendLine(b []byte, l *cart.LineView, currency string, withPosition bool) 
 }
 
 // appendResults appends the JSON response to a batch of operations.
-func appendResults(b []byte, v *cart.View, operations []operation, results []cart.StepResult) []byte {
+func appendResults(b []byte, v *rules.View, operations []operation, results []rules.StepResult) []byte {
 	b = append(b, `{"cart":`...)
 	b = appendCart(b, v, nil)
 	b = append(b, `,"results":[`...)
@@ -106,7 +107,7 @@ func appendResults(b []byte, v *cart.View, operations []operation, results []car
 		b = appendNonEmpty(b, o.id)
 		b = append(b, `,"line_item_id":`...)
 		line := results[i].Line
-		if line == (cart.LineID{}) {
+		if line == (rules.LineID{}) {
 			line = o.line // the line was never in the cart, so echo the requested ID
 		}
 		b = appendID(b, line)
@@ -130,7 +131,7 @@ func appendID(b []byte, id [16]byte) []byte {
 	if id == [16]byte{} {
 		return append(b, "null"...)
 	}
-	b, _ = cart.ID(id).AppendText(append(b, '"'))
+	b, _ = rules.ID(id).AppendText(append(b, '"'))
 	return append(b, '"')
 }
 

@@ -18,7 +18,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 	"go.opentelemetry.io/otel/trace"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 )
 
 // Logged selects the requests to log. Log lines never contain tokens, tickets or cart contents, so they name the route
@@ -262,7 +262,7 @@ func (x *exchange) log() {
 		slog.Float64("seconds", time.Since(x.began).Seconds()),
 		slog.String("client", clientAddr(x.request, x.observer.proxies).String()),
 	}
-	if id, err := cart.ParseID(cartIDOf(x.request)); err == nil { // do not log arbitrary client input
+	if id, err := rules.ParseID(cartIDOf(x.request)); err == nil { // do not log arbitrary client input
 		line = append(line, slog.String("cart", id.String()))
 	}
 	if x.span != nil {

@@ -12,7 +12,6 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"cartd/cart"
 	"cartd/cart/rules"
 )
 
@@ -28,7 +27,7 @@ type parser struct {
 	err         error  // the error that stopped parsing
 	fieldErrors fieldErrors
 	layout      layout
-	step        [1]cart.Step // storage for single-command bodies, to avoid an allocation
+	step        [1]rules.Step // storage for single-command bodies, to avoid an allocation
 }
 
 // malformed stops parsing with a 400 problem, unless parsing has already stopped.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 )
 
 // Parsing any input terminates with commands or a client error, and every accepted input is valid JSON for
@@ -25,15 +25,15 @@ func FuzzBodies(f *testing.F) {
 		f.Add([]byte(body))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
-		for name, read := range map[string]func(*parser) []cart.Step{
-			"lineItem":   func(p *parser) []cart.Step { return []cart.Step{{Command: p.lineItem(true)}} },
-			"newCart":    func(p *parser) []cart.Step { _, steps := p.newCart(true); return steps },
-			"cartPatch":  func(p *parser) []cart.Step { return []cart.Step{{Command: p.cartPatch()}} },
-			"linePatch":  func(p *parser) []cart.Step { return p.linePatch(cart.LineRef{}, cart.DefaultLimits.Quantity) },
-			"operations": func(p *parser) []cart.Step { return stepsOf(p.operations(true)) },
+		for name, read := range map[string]func(*parser) []rules.Step{
+			"lineItem":   func(p *parser) []rules.Step { return []rules.Step{{Command: p.lineItem(true)}} },
+			"newCart":    func(p *parser) []rules.Step { _, steps := p.newCart(true); return steps },
+			"cartPatch":  func(p *parser) []rules.Step { return []rules.Step{{Command: p.cartPatch()}} },
+			"linePatch":  func(p *parser) []rules.Step { return p.linePatch(rules.LineRef{}, rules.DefaultLimits.Quantity) },
+			"operations": func(p *parser) []rules.Step { return stepsOf(p.operations(true)) },
 		} {
 			p := &parser{data: bytes.Clone(data)}
-			err := p.finish(read(p), cart.DefaultLimits)
+			err := p.finish(read(p), rules.DefaultLimits)
 			if err == nil && !json.Valid(data) {
 				t.Errorf("%s accepted invalid JSON %q", name, data)
 			}
@@ -52,7 +52,7 @@ func FuzzString(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		p := &parser{data: data}
 		got := p.string()
-		if p.finish(nil, cart.DefaultLimits) != nil {
+		if p.finish(nil, rules.DefaultLimits) != nil {
 			return
 		}
 		var want string

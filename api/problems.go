@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	"cartd/cart"
 	"cartd/cart/checkout"
 	"cartd/cart/rules"
 )
@@ -53,23 +52,23 @@ var (
 )
 
 // kindOf is the single mapping from domain error reasons to HTTP problems.
-var kindOf = map[cart.Reason]problemKind{
-	cart.NotFound:            {"cart-not-found", http.StatusNotFound, "Cart not found"},
-	cart.LineNotFound:        {"line-item-not-found", http.StatusNotFound, "Line item not found"},
-	cart.Expired:             {"cart-expired", http.StatusGone, "Cart expired"},
-	cart.Invalid:             validationFailed,
-	cart.WrongCurrency:       {"currency-mismatch", http.StatusConflict, "Currency mismatch"},
-	cart.TooManyLines:        {"line-limit", http.StatusUnprocessableEntity, "Line limit exceeded"},
-	cart.QuantityExceeded:    {"quantity-limit", http.StatusUnprocessableEntity, "Quantity limit exceeded"},
-	cart.TooLarge:            {"size-limit", http.StatusUnprocessableEntity, "Cart size limit exceeded"},
-	cart.TooManyOperations:   {"rate-limited", http.StatusTooManyRequests, "Too many idempotency keys"},
-	cart.PreconditionFailed:  {"precondition-failed", http.StatusPreconditionFailed, "Precondition failed"},
-	cart.OperationReused:     {"idempotency-key-reused", http.StatusUnprocessableEntity, "Idempotency key reused"},
-	cart.MalformedContext:    malformedRequest,
-	cart.NotDurable:          {"not-durable", http.StatusServiceUnavailable, "Write not durable"},
-	cart.ContextUnavailable:  {"context-unavailable", http.StatusServiceUnavailable, "Cart context unavailable"},
-	cart.Unavailable:         {"cart-unavailable", http.StatusServiceUnavailable, "Cart unavailable"},
-	cart.ServiceOverCapacity: {"cart-unavailable", http.StatusServiceUnavailable, "Cart unavailable"},
+var kindOf = map[rules.Reason]problemKind{
+	rules.NotFound:            {"cart-not-found", http.StatusNotFound, "Cart not found"},
+	rules.LineNotFound:        {"line-item-not-found", http.StatusNotFound, "Line item not found"},
+	rules.Expired:             {"cart-expired", http.StatusGone, "Cart expired"},
+	rules.Invalid:             validationFailed,
+	rules.WrongCurrency:       {"currency-mismatch", http.StatusConflict, "Currency mismatch"},
+	rules.TooManyLines:        {"line-limit", http.StatusUnprocessableEntity, "Line limit exceeded"},
+	rules.QuantityExceeded:    {"quantity-limit", http.StatusUnprocessableEntity, "Quantity limit exceeded"},
+	rules.TooLarge:            {"size-limit", http.StatusUnprocessableEntity, "Cart size limit exceeded"},
+	rules.TooManyOperations:   {"rate-limited", http.StatusTooManyRequests, "Too many idempotency keys"},
+	rules.PreconditionFailed:  {"precondition-failed", http.StatusPreconditionFailed, "Precondition failed"},
+	rules.OperationReused:     {"idempotency-key-reused", http.StatusUnprocessableEntity, "Idempotency key reused"},
+	rules.MalformedContext:    malformedRequest,
+	rules.NotDurable:          {"not-durable", http.StatusServiceUnavailable, "Write not durable"},
+	rules.ContextUnavailable:  {"context-unavailable", http.StatusServiceUnavailable, "Cart context unavailable"},
+	rules.Unavailable:         {"cart-unavailable", http.StatusServiceUnavailable, "Cart unavailable"},
+	rules.ServiceOverCapacity: {"cart-unavailable", http.StatusServiceUnavailable, "Cart unavailable"},
 
 	rules.Merged:               {"cart-merged", http.StatusGone, "Cart merged into a customer's cart"},
 	rules.CustomerErased:       {"customer-erased", http.StatusGone, "Customer erased"},
@@ -85,7 +84,7 @@ var kindOf = map[cart.Reason]problemKind{
 // retryAfter returns the default Retry-After value for k in seconds, or "" if the client should not retry.
 func (k problemKind) retryAfter() string {
 	switch {
-	case k == kindOf[cart.TooManyOperations]: // a cart takes hours to forget idempotency keys
+	case k == kindOf[rules.TooManyOperations]: // a cart takes hours to forget idempotency keys
 		return "3600"
 	case k.status == http.StatusServiceUnavailable, k.status == http.StatusTooManyRequests:
 		return "1"
@@ -100,7 +99,7 @@ func problemOf(err error) *problem {
 	if errors.As(err, &p) {
 		return p
 	}
-	var e *cart.Error
+	var e *rules.Error
 	if !errors.As(err, &e) {
 		return &problem{kind: internalError, detail: "an unexpected error occurred; search the server logs for this response's X-Request-Id"}
 	}
@@ -108,7 +107,7 @@ func problemOf(err error) *problem {
 	if p.kind == validationFailed || e.Pointer != "" {
 		p.fieldErrors.add(e.Pointer, e.Detail)
 	}
-	if e.MergedInto != (cart.ID{}) {
+	if e.MergedInto != (rules.ID{}) {
 		p.members = appendID([]byte(`,"merged_into":`), e.MergedInto)
 	}
 	if conflict, ok := errors.AsType[*checkout.ConflictError](err); ok && conflict.SoldBy != (checkout.ID{}) {

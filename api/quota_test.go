@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
@@ -118,7 +119,7 @@ func TestDailyBytes(t *testing.T) {
 					last = s.do("POST", c.path+"/operations", `{"operations":[`+strings.ReplaceAll(operations, "#", n)+`]}`, "Idempotency-Key", n)
 				}
 				last.wantProblem(http.StatusTooManyRequests, "rate-limited", "")
-				id, _ := cart.ParseID(c.ID)
+				id, _ := rules.ParseID(c.ID)
 				state, err := s.service.Read(t.Context(), id, cart.Access{Trusted: true}, nil)
 				if err != nil {
 					t.Fatal(err)

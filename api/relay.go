@@ -12,9 +12,9 @@ import (
 	"sync"
 	"time"
 
-	"cartd/cart"
 	"cartd/cart/checkout"
 	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 // Forwarder routes requests to the nodes that own a cart.
@@ -25,7 +25,7 @@ type Forwarder interface {
 	//
 	// Each RoundTripper fills in the host of the request URL. If stream is true, it must support very many concurrent
 	// requests with long-lived responses.
-	Forward(id cart.ID, stream bool, try func(owner http.RoundTripper) (responded bool)) (here bool)
+	Forward(id rules.ID, stream bool, try func(owner http.RoundTripper) (responded bool)) (here bool)
 }
 
 // CartMaker is an optional interface for a [Forwarder] whose node is sometimes unable to create carts.
@@ -72,10 +72,10 @@ func (s *Server) forward(stream bool) MiddlewareFunc {
 }
 
 // destination returns the cart whose owners should handle r. ok is false if any node can handle it.
-func (s *Server) destination(w http.ResponseWriter, r *http.Request) (id cart.ID, ok bool) {
+func (s *Server) destination(w http.ResponseWriter, r *http.Request) (id rules.ID, ok bool) {
 	switch named := cartIDOf(r); {
 	case named != "":
-		id, _ = cart.ParseID(named) // a malformed ID becomes zero, as in Server.request
+		id, _ = rules.ParseID(named) // a malformed ID becomes zero, as in Server.request
 		return id, true
 	case r.Pattern == myCartRoute:
 		currency, err := currencyOf(r)
@@ -87,7 +87,7 @@ func (s *Server) destination(w http.ResponseWriter, r *http.Request) (id cart.ID
 	if maker, ok := s.forwarder.(CartMaker); isRead(r) || !ok || maker.MakesCarts() {
 		return id, false
 	}
-	return cart.NewID(), true // this node cannot create events, so a random ID selects another node
+	return rules.NewID(), true // this node cannot create events, so a random ID selects another node
 }
 
 // relay holds the state of one forwarded request across its attempts at different owners.
@@ -119,7 +119,7 @@ func (s *Server) relay(w http.ResponseWriter, r *http.Request) *relay {
 	if isRead(r) {
 		return y
 	}
-	if len(y.header["Cart-Durability"]) == 0 && s.durability != cart.Default { // the owner may have a different default
+	if len(y.header["Cart-Durability"]) == 0 && s.durability != store.Default { // the owner may have a different default
 		y.header.Set("Cart-Durability", s.service.EffectiveDurability(s.durability).String())
 	}
 	if hasBody(r) {
@@ -220,8 +220,8 @@ func (y *relay) send(ctx context.Context, owner http.RoundTripper) (*http.Respon
 
 // errOutcomeUnknown is returned if an owner may have applied a write that cannot be retried without the risk of
 // applying it twice.
-var errOutcomeUnknown = &cart.Error{
-	Reason: cart.NotDurable,
+var errOutcomeUnknown = &rules.Error{
+	Reason: rules.NotDurable,
 	Detail: "the cart's owner did not respond, so the write may have been applied; read the cart before you retry",
 }
 
@@ -230,7 +230,7 @@ var errOutcomeUnknown = &cart.Error{
 // may have applied the write. Other errors are returned unchanged.
 func maskGeneratedKeyError(r *http.Request, err error) error {
 	_, tried := r.Context().Deadline()
-	if tried && errors.Is(err, &cart.Error{Reason: cart.TooManyOperations}) && rules.KeyDrawn(r.Header.Get("Idempotency-Key")) {
+	if tried && errors.Is(err, &rules.Error{Reason: rules.TooManyOperations}) && rules.KeyDrawn(r.Header.Get("Idempotency-Key")) {
 		return errOutcomeUnknown
 	}
 	return err

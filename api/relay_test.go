@@ -20,12 +20,13 @@ import (
 	"github.com/go-chi/chi/v5"
 
 	"cartd/cart"
+	"cartd/cart/rules"
 )
 
 // owners is a Forwarder that tries the same owners for every cart.
 type owners []http.RoundTripper
 
-func (o owners) Forward(_ cart.ID, _ bool, try func(http.RoundTripper) bool) (here bool) {
+func (o owners) Forward(_ rules.ID, _ bool, try func(http.RoundTripper) bool) (here bool) {
 	for _, owner := range o {
 		if try(owner) {
 			return false
@@ -284,7 +285,7 @@ func TestRelayedRoutes(t *testing.T) {
 		"a body that ends early":    func(r *http.Request) { r.Body, r.ContentLength = io.NopCloser(brokenReader{}), -1 },
 		"a compressed body":         header("Content-Encoding", "gzip"),
 		"no token":                  header("Cart-Token"),
-		"another token":             header("Cart-Token", cart.NewToken().String()),
+		"another token":             header("Cart-Token", rules.NewToken().String()),
 		"two tokens":                header("Cart-Token", "a", "b"),
 		"a key":                     header("Idempotency-Key", "mine"),
 		"an invalid key":            header("Idempotency-Key", "ü"),
@@ -475,7 +476,7 @@ func TestKeylessWritesUseUpNoKeys(t *testing.T) {
 	c := s.create(`{"currency":"EUR"}`)
 	set := func(s *shop, n int, headers ...string) response {
 		t.Helper()
-		operations := make([]string, cart.MaxOperations)
+		operations := make([]string, rules.MaxOperations)
 		for i := range operations {
 			operations[i] = fmt.Sprintf(`{"type":"set","sku":"A","quantity":%d}`, n+i+1)
 		}

@@ -5,27 +5,29 @@ import (
 	"strconv"
 
 	"cartd/cart"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 // request builds a cart.Request, without steps, from the cart ID, the caller and r's headers.
 func (s *Server) request(w http.ResponseWriter, r *http.Request, cartID string) (cart.Request, error) {
-	id, _ := cart.ParseID(cartID) // a malformed ID becomes zero and is handled like an unknown ID
+	id, _ := rules.ParseID(cartID) // a malformed ID becomes zero and is handled like an unknown ID
 	q := cart.Request{Cart: id, Access: callerOf(w).access()}
 	if _, _, err := singleHeader(r, "Cart-Token"); err != nil {
 		return q, err
 	}
 	seen, ok, err := singleHeader(r, "Cart-Context")
 	if ok && err == nil {
-		q.Context, err = cart.ParseContext(id, seen)
+		q.Context, err = rules.ParseContext(id, seen)
 	}
 	if err != nil || isRead(r) {
 		return q, err
 	}
 	q.Key, ok, err = singleHeader(r, "Idempotency-Key")
-	if err == nil && ok && !isVisibleASCII(q.Key, cart.MaxOperationKey) {
+	if err == nil && ok && !isVisibleASCII(q.Key, rules.MaxOperationKey) {
 		err = &problem{
 			kind:   malformedRequest,
-			detail: "Idempotency-Key must be 1 to " + strconv.Itoa(cart.MaxOperationKey) + " visible ASCII characters",
+			detail: "Idempotency-Key must be 1 to " + strconv.Itoa(rules.MaxOperationKey) + " visible ASCII characters",
 		}
 	}
 	if err != nil {
@@ -56,12 +58,12 @@ func singleHeader(r *http.Request, name string) (value string, ok bool, err erro
 
 // durabilityOf returns the durability that a write must reach: the value of Cart-Durability, or else the node's
 // default.
-func (s *Server) durabilityOf(r *http.Request) (cart.Durability, error) {
+func (s *Server) durabilityOf(r *http.Request) (store.Durability, error) {
 	value, ok, err := singleHeader(r, "Cart-Durability")
 	if !ok {
 		return s.service.EffectiveDurability(s.durability), err
 	}
-	want, err := cart.ParseDurability(value)
+	want, err := store.ParseDurability(value)
 	if err != nil {
 		return want, &problem{kind: malformedRequest, detail: "invalid Cart-Durability header: " + err.Error()}
 	}

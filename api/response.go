@@ -8,13 +8,15 @@ import (
 	"sync"
 
 	"cartd/cart"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/internal/base/accept"
 )
 
 // scratch holds the buffers for handling one request. Scratches are pooled to avoid allocations.
 type scratch struct {
 	parser parser
-	view   cart.View
+	view   rules.View
 	text   []byte
 	body   []byte // response body
 }
@@ -68,7 +70,7 @@ func (out *rendering) setBody(body []byte) {
 
 // render encodes a cart into a rendering that owns its memory. The service caches it for all reads and event streams
 // until the cart changes.
-func (s *Server) render(id cart.ID, state *cart.State) cart.Rendering {
+func (s *Server) render(id rules.ID, state *rules.State) cart.Rendering {
 	c := scratchPool.Get().(*scratch)
 	defer c.release()
 	c.view.Read(id, state, s.service.Limits())
@@ -100,7 +102,7 @@ var (
 
 // durabilityHeader returns the Cart-Durability header for the durability that a write reached. It returns nil for the
 // zero value, which means that nothing was written.
-func durabilityHeader(r cart.Reached) []string {
+func durabilityHeader(r store.Reached) []string {
 	switch {
 	case r.Regions == 0 && r.Database:
 		return durabilityDatabase
@@ -121,7 +123,7 @@ func (out *rendering) setVersionHeaders(h http.Header) {
 }
 
 // write sends the rendering with all its headers. reached is the durability of the write, or the zero value for a read.
-func (out *rendering) write(w http.ResponseWriter, r *http.Request, status int, reached cart.Reached) {
+func (out *rendering) write(w http.ResponseWriter, r *http.Request, status int, reached store.Reached) {
 	h := w.Header()
 	out.setVersionHeaders(h)
 	if held := durabilityHeader(reached); held != nil {

@@ -18,6 +18,7 @@ import (
 
 	"cartd/cart"
 	"cartd/cart/checkout"
+	"cartd/cart/store"
 )
 
 // Options configures the HTTP API. Only Service is required.
@@ -35,7 +36,7 @@ type Options struct {
 	// Verify verifies customers' JWTs. If it is nil, all JWTs are rejected.
 	Verify Verifier
 	// Durability is the default for writes without a Cart-Durability header.
-	Durability cart.Durability
+	Durability store.Durability
 	// Timeout bounds how long a write may wait. If it is zero, 2 s is used. Package cart applies its own timeouts to
 	// reads.
 	Timeout time.Duration
@@ -62,7 +63,7 @@ type Options struct {
 type Server struct {
 	service    *cart.Service
 	checkouts  *checkout.Service
-	durability cart.Durability
+	durability store.Durability
 	timeout    time.Duration
 	deadlines  sharedDeadline
 	forwarder  Forwarder

@@ -94,7 +94,7 @@ func TestLongContextOfAnOldOwnerIsLeftOut(t *testing.T) {
 }
 
 func TestNewRulesAreNotForwardedToFirstRelease(t *testing.T) {
-	s := open(t, dev, func(_ *Options, o *cart.Options) { o.Limits = cart.Limits{Lines: 100, Quantity: 1_000_000} })
+	s := open(t, dev, func(_ *Options, o *cart.Options) { o.Limits = rules.Limits{Lines: 100, Quantity: 1_000_000} })
 	c := s.create(`{"currency":"EUR"}`)
 	for q, passedOn := range map[[3]string]int{
 		{"POST", "/line-items", `{"sku":"Ä","title":" a ","unit_price":{"amount":20000,"currency":"EUR"}}`}: 1,

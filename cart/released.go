@@ -122,21 +122,19 @@ func Version(s *State) uint64 { return rules.Version(s) }
 //
 //nolint:revive // each is documented under its new name
 type (
-	Store            = store.Store
-	Change           = store.Change
-	ExpiryCounter    = store.ExpiryCounter
-	Scrubber         = store.Scrubber
-	Lister           = store.Lister
-	Query            = store.Query
-	Position         = store.Position
-	Listed           = store.Listed
-	RefusedError     = store.RefusedError
-	StoredVersion    = store.StoredVersion
-	Replication      = store.Replication
-	Durability       = store.Durability
-	Reached          = store.Reached
-	PurgeTimerStore  = store.PurgeTimerStore
-	SynchronousStore = store.SynchronousStore
+	Store         = store.Store
+	Change        = store.Change
+	ExpiryCounter = store.ExpiryCounter
+	Scrubber      = store.Scrubber
+	Lister        = store.Lister
+	Query         = store.Query
+	Position      = store.Position
+	Listed        = store.Listed
+	RefusedError  = store.RefusedError
+	StoredVersion = store.StoredVersion
+	Replication   = store.Replication
+	Durability    = store.Durability
+	Reached       = store.Reached
 )
 
 // Constants that have moved to package store.

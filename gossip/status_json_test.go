@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"cartd/gossip"
+	"cartd/gossip/replication"
 )
 
 // statusJSON is the same status as each release encoded it. It sets some fields of every status type.
@@ -20,9 +21,9 @@ var statusJSON = map[string]string{
 
 var decodedStatus = gossip.NodeStatus{
 	WANAddr: "10.0.0.1:7948", Connections: []gossip.ConnectionStatus{{Peer: "b", Start: 1<<64 - 1}},
-	Core: gossip.Status{
-		RefusedCrossings: 2, Placement: gossip.PlacementStatus{TakenOver: 3}, Links: []gossip.LinkStatus{{Start: 7, NeedsSync: true, Lag: 5}},
-		Regions: []gossip.RegionStatus{{RoundTrip: 9, Bridges: []gossip.LinkStatus{{LastError: "EOF", Counters: gossip.Counters{FramesSent: 4}}}}},
+	Core: replication.Status{
+		RefusedCrossings: 2, Placement: replication.PlacementStatus{TakenOver: 3}, Links: []replication.LinkStatus{{Start: 7, NeedsSync: true, Lag: 5}},
+		Regions: []replication.RegionStatus{{RoundTrip: 9, Bridges: []replication.LinkStatus{{LastError: "EOF", Counters: replication.Counters{FramesSent: 4}}}}},
 	},
 }
 

@@ -24,11 +24,11 @@ type abandonedSearch struct {
 
 // idleCart is a cart that qualifies for a reminder.
 type idleCart struct {
-	id      cart.ID
+	id      rules.ID
 	updated time.Time
-	sources []cart.ID // the cart itself, and its merged guest carts that may have a checkout
+	sources []rules.ID // the cart itself, and its merged guest carts that may have a checkout
 
-	state *cart.State // nil while the cart is deferred
+	state *rules.State // nil while the cart is deferred
 }
 
 // searchAbandoned reports the carts that have become idle since the region's last search, however long ago that was.
@@ -125,24 +125,24 @@ func (s *Service) resumeDeferred(ctx context.Context, before, now time.Time) err
 }
 
 func isGone(err error) bool {
-	return hasReason(err, cart.NotFound, cart.Expired, rules.Merged, rules.CustomerErased)
+	return hasReason(err, rules.NotFound, rules.Expired, rules.Merged, rules.CustomerErased)
 }
 
-func (s *Service) view(id cart.ID, state *cart.State) *cart.View {
-	v := new(cart.View)
+func (s *Service) view(id rules.ID, state *rules.State) *rules.View {
+	v := new(rules.View)
 	v.Read(id, state, s.carts.Limits())
 	return v
 }
 
 // qualifies reports whether a cart has lines and an email or a customer, and was last written before the given time.
-func (s *Service) qualifies(id cart.ID, state *cart.State, before time.Time) bool {
+func (s *Service) qualifies(id rules.ID, state *rules.State, before time.Time) bool {
 	v := s.view(id, state)
 	_, email := v.Email()
 	_, customer := v.Customer()
 	return len(v.Lines) > 0 && (email || customer) && v.UpdatedAt().Before(before)
 }
 
-func (s *Service) idleCart(id cart.ID, state *cart.State, now time.Time) idleCart {
+func (s *Service) idleCart(id rules.ID, state *rules.State, now time.Time) idleCart {
 	return idleCart{id: id, updated: state.Lifetime.Updated.Time(), sources: s.sources(id, state, now), state: state}
 }
 
@@ -152,7 +152,7 @@ func (s *Service) splitPaying(ctx context.Context, carts []idleCart, now time.Ti
 	if !ok || len(carts) == 0 {
 		return nil, carts, nil
 	}
-	var ids, open []cart.ID
+	var ids, open []rules.ID
 	for _, c := range carts {
 		ids = append(ids, c.sources...)
 	}
@@ -161,7 +161,7 @@ func (s *Service) splitPaying(ctx context.Context, carts []idleCart, now time.Ti
 		return err
 	})
 	for _, c := range carts {
-		if slices.ContainsFunc(c.sources, func(id cart.ID) bool { return slices.Contains(open, id) }) {
+		if slices.ContainsFunc(c.sources, func(id rules.ID) bool { return slices.Contains(open, id) }) {
 			paying = append(paying, c)
 		} else {
 			others = append(others, c)
@@ -178,7 +178,7 @@ func (a *abandonedSearch) postpone(carts []idleCart) {
 	}
 }
 
-func (a *abandonedSearch) remove(id cart.ID) {
+func (a *abandonedSearch) remove(id rules.ID) {
 	a.deferred = slices.DeleteFunc(a.deferred, func(c idleCart) bool { return c.id == id })
 }
 

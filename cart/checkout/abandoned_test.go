@@ -5,14 +5,14 @@ import (
 	"testing"
 	"time"
 
-	"cartd/cart"
 	"cartd/cart/checkout"
+	"cartd/cart/rules"
 )
 
 func TestAbandonedCarts(t *testing.T) {
 	const day = 24 * time.Hour
 	rendered := 0
-	w := newWorld(t, 1, checkout.Options{AbandonedAfter: day, CartJSON: func(*cart.View) []byte {
+	w := newWorld(t, 1, checkout.Options{AbandonedAfter: day, CartJSON: func(*rules.View) []byte {
 		rendered++
 		return nil
 	}})
@@ -55,7 +55,7 @@ func TestAbandonedCarts(t *testing.T) {
 }
 
 func remindingWorld(t *testing.T) *world {
-	return newWorld(t, 1, checkout.Options{AbandonedAfter: time.Hour, CartJSON: func(*cart.View) []byte { return nil }})
+	return newWorld(t, 1, checkout.Options{AbandonedAfter: time.Hour, CartJSON: func(*rules.View) []byte { return nil }})
 }
 
 func TestOpenCheckoutDefersTheReminder(t *testing.T) {

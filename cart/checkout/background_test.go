@@ -87,7 +87,7 @@ func TestSaleOfACartThatIsGone(t *testing.T) {
 		w.sleep(time.Second)
 		equal(t, "marked", w.ledger.row(id).cleared, true)
 	}
-	equal(t, "opening", reason(r.Open(r.ctx, seen)), cart.Expired)
+	equal(t, "opening", reason(r.Open(r.ctx, seen)), rules.Expired)
 	equal(t, "state read with the expired cart's token", must(r.Get(r.ctx, ids[0], expired.access)).State, checkout.Completed)
 }
 

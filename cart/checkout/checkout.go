@@ -3,7 +3,6 @@ package checkout
 import (
 	"time"
 
-	"cartd/cart"
 	"cartd/cart/rules"
 )
 
@@ -46,7 +45,7 @@ func (s State) final() bool { return s == Completed || s == Cancelled }
 // Head holds the fields of a checkout other than its offer. Times are in UTC, with millisecond precision.
 type Head struct {
 	ID          ID
-	Cart        cart.ID
+	Cart        rules.ID
 	Customer    string // empty for a guest or after an erasure
 	State       State
 	OrderID     string // the shop's optional order id, set at completion

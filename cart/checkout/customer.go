@@ -7,13 +7,13 @@ import (
 	"slices"
 	"time"
 
-	"cartd/cart"
 	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 // OfCustomer returns all checkouts of a customer, oldest first, including those of guest carts that were merged into
 // the customer's carts. carts must be the result of [cart.Service.CartsOf] for that customer.
-func (s *Service) OfCustomer(ctx context.Context, customer string, carts []cart.Listed) (all []*Checkout, err error) {
+func (s *Service) OfCustomer(ctx context.Context, customer string, carts []store.Listed) (all []*Checkout, err error) {
 	if err := rules.CheckCustomer(customer); err != nil {
 		return nil, err
 	}
@@ -41,7 +41,7 @@ func (s *Service) OfCustomer(ctx context.Context, customer string, carts []cart.
 }
 
 // guestsAmong returns the sorted ids of the guest carts that were merged into carts, including those purged long ago.
-func guestsAmong(carts []cart.Listed) (guests []cart.ID) {
+func guestsAmong(carts []store.Listed) (guests []rules.ID) {
 	for _, c := range carts {
 		guests = append(guests, rules.Guests(c.State, time.Time{})...)
 	}
@@ -51,36 +51,36 @@ func guestsAmong(carts []cart.Listed) (guests []cart.ID) {
 
 // EraseCustomer is like [cart.Service.EraseCustomer], but also erases the customer's data from the ledger. Only
 // anonymous records of sales remain. After an error, the caller must repeat the call.
-func (s *Service) EraseCustomer(ctx context.Context, customer string, want cart.Durability) (_ cart.Reached, err error) {
+func (s *Service) EraseCustomer(ctx context.Context, customer string, want store.Durability) (_ store.Reached, err error) {
 	defer s.counts.countOutcome(&err)
 	carts, err := s.carts.CartsOf(ctx, customer)
 	if err != nil {
-		return cart.Reached{}, err
+		return store.Reached{}, err
 	}
 	// Erase the ledger first, because only the customer's carts record which guest carts belong to the customer.
 	if err := s.erase(ctx, customer, guestsAmong(carts)); err != nil {
-		return cart.Reached{}, err
+		return store.Reached{}, err
 	}
 	reached, err := s.carts.EraseCustomer(ctx, customer, want)
 	if err != nil {
-		return cart.Reached{}, err
+		return store.Reached{}, err
 	}
 	// Erase again, to cover checkouts opened in the meantime and to block openings from a partitioned region.
 	erased, err := s.carts.ErasedCarts(ctx, customer)
 	if err != nil {
-		return cart.Reached{}, err
+		return store.Reached{}, err
 	}
 	return reached, s.erase(ctx, customer, erased)
 }
 
 // EraseCart removes from the ledger the personal data and the uncompleted checkouts of a cart that is erased with its customer.
-func (s *Service) EraseCart(ctx context.Context, id cart.ID) error {
+func (s *Service) EraseCart(ctx context.Context, id rules.ID) error {
 	if l, ok := s.ledger.(GuestEraser); ok {
-		return s.callLedger(ctx, s.timeout, func(ctx context.Context) error { return l.EraseGuests(ctx, []cart.ID{id}, s.now()) })
+		return s.callLedger(ctx, s.timeout, func(ctx context.Context) error { return l.EraseGuests(ctx, []rules.ID{id}, s.now()) })
 	}
-	return s.erase(ctx, "", []cart.ID{id})
+	return s.erase(ctx, "", []rules.ID{id})
 }
 
-func (s *Service) erase(ctx context.Context, customer string, carts []cart.ID) error {
+func (s *Service) erase(ctx context.Context, customer string, carts []rules.ID) error {
 	return s.callLedger(ctx, s.timeout, func(ctx context.Context) error { return s.ledger.Erase(ctx, customer, carts, s.now()) })
 }

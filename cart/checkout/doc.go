@@ -23,7 +23,7 @@
 //
 // # Errors
 //
-// Rejected requests return errors that wrap a [cart.Error], whose reason classifies them. The reason [Unavailable]
+// Rejected requests return errors that wrap a [rules.Error], whose reason classifies them. The reason [Unavailable]
 // means that the outcome is unknown. Opening, completing and canceling are idempotent, so the caller should retry.
 //
 // # Background work

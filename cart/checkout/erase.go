@@ -6,6 +6,8 @@ import (
 	"sync"
 
 	"cartd/cart"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 // maxErasures is the capacity of the queue of carts waiting to be erased from the ledger.
@@ -14,9 +16,9 @@ const maxErasures = 100_000
 // Erase is like [cart.Service.Erase], but also queues the cart for erasure from the ledger by [Service.Run]. It never
 // waits for the ledger. If a crash loses the queue, the ledger's data is erased by the next periodic review, or when a
 // back end repeats the request, even though that request reports the cart as not found.
-func (s *Service) Erase(ctx context.Context, q *cart.Request) (cart.Reached, error) {
+func (s *Service) Erase(ctx context.Context, q *cart.Request) (store.Reached, error) {
 	reached, err := s.carts.Erase(ctx, q)
-	if err == nil || hasReason(err, cart.NotDurable) || q.Access.Trusted && hasReason(err, cart.NotFound) {
+	if err == nil || hasReason(err, rules.NotDurable) || q.Access.Trusted && hasReason(err, rules.NotFound) {
 		switch erased, unknown := s.carts.Erased(ctx, q.Cart); { // a customer cart is only emptied, not erased
 		case unknown != nil:
 			s.warnNotErased(q.Cart, unknown.Error())
@@ -27,7 +29,7 @@ func (s *Service) Erase(ctx context.Context, q *cart.Request) (cart.Reached, err
 	return reached, err
 }
 
-func (s *Service) warnNotErased(id cart.ID, reason string) {
+func (s *Service) warnNotErased(id rules.ID, reason string) {
 	s.log.Warn("a deleted cart's personal data was not erased from the ledger; repeat the DELETE with an API key", "cart", id.String(), "reason", reason)
 }
 
@@ -56,11 +58,11 @@ func (s *Service) flushErasuresAtStop(ctx context.Context) {
 // erasures is the queue of erased carts that the ledger has not erased yet, oldest first.
 type erasures struct {
 	mu  sync.Mutex
-	ids []cart.ID
+	ids []rules.ID
 }
 
 // add queues a cart. It reports false if the queue is full.
-func (e *erasures) add(id cart.ID) bool {
+func (e *erasures) add(id rules.ID) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if len(e.ids) == maxErasures {
@@ -70,7 +72,7 @@ func (e *erasures) add(id cart.ID) bool {
 	return true
 }
 
-func (e *erasures) waiting() []cart.ID {
+func (e *erasures) waiting() []rules.ID {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.ids

@@ -3,15 +3,15 @@ package checkout
 import (
 	"testing"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 )
 
 func TestErasuresAreBounded(t *testing.T) {
-	e := erasures{ids: make([]cart.ID, maxErasures)}
-	if e.add(cart.ID{1}) {
+	e := erasures{ids: make([]rules.ID, maxErasures)}
+	if e.add(rules.ID{1}) {
 		t.Error("a full queue accepted another erasure")
 	}
-	if e.drop(1); !e.add(cart.ID{1}) {
+	if e.drop(1); !e.add(rules.ID{1}) {
 		t.Error("dropping an erasure freed no capacity")
 	}
 }

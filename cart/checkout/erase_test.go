@@ -9,9 +9,10 @@ import (
 	"cartd/cart"
 	"cartd/cart/checkout"
 	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
-func (r *region) erase(id cart.ID, a cart.Access) cart.Reason {
+func (r *region) erase(id rules.ID, a cart.Access) rules.Reason {
 	return reason(r.Erase(r.ctx, &cart.Request{Cart: id, Access: a}))
 }
 
@@ -26,8 +27,8 @@ func TestErasureOfAGuestsCart(t *testing.T) {
 	began := w.elapsed
 	equal(t, "without the ledger", r.erase(h.cart, h.access), "")
 	equal(t, "the erasure waited for the ledger", w.elapsed-began >= time.Second, false)
-	equal(t, "with another cart's token", r.erase(other.cart, h.access), cart.NotFound)
-	equal(t, "for a customer who does not own the cart", r.erase(other.cart, cart.Access{Trusted: true, Customer: "bob"}), cart.NotFound)
+	equal(t, "with another cart's token", r.erase(other.cart, h.access), rules.NotFound)
+	equal(t, "for a customer who does not own the cart", r.erase(other.cart, cart.Access{Trusted: true, Customer: "bob"}), rules.NotFound)
 	equal(t, "erasing a customer cart", r.erase(ada.cart, backEnd), "")
 	w.sleep(time.Minute)
 	w.route = prompt
@@ -56,7 +57,7 @@ func TestRepeatedErasureReachesTheLedger(t *testing.T) {
 	w.route = prompt
 	r.boot()
 	equal(t, "the checkout has an e-mail", must(r.Get(r.ctx, id, backEnd)).Email != nil, true)
-	equal(t, "repeating it", r.erase(h.cart, backEnd), cart.NotFound)
+	equal(t, "repeating it", r.erase(h.cart, backEnd), rules.NotFound)
 	w.sleep(2 * time.Second)
 	equal(t, "its e-mail afterwards", must(r.Get(r.ctx, id, backEnd)).Email, nil)
 }
@@ -71,7 +72,7 @@ func TestErasureOutlivesACrash(t *testing.T) {
 	r.kill()
 	w.sleep(5 * time.Second)
 	for range 5000 { // more than a page
-		r.database[rules.NewID()] = &cart.State{Erased: true}
+		r.database[rules.NewID()] = &rules.State{Erased: true}
 	}
 	r.boot()
 	w.sleep(time.Minute)
@@ -96,7 +97,7 @@ func TestErasureAfterCustomerCartWasPurged(t *testing.T) {
 		w.sleep(time.Minute)
 		equal(t, "checkouts in the customer's export", len(must(r.OfCustomer(r.ctx, "ada", must(r.carts.CartsOf(r.ctx, "ada"))))), 1)
 	}
-	must(r.EraseCustomer(r.ctx, "ada", cart.Default))
+	must(r.EraseCustomer(r.ctx, "ada", store.Default))
 	equal(t, "the e-mail of the sale", must(r.Get(r.ctx, sold, backEnd)).Email, nil)
 }
 
@@ -115,6 +116,6 @@ func TestExportAndErasureAfterManyLogins(t *testing.T) {
 	calls := map[string]int{}
 	w.route = func(method string) trip { calls[method]++; return prompt(method) }
 	must(r.OfCustomer(r.ctx, "ada", must(r.carts.CartsOf(r.ctx, "ada"))))
-	must(r.EraseCustomer(r.ctx, "ada", cart.Default))
+	must(r.EraseCustomer(r.ctx, "ada", store.Default))
 	equal(t, "lists and erasures", [2]int{calls["List"], calls["Erase"]}, [2]int{1, 2})
 }

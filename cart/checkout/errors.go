@@ -4,34 +4,33 @@ import (
 	"errors"
 	"slices"
 
-	"cartd/cart"
 	"cartd/cart/rules"
 )
 
-// The reasons of a [cart.Error] that are specific to checkouts.
+// The reasons of a [rules.Error] that are specific to checkouts.
 const (
-	NotFound    cart.Reason = "checkout-not-found"
-	Conflict    cart.Reason = rules.CheckoutConflict // always wrapped in a [ConflictError]
-	Closed      cart.Reason = "checkout-closed"
-	Unavailable cart.Reason = "checkout-unavailable" // the request may have taken effect, and is safe to retry
+	NotFound    rules.Reason = "checkout-not-found"
+	Conflict    rules.Reason = rules.CheckoutConflict // always wrapped in a [ConflictError]
+	Closed      rules.Reason = "checkout-closed"
+	Unavailable rules.Reason = "checkout-unavailable" // the request may have taken effect, and is safe to retry
 )
 
 // ErrNotFound is returned for a checkout that does not exist or that the caller may not access.
-var ErrNotFound = &cart.Error{Reason: NotFound, Detail: "the checkout does not exist, or these credentials do not give access to it"}
+var ErrNotFound = &rules.Error{Reason: NotFound, Detail: "the checkout does not exist, or these credentials do not give access to it"}
 
 // ConflictError wraps an error with the reason [Conflict], and adds the information that the caller needs to recover.
 type ConflictError struct {
 	Err    error
-	Cart   *cart.State // set by [Service.Open]: the current state of the cart
-	SoldBy ID          // set by [Service.Complete]: the checkout that was completed first
+	Cart   *rules.State // set by [Service.Open]: the current state of the cart
+	SoldBy ID           // set by [Service.Complete]: the checkout that was completed first
 }
 
 func (e *ConflictError) Error() string { return e.Err.Error() }
 
 func (e *ConflictError) Unwrap() error { return e.Err }
 
-// hasReason reports whether err wraps a cart.Error with one of the given reasons.
-func hasReason(err error, reasons ...cart.Reason) bool {
-	e, ok := errors.AsType[*cart.Error](err)
+// hasReason reports whether err wraps a rules.Error with one of the given reasons.
+func hasReason(err error, reasons ...rules.Reason) bool {
+	e, ok := errors.AsType[*rules.Error](err)
 	return ok && slices.Contains(reasons, e.Reason)
 }

@@ -12,6 +12,7 @@ import (
 	"cartd/cart/checkout/sqlledger"
 	"cartd/cart/rules"
 	cartdb "cartd/cart/sqlite"
+	"cartd/cart/store"
 )
 
 // A guest opens a checkout and keeps shopping. The sale covers only the units that the guest saw at the opening.
@@ -27,11 +28,11 @@ func Example() {
 	defer func() { check(os.RemoveAll(dir)) }()
 
 	// A single node keeps its carts and its ledger in SQLite.
-	store, err := cartdb.Open(ctx, dir, cartdb.Options{})
+	db, err := cartdb.Open(ctx, dir, cartdb.Options{})
 	check(err)
 	ledger, err := ledgerdb.Open(ctx, dir, sqlledger.Options{})
 	check(err)
-	carts := cart.New(cart.Options{Store: store})
+	carts := cart.New(cart.Options{Store: db})
 	defer func() { check(errors.Join(carts.Close(ctx), ledger.Close())) }()
 	checkouts := checkout.New(checkout.Options{Carts: carts, Ledger: ledger})
 	// A server would also start checkouts.Run in a goroutine.
@@ -42,7 +43,7 @@ func Example() {
 		price := rules.Details{UnitPrice: &rules.Money{Amount: 1400, Currency: "EUR"}}
 		return []rules.Step{{Command: rules.Add{Line: rules.LineRef{SKU: "MUG"}, Quantity: n, Details: price}}}
 	}
-	id, token, created, err := carts.Create(ctx, backEnd, "EUR", addMugs(2), cart.Default)
+	id, token, created, err := carts.Create(ctx, backEnd, "EUR", addMugs(2), store.Default)
 	check(err)
 	guest := cart.Access{Token: &token}
 

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"cartd/cart"
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/ledgertest"
+	"cartd/cart/rules"
 )
 
 // tables holds the contents of the in-memory ledger.
@@ -22,8 +22,8 @@ type tables struct {
 	turns     map[checkout.Turn]checkout.ID
 	openings  map[checkout.Hash]opening
 	searched  map[string]time.Time
-	abandoned map[cart.ID]time.Time
-	erased    []cart.ID
+	abandoned map[rules.ID]time.Time
+	erased    []rules.ID
 	outbox    []event
 	changes   []event   // state changes of rows, in commit order
 	purged    time.Time // the time passed to the last Purge call
@@ -281,8 +281,8 @@ func (l ledger) SoldBy(ctx context.Context, rows []checkout.Row) (map[checkout.I
 	})
 }
 
-func (l ledger) BeingPaid(ctx context.Context, carts []cart.ID, now time.Time) ([]cart.ID, error) {
-	return transact(ctx, l, "BeingPaid", func() (paying []cart.ID, _ error) {
+func (l ledger) BeingPaid(ctx context.Context, carts []rules.ID, now time.Time) ([]rules.ID, error) {
+	return transact(ctx, l, "BeingPaid", func() (paying []rules.ID, _ error) {
 		for _, r := range l.rows {
 			if slices.Contains(carts, r.Cart) && r.State == checkout.Open && !r.overdue(now) {
 				paying = append(paying, r.Cart)
@@ -292,15 +292,15 @@ func (l ledger) BeingPaid(ctx context.Context, carts []cart.ID, now time.Time) (
 	})
 }
 
-func (l ledger) Known(ctx context.Context, carts []cart.ID) ([]cart.ID, error) {
-	return transact(ctx, l, "Known", func() ([]cart.ID, error) {
-		return slices.DeleteFunc(slices.Clone(carts), func(id cart.ID) bool {
+func (l ledger) Known(ctx context.Context, carts []rules.ID) ([]rules.ID, error) {
+	return transact(ctx, l, "Known", func() ([]rules.ID, error) {
+		return slices.DeleteFunc(slices.Clone(carts), func(id rules.ID) bool {
 			return slices.Contains(l.erased, id) || l.abandoned[id].IsZero() && !slices.ContainsFunc(l.rows, func(r row) bool { return r.Cart == id })
 		}), nil
 	})
 }
 
-func (l ledger) Attribute(ctx context.Context, customer string, guests []cart.ID) error {
+func (l ledger) Attribute(ctx context.Context, customer string, guests []rules.ID) error {
 	return l.send(ctx, "Attribute", func() {
 		for i, r := range l.rows {
 			if slices.Contains(guests, r.Cart) && !slices.Contains(l.erased, r.Cart) {
@@ -310,7 +310,7 @@ func (l ledger) Attribute(ctx context.Context, customer string, guests []cart.ID
 	})
 }
 
-func (l ledger) Erase(ctx context.Context, customer string, carts []cart.ID, _ time.Time) error {
+func (l ledger) Erase(ctx context.Context, customer string, carts []rules.ID, _ time.Time) error {
 	matches := func(r row) bool { return customer != "" && r.Customer == customer || slices.Contains(carts, r.Cart) }
 	return l.send(ctx, "Erase", func() {
 		l.erased = append(l.erased, carts...)

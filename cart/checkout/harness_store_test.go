@@ -9,34 +9,33 @@ import (
 	"slices"
 	"time"
 
-	"cartd/cart"
 	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
 // database holds the stored carts of a region.
-type database map[cart.ID]*cart.State
+type database map[rules.ID]*crdt.State
 
-func compareCarts(a, b cart.ID) int { return bytes.Compare(a[:], b[:]) }
+func compareCarts(a, b rules.ID) int { return bytes.Compare(a[:], b[:]) }
 
-func (d database) ids() []cart.ID { return slices.SortedFunc(maps.Keys(d), compareCarts) }
+func (d database) ids() []rules.ID { return slices.SortedFunc(maps.Keys(d), compareCarts) }
 
-// store is one process's connection to a database. It implements cart.Store and cart.Lister.
-type store struct {
+// fakeStore is one process's connection to a database. It implements store.Store and store.Lister.
+type fakeStore struct {
 	database
 	alive context.Context
 }
 
 var errDead = errors.New("the process was killed")
 
-func (s store) Load(_ context.Context, id cart.ID) (*cart.State, error) {
+func (s fakeStore) Load(_ context.Context, id rules.ID) (*crdt.State, error) {
 	if state := s.database[id]; state != nil {
 		return state, nil
 	}
-	return nil, cart.ErrNotFound
+	return nil, rules.ErrNotFound
 }
 
-func (s store) Commit(_ context.Context, changes []cart.Change) error {
+func (s fakeStore) Commit(_ context.Context, changes []fakeStore.Change) error {
 	if s.alive.Err() != nil {
 		return errDead
 	}
@@ -44,46 +43,46 @@ func (s store) Commit(_ context.Context, changes []cart.Change) error {
 		if c.State == nil {
 			c.State = &c.Delta.State // regions exchange whole states here
 		}
-		s.database[c.ID] = crdt.Join(cmp.Or(s.database[c.ID], new(cart.State)), c.State)
+		s.database[c.ID] = crdt.Join(cmp.Or(s.database[c.ID], new(crdt.State)), c.State)
 	}
 	return nil
 }
 
-func (s store) Versions(_ context.Context, after, last cart.ID, limit int) (all []cart.StoredVersion, _ error) {
+func (s fakeStore) Versions(_ context.Context, after, last rules.ID, limit int) (all []fakeStore.StoredVersion, _ error) {
 	for _, id := range s.ids() {
 		if len(all) < limit && compareCarts(after, id) < 0 && compareCarts(id, last) <= 0 {
-			all = append(all, cart.StoredVersion{ID: id, Version: cart.VersionHash(id, s.database[id])})
+			all = append(all, fakeStore.StoredVersion{ID: id, Version: fakeStore.VersionHash(id, s.database[id])})
 		}
 	}
 	return all, nil
 }
 
-func (s store) List(_ context.Context, q cart.Query) (page []cart.Listed, next *cart.Position, _ error) {
-	place := func(c cart.Listed) cart.Position {
-		return cart.Position{Updated: c.State.Lifetime.Updated.Time().UnixMilli(), ID: c.ID}
+func (s fakeStore) List(_ context.Context, q fakeStore.Query) (page []fakeStore.Listed, next *fakeStore.Position, _ error) {
+	place := func(c fakeStore.Listed) fakeStore.Position {
+		return fakeStore.Position{Updated: c.State.Lifetime.Updated.Time().UnixMilli(), ID: c.ID}
 	}
-	compare := func(a, b cart.Position) int {
+	compare := func(a, b fakeStore.Position) int {
 		if q.NewestFirst {
 			a, b = b, a
 		}
 		return cmp.Or(cmp.Compare(a.Updated, b.Updated), compareCarts(a.ID, b.ID))
 	}
 	for id, state := range s.database {
-		c, at := cart.Listed{ID: id, State: state}, state.Lifetime.Updated.Time()
+		c, at := fakeStore.Listed{ID: id, State: state}, state.Lifetime.Updated.Time()
 		if !state.Erased && rules.KindOf(state) == q.Kind && at.After(q.UpdatedAfter) &&
 			(q.UpdatedBefore.IsZero() || at.Before(q.UpdatedBefore)) && (q.After == nil || compare(place(c), *q.After) > 0) {
 			page = append(page, c)
 		}
 	}
-	slices.SortFunc(page, func(a, b cart.Listed) int { return compare(place(a), place(b)) })
+	slices.SortFunc(page, func(a, b fakeStore.Listed) int { return compare(place(a), place(b)) })
 	if len(page) > q.Limit {
 		page, next = page[:q.Limit], new(place(page[q.Limit-1]))
 	}
 	return page, next, nil
 }
 
-func (store) Purge(context.Context, crdt.Timestamp) (int, error) { return 0, nil }
-func (store) Close() error                                       { return nil }
+func (fakeStore) Purge(context.Context, crdt.Timestamp) (int, error) { return 0, nil }
+func (fakeStore) Close() error                                       { return nil }
 
 // noPeers is the cart.Replicator of the only node of a region.
 type noPeers struct{ *scheduler }
@@ -107,7 +106,7 @@ func (n noPeers) Fetch(_ [16]byte, _ bool, answer func([][]byte, bool)) {
 
 // timedStore is a store that keeps the purge's timers across restarts.
 type timedStore struct {
-	store
+	fakeStore
 	timers *[]byte
 }
 

@@ -15,6 +15,7 @@ import (
 	"cartd/cart"
 	"cartd/cart/checkout"
 	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -65,7 +66,7 @@ type process struct {
 }
 
 var (
-	limits      = cart.Limits{Lines: 1000, Quantity: 1 << 31}
+	limits      = rules.Limits{Lines: 1000, Quantity: 1 << 31}
 	customerKey = new(rules.CustomerKey)
 	backEnd     = cart.Access{Trusted: true}
 )
@@ -99,7 +100,7 @@ func (r *region) boot() {
 		Store: timedStore{store{r.database, p.ctx}, &r.purgeTimers}, Shared: true, Replicator: noPeers{w.scheduler}, Limits: limits, Scheduler: w.scheduler,
 		Now: func() time.Time { return w.now().Add(w.ahead) }, Elapsed: func() time.Duration { return w.elapsed },
 		CustomerKey: func() (*rules.CustomerKey, error) { return customerKey, nil },
-		GuestErased: func(ctx context.Context, id cart.ID) error { return p.EraseCart(ctx, id) },
+		GuestErased: func(ctx context.Context, id rules.ID) error { return p.EraseCart(ctx, id) },
 	})
 	r.options.Carts, r.options.Ledger = p.carts, ledger{w.ledger, w.send}
 	p.Service, r.process = checkout.New(r.options), p
@@ -123,13 +124,13 @@ func (w *world) send(ctx context.Context, method string, transaction func()) err
 }
 
 // replicateTo sends a cart to another region if that region is missing some of its events.
-func (r *region) replicateTo(to *region, id cart.ID) {
+func (r *region) replicateTo(to *region, id rules.ID) {
 	if state := r.database[id]; to.ctx.Err() == nil && !includes(to.database[id], state) {
 		to.carts.Arrive(r.options.Region, true, id, crdt.AppendDelta(nil, &crdt.Delta{State: *state}))
 	}
 }
 
-func includes(a, b *cart.State) bool {
+func includes(a, b *crdt.State) bool {
 	return b == nil || a != nil && (a.Erased || !b.Erased && a.VV.Descends(b.VV))
 }
 
@@ -143,7 +144,7 @@ func (w *world) exchange() {
 
 // owner is a cart id with the credentials to access it.
 type owner struct {
-	cart   cart.ID
+	cart   rules.ID
 	access cart.Access
 }
 
@@ -154,14 +155,14 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-func add(sku string, n int64) cart.Add { return cart.Add{Line: cart.LineRef{SKU: sku}, Quantity: n} }
+func add(sku string, n int64) rules.Add { return rules.Add{Line: rules.LineRef{SKU: sku}, Quantity: n} }
 
-func set(sku string, n int64) cart.Set { return cart.Set{Line: cart.LineRef{SKU: sku}, Quantity: n} }
+func set(sku string, n int64) rules.Set { return rules.Set{Line: rules.LineRef{SKU: sku}, Quantity: n} }
 
-var giveEmail = cart.Update{Email: new(new("ada@example.com"))}
+var giveEmail = rules.Update{Email: new(new("ada@example.com"))}
 
-func (r *region) guest(commands ...cart.Command) owner {
-	id, token, _, err := r.carts.Create(r.ctx, cart.Access{}, "EUR", nil, cart.Default)
+func (r *region) guest(commands ...rules.Command) owner {
+	id, token, _, err := r.carts.Create(r.ctx, cart.Access{}, "EUR", nil, store.Default)
 	return r.do(owner{must(id, err), cart.Access{Token: &token}}, commands...)
 }
 
@@ -169,9 +170,9 @@ func customer(name string) owner {
 	return owner{customerKey.CartID(name, "EUR", 0), cart.Access{Customer: name}}
 }
 
-func (r *region) do(h owner, commands ...cart.Command) owner {
+func (r *region) do(h owner, commands ...rules.Command) owner {
 	for _, c := range commands {
-		must(r.carts.Execute(r.ctx, &cart.Request{Cart: h.cart, Access: h.access, Steps: []cart.Step{{Command: c}}}))
+		must(r.carts.Execute(r.ctx, &cart.Request{Cart: h.cart, Access: h.access, Steps: []rules.Step{{Command: c}}}))
 	}
 	return h
 }
@@ -180,18 +181,18 @@ func (r *region) logIn(guest, as owner) (cart.MergeResult, error) {
 	return r.carts.Merge(r.ctx, cart.MergeRequest{Customer: as.access.Customer, Guest: guest.cart, Token: guest.access.Token})
 }
 
-func viewOf(id cart.ID, state *cart.State) *cart.View {
-	v := new(cart.View)
+func viewOf(id rules.ID, state *crdt.State) *rules.View {
+	v := new(rules.View)
 	v.Read(id, state, limits)
 	return v
 }
 
-func (r *region) view(h owner) *cart.View {
+func (r *region) view(h owner) *rules.View {
 	return viewOf(h.cart, must(r.carts.Inspect(r.ctx, h.cart, h.access, nil)))
 }
 
-func contextOf(v *cart.View) *cart.Context {
-	return must(cart.ParseContext(v.ID, string(v.AppendContext(nil))))
+func contextOf(v *rules.View) *rules.Context {
+	return must(rules.ParseContext(v.ID, string(v.AppendContext(nil))))
 }
 
 // look returns a request to open a checkout for the cart as the region currently shows it.
@@ -205,7 +206,7 @@ func (r *region) complete(id checkout.ID) (*checkout.Checkout, error) {
 	return r.Complete(r.ctx, id, backEnd, "")
 }
 
-func linesOf(v *cart.View) string {
+func linesOf(v *rules.View) string {
 	var lines []string
 	for _, l := range v.Lines {
 		lines = append(lines, fmt.Sprint(l.SKU, "=", l.Quantity))
@@ -226,11 +227,11 @@ func equal[T comparable](t *testing.T, what string, got, want T) {
 }
 
 // reason returns the reason of a rejected call, or "" if it succeeded. It panics on any other error.
-func reason[T any](_ T, err error) cart.Reason {
-	if e, ok := errors.AsType[*cart.Error](err); ok {
+func reason[T any](_ T, err error) rules.Reason {
+	if e, ok := errors.AsType[*rules.Error](err); ok {
 		return e.Reason
 	}
-	return must(cart.Reason(""), err)
+	return must(rules.Reason(""), err)
 }
 
 func conflict[T any](_ T, err error) *checkout.ConflictError {

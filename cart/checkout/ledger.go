@@ -5,7 +5,6 @@ import (
 	"errors"
 	"time"
 
-	"cartd/cart"
 	"cartd/cart/rules"
 )
 
@@ -63,17 +62,17 @@ type Ledger interface {
 	Abandon(ctx context.Context, s Search) (int, error)
 
 	// Known returns the subset of carts that have a checkout or an outbox event and are not erased.
-	Known(ctx context.Context, carts []cart.ID) ([]cart.ID, error)
+	Known(ctx context.Context, carts []rules.ID) ([]rules.ID, error)
 
 	// Attribute assigns the checkouts and events of guest carts to a customer. It skips erased carts and rows that
 	// already have a customer.
-	Attribute(ctx context.Context, customer string, guests []cart.ID) error
+	Attribute(ctx context.Context, customer string, guests []rules.ID) error
 
 	// Erase removes the personal data of the given carts and, if customer is not empty, of that customer. Their
 	// checkouts lose Customer, Personal and the digest, and their abandoned-cart events are deleted. A customer's
 	// uncompleted checkouts are deleted with their events; those of a deleted guest cart can still be completed. The
 	// cart ids are kept, because a disconnected region may still have the carts.
-	Erase(ctx context.Context, customer string, carts []cart.ID, now time.Time) error
+	Erase(ctx context.Context, customer string, carts []rules.ID, now time.Time) error
 
 	// Purge deletes idempotency keys older than [KeyWindow] and all other data older than [Retention], up to limit rows
 	// of each kind. It reports whether more may remain. A cart's last sale number is kept while the cart has a
@@ -88,7 +87,7 @@ type Inspector interface {
 	SoldBy(ctx context.Context, rows []Row) (map[ID]ID, error)
 
 	// BeingPaid returns the subset of carts that have an open checkout that has not expired at now.
-	BeingPaid(ctx context.Context, carts []cart.ID, now time.Time) ([]cart.ID, error)
+	BeingPaid(ctx context.Context, carts []rules.ID, now time.Time) ([]rules.ID, error)
 }
 
 // GuestEraser is an optional interface of a [Ledger] whose Erase method keeps the uncompleted checkouts of guest carts.
@@ -96,7 +95,7 @@ type Inspector interface {
 type GuestEraser interface {
 	// EraseGuests erases guest carts that were merged into an erased customer's cart. Unlike Erase, it also deletes
 	// their uncompleted checkouts.
-	EraseGuests(ctx context.Context, carts []cart.ID, now time.Time) error
+	EraseGuests(ctx context.Context, carts []rules.ID, now time.Time) error
 }
 
 // ErrIncomplete is returned by a ledger that may have lost a checkout, or the latest change to it.
@@ -111,7 +110,7 @@ type Key = rules.SaleKey
 // Turn is a sale number: the position of a sale among the sales of one cart. Each number can be claimed once, so of all
 // checkouts opened between two sales, only one can be completed, even if they share no entry.
 type Turn struct {
-	Cart   cart.ID
+	Cart   rules.ID
 	Number int64 // how many sales of the cart precede this one
 }
 
@@ -122,7 +121,7 @@ type Hash [16]byte
 type Inquiry struct {
 	Key   Hash // hash of the idempotency key, or zero
 	Keys  []Key
-	Carts []cart.ID
+	Carts []rules.ID
 	Now   time.Time
 }
 
@@ -158,7 +157,7 @@ type Sale struct {
 
 // Query selects checkouts. A filter with the zero value matches all checkouts.
 type Query struct {
-	Cart     cart.ID
+	Cart     rules.ID
 	Customer string
 	State    State
 	After    *Position
@@ -187,7 +186,7 @@ type Search struct {
 
 // AbandonedCart is a cart that has had no write for [Options.AbandonedAfter].
 type AbandonedCart struct {
-	Cart      cart.ID
+	Cart      rules.ID
 	Customer  string // empty for a guest
 	UpdatedAt time.Time
 	Body      []byte // the cart as JSON, for the webhook

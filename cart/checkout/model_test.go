@@ -66,7 +66,7 @@ type place struct{ cart, region int }
 
 var places = []place{{guestCart, 0}, {guestCart, 1}, {customerCart, 0}, {customerCart, 1}}
 
-func (p place) id() cart.ID { return cart.ID{1, byte(p.cart)} }
+func (p place) id() rules.ID { return rules.ID{1, byte(p.cart)} }
 
 func (p place) editor(now time.Time) rules.Editor {
 	return rules.Editor{
@@ -86,7 +86,7 @@ type history struct {
 }
 
 type replica struct {
-	state *cart.State
+	state *crdt.State
 	seen  units // the writes that the replica has received
 }
 
@@ -103,8 +103,8 @@ type offer struct {
 }
 
 func firstHistory() *history {
-	ctx, touch := context.Background(), rules.Request{Steps: []cart.Step{{Command: rules.Touch{}}}}
-	guest := replica{state: must(place{guestCart, 0}.editor(epoch).Create(ctx, "EUR", cart.Token{}, nil)).State}
+	ctx, touch := context.Background(), rules.Request{Steps: []rules.Step{{Command: rules.Touch{}}}}
+	guest := replica{state: must(place{guestCart, 0}.editor(epoch).Create(ctx, "EUR", rules.Token{}, nil)).State}
 	customerReplica := replica{state: must(place{customerCart, 0}.editor(epoch).Apply(ctx, rules.Blank("ada", "EUR", epoch), touch)).State}
 	return &history{replicas: [2][2]replica{{guest, guest}, {customerReplica, customerReplica}}, ledger: new(tables).clone()}
 }
@@ -180,7 +180,7 @@ func (h *history) write(p place, kind rune) bool {
 			w.unit = h.writes[i].unit
 		}
 	}
-	q.Steps = []cart.Step{{Command: map[rune]cart.Command{'a': add("A", w.unit), 'k': add("A", w.unit), 's': set("A", w.unit), 'r': set("A", 0)}[kind]}}
+	q.Steps = []rules.Step{{Command: map[rune]rules.Command{'a': add("A", w.unit), 'k': add("A", w.unit), 's': set("A", w.unit), 'r': set("A", 0)}[kind]}}
 	h.writes = append(slices.Clip(h.writes), w)
 	by := p.editor(epoch.Add(time.Duration(len(h.writes)) * time.Second))
 	return h.apply(p, must(by.Apply(context.Background(), h.at(p).state, q)).Delta, w.unit)
@@ -219,11 +219,11 @@ type modelCarts struct {
 func (modelCarts) Moment() rules.Moment      { return rules.Moment{Time: epoch} }
 func (modelCarts) Scheduler() cart.Scheduler { return new(scheduler) }
 
-func (c modelCarts) Read(context.Context, cart.ID, cart.Access, *cart.Context) (*cart.State, error) {
+func (c modelCarts) Read(context.Context, rules.ID, cart.Access, *rules.Context) (*crdt.State, error) {
 	return c.state, nil
 }
 
-func (c modelCarts) ClearSale(_ context.Context, _ cart.ID, sold rules.Claim) (bool, error) {
+func (c modelCarts) ClearSale(_ context.Context, _ rules.ID, sold rules.Claim) (bool, error) {
 	c.clear(sold)
 	return true, nil
 }

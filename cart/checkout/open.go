@@ -13,11 +13,11 @@ import (
 
 // OpenRequest is a request to open a checkout for a cart as the client saw it.
 type OpenRequest struct {
-	Cart    cart.ID
+	Cart    rules.ID
 	Access  cart.Access
-	Context *cart.Context // the events that the client has seen; required
-	IfMatch []uint64      // the cart must have one of these versions; nil allows any
-	Key     string        // optional idempotency key, scoped to this cart
+	Context *rules.Context // the events that the client has seen; required
+	IfMatch []uint64       // the cart must have one of these versions; nil allows any
+	Key     string         // optional idempotency key, scoped to this cart
 }
 
 // Opened is the result of [Service.Open].
@@ -45,7 +45,7 @@ func (s *Service) Open(ctx context.Context, q OpenRequest) (_ Opened, err error)
 
 func (s *Service) openOffer(ctx context.Context, q OpenRequest) (Opened, error) {
 	if q.Context == nil {
-		return Opened{}, &cart.Error{Reason: cart.MalformedContext, Detail: "opening a checkout requires the Cart-Context of the cart that the shopper saw"}
+		return Opened{}, &rules.Error{Reason: rules.MalformedContext, Detail: "opening a checkout requires the Cart-Context of the cart that the shopper saw"}
 	}
 	var key Hash
 	if q.Key != "" {
@@ -78,7 +78,7 @@ func (s *Service) openOffer(ctx context.Context, q OpenRequest) (Opened, error) 
 }
 
 // draft builds the checkout for a request, without its sale numbers. It also returns the cart state that it used.
-func (s *Service) draft(ctx context.Context, q OpenRequest) (*Checkout, *cart.State, error) {
+func (s *Service) draft(ctx context.Context, q OpenRequest) (*Checkout, *rules.State, error) {
 	state, err := s.carts.Read(ctx, q.Cart, q.Access, q.Context)
 	if err != nil {
 		return nil, nil, err
@@ -100,19 +100,19 @@ func (s *Service) draft(ctx context.Context, q OpenRequest) (*Checkout, *cart.St
 }
 
 // sources returns the sorted ids of a cart and of its merged guest carts that may still have a completable checkout.
-func (s *Service) sources(id cart.ID, state *cart.State, now time.Time) []cart.ID {
+func (s *Service) sources(id rules.ID, state *rules.State, now time.Time) []rules.ID {
 	const maxPartition = 24 * time.Hour // how long a region may have been unaware of the login
 	carts := append(rules.Guests(state, now.Add(-maxPartition-s.ttl-LatePayment)), id)
 	slices.SortFunc(carts, compareCarts)
 	return carts
 }
 
-func compareCarts(a, b cart.ID) int { return bytes.Compare(a[:], b[:]) }
+func compareCarts(a, b rules.ID) int { return bytes.Compare(a[:], b[:]) }
 
 // replay handles a rejected opening. If the caller may access the cart and the idempotency key is known, it returns the
 // earlier result, however the cart has changed since. Otherwise it returns rejection.
 func (s *Service) replay(ctx context.Context, key Hash, rejection error) (Opened, error) {
-	authorized := hasReason(rejection, Conflict, cart.Invalid, cart.PreconditionFailed, cart.Expired, rules.Merged)
+	authorized := hasReason(rejection, Conflict, rules.Invalid, rules.PreconditionFailed, rules.Expired, rules.Merged)
 	if key == (Hash{}) || !authorized {
 		return Opened{}, rejection
 	}
@@ -139,7 +139,7 @@ func (s *Service) query(ctx context.Context, q Inquiry) (found Findings, err err
 
 // clearSales removes the entries of the given sales from a cart. The sales may belong to other carts that had the same
 // entries.
-func (s *Service) clearSales(ctx context.Context, id cart.ID, sales []Row) error {
+func (s *Service) clearSales(ctx context.Context, id rules.ID, sales []Row) error {
 	for _, row := range sales {
 		sold, err := checkoutAt(row, s.now())
 		if err != nil {

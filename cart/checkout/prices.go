@@ -10,16 +10,16 @@ import (
 // Pricer is an optional interface of [Carts] that checks offers against the catalog and updates outdated prices.
 // Without it, checkouts open at the prices stored in the cart. See [cart.Service] for the methods.
 type Pricer interface {
-	CheckPrices(state *cart.State, offer *rules.Offer) rules.PriceCheck
-	Reprice(ctx context.Context, id cart.ID, a cart.Access, state *cart.State) (*cart.State, rules.PriceCheck, error)
+	CheckPrices(state *rules.State, offer *rules.Offer) rules.PriceCheck
+	Reprice(ctx context.Context, id rules.ID, a cart.Access, state *rules.State) (*rules.State, rules.PriceCheck, error)
 }
 
 var _ Pricer = (*cart.Service)(nil)
 
-var errPriceChanged = &cart.Error{Reason: Conflict, Detail: "prices have changed; review the cart and open the checkout again"}
+var errPriceChanged = &rules.Error{Reason: Conflict, Detail: "prices have changed; review the cart and open the checkout again"}
 
 // checkPrices returns a conflict if an offer made from state disagrees with the catalog.
-func (s *Service) checkPrices(state *cart.State, offer *rules.Offer) error {
+func (s *Service) checkPrices(state *rules.State, offer *rules.Offer) error {
 	if p, ok := s.carts.(Pricer); ok && !p.CheckPrices(state, offer).OK() {
 		return &ConflictError{Err: errPriceChanged, Cart: state}
 	}

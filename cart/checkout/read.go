@@ -49,7 +49,7 @@ func (s *Service) get(ctx context.Context, id ID, a cart.Access) (*Checkout, err
 		return nil, err
 	}
 	switch err := s.authorize(ctx, row.Head, a); {
-	case hasReason(err, cart.NotFound, rules.CustomerErased):
+	case hasReason(err, rules.NotFound, rules.CustomerErased):
 		return nil, ErrNotFound
 	case err != nil:
 		return nil, err
@@ -64,10 +64,10 @@ func (s *Service) authorize(ctx context.Context, h Head, a cart.Access) error {
 	case a.Customer == "" && a.Trusted, a.Customer != "" && a.Customer == h.Customer:
 		return nil
 	case h.Customer != "", a.Customer == "" && a.Token == nil:
-		return cart.ErrNotFound
+		return rules.ErrNotFound
 	}
 	_, rejection := s.carts.Inspect(ctx, h.Cart, a, nil)
-	if a.Customer == "" || !hasReason(rejection, cart.NotFound) {
+	if a.Customer == "" || !hasReason(rejection, rules.NotFound) {
 		return rejection
 	}
 	guest, err := s.carts.Inspect(ctx, h.Cart, trusted, nil)
@@ -106,7 +106,7 @@ func checkoutAt(row Row, now time.Time) (*Checkout, error) {
 	}
 	c, err := row.Checkout()
 	if err != nil {
-		return nil, &cart.Error{Reason: Unavailable, Detail: "this node cannot decode the stored checkout; it is damaged or was written by a newer release", Err: err}
+		return nil, &rules.Error{Reason: Unavailable, Detail: "this node cannot decode the stored checkout; it is damaged or was written by a newer release", Err: err}
 	}
 	return c, nil
 }

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"cartd/cart"
 	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 // Cart operations never wait for the ledger, so the ledger may be missing information that erasures need. The store has
@@ -38,7 +38,7 @@ func reviewJob[P comparable](s *Service, name string, page func(context.Context,
 
 // reviewErased processes one page of erased carts in the store, and erases from the ledger any that a node failed to
 // report.
-func (s *Service) reviewErased(ctx context.Context, after cart.ID) (next cart.ID, err error) {
+func (s *Service) reviewErased(ctx context.Context, after rules.ID) (next rules.ID, err error) {
 	ids, next, err := s.carts.StoredErasures(ctx, after)
 	if err == nil {
 		ids, err = s.known(ctx, ids)
@@ -51,7 +51,7 @@ func (s *Service) reviewErased(ctx context.Context, after cart.ID) (next cart.ID
 
 // reviewExpired processes one page of expired customer carts. It attributes the checkouts of their merged guest carts
 // to the customer, before the purge deletes the only record of that link.
-func (s *Service) reviewExpired(ctx context.Context, after *cart.Position) (*cart.Position, error) {
+func (s *Service) reviewExpired(ctx context.Context, after *store.Position) (*store.Position, error) {
 	carts, next, err := s.carts.ExpiredCustomers(ctx, after)
 	if err != nil {
 		return nil, err
@@ -61,7 +61,7 @@ func (s *Service) reviewExpired(ctx context.Context, after *cart.Position) (*car
 		return nil, err
 	}
 	for _, c := range carts {
-		guests := slices.DeleteFunc(rules.Guests(c.State, time.Time{}), func(id cart.ID) bool { return !slices.Contains(known, id) })
+		guests := slices.DeleteFunc(rules.Guests(c.State, time.Time{}), func(id rules.ID) bool { return !slices.Contains(known, id) })
 		if len(guests) == 0 {
 			continue
 		}
@@ -74,7 +74,7 @@ func (s *Service) reviewExpired(ctx context.Context, after *cart.Position) (*car
 }
 
 // known calls [Ledger.Known] in batches, so it accepts any number of carts.
-func (s *Service) known(ctx context.Context, carts []cart.ID) (all []cart.ID, err error) {
+func (s *Service) known(ctx context.Context, carts []rules.ID) (all []rules.ID, err error) {
 	for some := range slices.Chunk(carts, batchSize) {
 		err := s.callLedger(ctx, s.timeout, func(ctx context.Context) error {
 			found, err := s.ledger.Known(ctx, some)

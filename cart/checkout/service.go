@@ -10,24 +10,25 @@ import (
 
 	"cartd/cart"
 	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 // Carts is the subset of [cart.Service] that a [Service] uses. It also supplies the clock and the scheduler.
 type Carts interface {
-	Read(ctx context.Context, id cart.ID, a cart.Access, c *cart.Context) (*cart.State, error)
-	Inspect(ctx context.Context, id cart.ID, a cart.Access, c *cart.Context) (*cart.State, error)
-	ClearSale(ctx context.Context, id cart.ID, sold rules.Claim) (done bool, err error)
+	Read(ctx context.Context, id rules.ID, a cart.Access, c *rules.Context) (*rules.State, error)
+	Inspect(ctx context.Context, id rules.ID, a cart.Access, c *rules.Context) (*rules.State, error)
+	ClearSale(ctx context.Context, id rules.ID, sold rules.Claim) (done bool, err error)
 	List(ctx context.Context, q cart.Search) (cart.Page, error)
 
-	Erase(ctx context.Context, q *cart.Request) (cart.Reached, error)
-	Erased(ctx context.Context, id cart.ID) (bool, error)
-	CartsOf(ctx context.Context, customer string) ([]cart.Listed, error)
-	EraseCustomer(ctx context.Context, customer string, want cart.Durability) (cart.Reached, error)
-	ErasedCarts(ctx context.Context, customer string) ([]cart.ID, error)
-	StoredErasures(ctx context.Context, after cart.ID) (erased []cart.ID, next cart.ID, err error)
-	ExpiredCustomers(ctx context.Context, after *cart.Position) (carts []cart.Listed, next *cart.Position, err error)
+	Erase(ctx context.Context, q *cart.Request) (store.Reached, error)
+	Erased(ctx context.Context, id rules.ID) (bool, error)
+	CartsOf(ctx context.Context, customer string) ([]store.Listed, error)
+	EraseCustomer(ctx context.Context, customer string, want store.Durability) (store.Reached, error)
+	ErasedCarts(ctx context.Context, customer string) ([]rules.ID, error)
+	StoredErasures(ctx context.Context, after rules.ID) (erased []rules.ID, next rules.ID, err error)
+	ExpiredCustomers(ctx context.Context, after *store.Position) (carts []store.Listed, next *store.Position, err error)
 
-	Limits() cart.Limits
+	Limits() rules.Limits
 	Moment() rules.Moment
 	Scheduler() cart.Scheduler
 }
@@ -46,8 +47,8 @@ type Options struct {
 	Gate   func() error
 	Logger *slog.Logger
 
-	AbandonedAfter time.Duration           // time without writes after which a cart is abandoned; 0 disables the search
-	CartJSON       func(*cart.View) []byte // renders an abandoned cart for its webhook; required if AbandonedAfter is set
+	AbandonedAfter time.Duration            // time without writes after which a cart is abandoned; 0 disables the search
+	CartJSON       func(*rules.View) []byte // renders an abandoned cart for its webhook; required if AbandonedAfter is set
 	// Region identifies the store that is searched for abandoned carts. Nodes with the same Region share their search
 	// progress.
 	Region string
@@ -64,7 +65,7 @@ type Service struct {
 	scheduler cart.Scheduler
 
 	abandonedAfter time.Duration
-	cartJSON       func(*cart.View) []byte
+	cartJSON       func(*rules.View) []byte
 	region         string
 
 	cleared   cleared
@@ -105,7 +106,7 @@ func (s *Service) earliestNow() time.Time {
 	return m.Add(m.Doubt).UTC().Truncate(time.Millisecond)
 }
 
-// callLedger runs one ledger call with the timeout wait. It maps ErrErased to cart.ErrNotFound, and any error other
+// callLedger runs one ledger call with the timeout wait. It maps ErrErased to rules.ErrNotFound, and any error other
 // than that and ErrNotFound to the reason Unavailable.
 func (s *Service) callLedger(ctx context.Context, wait time.Duration, call func(context.Context) error) error {
 	ctx, cancel := s.scheduler.WithTimeout(ctx, wait)
@@ -116,11 +117,11 @@ func (s *Service) callLedger(ctx context.Context, wait time.Duration, call func(
 	case errors.Is(err, ErrNotFound):
 		return ErrNotFound
 	case errors.Is(err, ErrErased):
-		return cart.ErrNotFound
+		return rules.ErrNotFound
 	case errors.Is(err, ErrIncomplete):
-		return &cart.Error{Reason: Unavailable, Detail: "the ledger has lost data that may include this checkout and is waiting for a restore; retry later", Err: err}
+		return &rules.Error{Reason: Unavailable, Detail: "the ledger has lost data that may include this checkout and is waiting for a restore; retry later", Err: err}
 	default:
-		return &cart.Error{Reason: Unavailable, Detail: "the ledger is unavailable; the request may still take effect, so retry it", Err: err}
+		return &rules.Error{Reason: Unavailable, Detail: "the ledger is unavailable; the request may still take effect, so retry it", Err: err}
 	}
 }
 
@@ -130,7 +131,7 @@ func (s *Service) checkGate() error {
 		return nil
 	}
 	if err := s.gate(); err != nil {
-		return &cart.Error{Reason: Unavailable, Detail: err.Error()}
+		return &rules.Error{Reason: Unavailable, Detail: err.Error()}
 	}
 	return nil
 }

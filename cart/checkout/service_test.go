@@ -11,6 +11,7 @@ import (
 	"cartd/cart"
 	"cartd/cart/checkout"
 	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 // record starts logging the names of the ledger methods that are called, and returns the log.
@@ -42,7 +43,7 @@ func TestOpenPayComplete(t *testing.T) {
 	equal(t, "round trips", calls.String(), "Survey Insert Get Sell ")
 	equal(t, "the cart of the conflict", linesOf(viewOf(h.cart, conflict(r.Open(r.ctx, seen)).Cart)), "A=1 B=1")
 	must(r.complete(r.open(h)))
-	equal(t, "an empty cart", reason(r.Open(r.ctx, r.look(h))), cart.Invalid)
+	equal(t, "an empty cart", reason(r.Open(r.ctx, r.look(h))), rules.Invalid)
 	equal(t, "stats", r.Stats(), checkout.Stats{Opened: 2, Completed: 2, Conflicts: 1})
 }
 
@@ -77,7 +78,7 @@ func TestClosingTwice(t *testing.T) {
 
 	id = r.open(h)
 	for _, order := range []string{" ", "a\x00", strings.Repeat("x", checkout.MaxOrderID+1)} {
-		equal(t, "a bad order id", reason(r.Complete(r.ctx, id, backEnd, order)), cart.Invalid)
+		equal(t, "a bad order id", reason(r.Complete(r.ctx, id, backEnd, order)), rules.Invalid)
 	}
 	for _, order := range []string{"o-1", "o-1", ""} {
 		equal(t, "the order", must(r.Complete(r.ctx, id, backEnd, order)).OrderID, "o-1")
@@ -251,9 +252,9 @@ func TestExportAndErasure(t *testing.T) {
 	equal(t, "exported", exported(), 3)
 
 	w.route = only("Erase", trip{request: never})
-	equal(t, "without the ledger", reason(r.EraseCustomer(r.ctx, "ada", cart.Default)), checkout.Unavailable)
+	equal(t, "without the ledger", reason(r.EraseCustomer(r.ctx, "ada", store.Default)), checkout.Unavailable)
 	w.route = prompt
-	must(r.EraseCustomer(r.ctx, "ada", cart.Default))
+	must(r.EraseCustomer(r.ctx, "ada", store.Default))
 	for _, id := range sold {
 		if c := must(r.Get(r.ctx, id, backEnd)); c.Customer != "" || c.Email != nil || len(c.Lines) != 1 {
 			t.Errorf("got erased sale %+v, want its lines and no personal data", c)
@@ -261,7 +262,7 @@ func TestExportAndErasure(t *testing.T) {
 	}
 	equal(t, "the unpaid one", reason(r.complete(unpaid)), checkout.NotFound)
 	equal(t, "another customer's checkout", must(r.complete(anothers)).Customer, "bob")
-	equal(t, "opening in a region that has not seen the erasure", reason(w.us.Open(w.us.ctx, w.us.look(cutOff))), cart.NotFound)
+	equal(t, "opening in a region that has not seen the erasure", reason(w.us.Open(w.us.ctx, w.us.look(cutOff))), rules.NotFound)
 
 	ada.cart = must(r.carts.CustomerCart(r.ctx, "ada", "EUR"))
 	r.open(r.do(ada, add("E", 1)))
@@ -270,7 +271,7 @@ func TestExportAndErasure(t *testing.T) {
 
 func TestFormSentTwice(t *testing.T) {
 	r := newShop(t).eu
-	for _, form := range []cart.Command{cart.Update{Note: new(new("gift"))}, cart.PutCode{Code: "ONCE"}} {
+	for _, form := range []rules.Command{rules.Update{Note: new(new("gift"))}, rules.PutCode{Code: "ONCE"}} {
 		h := r.guest(add("A", 1))
 		first, second := r.open(r.do(h, form)), r.open(r.do(h, form))
 		must(r.complete(second))
@@ -284,7 +285,7 @@ func TestGuestSaleKeepsCustomerDecrement(t *testing.T) {
 	w := newShop(t)
 	ada, guest := w.us.do(customer("ada"), add("A", 3)), w.eu.guest(add("A", 1))
 	w.exchange()
-	w.eu.do(ada, cart.Decrement{Line: cart.LineRef{SKU: "A"}, Quantity: 1})
+	w.eu.do(ada, rules.Decrement{Line: rules.LineRef{SKU: "A"}, Quantity: 1})
 	id := w.eu.open(guest)
 	must(w.eu.logIn(guest, ada))
 	must(w.eu.complete(id))

@@ -11,6 +11,7 @@ import (
 
 	"cartd/cart"
 	"cartd/cart/checkout"
+	"cartd/cart/rules"
 	"cartd/internal/testutil"
 )
 
@@ -155,14 +156,14 @@ func (s *simulation) browse() {
 }
 
 // note counts the outcome of a request, and reports whether it succeeded.
-func (s *simulation) note(request string, rejection cart.Reason) bool {
+func (s *simulation) note(request string, rejection rules.Reason) bool {
 	s.outcomes[request+" "+string(rejection)]++
 	return rejection == ""
 }
 
-func (s *simulation) write(r *region, h owner, saw *cart.View) {
+func (s *simulation) write(r *region, h owner, saw *rules.View) {
 	sku, unit := oneOf(s, "A", "A", "A", "A", "A", "B"), units(1)<<len(s.replaces)
-	q := cart.Request{Cart: h.cart, Access: h.access, Steps: []cart.Step{{Command: add(sku, unit)}}}
+	q := cart.Request{Cart: h.cart, Access: h.access, Steps: []rules.Step{{Command: add(sku, unit)}}}
 	var replaces units
 	at := []*region{r}
 	switch n := s.rand.IntN(8); {
@@ -170,7 +171,7 @@ func (s *simulation) write(r *region, h owner, saw *cart.View) {
 		if n == 0 {
 			unit = 0 // a removal
 		}
-		if i := slices.IndexFunc(saw.Lines, func(l cart.LineView) bool { return l.SKU == sku }); i >= 0 {
+		if i := slices.IndexFunc(saw.Lines, func(l rules.LineView) bool { return l.SKU == sku }); i >= 0 {
 			replaces = saw.Lines[i].Quantity
 		}
 		q.Context, q.Steps[0].Command = contextOf(saw), set(sku, unit)
@@ -186,7 +187,7 @@ func (s *simulation) write(r *region, h owner, saw *cart.View) {
 	}
 }
 
-func (s *simulation) open(r *region, h owner, saw *cart.View) {
+func (s *simulation) open(r *region, h owner, saw *rules.View) {
 	q := checkout.OpenRequest{Cart: h.cart, Access: h.access, Context: contextOf(saw), Key: oneOf(s, "", fmt.Sprint(s.rand.Int()))}
 	var first checkout.ID
 	for _, r := range oneOf(s, []*region{r}, []*region{r, s.anywhere()}) {

@@ -63,7 +63,7 @@ func (s *Store) tablesMissing(ctx context.Context) (missing bool, err error) {
 }
 
 // withBreaker runs operation unless the circuit breaker is open, and opens the breaker if the result shows that the
-// database is unreachable. The error wraps cart.ErrNoRoom if the operation may be retried.
+// database is unreachable. The error wraps store.ErrUnavailable if the operation may be retried.
 func (s *Store) withBreaker(ctx context.Context, operation func() error) error {
 	switch err := ctx.Err(); {
 	case s.closed.Load():

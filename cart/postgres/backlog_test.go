@@ -12,6 +12,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"cartd/cart"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
 )
@@ -41,9 +43,9 @@ type flakyStore struct {
 	down atomic.Bool
 }
 
-func (f *flakyStore) Commit(ctx context.Context, changes []cart.Change) error {
+func (f *flakyStore) Commit(ctx context.Context, changes []store.Change) error {
 	if f.down.Load() {
-		return cart.ErrNoRoom
+		return store.ErrUnavailable
 	}
 	return f.Store.Commit(ctx, changes)
 }
@@ -78,31 +80,31 @@ func TestBacklogOfLargeCarts(t *testing.T) {
 	t.Parallel()
 	const carts, lines = 600, 200
 	var w upsertTracer
-	store := &flakyStore{Store: open(t, pgtest.New(t), Options{Tracer: &w})}
-	store.down.Store(true)
-	s := cart.New(cart.Options{Store: store, Shared: true, Replicator: instantReplicator{}, Memory: 4 << 30})
+	db := &flakyStore{Store: open(t, pgtest.New(t), Options{Tracer: &w})}
+	db.down.Store(true)
+	s := cart.New(cart.Options{Store: db, Shared: true, Replicator: instantReplicator{}, Memory: 4 << 30})
 	title, image := strings.Repeat("x", 500), "https://shop.example/"+strings.Repeat("y", 450)
-	var steps []cart.Step
+	var steps []rules.Step
 	for i := range lines {
-		steps = append(steps, cart.Step{Command: cart.Add{
-			Line: cart.LineRef{SKU: fmt.Sprint("SKU", i)}, Quantity: 1, Details: cart.Details{Title: &title, ImageURL: &image},
+		steps = append(steps, rules.Step{Command: rules.Add{
+			Line: rules.LineRef{SKU: fmt.Sprint("SKU", i)}, Quantity: 1, Details: rules.Details{Title: &title, ImageURL: &image},
 		}})
 	}
 	for range carts {
-		if _, _, _, err := s.Create(t.Context(), cart.Access{}, "EUR", steps, cart.Default); err != nil {
+		if _, _, _, err := s.Create(t.Context(), cart.Access{}, "EUR", steps, store.Default); err != nil {
 			t.Fatal(err)
 		}
 	}
 	if n := s.Stats().Unsaved; n != carts {
 		t.Fatalf("got %d unsaved carts, want %d", n, carts)
 	}
-	store.down.Store(false)
+	db.down.Store(false)
 	began := time.Now()
 	for again := time.Tick(10 * time.Millisecond); s.Stats().Unsaved > 0; {
 		<-again
 	}
 	t.Logf("saved everything in %v with %d statements of at most %d bytes", time.Since(began).Round(time.Millisecond), w.statements, w.largest)
-	stats := store.Store.Stats()
+	stats := db.Store.Stats()
 	if stats.Refused == 0 && w.statements > 2*carts*lines*1000/bytesPerStatement {
 		t.Errorf("too many statements: %d", w.statements)
 	}

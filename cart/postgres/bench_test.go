@@ -19,6 +19,7 @@ import (
 
 	"cartd/cart"
 	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 	"cartd/internal/testutil/pgtest"
 )
@@ -62,7 +63,7 @@ func serverCPUTime(tb testing.TB, s *Store) (used time.Duration, known bool) {
 
 // baskets commits and returns n carts with five lines each.
 func baskets(tb testing.TB, s *Store, n int) []*basket {
-	all, changes := make([]*basket, n), make([]cart.Change, n)
+	all, changes := make([]*basket, n), make([]store.Change, n)
 	for i := range all {
 		b := newBasket()
 		for line := range 5 {
@@ -88,7 +89,7 @@ func BenchmarkCommit(b *testing.B) {
 	for _, size := range []int{1, 8, 64} {
 		for _, mode := range []string{"author", "stranger"} {
 			b.Run(fmt.Sprint(size, "/", mode), func(b *testing.B) {
-				batches := make([][]cart.Change, b.N) // built in advance, to exclude the CRDT operations
+				batches := make([][]store.Change, b.N) // built in advance, to exclude the CRDT operations
 				for i := range batches {
 					for k := range size {
 						o := all[(i*size+k)*7919%len(all)]
@@ -132,14 +133,14 @@ func BenchmarkFlush(b *testing.B) {
 				b.ResetTimer()
 				for range b.N {
 					b.StopTimer()
-					changes := make([]cart.Change, size)
+					changes := make([]store.Change, size)
 					for i := range changes {
 						o := all[next%len(all)]
 						next++
 						changes[i] = o.add(b, "sku-00003")
 						changes[i].Delta = nil
 						if mode == "new" {
-							changes[i].ID, changes[i].New = cart.NewID(), true
+							changes[i].ID, changes[i].New = rules.NewID(), true
 						}
 					}
 					if mode == "stranger" {
@@ -169,9 +170,9 @@ func BenchmarkVersions(b *testing.B) {
 	baskets(b, s, 20000)
 	n := 0
 	for b.Loop() {
-		var after cart.ID
+		var after rules.ID
 		for {
-			page, err := s.Versions(b.Context(), after, cart.LastID, 4096)
+			page, err := s.Versions(b.Context(), after, rules.LastID, 4096)
 			if err != nil {
 				b.Fatal(err)
 			}
@@ -263,7 +264,7 @@ var listedCarts = flag.Int("list.carts", 100_000, "number of carts to store for 
 // the others over a month. The table starts with the first release's schema, and index-s is how long listing is
 // unavailable as a result.
 func BenchmarkList(b *testing.B) {
-	spans := []time.Duration{time.Second, cart.TimeToLive}
+	spans := []time.Duration{time.Second, rules.TimeToLive}
 	url := pgtest.New(b)
 	s := open(b, url, Options{StatementTimeout: time.Minute})
 	state := baskets(b, s, 1)[0].state
@@ -289,7 +290,7 @@ func BenchmarkList(b *testing.B) {
 	for i := 0; b.Loop(); i++ {
 		begin := time.Now()
 		for kind := range rules.MergedCart + 1 { // as the admin page does
-			q := cart.Query{Kind: kind, After: &cart.Position{Updated: at.Add(rand.N(spans[i%2] / 2)).UnixMilli()}, Limit: 100}
+			q := store.Query{Kind: kind, After: &store.Position{Updated: at.Add(rand.N(spans[i%2] / 2)).UnixMilli()}, Limit: 100}
 			if page, _, err := s.List(background, q); err != nil || kind == rules.GuestCart && len(page) != q.Limit {
 				b.Fatalf("got %d carts, %v", len(page), err)
 			}

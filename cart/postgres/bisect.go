@@ -7,14 +7,14 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 )
 
 // rejections collects the carts that the server rejects individually during one commit, while it accepts the rest of
 // the batch. The cause can be a constraint, a trigger, a corrupt page or a row lock.
 type rejections struct {
-	carts       map[cart.ID]error // the server's error for each cart
-	statementOK bool              // the server has accepted an empty upsert, so errors are due to the data
+	carts       map[rules.ID]error // the server's error for each cart
+	statementOK bool               // the server has accepted an empty upsert, so errors are due to the data
 }
 
 // commitOrBisectLocked commits carts. If the server rejects the batch because of its data, it bisects the batch,
@@ -63,7 +63,7 @@ func (s *Store) handleTimeoutLocked(ctx context.Context, all []*cartChanges, rej
 		s.markSlowLocked(all[0].id)
 	} else {
 		s.limit = halfOf(all)
-		s.suspects = make(map[cart.ID]bool, len(all))
+		s.suspects = make(map[rules.ID]bool, len(all))
 		for _, p := range all {
 			s.suspects[p.id] = true
 		}
@@ -103,7 +103,7 @@ func (s *Store) commitSlowLocked(ctx context.Context, slow []*cartChanges, rejec
 }
 
 // markSlowLocked makes later commits write the cart separately, after all others. The caller must hold s.writeMu.
-func (s *Store) markSlowLocked(id cart.ID) {
+func (s *Store) markSlowLocked(id rules.ID) {
 	if len(s.slow) >= maxCachedRows {
 		clear(s.slow)
 	}
@@ -147,7 +147,7 @@ func (s *Store) skipLockedRowsLocked(ctx context.Context, all []*cartChanges, re
 	for i, p := range all {
 		ids[i] = p.id[:]
 	}
-	locked := make(map[cart.ID]bool)
+	locked := make(map[rules.ID]bool)
 	err = s.inProbeTx(ctx, func(ctx context.Context, tx pgx.Tx) error {
 		if err := s.tryEmptyUpsert(ctx, tx); err != nil {
 			return err
@@ -158,7 +158,7 @@ func (s *Store) skipLockedRowsLocked(ctx context.Context, all []*cartChanges, re
 		}
 		var b []byte
 		_, err = pgx.ForEachRow(rows, []any{&b}, func() error {
-			locked[cart.ID(b)] = true
+			locked[rules.ID(b)] = true
 			return nil
 		})
 		return err

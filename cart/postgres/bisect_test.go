@@ -11,12 +11,13 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"cartd/cart"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/internal/testutil/pgtest"
 )
 
 // someCarts returns n new carts and one change for each.
-func someCarts(t *testing.T, n int) (all []*basket, changes []cart.Change) {
+func someCarts(t *testing.T, n int) (all []*basket, changes []store.Change) {
 	t.Helper()
 	for range n {
 		b := newBasket()
@@ -49,8 +50,8 @@ func TestRejectedCarts(t *testing.T) {
 	bad := []*basket{all[0], all[350], all[351], all[699]}
 	forbid(t, url, bad...)
 	for range 2 { // the second time, the other carts are already stored
-		var rejection cart.RefusedError
-		if err := s.Commit(background, changes); !errors.As(err, &rejection) || errors.Is(err, cart.ErrNoRoom) {
+		var rejection store.RefusedError
+		if err := s.Commit(background, changes); !errors.As(err, &rejection) || errors.Is(err, store.ErrUnavailable) {
 			t.Fatalf("got %v", err)
 		}
 		for _, b := range bad {
@@ -61,7 +62,7 @@ func TestRejectedCarts(t *testing.T) {
 		if len(rejection.Carts) != len(bad) {
 			t.Errorf("got %d rejected carts, want %d", len(rejection.Carts), len(bad))
 		}
-		versions, err := s.Versions(background, cart.ID{}, cart.LastID, 1000)
+		versions, err := s.Versions(background, rules.ID{}, rules.LastID, 1000)
 		if err != nil || len(versions) != len(all)-len(bad) {
 			t.Fatalf("%d carts are stored, %v", len(versions), err)
 		}
@@ -82,7 +83,7 @@ func TestManyRejectedCarts(t *testing.T) {
 	all, changes := someCarts(t, 100)
 	slices.SortFunc(all, func(a, b *basket) int { return bytes.Compare(a.id[:], b.id[:]) })
 	forbid(t, url, all[:60]...)
-	var rejection cart.RefusedError
+	var rejection store.RefusedError
 	if err := s.Commit(background, changes); !errors.As(err, &rejection) || len(rejection.Carts) != 60 {
 		t.Errorf("got %v", err)
 	}
@@ -115,11 +116,11 @@ func TestCommitRecoversFromServerErrors(t *testing.T) {
 			all, changes := someCarts(t, 30)
 			commit(t, as, changes[0])
 			execute(t, url, test.do)
-			for _, changes := range [][]cart.Change{changes, changes[:1], changes[1:2]} {
+			for _, changes := range [][]store.Change{changes, changes[:1], changes[1:2]} {
 				err := as.Commit(background, changes)
-				var rejection cart.RefusedError
+				var rejection store.RefusedError
 				alone := errors.As(err, &rejection) && len(rejection.Carts) == len(changes) // the error may be attributed to the individual carts
-				if !errors.Is(err, cart.ErrNoRoom) && !alone || !strings.Contains(err.Error(), test.code) {
+				if !errors.Is(err, store.ErrUnavailable) && !alone || !strings.Contains(err.Error(), test.code) {
 					t.Errorf("%d carts: got %v", len(changes), err)
 				}
 			}
@@ -143,7 +144,7 @@ func TestLazyWithoutPrivileges(t *testing.T) {
 	s := open(t, as, Options{Lazy: true})
 	b := newBasket()
 	next := b.add(t, "pears")
-	if err := s.Commit(background, []cart.Change{next}); !errors.Is(err, cart.ErrNoRoom) {
+	if err := s.Commit(background, []store.Change{next}); !errors.Is(err, store.ErrUnavailable) {
 		t.Errorf("got %v", err)
 	}
 	execute(t, url, "GRANT ALL ON SCHEMA public TO novice; GRANT ALL ON ALL TABLES IN SCHEMA public TO novice")
@@ -186,7 +187,7 @@ func TestLockedRow(t *testing.T) {
 	locked := all[300]
 	unlock := keepLocked(t, url, "SELECT * FROM carts WHERE id = $1 FOR UPDATE", locked.id[:])
 	for range 3 {
-		var rejection cart.RefusedError
+		var rejection store.RefusedError
 		if err := s.Commit(background, changes); !errors.As(err, &rejection) || len(rejection.Carts) != 1 || !errors.Is(rejection.Carts[locked.id], errLocked) {
 			t.Fatalf("got %v", err)
 		}
@@ -215,13 +216,13 @@ func TestUncommittedInsertBlocksOneCart(t *testing.T) {
 	s := open(t, url, Options{StatementTimeout: 500 * time.Millisecond})
 	all, changes := someCarts(t, 8)
 	unlock := keepLocked(t, url, "INSERT INTO carts (id, revision, state, checksum, version) VALUES ($1, 1, '', 1, 1)", all[3].id[:])
-	var rejection cart.RefusedError
+	var rejection store.RefusedError
 	for tries := 1; ; tries++ {
 		err := s.Commit(background, changes)
 		if errors.As(err, &rejection) {
 			break
 		}
-		if !errors.Is(err, cart.ErrNoRoom) || tries == 20 {
+		if !errors.Is(err, store.ErrUnavailable) || tries == 20 {
 			t.Fatalf("try %d: %v", tries, err)
 		}
 	}
@@ -235,7 +236,7 @@ func TestUncommittedInsertBlocksOneCart(t *testing.T) {
 	}
 }
 
-// TestLockedTable checks that a table lock fails the whole commit with cart.ErrNoRoom after the first statement,
+// TestLockedTable checks that a table lock fails the whole commit with store.ErrUnavailable after the first statement,
 // without rejecting individual carts.
 func TestLockedTable(t *testing.T) {
 	t.Parallel()
@@ -243,8 +244,8 @@ func TestLockedTable(t *testing.T) {
 	s := open(t, url, Options{StatementTimeout: time.Second})
 	all, changes := someCarts(t, 600)
 	unlock := keepLocked(t, url, "LOCK TABLE carts IN SHARE MODE") // the lock that CREATE INDEX takes
-	for _, changes := range [][]cart.Change{changes, changes[:1], changes[:1]} {
-		if err := s.Commit(background, changes); !errors.Is(err, cart.ErrNoRoom) || errors.As(err, new(cart.RefusedError)) {
+	for _, changes := range [][]store.Change{changes, changes[:1], changes[:1]} {
+		if err := s.Commit(background, changes); !errors.Is(err, store.ErrUnavailable) || errors.As(err, new(store.RefusedError)) {
 			t.Errorf("%d carts: got %v", len(changes), err)
 		}
 	}

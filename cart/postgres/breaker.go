@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"cartd/cart"
+	"cartd/cart/store"
 	"cartd/internal/base/retry"
 )
 
@@ -40,13 +40,13 @@ func newBreaker(log *slog.Logger, probe func(context.Context) error) *breaker {
 }
 
 // enter returns the current generation, which the caller passes to open if its operation fails. While the breaker is
-// open, enter returns an error that wraps cart.ErrNoRoom.
+// open, enter returns an error that wraps store.ErrUnavailable.
 func (b *breaker) enter() (generation uint64, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.cause != nil {
 		// The cause is not wrapped, so that the caller does not mistake another call's timeout for its own.
-		return 0, fmt.Errorf("%w: cannot reach the database: %s", cart.ErrNoRoom, b.cause.Error())
+		return 0, fmt.Errorf("%w: cannot reach the database: %s", store.ErrUnavailable, b.cause.Error())
 	}
 	return b.generation, nil
 }

@@ -11,8 +11,9 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"cartd/cart"
 	"cartd/cart/internal/stored"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -63,7 +64,7 @@ const (
 
 // cartChanges holds all changes of one cart in a batch.
 type cartChanges struct {
-	id       cart.ID
+	id       rules.ID
 	state    *crdt.State   // join of the changes' full states; nil if no change had one
 	deltas   []*crdt.Delta // changes that came without a full state
 	absent   bool          // every change was marked as new, so no row is expected
@@ -72,8 +73,8 @@ type cartChanges struct {
 
 // groupByCart groups changes by cart and sorts them by id. Writing rows in a consistent order prevents deadlocks
 // between concurrent writers.
-func groupByCart(changes []cart.Change) []*cartChanges {
-	byID := make(map[cart.ID]*cartChanges, len(changes))
+func groupByCart(changes []store.Change) []*cartChanges {
+	byID := make(map[rules.ID]*cartChanges, len(changes))
 	all := make([]*cartChanges, 0, len(changes))
 	for _, c := range changes {
 		p := byID[c.ID]
@@ -98,24 +99,24 @@ func groupByCart(changes []cart.Change) []*cartChanges {
 
 // Commit joins the changes into the snapshots of their carts.
 //
-// If the error wraps [cart.ErrNoRoom], the caller may retry the same changes. Unlike in a local store, some of them may
+// If the error wraps [store.ErrUnavailable], the caller may retry the same changes. Unlike in a local store, some of them may
 // already have been written, which is harmless. A commit that is interrupted by ctx also returns such an error. A
-// [cart.RefusedError] lists the carts that the server rejected individually.
-func (s *Store) Commit(ctx context.Context, changes []cart.Change) error {
+// [store.RefusedError] lists the carts that the server rejected individually.
+func (s *Store) Commit(ctx context.Context, changes []store.Change) error {
 	if err := ctx.Err(); err != nil || len(changes) == 0 {
 		return err
 	}
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()
 	begin := time.Now()
-	rejected := rejections{carts: make(map[cart.ID]error)}
+	rejected := rejections{carts: make(map[rules.ID]error)}
 	err := s.withBreaker(ctx, func() error { return s.commitAllLocked(ctx, groupByCart(changes), &rejected) })
 	s.recordCommit(err, len(changes), time.Since(begin))
 	switch {
 	case err != nil:
 		return fmt.Errorf("postgres: commit: %w", err)
 	case len(rejected.carts) > 0:
-		return fmt.Errorf("postgres: commit: %w", cart.RefusedError{Carts: rejected.carts})
+		return fmt.Errorf("postgres: commit: %w", store.RefusedError{Carts: rejected.carts})
 	}
 	return nil
 }
@@ -126,7 +127,7 @@ func (s *Store) recordCommit(err error, changes int, took time.Duration) {
 	unreachable := s.Reachable() != nil // the breaker logs outages
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	switch noRoom := errors.Is(err, cart.ErrNoRoom); {
+	switch noRoom := errors.Is(err, store.ErrUnavailable); {
 	case err == nil:
 		s.stats.Commits++
 		s.stats.Changes += int64(changes)
@@ -222,7 +223,7 @@ func (s *Store) commitLocked(ctx context.Context, all []*cartChanges) error {
 		}
 		s.updateStats(func(stats *Stats) { stats.Conflicts += int64(len(left)) })
 		locking = true
-		all, lastErr = left, fmt.Errorf("%w: concurrent writers keep changing the rows of %d carts", cart.ErrNoRoom, len(left))
+		all, lastErr = left, fmt.Errorf("%w: concurrent writers keep changing the rows of %d carts", store.ErrUnavailable, len(left))
 	}
 	return lastErr
 }
@@ -288,7 +289,7 @@ func (s *Store) planAndWriteLocked(ctx context.Context, c conn, all []*cartChang
 			left = append(left, w.p)
 		}
 	}
-	conflicted := make(map[cart.ID]bool)
+	conflicted := make(map[rules.ID]bool)
 	for _, p := range left {
 		p.mustRead, conflicted[p.id] = true, true
 	}
@@ -315,7 +316,7 @@ func (s *Store) updateStats(f func(*Stats)) {
 
 // cacheRows caches the rows that were written. The write must be known to have committed: otherwise another writer
 // could use the same revision for different content.
-func (s *Store) cacheRows(writes []write, written map[cart.ID]int64) {
+func (s *Store) cacheRows(writes []write, written map[rules.ID]int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i := range writes {
@@ -335,7 +336,7 @@ func (s *Store) cacheRows(writes []write, written map[cart.ID]int64) {
 
 // writeLocked upserts snapshots. It returns the new revisions of the rows whose compare-and-set succeeded. The caller
 // must hold s.writeMu.
-func (s *Store) writeLocked(ctx context.Context, c conn, writes []write) (written map[cart.ID]int64, err error) {
+func (s *Store) writeLocked(ctx context.Context, c conn, writes []write) (written map[rules.ID]int64, err error) {
 	if len(writes) == 0 {
 		return nil, nil
 	}
@@ -356,7 +357,7 @@ func (s *Store) writeLocked(ctx context.Context, c conn, writes []write) (writte
 			filed[i] = startOfHour(filed[i])
 		}
 		w.checksum = int64(stored.Checksum(w.p.id, states[i]))
-		checksums[i], versions[i] = w.checksum, int64(cart.VersionHash(w.p.id, w.state))
+		checksums[i], versions[i] = w.checksum, int64(store.VersionHash(w.p.id, w.state))
 		if at, expires := stored.Expiry(w.state); expires {
 			e := &expiries[i]
 			e.at, e.hour = at, at/stored.MillisecondsPerHour
@@ -373,7 +374,7 @@ func (s *Store) writeLocked(ctx context.Context, c conn, writes []write) (writte
 		return nil, err
 	}
 	defer rows.Close()
-	written = make(map[cart.ID]int64, n)
+	written = make(map[rules.ID]int64, n)
 	for rows.Next() {
 		var b []byte
 		var revision int64
@@ -382,7 +383,7 @@ func (s *Store) writeLocked(ctx context.Context, c conn, writes []write) (writte
 			return nil, err
 		}
 		s.writers.synchronous.Store(synchronous)
-		var id cart.ID
+		var id rules.ID
 		copy(id[:], b)
 		written[id] = revision
 	}

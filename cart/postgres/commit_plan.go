@@ -7,8 +7,9 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"cartd/cart"
 	"cartd/cart/internal/stored"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -24,13 +25,13 @@ type write struct {
 // fragmentKey is the primary key of a fragment. A plan lists the keys of obsolete fragments, which the snapshot or
 // another fragment includes or replaces.
 type fragmentKey struct {
-	id       cart.ID
+	id       rules.ID
 	checksum int64
 }
 
 // newFragment is a delta that a commit plans to store as a fragment.
 type newFragment struct {
-	id    cart.ID
+	id    rules.ID
 	delta *crdt.Delta
 }
 
@@ -83,11 +84,11 @@ func (s *Store) plan(ctx context.Context, c conn, all []*cartChanges) (*plan, er
 // planCart adds the writes for one cart to the plan, given the cart's stored data r.
 func (s *Store) planCart(pl *plan, p *cartChanges, r row) {
 	_ = s.trackNewer(p.id, r) // newer data does not fail a commit
-	if p.erases(r) && !errors.Is(r.err, cart.ErrNewer) {
+	if p.erases(r) && !errors.Is(r.err, store.ErrNewer) {
 		p.state = &crdt.State{Erased: true} // a full state can replace a damaged snapshot
 	}
 	switch {
-	case errors.Is(r.err, cart.ErrNewer):
+	case errors.Is(r.err, store.ErrNewer):
 		pl.addFragments(p, r)
 	case r.err != nil && p.state == nil:
 		s.markDamaged(p.id, r.err)
@@ -136,7 +137,7 @@ func (pl *plan) addSnapshot(p *cartChanges, r row) {
 	for _, f := range r.fragments {
 		if f.err == nil {
 			deltas = append(slices.Clip(deltas), f.delta)
-		} else if errors.Is(f.err, cart.ErrDamaged) && (p.state != nil || state != nil && state.Erased) {
+		} else if errors.Is(f.err, store.ErrDamaged) && (p.state != nil || state != nil && state.Erased) {
 			replaces = true
 			pl.obsolete = append(pl.obsolete, fragmentKey{p.id, f.checksum})
 		}

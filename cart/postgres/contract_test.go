@@ -9,8 +9,8 @@ import (
 
 	"go.uber.org/goleak"
 
-	"cartd/cart"
 	"cartd/cart/postgres"
+	"cartd/cart/store"
 	"cartd/cart/storetest"
 	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
@@ -61,7 +61,7 @@ func TestContractThroughPooler(t *testing.T) {
 
 type database struct{ url string }
 
-func (d database) Open(tb storetest.TB) cart.Store {
+func (d database) Open(tb storetest.TB) store.Store {
 	tb.Helper()
 	opts := postgres.Options{ConnectTimeout: time.Minute, StatementTimeout: time.Minute} // the machine may be busy
 	s, err := postgres.Open(context.Background(), d.url, opts)
@@ -71,7 +71,7 @@ func (d database) Open(tb storetest.TB) cart.Store {
 	return s
 }
 
-func (d database) CountLeft(tb storetest.TB, s cart.Store) int {
+func (d database) CountLeft(tb storetest.TB, s store.Store) int {
 	tb.Helper()
 	n, err := s.(*postgres.Store).CountFragmented()
 	if err != nil {

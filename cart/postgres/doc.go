@@ -1,4 +1,4 @@
-// Package postgres implements [cart.Store] on a PostgreSQL database.
+// Package postgres implements [store.Store] on a PostgreSQL database.
 //
 // # Commits
 //
@@ -30,7 +30,7 @@
 //
 // # Errors
 //
-// Every failure of the network or the server wraps [cart.ErrNoRoom]: a shutdown, a failover, a full disk, a timeout, or
+// Every failure of the network or the server wraps [store.ErrUnavailable]: a shutdown, a failover, a full disk, a timeout, or
 // a missing privilege or key. If the connection broke before the response arrived, the statement may still have been
 // executed. If a commit needs several statements or attempts, only some carts may have been written. Retrying is always
 // safe, because joins are idempotent: a caller that retries until Commit returns nil gets the same result as without
@@ -38,7 +38,7 @@
 // they were read from the database.
 //
 // If the server accepts an empty upsert but rejects the batch, Commit bisects the batch to find the rejected carts. It
-// commits the others and returns a [cart.RefusedError].
+// commits the others and returns a [store.RefusedError].
 //
 // If a statement times out, Commit asks the server which rows are locked, and rejects these carts in the same way. If
 // none are, the server is slow or the whole table is locked. Commit then returns immediately, and the following
@@ -46,18 +46,18 @@
 //
 // # Damaged and newer data
 //
-// Load returns [cart.ErrDamaged] for a damaged snapshot or fragment, and leaves it unchanged. Further deltas for a
+// Load returns [store.ErrDamaged] for a damaged snapshot or fragment, and leaves it unchanged. Further deltas for a
 // damaged snapshot become fragments, and committing a full state replaces it. Damaged carts are rechecked every 30 s,
 // because another process may have replaced them.
 //
 // A snapshot or fragment that passes its checksum but cannot be decoded is newer: a later release wrote it. Load
-// returns [cart.ErrNewer], and no commit, erasure or purge modifies it. Changes to a cart with a newer snapshot become
+// returns [store.ErrNewer], and no commit, erasure or purge modifies it. Changes to a cart with a newer snapshot become
 // fragments, which the later release joins.
 //
 // # Outages
 //
 // A circuit breaker opens when no server can be reached, or when the server has been silent for a second. While it is
-// open, every method fails immediately with an error that wraps [cart.ErrNoRoom], and writes nothing. A background
+// open, every method fails immediately with an error that wraps [store.ErrUnavailable], and writes nothing. A background
 // probe, with delays that grow from 100 ms to 2 s, closes it again. An outage is never reported as a missing cart.
 //
 // With [Options.Lazy], Open succeeds during an outage and returns a store whose breaker is open. The first probe that
@@ -75,7 +75,7 @@
 //
 // The store connects to the first server that accepts writes, among the hosts in the URL or behind one name. If there
 // is only a standby, the database counts as unreachable, because a standby may have stale data. A primary that was made
-// read-only still serves reads. Commits fail with [cart.ErrNoRoom], and the store tries to get a writable connection
+// read-only still serves reads. Commits fail with [store.ErrUnavailable], and the store tries to get a writable connection
 // every 500 ms. If a writable connection becomes read-only, all connections are closed, so that new ones go to the
 // server that the URL leads to by then.
 //
@@ -83,7 +83,7 @@
 //
 // A server with fsync=off can lose acknowledged commits, so Open rejects it unless [Options.FsyncElsewhere] is set.
 // Each new connection for commits repeats the check, because the server may have been replaced. Commits then fail with
-// [cart.ErrNoRoom] and can be retried. A setting that changes during the life of a connection, which is at most an
+// [store.ErrUnavailable] and can be retried. A setting that changes during the life of a connection, which is at most an
 // hour, goes unnoticed. With synchronous_commit=off, a crash loses the most recent commits, and Open logs a warning.
 //
 // # Connection poolers

@@ -9,7 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"cartd/cart"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 // Landmarks returns the most recently observed fingerprint of the database, without querying it. The caller must not
@@ -43,15 +44,15 @@ var (
 	errForeign    = errors.New("postgres: this node last used another database")
 )
 
-// RuleOut confirms that a cart which Load did not find really does not exist. It returns [cart.ErrEmptied] if the cart
+// RuleOut confirms that a cart which Load did not find really does not exist. It returns [store.ErrEmptied] if the cart
 // may have been lost when the database was emptied, and another error if that cannot be determined.
-func (s *Store) RuleOut(ctx context.Context, id cart.ID) error {
+func (s *Store) RuleOut(ctx context.Context, id rules.ID) error {
 	v, current, err := s.inspect(ctx, id[:])
 	switch {
 	case err != nil:
 		return fmt.Errorf("postgres: inspect: %w", err)
 	case !current.Emptied.IsZero():
-		return cart.ErrEmptied
+		return store.ErrEmptied
 	case current.foreign && !s.opts.Replicated: // a clustered node also serves its peers' requests, which must not fail because of this
 		return errForeign
 	case slices.ContainsFunc(v.found, func(r Landmark) bool { return slices.Equal(r.ID, id[:]) }):

@@ -8,15 +8,16 @@ import (
 	"testing"
 	"time"
 
-	"cartd/cart"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 	"cartd/internal/testutil/pgtest"
 )
 
 // unexpiredCart returns the first change of a new cart that expires in the future.
-func unexpiredCart(t *testing.T) cart.Change {
+func unexpiredCart(t *testing.T) store.Change {
 	c := newBasket().add(t, "apples")
-	c.State.Lifetime.Expires = crdt.TimestampAt(time.Now().Add(cart.TimeToLive))
+	c.State.Lifetime.Expires = crdt.TimestampAt(time.Now().Add(rules.TimeToLive))
 	return c
 }
 
@@ -24,12 +25,12 @@ func unexpiredCart(t *testing.T) cart.Change {
 func wantEmptied(t *testing.T, want bool, stores ...*Store) {
 	t.Helper()
 	for i, s := range stores {
-		err := s.RuleOut(background, cart.NewID())
-		for tries := 0; errors.Is(err, cart.ErrNoRoom) && tries < 10; tries++ {
+		err := s.RuleOut(background, rules.NewID())
+		for tries := 0; errors.Is(err, store.ErrUnavailable) && tries < 10; tries++ {
 			awaitReachable(t, s)
-			err = s.RuleOut(background, cart.NewID())
+			err = s.RuleOut(background, rules.NewID())
 		}
-		if errors.Is(err, cart.ErrEmptied) != want || !want && err != nil {
+		if errors.Is(err, store.ErrEmptied) != want || !want && err != nil {
 			t.Fatalf("store %d: got %v, want emptied %v", i, err, want)
 		}
 		if err := s.Inspect(background); err != nil || s.Emptied() != want {
@@ -72,7 +73,7 @@ func TestEmptiedUntilAccepted(t *testing.T) {
 func TestPurgedIsNotEmptied(t *testing.T) {
 	t.Parallel()
 	s := open(t, pgtest.New(t), Options{})
-	old, purged := unexpiredCart(t), time.Now().Add(-cart.TimeToPurge)
+	old, purged := unexpiredCart(t), time.Now().Add(-rules.TimeToPurge)
 	old.State.Lifetime.Expires = crdt.TimestampAt(purged.Add(-time.Hour))
 	commit(t, s, old)
 	wantEmptied(t, false, s)
@@ -162,7 +163,7 @@ func TestForeignLandmarks(t *testing.T) {
 			if !newcomer.Landmarks().Foreign() || live.Landmarks().Foreign() {
 				t.Errorf("Foreign() = %t for the newcomer and %t for the other store, want true and false", newcomer.Landmarks().Foreign(), live.Landmarks().Foreign())
 			}
-			if err := open(t, url, Options{Landmarks: kept}).RuleOut(background, cart.NewID()); !errors.Is(err, errForeign) {
+			if err := open(t, url, Options{Landmarks: kept}).RuleOut(background, rules.NewID()); !errors.Is(err, errForeign) {
 				t.Errorf("a standalone store: got %v, want %v", err, errForeign)
 			}
 			if _, err := live.Accept(background); err != nil {

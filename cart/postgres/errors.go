@@ -11,7 +11,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"cartd/cart"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 var (
@@ -47,13 +48,13 @@ func isSchemaContention(err error) bool {
 	return isConflict(err) || errors.As(err, &e) && (e.Code == "55P03" || e.Code == "42P07")
 }
 
-// retryable wraps err in cart.ErrNoRoom, so that the caller retries the same changes. This applies to every error
+// retryable wraps err in store.ErrUnavailable, so that the caller retries the same changes. This applies to every error
 // except ErrClosed: the nodes may hold the only copy of the changes, and an operator can fix the cause.
 func retryable(err error) error {
 	if err == nil || errors.Is(err, ErrClosed) {
 		return err
 	}
-	return fmt.Errorf("%w: %w", cart.ErrNoRoom, err)
+	return fmt.Errorf("%w: %w", store.ErrUnavailable, err)
 }
 
 // isRejection reports whether the server rejected the statement or its data, as opposed to failing because of its own
@@ -150,9 +151,9 @@ func isCorrupt(err error) bool {
 	return errors.As(err, &e) && (e.Code == "XX001" || e.Code == "XX002")
 }
 
-// damaged returns an error that wraps cart.ErrDamaged, for a cart whose stored data cannot be read.
-func damaged(id cart.ID, format string, args ...any) error {
-	return fmt.Errorf("%w: %v: %w", cart.ErrDamaged, id, fmt.Errorf(format, args...))
+// damaged returns an error that wraps store.ErrDamaged, for a cart whose stored data cannot be read.
+func damaged(id rules.ID, format string, args ...any) error {
+	return fmt.Errorf("%w: %v: %w", store.ErrDamaged, id, fmt.Errorf(format, args...))
 }
 
 // CheckURL returns an error if text is not a valid PostgreSQL URL. The error never contains the password.

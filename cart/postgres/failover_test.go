@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"cartd/cart"
+	"cartd/cart/store"
 	"cartd/internal/testutil/pgtest"
 )
 
@@ -58,13 +58,13 @@ func TestReadOnlyForAWhile(t *testing.T) {
 			if change.of != "SYSTEM" {
 				execute(t, server.URL, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'cartd'")
 			}
-			await(t, "the server still accepts writes", func() bool { return errors.Is(s.Commit(background, []cart.Change{first}), errNoWrites) })
+			await(t, "the server still accepts writes", func() bool { return errors.Is(s.Commit(background, []store.Change{first}), errNoWrites) })
 			connections, begin := direct.connections(), time.Now()
 			for time.Since(begin) < 2*readOnlyRetryDelay { // like the committer, but without backoff
-				err := s.Commit(background, []cart.Change{next})
+				err := s.Commit(background, []store.Change{next})
 				wantNoWrites(t, err)
-				if !errors.Is(err, cart.ErrNoRoom) {
-					t.Fatalf("got %v, want %v", err, cart.ErrNoRoom)
+				if !errors.Is(err, store.ErrUnavailable) {
+					t.Fatalf("got %v, want %v", err, store.ErrUnavailable)
 				}
 				wantState(t, s, &stored)
 			}
@@ -105,7 +105,7 @@ func TestFailover(t *testing.T) {
 	copied := open(t, standby.URL, Options{ReadOnly: true})
 	await(t, "the standby did not catch up", func() bool {
 		state, err := copied.Load(background, b.id)
-		return err == nil && cart.VersionHash(b.id, state) == cart.VersionHash(b.id, b.state)
+		return err == nil && store.VersionHash(b.id, state) == store.VersionHash(b.id, b.state)
 	})
 	_, err := Open(background, standby.URL, Options{})
 	wantNoWrites(t, err)
@@ -119,8 +119,8 @@ func TestFailover(t *testing.T) {
 
 	primary.Stop(t)
 	next := b.add(t, "pears")
-	if err := s.Commit(background, []cart.Change{next}); !errors.Is(err, cart.ErrNoRoom) {
-		t.Fatalf("got %v, want %v", err, cart.ErrNoRoom)
+	if err := s.Commit(background, []store.Change{next}); !errors.Is(err, store.ErrUnavailable) {
+		t.Fatalf("got %v, want %v", err, store.ErrUnavailable)
 	}
 	wantUnavailable(t, s, b, next)
 	await(t, "Reachable does not return errNoWrites", func() bool { return errors.Is(s.Reachable(), errNoWrites) })

@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 )
 
 // Landmarks are the fingerprint of a database: the creation time of its tables and a few sampled rows. They distinguish
@@ -61,7 +61,7 @@ func (l *Landmarks) anyRowIn(v *observation) bool {
 // lostIn reports whether all of l's sampled rows are missing from the observation without a harmless explanation. The
 // harmless explanations are that they were all due to be purged, or that the database is an earlier copy.
 func (l *Landmarks) lostIn(v *observation) bool {
-	purged := v.now.Add(-cart.TimeToPurge).UnixMilli()
+	purged := v.now.Add(-rules.TimeToPurge).UnixMilli()
 	lasting := slices.ContainsFunc(l.Rows, func(r Landmark) bool { return r.Expires == 0 || r.Expires >= purged })
 	copied := l.Made != 0 && v.Made == l.Made && v.Incarnation != l.Incarnation && len(v.Rows) > 0
 	return lasting && !copied && !l.anyRowIn(v)

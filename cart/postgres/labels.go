@@ -7,8 +7,8 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"cartd/cart"
 	"cartd/cart/internal/stored"
+	"cartd/cart/store"
 	"cartd/internal/base/retry"
 )
 
@@ -55,9 +55,9 @@ func (s *Store) checkTable(ctx context.Context, c querier) error {
 	case t.ready():
 		return nil
 	case t.restoring():
-		return fmt.Errorf("%w: %w", cart.ErrUnlisted, errRestoring)
+		return fmt.Errorf("%w: %w", store.ErrUnlisted, errRestoring)
 	case !t.owned || s.opts.ReadOnly:
-		return fmt.Errorf("%w: %w", cart.ErrUnlisted, errNotOwner)
+		return fmt.Errorf("%w: %w", store.ErrUnlisted, errNotOwner)
 	}
 	return stored.ErrIndexing
 }
@@ -74,9 +74,9 @@ func (s *Store) setUpLabels(ctx context.Context) {
 }
 
 // setUnlisted records whether carts can be listed, and logs changes. It ignores errors that do not wrap
-// cart.ErrUnlisted.
+// store.ErrUnlisted.
 func (s *Store) setUnlisted(err error) {
-	if err != nil && !errors.Is(err, cart.ErrUnlisted) {
+	if err != nil && !errors.Is(err, store.ErrUnlisted) {
 		return
 	}
 	s.mu.Lock()
@@ -137,7 +137,7 @@ func (s *Store) indexLabels(ctx context.Context) error {
 	case isSchemaContention(err):
 		return stored.ErrIndexing
 	case err != nil:
-		s.setUnlisted(fmt.Errorf("%w: %w", cart.ErrUnlisted, err))
+		s.setUnlisted(fmt.Errorf("%w: %w", store.ErrUnlisted, err))
 		retry.Sleep(ctx, labelEvery) // back off, because each attempt may scan the whole table
 		return err
 	}
@@ -147,7 +147,7 @@ func (s *Store) indexLabels(ctx context.Context) error {
 // checkListable runs checkTable on a reader connection.
 func (s *Store) checkListable(ctx context.Context) (unfit error) {
 	err := s.read(ctx, func(ctx context.Context, c querier) error {
-		if unfit = s.checkTable(ctx, c); errors.Is(unfit, cart.ErrUnlisted) {
+		if unfit = s.checkTable(ctx, c); errors.Is(unfit, store.ErrUnlisted) {
 			return nil
 		}
 		return unfit

@@ -3,8 +3,8 @@ package postgres
 import (
 	"time"
 
-	"cartd/cart"
 	"cartd/cart/internal/stored"
+	"cartd/cart/rules"
 )
 
 // maxHourly is how many carts a store indexes by the hour alone, per hour.
@@ -17,14 +17,14 @@ const maxHourly = 1 << 14
 // hourlyCarts is the set of carts that are indexed by the hour alone during the current hour.
 type hourlyCarts struct {
 	hour int64
-	ids  map[cart.ID]struct{}
+	ids  map[rules.ID]struct{}
 }
 
 // tryAdd adds a cart to the set unless the set is full, and reports whether the cart is in it. The set is cleared every
 // hour.
-func (h *hourlyCarts) tryAdd(id cart.ID, now time.Time) bool {
+func (h *hourlyCarts) tryAdd(id rules.ID, now time.Time) bool {
 	if hour := startOfHour(now.UnixMilli()); h.ids == nil || hour != h.hour {
-		*h = hourlyCarts{hour, make(map[cart.ID]struct{})}
+		*h = hourlyCarts{hour, make(map[rules.ID]struct{})}
 	}
 	if len(h.ids) < maxHourly {
 		h.ids[id] = struct{}{}

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"cartd/cart"
 	"cartd/cart/internal/stored"
 	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 	"cartd/internal/testutil/pgtest"
 )
@@ -20,10 +20,10 @@ const beforeLabels = `DROP INDEX carts_by_label; DROP INDEX carts_awaiting_label
 	ALTER TABLE carts DROP kind, DROP updated_at, DROP hourly, DROP filed_at, DROP labelled_hour;`
 
 // spread returns n new carts whose update times are randomly distributed over span.
-func spread(state crdt.State, n int, span time.Duration) (changes []cart.Change) {
+func spread(state crdt.State, n int, span time.Duration) (changes []store.Change) {
 	for range n {
 		state.Lifetime.Updated = crdt.TimestampAt(at.Add(rand.N(span)))
-		changes = append(changes, cart.Change{ID: cart.NewID(), State: new(state), New: true})
+		changes = append(changes, store.Change{ID: rules.NewID(), State: new(state), New: true})
 	}
 	return changes
 }
@@ -47,8 +47,8 @@ func rewrite(t *testing.T, where string, b *basket) {
 func wantListed(t *testing.T, s *Store, kind rules.Kind, want int) {
 	t.Helper()
 	await(t, "listing did not become available", func() bool {
-		carts, _, err := s.List(background, cart.Query{Kind: kind, Limit: want + 1})
-		if !errors.Is(err, cart.ErrUnlisted) && (err != nil || len(carts) != want) {
+		carts, _, err := s.List(background, store.Query{Kind: kind, Limit: want + 1})
+		if !errors.Is(err, store.ErrUnlisted) && (err != nil || len(carts) != want) {
 			t.Fatalf("got %d carts of kind %d, want %d: %v", len(carts), kind, want, err)
 		}
 		return err == nil
@@ -95,7 +95,7 @@ func TestRewriteWithinTheHour(t *testing.T) {
 }
 
 // addAt adds an item to the cart at the given offset into a fixed hour.
-func (b *basket) addAt(t *testing.T, after time.Duration) cart.Change {
+func (b *basket) addAt(t *testing.T, after time.Duration) store.Change {
 	return b.change(t, func(e crdt.Event) *crdt.Delta {
 		e.At = crdt.TimestampAt(at.Truncate(time.Hour).Add(after))
 		return e.Add(b.state, "apples", 1)
@@ -112,7 +112,7 @@ func TestRewritesAreHOTUpdates(t *testing.T) {
 	defer func() { _ = tx.Rollback(background) }()
 	for i := range 10 {
 		change := b.addAt(t, time.Duration(1+i)*time.Minute)
-		if _, err := s.planAndWriteLocked(background, tx, groupByCart([]cart.Change{change}), func() error { return nil }); err != nil {
+		if _, err := s.planAndWriteLocked(background, tx, groupByCart([]store.Change{change}), func() error { return nil }); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -124,10 +124,10 @@ func TestRewritesAreHOTUpdates(t *testing.T) {
 
 func TestHourlyCartsAreBounded(t *testing.T) {
 	var h hourlyCarts
-	first, late := cart.NewID(), cart.NewID()
+	first, late := rules.NewID(), rules.NewID()
 	h.tryAdd(first, at)
 	for range maxHourly - 1 {
-		h.tryAdd(cart.NewID(), at)
+		h.tryAdd(rules.NewID(), at)
 	}
 	if got := [...]bool{h.tryAdd(first, at), h.tryAdd(late, at), h.tryAdd(late, at.Add(time.Hour))}; got != [...]bool{true, false, true} {
 		t.Errorf("tryAdd of a known cart, a cart over the limit, and that cart an hour later = %v, want [true false true]", got)
@@ -138,17 +138,17 @@ func TestListOfHourlyAndExactRows(t *testing.T) {
 	t.Parallel()
 	s := open(t, pgtest.New(t), Options{})
 	changes := spread(*newBasket().add(t, "apples").State, 600, 6*time.Hour)
-	var want []cart.Position
+	var want []store.Position
 	for i, c := range changes {
 		changes[i].New = i%4 == 0
-		want = append(want, cart.Listed{ID: c.ID, State: c.State}.Position())
+		want = append(want, store.Listed{ID: c.ID, State: c.State}.Position())
 	}
 	commit(t, s, changes...)
-	slices.SortFunc(want, cart.Position.Compare)
-	for _, q := range []cart.Query{{Limit: 40}, {Limit: 40, NewestFirst: true}} {
+	slices.SortFunc(want, store.Position.Compare)
+	for _, q := range []store.Query{{Limit: 40}, {Limit: 40, NewestFirst: true}} {
 		for positions := range slices.Chunk(want, q.Limit) {
 			page, next, err := s.List(background, q)
-			if !slices.EqualFunc(page, positions, func(c cart.Listed, p cart.Position) bool { return c.Position() == p }) {
+			if !slices.EqualFunc(page, positions, func(c store.Listed, p store.Position) bool { return c.Position() == p }) {
 				t.Fatalf("%+v: got %v, want %v: %v", q, page, positions, err)
 			}
 			q.After = next
@@ -211,7 +211,7 @@ func TestLabelsOfALargeTable(t *testing.T) {
 			for _, s := range nodes {
 				commit(t, s, b.add(t, "pears"))
 				wantState(t, s, b)
-				if _, _, err := s.List(background, cart.Query{Limit: 1}); !errors.Is(err, cart.ErrUnlisted) {
+				if _, _, err := s.List(background, store.Query{Limit: 1}); !errors.Is(err, store.ErrUnlisted) {
 					t.Errorf("got %v", err)
 				}
 			}

@@ -8,8 +8,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"cartd/cart"
 	"cartd/cart/internal/stored"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -32,10 +33,8 @@ const (
 
 var selectOldest, selectNewest = fmt.Sprintf(selectListed, "ASC"), fmt.Sprintf(selectListed, "DESC")
 
-var _ cart.Lister = (*Store)(nil)
-
 // List returns a page of carts. Like Versions, it ignores fragments.
-func (s *Store) List(ctx context.Context, q cart.Query) (carts []cart.Listed, next *cart.Position, err error) {
+func (s *Store) List(ctx context.Context, q store.Query) (carts []store.Listed, next *store.Position, err error) {
 	unlabeled, err := s.remainingUnlabeled(ctx)
 	if !errors.Is(err, stored.ErrIndexing) || s.Stats().Unlisted == nil { // do not overwrite a more specific reason
 		s.setUnlisted(err)
@@ -66,36 +65,36 @@ func (s *Store) remainingUnlabeled(ctx context.Context) ([]snapshot, error) {
 	return nil, err
 }
 
-func (s *Store) listing(ctx context.Context, q cart.Query, unlabeled []snapshot) (l stored.Listing) {
-	states := make(map[cart.ID]*crdt.State)
+func (s *Store) listing(ctx context.Context, q store.Query, unlabeled []snapshot) (l stored.Listing) {
+	states := make(map[rules.ID]*crdt.State)
 	for _, r := range unlabeled {
 		if stored.IsOfKind(r.state, q.Kind) {
 			states[r.ID] = r.state
-			l.Unindexed = append(l.Unindexed, cart.Listed{ID: r.ID, State: r.state}.Position())
+			l.Unindexed = append(l.Unindexed, store.Listed{ID: r.ID, State: r.state}.Position())
 		}
 	}
 	statement := selectOldest
 	if q.NewestFirst {
 		statement = selectNewest
 	}
-	l.Indexed = func(span stored.Span, limit int) ([]cart.Position, error) {
+	l.Indexed = func(span stored.Span, limit int) ([]store.Position, error) {
 		rows, err := s.readSnapshots(ctx, statement, int16(q.Kind), span.Low.Updated, span.Low.ID[:], span.High.Updated, span.High.ID[:],
 			limit, startOfHour(span.Low.Updated))
-		positions := make([]cart.Position, len(rows))
+		positions := make([]store.Position, len(rows))
 		for i, r := range rows {
 			positions[i], states[r.ID] = r.Position, r.state
 		}
 		return positions, err
 	}
-	l.Load = func(id cart.ID) (*crdt.State, error) { return states[id], nil }
+	l.Load = func(id rules.ID) (*crdt.State, error) { return states[id], nil }
 	return l
 }
 
 // snapshot is a row of the carts table.
 type snapshot struct {
-	cart.Position // according to the row's label
-	checksum      int64
-	state         *crdt.State // nil if the row is damaged or newer
+	store.Position // according to the row's label
+	checksum       int64
+	state          *crdt.State // nil if the row is damaged or newer
 }
 
 // readSnapshots runs a query that returns id, state, checksum and updated_at.
@@ -117,7 +116,7 @@ func (s *Store) scanSnapshot(from pgx.CollectableRow) (r snapshot, err error) {
 	}
 	copy(r.ID[:], id)
 	switch r.state, err = stored.Decode(r.ID, "snapshot", encoded, r.checksum, crdt.DecodeState); {
-	case errors.Is(err, cart.ErrNewer):
+	case errors.Is(err, store.ErrNewer):
 		s.newer.Add(s.log, r.ID, err)
 	case err != nil:
 		s.markDamaged(r.ID, err)

@@ -8,8 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"cartd/cart"
 	"cartd/cart/internal/stored"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 	"cartd/internal/testutil/pgtest"
 )
@@ -17,20 +18,20 @@ import (
 // future imitates the encoding of a later release.
 var future = []byte("\x02what a later release knows")
 
-func putRow(t *testing.T, url string, id cart.ID, encoded []byte) {
+func putRow(t *testing.T, url string, id rules.ID, encoded []byte) {
 	t.Helper()
 	execute(t, url, "UPDATE carts SET state = $2, checksum = $3 WHERE id = $1", id[:], encoded, int64(stored.Checksum(id, encoded)))
 }
 
-func putNewerFragment(t *testing.T, url string, id cart.ID) {
+func putNewerFragment(t *testing.T, url string, id rules.ID) {
 	t.Helper()
 	execute(t, url, "INSERT INTO fragments VALUES ($1, $2, $3, 1)", id[:], int64(stored.Checksum(id, future)), future)
 }
 
-func wantNewer(t *testing.T, s *Store, id cart.ID) {
+func wantNewer(t *testing.T, s *Store, id rules.ID) {
 	t.Helper()
-	if _, err := s.Load(background, id); !errors.Is(err, cart.ErrNewer) || errors.Is(err, cart.ErrDamaged) || !s.Newer(id) {
-		t.Fatalf("got %v, want %v", err, cart.ErrNewer)
+	if _, err := s.Load(background, id); !errors.Is(err, store.ErrNewer) || errors.Is(err, store.ErrDamaged) || !s.Newer(id) {
+		t.Fatalf("got %v, want %v", err, store.ErrNewer)
 	}
 }
 
@@ -79,7 +80,7 @@ func TestNewerSurvivesCommitsAndErasure(t *testing.T) {
 	for _, b := range []*basket{inRow, inFragment} {
 		commit(t, open(t, url, Options{}), b.add(t, "pears"))
 		b.state = &crdt.State{Erased: true}
-		commit(t, s, cart.Change{ID: b.id, State: b.state})
+		commit(t, s, store.Change{ID: b.id, State: b.state})
 		if err := s.fold(background); err != nil {
 			t.Fatal(err)
 		}
@@ -91,7 +92,7 @@ func TestNewerSurvivesCommitsAndErasure(t *testing.T) {
 
 func TestNewerIsNotPurged(t *testing.T) {
 	t.Parallel()
-	url, inRow, inFragment, orphan := pgtest.New(t), newBasket(), newBasket(), cart.NewID()
+	url, inRow, inFragment, orphan := pgtest.New(t), newBasket(), newBasket(), rules.NewID()
 	s := open(t, url, Options{})
 	commit(t, s, inRow.add(t, "apples"), inFragment.add(t, "apples"), newBasket().add(t, "apples"))
 	putRow(t, url, inRow.id, future)
@@ -101,7 +102,7 @@ func TestNewerIsNotPurged(t *testing.T) {
 	if n, err := s.Purge(background, crdt.TimestampAt(time.Now())); n != 1 || err != nil {
 		t.Fatalf("purged %d, %v", n, err)
 	}
-	for _, id := range []cart.ID{inRow.id, inFragment.id, orphan} {
+	for _, id := range []rules.ID{inRow.id, inFragment.id, orphan} {
 		wantNewer(t, s, id)
 	}
 }

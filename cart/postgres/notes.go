@@ -6,8 +6,6 @@ import (
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
-
-	"cartd/cart"
 )
 
 // noteKey identifies a note: a small value that all nodes of a database share. A note is a row of the fragments table with an
@@ -86,9 +84,7 @@ func (s *Store) PutLedgerNote(ctx context.Context, note []byte) error {
 	return nil
 }
 
-var _ cart.PurgeTimerStore = (*Store)(nil)
-
-// PurgeTimers implements [cart.PurgeTimerStore].
+// PurgeTimers implements [store.PurgeTimerStore].
 func (s *Store) PurgeTimers(ctx context.Context) (timers []byte, err error) {
 	if timers, err = s.readNote(ctx, purgeTimersNote); err != nil {
 		return nil, fmt.Errorf("postgres: read the purge timers: %w", err)
@@ -96,7 +92,7 @@ func (s *Store) PurgeTimers(ctx context.Context) (timers []byte, err error) {
 	return timers, nil
 }
 
-// PutPurgeTimers implements [cart.PurgeTimerStore].
+// PutPurgeTimers implements [store.PurgeTimerStore].
 func (s *Store) PutPurgeTimers(ctx context.Context, timers []byte) error {
 	if err := s.writeNote(ctx, purgeTimersNote, timers, replaceAlways); err != nil {
 		return fmt.Errorf("postgres: save the purge timers: %w", err)

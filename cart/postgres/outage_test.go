@@ -15,7 +15,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"cartd/cart"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/internal/testutil/pgtest"
 )
 
@@ -71,7 +72,7 @@ func TestBreaker(t *testing.T) {
 		if cause == nil || cause.Error() != "still away" {
 			t.Errorf("got %v", cause)
 		}
-		if _, err := b.enter(); !errors.Is(err, cart.ErrNoRoom) || errors.Is(err, cause) || !strings.Contains(err.Error(), "still away") {
+		if _, err := b.enter(); !errors.Is(err, store.ErrUnavailable) || errors.Is(err, cause) || !strings.Contains(err.Error(), "still away") {
 			t.Errorf("got %v", err)
 		}
 
@@ -119,20 +120,20 @@ func TestBreakerOfStandby(t *testing.T) {
 	})
 }
 
-// wantUnavailable checks that every operation fails fast with cart.ErrNoRoom, and that no cart is reported as missing
+// wantUnavailable checks that every operation fails fast with store.ErrUnavailable, and that no cart is reported as missing
 // or damaged.
-func wantUnavailable(t *testing.T, s *Store, b *basket, next cart.Change) {
+func wantUnavailable(t *testing.T, s *Store, b *basket, next store.Change) {
 	t.Helper()
 	for name, operation := range map[string]func() error{
-		"commit":   func() error { return s.Commit(background, []cart.Change{next}) },
+		"commit":   func() error { return s.Commit(background, []store.Change{next}) },
 		"load":     func() error { _, err := s.Load(background, b.id); return err },
-		"versions": func() error { _, err := s.Versions(background, cart.ID{}, cart.LastID, 1); return err },
+		"versions": func() error { _, err := s.Versions(background, rules.ID{}, rules.LastID, 1); return err },
 		"purge":    func() error { _, err := s.Purge(background, 0); return err },
 	} {
 		begin := time.Now()
-		if err := operation(); !errors.Is(err, cart.ErrNoRoom) || errors.Is(err, context.DeadlineExceeded) ||
-			errors.Is(err, cart.ErrNotFound) || errors.Is(err, cart.ErrDamaged) {
-			t.Errorf("%s: got %v, want %v", name, err, cart.ErrNoRoom)
+		if err := operation(); !errors.Is(err, store.ErrUnavailable) || errors.Is(err, context.DeadlineExceeded) ||
+			errors.Is(err, rules.ErrNotFound) || errors.Is(err, store.ErrDamaged) {
+			t.Errorf("%s: got %v, want %v", name, err, store.ErrUnavailable)
 		}
 		if took := time.Since(begin); took > 100*time.Millisecond {
 			t.Errorf("%s: took %v, want it to fail fast", name, took)
@@ -168,8 +169,8 @@ func TestServerStopped(t *testing.T) {
 	commit(t, s, b.add(t, "apples"))
 	server.Stop(t)
 	next := b.add(t, "apples")
-	if _, err := s.Load(background, b.id); !errors.Is(err, cart.ErrNoRoom) {
-		t.Fatalf("got %v, want %v", err, cart.ErrNoRoom)
+	if _, err := s.Load(background, b.id); !errors.Is(err, store.ErrUnavailable) {
+		t.Fatalf("got %v, want %v", err, store.ErrUnavailable)
 	}
 	for range 3 {
 		wantUnavailable(t, s, b, next)
@@ -218,7 +219,7 @@ func TestSilentServer(t *testing.T) {
 		t.Helper()
 		ctx, cancel := context.WithTimeout(background, timeout)
 		defer cancel()
-		if _, err := s.Load(ctx, b.id); !errors.Is(err, cart.ErrNoRoom) || !errors.Is(err, context.DeadlineExceeded) {
+		if _, err := s.Load(ctx, b.id); !errors.Is(err, store.ErrUnavailable) || !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("got %v", err)
 		}
 	}
@@ -327,8 +328,8 @@ func TestUnsafeSuccessor(t *testing.T) {
 	server.Stop(t)
 	server.Restart(t)
 	for range 2 {
-		if err := s.Commit(background, []cart.Change{next}); !errors.Is(err, cart.ErrNoRoom) || !errors.Is(err, ErrUnsafe) {
-			t.Fatalf("got %v, want %v and %v", err, cart.ErrNoRoom, ErrUnsafe)
+		if err := s.Commit(background, []store.Change{next}); !errors.Is(err, store.ErrUnavailable) || !errors.Is(err, ErrUnsafe) {
+			t.Fatalf("got %v, want %v and %v", err, store.ErrUnavailable, ErrUnsafe)
 		}
 	}
 	wantState(t, s, &stored)
@@ -367,7 +368,7 @@ func TestIncarnation(t *testing.T) {
 		before := s.Incarnation()
 		change()
 		for s.Incarnation() == before {
-			if _, err := s.Load(background, b.id); err != nil && !errors.Is(err, cart.ErrNoRoom) {
+			if _, err := s.Load(background, b.id); err != nil && !errors.Is(err, store.ErrUnavailable) {
 				t.Fatal(err)
 			}
 		}

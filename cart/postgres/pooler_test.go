@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"cartd/cart"
+	"cartd/cart/store"
 	"cartd/crdt"
 	"cartd/internal/testutil/pgtest"
 )
@@ -43,13 +43,13 @@ func TestPooler(t *testing.T) {
 					shared := newBasket()
 					for range 20 {
 						b := newBasket()
-						for _, c := range []cart.Change{b.add(t, "apples"), shared.add(t, "plums"), b.add(t, "pears")} {
-							if err := s.Commit(background, []cart.Change{c}); err != nil {
+						for _, c := range []store.Change{b.add(t, "apples"), shared.add(t, "plums"), b.add(t, "pears")} {
+							if err := s.Commit(background, []store.Change{c}); err != nil {
 								t.Error(err)
 								return
 							}
 						}
-						if got, err := s.Load(background, b.id); err != nil || cart.VersionHash(b.id, got) != cart.VersionHash(b.id, b.state) {
+						if got, err := s.Load(background, b.id); err != nil || store.VersionHash(b.id, got) != store.VersionHash(b.id, b.state) {
 							t.Errorf("got %+v, %v", got, err)
 							return
 						}
@@ -78,7 +78,7 @@ func TestPoolerSessionStaysClean(t *testing.T) {
 	wantState(t, s, b)
 	copied := open(t, bouncer.URL("postgres"), Options{ReadOnly: true})
 	wantState(t, copied, b)
-	if err := copied.Commit(background, []cart.Change{b.add(t, "pears")}); !errors.Is(err, errNoWrites) {
+	if err := copied.Commit(background, []store.Change{b.add(t, "pears")}); !errors.Is(err, errNoWrites) {
 		t.Errorf("Commit on a read-only store: got %v, want errNoWrites", err)
 	}
 	tx, err := s.writers.Begin(background)
@@ -135,7 +135,7 @@ func TestPoolerTimeout(t *testing.T) {
 		t.Fatal(err)
 	}
 	next := b.add(t, "pears")
-	all := groupByCart([]cart.Change{next})
+	all := groupByCart([]store.Change{next})
 	for _, locking := range []bool{false, true} {
 		if _, err := s.attemptLocked(background, all, locking); err == nil || !strings.Contains(err.Error(), "57014") {
 			t.Errorf("locking %v: got %v", locking, err)
@@ -173,9 +173,9 @@ func TestPoolerRestarted(t *testing.T) {
 			defer close(done)
 			for {
 				c := b.add(t, "apples")
-				err := cart.ErrNoRoom
-				for errors.Is(err, cart.ErrNoRoom) {
-					err = s.Commit(background, []cart.Change{c})
+				err := store.ErrUnavailable
+				for errors.Is(err, store.ErrUnavailable) {
+					err = s.Commit(background, []store.Change{c})
 				}
 				if err != nil {
 					t.Error(err)
@@ -227,7 +227,7 @@ func TestPoolerFailover(t *testing.T) {
 	bouncer.Lead(t, standby)
 	await(t, "Load does not reject the standby", func() bool {
 		state, err := s.Load(background, b.id)
-		if err == nil && cart.VersionHash(b.id, state) != cart.VersionHash(b.id, b.state) {
+		if err == nil && store.VersionHash(b.id, state) != store.VersionHash(b.id, b.state) {
 			t.Fatalf("got %+v, want %+v", state, b.state)
 		}
 		return errors.Is(err, errNoWrites)

@@ -15,7 +15,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"cartd/cart"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 	"cartd/internal/testutil/pgtest"
 )
@@ -24,16 +25,16 @@ var background = context.Background()
 
 // basket is one replica of a cart, which generates changes for tests.
 type basket struct {
-	id      cart.ID
+	id      rules.ID
 	replica crdt.ReplicaID
 	state   *crdt.State
 }
 
-func newBasket() *basket { return &basket{cart.NewID(), 7, new(crdt.State)} }
+func newBasket() *basket { return &basket{rules.NewID(), 7, new(crdt.State)} }
 
 var at = time.Date(2026, 7, 1, 12, 0, 0, 0, time.UTC)
 
-func (b *basket) change(tb testing.TB, command func(e crdt.Event) *crdt.Delta) cart.Change {
+func (b *basket) change(tb testing.TB, command func(e crdt.Event) *crdt.Delta) store.Change {
 	tb.Helper()
 	d := command(crdt.Event{Replica: b.replica, At: b.state.Lifetime.Updated.Next(at)})
 	d.Lifetime.Expires = crdt.TimestampAt(at.AddDate(0, 0, 30))
@@ -42,20 +43,20 @@ func (b *basket) change(tb testing.TB, command func(e crdt.Event) *crdt.Delta) c
 		tb.Fatal(err)
 	}
 	b.state = state
-	return cart.Change{ID: b.id, Delta: d, State: state}
+	return store.Change{ID: b.id, Delta: d, State: state}
 }
 
-func (b *basket) add(tb testing.TB, line string) cart.Change {
+func (b *basket) add(tb testing.TB, line string) store.Change {
 	tb.Helper()
 	return b.change(tb, func(e crdt.Event) *crdt.Delta { return e.Add(b.state, line, 1) })
 }
 
-func (b *basket) remove(tb testing.TB, line string) cart.Change {
+func (b *basket) remove(tb testing.TB, line string) store.Change {
 	tb.Helper()
 	return b.change(tb, func(e crdt.Event) *crdt.Delta { return e.Remove(b.state, line) })
 }
 
-func deltaOnly(c cart.Change) cart.Change {
+func deltaOnly(c store.Change) store.Change {
 	c.State = nil
 	return c
 }
@@ -70,7 +71,7 @@ func open(tb testing.TB, url string, opts Options) *Store {
 	return s
 }
 
-func commit(tb testing.TB, s *Store, changes ...cart.Change) {
+func commit(tb testing.TB, s *Store, changes ...store.Change) {
 	tb.Helper()
 	if err := s.Commit(background, changes); err != nil {
 		tb.Fatal(err)
@@ -91,8 +92,8 @@ func wantState(tb testing.TB, s *Store, b *basket) {
 func wantDamaged(tb testing.TB, s *Store, b *basket) {
 	tb.Helper()
 	_, err := s.Load(background, b.id)
-	if !errors.Is(err, cart.ErrDamaged) || !strings.Contains(err.Error(), b.id.String()) {
-		tb.Fatalf("got %v, want an error that wraps %v and names %v", err, cart.ErrDamaged, b.id)
+	if !errors.Is(err, store.ErrDamaged) || !strings.Contains(err.Error(), b.id.String()) {
+		tb.Fatalf("got %v, want an error that wraps %v and names %v", err, store.ErrDamaged, b.id)
 	}
 }
 
@@ -127,8 +128,8 @@ func TestDamagedRow(t *testing.T) {
 	wantDamaged(t, s, corrupted)
 	wantDamaged(t, s, corrupted)
 	wantState(t, s, whole)
-	if v, err := s.Versions(background, cart.ID{}, cart.LastID, 3); err != nil || len(v) != 2 ||
-		!slices.Contains(v, cart.StoredVersion{ID: corrupted.id, Version: cart.VersionHash(corrupted.id, corrupted.state)}) {
+	if v, err := s.Versions(background, rules.ID{}, rules.LastID, 3); err != nil || len(v) != 2 ||
+		!slices.Contains(v, store.StoredVersion{ID: corrupted.id, Version: store.VersionHash(corrupted.id, corrupted.state)}) {
 		t.Errorf("got %x, %v", v, err)
 	}
 	if n := strings.Count(log.String(), "cart="+corrupted.id.String()); n != 1 {
@@ -159,7 +160,7 @@ func TestDamagedRow(t *testing.T) {
 	elsewhere := &basket{corrupted.id, 8, corrupted.state} // does not see the next change
 	commit(t, s, deltaOnly(corrupted.add(t, "plums")))
 	elsewhere.add(t, "figs")
-	commit(t, s, cart.Change{ID: corrupted.id, Delta: nil, State: elsewhere.state})
+	commit(t, s, store.Change{ID: corrupted.id, Delta: nil, State: elsewhere.state})
 	corrupted.state = crdt.Join(corrupted.state, elsewhere.state)
 	wantReported(s, 0)
 	other.recheck(background) // notices that the first store replaced the row
@@ -214,7 +215,7 @@ func TestPurgeOfFragments(t *testing.T) {
 	t.Parallel()
 	url := pgtest.New(t)
 	s := open(t, url, Options{})
-	orphan := func() (b *basket, remove cart.Change) {
+	orphan := func() (b *basket, remove store.Change) {
 		b = newBasket()
 		b.add(t, "apples")
 		return b, deltaOnly(b.remove(t, "apples"))
@@ -258,11 +259,11 @@ func TestErasedWithFragments(t *testing.T) {
 		if n := fragments(t, s); n != 2 {
 			t.Fatalf("got %d fragments, want 2", n)
 		}
-		commit(t, eraser, cart.Change{ID: b.id, State: &crdt.State{Erased: true}}, newBasket().add(t, "figs"))
+		commit(t, eraser, store.Change{ID: b.id, State: &crdt.State{Erased: true}}, newBasket().add(t, "figs"))
 		if n := fragments(t, s); n != 1 {
 			t.Errorf("got %d fragments, want only the other cart's", n)
 		}
-		commit(t, s, cart.Change{ID: stays.id, State: &crdt.State{Erased: true}})
+		commit(t, s, store.Change{ID: stays.id, State: &crdt.State{Erased: true}})
 	}
 }
 
@@ -278,7 +279,7 @@ func TestPurgeOfErasedCartFragments(t *testing.T) {
 		commit(t, s, deltaOnly(b.add(t, "pears")))
 	}
 	execute(t, url, "CREATE TABLE kept AS SELECT * FROM fragments")
-	commit(t, s, cart.Change{ID: b.id, State: &crdt.State{Erased: true}}, cart.Change{ID: damaged.id, State: &crdt.State{Erased: true}})
+	commit(t, s, store.Change{ID: b.id, State: &crdt.State{Erased: true}}, store.Change{ID: damaged.id, State: &crdt.State{Erased: true}})
 	execute(t, url, "INSERT INTO fragments SELECT * FROM kept")
 	execute(t, url, "UPDATE fragments SET delta = '' WHERE id = $1", damaged.id[:])
 	if n, err := s.Purge(background, crdt.TimestampAt(at)); n != 0 || err != nil {
@@ -341,7 +342,7 @@ func TestRowCache(t *testing.T) {
 	b.state = crdt.Join(b.state, o.state)
 	wantState(t, s, b)
 
-	erase := cart.Change{ID: b.id, Delta: &crdt.Delta{State: crdt.State{Erased: true}}, State: &crdt.State{Erased: true}}
+	erase := store.Change{ID: b.id, Delta: &crdt.Delta{State: crdt.State{Erased: true}}, State: &crdt.State{Erased: true}}
 	commit(t, s, erase)
 	commit(t, s, b.add(t, "plums"))
 	b.state = erase.State
@@ -349,7 +350,7 @@ func TestRowCache(t *testing.T) {
 
 	var m rowCache
 	for range 5 * maxCachedRows {
-		m.put(cart.NewID(), cachedRow{})
+		m.put(rules.NewID(), cachedRow{})
 	}
 	if n := len(m.young) + len(m.old); n > 2*maxCachedRows {
 		t.Errorf("the cache has %d rows, more than its limit", n)
@@ -384,9 +385,9 @@ func TestTwoWriters(t *testing.T) {
 	t.Parallel()
 	url := pgtest.New(t)
 	const carts, rounds = 8, 50
-	ids := make([]cart.ID, carts)
+	ids := make([]rules.ID, carts)
 	for i := range ids {
-		ids[i] = cart.NewID()
+		ids[i] = rules.NewID()
 	}
 	var authors [2][]*basket
 	var wg sync.WaitGroup
@@ -397,7 +398,7 @@ func TestTwoWriters(t *testing.T) {
 		}
 		wg.Go(func() {
 			for range rounds {
-				var changes []cart.Change
+				var changes []store.Change
 				for k := range authors[i] { // each writer uses a different order
 					b := authors[i][(k*(i*2+1))%carts]
 					c := b.add(t, "apples")
@@ -431,9 +432,9 @@ func TestServerKilled(t *testing.T) {
 		commit(t, s, b.add(t, "apples"))
 		server.Kill(t)
 		lost := b.add(t, "pears")
-		err := s.Commit(background, []cart.Change{lost})
-		if err != nil && !errors.Is(err, cart.ErrNoRoom) {
-			t.Fatalf("got %v, want %v", err, cart.ErrNoRoom)
+		err := s.Commit(background, []store.Change{lost})
+		if err != nil && !errors.Is(err, store.ErrUnavailable) {
+			t.Fatalf("got %v, want %v", err, store.ErrUnavailable)
 		}
 		server.Restart(t)
 		if err != nil {
@@ -444,7 +445,7 @@ func TestServerKilled(t *testing.T) {
 }
 
 // commitWithRetry retries a commit until it succeeds, as the committer does.
-func commitWithRetry(t *testing.T, s *Store, changes ...cart.Change) {
+func commitWithRetry(t *testing.T, s *Store, changes ...store.Change) {
 	t.Helper()
 	deadline := time.After(20 * time.Second)
 	ticker := time.NewTicker(10 * time.Millisecond)
@@ -454,7 +455,7 @@ func commitWithRetry(t *testing.T, s *Store, changes ...cart.Change) {
 		if err == nil {
 			return
 		}
-		if !errors.Is(err, cart.ErrNoRoom) && !errors.As(err, new(cart.RefusedError)) {
+		if !errors.Is(err, store.ErrUnavailable) && !errors.As(err, new(store.RefusedError)) {
 			t.Fatal(err)
 		}
 		select {
@@ -551,11 +552,11 @@ func TestErrorClasses(t *testing.T) {
 		if isRejection(err) != objection {
 			t.Errorf("%q: got %v", code, !objection)
 		}
-		if !errors.Is(err, cart.ErrNoRoom) {
+		if !errors.Is(err, store.ErrUnavailable) {
 			t.Errorf("%q is not retryable: %v", code, err)
 		}
 	}
-	if err := retryable(ErrClosed); errors.Is(err, cart.ErrNoRoom) {
+	if err := retryable(ErrClosed); errors.Is(err, store.ErrUnavailable) {
 		t.Error("ErrClosed is retryable")
 	}
 }
@@ -570,16 +571,16 @@ func TestSchemaGone(t *testing.T) {
 	b := newBasket()
 	change := b.add(t, "apples")
 	deadline := time.After(20 * time.Second)
-	for err := s.Commit(background, []cart.Change{change}); !strings.Contains(fmt.Sprint(err), errNoTables.Error()); {
-		if !errors.Is(err, cart.ErrNoRoom) {
-			t.Fatalf("got %v, want %v", err, cart.ErrNoRoom)
+	for err := s.Commit(background, []store.Change{change}); !strings.Contains(fmt.Sprint(err), errNoTables.Error()); {
+		if !errors.Is(err, store.ErrUnavailable) {
+			t.Fatalf("got %v, want %v", err, store.ErrUnavailable)
 		}
 		select {
 		case <-deadline:
 			t.Fatal(err)
 		case <-time.After(10 * time.Millisecond):
 		}
-		err = s.Commit(background, []cart.Change{change})
+		err = s.Commit(background, []store.Change{change})
 	}
 	execute(t, url, "ALTER TABLE lost RENAME TO carts")
 	commitWithRetry(t, s, change)
@@ -664,7 +665,7 @@ func TestIncomplete(t *testing.T) {
 		s, b := open(t, pgtest.New(t), Options{Replicated: replicated}), newBasket()
 		b.add(t, "apples")
 		commit(t, s, deltaOnly(b.add(t, "pears")))
-		if _, err := s.Load(background, b.id); !errors.Is(err, cart.ErrIncomplete) || s.Stats().Damaged != damaged {
+		if _, err := s.Load(background, b.id); !errors.Is(err, store.ErrIncomplete) || s.Stats().Damaged != damaged {
 			t.Errorf("replicated %v: %v, %d damaged", replicated, err, s.Stats().Damaged)
 		}
 	}

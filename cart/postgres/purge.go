@@ -8,8 +8,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"cartd/cart"
 	"cartd/cart/internal/stored"
+	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
@@ -70,7 +70,7 @@ func (s *Store) Purge(ctx context.Context, expiredBefore crdt.Timestamp) (int, e
 func (s *Store) purge(ctx context.Context, before int64, remove, find string, more ...any) (purged int, err error) {
 	skipped := s.newer.All()
 	for retries, limit := 0, cartsPerPurge; ; {
-		var deleted []cart.ID
+		var deleted []rules.ID
 		found, err := s.queryIDs(ctx, find, append([]any{before, limit, bytesOf(skipped)}, more...)...)
 		if err == nil && len(found) > 0 {
 			deleted, err = s.purgeSome(ctx, before, remove, found)
@@ -80,7 +80,7 @@ func (s *Store) purge(ctx context.Context, before int64, remove, find string, mo
 			return purged, nil
 		case err == nil:
 			purged += len(deleted)
-			skipped = append(skipped, slices.DeleteFunc(found, func(id cart.ID) bool { return slices.Contains(deleted, id) })...)
+			skipped = append(skipped, slices.DeleteFunc(found, func(id rules.ID) bool { return slices.Contains(deleted, id) })...)
 		case isConflict(err) && retries < attemptsPerCommit:
 			retries++
 		case isCorrupt(err) && len(found) == 1: // one corrupt cart must not block the purge of the others
@@ -96,12 +96,12 @@ func (s *Store) purge(ctx context.Context, before int64, remove, find string, mo
 
 // purgeSome reads the given carts and deletes those that have expired. It keeps newer carts, because this release
 // cannot determine whether they have expired.
-func (s *Store) purgeSome(ctx context.Context, before int64, remove string, found []cart.ID) (deleted []cart.ID, err error) {
+func (s *Store) purgeSome(ctx context.Context, before int64, remove string, found []rules.ID) (deleted []rules.ID, err error) {
 	rows, err := s.rowsOf(ctx, found...)
 	if err != nil {
 		return nil, err
 	}
-	var ids []cart.ID
+	var ids []rules.ID
 	var checksums []int64
 	for id, r := range rows {
 		if s.trackNewer(id, r) != nil || !r.expired(before) {
@@ -126,8 +126,6 @@ func (r row) expired(before int64) bool {
 	return stored.Expired(r.state, deltas, before)
 }
 
-var _ cart.Scrubber = (*Store)(nil)
-
 // Scrub deletes the fragments of erased carts. These exist if they were written concurrently with the erasure, or were
 // left by a crash or an earlier release. Removing the remnants of deleted rows is left to the server.
 func (s *Store) Scrub(ctx context.Context) error {
@@ -141,7 +139,7 @@ func (s *Store) Scrub(ctx context.Context) error {
 // includes. This is needed because a commit of a full state does not always read the fragments, and those of an erased
 // cart must not remain.
 func (s *Store) fold(ctx context.Context) error {
-	for after := (cart.ID{}); ; {
+	for after := (rules.ID{}); ; {
 		ids, err := s.queryIDs(ctx, selectFragmented, after[:], cartsPerFold)
 		if err != nil || len(ids) == 0 {
 			return err
@@ -160,7 +158,7 @@ func (s *Store) fold(ctx context.Context) error {
 func (s *Store) foldSome(ctx context.Context, some []*cartChanges) error {
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()
-	rejected := rejections{carts: make(map[cart.ID]error)} // ignored; the next fold retries these carts
+	rejected := rejections{carts: make(map[rules.ID]error)} // ignored; the next fold retries these carts
 	return s.withBreaker(ctx, func() error { return s.commitAllLocked(ctx, some, &rejected) })
 }
 
@@ -180,7 +178,7 @@ func (s *Store) Time(ctx context.Context) (now time.Time, err error) {
 }
 
 // queryIDs runs an idempotent statement that returns cart ids.
-func (s *Store) queryIDs(ctx context.Context, statement string, args ...any) (ids []cart.ID, err error) {
+func (s *Store) queryIDs(ctx context.Context, statement string, args ...any) (ids []rules.ID, err error) {
 	err = s.runIdempotent(ctx, s.readers, func(ctx context.Context) error {
 		rows, err := s.readers.Query(ctx, statement, args...)
 		if err != nil {
@@ -189,8 +187,8 @@ func (s *Store) queryIDs(ctx context.Context, statement string, args ...any) (id
 		ids = nil
 		var id []byte
 		_, err = pgx.ForEachRow(rows, []any{&id}, func() error {
-			if len(id) == len(cart.ID{}) { // skip rows that were inserted manually
-				ids = append(ids, cart.ID(id))
+			if len(id) == len(rules.ID{}) { // skip rows that were inserted manually
+				ids = append(ids, rules.ID(id))
 			}
 			return nil
 		})

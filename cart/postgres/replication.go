@@ -6,7 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"cartd/cart"
+	"cartd/cart/store"
 )
 
 // selectReplication returns whether there are standbys, the primary's WAL position, and the lowest position of any
@@ -18,7 +18,7 @@ const selectReplication = `SELECT count(*) > 0, (pg_current_wal_flush_lsn() - '0
 	) AS standbys (copied)`
 
 // Replication reports how far the database's standbys have caught up with the primary.
-func (s *Store) Replication(ctx context.Context) (status cart.Replication, err error) {
+func (s *Store) Replication(ctx context.Context) (status store.Replication, err error) {
 	if err := s.Reachable(); err != nil {
 		return status, err
 	}
@@ -26,7 +26,7 @@ func (s *Store) Replication(ctx context.Context) (status cart.Replication, err e
 	defer cancel()
 	rows, err := s.readers.Query(ctx, selectReplication) // bypass the breaker: a server without these views is still usable
 	if err == nil {
-		status, err = pgx.CollectExactlyOneRow(rows, pgx.RowToStructByPos[cart.Replication])
+		status, err = pgx.CollectExactlyOneRow(rows, pgx.RowToStructByPos[store.Replication])
 	}
 	if err != nil {
 		return status, fmt.Errorf("postgres: read the replication status: %w", err)

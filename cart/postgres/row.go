@@ -5,8 +5,9 @@ import (
 	"errors"
 	"fmt"
 
-	"cartd/cart"
 	"cartd/cart/internal/stored"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -32,7 +33,7 @@ type fragment struct {
 }
 
 // rowsOf runs readRows on a reader connection.
-func (s *Store) rowsOf(ctx context.Context, ids ...cart.ID) (rows map[cart.ID]row, err error) {
+func (s *Store) rowsOf(ctx context.Context, ids ...rules.ID) (rows map[rules.ID]row, err error) {
 	err = s.read(ctx, func(ctx context.Context, c querier) (err error) {
 		rows, err = s.readRows(ctx, c, bytesOf(ids))
 		return err
@@ -40,7 +41,7 @@ func (s *Store) rowsOf(ctx context.Context, ids ...cart.ID) (rows map[cart.ID]ro
 	return rows, err
 }
 
-func bytesOf(ids []cart.ID) [][]byte {
+func bytesOf(ids []rules.ID) [][]byte {
 	all := make([][]byte, len(ids))
 	for i := range ids {
 		all[i] = ids[i][:]
@@ -49,13 +50,13 @@ func bytesOf(ids []cart.ID) [][]byte {
 }
 
 // readRows reads the snapshots and fragments of the given carts. Carts with neither are absent from the result.
-func (s *Store) readRows(ctx context.Context, c querier, ids [][]byte) (map[cart.ID]row, error) {
+func (s *Store) readRows(ctx context.Context, c querier, ids [][]byte) (map[rules.ID]row, error) {
 	rows, err := c.Query(ctx, selectRows, ids)
 	if err != nil {
 		return nil, err
 	}
 	defer rows.Close()
-	all := make(map[cart.ID]row, len(ids))
+	all := make(map[rules.ID]row, len(ids))
 	for rows.Next() {
 		var idBytes, encoded []byte
 		var revision, checksum int64
@@ -64,7 +65,7 @@ func (s *Store) readRows(ctx context.Context, c querier, ids [][]byte) (map[cart
 			return nil, err
 		}
 		s.writers.synchronous.Store(synchronous)
-		var id cart.ID
+		var id rules.ID
 		copy(id[:], idBytes)
 		r := all[id]
 		if revision == 0 {
@@ -82,11 +83,11 @@ func (s *Store) readRows(ctx context.Context, c querier, ids [][]byte) (map[cart
 
 // newer returns the error of the first snapshot or fragment that a later release wrote, or nil if there is none.
 func (r row) newer() error {
-	if errors.Is(r.err, cart.ErrNewer) {
+	if errors.Is(r.err, store.ErrNewer) {
 		return r.err
 	}
 	for _, f := range r.fragments {
-		if errors.Is(f.err, cart.ErrNewer) {
+		if errors.Is(f.err, store.ErrNewer) {
 			return f.err
 		}
 	}
@@ -95,7 +96,7 @@ func (r row) newer() error {
 
 // load joins the snapshot with all applicable fragments. It also returns the number of fragments whose base is missing.
 // If any part is unreadable, it returns that part's error.
-func (r row) load(id cart.ID) (state *crdt.State, gapCount int, err error) {
+func (r row) load(id rules.ID) (state *crdt.State, gapCount int, err error) {
 	if r.err != nil {
 		return nil, 0, r.err
 	}
@@ -111,7 +112,7 @@ func (r row) load(id cart.ID) (state *crdt.State, gapCount int, err error) {
 	case state != nil: // the missing changes may still arrive, or may have been lost unacknowledged with their author
 		return state, len(gaps), nil
 	case len(gaps) > 0:
-		return nil, 0, fmt.Errorf("%w: %v: %d fragments depend on missing changes", cart.ErrIncomplete, id, len(gaps))
+		return nil, 0, fmt.Errorf("%w: %v: %d fragments depend on missing changes", store.ErrIncomplete, id, len(gaps))
 	}
-	return nil, 0, cart.ErrNotFound
+	return nil, 0, rules.ErrNotFound
 }

@@ -1,7 +1,7 @@
 package postgres
 
 import (
-	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
@@ -21,10 +21,10 @@ func tagOf(revision, checksum int64) int64 { return revision ^ checksum }
 // rowCache is a two-generation cache of recently written rows. Once full, it holds between maxCachedRows and twice as
 // many. The zero value is ready to use.
 type rowCache struct {
-	young, old map[cart.ID]cachedRow
+	young, old map[rules.ID]cachedRow
 }
 
-func (m *rowCache) get(id cart.ID) (cachedRow, bool) {
+func (m *rowCache) get(id rules.ID) (cachedRow, bool) {
 	k, ok := m.young[id]
 	if !ok {
 		k, ok = m.old[id]
@@ -32,14 +32,14 @@ func (m *rowCache) get(id cart.ID) (cachedRow, bool) {
 	return k, ok
 }
 
-func (m *rowCache) put(id cart.ID, k cachedRow) {
+func (m *rowCache) put(id rules.ID, k cachedRow) {
 	if m.young == nil || len(m.young) >= maxCachedRows {
-		m.old, m.young = m.young, make(map[cart.ID]cachedRow)
+		m.old, m.young = m.young, make(map[rules.ID]cachedRow)
 	}
 	m.young[id] = k
 }
 
-func (m *rowCache) forget(id cart.ID) {
+func (m *rowCache) forget(id rules.ID) {
 	delete(m.young, id)
 	delete(m.old, id)
 }

@@ -7,6 +7,7 @@ import (
 
 	"cartd/cart"
 	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 	"cartd/internal/testutil/pgtest"
 )
@@ -23,7 +24,7 @@ func TestScrub(t *testing.T) {
 	execute(t, url, flipByte, corrupted.id[:])
 	execute(t, url, flipByte, beside.id[:])
 	kept.add(t, "lost")
-	commit(t, s, cart.Change{ID: raced.id, Delta: erasure}, cart.Change{ID: corrupted.id, Delta: erasure}, deltaOnly(kept.add(t, "pears")))
+	commit(t, s, store.Change{ID: raced.id, Delta: erasure}, store.Change{ID: corrupted.id, Delta: erasure}, deltaOnly(kept.add(t, "pears")))
 	left := []newFragment{{raced.id, raced.add(t, "secret").Delta}, {beside.id, beside.add(t, "secret").Delta}, {beside.id, erasure}}
 	if err := s.insertFragmentsLocked(background, s.writers, left); err != nil {
 		t.Fatal(err)
@@ -55,12 +56,12 @@ func TestErasedCustomerLeavesNoTrace(t *testing.T) {
 	}
 	service := cart.New(cart.Options{Store: s, CustomerKey: func() (*rules.CustomerKey, error) { return new(rules.CustomerKey), nil }})
 	t.Cleanup(func() { _ = service.Close(background) })
-	steps := []cart.Step{
-		{Command: cart.Add{Line: cart.LineRef{SKU: "secret-sku"}, Quantity: 1}},
-		{Command: cart.Update{Email: new(new("secret@example.com"))}},
+	steps := []rules.Step{
+		{Command: rules.Add{Line: rules.LineRef{SKU: "secret-sku"}, Quantity: 1}},
+		{Command: rules.Update{Email: new(new("secret@example.com"))}},
 	}
 	for _, currency := range []string{"EUR", "USD"} {
-		guest, token, _, err := service.Create(background, cart.Access{}, currency, steps, cart.Default)
+		guest, token, _, err := service.Create(background, cart.Access{}, currency, steps, store.Default)
 		if err == nil {
 			_, err = service.Merge(background, cart.MergeRequest{Customer: "secret-id", Guest: guest, Token: &token})
 		}
@@ -71,7 +72,7 @@ func TestErasedCustomerLeavesNoTrace(t *testing.T) {
 	if traces() == 0 {
 		t.Fatal("the customer's data is not found before the erasure")
 	}
-	_, err := service.EraseCustomer(background, "secret-id", cart.Default)
+	_, err := service.EraseCustomer(background, "secret-id", store.Default)
 	if err := errors.Join(err, s.Scrub(background)); err != nil || traces() > 0 {
 		t.Errorf("got %d traces, %v; want none", traces(), err)
 	}

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"cartd/cart"
+	"cartd/cart/store"
 	"cartd/internal/testutil/pgtest"
 )
 
@@ -20,7 +20,7 @@ func TestAfterAStall(t *testing.T) {
 	execute(t, url, `CREATE FUNCTION stall() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN PERFORM pg_sleep(1); RETURN NEW; END $$`)
 	execute(t, url, "CREATE TRIGGER stall BEFORE INSERT OR UPDATE ON carts FOR EACH ROW EXECUTE FUNCTION stall()")
 	for s.limit.carts > 1 {
-		if err := s.Commit(background, changes); !errors.Is(err, cart.ErrNoRoom) {
+		if err := s.Commit(background, changes); !errors.Is(err, store.ErrUnavailable) {
 			t.Fatal(err)
 		}
 	}

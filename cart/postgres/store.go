@@ -13,8 +13,9 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"cartd/cart"
 	"cartd/cart/internal/stored"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -30,7 +31,7 @@ type Options struct {
 	// Readers is the number of connections that Load may use at once. Default: 4.
 	Readers int
 	// Replicated means that other nodes may have the first changes of a cart for which this store has only later ones.
-	// Such a cart is then not logged or counted as damaged. Load returns cart.ErrIncomplete for it either way.
+	// Such a cart is then not logged or counted as damaged. Load returns store.ErrIncomplete for it either way.
 	Replicated bool
 	// Landmarks is the database fingerprint that an earlier process saved. If it is nil, the database is accepted as it
 	// is.
@@ -62,7 +63,7 @@ func (o Options) withDefaults() Options {
 // broken one is torn down.
 const writers = 3
 
-// Store is a [cart.Store] in a PostgreSQL database, which it may share with other stores. It is safe for concurrent
+// Store is a [store.Store] in a PostgreSQL database, which it may share with other stores. It is safe for concurrent
 // use.
 type Store struct {
 	opts   Options
@@ -93,18 +94,18 @@ type Store struct {
 	buf      []byte     // reusable buffer for encoded states and deltas
 	limit    statementLimit
 	hourly   hourlyCarts
-	suspects map[cart.ID]bool // carts of the last statement that timed out
-	slow     map[cart.ID]bool // carts that timed out on their own or were locked
+	suspects map[rules.ID]bool // carts of the last statement that timed out
+	slow     map[rules.ID]bool // carts that timed out on their own or were locked
 
 	mu            sync.Mutex // guards the fields below; never held during I/O
 	cache         rowCache
-	damaged       map[cart.ID]bool // damaged carts that have been logged
-	incomplete    map[cart.ID]bool // carts whose unjoinable fragments have been logged
-	writesFailing bool             // the last commit failed although the database was reachable
+	damaged       map[rules.ID]bool // damaged carts that have been logged
+	incomplete    map[rules.ID]bool // carts whose unjoinable fragments have been logged
+	writesFailing bool              // the last commit failed although the database was reachable
 	stats         Stats
 }
 
-var _ cart.Store = (*Store)(nil)
+var _ store.Store = (*Store)(nil)
 
 // Open opens the store at a URL like postgres://user:password@host:5432/database, and brings its schema up to date. The
 // error wraps [ErrNewerSchema] or [ErrUnsafe] if the database must not be used. Errors never contain the password.
@@ -123,9 +124,9 @@ func Open(ctx context.Context, url string, opts Options) (*Store, error) {
 		config:     config,
 		hosts:      len(hosts(config)),
 		limit:      maxStatementLimit,
-		slow:       make(map[cart.ID]bool),
-		damaged:    make(map[cart.ID]bool),
-		incomplete: make(map[cart.ID]bool),
+		slow:       make(map[rules.ID]bool),
+		damaged:    make(map[rules.ID]bool),
+		incomplete: make(map[rules.ID]bool),
 	}
 	s.fingerprint.Store(cmp.Or(opts.Landmarks, new(Landmarks)))
 	s.breaker = newBreaker(s.log, s.probe)
@@ -213,8 +214,8 @@ func (s *Store) runIdempotent(ctx context.Context, p *pool, run func(context.Con
 }
 
 // Load returns the join of all committed changes of a cart. It is interrupted if ctx is done. The error wraps
-// [cart.ErrNoRoom] if the database is currently unavailable.
-func (s *Store) Load(ctx context.Context, id cart.ID) (*crdt.State, error) {
+// [store.ErrUnavailable] if the database is currently unavailable.
+func (s *Store) Load(ctx context.Context, id rules.ID) (*crdt.State, error) {
 	rows, err := s.rowsOf(ctx, id)
 	if isCorrupt(err) {
 		err = damaged(id, "cannot read its rows: %w", err)
@@ -228,10 +229,10 @@ func (s *Store) Load(ctx context.Context, id cart.ID) (*crdt.State, error) {
 	}
 	state, gapCount, err := rows[id].load(id)
 	switch {
-	case errors.Is(err, cart.ErrNotFound):
+	case errors.Is(err, rules.ErrNotFound):
 		s.clearDamaged(id)
 		return nil, err
-	case s.opts.Replicated && errors.Is(err, cart.ErrIncomplete):
+	case s.opts.Replicated && errors.Is(err, store.ErrIncomplete):
 		s.logGaps(id, len(rows[id].fragments))
 		return nil, fmt.Errorf("postgres: load: %w", err)
 	case err != nil:

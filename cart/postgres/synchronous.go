@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 )
 
 // With a synchronous standby, PostgreSQL commits locally and then waits for the standby. A cancel request or a restart ends
@@ -56,7 +56,7 @@ func (w *canceledWaits) guard(f func() error) error {
 	return err
 }
 
-// Synchronous implements [cart.SynchronousStore].
+// Synchronous implements [store.SynchronousStore].
 func (s *Store) Synchronous() bool { return s.writers.synchronous.Load() }
 
 // unchangedRow is a row that already has the changes of a commit.
@@ -82,9 +82,9 @@ func confirmRows(ctx context.Context, c querier, unchanged []unchangedRow) (chan
 	if err != nil {
 		return nil, err
 	}
-	locked := make(map[cart.ID]bool, len(unchanged))
+	locked := make(map[rules.ID]bool, len(unchanged))
 	var id []byte
-	if _, err := pgx.ForEachRow(rows, []any{&id}, func() error { locked[cart.ID(id)] = true; return nil }); err != nil {
+	if _, err := pgx.ForEachRow(rows, []any{&id}, func() error { locked[rules.ID(id)] = true; return nil }); err != nil {
 		return nil, err
 	}
 	for _, u := range slices.DeleteFunc(unchanged, func(u unchangedRow) bool { return locked[u.p.id] }) {

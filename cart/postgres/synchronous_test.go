@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"cartd/cart"
+	"cartd/cart/store"
 	"cartd/internal/testutil/pgtest"
 )
 
@@ -27,16 +27,16 @@ func TestCommitWaitsForTheStandbyEvenIfTheRowIsThere(t *testing.T) {
 	for _, s := range []*Store{first, second, first} {
 		await(t, "the store did not reconnect", func() bool { _, err := s.Load(background, b.id); return err == nil })
 		result := make(chan error, 1)
-		go func() { result <- s.Commit(background, []cart.Change{change}) }()
+		go func() { result <- s.Commit(background, []store.Change{change}) }()
 		await(t, "the commit did not return", func() bool {
 			execute(t, primary.URL, "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'")
 			return len(result) > 0
 		})
-		if err := <-result; !errors.Is(err, cart.ErrNoRoom) || !s.Synchronous() {
+		if err := <-result; !errors.Is(err, store.ErrUnavailable) || !s.Synchronous() {
 			t.Errorf("without the standby, a commit returns %v; synchronous: %t", err, s.Synchronous())
 		}
 		wantState(t, s, b) // visible on the primary
 	}
 	standby.Restart(t)
-	await(t, "the commit did not succeed", func() bool { return second.Commit(background, []cart.Change{change}) == nil })
+	await(t, "the commit did not succeed", func() bool { return second.Commit(background, []store.Change{change}) == nil })
 }

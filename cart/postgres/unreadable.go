@@ -9,21 +9,22 @@ import (
 	"slices"
 	"time"
 
-	"cartd/cart"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 // Newer reports whether a cart had data from a later release when it was last read.
-func (s *Store) Newer(id cart.ID) bool { return s.newer.Has(id) }
+func (s *Store) Newer(id rules.ID) bool { return s.newer.Has(id) }
 
-// trackNewer records whether r contains data from a later release. If so, it returns an error that wraps cart.ErrNewer.
-func (s *Store) trackNewer(id cart.ID, r row) error {
+// trackNewer records whether r contains data from a later release. If so, it returns an error that wraps store.ErrNewer.
+func (s *Store) trackNewer(id rules.ID, r row) error {
 	err := r.newer()
 	if err == nil {
 		s.newer.Remove(id)
 		return nil
 	}
 	s.newer.Add(s.log, id, err)
-	if !errors.Is(r.err, cart.ErrDamaged) { // a later release may have replaced the damaged data
+	if !errors.Is(r.err, store.ErrDamaged) { // a later release may have replaced the damaged data
 		s.clearDamaged(id)
 	}
 	return err
@@ -31,7 +32,7 @@ func (s *Store) trackNewer(id cart.ID, r row) error {
 
 // logGaps logs that a load ignored n fragments of a cart because their base is missing. It logs once until the gap is
 // closed.
-func (s *Store) logGaps(id cart.ID, n int) {
+func (s *Store) logGaps(id rules.ID, n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
@@ -56,7 +57,7 @@ func (s *Store) withCause(ctx context.Context, err error) error {
 }
 
 // markDamaged records a damaged cart and logs it once. It drops the cached row, so that the next commit reads the row.
-func (s *Store) markDamaged(id cart.ID, err error) {
+func (s *Store) markDamaged(id rules.ID, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.cache.forget(id)
@@ -67,7 +68,7 @@ func (s *Store) markDamaged(id cart.ID, err error) {
 }
 
 // clearDamaged records that a cart is no longer damaged.
-func (s *Store) clearDamaged(id cart.ID) {
+func (s *Store) clearDamaged(id rules.ID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.damaged[id] {

@@ -4,15 +4,16 @@ import (
 	"context"
 	"fmt"
 
-	"cartd/cart"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 const selectVersions = "SELECT id, version FROM carts WHERE id > $1 AND id <= $2 ORDER BY id LIMIT $3"
 
 // Versions returns the versions of up to limit carts with ids in (after, last], in id order. It ignores fragments, and
 // so omits carts without a snapshot. It is interrupted if ctx is done.
-func (s *Store) Versions(ctx context.Context, after, last cart.ID, limit int) ([]cart.StoredVersion, error) {
-	var all []cart.StoredVersion
+func (s *Store) Versions(ctx context.Context, after, last rules.ID, limit int) ([]store.StoredVersion, error) {
+	var all []store.StoredVersion
 	err := s.read(ctx, func(ctx context.Context, c querier) (err error) {
 		all, err = readVersions(ctx, c, after, last, limit)
 		return err
@@ -23,20 +24,20 @@ func (s *Store) Versions(ctx context.Context, after, last cart.ID, limit int) ([
 	return all, nil
 }
 
-func readVersions(ctx context.Context, c querier, after, last cart.ID, limit int) ([]cart.StoredVersion, error) {
+func readVersions(ctx context.Context, c querier, after, last rules.ID, limit int) ([]store.StoredVersion, error) {
 	rows, err := c.Query(ctx, selectVersions, after[:], last[:], limit)
 	if err != nil {
 		return nil, err
 	}
 	defer rows.Close()
-	var all []cart.StoredVersion
+	var all []store.StoredVersion
 	for rows.Next() {
 		var id []byte
 		var version int64
 		if err := rows.Scan(&id, &version); err != nil {
 			return nil, err
 		}
-		v := cart.StoredVersion{Version: uint64(version)}
+		v := store.StoredVersion{Version: uint64(version)}
 		copy(v.ID[:], id)
 		all = append(all, v)
 	}

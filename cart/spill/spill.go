@@ -17,8 +17,9 @@ import (
 	"path/filepath"
 	"strings"
 
-	"cartd/cart"
 	"cartd/cart/internal/stored"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 // The header identifies the file format and its version.
@@ -29,7 +30,7 @@ const (
 
 var (
 	// ErrFormat means that a file is not a spill file, or that a later release wrote it. In the latter case the error
-	// also wraps [cart.ErrNewer].
+	// also wraps [store.ErrNewer].
 	ErrFormat = errors.New("spill: not a spill file in a supported format")
 	// ErrDamaged means that a file is truncated or that a record fails its checksum. The other records are still valid.
 	ErrDamaged = errors.New("spill: the file is damaged")
@@ -37,7 +38,7 @@ var (
 
 // Change is a change to one cart. Its payload uses the replication encoding.
 type Change struct {
-	ID      cart.ID
+	ID      rules.ID
 	Payload []byte
 }
 
@@ -139,7 +140,7 @@ func read(from io.Reader, size int64, yield func(Change, error) bool) error {
 		return ErrFormat
 	}
 	if string(start) != header {
-		return fmt.Errorf("%w: %w", ErrFormat, cart.ErrNewer)
+		return fmt.Errorf("%w: %w", ErrFormat, store.ErrNewer)
 	}
 	for {
 		var number [8]byte

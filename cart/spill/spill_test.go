@@ -9,12 +9,12 @@ import (
 	"slices"
 	"testing"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 )
 
 func changesOfSizes(sizes ...int) (all []Change) {
 	for i, n := range sizes {
-		all = append(all, Change{cart.NewID(), bytes.Repeat([]byte{byte(i + 1)}, n)})
+		all = append(all, Change{rules.NewID(), bytes.Repeat([]byte{byte(i + 1)}, n)})
 	}
 	return all
 }

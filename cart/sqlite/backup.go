@@ -14,17 +14,18 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"github.com/pressly/goose/v3"
 
-	"cartd/cart"
 	"cartd/cart/internal/stored"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
 // Saved describes the contents of a backup.
 type Saved struct {
-	Carts   int64     // including erased carts
-	Bytes   int64     // size of the file
-	Damaged []cart.ID // carts that fail their checksum, in the store as well as in the copy
-	Newer   []cart.ID // carts written by a later release, which are copied unchanged
+	Carts   int64      // including erased carts
+	Bytes   int64      // size of the file
+	Damaged []rules.ID // carts that fail their checksum, in the store as well as in the copy
+	Newer   []rules.ID // carts written by a later release, which are copied unchanged
 }
 
 // Backup writes a point-in-time copy of the store in dir to file, which must not exist. The store may be closed, or in
@@ -35,8 +36,8 @@ type Saved struct {
 // The error wraps
 //   - [fs.ErrNotExist] if dir has no store, or file's directory does not exist,
 //   - [fs.ErrExist] if file exists,
-//   - [cart.ErrNewer] if a later release wrote the journal, or
-//   - [cart.ErrDamaged] if the damage goes beyond individual carts.
+//   - [store.ErrNewer] if a later release wrote the journal, or
+//   - [store.ErrDamaged] if the damage goes beyond individual carts.
 func Backup(ctx context.Context, dir, file string) (Saved, error) {
 	return BackupWith(ctx, dir, file, Extras{})
 }
@@ -76,7 +77,7 @@ func backup(ctx context.Context, dir, file string, extras Extras) (saved Saved, 
 	if err := extras.addTo(ctx, f.Name()); err != nil {
 		return saved, err
 	}
-	if saved, err = checkBackup(ctx, f.Name(), extras); errors.Is(err, cart.ErrNewer) {
+	if saved, err = checkBackup(ctx, f.Name(), extras); errors.Is(err, store.ErrNewer) {
 		return saved, err
 	} else if err != nil {
 		return saved, fmt.Errorf("the copy failed verification: %w", err)
@@ -111,7 +112,7 @@ func vacuumInto(ctx context.Context, dir, file string) (err error) {
 	defer func() { err = errors.Join(err, db.Close()) }()
 	_, err = db.ExecContext(ctx, "VACUUM INTO ?", file)
 	if isCorrupt(err) {
-		err = fmt.Errorf("%w: %w", cart.ErrDamaged, err)
+		err = fmt.Errorf("%w: %w", store.ErrDamaged, err)
 	}
 	return err
 }
@@ -189,7 +190,7 @@ func checkFile(ctx context.Context, db *sql.DB, pragma string) error {
 		return err
 	}
 	if verdict != "ok" {
-		return fmt.Errorf("%w: %s", cart.ErrDamaged, verdict)
+		return fmt.Errorf("%w: %s", store.ErrDamaged, verdict)
 	}
 	return nil
 }
@@ -207,11 +208,11 @@ func checkCarts(ctx context.Context, db *sql.DB, saved *Saved, extras Extras) er
 		if err := rows.Scan(&id, &state, &checksum); err != nil {
 			return err
 		}
-		var named cart.ID
+		var named rules.ID
 		copy(named[:], id)
 		saved.Carts++
 		switch decoded, err := stored.Decode(named, "snapshot", state, checksum, crdt.DecodeState); {
-		case errors.Is(err, cart.ErrNewer):
+		case errors.Is(err, store.ErrNewer):
 			saved.Newer = append(saved.Newer, named)
 		case err != nil:
 			saved.Damaged = append(saved.Damaged, named)
@@ -244,7 +245,7 @@ func checkJournal(ctx context.Context, db *sql.DB, saved *Saved, extras Extras) 
 // OpenBackup opens a backup as a store. It works on a temporary copy, which Close removes, because a store migrates its
 // schema and writes snapshots. The backup itself is never modified.
 //
-// It returns the same errors as [Open]. The error also wraps [cart.ErrDamaged] if the file's damage goes beyond
+// It returns the same errors as [Open]. The error also wraps [store.ErrDamaged] if the file's damage goes beyond
 // individual carts.
 func OpenBackup(ctx context.Context, file string) (*Store, error) {
 	s := newStore(Options{}.withDefaults())

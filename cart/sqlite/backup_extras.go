@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"net/url"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 )
 
 // Extras is additional data for a backup. It goes into tables that a store ignores.
@@ -15,7 +15,7 @@ type Extras struct {
 	Add         func(file string) error // adds further tables to the copy; may be nil
 	// See, if not nil, is called for each cart while the copy is verified. The state may lack the cart's latest
 	// changes.
-	See func(cart.ID, *cart.State)
+	See func(rules.ID, *rules.State)
 }
 
 func (x Extras) addTo(ctx context.Context, file string) error {

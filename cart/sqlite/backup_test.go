@@ -11,7 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"cartd/cart"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -95,7 +96,7 @@ func TestBackupUnderWrites(t *testing.T) {
 					return
 				default:
 				}
-				if err := s.Commit(background, []cart.Change{baskets[i%len(baskets)].add(t, "pears")}); err != nil {
+				if err := s.Commit(background, []store.Change{baskets[i%len(baskets)].add(t, "pears")}); err != nil {
 					done <- err
 					return
 				}
@@ -145,12 +146,12 @@ func TestBackupsThatFail(t *testing.T) {
 	}
 	damageSnapshot(t, dir, b.id)
 	saved, copied := backedUp(t, dir)
-	if !slices.Equal(saved.Damaged, []cart.ID{b.id}) {
+	if !slices.Equal(saved.Damaged, []rules.ID{b.id}) {
 		t.Errorf("%+v", saved)
 	}
 	wantDamaged(t, copied, b)
 	execute(t, dir, "INSERT INTO journal (seq, batch, checksum) VALUES (99, x'00', 0)")
-	if _, err := Backup(background, dir, filepath.Join(to, "new")); !errors.Is(err, cart.ErrDamaged) {
+	if _, err := Backup(background, dir, filepath.Join(to, "new")); !errors.Is(err, store.ErrDamaged) {
 		t.Errorf("with a damaged journal: %v", err)
 	}
 	wantFiles(t, to, "taken")

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
@@ -21,7 +21,7 @@ var errMalformedBatch = errors.New("sqlite: malformed batch")
 
 // change is a journal record: one delta of one cart.
 type change struct {
-	id    cart.ID
+	id    rules.ID
 	delta *crdt.Delta
 }
 
@@ -32,7 +32,7 @@ func appendBatch(b []byte, n int) []byte {
 	return binary.AppendUvarint(append(b, batchVersion), uint64(n))
 }
 
-func appendChange(b []byte, id cart.ID, delta *crdt.Delta) []byte {
+func appendChange(b []byte, id rules.ID, delta *crdt.Delta) []byte {
 	b = append(b, id[:]...)
 	start := len(b) + 4
 	b = crdt.AppendDelta(append(b, 0, 0, 0, 0), delta)
@@ -54,7 +54,7 @@ func decodeBatch(b []byte, each func(change)) error {
 		if len(b) < batchOverhead {
 			return fmt.Errorf("%w: truncated", errMalformedBatch)
 		}
-		c := change{id: cart.ID(b[:16])}
+		c := change{id: rules.ID(b[:16])}
 		length := binary.LittleEndian.Uint32(b[16:])
 		if b = b[batchOverhead:]; uint64(length) > uint64(len(b)) {
 			return fmt.Errorf("%w: delta of %d bytes, but only %d remain", errMalformedBatch, length, len(b))

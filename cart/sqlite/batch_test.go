@@ -5,8 +5,8 @@ import (
 	"errors"
 	"testing"
 
-	"cartd/cart"
 	"cartd/cart/internal/stored"
+	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
@@ -21,7 +21,7 @@ func encode(changes []change) []byte {
 func batches(tb testing.TB) (batches [][]byte) {
 	b := newBasket()
 	changes := []change{{b.id, b.add(tb, "apples").Delta}, {b.id, b.remove(tb, "apples").Delta}}
-	changes = append(changes, change{cart.NewID(), &crdt.Delta{State: crdt.State{Erased: true}}})
+	changes = append(changes, change{rules.NewID(), &crdt.Delta{State: crdt.State{Erased: true}}})
 	for n := range len(changes) + 1 {
 		batches = append(batches, encode(changes[:n]))
 	}

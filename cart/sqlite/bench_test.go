@@ -12,15 +12,15 @@ import (
 	"testing"
 	"time"
 
-	"cartd/cart"
 	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
 // baskets returns n carts with five lines each, and the change that creates each cart.
-func baskets(tb testing.TB, n int) ([]*basket, []cart.Change) {
+func baskets(tb testing.TB, n int) ([]*basket, []store.Change) {
 	tb.Helper()
-	all, changes := make([]*basket, n), make([]cart.Change, n)
+	all, changes := make([]*basket, n), make([]store.Change, n)
 	for i := range all {
 		b := newBasket()
 		d := new(crdt.Delta)
@@ -34,7 +34,7 @@ func baskets(tb testing.TB, n int) ([]*basket, []cart.Change) {
 			})
 			d = crdt.Merge(d, c.Delta)
 		}
-		all[i], changes[i] = b, cart.Change{ID: b.id, Delta: d, State: b.state}
+		all[i], changes[i] = b, store.Change{ID: b.id, Delta: d, State: b.state}
 	}
 	return all, changes
 }
@@ -61,7 +61,7 @@ func BenchmarkCommit(b *testing.B) {
 			if err := s.round(); err != nil {
 				b.Fatal(err)
 			}
-			batches := make([][]cart.Change, b.N) // built in advance, to exclude the CRDT operations
+			batches := make([][]store.Change, b.N) // built in advance, to exclude the CRDT operations
 			for i := range batches {
 				for k := range size {
 					o := all[(i*size+k)*7919%len(all)]
@@ -135,7 +135,7 @@ func BenchmarkOpen(b *testing.B) {
 	all, changes := baskets(b, 1000)
 	for range carts / len(all) {
 		for i := range changes {
-			changes[i].ID = cart.NewID()
+			changes[i].ID = rules.NewID()
 		}
 		commit(b, s, changes...)
 		if err := s.round(); err != nil {
@@ -152,7 +152,7 @@ func BenchmarkOpen(b *testing.B) {
 	}
 	adds := 0
 	for i := 0; s.Stats().JournalBytes < (Options{}).withDefaults().JournalBytes; i++ {
-		var batch []cart.Change
+		var batch []store.Change
 		for k := range 64 {
 			batch = append(batch, all[(i*64+k)*7919%len(all)].add(b, "sku-00003"))
 		}
@@ -187,7 +187,7 @@ var listedCarts = flag.Int("list.carts", 100_000, "number of carts to store for 
 // the others over a month. The table starts with the first release's schema, and index-s is how long listing is
 // unavailable as a result.
 func BenchmarkList(b *testing.B) {
-	spans := []time.Duration{time.Second, cart.TimeToLive}
+	spans := []time.Duration{time.Second, rules.TimeToLive}
 	dir := b.TempDir()
 	s := open(b, dir)
 	all, pending := baskets(b, 10_000)
@@ -197,7 +197,7 @@ func BenchmarkList(b *testing.B) {
 			writes = append(writes, write{id: c.ID, state: c.State})
 		}
 		err := s.betweenRounds(func() error { // one large transaction instead of a round's many small ones
-			s.currentRound = make(map[cart.ID]cachedRow)
+			s.currentRound = make(map[rules.ID]cachedRow)
 			_, err := s.writeLocked(writes)
 			return err
 		})
@@ -216,7 +216,7 @@ func BenchmarkList(b *testing.B) {
 	for i := 0; b.Loop(); i++ {
 		begin := time.Now()
 		for kind := range rules.MergedCart + 1 { // as the admin page does
-			q := cart.Query{Kind: kind, After: &cart.Position{Updated: at.Add(rand.N(spans[i%2] / 2)).UnixMilli()}, Limit: 100}
+			q := store.Query{Kind: kind, After: &store.Position{Updated: at.Add(rand.N(spans[i%2] / 2)).UnixMilli()}, Limit: 100}
 			if page, _, err := s.List(background, q); err != nil || kind == rules.GuestCart && len(page) != q.Limit {
 				b.Fatalf("got %d carts, %v", len(page), err)
 			}

@@ -9,8 +9,8 @@ import (
 
 	"go.uber.org/goleak"
 
-	"cartd/cart"
 	"cartd/cart/sqlite"
+	"cartd/cart/store"
 	"cartd/cart/storetest"
 	"cartd/internal/testutil"
 )
@@ -44,7 +44,7 @@ func newDatabase(t *testing.T, opts sqlite.Options) *database {
 	return &database{root: root, dir: filepath.Join(root, "0"), opts: opts}
 }
 
-func (d *database) Open(tb storetest.TB) cart.Store {
+func (d *database) Open(tb storetest.TB) store.Store {
 	tb.Helper()
 	s, err := sqlite.Open(context.Background(), d.dir, d.opts)
 	if err != nil {
@@ -79,12 +79,12 @@ func copyFiles(tb storetest.TB, to, from string) {
 	}
 }
 
-func (d *database) Fill(_ storetest.TB, s cart.Store) (release func()) {
+func (d *database) Fill(_ storetest.TB, s store.Store) (release func()) {
 	return s.(*sqlite.Store).Fill()
 }
 
 func (d *database) Shared() bool { return false }
 
-func (*database) CountLeft(_ storetest.TB, s cart.Store) int {
+func (*database) CountLeft(_ storetest.TB, s store.Store) int {
 	return s.(*sqlite.Store).Stats().Pending
 }

@@ -4,16 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	command "os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
 
+	"cartd/cart/store"
 	"cartd/internal/testutil"
-
-	command "os/exec"
-
-	"cartd/cart"
 )
 
 // failingFile writes at most limit bytes per call and then fails with err. Truncate always fails.
@@ -48,8 +46,8 @@ func TestCommitToUnavailableDisk(t *testing.T) {
 				restore := s.replaceJournal(func(f file) file { return failingFile{f, limit, why} })
 				waiting := b.add(t, strings.Repeat("pears", 100))
 				for range 2 {
-					if err := s.Commit(background, []cart.Change{waiting}); !errors.Is(err, cart.ErrNoRoom) || !errors.Is(err, why) {
-						t.Fatalf("got %v, want %v", err, cart.ErrNoRoom)
+					if err := s.Commit(background, []store.Change{waiting}); !errors.Is(err, store.ErrUnavailable) || !errors.Is(err, why) {
+						t.Fatalf("got %v, want %v", err, store.ErrUnavailable)
 					}
 				}
 				if err := s.round(); err != nil { // the journal cannot rotate
@@ -79,8 +77,8 @@ func TestFailedSyncIsFatal(t *testing.T) {
 		b := newBasket()
 		commit(t, s, b.add(t, "apples"))
 		restore := s.replaceJournal(func(f file) file { return syncFailure{f, why} })
-		err := s.Commit(background, []cart.Change{b.add(t, "pears")})
-		if !errors.Is(err, why) || errors.Is(err, cart.ErrNoRoom) {
+		err := s.Commit(background, []store.Change{b.add(t, "pears")})
+		if !errors.Is(err, why) || errors.Is(err, store.ErrUnavailable) {
 			t.Errorf("got %v", err)
 		}
 		restore()
@@ -133,7 +131,7 @@ func ext4(t *testing.T) (dir, device string) {
 }
 
 // TestReadOnlyFileSystem makes the kernel remount the file system read-only after an error. Commits and snapshots must
-// fail with cart.ErrNoRoom, and both pending and stored carts must stay readable.
+// fail with store.ErrUnavailable, and both pending and stored carts must stay readable.
 func TestReadOnlyFileSystem(t *testing.T) {
 	dir, device := ext4(t)
 	data := filepath.Join(dir, "data")
@@ -150,11 +148,11 @@ func TestReadOnlyFileSystem(t *testing.T) {
 	}
 	acknowledged := b.state
 	for range 2 {
-		if err := s.Commit(background, []cart.Change{b.add(t, "plums")}); !errors.Is(err, cart.ErrNoRoom) || !errors.Is(err, syscall.EROFS) {
-			t.Fatalf("got %v, want %v", err, cart.ErrNoRoom)
+		if err := s.Commit(background, []store.Change{b.add(t, "plums")}); !errors.Is(err, store.ErrUnavailable) || !errors.Is(err, syscall.EROFS) {
+			t.Fatalf("got %v, want %v", err, store.ErrUnavailable)
 		}
-		if err := s.round(); !errors.Is(err, cart.ErrNoRoom) {
-			t.Errorf("snapshots: got %v, want %v", err, cart.ErrNoRoom)
+		if err := s.round(); !errors.Is(err, store.ErrUnavailable) {
+			t.Errorf("snapshots: got %v, want %v", err, store.ErrUnavailable)
 		}
 		b.state = acknowledged
 		wantState(t, s, b)
@@ -163,15 +161,15 @@ func TestReadOnlyFileSystem(t *testing.T) {
 	if err := s.Err(); err != nil {
 		t.Error(err)
 	}
-	if err := s.Close(); !errors.Is(err, cart.ErrNoRoom) {
-		t.Errorf("close: got %v, want %v", err, cart.ErrNoRoom)
+	if err := s.Close(); !errors.Is(err, store.ErrUnavailable) {
+		t.Errorf("close: got %v, want %v", err, store.ErrUnavailable)
 	}
-	if _, err := Open(background, data, Options{}); !errors.Is(err, cart.ErrNoRoom) || !errors.Is(err, syscall.EROFS) {
-		t.Errorf("open: got %v, want %v", err, cart.ErrNoRoom)
+	if _, err := Open(background, data, Options{}); !errors.Is(err, store.ErrUnavailable) || !errors.Is(err, syscall.EROFS) {
+		t.Errorf("open: got %v, want %v", err, store.ErrUnavailable)
 	}
 }
 
-// TestStartOnAFullDisk checks that Open fails with cart.ErrNoRoom on a full disk after a clean shutdown. After a crash
+// TestStartOnAFullDisk checks that Open fails with store.ErrUnavailable on a full disk after a clean shutdown. After a crash
 // it succeeds, because the files that it needs still exist.
 func TestStartOnAFullDisk(t *testing.T) {
 	dir := t.TempDir()
@@ -189,8 +187,8 @@ func TestStartOnAFullDisk(t *testing.T) {
 	commit(t, s, b.add(t, "apples"))
 	closeStore(t, s)
 	fillDisk(t, foreign)
-	if _, err := Open(background, data, Options{}); !errors.Is(err, cart.ErrNoRoom) {
-		t.Errorf("got %v, want %v", err, cart.ErrNoRoom)
+	if _, err := Open(background, data, Options{}); !errors.Is(err, store.ErrUnavailable) {
+		t.Errorf("got %v, want %v", err, store.ErrUnavailable)
 	}
 	if err := os.Remove(foreign); err != nil {
 		t.Fatal(err)

@@ -1,4 +1,4 @@
-// Package sqlite implements [cart.Store] in a local directory, with a SQLite database and a write-ahead journal of its
+// Package sqlite implements [store.Store] in a local directory, with a SQLite database and a write-ahead journal of its
 // own.
 //
 // # Commits
@@ -34,7 +34,7 @@
 //
 // Each row has an indexed label, which consists of the cart's kind and the time of its last write. List walks the index
 // and merges in the pending carts. Rows that the first release wrote are indexed and labeled in the background after
-// Open. List returns [cart.ErrUnlisted] until that has finished.
+// Open. List returns [store.ErrUnlisted] until that has finished.
 //
 // # Remnants of deleted carts
 //
@@ -44,7 +44,7 @@
 //
 // # Errors
 //
-// If the disk is full, a quota is exhausted or the file system is read-only, Commit fails with [cart.ErrNoRoom]. The
+// If the disk is full, a quota is exhausted or the file system is read-only, Commit fails with [store.ErrUnavailable]. The
 // next commit overwrites any partial batch. Snapshots and checkpoints that fail in this way are logged and retried.
 //
 // Any other write error, in a commit or in the background, is fatal to the store. After a failed fsync the kernel may
@@ -52,7 +52,7 @@
 // error, and the channel of [Store.Failed] is closed. The process should exit, and the next one recovers from the
 // journal.
 //
-// Load returns [cart.ErrDamaged] for a damaged snapshot. The cart's deltas stay in the journal while the row is
+// Load returns [store.ErrDamaged] for a damaged snapshot. The cart's deltas stay in the journal while the row is
 // damaged, and committing a full state replaces the row. A cart without a snapshot also counts as damaged as long as
 // none of its deltas can be joined.
 //
@@ -60,6 +60,6 @@
 // crash can interrupt it before it is acknowledged.
 //
 // Data that passes its checksum but cannot be decoded is newer: a later release wrote it. The error is then
-// [cart.ErrNewer]. A newer snapshot is never replaced or purged, and all changes to its cart stay in the journal. A
+// [store.ErrNewer]. A newer snapshot is never replaced or purged, and all changes to its cart stay in the journal. A
 // newer journal file or batch makes Open fail.
 package sqlite

@@ -7,7 +7,8 @@ import (
 
 	sqlite3 "modernc.org/sqlite/lib"
 
-	"cartd/cart"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -29,7 +30,7 @@ func errorCode(err error) int {
 	return 0
 }
 
-// asUnavailable wraps a SQLite error in cart.ErrNoRoom if it is certain that nothing was committed and that a retry is
+// asUnavailable wraps a SQLite error in store.ErrUnavailable if it is certain that nothing was committed and that a retry is
 // safe. It returns nil for all other errors, including a failed sync (see isDiskUnavailable).
 func asUnavailable(err error) error {
 	switch code := errorCode(err); code {
@@ -37,15 +38,15 @@ func asUnavailable(err error) error {
 		sqlite3.SQLITE_IOERR_TRUNCATE,
 		sqlite3.SQLITE_IOERR_SHMSIZE, // the shared-memory file could not grow
 		sqlite3.SQLITE_IOERR_SHMOPEN:
-		return fmt.Errorf("%w: %w", cart.ErrNoRoom, err)
+		return fmt.Errorf("%w: %w", store.ErrUnavailable, err)
 	case sqlite3.SQLITE_READONLY_DBMOVED: // the file was moved, so further writes would be lost
 		return nil
 	default:
 		switch code & 0xff {
 		case sqlite3.SQLITE_FULL, sqlite3.SQLITE_READONLY, sqlite3.SQLITE_CANTOPEN:
-			return fmt.Errorf("%w: %w", cart.ErrNoRoom, err)
+			return fmt.Errorf("%w: %w", store.ErrUnavailable, err)
 		case sqlite3.SQLITE_BUSY:
-			return fmt.Errorf("%w while another process holds the write lock: %w", cart.ErrNoRoom, err)
+			return fmt.Errorf("%w while another process holds the write lock: %w", store.ErrUnavailable, err)
 		}
 	}
 	return nil
@@ -57,11 +58,11 @@ func isDiskUnavailable(err error) bool {
 	return slices.ContainsFunc(diskUnavailableErrors, func(target error) bool { return errors.Is(err, target) })
 }
 
-// wrapDiskError wraps a file write error in cart.ErrNoRoom if the disk temporarily accepts no writes. It returns other
+// wrapDiskError wraps a file write error in store.ErrUnavailable if the disk temporarily accepts no writes. It returns other
 // errors unchanged.
 func wrapDiskError(err error) error {
 	if isDiskUnavailable(err) {
-		return fmt.Errorf("%w: %w", cart.ErrNoRoom, err)
+		return fmt.Errorf("%w: %w", store.ErrUnavailable, err)
 	}
 	return err
 }
@@ -72,25 +73,25 @@ func isCorrupt(err error) bool {
 	return code == sqlite3.SQLITE_CORRUPT || code == sqlite3.SQLITE_NOTADB
 }
 
-// damaged returns an error that wraps cart.ErrDamaged, for a cart whose stored data cannot be read.
-func damaged(id cart.ID, format string, args ...any) error {
-	return fmt.Errorf("%w: %v: %w", cart.ErrDamaged, id, fmt.Errorf(format, args...))
+// damaged returns an error that wraps store.ErrDamaged, for a cart whose stored data cannot be read.
+func damaged(id rules.ID, format string, args ...any) error {
+	return fmt.Errorf("%w: %v: %w", store.ErrDamaged, id, fmt.Errorf(format, args...))
 }
 
 // isUnreadable reports whether err means that one cart is damaged or newer, as opposed to a failure of the whole store.
 func isUnreadable(err error) bool {
-	return errors.Is(err, cart.ErrDamaged) || errors.Is(err, cart.ErrNewer)
+	return errors.Is(err, store.ErrDamaged) || errors.Is(err, store.ErrNewer)
 }
 
 // newerJournalError returns the error for a part of the journal that passes its checksum but cannot be decoded.
 func newerJournalError(part string, why error) error {
 	return fmt.Errorf("%w: %s (%w) may contain acknowledged changes; do not modify it, and run the release that wrote it",
-		cart.ErrNewer, part, why)
+		store.ErrNewer, part, why)
 }
 
 // incompleteError returns the error for a cart that has no snapshot and no joinable delta.
-func incompleteError(id cart.ID, left []*crdt.Delta) error {
-	return fmt.Errorf("%w: %v: %d changes in the journal depend on missing changes", cart.ErrIncomplete, id, len(left))
+func incompleteError(id rules.ID, left []*crdt.Delta) error {
+	return fmt.Errorf("%w: %v: %d changes in the journal depend on missing changes", store.ErrIncomplete, id, len(left))
 }
 
 // fail puts the store into its permanent failed state. It returns the first failure, even on later calls.
@@ -112,6 +113,6 @@ func (s *Store) Err() error {
 	return s.failure
 }
 
-// Failed returns a channel that is closed after a fatal write error, that is, any write error except [cart.ErrNoRoom].
+// Failed returns a channel that is closed after a fatal write error, that is, any write error except [store.ErrUnavailable].
 // The store then commits nothing more, and [Store.Err] returns the error.
 func (s *Store) Failed() <-chan struct{} { return s.failed }

@@ -4,14 +4,12 @@ import (
 	"context"
 	"fmt"
 
-	"cartd/cart"
 	"cartd/cart/internal/stored"
+	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
 const selectSample = "SELECT id, coalesce(expires_at < ?, FALSE) FROM carts WHERE id > ? ORDER BY id LIMIT ?"
-
-var _ cart.ExpiryCounter = (*Store)(nil)
 
 // Expired estimates how many carts Purge would delete now, and how many carts there are in total. It samples large
 // tables, so its cost does not depend on the table's size.
@@ -23,7 +21,7 @@ func (s *Store) Expired(ctx context.Context, expiredBefore crdt.Timestamp) (expi
 		return 0, 0, err
 	}
 	before := expiredBefore.Time().UnixMilli()
-	expired, all, err = stored.Estimate(func(after cart.ID, limit int) (stored.Sample, error) {
+	expired, all, err = stored.Estimate(func(after rules.ID, limit int) (stored.Sample, error) {
 		return s.readSample(ctx, before, after, limit)
 	})
 	if err != nil {
@@ -32,7 +30,7 @@ func (s *Store) Expired(ctx context.Context, expiredBefore crdt.Timestamp) (expi
 	return expired, all, nil
 }
 
-func (s *Store) readSample(ctx context.Context, before int64, after cart.ID, limit int) (found stored.Sample, err error) {
+func (s *Store) readSample(ctx context.Context, before int64, after rules.ID, limit int) (found stored.Sample, err error) {
 	rows, err := s.readers.QueryContext(ctx, selectSample, before, after[:], limit)
 	if err != nil {
 		return found, err

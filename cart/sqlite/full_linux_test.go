@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"cartd/cart"
+	"cartd/cart/store"
 )
 
 // TestFullDisk fills a 2 MB file system, first with an unrelated file and then with commits.
@@ -35,17 +35,17 @@ func TestFullDisk(t *testing.T) {
 		var err error
 		for i := 0; err == nil && i < 10_000; i++ { // the journal still has preallocated space
 			stored = b.state
-			err = s.Commit(background, []cart.Change{b.add(t, fmt.Sprint("line ", i%20))})
+			err = s.Commit(background, []store.Change{b.add(t, fmt.Sprint("line ", i%20))})
 		}
-		if !errors.Is(err, cart.ErrNoRoom) || s.Err() != nil {
-			t.Fatalf("got %v, want %v; %v", err, cart.ErrNoRoom, s.Err())
+		if !errors.Is(err, store.ErrUnavailable) || s.Err() != nil {
+			t.Fatalf("got %v, want %v; %v", err, store.ErrUnavailable, s.Err())
 		}
 		b.state = stored
 		wantState(t, s, b)
-		if err := s.round(); err != nil && !errors.Is(err, cart.ErrNoRoom) {
+		if err := s.round(); err != nil && !errors.Is(err, store.ErrUnavailable) {
 			t.Fatal(err)
 		}
-		if _, err := s.checkpointLocked("PASSIVE"); err != nil && !errors.Is(err, cart.ErrNoRoom) {
+		if _, err := s.checkpointLocked("PASSIVE"); err != nil && !errors.Is(err, store.ErrUnavailable) {
 			t.Fatal(err)
 		}
 		if err := os.Remove(foreign); err != nil {

@@ -122,7 +122,7 @@ func (j *journal) begin(file int) error {
 	return nil
 }
 
-// append fills in the first frameOverhead bytes of frame, and writes and syncs it. The error wraps [cart.ErrNoRoom] if
+// append fills in the first frameOverhead bytes of frame, and writes and syncs it. The error wraps [store.ErrUnavailable] if
 // the caller may retry.
 func (j *journal) append(frame []byte) error {
 	binary.LittleEndian.PutUint64(frame, j.marker)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"cartd/cart"
+	"cartd/cart/store"
 )
 
 // fileContent is a parsed journal file.
@@ -143,7 +143,7 @@ func parseFrame(b []byte) (f frame, ok bool) {
 	return frame{int64(number), b[frameOverhead:]}, binary.LittleEndian.Uint64(b[8:]) == xxhash.Sum64(b[16:])
 }
 
-// uncovered returns the batches after number covered, in order. The error wraps [cart.ErrDamaged] if one is missing. A
+// uncovered returns the batches after number covered, in order. The error wraps [store.ErrDamaged] if one is missing. A
 // missing file is not an error, because an operator moves a damaged file away to continue without it.
 func uncovered(contents [2]fileContent, covered int64) (batches []frame, err error) {
 	files := contents[:]
@@ -175,5 +175,5 @@ func uncovered(contents [2]fileContent, covered int64) (batches []frame, err err
 
 func lostBatchError(c fileContent, part string) error {
 	return fmt.Errorf("%w: cannot read %s in %s; the file contains acknowledged changes that are not in a snapshot yet; "+
-		"restore a backup of the directory, or move the file away to continue without any of its changes", cart.ErrDamaged, part, c.name)
+		"restore a backup of the directory, or move the file away to continue without any of its changes", store.ErrDamaged, part, c.name)
 }

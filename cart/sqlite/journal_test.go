@@ -7,7 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"cartd/cart"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 // history is the directory of a crashed store whose journal has rotated twice, with one cart per batch.
@@ -55,8 +56,8 @@ func (h history) wantAll(t *testing.T, but ...int) {
 		}
 		if !missing {
 			wantState(t, s, b)
-		} else if _, err := s.Load(background, b.id); !errors.Is(err, cart.ErrNotFound) {
-			t.Errorf("batch %d: got %v, want %v", i+1, err, cart.ErrNotFound)
+		} else if _, err := s.Load(background, b.id); !errors.Is(err, rules.ErrNotFound) {
+			t.Errorf("batch %d: got %v, want %v", i+1, err, rules.ErrNotFound)
 		}
 	}
 }
@@ -155,7 +156,7 @@ func TestDamagedJournal(t *testing.T) {
 					"open":   func() error { _, err := Open(background, h.dir, Options{}); return err },
 					"backup": func() error { _, err := Backup(background, h.dir, h.dir+"/backup"); return err },
 				} {
-					if err := try(); !errors.Is(err, cart.ErrDamaged) || !strings.Contains(err.Error(), test.want) ||
+					if err := try(); !errors.Is(err, store.ErrDamaged) || !strings.Contains(err.Error(), test.want) ||
 						!strings.Contains(err.Error(), journalName(h.dir, file)) {
 						t.Fatalf("byte %d, %s: got %v, want an error that names %sin file %d", i, what, err, test.want, file)
 					}

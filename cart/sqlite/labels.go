@@ -6,8 +6,9 @@ import (
 	"fmt"
 	"time"
 
-	"cartd/cart"
 	"cartd/cart/internal/stored"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 	"cartd/internal/base/retry"
 )
@@ -130,7 +131,7 @@ func (s *Store) missingLabelsLocked(ctx context.Context) (map[int64]stored.Label
 		if err := rows.Scan(&row, &key, &encoded, &checksum); err != nil {
 			return nil, err
 		}
-		var id cart.ID
+		var id rules.ID
 		copy(id[:], key)
 		state, err := stored.Decode(id, "snapshot", encoded, checksum, crdt.DecodeState)
 		if err != nil {
@@ -142,7 +143,7 @@ func (s *Store) missingLabelsLocked(ctx context.Context) (map[int64]stored.Label
 }
 
 // awaitLabels waits up to stored.LabelWait for all rows to be labeled. If they are not, it returns an error that wraps
-// cart.ErrUnlisted.
+// store.ErrUnlisted.
 func (s *Store) awaitLabels(ctx context.Context) error {
 	select {
 	case <-s.labeled:
@@ -152,7 +153,7 @@ func (s *Store) awaitLabels(ctx context.Context) error {
 	case <-time.After(stored.LabelWait):
 	}
 	if why := s.labelErr.Load(); why != nil {
-		return fmt.Errorf("%w: %w", cart.ErrUnlisted, *why)
+		return fmt.Errorf("%w: %w", store.ErrUnlisted, *why)
 	}
 	return stored.ErrIndexing
 }

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"cartd/cart"
 	"cartd/cart/internal/stored"
 	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -17,10 +17,10 @@ const beforeLabels = `DROP INDEX carts_by_label; DROP INDEX carts_awaiting_label
 	ALTER TABLE carts DROP COLUMN kind; ALTER TABLE carts DROP COLUMN updated_at; ALTER TABLE carts DROP COLUMN labelled;`
 
 // spread returns n new carts whose update times are randomly distributed over span.
-func spread(state crdt.State, n int, span time.Duration) (changes []cart.Change) {
+func spread(state crdt.State, n int, span time.Duration) (changes []store.Change) {
 	for range n {
 		state.Lifetime.Updated = crdt.TimestampAt(at.Add(rand.N(span)))
-		changes = append(changes, cart.Change{ID: cart.NewID(), State: new(state), New: true})
+		changes = append(changes, store.Change{ID: rules.NewID(), State: new(state), New: true})
 	}
 	return changes
 }
@@ -44,8 +44,8 @@ func rewrite(t *testing.T, where string, b *basket) {
 func wantListed(t *testing.T, s *Store, kind rules.Kind, want int) {
 	t.Helper()
 	await(t, func() bool {
-		carts, _, err := s.List(background, cart.Query{Kind: kind, Limit: want + 1})
-		if !errors.Is(err, cart.ErrUnlisted) && (err != nil || len(carts) != want) {
+		carts, _, err := s.List(background, store.Query{Kind: kind, Limit: want + 1})
+		if !errors.Is(err, store.ErrUnlisted) && (err != nil || len(carts) != want) {
 			t.Fatalf("got %d carts of kind %d, want %d: %v", len(carts), kind, want, err)
 		}
 		return err == nil

@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"maps"
 
-	"cartd/cart"
 	"cartd/cart/internal/stored"
 	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -20,11 +20,9 @@ const (
 	selectNewest = selectPositions + " ORDER BY updated_at DESC, id DESC LIMIT ?"
 )
 
-var _ cart.Lister = (*Store)(nil)
-
 // List returns a page of carts, including changes that are only in the journal. It writes nothing and does not wait for
 // a snapshot round.
-func (s *Store) List(ctx context.Context, q cart.Query) (carts []cart.Listed, next *cart.Position, err error) {
+func (s *Store) List(ctx context.Context, q store.Query) (carts []store.Listed, next *store.Position, err error) {
 	if err = s.awaitLabels(ctx); err == nil {
 		carts, next, err = s.list(ctx, q)
 	}
@@ -34,7 +32,7 @@ func (s *Store) List(ctx context.Context, q cart.Query) (carts []cart.Listed, ne
 	return carts, next, nil
 }
 
-func (s *Store) list(ctx context.Context, q cart.Query) ([]cart.Listed, *cart.Position, error) {
+func (s *Store) list(ctx context.Context, q store.Query) ([]store.Listed, *store.Position, error) {
 	s.mu.Lock()
 	pending := maps.Clone(s.pending) // before the rows, because a round may move changes from pending to a row
 	s.mu.Unlock()
@@ -45,10 +43,10 @@ func (s *Store) list(ctx context.Context, q cart.Query) ([]cart.Listed, *cart.Po
 	defer func() { _ = tx.Rollback() }() // read-only transaction
 	read := tx.StmtContext(ctx, s.load)
 	l := stored.Listing{
-		Indexed: func(span stored.Span, limit int) ([]cart.Position, error) {
+		Indexed: func(span stored.Span, limit int) ([]store.Position, error) {
 			return readPositions(ctx, tx, q, span, limit)
 		},
-		Load: func(id cart.ID) (*crdt.State, error) { return s.loadListed(ctx, read, id, pending[id]) },
+		Load: func(id rules.ID) (*crdt.State, error) { return s.loadListed(ctx, read, id, pending[id]) },
 	}
 	if l.Unindexed, err = positionsOf(pending, q.Kind, l.Load); err != nil {
 		return nil, nil, err
@@ -57,10 +55,10 @@ func (s *Store) list(ctx context.Context, q cart.Query) ([]cart.Listed, *cart.Po
 }
 
 // loadListed joins a cart's snapshot with its pending changes e. It returns nil if the cart is damaged or newer.
-func (s *Store) loadListed(ctx context.Context, read *sql.Stmt, id cart.ID, e entry) (*crdt.State, error) {
+func (s *Store) loadListed(ctx context.Context, read *sql.Stmt, id rules.ID, e entry) (*crdt.State, error) {
 	r, err := readRow(context.WithoutCancel(ctx), read, id) // ctx already ends the transaction, and watching it per row is expensive
 	switch {
-	case err == nil, errors.Is(err, cart.ErrDamaged) && e.state != nil:
+	case err == nil, errors.Is(err, store.ErrDamaged) && e.state != nil:
 		state, _ := e.applyTo(r.state)
 		return state, nil
 	case isUnreadable(err):
@@ -72,7 +70,7 @@ func (s *Store) loadListed(ctx context.Context, read *sql.Stmt, id cart.ID, e en
 
 // positionsOf returns the list positions of the pending carts of a kind. A pending full state determines the cart's
 // kind. Carts with pending deltas have to be loaded.
-func positionsOf(pending map[cart.ID]entry, kind rules.Kind, load func(cart.ID) (*crdt.State, error)) (all []cart.Position, err error) {
+func positionsOf(pending map[rules.ID]entry, kind rules.Kind, load func(rules.ID) (*crdt.State, error)) (all []store.Position, err error) {
 	for id, e := range pending {
 		state := e.state
 		if len(e.deltas) > 0 {
@@ -81,13 +79,13 @@ func positionsOf(pending map[cart.ID]entry, kind rules.Kind, load func(cart.ID) 
 			}
 		}
 		if stored.IsOfKind(state, kind) {
-			all = append(all, cart.Listed{ID: id, State: state}.Position())
+			all = append(all, store.Listed{ID: id, State: state}.Position())
 		}
 	}
 	return all, nil
 }
 
-func readPositions(ctx context.Context, tx *sql.Tx, q cart.Query, span stored.Span, limit int) (all []cart.Position, err error) {
+func readPositions(ctx context.Context, tx *sql.Tx, q store.Query, span stored.Span, limit int) (all []store.Position, err error) {
 	statement := selectOldest
 	if q.NewestFirst {
 		statement = selectNewest
@@ -98,7 +96,7 @@ func readPositions(ctx context.Context, tx *sql.Tx, q cart.Query, span stored.Sp
 	}
 	defer rows.Close()
 	for rows.Next() {
-		var p cart.Position
+		var p store.Position
 		var id []byte
 		if err := rows.Scan(&p.Updated, &id); err != nil {
 			return nil, err

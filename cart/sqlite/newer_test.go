@@ -10,8 +10,9 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"cartd/cart"
 	"cartd/cart/internal/stored"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -20,8 +21,8 @@ var future = []byte("\x02what a later release knows")
 
 func wantNewer(t *testing.T, err error, name string) {
 	t.Helper()
-	if !errors.Is(err, cart.ErrNewer) {
-		t.Fatalf("got %v, want %v", err, cart.ErrNewer)
+	if !errors.Is(err, store.ErrNewer) {
+		t.Fatalf("got %v, want %v", err, store.ErrNewer)
 	}
 	if output := err.Error(); !strings.Contains(output, name) || strings.Contains(output, "damaged") || strings.Contains(output, "away") {
 		t.Errorf("error must name %s and must not suggest damage, got: %s", name, output)
@@ -32,7 +33,7 @@ func wantNewer(t *testing.T, err error, name string) {
 // once the rows are readable.
 func TestNewerRows(t *testing.T) {
 	dir := t.TempDir()
-	put := func(id cart.ID, encoded []byte) {
+	put := func(id rules.ID, encoded []byte) {
 		execute(t, dir, "UPDATE carts SET state = ?, checksum = ?, expires_at = 1, expires_hour = 1 WHERE id = ?",
 			encoded, int64(stored.Checksum(id, encoded)), id[:])
 	}
@@ -49,7 +50,7 @@ func TestNewerRows(t *testing.T) {
 	}
 	s = open(t, dir)
 	erased.state = &crdt.State{Erased: true}
-	commit(t, s, written.add(t, "pears"), cart.Change{ID: erased.id, State: erased.state})
+	commit(t, s, written.add(t, "pears"), store.Change{ID: erased.id, State: erased.state})
 	for range 2 {
 		if n, err := s.Purge(background, crdt.TimestampAt(time.Now())); n != 0 || err != nil {
 			t.Fatalf("purged %d, %v", n, err)
@@ -58,7 +59,7 @@ func TestNewerRows(t *testing.T) {
 			_, err := s.Load(background, b.id)
 			wantNewer(t, err, b.id.String())
 		}
-		page, err := s.Versions(background, cart.ID{}, cart.LastID, 10)
+		page, err := s.Versions(background, rules.ID{}, rules.LastID, 10)
 		if stats := s.Stats(); err != nil || len(page) != 3 || stats.Newer != 3 || stats.Damaged != 0 {
 			t.Errorf("versions: %v, %v; %+v", page, err, stats)
 		}

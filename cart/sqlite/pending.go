@@ -3,8 +3,9 @@ package sqlite
 import (
 	"slices"
 
-	"cartd/cart"
 	"cartd/cart/internal/stored"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -18,7 +19,7 @@ type entry struct {
 func (e entry) empty() bool { return e.state == nil && len(e.deltas) == 0 }
 
 // with returns e joined with the change c.
-func (e entry) with(c cart.Change) entry {
+func (e entry) with(c store.Change) entry {
 	switch {
 	case c.State == nil && c.Delta.Erased: // a tombstone is a full state, so it can replace a damaged row
 		e.state = &c.Delta.State
@@ -94,7 +95,7 @@ func needsAll(b, a *crdt.Delta) bool {
 }
 
 // settleLocked removes the changes that were written to a cart's snapshot from s.pending. The caller must hold s.mu.
-func (s *Store) settleLocked(id cart.ID, written entry) {
+func (s *Store) settleLocked(id rules.ID, written entry) {
 	e := s.pending[id]
 	if e.state == written.state {
 		e.state = nil

@@ -12,13 +12,14 @@ import (
 
 	"pgregory.net/rapid"
 
-	"cartd/cart"
 	"cartd/cart/internal/stored"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
 // deltaOnly removes the full state from a change, as if it came from a node that does not have the cart in memory.
-func deltaOnly(c cart.Change) cart.Change {
+func deltaOnly(c store.Change) store.Change {
 	c.State = nil
 	return c
 }
@@ -32,8 +33,8 @@ func round(tb testing.TB, s *Store) {
 
 func wantNone(tb testing.TB, s *Store, b *basket) {
 	tb.Helper()
-	if _, err := s.Load(background, b.id); !errors.Is(err, cart.ErrNotFound) {
-		tb.Fatalf("got %v, want %v", err, cart.ErrNotFound)
+	if _, err := s.Load(background, b.id); !errors.Is(err, rules.ErrNotFound) {
+		tb.Fatalf("got %v, want %v", err, rules.ErrNotFound)
 	}
 }
 
@@ -113,7 +114,7 @@ func TestFullStateClosesGap(t *testing.T) {
 	lost := b.add(t, "lost")
 	commit(t, s, deltaOnly(b.remove(t, "apples")))
 	round(t, s)
-	commit(t, s, cart.Change{ID: b.id, State: lost.State})
+	commit(t, s, store.Change{ID: b.id, State: lost.State})
 	wantState(t, s, b)
 	closeStore(t, s)
 	s = open(t, dir)
@@ -169,9 +170,9 @@ func TestPurgeOfUnjoinedDeltas(t *testing.T) {
 }
 
 // drawChanges generates changes to one cart by three authors, who sometimes join each other's states.
-func drawChanges(t *rapid.T, id cart.ID) []cart.Change {
+func drawChanges(t *rapid.T, id rules.ID) []store.Change {
 	var authors [3]crdt.State
-	changes := make([]cart.Change, rapid.IntRange(1, 14).Draw(t, "changes"))
+	changes := make([]store.Change, rapid.IntRange(1, 14).Draw(t, "changes"))
 	for i := range changes {
 		author := rapid.IntRange(0, len(authors)-1).Draw(t, "author")
 		s := &authors[author]
@@ -194,16 +195,16 @@ func drawChanges(t *rapid.T, id cart.ID) []cart.Change {
 			t.Fatal(err)
 		}
 		authors[author] = *s
-		changes[i] = cart.Change{ID: id, Delta: d}
+		changes[i] = store.Change{ID: id, Delta: d}
 		if rapid.IntRange(0, 9).Draw(t, "whole") == 0 {
-			changes[i] = cart.Change{ID: id, State: s}
+			changes[i] = store.Change{ID: id, State: s}
 		}
 	}
 	return changes
 }
 
 // joined is the reference model. It applies as many changes as possible, one by one, and returns nil if none applies.
-func joined(changes []cart.Change) *crdt.State {
+func joined(changes []store.Change) *crdt.State {
 	state := new(crdt.State)
 	for range changes { // each pass applies at least one more change, or none ever will
 		for _, c := range changes {
@@ -230,10 +231,10 @@ func same(a, b *crdt.State) bool {
 // gaps.
 func TestMergingPreservesJoinability(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
-		changes := rapid.Permutation(drawChanges(rt, cart.ID{1})).Draw(rt, "order")
+		changes := rapid.Permutation(drawChanges(rt, rules.ID{1})).Draw(rt, "order")
 		before := joined(changes[:rapid.IntRange(0, len(changes)).Draw(rt, "before")])
 		if before != nil {
-			changes = append(changes, cart.Change{State: before})
+			changes = append(changes, store.Change{State: before})
 		}
 		changes = changes[rapid.IntRange(0, len(changes)-1).Draw(rt, "lost"):]
 		var f fold
@@ -261,7 +262,7 @@ func TestMergingPreservesJoinability(t *testing.T) {
 func TestAnyOrder(t *testing.T) {
 	root := t.TempDir()
 	rapid.Check(t, func(rt *rapid.T) {
-		h := &orders{t: rt, root: root, id: cart.NewID()}
+		h := &orders{t: rt, root: root, id: rules.NewID()}
 		h.open()
 		defer func() { _ = h.s.Close() }()
 		changes := rapid.Permutation(drawChanges(rt, h.id)).Draw(rt, "order")
@@ -290,7 +291,7 @@ type orders struct {
 	t    *rapid.T
 	root string
 	dir  string
-	id   cart.ID
+	id   rules.ID
 	s    *Store
 }
 
@@ -334,15 +335,15 @@ func (h *orders) act() {
 // check compares the loaded cart and its version with want.
 func (h *orders) check(want *crdt.State) {
 	got, err := h.s.Load(background, h.id)
-	if err != nil && (want != nil || !errors.Is(err, cart.ErrDamaged)) {
+	if err != nil && (want != nil || !errors.Is(err, store.ErrDamaged)) {
 		h.t.Fatalf("got %v, want %+v", err, want)
 	}
 	if err == nil && !same(got, want) {
 		h.t.Fatalf("got %+v, want %+v", got, want)
 	}
-	page, err := h.s.Versions(background, cart.ID{}, cart.LastID, 2)
+	page, err := h.s.Versions(background, rules.ID{}, rules.LastID, 2)
 	if err != nil || want == nil && len(page) > 0 ||
-		want != nil && (len(page) != 1 || page[0] != cart.StoredVersion{ID: h.id, Version: cart.VersionHash(h.id, want)}) {
+		want != nil && (len(page) != 1 || page[0] != store.StoredVersion{ID: h.id, Version: store.VersionHash(h.id, want)}) {
 		h.t.Fatalf("got versions %v, %v of %+v", page, err, want)
 	}
 }

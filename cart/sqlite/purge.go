@@ -6,8 +6,9 @@ import (
 	"fmt"
 	"slices"
 
-	"cartd/cart"
 	"cartd/cart/internal/stored"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -87,7 +88,7 @@ func (s *Store) dropExpiredGapsLocked(before int64) error {
 }
 
 // dropPending removes a cart's pending entry if it still equals was, and reports whether it did.
-func (s *Store) dropPending(id cart.ID, was entry) bool {
+func (s *Store) dropPending(id rules.ID, was entry) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	e := s.pending[id]
@@ -111,14 +112,14 @@ type expiryCursor struct{ hour, row int64 }
 
 // expired returns the next page of carts that expired before the given time in Unix milliseconds, and the cursor for
 // the following page.
-func (s *Store) expired(ctx context.Context, before int64, after expiryCursor) (ids []cart.ID, last expiryCursor, err error) {
+func (s *Store) expired(ctx context.Context, before int64, after expiryCursor) (ids []rules.ID, last expiryCursor, err error) {
 	rows, err := s.readers.QueryContext(ctx, selectExpired, before/stored.MillisecondsPerHour, before, after.hour, after.row, cartsPerQuery)
 	if err != nil {
 		return nil, last, err
 	}
 	defer rows.Close()
 	for rows.Next() {
-		var id cart.ID
+		var id rules.ID
 		var b []byte
 		if err := rows.Scan(&b, &last.hour, &last.row); err != nil {
 			return nil, last, err
@@ -131,11 +132,11 @@ func (s *Store) expired(ctx context.Context, before int64, after expiryCursor) (
 
 // purgeLocked deletes those of ids that expired before the given time in Unix milliseconds, unless they are pending or
 // newer. It returns the number of deleted carts. The caller must hold s.roundMu.
-func (s *Store) purgeLocked(ids []cart.ID, before int64) (purged int, err error) {
-	var due []cart.ID
+func (s *Store) purgeLocked(ids []rules.ID, before int64) (purged int, err error) {
+	var due []rules.ID
 	for _, id := range ids { // read before blocking commits, which do not change rows
 		switch r, err := readRow(context.Background(), s.writer.read, id); {
-		case errors.Is(err, cart.ErrNewer):
+		case errors.Is(err, store.ErrNewer):
 			s.reportUnreadable(id, err)
 		case err != nil && !isUnreadable(err):
 			return 0, s.backgroundError("reading a snapshot", err)
@@ -168,7 +169,7 @@ func (s *Store) purgeLocked(ids []cart.ID, before int64) (purged int, err error)
 	return purged, nil
 }
 
-func (s *Store) isPending(id cart.ID) bool {
+func (s *Store) isPending(id rules.ID) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	_, ok := s.pending[id]

@@ -5,8 +5,6 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-
-	"cartd/cart"
 )
 
 // The table is created on first use and not by a migration, because earlier releases reject an unknown schema version.
@@ -15,9 +13,7 @@ const (
 	putPurgeTimers    = "INSERT OR REPLACE INTO purge_timers (id, timers) VALUES (1, ?)"
 )
 
-var _ cart.PurgeTimerStore = (*Store)(nil)
-
-// PurgeTimers implements [cart.PurgeTimerStore].
+// PurgeTimers implements [store.PurgeTimerStore].
 func (s *Store) PurgeTimers(ctx context.Context) (timers []byte, err error) {
 	err = s.readers.QueryRowContext(ctx, "SELECT 1 FROM sqlite_schema WHERE name = 'purge_timers'").Scan(new(int))
 	if err == nil {
@@ -29,7 +25,7 @@ func (s *Store) PurgeTimers(ctx context.Context) (timers []byte, err error) {
 	return timers, nil
 }
 
-// PutPurgeTimers implements [cart.PurgeTimerStore]. It waits for a running snapshot round.
+// PutPurgeTimers implements [store.PurgeTimerStore]. It waits for a running snapshot round.
 func (s *Store) PutPurgeTimers(ctx context.Context, timers []byte) error {
 	ctx = context.WithoutCancel(ctx) // an interrupted write would count as a failure of the store
 	return s.whileOpen(func() error {

@@ -9,12 +9,13 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"cartd/cart"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
 // folds holds the journal's deltas by cart.
-type folds map[cart.ID]*fold
+type folds map[rules.ID]*fold
 
 // readTable adds the batches in the journal table. It returns the number of the last row, up to which the table and the
 // snapshots replace the journal files. It reads all rows before it reports the damaged ones.
@@ -44,7 +45,7 @@ func (all folds) readTable(ctx context.Context, db *sql.DB) (covered int64, size
 	if len(broken) > 0 {
 		return 0, size, fmt.Errorf("%w: in the journal table: %s; these rows contain acknowledged changes that are not in a "+
 			"snapshot yet; restore a backup of the directory, or continue without these changes by deleting the rows "+
-			"manually (DELETE FROM journal WHERE seq = …)", cart.ErrDamaged, strings.Join(broken, ", "))
+			"manually (DELETE FROM journal WHERE seq = …)", store.ErrDamaged, strings.Join(broken, ", "))
 	}
 	return covered, size, nil
 }
@@ -62,8 +63,8 @@ func (all folds) add(batch []byte) error {
 }
 
 // pending returns a pending entry for each cart. It assumes that none of the changes are in a snapshot yet.
-func (all folds) pending() map[cart.ID]entry {
-	pending := make(map[cart.ID]entry, len(all))
+func (all folds) pending() map[rules.ID]entry {
+	pending := make(map[rules.ID]entry, len(all))
 	for id, f := range all {
 		e := entry{deltas: f.deltas()}
 		if slices.ContainsFunc(e.deltas, func(d *crdt.Delta) bool { return d.Erased }) {

@@ -5,8 +5,8 @@ import (
 	"database/sql"
 	"errors"
 
-	"cartd/cart"
 	"cartd/cart/internal/stored"
+	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
@@ -21,7 +21,7 @@ type row struct {
 
 // readRow reads a cart's snapshot. It returns the zero row if there is none. If the snapshot is damaged or newer, it
 // returns the readable columns and an error.
-func readRow(ctx context.Context, stmt *sql.Stmt, id cart.ID) (r row, err error) {
+func readRow(ctx context.Context, stmt *sql.Stmt, id rules.ID) (r row, err error) {
 	var encoded []byte
 	var checksum int64
 	var hour sql.NullInt64

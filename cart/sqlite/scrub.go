@@ -6,12 +6,10 @@ import (
 	"fmt"
 	"slices"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 )
 
 var errLogInUse = errors.New("a reader, such as a backup, is using the write-ahead log")
-
-var _ cart.Scrubber = (*Store)(nil)
 
 // Scrub removes erased and purged carts from the journal and the write-ahead log. Commits continue meanwhile. Stale copies in
 // the unused space of database pages may remain until [Vacuum].
@@ -27,7 +25,7 @@ func (s *Store) Scrub(context.Context) error {
 }
 
 // Incomplete returns the carts whose changes the last snapshot round could not all write. Versions may omit them.
-func (s *Store) Incomplete() []cart.ID {
+func (s *Store) Incomplete() []rules.ID {
 	s.roundMu.Lock()
 	defer s.roundMu.Unlock()
 	return slices.Clone(s.unfinished)

@@ -14,6 +14,7 @@ import (
 
 	"cartd/cart"
 	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -34,7 +35,7 @@ func newShop(t *testing.T, carts int) *shop {
 }
 
 // grow adds a line to each unerased cart, and several lines to some, so that rows move and use overflow pages.
-func (p *shop) grow() (changes []cart.Change) {
+func (p *shop) grow() (changes []store.Change) {
 	for i, b := range p.carts {
 		for n := 1 + i%7/6*p.random.IntN(16); n > 0 && !b.state.Erased; n-- {
 			changes = append(changes, b.add(p.t, fmt.Sprint(p.random.Int32())+strings.Repeat(fmt.Sprintf("<%04d>", i), 1+p.random.IntN(30))))
@@ -51,16 +52,16 @@ func (p *shop) fill(s *Store) {
 }
 
 // eraseHalf erases every second cart.
-func (p *shop) eraseHalf() (changes []cart.Change) {
+func (p *shop) eraseHalf() (changes []store.Change) {
 	for i := 0; i < len(p.carts); i += 2 {
 		changes = append(changes, p.carts[i].erase())
 	}
 	return changes
 }
 
-func (b *basket) erase() cart.Change {
+func (b *basket) erase() store.Change {
 	b.state = &crdt.State{Erased: true}
-	return cart.Change{ID: b.id, Delta: &crdt.Delta{State: *b.state}}
+	return store.Change{ID: b.id, Delta: &crdt.Delta{State: *b.state}}
 }
 
 // numbersIn searches the files in dir for cart numbers. It maps each number to the name of a file that contains it.
@@ -153,8 +154,8 @@ func TestScrub(t *testing.T) {
 		},
 		"a full disk": func(p *shop, s *Store) *Store {
 			defer s.Fill()()
-			if err := s.Scrub(background); !errors.Is(err, cart.ErrNoRoom) {
-				p.t.Errorf("got %v, want %v", err, cart.ErrNoRoom)
+			if err := s.Scrub(background); !errors.Is(err, store.ErrUnavailable) {
+				p.t.Errorf("got %v, want %v", err, store.ErrUnavailable)
 			}
 			return s
 		},
@@ -251,12 +252,12 @@ func TestErasedCustomerLeavesNoTrace(t *testing.T) {
 	}
 	service := cart.New(cart.Options{Store: s, CustomerKey: func() (*rules.CustomerKey, error) { return new(rules.CustomerKey), nil }})
 	t.Cleanup(func() { _ = service.Close(background) })
-	steps := []cart.Step{
-		{Command: cart.Add{Line: cart.LineRef{SKU: "secret-sku"}, Quantity: 1}},
-		{Command: cart.Update{Email: new(new("secret@example.com"))}},
+	steps := []rules.Step{
+		{Command: rules.Add{Line: rules.LineRef{SKU: "secret-sku"}, Quantity: 1}},
+		{Command: rules.Update{Email: new(new("secret@example.com"))}},
 	}
 	for _, currency := range []string{"EUR", "USD"} {
-		guest, token, _, err := service.Create(background, cart.Access{}, currency, steps, cart.Default)
+		guest, token, _, err := service.Create(background, cart.Access{}, currency, steps, store.Default)
 		if err == nil {
 			_, err = service.Merge(background, cart.MergeRequest{Customer: "secret-id", Guest: guest, Token: &token})
 		}
@@ -268,7 +269,7 @@ func TestErasedCustomerLeavesNoTrace(t *testing.T) {
 	if traces() == 0 {
 		t.Fatal("the customer's data is not found before the erasure")
 	}
-	_, err := service.EraseCustomer(background, "secret-id", cart.Default)
+	_, err := service.EraseCustomer(background, "secret-id", store.Default)
 	if err := errors.Join(err, s.Scrub(background)); err != nil || traces() > 0 {
 		t.Errorf("got %d traces, %v; want none", traces(), err)
 	}

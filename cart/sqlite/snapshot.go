@@ -11,8 +11,9 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"cartd/cart"
 	"cartd/cart/internal/stored"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -99,7 +100,7 @@ func (b *writer) close() error {
 }
 
 // transactLocked calls f in a transaction. After a successful commit, it calls done with s.mu held. On an error it
-// rolls back, and every error except cart.ErrNoRoom is fatal to the store. doing describes the operation for error
+// rolls back, and every error except store.ErrUnavailable is fatal to the store. doing describes the operation for error
 // messages. The caller must hold s.roundMu.
 func (s *Store) transactLocked(doing string, f func() error, done func()) error {
 	if err := s.Err(); err != nil {
@@ -123,7 +124,7 @@ func (s *Store) transactLocked(doing string, f func() error, done func()) error 
 	return nil
 }
 
-// backgroundError classifies an error of a background operation. It wraps a retryable error in cart.ErrNoRoom, and
+// backgroundError classifies an error of a background operation. It wraps a retryable error in store.ErrUnavailable, and
 // fails the store for any other.
 func (s *Store) backgroundError(doing string, err error) error {
 	if err == nil {
@@ -149,9 +150,9 @@ func (s *Store) roundLocked() error {
 	ids := slices.Collect(maps.Keys(s.pending))
 	s.mu.Unlock()
 	slices.SortFunc(ids, compareIDs) // carts that are created in the same round get adjacent rows
-	s.previousRound, s.currentRound = s.currentRound, make(map[cart.ID]cachedRow)
+	s.previousRound, s.currentRound = s.currentRound, make(map[rules.ID]cachedRow)
 
-	var left []cart.ID
+	var left []rules.ID
 	for chunk := range slices.Chunk(ids, rowsPerTransaction) {
 		worked := time.Now()
 		some, err := s.snapshotLocked(chunk)
@@ -205,7 +206,7 @@ func (s *Store) rotateJournal() (end int64, size journalSize, err error) {
 
 // snapshotLocked writes the snapshots of the given carts. It returns the carts with changes that must stay in the
 // journal. The caller must hold s.roundMu.
-func (s *Store) snapshotLocked(ids []cart.ID) (left []cart.ID, err error) {
+func (s *Store) snapshotLocked(ids []rules.ID) (left []rules.ID, err error) {
 	writes := make([]write, 0, len(ids))
 	for range attemptsPerSnapshot {
 		writes = writes[:0]
@@ -242,7 +243,7 @@ func (s *Store) snapshotLocked(ids []cart.ID) (left []cart.ID, err error) {
 
 // write is a snapshot that a round is about to write.
 type write struct {
-	id       cart.ID
+	id       rules.ID
 	before   row
 	state    *crdt.State
 	written  entry         // the part of the pending entry that state includes
@@ -262,14 +263,14 @@ type cachedRow struct {
 }
 
 // prepareLocked joins the applicable changes of e with the cart's snapshot, and returns the resulting write. A full
-// state replaces a damaged row. Without one, the error wraps cart.ErrDamaged and the deltas stay pending. If the row is
+// state replaces a damaged row. Without one, the error wraps store.ErrDamaged and the deltas stay pending. If the row is
 // newer, all changes stay pending. The caller must hold s.roundMu.
-func (s *Store) prepareLocked(id cart.ID, e entry) (write, error) {
+func (s *Store) prepareLocked(id rules.ID, e entry) (write, error) {
 	if k, ok := s.previousRound[id]; ok && len(e.deltas) == 0 && (e.state.Erased || e.state.VV.Descends(k.vv)) {
 		return write{id: id, before: row{revision: k.revision, hour: k.hour}, state: e.state, written: e}, nil
 	}
 	before, err := readRow(context.Background(), s.writer.read, id)
-	replaces := errors.Is(err, cart.ErrDamaged) && e.state != nil && before.revision != 0
+	replaces := errors.Is(err, store.ErrDamaged) && e.state != nil && before.revision != 0
 	if err != nil && !replaces {
 		return write{}, err
 	}
@@ -283,7 +284,7 @@ func (s *Store) prepareLocked(id cart.ID, e entry) (write, error) {
 
 // writeLocked writes snapshots in one transaction. It returns the carts whose rows have changed since they were read.
 // The caller must hold s.roundMu.
-func (s *Store) writeLocked(writes []write) (changed []cart.ID, err error) {
+func (s *Store) writeLocked(writes []write) (changed []rules.ID, err error) {
 	if len(writes) == 0 {
 		return nil, nil
 	}
@@ -346,7 +347,7 @@ func (b *writer) put(w *write, encoded []byte) (bool, error) {
 		return true, nil
 	}
 	w.revision = w.before.revision + 1
-	checksum, version := int64(stored.Checksum(w.id, encoded)), int64(cart.VersionHash(w.id, w.state))
+	checksum, version := int64(stored.Checksum(w.id, encoded)), int64(store.VersionHash(w.id, w.state))
 	at, hour := expiry(w.state)
 	label := stored.LabelOf(w.state)
 	var result sql.Result
@@ -369,7 +370,7 @@ func (b *writer) put(w *write, encoded []byte) (bool, error) {
 // coverLocked records that snapshots cover all batches up to end, except for the pending changes of the carts in left.
 // It replaces the contents of the journal table with one row that holds end and these changes, and releases the
 // inactive journal file. The caller must hold s.roundMu.
-func (s *Store) coverLocked(end int64, size journalSize, left []cart.ID) error {
+func (s *Store) coverLocked(end int64, size journalSize, left []rules.ID) error {
 	batch := s.batchOf(left)
 	err := s.transactLocked("truncating the journal", func() error {
 		if _, err := s.writer.truncate.Exec(); err != nil {
@@ -393,7 +394,7 @@ func (s *Store) coverLocked(end int64, size journalSize, left []cart.ID) error {
 }
 
 // batchOf encodes the pending changes of the given carts as a batch.
-func (s *Store) batchOf(ids []cart.ID) []byte {
+func (s *Store) batchOf(ids []rules.ID) []byte {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var changes []change

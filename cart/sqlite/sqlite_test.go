@@ -18,8 +18,9 @@ import (
 
 	sqlite3 "modernc.org/sqlite/lib"
 
-	"cartd/cart"
 	"cartd/cart/internal/stored"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -27,15 +28,15 @@ var background = context.Background()
 
 // basket is the only replica of a cart, which generates changes for tests.
 type basket struct {
-	id    cart.ID
+	id    rules.ID
 	state *crdt.State
 }
 
-func newBasket() *basket { return &basket{cart.NewID(), new(crdt.State)} }
+func newBasket() *basket { return &basket{rules.NewID(), new(crdt.State)} }
 
 var at = time.Date(2026, 7, 1, 12, 0, 0, 0, time.UTC)
 
-func (b *basket) change(tb testing.TB, command func(e crdt.Event) *crdt.Delta) cart.Change {
+func (b *basket) change(tb testing.TB, command func(e crdt.Event) *crdt.Delta) store.Change {
 	tb.Helper()
 	d := command(crdt.Event{Replica: 7, At: b.state.Lifetime.Updated.Next(at)})
 	d.Lifetime.Expires = crdt.TimestampAt(at.AddDate(0, 0, 30))
@@ -44,15 +45,15 @@ func (b *basket) change(tb testing.TB, command func(e crdt.Event) *crdt.Delta) c
 		tb.Fatal(err)
 	}
 	b.state = state
-	return cart.Change{ID: b.id, Delta: d, State: state}
+	return store.Change{ID: b.id, Delta: d, State: state}
 }
 
-func (b *basket) add(tb testing.TB, line string) cart.Change {
+func (b *basket) add(tb testing.TB, line string) store.Change {
 	tb.Helper()
 	return b.change(tb, func(e crdt.Event) *crdt.Delta { return e.Add(b.state, line, 1) })
 }
 
-func (b *basket) remove(tb testing.TB, line string) cart.Change {
+func (b *basket) remove(tb testing.TB, line string) store.Change {
 	tb.Helper()
 	return b.change(tb, func(e crdt.Event) *crdt.Delta { return e.Remove(b.state, line) })
 }
@@ -80,7 +81,7 @@ func closeStore(tb testing.TB, s *Store) {
 	}
 }
 
-func commit(tb testing.TB, s *Store, changes ...cart.Change) {
+func commit(tb testing.TB, s *Store, changes ...store.Change) {
 	tb.Helper()
 	if err := s.Commit(background, changes); err != nil {
 		tb.Fatal(err)
@@ -101,8 +102,8 @@ func wantState(tb testing.TB, s *Store, b *basket) {
 func wantDamaged(tb testing.TB, s *Store, b *basket) {
 	tb.Helper()
 	_, err := s.Load(background, b.id)
-	if !errors.Is(err, cart.ErrDamaged) || !strings.Contains(err.Error(), b.id.String()) {
-		tb.Fatalf("got %v, want an error that wraps %v and names %v", err, cart.ErrDamaged, b.id)
+	if !errors.Is(err, store.ErrDamaged) || !strings.Contains(err.Error(), b.id.String()) {
+		tb.Fatalf("got %v, want an error that wraps %v and names %v", err, store.ErrDamaged, b.id)
 	}
 }
 
@@ -124,7 +125,7 @@ func execute(tb testing.TB, dir, statement string, args ...any) {
 }
 
 // damageSnapshot changes a byte in the middle of a cart's snapshot.
-func damageSnapshot(tb testing.TB, dir string, id cart.ID) {
+func damageSnapshot(tb testing.TB, dir string, id rules.ID) {
 	tb.Helper()
 	execute(tb, dir, `UPDATE carts SET state = CAST(substr(state, 1, length(state)/2)
 		|| CASE substr(state, length(state)/2 + 1, 1) WHEN x'00' THEN x'01' ELSE x'00' END
@@ -161,7 +162,7 @@ func TestDamagedSnapshotKeepsChanges(t *testing.T) {
 	closeStore(t, s)
 	damageSnapshot(t, dir, corrupted.id)
 
-	fragment := func(c cart.Change) cart.Change {
+	fragment := func(c store.Change) store.Change {
 		c.State = nil
 		return c
 	}
@@ -317,8 +318,8 @@ func TestFailedCommit(t *testing.T) {
 	before := b.state
 	next := b.add(t, "apples")
 	restore := s.replaceJournal(func(f file) file { return unsyncedFile{f} })
-	err := s.Commit(background, []cart.Change{next})
-	if !errors.Is(err, syscall.EIO) || errors.Is(err, cart.ErrNoRoom) {
+	err := s.Commit(background, []store.Change{next})
+	if !errors.Is(err, syscall.EIO) || errors.Is(err, store.ErrUnavailable) {
 		t.Fatalf("got %v", err)
 	}
 	restore()
@@ -368,7 +369,7 @@ func wantFailed(tb testing.TB, s *Store, err error) {
 	if s.Err() == nil || s.Err().Error() != err.Error() {
 		tb.Errorf("Err: got %v, want %v", s.Err(), err)
 	}
-	got := s.Commit(background, []cart.Change{newBasket().add(tb, "apples")})
+	got := s.Commit(background, []store.Change{newBasket().add(tb, "apples")})
 	if got == nil || got.Error() != err.Error() {
 		tb.Errorf("commit: got %v, want %v", got, err)
 	}
@@ -421,7 +422,7 @@ func TestErrorClasses(t *testing.T) {
 	} {
 		s := &Store{failed: make(chan struct{}), log: slog.New(slog.DiscardHandler)}
 		err := s.backgroundError("a test", test.err)
-		if !errors.Is(err, test.err) || errors.Is(err, cart.ErrNoRoom) != test.unavailable {
+		if !errors.Is(err, test.err) || errors.Is(err, store.ErrUnavailable) != test.unavailable {
 			t.Errorf("%v: got %v", test.err, err)
 		}
 		if failed := s.Err() != nil; failed == test.unavailable {
@@ -443,8 +444,8 @@ func TestSnapshotsOnFullDisk(t *testing.T) {
 		baskets = append(baskets, b)
 	}
 	release := s.Fill()
-	if err := s.round(); !errors.Is(err, cart.ErrNoRoom) || s.Err() != nil {
-		t.Fatalf("got %v, want %v; %v", err, cart.ErrNoRoom, s.Err())
+	if err := s.round(); !errors.Is(err, store.ErrUnavailable) || s.Err() != nil {
+		t.Fatalf("got %v, want %v; %v", err, store.ErrUnavailable, s.Err())
 	}
 	for _, b := range baskets {
 		wantState(t, s, b)
@@ -478,8 +479,8 @@ func TestLockOfAnotherProcess(t *testing.T) {
 	exec(t, conn, "BEGIN IMMEDIATE")
 	b := newBasket()
 	commit(t, s, b.add(t, "apples"))
-	if err := s.round(); !errors.Is(err, cart.ErrNoRoom) {
-		t.Fatalf("got %v, want %v", err, cart.ErrNoRoom)
+	if err := s.round(); !errors.Is(err, store.ErrUnavailable) {
+		t.Fatalf("got %v, want %v", err, store.ErrUnavailable)
 	}
 	exec(t, conn, "ROLLBACK")
 	if err := s.round(); err != nil {
@@ -506,7 +507,7 @@ func TestRoundsUnderLoad(t *testing.T) {
 					return
 				default:
 				}
-				if _, err := s.Load(background, baskets[i%len(baskets)].id); err != nil && !errors.Is(err, cart.ErrNotFound) {
+				if _, err := s.Load(background, baskets[i%len(baskets)].id); err != nil && !errors.Is(err, rules.ErrNotFound) {
 					t.Error(err)
 					return
 				}
@@ -514,7 +515,7 @@ func TestRoundsUnderLoad(t *testing.T) {
 		})
 	}
 	for i := range 400 {
-		var changes []cart.Change
+		var changes []store.Change
 		for k := range 10 {
 			b := baskets[(i*7+k)%len(baskets)]
 			if i%5 == 4 {
@@ -667,7 +668,7 @@ func TestRoundAfterAStaleAuthor(t *testing.T) {
 	if err := s.round(); err != nil {
 		t.Fatal(err)
 	}
-	commit(t, s, cart.Change{ID: b.id, Delta: d, State: other})
+	commit(t, s, store.Change{ID: b.id, Delta: d, State: other})
 	if err := s.round(); err != nil {
 		t.Fatal(err)
 	}
@@ -711,7 +712,7 @@ func TestIncomplete(t *testing.T) {
 		b := newBasket()
 		b.add(t, "apples")
 		commit(t, s, deltaOnly(b.add(t, "pears")))
-		if _, err := s.Load(background, b.id); !errors.Is(err, cart.ErrIncomplete) || s.Stats().Damaged != damaged {
+		if _, err := s.Load(background, b.id); !errors.Is(err, store.ErrIncomplete) || s.Stats().Damaged != damaged {
 			t.Errorf("replicated %v: %v, %d damaged", replicated, err, s.Stats().Damaged)
 		}
 	}

@@ -13,8 +13,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"cartd/cart"
 	"cartd/cart/internal/stored"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -34,7 +35,7 @@ type Options struct {
 	// Readers is the number of connections that Load may use at once. Default: 4.
 	Readers int
 	// Replicated means that other nodes may have the first changes of a cart for which this store has only later ones.
-	// Such a cart is then not logged or counted as damaged. Load returns cart.ErrIncomplete for it either way.
+	// Such a cart is then not logged or counted as damaged. Load returns store.ErrIncomplete for it either way.
 	Replicated bool
 }
 
@@ -50,7 +51,7 @@ func (o Options) withDefaults() Options {
 // maxKeptBatch is the size in bytes of the largest encoding buffer that is kept between commits.
 const maxKeptBatch = 1 << 20
 
-// Store is a [cart.Store] in a local SQLite database. It is safe for concurrent use.
+// Store is a [store.Store] in a local SQLite database. It is safe for concurrent use.
 type Store struct {
 	opts    Options
 	log     *slog.Logger
@@ -62,13 +63,13 @@ type Store struct {
 	frame    []byte // reusable buffer for commits
 	closed   bool
 
-	roundMu       sync.Mutex            // held during each snapshot round, checkpoint and purge; locked before commitMu
-	writer        *writer               // the connection for these operations
-	unfinished    []cart.ID             // carts with changes that the last round could not write
-	covered       int64                 // last batch that a round covered, or -1 if there has been no round
-	previousRound map[cart.ID]cachedRow // rows that the previous round wrote
-	currentRound  map[cart.ID]cachedRow // rows that the current round has written
-	states        []byte                // reusable buffer for a transaction's encoded snapshots
+	roundMu       sync.Mutex             // held during each snapshot round, checkpoint and purge; locked before commitMu
+	writer        *writer                // the connection for these operations
+	unfinished    []rules.ID             // carts with changes that the last round could not write
+	covered       int64                  // last batch that a round covered, or -1 if there has been no round
+	previousRound map[rules.ID]cachedRow // rows that the previous round wrote
+	currentRound  map[rules.ID]cachedRow // rows that the current round has written
+	states        []byte                 // reusable buffer for a transaction's encoded snapshots
 
 	readers *sql.DB
 	load    *sql.Stmt // prepared on readers
@@ -79,11 +80,11 @@ type Store struct {
 	labelErr atomic.Pointer[error] // the latest error from labeling
 
 	mu         sync.Mutex // guards the fields below; locked last, and never held during I/O
-	pending    map[cart.ID]entry
+	pending    map[rules.ID]entry
 	unsaved    journalSize // batches that snapshots do not cover
 	stats      Stats
-	damaged    map[cart.ID]bool // damaged carts that have been logged
-	incomplete map[cart.ID]bool // carts whose unjoinable deltas have been logged
+	damaged    map[rules.ID]bool // damaged carts that have been logged
+	incomplete map[rules.ID]bool // carts whose unjoinable deltas have been logged
 	failure    error
 	failed     chan struct{}
 
@@ -92,7 +93,7 @@ type Store struct {
 	done chan struct{}
 }
 
-var _ cart.Store = (*Store)(nil)
+var _ store.Store = (*Store)(nil)
 
 // Open opens the store in dir, and creates the directory if it is missing. New files are accessible only to their
 // owner. Files that root creates are given to the owner of their parent directory. The cost of Open depends on the size
@@ -101,8 +102,8 @@ var _ cart.Store = (*Store)(nil)
 // The error wraps
 //   - [ErrInUse] if another process or Store has the directory open,
 //   - [ErrNewerSchema] if a later release has migrated the database,
-//   - [cart.ErrNoRoom] if the disk accepts no writes, or
-//   - [cart.ErrDamaged] or [cart.ErrNewer] if the journal is damaged or from a later release.
+//   - [store.ErrUnavailable] if the disk accepts no writes, or
+//   - [store.ErrDamaged] or [store.ErrNewer] if the journal is damaged or from a later release.
 func Open(ctx context.Context, dir string, opts Options) (*Store, error) {
 	s := newStore(opts.withDefaults())
 	if err := s.open(ctx, dir); err != nil {
@@ -120,9 +121,9 @@ func newStore(opts Options) *Store {
 		opts:       opts,
 		covered:    -1,
 		log:        opts.Logger,
-		pending:    make(map[cart.ID]entry),
-		damaged:    make(map[cart.ID]bool),
-		incomplete: make(map[cart.ID]bool),
+		pending:    make(map[rules.ID]entry),
+		damaged:    make(map[rules.ID]bool),
+		incomplete: make(map[rules.ID]bool),
 		labeled:    make(chan struct{}),
 		failed:     make(chan struct{}),
 		wake:       make(chan struct{}, 1),
@@ -237,10 +238,10 @@ func (s *Store) release() error {
 // delta. The state is nil if the node does not hold the whole cart. A delta should depend only on changes that were
 // committed before it, or earlier in the same call.
 //
-// After an error that wraps [cart.ErrNoRoom], nothing was committed and the store remains usable. Commit returns ctx's
+// After an error that wraps [store.ErrUnavailable], nothing was committed and the store remains usable. Commit returns ctx's
 // error if ctx is already done, but a commit that has begun is not interrupted. Any other error means that the store is
 // closed or has failed.
-func (s *Store) Commit(ctx context.Context, changes []cart.Change) error {
+func (s *Store) Commit(ctx context.Context, changes []store.Change) error {
 	if err := ctx.Err(); err != nil || len(changes) == 0 {
 		return err
 	}
@@ -265,7 +266,7 @@ func (s *Store) Commit(ctx context.Context, changes []cart.Change) error {
 		s.frame = nil
 	}
 	switch err := s.journal.append(b); {
-	case errors.Is(err, cart.ErrNoRoom):
+	case errors.Is(err, store.ErrUnavailable):
 		return fmt.Errorf("sqlite: commit: %w", err)
 	case err != nil:
 		return s.fail("a commit", err)
@@ -274,7 +275,7 @@ func (s *Store) Commit(ctx context.Context, changes []cart.Change) error {
 	return nil
 }
 
-func (s *Store) committed(batch []byte, changes []cart.Change, took time.Duration) {
+func (s *Store) committed(batch []byte, changes []store.Change, took time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.unsaved.add(batch)
@@ -295,13 +296,13 @@ func (s *Store) committed(batch []byte, changes []cart.Change, took time.Duratio
 
 // Load returns the join of all committed changes of a cart, except for deltas whose base is missing. It is interrupted
 // if ctx is done.
-func (s *Store) Load(ctx context.Context, id cart.ID) (*crdt.State, error) {
+func (s *Store) Load(ctx context.Context, id rules.ID) (*crdt.State, error) {
 	s.mu.Lock()
 	e, isPending := s.pending[id] // before the row, because a round may move changes from pending to the row
 	s.mu.Unlock()
 	r, err := readRow(ctx, s.load, id)
 	switch {
-	case errors.Is(err, cart.ErrDamaged) && e.state != nil: // the pending full state will replace the row
+	case errors.Is(err, store.ErrDamaged) && e.state != nil: // the pending full state will replace the row
 		err = nil
 	case isUnreadable(err):
 		s.reportUnreadable(id, err)
@@ -311,7 +312,7 @@ func (s *Store) Load(ctx context.Context, id cart.ID) (*crdt.State, error) {
 	}
 	if !isPending {
 		if r.state == nil {
-			return nil, cart.ErrNotFound
+			return nil, rules.ErrNotFound
 		}
 		return r.state, nil
 	}
@@ -330,16 +331,16 @@ func (s *Store) Load(ctx context.Context, id cart.ID) (*crdt.State, error) {
 }
 
 // Newer reports whether a cart's snapshot was found to be written by a later release.
-func (s *Store) Newer(id cart.ID) bool { return s.newer.Has(id) }
+func (s *Store) Newer(id rules.ID) bool { return s.newer.Has(id) }
 
 // reportUnreadable records a damaged, incomplete or newer cart, and logs it once.
-func (s *Store) reportUnreadable(id cart.ID, err error) {
+func (s *Store) reportUnreadable(id rules.ID, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
-	case errors.Is(err, cart.ErrNewer):
+	case errors.Is(err, store.ErrNewer):
 		s.newer.Add(s.log, id, err)
-	case s.opts.Replicated && errors.Is(err, cart.ErrIncomplete):
+	case s.opts.Replicated && errors.Is(err, store.ErrIncomplete):
 		if !s.incomplete[id] {
 			s.incomplete[id] = true
 			s.log.Warn("a stored cart is missing its first changes; other nodes may have them", "cart", id.String())
@@ -351,7 +352,7 @@ func (s *Store) reportUnreadable(id cart.ID, err error) {
 }
 
 // logGaps logs that deltas of a cart are ignored because their base is missing. It logs once until the gap is closed.
-func (s *Store) logGaps(id cart.ID, left []*crdt.Delta) {
+func (s *Store) logGaps(id rules.ID, left []*crdt.Delta) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.incomplete[id] {

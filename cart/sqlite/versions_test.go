@@ -4,7 +4,8 @@ import (
 	"maps"
 	"testing"
 
-	"cartd/cart"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 // TestVersionsOfDamagedCarts checks that a damaged snapshot is listed with its stored version. A cart without a version
@@ -12,10 +13,10 @@ import (
 func TestVersionsOfDamagedCarts(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir)
-	want := map[cart.ID]uint64{}
+	want := map[rules.ID]uint64{}
 	corrupted := newBasket()
 	commit(t, s, corrupted.add(t, "apples"))
-	want[corrupted.id] = cart.VersionHash(corrupted.id, corrupted.state)
+	want[corrupted.id] = store.VersionHash(corrupted.id, corrupted.state)
 	closeStore(t, s)
 	damageSnapshot(t, dir, corrupted.id)
 	s = open(t, dir)
@@ -26,7 +27,7 @@ func TestVersionsOfDamagedCarts(t *testing.T) {
 			c = b.remove(t, "apples")
 			c.State = nil
 		} else {
-			want[b.id] = cart.VersionHash(b.id, b.state)
+			want[b.id] = store.VersionHash(b.id, b.state)
 		}
 		commit(t, s, c)
 	}
@@ -35,10 +36,10 @@ func TestVersionsOfDamagedCarts(t *testing.T) {
 	commit(t, s, late)
 
 	for _, limit := range []int{1, 2, 3, 100} {
-		got := map[cart.ID]uint64{}
-		var after cart.ID
+		got := map[rules.ID]uint64{}
+		var after rules.ID
 		for n := limit; n == limit; {
-			page, err := s.Versions(t.Context(), after, cart.LastID, limit)
+			page, err := s.Versions(t.Context(), after, rules.LastID, limit)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"cartd/cart"
 	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -14,7 +14,7 @@ func (a *author) editor(at time.Time) rules.Editor {
 	return rules.Editor{Replica: a.replica, Limits: rules.DefaultLimits, Now: rules.Moment{Time: at}, Clock: func() time.Time { return at }}
 }
 
-func (a *author) begin(tb TB, made rules.Outcome, err error) cart.Change {
+func (a *author) begin(tb TB, made rules.Outcome, err error) store.Change {
 	tb.Helper()
 	if err != nil {
 		tb.Fatalf("create a cart: %v", err)
@@ -28,25 +28,25 @@ func adding(sku string) []rules.Step {
 	return []rules.Step{{Command: rules.Add{Line: rules.LineRef{SKU: sku}, Quantity: 1}}}
 }
 
-func (a *author) beginGuest(tb TB, at time.Time, sku string) cart.Change {
+func (a *author) beginGuest(tb TB, at time.Time, sku string) store.Change {
 	tb.Helper()
 	made, err := a.editor(at).Create(context.Background(), "EUR", rules.Token{}, adding(sku))
 	return a.begin(tb, made, err)
 }
 
-func (a *author) beginCustomer(tb TB, at time.Time, sku string) cart.Change {
+func (a *author) beginCustomer(tb TB, at time.Time, sku string) store.Change {
 	tb.Helper()
 	made, err := a.editor(at).Apply(context.Background(), rules.Blank("anna", "EUR", at), rules.Request{Steps: adding(sku)})
 	return a.begin(tb, made, err)
 }
 
 // addAt adds one unit of sku at the given time.
-func (a *author) addAt(tb TB, at time.Time, sku string) cart.Change {
+func (a *author) addAt(tb TB, at time.Time, sku string) store.Change {
 	tb.Helper()
 	return a.change(tb, crdt.Event{Replica: a.replica, At: a.state.Lifetime.Updated.Next(at)}.Add(a.state, sku, 1))
 }
 
-func reopened(t *testing.T, db Database, s cart.Store) cart.Store {
+func reopened(t *testing.T, db Database, s store.Store) store.Store {
 	t.Helper()
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
@@ -56,15 +56,15 @@ func reopened(t *testing.T, db Database, s cart.Store) cart.Store {
 
 // wantKept checks the authors' carts immediately, after a crash and after a clean restart. It returns the reopened
 // store.
-func wantKept(t *testing.T, db Database, s cart.Store, authors ...*author) cart.Store {
+func wantKept(t *testing.T, db Database, s store.Store, authors ...*author) store.Store {
 	t.Helper()
 	check := func() {
 		t.Helper()
 		for _, a := range authors {
 			wantState(t, s, a.id, a.state)
 		}
-		if _, ok := s.(cart.Lister); ok {
-			wantListed(t, s, cart.Query{Kind: rules.CustomerCart, Limit: 10}, authors)
+		if _, ok := s.(store.Lister); ok {
+			wantListed(t, s, store.Query{Kind: rules.CustomerCart, Limit: 10}, authors)
 		}
 	}
 	check()
@@ -79,8 +79,8 @@ func wantKept(t *testing.T, db Database, s cart.Store, authors ...*author) cart.
 // concurrentCreation creates the same customer cart on several replicas, each of which marks its change as new.
 func concurrentCreation(t *testing.T, db Database) {
 	s := open(t, db)
-	all := newAuthor(cart.NewID(), nil)
-	begin := func(after time.Duration, sku string) cart.Change {
+	all := newAuthor(rules.NewID(), nil)
+	begin := func(after time.Duration, sku string) store.Change {
 		c := newAuthor(all.id, nil).beginCustomer(t, start.Add(after), sku)
 		all.state = crdt.Join(all.state, c.State)
 		return c
@@ -98,7 +98,7 @@ func concurrentCreation(t *testing.T, db Database) {
 // out of order.
 func mergeOfManyReplicas(t *testing.T, db Database) {
 	s := open(t, db)
-	customer, guest := newAuthor(cart.NewID(), nil), newAuthor(cart.NewID(), nil)
+	customer, guest := newAuthor(rules.NewID(), nil), newAuthor(rules.NewID(), nil)
 	commit(t, s, customer.beginCustomer(t, start, "apples"))
 	guest.beginGuest(t, start, "figs")
 	for range 40 {
@@ -121,9 +121,9 @@ func mergeOfManyReplicas(t *testing.T, db Database) {
 func tombstones(t *testing.T, db Database) {
 	s := open(t, db)
 	var authors []*author
-	var changes []cart.Change
+	var changes []store.Change
 	for i := range rules.Currencies() {
-		a := newAuthor(cart.NewID(), nil)
+		a := newAuthor(rules.NewID(), nil)
 		c := a.erase(t)
 		if c.New = true; i%2 == 1 {
 			c = deltaOnly(c)
@@ -138,7 +138,7 @@ func tombstones(t *testing.T, db Database) {
 	wantKept(t, db, s, authors...)
 }
 
-func wantPurge(t *testing.T, s cart.Store, before time.Time, want int) {
+func wantPurge(t *testing.T, s store.Store, before time.Time, want int) {
 	t.Helper()
 	if n, err := s.Purge(t.Context(), crdt.TimestampAt(before)); n != want || err != nil {
 		t.Fatalf("purge: got %d, %v, want %d", n, err, want)
@@ -146,11 +146,11 @@ func wantPurge(t *testing.T, s cart.Store, before time.Time, want int) {
 }
 
 // purgeOfCustomers checks that a customer cart is purged only after a sweep has emptied it, and that its id can then be
-// reused. It runs only for stores that implement cart.Lister, because other stores predate customers.
+// reused. It runs only for stores that implement store.Lister, because other stores predate customers.
 func purgeOfCustomers(t *testing.T, db Database) {
 	s := openLister(t, db)
 	late := start.AddDate(1, 0, 0)
-	a := newAuthor(cart.NewID(), nil)
+	a := newAuthor(rules.NewID(), nil)
 	commit(t, s, a.beginCustomer(t, start, "apples"))
 	missing := a.add(t, "pears", 1)
 	commit(t, s, deltaOnly(a.expire(t, a.state.Lifetime.Expires.Time())))

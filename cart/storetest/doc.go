@@ -1,4 +1,4 @@
-// Package storetest is a conformance suite for implementations of cart.Store. Each implementation's tests call [Run],
+// Package storetest is a conformance suite for implementations of store.Store. Each implementation's tests call [Run],
 // and test any behavior beyond the contract themselves.
 //
 // The suite checks one invariant. After any sequence of commits, loads, restarts and crashes, a load returns the join

@@ -6,7 +6,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"cartd/cart"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -14,7 +15,7 @@ import (
 // committed changes. On failure, rapid prints a seed that -rapid.seed replays.
 func anyHistory(t *testing.T, create func(t *testing.T) Database) {
 	rapid.Check(t, func(rt *rapid.T) {
-		h := &history{db: create(t), committed: map[cart.ID]*crdt.State{}}
+		h := &history{db: create(t), committed: map[rules.ID]*crdt.State{}}
 		defer func() {
 			for _, s := range h.opened {
 				_ = s.Close() // a crashed store may fail to close
@@ -34,13 +35,13 @@ func anyHistory(t *testing.T, create func(t *testing.T) Database) {
 
 type history struct {
 	db      Database
-	store   cart.Store
-	opened  []cart.Store // closed at the end of the test
-	ids     []cart.ID
+	store   store.Store
+	opened  []store.Store // closed at the end of the test
+	ids     []rules.ID
 	authors []*author
-	waiting []cart.Change // created but not yet committed
+	waiting []store.Change // created but not yet committed
 
-	committed map[cart.ID]*crdt.State // the model: the join of each cart's committed changes
+	committed map[rules.ID]*crdt.State // the model: the join of each cart's committed changes
 }
 
 func (h *history) open(t *rapid.T) {
@@ -52,7 +53,7 @@ func (h *history) open(t *rapid.T) {
 // one.
 func (h *history) author(t *rapid.T) {
 	if i := rapid.IntRange(-1, len(h.ids)-1).Draw(t, "cart"); i < 0 {
-		h.ids = append(h.ids, cart.NewID())
+		h.ids = append(h.ids, rules.NewID())
 		h.authors = append(h.authors, newAuthor(h.ids[len(h.ids)-1], nil))
 	} else if rapid.Bool().Draw(t, "knows") {
 		h.authors = append(h.authors, newAuthor(h.ids[i], h.committed[h.ids[i]]))

@@ -9,30 +9,30 @@ import (
 	"testing"
 	"time"
 
-	"cartd/cart"
 	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 	"cartd/internal/testutil"
 )
 
 var kinds = []rules.Kind{rules.GuestCart, rules.CustomerCart, rules.MergedCart}
 
-// openLister is like open, but skips the test if the store does not implement cart.Lister.
-func openLister(t *testing.T, db Database) cart.Store {
+// openLister is like open, but skips the test if the store does not implement store.Lister.
+func openLister(t *testing.T, db Database) store.Store {
 	t.Helper()
 	s := open(t, db)
-	if _, ok := s.(cart.Lister); !ok {
+	if _, ok := s.(store.Lister); !ok {
 		t.Skip("the store does not implement cart.Lister")
 	}
 	return s
 }
 
 // listAll returns the carts on all pages of a query. It waits while the store is still indexing.
-func listAll(tb TB, s cart.Store, q cart.Query) (all []cart.Listed) {
+func listAll(tb TB, s store.Store, q store.Query) (all []store.Listed) {
 	tb.Helper()
 	for begin := time.Now(); ; {
-		page, next, err := s.(cart.Lister).List(context.Background(), q)
-		if errors.Is(err, cart.ErrUnlisted) && time.Since(begin) < time.Minute {
+		page, next, err := s.(store.Lister).List(context.Background(), q)
+		if errors.Is(err, store.ErrUnlisted) && time.Since(begin) < time.Minute {
 			continue
 		}
 		if err != nil || len(page) > q.Limit || next != nil && len(page) < q.Limit {
@@ -45,20 +45,20 @@ func listAll(tb TB, s cart.Store, q cart.Query) (all []cart.Listed) {
 }
 
 // wantListed checks the result of a query against the authors' states.
-func wantListed(tb TB, s cart.Store, q cart.Query, authors []*author) {
+func wantListed(tb TB, s store.Store, q store.Query, authors []*author) {
 	tb.Helper()
-	var want []cart.Listed
+	var want []store.Listed
 	for _, a := range authors {
 		at := a.state.Lifetime.Updated.Time()
 		if !a.state.Erased && rules.KindOf(a.state) == q.Kind && at.After(q.UpdatedAfter) && (q.UpdatedBefore.IsZero() || at.Before(q.UpdatedBefore)) {
-			want = append(want, cart.Listed{ID: a.id, State: a.state})
+			want = append(want, store.Listed{ID: a.id, State: a.state})
 		}
 	}
-	slices.SortFunc(want, func(a, b cart.Listed) int { return a.Position().Compare(b.Position()) })
+	slices.SortFunc(want, func(a, b store.Listed) int { return a.Position().Compare(b.Position()) })
 	if q.NewestFirst {
 		slices.Reverse(want)
 	}
-	same := func(a, b cart.Listed) bool {
+	same := func(a, b store.Listed) bool {
 		return a.ID == b.ID && bytes.Equal(crdt.AppendState(nil, a.State), crdt.AppendState(nil, b.State))
 	}
 	if got := listAll(tb, s, q); !slices.EqualFunc(got, want, same) {
@@ -74,7 +74,7 @@ func list(t *testing.T, db Database) {
 	check := func() {
 		t.Helper()
 		for _, kind := range kinds {
-			for _, q := range []cart.Query{
+			for _, q := range []store.Query{
 				{Limit: 1000},
 				{Limit: 7},
 				{Limit: 10, NewestFirst: true},
@@ -87,9 +87,9 @@ func list(t *testing.T, db Database) {
 		}
 	}
 	check()
-	var changes []cart.Change
+	var changes []store.Change
 	for i := range 120 {
-		a := newAuthor(cart.NewID(), nil)
+		a := newAuthor(rules.NewID(), nil)
 		at := start.Add(time.Duration(i%11) * time.Millisecond)
 		if authors = append(authors, a); i%3 == 0 {
 			changes = append(changes, a.beginCustomer(t, at, "apples"))
@@ -132,10 +132,10 @@ func listDuringWrites(t *testing.T, db Database) {
 		carts = 1000
 	}
 	var busy []*author
-	var changes []cart.Change
-	seen := make(map[cart.ID]int)
+	var changes []store.Change
+	seen := make(map[rules.ID]int)
 	for i := range carts {
-		a := newAuthor(cart.NewID(), nil)
+		a := newAuthor(rules.NewID(), nil)
 		if changes = append(changes, a.beginGuest(t, start.Add(time.Duration(i/7)*time.Second), "apples")); i%10 == 0 {
 			busy = append(busy, a)
 		} else {
@@ -151,14 +151,14 @@ func listDuringWrites(t *testing.T, db Database) {
 		for i := 0; listing.Err() == nil; i++ {
 			a := busy[i*7919%len(busy)]
 			at := a.state.Lifetime.Updated.Time().Add(time.Minute)
-			some := []cart.Change{a.addAt(t, at, "apples"), newAuthor(cart.NewID(), nil).beginGuest(t, start, "pears")}
+			some := []store.Change{a.addAt(t, at, "apples"), newAuthor(rules.NewID(), nil).beginGuest(t, start, "pears")}
 			if err := s.Commit(t.Context(), some); err != nil {
 				t.Errorf("commit: %v", err)
 				return
 			}
 		}
 	})
-	for _, c := range listAll(t, s, cart.Query{Limit: 200, UpdatedBefore: start.Add(time.Hour)}) {
+	for _, c := range listAll(t, s, store.Query{Limit: 200, UpdatedBefore: start.Add(time.Hour)}) {
 		if _, quiet := seen[c.ID]; quiet {
 			seen[c.ID]++
 		}

@@ -4,22 +4,22 @@ import (
 	"testing"
 	"time"
 
-	"cartd/cart"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
 // purgeTimers checks that the last timers saved survive a purge and a crash, and are not counted as a cart.
 func purgeTimers(t *testing.T, db Database) {
 	s := open(t, db)
-	store, ok := s.(cart.PurgeTimerStore)
+	st, ok := s.(store.PurgeTimerStore)
 	if !ok {
 		t.Skip("the store does not implement cart.PurgeTimerStore")
 	}
-	if timers, err := store.PurgeTimers(t.Context()); timers != nil || err != nil {
+	if timers, err := st.PurgeTimers(t.Context()); timers != nil || err != nil {
 		t.Fatalf("PurgeTimers of a new store = %q, %v; want nil, nil", timers, err)
 	}
 	for _, timers := range []string{"first", "second"} {
-		if err := store.PutPurgeTimers(t.Context(), []byte(timers)); err != nil {
+		if err := st.PutPurgeTimers(t.Context(), []byte(timers)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -27,7 +27,7 @@ func purgeTimers(t *testing.T, db Database) {
 		t.Fatalf("Purge = %d, %v", n, err)
 	}
 	db.Crash(t)
-	if timers, err := open(t, db).(cart.PurgeTimerStore).PurgeTimers(t.Context()); string(timers) != "second" || err != nil {
+	if timers, err := open(t, db).(store.PurgeTimerStore).PurgeTimers(t.Context()); string(timers) != "second" || err != nil {
 		t.Errorf("PurgeTimers after a crash = %q, %v; want the last saved value", timers, err)
 	}
 }

@@ -10,14 +10,15 @@ import (
 	"testing"
 	"time"
 
-	"cartd/cart"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
 // Database is an instance of the implementation's storage, created for one test.
 type Database interface {
 	// Open opens a store on the database. The suite closes the store, except before Crash.
-	Open(tb TB) cart.Store
+	Open(tb TB) store.Store
 
 	// Crash makes the next Open see the data as a process would after a crash at this moment. Stores that are already
 	// open may be closed later. Unless the database is Shared, that must not affect the data that the next Open sees.
@@ -38,13 +39,13 @@ type TB interface {
 // Filler is an optional interface of a [Database] that can simulate a full disk. After Fill, commits that need more
 // space must fail until release is called.
 type Filler interface {
-	Fill(tb TB, s cart.Store) (release func())
+	Fill(tb TB, s store.Store) (release func())
 }
 
 // Counter is an optional interface of a [Database]. CountLeft returns the number of carts for which the store keeps
 // deltas that it cannot join yet. The suite calls it after a purge.
 type Counter interface {
-	CountLeft(tb TB, s cart.Store) int
+	CountLeft(tb TB, s store.Store) int
 }
 
 // Run runs the suite. create must return an empty database that is removed when the test ends.
@@ -95,7 +96,7 @@ var start = time.Date(2026, 7, 1, 12, 0, 0, 0, time.UTC)
 
 // author is a replica of one cart, which generates changes for the suite.
 type author struct {
-	id      cart.ID
+	id      rules.ID
 	replica crdt.ReplicaID
 	state   *crdt.State
 }
@@ -107,7 +108,7 @@ var replicas struct {
 
 // newAuthor returns a replica of the cart id with a unique replica id. It starts from state, or from an empty state if
 // that is nil.
-func newAuthor(id cart.ID, state *crdt.State) *author {
+func newAuthor(id rules.ID, state *crdt.State) *author {
 	replicas.Lock()
 	defer replicas.Unlock()
 	replicas.last++
@@ -122,17 +123,17 @@ func (a *author) event() crdt.Event {
 }
 
 // change applies the author's own delta to its state, and returns the delta and the new state as a change.
-func (a *author) change(tb TB, d *crdt.Delta) cart.Change {
+func (a *author) change(tb TB, d *crdt.Delta) store.Change {
 	tb.Helper()
 	state, err := a.state.Apply(d)
 	if err != nil {
 		tb.Fatalf("apply an author's own delta: %v", err)
 	}
 	a.state = state
-	return cart.Change{ID: a.id, Delta: d, State: state}
+	return store.Change{ID: a.id, Delta: d, State: state}
 }
 
-func (a *author) add(tb TB, line string, n int64) cart.Change {
+func (a *author) add(tb TB, line string, n int64) store.Change {
 	tb.Helper()
 	e := a.event()
 	d := e.Add(a.state, line, n)
@@ -140,39 +141,39 @@ func (a *author) add(tb TB, line string, n int64) cart.Change {
 	return a.change(tb, d)
 }
 
-func (a *author) remove(tb TB, line string) cart.Change {
+func (a *author) remove(tb TB, line string) store.Change {
 	tb.Helper()
 	return a.change(tb, a.event().Remove(a.state, line))
 }
 
-func (a *author) expire(tb TB, at time.Time) cart.Change {
+func (a *author) expire(tb TB, at time.Time) store.Change {
 	tb.Helper()
 	d := a.event().Touch(a.state)
 	d.Lifetime.Expires = crdt.TimestampAt(at)
 	return a.change(tb, d)
 }
 
-func (a *author) erase(tb TB) cart.Change {
+func (a *author) erase(tb TB) store.Change {
 	tb.Helper()
 	return a.change(tb, &crdt.Delta{State: crdt.State{Erased: true}})
 }
 
 // open opens a store that is closed when the test ends.
-func open(t *testing.T, db Database) cart.Store {
+func open(t *testing.T, db Database) store.Store {
 	t.Helper()
 	s := db.Open(t)
 	t.Cleanup(func() { _ = s.Close() }) // usually already closed
 	return s
 }
 
-func commit(tb TB, s cart.Store, changes ...cart.Change) {
+func commit(tb TB, s store.Store, changes ...store.Change) {
 	tb.Helper()
 	if err := s.Commit(context.Background(), changes); err != nil {
 		tb.Fatalf("commit: %v", err)
 	}
 }
 
-func wantState(tb TB, s cart.Store, id cart.ID, want *crdt.State) {
+func wantState(tb TB, s store.Store, id rules.ID, want *crdt.State) {
 	tb.Helper()
 	got, err := s.Load(context.Background(), id)
 	if err != nil {
@@ -183,18 +184,18 @@ func wantState(tb TB, s cart.Store, id cart.ID, want *crdt.State) {
 	}
 }
 
-func wantNone(tb TB, s cart.Store, id cart.ID) {
+func wantNone(tb TB, s store.Store, id rules.ID) {
 	tb.Helper()
-	if _, err := s.Load(context.Background(), id); !errors.Is(err, cart.ErrNotFound) {
-		tb.Fatalf("load %v: got %v, want %v", id, err, cart.ErrNotFound)
+	if _, err := s.Load(context.Background(), id); !errors.Is(err, rules.ErrNotFound) {
+		tb.Fatalf("load %v: got %v, want %v", id, err, rules.ErrNotFound)
 	}
 }
 
 func nothingStored(t *testing.T, db Database) {
 	s := open(t, db)
-	wantNone(t, s, cart.NewID())
+	wantNone(t, s, rules.NewID())
 	commit(t, s)
-	if counter, ok := s.(cart.ExpiryCounter); ok {
+	if counter, ok := s.(store.ExpiryCounter); ok {
 		if expired, all, err := counter.Expired(t.Context(), crdt.TimestampAt(start)); expired != 0 || all != 0 || err != nil {
 			t.Fatalf("expired: got %d of %d, %v", expired, all, err)
 		}
@@ -207,19 +208,19 @@ func nothingStored(t *testing.T, db Database) {
 
 func roundTrip(t *testing.T, db Database) {
 	s := open(t, db)
-	a := newAuthor(cart.NewID(), nil)
+	a := newAuthor(rules.NewID(), nil)
 	for _, line := range []string{"apples", "pears", "apples"} {
 		commit(t, s, a.add(t, line, 2))
 		wantState(t, s, a.id, a.state)
 	}
 	commit(t, s, a.remove(t, "apples"))
 	wantState(t, s, a.id, a.state)
-	wantNone(t, s, cart.NewID())
+	wantNone(t, s, rules.NewID())
 }
 
 func oneBatchManyChanges(t *testing.T, db Database) {
 	s := open(t, db)
-	a, b := newAuthor(cart.NewID(), nil), newAuthor(cart.NewID(), nil)
+	a, b := newAuthor(rules.NewID(), nil), newAuthor(rules.NewID(), nil)
 	commit(t, s, a.add(t, "apples", 1), b.add(t, "pears", 1), a.remove(t, "apples"), a.add(t, "apples", 3))
 	wantState(t, s, a.id, a.state)
 	wantState(t, s, b.id, b.state)
@@ -232,7 +233,7 @@ func oneBatchManyChanges(t *testing.T, db Database) {
 // staleAuthor commits states from replicas that have not seen earlier commits.
 func staleAuthor(t *testing.T, db Database) {
 	s := open(t, db)
-	a := newAuthor(cart.NewID(), nil)
+	a := newAuthor(rules.NewID(), nil)
 	commit(t, s, a.add(t, "apples", 1))
 	b, c := newAuthor(a.id, a.state), newAuthor(a.id, nil)
 	commit(t, s, a.add(t, "apples", 1))
@@ -263,7 +264,7 @@ func twoHandles(t *testing.T, db Database) {
 		t.Skip("the database allows only one handle at a time")
 	}
 	s, r := open(t, db), open(t, db)
-	a := newAuthor(cart.NewID(), nil)
+	a := newAuthor(rules.NewID(), nil)
 	commit(t, s, a.add(t, "apples", 1))
 	b := newAuthor(a.id, a.state)
 	commit(t, r, b.add(t, "apples", 1))
@@ -274,7 +275,7 @@ func twoHandles(t *testing.T, db Database) {
 }
 
 // deltaOnly removes the full state from a change, as if it came from a node that does not have the cart in memory.
-func deltaOnly(c cart.Change) cart.Change {
+func deltaOnly(c store.Change) store.Change {
 	c.State = nil
 	return c
 }
@@ -282,7 +283,7 @@ func deltaOnly(c cart.Change) cart.Change {
 // fragment commits deltas without full states.
 func fragment(t *testing.T, db Database) {
 	s := open(t, db)
-	a := newAuthor(cart.NewID(), nil)
+	a := newAuthor(rules.NewID(), nil)
 	commit(t, s, deltaOnly(a.add(t, "apples", 1)))
 	wantState(t, s, a.id, a.state)
 	commit(t, s, deltaOnly(a.add(t, "pears", 1)), deltaOnly(a.remove(t, "apples")))
@@ -305,12 +306,12 @@ func fragment(t *testing.T, db Database) {
 // gap commits deltas whose base is missing, and later commits the missing delta.
 func gap(t *testing.T, db Database) {
 	s := open(t, db)
-	a := newAuthor(cart.NewID(), nil)
+	a := newAuthor(rules.NewID(), nil)
 	first, want := deltaOnly(a.add(t, "apples", 1)), a.state
 	missing := deltaOnly(a.add(t, "pears", 1))
-	later := []cart.Change{deltaOnly(a.add(t, "plums", 1)), deltaOnly(a.remove(t, "apples")), deltaOnly(a.add(t, "figs", 1))}
+	later := []store.Change{deltaOnly(a.add(t, "plums", 1)), deltaOnly(a.remove(t, "apples")), deltaOnly(a.add(t, "figs", 1))}
 	b, c := newAuthor(a.id, nil), newAuthor(a.id, nil)
-	reopened := func() cart.Store {
+	reopened := func() store.Store {
 		t.Helper()
 		wantState(t, s, a.id, want)
 		wantVersion(t, s, a.id, want)
@@ -347,7 +348,7 @@ func gap(t *testing.T, db Database) {
 // stay visible.
 func gapFromAnotherAuthor(t *testing.T, db Database) {
 	s := open(t, db)
-	a := newAuthor(cart.NewID(), nil)
+	a := newAuthor(rules.NewID(), nil)
 	b := newAuthor(a.id, nil)
 	commit(t, s, deltaOnly(a.add(t, "apples", 1)))
 	want := a.state
@@ -370,14 +371,14 @@ func gapFromAnotherAuthor(t *testing.T, db Database) {
 // gapAtTheStart commits deltas of which none can be joined until the cart's first change arrives.
 func gapAtTheStart(t *testing.T, db Database) {
 	s := open(t, db)
-	a := newAuthor(cart.NewID(), nil)
+	a := newAuthor(rules.NewID(), nil)
 	first := deltaOnly(a.add(t, "apples", 1))
 	commit(t, s, deltaOnly(a.add(t, "pears", 1)), deltaOnly(a.remove(t, "apples")))
 	for range 2 {
-		if _, err := s.Load(t.Context(), a.id); !errors.Is(err, cart.ErrDamaged) {
-			t.Fatalf("load: got %v, want %v", err, cart.ErrDamaged)
+		if _, err := s.Load(t.Context(), a.id); !errors.Is(err, store.ErrDamaged) {
+			t.Fatalf("load: got %v, want %v", err, store.ErrDamaged)
 		}
-		if page, err := s.Versions(t.Context(), cart.ID{}, cart.LastID, 2); len(page) > 0 || err != nil {
+		if page, err := s.Versions(t.Context(), rules.ID{}, rules.LastID, 2); len(page) > 0 || err != nil {
 			t.Fatalf("versions: got %v, %v", page, err)
 		}
 		db.Crash(t)
@@ -393,10 +394,10 @@ func gapAtTheStart(t *testing.T, db Database) {
 }
 
 // wantVersion checks that the store has exactly one cart, with the version of state.
-func wantVersion(tb TB, s cart.Store, id cart.ID, state *crdt.State) {
+func wantVersion(tb TB, s store.Store, id rules.ID, state *crdt.State) {
 	tb.Helper()
-	want := cart.StoredVersion{ID: id, Version: cart.VersionHash(id, state)}
-	if page, err := s.Versions(context.Background(), cart.ID{}, cart.LastID, 2); err != nil || len(page) != 1 || page[0] != want {
+	want := store.StoredVersion{ID: id, Version: store.VersionHash(id, state)}
+	if page, err := s.Versions(context.Background(), rules.ID{}, rules.LastID, 2); err != nil || len(page) != 1 || page[0] != want {
 		tb.Fatalf("versions: got %v, %v, want %v", page, err, want)
 	}
 }
@@ -404,14 +405,14 @@ func wantVersion(tb TB, s cart.Store, id cart.ID, state *crdt.State) {
 // wholeStates commits large batches of full states without deltas, as a node does when it flushes other nodes' writes.
 func wholeStates(t *testing.T, db Database) {
 	s := open(t, db)
-	whole := func(c cart.Change) cart.Change {
+	whole := func(c store.Change) store.Change {
 		c.Delta = nil
 		return c
 	}
 	var authors []*author
-	var changes []cart.Change
+	var changes []store.Change
 	for range 1100 {
-		a := newAuthor(cart.NewID(), nil)
+		a := newAuthor(rules.NewID(), nil)
 		authors, changes = append(authors, a), append(changes, whole(a.add(t, "apples", 1)))
 	}
 	commit(t, s, changes...)
@@ -453,7 +454,7 @@ func wholeStates(t *testing.T, db Database) {
 
 func committedTwice(t *testing.T, db Database) {
 	s := open(t, db)
-	a := newAuthor(cart.NewID(), nil)
+	a := newAuthor(rules.NewID(), nil)
 	add := a.add(t, "apples", 1)
 	remove := a.remove(t, "apples")
 	commit(t, s, add, remove)
@@ -465,7 +466,7 @@ func committedTwice(t *testing.T, db Database) {
 }
 
 func reopen(t *testing.T, db Database) {
-	a := newAuthor(cart.NewID(), nil)
+	a := newAuthor(rules.NewID(), nil)
 	for range 3 {
 		s := db.Open(t)
 		commit(t, s, a.add(t, "apples", 1))
@@ -482,7 +483,7 @@ func reopen(t *testing.T, db Database) {
 }
 
 func crash(t *testing.T, db Database) {
-	a := newAuthor(cart.NewID(), nil)
+	a := newAuthor(rules.NewID(), nil)
 	for range 3 {
 		s := open(t, db)
 		commit(t, s, a.add(t, "apples", 1))
@@ -496,7 +497,7 @@ func crash(t *testing.T, db Database) {
 
 func erased(t *testing.T, db Database) {
 	s := open(t, db)
-	a := newAuthor(cart.NewID(), nil)
+	a := newAuthor(rules.NewID(), nil)
 	commit(t, s, a.add(t, "apples", 1), a.expire(t, start))
 	late := newAuthor(a.id, a.state)
 	commit(t, s, a.erase(t))
@@ -521,13 +522,13 @@ func erased(t *testing.T, db Database) {
 func purge(t *testing.T, db Database) {
 	s := open(t, db)
 	at := start.Add(30 * 24 * time.Hour)
-	old, older, young, endless := newAuthor(cart.NewID(), nil), newAuthor(cart.NewID(), nil), newAuthor(cart.NewID(), nil), newAuthor(cart.NewID(), nil)
+	old, older, young, endless := newAuthor(rules.NewID(), nil), newAuthor(rules.NewID(), nil), newAuthor(rules.NewID(), nil), newAuthor(rules.NewID(), nil)
 	commit(t, s, older.expire(t, at.Add(-24*time.Hour)), old.expire(t, at), young.expire(t, at), endless.add(t, "pears", 1))
 	commit(t, s, young.expire(t, at.Add(time.Millisecond)))
 
 	wantPurged := func(want int, before time.Time) {
 		t.Helper()
-		if counter, ok := s.(cart.ExpiryCounter); ok {
+		if counter, ok := s.(store.ExpiryCounter); ok {
 			if n, _, err := counter.Expired(t.Context(), crdt.TimestampAt(before)); n != want || err != nil {
 				t.Fatalf("expired: got %d, %v, want %d", n, err, want)
 			}
@@ -557,13 +558,13 @@ func purge(t *testing.T, db Database) {
 func purgePages(t *testing.T, db Database) {
 	s := open(t, db)
 	const carts = 2500
-	var changes []cart.Change
+	var changes []store.Change
 	for i := range carts {
-		a := newAuthor(cart.NewID(), nil)
+		a := newAuthor(rules.NewID(), nil)
 		changes = append(changes, a.expire(t, start.Add(time.Duration(i)*time.Minute)))
 	}
 	commit(t, s, changes...)
-	if counter, ok := s.(cart.ExpiryCounter); ok {
+	if counter, ok := s.(store.ExpiryCounter); ok {
 		if expired, all, err := counter.Expired(t.Context(), crdt.TimestampAt(start.Add(carts/2*time.Minute))); err != nil ||
 			!near(expired, carts/2) || !near(all, carts) {
 			t.Fatalf("expired: got %d of %d, %v, want about %d of %d", expired, all, err, carts/2, carts)
@@ -586,8 +587,8 @@ func purgeOfFragments(t *testing.T, db Database) {
 	}
 	at := start.Add(30 * 24 * time.Hour)
 	later := at.Add(30 * 24 * time.Hour)
-	old, young, whole, gone, headless := newAuthor(cart.NewID(), nil), newAuthor(cart.NewID(), nil), newAuthor(cart.NewID(), nil),
-		newAuthor(cart.NewID(), nil), newAuthor(cart.NewID(), nil)
+	old, young, whole, gone, headless := newAuthor(rules.NewID(), nil), newAuthor(rules.NewID(), nil), newAuthor(rules.NewID(), nil),
+		newAuthor(rules.NewID(), nil), newAuthor(rules.NewID(), nil)
 	for _, a := range []*author{old, young, whole, gone} {
 		commit(t, s, a.expire(t, at))
 	}
@@ -596,9 +597,9 @@ func purgeOfFragments(t *testing.T, db Database) {
 		a.add(t, "lost", 1)
 		commit(t, other, deltaOnly(a.expire(t, expires)))
 	}
-	commit(t, s, cart.Change{ID: whole.id, State: whole.state})
+	commit(t, s, store.Change{ID: whole.id, State: whole.state})
 	gone.erase(t)
-	commit(t, s, cart.Change{ID: gone.id, State: gone.state})
+	commit(t, s, store.Change{ID: gone.id, State: gone.state})
 
 	wantPurged := func(want int, before time.Time, left int) {
 		t.Helper()
@@ -637,9 +638,9 @@ func near(got, want int) bool { return max(got, want)-min(got, want) < want/4 }
 // versions pages through Versions, for all ids and for ranges, and compares the results with the committed states.
 func versions(t *testing.T, db Database) {
 	s := open(t, db)
-	listed := func(after, last cart.ID, limit int) map[cart.ID]uint64 {
+	listed := func(after, last rules.ID, limit int) map[rules.ID]uint64 {
 		t.Helper()
-		all := make(map[cart.ID]uint64)
+		all := make(map[rules.ID]uint64)
 		for {
 			page, err := s.Versions(t.Context(), after, last, limit)
 			if err != nil {
@@ -659,10 +660,10 @@ func versions(t *testing.T, db Database) {
 			}
 		}
 	}
-	want := make(map[cart.ID]uint64)
+	want := make(map[rules.ID]uint64)
 	check := func() {
 		t.Helper()
-		bounds := []cart.ID{{}, cart.LastID}
+		bounds := []rules.ID{{}, rules.LastID}
 		for id := range want {
 			if len(bounds) < 6 {
 				bounds = append(bounds, id)
@@ -671,7 +672,7 @@ func versions(t *testing.T, db Database) {
 		for _, after := range bounds {
 			for _, last := range bounds {
 				in := maps.Clone(want)
-				maps.DeleteFunc(in, func(id cart.ID, _ uint64) bool {
+				maps.DeleteFunc(in, func(id rules.ID, _ uint64) bool {
 					return bytes.Compare(id[:], after[:]) <= 0 || bytes.Compare(id[:], last[:]) > 0
 				})
 				for _, limit := range []int{1, 7, 1000} {
@@ -685,13 +686,13 @@ func versions(t *testing.T, db Database) {
 	check()
 	var authors []*author
 	for i := range 20 {
-		a := newAuthor(cart.NewID(), nil)
+		a := newAuthor(rules.NewID(), nil)
 		c := a.add(t, "apples", 1)
 		if i%3 == 0 {
 			c.State = nil
 		}
 		commit(t, s, c)
-		authors, want[a.id] = append(authors, a), cart.VersionHash(a.id, a.state)
+		authors, want[a.id] = append(authors, a), store.VersionHash(a.id, a.state)
 	}
 	check()
 	if err := s.Close(); err != nil {
@@ -710,11 +711,11 @@ func versions(t *testing.T, db Database) {
 			commit(t, s, b.add(t, "pears", 1))
 			a.state = crdt.Join(a.state, b.state)
 		}
-		want[a.id] = cart.VersionHash(a.id, a.state)
+		want[a.id] = store.VersionHash(a.id, a.state)
 	}
-	gone := newAuthor(cart.NewID(), nil)
+	gone := newAuthor(rules.NewID(), nil)
 	commit(t, s, gone.expire(t, start))
-	want[gone.id] = cart.VersionHash(gone.id, gone.state)
+	want[gone.id] = store.VersionHash(gone.id, gone.state)
 	check()
 	db.Crash(t)
 	s = open(t, db)
@@ -730,9 +731,9 @@ func manyCarts(t *testing.T, db Database) {
 	s := open(t, db)
 	var authors []*author
 	for range 20 {
-		var changes []cart.Change
+		var changes []store.Change
 		for range 50 {
-			a := newAuthor(cart.NewID(), nil)
+			a := newAuthor(rules.NewID(), nil)
 			authors = append(authors, a)
 			changes = append(changes, a.add(t, "apples", 1))
 		}
@@ -754,8 +755,8 @@ func manyCarts(t *testing.T, db Database) {
 
 func largeCart(t *testing.T, db Database) {
 	s := open(t, db)
-	a := newAuthor(cart.NewID(), nil)
-	var changes []cart.Change
+	a := newAuthor(rules.NewID(), nil)
+	var changes []store.Change
 	for i := range 1000 {
 		e := a.event()
 		line := fmt.Sprintf("line %d", i)
@@ -783,10 +784,10 @@ func concurrentLoads(t *testing.T, db Database) {
 	s := open(t, db)
 	const carts, rounds, loaders = 8, 40, 4
 	var mu sync.Mutex
-	begun, committed := map[cart.ID]*crdt.State{}, map[cart.ID]*crdt.State{}
+	begun, committed := map[rules.ID]*crdt.State{}, map[rules.ID]*crdt.State{}
 	var authors []*author
 	for range carts {
-		a := newAuthor(cart.NewID(), nil)
+		a := newAuthor(rules.NewID(), nil)
 		authors = append(authors, a)
 		begun[a.id], committed[a.id] = a.state, a.state
 	}
@@ -806,7 +807,7 @@ func concurrentLoads(t *testing.T, db Database) {
 				lower := committed[id]
 				mu.Unlock()
 				got, err := s.Load(context.Background(), id)
-				if errors.Is(err, cart.ErrNotFound) {
+				if errors.Is(err, rules.ErrNotFound) {
 					got, err = new(crdt.State), nil
 				}
 				mu.Lock()
@@ -822,7 +823,7 @@ func concurrentLoads(t *testing.T, db Database) {
 	}
 	defer close(finished)
 	for range rounds {
-		var changes []cart.Change
+		var changes []store.Change
 		mu.Lock()
 		for _, a := range authors {
 			changes = append(changes, a.add(t, "apples", 1))
@@ -840,13 +841,13 @@ func concurrentLoads(t *testing.T, db Database) {
 
 func canceledContext(t *testing.T, db Database) {
 	s := open(t, db)
-	a := newAuthor(cart.NewID(), nil)
+	a := newAuthor(rules.NewID(), nil)
 	first := a.add(t, "apples", 1)
 	commit(t, s, first)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	next := a.add(t, "apples", 1)
-	if err := s.Commit(ctx, []cart.Change{next}); !errors.Is(err, context.Canceled) {
+	if err := s.Commit(ctx, []store.Change{next}); !errors.Is(err, context.Canceled) {
 		t.Fatalf("commit: got %v, want %v", err, context.Canceled)
 	}
 	if _, err := s.Load(ctx, a.id); !errors.Is(err, context.Canceled) {
@@ -855,12 +856,12 @@ func canceledContext(t *testing.T, db Database) {
 	if _, err := s.Purge(ctx, crdt.TimestampAt(start)); !errors.Is(err, context.Canceled) {
 		t.Fatalf("purge: got %v, want %v", err, context.Canceled)
 	}
-	if counter, ok := s.(cart.ExpiryCounter); ok {
+	if counter, ok := s.(store.ExpiryCounter); ok {
 		if _, _, err := counter.Expired(ctx, crdt.TimestampAt(start)); !errors.Is(err, context.Canceled) {
 			t.Fatalf("expired: got %v, want %v", err, context.Canceled)
 		}
 	}
-	if _, err := s.Versions(ctx, cart.ID{}, cart.LastID, 1); !errors.Is(err, context.Canceled) {
+	if _, err := s.Versions(ctx, rules.ID{}, rules.LastID, 1); !errors.Is(err, context.Canceled) {
 		t.Fatalf("versions: got %v, want %v", err, context.Canceled)
 	}
 	wantState(t, s, a.id, first.State)
@@ -874,7 +875,7 @@ func fullStore(t *testing.T, db Database) {
 		t.Skip("the database does not implement Filler")
 	}
 	s := open(t, db)
-	a := newAuthor(cart.NewID(), nil)
+	a := newAuthor(rules.NewID(), nil)
 	commit(t, s, a.add(t, "apples", 1))
 	release := filler.Fill(t, s)
 	stored := a.state
@@ -885,8 +886,8 @@ func fullStore(t *testing.T, db Database) {
 	}
 	big := a.change(t, d)
 	for range 3 {
-		if err := s.Commit(t.Context(), []cart.Change{big}); !errors.Is(err, cart.ErrNoRoom) {
-			t.Fatalf("commit: got %v, want %v", err, cart.ErrNoRoom)
+		if err := s.Commit(t.Context(), []store.Change{big}); !errors.Is(err, store.ErrUnavailable) {
+			t.Fatalf("commit: got %v, want %v", err, store.ErrUnavailable)
 		}
 		wantState(t, s, a.id, stored)
 	}
@@ -899,7 +900,7 @@ func fullStore(t *testing.T, db Database) {
 
 func closed(t *testing.T, db Database) {
 	s := db.Open(t)
-	a := newAuthor(cart.NewID(), nil)
+	a := newAuthor(rules.NewID(), nil)
 	change := a.add(t, "apples", 1)
 	commit(t, s, change)
 	if err := s.Close(); err != nil {
@@ -908,16 +909,16 @@ func closed(t *testing.T, db Database) {
 	if err := s.Close(); err != nil {
 		t.Fatalf("close again: %v", err)
 	}
-	if err := s.Commit(t.Context(), []cart.Change{change}); err == nil {
+	if err := s.Commit(t.Context(), []store.Change{change}); err == nil {
 		t.Fatal("Commit succeeded on a closed store")
 	}
-	if _, err := s.Load(t.Context(), a.id); err == nil || errors.Is(err, cart.ErrNotFound) {
+	if _, err := s.Load(t.Context(), a.id); err == nil || errors.Is(err, rules.ErrNotFound) {
 		t.Fatalf("Load on a closed store: got %v, want an error other than cart.ErrNotFound", err)
 	}
-	if _, err := s.Versions(t.Context(), cart.ID{}, cart.LastID, 1); err == nil {
+	if _, err := s.Versions(t.Context(), rules.ID{}, rules.LastID, 1); err == nil {
 		t.Fatal("Versions succeeded on a closed store")
 	}
-	if counter, ok := s.(cart.ExpiryCounter); ok {
+	if counter, ok := s.(store.ExpiryCounter); ok {
 		if _, _, err := counter.Expired(t.Context(), 0); err == nil {
 			t.Fatal("Expired succeeded on a closed store")
 		}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/internal/node/reload"
 )
 
@@ -28,7 +28,7 @@ func checkCommand(environ []string) *cobra.Command {
 			}
 			if source := c.access.catalog.source(); source.File != "" {
 				log := newLogger(cmd.ErrOrStderr(), isTerminal(cmd.OutOrStdout()))
-				if _, err := reload.Catalog(source, new(atomic.Pointer[cart.Catalogue]), log); err != nil {
+				if _, err := reload.Catalog(source, new(atomic.Pointer[rules.Catalogue]), log); err != nil {
 					return usageError{err}
 				}
 			}

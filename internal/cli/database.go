@@ -8,10 +8,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"cartd/cart"
 	"cartd/cart/checkout/postgres"
 	"cartd/cart/checkout/sqlite"
 	"cartd/cart/checkout/sqlledger"
+	"cartd/cart/store"
 	"cartd/internal/ops/restore"
 )
 
@@ -94,7 +94,7 @@ func acceptDatabase(cmd *cobra.Command, p storeConfig, withLedger bool, log *slo
 
 // acceptLedger opens the ledger and, if accept is set, accepts it as complete. It then arranges for sold lines to be
 // cleared from the store carts, which may be nil.
-func acceptLedger(cmd *cobra.Command, p storeConfig, carts cart.Store, accept bool, log *slog.Logger) (err error) {
+func acceptLedger(cmd *cobra.Command, p storeConfig, carts store.Store, accept bool, log *slog.Logger) (err error) {
 	var l *sqlledger.Ledger
 	if p.databaseURL == "" && p.ledgerURL == "" {
 		l, err = sqlite.OpenExisting(cmd.Context(), p.dataDir)

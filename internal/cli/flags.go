@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/internal/node"
 )
 
@@ -77,7 +77,7 @@ func (c *config) node() node.Config {
 		HasDataDir:     c.hasDataDir,
 		DatabaseURL:    c.databaseURL,
 		FsyncElsewhere: c.fsync.elsewhere,
-		Limits:         cart.Limits{Lines: c.maxLines, Quantity: c.maxQuantity},
+		Limits:         rules.Limits{Lines: c.maxLines, Quantity: c.maxQuantity},
 		Memory:         int64(c.memory),
 		Dev:            c.dev,
 		APIKeysFile:    c.access.keysFile,

@@ -6,14 +6,14 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"cartd/cart"
+	"cartd/cart/store"
 	"cartd/internal/node"
 )
 
 // durabilityConfig holds --durability and --database-lag, which determine the failures that a write survives.
 type durabilityConfig struct {
 	text  string
-	level cart.Durability
+	level store.Durability
 	lag   time.Duration
 }
 
@@ -24,7 +24,7 @@ func (c *durabilityConfig) flags(f *pflag.FlagSet) {
 }
 
 func (c *durabilityConfig) check(cluster node.Cluster) (err error) {
-	switch c.level, err = cart.ParseDurability(c.text); {
+	switch c.level, err = store.ParseDurability(c.text); {
 	case err != nil:
 		return fmt.Errorf("--durability is %q; it must be default, database, regions=N or regions=all", c.text)
 	case c.level.Regions() > 1 && cluster.WANListen == "":

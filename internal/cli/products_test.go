@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/internal/catalog"
 	"cartd/internal/node/reload"
 	"cartd/internal/testutil/filetest"
@@ -17,7 +17,7 @@ import (
 func TestCatalogMayShrink(t *testing.T) {
 	for _, flags := range []catalogConfig{{products: filetest.New(t, filetest.Products("ABC")), shrinkOK: true}, {catalog: filetest.New(t, filetest.Products("ABC"))}} {
 		c := flags.source()
-		var sold atomic.Pointer[cart.Catalogue]
+		var sold atomic.Pointer[rules.Catalogue]
 		logged := new(logBuffer)
 		w, err := reload.Catalog(c, &sold, slog.New(slog.NewTextHandler(logged, nil)))
 		if err != nil {

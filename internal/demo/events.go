@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 )
 
 // eventTimeout is the write deadline for sending one event to a page.
@@ -39,7 +39,7 @@ func (c *Cluster) followed(query url.Values) (map[*machine]string, error) {
 	ids := strings.Split(query.Get("cart"), ",")
 	for i, name := range strings.Split(query.Get("nodes"), ",") {
 		id, n := ids[min(i, len(ids)-1)], c.node(name)
-		if _, err := cart.ParseID(id); err != nil {
+		if _, err := rules.ParseID(id); err != nil {
 			return nil, err
 		}
 		if n == nil {

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"strings"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/internal/demo/history"
 )
 
@@ -25,7 +25,7 @@ func (c *Cluster) newHistory() *history.Recorder {
 }
 
 // states returns the cart's encoded state on each running node that has the cart.
-func (c *Cluster) states(ctx context.Context, id cart.ID) (map[string][]byte, error) {
+func (c *Cluster) states(ctx context.Context, id rules.ID) (map[string][]byte, error) {
 	all := make(map[string][]byte)
 	for _, n := range c.nodes {
 		life, process := n.status()
@@ -47,7 +47,7 @@ func (c *Cluster) states(ctx context.Context, id cart.ID) (map[string][]byte, er
 func (c *Cluster) keepHistory(r *http.Request) {
 	_, path, _ := strings.Cut(r.URL.Path, "/v1/carts/")
 	text, _, _ := strings.Cut(path, "/")
-	if id, err := cart.ParseID(text); err == nil {
+	if id, err := rules.ParseID(text); err == nil {
 		_ = c.history.Keep(r.Context(), id) // the node reports a missing cart itself
 	}
 }
@@ -59,13 +59,13 @@ func (c *Cluster) getHistory(w http.ResponseWriter, r *http.Request) {
 		reject(w, r, fmt.Errorf("%w: %q", errUnknownName, region))
 		return
 	}
-	id, err := cart.ParseID(r.PathValue("cart"))
+	id, err := rules.ParseID(r.PathValue("cart"))
 	var h *history.History
 	if err == nil {
 		h, err = c.history.History(r.Context(), id, region)
 	}
 	switch {
-	case errors.Is(err, cart.ErrNotFound), errors.Is(err, cart.ErrMalformedID):
+	case errors.Is(err, rules.ErrNotFound), errors.Is(err, rules.ErrMalformedID):
 		writeProblem(w, r, http.StatusNotFound, "cart-not-found", "Cart not found", "")
 	case err != nil:
 		writeProblem(w, r, http.StatusServiceUnavailable, "cart-unavailable", "The cart cannot be loaded", err.Error())

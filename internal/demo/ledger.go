@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"cartd/cart"
 	"cartd/cart/checkout"
+	"cartd/cart/rules"
 )
 
 var errCutOff = errors.New("the region is cut off from the ledger")
@@ -16,7 +16,7 @@ var errCutOff = errors.New("the region is cut off from the ledger")
 type ledger struct {
 	checkout.Ledger
 	cutOff func() bool
-	sold   func(cart.ID)
+	sold   func(rules.ID)
 }
 
 func (c *Cluster) ledgerOf(region string) checkout.Ledger {
@@ -65,7 +65,7 @@ func (l *ledger) Sell(ctx context.Context, s checkout.Sale) (h checkout.Head, so
 	return l.Ledger.Sell(ctx, s)
 }
 
-func (l *ledger) Erase(ctx context.Context, customer string, carts []cart.ID, now time.Time) error {
+func (l *ledger) Erase(ctx context.Context, customer string, carts []rules.ID, now time.Time) error {
 	if l.cutOff() {
 		return errCutOff
 	}

@@ -10,7 +10,8 @@ import (
 	"sync/atomic"
 
 	"cartd/cart"
-	"cartd/gossip"
+	"cartd/cart/store"
+	"cartd/gossip/replication"
 	"cartd/internal/demo/network"
 	"cartd/internal/node"
 )
@@ -70,9 +71,9 @@ func (n *machine) status() (Life, *node.Node) {
 
 // start starts a node process that joins the given local and WAN addresses.
 func (n *machine) start(ctx context.Context, c *Cluster, join, joinWAN []string) error {
-	host, store := c.network.Host(n.name, n.address), new(killableStore)
+	host, db := c.network.Host(n.name, n.address), new(killableStore)
 	n.mu.Lock()
-	n.life, n.host, n.store, n.ended = Running, host, store, make(chan struct{})
+	n.life, n.host, n.store, n.ended = Running, host, db, make(chan struct{})
 	n.mu.Unlock()
 	config := node.Defaults()
 	config.Listen, config.AdminListen, config.Dev = n.at(apiPort), n.at(adminPort), true
@@ -85,9 +86,9 @@ func (n *machine) start(ctx context.Context, c *Cluster, join, joinWAN []string)
 	config.Hooks = node.Hooks{
 		Ledger:     c.ledgerOf(n.region),
 		Network:    host,
-		Store:      store.wrap,
-		Replicator: func(next *gossip.Core) cart.Replicator { return c.history.Replicator(n.name, next) },
-		Carts:      func(next gossip.Carts) gossip.Carts { return c.history.Carts(n.name, next) },
+		Store:      db.wrap,
+		Replicator: func(next *replication.Core) cart.Replicator { return c.history.Replicator(n.name, next) },
+		Carts:      func(next replication.Carts) replication.Carts { return c.history.Carts(n.name, next) },
 	}
 	p, err := node.Start(ctx, config, c.options.Log.With("node", n.name))
 	if err != nil {
@@ -188,32 +189,32 @@ var errDead = errors.New("the process was killed")
 
 // killableStore wraps a node's store and rejects writes once the process has been killed. Earlier commits stay in the store.
 type killableStore struct {
-	cart.Store
+	store.Store
 	// Lister is forwarded because package node looks for it on the outermost store, without following Unwrap.
-	cart.Lister
-	timers cart.PurgeTimerStore
+	store.Lister
+	timers store.PurgeTimerStore
 	dead   atomic.Bool
 }
 
-var _ cart.PurgeTimerStore = (*killableStore)(nil)
+var _ store.PurgeTimerStore = (*killableStore)(nil)
 
-func (m *killableStore) wrap(s cart.Store) cart.Store {
-	m.Store, m.Lister, m.timers = s, s.(cart.Lister), s.(cart.PurgeTimerStore) // the demo's SQLite stores implement both
+func (m *killableStore) wrap(s store.Store) store.Store {
+	m.Store, m.Lister, m.timers = s, s.(store.Lister), s.(store.PurgeTimerStore) // the demo's SQLite stores implement both
 	return m
 }
 
 // Unwrap returns the wrapped store, so that the cart service can find its optional methods.
-func (m *killableStore) Unwrap() cart.Store { return m.Store }
+func (m *killableStore) Unwrap() store.Store { return m.Store }
 
 // Commit commits the changes, or fails permanently if the process has been killed.
-func (m *killableStore) Commit(ctx context.Context, changes []cart.Change) error {
+func (m *killableStore) Commit(ctx context.Context, changes []store.Change) error {
 	if m.dead.Load() {
 		return errDead
 	}
 	return m.Store.Commit(ctx, changes)
 }
 
-// PurgeTimers reads from the wrapped store. It completes [cart.PurgeTimerStore].
+// PurgeTimers reads from the wrapped store. It completes [store.PurgeTimerStore].
 func (m *killableStore) PurgeTimers(ctx context.Context) ([]byte, error) {
 	return m.timers.PurgeTimers(ctx)
 }

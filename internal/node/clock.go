@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"cartd/cart/postgres"
-	"cartd/gossip"
+	"cartd/gossip/replication"
 )
 
 const (
@@ -24,7 +24,7 @@ var _ databaseClock = (*postgres.Store)(nil)
 
 // reportDatabaseTime periodically passes the database's time to core until ctx is done. The nodes of a region use it as
 // one more vote on which clock is wrong. While the database is unreachable, its last reading stays valid for a while.
-func reportDatabaseTime(ctx context.Context, db databaseClock, core *gossip.Core) {
+func reportDatabaseTime(ctx context.Context, db databaseClock, core *replication.Core) {
 	every(ctx, clockEvery, func() {
 		query, cancel := context.WithTimeout(ctx, clockTimeout)
 		defer cancel()

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"cartd/gossip"
+	"cartd/gossip/replication"
 )
 
 // fakeDatabaseClock is a database clock that can run ahead or hang.
@@ -26,8 +26,8 @@ func (c *fakeDatabaseClock) Time(ctx context.Context) (time.Time, error) {
 
 func TestDatabaseTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		core := gossip.NewCore(gossip.CoreOptions{
-			Self: gossip.Member{Start: 1}, Replicas: 3, Tolerate: 1, Now: time.Now,
+		core := replication.NewCore(replication.CoreOptions{
+			Self: replication.Member{Start: 1}, Replicas: 3, Tolerate: 1, Now: time.Now,
 			Spawn: func(uint64, func(context.Context)) {}, Wake: func(uint64) {},
 		})
 		db := new(fakeDatabaseClock)

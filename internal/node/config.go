@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"cartd/api"
-	"cartd/cart"
 	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/gossip"
 	"cartd/internal/base/loopback"
 	"cartd/internal/jwtauth"
@@ -23,10 +23,10 @@ type Config struct {
 	DatabaseURL    string // may contain a password; never print or log it
 	FsyncElsewhere bool   // accept a PostgreSQL server that runs with fsync=off
 
-	Durability  cart.Durability // for requests without a Cart-Durability header
-	DatabaseLag time.Duration   // how long after a commit a PostgreSQL failover may still lose it
+	Durability  store.Durability // for requests without a Cart-Durability header
+	DatabaseLag time.Duration    // how long after a commit a PostgreSQL failover may still lose it
 
-	Limits cart.Limits
+	Limits rules.Limits
 	Memory int64 // budget for carts, in bytes
 
 	Dev         bool // trust callers without an API key
@@ -104,7 +104,7 @@ type Cluster struct {
 // per-address rate limits.
 func Defaults() Config {
 	return Config{
-		Limits: cart.Limits{Lines: 1000, Quantity: cart.DefaultLimits.Quantity},
+		Limits: rules.Limits{Lines: 1000, Quantity: rules.DefaultLimits.Quantity},
 		Memory: 1 << 30,
 		// With 4,096 requests in flight, a node that serves 10,000 per second survives a disk stall of 0.4 s.
 		Public:  Public{Guard: api.Guard{InFlight: 4096, Streams: 10_000}, MaxConnections: 15_000},

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"cartd/api"
-	"cartd/cart"
 	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/internal/jwtauth"
 	"cartd/internal/keyfile"
 	"cartd/internal/node/customerkey"
@@ -86,8 +86,8 @@ func (n *Node) compareCustomerKey(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, startupQueryTimeout)
 	defer cancel()
-	if store, ok := n.store.(cart.Lister); ok && !guard.Inspect(ctx, store) {
-		n.background(func(ctx context.Context) { guard.KeepInspecting(ctx, store) })
+	if db, ok := n.store.(store.Lister); ok && !guard.Inspect(ctx, db) {
+		n.background(func(ctx context.Context) { guard.KeepInspecting(ctx, db) })
 	}
 	if n.region != nil {
 		n.background(func(ctx context.Context) { guard.Follow(ctx, n.service.UsedCustomerKey) })

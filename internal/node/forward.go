@@ -11,8 +11,9 @@ import (
 	"time"
 
 	"cartd/api"
-	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/gossip"
+	"cartd/gossip/replication"
 	"cartd/internal/ops/status"
 )
 
@@ -36,7 +37,7 @@ const (
 // forwarder forwards requests to the owners of their carts, and counts the requests that other nodes forward to this
 // one.
 type forwarder struct {
-	core               *gossip.Core
+	core               *replication.Core
 	transport, streams *http.Transport // the host in a request's URL is the owner's start id
 
 	peers    devPeers
@@ -80,12 +81,12 @@ func peerProtocols() *http.Protocols {
 
 // Forward implements [api.Forwarder]. It calls try with a transport to each owner of the cart in turn, until one
 // responds. It returns true if this node has to serve the request itself.
-func (f *forwarder) Forward(id cart.ID, stream bool, try func(owner http.RoundTripper) (answered bool)) (here bool) {
+func (f *forwarder) Forward(id rules.ID, stream bool, try func(owner http.RoundTripper) (answered bool)) (here bool) {
 	transport := f.transport
 	if stream {
 		transport = f.streams
 	}
-	return f.core.Forward(id, false, func(m gossip.Member) bool { return try(owner{transport, &f.peers, m.Start, m.MaxWire}) })
+	return f.core.Forward(id, false, func(m replication.Member) bool { return try(owner{transport, &f.peers, m.Start, m.MaxWire}) })
 }
 
 var _ api.CartMaker = (*forwarder)(nil)

@@ -3,15 +3,17 @@ package node
 import (
 	"cartd/cart"
 	"cartd/cart/checkout"
+	"cartd/cart/store"
 	"cartd/gossip"
+	"cartd/gossip/replication"
 )
 
 // Hooks lets the demo and tests replace a node's network and scheduler, and wrap its parts. Each field may be nil.
 type Hooks struct {
 	Network    gossip.Network
-	Store      func(cart.Store) cart.Store
-	Replicator func(*gossip.Core) cart.Replicator
-	Carts      func(gossip.Carts) gossip.Carts
+	Store      func(store.Store) store.Store
+	Replicator func(*replication.Core) cart.Replicator
+	Carts      func(replication.Carts) replication.Carts
 	Scheduler  cart.Scheduler
 	Ledger     checkout.Ledger // replaces the configured ledger; the node neither closes it nor sends its webhooks
 }

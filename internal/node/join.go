@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"cartd/gossip"
+	"cartd/gossip/replication"
 )
 
 const (
@@ -32,7 +32,7 @@ func (n *Node) join(ctx context.Context) {
 		}
 	}
 	n.joining.Store(false)
-	n.region.SetState(gossip.Active)
+	n.region.SetState(replication.Active)
 	core := n.region.Core()
 	n.log.Info("active", "linked", core.Peers(), "indexed", n.service.Indexed(), "synced", core.Synced())
 }

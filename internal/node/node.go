@@ -15,6 +15,8 @@ import (
 
 	"cartd/api"
 	"cartd/cart"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/gossip"
 	"cartd/internal/node/metrics"
 	"cartd/internal/node/reload"
@@ -28,7 +30,7 @@ type Node struct {
 	metrics       *prometheus.Registry
 	tracer        trace.TracerProvider // nil if tracing is disabled
 	config        Config
-	store         cart.Store
+	store         store.Store
 	storeLocation string // directory or database address, for logs
 	service       *cart.Service
 	region        *gossip.Node // nil for a standalone node
@@ -42,7 +44,7 @@ type Node struct {
 	files         map[string]*reload.Watch // reloadable files, by flag name
 	apiKeys       atomic.Pointer[api.Keys]
 	ticketSecrets atomic.Pointer[[][]byte]
-	catalog       atomic.Pointer[cart.Catalogue]
+	catalog       atomic.Pointer[rules.Catalogue]
 
 	serving atomic.Bool  // the fields above are initialized
 	joining atomic.Bool  // the node is still catching up with its peers

@@ -11,6 +11,7 @@ import (
 	"cartd/cart"
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/sqlledger"
+	"cartd/cart/rules"
 	"cartd/internal/node/reload"
 	"cartd/internal/ops/status"
 	"cartd/internal/webhook"
@@ -53,7 +54,7 @@ func (n *Node) prepareSales(ctx context.Context, o *cart.Options) {
 	}
 }
 
-func (s *sales) eraseGuest(ctx context.Context, guest cart.ID) error {
+func (s *sales) eraseGuest(ctx context.Context, guest rules.ID) error {
 	checkouts := s.checkouts.Load()
 	if checkouts == nil {
 		return errors.New("the node is starting")
@@ -137,7 +138,7 @@ func (n *Node) checkoutStatus() *status.Checkout {
 		return nil
 	}
 	c := s.checkouts.Load().Stats()
-	if cartErr, ok := errors.AsType[*cart.Error](c.LedgerErr); ok && cartErr.Err != nil {
+	if cartErr, ok := errors.AsType[*rules.Error](c.LedgerErr); ok && cartErr.Err != nil {
 		c.LedgerErr = cartErr.Err // report the cause, not the message for clients
 	}
 	report := &status.Checkout{

@@ -9,6 +9,7 @@ import (
 	"cartd/cart"
 	"cartd/cart/postgres"
 	"cartd/gossip"
+	"cartd/gossip/replication"
 	"cartd/internal/node/reload"
 	"cartd/internal/ops/status"
 )
@@ -28,7 +29,7 @@ func (n *Node) startService(ctx context.Context) error {
 	}
 	n.ticketSecrets.Store(new(keys.TicketSecrets()))
 	o.TicketSecrets = func() [][]byte { return *n.ticketSecrets.Load() }
-	var carts struct{ gossip.Carts }
+	var carts struct{ replication.Carts }
 	if c.Cluster.Keys != nil {
 		region, err := gossip.New(n.gossipOptions(&carts))
 		if err != nil {
@@ -58,7 +59,7 @@ func (n *Node) startService(ctx context.Context) error {
 		n.onStop(stopTimeout, n.awaitStandbys)
 		return nil
 	}
-	carts.Carts = applyHook(c.Hooks.Carts, gossip.Carts(n.service))
+	carts.Carts = applyHook(c.Hooks.Carts, replication.Carts(n.service))
 	if err := n.region.Start(ctx); err != nil {
 		var l *gossip.ListenError
 		if errors.As(err, &l) {
@@ -88,10 +89,10 @@ func (n *Node) setKeys(keys gossip.Keyring) error {
 	return nil
 }
 
-func (n *Node) gossipOptions(carts gossip.Carts) gossip.Options {
+func (n *Node) gossipOptions(carts replication.Carts) gossip.Options {
 	c := n.config.Cluster
 	return gossip.Options{
-		Member:        gossip.Member{Region: c.Region, Zone: c.Zone, APIAddr: n.apiAddr()},
+		Member:        replication.Member{Region: c.Region, Zone: c.Zone, APIAddr: n.apiAddr()},
 		Keys:          *c.Keys,
 		GossipListen:  c.GossipListen,
 		LinkListen:    c.LinkListen,

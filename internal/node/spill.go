@@ -13,8 +13,9 @@ import (
 	"sync"
 	"time"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/cart/spill"
+	"cartd/cart/store"
 	"cartd/gossip"
 	"cartd/internal/base/fileutil"
 	"cartd/internal/ops/status"
@@ -37,9 +38,9 @@ type spillFiles struct {
 
 type spillFile struct {
 	path    string
-	dirRank int       // index of its directory in spillDirs; lower is better
-	adopted bool      // it was left by another process
-	carts   []cart.ID // if adopted, the carts that may still be unsaved
+	dirRank int        // index of its directory in spillDirs; lower is better
+	adopted bool       // it was left by another process
+	carts   []rules.ID // if adopted, the carts that may still be unsaved
 }
 
 const (
@@ -185,7 +186,7 @@ func (n *Node) adoptSpillLocked(path string, dirRank int) {
 		switch {
 		case err == nil:
 			f.carts = append(f.carts, change.ID)
-		case errors.Is(err, cart.ErrNewer):
+		case errors.Is(err, store.ErrNewer):
 			failure = err
 			n.log.Warn("a spill file has writes from a newer release; upgrade this node to load them", "file", f.path, "error", err)
 		case !spill.IsPart(path): // a partial file is expected to be truncated

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/cart/spill"
 	"cartd/crdt"
 	"cartd/internal/testutil/filetest"
@@ -28,7 +28,7 @@ func TestPruneRemovesErasedCartFromSpill(t *testing.T) {
 	var changes []spill.Change
 	for i := range 2 {
 		d := crdt.Event{Replica: 7, At: crdt.TimestampAt(time.Now())}.Add(new(crdt.State), strconv.Itoa(i), 1)
-		changes = append(changes, spill.Change{ID: cart.NewID(), Payload: crdt.AppendDelta(nil, d)})
+		changes = append(changes, spill.Change{ID: rules.NewID(), Payload: crdt.AppendDelta(nil, d)})
 	}
 	if _, err := spill.Write(filepath.Join(dir, m.nextSpillNameLocked()), slices.Values(changes)); err != nil {
 		t.Fatal(err)

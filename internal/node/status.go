@@ -7,7 +7,9 @@ import (
 	"cartd/cart"
 	"cartd/cart/postgres"
 	"cartd/cart/sqlite"
+	"cartd/cart/store"
 	"cartd/gossip"
+	"cartd/gossip/replication"
 	"cartd/internal/base/program"
 	"cartd/internal/ops/status"
 )
@@ -126,24 +128,24 @@ func fillCarts(doc *status.Document, s cart.Stats, indexed bool) {
 	}
 }
 
-func fillStore(doc *status.Document, store cart.Store, at string) {
-	switch store := store.(type) {
+func fillStore(doc *status.Document, db store.Store, at string) {
+	switch db := db.(type) {
 	case *postgres.Store:
-		s := store.Stats()
+		s := db.Stats()
 		doc.Store = &status.Store{
 			Kind: "postgres", At: at, Reachable: s.Reachable, AwaySince: adjustToClock(doc, s.AwaySince), Outages: s.Outages,
 			Commits: s.Commits, Changes: s.Changes, Conflicts: s.Conflicts, Fragments: s.Fragments,
 			LastBatch: s.LastBatch, LastCommit: s.LastCommit.Seconds(), Damaged: s.Damaged, Newer: s.Newer,
-			Connections: s.Writers.Used + s.Readers.Used, EmptiedSince: store.Landmarks().Emptied, Size: store.Size(),
+			Connections: s.Writers.Used + s.Readers.Used, EmptiedSince: db.Landmarks().Emptied, Size: db.Size(),
 			LastError: errorText(s.LastError), Unlisted: errorText(s.Unlisted),
 		}
 	case *sqlite.Store:
-		s := store.Stats()
+		s := db.Stats()
 		doc.Store = &status.Store{
 			Kind: "sqlite", At: at, Reachable: true,
 			Commits: s.Commits, Changes: s.Changes,
 			LastBatch: s.LastBatch, LastCommit: s.LastCommit.Seconds(), Damaged: s.Damaged, Newer: s.Newer,
-			Pending: s.Pending, Journal: s.JournalBytes, Size: store.Size(),
+			Pending: s.Pending, Journal: s.JournalBytes, Size: db.Size(),
 		}
 	}
 }
@@ -222,12 +224,12 @@ func outdated(s gossip.NodeStatus) (names []string) {
 		names = append(names, status.ShortName(name))
 	}
 	for _, r := range s.Core.Regions {
-		if r.Wire >= gossip.MaxWire {
+		if r.Wire >= replication.MaxWire {
 			continue
 		}
 		before := len(names)
 		for _, m := range s.WAN {
-			if m.Region == r.Region && m.MaxWire < gossip.MaxWire {
+			if m.Region == r.Region && m.MaxWire < replication.MaxWire {
 				names = append(names, status.ShortName(m.Name)+" in "+r.Region)
 			}
 		}
@@ -238,7 +240,7 @@ func outdated(s gossip.NodeStatus) (names []string) {
 	return names
 }
 
-func memberStatus(m gossip.Member) status.Member {
+func memberStatus(m replication.Member) status.Member {
 	return status.Member{
 		Name:          m.Name,
 		StartID:       status.StartID(m.Start),
@@ -255,7 +257,7 @@ func memberStatus(m gossip.Member) status.Member {
 	}
 }
 
-func linkStatus(l gossip.LinkStatus, c gossip.ConnectionStatus) status.Link {
+func linkStatus(l replication.LinkStatus, c gossip.ConnectionStatus) status.Link {
 	link := status.Link{
 		Peer:          l.Peer,
 		StartID:       status.StartID(l.Start),

@@ -7,7 +7,8 @@ import (
 	"time"
 
 	"cartd/cart"
-	"cartd/gossip"
+	"cartd/cart/store"
+	"cartd/gossip/replication"
 )
 
 const (
@@ -65,7 +66,7 @@ func runWithTimeout(timeout time.Duration, stop func(context.Context) error) err
 func (n *Node) drain(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, n.config.Cluster.DrainTime)
 	defer cancel()
-	n.region.SetState(gossip.Draining)
+	n.region.SetState(replication.Draining)
 	_, _ = n.writeSpill() // writeSpill logs any error
 	<-ctx.Done()
 	return nil
@@ -119,7 +120,7 @@ func (n *Node) closeService(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, closeAfterHandoffTimeout)
 	defer cancel()
 	err := n.service.Close(ctx)
-	if errors.Is(err, context.DeadlineExceeded) || errors.As(err, new(cart.RefusedError)) {
+	if errors.Is(err, context.DeadlineExceeded) || errors.As(err, new(store.RefusedError)) {
 		return nil // flush has already logged this
 	}
 	return err

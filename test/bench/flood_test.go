@@ -21,7 +21,7 @@ import (
 	"time"
 
 	"cartd/api"
-	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/internal/cartload/driver"
 	"cartd/internal/testutil/filetest"
 	"cartd/test/internal/harness"
@@ -117,8 +117,8 @@ func floodOfUnreadAndCarts(b *testing.B) {
 // heavyCart returns the request body for a cart of five lines, each with the maximum amount of metadata.
 func heavyCart() string {
 	var fields, lines []string
-	for i := range cart.MaxMetadata {
-		fields = append(fields, fmt.Sprintf(`"name-%d":%q`, i, strings.Repeat("x", cart.MaxMetadataValue)))
+	for i := range rules.MaxMetadata {
+		fields = append(fields, fmt.Sprintf(`"name-%d":%q`, i, strings.Repeat("x", rules.MaxMetadataValue)))
 	}
 	for i := range 5 {
 		lines = append(lines, fmt.Sprintf(`{"sku":"SKU-%d","metadata":{%s}}`, i, strings.Join(fields, ",")))

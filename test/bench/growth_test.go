@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"cartd/gossip"
+	"cartd/gossip/replication"
 	"cartd/internal/cartload/driver"
 	"cartd/test/internal/harness"
 )
@@ -159,7 +160,7 @@ func (g *growthRegion) traffic(do func() (times float64)) traffic {
 }
 
 // counters returns the sum of all nodes' send counters.
-func (g *growthRegion) counters() (res gossip.Counters) {
+func (g *growthRegion) counters() (res replication.Counters) {
 	for _, n := range g.nodes {
 		c := n.Region().Status().Core.Counters
 		res.ItemsSent += c.ItemsSent

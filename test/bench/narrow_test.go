@@ -14,8 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/gossip"
+	"cartd/gossip/replication"
 	"cartd/internal/demo/network"
 	"cartd/internal/node"
 	"cartd/internal/testutil/pgtest"
@@ -155,7 +156,7 @@ func createSizedCart(m *harness.Member, large bool) {
 // cartsOf returns the ids of the carts that a node has.
 func cartsOf(m *harness.Member) map[[16]byte]bool {
 	ids := map[[16]byte]bool{}
-	for slot := range gossip.Slots {
+	for slot := range replication.Slots {
 		m.Service().EachVersion([16]byte{byte(slot >> 4), byte(slot << 4)}, func(id [16]byte, _ uint64) bool {
 			ids[id] = true
 			return true
@@ -167,7 +168,7 @@ func cartsOf(m *harness.Member) map[[16]byte]bool {
 // replicationDelay creates a cart on one node and returns the time until it appears in the other node's index. It does
 // not request the cart there.
 func replicationDelay(from, to *harness.Member) time.Duration {
-	id, err := cart.ParseID(strings.TrimPrefix(from.Create(1), "/v1/carts/"))
+	id, err := rules.ParseID(strings.TrimPrefix(from.Create(1), "/v1/carts/"))
 	if err != nil {
 		from.Process.T.Fatal(err)
 	}

@@ -19,7 +19,8 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"cartd/cart"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 	"cartd/internal/cartload/driver"
 	"cartd/test/internal/harness"
@@ -137,13 +138,13 @@ func storeCopies(b *testing.B, dir string, lines, n int) (ids []string) {
 	}
 	p.Terminate()
 
-	original, err := cart.ParseID(path)
+	original, err := rules.ParseID(path)
 	harness.NoError(b, err)
-	all := make([]cart.ID, n)
+	all := make([]rules.ID, n)
 	for i := range all {
-		all[i] = cart.NewID()
+		all[i] = rules.NewID()
 	}
-	slices.SortFunc(all, func(a, b cart.ID) int { return bytes.Compare(a[:], b[:]) })
+	slices.SortFunc(all, func(a, b rules.ID) int { return bytes.Compare(a[:], b[:]) })
 	copyRow(b, dir, original, all)
 	for _, id := range all {
 		ids = append(ids, id.String())
@@ -153,7 +154,7 @@ func storeCopies(b *testing.B, dir string, lines, n int) (ids []string) {
 
 // copyRow copies the row of the original cart to each of ids. It bypasses the store, whose journal and syncs would take
 // several times as long.
-func copyRow(b *testing.B, dir string, original cart.ID, ids []cart.ID) {
+func copyRow(b *testing.B, dir string, original rules.ID, ids []rules.ID) {
 	db, err := sql.Open("sqlite", "file:"+filepath.Join(dir, "cartd.db")+"?_pragma=journal_mode(off)")
 	harness.NoError(b, err)
 	defer db.Close()
@@ -170,7 +171,7 @@ func copyRow(b *testing.B, dir string, original cart.ID, ids []cart.ID) {
 	harness.NoError(b, err)
 	defer insert.Close()
 	for _, id := range ids {
-		_, err := insert.Exec(id[:], int64(xxhash.Sum64(slices.Concat(id[:], encoded))), int64(cart.VersionHash(id, state)))
+		_, err := insert.Exec(id[:], int64(xxhash.Sum64(slices.Concat(id[:], encoded))), int64(store.VersionHash(id, state)))
 		harness.NoError(b, err)
 	}
 	harness.NoError(b, tx.Commit())

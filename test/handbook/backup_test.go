@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/internal/testutil/handbook"
 	"cartd/internal/testutil/pgtest"
 	"cartd/test/internal/harness"
@@ -29,7 +29,7 @@ func TestHandbookBackup(t *testing.T) {
 	)
 	page := readPage(t, "backup.md")
 	page.Says(t, "Restoring a data directory", "progress every "+handbook.Period(newSources(t).duration("internal/ops/restore", "reportRestoring")))
-	page.Says(t, "Restoring a data directory", "more than "+handbook.Duration(cart.TimeToPurge)+" ago")
+	page.Says(t, "Restoring a data directory", "more than "+handbook.Duration(rules.TimeToPurge)+" ago")
 }
 
 // startSingleNodeService starts a node on DATA_DIR and installs a fake systemctl that stops and starts it. If the test

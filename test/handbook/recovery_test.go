@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/internal/testutil/handbook"
 	"cartd/internal/testutil/pgtest"
 	"cartd/test/internal/harness"
@@ -95,7 +95,7 @@ func (r *recovery) erase(path string) {
 
 // row returns the FROM and WHERE clauses that select the row of the cart at path.
 func (r *recovery) row(path string) string {
-	id, err := cart.ParseID(filepath.Base(path))
+	id, err := rules.ParseID(filepath.Base(path))
 	if err != nil {
 		r.t.Fatal(err)
 	}

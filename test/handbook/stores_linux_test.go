@@ -11,7 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/internal/node"
 	"cartd/internal/testutil/filetest"
 	"cartd/internal/testutil/pgtest"
@@ -262,7 +262,7 @@ func (in *incident) awaitSQLState(s *harness.Site, state string) {
 // rowOf returns an SQL condition that selects the row of the cart at path.
 func (in *incident) rowOf(path string) string {
 	in.t.Helper()
-	id, err := cart.ParseID(filepath.Base(path))
+	id, err := rules.ParseID(filepath.Base(path))
 	harness.NoError(in.t, err)
 	return fmt.Sprintf(`id = '\x%x'`, id[:])
 }

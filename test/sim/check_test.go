@@ -7,7 +7,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/crdt"
 	"cartd/gossip/replication"
 	"cartd/internal/base/slots"
@@ -17,7 +17,7 @@ import (
 type checker struct {
 	world       *world
 	subjects    []*trackedCart // in creation order
-	byID        map[cart.ID]*trackedCart
+	byID        map[rules.ID]*trackedCart
 	lostCommits []lostCommit // commits that a database has lost and that must be saved again
 }
 
@@ -31,9 +31,9 @@ type lostCommit struct {
 
 // trackedCart is the simulation's record of one cart.
 type trackedCart struct {
-	id      cart.ID
+	id      rules.ID
 	label   string
-	token   cart.Token
+	token   rules.Token
 	model   model
 	bytes   map[string]uint64 // hash of each observed state's encoding, keyed by version vector
 	checked map[*crdt.State]bool
@@ -47,7 +47,7 @@ type trackedCart struct {
 
 // authored applies the request q to the cart's model, and checks that the delta d, which n created for q, has the
 // expected dots.
-func (c *checker) authored(n *node, id cart.ID, q *request, d *crdt.Delta) {
+func (c *checker) authored(n *node, id rules.ID, q *request, d *crdt.Delta) {
 	w := c.world
 	if q.subject == nil {
 		q.subject = &trackedCart{
@@ -127,7 +127,7 @@ func (m *model) create(by *author) {
 
 // state checks an observed state of a cart against the model. where names the place of the observation in failure
 // messages.
-func (c *checker) state(id cart.ID, state *crdt.State, where string) {
+func (c *checker) state(id rules.ID, state *crdt.State, where string) {
 	s := c.byID[id]
 	if state == nil || s == nil || s.checked[state] || c.world.failed() {
 		return

@@ -9,6 +9,7 @@ import (
 
 	"cartd/cart"
 	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -43,10 +44,10 @@ type request struct {
 	kind      requestKind
 	steps     []command
 	key       string
-	context   *cart.Context
+	context   *rules.Context
 	contextVV crdt.VV
 	ifMatch   []uint64
-	want      cart.Durability
+	want      store.Durability
 	hops      int // number of times the request has been forwarded
 
 	made crdt.Dot // the last event that the request created, if any
@@ -70,23 +71,23 @@ type command struct {
 
 func (c command) String() string { return fmt.Sprintf("%s %s %d", c.kind, c.line, c.n) }
 
-func (c command) cart() cart.Command {
-	line := cart.LineRef{SKU: c.line}
+func (c command) cart() rules.Command {
+	line := rules.LineRef{SKU: c.line}
 	switch c.kind {
 	case add:
-		return cart.Add{Line: line, Quantity: c.n}
+		return rules.Add{Line: line, Quantity: c.n}
 	case assign:
-		return cart.Set{Line: line, Quantity: c.n}
+		return rules.Set{Line: line, Quantity: c.n}
 	case decrement:
-		return cart.Decrement{Line: line, Quantity: c.n}
+		return rules.Decrement{Line: line, Quantity: c.n}
 	case remove:
-		return cart.Remove{Line: line}
+		return rules.Remove{Line: line}
 	case putCode:
-		return cart.PutCode{Code: c.line}
+		return rules.PutCode{Code: c.line}
 	case dropCode:
-		return cart.RemoveCode{Code: c.line}
+		return rules.RemoveCode{Code: c.line}
 	}
-	return cart.Clear{}
+	return rules.Clear{}
 }
 
 // operation returns a name for one step of the request that stays the same across retries. It returns "" if the request
@@ -103,9 +104,9 @@ type response struct {
 	done     chan struct{}
 	lost     bool // no response arrived, so the outcome is unknown
 	err      error
-	id       cart.ID
-	token    cart.Token
-	state    *cart.State
+	id       rules.ID
+	token    rules.Token
+	state    *crdt.State
 	context  string // Cart-Context of state
 	replayed bool
 }
@@ -129,7 +130,7 @@ func (w *world) call(n *node, q *request) *response {
 		defer close(a.done)
 		n.serve(ctx, q, a)
 		took := w.now - began
-		if cannotPersist && n.cannotPersist() && reasonOf(a.err) == cart.NotDurable && took > fastRejectTime+contextWait+slack {
+		if cannotPersist && n.cannotPersist() && reasonOf(a.err) == rules.NotDurable && took > fastRejectTime+contextWait+slack {
 			w.fail("liveness", "%s was too slow to reject %s (%v), although it had no peer and no database", n.name(), q.session, took)
 		}
 		if took > clientTimeout+slack && !n.dead {
@@ -167,7 +168,7 @@ func (n *node) cannotPersist() bool {
 func (w *world) execute(ctx context.Context, n *node, q *request, a *response) {
 	w.count["operations"]++
 	access := cart.Access{Trusted: true}
-	steps := make([]cart.Step, len(q.steps))
+	steps := make([]rules.Step, len(q.steps))
 	for i, c := range q.steps {
 		steps[i].Command = c.cart()
 	}
@@ -196,7 +197,7 @@ func (w *world) execute(ctx context.Context, n *node, q *request, a *response) {
 	if a.err != nil {
 		w.count["refused"]++
 		w.trace("%s %s refused: %v", n.name(), q.session, a.err)
-		if s != nil && !s.erasing && q.context != nil && errors.Is(a.err, cart.ErrNotFound) {
+		if s != nil && !s.erasing && q.context != nil && errors.Is(a.err, rules.ErrNotFound) {
 			w.fail("session", "%s returned not found to %s, which had seen the cart", n.name(), q.session)
 		}
 		return
@@ -213,7 +214,7 @@ func (w *world) execute(ctx context.Context, n *node, q *request, a *response) {
 	if q.kind == toCreate {
 		s.token = a.token
 	}
-	if q.want&cart.Database != 0 && !result.Reached.Database {
+	if q.want&store.Database != 0 && !result.Reached.Database {
 		w.fail("lost-write", "%s acknowledged a write without the requested database durability: %+v", n.name(), result.Reached)
 	}
 	a.context = n.contextOf(s, a.state)
@@ -226,7 +227,7 @@ func (w *world) execute(ctx context.Context, n *node, q *request, a *response) {
 	if len(w.regions) > 1 && n.region().heldRemotely(s, made) {
 		w.count["held remotely"]++
 	}
-	if q.want&cart.Database != 0 {
+	if q.want&store.Database != 0 {
 		stored, err := n.region().database.holds(s)
 		if err == nil && !stored.erased && !made.within(stored.events) && !w.check.awaitsResave(n.region().database, s) {
 			w.fail("lost-write", "%s acknowledged a write as stored, but the database does not have it", n.name())
@@ -234,15 +235,15 @@ func (w *world) execute(ctx context.Context, n *node, q *request, a *response) {
 	}
 }
 
-func reasonOf(err error) cart.Reason {
-	var e *cart.Error
+func reasonOf(err error) rules.Reason {
+	var e *rules.Error
 	switch {
 	case err == nil:
 		return ""
 	case errors.As(err, &e):
 		return e.Reason
 	}
-	return cart.Reason(err.Error())
+	return rules.Reason(err.Error())
 }
 
 // shop sends random requests until shopping ends.
@@ -303,11 +304,11 @@ func (s *session) write() {
 		q.key = fmt.Sprintf("%s-%d", s.name, s.keys)
 	}
 	if w.rand.IntN(12) == 0 && w.plan.shared {
-		q.want = cart.Database
+		q.want = store.Database
 	}
 	q.want |= w.drawRegionsWanted()
 	if w.rand.IntN(30) == 0 {
-		q.ifMatch = []uint64{cart.Version(&cart.State{VV: s.seen})}
+		q.ifMatch = []uint64{rules.Version(&crdt.State{VV: s.seen})}
 	}
 	if q.key != "" && w.rand.IntN(12) == 0 {
 		s.hedge(q)
@@ -348,15 +349,15 @@ func (s *session) try(q *request) {
 				s.learn(a)
 			}
 			return
-		case a.lost || reason == cart.NotDurable:
+		case a.lost || reason == rules.NotDurable:
 			if q.key == "" && q.kind == toWrite {
 				return
 			}
-		case reason == cart.ContextUnavailable:
+		case reason == rules.ContextUnavailable:
 			if s.contextFailures++; s.contextFailures > 4 { // give up on the context and continue like a new session
 				s.context, s.seen, s.contextFailures = "", nil, 0
 			}
-		case reason == cart.PreconditionFailed || reason == cart.NotFound || q.kind == toRead:
+		case reason == rules.PreconditionFailed || reason == rules.NotFound || q.kind == toRead:
 			return
 		}
 		w.sleep(time.Duration(w.rand.IntN(int(400*time.Millisecond))), w.closing)
@@ -372,7 +373,7 @@ func (s *session) address(q *request) {
 	if !s.echoes || s.context == "" {
 		return
 	}
-	c, err := cart.ParseContext(s.subject.id, s.context)
+	c, err := rules.ParseContext(s.subject.id, s.context)
 	if err != nil {
 		s.world.fail("session", "%s: cannot parse its context: %v", s.name, err)
 		return
@@ -384,9 +385,9 @@ func (s *session) address(q *request) {
 func (s *session) learn(a *response) { s.context, s.seen = a.context, a.state.VV }
 
 // contextOf returns the Cart-Context that n would send with state.
-func (n *node) contextOf(s *trackedCart, state *cart.State) string {
-	var v cart.View
-	v.Read(s.id, state, cart.DefaultLimits)
+func (n *node) contextOf(s *trackedCart, state *crdt.State) string {
+	var v rules.View
+	v.Read(s.id, state, rules.DefaultLimits)
 	text := string(n.service.AppendContext(nil, &v))
 	if rules.NamesCheckpoints(text) {
 		n.world.count["contexts by checkpoints"]++

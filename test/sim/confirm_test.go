@@ -1,7 +1,8 @@
 package sim
 
 import (
-	"cartd/cart"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 // oftenConfirm is the value of FAULT that has shoppers ask for regions=N in every run with several regions.
@@ -14,11 +15,11 @@ type confirmation struct {
 }
 
 // drawRegionsWanted returns the regions that a write asks for: none, two or all.
-func (w *world) drawRegionsWanted() cart.Durability {
+func (w *world) drawRegionsWanted() store.Durability {
 	if !w.plan.confirms {
-		return cart.Default
+		return store.Default
 	}
-	return []cart.Durability{cart.Default, cart.InRegions(2), cart.InRegions(2), cart.AllRegions}[w.rand.IntN(4)]
+	return []store.Durability{store.Default, store.InRegions(2), store.InRegions(2), store.AllRegions}[w.rand.IntN(4)]
 }
 
 // losses counts the faults that can take the only copy of a write from a region. A receipt comes from one process, so
@@ -27,7 +28,7 @@ func (w *world) losses() int { return w.count["crashes"] + w.count["databases wi
 
 // written returns the events that the durability of a response applies to. A new write returns the state that it led to. A
 // replay may return a later state, so only its own event counts, and only if no other node has executed it too.
-func (q *request) written(state *cart.State) (e extent) {
+func (q *request) written(state *rules.State) (e extent) {
 	m := &q.subject.model
 	if q.made.Seq > 0 {
 		e.events, _ = m.eventsOf(nil, state.VV)
@@ -45,7 +46,7 @@ func (q *request) written(state *cart.State) (e extent) {
 }
 
 // confirmed checks a write that was acknowledged. losses is the value of world.losses when the request arrived.
-func (c *checker) confirmed(n *node, q *request, written extent, reached cart.Reached, losses int) {
+func (c *checker) confirmed(n *node, q *request, written extent, reached store.Reached, losses int) {
 	w, s := c.world, q.subject
 	if q.want.Regions() == 0 {
 		return

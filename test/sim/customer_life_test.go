@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"cartd/cart"
 	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -44,7 +44,7 @@ func (w *world) directCustomers() {
 	w.startFault(func(*world) { w.sleepBetween(0, w.plan.trouble); w.crash() })
 	troubles := []func(*world){(*world).partition, (*world).partition, (*world).cutOff, (*world).cutOff, (*world).flicker, (*world).reset, (*world).outage, (*world).slow}
 	restored := w.anyRegion()
-	var backup map[cart.ID][]row
+	var backup map[rules.ID][]row
 	for end := w.now + w.plan.trouble; w.now < end; w.sleepBetween(0, w.plan.calm) {
 		w.startFault(troubles[w.rand.IntN(len(troubles))])
 		if backup == nil || w.rand.IntN(3) == 0 {
@@ -170,7 +170,7 @@ func (w *world) partitionForMonths() {
 	w.audit("a partition of several months")
 }
 
-// listing is a store that implements cart.Lister. It reports no expired carts, so that no purge is postponed for being
+// listing is a store that implements store.Lister. It reports no expired carts, so that no purge is postponed for being
 // unusually large.
 type listing struct{ *store }
 
@@ -179,16 +179,16 @@ func (s listing) Expired(context.Context, crdt.Timestamp) (expired, all int, err
 }
 
 // List returns all carts of the requested kind in a single page.
-func (s listing) List(_ context.Context, q cart.Query) (carts []cart.Listed, _ *cart.Position, _ error) {
+func (s listing) List(_ context.Context, q store.Query) (carts []store.Listed, _ *store.Position, _ error) {
 	if err := s.oneWay(s.world.now); err != nil {
 		return nil, nil, err
 	}
 	for id := range s.rows {
 		if state := s.last(id).state; state != nil && rules.KindOf(state) == q.Kind {
-			carts = append(carts, cart.Listed{ID: id, State: state})
+			carts = append(carts, store.Listed{ID: id, State: state})
 		}
 	}
-	slices.SortFunc(carts, func(a, b cart.Listed) int {
+	slices.SortFunc(carts, func(a, b store.Listed) int {
 		return cmp.Or(cmp.Compare(a.State.Lifetime.Updated, b.State.Lifetime.Updated), bytes.Compare(a.ID[:], b.ID[:]))
 	})
 	return carts, nil, nil

@@ -9,6 +9,7 @@ import (
 
 	"cartd/cart"
 	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 // customer simulates a shopper with several devices, who shops both as a guest and logged in. Each add uses a unique
@@ -29,11 +30,11 @@ type product struct {
 
 // deviceCart is one device's view of a cart.
 type deviceCart struct {
-	id     cart.ID
+	id     rules.ID
 	access cart.Access
-	seen   *cart.State // the last state that the device saw
-	login  bool        // a login merge of this guest cart was attempted
-	merged bool        // the merge was acknowledged
+	seen   *rules.State // the last state that the device saw
+	login  bool         // a login merge of this guest cart was attempted
+	merged bool         // the merge was acknowledged
 }
 
 var customerKey = rules.CustomerKey{1}
@@ -63,7 +64,7 @@ func (w *world) runRequest(n *node, do func(context.Context, *cart.Service) erro
 
 // retryUntilFinal retries a request at random nodes until it succeeds or is rejected permanently. It returns the reason
 // for the rejection, or "" on success. The run fails if neither happens within three minutes.
-func (w *world) retryUntilFinal(action string, do func(context.Context, *cart.Service) error) cart.Reason {
+func (w *world) retryUntilFinal(action string, do func(context.Context, *cart.Service) error) rules.Reason {
 	for end := w.now + 3*time.Minute; !w.failed() && len(w.live()) > 0; w.sleep(200*time.Millisecond, nil) {
 		n := w.anyNode()
 		err := w.runRequest(n, do)
@@ -71,20 +72,20 @@ func (w *world) retryUntilFinal(action string, do func(context.Context, *cart.Se
 		switch reason := reasonOf(err); {
 		case err == nil:
 			return ""
-		case reason == rules.Merged, reason == rules.CustomerErased, reason == cart.NotFound:
+		case reason == rules.Merged, reason == rules.CustomerErased, reason == rules.NotFound:
 			return reason
 		case w.now > end:
 			w.fail("liveness", "%s has been failing for minutes: %v", action, err)
 		}
 	}
-	return cart.Unavailable
+	return rules.Unavailable
 }
 
 // write returns a request that executes command with the given idempotency key. A removal carries the context that the
 // device last saw.
-func (b *deviceCart) write(key string, command cart.Command) func(context.Context, *cart.Service) error {
-	q := &cart.Request{Cart: b.id, Access: b.access, Key: key, Steps: []cart.Step{{Command: command}}}
-	if _, removes := command.(cart.Remove); removes {
+func (b *deviceCart) write(key string, command rules.Command) func(context.Context, *cart.Service) error {
+	q := &cart.Request{Cart: b.id, Access: b.access, Key: key, Steps: []rules.Step{{Command: command}}}
+	if _, removes := command.(rules.Remove); removes {
 		q.Context = rules.ContextOf(b.seen.VV)
 	}
 	return func(ctx context.Context, s *cart.Service) error {
@@ -101,7 +102,7 @@ func (c *customer) newProduct(b *deviceCart) (*product, func(context.Context, *c
 	sku := fmt.Sprint(c.name, len(c.products))
 	c.products[sku] = &product{in: b, unconfirmed: true}
 	c.world.trace("%s goes to %v", sku, b.id)
-	return c.products[sku], b.write(sku, cart.Add{Line: cart.LineRef{SKU: sku}, Quantity: 1})
+	return c.products[sku], b.write(sku, rules.Add{Line: rules.LineRef{SKU: sku}, Quantity: 1})
 }
 
 func (c *customer) add(b *deviceCart) {
@@ -120,14 +121,14 @@ func (c *customer) remove(b *deviceCart) {
 	l := b.seen.Lines[c.world.rand.IntN(len(b.seen.Lines))]
 	if p := c.products[l.Key]; b.seen.Quantity(l) > 0 && !p.unconfirmed && !p.removed {
 		p.unconfirmed = true
-		p.removed = c.world.retryUntilFinal("remove "+l.Key, b.write("", cart.Remove{Line: cart.LineRef{SKU: l.Key}})) == ""
+		p.removed = c.world.retryUntilFinal("remove "+l.Key, b.write("", rules.Remove{Line: rules.LineRef{SKU: l.Key}})) == ""
 		p.unconfirmed = !p.removed
 	}
 }
 
 func (c *customer) createGuestCart() {
 	c.world.retryUntilFinal("create", func(ctx context.Context, s *cart.Service) error {
-		id, token, _, err := s.Create(ctx, cart.Access{}, "EUR", nil, cart.Default)
+		id, token, _, err := s.Create(ctx, cart.Access{}, "EUR", nil, store.Default)
 		if err == nil {
 			c.guests = append(c.guests, &deviceCart{id: id, access: cart.Access{Token: &token}})
 		}
@@ -137,7 +138,7 @@ func (c *customer) createGuestCart() {
 
 func (c *customer) logIn(guest *deviceCart) {
 	guest.login = true
-	var into cart.ID
+	var into rules.ID
 	if c.world.retryUntilFinal("merge "+guest.id.String(), func(ctx context.Context, s *cart.Service) error {
 		result, err := s.Merge(ctx, cart.MergeRequest{Customer: c.name, Guest: guest.id, Token: guest.access.Token})
 		into = result.Cart
@@ -171,7 +172,7 @@ func (c *customer) shop() {
 
 func (c *customer) erase() {
 	c.erased = c.world.retryUntilFinal("erase "+c.name, func(ctx context.Context, s *cart.Service) error {
-		_, err := s.EraseCustomer(ctx, c.name, cart.Default)
+		_, err := s.EraseCustomer(ctx, c.name, store.Default)
 		return err
 	}) == ""
 	c.world.count["erasures"]++

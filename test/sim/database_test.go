@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"cartd/cart"
 	"cartd/cart/rules"
 	"cartd/crdt"
 )
@@ -18,9 +17,9 @@ import (
 type database struct {
 	world       *world
 	name        string
-	rows        map[cart.ID][]row // commit history of each cart, oldest first
+	rows        map[rules.ID][]row // commit history of each cart, oldest first
 	latency     time.Duration
-	down        bool          // every call fails with cart.ErrNoRoom
+	down        bool          // every call fails with store.ErrUnavailable
 	hung        bool          // every call blocks until it times out
 	changed     time.Duration // when it last failed or recovered
 	lostAckRate float64       // fraction of commits that succeed but return an error
@@ -39,11 +38,11 @@ type row struct {
 }
 
 func newDatabase(w *world, name string) *database {
-	return &database{world: w, name: name, rows: make(map[cart.ID][]row), latency: time.Millisecond, incarnation: 1}
+	return &database{world: w, name: name, rows: make(map[rules.ID][]row), latency: time.Millisecond, incarnation: 1}
 }
 
 // last returns a cart's current row.
-func (d *database) last(id cart.ID) row {
+func (d *database) last(id rules.ID) row {
 	rows := d.rows[id]
 	if len(rows) == 0 {
 		return row{}
@@ -55,15 +54,15 @@ func (d *database) last(id cart.ID) row {
 func (r row) load() (*crdt.State, error) {
 	switch {
 	case r.state == nil && len(r.fragments) > 0:
-		return nil, fmt.Errorf("%w: %d fragments build on changes that are missing", cart.ErrDamaged, len(r.fragments))
+		return nil, fmt.Errorf("%w: %d fragments build on changes that are missing", simStore.ErrDamaged, len(r.fragments))
 	case r.state == nil:
-		return nil, cart.ErrNotFound
+		return nil, rules.ErrNotFound
 	}
 	return crdt.DecodeState(crdt.AppendState(nil, r.state))
 }
 
 // join commits the changes by joining them into the stored carts.
-func (d *database) join(changes []cart.Change) {
+func (d *database) join(changes []simStore.Change) {
 	for _, c := range changes {
 		was := d.last(c.ID)
 		state := was.state
@@ -96,8 +95,8 @@ func (d *database) join(changes []cart.Change) {
 	}
 }
 
-// store is one process's connection to a database. It implements cart.Store.
-type store struct {
+// simStore is one process's connection to a database. It implements store.Store.
+type simStore struct {
 	*database
 	node      *node
 	connected int64 // incarnation of the server that last responded
@@ -116,7 +115,7 @@ var errTimeout = errors.New("sim: the database did not answer")
 
 // oneWay simulates one direction of the round trip of a statement that started at began. It fails if the database is
 // down, the statement times out or the process dies.
-func (s *store) oneWay(began time.Duration) error {
+func (s *simStore) oneWay(began time.Duration) error {
 	w := s.world
 	if s.node.dead {
 		return errGone
@@ -134,20 +133,20 @@ func (s *store) oneWay(began time.Duration) error {
 	case s.node.dead:
 		return errGone
 	case w.now >= began+timeout:
-		return fmt.Errorf("%w: %w", cart.ErrNoRoom, errTimeout)
+		return fmt.Errorf("%w: %w", simStore.ErrUnavailable, errTimeout)
 	case s.down, s.incarnation != incarnation: // a failover breaks the connection
-		return fmt.Errorf("%w: the database is down", cart.ErrNoRoom)
+		return fmt.Errorf("%w: the database is down", simStore.ErrUnavailable)
 	}
 	s.connected = incarnation
 	return nil
 }
 
 // unavailable reports whether the process would have noticed by now that the database is down or hung.
-func (s *store) unavailable() bool { return s.down || s.hung && s.world.now-s.changed > timeout }
+func (s *simStore) unavailable() bool { return s.down || s.hung && s.world.now-s.changed > timeout }
 
 // Load returns the cart as committed when the query reaches the database. A fraction of loads return an earlier
 // version.
-func (s *store) Load(_ context.Context, id cart.ID) (*crdt.State, error) {
+func (s *simStore) Load(_ context.Context, id rules.ID) (*crdt.State, error) {
 	w := s.world
 	w.count["loads"]++
 	began := w.now
@@ -183,7 +182,7 @@ func (s *store) Load(_ context.Context, id cart.ID) (*crdt.State, error) {
 
 // Commit joins the changes into the database. If it returns an error, the commit may still have taken effect, or may do
 // so later.
-func (s *store) Commit(_ context.Context, changes []cart.Change) error {
+func (s *simStore) Commit(_ context.Context, changes []simStore.Change) error {
 	w := s.world
 	if s.node.dead {
 		return errGone
@@ -215,7 +214,7 @@ func (s *store) Commit(_ context.Context, changes []cart.Change) error {
 	}
 	if err == nil && w.rand.Float64() < s.lostAckRate {
 		w.count["unsure"]++
-		err = fmt.Errorf("%w: the answer was lost", cart.ErrNoRoom)
+		err = fmt.Errorf("%w: the answer was lost", simStore.ErrUnavailable)
 	}
 	for _, c := range changes {
 		state := c.State
@@ -228,7 +227,7 @@ func (s *store) Commit(_ context.Context, changes []cart.Change) error {
 }
 
 // above formats the base of a delta for the trace. It returns "" for a whole state.
-func (w *world) above(c cart.Change) string {
+func (w *world) above(c simStore.Change) string {
 	if c.State != nil {
 		return ""
 	}
@@ -236,7 +235,7 @@ func (w *world) above(c cart.Change) string {
 }
 
 // expired returns the sorted ids of the carts that expired before the given time and are not erased.
-func (d *database) expired(before crdt.Timestamp) (ids []cart.ID) {
+func (d *database) expired(before crdt.Timestamp) (ids []rules.ID) {
 	for id := range d.rows {
 		if state := d.last(id).state; state != nil {
 			if expired, ok := rules.PurgeTime(state); ok && expired < before {
@@ -244,13 +243,13 @@ func (d *database) expired(before crdt.Timestamp) (ids []cart.ID) {
 			}
 		}
 	}
-	slices.SortFunc(ids, func(a, b cart.ID) int { return bytes.Compare(a[:], b[:]) })
+	slices.SortFunc(ids, func(a, b rules.ID) int { return bytes.Compare(a[:], b[:]) })
 	return ids
 }
 
 // Purge deletes expired carts. It fails the run if a session has seen one of them, because no such run lasts as long as
 // a cart's lifetime.
-func (s *store) Purge(_ context.Context, before crdt.Timestamp) (int, error) {
+func (s *simStore) Purge(_ context.Context, before crdt.Timestamp) (int, error) {
 	w := s.world
 	if err := s.oneWay(w.now); err != nil {
 		return 0, err
@@ -268,7 +267,7 @@ func (s *store) Purge(_ context.Context, before crdt.Timestamp) (int, error) {
 }
 
 // Expired returns the number of carts that Purge would delete, and the total number of carts.
-func (s *store) Expired(_ context.Context, before crdt.Timestamp) (expired, all int, err error) {
+func (s *simStore) Expired(_ context.Context, before crdt.Timestamp) (expired, all int, err error) {
 	if err := s.oneWay(s.world.now); err != nil {
 		return 0, 0, err
 	}
@@ -276,7 +275,7 @@ func (s *store) Expired(_ context.Context, before crdt.Timestamp) (expired, all 
 }
 
 // server is a shared store, which runs on its own machine and has its own clock.
-type server struct{ *store }
+type server struct{ *simStore }
 
 // Time returns the time on the database's clock, which is always correct.
 func (s server) Time(context.Context) (time.Time, error) {
@@ -287,21 +286,21 @@ func (s server) Time(context.Context) (time.Time, error) {
 }
 
 // Versions returns the version hashes of the stored states in an id range, ignoring fragments.
-func (s *store) Versions(_ context.Context, after, last cart.ID, limit int) ([]cart.StoredVersion, error) {
+func (s *simStore) Versions(_ context.Context, after, last rules.ID, limit int) ([]simStore.StoredVersion, error) {
 	if err := s.oneWay(s.world.now); err != nil {
 		s.world.trace("%s versions: %v", s.node.name(), err)
 		return nil, err
 	}
 	s.world.trace("%s versions", s.node.name())
-	var versions []cart.StoredVersion
+	var versions []simStore.StoredVersion
 	for id := range s.rows {
 		if state := s.last(id).state; state != nil && bytes.Compare(id[:], after[:]) > 0 && bytes.Compare(id[:], last[:]) <= 0 {
-			versions = append(versions, cart.StoredVersion{ID: id, Version: cart.VersionHash(id, state)})
+			versions = append(versions, simStore.StoredVersion{ID: id, Version: simStore.VersionHash(id, state)})
 		}
 	}
-	slices.SortFunc(versions, func(a, b cart.StoredVersion) int { return bytes.Compare(a.ID[:], b.ID[:]) })
+	slices.SortFunc(versions, func(a, b simStore.StoredVersion) int { return bytes.Compare(a.ID[:], b.ID[:]) })
 	return versions[:min(limit, len(versions))], nil
 }
 
 // Close does nothing.
-func (s *store) Close() error { return nil }
+func (s *simStore) Close() error { return nil }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
@@ -16,9 +17,9 @@ type follower struct {
 	world   *world
 	name    string
 	subject *trackedCart
-	context *cart.Context // context of the last state received
-	seen    crdt.VV       // version vector of the last state received
-	gone    bool          // the cart has been erased
+	context *rules.Context // context of the last state received
+	seen    crdt.VV        // version vector of the last state received
+	gone    bool           // the cart has been erased
 }
 
 // openStreams starts two followers, each of which follows a random cart until the run ends.
@@ -72,7 +73,7 @@ func (f *follower) stream(ctx context.Context, n *node) {
 		w.trace("%s shows %s %s: %v", n.name(), f.name, s.label, w.vector(state))
 		w.check.checkResponse(n, &request{session: f.name, subject: s, contextVV: f.seen}, state, false)
 		f.seen = state.VV
-		if f.context, err = cart.ParseContext(s.id, n.contextOf(s, state)); err == nil {
+		if f.context, err = rules.ParseContext(s.id, n.contextOf(s, state)); err == nil {
 			state, err = following.Next(ctx)
 		}
 	}
@@ -80,7 +81,7 @@ func (f *follower) stream(ctx context.Context, n *node) {
 		return
 	}
 	w.trace("%s has nothing more of %s for %s: %v", n.name(), s.label, f.name, err)
-	f.gone = reasonOf(err) == cart.NotFound && s.erasing
+	f.gone = reasonOf(err) == rules.NotFound && s.erasing
 }
 
 // streamTimeout is how long a follower may take to see a write. It allows for a follower that is reconnecting to

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/crdt"
 	"cartd/internal/base/offheap"
 )
@@ -20,7 +20,7 @@ type memory struct {
 	fragments          []*crdt.Delta
 }
 
-func (n *node) memory(id cart.ID) (mem memory) {
+func (n *node) memory(id rules.ID) (mem memory) {
 	key := reflect.ValueOf(id)
 	shard := reflect.ValueOf(n.service).Elem().FieldByName("shards").Index(int(id[0]))
 	if r := shard.FieldByName("carts").MapIndex(key); r.IsValid() {
@@ -53,7 +53,7 @@ func (n *node) memory(id cart.ID) (mem memory) {
 
 // mayLoad reports whether a request for the cart may have to wait for the store, because the cart is not resident or is
 // a non-owned copy.
-func (n *node) mayLoad(id cart.ID) bool {
+func (n *node) mayLoad(id rules.ID) bool {
 	mem := n.memory(id)
 	return !mem.resident || mem.nonOwned
 }
@@ -162,7 +162,7 @@ func (k knowledge) whole() crdt.State {
 	return crdt.State{VV: vv, Erased: erased}
 }
 
-func (d *database) knowledge(id cart.ID) (k knowledge) {
+func (d *database) knowledge(id rules.ID) (k knowledge) {
 	r := d.last(id)
 	k.add(r.state, r.fragments)
 	return k

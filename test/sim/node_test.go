@@ -11,6 +11,7 @@ import (
 
 	"cartd/cart"
 	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 	"cartd/gossip/replication"
 )
@@ -141,7 +142,7 @@ func (w *world) boot(m *machine) {
 		db = m.file
 	}
 	n.store = &store{database: db, node: n}
-	kept := cart.Store(n.store)
+	kept := store.Store(n.store)
 	if m.file == nil {
 		kept = server{n.store}
 	}
@@ -364,7 +365,7 @@ var errGone = errors.New("sim: the process is dead")
 
 // authored is called with every delta that a Service replicates. It attributes a new delta to the current request and
 // passes it to the checker.
-func (w *world) authored(n *node, id cart.ID, encoded []byte) {
+func (w *world) authored(n *node, id rules.ID, encoded []byte) {
 	if n.dead || w.customers != nil {
 		return
 	}

@@ -6,7 +6,7 @@ import (
 	"math/bits"
 	"slices"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/gossip/replication"
 	"cartd/internal/base/slots"
 )
@@ -47,12 +47,12 @@ func (n *node) keep(own, held slotSet) {
 }
 
 // owners returns the region's processes that consider themselves owners of a cart.
-func (r *region) owners(id cart.ID) []*node {
+func (r *region) owners(id rules.ID) []*node {
 	return slices.DeleteFunc(r.live(), func(n *node) bool { return !n.owns(id) })
 }
 
 // owns reports whether the process considers itself an owner of a cart.
-func (n *node) owns(id cart.ID) bool { return has(&n.own, slots.Of(id)) }
+func (n *node) owns(id rules.ID) bool { return has(&n.own, slots.Of(id)) }
 
 // misplaced describes a slot whose owners, ranks or zones are inconsistent in some region, or returns "" if there is
 // none.
@@ -82,7 +82,7 @@ func (r *region) misplaced() string {
 	for slot := range replication.Slots {
 		ranked := make([]*node, owners)
 		for _, n := range live {
-			rank := n.core.Rank(cart.ID{byte(slot >> 4), byte(slot << 4)})
+			rank := n.core.Rank(rules.ID{byte(slot >> 4), byte(slot << 4)})
 			switch own := has(&n.own, slot); {
 			case own != (rank < owners):
 				return fmt.Sprintf("slot %d: %s has rank %d with %d owners, which contradicts the slots that it keeps", slot, n.name(), rank, owners)
@@ -146,7 +146,7 @@ func (c *checker) misrouted() (reason string) {
 }
 
 // firstActiveOwner returns the best-ranked owner of a cart that this process does not believe to be joining, or nil.
-func (n *node) firstActiveOwner(id cart.ID) (first *node) {
+func (n *node) firstActiveOwner(id rules.ID) (first *node) {
 	for _, p := range n.region().owners(id) {
 		if n.lan.heard[p.member.Start].state != replication.Joining && (first == nil || p.core.Rank(id) < first.core.Rank(id)) {
 			first = p

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"cartd/cart"
+	"cartd/cart/store"
 )
 
 // oftenFailover is the value of FAULT that gives every run with a shared database a standby, and promotes it often.
@@ -46,11 +46,11 @@ type primary struct{ server }
 func (p primary) Incarnation() int64 { return p.connected }
 
 // Replication reports the standby's position, if the primary lists it.
-func (p primary) Replication(context.Context) (cart.Replication, error) {
+func (p primary) Replication(context.Context) (store.Replication, error) {
 	if err := p.oneWay(p.world.now); err != nil {
-		return cart.Replication{}, err
+		return store.Replication{}, err
 	}
-	status := cart.Replication{Standbys: p.standby.listed, Written: 1 + int64(p.written)}
+	status := store.Replication{Standbys: p.standby.listed, Written: 1 + int64(p.written)}
 	if status.Standbys {
 		status.Copied = 1 + int64(p.copied())
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
@@ -73,7 +74,7 @@ func (w *world) wantShown(n *node, p ackedWrites) {
 	})
 	w.wait(done, n.gone, nil)
 	switch {
-	case n.dead || s.erasing || reasonOf(a.err) == cart.ServiceOverCapacity:
+	case n.dead || s.erasing || reasonOf(a.err) == rules.ServiceOverCapacity:
 	case a.err != nil:
 		w.fail("unreadable", "%s holds the acknowledged writes of %s, but reading the cart fails: %v", n.name(), s.label, a.err)
 	case !a.state.VV.Descends(p.acked):

@@ -15,7 +15,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
@@ -86,7 +86,7 @@ func newWorld(t *testing.T, seed uint64, out io.Writer) *world {
 	w := &world{t: t, seed: seed, often: os.Getenv("FAULT"), closing: make(chan struct{}), healing: make(chan struct{}), ending: make(chan struct{}), count: counts{}}
 	w.log.out = out
 	w.rand = mathrand.New(mathrand.NewPCG(seed, 1))
-	w.check.world, w.check.byID = w, map[cart.ID]*trackedCart{}
+	w.check.world, w.check.byID = w, map[rules.ID]*trackedCart{}
 	w.network.latency = time.Duration(100+w.rand.IntN(3000)) * time.Microsecond
 	between := func(from, to time.Duration) time.Duration { return from + time.Duration(w.rand.Int64N(int64(to-from))) }
 	oneIn := func(n int) bool { return w.rand.IntN(n) == 0 }
@@ -421,7 +421,7 @@ func (w *world) probeAllNodes() {
 			a := &response{}
 			w.until(saveTimeout, func() bool { // if memory is short, retry until carts have been saved and can be evicted
 				w.serveDirectly(n, q, a)
-				return reasonOf(a.err) != cart.ServiceOverCapacity
+				return reasonOf(a.err) != rules.ServiceOverCapacity
 			})
 			if a.err != nil {
 				w.fail("liveness", "%s rejected a write to %s after all faults ended: %v", n.name(), s.label, a.err)
@@ -443,13 +443,13 @@ func (w *world) probeAllNodes() {
 			a := &response{}
 			w.until(saveTimeout, func() bool { // a newly loaded state may be older than the fragments that the node holds
 				w.serveDirectly(n, q, a)
-				return a.err == nil && (a.state.Erased || a.state.VV.Descends(s.shown)) || reasonOf(a.err) == cart.NotFound
+				return a.err == nil && (a.state.Erased || a.state.VV.Descends(s.shown)) || reasonOf(a.err) == rules.NotFound
 			})
 			switch {
 			case a.err == nil:
 				w.check.final(n, s, a.state)
-			case reasonOf(a.err) == cart.NotFound && (s.erasing || len(s.shown) == 0 && w.nowhere(s)):
-			case reasonOf(a.err) == cart.NotFound && len(s.shown) > 0:
+			case reasonOf(a.err) == rules.NotFound && (s.erasing || len(s.shown) == 0 && w.nowhere(s)):
+			case reasonOf(a.err) == rules.NotFound && len(s.shown) > 0:
 				w.fail("lost-write", "%s returned not found for %s", n.name(), s.label)
 			default:
 				w.fail("liveness", "%s cannot read %s after all faults ended: %v", n.name(), s.label, a.err)
@@ -603,7 +603,7 @@ func (w *world) trace(format string, args ...any) {
 }
 
 // label returns a cart's short name for traces, or its id if it has none.
-func (w *world) label(id cart.ID) string {
+func (w *world) label(id rules.ID) string {
 	if s := w.check.byID[id]; s != nil {
 		return s.label
 	}

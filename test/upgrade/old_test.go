@@ -11,6 +11,7 @@ import (
 	"cartd/cart"
 	"cartd/cart/postgres"
 	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/internal/testutil/pgtest"
 	"cartd/internal/testutil/released"
 	"cartd/test/internal/harness"
@@ -58,7 +59,7 @@ func behindNginx(t testing.TB, nodes []*harness.ClusterNode) *harness.Process {
 }
 
 // keptOpen is a store that ignores Close, so that it can outlive its services.
-type keptOpen struct{ cart.Store }
+type keptOpen struct{ store.Store }
 
 func (keptOpen) Close() error { return nil }
 
@@ -67,22 +68,22 @@ func (keptOpen) Close() error { return nil }
 func ageCart(t testing.TB, url string) (path, held string) {
 	t.Helper()
 	ctx := t.Context()
-	store, err := postgres.Open(ctx, url, postgres.Options{})
+	db, err := postgres.Open(ctx, url, postgres.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer store.Close()
+	defer db.Close()
 	q := cart.Request{Access: cart.Access{Trusted: true}}
-	tee := cart.LineRef{SKU: "TEE-RED"}
+	tee := rules.LineRef{SKU: "TEE-RED"}
 	var result cart.Result
 	for restarts := range oldCartRestarts + 1 {
-		q.Steps = []cart.Step{{Command: cart.Add{Line: tee, Quantity: 1}}}
+		q.Steps = []rules.Step{{Command: rules.Add{Line: tee, Quantity: 1}}}
 		if restarts == heldSince { // a line accepts only 2,000 consecutive adds
-			q.Steps[0].Command = cart.Set{Line: tee, Quantity: heldSince}
+			q.Steps[0].Command = rules.Set{Line: tee, Quantity: heldSince}
 		}
-		s := cart.New(cart.Options{Store: keptOpen{store}, Shared: true})
+		s := cart.New(cart.Options{Store: keptOpen{db}, Shared: true})
 		if restarts == 0 {
-			q.Cart, _, result, err = s.Create(ctx, q.Access, "EUR", nil, cart.Database)
+			q.Cart, _, result, err = s.Create(ctx, q.Access, "EUR", nil, store.Database)
 		} else {
 			result, err = s.Execute(ctx, &q)
 		}
@@ -90,8 +91,8 @@ func ageCart(t testing.TB, url string) (path, held string) {
 			t.Fatal(err)
 		}
 		if restarts == heldSince {
-			var v cart.View
-			v.Read(q.Cart, result.State, cart.DefaultLimits)
+			var v rules.View
+			v.Read(q.Cart, result.State, rules.DefaultLimits)
 			held = string(v.AppendContext(nil))
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"cartd/crdt"
-	"cartd/gossip"
+	"cartd/gossip/replication"
 	"cartd/internal/cli"
 	"cartd/internal/testutil/pgtest"
 	"cartd/internal/testutil/released"
@@ -110,7 +110,7 @@ func TestUpgradeRolling(t *testing.T) {
 		{name: "first release to current", from: first.Program, to: currentProgram, customers: afterUpgrade},
 		// The first release overwrites a row that it cannot decode, so this case omits the new encoding.
 		{name: "first release to future", from: first.Program, to: futureProgram, route: true},
-		{name: "second release to current", from: second.Program, to: currentProgram, sameWire: second.MaxWire == gossip.MaxWire, customers: throughout},
+		{name: "second release to current", from: second.Program, to: currentProgram, sameWire: second.MaxWire == replication.MaxWire, customers: throughout},
 		{name: "second release to future", from: second.Program, to: futureProgram, route: true, encoding: true},
 		{name: "current to future", from: currentProgram, to: futureProgram, route: true, encoding: true},
 	} {

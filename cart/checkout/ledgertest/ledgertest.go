@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"cartd/cart"
 	"cartd/cart/checkout"
+	"cartd/cart/rules"
 )
 
 // Run runs the conformance tests. open must return an empty ledger on each call.
@@ -191,15 +191,15 @@ func known(s Shop) {
 	sold, erased := s.Buy(Fresh("")).Row.Cart, s.Buy(Fresh("")).Row.Cart
 	s.Buy(Fresh(""))
 	s.Erase("", erased)
-	found, err := s.Ledger.Known(s.Context(), []cart.ID{erased, sold, NewID()})
+	found, err := s.Ledger.Known(s.Context(), []rules.ID{erased, sold, NewID()})
 	s.Check(err)
-	s.Equal("known carts", found, []cart.ID{sold})
+	s.Equal("known carts", found, []rules.ID{sold})
 }
 
 func attribute(s Shop) {
 	asGuest, erased, bobs, other := s.Buy(Fresh("")), s.Buy(Fresh("")), s.Buy(Fresh("bob")), s.Buy(Fresh(""))
 	s.Erase("", erased.Row.Cart)
-	s.Check(s.Ledger.Attribute(s.Context(), "ann", []cart.ID{asGuest.Row.Cart, erased.Row.Cart, bobs.Row.Cart}))
+	s.Check(s.Ledger.Attribute(s.Context(), "ann", []rules.ID{asGuest.Row.Cart, erased.Row.Cart, bobs.Row.Cart}))
 	s.Equal("customers of the checkouts", []string{s.Get(asGuest).Customer, s.Get(bobs).Customer, s.Get(other).Customer}, []string{"ann", "bob", ""})
 	s.WantAnonymous(erased)
 	s.Erase("ann")
@@ -275,7 +275,7 @@ func racingSales(s Shop) {
 
 func racingErasure(s Shop) {
 	for range rounds {
-		var id cart.ID = NewID()
+		var id rules.ID = NewID()
 		race(func(i int) {
 			if i == racers/2 {
 				s.Erase("ann", id)

@@ -12,7 +12,6 @@ import (
 
 	"github.com/vmihailenco/msgpack/v5"
 
-	"cartd/cart"
 	"cartd/cart/checkout"
 	"cartd/cart/rules"
 )
@@ -142,7 +141,7 @@ func (s Shop) Get(o Offer) checkout.Row {
 }
 
 // Erase erases a customer and carts.
-func (s Shop) Erase(customer string, carts ...cart.ID) {
+func (s Shop) Erase(customer string, carts ...rules.ID) {
 	s.Helper()
 	s.Check(s.Ledger.Erase(s.Context(), customer, carts, time.Now()))
 }
@@ -168,7 +167,7 @@ func (s Shop) Abandon(o Offer) bool {
 
 func (s Shop) survey(o Offer) checkout.Findings {
 	s.Helper()
-	f, err := s.Ledger.Survey(s.Context(), checkout.Inquiry{Key: o.Key, Keys: o.Sale.Keys, Carts: []cart.ID{o.Row.Cart}, Now: o.Row.CreatedAt})
+	f, err := s.Ledger.Survey(s.Context(), checkout.Inquiry{Key: o.Key, Keys: o.Sale.Keys, Carts: []rules.ID{o.Row.Cart}, Now: o.Row.CreatedAt})
 	s.Check(err)
 	return f
 }

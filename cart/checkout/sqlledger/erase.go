@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 )
 
 const (
@@ -31,7 +31,7 @@ func (t *Transaction) addErasure(carts [][]byte, deleteUnsold bool) {
 
 // Erase removes the personal data of the given carts and, if customer is not empty, of that customer. All of the
 // customer's carts in the ledger are marked as erased, so that neither a restore nor a failover brings the data back.
-func (l *Ledger) Erase(ctx context.Context, customer string, carts []cart.ID, now time.Time) error {
+func (l *Ledger) Erase(ctx context.Context, customer string, carts []rules.ID, now time.Time) error {
 	if l.notCreated() {
 		return nil
 	}
@@ -41,20 +41,20 @@ func (l *Ledger) Erase(ctx context.Context, customer string, carts []cart.ID, no
 		if err != nil {
 			return err
 		}
-		carts = append(asIDs[cart.ID](customerCarts), carts...)
+		carts = append(asIDs[rules.ID](customerCarts), carts...)
 	}
 	return l.erase(ctx, carts, now, customer != "")
 }
 
 // EraseGuests implements [checkout.GuestEraser].
-func (l *Ledger) EraseGuests(ctx context.Context, carts []cart.ID, now time.Time) error {
+func (l *Ledger) EraseGuests(ctx context.Context, carts []rules.ID, now time.Time) error {
 	if l.notCreated() {
 		return nil
 	}
 	return l.erase(ctx, carts, now, true)
 }
 
-func (l *Ledger) erase(ctx context.Context, carts []cart.ID, now time.Time, deleteUnsold bool) error {
+func (l *Ledger) erase(ctx context.Context, carts []rules.ID, now time.Time, deleteUnsold bool) error {
 	args := Args{"carts": list(carts), "now": millis(now)}
 	var t Transaction
 	t.add(args, `INSERT INTO cartd_ledger_carts (cart, touched_at, erased, erased_at)
@@ -69,18 +69,18 @@ func (l *Ledger) erase(ctx context.Context, carts []cart.ID, now time.Time, dele
 }
 
 // Known returns the subset of carts that have a checkout or an outbox event and are not erased.
-func (l *Ledger) Known(ctx context.Context, carts []cart.ID) ([]cart.ID, error) {
+func (l *Ledger) Known(ctx context.Context, carts []rules.ID) ([]rules.ID, error) {
 	if l.notCreated() {
 		return nil, nil
 	}
 	rows, err := l.run(ctx, Args{"carts": list(carts)}, `SELECT cart FROM cartd_ledger_checkouts WHERE cart IN @carts
 		UNION SELECT cart FROM cartd_ledger_outbox WHERE cart IN @carts
 		EXCEPT SELECT cart FROM cartd_ledger_carts WHERE cart IN @carts AND erased`)
-	return asIDs[cart.ID](rows), err
+	return asIDs[rules.ID](rows), err
 }
 
 // Attribute assigns the checkouts and abandoned-cart events of guest carts to a customer.
-func (l *Ledger) Attribute(ctx context.Context, customer string, guests []cart.ID) error {
+func (l *Ledger) Attribute(ctx context.Context, customer string, guests []rules.ID) error {
 	const unattributed = " WHERE cart IN @carts AND customer IS NULL AND NOT " + ofErased
 	_, err := l.run(ctx, Args{"customer": customer, "carts": list(guests)},
 		"SELECT cart FROM cartd_ledger_carts WHERE cart IN @carts ORDER BY cart FOR UPDATE",

@@ -4,10 +4,10 @@ import (
 	"testing"
 	"time"
 
-	"cartd/cart"
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/ledgertest"
 	"cartd/cart/checkout/sqlledger"
+	"cartd/cart/rules"
 )
 
 func TestCheckoutOfADeletedCartCanBeCompleted(t *testing.T) {
@@ -40,6 +40,6 @@ func TestErasureOfACustomerDeletesTheCheckoutsOfMergedCarts(t *testing.T) {
 
 	mergedLate := ledgertest.Fresh("") // merged in a partitioned region
 	s.Open(mergedLate)
-	s.Check(s.l.EraseGuests(t.Context(), []cart.ID{mergedLate.Row.Cart}, time.Now()))
+	s.Check(s.l.EraseGuests(t.Context(), []rules.ID{mergedLate.Row.Cart}, time.Now()))
 	s.Equal("checkout of a cart that was erased later", s.Get(mergedLate), checkout.Row{})
 }

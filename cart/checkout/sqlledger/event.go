@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"cartd/cart"
 	"cartd/cart/checkout"
+	"cartd/cart/rules"
 )
 
 // EventType is the type of a webhook.
@@ -37,7 +37,7 @@ type Event struct {
 	ID   string // for example, checkout_completed_<checkout id>
 	Type EventType
 	At   time.Time
-	Cart cart.ID
+	Cart rules.ID
 	Progress
 
 	subject checkout.ID

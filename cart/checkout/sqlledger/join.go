@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"cartd/cart"
 	"cartd/cart/checkout"
+	"cartd/cart/rules"
 )
 
 // clearAgain is how long before a backup's last sale its carts may have been copied. A join clears the carts of sales
@@ -115,7 +115,7 @@ func (j *join) add(ctx context.Context, checkouts []checkout.Opening) error {
 	slices.SortFunc(checkouts, func(a, b checkout.Opening) int { return bytes.Compare(a.Row.Cart[:], b.Row.Cart[:]) })
 	var t Transaction
 	t.addMergedMark(checkouts)
-	var carts []cart.ID
+	var carts []rules.ID
 	changed, rivals := make([]*Statement, len(checkouts)), make([]*Statement, len(checkouts))
 	for i, c := range checkouts {
 		carts = append(carts, c.Row.Cart)

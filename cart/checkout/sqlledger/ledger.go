@@ -7,8 +7,8 @@ import (
 	"log/slog"
 	"time"
 
-	"cartd/cart"
 	"cartd/cart/checkout"
+	"cartd/cart/rules"
 )
 
 // Options holds the settings common to all SQL ledgers.
@@ -97,7 +97,7 @@ func (l *Ledger) List(ctx context.Context, q checkout.Query) ([]checkout.Row, er
 	}
 	args := Args{"cart": q.Cart[:], "customer": q.Customer, "state": string(q.State), "limit": int64(q.Limit)}
 	where := "WHERE TRUE"
-	if q.Cart != (cart.ID{}) {
+	if q.Cart != (rules.ID{}) {
 		where += " AND cart = @cart"
 	}
 	if q.Customer != "" {
@@ -106,7 +106,7 @@ func (l *Ledger) List(ctx context.Context, q checkout.Query) ([]checkout.Row, er
 	if q.State != "" {
 		where += " AND state = @state"
 		// This selects the partial index by state, which is far less selective than that of a cart or a customer.
-		if q.State != checkout.Completed && q.Cart == (cart.ID{}) && q.Customer == "" {
+		if q.State != checkout.Completed && q.Cart == (rules.ID{}) && q.Customer == "" {
 			where += " AND state <> 'completed'"
 		}
 	}

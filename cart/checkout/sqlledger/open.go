@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"cartd/cart"
 	"cartd/cart/checkout"
+	"cartd/cart/rules"
 )
 
 const (
@@ -34,7 +34,7 @@ func (l *Ledger) Survey(ctx context.Context, q checkout.Inquiry) (checkout.Findi
 	if err := l.db.Run(checkout.WithPriority(ctx, checkout.PriorityOpening), t); err != nil {
 		return checkout.Findings{}, err
 	}
-	next := make(map[cart.ID]int64)
+	next := make(map[rules.ID]int64)
 	for _, r := range turns.Rows {
 		next[asID(r[0])] = as[int64](r[1])
 	}

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"cartd/cart"
 	"cartd/cart/checkout"
+	"cartd/cart/rules"
 )
 
 const (
@@ -61,7 +61,7 @@ func (r *Retained) addCheckout(row checkout.Row) {
 	}
 }
 
-func (r *Retained) addErasures(carts ...cart.ID) {
+func (r *Retained) addErasures(carts ...rules.ID) {
 	for _, id := range carts {
 		r.add(&decision{Subject: Subject{ID: id, Erased: true}})
 	}
@@ -193,7 +193,7 @@ func (j *join) addMissing(ctx context.Context, decisions []*decision) error {
 
 // findMissing returns the retained checkouts that the ledger has lost or has in an earlier state, and the erased carts
 // that it has not marked as erased.
-func (l *Ledger) findMissing(ctx context.Context, decisions []*decision) (lost []*decision, erased []cart.ID, err error) {
+func (l *Ledger) findMissing(ctx context.Context, decisions []*decision) (lost []*decision, erased []rules.ID, err error) {
 	const perQuery = 2000
 	for some := range slices.Chunk(decisions, perQuery) {
 		has, err := l.states(ctx, some)

@@ -5,15 +5,15 @@ import (
 	"slices"
 	"time"
 
-	"cartd/cart"
 	"cartd/cart/checkout"
+	"cartd/cart/rules"
 )
 
 // taken holds the entries and sale numbers that completed checkouts have claimed.
 type taken struct {
 	entries map[checkout.Key]checkout.ID
-	turns   map[cart.ID][]takenTurn // sorted by sale number
-	merged  int64                   // see markMerged
+	turns   map[rules.ID][]takenTurn // sorted by sale number
+	merged  int64                    // see markMerged
 }
 
 type takenTurn struct {
@@ -24,7 +24,7 @@ type takenTurn struct {
 // addTaken adds statements that read everything that could conflict with the sales. Call result after they have run.
 func (t *Transaction) addTaken(sales ...checkout.Sale) (result func() taken) {
 	var keys []checkout.Key
-	var carts []cart.ID
+	var carts []rules.ID
 	for _, s := range sales {
 		keys = append(keys, s.Keys...)
 		for _, turn := range s.Turns {
@@ -36,7 +36,7 @@ func (t *Transaction) addTaken(sales ...checkout.Sale) (result func() taken) {
 	turns := t.add(args, "SELECT cart, turn, sold_at, checkout FROM cartd_ledger_turns WHERE cart IN @carts ORDER BY cart, turn")
 	marks := t.add(nil, selectMarks)
 	return func() taken {
-		result := taken{make(map[checkout.Key]checkout.ID), make(map[cart.ID][]takenTurn), asMarks(marks.Rows)[markMerged]}
+		result := taken{make(map[checkout.Key]checkout.ID), make(map[rules.ID][]takenTurn), asMarks(marks.Rows)[markMerged]}
 		for _, r := range entries.Rows {
 			result.entries[asID(r[0])] = asID(r[1])
 		}
@@ -106,9 +106,9 @@ func (l *Ledger) SoldBy(ctx context.Context, rows []checkout.Row) (map[checkout.
 }
 
 // BeingPaid implements [checkout.Inspector].
-func (l *Ledger) BeingPaid(ctx context.Context, carts []cart.ID, now time.Time) ([]cart.ID, error) {
+func (l *Ledger) BeingPaid(ctx context.Context, carts []rules.ID, now time.Time) ([]rules.ID, error) {
 	// coalesce hides the state from the planner, which might prefer the index of all open checkouts to that of carts.
 	rows, err := l.run(ctx, Args{"carts": list(carts), "now": millis(now)},
 		"SELECT DISTINCT cart FROM cartd_ledger_checkouts WHERE cart IN @carts AND coalesce(state, '') = 'open' AND expires_at > @now")
-	return asIDs[cart.ID](rows), err
+	return asIDs[rules.ID](rows), err
 }

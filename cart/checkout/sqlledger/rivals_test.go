@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"cartd/cart"
 	"cartd/cart/checkout"
 	"cartd/cart/checkout/ledgertest"
 	"cartd/cart/checkout/sqlledger"
+	"cartd/cart/rules"
 )
 
 // earlier moves an offer into the past.
@@ -65,8 +65,8 @@ func TestBeingPaid(t *testing.T) {
 		s.Open(paying)
 		s.Open(overdue)
 		sold := s.Buy(ledgertest.Fresh(""))
-		found, err := s.l.BeingPaid(t.Context(), []cart.ID{paying.Row.Cart, overdue.Row.Cart, sold.Row.Cart}, time.Now())
+		found, err := s.l.BeingPaid(t.Context(), []rules.ID{paying.Row.Cart, overdue.Row.Cart, sold.Row.Cart}, time.Now())
 		s.Check(err)
-		s.Equal("carts", found, []cart.ID{paying.Row.Cart})
+		s.Equal("carts", found, []rules.ID{paying.Row.Cart})
 	})
 }

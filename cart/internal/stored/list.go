@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"cartd/cart"
 	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -32,7 +32,7 @@ func LabelOf(s *crdt.State) Label {
 const LabelWait = time.Second
 
 // ErrIndexing means that carts cannot be listed until all rows are labeled.
-var ErrIndexing = fmt.Errorf("%w yet: carts written by an earlier release are being indexed", cart.ErrUnlisted)
+var ErrIndexing = fmt.Errorf("%w yet: carts written by an earlier release are being indexed", store.ErrUnlisted)
 
 // IsOfKind reports whether s belongs in the list of the given kind. It is false for nil and for tombstones.
 func IsOfKind(s *crdt.State, kind rules.Kind) bool {
@@ -40,12 +40,12 @@ func IsOfKind(s *crdt.State, kind rules.Kind) bool {
 }
 
 // Span is the range of positions strictly between Low and High.
-type Span struct{ Low, High cart.Position }
+type Span struct{ Low, High store.Position }
 
-func spanOf(q cart.Query) Span {
-	s := Span{cart.Position{Updated: math.MinInt64}, cart.Position{Updated: math.MaxInt64}}
+func spanOf(q store.Query) Span {
+	s := Span{store.Position{Updated: math.MinInt64}, store.Position{Updated: math.MaxInt64}}
 	if !q.UpdatedAfter.IsZero() {
-		s.Low = cart.Position{Updated: q.UpdatedAfter.UnixMilli(), ID: cart.LastID}
+		s.Low = store.Position{Updated: q.UpdatedAfter.UnixMilli(), ID: rules.LastID}
 	}
 	if !q.UpdatedBefore.IsZero() {
 		s.High.Updated = q.UpdatedBefore.Add(time.Millisecond - 1).UnixMilli()
@@ -57,7 +57,7 @@ func spanOf(q cart.Query) Span {
 }
 
 // beyond returns the part of s after p, or before p if backwards is set.
-func (s Span) beyond(p cart.Position, backwards bool) Span {
+func (s Span) beyond(p store.Position, backwards bool) Span {
 	switch {
 	case backwards && p.Compare(s.High) < 0:
 		s.High = p
@@ -67,31 +67,31 @@ func (s Span) beyond(p cart.Position, backwards bool) Span {
 	return s
 }
 
-func (s Span) has(p cart.Position) bool { return s.Low.Compare(p) < 0 && p.Compare(s.High) < 0 }
+func (s Span) has(p store.Position) bool { return s.Low.Compare(p) < 0 && p.Compare(s.High) < 0 }
 
 // Listing gives [Listing.Page] access to a store's carts. Positions are only candidates: Page skips one if the loaded
 // cart has a different position or kind.
 type Listing struct {
 	// Indexed returns the first limit positions in s according to the label index, in the order of the query.
-	Indexed func(s Span, limit int) ([]cart.Position, error)
+	Indexed func(s Span, limit int) ([]store.Position, error)
 	// Unindexed holds the positions of carts whose labels are missing or stale, in any order.
-	Unindexed []cart.Position
+	Unindexed []store.Position
 	// Load returns a cart, or nil if it is unreadable.
-	Load func(cart.ID) (*crdt.State, error)
+	Load func(rules.ID) (*crdt.State, error)
 }
 
-// Page returns one page of a query, as specified by [cart.Lister].
-func (l Listing) Page(q cart.Query) (carts []cart.Listed, next *cart.Position, err error) {
+// Page returns one page of a query, as specified by [store.Lister].
+func (l Listing) Page(q store.Query) (carts []store.Listed, next *store.Position, err error) {
 	if q.Limit < 1 {
 		return nil, nil, fmt.Errorf("invalid page size %d", q.Limit)
 	}
 	for left := spanOf(q); left != (Span{}); {
-		var some []cart.Position
+		var some []store.Position
 		if some, left, err = l.nextBatch(left, q); err != nil {
 			return nil, nil, err
 		}
 		for _, p := range some {
-			c := cart.Listed{ID: p.ID}
+			c := store.Listed{ID: p.ID}
 			if c.State, err = l.Load(p.ID); err != nil {
 				return nil, nil, err
 			}
@@ -109,7 +109,7 @@ func (l Listing) Page(q cart.Query) (carts []cart.Listed, next *cart.Position, e
 
 // nextBatch returns the first candidate positions in s, in the order of the query, and the remainder of s. The
 // remainder is the zero Span if there are no more positions.
-func (l Listing) nextBatch(s Span, q cart.Query) (some []cart.Position, remaining Span, err error) {
+func (l Listing) nextBatch(s Span, q store.Query) (some []store.Position, remaining Span, err error) {
 	const minBatch, maxBatch = 32, 1024
 	limit := min(max(q.Limit, minBatch), maxBatch) + 1 // the extra position shows whether there is another page
 	if some, err = l.Indexed(s, limit); err != nil {
@@ -123,7 +123,7 @@ func (l Listing) nextBatch(s Span, q cart.Query) (some []cart.Position, remainin
 			some = append(some, p)
 		}
 	}
-	slices.SortFunc(some, cart.Position.Compare)
+	slices.SortFunc(some, store.Position.Compare)
 	if q.NewestFirst {
 		slices.Reverse(some)
 	}

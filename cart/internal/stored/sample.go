@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 )
 
 // A store with fewer than countedCarts carts is counted exactly. A larger one is sampled at sampleSites evenly spaced
@@ -18,7 +18,7 @@ const (
 // Sample counts the carts in a run of consecutive ids, and how many of them have expired.
 type Sample struct {
 	carts, expired int
-	last           cart.ID
+	last           rules.ID
 }
 
 // Add counts a cart. Carts must be added in id order.
@@ -35,14 +35,14 @@ func (s *Sample) Add(id []byte, expired bool) {
 //
 // Ids are random except for their first bits, where a node chooses some values more often than others. A single sample
 // would therefore not be representative.
-func Estimate(sample func(after cart.ID, limit int) (Sample, error)) (expired, all int, err error) {
-	s, err := sample(cart.ID{}, countedCarts)
+func Estimate(sample func(after rules.ID, limit int) (Sample, error)) (expired, all int, err error) {
+	s, err := sample(rules.ID{}, countedCarts)
 	if err != nil || s.carts < countedCarts {
 		return s.expired, s.carts, err
 	}
 	var allExpired, allCarts float64
 	for i := range sampleSites {
-		after := cart.ID{byte(i * 256 / sampleSites)}
+		after := rules.ID{byte(i * 256 / sampleSites)}
 		s, err := sample(after, cartsPerSite)
 		if err != nil {
 			return 0, 0, err
@@ -62,4 +62,4 @@ func Estimate(sample func(after cart.ID, limit int) (Sample, error)) (expired, a
 }
 
 // idFraction returns the fraction of the id space that precedes id.
-func idFraction(id cart.ID) float64 { return float64(binary.BigEndian.Uint64(id[:])) / math.Exp2(64) }
+func idFraction(id rules.ID) float64 { return float64(binary.BigEndian.Uint64(id[:])) / math.Exp2(64) }

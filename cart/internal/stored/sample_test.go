@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 )
 
 // TestEstimate checks that the estimate is close to the true counts, even if some id prefixes are more frequent than
@@ -22,18 +22,18 @@ func TestEstimate(t *testing.T) {
 		"unevenly": {50_000, true, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			ids := make([]cart.ID, test.carts)
-			expired := make(map[cart.ID]bool)
+			ids := make([]rules.ID, test.carts)
+			expired := make(map[rules.ID]bool)
 			for i := range ids {
-				ids[i] = cart.NewID()
+				ids[i] = rules.NewID()
 				if test.uneven && i%2 == 0 {
 					ids[i][0] &^= 0x10 // half of the slots get three quarters of the carts
 				}
 				expired[ids[i]] = i%10 < 3
 			}
-			slices.SortFunc(ids, func(a, b cart.ID) int { return bytes.Compare(a[:], b[:]) })
-			n, all, err := Estimate(func(after cart.ID, limit int) (s Sample, _ error) {
-				i, _ := slices.BinarySearchFunc(ids, after, func(a, b cart.ID) int { return bytes.Compare(a[:], b[:]) })
+			slices.SortFunc(ids, func(a, b rules.ID) int { return bytes.Compare(a[:], b[:]) })
+			n, all, err := Estimate(func(after rules.ID, limit int) (s Sample, _ error) {
+				i, _ := slices.BinarySearchFunc(ids, after, func(a, b rules.ID) int { return bytes.Compare(a[:], b[:]) })
 				for _, id := range ids[i:min(i+limit, len(ids))] {
 					s.Add(id[:], expired[id])
 				}

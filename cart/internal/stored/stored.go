@@ -5,13 +5,13 @@ package stored
 import (
 	"github.com/cespare/xxhash/v2"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
 // Checksum returns the checksum of a stored state or delta. It includes the cart id, so that data stored under the
 // wrong cart fails the check.
-func Checksum(id cart.ID, encoded []byte) uint64 {
+func Checksum(id rules.ID, encoded []byte) uint64 {
 	var d xxhash.Digest
 	d.Reset()
 	_, _ = d.Write(id[:]) // never fails

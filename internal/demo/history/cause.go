@@ -3,7 +3,7 @@ package history
 import (
 	"slices"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
@@ -17,7 +17,7 @@ const (
 )
 
 // Sold records that the cart's current contents are being sold, so that their later removal is attributed to the sale.
-func (r *Recorder) Sold(id cart.ID) {
+func (r *Recorder) Sold(id rules.ID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if c := r.carts[id]; c != nil {

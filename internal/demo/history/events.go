@@ -4,12 +4,12 @@ import (
 	"slices"
 	"time"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
 // history builds the cart's History. whole is false if a recorded event depends on events that the record lacks.
-func (r *record) history(id cart.ID, o Options) (h *History, whole bool) {
+func (r *record) history(id rules.ID, o Options) (h *History, whole bool) {
 	tl, whole := r.replay(o)
 	h = &History{CartID: id.String(), Events: []Event{}, Lines: []Line{}, Receipt: tl.receipt()}
 	for _, d := range r.start.VV {
@@ -19,7 +19,7 @@ func (r *record) history(id cart.ID, o Options) (h *History, whole bool) {
 		h.Events = append(h.Events, tl.event(i, s))
 	}
 	for l := range tl.state.Ordered() {
-		line, sku := cart.LineOf(l.Key)
+		line, sku := rules.LineOf(l.Key)
 		h.Lines = append(h.Lines, Line{
 			LineItemID: line.String(), SKU: sku, Quantity: tl.state.Quantity(l), Sentence: tl.explain(l),
 		})
@@ -34,7 +34,7 @@ func (tl *timeline) event(i int, s *step) Event {
 		Counts: s.counts, QuantityAfter: s.after, Seen: make(map[string]int64, len(s.request.seen)),
 	}
 	if s.line != "" {
-		line, _ := cart.LineOf(s.line)
+		line, _ := rules.LineOf(s.line)
 		text := line.String()
 		e.LineItemID = &text
 	}

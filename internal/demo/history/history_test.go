@@ -15,7 +15,7 @@ import (
 	"go.uber.org/goleak"
 	"pgregory.net/rapid"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -96,14 +96,14 @@ func TestLate(t *testing.T) {
 
 func TestUnknown(t *testing.T) {
 	refused := errors.New("refused")
-	for _, want := range []error{cart.ErrNotFound, refused} {
-		r := New(Options{States: func(context.Context, cart.ID) (map[string][]byte, error) {
+	for _, want := range []error{rules.ErrNotFound, refused} {
+		r := New(Options{States: func(context.Context, rules.ID) (map[string][]byte, error) {
 			if errors.Is(want, refused) {
 				return nil, refused
 			}
 			return nil, nil
 		}})
-		if _, err := r.History(t.Context(), cart.NewID(), ""); !errors.Is(err, want) {
+		if _, err := r.History(t.Context(), rules.NewID(), ""); !errors.Is(err, want) {
 			t.Errorf("%v, want %v", err, want)
 		}
 		if len(r.carts) > 0 {
@@ -167,7 +167,7 @@ func TestRandomScripts(t *testing.T) {
 		w.play("sync")
 		h, state := w.history(), w.nodes["eu-1"].state
 		for _, l := range state.Lines {
-			_, sku := cart.LineOf(l.Key)
+			_, sku := rules.LineOf(l.Key)
 			if got := h.line(sku); got.Quantity != state.Quantity(l) || !strings.HasSuffix(got.Sentence, ".") {
 				r.Fatalf("%s: %+v, and the cart has %d", strings.Join(script, "; "), got, state.Quantity(l))
 			}
@@ -189,7 +189,7 @@ func TestRandomScripts(t *testing.T) {
 
 // TestConcurrentUse calls the recorder from many goroutines, for the race detector.
 func TestConcurrentUse(t *testing.T) {
-	recorder := New(Options{Regions: regions, States: func(context.Context, cart.ID) (map[string][]byte, error) { return nil, nil }})
+	recorder := New(Options{Regions: regions, States: func(context.Context, rules.ID) (map[string][]byte, error) { return nil, nil }})
 	var working sync.WaitGroup
 	for range 8 {
 		working.Go(func() {

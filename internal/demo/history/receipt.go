@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
@@ -46,7 +46,7 @@ func (tl *timeline) receipt() *Receipt {
 		if len(own) == 0 {
 			continue
 		}
-		id, sku := cart.LineOf(l.Key)
+		id, sku := rules.LineOf(l.Key)
 		line := ReceiptLine{
 			LineItemID: id.String(), SKU: sku, Before: quantity(before, l.Key), After: then.state.Quantity(l),
 			Reason: then.line(l).account(own),

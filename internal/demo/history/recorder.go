@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
@@ -27,7 +27,7 @@ type Options struct {
 	// States returns the cart's full state on each running node, by node name, encoded as by cart.Service.State. The
 	// recorder uses it for carts that it did not record from their creation. An empty map means that the cart does not
 	// exist.
-	States func(ctx context.Context, id cart.ID) (map[string][]byte, error)
+	States func(ctx context.Context, id rules.ID) (map[string][]byte, error)
 }
 
 // Recorder records the deltas that nodes create and receive, through the wrappers [Recorder.Replicator] and
@@ -36,17 +36,17 @@ type Recorder struct {
 	options Options
 
 	mu    sync.Mutex
-	carts map[cart.ID]*record
+	carts map[rules.ID]*record
 	clock uint64 // logical clock for least-recently-used eviction
 }
 
 // New returns an empty recorder.
 func New(o Options) *Recorder {
-	return &Recorder{options: o, carts: make(map[cart.ID]*record)}
+	return &Recorder{options: o, carts: make(map[rules.ID]*record)}
 }
 
 // authored records a delta that a node has just created, before any other node has it.
-func (r *Recorder) authored(node string, id cart.ID, delta []byte) {
+func (r *Recorder) authored(node string, id rules.ID, delta []byte) {
 	now := time.Now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -73,7 +73,7 @@ func (r *Recorder) authored(node string, id cart.ID, delta []byte) {
 }
 
 // arrived records a payload, either a delta or a whole state, that a node accepted from another node.
-func (r *Recorder) arrived(node string, id cart.ID, payload []byte) {
+func (r *Recorder) arrived(node string, id rules.ID, payload []byte) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if c := r.carts[id]; c != nil {
@@ -84,15 +84,15 @@ func (r *Recorder) arrived(node string, id cart.ID, payload []byte) {
 }
 
 // Keep marks a cart's history as needed. Call it before each request from the page that names a cart, because the
-// recorder soon drops other carts. It returns cart.ErrNotFound or an error from Options.States.
-func (r *Recorder) Keep(ctx context.Context, id cart.ID) error {
+// recorder soon drops other carts. It returns rules.ErrNotFound or an error from Options.States.
+func (r *Recorder) Keep(ctx context.Context, id rules.ID) error {
 	_, err := r.keep(ctx, id, false)
 	return err
 }
 
 // keep marks a cart as kept and returns its record. It reloads the start state from the nodes if that is unknown or
 // again is set.
-func (r *Recorder) keep(ctx context.Context, id cart.ID, again bool) (*record, error) {
+func (r *Recorder) keep(ctx context.Context, id rules.ID, again bool) (*record, error) {
 	r.mu.Lock()
 	c := r.carts[id]
 	if c == nil || !c.kept {
@@ -120,13 +120,13 @@ func (r *Recorder) keep(ctx context.Context, id cart.ID, again bool) (*record, e
 }
 
 // states returns the cart's decoded state on each running node.
-func (r *Recorder) states(ctx context.Context, id cart.ID) (map[string]*crdt.State, error) {
+func (r *Recorder) states(ctx context.Context, id rules.ID) (map[string]*crdt.State, error) {
 	payloads, err := r.options.States(ctx, id)
 	if err != nil {
 		return nil, err
 	}
 	if len(payloads) == 0 {
-		return nil, cart.ErrNotFound
+		return nil, rules.ErrNotFound
 	}
 	states := make(map[string]*crdt.State, len(payloads))
 	for node, payload := range payloads {
@@ -141,7 +141,7 @@ func (r *Recorder) states(ctx context.Context, id cart.ID) (map[string]*crdt.Sta
 
 // insertLocked creates or updates a cart's record with the given kept flag. If there are too many records with that
 // flag, it evicts the least recently used. r.mu must be held.
-func (r *Recorder) insertLocked(id cart.ID, kept bool) *record {
+func (r *Recorder) insertLocked(id rules.ID, kept bool) *record {
 	c := r.carts[id]
 	if c == nil {
 		c = &record{nodes: make(map[string]*node)}
@@ -151,7 +151,7 @@ func (r *Recorder) insertLocked(id cart.ID, kept bool) *record {
 	if kept {
 		limit = maxKept
 	}
-	n, oldest := 0, cart.ID{}
+	n, oldest := 0, rules.ID{}
 	for other, o := range r.carts {
 		if o.kept == kept {
 			if n == 0 || o.used < r.carts[oldest].used {
@@ -170,7 +170,7 @@ func (r *Recorder) insertLocked(id cart.ID, kept bool) *record {
 }
 
 // stateIn returns the join of the cart's states on the nodes of one region.
-func (r *Recorder) stateIn(ctx context.Context, id cart.ID, region string) (*crdt.State, error) {
+func (r *Recorder) stateIn(ctx context.Context, id rules.ID, region string) (*crdt.State, error) {
 	states, err := r.states(ctx, id)
 	joined := new(crdt.State)
 	for node, s := range states {
@@ -183,7 +183,7 @@ func (r *Recorder) stateIn(ctx context.Context, id cart.ID, region string) (*crd
 
 // History explains a cart's state in one region, or in all regions together if region is "". It also keeps the cart,
 // and returns the same errors as Keep.
-func (r *Recorder) History(ctx context.Context, id cart.ID, region string) (*History, error) {
+func (r *Recorder) History(ctx context.Context, id rules.ID, region string) (*History, error) {
 	for again := false; ; again = true {
 		c, err := r.keep(ctx, id, again)
 		if err != nil {

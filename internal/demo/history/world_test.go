@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
@@ -15,7 +15,7 @@ import (
 type world struct {
 	t        *testing.T
 	recorder *Recorder
-	id       cart.ID
+	id       rules.ID
 	nodes    map[string]*writer
 	sent     []sent // deltas since the last sync, in creation order
 }
@@ -36,7 +36,7 @@ var regions = map[string]string{"eu-1": "eu", "eu-2": "eu", "us-1": "us", "ap-1"
 var places = map[string]string{"eu": "Europe", "us": "the United States", "ap": "Asia Pacific"}
 
 func newWorld(t *testing.T) *world {
-	w := &world{t: t, id: cart.NewID(), nodes: make(map[string]*writer)}
+	w := &world{t: t, id: rules.NewID(), nodes: make(map[string]*writer)}
 	w.recorder = New(Options{Regions: regions, Places: places, States: w.states})
 	for i, name := range []string{"eu-1", "eu-2", "us-1", "ap-1"} {
 		w.nodes[name] = &writer{replica: crdt.ReplicaID(i + 1), state: new(crdt.State)}
@@ -44,7 +44,7 @@ func newWorld(t *testing.T) *world {
 	return w
 }
 
-func (w *world) states(context.Context, cart.ID) (map[string][]byte, error) {
+func (w *world) states(context.Context, rules.ID) (map[string][]byte, error) {
 	states := make(map[string][]byte)
 	for name, n := range w.nodes {
 		if len(n.state.VV) > 0 {

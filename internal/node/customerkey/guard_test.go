@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"cartd/cart"
 	"cartd/cart/rules"
 	"cartd/gossip/replication"
 )
@@ -107,10 +106,10 @@ func TestRejectionNamesTheServingKey(t *testing.T) {
 	}
 }
 
-// store is a fake store with one customer cart for each listed key. It returns one cart per page.
-type store []byte
+// fakeStore has one customer cart for each listed key. It returns one cart per page.
+type fakeStore []byte
 
-func (s store) List(_ context.Context, q cart.Query) ([]cart.Listed, *cart.Position, error) {
+func (s fakeStore) List(_ context.Context, q fakeStore.Query) ([]fakeStore.Listed, *fakeStore.Position, error) {
 	var at int64
 	if q.After != nil {
 		at = q.After.Updated
@@ -118,15 +117,15 @@ func (s store) List(_ context.Context, q cart.Query) ([]cart.Listed, *cart.Posit
 	if int(at) == len(s) {
 		return nil, nil, nil
 	}
-	c := cart.Listed{ID: (&rules.CustomerKey{s[at]}).CartID("anna", "EUR", 1), State: rules.Blank("anna", "EUR", time.Now())}
-	return []cart.Listed{c}, &cart.Position{Updated: at + 1}, nil
+	c := fakeStore.Listed{ID: (&rules.CustomerKey{s[at]}).CartID("anna", "EUR", 1), State: rules.Blank("anna", "EUR", time.Now())}
+	return []fakeStore.Listed{c}, &fakeStore.Position{Updated: at + 1}, nil
 }
 
 func TestStoreDecidesAfterRestart(t *testing.T) {
 	for _, test := range []struct {
-		store store
+		store fakeStore
 		want  string
-	}{{store{1}, "+-"}, {store{2}, "-+"}, {store{3}, "--"}, {store{3, 3, 1}, "+-"}, {store{1, 2}, "--"}} {
+	}{{fakeStore{1}, "+-"}, {fakeStore{2}, "-+"}, {fakeStore{3}, "--"}, {fakeStore{3, 3, 1}, "+-"}, {fakeStore{1, 2}, "--"}} {
 		a, b := start(1), start(2)
 		a.Inspect(t.Context(), test.store)
 		b.Inspect(t.Context(), test.store)
@@ -138,22 +137,22 @@ func TestStoreDecidesAfterRestart(t *testing.T) {
 
 // countingStore counts the pages that are read from a store.
 type countingStore struct {
-	store
+	fakeStore
 	pages int
 }
 
-func (c *countingStore) List(ctx context.Context, q cart.Query) ([]cart.Listed, *cart.Position, error) {
+func (c *countingStore) List(ctx context.Context, q fakeStore.Query) ([]fakeStore.Listed, *fakeStore.Position, error) {
 	c.pages++
-	return c.store.List(ctx, q)
+	return c.fakeStore.List(ctx, q)
 }
 
 func TestStoreOfAnotherKeyIsReadOnce(t *testing.T) {
-	n, s := start(1), &countingStore{store: store{2, 2, 2}}
+	n, s := start(1), &countingStore{fakeStore: fakeStore{2, 2, 2}}
 	n.Inspect(t.Context(), s)
 	if s.pages = 0; n.Inspect(t.Context(), s) || s.pages != 1 || meet(n) != "-" {
 		t.Errorf("the second inspection read %d pages, want 1 and a rejected key: %+v", s.pages, n.Status())
 	}
-	if !n.Inspect(t.Context(), store{1, 2, 2}) || meet(n) != "+" {
+	if !n.Inspect(t.Context(), fakeStore{1, 2, 2}) || meet(n) != "+" {
 		t.Error("a new cart of the node's key was not detected")
 	}
 }

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"cartd/cart"
 	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/internal/base/retry"
 )
 
@@ -21,14 +21,14 @@ const (
 // without a match, later calls read only the newest page.
 //
 // Inspect must not be called concurrently.
-func (g *Guard) Inspect(ctx context.Context, store cart.Lister) bool {
-	q := cart.Query{Kind: rules.CustomerCart, NewestFirst: true, Limit: cartsPerPage}
+func (g *Guard) Inspect(ctx context.Context, db store.Lister) bool {
+	q := store.Query{Kind: rules.CustomerCart, NewestFirst: true, Limit: cartsPerPage}
 	for foreign, erasures := false, rules.MaxErasures; ; erasures = usualErasures {
-		page, next, err := store.List(ctx, q)
+		page, next, err := db.List(ctx, q)
 		if err != nil {
 			return false // the store's status reports the error
 		}
-		own := slices.ContainsFunc(page, func(c cart.Listed) bool { return g.derived(c, erasures) })
+		own := slices.ContainsFunc(page, func(c store.Listed) bool { return g.derived(c, erasures) })
 		foreign = !own && (foreign || len(page) > 0)
 		if len(page) > 0 || next == nil {
 			g.recordCarts(own, foreign)
@@ -44,7 +44,7 @@ func (g *Guard) Inspect(ctx context.Context, store cart.Lister) bool {
 
 // derived reports whether the id of c was derived from this key. The id also depends on how often the customer was
 // erased, so it tries every count from 0 to erasures.
-func (g *Guard) derived(c cart.Listed, erasures int) bool {
+func (g *Guard) derived(c store.Listed, erasures int) bool {
 	customer, _ := rules.CustomerOf(c.State)
 	for number := range erasures + 1 {
 		if g.key.CartID(customer, rules.CurrencyOf(c.State), number) == c.ID {
@@ -55,9 +55,9 @@ func (g *Guard) derived(c cart.Listed, erasures int) bool {
 }
 
 // KeepInspecting calls [Guard.Inspect] with exponential backoff until it returns true or ctx is done.
-func (g *Guard) KeepInspecting(ctx context.Context, store cart.Lister) {
+func (g *Guard) KeepInspecting(ctx context.Context, db store.Lister) {
 	backoff := retry.Backoff{Min: time.Second, Max: maxInspectDelay}
-	for !g.Inspect(ctx, store) {
+	for !g.Inspect(ctx, db) {
 		if !retry.Sleep(ctx, backoff.Next()) {
 			return
 		}

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/internal/catalog"
 	"cartd/internal/ops/status"
 )
@@ -52,7 +52,7 @@ func (c CatalogSource) Read() (*catalog.Report, error) {
 }
 
 // Catalog loads a products file into current, and returns a [Watch] that updates current when the file changes.
-func Catalog(c CatalogSource, current *atomic.Pointer[cart.Catalogue], log *slog.Logger) (*Watch, error) {
+func Catalog(c CatalogSource, current *atomic.Pointer[rules.Catalogue], log *slog.Logger) (*Watch, error) {
 	f := &catalogFile{CatalogSource: c, read: c.Read, current: current, log: log}
 	if _, err := f.load(); err != nil {
 		return nil, fmt.Errorf("--%s: %w", c.Flag(), err)
@@ -64,7 +64,7 @@ func Catalog(c CatalogSource, current *atomic.Pointer[cart.Catalogue], log *slog
 type catalogFile struct {
 	CatalogSource
 	read    func() (*catalog.Report, error)
-	current *atomic.Pointer[cart.Catalogue]
+	current *atomic.Pointer[rules.Catalogue]
 	log     *slog.Logger
 
 	info fs.FileInfo // of the version that was last applied or rejected; nil before the first load

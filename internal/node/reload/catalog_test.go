@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/internal/catalog"
 	"cartd/internal/testutil/filetest"
 )
@@ -17,7 +17,7 @@ import (
 func TestCatalogFile(t *testing.T) {
 	path := filetest.New(t, filetest.Products("A"))
 	synctest.Test(t, func(t *testing.T) { // freezes the clock
-		var current atomic.Pointer[cart.Catalogue]
+		var current atomic.Pointer[rules.Catalogue]
 		w, err := Catalog(CatalogSource{File: path}, &current, slog.New(slog.DiscardHandler))
 		if err != nil {
 			t.Fatal(err)
@@ -70,7 +70,7 @@ func TestCatalogIsReadWhileItSettles(t *testing.T) {
 			source := CatalogSource{File: filetest.New(t, filetest.Products("A")), ShrinkOK: true}
 			synctest.Test(t, func(t *testing.T) {
 				reads := 0
-				f := &catalogFile{CatalogSource: source, current: new(atomic.Pointer[cart.Catalogue]), log: slog.New(slog.DiscardHandler)}
+				f := &catalogFile{CatalogSource: source, current: new(atomic.Pointer[rules.Catalogue]), log: slog.New(slog.DiscardHandler)}
 				f.read = func() (*catalog.Report, error) {
 					reads++
 					defer time.Sleep(c.reading)

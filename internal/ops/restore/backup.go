@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"log/slog"
 
-	"cartd/cart"
 	fileledger "cartd/cart/checkout/sqlite"
 	"cartd/cart/checkout/sqlledger"
 	"cartd/cart/rules"
@@ -33,7 +32,7 @@ func Backup(ctx context.Context, dir, keyFile, file string, log *slog.Logger) (s
 		return sqlite.Saved{}, fmt.Errorf("read the customer key: %w", err)
 	}
 	warned := false
-	extras.See = func(id cart.ID, s *cart.State) {
+	extras.See = func(id rules.ID, s *rules.State) {
 		if !warned && rules.KindOf(s) == rules.CustomerCart && !derivedFrom(key, id, s) {
 			warned = true
 			log.Warn("the backup contains customer carts but not their key; pass the node's --customer-key-file, or back up that file separately")

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"cartd/cart"
 	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 // applyErasure returns the state to restore for a cart of the backup. That is a tombstone if the target has erased the
@@ -14,7 +14,7 @@ import (
 //
 // A tombstone wins every join, but only under its own cart id. Each key derives different ids, so erasures must be
 // carried over explicitly.
-func (r *restoration) applyErasure(ctx context.Context, c cart.Listed) (*cart.State, error) {
+func (r *restoration) applyErasure(ctx context.Context, c store.Listed) (*rules.State, error) {
 	if rules.KindOf(c.State) != rules.CustomerCart {
 		return c.State, nil
 	}
@@ -22,7 +22,7 @@ func (r *restoration) applyErasure(ctx context.Context, c cart.Listed) (*cart.St
 	case err != nil:
 		return nil, err
 	case erased:
-		return &cart.State{Erased: true}, r.eraseCustomer(ctx, r.keys.backup, c)
+		return &rules.State{Erased: true}, r.eraseCustomer(ctx, r.keys.backup, c)
 	}
 	r.keys.record(c)
 	return c.State, nil
@@ -30,7 +30,7 @@ func (r *restoration) applyErasure(ctx context.Context, c cart.Listed) (*cart.St
 
 // erasedSince reports whether c was derived from a different key and the target has erased its customer. A tombstone
 // has no timestamp, so the erasure is assumed to be later than c, unless the customer's next cart was created before c.
-func (r *restoration) erasedSince(ctx context.Context, c cart.Listed) (bool, error) {
+func (r *restoration) erasedSince(ctx context.Context, c store.Listed) (bool, error) {
 	key := r.keys.store
 	if key == nil || derivedFrom(key, c.ID, c.State) {
 		return false, nil
@@ -55,10 +55,10 @@ func (r *restoration) eraseMoved(ctx context.Context) error {
 			return err
 		}
 		_, err = r.from.Load(ctx, into) // if the backup has the target cart too, its own state decides
-		if errors.Is(err, cart.ErrNotFound) {
-			err = r.eraseCustomer(ctx, r.keys.store, cart.Listed{ID: into, State: target})
+		if errors.Is(err, rules.ErrNotFound) {
+			err = r.eraseCustomer(ctx, r.keys.store, store.Listed{ID: into, State: target})
 		}
-		if err != nil && !errors.Is(err, cart.ErrDamaged) && !errors.Is(err, cart.ErrNewer) {
+		if err != nil && !errors.Is(err, store.ErrDamaged) && !errors.Is(err, store.ErrNewer) {
 			return err
 		}
 		if err := r.erase(ctx, former); err != nil {
@@ -70,8 +70,8 @@ func (r *restoration) eraseMoved(ctx context.Context) error {
 
 // eraseCustomer erases a customer cart and its merged guest carts. If the cart's id was derived from key, it also
 // writes tombstones for the customer's other currencies under that key.
-func (r *restoration) eraseCustomer(ctx context.Context, key *rules.CustomerKey, c cart.Listed) error {
-	ids := []cart.ID{c.ID}
+func (r *restoration) eraseCustomer(ctx context.Context, key *rules.CustomerKey, c store.Listed) error {
+	ids := []rules.ID{c.ID}
 	if derivedFrom(key, c.ID, c.State) {
 		customer, _ := rules.CustomerOf(c.State)
 		number, _ := key.Number(c.ID, c.State)
@@ -85,9 +85,9 @@ func (r *restoration) eraseCustomer(ctx context.Context, key *rules.CustomerKey,
 	return r.erase(ctx, ids...)
 }
 
-func (r *restoration) erase(ctx context.Context, ids ...cart.ID) error {
+func (r *restoration) erase(ctx context.Context, ids ...rules.ID) error {
 	for _, id := range ids {
-		if err := r.add(ctx, cart.Change{ID: id, State: &cart.State{Erased: true}}, 0); err != nil {
+		if err := r.add(ctx, store.Change{ID: id, State: &rules.State{Erased: true}}, 0); err != nil {
 			return err
 		}
 	}

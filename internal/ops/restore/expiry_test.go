@@ -6,23 +6,23 @@ import (
 	"testing"
 	"time"
 
-	"cartd/cart"
 	"cartd/cart/rules"
 	"cartd/cart/sqlite"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
 // storeWith returns a store in which the customer anna added units to a new cart the given number of days ago. The
 // store is empty if units is 0.
-func storeWith(t *testing.T, key *rules.CustomerKey, units int64, days int) cart.Store {
+func storeWith(t *testing.T, key *rules.CustomerKey, units int64, days int) store.Store {
 	t.Helper()
-	store, err := sqlite.Open(t.Context(), t.TempDir(), sqlite.Options{})
+	db, err := sqlite.Open(t.Context(), t.TempDir(), sqlite.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = store.Close() })
+	t.Cleanup(func() { _ = db.Close() })
 	if units == 0 {
-		return store
+		return db
 	}
 	blank := rules.Blank("anna", "EUR", time.Now().AddDate(0, 0, -days))
 	event := crdt.Event{Replica: crdt.ReplicaID(rand.Uint64()), At: blank.Lifetime.Created}
@@ -31,16 +31,16 @@ func storeWith(t *testing.T, key *rules.CustomerKey, units int64, days int) cart
 	for _, r := range blank.Registers {
 		event.Write(d, r.Name, r.Value, false)
 	}
-	if err := store.Commit(t.Context(), []cart.Change{{ID: key.CartID("anna", "EUR", 0), State: &d.State}}); err != nil {
+	if err := db.Commit(t.Context(), []store.Change{{ID: key.CartID("anna", "EUR", 0), State: &d.State}}); err != nil {
 		t.Fatal(err)
 	}
-	return store
+	return db
 }
 
 func TestExpiredLinesOfACustomerDoNotComeBack(t *testing.T) {
 	key, other := &rules.CustomerKey{1}, &rules.CustomerKey{2}
 	for name, test := range map[string]struct {
-		from, into cart.Store
+		from, into store.Store
 		want       int64
 	}{
 		"long ago":                          {storeWith(t, key, 1, 98), storeWith(t, key, 0, 0), 0},

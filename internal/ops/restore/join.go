@@ -6,9 +6,9 @@ import (
 	"log/slog"
 	"time"
 
-	"cartd/cart"
 	"cartd/cart/rules"
 	"cartd/cart/spill"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -20,23 +20,23 @@ func (r *restoration) join(ctx context.Context, c spill.Change) error {
 		return nil
 	}
 	r.read++
-	return r.add(ctx, cart.Change{ID: c.ID, Delta: d}, len(c.Payload))
+	return r.add(ctx, store.Change{ID: c.ID, Delta: d}, len(c.Payload))
 }
 
 // restoration holds the state of one restore, which joins the carts of one store into another.
 type restoration struct {
-	from, into cart.Store
+	from, into store.Store
 	now        time.Time
 	log        *slog.Logger
 
 	keys        customerKeys
-	erasedCarts []cart.ID // carts whose customer was erased under a different key
+	erasedCarts []rules.ID // carts whose customer was erased under a different key
 	// movedAndErased maps each moved cart that the backup has erased to the cart that it was moved into. These carts
 	// are erased last. Otherwise their tombstones would make erasedSince erase a cart that the customer has created
 	// since.
-	movedAndErased map[cart.ID]cart.ID
+	movedAndErased map[rules.ID]rules.ID
 
-	batch []cart.Change
+	batch []store.Change
 	size  int    // encoded size of the batch in bytes
 	buf   []byte // reusable buffer for an encoded state
 
@@ -53,8 +53,8 @@ type restoration struct {
 
 func (r *restoration) run(ctx context.Context) error {
 	lastLogged := time.Now()
-	r.movedAndErased = make(map[cart.ID]cart.ID)
-	err := eachCart(ctx, r.from, func(id cart.ID) error {
+	r.movedAndErased = make(map[rules.ID]rules.ID)
+	err := eachCart(ctx, r.from, func(id rules.ID) error {
 		if time.Since(lastLogged) > progressInterval {
 			lastLogged = time.Now()
 			r.log.Info("restoring", "read", r.read, "changed", r.changed, "unchanged", r.unchanged, "damaged", r.damaged)
@@ -71,17 +71,17 @@ func (r *restoration) run(ctx context.Context) error {
 }
 
 // restoreCart loads a cart from the backup and joins it into the target. It counts and skips an unreadable cart.
-func (r *restoration) restoreCart(ctx context.Context, id cart.ID) error {
+func (r *restoration) restoreCart(ctx context.Context, id rules.ID) error {
 	state, err := r.from.Load(ctx, id)
 	switch {
-	case errors.Is(err, cart.ErrNotFound): // purged since it was listed
+	case errors.Is(err, rules.ErrNotFound): // purged since it was listed
 		return nil
-	case errors.Is(err, cart.ErrDamaged):
+	case errors.Is(err, store.ErrDamaged):
 		r.read++
 		r.damaged++
 		r.log.Error("skipping a damaged cart in the backup", "cart", id.String(), "error", err)
 		return nil
-	case errors.Is(err, cart.ErrNewer):
+	case errors.Is(err, store.ErrNewer):
 		r.read++
 		r.skipNewer(id, "backup", err)
 		return nil
@@ -89,7 +89,7 @@ func (r *restoration) restoreCart(ctx context.Context, id cart.ID) error {
 		return err
 	}
 	r.read++
-	if state, err = r.applyErasure(ctx, cart.Listed{ID: id, State: state}); err != nil {
+	if state, err = r.applyErasure(ctx, store.Listed{ID: id, State: state}); err != nil {
 		return err
 	}
 	return r.joinCart(ctx, id, state)
@@ -97,7 +97,7 @@ func (r *restoration) restoreCart(ctx context.Context, id cart.ID) error {
 
 // joinCart compares a cart with the target's copy, and adds it to the batch if the target is missing any of its
 // changes.
-func (r *restoration) joinCart(ctx context.Context, id cart.ID, state *crdt.State) error {
+func (r *restoration) joinCart(ctx context.Context, id rules.ID, state *crdt.State) error {
 	joined, changed := state, true
 	switch existing, err := r.into.Load(ctx, id); {
 	case err == nil && state.Erased && rules.Moved(existing):
@@ -113,12 +113,12 @@ func (r *restoration) joinCart(ctx context.Context, id cart.ID, state *crdt.Stat
 			state = crdt.Join(r.editor().Swept(existing), state)
 		}
 		joined = crdt.Join(existing, state)
-		changed = cart.VersionHash(id, joined) != cart.VersionHash(id, existing)
-	case errors.Is(err, cart.ErrNotFound):
-	case errors.Is(err, cart.ErrNewer):
+		changed = store.VersionHash(id, joined) != store.VersionHash(id, existing)
+	case errors.Is(err, rules.ErrNotFound):
+	case errors.Is(err, store.ErrNewer):
 		r.skipNewer(id, "store", err)
 		return nil
-	case errors.Is(err, cart.ErrDamaged): // a full state replaces a damaged snapshot
+	case errors.Is(err, store.ErrDamaged): // a full state replaces a damaged snapshot
 		if joined, err = r.unlessErased(ctx, id, state); err != nil {
 			return err
 		}
@@ -127,7 +127,7 @@ func (r *restoration) joinCart(ctx context.Context, id cart.ID, state *crdt.Stat
 		return err
 	}
 	switch {
-	case !joined.Erased && joined.Lifetime.Expires < crdt.TimestampAt(r.now.Add(-cart.TimeToPurge)):
+	case !joined.Erased && joined.Lifetime.Expires < crdt.TimestampAt(r.now.Add(-rules.TimeToPurge)):
 		r.expired++
 		return nil
 	case joined.Erased:
@@ -139,17 +139,17 @@ func (r *restoration) joinCart(ctx context.Context, id cart.ID, state *crdt.Stat
 	}
 	r.changed++
 	r.buf = crdt.AppendState(r.buf[:0], state)
-	return r.add(ctx, cart.Change{ID: id, State: state}, len(r.buf))
+	return r.add(ctx, store.Change{ID: id, State: state}, len(r.buf))
 }
 
 // skipNewer counts and logs a cart that only a later release can restore.
-func (r *restoration) skipNewer(id cart.ID, where string, err error) {
+func (r *restoration) skipNewer(id rules.ID, where string, err error) {
 	r.newer++
 	r.log.Error("skipping a cart written by a later release", "cart", id.String(), "in", where, "error", err)
 }
 
 // add appends a change of the given encoded size to the batch, and commits the batch if it is full.
-func (r *restoration) add(ctx context.Context, c cart.Change, size int) error {
+func (r *restoration) add(ctx context.Context, c store.Change, size int) error {
 	r.batch = append(r.batch, c)
 	if r.size += size; r.size < bytesPerCommit && len(r.batch) < cartsPerCommit {
 		return nil
@@ -159,7 +159,7 @@ func (r *restoration) add(ctx context.Context, c cart.Change, size int) error {
 
 // unlessErased returns the state to write for a cart that is damaged in the target. If the row's stored version shows
 // that the cart was erased, that is a tombstone. Otherwise it is state.
-func (r *restoration) unlessErased(ctx context.Context, id cart.ID, state *crdt.State) (*crdt.State, error) {
+func (r *restoration) unlessErased(ctx context.Context, id rules.ID, state *crdt.State) (*crdt.State, error) {
 	before := id // decremented below to the id that immediately precedes id
 	for i := len(before) - 1; i >= 0; i-- {
 		if before[i]--; before[i] != 0xff {
@@ -168,7 +168,7 @@ func (r *restoration) unlessErased(ctx context.Context, id cart.ID, state *crdt.
 	}
 	page, err := r.into.Versions(ctx, before, id, 1)
 	erased := &crdt.State{Erased: true}
-	if err == nil && len(page) == 1 && page[0] == (cart.StoredVersion{ID: id, Version: cart.VersionHash(id, erased)}) {
+	if err == nil && len(page) == 1 && page[0] == (store.StoredVersion{ID: id, Version: store.VersionHash(id, erased)}) {
 		return erased, nil
 	}
 	return state, err
@@ -179,11 +179,11 @@ func (r *restoration) unlessErased(ctx context.Context, id cart.ID, state *crdt.
 func (r *restoration) commit(ctx context.Context) error {
 	var err error
 	for range commitAttempts {
-		if err = r.into.Commit(ctx, r.batch); !errors.Is(err, cart.ErrNoRoom) {
+		if err = r.into.Commit(ctx, r.batch); !errors.Is(err, store.ErrUnavailable) {
 			break
 		}
 	}
-	var rejection cart.RefusedError
+	var rejection store.RefusedError
 	if errors.As(err, &rejection) {
 		err = nil
 		for id, why := range rejection.Carts {

@@ -7,28 +7,29 @@ import (
 	"strings"
 	"testing"
 
-	"cartd/cart"
+	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
 // flakyStore fails a given number of commits, and then accepts all carts except one.
 type flakyStore struct {
-	cart.Store
+	store.Store
 	failures  int
-	rejects   cart.ID
+	rejects   rules.ID
 	committed int
 }
 
-func (r *flakyStore) Commit(_ context.Context, changes []cart.Change) error {
+func (r *flakyStore) Commit(_ context.Context, changes []store.Change) error {
 	if r.failures > 0 {
 		r.failures--
-		return cart.ErrNoRoom
+		return store.ErrUnavailable
 	}
 	r.committed += len(changes)
 	for _, c := range changes {
 		if c.ID == r.rejects {
 			r.committed--
-			return cart.RefusedError{Carts: map[cart.ID]error{c.ID: errors.New("locked")}}
+			return store.RefusedError{Carts: map[rules.ID]error{c.ID: errors.New("locked")}}
 		}
 	}
 	return nil
@@ -36,11 +37,11 @@ func (r *flakyStore) Commit(_ context.Context, changes []cart.Change) error {
 
 // A restore must retry while the database is unavailable, and must report but continue past a rejected cart.
 func TestRestoreRetriesAndSkipsRejectedCarts(t *testing.T) {
-	into := &flakyStore{failures: commitAttempts - 1, rejects: cart.NewID()}
+	into := &flakyStore{failures: commitAttempts - 1, rejects: rules.NewID()}
 	r := restoration{into: into, log: slog.New(slog.DiscardHandler)}
 	for range 2 {
-		for _, id := range []cart.ID{cart.NewID(), into.rejects, cart.NewID()} {
-			if err := r.add(t.Context(), cart.Change{ID: id, State: new(crdt.State)}, 1); err != nil {
+		for _, id := range []rules.ID{rules.NewID(), into.rejects, rules.NewID()} {
+			if err := r.add(t.Context(), store.Change{ID: id, State: new(crdt.State)}, 1); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -52,7 +53,7 @@ func TestRestoreRetriesAndSkipsRejectedCarts(t *testing.T) {
 		t.Errorf("got %d committed carts and error %v, want 4 committed and 2 rejected", into.committed, err)
 	}
 	into.failures = commitAttempts
-	if err := r.commit(t.Context()); !errors.Is(err, cart.ErrNoRoom) {
+	if err := r.commit(t.Context()); !errors.Is(err, store.ErrUnavailable) {
 		t.Errorf("got %v, want cart.ErrNoRoom", err)
 	}
 }

@@ -8,9 +8,9 @@ import (
 	"io"
 	"io/fs"
 
-	"cartd/cart"
 	"cartd/cart/rules"
 	"cartd/cart/sqlite"
+	"cartd/cart/store"
 	"cartd/internal/keyfile"
 )
 
@@ -48,7 +48,7 @@ func (t Target) customerKeys(ctx context.Context, from string) (k customerKeys, 
 }
 
 // record notes which key the id of a backed-up customer cart is derived from.
-func (k *customerKeys) record(c cart.Listed) {
+func (k *customerKeys) record(c store.Listed) {
 	if derivedFrom(k.backup, c.ID, c.State) {
 		k.backupUsed = true
 	} else {
@@ -57,7 +57,7 @@ func (k *customerKeys) record(c cart.Listed) {
 }
 
 // derivedFrom reports whether a customer cart's id is derived from key. It is false if key is nil.
-func derivedFrom(key *rules.CustomerKey, id cart.ID, s *cart.State) (ok bool) {
+func derivedFrom(key *rules.CustomerKey, id rules.ID, s *rules.State) (ok bool) {
 	if key != nil {
 		_, ok = key.Number(id, s)
 	}
@@ -76,7 +76,7 @@ func (r *restoration) chooseKey(ctx context.Context) (*rules.CustomerKey, error)
 		return k.backup, nil
 	}
 	key := k.backup
-	err := r.eachCartOfKind(ctx, rules.CustomerCart, func(c cart.Listed) error {
+	err := r.eachCartOfKind(ctx, rules.CustomerCart, func(c store.Listed) error {
 		if derivedFrom(k.store, c.ID, c.State) {
 			key = k.store
 		}

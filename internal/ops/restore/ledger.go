@@ -11,12 +11,12 @@ import (
 	"strings"
 	"time"
 
-	"cartd/cart"
 	"cartd/cart/checkout"
 	pgledger "cartd/cart/checkout/postgres"
 	fileledger "cartd/cart/checkout/sqlite"
 	"cartd/cart/checkout/sqlledger"
 	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 // restoreLedger joins the backup's ledger, if there is one, into the target's. It then queues sold lines to be cleared
@@ -96,7 +96,7 @@ func (r *restoration) joinCheckouts(ctx context.Context, source, target *sqlledg
 
 // ClearSold queues the sales whose entries are still in stored carts, because the carts may be older than the ledger. The
 // nodes then clear those carts.
-func ClearSold(ctx context.Context, carts cart.Store, ledger *sqlledger.Ledger, out io.Writer, log *slog.Logger) error {
+func ClearSold(ctx context.Context, carts store.Store, ledger *sqlledger.Ledger, out io.Writer, log *slog.Logger) error {
 	return (&restoration{into: carts, log: log}).clearSold(ctx, ledger, out)
 }
 
@@ -120,7 +120,7 @@ func (r *restoration) clearSold(ctx context.Context, ledger *sqlledger.Ledger, o
 		return err
 	}
 	for _, kind := range []rules.Kind{rules.GuestCart, rules.CustomerCart} {
-		err := r.eachCartOfKind(ctx, kind, func(c cart.Listed) error {
+		err := r.eachCartOfKind(ctx, kind, func(c store.Listed) error {
 			carts++
 			if keys = append(keys, rules.SaleKeys(c.State)...); len(keys) < keysPerQuery {
 				return nil

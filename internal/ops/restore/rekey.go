@@ -6,15 +6,15 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"cartd/cart"
 	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
 // rekey moves every customer cart that is not derived from key to the id that key derives. It returns the number of
 // moved carts.
 func (r *restoration) rekey(ctx context.Context, key *rules.CustomerKey) (moved int, err error) {
-	err = r.eachCartOfKind(ctx, rules.CustomerCart, func(c cart.Listed) error {
+	err = r.eachCartOfKind(ctx, rules.CustomerCart, func(c store.Listed) error {
 		if derivedFrom(key, c.ID, c.State) {
 			return nil
 		}
@@ -26,48 +26,48 @@ func (r *restoration) rekey(ctx context.Context, key *rules.CustomerKey) (moved 
 
 // move joins former into its customer's current cart under key, and redirects its guest carts there. It marks former as
 // moved only after these changes are committed, so that the next restore repeats an interrupted move.
-func (r *restoration) move(ctx context.Context, key *rules.CustomerKey, former cart.Listed) error {
+func (r *restoration) move(ctx context.Context, key *rules.CustomerKey, former store.Listed) error {
 	current, err := r.currentCart(ctx, key, former.State)
 	if err != nil {
 		return err
 	}
 	state, rejected := r.editor().Swept(former.State), r.rejected
-	r.batch = append(r.batch, cart.Change{ID: current.ID, State: r.editor().Inherit(current.ID, current.State, former.ID, state)})
+	r.batch = append(r.batch, store.Change{ID: current.ID, State: r.editor().Inherit(current.ID, current.State, former.ID, state)})
 	for _, id := range rules.Guests(state, time.Time{}) {
 		guest, err := r.stored(ctx, id)
 		if err != nil {
 			return err
 		}
 		if into, _ := rules.MergedInto(guest); into == former.ID && id != current.ID {
-			r.batch = append(r.batch, cart.Change{ID: id, State: r.editor().Redirect(guest, current.ID)})
+			r.batch = append(r.batch, store.Change{ID: id, State: r.editor().Redirect(guest, current.ID)})
 		}
 	}
 	if err := r.commit(ctx); err != nil || r.rejected > rejected {
 		return err
 	}
-	r.batch = append(r.batch, cart.Change{ID: former.ID, State: r.editor().Redirect(state, current.ID)})
+	r.batch = append(r.batch, store.Change{ID: former.ID, State: r.editor().Redirect(state, current.ID)})
 	return r.commit(ctx)
 }
 
 // currentCart returns the first unerased cart that key derives for the customer and currency of like.
-func (r *restoration) currentCart(ctx context.Context, key *rules.CustomerKey, like *cart.State) (cart.Listed, error) {
+func (r *restoration) currentCart(ctx context.Context, key *rules.CustomerKey, like *crdt.State) (store.Listed, error) {
 	customer, _ := rules.CustomerOf(like)
 	for number := 0; ; number++ {
 		id := key.CartID(customer, rules.CurrencyOf(like), number)
 		if state, err := r.stored(ctx, id); err != nil || !state.Erased {
-			return cart.Listed{ID: id, State: state}, err
+			return store.Listed{ID: id, State: state}, err
 		}
 	}
 }
 
 // stored loads a cart from the target. It returns an empty state if the cart is missing or unreadable, or a tombstone
 // if a damaged cart was erased.
-func (r *restoration) stored(ctx context.Context, id cart.ID) (*cart.State, error) {
+func (r *restoration) stored(ctx context.Context, id rules.ID) (*crdt.State, error) {
 	switch state, err := r.into.Load(ctx, id); {
-	case errors.Is(err, cart.ErrNotFound), errors.Is(err, cart.ErrNewer):
-		return new(cart.State), nil
-	case errors.Is(err, cart.ErrDamaged):
-		return r.unlessErased(ctx, id, new(cart.State))
+	case errors.Is(err, rules.ErrNotFound), errors.Is(err, store.ErrNewer):
+		return new(crdt.State), nil
+	case errors.Is(err, store.ErrDamaged):
+		return r.unlessErased(ctx, id, new(crdt.State))
 	default:
 		return state, err
 	}

@@ -8,9 +8,9 @@ import (
 	"os"
 	"strings"
 
-	"cartd/cart"
 	"cartd/cart/postgres"
 	"cartd/cart/sqlite"
+	"cartd/cart/store"
 )
 
 // CheckSource returns an error if from is an invalid or unsupported URL, or is the target itself.
@@ -47,7 +47,7 @@ func isDatabaseURL(text string) bool {
 }
 
 // openBackup opens the source as a store, without modifying it. name identifies it in messages.
-func openBackup(ctx context.Context, from string, log *slog.Logger) (store cart.Store, name string, err error) {
+func openBackup(ctx context.Context, from string, log *slog.Logger) (db store.Store, name string, err error) {
 	if !isDatabaseURL(from) {
 		if isDump(from) {
 			return nil, "", fmt.Errorf("%s is a pg_dump archive; load it into a database with pg_restore, then restore from that database's URL", from)

@@ -7,9 +7,9 @@ import (
 	"log/slog"
 	"time"
 
-	"cartd/cart"
 	"cartd/cart/postgres"
 	"cartd/cart/sqlite"
+	"cartd/cart/store"
 )
 
 // Target is the destination of a restore: the database if DatabaseURL is set, and otherwise the data directory.
@@ -24,7 +24,7 @@ type Target struct {
 }
 
 // open opens the target's store for writing. name identifies it in messages.
-func (t Target) open(ctx context.Context, log *slog.Logger) (store cart.Store, name string, err error) {
+func (t Target) open(ctx context.Context, log *slog.Logger) (db store.Store, name string, err error) {
 	if t.DatabaseURL == "" {
 		s, err := sqlite.Open(ctx, t.DataDir, sqlite.Options{Logger: log})
 		if errors.Is(err, sqlite.ErrInUse) {
@@ -57,7 +57,7 @@ func (t Target) OpenDatabase(ctx context.Context, log *slog.Logger) (db *postgre
 // because changes stay in memory until they are in a snapshot.
 type throttledStore struct{ *sqlite.Store }
 
-func (p *throttledStore) Commit(ctx context.Context, changes []cart.Change) error {
+func (p *throttledStore) Commit(ctx context.Context, changes []store.Change) error {
 	ticker := time.NewTicker(journalTick)
 	defer ticker.Stop()
 	for p.Stats().JournalBytes > maxJournal {

@@ -4,14 +4,14 @@ import (
 	"context"
 	"errors"
 
-	"cartd/cart"
 	"cartd/cart/rules"
+	"cartd/cart/store"
 )
 
 // eachCart calls visit with the id of each cart in a store.
-func eachCart(ctx context.Context, store cart.Store, visit func(cart.ID) error) error {
-	for after := (cart.ID{}); ; {
-		page, err := store.Versions(ctx, after, cart.LastID, cartsPerPage)
+func eachCart(ctx context.Context, db store.Store, visit func(rules.ID) error) error {
+	for after := (rules.ID{}); ; {
+		page, err := db.Versions(ctx, after, rules.LastID, cartsPerPage)
 		if err != nil {
 			return err
 		}
@@ -29,24 +29,24 @@ func eachCart(ctx context.Context, store cart.Store, visit func(cart.ID) error) 
 
 // eachCartOfKind calls visit with each of the target's carts of a kind. If the store cannot list carts yet, it loads
 // them all.
-func (r *restoration) eachCartOfKind(ctx context.Context, kind rules.Kind, visit func(cart.Listed) error) error {
-	if lister, ok := r.into.(cart.Lister); ok {
-		if err := eachListed(ctx, lister, kind, visit); !errors.Is(err, cart.ErrUnlisted) {
+func (r *restoration) eachCartOfKind(ctx context.Context, kind rules.Kind, visit func(store.Listed) error) error {
+	if lister, ok := r.into.(store.Lister); ok {
+		if err := eachListed(ctx, lister, kind, visit); !errors.Is(err, store.ErrUnlisted) {
 			return err
 		}
 	}
-	return eachCart(ctx, r.into, func(id cart.ID) error {
+	return eachCart(ctx, r.into, func(id rules.ID) error {
 		state, err := r.stored(ctx, id)
 		if err != nil || rules.KindOf(state) != kind {
 			return err
 		}
-		return visit(cart.Listed{ID: id, State: state})
+		return visit(store.Listed{ID: id, State: state})
 	})
 }
 
-func eachListed(ctx context.Context, store cart.Lister, kind rules.Kind, visit func(cart.Listed) error) error {
-	for q := (cart.Query{Kind: kind, Limit: cartsPerCommit}); ; {
-		page, next, err := store.List(ctx, q)
+func eachListed(ctx context.Context, db store.Lister, kind rules.Kind, visit func(store.Listed) error) error {
+	for q := (store.Query{Kind: kind, Limit: cartsPerCommit}); ; {
+		page, next, err := db.List(ctx, q)
 		if err != nil {
 			return err
 		}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"cartd/gossip"
+	"cartd/gossip/replication"
 	"cartd/internal/ops/status"
 )
 
@@ -90,7 +90,7 @@ func LinkKeys(doc *status.Document) (keys []string) {
 // such reason.
 func whyIncomplete(r status.Reading, asked []status.Reading, holders []Holder) string {
 	doc := r.Status
-	if doc.Node.State == status.StateName(gossip.Joining) && len(doc.Members) == 0 {
+	if doc.Node.State == status.StateName(replication.Joining) && len(doc.Members) == 0 {
 		return fmt.Sprintf("the node at %s has not joined its region yet", r.Address)
 	}
 	if doc.WANSeeds > 0 && len(doc.Regions)+len(doc.ForgottenRegions) == 0 {

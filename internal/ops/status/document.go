@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"cartd/cart"
-	"cartd/gossip"
+	"cartd/gossip/replication"
 )
 
 // Document is a snapshot of a node's status. /debug/cluster serves it, and the metrics are derived from it. Durations
@@ -18,16 +18,16 @@ type Document struct {
 	Checks  map[string]string `json:"checks"`
 
 	// These fields apply only to a node in a cluster.
-	Node     *Member         `json:"node,omitempty"` // this node
-	Members  []Member        `json:"members"`        // the other live members of the region
-	Links    []Link          `json:"links"`          // links to members, and to peers that left recently
-	Linked   int             `json:"linked"`         // peers that can currently hold a write
-	Needed   int             `json:"needed"`         // peers needed to acknowledge a write without the database
-	Counters gossip.Counters `json:"counters"`       // totals of all links since startup
-	Clock    Clock           `json:"clock"`
-	Slots    *Slots          `json:"slots,omitempty"`
-	Forwards Forwards        `json:"forwards"`
-	Refused  Refused         `json:"refused"`
+	Node     *Member              `json:"node,omitempty"` // this node
+	Members  []Member             `json:"members"`        // the other live members of the region
+	Links    []Link               `json:"links"`          // links to members, and to peers that left recently
+	Linked   int                  `json:"linked"`         // peers that can currently hold a write
+	Needed   int                  `json:"needed"`         // peers needed to acknowledge a write without the database
+	Counters replication.Counters `json:"counters"`       // totals of all links since startup
+	Clock    Clock                `json:"clock"`
+	Slots    *Slots               `json:"slots,omitempty"`
+	Forwards Forwards             `json:"forwards"`
+	Refused  Refused              `json:"refused"`
 
 	Wire     uint64   `json:"wire,omitempty"`     // highest wire version that all nodes of all regions support
 	Outdated []string `json:"outdated,omitempty"` // nodes with a lower wire version than this one, or their regions
@@ -91,14 +91,14 @@ type Region struct {
 	RoundTrip float64   `json:"round_trip_seconds"` // of this node's fastest link to the region; 0 if it has none
 	Bridges   []Link    `json:"bridges"`
 
-	Sites       int              `json:"sites"`             // sites that own slots in the region
-	Processes   int              `json:"processes"`         // nodes that run in the region
-	NeedSync    int              `json:"need_sync"`         // those of its nodes that need repair with this one, because changes may have been lost
-	NeedSyncFor float64          `json:"need_sync_seconds"` // how long NeedSync has been nonzero
-	Repairing   int              `json:"repairing"`         // those of its nodes with which repair is in progress
-	OwedStates  int              `json:"owed_states"`
-	Crossings   gossip.Crossings `json:"crossings"`
-	Repairs     gossip.Counters  `json:"repairs"` // counters of repair with the region's nodes
+	Sites       int                   `json:"sites"`             // sites that own slots in the region
+	Processes   int                   `json:"processes"`         // nodes that run in the region
+	NeedSync    int                   `json:"need_sync"`         // those of its nodes that need repair with this one, because changes may have been lost
+	NeedSyncFor float64               `json:"need_sync_seconds"` // how long NeedSync has been nonzero
+	Repairing   int                   `json:"repairing"`         // those of its nodes with which repair is in progress
+	OwedStates  int                   `json:"owed_states"`
+	Crossings   replication.Crossings `json:"crossings"`
+	Repairs     replication.Counters  `json:"repairs"` // counters of repair with the region's nodes
 
 	Lag float64 `json:"lag_seconds"` // maximum age of the changes that arrived from the region in the last 10 to 20 s
 
@@ -143,7 +143,7 @@ type Link struct {
 	Repairing     bool    `json:"repairing"`
 	ClockOffset   float64 `json:"clock_offset_seconds"` // the peer's clock minus this node's
 
-	Counters gossip.Counters `json:"counters"` // since the peer was first seen
+	Counters replication.Counters `json:"counters"` // since the peer was first seen
 }
 
 // Clock compares a node's clock with those of its peers.

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"cartd/gossip"
+	"cartd/gossip/replication"
 )
 
 // healthy returns the status of a node in a healthy region of three nodes and a database.
@@ -32,7 +32,7 @@ func regions(doc *Document) *Region {
 	doc.WANMembers = []Member{{Name: "10.1.0.1:7946/d4", StartID: "d4", Region: "us", Bridge: true}}
 	doc.Regions = []Region{{
 		Region: "us", Reachable: true, Since: doc.Time.Add(-2 * time.Hour), Via: "10.1.0.1:7946/d4", RoundTrip: 0.08, Lag: 0.05,
-		Crossings: gossip.Crossings{Sent: 120_000, Received: 110_000, Dropped: 7, LastDropped: doc.Time.Add(-time.Hour)},
+		Crossings: replication.Crossings{Sent: 120_000, Received: 110_000, Dropped: 7, LastDropped: doc.Time.Add(-time.Hour)},
 		Bridges: []Link{
 			{Peer: "10.1.0.1:7946/d4", StartID: "d4", Up: true, RoundTrip: 0.08},
 			{Peer: "10.1.0.2:7946/e5", StartID: "e5", LastError: "i/o timeout"},

@@ -15,13 +15,13 @@ import (
 func StartID(id uint64) string { return fmt.Sprintf("%016x", id) }
 
 // StateName returns the name of a member state.
-func StateName(s gossip.MemberState) string {
+func StateName(s replication.MemberState) string {
 	switch s {
-	case gossip.Joining:
+	case replication.Joining:
 		return "joining"
-	case gossip.Active:
+	case replication.Active:
 		return "active"
-	case gossip.Draining:
+	case replication.Draining:
 		return "draining"
 	}
 	return fmt.Sprintf("unknown (%d)", s)
@@ -46,7 +46,7 @@ func ShortName(name string) string {
 func FillProgress(all ...replication.Filling) string {
 	var text []string
 	for _, f := range all {
-		text = append(text, fmt.Sprintf("%d of %d slots compared with %s", f.Compared, gossip.Slots, f.Region))
+		text = append(text, fmt.Sprintf("%d of %d slots compared with %s", f.Compared, replication.Slots, f.Region))
 	}
 	return strings.Join(text, ", ")
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"cartd/gossip"
+	"cartd/gossip/replication"
 )
 
 // WriteMembers prints a table of the region's nodes and their links, as seen by the node that doc describes.
@@ -57,7 +57,7 @@ func linkColumns(l Link) []string {
 // stateColumn returns the STATE cell, which is "bridge" for an active bridge. A bridge is active unless all nodes of
 // its region are still joining.
 func (m *Member) stateColumn() string {
-	if m.Bridge && m.State == StateName(gossip.Active) {
+	if m.Bridge && m.State == StateName(replication.Active) {
 		return "bridge"
 	}
 	return m.State

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"cartd/gossip"
+	"cartd/gossip/replication"
 )
 
 // route aggregates the queried nodes' reports on the connection from one region to another.
@@ -19,7 +19,7 @@ type route struct {
 	roundTrip        float64
 	lag              float64
 	links, up        int
-	crossings        gossip.Crossings
+	crossings        replication.Crossings
 	needSync         int
 }
 

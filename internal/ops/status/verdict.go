@@ -8,8 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"cartd/cart"
-	"cartd/gossip"
+	"cartd/cart/store"
 	"cartd/gossip/replication"
 )
 
@@ -194,9 +193,9 @@ func (all *findings) store(doc *Document) {
 	}
 }
 
-// trimUnavailable removes everything up to and including the generic cart.ErrNoRoom text from a store's error message.
+// trimUnavailable removes everything up to and including the generic store.ErrUnavailable text from a store's error message.
 func trimUnavailable(message string) string {
-	if _, detail, found := strings.Cut(message, cart.ErrNoRoom.Error()+": "); found {
+	if _, detail, found := strings.Cut(message, store.ErrUnavailable.Error()+": "); found {
 		return detail
 	}
 	return message
@@ -261,7 +260,7 @@ func (all *findings) discovery(doc *Document) {
 // filling reports the progress of the first comparison with each remote region.
 func (all *findings) filling(doc *Document) {
 	for _, r := range doc.Regions {
-		switch progress := FillProgress(replication.Filling{Region: r.Region, Compared: gossip.Slots - r.Unfilled}); {
+		switch progress := FillProgress(replication.Filling{Region: r.Region, Compared: replication.Slots - r.Unfilled}); {
 		case r.Unfilled == 0:
 		case r.Reachable:
 			all.add(OK, "filling", "%s; missing carts are fetched from that region", progress)
@@ -332,7 +331,7 @@ func (all *findings) upgrade(doc *Document) {
 	case doc.AwaitsRegions:
 		all.add(AtRisk, "waiting", "customers and checkout are disabled until a remote region is reached or found in the %s; %s", doc.storeName(), remedy)
 	case recalled == "":
-	case doc.Ready && doc.Wire < gossip.MaxWire && len(doc.Outdated) == 0:
+	case doc.Ready && doc.Wire < replication.MaxWire && len(doc.Outdated) == 0:
 		all.add(AtRisk, "waiting", "new features are disabled because these regions were not fully upgraded when last seen: %s; %s", recalled, remedy)
 	default:
 		all.add(OK, "recalled", "regions not seen since startup: %s; using their last known versions, customer keys and ledgers; %s", recalled, remedy)

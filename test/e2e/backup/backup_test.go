@@ -11,7 +11,7 @@ import (
 	"sync"
 	"testing"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/internal/testutil/pgtest"
 	"cartd/test/internal/harness"
 )
@@ -163,7 +163,7 @@ func damage(t *testing.T, file string, counts harness.RestoreCounts, paths ...st
 	}
 	defer db.Close()
 	for _, path := range paths {
-		id, err := cart.ParseID(filepath.Base(path))
+		id, err := rules.ParseID(filepath.Base(path))
 		if err == nil {
 			_, err = db.Exec("UPDATE carts SET checksum = checksum + 1 WHERE id = ?", id[:])
 		}
@@ -230,7 +230,7 @@ func TestRestoreOfADump(t *testing.T) {
 	p.MustDo("DELETE", erased, "")
 	now := p.Shown([]string{kept, removed, erased, lost})
 	p.Kill()
-	id, err := cart.ParseID(filepath.Base(lost))
+	id, err := rules.ParseID(filepath.Base(lost))
 	if err == nil {
 		err = pgtest.Exec(server.URL, "DELETE FROM carts WHERE id = $1", id[:])
 	}

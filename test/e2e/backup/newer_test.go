@@ -16,7 +16,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/cart/spill"
 	"cartd/crdt"
 	"cartd/internal/keyfile"
@@ -31,7 +31,7 @@ var newerEncoding = []byte("\x02what a later release knows")
 // makeNewer overwrites a cart's row with newerEncoding and a valid checksum. It returns the cart's id.
 func makeNewer(t *testing.T, driver, database, path string) string {
 	t.Helper()
-	id, err := cart.ParseID(filepath.Base(path))
+	id, err := rules.ParseID(filepath.Base(path))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -115,8 +115,8 @@ func TestNewerSpillFiles(t *testing.T) {
 	name := filepath.Join(dir, fmt.Sprint(node.UnsavedPrefix, "local-", keys.Fingerprints()[0], "-"))
 	byChange, byHeader, old := spill.Part(name+"0-1.7"), spill.Part(name+"1-1.7"), time.Now().Add(-time.Hour)
 	changes := []spill.Change{
-		{ID: cart.NewID(), Payload: newerEncoding},
-		{ID: cart.NewID(), Payload: crdt.AppendDelta(nil, &crdt.Delta{State: crdt.State{Erased: true}})},
+		{ID: rules.NewID(), Payload: newerEncoding},
+		{ID: rules.NewID(), Payload: crdt.AppendDelta(nil, &crdt.Delta{State: crdt.State{Erased: true}})},
 	}
 	_, err = spill.Write(byChange, slices.Values(changes))
 	err = errors.Join(err, os.WriteFile(byHeader, []byte("cartd unsaved 2\n"), 0o600), os.Chtimes(byChange, old, old), os.Chtimes(byHeader, old, old))

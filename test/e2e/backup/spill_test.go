@@ -16,8 +16,10 @@ import (
 	"time"
 
 	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/cart/spill"
 	"cartd/cart/sqlite"
+	"cartd/cart/store"
 	"cartd/crdt"
 	"cartd/internal/keyfile"
 	"cartd/internal/node"
@@ -135,23 +137,23 @@ func TestRestoreSpillFile(t *testing.T) {
 	}
 	now := p.Shown(paths)
 	p.Terminate()
-	store, err := sqlite.Open(t.Context(), dir, sqlite.Options{})
+	db, err := sqlite.Open(t.Context(), dir, sqlite.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	var changes []spill.Change
 	for _, path := range paths {
-		id, err := cart.ParseID(filepath.Base(path))
+		id, err := rules.ParseID(filepath.Base(path))
 		if err != nil {
 			t.Fatal(err)
 		}
-		state, err := store.Load(t.Context(), id)
+		state, err := db.Load(t.Context(), id)
 		if err != nil {
 			t.Fatal(err)
 		}
 		changes = append(changes, spill.Change{ID: id, Payload: crdt.AppendDelta(nil, &crdt.Delta{State: *state})})
 	}
-	if err := store.Close(); err != nil {
+	if err := db.Close(); err != nil {
 		t.Fatal(err)
 	}
 	file := filepath.Join(t.TempDir(), node.UnsavedPrefix+"local")
@@ -193,9 +195,9 @@ func TestSpillFilesAreLoaded(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "whole")
 	s := cart.New(cart.Options{Store: discardStore{}})
 	var changes []spill.Change
-	var tokens []cart.Token
+	var tokens []rules.Token
 	for range 5 {
-		id, token, _, err := s.Create(t.Context(), cart.Access{}, "EUR", nil, cart.Default)
+		id, token, _, err := s.Create(t.Context(), cart.Access{}, "EUR", nil, store.Default)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -273,13 +275,15 @@ func TestStopLeavesNoSpillFile(t *testing.T) {
 }
 
 // discardStore is a store that discards all commits.
-type discardStore struct{ cart.Store }
+type discardStore struct{ store.Store }
 
-func (discardStore) Commit(context.Context, []cart.Change) error { return nil }
+func (discardStore) Commit(context.Context, []store.Change) error { return nil }
 
 func (discardStore) Purge(context.Context, crdt.Timestamp) (int, error) { return 0, nil }
 
-func (discardStore) Load(context.Context, cart.ID) (*crdt.State, error) { return nil, cart.ErrNotFound }
+func (discardStore) Load(context.Context, rules.ID) (*crdt.State, error) {
+	return nil, rules.ErrNotFound
+}
 
 func (discardStore) Close() error { return nil }
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/cart/spill"
 	"cartd/crdt"
 	"cartd/internal/node"
@@ -51,7 +51,7 @@ func TestDatabaseIsWatched(t *testing.T) {
 			t.Fatalf("got %d %s, want %d; reported as emptied: %v", a.Status, a.Body, status, found)
 		}
 	}
-	path, unknown := p.Create(1), "/v1/carts/"+cart.NewID().String()
+	path, unknown := p.Create(1), "/v1/carts/"+rules.NewID().String()
 	p.Terminate()
 	harness.MustRestore(t, harness.RestoreCounts{Changed: 1}, "--database-url", backup, url)
 	execute(url, "DROP TABLE carts, fragments, goose_db_version")
@@ -62,7 +62,7 @@ func TestDatabaseIsWatched(t *testing.T) {
 	p.Terminate()
 	p = harness.StartOn(t, "--database-url", url)
 	unsaved := filepath.Join(dir, node.UnsavedPrefix+"file")
-	erasure := spill.Change{ID: cart.NewID(), Payload: crdt.AppendDelta(nil, &crdt.Delta{State: crdt.State{Erased: true}})}
+	erasure := spill.Change{ID: rules.NewID(), Payload: crdt.AppendDelta(nil, &crdt.Delta{State: crdt.State{Erased: true}})}
 	if _, err := spill.Write(unsaved, slices.Values([]spill.Change{erasure})); err != nil {
 		t.Fatal(err)
 	}
@@ -121,7 +121,7 @@ func TestForeignDataDirectory(t *testing.T) {
 			t.Errorf("/readyz returns %d; checks: %v", ready, p.Status().Checks)
 		}
 		p.Terminate()
-		if a := live.Must("GET", "/v1/carts/"+cart.NewID().String(), ""); a.Status != http.StatusNotFound {
+		if a := live.Must("GET", "/v1/carts/"+rules.NewID().String(), ""); a.Status != http.StatusNotFound {
 			t.Fatalf("unknown cart at the other node: got %d %s, want 404", a.Status, a.Body)
 		}
 	}

@@ -21,8 +21,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/cart/sqlite"
+	"cartd/cart/store"
 	"cartd/crdt"
 	"cartd/internal/node"
 	"cartd/internal/ops/status"
@@ -88,7 +89,7 @@ type erasureRegion struct {
 	logs     harness.LogBuffer
 	nodes    []*harness.Member
 	dirs     []string
-	stores   []cart.Store
+	stores   []store.Store
 }
 
 // growTo starts nodes until the region has size of them, and waits for the handover to finish.
@@ -105,7 +106,7 @@ func (f *erasureRegion) growTo(size int) {
 		}
 		c := harness.ServeConfig(f.t, args...)
 		c.Hooks.Scheduler = &f.clock
-		c.Hooks.Store = func(s cart.Store) cart.Store {
+		c.Hooks.Store = func(s store.Store) store.Store {
 			f.dirs, f.stores = append(f.dirs, c.DataDir), append(f.stores, s)
 			return s
 		}
@@ -205,14 +206,14 @@ func (f *erasureRegion) tables() string {
 // commitFragment commits a delta that contains address to every store, without the delta's base. A node that
 // substituted for an owner stores such fragments.
 func (f *erasureRegion) commitFragment(id, address string) {
-	parsedID, err := cart.ParseID(id)
+	parsedID, err := rules.ParseID(id)
 	if err != nil {
 		f.t.Fatal(err)
 	}
 	e := crdt.Event{Replica: 7, At: crdt.TimestampAt(time.Now())}
 	lost := e.Add(new(crdt.State), address, 1)
 	for _, s := range f.stores {
-		if err := s.Commit(f.t.Context(), []cart.Change{{ID: parsedID, Delta: e.Add(&lost.State, address, 1)}}); err != nil {
+		if err := s.Commit(f.t.Context(), []store.Change{{ID: parsedID, Delta: e.Add(&lost.State, address, 1)}}); err != nil {
 			f.t.Fatal(err)
 		}
 	}

@@ -16,11 +16,10 @@ import (
 	"syscall"
 	"testing"
 
-	"cartd/internal/testutil"
-
 	_ "modernc.org/sqlite"
 
-	"cartd/cart"
+	"cartd/cart/rules"
+	"cartd/internal/testutil"
 	"cartd/test/internal/harness"
 )
 
@@ -208,7 +207,7 @@ func TestDamagedSnapshot(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer db.Close()
-	id, err := cart.ParseID(filepath.Base(damaged))
+	id, err := rules.ParseID(filepath.Base(damaged))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"cartd/gossip"
+	"cartd/gossip/replication"
 	"cartd/internal/cartload/checker"
 	"cartd/internal/node"
 	"cartd/internal/testutil/pgtest"
@@ -243,7 +243,7 @@ func TestRemoteHolders(t *testing.T) {
 }
 
 // rejectingCarts makes a node reject every payload from other regions.
-type rejectingCarts struct{ gossip.Carts }
+type rejectingCarts struct{ replication.Carts }
 
 func (rejectingCarts) Arrive(string, bool, [16]byte, []byte) (held, missing bool) {
 	return false, false
@@ -257,7 +257,7 @@ func TestRegionRejectsPayloads(t *testing.T) {
 	const free = "127.0.0.1:0"
 	c := harness.ServeConfig(t, "--database-url", pgtest.New(t), "--region", "us", "--wan-listen", free, "--join-wan", eu.Debug().WANAddress, "--cluster-key", key,
 		"--listen", free, "--admin-listen", free, "--gossip-listen", free, "--link-listen", free)
-	c.Hooks.Carts = func(carts gossip.Carts) gossip.Carts { return rejectingCarts{carts} }
+	c.Hooks.Carts = func(carts replication.Carts) replication.Carts { return rejectingCarts{carts} }
 	us, err := node.Start(t.Context(), c, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"cartd/api"
-	"cartd/cart"
+	"cartd/cart/rules"
 )
 
 // GuestCart is a guest cart with its token, its URL path and the context of its creation.
@@ -46,8 +46,8 @@ func (c GuestCart) Ticket(t testing.TB, at *Process) string {
 // so a backup is enough to derive this ticket.
 func (c GuestCart) TicketFromBackup(t testing.TB, ttl time.Duration) string {
 	t.Helper()
-	id, badID := cart.ParseID(c.ID)
-	token, badToken := cart.ParseToken(c.Token)
+	id, badID := rules.ParseID(c.ID)
+	token, badToken := rules.ParseToken(c.Token)
 	if err := errors.Join(badID, badToken); err != nil {
 		t.Fatal(err)
 	}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"cartd/cart"
+	"cartd/cart/rules"
 	"cartd/internal/ops/status"
 )
 
@@ -198,7 +198,7 @@ func (c *Cluster) Signal(s syscall.Signal) {
 // Row returns the encoded state in the cart's database row.
 func (c *Cluster) Row(path string) (state []byte) {
 	c.T.Helper()
-	id, err := cart.ParseID(strings.TrimPrefix(path, "/v1/carts/"))
+	id, err := rules.ParseID(strings.TrimPrefix(path, "/v1/carts/"))
 	if err != nil {
 		c.T.Fatal(err)
 	}
