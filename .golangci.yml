@@ -84,45 +84,43 @@ linters:
             - pkg: net/http
             - pkg: os
             - pkg: syscall
-        cart:
+        # The services know no network, SQL or HTTP.
+        core:
           list-mode: strict
           files:
             - ${config-path}/cart/*.go
-            - "!$test"
-          allow:
-            - $gostd
-            - cartd/cart/rules$
-            - cartd/crdt$
-            - cartd/internal/base/offheap$
-            - cartd/internal/base/slots$
-            - github.com/cespare/xxhash/v2
-            - go.opentelemetry.io/otel/attribute
-            - go.opentelemetry.io/otel/codes
-            - go.opentelemetry.io/otel/trace
-        checkout:
-          list-mode: strict
-          files:
             - ${config-path}/cart/checkout/*.go
+            - ${config-path}/cart/checkout/internal/**
+            - ${config-path}/cart/internal/**
+            - ${config-path}/cart/store/**
             - "!$test"
           allow:
             - $gostd
             - cartd/cart$
+            - cartd/cart/checkout/internal
+            - cartd/cart/internal
             - cartd/cart/rules$
+            - cartd/cart/store$
+            - cartd/crdt$
+            - cartd/internal/base
+            - github.com/cespare/xxhash/v2
             - github.com/vmihailenco/msgpack/v5
+            - go.opentelemetry.io/otel
+        # Stores implement cart/store, and do not import the service.
         stores:
           list-mode: strict
           files:
-            - ${config-path}/cart/internal/**
             - ${config-path}/cart/postgres/**
             - ${config-path}/cart/spill/**
             - ${config-path}/cart/sqlite/**
             - "!$test"
           allow:
             - $gostd
-            - cartd/cart$
-            - cartd/cart/internal
+            - cartd/cart/internal/stored$
             - cartd/cart/rules$
+            - cartd/cart/store$
             - cartd/crdt$
+            - cartd/internal/base
             - cartd/migrations$
             - github.com/cespare/xxhash/v2
             - github.com/jackc/pgx/v5
@@ -136,6 +134,7 @@ linters:
           allow:
             - $gostd
             - cartd/cart
+            - cartd/internal/base
             - cartd/migrations$
             - github.com/jackc/pgx/v5
             - github.com/pressly/goose/v3
@@ -163,6 +162,7 @@ linters:
             - cartd/cart$
             - cartd/cart/checkout$
             - cartd/cart/rules$
+            - cartd/cart/store$
             - cartd/internal/base
             - github.com/go-chi
             - github.com/klauspost/compress/flate
@@ -272,7 +272,9 @@ linters:
             - cartd/cart
             - cartd/crdt$
             - cartd/gossip
+            - cartd/internal/base
             - cartd/internal/cartload/checker$
+            - cartd/internal/cartload/cartclient$
             - cartd/internal/demo
             - cartd/internal/keyfile$
             - cartd/internal/node$

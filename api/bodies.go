@@ -93,7 +93,8 @@ func (p *parser) detail(name string, d *rules.Details, allowed pricingAllowed) {
 		d.ImageURL = new(p.string())
 	}
 	if !allowed {
-		p.invalid("setting unit_price, title or image_url requires an API key with the storefront scope")
+		// Released versions of cartload look for "not taken from this caller".
+		p.invalid("unit_price, title and image_url are not taken from this caller; setting them requires an API key with the storefront scope")
 	}
 }
 

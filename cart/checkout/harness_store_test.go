@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -35,7 +36,7 @@ func (s fakeStore) Load(_ context.Context, id rules.ID) (*crdt.State, error) {
 	return nil, rules.ErrNotFound
 }
 
-func (s fakeStore) Commit(_ context.Context, changes []fakeStore.Change) error {
+func (s fakeStore) Commit(_ context.Context, changes []store.Change) error {
 	if s.alive.Err() != nil {
 		return errDead
 	}
@@ -48,33 +49,33 @@ func (s fakeStore) Commit(_ context.Context, changes []fakeStore.Change) error {
 	return nil
 }
 
-func (s fakeStore) Versions(_ context.Context, after, last rules.ID, limit int) (all []fakeStore.StoredVersion, _ error) {
+func (s fakeStore) Versions(_ context.Context, after, last rules.ID, limit int) (all []store.StoredVersion, _ error) {
 	for _, id := range s.ids() {
 		if len(all) < limit && compareCarts(after, id) < 0 && compareCarts(id, last) <= 0 {
-			all = append(all, fakeStore.StoredVersion{ID: id, Version: fakeStore.VersionHash(id, s.database[id])})
+			all = append(all, store.StoredVersion{ID: id, Version: store.VersionHash(id, s.database[id])})
 		}
 	}
 	return all, nil
 }
 
-func (s fakeStore) List(_ context.Context, q fakeStore.Query) (page []fakeStore.Listed, next *fakeStore.Position, _ error) {
-	place := func(c fakeStore.Listed) fakeStore.Position {
-		return fakeStore.Position{Updated: c.State.Lifetime.Updated.Time().UnixMilli(), ID: c.ID}
+func (s fakeStore) List(_ context.Context, q store.Query) (page []store.Listed, next *store.Position, _ error) {
+	place := func(c store.Listed) store.Position {
+		return store.Position{Updated: c.State.Lifetime.Updated.Time().UnixMilli(), ID: c.ID}
 	}
-	compare := func(a, b fakeStore.Position) int {
+	compare := func(a, b store.Position) int {
 		if q.NewestFirst {
 			a, b = b, a
 		}
 		return cmp.Or(cmp.Compare(a.Updated, b.Updated), compareCarts(a.ID, b.ID))
 	}
 	for id, state := range s.database {
-		c, at := fakeStore.Listed{ID: id, State: state}, state.Lifetime.Updated.Time()
+		c, at := store.Listed{ID: id, State: state}, state.Lifetime.Updated.Time()
 		if !state.Erased && rules.KindOf(state) == q.Kind && at.After(q.UpdatedAfter) &&
 			(q.UpdatedBefore.IsZero() || at.Before(q.UpdatedBefore)) && (q.After == nil || compare(place(c), *q.After) > 0) {
 			page = append(page, c)
 		}
 	}
-	slices.SortFunc(page, func(a, b fakeStore.Listed) int { return compare(place(a), place(b)) })
+	slices.SortFunc(page, func(a, b store.Listed) int { return compare(place(a), place(b)) })
 	if len(page) > q.Limit {
 		page, next = page[:q.Limit], new(place(page[q.Limit-1]))
 	}

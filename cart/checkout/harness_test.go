@@ -97,7 +97,7 @@ func (r *region) boot() {
 	w, p := r.w, new(process)
 	p.ctx, p.kill = context.WithCancel(context.Background())
 	p.carts = cart.New(cart.Options{
-		Store: timedStore{store{r.database, p.ctx}, &r.purgeTimers}, Shared: true, Replicator: noPeers{w.scheduler}, Limits: limits, Scheduler: w.scheduler,
+		Store: timedStore{fakeStore{r.database, p.ctx}, &r.purgeTimers}, Shared: true, Replicator: noPeers{w.scheduler}, Limits: limits, Scheduler: w.scheduler,
 		Now: func() time.Time { return w.now().Add(w.ahead) }, Elapsed: func() time.Duration { return w.elapsed },
 		CustomerKey: func() (*rules.CustomerKey, error) { return customerKey, nil },
 		GuestErased: func(ctx context.Context, id rules.ID) error { return p.EraseCart(ctx, id) },

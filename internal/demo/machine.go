@@ -190,8 +190,6 @@ var errDead = errors.New("the process was killed")
 // killableStore wraps a node's store and rejects writes once the process has been killed. Earlier commits stay in the store.
 type killableStore struct {
 	store.Store
-	// Lister is forwarded because package node looks for it on the outermost store, without following Unwrap.
-	store.Lister
 	timers store.PurgeTimerStore
 	dead   atomic.Bool
 }
@@ -199,11 +197,11 @@ type killableStore struct {
 var _ store.PurgeTimerStore = (*killableStore)(nil)
 
 func (m *killableStore) wrap(s store.Store) store.Store {
-	m.Store, m.Lister, m.timers = s, s.(store.Lister), s.(store.PurgeTimerStore) // the demo's SQLite stores implement both
+	m.Store, m.timers = s, s.(store.PurgeTimerStore) // the demo uses only SQLite stores, which implement it
 	return m
 }
 
-// Unwrap returns the wrapped store, so that the cart service can find its optional methods.
+// Unwrap returns the wrapped store, so that [store.As] can find its capabilities.
 func (m *killableStore) Unwrap() store.Store { return m.Store }
 
 // Commit commits the changes, or fails permanently if the process has been killed.

@@ -86,7 +86,7 @@ func (n *Node) compareCustomerKey(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, startupQueryTimeout)
 	defer cancel()
-	if db, ok := n.store.(store.Lister); ok && !guard.Inspect(ctx, db) {
+	if db, ok := store.As[store.Lister](n.store); ok && !guard.Inspect(ctx, db) {
 		n.background(func(ctx context.Context) { guard.KeepInspecting(ctx, db) })
 	}
 	if n.region != nil {

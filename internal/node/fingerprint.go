@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"cartd/cart/postgres"
+	"cartd/cart/store"
 	"cartd/internal/base/fileutil"
 )
 
@@ -65,7 +66,7 @@ func (n *Node) watchDatabase(ctx context.Context, db *postgres.Store, c *Config)
 // foreignDataDir returns a message for the operator if the data directory was last used with another database.
 // Otherwise it returns "".
 func (n *Node) foreignDataDir() string {
-	if db, ok := n.store.(*postgres.Store); !ok || !db.Landmarks().Foreign() {
+	if db, ok := store.As[*postgres.Store](n.store); !ok || !db.Landmarks().Foreign() {
 		return ""
 	}
 	return filepath.Join(n.config.DataDir, databaseFingerprintFile) +

@@ -9,6 +9,7 @@ import (
 )
 
 // Hooks lets the demo and tests replace a node's network and scheduler, and wrap its parts. Each field may be nil.
+// A store wrapper should implement [store.Wrapper], or it hides the capabilities of the store.
 type Hooks struct {
 	Network    gossip.Network
 	Store      func(store.Store) store.Store

@@ -12,6 +12,7 @@ import (
 
 	"cartd/cart/checkout/sqlledger"
 	"cartd/cart/postgres"
+	"cartd/cart/store"
 )
 
 const (
@@ -40,7 +41,7 @@ type ledgerFingerprintStore struct {
 
 func (n *Node) ledgerFingerprintStore() ledgerFingerprintStore {
 	m := ledgerFingerprintStore{log: n.log}
-	m.db, _ = n.store.(ledgerNoteStore)
+	m.db, _ = store.As[ledgerNoteStore](n.store)
 	if n.config.usesDataDir() {
 		m.dir = n.config.DataDir
 	}

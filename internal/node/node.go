@@ -183,7 +183,7 @@ func every(ctx context.Context, interval time.Duration, f func()) {
 // Wait blocks until ctx is done, and then returns nil. If a listener or the store fails first, it returns that error.
 func (n *Node) Wait(ctx context.Context) error {
 	var storeFailure <-chan struct{}
-	f, ok := n.store.(backgroundWriter)
+	f, ok := store.As[backgroundWriter](n.store)
 	if ok {
 		storeFailure = f.Failed()
 	}

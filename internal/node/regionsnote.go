@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"cartd/cart/postgres"
+	"cartd/cart/store"
 	"cartd/gossip/replication"
 )
 
@@ -47,7 +48,7 @@ var (
 // keeps serving customers and checkouts, if it did so before.
 func (n *Node) saveRegionsNote(ctx context.Context) {
 	k := regionsNoteSaver{store: regionsNoteDir(n.config.DataDir), core: n.region.Core(), region: n.config.Cluster.Region, log: n.log}
-	if db, ok := n.store.(regionsNoteStore); ok {
+	if db, ok := store.As[regionsNoteStore](n.store); ok {
 		k.store = db
 	} else if n.config.DatabaseURL != "" { // a hook has wrapped the store and hidden these methods
 		return

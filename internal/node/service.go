@@ -8,6 +8,7 @@ import (
 
 	"cartd/cart"
 	"cartd/cart/postgres"
+	"cartd/cart/store"
 	"cartd/gossip"
 	"cartd/gossip/replication"
 	"cartd/internal/node/reload"
@@ -52,7 +53,7 @@ func (n *Node) startService(ctx context.Context) error {
 	o.Scheduler, o.CustomerKey = c.Hooks.Scheduler, n.customers.key
 	n.service = cart.New(o)
 	n.onStop(stopTimeout, n.closeService)
-	if db, ok := n.store.(*postgres.Store); ok {
+	if db, ok := store.As[*postgres.Store](n.store); ok {
 		n.background(func(ctx context.Context) { n.watchDatabase(ctx, db, &c) })
 	}
 	if n.region == nil {
@@ -68,7 +69,7 @@ func (n *Node) startService(ctx context.Context) error {
 		return err
 	}
 	n.onStop(stopTimeout, n.region.Stop)
-	if db, ok := n.store.(databaseClock); ok {
+	if db, ok := store.As[databaseClock](n.store); ok {
 		n.background(func(ctx context.Context) { reportDatabaseTime(ctx, db, n.region.Core()) })
 	}
 	if c.Cluster.WANListen != "" {

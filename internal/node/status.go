@@ -130,6 +130,8 @@ func fillCarts(doc *status.Document, s cart.Stats, indexed bool) {
 
 func fillStore(doc *status.Document, db store.Store, at string) {
 	switch db := db.(type) {
+	case store.Wrapper:
+		fillStore(doc, db.Unwrap(), at)
 	case *postgres.Store:
 		s := db.Stats()
 		doc.Store = &status.Store{

@@ -8,6 +8,7 @@ import (
 
 	"cartd/cart/postgres"
 	"cartd/cart/sqlite"
+	"cartd/cart/store"
 )
 
 func (n *Node) openStore(ctx context.Context) (err error) {
@@ -39,7 +40,7 @@ func (n *Node) openStore(ctx context.Context) (err error) {
 
 // databaseErr returns an error if PostgreSQL is currently unreachable. It returns nil for any other store.
 func (n *Node) databaseErr() error {
-	if s, ok := n.store.(*postgres.Store); ok {
+	if s, ok := store.As[*postgres.Store](n.store); ok {
 		return s.Reachable()
 	}
 	return nil

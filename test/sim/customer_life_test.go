@@ -172,7 +172,7 @@ func (w *world) partitionForMonths() {
 
 // listing is a store that implements store.Lister. It reports no expired carts, so that no purge is postponed for being
 // unusually large.
-type listing struct{ *store }
+type listing struct{ *simStore }
 
 func (s listing) Expired(context.Context, crdt.Timestamp) (expired, all int, err error) {
 	return 0, 1, nil

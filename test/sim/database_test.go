@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -54,7 +55,7 @@ func (d *database) last(id rules.ID) row {
 func (r row) load() (*crdt.State, error) {
 	switch {
 	case r.state == nil && len(r.fragments) > 0:
-		return nil, fmt.Errorf("%w: %d fragments build on changes that are missing", simStore.ErrDamaged, len(r.fragments))
+		return nil, fmt.Errorf("%w: %d fragments build on changes that are missing", store.ErrDamaged, len(r.fragments))
 	case r.state == nil:
 		return nil, rules.ErrNotFound
 	}
@@ -62,7 +63,7 @@ func (r row) load() (*crdt.State, error) {
 }
 
 // join commits the changes by joining them into the stored carts.
-func (d *database) join(changes []simStore.Change) {
+func (d *database) join(changes []store.Change) {
 	for _, c := range changes {
 		was := d.last(c.ID)
 		state := was.state
@@ -133,9 +134,9 @@ func (s *simStore) oneWay(began time.Duration) error {
 	case s.node.dead:
 		return errGone
 	case w.now >= began+timeout:
-		return fmt.Errorf("%w: %w", simStore.ErrUnavailable, errTimeout)
+		return fmt.Errorf("%w: %w", store.ErrUnavailable, errTimeout)
 	case s.down, s.incarnation != incarnation: // a failover breaks the connection
-		return fmt.Errorf("%w: the database is down", simStore.ErrUnavailable)
+		return fmt.Errorf("%w: the database is down", store.ErrUnavailable)
 	}
 	s.connected = incarnation
 	return nil
@@ -182,7 +183,7 @@ func (s *simStore) Load(_ context.Context, id rules.ID) (*crdt.State, error) {
 
 // Commit joins the changes into the database. If it returns an error, the commit may still have taken effect, or may do
 // so later.
-func (s *simStore) Commit(_ context.Context, changes []simStore.Change) error {
+func (s *simStore) Commit(_ context.Context, changes []store.Change) error {
 	w := s.world
 	if s.node.dead {
 		return errGone
@@ -214,7 +215,7 @@ func (s *simStore) Commit(_ context.Context, changes []simStore.Change) error {
 	}
 	if err == nil && w.rand.Float64() < s.lostAckRate {
 		w.count["unsure"]++
-		err = fmt.Errorf("%w: the answer was lost", simStore.ErrUnavailable)
+		err = fmt.Errorf("%w: the answer was lost", store.ErrUnavailable)
 	}
 	for _, c := range changes {
 		state := c.State
@@ -227,7 +228,7 @@ func (s *simStore) Commit(_ context.Context, changes []simStore.Change) error {
 }
 
 // above formats the base of a delta for the trace. It returns "" for a whole state.
-func (w *world) above(c simStore.Change) string {
+func (w *world) above(c store.Change) string {
 	if c.State != nil {
 		return ""
 	}
@@ -286,19 +287,19 @@ func (s server) Time(context.Context) (time.Time, error) {
 }
 
 // Versions returns the version hashes of the stored states in an id range, ignoring fragments.
-func (s *simStore) Versions(_ context.Context, after, last rules.ID, limit int) ([]simStore.StoredVersion, error) {
+func (s *simStore) Versions(_ context.Context, after, last rules.ID, limit int) ([]store.StoredVersion, error) {
 	if err := s.oneWay(s.world.now); err != nil {
 		s.world.trace("%s versions: %v", s.node.name(), err)
 		return nil, err
 	}
 	s.world.trace("%s versions", s.node.name())
-	var versions []simStore.StoredVersion
+	var versions []store.StoredVersion
 	for id := range s.rows {
 		if state := s.last(id).state; state != nil && bytes.Compare(id[:], after[:]) > 0 && bytes.Compare(id[:], last[:]) <= 0 {
-			versions = append(versions, simStore.StoredVersion{ID: id, Version: simStore.VersionHash(id, state)})
+			versions = append(versions, store.StoredVersion{ID: id, Version: store.VersionHash(id, state)})
 		}
 	}
-	slices.SortFunc(versions, func(a, b simStore.StoredVersion) int { return bytes.Compare(a.ID[:], b.ID[:]) })
+	slices.SortFunc(versions, func(a, b store.StoredVersion) int { return bytes.Compare(a.ID[:], b.ID[:]) })
 	return versions[:min(limit, len(versions))], nil
 }
 

@@ -43,7 +43,7 @@ type node struct {
 	bridge    bool
 	service   *cart.Service
 	core      *replication.Core
-	store     *store
+	store     *simStore
 	dead      bool
 	cutOff    time.Duration // when one of its links last went down
 	leaving   bool          // it has announced that it is draining, and most clients avoid it
@@ -141,7 +141,7 @@ func (w *world) boot(m *machine) {
 	if m.file != nil {
 		db = m.file
 	}
-	n.store = &store{database: db, node: n}
+	n.store = &simStore{database: db, node: n}
 	kept := store.Store(n.store)
 	if m.file == nil {
 		kept = server{n.store}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/gossip/replication"
 )
 
@@ -109,7 +110,7 @@ func TestRejectionNamesTheServingKey(t *testing.T) {
 // fakeStore has one customer cart for each listed key. It returns one cart per page.
 type fakeStore []byte
 
-func (s fakeStore) List(_ context.Context, q fakeStore.Query) ([]fakeStore.Listed, *fakeStore.Position, error) {
+func (s fakeStore) List(_ context.Context, q store.Query) ([]store.Listed, *store.Position, error) {
 	var at int64
 	if q.After != nil {
 		at = q.After.Updated
@@ -117,8 +118,8 @@ func (s fakeStore) List(_ context.Context, q fakeStore.Query) ([]fakeStore.Liste
 	if int(at) == len(s) {
 		return nil, nil, nil
 	}
-	c := fakeStore.Listed{ID: (&rules.CustomerKey{s[at]}).CartID("anna", "EUR", 1), State: rules.Blank("anna", "EUR", time.Now())}
-	return []fakeStore.Listed{c}, &fakeStore.Position{Updated: at + 1}, nil
+	c := store.Listed{ID: (&rules.CustomerKey{s[at]}).CartID("anna", "EUR", 1), State: rules.Blank("anna", "EUR", time.Now())}
+	return []store.Listed{c}, &store.Position{Updated: at + 1}, nil
 }
 
 func TestStoreDecidesAfterRestart(t *testing.T) {
@@ -141,7 +142,7 @@ type countingStore struct {
 	pages int
 }
 
-func (c *countingStore) List(ctx context.Context, q fakeStore.Query) ([]fakeStore.Listed, *fakeStore.Position, error) {
+func (c *countingStore) List(ctx context.Context, q store.Query) ([]store.Listed, *store.Position, error) {
 	c.pages++
 	return c.fakeStore.List(ctx, q)
 }
