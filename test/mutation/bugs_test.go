@@ -1,30 +1,31 @@
 package mutation
 
-// bug is a change to one line or a few of a function, or to a constant that is declared alone, after which the simulation has to fail.
+// bug is a textual change that the simulation must detect. It lies within one function body, or is the declaration of
+// a single constant.
 type bug struct {
 	name     string
-	folder   string // in or below which that file is
+	folder   string // the directory tree to search for old
 	old, new string
-	by       []string // the checkers that may be the first to see it
-	often    string   // the fault that brings it to light; none: any
+	checkers []string // the checkers that may detect it first
+	fault    string   // the fault that exposes it, or empty for any
 }
 
 var bugs = []bug{
 	{
-		"own slots until the end", "gossip",
+		"keep owning slots while draining", "gossip",
 		"if !c.draining {", "if c != nil {",
 		[]string{"dirty-read", "lost-write", "placement", "convergence"},
 		"resize",
 	},
 	{
-		"leave before others have what the database lacks", "cart",
+		"stop before peers have the unsaved changes", "cart",
 		"s.replicator.HandedOver()", "s.replicator.Peers() > 0",
 		[]string{"dirty-read", "lost-write"},
 		"",
 	},
 	{
 		"skip the wait for acknowledgements", "cart",
-		"if err := s.awaitSafe(ctx, r, ch, q.Durability); err != nil {", "if err := ctx.Err(); err != nil {",
+		"if err := s.awaitChangeLocked(ctx, r, ch, q.Durability); err != nil {", "if err := ctx.Err(); err != nil {",
 		[]string{"dirty-read", "lost-write"},
 		"",
 	},
@@ -43,8 +44,8 @@ var bugs = []bug{
 	},
 	{
 		"reuse a replica id", "cart",
-		"r.latest, r.stored = stored, extentOf(stored)",
-		"r.latest, r.stored, r.replica = stored, extentOf(stored), crdt.ReplicaID(id[1])+1",
+		"r.latest, r.stored = f.stored, extentOf(f.stored)",
+		"r.latest, r.stored, r.replica = f.stored, extentOf(f.stored), crdt.ReplicaID(r.id[1])+1",
 		[]string{"unique-dots", "lost-write", "equal-bytes", "dirty-read", "convergence", "resurfaced"},
 		"",
 	},
@@ -56,7 +57,7 @@ var bugs = []bug{
 	},
 	{
 		"drop the rejoin loop", "gossip",
-		"if now.Before(r.next) {", "if now.Before(r.next) || r.pause == rejoinEvery {",
+		"if now.Before(r.next) {", "if r.backoff.Min == rejoinEvery { return nil }\n\tif now.Before(r.next) {",
 		[]string{"convergence"},
 		"",
 	},
@@ -68,73 +69,73 @@ var bugs = []bug{
 	},
 	{
 		"serve a fragment as the whole cart", "cart",
-		"if err != nil && r.durable == nil && !began {", "if err != nil && r.durable == nil && !began && !sh.keeps(id) {",
+		"if f.err != nil && r.durable == nil && !f.inFragments {", "if f.err != nil && r.durable == nil && !f.inFragments && !sh.hasFragments(id) {",
 		[]string{"part"},
 		"",
 	},
 	{
-		"readers see what is not durable", "cart",
-		"return s.shown(r.durable, a), nil", "return r.latest, nil",
+		"show pending changes to readers", "cart",
+		"return s.visibleState(r.durable, a), nil", "return r.latest, nil",
 		[]string{"dirty-read"},
 		"",
 	},
 	{
-		"evict what the store lacks", "cart",
-		"!r.differs && !r.dirty()", "!r.differs",
+		"evict dirty carts", "cart",
+		"!r.pinned && !r.dirtyLocked()", "!r.pinned",
 		[]string{"dirty-read", "lost-write"},
 		"",
 	},
 	{
-		"take one holder for enough", "cart",
-		"c.safe = r.service.enough(c.holders, c.author)", "c.safe = true",
+		"treat one holder as a quorum", "cart",
+		"c.safe = r.service.enoughAcks(c.holders, c.author)", "c.safe = true",
 		[]string{"dirty-read"},
 		"",
 	},
 	{
-		"mark as stored what was not taken", "cart",
+		"mark changes as saved that were not in the commit", "cart",
 		"r.stored = r.stored.join(extentOf(r.taken))", "r.stored = r.stored.join(extentOf(r.latest))",
 		[]string{"dirty-read", "lost-write", "convergence"},
 		"",
 	},
 	{
 		"lose held fragments at a load", "cart",
-		"\t\t\t_ = s.joinOne(r, f.delta(), f.safe, f.sender) // it fits\n", "\t\t\t_ = f\n",
+		"_ = s.joinOneLocked(r, f.delta(), f.safe, f.sender)", "_ = f",
 		[]string{"dirty-read", "lost-write", "part"},
 		"",
 	},
 	{
-		"take a commit to a node's own file for safe", "cart",
-		"return s.replicator == nil || s.shared }", "return true }",
+		"treat a commit to a local store as safe", "cart",
+		"return m != clusterLocal }", "return true }",
 		[]string{"dirty-read"},
 		"",
 	},
 	{
-		"acknowledge what was refused", "gossip",
-		"p.refuse(index, lacks)", "_ = lacks",
+		"acknowledge rejected payloads", "gossip",
+		"p.reject(index, needsState)", "_ = needsState",
 		[]string{"dirty-read", "lost-write"},
 		"",
 	},
 	{
-		"forget what was not joined when a link comes up", "gossip",
+		"skip differing carts in repair", "gossip",
 		"if equal {", "if equal || true {",
 		[]string{"convergence", "dirty-read"},
 		"",
 	},
 	{
-		"take for saved what a database had once", "cart",
+		"ignore that a rollback lost saved changes", "cart",
 		"!saving {\n\t\tr.stored = stored", "!saving {\n\t\tr.stored = r.stored.join(stored)",
 		[]string{"came-back"},
 		"go back",
 	},
 	{
-		"look only at what the database has", "cart",
+		"ignore carts that are missing from the database", "cart",
 		"case found && is == version:", "case found && is == version, !found:",
 		[]string{"came-back"},
 		"go back",
 	},
 	{
 		"hand over retained writes only if a standby is listed", "cart",
-		"case t.lag == 0, s.awaitStandbys(", "case t.lag == 0, !s.hasStandbys(), s.awaitStandbys(",
+		"case t.lag == 0, t.awaitStandbys(", "case t.lag == 0, !t.hasStandbys(), t.awaitStandbys(",
 		[]string{"came-back"},
 		"fail over",
 	},
@@ -145,7 +146,7 @@ var bugs = []bug{
 		"fail over",
 	},
 	{
-		"pass on what was passed on", "gossip",
+		"forward a request twice", "gossip",
 		"if own || forwarded {", "if own {",
 		[]string{"forward"},
 		"resize",
@@ -157,96 +158,96 @@ var bugs = []bug{
 		"resize",
 	},
 	{
-		"let go of a slot with its ownership", "gossip",
-		"c.beginHandover(lost)", "_ = lost",
+		"drop a lost slot without a handover", "gossip",
+		"c.beginHandoverLocked(lost)", "_ = lost",
 		[]string{"dirty-read", "lost-write", "convergence"},
 		"resize",
 	},
 	{
-		"give a newcomer nothing of what the database lacks", "gossip",
+		"send a new node no unsaved changes", "gossip",
 		"if !known.has(slot) {", "if !known.has(slot) && false {",
 		[]string{"dirty-read", "lost-write", "part"},
 		"restart all",
 	},
 	{
-		"be ready before the others gave what the database lacks", "gossip",
+		"become ready before receiving the unsaved changes", "gossip",
 		"p.needsSync && !left.empty():", "p.needsSync && !left.empty() && false:",
 		[]string{"dirty-read", "lost-write"},
 		"restart all",
 	},
 	{
-		"tell who follows a cart of what comes while it is not in memory only", "cart",
-		"r.service.shard(r.id).tell(r.id)", "_ = r.id",
+		"do not notify the followers of a resident cart", "cart",
+		"r.service.shard(r.id).notify(r.id)", "_ = r.id",
 		[]string{"stale"},
 		"",
 	},
 	{
-		"let who follows a cart wait at a node that has lost it", "cart",
-		"if changed.has(id) {\n\t\t\t\tn.tell()", "if false && changed.has(id) {\n\t\t\t\tn.tell()",
+		"do not notify followers when a slot is lost", "cart",
+		"if changed.has(id) {\n\t\t\t\tn.notifyLocked()", "if false && changed.has(id) {\n\t\t\t\tn.notifyLocked()",
 		[]string{"stale"},
 		"resize",
 	},
 	{
 		"purge by the clock of this node alone", "cart",
-		"now, err := s.agreedTime(ctx)", "now, err := s.now(), error(nil)\ns.purges.many = purgeTimer{running: true, since: 1} // for a day",
+		"now, err := p.agreedTime(ctx)", "now, err := s.clock.Wall(), error(nil)\np.large = purgeTimer{running: true, since: 1} // for a day",
 		[]string{"purged"},
 		"purge",
 	},
 	{
-		"take carts for old that were made while the clock was behind", "cart",
+		"expire carts that were written while the clock was behind", "cart",
 		"if step > 0 {", "if false {",
 		[]string{"session", "lost-write", "liveness", "dirty-read", "purged"},
 		"long ago",
 	},
 	{
-		"refuse what a clock wrote that had leapt", "cart",
+		"reject events from a clock that jumped ahead", "cart",
 		"const maxAhead = 100 * 365 * 24 * time.Hour", "const maxAhead = 5 * time.Minute",
 		[]string{"convergence", "liveness", "lost-write"},
 		"set back",
 	},
 	{
-		"believe a clock that has leapt", "cart",
-		"s.clock.last.Store(&next)", "next.off, next.slow = 0, nil\ns.clock.last.Store(&next)",
+		"trust a clock that has jumped", "cart",
+		"c.last.Store(&next)", "next.Offset, next.Slow = 0, nil\nc.last.Store(&next)",
 		[]string{"counted-twice", "session", "lost-write", "dirty-read", "unreadable"},
 		"leap",
 	},
 	{
-		"measure the time that passes by the clock on the wall", "cart",
-		"return int64(s.passed() + 24*time.Hour)", "return s.now().UnixNano()",
+		"measure elapsed time with the wall clock", "cart",
+		"return int64(c.uptime() + 24*time.Hour)", "return c.Wall().UnixNano()",
 		[]string{"convergence", "liveness", "dirty-read", "came-back", "left-over"},
 		"set back",
 	},
 	{
-		"take a context for seen without its checkpoints", "cart",
+		"treat a context as seen without its checkpoints", "cart",
 		".find(name); !found {\n\t\t\treturn false", ".find(name); !found {\nreturn true",
 		[]string{"session"},
 		"",
 	},
 	{
-		"leave out the checkpoints that one builds on", "cart",
+		"ignore the checkpoints that a checkpoint refers to", "cart",
 		"todo = append(todo, one.checkpoints...)", "_ = todo",
 		[]string{"resurfaced", "quantity", "lost-write"},
 		"",
 	},
 	{
-		"let a checkpoint come before what it covers", "cart",
+		"deliver a checkpoint before the events that it covers", "cart",
 		"event.Observe(e.state, d)", "_ = d",
 		[]string{"session", "resurfaced", "lost-write", "quantity"},
 		"",
 	},
 	{
-		"keep the vector short by going on under a replica id that is in it", "cart",
-		"r.latest, r.stored = stored, extentOf(stored)",
-		"r.latest, r.stored = stored, extentOf(stored)\nif len(stored.VV) > 1 { r.replica = stored.VV[0].Replica }",
+		"reuse a replica id from the version vector", "cart",
+		"r.latest, r.stored = f.stored, extentOf(f.stored)",
+		"r.latest, r.stored = f.stored, extentOf(f.stored)\nif len(f.stored.VV) > 1 { r.replica = f.stored.VV[0].Replica }",
 		[]string{"unique-dots", "equal-bytes"},
 		"",
 	},
 }
 
-// bugsBetweenRegions are bugs that it takes several regions to see.
+// bugsBetweenRegions show only in simulations with several regions.
 var bugsBetweenRegions = []bug{
 	{
-		"take nothing from a region whose clocks are ahead", "cart",
+		"reject events from a region whose clocks are ahead", "cart",
 		"const maxAhead = 100 * 365 * 24 * time.Hour", "const maxAhead = 5 * time.Minute",
 		[]string{"convergence"},
 		"drift",
@@ -255,19 +256,19 @@ var bugsBetweenRegions = []bug{
 		"a bridge acknowledges before it delivers", "gossip",
 		"\tif x.process == 0 {\n",
 		"\tif x.process == 0 {\n" +
-			"c.sendToRegion(r, &envelope{process: x.origin, item: item{kind: kindReceipt, n: x.receipt, m: 1}})\n",
+			"c.sendToRegionLocked(r, &envelope{process: x.origin, item: item{kind: kindReceipt, n: x.receipt, m: 1}})\n",
 		[]string{"dirty-read", "lost-write"},
 		"",
 	},
 	{
-		"count who refused to hold", "gossip",
+		"count a negative receipt as a holder", "gossip",
 		"if it.m == 0 || k.held == nil", "if k.held == nil",
 		[]string{"dirty-read", "lost-write"},
 		"",
 	},
 	{
 		"have regions confirm an older state than the write's", "cart",
-		"remote.CrossAndConfirm(r.id, recalled(state), held)", "remote.CrossAndConfirm(r.id, recalled(r.oldest), held)",
+		"remote.CrossAndConfirm(r.id, statePayload(state), held)", "remote.CrossAndConfirm(r.id, statePayload(r.oldest), held)",
 		[]string{"regions"},
 		"regions=2",
 	},
@@ -278,40 +279,40 @@ var bugsBetweenRegions = []bug{
 		"regions=2",
 	},
 	{
-		"compare regions for a reason only", "gossip",
+		"skip the periodic repair between regions", "gossip",
 		"return p.region != nil && !p.shared.empty()", "return false && !p.shared.empty()",
 		[]string{"convergence"},
 		"",
 	},
 	{
-		"be active before the region was compared with others", "gossip",
+		"become active before syncing with remote regions", "gossip",
 		"return p.up && p.needsSync }) {", "return false }) {",
 		[]string{"recovery"},
 		"lose a region",
 	},
 }
 
-var bugsOfCustomers = []bug{
+var customerBugs = []bug{
 	{
 		"leave late writes behind", "cart",
-		"return by.Rejoin(hers, id, guest), nil", "return nil, nil",
+		"return by.Rejoin(target, id, guest), nil", "return nil, nil",
 		[]string{"lost-write", "resurfaced"},
 		"",
 	},
 	{
-		"keep a cart that went into an erased one", "cart",
-		"_, err := s.eraseGuest(ctx, id, Default)", "var err error",
+		"keep a guest cart that was merged into an erased cart", "cart",
+		"_, err := m.eraseGuest(ctx, id, store.Default)", "var err error",
 		[]string{"resurfaced"},
 		"",
 	},
 	{
 		"sweep while a region is cut off", "cart",
-		"for s.caughtUp() {", "for {",
+		"for m.o.Carts.CaughtUp() {", "for {",
 		[]string{"lost-write"},
 		"",
 	},
 	{
-		"show what an old backup brings back", "cart",
+		"show expired lines from an old backup", "cart",
 		"return withoutLapsed(s)", "return s",
 		[]string{"resurfaced"},
 		"",

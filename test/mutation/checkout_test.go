@@ -15,13 +15,13 @@ import (
 // checkoutFaults are statements to insert before an anchor, each with the check of the checkout simulation that must catch it.
 var checkoutFaults = []struct{ name, file, before, statement, foundBy string }{
 	{"keys without operation ids", "cart/rules/claim.go", "return func(d crdt.Dot) []SaleKey", "clear(records)", "sold-twice"},
-	{"keys without the number of sales", "cart/checkout/close.go", "var soldBy ID", "sale.Turns = nil", "sold-both"},
-	{"keys without that of guests' carts", "cart/checkout/open.go", "slices.SortFunc(carts,", "carts = []cart.ID{id}", "sold-both"},
+	{"keys without the sale number", "cart/checkout/close.go", "var soldBy ID", "sale.Turns = nil", "sold-both"},
+	{"keys without the sale numbers of guest carts", "cart/checkout/open.go", "slices.SortFunc(carts,", "carts = []rules.ID{id}", "sold-both"},
 	{
 		"a cart cleared of more than was seen", "cart/rules/claim.go", "d := event.Cancel(s, live)",
 		"live = event.Clear(s).Cancelled", "vanished",
 	},
-	{ // the outbox is up to the ledger, so this is planted in that of the simulation
+	{ // the ledger implements the outbox, so this fault goes into the simulation's ledger
 		"an outbox written after the commit", "cart/checkout/harness_ledger_test.go", "l.change(r, checkout.Completed)",
 		`defer func(before []event) { l.outbox = before }(l.outbox)
 		afterwards = func() { l.outbox = append(l.outbox, event{s.ID, checkout.Completed}) }`, "outbox",

@@ -21,7 +21,7 @@ func plantAll(t *testing.T) *overlay.Overlay {
 	o := overlay.New(t)
 	insertions := map[string][]insertion{}
 	var constants []string
-	for _, b := range slices.Concat(bugs, bugsBetweenRegions, bugsOfCustomers) {
+	for _, b := range slices.Concat(bugs, bugsBetweenRegions, customerBugs) {
 		path, source := b.find(t)
 		file, err := parser.ParseFile(token.NewFileSet(), path, source, parser.SkipObjectResolution)
 		if err != nil {
@@ -51,7 +51,7 @@ type insertion struct {
 	text string
 }
 
-// detour returns a first statement for the function that the bug is in, which runs a faulty copy of its body instead.
+// detour returns a statement for the start of the bug's function. If the bug is active, it runs a faulty copy of the body.
 func (b *bug) detour(t *testing.T, file *ast.File, source string) insertion {
 	text := func(n ast.Node) string { return source[n.Pos()-file.FileStart : n.End()-file.FileStart] }
 	for _, decl := range file.Decls {
@@ -74,7 +74,7 @@ func (b *bug) guard(statements string) string {
 	return fmt.Sprintf("if plantedBug == %q { %s };", b.name, statements)
 }
 
-// find returns the one file that has what the bug is planted in. Of tests, only the simulation's own are looked at.
+// find returns the only file that contains b.old. It ignores test files, except those of the simulation.
 func (b *bug) find(t *testing.T) (path, source string) {
 	found := 0
 	err := fs.WalkDir(os.DirFS(testutil.Path()), b.folder, func(file string, _ fs.DirEntry, err error) error {
@@ -91,7 +91,7 @@ func (b *bug) find(t *testing.T) (path, source string) {
 		t.Fatal(err)
 	}
 	if found != 1 {
-		t.Fatalf("%s has %d times what the bug is planted in, not once: %q", b.folder, found, b.old)
+		t.Fatalf("%s contains the anchor %d times, want once: %q", b.folder, found, b.old)
 	}
 	return path, source
 }

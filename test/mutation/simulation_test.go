@@ -15,18 +15,17 @@ import (
 	"cartd/internal/testutil"
 )
 
-// seedsFile has the seed that caught each bug last, where the search begins. A change of cart or gossip may give a seed
-// another course; the search then takes longer, until the seeds are pinned anew.
+// seedsFile records the seed that last caught each bug, and the search starts there. A change to cart or gossip can alter
+// a seed's run, which makes the search slower until the seeds are pinned again.
 const seedsFile = "testdata/seeds.json"
 
 var pin = flag.Bool("pin", false, "write the seeds that catch the bugs to "+seedsFile)
 
-// TestPlantedBugs checks that the checkers check something: with any of these bugs in the sources, some
-// seed fails, and by the checker that is there for it.
+// TestPlantedBugs tests the simulation's checkers. Each bug must make some seed fail, in one of the intended checkers.
 func TestPlantedBugs(t *testing.T) {
 	testutil.SkipUnlessRelease(t)
 	binary, seeds := plantAll(t).BuildTest("test/sim"), readSeeds(t)
-	var mu sync.Mutex // for seeds
+	var mu sync.Mutex // guards seeds
 	if *pin {
 		t.Cleanup(func() { writeSeeds(t, seeds) })
 	}
@@ -44,7 +43,7 @@ func TestPlantedBugs(t *testing.T) {
 	}
 	run(bugs, simulation{binary, "TestSimulation", "1"})
 	run(bugsBetweenRegions, simulation{binary, "TestSimulation", "2"})
-	run(bugsOfCustomers, simulation{binary, "TestCustomers", "2"})
+	run(customerBugs, simulation{binary, "TestCustomers", "2"})
 }
 
 func readSeeds(t *testing.T) (seeds map[string]int) {
@@ -68,16 +67,16 @@ func writeSeeds(t *testing.T, seeds map[string]int) {
 	}
 }
 
-// simulation is a way to run package sim.
+// simulation selects a test of package sim and its number of regions.
 type simulation struct{ binary, test, regions string }
 
 var verdict = regexp.MustCompile(`seed (\d+): ([a-z-]+): .*`)
 
-// catch returns the first seed that fails with a bug. The rarest bugs show in fewer than one of a hundred.
+// catch returns the first seed that fails with a bug. The rarest bugs show in less than 1% of seeds.
 func (s simulation) catch(t *testing.T, b *bug, first int) (seed int) {
 	run := exec.Command(s.binary, "-test.run=^"+s.test+"$")
 	run.Dir = t.TempDir()
-	run.Env = append(os.Environ(), "PLANTED="+b.name, "FAULT="+b.often, "REGIONS="+s.regions, "FIRST="+strconv.Itoa(first), "SEEDS=1000", "FAILURES=1")
+	run.Env = append(os.Environ(), "PLANTED="+b.name, "FAULT="+b.fault, "REGIONS="+s.regions, "FIRST="+strconv.Itoa(first), "SEEDS=1000", "FAILURES=1")
 	out, err := run.CombinedOutput()
 	if err == nil {
 		t.Fatal("no seed fails")
@@ -86,12 +85,12 @@ func (s simulation) catch(t *testing.T, b *bug, first int) (seed int) {
 	switch {
 	case found == nil:
 		t.Fatalf("%v: %s", err, out)
-	case !slices.Contains(b.by, found[2]):
-		t.Fatalf("caught by another checker than any of %v: %s", b.by, found[0])
+	case !slices.Contains(b.checkers, found[2]):
+		t.Fatalf("caught by a checker other than %v: %s", b.checkers, found[0])
 	}
 	t.Log(found[0])
-	if seed, _ = strconv.Atoi(found[1]); seed != first { // it is digits
-		t.Logf("the search began at %d: -pin spares it", first)
+	if seed, _ = strconv.Atoi(found[1]); seed != first { // the pattern matches only digits
+		t.Logf("the search began at seed %d; run with -pin to shorten it", first)
 	}
 	return seed
 }

@@ -5,7 +5,8 @@ import (
 	"strconv"
 	"testing"
 
-	"cartd/gossip"
+	"cartd/cart/rules"
+	"cartd/gossip/replication"
 	"cartd/internal/testutil/overlay"
 )
 
@@ -31,18 +32,20 @@ var futureEdits = []struct{ file, after, add string }{
 			e.event.Write(d, "` + FutureRegister + `", "` + FutureValue + `", false)
 			return d, nil
 		}`},
-	{"cart/released.go", "", "type Wrap = rules.Wrap"},
-	{"api/routes.go", "import (\n", strconv.Quote(reflect.TypeFor[gossip.Options]().PkgPath()) + ";"}, // make module changes the path
+	{"api/routes.go", "import (\n", importOf[replication.Member]() + importOf[rules.Step]()},
 	{"api/routes.go", "direct, streams := s.guards(o)\n", `
 		mux.With(direct...).Put(cartRoute+"` + FutureRoute + `", func(w http.ResponseWriter, r *http.Request) {
-			s.change(w, r, cartIDOf(r), cart.Step{Command: cart.Wrap{}})
+			s.change(w, r, cartIDOf(r), rules.Step{Command: rules.Wrap{}})
 		});`},
 	{"api/routes.go", "", `
 		func init() {
 			asks := func(r *http.Request) bool { return strings.HasSuffix(r.URL.Path, "` + FutureRoute + `") }
-			additions = append(additions, addition{wire: gossip.MaxWire, asks: asks})
+			additions = append(additions, addition{wire: replication.MaxWire, asks: asks})
 		}`},
 }
+
+// importOf returns an import of T's package. The path is not a literal, because make module changes it.
+func importOf[T any]() string { return strconv.Quote(reflect.TypeFor[T]().PkgPath()) + ";" }
 
 // Future returns a simulated later release, with a higher protocol version, a new route, a new register and a new encoding.
 func Future(tb testing.TB) *overlay.Overlay {

@@ -15,12 +15,12 @@ var soakConstants = []struct{ folder, name, value string }{
 	{"cart/checkout", "storedAfter", "30 * time.Second"},
 	{"cart/checkout", "Retention", "2 * time.Minute"},
 	{"cart/checkout", "purgePause", "5 * time.Second"},
-	{"cart/postgres", "maxKnown", "256"}, // a cache that would take an hour to fill
-	{"cart", "reviewEvery", "time.Minute"},
+	{"cart/postgres", "maxCachedRows", "256"}, // a cache that would take an hour to fill
+	{"cart/internal/customer", "reviewEvery", "time.Minute"},
 	{"cart", "purgeTicks", "5"},
-	{"cart", "patience", "10 * time.Second"},
+	{"cart", "largePurgeDelay", "10 * time.Second"},
 	{"cart", "scrubEvery", "time.Minute"},
-	{"cart", "seedAgain", "10 * time.Second"},
+	{"cart", "scanEvery", "10 * time.Second"},
 }
 
 // Soak returns a cartd in which lifetimes of hours and months last seconds and minutes. With leak, it also leaks a goroutine
@@ -32,7 +32,7 @@ func Soak(tb testing.TB, leak bool) *overlay.Overlay {
 		o.Define(c.folder, c.name, c.value)
 	}
 	if leak {
-		o.InsertAfter("cart/janitor.go", "s.tick.Add(1)\n", "go func(kept []byte) { <-s.running.Done(); clear(kept) }(make([]byte, 32<<10))\n")
+		o.InsertAfter("cart/janitor.go", "j.tick.Add(1)\n", "go func(kept []byte) { <-s.tasks.Context().Done(); clear(kept) }(make([]byte, 32<<10))\n")
 	}
 	return o
 }
