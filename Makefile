@@ -58,6 +58,12 @@ test-deps: ## install the tools of the slow tiers (Debian; uses sudo unless you 
 e2e: ## run the end-to-end tier: full test sizes, real processes, PostgreSQL failover, browsers
 	@$(E2E) $(if $(filter ./...,$(PACKAGES)),$(SLOWEST)) $(PACKAGES)
 
+# At the small sizes, a package adds to the default tier only if it has tests that the default tier skips.
+WITH_SLOW_TESTS = $(sort $(dir $(shell $(SOURCES) | xargs grep -lE 'testutil\.(Long|SkipUnlessLong|Tool)\b|pgtest\.Start')))
+
+e2e-short: ## run the scenarios that the end-to-end tier adds, with the default tier's repetitions
+	@TEST_SIZE=small $(E2E) $(SLOWEST) $(WITH_SLOW_TESTS)
+
 ##@ Source code
 
 fmt: ## format the sources (gofumpt, goimports)
@@ -167,7 +173,7 @@ patroni: ## run checkouts during failovers of a synchronous Patroni cluster, COU
 	@$(RELEASE) ./test/patroni -v -count $(COUNT) -timeout $$(($(COUNT) * 15))m $(if $(CARTD),-patroni.cartd $(abspath $(CARTD)))
 
 compat: ## compile a program that uses every Go name that a release exported, and compare the JSON tags
-	@$(RELEASE) ./internal/testutil/released -v
+	@$(RELEASE) ./internal/testutil/released -v -timeout 30m
 
 mutation: ## plant bugs in the sources, and require the simulations to catch each
 	@$(RELEASE) ./test/mutation -timeout 30m

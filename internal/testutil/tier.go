@@ -2,6 +2,7 @@ package testutil
 
 import (
 	"flag"
+	"os"
 	"strconv"
 	"testing"
 )
@@ -9,9 +10,9 @@ import (
 // Long reports whether a tier other than the default one is running.
 func Long() bool { return e2e || release }
 
-// FullSize reports whether tests should run all their repetitions. The race detector gets every scenario of the running tier
-// but the small sizes, because it slows tests down about tenfold.
-func FullSize() bool { return Long() && !Race }
+// FullSize reports whether tests should run all their repetitions. Otherwise they still run every scenario of their tier.
+// The small sizes apply with TEST_SIZE=small, and under the race detector, which slows tests down about tenfold.
+func FullSize() bool { return Long() && !Race && os.Getenv("TEST_SIZE") != "small" }
 
 // Size returns full if [FullSize] is true, and small otherwise.
 func Size[T any](small, full T) T {

@@ -59,7 +59,12 @@ func TestSomeRunHasAReplacement(t *testing.T) {
 // seeds in a full-size run. It returns the summed counts, and whether the runs were numerous and varied enough that
 // every kind of occurrence is expected.
 func simulate(t *testing.T, usual uint64, prepare func(*world)) (sum counts, complete bool) {
-	first, seeds, maxFailures := number(t, "FIRST", 1), number(t, "SEEDS", testutil.Size(max(usual/20, 3), usual)), number(t, "FAILURES", 3)
+	// TEST_SIZE does not apply, because only a full-size run can check that every kind of occurrence happens.
+	fallback := usual
+	if !testutil.Long() || testutil.Race {
+		fallback = max(usual/20, 3)
+	}
+	first, seeds, maxFailures := number(t, "FIRST", 1), number(t, "SEEDS", fallback), number(t, "FAILURES", 3)
 	var out io.Writer
 	if seed := number(t, "SEED", 0); seed > 0 {
 		first, seeds = seed, 1
