@@ -257,7 +257,7 @@ var bugsBetweenRegions = []bug{
 		"\tif x.process == 0 {\n",
 		"\tif x.process == 0 {\n" +
 			"c.sendToRegionLocked(r, &envelope{process: x.origin, item: item{kind: kindReceipt, n: x.receipt, m: 1}})\n",
-		[]string{"dirty-read", "lost-write"},
+		[]string{"dirty-read", "lost-write", "regions"},
 		"",
 	},
 	{
