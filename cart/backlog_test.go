@@ -17,29 +17,29 @@ import (
 func wantBacklog(t *testing.T, s *Service, unsaved int, oldest time.Duration, underReplicated int) {
 	t.Helper()
 	synctest.Wait()
-	z := s.Stats()
-	if z.Unsaved != unsaved || z.OldestUnsaved < oldest || z.OldestUnsaved > oldest+time.Duration(ageStep) || z.UnderReplicated != underReplicated {
+	stats := s.Stats()
+	if stats.Unsaved != unsaved || stats.OldestUnsaved < oldest || stats.OldestUnsaved > oldest+time.Duration(ageStep) || stats.UnderReplicated != underReplicated {
 		t.Errorf("%d unsaved since %v, %d under-replicated; want %d since %v, and %d",
-			z.Unsaved, z.OldestUnsaved, z.UnderReplicated, unsaved, oldest, underReplicated)
+			stats.Unsaved, stats.OldestUnsaved, stats.UnderReplicated, unsaved, oldest, underReplicated)
 	}
 }
 
 // full makes commits fail for want of room until release is called.
-func (f *fakeStore) full(cause string) (release func()) {
+func (f *fakeStore) failUnavailable(cause string) (release func()) {
 	f.hookCommit(func(context.Context, []store.Change) error { return fmt.Errorf("%w: %s", store.ErrUnavailable, cause) })
 	return func() { f.hookCommit(nil) }
 }
 
 // A cart is unsaved from its first write until the database has it, whoever saved it: also where this node
 // would have looked at it later, and where the news comes before the write.
-func TestBacklogIsWhatTheDatabaseLacks(t *testing.T) {
+func TestBacklogCountsUnsavedCarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
 		peers.rank = 2
-		s := start(t, peered(db, peers))
+		s := start(t, sharedOptions(db, peers))
 		wantBacklog(t, s, 0, 0, 0)
-		c := written(t, s, peers)
-		x := newForeign(t, time.Now(), 3)
+		c := createUnsaved(t, s, peers)
+		x := newPeerCart(t, time.Now(), 3)
 		deliver(t, s, x.id, payload(x.deltas[0]), payload(x.deltas[1]))
 		time.Sleep(200 * time.Millisecond)
 		wantBacklog(t, s, 2, 200*time.Millisecond, 0)
@@ -50,13 +50,13 @@ func TestBacklogIsWhatTheDatabaseLacks(t *testing.T) {
 		s.Mark(9, x.id, watermark{stored: extent{vv: saved}}.encode())
 		wantBacklog(t, s, 0, 0, 0)
 
-		y := newForeign(t, time.Now(), 1)
+		y := newPeerCart(t, time.Now(), 1)
 		deliver(t, s, y.id, payload(y.deltas[0]))
 		y.client(t, s).want("")
 		s.Mark(9, y.id, watermark{stored: extent{vv: y.deltas[1].VV}}.encode())
 		deliver(t, s, y.id, payload(y.deltas[1]))
 		wantBacklog(t, s, 0, 0, 0)
-		checkLists(t, s)
+		checkQueues(t, s)
 	})
 }
 
@@ -65,23 +65,23 @@ func TestBacklogIsWhatTheDatabaseLacks(t *testing.T) {
 func TestBacklogDuringAnOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(db, peers))
-		release := db.full("the disk is full")
-		c := written(t, s, peers)
-		x := newForeign(t, time.Now(), 3)
+		s := start(t, sharedOptions(db, peers))
+		release := db.failUnavailable("the disk is full")
+		c := createUnsaved(t, s, peers)
+		x := newPeerCart(t, time.Now(), 3)
 		deliver(t, s, x.id, payload(x.deltas[0]))
 		time.Sleep(30 * time.Second)
 		deliver(t, s, x.id, payload(x.deltas[1]))
 		add := c.begin("", addN("A", 1))
 		peers.acknowledge(1)
-		wantAnswer(t, add, "A=3")
+		wantResponse(t, add, "A=3")
 		time.Sleep(30 * time.Second)
 		wantBacklog(t, s, 2, time.Minute, 0)
-		z := s.Stats()
-		if since := time.Since(z.StalledSince); since < 59*time.Second || since > time.Minute || !errors.Is(z.StalledBy, store.ErrUnavailable) {
-			t.Errorf("stalled since %v by %v", since, z.StalledBy)
+		stats := s.Stats()
+		if since := time.Since(stats.StalledSince); since < 59*time.Second || since > time.Minute || !errors.Is(stats.StalledBy, store.ErrUnavailable) {
+			t.Errorf("stalled since %v by %v", since, stats.StalledBy)
 		}
-		checkLists(t, s)
+		checkQueues(t, s)
 
 		// What a lost node may have held is doubtful until it is saved, unless the process comes back.
 		s.Lost(1)
@@ -89,32 +89,32 @@ func TestBacklogDuringAnOutage(t *testing.T) {
 		peers.setDead(1)
 		wantBacklog(t, s, 2, time.Minute, 2)
 		peers.setPeers(0)
-		later := newForeign(t, time.Now(), 1)
+		later := newPeerCart(t, time.Now(), 1)
 		deliver(t, s, later.id, payload(later.deltas[0]))
 		time.Sleep(time.Second)
 		wantBacklog(t, s, 3, time.Minute+time.Second, 3)
 		release()
 		time.Sleep(time.Second)
 		wantBacklog(t, s, 0, 0, 0)
-		if z := s.Stats(); !z.StalledSince.IsZero() || z.StalledBy != nil || z.Commits.Count == 0 {
-			t.Errorf("%+v", z)
+		if stats := s.Stats(); !stats.StalledSince.IsZero() || stats.StalledBy != nil || stats.Commits.Count == 0 {
+			t.Errorf("%+v", stats)
 		}
 	})
 }
 
 // A write that nobody acknowledged is one of an under-replicated cart from when it is refused until somebody does.
-func TestARefusedWriteIsUnderReplicated(t *testing.T) {
+func TestFailedWriteIsUnderReplicated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(db, peers))
-		c := written(t, s, peers)
-		release := db.full("away")
+		s := start(t, sharedOptions(db, peers))
+		c := createUnsaved(t, s, peers)
+		release := db.failUnavailable("away")
 		add, again := c.begin("", addN("A", 1)), c.begin("", addN("A", 1))
 		wantBacklog(t, s, 1, 0, 0)
 		time.Sleep(giveUpOnPeers + time.Second)
 		synctest.Wait()
-		for _, answers := range []<-chan answer{add, again} {
-			if a := <-answers; !errors.Is(a.err, &rules.Error{Reason: rules.NotDurable}) {
+		for _, responses := range []<-chan response{add, again} {
+			if a := <-responses; !errors.Is(a.err, &rules.Error{Reason: rules.NotDurable}) {
 				t.Errorf("%+v", a)
 			}
 		}
@@ -122,15 +122,15 @@ func TestARefusedWriteIsUnderReplicated(t *testing.T) {
 		peers.acknowledge(1)
 		peers.acknowledge(2)
 		wantBacklog(t, s, 1, giveUpOnPeers+time.Second, 0)
-		if z := s.Stats(); z.AckedByPeers != 1 || z.AckedByDatabase != 0 || z.NotDurable != 2 {
-			t.Errorf("%d writes acknowledged by peers, %d by the database, %d refused", z.AckedByPeers, z.AckedByDatabase, z.NotDurable)
+		if stats := s.Stats(); stats.AckedByPeers != 1 || stats.AckedByDatabase != 0 || stats.NotDurable != 2 {
+			t.Errorf("%d writes acknowledged by peers, %d by the database, %d refused", stats.AckedByPeers, stats.AckedByDatabase, stats.NotDurable)
 		}
 		release()
 	})
 }
 
 // A node that is alone tells of what waits for its store.
-func TestBacklogOfANodeAlone(t *testing.T) {
+func TestBacklogOfAStandaloneNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
 		s := start(t, Options{Store: db})
@@ -142,10 +142,10 @@ func TestBacklogOfANodeAlone(t *testing.T) {
 		time.Sleep(time.Second)
 		wantBacklog(t, s, 1, time.Second, 0)
 		release()
-		wantAnswer(t, add, "A=1")
+		wantResponse(t, add, "A=1")
 		wantBacklog(t, s, 0, 0, 0)
-		if z := s.Stats(); z.AckedByDatabase != 2 || z.AckedByPeers != 0 || z.Commits.Count != 2 || z.Commits.Sum != time.Second {
-			t.Errorf("%+v", z)
+		if stats := s.Stats(); stats.AckedByDatabase != 2 || stats.AckedByPeers != 0 || stats.Commits.Count != 2 || stats.Commits.Sum != time.Second {
+			t.Errorf("%+v", stats)
 		}
 	})
 }
@@ -155,12 +155,12 @@ func TestLatencies(t *testing.T) {
 	for _, d := range []time.Duration{0, time.Millisecond, time.Millisecond + 1, time.Second, time.Hour} {
 		l.observe(d)
 	}
-	z := l.read()
-	if z.Count != 5 || z.Sum != time.Hour+time.Second+2*time.Millisecond+1 {
-		t.Errorf("%+v", z)
+	stats := l.read()
+	if stats.Count != 5 || stats.Sum != time.Hour+time.Second+2*time.Millisecond+1 {
+		t.Errorf("%+v", stats)
 	}
 	want := map[time.Duration]int64{time.Millisecond: 2, 2500 * time.Microsecond: 3, 500 * time.Millisecond: 3, time.Second: 4, 5 * time.Second: 4}
-	for _, class := range z.Classes {
+	for _, class := range stats.Classes {
 		if n, checked := want[class.UpTo]; checked && n != class.Count {
 			t.Errorf("%d up to %v, not %d", class.Count, class.UpTo, n)
 		}
@@ -168,12 +168,12 @@ func TestLatencies(t *testing.T) {
 }
 
 // A cart that becomes resident lacks since when its fragments did.
-func TestReadingDoesNotRejuvenate(t *testing.T) {
+func TestLoadKeepsTheAgeOfUnsavedChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(db, peers))
-		defer db.full("away")()
-		x := newForeign(t, time.Now(), 1)
+		s := start(t, sharedOptions(db, peers))
+		defer db.failUnavailable("away")()
+		x := newPeerCart(t, time.Now(), 1)
 		deliver(t, s, x.id, payload(x.deltas[0]), payload(x.deltas[1]))
 		time.Sleep(6 * time.Second)
 		s.Lost(9)

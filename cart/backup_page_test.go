@@ -7,7 +7,7 @@ import (
 )
 
 // TestTimesOfBackupPage: the times that docs/backup.md promises are those of the code.
-func TestTimesOfBackupPage(t *testing.T) {
+func TestBackupPageMatchesTheCode(t *testing.T) {
 	page := handbook.Read(t, "../docs/backup.md")
 	page.Says(t, "A part of the database is lost", "learn within "+handbook.Duration(scanEvery))
 	page.Says(t, "When the database goes back in time", "knows each "+handbook.Period(scanEvery), "takes "+handbook.Duration(scanEvery)+" at most")

@@ -175,7 +175,7 @@ type measured struct{ real, estimate float64 }
 
 // measureCarts measures n carts that were made by requests: as those left them, resting, and in use
 // again.
-func measureCarts(t testing.TB, n int, requests func(i int) []Request) (written, resting, woken measured) {
+func measureCarts(t testing.TB, n int, requests func(i int) []Request) (written, idle, woken measured) {
 	s := start(t, Options{Store: nullStore{}, Memory: 1 << 40})
 	clients := make([]client, n)
 	empty := memoryInUse()
@@ -193,15 +193,15 @@ func measureCarts(t testing.TB, n int, requests func(i int) []Request) (written,
 		}
 	}
 	written = measure()
-	restAll(s)
-	resting = measure()
+	makeAllIdle(s)
+	idle = measure()
 	for i := range clients {
 		clients[i].read()
 	}
 	s.janitor.tendIdle(0, shards) // compacts
 	woken = measure()
 	runtime.KeepAlive(clients)
-	return written, resting, woken
+	return written, idle, woken
 }
 
 // BenchmarkResidentMemory measures what a five-line cart takes in memory: as its commands left it,
@@ -211,8 +211,8 @@ func BenchmarkResidentMemory(b *testing.B) {
 	for _, state := range []string{"written", "resting", "woken"} {
 		b.Run(state, func(b *testing.B) {
 			for b.Loop() {
-				written, resting, woken := measureCarts(b, carts, func(i int) []Request { return []Request{{Steps: fiveLines(i)}} })
-				m := map[string]measured{"written": written, "resting": resting, "woken": woken}[state]
+				written, idle, woken := measureCarts(b, carts, func(i int) []Request { return []Request{{Steps: fiveLines(i)}} })
+				m := map[string]measured{"written": written, "resting": idle, "woken": woken}[state]
 				b.ReportMetric(m.real, "B/cart")
 				b.ReportMetric(m.estimate, "estimated-B/cart")
 			}

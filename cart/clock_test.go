@@ -12,13 +12,13 @@ import (
 )
 
 // What is to happen after a while, or within one, does so whatever becomes of the clock on the wall.
-func TestTimePassesWhileClocksAreSet(t *testing.T) {
+func TestTimersIgnoreClockSteps(t *testing.T) {
 	for name, step := range map[string]time.Duration{"not set": 0, "an hour back": -time.Hour, "an hour ahead": time.Hour} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				var clock setClock
+				var clock offsetClock
 				db, peers := newFakeStore(), newFakeReplicator()
-				o := peered(db, peers)
+				o := sharedOptions(db, peers)
 				o.Now = clock.Now
 				s := start(t, o)
 				c := create(t, s)
@@ -44,8 +44,8 @@ func TestTimePassesWhileClocksAreSet(t *testing.T) {
 				if stored := linesOf(db.state(busy.id)); stored != "B=300" {
 					t.Errorf("the store has %q", stored)
 				}
-				if z := s.Stats(); z.Unsaved > 0 || z.OldestUnsaved > 0 {
-					t.Errorf("%d carts are not saved, for %v", z.Unsaved, z.OldestUnsaved)
+				if stats := s.Stats(); stats.Unsaved > 0 || stats.OldestUnsaved > 0 {
+					t.Errorf("%d carts are not saved, for %v", stats.Unsaved, stats.OldestUnsaved)
 				}
 			})
 		})
@@ -54,19 +54,19 @@ func TestTimePassesWhileClocksAreSet(t *testing.T) {
 
 // A node whose clock the others say is off makes no events, and takes no cart for expired that is not: until it is right, or
 // they say so no more.
-func TestANodeWhoseClockIsOff(t *testing.T) {
+func TestOutvotedClockRejectsWrites(t *testing.T) {
 	for name, ahead := range map[string]time.Duration{"an hour ahead": time.Hour, "weeks ahead": 5 * rules.TimeToLive, "weeks behind": -5 * rules.TimeToLive} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				db, peers := newFakeStore(), newFakeReplicator()
-				c := create(t, start(t, peered(db, newFakeReplicator())), addN("A", 1))
-				var clock setClock
+				c := create(t, start(t, sharedOptions(db, newFakeReplicator())), addN("A", 1))
+				var clock offsetClock
 				clock.set(ahead)
-				o := peered(db, peers)
+				o := sharedOptions(db, peers)
 				o.Now, peers.skew = clock.Now, clock.skew
 				s := start(t, o)
 				d := c.at(s)
-				refused := func(err error) {
+				wantRejected := func(err error) {
 					t.Helper()
 					if wantReason(t, err, rules.NotDurable); err != nil && !strings.Contains(err.Error(), "nothing was changed") {
 						t.Error(err)
@@ -74,15 +74,15 @@ func TestANodeWhoseClockIsOff(t *testing.T) {
 				}
 				d.want("A=1")
 				_, err := d.try(Request{Steps: stepsOf([]rules.Command{addN("A", 1)})})
-				refused(err)
+				wantRejected(err)
 				_, _, _, err = s.Create(t.Context(), Access{}, "EUR", nil, store.Default)
-				refused(err)
+				wantRejected(err)
 				d.want("A=1")
 				clock.set(0)
 				d.do(addN("A", 1))
 				clock.set(ahead) // it leaps again, and takes a write in the same moment
 				_, err = d.try(Request{Steps: stepsOf([]rules.Command{addN("A", 1)})})
-				refused(err)
+				wantRejected(err)
 				clock.set(0)
 				d.want("A=2")
 			})
@@ -91,13 +91,13 @@ func TestANodeWhoseClockIsOff(t *testing.T) {
 }
 
 // A cart that was written to by a clock that was ahead is one like others when that is right again.
-func TestAClockThatWasAhead(t *testing.T) {
+func TestWritesAfterClockWasAhead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var clock setClock
+		var clock offsetClock
 		db, peers := newFakeStore(), newFakeReplicator()
-		o := peered(db, peers)
+		o := sharedOptions(db, peers)
 		o.Now = clock.Now
-		s, other := start(t, o), start(t, peered(db, newFakeReplicator()))
+		s, other := start(t, o), start(t, sharedOptions(db, newFakeReplicator()))
 		c := create(t, s)
 		for _, ahead := range []time.Duration{time.Hour, rules.TimeToLive - time.Hour} {
 			clock.set(ahead)
@@ -115,7 +115,7 @@ func TestAClockThatWasAhead(t *testing.T) {
 
 // A machine without a battery starts weeks behind, and reaches a time server after a while. What it took meanwhile is there
 // then, and for as long as other carts are.
-func TestAClockThatWasBehind(t *testing.T) {
+func TestCartsAreRenewedAfterClockWasBehind(t *testing.T) {
 	for name, steps := range map[string][]time.Duration{
 		"once":     {0},
 		"by parts": {-50 * 24 * time.Hour, 0},
@@ -124,7 +124,7 @@ func TestAClockThatWasBehind(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				db := newFakeStore()
-				var clock setClock
+				var clock offsetClock
 				clock.set(-60 * 24 * time.Hour)
 				s := start(t, Options{Store: db, Now: clock.Now})
 				var carts []*client
@@ -150,13 +150,13 @@ func TestAClockThatWasBehind(t *testing.T) {
 }
 
 // Of two nodes whose clocks differ one goes on, and it may be the one whose clock is wrong: no cart expires by it alone.
-func TestAClockInDoubt(t *testing.T) {
+func TestTiedClockVoteExpiresNoCart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
 		c := create(t, start(t, Options{Store: db}), addN("A", 1))
-		var clock setClock
+		var clock offsetClock
 		clock.set(5 * rules.TimeToLive)
-		o := peered(db, peers)
+		o := sharedOptions(db, peers)
 		o.Now = clock.Now
 		peers.skew = func() (time.Duration, bool) {
 			ahead, _ := clock.skew()
@@ -170,7 +170,7 @@ func TestAClockInDoubt(t *testing.T) {
 }
 
 // A clock that leaps by days, and is set right again, lets no cart forget what it executed before.
-func TestALeapForgetsNothing(t *testing.T) {
+func TestClockJumpKeepsIdempotencyKeys(t *testing.T) {
 	now := newClock()
 	c := create(t, start(t, Options{Now: now.Now}), addN("B", 1))
 	c.keyed("k", addN("A", 1))
@@ -185,11 +185,11 @@ func TestALeapForgetsNothing(t *testing.T) {
 }
 
 // A clock that was days behind lets no cart forget what was executed then, also where the cart was written to before.
-func TestAClockThatWasBehindForgetsNothing(t *testing.T) {
+func TestSlowClockKeepsIdempotencyKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
 		c := create(t, start(t, Options{Store: db}), addN("B", 1))
-		var clock setClock
+		var clock offsetClock
 		clock.set(-60 * 24 * time.Hour)
 		c = c.at(start(t, Options{Store: db, Now: clock.Now}))
 		c.keyed("k", addN("A", 1))

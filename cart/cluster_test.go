@@ -14,12 +14,12 @@ import (
 )
 
 // hang makes commits hang until the test is over.
-func (f *fakeStore) hang() {
+func (f *fakeStore) hangCommits() {
 	f.hookCommit(func(ctx context.Context, _ []store.Change) error { <-ctx.Done(); return ctx.Err() })
 }
 
 // closing closes a Service whose store hangs.
-func closing(t *testing.T, s *Service) {
+func closeWithoutWaiting(t *testing.T, s *Service) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	_ = s.Close(ctx)
@@ -27,7 +27,7 @@ func closing(t *testing.T, s *Service) {
 
 // A write that neither peers nor the database take is refused within half a second, or at once where that is
 // known, and within two seconds where peers are there that do not answer, or whatever is asked.
-func TestRefusalsComeInTime(t *testing.T) {
+func TestWritesFailInTime(t *testing.T) {
 	full := func(f *fakeStore) { f.failCommits(store.ErrUnavailable) }
 	for _, c := range []struct {
 		name   string
@@ -37,21 +37,21 @@ func TestRefusalsComeInTime(t *testing.T) {
 		want   store.Durability
 		within time.Duration
 	}{
-		{"peers that do not answer, a database that hangs", 2, true, (*fakeStore).hang, store.Default, 2 * time.Second},
+		{"peers that do not answer, a database that hangs", 2, true, (*fakeStore).hangCommits, store.Default, 2 * time.Second},
 		{"peers that do not answer, a database without room", 2, true, full, store.Default, 2 * time.Second},
 		{"peers that do not answer, files", 2, false, func(*fakeStore) {}, store.Default, 2 * time.Second},
-		{"no peers, a database that hangs", 0, true, (*fakeStore).hang, store.Default, 500 * time.Millisecond},
+		{"no peers, a database that hangs", 0, true, (*fakeStore).hangCommits, store.Default, 500 * time.Millisecond},
 		{"no peers, files", 0, false, func(*fakeStore) {}, store.Default, 0},
-		{"the database wanted, which hangs", 2, true, (*fakeStore).hang, store.Database, 2 * time.Second},
+		{"the database wanted, which hangs", 2, true, (*fakeStore).hangCommits, store.Database, 2 * time.Second},
 		{"the database wanted, which has no room", 2, true, full, store.Database, 500 * time.Millisecond},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				db, peers := newFakeStore(), newFakeReplicator()
-				x := newForeign(t, time.Now(), 1)
+				x := newPeerCart(t, time.Now(), 1)
 				db.put(x.id, x.states[1])
 				s := New(Options{Store: db, Shared: c.shared, Replicator: peers})
-				defer closing(t, s)
+				defer closeWithoutWaiting(t, s)
 				x.client(t, s).want("A=1")
 				c.store(db)
 				peers.setPeers(c.peers)
@@ -66,7 +66,7 @@ func TestRefusalsComeInTime(t *testing.T) {
 					}
 				}
 				x.client(t, s).want("A=1")
-				checkLists(t, s)
+				checkQueues(t, s)
 			})
 		})
 	}
@@ -76,32 +76,32 @@ func TestRefusalsComeInTime(t *testing.T) {
 func TestDatabaseDurability(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(db, peers))
+		s := start(t, sharedOptions(db, peers))
 		c := create(t, s)
 		entered, release := db.blockCommits()
-		ask := func(want store.Durability) <-chan answer {
-			answers := make(chan answer, 1)
+		ask := func(want store.Durability) <-chan response {
+			responses := make(chan response, 1)
 			go func() {
 				r, err := c.try(Request{Key: "k", Durability: want, Steps: stepsOf([]rules.Command{addN("A", 1)})})
-				answers <- answer{r, err}
+				responses <- response{r, err}
 			}()
 			synctest.Wait()
-			return answers
+			return responses
 		}
 		first := ask(store.Default)
 		peers.acknowledge(1)
-		if r := wantAnswer(t, first, "A=1"); r.Reached != (store.Reached{Holders: 2}) {
+		if r := wantResponse(t, first, "A=1"); r.Reached != (store.Reached{Holders: 2}) {
 			t.Errorf("%+v", r.Reached)
 		}
 		replay := ask(store.Database)
 		<-entered
 		wantPending(t, replay)
 		release()
-		if r := wantAnswer(t, replay, "A=1"); r.Reached != (store.Reached{Database: true}) || !r.Replayed {
+		if r := wantResponse(t, replay, "A=1"); r.Reached != (store.Reached{Database: true}) || !r.Replayed {
 			t.Errorf("%+v", r)
 		}
 		began := time.Now()
-		if r := wantAnswer(t, ask(store.Database), "A=1"); r.Reached != (store.Reached{Database: true}) || time.Since(began) != 0 {
+		if r := wantResponse(t, ask(store.Database), "A=1"); r.Reached != (store.Reached{Database: true}) || time.Since(began) != 0 {
 			t.Errorf("%+v after %v", r.Reached, time.Since(began))
 		}
 		db.failCommits(store.ErrUnavailable)
@@ -118,11 +118,11 @@ func TestDatabaseDurability(t *testing.T) {
 }
 
 // The commit to a file of the node's own acknowledges nothing.
-func TestOwnFile(t *testing.T) {
+func TestLocalCommitDoesNotAcknowledge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
 		s := start(t, Options{Store: db, Replicator: peers})
-		x := newForeign(t, time.Now(), 1)
+		x := newPeerCart(t, time.Now(), 1)
 		db.put(x.id, x.states[1])
 		c := x.client(t, s)
 		write := c.begin("k", addN("A", 1))
@@ -134,7 +134,7 @@ func TestOwnFile(t *testing.T) {
 		wantPending(t, write)
 		c.want("A=1")
 		peers.acknowledge(0)
-		if r := wantAnswer(t, write, "A=2"); r.Reached != (store.Reached{Holders: 2}) {
+		if r := wantResponse(t, write, "A=2"); r.Reached != (store.Reached{Holders: 2}) {
 			t.Errorf("%+v", r.Reached)
 		}
 		// The marks of a peer tell of its own file.
@@ -146,11 +146,11 @@ func TestOwnFile(t *testing.T) {
 }
 
 // A write whose acknowledgements were all lost is sent again, and safe then.
-func TestWritesAreSentAgain(t *testing.T) {
+func TestPendingWritesAreResent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
 		s := start(t, Options{Store: db, Replicator: peers})
-		x := newForeign(t, time.Now(), 1)
+		x := newPeerCart(t, time.Now(), 1)
 		db.put(x.id, x.states[1])
 		c := x.client(t, s)
 		for range 2 {
@@ -177,22 +177,22 @@ func TestWritesAreSentAgain(t *testing.T) {
 }
 
 // While an author works, what a peer sends is joined; both have their effect, and the author's what it saw.
-func TestPeerWritesWhileAuthorWorks(t *testing.T) {
+func TestPeerDeltaArrivesDuringAnEdit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(db, peers))
-		x := newForeign(t, time.Now(), 2)
+		s := start(t, sharedOptions(db, peers))
+		x := newPeerCart(t, time.Now(), 2)
 		deliver(t, s, x.id, payload(x.deltas[0]), payload(x.deltas[1]))
 		c := x.client(t, s)
 		c.want("A=1")
-		letGo := c.occupy() // it clears the cart
+		finishWrite := c.holdWriteLock() // it clears the cart
 		deliver(t, s, x.id, payload(x.deltas[2]))
 		c.want("A=2")
-		letGo()
+		finishWrite()
 		c.want("A=1") // what came meanwhile is concurrent to the clearing
-		letGo = c.occupy0("late", addN("B", 1))
+		finishWrite = c.holdWriteLockUntilErased("late", addN("B", 1))
 		deliver(t, s, x.id, payload(&crdt.Delta{State: crdt.State{Erased: true}}))
-		letGo()
+		finishWrite()
 		if _, err := s.Read(t.Context(), c.id, c.access(), nil); !isNotFound(err) {
 			t.Error(err)
 		}
@@ -201,8 +201,8 @@ func TestPeerWritesWhileAuthorWorks(t *testing.T) {
 }
 
 // occupy0 keeps the turn for a request that is refused in the end, as the cart is gone.
-func (c *client) occupy0(key string, command rules.Command) (release func()) {
-	h := &hog{Context: c.t.Context(), working: make(chan struct{}), finish: make(chan struct{})}
+func (c *client) holdWriteLockUntilErased(key string, command rules.Command) (release func()) {
+	h := &slowContext{Context: c.t.Context(), working: make(chan struct{}), finish: make(chan struct{})}
 	done := make(chan error)
 	go func() {
 		_, err := c.tryContext(h, Request{Key: key, Steps: []rules.Step{{Command: rules.Clear{}}, {Command: command}}})
@@ -218,10 +218,10 @@ func (c *client) occupy0(key string, command rules.Command) (release func()) {
 }
 
 // Payloads that no node sends are refused and counted, and leave the cart as it was.
-func TestRefusedPayloads(t *testing.T) {
+func TestInvalidPayloadsAreRejected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(db, peers))
+		s := start(t, sharedOptions(db, peers))
 		c := create(t, s, addN("A", 1))
 		before := crdt.AppendState(nil, c.read())
 		own := s.shard(c.id).get(c.id).replica
@@ -267,14 +267,14 @@ func TestRefusedPayloads(t *testing.T) {
 
 // With two nodes that may fail, what a peer made is shown when its author tells that it is safe, and an erasure
 // when that is in what it tells of.
-func TestMarksOfWhatIsDurable(t *testing.T) {
+func TestDurableWatermarks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
-		o := peered(db, peers)
+		o := sharedOptions(db, peers)
 		o.Tolerate = 2
 		s := start(t, o)
-		db.hang()
-		x := newForeign(t, time.Now(), 2)
+		db.hangCommits()
+		x := newPeerCart(t, time.Now(), 2)
 		deliver(t, s, x.id, payload(x.deltas[0]), payload(x.deltas[1]))
 		c := x.client(t, s)
 		_, err := s.Read(t.Context(), x.id, c.access(), nil)
@@ -298,14 +298,14 @@ func TestMarksOfWhatIsDurable(t *testing.T) {
 }
 
 // That the database has a change may be known before the change comes: it is safe then.
-func TestAMarkComesBeforeTheChange(t *testing.T) {
+func TestWatermarkArrivesBeforeItsChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
 		peers.setPeers(0)
-		o := peered(db, peers)
+		o := sharedOptions(db, peers)
 		o.Tolerate = 2
 		s := start(t, o)
-		x := newForeign(t, time.Now(), 2)
+		x := newPeerCart(t, time.Now(), 2)
 		db.put(x.id, x.states[1])
 		x.client(t, s).want(linesOf(x.states[1]))
 		s.Mark(9, x.id, watermark{stored: extentOf(x.states[2])}.encode())
@@ -315,9 +315,9 @@ func TestAMarkComesBeforeTheChange(t *testing.T) {
 }
 
 // A holder that was away when it was counted counts when it is back.
-func TestHoldersAreCountedAgain(t *testing.T) {
+func TestReturningHolderCounts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		peers := &mortal{fakeReplicator: newFakeReplicator()}
+		peers := &mortalPeers{fakeReplicator: newFakeReplicator()}
 		s := start(t, Options{Replicator: peers, Tolerate: 2})
 		r := &resident{id: rules.NewID(), replica: 5, service: s, sequence: sequence{latest: new(crdt.State)}}
 		c := &change{state: r.latest}
@@ -336,19 +336,19 @@ func TestHoldersAreCountedAgain(t *testing.T) {
 	})
 }
 
-type mortal struct {
+type mortalPeers struct {
 	*fakeReplicator
 	gone uint64
 }
 
-func (m *mortal) Alive(holder uint64) bool { return holder != m.gone }
+func (m *mortalPeers) Alive(holder uint64) bool { return holder != m.gone }
 
 // A node that is behind what a client has seen, or a peer has saved, catches up from the store.
-func TestANodeCatchesUp(t *testing.T) {
+func TestNodeCatchesUpFromTheStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(db, peers))
-		x := newForeign(t, time.Now(), 3)
+		s := start(t, sharedOptions(db, peers))
+		x := newPeerCart(t, time.Now(), 3)
 		db.put(x.id, x.states[0])
 		c := x.client(t, s)
 		c.want("")
@@ -376,8 +376,8 @@ func TestANodeCatchesUp(t *testing.T) {
 func TestUnknownCartsWithContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(db, peers))
-		x := newForeign(t, time.Now(), 1)
+		s := start(t, sharedOptions(db, peers))
+		x := newPeerCart(t, time.Now(), 1)
 		c := x.client(t, s)
 		_, err := s.Read(t.Context(), x.id, c.access(), c.contextOf(x.states[1]))
 		wantReason(t, err, rules.ContextUnavailable)
@@ -403,15 +403,15 @@ func TestUnknownCartsWithContext(t *testing.T) {
 }
 
 // A cart that the database of this region has lost is got from another one.
-func TestLostCartIsFetchedAbroad(t *testing.T) {
+func TestLostCartIsFetchedFromRemoteRegion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
-		x := newForeign(t, time.Now(), 3)
+		x := newPeerCart(t, time.Now(), 3)
 		db.put(x.id, x.states[2])
-		s := start(t, peered(db, peers))
+		s := start(t, sharedOptions(db, peers))
 		time.Sleep(10 * time.Second) // until it is in the index
-		db.goBack(x.id, nil)
-		peers.elsewhere = [][]byte{whole(x.states[3])}
+		db.rollBack(x.id, nil)
+		peers.remoteStates = [][]byte{whole(x.states[3])}
 		x.client(t, s).want("A=3")
 		time.Sleep(10 * time.Second)
 		if state := db.state(x.id); state == nil || !extentOf(state).covers(x.states[3]) {
@@ -421,16 +421,16 @@ func TestLostCartIsFetchedAbroad(t *testing.T) {
 }
 
 // A cart of which this region has a part alone, since its database lost the rest, is got from another one.
-func TestPartIsFetchedAbroad(t *testing.T) {
+func TestPartialCartIsFetchedFromRemoteRegion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(db, peers))
-		x := newForeign(t, time.Now(), 3)
+		s := start(t, sharedOptions(db, peers))
+		x := newPeerCart(t, time.Now(), 3)
 		deliver(t, s, x.id, payload(x.deltas[2]))
 		c := x.client(t, s)
 		_, err := s.Read(t.Context(), x.id, c.access(), nil)
 		wantReason(t, err, rules.Unavailable)
-		peers.elsewhere = [][]byte{whole(x.states[3])}
+		peers.remoteStates = [][]byte{whole(x.states[3])}
 		c.want("A=3")
 		time.Sleep(10 * time.Second)
 		if state := db.state(x.id); state == nil || !extentOf(state).covers(x.states[3]) {
@@ -441,7 +441,7 @@ func TestPartIsFetchedAbroad(t *testing.T) {
 
 // Whatever a peer sends, nothing panics and the cart of another node's making can be used.
 func FuzzPeer(f *testing.F) {
-	x := newForeign(f, time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC), 3)
+	x := newPeerCart(f, time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC), 3)
 	f.Add(byte(0), payload(x.deltas[2]))
 	f.Add(byte(1), whole(x.states[3]))
 	f.Add(byte(2), watermark{base: x.states[1].VV, stored: extentOf(x.states[2]), durable: extentOf(x.states[1])}.encode())
@@ -450,7 +450,7 @@ func FuzzPeer(f *testing.F) {
 	f.Fuzz(func(t *testing.T, what byte, b []byte) {
 		synctest.Test(t, func(t *testing.T) {
 			db, peers := newFakeStore(), newFakeReplicator()
-			o := peered(db, peers)
+			o := sharedOptions(db, peers)
 			o.Shared = what&4 != 0
 			s := start(t, o)
 			deliver(t, s, x.id, whole(x.states[1]))
@@ -469,7 +469,7 @@ func FuzzPeer(f *testing.F) {
 			}
 			synctest.Wait()
 			checkMemory(t, s)
-			checkLists(t, s)
+			checkQueues(t, s)
 			_, _ = s.Read(t.Context(), x.id, Access{Trusted: true}, nil)
 			_, _, _ = s.State(t.Context(), x.id)
 			if err := s.Flush(t.Context()); err != nil {
@@ -486,11 +486,11 @@ func FuzzPeer(f *testing.F) {
 
 // What only the database has, since who committed it has died, comes to the nodes that have the cart in
 // memory.
-func TestWhatOnlyTheDatabaseHas(t *testing.T) {
+func TestScanFindsChangesOnlyInTheDatabase(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(db, peers))
-		used, idle := written(t, s, peers), written(t, s, peers)
+		s := start(t, sharedOptions(db, peers))
+		used, idle := createUnsaved(t, s, peers), createUnsaved(t, s, peers)
 		time.Sleep(3 * idleTicks * tick)
 		used.want("A=2")
 		other := author{t, 77, time.Now()}
@@ -507,11 +507,11 @@ func TestWhatOnlyTheDatabaseHas(t *testing.T) {
 }
 
 // A payload that comes again changes nothing, and is counted.
-func TestRepeatedPayload(t *testing.T) {
+func TestDuplicatePayload(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(db, peers))
-		x := newForeign(t, time.Now(), 1)
+		s := start(t, sharedOptions(db, peers))
+		x := newPeerCart(t, time.Now(), 1)
 		deliver(t, s, x.id, payload(x.deltas[0]), payload(x.deltas[0]))
 		if n := s.Stats().Repeated; n != 1 {
 			t.Errorf("%d fragments came again", n)
@@ -527,11 +527,11 @@ func TestRepeatedPayload(t *testing.T) {
 
 // What a node reads from a file of its own, others may have refused before it started: it is shown, and replayed, once
 // so many of them have it as are enough.
-func TestAFileAloneMakesNothingSafe(t *testing.T) {
+func TestUnverifiedLocalStoreIsNotServed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
 		s := New(Options{Store: db, Replicator: peers})
-		x := newForeign(t, time.Now(), 0)
+		x := newPeerCart(t, time.Now(), 0)
 		deliver(t, s, x.id, payload(x.deltas[0]))
 		c := x.client(t, s)
 		_ = c.begin("key", addN("A", 1)) // which nobody acknowledges
@@ -556,8 +556,8 @@ func TestAFileAloneMakesNothingSafe(t *testing.T) {
 }
 
 // Who erased a cart holds what others still have of it, and what it wrote itself is no forgery.
-func TestAnErasedCartIsHeld(t *testing.T) {
-	o := peered(newFakeStore(), nil)
+func TestTombstoneAcknowledgesOlderStates(t *testing.T) {
+	o := sharedOptions(newFakeStore(), nil)
 	o.Replicator = &promptPeers{fakeReplicator: newFakeReplicator()}
 	s := start(t, o)
 	c := create(t, s, addN("A", 1))

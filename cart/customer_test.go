@@ -14,12 +14,12 @@ import (
 	"cartd/crdt"
 )
 
-var ann = Access{Customer: "ann"}
+var annAccess = Access{Customer: "ann"}
 
 // onePage is a store that lists all carts of a kind at once, and purges none.
-type onePage struct{ *fakeStore }
+type onePageStore struct{ *fakeStore }
 
-func (f onePage) List(_ context.Context, q store.Query) (carts []store.Listed, _ *store.Position, _ error) {
+func (f onePageStore) List(_ context.Context, q store.Query) (carts []store.Listed, _ *store.Position, _ error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for id, state := range f.carts {
@@ -30,44 +30,44 @@ func (f onePage) List(_ context.Context, q store.Query) (carts []store.Listed, _
 	return carts, nil, nil
 }
 
-func (onePage) Purge(context.Context, crdt.Timestamp) (int, error)        { return 0, nil }
-func (onePage) Expired(context.Context, crdt.Timestamp) (int, int, error) { return 0, 1, nil }
+func (onePageStore) Purge(context.Context, crdt.Timestamp) (int, error)        { return 0, nil }
+func (onePageStore) Expired(context.Context, crdt.Timestamp) (int, int, error) { return 0, 1, nil }
 
 // serveAnn starts a Service with customers, and returns the id of Ann's cart.
-func serveAnn(t *testing.T, db *fakeStore, o Options) (*Service, rules.ID) {
+func startWithCustomers(t *testing.T, db *fakeStore, o Options) (*Service, rules.ID) {
 	t.Helper()
-	o.Store, o.CustomerKey = onePage{db}, func() (*rules.CustomerKey, error) { return new(rules.CustomerKey), nil }
+	o.Store, o.CustomerKey = onePageStore{db}, func() (*rules.CustomerKey, error) { return new(rules.CustomerKey), nil }
 	return start(t, o), new(rules.CustomerKey).CartID("ann", "EUR", 0)
 }
 
-func annDoes(t *testing.T, s *Service, id rules.ID, commands ...rules.Command) {
+func executeAsAnn(t *testing.T, s *Service, id rules.ID, commands ...rules.Command) {
 	t.Helper()
-	if _, err := s.Execute(t.Context(), &Request{Cart: id, Access: ann, Steps: stepsOf(commands)}); err != nil {
+	if _, err := s.Execute(t.Context(), &Request{Cart: id, Access: annAccess, Steps: stepsOf(commands)}); err != nil {
 		t.Error(err)
 	}
 }
 
-func annSees(t *testing.T, s *Service, id rules.ID, lines string) {
+func wantAnnCart(t *testing.T, s *Service, id rules.ID, lines string) {
 	t.Helper()
-	if state, err := s.Read(t.Context(), id, ann, nil); err != nil {
+	if state, err := s.Read(t.Context(), id, annAccess, nil); err != nil {
 		t.Fatal(err)
 	} else if got := linesOf(state); got != lines {
 		t.Fatalf("she sees %q, want %q", got, lines)
 	}
 }
 
-func annLogsIn(t *testing.T, s *Service, guest *client) {
+func mergeIntoAnnCart(t *testing.T, s *Service, guest *client) {
 	t.Helper()
 	if _, err := s.Merge(t.Context(), MergeRequest{Customer: "ann", Guest: guest.id, Token: &guest.token}); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func TestTheFirstWriteMakesHerCart(t *testing.T) {
+func TestFirstWriteCreatesCustomerCart(t *testing.T) {
 	db := newFakeStore()
-	s, id := serveAnn(t, db, Options{})
-	annSees(t, s, id, "")
-	annDoes(t, s, id, rules.Clear{})
+	s, id := startWithCustomers(t, db, Options{})
+	wantAnnCart(t, s, id, "")
+	executeAsAnn(t, s, id, rules.Clear{})
 	guest := create(t, s, addN("B", 1))
 	preview, err := s.Merge(t.Context(), MergeRequest{Customer: "ann", Guest: guest.id, Token: &guest.token, DryRun: true})
 	if err != nil || linesOf(preview.State) != "B=1" {
@@ -79,24 +79,24 @@ func TestTheFirstWriteMakesHerCart(t *testing.T) {
 	}
 	var writers sync.WaitGroup
 	for range 20 {
-		writers.Go(func() { annDoes(t, s, id, addN("A", 1)) })
+		writers.Go(func() { executeAsAnn(t, s, id, addN("A", 1)) })
 	}
 	writers.Wait()
-	annSees(t, s, id, "A=20")
+	wantAnnCart(t, s, id, "A=20")
 	if _, err := s.Erase(t.Context(), &Request{Cart: id, Access: Access{Trusted: true}}); err != nil {
 		t.Fatal(err)
 	}
-	annSees(t, s, id, "")
+	wantAnnCart(t, s, id, "")
 }
 
 func TestFirstLoginWhileANodeHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
 		peers.fetch = func(rules.ID) ([][]byte, bool) { return nil, false }
-		s, id := serveAnn(t, db, peered(db, peers))
-		annSees(t, s, id, "")
-		annLogsIn(t, s, create(t, s, addN("A", 1)))
-		annSees(t, s, id, "A=1")
+		s, id := startWithCustomers(t, db, sharedOptions(db, peers))
+		wantAnnCart(t, s, id, "")
+		mergeIntoAnnCart(t, s, create(t, s, addN("A", 1)))
+		wantAnnCart(t, s, id, "A=1")
 		if _, err := s.EraseCustomer(t.Context(), "ann", store.Default); err != nil {
 			t.Error(err)
 		}
@@ -107,56 +107,56 @@ func TestMergeAtANodeThatOwnsNeitherCart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
 		peers.setPeers(0)
-		o := peered(db, peers)
+		o := sharedOptions(db, peers)
 		o.Placed = true
-		s, id := serveAnn(t, db, o)
-		annDoes(t, s, id, addN("A", 1))
+		s, id := startWithCustomers(t, db, o)
+		executeAsAnn(t, s, id, addN("A", 1))
 		guest := create(t, s)
 		guest.want("")
 		db.put(id, author{t, 7, time.Now()}.apply(db.state(id), addN("A", 2)))
 		db.put(guest.id, author{t, 8, time.Now()}.apply(db.state(guest.id), addN("A", 4)))
-		annLogsIn(t, s, guest)
-		annSees(t, s, id, "A=7")
+		mergeIntoAnnCart(t, s, guest)
+		wantAnnCart(t, s, id, "A=7")
 	})
 }
 
-func TestWhoIsToldOfAMerge(t *testing.T) {
-	s, id := serveAnn(t, newFakeStore(), Options{})
+func TestWhoLearnsOfAMerge(t *testing.T) {
+	s, id := startWithCustomers(t, newFakeStore(), Options{})
 	guest := create(t, s, addN("A", 1))
-	annLogsIn(t, s, guest)
+	mergeIntoAnnCart(t, s, guest)
 	for name, test := range map[string]struct {
 		access Access
 		reason rules.Reason
 		into   rules.ID
 	}{
 		"the token":               {guest.access(), rules.Merged, id},
-		"she":                     {ann, rules.Merged, id},
+		"she":                     {annAccess, rules.Merged, id},
 		"another, with the token": {Access{Customer: "bob", Token: &guest.token}, rules.Merged, rules.ID{}},
 		"another":                 {Access{Customer: "bob"}, rules.NotFound, rules.ID{}},
 		"nobody":                  {Access{}, rules.NotFound, rules.ID{}},
 	} {
-		if _, err := s.Read(t.Context(), guest.id, test.access, nil); refusalOf(t, err, test.reason).MergedInto != test.into {
+		if _, err := s.Read(t.Context(), guest.id, test.access, nil); errorWithReason(t, err, test.reason).MergedInto != test.into {
 			t.Errorf("%s is told %#v", name, err)
 		}
 	}
 }
 
 // What a crash has left undone of a merged cart is found in the store.
-func TestMergedCartsAreReviewedAtTheStart(t *testing.T) {
+func TestMergedCartsAreReviewedAtStartup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
-		s, id := serveAnn(t, db, Options{})
+		s, id := startWithCustomers(t, db, Options{})
 		guest := create(t, s, addN("A", 1))
-		annLogsIn(t, s, guest)
+		mergeIntoAnnCart(t, s, guest)
 		time.Sleep(time.Second)
 		db.put(guest.id, author{t, 7, time.Now()}.apply(db.state(guest.id), remove("A"), addN("B", 2)))
-		s, _ = serveAnn(t, db, Options{})
+		s, _ = startWithCustomers(t, db, Options{})
 		time.Sleep(time.Second)
-		annSees(t, s, id, "B=2")
+		wantAnnCart(t, s, id, "B=2")
 
 		var calls atomic.Int64
 		db.put(id, &crdt.State{Erased: true})
-		serveAnn(t, db, Options{GuestErased: func(context.Context, rules.ID) error {
+		startWithCustomers(t, db, Options{GuestErased: func(context.Context, rules.ID) error {
 			if calls.Add(1) == 1 {
 				return errors.New("away")
 			}
@@ -168,13 +168,13 @@ func TestMergedCartsAreReviewedAtTheStart(t *testing.T) {
 	})
 }
 
-func TestSheRegistersAgainAfterAnErasure(t *testing.T) {
+func TestCustomerReturnsAfterErasure(t *testing.T) {
 	db := newFakeStore()
-	s, id := serveAnn(t, db, Options{})
+	s, id := startWithCustomers(t, db, Options{})
 	for number := range 3 {
 		guest := create(t, s, addN("A", 1))
-		annLogsIn(t, s, guest)
-		annSees(t, s, id, "A=1")
+		mergeIntoAnnCart(t, s, guest)
+		wantAnnCart(t, s, id, "A=1")
 		if carts, err := s.CartsOf(t.Context(), "ann"); err != nil || len(carts) != 2 {
 			t.Fatalf("she has %v: %v", carts, err)
 		}
@@ -183,7 +183,7 @@ func TestSheRegistersAgainAfterAnErasure(t *testing.T) {
 				t.Fatalf("the erasure has reached %v: %v", reached, err)
 			}
 		}
-		_, err := s.Read(t.Context(), id, ann, nil)
+		_, err := s.Read(t.Context(), id, annAccess, nil)
 		wantReason(t, err, rules.CustomerErased)
 		if id, err = s.CustomerCart(t.Context(), "ann", "EUR"); id != new(rules.CustomerKey).CartID("ann", "EUR", number+1) {
 			t.Fatalf("her next cart is %v: %v", id, err)
@@ -191,11 +191,11 @@ func TestSheRegistersAgainAfterAnErasure(t *testing.T) {
 	}
 }
 
-func TestFollowingHerCartFromBeforeItsBeginningToItsExpiry(t *testing.T) {
+func TestFollowCustomerCartFromCreationToExpiry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		now := newClock()
-		s, id := serveAnn(t, newFakeStore(), Options{Now: now.Now, Elapsed: now.elapsed})
-		f, _, err := s.Follow(t.Context(), id, ann, nil)
+		s, id := startWithCustomers(t, newFakeStore(), Options{Now: now.Now, Elapsed: now.elapsed})
+		f, _, err := s.Follow(t.Context(), id, annAccess, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -209,17 +209,17 @@ func TestFollowingHerCartFromBeforeItsBeginningToItsExpiry(t *testing.T) {
 			}
 		}
 		next("nothing")
-		annDoes(t, s, id, addN("A", 1))
+		executeAsAnn(t, s, id, addN("A", 1))
 		next("A=1")
 		now.advance(rules.CustomerTimeToLive + time.Hour)
 		next("")
 		next("nothing")
-		annDoes(t, s, id, addN("B", 1))
+		executeAsAnn(t, s, id, addN("B", 1))
 		next("B=1")
 	})
 }
 
-func TestWhenHerCartIsSwept(t *testing.T) {
+func TestCustomerCartIsSweptWhenDue(t *testing.T) {
 	const due = rules.CustomerTimeToLive + rules.TimeToSweep
 	for name, test := range map[string]struct {
 		purges []time.Duration // before each
@@ -231,8 +231,8 @@ func TestWhenHerCartIsSwept(t *testing.T) {
 		"nobody has objected": {[]time.Duration{2 * due, largePurgeDelay}, true},
 	} {
 		now, db := newClock(), newFakeStore()
-		s, id := serveAnn(t, db, Options{Now: now.Now, Elapsed: now.elapsed})
-		annDoes(t, s, id, addN("A", 1))
+		s, id := startWithCustomers(t, db, Options{Now: now.Now, Elapsed: now.elapsed})
+		executeAsAnn(t, s, id, addN("A", 1))
 		for _, after := range test.purges {
 			now.advance(after)
 			s.purger.purge()

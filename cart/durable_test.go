@@ -15,39 +15,39 @@ import (
 )
 
 // answer is what a call in the background returned.
-type answer struct {
+type response struct {
 	result Result
 	err    error
 }
 
 // begin executes commands in the background, within a bubble, until they wait.
-func (c *client) begin(key string, commands ...rules.Command) <-chan answer {
-	answers := make(chan answer, 1)
+func (c *client) begin(key string, commands ...rules.Command) <-chan response {
+	responses := make(chan response, 1)
 	go func() {
 		r, err := c.try(Request{Key: key, Steps: stepsOf(commands)})
-		answers <- answer{r, err}
+		responses <- response{r, err}
 	}()
 	synctest.Wait()
-	return answers
+	return responses
 }
 
 // wantPending checks that the answer has not come, within a bubble.
-func wantPending(t *testing.T, answers <-chan answer) {
+func wantPending(t *testing.T, responses <-chan response) {
 	t.Helper()
 	synctest.Wait()
 	select {
-	case a := <-answers:
+	case a := <-responses:
 		t.Fatalf("answered: %+v %v", a.result, a.err)
 	default:
 	}
 }
 
 // wantAnswer checks that the answer has come, within a bubble, and what it shows.
-func wantAnswer(t *testing.T, answers <-chan answer, lines string) Result {
+func wantResponse(t *testing.T, responses <-chan response, lines string) Result {
 	t.Helper()
 	synctest.Wait()
 	select {
-	case a := <-answers:
+	case a := <-responses:
 		if a.err != nil || linesOf(a.result.State) != lines {
 			t.Fatalf("the answer is %+v %v, want %q", a.result, a.err, lines)
 		}
@@ -67,13 +67,13 @@ func TestNoDirtyReads(t *testing.T) {
 		first := c.begin("", addN("A", 1))
 		c.want("A=1")
 		// A second writer observes the first's write, and both become durable in their order.
-		second := c.begin("", takeOff("A", 2), addN("B", 1))
+		second := c.begin("", decrement("A", 2), addN("B", 1))
 		c.want("A=1")
 		wantPending(t, first)
 		wantPending(t, second)
 		release()
-		wantAnswer(t, first, "A=2")
-		wantAnswer(t, second, "B=1")
+		wantResponse(t, first, "A=2")
+		wantResponse(t, second, "B=1")
 		c.want("B=1")
 	})
 }
@@ -108,7 +108,7 @@ func TestACartThatIsNotDurableIsNotFound(t *testing.T) {
 }
 
 // A refusal tells of what it saw. If that can still be lost, it waits.
-func TestRefusalsAndReplaysTellOfDurableStates(t *testing.T) {
+func TestRejectionsAndReplaysWaitForDurability(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
 		c := create(t, start(t, Options{Store: db, Limits: rules.Limits{Lines: 9, Quantity: 2}}), addN("A", 1))
@@ -124,14 +124,14 @@ func TestRefusalsAndReplaysTellOfDurableStates(t *testing.T) {
 		wantPending(t, nothing)
 		c.want("A=1")
 		release()
-		wantAnswer(t, removed, "")
-		wantReplayed(t, wantAnswer(t, retried, ""), true)
-		wantAnswer(t, nothing, "")
+		wantResponse(t, removed, "")
+		wantReplayed(t, wantResponse(t, retried, ""), true)
+		wantResponse(t, nothing, "")
 		wantReason(t, (<-gone).err, rules.LineNotFound)
 	})
 }
 
-func TestAnErasureIsToldOnceItIsDurable(t *testing.T) {
+func TestErasureIsVisibleOnceDurable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
 		c := create(t, start(t, Options{Store: db}), addN("A", 1))
@@ -193,7 +193,7 @@ func TestReplayOfAnErasedCart(t *testing.T) {
 	})
 }
 
-func TestWhatWaitsIsOneCommit(t *testing.T) {
+func TestQueuedWritesShareOneCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
 		s := start(t, Options{Store: db})
@@ -232,7 +232,7 @@ func releaseKeepingHook(db *fakeStore, release func(), hook func(context.Context
 	db.hookCommit(hook)
 }
 
-func TestAcknowledgementsOfHolders(t *testing.T) {
+func TestPeerAcknowledgements(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
 		c := create(t, start(t, Options{Store: db, Shared: true, Replicator: peers})) // change 0: by the commit
@@ -243,7 +243,7 @@ func TestAcknowledgementsOfHolders(t *testing.T) {
 		first := c.begin("", addN("A", 1))
 		wantPending(t, first)
 		peers.acknowledge(1)
-		wantAnswer(t, first, "A=1")
+		wantResponse(t, first, "A=1")
 		c.want("A=1")
 
 		// One is safe only when all before it are.
@@ -252,8 +252,8 @@ func TestAcknowledgementsOfHolders(t *testing.T) {
 		wantPending(t, third)
 		c.want("A=1")
 		peers.acknowledge(2)
-		wantAnswer(t, second, "A=2")
-		wantAnswer(t, third, "A=3")
+		wantResponse(t, second, "A=2")
+		wantResponse(t, third, "A=3")
 		wantPending(t, fourth)
 		c.want("A=3")
 
@@ -277,7 +277,7 @@ func TestAcknowledgementsOfHolders(t *testing.T) {
 	})
 }
 
-func TestNoRoom(t *testing.T) {
+func TestStoreUnavailable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
 		s := start(t, Options{Store: db})
@@ -289,7 +289,7 @@ func TestNoRoom(t *testing.T) {
 		full := fmt.Errorf("disk: %w", store.ErrUnavailable)
 		releaseKeepingHook(db, release, func(context.Context, []store.Change) error { return full })
 		// The first commit was let through; the second one finds no room.
-		wantAnswer(t, waiting, "A=3")
+		wantResponse(t, waiting, "A=3")
 		wantReason(t, (<-too).err, rules.NotDurable)
 		if time.Since(began) != 0 {
 			t.Errorf("told after %v", time.Since(began))
@@ -300,7 +300,7 @@ func TestNoRoom(t *testing.T) {
 		}
 		version := rules.Version(s.shard(c.id).get(c.id).latest)
 		_, err := c.try(Request{Key: "l", Steps: stepsOf([]rules.Command{addN("A", 1)})})
-		if e := refusalOf(t, err, rules.NotDurable); !errors.Is(e, store.ErrUnavailable) {
+		if e := errorWithReason(t, err, rules.NotDurable); !errors.Is(e, store.ErrUnavailable) {
 			t.Errorf("refused up front: %v", err)
 		}
 		if rules.Version(s.shard(c.id).get(c.id).latest) != version {
@@ -336,7 +336,7 @@ func TestNoRoom(t *testing.T) {
 	})
 }
 
-func TestFatalErrorOfTheStore(t *testing.T) {
+func TestFatalStoreError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
 		s := start(t, Options{Store: db})
@@ -347,7 +347,7 @@ func TestFatalErrorOfTheStore(t *testing.T) {
 		broken := errors.New("input/output error")
 		commits := 0
 		releaseKeepingHook(db, release, func(context.Context, []store.Change) error { commits++; return broken })
-		wantAnswer(t, written, "A=2")
+		wantResponse(t, written, "A=2")
 		wantReason(t, (<-lost).err, rules.NotDurable)
 		<-replayed // its event is durable, what else it saw is not: either answer is true
 		<-s.Failed()
@@ -357,7 +357,7 @@ func TestFatalErrorOfTheStore(t *testing.T) {
 
 		db.failCommits(nil) // too late
 		_, err := c.try(Request{Key: "l", Steps: stepsOf([]rules.Command{addN("A", 1)})})
-		if e := refusalOf(t, err, rules.NotDurable); !errors.Is(e, broken) {
+		if e := errorWithReason(t, err, rules.NotDurable); !errors.Is(e, broken) {
 			t.Error(err)
 		}
 		_, err = c.try(Request{Key: "k", Steps: stepsOf([]rules.Command{addN("A", 1)})})
@@ -419,7 +419,7 @@ func TestManyReadersCauseOneLoad(t *testing.T) {
 		}
 		synctest.Wait()
 		cancel()
-		if e := refusalOf(t, <-first, rules.Unavailable); !errors.Is(e, context.Canceled) {
+		if e := errorWithReason(t, <-first, rules.Unavailable); !errors.Is(e, context.Canceled) {
 			t.Error(e)
 		}
 		close(gate)
@@ -430,7 +430,7 @@ func TestManyReadersCauseOneLoad(t *testing.T) {
 	})
 }
 
-func TestErrorsOfLoads(t *testing.T) {
+func TestLoadErrors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
 		c := create(t, start(t, Options{Store: db}), addN("A", 1))
@@ -446,7 +446,7 @@ func TestErrorsOfLoads(t *testing.T) {
 				return nil
 			})
 			_, err := s.Read(t.Context(), c.id, c.access(), nil)
-			if e := refusalOf(t, err, rules.Unavailable); !errors.Is(e, cause) {
+			if e := errorWithReason(t, err, rules.Unavailable); !errors.Is(e, cause) {
 				t.Error(e)
 			}
 			_, err = c.try(Request{Steps: stepsOf([]rules.Command{addN("A", 1)})})
@@ -483,7 +483,7 @@ func TestErrorsOfLoads(t *testing.T) {
 }
 
 // Who waits for a load gives up in time, whatever it is that holds the load up.
-func TestWaitForALoadEnds(t *testing.T) {
+func TestLoadWaitIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
 		c := create(t, start(t, Options{Store: db}), addN("A", 1))

@@ -22,7 +22,7 @@ func (p laggingPeers) Fetch(_ [16]byte, _ bool, answer func([][]byte, bool)) {
 func TestErasureWaitsForPeers(t *testing.T) {
 	for _, lag := range []time.Duration{erasureWait / 2, time.Second} {
 		synctest.Test(t, func(t *testing.T) {
-			o := peered(newFakeStore(), nil)
+			o := sharedOptions(newFakeStore(), nil)
 			o.Replicator = laggingPeers{&promptPeers{fakeReplicator: newFakeReplicator()}, lag}
 			c := create(t, start(t, o))
 			seen := rules.ContextOf(c.read().VV)

@@ -18,23 +18,23 @@ import (
 // fakeStore keeps the joined states of carts. Its hooks run before an operation, without its lock,
 // so they may block; an error that one returns becomes the operation's, and nothing happens.
 type fakeStore struct {
-	mu     sync.Mutex
-	carts  map[rules.ID]*crdt.State
-	apart  map[rules.ID][]*crdt.Delta // that cannot be joined yet
-	loads  map[rules.ID]int           // finished or not
-	purges []crdt.Timestamp
-	closed bool
-	away   bool // no versions are told
-	rows   int  // versions that were told
+	mu          sync.Mutex
+	carts       map[rules.ID]*crdt.State
+	unjoined    map[rules.ID][]*crdt.Delta // that cannot be joined yet
+	loads       map[rules.ID]int           // finished or not
+	purges      []crdt.Timestamp
+	closed      bool
+	unreachable bool // no versions are told
+	rows        int  // versions that were told
 
-	refuses map[rules.ID]error // carts, for what is in them
+	rejections map[rules.ID]error // carts, for what is in them
 
 	onLoad   func(context.Context, rules.ID) error
 	onCommit func(context.Context, []store.Change) error
 }
 
 func newFakeStore() *fakeStore {
-	return &fakeStore{carts: make(map[rules.ID]*crdt.State), apart: make(map[rules.ID][]*crdt.Delta), loads: make(map[rules.ID]int)}
+	return &fakeStore{carts: make(map[rules.ID]*crdt.State), unjoined: make(map[rules.ID][]*crdt.Delta), loads: make(map[rules.ID]int)}
 }
 
 func (f *fakeStore) Load(ctx context.Context, id rules.ID) (*crdt.State, error) {
@@ -68,10 +68,10 @@ func (f *fakeStore) Commit(ctx context.Context, changes []store.Change) error {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	refusal := store.RefusedError{Carts: make(map[rules.ID]error)}
+	rejection := store.RefusedError{Carts: make(map[rules.ID]error)}
 	for _, c := range changes {
-		if cause := f.refuses[c.ID]; cause != nil {
-			refusal.Carts[c.ID] = cause
+		if cause := f.rejections[c.ID]; cause != nil {
+			rejection.Carts[c.ID] = cause
 			continue
 		}
 		s := f.carts[c.ID]
@@ -83,12 +83,12 @@ func (f *fakeStore) Commit(ctx context.Context, changes []store.Change) error {
 		} else if next, err := s.Apply(c.Delta); err == nil {
 			s = next
 		} else if c.State == nil {
-			f.apart[c.ID] = append(f.apart[c.ID], c.Delta)
+			f.unjoined[c.ID] = append(f.unjoined[c.ID], c.Delta)
 		} else {
 			return fmt.Errorf("the change of %v came before what it needs: %w", c.ID, err)
 		}
 		whole := fragments{}
-		for _, d := range f.apart[c.ID] {
+		for _, d := range f.unjoined[c.ID] {
 			var g fragment
 			g.append(crdt.AppendDelta(nil, d), spanOf(d))
 			whole.deltas = append(whole.deltas, g)
@@ -96,22 +96,22 @@ func (f *fakeStore) Commit(ctx context.Context, changes []store.Change) error {
 		if s, _ = whole.joinToLocked(s); s.Erased || len(s.VV) > 0 {
 			f.carts[c.ID] = s
 		}
-		f.apart[c.ID] = slices.DeleteFunc(f.apart[c.ID], func(d *crdt.Delta) bool { return canJoin(s, spanOf(d)) })
+		f.unjoined[c.ID] = slices.DeleteFunc(f.unjoined[c.ID], func(d *crdt.Delta) bool { return canJoin(s, spanOf(d)) })
 	}
-	if len(refusal.Carts) > 0 {
-		return refusal
+	if len(rejection.Carts) > 0 {
+		return rejection
 	}
 	return nil
 }
 
 // refuse makes the store refuse a cart, whatever comes of it; nil ends that.
-func (f *fakeStore) refuse(id rules.ID, cause error) {
+func (f *fakeStore) reject(id rules.ID, cause error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.refuses == nil {
-		f.refuses = make(map[rules.ID]error)
+	if f.rejections == nil {
+		f.rejections = make(map[rules.ID]error)
 	}
-	f.refuses[id] = cause
+	f.rejections[id] = cause
 }
 
 func (f *fakeStore) Purge(_ context.Context, before crdt.Timestamp) (int, error) {
@@ -216,24 +216,24 @@ func (f *fakeStore) loadsOf(id rules.ID) int {
 
 // fakeReplicator keeps what it was given, for a node with as many peers as the test says.
 type fakeReplicator struct {
-	mu         sync.Mutex
-	peers      int
-	handedOver atomic.Bool
-	skew       func() (time.Duration, bool) // by which the clock is off, as others say; nil: it is not
-	rank       int
-	home       int    // a slot, or -1
-	dead       uint64 // the start id of a peer that went away
-	sent       []sent
-	spread     []sent // to nodes that do not own the cart
-	marks      []watermark
-	crossed    []crossed
-	abroad     int // processes of other regions
-	fetch      func(id rules.ID) (payloads [][]byte, complete bool)
-	elsewhere  [][]byte      // what other regions answer to a fetch, where this one is lacking something
-	came       chan struct{} // a value for each delta
+	mu           sync.Mutex
+	peers        int
+	handedOver   atomic.Bool
+	skew         func() (time.Duration, bool) // by which the clock is off, as others say; nil: it is not
+	rank         int
+	home         int    // a slot, or -1
+	dead         uint64 // the start id of a peer that went away
+	sent         []sent
+	spread       []sent // to nodes that do not own the cart
+	marks        []watermark
+	sentRemote   []remoteSend
+	remoteNodes  int // processes of other regions
+	fetch        func(id rules.ID) (payloads [][]byte, complete bool)
+	remoteStates [][]byte      // what other regions answer to a fetch, where this one is lacking something
+	replicated   chan struct{} // a value for each delta
 }
 
-type crossed struct {
+type remoteSend struct {
 	sent
 	durable bool
 }
@@ -245,14 +245,14 @@ type sent struct {
 }
 
 func newFakeReplicator() *fakeReplicator {
-	return &fakeReplicator{peers: 2, home: -1, came: make(chan struct{}, 1000)}
+	return &fakeReplicator{peers: 2, home: -1, replicated: make(chan struct{}, 1000)}
 }
 
 func (f *fakeReplicator) Replicate(id [16]byte, delta []byte, held func(uint64)) {
 	f.mu.Lock()
 	f.sent = append(f.sent, sent{id, delta, held})
 	f.mu.Unlock()
-	f.came <- struct{}{}
+	f.replicated <- struct{}{}
 }
 
 func (f *fakeReplicator) Spread(id [16]byte, delta []byte, held func(uint64)) {
@@ -281,19 +281,19 @@ func (f *fakeReplicator) Mark(_ [16]byte, encoded []byte) {
 func (f *fakeReplicator) Cross(id [16]byte, delta []byte, durable bool, held func(uint64)) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.crossed = append(f.crossed, crossed{sent{id, delta, held}, durable})
+	f.sentRemote = append(f.sentRemote, remoteSend{sent{id, delta, held}, durable})
 }
 
 func (f *fakeReplicator) Abroad() int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.abroad
+	return f.remoteNodes
 }
 
-func (f *fakeReplicator) setAbroad(n int) {
+func (f *fakeReplicator) setRemoteNodes(n int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.abroad = n
+	f.remoteNodes = n
 }
 
 func (f *fakeReplicator) ClockSkew() (time.Duration, bool) {
@@ -349,7 +349,7 @@ func (f *fakeReplicator) Fetch(id [16]byte, lacking bool, answer func([][]byte, 
 		payloads, complete = fetch(id)
 	}
 	if lacking {
-		payloads = append(payloads, f.elsewhere...)
+		payloads = append(payloads, f.remoteStates...)
 	}
 	go answer(payloads, complete)
 }
@@ -386,14 +386,14 @@ func (c *manualClock) advance(d time.Duration) {
 }
 
 // setClock is the clock of a machine, which is right but for what it was set to.
-type setClock struct{ ahead atomic.Int64 }
+type offsetClock struct{ ahead atomic.Int64 }
 
-func (c *setClock) set(ahead time.Duration) { c.ahead.Store(int64(ahead)) }
+func (c *offsetClock) set(ahead time.Duration) { c.ahead.Store(int64(ahead)) }
 
-func (c *setClock) Now() time.Time { return time.Now().Add(time.Duration(c.ahead.Load())) }
+func (c *offsetClock) Now() time.Time { return time.Now().Add(time.Duration(c.ahead.Load())) }
 
 // skew is what a Replicator tells of the clock.
-func (c *setClock) skew() (time.Duration, bool) {
+func (c *offsetClock) skew() (time.Duration, bool) {
 	ahead := time.Duration(c.ahead.Load())
 	return -ahead, ahead != 0
 }
@@ -476,16 +476,16 @@ func (c *client) request(q Request) Result {
 }
 
 // refused executes commands that must be refused for the reason.
-func (c *client) refused(reason rules.Reason, commands ...rules.Command) {
+func (c *client) wantError(reason rules.Reason, commands ...rules.Command) {
 	c.t.Helper()
-	_ = c.refusal(reason, commands...)
+	_ = c.errorOf(reason, commands...)
 }
 
 // refusal is refused, and returns the Error.
-func (c *client) refusal(reason rules.Reason, commands ...rules.Command) *rules.Error {
+func (c *client) errorOf(reason rules.Reason, commands ...rules.Command) *rules.Error {
 	c.t.Helper()
 	_, err := c.try(Request{Steps: stepsOf(commands)})
-	return refusalOf(c.t, err, reason)
+	return errorWithReason(c.t, err, reason)
 }
 
 func (c *client) read() *crdt.State {
@@ -520,11 +520,11 @@ func (c *client) contextOf(s *crdt.State) *rules.Context {
 // wantReason checks that err is an Error of the reason.
 func wantReason(t testing.TB, err error, reason rules.Reason) {
 	t.Helper()
-	_ = refusalOf(t, err, reason)
+	_ = errorWithReason(t, err, reason)
 }
 
 // refusalOf is wantReason, and returns the Error.
-func refusalOf(t testing.TB, err error, reason rules.Reason) *rules.Error {
+func errorWithReason(t testing.TB, err error, reason rules.Reason) *rules.Error {
 	t.Helper()
 	var e *rules.Error
 	if !errors.As(err, &e) || e.Reason != reason {
@@ -581,7 +581,7 @@ func byID(sku string) rules.LineRef { return rules.LineRef{ID: lineID(sku)} }
 func addN(sku string, n int64) rules.Add { return rules.Add{Line: bySKU(sku), Quantity: n} }
 func setN(sku string, n int64) rules.Set { return rules.Set{Line: bySKU(sku), Quantity: n} }
 func remove(sku string) rules.Remove     { return rules.Remove{Line: bySKU(sku)} }
-func takeOff(sku string, n int64) rules.Decrement {
+func decrement(sku string, n int64) rules.Decrement {
 	return rules.Decrement{Line: bySKU(sku), Quantity: n}
 }
 
@@ -615,7 +615,7 @@ func (a author) apply(s *crdt.State, commands ...rules.Command) *crdt.State {
 }
 
 // stocked returns the client of a cart that is stored in some state.
-func stocked(t testing.TB, o Options, state *crdt.State) *client {
+func startWithCart(t testing.TB, o Options, state *crdt.State) *client {
 	db := newFakeStore()
 	db.put(rules.ID{1}, state)
 	o.Store = db

@@ -12,7 +12,7 @@ import (
 func (f *fakeStore) Versions(_ context.Context, after, last rules.ID, limit int) ([]store.StoredVersion, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.away {
+	if f.unreachable {
 		return nil, store.ErrUnavailable
 	}
 	var all []store.StoredVersion

@@ -14,27 +14,27 @@ import (
 )
 
 // written makes a cart with one acknowledged add, of which the database has nothing.
-func written(t *testing.T, s *Service, peers *fakeReplicator) *client {
+func createUnsaved(t *testing.T, s *Service, peers *fakeReplicator) *client {
 	t.Helper()
-	x := newForeign(t, time.Now(), 1)
+	x := newPeerCart(t, time.Now(), 1)
 	deliver(t, s, x.id, payload(x.deltas[0]), payload(x.deltas[1]))
 	c := x.client(t, s)
 	c.want("A=1")
 	n := len(peers.sent)
 	add := c.begin("", addN("A", 1))
 	peers.acknowledge(n)
-	wantAnswer(t, add, "A=2")
+	wantResponse(t, add, "A=2")
 	return c
 }
 
 // The first owner saves a cart after the pause, the next ones later, and not where a peer did.
-func TestOwnersSaveInTurn(t *testing.T) {
+func TestOwnersFlushInRankOrder(t *testing.T) {
 	for rank, want := range []time.Duration{250 * time.Millisecond, time.Second, 1750 * time.Millisecond} {
 		synctest.Test(t, func(t *testing.T) {
 			db, peers := newFakeStore(), newFakeReplicator()
 			peers.rank = rank
-			s := start(t, peered(db, peers))
-			c, other := written(t, s, peers), written(t, s, peers)
+			s := start(t, sharedOptions(db, peers))
+			c, other := createUnsaved(t, s, peers), createUnsaved(t, s, peers)
 			time.Sleep(want - flushTick)
 			synctest.Wait()
 			if db.state(c.id) != nil {
@@ -65,9 +65,9 @@ func TestCartsShareACommit(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
 		var times sync.Map
 		db.hookCommit(func(context.Context, []store.Change) error { times.Store(time.Now(), true); return nil })
-		s := start(t, peered(db, peers))
+		s := start(t, sharedOptions(db, peers))
 		for range 10 {
-			written(t, s, peers)
+			createUnsaved(t, s, peers)
 			time.Sleep(flushEarly / 10)
 		}
 		time.Sleep(minPause)
@@ -82,11 +82,11 @@ func TestCartsShareACommit(t *testing.T) {
 }
 
 // A watermark that has less than the cart, or begins beyond what is known to be stored, leaves it dirty.
-func TestMarksThatSayLess(t *testing.T) {
+func TestPartialWatermarks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(db, peers))
-		c := written(t, s, peers)
+		s := start(t, sharedOptions(db, peers))
+		c := createUnsaved(t, s, peers)
 		r := s.shard(c.id).get(c.id)
 		state := c.read()
 		s.Mark(9, c.id, watermark{base: state.VV[:1], stored: extentOf(state)}.encode())
@@ -101,7 +101,7 @@ func TestMarksThatSayLess(t *testing.T) {
 		if r.dirtyLocked() {
 			t.Error("a watermark that adjoins what is stored does not count")
 		}
-		checkLists(t, s)
+		checkQueues(t, s)
 	})
 }
 
@@ -109,20 +109,20 @@ func TestMarksThatSayLess(t *testing.T) {
 func TestChangesDuringACommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(db, peers))
-		c := written(t, s, peers)
+		s := start(t, sharedOptions(db, peers))
+		c := createUnsaved(t, s, peers)
 		entered, release := db.blockCommits()
 		<-entered
 		add := c.begin("", addN("A", 1))
 		peers.acknowledge(1)
-		wantAnswer(t, add, "A=3")
+		wantResponse(t, add, "A=3")
 		release()
 		synctest.Wait()
 		r := s.shard(c.id).get(c.id)
 		if got := linesOf(db.state(c.id)); got != "A=2" || !r.dirtyLocked() {
 			t.Errorf("the store has %q, dirty %v", got, r.dirtyLocked())
 		}
-		checkLists(t, s)
+		checkQueues(t, s)
 		time.Sleep(minPause + 2*flushTick)
 		synctest.Wait()
 		if got := linesOf(db.state(c.id)); got != "A=3" || r.dirtyLocked() {
@@ -133,16 +133,16 @@ func TestChangesDuringACommit(t *testing.T) {
 
 // When a holder is lost, all is saved at once, also what is in a commit at that time, by one owner after the
 // other.
-func TestALostHolderMakesHaste(t *testing.T) {
+func TestLostHolderExpeditesFlushes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(db, peers))
+		s := start(t, sharedOptions(db, peers))
 		s.flusher.pause = maxPause
 		peers.rank = 1
-		c := written(t, s, peers)
-		x := newForeign(t, time.Now(), 1)
+		c := createUnsaved(t, s, peers)
+		x := newPeerCart(t, time.Now(), 1)
 		deliver(t, s, x.id, payload(x.deltas[0]))
-		busy := written(t, s, peers)
+		busy := createUnsaved(t, s, peers)
 		entered, release := db.blockCommits()
 		r := s.shard(busy.id).get(busy.id)
 		r.mu.Lock()
@@ -152,10 +152,10 @@ func TestALostHolderMakesHaste(t *testing.T) {
 		n := len(peers.sent)
 		add := busy.begin("", addN("A", 1))
 		peers.acknowledge(n)
-		wantAnswer(t, add, "A=3")
+		wantResponse(t, add, "A=3")
 		s.Lost(9)
 		release()
-		checkLists(t, s)
+		checkQueues(t, s)
 		time.Sleep(lossStagger - flushTick)
 		synctest.Wait()
 		if db.state(c.id) != nil {
@@ -174,9 +174,9 @@ func TestFlush(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
 		peers.rank = 2
-		s := start(t, peered(db, peers))
-		c, other := written(t, s, peers), written(t, s, peers)
-		x := newForeign(t, time.Now(), 1)
+		s := start(t, sharedOptions(db, peers))
+		c, other := createUnsaved(t, s, peers), createUnsaved(t, s, peers)
+		x := newPeerCart(t, time.Now(), 1)
 		deliver(t, s, x.id, payload(x.deltas[0]))
 		entered, release := db.blockCommits()
 		var done atomic.Bool
@@ -189,7 +189,7 @@ func TestFlush(t *testing.T) {
 		<-entered
 		add := c.begin("", addN("A", 1))
 		peers.acknowledge(2)
-		wantAnswer(t, add, "A=3")
+		wantResponse(t, add, "A=3")
 		time.Sleep(time.Second)
 		synctest.Wait()
 		if done.Load() {
@@ -201,16 +201,16 @@ func TestFlush(t *testing.T) {
 		if !done.Load() || linesOf(db.state(c.id)) != "A=3" || db.state(other.id) == nil || db.state(x.id) == nil {
 			t.Error("Flush returned, but not everything is stored")
 		}
-		wantUnlisted(t, s)
+		wantQueuesEmpty(t, s)
 	})
 }
 
 // What a store does not take, Flush leaves to so many other nodes that none needs this one.
-func TestFlushLeaves(t *testing.T) {
+func TestFlushLeavesChangesToPeers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(db, peers))
-		written(t, s, peers)
+		s := start(t, sharedOptions(db, peers))
+		createUnsaved(t, s, peers)
 		entered, release := db.blockCommits()
 		flushed := make(chan error, 1)
 		go func() { flushed <- s.Flush(t.Context()) }()
@@ -231,7 +231,7 @@ func TestFlushLeaves(t *testing.T) {
 }
 
 // wantUnlisted checks that the flusher has no carts.
-func wantUnlisted(t *testing.T, s *Service) {
+func wantQueuesEmpty(t *testing.T, s *Service) {
 	t.Helper()
 	if idle, _ := s.flusher.idle(); !idle || !s.committer.Drained() {
 		t.Error("something is listed or queued")
@@ -239,9 +239,9 @@ func wantUnlisted(t *testing.T, s *Service) {
 }
 
 // The pause grows while commits take much of the time, and shrinks when they do not.
-func TestPause(t *testing.T) {
+func TestFlushPauseAdapts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := start(t, peered(newFakeStore(), newFakeReplicator()))
+		s := start(t, sharedOptions(newFakeStore(), newFakeReplicator()))
 		step := func(share float64) time.Duration {
 			f := &s.flusher
 			f.mu.Lock()
@@ -274,11 +274,11 @@ func TestPause(t *testing.T) {
 }
 
 // Changes that are safe are not kept in memory for long, and a database that commits other carts is waited for.
-func TestChangesAreLetGo(t *testing.T) {
+func TestWatchedChangesAreReleased(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(db, peers))
-		c := written(t, s, peers)
+		s := start(t, sharedOptions(db, peers))
+		c := createUnsaved(t, s, peers)
 		time.Sleep(hedgeAfter + 2*flushTick)
 		synctest.Wait()
 		f := &s.flusher
@@ -306,11 +306,11 @@ func TestChangesAreLetGo(t *testing.T) {
 }
 
 // A cart that was damaged is read again when it is saved, but not while the Service closes.
-func TestCloseSavesWhatWasDamaged(t *testing.T) {
+func TestCloseWhileSavingADamagedCart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
-		s := New(peered(db, peers))
-		x := newForeign(t, time.Now(), 1)
+		s := New(sharedOptions(db, peers))
+		x := newPeerCart(t, time.Now(), 1)
 		db.hookLoad(func(context.Context, rules.ID) error { return store.ErrDamaged })
 		peers.fetch = func(rules.ID) ([][]byte, bool) { return [][]byte{whole(x.states[1])}, true }
 		x.client(t, s).want(linesOf(x.states[1]))
@@ -328,18 +328,18 @@ func TestCloseSavesWhatWasDamaged(t *testing.T) {
 
 // Where nodes have files of their own, others hold a write in the place of an owner that hangs. So they do while the
 // database is away.
-func TestAnOwnerThatHangs(t *testing.T) {
+func TestHungOwnerSpreadsTheWrite(t *testing.T) {
 	for _, shared := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			db, peers := newFakeStore(), newFakeReplicator()
-			o := peered(db, peers)
+			o := sharedOptions(db, peers)
 			o.Shared = shared
 			s := start(t, o)
 			if shared {
 				db.failCommits(store.ErrUnavailable)
 				time.Sleep(time.Second) // since a commit succeeded, or the start
 			}
-			x := newForeign(t, time.Now(), 2)
+			x := newPeerCart(t, time.Now(), 2)
 			deliver(t, s, x.id, whole(x.states[1]))
 			answer := x.client(t, s).begin("", addN("B", 1))
 			time.Sleep(spreadAfter - flushTick)

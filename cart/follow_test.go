@@ -11,13 +11,13 @@ import (
 )
 
 // following is who follows a cart.
-type following struct {
+type testFollower struct {
 	t *testing.T
 	f *Follower
 }
 
 // follow follows the cart of c, which is as lines say.
-func (c *client) follow(t *testing.T, lines string) following {
+func (c *client) follow(t *testing.T, lines string) testFollower {
 	t.Helper()
 	f, state, err := c.s.Follow(t.Context(), c.id, c.access(), nil)
 	if err != nil {
@@ -27,18 +27,18 @@ func (c *client) follow(t *testing.T, lines string) following {
 	if got := linesOf(state); got != lines {
 		t.Errorf("it begins with %s, not %s", got, lines)
 	}
-	return following{t, f}
+	return testFollower{t, f}
 }
 
 // next returns what comes within a second.
-func (f following) next() (*crdt.State, error) {
+func (f testFollower) next() (*crdt.State, error) {
 	ctx, cancel := context.WithTimeout(f.t.Context(), time.Second)
 	defer cancel()
 	return f.f.Next(ctx)
 }
 
 // want fails the test unless the next state has these lines, and comes at once.
-func (f following) want(lines string) {
+func (f testFollower) want(lines string) {
 	f.t.Helper()
 	began := time.Now()
 	state, err := f.next()
@@ -51,7 +51,7 @@ func (f following) want(lines string) {
 }
 
 // wantNothing fails the test if there is anything new.
-func (f following) wantNothing() {
+func (f testFollower) wantNothing() {
 	f.t.Helper()
 	if state, err := f.next(); state != nil || err != nil {
 		f.t.Errorf("%v %v, not nothing", state, err)
@@ -59,7 +59,7 @@ func (f following) wantNothing() {
 }
 
 // wantEnd fails the test unless the following ends for a reason.
-func (f following) wantEnd(reason rules.Reason) {
+func (f testFollower) wantEnd(reason rules.Reason) {
 	f.t.Helper()
 	_, err := f.next()
 	wantReason(f.t, err, reason)
@@ -68,8 +68,8 @@ func (f following) wantEnd(reason rules.Reason) {
 // Who follows a cart gets what is durable of it, the newest state alone, until the cart is gone.
 func TestFollow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		s := start(t, Options{Store: store})
+		db := newFakeStore()
+		s := start(t, Options{Store: db})
 		c := create(t, s, addN("A", 1))
 		f, other := c.follow(t, "A=1"), c.follow(t, "A=1")
 		f.wantNothing()
@@ -82,7 +82,7 @@ func TestFollow(t *testing.T) {
 		other.want("A=3 B=1")
 		other.wantNothing()
 
-		entered, release := store.blockCommits()
+		entered, release := db.blockCommits()
 		go c.do(addN("A", 1))
 		<-entered
 		f.wantNothing() // it may be lost
@@ -117,18 +117,18 @@ func TestFollowersOfAnExpiredCart(t *testing.T) {
 // Who follows a cart does not keep it in memory, and is told all the same of what other nodes and regions write.
 func TestFollowersKeepNothingInMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		s := start(t, peered(store, newFakeReplicator()))
-		x := newForeign(t, time.Now(), 4)
-		store.put(x.id, x.states[1])
+		db := newFakeStore()
+		s := start(t, sharedOptions(db, newFakeReplicator()))
+		x := newPeerCart(t, time.Now(), 4)
+		db.put(x.id, x.states[1])
 		f := x.client(t, s).follow(t, "A=1")
 		f.wantNothing()
 		time.Sleep(3 * idleTicks * tick)
-		if !rests(s, x.id) {
+		if !isIdle(s, x.id) {
 			t.Error("the cart does not rest")
 		}
 		f.wantNothing()
-		if !rests(s, x.id) {
+		if !isIdle(s, x.id) {
 			t.Error("waiting has woken it")
 		}
 		deliver(t, s, x.id, payload(x.deltas[2]))
@@ -148,12 +148,12 @@ func TestFollowersKeepNothingInMemory(t *testing.T) {
 }
 
 // A node that is not told of the changes of a cart says so to who follows it: at once, when it loses the slot.
-func TestFollowersOfASlotThatIsLost(t *testing.T) {
+func TestFollowersOfALostSlot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		s := start(t, peered(store, newFakeReplicator()))
-		x := newForeign(t, time.Now(), 3)
-		store.put(x.id, x.states[1])
+		db := newFakeStore()
+		s := start(t, sharedOptions(db, newFakeReplicator()))
+		x := newPeerCart(t, time.Now(), 3)
+		db.put(x.id, x.states[1])
 		c := x.client(t, s)
 		f := c.follow(t, "A=1")
 		s.Keep(allSlots, noSlots)
@@ -164,7 +164,7 @@ func TestFollowersOfASlotThatIsLost(t *testing.T) {
 		if waited := time.Since(began); waited != time.Second/2 {
 			t.Errorf("it ends after %v", waited)
 		}
-		store.put(x.id, x.states[2])
+		db.put(x.id, x.states[2])
 		time.Sleep(3 * tick)
 		f = c.follow(t, "A=2") // as it is now, and no more
 		f.wantEnd(rules.Unavailable)
@@ -172,7 +172,7 @@ func TestFollowersOfASlotThatIsLost(t *testing.T) {
 }
 
 // Nothing is left of those who have followed a cart.
-func TestFollowersLeaveNothing(t *testing.T) {
+func TestClosedFollowersAreRemoved(t *testing.T) {
 	s := start(t, Options{})
 	c := create(t, s)
 	followed := func() int { return len(s.shard(c.id).followed) }

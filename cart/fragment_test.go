@@ -49,7 +49,7 @@ func fragmentsOf(s *Service, id rules.ID) int {
 }
 
 // foreign is a cart that another node made: its id and token, and its states and deltas step by step.
-type foreign struct {
+type peerCart struct {
 	id     rules.ID
 	token  rules.Token
 	states []*crdt.State
@@ -57,9 +57,9 @@ type foreign struct {
 }
 
 // newForeign makes a cart of n adds of A.
-func newForeign(t testing.TB, now time.Time, n int) foreign {
+func newPeerCart(t testing.TB, now time.Time, n int) peerCart {
 	a := author{t, 77, now}
-	f := foreign{id: rules.NewID(), token: rules.NewToken()}
+	f := peerCart{id: rules.NewID(), token: rules.NewToken()}
 	s := a.create(f.token)
 	f.states, f.deltas = append(f.states, s), append(f.deltas, &crdt.Delta{State: *s})
 	for range n {
@@ -70,10 +70,10 @@ func newForeign(t testing.TB, now time.Time, n int) foreign {
 	return f
 }
 
-func (f foreign) client(t testing.TB, s *Service) *client { return &client{t, s, f.id, f.token} }
+func (f peerCart) client(t testing.TB, s *Service) *client { return &client{t, s, f.id, f.token} }
 
 // peered returns the options of a node of a region with a database.
-func peered(db store.Store, peers *fakeReplicator) Options {
+func sharedOptions(db store.Store, peers *fakeReplicator) Options {
 	return Options{Store: db, Shared: true, Replicator: peers}
 }
 
@@ -81,8 +81,8 @@ func peered(db store.Store, peers *fakeReplicator) Options {
 func TestFragments(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(db, peers))
-		x := newForeign(t, time.Now(), 5)
+		s := start(t, sharedOptions(db, peers))
+		x := newPeerCart(t, time.Now(), 5)
 		for _, i := range []int{0, 1, 3, 4, 4, 1, 3} { // 2 is missing
 			deliver(t, s, x.id, payload(x.deltas[i]))
 		}
@@ -90,7 +90,7 @@ func TestFragments(t *testing.T) {
 			t.Errorf("%d fragments of two runs of events", n)
 		}
 		checkMemory(t, s)
-		checkLists(t, s)
+		checkQueues(t, s)
 		time.Sleep(minPause - flushTick)
 		synctest.Wait()
 		if db.state(x.id) != nil {
@@ -131,8 +131,8 @@ func TestFragmentsInAnyOrder(t *testing.T) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		for range 100 {
 			db, peers := newFakeStore(), newFakeReplicator()
-			s := New(peered(db, peers))
-			x := newForeign(t, time.Now(), 6)
+			s := New(sharedOptions(db, peers))
+			x := newPeerCart(t, time.Now(), 6)
 			b := author{t, 88, time.Now()} // who removes what 77 added, and adds
 			last := x.states[6]
 			var others []*crdt.Delta
@@ -167,7 +167,7 @@ func TestFragmentsInAnyOrder(t *testing.T) {
 					s.memory.evictOne(s.shard(x.id))
 				}
 				checkMemory(t, s)
-				checkLists(t, s)
+				checkQueues(t, s)
 			}
 			for _, p := range left {
 				s.Deliver(9, x.id, p)
@@ -197,18 +197,18 @@ func TestFragmentsInAnyOrder(t *testing.T) {
 }
 
 // What comes while the committer saves is not let go with what it saves, nor kept with it for ever.
-func TestFragmentsThatComeDuringACommit(t *testing.T) {
+func TestFragmentsArriveDuringACommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(db, peers))
-		x := newForeign(t, time.Now(), 50)
+		s := start(t, sharedOptions(db, peers))
+		x := newPeerCart(t, time.Now(), 50)
 		deliver(t, s, x.id, payload(x.deltas[0]))
 		size := s.Stats().Memory
 		for i := range 50 { // one more during each commit
 			entered, release := db.blockCommits()
 			<-entered
 			deliver(t, s, x.id, payload(x.deltas[i+1]))
-			checkLists(t, s)
+			checkQueues(t, s)
 			release()
 			synctest.Wait()
 			if got := s.Stats().Memory; got > 3*size {
@@ -230,8 +230,8 @@ func TestFragmentsThatAreSavedDuringALoad(t *testing.T) {
 		t.Run(how, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				db, peers := newFakeStore(), newFakeReplicator()
-				s := start(t, peered(db, peers))
-				x := newForeign(t, time.Now(), 2)
+				s := start(t, sharedOptions(db, peers))
+				x := newPeerCart(t, time.Now(), 2)
 				deliver(t, s, x.id, payload(x.deltas[0]), payload(x.deltas[1]), payload(x.deltas[2]))
 				gate := make(chan struct{})
 				db.hookLoad(func(context.Context, rules.ID) error { <-gate; return rules.ErrNotFound }) // as it was when it was asked
@@ -267,8 +267,8 @@ func TestFragmentsThatAreSavedDuringALoad(t *testing.T) {
 func TestFragmentsOfALoadThatFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(db, peers))
-		x := newForeign(t, time.Now(), 3)
+		s := start(t, sharedOptions(db, peers))
+		x := newPeerCart(t, time.Now(), 3)
 		deliver(t, s, x.id, payload(x.deltas[2])) // not the beginning
 		gate := make(chan struct{})
 		db.hookLoad(func(context.Context, rules.ID) error { <-gate; return errors.New("away") })
@@ -291,9 +291,9 @@ func TestFragmentsOfALoadThatFails(t *testing.T) {
 }
 
 // A watermark lets go what the database has, and nothing else.
-func TestMarksOfFragments(t *testing.T) {
+func TestWatermarksReleaseFragments(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		x := newForeign(t, time.Now(), 6)
+		x := newPeerCart(t, time.Now(), 6)
 		for _, c := range []struct {
 			name string
 			mark watermark
@@ -309,7 +309,7 @@ func TestMarksOfFragments(t *testing.T) {
 			{"of what is durable", watermark{durable: extentOf(x.states[6])}, 2},
 		} {
 			db, peers := newFakeStore(), newFakeReplicator()
-			s := New(peered(db, peers))
+			s := New(sharedOptions(db, peers))
 			deliver(t, s, x.id, payload(crdt.Merge(crdt.Merge(x.deltas[0], x.deltas[1]), x.deltas[2])))
 			deliver(t, s, x.id, payload(crdt.Merge(x.deltas[5], x.deltas[6])))
 			s.Mark(9, x.id, c.mark.encode())
@@ -317,7 +317,7 @@ func TestMarksOfFragments(t *testing.T) {
 				t.Errorf("a watermark %s leaves %d fragments, want %d", c.name, got, c.left)
 			}
 			checkMemory(t, s)
-			checkLists(t, s)
+			checkQueues(t, s)
 			if err := s.Close(t.Context()); err != nil {
 				t.Fatal(err)
 			}
@@ -326,13 +326,13 @@ func TestMarksOfFragments(t *testing.T) {
 }
 
 // Fragments that are the whole cart serve it, to peers too, though the database has nothing of it or is away.
-func TestFragmentsThatAreTheCart(t *testing.T) {
+func TestFragmentsFormAWholeCart(t *testing.T) {
 	for _, cause := range []error{rules.ErrNotFound, errors.New("away")} {
 		synctest.Test(t, func(t *testing.T) {
 			db, peers := newFakeStore(), newFakeReplicator()
-			s := start(t, peered(db, peers))
+			s := start(t, sharedOptions(db, peers))
 			db.hookLoad(func(context.Context, rules.ID) error { return cause })
-			x := newForeign(t, time.Now(), 2)
+			x := newPeerCart(t, time.Now(), 2)
 			deliver(t, s, x.id, payload(x.deltas[1]))
 			if p, known := s.Recall(x.id); !known || !bytes.Equal(p, whole(new(crdt.State))) {
 				t.Errorf("a part is told as %x, %v", p, known)
@@ -355,10 +355,10 @@ func TestFragmentsThatAreTheCart(t *testing.T) {
 }
 
 // A fragment that many deltas were merged into is not gone through for each that comes.
-func TestFragmentsAreMergedInBounds(t *testing.T) {
+func TestFragmentSizeIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := start(t, peered(newFakeStore(), newFakeReplicator()))
-		x := newForeign(t, time.Now(), 1000)
+		s := start(t, sharedOptions(newFakeStore(), newFakeReplicator()))
+		x := newPeerCart(t, time.Now(), 1000)
 		for _, d := range x.deltas {
 			deliver(t, s, x.id, payload(d))
 		}
@@ -375,11 +375,11 @@ func TestFragmentsAreMergedInBounds(t *testing.T) {
 }
 
 // What comes is not held up by what lacks its base, in memory nor in the store.
-func TestAGapHoldsUpNothingElse(t *testing.T) {
+func TestGapBlocksNoOtherFragment(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
-		s := start(t, peered(db, newFakeReplicator()))
-		x := newForeign(t, time.Now(), 2)
+		s := start(t, sharedOptions(db, newFakeReplicator()))
+		x := newPeerCart(t, time.Now(), 2)
 		b := author{t, 5, time.Now()}
 		_, lost := b.step(x.states[0], addN("B", 1))
 		gap, _ := b.step(lost, addN("B", 1))
@@ -398,7 +398,7 @@ func TestAGapHoldsUpNothingElse(t *testing.T) {
 
 // A merge can be joined wherever either part can.
 func TestMergeable(t *testing.T) {
-	x := newForeign(t, time.Now(), 5)
+	x := newPeerCart(t, time.Now(), 5)
 	b := author{t, 5, time.Now()}
 	d, s := b.step(x.states[2], addN("A", 1))
 	e, s := b.step(s, remove("A"))

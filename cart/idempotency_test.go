@@ -51,9 +51,9 @@ func TestUnknownKeysAreNotReplays(t *testing.T) {
 
 func TestEveryCommandIsReplayed(t *testing.T) {
 	for _, command := range []rules.Command{
-		addN("A", 1), setN("A", 3), setN("A", 0), takeOff("A", 1), takeOff("A", 9), remove("A"),
+		addN("A", 1), setN("A", 3), setN("A", 0), decrement("A", 1), decrement("A", 9), remove("A"),
 		rules.Clear{},
-		takeOff("none", 1), remove("none"), setN("none", 0),
+		decrement("none", 1), remove("none"), setN("none", 0),
 		rules.RemoveCode{Code: "none"},
 		rules.Remove{Line: byID("none")},
 		rules.PutCode{Code: "Y"},
@@ -77,7 +77,7 @@ func TestEveryCommandIsReplayed(t *testing.T) {
 	}
 }
 
-func TestKeyOfAnotherBody(t *testing.T) {
+func TestKeyReusedForAnotherBody(t *testing.T) {
 	c := create(t, start(t, Options{}))
 	c.keyed("k", addN("A", 1), addN("B", 1))
 	for name, commands := range map[string][]rules.Command{
@@ -105,7 +105,7 @@ func TestKeyOfAnotherBody(t *testing.T) {
 	c.want("A=10 B=1")
 }
 
-func TestOrderOfOptionsIsNotAnotherBody(t *testing.T) {
+func TestRetryMayReorderOptions(t *testing.T) {
 	c := create(t, start(t, Options{}))
 	x, y := rules.Pair{Name: "x", Value: "1"}, rules.Pair{Name: "y", Value: "2"}
 	metadata := func(edits ...rules.MetadataEdit) rules.Details {
@@ -119,7 +119,7 @@ func TestOrderOfOptionsIsNotAnotherBody(t *testing.T) {
 func TestKeysOfSteps(t *testing.T) {
 	c := create(t, start(t, Options{}))
 	step := func(key string, command rules.Command) rules.Step { return rules.Step{Command: command, Key: key} }
-	one, two, three := step("1", addN("A", 1)), step("2", addN("A", 2)), step("3", takeOff("A", 3))
+	one, two, three := step("1", addN("A", 1)), step("2", addN("A", 2)), step("3", decrement("A", 3))
 
 	wantReplayed(t, c.request(Request{Steps: []rules.Step{one, two}}), false)
 	r := c.request(Request{Steps: []rules.Step{two, three}})
@@ -162,8 +162,8 @@ func TestKeyTwiceInOneBatch(t *testing.T) {
 }
 
 // A retry may arrive after the cart has changed: what found nothing finds nothing.
-func TestRetryOfWhatDidNothing(t *testing.T) {
-	for _, command := range []rules.Command{takeOff("A", 1), remove("A"), setN("A", 0), rules.Clear{}} {
+func TestRetryOfANoOp(t *testing.T) {
+	for _, command := range []rules.Command{decrement("A", 1), remove("A"), setN("A", 0), rules.Clear{}} {
 		c := create(t, start(t, Options{}))
 		wantReplayed(t, c.keyed("k", command), false)
 		c.do(addN("A", 2))
@@ -197,7 +197,7 @@ func TestRetryUnderAnIfMatch(t *testing.T) {
 	c.want("A=2")
 }
 
-func TestRecordsAreForgotten(t *testing.T) {
+func TestOperationRecordsExpire(t *testing.T) {
 	now := newClock()
 	c := create(t, start(t, Options{Now: now.Now, Elapsed: now.elapsed}))
 	c.keyed("live", addN("L", 1))
@@ -224,16 +224,16 @@ func TestRecordsAreForgotten(t *testing.T) {
 // The same request at two nodes that do not hear of each other counts once when they do.
 func TestRetryAtAnotherReplica(t *testing.T) {
 	now := newClock()
-	store := newFakeStore()
-	c := create(t, start(t, Options{Store: store, Now: now.Now, Elapsed: now.elapsed}), addN("A", 1))
+	db := newFakeStore()
+	c := create(t, start(t, Options{Store: db, Now: now.Now, Elapsed: now.elapsed}), addN("A", 1))
 	there := newFakeStore()
-	there.put(c.id, store.state(c.id))
+	there.put(c.id, db.state(c.id))
 	d := c.at(start(t, Options{Store: there, Now: now.Now, Elapsed: now.elapsed}))
 	wantReplayed(t, c.keyed("k", addN("A", 2)), false)
 	wantReplayed(t, d.keyed("k", addN("A", 2)), false)
 
 	both := newFakeStore()
-	both.put(c.id, crdt.Join(store.state(c.id), there.state(c.id)))
+	both.put(c.id, crdt.Join(db.state(c.id), there.state(c.id)))
 	e := c.at(start(t, Options{Store: both, Now: now.Now, Elapsed: now.elapsed}))
 	e.want("A=3")
 	wantReplayed(t, e.keyed("k", addN("A", 2)), true)

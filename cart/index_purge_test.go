@@ -10,10 +10,10 @@ import (
 )
 
 // A node with a file of its own has no other reason to read its versions again.
-func TestPurgedCartsLeaveTheIndex(t *testing.T) {
+func TestLocalPurgeUpdatesTheIndex(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
-		old := newForeign(t, time.Now().Add(-rules.TimeToLive-rules.TimeToPurge-time.Hour), 1)
+		old := newPeerCart(t, time.Now().Add(-rules.TimeToLive-rules.TimeToPurge-time.Hour), 1)
 		db.put(old.id, old.states[1])
 		s := start(t, Options{Store: struct{ store.Store }{db}, Replicator: newFakeReplicator()})
 		synctest.Wait()

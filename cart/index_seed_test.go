@@ -13,8 +13,8 @@ import (
 )
 
 // slowDisk is a database that takes time for each row of Versions and has a statement timeout.
-type slowDisk struct {
-	restartable
+type slowDiskStore struct {
+	rollbackStore
 	perRow   atomic.Int64 // nanoseconds
 	every    atomic.Int64 // if not 0, every nth page times out whatever its size
 	pages    atomic.Int64
@@ -22,7 +22,7 @@ type slowDisk struct {
 	limit    atomic.Int64 // of the last page
 }
 
-func (db *slowDisk) Versions(ctx context.Context, after, last rules.ID, limit int) ([]store.StoredVersion, error) {
+func (db *slowDiskStore) Versions(ctx context.Context, after, last rules.ID, limit int) ([]store.StoredVersion, error) {
 	const timeout = 2 * time.Second
 	page, err := db.fakeStore.Versions(ctx, after, last, limit)
 	if after == rules.LastID { // the availability probe
@@ -42,14 +42,14 @@ func (db *slowDisk) Versions(ctx context.Context, after, last rules.ID, limit in
 }
 
 // startOnSlowDisk returns a node that has indexed more than one full page of carts.
-func startOnSlowDisk(t *testing.T) (*Service, *slowDisk) {
-	db := &slowDisk{restartable: restartable{fakeStore: newFakeStore()}}
+func startOnSlowDisk(t *testing.T) (*Service, *slowDiskStore) {
+	db := &slowDiskStore{rollbackStore: rollbackStore{fakeStore: newFakeStore()}}
 	db.incarnation.Store(1)
-	state := newForeign(t, time.Now(), 1).states[1]
+	state := newPeerCart(t, time.Now(), 1).states[1]
 	for range maxVersionPage + 100 {
 		db.put(rules.NewID(), state)
 	}
-	s := start(t, peered(db, newFakeReplicator()))
+	s := start(t, sharedOptions(db, newFakeReplicator()))
 	time.Sleep(probeEvery)
 	return s, db
 }
@@ -77,7 +77,7 @@ func TestTimeoutsShrinkThePagesOfVersions(t *testing.T) {
 	})
 }
 
-func TestTimeoutDoesNotVoidAPass(t *testing.T) {
+func TestTimeoutDoesNotInvalidateAScan(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, db := startOnSlowDisk(t)
 		db.every.Store(2)
@@ -92,10 +92,10 @@ func TestTimeoutDoesNotVoidAPass(t *testing.T) {
 }
 
 // The part of a pass that was read before a failover says nothing about the new server.
-func TestFailoverVoidsAPass(t *testing.T) {
+func TestFailoverInvalidatesAScan(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, db := startOnSlowDisk(t)
-		x := newForeign(t, time.Now(), 1)
+		x := newPeerCart(t, time.Now(), 1)
 		x.id = rules.ID{0, 1} // on the first page
 		deliver(t, s, x.id, whole(x.states[1]))
 		if _, err := s.Read(t.Context(), x.id, Access{Trusted: true}, nil); err != nil || s.Flush(t.Context()) != nil {
@@ -107,7 +107,7 @@ func TestFailoverVoidsAPass(t *testing.T) {
 			time.Sleep(probeEvery)
 		}
 		db.every.Store(0)
-		db.goBack(x.id, nil)
+		db.rollBack(x.id, nil)
 		db.incarnation.Add(1)
 		for began := time.Now(); s.Stats().Recovering && time.Since(began) < 10*time.Second; {
 			time.Sleep(flushTick)
@@ -119,14 +119,14 @@ func TestFailoverVoidsAPass(t *testing.T) {
 }
 
 // A pass that begins during an outage belongs to the old server. Finishing it would double the time to recover.
-func TestVoidPassEndsEarly(t *testing.T) {
+func TestInvalidScanEndsEarly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, db := startOnSlowDisk(t)
-		db.setAway(true)
+		db.setUnreachable(true)
 		time.Sleep(10 * time.Second)
 		db.perRow.Store(int64(10 * time.Millisecond)) // 42 s for a pass
 		db.incarnation.Add(1)
-		db.setAway(false)
+		db.setUnreachable(false)
 		time.Sleep(50 * time.Second)
 		if s.Stats().Recovering {
 			t.Error("still recovering after the time for one pass")

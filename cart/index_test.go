@@ -25,22 +25,22 @@ func TestIndexesOfEqualCartsAreEqual(t *testing.T) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		for range rounds {
 			const carts = 4
-			var foreigners [carts]foreign
-			for i := range foreigners {
-				foreigners[i] = newForeign(t, time.Now(), 5)
+			var peerCarts [carts]peerCart
+			for i := range peerCarts {
+				peerCarts[i] = newPeerCart(t, time.Now(), 5)
 			}
 			db := newFakeStore()
 			if random.IntN(2) == 0 {
-				db.put(foreigners[0].id, foreigners[0].states[random.IntN(6)])
+				db.put(peerCarts[0].id, peerCarts[0].states[random.IntN(6)])
 			}
-			nodes := []*Service{New(peered(db, newFakeReplicator())), New(peered(db, newFakeReplicator()))}
+			nodes := []*Service{New(sharedOptions(db, newFakeReplicator())), New(sharedOptions(db, newFakeReplicator()))}
 			for _, s := range nodes {
-				scatter(t, random, s, foreigners[:])
+				scatter(t, random, s, peerCarts[:])
 			}
 			compare := func() {
-				for i := range foreigners {
+				for i := range peerCarts {
 					a, b := nodes[0], nodes[1]
-					id := foreigners[i].id
+					id := peerCarts[i].id
 					vector, known, err := a.Vector(t.Context(), id)
 					if err != nil || !known {
 						t.Fatalf("known %v, %v", known, err)
@@ -55,8 +55,8 @@ func TestIndexesOfEqualCartsAreEqual(t *testing.T) {
 				t.Error("equal carts have different digests")
 			}
 			for _, s := range nodes {
-				for i := range foreigners {
-					x := &foreigners[i]
+				for i := range peerCarts {
+					x := &peerCarts[i]
 					want := store.VersionHash(x.id, x.states[5])
 					s.EachVersion(x.id, func(id [16]byte, version uint64) bool {
 						if id == x.id && version != want {
@@ -70,7 +70,7 @@ func TestIndexesOfEqualCartsAreEqual(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			third := New(peered(db, newFakeReplicator()))
+			third := New(sharedOptions(db, newFakeReplicator()))
 			synctest.Wait()
 			if !third.Indexed() || *third.Digests() != *nodes[0].Digests() {
 				t.Error("a node that starts has other digests than those before")
@@ -86,14 +86,14 @@ func TestIndexesOfEqualCartsAreEqual(t *testing.T) {
 
 // scatter delivers the deltas of carts in a random order, with states for what does not fit, while the carts
 // come and go.
-func scatter(t *testing.T, random *rand.Rand, s *Service, foreigners []foreign) {
+func scatter(t *testing.T, random *rand.Rand, s *Service, peerCarts []peerCart) {
 	type part struct {
-		x *foreign
+		x *peerCart
 		b []byte
 	}
 	var parts []part
-	for i := range foreigners {
-		x := &foreigners[i]
+	for i := range peerCarts {
+		x := &peerCarts[i]
 		for k, d := range x.deltas {
 			parts = append(parts, part{x, payload(d)})
 			if random.IntN(6) == 0 {
@@ -119,22 +119,22 @@ func scatter(t *testing.T, random *rand.Rand, s *Service, foreigners []foreign) 
 		}
 		checkIndex(t, s)
 	}
-	for i := range foreigners {
-		deliver(t, s, foreigners[i].id, whole(foreigners[i].states[5]))
+	for i := range peerCarts {
+		deliver(t, s, peerCarts[i].id, whole(peerCarts[i].states[5]))
 	}
 }
 
 // What a node's own file has of a cart, others are told of, also where one of them sent less of it before that was read.
-func TestAFileHasMoreThanAPeerSent(t *testing.T) {
+func TestLocalStoreHasMoreThanAPeerSent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
-		x := newForeign(t, time.Now(), 3)
+		x := newPeerCart(t, time.Now(), 3)
 		db.put(x.id, x.states[3])
-		db.setAway(true)
+		db.setUnreachable(true)
 		s := start(t, Options{Store: db, Replicator: newFakeReplicator()})
 		deliver(t, s, x.id, whole(x.states[1]))
 		synctest.Wait() // that is saved
-		db.setAway(false)
+		db.setUnreachable(false)
 		time.Sleep(2 * scanRetry)
 		s.EachVersion(x.id, func(id [16]byte, version uint64) bool {
 			if want := store.VersionHash(x.id, x.states[3]); id == x.id && version != want {
@@ -146,9 +146,9 @@ func TestAFileHasMoreThanAPeerSent(t *testing.T) {
 }
 
 // The steps and the spans of a history change the version as the states do.
-func TestVersionsOfSteps(t *testing.T) {
+func TestStepAndSpanHashes(t *testing.T) {
 	id := rules.NewID()
-	x := newForeign(t, time.Now(), 4)
+	x := newPeerCart(t, time.Now(), 4)
 	b := author{t, 3, time.Now()}
 	d, last := b.step(x.states[4], remove("A"), addN("B", 1))
 	states, deltas := append(x.states, last), append(x.deltas, d)
@@ -173,14 +173,14 @@ func TestVersionsOfSteps(t *testing.T) {
 }
 
 // A cart that is not there any more leaves the index when somebody compares it, be it in memory or not.
-func TestCartsThatArePurgedLeaveTheIndex(t *testing.T) {
+func TestRepairUnindexesPurgedCarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
-		o, clock := peered(db, newFakeReplicator()), newClock()
+		o, clock := sharedOptions(db, newFakeReplicator()), newClock()
 		o.Now, o.Elapsed = clock.Now, clock.elapsed
 		s := start(t, o)
 		now := clock.Now()
-		x, y := newForeign(t, now, 1), newForeign(t, now, 1)
+		x, y := newPeerCart(t, now, 1), newPeerCart(t, now, 1)
 		deliver(t, s, x.id, whole(x.states[1]))
 		deliver(t, s, y.id, whole(y.states[1]))
 		if err := s.Flush(t.Context()); err != nil {
@@ -207,7 +207,7 @@ func TestCartsThatArePurgedLeaveTheIndex(t *testing.T) {
 }
 
 // goBack has a store go back to an earlier state of a cart, or to nothing of it where that is nil.
-func (f *fakeStore) goBack(id rules.ID, s *crdt.State) {
+func (f *fakeStore) rollBack(id rules.ID, s *crdt.State) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.carts[id] = s; s == nil {
@@ -216,24 +216,24 @@ func (f *fakeStore) goBack(id rules.ID, s *crdt.State) {
 }
 
 // setAway has the store tell no versions, or tell them again.
-func (f *fakeStore) setAway(away bool) {
+func (f *fakeStore) setUnreachable(away bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.away = away
+	f.unreachable = away
 }
 
 // What a database has lost, because it was taken back to an earlier state, it gets again of whoever holds it:
 // states of carts in memory, resting or not, and the end of carts that were erased, in memory or not. Of others
 // the index forgets what nobody can show any more.
-func TestADatabaseThatWentBack(t *testing.T) {
+func TestDatabaseRollback(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
-		s := start(t, peered(db, newFakeReplicator()))
+		s := start(t, sharedOptions(db, newFakeReplicator()))
 		const carts = 3
-		var used, resting, evicted, erased, gone [carts]foreign
-		for _, kind := range []*[carts]foreign{&used, &resting, &evicted, &erased, &gone} {
+		var used, idle, evicted, erased, gone [carts]peerCart
+		for _, kind := range []*[carts]peerCart{&used, &idle, &evicted, &erased, &gone} {
 			for i := range kind {
-				x := newForeign(t, time.Now(), 4)
+				x := newPeerCart(t, time.Now(), 4)
 				kind[i] = x
 				deliver(t, s, x.id, whole(x.states[4]))
 				if kind != &evicted {
@@ -252,35 +252,35 @@ func TestADatabaseThatWentBack(t *testing.T) {
 				s.memory.evictOne(sh)
 			}
 		}
-		for i := range resting { // that may have been evicted with the others
-			resting[i].client(t, s).want(linesOf(resting[i].states[4]))
+		for i := range idle { // that may have been evicted with the others
+			idle[i].client(t, s).want(linesOf(idle[i].states[4]))
 		}
 		time.Sleep(2 * idleTicks * tick)
 		for i := range used {
 			used[i].client(t, s).want(linesOf(used[i].states[4]))
-			if !rests(s, resting[i].id) {
+			if !isIdle(s, idle[i].id) {
 				t.Error("a cart that nobody used does not rest")
 			}
 		}
 
 		for i, n := range [carts]int{3, 1, 0} {
-			for _, x := range []foreign{used[i], resting[i], evicted[i], erased[i], gone[i]} {
+			for _, x := range []peerCart{used[i], idle[i], evicted[i], erased[i], gone[i]} {
 				if n > 0 {
-					db.goBack(x.id, x.states[n])
+					db.rollBack(x.id, x.states[n])
 				} else {
-					db.goBack(x.id, nil)
+					db.rollBack(x.id, nil)
 				}
 			}
 		}
 		time.Sleep(2*scanEvery + 10*time.Second)
 		synctest.Wait()
 		for i, n := range [carts]int{3, 1, 0} {
-			for _, x := range []foreign{used[i], resting[i]} {
+			for _, x := range []peerCart{used[i], idle[i]} {
 				if got := db.state(x.id); got == nil || store.VersionHash(x.id, got) != store.VersionHash(x.id, x.states[4]) {
 					t.Errorf("a cart in memory was not saved again: %v", got)
 				}
 			}
-			for _, x := range []foreign{erased[i], gone[i]} {
+			for _, x := range []peerCart{erased[i], gone[i]} {
 				if got := db.state(x.id); got == nil || !got.Erased {
 					t.Errorf("a cart is not erased any more: %v", got)
 				}
@@ -298,13 +298,13 @@ func TestADatabaseThatWentBack(t *testing.T) {
 }
 
 // What every node deletes is not saved again when the database has deleted it.
-func TestWhatIsPurgedIsNotSavedAgain(t *testing.T) {
+func TestPurgedCartIsNotSavedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
-		o, clock := peered(db, newFakeReplicator()), newClock()
+		o, clock := sharedOptions(db, newFakeReplicator()), newClock()
 		o.Now, o.Elapsed = clock.Now, clock.elapsed
 		s := start(t, o)
-		x := newForeign(t, clock.Now(), 1)
+		x := newPeerCart(t, clock.Now(), 1)
 		deliver(t, s, x.id, whole(x.states[1]))
 		x.client(t, s).want("A=1")
 		if err := s.Flush(t.Context()); err != nil {
@@ -323,20 +323,20 @@ func TestWhatIsPurgedIsNotSavedAgain(t *testing.T) {
 }
 
 // A database that was away is compared at once when it is back: it may be at an earlier state.
-func TestADatabaseThatWasAway(t *testing.T) {
+func TestOutageTriggersAScan(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
-		s := start(t, peered(db, newFakeReplicator()))
-		x := newForeign(t, time.Now(), 4)
+		s := start(t, sharedOptions(db, newFakeReplicator()))
+		x := newPeerCart(t, time.Now(), 4)
 		deliver(t, s, x.id, whole(x.states[4]))
 		x.client(t, s).want(linesOf(x.states[4]))
 		if err := s.Flush(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		db.setAway(true)
+		db.setUnreachable(true)
 		time.Sleep(2 * probeEvery)
-		db.goBack(x.id, x.states[1])
-		db.setAway(false)
+		db.rollBack(x.id, x.states[1])
+		db.setUnreachable(false)
 		time.Sleep(10 * time.Second)
 		synctest.Wait()
 		if got := db.state(x.id); store.VersionHash(x.id, got) != store.VersionHash(x.id, x.states[4]) {
@@ -346,36 +346,36 @@ func TestADatabaseThatWasAway(t *testing.T) {
 }
 
 // restartable is a store that tells when it may have gone back.
-type restartable struct {
+type rollbackStore struct {
 	*fakeStore
 	incarnation atomic.Int64
 }
 
-func (r *restartable) Incarnation() int64 { return r.incarnation.Load() }
+func (r *rollbackStore) Incarnation() int64 { return r.incarnation.Load() }
 
 // A store that says that it may have gone back is compared at once, and otherwise within a minute.
-func TestAnotherIncarnationIsComparedAtOnce(t *testing.T) {
+func TestNewIncarnationTriggersAScan(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		db := &restartable{fakeStore: newFakeStore()}
+		db := &rollbackStore{fakeStore: newFakeStore()}
 		db.incarnation.Store(1)
-		o := peered(db.fakeStore, newFakeReplicator())
+		o := sharedOptions(db.fakeStore, newFakeReplicator())
 		o.Store = db
 		s := start(t, o)
-		x := newForeign(t, time.Now(), 1)
+		x := newPeerCart(t, time.Now(), 1)
 		deliver(t, s, x.id, whole(x.states[1]))
 		x.client(t, s).want(linesOf(x.states[1]))
-		backAfter := func(what string, incarnation int64, least, most time.Duration) {
+		backAfter := func(what string, incarnation int64, earliest, latest time.Duration) {
 			t.Helper()
 			if err := s.Flush(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			db.goBack(x.id, nil)
+			db.rollBack(x.id, nil)
 			db.incarnation.Store(incarnation)
 			began := time.Now()
 			for db.state(x.id) == nil && time.Since(began) < 2*scanEvery {
 				time.Sleep(flushTick)
 			}
-			if took := time.Since(began); took < least || took > most {
+			if took := time.Since(began); took < earliest || took > latest {
 				t.Errorf("%s: saved again after %v", what, took)
 			}
 		}
@@ -387,18 +387,18 @@ func TestAnotherIncarnationIsComparedAtOnce(t *testing.T) {
 
 // A cart that is dirty when the database has gone back is saved whole, whatever others save of it: what they say that
 // the database has builds on what it has lost.
-func TestADirtyCartOfADatabaseThatWentBack(t *testing.T) {
+func TestDirtyCartIsSavedWholeAfterRollback(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
 		peers.rank = 2
-		s := start(t, peered(db, peers))
-		x := newForeign(t, time.Now(), 3)
+		s := start(t, sharedOptions(db, peers))
+		x := newPeerCart(t, time.Now(), 3)
 		deliver(t, s, x.id, whole(x.states[2]))
 		x.client(t, s).want(linesOf(x.states[2]))
 		if err := s.Flush(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		db.goBack(x.id, x.states[1])
+		db.rollBack(x.id, x.states[1])
 		time.Sleep(scanEvery - time.Second)
 		deliver(t, s, x.id, whole(x.states[3]))
 		time.Sleep(time.Second + 100*time.Millisecond)
@@ -415,18 +415,18 @@ func TestADirtyCartOfADatabaseThatWentBack(t *testing.T) {
 }
 
 // A cart that the store has another version of is not evicted before the store has said what it has.
-func TestACartInDoubtStays(t *testing.T) {
+func TestDifferingCartIsNotEvicted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
-		o := peered(db, peers)
+		o := sharedOptions(db, peers)
 		s := start(t, o)
-		x := newForeign(t, time.Now(), 2)
+		x := newPeerCart(t, time.Now(), 2)
 		deliver(t, s, x.id, whole(x.states[2]))
 		x.client(t, s).want(linesOf(x.states[2]))
 		if err := s.Flush(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		db.goBack(x.id, x.states[1])
+		db.rollBack(x.id, x.states[1])
 		db.hookLoad(func(context.Context, rules.ID) error { return context.DeadlineExceeded })
 		time.Sleep(2*scanEvery + 10*time.Second)
 		for range 3 {

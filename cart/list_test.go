@@ -62,32 +62,32 @@ func TestList(t *testing.T) {
 		const day = 24 * time.Hour
 		db, clock, key := &pagedStore{fakeStore: newFakeStore()}, newClock(), new(rules.CustomerKey)
 		s := start(t, Options{Store: db, Now: clock.Now, Elapsed: clock.elapsed, CustomerKey: func() (*rules.CustomerKey, error) { return key, nil }})
-		dormant, hers := key.CartID("ann", "USD", 0), key.CartID("ann", "EUR", 0)
-		annDoes(t, s, dormant, addN("A", 1))
+		dormant, customerCart := key.CartID("ann", "USD", 0), key.CartID("ann", "EUR", 0)
+		executeAsAnn(t, s, dormant, addN("A", 1))
 		for range 20 { // gone, though no purge has deleted them
 			create(t, s)
 		}
 		clock.advance(70 * day)
 		expired := create(t, s).id
 		clock.advance(time.Millisecond)
-		active, outcome := create(t, s).id, clock.Now()
+		active, created := create(t, s).id, clock.Now()
 		clock.advance(day)
 		merged := create(t, s, addN("B", 1))
 		if _, err := s.Merge(t.Context(), MergeRequest{Customer: "ann", Guest: merged.id, Token: &merged.token}); err != nil {
 			t.Fatal(err)
 		}
 		clock.advance(rules.TimeToLive - day)
-		annDoes(t, s, hers, addN("C", 1))
+		executeAsAnn(t, s, customerCart, addN("C", 1))
 
-		if wantFound(t, s, Search{Stage: StageActive}, active, hers); db.returned >= 20 {
+		if wantFound(t, s, Search{Stage: StageActive}, active, customerCart); db.returned >= 20 {
 			t.Errorf("%d carts were read to find two", db.returned)
 		}
-		wantFound(t, s, Search{}, dormant, expired, active, merged.id, hers)
+		wantFound(t, s, Search{}, dormant, expired, active, merged.id, customerCart)
 		wantFound(t, s, Search{Stage: StageExpired}, dormant, expired)
 		wantFound(t, s, Search{Stage: StageMerged}, merged.id)
-		wantFound(t, s, Search{UpdatedAfter: outcome, UpdatedBefore: clock.Now()}, merged.id)
-		wantFound(t, s, Search{Customer: "ann"}, dormant, merged.id, hers)
-		wantFound(t, s, Search{Customer: "ann", Stage: StageActive, UpdatedAfter: outcome}, hers)
+		wantFound(t, s, Search{UpdatedAfter: created, UpdatedBefore: clock.Now()}, merged.id)
+		wantFound(t, s, Search{Customer: "ann"}, dormant, merged.id, customerCart)
+		wantFound(t, s, Search{Customer: "ann", Stage: StageActive, UpdatedAfter: created}, customerCart)
 		wantFound(t, s, Search{Customer: "bob"})
 
 		page, _ := s.List(t.Context(), Search{Customer: "ann", Limit: 1})
@@ -95,8 +95,8 @@ func TestList(t *testing.T) {
 			{Cursor: page.Next},
 			{Cursor: page.Next, Customer: "bob"},
 			{Cursor: page.Next, Customer: "ann", Stage: StageActive},
-			{Cursor: page.Next, Customer: "ann", UpdatedAfter: outcome},
-			{Cursor: page.Next, Customer: "ann", UpdatedBefore: outcome},
+			{Cursor: page.Next, Customer: "ann", UpdatedAfter: created},
+			{Cursor: page.Next, Customer: "ann", UpdatedBefore: created},
 			{Cursor: "B" + page.Next[1:], Customer: "ann"},
 			{Cursor: page.Next + "A", Customer: "ann"},
 		} {
@@ -111,11 +111,11 @@ func TestList(t *testing.T) {
 	})
 }
 
-func TestListHasWhatOnlyNodesHold(t *testing.T) {
+func TestListIncludesUnsavedWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := &pagedStore{fakeStore: newFakeStore()}
-		s := start(t, peered(db, newFakeReplicator()))
-		old, fresh := newForeign(t, time.Now().Add(-time.Hour), 0), newForeign(t, time.Now(), 1)
+		s := start(t, sharedOptions(db, newFakeReplicator()))
+		old, fresh := newPeerCart(t, time.Now().Add(-time.Hour), 0), newPeerCart(t, time.Now(), 1)
 		db.put(old.id, old.states[0])
 		deliver(t, s, fresh.id, payload(fresh.deltas[0]))
 		wantFound(t, s, Search{Local: true}, old.id)
@@ -131,9 +131,9 @@ func TestListHasWhatOnlyNodesHold(t *testing.T) {
 	})
 }
 
-func TestListOfAFileWithSomeCarts(t *testing.T) {
+func TestListOfAPartialLocalStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		db, x := &pagedStore{fakeStore: newFakeStore()}, newForeign(t, time.Now(), 0)
+		db, x := &pagedStore{fakeStore: newFakeStore()}, newPeerCart(t, time.Now(), 0)
 		db.put(x.id, x.states[0])
 		s := start(t, Options{Store: db, Replicator: newFakeReplicator()})
 		wantFound(t, s, Search{}, x.id)

@@ -172,19 +172,19 @@ func TestDirtyCartsAreNotEvicted(t *testing.T) {
 		absent, clean := create(t, s), create(t, s)
 		_, release := db.blockCommits()
 		defer release()
-		answers := make(chan error, 100)
+		responses := make(chan error, 100)
 		for range 20 {
 			go func() {
 				_, _, _, err := s.Create(t.Context(), Access{}, "EUR", nil, store.Default)
-				answers <- err
+				responses <- err
 			}()
 			synctest.Wait()
 		}
 		if n := s.Stats().Resident; n != 6 {
 			t.Fatalf("%d carts are resident in a budget of 5", n)
 		}
-		for len(answers) > 0 {
-			wantReason(t, <-answers, rules.ServiceOverCapacity)
+		for len(responses) > 0 {
+			wantReason(t, <-responses, rules.ServiceOverCapacity)
 		}
 		for _, c := range []*client{absent, clean} { // both are gone
 			_, err := s.Read(t.Context(), c.id, c.access(), nil)
@@ -195,8 +195,8 @@ func TestDirtyCartsAreNotEvicted(t *testing.T) {
 		checkMemory(t, s)
 		release()
 		synctest.Wait()
-		for range len(answers) {
-			if err := <-answers; err != nil {
+		for range len(responses) {
+			if err := <-responses; err != nil {
 				t.Error(err)
 			}
 		}
@@ -210,11 +210,11 @@ func TestARequestKeepsTheCartItWaitsFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := start(t, Options{Memory: 1})
 		c := create(t, s, addN("A", 1))
-		x := ahead(c)
-		answers := make(chan error)
+		x := contextAhead(c)
+		responses := make(chan error)
 		go func() {
 			_, err := s.Read(t.Context(), c.id, c.access(), x)
-			answers <- err
+			responses <- err
 		}()
 		synctest.Wait()
 		r := s.shard(c.id).get(c.id)
@@ -224,7 +224,7 @@ func TestARequestKeepsTheCartItWaitsFor(t *testing.T) {
 			t.Fatal("a cart that a request waits for was evicted or rests")
 		}
 		c.do(addN("A", 1))
-		if err := <-answers; err != nil {
+		if err := <-responses; err != nil {
 			t.Fatal(err)
 		}
 		if !s.memory.trim() || r.phase != evicted {
@@ -234,11 +234,11 @@ func TestARequestKeepsTheCartItWaitsFor(t *testing.T) {
 	})
 }
 
-func TestIdleCartsRest(t *testing.T) {
+func TestUnusedCartsBecomeIdle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
 		s := start(t, Options{Store: db})
-		resting := func(c *client) bool { return rests(s, c.id) }
+		isCartIdle := func(c *client) bool { return isIdle(s, c.id) }
 		idle, used, erased := create(t, s), create(t, s), create(t, s)
 		idle.keyed("k", rules.Add{Line: bySKU("A", rules.Pair{Name: "size", Value: "M"}), Quantity: 2, Details: rules.Details{UnitPrice: &rules.Money{Amount: 100, Currency: "EUR"}, Title: new("t")}}, rules.PutCode{Code: "X"})
 		if _, err := s.Erase(t.Context(), &Request{Cart: erased.id, Access: erased.access()}); err != nil {
@@ -250,8 +250,8 @@ func TestIdleCartsRest(t *testing.T) {
 			time.Sleep(tick)
 			used.read()
 		}
-		if !resting(idle) || !resting(erased) || resting(used) {
-			t.Fatalf("resting: idle %v, erased %v, used %v", resting(idle), resting(erased), resting(used))
+		if !isCartIdle(idle) || !isCartIdle(erased) || isCartIdle(used) {
+			t.Fatalf("resting: idle %v, erased %v, used %v", isCartIdle(idle), isCartIdle(erased), isCartIdle(used))
 		}
 		if got := s.Stats().Memory; got >= memory {
 			t.Errorf("resting took the memory from %d to %d bytes", memory, got)
@@ -259,7 +259,7 @@ func TestIdleCartsRest(t *testing.T) {
 		checkMemory(t, s)
 
 		after := idle.read()
-		if resting(idle) || !bytes.Equal(crdt.AppendState(nil, before), crdt.AppendState(nil, after)) || linesOf(after) != linesOf(before) {
+		if isCartIdle(idle) || !bytes.Equal(crdt.AppendState(nil, before), crdt.AppendState(nil, after)) || linesOf(after) != linesOf(before) {
 			t.Error("the cart that woke is not the one that went to rest")
 		}
 		if got := s.Stats().Memory; got >= memory {
@@ -279,7 +279,7 @@ func TestIdleCartsRest(t *testing.T) {
 	})
 }
 
-func TestDirtyCartsDoNotRest(t *testing.T) {
+func TestDirtyCartsStayAwake(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
 		s := start(t, Options{Store: db})
@@ -288,13 +288,13 @@ func TestDirtyCartsDoNotRest(t *testing.T) {
 		defer release()
 		pending := c.begin("", addN("A", 1))
 		time.Sleep(3 * idleTicks * tick)
-		if rests(s, c.id) {
+		if isIdle(s, c.id) {
 			t.Error("a dirty cart rests")
 		}
 		release()
-		wantAnswer(t, pending, "A=1")
+		wantResponse(t, pending, "A=1")
 		time.Sleep(3 * idleTicks * tick)
-		if !rests(s, c.id) {
+		if !isIdle(s, c.id) {
 			t.Error("a clean cart does not rest")
 		}
 		c.want("A=1")
@@ -329,7 +329,7 @@ func TestTheJanitorKeepsTheBudget(t *testing.T) {
 }
 
 // What holders have is safe, but only what the store has may leave the memory: all of it.
-func TestCartsThatOnlyHoldersHaveStay(t *testing.T) {
+func TestSafeButUnsavedCartsAreNotEvicted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
 		s := start(t, Options{Store: db, Shared: true, Replicator: peers, Memory: 1})
@@ -340,8 +340,8 @@ func TestCartsThatOnlyHoldersHaveStay(t *testing.T) {
 		synctest.Wait()
 		peers.acknowledge(1)
 		peers.acknowledge(2)
-		wantAnswer(t, first, "A=1")
-		wantAnswer(t, second, "A=2")
+		wantResponse(t, first, "A=1")
+		wantResponse(t, second, "A=2")
 		for range 1 { // before the commit
 			time.Sleep(3 * idleTicks * tick)
 			if s.shard(c.id).awake(c.id) == nil {
@@ -359,7 +359,7 @@ func TestCartsThatOnlyHoldersHaveStay(t *testing.T) {
 }
 
 // Carts are evicted as fast as they are admitted.
-func TestEvictionWhileCartsAreAdmitted(t *testing.T) {
+func TestEvictionDuringInserts(t *testing.T) {
 	db := newFakeStore()
 	s := start(t, Options{Store: db})
 	done := make(chan struct{})
@@ -397,29 +397,29 @@ func TestEvictionWhileCartsAreAdmitted(t *testing.T) {
 }
 
 // shows is what a cart was rendered to.
-type shows string
+type textRendering string
 
-func (z shows) Size() int { return len(z) }
+func (r textRendering) Size() int { return len(r) }
 
 // What a reader made of a cart is kept until the cart changes or rests, and is counted as memory meanwhile.
 func TestRendering(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := start(t, Options{})
 		c := create(t, s, addN("A", 1))
-		outcome := 0
+		renderings := 0
 		render := func(id rules.ID, state *crdt.State) Rendering {
 			if id != c.id {
 				t.Errorf("the cart %v", id)
 			}
-			outcome++
-			return shows(strings.Repeat("x", 1000*int(quantityOf(state, "A"))))
+			renderings++
+			return textRendering(strings.Repeat("x", 1000*int(quantityOf(state, "A"))))
 		}
 		want := func(quantity, times int) {
 			t.Helper()
 			for range 2 {
-				z, err := s.Render(t.Context(), c.id, c.access(), nil, render)
-				if err != nil || z.Size() != 1000*quantity || outcome != times {
-					t.Errorf("%v, size %d, made %d times", err, z.Size(), outcome)
+				rendering, err := s.Render(t.Context(), c.id, c.access(), nil, render)
+				if err != nil || rendering.Size() != 1000*quantity || renderings != times {
+					t.Errorf("%v, size %d, made %d times", err, rendering.Size(), renderings)
 				}
 			}
 			checkMemory(t, s)

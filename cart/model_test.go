@@ -97,7 +97,7 @@ func (m *model) String() string {
 }
 
 // shownAs renders a state as model.String does.
-func shownAs(s *crdt.State) string {
+func modelString(s *crdt.State) string {
 	var v rules.View
 	v.Read(rules.ID{}, s, modelLimits)
 	text := ""
@@ -157,7 +157,7 @@ func commands() *rapid.Generator[rules.Command] {
 		case "set":
 			return setN(sku, n-1)
 		case "take off":
-			return takeOff(sku, n)
+			return decrement(sku, n)
 		case "remove":
 			return remove(sku)
 		case "required":
@@ -192,7 +192,7 @@ func (m *machine) saw(t *rapid.T, s *crdt.State) {
 		t.Fatal(err)
 	}
 	m.seen = x
-	if got, want := shownAs(s), m.model.String(); got != want {
+	if got, want := modelString(s), m.model.String(); got != want {
 		t.Fatalf("the cart is %s, want %s", got, want)
 	}
 }
@@ -311,10 +311,10 @@ func (m *machine) forget(t *rapid.T, i int) {
 			continue
 		}
 	}
-	checkAccount(t, m.nodes[i], 0)
+	checkResidents(t, m.nodes[i], 0)
 }
 
-func checkAccount(t *rapid.T, s *Service, residents int64) {
+func checkResidents(t *rapid.T, s *Service, residents int64) {
 	if got := s.Stats(); got.Resident != residents || residents == 0 && got.Memory != 0 {
 		t.Fatalf("accounted for %+v", got)
 	}

@@ -29,11 +29,11 @@ func unsavedOf(s *Service) map[rules.ID]uint64 {
 }
 
 // While nothing can be loaded, a node gives another one what the store lacks, and that saves it.
-func TestUnsavedIsGivenWithoutALoad(t *testing.T) {
+func TestUnsavedNeedsNoLoad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
-		s := start(t, peered(db, newFakeReplicator()))
-		clean, part, resident, erased := newForeign(t, time.Now(), 3), newForeign(t, time.Now(), 3), newForeign(t, time.Now(), 3), rules.NewID()
+		s := start(t, sharedOptions(db, newFakeReplicator()))
+		clean, part, resident, erased := newPeerCart(t, time.Now(), 3), newPeerCart(t, time.Now(), 3), newPeerCart(t, time.Now(), 3), rules.NewID()
 		deliver(t, s, clean.id, whole(clean.states[3]))
 		deliver(t, s, part.id, whole(part.states[2]))
 		if err := s.Flush(t.Context()); err != nil {
@@ -57,7 +57,7 @@ func TestUnsavedIsGivenWithoutALoad(t *testing.T) {
 		if len(unsaved) != 3 {
 			t.Errorf("%d carts, not 3", len(unsaved))
 		}
-		newcomer := start(t, peered(db, newFakeReplicator()))
+		newcomer := start(t, sharedOptions(db, newFakeReplicator()))
 		for id := range maps.Keys(unsaved) {
 			payloads, err := s.Unsaved(t.Context(), id)
 			if err != nil {
@@ -92,8 +92,8 @@ func TestUnsavedIsGivenWithoutALoad(t *testing.T) {
 func TestUnsavedVersionBesideFragments(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
-		s := start(t, peered(db, newFakeReplicator()))
-		x := newForeign(t, time.Now(), 3)
+		s := start(t, sharedOptions(db, newFakeReplicator()))
+		x := newPeerCart(t, time.Now(), 3)
 		db.put(x.id, x.states[1])
 		db.failCommits(store.ErrUnavailable)
 		deliver(t, s, x.id, payload(x.deltas[3])) // which needs the second one

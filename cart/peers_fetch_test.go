@@ -18,21 +18,21 @@ func TestPeersDoNotWaitForADisk(t *testing.T) {
 			db := newFakeStore()
 			_, release := db.blockCommits()
 			defer release()
-			o := peered(db, newFakeReplicator())
+			o := sharedOptions(db, newFakeReplicator())
 			o.Shared = shared
 			s := start(t, o)
 			hang := func(ctx context.Context, _ rules.ID) error {
 				<-ctx.Done()
 				return ctx.Err()
 			}
-			x, y, z := newForeign(t, time.Now(), 3), newForeign(t, time.Now(), 3), newForeign(t, time.Now(), 3)
-			deliver(t, s, z.id, whole(z.states[1]))
-			z.client(t, s).begin("", addN("A", 1)) // which is being committed
+			x, y, writing := newPeerCart(t, time.Now(), 3), newPeerCart(t, time.Now(), 3), newPeerCart(t, time.Now(), 3)
+			deliver(t, s, writing.id, whole(writing.states[1]))
+			writing.client(t, s).begin("", addN("A", 1)) // which is being committed
 			db.hookLoad(hang)
 			go func() { _, _ = s.Read(t.Context(), x.id, Access{Trusted: true}, nil) }() // is being loaded
 			synctest.Wait()
 			began := time.Now()
-			for _, id := range []rules.ID{rules.NewID(), x.id, y.id, z.id} {
+			for _, id := range []rules.ID{rules.NewID(), x.id, y.id, writing.id} {
 				s.Recall(id)
 				s.Reload(id)
 				s.Mark(9, id, watermark{stored: extentOf(x.states[0])}.encode())
@@ -52,12 +52,12 @@ func TestPeersDoNotWaitForADisk(t *testing.T) {
 // A cart that is in a file of this node's own is found there, and where the index tells that there is none, nobody looks.
 func TestReload(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		db, x := newFakeStore(), newForeign(t, time.Now(), 3)
+		db, x := newFakeStore(), newPeerCart(t, time.Now(), 3)
 		if err := db.Commit(t.Context(), []store.Change{{ID: x.id, State: x.states[2], New: true}}); err != nil {
 			t.Fatal(err)
 		}
 		peers := newFakeReplicator()
-		o := peered(db, peers)
+		o := sharedOptions(db, peers)
 		o.Shared = false
 		s := New(o)
 		if s.Reload(rules.NewID()) == nil {

@@ -11,16 +11,16 @@ import (
 )
 
 // slowPurge is a store that deletes so many carts at most in the time that it has.
-type slowPurge struct {
+type slowPurgeStore struct {
 	*fakeStore
 	carts, expired int
 }
 
-func (s *slowPurge) Expired(context.Context, crdt.Timestamp) (expired, all int, err error) {
+func (s *slowPurgeStore) Expired(context.Context, crdt.Timestamp) (expired, all int, err error) {
 	return s.expired, s.carts, nil
 }
 
-func (s *slowPurge) Purge(ctx context.Context, _ crdt.Timestamp) (int, error) {
+func (s *slowPurgeStore) Purge(ctx context.Context, _ crdt.Timestamp) (int, error) {
 	n := min(s.expired, 1000)
 	s.expired -= n
 	s.carts -= n
@@ -32,14 +32,14 @@ func (s *slowPurge) Purge(ctx context.Context, _ crdt.Timestamp) (int, error) {
 }
 
 // A purge of so many carts that it takes several times what one may goes on an hour later, and not a day later.
-func TestALongPurgeGoesOn(t *testing.T) {
+func TestLongPurgeContinuesHourly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := &slowPurge{fakeStore: newFakeStore(), carts: 20_000, expired: 10_000}
+		db := &slowPurgeStore{fakeStore: newFakeStore(), carts: 20_000, expired: 10_000}
 		// The rounds are called directly, because a day of the janitor's ticks takes minutes under the race detector.
 		var passed atomic.Int64
 		began := time.Now()
 		elapsed := func() time.Duration { return time.Duration(passed.Load()) }
-		s := New(Options{Store: store, Elapsed: elapsed, Now: func() time.Time { return began.Add(elapsed()) }})
+		s := New(Options{Store: db, Elapsed: elapsed, Now: func() time.Time { return began.Add(elapsed()) }})
 		for range (largePurgeDelay + 12*time.Hour) / time.Hour {
 			passed.Add(int64(time.Hour))
 			s.purger.purge()
@@ -47,8 +47,8 @@ func TestALongPurgeGoesOn(t *testing.T) {
 		if err := s.Close(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if store.expired > 0 {
-			t.Errorf("%d expired carts are left", store.expired)
+		if db.expired > 0 {
+			t.Errorf("%d expired carts are left", db.expired)
 		}
 	})
 }

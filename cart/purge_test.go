@@ -12,9 +12,9 @@ import (
 )
 
 // timed is a store with a clock of its own.
-type timed struct{ *fakeStore }
+type clockStore struct{ *fakeStore }
 
-func (timed) Time(context.Context) (time.Time, error) { return time.Now(), nil }
+func (clockStore) Time(context.Context) (time.Time, error) { return time.Now(), nil }
 
 // A node whose clock is weeks ahead deletes no cart: not at its start, nor later, as long as a clock says that it is wrong.
 func TestAWrongClockPurgesNothing(t *testing.T) {
@@ -26,7 +26,7 @@ func TestAWrongClockPurgesNothing(t *testing.T) {
 		survives bool
 	}{
 		"set right within the hour":   {func(f *fakeStore) store.Store { return f }, nil, 10 * time.Minute, true},
-		"the database knows better":   {func(f *fakeStore) store.Store { return timed{f} }, nil, purgeTicks * tick * 3 / 2, true},
+		"the database knows better":   {func(f *fakeStore) store.Store { return clockStore{f} }, nil, purgeTicks * tick * 3 / 2, true},
 		"the other nodes know better": {func(f *fakeStore) store.Store { return f }, func(f *fakeReplicator) { f.skew = func() (time.Duration, bool) { return -time.Hour, true } }, purgeTicks * tick * 3 / 2, true},
 		"somebody reads the log":      {func(f *fakeStore) store.Store { return f }, nil, largePurgeDelay / 2, true},
 		"the store cannot count":      {func(f *fakeStore) store.Store { return struct{ store.Store }{f} }, nil, largePurgeDelay / 2, false},
@@ -39,7 +39,7 @@ func TestAWrongClockPurgesNothing(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				db := newFakeStore()
 				c := create(t, start(t, Options{Store: db}), addN("A", 1))
-				var clock setClock
+				var clock offsetClock
 				clock.set(rules.TimeToLive + rules.TimeToPurge + 24*time.Hour)
 				o := Options{Store: test.store(db), Now: clock.Now}
 				if test.peers != nil {

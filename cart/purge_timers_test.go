@@ -47,7 +47,7 @@ func (f *timerStore) PutPurgeTimers(_ context.Context, timers []byte) error {
 }
 
 func (f *timerStore) List(ctx context.Context, q store.Query) ([]store.Listed, *store.Position, error) {
-	carts, _, err := onePage{f.fakeStore}.List(ctx, q)
+	carts, _, err := onePageStore{f.fakeStore}.List(ctx, q)
 	carts = slices.DeleteFunc(carts, func(c store.Listed) bool {
 		at := c.State.Lifetime.Updated.Time()
 		return !at.After(q.UpdatedAfter) || !at.Before(q.UpdatedBefore)
@@ -63,7 +63,7 @@ func (f *timerStore) List(ctx context.Context, q store.Query) ([]store.Listed, *
 type restarts struct {
 	t     *testing.T
 	store *timerStore
-	clock setClock
+	clock offsetClock
 }
 
 func newRestarts(t *testing.T) *restarts {
@@ -73,7 +73,7 @@ func newRestarts(t *testing.T) *restarts {
 // add stores n carts that were last written age ago, and returns one of them.
 func (r *restarts) add(n int, age time.Duration) (id rules.ID) {
 	for range n {
-		c := newForeign(r.t, time.Now().Add(-age), 1)
+		c := newPeerCart(r.t, time.Now().Add(-age), 1)
 		r.store.put(c.id, c.states[1])
 		id = c.id
 	}
@@ -94,7 +94,7 @@ func (r *restarts) run(during func(*Service)) {
 func (r *restarts) serve(d time.Duration) { r.run(func(*Service) { time.Sleep(d) }) }
 
 // skim is like serve for whole hours, but skips the janitor's ticks, of which a day takes seconds to simulate.
-func (r *restarts) skim(d time.Duration) {
+func (r *restarts) serveRounds(d time.Duration) {
 	var passed atomic.Int64
 	ahead := time.Duration(r.clock.ahead.Load())
 	s := New(Options{
@@ -164,14 +164,14 @@ func TestLargePurgeWithDailyRestarts(t *testing.T) {
 			r := newRestarts(t)
 			due, dueLater := r.add(20, dueAge), r.add(20, rules.TimeToLive+rules.TimeToPurge-2*day)
 			live := r.add(60, 0)
-			r.skim(day)
+			r.serveRounds(day)
 			r.wantStored(due, true, "after a day")
 			r.jump(downtime)
-			r.skim(2 * time.Hour)
+			r.serveRounds(2 * time.Hour)
 			r.wantStored(due, false, "after 26 hours")
-			r.skim(22 * time.Hour)
-			r.skim(day)
-			r.skim(day)
+			r.serveRounds(22 * time.Hour)
+			r.serveRounds(day)
+			r.serveRounds(day)
 			r.wantStored(dueLater, false, "after four days")
 			r.wantStored(live, true, "after four days")
 		})
@@ -202,10 +202,10 @@ func TestSweepWithDailyRestarts(t *testing.T) {
 				t.Fatalf("%s: swept: %t, want %t", when, swept, want)
 			}
 		}
-		r.skim(day)
+		r.serveRounds(day)
 		wantSwept(ids[0], false, "after a day")
 		r.jump(365 * day)
-		r.skim(12 * time.Hour)
+		r.serveRounds(12 * time.Hour)
 		wantSwept(ids[0], true, "after 36 hours")
 		wantSwept(ids[1], false, "12 hours after a start with a wrong clock")
 	})
@@ -229,9 +229,9 @@ func TestStoredTimersDoNotTrustANewClock(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			r := newRestarts(t)
 			due, live := r.add(20, dueAge), r.add(80, 0)
-			r.skim(23 * time.Hour)
+			r.serveRounds(23 * time.Hour)
 			r.jump(365 * day)
-			r.skim(day)
+			r.serveRounds(day)
 			r.wantStored(due, false, "after 47 hours")
 			r.wantStored(live, true, "a day after a start with a wrong clock")
 		})
@@ -245,10 +245,10 @@ func TestStoredTimersDoNotTrustANewClock(t *testing.T) {
 				r := newRestarts(t)
 				live := r.add(100, 0)
 				r.jump(365 * day)
-				r.skim(23 * time.Hour)
+				r.serveRounds(23 * time.Hour)
 				correct(r)
 				r.jump(365 * day)
-				r.skim(23 * time.Hour)
+				r.serveRounds(23 * time.Hour)
 				r.wantStored(live, true, "23 hours after the clock went wrong again")
 			})
 		})
@@ -260,9 +260,9 @@ func TestUnreadableTimersStartOver(t *testing.T) {
 		r := newRestarts(t)
 		due := r.add(20, dueAge)
 		r.store.timers.Store([]byte("{damaged"))
-		r.skim(day)
+		r.serveRounds(day)
 		r.wantStored(due, true, "after a day")
-		r.skim(time.Hour)
+		r.serveRounds(time.Hour)
 		r.wantStored(due, false, "after 25 hours")
 	})
 }

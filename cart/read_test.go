@@ -15,22 +15,22 @@ type headerRendering string
 func (headerRendering) Size() int { return 0 }
 
 // The form follows what all nodes know, though the cart and its rendering stay.
-func TestCheckpointsAreNamedWhenAllKnowThem(t *testing.T) {
+func TestContextUsesCheckpointsOnceAllNodesSupportThem(t *testing.T) {
 	var wire atomic.Uint64
-	c := stocked(t, Options{Wire: wire.Load}, aged(t, 100))
+	c := startWithCart(t, Options{Wire: wire.Load}, agedCart(t, 100))
 	for _, known := range []uint64{1, rules.WireCheckpoints, 1} {
 		wire.Store(known)
-		z, err := c.s.Render(t.Context(), c.id, c.access(), nil, func(_ rules.ID, s *crdt.State) Rendering { return headerRendering(c.s.AppendContext(nil, viewOf(s))) })
-		if header := fmt.Sprint(z); err != nil || header == "" || rules.NamesCheckpoints(header) != (known == rules.WireCheckpoints) {
+		rendering, err := c.s.Render(t.Context(), c.id, c.access(), nil, func(_ rules.ID, s *crdt.State) Rendering { return headerRendering(c.s.AppendContext(nil, viewOf(s))) })
+		if header := fmt.Sprint(rendering); err != nil || header == "" || rules.NamesCheckpoints(header) != (known == rules.WireCheckpoints) {
 			t.Errorf("where all know %d: %q, %v", known, header, err)
 		}
 	}
 }
 
 // aged returns a cart after so many residences have written it.
-func aged(t *testing.T, residences int) *crdt.State {
+func agedCart(t *testing.T, loads int) *crdt.State {
 	s := author{t, 1, time.Now()}.create(rules.Token{})
-	for range residences {
+	for range loads {
 		a := author{t, newReplicaID(), time.Now()}
 		e := a.editor()
 		e.ContextSize = rules.DefaultContextSize
@@ -40,7 +40,7 @@ func aged(t *testing.T, residences int) *crdt.State {
 }
 
 func TestOldCartTakesLittleMemory(t *testing.T) {
-	if more := sizeOfState(aged(t, 2001)) - sizeOfState(aged(t, 1)); more > 64<<10 {
+	if more := sizeOfState(agedCart(t, 2001)) - sizeOfState(agedCart(t, 1)); more > 64<<10 {
 		t.Errorf("%d bytes more after 2,000 residences", more)
 	}
 }

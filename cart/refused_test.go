@@ -12,53 +12,53 @@ import (
 	"cartd/cart/store"
 )
 
-var errNotThisOne = errors.New("not this one")
+var errRejected = errors.New("not this one")
 
 // What the store refuses of one cart holds up no other, is told to who writes it, and is saved when the store takes it.
-func TestARefusedCartOfANodeThatIsAlone(t *testing.T) {
+func TestQuarantineOnAStandaloneNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
 		s := start(t, Options{Store: db})
 		c, other := create(t, s, addN("A", 1)), create(t, s)
-		db.refuse(c.id, errNotThisOne)
+		db.reject(c.id, errRejected)
 		_, release := db.blockCommits()
 		first := other.begin("", addN("B", 1))
 		lost, also := c.begin("k", addN("A", 1)), other.begin("", addN("B", 1)) // of one batch
 		release()
-		wantAnswer(t, first, "B=1")
-		wantAnswer(t, also, "B=2")
+		wantResponse(t, first, "B=1")
+		wantResponse(t, also, "B=2")
 		wantReason(t, (<-lost).err, rules.NotDurable)
 		c.want("A=1")
 		other.do(addN("B", 1))
-		if z := s.Stats(); z.RefusedCarts != 1 || !errors.Is(z.RefusedBy, errNotThisOne) || z.Unsaved != 1 || z.StalledBy != nil || s.Ready() != nil {
-			t.Errorf("got %+v", z)
+		if stats := s.Stats(); stats.RefusedCarts != 1 || !errors.Is(stats.RefusedBy, errRejected) || stats.Unsaved != 1 || stats.StalledBy != nil || s.Ready() != nil {
+			t.Errorf("got %+v", stats)
 		}
-		if e := c.refusal(rules.NotDurable, addN("C", 1)); !strings.Contains(e.Detail, "nothing was changed") {
+		if e := c.errorOf(rules.NotDurable, addN("C", 1)); !strings.Contains(e.Detail, "nothing was changed") {
 			t.Error(e.Detail)
 		}
 		time.Sleep(time.Minute)
-		db.refuse(c.id, nil)
+		db.reject(c.id, nil)
 		time.Sleep(quarantineTicks * tick)
 		synctest.Wait()
 		c.want("A=2")
 		wantReplayed(t, c.keyed("k", addN("A", 1)), true)
 		c.do(addN("C", 1))
 		c.want("A=2 C=1")
-		if z := s.Stats(); z.RefusedCarts != 0 || z.RefusedBy != nil || z.Unsaved != 0 {
-			t.Errorf("got %+v", z)
+		if stats := s.Stats(); stats.RefusedCarts != 0 || stats.RefusedBy != nil || stats.Unsaved != 0 {
+			t.Errorf("got %+v", stats)
 		}
 	})
 }
 
 // What the store refuses of a cart may be gone when that is erased.
-func TestARefusedCartIsErased(t *testing.T) {
+func TestQuarantinedCartIsErased(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
 		s := start(t, Options{Store: db})
 		c := create(t, s, addN("A", 1))
-		db.refuse(c.id, errNotThisOne)
-		c.refused(rules.NotDurable, addN("A", 1))
-		db.refuse(c.id, nil)
+		db.reject(c.id, errRejected)
+		c.wantError(rules.NotDurable, addN("A", 1))
+		db.reject(c.id, nil)
 		if _, err := s.Erase(t.Context(), &Request{Cart: c.id, Access: c.access()}); err != nil || !db.state(c.id).Erased {
 			t.Errorf("%v, %+v", err, db.state(c.id))
 		}
@@ -66,12 +66,12 @@ func TestARefusedCartIsErased(t *testing.T) {
 }
 
 // A cart that is written to while the store refuses it is kept apart once.
-func TestARefusedCartIsApartOnce(t *testing.T) {
+func TestCartIsQuarantinedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
 		s := start(t, Options{Store: db})
 		c := create(t, s, addN("A", 1))
-		db.refuse(c.id, errNotThisOne)
+		db.reject(c.id, errRejected)
 		_, release := db.blockCommits()
 		first, second := c.begin("", addN("A", 1)), c.begin("", addN("A", 1))
 		release()
@@ -86,30 +86,30 @@ func TestARefusedCartIsApartOnce(t *testing.T) {
 }
 
 // In a region the nodes hold what the database refuses, whether they have the cart in memory or a part of it.
-func TestARefusedCartOfARegion(t *testing.T) {
+func TestQuarantineInACluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
-		s, other := start(t, peered(db, peers)), start(t, peered(db, newFakeReplicator()))
+		s, other := start(t, sharedOptions(db, peers)), start(t, sharedOptions(db, newFakeReplicator()))
 		c := create(t, s, addN("A", 1))
-		db.refuse(c.id, errNotThisOne)
+		db.reject(c.id, errRejected)
 		w := c.begin("", addN("A", 1))
 		peers.acknowledge(len(peers.sent) - 1)
-		wantAnswer(t, w, "A=2")
+		wantResponse(t, w, "A=2")
 		last := peers.sent[len(peers.sent)-1]
 		if held, _ := other.Deliver(1, last.id, last.delta); !held {
 			t.Fatal("the change is not held")
 		}
 		time.Sleep(time.Minute)
 		for _, s := range []*Service{s, other} {
-			if z := s.Stats(); z.RefusedCarts != 1 || z.Unsaved != 1 {
-				t.Errorf("got %+v", z)
+			if stats := s.Stats(); stats.RefusedCarts != 1 || stats.Unsaved != 1 {
+				t.Errorf("got %+v", stats)
 			}
 		}
 		_, err := c.try(Request{Durability: store.Database, Steps: stepsOf([]rules.Command{addN("A", 1)})})
 		wantReason(t, err, rules.NotDurable)
 		w = c.begin("", addN("A", 1))
 		peers.acknowledge(len(peers.sent) - 1)
-		wantAnswer(t, w, "A=3")
+		wantResponse(t, w, "A=3")
 		// Nobody acknowledges it, and that the database takes others is no reason to wait.
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
@@ -129,7 +129,7 @@ func TestARefusedCartOfARegion(t *testing.T) {
 		if err := s.Flush(t.Context()); !errors.Is(err, ErrLeft) {
 			t.Errorf("others have it: %v", err)
 		}
-		db.refuse(c.id, nil)
+		db.reject(c.id, nil)
 		time.Sleep(2 * quarantineTicks * tick)
 		synctest.Wait()
 		if got := linesOf(db.state(c.id)); got != "A=4" {
@@ -145,33 +145,33 @@ func TestARefusedCartOfARegion(t *testing.T) {
 }
 
 // A node that stops says so when it takes along what the store refuses.
-func TestCloseWithARefusedCart(t *testing.T) {
+func TestCloseWithAQuarantinedCart(t *testing.T) {
 	db := newFakeStore()
 	s := New(Options{Store: db})
 	c := create(t, s, addN("A", 1))
-	db.refuse(c.id, errNotThisOne)
-	c.refused(rules.NotDurable, addN("A", 1))
-	var refusal store.RefusedError
-	if err := s.Close(t.Context()); !errors.As(err, &refusal) || !errors.Is(refusal.Carts[c.id], errNotThisOne) {
+	db.reject(c.id, errRejected)
+	c.wantError(rules.NotDurable, addN("A", 1))
+	var rejection store.RefusedError
+	if err := s.Close(t.Context()); !errors.As(err, &rejection) || !errors.Is(rejection.Carts[c.id], errRejected) {
 		t.Errorf("got %v", err)
 	}
 }
 
 // A cart that the database refused, and that another node has saved since, is one like any other.
-func TestARefusedCartThatAnotherNodeSaved(t *testing.T) {
+func TestQuarantineEndsWhenAPeerSaves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(db, peers))
+		s := start(t, sharedOptions(db, peers))
 		c := create(t, s, addN("A", 1))
-		db.refuse(c.id, errNotThisOne)
+		db.reject(c.id, errRejected)
 		w := c.begin("", addN("A", 1))
 		peers.acknowledge(len(peers.sent) - 1)
-		wantAnswer(t, w, "A=2")
+		wantResponse(t, w, "A=2")
 		time.Sleep(7 * time.Second)
 		if n := s.Stats().RefusedCarts; n != 1 {
 			t.Fatalf("%d carts are refused", n)
 		}
-		db.refuse(c.id, nil)
+		db.reject(c.id, nil)
 		r := s.shard(c.id).get(c.id)
 		r.mu.Lock()
 		saved := r.latest
@@ -191,14 +191,14 @@ func TestARefusedCartThatAnotherNodeSaved(t *testing.T) {
 }
 
 // Where the store refuses every cart that it refused before, it goes on to take others.
-func TestManyRefusedCarts(t *testing.T) {
+func TestManyQuarantinedCarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
 		s := start(t, Options{Store: db})
 		for range 50 {
 			c := create(t, s, addN("A", 1))
-			db.refuse(c.id, errNotThisOne)
-			c.refused(rules.NotDurable, addN("A", 1))
+			db.reject(c.id, errRejected)
+			c.wantError(rules.NotDurable, addN("A", 1))
 		}
 		other := create(t, s)
 		for range 5 {

@@ -21,29 +21,29 @@ import (
 
 // region is a few Services that are wired to each other in memory: what one sends arrives later, out of
 // order, or not at all.
-type region struct {
-	t       *testing.T
-	options Options    // of each node
-	store   *fakeStore // of all nodes, or nil where each has its own
-	ending  chan struct{}
-	jobs    sync.WaitGroup
+type testCluster struct {
+	t        *testing.T
+	options  Options    // of each node
+	store    *fakeStore // of all nodes, or nil where each has its own
+	stopping chan struct{}
+	jobs     sync.WaitGroup
 
-	mu     sync.Mutex
-	random *rand.Rand
-	nodes  []*node
-	cuts   map[[2]uint64]bool // links that are cut, by the start ids of both ends
-	loss   float64            // of deltas and acknowledgements
-	calm   bool               // no more delays
+	mu         sync.Mutex
+	random     *rand.Rand
+	nodes      []*node
+	cuts       map[[2]uint64]bool // links that are cut, by the start ids of both ends
+	loss       float64            // of deltas and acknowledgements
+	fixedDelay bool               // no more delays
 }
 
 // node is a Service in a region, and what it has as Replicator.
 type node struct {
-	region *region
-	start  uint64
-	s      *Service
-	store  *nodeStore
-	synced atomic.Bool
-	dead   atomic.Bool
+	cluster *testCluster
+	start   uint64
+	s       *Service
+	store   *nodeStore
+	synced  atomic.Bool
+	dead    atomic.Bool
 }
 
 // nodeStore is what a node has of a store: nothing any more when it is dead.
@@ -61,15 +61,15 @@ func (n nodeStore) Commit(ctx context.Context, changes []store.Change) error {
 
 func (n nodeStore) Close() error { return nil }
 
-func newRegion(t *testing.T, seed uint64, o Options) *region {
-	return &region{
-		t: t, options: o, ending: make(chan struct{}), cuts: make(map[[2]uint64]bool),
+func newTestCluster(t *testing.T, seed uint64, o Options) *testCluster {
+	return &testCluster{
+		t: t, options: o, stopping: make(chan struct{}), cuts: make(map[[2]uint64]bool),
 		random: rand.New(rand.NewPCG(seed, 1)),
 	}
 }
 
 // join adds a node.
-func (g *region) join() {
+func (g *testCluster) join() {
 	db := g.store
 	if db == nil {
 		db = newFakeStore()
@@ -78,10 +78,10 @@ func (g *region) join() {
 }
 
 // joinWith adds a node on a store, which is not compared with the others yet.
-func (g *region) joinWith(db *fakeStore) *node {
+func (g *testCluster) joinWith(db *fakeStore) *node {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	n := &node{region: g, start: uint64(len(g.nodes) + 1)}
+	n := &node{cluster: g, start: uint64(len(g.nodes) + 1)}
 	n.store = &nodeStore{db, &n.dead}
 	o := g.options
 	o.Replicator, o.Store, o.Shared = n, n.store, g.store != nil
@@ -91,8 +91,8 @@ func (g *region) joinWith(db *fakeStore) *node {
 }
 
 // stop ends what is on its way, and the nodes.
-func (g *region) stop() {
-	close(g.ending)
+func (g *testCluster) stop() {
+	close(g.stopping)
 	g.jobs.Wait()
 	for _, n := range g.nodes {
 		if err := n.s.Close(g.t.Context()); err != nil && !n.dead.Load() {
@@ -103,14 +103,14 @@ func (g *region) stop() {
 }
 
 // kill makes a node lose its memory.
-func (g *region) kill(n *node) {
+func (g *testCluster) kill(n *node) {
 	n.dead.Store(true)
-	for _, other := range g.living() {
+	for _, other := range g.liveNodes() {
 		other.s.Lost(n.start)
 	}
 }
 
-func (g *region) living() []*node {
+func (g *testCluster) liveNodes() []*node {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return slices.DeleteFunc(slices.Clone(g.nodes), func(n *node) bool { return n.dead.Load() })
@@ -118,14 +118,14 @@ func (g *region) living() []*node {
 
 func link(a, b *node) [2]uint64 { return [2]uint64{min(a.start, b.start), max(a.start, b.start)} }
 
-func (g *region) linked(a, b *node) bool {
+func (g *testCluster) linked(a, b *node) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return !a.dead.Load() && !b.dead.Load() && !g.cuts[link(a, b)]
 }
 
 // cut cuts a link, or heals it.
-func (g *region) cut(a, b *node, cut bool) {
+func (g *testCluster) cut(a, b *node, cut bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.cuts[link(a, b)] = cut
@@ -133,20 +133,20 @@ func (g *region) cut(a, b *node, cut bool) {
 	b.synced.Store(false)
 }
 
-func (g *region) draw(n int) int {
+func (g *testCluster) draw(n int) int {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.random.IntN(n)
 }
 
-func (g *region) loses() bool {
+func (g *testCluster) loses() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.random.Float64() < g.loss
 }
 
 // send does something at another node after a while, if it gets there.
-func (g *region) send(from, to *node, do func()) {
+func (g *testCluster) send(from, to *node, do func()) {
 	if g.loses() {
 		return
 	}
@@ -155,12 +155,12 @@ func (g *region) send(from, to *node, do func()) {
 		delay *= 50
 	}
 	g.mu.Lock()
-	if g.calm {
+	if g.fixedDelay {
 		delay = time.Millisecond
 	}
 	g.mu.Unlock()
 	select {
-	case <-g.ending:
+	case <-g.stopping:
 		return
 	default:
 	}
@@ -173,18 +173,18 @@ func (g *region) send(from, to *node, do func()) {
 }
 
 func (n *node) peers() []*node {
-	return slices.DeleteFunc(n.region.living(), func(o *node) bool { return o == n || !n.region.linked(n, o) })
+	return slices.DeleteFunc(n.cluster.liveNodes(), func(o *node) bool { return o == n || !n.cluster.linked(n, o) })
 }
 
 func (n *node) Replicate(id [16]byte, delta []byte, held func(uint64)) {
 	for _, p := range n.peers() {
-		n.region.send(n, p, func() {
+		n.cluster.send(n, p, func() {
 			has, lacks := p.s.Deliver(n.start, id, delta)
 			switch {
 			case has:
-				n.region.send(p, n, func() { held(p.start) })
+				n.cluster.send(p, n, func() { held(p.start) })
 			case lacks:
-				n.region.send(p, n, func() { n.sendState(p, id) })
+				n.cluster.send(p, n, func() { n.sendState(p, id) })
 			}
 		})
 	}
@@ -194,20 +194,20 @@ func (*node) Spread([16]byte, []byte, func(uint64)) {} // all are owners
 
 // sendState sends another node the whole state of a cart.
 func (n *node) sendState(to *node, id [16]byte) {
-	payload, held, err := n.s.State(n.region.t.Context(), id)
+	payload, held, err := n.s.State(n.cluster.t.Context(), id)
 	if err != nil || payload == nil {
 		return
 	}
-	n.region.send(n, to, func() {
+	n.cluster.send(n, to, func() {
 		if has, _ := to.s.Deliver(n.start, id, payload); has {
-			n.region.send(to, n, func() { held(to.start) })
+			n.cluster.send(to, n, func() { held(to.start) })
 		}
 	})
 }
 
 func (n *node) Mark(id [16]byte, mark []byte) {
 	for _, p := range n.peers() {
-		n.region.send(n, p, func() { p.s.Mark(n.start, id, mark) })
+		n.cluster.send(n, p, func() { p.s.Mark(n.start, id, mark) })
 	}
 }
 
@@ -239,15 +239,15 @@ func (*node) Home() int { return -1 }
 func (n *node) Synced() bool { return n.synced.Load() }
 
 func (n *node) Fetch(id [16]byte, _ bool, answer func([][]byte, bool)) {
-	n.region.jobs.Go(func() {
+	n.cluster.jobs.Go(func() {
 		time.Sleep(2 * time.Millisecond)
 		var payloads [][]byte
 		complete := true
-		for _, p := range n.region.living() {
+		for _, p := range n.cluster.liveNodes() {
 			if p == n {
 				continue
 			}
-			if !n.region.linked(n, p) || n.region.loses() {
+			if !n.cluster.linked(n, p) || n.cluster.loses() {
 				complete = false
 			} else if payload, known := p.recall(id); known {
 				payloads = append(payloads, payload)
@@ -261,14 +261,14 @@ func (n *node) Fetch(id [16]byte, _ bool, answer func([][]byte, bool)) {
 func (n *node) recall(id [16]byte) (payload []byte, known bool) {
 	if payload, known = n.s.Recall(id); !known {
 		if load := n.s.Reload(id); load != nil {
-			return load(n.region.t.Context())
+			return load(n.cluster.t.Context())
 		}
 	}
 	return payload, known
 }
 
 // repair compares what two nodes have, as repair does that goes over the wire.
-func (g *region) repair(a, b *node) {
+func (g *testCluster) repair(a, b *node) {
 	if !g.linked(a, b) || !a.s.Indexed() || !b.s.Indexed() {
 		return
 	}
@@ -311,8 +311,8 @@ func (g *region) repair(a, b *node) {
 }
 
 // repairAll compares all nodes with each other.
-func (g *region) repairAll() {
-	living := g.living()
+func (g *testCluster) repairAll() {
+	living := g.liveNodes()
 	for i, a := range living {
 		for _, b := range living[i+1:] {
 			g.repair(a, b)
@@ -322,12 +322,12 @@ func (g *region) repairAll() {
 
 // settle lets everything arrive, with the region whole, and checks that all nodes and the store then have the
 // same.
-func (g *region) settle() {
+func (g *testCluster) settle() {
 	g.mu.Lock()
-	g.loss, g.calm = 0, true
+	g.loss, g.fixedDelay = 0, true
 	clear(g.cuts)
 	g.mu.Unlock()
-	for _, n := range g.living() {
+	for _, n := range g.liveNodes() {
 		n.s.Keep(allSlots, noSlots)
 	}
 	time.Sleep(5 * time.Second)
@@ -335,7 +335,7 @@ func (g *region) settle() {
 		g.repairAll()
 		time.Sleep(time.Second)
 	}
-	for _, n := range g.living() {
+	for _, n := range g.liveNodes() {
 		if err := n.s.Flush(g.t.Context()); err != nil {
 			g.t.Errorf("Flush: %v", err)
 		}
@@ -343,7 +343,7 @@ func (g *region) settle() {
 	time.Sleep(2 * idleTicks * tick) // marks that were lost are sent again with what is saved next
 	synctest.Wait()
 	var first *node
-	for _, n := range g.living() {
+	for _, n := range g.liveNodes() {
 		checkMemory(g.t, n.s)
 		checkIndex(g.t, n.s)
 		wantNothingUnsaved(g.t, n.s)
@@ -394,7 +394,7 @@ func checkIndex(t testing.TB, s *Service) {
 }
 
 // checkLists waits until everybody rests and checks that nothing that is unsaved was forgotten.
-func checkLists(t testing.TB, s *Service) {
+func checkQueues(t testing.TB, s *Service) {
 	t.Helper()
 	synctest.Wait()
 	due := func(id rules.ID) bool {
@@ -403,7 +403,7 @@ func checkLists(t testing.TB, s *Service) {
 		defer f.mu.Unlock()
 		return f.inspecting > 0 || slices.ContainsFunc(f.queue, func(d dueCart) bool { return d.id == id })
 	}
-	lacked := 0
+	unsaved := 0
 	for _, r := range residentsOf(s) {
 		r.mu.Lock()
 		switch {
@@ -416,7 +416,7 @@ func checkLists(t testing.TB, s *Service) {
 			t.Errorf("%v is counted in the backlog: %v, dirty: %v", r.id, r.oldest != nil, r.dirtyLocked())
 		}
 		if r.oldest != nil && r.phase != evicted {
-			lacked++
+			unsaved++
 		}
 		r.mu.Unlock()
 	}
@@ -434,13 +434,13 @@ func checkLists(t testing.TB, s *Service) {
 				t.Errorf("fragments of %v are counted in the backlog: %v", id, f.unsaved)
 			}
 			if f.unsaved {
-				lacked++
+				unsaved++
 			}
 		}
 		sh.mu.Unlock()
 	}
-	if n := s.flusher.backlog.all().Carts; n != lacked {
-		t.Errorf("%d carts are counted in the backlog, not %d", n, lacked)
+	if n := s.flusher.backlog.all().Carts; n != unsaved {
+		t.Errorf("%d carts are counted in the backlog, not %d", n, unsaved)
 	}
 }
 
@@ -477,7 +477,7 @@ func wantNothingUnsaved(t testing.TB, s *Service) {
 // delayed and lost, whose database is away now and then, and of which one node dies. Every add that was
 // acknowledged counts, and counts once; nobody's reads go back behind what she was told; in the end all
 // have the same.
-func TestRegion(t *testing.T) {
+func TestClusterUnderFaults(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	for _, o := range []struct {
@@ -496,18 +496,18 @@ func TestRegion(t *testing.T) {
 		{"each its own file, slots move", false, true, Options{Tolerate: 1}},
 	} {
 		t.Run(o.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { testRegion(t, seed, o.shared, o.moving, o.Options) })
+			synctest.Test(t, func(t *testing.T) { testClusterUnderFaults(t, seed, o.shared, o.moving, o.Options) })
 		})
 	}
 }
 
-func testRegion(t *testing.T, seed uint64, shared, moving bool, o Options) {
+func testClusterUnderFaults(t *testing.T, seed uint64, shared, moving bool, o Options) {
 	const (
 		workers = 8
 		carts   = 8
 		rounds  = 60
 	)
-	g := newRegion(t, seed, o)
+	g := newTestCluster(t, seed, o)
 	if shared {
 		g.store = newFakeStore()
 	}
@@ -522,12 +522,12 @@ func testRegion(t *testing.T, seed uint64, shared, moving bool, o Options) {
 	}
 	g.loss = 0.02
 	done := make(chan struct{})
-	var mishaps sync.WaitGroup
-	mishaps.Go(func() { g.mishaps(done, shared, moving) })
+	var faults sync.WaitGroup
+	faults.Go(func() { g.injectFaults(done, shared, moving) })
 
 	until := func(call func(n *node) error) {
 		for attempts := 0; ; attempts++ {
-			living := g.living()
+			living := g.liveNodes()
 			n := living[g.draw(len(living))]
 			err := call(n)
 			var e *rules.Error
@@ -606,13 +606,13 @@ func testRegion(t *testing.T, seed uint64, shared, moving bool, o Options) {
 	}
 	working.Wait()
 	close(done)
-	mishaps.Wait()
+	faults.Wait()
 	g.settle()
 	g.checkCarts(clients, acknowledged[:])
 }
 
 // mishaps cuts links, takes the database away, kills a node and moves slots, until done is closed.
-func (g *region) mishaps(done chan struct{}, shared, moving bool) {
+func (g *testCluster) injectFaults(done chan struct{}, shared, moving bool) {
 	killed := false
 	for i := 0; ; i++ {
 		select {
@@ -620,10 +620,10 @@ func (g *region) mishaps(done chan struct{}, shared, moving bool) {
 			return
 		case <-time.After(time.Duration(100+g.draw(600)) * time.Millisecond):
 		}
-		living := g.living()
+		living := g.liveNodes()
 		a, b := living[g.draw(len(living))], living[g.draw(len(living))]
 		for _, n := range living {
-			checkLists(g.t, n.s)
+			checkQueues(g.t, n.s)
 		}
 		if moving {
 			own, held := slotsWhere(func(int) bool { return g.draw(2) == 0 }), slotsWhere(func(int) bool { return g.draw(4) == 0 })
@@ -668,10 +668,10 @@ func (g *region) mishaps(done chan struct{}, shared, moving bool) {
 }
 
 // checkCarts checks that all nodes show the same carts, with so many units.
-func (g *region) checkCarts(clients []*client, acknowledged []atomic.Int64) {
+func (g *testCluster) checkCarts(clients []*client, acknowledged []atomic.Int64) {
 	for k, c := range clients {
 		var encoded []byte
-		for _, n := range g.living() {
+		for _, n := range g.liveNodes() {
 			state, err := n.s.Read(g.t.Context(), c.id, c.access(), nil)
 			if err != nil {
 				g.t.Errorf("the cart %d at node %d: %v", k, n.start, err)

@@ -13,7 +13,7 @@ import (
 )
 
 // farRegion is another region, of one node.
-type farRegion struct {
+type remoteRegion struct {
 	*Service
 	name      string
 	roundTrip time.Duration
@@ -21,33 +21,33 @@ type farRegion struct {
 }
 
 // world is the Replicator of a node in eu, whose peers answer at once.
-type world struct {
+type threeRegions struct {
 	*fakeReplicator
 	eu     *Service
-	us, ap *farRegion
+	us, ap *remoteRegion
 }
 
-func newWorld(t *testing.T, o Options) *world {
-	far := func(name string, roundTrip time.Duration) *farRegion {
-		return &farRegion{Service: start(t, peered(newFakeStore(), newFakeReplicator())), name: name, roundTrip: roundTrip}
+func newThreeRegions(t *testing.T, o Options) *threeRegions {
+	far := func(name string, roundTrip time.Duration) *remoteRegion {
+		return &remoteRegion{Service: start(t, sharedOptions(newFakeStore(), newFakeReplicator())), name: name, roundTrip: roundTrip}
 	}
-	w := &world{fakeReplicator: newFakeReplicator(), us: far("us", 80*time.Millisecond), ap: far("ap", 200*time.Millisecond)}
-	w.setAbroad(2)
+	w := &threeRegions{fakeReplicator: newFakeReplicator(), us: far("us", 80*time.Millisecond), ap: far("ap", 200*time.Millisecond)}
+	w.setRemoteNodes(2)
 	o.Store, o.Shared, o.Replicator = newFakeStore(), true, w
 	w.eu = start(t, o)
 	return w
 }
 
-func (*world) Regions() int { return 3 }
+func (*threeRegions) Regions() int { return 3 }
 
-func (*world) Replicate(_ [16]byte, _ []byte, held func(uint64)) { go held(7) }
+func (*threeRegions) Replicate(_ [16]byte, _ []byte, held func(uint64)) { go held(7) }
 
-func (w *world) Cross(id [16]byte, delta []byte, _ bool, _ func(uint64)) {
+func (w *threeRegions) Cross(id [16]byte, delta []byte, _ bool, _ func(uint64)) {
 	w.CrossAndConfirm(id, delta, func(string) {})
 }
 
-func (w *world) CrossAndConfirm(id [16]byte, payload []byte, held func(region string)) {
-	for _, r := range []*farRegion{w.us, w.ap} {
+func (w *threeRegions) CrossAndConfirm(id [16]byte, payload []byte, held func(region string)) {
+	for _, r := range []*remoteRegion{w.us, w.ap} {
 		if r.cut.Load() {
 			continue
 		}
@@ -57,7 +57,7 @@ func (w *world) CrossAndConfirm(id [16]byte, payload []byte, held func(region st
 	}
 }
 
-func (w *world) cutOff(cut bool) {
+func (w *threeRegions) cutOff(cut bool) {
 	w.us.cut.Store(cut)
 	w.ap.cut.Store(cut)
 }
@@ -66,7 +66,7 @@ func addWith(key string, want store.Durability) Request {
 	return Request{Key: key, Durability: want, Steps: stepsOf([]rules.Command{addN("A", 1)})}
 }
 
-func TestWritesWaitForRegionsSideBySide(t *testing.T) {
+func TestWritesWaitForRegionsConcurrently(t *testing.T) {
 	for _, test := range []struct {
 		want    store.Durability
 		takes   time.Duration
@@ -79,7 +79,7 @@ func TestWritesWaitForRegionsSideBySide(t *testing.T) {
 		{store.Database | store.AllRegions, 200 * time.Millisecond, "database; regions=3"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			c := create(t, newWorld(t, Options{}).eu)
+			c := create(t, newThreeRegions(t, Options{}).eu)
 			var writers sync.WaitGroup
 			for i := range 10 { // every other one is a retry
 				writers.Go(func() {
@@ -97,11 +97,11 @@ func TestWritesWaitForRegionsSideBySide(t *testing.T) {
 	}
 }
 
-func TestOtherRegionHoldsAllThatAWriteBuildsOn(t *testing.T) {
+func TestRemoteRegionHoldsTheWritesBase(t *testing.T) {
 	for _, had := range []string{"nothing", "fragments", "a row", "the cart in memory"} {
 		t.Run(had, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t, Options{})
+				w := newThreeRegions(t, Options{})
 				w.cutOff(had == "nothing")
 				c := create(t, w.eu, addN("B", 1), addN("C", 1))
 				time.Sleep(2 * outboundDelay)
@@ -124,7 +124,7 @@ func TestOtherRegionHoldsAllThatAWriteBuildsOn(t *testing.T) {
 
 func TestConfirmedWritesLeaveNothingToRepair(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, Options{})
+		w := newThreeRegions(t, Options{})
 		c := create(t, w.eu)
 		for range 10 {
 			c.do(setN("A", 2))
@@ -138,11 +138,11 @@ func TestConfirmedWritesLeaveNothingToRepair(t *testing.T) {
 	})
 }
 
-func TestWriteStaysWhenRegionsAreOutOfReach(t *testing.T) {
+func TestWriteStaysWhenRegionsAreUnreachable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, Options{})
+		w := newThreeRegions(t, Options{})
 		c := create(t, w.eu)
-		refused := func(want store.Durability, after time.Duration) {
+		wantNotDurable := func(want store.Durability, after time.Duration) {
 			t.Helper()
 			wantTakes(t, after, func() {
 				_, err := c.try(addWith("k", want))
@@ -151,9 +151,9 @@ func TestWriteStaysWhenRegionsAreOutOfReach(t *testing.T) {
 			c.want("A=1")
 		}
 		w.ap.cut.Store(true)
-		refused(store.AllRegions, confirmTries*confirmWait)
-		refused(store.AllRegions, confirmTries*confirmWait) // its retry
-		refused(store.InRegions(4), 0)
+		wantNotDurable(store.AllRegions, confirmTries*confirmWait)
+		wantNotDurable(store.AllRegions, confirmTries*confirmWait) // its retry
+		wantNotDurable(store.InRegions(4), 0)
 
 		time.AfterFunc(confirmWait/2, func() { w.cutOff(false) })
 		if r := c.request(addWith("k", store.AllRegions)); !r.Replayed || r.Reached.Regions != 3 {
@@ -163,7 +163,7 @@ func TestWriteStaysWhenRegionsAreOutOfReach(t *testing.T) {
 	})
 }
 
-func TestNodeThatIsAloneIsOneRegion(t *testing.T) {
+func TestStandaloneNodeIsOneRegion(t *testing.T) {
 	c := create(t, start(t, Options{Store: newFakeStore()}))
 	if r := c.request(addWith("", store.AllRegions)); r.Reached != (store.Reached{Database: true, Regions: 1}) {
 		t.Errorf("reached %v", r.Reached)
@@ -174,7 +174,7 @@ func TestNodeThatIsAloneIsOneRegion(t *testing.T) {
 
 func TestCreationAndErasureWaitForRegions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, trusted := newWorld(t, Options{}), Access{Trusted: true}
+		w, trusted := newThreeRegions(t, Options{}), Access{Trusted: true}
 		for _, cut := range []bool{false, true} {
 			id, _, r, err := w.eu.Create(t.Context(), trusted, "EUR", nil, store.InRegions(2))
 			if _, there := w.us.Read(t.Context(), id, trusted, nil); err != nil || there != nil || r.Reached.Regions != 2 {
@@ -201,24 +201,24 @@ func TestCreationAndErasureWaitForRegions(t *testing.T) {
 
 func TestMergeAndErasureOfACustomerWaitForRegions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, Options{CustomerKey: func() (*rules.CustomerKey, error) { return &rules.CustomerKey{1}, nil }})
-		w.setAbroad(0) // nothing crosses but what is to be confirmed
+		w := newThreeRegions(t, Options{CustomerKey: func() (*rules.CustomerKey, error) { return &rules.CustomerKey{1}, nil }})
+		w.setRemoteNodes(0) // nothing crosses but what is to be confirmed
 		guest := create(t, w.eu, addN("A", 1))
 		wantTakes(t, w.us.roundTrip, func() {
 			r, err := w.eu.Merge(t.Context(), MergeRequest{Customer: "ann", Guest: guest.id, Token: &guest.token, Durability: store.InRegions(2)})
 			if err != nil || r.Reached.Regions != 2 {
 				t.Fatalf("a merge reached %v: %v", r.Reached, err)
 			}
-			if hers, err := w.us.Read(t.Context(), r.Cart, Access{Trusted: true}, nil); err != nil || linesOf(hers) != "A=1" {
-				t.Errorf("the other region has %s: %v", dumpOf(hers), err)
+			if customerCart, err := w.us.Read(t.Context(), r.Cart, Access{Trusted: true}, nil); err != nil || linesOf(customerCart) != "A=1" {
+				t.Errorf("the other region has %s: %v", dumpOf(customerCart), err)
 			}
 		})
-		guest.at(w.us.Service).refused(rules.Merged, addN("A", 1))
+		guest.at(w.us.Service).wantError(rules.Merged, addN("A", 1))
 		wantTakes(t, 2*w.us.roundTrip, func() { // the guest's cart, then hers
 			if reached, err := w.eu.EraseCustomer(t.Context(), "ann", store.InRegions(2)); err != nil || reached.Regions != 2 {
 				t.Errorf("an erasure reached %v: %v", reached, err)
 			}
 		})
-		guest.at(w.us.Service).refused(rules.NotFound, addN("A", 1))
+		guest.at(w.us.Service).wantError(rules.NotFound, addN("A", 1))
 	})
 }

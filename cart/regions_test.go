@@ -12,11 +12,11 @@ import (
 )
 
 // take returns what was sent to other regions since the last call.
-func (f *fakeReplicator) take() []crossed {
+func (f *fakeReplicator) takeRemoteSends() []remoteSend {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	taken := f.crossed
-	f.crossed = nil
+	taken := f.sentRemote
+	f.sentRemote = nil
 	return taken
 }
 
@@ -37,29 +37,29 @@ func joined(t *testing.T, s *crdt.State, payloads ...[]byte) *crdt.State {
 
 // What becomes durable goes to the other regions, and not before: what a few milliseconds bring is one delta, and
 // nothing goes where there is no other region.
-func TestDurableChangesCross(t *testing.T) {
+func TestDurableChangesReachRemoteRegions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(db, peers))
-		c := written(t, s, peers)
+		s := start(t, sharedOptions(db, peers))
+		c := createUnsaved(t, s, peers)
 		before := c.read()
 		time.Sleep(time.Second)
-		if n := len(peers.take()); n > 0 {
+		if n := len(peers.takeRemoteSends()); n > 0 {
 			t.Fatalf("%d deltas for nobody", n)
 		}
-		peers.setAbroad(3)
+		peers.setRemoteNodes(3)
 		n := len(peers.sent)
 		first, second := c.begin("", addN("A", 1)), c.begin("", addN("B", 1))
 		time.Sleep(3 * flushTick)
-		if n := len(peers.take()); n > 0 {
+		if n := len(peers.takeRemoteSends()); n > 0 {
 			t.Fatalf("%d deltas of what is not durable", n)
 		}
 		peers.acknowledge(n + 1)
 		peers.acknowledge(n)
-		wantAnswer(t, first, "A=3")
-		wantAnswer(t, second, "A=3 B=1")
+		wantResponse(t, first, "A=3")
+		wantResponse(t, second, "A=3 B=1")
 		time.Sleep(3 * flushTick)
-		taken := peers.take()
+		taken := peers.takeRemoteSends()
 		if len(taken) != 1 || !taken[0].durable || taken[0].held != nil || taken[0].id != c.id {
 			t.Fatalf("%+v", taken)
 		}
@@ -75,23 +75,23 @@ func TestDurableChangesCross(t *testing.T) {
 
 // A write that its region can hold neither in enough nodes nor in its database is held by another one, if there is
 // one, and refused as late as peers are waited for.
-func TestOtherRegionsHold(t *testing.T) {
+func TestRemoteRegionsHoldWrites(t *testing.T) {
 	for name, c := range map[string]struct {
 		peers  int
 		store  func(*fakeStore)
 		within time.Duration // until they are asked
 	}{
 		"no peers, no room":     {0, func(f *fakeStore) { f.failCommits(store.ErrUnavailable) }, 0},
-		"no peers, a hang":      {0, (*fakeStore).hang, giveUpAfter + 2*flushTick},
+		"no peers, a hang":      {0, (*fakeStore).hangCommits, giveUpAfter + 2*flushTick},
 		"silent peers, no room": {2, func(f *fakeStore) { f.failCommits(store.ErrUnavailable) }, hedgeAfter + 2*flushTick},
-		"silent peers, a hang":  {2, (*fakeStore).hang, giveUpAfter + 2*flushTick},
+		"silent peers, a hang":  {2, (*fakeStore).hangCommits, giveUpAfter + 2*flushTick},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				db, peers := newFakeStore(), newFakeReplicator()
-				s := New(peered(db, peers))
-				defer closing(t, s)
-				x := newForeign(t, time.Now(), 1)
+				s := New(sharedOptions(db, peers))
+				defer closeWithoutWaiting(t, s)
+				x := newPeerCart(t, time.Now(), 1)
 				db.put(x.id, x.states[1])
 				client := x.client(t, s)
 				client.want("A=1")
@@ -99,21 +99,21 @@ func TestOtherRegionsHold(t *testing.T) {
 				_ = client.begin("", addN("A", 1)) // the node learns what its database does
 				time.Sleep(3 * time.Second)
 				peers.setPeers(c.peers)
-				peers.setAbroad(2)
+				peers.setRemoteNodes(2)
 				if err := s.Ready(); err != nil {
 					t.Errorf("not ready, though others are there: %v", err)
 				}
-				peers.take()
+				peers.takeRemoteSends()
 				began := time.Now()
 				add := client.begin("", addN("A", 1))
 				time.Sleep(c.within)
 				synctest.Wait()
-				asked := peers.take()
+				asked := peers.takeRemoteSends()
 				if len(asked) != 1 || asked[0].durable || asked[0].held == nil {
 					t.Fatalf("%+v after %v", asked, time.Since(began))
 				}
 				asked[0].held(77)
-				wantAnswer(t, add, "A=3")
+				wantResponse(t, add, "A=3")
 				if got := joined(t, new(crdt.State), asked[0].delta); linesOf(got) != "A=3" {
 					t.Errorf("the other region holds %s", linesOf(got))
 				}
@@ -130,45 +130,45 @@ func TestOtherRegionsHold(t *testing.T) {
 
 // What another region was asked to hold and has not heard of, or its answer, was lost: it is asked again, so that the
 // retries of the write are answered.
-func TestOtherRegionsAreAskedAgain(t *testing.T) {
+func TestRemoteRegionsAreAskedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
-		s := New(peered(db, peers))
-		defer closing(t, s)
-		x := newForeign(t, time.Now(), 1)
+		s := New(sharedOptions(db, peers))
+		defer closeWithoutWaiting(t, s)
+		x := newPeerCart(t, time.Now(), 1)
 		db.put(x.id, x.states[1])
 		client := x.client(t, s)
 		client.want("A=1")
 		db.failCommits(store.ErrUnavailable)
 		peers.setPeers(0)
-		peers.setAbroad(1)
+		peers.setRemoteNodes(1)
 		add := client.begin("a key", addN("A", 1))
 		if a := <-add; !errors.Is(a.err, &rules.Error{Reason: rules.NotDurable}) {
 			t.Fatalf("%+v", a)
 		}
-		if asked := peers.take(); len(asked) != 1 {
+		if asked := peers.takeRemoteSends(); len(asked) != 1 {
 			t.Fatalf("%+v", asked)
 		}
 		time.Sleep(resendAfter + time.Second)
-		asked := peers.take()
+		asked := peers.takeRemoteSends()
 		if len(asked) != 1 || asked[0].durable || asked[0].held == nil {
 			t.Fatalf("asked again: %+v", asked)
 		}
 		asked[0].held(77)
-		wantAnswer(t, client.begin("a key", addN("A", 1)), "A=2")
+		wantResponse(t, client.begin("a key", addN("A", 1)), "A=2")
 	})
 }
 
 // What comes from another region as durable is shown at once, whatever is tolerated; what is to be held is not, where
 // two nodes are too few.
-func TestArrivals(t *testing.T) {
+func TestArrive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
-		o := peered(db, peers)
+		o := sharedOptions(db, peers)
 		o.Tolerate = 2
 		s := start(t, o)
-		peers.setAbroad(2)
-		x := newForeign(t, time.Now(), 4)
+		peers.setRemoteNodes(2)
+		x := newPeerCart(t, time.Now(), 4)
 		arrive := func(durable bool, payload []byte) {
 			t.Helper()
 			if held, lacks := s.Arrive("far", durable, x.id, payload); !held || lacks {
@@ -187,7 +187,7 @@ func TestArrivals(t *testing.T) {
 		if held, lacks := s.Arrive("far", true, x.id, []byte("junk")); held || lacks || s.Stats().Refused.Malformed != 1 {
 			t.Errorf("junk: held %v, lacks %v", held, lacks)
 		}
-		if n := len(peers.take()); n > 0 {
+		if n := len(peers.takeRemoteSends()); n > 0 {
 			t.Errorf("%d deltas that came are sent on", n)
 		}
 		if err := s.Flush(t.Context()); err != nil {
@@ -211,14 +211,14 @@ func TestArrivals(t *testing.T) {
 
 // A change that another region knows to be durable may come before the beginning of its cart is known to be: it is not
 // shown without that.
-func TestAPartFromAbroadIsNotShown(t *testing.T) {
+func TestPartialCartFromRemoteRegionIsHidden(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
-		o := peered(db, newFakeReplicator())
+		o := sharedOptions(db, newFakeReplicator())
 		o.Tolerate = 2
 		s := start(t, o)
-		defer db.full("no room")() // else it would be durable soon
-		x := newForeign(t, time.Now(), 1)
+		defer db.failUnavailable("no room")() // else it would be durable soon
+		x := newPeerCart(t, time.Now(), 1)
 		d, state := author{t, 78, time.Now()}.step(x.states[0], addN("B", 1))
 		if held, _ := s.Arrive("us", true, x.id, payload(d)); !held {
 			t.Fatal("not held")

@@ -11,8 +11,8 @@ import (
 // A repricing has the date of the cart's last change, which may be weeks ago.
 func TestRepricingIsNotReportedAsRegionLag(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := start(t, peered(newFakeStore(), newFakeReplicator()))
-		x := newForeign(t, time.Now().Add(-24*time.Hour), 1)
+		s := start(t, sharedOptions(newFakeStore(), newFakeReplicator()))
+		x := newPeerCart(t, time.Now().Add(-24*time.Hour), 1)
 		deliver(t, s, x.id, whole(x.states[1]))
 		by := author{t, 78, time.Now()}.editor()
 		by.Catalogue = new(rules.Catalogue)

@@ -45,8 +45,8 @@ func TestEstimatesOfMemory(t *testing.T) {
 		{"codes", 200, each(40, func(i, k int) Request { return one(rules.PutCode{Code: fmt.Sprint(*long(40, i), k)}) })},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			written, resting, woken := measureCarts(t, tc.carts, tc.requests)
-			for name, m := range map[string]measured{"written": written, "resting": resting, "woken": woken} {
+			written, idle, woken := measureCarts(t, tc.carts, tc.requests)
+			for name, m := range map[string]measured{"written": written, "resting": idle, "woken": woken} {
 				ratio := m.estimate / m.real
 				t.Logf("%-8s %6.0f B, estimate %6.0f B, %.2f", name, m.real, m.estimate, ratio)
 				if ratio < 0.75 || ratio > 1.25 {

@@ -11,14 +11,14 @@ import (
 )
 
 // hog is the context of an author that takes long: it does not say whether it has ended until it is let finish.
-type hog struct {
+type slowContext struct {
 	context.Context
 	once    sync.Once
 	working chan struct{}
 	finish  chan struct{}
 }
 
-func (h *hog) Err() error {
+func (h *slowContext) Err() error {
 	h.once.Do(func() {
 		close(h.working)
 		<-h.finish
@@ -27,8 +27,8 @@ func (h *hog) Err() error {
 }
 
 // occupy keeps the turn at a cart, within a bubble, until release is called.
-func (c *client) occupy() (release func()) {
-	h := &hog{Context: c.t.Context(), working: make(chan struct{}), finish: make(chan struct{})}
+func (c *client) holdWriteLock() (release func()) {
+	h := &slowContext{Context: c.t.Context(), working: make(chan struct{}), finish: make(chan struct{})}
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -45,17 +45,17 @@ func (c *client) occupy() (release func()) {
 
 // While a cart's author works, what was committed of the cart before is acknowledged, it is read,
 // other carts are written, and who waits for a turn gives up in time, without an effect.
-func TestAuthorHoldsUpNobodyElse(t *testing.T) {
+func TestSlowWriterBlocksOnlyOtherWriters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		s := start(t, Options{Store: store})
+		db := newFakeStore()
+		s := start(t, Options{Store: db})
 		c, other := create(t, s, addN("A", 1)), create(t, s)
-		entered, release := store.blockCommits()
+		entered, release := db.blockCommits()
 		before := c.begin("", addN("A", 1))
 		<-entered
-		letGo := c.occupy()
+		finishWrite := c.holdWriteLock()
 		release()
-		wantAnswer(t, before, "A=2")
+		wantResponse(t, before, "A=2")
 		c.want("A=2")
 		other.do(addN("B", 1))
 
@@ -67,23 +67,23 @@ func TestAuthorHoldsUpNobodyElse(t *testing.T) {
 		if took := time.Since(began); took != 2*time.Second {
 			t.Errorf("it gave up after %v", took)
 		}
-		letGo()
+		finishWrite()
 		c.do(addN("C", 1))
 		c.want("C=1") // the hog cleared what was there
 	})
 }
 
 // Turns come in the order in which they were asked for, and so many wait at most.
-func TestTurns(t *testing.T) {
+func TestWriteLockQueue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := create(t, start(t, Options{}))
-		letGo := c.occupy()
-		var waiting []<-chan answer
+		finishWrite := c.holdWriteLock()
+		var waiting []<-chan response
 		for i := range maxWriters {
 			waiting = append(waiting, c.begin("", setN("A", int64(i+1))))
 		}
-		c.refused(rules.NotDurable, addN("A", 1))
-		letGo()
+		c.wantError(rules.NotDurable, addN("A", 1))
+		finishWrite()
 		for _, w := range waiting {
 			synctest.Wait()
 			if a := <-w; a.err != nil {
@@ -95,15 +95,15 @@ func TestTurns(t *testing.T) {
 }
 
 // A cart whose author works is neither evicted nor packed.
-func TestAuthorKeepsTheCart(t *testing.T) {
+func TestWriteLockKeepsTheCartAwake(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := start(t, Options{})
 		c := create(t, s)
-		letGo := c.occupy()
+		finishWrite := c.holdWriteLock()
 		time.Sleep(3 * idleTicks * tick) // fake time
 		if s.shard(c.id).awake(c.id) == nil || s.memory.evictOne(s.shard(c.id)) {
 			t.Error("the cart was taken from under its author")
 		}
-		letGo()
+		finishWrite()
 	})
 }

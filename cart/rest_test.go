@@ -12,20 +12,20 @@ import (
 	"cartd/internal/base/slots"
 )
 
-func rests(s *Service, id rules.ID) bool {
+func isIdle(s *Service, id rules.ID) bool {
 	sh := s.shard(id)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	return sh.idleLocked(id) != nil
 }
 
-func restAll(s *Service) {
+func makeAllIdle(s *Service) {
 	s.janitor.tick.Add(idleTicks)
 	s.janitor.tendIdle(0, shards)
 }
 
 // putToRest makes a state a resting cart.
-func putToRest(tb testing.TB, s *Service, id rules.ID, state *crdt.State) {
+func insertIdle(tb testing.TB, s *Service, id rules.ID, state *crdt.State) {
 	r := &resident{id: id, replica: newReplicaID(), service: s, sequence: sequence{latest: state, durable: state}}
 	r.stored = extentOf(state)
 	if err := s.loader.insert(s.shard(id), r); err != nil {
@@ -35,7 +35,7 @@ func putToRest(tb testing.TB, s *Service, id rules.ID, state *crdt.State) {
 	s.shard(id).makeIdleLocked(r)
 }
 
-func TestRestingCartsAreNoObjectsOnTheHeap(t *testing.T) {
+func TestIdleCartsAreOffHeap(t *testing.T) {
 	s := start(t, Options{})
 	state := create(t, s).request(Request{Steps: fiveLines(0)}).State
 	objects := func() int {
@@ -47,7 +47,7 @@ func TestRestingCartsAreNoObjectsOnTheHeap(t *testing.T) {
 	const carts = 10_000
 	before := objects()
 	for range carts {
-		putToRest(t, s, slots.Into(rules.NewID(), 0), state)
+		insertIdle(t, s, slots.Into(rules.NewID(), 0), state)
 	}
 	if more := objects() - before; more > carts/10 || s.Stats().Resident != 1+carts {
 		t.Errorf("%d objects for %d carts", more, s.Stats().Resident)
@@ -55,14 +55,14 @@ func TestRestingCartsAreNoObjectsOnTheHeap(t *testing.T) {
 	checkMemory(t, s)
 }
 
-func TestRestingCartsAreEvictedFirstAndInOrder(t *testing.T) {
+func TestIdleCartsAreEvictedFirstAndInOrder(t *testing.T) {
 	s := start(t, Options{})
 	state := create(t, start(t, Options{})).read()
 	var ids []rules.ID
 	for i := range 40 {
 		s.janitor.tick.Add(1)
 		ids = append(ids, slots.Into(rules.NewID(), i*7%slotsPerShard))
-		putToRest(t, s, ids[i], state)
+		insertIdle(t, s, ids[i], state)
 	}
 	sh := &s.shards[0]
 	sh.get(ids[0])
@@ -74,7 +74,7 @@ func TestRestingCartsAreEvictedFirstAndInOrder(t *testing.T) {
 	checkMemory(t, s)
 }
 
-func TestACrowdRestsEarly(t *testing.T) {
+func TestLimitAwake(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := start(t, Options{})
 		used := create(t, s)
@@ -84,19 +84,19 @@ func TestACrowdRestsEarly(t *testing.T) {
 		synctest.Wait()
 		s.janitor.tick.Add(crowdedIdleTicks)
 		used.read()
-		for _, most := range []int{10, 4, 0} {
-			if s.janitor.limitAwake(int64(most)); len(residentsOf(s)) != max(most, 1) || rests(s, used.id) {
-				t.Errorf("%d are awake for at most %d; the one in use rests: %v", len(residentsOf(s)), most, rests(s, used.id))
+		for _, limit := range []int{10, 4, 0} {
+			if s.janitor.limitAwake(int64(limit)); len(residentsOf(s)) != max(limit, 1) || isIdle(s, used.id) {
+				t.Errorf("%d are awake for at most %d; the one in use rests: %v", len(residentsOf(s)), limit, isIdle(s, used.id))
 			}
 		}
 		checkMemory(t, s)
 	})
 }
 
-func TestARestingCartThatCannotBeReadIsLoadedAgain(t *testing.T) {
+func TestCorruptIdleCartIsReloaded(t *testing.T) {
 	s := start(t, Options{})
 	c := create(t, s, addN("A", 1))
-	restAll(s)
+	makeAllIdle(s)
 	sh := s.shard(c.id)
 	sh.mu.Lock()
 	clear(sh.idleLocked(c.id)[idleHeader:])
@@ -106,29 +106,29 @@ func TestARestingCartThatCannotBeReadIsLoadedAgain(t *testing.T) {
 }
 
 // Nobody tells a node of the changes in a slot that it does not own, and its carts that rest do not notice that it was so.
-func TestARestingCartCatchesUpAfterItsSlotWasAway(t *testing.T) {
+func TestIdleCartIsRefreshedAfterItsSlotIsRegained(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		s := start(t, peered(store, newFakeReplicator()))
-		x := newForeign(t, time.Now(), 4)
-		store.put(x.id, x.states[1])
+		db := newFakeStore()
+		s := start(t, sharedOptions(db, newFakeReplicator()))
+		x := newPeerCart(t, time.Now(), 4)
+		db.put(x.id, x.states[1])
 		x.client(t, s).want("A=1")
 		synctest.Wait()
-		restAll(s)
+		makeAllIdle(s)
 		sh := s.shard(x.id)
 		sh.assign(0, allOfShard)
-		store.put(x.id, x.states[2])
+		db.put(x.id, x.states[2])
 		sh.assign(allOfShard, 0)
 		sh.get(x.id) // as a peer wakes it, which updates nothing
-		if restAll(s); !rests(s, x.id) {
+		if makeAllIdle(s); !isIdle(s, x.id) {
 			t.Fatal("the cart does not rest")
 		}
 		x.client(t, s).want("A=2")
-		restAll(s)
+		makeAllIdle(s)
 		if _, nonOwned := sh.find(x.id); nonOwned {
 			t.Error("it is still a visitor")
 		}
-		restAll(s)
+		makeAllIdle(s)
 		if sh.assign(0, 0); s.Stats().Resident != 0 || sh.isIndexed(x.id) {
 			t.Error("it stays though its slot is gone")
 		}
@@ -144,7 +144,7 @@ func BenchmarkWake(b *testing.B) {
 	ids := make([]rules.ID, max(b.N, 1_000_000))
 	for i := range ids {
 		ids[i] = rules.NewID()
-		putToRest(b, s, ids[i], state)
+		insertIdle(b, s, ids[i], state)
 	}
 	rand.Shuffle(len(ids), func(i, k int) { ids[i], ids[k] = ids[k], ids[i] })
 	b.ResetTimer()

@@ -16,30 +16,30 @@ import (
 )
 
 // lagging is a database whose standby has nothing, unless it is abreast.
-type lagging struct {
-	restartable
-	abreast atomic.Bool
-	unseen  bool // the standby is not connected to the primary and has no slot
+type laggingStore struct {
+	rollbackStore
+	caughtUp atomic.Bool
+	unlisted bool // the standby is not connected to the primary and has no slot
 }
 
-func newLagging() *lagging {
-	db := &lagging{restartable: restartable{fakeStore: newFakeStore()}}
+func newLaggingStore() *laggingStore {
+	db := &laggingStore{rollbackStore: rollbackStore{fakeStore: newFakeStore()}}
 	db.incarnation.Store(1)
 	return db
 }
 
-func (db *lagging) Replication(ctx context.Context) (store.Replication, error) {
-	if db.unseen {
+func (db *laggingStore) Replication(ctx context.Context) (store.Replication, error) {
+	if db.unlisted {
 		return store.Replication{Written: 2}, ctx.Err()
 	}
-	z := store.Replication{Standbys: true, Written: 2, Copied: 1}
-	if db.abreast.Load() {
-		z.Copied = z.Written
+	status := store.Replication{Standbys: true, Written: 2, Copied: 1}
+	if db.caughtUp.Load() {
+		status.Copied = status.Written
 	}
-	return z, ctx.Err()
+	return status, ctx.Err()
 }
 
-func (db *lagging) failOver() {
+func (db *laggingStore) failOver() {
 	db.mu.Lock()
 	defer db.mu.Unlock()
 	clear(db.carts)
@@ -47,7 +47,7 @@ func (db *lagging) failOver() {
 }
 
 // node starts a node that is alone where it has no peers.
-func (db *lagging) node(t *testing.T, peers *fakeReplicator) *Service {
+func (db *laggingStore) node(t *testing.T, peers *fakeReplicator) *Service {
 	o := Options{Store: db, DatabaseLag: time.Minute}
 	if peers != nil {
 		o.Shared, o.Replicator = true, peers
@@ -56,14 +56,14 @@ func (db *lagging) node(t *testing.T, peers *fakeReplicator) *Service {
 	return start(t, o)
 }
 
-func (db *lagging) want(t *testing.T, id rules.ID, lines string) {
+func (db *laggingStore) want(t *testing.T, id rules.ID, lines string) {
 	t.Helper()
 	if got := db.state(id); got == nil || linesOf(got) != lines {
 		t.Fatalf("the database has %v, want %s", got, lines)
 	}
 }
 
-func pushOut(t *testing.T, s *Service, id rules.ID) {
+func evict(t *testing.T, s *Service, id rules.ID) {
 	t.Helper()
 	synctest.Wait()
 	for sh := s.shard(id); sh.get(id) != nil; {
@@ -74,8 +74,8 @@ func pushOut(t *testing.T, s *Service, id rules.ID) {
 }
 
 // savedByAnother has a node hold a cart that it never loads, and that another one saves.
-func savedByAnother(t *testing.T, s *Service, db *lagging) foreign {
-	x := newForeign(t, time.Now(), 2)
+func savedByPeer(t *testing.T, s *Service, db *laggingStore) peerCart {
+	x := newPeerCart(t, time.Now(), 2)
 	for i, d := range x.deltas {
 		deliver(t, s, x.id, payload(d))
 		db.put(x.id, x.states[i])
@@ -88,24 +88,24 @@ func TestRetainedCartsOutliveAFailover(t *testing.T) {
 	for name, peers := range map[string]func() *fakeReplicator{"alone": func() *fakeReplicator { return nil }, "in a region": newFakeReplicator} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				db := newLagging()
+				db := newLaggingStore()
 				s := db.node(t, peers())
 				evicted, read := create(t, s, addN("A", 1)), create(t, s, addN("B", 1))
-				pushOut(t, s, evicted.id)
+				evict(t, s, evicted.id)
 				time.Sleep(30 * time.Second)
 				evicted.want("A=1")
-				pushOut(t, s, evicted.id)
-				pushOut(t, s, read.id) // which is packed by now
+				evict(t, s, evicted.id)
+				evict(t, s, read.id) // which is packed by now
 				kept := create(t, s, addN("C", 1))
 				time.Sleep(30 * time.Second)
-				db.setAway(true)
+				db.setUnreachable(true)
 				time.Sleep(3 * time.Minute)
 				db.failOver()
 				read.want("B=1") // before the node has noticed
 				if !s.Stats().Recovering {
 					t.Error("the node does not say that it has to stay")
 				}
-				db.setAway(false)
+				db.setUnreachable(false)
 				for range 2 {
 					time.Sleep(5 * time.Second)
 					db.want(t, evicted.id, "A=1")
@@ -114,9 +114,9 @@ func TestRetainedCartsOutliveAFailover(t *testing.T) {
 					db.failOver()
 				}
 				time.Sleep(90 * time.Second)
-				pushOut(t, s, kept.id)
-				if z := s.Stats(); z.Retained != (Retained{Resaved: 9}) || z.Recovering || z.Unsaved > 0 {
-					t.Errorf("after the lag: %+v", z)
+				evict(t, s, kept.id)
+				if stats := s.Stats(); stats.Retained != (Retained{Resaved: 9}) || stats.Recovering || stats.Unsaved > 0 {
+					t.Errorf("after the lag: %+v", stats)
 				}
 				checkMemory(t, s)
 			})
@@ -127,9 +127,9 @@ func TestRetainedCartsOutliveAFailover(t *testing.T) {
 // The node that saved a cart may be lost together with the database.
 func TestRetainedByAllOwners(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		db := newLagging()
+		db := newLaggingStore()
 		s := db.node(t, newFakeReplicator())
-		kept, erased := savedByAnother(t, s, db), savedByAnother(t, s, db)
+		kept, erased := savedByPeer(t, s, db), savedByPeer(t, s, db)
 		deliver(t, s, erased.id, tombstonePayload())
 		time.Sleep(20 * time.Second)
 		for _, c := range s.shard(erased.id).recentChanges() {
@@ -154,57 +154,57 @@ func TestRetainedByAllOwners(t *testing.T) {
 func TestRetainedWithinALimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
-		db := newLagging()
-		o := peered(db, newFakeReplicator())
+		db := newLaggingStore()
+		o := sharedOptions(db, newFakeReplicator())
 		o.DatabaseLag, o.Logger = time.Minute, slog.New(slog.NewTextHandler(&log, nil))
 		s := start(t, o)
 		s.retention.limit = 10_000
 		synctest.Wait()
 		for range 100 {
-			savedByAnother(t, s, db)
+			savedByPeer(t, s, db)
 		}
 		time.Sleep(10 * time.Second)
 		synctest.Wait()
-		if z := s.Stats().Retained; z.Bytes > 10_000 || z.Bytes < 9000 || z.Dropped == 0 || !strings.Contains(log.String(), "for want of memory") {
-			t.Errorf("got %+v, and the log %q", z, &log)
+		if stats := s.Stats().Retained; stats.Bytes > 10_000 || stats.Bytes < 9000 || stats.Dropped == 0 || !strings.Contains(log.String(), "for want of memory") {
+			t.Errorf("got %+v, and the log %q", stats, &log)
 		}
 	})
 }
 
 // heirs are the peers of a node that stops: one that has just started.
-type heirs struct {
+type successorPeers struct {
 	*fakeReplicator
-	heir *Service
-	full time.Time // until then it has no room
+	successor *Service
+	fullUntil time.Time // until then it has no room
 }
 
-func (h heirs) Replicate(id [16]byte, delta []byte, held func(uint64)) {
-	if time.Now().Before(h.full) {
+func (h successorPeers) Replicate(id [16]byte, delta []byte, held func(uint64)) {
+	if time.Now().Before(h.fullUntil) {
 		return
 	}
-	if has, _ := h.heir.Deliver(1, id, delta); has {
+	if has, _ := h.successor.Deliver(1, id, delta); has {
 		go held(2)
 	}
 }
 
 func TestRetainedIsHandedOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		db := newLagging()
-		heir := db.node(t, newFakeReplicator())
-		s := start(t, Options{Store: db, Shared: true, DatabaseLag: time.Minute, Replicator: heirs{newFakeReplicator(), heir, time.Now().Add(3 * time.Second)}})
+		db := newLaggingStore()
+		successor := db.node(t, newFakeReplicator())
+		s := start(t, Options{Store: db, Shared: true, DatabaseLag: time.Minute, Replicator: successorPeers{newFakeReplicator(), successor, time.Now().Add(3 * time.Second)}})
 		synctest.Wait()
-		held, loaded := savedByAnother(t, s, db), savedByAnother(t, s, db)
+		held, loaded := savedByPeer(t, s, db), savedByPeer(t, s, db)
 		loaded.client(t, s).want("A=2")
-		loaded.client(t, heir).want("A=2")
-		for _, abreast := range []bool{true, false} {
-			db.abreast.Store(abreast)
-			if err := s.Flush(t.Context()); err != nil || heir.Saved(held.id) != abreast {
-				t.Fatalf("standby abreast: %t; handed over: %t, %v", abreast, !heir.Saved(held.id), err)
+		loaded.client(t, successor).want("A=2")
+		for _, caughtUp := range []bool{true, false} {
+			db.caughtUp.Store(caughtUp)
+			if err := s.Flush(t.Context()); err != nil || successor.Saved(held.id) != caughtUp {
+				t.Fatalf("standby abreast: %t; handed over: %t, %v", caughtUp, !successor.Saved(held.id), err)
 			}
 		}
 		s.tasks.Stop()
 		time.Sleep(5 * time.Second)
-		pushOut(t, heir, loaded.id)
+		evict(t, successor, loaded.id)
 		db.failOver()
 		time.Sleep(3 * time.Second)
 		db.want(t, held.id, "A=2")
@@ -215,11 +215,11 @@ func TestRetainedIsHandedOver(t *testing.T) {
 // The last node that stops in the middle of a failover has what it retained among what it leaves in a file.
 func TestRetainedByTheLastNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		db, peers := newLagging(), newFakeReplicator()
+		db, peers := newLaggingStore(), newFakeReplicator()
 		s := db.node(t, peers)
-		x := savedByAnother(t, s, db)
+		x := savedByPeer(t, s, db)
 		peers.setPeers(0)
-		db.setAway(true)
+		db.setUnreachable(true)
 		db.failCommits(store.ErrUnavailable)
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 		defer cancel()
@@ -235,12 +235,12 @@ func TestRetainedByTheLastNode(t *testing.T) {
 // The primary does not list a standby that reads the archive, follows another standby or has lost its connection.
 func TestRetainedIsHandedOverWithoutAVisibleStandby(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		db := newLagging()
-		db.unseen = true
-		heir := db.node(t, newFakeReplicator())
-		s := start(t, Options{Store: db, Shared: true, DatabaseLag: time.Minute, Replicator: heirs{newFakeReplicator(), heir, time.Now()}})
+		db := newLaggingStore()
+		db.unlisted = true
+		successor := db.node(t, newFakeReplicator())
+		s := start(t, Options{Store: db, Shared: true, DatabaseLag: time.Minute, Replicator: successorPeers{newFakeReplicator(), successor, time.Now()}})
 		synctest.Wait()
-		x := savedByAnother(t, s, db)
+		x := savedByPeer(t, s, db)
 		if err := s.Flush(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -266,8 +266,8 @@ func TestLastNodeLogsThatItDropsRetainedWrites(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var log bytes.Buffer
-				db := newLagging()
-				db.unseen = test.unseen
+				db := newLaggingStore()
+				db.unlisted = test.unseen
 				s := start(t, Options{Store: db, DatabaseLag: time.Minute, Logger: slog.New(slog.NewTextHandler(&log, nil))})
 				synctest.Wait()
 				create(t, s, addN("A", 1))
@@ -287,12 +287,12 @@ func TestLastNodeLogsThatItDropsRetainedWrites(t *testing.T) {
 // Retained writes have their own memory limit. A load that joins them must not be rejected for their size.
 func TestRetainedWritesDoNotBlockALoad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		db := newLagging()
-		o := peered(db, newFakeReplicator())
+		db := newLaggingStore()
+		o := sharedOptions(db, newFakeReplicator())
 		o.DatabaseLag, o.Memory = time.Minute, 4000
 		s := start(t, o)
 		synctest.Wait()
-		x := newForeign(t, time.Now(), 50)
+		x := newPeerCart(t, time.Now(), 50)
 		for i, d := range x.deltas {
 			deliver(t, s, x.id, payload(d))
 			db.put(x.id, x.states[i])

@@ -15,13 +15,13 @@ import (
 )
 
 // scrubbed is a store that tells when it is scrubbed, and answers as it is told.
-type scrubbed struct {
+type scrubStore struct {
 	store.Store
-	answers chan error
+	results chan error
 }
 
-func (s scrubbed) Scrub(context.Context) error { return <-s.answers }
-func (scrubbed) Close() error                  { return nil }
+func (s scrubStore) Scrub(context.Context) error { return <-s.results }
+func (scrubStore) Close() error                  { return nil }
 
 // TestScrubbing: a store is scrubbed when docs/backup.md says, and failures in a row are logged once.
 func TestScrubbing(t *testing.T) {
@@ -29,11 +29,11 @@ func TestScrubbing(t *testing.T) {
 	handbook.Read(t, "../docs/backup.md").Says(t, "When the content is gone", "a minute after its start", "every 15 minutes", "again each minute", warning)
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
-		db, began := scrubbed{answers: make(chan error)}, time.Now()
+		db, began := scrubStore{results: make(chan error)}, time.Now()
 		s := New(Options{Store: db, Logger: slog.New(slog.NewTextHandler(&log, nil))})
 		var minutes []float64
 		for _, answer := range []error{store.ErrUnavailable, store.ErrUnavailable, nil, nil} {
-			db.answers <- answer
+			db.results <- answer
 			minutes = append(minutes, time.Since(began).Minutes())
 		}
 		if err := s.Close(t.Context()); err != nil {

@@ -16,7 +16,7 @@ import (
 	"cartd/crdt"
 )
 
-func TestLifeOfACart(t *testing.T) {
+func TestCartLifecycle(t *testing.T) {
 	db := newFakeStore()
 	s := start(t, Options{Store: db})
 	id, token, r, err := s.Create(t.Context(), Access{}, "EUR", stepsOf([]rules.Command{addN("A", 2), addN("B", 1)}), store.Default)
@@ -56,7 +56,7 @@ func TestLifeOfACart(t *testing.T) {
 }
 
 // Another's cart, an erased and an unknown one cannot be told apart.
-func TestWhoMay(t *testing.T) {
+func TestAuthorization(t *testing.T) {
 	db := newFakeStore()
 	s := start(t, Options{Store: db})
 	c, other, erased := create(t, s, addN("A", 1)), create(t, s), create(t, s)
@@ -103,10 +103,10 @@ func TestWhoMay(t *testing.T) {
 
 // TestRefusalsTakeOneWay: for each cart that a caller is told not to be there, the store and the other nodes are asked
 // for one, once. So no time tells them apart, nor what they are answered while nobody can be asked.
-func TestRefusalsTakeOneWay(t *testing.T) { synctest.Test(t, refusalsTakeOneWay) }
+func TestDenialsLookLikeMissingCarts(t *testing.T) { synctest.Test(t, testDenialsLookLikeMissingCarts) }
 
-func refusalsTakeOneWay(t *testing.T) {
-	for _, region := range []bool{false, true} {
+func testDenialsLookLikeMissingCarts(t *testing.T) {
+	for _, clustered := range []bool{false, true} {
 		db := newFakeStore()
 		before := start(t, Options{Store: db})
 		c, other, erased := create(t, before, addN("A", 1)), create(t, before), create(t, before)
@@ -117,7 +117,7 @@ func refusalsTakeOneWay(t *testing.T) {
 		var asked atomic.Int64
 		o := Options{Store: db}
 		want := int64(0) // times that the other nodes are asked
-		if region {
+		if clustered {
 			want = 1
 			peers := newFakeReplicator()
 			peers.fetch = func(rules.ID) ([][]byte, bool) {
@@ -137,32 +137,32 @@ func refusalsTakeOneWay(t *testing.T) {
 			"unknown":   {Cart: rules.NewID(), Access: c.access(), Steps: steps},
 			"malformed": {Access: c.access(), Steps: steps},
 		} {
-			for what, refused := range map[string]func() error{
+			for what, call := range map[string]func() error{
 				"Read":    func() error { _, err := s.Read(t.Context(), q.Cart, q.Access, nil); return err },
 				"Follow":  func() error { _, _, err := s.Follow(t.Context(), q.Cart, q.Access, nil); return err },
 				"Ticket":  func() error { _, err := s.Ticket(t.Context(), q.Cart, q.Access, nil); return err },
 				"Execute": func() error { _, err := s.Execute(t.Context(), q); return err },
 				"Erase":   func() error { _, err := s.Erase(t.Context(), q); return err },
 			} {
-				_ = refused() // now it is in memory, if there is one
+				_ = call() // now it is in memory, if there is one
 				loads, fetches := db.allLoads(), asked.Load()
-				if err := refused(); !isNotFound(err) {
-					t.Errorf("%s of %s, in a region %t: %v", what, name, region, err)
+				if err := call(); !isNotFound(err) {
+					t.Errorf("%s of %s, in a region %t: %v", what, name, clustered, err)
 				}
 				loads, fetches = db.allLoads()-loads, asked.Load()-fetches
 				if loads != 1 || fetches != want {
-					t.Errorf("%s of %s, in a region %t: the store was asked %d times, and the peers %d times", what, name, region, loads, fetches)
+					t.Errorf("%s of %s, in a region %t: the store was asked %d times, and the peers %d times", what, name, clustered, loads, fetches)
 				}
 				if what == "Read" { // in a region an unknown cart may be with nodes that cannot be asked
 					reason := rules.NotFound
-					if region && name != "erased" {
+					if clustered && name != "erased" {
 						reason = rules.ContextUnavailable
 					}
 					_, err := s.Read(t.Context(), q.Cart, q.Access, seen)
 					wantReason(t, err, reason)
 				}
 				db.hookLoad(func(context.Context, rules.ID) error { return errors.New("away") })
-				wantReason(t, refused(), rules.Unavailable)
+				wantReason(t, call(), rules.Unavailable)
 				db.hookLoad(nil)
 			}
 		}
@@ -228,7 +228,7 @@ func TestExpiry(t *testing.T) {
 }
 
 // A write keeps a cart for another 30 days; a read does not.
-func TestAWriteProlongsTheLife(t *testing.T) {
+func TestWriteExtendsTheLifetime(t *testing.T) {
 	now := newClock()
 	c := create(t, start(t, Options{Now: now.Now, Elapsed: now.elapsed}))
 	for range 3 {
@@ -243,7 +243,7 @@ func TestAWriteProlongsTheLife(t *testing.T) {
 	wantReason(t, err, rules.Expired)
 }
 
-func TestServicesDefaults(t *testing.T) {
+func TestServiceDefaults(t *testing.T) {
 	s := start(t, Options{})
 	if s.Limits() != rules.DefaultLimits || s.Ready() != nil || s.Err() != nil || s.memory.budget != 1<<30 {
 		t.Errorf("limits %+v, ready %v, err %v, budget %d", s.Limits(), s.Ready(), s.Err(), s.memory.budget)

@@ -10,28 +10,28 @@ import (
 	"cartd/crdt"
 )
 
-func TestOneRenderingForAll(t *testing.T) {
-	c := stocked(t, Options{}, aged(t, 1))
+func TestConcurrentReadersShareARendering(t *testing.T) {
+	c := startWithCart(t, Options{}, agedCart(t, 1))
 	state, err := c.s.Read(t.Context(), c.id, c.access(), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	var outcome atomic.Int64
+	var renderings atomic.Int64
 	render := func(rules.ID, *crdt.State) Rendering {
-		outcome.Add(1)
+		renderings.Add(1)
 		runtime.Gosched() // others come meanwhile
 		return headerRendering("")
 	}
-	var asking sync.WaitGroup
+	var requests sync.WaitGroup
 	for range 20 {
-		asking.Go(func() { c.s.RenderState(c.id, state, render) })
-		asking.Go(func() {
+		requests.Go(func() { c.s.RenderState(c.id, state, render) })
+		requests.Go(func() {
 			if _, err := c.s.Render(t.Context(), c.id, c.access(), nil, render); err != nil {
 				t.Error(err)
 			}
 		})
 	}
-	if asking.Wait(); outcome.Load() != 1 {
-		t.Errorf("%d renderings of one state", outcome.Load())
+	if requests.Wait(); renderings.Load() != 1 {
+		t.Errorf("%d renderings of one state", renderings.Load())
 	}
 }

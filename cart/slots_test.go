@@ -20,13 +20,13 @@ import (
 )
 
 // slotsWhere returns the slots for which in holds.
-func slotsWhere(in func(slot int) bool) (z [slots.Count / 64]uint64) {
+func slotsWhere(in func(slot int) bool) (set [slots.Count / 64]uint64) {
 	for slot := range slots.Count {
 		if in(slot) {
-			z[slot/64] |= 1 << (slot % 64)
+			set[slot/64] |= 1 << (slot % 64)
 		}
 	}
-	return z
+	return set
 }
 
 var (
@@ -36,8 +36,8 @@ var (
 )
 
 // newForeignIn is newForeign of a cart in a slot that is even, or odd.
-func newForeignIn(t testing.TB, even bool, now time.Time, n int) foreign {
-	x := newForeign(t, now, n)
+func newPeerCartIn(t testing.TB, even bool, now time.Time, n int) peerCart {
+	x := newPeerCart(t, now, n)
 	if x.id[1] &^= 1 << 4; !even {
 		x.id[1] |= 1 << 4
 	}
@@ -47,8 +47,8 @@ func newForeignIn(t testing.TB, even bool, now time.Time, n int) foreign {
 // wantNothingLeft checks that neither memory nor index have anything.
 func wantNothingLeft(t *testing.T, s *Service) {
 	t.Helper()
-	if z := s.Stats(); z.Memory != 0 || z.Resident != 0 {
-		t.Errorf("%d carts of %d bytes are in memory", z.Resident, z.Memory)
+	if stats := s.Stats(); stats.Memory != 0 || stats.Resident != 0 {
+		t.Errorf("%d carts of %d bytes are in memory", stats.Resident, stats.Memory)
 	}
 	if *s.Digests() != [slots.Count]uint64{} {
 		t.Error("the index has something")
@@ -65,12 +65,12 @@ func TestSlotsThatAreLostAndGained(t *testing.T) {
 		t.Run(fmt.Sprint("shared ", shared), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				db := newFakeStore()
-				o := peered(db, newFakeReplicator())
+				o := sharedOptions(db, newFakeReplicator())
 				o.Shared = shared
 				s := start(t, o)
 				bring := func(even bool) {
 					for i := range 40 {
-						x := newForeignIn(t, even, time.Now(), 2)
+						x := newPeerCartIn(t, even, time.Now(), 2)
 						deliver(t, s, x.id, whole(x.states[2]))
 						if i%2 == 0 {
 							x.client(t, s).want("A=2")
@@ -104,7 +104,7 @@ func TestSlotsThatAreLostAndGained(t *testing.T) {
 					t.Errorf("%d carts are stored", len(db.carts))
 				}
 
-				late := newForeignIn(t, false, time.Now(), 1)
+				late := newPeerCartIn(t, false, time.Now(), 1)
 				db.put(late.id, late.states[1])
 				s.Keep(allSlots, noSlots)
 				synctest.Wait()
@@ -118,13 +118,13 @@ func TestSlotsThatAreLostAndGained(t *testing.T) {
 }
 
 // What is under way when its slot is lost comes to its end, and is let go then.
-func TestSlotsAreLostInTheMiddle(t *testing.T) {
+func TestSlotIsLostDuringAnOperation(t *testing.T) {
 	type world struct {
 		t     *testing.T
 		store *fakeStore
 		peers *fakeReplicator
 		s     *Service
-		x     foreign
+		x     peerCart
 	}
 	for _, tc := range []struct {
 		name  string
@@ -180,17 +180,17 @@ func TestSlotsAreLostInTheMiddle(t *testing.T) {
 		{"a write waits for the store", "A=5", func(w *world) func() {
 			w.peers.setPeers(0)
 			_, release := w.store.blockCommits()
-			answers := w.x.client(w.t, w.s).begin("", addN("A", 4))
+			responses := w.x.client(w.t, w.s).begin("", addN("A", 4))
 			return func() {
 				release()
-				wantAnswer(w.t, answers, "A=5")
+				wantResponse(w.t, responses, "A=5")
 			}
 		}},
 		{"a write waits for the peers", "A=5", func(w *world) func() {
-			answers := w.x.client(w.t, w.s).begin("", addN("A", 4))
+			responses := w.x.client(w.t, w.s).begin("", addN("A", 4))
 			return func() {
 				w.peers.acknowledge(0)
-				wantAnswer(w.t, answers, "A=5")
+				wantResponse(w.t, responses, "A=5")
 			}
 		}},
 		{"a read waits for its context", "A=2", func(w *world) func() {
@@ -213,12 +213,12 @@ func TestSlotsAreLostInTheMiddle(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				db, peers := newFakeStore(), newFakeReplicator()
-				w := &world{t, db, peers, start(t, peered(db, peers)), newForeign(t, time.Now(), 2)}
+				w := &world{t, db, peers, start(t, sharedOptions(db, peers)), newPeerCart(t, time.Now(), 2)}
 				db.put(w.x.id, w.x.states[1])
 				synctest.Wait()
 				end := tc.begin(w)
 				w.s.Keep(noSlots, noSlots)
-				check := func() { checkLists(t, w.s); checkIndex(t, w.s) }
+				check := func() { checkQueues(t, w.s); checkIndex(t, w.s) }
 				check()
 				end()
 				check()
@@ -234,13 +234,13 @@ func TestSlotsAreLostInTheMiddle(t *testing.T) {
 }
 
 // What comes for a slot that is not kept stays in the index for a while, until it is told that the slot is held.
-func TestWhatComesForAnotherSlotStays(t *testing.T) {
+func TestChangeInANonOwnedSlotStaysIndexed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
-		o := peered(db, newFakeReplicator())
+		o := sharedOptions(db, newFakeReplicator())
 		o.Shared, o.Placed = false, true
 		s := start(t, o)
-		x := newForeign(t, time.Now(), 1)
+		x := newPeerCart(t, time.Now(), 1)
 		want := store.VersionHash(x.id, x.states[1])
 		for _, held := range [][slots.Count / 64]uint64{allSlots, noSlots} {
 			deliver(t, s, x.id, whole(x.states[1]))
@@ -267,13 +267,13 @@ func TestWhatComesForAnotherSlotStays(t *testing.T) {
 
 // A cart that others own is read anew for a request, and shown as it is when nobody can be asked only where it is
 // held. It leaves memory when it is not used any more.
-func TestVisitors(t *testing.T) {
+func TestNonOwnedCopies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
-		o := peered(db, peers)
+		o := sharedOptions(db, peers)
 		o.Placed = true
 		s := start(t, o)
-		x := newForeign(t, time.Now(), 5)
+		x := newPeerCart(t, time.Now(), 5)
 		c := x.client(t, s)
 		peersHave := func(state *crdt.State) {
 			peers.mu.Lock()
@@ -329,18 +329,18 @@ func TestVisitors(t *testing.T) {
 }
 
 // A cart that was resident when its slot was gained is read anew once: it was not told of what came before.
-func TestAVisitorThatIsOwnedNow(t *testing.T) {
+func TestCopyIsRefreshedOnceItsSlotIsGained(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
-		s := start(t, peered(db, newFakeReplicator()))
-		x := newForeign(t, time.Now(), 3)
+		s := start(t, sharedOptions(db, newFakeReplicator()))
+		x := newPeerCart(t, time.Now(), 3)
 		c := x.client(t, s)
 		db.put(x.id, x.states[1])
 		c.want("A=1")
 		s.Keep(noSlots, allSlots)
 		db.put(x.id, x.states[2])
 		time.Sleep(3 * tick)
-		db.setAway(true) // nor does it read of what is stored
+		db.setUnreachable(true) // nor does it read of what is stored
 		s.Keep(allSlots, noSlots)
 		c.want("A=2")
 		loads := db.loadsOf(x.id)
@@ -354,11 +354,11 @@ func TestAVisitorThatIsOwnedNow(t *testing.T) {
 
 // Requests at a visitor find the resident they began with: it leaves when it was not used for a tick, so that not
 // each of them writes under another replica id.
-func TestVisitorsStayWhileTheyAreWritten(t *testing.T) {
+func TestNonOwnedCopyStaysWhileItIsWritten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
 		peers.setPeers(0)
-		o := peered(db, peers)
+		o := sharedOptions(db, peers)
 		o.Placed = true
 		s := start(t, o)
 		c := create(t, s)
@@ -380,43 +380,43 @@ func TestPlaced(t *testing.T) {
 		db := newFakeStore()
 		var want [slots.Count]uint64
 		for i := range 60 {
-			x := newForeignIn(t, i%3 == 0, time.Now(), 1)
+			x := newPeerCartIn(t, i%3 == 0, time.Now(), 1)
 			db.put(x.id, x.states[1])
 			if i%3 == 0 {
 				want[slots.Of(x.id)] ^= store.VersionHash(x.id, x.states[1])
 			}
 		}
-		o := peered(db, newFakeReplicator())
+		o := sharedOptions(db, newFakeReplicator())
 		o.Placed = true
 		s := start(t, o)
 		time.Sleep(2*scanEvery + scanEvery/4)
-		if s.Indexed() || s.Seeded() != noSlots || *s.Digests() != [slots.Count]uint64{} || db.told() > 0 {
-			t.Errorf("%d versions were read before it was known of what", db.told())
+		if s.Indexed() || s.Seeded() != noSlots || *s.Digests() != [slots.Count]uint64{} || db.versionsRead() > 0 {
+			t.Errorf("%d versions were read before it was known of what", db.versionsRead())
 		}
 		s.Keep(evenSlots, noSlots)
 		synctest.Wait()
 		if !s.Indexed() || s.Seeded() != evenSlots || *s.Digests() != want {
 			t.Error("the slots are not indexed")
 		}
-		rows := db.told()
+		rows := db.versionsRead()
 		time.Sleep(scanEvery / 2)
-		if db.told() != rows {
+		if db.versionsRead() != rows {
 			t.Error("they were read again before it was time")
 		}
 	})
 }
 
 // told returns how many versions were told.
-func (f *fakeStore) told() int {
+func (f *fakeStore) versionsRead() int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.rows
 }
 
 // An empty set is known to be that.
-func TestPlacedNowhere(t *testing.T) {
+func TestPlacedWithoutSlots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := peered(newFakeStore(), newFakeReplicator())
+		o := sharedOptions(newFakeStore(), newFakeReplicator())
 		o.Placed = true
 		s := start(t, o)
 		s.Keep(noSlots, noSlots)
@@ -427,13 +427,13 @@ func TestPlacedNowhere(t *testing.T) {
 }
 
 // Slots that are gained while others are read, or lost and gained again, are read after that.
-func TestSlotsAreGainedWhileOthersAreRead(t *testing.T) {
+func TestSlotsAreGainedDuringAScan(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := &gatedStore{fakeStore: newFakeStore(), gate: make(chan struct{})}
-		x := newForeignIn(t, true, time.Now(), 1)
-		y := newForeignIn(t, false, time.Now(), 1)
+		x := newPeerCartIn(t, true, time.Now(), 1)
+		y := newPeerCartIn(t, false, time.Now(), 1)
 		db.put(y.id, y.states[1])
-		o := peered(db.fakeStore, newFakeReplicator())
+		o := sharedOptions(db.fakeStore, newFakeReplicator())
 		o.Store, o.Placed = db, true
 		s := start(t, o)
 		s.Keep(evenSlots, noSlots)
@@ -471,12 +471,12 @@ func (g *gatedStore) Versions(ctx context.Context, after, last rules.ID, limit i
 }
 
 // What a store lost that was taken back, this node saves again of what it owns, and of nothing else.
-func TestADatabaseThatWentBackInSomeSlots(t *testing.T) {
+func TestRollbackRestoresOnlyOwnedSlots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
-		s := start(t, peered(db, newFakeReplicator()))
-		own, other := newForeignIn(t, true, time.Now(), 2), newForeignIn(t, false, time.Now(), 2)
-		for _, x := range []foreign{own, other} {
+		s := start(t, sharedOptions(db, newFakeReplicator()))
+		own, other := newPeerCartIn(t, true, time.Now(), 2), newPeerCartIn(t, false, time.Now(), 2)
+		for _, x := range []peerCart{own, other} {
 			deliver(t, s, x.id, whole(x.states[2]))
 			x.client(t, s).want("A=2")
 		}
@@ -484,12 +484,12 @@ func TestADatabaseThatWentBackInSomeSlots(t *testing.T) {
 			t.Fatal(err)
 		}
 		s.Keep(evenSlots, slotsWhere(func(slot int) bool { return slot%2 == 1 }))
-		for _, x := range []foreign{own, other} {
-			db.goBack(x.id, x.states[1])
+		for _, x := range []peerCart{own, other} {
+			db.rollBack(x.id, x.states[1])
 		}
-		db.setAway(true)
+		db.setUnreachable(true)
 		time.Sleep(2 * probeEvery)
-		db.setAway(false)
+		db.setUnreachable(false)
 		time.Sleep(5 * time.Second)
 		synctest.Wait()
 		if got := linesOf(db.state(own.id)); got != "A=2" {
@@ -508,19 +508,19 @@ func TestRunsOfSlots(t *testing.T) {
 	random := rand.New(rand.NewPCG(seed, 0))
 	for range 200 {
 		density, gap := 1+random.IntN(20), random.IntN(12)
-		z := slotSet(slotsWhere(func(int) bool { return random.IntN(density) == 0 }))
+		set := slotSet(slotsWhere(func(int) bool { return random.IntN(density) == 0 }))
 		in, end := 0, -1-gap-1
 		for from := 0; ; {
-			first, last := z.run(from, gap)
+			first, last := set.run(from, gap)
 			if first == slots.Count {
 				break
 			}
-			if first-end-1 <= gap || !z.has(first) || !z.has(last) {
+			if first-end-1 <= gap || !set.has(first) || !set.has(last) {
 				t.Fatalf("a run from %d to %d after %d, with gaps of %d", first, last, end, gap)
 			}
 			hole := 0
 			for i := first; i <= last; i++ {
-				if hole++; z.has(i) {
+				if hole++; set.has(i) {
 					hole = 0
 					in++
 				}
@@ -532,7 +532,7 @@ func TestRunsOfSlots(t *testing.T) {
 		}
 		all := 0
 		for i := range slots.Count {
-			if z.has(i) {
+			if set.has(i) {
 				all++
 			}
 		}
@@ -544,7 +544,7 @@ func TestRunsOfSlots(t *testing.T) {
 
 // However the slots are strewn, their carts are all read: with few queries where there are few carts, and without
 // most of the others where there are many.
-func TestReadingStrewnSlots(t *testing.T) {
+func TestScanOfScatteredSlots(t *testing.T) {
 	for _, tc := range []struct{ carts, pages, rows int }{
 		{0, 1, 0},
 		{1000, 1, 1000},
@@ -565,7 +565,7 @@ func TestReadingStrewnSlots(t *testing.T) {
 					}
 				}
 				db.add(versions)
-				o := peered(db, newFakeReplicator())
+				o := sharedOptions(db, newFakeReplicator())
 				o.Placed = true
 				s := start(t, o)
 				synctest.Wait()
@@ -583,10 +583,10 @@ func TestReadingStrewnSlots(t *testing.T) {
 }
 
 // A new cart is in a slot that its node is the first to own.
-func TestACartIsMadeAtHome(t *testing.T) {
+func TestNewCartIsInAHomeSlot(t *testing.T) {
 	peers := newFakeReplicator()
 	peers.setPeers(0)
-	s := start(t, peered(newFakeStore(), peers))
+	s := start(t, sharedOptions(newFakeStore(), peers))
 	ids := make(map[rules.ID]bool)
 	for _, home := range []int{0, 1, 15, 16, 2748, slots.Count - 1} {
 		peers.home = home
@@ -623,10 +623,10 @@ func testKeepStress(t *testing.T, seed uint64, shared bool) {
 	o := Options{Store: db, Shared: shared, Replicator: peers, Memory: 40_000}
 	s := start(t, o)
 	var clients []*client
-	var foreigners []foreign
+	var peerCarts []peerCart
 	for range carts {
 		clients = append(clients, create(t, s))
-		foreigners = append(foreigners, newForeign(t, time.Now(), rounds))
+		peerCarts = append(peerCarts, newPeerCart(t, time.Now(), rounds))
 	}
 	var commits atomic.Int64
 	db.hookCommit(func(context.Context, []store.Change) error {
@@ -646,7 +646,7 @@ func testKeepStress(t *testing.T, seed uint64, shared bool) {
 			random := rand.New(rand.NewPCG(seed, uint64(w)))
 			for i := range rounds {
 				k := random.IntN(carts)
-				c, x := clients[k], foreigners[k]
+				c, x := clients[k], peerCarts[k]
 				switch action := random.IntN(12); {
 				case action < 4:
 					key := fmt.Sprintf("%d-%d", w, i)
@@ -708,7 +708,7 @@ func testKeepStress(t *testing.T, seed uint64, shared bool) {
 			t.Errorf("the cart %d has %d units, %d adds were acknowledged", k, got, want)
 		}
 		if n := held[k].upTo; n > 0 {
-			x := foreigners[k]
+			x := peerCarts[k]
 			stored := db.state(x.id)
 			if stored == nil || !stored.VV.Descends(x.states[n-1].VV) {
 				t.Errorf("of %d changes of a peer not all are stored", n)
@@ -740,21 +740,21 @@ type sortedStore struct {
 	pages, rows int // that were told
 }
 
-func (z *sortedStore) add(versions []store.StoredVersion) {
-	z.all = append(z.all, versions...)
-	slices.SortFunc(z.all, func(a, b store.StoredVersion) int { return bytes.Compare(a.ID[:], b.ID[:]) })
+func (db *sortedStore) add(versions []store.StoredVersion) {
+	db.all = append(db.all, versions...)
+	slices.SortFunc(db.all, func(a, b store.StoredVersion) int { return bytes.Compare(a.ID[:], b.ID[:]) })
 }
 
-func (z *sortedStore) Versions(_ context.Context, after, last rules.ID, limit int) ([]store.StoredVersion, error) {
+func (db *sortedStore) Versions(_ context.Context, after, last rules.ID, limit int) ([]store.StoredVersion, error) {
 	upTo := func(id rules.ID) int {
-		n, found := slices.BinarySearchFunc(z.all, id, func(v store.StoredVersion, id rules.ID) int { return bytes.Compare(v.ID[:], id[:]) })
+		n, found := slices.BinarySearchFunc(db.all, id, func(v store.StoredVersion, id rules.ID) int { return bytes.Compare(v.ID[:], id[:]) })
 		if found {
 			n++
 		}
 		return n
 	}
 	from := upTo(after)
-	page := z.all[from:min(upTo(last), from+limit)]
-	z.pages, z.rows = z.pages+1, z.rows+len(page)
+	page := db.all[from:min(upTo(last), from+limit)]
+	db.pages, db.rows = db.pages+1, db.rows+len(page)
 	return page, nil
 }

@@ -24,7 +24,7 @@ func wantTakes(t *testing.T, want time.Duration, f func()) {
 }
 
 // give has the peers answer with a state of one cart.
-func (f *fakeReplicator) give(of rules.ID, state *crdt.State) {
+func (f *fakeReplicator) serveFetch(of rules.ID, state *crdt.State) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.fetch = func(id rules.ID) ([][]byte, bool) {
@@ -38,13 +38,13 @@ func (f *fakeReplicator) give(of rules.ID, state *crdt.State) {
 func TestPeersStandInForASlowDatabase(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, peered(db, peers))
+		s := start(t, sharedOptions(db, peers))
 		synctest.Wait()
-		x, cold := newForeign(t, time.Now(), 3), newForeign(t, time.Now(), 1)
+		x, cold := newPeerCart(t, time.Now(), 3), newPeerCart(t, time.Now(), 1)
 		db.put(x.id, x.states[2])
 		db.put(cold.id, cold.states[1])
 		db.hookLoad(func(context.Context, rules.ID) error { time.Sleep(time.Second); return nil })
-		peers.give(x.id, x.states[1])
+		peers.serveFetch(x.id, x.states[1])
 		c := x.client(t, s)
 		wantTakes(t, slowAfter, func() { c.want("A=1") })
 		wantTakes(t, time.Second, func() { cold.client(t, s).want("A=1") })
@@ -52,7 +52,7 @@ func TestPeersStandInForASlowDatabase(t *testing.T) {
 		if n := db.loadsOf(x.id); n != 1 {
 			t.Errorf("%d loads", n)
 		}
-		peers.give(x.id, x.states[3])
+		peers.serveFetch(x.id, x.states[3])
 		if _, err := s.Read(t.Context(), x.id, c.access(), c.contextOf(x.states[3])); err != nil {
 			t.Errorf("what a peer has is not caught up with: %v", err)
 		}
@@ -60,10 +60,10 @@ func TestPeersStandInForASlowDatabase(t *testing.T) {
 }
 
 // Who has seen a cart that is not here waits for it, and as long for one that is another's.
-func TestCartOnItsWayIsWaitedFor(t *testing.T) {
+func TestReadWaitsForACartInFlight(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := start(t, peered(newFakeStore(), newFakeReplicator()))
-		x := newForeign(t, time.Now(), 1)
+		s := start(t, sharedOptions(newFakeStore(), newFakeReplicator()))
+		x := newPeerCart(t, time.Now(), 1)
 		c := x.client(t, s)
 		read := func(a Access) error {
 			_, err := s.Read(t.Context(), x.id, a, c.contextOf(x.states[1]))
@@ -83,8 +83,8 @@ func TestCartOnItsWayIsWaitedFor(t *testing.T) {
 
 func TestTokenWithoutContextWaitsToo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := start(t, peered(newFakeStore(), newFakeReplicator()))
-		x := newForeign(t, time.Now(), 1)
+		s := start(t, sharedOptions(newFakeStore(), newFakeReplicator()))
+		x := newPeerCart(t, time.Now(), 1)
 		guess := func(id rules.ID) {
 			if _, err := s.Read(t.Context(), id, Access{Token: new(rules.NewToken())}, nil); !isNotFound(err) {
 				t.Error(err)
@@ -95,27 +95,27 @@ func TestTokenWithoutContextWaitsToo(t *testing.T) {
 		wantTakes(t, 40*time.Millisecond, func() { x.client(t, s).want("A=1") })
 		wantTakes(t, contextWait, func() { guess(x.id) })
 
-		var strangers sync.WaitGroup
+		var guessers sync.WaitGroup
 		for range maxAwaiting {
-			strangers.Go(func() { guess(rules.NewID()) })
+			guessers.Go(func() { guess(rules.NewID()) })
 		}
 		synctest.Wait()
 		wantTakes(t, 0, func() { guess(rules.NewID()); guess(x.id) })
-		strangers.Wait()
+		guessers.Wait()
 	})
 }
 
 // watchedStore tells what became of it.
-type watchedStore struct {
+type detectingStore struct {
 	*fakeStore
 	emptied  atomic.Bool
 	restarts atomic.Int64
 }
 
-func (w *watchedStore) Incarnation() int64 { return 1 + w.restarts.Load() }
-func (w *watchedStore) Emptied() bool      { return w.emptied.Load() }
+func (w *detectingStore) Incarnation() int64 { return 1 + w.restarts.Load() }
+func (w *detectingStore) Emptied() bool      { return w.emptied.Load() }
 
-func (w *watchedStore) RuleOut(context.Context, rules.ID) error {
+func (w *detectingStore) RuleOut(context.Context, rules.ID) error {
 	if w.Emptied() {
 		return store.ErrEmptied
 	}
@@ -124,25 +124,25 @@ func (w *watchedStore) RuleOut(context.Context, rules.ID) error {
 
 func TestEmptiedStoreRulesNothingOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		db, peers := &watchedStore{fakeStore: newFakeStore()}, newFakeReplicator()
+		db, peers := &detectingStore{fakeStore: newFakeStore()}, newFakeReplicator()
 		s := start(t, Options{Store: db, Shared: true, Replicator: peers})
 		db.emptied.Store(true)
-		x := newForeign(t, time.Now(), 1)
-		x.client(t, s).refused(rules.Unavailable, addN("A", 1))
+		x := newPeerCart(t, time.Now(), 1)
+		x.client(t, s).wantError(rules.Unavailable, addN("A", 1))
 		if _, more := s.Recall(x.id); !more {
 			t.Error("peers are told that there is no such cart")
 		}
 		if _, known, err := s.Vector(t.Context(), x.id); known || err != nil {
 			t.Errorf("repair cannot bring it: %v, %v", known, err)
 		}
-		peers.elsewhere = [][]byte{whole(x.states[1])}
+		peers.remoteStates = [][]byte{whole(x.states[1])}
 		x.client(t, s).want("A=1")
 	})
 }
 
 func TestRecoveryEndsWhenAllIsSaved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		db, peers := &watchedStore{fakeStore: newFakeStore()}, newFakeReplicator()
+		db, peers := &detectingStore{fakeStore: newFakeStore()}, newFakeReplicator()
 		s := start(t, Options{Store: db, Shared: true, Replicator: peers})
 		want := func(after time.Duration, recovering bool) {
 			t.Helper()
@@ -152,10 +152,10 @@ func TestRecoveryEndsWhenAllIsSaved(t *testing.T) {
 			}
 		}
 		want(0, false)
-		c := written(t, s, peers)
+		c := createUnsaved(t, s, peers)
 		want(10*time.Second, false)
-		db.goBack(c.id, nil)
-		release := db.full("not yet")
+		db.rollBack(c.id, nil)
+		release := db.failUnavailable("not yet")
 		db.restarts.Add(1)
 		want(0, true)
 		want(2*scanEvery, true)
@@ -170,7 +170,7 @@ func TestRecoveryEndsWhenAllIsSaved(t *testing.T) {
 // A node that owns no slots yet has read nothing, and its store has not told which incarnation it is in.
 func TestRecoveryInTheFirstMinute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		db, peers := &watchedStore{fakeStore: newFakeStore()}, newFakeReplicator()
+		db, peers := &detectingStore{fakeStore: newFakeStore()}, newFakeReplicator()
 		db.restarts.Store(-1)
 		s := start(t, Options{Store: db, Shared: true, Replicator: peers, Placed: true})
 		synctest.Wait()
@@ -186,7 +186,7 @@ func TestRecoveryInTheFirstMinute(t *testing.T) {
 	})
 }
 
-func TestIncompleteCartIsDamagedOnlyWhereNobodyHasIt(t *testing.T) {
+func TestIncompleteCartIsDamagedOnlyIfNoNodeHasIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
 		db.hookLoad(func(context.Context, rules.ID) error { return store.ErrIncomplete })
@@ -198,16 +198,16 @@ func TestIncompleteCartIsDamagedOnlyWhereNobodyHasIt(t *testing.T) {
 				t.Errorf("%d carts are damaged, not %d", got, want)
 			}
 		}
-		abroad, x := newForeign(t, time.Now(), 1), newForeign(t, time.Now(), 1)
-		peers.elsewhere = [][]byte{whole(abroad.states[1])}
-		abroad.client(t, s).want("A=1")
-		peers.elsewhere = nil
+		remote, x := newPeerCart(t, time.Now(), 1), newPeerCart(t, time.Now(), 1)
+		peers.remoteStates = [][]byte{whole(remote.states[1])}
+		remote.client(t, s).want("A=1")
+		peers.remoteStates = nil
 		peers.setPeers(0)
-		x.client(t, s).refused(rules.Unavailable, addN("A", 1))
+		x.client(t, s).wantError(rules.Unavailable, addN("A", 1))
 		wantDamaged(0)
 		peers.setPeers(2)
 		wantDamaged(1)
-		peers.give(x.id, x.states[1])
+		peers.serveFetch(x.id, x.states[1])
 		wantDamaged(0)
 	})
 }

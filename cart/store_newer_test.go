@@ -14,14 +14,14 @@ import (
 )
 
 // outgrownStore has carts that are all newer from some time on, which it finds out by a load.
-type outgrownStore struct {
+type newerStore struct {
 	*fakeStore
 	newer, found atomic.Bool
 }
 
-func (o *outgrownStore) Newer(rules.ID) bool { return o.found.Load() }
+func (o *newerStore) Newer(rules.ID) bool { return o.found.Load() }
 
-func (o *outgrownStore) Load(ctx context.Context, id rules.ID) (*crdt.State, error) {
+func (o *newerStore) Load(ctx context.Context, id rules.ID) (*crdt.State, error) {
 	if o.newer.Load() {
 		o.found.Store(true)
 		return nil, store.ErrNewer
@@ -31,20 +31,20 @@ func (o *outgrownStore) Load(ctx context.Context, id rules.ID) (*crdt.State, err
 
 // A newer cart is shown to nobody, wherever the rest of it is. What peers send of it is saved, and it can be evicted.
 func TestNewerCart(t *testing.T) {
-	for _, rest := range []string{"nowhere", "with a peer", "in memory"} {
-		t.Run(rest, func(t *testing.T) {
+	for _, olderCopy := range []string{"nowhere", "with a peer", "in memory"} {
+		t.Run(olderCopy, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				db, peers := &outgrownStore{fakeStore: newFakeStore()}, newFakeReplicator()
-				x := newForeign(t, time.Now(), 2)
+				db, peers := &newerStore{fakeStore: newFakeStore()}, newFakeReplicator()
+				x := newPeerCart(t, time.Now(), 2)
 				db.put(x.id, x.states[1])
-				o := peered(db.fakeStore, peers)
+				o := sharedOptions(db.fakeStore, peers)
 				o.Store = db
 				s := start(t, o)
 				synctest.Wait()
 				c := x.client(t, s)
-				switch rest {
+				switch olderCopy {
 				case "with a peer":
-					peers.give(x.id, x.states[1])
+					peers.serveFetch(x.id, x.states[1])
 				case "in memory":
 					c.want("A=1")
 				}
@@ -54,7 +54,7 @@ func TestNewerCart(t *testing.T) {
 						t.Errorf("got %v, want %v", err, store.ErrNewer)
 					}
 				}
-				if got := c.refusal(rules.Unavailable, addN("B", 1)); got.Detail != errNewerCart.Detail {
+				if got := c.errorOf(rules.Unavailable, addN("B", 1)); got.Detail != errNewerCart.Detail {
 					t.Errorf("a write: %v", got)
 				}
 				if _, _, err := s.Vector(t.Context(), x.id); err != nil {

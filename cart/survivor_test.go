@@ -15,7 +15,7 @@ import (
 )
 
 // regionsOfOneCart are the regions in which every node holds every cart.
-var regionsOfOneCart = []struct {
+var fullyReplicatedClusters = []struct {
 	name            string
 	nodes, tolerate int
 	shared, away    bool // a database, and that it is away
@@ -33,10 +33,10 @@ var regionsOfOneCart = []struct {
 const readableIn = 2 * time.Second
 
 // wantReadable checks that all nodes show as many units of A in each cart as were acknowledged.
-func (g *region) wantReadable(clients []*client, want []int64) {
+func (g *testCluster) wantReadable(clients []*client, want []int64) {
 	g.t.Helper()
 	for k, c := range clients {
-		for _, n := range g.living() {
+		for _, n := range g.liveNodes() {
 			state, err := n.s.Read(g.t.Context(), c.id, c.access(), nil)
 			if err != nil {
 				g.t.Errorf("cart %d at node %d: %v", k, n.start, err)
@@ -50,16 +50,16 @@ func (g *region) wantReadable(clients []*client, want []int64) {
 // A node dies in the moment in which it has acknowledged its writes: the others show them, without a write, and without
 // having been asked before.
 func TestCartsOfADeadNode(t *testing.T) {
-	for _, o := range regionsOfOneCart {
+	for _, o := range fullyReplicatedClusters {
 		for _, resident := range []bool{false, true} {
 			t.Run(fmt.Sprint(o.name, ", in memory ", resident), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
-					g := newRegion(t, rand.Uint64(), Options{Tolerate: o.tolerate})
+					g := newTestCluster(t, rand.Uint64(), Options{Tolerate: o.tolerate})
 					if o.shared {
 						g.store = newFakeStore()
 					}
 					defer g.stop()
-					g.calm = true
+					g.fixedDelay = true
 					for range o.nodes {
 						g.join()
 					}
@@ -98,17 +98,17 @@ func TestCartsOfADeadNode(t *testing.T) {
 // A whole region on files dies, or is stopped, and starts again one node after the other: what was acknowledged is shown as
 // soon as enough nodes are there, and goes on being shown when one of them dies again. Before, nobody is shown it: it could be a
 // write that was refused.
-func TestRegionStartsAgain(t *testing.T) {
-	for _, o := range regionsOfOneCart {
+func TestClusterRestart(t *testing.T) {
+	for _, o := range fullyReplicatedClusters {
 		if o.shared {
 			continue
 		}
 		for _, asked := range []bool{false, true} { // while there are too few
 			t.Run(fmt.Sprint(o.name, ", asked early ", asked), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
-					g := newRegion(t, rand.Uint64(), Options{Tolerate: o.tolerate})
+					g := newTestCluster(t, rand.Uint64(), Options{Tolerate: o.tolerate})
 					defer g.stop()
-					g.calm = true
+					g.fixedDelay = true
 					for range o.nodes {
 						g.join()
 					}
@@ -121,7 +121,7 @@ func TestRegionStartsAgain(t *testing.T) {
 						clients, want = append(clients, c), append(want, 2)
 					}
 					time.Sleep(time.Second)
-					before := g.living()
+					before := g.liveNodes()
 					for _, n := range before {
 						g.kill(n)
 					}
@@ -140,7 +140,7 @@ func TestRegionStartsAgain(t *testing.T) {
 					g.repairAll()
 					time.Sleep(readableIn)
 					g.wantReadable(clients, want)
-					g.kill(g.living()[0])
+					g.kill(g.liveNodes()[0])
 					time.Sleep(readableIn)
 					g.wantReadable(clients, want)
 				})
@@ -151,13 +151,13 @@ func TestRegionStartsAgain(t *testing.T) {
 
 // What a node has written itself and nobody has acknowledged is shown to nobody when it is left alone, and hides nothing
 // that another node has acknowledged, be it of the same cart.
-func TestRefusedWriteHidesNothing(t *testing.T) {
+func TestFailedWriteHidesNoLaterWrite(t *testing.T) {
 	for _, shared := range []bool{false, true} {
 		t.Run(fmt.Sprint("shared ", shared), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				db, peers := newFakeStore(), newFakeReplicator()
 				s := start(t, Options{Store: db, Shared: shared, Replicator: peers})
-				x := newForeign(t, time.Now(), 3)
+				x := newPeerCart(t, time.Now(), 3)
 				db.put(x.id, x.states[1])
 				c := x.client(t, s)
 				c.want("A=1")

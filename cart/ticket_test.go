@@ -13,14 +13,14 @@ import (
 // A ticket opens one cart to who follows it, at any node that has the cart, for a minute, and opens nothing else.
 func TestTicket(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
-		s := start(t, Options{Store: store})
+		db := newFakeStore()
+		s := start(t, Options{Store: db})
 		c, other := create(t, s, addN("A", 1)), create(t, s)
-		outcome, err := s.Ticket(t.Context(), c.id, c.access(), nil)
+		issued, err := s.Ticket(t.Context(), c.id, c.access(), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := outcome.Expires(); got.Before(time.Now().Add(TicketTime-time.Second)) || got.After(time.Now().Add(TicketTime)) {
+		if got := issued.Expires(); got.Before(time.Now().Add(TicketTime-time.Second)) || got.After(time.Now().Add(TicketTime)) {
 			t.Errorf("it ends at %v", got)
 		}
 		opens := func(s *Service, id rules.ID, text string) bool {
@@ -36,8 +36,8 @@ func TestTicket(t *testing.T) {
 			f.Close()
 			return true
 		}
-		text := outcome.String()
-		if !opens(s, c.id, text) || !opens(start(t, Options{Store: store}), c.id, text) {
+		text := issued.String()
+		if !opens(s, c.id, text) || !opens(start(t, Options{Store: db}), c.id, text) {
 			t.Error("it does not open its cart")
 		}
 		if opens(s, other.id, text) {
@@ -55,7 +55,7 @@ func TestTicket(t *testing.T) {
 			}
 		}
 
-		a := Access{Ticket: &outcome}
+		a := Access{Ticket: &issued}
 		_, err = s.Read(t.Context(), c.id, a, nil)
 		wantReason(t, err, rules.NotFound)
 		_, err = s.Execute(t.Context(), &Request{Cart: c.id, Access: a, Steps: stepsOf([]rules.Command{addN("A", 1)})})
@@ -75,7 +75,7 @@ func TestTicket(t *testing.T) {
 			t.Error("it opens the cart when its time is over")
 		}
 		c.do(addN("A", 1))
-		following{t, f}.want("A=2") // who has begun goes on
+		testFollower{t, f}.want("A=2") // who has begun goes on
 	})
 }
 
@@ -92,9 +92,9 @@ func FuzzTicket(f *testing.F) {
 // What is stored of a cart makes tickets only while a node of the first release is there, and none that last.
 func TestTicketSecrets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
+		db := newFakeStore()
 		at := func(wire uint64, ahead time.Duration, secrets string) *Service {
-			o := Options{Store: store, Wire: func() uint64 { return wire }, Now: func() time.Time { return time.Now().Add(ahead) }}
+			o := Options{Store: db, Wire: func() uint64 { return wire }, Now: func() time.Time { return time.Now().Add(ahead) }}
 			if secrets != "" {
 				o.TicketSecrets = func() [][]byte { return bytes.Fields([]byte(secrets)) }
 			}

@@ -15,11 +15,11 @@ import (
 // makes no spans.
 func TestTraces(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, spans := newFakeStore(), tracetest.NewInMemoryExporter()
+		db, spans := newFakeStore(), tracetest.NewInMemoryExporter()
 		tracer := sdk.NewTracerProvider(sdk.WithSyncer(spans)).Tracer("test")
-		s := start(t, Options{Store: store})
+		s := start(t, Options{Store: db})
 		untraced, first, second := create(t, s), create(t, s), create(t, s)
-		entered, release := store.blockCommits()
+		entered, release := db.blockCommits()
 		go untraced.do(addN("A", 1))
 		<-entered
 		for _, c := range []*client{first, second} {

@@ -13,12 +13,12 @@ import (
 // file goes when the store has what was taken up.
 func TestTakeUpWithAWrongClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := newFakeStore()
+		db := newFakeStore()
 		c := create(t, start(t, Options{Store: newFakeStore()}), addN("A", 1))
 		payload := crdt.AppendDelta(nil, &crdt.Delta{State: *c.read()})
-		var clock setClock
+		var clock offsetClock
 		clock.set(rules.TimeToLive + rules.TimeToPurge + 24*time.Hour)
-		o := peered(store, newFakeReplicator())
+		o := sharedOptions(db, newFakeReplicator())
 		o.Now = clock.Now
 		s := start(t, o)
 		if err := s.TakeUp(c.id, payload); err != nil {
@@ -28,8 +28,8 @@ func TestTakeUpWithAWrongClock(t *testing.T) {
 		for i := 0; !s.Saved(c.id) && i < 100; i++ {
 			time.Sleep(time.Second)
 		}
-		if !s.Saved(c.id) || store.state(c.id) == nil {
-			t.Errorf("saved: %v, in the store: %v", s.Saved(c.id), store.state(c.id) != nil)
+		if !s.Saved(c.id) || db.state(c.id) == nil {
+			t.Errorf("saved: %v, in the store: %v", s.Saved(c.id), db.state(c.id) != nil)
 		}
 	})
 }

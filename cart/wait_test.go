@@ -11,7 +11,7 @@ import (
 )
 
 // ahead returns a context with one event more than the cart has.
-func ahead(c *client) *rules.Context {
+func contextAhead(c *client) *rules.Context {
 	vv := c.read().VV
 	return rules.ContextOf(vv.With(vv.Next(vv[0].Replica)))
 }
@@ -20,7 +20,7 @@ func TestContextAhead(t *testing.T) {
 	t.Run("never comes", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			c := create(t, start(t, Options{}), addN("A", 1))
-			x := ahead(c)
+			x := contextAhead(c)
 			for _, call := range []func() error{
 				func() error { _, err := c.s.Read(t.Context(), c.id, c.access(), x); return err },
 				func() error {
@@ -40,24 +40,24 @@ func TestContextAhead(t *testing.T) {
 	t.Run("comes in time", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			c := create(t, start(t, Options{}), addN("A", 1))
-			x := ahead(c)
+			x := contextAhead(c)
 			began := time.Now()
-			answers := make(chan error, 2)
+			responses := make(chan error, 2)
 			go func() {
 				s, err := c.s.Read(t.Context(), c.id, c.access(), x)
 				if err == nil && linesOf(s) != "A=2" {
 					err = errors.New("the read shows " + linesOf(s))
 				}
-				answers <- err
+				responses <- err
 			}()
 			go func() {
 				_, err := c.try(Request{Context: x, Steps: stepsOf([]rules.Command{rules.PutCode{Code: "X"}})})
-				answers <- err
+				responses <- err
 			}()
 			time.Sleep(100 * time.Millisecond)
 			c.do(addN("A", 1))
 			for range 2 {
-				if err := <-answers; err != nil {
+				if err := <-responses; err != nil {
 					t.Error(err)
 				}
 			}
@@ -69,22 +69,22 @@ func TestContextAhead(t *testing.T) {
 	t.Run("erased meanwhile", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			c := create(t, start(t, Options{}), addN("A", 1))
-			x := ahead(c)
-			answers := make(chan error, 2)
+			x := contextAhead(c)
+			responses := make(chan error, 2)
 			go func() {
 				_, err := c.s.Read(t.Context(), c.id, c.access(), x)
-				answers <- err
+				responses <- err
 			}()
 			go func() {
 				_, err := c.try(Request{Context: x, Steps: stepsOf([]rules.Command{addN("A", 1)})})
-				answers <- err
+				responses <- err
 			}()
 			synctest.Wait()
 			if _, err := c.s.Erase(t.Context(), &Request{Cart: c.id, Access: c.access()}); err != nil {
 				t.Fatal(err)
 			}
 			for range 2 {
-				if err := <-answers; !isNotFound(err) {
+				if err := <-responses; !isNotFound(err) {
 					t.Errorf("the error is %v", err)
 				}
 			}
@@ -93,10 +93,10 @@ func TestContextAhead(t *testing.T) {
 	// A read waits until what the client has seen is durable, not only known.
 	t.Run("known but not durable", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			store := newFakeStore()
-			c := create(t, start(t, Options{Store: store}), addN("A", 1))
-			x := ahead(c)
-			_, release := store.blockCommits()
+			db := newFakeStore()
+			c := create(t, start(t, Options{Store: db}), addN("A", 1))
+			x := contextAhead(c)
+			_, release := db.blockCommits()
 			defer release()
 			c.begin("", addN("A", 1))
 			_, err := c.s.Read(t.Context(), c.id, c.access(), x)
