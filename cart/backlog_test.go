@@ -19,7 +19,7 @@ func wantBacklog(t *testing.T, s *Service, unsaved int, oldest time.Duration, un
 	synctest.Wait()
 	stats := s.Stats()
 	if stats.Unsaved != unsaved || stats.OldestUnsaved < oldest || stats.OldestUnsaved > oldest+time.Duration(ageStep) || stats.UnderReplicated != underReplicated {
-		t.Errorf("%d unsaved since %v, %d under-replicated; want %d since %v, and %d",
+		t.Errorf("got %d unsaved carts, the oldest for %v, and %d under-replicated; want %d, %v and %d",
 			stats.Unsaved, stats.OldestUnsaved, stats.UnderReplicated, unsaved, oldest, underReplicated)
 	}
 }
@@ -79,7 +79,7 @@ func TestBacklogDuringAnOutage(t *testing.T) {
 		wantBacklog(t, s, 2, time.Minute, 0)
 		stats := s.Stats()
 		if since := time.Since(stats.StalledSince); since < 59*time.Second || since > time.Minute || !errors.Is(stats.StalledBy, store.ErrUnavailable) {
-			t.Errorf("stalled since %v by %v", since, stats.StalledBy)
+			t.Errorf("stalled for %v by %v, want about a minute and ErrUnavailable", since, stats.StalledBy)
 		}
 		checkQueues(t, s)
 
@@ -108,7 +108,7 @@ func TestFailedWriteIsUnderReplicated(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
 		s := start(t, sharedOptions(db, peers))
 		c := createUnsaved(t, s, peers)
-		release := db.failUnavailable("away")
+		release := db.failUnavailable("unreachable")
 		add, again := c.begin("", addN("A", 1)), c.begin("", addN("A", 1))
 		wantBacklog(t, s, 1, 0, 0)
 		time.Sleep(giveUpOnPeers + time.Second)
@@ -123,7 +123,7 @@ func TestFailedWriteIsUnderReplicated(t *testing.T) {
 		peers.acknowledge(2)
 		wantBacklog(t, s, 1, giveUpOnPeers+time.Second, 0)
 		if stats := s.Stats(); stats.AckedByPeers != 1 || stats.AckedByDatabase != 0 || stats.NotDurable != 2 {
-			t.Errorf("%d writes acknowledged by peers, %d by the database, %d refused", stats.AckedByPeers, stats.AckedByDatabase, stats.NotDurable)
+			t.Errorf("got %d writes acknowledged by peers, %d by the database and %d failed; want 1, 0 and 2", stats.AckedByPeers, stats.AckedByDatabase, stats.NotDurable)
 		}
 		release()
 	})
@@ -162,7 +162,7 @@ func TestLatencies(t *testing.T) {
 	want := map[time.Duration]int64{time.Millisecond: 2, 2500 * time.Microsecond: 3, 500 * time.Millisecond: 3, time.Second: 4, 5 * time.Second: 4}
 	for _, class := range stats.Classes {
 		if n, checked := want[class.UpTo]; checked && n != class.Count {
-			t.Errorf("%d up to %v, not %d", class.Count, class.UpTo, n)
+			t.Errorf("got %d latencies up to %v, want %d", class.Count, class.UpTo, n)
 		}
 	}
 }
@@ -172,7 +172,7 @@ func TestLoadKeepsTheAgeOfUnsavedChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
 		s := start(t, sharedOptions(db, peers))
-		defer db.failUnavailable("away")()
+		defer db.failUnavailable("unreachable")()
 		x := newPeerCart(t, time.Now(), 1)
 		deliver(t, s, x.id, payload(x.deltas[0]), payload(x.deltas[1]))
 		time.Sleep(6 * time.Second)

@@ -13,7 +13,7 @@ import (
 
 // What is to happen after a while, or within one, does so whatever becomes of the clock on the wall.
 func TestTimersIgnoreClockSteps(t *testing.T) {
-	for name, step := range map[string]time.Duration{"not set": 0, "an hour back": -time.Hour, "an hour ahead": time.Hour} {
+	for name, step := range map[string]time.Duration{"no step": 0, "an hour back": -time.Hour, "an hour ahead": time.Hour} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var clock offsetClock
@@ -28,7 +28,7 @@ func TestTimersIgnoreClockSteps(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 				defer cancel()
 				if _, err := c.tryContext(ctx, Request{Steps: stepsOf([]rules.Command{addN("A", 1)})}); err != nil {
-					t.Error("the database would have taken it:", err)
+					t.Error("the write failed although the database is available:", err)
 				}
 				busy := create(t, s)
 				for i := range 300 {
@@ -39,13 +39,13 @@ func TestTimersIgnoreClockSteps(t *testing.T) {
 				time.Sleep(10 * time.Second)
 				synctest.Wait()
 				if n := len(s.flusher.beforeHedge); n > 0 {
-					t.Errorf("%d changes that have long been safe are still in memory", n)
+					t.Errorf("the flusher still watches %d changes that became safe long ago", n)
 				}
 				if stored := linesOf(db.state(busy.id)); stored != "B=300" {
-					t.Errorf("the store has %q", stored)
+					t.Errorf("the store has %q, want B=300", stored)
 				}
 				if stats := s.Stats(); stats.Unsaved > 0 || stats.OldestUnsaved > 0 {
-					t.Errorf("%d carts are not saved, for %v", stats.Unsaved, stats.OldestUnsaved)
+					t.Errorf("%d carts are unsaved, the oldest for %v", stats.Unsaved, stats.OldestUnsaved)
 				}
 			})
 		})
@@ -106,7 +106,7 @@ func TestWritesAfterClockWasAhead(t *testing.T) {
 			c.do(addN("A", 1))
 			last := peers.sent[len(peers.sent)-1]
 			if held, _ := other.Deliver(1, last.id, last.delta); !held {
-				t.Errorf("a write of now is refused: %+v", other.Stats().Refused)
+				t.Errorf("a peer rejected a write made after the correction: %+v", other.Stats().Refused)
 			}
 		}
 		c.at(other).want("A=4")
@@ -117,9 +117,9 @@ func TestWritesAfterClockWasAhead(t *testing.T) {
 // then, and for as long as other carts are.
 func TestCartsAreRenewedAfterClockWasBehind(t *testing.T) {
 	for name, steps := range map[string][]time.Duration{
-		"once":     {0},
-		"by parts": {-50 * 24 * time.Hour, 0},
-		"and back": {0, -60 * 24 * time.Hour, 0},
+		"once":                      {0},
+		"in two steps":              {-50 * 24 * time.Hour, 0},
+		"forward, back and forward": {0, -60 * 24 * time.Hour, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -141,7 +141,7 @@ func TestCartsAreRenewedAfterClockWasBehind(t *testing.T) {
 				for _, c := range carts {
 					c.want("A=1")
 					if left := time.Until(db.state(c.id).Lifetime.Expires.Time()); left < rules.TimeToLive-time.Minute {
-						t.Errorf("it is stored with %v to live", left)
+						t.Errorf("the stored cart expires in %v, want its full lifetime", left)
 					}
 				}
 			})

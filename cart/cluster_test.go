@@ -37,13 +37,13 @@ func TestWritesFailInTime(t *testing.T) {
 		want   store.Durability
 		within time.Duration
 	}{
-		{"peers that do not answer, a database that hangs", 2, true, (*fakeStore).hangCommits, store.Default, 2 * time.Second},
-		{"peers that do not answer, a database without room", 2, true, full, store.Default, 2 * time.Second},
-		{"peers that do not answer, files", 2, false, func(*fakeStore) {}, store.Default, 2 * time.Second},
-		{"no peers, a database that hangs", 0, true, (*fakeStore).hangCommits, store.Default, 500 * time.Millisecond},
-		{"no peers, files", 0, false, func(*fakeStore) {}, store.Default, 0},
-		{"the database wanted, which hangs", 2, true, (*fakeStore).hangCommits, store.Database, 2 * time.Second},
-		{"the database wanted, which has no room", 2, true, full, store.Database, 500 * time.Millisecond},
+		{"silent peers, hung database", 2, true, (*fakeStore).hangCommits, store.Default, 2 * time.Second},
+		{"silent peers, unavailable database", 2, true, full, store.Default, 2 * time.Second},
+		{"silent peers, local stores", 2, false, func(*fakeStore) {}, store.Default, 2 * time.Second},
+		{"no peers, hung database", 0, true, (*fakeStore).hangCommits, store.Default, 500 * time.Millisecond},
+		{"no peers, local stores", 0, false, func(*fakeStore) {}, store.Default, 0},
+		{"database durability, hung database", 2, true, (*fakeStore).hangCommits, store.Database, 2 * time.Second},
+		{"database durability, unavailable database", 2, true, full, store.Database, 500 * time.Millisecond},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -62,7 +62,7 @@ func TestWritesFailInTime(t *testing.T) {
 					cancel()
 					wantReason(t, err, rules.NotDurable)
 					if took := time.Since(began); took > c.within {
-						t.Errorf("refused after %v", took)
+						t.Errorf("the write failed only after %v", took)
 					}
 				}
 				x.client(t, s).want("A=1")
@@ -102,7 +102,7 @@ func TestDatabaseDurability(t *testing.T) {
 		}
 		began := time.Now()
 		if r := wantResponse(t, ask(store.Database), "A=1"); r.Reached != (store.Reached{Database: true}) || time.Since(began) != 0 {
-			t.Errorf("%+v after %v", r.Reached, time.Since(began))
+			t.Errorf("reached %+v after %v, want the database immediately", r.Reached, time.Since(began))
 		}
 		db.failCommits(store.ErrUnavailable)
 		_, err := c.try(Request{Durability: store.Database, Steps: stepsOf([]rules.Command{addN("A", 1)})}) // stalls the committer
@@ -111,7 +111,7 @@ func TestDatabaseDurability(t *testing.T) {
 		_, err = c.try(Request{Durability: store.Database, Steps: stepsOf([]rules.Command{addN("A", 1)})})
 		wantReason(t, err, rules.NotDurable)
 		if rules.Version(c.read()) != version || len(peers.sent) != 3 {
-			t.Error("a write that was refused up front was made")
+			t.Error("a write that was rejected up front took effect")
 		}
 		db.failCommits(nil)
 	})
@@ -129,7 +129,7 @@ func TestLocalCommitDoesNotAcknowledge(t *testing.T) {
 		time.Sleep(100 * time.Millisecond)
 		synctest.Wait()
 		if linesOf(db.state(c.id)) != "A=2" {
-			t.Error("it is not in the file")
+			t.Error("the write is not in the local store")
 		}
 		wantPending(t, write)
 		c.want("A=1")
@@ -140,7 +140,7 @@ func TestLocalCommitDoesNotAcknowledge(t *testing.T) {
 		// The marks of a peer tell of its own file.
 		s.Mark(9, c.id, watermark{stored: extent{vv: crdt.VV{{Replica: 5, Seq: 9}}}}.encode())
 		if r := s.shard(c.id).get(c.id); r.behindLocked() {
-			t.Error("a peer's file counts as a database")
+			t.Error("a peer's local store was treated as a shared database")
 		}
 	})
 }
@@ -163,14 +163,14 @@ func TestPendingWritesAreResent(t *testing.T) {
 		time.Sleep(resendAfter + 3*flushTick)
 		synctest.Wait()
 		if len(peers.sent) != 3 || !bytes.Equal(peers.sent[2].delta, whole(s.shard(c.id).get(c.id).latest)) {
-			t.Fatalf("%d payloads were sent", len(peers.sent))
+			t.Fatalf("got %d payloads, want two deltas and then the whole cart", len(peers.sent))
 		}
 		peers.acknowledge(2)
 		c.want("A=3")
 		time.Sleep(2 * resendAfter)
 		synctest.Wait()
 		if len(peers.sent) != 3 {
-			t.Error("what is safe was sent again")
+			t.Error("a durable cart was resent")
 		}
 		wantNothingUnsaved(t, s)
 	})
@@ -212,7 +212,7 @@ func (c *client) holdWriteLockUntilErased(key string, command rules.Command) (re
 	return func() {
 		close(h.finish)
 		if err := <-done; !isNotFound(err) {
-			c.t.Errorf("the author whose cart was erased: %v", err)
+			c.t.Errorf("write to a cart that was erased during the edit: got %v, want ErrNotFound", err)
 		}
 	}
 }
@@ -244,11 +244,11 @@ func TestInvalidPayloadsAreRejected(t *testing.T) {
 			got.TooNew -= was.TooNew
 			got.Expired -= was.Expired
 			if held || lacks || got != p.want {
-				t.Errorf("held %v, lacks %v, %+v, want %+v", held, lacks, got, p.want)
+				t.Errorf("got held %v, lacks %v and %+v; want false, false and %+v", held, lacks, got, p.want)
 			}
 		}
 		if !bytes.Equal(crdt.AppendState(nil, c.read()), before) {
-			t.Error("the cart changed")
+			t.Error("a rejected payload changed the cart")
 		}
 		d, _ := author{t, 5, now}.step(long, addN("A", 1))
 		for range 3 {
@@ -260,7 +260,7 @@ func TestInvalidPayloadsAreRejected(t *testing.T) {
 		}
 		deliver(t, s, c.id, payload(d))
 		if r := s.shard(c.id).get(c.id); r.dirtyLocked() {
-			t.Error("a duplicate makes a cart dirty")
+			t.Error("a duplicate payload made the cart dirty")
 		}
 	})
 }
@@ -326,12 +326,12 @@ func TestReturningHolderCounts(t *testing.T) {
 		peers.gone = 1
 		r.acknowledge(c, 2)
 		if c.safe {
-			t.Error("a holder that is gone counts")
+			t.Error("a dead holder was counted")
 		}
 		peers.gone = 0
 		r.acknowledge(c, 2)
 		if !c.durable {
-			t.Error("a holder that is back does not count")
+			t.Error("a holder that came back was not counted")
 		}
 	})
 }
@@ -358,7 +358,7 @@ func TestNodeCatchesUpFromTheStore(t *testing.T) {
 		began := time.Now()
 		state, err := s.Read(t.Context(), x.id, c.access(), c.contextOf(x.states[1]))
 		if err != nil || linesOf(state) != "A=1" || time.Since(began) != refreshAfter {
-			t.Errorf("%v after %v", err, time.Since(began))
+			t.Errorf("got error %v after %v, want A=1 after refreshAfter", err, time.Since(began))
 		}
 		db.put(x.id, x.states[3])
 		s.Mark(9, x.id, watermark{stored: extentOf(x.states[3])}.encode())
@@ -415,7 +415,7 @@ func TestLostCartIsFetchedFromRemoteRegion(t *testing.T) {
 		x.client(t, s).want("A=3")
 		time.Sleep(10 * time.Second)
 		if state := db.state(x.id); state == nil || !extentOf(state).covers(x.states[3]) {
-			t.Errorf("stored is %v", state)
+			t.Errorf("the store has %v, want the fetched state", state)
 		}
 	})
 }
@@ -434,7 +434,7 @@ func TestPartialCartIsFetchedFromRemoteRegion(t *testing.T) {
 		c.want("A=3")
 		time.Sleep(10 * time.Second)
 		if state := db.state(x.id); state == nil || !extentOf(state).covers(x.states[3]) {
-			t.Errorf("stored is %v", state)
+			t.Errorf("the store has %v, want the fetched state", state)
 		}
 	})
 }
@@ -477,7 +477,7 @@ func FuzzPeer(f *testing.F) {
 			}
 			synctest.Wait()
 			if stored := db.state(x.id); stored == nil || !stored.Erased && !stored.VV.Descends(x.states[1].VV) {
-				t.Error("the cart lost what was held")
+				t.Error("the stored cart lacks changes that the node held")
 			}
 			checkMemory(t, s)
 		})
@@ -514,12 +514,12 @@ func TestDuplicatePayload(t *testing.T) {
 		x := newPeerCart(t, time.Now(), 1)
 		deliver(t, s, x.id, payload(x.deltas[0]), payload(x.deltas[0]))
 		if n := s.Stats().Repeated; n != 1 {
-			t.Errorf("%d fragments came again", n)
+			t.Errorf("got %d duplicates after a repeated fragment, want 1", n)
 		}
 		before := linesOf(x.client(t, s).read())
 		deliver(t, s, x.id, payload(x.deltas[0]))
 		if n := s.Stats().Repeated; n != 2 {
-			t.Errorf("%d payloads came again", n)
+			t.Errorf("got %d duplicates, want 2", n)
 		}
 		x.client(t, s).want(before)
 	})
@@ -543,10 +543,10 @@ func TestUnverifiedLocalStoreIsNotServed(t *testing.T) {
 		peers.setPeers(0)
 		c.s = start(t, Options{Store: db, Replicator: peers})
 		if _, err := c.try(Request{Key: "key", Steps: stepsOf([]rules.Command{addN("A", 1)})}); !errors.Is(err, &rules.Error{Reason: rules.NotDurable}) {
-			t.Errorf("what only a file has is replayed: %v", err)
+			t.Errorf("replay of a write that only the local store has: got %v, want NotDurable", err)
 		}
 		if _, err := c.s.Read(t.Context(), c.id, Access{Token: &c.token}, nil); !errors.Is(err, &rules.Error{Reason: rules.Unavailable}) {
-			t.Errorf("what only a file has is shown: %v", err)
+			t.Errorf("read of a write that only the local store has: got %v, want Unavailable", err)
 		}
 		peers.setPeers(2)
 		peers.acknowledge(0)
@@ -566,6 +566,6 @@ func TestTombstoneAcknowledgesOlderStates(t *testing.T) {
 		t.Fatal(err)
 	}
 	if held, lacks := s.Deliver(9, c.id, before); !held || lacks {
-		t.Errorf("held %v, lacks %v", held, lacks)
+		t.Errorf("got held %v, lacks %v; want true, false", held, lacks)
 	}
 }

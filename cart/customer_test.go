@@ -52,7 +52,7 @@ func wantAnnCart(t *testing.T, s *Service, id rules.ID, lines string) {
 	if state, err := s.Read(t.Context(), id, annAccess, nil); err != nil {
 		t.Fatal(err)
 	} else if got := linesOf(state); got != lines {
-		t.Fatalf("she sees %q, want %q", got, lines)
+		t.Fatalf("the customer's cart shows %q, want %q", got, lines)
 	}
 }
 
@@ -71,11 +71,11 @@ func TestFirstWriteCreatesCustomerCart(t *testing.T) {
 	guest := create(t, s, addN("B", 1))
 	preview, err := s.Merge(t.Context(), MergeRequest{Customer: "ann", Guest: guest.id, Token: &guest.token, DryRun: true})
 	if err != nil || linesOf(preview.State) != "B=1" {
-		t.Fatalf("a dry run: %+v, %v", preview, err)
+		t.Fatalf("dry run: got %+v, %v; want B=1", preview, err)
 	}
 	_, err = s.Execute(t.Context(), &Request{Cart: id, Access: Access{Customer: "bob", Trusted: true}, Steps: stepsOf([]rules.Command{addN("A", 1)})})
 	if guest.want("B=1"); !isNotFound(err) || db.state(id) != nil || s.UsedCustomerKey() {
-		t.Fatalf("the cart was made: %v", err)
+		t.Fatalf("the customer's cart was created before its first real write; error: %v", err)
 	}
 	var writers sync.WaitGroup
 	for range 20 {
@@ -129,14 +129,14 @@ func TestWhoLearnsOfAMerge(t *testing.T) {
 		reason rules.Reason
 		into   rules.ID
 	}{
-		"the token":               {guest.access(), rules.Merged, id},
-		"she":                     {annAccess, rules.Merged, id},
-		"another, with the token": {Access{Customer: "bob", Token: &guest.token}, rules.Merged, rules.ID{}},
-		"another":                 {Access{Customer: "bob"}, rules.NotFound, rules.ID{}},
-		"nobody":                  {Access{}, rules.NotFound, rules.ID{}},
+		"guest token":                   {guest.access(), rules.Merged, id},
+		"the customer":                  {annAccess, rules.Merged, id},
+		"other customer with the token": {Access{Customer: "bob", Token: &guest.token}, rules.Merged, rules.ID{}},
+		"other customer":                {Access{Customer: "bob"}, rules.NotFound, rules.ID{}},
+		"no credentials":                {Access{}, rules.NotFound, rules.ID{}},
 	} {
 		if _, err := s.Read(t.Context(), guest.id, test.access, nil); errorWithReason(t, err, test.reason).MergedInto != test.into {
-			t.Errorf("%s is told %#v", name, err)
+			t.Errorf("%s: got the wrong MergedInto in %#v", name, err)
 		}
 	}
 }
@@ -158,12 +158,12 @@ func TestMergedCartsAreReviewedAtStartup(t *testing.T) {
 		db.put(id, &crdt.State{Erased: true})
 		startWithCustomers(t, db, Options{GuestErased: func(context.Context, rules.ID) error {
 			if calls.Add(1) == 1 {
-				return errors.New("away")
+				return errors.New("unreachable")
 			}
 			return nil
 		}})
 		if time.Sleep(5 * time.Second); !db.state(guest.id).Erased || calls.Load() != 2 {
-			t.Errorf("the guest's cart is %+v after %d calls", db.state(guest.id), calls.Load())
+			t.Errorf("got the guest cart %+v after %d calls of GuestErased, want a tombstone after 2", db.state(guest.id), calls.Load())
 		}
 	})
 }
@@ -176,17 +176,17 @@ func TestCustomerReturnsAfterErasure(t *testing.T) {
 		mergeIntoAnnCart(t, s, guest)
 		wantAnnCart(t, s, id, "A=1")
 		if carts, err := s.CartsOf(t.Context(), "ann"); err != nil || len(carts) != 2 {
-			t.Fatalf("she has %v: %v", carts, err)
+			t.Fatalf("CartsOf: got %v, %v; want two carts", carts, err)
 		}
 		for range 2 { // a retry uses up no number
 			if reached, err := s.EraseCustomer(t.Context(), "ann", store.Default); err != nil || !reached.Database || !db.state(guest.id).Erased {
-				t.Fatalf("the erasure has reached %v: %v", reached, err)
+				t.Fatalf("EraseCustomer: got %v, %v; want database durability and an erased guest cart", reached, err)
 			}
 		}
 		_, err := s.Read(t.Context(), id, annAccess, nil)
 		wantReason(t, err, rules.CustomerErased)
 		if id, err = s.CustomerCart(t.Context(), "ann", "EUR"); id != new(rules.CustomerKey).CartID("ann", "EUR", number+1) {
-			t.Fatalf("her next cart is %v: %v", id, err)
+			t.Fatalf("CustomerCart: got %v, %v; want the next generation's id", id, err)
 		}
 	}
 }
@@ -225,10 +225,10 @@ func TestCustomerCartIsSweptWhenDue(t *testing.T) {
 		purges []time.Duration // before each
 		swept  bool
 	}{
-		"too early":           {[]time.Duration{due - time.Hour}, false},
-		"in time":             {[]time.Duration{due + time.Hour}, true},
-		"the clock may leap":  {[]time.Duration{2 * due, largePurgeDelay / 2}, false},
-		"nobody has objected": {[]time.Duration{2 * due, largePurgeDelay}, true},
+		"too early":                 {[]time.Duration{due - time.Hour}, false},
+		"due":                       {[]time.Duration{due + time.Hour}, true},
+		"overdue, during the delay": {[]time.Duration{2 * due, largePurgeDelay / 2}, false},
+		"overdue, after the delay":  {[]time.Duration{2 * due, largePurgeDelay}, true},
 	} {
 		now, db := newClock(), newFakeStore()
 		s, id := startWithCustomers(t, db, Options{Now: now.Now, Elapsed: now.elapsed})
@@ -238,7 +238,7 @@ func TestCustomerCartIsSweptWhenDue(t *testing.T) {
 			s.purger.purge()
 		}
 		if _, swept := rules.PurgeTime(db.state(id)); swept != test.swept {
-			t.Errorf("%s: swept: %v", name, swept)
+			t.Errorf("%s: got swept = %v, want the opposite", name, swept)
 		}
 	}
 }

@@ -37,7 +37,7 @@ func wantPending(t *testing.T, responses <-chan response) {
 	synctest.Wait()
 	select {
 	case a := <-responses:
-		t.Fatalf("answered: %+v %v", a.result, a.err)
+		t.Fatalf("the request returned %+v, %v; want it to be waiting", a.result, a.err)
 	default:
 	}
 }
@@ -49,11 +49,11 @@ func wantResponse(t *testing.T, responses <-chan response, lines string) Result 
 	select {
 	case a := <-responses:
 		if a.err != nil || linesOf(a.result.State) != lines {
-			t.Fatalf("the answer is %+v %v, want %q", a.result, a.err, lines)
+			t.Fatalf("got %+v, %v; want %q", a.result, a.err, lines)
 		}
 		return a.result
 	default:
-		t.Fatal("not answered")
+		t.Fatal("the request has not returned")
 	}
 	panic("unreachable")
 }
@@ -145,14 +145,14 @@ func TestErasureIsVisibleOnceDurable(t *testing.T) {
 		}
 		write := c.begin("k", addN("A", 1))
 		if _, err := c.s.Execute(t.Context(), &Request{Cart: c.id}); !isNotFound(err) {
-			t.Errorf("who may not: %v", err)
+			t.Errorf("write without credentials: got %v, want ErrNotFound", err)
 		}
 		wantPending(t, write)
 		if len(errs) > 0 {
-			t.Fatalf("answered: %v", <-errs)
+			t.Fatalf("Erase returned %v before the commit", <-errs)
 		}
 		if s := c.read(); linesOf(s) != linesOf(replay.State) {
-			t.Error("the reader sees an erasure that can still be lost")
+			t.Error("a reader sees an erasure that is not durable")
 		}
 		release()
 		// Both are answered at once, in any order.
@@ -161,10 +161,10 @@ func TestErasureIsVisibleOnceDurable(t *testing.T) {
 			one, two = two, one
 		}
 		if one != nil || !isNotFound(two) {
-			t.Errorf("Erase: %v, %v", one, two)
+			t.Errorf("Erase: got %v and %v, want nil and ErrNotFound", one, two)
 		}
 		if a := <-write; !isNotFound(a.err) {
-			t.Errorf("the write: %v", a.err)
+			t.Errorf("write: got %v, want ErrNotFound", a.err)
 		}
 	})
 }
@@ -188,7 +188,7 @@ func TestReplayOfAnErasedCart(t *testing.T) {
 		synctest.Wait()
 		// The change before the erasure may be seen durable, or both at once.
 		if a := <-retried; !isNotFound(a.err) && (a.err != nil || a.result.State.Erased) {
-			t.Errorf("%+v %v", a.result, a.err)
+			t.Errorf("got %+v, %v; want ErrNotFound or the state before the erasure", a.result, a.err)
 		}
 	})
 }
@@ -211,7 +211,7 @@ func TestQueuedWritesShareOneCommit(t *testing.T) {
 			return nil
 		})
 		if len(entered) != 1 {
-			t.Fatalf("%d commits at a time", len(entered))
+			t.Fatalf("got %d concurrent commits, want 1", len(entered))
 		}
 		releaseKeepingHook(db, release, func(_ context.Context, changes []store.Change) error {
 			sizes <- len(changes)
@@ -219,7 +219,7 @@ func TestQueuedWritesShareOneCommit(t *testing.T) {
 		})
 		synctest.Wait()
 		if len(sizes) != 1 || <-sizes != 2 { // one change for each cart
-			t.Error("what waited was not one commit")
+			t.Error("the queued writes were not saved in one commit of two changes")
 		}
 		a.want("A=6")
 		b.want("B=5")
@@ -263,7 +263,7 @@ func TestPeerAcknowledgements(t *testing.T) {
 		}
 		release()
 		if a := <-fourth; a.err != nil || a.result.Reached != (store.Reached{Database: true}) { // the hedge
-			t.Errorf("%+v, %v", a.result.Reached, a.err)
+			t.Errorf("got %+v, %v; want database durability", a.result.Reached, a.err)
 		}
 		peers.acknowledge(0) // late
 		peers.acknowledge(4)
@@ -272,7 +272,7 @@ func TestPeerAcknowledgements(t *testing.T) {
 			t.Error("the cart is dirty after the commit")
 		}
 		if len(peers.sent) != 5 {
-			t.Errorf("%d changes were replicated", len(peers.sent))
+			t.Errorf("got %d replicated changes, want 5", len(peers.sent))
 		}
 	})
 }
@@ -292,25 +292,25 @@ func TestStoreUnavailable(t *testing.T) {
 		wantResponse(t, waiting, "A=3")
 		wantReason(t, (<-too).err, rules.NotDurable)
 		if time.Since(began) != 0 {
-			t.Errorf("told after %v", time.Since(began))
+			t.Errorf("the write failed after %v, want immediately", time.Since(began))
 		}
 
 		if !errors.Is(s.Ready(), store.ErrUnavailable) {
-			t.Errorf("Ready: %v", s.Ready())
+			t.Errorf("Ready: got %v, want ErrUnavailable", s.Ready())
 		}
 		version := rules.Version(s.shard(c.id).get(c.id).latest)
 		_, err := c.try(Request{Key: "l", Steps: stepsOf([]rules.Command{addN("A", 1)})})
 		if e := errorWithReason(t, err, rules.NotDurable); !errors.Is(e, store.ErrUnavailable) {
-			t.Errorf("refused up front: %v", err)
+			t.Errorf("new write: got %v, want ErrUnavailable", err)
 		}
 		if rules.Version(s.shard(c.id).get(c.id).latest) != version {
-			t.Error("a write that was refused up front changed the cart")
+			t.Error("a write that was rejected up front changed the cart")
 		}
 		if _, _, _, err := s.Create(t.Context(), Access{}, "EUR", nil, store.Default); !errors.Is(err, store.ErrUnavailable) {
-			t.Errorf("Create: %v", err)
+			t.Errorf("Create: got %v, want ErrUnavailable", err)
 		}
 		if _, err := s.Erase(t.Context(), &Request{Cart: c.id, Access: c.access()}); !errors.Is(err, store.ErrUnavailable) {
-			t.Errorf("Erase: %v", err)
+			t.Errorf("Erase: got %v, want ErrUnavailable", err)
 		}
 		c.want("A=3")
 		other.want("")
@@ -326,7 +326,7 @@ func TestStoreUnavailable(t *testing.T) {
 		synctest.Wait()
 		other.want("B=1")
 		if s.Ready() != nil || s.Err() != nil {
-			t.Errorf("Ready: %v, Err: %v", s.Ready(), s.Err())
+			t.Errorf("after the recovery, Ready is %v and Err is %v; want nil", s.Ready(), s.Err())
 		}
 		wantReplayed(t, other.keyed("k", addN("B", 1)), true)
 		wantReplayed(t, c.keyed("l", addN("A", 1)), false)
@@ -352,7 +352,7 @@ func TestFatalStoreError(t *testing.T) {
 		<-replayed // its event is durable, what else it saw is not: either answer is true
 		<-s.Failed()
 		if !errors.Is(s.Err(), broken) || !errors.Is(s.Ready(), broken) {
-			t.Errorf("Err: %v, Ready: %v", s.Err(), s.Ready())
+			t.Errorf("Err is %v and Ready is %v, want the store's error", s.Err(), s.Ready())
 		}
 
 		db.failCommits(nil) // too late
@@ -363,15 +363,15 @@ func TestFatalStoreError(t *testing.T) {
 		_, err = c.try(Request{Key: "k", Steps: stepsOf([]rules.Command{addN("A", 1)})})
 		wantReason(t, err, rules.NotDurable)
 		if _, _, _, err := s.Create(t.Context(), Access{}, "EUR", nil, store.Default); !errors.Is(err, broken) {
-			t.Errorf("Create: %v", err)
+			t.Errorf("Create: got %v, want the store's error", err)
 		}
 		time.Sleep(time.Minute)
 		c.want("A=2")
 		if commits != 1 || linesOf(db.state(c.id)) != "A=2" {
-			t.Errorf("%d commits after the error, the store has %q", commits-1, linesOf(db.state(c.id)))
+			t.Errorf("got %d commits after the error and %q in the store, want none and A=2", commits-1, linesOf(db.state(c.id)))
 		}
 		if err := s.committer.Close(t.Context()); !errors.Is(err, broken) {
-			t.Errorf("close: %v", err)
+			t.Errorf("Close: got %v, want the store's error", err)
 		}
 	})
 }
@@ -425,7 +425,7 @@ func TestManyReadersCauseOneLoad(t *testing.T) {
 		close(gate)
 		readers.Wait()
 		if n := db.loadsOf(c.id); n != 1 {
-			t.Errorf("%d loads", n)
+			t.Errorf("got %d loads, want 1", n)
 		}
 	})
 }
@@ -463,7 +463,7 @@ func TestLoadErrors(t *testing.T) {
 		_, err := s.Read(t.Context(), c.id, c.access(), nil)
 		wantReason(t, err, rules.Unavailable)
 		if waited := time.Since(began); waited != loadTimeout {
-			t.Errorf("waited %v", waited)
+			t.Errorf("waited %v, want loadTimeout", waited)
 		}
 		db.hookLoad(nil)
 		c.at(s).want("A=1")
@@ -494,7 +494,7 @@ func TestLoadWaitIsBounded(t *testing.T) {
 		_, err := c.s.Read(t.Context(), c.id, c.access(), nil)
 		wantReason(t, err, rules.Unavailable)
 		if took := time.Since(began); took != loadWait {
-			t.Errorf("it gave up after %v", took)
+			t.Errorf("the read gave up after %v, want loadWait", took)
 		}
 		close(gate)
 		synctest.Wait()

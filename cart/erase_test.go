@@ -33,7 +33,7 @@ func TestErasureWaitsForPeers(t *testing.T) {
 			_, err := c.s.Read(t.Context(), c.id, c.access(), seen)
 			wantReason(t, err, rules.NotFound)
 			if took := time.Since(began); took != min(lag, erasureWait) {
-				t.Errorf("%v with a peer that lags by %v", took, lag)
+				t.Errorf("erasing and reading took %v with a peer that lags by %v", took, lag)
 			}
 		})
 	}

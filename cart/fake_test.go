@@ -85,7 +85,7 @@ func (f *fakeStore) Commit(ctx context.Context, changes []store.Change) error {
 		} else if c.State == nil {
 			f.unjoined[c.ID] = append(f.unjoined[c.ID], c.Delta)
 		} else {
-			return fmt.Errorf("the change of %v came before what it needs: %w", c.ID, err)
+			return fmt.Errorf("a change of %v was committed before its base: %w", c.ID, err)
 		}
 		whole := fragments{}
 		for _, d := range f.unjoined[c.ID] {
@@ -528,14 +528,14 @@ func errorWithReason(t testing.TB, err error, reason rules.Reason) *rules.Error 
 	t.Helper()
 	var e *rules.Error
 	if !errors.As(err, &e) || e.Reason != reason {
-		t.Fatalf("the error is %v, want one of reason %s", err, reason)
+		t.Fatalf("got error %v, want reason %s", err, reason)
 	}
 	return e
 }
 
 // isNotFound reports whether err is the one answer for all carts that a caller may not know of.
 func isNotFound(err error) bool {
-	return err == rules.ErrNotFound //nolint:errorlint // the very value, so that nothing tells the carts apart
+	return err == rules.ErrNotFound //nolint:errorlint // a wrapped error could reveal that the cart exists
 }
 
 // linesOf renders the lines of s, in the order of display: "A=2 B(size:M)=1".

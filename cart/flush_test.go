@@ -47,10 +47,10 @@ func TestOwnersFlushInRankOrder(t *testing.T) {
 				t.Errorf("owner %d did not save within %v", rank, want)
 			}
 			if db.state(other.id) != nil {
-				t.Error("what a peer saved was saved again")
+				t.Error("a cart that a peer saved was saved again")
 			}
 			if r := s.shard(other.id).get(other.id); !r.cleanLocked() {
-				t.Error("what a peer saved is dirty")
+				t.Error("a cart that a peer saved is not clean")
 			}
 			time.Sleep(5 * time.Second)
 			synctest.Wait()
@@ -76,7 +76,7 @@ func TestCartsShareACommit(t *testing.T) {
 		n := 0
 		times.Range(func(any, any) bool { n++; return true })
 		if n != 1 {
-			t.Errorf("they were saved at %d times", n)
+			t.Errorf("got commits at %d different times, want 1", n)
 		}
 	})
 }
@@ -91,15 +91,15 @@ func TestPartialWatermarks(t *testing.T) {
 		state := c.read()
 		s.Mark(9, c.id, watermark{base: state.VV[:1], stored: extentOf(state)}.encode())
 		if !r.dirtyLocked() {
-			t.Error("a watermark with a base that is not stored counts")
+			t.Error("a watermark with an unsaved base marked the cart as saved")
 		}
 		s.Mark(9, c.id, watermark{stored: extent{vv: state.VV[:1]}}.encode())
 		if !r.dirtyLocked() {
-			t.Error("a watermark of a part counts for all")
+			t.Error("a watermark for part of the cart marked all of it as saved")
 		}
 		s.Mark(9, c.id, watermark{base: state.VV[:1], stored: extentOf(state)}.encode())
 		if r.dirtyLocked() {
-			t.Error("a watermark that adjoins what is stored does not count")
+			t.Error("a watermark that adjoins the saved part was ignored")
 		}
 		checkQueues(t, s)
 	})
@@ -120,13 +120,13 @@ func TestChangesDuringACommit(t *testing.T) {
 		synctest.Wait()
 		r := s.shard(c.id).get(c.id)
 		if got := linesOf(db.state(c.id)); got != "A=2" || !r.dirtyLocked() {
-			t.Errorf("the store has %q, dirty %v", got, r.dirtyLocked())
+			t.Errorf("the store has %q and dirty is %v, want A=2 and true", got, r.dirtyLocked())
 		}
 		checkQueues(t, s)
 		time.Sleep(minPause + 2*flushTick)
 		synctest.Wait()
 		if got := linesOf(db.state(c.id)); got != "A=3" || r.dirtyLocked() {
-			t.Errorf("the store has %q, dirty %v", got, r.dirtyLocked())
+			t.Errorf("the store has %q and dirty is %v, want A=3 and false", got, r.dirtyLocked())
 		}
 	})
 }
@@ -159,12 +159,12 @@ func TestLostHolderExpeditesFlushes(t *testing.T) {
 		time.Sleep(lossStagger - flushTick)
 		synctest.Wait()
 		if db.state(c.id) != nil {
-			t.Error("the second owner saved before its time")
+			t.Error("the second owner saved before lossStagger had passed")
 		}
 		time.Sleep(3 * flushTick)
 		synctest.Wait()
 		if db.state(c.id) == nil || db.state(x.id) == nil || linesOf(db.state(busy.id)) != "A=3" {
-			t.Error("what a lost holder had is not saved")
+			t.Error("changes that the lost holder may have had are not saved")
 		}
 	})
 }
@@ -199,7 +199,7 @@ func TestFlush(t *testing.T) {
 		time.Sleep(5 * flushTick) // a commit, what came during it, and a look at both
 		synctest.Wait()
 		if !done.Load() || linesOf(db.state(c.id)) != "A=3" || db.state(other.id) == nil || db.state(x.id) == nil {
-			t.Error("Flush returned, but not everything is stored")
+			t.Error("Flush has not returned, or not everything is saved")
 		}
 		wantQueuesEmpty(t, s)
 	})
@@ -219,12 +219,12 @@ func TestFlushLeavesChangesToPeers(t *testing.T) {
 		time.Sleep(10 * giveUpAfter)
 		select {
 		case err := <-flushed:
-			t.Fatalf("Flush returned %v, and one node is all that has the write", err)
+			t.Fatalf("Flush returned %v before the write was handed over", err)
 		default:
 		}
 		peers.handedOver.Store(true)
 		if err := <-flushed; !errors.Is(err, ErrLeft) {
-			t.Errorf("Flush returned %v", err)
+			t.Errorf("Flush returned %v, want ErrLeft", err)
 		}
 		release()
 	})
@@ -234,7 +234,7 @@ func TestFlushLeavesChangesToPeers(t *testing.T) {
 func wantQueuesEmpty(t *testing.T, s *Service) {
 	t.Helper()
 	if idle, _ := s.flusher.idle(); !idle || !s.committer.Drained() {
-		t.Error("something is listed or queued")
+		t.Error("the flusher or the committer still has work")
 	}
 }
 
@@ -251,24 +251,24 @@ func TestFlushPauseAdapts(t *testing.T) {
 			return s.Stats().FlushPause
 		}
 		if got := step(0); got != minPause {
-			t.Errorf("%v without load", got)
+			t.Errorf("the pause is %v without load, want minPause", got)
 		}
 		last := minPause
 		for range 30 {
 			if got := step(0.5); got < last || got > maxPause {
-				t.Fatalf("from %v to %v under load", last, got)
+				t.Fatalf("the pause went from %v to %v under load", last, got)
 			} else {
 				last = got
 			}
 		}
 		if last != maxPause || step(0.04) != maxPause {
-			t.Errorf("%v under load", last)
+			t.Errorf("the pause is %v under load, want it to reach and keep maxPause", last)
 		}
 		for range 30 {
 			last = step(0.01)
 		}
 		if last != minPause {
-			t.Errorf("%v after the load", last)
+			t.Errorf("the pause is %v after the load, want minPause", last)
 		}
 	})
 }
@@ -283,7 +283,7 @@ func TestWatchedChangesAreReleased(t *testing.T) {
 		synctest.Wait()
 		f := &s.flusher
 		if len(f.beforeHedge)+len(f.beforeGiveUp)+len(f.extended)+len(f.abandoned) > 0 {
-			t.Error("a change that is safe is still watched")
+			t.Error("a safe change is still watched")
 		}
 		entered, release := db.blockCommits()
 		peers.setPeers(0)
@@ -297,7 +297,7 @@ func TestWatchedChangesAreReleased(t *testing.T) {
 		a := <-late
 		wantReason(t, a.err, rules.NotDurable)
 		if took := time.Since(began); took > giveUpAfter+2*flushTick {
-			t.Errorf("given up %v after the last commit", took)
+			t.Errorf("the write was abandoned only %v after the last commit", took)
 		}
 		release()
 		synctest.Wait()
@@ -344,16 +344,16 @@ func TestHungOwnerSpreadsTheWrite(t *testing.T) {
 			answer := x.client(t, s).begin("", addN("B", 1))
 			time.Sleep(spreadAfter - flushTick)
 			if len(peers.spreads()) > 0 {
-				t.Errorf("shared %t: others get the cart though its owners may only be busy", shared)
+				t.Errorf("shared %t: the cart was spread while its owners may only be busy", shared)
 			}
 			time.Sleep(3 * flushTick)
 			spread := peers.spreads()
 			if len(spread) != 1 {
-				t.Fatalf("shared %t: %d changes go to others", shared, len(spread))
+				t.Fatalf("shared %t: got %d spread payloads, want 1", shared, len(spread))
 			}
 			spread[0].held(7)
 			if a := <-answer; a.err != nil || a.result.Reached.Holders != 2 {
-				t.Errorf("shared %t: %+v", shared, a)
+				t.Errorf("shared %t: got %+v, want success with two holders", shared, a)
 			}
 			db.failCommits(nil)
 		})

@@ -25,7 +25,7 @@ func (c *client) follow(t *testing.T, lines string) testFollower {
 	}
 	t.Cleanup(f.Close)
 	if got := linesOf(state); got != lines {
-		t.Errorf("it begins with %s, not %s", got, lines)
+		t.Errorf("the first state is %s, want %s", got, lines)
 	}
 	return testFollower{t, f}
 }
@@ -43,10 +43,10 @@ func (f testFollower) want(lines string) {
 	began := time.Now()
 	state, err := f.next()
 	if err != nil || state == nil {
-		f.t.Fatalf("%v %v, not %s", state, err, lines)
+		f.t.Fatalf("got %v, %v; want %s", state, err, lines)
 	}
 	if got := linesOf(state); got != lines || time.Since(began) > 0 {
-		f.t.Errorf("%s after %v, not %s", got, time.Since(began), lines)
+		f.t.Errorf("got %s after %v, want %s immediately", got, time.Since(began), lines)
 	}
 }
 
@@ -54,7 +54,7 @@ func (f testFollower) want(lines string) {
 func (f testFollower) wantNothing() {
 	f.t.Helper()
 	if state, err := f.next(); state != nil || err != nil {
-		f.t.Errorf("%v %v, not nothing", state, err)
+		f.t.Errorf("got %v, %v; want no new state", state, err)
 	}
 }
 
@@ -125,11 +125,11 @@ func TestFollowersKeepNothingInMemory(t *testing.T) {
 		f.wantNothing()
 		time.Sleep(3 * idleTicks * tick)
 		if !isIdle(s, x.id) {
-			t.Error("the cart does not rest")
+			t.Error("the cart is not idle")
 		}
 		f.wantNothing()
 		if !isIdle(s, x.id) {
-			t.Error("waiting has woken it")
+			t.Error("a waiting follower woke the cart")
 		}
 		deliver(t, s, x.id, payload(x.deltas[2]))
 		f.want("A=2")
@@ -140,7 +140,7 @@ func TestFollowersKeepNothingInMemory(t *testing.T) {
 		}
 		f.wantNothing()
 		if s.shard(x.id).get(x.id) != nil {
-			t.Error("waiting has loaded it")
+			t.Error("a waiting follower loaded the cart")
 		}
 		deliver(t, s, x.id, payload(x.deltas[3]))
 		f.want("A=3")
@@ -162,7 +162,7 @@ func TestFollowersOfALostSlot(t *testing.T) {
 		time.AfterFunc(time.Second/2, func() { s.Keep(noSlots, allSlots) })
 		f.wantEnd(rules.Unavailable)
 		if waited := time.Since(began); waited != time.Second/2 {
-			t.Errorf("it ends after %v", waited)
+			t.Errorf("the subscription ended after %v, want 500ms", waited)
 		}
 		db.put(x.id, x.states[2])
 		time.Sleep(3 * tick)
@@ -185,14 +185,14 @@ func TestClosedFollowersAreRemoved(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, _, err := s.Follow(t.Context(), c.id, Access{}, nil); !isNotFound(err) || followed() != 1 {
-		t.Errorf("%v; %d carts are followed", err, followed())
+		t.Errorf("got %v and %d followed carts, want ErrNotFound and 1", err, followed())
 	}
 	first.Close()
 	if followed() != 1 {
-		t.Error("another one follows it")
+		t.Error("the notifier was removed although a follower remains")
 	}
 	second.Close()
 	if followed() != 0 {
-		t.Error("something is left")
+		t.Error("the notifier outlived its last follower")
 	}
 }

@@ -32,7 +32,7 @@ func deliver(t testing.TB, s *Service, id rules.ID, payloads ...[]byte) {
 	t.Helper()
 	for _, p := range payloads {
 		if held, lacks := s.Deliver(9, id, p); !held || lacks {
-			t.Fatalf("held %v, lacks %v", held, lacks)
+			t.Fatalf("got held %v, lacks %v; want true, false", held, lacks)
 		}
 	}
 }
@@ -87,28 +87,28 @@ func TestFragments(t *testing.T) {
 			deliver(t, s, x.id, payload(x.deltas[i]))
 		}
 		if n := fragmentsOf(s, x.id); n != 2 {
-			t.Errorf("%d fragments of two runs of events", n)
+			t.Errorf("got %d fragments for two runs of events, want 2", n)
 		}
 		checkMemory(t, s)
 		checkQueues(t, s)
 		time.Sleep(minPause - flushTick)
 		synctest.Wait()
 		if db.state(x.id) != nil {
-			t.Error("saved before it was due")
+			t.Error("the fragments were saved before they were due")
 		}
 		time.Sleep(3 * flushTick)
 		synctest.Wait()
 		if fragmentsOf(s, x.id) != 0 || s.Stats().Memory != 0 {
-			t.Errorf("%d fragments of %d bytes are left", fragmentsOf(s, x.id), s.Stats().Memory)
+			t.Errorf("%d fragments and %d bytes are left after the save", fragmentsOf(s, x.id), s.Stats().Memory)
 		}
 		if len(peers.marks) != 2 {
-			t.Errorf("%d marks", len(peers.marks))
+			t.Errorf("got %d watermarks, want 2", len(peers.marks))
 		}
 		x.client(t, s).want("A=1")
 		deliver(t, s, x.id, payload(x.deltas[2])) // which closes the gap in the store, not in memory
 		held, lacks := s.Deliver(9, x.id, payload(x.deltas[5]))
 		if held || !lacks {
-			t.Errorf("a delta that does not fit: held %v, lacks %v", held, lacks)
+			t.Errorf("delta without its base: got held %v, lacks %v; want false, true", held, lacks)
 		}
 		deliver(t, s, x.id, whole(x.states[5]))
 		x.client(t, s).want("A=5")
@@ -155,7 +155,7 @@ func TestFragmentsInAnyOrder(t *testing.T) {
 			for _, p := range left {
 				held, lacks := s.Deliver(9, x.id, p)
 				if !held && !lacks {
-					t.Fatal("refused")
+					t.Fatal("a valid payload was rejected")
 				}
 				switch random.IntN(4) {
 				case 0:
@@ -179,7 +179,7 @@ func TestFragmentsInAnyOrder(t *testing.T) {
 			synctest.Wait()
 			want := crdt.AppendState(nil, last)
 			if got := db.state(x.id); got == nil || !bytes.Equal(crdt.AppendState(nil, got), want) {
-				t.Errorf("stored is %s, want %s", dumpOf(got), dumpOf(last))
+				t.Errorf("the store has %s, want %s", dumpOf(got), dumpOf(last))
 			}
 			got, err := s.Read(t.Context(), x.id, Access{Trusted: true}, nil)
 			if err != nil || !bytes.Equal(crdt.AppendState(nil, got), want) {
@@ -212,14 +212,14 @@ func TestFragmentsArriveDuringACommit(t *testing.T) {
 			release()
 			synctest.Wait()
 			if got := s.Stats().Memory; got > 3*size {
-				t.Fatalf("%d bytes after %d deltas", got, i+1)
+				t.Fatalf("memory grew to %d bytes after %d deltas", got, i+1)
 			}
 			checkMemory(t, s)
 		}
 		time.Sleep(time.Second)
 		synctest.Wait()
 		if fragmentsOf(s, x.id) != 0 || linesOf(db.state(x.id)) != "A=50" {
-			t.Errorf("%d fragments are left, the store has %q", fragmentsOf(s, x.id), linesOf(db.state(x.id)))
+			t.Errorf("got %d fragments and %q in the store, want none and A=50", fragmentsOf(s, x.id), linesOf(db.state(x.id)))
 		}
 	})
 }
@@ -239,7 +239,7 @@ func TestFragmentsThatAreSavedDuringALoad(t *testing.T) {
 				go func() {
 					state, err := s.Read(t.Context(), x.id, Access{Token: &x.token}, nil)
 					if err == nil && linesOf(state) != "A=2" {
-						t.Errorf("the cart shows %q", linesOf(state))
+						t.Errorf("the cart shows %q, want A=2", linesOf(state))
 					}
 					read <- err
 				}()
@@ -271,7 +271,7 @@ func TestFragmentsOfALoadThatFails(t *testing.T) {
 		x := newPeerCart(t, time.Now(), 3)
 		deliver(t, s, x.id, payload(x.deltas[2])) // not the beginning
 		gate := make(chan struct{})
-		db.hookLoad(func(context.Context, rules.ID) error { <-gate; return errors.New("away") })
+		db.hookLoad(func(context.Context, rules.ID) error { <-gate; return errors.New("unreachable") })
 		read := make(chan error, 1)
 		go func() { _, err := s.Read(t.Context(), x.id, Access{Trusted: true}, nil); read <- err }()
 		synctest.Wait()
@@ -280,12 +280,12 @@ func TestFragmentsOfALoadThatFails(t *testing.T) {
 		}
 		synctest.Wait()
 		if fragmentsOf(s, x.id) != 1 {
-			t.Errorf("%d fragments while the cart is loaded", fragmentsOf(s, x.id))
+			t.Errorf("got %d fragments during the load, want 1", fragmentsOf(s, x.id))
 		}
 		close(gate)
 		wantReason(t, <-read, rules.Unavailable)
 		if fragmentsOf(s, x.id) != 0 || s.Stats().Memory != 0 {
-			t.Errorf("%d fragments of %d bytes", fragmentsOf(s, x.id), s.Stats().Memory)
+			t.Errorf("%d fragments and %d bytes are left after the load", fragmentsOf(s, x.id), s.Stats().Memory)
 		}
 	})
 }
@@ -299,14 +299,14 @@ func TestWatermarksReleaseFragments(t *testing.T) {
 			mark watermark
 			left int
 		}{
-			{"of all", watermark{stored: extentOf(x.states[6])}, 0},
-			{"of more", watermark{stored: extent{vv: crdt.VV{{Replica: 7, Seq: 9}, {Replica: 77, Seq: 99}}}}, 0},
-			{"of an erasure", watermark{stored: extent{erased: true}}, 0},
-			{"of the first", watermark{stored: extentOf(x.states[2])}, 1},
-			{"of the last alone", watermark{base: x.states[4].VV, stored: extentOf(x.states[6])}, 1},
-			{"of a part", watermark{stored: extentOf(x.states[1])}, 2},
-			{"of another's events", watermark{stored: extent{vv: crdt.VV{{Replica: 78, Seq: 99}}}}, 2},
-			{"of what is durable", watermark{durable: extentOf(x.states[6])}, 2},
+			{"for everything", watermark{stored: extentOf(x.states[6])}, 0},
+			{"for more than the fragments", watermark{stored: extent{vv: crdt.VV{{Replica: 7, Seq: 9}, {Replica: 77, Seq: 99}}}}, 0},
+			{"for a tombstone", watermark{stored: extent{erased: true}}, 0},
+			{"for the first fragment", watermark{stored: extentOf(x.states[2])}, 1},
+			{"for only the last fragment", watermark{base: x.states[4].VV, stored: extentOf(x.states[6])}, 1},
+			{"for part of a fragment", watermark{stored: extentOf(x.states[1])}, 2},
+			{"for another replica's events", watermark{stored: extent{vv: crdt.VV{{Replica: 78, Seq: 99}}}}, 2},
+			{"for durable but unsaved events", watermark{durable: extentOf(x.states[6])}, 2},
 		} {
 			db, peers := newFakeStore(), newFakeReplicator()
 			s := New(sharedOptions(db, peers))
@@ -327,7 +327,7 @@ func TestWatermarksReleaseFragments(t *testing.T) {
 
 // Fragments that are the whole cart serve it, to peers too, though the database has nothing of it or is away.
 func TestFragmentsFormAWholeCart(t *testing.T) {
-	for _, cause := range []error{rules.ErrNotFound, errors.New("away")} {
+	for _, cause := range []error{rules.ErrNotFound, errors.New("unreachable")} {
 		synctest.Test(t, func(t *testing.T) {
 			db, peers := newFakeStore(), newFakeReplicator()
 			s := start(t, sharedOptions(db, peers))
@@ -335,18 +335,18 @@ func TestFragmentsFormAWholeCart(t *testing.T) {
 			x := newPeerCart(t, time.Now(), 2)
 			deliver(t, s, x.id, payload(x.deltas[1]))
 			if p, known := s.Recall(x.id); !known || !bytes.Equal(p, whole(new(crdt.State))) {
-				t.Errorf("a part is told as %x, %v", p, known)
+				t.Errorf("Recall of a partial cart: got %x, %v; want an empty state and true", p, known)
 			}
 			_, err := s.Read(t.Context(), x.id, Access{Trusted: true}, nil)
 			wantReason(t, err, rules.Unavailable)
 			deliver(t, s, x.id, payload(x.deltas[0]))
 			if p, known := s.Recall(x.id); !known || !bytes.Equal(p, whole(x.states[1])) {
-				t.Errorf("the cart is told as %x, %v", p, known)
+				t.Errorf("Recall: got %x, %v; want the whole cart and true", p, known)
 			}
 			x.client(t, s).want("A=1")
 			x.client(t, s).begin("", addN("B", 1))
 			if len(peers.sent) != 1 {
-				t.Error("the cart takes no writes")
+				t.Error("a write to the cart was not replicated")
 			}
 			peers.acknowledge(0)
 			x.client(t, s).want("A=1 B=1")
@@ -363,12 +363,12 @@ func TestFragmentSizeIsBounded(t *testing.T) {
 			deliver(t, s, x.id, payload(d))
 		}
 		if n := fragmentsOf(s, x.id); n < 2 || n > 20 {
-			t.Errorf("%d fragments", n)
+			t.Errorf("got %d fragments, want 2 to 20", n)
 		}
 		checkMemory(t, s)
 		x.client(t, s).want("A=1000")
 		if n := fragmentsOf(s, x.id); n != 0 {
-			t.Errorf("%d fragments of a resident cart", n)
+			t.Errorf("%d fragments are left after the load", n)
 		}
 		checkMemory(t, s)
 	})
@@ -391,7 +391,7 @@ func TestGapBlocksNoOtherFragment(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := db.state(x.id); got == nil || linesOf(got) != "A=1 C=1" {
-			t.Errorf("stored is %s", dumpOf(got))
+			t.Errorf("the store has %s, want A=1 C=1", dumpOf(got))
 		}
 	})
 }
@@ -418,6 +418,6 @@ func TestMergeable(t *testing.T) {
 		}
 	}
 	if merges == 0 {
-		t.Error("nothing can be merged")
+		t.Error("no pair of deltas is mergeable")
 	}
 }

@@ -13,7 +13,7 @@ import (
 func wantReplayed(t *testing.T, r Result, replayed bool) {
 	t.Helper()
 	if r.Replayed != replayed {
-		t.Fatalf("replayed: %v, want %v", r.Replayed, replayed)
+		t.Fatalf("Replayed is %v, want %v", r.Replayed, replayed)
 	}
 }
 
@@ -24,10 +24,10 @@ func TestRetryCountsOnce(t *testing.T) {
 	r := c.keyed("k", addN("A", 2), rules.PutCode{Code: "X"})
 	wantReplayed(t, r, true)
 	if got := linesOf(r.State); got != "A=3" {
-		t.Fatalf("the replay shows %q, not the current cart", got)
+		t.Fatalf("the replay shows %q, want the current cart", got)
 	}
 	if got := r.Steps[0]; got != (rules.StepResult{Line: lineID("A"), Quantity: 3, Replayed: true}) {
-		t.Errorf("the result of the step is %+v", got)
+		t.Errorf("got the step result %+v, want a replay with quantity 3", got)
 	}
 	c.want("A=3")
 
@@ -71,7 +71,7 @@ func TestEveryCommandIsReplayed(t *testing.T) {
 			second := c.keyed("k", command)
 			wantReplayed(t, second, true)
 			if rules.Version(first.State) != rules.Version(second.State) {
-				t.Error("the replay made an event")
+				t.Error("the replay created an event")
 			}
 		})
 	}
@@ -125,7 +125,7 @@ func TestKeysOfSteps(t *testing.T) {
 	r := c.request(Request{Steps: []rules.Step{two, three}})
 	wantReplayed(t, r, false)
 	if !r.Steps[0].Replayed || r.Steps[1].Replayed || r.Steps[0].Quantity != 3 || r.Steps[1].Quantity != 0 {
-		t.Errorf("the results of the steps are %+v", r.Steps)
+		t.Errorf("got the step results %+v, want only the first replayed, with quantities 3 and 0", r.Steps)
 	}
 	c.want("")
 	wantReplayed(t, c.request(Request{Steps: []rules.Step{one, two, three}}), true)
@@ -135,7 +135,7 @@ func TestKeysOfSteps(t *testing.T) {
 	wantReason(t, err, rules.OperationReused)
 	var at *rules.StepError
 	if !errors.As(err, &at) || at.Step != 1 {
-		t.Errorf("the error is not of step 1: %v", err)
+		t.Errorf("got %v, want an error for step 1", err)
 	}
 	// With steps that have no key it is no replay, but those that have one count once.
 	r = c.request(Request{Steps: []rules.Step{one, {Command: addN("B", 1)}}})
@@ -148,11 +148,11 @@ func TestKeyTwiceInOneBatch(t *testing.T) {
 	step := rules.Step{Command: addN("A", 1), Key: "k"}
 	r := c.request(Request{Steps: []rules.Step{step, step}})
 	if r.Steps[0].Replayed || !r.Steps[1].Replayed {
-		t.Errorf("the results of the steps are %+v", r.Steps)
+		t.Errorf("got the step results %+v, want only the second replayed", r.Steps)
 	}
 	c.want("A=1")
 	if n := len(c.read().Operations); n != 1 {
-		t.Errorf("%d records", n)
+		t.Errorf("got %d operation records, want 1", n)
 	}
 	wantReplayed(t, c.request(Request{Steps: []rules.Step{step, step}}), true)
 	c.want("A=1")
@@ -206,7 +206,7 @@ func TestOperationRecordsExpire(t *testing.T) {
 	now.advance(rules.RetryWindow - time.Minute)
 	c.do(addN("X", 1))
 	if n := len(c.read().Operations); n != 3 {
-		t.Fatalf("%d records before 48 h are over", n)
+		t.Fatalf("got %d operation records within the retry window, want 3", n)
 	}
 	now.advance(2 * time.Minute)
 	// Time alone forgets nothing, and the retry itself is no event.
@@ -214,7 +214,7 @@ func TestOperationRecordsExpire(t *testing.T) {
 	c.want("L=1 X=1")
 	c.do(addN("X", 1))
 	if n := len(c.read().Operations); n != 1 {
-		t.Fatalf("%d records after 48 h, want that of what is still in the cart", n)
+		t.Fatalf("got %d operation records after the retry window, want only that of the live line", n)
 	}
 	wantReplayed(t, c.keyed("spent", addN("S", 1)), false)
 	wantReplayed(t, c.keyed("live", addN("L", 1)), true)

@@ -22,7 +22,7 @@ func TestLocalPurgeUpdatesTheIndex(t *testing.T) {
 			synctest.Wait()
 		}
 		if stored, indexed := db.state(old.id) != nil, s.shard(old.id).isIndexed(old.id); stored || indexed {
-			t.Errorf("stored: %v, in the index: %v", stored, indexed)
+			t.Errorf("got stored %v, indexed %v; want neither", stored, indexed)
 		}
 	})
 }

@@ -66,7 +66,7 @@ func TestTimeoutsShrinkThePagesOfVersions(t *testing.T) {
 		timeouts := db.timeouts.Load()
 		time.Sleep(2 * scanEvery)
 		if more := db.timeouts.Load() - timeouts; more > 0 {
-			t.Errorf("later passes had %d timeouts", more)
+			t.Errorf("later scans had %d timeouts", more)
 		}
 		db.perRow.Store(0)
 		time.Sleep(3 * scanEvery)
@@ -129,7 +129,7 @@ func TestInvalidScanEndsEarly(t *testing.T) {
 		db.setUnreachable(false)
 		time.Sleep(50 * time.Second)
 		if s.Stats().Recovering {
-			t.Error("still recovering after the time for one pass")
+			t.Error("still recovering after the time for one scan")
 		}
 	})
 }

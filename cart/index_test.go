@@ -43,10 +43,10 @@ func TestIndexesOfEqualCartsAreEqual(t *testing.T) {
 					id := peerCarts[i].id
 					vector, known, err := a.Vector(t.Context(), id)
 					if err != nil || !known {
-						t.Fatalf("known %v, %v", known, err)
+						t.Fatalf("Vector: got known %v, %v; want true", known, err)
 					}
 					if ahead, behind, err := b.Compare(t.Context(), id, vector); ahead || behind || err != nil {
-						t.Fatalf("ahead %v, behind %v, %v", ahead, behind, err)
+						t.Fatalf("Compare: got ahead %v, behind %v, %v; want equal carts", ahead, behind, err)
 					}
 				}
 			}
@@ -60,7 +60,7 @@ func TestIndexesOfEqualCartsAreEqual(t *testing.T) {
 					want := store.VersionHash(x.id, x.states[5])
 					s.EachVersion(x.id, func(id [16]byte, version uint64) bool {
 						if id == x.id && version != want {
-							t.Error("the index has another version than the cart")
+							t.Error("the indexed version differs from the cart's")
 						}
 						return true
 					})
@@ -73,7 +73,7 @@ func TestIndexesOfEqualCartsAreEqual(t *testing.T) {
 			third := New(sharedOptions(db, newFakeReplicator()))
 			synctest.Wait()
 			if !third.Indexed() || *third.Digests() != *nodes[0].Digests() {
-				t.Error("a node that starts has other digests than those before")
+				t.Error("a new node's digests differ from those of the running nodes")
 			}
 			for _, s := range append(nodes, third) {
 				if err := s.Close(t.Context()); err != nil {
@@ -138,7 +138,7 @@ func TestLocalStoreHasMoreThanAPeerSent(t *testing.T) {
 		time.Sleep(2 * scanRetry)
 		s.EachVersion(x.id, func(id [16]byte, version uint64) bool {
 			if want := store.VersionHash(x.id, x.states[3]); id == x.id && version != want {
-				t.Errorf("the index has %x, the file %x", version, want)
+				t.Errorf("the index has version %x, want the stored %x", version, want)
 			}
 			return true
 		})
@@ -156,7 +156,7 @@ func TestStepAndSpanHashes(t *testing.T) {
 		for k := i; k < len(states); k++ {
 			got := store.VersionHash(id, states[i]) ^ stepHash(id, states[i].VV, states[k].VV)
 			if got != store.VersionHash(id, states[k]) {
-				t.Errorf("the step from %d to %d", i, k)
+				t.Errorf("stepHash is wrong from state %d to %d", i, k)
 			}
 			if k == i {
 				continue
@@ -166,7 +166,7 @@ func TestStepAndSpanHashes(t *testing.T) {
 				m = crdt.Merge(m, d)
 			}
 			if store.VersionHash(id, states[i])^spanHash(id, m) != store.VersionHash(id, states[k]) {
-				t.Errorf("the span from %d to %d", i, k)
+				t.Errorf("spanHash is wrong from state %d to %d", i, k)
 			}
 		}
 	}
@@ -192,15 +192,15 @@ func TestRepairUnindexesPurgedCarts(t *testing.T) {
 		clock.advance(largePurgeDelay)
 		s.purger.purge()
 		if len(db.carts) > 0 || *s.Digests() == [shards * slotsPerShard]uint64{} {
-			t.Fatalf("%d carts are stored", len(db.carts))
+			t.Fatalf("got %d stored carts, want none and a non-empty index", len(db.carts))
 		}
 		for _, id := range []rules.ID{x.id, y.id} {
 			if p, _, err := s.State(t.Context(), id); p != nil || err != nil {
-				t.Errorf("a cart that was purged is told of: %v", err)
+				t.Errorf("State returned a purged cart or an error: %v", err)
 			}
 		}
 		if *s.Digests() != [shards * slotsPerShard]uint64{} || s.Stats().Resident != 0 {
-			t.Errorf("the index still has a cart, %d are resident", s.Stats().Resident)
+			t.Errorf("the index is not empty, or %d carts are resident", s.Stats().Resident)
 		}
 		checkMemory(t, s)
 	})
@@ -259,7 +259,7 @@ func TestDatabaseRollback(t *testing.T) {
 		for i := range used {
 			used[i].client(t, s).want(linesOf(used[i].states[4]))
 			if !isIdle(s, idle[i].id) {
-				t.Error("a cart that nobody used does not rest")
+				t.Error("an unused cart is not idle")
 			}
 		}
 
@@ -277,18 +277,18 @@ func TestDatabaseRollback(t *testing.T) {
 		for i, n := range [carts]int{3, 1, 0} {
 			for _, x := range []peerCart{used[i], idle[i]} {
 				if got := db.state(x.id); got == nil || store.VersionHash(x.id, got) != store.VersionHash(x.id, x.states[4]) {
-					t.Errorf("a cart in memory was not saved again: %v", got)
+					t.Errorf("a resident cart was not saved again; the store has %v", got)
 				}
 			}
 			for _, x := range []peerCart{erased[i], gone[i]} {
 				if got := db.state(x.id); got == nil || !got.Erased {
-					t.Errorf("a cart is not erased any more: %v", got)
+					t.Errorf("a tombstone was not saved again; the store has %v", got)
 				}
 			}
 			x := evicted[i]
 			version, known := s.shard(x.id).slot(x.id).versions.Get(x.id)
 			if known != (n > 0) || known && version != store.VersionHash(x.id, x.states[n]) {
-				t.Errorf("the index tells of what is nowhere: %x", version)
+				t.Errorf("the index has version %x, which the store has lost", version)
 			}
 		}
 		wantNothingUnsaved(t, s)
@@ -317,7 +317,7 @@ func TestPurgedCartIsNotSavedAgain(t *testing.T) {
 		time.Sleep(scanEvery + 10*time.Second)
 		synctest.Wait()
 		if len(db.carts) > 0 || s.Stats().Resident > 0 || *s.Digests() != [shards * slotsPerShard]uint64{} {
-			t.Errorf("%d carts are stored, %d resident", len(db.carts), s.Stats().Resident)
+			t.Errorf("got %d stored and %d resident carts, want none and an empty index", len(db.carts), s.Stats().Resident)
 		}
 	})
 }
@@ -340,7 +340,7 @@ func TestOutageTriggersAScan(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		synctest.Wait()
 		if got := db.state(x.id); store.VersionHash(x.id, got) != store.VersionHash(x.id, x.states[4]) {
-			t.Errorf("a cart in memory was not saved again: %v", got)
+			t.Errorf("a resident cart was not saved again; the store has %v", got)
 		}
 	})
 }
@@ -380,8 +380,8 @@ func TestNewIncarnationTriggersAScan(t *testing.T) {
 			}
 		}
 		time.Sleep(scanEvery / 2)
-		backAfter("another incarnation", 2, 0, 2*probeEvery)
-		backAfter("the same one", 2, scanEvery/2, scanEvery+2*probeEvery)
+		backAfter("new incarnation", 2, 0, 2*probeEvery)
+		backAfter("same incarnation", 2, scanEvery/2, scanEvery+2*probeEvery)
 	})
 }
 
@@ -409,7 +409,7 @@ func TestDirtyCartIsSavedWholeAfterRollback(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := db.state(x.id); store.VersionHash(x.id, got) != store.VersionHash(x.id, x.states[3]) {
-			t.Errorf("the database has %s of %s", linesOf(got), linesOf(x.states[3]))
+			t.Errorf("the database has %s, want %s", linesOf(got), linesOf(x.states[3]))
 		}
 	})
 }
@@ -438,7 +438,7 @@ func TestDifferingCartIsNotEvicted(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := db.state(x.id); store.VersionHash(x.id, got) != store.VersionHash(x.id, x.states[2]) {
-			t.Errorf("the database has %s of %s", linesOf(got), linesOf(x.states[2]))
+			t.Errorf("the database has %s, want %s", linesOf(got), linesOf(x.states[2]))
 		}
 		checkMemory(t, s)
 	})

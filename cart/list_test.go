@@ -80,7 +80,7 @@ func TestList(t *testing.T) {
 		executeAsAnn(t, s, customerCart, addN("C", 1))
 
 		if wantFound(t, s, Search{Stage: StageActive}, active, customerCart); db.returned >= 20 {
-			t.Errorf("%d carts were read to find two", db.returned)
+			t.Errorf("the store returned %d carts for a search that finds two", db.returned)
 		}
 		wantFound(t, s, Search{}, dormant, expired, active, merged.id, customerCart)
 		wantFound(t, s, Search{Stage: StageExpired}, dormant, expired)
@@ -101,7 +101,7 @@ func TestList(t *testing.T) {
 			{Cursor: page.Next + "A", Customer: "ann"},
 		} {
 			if _, err := s.List(t.Context(), q); !errors.Is(err, ErrCursor) {
-				t.Errorf("%+v: got %v", q, err)
+				t.Errorf("%+v: got %v, want ErrCursor", q, err)
 			}
 		}
 		for _, q := range []Search{{Limit: -1}, {Limit: MaxPage + 1}, {Stage: "sold"}} {
@@ -140,7 +140,7 @@ func TestListOfAPartialLocalStore(t *testing.T) {
 		some := slotsWhere(func(slot int) bool { return slot > 0 })
 		s.Keep(some, some)
 		if _, err := s.List(t.Context(), Search{}); !errors.Is(err, store.ErrUnlisted) {
-			t.Errorf("got %v", err)
+			t.Errorf("got %v, want ErrUnlisted", err)
 		}
 		wantFound(t, s, Search{Local: true}, x.id)
 	})

@@ -36,7 +36,7 @@ func checkMemory(t testing.TB, s *Service) {
 		residents++
 		memory += r.size
 		if r.phase == evicted || s.shard(r.id).get(r.id) != r || r.size != r.measureLocked() {
-			t.Errorf("the cart %v: gone %v, size %d, measured %d", r.id, r.phase == evicted, r.size, r.measureLocked())
+			t.Errorf("cart %v: evicted %v, recorded size %d, measured size %d", r.id, r.phase == evicted, r.size, r.measureLocked())
 		}
 		r.mu.Unlock()
 	}
@@ -48,7 +48,7 @@ func checkMemory(t testing.TB, s *Service) {
 				residents++
 				memory += idleCart(c).size()
 				if sh.carts[id] != nil || !sh.keptLocked().has(id) {
-					t.Errorf("%v rests, and is awake as well or of a slot that is not kept", rules.ID(id))
+					t.Errorf("cart %v is idle, but is also awake or in a slot that is not kept", rules.ID(id))
 				}
 			}
 		}
@@ -57,11 +57,11 @@ func checkMemory(t testing.TB, s *Service) {
 			for _, g := range f.deltas {
 				memory += g.size()
 				if d := g.delta(); !reflect.DeepEqual(g.span, spanOf(d)) {
-					t.Errorf("a fragment of %v has the events %v, and says %v", id, spanOf(d), g.span)
+					t.Errorf("a fragment of %v contains the events %v, but its span is %v", id, spanOf(d), g.span)
 				}
 			}
 			if f.id != id || len(f.deltas) == 0 {
-				t.Errorf("%d fragments of %v", len(f.deltas), id)
+				t.Errorf("the entry with %d fragments of %v is empty or has the wrong id", len(f.deltas), id)
 			}
 		}
 		if len(sh.loads) > 0 {
@@ -70,7 +70,7 @@ func checkMemory(t testing.TB, s *Service) {
 		sh.mu.Unlock()
 	}
 	if got := s.Stats(); got.Memory != memory || got.Resident != residents {
-		t.Errorf("accounted for %d carts of %d bytes, resident are %d of %d", got.Resident, got.Memory, residents, memory)
+		t.Errorf("Stats reports %d carts and %d bytes, want %d and %d", got.Resident, got.Memory, residents, memory)
 	}
 }
 
@@ -90,7 +90,7 @@ func TestEviction(t *testing.T) {
 	for range 100 {
 		clients = append(clients, create(t, s, addN("A", 1)))
 		if got := s.Stats(); got.Memory > 11*size || got.Resident > 11 {
-			t.Fatalf("%d carts of %d bytes in a budget of %d", got.Resident, got.Memory, 10*size)
+			t.Fatalf("%d carts use %d bytes of a budget of %d", got.Resident, got.Memory, 10*size)
 		}
 	}
 	checkMemory(t, s)
@@ -104,7 +104,7 @@ func TestEviction(t *testing.T) {
 		c.want("A=4")
 		// Each residence that wrote has a replica id of its own.
 		if n := len(c.read().VV); n < 3 || n > 4 {
-			t.Fatalf("%d entries in the version vector", n)
+			t.Fatalf("got %d entries in the version vector, want 3 or 4", n)
 		}
 	}
 	if got := s.Stats(); got.Evicted < 300 || got.Resident+got.Evicted < 400 {
@@ -123,13 +123,13 @@ func TestReloadedCartHasAFreshReplica(t *testing.T) {
 		other.want("")
 	}
 	if n := len(c.read().VV); n != 1 {
-		t.Fatalf("%d entries in the version vector after reloads", n)
+		t.Fatalf("got %d entries in the version vector after reloads, want 1", n)
 	}
 	before := c.read().VV
 	other.want("")
 	after := c.do(addN("A", 1)).State.VV
 	if len(after) != 2 || !after.Has(before[0]) || after.Has(crdt.Dot{Replica: before[0].Replica, Seq: before[0].Seq + 1}) {
-		t.Errorf("the vector went from %v to %v", before, after)
+		t.Errorf("the vector went from %v to %v, want one new replica", before, after)
 	}
 	checkMemory(t, s)
 }
@@ -154,7 +154,7 @@ func TestEvictionTakesTheLeastRecentlyUsed(t *testing.T) {
 		}
 		for _, r := range residents {
 			if (r.phase == evicted) != (r.used <= int64(want)) {
-				t.Fatalf("after %d evictions the cart used at %d is gone: %v", want+1, r.used, r.phase == evicted)
+				t.Fatalf("after %d evictions, the cart last used at tick %d has evicted = %v", want+1, r.used, r.phase == evicted)
 			}
 		}
 	}
@@ -181,7 +181,7 @@ func TestDirtyCartsAreNotEvicted(t *testing.T) {
 			synctest.Wait()
 		}
 		if n := s.Stats().Resident; n != 6 {
-			t.Fatalf("%d carts are resident in a budget of 5", n)
+			t.Fatalf("got %d resident carts with a budget for 5, want 6", n)
 		}
 		for len(responses) > 0 {
 			wantReason(t, <-responses, rules.ServiceOverCapacity)
@@ -221,14 +221,14 @@ func TestARequestKeepsTheCartItWaitsFor(t *testing.T) {
 		r.used = -100
 		s.janitor.tendIdle(0, shards)
 		if s.memory.trim() || r.phase == evicted {
-			t.Fatal("a cart that a request waits for was evicted or rests")
+			t.Fatal("a cart that a request waits for was evicted or made idle")
 		}
 		c.do(addN("A", 1))
 		if err := <-responses; err != nil {
 			t.Fatal(err)
 		}
 		if !s.memory.trim() || r.phase != evicted {
-			t.Fatal("a cart that nobody waits for stays")
+			t.Fatal("the cart was not evicted after the request returned")
 		}
 		checkMemory(t, s)
 	})
@@ -251,30 +251,30 @@ func TestUnusedCartsBecomeIdle(t *testing.T) {
 			used.read()
 		}
 		if !isCartIdle(idle) || !isCartIdle(erased) || isCartIdle(used) {
-			t.Fatalf("resting: idle %v, erased %v, used %v", isCartIdle(idle), isCartIdle(erased), isCartIdle(used))
+			t.Fatalf("got idle = %v for the unused cart, %v for the erased one and %v for the used one; want true, true, false", isCartIdle(idle), isCartIdle(erased), isCartIdle(used))
 		}
 		if got := s.Stats().Memory; got >= memory {
-			t.Errorf("resting took the memory from %d to %d bytes", memory, got)
+			t.Errorf("memory went from %d to %d bytes, want idle carts to use less", memory, got)
 		}
 		checkMemory(t, s)
 
 		after := idle.read()
 		if isCartIdle(idle) || !bytes.Equal(crdt.AppendState(nil, before), crdt.AppendState(nil, after)) || linesOf(after) != linesOf(before) {
-			t.Error("the cart that woke is not the one that went to rest")
+			t.Error("the cart did not wake with the state that it had")
 		}
 		if got := s.Stats().Memory; got >= memory {
-			t.Errorf("accounted for %d bytes", got)
+			t.Errorf("memory is %d bytes after waking one cart, want less than at the start", got)
 		}
 		checkMemory(t, s)
 		wantReplayed(t, idle.keyed("k", rules.Add{Line: bySKU("A", rules.Pair{Name: "size", Value: "M"}), Quantity: 2, Details: rules.Details{UnitPrice: &rules.Money{Amount: 100, Currency: "EUR"}, Title: new("t")}}, rules.PutCode{Code: "X"}), true)
 		if n := len(idle.do(addN("A", 1)).State.VV); n != 1 {
-			t.Errorf("%d entries in the version vector: resting is not a new residence", n)
+			t.Errorf("got %d entries in the version vector, want 1: an idle cart keeps its replica id", n)
 		}
 		if _, err := s.Erase(t.Context(), &Request{Cart: erased.id, Access: erased.access()}); !isNotFound(err) {
 			t.Error(err)
 		}
 		if db.loadsOf(idle.id) != 0 {
-			t.Error("a resting cart was loaded")
+			t.Error("an idle cart was loaded from the store")
 		}
 	})
 }
@@ -289,13 +289,13 @@ func TestDirtyCartsStayAwake(t *testing.T) {
 		pending := c.begin("", addN("A", 1))
 		time.Sleep(3 * idleTicks * tick)
 		if isIdle(s, c.id) {
-			t.Error("a dirty cart rests")
+			t.Error("a dirty cart is idle")
 		}
 		release()
 		wantResponse(t, pending, "A=1")
 		time.Sleep(3 * idleTicks * tick)
 		if !isIdle(s, c.id) {
-			t.Error("a clean cart does not rest")
+			t.Error("a clean cart is not idle")
 		}
 		c.want("A=1")
 	})
@@ -345,14 +345,14 @@ func TestSafeButUnsavedCartsAreNotEvicted(t *testing.T) {
 		for range 1 { // before the commit
 			time.Sleep(3 * idleTicks * tick)
 			if s.shard(c.id).awake(c.id) == nil {
-				t.Fatal("a cart that the store does not have was evicted or rests")
+				t.Fatal("a dirty cart was evicted or made idle")
 			}
 			gates <- struct{}{}
 			synctest.Wait()
 		}
 		time.Sleep(2 * tick) // past the janitor's next
 		if s.shard(c.id).get(c.id) != nil {
-			t.Error("a clean cart beyond the budget stays")
+			t.Error("a clean cart above the budget was not evicted")
 		}
 		c.want("A=2")
 	})
@@ -409,7 +409,7 @@ func TestRendering(t *testing.T) {
 		renderings := 0
 		render := func(id rules.ID, state *crdt.State) Rendering {
 			if id != c.id {
-				t.Errorf("the cart %v", id)
+				t.Errorf("render was called for the wrong cart %v", id)
 			}
 			renderings++
 			return textRendering(strings.Repeat("x", 1000*int(quantityOf(state, "A"))))
@@ -419,7 +419,7 @@ func TestRendering(t *testing.T) {
 			for range 2 {
 				rendering, err := s.Render(t.Context(), c.id, c.access(), nil, render)
 				if err != nil || rendering.Size() != 1000*quantity || renderings != times {
-					t.Errorf("%v, size %d, made %d times", err, rendering.Size(), renderings)
+					t.Errorf("Render: error %v, size %d, %d renderings so far", err, rendering.Size(), renderings)
 				}
 			}
 			checkMemory(t, s)
@@ -427,7 +427,7 @@ func TestRendering(t *testing.T) {
 		before := s.Stats().Memory
 		want(1, 1)
 		if more := s.Stats().Memory - before; more != 1000 {
-			t.Errorf("it takes %d bytes", more)
+			t.Errorf("the rendering counts as %d bytes, want 1000", more)
 		}
 		c.do(addN("A", 2))
 		checkMemory(t, s)
@@ -436,7 +436,7 @@ func TestRendering(t *testing.T) {
 		checkMemory(t, s)
 		want(3, 3)
 		if _, err := s.Render(t.Context(), c.id, Access{}, nil, render); !isNotFound(err) {
-			t.Errorf("without a token: %v", err)
+			t.Errorf("Render without a token: got %v, want ErrNotFound", err)
 		}
 	})
 }

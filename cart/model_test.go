@@ -147,7 +147,7 @@ func commands() *rapid.Generator[rules.Command] {
 	return rapid.Custom(func(t *rapid.T) rules.Command {
 		sku := rapid.SampledFrom([]string{"A", "B", "C", "D", "E", "F"}).Draw(t, "sku")
 		n := rapid.Int64Range(1, 9).Draw(t, "n")
-		switch rapid.SampledFrom([]string{"add", "add", "set", "take off", "take off", "remove", "required", "clear", "code", "no code", "note"}).Draw(t, "command") {
+		switch rapid.SampledFrom([]string{"add", "add", "set", "decrement", "decrement", "remove", "required", "clear", "code", "no code", "note"}).Draw(t, "command") {
 		case "add":
 			a := addN(sku, n)
 			if n > 6 {
@@ -156,7 +156,7 @@ func commands() *rapid.Generator[rules.Command] {
 			return a
 		case "set":
 			return setN(sku, n-1)
-		case "take off":
+		case "decrement":
 			return decrement(sku, n)
 		case "remove":
 			return remove(sku)
@@ -235,7 +235,7 @@ func (m *machine) write(t *rapid.T) {
 	if reason != "" {
 		var step *rules.StepError
 		if !errors.Is(err, &rules.Error{Reason: reason}) || !errors.As(err, &step) || step.Step != at {
-			t.Fatalf("the error is %v, want %s at step %d", err, reason, at)
+			t.Fatalf("got error %v, want %s at step %d", err, reason, at)
 		}
 		return
 	}
@@ -281,7 +281,7 @@ func (m *machine) retry(t *rapid.T) {
 		t.Fatal(err)
 	}
 	if !r.Replayed {
-		t.Fatal("a retry counted")
+		t.Fatal("a retry was not recognized as a replay")
 	}
 	m.saw(t, r.State)
 }
@@ -292,7 +292,7 @@ func (m *machine) reuse(t *rapid.T) {
 	steps[0].Command = rules.Describe{Line: bySKU("A"), Details: rules.Details{Title: new("another")}}
 	_, err := m.execute(&Request{Key: p.key, Steps: steps}, time.Minute)
 	if !errors.Is(err, &rules.Error{Reason: rules.OperationReused}) {
-		t.Fatalf("a key for another body: %v", err)
+		t.Fatalf("key reused for another body: got %v, want OperationReused", err)
 	}
 }
 
@@ -316,7 +316,7 @@ func (m *machine) forget(t *rapid.T, i int) {
 
 func checkResidents(t *rapid.T, s *Service, residents int64) {
 	if got := s.Stats(); got.Resident != residents || residents == 0 && got.Memory != 0 {
-		t.Fatalf("accounted for %+v", got)
+		t.Fatalf("unexpected resident carts or memory in %+v", got)
 	}
 }
 
@@ -344,7 +344,7 @@ func TestServiceAgainstAModel(t *testing.T) {
 			"reuse":  m.reuse,
 			"read":   m.read,
 			"evict":  func(t *rapid.T) { m.forget(t, m.at) },
-			"pack": func(*rapid.T) {
+			"idle": func(*rapid.T) {
 				s := m.nodes[m.at]
 				s.janitor.tick.Add(idleTicks)
 				s.janitor.tendIdle(0, shards)

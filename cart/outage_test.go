@@ -45,17 +45,17 @@ func TestUnsavedNeedsNoLoad(t *testing.T) {
 		resident.client(t, s).want("A=3")
 		deliver(t, s, part.id, payload(part.deltas[3])) // what it builds on is in the store alone
 		deliver(t, s, erased, whole(&crdt.State{Erased: true}))
-		away := errors.New("the database is away")
+		away := errors.New("the database is unreachable")
 		db.hookLoad(func(context.Context, rules.ID) error { return away })
 
 		unsaved := unsavedOf(s)
 		for _, id := range []rules.ID{part.id, resident.id, erased} {
 			if _, found := unsaved[id]; !found {
-				t.Errorf("%v is not among what the store lacks", id)
+				t.Errorf("%v is not reported as unsaved", id)
 			}
 		}
 		if len(unsaved) != 3 {
-			t.Errorf("%d carts, not 3", len(unsaved))
+			t.Errorf("got %d unsaved carts, want 3", len(unsaved))
 		}
 		newcomer := start(t, sharedOptions(db, newFakeReplicator()))
 		for id := range maps.Keys(unsaved) {
@@ -67,7 +67,7 @@ func TestUnsavedNeedsNoLoad(t *testing.T) {
 		}
 		given := unsavedOf(newcomer)
 		if len(given) != 3 || given[resident.id] != unsaved[resident.id] || given[erased] != unsaved[erased] {
-			t.Errorf("the newcomer has %v, not %v", given, unsaved)
+			t.Errorf("the new node has %v, want %v", given, unsaved)
 		}
 
 		db.failCommits(nil)
@@ -77,11 +77,11 @@ func TestUnsavedNeedsNoLoad(t *testing.T) {
 		}
 		for id, want := range map[rules.ID]*crdt.State{part.id: part.states[3], resident.id: resident.states[3], erased: {Erased: true}} {
 			if is := db.state(id); is == nil || !extentOf(is).includes(extentOf(want)) {
-				t.Errorf("the store has %v of %v", is, id)
+				t.Errorf("the store has the incomplete state %v for %v", is, id)
 			}
 		}
 		if left := unsavedOf(newcomer); len(left) > 0 {
-			t.Errorf("%d carts are left", len(left))
+			t.Errorf("%d carts are still unsaved", len(left))
 		}
 		wantNothingUnsaved(t, newcomer)
 	})
@@ -100,14 +100,14 @@ func TestUnsavedVersionBesideFragments(t *testing.T) {
 		x.client(t, s).want("A=1")
 		deliver(t, s, x.id, whole((author{t, 78, time.Now()}).apply(x.states[1], addN("B", 1))))
 		if fragmentsOf(s, x.id) == 0 {
-			t.Fatal("nothing is left that could not be joined")
+			t.Fatal("the delta without a base is not kept as a fragment")
 		}
 		r := s.shard(x.id).get(x.id)
 		r.mu.Lock()
 		want := store.VersionHash(x.id, r.latest)
 		r.mu.Unlock()
 		if got := unsavedOf(s)[x.id]; got != want {
-			t.Errorf("the version is %x, not %x", got, want)
+			t.Errorf("got version %x, want %x", got, want)
 		}
 		db.failCommits(nil)
 	})

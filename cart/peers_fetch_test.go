@@ -43,7 +43,7 @@ func TestPeersDoNotWaitForADisk(t *testing.T) {
 			s.Seeded()
 			s.EachVersion(x.id, func([16]byte, uint64) bool { return true })
 			if waited := time.Since(began); waited != 0 {
-				t.Errorf("shared %t: they waited for %v", shared, waited)
+				t.Errorf("shared %t: the calls blocked for %v", shared, waited)
 			}
 		})
 	}
@@ -61,22 +61,22 @@ func TestReload(t *testing.T) {
 		o.Shared = false
 		s := New(o)
 		if s.Reload(rules.NewID()) == nil {
-			t.Error("nobody looks for a cart before the file was read")
+			t.Error("Reload ruled out a cart before the store was indexed")
 		}
 		s.Keep(allSlots, noSlots)
 		synctest.Wait()
 		if s.Reload(rules.NewID()) != nil {
-			t.Error("it looks for a cart that is not there")
+			t.Error("Reload would load a cart that the index lacks")
 		}
 		if _, known := s.Recall(x.id); known {
-			t.Error("a cart that is not in memory is recalled")
+			t.Error("Recall returned a cart that is not in memory")
 		}
 		load := s.Reload(x.id)
 		if load == nil {
-			t.Fatal("a cart in the file is not looked for")
+			t.Fatal("Reload ruled out a stored cart")
 		}
 		if p, known := load(t.Context()); !known || !bytes.Equal(p, whole(x.states[2])) {
-			t.Errorf("%x %t", p, known)
+			t.Errorf("got %x, %t; want the stored state and true", p, known)
 		}
 		if err := s.Close(t.Context()); err != nil {
 			t.Error(err)

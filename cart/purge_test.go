@@ -25,12 +25,12 @@ func TestAWrongClockPurgesNothing(t *testing.T) {
 		lasts    time.Duration // until the clock is set right
 		survives bool
 	}{
-		"set right within the hour":   {func(f *fakeStore) store.Store { return f }, nil, 10 * time.Minute, true},
-		"the database knows better":   {func(f *fakeStore) store.Store { return clockStore{f} }, nil, purgeTicks * tick * 3 / 2, true},
-		"the other nodes know better": {func(f *fakeStore) store.Store { return f }, func(f *fakeReplicator) { f.skew = func() (time.Duration, bool) { return -time.Hour, true } }, purgeTicks * tick * 3 / 2, true},
-		"somebody reads the log":      {func(f *fakeStore) store.Store { return f }, nil, largePurgeDelay / 2, true},
-		"the store cannot count":      {func(f *fakeStore) store.Store { return struct{ store.Store }{f} }, nil, largePurgeDelay / 2, false},
-		"nobody knows":                {func(f *fakeStore) store.Store { return f }, nil, largePurgeDelay + 3*time.Hour, false},
+		"corrected within the hour":   {func(f *fakeStore) store.Store { return f }, nil, 10 * time.Minute, true},
+		"the database has a clock":    {func(f *fakeStore) store.Store { return clockStore{f} }, nil, purgeTicks * tick * 3 / 2, true},
+		"other nodes outvote it":      {func(f *fakeStore) store.Store { return f }, func(f *fakeReplicator) { f.skew = func() (time.Duration, bool) { return -time.Hour, true } }, purgeTicks * tick * 3 / 2, true},
+		"corrected during the delay":  {func(f *fakeStore) store.Store { return f }, nil, largePurgeDelay / 2, true},
+		"store without ExpiryCounter": {func(f *fakeStore) store.Store { return struct{ store.Store }{f} }, nil, largePurgeDelay / 2, false},
+		"corrected after the delay":   {func(f *fakeStore) store.Store { return f }, nil, largePurgeDelay + 3*time.Hour, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if testutil.Race && test.lasts >= largePurgeDelay/2 {
@@ -53,7 +53,7 @@ func TestAWrongClockPurgesNothing(t *testing.T) {
 				time.Sleep(purgeTicks * tick)
 				synctest.Wait()
 				if survived := db.state(c.id) != nil; survived != test.survives {
-					t.Errorf("the cart is there: %v", survived)
+					t.Errorf("got survived = %v, want the opposite", survived)
 				}
 			})
 		})

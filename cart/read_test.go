@@ -22,7 +22,7 @@ func TestContextUsesCheckpointsOnceAllNodesSupportThem(t *testing.T) {
 		wire.Store(known)
 		rendering, err := c.s.Render(t.Context(), c.id, c.access(), nil, func(_ rules.ID, s *crdt.State) Rendering { return headerRendering(c.s.AppendContext(nil, viewOf(s))) })
 		if header := fmt.Sprint(rendering); err != nil || header == "" || rules.NamesCheckpoints(header) != (known == rules.WireCheckpoints) {
-			t.Errorf("where all know %d: %q, %v", known, header, err)
+			t.Errorf("wire version %d: got the wrong context format %q, %v", known, header, err)
 		}
 	}
 }
@@ -41,6 +41,6 @@ func agedCart(t *testing.T, loads int) *crdt.State {
 
 func TestOldCartTakesLittleMemory(t *testing.T) {
 	if more := sizeOfState(agedCart(t, 2001)) - sizeOfState(agedCart(t, 1)); more > 64<<10 {
-		t.Errorf("%d bytes more after 2,000 residences", more)
+		t.Errorf("the cart grew by %d bytes in 2,000 loads, want at most 64 KiB", more)
 	}
 }

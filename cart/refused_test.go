@@ -12,7 +12,7 @@ import (
 	"cartd/cart/store"
 )
 
-var errRejected = errors.New("not this one")
+var errRejected = errors.New("the cart violates a constraint")
 
 // What the store refuses of one cart holds up no other, is told to who writes it, and is saved when the store takes it.
 func TestQuarantineOnAStandaloneNode(t *testing.T) {
@@ -31,7 +31,7 @@ func TestQuarantineOnAStandaloneNode(t *testing.T) {
 		c.want("A=1")
 		other.do(addN("B", 1))
 		if stats := s.Stats(); stats.RefusedCarts != 1 || !errors.Is(stats.RefusedBy, errRejected) || stats.Unsaved != 1 || stats.StalledBy != nil || s.Ready() != nil {
-			t.Errorf("got %+v", stats)
+			t.Errorf("got %+v, want one quarantined cart and a ready node", stats)
 		}
 		if e := c.errorOf(rules.NotDurable, addN("C", 1)); !strings.Contains(e.Detail, "nothing was changed") {
 			t.Error(e.Detail)
@@ -45,7 +45,7 @@ func TestQuarantineOnAStandaloneNode(t *testing.T) {
 		c.do(addN("C", 1))
 		c.want("A=2 C=1")
 		if stats := s.Stats(); stats.RefusedCarts != 0 || stats.RefusedBy != nil || stats.Unsaved != 0 {
-			t.Errorf("got %+v", stats)
+			t.Errorf("got %+v, want no quarantined or unsaved cart", stats)
 		}
 	})
 }
@@ -60,7 +60,7 @@ func TestQuarantinedCartIsErased(t *testing.T) {
 		c.wantError(rules.NotDurable, addN("A", 1))
 		db.reject(c.id, nil)
 		if _, err := s.Erase(t.Context(), &Request{Cart: c.id, Access: c.access()}); err != nil || !db.state(c.id).Erased {
-			t.Errorf("%v, %+v", err, db.state(c.id))
+			t.Errorf("got %v and the stored state %+v, want a tombstone", err, db.state(c.id))
 		}
 	})
 }
@@ -80,7 +80,7 @@ func TestCartIsQuarantinedOnce(t *testing.T) {
 		time.Sleep(10 * quarantineTicks * tick)
 		synctest.Wait()
 		if n := s.committer.Backlog().Carts; n != 1 {
-			t.Errorf("%d times", n)
+			t.Errorf("the committer has the cart %d times, want once", n)
 		}
 	})
 }
@@ -102,7 +102,7 @@ func TestQuarantineInACluster(t *testing.T) {
 		time.Sleep(time.Minute)
 		for _, s := range []*Service{s, other} {
 			if stats := s.Stats(); stats.RefusedCarts != 1 || stats.Unsaved != 1 {
-				t.Errorf("got %+v", stats)
+				t.Errorf("got %+v, want one quarantined and unsaved cart", stats)
 			}
 		}
 		_, err := c.try(Request{Durability: store.Database, Steps: stepsOf([]rules.Command{addN("A", 1)})})
@@ -117,23 +117,23 @@ func TestQuarantineInACluster(t *testing.T) {
 		_, err = c.tryContext(ctx, Request{Steps: stepsOf([]rules.Command{addN("A", 1)})})
 		wantReason(t, err, rules.NotDurable)
 		if waited := time.Since(began); waited > giveUpOnPeers+flushTick {
-			t.Errorf("it took %v", waited)
+			t.Errorf("the write failed only after %v", waited)
 		}
 
 		ctx, cancel = context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
 		if err := s.Flush(ctx); !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("nobody else has it: %v", err)
+			t.Errorf("Flush before the handover: got %v, want a timeout", err)
 		}
 		peers.handedOver.Store(true)
 		if err := s.Flush(t.Context()); !errors.Is(err, ErrLeft) {
-			t.Errorf("others have it: %v", err)
+			t.Errorf("Flush after the handover: got %v, want ErrLeft", err)
 		}
 		db.reject(c.id, nil)
 		time.Sleep(2 * quarantineTicks * tick)
 		synctest.Wait()
 		if got := linesOf(db.state(c.id)); got != "A=4" {
-			t.Errorf("the database has %q", got)
+			t.Errorf("the database has %q, want A=4", got)
 		}
 		if err := s.Flush(t.Context()); err != nil {
 			t.Error(err)
@@ -153,7 +153,7 @@ func TestCloseWithAQuarantinedCart(t *testing.T) {
 	c.wantError(rules.NotDurable, addN("A", 1))
 	var rejection store.RefusedError
 	if err := s.Close(t.Context()); !errors.As(err, &rejection) || !errors.Is(rejection.Carts[c.id], errRejected) {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want a RefusedError for the cart", err)
 	}
 }
 
@@ -169,7 +169,7 @@ func TestQuarantineEndsWhenAPeerSaves(t *testing.T) {
 		wantResponse(t, w, "A=2")
 		time.Sleep(7 * time.Second)
 		if n := s.Stats().RefusedCarts; n != 1 {
-			t.Fatalf("%d carts are refused", n)
+			t.Fatalf("got %d quarantined carts, want 1", n)
 		}
 		db.reject(c.id, nil)
 		r := s.shard(c.id).get(c.id)
@@ -180,7 +180,7 @@ func TestQuarantineEndsWhenAPeerSaves(t *testing.T) {
 		s.Mark(1, c.id, watermark{stored: extentOf(saved)}.encode())
 		synctest.Wait()
 		if n := s.Stats().RefusedCarts; n != 0 {
-			t.Errorf("%d carts are refused", n)
+			t.Errorf("got %d quarantined carts, want none", n)
 		}
 		if _, err := c.try(Request{Durability: store.Database, Steps: stepsOf([]rules.Command{addN("A", 1)})}); err != nil {
 			t.Error(err)

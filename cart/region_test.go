@@ -350,7 +350,7 @@ func (g *testCluster) settle() {
 		if first == nil {
 			first = n
 		} else if *first.s.Digests() != *n.s.Digests() {
-			g.t.Errorf("the nodes %d and %d have different digests", first.start, n.start)
+			g.t.Errorf("nodes %d and %d have different digests", first.start, n.start)
 		}
 	}
 }
@@ -371,7 +371,7 @@ func checkIndex(t testing.TB, s *Service) {
 		sh := s.shard(r.id)
 		sh.mu.Lock()
 		if r.phase != evicted && sh.versionLocked(r.id) != store.VersionHash(r.id, r.latest) {
-			t.Errorf("the index has another version of %v than there is", r.id)
+			t.Errorf("the indexed version of %v differs from its resident state", r.id)
 		}
 		sh.mu.Unlock()
 		r.mu.Unlock()
@@ -383,11 +383,11 @@ func checkIndex(t testing.TB, s *Service) {
 		for id, version := range sh.versionsInLocked(allOfShard) {
 			digests[slotInShard(id)] ^= version
 			if !sh.keptLocked().has(id) && !sh.inMemoryLocked(id) {
-				t.Errorf("the index has %v, of which nothing is in memory, in a slot that is not kept", id)
+				t.Errorf("%v is indexed, but is neither in memory nor in a kept slot", id)
 			}
 		}
 		if digests != sh.digests {
-			t.Errorf("the digests of the shard %d are not those of its versions", i)
+			t.Errorf("the digests of shard %d do not match its versions", i)
 		}
 		sh.mu.Unlock()
 	}
@@ -409,9 +409,9 @@ func checkQueues(t testing.TB, s *Service) {
 		switch {
 		case r.phase == evicted:
 		case r.dirtyLocked() && !r.scheduled && r.queued == notQueued && r.taken == nil:
-			t.Errorf("%v is dirty and in no list", r.id)
+			t.Errorf("%v is dirty but not queued", r.id)
 		case s.mode.defersSaves() && r.scheduled && !due(r.id):
-			t.Errorf("%v takes itself for listed", r.id)
+			t.Errorf("%v is marked as scheduled, but is not in the flusher's queue", r.id)
 		case s.mode.defersSaves() && r.dirtyLocked() != (r.oldest != nil):
 			t.Errorf("%v is counted in the backlog: %v, dirty: %v", r.id, r.oldest != nil, r.dirtyLocked())
 		}
@@ -425,13 +425,13 @@ func checkQueues(t testing.TB, s *Service) {
 		sh.mu.Lock()
 		for id, f := range sh.fragments {
 			if !f.scheduled && !f.queued && slices.ContainsFunc(f.deltas, func(g fragment) bool { return !g.taken && f.needsSaving(g) }) {
-				t.Errorf("fragments of %v are in no list", id)
+				t.Errorf("the fragments of %v are unsaved but not queued", id)
 			}
 			if s.mode.defersSaves() && f.scheduled && !due(id) {
-				t.Errorf("fragments of %v take themselves for listed", id)
+				t.Errorf("the fragments of %v are marked as scheduled, but are not in the flusher's queue", id)
 			}
 			if f.unsaved != (s.mode.defersSaves() && !f.allSavedLocked()) {
-				t.Errorf("fragments of %v are counted in the backlog: %v", id, f.unsaved)
+				t.Errorf("the fragments of %v have unsaved = %v, want the opposite", id, f.unsaved)
 			}
 			if f.unsaved {
 				unsaved++
@@ -440,7 +440,7 @@ func checkQueues(t testing.TB, s *Service) {
 		sh.mu.Unlock()
 	}
 	if n := s.flusher.backlog.all().Carts; n != unsaved {
-		t.Errorf("%d carts are counted in the backlog, not %d", n, unsaved)
+		t.Errorf("the backlog counts %d carts, want %d", n, unsaved)
 	}
 }
 
@@ -450,7 +450,7 @@ func wantNothingUnsaved(t testing.TB, s *Service) {
 	for _, r := range residentsOf(s) {
 		r.mu.Lock()
 		if !r.cleanLocked() {
-			t.Errorf("%v is not clean: %d unsafe, dirty %v", r.id, len(r.pending), r.dirtyLocked())
+			t.Errorf("%v is not clean: %d pending changes, dirty %v", r.id, len(r.pending), r.dirtyLocked())
 		}
 		r.mu.Unlock()
 	}
@@ -458,7 +458,7 @@ func wantNothingUnsaved(t testing.TB, s *Service) {
 		sh := &s.shards[i]
 		sh.mu.Lock()
 		for id, f := range sh.fragments {
-			t.Errorf("%d fragments of %v", len(f.deltas), id)
+			t.Errorf("%d fragments of %v are left", len(f.deltas), id)
 		}
 		sh.mu.Unlock()
 	}
@@ -466,10 +466,10 @@ func wantNothingUnsaved(t testing.TB, s *Service) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if len(f.queue)+len(f.beforeHedge)+len(f.beforeGiveUp)+len(f.extended)+len(f.abandoned)+f.inspecting > 0 {
-		t.Errorf("the flusher has %d, %d, %d, %d, %d", len(f.queue), len(f.beforeHedge), len(f.beforeGiveUp), len(f.extended), len(f.abandoned))
+		t.Errorf("the flusher still has %d queued carts, and changes: %d before the hedge, %d before giving up, %d extended, %d abandoned", len(f.queue), len(f.beforeHedge), len(f.beforeGiveUp), len(f.extended), len(f.abandoned))
 	}
 	if n := s.flusher.backlog.all().Carts; n > 0 {
-		t.Errorf("%d carts are counted in the backlog", n)
+		t.Errorf("the backlog counts %d carts, want none", n)
 	}
 }
 
@@ -486,14 +486,14 @@ func TestClusterUnderFaults(t *testing.T) {
 		moving bool // slots are lost and gained
 		Options
 	}{
-		{"one may fail", true, false, Options{Tolerate: 1}},
+		{"tolerate 1", true, false, Options{Tolerate: 1}},
 		{"little memory", true, false, Options{Tolerate: 1, Memory: 30_000}},
-		{"two may fail", true, false, Options{Tolerate: 2}},
+		{"tolerate 2", true, false, Options{Tolerate: 2}},
 		{"slots move", true, true, Options{Tolerate: 1}},
-		{"slots move, and two may fail", true, true, Options{Tolerate: 2}},
-		{"each its own file", false, false, Options{Tolerate: 1}},
-		{"each its own file, two may fail", false, false, Options{Tolerate: 2}},
-		{"each its own file, slots move", false, true, Options{Tolerate: 1}},
+		{"slots move, tolerate 2", true, true, Options{Tolerate: 2}},
+		{"local stores", false, false, Options{Tolerate: 1}},
+		{"local stores, tolerate 2", false, false, Options{Tolerate: 2}},
+		{"local stores, slots move", false, true, Options{Tolerate: 1}},
 	} {
 		t.Run(o.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { testClusterUnderFaults(t, seed, o.shared, o.moving, o.Options) })
@@ -537,11 +537,11 @@ func testClusterUnderFaults(t *testing.T, seed uint64, shared, moving bool, o Op
 				return
 			case errors.As(err, &e) && slices.Contains([]rules.Reason{rules.NotDurable, rules.ServiceOverCapacity, rules.Unavailable, rules.ContextUnavailable}, e.Reason):
 			default:
-				t.Errorf("refused: %v", err)
+				t.Errorf("unexpected error: %v", err)
 				return
 			}
 			if attempts == 300 {
-				t.Errorf("refused for a minute: %v", err)
+				t.Errorf("still failing after 300 retries: %v", err)
 				return
 			}
 			time.Sleep(time.Duration(g.draw(200)) * time.Millisecond)
@@ -570,7 +570,7 @@ func testClusterUnderFaults(t *testing.T, seed uint64, shared, moving bool, o Op
 						if err == nil && !n.dead.Load() {
 							seen[k] = c.contextOf(r.State)
 							if want == store.Database && shared && !r.Reached.Database {
-								t.Errorf("reached %+v, not the database", r.Reached)
+								t.Errorf("reached %+v, want the database", r.Reached)
 							}
 						}
 						return err
@@ -590,10 +590,10 @@ func testClusterUnderFaults(t *testing.T, seed uint64, shared, moving bool, o Op
 						state, err := n.s.Read(t.Context(), c.id, c.access(), seen[k])
 						if err == nil && !n.dead.Load() {
 							if got := quantityOf(state, "A"); got < own[k] {
-								t.Errorf("a read shows %d units to who was told of %d", got, own[k])
+								t.Errorf("a read shows %d units to a client with %d acknowledged adds", got, own[k])
 							}
 							if got := quantityOf(state, mine); got != last[k] {
-								t.Errorf("a read shows %d units to who set %d", got, last[k])
+								t.Errorf("a read shows %d units to a client that set %d", got, last[k])
 							}
 							seen[k] = c.contextOf(state)
 						}
@@ -647,7 +647,7 @@ func (g *testCluster) injectFaults(done chan struct{}, shared, moving bool) {
 				defer release()
 				time.AfterFunc(time.Second, release)
 			}
-			g.store.hookLoad(func(context.Context, rules.ID) error { return errors.New("the database is away") })
+			g.store.hookLoad(func(context.Context, rules.ID) error { return errors.New("the database is unreachable") })
 			time.Sleep(time.Second)
 			g.store.failCommits(nil)
 			g.store.hookLoad(nil)
@@ -674,11 +674,11 @@ func (g *testCluster) checkCarts(clients []*client, acknowledged []atomic.Int64)
 		for _, n := range g.liveNodes() {
 			state, err := n.s.Read(g.t.Context(), c.id, c.access(), nil)
 			if err != nil {
-				g.t.Errorf("the cart %d at node %d: %v", k, n.start, err)
+				g.t.Errorf("cart %d at node %d: %v", k, n.start, err)
 				continue
 			}
 			if got, want := quantityOf(state, "A"), acknowledged[k].Load(); got != want {
-				g.t.Errorf("the cart %d has %d units at node %d, %d adds were acknowledged", k, got, n.start, want)
+				g.t.Errorf("cart %d has %d units at node %d, want %d", k, got, n.start, want)
 			}
 			b := crdt.AppendState(nil, state)
 			if encoded == nil {
@@ -686,10 +686,10 @@ func (g *testCluster) checkCarts(clients []*client, acknowledged []atomic.Int64)
 			}
 			stored := n.store.state(c.id)
 			if !bytes.Equal(b, encoded) {
-				g.t.Errorf("the cart %d at node %d is not what others have: %v", k, n.start, state.VV)
+				g.t.Errorf("cart %d at node %d differs from the other nodes' copies: %v", k, n.start, state.VV)
 			}
 			if stored == nil || !bytes.Equal(b, crdt.AppendState(nil, stored)) {
-				g.t.Errorf("the cart %d at node %d is not what is stored: %s and %s", k, n.start, dumpOf(state), dumpOf(stored))
+				g.t.Errorf("cart %d at node %d is %s, but the store has %s", k, n.start, dumpOf(state), dumpOf(stored))
 			}
 		}
 	}

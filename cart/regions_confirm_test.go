@@ -166,7 +166,7 @@ func TestWriteStaysWhenRegionsAreUnreachable(t *testing.T) {
 func TestStandaloneNodeIsOneRegion(t *testing.T) {
 	c := create(t, start(t, Options{Store: newFakeStore()}))
 	if r := c.request(addWith("", store.AllRegions)); r.Reached != (store.Reached{Database: true, Regions: 1}) {
-		t.Errorf("reached %v", r.Reached)
+		t.Errorf("reached %v, want the database and one region", r.Reached)
 	}
 	_, err := c.try(addWith("", store.InRegions(2)))
 	wantReason(t, err, rules.NotDurable)
@@ -178,7 +178,7 @@ func TestCreationAndErasureWaitForRegions(t *testing.T) {
 		for _, cut := range []bool{false, true} {
 			id, _, r, err := w.eu.Create(t.Context(), trusted, "EUR", nil, store.InRegions(2))
 			if _, there := w.us.Read(t.Context(), id, trusted, nil); err != nil || there != nil || r.Reached.Regions != 2 {
-				t.Fatalf("a new cart reached %v: %v, %v", r.Reached, err, there)
+				t.Fatalf("Create reached %v with error %v, and the remote read returned %v; want two regions and no errors", r.Reached, err, there)
 			}
 			w.cutOff(cut)
 			q := &Request{Cart: id, Access: trusted, Durability: store.InRegions(2)}
@@ -191,7 +191,7 @@ func TestCreationAndErasureWaitForRegions(t *testing.T) {
 				_, err = w.eu.Erase(t.Context(), q)
 				wantReason(t, err, rules.NotFound)
 			} else if err != nil || reached.Regions != 2 {
-				t.Errorf("an erasure reached %v: %v", reached, err)
+				t.Errorf("Erase reached %v with error %v, want two regions", reached, err)
 			}
 			_, err = w.us.Read(t.Context(), id, trusted, nil)
 			wantReason(t, err, rules.NotFound)
@@ -207,16 +207,16 @@ func TestMergeAndErasureOfACustomerWaitForRegions(t *testing.T) {
 		wantTakes(t, w.us.roundTrip, func() {
 			r, err := w.eu.Merge(t.Context(), MergeRequest{Customer: "ann", Guest: guest.id, Token: &guest.token, Durability: store.InRegions(2)})
 			if err != nil || r.Reached.Regions != 2 {
-				t.Fatalf("a merge reached %v: %v", r.Reached, err)
+				t.Fatalf("Merge reached %v with error %v, want two regions", r.Reached, err)
 			}
 			if customerCart, err := w.us.Read(t.Context(), r.Cart, Access{Trusted: true}, nil); err != nil || linesOf(customerCart) != "A=1" {
-				t.Errorf("the other region has %s: %v", dumpOf(customerCart), err)
+				t.Errorf("the remote region has %s, %v; want A=1", dumpOf(customerCart), err)
 			}
 		})
 		guest.at(w.us.Service).wantError(rules.Merged, addN("A", 1))
 		wantTakes(t, 2*w.us.roundTrip, func() { // the guest's cart, then hers
 			if reached, err := w.eu.EraseCustomer(t.Context(), "ann", store.InRegions(2)); err != nil || reached.Regions != 2 {
-				t.Errorf("an erasure reached %v: %v", reached, err)
+				t.Errorf("EraseCustomer reached %v with error %v, want two regions", reached, err)
 			}
 		})
 		guest.at(w.us.Service).wantError(rules.NotFound, addN("A", 1))

@@ -45,14 +45,14 @@ func TestDurableChangesReachRemoteRegions(t *testing.T) {
 		before := c.read()
 		time.Sleep(time.Second)
 		if n := len(peers.takeRemoteSends()); n > 0 {
-			t.Fatalf("%d deltas for nobody", n)
+			t.Fatalf("%d deltas were sent although there is no remote region", n)
 		}
 		peers.setRemoteNodes(3)
 		n := len(peers.sent)
 		first, second := c.begin("", addN("A", 1)), c.begin("", addN("B", 1))
 		time.Sleep(3 * flushTick)
 		if n := len(peers.takeRemoteSends()); n > 0 {
-			t.Fatalf("%d deltas of what is not durable", n)
+			t.Fatalf("%d deltas were sent before they were durable", n)
 		}
 		peers.acknowledge(n + 1)
 		peers.acknowledge(n)
@@ -65,10 +65,10 @@ func TestDurableChangesReachRemoteRegions(t *testing.T) {
 		}
 		after := c.read()
 		if got := joined(t, before, taken[0].delta); store.VersionHash(c.id, got) != store.VersionHash(c.id, after) {
-			t.Errorf("the other regions have %s of %s", linesOf(got), linesOf(after))
+			t.Errorf("the remote regions have %s, want %s", linesOf(got), linesOf(after))
 		}
 		if size, state := len(taken[0].delta), len(statePayload(after)); size >= state {
-			t.Errorf("%d bytes for two adds, and the cart has %d", size, state)
+			t.Errorf("the delta for two adds has %d bytes, want less than the whole cart's %d", size, state)
 		}
 	})
 }
@@ -81,10 +81,10 @@ func TestRemoteRegionsHoldWrites(t *testing.T) {
 		store  func(*fakeStore)
 		within time.Duration // until they are asked
 	}{
-		"no peers, no room":     {0, func(f *fakeStore) { f.failCommits(store.ErrUnavailable) }, 0},
-		"no peers, a hang":      {0, (*fakeStore).hangCommits, giveUpAfter + 2*flushTick},
-		"silent peers, no room": {2, func(f *fakeStore) { f.failCommits(store.ErrUnavailable) }, hedgeAfter + 2*flushTick},
-		"silent peers, a hang":  {2, (*fakeStore).hangCommits, giveUpAfter + 2*flushTick},
+		"no peers, unavailable database":     {0, func(f *fakeStore) { f.failCommits(store.ErrUnavailable) }, 0},
+		"no peers, hung database":            {0, (*fakeStore).hangCommits, giveUpAfter + 2*flushTick},
+		"silent peers, unavailable database": {2, func(f *fakeStore) { f.failCommits(store.ErrUnavailable) }, hedgeAfter + 2*flushTick},
+		"silent peers, hung database":        {2, (*fakeStore).hangCommits, giveUpAfter + 2*flushTick},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -101,7 +101,7 @@ func TestRemoteRegionsHoldWrites(t *testing.T) {
 				peers.setPeers(c.peers)
 				peers.setRemoteNodes(2)
 				if err := s.Ready(); err != nil {
-					t.Errorf("not ready, though others are there: %v", err)
+					t.Errorf("not ready although remote regions are reachable: %v", err)
 				}
 				peers.takeRemoteSends()
 				began := time.Now()
@@ -110,12 +110,12 @@ func TestRemoteRegionsHoldWrites(t *testing.T) {
 				synctest.Wait()
 				asked := peers.takeRemoteSends()
 				if len(asked) != 1 || asked[0].durable || asked[0].held == nil {
-					t.Fatalf("%+v after %v", asked, time.Since(began))
+					t.Fatalf("got %+v after %v, want one request to hold the cart", asked, time.Since(began))
 				}
 				asked[0].held(77)
 				wantResponse(t, add, "A=3")
 				if got := joined(t, new(crdt.State), asked[0].delta); linesOf(got) != "A=3" {
-					t.Errorf("the other region holds %s", linesOf(got))
+					t.Errorf("the remote region holds %s, want A=3", linesOf(got))
 				}
 
 				late := client.begin("", addN("A", 1)) // which nobody holds
@@ -152,7 +152,7 @@ func TestRemoteRegionsAreAskedAgain(t *testing.T) {
 		time.Sleep(resendAfter + time.Second)
 		asked := peers.takeRemoteSends()
 		if len(asked) != 1 || asked[0].durable || asked[0].held == nil {
-			t.Fatalf("asked again: %+v", asked)
+			t.Fatalf("got %+v, want a second request to hold the cart", asked)
 		}
 		asked[0].held(77)
 		wantResponse(t, client.begin("a key", addN("A", 1)), "A=2")
@@ -172,7 +172,7 @@ func TestArrive(t *testing.T) {
 		arrive := func(durable bool, payload []byte) {
 			t.Helper()
 			if held, lacks := s.Arrive("far", durable, x.id, payload); !held || lacks {
-				t.Fatalf("held %v, lacks %v", held, lacks)
+				t.Fatalf("got held %v, lacks %v; want true, false", held, lacks)
 			}
 		}
 		arrive(true, payload(x.deltas[0]))
@@ -185,26 +185,26 @@ func TestArrive(t *testing.T) {
 		arrive(true, payload(x.deltas[3]))
 		x.client(t, s).want("A=3")
 		if held, lacks := s.Arrive("far", true, x.id, []byte("junk")); held || lacks || s.Stats().Refused.Malformed != 1 {
-			t.Errorf("junk: held %v, lacks %v", held, lacks)
+			t.Errorf("malformed payload: got held %v, lacks %v; want it rejected and counted", held, lacks)
 		}
 		if n := len(peers.takeRemoteSends()); n > 0 {
-			t.Errorf("%d deltas that came are sent on", n)
+			t.Errorf("%d received deltas were sent on to remote regions", n)
 		}
 		if err := s.Flush(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		if got := db.state(x.id); linesOf(got) != "A=3" {
-			t.Errorf("the database has %s", linesOf(got))
+			t.Errorf("the database has %s, want A=3", linesOf(got))
 		}
 		if lag := s.Stats().Abroad["far"]; lag.Count != 5 {
 			t.Errorf("%+v", lag)
 		}
 		payload, err := s.Durable(t.Context(), x.id)
 		if err != nil || linesOf(joined(t, new(crdt.State), payload)) != "A=3" {
-			t.Errorf("what is durable: %v", err)
+			t.Errorf("Durable did not return A=3; error: %v", err)
 		}
 		if payload, err := s.Durable(t.Context(), rules.NewID()); payload != nil || err != nil {
-			t.Errorf("no cart: %x, %v", payload, err)
+			t.Errorf("Durable of an unknown cart: got %x, %v; want nil", payload, err)
 		}
 	})
 }
@@ -217,20 +217,20 @@ func TestPartialCartFromRemoteRegionIsHidden(t *testing.T) {
 		o := sharedOptions(db, newFakeReplicator())
 		o.Tolerate = 2
 		s := start(t, o)
-		defer db.failUnavailable("no room")() // else it would be durable soon
+		defer db.failUnavailable("the disk is full")() // else it would be durable soon
 		x := newPeerCart(t, time.Now(), 1)
 		d, state := author{t, 78, time.Now()}.step(x.states[0], addN("B", 1))
 		if held, _ := s.Arrive("us", true, x.id, payload(d)); !held {
-			t.Fatal("not held")
+			t.Fatal("the change is not held")
 		}
 		deliver(t, s, x.id, whole(state))
 		read := func() (*crdt.State, error) { return s.Read(t.Context(), x.id, Access{Trusted: true}, nil) }
 		if shown, err := read(); !errors.Is(err, &rules.Error{Reason: rules.Unavailable}) {
-			t.Errorf("%s is shown, %v", linesOf(shown), err)
+			t.Errorf("got %s, %v; want Unavailable", linesOf(shown), err)
 		}
 		s.Mark(9, x.id, watermark{durable: extentOf(state)}.encode())
 		if shown, err := read(); err != nil || linesOf(shown) != linesOf(state) {
-			t.Errorf("%v, %v", shown, err)
+			t.Errorf("got %v, %v; want the whole cart", shown, err)
 		}
 	})
 }

@@ -23,7 +23,7 @@ func TestRepricingIsNotReportedAsRegionLag(t *testing.T) {
 			t.Fatal("the repricing was rejected")
 		}
 		if lag := s.Stats().Abroad["us"]; lag.Recent != 0 {
-			t.Errorf("the lag is %v", lag.Recent)
+			t.Errorf("the lag is %v, want 0", lag.Recent)
 		}
 	})
 }

@@ -46,11 +46,11 @@ func TestEstimatesOfMemory(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			written, idle, woken := measureCarts(t, tc.carts, tc.requests)
-			for name, m := range map[string]measured{"written": written, "resting": idle, "woken": woken} {
+			for name, m := range map[string]measured{"written": written, "idle": idle, "woken": woken} {
 				ratio := m.estimate / m.real
 				t.Logf("%-8s %6.0f B, estimate %6.0f B, %.2f", name, m.real, m.estimate, ratio)
 				if ratio < 0.75 || ratio > 1.25 {
-					t.Errorf("%s: the estimate is %.2f of the truth", name, ratio)
+					t.Errorf("%s: the estimate is %.2f times the measurement", name, ratio)
 				}
 			}
 		})

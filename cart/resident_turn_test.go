@@ -33,7 +33,7 @@ func (c *client) holdWriteLock() (release func()) {
 	go func() {
 		defer close(done)
 		if _, err := c.tryContext(h, Request{Key: "hog", Steps: []rules.Step{{Command: rules.Clear{}}}}); err != nil {
-			c.t.Errorf("the author that took long: %v", err)
+			c.t.Errorf("the slow write failed: %v", err)
 		}
 	}()
 	<-h.working
@@ -65,7 +65,7 @@ func TestSlowWriterBlocksOnlyOtherWriters(t *testing.T) {
 		_, err := c.tryContext(ctx, Request{Steps: stepsOf([]rules.Command{addN("A", 100)})})
 		wantReason(t, err, rules.NotDurable)
 		if took := time.Since(began); took != 2*time.Second {
-			t.Errorf("it gave up after %v", took)
+			t.Errorf("the write gave up after %v, want 2s", took)
 		}
 		finishWrite()
 		c.do(addN("C", 1))
@@ -102,7 +102,7 @@ func TestWriteLockKeepsTheCartAwake(t *testing.T) {
 		finishWrite := c.holdWriteLock()
 		time.Sleep(3 * idleTicks * tick) // fake time
 		if s.shard(c.id).awake(c.id) == nil || s.memory.evictOne(s.shard(c.id)) {
-			t.Error("the cart was taken from under its author")
+			t.Error("the cart was evicted or made idle during a write")
 		}
 		finishWrite()
 	})

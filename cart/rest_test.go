@@ -50,7 +50,7 @@ func TestIdleCartsAreOffHeap(t *testing.T) {
 		insertIdle(t, s, slots.Into(rules.NewID(), 0), state)
 	}
 	if more := objects() - before; more > carts/10 || s.Stats().Resident != 1+carts {
-		t.Errorf("%d objects for %d carts", more, s.Stats().Resident)
+		t.Errorf("got %d new heap objects for %d resident carts", more, s.Stats().Resident)
 	}
 	checkMemory(t, s)
 }
@@ -68,7 +68,7 @@ func TestIdleCartsAreEvictedFirstAndInOrder(t *testing.T) {
 	sh.get(ids[0])
 	for i, id := range append(ids[1:], ids[0]) {
 		if !s.memory.evictOne(sh) || sh.peek(id) != nil {
-			t.Fatalf("eviction %d has not taken its cart", i)
+			t.Fatalf("eviction %d did not remove the expected cart", i)
 		}
 	}
 	checkMemory(t, s)
@@ -86,7 +86,7 @@ func TestLimitAwake(t *testing.T) {
 		used.read()
 		for _, limit := range []int{10, 4, 0} {
 			if s.janitor.limitAwake(int64(limit)); len(residentsOf(s)) != max(limit, 1) || isIdle(s, used.id) {
-				t.Errorf("%d are awake for at most %d; the one in use rests: %v", len(residentsOf(s)), limit, isIdle(s, used.id))
+				t.Errorf("got %d awake carts for a limit of %d; the cart in use is idle: %v", len(residentsOf(s)), limit, isIdle(s, used.id))
 			}
 		}
 		checkMemory(t, s)
@@ -121,16 +121,16 @@ func TestIdleCartIsRefreshedAfterItsSlotIsRegained(t *testing.T) {
 		sh.assign(allOfShard, 0)
 		sh.get(x.id) // as a peer wakes it, which updates nothing
 		if makeAllIdle(s); !isIdle(s, x.id) {
-			t.Fatal("the cart does not rest")
+			t.Fatal("the cart is not idle")
 		}
 		x.client(t, s).want("A=2")
 		makeAllIdle(s)
 		if _, nonOwned := sh.find(x.id); nonOwned {
-			t.Error("it is still a visitor")
+			t.Error("the cart is still a non-owned copy after its refresh")
 		}
 		makeAllIdle(s)
 		if sh.assign(0, 0); s.Stats().Resident != 0 || sh.isIndexed(x.id) {
-			t.Error("it stays though its slot is gone")
+			t.Error("the cart is still resident or indexed after its slot was lost")
 		}
 		checkMemory(t, s)
 		checkIndex(t, s)

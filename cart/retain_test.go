@@ -85,7 +85,7 @@ func savedByPeer(t *testing.T, s *Service, db *laggingStore) peerCart {
 }
 
 func TestRetainedCartsOutliveAFailover(t *testing.T) {
-	for name, peers := range map[string]func() *fakeReplicator{"alone": func() *fakeReplicator { return nil }, "in a region": newFakeReplicator} {
+	for name, peers := range map[string]func() *fakeReplicator{"standalone": func() *fakeReplicator { return nil }, "in a cluster": newFakeReplicator} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				db := newLaggingStore()
@@ -103,7 +103,7 @@ func TestRetainedCartsOutliveAFailover(t *testing.T) {
 				db.failOver()
 				read.want("B=1") // before the node has noticed
 				if !s.Stats().Recovering {
-					t.Error("the node does not say that it has to stay")
+					t.Error("the node does not report that it is recovering")
 				}
 				db.setUnreachable(false)
 				for range 2 {
@@ -116,7 +116,7 @@ func TestRetainedCartsOutliveAFailover(t *testing.T) {
 				time.Sleep(90 * time.Second)
 				evict(t, s, kept.id)
 				if stats := s.Stats(); stats.Retained != (Retained{Resaved: 9}) || stats.Recovering || stats.Unsaved > 0 {
-					t.Errorf("after the lag: %+v", stats)
+					t.Errorf("after the lag: got %+v, want 9 resaved carts and nothing retained or unsaved", stats)
 				}
 				checkMemory(t, s)
 			})
@@ -141,7 +141,7 @@ func TestRetainedByAllOwners(t *testing.T) {
 		db.failOver()
 		db.put(erased.id, erased.states[1])
 		if _, known := s.Recall(kept.id); !known {
-			t.Error("other nodes are told that there is no such cart")
+			t.Error("Recall reports a retained cart as unknown")
 		}
 		time.Sleep(3 * time.Second)
 		if db.want(t, kept.id, "A=2"); !db.state(erased.id).Erased || *s.Digests() != before {
@@ -165,7 +165,7 @@ func TestRetainedWithinALimit(t *testing.T) {
 		}
 		time.Sleep(10 * time.Second)
 		synctest.Wait()
-		if stats := s.Stats().Retained; stats.Bytes > 10_000 || stats.Bytes < 9000 || stats.Dropped == 0 || !strings.Contains(log.String(), "for want of memory") {
+		if stats := s.Stats().Retained; stats.Bytes > 10_000 || stats.Bytes < 9000 || stats.Dropped == 0 || !strings.Contains(log.String(), "failover buffer full") {
 			t.Errorf("got %+v, and the log %q", stats, &log)
 		}
 	})
@@ -199,7 +199,7 @@ func TestRetainedIsHandedOver(t *testing.T) {
 		for _, caughtUp := range []bool{true, false} {
 			db.caughtUp.Store(caughtUp)
 			if err := s.Flush(t.Context()); err != nil || successor.Saved(held.id) != caughtUp {
-				t.Fatalf("standby abreast: %t; handed over: %t, %v", caughtUp, !successor.Saved(held.id), err)
+				t.Fatalf("standby caught up: %t; handed over: %t, %v", caughtUp, !successor.Saved(held.id), err)
 			}
 		}
 		s.tasks.Stop()
@@ -224,10 +224,10 @@ func TestRetainedByTheLastNode(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 		defer cancel()
 		if err := s.Flush(ctx); err == nil {
-			t.Error("the node takes all for saved")
+			t.Error("Flush succeeded although the database may have lost writes")
 		}
 		if got := linesOf(joined(t, new(crdt.State), s.shard(x.id).unsavedPayloads(x.id)...)); got != "A=2" {
-			t.Errorf("it leaves %q", got)
+			t.Errorf("the unsaved payloads have %q, want A=2", got)
 		}
 	})
 }

@@ -25,7 +25,7 @@ func (scrubStore) Close() error                  { return nil }
 
 // TestScrubbing: a store is scrubbed when docs/backup.md says, and failures in a row are logged once.
 func TestScrubbing(t *testing.T) {
-	const warning = "what is left of erased carts stays in the store for now"
+	const warning = "cannot scrub the remnants of erased carts from the store"
 	handbook.Read(t, "../docs/backup.md").Says(t, "When the content is gone", "a minute after its start", "every 15 minutes", "again each minute", warning)
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
@@ -40,7 +40,7 @@ func TestScrubbing(t *testing.T) {
 			t.Fatal(err)
 		}
 		if !slices.Equal(minutes, []float64{1, 2, 3, 18}) || strings.Count(log.String(), warning) != 1 {
-			t.Errorf("scrubbed after %v minutes:\n%s", minutes, &log)
+			t.Errorf("scrubbed after %v minutes, want [1 2 3 18] and one warning; log:\n%s", minutes, &log)
 		}
 	})
 }

@@ -24,16 +24,16 @@ func TestCartLifecycle(t *testing.T) {
 		t.Fatal(err)
 	}
 	if linesOf(r.State) != "A=2 B=1" || r.Steps[0].Quantity != 2 || r.Steps[1].Line != lineID("B") {
-		t.Errorf("the answer to Create is %+v", r)
+		t.Errorf("Create returned %+v, want A=2 B=1", r)
 	}
 	c := &client{t, s, id, token}
 	c.want("A=2 B=1")
 	if n := len(c.do(addN("A", 1)).State.VV); n != 1 {
-		t.Errorf("one residence has %d entries in the version vector", n)
+		t.Errorf("got %d entries in the version vector after one load, want 1", n)
 	}
 	stored := db.state(id)
 	if rules.Version(stored) != rules.Version(c.read()) {
-		t.Error("the store has another cart than the service")
+		t.Error("the stored cart differs from the resident one")
 	}
 	if hash := sha256.Sum256(token[:]); !slices.ContainsFunc(stored.Registers, func(r crdt.Register) bool { return r.Value == string(hash[:]) }) {
 		t.Error("the hash of the token is not stored")
@@ -42,7 +42,7 @@ func TestCartLifecycle(t *testing.T) {
 	_, err = c.try(Request{Steps: stepsOf([]rules.Command{remove("A"), addN("C", 0)})})
 	wantReason(t, err, rules.Invalid)
 	if _, err := s.Erase(t.Context(), &Request{Cart: id, Access: c.access(), IfMatch: []uint64{1}}); !errors.Is(err, &rules.Error{Reason: rules.PreconditionFailed}) {
-		t.Errorf("Erase of another version: %v", err)
+		t.Errorf("Erase with a wrong If-Match: got %v, want PreconditionFailed", err)
 	}
 	if _, err := s.Erase(t.Context(), &Request{Cart: id, Access: c.access(), IfMatch: []uint64{1, rules.Version(c.read())}}); err != nil {
 		t.Fatal(err)
@@ -51,7 +51,7 @@ func TestCartLifecycle(t *testing.T) {
 		t.Error("the cart is not erased in the store")
 	}
 	if _, err := c.try(Request{}); !isNotFound(err) {
-		t.Errorf("after Erase: %v", err)
+		t.Errorf("request after Erase: got %v, want ErrNotFound", err)
 	}
 }
 
@@ -70,7 +70,7 @@ func TestAuthorization(t *testing.T) {
 	}{
 		"no token":                {c.id, Access{}},
 		"another cart's token":    {c.id, other.access()},
-		"a token nearly right":    {c.id, Access{Token: &rules.Token{1}}},
+		"a wrong token":           {c.id, Access{Token: &rules.Token{1}}},
 		"an unknown cart":         {rules.NewID(), c.access()},
 		"an unknown cart trusted": {rules.NewID(), Access{Trusted: true}},
 		"erased":                  {erased.id, erased.access()},
@@ -130,12 +130,12 @@ func testDenialsLookLikeMissingCarts(t *testing.T) {
 		steps := stepsOf([]rules.Command{addN("A", 1)})
 		ticket := Ticket{cart: c.id}
 		for name, q := range map[string]*Request{
-			"another's": {Cart: c.id, Access: other.access(), Steps: steps},
-			"no token":  {Cart: c.id, Steps: steps},
-			"a ticket":  {Cart: c.id, Access: Access{Ticket: &ticket}, Steps: steps},
-			"erased":    {Cart: erased.id, Access: erased.access(), Steps: steps},
-			"unknown":   {Cart: rules.NewID(), Access: c.access(), Steps: steps},
-			"malformed": {Access: c.access(), Steps: steps},
+			"wrong token": {Cart: c.id, Access: other.access(), Steps: steps},
+			"no token":    {Cart: c.id, Steps: steps},
+			"a ticket":    {Cart: c.id, Access: Access{Ticket: &ticket}, Steps: steps},
+			"erased":      {Cart: erased.id, Access: erased.access(), Steps: steps},
+			"unknown":     {Cart: rules.NewID(), Access: c.access(), Steps: steps},
+			"malformed":   {Access: c.access(), Steps: steps},
 		} {
 			for what, call := range map[string]func() error{
 				"Read":    func() error { _, err := s.Read(t.Context(), q.Cart, q.Access, nil); return err },
@@ -147,11 +147,11 @@ func testDenialsLookLikeMissingCarts(t *testing.T) {
 				_ = call() // now it is in memory, if there is one
 				loads, fetches := db.allLoads(), asked.Load()
 				if err := call(); !isNotFound(err) {
-					t.Errorf("%s of %s, in a region %t: %v", what, name, clustered, err)
+					t.Errorf("%s, %s, clustered %t: got %v, want ErrNotFound", what, name, clustered, err)
 				}
 				loads, fetches = db.allLoads()-loads, asked.Load()-fetches
 				if loads != 1 || fetches != want {
-					t.Errorf("%s of %s, in a region %t: the store was asked %d times, and the peers %d times", what, name, clustered, loads, fetches)
+					t.Errorf("%s, %s, clustered %t: got %d loads and %d fetches, want one load and, in a cluster, one fetch", what, name, clustered, loads, fetches)
 				}
 				if what == "Read" { // in a region an unknown cart may be with nodes that cannot be asked
 					reason := rules.NotFound
@@ -161,7 +161,7 @@ func testDenialsLookLikeMissingCarts(t *testing.T) {
 					_, err := s.Read(t.Context(), q.Cart, q.Access, seen)
 					wantReason(t, err, reason)
 				}
-				db.hookLoad(func(context.Context, rules.ID) error { return errors.New("away") })
+				db.hookLoad(func(context.Context, rules.ID) error { return errors.New("unreachable") })
 				wantReason(t, call(), rules.Unavailable)
 				db.hookLoad(nil)
 			}
@@ -197,7 +197,7 @@ func TestExpiry(t *testing.T) {
 			t.Error(err)
 		}
 		if _, err := s.Erase(t.Context(), &Request{Cart: young.id, Access: young.access()}); err != nil {
-			t.Errorf("who may can erase an expired cart: %v", err)
+			t.Errorf("erasing an expired cart with its token: %v", err)
 		}
 
 		now.advance(rules.TimeToPurge)
@@ -210,19 +210,19 @@ func TestExpiry(t *testing.T) {
 			}
 		}
 		if db.state(old.id) == nil {
-			t.Error("purged before the janitor came")
+			t.Error("the cart was deleted before the first purge")
 		}
 		time.Sleep(purgeTicks*tick + 2*tick)
 		if db.state(old.id) == nil {
-			t.Error("nobody was told that all carts have expired")
+			t.Error("a large purge was not delayed")
 		}
 		now.advance(largePurgeDelay)
 		time.Sleep(purgeTicks * tick)
 		if db.state(c.id) != nil || db.state(old.id) != nil {
-			t.Error("not purged after another hour")
+			t.Error("the carts were not purged after the delay")
 		}
 		if db.state(erased.id) == nil || db.state(young.id) == nil {
-			t.Error("the marker of an erased cart was purged")
+			t.Error("a tombstone was purged")
 		}
 	})
 }
@@ -250,7 +250,7 @@ func TestServiceDefaults(t *testing.T) {
 	}
 	select {
 	case <-s.Failed():
-		t.Error("failed")
+		t.Error("Failed is closed in a new Service")
 	default:
 	}
 }
@@ -291,7 +291,7 @@ func TestCloseFlushes(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := linesOf(db.state(c.id)); got != "A=10" {
-			t.Errorf("the store has %q", got)
+			t.Errorf("the store has %q, want A=10", got)
 		}
 	})
 }
@@ -299,8 +299,8 @@ func TestCloseFlushes(t *testing.T) {
 // A store that hangs, or has no room, does not keep Close longer than its context allows.
 func TestCloseGivesUp(t *testing.T) {
 	for name, commit := range map[string]func(context.Context, []store.Change) error{
-		"hangs":   func(ctx context.Context, _ []store.Change) error { <-ctx.Done(); return ctx.Err() },
-		"no room": func(context.Context, []store.Change) error { return store.ErrUnavailable },
+		"hangs":       func(ctx context.Context, _ []store.Change) error { <-ctx.Done(); return ctx.Err() },
+		"unavailable": func(context.Context, []store.Change) error { return store.ErrUnavailable },
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -315,7 +315,7 @@ func TestCloseGivesUp(t *testing.T) {
 				ctx, cancel = context.WithTimeout(t.Context(), time.Second)
 				defer cancel()
 				if err := s.Close(ctx); !errors.Is(err, context.DeadlineExceeded) {
-					t.Errorf("Close: %v", err)
+					t.Errorf("Close: got %v, want a timeout", err)
 				}
 				if !db.closed {
 					t.Error("the store was not closed")
@@ -347,7 +347,7 @@ func TestCloseEndsLoads(t *testing.T) {
 			t.Fatal(err)
 		}
 		if len(ended) == 0 || <-ended || time.Since(began) != 0 {
-			t.Error("the store was closed under a load")
+			t.Error("Close did not end the load promptly before closing the store")
 		}
 	})
 }
@@ -360,13 +360,13 @@ func TestCreateLines(t *testing.T) {
 		steps[i].Command = addN(fmt.Sprintf("SKU-%d", i), 1)
 	}
 	if _, _, _, err := s.Create(t.Context(), Access{}, "EUR", steps, store.Default); err == nil {
-		t.Error("301 lines of 300 were taken")
+		t.Error("Create accepted 301 lines with a limit of 300")
 	} else {
 		wantReason(t, err, rules.TooManyLines)
 	}
 	_, _, r, err := s.Create(t.Context(), Access{}, "EUR", steps[:300], store.Default)
 	if err != nil || len(viewOf(r.State).Lines) != 300 {
-		t.Errorf("%v, %d lines", err, len(viewOf(r.State).Lines))
+		t.Errorf("got %v and %d lines, want 300", err, len(viewOf(r.State).Lines))
 	}
 }
 

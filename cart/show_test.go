@@ -32,6 +32,6 @@ func TestConcurrentReadersShareARendering(t *testing.T) {
 		})
 	}
 	if requests.Wait(); renderings.Load() != 1 {
-		t.Errorf("%d renderings of one state", renderings.Load())
+		t.Errorf("got %d renderings of one state, want 1", renderings.Load())
 	}
 }

@@ -48,10 +48,10 @@ func newPeerCartIn(t testing.TB, even bool, now time.Time, n int) peerCart {
 func wantNothingLeft(t *testing.T, s *Service) {
 	t.Helper()
 	if stats := s.Stats(); stats.Memory != 0 || stats.Resident != 0 {
-		t.Errorf("%d carts of %d bytes are in memory", stats.Resident, stats.Memory)
+		t.Errorf("%d carts and %d bytes are still in memory", stats.Resident, stats.Memory)
 	}
 	if *s.Digests() != [slots.Count]uint64{} {
-		t.Error("the index has something")
+		t.Error("the index is not empty")
 	}
 	checkMemory(t, s)
 	checkIndex(t, s)
@@ -89,19 +89,19 @@ func TestSlotsThatAreLostAndGained(t *testing.T) {
 				s.Keep(evenSlots, slotsWhere(func(slot int) bool { return slot%2 == 1 }))
 				time.Sleep(3 * tick)
 				if got := s.Stats().Memory; got != both || *s.Digests() != ofBoth {
-					t.Errorf("of held slots %d bytes are in memory, not %d", got, both)
+					t.Errorf("during the handover, memory is %d bytes; want %d and unchanged digests", got, both)
 				}
 				s.Keep(evenSlots, noSlots)
 				if got := s.Stats().Memory; got != memory || *s.Digests() != of {
-					t.Errorf("%d bytes are in memory, not %d", got, memory)
+					t.Errorf("after the handover, memory is %d bytes; want %d and only the owned slots' digests", got, memory)
 				}
 				if s.Seeded() != evenSlots || !s.Indexed() {
-					t.Error("the slots that are left are not indexed")
+					t.Error("the remaining slots are not indexed")
 				}
 				checkMemory(t, s)
 				checkIndex(t, s)
 				if len(db.carts) != 80 {
-					t.Errorf("%d carts are stored", len(db.carts))
+					t.Errorf("got %d stored carts, want 80", len(db.carts))
 				}
 
 				late := newPeerCartIn(t, false, time.Now(), 1)
@@ -135,7 +135,7 @@ func TestSlotIsLostDuringAnOperation(t *testing.T) {
 			deliver(w.t, w.s, w.x.id, payload(w.x.deltas[2]))
 			return func() {}
 		}},
-		{"a fragment is saved", "A=2", func(w *world) func() {
+		{"a fragment is being saved", "A=2", func(w *world) func() {
 			entered, release := w.store.blockCommits()
 			deliver(w.t, w.s, w.x.id, payload(w.x.deltas[2]))
 			<-entered
@@ -146,21 +146,21 @@ func TestSlotIsLostDuringAnOperation(t *testing.T) {
 			deliver(w.t, w.s, w.x.id, payload(w.x.deltas[2]))
 			return func() {}
 		}},
-		{"a cart is saved", "A=2", func(w *world) func() {
+		{"a cart is being saved", "A=2", func(w *world) func() {
 			w.x.client(w.t, w.s).want("A=1")
 			entered, release := w.store.blockCommits()
 			deliver(w.t, w.s, w.x.id, payload(w.x.deltas[2]))
 			<-entered
 			return release
 		}},
-		{"the store is away", "A=2", func(w *world) func() {
+		{"the store is unavailable", "A=2", func(w *world) func() {
 			w.x.client(w.t, w.s).want("A=1")
 			w.store.failCommits(store.ErrUnavailable)
 			deliver(w.t, w.s, w.x.id, payload(w.x.deltas[2]))
 			time.Sleep(time.Minute)
 			return func() { w.store.failCommits(nil) }
 		}},
-		{"a cart is loaded", "A=1", func(w *world) func() {
+		{"a cart is being loaded", "A=1", func(w *world) func() {
 			gate := make(chan struct{})
 			w.store.hookLoad(func(context.Context, rules.ID) error { <-gate; return nil })
 			done := make(chan struct{})
@@ -168,7 +168,7 @@ func TestSlotIsLostDuringAnOperation(t *testing.T) {
 			synctest.Wait()
 			return func() { close(gate); <-done }
 		}},
-		{"a cart is loaded, and a fragment waits for it", "A=2", func(w *world) func() {
+		{"a cart is being loaded, and a fragment waits for it", "A=2", func(w *world) func() {
 			gate := make(chan struct{})
 			w.store.hookLoad(func(context.Context, rules.ID) error { <-gate; return nil })
 			done := make(chan struct{})
@@ -200,7 +200,7 @@ func TestSlotIsLostDuringAnOperation(t *testing.T) {
 				defer close(done)
 				state, err := w.s.Read(w.t.Context(), c.id, c.access(), c.contextOf(w.x.states[2]))
 				if err != nil || linesOf(state) != "A=2" {
-					w.t.Errorf("the read: %v", err)
+					w.t.Errorf("the read did not return A=2; error: %v", err)
 				}
 			}()
 			synctest.Wait()
@@ -225,7 +225,7 @@ func TestSlotIsLostDuringAnOperation(t *testing.T) {
 				time.Sleep(20 * time.Second)
 				synctest.Wait()
 				if got := linesOf(db.state(w.x.id)); got != tc.lines {
-					t.Errorf("stored is %q, want %q", got, tc.lines)
+					t.Errorf("the store has %q, want %q", got, tc.lines)
 				}
 				wantNothingLeft(t, w.s)
 			})
@@ -250,7 +250,7 @@ func TestChangeInANonOwnedSlotStaysIndexed(t *testing.T) {
 			}
 			s.Keep(noSlots, noSlots) // by who does not know of it yet
 			if got := s.Digests()[slots.Of(x.id)]; got != want {
-				t.Errorf("the digest is %x, not %x", got, want)
+				t.Errorf("got digest %x, want %x", got, want)
 			}
 			s.Keep(noSlots, held)
 			time.Sleep(3 * tick)
@@ -258,7 +258,7 @@ func TestChangeInANonOwnedSlotStaysIndexed(t *testing.T) {
 				want = 0
 			}
 			if got := s.Digests()[slots.Of(x.id)]; got != want {
-				t.Errorf("the digest is %x, not %x", got, want)
+				t.Errorf("got digest %x, want %x", got, want)
 			}
 		}
 		wantNothingLeft(t, s)
@@ -293,7 +293,7 @@ func TestNonOwnedCopies(t *testing.T) {
 			c.want("A=2")
 		}
 		if db.loadsOf(x.id) != loads {
-			t.Error("it was read anew for each request")
+			t.Error("the copy was refreshed for each request")
 		}
 		r := s.shard(x.id).get(x.id)
 		inUse := func() { // for as long as what is known of it may be shown
@@ -302,7 +302,7 @@ func TestNonOwnedCopies(t *testing.T) {
 				_, _ = s.Read(t.Context(), x.id, c.access(), nil)
 			}
 			if s.shard(x.id).get(x.id) != r {
-				t.Error("it has left memory")
+				t.Error("the copy was evicted while in use")
 			}
 		}
 		db.put(x.id, x.states[3])
@@ -312,7 +312,7 @@ func TestNonOwnedCopies(t *testing.T) {
 		inUse()
 		c.want("A=4")
 
-		db.hookLoad(func(context.Context, rules.ID) error { return errors.New("the database is away") })
+		db.hookLoad(func(context.Context, rules.ID) error { return errors.New("the database is unreachable") })
 		inUse()
 		c.want("A=4") // as the peers say
 		peersHave(nil)
@@ -347,7 +347,7 @@ func TestCopyIsRefreshedOnceItsSlotIsGained(t *testing.T) {
 		time.Sleep(3 * tick)
 		c.want("A=2")
 		if db.loadsOf(x.id) != loads {
-			t.Error("it was read anew though it is owned")
+			t.Error("an owned cart was refreshed again")
 		}
 	})
 }
@@ -367,7 +367,7 @@ func TestNonOwnedCopyStaysWhileItIsWritten(t *testing.T) {
 			time.Sleep(tick / 2)
 		}
 		if n := len(c.read().VV); n != 1 {
-			t.Errorf("%d replica ids", n)
+			t.Errorf("got %d replica ids, want 1", n)
 		}
 		time.Sleep(5 * tick)
 		wantNothingLeft(t, s)
@@ -391,7 +391,7 @@ func TestPlaced(t *testing.T) {
 		s := start(t, o)
 		time.Sleep(2*scanEvery + scanEvery/4)
 		if s.Indexed() || s.Seeded() != noSlots || *s.Digests() != [slots.Count]uint64{} || db.versionsRead() > 0 {
-			t.Errorf("%d versions were read before it was known of what", db.versionsRead())
+			t.Errorf("the node read %d versions or indexed slots before Keep", db.versionsRead())
 		}
 		s.Keep(evenSlots, noSlots)
 		synctest.Wait()
@@ -401,7 +401,7 @@ func TestPlaced(t *testing.T) {
 		rows := db.versionsRead()
 		time.Sleep(scanEvery / 2)
 		if db.versionsRead() != rows {
-			t.Error("they were read again before it was time")
+			t.Error("the slots were scanned again before scanEvery had passed")
 		}
 	})
 }
@@ -421,7 +421,7 @@ func TestPlacedWithoutSlots(t *testing.T) {
 		s := start(t, o)
 		s.Keep(noSlots, noSlots)
 		if !s.Indexed() {
-			t.Error("a node that owns nothing waits for something")
+			t.Error("a node without slots is not indexed")
 		}
 	})
 }
@@ -444,7 +444,7 @@ func TestSlotsAreGainedDuringAScan(t *testing.T) {
 		db.gate <- struct{}{}
 		synctest.Wait()
 		if s.Seeded() != noSlots {
-			t.Error("slots are taken for read that were lost meanwhile")
+			t.Error("slots that were lost during the scan count as indexed")
 		}
 		close(db.gate)
 		synctest.Wait()
@@ -493,10 +493,10 @@ func TestRollbackRestoresOnlyOwnedSlots(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		synctest.Wait()
 		if got := linesOf(db.state(own.id)); got != "A=2" {
-			t.Errorf("what it owns is %q", got)
+			t.Errorf("the owned cart is stored as %q, want A=2", got)
 		}
 		if got := linesOf(db.state(other.id)); got != "A=1" {
-			t.Errorf("what it holds is %q", got)
+			t.Errorf("the handover cart is stored as %q, want A=1", got)
 		}
 	})
 }
@@ -516,7 +516,7 @@ func TestRunsOfSlots(t *testing.T) {
 				break
 			}
 			if first-end-1 <= gap || !set.has(first) || !set.has(last) {
-				t.Fatalf("a run from %d to %d after %d, with gaps of %d", first, last, end, gap)
+				t.Fatalf("got a run from %d to %d after one that ended at %d, with a gap limit of %d", first, last, end, gap)
 			}
 			hole := 0
 			for i := first; i <= last; i++ {
@@ -525,7 +525,7 @@ func TestRunsOfSlots(t *testing.T) {
 					in++
 				}
 				if hole > gap {
-					t.Fatalf("a hole at %d", i)
+					t.Fatalf("a run spans too large a gap at slot %d", i)
 				}
 			}
 			from, end = last+1, last
@@ -537,7 +537,7 @@ func TestRunsOfSlots(t *testing.T) {
 			}
 		}
 		if in != all {
-			t.Fatalf("%d of %d slots", in, all)
+			t.Fatalf("the runs cover %d of %d slots", in, all)
 		}
 	}
 }
@@ -575,7 +575,7 @@ func TestScanOfScatteredSlots(t *testing.T) {
 					t.Error("the slots are not indexed")
 				}
 				if db.pages > tc.pages || db.rows > tc.rows {
-					t.Errorf("%d versions were read in %d pages", db.rows, db.pages)
+					t.Errorf("the scan read %d versions in %d pages, which is too many", db.rows, db.pages)
 				}
 			})
 		})
@@ -593,7 +593,7 @@ func TestNewCartIsInAHomeSlot(t *testing.T) {
 		for range 20 {
 			c := create(t, s)
 			if slots.Of(c.id) != home || ids[c.id] {
-				t.Fatalf("the cart %x is in the slot %d, not %d", c.id, slots.Of(c.id), home)
+				t.Fatalf("cart %x is in slot %d, want a new id in slot %d", c.id, slots.Of(c.id), home)
 			}
 			ids[c.id] = true
 		}
@@ -658,7 +658,7 @@ func testKeepStress(t *testing.T, seed uint64, shared bool) {
 							break
 						}
 						if !errors.Is(err, &rules.Error{Reason: rules.NotDurable}) && !errors.Is(err, &rules.Error{Reason: rules.ServiceOverCapacity}) {
-							t.Errorf("refused: %v", err)
+							t.Errorf("unexpected error: %v", err)
 							return
 						}
 						time.Sleep(20 * time.Millisecond)
@@ -678,7 +678,7 @@ func testKeepStress(t *testing.T, seed uint64, shared bool) {
 				case action < 9:
 					before := acknowledged[k].Load()
 					if state, err := s.Read(t.Context(), c.id, c.access(), nil); err == nil && quantityOf(state, "A") < before {
-						t.Errorf("a read shows %d units, %d adds were acknowledged", quantityOf(state, "A"), before)
+						t.Errorf("a read shows %d units after %d acknowledged adds", quantityOf(state, "A"), before)
 					}
 				case action < 11:
 					half := func() [slots.Count / 64]uint64 { return slotsWhere(func(int) bool { return random.IntN(2) == 0 }) }
@@ -705,13 +705,13 @@ func testKeepStress(t *testing.T, seed uint64, shared bool) {
 	wantNothingLeft(t, s)
 	for k := range carts {
 		if got, want := quantityOf(db.state(clients[k].id), "A"), acknowledged[k].Load(); got != want {
-			t.Errorf("the cart %d has %d units, %d adds were acknowledged", k, got, want)
+			t.Errorf("cart %d has %d units, want %d", k, got, want)
 		}
 		if n := held[k].upTo; n > 0 {
 			x := peerCarts[k]
 			stored := db.state(x.id)
 			if stored == nil || !stored.VV.Descends(x.states[n-1].VV) {
-				t.Errorf("of %d changes of a peer not all are stored", n)
+				t.Errorf("the store lacks some of the %d changes held for a peer", n)
 			}
 		}
 	}
@@ -720,7 +720,7 @@ func testKeepStress(t *testing.T, seed uint64, shared bool) {
 	again := start(t, Options{Store: db, Shared: shared, Replicator: newFakeReplicator()})
 	synctest.Wait()
 	if *s.Digests() != *again.Digests() {
-		t.Error("what is indexed is not what is stored")
+		t.Error("the index differs from the store")
 	}
 }
 

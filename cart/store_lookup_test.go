@@ -19,7 +19,7 @@ func wantTakes(t *testing.T, want time.Duration, f func()) {
 	began := time.Now()
 	f()
 	if took := time.Since(began); took != want {
-		t.Errorf("it took %v, not %v", took, want)
+		t.Errorf("took %v, want %v", took, want)
 	}
 }
 
@@ -50,11 +50,11 @@ func TestPeersStandInForASlowDatabase(t *testing.T) {
 		wantTakes(t, time.Second, func() { cold.client(t, s).want("A=1") })
 		c.want("A=2") // the late answer counts
 		if n := db.loadsOf(x.id); n != 1 {
-			t.Errorf("%d loads", n)
+			t.Errorf("got %d loads, want 1", n)
 		}
 		peers.serveFetch(x.id, x.states[3])
 		if _, err := s.Read(t.Context(), x.id, c.access(), c.contextOf(x.states[3])); err != nil {
-			t.Errorf("what a peer has is not caught up with: %v", err)
+			t.Errorf("the node did not catch up with a peer's state: %v", err)
 		}
 	})
 }
@@ -130,10 +130,10 @@ func TestEmptiedStoreRulesNothingOut(t *testing.T) {
 		x := newPeerCart(t, time.Now(), 1)
 		x.client(t, s).wantError(rules.Unavailable, addN("A", 1))
 		if _, more := s.Recall(x.id); !more {
-			t.Error("peers are told that there is no such cart")
+			t.Error("Recall rules out a cart although the database was emptied")
 		}
 		if _, known, err := s.Vector(t.Context(), x.id); known || err != nil {
-			t.Errorf("repair cannot bring it: %v, %v", known, err)
+			t.Errorf("Vector: got known %v, %v; want false and nil, so that repair can restore the cart", known, err)
 		}
 		peers.remoteStates = [][]byte{whole(x.states[1])}
 		x.client(t, s).want("A=1")
@@ -148,7 +148,7 @@ func TestRecoveryEndsWhenAllIsSaved(t *testing.T) {
 			t.Helper()
 			time.Sleep(after)
 			if s.Stats().Recovering != recovering {
-				t.Fatalf("recovering is not %v", recovering)
+				t.Fatalf("want Recovering to be %v", recovering)
 			}
 		}
 		want(0, false)
@@ -178,10 +178,10 @@ func TestRecoveryInTheFirstMinute(t *testing.T) {
 		s.Keep(slotsWhere(func(int) bool { return true }), noSlots)
 		time.Sleep(10 * time.Second)
 		if s.Stats().Recovering {
-			t.Error("a start is taken for a recovery")
+			t.Error("the node reports a recovery after a normal start")
 		}
 		if db.restarts.Add(1); !s.Stats().Recovering {
-			t.Error("another database is taken to have everything")
+			t.Error("the node reports no recovery after the incarnation changed")
 		}
 	})
 }
@@ -195,7 +195,7 @@ func TestIncompleteCartIsDamagedOnlyIfNoNodeHasIt(t *testing.T) {
 			t.Helper()
 			time.Sleep((maxFailedSearches + 1) * searchTicks * tick)
 			if got := s.Stats().Incomplete; got != want {
-				t.Errorf("%d carts are damaged, not %d", got, want)
+				t.Errorf("got %d damaged carts, want %d", got, want)
 			}
 		}
 		remote, x := newPeerCart(t, time.Now(), 1), newPeerCart(t, time.Now(), 1)

@@ -55,19 +55,19 @@ func TestNewerCart(t *testing.T) {
 					}
 				}
 				if got := c.errorOf(rules.Unavailable, addN("B", 1)); got.Detail != errNewerCart.Detail {
-					t.Errorf("a write: %v", got)
+					t.Errorf("write: got %v, want errNewerCart", got)
 				}
 				if _, _, err := s.Vector(t.Context(), x.id); err != nil {
-					t.Errorf("it holds up repair: %v", err)
+					t.Errorf("the cart blocks repair: %v", err)
 				}
 				deliver(t, s, x.id, payload(x.deltas[2]))
 				time.Sleep(30 * time.Second)
 				synctest.Wait()
 				if !extentOf(db.state(x.id)).covers(x.states[2]) {
-					t.Error("what a peer sent is not saved")
+					t.Error("a peer's change was not saved")
 				}
 				if sh := s.shard(x.id); sh.get(x.id) != nil && !s.memory.evictOne(sh) {
-					t.Error("it stays in memory")
+					t.Error("the cart cannot be evicted")
 				}
 			})
 		})

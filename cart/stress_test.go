@@ -55,7 +55,7 @@ func TestStress(t *testing.T) {
 					[]error{&rules.Error{Reason: rules.NotDurable}, &rules.Error{Reason: rules.ServiceOverCapacity}, context.DeadlineExceeded},
 					func(target error) bool { return errors.Is(err, target) })
 				if !again {
-					t.Errorf("refused: %v", err)
+					t.Errorf("unexpected error: %v", err)
 					return
 				}
 				time.Sleep(50 * time.Millisecond)
@@ -99,10 +99,10 @@ func TestStress(t *testing.T) {
 							state, err := c.s.Read(t.Context(), c.id, c.access(), seen[n])
 							if err == nil {
 								if got := quantityOf(state, "A"); got < own[n] {
-									t.Errorf("a read shows %d units to who was told of %d", got, own[n])
+									t.Errorf("a read shows %d units to a client with %d acknowledged adds", got, own[n])
 								}
 								if got := quantityOf(state, mine); got != last[w][n] {
-									t.Errorf("a read shows %d units to who set %d", got, last[w][n])
+									t.Errorf("a read shows %d units to a client that set %d", got, last[w][n])
 								}
 							}
 							return err
@@ -128,11 +128,11 @@ func TestStress(t *testing.T) {
 			for _, c := range []*client{c, c.at(again)} {
 				state := c.read()
 				if got, want := quantityOf(state, "A"), acknowledged[n].Load(); got != want {
-					t.Errorf("the cart %d has %d units, %d adds were acknowledged", n, got, want)
+					t.Errorf("cart %d has %d units, want %d", n, got, want)
 				}
 				for w := range workers {
 					if got := quantityOf(state, fmt.Sprint("W", w)); got != last[w][n] {
-						t.Errorf("the cart %d has %d units of worker %d, which set %d", n, got, w, last[w][n])
+						t.Errorf("cart %d has %d units of worker %d, want %d", n, got, w, last[w][n])
 					}
 				}
 			}

@@ -20,13 +20,13 @@ var fullyReplicatedClusters = []struct {
 	nodes, tolerate int
 	shared, away    bool // a database, and that it is away
 }{
-	{"two nodes on files", 2, 1, false, false},
-	{"three nodes on files", 3, 1, false, false},
-	{"three nodes on files, two may fail", 3, 2, false, false},
-	{"two nodes on a database", 2, 1, true, false},
-	{"two nodes on a database that is away", 2, 1, true, true},
-	{"three nodes on a database that is away", 3, 1, true, true},
-	{"three nodes on a database that is away, two may fail", 3, 2, true, true},
+	{"two nodes, local stores", 2, 1, false, false},
+	{"three nodes, local stores", 3, 1, false, false},
+	{"three nodes, local stores, tolerate 2", 3, 2, false, false},
+	{"two nodes, shared database", 2, 1, true, false},
+	{"two nodes, database outage", 2, 1, true, true},
+	{"three nodes, database outage", 3, 1, true, true},
+	{"three nodes, database outage, tolerate 2", 3, 2, true, true},
 }
 
 // readableIn is how soon after a death what was acknowledged is to be read from those that are left.
@@ -104,7 +104,7 @@ func TestClusterRestart(t *testing.T) {
 			continue
 		}
 		for _, asked := range []bool{false, true} { // while there are too few
-			t.Run(fmt.Sprint(o.name, ", asked early ", asked), func(t *testing.T) {
+			t.Run(fmt.Sprint(o.name, ", early reads ", asked), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					g := newTestCluster(t, rand.Uint64(), Options{Tolerate: o.tolerate})
 					defer g.stop()
@@ -130,7 +130,7 @@ func TestClusterRestart(t *testing.T) {
 						time.Sleep(time.Second)
 						for _, c := range clients {
 							if _, err := again.s.Read(t.Context(), c.id, c.access(), nil); asked && i < o.tolerate && err == nil {
-								t.Fatalf("%d of %d nodes show what may be a refused write", i+1, o.nodes)
+								t.Fatalf("%d of %d nodes serve a write that may have failed", i+1, o.nodes)
 							}
 							if !asked {
 								break
@@ -168,7 +168,7 @@ func TestFailedWriteHidesNoLaterWrite(t *testing.T) {
 				write := c.begin("", addN("B", 1))
 				time.Sleep(time.Millisecond)
 				if held, _ := s.Deliver(9, x.id, payload(x.deltas[2])); !held {
-					t.Fatal("what the other node made is not held")
+					t.Fatal("the peer's change is not held")
 				}
 				peers.setPeers(0)
 				s.Lost(9)
@@ -176,7 +176,7 @@ func TestFailedWriteHidesNoLaterWrite(t *testing.T) {
 				wantReason(t, (<-write).err, rules.NotDurable)
 				c.want("A=2")
 				if held, _ := s.Deliver(9, x.id, payload(x.deltas[3])); !held {
-					t.Fatal("what came later is not held")
+					t.Fatal("the peer's later change is not held")
 				}
 				c.want("A=3")
 
@@ -184,7 +184,7 @@ func TestFailedWriteHidesNoLaterWrite(t *testing.T) {
 				peers.acknowledge(0)
 				c.want("A=3 B=1")
 				if r := s.shard(c.id).get(c.id); r.durable != r.latest {
-					t.Error("there is something that is safe and not shown")
+					t.Error("a safe change is still hidden")
 				}
 			})
 		})

@@ -21,7 +21,7 @@ func TestTicket(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := issued.Expires(); got.Before(time.Now().Add(TicketTime-time.Second)) || got.After(time.Now().Add(TicketTime)) {
-			t.Errorf("it ends at %v", got)
+			t.Errorf("the ticket expires at %v, want in TicketTime", got)
 		}
 		opens := func(s *Service, id rules.ID, text string) bool {
 			ticket, err := ParseTicket(id, text)
@@ -38,20 +38,20 @@ func TestTicket(t *testing.T) {
 		}
 		text := issued.String()
 		if !opens(s, c.id, text) || !opens(start(t, Options{Store: db}), c.id, text) {
-			t.Error("it does not open its cart")
+			t.Error("the ticket does not grant access to its cart")
 		}
 		if opens(s, other.id, text) {
-			t.Error("it opens another cart")
+			t.Error("the ticket grants access to another cart")
 		}
 		for i := range text {
 			changed := text[:i] + string(text[i]^1) + text[i+1:]
 			if opens(s, c.id, changed) {
-				t.Errorf("%s opens it, too", changed)
+				t.Errorf("the altered ticket %s is accepted", changed)
 			}
 		}
 		for _, malformed := range []string{"", "x", text[1:], text + "A", strings.Repeat("!", len(text)), text[:44] + "\n\n\n\n"} {
 			if _, err := ParseTicket(c.id, malformed); err == nil {
-				t.Errorf("%q is taken for a ticket", malformed)
+				t.Errorf("ParseTicket accepted %q", malformed)
 			}
 		}
 
@@ -72,7 +72,7 @@ func TestTicket(t *testing.T) {
 		defer f.Close()
 		time.Sleep(TicketTime)
 		if opens(s, c.id, text) {
-			t.Error("it opens the cart when its time is over")
+			t.Error("an expired ticket is accepted")
 		}
 		c.do(addN("A", 1))
 		testFollower{t, f}.want("A=2") // who has begun goes on
@@ -84,7 +84,7 @@ func FuzzTicket(f *testing.F) {
 	f.Add(Ticket{expires: 1}.String())
 	f.Fuzz(func(t *testing.T, text string) {
 		if ticket, err := ParseTicket(rules.ID{}, text); err == nil && ticket.String() != text {
-			t.Errorf("%q is read as %q", text, ticket)
+			t.Errorf("%q is parsed as %q", text, ticket)
 		}
 	})
 }
@@ -109,7 +109,7 @@ func TestTicketSecrets(t *testing.T) {
 		}{
 			{"from a released node", released, beside, true},
 			{"for a released node", beside, released, true},
-			{"from a node that knows sooner that it is gone", upgraded, beside, true},
+			{"from a node that has already seen the upgrade finish", upgraded, beside, true},
 			{"from a backup", released, upgraded, false},
 			{"under a second secret", upgraded, at(2, 0, "b a"), true},
 			{"under an unknown secret", at(2, 0, "b a"), upgraded, false},
@@ -126,7 +126,7 @@ func TestTicketSecrets(t *testing.T) {
 				f.Close()
 			}
 			if (err == nil) != test.opens {
-				t.Errorf("a ticket %s: %v", test.name, err)
+				t.Errorf("ticket %s: unexpected outcome, error %v", test.name, err)
 			}
 		}
 	})

@@ -45,19 +45,19 @@ func TestTraces(t *testing.T) {
 		}
 		commit := commits[0]
 		if len(commit.Links) != 1 {
-			t.Fatalf("the commit has %d links", len(commit.Links))
+			t.Fatalf("the commit has %d links, want 1", len(commit.Links))
 		}
 		seen := make(map[trace.SpanID]bool)
 		for _, w := range waits {
 			seen[w.SpanContext.SpanID()] = true
 			for _, request := range byName["request"] {
 				if w.SpanContext.TraceID() == request.SpanContext.TraceID() && w.Parent.SpanID() != request.SpanContext.SpanID() {
-					t.Errorf("a write waits below %v, not its request", w.Parent)
+					t.Errorf("the wait span's parent is %v, want its request", w.Parent)
 				}
 			}
 		}
 		if link := commit.Links[0].SpanContext.SpanID(); !seen[commit.Parent.SpanID()] || !seen[link] || commit.Parent.SpanID() == link {
-			t.Errorf("the commit is below %v, with a link to %v", commit.Parent, link)
+			t.Errorf("the commit has the parent %v and a link to %v, want the two wait spans", commit.Parent, link)
 		}
 	})
 }

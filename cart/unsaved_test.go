@@ -29,7 +29,7 @@ func TestTakeUpWithAWrongClock(t *testing.T) {
 			time.Sleep(time.Second)
 		}
 		if !s.Saved(c.id) || db.state(c.id) == nil {
-			t.Errorf("saved: %v, in the store: %v", s.Saved(c.id), db.state(c.id) != nil)
+			t.Errorf("got saved %v, stored %v; want both", s.Saved(c.id), db.state(c.id) != nil)
 		}
 	})
 }

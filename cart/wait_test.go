@@ -17,7 +17,7 @@ func contextAhead(c *client) *rules.Context {
 }
 
 func TestContextAhead(t *testing.T) {
-	t.Run("never comes", func(t *testing.T) {
+	t.Run("never arrives", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			c := create(t, start(t, Options{}), addN("A", 1))
 			x := contextAhead(c)
@@ -31,13 +31,13 @@ func TestContextAhead(t *testing.T) {
 				began := time.Now()
 				wantReason(t, call(), rules.ContextUnavailable)
 				if waited := time.Since(began); waited != 250*time.Millisecond {
-					t.Errorf("waited %v", waited)
+					t.Errorf("waited %v, want 250ms", waited)
 				}
 			}
 			c.want("A=1")
 		})
 	})
-	t.Run("comes in time", func(t *testing.T) {
+	t.Run("arrives in time", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			c := create(t, start(t, Options{}), addN("A", 1))
 			x := contextAhead(c)
@@ -62,7 +62,7 @@ func TestContextAhead(t *testing.T) {
 				}
 			}
 			if waited := time.Since(began); waited != 100*time.Millisecond {
-				t.Errorf("waited %v", waited)
+				t.Errorf("waited %v, want 100ms", waited)
 			}
 		})
 	})
@@ -85,7 +85,7 @@ func TestContextAhead(t *testing.T) {
 			}
 			for range 2 {
 				if err := <-responses; !isNotFound(err) {
-					t.Errorf("the error is %v", err)
+					t.Errorf("got %v, want ErrNotFound", err)
 				}
 			}
 		})
@@ -109,7 +109,7 @@ func TestContextAhead(t *testing.T) {
 			synctest.Wait()
 			release()
 			if s := <-answer; s == nil || linesOf(s) != "A=2" {
-				t.Error("the read did not get what its client has seen")
+				t.Error("the read did not return a state that includes the context")
 			}
 		})
 	})

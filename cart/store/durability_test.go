@@ -8,14 +8,14 @@ func TestParseDurability(t *testing.T) {
 		"database; regions=2": Database | InRegions(2), "database; regions=all": Database | AllRegions,
 	} {
 		if got, err := ParseDurability(text); err != nil || got != want || got.String() != text {
-			t.Errorf("%q is %v, %v", text, got, err)
+			t.Errorf("ParseDurability(%q) = %v, %v; want a round trip", text, got, err)
 		}
 	}
 	for _, text := range []string{
 		"", "2", "all", "regions=", "regions=0", "regions=-1", "regions=+2", "regions=02", "regions=65", "regions=2;", "database;", "peers=2",
 	} {
 		if got, err := ParseDurability(text); err == nil {
-			t.Errorf("%q is %v", text, got)
+			t.Errorf("ParseDurability(%q) = %v, want an error", text, got)
 		}
 	}
 }

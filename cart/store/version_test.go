@@ -19,10 +19,10 @@ func TestVersionHash(t *testing.T) {
 		seen[VersionHash(rules.ID{3, 2, 1}, s)] = true
 	}
 	if len(seen) != 8 {
-		t.Errorf("%d versions of 8", len(seen))
+		t.Errorf("got %d distinct versions, want 8", len(seen))
 	}
 	if VersionHash(id, erased) != VersionHash(id, &crdt.State{Erased: true}) {
-		t.Error("carts that are erased differ")
+		t.Error("tombstones with different vectors have different versions")
 	}
 	// An entry more costs one hash, whatever the others are.
 	if got := VectorHash(id, two.VV) ^ VectorHash(id, crdt.VV{{Replica: 9, Seq: 1}}); got != VersionHash(id, both) {
@@ -36,7 +36,7 @@ func TestVersionHash(t *testing.T) {
 		t.Errorf("got %#x, want %#x", got, want)
 	}
 	if n := testing.AllocsPerRun(100, func() { VersionHash(id, both); VersionHash(id, erased) }); n != 0 {
-		t.Errorf("%v allocations", n)
+		t.Errorf("got %v allocations, want none", n)
 	}
 }
 
