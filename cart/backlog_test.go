@@ -12,8 +12,7 @@ import (
 	"cartd/cart/store"
 )
 
-// wantBacklog checks what operators are told: how many carts are unsaved, since when, and how many of them too
-// few nodes are known to hold.
+// wantBacklog checks the number of dirty carts in s.Stats, the age of the oldest, and how many are under-replicated.
 func wantBacklog(t *testing.T, s *Service, unsaved int, oldest time.Duration, underReplicated int) {
 	t.Helper()
 	synctest.Wait()
@@ -24,14 +23,14 @@ func wantBacklog(t *testing.T, s *Service, unsaved int, oldest time.Duration, un
 	}
 }
 
-// full makes commits fail for want of room until release is called.
+// failUnavailable makes commits fail with ErrUnavailable until release is called.
 func (f *fakeStore) failUnavailable(cause string) (release func()) {
 	f.hookCommit(func(context.Context, []store.Change) error { return fmt.Errorf("%w: %s", store.ErrUnavailable, cause) })
 	return func() { f.hookCommit(nil) }
 }
 
-// A cart is unsaved from its first write until the database has it, whoever saved it: also where this node
-// would have looked at it later, and where the news comes before the write.
+// A cart counts as unsaved from its first write until any node has saved it. A watermark ends that even if this node's
+// flush is not due yet, or if the watermark arrives before the write.
 func TestBacklogCountsUnsavedCarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
@@ -60,8 +59,8 @@ func TestBacklogCountsUnsavedCarts(t *testing.T) {
 	})
 }
 
-// While the database takes nothing, the oldest write stays the oldest, of a cart as of fragments, and however
-// much comes later; and it is told since when and why.
+// During an outage, later writes do not reset the age of a resident cart or of fragments. Stats also reports when and
+// why commits stalled.
 func TestBacklogDuringAnOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
@@ -83,7 +82,8 @@ func TestBacklogDuringAnOutage(t *testing.T) {
 		}
 		checkQueues(t, s)
 
-		// What a lost node may have held is doubtful until it is saved, unless the process comes back.
+		// Changes that a lost peer may have held are under-replicated until they are saved, unless that peer is still
+		// alive.
 		s.Lost(1)
 		wantBacklog(t, s, 2, time.Minute, 0)
 		peers.setDead(1)
@@ -102,7 +102,7 @@ func TestBacklogDuringAnOutage(t *testing.T) {
 	})
 }
 
-// A write that nobody acknowledged is one of an under-replicated cart from when it is refused until somebody does.
+// A write that no peer acknowledged makes its cart under-replicated, from the failure until an acknowledgement arrives.
 func TestFailedWriteIsUnderReplicated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
@@ -129,7 +129,7 @@ func TestFailedWriteIsUnderReplicated(t *testing.T) {
 	})
 }
 
-// A node that is alone tells of what waits for its store.
+// A standalone node reports the writes that wait for a commit as its backlog.
 func TestBacklogOfAStandaloneNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
@@ -167,7 +167,7 @@ func TestLatencies(t *testing.T) {
 	}
 }
 
-// A cart that becomes resident lacks since when its fragments did.
+// Loading a cart keeps the time at which its fragments became unsaved.
 func TestLoadKeepsTheAgeOfUnsavedChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()

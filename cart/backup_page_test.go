@@ -6,7 +6,7 @@ import (
 	"cartd/internal/testutil/handbook"
 )
 
-// TestTimesOfBackupPage: the times that docs/backup.md promises are those of the code.
+// The durations that docs/backup.md promises match the constants in the code.
 func TestBackupPageMatchesTheCode(t *testing.T) {
 	page := handbook.Read(t, "../docs/backup.md")
 	page.Says(t, "A part of the database is lost", "learn within "+handbook.Duration(scanEvery))

@@ -13,7 +13,7 @@ import (
 	"cartd/internal/base/offheap"
 )
 
-// nullStore takes everything at once and has nothing.
+// nullStore accepts every commit immediately and stores nothing.
 type nullStore struct{}
 
 func (nullStore) Load(context.Context, rules.ID) (*crdt.State, error) { return nil, rules.ErrNotFound }
@@ -25,8 +25,8 @@ func (nullStore) Expired(context.Context, crdt.Timestamp) (expired, all int, err
 	return 0, 0, nil
 }
 
-// fiveLines are the steps that fill a cart with five lines, with prices and titles of 24 bytes, each
-// under a key of its own. The text of cart i is its own, as if it came from a request.
+// fiveLines returns steps that add five lines, each with a price, a 24-byte title and its own idempotency key. The
+// strings are allocated anew for each cart i, as if they came from a request.
 func fiveLines(i int) []rules.Step {
 	var steps []rules.Step
 	for k := range 5 {
@@ -38,7 +38,7 @@ func fiveLines(i int) []rules.Step {
 	return steps
 }
 
-// fill returns n carts of five lines in a Service.
+// fill starts a Service with n five-line carts, and returns their clients.
 func fill(b testing.TB, n int) []*client {
 	s := start(b, Options{Store: nullStore{}, Memory: 1 << 40})
 	clients := make([]*client, n)
@@ -52,13 +52,13 @@ func fill(b testing.TB, n int) []*client {
 	return clients
 }
 
-// BenchmarkAdd is an add to a line of a cart in memory, durable at once; each cart is written in
-// turn. Alone, an add waits for the committer; among others it shares a commit.
+// BenchmarkAdd measures adds to resident carts, round-robin, with a store that commits instantly. A lone add waits for
+// the committer, while parallel adds share a commit.
 func BenchmarkAdd(b *testing.B) {
 	const carts = 10_000
 	add := func(b *testing.B, c *client, i int) {
 		q := Request{Cart: c.id, Access: c.access(), Steps: []rules.Step{{Command: addN("SKU-0002", 1)}}}
-		if i/carts%50 == 49 { // entries do not pile up for ever
+		if i/carts%50 == 49 { // collapse the line's entries, so that they do not grow without bound
 			q.Steps[0].Command = setN("SKU-0002", 1)
 		}
 		if _, err := c.s.Execute(b.Context(), &q); err != nil {
@@ -87,7 +87,7 @@ func BenchmarkAdd(b *testing.B) {
 	})
 }
 
-// BenchmarkAddToLines is an add to a cart of so many lines, without making an answer of it.
+// BenchmarkAddToLines measures an add to a cart with many lines, without rendering a response.
 func BenchmarkAddToLines(b *testing.B) {
 	for _, lines := range []int{5, 1000} {
 		b.Run(fmt.Sprint(lines), func(b *testing.B) {
@@ -118,7 +118,7 @@ func BenchmarkAddToLines(b *testing.B) {
 	}
 }
 
-// BenchmarkRead is a read of a cart in memory under its token.
+// BenchmarkRead measures a read of a resident cart, including the check of its token.
 func BenchmarkRead(b *testing.B) {
 	const carts = 10_000
 	clients := fill(b, carts)
@@ -131,7 +131,7 @@ func BenchmarkRead(b *testing.B) {
 	}
 }
 
-// BenchmarkView is the view of a five-line cart, and its context.
+// BenchmarkView measures building the view of a five-line cart, and encoding and parsing its context.
 func BenchmarkView(b *testing.B) {
 	clients := fill(b, 1)
 	state := clients[0].read()
@@ -160,21 +160,21 @@ func BenchmarkView(b *testing.B) {
 	})
 }
 
-// memoryInUse returns the bytes of live objects and of carts at rest.
+// memoryInUse returns the bytes of live heap objects plus the off-heap bytes of idle carts.
 func memoryInUse() int64 {
 	var m runtime.MemStats
-	for range 3 { // what was unreachable, what that kept, and what pools kept
+	for range 3 { // one cycle each for garbage, the objects that it kept alive, and pooled objects
 		runtime.GC()
 	}
 	runtime.ReadMemStats(&m)
 	return int64(m.HeapAlloc) + offheap.Mapped()
 }
 
-// measured is what a cart takes, in bytes, and what the Service believes.
+// measured is a cart's real memory use and the Service's estimate of it, in bytes.
 type measured struct{ real, estimate float64 }
 
-// measureCarts measures n carts that were made by requests: as those left them, resting, and in use
-// again.
+// measureCarts creates n carts, applies requests(i) to cart i, and returns the average memory per cart: after the
+// writes, while idle, and after waking.
 func measureCarts(t testing.TB, n int, requests func(i int) []Request) (written, idle, woken measured) {
 	s := start(t, Options{Store: nullStore{}, Memory: 1 << 40})
 	clients := make([]client, n)
@@ -198,14 +198,14 @@ func measureCarts(t testing.TB, n int, requests func(i int) []Request) (written,
 	for i := range clients {
 		clients[i].read()
 	}
-	s.janitor.tendIdle(0, shards) // compacts
+	s.janitor.tendIdle(0, shards) // compacts the off-heap logs
 	woken = measure()
 	runtime.KeepAlive(clients)
 	return written, idle, woken
 }
 
-// BenchmarkResidentMemory measures what a five-line cart takes in memory: as its commands left it,
-// resting, and in use again. The estimate is what the Service accounts for.
+// BenchmarkResidentMemory measures the memory of a five-line cart after its writes, while idle, and after waking. It
+// also reports the Service's estimate.
 func BenchmarkResidentMemory(b *testing.B) {
 	const carts = 20_000
 	for _, state := range []string{"written", "resting", "woken"} {

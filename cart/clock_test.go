@@ -11,7 +11,7 @@ import (
 	"cartd/cart/store"
 )
 
-// What is to happen after a while, or within one, does so whatever becomes of the clock on the wall.
+// Timers and deadlines are not affected by steps of the wall clock.
 func TestTimersIgnoreClockSteps(t *testing.T) {
 	for name, step := range map[string]time.Duration{"no step": 0, "an hour back": -time.Hour, "an hour ahead": time.Hour} {
 		t.Run(name, func(t *testing.T) {
@@ -22,7 +22,7 @@ func TestTimersIgnoreClockSteps(t *testing.T) {
 				o.Now = clock.Now
 				s := start(t, o)
 				c := create(t, s)
-				c.begin("", addN("A", 1)) // is being waited for when
+				c.begin("", addN("A", 1)) // still pending when the clock is stepped
 				clock.set(step)
 				time.Sleep(time.Second)
 				ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
@@ -52,8 +52,7 @@ func TestTimersIgnoreClockSteps(t *testing.T) {
 	}
 }
 
-// A node whose clock the others say is off makes no events, and takes no cart for expired that is not: until it is right, or
-// they say so no more.
+// While other nodes outvote a node's clock, that node creates no events and does not treat live carts as expired.
 func TestOutvotedClockRejectsWrites(t *testing.T) {
 	for name, ahead := range map[string]time.Duration{"an hour ahead": time.Hour, "weeks ahead": 5 * rules.TimeToLive, "weeks behind": -5 * rules.TimeToLive} {
 		t.Run(name, func(t *testing.T) {
@@ -80,7 +79,7 @@ func TestOutvotedClockRejectsWrites(t *testing.T) {
 				d.want("A=1")
 				clock.set(0)
 				d.do(addN("A", 1))
-				clock.set(ahead) // it leaps again, and takes a write in the same moment
+				clock.set(ahead) // a write immediately after another step is rejected too
 				_, err = d.try(Request{Steps: stepsOf([]rules.Command{addN("A", 1)})})
 				wantRejected(err)
 				clock.set(0)
@@ -90,7 +89,7 @@ func TestOutvotedClockRejectsWrites(t *testing.T) {
 	}
 }
 
-// A cart that was written to by a clock that was ahead is one like others when that is right again.
+// A cart that was written while the clock was ahead replicates normally after the clock is corrected.
 func TestWritesAfterClockWasAhead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var clock offsetClock
@@ -101,7 +100,7 @@ func TestWritesAfterClockWasAhead(t *testing.T) {
 		c := create(t, s)
 		for _, ahead := range []time.Duration{time.Hour, rules.TimeToLive - time.Hour} {
 			clock.set(ahead)
-			c.do(addN("A", 1)) // nobody had noticed yet; the database has it
+			c.do(addN("A", 1)) // the skew is not detected yet, so the write is committed
 			clock.set(0)
 			c.do(addN("A", 1))
 			last := peers.sent[len(peers.sent)-1]
@@ -113,8 +112,8 @@ func TestWritesAfterClockWasAhead(t *testing.T) {
 	})
 }
 
-// A machine without a battery starts weeks behind, and reaches a time server after a while. What it took meanwhile is there
-// then, and for as long as other carts are.
+// A machine without a clock battery starts weeks behind, and reaches a time server later. The carts that it created
+// meanwhile survive the correction and get their full lifetime.
 func TestCartsAreRenewedAfterClockWasBehind(t *testing.T) {
 	for name, steps := range map[string][]time.Duration{
 		"once":                      {0},
@@ -149,7 +148,8 @@ func TestCartsAreRenewedAfterClockWasBehind(t *testing.T) {
 	}
 }
 
-// Of two nodes whose clocks differ one goes on, and it may be the one whose clock is wrong: no cart expires by it alone.
+// If two nodes' clocks disagree, the one that keeps serving may be wrong. Its clock alone must therefore expire no
+// cart.
 func TestTiedClockVoteExpiresNoCart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
@@ -169,7 +169,7 @@ func TestTiedClockVoteExpiresNoCart(t *testing.T) {
 	})
 }
 
-// A clock that leaps by days, and is set right again, lets no cart forget what it executed before.
+// A cart keeps its idempotency keys if the clock jumps ahead by days and is then corrected.
 func TestClockJumpKeepsIdempotencyKeys(t *testing.T) {
 	now := newClock()
 	c := create(t, start(t, Options{Now: now.Now}), addN("B", 1))
@@ -184,7 +184,7 @@ func TestClockJumpKeepsIdempotencyKeys(t *testing.T) {
 	c.want("B=3")
 }
 
-// A clock that was days behind lets no cart forget what was executed then, also where the cart was written to before.
+// A cart keeps the idempotency keys of writes made while the clock was days behind, even if it has earlier writes.
 func TestSlowClockKeepsIdempotencyKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()

@@ -13,20 +13,20 @@ import (
 	"cartd/crdt"
 )
 
-// hang makes commits hang until the test is over.
+// hangCommits makes each commit block until its context ends.
 func (f *fakeStore) hangCommits() {
 	f.hookCommit(func(ctx context.Context, _ []store.Change) error { <-ctx.Done(); return ctx.Err() })
 }
 
-// closing closes a Service whose store hangs.
+// closeWithoutWaiting closes a Service whose store may hang.
 func closeWithoutWaiting(t *testing.T, s *Service) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	_ = s.Close(ctx)
 }
 
-// A write that neither peers nor the database take is refused within half a second, or at once where that is
-// known, and within two seconds where peers are there that do not answer, or whatever is asked.
+// A write that neither peers nor the database acknowledge fails within 500 ms, or immediately if that outcome is known.
+// It may take 2 s while unresponsive peers are linked, and never takes longer.
 func TestWritesFailInTime(t *testing.T) {
 	full := func(f *fakeStore) { f.failCommits(store.ErrUnavailable) }
 	for _, c := range []struct {
@@ -55,7 +55,7 @@ func TestWritesFailInTime(t *testing.T) {
 				x.client(t, s).want("A=1")
 				c.store(db)
 				peers.setPeers(c.peers)
-				for range 2 { // the second time the node knows
+				for range 2 { // by the second attempt, the node knows the store's condition
 					ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 					began := time.Now()
 					_, err := x.client(t, s).tryContext(ctx, Request{Durability: c.want, Steps: stepsOf([]rules.Command{addN("A", 1)})})
@@ -72,7 +72,8 @@ func TestWritesFailInTime(t *testing.T) {
 	}
 }
 
-// What is asked of the database is answered when the database has it, be it done, repeated or refused.
+// A request with database durability returns only after the commit, even if it is a replay. While commits fail, it is
+// rejected without changing the cart.
 func TestDatabaseDurability(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
@@ -117,7 +118,7 @@ func TestDatabaseDurability(t *testing.T) {
 	})
 }
 
-// The commit to a file of the node's own acknowledges nothing.
+// In a cluster, a commit to the local store does not make a write safe.
 func TestLocalCommitDoesNotAcknowledge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
@@ -137,7 +138,7 @@ func TestLocalCommitDoesNotAcknowledge(t *testing.T) {
 		if r := wantResponse(t, write, "A=2"); r.Reached != (store.Reached{Holders: 2}) {
 			t.Errorf("%+v", r.Reached)
 		}
-		// The marks of a peer tell of its own file.
+		// A peer's watermark describes that peer's store, not this one.
 		s.Mark(9, c.id, watermark{stored: extent{vv: crdt.VV{{Replica: 5, Seq: 9}}}}.encode())
 		if r := s.shard(c.id).get(c.id); r.behindLocked() {
 			t.Error("a peer's local store was treated as a shared database")
@@ -145,7 +146,7 @@ func TestLocalCommitDoesNotAcknowledge(t *testing.T) {
 	})
 }
 
-// A write whose acknowledgements were all lost is sent again, and safe then.
+// A write whose acknowledgements were all lost is resent, and then becomes safe.
 func TestPendingWritesAreResent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
@@ -176,7 +177,8 @@ func TestPendingWritesAreResent(t *testing.T) {
 	})
 }
 
-// While an author works, what a peer sends is joined; both have their effect, and the author's what it saw.
+// A peer's delta is joined while a local edit is in progress. Both take effect, and the edit affects only the state
+// that it observed.
 func TestPeerDeltaArrivesDuringAnEdit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
@@ -185,11 +187,11 @@ func TestPeerDeltaArrivesDuringAnEdit(t *testing.T) {
 		deliver(t, s, x.id, payload(x.deltas[0]), payload(x.deltas[1]))
 		c := x.client(t, s)
 		c.want("A=1")
-		finishWrite := c.holdWriteLock() // it clears the cart
+		finishWrite := c.holdWriteLock() // this write clears the cart
 		deliver(t, s, x.id, payload(x.deltas[2]))
 		c.want("A=2")
 		finishWrite()
-		c.want("A=1") // what came meanwhile is concurrent to the clearing
+		c.want("A=1") // the peer's add is concurrent with the clear, so it survives
 		finishWrite = c.holdWriteLockUntilErased("late", addN("B", 1))
 		deliver(t, s, x.id, payload(&crdt.Delta{State: crdt.State{Erased: true}}))
 		finishWrite()
@@ -200,7 +202,8 @@ func TestPeerDeltaArrivesDuringAnEdit(t *testing.T) {
 	})
 }
 
-// occupy0 keeps the turn for a request that is refused in the end, as the cart is gone.
+// holdWriteLockUntilErased is like holdWriteLock, for a cart that the caller erases before release. It checks that the
+// write then fails with ErrNotFound.
 func (c *client) holdWriteLockUntilErased(key string, command rules.Command) (release func()) {
 	h := &slowContext{Context: c.t.Context(), working: make(chan struct{}), finish: make(chan struct{})}
 	done := make(chan error)
@@ -217,7 +220,7 @@ func (c *client) holdWriteLockUntilErased(key string, command rules.Command) (re
 	}
 }
 
-// Payloads that no node sends are refused and counted, and leave the cart as it was.
+// Payloads that no correct node sends are rejected and counted, and leave the cart unchanged.
 func TestInvalidPayloadsAreRejected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
@@ -265,8 +268,8 @@ func TestInvalidPayloadsAreRejected(t *testing.T) {
 	})
 }
 
-// With two nodes that may fail, what a peer made is shown when its author tells that it is safe, and an erasure
-// when that is in what it tells of.
+// With a tolerance of 2, a peer's change becomes visible only when a watermark reports it as durable. The same applies
+// to a tombstone.
 func TestDurableWatermarks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
@@ -297,7 +300,7 @@ func TestDurableWatermarks(t *testing.T) {
 	})
 }
 
-// That the database has a change may be known before the change comes: it is safe then.
+// A change is safe on arrival if a watermark has already reported it as saved.
 func TestWatermarkArrivesBeforeItsChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
@@ -314,7 +317,7 @@ func TestWatermarkArrivesBeforeItsChange(t *testing.T) {
 	})
 }
 
-// A holder that was away when it was counted counts when it is back.
+// A holder that was down when the acknowledgements were counted counts again once it is back.
 func TestReturningHolderCounts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		peers := &mortalPeers{fakeReplicator: newFakeReplicator()}
@@ -343,7 +346,7 @@ type mortalPeers struct {
 
 func (m *mortalPeers) Alive(holder uint64) bool { return holder != m.gone }
 
-// A node that is behind what a client has seen, or a peer has saved, catches up from the store.
+// A node that lags behind a client's context or a peer's watermark catches up from the store.
 func TestNodeCatchesUpFromTheStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
@@ -353,7 +356,7 @@ func TestNodeCatchesUpFromTheStore(t *testing.T) {
 		c := x.client(t, s)
 		c.want("")
 		synctest.Wait()
-		db.put(x.id, x.states[1]) // by a node that this one never hears of
+		db.put(x.id, x.states[1]) // saved by a node that this one never hears from
 		c.want("")
 		began := time.Now()
 		state, err := s.Read(t.Context(), x.id, c.access(), c.contextOf(x.states[1]))
@@ -372,7 +375,7 @@ func TestNodeCatchesUpFromTheStore(t *testing.T) {
 	})
 }
 
-// Who has seen a cart is not told that it does not exist.
+// A client that sends a context for an unknown cart gets a retryable error instead of ErrNotFound.
 func TestUnknownCartsWithContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
@@ -402,14 +405,14 @@ func TestUnknownCartsWithContext(t *testing.T) {
 	})
 }
 
-// A cart that the database of this region has lost is got from another one.
+// A cart that this region's database has lost is fetched from a remote region.
 func TestLostCartIsFetchedFromRemoteRegion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
 		x := newPeerCart(t, time.Now(), 3)
 		db.put(x.id, x.states[2])
 		s := start(t, sharedOptions(db, peers))
-		time.Sleep(10 * time.Second) // until it is in the index
+		time.Sleep(10 * time.Second) // until the cart is indexed
 		db.rollBack(x.id, nil)
 		peers.remoteStates = [][]byte{whole(x.states[3])}
 		x.client(t, s).want("A=3")
@@ -420,7 +423,7 @@ func TestLostCartIsFetchedFromRemoteRegion(t *testing.T) {
 	})
 }
 
-// A cart of which this region has a part alone, since its database lost the rest, is got from another one.
+// If this region has only part of a cart, because its database lost the rest, the cart is fetched from a remote region.
 func TestPartialCartIsFetchedFromRemoteRegion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
@@ -439,7 +442,7 @@ func TestPartialCartIsFetchedFromRemoteRegion(t *testing.T) {
 	})
 }
 
-// Whatever a peer sends, nothing panics and the cart of another node's making can be used.
+// FuzzPeer checks that no message from a peer causes a panic, or loses changes that the node already holds.
 func FuzzPeer(f *testing.F) {
 	x := newPeerCart(f, time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC), 3)
 	f.Add(byte(0), payload(x.deltas[2]))
@@ -484,8 +487,7 @@ func FuzzPeer(f *testing.F) {
 	})
 }
 
-// What only the database has, since who committed it has died, comes to the nodes that have the cart in
-// memory.
+// Changes that only the database has, because their author died, reach the nodes on which the cart is resident.
 func TestScanFindsChangesOnlyInTheDatabase(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
@@ -506,7 +508,7 @@ func TestScanFindsChangesOnlyInTheDatabase(t *testing.T) {
 	})
 }
 
-// A payload that comes again changes nothing, and is counted.
+// A duplicate payload changes nothing, and is counted.
 func TestDuplicatePayload(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
@@ -525,8 +527,8 @@ func TestDuplicatePayload(t *testing.T) {
 	})
 }
 
-// What a node reads from a file of its own, others may have refused before it started: it is shown, and replayed, once
-// so many of them have it as are enough.
+// After a restart, the local store may contain writes that failed. The node serves or replays its contents only once a
+// write quorum holds them.
 func TestUnverifiedLocalStoreIsNotServed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
@@ -534,7 +536,7 @@ func TestUnverifiedLocalStoreIsNotServed(t *testing.T) {
 		x := newPeerCart(t, time.Now(), 0)
 		deliver(t, s, x.id, payload(x.deltas[0]))
 		c := x.client(t, s)
-		_ = c.begin("key", addN("A", 1)) // which nobody acknowledges
+		_ = c.begin("key", addN("A", 1)) // no peer acknowledges this write
 		if err := s.Close(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -555,7 +557,8 @@ func TestUnverifiedLocalStoreIsNotServed(t *testing.T) {
 	})
 }
 
-// Who erased a cart holds what others still have of it, and what it wrote itself is no forgery.
+// A node with a tombstone acknowledges older states of the cart, and does not mistake its own events in them for
+// forgeries.
 func TestTombstoneAcknowledgesOlderStates(t *testing.T) {
 	o := sharedOptions(newFakeStore(), nil)
 	o.Replicator = &promptPeers{fakeReplicator: newFakeReplicator()}

@@ -16,7 +16,7 @@ import (
 
 var annAccess = Access{Customer: "ann"}
 
-// onePage is a store that lists all carts of a kind at once, and purges none.
+// onePageStore lists all carts of a kind in one page, and never purges.
 type onePageStore struct{ *fakeStore }
 
 func (f onePageStore) List(_ context.Context, q store.Query) (carts []store.Listed, _ *store.Position, _ error) {
@@ -33,7 +33,7 @@ func (f onePageStore) List(_ context.Context, q store.Query) (carts []store.List
 func (onePageStore) Purge(context.Context, crdt.Timestamp) (int, error)        { return 0, nil }
 func (onePageStore) Expired(context.Context, crdt.Timestamp) (int, int, error) { return 0, 1, nil }
 
-// serveAnn starts a Service with customers, and returns the id of Ann's cart.
+// startWithCustomers starts a Service that serves customers. It also returns the cart id of the customer "ann".
 func startWithCustomers(t *testing.T, db *fakeStore, o Options) (*Service, rules.ID) {
 	t.Helper()
 	o.Store, o.CustomerKey = onePageStore{db}, func() (*rules.CustomerKey, error) { return new(rules.CustomerKey), nil }
@@ -141,7 +141,7 @@ func TestWhoLearnsOfAMerge(t *testing.T) {
 	}
 }
 
-// What a crash has left undone of a merged cart is found in the store.
+// At startup, a node finds the late writes and erasures of merged carts that a crash left unprocessed.
 func TestMergedCartsAreReviewedAtStartup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
@@ -178,7 +178,7 @@ func TestCustomerReturnsAfterErasure(t *testing.T) {
 		if carts, err := s.CartsOf(t.Context(), "ann"); err != nil || len(carts) != 2 {
 			t.Fatalf("CartsOf: got %v, %v; want two carts", carts, err)
 		}
-		for range 2 { // a retry uses up no number
+		for range 2 { // a retry does not use up a generation
 			if reached, err := s.EraseCustomer(t.Context(), "ann", store.Default); err != nil || !reached.Database || !db.state(guest.id).Erased {
 				t.Fatalf("EraseCustomer: got %v, %v; want database durability and an erased guest cart", reached, err)
 			}
@@ -222,7 +222,7 @@ func TestFollowCustomerCartFromCreationToExpiry(t *testing.T) {
 func TestCustomerCartIsSweptWhenDue(t *testing.T) {
 	const due = rules.CustomerTimeToLive + rules.TimeToSweep
 	for name, test := range map[string]struct {
-		purges []time.Duration // before each
+		purges []time.Duration // the time that passes before each purge
 		swept  bool
 	}{
 		"too early":                 {[]time.Duration{due - time.Hour}, false},

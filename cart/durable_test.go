@@ -14,13 +14,14 @@ import (
 	"cartd/cart/store"
 )
 
-// answer is what a call in the background returned.
+// response is the outcome of a request that ran in the background.
 type response struct {
 	result Result
 	err    error
 }
 
-// begin executes commands in the background, within a bubble, until they wait.
+// begin executes commands in the background, and returns once they have finished or blocked. It must be called in a
+// synctest bubble.
 func (c *client) begin(key string, commands ...rules.Command) <-chan response {
 	responses := make(chan response, 1)
 	go func() {
@@ -31,7 +32,7 @@ func (c *client) begin(key string, commands ...rules.Command) <-chan response {
 	return responses
 }
 
-// wantPending checks that the answer has not come, within a bubble.
+// wantPending checks that a request has not returned yet. It must be called in a synctest bubble.
 func wantPending(t *testing.T, responses <-chan response) {
 	t.Helper()
 	synctest.Wait()
@@ -42,7 +43,7 @@ func wantPending(t *testing.T, responses <-chan response) {
 	}
 }
 
-// wantAnswer checks that the answer has come, within a bubble, and what it shows.
+// wantResponse checks that a request has succeeded with the given lines. It must be called in a synctest bubble.
 func wantResponse(t *testing.T, responses <-chan response, lines string) Result {
 	t.Helper()
 	synctest.Wait()
@@ -66,7 +67,7 @@ func TestNoDirtyReads(t *testing.T) {
 		defer release()
 		first := c.begin("", addN("A", 1))
 		c.want("A=1")
-		// A second writer observes the first's write, and both become durable in their order.
+		// The second write observes the first, and they become durable in order.
 		second := c.begin("", decrement("A", 2), addN("B", 1))
 		c.want("A=1")
 		wantPending(t, first)
@@ -107,7 +108,7 @@ func TestACartThatIsNotDurableIsNotFound(t *testing.T) {
 	})
 }
 
-// A refusal tells of what it saw. If that can still be lost, it waits.
+// A rejection or replay reveals the state that it observed, so it waits until that state is durable.
 func TestRejectionsAndReplaysWaitForDurability(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
@@ -139,7 +140,7 @@ func TestErasureIsVisibleOnceDurable(t *testing.T) {
 		_, release := db.blockCommits()
 		defer release()
 		errs := make(chan error, 10)
-		for range 2 { // the second is the retry of one that lost patience
+		for range 2 { // the second call is the retry of a client that timed out
 			go func() { _, err := c.s.Erase(t.Context(), &Request{Cart: c.id, Access: c.access()}); errs <- err }()
 			synctest.Wait()
 		}
@@ -155,7 +156,7 @@ func TestErasureIsVisibleOnceDurable(t *testing.T) {
 			t.Error("a reader sees an erasure that is not durable")
 		}
 		release()
-		// Both are answered at once, in any order.
+		// Both calls return together, in either order.
 		one, two := <-errs, <-errs
 		if one != nil {
 			one, two = two, one
@@ -169,7 +170,7 @@ func TestErasureIsVisibleOnceDurable(t *testing.T) {
 	})
 }
 
-// A replay that waits while the cart is erased does not show what is left of it.
+// A replay that is waiting when the cart is erased does not return the tombstone as its state.
 func TestReplayOfAnErasedCart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
@@ -186,7 +187,7 @@ func TestReplayOfAnErasedCart(t *testing.T) {
 			t.Error(err)
 		}
 		synctest.Wait()
-		// The change before the erasure may be seen durable, or both at once.
+		// The replay succeeds only if it saw the write become durable before the erasure did.
 		if a := <-retried; !isNotFound(a.err) && (a.err != nil || a.result.State.Erased) {
 			t.Errorf("got %+v, %v; want ErrNotFound or the state before the erasure", a.result, a.err)
 		}
@@ -226,7 +227,7 @@ func TestQueuedWritesShareOneCommit(t *testing.T) {
 	})
 }
 
-// releaseKeepingHook lets a blocked commit go on; the next ones get hook.
+// releaseKeepingHook unblocks the current commit, and installs hook for the following ones.
 func releaseKeepingHook(db *fakeStore, release func(), hook func(context.Context, []store.Change) error) {
 	release()
 	db.hookCommit(hook)
@@ -235,18 +236,18 @@ func releaseKeepingHook(db *fakeStore, release func(), hook func(context.Context
 func TestPeerAcknowledgements(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
-		c := create(t, start(t, Options{Store: db, Shared: true, Replicator: peers})) // change 0: by the commit
+		c := create(t, start(t, Options{Store: db, Shared: true, Replicator: peers})) // the hedge commit makes change 0 safe
 		_, release := db.blockCommits()
 		defer release()
 
-		// One that holders have is answered before the commit.
+		// A write that a peer has acknowledged returns before it is committed.
 		first := c.begin("", addN("A", 1))
 		wantPending(t, first)
 		peers.acknowledge(1)
 		wantResponse(t, first, "A=1")
 		c.want("A=1")
 
-		// One is safe only when all before it are.
+		// A change is durable only when all earlier changes are safe.
 		second, third, fourth := c.begin("", addN("A", 1)), c.begin("", addN("A", 1)), c.begin("", addN("A", 1))
 		peers.acknowledge(3)
 		wantPending(t, third)
@@ -257,15 +258,15 @@ func TestPeerAcknowledgements(t *testing.T) {
 		wantPending(t, fourth)
 		c.want("A=3")
 
-		// What only holders have keeps the cart in memory.
+		// Unsaved changes keep the cart in memory.
 		if r := c.s.shard(c.id).get(c.id); r.cleanLocked() || !r.dirtyLocked() {
 			t.Error("the cart is clean before the commit")
 		}
 		release()
-		if a := <-fourth; a.err != nil || a.result.Reached != (store.Reached{Database: true}) { // the hedge
+		if a := <-fourth; a.err != nil || a.result.Reached != (store.Reached{Database: true}) { // made safe by the hedge
 			t.Errorf("got %+v, %v; want database durability", a.result.Reached, a.err)
 		}
-		peers.acknowledge(0) // late
+		peers.acknowledge(0) // a late acknowledgement
 		peers.acknowledge(4)
 		time.Sleep(time.Second)
 		if r := c.s.shard(c.id).get(c.id); !r.cleanLocked() {
@@ -288,7 +289,7 @@ func TestStoreUnavailable(t *testing.T) {
 		began := time.Now()
 		full := fmt.Errorf("disk: %w", store.ErrUnavailable)
 		releaseKeepingHook(db, release, func(context.Context, []store.Change) error { return full })
-		// The first commit was let through; the second one finds no room.
+		// The first commit succeeds, and the second finds the store unavailable.
 		wantResponse(t, waiting, "A=3")
 		wantReason(t, (<-too).err, rules.NotDurable)
 		if time.Since(began) != 0 {
@@ -314,7 +315,7 @@ func TestStoreUnavailable(t *testing.T) {
 		}
 		c.want("A=3")
 		other.want("")
-		// A replay of what is durable needs no room; of what is not it has to wait.
+		// Replaying a durable write needs no commit. Replaying a pending one does.
 		wantReplayed(t, c.keyed("before", addN("A", 1)), true)
 		_, err = other.try(Request{Key: "k", Steps: stepsOf([]rules.Command{addN("B", 1)})})
 		wantReason(t, err, rules.NotDurable)
@@ -349,13 +350,13 @@ func TestFatalStoreError(t *testing.T) {
 		releaseKeepingHook(db, release, func(context.Context, []store.Change) error { commits++; return broken })
 		wantResponse(t, written, "A=2")
 		wantReason(t, (<-lost).err, rules.NotDurable)
-		<-replayed // its event is durable, what else it saw is not: either answer is true
+		<-replayed // its event is durable but the later state that it observed is not, so either outcome is correct
 		<-s.Failed()
 		if !errors.Is(s.Err(), broken) || !errors.Is(s.Ready(), broken) {
 			t.Errorf("Err is %v and Ready is %v, want the store's error", s.Err(), s.Ready())
 		}
 
-		db.failCommits(nil) // too late
+		db.failCommits(nil) // the failure is permanent
 		_, err := c.try(Request{Key: "l", Steps: stepsOf([]rules.Command{addN("A", 1)})})
 		if e := errorWithReason(t, err, rules.NotDurable); !errors.Is(e, broken) {
 			t.Error(err)
@@ -405,7 +406,7 @@ func TestManyReadersCauseOneLoad(t *testing.T) {
 		c = c.at(start(t, Options{Store: db}))
 		gate := make(chan struct{})
 		db.hookLoad(func(context.Context, rules.ID) error { <-gate; return nil })
-		// The first leaves before the load is done: the others still get it.
+		// The first reader gives up during the load. The others still get its result.
 		ctx, cancel := context.WithCancel(t.Context())
 		first := make(chan error)
 		go func() {
@@ -456,7 +457,7 @@ func TestLoadErrors(t *testing.T) {
 		db.hookLoad(nil)
 		c.want("A=1")
 
-		// A load has an end of its own.
+		// A load has its own timeout.
 		s = start(t, Options{Store: db})
 		db.hookLoad(func(ctx context.Context, _ rules.ID) error { <-ctx.Done(); return ctx.Err() })
 		began := time.Now()
@@ -468,7 +469,7 @@ func TestLoadErrors(t *testing.T) {
 		db.hookLoad(nil)
 		c.at(s).want("A=1")
 
-		// What is not there is asked for again, too.
+		// A not-found result is not cached either.
 		id := rules.NewID()
 		for range 2 {
 			if _, err := s.Read(t.Context(), id, Access{Trusted: true}, nil); !isNotFound(err) {
@@ -482,7 +483,7 @@ func TestLoadErrors(t *testing.T) {
 	})
 }
 
-// Who waits for a load gives up in time, whatever it is that holds the load up.
+// A request waits at most loadWait, even if the store ignores its context.
 func TestLoadWaitIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()

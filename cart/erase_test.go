@@ -8,7 +8,7 @@ import (
 	"cartd/cart/rules"
 )
 
-// laggingPeers hold a change at once, but the last of them takes a while to answer a fetch.
+// laggingPeers acknowledge changes immediately, but the slowest of them takes lag to answer a fetch.
 type laggingPeers struct {
 	*promptPeers
 	lag time.Duration
@@ -18,7 +18,8 @@ func (p laggingPeers) Fetch(_ [16]byte, _ bool, answer func([][]byte, bool)) {
 	time.AfterFunc(p.lag, func() { answer(nil, p.lag < time.Second) })
 }
 
-// An erasure is answered when all peers have it, but waits for none that hangs. Nor does its shopper, to be told that it is gone.
+// An erasure returns once all peers have it, but waits at most erasureWait for a hung peer. A read afterward gets
+// not-found without waiting.
 func TestErasureWaitsForPeers(t *testing.T) {
 	for _, lag := range []time.Duration{erasureWait / 2, time.Second} {
 		synctest.Test(t, func(t *testing.T) {

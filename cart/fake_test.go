@@ -15,19 +15,19 @@ import (
 	"cartd/crdt"
 )
 
-// fakeStore keeps the joined states of carts. Its hooks run before an operation, without its lock,
-// so they may block; an error that one returns becomes the operation's, and nothing happens.
+// fakeStore is an in-memory store. Its hooks run before an operation and without its lock, so they may block. If a hook
+// returns an error, the operation fails with it and has no effect.
 type fakeStore struct {
 	mu          sync.Mutex
 	carts       map[rules.ID]*crdt.State
-	unjoined    map[rules.ID][]*crdt.Delta // that cannot be joined yet
-	loads       map[rules.ID]int           // finished or not
+	unjoined    map[rules.ID][]*crdt.Delta // deltas whose base is missing
+	loads       map[rules.ID]int           // calls to Load, including unfinished ones
 	purges      []crdt.Timestamp
 	closed      bool
-	unreachable bool // no versions are told
-	rows        int  // versions that were told
+	unreachable bool // Versions fails
+	rows        int  // the number of versions returned so far
 
-	rejections map[rules.ID]error // carts, for what is in them
+	rejections map[rules.ID]error // the cause for each cart that Commit rejects
 
 	onLoad   func(context.Context, rules.ID) error
 	onCommit func(context.Context, []store.Change) error
@@ -53,7 +53,7 @@ func (f *fakeStore) Load(ctx context.Context, id rules.ID) (*crdt.State, error) 
 	if s == nil {
 		return nil, rules.ErrNotFound
 	}
-	// A store returns a state of its own, made from bytes.
+	// Like a real store, return a freshly decoded copy.
 	return crdt.DecodeState(crdt.AppendState(nil, s))
 }
 
@@ -104,7 +104,7 @@ func (f *fakeStore) Commit(ctx context.Context, changes []store.Change) error {
 	return nil
 }
 
-// refuse makes the store refuse a cart, whatever comes of it; nil ends that.
+// reject makes Commit reject all changes of a cart with cause. A nil cause ends that.
 func (f *fakeStore) reject(id rules.ID, cause error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -158,8 +158,8 @@ func (f *fakeStore) hookCommit(hook func(context.Context, []store.Change) error)
 	f.onCommit = hook
 }
 
-// blockCommits makes commits wait until release is called, or their context ends. A value comes
-// out of entered for each commit that begins to wait.
+// blockCommits makes commits wait until release is called or their context ends. entered receives a value for each
+// commit that starts waiting.
 func (f *fakeStore) blockCommits() (entered <-chan struct{}, release func()) {
 	in, gate := make(chan struct{}, 100), make(chan struct{})
 	f.hookCommit(func(ctx context.Context, _ []store.Change) error {
@@ -177,7 +177,7 @@ func (f *fakeStore) blockCommits() (entered <-chan struct{}, release func()) {
 	})
 }
 
-// failCommits makes every commit fail with err; nil ends that.
+// failCommits makes every commit fail with err. A nil err ends that.
 func (f *fakeStore) failCommits(err error) {
 	if err == nil {
 		f.hookCommit(nil)
@@ -198,7 +198,7 @@ func (f *fakeStore) put(id rules.ID, s *crdt.State) {
 	f.carts[id] = s
 }
 
-// allLoads returns how often the store was asked for a cart.
+// allLoads returns the total number of calls to Load.
 func (f *fakeStore) allLoads() (n int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -214,23 +214,24 @@ func (f *fakeStore) loadsOf(id rules.ID) int {
 	return f.loads[id]
 }
 
-// fakeReplicator keeps what it was given, for a node with as many peers as the test says.
+// fakeReplicator records everything that a Service sends. The test sets the cluster's condition and supplies the
+// acknowledgements.
 type fakeReplicator struct {
 	mu           sync.Mutex
 	peers        int
 	handedOver   atomic.Bool
-	skew         func() (time.Duration, bool) // by which the clock is off, as others say; nil: it is not
+	skew         func() (time.Duration, bool) // implements ClockSkew; nil means no skew
 	rank         int
-	home         int    // a slot, or -1
-	dead         uint64 // the start id of a peer that went away
+	home         int    // the result of Home
+	dead         uint64 // the start id of a dead peer
 	sent         []sent
-	spread       []sent // to nodes that do not own the cart
+	spread       []sent // payloads for non-owners
 	marks        []watermark
 	sentRemote   []remoteSend
-	remoteNodes  int // processes of other regions
+	remoteNodes  int // the number of reachable nodes in remote regions
 	fetch        func(id rules.ID) (payloads [][]byte, complete bool)
-	remoteStates [][]byte      // what other regions answer to a fetch, where this one is lacking something
-	replicated   chan struct{} // a value for each delta
+	remoteStates [][]byte      // the remote regions' response to a fetch that includes them
+	replicated   chan struct{} // receives a value for each call to Replicate
 }
 
 type remoteSend struct {
@@ -261,7 +262,7 @@ func (f *fakeReplicator) Spread(id [16]byte, delta []byte, held func(uint64)) {
 	f.spread = append(f.spread, sent{id, delta, held})
 }
 
-// spreads returns what was spread so far.
+// spreads returns the payloads passed to Spread so far.
 func (f *fakeReplicator) spreads() []sent {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -354,7 +355,7 @@ func (f *fakeReplicator) Fetch(id [16]byte, lacking bool, answer func([][]byte, 
 	go answer(payloads, complete)
 }
 
-// acknowledge has a peer acknowledge the i-th delta.
+// acknowledge makes a peer acknowledge the i-th replicated payload.
 func (f *fakeReplicator) acknowledge(i int) {
 	f.mu.Lock()
 	held := f.sent[i].held
@@ -362,7 +363,7 @@ func (f *fakeReplicator) acknowledge(i int) {
 	held(1)
 }
 
-// manualClock is a clock that stands still until it is moved.
+// manualClock is a clock that moves only when advance is called.
 type manualClock struct {
 	mu  sync.Mutex
 	now time.Time
@@ -376,7 +377,7 @@ func (c *manualClock) Now() time.Time {
 	return c.now
 }
 
-// elapsed is what Options.Elapsed is to be where the clock shows time that passes, and is not set.
+// elapsed implements Options.Elapsed, so that advance looks like the passage of time rather than a clock step.
 func (c *manualClock) elapsed() time.Duration { return c.Now().Sub(newClock().now) }
 
 func (c *manualClock) advance(d time.Duration) {
@@ -385,20 +386,20 @@ func (c *manualClock) advance(d time.Duration) {
 	c.now = c.now.Add(d)
 }
 
-// setClock is the clock of a machine, which is right but for what it was set to.
+// offsetClock is a wall clock that differs from the correct time by an adjustable offset.
 type offsetClock struct{ ahead atomic.Int64 }
 
 func (c *offsetClock) set(ahead time.Duration) { c.ahead.Store(int64(ahead)) }
 
 func (c *offsetClock) Now() time.Time { return time.Now().Add(time.Duration(c.ahead.Load())) }
 
-// skew is what a Replicator tells of the clock.
+// skew implements Replicator.ClockSkew for a cluster whose other nodes have the correct time.
 func (c *offsetClock) skew() (time.Duration, bool) {
 	ahead := time.Duration(c.ahead.Load())
 	return -ahead, ahead != 0
 }
 
-// start returns a Service that is closed with the test.
+// start returns a Service that is closed when the test ends. The store defaults to a new fakeStore.
 func start(t testing.TB, o Options) *Service {
 	t.Helper()
 	if o.Store == nil {
@@ -413,7 +414,7 @@ func start(t testing.TB, o Options) *Service {
 	return s
 }
 
-// client is a client of one cart that shows its token.
+// client sends requests for one cart, with that cart's token.
 type client struct {
 	t     testing.TB
 	s     *Service
@@ -421,7 +422,7 @@ type client struct {
 	token rules.Token
 }
 
-// create makes a cart in EUR.
+// create creates a cart in EUR with the commands, and returns its client.
 func create(t testing.TB, s *Service, commands ...rules.Command) *client {
 	t.Helper()
 	id, token, _, err := s.Create(t.Context(), Access{}, "EUR", stepsOf(commands), store.Default)
@@ -431,7 +432,7 @@ func create(t testing.TB, s *Service, commands ...rules.Command) *client {
 	return &client{t, s, id, token}
 }
 
-// at returns the client as it talks to another Service.
+// at returns a client for the same cart at another Service.
 func (c *client) at(s *Service) *client { return &client{c.t, s, c.id, c.token} }
 
 func stepsOf(commands []rules.Command) []rules.Step {
@@ -442,7 +443,7 @@ func stepsOf(commands []rules.Command) []rules.Step {
 	return steps
 }
 
-// try executes q, completed by the cart and the token.
+// try executes q with the client's cart and token.
 func (c *client) try(q Request) (Result, error) {
 	return c.tryContext(c.t.Context(), q)
 }
@@ -454,13 +455,13 @@ func (c *client) tryContext(ctx context.Context, q Request) (Result, error) {
 
 func (c *client) access() Access { return Access{Token: &c.token} }
 
-// do executes commands that must succeed.
+// do executes commands, and fails the test on an error.
 func (c *client) do(commands ...rules.Command) Result {
 	c.t.Helper()
 	return c.request(Request{Steps: stepsOf(commands)})
 }
 
-// keyed executes commands, which must succeed, under a key of the request.
+// keyed is like do, with an idempotency key for the request.
 func (c *client) keyed(key string, commands ...rules.Command) Result {
 	c.t.Helper()
 	return c.request(Request{Key: key, Steps: stepsOf(commands)})
@@ -475,13 +476,13 @@ func (c *client) request(q Request) Result {
 	return r
 }
 
-// refused executes commands that must be refused for the reason.
+// wantError executes commands, and checks that they fail with the given reason.
 func (c *client) wantError(reason rules.Reason, commands ...rules.Command) {
 	c.t.Helper()
 	_ = c.errorOf(reason, commands...)
 }
 
-// refusal is refused, and returns the Error.
+// errorOf is like wantError, but also returns the error.
 func (c *client) errorOf(reason rules.Reason, commands ...rules.Command) *rules.Error {
 	c.t.Helper()
 	_, err := c.try(Request{Steps: stepsOf(commands)})
@@ -497,7 +498,7 @@ func (c *client) read() *crdt.State {
 	return s
 }
 
-// want compares what the cart shows.
+// want reads the cart and compares its lines, in the format of linesOf.
 func (c *client) want(lines string) {
 	c.t.Helper()
 	if got := linesOf(c.read()); got != lines {
@@ -505,7 +506,7 @@ func (c *client) want(lines string) {
 	}
 }
 
-// contextOf returns the context of a client that was shown s.
+// contextOf returns the context of a client that has seen s.
 func (c *client) contextOf(s *crdt.State) *rules.Context {
 	c.t.Helper()
 	var v rules.View
@@ -517,13 +518,13 @@ func (c *client) contextOf(s *crdt.State) *rules.Context {
 	return x
 }
 
-// wantReason checks that err is an Error of the reason.
+// wantReason checks that err is a *rules.Error with the given reason.
 func wantReason(t testing.TB, err error, reason rules.Reason) {
 	t.Helper()
 	_ = errorWithReason(t, err, reason)
 }
 
-// refusalOf is wantReason, and returns the Error.
+// errorWithReason is like wantReason, but also returns the error.
 func errorWithReason(t testing.TB, err error, reason rules.Reason) *rules.Error {
 	t.Helper()
 	var e *rules.Error
@@ -533,12 +534,12 @@ func errorWithReason(t testing.TB, err error, reason rules.Reason) *rules.Error 
 	return e
 }
 
-// isNotFound reports whether err is the one answer for all carts that a caller may not know of.
+// isNotFound reports whether err is exactly ErrNotFound, the single error for missing and inaccessible carts.
 func isNotFound(err error) bool {
 	return err == rules.ErrNotFound //nolint:errorlint // a wrapped error could reveal that the cart exists
 }
 
-// linesOf renders the lines of s, in the order of display: "A=2 B(size:M)=1".
+// linesOf formats the lines of s in display order, such as "A=2 B(size:M)=1".
 func linesOf(s *crdt.State) string {
 	var v rules.View
 	v.Read(rules.ID{}, s, rules.DefaultLimits)
@@ -557,7 +558,7 @@ func linesOf(s *crdt.State) string {
 	return text
 }
 
-// quantityOf returns the quantity of the line of key; 0 where it is absent.
+// quantityOf returns the quantity of the line with the given key, or 0 if it is absent.
 func quantityOf(s *crdt.State, key string) int64 { return crdt.Event{}.Quantity(s, key) }
 
 func viewOf(s *crdt.State) *rules.View {
@@ -575,7 +576,7 @@ func bySKU(sku string, options ...rules.Pair) rules.LineRef {
 	return rules.LineRef{SKU: sku, Options: options}
 }
 
-// byID names the same line by its id.
+// byID refers to the line of a SKU by its line id.
 func byID(sku string) rules.LineRef { return rules.LineRef{ID: lineID(sku)} }
 
 func addN(sku string, n int64) rules.Add { return rules.Add{Line: bySKU(sku), Quantity: n} }
@@ -585,7 +586,7 @@ func decrement(sku string, n int64) rules.Decrement {
 	return rules.Decrement{Line: bySKU(sku), Quantity: n}
 }
 
-// author makes states as another node would, without limits.
+// author creates states and deltas as another node would, without limits.
 type author struct {
 	t       testing.TB
 	replica crdt.ReplicaID
@@ -609,12 +610,12 @@ func (a author) create(token rules.Token) *crdt.State {
 	return a.must(a.editor().Create(context.Background(), "EUR", token, nil))
 }
 
-// apply returns s after the commands.
+// apply returns the state after applying commands to s.
 func (a author) apply(s *crdt.State, commands ...rules.Command) *crdt.State {
 	return a.must(a.editor().Apply(context.Background(), s, rules.Request{Steps: stepsOf(commands)}))
 }
 
-// stocked returns the client of a cart that is stored in some state.
+// startWithCart starts a Service whose store has one cart in the given state, and returns a client with the zero token.
 func startWithCart(t testing.TB, o Options, state *crdt.State) *client {
 	db := newFakeStore()
 	db.put(rules.ID{1}, state)

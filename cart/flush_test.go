@@ -13,7 +13,8 @@ import (
 	"cartd/cart/store"
 )
 
-// written makes a cart with one acknowledged add, of which the database has nothing.
+// createUnsaved creates a cart with two units of A that are durable but not saved. A peer adds the first, and s the
+// second.
 func createUnsaved(t *testing.T, s *Service, peers *fakeReplicator) *client {
 	t.Helper()
 	x := newPeerCart(t, time.Now(), 1)
@@ -27,7 +28,8 @@ func createUnsaved(t *testing.T, s *Service, peers *fakeReplicator) *client {
 	return c
 }
 
-// The first owner saves a cart after the pause, the next ones later, and not where a peer did.
+// The first owner saves a cart after the flush pause, and further owners later. No owner saves a cart that a peer has
+// saved.
 func TestOwnersFlushInRankOrder(t *testing.T) {
 	for rank, want := range []time.Duration{250 * time.Millisecond, time.Second, 1750 * time.Millisecond} {
 		synctest.Test(t, func(t *testing.T) {
@@ -59,7 +61,7 @@ func TestOwnersFlushInRankOrder(t *testing.T) {
 	}
 }
 
-// Carts that are due soon after each other are saved at once, to share a commit.
+// Carts that become due within flushEarly are saved together, so that they share a commit.
 func TestCartsShareACommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
@@ -81,7 +83,7 @@ func TestCartsShareACommit(t *testing.T) {
 	})
 }
 
-// A watermark that has less than the cart, or begins beyond what is known to be stored, leaves it dirty.
+// A cart stays dirty after a watermark that covers only part of it, or whose base is not known to be saved.
 func TestPartialWatermarks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
@@ -105,7 +107,7 @@ func TestPartialWatermarks(t *testing.T) {
 	})
 }
 
-// What changes while a commit has it is not taken for saved.
+// A change that is made during a commit of its cart stays unsaved.
 func TestChangesDuringACommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
@@ -131,8 +133,8 @@ func TestChangesDuringACommit(t *testing.T) {
 	})
 }
 
-// When a holder is lost, all is saved at once, also what is in a commit at that time, by one owner after the
-// other.
+// When a holder is lost, the owners save everything without the pause, lossStagger apart. That includes changes to a
+// cart that is being committed.
 func TestLostHolderExpeditesFlushes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
@@ -169,7 +171,7 @@ func TestLostHolderExpeditesFlushes(t *testing.T) {
 	})
 }
 
-// Flush returns when the store has everything, whatever is on its way.
+// Flush returns once everything is saved, including changes that arrive during the call.
 func TestFlush(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
@@ -196,7 +198,7 @@ func TestFlush(t *testing.T) {
 			t.Fatal("Flush returned before the commit")
 		}
 		release()
-		time.Sleep(5 * flushTick) // a commit, what came during it, and a look at both
+		time.Sleep(5 * flushTick) // for both commits, and for Flush to notice them
 		synctest.Wait()
 		if !done.Load() || linesOf(db.state(c.id)) != "A=3" || db.state(other.id) == nil || db.state(x.id) == nil {
 			t.Error("Flush has not returned, or not everything is saved")
@@ -205,7 +207,7 @@ func TestFlush(t *testing.T) {
 	})
 }
 
-// What a store does not take, Flush leaves to so many other nodes that none needs this one.
+// If the store makes no progress, Flush returns ErrLeft, but only once enough peers hold everything.
 func TestFlushLeavesChangesToPeers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
@@ -230,7 +232,7 @@ func TestFlushLeavesChangesToPeers(t *testing.T) {
 	})
 }
 
-// wantUnlisted checks that the flusher has no carts.
+// wantQueuesEmpty checks that neither the flusher nor the committer has a cart queued.
 func wantQueuesEmpty(t *testing.T, s *Service) {
 	t.Helper()
 	if idle, _ := s.flusher.idle(); !idle || !s.committer.Drained() {
@@ -238,7 +240,7 @@ func wantQueuesEmpty(t *testing.T, s *Service) {
 	}
 }
 
-// The pause grows while commits take much of the time, and shrinks when they do not.
+// The flush pause grows while commits take a large share of the time, and shrinks otherwise.
 func TestFlushPauseAdapts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := start(t, sharedOptions(newFakeStore(), newFakeReplicator()))
@@ -273,7 +275,8 @@ func TestFlushPauseAdapts(t *testing.T) {
 	})
 }
 
-// Changes that are safe are not kept in memory for long, and a database that commits other carts is waited for.
+// The flusher soon stops watching a safe change. It does not abandon a pending one while the database commits other
+// carts.
 func TestWatchedChangesAreReleased(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
@@ -289,7 +292,7 @@ func TestWatchedChangesAreReleased(t *testing.T) {
 		peers.setPeers(0)
 		late := c.begin("", addN("A", 1))
 		<-entered
-		s.counters.lastCommit.Store(s.clock.Elapsed() + int64(giveUpAfter)) // as if for others
+		s.counters.lastCommit.Store(s.clock.Elapsed() + int64(giveUpAfter)) // simulate commits of other carts
 		time.Sleep(giveUpAfter + 2*flushTick)
 		synctest.Wait()
 		wantPending(t, late)
@@ -305,7 +308,7 @@ func TestWatchedChangesAreReleased(t *testing.T) {
 	})
 }
 
-// A cart that was damaged is read again when it is saved, but not while the Service closes.
+// Saving a damaged cart normally starts a refresh, but must not do so while the Service closes.
 func TestCloseWhileSavingADamagedCart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
@@ -326,8 +329,7 @@ func TestCloseWhileSavingADamagedCart(t *testing.T) {
 	})
 }
 
-// Where nodes have files of their own, others hold a write in the place of an owner that hangs. So they do while the
-// database is away.
+// Non-owners hold a write in place of a hung owner, if the stores are local or the shared database is unavailable.
 func TestHungOwnerSpreadsTheWrite(t *testing.T) {
 	for _, shared := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
@@ -337,7 +339,7 @@ func TestHungOwnerSpreadsTheWrite(t *testing.T) {
 			s := start(t, o)
 			if shared {
 				db.failCommits(store.ErrUnavailable)
-				time.Sleep(time.Second) // since a commit succeeded, or the start
+				time.Sleep(time.Second) // so that no commit counts as recent
 			}
 			x := newPeerCart(t, time.Now(), 2)
 			deliver(t, s, x.id, whole(x.states[1]))

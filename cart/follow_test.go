@@ -10,13 +10,13 @@ import (
 	"cartd/crdt"
 )
 
-// following is who follows a cart.
+// testFollower adds assertions to a Follower.
 type testFollower struct {
 	t *testing.T
 	f *Follower
 }
 
-// follow follows the cart of c, which is as lines say.
+// follow starts following c's cart, and checks the lines of the first state.
 func (c *client) follow(t *testing.T, lines string) testFollower {
 	t.Helper()
 	f, state, err := c.s.Follow(t.Context(), c.id, c.access(), nil)
@@ -30,14 +30,14 @@ func (c *client) follow(t *testing.T, lines string) testFollower {
 	return testFollower{t, f}
 }
 
-// next returns what comes within a second.
+// next waits up to a second for the next state.
 func (f testFollower) next() (*crdt.State, error) {
 	ctx, cancel := context.WithTimeout(f.t.Context(), time.Second)
 	defer cancel()
 	return f.f.Next(ctx)
 }
 
-// want fails the test unless the next state has these lines, and comes at once.
+// want checks that the next state has these lines, and arrives immediately.
 func (f testFollower) want(lines string) {
 	f.t.Helper()
 	began := time.Now()
@@ -50,7 +50,7 @@ func (f testFollower) want(lines string) {
 	}
 }
 
-// wantNothing fails the test if there is anything new.
+// wantNothing checks that no state or error arrives within a second.
 func (f testFollower) wantNothing() {
 	f.t.Helper()
 	if state, err := f.next(); state != nil || err != nil {
@@ -58,14 +58,14 @@ func (f testFollower) wantNothing() {
 	}
 }
 
-// wantEnd fails the test unless the following ends for a reason.
+// wantEnd checks that the subscription ends with the given reason.
 func (f testFollower) wantEnd(reason rules.Reason) {
 	f.t.Helper()
 	_, err := f.next()
 	wantReason(f.t, err, reason)
 }
 
-// Who follows a cart gets what is durable of it, the newest state alone, until the cart is gone.
+// A follower gets only durable states and skips intermediate ones, until the cart is erased.
 func TestFollow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
@@ -85,7 +85,7 @@ func TestFollow(t *testing.T) {
 		entered, release := db.blockCommits()
 		go c.do(addN("A", 1))
 		<-entered
-		f.wantNothing() // it may be lost
+		f.wantNothing() // the write is not durable yet
 		release()
 		f.want("A=4 B=1")
 
@@ -98,7 +98,7 @@ func TestFollow(t *testing.T) {
 	})
 }
 
-// A cart that expires ends what follows it; one that is written to before goes on.
+// Expiry ends a subscription, and a write postpones that.
 func TestFollowersOfAnExpiredCart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		now := newClock()
@@ -114,7 +114,7 @@ func TestFollowersOfAnExpiredCart(t *testing.T) {
 	})
 }
 
-// Who follows a cart does not keep it in memory, and is told all the same of what other nodes and regions write.
+// A follower does not keep its cart in memory, but is still notified of other nodes' writes.
 func TestFollowersKeepNothingInMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
@@ -134,7 +134,7 @@ func TestFollowersKeepNothingInMemory(t *testing.T) {
 		deliver(t, s, x.id, payload(x.deltas[2]))
 		f.want("A=2")
 
-		time.Sleep(3 * idleTicks * tick) // it is saved
+		time.Sleep(3 * idleTicks * tick) // until the cart is saved
 		if !s.memory.evictOne(s.shard(x.id)) {
 			t.Fatal("the cart cannot be evicted")
 		}
@@ -147,7 +147,7 @@ func TestFollowersKeepNothingInMemory(t *testing.T) {
 	})
 }
 
-// A node that is not told of the changes of a cart says so to who follows it: at once, when it loses the slot.
+// A subscription ends as soon as the node loses the cart's slot, because it no longer receives the changes.
 func TestFollowersOfALostSlot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
@@ -166,12 +166,12 @@ func TestFollowersOfALostSlot(t *testing.T) {
 		}
 		db.put(x.id, x.states[2])
 		time.Sleep(3 * tick)
-		f = c.follow(t, "A=2") // as it is now, and no more
+		f = c.follow(t, "A=2") // a non-owner yields only the current state
 		f.wantEnd(rules.Unavailable)
 	})
 }
 
-// Nothing is left of those who have followed a cart.
+// A cart's notifier is removed with its last follower.
 func TestClosedFollowersAreRemoved(t *testing.T) {
 	s := start(t, Options{})
 	c := create(t, s)

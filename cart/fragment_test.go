@@ -14,7 +14,7 @@ import (
 	"cartd/crdt"
 )
 
-// step returns the delta from s to the state after the commands, and that state.
+// step applies commands to s, and returns the delta and the resulting state.
 func (a author) step(s *crdt.State, commands ...rules.Command) (*crdt.Delta, *crdt.State) {
 	a.t.Helper()
 	o, err := a.editor().Apply(context.Background(), s, rules.Request{Steps: stepsOf(commands)})
@@ -27,7 +27,7 @@ func payload(d *crdt.Delta) []byte { return crdt.AppendDelta(nil, d) }
 // whole encodes a state as a peer would send it.
 func whole(s *crdt.State) []byte { return payload(&crdt.Delta{State: *s}) }
 
-// deliver hands a Service what must be held.
+// deliver passes payloads from a peer to s, and checks that it holds them.
 func deliver(t testing.TB, s *Service, id rules.ID, payloads ...[]byte) {
 	t.Helper()
 	for _, p := range payloads {
@@ -37,7 +37,7 @@ func deliver(t testing.TB, s *Service, id rules.ID, payloads ...[]byte) {
 	}
 }
 
-// fragmentsOf returns how many fragments there are of a cart.
+// fragmentsOf returns the number of a cart's fragments.
 func fragmentsOf(s *Service, id rules.ID) int {
 	sh := s.shard(id)
 	sh.mu.Lock()
@@ -48,15 +48,15 @@ func fragmentsOf(s *Service, id rules.ID) int {
 	return 0
 }
 
-// foreign is a cart that another node made: its id and token, and its states and deltas step by step.
+// peerCart is a cart that another node created, with its history.
 type peerCart struct {
 	id     rules.ID
 	token  rules.Token
 	states []*crdt.State
-	deltas []*crdt.Delta // the i-th leads to the i-th state
+	deltas []*crdt.Delta // deltas[i] leads to states[i]
 }
 
-// newForeign makes a cart of n adds of A.
+// newPeerCart returns a cart with n adds of A. states[i] has i units.
 func newPeerCart(t testing.TB, now time.Time, n int) peerCart {
 	a := author{t, 77, now}
 	f := peerCart{id: rules.NewID(), token: rules.NewToken()}
@@ -72,12 +72,13 @@ func newPeerCart(t testing.TB, now time.Time, n int) peerCart {
 
 func (f peerCart) client(t testing.TB, s *Service) *client { return &client{t, s, f.id, f.token} }
 
-// peered returns the options of a node of a region with a database.
+// sharedOptions returns the options of a cluster node with a shared database.
 func sharedOptions(db store.Store, peers *fakeReplicator) Options {
 	return Options{Store: db, Shared: true, Replicator: peers}
 }
 
-// What comes of a cart that nobody uses is held, merged where it touches, saved when it is due, and gone then.
+// Deltas of a cart that is not resident are held as fragments. Adjoining ones are merged, and all are saved when due
+// and then released.
 func TestFragments(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
@@ -105,7 +106,7 @@ func TestFragments(t *testing.T) {
 			t.Errorf("got %d watermarks, want 2", len(peers.marks))
 		}
 		x.client(t, s).want("A=1")
-		deliver(t, s, x.id, payload(x.deltas[2])) // which closes the gap in the store, not in memory
+		deliver(t, s, x.id, payload(x.deltas[2])) // this closes the gap in the store, but not in memory
 		held, lacks := s.Deliver(9, x.id, payload(x.deltas[5]))
 		if held || !lacks {
 			t.Errorf("delta without its base: got held %v, lacks %v; want false, true", held, lacks)
@@ -122,8 +123,8 @@ func TestFragments(t *testing.T) {
 	})
 }
 
-// In whatever order deltas and states come, and whenever the cart becomes resident and is saved, nothing is
-// lost and nothing stays behind.
+// No change is lost and no fragment is left over, in whatever order deltas arrive and the cart is loaded, evicted and
+// saved.
 func TestFragmentsInAnyOrder(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
@@ -133,7 +134,7 @@ func TestFragmentsInAnyOrder(t *testing.T) {
 			db, peers := newFakeStore(), newFakeReplicator()
 			s := New(sharedOptions(db, peers))
 			x := newPeerCart(t, time.Now(), 6)
-			b := author{t, 88, time.Now()} // who removes what 77 added, and adds
+			b := author{t, 88, time.Now()} // removes the adds of replica 77, and adds its own
 			last := x.states[6]
 			var others []*crdt.Delta
 			for range 3 {
@@ -172,7 +173,7 @@ func TestFragmentsInAnyOrder(t *testing.T) {
 			for _, p := range left {
 				s.Deliver(9, x.id, p)
 			}
-			deliver(t, s, x.id, whole(last)) // as a sender does who is told that something lacks
+			deliver(t, s, x.id, whole(last)) // as a sender does when its delta's base is missing
 			if err := s.Flush(t.Context()); err != nil {
 				t.Fatal(err)
 			}
@@ -196,7 +197,7 @@ func TestFragmentsInAnyOrder(t *testing.T) {
 	})
 }
 
-// What comes while the committer saves is not let go with what it saves, nor kept with it for ever.
+// A delta that arrives during a commit is not released with the committed ones, and does not keep them in memory.
 func TestFragmentsArriveDuringACommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
@@ -204,7 +205,7 @@ func TestFragmentsArriveDuringACommit(t *testing.T) {
 		x := newPeerCart(t, time.Now(), 50)
 		deliver(t, s, x.id, payload(x.deltas[0]))
 		size := s.Stats().Memory
-		for i := range 50 { // one more during each commit
+		for i := range 50 { // one more delta during each commit
 			entered, release := db.blockCommits()
 			<-entered
 			deliver(t, s, x.id, payload(x.deltas[i+1]))
@@ -224,7 +225,7 @@ func TestFragmentsArriveDuringACommit(t *testing.T) {
 	})
 }
 
-// A load that asked the store before fragments were saved still gets them.
+// A load that read the store before the cart's fragments were saved still includes them.
 func TestFragmentsThatAreSavedDuringALoad(t *testing.T) {
 	for _, how := range []string{"saved", "marked"} {
 		t.Run(how, func(t *testing.T) {
@@ -234,7 +235,7 @@ func TestFragmentsThatAreSavedDuringALoad(t *testing.T) {
 				x := newPeerCart(t, time.Now(), 2)
 				deliver(t, s, x.id, payload(x.deltas[0]), payload(x.deltas[1]), payload(x.deltas[2]))
 				gate := make(chan struct{})
-				db.hookLoad(func(context.Context, rules.ID) error { <-gate; return rules.ErrNotFound }) // as it was when it was asked
+				db.hookLoad(func(context.Context, rules.ID) error { <-gate; return rules.ErrNotFound }) // the result as of the start of the load
 				read := make(chan error, 1)
 				go func() {
 					state, err := s.Read(t.Context(), x.id, Access{Token: &x.token}, nil)
@@ -263,13 +264,13 @@ func TestFragmentsThatAreSavedDuringALoad(t *testing.T) {
 	}
 }
 
-// What was kept for a load that failed goes with it.
+// Saved fragments that were kept for a load are released even if the load fails.
 func TestFragmentsOfALoadThatFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
 		s := start(t, sharedOptions(db, peers))
 		x := newPeerCart(t, time.Now(), 3)
-		deliver(t, s, x.id, payload(x.deltas[2])) // not the beginning
+		deliver(t, s, x.id, payload(x.deltas[2])) // its base is missing
 		gate := make(chan struct{})
 		db.hookLoad(func(context.Context, rules.ID) error { <-gate; return errors.New("unreachable") })
 		read := make(chan error, 1)
@@ -290,7 +291,7 @@ func TestFragmentsOfALoadThatFails(t *testing.T) {
 	})
 }
 
-// A watermark lets go what the database has, and nothing else.
+// A watermark releases exactly the fragments that it reports as saved.
 func TestWatermarksReleaseFragments(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		x := newPeerCart(t, time.Now(), 6)
@@ -325,7 +326,7 @@ func TestWatermarksReleaseFragments(t *testing.T) {
 	})
 }
 
-// Fragments that are the whole cart serve it, to peers too, though the database has nothing of it or is away.
+// Fragments that add up to a whole cart serve clients and peers, even if the database lacks the cart or is unreachable.
 func TestFragmentsFormAWholeCart(t *testing.T) {
 	for _, cause := range []error{rules.ErrNotFound, errors.New("unreachable")} {
 		synctest.Test(t, func(t *testing.T) {
@@ -354,7 +355,7 @@ func TestFragmentsFormAWholeCart(t *testing.T) {
 	}
 }
 
-// A fragment that many deltas were merged into is not gone through for each that comes.
+// A fragment stops growing at maxMerged, which bounds the cost of decoding it.
 func TestFragmentSizeIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := start(t, sharedOptions(newFakeStore(), newFakeReplicator()))
@@ -374,7 +375,7 @@ func TestFragmentSizeIsBounded(t *testing.T) {
 	})
 }
 
-// What comes is not held up by what lacks its base, in memory nor in the store.
+// A delta whose base is missing does not block other deltas, in memory or in the store.
 func TestGapBlocksNoOtherFragment(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
@@ -396,7 +397,7 @@ func TestGapBlocksNoOtherFragment(t *testing.T) {
 	})
 }
 
-// A merge can be joined wherever either part can.
+// The merge of two mergeable deltas can be joined wherever either of them can.
 func TestMergeable(t *testing.T) {
 	x := newPeerCart(t, time.Now(), 5)
 	b := author{t, 5, time.Now()}

@@ -31,13 +31,13 @@ func TestRetryCountsOnce(t *testing.T) {
 	}
 	c.want("A=3")
 
-	// Nor does it count again once the line is gone.
+	// The retry is still recognized after its line was removed.
 	c.do(remove("A"))
 	wantReplayed(t, c.keyed("k", addN("A", 2), rules.PutCode{Code: "X"}), true)
 	c.want("")
 }
 
-// Whatever the ids of keys that are known, one that is not known is not a retry.
+// A new key is never mistaken for a retry, wherever its id sorts among the known ones.
 func TestUnknownKeysAreNotReplays(t *testing.T) {
 	c := create(t, start(t, Options{}))
 	for i := range 100 {
@@ -95,9 +95,9 @@ func TestKeyReusedForAnotherBody(t *testing.T) {
 			wantReason(t, err, rules.OperationReused)
 		})
 	}
-	// The same body, spelt in another way.
+	// An equivalent body counts as the same.
 	wantReplayed(t, c.keyed("k", rules.Add{Line: rules.LineRef{SKU: "A", Options: []rules.Pair{}}, Quantity: 1}, addN("B", 1)), true)
-	// A key is one of its cart, and a step's is not a request's.
+	// Keys are scoped to their cart, and the keys of steps are distinct from those of requests.
 	other := create(t, c.s)
 	wantReplayed(t, other.keyed("k", addN("A", 9)), false)
 	r := c.request(Request{Steps: []rules.Step{{Command: addN("A", 9), Key: "k"}}})
@@ -137,7 +137,7 @@ func TestKeysOfSteps(t *testing.T) {
 	if !errors.As(err, &at) || at.Step != 1 {
 		t.Errorf("got %v, want an error for step 1", err)
 	}
-	// With steps that have no key it is no replay, but those that have one count once.
+	// A request with an unkeyed step is not a replay, but its keyed steps still count once.
 	r = c.request(Request{Steps: []rules.Step{one, {Command: addN("B", 1)}}})
 	wantReplayed(t, r, false)
 	c.want("B=1")
@@ -161,7 +161,7 @@ func TestKeyTwiceInOneBatch(t *testing.T) {
 	c.want("A=1")
 }
 
-// A retry may arrive after the cart has changed: what found nothing finds nothing.
+// The retry of a command that changed nothing has no effect either, even if the cart has changed since.
 func TestRetryOfANoOp(t *testing.T) {
 	for _, command := range []rules.Command{decrement("A", 1), remove("A"), setN("A", 0), rules.Clear{}} {
 		c := create(t, start(t, Options{}))
@@ -209,7 +209,7 @@ func TestOperationRecordsExpire(t *testing.T) {
 		t.Fatalf("got %d operation records within the retry window, want 3", n)
 	}
 	now.advance(2 * time.Minute)
-	// Time alone forgets nothing, and the retry itself is no event.
+	// Only a new event drops old records, and a replay creates none.
 	wantReplayed(t, c.keyed("spent", addN("S", 1)), true)
 	c.want("L=1 X=1")
 	c.do(addN("X", 1))
@@ -221,7 +221,7 @@ func TestOperationRecordsExpire(t *testing.T) {
 	c.want("L=1 S=1 X=2")
 }
 
-// The same request at two nodes that do not hear of each other counts once when they do.
+// A request that two partitioned nodes have both executed counts once after their states are joined.
 func TestRetryAtAnotherReplica(t *testing.T) {
 	now := newClock()
 	db := newFakeStore()

@@ -9,7 +9,7 @@ import (
 	"cartd/cart/store"
 )
 
-// A node with a file of its own has no other reason to read its versions again.
+// A purge must trigger a scan of a local store, because nothing else does.
 func TestLocalPurgeUpdatesTheIndex(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
@@ -17,7 +17,7 @@ func TestLocalPurgeUpdatesTheIndex(t *testing.T) {
 		db.put(old.id, old.states[1])
 		s := start(t, Options{Store: struct{ store.Store }{db}, Replicator: newFakeReplicator()})
 		synctest.Wait()
-		for range 2 { // a cart that is missed once may have been saved while the file was read
+		for range 2 { // a cart that one scan misses may have been saved during that scan
 			s.purger.purge()
 			synctest.Wait()
 		}

@@ -12,7 +12,7 @@ import (
 	"cartd/crdt"
 )
 
-// slowDisk is a database that takes time for each row of Versions and has a statement timeout.
+// slowDiskStore is a database that takes time for each row of Versions, and has a statement timeout.
 type slowDiskStore struct {
 	rollbackStore
 	perRow   atomic.Int64 // nanoseconds
@@ -91,7 +91,7 @@ func TestTimeoutDoesNotInvalidateAScan(t *testing.T) {
 	})
 }
 
-// The part of a pass that was read before a failover says nothing about the new server.
+// The part of a scan that was read before a failover says nothing about the new server.
 func TestFailoverInvalidatesAScan(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, db := startOnSlowDisk(t)
@@ -118,13 +118,13 @@ func TestFailoverInvalidatesAScan(t *testing.T) {
 	})
 }
 
-// A pass that begins during an outage belongs to the old server. Finishing it would double the time to recover.
+// A scan that begins during an outage belongs to the old server. Finishing it would double the time to recover.
 func TestInvalidScanEndsEarly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, db := startOnSlowDisk(t)
 		db.setUnreachable(true)
 		time.Sleep(10 * time.Second)
-		db.perRow.Store(int64(10 * time.Millisecond)) // 42 s for a pass
+		db.perRow.Store(int64(10 * time.Millisecond)) // 42 s for a scan
 		db.incarnation.Add(1)
 		db.setUnreachable(false)
 		time.Sleep(50 * time.Second)

@@ -14,9 +14,9 @@ import (
 	"cartd/internal/testutil"
 )
 
-// Two nodes that get the same deltas and states of a few carts in different orders, with evictions, loads,
-// saves and a start in between, end with equal digests: those that were wrong meanwhile are set right by
-// whoever compares.
+// Two nodes receive the same deltas and states in different orders, with evictions, loads and saves in between. They
+// end with equal digests, because a comparison corrects any wrong index entries. A node that starts later agrees with
+// them.
 func TestIndexesOfEqualCartsAreEqual(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
@@ -84,8 +84,8 @@ func TestIndexesOfEqualCartsAreEqual(t *testing.T) {
 	})
 }
 
-// scatter delivers the deltas of carts in a random order, with states for what does not fit, while the carts
-// come and go.
+// scatter delivers the carts' deltas in random order, and a whole state if a delta's base is missing. In between it
+// randomly loads, evicts and saves the carts, or makes them idle.
 func scatter(t *testing.T, random *rand.Rand, s *Service, peerCarts []peerCart) {
 	type part struct {
 		x *peerCart
@@ -124,7 +124,7 @@ func scatter(t *testing.T, random *rand.Rand, s *Service, peerCarts []peerCart) 
 	}
 }
 
-// What a node's own file has of a cart, others are told of, also where one of them sent less of it before that was read.
+// The index has the locally stored version of a cart, even if a peer sent an older state before the first scan.
 func TestLocalStoreHasMoreThanAPeerSent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
@@ -133,7 +133,7 @@ func TestLocalStoreHasMoreThanAPeerSent(t *testing.T) {
 		db.setUnreachable(true)
 		s := start(t, Options{Store: db, Replicator: newFakeReplicator()})
 		deliver(t, s, x.id, whole(x.states[1]))
-		synctest.Wait() // that is saved
+		synctest.Wait() // until the peer's state is saved
 		db.setUnreachable(false)
 		time.Sleep(2 * scanRetry)
 		s.EachVersion(x.id, func(id [16]byte, version uint64) bool {
@@ -145,7 +145,7 @@ func TestLocalStoreHasMoreThanAPeerSent(t *testing.T) {
 	})
 }
 
-// The steps and the spans of a history change the version as the states do.
+// Updating a version with stepHash or spanHash gives the version of the resulting state.
 func TestStepAndSpanHashes(t *testing.T) {
 	id := rules.NewID()
 	x := newPeerCart(t, time.Now(), 4)
@@ -172,7 +172,7 @@ func TestStepAndSpanHashes(t *testing.T) {
 	}
 }
 
-// A cart that is not there any more leaves the index when somebody compares it, be it in memory or not.
+// Anti-entropy removes a purged cart from the index, whether or not it is resident.
 func TestRepairUnindexesPurgedCarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
@@ -188,7 +188,7 @@ func TestRepairUnindexesPurgedCarts(t *testing.T) {
 		}
 		x.client(t, s).want("A=1")
 		clock.advance(rules.TimeToLive + rules.TimeToPurge + time.Second)
-		s.purger.purge() // finds that all have expired
+		s.purger.purge() // starts the delay for a large purge
 		clock.advance(largePurgeDelay)
 		s.purger.purge()
 		if len(db.carts) > 0 || *s.Digests() == [shards * slotsPerShard]uint64{} {
@@ -206,7 +206,7 @@ func TestRepairUnindexesPurgedCarts(t *testing.T) {
 	})
 }
 
-// goBack has a store go back to an earlier state of a cart, or to nothing of it where that is nil.
+// rollBack replaces a stored cart with an earlier state, or deletes it if s is nil.
 func (f *fakeStore) rollBack(id rules.ID, s *crdt.State) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -215,16 +215,15 @@ func (f *fakeStore) rollBack(id rules.ID, s *crdt.State) {
 	}
 }
 
-// setAway has the store tell no versions, or tell them again.
+// setUnreachable sets whether Versions fails, which is how the service probes its store.
 func (f *fakeStore) setUnreachable(away bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.unreachable = away
 }
 
-// What a database has lost, because it was taken back to an earlier state, it gets again of whoever holds it:
-// states of carts in memory, resting or not, and the end of carts that were erased, in memory or not. Of others
-// the index forgets what nobody can show any more.
+// After a database rollback, a node saves again everything that it still has: the states of awake and idle carts, and
+// the tombstones of erased carts, resident or not. For other carts, the index follows the database.
 func TestDatabaseRollback(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
@@ -252,7 +251,7 @@ func TestDatabaseRollback(t *testing.T) {
 				s.memory.evictOne(sh)
 			}
 		}
-		for i := range idle { // that may have been evicted with the others
+		for i := range idle { // reload any that were evicted with the others
 			idle[i].client(t, s).want(linesOf(idle[i].states[4]))
 		}
 		time.Sleep(2 * idleTicks * tick)
@@ -297,7 +296,7 @@ func TestDatabaseRollback(t *testing.T) {
 	})
 }
 
-// What every node deletes is not saved again when the database has deleted it.
+// A purged cart is not mistaken for one that the database lost, and so is not saved again.
 func TestPurgedCartIsNotSavedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
@@ -311,7 +310,7 @@ func TestPurgedCartIsNotSavedAgain(t *testing.T) {
 			t.Fatal(err)
 		}
 		clock.advance(rules.TimeToLive + rules.TimeToPurge + time.Second)
-		s.purger.purge() // finds that all have expired
+		s.purger.purge() // starts the delay for a large purge
 		clock.advance(largePurgeDelay)
 		s.purger.purge()
 		time.Sleep(scanEvery + 10*time.Second)
@@ -322,7 +321,7 @@ func TestPurgedCartIsNotSavedAgain(t *testing.T) {
 	})
 }
 
-// A database that was away is compared at once when it is back: it may be at an earlier state.
+// A database is scanned as soon as an outage ends, because it may have been rolled back.
 func TestOutageTriggersAScan(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
@@ -345,7 +344,7 @@ func TestOutageTriggersAScan(t *testing.T) {
 	})
 }
 
-// restartable is a store that tells when it may have gone back.
+// rollbackStore is a store.RollbackDetector whose incarnation the test sets.
 type rollbackStore struct {
 	*fakeStore
 	incarnation atomic.Int64
@@ -353,7 +352,7 @@ type rollbackStore struct {
 
 func (r *rollbackStore) Incarnation() int64 { return r.incarnation.Load() }
 
-// A store that says that it may have gone back is compared at once, and otherwise within a minute.
+// A store is scanned immediately if its incarnation changes, and otherwise within a minute.
 func TestNewIncarnationTriggersAScan(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := &rollbackStore{fakeStore: newFakeStore()}
@@ -385,8 +384,8 @@ func TestNewIncarnationTriggersAScan(t *testing.T) {
 	})
 }
 
-// A cart that is dirty when the database has gone back is saved whole, whatever others save of it: what they say that
-// the database has builds on what it has lost.
+// A cart that is dirty during a rollback is saved whole. Other nodes' watermarks do not prevent that, because they
+// build on changes that the database has lost.
 func TestDirtyCartIsSavedWholeAfterRollback(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
@@ -404,7 +403,7 @@ func TestDirtyCartIsSavedWholeAfterRollback(t *testing.T) {
 		time.Sleep(time.Second + 100*time.Millisecond)
 		synctest.Wait()
 		last := crdt.VV{{Replica: 77, Seq: x.states[3].VV.Get(77)}}
-		s.Mark(9, x.id, watermark{base: x.states[2].VV, stored: extent{vv: last}}.encode()) // of a node that saved the last step alone
+		s.Mark(9, x.id, watermark{base: x.states[2].VV, stored: extent{vv: last}}.encode()) // from a node that saved only the last delta
 		if err := s.Flush(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -414,7 +413,7 @@ func TestDirtyCartIsSavedWholeAfterRollback(t *testing.T) {
 	})
 }
 
-// A cart that the store has another version of is not evicted before the store has said what it has.
+// A cart whose stored version differs is not evicted until it has been read from the store.
 func TestDifferingCartIsNotEvicted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()

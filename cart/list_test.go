@@ -36,7 +36,7 @@ func (f *pagedStore) List(_ context.Context, q store.Query) (carts []store.Liste
 	return carts, next, nil
 }
 
-// wantFound follows the cursors of a search, a cart at a time and all at once.
+// wantFound checks the results of a search twice: with one cart per page, and with the default page size.
 func wantFound(t *testing.T, s *Service, q Search, want ...rules.ID) {
 	t.Helper()
 	for _, q.Limit = range []int{1, 0} {
@@ -64,7 +64,7 @@ func TestList(t *testing.T) {
 		s := start(t, Options{Store: db, Now: clock.Now, Elapsed: clock.elapsed, CustomerKey: func() (*rules.CustomerKey, error) { return key, nil }})
 		dormant, customerCart := key.CartID("ann", "USD", 0), key.CartID("ann", "EUR", 0)
 		executeAsAnn(t, s, dormant, addN("A", 1))
-		for range 20 { // gone, though no purge has deleted them
+		for range 20 { // due to be purged, but still stored
 			create(t, s)
 		}
 		clock.advance(70 * day)

@@ -14,7 +14,7 @@ import (
 	"cartd/crdt"
 )
 
-// residentsOf returns the carts that are awake, none of them locked.
+// residentsOf returns the awake carts, without locking them.
 func residentsOf(s *Service) (all []*resident) {
 	for i := range s.shards {
 		sh := &s.shards[i]
@@ -27,7 +27,8 @@ func residentsOf(s *Service) (all []*resident) {
 	return all
 }
 
-// checkMemory checks that what is accounted for is what is resident.
+// checkMemory checks that the memory accounting matches the resident carts and fragments, and that no load is left
+// over.
 func checkMemory(t testing.TB, s *Service) {
 	t.Helper()
 	var residents, memory int64
@@ -74,7 +75,7 @@ func checkMemory(t testing.TB, s *Service) {
 	}
 }
 
-// sizeOf returns the size of a resident cart.
+// sizeOf returns the estimated bytes of the client's cart, which must be resident.
 func (c *client) sizeOf() int64 {
 	r := c.s.shard(c.id).get(c.id)
 	r.mu.Lock()
@@ -102,7 +103,7 @@ func TestEviction(t *testing.T) {
 	}
 	for _, c := range clients {
 		c.want("A=4")
-		// Each residence that wrote has a replica id of its own.
+		// Each load that wrote has its own replica id.
 		if n := len(c.read().VV); n < 3 || n > 4 {
 			t.Fatalf("got %d entries in the version vector, want 3 or 4", n)
 		}
@@ -112,7 +113,7 @@ func TestEviction(t *testing.T) {
 	}
 }
 
-// Reading alone makes no entry in the version vector.
+// A reloaded cart writes under a new replica id. Reads alone add no entry to the version vector.
 func TestReloadedCartHasAFreshReplica(t *testing.T) {
 	db := newFakeStore()
 	s := start(t, Options{Store: db, Memory: 1})
@@ -134,7 +135,7 @@ func TestReloadedCartHasAFreshReplica(t *testing.T) {
 	checkMemory(t, s)
 }
 
-// The carts that were used last stay. A shard is searched as a whole where it is this small.
+// Eviction follows LRU order exactly if the sample covers the whole shard.
 func TestEvictionTakesTheLeastRecentlyUsed(t *testing.T) {
 	s := start(t, Options{})
 	sh := &s.shards[0]
@@ -186,7 +187,7 @@ func TestDirtyCartsAreNotEvicted(t *testing.T) {
 		for len(responses) > 0 {
 			wantReason(t, <-responses, rules.ServiceOverCapacity)
 		}
-		for _, c := range []*client{absent, clean} { // both are gone
+		for _, c := range []*client{absent, clean} { // both have been evicted
 			_, err := s.Read(t.Context(), c.id, c.access(), nil)
 			wantReason(t, err, rules.ServiceOverCapacity)
 			_, err = c.try(Request{Steps: stepsOf([]rules.Command{addN("A", 1)})})
@@ -301,7 +302,7 @@ func TestDirtyCartsStayAwake(t *testing.T) {
 	})
 }
 
-// Carts that grow, or wake, take no new room; the janitor makes it.
+// Carts can exceed the budget by growing or waking, which triggers no eviction. The janitor then evicts.
 func TestTheJanitorKeepsTheBudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := start(t, Options{Memory: 20_000})
@@ -328,7 +329,7 @@ func TestTheJanitorKeepsTheBudget(t *testing.T) {
 	})
 }
 
-// What holders have is safe, but only what the store has may leave the memory: all of it.
+// A cart whose changes are safe on peers stays in memory until all of them are saved.
 func TestSafeButUnsavedCartsAreNotEvicted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
@@ -350,7 +351,7 @@ func TestSafeButUnsavedCartsAreNotEvicted(t *testing.T) {
 			gates <- struct{}{}
 			synctest.Wait()
 		}
-		time.Sleep(2 * tick) // past the janitor's next
+		time.Sleep(2 * tick) // past the janitor's next tick
 		if s.shard(c.id).get(c.id) != nil {
 			t.Error("a clean cart above the budget was not evicted")
 		}
@@ -358,7 +359,7 @@ func TestSafeButUnsavedCartsAreNotEvicted(t *testing.T) {
 	})
 }
 
-// Carts are evicted as fast as they are admitted.
+// Carts and their accounting stay correct if carts are evicted as fast as they become resident.
 func TestEvictionDuringInserts(t *testing.T) {
 	db := newFakeStore()
 	s := start(t, Options{Store: db})
@@ -396,12 +397,12 @@ func TestEvictionDuringInserts(t *testing.T) {
 	checkMemory(t, s)
 }
 
-// shows is what a cart was rendered to.
+// textRendering is a Rendering whose size is its length.
 type textRendering string
 
 func (r textRendering) Size() int { return len(r) }
 
-// What a reader made of a cart is kept until the cart changes or rests, and is counted as memory meanwhile.
+// A rendering is cached until its cart changes or becomes idle, and counts as memory meanwhile.
 func TestRendering(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := start(t, Options{})

@@ -16,10 +16,10 @@ import (
 	"cartd/crdt"
 )
 
-// model is what one client believes of its cart.
+// model is a sequential reference implementation of one cart.
 type model struct {
 	quantity map[string]int64
-	ever     []string // lines, in the order of their first add
+	ever     []string // the SKUs, in the order of their first add
 	title    map[string]string
 	codes    map[string]bool
 	note     *string
@@ -31,7 +31,7 @@ func (m *model) clone() *model {
 
 var modelLimits = rules.Limits{Lines: 4, Quantity: 20}
 
-// put gives a line a quantity, or tells why it is refused.
+// put sets the quantity of a line. It returns the reason for a rejection, or "".
 func (m *model) put(sku string, n int64) rules.Reason {
 	held := m.quantity[sku]
 	if n > modelLimits.Quantity {
@@ -96,7 +96,7 @@ func (m *model) String() string {
 	return text + fmt.Sprint(slices.Sorted(maps.Keys(m.codes)), " note ", note)
 }
 
-// shownAs renders a state as model.String does.
+// modelString formats a state like model.String.
 func modelString(s *crdt.State) string {
 	var v rules.View
 	v.Read(rules.ID{}, s, modelLimits)
@@ -112,18 +112,18 @@ func modelString(s *crdt.State) string {
 	return text + fmt.Sprint(v.Codes, " note ", note)
 }
 
-// machine is a client, two nodes with one store, and what the client should see.
+// machine is the state of the property test: one client, two nodes that share a store, and the expected cart.
 type machine struct {
 	store *fakeStore
 	now   *manualClock
 	nodes [2]*Service
-	at    int // the node that the client talks to
+	at    int // the index of the node that the client uses
 
 	id    rules.ID
 	token rules.Token
 	seen  *rules.Context
 	model *model
-	past  []pastRequest // under keys
+	past  []pastRequest // earlier requests that have idempotency keys
 	keys  int
 }
 
@@ -197,7 +197,7 @@ func (m *machine) saw(t *rapid.T, s *crdt.State) {
 	}
 }
 
-// context draws what the client sends of what it has seen.
+// context randomly returns the client's last context, or nil.
 func (m *machine) context(t *rapid.T) *rules.Context {
 	if rapid.Bool().Draw(t, "context") {
 		return m.seen
@@ -261,7 +261,7 @@ func (m *machine) version(t *rapid.T) uint64 {
 	return rules.Version(s)
 }
 
-// drawPast draws a request whose retry is still known as one.
+// drawPast draws an earlier request that is still within the retry window.
 func (m *machine) drawPast(t *rapid.T) pastRequest {
 	m.past = slices.DeleteFunc(m.past, func(p pastRequest) bool { return m.now.Now().Sub(p.at) > rules.RetryWindow })
 	if len(m.past) == 0 {
@@ -274,7 +274,7 @@ func (m *machine) retry(t *rapid.T) {
 	p := m.drawPast(t)
 	q := &Request{Context: m.context(t), Key: p.key, Steps: p.steps}
 	if rapid.Bool().Draw(t, "if match") {
-		q.IfMatch = []uint64{} // would refuse anything but a replay
+		q.IfMatch = []uint64{} // rejects anything but a replay
 	}
 	r, err := m.execute(q, time.Minute)
 	if err != nil {
@@ -304,7 +304,7 @@ func (m *machine) read(t *rapid.T) {
 	m.saw(t, s)
 }
 
-// forget drops what a node keeps in memory: the other node has written since.
+// forget evicts all carts of node i, whose copies are stale once the other node has written.
 func (m *machine) forget(t *rapid.T, i int) {
 	for k := range m.nodes[i].shards {
 		for m.nodes[i].memory.evictOne(&m.nodes[i].shards[k]) {

@@ -14,7 +14,7 @@ import (
 	"cartd/internal/base/slots"
 )
 
-// unsavedOf returns the versions of what a Service says that the store lacks.
+// unsavedOf returns the versions that s.EachUnsaved yields for all slots.
 func unsavedOf(s *Service) map[rules.ID]uint64 {
 	versions := make(map[rules.ID]uint64)
 	for slot := range slots.Count {
@@ -28,7 +28,7 @@ func unsavedOf(s *Service) map[rules.ID]uint64 {
 	return versions
 }
 
-// While nothing can be loaded, a node gives another one what the store lacks, and that saves it.
+// While loads fail, a node can still hand its unsaved changes to a new node, which saves them later.
 func TestUnsavedNeedsNoLoad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
@@ -43,7 +43,7 @@ func TestUnsavedNeedsNoLoad(t *testing.T) {
 		db.failCommits(store.ErrUnavailable)
 		deliver(t, s, resident.id, whole(resident.states[3]))
 		resident.client(t, s).want("A=3")
-		deliver(t, s, part.id, payload(part.deltas[3])) // what it builds on is in the store alone
+		deliver(t, s, part.id, payload(part.deltas[3])) // only the store has its base
 		deliver(t, s, erased, whole(&crdt.State{Erased: true}))
 		away := errors.New("the database is unreachable")
 		db.hookLoad(func(context.Context, rules.ID) error { return away })
@@ -87,8 +87,8 @@ func TestUnsavedNeedsNoLoad(t *testing.T) {
 	})
 }
 
-// A peer takes what it has itself for the same where the version is: so it has to be that of what is here, beside what cannot be
-// joined with it.
+// A peer assumes that a cart equals its own copy if the versions match. The reported version must therefore be that of
+// the resident state, without the fragments that cannot be joined into it.
 func TestUnsavedVersionBesideFragments(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
@@ -96,7 +96,7 @@ func TestUnsavedVersionBesideFragments(t *testing.T) {
 		x := newPeerCart(t, time.Now(), 3)
 		db.put(x.id, x.states[1])
 		db.failCommits(store.ErrUnavailable)
-		deliver(t, s, x.id, payload(x.deltas[3])) // which needs the second one
+		deliver(t, s, x.id, payload(x.deltas[3])) // its base, deltas[2], is missing
 		x.client(t, s).want("A=1")
 		deliver(t, s, x.id, whole((author{t, 78, time.Now()}).apply(x.states[1], addN("B", 1))))
 		if fragmentsOf(s, x.id) == 0 {

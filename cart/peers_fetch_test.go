@@ -11,7 +11,7 @@ import (
 	"cartd/cart/store"
 )
 
-// What other nodes send and ask is dealt with in the goroutine that reads their link: it waits for no disk, whatever hangs.
+// Messages from peers are handled on the goroutine that reads their link, so they must never wait for the store.
 func TestPeersDoNotWaitForADisk(t *testing.T) {
 	for _, shared := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
@@ -27,9 +27,9 @@ func TestPeersDoNotWaitForADisk(t *testing.T) {
 			}
 			x, y, writing := newPeerCart(t, time.Now(), 3), newPeerCart(t, time.Now(), 3), newPeerCart(t, time.Now(), 3)
 			deliver(t, s, writing.id, whole(writing.states[1]))
-			writing.client(t, s).begin("", addN("A", 1)) // which is being committed
+			writing.client(t, s).begin("", addN("A", 1)) // its commit blocks
 			db.hookLoad(hang)
-			go func() { _, _ = s.Read(t.Context(), x.id, Access{Trusted: true}, nil) }() // is being loaded
+			go func() { _, _ = s.Read(t.Context(), x.id, Access{Trusted: true}, nil) }() // its load blocks
 			synctest.Wait()
 			began := time.Now()
 			for _, id := range []rules.ID{rules.NewID(), x.id, y.id, writing.id} {
@@ -49,7 +49,7 @@ func TestPeersDoNotWaitForADisk(t *testing.T) {
 	}
 }
 
-// A cart that is in a file of this node's own is found there, and where the index tells that there is none, nobody looks.
+// Reload finds a cart in the local store, and skips the store if a complete index lacks the cart.
 func TestReload(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, x := newFakeStore(), newPeerCart(t, time.Now(), 3)

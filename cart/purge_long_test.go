@@ -10,7 +10,7 @@ import (
 	"cartd/crdt"
 )
 
-// slowPurge is a store that deletes so many carts at most in the time that it has.
+// slowPurgeStore deletes at most 1,000 carts per call, and then blocks until the purge times out.
 type slowPurgeStore struct {
 	*fakeStore
 	carts, expired int
@@ -31,7 +31,7 @@ func (s *slowPurgeStore) Purge(ctx context.Context, _ crdt.Timestamp) (int, erro
 	return n, ctx.Err()
 }
 
-// A purge of so many carts that it takes several times what one may goes on an hour later, and not a day later.
+// A purge that needs several rounds continues every hour, instead of waiting a day each time.
 func TestLongPurgeContinuesHourly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := &slowPurgeStore{fakeStore: newFakeStore(), carts: 20_000, expired: 10_000}

@@ -11,18 +11,19 @@ import (
 	"cartd/internal/testutil"
 )
 
-// timed is a store with a clock of its own.
+// clockStore is a store.Timekeeper that has the correct time.
 type clockStore struct{ *fakeStore }
 
 func (clockStore) Time(context.Context) (time.Time, error) { return time.Now(), nil }
 
-// A node whose clock is weeks ahead deletes no cart: not at its start, nor later, as long as a clock says that it is wrong.
+// A node whose clock is weeks ahead purges nothing at startup, or while another clock contradicts it. Without other
+// clocks, only the delay for large purges protects the carts.
 func TestAWrongClockPurgesNothing(t *testing.T) {
 	testutil.SkipUnlessLong(t)
 	for name, test := range map[string]struct {
 		store    func(*fakeStore) store.Store
 		peers    func(*fakeReplicator)
-		lasts    time.Duration // until the clock is set right
+		lasts    time.Duration // until the clock is corrected
 		survives bool
 	}{
 		"corrected within the hour":   {func(f *fakeStore) store.Store { return f }, nil, 10 * time.Minute, true},

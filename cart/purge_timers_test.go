@@ -93,7 +93,8 @@ func (r *restarts) run(during func(*Service)) {
 // serve runs a Service for d.
 func (r *restarts) serve(d time.Duration) { r.run(func(*Service) { time.Sleep(d) }) }
 
-// skim is like serve for whole hours, but skips the janitor's ticks, of which a day takes seconds to simulate.
+// serveRounds is like serve for whole hours. It calls the purge directly, because a day of janitor ticks takes seconds
+// to simulate.
 func (r *restarts) serveRounds(d time.Duration) {
 	var passed atomic.Int64
 	ahead := time.Duration(r.clock.ahead.Load())
@@ -267,8 +268,8 @@ func TestUnreadableTimersStartOver(t *testing.T) {
 	})
 }
 
-// After the clock is stepped forward, the purge waits only for carts that were stored with the wrong time, and only until
-// they are really due.
+// After the clock is stepped forward, the purge waits only for carts that were stored with the wrong time, and only
+// until they are really due.
 func TestPurgeAfterAForwardStep(t *testing.T) {
 	for name, misdated := range map[string]bool{"no misdated cart": false, "a misdated cart": true} {
 		t.Run(name, func(t *testing.T) {
@@ -278,7 +279,7 @@ func TestPurgeAfterAForwardStep(t *testing.T) {
 				r.add(99, -365*day) // these outlive the test
 				var evicted rules.ID
 				if misdated {
-					evicted = r.add(1, 365*day) // not in memory, so renew misses it
+					evicted = r.add(1, 365*day) // not resident, so renewMisdated misses it
 				}
 				var passed atomic.Int64
 				r.clock.set(-365 * day)

@@ -14,7 +14,8 @@ type headerRendering string
 
 func (headerRendering) Size() int { return 0 }
 
-// The form follows what all nodes know, though the cart and its rendering stay.
+// The format of a context follows the cluster's wire version, even if the cart is unchanged and its rendering is
+// cached.
 func TestContextUsesCheckpointsOnceAllNodesSupportThem(t *testing.T) {
 	var wire atomic.Uint64
 	c := startWithCart(t, Options{Wire: wire.Load}, agedCart(t, 100))
@@ -27,7 +28,7 @@ func TestContextUsesCheckpointsOnceAllNodesSupportThem(t *testing.T) {
 	}
 }
 
-// aged returns a cart after so many residences have written it.
+// agedCart returns a cart that was written in the given number of loads, each under a new replica id.
 func agedCart(t *testing.T, loads int) *crdt.State {
 	s := author{t, 1, time.Now()}.create(rules.Token{})
 	for range loads {

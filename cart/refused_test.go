@@ -14,7 +14,8 @@ import (
 
 var errRejected = errors.New("the cart violates a constraint")
 
-// What the store refuses of one cart holds up no other, is told to who writes it, and is saved when the store takes it.
+// A cart that the store rejects does not block other carts. Writes to it fail, and it is saved once the store accepts
+// it.
 func TestQuarantineOnAStandaloneNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
@@ -23,7 +24,7 @@ func TestQuarantineOnAStandaloneNode(t *testing.T) {
 		db.reject(c.id, errRejected)
 		_, release := db.blockCommits()
 		first := other.begin("", addN("B", 1))
-		lost, also := c.begin("k", addN("A", 1)), other.begin("", addN("B", 1)) // of one batch
+		lost, also := c.begin("k", addN("A", 1)), other.begin("", addN("B", 1)) // in the same batch
 		release()
 		wantResponse(t, first, "B=1")
 		wantResponse(t, also, "B=2")
@@ -50,7 +51,7 @@ func TestQuarantineOnAStandaloneNode(t *testing.T) {
 	})
 }
 
-// What the store refuses of a cart may be gone when that is erased.
+// Erasing a quarantined cart retries it immediately, because the store may accept the tombstone.
 func TestQuarantinedCartIsErased(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
@@ -65,7 +66,7 @@ func TestQuarantinedCartIsErased(t *testing.T) {
 	})
 }
 
-// A cart that is written to while the store refuses it is kept apart once.
+// A cart that is written during its rejected commit is quarantined only once.
 func TestCartIsQuarantinedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
@@ -85,7 +86,7 @@ func TestCartIsQuarantinedOnce(t *testing.T) {
 	})
 }
 
-// In a region the nodes hold what the database refuses, whether they have the cart in memory or a part of it.
+// In a cluster, nodes keep holding a cart that the database rejects, whether it is resident or a fragment.
 func TestQuarantineInACluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
@@ -110,7 +111,7 @@ func TestQuarantineInACluster(t *testing.T) {
 		w = c.begin("", addN("A", 1))
 		peers.acknowledge(len(peers.sent) - 1)
 		wantResponse(t, w, "A=3")
-		// Nobody acknowledges it, and that the database takes others is no reason to wait.
+		// No peer acknowledges this write, and commits of other carts must not extend its wait.
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		began := time.Now()
@@ -144,7 +145,7 @@ func TestQuarantineInACluster(t *testing.T) {
 	})
 }
 
-// A node that stops says so when it takes along what the store refuses.
+// Close returns an error that names the quarantined carts, whose changes are lost with the process.
 func TestCloseWithAQuarantinedCart(t *testing.T) {
 	db := newFakeStore()
 	s := New(Options{Store: db})
@@ -157,7 +158,7 @@ func TestCloseWithAQuarantinedCart(t *testing.T) {
 	}
 }
 
-// A cart that the database refused, and that another node has saved since, is one like any other.
+// A cart's quarantine ends when another node has saved it.
 func TestQuarantineEndsWhenAPeerSaves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
@@ -190,7 +191,7 @@ func TestQuarantineEndsWhenAPeerSaves(t *testing.T) {
 	})
 }
 
-// Where the store refuses every cart that it refused before, it goes on to take others.
+// The committer keeps saving other carts even if every retry of the quarantined ones fails.
 func TestManyQuarantinedCarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()

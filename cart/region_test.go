@@ -19,24 +19,23 @@ import (
 	"cartd/crdt"
 )
 
-// region is a few Services that are wired to each other in memory: what one sends arrives later, out of
-// order, or not at all.
+// testCluster connects several Services in memory. Their messages are delayed, reordered and sometimes lost.
 type testCluster struct {
 	t        *testing.T
-	options  Options    // of each node
-	store    *fakeStore // of all nodes, or nil where each has its own
+	options  Options    // for every node
+	store    *fakeStore // the shared store, or nil if each node has a local one
 	stopping chan struct{}
 	jobs     sync.WaitGroup
 
 	mu         sync.Mutex
 	random     *rand.Rand
 	nodes      []*node
-	cuts       map[[2]uint64]bool // links that are cut, by the start ids of both ends
-	loss       float64            // of deltas and acknowledgements
-	fixedDelay bool               // no more delays
+	cuts       map[[2]uint64]bool // the links that are cut, keyed by the start ids of their ends
+	loss       float64            // the probability that a message is lost
+	fixedDelay bool               // every message takes 1 ms
 }
 
-// node is a Service in a region, and what it has as Replicator.
+// node is a member of a testCluster. It implements Replicator for its Service.
 type node struct {
 	cluster *testCluster
 	start   uint64
@@ -46,7 +45,7 @@ type node struct {
 	dead    atomic.Bool
 }
 
-// nodeStore is what a node has of a store: nothing any more when it is dead.
+// nodeStore is a node's connection to its store. Commits fail once the node is dead.
 type nodeStore struct {
 	*fakeStore
 	dead *atomic.Bool
@@ -68,7 +67,7 @@ func newTestCluster(t *testing.T, seed uint64, o Options) *testCluster {
 	}
 }
 
-// join adds a node.
+// join adds a node that counts as synced.
 func (g *testCluster) join() {
 	db := g.store
 	if db == nil {
@@ -77,7 +76,7 @@ func (g *testCluster) join() {
 	g.joinWith(db).synced.Store(true)
 }
 
-// joinWith adds a node on a store, which is not compared with the others yet.
+// joinWith adds a node that uses db, and is not synced until its first repair.
 func (g *testCluster) joinWith(db *fakeStore) *node {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -90,7 +89,7 @@ func (g *testCluster) joinWith(db *fakeStore) *node {
 	return n
 }
 
-// stop ends what is on its way, and the nodes.
+// stop waits for the messages in flight, and closes all nodes.
 func (g *testCluster) stop() {
 	close(g.stopping)
 	g.jobs.Wait()
@@ -99,10 +98,10 @@ func (g *testCluster) stop() {
 			g.t.Errorf("Close: %v", err)
 		}
 	}
-	g.jobs.Wait() // what a node asked others for before it was closed
+	g.jobs.Wait() // for fetches that a node started before it was closed
 }
 
-// kill makes a node lose its memory.
+// kill simulates the crash of n, and reports the loss to the other nodes.
 func (g *testCluster) kill(n *node) {
 	n.dead.Store(true)
 	for _, other := range g.liveNodes() {
@@ -124,7 +123,7 @@ func (g *testCluster) linked(a, b *node) bool {
 	return !a.dead.Load() && !b.dead.Load() && !g.cuts[link(a, b)]
 }
 
-// cut cuts a link, or heals it.
+// cut cuts or heals the link between a and b.
 func (g *testCluster) cut(a, b *node, cut bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -145,7 +144,7 @@ func (g *testCluster) loses() bool {
 	return g.random.Float64() < g.loss
 }
 
-// send does something at another node after a while, if it gets there.
+// send calls do after a random delay, unless the message is lost or the link is down by then.
 func (g *testCluster) send(from, to *node, do func()) {
 	if g.loses() {
 		return
@@ -190,7 +189,7 @@ func (n *node) Replicate(id [16]byte, delta []byte, held func(uint64)) {
 	}
 }
 
-func (*node) Spread([16]byte, []byte, func(uint64)) {} // all are owners
+func (*node) Spread([16]byte, []byte, func(uint64)) {} // every node is an owner
 
 // sendState sends another node the whole state of a cart.
 func (n *node) sendState(to *node, id [16]byte) {
@@ -257,7 +256,7 @@ func (n *node) Fetch(id [16]byte, _ bool, answer func([][]byte, bool)) {
 	})
 }
 
-// recall answers a fetch, as a node does that is asked over the wire.
+// recall answers a fetch as the real replicator does: from memory, or else from the local store.
 func (n *node) recall(id [16]byte) (payload []byte, known bool) {
 	if payload, known = n.s.Recall(id); !known {
 		if load := n.s.Reload(id); load != nil {
@@ -267,7 +266,7 @@ func (n *node) recall(id [16]byte) (payload []byte, known bool) {
 	return payload, known
 }
 
-// repair compares what two nodes have, as repair does that goes over the wire.
+// repair runs a simplified anti-entropy session between a and b.
 func (g *testCluster) repair(a, b *node) {
 	if !g.linked(a, b) || !a.s.Indexed() || !b.s.Indexed() {
 		return
@@ -310,7 +309,7 @@ func (g *testCluster) repair(a, b *node) {
 	b.synced.Store(true)
 }
 
-// repairAll compares all nodes with each other.
+// repairAll runs repair between all pairs of live nodes.
 func (g *testCluster) repairAll() {
 	living := g.liveNodes()
 	for i, a := range living {
@@ -320,8 +319,8 @@ func (g *testCluster) repairAll() {
 	}
 }
 
-// settle lets everything arrive, with the region whole, and checks that all nodes and the store then have the
-// same.
+// settle ends all faults, and waits for the cluster to converge. It then checks that all nodes have the same digests
+// and nothing unsaved.
 func (g *testCluster) settle() {
 	g.mu.Lock()
 	g.loss, g.fixedDelay = 0, true
@@ -340,7 +339,7 @@ func (g *testCluster) settle() {
 			g.t.Errorf("Flush: %v", err)
 		}
 	}
-	time.Sleep(2 * idleTicks * tick) // marks that were lost are sent again with what is saved next
+	time.Sleep(2 * idleTicks * tick) // a lost watermark is repeated with the next save
 	synctest.Wait()
 	var first *node
 	for _, n := range g.liveNodes() {
@@ -355,7 +354,7 @@ func (g *testCluster) settle() {
 	}
 }
 
-// checkIndex checks that the index has the versions of what is resident.
+// checkIndex checks that the index has the version of every resident cart, and that the digests match the index.
 func checkIndex(t testing.TB, s *Service) {
 	t.Helper()
 	var ids []rules.ID
@@ -393,7 +392,8 @@ func checkIndex(t testing.TB, s *Service) {
 	}
 }
 
-// checkLists waits until everybody rests and checks that nothing that is unsaved was forgotten.
+// checkQueues waits until all goroutines are blocked. It then checks that every unsaved change is queued for saving and
+// counted in the backlog.
 func checkQueues(t testing.TB, s *Service) {
 	t.Helper()
 	synctest.Wait()
@@ -444,7 +444,7 @@ func checkQueues(t testing.TB, s *Service) {
 	}
 }
 
-// wantNothingUnsaved checks that nothing waits for the store, or for being safe.
+// wantNothingUnsaved checks that all changes are durable and saved, and that the flusher has no work.
 func wantNothingUnsaved(t testing.TB, s *Service) {
 	t.Helper()
 	for _, r := range residentsOf(s) {
@@ -473,10 +473,9 @@ func wantNothingUnsaved(t testing.TB, s *Service) {
 	}
 }
 
-// Random commands at random nodes of a region whose links are cut, whose deltas, marks and acknowledgements are
-// delayed and lost, whose database is away now and then, and of which one node dies. Every add that was
-// acknowledged counts, and counts once; nobody's reads go back behind what she was told; in the end all
-// have the same.
+// Clients send random commands to random nodes while links are cut, messages are delayed and lost, the database has
+// outages, and one node dies. Every acknowledged add must count exactly once, clients must read their own writes, and
+// all nodes must converge.
 func TestClusterUnderFaults(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
@@ -611,7 +610,7 @@ func testClusterUnderFaults(t *testing.T, seed uint64, shared, moving bool, o Op
 	g.checkCarts(clients, acknowledged[:])
 }
 
-// mishaps cuts links, takes the database away, kills a node and moves slots, until done is closed.
+// injectFaults cuts links, causes database outages, kills one node and moves slots, until done is closed.
 func (g *testCluster) injectFaults(done chan struct{}, shared, moving bool) {
 	killed := false
 	for i := 0; ; i++ {
@@ -667,7 +666,7 @@ func (g *testCluster) injectFaults(done chan struct{}, shared, moving bool) {
 	}
 }
 
-// checkCarts checks that all nodes show the same carts, with so many units.
+// checkCarts checks that all live nodes and their stores have identical carts, with one unit of A per acknowledged add.
 func (g *testCluster) checkCarts(clients []*client, acknowledged []atomic.Int64) {
 	for k, c := range clients {
 		var encoded []byte
@@ -695,7 +694,7 @@ func (g *testCluster) checkCarts(clients []*client, acknowledged []atomic.Int64)
 	}
 }
 
-// dumpOf renders the lines of a state with their entries.
+// dumpOf formats a state's version vector, lines and entries for a failure message.
 func dumpOf(s *crdt.State) string {
 	if s == nil {
 		return "nothing"

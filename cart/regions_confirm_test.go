@@ -12,7 +12,7 @@ import (
 	"cartd/cart/store"
 )
 
-// farRegion is another region, of one node.
+// remoteRegion is a region of one node, at a fixed round-trip time.
 type remoteRegion struct {
 	*Service
 	name      string
@@ -20,7 +20,8 @@ type remoteRegion struct {
 	cut       atomic.Bool
 }
 
-// world is the Replicator of a node in eu, whose peers answer at once.
+// threeRegions is the Replicator of a node in the region eu, with the remote regions us and ap. Local peers acknowledge
+// immediately.
 type threeRegions struct {
 	*fakeReplicator
 	eu     *Service
@@ -81,7 +82,7 @@ func TestWritesWaitForRegionsConcurrently(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			c := create(t, newThreeRegions(t, Options{}).eu)
 			var writers sync.WaitGroup
-			for i := range 10 { // every other one is a retry
+			for i := range 10 { // every second request is a retry
 				writers.Go(func() {
 					began := time.Now()
 					r, err := c.try(addWith(fmt.Sprint(i/2), test.want))
@@ -152,7 +153,7 @@ func TestWriteStaysWhenRegionsAreUnreachable(t *testing.T) {
 		}
 		w.ap.cut.Store(true)
 		wantNotDurable(store.AllRegions, confirmTries*confirmWait)
-		wantNotDurable(store.AllRegions, confirmTries*confirmWait) // its retry
+		wantNotDurable(store.AllRegions, confirmTries*confirmWait) // the retry
 		wantNotDurable(store.InRegions(4), 0)
 
 		time.AfterFunc(confirmWait/2, func() { w.cutOff(false) })
@@ -183,7 +184,7 @@ func TestCreationAndErasureWaitForRegions(t *testing.T) {
 			w.cutOff(cut)
 			q := &Request{Cart: id, Access: trusted, Durability: store.InRegions(2)}
 			reached, err := w.eu.Erase(t.Context(), q)
-			if cut { // a retry is not told that the cart is gone before it is so there
+			if cut { // a retry gets not-found only once the remote region has the tombstone
 				wantReason(t, err, rules.NotDurable)
 				_, err = w.eu.Erase(t.Context(), q)
 				wantReason(t, err, rules.NotDurable)
@@ -202,7 +203,7 @@ func TestCreationAndErasureWaitForRegions(t *testing.T) {
 func TestMergeAndErasureOfACustomerWaitForRegions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newThreeRegions(t, Options{CustomerKey: func() (*rules.CustomerKey, error) { return &rules.CustomerKey{1}, nil }})
-		w.setRemoteNodes(0) // nothing crosses but what is to be confirmed
+		w.setRemoteNodes(0) // so that only CrossAndConfirm reaches the remote regions
 		guest := create(t, w.eu, addN("A", 1))
 		wantTakes(t, w.us.roundTrip, func() {
 			r, err := w.eu.Merge(t.Context(), MergeRequest{Customer: "ann", Guest: guest.id, Token: &guest.token, Durability: store.InRegions(2)})
@@ -214,7 +215,7 @@ func TestMergeAndErasureOfACustomerWaitForRegions(t *testing.T) {
 			}
 		})
 		guest.at(w.us.Service).wantError(rules.Merged, addN("A", 1))
-		wantTakes(t, 2*w.us.roundTrip, func() { // the guest's cart, then hers
+		wantTakes(t, 2*w.us.roundTrip, func() { // first the guest cart, then the customer cart
 			if reached, err := w.eu.EraseCustomer(t.Context(), "ann", store.InRegions(2)); err != nil || reached.Regions != 2 {
 				t.Errorf("EraseCustomer reached %v with error %v, want two regions", reached, err)
 			}

@@ -11,7 +11,7 @@ import (
 	"cartd/crdt"
 )
 
-// take returns what was sent to other regions since the last call.
+// takeRemoteSends returns the payloads sent to remote regions since the last call.
 func (f *fakeReplicator) takeRemoteSends() []remoteSend {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -20,7 +20,7 @@ func (f *fakeReplicator) takeRemoteSends() []remoteSend {
 	return taken
 }
 
-// joined returns what payloads make of a state.
+// joined returns the result of joining payloads into s.
 func joined(t *testing.T, s *crdt.State, payloads ...[]byte) *crdt.State {
 	t.Helper()
 	for _, p := range payloads {
@@ -35,8 +35,8 @@ func joined(t *testing.T, s *crdt.State, payloads ...[]byte) *crdt.State {
 	return s
 }
 
-// What becomes durable goes to the other regions, and not before: what a few milliseconds bring is one delta, and
-// nothing goes where there is no other region.
+// Changes go to remote regions only once they are durable, and only if there are such regions. Changes within
+// outboundDelay are merged into one delta.
 func TestDurableChangesReachRemoteRegions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
@@ -73,13 +73,13 @@ func TestDurableChangesReachRemoteRegions(t *testing.T) {
 	})
 }
 
-// A write that its region can hold neither in enough nodes nor in its database is held by another one, if there is
-// one, and refused as late as peers are waited for.
+// If neither peers nor the database can make a write safe, a remote region is asked to hold it. Without a receipt, the
+// write fails after giveUpOnPeers.
 func TestRemoteRegionsHoldWrites(t *testing.T) {
 	for name, c := range map[string]struct {
 		peers  int
 		store  func(*fakeStore)
-		within time.Duration // until they are asked
+		within time.Duration // until the remote regions are asked
 	}{
 		"no peers, unavailable database":     {0, func(f *fakeStore) { f.failCommits(store.ErrUnavailable) }, 0},
 		"no peers, hung database":            {0, (*fakeStore).hangCommits, giveUpAfter + 2*flushTick},
@@ -96,7 +96,7 @@ func TestRemoteRegionsHoldWrites(t *testing.T) {
 				client := x.client(t, s)
 				client.want("A=1")
 				c.store(db)
-				_ = client.begin("", addN("A", 1)) // the node learns what its database does
+				_ = client.begin("", addN("A", 1)) // lets the node discover the database's condition
 				time.Sleep(3 * time.Second)
 				peers.setPeers(c.peers)
 				peers.setRemoteNodes(2)
@@ -118,7 +118,7 @@ func TestRemoteRegionsHoldWrites(t *testing.T) {
 					t.Errorf("the remote region holds %s, want A=3", linesOf(got))
 				}
 
-				late := client.begin("", addN("A", 1)) // which nobody holds
+				late := client.begin("", addN("A", 1)) // no region confirms this write
 				time.Sleep(giveUpOnPeers + time.Second)
 				if a := <-late; !errors.Is(a.err, &rules.Error{Reason: rules.NotDurable}) {
 					t.Errorf("%+v", a)
@@ -128,8 +128,8 @@ func TestRemoteRegionsHoldWrites(t *testing.T) {
 	}
 }
 
-// What another region was asked to hold and has not heard of, or its answer, was lost: it is asked again, so that the
-// retries of the write are answered.
+// If a request to hold a write or its receipt is lost, the remote regions are asked again, so that a retry of the write
+// can succeed.
 func TestRemoteRegionsAreAskedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
@@ -159,8 +159,8 @@ func TestRemoteRegionsAreAskedAgain(t *testing.T) {
 	})
 }
 
-// What comes from another region as durable is shown at once, whatever is tolerated; what is to be held is not, where
-// two nodes are too few.
+// A change that arrives from a remote region as durable is visible immediately, whatever the tolerance. A change that
+// is only to be held stays hidden if two holders are not a write quorum.
 func TestArrive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
@@ -176,7 +176,7 @@ func TestArrive(t *testing.T) {
 			}
 		}
 		arrive(true, payload(x.deltas[0]))
-		arrive(true, payload(x.deltas[1])) // a fragment
+		arrive(true, payload(x.deltas[1])) // kept as a fragment
 		x.client(t, s).want("A=1")
 		arrive(true, payload(x.deltas[2]))
 		x.client(t, s).want("A=2")
@@ -209,15 +209,15 @@ func TestArrive(t *testing.T) {
 	})
 }
 
-// A change that another region knows to be durable may come before the beginning of its cart is known to be: it is not
-// shown without that.
+// A durable change from a remote region may arrive before the cart's first event is known to be durable. It stays
+// hidden until then.
 func TestPartialCartFromRemoteRegionIsHidden(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
 		o := sharedOptions(db, newFakeReplicator())
 		o.Tolerate = 2
 		s := start(t, o)
-		defer db.failUnavailable("the disk is full")() // else it would be durable soon
+		defer db.failUnavailable("the disk is full")() // or a commit would soon make the cart durable
 		x := newPeerCart(t, time.Now(), 1)
 		d, state := author{t, 78, time.Now()}.step(x.states[0], addN("B", 1))
 		if held, _ := s.Arrive("us", true, x.id, payload(d)); !held {
@@ -235,7 +235,7 @@ func TestPartialCartFromRemoteRegionIsHidden(t *testing.T) {
 	})
 }
 
-// What is recent of a lag is so for 10 s at least, and forgotten after 20.
+// An observation counts toward Lag.Recent for at least 10 s and at most 20 s.
 func TestLag(t *testing.T) {
 	var l lag
 	begin := int64(24 * time.Hour)

@@ -9,7 +9,7 @@ import (
 	"cartd/internal/testutil"
 )
 
-// What the Service accounts for is what the memory budget means: it has to be near the truth.
+// The memory budget applies to the Service's estimates, so they must be within 25% of the real use.
 func TestEstimatesOfMemory(t *testing.T) {
 	testutil.SkipUnlessLong(t)
 	each := func(n int, request func(i, k int) Request) func(i int) []Request {

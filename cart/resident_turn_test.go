@@ -10,7 +10,8 @@ import (
 	"cartd/cart/rules"
 )
 
-// hog is the context of an author that takes long: it does not say whether it has ended until it is let finish.
+// slowContext pauses a write in the middle of its edit. The first call to Err closes working, and blocks until finish
+// is closed.
 type slowContext struct {
 	context.Context
 	once    sync.Once
@@ -26,7 +27,8 @@ func (h *slowContext) Err() error {
 	return h.Context.Err()
 }
 
-// occupy keeps the turn at a cart, within a bubble, until release is called.
+// holdWriteLock starts a write that clears the cart, and that holds the write lock until release is called. It must be
+// called in a synctest bubble.
 func (c *client) holdWriteLock() (release func()) {
 	h := &slowContext{Context: c.t.Context(), working: make(chan struct{}), finish: make(chan struct{})}
 	done := make(chan struct{})
@@ -43,8 +45,8 @@ func (c *client) holdWriteLock() (release func()) {
 	}
 }
 
-// While a cart's author works, what was committed of the cart before is acknowledged, it is read,
-// other carts are written, and who waits for a turn gives up in time, without an effect.
+// A slow edit does not delay the acknowledgement of earlier writes, reads of its cart, or writes to other carts. A
+// write that queues behind it times out without an effect.
 func TestSlowWriterBlocksOnlyOtherWriters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
@@ -69,11 +71,11 @@ func TestSlowWriterBlocksOnlyOtherWriters(t *testing.T) {
 		}
 		finishWrite()
 		c.do(addN("C", 1))
-		c.want("C=1") // the hog cleared what was there
+		c.want("C=1") // the slow write cleared the cart
 	})
 }
 
-// Turns come in the order in which they were asked for, and so many wait at most.
+// The write lock is granted in FIFO order, and at most maxWriters requests wait for it.
 func TestWriteLockQueue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := create(t, start(t, Options{}))
@@ -94,13 +96,13 @@ func TestWriteLockQueue(t *testing.T) {
 	})
 }
 
-// A cart whose author works is neither evicted nor packed.
+// A cart is neither evicted nor made idle while its write lock is held.
 func TestWriteLockKeepsTheCartAwake(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := start(t, Options{})
 		c := create(t, s)
 		finishWrite := c.holdWriteLock()
-		time.Sleep(3 * idleTicks * tick) // fake time
+		time.Sleep(3 * idleTicks * tick)
 		if s.shard(c.id).awake(c.id) == nil || s.memory.evictOne(s.shard(c.id)) {
 			t.Error("the cart was evicted or made idle during a write")
 		}

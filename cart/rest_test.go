@@ -24,7 +24,7 @@ func makeAllIdle(s *Service) {
 	s.janitor.tendIdle(0, shards)
 }
 
-// putToRest makes a state a resting cart.
+// insertIdle makes state resident as an idle cart.
 func insertIdle(tb testing.TB, s *Service, id rules.ID, state *crdt.State) {
 	r := &resident{id: id, replica: newReplicaID(), service: s, sequence: sequence{latest: state, durable: state}}
 	r.stored = extentOf(state)
@@ -105,7 +105,8 @@ func TestCorruptIdleCartIsReloaded(t *testing.T) {
 	checkMemory(t, s)
 }
 
-// Nobody tells a node of the changes in a slot that it does not own, and its carts that rest do not notice that it was so.
+// A node misses changes while it does not own a slot. An idle cart must remember that, and be refreshed before its next
+// use.
 func TestIdleCartIsRefreshedAfterItsSlotIsRegained(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
@@ -119,7 +120,7 @@ func TestIdleCartIsRefreshedAfterItsSlotIsRegained(t *testing.T) {
 		sh.assign(0, allOfShard)
 		db.put(x.id, x.states[2])
 		sh.assign(allOfShard, 0)
-		sh.get(x.id) // as a peer wakes it, which updates nothing
+		sh.get(x.id) // wake it as a peer's delta would, without a refresh
 		if makeAllIdle(s); !isIdle(s, x.id) {
 			t.Fatal("the cart is not idle")
 		}
@@ -137,7 +138,7 @@ func TestIdleCartIsRefreshedAfterItsSlotIsRegained(t *testing.T) {
 	})
 }
 
-// BenchmarkWake wakes carts of five lines in random order, out of too many for the processor's caches.
+// BenchmarkWake wakes five-line carts in random order, from a set too large for the CPU caches.
 func BenchmarkWake(b *testing.B) {
 	s := start(b, Options{Store: nullStore{}, Memory: 1 << 40})
 	state := create(b, s).request(Request{Steps: fiveLines(0)}).State

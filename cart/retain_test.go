@@ -15,7 +15,8 @@ import (
 	"cartd/crdt"
 )
 
-// lagging is a database whose standby has nothing, unless it is abreast.
+// laggingStore is a database with an asynchronous standby. A failover loses all carts, and Replication reports the
+// standby as behind unless caughtUp is set.
 type laggingStore struct {
 	rollbackStore
 	caughtUp atomic.Bool
@@ -46,7 +47,7 @@ func (db *laggingStore) failOver() {
 	db.incarnation.Add(1)
 }
 
-// node starts a node that is alone where it has no peers.
+// node starts a Service on db with a database lag of a minute. It is standalone if peers is nil.
 func (db *laggingStore) node(t *testing.T, peers *fakeReplicator) *Service {
 	o := Options{Store: db, DatabaseLag: time.Minute}
 	if peers != nil {
@@ -73,7 +74,7 @@ func evict(t *testing.T, s *Service, id rules.ID) {
 	}
 }
 
-// savedByAnother has a node hold a cart that it never loads, and that another one saves.
+// savedByPeer gives s the fragments of a cart that it never loads, and that another node saves.
 func savedByPeer(t *testing.T, s *Service, db *laggingStore) peerCart {
 	x := newPeerCart(t, time.Now(), 2)
 	for i, d := range x.deltas {
@@ -95,13 +96,13 @@ func TestRetainedCartsOutliveAFailover(t *testing.T) {
 				time.Sleep(30 * time.Second)
 				evicted.want("A=1")
 				evict(t, s, evicted.id)
-				evict(t, s, read.id) // which is packed by now
+				evict(t, s, read.id) // idle by now
 				kept := create(t, s, addN("C", 1))
 				time.Sleep(30 * time.Second)
 				db.setUnreachable(true)
 				time.Sleep(3 * time.Minute)
 				db.failOver()
-				read.want("B=1") // before the node has noticed
+				read.want("B=1") // before the node has noticed the failover
 				if !s.Stats().Recovering {
 					t.Error("the node does not report that it is recovering")
 				}
@@ -124,7 +125,7 @@ func TestRetainedCartsOutliveAFailover(t *testing.T) {
 	}
 }
 
-// The node that saved a cart may be lost together with the database.
+// Every owner retains saved changes, because the node that saved them may be lost together with the database.
 func TestRetainedByAllOwners(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newLaggingStore()
@@ -171,11 +172,11 @@ func TestRetainedWithinALimit(t *testing.T) {
 	})
 }
 
-// heirs are the peers of a node that stops: one that has just started.
+// successorPeers is the Replicator of a stopping node whose only peer has just started.
 type successorPeers struct {
 	*fakeReplicator
 	successor *Service
-	fullUntil time.Time // until then it has no room
+	fullUntil time.Time // the successor rejects payloads until then
 }
 
 func (h successorPeers) Replicate(id [16]byte, delta []byte, held func(uint64)) {
@@ -212,7 +213,7 @@ func TestRetainedIsHandedOver(t *testing.T) {
 	})
 }
 
-// The last node that stops in the middle of a failover has what it retained among what it leaves in a file.
+// If the last node stops during a failover, its retained changes become unsaved, so that they go to the spill file.
 func TestRetainedByTheLastNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newLaggingStore(), newFakeReplicator()

@@ -14,7 +14,7 @@ import (
 	"cartd/internal/testutil/handbook"
 )
 
-// scrubbed is a store that tells when it is scrubbed, and answers as it is told.
+// scrubStore is a store.Scrubber whose Scrub blocks until the test sends its result.
 type scrubStore struct {
 	store.Store
 	results chan error
@@ -23,7 +23,7 @@ type scrubStore struct {
 func (s scrubStore) Scrub(context.Context) error { return <-s.results }
 func (scrubStore) Close() error                  { return nil }
 
-// TestScrubbing: a store is scrubbed when docs/backup.md says, and failures in a row are logged once.
+// A store is scrubbed at the times that docs/backup.md gives, and consecutive failures are logged once.
 func TestScrubbing(t *testing.T) {
 	const warning = "cannot scrub the remnants of erased carts from the store"
 	handbook.Read(t, "../docs/backup.md").Says(t, "When the content is gone", "a minute after its start", "every 15 minutes", "again each minute", warning)

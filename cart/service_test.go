@@ -55,7 +55,7 @@ func TestCartLifecycle(t *testing.T) {
 	}
 }
 
-// Another's cart, an erased and an unknown one cannot be told apart.
+// A caller cannot distinguish another shopper's cart or an erased cart from an unknown one.
 func TestAuthorization(t *testing.T) {
 	db := newFakeStore()
 	s := start(t, Options{Store: db})
@@ -93,7 +93,7 @@ func TestAuthorization(t *testing.T) {
 	if _, err := s.Read(t.Context(), c.id, Access{Trusted: true}, nil); err != nil {
 		t.Error(err)
 	}
-	// Whether a command is refused is nobody's business but the cart's holder's.
+	// Only an authorized caller may learn whether a command would be rejected.
 	q := &Request{Cart: c.id, Steps: stepsOf([]rules.Command{rules.Remove{Line: rules.LineRef{SKU: "none", Required: true}}})}
 	if _, err := s.Execute(t.Context(), q); !isNotFound(err) {
 		t.Error(err)
@@ -101,8 +101,8 @@ func TestAuthorization(t *testing.T) {
 	c.want("A=1")
 }
 
-// TestRefusalsTakeOneWay: for each cart that a caller is told not to be there, the store and the other nodes are asked
-// for one, once. So no time tells them apart, nor what they are answered while nobody can be asked.
+// Every not-found error costs exactly one load from the store and, in a cluster, one fetch from the peers. Neither
+// latency nor the behavior during an outage thus reveals whether the cart exists.
 func TestDenialsLookLikeMissingCarts(t *testing.T) { synctest.Test(t, testDenialsLookLikeMissingCarts) }
 
 func testDenialsLookLikeMissingCarts(t *testing.T) {
@@ -116,7 +116,7 @@ func testDenialsLookLikeMissingCarts(t *testing.T) {
 		}
 		var asked atomic.Int64
 		o := Options{Store: db}
-		want := int64(0) // times that the other nodes are asked
+		want := int64(0) // the expected number of fetches from the peers
 		if clustered {
 			want = 1
 			peers := newFakeReplicator()
@@ -144,7 +144,7 @@ func testDenialsLookLikeMissingCarts(t *testing.T) {
 				"Execute": func() error { _, err := s.Execute(t.Context(), q); return err },
 				"Erase":   func() error { _, err := s.Erase(t.Context(), q); return err },
 			} {
-				_ = call() // now it is in memory, if there is one
+				_ = call() // loads the cart, if it exists
 				loads, fetches := db.allLoads(), asked.Load()
 				if err := call(); !isNotFound(err) {
 					t.Errorf("%s, %s, clustered %t: got %v, want ErrNotFound", what, name, clustered, err)
@@ -153,7 +153,7 @@ func testDenialsLookLikeMissingCarts(t *testing.T) {
 				if loads != 1 || fetches != want {
 					t.Errorf("%s, %s, clustered %t: got %d loads and %d fetches, want one load and, in a cluster, one fetch", what, name, clustered, loads, fetches)
 				}
-				if what == "Read" { // in a region an unknown cart may be with nodes that cannot be asked
+				if what == "Read" { // in a cluster, a cart with a context may exist on unreachable nodes
 					reason := rules.NotFound
 					if clustered && name != "erased" {
 						reason = rules.ContextUnavailable
@@ -227,7 +227,7 @@ func TestExpiry(t *testing.T) {
 	})
 }
 
-// A write keeps a cart for another 30 days; a read does not.
+// A write extends a cart's lifetime by 30 days, and a read does not.
 func TestWriteExtendsTheLifetime(t *testing.T) {
 	now := newClock()
 	c := create(t, start(t, Options{Now: now.Now, Elapsed: now.elapsed}))
@@ -279,7 +279,7 @@ func TestCloseFlushes(t *testing.T) {
 		}
 		<-entered
 		synctest.Wait()
-		cancel() // the callers leave, what they wrote is still on its way
+		cancel() // the callers give up, but their writes stay queued
 		for range 10 {
 			wantReason(t, <-gone, rules.NotDurable)
 		}
@@ -296,7 +296,7 @@ func TestCloseFlushes(t *testing.T) {
 	})
 }
 
-// A store that hangs, or has no room, does not keep Close longer than its context allows.
+// A hung or unavailable store does not delay Close beyond its context.
 func TestCloseGivesUp(t *testing.T) {
 	for name, commit := range map[string]func(context.Context, []store.Change) error{
 		"hangs":       func(ctx context.Context, _ []store.Change) error { <-ctx.Done(); return ctx.Err() },
@@ -325,7 +325,7 @@ func TestCloseGivesUp(t *testing.T) {
 	}
 }
 
-// A load that nobody waits for any more ends before the store is closed.
+// Close cancels an abandoned load, and waits for it before closing the store.
 func TestCloseEndsLoads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
@@ -352,7 +352,7 @@ func TestCloseEndsLoads(t *testing.T) {
 	})
 }
 
-// A new cart takes as many lines as a cart may have.
+// Create accepts as many lines as the limit allows, even if that exceeds the size of a batch.
 func TestCreateLines(t *testing.T) {
 	s := start(t, Options{Limits: rules.Limits{Lines: 300, Quantity: 9}})
 	steps := make([]rules.Step, 301)
@@ -370,7 +370,7 @@ func TestCreateLines(t *testing.T) {
 	}
 }
 
-// Erasing waits for what the client has seen, and refuses a version that has passed.
+// Erase waits for the client's context, and checks its preconditions.
 func TestEraseConditions(t *testing.T) {
 	s := start(t, Options{})
 	c := create(t, s)

@@ -19,7 +19,7 @@ func TestConcurrentReadersShareARendering(t *testing.T) {
 	var renderings atomic.Int64
 	render := func(rules.ID, *crdt.State) Rendering {
 		renderings.Add(1)
-		runtime.Gosched() // others come meanwhile
+		runtime.Gosched() // let other readers arrive during the rendering
 		return headerRendering("")
 	}
 	var requests sync.WaitGroup

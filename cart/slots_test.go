@@ -19,7 +19,7 @@ import (
 	"cartd/internal/base/slots"
 )
 
-// slotsWhere returns the slots for which in holds.
+// slotsWhere returns the set of slots for which in returns true.
 func slotsWhere(in func(slot int) bool) (set [slots.Count / 64]uint64) {
 	for slot := range slots.Count {
 		if in(slot) {
@@ -35,7 +35,7 @@ var (
 	noSlots   [slots.Count / 64]uint64
 )
 
-// newForeignIn is newForeign of a cart in a slot that is even, or odd.
+// newPeerCartIn is like newPeerCart, for a cart in an even or an odd slot.
 func newPeerCartIn(t testing.TB, even bool, now time.Time, n int) peerCart {
 	x := newPeerCart(t, now, n)
 	if x.id[1] &^= 1 << 4; !even {
@@ -44,7 +44,7 @@ func newPeerCartIn(t testing.TB, even bool, now time.Time, n int) peerCart {
 	return x
 }
 
-// wantNothingLeft checks that neither memory nor index have anything.
+// wantNothingLeft checks that memory and the index are empty.
 func wantNothingLeft(t *testing.T, s *Service) {
 	t.Helper()
 	if stats := s.Stats(); stats.Memory != 0 || stats.Resident != 0 {
@@ -58,8 +58,8 @@ func wantNothingLeft(t *testing.T, s *Service) {
 	wantNothingUnsaved(t, s)
 }
 
-// Of slots that are lost, memory and the index let go everything that is stored. When they are gained again, the
-// index tells of what is stored, and of what was stored meanwhile. Held ones stay as they are.
+// The saved carts of a lost slot leave memory and the index, unless the slot is kept for a handover. When the slot is
+// regained, the index covers all its stored carts, including those saved meanwhile.
 func TestSlotsThatAreLostAndGained(t *testing.T) {
 	for _, shared := range []bool{true, false} {
 		t.Run(fmt.Sprint("shared ", shared), func(t *testing.T) {
@@ -117,7 +117,7 @@ func TestSlotsThatAreLostAndGained(t *testing.T) {
 	}
 }
 
-// What is under way when its slot is lost comes to its end, and is let go then.
+// An operation that is in progress when its slot is lost completes, and its cart is then dropped from memory.
 func TestSlotIsLostDuringAnOperation(t *testing.T) {
 	type world struct {
 		t     *testing.T
@@ -128,7 +128,7 @@ func TestSlotIsLostDuringAnOperation(t *testing.T) {
 	}
 	for _, tc := range []struct {
 		name  string
-		lines string // that are stored in the end
+		lines string // the stored cart at the end
 		begin func(w *world) (end func())
 	}{
 		{"a fragment waits", "A=2", func(w *world) func() {
@@ -233,7 +233,7 @@ func TestSlotIsLostDuringAnOperation(t *testing.T) {
 	}
 }
 
-// What comes for a slot that is not kept stays in the index for a while, until it is told that the slot is held.
+// A change in a non-owned slot stays indexed for a short time, so that the replicator can start a handover.
 func TestChangeInANonOwnedSlotStaysIndexed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
@@ -248,7 +248,7 @@ func TestChangeInANonOwnedSlotStaysIndexed(t *testing.T) {
 			if s.Stats().Memory != 0 || db.state(x.id) == nil {
 				t.Error("the fragment was not saved")
 			}
-			s.Keep(noSlots, noSlots) // by who does not know of it yet
+			s.Keep(noSlots, noSlots) // the replicator has not noticed the change yet
 			if got := s.Digests()[slots.Of(x.id)]; got != want {
 				t.Errorf("got digest %x, want %x", got, want)
 			}
@@ -265,8 +265,8 @@ func TestChangeInANonOwnedSlotStaysIndexed(t *testing.T) {
 	})
 }
 
-// A cart that others own is read anew for a request, and shown as it is when nobody can be asked only where it is
-// held. It leaves memory when it is not used any more.
+// A non-owned copy is refreshed for requests. If neither the store nor the peers respond, it is served only while its
+// slot is kept. It is evicted once it is unused.
 func TestNonOwnedCopies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
@@ -287,7 +287,7 @@ func TestNonOwnedCopies(t *testing.T) {
 		}
 		db.put(x.id, x.states[1])
 		peersHave(x.states[2])
-		c.want("A=2") // which only they have
+		c.want("A=2") // only the peers have this state
 		loads := db.loadsOf(x.id)
 		for range 100 {
 			c.want("A=2")
@@ -296,7 +296,7 @@ func TestNonOwnedCopies(t *testing.T) {
 			t.Error("the copy was refreshed for each request")
 		}
 		r := s.shard(x.id).get(x.id)
-		inUse := func() { // for as long as what is known of it may be shown
+		inUse := func() { // keeps the cart in use for longer than a refresh stays valid
 			for range 8 {
 				time.Sleep(tick / 2)
 				_, _ = s.Read(t.Context(), x.id, c.access(), nil)
@@ -314,11 +314,11 @@ func TestNonOwnedCopies(t *testing.T) {
 
 		db.hookLoad(func(context.Context, rules.ID) error { return errors.New("the database is unreachable") })
 		inUse()
-		c.want("A=4") // as the peers say
+		c.want("A=4") // confirmed by the peers
 		peersHave(nil)
 		s.Keep(noSlots, allSlots)
 		inUse()
-		c.want("A=4") // nobody says anything
+		c.want("A=4") // served unconfirmed, because the slot is kept
 		s.Keep(noSlots, noSlots)
 		_, err := s.Read(t.Context(), x.id, c.access(), nil)
 		wantReason(t, err, rules.Unavailable)
@@ -328,7 +328,7 @@ func TestNonOwnedCopies(t *testing.T) {
 	})
 }
 
-// A cart that was resident when its slot was gained is read anew once: it was not told of what came before.
+// A cart that was resident when its slot was gained is refreshed once, because it may have missed earlier changes.
 func TestCopyIsRefreshedOnceItsSlotIsGained(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
@@ -340,7 +340,7 @@ func TestCopyIsRefreshedOnceItsSlotIsGained(t *testing.T) {
 		s.Keep(noSlots, allSlots)
 		db.put(x.id, x.states[2])
 		time.Sleep(3 * tick)
-		db.setUnreachable(true) // nor does it read of what is stored
+		db.setUnreachable(true) // so that no scan refreshes the cart
 		s.Keep(allSlots, noSlots)
 		c.want("A=2")
 		loads := db.loadsOf(x.id)
@@ -352,8 +352,7 @@ func TestCopyIsRefreshedOnceItsSlotIsGained(t *testing.T) {
 	})
 }
 
-// Requests at a visitor find the resident they began with: it leaves when it was not used for a tick, so that not
-// each of them writes under another replica id.
+// A non-owned copy is evicted only after a tick without use. Otherwise each write would use a new replica id.
 func TestNonOwnedCopyStaysWhileItIsWritten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
@@ -374,7 +373,7 @@ func TestNonOwnedCopyStaysWhileItIsWritten(t *testing.T) {
 	})
 }
 
-// Before it is told which slots it owns, a node that is to be told reads nothing; then it reads those.
+// With Options.Placed, a node scans nothing before the first call to Keep, and then only its own slots.
 func TestPlaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
@@ -406,14 +405,14 @@ func TestPlaced(t *testing.T) {
 	})
 }
 
-// told returns how many versions were told.
+// versionsRead returns how many versions the store has returned so far.
 func (f *fakeStore) versionsRead() int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.rows
 }
 
-// An empty set is known to be that.
+// A node that is assigned no slots counts as indexed.
 func TestPlacedWithoutSlots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := sharedOptions(newFakeStore(), newFakeReplicator())
@@ -426,7 +425,7 @@ func TestPlacedWithoutSlots(t *testing.T) {
 	})
 }
 
-// Slots that are gained while others are read, or lost and gained again, are read after that.
+// Slots that are gained during a scan, or lost and regained, get another scan afterward.
 func TestSlotsAreGainedDuringAScan(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := &gatedStore{fakeStore: newFakeStore(), gate: make(chan struct{})}
@@ -437,7 +436,7 @@ func TestSlotsAreGainedDuringAScan(t *testing.T) {
 		o.Store, o.Placed = db, true
 		s := start(t, o)
 		s.Keep(evenSlots, noSlots)
-		synctest.Wait() // it has asked
+		synctest.Wait() // until the scan has queried the store
 		s.Keep(noSlots, noSlots)
 		db.put(x.id, x.states[1])
 		s.Keep(allSlots, noSlots)
@@ -455,7 +454,7 @@ func TestSlotsAreGainedDuringAScan(t *testing.T) {
 	})
 }
 
-// gatedStore answers with what there was when it was asked, after it took something from gate.
+// gatedStore reads a page of versions immediately, but returns it only after receiving from gate.
 type gatedStore struct {
 	*fakeStore
 	gate chan struct{}
@@ -470,7 +469,7 @@ func (g *gatedStore) Versions(ctx context.Context, after, last rules.ID, limit i
 	return page, err
 }
 
-// What a store lost that was taken back, this node saves again of what it owns, and of nothing else.
+// After a rollback, a node saves again only the carts that it owns.
 func TestRollbackRestoresOnlyOwnedSlots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
@@ -501,7 +500,7 @@ func TestRollbackRestoresOnlyOwnedSlots(t *testing.T) {
 	})
 }
 
-// The runs of a set have all of its slots, and go over the gaps that they may and no others.
+// The runs of a slotSet cover all its slots, and span exactly the gaps that are within the limit.
 func TestRunsOfSlots(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
@@ -542,8 +541,8 @@ func TestRunsOfSlots(t *testing.T) {
 	}
 }
 
-// However the slots are strewn, their carts are all read: with few queries where there are few carts, and without
-// most of the others where there are many.
+// A scan of scattered slots finds all their carts. It uses few queries in a small store, and skips most carts of other
+// slots in a large one.
 func TestScanOfScatteredSlots(t *testing.T) {
 	for _, tc := range []struct{ carts, pages, rows int }{
 		{0, 1, 0},
@@ -582,7 +581,7 @@ func TestScanOfScatteredSlots(t *testing.T) {
 	}
 }
 
-// A new cart is in a slot that its node is the first to own.
+// A new cart's id is in a slot whose first owner is the creating node.
 func TestNewCartIsInAHomeSlot(t *testing.T) {
 	peers := newFakeReplicator()
 	peers.setPeers(0)
@@ -600,8 +599,8 @@ func TestNewCartIsInAHomeSlot(t *testing.T) {
 	}
 }
 
-// Slots come and go while carts are written by clients and peers, read, evicted, packed and saved, or not. Every
-// change that was acknowledged is in memory or in the store at any time, and counts once in the end.
+// Slots are gained and lost while clients and peers write, commits sometimes fail, and carts are read, evicted and made
+// idle. Reads must include all acknowledged changes, and each change must count once in the end.
 func TestKeepStress(t *testing.T) {
 	for _, shared := range []bool{true, false} {
 		t.Run(fmt.Sprint("shared ", shared), func(t *testing.T) {
@@ -724,20 +723,20 @@ func testKeepStress(t *testing.T, seed uint64, shared bool) {
 	}
 }
 
-// promptPeers acknowledge what they get at once.
+// promptPeers acknowledge every delta immediately.
 type promptPeers struct {
 	*fakeReplicator
-	keeping sync.Mutex // one call of Keep is made at a time
+	keeping sync.Mutex // serializes the test's calls to Keep
 }
 
 func (*promptPeers) Replicate(_ [16]byte, _ []byte, held func(uint64)) { go held(1) }
 func (*promptPeers) Mark([16]byte, []byte)                             {}
 
-// sortedStore has versions, and no carts.
+// sortedStore has only versions, and no carts to load.
 type sortedStore struct {
 	nullStore
 	all         []store.StoredVersion
-	pages, rows int // that were told
+	pages, rows int // returned so far
 }
 
 func (db *sortedStore) add(versions []store.StoredVersion) {

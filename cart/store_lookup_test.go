@@ -13,7 +13,7 @@ import (
 	"cartd/crdt"
 )
 
-// wantTakes checks how long something takes, in the time of a bubble.
+// wantTakes checks that f takes exactly want on the clock of a synctest bubble.
 func wantTakes(t *testing.T, want time.Duration, f func()) {
 	t.Helper()
 	began := time.Now()
@@ -23,7 +23,7 @@ func wantTakes(t *testing.T, want time.Duration, f func()) {
 	}
 }
 
-// give has the peers answer with a state of one cart.
+// serveFetch makes the peers answer fetches of one cart with state, and of other carts with nothing.
 func (f *fakeReplicator) serveFetch(of rules.ID, state *crdt.State) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -48,7 +48,7 @@ func TestPeersStandInForASlowDatabase(t *testing.T) {
 		c := x.client(t, s)
 		wantTakes(t, slowAfter, func() { c.want("A=1") })
 		wantTakes(t, time.Second, func() { cold.client(t, s).want("A=1") })
-		c.want("A=2") // the late answer counts
+		c.want("A=2") // the store's late result has been joined
 		if n := db.loadsOf(x.id); n != 1 {
 			t.Errorf("got %d loads, want 1", n)
 		}
@@ -59,7 +59,8 @@ func TestPeersStandInForASlowDatabase(t *testing.T) {
 	})
 }
 
-// Who has seen a cart that is not here waits for it, and as long for one that is another's.
+// A read with a context waits for an unknown cart to arrive. It waits equally long for a cart that the caller may not
+// access.
 func TestReadWaitsForACartInFlight(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := start(t, sharedOptions(newFakeStore(), newFakeReplicator()))
@@ -105,7 +106,7 @@ func TestTokenWithoutContextWaitsToo(t *testing.T) {
 	})
 }
 
-// watchedStore tells what became of it.
+// detectingStore is a store.RollbackDetector and store.EmptinessDetector that the test controls.
 type detectingStore struct {
 	*fakeStore
 	emptied  atomic.Bool
@@ -167,7 +168,8 @@ func TestRecoveryEndsWhenAllIsSaved(t *testing.T) {
 	})
 }
 
-// A node that owns no slots yet has read nothing, and its store has not told which incarnation it is in.
+// A node without slots has not read its store yet, so the incarnation is unknown. Learning it is not a recovery, but a
+// later change is.
 func TestRecoveryInTheFirstMinute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := &detectingStore{fakeStore: newFakeStore()}, newFakeReplicator()

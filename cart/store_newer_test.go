@@ -13,7 +13,7 @@ import (
 	"cartd/crdt"
 )
 
-// outgrownStore has carts that are all newer from some time on, which it finds out by a load.
+// newerStore treats all carts as written by a later release once newer is set. Newer reports that only after a load.
 type newerStore struct {
 	*fakeStore
 	newer, found atomic.Bool
@@ -29,7 +29,8 @@ func (o *newerStore) Load(ctx context.Context, id rules.ID) (*crdt.State, error)
 	return o.fakeStore.Load(ctx, id)
 }
 
-// A newer cart is shown to nobody, wherever the rest of it is. What peers send of it is saved, and it can be evicted.
+// A cart that a later release wrote is not served, even if an older copy is available. Peers' changes to it are still
+// saved, and it can be evicted.
 func TestNewerCart(t *testing.T) {
 	for _, olderCopy := range []string{"nowhere", "with a peer", "in memory"} {
 		t.Run(olderCopy, func(t *testing.T) {

@@ -17,9 +17,9 @@ import (
 	"cartd/cart/store"
 )
 
-// Many clients, few carts, a budget that holds less than all of them, a store that has no room now
-// and then, and a janitor in a hurry. Every add that was acknowledged counts, and counts once.
-// It runs in a bubble because waiting for room takes time there, but no time here.
+// Many clients write to a few carts that do not all fit in memory, while commits sometimes fail and the janitor runs
+// constantly. Every acknowledged add must count exactly once. The test runs in a synctest bubble, so that backoff takes
+// no real time.
 func TestStress(t *testing.T) {
 	const (
 		workers = 16
@@ -44,7 +44,7 @@ func TestStress(t *testing.T) {
 			return nil
 		})
 
-		// until repeats a call, as a client would, until it is answered.
+		// until retries call after transient errors, as a client would.
 		until := func(call func() error) {
 			for {
 				err := call()
@@ -69,7 +69,7 @@ func TestStress(t *testing.T) {
 				random := rand.New(rand.NewPCG(seed, uint64(w)))
 				var seen [carts]*rules.Context
 				mine := fmt.Sprint("W", w)
-				var own [carts]int64 // adds that this worker was told of
+				var own [carts]int64 // this worker's acknowledged adds
 				for i := range rounds {
 					n := random.IntN(carts)
 					c := clients[n]

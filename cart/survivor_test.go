@@ -14,11 +14,11 @@ import (
 	"cartd/cart/store"
 )
 
-// regionsOfOneCart are the regions in which every node holds every cart.
+// fullyReplicatedClusters lists cluster configurations in which every node owns every cart.
 var fullyReplicatedClusters = []struct {
 	name            string
 	nodes, tolerate int
-	shared, away    bool // a database, and that it is away
+	shared, away    bool // whether there is a shared database, and whether it is unreachable
 }{
 	{"two nodes, local stores", 2, 1, false, false},
 	{"three nodes, local stores", 3, 1, false, false},
@@ -29,10 +29,10 @@ var fullyReplicatedClusters = []struct {
 	{"three nodes, database outage, tolerate 2", 3, 2, true, true},
 }
 
-// readableIn is how soon after a death what was acknowledged is to be read from those that are left.
+// readableIn is how soon after a node's death the survivors must serve its acknowledged writes.
 const readableIn = 2 * time.Second
 
-// wantReadable checks that all nodes show as many units of A in each cart as were acknowledged.
+// wantReadable checks that every live node shows at least want[k] units of A in the cart of clients[k].
 func (g *testCluster) wantReadable(clients []*client, want []int64) {
 	g.t.Helper()
 	for k, c := range clients {
@@ -47,8 +47,8 @@ func (g *testCluster) wantReadable(clients []*client, want []int64) {
 	}
 }
 
-// A node dies in the moment in which it has acknowledged its writes: the others show them, without a write, and without
-// having been asked before.
+// A node dies immediately after acknowledging its writes. The survivors serve them without needing a further write or
+// an earlier read.
 func TestCartsOfADeadNode(t *testing.T) {
 	for _, o := range fullyReplicatedClusters {
 		for _, resident := range []bool{false, true} {
@@ -86,7 +86,7 @@ func TestCartsOfADeadNode(t *testing.T) {
 					writing.Wait()
 					g.kill(g.nodes[0])
 					time.Sleep(readableIn / 2)
-					g.repairAll() // it may have told one of two alone
+					g.repairAll() // the dead node's last watermark may have reached only one peer
 					time.Sleep(readableIn / 2)
 					g.wantReadable(clients, want)
 				})
@@ -95,15 +95,15 @@ func TestCartsOfADeadNode(t *testing.T) {
 	}
 }
 
-// A whole region on files dies, or is stopped, and starts again one node after the other: what was acknowledged is shown as
-// soon as enough nodes are there, and goes on being shown when one of them dies again. Before, nobody is shown it: it could be a
-// write that was refused.
+// All nodes of a cluster with local stores die, and restart one by one. They serve nothing until there is a write
+// quorum, because a stored write may have failed. From then on they serve all acknowledged writes, even if one of them
+// dies again.
 func TestClusterRestart(t *testing.T) {
 	for _, o := range fullyReplicatedClusters {
 		if o.shared {
 			continue
 		}
-		for _, asked := range []bool{false, true} { // while there are too few
+		for _, asked := range []bool{false, true} { // whether carts are read before there is a quorum
 			t.Run(fmt.Sprint(o.name, ", early reads ", asked), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					g := newTestCluster(t, rand.Uint64(), Options{Tolerate: o.tolerate})
@@ -149,8 +149,8 @@ func TestClusterRestart(t *testing.T) {
 	}
 }
 
-// What a node has written itself and nobody has acknowledged is shown to nobody when it is left alone, and hides nothing
-// that another node has acknowledged, be it of the same cart.
+// A local write that no peer acknowledged stays hidden after the peers are gone. It does not hide other nodes' safe
+// writes to the same cart.
 func TestFailedWriteHidesNoLaterWrite(t *testing.T) {
 	for _, shared := range []bool{false, true} {
 		t.Run(fmt.Sprint("shared ", shared), func(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"cartd/cart/rules"
 )
 
-// A ticket opens one cart to who follows it, at any node that has the cart, for a minute, and opens nothing else.
+// A ticket allows following one cart for a minute, at any node that has the cart. It allows nothing else.
 func TestTicket(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()
@@ -62,7 +62,7 @@ func TestTicket(t *testing.T) {
 		wantReason(t, err, rules.NotFound)
 		_, err = s.Erase(t.Context(), &Request{Cart: c.id, Access: a})
 		wantReason(t, err, rules.NotFound)
-		_, err = s.Ticket(t.Context(), c.id, a, nil) // or it would never end
+		_, err = s.Ticket(t.Context(), c.id, a, nil) // or a ticket could be renewed forever
 		wantReason(t, err, rules.NotFound)
 
 		f, _, err := s.Follow(t.Context(), c.id, a, nil)
@@ -75,11 +75,11 @@ func TestTicket(t *testing.T) {
 			t.Error("an expired ticket is accepted")
 		}
 		c.do(addN("A", 1))
-		testFollower{t, f}.want("A=2") // who has begun goes on
+		testFollower{t, f}.want("A=2") // an existing subscription continues
 	})
 }
 
-// What is taken for a ticket is the text form of one.
+// FuzzTicket checks that ParseTicket accepts only the canonical encoding of a ticket.
 func FuzzTicket(f *testing.F) {
 	f.Add(Ticket{expires: 1}.String())
 	f.Fuzz(func(t *testing.T, text string) {
@@ -89,7 +89,8 @@ func FuzzTicket(f *testing.F) {
 	})
 }
 
-// What is stored of a cart makes tickets only while a node of the first release is there, and none that last.
+// Tickets signed with a cart's stored token hash are accepted only while a node of the first release is a member. No
+// ticket with an excessive lifetime is accepted.
 func TestTicketSecrets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()

@@ -11,8 +11,8 @@ import (
 	"cartd/cart/rules"
 )
 
-// TestTraces: the commit of two writes is in the trace of the first, and has a link to the other. What nobody traces
-// makes no spans.
+// A commit of two traced writes belongs to the trace of one, and links to the other. An untraced write creates no
+// spans.
 func TestTraces(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, spans := newFakeStore(), tracetest.NewInMemoryExporter()
@@ -30,7 +30,7 @@ func TestTraces(t *testing.T) {
 					t.Error(err)
 				}
 			}()
-			synctest.Wait() // until it is queued
+			synctest.Wait() // until the write is queued
 		}
 		release()
 		synctest.Wait()

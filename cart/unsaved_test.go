@@ -9,8 +9,8 @@ import (
 	"cartd/crdt"
 )
 
-// What a node held when it ended is taken up whatever the clock says: nobody has told by then whether it is right, and the
-// file goes when the store has what was taken up.
+// TakeUp accepts changes that look long expired. The clock is unverified at startup, and the spill file is deleted once
+// they are saved.
 func TestTakeUpWithAWrongClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFakeStore()

@@ -10,7 +10,7 @@ import (
 	"cartd/crdt"
 )
 
-// ahead returns a context with one event more than the cart has.
+// contextAhead returns a context with one more event than c's cart has.
 func contextAhead(c *client) *rules.Context {
 	vv := c.read().VV
 	return rules.ContextOf(vv.With(vv.Next(vv[0].Replica)))
@@ -90,7 +90,7 @@ func TestContextAhead(t *testing.T) {
 			}
 		})
 	})
-	// A read waits until what the client has seen is durable, not only known.
+	// A read waits until the client's context is durable, not merely known.
 	t.Run("known but not durable", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			db := newFakeStore()

@@ -24,11 +24,11 @@ func TestVersionHash(t *testing.T) {
 	if VersionHash(id, erased) != VersionHash(id, &crdt.State{Erased: true}) {
 		t.Error("tombstones with different vectors have different versions")
 	}
-	// An entry more costs one hash, whatever the others are.
+	// Adding an entry takes one hash, whatever the other entries are.
 	if got := VectorHash(id, two.VV) ^ VectorHash(id, crdt.VV{{Replica: 9, Seq: 1}}); got != VersionHash(id, both) {
 		t.Errorf("got %x, want %x", got, VersionHash(id, both))
 	}
-	// Nodes compare them, so what they are never changes.
+	// Nodes compare these hashes, so their values must never change.
 	if got, want := VersionHash(id, both), uint64(0x8f0caa95ffe30b31); got != want {
 		t.Errorf("got %#x, want %#x", got, want)
 	}
