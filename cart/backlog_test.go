@@ -1,15 +1,14 @@
 package cart
 
 import (
-	"context"
 	"errors"
-	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/crdt"
 )
 
 // wantBacklog checks the number of dirty carts in s.Stats, the age of the oldest, and how many are under-replicated.
@@ -21,12 +20,6 @@ func wantBacklog(t *testing.T, s *Service, unsaved int, oldest time.Duration, un
 		t.Errorf("got %d unsaved carts, the oldest for %v, and %d under-replicated; want %d, %v and %d",
 			stats.Unsaved, stats.OldestUnsaved, stats.UnderReplicated, unsaved, oldest, underReplicated)
 	}
-}
-
-// failUnavailable makes commits fail with ErrUnavailable until release is called.
-func (f *fakeStore) failUnavailable(cause string) (release func()) {
-	f.hookCommit(func(context.Context, []store.Change) error { return fmt.Errorf("%w: %s", store.ErrUnavailable, cause) })
-	return func() { f.hookCommit(nil) }
 }
 
 // A cart counts as unsaved from its first write until any node has saved it. A watermark ends that even if this node's
@@ -150,23 +143,6 @@ func TestBacklogOfAStandaloneNode(t *testing.T) {
 	})
 }
 
-func TestLatencies(t *testing.T) {
-	var l latencies
-	for _, d := range []time.Duration{0, time.Millisecond, time.Millisecond + 1, time.Second, time.Hour} {
-		l.observe(d)
-	}
-	stats := l.read()
-	if stats.Count != 5 || stats.Sum != time.Hour+time.Second+2*time.Millisecond+1 {
-		t.Errorf("%+v", stats)
-	}
-	want := map[time.Duration]int64{time.Millisecond: 2, 2500 * time.Microsecond: 3, 500 * time.Millisecond: 3, time.Second: 4, 5 * time.Second: 4}
-	for _, class := range stats.Classes {
-		if n, checked := want[class.UpTo]; checked && n != class.Count {
-			t.Errorf("got %d latencies up to %v, want %d", class.Count, class.UpTo, n)
-		}
-	}
-}
-
 // Loading a cart keeps the time at which its fragments became unsaved.
 func TestLoadKeepsTheAgeOfUnsavedChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -181,5 +157,30 @@ func TestLoadKeepsTheAgeOfUnsavedChanges(t *testing.T) {
 		wantBacklog(t, s, 1, 6*time.Second, 1)
 		x.client(t, s).want(linesOf(x.states[1]))
 		wantBacklog(t, s, 1, 6*time.Second, 1)
+	})
+}
+
+// TakeUp accepts changes that look long expired. The clock is unverified at startup, and the spill file is deleted once
+// they are saved.
+func TestTakeUpWithAWrongClock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db := newFakeStore()
+		c := create(t, start(t, Options{Store: newFakeStore()}), addN("A", 1))
+		payload := crdt.AppendDelta(nil, &crdt.Delta{State: *c.read()})
+		var clock offsetClock
+		clock.set(rules.TimeToLive + rules.TimeToPurge + 24*time.Hour)
+		o := sharedOptions(db, newFakeReplicator())
+		o.Now = clock.Now
+		s := start(t, o)
+		if err := s.TakeUp(c.id, payload); err != nil {
+			t.Fatal(err)
+		}
+		clock.set(0)
+		for i := 0; !s.Saved(c.id) && i < 100; i++ {
+			time.Sleep(time.Second)
+		}
+		if !s.Saved(c.id) || db.state(c.id) == nil {
+			t.Errorf("got saved %v, stored %v; want both", s.Saved(c.id), db.state(c.id) != nil)
+		}
 	})
 }

@@ -1,42 +1,16 @@
 package cart
 
 import (
-	"context"
 	"fmt"
+	"math/rand/v2"
 	"runtime"
 	"sync/atomic"
 	"testing"
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/crdt"
 	"cartd/internal/base/offheap"
 )
-
-// nullStore accepts every commit immediately and stores nothing.
-type nullStore struct{}
-
-func (nullStore) Load(context.Context, rules.ID) (*crdt.State, error) { return nil, rules.ErrNotFound }
-func (nullStore) Commit(context.Context, []store.Change) error        { return nil }
-func (nullStore) Purge(context.Context, crdt.Timestamp) (int, error)  { return 0, nil }
-func (nullStore) Close() error                                        { return nil }
-
-func (nullStore) Expired(context.Context, crdt.Timestamp) (expired, all int, err error) {
-	return 0, 0, nil
-}
-
-// fiveLines returns steps that add five lines, each with a price, a 24-byte title and its own idempotency key. The
-// strings are allocated anew for each cart i, as if they came from a request.
-func fiveLines(i int) []rules.Step {
-	var steps []rules.Step
-	for k := range 5 {
-		title := fmt.Sprintf("The title of product %03d", k)
-		steps = append(steps, rules.Step{Key: fmt.Sprint(i, k), Command: rules.Add{Line: bySKU(fmt.Sprintf("SKU-%04d", k)), Quantity: 2, Details: rules.Details{
-			UnitPrice: &rules.Money{Amount: int64(1000 + i%100), Currency: "EUR"}, Title: &title,
-		}}})
-	}
-	return steps
-}
 
 // fill starts a Service with n five-line carts, and returns their clients.
 func fill(b testing.TB, n int) []*client {
@@ -217,5 +191,21 @@ func BenchmarkResidentMemory(b *testing.B) {
 				b.ReportMetric(m.estimate, "estimated-B/cart")
 			}
 		})
+	}
+}
+
+// BenchmarkWake wakes five-line carts in random order, from a set too large for the CPU caches.
+func BenchmarkWake(b *testing.B) {
+	s := start(b, Options{Store: nullStore{}, Memory: 1 << 40})
+	state := create(b, s).request(Request{Steps: fiveLines(0)}).State
+	ids := make([]rules.ID, max(b.N, 1_000_000))
+	for i := range ids {
+		ids[i] = rules.NewID()
+		insertIdle(b, s, ids[i], state)
+	}
+	rand.Shuffle(len(ids), func(i, k int) { ids[i], ids[k] = ids[k], ids[i] })
+	b.ResetTimer()
+	for _, id := range ids[:b.N] {
+		s.shard(id).get(id)
 	}
 }

@@ -16,23 +16,6 @@ import (
 
 var annAccess = Access{Customer: "ann"}
 
-// onePageStore lists all carts of a kind in one page, and never purges.
-type onePageStore struct{ *fakeStore }
-
-func (f onePageStore) List(_ context.Context, q store.Query) (carts []store.Listed, _ *store.Position, _ error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	for id, state := range f.carts {
-		if rules.KindOf(state) == q.Kind {
-			carts = append(carts, store.Listed{ID: id, State: state})
-		}
-	}
-	return carts, nil, nil
-}
-
-func (onePageStore) Purge(context.Context, crdt.Timestamp) (int, error)        { return 0, nil }
-func (onePageStore) Expired(context.Context, crdt.Timestamp) (int, int, error) { return 0, 1, nil }
-
 // startWithCustomers starts a Service that serves customers. It also returns the cart id of the customer "ann".
 func startWithCustomers(t *testing.T, db *fakeStore, o Options) (*Service, rules.ID) {
 	t.Helper()
@@ -118,27 +101,6 @@ func TestMergeAtANodeThatOwnsNeitherCart(t *testing.T) {
 		mergeIntoAnnCart(t, s, guest)
 		wantAnnCart(t, s, id, "A=7")
 	})
-}
-
-func TestWhoLearnsOfAMerge(t *testing.T) {
-	s, id := startWithCustomers(t, newFakeStore(), Options{})
-	guest := create(t, s, addN("A", 1))
-	mergeIntoAnnCart(t, s, guest)
-	for name, test := range map[string]struct {
-		access Access
-		reason rules.Reason
-		into   rules.ID
-	}{
-		"guest token":                   {guest.access(), rules.Merged, id},
-		"the customer":                  {annAccess, rules.Merged, id},
-		"other customer with the token": {Access{Customer: "bob", Token: &guest.token}, rules.Merged, rules.ID{}},
-		"other customer":                {Access{Customer: "bob"}, rules.NotFound, rules.ID{}},
-		"no credentials":                {Access{}, rules.NotFound, rules.ID{}},
-	} {
-		if _, err := s.Read(t.Context(), guest.id, test.access, nil); errorWithReason(t, err, test.reason).MergedInto != test.into {
-			t.Errorf("%s: got the wrong MergedInto in %#v", name, err)
-		}
-	}
 }
 
 // At startup, a node finds the late writes and erasures of merged carts that a crash left unprocessed.

@@ -39,3 +39,82 @@ func TestErasureWaitsForPeers(t *testing.T) {
 		})
 	}
 }
+
+func TestErasureIsVisibleOnceDurable(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db := newFakeStore()
+		c := create(t, start(t, Options{Store: db}), addN("A", 1))
+		replay := c.keyed("k", addN("A", 1))
+		_, release := db.blockCommits()
+		defer release()
+		errs := make(chan error, 10)
+		for range 2 { // the second call is the retry of a client that timed out
+			go func() { _, err := c.s.Erase(t.Context(), &Request{Cart: c.id, Access: c.access()}); errs <- err }()
+			synctest.Wait()
+		}
+		write := c.begin("k", addN("A", 1))
+		if _, err := c.s.Execute(t.Context(), &Request{Cart: c.id}); !isNotFound(err) {
+			t.Errorf("write without credentials: got %v, want ErrNotFound", err)
+		}
+		wantPending(t, write)
+		if len(errs) > 0 {
+			t.Fatalf("Erase returned %v before the commit", <-errs)
+		}
+		if s := c.read(); linesOf(s) != linesOf(replay.State) {
+			t.Error("a reader sees an erasure that is not durable")
+		}
+		release()
+		// Both calls return together, in either order.
+		one, two := <-errs, <-errs
+		if one != nil {
+			one, two = two, one
+		}
+		if one != nil || !isNotFound(two) {
+			t.Errorf("Erase: got %v and %v, want nil and ErrNotFound", one, two)
+		}
+		if a := <-write; !isNotFound(a.err) {
+			t.Errorf("write: got %v, want ErrNotFound", a.err)
+		}
+	})
+}
+
+// A replay that is waiting when the cart is erased does not return the tombstone as its state.
+func TestReplayOfAnErasedCart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db := newFakeStore()
+		c := create(t, start(t, Options{Store: db}))
+		_, release := db.blockCommits()
+		defer release()
+		c.begin("k", addN("A", 1))
+		retried := c.begin("k", addN("A", 1))
+		erased := make(chan error, 1)
+		go func() { _, err := c.s.Erase(t.Context(), &Request{Cart: c.id, Access: c.access()}); erased <- err }()
+		synctest.Wait()
+		release()
+		if err := <-erased; err != nil {
+			t.Error(err)
+		}
+		synctest.Wait()
+		// The replay succeeds only if it saw the write become durable before the erasure did.
+		if a := <-retried; !isNotFound(a.err) && (a.err != nil || a.result.State.Erased) {
+			t.Errorf("got %+v, %v; want ErrNotFound or the state before the erasure", a.result, a.err)
+		}
+	})
+}
+
+// Erase waits for the client's context, and checks its preconditions.
+func TestEraseConditions(t *testing.T) {
+	s := start(t, Options{})
+	c := create(t, s)
+	a := author{t, 99, time.Now()}
+	ahead := c.contextOf(a.apply(c.read(), addN("A", 1)))
+	_, err := s.Erase(t.Context(), &Request{Cart: c.id, Access: c.access(), Context: ahead})
+	wantReason(t, err, rules.ContextUnavailable)
+	_, err = s.Erase(t.Context(), &Request{Cart: c.id, Access: c.access(), IfAbsent: true})
+	wantReason(t, err, rules.PreconditionFailed)
+	was := rules.Version(c.read())
+	c.do(addN("A", 1))
+	_, err = s.Erase(t.Context(), &Request{Cart: c.id, Access: c.access(), IfMatch: []uint64{was}})
+	wantReason(t, err, rules.PreconditionFailed)
+	c.want("A=1")
+}

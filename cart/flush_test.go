@@ -9,24 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"cartd/cart/rules"
 	"cartd/cart/store"
 )
-
-// createUnsaved creates a cart with two units of A that are durable but not saved. A peer adds the first, and s the
-// second.
-func createUnsaved(t *testing.T, s *Service, peers *fakeReplicator) *client {
-	t.Helper()
-	x := newPeerCart(t, time.Now(), 1)
-	deliver(t, s, x.id, payload(x.deltas[0]), payload(x.deltas[1]))
-	c := x.client(t, s)
-	c.want("A=1")
-	n := len(peers.sent)
-	add := c.begin("", addN("A", 1))
-	peers.acknowledge(n)
-	wantResponse(t, add, "A=2")
-	return c
-}
 
 // The first owner saves a cart after the flush pause, and further owners later. No owner saves a cart that a peer has
 // saved.
@@ -79,56 +63,6 @@ func TestCartsShareACommit(t *testing.T) {
 		times.Range(func(any, any) bool { n++; return true })
 		if n != 1 {
 			t.Errorf("got commits at %d different times, want 1", n)
-		}
-	})
-}
-
-// A cart stays dirty after a watermark that covers only part of it, or whose base is not known to be saved.
-func TestPartialWatermarks(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		db, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, sharedOptions(db, peers))
-		c := createUnsaved(t, s, peers)
-		r := s.shard(c.id).get(c.id)
-		state := c.read()
-		s.Mark(9, c.id, watermark{base: state.VV[:1], stored: extentOf(state)}.encode())
-		if !r.dirtyLocked() {
-			t.Error("a watermark with an unsaved base marked the cart as saved")
-		}
-		s.Mark(9, c.id, watermark{stored: extent{vv: state.VV[:1]}}.encode())
-		if !r.dirtyLocked() {
-			t.Error("a watermark for part of the cart marked all of it as saved")
-		}
-		s.Mark(9, c.id, watermark{base: state.VV[:1], stored: extentOf(state)}.encode())
-		if r.dirtyLocked() {
-			t.Error("a watermark that adjoins the saved part was ignored")
-		}
-		checkQueues(t, s)
-	})
-}
-
-// A change that is made during a commit of its cart stays unsaved.
-func TestChangesDuringACommit(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		db, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, sharedOptions(db, peers))
-		c := createUnsaved(t, s, peers)
-		entered, release := db.blockCommits()
-		<-entered
-		add := c.begin("", addN("A", 1))
-		peers.acknowledge(1)
-		wantResponse(t, add, "A=3")
-		release()
-		synctest.Wait()
-		r := s.shard(c.id).get(c.id)
-		if got := linesOf(db.state(c.id)); got != "A=2" || !r.dirtyLocked() {
-			t.Errorf("the store has %q and dirty is %v, want A=2 and true", got, r.dirtyLocked())
-		}
-		checkQueues(t, s)
-		time.Sleep(minPause + 2*flushTick)
-		synctest.Wait()
-		if got := linesOf(db.state(c.id)); got != "A=3" || r.dirtyLocked() {
-			t.Errorf("the store has %q and dirty is %v, want A=3 and false", got, r.dirtyLocked())
 		}
 	})
 }
@@ -232,14 +166,6 @@ func TestFlushLeavesChangesToPeers(t *testing.T) {
 	})
 }
 
-// wantQueuesEmpty checks that neither the flusher nor the committer has a cart queued.
-func wantQueuesEmpty(t *testing.T, s *Service) {
-	t.Helper()
-	if idle, _ := s.flusher.idle(); !idle || !s.committer.Drained() {
-		t.Error("the flusher or the committer still has work")
-	}
-}
-
 // The flush pause grows while commits take a large share of the time, and shrinks otherwise.
 func TestFlushPauseAdapts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -273,91 +199,4 @@ func TestFlushPauseAdapts(t *testing.T) {
 			t.Errorf("the pause is %v after the load, want minPause", last)
 		}
 	})
-}
-
-// The flusher soon stops watching a safe change. It does not abandon a pending one while the database commits other
-// carts.
-func TestWatchedChangesAreReleased(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		db, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, sharedOptions(db, peers))
-		c := createUnsaved(t, s, peers)
-		time.Sleep(hedgeAfter + 2*flushTick)
-		synctest.Wait()
-		f := &s.flusher
-		if len(f.beforeHedge)+len(f.beforeGiveUp)+len(f.extended)+len(f.abandoned) > 0 {
-			t.Error("a safe change is still watched")
-		}
-		entered, release := db.blockCommits()
-		peers.setPeers(0)
-		late := c.begin("", addN("A", 1))
-		<-entered
-		s.counters.lastCommit.Store(s.clock.Elapsed() + int64(giveUpAfter)) // simulate commits of other carts
-		time.Sleep(giveUpAfter + 2*flushTick)
-		synctest.Wait()
-		wantPending(t, late)
-		began := time.Now()
-		a := <-late
-		wantReason(t, a.err, rules.NotDurable)
-		if took := time.Since(began); took > giveUpAfter+2*flushTick {
-			t.Errorf("the write was abandoned only %v after the last commit", took)
-		}
-		release()
-		synctest.Wait()
-		c.want("A=3")
-	})
-}
-
-// Saving a damaged cart normally starts a refresh, but must not do so while the Service closes.
-func TestCloseWhileSavingADamagedCart(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		db, peers := newFakeStore(), newFakeReplicator()
-		s := New(sharedOptions(db, peers))
-		x := newPeerCart(t, time.Now(), 1)
-		db.hookLoad(func(context.Context, rules.ID) error { return store.ErrDamaged })
-		peers.fetch = func(rules.ID) ([][]byte, bool) { return [][]byte{whole(x.states[1])}, true }
-		x.client(t, s).want(linesOf(x.states[1]))
-		entered, release := db.blockCommits()
-		<-entered
-		closed := make(chan error, 1)
-		go func() { closed <- s.Close(t.Context()) }()
-		synctest.Wait()
-		release()
-		if err := <-closed; err != nil {
-			t.Error(err)
-		}
-	})
-}
-
-// Non-owners hold a write in place of a hung owner, if the stores are local or the shared database is unavailable.
-func TestHungOwnerSpreadsTheWrite(t *testing.T) {
-	for _, shared := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
-			db, peers := newFakeStore(), newFakeReplicator()
-			o := sharedOptions(db, peers)
-			o.Shared = shared
-			s := start(t, o)
-			if shared {
-				db.failCommits(store.ErrUnavailable)
-				time.Sleep(time.Second) // so that no commit counts as recent
-			}
-			x := newPeerCart(t, time.Now(), 2)
-			deliver(t, s, x.id, whole(x.states[1]))
-			answer := x.client(t, s).begin("", addN("B", 1))
-			time.Sleep(spreadAfter - flushTick)
-			if len(peers.spreads()) > 0 {
-				t.Errorf("shared %t: the cart was spread while its owners may only be busy", shared)
-			}
-			time.Sleep(3 * flushTick)
-			spread := peers.spreads()
-			if len(spread) != 1 {
-				t.Fatalf("shared %t: got %d spread payloads, want 1", shared, len(spread))
-			}
-			spread[0].held(7)
-			if a := <-answer; a.err != nil || a.result.Reached.Holders != 2 {
-				t.Errorf("shared %t: got %+v, want success with two holders", shared, a)
-			}
-			db.failCommits(nil)
-		})
-	}
 }

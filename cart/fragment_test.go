@@ -10,72 +10,8 @@ import (
 	"time"
 
 	"cartd/cart/rules"
-	"cartd/cart/store"
 	"cartd/crdt"
 )
-
-// step applies commands to s, and returns the delta and the resulting state.
-func (a author) step(s *crdt.State, commands ...rules.Command) (*crdt.Delta, *crdt.State) {
-	a.t.Helper()
-	o, err := a.editor().Apply(context.Background(), s, rules.Request{Steps: stepsOf(commands)})
-	return o.Delta, a.must(o, err)
-}
-
-// payload encodes a delta as a peer would send it.
-func payload(d *crdt.Delta) []byte { return crdt.AppendDelta(nil, d) }
-
-// whole encodes a state as a peer would send it.
-func whole(s *crdt.State) []byte { return payload(&crdt.Delta{State: *s}) }
-
-// deliver passes payloads from a peer to s, and checks that it holds them.
-func deliver(t testing.TB, s *Service, id rules.ID, payloads ...[]byte) {
-	t.Helper()
-	for _, p := range payloads {
-		if held, lacks := s.Deliver(9, id, p); !held || lacks {
-			t.Fatalf("got held %v, lacks %v; want true, false", held, lacks)
-		}
-	}
-}
-
-// fragmentsOf returns the number of a cart's fragments.
-func fragmentsOf(s *Service, id rules.ID) int {
-	sh := s.shard(id)
-	sh.mu.Lock()
-	defer sh.mu.Unlock()
-	if f := sh.fragments[id]; f != nil {
-		return len(f.deltas)
-	}
-	return 0
-}
-
-// peerCart is a cart that another node created, with its history.
-type peerCart struct {
-	id     rules.ID
-	token  rules.Token
-	states []*crdt.State
-	deltas []*crdt.Delta // deltas[i] leads to states[i]
-}
-
-// newPeerCart returns a cart with n adds of A. states[i] has i units.
-func newPeerCart(t testing.TB, now time.Time, n int) peerCart {
-	a := author{t, 77, now}
-	f := peerCart{id: rules.NewID(), token: rules.NewToken()}
-	s := a.create(f.token)
-	f.states, f.deltas = append(f.states, s), append(f.deltas, &crdt.Delta{State: *s})
-	for range n {
-		var d *crdt.Delta
-		d, s = a.step(s, addN("A", 1))
-		f.states, f.deltas = append(f.states, s), append(f.deltas, d)
-	}
-	return f
-}
-
-func (f peerCart) client(t testing.TB, s *Service) *client { return &client{t, s, f.id, f.token} }
-
-// sharedOptions returns the options of a cluster node with a shared database.
-func sharedOptions(db store.Store, peers *fakeReplicator) Options {
-	return Options{Store: db, Shared: true, Replicator: peers}
-}
 
 // Deltas of a cart that is not resident are held as fragments. Adjoining ones are merged, and all are saved when due
 // and then released.
@@ -395,30 +331,4 @@ func TestGapBlocksNoOtherFragment(t *testing.T) {
 			t.Errorf("the store has %s, want A=1 C=1", dumpOf(got))
 		}
 	})
-}
-
-// The merge of two mergeable deltas can be joined wherever either of them can.
-func TestMergeable(t *testing.T) {
-	x := newPeerCart(t, time.Now(), 5)
-	b := author{t, 5, time.Now()}
-	d, s := b.step(x.states[2], addN("A", 1))
-	e, s := b.step(s, remove("A"))
-	f, _ := b.step(s, addN("B", 1))
-	all := append(x.deltas, d, e, f)
-	merges := 0
-	for _, p := range all {
-		for _, q := range all {
-			if p == q || !spanOf(p).mergeable(spanOf(q)) {
-				continue
-			}
-			merges++
-			m := crdt.Merge(p, q)
-			if !p.Base.Descends(m.Base) || !q.Base.Descends(m.Base) {
-				t.Errorf("(%v, %v] and (%v, %v] merge to (%v, %v]", p.Base, p.VV, q.Base, q.VV, m.Base, m.VV)
-			}
-		}
-	}
-	if merges == 0 {
-		t.Error("no pair of deltas is mergeable")
-	}
 }

@@ -10,13 +10,6 @@ import (
 	"cartd/crdt"
 )
 
-func wantReplayed(t *testing.T, r Result, replayed bool) {
-	t.Helper()
-	if r.Replayed != replayed {
-		t.Fatalf("Replayed is %v, want %v", r.Replayed, replayed)
-	}
-}
-
 func TestRetryCountsOnce(t *testing.T) {
 	c := create(t, start(t, Options{}))
 	wantReplayed(t, c.keyed("k", addN("A", 2), rules.PutCode{Code: "X"}), false)

@@ -1,9 +1,9 @@
 package cart
 
 import (
-	"bytes"
 	"context"
-	"reflect"
+	"fmt"
+	"runtime"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -12,76 +12,9 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
+	"cartd/internal/base/slots"
+	"cartd/internal/testutil"
 )
-
-// residentsOf returns the awake carts, without locking them.
-func residentsOf(s *Service) (all []*resident) {
-	for i := range s.shards {
-		sh := &s.shards[i]
-		sh.mu.Lock()
-		for _, r := range sh.carts {
-			all = append(all, r)
-		}
-		sh.mu.Unlock()
-	}
-	return all
-}
-
-// checkMemory checks that the memory accounting matches the resident carts and fragments, and that no load is left
-// over.
-func checkMemory(t testing.TB, s *Service) {
-	t.Helper()
-	var residents, memory int64
-	for _, r := range residentsOf(s) {
-		r.mu.Lock()
-		residents++
-		memory += r.size
-		if r.phase == evicted || s.shard(r.id).get(r.id) != r || r.size != r.measureLocked() {
-			t.Errorf("cart %v: evicted %v, recorded size %d, measured size %d", r.id, r.phase == evicted, r.size, r.measureLocked())
-		}
-		r.mu.Unlock()
-	}
-	for i := range s.shards {
-		sh := &s.shards[i]
-		sh.mu.Lock()
-		for k := range sh.slots {
-			for id, c := range sh.slots[k].idle.All() {
-				residents++
-				memory += idleCart(c).size()
-				if sh.carts[id] != nil || !sh.keptLocked().has(id) {
-					t.Errorf("cart %v is idle, but is also awake or in a slot that is not kept", rules.ID(id))
-				}
-			}
-		}
-		for id, f := range sh.fragments {
-			memory += sizeFragments
-			for _, g := range f.deltas {
-				memory += g.size()
-				if d := g.delta(); !reflect.DeepEqual(g.span, spanOf(d)) {
-					t.Errorf("a fragment of %v contains the events %v, but its span is %v", id, spanOf(d), g.span)
-				}
-			}
-			if f.id != id || len(f.deltas) == 0 {
-				t.Errorf("the entry with %d fragments of %v is empty or has the wrong id", len(f.deltas), id)
-			}
-		}
-		if len(sh.loads) > 0 {
-			t.Errorf("%d loads are left over", len(sh.loads))
-		}
-		sh.mu.Unlock()
-	}
-	if got := s.Stats(); got.Memory != memory || got.Resident != residents {
-		t.Errorf("Stats reports %d carts and %d bytes, want %d and %d", got.Resident, got.Memory, residents, memory)
-	}
-}
-
-// sizeOf returns the estimated bytes of the client's cart, which must be resident.
-func (c *client) sizeOf() int64 {
-	r := c.s.shard(c.id).get(c.id)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.size
-}
 
 func TestEviction(t *testing.T) {
 	db := newFakeStore()
@@ -235,100 +168,6 @@ func TestARequestKeepsTheCartItWaitsFor(t *testing.T) {
 	})
 }
 
-func TestUnusedCartsBecomeIdle(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		db := newFakeStore()
-		s := start(t, Options{Store: db})
-		isCartIdle := func(c *client) bool { return isIdle(s, c.id) }
-		idle, used, erased := create(t, s), create(t, s), create(t, s)
-		idle.keyed("k", rules.Add{Line: bySKU("A", rules.Pair{Name: "size", Value: "M"}), Quantity: 2, Details: rules.Details{UnitPrice: &rules.Money{Amount: 100, Currency: "EUR"}, Title: new("t")}}, rules.PutCode{Code: "X"})
-		if _, err := s.Erase(t.Context(), &Request{Cart: erased.id, Access: erased.access()}); err != nil {
-			t.Fatal(err)
-		}
-		before := idle.read()
-		memory := s.Stats().Memory
-		for range 2 * idleTicks {
-			time.Sleep(tick)
-			used.read()
-		}
-		if !isCartIdle(idle) || !isCartIdle(erased) || isCartIdle(used) {
-			t.Fatalf("got idle = %v for the unused cart, %v for the erased one and %v for the used one; want true, true, false", isCartIdle(idle), isCartIdle(erased), isCartIdle(used))
-		}
-		if got := s.Stats().Memory; got >= memory {
-			t.Errorf("memory went from %d to %d bytes, want idle carts to use less", memory, got)
-		}
-		checkMemory(t, s)
-
-		after := idle.read()
-		if isCartIdle(idle) || !bytes.Equal(crdt.AppendState(nil, before), crdt.AppendState(nil, after)) || linesOf(after) != linesOf(before) {
-			t.Error("the cart did not wake with the state that it had")
-		}
-		if got := s.Stats().Memory; got >= memory {
-			t.Errorf("memory is %d bytes after waking one cart, want less than at the start", got)
-		}
-		checkMemory(t, s)
-		wantReplayed(t, idle.keyed("k", rules.Add{Line: bySKU("A", rules.Pair{Name: "size", Value: "M"}), Quantity: 2, Details: rules.Details{UnitPrice: &rules.Money{Amount: 100, Currency: "EUR"}, Title: new("t")}}, rules.PutCode{Code: "X"}), true)
-		if n := len(idle.do(addN("A", 1)).State.VV); n != 1 {
-			t.Errorf("got %d entries in the version vector, want 1: an idle cart keeps its replica id", n)
-		}
-		if _, err := s.Erase(t.Context(), &Request{Cart: erased.id, Access: erased.access()}); !isNotFound(err) {
-			t.Error(err)
-		}
-		if db.loadsOf(idle.id) != 0 {
-			t.Error("an idle cart was loaded from the store")
-		}
-	})
-}
-
-func TestDirtyCartsStayAwake(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		db := newFakeStore()
-		s := start(t, Options{Store: db})
-		c := create(t, s)
-		_, release := db.blockCommits()
-		defer release()
-		pending := c.begin("", addN("A", 1))
-		time.Sleep(3 * idleTicks * tick)
-		if isIdle(s, c.id) {
-			t.Error("a dirty cart is idle")
-		}
-		release()
-		wantResponse(t, pending, "A=1")
-		time.Sleep(3 * idleTicks * tick)
-		if !isIdle(s, c.id) {
-			t.Error("a clean cart is not idle")
-		}
-		c.want("A=1")
-	})
-}
-
-// Carts can exceed the budget by growing or waking, which triggers no eviction. The janitor then evicts.
-func TestTheJanitorKeepsTheBudget(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := start(t, Options{Memory: 20_000})
-		var clients []*client
-		for range 5 {
-			clients = append(clients, create(t, s))
-		}
-		for _, c := range clients {
-			c.do(rules.Add{Line: bySKU("A"), Quantity: 1, Details: rules.Details{ImageURL: new("https://x.test/" + string(bytes.Repeat([]byte("x"), 2000)))}})
-			var commands []rules.Command
-			for range 100 {
-				commands = append(commands, addN("A", 1))
-			}
-			c.do(commands...)
-		}
-		if s.Stats().Memory <= 20_000 || s.Stats().Evicted > 0 {
-			t.Fatalf("%+v", s.Stats())
-		}
-		time.Sleep(2 * tick)
-		if s.Stats().Memory > 20_000 {
-			t.Fatalf("%+v", s.Stats())
-		}
-		checkMemory(t, s)
-	})
-}
-
 // A cart whose changes are safe on peers stays in memory until all of them are saved.
 func TestSafeButUnsavedCartsAreNotEvicted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -397,47 +236,118 @@ func TestEvictionDuringInserts(t *testing.T) {
 	checkMemory(t, s)
 }
 
-// textRendering is a Rendering whose size is its length.
-type textRendering string
-
-func (r textRendering) Size() int { return len(r) }
-
-// A rendering is cached until its cart changes or becomes idle, and counts as memory meanwhile.
-func TestRendering(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := start(t, Options{})
-		c := create(t, s, addN("A", 1))
-		renderings := 0
-		render := func(id rules.ID, state *crdt.State) Rendering {
-			if id != c.id {
-				t.Errorf("render was called for the wrong cart %v", id)
+// The memory budget applies to the Service's estimates, so they must be within 25% of the real use.
+func TestEstimatesOfMemory(t *testing.T) {
+	testutil.SkipUnlessLong(t)
+	each := func(n int, request func(i, k int) Request) func(i int) []Request {
+		return func(i int) (requests []Request) {
+			for k := range n {
+				requests = append(requests, request(i, k))
 			}
-			renderings++
-			return textRendering(strings.Repeat("x", 1000*int(quantityOf(state, "A"))))
+			return requests
 		}
-		want := func(quantity, times int) {
-			t.Helper()
-			for range 2 {
-				rendering, err := s.Render(t.Context(), c.id, c.access(), nil, render)
-				if err != nil || rendering.Size() != 1000*quantity || renderings != times {
-					t.Errorf("Render: error %v, size %d, %d renderings so far", err, rendering.Size(), renderings)
+	}
+	one := func(c rules.Command) Request { return Request{Steps: []rules.Step{{Command: c}}} }
+	long := func(n, i int) *string { return new(strings.Repeat("x", n-8) + fmt.Sprintf("%08d", i)) }
+	for _, tc := range []struct {
+		name     string
+		carts    int
+		requests func(i int) []Request
+	}{
+		{"empty", 2000, each(0, nil)},
+		{"five lines", 2000, func(i int) []Request { return []Request{{Steps: fiveLines(i)}} }},
+		{"many adds", 500, each(100, func(int, int) Request { return one(addN("A", 1)) })},
+		{"many keyed adds", 200, each(100, func(_, k int) Request {
+			return Request{Key: fmt.Sprint(k), Steps: []rules.Step{{Command: addN("A", 1)}}}
+		})},
+		{"long details", 200, each(10, func(i, k int) Request {
+			return one(rules.Add{Line: bySKU(fmt.Sprint(*long(100, i), k), rules.Pair{Name: "size", Value: "M"}), Quantity: 1, Details: rules.Details{ImageURL: new("https://x.test/" + *long(2000, i))}})
+		})},
+		{"metadata", 200, each(20, func(i, k int) Request {
+			return one(rules.Update{Note: new(long(1000, i)), Metadata: rules.MetadataPatch{Edits: []rules.MetadataEdit{{Name: fmt.Sprint(*long(40, i), k), Value: long(200, k)}}}})
+		})},
+		{"metadata of a line", 200, each(20, func(i, k int) Request {
+			return one(rules.Add{Line: bySKU("A"), Quantity: 1, Details: rules.Details{Metadata: rules.MetadataPatch{Edits: []rules.MetadataEdit{{Name: fmt.Sprint("k", k), Value: long(100, i)}}}}})
+		})},
+		{"codes", 200, each(40, func(i, k int) Request { return one(rules.PutCode{Code: fmt.Sprint(*long(40, i), k)}) })},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			written, idle, woken := measureCarts(t, tc.carts, tc.requests)
+			for name, m := range map[string]measured{"written": written, "idle": idle, "woken": woken} {
+				ratio := m.estimate / m.real
+				t.Logf("%-8s %6.0f B, estimate %6.0f B, %.2f", name, m.real, m.estimate, ratio)
+				if ratio < 0.75 || ratio > 1.25 {
+					t.Errorf("%s: the estimate is %.2f times the measurement", name, ratio)
 				}
 			}
-			checkMemory(t, s)
+		})
+	}
+}
+
+// insertIdle makes state resident as an idle cart.
+func insertIdle(tb testing.TB, s *Service, id rules.ID, state *crdt.State) {
+	r := &resident{id: id, replica: newReplicaID(), service: s, sequence: sequence{latest: state, durable: state}}
+	r.stored = extentOf(state)
+	if err := s.loader.insert(s.shard(id), r); err != nil {
+		tb.Fatal(err)
+	}
+	defer r.mu.Unlock()
+	s.shard(id).makeIdleLocked(r)
+}
+
+func TestIdleCartsAreOffHeap(t *testing.T) {
+	s := start(t, Options{})
+	state := create(t, s).request(Request{Steps: fiveLines(0)}).State
+	objects := func() int {
+		var m runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&m)
+		return int(m.HeapObjects)
+	}
+	const carts = 10_000
+	before := objects()
+	for range carts {
+		insertIdle(t, s, slots.Into(rules.NewID(), 0), state)
+	}
+	if more := objects() - before; more > carts/10 || s.Stats().Resident != 1+carts {
+		t.Errorf("got %d new heap objects for %d resident carts", more, s.Stats().Resident)
+	}
+	checkMemory(t, s)
+}
+
+func TestIdleCartsAreEvictedFirstAndInOrder(t *testing.T) {
+	s := start(t, Options{})
+	state := create(t, start(t, Options{})).read()
+	var ids []rules.ID
+	for i := range 40 {
+		s.janitor.tick.Add(1)
+		ids = append(ids, slots.Into(rules.NewID(), i*7%slotsPerShard))
+		insertIdle(t, s, ids[i], state)
+	}
+	sh := &s.shards[0]
+	sh.get(ids[0])
+	for i, id := range append(ids[1:], ids[0]) {
+		if !s.memory.evictOne(sh) || sh.peek(id) != nil {
+			t.Fatalf("eviction %d did not remove the expected cart", i)
 		}
-		before := s.Stats().Memory
-		want(1, 1)
-		if more := s.Stats().Memory - before; more != 1000 {
-			t.Errorf("the rendering counts as %d bytes, want 1000", more)
-		}
-		c.do(addN("A", 2))
-		checkMemory(t, s)
-		want(3, 2)
-		time.Sleep(3 * idleTicks * tick)
-		checkMemory(t, s)
-		want(3, 3)
-		if _, err := s.Render(t.Context(), c.id, Access{}, nil, render); !isNotFound(err) {
-			t.Errorf("Render without a token: got %v, want ErrNotFound", err)
-		}
-	})
+	}
+	checkMemory(t, s)
+}
+
+func TestCorruptIdleCartIsReloaded(t *testing.T) {
+	s := start(t, Options{})
+	c := create(t, s, addN("A", 1))
+	makeAllIdle(s)
+	sh := s.shard(c.id)
+	sh.mu.Lock()
+	clear(sh.idleLocked(c.id)[idleHeader:])
+	sh.mu.Unlock()
+	c.want("A=1")
+	checkMemory(t, s)
+}
+
+func TestOldCartTakesLittleMemory(t *testing.T) {
+	if more := sizeOfState(agedCart(t, 2001)) - sizeOfState(agedCart(t, 1)); more > 64<<10 {
+		t.Errorf("the cart grew by %d bytes in 2,000 loads, want at most 64 KiB", more)
+	}
 }

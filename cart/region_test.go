@@ -1,13 +1,8 @@
 package cart
 
 import (
-	"bytes"
-	"cmp"
-	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -19,689 +14,454 @@ import (
 	"cartd/crdt"
 )
 
-// testCluster connects several Services in memory. Their messages are delayed, reordered and sometimes lost.
-type testCluster struct {
-	t        *testing.T
-	options  Options    // for every node
-	store    *fakeStore // the shared store, or nil if each node has a local one
-	stopping chan struct{}
-	jobs     sync.WaitGroup
-
-	mu         sync.Mutex
-	random     *rand.Rand
-	nodes      []*node
-	cuts       map[[2]uint64]bool // the links that are cut, keyed by the start ids of their ends
-	loss       float64            // the probability that a message is lost
-	fixedDelay bool               // every message takes 1 ms
-}
-
-// node is a member of a testCluster. It implements Replicator for its Service.
-type node struct {
-	cluster *testCluster
-	start   uint64
-	s       *Service
-	store   *nodeStore
-	synced  atomic.Bool
-	dead    atomic.Bool
-}
-
-// nodeStore is a node's connection to its store. Commits fail once the node is dead.
-type nodeStore struct {
-	*fakeStore
-	dead *atomic.Bool
-}
-
-func (n nodeStore) Commit(ctx context.Context, changes []store.Change) error {
-	if n.dead.Load() {
-		return errors.New("the node is dead")
-	}
-	return n.fakeStore.Commit(ctx, changes)
-}
-
-func (n nodeStore) Close() error { return nil }
-
-func newTestCluster(t *testing.T, seed uint64, o Options) *testCluster {
-	return &testCluster{
-		t: t, options: o, stopping: make(chan struct{}), cuts: make(map[[2]uint64]bool),
-		random: rand.New(rand.NewPCG(seed, 1)),
-	}
-}
-
-// join adds a node that counts as synced.
-func (g *testCluster) join() {
-	db := g.store
-	if db == nil {
-		db = newFakeStore()
-	}
-	g.joinWith(db).synced.Store(true)
-}
-
-// joinWith adds a node that uses db, and is not synced until its first repair.
-func (g *testCluster) joinWith(db *fakeStore) *node {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	n := &node{cluster: g, start: uint64(len(g.nodes) + 1)}
-	n.store = &nodeStore{db, &n.dead}
-	o := g.options
-	o.Replicator, o.Store, o.Shared = n, n.store, g.store != nil
-	n.s = New(o)
-	g.nodes = append(g.nodes, n)
-	return n
-}
-
-// stop waits for the messages in flight, and closes all nodes.
-func (g *testCluster) stop() {
-	close(g.stopping)
-	g.jobs.Wait()
-	for _, n := range g.nodes {
-		if err := n.s.Close(g.t.Context()); err != nil && !n.dead.Load() {
-			g.t.Errorf("Close: %v", err)
-		}
-	}
-	g.jobs.Wait() // for fetches that a node started before it was closed
-}
-
-// kill simulates the crash of n, and reports the loss to the other nodes.
-func (g *testCluster) kill(n *node) {
-	n.dead.Store(true)
-	for _, other := range g.liveNodes() {
-		other.s.Lost(n.start)
-	}
-}
-
-func (g *testCluster) liveNodes() []*node {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(g.nodes), func(n *node) bool { return n.dead.Load() })
-}
-
-func link(a, b *node) [2]uint64 { return [2]uint64{min(a.start, b.start), max(a.start, b.start)} }
-
-func (g *testCluster) linked(a, b *node) bool {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return !a.dead.Load() && !b.dead.Load() && !g.cuts[link(a, b)]
-}
-
-// cut cuts or heals the link between a and b.
-func (g *testCluster) cut(a, b *node, cut bool) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.cuts[link(a, b)] = cut
-	a.synced.Store(false)
-	b.synced.Store(false)
-}
-
-func (g *testCluster) draw(n int) int {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.random.IntN(n)
-}
-
-func (g *testCluster) loses() bool {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.random.Float64() < g.loss
-}
-
-// send calls do after a random delay, unless the message is lost or the link is down by then.
-func (g *testCluster) send(from, to *node, do func()) {
-	if g.loses() {
-		return
-	}
-	delay := time.Duration(g.draw(3000)) * time.Microsecond
-	if g.draw(50) == 0 {
-		delay *= 50
-	}
-	g.mu.Lock()
-	if g.fixedDelay {
-		delay = time.Millisecond
-	}
-	g.mu.Unlock()
-	select {
-	case <-g.stopping:
-		return
-	default:
-	}
-	g.jobs.Go(func() {
-		time.Sleep(delay)
-		if g.linked(from, to) {
-			do()
-		}
-	})
-}
-
-func (n *node) peers() []*node {
-	return slices.DeleteFunc(n.cluster.liveNodes(), func(o *node) bool { return o == n || !n.cluster.linked(n, o) })
-}
-
-func (n *node) Replicate(id [16]byte, delta []byte, held func(uint64)) {
-	for _, p := range n.peers() {
-		n.cluster.send(n, p, func() {
-			has, lacks := p.s.Deliver(n.start, id, delta)
-			switch {
-			case has:
-				n.cluster.send(p, n, func() { held(p.start) })
-			case lacks:
-				n.cluster.send(p, n, func() { n.sendState(p, id) })
-			}
-		})
-	}
-}
-
-func (*node) Spread([16]byte, []byte, func(uint64)) {} // every node is an owner
-
-// sendState sends another node the whole state of a cart.
-func (n *node) sendState(to *node, id [16]byte) {
-	payload, held, err := n.s.State(n.cluster.t.Context(), id)
-	if err != nil || payload == nil {
-		return
-	}
-	n.cluster.send(n, to, func() {
-		if has, _ := to.s.Deliver(n.start, id, payload); has {
-			n.cluster.send(to, n, func() { held(to.start) })
-		}
-	})
-}
-
-func (n *node) Mark(id [16]byte, mark []byte) {
-	for _, p := range n.peers() {
-		n.cluster.send(n, p, func() { p.s.Mark(n.start, id, mark) })
-	}
-}
-
-func (*node) ClockSkew() (time.Duration, bool) { return 0, false }
-
-func (n *node) Peers() int { return len(n.peers()) }
-
-func (n *node) Alive(holder uint64) bool {
-	return slices.ContainsFunc(n.peers(), func(p *node) bool { return p.start == holder })
-}
-
-func (n *node) Rank(id [16]byte) (rank int) {
-	for _, p := range n.peers() {
-		if (p.start+uint64(id[0]))%7 < (n.start+uint64(id[0]))%7 {
-			rank++
-		}
-	}
-	return rank
-}
-
-func (*node) Cross([16]byte, []byte, bool, func(uint64)) {}
-
-func (*node) Abroad() int { return 0 }
-
-func (n *node) HandedOver() bool { return n.Peers() > 1 }
-
-func (*node) Home() int { return -1 }
-
-func (n *node) Synced() bool { return n.synced.Load() }
-
-func (n *node) Fetch(id [16]byte, _ bool, answer func([][]byte, bool)) {
-	n.cluster.jobs.Go(func() {
-		time.Sleep(2 * time.Millisecond)
-		var payloads [][]byte
-		complete := true
-		for _, p := range n.cluster.liveNodes() {
-			if p == n {
-				continue
-			}
-			if !n.cluster.linked(n, p) || n.cluster.loses() {
-				complete = false
-			} else if payload, known := p.recall(id); known {
-				payloads = append(payloads, payload)
-			}
-		}
-		answer(payloads, complete)
-	})
-}
-
-// recall answers a fetch as the real replicator does: from memory, or else from the local store.
-func (n *node) recall(id [16]byte) (payload []byte, known bool) {
-	if payload, known = n.s.Recall(id); !known {
-		if load := n.s.Reload(id); load != nil {
-			return load(n.cluster.t.Context())
-		}
-	}
-	return payload, known
-}
-
-// repair runs a simplified anti-entropy session between a and b.
-func (g *testCluster) repair(a, b *node) {
-	if !g.linked(a, b) || !a.s.Indexed() || !b.s.Indexed() {
-		return
-	}
-	ctx := g.t.Context()
-	ours, theirs := a.s.Digests(), b.s.Digests()
-	known, knownThere := slotSet(a.s.Seeded()), slotSet(b.s.Seeded())
-	for slot := range ours {
-		if ours[slot] == theirs[slot] || !known.has(slot) || !knownThere.has(slot) {
-			continue
-		}
-		from := rules.ID{byte(slot >> 4), byte(slot << 4)}
-		differ := make(map[rules.ID]int)
-		for i, n := range []*node{a, b} {
-			n.s.EachVersion(from, func(id [16]byte, version uint64) bool {
-				differ[id] ^= int(version) + i<<62
-				return true
-			})
-		}
-		for id := range differ {
-			vector, known, err := b.s.Vector(ctx, id)
-			if err != nil {
-				continue
-			}
-			ahead, behind := true, false
-			if known {
-				if ahead, behind, err = a.s.Compare(ctx, id, vector); err != nil {
-					continue
-				}
-			}
-			if ahead {
-				a.sendState(b, id)
-			}
-			if behind {
-				b.sendState(a, id)
-			}
-		}
-	}
-	a.synced.Store(true)
-	b.synced.Store(true)
-}
-
-// repairAll runs repair between all pairs of live nodes.
-func (g *testCluster) repairAll() {
-	living := g.liveNodes()
-	for i, a := range living {
-		for _, b := range living[i+1:] {
-			g.repair(a, b)
-		}
-	}
-}
-
-// settle ends all faults, and waits for the cluster to converge. It then checks that all nodes have the same digests
-// and nothing unsaved.
-func (g *testCluster) settle() {
-	g.mu.Lock()
-	g.loss, g.fixedDelay = 0, true
-	clear(g.cuts)
-	g.mu.Unlock()
-	for _, n := range g.liveNodes() {
-		n.s.Keep(allSlots, noSlots)
-	}
-	time.Sleep(5 * time.Second)
-	for range 3 {
-		g.repairAll()
+// Changes go to remote regions only once they are durable, and only if there are such regions. Changes within
+// outboundDelay are merged into one delta.
+func TestDurableChangesReachRemoteRegions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := start(t, sharedOptions(db, peers))
+		c := createUnsaved(t, s, peers)
+		before := c.read()
 		time.Sleep(time.Second)
-	}
-	for _, n := range g.liveNodes() {
-		if err := n.s.Flush(g.t.Context()); err != nil {
-			g.t.Errorf("Flush: %v", err)
+		if n := len(peers.takeRemoteSends()); n > 0 {
+			t.Fatalf("%d deltas were sent although there is no remote region", n)
 		}
-	}
-	time.Sleep(2 * idleTicks * tick) // a lost watermark is repeated with the next save
-	synctest.Wait()
-	var first *node
-	for _, n := range g.liveNodes() {
-		checkMemory(g.t, n.s)
-		checkIndex(g.t, n.s)
-		wantNothingUnsaved(g.t, n.s)
-		if first == nil {
-			first = n
-		} else if *first.s.Digests() != *n.s.Digests() {
-			g.t.Errorf("nodes %d and %d have different digests", first.start, n.start)
+		peers.setRemoteNodes(3)
+		n := len(peers.sent)
+		first, second := c.begin("", addN("A", 1)), c.begin("", addN("B", 1))
+		time.Sleep(3 * flushTick)
+		if n := len(peers.takeRemoteSends()); n > 0 {
+			t.Fatalf("%d deltas were sent before they were durable", n)
 		}
+		peers.acknowledge(n + 1)
+		peers.acknowledge(n)
+		wantResponse(t, first, "A=3")
+		wantResponse(t, second, "A=3 B=1")
+		time.Sleep(3 * flushTick)
+		taken := peers.takeRemoteSends()
+		if len(taken) != 1 || !taken[0].durable || taken[0].held != nil || taken[0].id != c.id {
+			t.Fatalf("%+v", taken)
+		}
+		after := c.read()
+		if got := joined(t, before, taken[0].delta); store.VersionHash(c.id, got) != store.VersionHash(c.id, after) {
+			t.Errorf("the remote regions have %s, want %s", linesOf(got), linesOf(after))
+		}
+		if size, state := len(taken[0].delta), len(statePayload(after)); size >= state {
+			t.Errorf("the delta for two adds has %d bytes, want less than the whole cart's %d", size, state)
+		}
+	})
+}
+
+// If neither peers nor the database can make a write safe, a remote region is asked to hold it. Without a receipt, the
+// write fails after giveUpOnPeers.
+func TestRemoteRegionsHoldWrites(t *testing.T) {
+	for name, c := range map[string]struct {
+		peers  int
+		store  func(*fakeStore)
+		within time.Duration // until the remote regions are asked
+	}{
+		"no peers, unavailable database":     {0, func(f *fakeStore) { f.failCommits(store.ErrUnavailable) }, 0},
+		"no peers, hung database":            {0, (*fakeStore).hangCommits, giveUpAfter + 2*flushTick},
+		"silent peers, unavailable database": {2, func(f *fakeStore) { f.failCommits(store.ErrUnavailable) }, hedgeAfter + 2*flushTick},
+		"silent peers, hung database":        {2, (*fakeStore).hangCommits, giveUpAfter + 2*flushTick},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				db, peers := newFakeStore(), newFakeReplicator()
+				s := New(sharedOptions(db, peers))
+				defer closeWithoutWaiting(t, s)
+				x := newPeerCart(t, time.Now(), 1)
+				db.put(x.id, x.states[1])
+				client := x.client(t, s)
+				client.want("A=1")
+				c.store(db)
+				_ = client.begin("", addN("A", 1)) // lets the node discover the database's condition
+				time.Sleep(3 * time.Second)
+				peers.setPeers(c.peers)
+				peers.setRemoteNodes(2)
+				if err := s.Ready(); err != nil {
+					t.Errorf("not ready although remote regions are reachable: %v", err)
+				}
+				peers.takeRemoteSends()
+				began := time.Now()
+				add := client.begin("", addN("A", 1))
+				time.Sleep(c.within)
+				synctest.Wait()
+				asked := peers.takeRemoteSends()
+				if len(asked) != 1 || asked[0].durable || asked[0].held == nil {
+					t.Fatalf("got %+v after %v, want one request to hold the cart", asked, time.Since(began))
+				}
+				asked[0].held(77)
+				wantResponse(t, add, "A=3")
+				if got := joined(t, new(crdt.State), asked[0].delta); linesOf(got) != "A=3" {
+					t.Errorf("the remote region holds %s, want A=3", linesOf(got))
+				}
+
+				late := client.begin("", addN("A", 1)) // no region confirms this write
+				time.Sleep(giveUpOnPeers + time.Second)
+				if a := <-late; !errors.Is(a.err, &rules.Error{Reason: rules.NotDurable}) {
+					t.Errorf("%+v", a)
+				}
+			})
+		})
 	}
 }
 
-// checkIndex checks that the index has the version of every resident cart, and that the digests match the index.
-func checkIndex(t testing.TB, s *Service) {
-	t.Helper()
-	var ids []rules.ID
-	for i := range s.shards {
-		ids = append(ids, s.shards[i].residentIDs(func(idleCart) bool { return true })...)
+// If a request to hold a write or its receipt is lost, the remote regions are asked again, so that a retry of the write
+// can succeed.
+func TestRemoteRegionsAreAskedAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := New(sharedOptions(db, peers))
+		defer closeWithoutWaiting(t, s)
+		x := newPeerCart(t, time.Now(), 1)
+		db.put(x.id, x.states[1])
+		client := x.client(t, s)
+		client.want("A=1")
+		db.failCommits(store.ErrUnavailable)
+		peers.setPeers(0)
+		peers.setRemoteNodes(1)
+		add := client.begin("a key", addN("A", 1))
+		if a := <-add; !errors.Is(a.err, &rules.Error{Reason: rules.NotDurable}) {
+			t.Fatalf("%+v", a)
+		}
+		if asked := peers.takeRemoteSends(); len(asked) != 1 {
+			t.Fatalf("%+v", asked)
+		}
+		time.Sleep(resendAfter + time.Second)
+		asked := peers.takeRemoteSends()
+		if len(asked) != 1 || asked[0].durable || asked[0].held == nil {
+			t.Fatalf("got %+v, want a second request to hold the cart", asked)
+		}
+		asked[0].held(77)
+		wantResponse(t, client.begin("a key", addN("A", 1)), "A=2")
+	})
+}
+
+// A change that arrives from a remote region as durable is visible immediately, whatever the tolerance. A change that
+// is only to be held stays hidden if two holders are not a write quorum.
+func TestArrive(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db, peers := newFakeStore(), newFakeReplicator()
+		o := sharedOptions(db, peers)
+		o.Tolerate = 2
+		s := start(t, o)
+		peers.setRemoteNodes(2)
+		x := newPeerCart(t, time.Now(), 4)
+		arrive := func(durable bool, payload []byte) {
+			t.Helper()
+			if held, lacks := s.Arrive("far", durable, x.id, payload); !held || lacks {
+				t.Fatalf("got held %v, lacks %v; want true, false", held, lacks)
+			}
+		}
+		arrive(true, payload(x.deltas[0]))
+		arrive(true, payload(x.deltas[1])) // kept as a fragment
+		x.client(t, s).want("A=1")
+		arrive(true, payload(x.deltas[2]))
+		x.client(t, s).want("A=2")
+		arrive(false, payload(x.deltas[3]))
+		x.client(t, s).want("A=2")
+		arrive(true, payload(x.deltas[3]))
+		x.client(t, s).want("A=3")
+		if held, lacks := s.Arrive("far", true, x.id, []byte("junk")); held || lacks || s.Stats().Refused.Malformed != 1 {
+			t.Errorf("malformed payload: got held %v, lacks %v; want it rejected and counted", held, lacks)
+		}
+		if n := len(peers.takeRemoteSends()); n > 0 {
+			t.Errorf("%d received deltas were sent on to remote regions", n)
+		}
+		if err := s.Flush(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if got := db.state(x.id); linesOf(got) != "A=3" {
+			t.Errorf("the database has %s, want A=3", linesOf(got))
+		}
+		if lag := s.Stats().Abroad["far"]; lag.Count != 5 {
+			t.Errorf("%+v", lag)
+		}
+		payload, err := s.Durable(t.Context(), x.id)
+		if err != nil || linesOf(joined(t, new(crdt.State), payload)) != "A=3" {
+			t.Errorf("Durable did not return A=3; error: %v", err)
+		}
+		if payload, err := s.Durable(t.Context(), rules.NewID()); payload != nil || err != nil {
+			t.Errorf("Durable of an unknown cart: got %x, %v; want nil", payload, err)
+		}
+	})
+}
+
+// A durable change from a remote region may arrive before the cart's first event is known to be durable. It stays
+// hidden until then.
+func TestPartialCartFromRemoteRegionIsHidden(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db := newFakeStore()
+		o := sharedOptions(db, newFakeReplicator())
+		o.Tolerate = 2
+		s := start(t, o)
+		defer db.failUnavailable("the disk is full")() // or a commit would soon make the cart durable
+		x := newPeerCart(t, time.Now(), 1)
+		d, state := author{t, 78, time.Now()}.step(x.states[0], addN("B", 1))
+		if held, _ := s.Arrive("us", true, x.id, payload(d)); !held {
+			t.Fatal("the change is not held")
+		}
+		deliver(t, s, x.id, whole(state))
+		read := func() (*crdt.State, error) { return s.Read(t.Context(), x.id, Access{Trusted: true}, nil) }
+		if shown, err := read(); !errors.Is(err, &rules.Error{Reason: rules.Unavailable}) {
+			t.Errorf("got %s, %v; want Unavailable", linesOf(shown), err)
+		}
+		s.Mark(9, x.id, watermark{durable: extentOf(state)}.encode())
+		if shown, err := read(); err != nil || linesOf(shown) != linesOf(state) {
+			t.Errorf("got %v, %v; want the whole cart", shown, err)
+		}
+	})
+}
+
+// An observation counts toward Lag.Recent for at least 10 s and at most 20 s.
+func TestLag(t *testing.T) {
+	var l lag
+	begin := int64(24 * time.Hour)
+	l.observe(3*time.Second, begin)
+	l.observe(time.Second, begin+int64(9*time.Second))
+	for _, step := range []struct{ after, want time.Duration }{
+		{9 * time.Second, 3 * time.Second},
+		{19 * time.Second, 3 * time.Second},
+		{20 * time.Second, 0},
+	} {
+		if got := l.read(begin + int64(step.after)); got.Recent != step.want || got.Count != 2 || got.Sum != 4*time.Second {
+			t.Errorf("after %v: %+v", step.after, got)
+		}
 	}
-	for _, id := range ids {
-		r := s.shard(id).peek(id)
-		if r == nil {
+	l.observe(time.Minute, begin+int64(21*time.Second))
+	if got := l.read(begin + int64(time.Hour)); got.Recent != 0 || got.Count != 3 {
+		t.Errorf("after an hour: %+v", got)
+	}
+}
+
+// remoteRegion is a region of one node, at a fixed round-trip time.
+type remoteRegion struct {
+	*Service
+	name      string
+	roundTrip time.Duration
+	cut       atomic.Bool
+}
+
+// threeRegions is the Replicator of a node in the region eu, with the remote regions us and ap. Local peers acknowledge
+// immediately.
+type threeRegions struct {
+	*fakeReplicator
+	eu     *Service
+	us, ap *remoteRegion
+}
+
+func newThreeRegions(t *testing.T, o Options) *threeRegions {
+	far := func(name string, roundTrip time.Duration) *remoteRegion {
+		return &remoteRegion{Service: start(t, sharedOptions(newFakeStore(), newFakeReplicator())), name: name, roundTrip: roundTrip}
+	}
+	w := &threeRegions{fakeReplicator: newFakeReplicator(), us: far("us", 80*time.Millisecond), ap: far("ap", 200*time.Millisecond)}
+	w.setRemoteNodes(2)
+	o.Store, o.Shared, o.Replicator = newFakeStore(), true, w
+	w.eu = start(t, o)
+	return w
+}
+
+func (*threeRegions) Regions() int                                      { return 3 }
+func (*threeRegions) Replicate(_ [16]byte, _ []byte, held func(uint64)) { go held(7) }
+
+func (w *threeRegions) Cross(id [16]byte, delta []byte, _ bool, _ func(uint64)) {
+	w.CrossAndConfirm(id, delta, func(string) {})
+}
+
+func (w *threeRegions) CrossAndConfirm(id [16]byte, payload []byte, held func(region string)) {
+	for _, r := range []*remoteRegion{w.us, w.ap} {
+		if r.cut.Load() {
 			continue
 		}
-		r.mu.Lock()
-		sh := s.shard(r.id)
-		sh.mu.Lock()
-		if r.phase != evicted && sh.versionLocked(r.id) != store.VersionHash(r.id, r.latest) {
-			t.Errorf("the indexed version of %v differs from its resident state", r.id)
+		if has, _ := r.Arrive("eu", true, id, payload); has {
+			time.AfterFunc(r.roundTrip, func() { held(r.name); held(r.name) }) // as two owners would
 		}
-		sh.mu.Unlock()
-		r.mu.Unlock()
-	}
-	for i := range s.shards {
-		sh := &s.shards[i]
-		sh.mu.Lock()
-		var digests [slotsPerShard]uint64
-		for id, version := range sh.versionsInLocked(allOfShard) {
-			digests[slotInShard(id)] ^= version
-			if !sh.keptLocked().has(id) && !sh.inMemoryLocked(id) {
-				t.Errorf("%v is indexed, but is neither in memory nor in a kept slot", id)
-			}
-		}
-		if digests != sh.digests {
-			t.Errorf("the digests of shard %d do not match its versions", i)
-		}
-		sh.mu.Unlock()
 	}
 }
 
-// checkQueues waits until all goroutines are blocked. It then checks that every unsaved change is queued for saving and
-// counted in the backlog.
-func checkQueues(t testing.TB, s *Service) {
-	t.Helper()
-	synctest.Wait()
-	due := func(id rules.ID) bool {
-		f := &s.flusher
-		f.mu.Lock()
-		defer f.mu.Unlock()
-		return f.inspecting > 0 || slices.ContainsFunc(f.queue, func(d dueCart) bool { return d.id == id })
-	}
-	unsaved := 0
-	for _, r := range residentsOf(s) {
-		r.mu.Lock()
-		switch {
-		case r.phase == evicted:
-		case r.dirtyLocked() && !r.scheduled && r.queued == notQueued && r.taken == nil:
-			t.Errorf("%v is dirty but not queued", r.id)
-		case s.mode.defersSaves() && r.scheduled && !due(r.id):
-			t.Errorf("%v is marked as scheduled, but is not in the flusher's queue", r.id)
-		case s.mode.defersSaves() && r.dirtyLocked() != (r.oldest != nil):
-			t.Errorf("%v is counted in the backlog: %v, dirty: %v", r.id, r.oldest != nil, r.dirtyLocked())
-		}
-		if r.oldest != nil && r.phase != evicted {
-			unsaved++
-		}
-		r.mu.Unlock()
-	}
-	for i := range s.shards {
-		sh := &s.shards[i]
-		sh.mu.Lock()
-		for id, f := range sh.fragments {
-			if !f.scheduled && !f.queued && slices.ContainsFunc(f.deltas, func(g fragment) bool { return !g.taken && f.needsSaving(g) }) {
-				t.Errorf("the fragments of %v are unsaved but not queued", id)
-			}
-			if s.mode.defersSaves() && f.scheduled && !due(id) {
-				t.Errorf("the fragments of %v are marked as scheduled, but are not in the flusher's queue", id)
-			}
-			if f.unsaved != (s.mode.defersSaves() && !f.allSavedLocked()) {
-				t.Errorf("the fragments of %v have unsaved = %v, want the opposite", id, f.unsaved)
-			}
-			if f.unsaved {
-				unsaved++
-			}
-		}
-		sh.mu.Unlock()
-	}
-	if n := s.flusher.backlog.all().Carts; n != unsaved {
-		t.Errorf("the backlog counts %d carts, want %d", n, unsaved)
-	}
+func (w *threeRegions) cutOff(cut bool) {
+	w.us.cut.Store(cut)
+	w.ap.cut.Store(cut)
 }
 
-// wantNothingUnsaved checks that all changes are durable and saved, and that the flusher has no work.
-func wantNothingUnsaved(t testing.TB, s *Service) {
-	t.Helper()
-	for _, r := range residentsOf(s) {
-		r.mu.Lock()
-		if !r.cleanLocked() {
-			t.Errorf("%v is not clean: %d pending changes, dirty %v", r.id, len(r.pending), r.dirtyLocked())
-		}
-		r.mu.Unlock()
-	}
-	for i := range s.shards {
-		sh := &s.shards[i]
-		sh.mu.Lock()
-		for id, f := range sh.fragments {
-			t.Errorf("%d fragments of %v are left", len(f.deltas), id)
-		}
-		sh.mu.Unlock()
-	}
-	f := &s.flusher
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if len(f.queue)+len(f.beforeHedge)+len(f.beforeGiveUp)+len(f.extended)+len(f.abandoned)+f.inspecting > 0 {
-		t.Errorf("the flusher still has %d queued carts, and changes: %d before the hedge, %d before giving up, %d extended, %d abandoned", len(f.queue), len(f.beforeHedge), len(f.beforeGiveUp), len(f.extended), len(f.abandoned))
-	}
-	if n := s.flusher.backlog.all().Carts; n > 0 {
-		t.Errorf("the backlog counts %d carts, want none", n)
-	}
+func addWith(key string, want store.Durability) Request {
+	return Request{Key: key, Durability: want, Steps: stepsOf([]rules.Command{addN("A", 1)})}
 }
 
-// Clients send random commands to random nodes while links are cut, messages are delayed and lost, the database has
-// outages, and one node dies. Every acknowledged add must count exactly once, clients must read their own writes, and
-// all nodes must converge.
-func TestClusterUnderFaults(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
-	for _, o := range []struct {
-		name   string
-		shared bool
-		moving bool // slots are lost and gained
-		Options
+func TestWritesWaitForRegionsConcurrently(t *testing.T) {
+	for _, test := range []struct {
+		want    store.Durability
+		takes   time.Duration
+		reached string
 	}{
-		{"tolerate 1", true, false, Options{Tolerate: 1}},
-		{"little memory", true, false, Options{Tolerate: 1, Memory: 30_000}},
-		{"tolerate 2", true, false, Options{Tolerate: 2}},
-		{"slots move", true, true, Options{Tolerate: 1}},
-		{"slots move, tolerate 2", true, true, Options{Tolerate: 2}},
-		{"local stores", false, false, Options{Tolerate: 1}},
-		{"local stores, tolerate 2", false, false, Options{Tolerate: 2}},
-		{"local stores, slots move", false, true, Options{Tolerate: 1}},
+		{store.Default, 0, "peers=2"},
+		{store.InRegions(1), 0, "peers=2; regions=1"},
+		{store.InRegions(2), 80 * time.Millisecond, "peers=2; regions=2"},
+		{store.Database | store.InRegions(2), 80 * time.Millisecond, "database; regions=2"},
+		{store.Database | store.AllRegions, 200 * time.Millisecond, "database; regions=3"},
 	} {
-		t.Run(o.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { testClusterUnderFaults(t, seed, o.shared, o.moving, o.Options) })
+		synctest.Test(t, func(t *testing.T) {
+			c := create(t, newThreeRegions(t, Options{}).eu)
+			var writers sync.WaitGroup
+			for i := range 10 { // every second request is a retry
+				writers.Go(func() {
+					began := time.Now()
+					r, err := c.try(addWith(fmt.Sprint(i/2), test.want))
+					if took := time.Since(began); err != nil || took != test.takes || r.Reached.String() != test.reached {
+						t.Errorf("%v: write %d reached %v after %v: %v", test.want, i, r.Reached, took, err)
+					}
+				})
+				time.Sleep(time.Millisecond)
+			}
+			writers.Wait()
+			c.want("A=5")
 		})
 	}
 }
 
-func testClusterUnderFaults(t *testing.T, seed uint64, shared, moving bool, o Options) {
-	const (
-		workers = 8
-		carts   = 8
-		rounds  = 60
-	)
-	g := newTestCluster(t, seed, o)
-	if shared {
-		g.store = newFakeStore()
-	}
-	defer g.stop()
-	for range 4 {
-		g.join()
-	}
-	time.Sleep(time.Millisecond)
-	var clients []*client
-	for i := range carts {
-		clients = append(clients, create(t, g.nodes[i%len(g.nodes)].s))
-	}
-	g.loss = 0.02
-	done := make(chan struct{})
-	var faults sync.WaitGroup
-	faults.Go(func() { g.injectFaults(done, shared, moving) })
-
-	until := func(call func(n *node) error) {
-		for attempts := 0; ; attempts++ {
-			living := g.liveNodes()
-			n := living[g.draw(len(living))]
-			err := call(n)
-			var e *rules.Error
-			switch {
-			case n.dead.Load():
-			case err == nil:
-				return
-			case errors.As(err, &e) && slices.Contains([]rules.Reason{rules.NotDurable, rules.ServiceOverCapacity, rules.Unavailable, rules.ContextUnavailable}, e.Reason):
-			default:
-				t.Errorf("unexpected error: %v", err)
-				return
-			}
-			if attempts == 300 {
-				t.Errorf("still failing after 300 retries: %v", err)
-				return
-			}
-			time.Sleep(time.Duration(g.draw(200)) * time.Millisecond)
-		}
-	}
-	var acknowledged [carts]atomic.Int64
-	var working sync.WaitGroup
-	for w := range workers {
-		working.Go(func() {
-			random := rand.New(rand.NewPCG(seed, uint64(w)+2))
-			mine := fmt.Sprint("W", w)
-			var seen [carts]*rules.Context
-			var own, last [carts]int64
-			for i := range rounds {
-				k := random.IntN(carts)
-				c := clients[k]
-				execute := func(key string, command rules.Command, want store.Durability) {
-					until(func(n *node) error {
-						ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
-						defer cancel()
-						began := time.Now()
-						r, err := c.at(n.s).tryContext(ctx, Request{Key: key, Context: seen[k], Durability: want, Steps: stepsOf([]rules.Command{command})})
-						if took := time.Since(began); took > 2500*time.Millisecond {
-							t.Errorf("a write took %v: %v", took, err)
-						}
-						if err == nil && !n.dead.Load() {
-							seen[k] = c.contextOf(r.State)
-							if want == store.Database && shared && !r.Reached.Database {
-								t.Errorf("reached %+v, want the database", r.Reached)
-							}
-						}
-						return err
-					})
+func TestRemoteRegionHoldsTheWritesBase(t *testing.T) {
+	for _, had := range []string{"nothing", "fragments", "a row", "the cart in memory"} {
+		t.Run(had, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newThreeRegions(t, Options{})
+				w.cutOff(had == "nothing")
+				c := create(t, w.eu, addN("B", 1), addN("C", 1))
+				time.Sleep(2 * outboundDelay)
+				switch had {
+				case "a row":
+					time.Sleep(10 * time.Second)
+				case "the cart in memory":
+					c.at(w.us.Service).read()
 				}
-				key := fmt.Sprintf("%d-%d", w, i)
-				switch action := random.IntN(10); {
-				case action < 4:
-					execute(key, addN("A", 1), cmp.Or(store.Durability(random.IntN(20)/19), store.Default))
-					own[k]++
-					acknowledged[k].Add(1)
-				case action < 6:
-					last[k] = random.Int64N(50) + 1
-					execute(key, setN(mine, last[k]), store.Default)
-				default:
-					until(func(n *node) error {
-						state, err := n.s.Read(t.Context(), c.id, c.access(), seen[k])
-						if err == nil && !n.dead.Load() {
-							if got := quantityOf(state, "A"); got < own[k] {
-								t.Errorf("a read shows %d units to a client with %d acknowledged adds", got, own[k])
-							}
-							if got := quantityOf(state, mine); got != last[k] {
-								t.Errorf("a read shows %d units to a client that set %d", got, last[k])
-							}
-							seen[k] = c.contextOf(state)
-						}
-						return err
-					})
-				}
-				time.Sleep(time.Duration(random.IntN(300)) * time.Millisecond)
-			}
+				w.cutOff(true)
+				c.do(setN("B", 0), setN("C", 5))
+				time.Sleep(2 * outboundDelay)
+				w.cutOff(false)
+				wantTakes(t, w.us.roundTrip, func() { c.request(addWith("", store.InRegions(2))) })
+				c.at(w.us.Service).want(linesOf(c.read()))
+			})
 		})
 	}
-	working.Wait()
-	close(done)
-	faults.Wait()
-	g.settle()
-	g.checkCarts(clients, acknowledged[:])
 }
 
-// injectFaults cuts links, causes database outages, kills one node and moves slots, until done is closed.
-func (g *testCluster) injectFaults(done chan struct{}, shared, moving bool) {
-	killed := false
-	for i := 0; ; i++ {
-		select {
-		case <-done:
-			return
-		case <-time.After(time.Duration(100+g.draw(600)) * time.Millisecond):
-		}
-		living := g.liveNodes()
-		a, b := living[g.draw(len(living))], living[g.draw(len(living))]
-		for _, n := range living {
-			checkQueues(g.t, n.s)
-		}
-		if moving {
-			own, held := slotsWhere(func(int) bool { return g.draw(2) == 0 }), slotsWhere(func(int) bool { return g.draw(4) == 0 })
-			a.s.Keep(own, held)
-		}
-		switch g.draw(5) {
-		case 0:
-			if a != b {
-				g.cut(a, b, true)
-				time.Sleep(time.Duration(g.draw(1500)) * time.Millisecond)
-				g.cut(a, b, false)
+func TestConfirmedWritesLeaveNothingToRepair(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newThreeRegions(t, Options{})
+		c := create(t, w.eu)
+		for range 10 {
+			c.do(setN("A", 2))
+			c.request(addWith("", store.InRegions(2)))
+			if *w.eu.Digests() != *w.us.Digests() {
+				t.Fatal("the digests differ")
 			}
-		case 1:
-			if !shared {
-				continue
-			}
-			if g.draw(2) == 0 {
-				g.store.failCommits(store.ErrUnavailable)
-			} else {
-				_, release := g.store.blockCommits()
-				defer release()
-				time.AfterFunc(time.Second, release)
-			}
-			g.store.hookLoad(func(context.Context, rules.ID) error { return errors.New("the database is unreachable") })
-			time.Sleep(time.Second)
-			g.store.failCommits(nil)
-			g.store.hookLoad(nil)
-		case 2:
-			if killed || i < 10 {
-				continue
-			}
-			killed = true
-			g.kill(a)
-			time.Sleep(time.Second)
-			g.join()
-			time.Sleep(time.Second)
-			fallthrough
-		default:
-			g.repairAll()
 		}
-	}
+		time.Sleep(10 * time.Second)
+		c.at(w.us.Service).want("A=3")
+	})
 }
 
-// checkCarts checks that all live nodes and their stores have identical carts, with one unit of A per acknowledged add.
-func (g *testCluster) checkCarts(clients []*client, acknowledged []atomic.Int64) {
-	for k, c := range clients {
-		var encoded []byte
-		for _, n := range g.liveNodes() {
-			state, err := n.s.Read(g.t.Context(), c.id, c.access(), nil)
-			if err != nil {
-				g.t.Errorf("cart %d at node %d: %v", k, n.start, err)
-				continue
-			}
-			if got, want := quantityOf(state, "A"), acknowledged[k].Load(); got != want {
-				g.t.Errorf("cart %d has %d units at node %d, want %d", k, got, n.start, want)
-			}
-			b := crdt.AppendState(nil, state)
-			if encoded == nil {
-				encoded = b
-			}
-			stored := n.store.state(c.id)
-			if !bytes.Equal(b, encoded) {
-				g.t.Errorf("cart %d at node %d differs from the other nodes' copies: %v", k, n.start, state.VV)
-			}
-			if stored == nil || !bytes.Equal(b, crdt.AppendState(nil, stored)) {
-				g.t.Errorf("cart %d at node %d is %s, but the store has %s", k, n.start, dumpOf(state), dumpOf(stored))
-			}
+func TestWriteStaysWhenRegionsAreUnreachable(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newThreeRegions(t, Options{})
+		c := create(t, w.eu)
+		wantNotDurable := func(want store.Durability, after time.Duration) {
+			t.Helper()
+			wantTakes(t, after, func() {
+				_, err := c.try(addWith("k", want))
+				wantReason(t, err, rules.NotDurable)
+			})
+			c.want("A=1")
 		}
-	}
+		w.ap.cut.Store(true)
+		wantNotDurable(store.AllRegions, confirmTries*confirmWait)
+		wantNotDurable(store.AllRegions, confirmTries*confirmWait) // the retry
+		wantNotDurable(store.InRegions(4), 0)
+
+		time.AfterFunc(confirmWait/2, func() { w.cutOff(false) })
+		if r := c.request(addWith("k", store.AllRegions)); !r.Replayed || r.Reached.Regions != 3 {
+			t.Errorf("%+v", r)
+		}
+		c.at(w.ap.Service).want("A=1")
+	})
 }
 
-// dumpOf formats a state's version vector, lines and entries for a failure message.
-func dumpOf(s *crdt.State) string {
-	if s == nil {
-		return "nothing"
+func TestStandaloneNodeIsOneRegion(t *testing.T) {
+	c := create(t, start(t, Options{Store: newFakeStore()}))
+	if r := c.request(addWith("", store.AllRegions)); r.Reached != (store.Reached{Database: true, Regions: 1}) {
+		t.Errorf("reached %v, want the database and one region", r.Reached)
 	}
-	text := fmt.Sprint(s.VV)
-	for _, l := range s.Lines {
-		text += fmt.Sprintf(" %s@%d%v%v", l.Key, l.First, l.Counter, l.Registers)
-	}
-	return text
+	_, err := c.try(addWith("", store.InRegions(2)))
+	wantReason(t, err, rules.NotDurable)
+}
+
+func TestCreationAndErasureWaitForRegions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, trusted := newThreeRegions(t, Options{}), Access{Trusted: true}
+		for _, cut := range []bool{false, true} {
+			id, _, r, err := w.eu.Create(t.Context(), trusted, "EUR", nil, store.InRegions(2))
+			if _, there := w.us.Read(t.Context(), id, trusted, nil); err != nil || there != nil || r.Reached.Regions != 2 {
+				t.Fatalf("Create reached %v with error %v, and the remote read returned %v; want two regions and no errors", r.Reached, err, there)
+			}
+			w.cutOff(cut)
+			q := &Request{Cart: id, Access: trusted, Durability: store.InRegions(2)}
+			reached, err := w.eu.Erase(t.Context(), q)
+			if cut { // a retry gets not-found only once the remote region has the tombstone
+				wantReason(t, err, rules.NotDurable)
+				_, err = w.eu.Erase(t.Context(), q)
+				wantReason(t, err, rules.NotDurable)
+				w.cutOff(false)
+				_, err = w.eu.Erase(t.Context(), q)
+				wantReason(t, err, rules.NotFound)
+			} else if err != nil || reached.Regions != 2 {
+				t.Errorf("Erase reached %v with error %v, want two regions", reached, err)
+			}
+			_, err = w.us.Read(t.Context(), id, trusted, nil)
+			wantReason(t, err, rules.NotFound)
+		}
+	})
+}
+
+func TestMergeAndErasureOfACustomerWaitForRegions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newThreeRegions(t, Options{CustomerKey: func() (*rules.CustomerKey, error) { return &rules.CustomerKey{1}, nil }})
+		w.setRemoteNodes(0) // so that only CrossAndConfirm reaches the remote regions
+		guest := create(t, w.eu, addN("A", 1))
+		wantTakes(t, w.us.roundTrip, func() {
+			r, err := w.eu.Merge(t.Context(), MergeRequest{Customer: "ann", Guest: guest.id, Token: &guest.token, Durability: store.InRegions(2)})
+			if err != nil || r.Reached.Regions != 2 {
+				t.Fatalf("Merge reached %v with error %v, want two regions", r.Reached, err)
+			}
+			if customerCart, err := w.us.Read(t.Context(), r.Cart, Access{Trusted: true}, nil); err != nil || linesOf(customerCart) != "A=1" {
+				t.Errorf("the remote region has %s, %v; want A=1", dumpOf(customerCart), err)
+			}
+		})
+		guest.at(w.us.Service).wantError(rules.Merged, addN("A", 1))
+		wantTakes(t, 2*w.us.roundTrip, func() { // first the guest cart, then the customer cart
+			if reached, err := w.eu.EraseCustomer(t.Context(), "ann", store.InRegions(2)); err != nil || reached.Regions != 2 {
+				t.Errorf("EraseCustomer reached %v with error %v, want two regions", reached, err)
+			}
+		})
+		guest.at(w.us.Service).wantError(rules.NotFound, addN("A", 1))
+	})
+}
+
+// A repricing has the date of the cart's last change, which may be weeks ago.
+func TestRepricingIsNotReportedAsRegionLag(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := start(t, sharedOptions(newFakeStore(), newFakeReplicator()))
+		x := newPeerCart(t, time.Now().Add(-24*time.Hour), 1)
+		deliver(t, s, x.id, whole(x.states[1]))
+		by := author{t, 78, time.Now()}.editor()
+		by.Catalogue = new(rules.Catalogue)
+		if err := by.Catalogue.Put("A", rules.Details{UnitPrice: &rules.Money{Amount: 100, Currency: "EUR"}}); err != nil {
+			t.Fatal(err)
+		}
+		if held, _ := s.Arrive("us", true, x.id, payload(by.Reprice(x.states[1]))); !held {
+			t.Fatal("the repricing was rejected")
+		}
+		if lag := s.Stats().Abroad["us"]; lag.Recent != 0 {
+			t.Errorf("the lag is %v, want 0", lag.Recent)
+		}
+	})
 }

@@ -4,9 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
-	"fmt"
 	"slices"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -53,194 +51,6 @@ func TestCartLifecycle(t *testing.T) {
 	if _, err := c.try(Request{}); !isNotFound(err) {
 		t.Errorf("request after Erase: got %v, want ErrNotFound", err)
 	}
-}
-
-// A caller cannot distinguish another shopper's cart or an erased cart from an unknown one.
-func TestAuthorization(t *testing.T) {
-	db := newFakeStore()
-	s := start(t, Options{Store: db})
-	c, other, erased := create(t, s, addN("A", 1)), create(t, s), create(t, s)
-	if _, err := s.Erase(t.Context(), &Request{Cart: erased.id, Access: erased.access()}); err != nil {
-		t.Fatal(err)
-	}
-	reloaded := start(t, Options{Store: db})
-	for name, tc := range map[string]struct {
-		id     rules.ID
-		access Access
-	}{
-		"no token":                {c.id, Access{}},
-		"another cart's token":    {c.id, other.access()},
-		"a wrong token":           {c.id, Access{Token: &rules.Token{1}}},
-		"an unknown cart":         {rules.NewID(), c.access()},
-		"an unknown cart trusted": {rules.NewID(), Access{Trusted: true}},
-		"erased":                  {erased.id, erased.access()},
-		"erased trusted":          {erased.id, Access{Trusted: true}},
-		"erased without a token":  {erased.id, Access{}},
-	} {
-		for _, s := range []*Service{s, reloaded} {
-			if _, err := s.Read(t.Context(), tc.id, tc.access, nil); !isNotFound(err) {
-				t.Errorf("Read, %s: %v", name, err)
-			}
-			q := &Request{Cart: tc.id, Access: tc.access, Steps: stepsOf([]rules.Command{addN("A", 1)})}
-			if _, err := s.Execute(t.Context(), q); !isNotFound(err) {
-				t.Errorf("Execute, %s: %v", name, err)
-			}
-			if _, err := s.Erase(t.Context(), q); !isNotFound(err) {
-				t.Errorf("Erase, %s: %v", name, err)
-			}
-		}
-	}
-	if _, err := s.Read(t.Context(), c.id, Access{Trusted: true}, nil); err != nil {
-		t.Error(err)
-	}
-	// Only an authorized caller may learn whether a command would be rejected.
-	q := &Request{Cart: c.id, Steps: stepsOf([]rules.Command{rules.Remove{Line: rules.LineRef{SKU: "none", Required: true}}})}
-	if _, err := s.Execute(t.Context(), q); !isNotFound(err) {
-		t.Error(err)
-	}
-	c.want("A=1")
-}
-
-// Every not-found error costs exactly one load from the store and, in a cluster, one fetch from the peers. Neither
-// latency nor the behavior during an outage thus reveals whether the cart exists.
-func TestDenialsLookLikeMissingCarts(t *testing.T) { synctest.Test(t, testDenialsLookLikeMissingCarts) }
-
-func testDenialsLookLikeMissingCarts(t *testing.T) {
-	for _, clustered := range []bool{false, true} {
-		db := newFakeStore()
-		before := start(t, Options{Store: db})
-		c, other, erased := create(t, before, addN("A", 1)), create(t, before), create(t, before)
-		seen := c.contextOf(c.read())
-		if _, err := before.Erase(t.Context(), &Request{Cart: erased.id, Access: erased.access()}); err != nil {
-			t.Fatal(err)
-		}
-		var asked atomic.Int64
-		o := Options{Store: db}
-		want := int64(0) // the expected number of fetches from the peers
-		if clustered {
-			want = 1
-			peers := newFakeReplicator()
-			peers.fetch = func(rules.ID) ([][]byte, bool) {
-				asked.Add(1)
-				return nil, true
-			}
-			o.Replicator, o.Shared = peers, true
-		}
-		s := start(t, o)
-		steps := stepsOf([]rules.Command{addN("A", 1)})
-		ticket := Ticket{cart: c.id}
-		for name, q := range map[string]*Request{
-			"wrong token": {Cart: c.id, Access: other.access(), Steps: steps},
-			"no token":    {Cart: c.id, Steps: steps},
-			"a ticket":    {Cart: c.id, Access: Access{Ticket: &ticket}, Steps: steps},
-			"erased":      {Cart: erased.id, Access: erased.access(), Steps: steps},
-			"unknown":     {Cart: rules.NewID(), Access: c.access(), Steps: steps},
-			"malformed":   {Access: c.access(), Steps: steps},
-		} {
-			for what, call := range map[string]func() error{
-				"Read":    func() error { _, err := s.Read(t.Context(), q.Cart, q.Access, nil); return err },
-				"Follow":  func() error { _, _, err := s.Follow(t.Context(), q.Cart, q.Access, nil); return err },
-				"Ticket":  func() error { _, err := s.Ticket(t.Context(), q.Cart, q.Access, nil); return err },
-				"Execute": func() error { _, err := s.Execute(t.Context(), q); return err },
-				"Erase":   func() error { _, err := s.Erase(t.Context(), q); return err },
-			} {
-				_ = call() // loads the cart, if it exists
-				loads, fetches := db.allLoads(), asked.Load()
-				if err := call(); !isNotFound(err) {
-					t.Errorf("%s, %s, clustered %t: got %v, want ErrNotFound", what, name, clustered, err)
-				}
-				loads, fetches = db.allLoads()-loads, asked.Load()-fetches
-				if loads != 1 || fetches != want {
-					t.Errorf("%s, %s, clustered %t: got %d loads and %d fetches, want one load and, in a cluster, one fetch", what, name, clustered, loads, fetches)
-				}
-				if what == "Read" { // in a cluster, a cart with a context may exist on unreachable nodes
-					reason := rules.NotFound
-					if clustered && name != "erased" {
-						reason = rules.ContextUnavailable
-					}
-					_, err := s.Read(t.Context(), q.Cart, q.Access, seen)
-					wantReason(t, err, reason)
-				}
-				db.hookLoad(func(context.Context, rules.ID) error { return errors.New("unreachable") })
-				wantReason(t, call(), rules.Unavailable)
-				db.hookLoad(nil)
-			}
-		}
-	}
-}
-
-func TestExpiry(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		db, now := newFakeStore(), newClock()
-		s := start(t, Options{Store: db, Now: now.Now, Elapsed: now.elapsed})
-		c, old, young := create(t, s, addN("A", 1)), create(t, s), create(t, s)
-		erased := create(t, s)
-		if _, err := s.Erase(t.Context(), &Request{Cart: erased.id, Access: erased.access()}); err != nil {
-			t.Fatal(err)
-		}
-		now.advance(rules.TimeToLive)
-		c.want("A=1")
-		now.advance(time.Millisecond)
-		mine, theirs := c.access(), Access{}
-		add := stepsOf([]rules.Command{addN("A", 1)})
-		_, err := s.Read(t.Context(), c.id, mine, nil)
-		wantReason(t, err, rules.Expired)
-		_, err = s.Execute(t.Context(), &Request{Cart: c.id, Access: mine, Steps: add})
-		wantReason(t, err, rules.Expired)
-		if _, err := s.Read(t.Context(), c.id, theirs, nil); !isNotFound(err) {
-			t.Error(err)
-		}
-		if _, err := s.Execute(t.Context(), &Request{Cart: c.id, Access: theirs, Steps: add}); !isNotFound(err) {
-			t.Error(err)
-		}
-		if _, err := s.Erase(t.Context(), &Request{Cart: c.id, Access: theirs}); !isNotFound(err) {
-			t.Error(err)
-		}
-		if _, err := s.Erase(t.Context(), &Request{Cart: young.id, Access: young.access()}); err != nil {
-			t.Errorf("erasing an expired cart with its token: %v", err)
-		}
-
-		now.advance(rules.TimeToPurge)
-		for _, a := range []Access{mine, theirs, {Trusted: true}} {
-			if _, err := s.Read(t.Context(), c.id, a, nil); !isNotFound(err) {
-				t.Error(err)
-			}
-			if _, err := s.Execute(t.Context(), &Request{Cart: c.id, Access: a, Steps: add}); !isNotFound(err) {
-				t.Error(err)
-			}
-		}
-		if db.state(old.id) == nil {
-			t.Error("the cart was deleted before the first purge")
-		}
-		time.Sleep(purgeTicks*tick + 2*tick)
-		if db.state(old.id) == nil {
-			t.Error("a large purge was not delayed")
-		}
-		now.advance(largePurgeDelay)
-		time.Sleep(purgeTicks * tick)
-		if db.state(c.id) != nil || db.state(old.id) != nil {
-			t.Error("the carts were not purged after the delay")
-		}
-		if db.state(erased.id) == nil || db.state(young.id) == nil {
-			t.Error("a tombstone was purged")
-		}
-	})
-}
-
-// A write extends a cart's lifetime by 30 days, and a read does not.
-func TestWriteExtendsTheLifetime(t *testing.T) {
-	now := newClock()
-	c := create(t, start(t, Options{Now: now.Now, Elapsed: now.elapsed}))
-	for range 3 {
-		now.advance(rules.TimeToLive - time.Hour)
-		c.read()
-		c.do(addN("A", 1))
-	}
-	now.advance(rules.TimeToLive - time.Hour)
-	c.want("A=3")
-	now.advance(2 * time.Hour)
-	_, err := c.s.Read(t.Context(), c.id, c.access(), nil)
-	wantReason(t, err, rules.Expired)
 }
 
 func TestServiceDefaults(t *testing.T) {
@@ -352,37 +162,23 @@ func TestCloseEndsLoads(t *testing.T) {
 	})
 }
 
-// Create accepts as many lines as the limit allows, even if that exceeds the size of a batch.
-func TestCreateLines(t *testing.T) {
-	s := start(t, Options{Limits: rules.Limits{Lines: 300, Quantity: 9}})
-	steps := make([]rules.Step, 301)
-	for i := range steps {
-		steps[i].Command = addN(fmt.Sprintf("SKU-%d", i), 1)
-	}
-	if _, _, _, err := s.Create(t.Context(), Access{}, "EUR", steps, store.Default); err == nil {
-		t.Error("Create accepted 301 lines with a limit of 300")
-	} else {
-		wantReason(t, err, rules.TooManyLines)
-	}
-	_, _, r, err := s.Create(t.Context(), Access{}, "EUR", steps[:300], store.Default)
-	if err != nil || len(viewOf(r.State).Lines) != 300 {
-		t.Errorf("got %v and %d lines, want 300", err, len(viewOf(r.State).Lines))
-	}
-}
-
-// Erase waits for the client's context, and checks its preconditions.
-func TestEraseConditions(t *testing.T) {
-	s := start(t, Options{})
-	c := create(t, s)
-	a := author{t, 99, time.Now()}
-	ahead := c.contextOf(a.apply(c.read(), addN("A", 1)))
-	_, err := s.Erase(t.Context(), &Request{Cart: c.id, Access: c.access(), Context: ahead})
-	wantReason(t, err, rules.ContextUnavailable)
-	_, err = s.Erase(t.Context(), &Request{Cart: c.id, Access: c.access(), IfAbsent: true})
-	wantReason(t, err, rules.PreconditionFailed)
-	was := rules.Version(c.read())
-	c.do(addN("A", 1))
-	_, err = s.Erase(t.Context(), &Request{Cart: c.id, Access: c.access(), IfMatch: []uint64{was}})
-	wantReason(t, err, rules.PreconditionFailed)
-	c.want("A=1")
+// Saving a damaged cart normally starts a refresh, but must not do so while the Service closes.
+func TestCloseWhileSavingADamagedCart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := New(sharedOptions(db, peers))
+		x := newPeerCart(t, time.Now(), 1)
+		db.hookLoad(func(context.Context, rules.ID) error { return store.ErrDamaged })
+		peers.fetch = func(rules.ID) ([][]byte, bool) { return [][]byte{whole(x.states[1])}, true }
+		x.client(t, s).want(linesOf(x.states[1]))
+		entered, release := db.blockCommits()
+		<-entered
+		closed := make(chan error, 1)
+		go func() { closed <- s.Close(t.Context()) }()
+		synctest.Wait()
+		release()
+		if err := <-closed; err != nil {
+			t.Error(err)
+		}
+	})
 }

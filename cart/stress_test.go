@@ -15,6 +15,7 @@ import (
 	"cartd/cart/internal/commit"
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/internal/base/slots"
 )
 
 // Many clients write to a few carts that do not all fit in memory, while commits sometimes fail and the janitor runs
@@ -138,4 +139,128 @@ func TestStress(t *testing.T) {
 			}
 		}
 	})
+}
+
+// Slots are gained and lost while clients and peers write, commits sometimes fail, and carts are read, evicted and made
+// idle. Reads must include all acknowledged changes, and each change must count once in the end.
+func TestKeepStress(t *testing.T) {
+	for _, shared := range []bool{true, false} {
+		t.Run(fmt.Sprint("shared ", shared), func(t *testing.T) {
+			seed := rand.Uint64()
+			t.Logf("seed %d", seed)
+			synctest.Test(t, func(t *testing.T) { testKeepStress(t, seed, shared) })
+		})
+	}
+}
+
+func testKeepStress(t *testing.T, seed uint64, shared bool) {
+	const (
+		workers = 12
+		carts   = 8
+		rounds  = 120
+	)
+	db := newFakeStore()
+	peers := &promptPeers{fakeReplicator: newFakeReplicator()}
+	o := Options{Store: db, Shared: shared, Replicator: peers, Memory: 40_000}
+	s := start(t, o)
+	var clients []*client
+	var peerCarts []peerCart
+	for range carts {
+		clients = append(clients, create(t, s))
+		peerCarts = append(peerCarts, newPeerCart(t, time.Now(), rounds))
+	}
+	var commits atomic.Int64
+	db.hookCommit(func(context.Context, []store.Change) error {
+		if commits.Add(1)%20 == 0 {
+			return store.ErrUnavailable
+		}
+		return nil
+	})
+	var acknowledged [carts]atomic.Int64
+	var held [carts]struct {
+		sync.Mutex
+		upTo int
+	}
+	var working sync.WaitGroup
+	for w := range workers {
+		working.Go(func() {
+			random := rand.New(rand.NewPCG(seed, uint64(w)))
+			for i := range rounds {
+				k := random.IntN(carts)
+				c, x := clients[k], peerCarts[k]
+				switch action := random.IntN(12); {
+				case action < 4:
+					key := fmt.Sprintf("%d-%d", w, i)
+					for {
+						ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+						_, err := c.tryContext(ctx, Request{Key: key, Steps: stepsOf([]rules.Command{addN("A", 1)})})
+						cancel()
+						if err == nil {
+							break
+						}
+						if !errors.Is(err, &rules.Error{Reason: rules.NotDurable}) && !errors.Is(err, &rules.Error{Reason: rules.ServiceOverCapacity}) {
+							t.Errorf("unexpected error: %v", err)
+							return
+						}
+						time.Sleep(20 * time.Millisecond)
+					}
+					acknowledged[k].Add(1)
+				case action < 7:
+					h := &held[k]
+					h.Lock()
+					ok, lacks := s.Deliver(9, x.id, payload(x.deltas[h.upTo]))
+					if lacks {
+						ok, _ = s.Deliver(9, x.id, whole(x.states[h.upTo]))
+					}
+					if ok && h.upTo < rounds {
+						h.upTo++
+					}
+					h.Unlock()
+				case action < 9:
+					before := acknowledged[k].Load()
+					if state, err := s.Read(t.Context(), c.id, c.access(), nil); err == nil && quantityOf(state, "A") < before {
+						t.Errorf("a read shows %d units after %d acknowledged adds", quantityOf(state, "A"), before)
+					}
+				case action < 11:
+					half := func() [slots.Count / 64]uint64 { return slotsWhere(func(int) bool { return random.IntN(2) == 0 }) }
+					peers.keeping.Lock()
+					s.Keep(half(), half())
+					peers.keeping.Unlock()
+				default:
+					s.janitor.tick.Add(idleTicks)
+					s.janitor.tendIdle(0, shards)
+					s.memory.trim()
+				}
+				time.Sleep(time.Duration(random.IntN(300)) * time.Millisecond)
+			}
+		})
+	}
+	working.Wait()
+	db.hookCommit(nil)
+	s.Keep(noSlots, noSlots)
+	if err := s.Flush(t.Context()); err != nil {
+		t.Error(err)
+	}
+	time.Sleep(20 * time.Second)
+	synctest.Wait()
+	wantNothingLeft(t, s)
+	for k := range carts {
+		if got, want := quantityOf(db.state(clients[k].id), "A"), acknowledged[k].Load(); got != want {
+			t.Errorf("cart %d has %d units, want %d", k, got, want)
+		}
+		if n := held[k].upTo; n > 0 {
+			x := peerCarts[k]
+			stored := db.state(x.id)
+			if stored == nil || !stored.VV.Descends(x.states[n-1].VV) {
+				t.Errorf("the store lacks some of the %d changes held for a peer", n)
+			}
+		}
+	}
+	s.Keep(allSlots, noSlots)
+	synctest.Wait()
+	again := start(t, Options{Store: db, Shared: shared, Replicator: newFakeReplicator()})
+	synctest.Wait()
+	if *s.Digests() != *again.Digests() {
+		t.Error("the index differs from the store")
+	}
 }

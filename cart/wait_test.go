@@ -10,12 +10,6 @@ import (
 	"cartd/crdt"
 )
 
-// contextAhead returns a context with one more event than c's cart has.
-func contextAhead(c *client) *rules.Context {
-	vv := c.read().VV
-	return rules.ContextOf(vv.With(vv.Next(vv[0].Replica)))
-}
-
 func TestContextAhead(t *testing.T) {
 	t.Run("never arrives", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {

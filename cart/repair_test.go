@@ -112,3 +112,37 @@ func TestUnsavedVersionBesideFragments(t *testing.T) {
 		db.failCommits(nil)
 	})
 }
+
+// Anti-entropy removes a purged cart from the index, whether or not it is resident.
+func TestRepairUnindexesPurgedCarts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db := newFakeStore()
+		o, clock := sharedOptions(db, newFakeReplicator()), newClock()
+		o.Now, o.Elapsed = clock.Now, clock.elapsed
+		s := start(t, o)
+		now := clock.Now()
+		x, y := newPeerCart(t, now, 1), newPeerCart(t, now, 1)
+		deliver(t, s, x.id, whole(x.states[1]))
+		deliver(t, s, y.id, whole(y.states[1]))
+		if err := s.Flush(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		x.client(t, s).want("A=1")
+		clock.advance(rules.TimeToLive + rules.TimeToPurge + time.Second)
+		s.purger.purge() // starts the delay for a large purge
+		clock.advance(largePurgeDelay)
+		s.purger.purge()
+		if len(db.carts) > 0 || *s.Digests() == [shards * slotsPerShard]uint64{} {
+			t.Fatalf("got %d stored carts, want none and a non-empty index", len(db.carts))
+		}
+		for _, id := range []rules.ID{x.id, y.id} {
+			if p, _, err := s.State(t.Context(), id); p != nil || err != nil {
+				t.Errorf("State returned a purged cart or an error: %v", err)
+			}
+		}
+		if *s.Digests() != [shards * slotsPerShard]uint64{} || s.Stats().Resident != 0 {
+			t.Errorf("the index is not empty, or %d carts are resident", s.Stats().Resident)
+		}
+		checkMemory(t, s)
+	})
+}

@@ -3,11 +3,13 @@ package cart
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"cartd/cart/internal/commit"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 )
@@ -205,6 +207,164 @@ func TestManyQuarantinedCarts(t *testing.T) {
 		for range 5 {
 			time.Sleep(quarantineTicks * tick)
 			other.do(addN("A", 1))
+		}
+	})
+}
+
+func TestQueuedWritesShareOneCommit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db := newFakeStore()
+		s := start(t, Options{Store: db})
+		a, b := create(t, s), create(t, s)
+		entered, release := db.blockCommits()
+		defer release()
+		a.begin("", addN("A", 1))
+		for range 5 {
+			a.begin("", addN("A", 1))
+			b.begin("", addN("B", 1))
+		}
+		sizes := make(chan int, 10)
+		db.hookCommit(func(_ context.Context, changes []store.Change) error {
+			sizes <- len(changes)
+			return nil
+		})
+		if len(entered) != 1 {
+			t.Fatalf("got %d concurrent commits, want 1", len(entered))
+		}
+		releaseKeepingHook(db, release, func(_ context.Context, changes []store.Change) error {
+			sizes <- len(changes)
+			return nil
+		})
+		synctest.Wait()
+		if len(sizes) != 1 || <-sizes != 2 { // one change for each cart
+			t.Error("the queued writes were not saved in one commit of two changes")
+		}
+		a.want("A=6")
+		b.want("B=5")
+	})
+}
+
+func TestStoreUnavailable(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db := newFakeStore()
+		s := start(t, Options{Store: db})
+		c, other := create(t, s, addN("A", 1)), create(t, s)
+		c.keyed("before", addN("A", 1))
+		_, release := db.blockCommits()
+		waiting, too := c.begin("k", addN("A", 1)), other.begin("k", addN("B", 1))
+		began := time.Now()
+		full := fmt.Errorf("disk: %w", store.ErrUnavailable)
+		releaseKeepingHook(db, release, func(context.Context, []store.Change) error { return full })
+		// The first commit succeeds, and the second finds the store unavailable.
+		wantResponse(t, waiting, "A=3")
+		wantReason(t, (<-too).err, rules.NotDurable)
+		if time.Since(began) != 0 {
+			t.Errorf("the write failed after %v, want immediately", time.Since(began))
+		}
+
+		if !errors.Is(s.Ready(), store.ErrUnavailable) {
+			t.Errorf("Ready: got %v, want ErrUnavailable", s.Ready())
+		}
+		version := rules.Version(s.shard(c.id).get(c.id).latest)
+		_, err := c.try(Request{Key: "l", Steps: stepsOf([]rules.Command{addN("A", 1)})})
+		if e := errorWithReason(t, err, rules.NotDurable); !errors.Is(e, store.ErrUnavailable) {
+			t.Errorf("new write: got %v, want ErrUnavailable", err)
+		}
+		if rules.Version(s.shard(c.id).get(c.id).latest) != version {
+			t.Error("a write that was rejected up front changed the cart")
+		}
+		if _, _, _, err := s.Create(t.Context(), Access{}, "EUR", nil, store.Default); !errors.Is(err, store.ErrUnavailable) {
+			t.Errorf("Create: got %v, want ErrUnavailable", err)
+		}
+		if _, err := s.Erase(t.Context(), &Request{Cart: c.id, Access: c.access()}); !errors.Is(err, store.ErrUnavailable) {
+			t.Errorf("Erase: got %v, want ErrUnavailable", err)
+		}
+		c.want("A=3")
+		other.want("")
+		// Replaying a durable write needs no commit. Replaying a pending one does.
+		wantReplayed(t, c.keyed("before", addN("A", 1)), true)
+		_, err = other.try(Request{Key: "k", Steps: stepsOf([]rules.Command{addN("B", 1)})})
+		wantReason(t, err, rules.NotDurable)
+
+		time.Sleep(10 * time.Second)
+		other.want("")
+		db.failCommits(nil)
+		time.Sleep(commit.MaxRetryDelay)
+		synctest.Wait()
+		other.want("B=1")
+		if s.Ready() != nil || s.Err() != nil {
+			t.Errorf("after the recovery, Ready is %v and Err is %v; want nil", s.Ready(), s.Err())
+		}
+		wantReplayed(t, other.keyed("k", addN("B", 1)), true)
+		wantReplayed(t, c.keyed("l", addN("A", 1)), false)
+		other.want("B=1")
+		c.want("A=4")
+		checkMemory(t, s)
+	})
+}
+
+func TestFatalStoreError(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db := newFakeStore()
+		s := start(t, Options{Store: db})
+		c := create(t, s, addN("A", 1))
+		_, release := db.blockCommits()
+		written, lost := c.begin("k", addN("A", 1)), c.begin("", addN("A", 1))
+		replayed := c.begin("k", addN("A", 1))
+		broken := errors.New("input/output error")
+		commits := 0
+		releaseKeepingHook(db, release, func(context.Context, []store.Change) error { commits++; return broken })
+		wantResponse(t, written, "A=2")
+		wantReason(t, (<-lost).err, rules.NotDurable)
+		<-replayed // its event is durable but the later state that it observed is not, so either outcome is correct
+		<-s.Failed()
+		if !errors.Is(s.Err(), broken) || !errors.Is(s.Ready(), broken) {
+			t.Errorf("Err is %v and Ready is %v, want the store's error", s.Err(), s.Ready())
+		}
+
+		db.failCommits(nil) // the failure is permanent
+		_, err := c.try(Request{Key: "l", Steps: stepsOf([]rules.Command{addN("A", 1)})})
+		if e := errorWithReason(t, err, rules.NotDurable); !errors.Is(e, broken) {
+			t.Error(err)
+		}
+		_, err = c.try(Request{Key: "k", Steps: stepsOf([]rules.Command{addN("A", 1)})})
+		wantReason(t, err, rules.NotDurable)
+		if _, _, _, err := s.Create(t.Context(), Access{}, "EUR", nil, store.Default); !errors.Is(err, broken) {
+			t.Errorf("Create: got %v, want the store's error", err)
+		}
+		time.Sleep(time.Minute)
+		c.want("A=2")
+		if commits != 1 || linesOf(db.state(c.id)) != "A=2" {
+			t.Errorf("got %d commits after the error and %q in the store, want none and A=2", commits-1, linesOf(db.state(c.id)))
+		}
+		if err := s.committer.Close(t.Context()); !errors.Is(err, broken) {
+			t.Errorf("Close: got %v, want the store's error", err)
+		}
+	})
+}
+
+// A change that is made during a commit of its cart stays unsaved.
+func TestChangesDuringACommit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := start(t, sharedOptions(db, peers))
+		c := createUnsaved(t, s, peers)
+		entered, release := db.blockCommits()
+		<-entered
+		add := c.begin("", addN("A", 1))
+		peers.acknowledge(1)
+		wantResponse(t, add, "A=3")
+		release()
+		synctest.Wait()
+		r := s.shard(c.id).get(c.id)
+		if got := linesOf(db.state(c.id)); got != "A=2" || !r.dirtyLocked() {
+			t.Errorf("the store has %q and dirty is %v, want A=2 and true", got, r.dirtyLocked())
+		}
+		checkQueues(t, s)
+		time.Sleep(minPause + 2*flushTick)
+		synctest.Wait()
+		if got := linesOf(db.state(c.id)); got != "A=3" || r.dirtyLocked() {
+			t.Errorf("the store has %q and dirty is %v, want A=3 and false", got, r.dirtyLocked())
 		}
 	})
 }

@@ -1,0 +1,379 @@
+package cart
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"cartd/cart/rules"
+	"cartd/cart/store"
+	"cartd/crdt"
+)
+
+func TestPeerAcknowledgements(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db, peers := newFakeStore(), newFakeReplicator()
+		c := create(t, start(t, Options{Store: db, Shared: true, Replicator: peers})) // the hedge commit makes change 0 safe
+		_, release := db.blockCommits()
+		defer release()
+
+		// A write that a peer has acknowledged returns before it is committed.
+		first := c.begin("", addN("A", 1))
+		wantPending(t, first)
+		peers.acknowledge(1)
+		wantResponse(t, first, "A=1")
+		c.want("A=1")
+
+		// A change is durable only when all earlier changes are safe.
+		second, third, fourth := c.begin("", addN("A", 1)), c.begin("", addN("A", 1)), c.begin("", addN("A", 1))
+		peers.acknowledge(3)
+		wantPending(t, third)
+		c.want("A=1")
+		peers.acknowledge(2)
+		wantResponse(t, second, "A=2")
+		wantResponse(t, third, "A=3")
+		wantPending(t, fourth)
+		c.want("A=3")
+
+		// Unsaved changes keep the cart in memory.
+		if r := c.s.shard(c.id).get(c.id); r.cleanLocked() || !r.dirtyLocked() {
+			t.Error("the cart is clean before the commit")
+		}
+		release()
+		if a := <-fourth; a.err != nil || a.result.Reached != (store.Reached{Database: true}) { // made safe by the hedge
+			t.Errorf("got %+v, %v; want database durability", a.result.Reached, a.err)
+		}
+		peers.acknowledge(0) // a late acknowledgement
+		peers.acknowledge(4)
+		time.Sleep(time.Second)
+		if r := c.s.shard(c.id).get(c.id); !r.cleanLocked() {
+			t.Error("the cart is dirty after the commit")
+		}
+		if len(peers.sent) != 5 {
+			t.Errorf("got %d replicated changes, want 5", len(peers.sent))
+		}
+	})
+}
+
+// A write that neither peers nor the database acknowledge fails within 500 ms, or immediately if that outcome is known.
+// It may take 2 s while unresponsive peers are linked, and never takes longer.
+func TestWritesFailInTime(t *testing.T) {
+	full := func(f *fakeStore) { f.failCommits(store.ErrUnavailable) }
+	for _, c := range []struct {
+		name   string
+		peers  int
+		shared bool
+		store  func(*fakeStore)
+		want   store.Durability
+		within time.Duration
+	}{
+		{"silent peers, hung database", 2, true, (*fakeStore).hangCommits, store.Default, 2 * time.Second},
+		{"silent peers, unavailable database", 2, true, full, store.Default, 2 * time.Second},
+		{"silent peers, local stores", 2, false, func(*fakeStore) {}, store.Default, 2 * time.Second},
+		{"no peers, hung database", 0, true, (*fakeStore).hangCommits, store.Default, 500 * time.Millisecond},
+		{"no peers, local stores", 0, false, func(*fakeStore) {}, store.Default, 0},
+		{"database durability, hung database", 2, true, (*fakeStore).hangCommits, store.Database, 2 * time.Second},
+		{"database durability, unavailable database", 2, true, full, store.Database, 500 * time.Millisecond},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				db, peers := newFakeStore(), newFakeReplicator()
+				x := newPeerCart(t, time.Now(), 1)
+				db.put(x.id, x.states[1])
+				s := New(Options{Store: db, Shared: c.shared, Replicator: peers})
+				defer closeWithoutWaiting(t, s)
+				x.client(t, s).want("A=1")
+				c.store(db)
+				peers.setPeers(c.peers)
+				for range 2 { // by the second attempt, the node knows the store's condition
+					ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+					began := time.Now()
+					_, err := x.client(t, s).tryContext(ctx, Request{Durability: c.want, Steps: stepsOf([]rules.Command{addN("A", 1)})})
+					cancel()
+					wantReason(t, err, rules.NotDurable)
+					if took := time.Since(began); took > c.within {
+						t.Errorf("the write failed only after %v", took)
+					}
+				}
+				x.client(t, s).want("A=1")
+				checkQueues(t, s)
+			})
+		})
+	}
+}
+
+// A request with database durability returns only after the commit, even if it is a replay. While commits fail, it is
+// rejected without changing the cart.
+func TestDatabaseDurability(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := start(t, sharedOptions(db, peers))
+		c := create(t, s)
+		entered, release := db.blockCommits()
+		ask := func(want store.Durability) <-chan response {
+			responses := make(chan response, 1)
+			go func() {
+				r, err := c.try(Request{Key: "k", Durability: want, Steps: stepsOf([]rules.Command{addN("A", 1)})})
+				responses <- response{r, err}
+			}()
+			synctest.Wait()
+			return responses
+		}
+		first := ask(store.Default)
+		peers.acknowledge(1)
+		if r := wantResponse(t, first, "A=1"); r.Reached != (store.Reached{Holders: 2}) {
+			t.Errorf("%+v", r.Reached)
+		}
+		replay := ask(store.Database)
+		<-entered
+		wantPending(t, replay)
+		release()
+		if r := wantResponse(t, replay, "A=1"); r.Reached != (store.Reached{Database: true}) || !r.Replayed {
+			t.Errorf("%+v", r)
+		}
+		began := time.Now()
+		if r := wantResponse(t, ask(store.Database), "A=1"); r.Reached != (store.Reached{Database: true}) || time.Since(began) != 0 {
+			t.Errorf("reached %+v after %v, want the database immediately", r.Reached, time.Since(began))
+		}
+		db.failCommits(store.ErrUnavailable)
+		_, err := c.try(Request{Durability: store.Database, Steps: stepsOf([]rules.Command{addN("A", 1)})}) // stalls the committer
+		wantReason(t, err, rules.NotDurable)
+		version := rules.Version(c.read())
+		_, err = c.try(Request{Durability: store.Database, Steps: stepsOf([]rules.Command{addN("A", 1)})})
+		wantReason(t, err, rules.NotDurable)
+		if rules.Version(c.read()) != version || len(peers.sent) != 3 {
+			t.Error("a write that was rejected up front took effect")
+		}
+		db.failCommits(nil)
+	})
+}
+
+// In a cluster, a commit to the local store does not make a write safe.
+func TestLocalCommitDoesNotAcknowledge(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := start(t, Options{Store: db, Replicator: peers})
+		x := newPeerCart(t, time.Now(), 1)
+		db.put(x.id, x.states[1])
+		c := x.client(t, s)
+		write := c.begin("k", addN("A", 1))
+		time.Sleep(100 * time.Millisecond)
+		synctest.Wait()
+		if linesOf(db.state(c.id)) != "A=2" {
+			t.Error("the write is not in the local store")
+		}
+		wantPending(t, write)
+		c.want("A=1")
+		peers.acknowledge(0)
+		if r := wantResponse(t, write, "A=2"); r.Reached != (store.Reached{Holders: 2}) {
+			t.Errorf("%+v", r.Reached)
+		}
+		// A peer's watermark describes that peer's store, not this one.
+		s.Mark(9, c.id, watermark{stored: extent{vv: crdt.VV{{Replica: 5, Seq: 9}}}}.encode())
+		if r := s.shard(c.id).get(c.id); r.behindLocked() {
+			t.Error("a peer's local store was treated as a shared database")
+		}
+	})
+}
+
+// A write whose acknowledgements were all lost is resent, and then becomes safe.
+func TestPendingWritesAreResent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := start(t, Options{Store: db, Replicator: peers})
+		x := newPeerCart(t, time.Now(), 1)
+		db.put(x.id, x.states[1])
+		c := x.client(t, s)
+		for range 2 {
+			write := c.begin("", addN("A", 1))
+			time.Sleep(giveUpAfter + 2*flushTick)
+			synctest.Wait()
+			wantReason(t, (<-write).err, rules.NotDurable)
+		}
+		c.want("A=1")
+		time.Sleep(resendAfter + 3*flushTick)
+		synctest.Wait()
+		if len(peers.sent) != 3 || !bytes.Equal(peers.sent[2].delta, whole(s.shard(c.id).get(c.id).latest)) {
+			t.Fatalf("got %d payloads, want two deltas and then the whole cart", len(peers.sent))
+		}
+		peers.acknowledge(2)
+		c.want("A=3")
+		time.Sleep(2 * resendAfter)
+		synctest.Wait()
+		if len(peers.sent) != 3 {
+			t.Error("a durable cart was resent")
+		}
+		wantNothingUnsaved(t, s)
+	})
+}
+
+// A holder that was down when the acknowledgements were counted counts again once it is back.
+func TestReturningHolderCounts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		peers := &mortalPeers{fakeReplicator: newFakeReplicator()}
+		s := start(t, Options{Replicator: peers, Tolerate: 2})
+		r := &resident{id: rules.NewID(), replica: 5, service: s, sequence: sequence{latest: new(crdt.State)}}
+		c := &change{state: r.latest}
+		r.pushLocked(c)
+		r.acknowledge(c, 1)
+		peers.gone = 1
+		r.acknowledge(c, 2)
+		if c.safe {
+			t.Error("a dead holder was counted")
+		}
+		peers.gone = 0
+		r.acknowledge(c, 2)
+		if !c.durable {
+			t.Error("a holder that came back was not counted")
+		}
+	})
+}
+
+type mortalPeers struct {
+	*fakeReplicator
+	gone uint64
+}
+
+func (m *mortalPeers) Alive(holder uint64) bool { return holder != m.gone }
+
+// After a restart, the local store may contain writes that failed. The node serves or replays its contents only once a
+// write quorum holds them.
+func TestUnverifiedLocalStoreIsNotServed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := New(Options{Store: db, Replicator: peers})
+		x := newPeerCart(t, time.Now(), 0)
+		deliver(t, s, x.id, payload(x.deltas[0]))
+		c := x.client(t, s)
+		_ = c.begin("key", addN("A", 1)) // no peer acknowledges this write
+		if err := s.Close(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+
+		peers = newFakeReplicator()
+		peers.setPeers(0)
+		c.s = start(t, Options{Store: db, Replicator: peers})
+		if _, err := c.try(Request{Key: "key", Steps: stepsOf([]rules.Command{addN("A", 1)})}); !errors.Is(err, &rules.Error{Reason: rules.NotDurable}) {
+			t.Errorf("replay of a write that only the local store has: got %v, want NotDurable", err)
+		}
+		if _, err := c.s.Read(t.Context(), c.id, Access{Token: &c.token}, nil); !errors.Is(err, &rules.Error{Reason: rules.Unavailable}) {
+			t.Errorf("read of a write that only the local store has: got %v, want Unavailable", err)
+		}
+		peers.setPeers(2)
+		peers.acknowledge(0)
+		c.want("A=1")
+		checkMemory(t, c.s)
+	})
+}
+
+// The flusher soon stops watching a safe change. It does not abandon a pending one while the database commits other
+// carts.
+func TestWatchedChangesAreReleased(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db, peers := newFakeStore(), newFakeReplicator()
+		s := start(t, sharedOptions(db, peers))
+		c := createUnsaved(t, s, peers)
+		time.Sleep(hedgeAfter + 2*flushTick)
+		synctest.Wait()
+		f := &s.flusher
+		if len(f.beforeHedge)+len(f.beforeGiveUp)+len(f.extended)+len(f.abandoned) > 0 {
+			t.Error("a safe change is still watched")
+		}
+		entered, release := db.blockCommits()
+		peers.setPeers(0)
+		late := c.begin("", addN("A", 1))
+		<-entered
+		s.counters.lastCommit.Store(s.clock.Elapsed() + int64(giveUpAfter)) // simulate commits of other carts
+		time.Sleep(giveUpAfter + 2*flushTick)
+		synctest.Wait()
+		wantPending(t, late)
+		began := time.Now()
+		a := <-late
+		wantReason(t, a.err, rules.NotDurable)
+		if took := time.Since(began); took > giveUpAfter+2*flushTick {
+			t.Errorf("the write was abandoned only %v after the last commit", took)
+		}
+		release()
+		synctest.Wait()
+		c.want("A=3")
+	})
+}
+
+// Non-owners hold a write in place of a hung owner, if the stores are local or the shared database is unavailable.
+func TestHungOwnerSpreadsTheWrite(t *testing.T) {
+	for _, shared := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			db, peers := newFakeStore(), newFakeReplicator()
+			o := sharedOptions(db, peers)
+			o.Shared = shared
+			s := start(t, o)
+			if shared {
+				db.failCommits(store.ErrUnavailable)
+				time.Sleep(time.Second) // so that no commit counts as recent
+			}
+			x := newPeerCart(t, time.Now(), 2)
+			deliver(t, s, x.id, whole(x.states[1]))
+			answer := x.client(t, s).begin("", addN("B", 1))
+			time.Sleep(spreadAfter - flushTick)
+			if len(peers.spreads()) > 0 {
+				t.Errorf("shared %t: the cart was spread while its owners may only be busy", shared)
+			}
+			time.Sleep(3 * flushTick)
+			spread := peers.spreads()
+			if len(spread) != 1 {
+				t.Fatalf("shared %t: got %d spread payloads, want 1", shared, len(spread))
+			}
+			spread[0].held(7)
+			if a := <-answer; a.err != nil || a.result.Reached.Holders != 2 {
+				t.Errorf("shared %t: got %+v, want success with two holders", shared, a)
+			}
+			db.failCommits(nil)
+		})
+	}
+}
+
+// A local write that no peer acknowledged stays hidden after the peers are gone. It does not hide other nodes' safe
+// writes to the same cart.
+func TestFailedWriteHidesNoLaterWrite(t *testing.T) {
+	for _, shared := range []bool{false, true} {
+		t.Run(fmt.Sprint("shared ", shared), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				db, peers := newFakeStore(), newFakeReplicator()
+				s := start(t, Options{Store: db, Shared: shared, Replicator: peers})
+				x := newPeerCart(t, time.Now(), 3)
+				db.put(x.id, x.states[1])
+				c := x.client(t, s)
+				c.want("A=1")
+				if shared {
+					db.failCommits(store.ErrUnavailable)
+					defer db.failCommits(nil)
+				}
+				write := c.begin("", addN("B", 1))
+				time.Sleep(time.Millisecond)
+				if held, _ := s.Deliver(9, x.id, payload(x.deltas[2])); !held {
+					t.Fatal("the peer's change is not held")
+				}
+				peers.setPeers(0)
+				s.Lost(9)
+				time.Sleep(readableIn)
+				wantReason(t, (<-write).err, rules.NotDurable)
+				c.want("A=2")
+				if held, _ := s.Deliver(9, x.id, payload(x.deltas[3])); !held {
+					t.Fatal("the peer's later change is not held")
+				}
+				c.want("A=3")
+
+				peers.setPeers(1)
+				peers.acknowledge(0)
+				c.want("A=3 B=1")
+				if r := s.shard(c.id).get(c.id); r.durable != r.latest {
+					t.Error("a safe change is still hidden")
+				}
+			})
+		})
+	}
+}
