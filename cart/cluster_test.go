@@ -48,10 +48,10 @@ func TestClusterUnderFaults(t *testing.T) {
 
 func testClusterUnderFaults(t *testing.T, seed uint64, shared, moving bool, o Options) {
 	const (
-		workers = 8
-		carts   = 8
-		rounds  = 60
+		carts  = 8
+		rounds = 60
 	)
+	workers := underRace(3, 8) // fewer rounds would end the test before a node is killed
 	g := newTestCluster(t, seed, o)
 	if shared {
 		g.store = newFakeStore()

@@ -66,7 +66,7 @@ func TestFragmentsInAnyOrder(t *testing.T) {
 	t.Logf("seed %d", seed)
 	synctest.Test(t, func(t *testing.T) {
 		random := rand.New(rand.NewPCG(seed, 0))
-		for range 100 {
+		for range underRace(25, 100) {
 			db, peers := newFakeStore(), newFakeReplicator()
 			s := New(sharedOptions(db, peers))
 			x := newPeerCart(t, time.Now(), 6)

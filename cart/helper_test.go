@@ -14,6 +14,7 @@ import (
 	"cartd/cart/store"
 	"cartd/crdt"
 	"cartd/internal/base/slots"
+	"cartd/internal/testutil"
 )
 
 // manualClock is a clock that moves only when advance is called.
@@ -49,6 +50,55 @@ func (c *offsetClock) Now() time.Time          { return time.Now().Add(time.Dura
 func (c *offsetClock) skew() (time.Duration, bool) {
 	ahead := time.Duration(c.ahead.Load())
 	return -ahead, ahead != 0
+}
+
+// underRace returns small under the race detector, and full otherwise. Unlike testutil.Size, it leaves the default tier
+// at full size.
+func underRace(small, full int) int {
+	if testutil.Race {
+		return small
+	}
+	return full
+}
+
+// timeWarp lets tests of the purge wait for hours. Under the race detector, an hour of janitor ticks takes seconds even
+// in a synctest bubble, so it skips the uneventful ones there. The zero value is ready to use.
+type timeWarp struct{ skipped atomic.Int64 }
+
+// wall returns a wall clock that adds the skipped time to now.
+func (w *timeWarp) wall(now func() time.Time) func() time.Time {
+	return func() time.Time { return now().Add(time.Duration(w.skipped.Load())) }
+}
+
+// elapsed implements Options.Elapsed, including the skipped time.
+func (w *timeWarp) elapsed() time.Duration {
+	return time.Duration(time.Now().UnixNano() + w.skipped.Load())
+}
+
+// sleep lets d pass for the services, which must be all that are running. d must be a multiple of tick. Under the race
+// detector, their janitors run only the last tick and those that start a purge or save its timers.
+func (w *timeWarp) sleep(d time.Duration, services ...*Service) {
+	if !testutil.Race {
+		time.Sleep(d)
+		return
+	}
+	for left := int64(d / tick); left > 0; {
+		synctest.Wait()
+		skip := left - 1
+		for _, s := range services {
+			next := s.janitor.tick.Load() + 1
+			skip = min(skip, ((s.purger.phase.Load()-next)%purgeTicks+purgeTicks)%purgeTicks)
+			if s.storeCaps.purgeTimers != nil {
+				skip = min(skip, (saveTimersTicks-next%saveTimersTicks)%saveTimersTicks)
+			}
+		}
+		for _, s := range services {
+			s.janitor.tick.Add(skip)
+		}
+		w.skipped.Add(skip * int64(tick))
+		time.Sleep(tick)
+		left -= skip + 1
+	}
 }
 
 // start returns a Service that is closed when the test ends. The store defaults to a new fakeStore.

@@ -4,6 +4,13 @@ import (
 	"testing"
 
 	"go.uber.org/goleak"
+
+	"cartd/internal/testutil"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	if testutil.Race {
+		testutil.LimitChecks(25)
+	}
+	goleak.VerifyTestMain(m)
+}

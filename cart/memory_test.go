@@ -219,7 +219,7 @@ func TestEvictionDuringInserts(t *testing.T) {
 		}
 	}()
 	var clients []*client
-	for range 2000 {
+	for range underRace(500, 2000) {
 		clients = append(clients, create(t, s, addN("A", 1)))
 		c := clients[len(clients)/2]
 		c.do(addN("A", 1))
@@ -255,9 +255,9 @@ func TestEstimatesOfMemory(t *testing.T) {
 		requests func(i int) []Request
 	}{
 		{"empty", 2000, each(0, nil)},
-		{"five lines", 2000, func(i int) []Request { return []Request{{Steps: fiveLines(i)}} }},
-		{"many adds", 500, each(100, func(int, int) Request { return one(addN("A", 1)) })},
-		{"many keyed adds", 200, each(100, func(_, k int) Request {
+		{"five lines", underRace(500, 2000), func(i int) []Request { return []Request{{Steps: fiveLines(i)}} }},
+		{"many adds", underRace(125, 500), each(100, func(int, int) Request { return one(addN("A", 1)) })},
+		{"many keyed adds", underRace(50, 200), each(100, func(_, k int) Request {
 			return Request{Key: fmt.Sprint(k), Steps: []rules.Step{{Command: addN("A", 1)}}}
 		})},
 		{"long details", 200, each(10, func(i, k int) Request {
@@ -347,7 +347,9 @@ func TestCorruptIdleCartIsReloaded(t *testing.T) {
 }
 
 func TestOldCartTakesLittleMemory(t *testing.T) {
-	if more := sizeOfState(agedCart(t, 2001)) - sizeOfState(agedCart(t, 1)); more > 64<<10 {
-		t.Errorf("the cart grew by %d bytes in 2,000 loads, want at most 64 KiB", more)
+	loads := underRace(500, 2000)
+	limit := int64(loads) * (64 << 10) / 2000
+	if more := sizeOfState(agedCart(t, 1+loads)) - sizeOfState(agedCart(t, 1)); more > limit {
+		t.Errorf("the cart grew by %d bytes in %d loads, want at most %d", more, loads, limit)
 	}
 }

@@ -37,24 +37,22 @@ func TestAWrongClockPurgesNothing(t *testing.T) {
 		"corrected after the delay":   {func(f *fakeStore) store.Store { return f }, nil, largePurgeDelay + 3*time.Hour, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if testutil.Race && test.lasts >= largePurgeDelay/2 {
-				t.Skip("takes minutes under the race detector, which sees the same rounds in TestLargePurgeWithDailyRestarts")
-			}
 			synctest.Test(t, func(t *testing.T) {
 				db := newFakeStore()
-				c := create(t, start(t, Options{Store: db}), addN("A", 1))
+				var warp timeWarp
+				c := create(t, start(t, Options{Store: db, Now: warp.wall(time.Now), Elapsed: warp.elapsed}), addN("A", 1))
 				var clock offsetClock
 				clock.set(rules.TimeToLive + rules.TimeToPurge + 24*time.Hour)
-				o := Options{Store: test.store(db), Now: clock.Now}
+				o := Options{Store: test.store(db), Now: warp.wall(clock.Now), Elapsed: warp.elapsed}
 				if test.peers != nil {
 					peers := newFakeReplicator()
 					test.peers(peers)
 					o.Replicator, o.Shared = peers, true
 				}
-				start(t, o)
-				time.Sleep(test.lasts)
+				s := start(t, o)
+				warp.sleep(test.lasts, c.s, s)
 				clock.set(0)
-				time.Sleep(purgeTicks * tick)
+				warp.sleep(purgeTicks*tick, c.s, s)
 				synctest.Wait()
 				if survived := db.state(c.id) != nil; survived != test.survives {
 					t.Errorf("got survived = %v, want the opposite", survived)
@@ -155,9 +153,11 @@ func (f *timerStore) List(ctx context.Context, q store.Query) ([]store.Listed, *
 
 // restarts runs one Service after another on a store. It must be used in a synctest bubble.
 type restarts struct {
-	t     *testing.T
-	store *timerStore
-	clock offsetClock
+	t       *testing.T
+	store   *timerStore
+	clock   offsetClock
+	warp    timeWarp
+	running []*Service // more than one if calls to run are nested
 }
 
 func newRestarts(t *testing.T) *restarts {
@@ -176,16 +176,21 @@ func (r *restarts) add(n int, age time.Duration) (id rules.ID) {
 
 // run starts a Service, calls during, and closes the Service.
 func (r *restarts) run(during func(*Service)) {
-	s := New(Options{Store: r.store, Now: r.clock.Now, CustomerKey: func() (*rules.CustomerKey, error) { return new(rules.CustomerKey), nil }})
+	s := New(Options{
+		Store: r.store, Now: r.warp.wall(r.clock.Now), Elapsed: r.warp.elapsed,
+		CustomerKey: func() (*rules.CustomerKey, error) { return new(rules.CustomerKey), nil },
+	})
 	synctest.Wait()
+	r.running = append(r.running, s)
 	during(s)
+	r.running = r.running[:len(r.running)-1]
 	if err := s.Close(r.t.Context()); err != nil {
 		r.t.Fatal(err)
 	}
 }
 
 // serve runs a Service for d.
-func (r *restarts) serve(d time.Duration) { r.run(func(*Service) { time.Sleep(d) }) }
+func (r *restarts) serve(d time.Duration) { r.run(func(*Service) { r.warp.sleep(d, r.running...) }) }
 
 // serveRounds is like serve for whole hours. It calls the purge directly, because a day of janitor ticks takes seconds
 // to simulate.
@@ -193,7 +198,7 @@ func (r *restarts) serveRounds(d time.Duration) {
 	var passed atomic.Int64
 	ahead := time.Duration(r.clock.ahead.Load())
 	s := New(Options{
-		Store: r.store, Now: r.clock.Now, Elapsed: func() time.Duration { return time.Duration(passed.Load()) },
+		Store: r.store, Now: r.warp.wall(r.clock.Now), Elapsed: func() time.Duration { return time.Duration(passed.Load()) },
 		CustomerKey: func() (*rules.CustomerKey, error) { return new(rules.CustomerKey), nil },
 	})
 	synctest.Wait()
@@ -240,8 +245,8 @@ func TestPurgeTimersOfSeveralNodes(t *testing.T) {
 		r.add(99, 0)
 		r.run(func(*Service) { r.serve(40 * time.Minute) })
 		var atCrash any
-		r.run(func(*Service) {
-			time.Sleep(5*time.Minute + time.Second)
+		r.run(func(s *Service) {
+			r.warp.sleep(5*time.Minute+time.Second, s)
 			atCrash = r.store.timers.Load()
 		})
 		if atCrash != nil {
@@ -441,12 +446,13 @@ func TestExpiry(t *testing.T) {
 		if db.state(old.id) == nil {
 			t.Error("the cart was deleted before the first purge")
 		}
-		time.Sleep(purgeTicks*tick + 2*tick)
+		var warp timeWarp
+		warp.sleep(purgeTicks*tick+2*tick, s)
 		if db.state(old.id) == nil {
 			t.Error("a large purge was not delayed")
 		}
 		now.advance(largePurgeDelay)
-		time.Sleep(purgeTicks * tick)
+		warp.sleep(purgeTicks*tick, s)
 		if db.state(c.id) != nil || db.state(old.id) != nil {
 			t.Error("the carts were not purged after the delay")
 		}

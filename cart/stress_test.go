@@ -25,8 +25,8 @@ func TestStress(t *testing.T) {
 	const (
 		workers = 16
 		carts   = 6
-		rounds  = 150
 	)
+	rounds := underRace(40, 150)
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	synctest.Test(t, func(t *testing.T) {
@@ -157,8 +157,8 @@ func testKeepStress(t *testing.T, seed uint64, shared bool) {
 	const (
 		workers = 12
 		carts   = 8
-		rounds  = 120
 	)
+	rounds := underRace(40, 120)
 	db := newFakeStore()
 	peers := &promptPeers{fakeReplicator: newFakeReplicator()}
 	o := Options{Store: db, Shared: shared, Replicator: peers, Memory: 40_000}
