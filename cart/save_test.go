@@ -75,6 +75,7 @@ func TestCartIsQuarantinedOnce(t *testing.T) {
 		s := start(t, Options{Store: db})
 		c := create(t, s, addN("A", 1))
 		db.reject(c.id, errRejected)
+		t.Cleanup(func() { db.reject(c.id, nil) }) // or Close may report the cart
 		_, release := db.blockCommits()
 		first, second := c.begin("", addN("A", 1)), c.begin("", addN("A", 1))
 		release()
@@ -201,6 +202,7 @@ func TestManyQuarantinedCarts(t *testing.T) {
 		for range 50 {
 			c := create(t, s, addN("A", 1))
 			db.reject(c.id, errRejected)
+			t.Cleanup(func() { db.reject(c.id, nil) }) // or Close may report the cart
 			c.wantError(rules.NotDurable, addN("A", 1))
 		}
 		other := create(t, s)
