@@ -60,7 +60,7 @@ func TestReload(t *testing.T) {
 		}
 		peers := newFakeReplicator()
 		o := sharedOptions(db, peers)
-		o.Shared = false
+		o.Shared, o.Placed = false, true // nothing is indexed before Keep
 		s := New(o)
 		if s.Reload(rules.NewID()) == nil {
 			t.Error("Reload ruled out a cart before the store was indexed")
