@@ -1,8 +1,6 @@
 package cart
 
 import (
-	"context"
-
 	"cartd/cart/rules"
 	"cartd/cart/store"
 )
@@ -17,11 +15,11 @@ type storeCapabilities struct {
 	purgeTimers store.PurgeTimerStore
 	timekeeper  store.Timekeeper
 	standbys    store.StandbyReporter
+	emptiness   store.EmptinessDetector
 
 	// These default to basicStore.
 	store.NewerDetector
 	store.RollbackDetector
-	store.EmptinessDetector
 	store.SynchronousStore
 }
 
@@ -34,13 +32,16 @@ func resolveStore(s store.Store) storeCapabilities {
 		purgeTimers: storeAs[store.PurgeTimerStore](s, nil),
 		timekeeper:  storeAs[store.Timekeeper](s, nil),
 		standbys:    storeAs[store.StandbyReporter](s, nil),
+		emptiness:   storeAs[store.EmptinessDetector](s, nil),
 
-		NewerDetector:     storeAs[store.NewerDetector](s, basicStore{}),
-		RollbackDetector:  storeAs[store.RollbackDetector](s, basicStore{}),
-		EmptinessDetector: storeAs[store.EmptinessDetector](s, basicStore{}),
-		SynchronousStore:  storeAs[store.SynchronousStore](s, basicStore{}),
+		NewerDetector:    storeAs[store.NewerDetector](s, basicStore{}),
+		RollbackDetector: storeAs[store.RollbackDetector](s, basicStore{}),
+		SynchronousStore: storeAs[store.SynchronousStore](s, basicStore{}),
 	}
 }
+
+// emptied reports whether the store is known to have lost all its carts.
+func (c *storeCapabilities) emptied() bool { return c.emptiness != nil && c.emptiness.Emptied() }
 
 func storeAs[T any](s store.Store, fallback T) T {
 	if capability, ok := store.As[T](s); ok {
@@ -52,11 +53,9 @@ func storeAs[T any](s store.Store, fallback T) T {
 // basicStore stands in for a store that detects nothing and has no synchronous standby.
 type basicStore struct{}
 
-func (basicStore) Newer(rules.ID) bool                     { return false }
-func (basicStore) Incarnation() int64                      { return 0 }
-func (basicStore) Emptied() bool                           { return false }
-func (basicStore) RuleOut(context.Context, rules.ID) error { return nil }
-func (basicStore) Synchronous() bool                       { return false }
+func (basicStore) Newer(rules.ID) bool { return false }
+func (basicStore) Incarnation() int64  { return 0 }
+func (basicStore) Synchronous() bool   { return false }
 
 // replicatorCapabilities holds the optional interfaces of a Service's replicator, resolved once. A field is nil if
 // there is no replicator, or if it does not implement the interface.

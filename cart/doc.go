@@ -74,7 +74,8 @@
 //  1. memory.mu (eviction), or a cart's display.mu (rendering)
 //  2. resident.mu
 //  3. shard.mu
-//  4. the locks of the flusher, the committer, the clock, the customer manager and the Replicator
+//  4. the locks of the flusher, the committer, the clock and the customer manager
+//  5. the Replicator's locks
 //
 // A goroutine that holds a shard's lock may lock a resident only with TryLock, or if it has not published the resident
 // yet. A cart's write lock is a queue within the resident, not a mutex.

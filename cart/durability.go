@@ -271,8 +271,8 @@ func takeUntil(from *[]watched, upTo int64) []watched {
 }
 
 // hedge commits a local change to the shared database, and asks remote regions to hold it if the database is not
-// committing. If the change is safe but an earlier one is not, it resends the whole cart instead. It reports whether
-// the change is still pending.
+// committing. If the change is safe but an earlier one is not, it also resends the whole cart. It reports whether the
+// change is still pending.
 func (c *change) hedge() bool {
 	r := c.resident
 	s := r.service
@@ -315,8 +315,10 @@ func (c *change) spreadToNonOwners() bool {
 	return true
 }
 
-// giveUp fails the request that waits for c, and reports whether c is still pending. It returns again instead if c may
-// yet become safe: while the database is committing, or until giveUpOnPeers while enough peers or regions can be asked.
+// giveUp fails the request that waits for c, and reports whether c is still pending. For a local change it first asks
+// remote regions, unless the database is committing. It returns again, without failing the request, if that change may
+// yet become safe: while the database is committing, or until giveUpOnPeers if a write quorum is linked or remote
+// regions were asked.
 func (c *change) giveUp(createdAt, now int64) (pending, again bool) {
 	r := c.resident
 	r.mu.Lock()

@@ -33,8 +33,9 @@ var errCustomerCart = errors.New("cart: belongs to a customer")
 // erasureWait limits how long a durable erasure waits to reach the cart's other owners.
 const erasureWait = 100 * time.Millisecond
 
-// awaitPeers waits until the other owners have received an erasure. A client cannot wait for that itself, because a
-// tombstone has no context. Links are ordered, so a peer that answers a fetch has processed everything sent before it.
+// awaitPeers waits up to erasureWait until the other owners have received an erasure. A client cannot wait for that
+// itself, because a tombstone has no context. Links are ordered, so a peer that answers a fetch has processed
+// everything sent before it.
 func (s *Service) awaitPeers(ctx context.Context, id rules.ID) {
 	if !s.mode.clustered() {
 		return

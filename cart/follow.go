@@ -16,6 +16,7 @@ type notifier struct {
 	next      chan struct{} // closed at the next change; nil if no follower is waiting
 }
 
+// notifyLocked wakes the waiting followers. n may be nil. The caller must hold the shard's lock.
 func (n *notifier) notifyLocked() {
 	if n != nil && n.next != nil {
 		close(n.next)

@@ -30,7 +30,7 @@ const (
 	// because their author was partitioned and then died. It also finds changes that the database lost in a rollback.
 	scanEvery = time.Minute
 	// probeEvery is the interval at which the store is probed between scans. An outage triggers a scan at once, because
-	// restoring a backup requires one.
+	// an operator takes the database down to restore a backup.
 	probeEvery = time.Second
 	// Background work reloads refreshBatch carts at a time, with refreshPause between batches.
 	refreshBatch = 64
@@ -304,8 +304,8 @@ type versionPager struct {
 	shrinks atomic.Int32 // how often the largest page size is halved
 }
 
-// read returns the next page of [Store.Versions]. If the page is full, more versions may follow. An error halves the size
-// of later pages, and a fast, full page doubles it.
+// read returns the next page of [store.Store.Versions]. If the page is full, more versions may follow. An error halves
+// the size of later pages, and a fast, full page doubles it.
 func (p *versionPager) read(ctx context.Context, s *Service, after, last rules.ID, maxRows int) (page []store.StoredVersion, full bool, err error) {
 	shrinks, began := p.shrinks.Load(), s.clock.Elapsed()
 	limit := maxRows >> shrinks

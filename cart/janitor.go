@@ -141,7 +141,8 @@ func (j *janitor) visitAwake(first, n int, visit func(*resident)) {
 }
 
 // renewMisdated touches the resident carts that were last written while the wall clock was days behind, so that they
-// get their full lifetime. It does nothing unless the clock was stepped forward since the last call.
+// get their full lifetime. It does nothing unless the clock was stepped forward by a day or more since the last
+// renewal, and waits while other nodes outvote the clock.
 func (j *janitor) renewMisdated() {
 	s := j.service
 	r, _ := s.clock.Read()

@@ -254,7 +254,7 @@ const listWait = 1500 * time.Millisecond
 // checkStoreComplete returns an error if this node's store may lack some of the region's carts.
 func (s *Service) checkStoreComplete() error {
 	switch {
-	case s.storeCaps.Emptied():
+	case s.storeCaps.emptied():
 		return &rules.Error{Reason: rules.Unavailable, Detail: "the database was emptied and is not restored yet; retry later", Err: store.ErrEmptied}
 	case s.mode.sharesStore():
 	case !s.ownsAll():

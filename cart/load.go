@@ -270,7 +270,7 @@ func (f *found) build(r *resident, trusted bool) {
 // mayHaveLost reports whether there is evidence that this region once had a cart that the store does not find.
 func (l *loader) mayHaveLost(id rules.ID) bool {
 	sh := l.service.shard(id)
-	return sh.hasFragments(id) || sh.isIndexed(id) || l.service.storeCaps.Emptied()
+	return sh.hasFragments(id) || sh.isIndexed(id) || l.service.storeCaps.emptied()
 }
 
 // loadError returns the caller's error for a cart that could not be loaded. err is the store's error, asked reports
@@ -392,9 +392,13 @@ func (l *loader) firstResult(pending *lookup, id rules.ID) (stored *crdt.State, 
 // ruleOut returns ErrNotFound for a cart that no node has, unless the store may have lost it by being emptied. That
 // case gets a retryable error, because a client discards a cart for good after a not-found.
 func (l *loader) ruleOut(ctx context.Context, id rules.ID) error {
+	emptiness := l.service.storeCaps.emptiness
+	if emptiness == nil {
+		return rules.ErrNotFound
+	}
 	ctx, cancel := l.service.scheduler.WithTimeout(ctx, loadTimeout)
 	defer cancel()
-	switch err := l.service.storeCaps.RuleOut(ctx, id); {
+	switch err := emptiness.RuleOut(ctx, id); {
 	case err == nil:
 		return rules.ErrNotFound
 	case errors.Is(err, store.ErrEmptied):
@@ -443,7 +447,6 @@ func (l *loader) fetchFromPeers(id rules.ID, remote bool) (states []*crdt.State,
 
 // errNewerCart is the error for a cart that a later release stored in a format that this one cannot decode. The node
 // still holds and saves changes to it, but shows it to no client, because part of it would be missing.
-
 var errNewerCart = &rules.Error{Reason: rules.Unavailable, Detail: "the cart was stored by a newer release; retry at an upgraded node", Err: store.ErrNewer}
 
 // isNewerLocked reports whether the store has a version of r that only a later release can decode. A tombstone is

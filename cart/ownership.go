@@ -123,8 +123,8 @@ func (sh *shard) age(now int64) {
 	sh.evictNonOwnedLocked(now - 1)
 }
 
-// releaseLocked evicts and unindexes the carts of the slots in gone. Carts that are not clean, or were used at or after
-// the tick since, stay for now.
+// releaseLocked evicts and unindexes the carts of the slots in gone. Awake carts that are not clean, or were used at or
+// after the tick since, stay for now.
 func (sh *shard) releaseLocked(gone shardSlots, since int64) {
 	if gone == 0 {
 		return

@@ -150,7 +150,7 @@ const recallWait = 100 * time.Millisecond
 // knows anything about the cart.
 //
 // An empty state means that the cart may exist but cannot be provided: this node has only pending changes or a part of
-// it, or knows that the database was emptied.
+// it, or knows that the database was emptied, which the peer may not know yet.
 func (s *Service) Recall(id [16]byte) (payload []byte, known bool) {
 	sh := s.shard(id)
 	r := sh.peek(id)
@@ -163,7 +163,7 @@ func (s *Service) Recall(id [16]byte) (payload []byte, known bool) {
 		if !safe {
 			whole = new(crdt.State)
 		}
-		return statePayload(whole), safe || sh.hasFragments(id) || sh.retains(id) || s.storeCaps.Emptied()
+		return statePayload(whole), safe || sh.hasFragments(id) || sh.retains(id) || s.storeCaps.emptied()
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -237,5 +237,5 @@ func (l *loader) searchIncomplete() {
 // heardFromAll reports whether this node is in sync with every node and region that could have changes it lacks.
 func (s *Service) heardFromAll() bool {
 	regions := s.replicatorCaps.reach
-	return s.quorumReachable() && s.replicator.Synced() && !s.storeCaps.Emptied() && (regions == nil || regions.ReachesAll())
+	return s.quorumReachable() && s.replicator.Synced() && !s.storeCaps.emptied() && (regions == nil || regions.ReachesAll())
 }

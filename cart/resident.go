@@ -104,8 +104,8 @@ type change struct {
 	durable  bool          // it and all earlier changes are safe
 	overtook bool          // it is visible although an earlier change is pending
 	verified bool          // this node counted the quorum itself, rather than learning of it from a watermark
-	done     chan struct{} // closed when it is durable or abandoned; nil if no request waits for it
-	closed   bool          // it is durable or abandoned
+	done     chan struct{} // closed when it is durable, or its request has failed; nil if no request waits for it
+	closed   bool          // closeLocked has been called
 	asked    bool          // remote regions were asked to hold it
 	spread   bool          // non-owners were asked to hold it
 	regions  uint8         // how many regions hold it, if its author waited for them

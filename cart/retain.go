@@ -159,6 +159,7 @@ func (t *retention) removeLocked(g *generation, id rules.ID) (runs [][]byte) {
 	return runs
 }
 
+// clearLocked drops all changes of g. The caller must hold the lock of g's shard.
 func (t *retention) clearLocked(g *generation) {
 	for id := range g.carts {
 		t.removeLocked(g, id)

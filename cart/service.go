@@ -215,8 +215,8 @@ func (m mode) defersSaves() bool { return m == clusterShared }
 // be lost together with its node.
 func (m mode) commitIsSafe() bool { return m != clusterLocal }
 
-// Close commits the queued changes and closes the store. It does not save changes that peers have made safe; call
-// [Service.Flush] first for that. No other method may run concurrently or be called afterward.
+// Close commits the queued changes and closes the store. With a shared database, it does not save changes that peers
+// have made safe; call [Service.Flush] first for that. No other method may run concurrently or be called afterward.
 func (s *Service) Close(ctx context.Context) error {
 	s.tasks.Stop()
 	err := errors.Join(s.committer.Close(ctx), s.store.Close())

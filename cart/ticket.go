@@ -81,7 +81,8 @@ func (t Ticket) sign(key []byte) (mac [sha256.Size]byte) {
 }
 
 // ticketKeys returns the keys that verify a cart's tickets. The first also signs them. Nodes of the first release know
-// only the cart's token hash, which every backup contains, so that key is used only while such a node is a member.
+// only the cart's token hash, which every backup contains. That key is therefore used only while such a node is a
+// member, or if [Options.TicketSecrets] is nil.
 func (s *Service) ticketKeys(state *crdt.State) [][]byte {
 	hash, ok := rules.TokenHash(state)
 	var secrets [][]byte

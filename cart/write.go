@@ -23,7 +23,7 @@ type Request struct {
 	Context     *rules.Context   // the version that the client has seen; nil means the latest
 	IfMatch     []uint64         // if not nil, the cart must have one of these versions
 	IfNoneMatch []uint64         // the cart must have none of these versions
-	IfAbsent    bool             // each step's target must not exist: its code, its line, or otherwise the cart
+	IfAbsent    bool             // no step's target (its code, its required line, or else the cart) may exist
 	Key         string           // the idempotency key, scoped to the cart; optional
 	Durability  store.Durability // to reach before the request is acknowledged
 	Steps       []rules.Step
@@ -234,7 +234,7 @@ func (s *Service) checkWritable(want store.Durability) error {
 }
 
 // appendLocked adds the local delta d to r's pending changes, and starts saving and replicating it. Applying d to base
-// gave state. If a peer's delta has arrived since, d is applied again to r.latest.
+// gave state. If base is nil, or a peer's delta has arrived since, d is applied to r.latest instead.
 func (s *Service) appendLocked(r *resident, d *crdt.Delta, base, state *crdt.State, want store.Durability) *change {
 	from := r.latest
 	if from != base {

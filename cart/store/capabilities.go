@@ -44,8 +44,8 @@ type Scrubber interface {
 	Scrub(ctx context.Context) error
 }
 
-// IncompleteLister is a local [Scrubber] that can hold carts which [Store.Versions] omits. The service needs their ids
-// to ask other nodes whether they were erased.
+// IncompleteLister must be implemented by a local [Scrubber] that can hold carts which [Store.Versions] omits. The
+// service needs their ids to ask other nodes whether they were erased.
 type IncompleteLister interface {
 	// Incomplete returns the ids of the carts that consist only of deltas whose base is missing.
 	Incomplete() []rules.ID
@@ -66,8 +66,8 @@ type Timekeeper interface {
 	Time(ctx context.Context) (time.Time, error)
 }
 
-// NewerDetector is a [Store] that can return [ErrNewer]. It neither replaces nor purges a cart that a later release
-// wrote, and keeps further changes to that cart, including a tombstone, beside it.
+// NewerDetector must be implemented by a [Store] that can return [ErrNewer]. Such a store neither replaces nor purges a
+// cart that a later release wrote, and keeps further changes to that cart, including a tombstone, beside it.
 type NewerDetector interface {
 	// Newer reports whether the store has found that a later release wrote the cart. It does no I/O.
 	Newer(id rules.ID) bool

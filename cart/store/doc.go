@@ -10,5 +10,6 @@
 //
 //	var _ store.Lister = (*Store)(nil)
 //
-// A store that wraps another should implement [Wrapper], or it hides the wrapped store's capabilities.
+// A store that wraps another should implement [Wrapper], or it hides the wrapped store's capabilities. Calls to
+// those go directly to the wrapped store, unless the wrapper implements them itself.
 package store

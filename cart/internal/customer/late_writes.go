@@ -22,7 +22,7 @@ const (
 
 // repairQueue holds the merged carts that may have late writes.
 type repairQueue struct {
-	mu      sync.Mutex // a leaf lock: callers may hold any of the service's locks
+	mu      sync.Mutex // callers may hold any of the service's locks
 	added   []repair   // not yet taken by the worker
 	queued  map[rules.ID]bool
 	running bool // there is a worker

@@ -36,8 +36,8 @@ type Carts interface {
 	// Erase replaces a cart of any kind with a tombstone. It succeeds if the cart is missing or already erased.
 	Erase(ctx context.Context, id rules.ID, want store.Durability) (store.Reached, error)
 
-	// LoadMerged returns the durable state of a merged cart, or nil if the cart is missing or not merged. It calls loaded
-	// exactly once, after the load and before the cart can change again.
+	// LoadMerged returns the durable state of a merged cart, or nil if the cart is missing, not merged or due to be
+	// purged. It calls loaded exactly once, after the load and before the cart can change again.
 	LoadMerged(ctx context.Context, id rules.ID, loaded func()) (*crdt.State, error)
 	// WatchMerged makes the service call [Manager.Changed] for a merged cart even while the cart is not in memory. It
 	// does nothing and returns false if this node does not own the cart.
