@@ -74,7 +74,7 @@ func TestExplanation(t *testing.T) {
 	m.do("GET", customerCart.path+"/explanation", "", m.admin...).want(200).decode(&got)
 	want := []ExplainedLineItem{{
 		ID: guest.LineItems[0].ID, SKU: "A", Quantity: 3,
-		Sentence: "The quantity is 3: it was set to 2; in the guest's cart " + guest.ID + ", 1 was added.",
+		Sentence: "The quantity is 3: it was set to 2; in guest cart " + guest.ID + ", 1 was added.",
 		Entries: []ExplainedEntry{
 			{Kind: "add", Quantity: 1, Counts: true, FromCart: &guest.ID},
 			{Kind: "set", Quantity: 2, Counts: true, At: &set.UpdatedAt},

@@ -203,7 +203,7 @@ func TestGate(t *testing.T) {
 	r := newWorld(t, 1, checkout.Options{Gate: func() error { return shut }}).eu
 	h := r.guest(add("A", 1))
 	id := r.open(h)
-	shut = errors.New("the ledgers differ")
+	shut = errors.New("the nodes use different ledgers")
 	equal(t, "opening", reason(r.Open(r.ctx, r.look(h))), checkout.Unavailable)
 	equal(t, "completing", reason(r.complete(id)), checkout.Unavailable)
 	equal(t, "state", must(r.Get(r.ctx, id, h.access)).State, checkout.Open)

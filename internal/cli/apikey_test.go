@@ -13,7 +13,7 @@ func TestAPIKeyCommand(t *testing.T) {
 	}
 	for args, wantText := range map[string]string{
 		"":                          "--scope is required",
-		"--scope root":              `"root" is not a scope`,
+		"--scope root":              `unknown scope "root"`,
 		"--scope admin --name über": "--name",
 		"--scope admin FILE":        "unknown command",
 	} {

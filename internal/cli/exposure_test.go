@@ -75,7 +75,7 @@ func TestInsecureDatabaseWarnings(t *testing.T) {
 			var output logBuffer
 			code := Run(t.Context(), args, nil, &output, &output)
 			log := output.String()
-			got := [2]int{strings.Count(log, `"WARN","msg":"sslmode does not protect`), strings.Count(log, `"ERROR","msg":"the password of the database`)}
+			got := [2]int{strings.Count(log, `"WARN","msg":"sslmode does not verify`), strings.Count(log, `"ERROR","msg":"the database password was sent`)}
 			if code != 1 || got != want || strings.Contains(log, "sesame") {
 				t.Errorf("%q: got exit code %d and %v warnings, want 1 and %v:\n%s", args, code, got, want, log)
 			}

@@ -58,7 +58,7 @@ func TestClusterSettings(t *testing.T) {
 		{"an empty file", []string{"--cluster-key-file", file("empty", "")}, nil, "empty: no key"},
 		{"a file with only comments", []string{"--cluster-key-file", file("notes", "# none\n\n")}, nil, "notes: no key"},
 		{"an invalid key between valid ones", []string{"--cluster-key-file", file("middle", key+"\n"+others[0][:40]+"\n"+others[1])}, nil, "line 2 is not a cluster key"},
-		{"five keys", []string{"--cluster-key-file", file("five", key+"\n# and\n"+strings.Join(others, "\n"))}, nil, "line 6 is one key too many: 4 are the most"},
+		{"five keys", []string{"--cluster-key-file", file("five", key+"\n# and\n"+strings.Join(others, "\n"))}, nil, "line 6 is one key too many: the limit is 4"},
 		{"a key twice", []string{"--cluster-key-file", file("twice", key+"\r\n"+others[0]+"\r\n"+key+"\r\n")}, nil, "line 3 repeats the key of line 1"},
 		{"one replica", with("--replicas", "1"), nil, "--replicas is 1; it must be 2 to 16"},
 		{"many replicas", with("--replicas", "17"), nil, "--replicas is 17; it must be 2 to 16"},

@@ -38,7 +38,7 @@ func TestKeys(t *testing.T) {
 		{[]string{"list", link}, "", 0, one + "  in use\n", []string{one}},
 		{[]string{"add", link, "--key-file", "-"}, second.Text() + "\n", 0, "has " + two + " now; " + one + " is in use", []string{one, two}},
 		{[]string{"add", link, "--key-file", "-"}, second.Text(), 0, "has " + two + " already", []string{one, two}},
-		{[]string{"remove", link, one}, "", 1, one + " is in use: use another key", []string{one, two}},
+		{[]string{"remove", link, one}, "", 1, one + " is in use; switch to another key", []string{one, two}},
 		{[]string{"use", link, two}, "", 0, two + " is in use", []string{two, one}},
 		{[]string{"use", link, two}, "", 0, two + " is in use", []string{two, one}},
 		{[]string{"list", link}, "", 0, two + "  in use\n" + one + "\n", []string{two, one}},
@@ -50,12 +50,12 @@ func TestKeys(t *testing.T) {
 		{[]string{"remove", link, one}, "", 0, one + " is removed", []string{three}},
 		{[]string{"remove", link, three}, "", 1, three + " is the only key", []string{three}},
 
-		{[]string{"use", link, "3f2a"}, "", 2, "not the fingerprint of a key", []string{three}},
+		{[]string{"use", link, "3f2a"}, "", 2, "not a key fingerprint", []string{three}},
 		{[]string{"use", link}, "", 2, "accepts 2 arg", []string{three}},
 		{[]string{"remove", link, three, "--admin", "here"}, "", 2, "--admin", []string{three}},
 		{[]string{"status", "--admin", ""}, "", 2, "--admin", []string{three}},
 		{[]string{"add", link, "--key-file", "-"}, first.Text() + "\n" + second.Text(), 1, "standard input is not a cluster key", []string{three}},
-		{[]string{"add", link, "--key-file", "-"}, strings.Repeat("A", 1<<20), 1, "more than 16384 bytes", []string{three}},
+		{[]string{"add", link, "--key-file", "-"}, strings.Repeat("A", 1<<20), 1, "larger than 16384 bytes", []string{three}},
 		{[]string{"add", filepath.Dir(path)}, "", 1, "is not a regular file", []string{three}},
 		{[]string{"add", path + "none"}, "", 1, "no such file", []string{three}},
 	} {
@@ -143,12 +143,12 @@ func TestKeysRejectsPrematureSteps(t *testing.T) {
 	expect(1, two+" cannot be used yet: missing at node 10.0.0.2:7946", "use", path, two, "--admin", admin)
 	doc.Members[0].Keys = []string{one, two}
 	expect(1, "connection refused", "use", path, two, "--admin", admin, "--admin", "127.0.0.1:1")
-	expect(0, two+": it can be used now", "status", "--admin", admin)
+	expect(0, two+", which can now be used", "status", "--admin", admin)
 	expect(0, two+" is in use", "use", path, two, "--admin", admin)
 	expect(1, one+" cannot be removed yet: in use at nodes 10.0.0.1:7946, 10.0.0.2:7946", "remove", path, one, "--admin", admin)
 	doc.Node.Keys, doc.Members[0].Keys = []string{two, one}, []string{two, one}
 	doc.Files = map[string]status.File{keyFileFlag: {LastError: "line 2 is bad"}}
-	expect(1, "is no good: line 2 is bad", "remove", path, one, "--admin", admin)
+	expect(1, "cannot load its cluster key file: line 2 is bad", "remove", path, one, "--admin", admin)
 	doc.Files = nil
 	expect(0, "10.0.0.2:7946  "+two+" "+one, "status", "--admin", admin)
 	expect(0, one+" is removed", "remove", path, one, "--admin", admin)
@@ -175,14 +175,14 @@ func TestKeysWaitsForRemoteRegions(t *testing.T) {
 		"uses the old key":  {func(doc *status.Document) { doc.WANMembers[0].Keys = []string{one, two} }, false, []string{"status", "remove"}, "node us/10.1.0.1:7948"},
 		"outdated gossip":   {change: func(doc *status.Document) { doc.WANMembers[0].Keys = []string{one} }, askUS: true},
 		"an old link":       {func(doc *status.Document) { doc.Regions[0].Bridges = []status.Link{{Up: true, Key: one}} }, false, []string{"remove"}, "links of node"},
-		"cut off":           {cut, false, all, "region us cannot be reached"},
+		"cut off":           {cut, false, all, "region us is unreachable"},
 		"cut off and asked": {change: cut, askUS: true},
-		"partly seen":       {func(doc *status.Document) { doc.Regions[0].Processes = 2 }, false, all, "region us has 2 nodes, and the keys of 1 are known"},
-		"never reached":     {func(doc *status.Document) { doc.WANMembers, doc.Regions = nil, nil }, false, all, "has met no region"},
+		"partly seen":       {func(doc *status.Document) { doc.Regions[0].Processes = 2 }, false, all, "region us has 2 nodes, but the keys of only 1 are known"},
+		"never reached":     {func(doc *status.Document) { doc.WANMembers, doc.Regions = nil, nil }, false, all, "has not reached any region"},
 		"forgotten": {change: func(doc *status.Document) {
 			doc.WANMembers, doc.Regions, doc.ForgottenRegions = nil, nil, []string{"us"}
 		}},
-		"just started": {func(doc *status.Document) { doc.Node.State = "joining" }, false, all, "has not met its region"},
+		"just started": {func(doc *status.Document) { doc.Node.State = "joining" }, false, all, "has not joined its region"},
 	} {
 		doc := &status.Document{
 			Node:     &status.Member{StartID: "a", Region: "eu", GossipAddress: "10.0.0.1:7946", Keys: []string{two, one}},

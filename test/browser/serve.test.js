@@ -88,7 +88,7 @@ inBrowser('prices come from the catalog', { expected: /\b422\b/ }, async (page) 
   await page.getByRole('button', { name: 'Add Teapot' }).click();
   await page.getByRole('region', { name: 'Your cart' }).getByText('€39.00').first().waitFor();
   await page.getByRole('button', { name: 'Add Honey, 250 g' }).click();
-  await page.getByRole('status').getByText('The shop does not sell this.').waitFor();
+  await page.getByRole('status').getByText("The product is not in the shop's catalog.").waitFor();
 });
 
 // The 404s come from the page checking whether the linked cart exists.

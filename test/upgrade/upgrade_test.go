@@ -82,7 +82,7 @@ func (r mixedRegion) awaitOutdated(outdated ...int) {
 			cli.Run(r.T.Context(), []string{"status", "--admin", strings.TrimPrefix(n.Admin, "http://")}, nil, &out, &out)
 			reported := n.Status().Outdated
 			return slices.Equal(slices.Sorted(slices.Values(reported)), names) &&
-				strings.Contains(out.String(), "what is new waits for "+strings.Join(reported, ", ")) == (len(names) > 0)
+				strings.Contains(out.String(), "new features are disabled until these are upgraded: "+strings.Join(reported, ", ")) == (len(names) > 0)
 		})
 	}
 }

@@ -39,13 +39,13 @@ func TestCertificateErrors(t *testing.T) {
 	for _, test := range []struct{ cert, key, wantText string }{
 		{cert, locked("ENCRYPTED PRIVATE KEY", nil), "KEY is encrypted with a passphrase"},
 		{cert, locked("RSA PRIVATE KEY", map[string]string{"Proc-Type": "4,ENCRYPTED"}), "KEY is encrypted with a passphrase"},
-		{authority + cert, key, `CERT is in the wrong order: the certificate of the key, "shop", is number 2`},
-		{cert, otherKey, `KEY is the key of another certificate than "shop" in CERT`},
-		{cert, filetest.Content(t, otherKind), "KEY is the key of another certificate"},
+		{authority + cert, key, `CERT is in the wrong order: the key's certificate, "shop", is number 2`},
+		{cert, otherKey, `the key in KEY does not belong to the certificate "shop" in CERT`},
+		{cert, filetest.Content(t, otherKind), "the key in KEY does not belong to the certificate"},
 		{key, cert, "swapped"},
-		{cert, cert, `KEY has a "CERTIFICATE", and no "PRIVATE KEY"`},
+		{cert, cert, `KEY contains a "CERTIFICATE" block but no "PRIVATE KEY" block`},
 		{string(der.Bytes), key, "CERT is binary"},
-		{cert[:100] + "\n" + authority, key, "CERT is cut off"},
+		{cert[:100] + "\n" + authority, key, "CERT is truncated"},
 		{cert, "", "KEY is not PEM"},
 	} {
 		certFile, keyFile := filetest.New(t, test.cert), filetest.New(t, test.key)

@@ -108,7 +108,7 @@ func TestAPIKeysWatch(t *testing.T) {
 	for _, step := range []struct{ content, names, wantText string }{
 		{first, "[first]", ""},
 		{first + line, "[first second]", ""},
-		{second + "\n" + first, "[first]", "line 1: this is the key itself"},
+		{second + "\n" + first, "[first]", "line 1: found an API key instead of its hash"},
 		{line + strings.Repeat("#\n", keyfile.MaxAPIKeysSize), "[second]", "more than"},
 		{first + filetest.WaysToSave(line)["PowerShell"], "[first second]", "UTF-16"},
 		{gone, "[]", "open"},
@@ -148,7 +148,7 @@ func TestAPIKeysEncodings(t *testing.T) {
 	}
 	wide := filetest.WaysToSave(shop)["PowerShell"]
 	for _, mixed := range []string{wide + admin, admin + wide} {
-		if _, err := keyfile.ReadAPIKeys(filetest.New(t, mixed)); err == nil || !strings.Contains(err.Error(), "a part of it is UTF-16") {
+		if _, err := keyfile.ReadAPIKeys(filetest.New(t, mixed)); err == nil || !strings.Contains(err.Error(), "part of it is UTF-16") {
 			t.Errorf("mixed encodings: got %v, want an error about UTF-16", err)
 		}
 	}

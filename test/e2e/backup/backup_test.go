@@ -248,7 +248,7 @@ func TestRestoreOfADump(t *testing.T) {
 	harness.StartOn(t, "--database-url", second).WantShown(then)
 
 	third := server.Database(t, "nothing")
-	if code, _, stderr := harness.Cartd(t, "restore", "--database-url", server.URL, third); code != 1 || !strings.Contains(stderr, "of something else, or empty") {
+	if code, _, stderr := harness.Cartd(t, "restore", "--database-url", server.URL, third); code != 1 || !strings.Contains(stderr, "is empty, belongs to another application") {
 		t.Errorf("restore from a database without cartd's schema: exit code %d, %s", code, stderr)
 	}
 	if err := pgtest.Exec(third, "CREATE TABLE goose_db_version ()"); err != nil {

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -57,15 +58,17 @@ func wantNewer(p *harness.Process, path string) {
 	if s := p.Status().Store; s.Newer != 1 || s.Damaged != 0 || !strings.Contains(string(p.Page("/metrics")), "cartd_store_newer_carts 1") {
 		p.T.Errorf("want 1 newer and 0 damaged carts in both metrics and status; status: %+v", s)
 	}
-	harness.Await(p.T, "the newer cart is logged", func() bool { return strings.Contains(p.Output(), "a stored cart is newer than this program") })
+	harness.Await(p.T, "the newer cart is logged", func() bool { return strings.Contains(p.Output(), "a stored cart was written by a later release") })
 }
+
+var newerRelease = regexp.MustCompile(`written by a (newer|later) release`)
 
 // wantReportedNewer runs a command, checks that it reports the cart id as newer and not as damaged, and returns its
 // standard output.
 func wantReportedNewer(t *testing.T, id string, exit int, args ...string) string {
 	t.Helper()
 	code, stdout, stderr := harness.Cartd(t, args...)
-	if code != exit || !strings.Contains(stderr, id) || !strings.Contains(stderr, "newer than") || strings.Contains(stderr, "damaged") {
+	if code != exit || !strings.Contains(stderr, id) || !newerRelease.MatchString(stderr) || strings.Contains(stderr, "damaged") {
 		t.Errorf("%v: exit code %d, %s%s", args, code, stdout, stderr)
 	}
 	return stdout
@@ -124,7 +127,7 @@ func TestNewerSpillFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	id := changes[0].ID.String()
-	if output := wantReportedNewer(t, id, 1, "restore", "--data-dir", t.TempDir(), byChange); !strings.Contains(output, "1 changes") {
+	if output := wantReportedNewer(t, id, 1, "restore", "--data-dir", t.TempDir(), byChange); !strings.Contains(output, "1 unsaved changes") {
 		t.Errorf("the other change was not restored: %s", output)
 	}
 	n := harness.NewClusterWith(t, key, 1, pgtest.New(t), "--data-dir", dir).Node(0)

@@ -161,7 +161,7 @@ func TestRestoreSpillFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	code, stdout, stderr := harness.Cartd(t, "restore", "--data-dir", into, file)
-	if code != 0 || !strings.Contains(stdout, "2 changes") {
+	if code != 0 || !strings.Contains(stdout, "2 unsaved changes") {
 		t.Fatalf("exit code %d: %s%s", code, stdout, stderr)
 	}
 	p = harness.Start(t, into)

@@ -77,7 +77,7 @@ func TestMovingTheLedger(t *testing.T) {
 
 		p = harness.StartOn(t, moved...)
 		wantIncomplete(t, p, paid)
-		if out := mustCartd(t, slices.Concat([]string{"restore", source}, moved)...); !strings.Contains(out, " 1 checkouts are joined") {
+		if out := mustCartd(t, slices.Concat([]string{"restore", source}, moved)...); !strings.Contains(out, " 1 checkouts restored into the ledger") {
 			t.Errorf("unexpected output of restore: %q", out)
 		}
 		p.MustDo("POST", paid+"/complete", "{}")

@@ -82,8 +82,8 @@ func TestLedgersAreCompared(t *testing.T) {
 	first.SellAll(first.Create(1))
 	other := harness.StartMember(t, key, []*harness.Member{first}, "--database-url", url, "--drain-time", "0s", "--ledger-url", pgtest.New(t))
 	for _, m := range []*harness.Member{first, other} {
-		m.AwaitCheck("ledger", "the ledgers differ")
-		if m.WantNoSale(); !strings.Contains(m.Logs.String(), "the ledgers differ") {
+		m.AwaitCheck("ledger", "the nodes use different ledgers")
+		if m.WantNoSale(); !strings.Contains(m.Logs.String(), "the nodes use different ledgers") {
 			t.Errorf("the log does not report the ledger mismatch:\n%s", m.Logs)
 		}
 	}
@@ -112,11 +112,11 @@ func TestDamagedLedgerDoesNotAffectCarts(t *testing.T) {
 			p.WantNoSale()
 			p.AddToOwn("anna", 1)
 			p.AwaitCheck("ledger", file)
-			p.AwaitStatus(t, "cannot be opened, and nothing is sold: "+file)
+			p.AwaitStatus(t, "cannot be opened, so checkout is unavailable: "+file)
 			if a := p.Must("DELETE", "/v1/customers/anna", ""); a.Status != http.StatusServiceUnavailable {
 				t.Errorf("erasure without the ledger: got %d %s, want 503", a.Status, a.Body)
 			}
-			if code := p.Terminate(); code != 0 || !strings.Contains(p.Output(), "the ledger cannot be opened") {
+			if code := p.Terminate(); code != 0 || !strings.Contains(p.Output(), "cannot open the ledger") {
 				t.Errorf("exit code %d; log:\n%s", code, p.Output())
 			}
 			if left, err := os.ReadFile(file); err != nil || !bytes.Equal(left, damage(whole)) {

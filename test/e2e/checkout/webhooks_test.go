@@ -19,7 +19,7 @@ func TestWebhooksOutliveTheirSender(t *testing.T) {
 	harness.Build(t)
 	onBothLedgers(t, func(t *testing.T, storeArgs []string) {
 		for _, args := range [][]string{{"webhooks", "resend", "x"}, {"webhooks", "list"}} {
-			if code, _, stderr := harness.CartdWithInput(t, "", append(args, storeArgs...)...); code != 1 || !strings.Contains(stderr, "there is no ledger") {
+			if code, _, stderr := harness.CartdWithInput(t, "", append(args, storeArgs...)...); code != 1 || !strings.Contains(stderr, "no ledger found") {
 				t.Errorf("%v before the first start: exit code %d: %s", args, code, stderr)
 			}
 		}

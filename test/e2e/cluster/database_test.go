@@ -66,20 +66,20 @@ func TestDatabaseIsWatched(t *testing.T) {
 	if _, err := spill.Write(unsaved, slices.Values([]spill.Change{erasure})); err != nil {
 		t.Fatal(err)
 	}
-	command("is joined", "restore", unsaved)
+	command("restored "+unsaved+" into ", "restore", unsaved)
 	want(path, http.StatusServiceUnavailable)
-	command("counts as whole again", "restore", backup)
+	command("no longer marked as emptied", "restore", backup)
 	want(unknown, http.StatusNotFound)
 	want(path, http.StatusOK)
 
 	execute(url, "TRUNCATE carts")
 	harness.Await(t, "the node notices the emptied database without a request", func() bool { return hasFinding(p, "was emptied") })
-	command("accepted as it is", "database", "accept")
+	command("is accepted without a restore", "database", "accept")
 	want(unknown, http.StatusNotFound)
 
 	execute(server.URL, "ALTER DATABASE shop ALLOW_CONNECTIONS false")
 	execute(server.URL, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = 'shop'")
-	harness.Await(t, "the node reports the database as unreachable", func() bool { return hasFinding(p, "away for") && hasFinding(p, "not currently accepting connections") })
+	harness.Await(t, "the node reports the database as unreachable", func() bool { return hasFinding(p, "unreachable for") && hasFinding(p, "not currently accepting connections") })
 	execute(server.URL, "ALTER DATABASE shop ALLOW_CONNECTIONS true")
 	harness.Await(t, "the node reaches the database again", func() bool { return p.Status().Store.Reachable })
 }
@@ -97,7 +97,7 @@ func TestReplacementNodeRestoresReplication(t *testing.T) {
 	c.Replace(2)
 	for i := range 3 {
 		harness.Await(t, "the cart is fully replicated again", func() bool {
-			return !hasFinding(c.Node(i).Process, "live nodes are known to hold") && !hasFinding(c.Node(i).Process, "needs sync")
+			return !hasFinding(c.Node(i).Process, "live nodes are known to hold") && !hasFinding(c.Node(i).Process, "may be missing changes")
 		})
 	}
 }

@@ -203,10 +203,10 @@ func TestCollectorUnavailable(t *testing.T) {
 			m.Add(path)
 		}
 		if name == "gone" {
-			harness.Await(t, "the export failure is logged", func() bool { return strings.Contains(m.Logs.String(), "traces are lost") })
+			harness.Await(t, "the export failure is logged", func() bool { return strings.Contains(m.Logs.String(), "dropping traces") })
 		}
 		m.Halt()
-		if output := m.Logs.String(); strings.Count(output, "traces are lost") != 1 {
+		if output := m.Logs.String(); strings.Count(output, "dropping traces") != 1 {
 			t.Errorf("%s: want exactly one log line about the export failure:\n%s", name, output)
 		}
 	}

@@ -191,7 +191,7 @@ func (r *publicRegion) testDev(t *testing.T) {
 	c := harness.NewGuestCart(t, &devNode.Process)
 	c.ExpectClosed(t, r.nodes...)
 	c.ExpectOpen(t, &devNode.Process)
-	if !strings.Contains(devNode.Logs.String(), "only one of this node and a peer has --dev") {
+	if !strings.Contains(devNode.Logs.String(), "this node and a peer differ in --dev") {
 		t.Errorf("the --dev node served no forwarded request, or logged no warning:\n%s", devNode.Logs)
 	}
 }

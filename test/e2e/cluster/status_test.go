@@ -57,7 +57,7 @@ func TestOperatorCommands(t *testing.T) {
 		t.Errorf("exit code %d: %s%s", code, stdout, stderr)
 	}
 	// The API listener must not be mistaken for the admin listener.
-	if code, _, stderr := harness.Cartd(t, "status", "--admin", a.Addr().String()); code != 1 || !strings.Contains(stderr, "no operators' listener") {
+	if code, _, stderr := harness.Cartd(t, "status", "--admin", a.Addr().String()); code != 1 || !strings.Contains(stderr, "is this a node's --admin-listen address?") {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 }
@@ -75,7 +75,7 @@ func TestOperatorCommandsStandalone(t *testing.T) {
 	if code, stdout, _ := harness.Cartd(t, "status", "--json", "--admin", address+","+address); code != 0 || strings.Count(stdout, `"checks"`) != 1 {
 		t.Errorf("want a node that is listed twice to be queried once: exit code %d: %s", code, stdout)
 	}
-	if code, stdout, _ := harness.Cartd(t, "members", "--admin", address); code != 0 || stdout != "This node is alone: it has no cluster key.\n" {
+	if code, stdout, _ := harness.Cartd(t, "members", "--admin", address); code != 0 || stdout != "This node is standalone: it has no cluster key.\n" {
 		t.Errorf("exit code %d: %s", code, stdout)
 	}
 	for _, args := range [][]string{{"status", "--admin", "here"}, {"members", "--admin", ""}, {"status", "now"}} {

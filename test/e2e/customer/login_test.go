@@ -74,7 +74,7 @@ func TestOwnCustomerKey(t *testing.T) {
 	p.Kill()
 	file := keyfile.OwnCustomerKey(dir)
 	key := filetest.Content(t, file)
-	for text, wantText := range map[string]string{harness.Keygen(t): "is not the one that made", "junk": file} {
+	for text, wantText := range map[string]string{harness.Keygen(t): "is not the key that created", "junk": file} {
 		filetest.Replace(t, file, text)
 		p = harness.Start(t, dir)
 		p.AsCustomer("anna", 503, "GET", harness.OwnCart, "")

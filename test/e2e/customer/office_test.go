@@ -90,7 +90,7 @@ func TestOfficeShowsExportsAndErases(t *testing.T) {
 	listed, shown := d.command(0, "carts", "list", "--customer-id", name), d.command(0, "carts", "show", own.ID)
 	t.Logf("\n%s\n%s", listed, shown)
 	d.wantWords(listed, own.ID, "12.05 EUR  "+name+" <zoe@example.com>")
-	d.wantWords(shown, `ring\nstate  paid`, "3 × MUG\n", "set 2", "from the guest's cart "+guest.ID, "1 × TEE size=M  Red tee  at 12.05 EUR")
+	d.wantWords(shown, `ring\nstate  paid`, "3 × MUG\n", "set 2", "from guest cart "+guest.ID, "1 × TEE size=M  Red tee  at 12.05 EUR")
 	for _, text := range []string{d.command(0, "customers", "export", name), d.command(0, "carts", "show", "--json", own.ID)} {
 		if d.wantWords(text, name, own.ID, guest.ID); !json.Valid([]byte(text)) {
 			t.Errorf("invalid JSON: %s", text)
@@ -114,21 +114,21 @@ func TestOfficeErrors(t *testing.T) {
 		{1, "carts show -AAAAAAAAAAAAAAAAAAAAA --json", "404 cart-not-found"},
 		{1, "carts show -- --AAAAAAAAAAAAAAAAAAAA", "404 cart-not-found"},
 		{2, "carts show", "one cart"},
-		{2, "carts show 17", "not the id of a cart"},
+		{2, "carts show 17", "not a cart id"},
 		{2, "carts show --jsn", "did you mean --json?"},
 		{2, "carts list --state sold", "active, merged or expired"},
-		{2, "carts list --customer-id=", "the id of a customer"},
-		{2, "carts list --updated-after yesterday", "not like 2026"},
-		{2, "carts list --url localhost:8080", "--url must be like"},
+		{2, "carts list --customer-id=", "the customer id"},
+		{2, "carts list --updated-after yesterday", "must be a timestamp, date or age, such as 2026"},
+		{2, "carts list --url localhost:8080", "--url must be a URL such as"},
 		{1, "carts list --url " + d.Admin, "a node's --listen"},
-		{1, "carts list --url " + d.API + "/v1", "wrong path"},
-		{1, "carts list --api-key-file=", "of the scope admin"},
+		{1, "carts list --url " + d.API + "/v1", "the path in --url is wrong"},
+		{1, "carts list --api-key-file=", "that has the admin scope"},
 		{1, "carts list --api-key-file " + filetest.New(t, storefront), "403 forbidden"},
-		{2, "carts list --api-key-file " + storefront, "this is a key"},
+		{2, "carts list --api-key-file " + storefront, "got an API key instead of a file name"},
 		{2, "carts list --api-key-file " + d.shop.APIKeys, "only their hashes"},
 		{2, "carts list --api-key-file " + filetest.New(t, storefront+"\r\n"+storefront), "more than one"},
 		{1, "customers erase zoe --url " + moved.URL, "not confirmed: " + moved.URL + " redirects"},
-		{2, "customers erase " + strings.Repeat("z", 256), "the id of a customer"},
+		{2, "customers erase " + strings.Repeat("z", 256), "the customer id"},
 	} {
 		output := d.command(test.code, strings.Fields(test.args)...)
 		if d.wantWords(output, test.output); strings.Contains(output, storefront) {

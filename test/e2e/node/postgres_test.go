@@ -86,7 +86,7 @@ func TestFsyncElsewhere(t *testing.T) {
 	p := harness.StartOn(t, "--database-url", url, "--database-fsync-elsewhere")
 	path := p.Create(3)
 	want := p.Shown([]string{path})
-	if !strings.Contains(p.Output(), "--database-fsync-elsewhere says that its storage keeps") {
+	if !strings.Contains(p.Output(), "trusting --database-fsync-elsewhere that its storage makes commits durable") {
 		t.Errorf("the log does not mention that the node relies on --database-fsync-elsewhere:\n%s", p.Output())
 	}
 	p.Terminate()

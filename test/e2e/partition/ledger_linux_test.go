@@ -24,7 +24,7 @@ func TestDifferentLedgersBlockSales(t *testing.T) {
 	us := region("us", pgtest.New(t), "--join-wan", eu.WAN)
 	for _, n := range []*harness.ClusterNode{eu, us} {
 		harness.Await(t, "/readyz and the log report the ledger mismatch", func() bool {
-			const why = "the ledgers differ"
+			const why = "the nodes use different ledgers"
 			admin := harness.Member{Process: harness.Process{T: t, Admin: n.Admin}}
 			return strings.Contains(admin.Get("/readyz"), why) && strings.Contains(n.Output(), why)
 		})

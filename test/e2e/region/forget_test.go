@@ -48,7 +48,7 @@ func TestDefaultDurabilityAfterARegionIsForgotten(t *testing.T) {
 	wantReached("2")
 
 	us.Halt()
-	eu[0].AwaitStatus(t, "--durability regions=2 needs 2 regions, and this node reaches 1; if us is lost for good, run cartd regions forget us")
+	eu[0].AwaitStatus(t, "--durability regions=2 needs 2 regions, and this node reaches 1; if us is permanently lost, run cartd regions forget us")
 	wantRejected()
 
 	harness.Await(t, "us is forgotten", func() bool {

@@ -39,7 +39,7 @@ func testRegion(t *testing.T, shared bool, args ...string) {
 	key := strings.TrimSpace(harness.Keygen(t))
 	a := harness.StartMember(t, key, nil, append(storeArgs(), "--zone", "one")...)
 	b := harness.StartMember(t, key, []*harness.Member{a}, append(storeArgs(), "--zone", "two")...)
-	if !shared && !strings.Contains(a.Logs.String(), "can die with it") {
+	if !shared && !strings.Contains(a.Logs.String(), "can be lost with it") {
 		t.Error("the log does not warn about the risk of a local store")
 	}
 	harness.Await(t, "the nodes are linked", func() bool { return a.Debug().Linked == 1 && b.Debug().Linked == 1 })
@@ -155,7 +155,7 @@ func TestRegionWithoutDatabase(t *testing.T) {
 		t.Errorf("got durability %q, want peers=2", got)
 	}
 	units++
-	if err := b.Stop(); err != nil || !strings.Contains(b.Logs.String(), "too few other nodes hold them: they are in a file") {
+	if err := b.Stop(); err != nil || !strings.Contains(b.Logs.String(), "nor enough peers; wrote them to a spill file") {
 		t.Errorf("stop: %v", err)
 	}
 	left, _ := filepath.Glob(filepath.Join(os.TempDir(), node.UnsavedPrefix+"*-"+b.Node.Status().Node.StartID+"-*")) //nolint:usetesting // where the node has put it
@@ -218,7 +218,7 @@ func TestRegions(t *testing.T) {
 	harness.Await(t, "one bridge is left", func() bool { return reached(c, "eu", 1) })
 	a.Halt()
 	harness.Await(t, "the region is unreachable", func() bool { return strings.Contains(c.Get("/metrics"), `cartd_region_reachable{region="eu"} 0`) })
-	if _, output, _ := harness.Cartd(t, "status", "--admin", c.AdminAddr().String()); !strings.Contains(output, "eu cannot be reached for ") {
+	if _, output, _ := harness.Cartd(t, "status", "--admin", c.AdminAddr().String()); !strings.Contains(output, "eu unreachable for ") {
 		t.Errorf("%s", output)
 	}
 }

@@ -272,7 +272,7 @@ func TestRegionRejectsPayloads(t *testing.T) {
 	eu.Create(1)
 	harness.Await(t, "status reports that the other region is out of sync", func() bool {
 		code, output, _ := harness.Cartd(t, "status", "--admin", eu.AdminAddr().String())
-		return code == harness.StatusAtRisk && strings.Contains(output, "\n  sync       us is not in sync for ")
+		return code == harness.StatusAtRisk && strings.Contains(output, "\n  sync       us out of sync for ")
 	})
 }
 
@@ -286,7 +286,7 @@ func TestNoRegionToReach(t *testing.T) {
 		t.Errorf("the node did not wait for other regions: %v", doc.Checks)
 	}
 	m.WantReady()
-	if _, output, _ := harness.Cartd(t, "status", "--admin", m.AdminAddr().String()); !strings.Contains(output, "no other one is known") {
+	if _, output, _ := harness.Cartd(t, "status", "--admin", m.AdminAddr().String()); !strings.Contains(output, "no remote region is known") {
 		t.Errorf("%s", output)
 	}
 }

@@ -43,7 +43,7 @@ func TestRegionRestartsWithoutTheOther(t *testing.T) {
 
 	eu.AwaitOwn(http.StatusOK, "Cart-Customer", "anna")
 	eu.SellAll(eu.AddToOwn("anna", 1))
-	eu.AwaitStatus(t, "not heard of since the start: sa, us")
+	eu.AwaitStatus(t, "regions not seen since startup: sa, us")
 	if eu.Region().Core().CaughtUp() {
 		t.Error("the node claims to have caught up with a region that it has not reached since its restart")
 	}
@@ -51,11 +51,11 @@ func TestRegionRestartsWithoutTheOther(t *testing.T) {
 	sa.AwaitOwn(http.StatusOK, "Cart-Customer", "anna")
 
 	otherLedger.AwaitOwn(http.StatusOK, "Cart-Customer", "anna")
-	otherLedger.AwaitStatus(t, "the ledgers differ")
+	otherLedger.AwaitStatus(t, "the nodes use different ledgers")
 	otherLedger.WantNoSale()
 
 	copied.WantReady()
-	copied.AwaitStatus(t, "customers and checkout wait until another region is heard of")
+	copied.AwaitStatus(t, "customers and checkout are disabled until a remote region is reached")
 	if a := copied.OfferAll(copied.Create(1)); a.Problem.Type != "/problems/upgrade-pending" {
 		t.Errorf("checkout in a region that never reached another: got %d %s, want upgrade-pending", a.Status, a.Body)
 	}
