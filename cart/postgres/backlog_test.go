@@ -57,7 +57,7 @@ type upsertTracer struct {
 }
 
 func (w *upsertTracer) TraceQueryStart(ctx context.Context, _ *pgx.Conn, q pgx.TraceQueryStartData) context.Context {
-	if q.SQL != upsert {
+	if q.SQL != upsert && q.SQL != upsertLabeled {
 		return ctx
 	}
 	size := 0
