@@ -426,27 +426,34 @@ func TestRegionComesBackEmpty(t *testing.T) {
 	}
 }
 
-// A process that starts in the Joining state, and so owns no slots at first, is also repaired from remote regions.
+// A process that starts in the Joining state, and so owns no slots at first, is also repaired from remote regions,
+// whether it links with them before or after it becomes active.
 func TestJoinerIsComparedWithRemoteRegions(t *testing.T) {
-	s := connectedRegions(t, 1, "eu us")
-	for n := range 100 {
-		s.nodes[0].cross(cartID(n))
+	for name, linkEarly := range map[string]bool{"linked while joining": true, "linked when active": false} {
+		t.Run(name, func(t *testing.T) {
+			s := connectedRegions(t, 1, "eu us")
+			for n := range 100 {
+				s.nodes[0].cross(cartID(n))
+			}
+			s.run(time.Second)
+			s.cutRegions()
+			s.kill(s.nodes[1])
+			m := memberIn("us", 3)
+			m.State = Joining
+			a := s.add(m)
+			s.syncMembers()
+			if linkEarly {
+				s.linkBridges()
+			}
+			s.run(time.Second)
+			expect(t, "linked while joining", a.linkedLocked(s.nodes[0].start) != nil, linkEarly)
+			s.setState(a, Active)
+			s.linkBridges()
+			s.run(5 * time.Second)
+			expect(t, "carts", len(a.carts.carts), 100)
+			expect(t, "synced", a.SyncedAbroad(), true)
+		})
 	}
-	s.run(time.Second)
-	s.cutRegions()
-	s.kill(s.nodes[1])
-	m := memberIn("us", 3)
-	m.State = Joining
-	a := s.add(m)
-	m.State = Active // the only node of a region is elected once it is active
-	s.syncMembers()
-	s.run(time.Second)
-	a.self = m
-	s.syncMembers()
-	s.linkBridges()
-	s.run(5 * time.Second)
-	expect(t, "carts", len(a.carts.carts), 100)
-	expect(t, "synced", a.SyncedAbroad(), true)
 }
 
 // A membership change in a remote region quickly reaches all local nodes, not only the bridges.
