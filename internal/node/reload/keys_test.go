@@ -109,7 +109,7 @@ func TestAPIKeysWatch(t *testing.T) {
 		{first, "[first]", ""},
 		{first + line, "[first second]", ""},
 		{second + "\n" + first, "[first]", "line 1: found an API key instead of its hash"},
-		{line + strings.Repeat("#\n", keyfile.MaxAPIKeysSize), "[second]", "more than"},
+		{line + strings.Repeat("#\n", keyfile.MaxAPIKeysSize), "[second]", "larger than"},
 		{first + filetest.WaysToSave(line)["PowerShell"], "[first second]", "UTF-16"},
 		{gone, "[]", "open"},
 		{line, "[second]", ""},

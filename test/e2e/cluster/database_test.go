@@ -79,7 +79,9 @@ func TestDatabaseIsWatched(t *testing.T) {
 
 	execute(server.URL, "ALTER DATABASE shop ALLOW_CONNECTIONS false")
 	execute(server.URL, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = 'shop'")
-	harness.Await(t, "the node reports the database as unreachable", func() bool { return hasFinding(p, "unreachable for") && hasFinding(p, "not currently accepting connections") })
+	harness.Await(t, "the node reports the database as unreachable", func() bool {
+		return hasFinding(p, "unreachable for") && hasFinding(p, "not currently accepting connections")
+	})
 	execute(server.URL, "ALTER DATABASE shop ALLOW_CONNECTIONS true")
 	harness.Await(t, "the node reaches the database again", func() bool { return p.Status().Store.Reachable })
 }
