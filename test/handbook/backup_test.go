@@ -28,7 +28,7 @@ func TestHandbookBackup(t *testing.T) {
 		handbook.Scenario{Name: "ledger-moved", Run: moveLedger, Sections: []string{"Moving the ledger"}},
 	)
 	page := readPage(t, "backup.md")
-	page.Says(t, "Restoring a data directory", "progress every "+handbook.Period(newSources(t).duration("internal/ops/restore", "reportRestoring")))
+	page.Says(t, "Restoring a data directory", "progress every "+handbook.Period(newSources(t).duration("internal/ops/restore", "progressInterval")))
 	page.Says(t, "Restoring a data directory", "more than "+handbook.Duration(rules.TimeToPurge)+" ago")
 }
 
@@ -106,7 +106,7 @@ func restoreSQLiteBackup(t *testing.T, o *handbook.Operator) {
 	moving, url := o.Section("Moving to PostgreSQL"), pgtest.New(t)
 	o.Set("FILE", "third.db")
 	o.Set("CARTD_DATABASE_URL", url)
-	paying := openCheckout(c.Node(0).Process)
+	paying := c.Node(0).OpenCheckout()
 	c.Node(0).Terminate()
 	backup.Inline("cartd backup …").Succeeds()
 	moving.Inline("cartd restore --database-url …").Succeeds()

@@ -12,16 +12,6 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// openCheckout creates a cart, retries until a checkout for it opens, and returns the checkout's path.
-func openCheckout(p *harness.Process) (path string) {
-	cart := p.Create(1)
-	harness.Await(p.T, "a checkout opens", func() bool {
-		path = p.OfferAll(cart).Header.Get("Location")
-		return path != ""
-	})
-	return path
-}
-
 // awaitCompletion retries completing a checkout until the response has the status want. Any other status except 503
 // fails the test.
 func awaitCompletion(p *harness.Process, path string, want int) {
@@ -49,7 +39,7 @@ func (r *recovery) deleteCheckouts() {
 
 // oldCheckout returns a checkout that is older than --database-lag, once the nodes have noticed it.
 func (r *recovery) oldCheckout() string {
-	path := openCheckout(r.region.Node(0).Process)
+	path := r.region.Node(0).OpenCheckout()
 	id, err := checkout.ParseID(filepath.Base(path))
 	harness.NoError(r.t, err)
 	created := harness.Query(r.t, r.url, "UPDATE cartd_ledger_checkouts SET created_at = created_at - 600000 WHERE id = $1 RETURNING created_at::text", id[:])
@@ -66,7 +56,7 @@ func recoverWithIntactLedger(t *testing.T, o *handbook.Operator) {
 	bought := c.Node(0).Create(2)
 	o.Set("FILE", "night.db")
 	o.Section("Backing up a data directory").Inline("cartd backup …").Succeeds()
-	sale, paying := c.Node(0).SellAll(bought), openCheckout(c.Node(0).Process)
+	sale, paying := c.Node(0).SellAll(bought), c.Node(0).OpenCheckout()
 	c.Node(0).Terminate()
 	o.Start(`head -c 8192 /dev/urandom > "$DATA_DIR/cartd.db"`).Succeeds()
 
@@ -85,10 +75,10 @@ func moveLedger(t *testing.T, o *handbook.Operator) {
 	o.Set("CARTD_LEDGER_URL", ledger)
 	o.Set("OLD", r.url)
 	p := harness.StartOn(t, "--database-url", r.url)
-	early := openCheckout(p)
+	early := p.OpenCheckout()
 	moving := o.Section("Moving the ledger")
 	moving.Run("--ledger-only")
-	late := openCheckout(p)
+	late := p.OpenCheckout()
 	p.Terminate()
 
 	start := func() { p = harness.StartOn(t, "--database-url", r.url, "--ledger-url", ledger) }

@@ -46,7 +46,7 @@ func nodeIsLost(in *incident) {
 	others := slices.DeleteFunc(slices.Clone(s.Machines), func(m *harness.Machine) bool { return m == b })
 	a, c := others[0], others[1]
 	b.Links.Cut() // cut first: once the node is dead, the status reports its links for only a few seconds
-	in.awaitText(in.status, "that with 10.0.0.8:7946 is down")
+	in.awaitText(in.status, "connection to 10.0.0.8:7946 is down")
 	b.Kill()
 	b.Links.Mend()
 	in.awaitStatus("no answer")
@@ -71,11 +71,11 @@ func writesAreRejected(in *incident) {
 	s.Machines[2].Stop()
 	s.Server.Stop(in.t)
 	in.repeatPost(a.Process, path+"/line-items", oneUnit)
-	in.awaitStatus("failing", "refused with 503")
+	in.awaitStatus("failing", "rejected with 503")
 	in.o.Start("cartd status").Exits(harness.StatusFailing)
 	in.awaitFiring("CartdWritesRefused", "CartdRequestsFail")
 	in.goToSection("The database is down")
-	in.awaitOutput(in.statusOf(a.Host+harness.AdminPort), "nobody can hold a write")
+	in.awaitOutput(in.statusOf(a.Host+harness.AdminPort), "writes cannot be made durable")
 	for _, field := range []string{"request_id", "method", "route", "status", "bytes", "seconds", "client", "cart"} {
 		readPage(in.t, "observability.md").Says(in.t, "Logs", "`"+field+"`")
 		in.awaitText(a.Output, `"msg":"request"…"`+field+`":`)
@@ -96,7 +96,7 @@ func slotsUnderReplicated(in *incident) {
 	links := in.startRegion("--replicas", "2").Dialled().Links
 	links.Cut()
 	in.awaitStatus("with fewer than 2 live owners")
-	in.awaitStatus("with 10.0.0.8:7946 is down")
+	in.awaitStatus("connection to 10.0.0.8:7946 is down")
 	in.awaitFiring("CartdSlotsUnderReplicated", "CartdSlotsHeld")
 	links.Mend()
 }
@@ -120,8 +120,8 @@ func peerIsOutOfMemory(in *incident) {
 	in.awaitOK()
 	s.Server.Stop(in.t) // saved changes would need no memory
 	stop := in.repeatPost(s.Machines[0].Process, "/v1/carts", bulkyCart())
-	in.awaitOutput(in.statusOf(small.Host+harness.AdminPort), "refused changes from other nodes")
-	in.awaitOutput(in.statusOf(s.Machines[0].Host+harness.AdminPort), "needs sync")
+	in.awaitOutput(in.statusOf(small.Host+harness.AdminPort), "rejected changes from other nodes")
+	in.awaitOutput(in.statusOf(s.Machines[0].Host+harness.AdminPort), "may be missing changes")
 	in.awaitFiring("CartdNeedsSync", "CartdChangesRefused")
 	stop()
 	s.Server.Restart(in.t)
@@ -135,10 +135,10 @@ func peerPortsRejectConnections(in *incident) {
 	filetest.Replace(in.t, wrong.Key, harness.Keygen(in.t))
 	wrong.Start()
 	in.awaitFiring("CartdPeerPortRefusals")
-	in.awaitStatus("at the peer ports", "gossip-key")
-	in.awaitOutput(a.Output, "gossip: refused", "reason", "from")
+	in.awaitStatus("traffic at the peer ports", "gossip-key")
+	in.awaitOutput(a.Output, "gossip: rejected a connection or message", "reason", "from")
 	in.goToSection("A node does not become ready")
-	in.awaitStatus("its cluster key is refused by …")
+	in.awaitStatus("the cluster key was rejected by …")
 	filetest.Replace(in.t, wrong.Key, in.key)
 	in.awaitResolved()
 	in.goToSection("The peer ports refuse something")
@@ -239,9 +239,9 @@ func regionDoesNotStart(in *incident) {
 	wantExit(on(s.URL+"2"), 1, "… does not exist")
 	unsafe := pgtest.Start(in.t, "fsync=off")
 	wantExit(on(unsafe.URL), 1, "the server runs with fsync=off")
-	wantExit(harness.Launch(in.t, m.Dir, "--database-url", unsafe.Standby(in.t).URL), 1, "the server takes no writes")
+	wantExit(harness.Launch(in.t, m.Dir, "--database-url", unsafe.Standby(in.t).URL), 1, "the server does not accept writes")
 	s.SQL("INSERT INTO goose_db_version (version_id, is_applied) VALUES (9999, true)")
-	wantExit(on(s.URL), 1, "the database is newer than this program")
+	wantExit(on(s.URL), 1, "the database was migrated by a later release")
 	s.SQL("DELETE FROM goose_db_version WHERE version_id = 9999")
 	m.Start()
 }

@@ -133,7 +133,7 @@ func (r *recovery) finish() {
 	}
 	doc := r.region.Node(0).Status()
 	doc.Store.Recovering = true // the real state is too brief to observe reliably
-	done.Shows(r.o.Start("cartd status --admin "+serveStatus(r.t, &doc)).Exits(harness.StatusAtRisk), "at risk", "is being given what it lacks")
+	done.Shows(r.o.Start("cartd status --admin "+serveStatus(r.t, &doc)).Exits(harness.StatusAtRisk), "at risk", "available again; resaving changes that it may have lost")
 
 	r.shop.Stop()
 	for _, n := range r.region.Nodes { // wait for the shoppers' last writes, which SIGKILL would lose
@@ -155,7 +155,7 @@ func recoverFromArchive(t *testing.T, o *handbook.Operator) {
 	prepare.Run("archive_mode")
 	prepare.Inline("pg_basebackup …").Succeeds()
 
-	deleted, paying := r.coldCart(), openCheckout(r.region.Node(0).Process)
+	deleted, paying := r.coldCart(), r.region.Node(0).OpenCheckout()
 	o.Set("UNTIL", r.now())
 	r.deleteByHand(deleted)
 	r.deleteCheckouts()
@@ -197,7 +197,7 @@ func recoverFromArchive(t *testing.T, o *handbook.Operator) {
 	o.Section("The database is lost").Inline("until cartd status…").Succeeds()
 	lost.Inline(`rm -rf "$PGDATA.lost" "$PGDATA.timeline"`).Succeeds()
 
-	last, paying := r.coldCart(), openCheckout(r.region.Node(0).Process)
+	last, paying := r.coldCart(), r.region.Node(0).OpenCheckout()
 	r.do(`log=$(psql -XAtc 'SELECT pg_walfile_name(pg_switch_wal())' postgres); until [ -e "$ARCHIVE/$log" ]; do sleep 0.1; done`)
 	r.erase(deleted)
 	r.createSavedCart()
@@ -217,7 +217,7 @@ func recoverFromArchive(t *testing.T, o *handbook.Operator) {
 // restored to a new server.
 func recoverFromDump(t *testing.T, o *handbook.Operator) {
 	r := newRecovery(t, o)
-	deleted, cold, paying := r.coldCart(), r.coldCart(), openCheckout(r.region.Node(0).Process)
+	deleted, cold, paying := r.coldCart(), r.coldCart(), r.region.Node(0).OpenCheckout()
 	o.Section("Backing up PostgreSQL").Inline("pg_dump …").Succeeds()
 	r.deleteByHand(deleted)
 	r.deleteCheckouts()
@@ -273,7 +273,7 @@ func recoverEmptiedDatabase(t *testing.T, o *handbook.Operator) {
 	}
 
 	n := r.region.Node(0).Process
-	cold, paying := r.coldCart(), openCheckout(n)
+	cold, paying := r.coldCart(), n.OpenCheckout()
 	o.Section("Backing up PostgreSQL").Inline("pg_dump …").Succeeds()
 	replace(cold)
 	n.AwaitStatus(t, "is incomplete")
@@ -283,7 +283,7 @@ func recoverEmptiedDatabase(t *testing.T, o *handbook.Operator) {
 	o.Section("The database is lost").Inline("until cartd status…").Succeeds()
 	r.region.Node(0).WantShown(r.want)
 
-	cold, paying = r.coldCart(), openCheckout(n)
+	cold, paying = r.coldCart(), n.OpenCheckout()
 	replace(cold)
 	r.do("cartd database accept")
 	awaitCompletion(n, paying, http.StatusNotFound)

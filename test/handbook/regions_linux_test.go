@@ -38,7 +38,7 @@ func regionIsCutOff(in *incident) {
 	path := remote.Create(1)
 	in.awaitResponse(local, path, http.StatusOK, "")
 	harness.Between((*harness.Route).Cut, us, eu)
-	in.awaitStatus("eu cannot be reached for 4s")
+	in.awaitStatus("eu unreachable for 4s")
 	in.awaitFiring("CartdRegionUnreachable")
 	in.shoppers.Served()
 	seen := remote.Must("POST", path+"/line-items", oneUnit).Header.Get("Cart-Context")
@@ -52,7 +52,7 @@ func regionIsCutOff(in *incident) {
 // rebuilds it.
 func regionIsLostPermanently(in *incident) {
 	us, eu := in.twoRegions(2)
-	in.Shows(in.Inline("cartd regions forget eu").Exits(1), "eu can be reached")
+	in.Shows(in.Inline("cartd regions forget eu").Exits(1), "eu is still reachable")
 	harness.Between((*harness.Route).Cut, us, eu)
 	stranded := eu.Machines[0].Create(1)
 	eu.StopAll()
@@ -92,9 +92,9 @@ func regionIsFilled(in *incident) {
 	us.StartAll()
 	in.watch(eu.Cluster, us.Cluster)
 	m := us.Machines[0]
-	in.awaitOutput(in.statusOf(m.Host+harness.AdminPort), "1200 of 4096 slots compared with eu", "are asked for there")
+	in.awaitOutput(in.statusOf(m.Host+harness.AdminPort), "1200 of 4096 slots compared with eu", "missing carts are fetched from that region")
 	harness.Between((*harness.Route).Cut, us, eu)
-	in.awaitOutput(in.statusOf(m.Host+harness.AdminPort), "are answered 503")
+	in.awaitOutput(in.statusOf(m.Host+harness.AdminPort), "missing carts get 503")
 	in.awaitFiring("CartdRegionUnfilled")
 	statuses := make(map[int]int)
 	for _, path := range paths {
@@ -114,7 +114,7 @@ func regionNameIsDuplicated(in *incident) {
 	second := in.remoteSite("eu", us)
 	second.StartAll()
 	path := second.Machines[0].Create(1)
-	in.awaitStatus("two groups of nodes say they are eu")
+	in.awaitStatus("two groups of nodes claim region eu")
 	in.awaitFiring("CartdRegionDivided")
 	second.StopAll()
 	second.Args = append(second.Args, "--region", "ap")
@@ -134,9 +134,9 @@ func regionLags(in *incident) {
 		s.Bridges.Mend()
 		s.Bridges.Narrow(40_000)
 	}
-	in.awaitStatus("us is not in sync for 45s")
+	in.awaitStatus("us out of sync for 45s")
 	in.awaitFiring("CartdRegionLag", "CartdRegionNeedsSync")
-	in.awaitOutput(in.findingsAfterCatchUp(us), "what arrives from eu is up to 8s old")
+	in.awaitOutput(in.findingsAfterCatchUp(us), "changes from eu arrive up to 8s late")
 	stop()
 	harness.Between((*harness.Route).Mend, us, eu)
 }
@@ -150,7 +150,7 @@ func remoteChangesAreDropped(in *incident) {
 	}
 	in.repeatPost(eu.Machines[0].Process, "/v1/carts", `{"currency":"EUR"}`)
 	in.awaitFiring("CartdCrossingsDropped")
-	in.awaitOutput(in.findingsAfterCatchUp(us), "dropped on the way")
+	in.awaitOutput(in.findingsAfterCatchUp(us), "items dropped between this region and eu")
 	for _, m := range us.Machines {
 		m.Links.Mend()
 	}
@@ -187,17 +187,17 @@ func clockIsOff(in *incident) {
 
 	m := us.Machines[2]
 	set(90*time.Second, m)
-	in.awaitStatus("1m30s off most other nodes")
+	in.awaitStatus("differs from most other nodes by 1m30s")
 	in.awaitFiring("CartdClockSkew", "CartdNotReady")
 	in.goToSection("A node does not become ready")
 	in.o.Set("NODE", m.Host+harness.AdminPort)
-	in.awaitText(in.Inline("curl …").Succeeds, `"clock":"that of this node is off by`)
+	in.awaitText(in.Inline("curl …").Succeeds, `"clock":"this node's clock differs from the majority by`)
 	set(0, m)
 	in.awaitResolved()
 
 	in.goToSection("A clock is off")
 	set(-10*time.Minute, eu.Machines...)
-	in.awaitStatus("is 10m0s behind those here")
+	in.awaitStatus("is 10m0s behind this region's")
 	in.awaitFiring("CartdRegionClock")
 	in.shoppers.Served()
 	set(0, eu.Machines...)

@@ -138,7 +138,7 @@ func rotateInTwoRegions(t *testing.T, o *handbook.Operator) {
 	shop.StopAndAudit()
 
 	us.KillAll()
-	awaitCommand(t, steps, "cartd keys status", 1, "region us cannot be reached")
+	awaitCommand(t, steps, "cartd keys status", 1, "region us is unreachable")
 	o.Start("until cartd regions forget us; do sleep 1; done; until cartd keys status; do sleep 1; done").Succeeds()
 }
 
@@ -174,7 +174,7 @@ func rotateWithMistakes(t *testing.T, o *handbook.Operator) {
 	steps.Run("keys remove")
 	c.Set(2, c.Launch())
 	o.Set("CARTD_ADMIN", adminsOf(&harness.Cluster{Nodes: c.Nodes[2:]}))
-	awaitCommand(t, s, "cartd healthcheck", 1, "its cluster key is refused by …")
+	awaitCommand(t, s, "cartd healthcheck", 1, "the cluster key was rejected by …")
 	harness.Await(t, "the other nodes count the rejected gossip", func() bool { return c.Node(0).Metric(rejectedGossip) > 0 })
 	shop.Served()
 	if code := c.Node(2).ReadyStatus(); code != http.StatusServiceUnavailable {

@@ -43,10 +43,10 @@ func customersAreNotServed(in *incident) {
 
 	login.Store(http.StatusBadGateway)
 	b.Restart("--customer-key-file", harness.NewKey(in.t))
-	in.awaitStatus("is not that of the nodes that serve")
+	in.awaitStatus("differs from the key in use")
 	in.awaitFiring("CartdCustomersUnserved", "CartdTokenKeysStale")
 	b.Restart()
-	in.awaitStatus("there are no keys for their tokens")
+	in.awaitStatus("no keys are available to verify customer tokens")
 	in.awaitResponse(b.Process, harness.OwnCart, 503, "customers-unavailable", "Authorization", anna)
 	login.Store(http.StatusOK)
 	b.AwaitOwn(200, "Authorization", anna)
@@ -64,9 +64,9 @@ func ledgerIsUnavailable(in *incident) {
 
 	s.Administer("ALTER DATABASE ledger ALLOW_CONNECTIONS false")
 	s.Administer("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = 'ledger'")
-	in.awaitStatus("does not answer, and nothing is sold")
+	in.awaitStatus("not responding, so checkout is unavailable")
 	b.Restart("--ledger-url", stray)
-	in.awaitStatus("the ledgers differ")
+	in.awaitStatus("the nodes use different ledgers")
 	in.awaitFiring("CartdLedgerDown", "CartdLedgersDiffer")
 	in.shoppers.Served()
 	s.Administer("ALTER DATABASE ledger ALLOW_CONNECTIONS true")
@@ -94,10 +94,10 @@ func salesNeedIntervention(in *incident) {
 	receiver.Store(http.StatusBadGateway)
 	a.OfferAll(a.Create(1))
 	s.SQL("UPDATE cartd_ledger_outbox SET tries = 9, due_at = occurred_at") // makes the next attempt the last
-	in.awaitStatus("given up")
+	in.awaitStatus("failed permanently")
 	a.OfferAll(a.Create(1))
 	s.SQL("UPDATE cartd_ledger_outbox SET occurred_at = occurred_at - 3600000")
-	in.awaitStatus("not delivered yet")
+	in.awaitStatus("undelivered")
 
 	in.goToSection("A cart still has what was sold")
 	dir := in.t.TempDir() // the store of a node that the others cannot reach
@@ -105,7 +105,7 @@ func salesNeedIntervention(in *incident) {
 	paying := elsewhere.OfferAll(elsewhere.Create(1)).Header.Get("Location")
 	elsewhere.Terminate()
 	a.MustDo("POST", paying+"/complete", "{}")
-	in.awaitStatus("whose units are still in their carts")
+	in.awaitStatus("completed but not yet cleared from their carts")
 
 	in.goToSection("Something was sold twice")
 	sale := filepath.Base(a.SellAll(a.Create(1)))
@@ -113,7 +113,7 @@ func salesNeedIntervention(in *incident) {
 	harness.NoError(in.t, pgtest.Exec(s.Root, "UPDATE cartd_ledger_checkouts SET state = 'open', completed_at = NULL WHERE id = "+id+
 		"; UPDATE cartd_ledger_sold SET checkout = decode(md5('another'), 'hex') WHERE checkout = "+id))
 	// Both nodes retain the sale, and only the first to insert it again finds the conflict.
-	in.awaitOutput(func() string { return a.Output() + b.Output() }, "something was sold again while the ledger had lost its sale")
+	in.awaitOutput(func() string { return a.Output() + b.Output() }, "items were sold twice while the ledger was missing this sale")
 	in.awaitFiring("CartdWebhooksUnsent", "CartdWebhooksGivenUp", "CartdCartsUncleared", "CartdSoldTwice")
 	a.Restart()
 	b.Restart()

@@ -25,14 +25,14 @@ func databaseIsDown(in *incident) {
 	cold := in.coldCarts(s, 1)[0]
 	in.start(s)
 	s.Server.Kill(in.t)
-	in.awaitStatus("away for 3.6s: failed to connect")
+	in.awaitStatus("unreachable for 3.6s: failed to connect")
 	in.awaitFiring("CartdDatabaseDown")
 	in.awaitResponse(s.Machines[0].Process, cold, http.StatusServiceUnavailable, "cart-unavailable")
 	in.shoppers.Served()
 
 	in.goToSection("Carts are under-replicated")
 	s.Machines[2].Kill()
-	in.awaitOutput(in.statusOf(s.Machines[0].Host+harness.AdminPort), "writes that the database lacks and fewer than 2 live nodes are known to hold")
+	in.awaitOutput(in.statusOf(s.Machines[0].Host+harness.AdminPort), "carts with unsaved writes that fewer than 2 live nodes are known to hold")
 	in.awaitFiring("CartdUnderReplicated")
 	s.Machines[2].Start()
 	in.awaitCleared("CartdUnderReplicated")
@@ -58,7 +58,7 @@ func databaseIsEmptied(in *incident) {
 	}
 	empty("DROP TABLE carts, fragments, goose_db_version")
 	in.o.Set("BACKUP", s.URL+"_backup")
-	in.Shows(in.Inline("cartd restore …").Succeeds(), "the database counts as whole again")
+	in.Shows(in.Inline("cartd restore …").Succeeds(), "the database is no longer marked as emptied")
 	in.awaitResponse(p, cold, http.StatusOK, "")
 	in.awaitResolved()
 
@@ -114,7 +114,7 @@ func databaseIsSlow(in *incident) {
 	pid := in.holdTransaction(s, "LOCK TABLE carts")
 	in.awaitResponse(s.Machines[1].Process, stored[0], http.StatusOK, "")
 	in.awaitResponse(s.Machines[1].Process, stored[1], http.StatusServiceUnavailable, "")
-	in.awaitStatus("takes nothing", "carts not yet saved")
+	in.awaitStatus("commits failing", "carts with unsaved writes: 4")
 	in.awaitFiring("CartdBacklogGrowing")
 	in.shoppers.Served()
 	in.endSession(s, pid)
@@ -146,11 +146,11 @@ func databaseDiskIsFull(in *incident) {
 	for _, m := range s.Machines {
 		posting = append(posting, in.repeatPost(m.Process, "/v1/carts", bulkyCart()))
 	}
-	in.awaitText(in.status, "at 3 of 3 nodes: takes nothing")
+	in.awaitText(in.status, "at 3 of 3 nodes: commits failing")
 	for _, stop := range posting {
 		stop()
 	}
-	in.awaitStatus("takes nothing", "space left on device")
+	in.awaitStatus("commits failing", "space left on device")
 	in.awaitFiring("CartdStoreStalled")
 	disk.freeSpace(in.t)
 	in.awaitResolved()
@@ -168,7 +168,7 @@ func databaseDiskIsFull(in *incident) {
 	})
 	in.Shows(filetest.Content(in.t, log), "PANIC")
 	disk.freeSpace(in.t)
-	in.awaitStatus("away")
+	in.awaitStatus("unreachable for")
 	in.awaitFiring("CartdDatabaseDown") // freeing space is not enough
 	in.startDatabase(s)
 }
@@ -191,7 +191,7 @@ func localDiskIsFull(in *incident) {
 	path := p.Create(1)
 	disk.fill(in.t)
 	stop := in.repeatPost(p, "/v1/carts", bulkyCart())
-	in.awaitStatus("takes nothing", "space left on device")
+	in.awaitStatus("commits failing", "space left on device")
 	in.awaitText(in.status, "failing")
 	in.awaitFiring("CartdStoreStalled")
 	stop()
@@ -211,7 +211,7 @@ func databaseRejectsAllWrites(in *incident) {
 		in.awaitOK()
 	}
 	s.SQL("REVOKE ALL ON carts FROM cartd")
-	in.awaitStatus("takes nothing")
+	in.awaitStatus("commits failing")
 	in.awaitSQLState(s, "42501")
 	fix(s.SQL, "GRANT ALL ON carts, fragments, goose_db_version TO cartd")
 
@@ -228,7 +228,7 @@ func databaseRejectsAllWrites(in *incident) {
 	s.Administer("ALTER DATABASE cartd ALLOW_CONNECTIONS false")
 	s.Administer(endSessions)
 	in.awaitSQLState(s, "55000")
-	in.awaitStatus("away")
+	in.awaitStatus("unreachable for")
 	s.Administer("ALTER DATABASE cartd RENAME TO other")
 	in.awaitSQLState(s, "3D000")
 	s.Administer("ALTER DATABASE other RENAME TO cartd")
@@ -243,7 +243,7 @@ func databaseRejectsAllWrites(in *incident) {
 	in.goToSection("The disk is full")
 	s.Administer("ALTER DATABASE cartd SET default_transaction_read_only = on")
 	s.Administer(endSessions)
-	in.awaitStatus("the server takes no writes")
+	in.awaitStatus("the server does not accept writes")
 	s.Administer("ALTER DATABASE cartd RESET default_transaction_read_only")
 }
 
@@ -274,13 +274,13 @@ func databaseRejectsCarts(in *incident) {
 	m := s.Machines[0]
 	in.repeatPost(m.Process, path+"/line-items", oneUnit)
 	s.SQL("ALTER TABLE carts ADD CONSTRAINT small CHECK (NOT " + in.rowOf(path) + ") NOT VALID")
-	in.awaitOutput(in.statusOf(m.Host+harness.AdminPort), "refused by the database, which takes the rest")
+	in.awaitOutput(in.statusOf(m.Host+harness.AdminPort), "carts that the database rejects while it accepts the others")
 	in.awaitFiring("CartdCartsRefused")
 	s.SQL("ALTER TABLE carts DROP CONSTRAINT small")
 	in.awaitResolved()
 
 	pid := in.holdTransaction(s, "SELECT FROM carts WHERE "+in.rowOf(path)+" FOR UPDATE")
-	in.awaitStatus("another transaction keeps its row locked")
+	in.awaitStatus("the cart's row is locked by another transaction")
 	in.endSession(s, pid)
 }
 
@@ -298,11 +298,11 @@ func writesAreSpilled(in *incident) {
 		s.Server.Stop(in.t)
 		in.shoppers.Served()
 		s.StopAll()
-		in.awaitOutput(s.Machines[0].Output, "they are in a file, which the next start takes up")
+		in.awaitOutput(s.Machines[0].Output, "wrote them to a spill file, which the next start will load")
 	}
 	outage()
 	s.StartAll()
-	in.awaitOutput(s.Machines[0].Output, "took up writes")
+	in.awaitOutput(s.Machines[0].Output, "loaded unsaved writes from a spill file")
 	s.Server.Restart(in.t)
 	harness.Await(in.t, "all spill files are gone", func() bool { return len(spillFiles()) == 0 })
 	in.awaitOK()
@@ -339,7 +339,7 @@ func cartIsDamaged(in *incident) {
 	in.awaitFiring("CartdCartInDoubt")
 
 	harness.NoError(in.t, os.WriteFile(filepath.Join(in.o.Dir, "node-2.log"), []byte(b.Output()), 0o600))
-	if named := in.Inline(`grep '"a stored cart is damaged"' node-*.log`).Succeeds(); !strings.Contains(named, `"cart":"`+filepath.Base(lost)) {
+	if named := in.Inline(`grep '"a stored cart is damaged' node-*.log`).Succeeds(); !strings.Contains(named, `"cart":"`+filepath.Base(lost)) {
 		in.t.Errorf("the log does not name the damaged cart %s:\n%s", lost, named)
 	}
 	b.Must("POST", held+"/line-items", oneUnit)
