@@ -81,7 +81,7 @@ func restoreSQLiteBackup(t *testing.T, o *handbook.Operator) {
 
 	o.Set("FILE", "first.db")
 	backup.Inline("cartd backup …").Succeeds()
-	backup.Says("An existing file is refused", "0 with a good copy, 1 without one, 2 with `--database-url`")
+	backup.Says("never overwrites an existing file", "0 with a good copy, 1 without one, 2 with `--database-url`")
 	backup.Inline("cartd backup …").Exits(1)
 	o.Set("CARTD_DATABASE_URL", pgtest.New(t))
 	o.Start(`cartd backup --database-url "$CARTD_DATABASE_URL" other.db`).Exits(2)

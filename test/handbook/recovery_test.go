@@ -117,7 +117,7 @@ func (r *recovery) checkUnavailable(path string) {
 	r.t.Helper()
 	for _, n := range r.region.Nodes {
 		a := n.Must("GET", path, "")
-		r.o.Section("The database is lost").Says(fmt.Sprintf("answer %d `%s`", a.Status, filepath.Base(a.Problem.Type)))
+		r.o.Section("The database is lost").Says(fmt.Sprintf("return %d `%s`", a.Status, filepath.Base(a.Problem.Type)))
 	}
 }
 
