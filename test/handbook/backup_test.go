@@ -66,7 +66,7 @@ func verifyBackup(t *testing.T, o *handbook.Operator, backup, path string) {
 	o.Set("ID", filepath.Base(path))
 	o.Set("PORT", strings.TrimPrefix(harness.FreeAddress(t), "127.0.0.1:"))
 	o.Set("CARTD_CLUSTER_KEY_FILE", "of-the-shop") // the file does not exist, so a node that used this setting would not start
-	if output := o.Section("Testing a backup").Run("curl"); !strings.Contains(output, " 0 damaged") || !strings.Contains(output, `"sku":"TEE-RED"`) {
+	if output := o.Section("Testing a backup").Run("curl"); !strings.Contains(output, " 0 skipped: damaged in the backup") || !strings.Contains(output, `"sku":"TEE-RED"`) {
 		t.Errorf("testing the backup does not show the cart:\n%s", output)
 	}
 }
