@@ -9,8 +9,8 @@ import (
 	"cartd/cart/rules"
 )
 
-// storedAfter is how long after a write the store is assumed to have it. The search revisits carts written more
-// recently.
+// storedAfter is how long after a write the store is assumed to have it. The search for abandoned carts never advances
+// its progress past that long ago, so it revisits carts written more recently.
 const storedAfter = 5 * time.Minute
 
 // abandonedSearch is this node's progress in the search for abandoned carts. Only searchAbandoned uses it.
@@ -22,7 +22,7 @@ type abandonedSearch struct {
 	deferred []idleCart
 }
 
-// idleCart is a cart that qualifies for a reminder.
+// idleCart is a cart that has had no write for [Options.AbandonedAfter] and may be reported as abandoned.
 type idleCart struct {
 	id      rules.ID
 	updated time.Time
@@ -31,8 +31,9 @@ type idleCart struct {
 	state *rules.State // nil while the cart is deferred
 }
 
-// searchAbandoned reports the carts that have become idle since the region's last search, however long ago that was.
-// The ledger records each cart once, even if several nodes or regions find it.
+// searchAbandoned records as abandoned the carts that have become idle since the region's last search, however long ago
+// that was. A cart with an open checkout is deferred until that checkout ends. The ledger records each cart once per
+// idle period, even if several nodes or regions find it.
 func (s *Service) searchAbandoned(ctx context.Context) error {
 	if err := s.checkGate(); err != nil { // two separate ledgers would each report the cart
 		return err
@@ -95,7 +96,8 @@ func (s *Service) searchPage(ctx context.Context, q cart.Search, now time.Time) 
 	return page.Next, s.report(ctx, idle, through, now)
 }
 
-// resumeDeferred reports the deferred carts whose checkouts have ended without a sale.
+// resumeDeferred rechecks the carts whose report was deferred because they had an open checkout. If a cart no longer
+// has one, it is reported as abandoned, provided that it still qualifies with before as the cutoff for its last write.
 func (s *Service) resumeDeferred(ctx context.Context, before, now time.Time) error {
 	for some := range slices.Chunk(slices.Clone(s.search.deferred), batchSize) {
 		_, ended, err := s.splitPaying(ctx, some, now)
@@ -134,7 +136,8 @@ func (s *Service) view(id rules.ID, state *rules.State) *rules.View {
 	return v
 }
 
-// qualifies reports whether a cart has lines and an email or a customer, and was last written before the given time.
+// qualifies reports whether a cart may be reported as abandoned: it has lines, has an email address or a customer, and
+// was last written before the given time.
 func (s *Service) qualifies(id rules.ID, state *rules.State, before time.Time) bool {
 	v := s.view(id, state)
 	_, email := v.Email()
@@ -146,7 +149,8 @@ func (s *Service) idleCart(id rules.ID, state *rules.State, now time.Time) idleC
 	return idleCart{id: id, updated: state.Lifetime.Updated.Time(), sources: s.sources(id, state, now), state: state}
 }
 
-// splitPaying separates the carts that have an open checkout from the others.
+// splitPaying separates the carts that have an open checkout, their own or a merged guest cart's, from the others. If
+// the ledger is not an [Inspector], all carts are returned in others.
 func (s *Service) splitPaying(ctx context.Context, carts []idleCart, now time.Time) (paying, others []idleCart, err error) {
 	inspector, ok := s.ledger.(Inspector)
 	if !ok || len(carts) == 0 {
@@ -182,7 +186,8 @@ func (a *abandonedSearch) remove(id rules.ID) {
 	a.deferred = slices.DeleteFunc(a.deferred, func(c idleCart) bool { return c.id == id })
 }
 
-// report records carts as abandoned, and advances the search to through.
+// report records carts as abandoned in the ledger, except those that still show sold entries, which it clears instead.
+// It advances this node's search to through. The progress saved in the ledger stops at the oldest deferred cart.
 func (s *Service) report(ctx context.Context, carts []idleCart, through, now time.Time) error {
 	carts, err := s.clearSold(ctx, carts, now)
 	if err != nil {

@@ -8,8 +8,9 @@ import (
 	"cartd/cart/rules"
 )
 
-// clearSold clears the carts that show sold entries, as carts restored from a backup can, and returns the other carts.
-// Clearing is a write, so a cart with further lines is reported when it is idle again.
+// clearSold removes already sold entries from the carts that still show them, as carts restored from a backup can. It
+// returns the carts that had none. The removal is a write, so a cart with further lines is reported as abandoned when
+// it is idle again.
 func (s *Service) clearSold(ctx context.Context, carts []idleCart, now time.Time) (unsold []idleCart, err error) {
 	if len(carts) == 0 {
 		return nil, nil

@@ -38,7 +38,8 @@ func (s *Service) Run(ctx context.Context) {
 	s.flushErasuresAtStop(ctx)
 }
 
-// repeat runs a job at its interval until ctx is done. It logs only the first of consecutive failures.
+// repeat runs a job until ctx is done, and waits for the job's interval before each run, including the first. It logs
+// only the first of consecutive failures.
 func (s *Service) repeat(ctx context.Context, c job) {
 	for failing := false; s.sleep(ctx, c.interval); {
 		err := c.do(ctx)
@@ -72,7 +73,8 @@ func (s *Service) runConcurrently(n int, f func(i int)) {
 	}
 }
 
-// poll queries the ledger for uncleared sales and overdue checkouts, and processes them.
+// poll queries the ledger for pending work. It removes sold entries from the carts of sales that stay unmarked as
+// cleared, and expires one batch of open checkouts that are past their expiry time.
 func (s *Service) poll(ctx context.Context) error {
 	now := s.earliestNow()
 	due, err := s.due(ctx, now)
@@ -101,7 +103,8 @@ func (s *Service) due(ctx context.Context, now time.Time) (all Due, err error) {
 	}
 }
 
-// expire marks one batch of overdue checkouts as expired, and reports whether more may remain.
+// expire marks one batch of open checkouts that are past their expiry time as expired, and reports whether more may
+// remain. A failure halves the size of the next batch, and a success doubles it, up to batchSize.
 func (s *Service) expire(ctx context.Context, now time.Time) (more bool, err error) {
 	halvings := s.expiryHalvings.Load()
 	n, limit := 0, max(batchSize>>halvings, 1)

@@ -54,7 +54,7 @@ type Head struct {
 	CompletedAt time.Time // zero unless the checkout is completed
 }
 
-// Checkout is a frozen offer together with its state.
+// Checkout is an offer (a frozen copy of a cart, for payment) together with its id and lifecycle state.
 type Checkout struct {
 	Head
 	rules.Offer

@@ -18,15 +18,16 @@ const (
 	clearers     = 16              // carts cleared concurrently
 	clearTimeout = 2 * time.Second // for all clearing in one poll; sales with the fewest attempts go first
 
-	// overduePolls is the number of polls after which an uncleared sale is overdue. An overdue sale is retried only
-	// once per that many polls.
+	// overduePolls is the number of polls after which an uncleared sale counts as overdue in [Stats]. After that many
+	// attempts to clear its cart, a sale is retried only once per that many polls.
 	overduePolls = 4
-	// lostAfter is how long after a sale its events are considered lost if no node has them. If they arrive later, the
-	// next opening finds that their keys are sold.
+	// lostAfter is how long after a sale this node stops trying to clear the cart, if the events that added the sold
+	// entries have not arrived. If they arrive later, the next opening of a checkout finds that their keys are sold.
 	lostAfter = rules.RetryWindow
 )
 
-// clearAfterSale makes a best-effort attempt to clear the cart of a completed checkout before Complete returns.
+// clearAfterSale makes a best-effort attempt to remove the sold entries of a completed checkout from its cart before
+// Complete returns. It ignores errors, because a later poll tries again.
 func (s *Service) clearAfterSale(ctx context.Context, c *Checkout) {
 	if done, err := s.clearCart(ctx, c); done || err != nil {
 		return
@@ -44,7 +45,8 @@ func (s *Service) clearCart(ctx context.Context, c *Checkout) (done bool, err er
 	return done, err
 }
 
-// cleared queues the checkouts whose carts were cleared but whose ledger rows are not marked yet.
+// cleared queues the checkouts whose sold entries were removed from their carts, or were given up as lost, but whose
+// ledger rows are not marked as cleared yet.
 type cleared struct {
 	mu  sync.Mutex
 	ids []ID
@@ -63,8 +65,8 @@ func (c *cleared) take() (ids []ID) {
 	return ids
 }
 
-// mark records the queued checkouts as cleared in the ledger. After an error it drops the queue, and polls clear those
-// carts again.
+// mark records in the ledger that the carts of the checkouts queued in s.cleared no longer need clearing. After an
+// error it drops the remaining ids, and later polls clear those carts again.
 func (s *Service) mark(ctx context.Context) error {
 	for ids := range slices.Chunk(s.cleared.take(), batchSize) {
 		if err := s.callLedger(ctx, s.timeout, func(ctx context.Context) error { return s.ledger.MarkCleared(ctx, ids) }); err != nil {
@@ -74,14 +76,16 @@ func (s *Service) mark(ctx context.Context) error {
 	return nil
 }
 
-// uncleared tracks a sale that polls have found not marked as cleared.
+// uncleared tracks a sale whose cart may still contain the sold entries, because polls have found it not marked as
+// cleared in the ledger.
 type uncleared struct {
 	id           ID
 	checkout     *Checkout // nil until loaded, and then without its offer
 	polls, tries int
 }
 
-// clearOverdue clears the carts of the unmarked sales that the completing nodes failed to clear.
+// clearOverdue removes sold entries from carts if the node that completed the sale failed to. unmarked lists the sales
+// that this poll found not marked as cleared. It tries those that track selects, for at most clearTimeout in total.
 func (s *Service) clearOverdue(ctx context.Context, unmarked []ID) {
 	left := s.track(unmarked)
 	if len(left) == 0 {
@@ -102,7 +106,9 @@ func (s *Service) clearOverdue(ctx context.Context, unmarked []ID) {
 	})
 }
 
-// track records the sales that a poll found unmarked, and returns those that are due for a clearing attempt.
+// track records the sales that a poll found not marked as cleared, and forgets all others. It returns those whose carts
+// this node should try to clear now. A sale is due from its second consecutive poll on, and after overduePolls attempts
+// only once per overduePolls polls.
 func (s *Service) track(unmarked []ID) (left []*uncleared) {
 	before := s.uncleared
 	s.uncleared = make(map[ID]*uncleared, len(unmarked))

@@ -51,7 +51,9 @@ func (s *Service) Complete(ctx context.Context, id ID, a cart.Access, orderID st
 	return c, nil
 }
 
-// sell asks the ledger to complete c. Unless it returns an error, the returned head is in a final state.
+// sell asks the ledger to complete c. Unless it returns an error, the returned head is completed or, if a cancellation
+// came first, canceled. It fails if a competing checkout was completed first, or if c expired more than [LatePayment]
+// ago.
 func (s *Service) sell(ctx context.Context, c *Checkout, orderID string) (head Head, err error) {
 	sale := Sale{ID: c.ID, OrderID: orderID, Keys: c.claim.Keys, Turns: c.turns, Now: s.now()}
 	if sale.Now.After(c.ExpiresAt.Add(LatePayment)) {

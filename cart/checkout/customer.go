@@ -73,7 +73,8 @@ func (s *Service) EraseCustomer(ctx context.Context, customer string, want store
 	return reached, s.erase(ctx, customer, erased)
 }
 
-// EraseCart removes from the ledger the personal data and the uncompleted checkouts of a cart that is erased with its customer.
+// EraseCart removes a cart's personal data and uncompleted checkouts from the ledger. It is meant for a cart that is
+// erased together with its customer, and does not change the cart itself.
 func (s *Service) EraseCart(ctx context.Context, id rules.ID) error {
 	if l, ok := s.ledger.(GuestEraser); ok {
 		return s.callLedger(ctx, s.timeout, func(ctx context.Context) error { return l.EraseGuests(ctx, []rules.ID{id}, s.now()) })

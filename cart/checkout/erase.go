@@ -13,9 +13,10 @@ import (
 // maxErasures is the capacity of the queue of carts waiting to be erased from the ledger.
 const maxErasures = 100_000
 
-// Erase is like [cart.Service.Erase], but also queues the cart for erasure from the ledger by [Service.Run]. It never
-// waits for the ledger. If a crash loses the queue, the ledger's data is erased by the next periodic review, or when a
-// back end repeats the request, even though that request reports the cart as not found.
+// Erase is like [cart.Service.Erase], but also queues an erased cart so that [Service.Run] removes its personal data
+// from the ledger. A customer cart is only emptied, and is not queued. Erase never waits for the ledger. If a crash
+// loses the queue, the ledger's data is erased by the next periodic review of the store, or when a back end repeats the
+// request, even though that request reports the cart as not found.
 func (s *Service) Erase(ctx context.Context, q *cart.Request) (store.Reached, error) {
 	reached, err := s.carts.Erase(ctx, q)
 	if err == nil || hasReason(err, rules.NotDurable) || q.Access.Trusted && hasReason(err, rules.NotFound) {
@@ -44,7 +45,8 @@ func (s *Service) flushErasures(ctx context.Context) error {
 	return nil
 }
 
-// flushErasuresAtStop makes a final attempt to flush the queue when the node stops, and logs each cart that remains.
+// flushErasuresAtStop makes a final attempt to send the queued erasures to the ledger when the node stops, even if ctx
+// is canceled. It logs a warning for each cart that remains queued.
 func (s *Service) flushErasuresAtStop(ctx context.Context) {
 	ctx, cancel := s.scheduler.WithTimeout(context.WithoutCancel(ctx), s.timeout)
 	defer cancel()

@@ -18,7 +18,8 @@ import (
 // If webhooks are enabled, a transaction that inserts a checkout, changes its state or records an abandoned cart also
 // writes the corresponding event to an outbox. A transaction that changes nothing writes no event.
 type Ledger interface {
-	// Survey reads the data needed to open a checkout, from one consistent snapshot.
+	// Survey reads the data needed to open a checkout, from one consistent snapshot: an earlier opening under the same
+	// idempotency key, the sales of the given entries, and the carts' next sale numbers.
 	Survey(ctx context.Context, q Inquiry) (Findings, error)
 
 	// Insert opens a checkout. If the idempotency key o.Key is known, it returns the earlier result. Otherwise it
@@ -43,18 +44,21 @@ type Ledger interface {
 	// List returns the checkouts that match q, ordered by [Position].
 	List(ctx context.Context, q Query) ([]Row, error)
 
-	// Due returns the pending background work, including up to limit uncleared checkouts with ids greater than after.
-	// Every node calls it once per second, so it must be read-only and cheap.
+	// Due returns the pending background work: whether any open checkout has expired by now, and up to limit completed
+	// checkouts that are not marked as cleared and have ids greater than after. Every node calls it once per second, so
+	// it must be read-only and cheap.
 	Due(ctx context.Context, now time.Time, after ID, limit int) (Due, error)
 
-	// MarkCleared records that the carts of the given completed checkouts were cleared.
+	// MarkCleared records that the entries sold by the given completed checkouts need no longer be removed from their
+	// carts, so that Due stops returning those checkouts.
 	MarkCleared(ctx context.Context, ids []ID) error
 
 	// Expire marks up to limit open checkouts as expired if their ExpiresAt is not after now. It returns how many it
 	// marked.
 	Expire(ctx context.Context, now time.Time, limit int) (int, error)
 
-	// Searched returns the latest [Search.Through] passed to Abandon for a region, or the zero time.
+	// Searched returns how far a region's search for abandoned carts has progressed: the latest [Search.Through] passed
+	// to Abandon for it, or the zero time.
 	Searched(ctx context.Context, region string) (time.Time, error)
 
 	// Abandon records the carts in s as abandoned at s.Now, and returns how many it recorded. It skips erased carts,
@@ -83,7 +87,8 @@ type Ledger interface {
 // Inspector is an optional interface of a [Ledger] that reports on uncompleted checkouts. Without it, [Checkout.SoldBy]
 // is never set, and an open checkout does not delay the report of an abandoned cart.
 type Inspector interface {
-	// SoldBy maps each uncompleted row that can no longer be completed to the completed checkout that prevents it.
+	// SoldBy finds the open or expired checkouts among rows that a competing sale prevents from completing. It maps the
+	// id of each to the id of that sale's checkout.
 	SoldBy(ctx context.Context, rows []Row) (map[ID]ID, error)
 
 	// BeingPaid returns the subset of carts that have an open checkout that has not expired at now.
@@ -108,7 +113,7 @@ var ErrErased = errors.New("checkout: the cart was erased")
 type Key = rules.SaleKey
 
 // Turn is a sale number: the position of a sale among the sales of one cart. Each number can be claimed once, so of all
-// checkouts opened between two sales, only one can be completed, even if they share no entry.
+// the cart's checkouts that were opened between two sales, only one can be completed, even if they share no entry.
 type Turn struct {
 	Cart   rules.ID
 	Number int64 // how many sales of the cart precede this one
@@ -155,7 +160,7 @@ type Sale struct {
 	Now     time.Time
 }
 
-// Query selects checkouts. A filter with the zero value matches all checkouts.
+// Query selects the checkouts that match all of its filters. A filter with the zero value imposes no restriction.
 type Query struct {
 	Cart     rules.ID
 	Customer string

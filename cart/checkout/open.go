@@ -28,7 +28,8 @@ type Opened struct {
 }
 
 // Open opens a checkout for the cart as q.Context showed it, or returns the checkout that is already open for the same
-// offer. If items were removed, sold or repriced since, it returns a [ConflictError] with the current cart.
+// offer. If items were removed, sold or repriced since, or their prices disagree with the catalog, it returns a
+// [ConflictError] with the current cart. A retry with the same q.Key returns the earlier checkout instead.
 //
 // Open changes the cart only to remove sold units, or to update outdated prices before it returns a conflict.
 func (s *Service) Open(ctx context.Context, q OpenRequest) (_ Opened, err error) {
@@ -77,7 +78,8 @@ func (s *Service) openOffer(ctx context.Context, q OpenRequest) (Opened, error) 
 	}
 }
 
-// draft builds the checkout for a request, without its sale numbers. It also returns the cart state that it used.
+// draft reads the cart and builds the checkout for a request in memory, without contacting the ledger, so the checkout
+// has no sale numbers yet. It also returns the cart state that it used.
 func (s *Service) draft(ctx context.Context, q OpenRequest) (*Checkout, *rules.State, error) {
 	state, err := s.carts.Read(ctx, q.Cart, q.Access, q.Context)
 	if err != nil {
@@ -99,7 +101,8 @@ func (s *Service) draft(ctx context.Context, q OpenRequest) (*Checkout, *rules.S
 	return &Checkout{Head: head, Offer: offer, claim: claim}, state, nil
 }
 
-// sources returns the sorted ids of a cart and of its merged guest carts that may still have a completable checkout.
+// sources returns the sorted ids of the carts whose checkouts compete with those of cart id: the cart itself, and the
+// guest carts merged into it so recently that they may still have a completable checkout.
 func (s *Service) sources(id rules.ID, state *rules.State, now time.Time) []rules.ID {
 	const maxPartition = 24 * time.Hour // how long a region may have been unaware of the login
 	carts := append(rules.Guests(state, now.Add(-maxPartition-s.ttl-LatePayment)), id)
@@ -109,8 +112,9 @@ func (s *Service) sources(id rules.ID, state *rules.State, now time.Time) []rule
 
 func compareCarts(a, b rules.ID) int { return bytes.Compare(a[:], b[:]) }
 
-// replay handles a rejected opening. If the caller may access the cart and the idempotency key is known, it returns the
-// earlier result, however the cart has changed since. Otherwise it returns rejection.
+// replay handles a request to open a checkout that failed with rejection, in case it is a retry. If the reason of
+// rejection shows that the caller may access the cart, and the ledger knows the idempotency key, replay returns the
+// earlier result, however the cart has changed since. Otherwise it returns rejection, or the error of the ledger query.
 func (s *Service) replay(ctx context.Context, key Hash, rejection error) (Opened, error) {
 	authorized := hasReason(rejection, Conflict, rules.Invalid, rules.PreconditionFailed, rules.Expired, rules.Merged)
 	if key == (Hash{}) || !authorized {
@@ -171,9 +175,10 @@ func (s *Service) insert(ctx context.Context, c *Checkout, key Hash) (Opened, er
 	return s.opened(in)
 }
 
-// digest returns a hash that is equal for offers with the same entries and terms and no sale between them. Rewriting a
-// discount code or the note changes the digest, because selling the earlier offer would leave the new write in the
-// cart.
+// digest returns the hash by which the ledger recognizes that the same offer is already open. It is equal for offers of
+// one cart that have the same entries and contents, in any line order, and no sale between them. Rewriting a discount
+// code or the note, even with the same value, changes the digest, because selling the earlier offer would leave the new
+// write in the cart.
 func (c *Checkout) digest() Hash {
 	offer := c.Offer
 	offer.Lines = slices.Clone(offer.Lines) // sort a copy, because regions may not agree on the line order yet

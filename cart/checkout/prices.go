@@ -18,7 +18,8 @@ var _ Pricer = (*cart.Service)(nil)
 
 var errPriceChanged = &rules.Error{Reason: Conflict, Detail: "prices have changed; review the cart and open the checkout again"}
 
-// checkPrices returns a conflict if an offer made from state disagrees with the catalog.
+// checkPrices returns a [ConflictError] if an offer made from state has an outdated price or a product that is no
+// longer sold. It returns nil if s.carts is not a [Pricer].
 func (s *Service) checkPrices(state *rules.State, offer *rules.Offer) error {
 	if p, ok := s.carts.(Pricer); ok && !p.CheckPrices(state, offer).OK() {
 		return &ConflictError{Err: errPriceChanged, Cart: state}
@@ -26,8 +27,10 @@ func (s *Service) checkPrices(state *rules.State, offer *rules.Offer) error {
 	return nil
 }
 
-// reprice returns the conflict with a repriced cart, and names any products that are no longer sold. It covers the whole cart,
-// whatever caused the conflict, because the next attempt will offer all of it.
+// reprice updates the cart's outdated prices from the catalog, and returns the conflict with the updated cart. If some
+// products are no longer sold, the returned conflict names them instead of its original cause. reprice covers the whole
+// cart, whatever caused the conflict, because the next attempt will offer all of it. If s.carts is not a [Pricer], the
+// conflict is returned unchanged.
 func (s *Service) reprice(ctx context.Context, q OpenRequest, conflict *ConflictError) error {
 	p, ok := s.carts.(Pricer)
 	if !ok {

@@ -9,7 +9,7 @@ type Priority int
 // sales.
 const (
 	PriorityReport     Priority = iota - 2 // lists and statistics, which must never delay a sale
-	PriorityOpening                        // the first call of an opening
+	PriorityOpening                        // the first ledger call when a checkout is opened
 	PriorityNormal                         // the default
 	PriorityCompletion                     // the shopper has paid
 )

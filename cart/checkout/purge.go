@@ -7,19 +7,22 @@ import (
 	"cartd/cart"
 )
 
-// firstPurgeInterval is how often a new process checks whether the carts were purged.
+// firstPurgeInterval is how often a new process checks whether it has purged expired carts yet, which triggers its
+// first purge of the ledger.
 const firstPurgeInterval = 10 * time.Second
 
-// purger is an optional interface of [Carts] that reports the time of the last cart purge. [cart.Service] implements it
-// with timers that survive restarts.
+// purger is an optional interface of [Carts]. PurgedAsOf returns the time that this process's last cart purge treated
+// as the current time, or false if this process has not purged yet. [cart.Service] schedules its purges with timers
+// that survive restarts, so even a short-lived process may purge.
 type purger interface {
 	PurgedAsOf() (time.Time, bool)
 }
 
 var _ purger = (*cart.Service)(nil)
 
-// firstPurge returns a job that purges the ledger once, after the carts were purged. Without it, nodes that restart
-// within purgePause would keep checkouts forever.
+// firstPurge returns a job that deletes old ledger data once, as soon as this process has purged expired carts. Without
+// it, nodes that restart within purgePause would keep checkouts forever. The job does nothing if s.carts is not a
+// purger.
 func (s *Service) firstPurge() job {
 	carts, pending := s.carts.(purger)
 	return job{"first purge", firstPurgeInterval, func(ctx context.Context) error {
@@ -41,7 +44,8 @@ func (s *Service) firstPurge() job {
 
 func (s *Service) purge(ctx context.Context) error { return s.purgeAsOf(ctx, s.purgeTime()) }
 
-// purgeTime returns the current time minus the clock's forward jumps, because a jump does not make a sale older.
+// purgeTime returns the time against which the age of ledger data is measured. It is earliestNow minus the large
+// forward jumps of this process's clock, because a jump does not make a sale older.
 func (s *Service) purgeTime() time.Time {
 	now := s.earliestNow()
 	if slow := s.carts.Moment().Slow; len(slow) > 0 {

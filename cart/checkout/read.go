@@ -8,8 +8,9 @@ import (
 	"cartd/cart/rules"
 )
 
-// Get returns a checkout. The caller must have access to its cart, or to the customer cart that its cart was merged
-// into. Otherwise Get returns [ErrNotFound].
+// Get returns a checkout, or [ErrNotFound] if it does not exist or the caller may not access it. A back end that acts
+// for no customer may access every checkout. Otherwise, a customer's checkout is accessible only to that customer, and
+// a guest's checkout requires access to its cart, or to the customer cart that its cart was merged into.
 func (s *Service) Get(ctx context.Context, id ID, a cart.Access) (_ *Checkout, err error) {
 	defer s.counts.countOutcome(&err)
 	c, err := s.get(ctx, id, a)
@@ -22,7 +23,8 @@ func (s *Service) Get(ctx context.Context, id ID, a cart.Access) (_ *Checkout, e
 	return c, nil
 }
 
-// setSoldBy sets SoldBy on each checkout that can no longer be completed.
+// setSoldBy sets SoldBy on each open or expired checkout that a competing sale prevents from completing. It does
+// nothing if the ledger is not an [Inspector].
 func (s *Service) setSoldBy(ctx context.Context, checkouts ...*Checkout) error {
 	var undecided []Row
 	for _, c := range checkouts {
@@ -57,8 +59,10 @@ func (s *Service) get(ctx context.Context, id ID, a cart.Access) (*Checkout, err
 	return checkoutAt(row, s.now())
 }
 
-// authorize returns an error unless the caller may access the checkout. For a back end, and for the customer recorded
-// in the checkout, it does not need to load the cart.
+// authorize returns an error unless the caller may access the checkout. A back end that acts for no customer always
+// may. Otherwise, a checkout that records a customer is accessible only to that customer, and a guest's checkout is
+// accessible to callers that may read its cart, and to the customer into whose cart it was merged. Only the check for a
+// guest's checkout loads a cart.
 func (s *Service) authorize(ctx context.Context, h Head, a cart.Access) error {
 	switch {
 	case a.Customer == "" && a.Trusted, a.Customer != "" && a.Customer == h.Customer:
@@ -98,8 +102,8 @@ func (s *Service) readAfterFailure(ctx context.Context, id ID, outcome error) (R
 	return row, err == nil
 }
 
-// checkoutAt decodes a row as of the given time. An overdue checkout is reported as expired even if the ledger has not
-// marked it yet.
+// checkoutAt decodes a row as of the given time. An open checkout that has reached its expiry time is reported as
+// expired even if the ledger has not marked it yet.
 func checkoutAt(row Row, now time.Time) (*Checkout, error) {
 	if row.State == Open && !row.ExpiresAt.After(now) {
 		row.State = Expired

@@ -36,8 +36,9 @@ func reviewJob[P comparable](s *Service, name string, page func(context.Context,
 	}}
 }
 
-// reviewErased processes one page of erased carts in the store, and erases from the ledger any that a node failed to
-// report.
+// reviewErased reads one page of erased carts from the store, starting after the given id, and erases the personal data
+// that the ledger still has for them. It thereby completes erasures that a node failed to send to the ledger. next is
+// zero after the last page.
 func (s *Service) reviewErased(ctx context.Context, after rules.ID) (next rules.ID, err error) {
 	ids, next, err := s.carts.StoredErasures(ctx, after)
 	if err == nil {
@@ -73,7 +74,8 @@ func (s *Service) reviewExpired(ctx context.Context, after *store.Position) (*st
 	return next, nil
 }
 
-// known calls [Ledger.Known] in batches, so it accepts any number of carts.
+// known returns the subset of carts that have data in the ledger and are not erased there. It calls [Ledger.Known] in
+// batches, so it accepts any number of carts.
 func (s *Service) known(ctx context.Context, carts []rules.ID) (all []rules.ID, err error) {
 	for some := range slices.Chunk(carts, batchSize) {
 		err := s.callLedger(ctx, s.timeout, func(ctx context.Context) error {

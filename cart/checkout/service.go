@@ -42,8 +42,9 @@ type Options struct {
 	TTL    time.Duration // time from opening until a checkout expires; DefaultTTL if zero
 	// Timeout is how long a request waits for each call to the ledger; DefaultTimeout if zero.
 	Timeout time.Duration
-	// Gate, if not nil, is called before each opening and completion. If it returns an error, the request fails with
-	// the reason [Unavailable], and clients see the error's text.
+	// Gate, if not nil, is called before a checkout is opened or completed. If it returns an error, the request fails
+	// with the reason [Unavailable], and clients see the error's text. An error also pauses the search for abandoned
+	// carts.
 	Gate   func() error
 	Logger *slog.Logger
 
@@ -74,7 +75,7 @@ type Service struct {
 	search    abandonedSearch
 	counts    counts
 
-	expiryHalvings atomic.Int32 // how often the expiry batch size is halved because of recent failures
+	expiryHalvings atomic.Int32 // number of times the expiry batch size is halved because of recent failures
 }
 
 // New returns a Service. It does not contact the ledger, so it works while the ledger is unavailable.
@@ -99,15 +100,15 @@ var trusted = cart.Access{Trusted: true}
 
 func (s *Service) now() time.Time { return s.carts.Moment().UTC().Truncate(time.Millisecond) }
 
-// earliestNow returns the earliest time that it can currently be. Irreversible actions use it, because the clock may
-// have jumped forward.
+// earliestNow returns a lower bound on the true current time: the clock's time, moved back by as much as the clock may
+// be ahead. Irreversible actions use it, because the clock may have jumped forward.
 func (s *Service) earliestNow() time.Time {
 	m := s.carts.Moment()
 	return m.Add(m.Doubt).UTC().Truncate(time.Millisecond)
 }
 
-// callLedger runs one ledger call with the timeout wait. It maps ErrErased to rules.ErrNotFound, and any error other
-// than that and ErrNotFound to the reason Unavailable.
+// callLedger runs one ledger call with the timeout wait, and translates its error. ErrNotFound stays as it is,
+// ErrErased becomes rules.ErrNotFound, and any other error is wrapped with the reason Unavailable.
 func (s *Service) callLedger(ctx context.Context, wait time.Duration, call func(context.Context) error) error {
 	ctx, cancel := s.scheduler.WithTimeout(ctx, wait)
 	defer cancel()

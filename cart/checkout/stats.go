@@ -7,7 +7,7 @@ type Stats struct {
 	Opened, Completed, Cancelled, Expired int64 // checkouts
 	Abandoned                             int64 // carts
 	Conflicts, Unavailable                int64 // requests rejected with these reasons
-	NeverCleared                          int64 // sales whose clearing was given up because their entries reached no node within two days
+	NeverCleared                          int64 // sales whose clearing was given up because their entries did not arrive within two days
 
 	Uncleared int64 // sales, by any node, whose clearing is overdue
 	LedgerErr error // error of the last ledger poll, or nil
@@ -19,8 +19,8 @@ type counts struct {
 	ledgerErr                                        atomic.Pointer[error]
 }
 
-// countOutcome counts a request that failed with a conflict or an unavailable ledger. It takes a pointer so that it can
-// be deferred.
+// countOutcome increments the counter for the reason of *err if that is Conflict or Unavailable, and otherwise does
+// nothing. It takes a pointer so that it can be deferred.
 func (c *counts) countOutcome(err *error) {
 	switch {
 	case hasReason(*err, Conflict):

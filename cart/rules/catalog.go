@@ -17,8 +17,9 @@ type Sale struct {
 	From, Until time.Time // From is inclusive and Until is exclusive; a zero time means no bound
 }
 
-// Put adds a product's price in one currency, with the title and image in d, if any. It rejects values that are invalid
-// for a cart line, and a second price in the same currency for the same spelling of a SKU.
+// Put adds a product's price in one currency, with the title and image in d, if any. It returns an error if d has no
+// price, a value is invalid for a cart line, the same spelling of the SKU already has a price in that currency, or the
+// catalog is full.
 func (c *Catalogue) Put(sku string, d Details) error { return c.PutOnSale(sku, d, nil) }
 
 // PutOnSale is like [Catalogue.Put], but also records a temporary price if sale is not nil.
@@ -78,8 +79,8 @@ func (c *Catalogue) Find(sku, currency string, at time.Time) (offer *Details, kn
 	return &Details{UnitPrice: &Money{o.prices.at(at), currency}, Title: text(o.title), ImageURL: text(o.image)}, true
 }
 
-// distinguishes reports whether sku has a price of its own, separate from that of its canonical spelling. A --catalog
-// file may list both spellings.
+// distinguishes reports whether the catalog lists the exact spelling sku in currency, and a lookup of its normalized
+// form, canonical, finds a different record. A --catalog file may list both spellings.
 func (c *Catalogue) distinguishes(sku, canonical, currency string) bool {
 	if c == nil {
 		return false

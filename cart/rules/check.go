@@ -14,8 +14,8 @@ func (l Limits) CheckBatch(steps []Step) error {
 	return l.Check(steps)
 }
 
-// CheckNewCart is like [Limits.Check] for the initial steps of a new cart. It also checks the currency and the number
-// of lines.
+// CheckNewCart is like [Limits.Check] for the initial steps of a new cart. It also checks the currency, and that there
+// are no more steps than l.Lines.
 func (l Limits) CheckNewCart(currency string, steps []Step) error {
 	if err := CheckCurrency(currency); err != nil {
 		return err
@@ -119,7 +119,8 @@ func (f *faults) text(pointer, what, text string, kind textKind, limit int) (goo
 
 var pointerEscaper = strings.NewReplacer("~", "~0", "/", "~1")
 
-// pair validates one member of the JSON object at pointer.
+// pair validates the name and value of p, an option or metadata entry in the JSON object at pointer, and adds at most
+// one error to f. maxName and maxValue are lengths in bytes.
 func (f *faults) pair(pointer string, p Pair, maxName, maxValue int) {
 	what, problem := "the name", identifier.violation(p.Name, maxName)
 	if problem == "" {

@@ -86,7 +86,8 @@ func (m summary) vector(s *State) crdt.VV {
 	return covered.vector()
 }
 
-// summarize compresses the version vector of s into its latest checkpoints and the entries that they do not cover.
+// summarize returns the version vector of s in compressed form: the checkpoints that no other checkpoint refers to, and
+// the vector entries that no checkpoint covers.
 func summarize(s *State) (m summary) {
 	all := checkpointsOf(s)
 	if len(all) == 0 {
@@ -110,8 +111,9 @@ func summarize(s *State) (m summary) {
 	return m
 }
 
-// checkpoint adds a checkpoint to the event's delta d once the summary reaches a third of the maximum context size. At
-// that threshold, a context still fits after three partitioned regions have been joined.
+// checkpoint adds checkpoint registers to the event's delta d if the cart's version vector, compressed with the
+// existing checkpoints, has reached a third of e.ContextSize. At that threshold, a context still fits after three
+// partitioned regions have been joined. It does nothing if e.ContextSize is 0.
 func (e *edit) checkpoint(event crdt.Event, d *crdt.Delta) {
 	const perEntry = 12 // bytes that one vector entry takes in a context's text
 	threshold := e.ContextSize / 3 / perEntry

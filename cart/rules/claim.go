@@ -8,24 +8,24 @@ import (
 	"cartd/crdt"
 )
 
-// Claim identifies the entries and terms that the sale of an offer removes from a cart. It lists the events that were
-// live under the offer's context, so it can be interpreted without checkpoints. It applies to any cart that has
-// received some or all of those events.
+// Claim identifies the entries and terms (discount codes, note and back-end prices) that the sale of an offer uses up
+// in a cart. It lists the events that were live under the offer's context, so it can be interpreted without
+// checkpoints. It applies to any cart that has received some or all of those events.
 type Claim struct {
 	Keys  []SaleKey // keys of the sold entries, sorted
 	Dots  crdt.Dots // dots of all entries that the shopper saw
 	Terms crdt.Dots // dots of the discount codes that the shopper saw, the note, and back-end prices
 }
 
-// SaleKey identifies an entry across all carts and regions. It is the entry's operation id, which retries share, or its
-// dot if it has no operation id.
+// SaleKey identifies a cart entry across all carts and regions, so that it can be sold only once. It is the entry's
+// operation id, which retries share, or its dot if it has no operation id.
 type SaleKey [16]byte
 
 // Compare orders keys by their bytes.
 func (k SaleKey) Compare(o SaleKey) int { return bytes.Compare(k[:], o[:]) }
 
-// saleKeys returns a function that maps an entry of s to its sale keys: the entry's own key, and the twin ids that the
-// same operation would have in merged guest carts.
+// saleKeys returns a function that maps the dot of an entry of s to its sale keys: the entry's own key, followed by the
+// ids recorded for the same operation in merged guest carts (see kindTwin).
 func saleKeys(s *State) func(crdt.Dot) []SaleKey {
 	records := make(map[crdt.Dot]crdt.Operation)
 	for _, o := range s.Operations {
@@ -47,8 +47,8 @@ func saleKeys(s *State) func(crdt.Dot) []SaleKey {
 	}
 }
 
-// claimOf returns the claim for the whole cart. It includes sets that a later set supersedes; otherwise a region that
-// has only the earlier set could sell the line again.
+// claimOf returns the claim that a sale of the whole cart would make. It includes the entries of Set commands that a
+// later Set supersedes; otherwise a region that has only the earlier Set could sell the line again.
 func claimOf(s *State) (c Claim) {
 	keysOf := saleKeys(s)
 	for _, l := range s.Lines {
@@ -114,9 +114,10 @@ func (c Claim) liveIn(s *State) (live crdt.Dots) {
 	return live
 }
 
-// ClearSale returns the event that removes sold entries from a cart, or nil if the cart has none of them. It is safe to
-// call late, repeatedly, or in several regions. Like any write it extends the cart's lifetime, but it does not revive
-// an expired cart.
+// ClearSale returns the event that removes the sold entries, discount codes and note from a cart, or nil if there is
+// nothing to change. The event also removes decrements that applied only to sold units, and ends back-end discounts
+// that the sale used up. It is safe to call late, repeatedly, or in several regions. Like any write it extends the
+// cart's lifetime, but it does not revive an expired cart.
 func (by Editor) ClearSale(s *State, sold Claim) *crdt.Delta {
 	e := &edit{Editor: by, state: s}
 	claimed, times := sold.liveIn(s), eventTimesOf(s)

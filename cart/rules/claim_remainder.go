@@ -6,8 +6,8 @@ import (
 	"cartd/crdt"
 )
 
-// splitSold partitions the entries of a line that count toward its quantity into sold and remaining ones. An entry
-// remains after a sale if the offer had not seen it.
+// splitSold partitions the entries of line l into the sold ones, whose dots are in claimed, and the remaining ones,
+// which the offer had not seen. It omits retries that do not count.
 func splitSold(s *State, l *crdt.Line, claimed crdt.Dots) (sold, remaining crdt.Counter) {
 	for _, e := range l.Counter {
 		switch {
@@ -43,9 +43,9 @@ func (t eventTimes) before(a, b crdt.Dot) bool {
 	return t[a] != 0 && t[a] < t[b]
 }
 
-// decrementsOfSold returns the remaining decrements of a line that applied only to sold units. If they stayed in the
-// cart, they would cancel out later adds. If the order of a decrement and a remaining add is unknown, the add wins,
-// unless the decrement was made in a different cart than the sold units.
+// decrementsOfSold returns the dots of the decrements in remaining, a line's unsold entries, that applied only to sold
+// units. If they stayed in the cart, they would cancel out later adds. If the order of a decrement and a remaining add
+// is unknown, the add wins and the decrement is returned, unless it was made in a different cart than the sold units.
 func decrementsOfSold(s *State, times eventTimes, sold, remaining crdt.Counter) (dots crdt.Dots) {
 	var units int64
 	origins := make(map[string]bool)
@@ -84,10 +84,13 @@ func separateCarts(s *State, times eventTimes, decrement, add crdt.Dot) bool {
 	return eventTimes{decrement: times[decrement], login.Dot: login.At}.before(decrement, login.Dot)
 }
 
-// usesUpDiscount reports whether a sale ends a line's discount, which is a back-end price below the catalog price, or a
-// gift. Otherwise a shopper could set the quantity during each payment and keep buying at that price forever. The
-// discount also ends if the line is empty, because a set may be in flight. It stays if only adds remain, because by
-// default only a back end can add to such a line.
+// usesUpDiscount reports whether a sale ends the discount of line l, whose unsold entries are remaining. A discount is
+// a back-end price below the catalog price, or a back-end price of 0 if the catalog has none. Only a sale that included
+// that price can end it.
+//
+// The discount ends if a set or a decrement remains; otherwise a shopper could set the quantity during each payment and
+// keep buying at that price forever. It also ends if nothing remains, because a set may be in flight. It stays if only
+// adds remain, because by default only a back end can add to such a line.
 func (e *edit) usesUpDiscount(sold Claim, l *crdt.Line, remaining crdt.Counter) bool {
 	if !pricedByBackEnd(l.Registers) || !sold.Terms.Has(l.Registers.Find(registerPrice).Stamp.Dot) {
 		return false

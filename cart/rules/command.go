@@ -4,7 +4,7 @@ import (
 	"cartd/crdt"
 )
 
-// Command is one requested edit of a cart. It becomes one event.
+// Command is one requested edit of a cart. It becomes at most one event.
 type Command interface {
 	// check validates the values that do not depend on the cart's state.
 	check(limits Limits) faults
@@ -35,7 +35,8 @@ type Add struct {
 	Details
 }
 
-// Set sets the quantity of a line. A quantity of 0 removes the line.
+// Set sets the quantity of a line, replacing the units that the caller has seen. Concurrently added units stay. A
+// quantity of 0 is the same as [Remove].
 type Set struct {
 	Line     LineRef
 	Quantity int64
@@ -179,7 +180,8 @@ func (c PutCode) apply(e *edit, _ string, _ bool) (*crdt.Delta, error) {
 	return d, nil
 }
 
-// repeatedMembers returns the members that follow an earlier, still counting member from the same replica.
+// repeatedMembers returns those of members, the dots of one discount code's additions, that are redundant because an
+// earlier one from the same replica still counts in s.
 func repeatedMembers(s *State, members crdt.Dots) (later crdt.Dots) {
 	entered := make(map[crdt.ReplicaID]bool)
 	for _, d := range members {

@@ -8,7 +8,8 @@ var (
 	errPresent      = &Error{Reason: PreconditionFailed, Detail: "If-None-Match is *, but the target of the request already exists"}
 )
 
-// Unmet returns a [PreconditionFailed] error if the cart does not meet a condition of the request, and nil otherwise.
+// Unmet returns a [PreconditionFailed] error if the cart does not meet the request's IfMatch, IfNoneMatch or IfAbsent
+// condition, and nil otherwise.
 func Unmet(s *State, q Request) error { return (&edit{state: s}).unmet(&q) }
 
 func (e *edit) unmet(q *Request) error {
@@ -23,8 +24,8 @@ func (e *edit) unmet(q *Request) error {
 	return nil
 }
 
-// present reports whether the target of a step exists. The target is a discount code, a required line, or otherwise the
-// cart itself.
+// present reports whether the target of a step exists, for [Request.IfAbsent]. The target is the step's discount code,
+// or its line if that is [LineRef.Required]. For any other step it is the cart itself, and the result is true.
 func (e *edit) present(s Step) bool {
 	switch c := s.Command.(type) {
 	case PutCode:

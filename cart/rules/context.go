@@ -44,10 +44,10 @@ const (
 
 var errContext = &Error{Reason: MalformedContext, Detail: "Cart-Context is malformed or belongs to another cart; send the value from a response for this cart unchanged"}
 
-// AppendShortContext appends the text form of the context of a client that was shown v. If the full version vector
-// would exceed size bytes and byCheckpoints is true, the context names checkpoints instead. It appends nothing if the
-// result would exceed [MaxContextShown], because a proxy would reject the response. The client then continues without a
-// context.
+// AppendShortContext appends the text form of the context of a client that was shown v. If the text with the full
+// version vector would exceed size bytes and byCheckpoints is true, the context names the cart's checkpoints (stored
+// parts of the vector) instead, and may still exceed size. It appends nothing if the result would exceed
+// [MaxContextShown], because a proxy would reject the response. The client then continues without a context.
 func (v *View) AppendShortContext(b []byte, size int, byCheckpoints bool) []byte {
 	m := summary{vv: v.state.VV}
 	if byCheckpoints {

@@ -92,8 +92,8 @@ func deriveID(mac hash.Hash, customer, currency string, number int) ID {
 	return ID(mac.Sum(text[:0]))
 }
 
-// Blank returns a placeholder for a customer cart that does not exist yet. It has no events and cannot be encoded. An
-// [Editor] turns it into a real cart at the first write.
+// Blank returns a placeholder for a customer cart that does not exist yet. It is empty, has no events and cannot be
+// encoded. An [Editor] turns it into a real cart at the first write.
 func Blank(customer, currency string, now time.Time) *State {
 	at := crdt.TimestampAt(now)
 	return &State{

@@ -20,7 +20,7 @@ type MetadataPatch struct {
 	Edits   []MetadataEdit
 }
 
-// Empty reports whether the patch changes nothing.
+// Empty reports whether the patch has no edits and does not set DropAll.
 func (p MetadataPatch) Empty() bool { return !p.DropAll && len(p.Edits) == 0 }
 
 // MetadataEdit sets one metadata entry, or deletes it if Value is nil.
@@ -30,7 +30,7 @@ type MetadataEdit struct {
 }
 
 // write adds the details to d as register writes for the line with the given key. They override earlier writes of the
-// same event.
+// same event. It returns a WrongCurrency error if the price is not in the cart's currency.
 func (c Details) write(e *edit, d *crdt.Delta, key string) error {
 	if c.UnitPrice != nil {
 		if currency := CurrencyOf(e.state); c.UnitPrice.Currency != currency {
@@ -68,8 +68,8 @@ func (c Details) empty() bool {
 	return c.UnitPrice == nil && c.Title == nil && c.ImageURL == nil && c.Metadata.Empty()
 }
 
-// write calls the callback for each register that the patch changes, given the current registers. A nil value means
-// deletion.
+// write calls the callback for each register that the patch sets or deletes; a nil value means deletion. It passes on
+// every assignment, even of the current value, but skips the deletion of an entry that is not in registers.
 func (p MetadataPatch) write(registers crdt.Registers, write func(name string, value *string)) {
 	if p.DropAll {
 		for name := range metadataOf(registers) {

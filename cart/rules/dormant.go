@@ -22,8 +22,8 @@ func (m Moment) Dormant(s *State) bool {
 	return (len(s.VV) == 0 || m.Expired(s.Lifetime)) && KindOf(s) == CustomerCart
 }
 
-// Show returns the state that clients see. That is s itself, except that the expired content of a customer cart is
-// hidden.
+// Show returns the state that clients see. For an expired customer cart, that is an empty placeholder. For any other
+// cart it is s, without content that an old backup brought back from an earlier customer cart with the same id.
 func (m Moment) Show(s *State) *State {
 	if len(s.VV) == 0 || !m.Dormant(s) {
 		return withoutLapsed(s)
@@ -35,7 +35,8 @@ func (m Moment) Show(s *State) *State {
 // placeholderMark is the last register of the empty placeholder state that Show returns for an expired cart.
 var placeholderMark = crdt.Register{Name: registerSwept}
 
-// StandsIn reports whether s is a placeholder from [Moment.Show] or [Blank], as opposed to a real state.
+// StandsIn reports whether s is an empty placeholder for a customer cart that has expired ([Moment.Show]) or does not
+// exist yet ([Blank]), as opposed to a real state.
 func StandsIn(s *State) bool {
 	return len(s.Registers) > 0 && (len(s.VV) == 0 || s.Registers[len(s.Registers)-1] == placeholderMark)
 }
@@ -49,8 +50,9 @@ func (by Editor) needsRevival(s *State) bool {
 	return by.Now.Dormant(s) || dropLapsed(s, by.Replica) != nil
 }
 
-// revive first makes the stored cart match what clients see, by creating it or removing its expired content, and then
-// applies write to the result. If write changes nothing, the cart stays as it was.
+// revive applies write to a customer cart that does not exist yet or has expired content, which clients do not see. It
+// first creates the cart or removes that content. If write changes nothing, the outcome is s unchanged; otherwise its
+// delta contains the whole new state.
 func (by Editor) revive(s *State, write func(*State) (Outcome, error)) (Outcome, error) {
 	var revived *State
 	switch {
@@ -80,8 +82,9 @@ func (by Editor) Sweep(s *State) *crdt.Delta {
 	return d
 }
 
-// PurgeTime returns the time from which [TimeToPurge] is counted for a cart. ok is false if the cart must not be purged
-// in its current state.
+// PurgeTime returns the time from which [TimeToPurge] is counted for a cart: its expiry, or a later time if a customer
+// cart was swept late. ok is false if the cart must not be purged: it is erased, has no expiry, or is a customer cart
+// that [Editor.Sweep] has not left empty since it expired.
 func PurgeTime(s *State) (expired crdt.Timestamp, ok bool) {
 	if _, ok := CustomerOf(s); !ok {
 		return s.Lifetime.Expires, s.Lifetime.Expires != 0 && !s.Erased

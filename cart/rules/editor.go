@@ -12,10 +12,10 @@ type Editor struct {
 	Replica   crdt.ReplicaID // author of the events
 	Limits    Limits
 	Catalogue *Catalogue // if nil, any product may be added
-	Trusted   bool       // the caller is a back end, which may add products that are not in the catalog
+	Trusted   bool       // the caller is a back end, which may set its own prices and add products not in the catalog
 
-	// LegacyPricing restores two rules of the first release: shoppers may raise a line priced by a back end, and a set takes the
-	// catalog's price unless its line is [LineRef.Required].
+	// LegacyPricing restores two rules of the first release: shoppers may raise the quantity of a line priced by a back
+	// end, and a [Set] updates an existing line to the catalog's price unless the line is [LineRef.Required].
 	LegacyPricing bool
 
 	Clock func() time.Time // source of event timestamps
@@ -33,11 +33,12 @@ type Outcome struct {
 	Replayed bool // all steps had already been executed
 }
 
-// ErrBusy is returned if a request's deadline passed before it was applied. The cart is unchanged.
+// ErrBusy is returned if a request was canceled or its deadline passed before it was applied. The cart is unchanged.
 var ErrBusy = &Error{Reason: NotDurable, Detail: "the node is overloaded and the request timed out; nothing was changed, so retry later"}
 
-// Apply atomically applies the steps of a request, skipping those that were already executed. The steps must have
-// passed [Limits.CheckBatch].
+// Apply applies the steps of a request to s and returns the resulting state and delta; s is not modified. It skips
+// steps whose idempotency key shows that they were already executed. If any step is rejected, none is applied. The
+// steps must have passed [Limits.CheckBatch].
 func (by Editor) Apply(ctx context.Context, s *State, q Request) (Outcome, error) {
 	apply := func(s *State) (Outcome, error) { return (&edit{Editor: by, state: s}).run(ctx, &q) }
 	if !by.needsRevival(s) {

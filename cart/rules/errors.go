@@ -89,7 +89,8 @@ func inStep(err error, step int) error { return &StepError{Step: step, Err: err}
 // MaxFaults is the maximum number of errors reported for one request.
 const MaxFaults = 20
 
-// Faults returns all step errors of a rejected request. err itself describes only the first.
+// Faults returns the step errors that were collected for a rejected request, or nil if err wraps no [StepError]. There
+// are at most [MaxFaults], all with the same reason. err itself describes only the first.
 func Faults(err error) (all []*StepError) {
 	for fault, _ := errors.AsType[*StepError](err); fault != nil; fault = fault.next {
 		all = append(all, fault)
@@ -97,7 +98,7 @@ func Faults(err error) (all []*StepError) {
 	return all
 }
 
-// stepErrors collects the errors of a request. It keeps only those with the same reason as the first.
+// stepErrors collects up to MaxFaults errors of a request. It keeps only those with the same reason as the first.
 type stepErrors []*StepError
 
 func (r *stepErrors) add(fault error, step int) {

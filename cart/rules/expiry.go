@@ -23,14 +23,15 @@ type Moment struct {
 	Slow  []SlowPeriod
 }
 
-// Expired reports whether a cart with lifetime l has expired.
+// Expired reports whether a cart with lifetime l has expired even after allowing for the clock errors in m. A lifetime
+// without an expiry never expires.
 func (m Moment) Expired(l crdt.Lifetime) bool {
 	return l.Expires != 0 && l.Expires < crdt.TimestampAt(m.since(l.Updated, 0))
 }
 
-// since returns the current time to compare stamp with. If the stamp was made during a slow period, that is the time
-// the clock would show had it not been corrected. ahead is how far the stamp may have been ahead of the clock when it
-// was made.
+// since returns the current time to use for computing the age of stamp. It is the earliest that the true time can be.
+// If the stamp was made while the clock was behind (see [SlowPeriod]), it is moved back by that lag, so that the stamp
+// does not look older than it is. ahead is how far the stamp may have been ahead of the clock when it was made.
 func (m Moment) since(stamp crdt.Timestamp, ahead time.Duration) time.Time {
 	if i := slices.IndexFunc(m.Slow, func(p SlowPeriod) bool { return p.Covers(stamp, ahead) }); i >= 0 {
 		return m.Add(m.Doubt - m.Slow[i].Behind)
@@ -38,7 +39,8 @@ func (m Moment) since(stamp crdt.Timestamp, ahead time.Duration) time.Time {
 	return m.Add(m.Doubt)
 }
 
-// Purged reports whether a cart expired so long ago that every replica has deleted it or is about to.
+// Purged reports whether a cart may be purged and [TimeToPurge] has passed since its [PurgeTime], so that every replica
+// has deleted it or is about to. It does not consult any store.
 func (m Moment) Purged(s *State) bool {
 	m.Time = m.Add(-TimeToPurge)
 	if !m.Expired(s.Lifetime) {
@@ -56,7 +58,8 @@ type SlowPeriod struct {
 	Behind   time.Duration
 }
 
-// Covers reports whether stamp falls within the period, allowing for a stamp that was up to ahead later than the clock.
+// Covers reports whether stamp may have been made during p, while this process's clock was behind. A stamp can be later
+// than the clock that made it, so the end of p is extended by ahead.
 func (p SlowPeriod) Covers(stamp crdt.Timestamp, ahead time.Duration) bool {
 	return p.From <= stamp && stamp <= crdt.TimestampAt(p.To.Time().Add(ahead))
 }

@@ -36,7 +36,8 @@ const (
 	whySuperseded = "A later set counts instead."
 )
 
-// Explain explains every line that has entries, in display order. That includes lines whose quantity is 0.
+// Explain describes how each line of a cart got its quantity, in display order. It covers every line that has live
+// entries, even if its quantity is 0.
 func Explain(s *State) (lines []ExplainedLine) {
 	records := make(map[crdt.Dot]crdt.Operation)
 	for _, o := range s.Operations {

@@ -47,8 +47,8 @@ func Guests(s *State, since time.Time) (guests []ID) {
 // from cart to cart because an operation id is derived from the cart id.
 type guestIDs [][]OperationID // indexed by cart, most recent first, then by step
 
-// twinGuests is the number of recently merged guest carts for which an operation records a twin id. It reflects how
-// many devices one person uses at a time.
+// twinGuests is the number of most recently merged guest carts for which an operation also records the id that it would
+// have there (its twin id). It reflects how many devices one person uses at a time.
 const twinGuests = 3
 
 func (e *edit) guestIDs(q *Request) (all guestIDs) {
@@ -64,7 +64,9 @@ func (e *edit) guestIDs(q *Request) (all guestIDs) {
 	return all
 }
 
-// adopt replaces a step's id in ids with its guest cart id if s knows the step's key only from that guest cart.
+// adopt lets a request be recognized as a retry of one that a guest cart executed before its login merge. If s has
+// recorded a step's idempotency key only under the operation id of a guest cart, adopt replaces the step's element of
+// ids with that operation id.
 func (all guestIDs) adopt(s *State, ids []OperationID) {
 	known := func(id OperationID) bool { return len(s.Operations.WithPrefix(id[:operationPrefix])) > 0 }
 	for _, there := range all {
@@ -76,8 +78,10 @@ func (all guestIDs) adopt(s *State, ids []OperationID) {
 	}
 }
 
-// twins returns the guest cart ids to record as spent when a step is executed. A guest cart may have executed the same
-// step on a node whose change has not arrived yet. When it arrives, it matches a spent record and does not count.
+// twins returns the operation ids that a step would have in up to twinGuests merged guest carts, to be recorded as
+// spent when the step is executed. A guest cart may have executed the same step on a node whose change has not arrived
+// yet. When it arrives, it matches a spent record and does not count. twins returns nil for removals and for steps
+// under a node-generated key.
 func (all guestIDs) twins(q *Request, step int) (ids []OperationID) {
 	if len(all) == 0 || q.stepKind(step) == kindGeneratedKey || removes(q.Steps[step].Command) {
 		return nil

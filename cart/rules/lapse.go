@@ -13,12 +13,13 @@ import (
 // therefore records in an activity register when it wrote. Content from before a gap in activity longer than a cart's
 // lifetime has lapsed: it is hidden, and the next write removes it.
 
-// activityPeriod is the minimum interval between two activity records of one replica. It is shorter than the time for
-// which an expired cart is kept.
+// activityPeriod is the minimum interval at which one replica records in a customer cart that it has written to it. It
+// is shorter than the time for which an expired cart is kept.
 const activityPeriod = TimeToPurge / 2
 
-// prolong makes the event's delta d restart the lifetime of cart s. For a customer cart, it also records the replica's
-// activity.
+// prolong makes the event's delta d restart the time to live of cart s. For a customer cart, it also writes an activity
+// register, unless the replica has done so within activityPeriod. lapsed uses these registers to find gaps between
+// writes.
 func prolong(s *State, event crdt.Event, d *crdt.Delta) {
 	if _, ok := CustomerOf(s); !ok {
 		d.Lifetime.Expires = crdt.TimestampAt(event.At.Time().Add(TimeToLive))
@@ -32,8 +33,9 @@ func prolong(s *State, event crdt.Event, d *crdt.Delta) {
 	}
 }
 
-// lapsed returns the events in a customer cart that belong to an earlier cart with the same id, or nil if there are
-// none.
+// lapsed returns the events in a customer cart that belong to an earlier, expired cart with the same id, such as one
+// that an old backup brought back. It recognizes them by a gap in activity longer than the cart's time to live, and
+// returns nil if there is no such gap.
 func lapsed(s *State) crdt.VV {
 	began := s.Registers.Find(registerCustomer) // written by the most recent creation of the cart
 	if began == nil || between(s.Lifetime.Created, began.Stamp.At) < CustomerTimeToLive {
@@ -66,7 +68,8 @@ func dropLapsed(s *State, replica crdt.ReplicaID) *crdt.Delta {
 	return d
 }
 
-// withoutLapsed returns s with its lapsed content hidden. The version vector is unchanged.
+// withoutLapsed returns s without the content left from an earlier, expired customer cart with the same id. The version
+// vector is unchanged.
 func withoutLapsed(s *State) *State {
 	d := dropLapsed(s, 0)
 	if d == nil {

@@ -8,8 +8,8 @@ import (
 	"cartd/crdt"
 )
 
-// Limits bounds the size of one cart. The limits apply to commands only: a merge may exceed them, and then drops
-// nothing.
+// Limits bounds the size of one cart. The limits apply to commands only: joining concurrent writes or a guest cart may
+// exceed them, and then drops nothing.
 type Limits struct {
 	Lines    int   // maximum lines in a cart; see also lifetimeLinesFactor
 	Quantity int64 // maximum units on a line
@@ -54,12 +54,14 @@ const (
 	// delta, which must be decodable when the journal is replayed (see crdt.MaxDots), even if several replicas reached
 	// this limit concurrently.
 	maxCartEntries = 100_000
-	// maxMembers is the size of the discount code set at which re-entering a code stops preserving its earlier members.
+	// maxMembers is the number of stored additions of discount codes (OR-set members) from which entering a code again
+	// replaces all of its earlier additions. Below that, each replica's first addition is kept.
 	maxMembers = 10 * MaxCodes
 	// maxRecords is the maximum number of client idempotency keys that a cart records. Operations under node-generated
 	// keys have a separate quota of the same size.
 	maxRecords = 5000
-	// maxStepIDs is the maximum number of other operation ids that a cart records. Every request scans all of them.
+	// maxStepIDs is the maximum number of operation ids of kindStep and kindTwin that a cart records, in addition to
+	// those under maxRecords. Every request scans all of them.
 	maxStepIDs = 100_000
 	// maxReplicas is the maximum number of replicas that may write to a cart. It is half of the decoder's limit, so
 	// that a join of states that are at this limit can still be decoded.
@@ -168,7 +170,8 @@ func (e *edit) checkCodes(before *State) error {
 	return nil
 }
 
-// checkMetadataOf returns an error if the metadata in registers exceeds a limit and has grown compared with before.
+// checkMetadataOf returns an error if the metadata in registers has more than MaxMetadata entries and more than before
+// had, or if it uses a new name although its deleted entries exceed maxDeletedNames.
 func checkMetadataOf(before, registers crdt.Registers) error {
 	entries, deleted := measureMetadata(registers)
 	if entries <= MaxMetadata && deleted <= maxDeletedNames {

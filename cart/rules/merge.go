@@ -14,8 +14,9 @@ import (
 // Each join that adds something also creates an event in the customer cart. The resulting registers depend on both
 // carts, and the extra event preserves the invariant that equal version vectors mean equal states.
 
-// Merge joins a guest cart into the customer cart s at login. It returns an error if the result would be far over the
-// limits.
+// Merge joins a guest cart into the customer cart s at login. The outcome has no delta if s already contains the
+// guest's events. It returns an error if the result would be far over the limits, or if too many carts were merged into
+// s recently.
 func (by Editor) Merge(s *State, guestID ID, guest *State) (Outcome, error) {
 	merge := func(s *State) (Outcome, error) {
 		made := by.join(s, guestID, guest, max(s.Lifetime.Updated, guest.Lifetime.Updated).Next(by.Clock()))
@@ -30,8 +31,9 @@ func (by Editor) Merge(s *State, guestID ID, guest *State) (Outcome, error) {
 	return merge(s)
 }
 
-// Rejoin returns the delta that adds late writes from an already merged guest cart to the customer cart s, or nil if
-// there are none. No limit applies, because the writes were already acknowledged.
+// Rejoin returns the delta that adds to the customer cart s the writes that a guest cart received from nodes that had
+// not yet seen its login merge, or nil if there are none. No limit applies, because the writes were already
+// acknowledged.
 func (by Editor) Rejoin(s *State, guestID ID, guest *State) *crdt.Delta {
 	return by.join(s, guestID, guest, max(s.Lifetime.Updated, guest.Lifetime.Updated)+1).Delta
 }
@@ -90,8 +92,9 @@ type merger struct {
 	event           crdt.Event
 }
 
-// incoming returns the part of the guest cart to be joined. It omits the token, the lifetime and the details of removed
-// lines.
+// incoming returns the part of the guest cart to be joined. It omits the lifetime, internal registers such as the
+// token, deletions of customer values that the guest never saw, lines with no entry that survives the join, and the
+// details of lines whose quantity is 0.
 func (m *merger) incoming() *State {
 	result := &State{VV: m.guest.VV, Members: m.guest.Members, Operations: m.guest.Operations, Lines: make([]*crdt.Line, 0, len(m.guest.Lines))}
 	for _, r := range m.guest.Registers {
@@ -111,14 +114,14 @@ func (m *merger) incoming() *State {
 	return result
 }
 
-// deletesUnseen reports whether write, a register of s, is a deletion that would override a value from another cart
-// that s never saw. Submitting an empty form causes such a deletion.
+// deletesUnseen reports whether write, a register of s, is a deletion that would win over value, the same register in
+// another cart, although s never saw that value. Submitting an empty form causes such a deletion.
 func deletesUnseen(s *State, write, value *crdt.Register) bool {
 	return write != nil && value != nil && write.Deleted && !value.Deleted && !s.VV.Has(value.Stamp.Dot) && write.Stamp.Compare(value.Stamp) > 0
 }
 
-// keepValues rewrites in d each guest value that would otherwise be hidden by a deletion in the customer cart that
-// never saw it.
+// keepValues protects the guest's note, email address and metadata, given in incoming, from later deletions in the
+// customer cart that never saw them. It writes each such value to d again, dated just after the deletion.
 func (m *merger) keepValues(d *crdt.Delta, incoming crdt.Registers) {
 	for _, r := range incoming {
 		if customer := m.customer.Registers.Find(r.Name); deletesUnseen(m.customer, customer, &r) {
@@ -147,8 +150,9 @@ func hasUnseenUnits(s *State, l *crdt.Line, other *State) bool {
 	return s.Quantity(l) > 0 && slices.ContainsFunc(l.Counter, func(e crdt.Entry) bool { return e.N > 0 && !other.VV.Has(e.Dot) })
 }
 
-// negativeEntries returns the entries of lines that concurrent decrements have left below zero in either cart. The
-// merge cancels them, because they would otherwise subtract from the other cart's units.
+// negativeEntries returns the entries of lines whose sum concurrent decrements have left below zero: such lines of the
+// guest cart, and such lines of the customer cart if the guest adds units to them. The merge cancels these entries,
+// because they would otherwise subtract from the other cart's units.
 func (m *merger) negativeEntries(incoming *State) (debts crdt.Dots) {
 	for _, l := range incoming.Lines {
 		if m.guest.InDebt(l) {
@@ -160,8 +164,9 @@ func (m *merger) negativeEntries(incoming *State) (debts crdt.Dots) {
 	return debts
 }
 
-// settleDetails adds writes to d that correct the registers of a line that gains units from the guest cart, in cases in
-// which last-writer-wins would pick the wrong value.
+// settleDetails adds writes to d if last-writer-wins would pick the wrong details for l, a guest line that adds units
+// to the customer cart. If the customer had removed the line, the guest's details replace the old ones. If the customer
+// still has it, only the price may be corrected.
 func (m *merger) settleDetails(d *crdt.Delta, l *crdt.Line) {
 	customer := m.customer.Line(l.Key)
 	switch {
@@ -175,7 +180,9 @@ func (m *merger) settleDetails(d *crdt.Delta, l *crdt.Line) {
 	}
 }
 
-// settlePrice corrects the price of a line that has units in both carts, if the later write would be wrong.
+// settlePrice overrides last-writer-wins for the price of a line that has units in both carts. If neither price is a
+// back end's and they differ, the line gets the catalog's price, if there is one. If only one is a back end's and the
+// other cart contributes units of its own, that price is dropped, unless LegacyPricing is set.
 func (m *merger) settlePrice(d *crdt.Delta, customer, guest *crdt.Line) {
 	switch inCustomer, inGuest := pricedByBackEnd(customer.Registers), pricedByBackEnd(guest.Registers); {
 	case !inCustomer && !inGuest:
@@ -200,7 +207,9 @@ func (m *merger) dropBackEndPrice(d *crdt.Delta, backEnd, shopper *crdt.Line) {
 	}
 }
 
-// takeCatalogPrice writes the catalog's price one tick after the prices of both lines. It reports whether the catalog has one.
+// takeCatalogPrice writes the catalog's price to d for the line of which a and b are the two carts' versions. The write
+// is dated one tick after both of their prices, so it replaces them. If the catalog has no price, it writes nothing and
+// reports false.
 func (m *merger) takeCatalogPrice(d *crdt.Delta, a, b *crdt.Line) bool {
 	e := &edit{Editor: m.by, state: m.customer, event: crdt.Event{Replica: m.event.Replica}}
 	product := e.catalogDetails(a.Key)
@@ -216,8 +225,9 @@ func (m *merger) takeCatalogPrice(d *crdt.Delta, a, b *crdt.Line) bool {
 	return true
 }
 
-// prefer makes the value in line l win over the competing write rival, by rewriting it in d one tick after rival. Later
-// writes still win. If l has no such register, prefer deletes rival.
+// prefer makes the value in line l win over rival, the same register in the other cart. If rival is the later write,
+// prefer writes l's value to d again, dated one tick after rival, so that later writes still win. If l has no such
+// register, prefer deletes rival.
 func (m *merger) prefer(d *crdt.Delta, l *crdt.Line, rival crdt.Register) {
 	switch own := l.Registers.Find(rival.Name); {
 	case rival.Name == registerOwnPrice: // handled together with the price
@@ -238,11 +248,13 @@ const (
 	mergeOvershoot = 2
 	// maxMergedText keeps a merged cart within the maximum payload between nodes, regardless of the configured limits.
 	maxMergedText = 12 << 20
-	// maxRecentGuests bounds the number of guest carts in which an idempotency key is looked up.
+	// maxRecentGuests is the maximum number of guest carts that may be merged into one cart within RetryWindow. It
+	// bounds the cost of looking up an idempotency key for each of them.
 	maxRecentGuests = 1000
 )
 
-// checkMerge rejects a login merge whose result s is far over the limits. The guest cart is then left unchanged.
+// checkMerge rejects a login merge whose result s is far over the size limits, or has had more than maxRecentGuests
+// carts merged into it within RetryWindow. The guest cart is then left unchanged.
 func (by Editor) checkMerge(s *State) error {
 	if len(s.VV) > maxReplicas || len(s.Lines) > mergeOvershoot*by.Limits.maxLifetimeLines(s) || textOf(s) > min(mergeOvershoot*by.Limits.maxText(s), maxMergedText) ||
 		s.Weight().Entries+len(s.Members) > mergeOvershoot*maxCartEntries || len(s.Operations) > mergeOvershoot*maxStepIDs {

@@ -51,8 +51,12 @@ func CheckOrderID(id string) error {
 	return nil
 }
 
-// OfferOf returns the cart as it was shown under context c, and the claim that selling it removes from the cart. Later
-// changes are left out. s must contain all events of c. trusted has the same meaning as in [Editor].
+// OfferOf returns the cart as it was shown under context c, and the claim that selling it removes from the cart. Units
+// and discount codes added later are left out. s must contain all events of c.
+//
+// It returns an [Invalid] error if the cart was shown empty, and a [CheckoutConflict] error if a shown line was since
+// removed, sold or repriced. Unless trusted is true (the caller is a back end), it is also a conflict if the offer has
+// more units at a back-end price than s has now.
 func OfferOf(s *State, c *Context, trusted bool) (Offer, Claim, error) {
 	if c.shown == (&View{state: s}).shown() {
 		return Offer{}, Claim{}, errNothingShown
@@ -66,9 +70,10 @@ func OfferOf(s *State, c *Context, trusted bool) (Offer, Claim, error) {
 	return v.offer(), claimOf(seen), nil
 }
 
-// restrictTo returns s with only the entries and discount codes that are among events. If an operation has several live
-// aliases (retries on different replicas), the smallest one among events counts. A spent alias takes effect even if it
-// is not among events.
+// restrictTo returns s with only the entries and discount codes that are among events. Registers, such as prices, keep
+// their current values. If an operation has several live aliases (retries on different replicas), the one with the
+// smallest dot among events counts. A spent alias, whose entry was removed, voids the operation even if it is not among
+// events.
 func restrictTo(s *State, events crdt.VV) *State {
 	if events.Descends(s.VV) {
 		return s
@@ -88,8 +93,8 @@ func without[S ~[]E, E any](all S, drop func(E) bool) S {
 	return slices.DeleteFunc(slices.Clone(all), drop)
 }
 
-// exceedsOwnPrice reports whether v has more units at a back-end price than the cart s has. The check is needed because
-// any client can forge a context that omits a decrement.
+// exceedsOwnPrice reports whether a line priced by a back end has more units in v than it now has in the cart s. The
+// check is needed because any client can forge a context that omits a decrement.
 func exceedsOwnPrice(v *View, s *State) bool {
 	return slices.ContainsFunc(v.Lines, func(l LineView) bool {
 		return pricedByBackEnd(l.line.Registers) && l.Quantity > quantityOf(s, l.line.Key)

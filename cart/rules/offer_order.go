@@ -10,10 +10,12 @@ import (
 // line up if it was made before the guest's own add, and the cart does not record the line's former position. Verifying
 // the checksum therefore requires a search for the order that the guest saw.
 
-// maxReordering bounds the total number of lines hashed during that search.
+// maxReordering bounds the total number of lines hashed during the search for the line order that a guest saw.
 const maxReordering = 200_000
 
-// shows reports whether the context's checksum matches v, which is the view of s restricted to the context's events.
+// shows reports whether the client with context c was shown the lines, quantities and prices in v, by comparing
+// checksums. v is the view of s restricted to the context's events. For a guest cart, whose checksum depends on the
+// line order, it also tries other orders, up to maxReordering.
 func (c *Context) shows(v *View, s *State) bool {
 	if same := c.shown == v.shown(); same || KindOf(s) == CustomerCart {
 		return same
@@ -32,7 +34,8 @@ func (c *Context) shows(v *View, s *State) bool {
 	return found
 }
 
-// likelyOrder returns a copy of v in which each moved line follows the lines known to have been added before it.
+// likelyOrder guesses the line order that a guest saw. It returns a view with the lines of v, in which each line whose
+// index is in moved follows the lines known to have been added before it.
 func likelyOrder(v *View, moved []int) *View {
 	times, first := eventTimesOf(v.state), make(map[*crdt.Line]crdt.Dot)
 	for _, l := range v.Lines {
@@ -60,7 +63,8 @@ type reordering struct {
 	left  int // remaining budget, out of maxReordering
 }
 
-// putBack reports whether moving n of the moved lines to later positions can produce the wanted checksum.
+// putBack reports whether moving n of the lines whose indexes are in moved to later positions can produce the checksum
+// r.want. It gives up and reports false once the search has used its budget.
 func (r *reordering) putBack(moved []int, n int) bool {
 	lines := r.tried.Lines
 	if n == 0 {

@@ -17,9 +17,10 @@ func (e *edit) catalogDetails(key string) *Details {
 	return offer
 }
 
-// writeLineDetails adds a line's price, title and image to d, an event that puts units on the line. The caller's
-// explicit values override the catalog's. A priced line that is present keeps its price if only its quantity changes,
-// and takes the current catalog price if the product is added again (added is true).
+// writeLineDetails adds a line's price, title and image to d, an event that puts units on the line. The values come
+// from the catalog, and those in explicit override them. A line that is not present in the cart first loses its old
+// details. A priced line that is present keeps its details if only its quantity changes, and takes the catalog's
+// current ones if the product is added again (added is true).
 func (e *edit) writeLineDetails(d *crdt.Delta, key string, explicit Details, present, added bool) error {
 	var has crdt.Registers
 	if l := e.state.Line(key); l != nil {
@@ -71,10 +72,10 @@ func pricedByBackEnd(line crdt.Registers) bool {
 	return note != nil && price != nil && !note.Deleted && note.Stamp == price.Stamp
 }
 
-// observeUncovered prevents a shopper's removal d from increasing the quantity of a line with a back-end price. Under a
-// context, d may cancel only an entry that keeps the quantity low: the later of two sets, or a decrement. For each such
-// line, it makes the current event observe all of the line's entries. It reports whether it found one, in which case
-// the caller must recompute d.
+// observeUncovered prevents a shopper's removal or decrement d from increasing the quantity of a line with a back-end
+// price. That can happen under a context, if d cancels only an entry that keeps the quantity low: the later of two
+// sets, or a decrement. For each such line, it makes the current event observe all of the line's entries. It reports
+// whether it found one, in which case the caller must recompute d. It does nothing under LegacyPricing.
 func (e *edit) observeUncovered(c Command, d *crdt.Delta) (found bool) {
 	_, decrements := c.(Decrement)
 	if e.Trusted || e.LegacyPricing || !e.event.Narrowed || len(d.Cancelled) == 0 || !decrements && !removes(c) {
@@ -99,9 +100,10 @@ func (e *edit) observeUncovered(c Command, d *crdt.Delta) (found bool) {
 	return found
 }
 
-// checkForSale returns an error if the change from before to e.state gave a shopper more units of a product that is not
-// in the catalog, or of a line with a back-end price. It compares the resulting quantities, because under a stale
-// context a set adds to the units that it has not seen.
+// checkForSale returns an error if the change from before to e.state gave a shopper more units of a product that the
+// catalog, if there is one, does not list in the cart's currency, or of a line with a back-end price. LegacyPricing
+// allows the latter, and a back end may do both. It compares the resulting quantities, because under a stale context a
+// set adds to the units that it has not seen.
 func (e *edit) checkForSale(before *State, line LineRef, key string) error {
 	if e.Trusted {
 		return nil

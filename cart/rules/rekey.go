@@ -6,8 +6,8 @@ import "cartd/crdt"
 // a guest cart, and remains as a merged cart. Its checkouts and idempotency keys thus stay with the customer, an old
 // backup cannot resurrect it, and it is erased with the customer.
 
-// Inherit returns the customer cart s merged with former, the same customer's cart under another [CustomerKey]. s is an
-// empty state if the customer has no cart under the current key.
+// Inherit returns the customer cart s, whose id is id, merged with former, the same customer's cart under another
+// [CustomerKey]. s is an empty state if the customer has no cart under the current key.
 func (by Editor) Inherit(id ID, s *State, formerID ID, former *State) *State {
 	s = by.Swept(s)
 	event := crdt.Event{Replica: by.Replica, At: max(s.Lifetime.Updated, former.Lifetime.Updated) + 1}
@@ -42,12 +42,14 @@ func (by Editor) Redirect(s *State, into ID) *State {
 	return applyDelta(s, d)
 }
 
-// Moved reports whether s is a merged cart that used to be a customer cart.
+// Moved reports whether s used to be a customer cart, and was merged into the customer's new cart after a change of the
+// [CustomerKey].
 func Moved(s *State) bool {
 	return KindOf(s) == MergedCart && s.Registers.Find(registerCustomer) != nil
 }
 
-// Swept returns the customer cart s after an event has removed its expired or lapsed content, if it has any.
+// Swept returns the customer cart s emptied by a new event if it has expired. Otherwise, it returns s without any
+// content left from an earlier, expired cart with the same id.
 func (by Editor) Swept(s *State) *State {
 	if by.Now.Dormant(s) {
 		return applyDelta(s, by.Sweep(s))

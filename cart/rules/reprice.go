@@ -13,14 +13,15 @@ import (
 // PriceCheck lists the lines that disagree with a catalog. It never includes a line priced by a back end, or an unpriced line that
 // the catalog does not list.
 type PriceCheck struct {
-	Outdated   []LineView // the catalog has a different price; the view has the old price
+	Outdated   []LineView // the line's price, which the view shows, is missing or differs from the catalog's
 	NotForSale []LineView // the catalog no longer has the product in the cart's currency
 }
 
 // OK reports whether all lines agree with the catalog.
 func (p PriceCheck) OK() bool { return len(p.Outdated)+len(p.NotForSale) == 0 }
 
-// CheckCart compares all lines of a cart with the catalog's prices at the given time. A nil catalog accepts every line.
+// CheckCart returns the lines of a cart whose price is outdated at the given time, or whose product is no longer sold.
+// It skips lines priced by a back end. A nil catalog accepts every line.
 func (c *Catalogue) CheckCart(s *State, at time.Time) (p PriceCheck) {
 	for l := range s.Ordered() {
 		if quantity := s.Quantity(l); quantity > 0 {
@@ -50,11 +51,14 @@ func (c *Catalogue) checkLine(p *PriceCheck, l LineView, currency string, at tim
 	}
 }
 
-// Reprice returns the event that gives each outdated line the catalog's price, title and image, or nil if no line is outdated.
+// Reprice returns the event that updates each line whose price is missing or differs from the catalog's, or nil if
+// there is no such line. It skips lines priced by a back end and products that the catalog does not list in the cart's
+// currency. An updated line also gets the catalog's title and image, if the catalog has them and they fit the cart's
+// text limit.
 //
-// The event writes only registers, so it changes no quantity and cannot revive a removed line. It is dated one tick after the cart's
-// last change and sets no expiry, so the cart's life and abandonment timer are unaffected. Each write is dated one tick after the
-// value that it replaces, so a concurrent write from a back end wins.
+// The event writes only registers, so it changes no quantity and cannot revive a removed line. It is dated one tick
+// after the cart's last change and sets no expiry, so the cart's lifetime and abandonment timer are unaffected. Each
+// write is dated one tick after the value that it replaces, so a concurrent write from a back end wins.
 func (by Editor) Reprice(s *State) *crdt.Delta {
 	outdated := by.Catalogue.CheckCart(by.Now.Show(s), by.Now.Time).Outdated
 	if len(outdated) == 0 {
@@ -72,7 +76,8 @@ func (by Editor) Reprice(s *State) *crdt.Delta {
 			}
 			write.WriteLine(d, l.line.Key, register, value, false)
 		}
-		// Text that the catalog does not have may be a back end's, and stays. So does old text if the new would exceed the cart's limit.
+		// Keep the line's title or image if the catalog has none, because a back end may have set it. Also keep it if
+		// the new text would exceed the cart's limit.
 		describe := func(register string, text *string) {
 			old, _ := l.line.Registers.Get(register)
 			if growth := len(valueOf(text)) - len(old); text != nil && *text != old && growth <= max(spare, 0) {

@@ -117,7 +117,8 @@ func (t Token) Opens(s *State) bool {
 	return ok && subtle.ConstantTimeCompare([]byte(stored), hash[:]) == 1
 }
 
-// Version returns a hash of the events in a state. Equal carts have equal versions on every node.
+// Version returns a hash of the version vector of s, so states with the same events have the same version on every
+// node. An empty placeholder (see [StandsIn]) has a different version than the state that it replaces.
 func Version(s *State) uint64 {
 	var block [32 * 16]byte
 	var h xxhash.Digest

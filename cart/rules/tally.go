@@ -25,7 +25,8 @@ type Tally struct {
 // TallySize is the memory that a [Tally] uses per line, in bytes, including spare capacity.
 const TallySize = (termsSize + 8) * 5 / 4
 
-// Shows reports whether c is the context of a client that was shown exactly s.
+// Shows reports whether c is the context of a client that was shown exactly s: the same events, and the same lines,
+// quantities and prices. It may update t to describe s.
 func (t *Tally) Shows(c *Context, s *State) bool {
 	if !c.SeenBy(s) || !c.vector(s).Descends(s.VV) {
 		return false
@@ -34,8 +35,9 @@ func (t *Tally) Shows(c *Context, s *State) bool {
 	return c.shown == t.shown // the same events look different once they have expired
 }
 
-// ReadChange is like [View.Read] for the state after, but fills v.Lines with only the lines that differ from the state
-// before.
+// ReadChange is like [View.Read] for the state after, but produces a partial view: v.Lines has only the lines that were
+// added or changed since the state before, and v.Removed has those that were removed. The totals still cover the whole
+// cart.
 func (t *Tally) ReadChange(v *View, id ID, before, after *State, limits Limits) {
 	t.moveTo(after)
 	v.begin(id, after)
@@ -59,8 +61,8 @@ func (t *Tally) ReadChange(v *View, id ID, before, after *State, limits Limits) 
 	v.end(limits)
 }
 
-// sumUp computes the totals of all lines in one pass, as a fast path for View.count. If a line may need a warning, it
-// leaves v unchanged and returns false.
+// sumUp sets the totals in v for all lines in one pass, as a fast path for View.count. If a line exceeds the quantity
+// limit or a total may overflow, it leaves v unchanged and returns false.
 func (t *Tally) sumUp(v *View, limits Limits) (done bool) {
 	var units, subtotal, maxQuantity, maxPrice int64
 	for terms := t.terms; len(terms) >= termsSize; terms = terms[termsSize:] {
@@ -103,8 +105,8 @@ func (t *Tally) moveTo(s *State) {
 	}
 }
 
-// update applies the lines that differ in s. It returns false if so many differ that a rebuild is faster, and the
-// caller must then rebuild t.
+// update changes t's cached lines from those of t.state to those of s. It returns false if so many differ that a
+// rebuild is faster. t is then partly updated, and the caller must rebuild it.
 func (t *Tally) update(s *State) (done bool) {
 	left := MaxOperations
 	for was, is := range crdt.ChangedLines(t.state, s) {

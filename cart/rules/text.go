@@ -89,8 +89,8 @@ func lineSKU(sku string) string {
 	return sku
 }
 
-// isAddress reports whether text is exactly one email address. Like mail providers, it is more lenient than RFC 5322;
-// only sending a message can prove that an address exists.
+// isAddress reports whether text has the form of exactly one email address. Like mail providers, it is more lenient
+// than RFC 5322; only sending a message can prove that an address exists.
 func isAddress(text string) bool {
 	const joiners = "\u200c\u200d" // zero-width non-joiner and joiner, which some scripts need within words
 	at := strings.LastIndexByte(text, '@')

@@ -182,9 +182,9 @@ func metadataOf(registers crdt.Registers) iter.Seq2[string, string] {
 	}
 }
 
-// shown returns the checksum of all lines' terms that goes into a context. For a customer cart it ignores the order of
-// the lines, because a login merge changes that order. For a guest cart it depends on the order, so that contexts are
-// the same in every release.
+// shown returns the checksum of every line's id, quantity and price, which a context carries to identify the contents
+// that the client saw. For a customer cart it ignores the order of the lines, because a login merge changes that order.
+// For a guest cart it depends on the order, so that contexts are the same in every release.
 func (v *View) shown() (sum uint64) {
 	if v.Partial {
 		return v.checksum
