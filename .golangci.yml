@@ -97,7 +97,7 @@ linters:
           allow:
             - $gostd
             - cartd/cart$
-            - cartd/cart/checkout/internal
+            - cartd/cart/checkout$
             - cartd/cart/internal
             - cartd/cart/rules$
             - cartd/cart/store$

@@ -15,9 +15,9 @@ func TestDatabaseSettings(t *testing.T) {
 		code          int
 		wantText      string
 	}{
-		"restore with two stores":                   {[]string{"restore", "--database-url", url, "--data-dir", "x", "y"}, nil, 2, "contradict"},
-		"both flags":                                {[]string{"serve", "--database-url", url, "--data-dir", "x", "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0"}, nil, 1, "postgres: open"},
-		"flag overrides the other store's variable": {[]string{"serve", "--database-url", url, "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0"}, []string{"CARTD_DATA_DIR=x"}, 1, "postgres: open"},
+		"restore with two stores":                 {[]string{"restore", "--database-url", url, "--data-dir", "x", "y"}, nil, 2, "contradict"},
+		"both flags":                              {[]string{"serve", "--database-url", url, "--data-dir", "x", "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0"}, nil, 1, "postgres: open"},
+		"flag overrides variable":                 {[]string{"serve", "--database-url", url, "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0"}, []string{"CARTD_DATA_DIR=x"}, 1, "postgres: open"},
 		"empty":                                   {[]string{"serve"}, []string{"CARTD_DATABASE_URL="}, 2, "--database-url is not a URL"},
 		"no PostgreSQL":                           {[]string{"serve", "--database-url", "mysql://cartd:sesame@127.0.0.1/db"}, nil, 2, "--database-url is not a URL"},
 		"malformed":                               {[]string{"serve", "--database-url", "postgres://cartd:sesame@127.0.0.1:x/db"}, nil, 2, "--database-url is not a URL"},

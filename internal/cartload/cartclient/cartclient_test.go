@@ -35,7 +35,7 @@ func TestSendSetsHeaders(t *testing.T) {
 		w.Header().Set("Cart-Context", "newer")
 		w.Header().Set("Idempotent-Replayed", "true")
 		for _, name := range []string{"Authorization", "Content-Type", "Cart-Token", "Cart-Context", "Idempotency-Key", "Cart-Durability"} {
-			fmt.Fprint(w, r.Header[name])
+			_, _ = fmt.Fprint(w, r.Header[name])
 		}
 		_, _ = io.Copy(w, r.Body)
 	})
@@ -77,13 +77,13 @@ func TestSendClassifiesFailures(t *testing.T) {
 		case "/truncated":
 			w.Header().Set("Content-Length", "10")
 		case "/large":
-			fmt.Fprint(w, strings.Repeat("x", 101))
+			_, _ = fmt.Fprint(w, strings.Repeat("x", 101))
 		case "/redirect":
 			http.Redirect(w, r, "/large", http.StatusFound)
 		case "/problem":
 			w.Header().Set("Content-Type", "application/problem+json")
 			w.WriteHeader(http.StatusServiceUnavailable)
-			fmt.Fprint(w, `{"type":"/problems/not-durable","detail":"why"}`)
+			_, _ = fmt.Fprint(w, `{"type":"/problems/not-durable","detail":"why"}`)
 		}
 	})
 	send := func(url, path string) Response {

@@ -322,9 +322,9 @@ func (s *Server) stream(w http.ResponseWriter, r request) {
 		changed, context, shown := s.changed, c.Context(0), c.view(c.Lines)
 		s.Unlock()
 		if context != last {
-			fmt.Fprintf(w, ":\n\nevent: cart.updated\nid: %s\ndata: ", context)
+			_, _ = fmt.Fprintf(w, ":\n\nevent: cart.updated\nid: %s\ndata: ", context)
 			writeJSON(w, shown) // ends the line
-			fmt.Fprintln(w)
+			_, _ = fmt.Fprintln(w)
 			if http.NewResponseController(w).Flush() != nil {
 				return // the client has disconnected
 			}
