@@ -39,7 +39,8 @@ type layout struct {
 	delta bool   // the quantity field is named quantity_delta
 }
 
-// locate adds the per-step errors in err to f, with JSON pointers into the request body.
+// locate adds to f the errors that err reports for individual commands (steps) of a request, each with a JSON pointer
+// to its place in the request body.
 func (l layout) locate(f *fieldErrors, err error) {
 	for _, step := range rules.Faults(err) {
 		switch e, ok := errors.AsType[*rules.Error](step.Err); {

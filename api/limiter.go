@@ -30,7 +30,8 @@ func (l limitCounter) reject(after time.Duration, detail string) *problem {
 	return &problem{kind: rateLimited, detail: detail, header: http.Header{"Retry-After": {strconv.Itoa(seconds)}}}
 }
 
-// limitCounters holds the counters for the per-address limits of the API's routes.
+// limitCounters holds one Prometheus counter for each per-address limit. Each counts the requests that its limit has
+// rejected with 429; it plays no part in enforcing the limit.
 type limitCounters struct{ requests, concurrency, streams, carts, bytes limitCounter }
 
 func newLimitCounters(m prometheus.Registerer) limitCounters {

@@ -46,7 +46,8 @@ func (s span) mergeable(o span) bool {
 	return s.end.erased || o.end.erased || s.end.vv.Descends(o.base) && o.end.vv.Descends(s.base)
 }
 
-// canJoin reports whether a delta with span d can be joined into state.
+// canJoin reports whether a delta can be joined into state, given d, the delta's base and end versions. It can if state
+// has all events of the base, or if either of them is a tombstone.
 func canJoin(state *crdt.State, d span) bool {
 	return state.Erased || d.end.erased || state.VV.Descends(d.base)
 }

@@ -154,7 +154,8 @@ func (sh *shard) evictNonOwnedLocked(since int64) {
 	}
 }
 
-// unindexIfDroppedLocked removes a cart from the index if it is no longer in memory and its slot is not kept.
+// unindexIfDroppedLocked removes a cart from the index if it is no longer in memory, unless this node owns its slot, is
+// handing the slot over, or has recently received a change in it.
 func (sh *shard) unindexIfDroppedLocked(id rules.ID) {
 	if !sh.keptLocked().has(id) && !sh.inMemoryLocked(id) {
 		sh.unindexLocked(id)

@@ -81,7 +81,8 @@ func (s *Service) AppendContext(b []byte, v *rules.View) []byte {
 	return v.AppendShortContext(b, s.contextSize, s.usesCheckpoints(v.State()))
 }
 
-// usesCheckpoints reports whether the context of state may currently refer to checkpoints.
+// usesCheckpoints reports whether the Cart-Context for state may be shortened with checkpoints, which are registers
+// that each stand for many version vector entries. That requires that state has some and that all nodes support them.
 func (s *Service) usesCheckpoints(state *crdt.State) bool {
 	return rules.HasCheckpoints(state) && s.AllKnow(rules.WireCheckpoints)
 }
@@ -149,7 +150,9 @@ func (s *Service) Render(ctx context.Context, id rules.ID, a Access, c *rules.Co
 	return r.render(state, render), nil
 }
 
-// RenderState is like [Service.Render], for a state that the caller already has.
+// RenderState returns a rendering of state, which the caller already has. It does not load the cart or check access. If
+// the cart is in memory and state is its durable state, RenderState shares the cached rendering with [Service.Render],
+// and calls render only if there is none.
 func (s *Service) RenderState(id rules.ID, state *crdt.State, render func(rules.ID, *crdt.State) Rendering) Rendering {
 	if r := s.shard(id).get(id); r != nil {
 		return r.render(state, render)
@@ -219,7 +222,8 @@ func (r *resident) keepTally() *rules.Tally {
 	return r.display.tally
 }
 
-// sizeLocked estimates the tally's bytes of memory for state. The caller must hold the resident's lock.
+// sizeLocked estimates the bytes of memory that d.tally, the cache of the cart's totals, uses for state. It returns 0
+// if there is no tally. The caller must hold the resident's lock.
 func (d *display) sizeLocked(state *crdt.State) int64 {
 	if d.tally == nil {
 		return 0

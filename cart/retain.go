@@ -375,8 +375,9 @@ const (
 	handoverWait   = 5 * time.Second
 )
 
-// relinquish makes sure that the standbys or other nodes have the retained changes of a stopping node. Nodes that
-// started later do not have them, so a rolling restart would otherwise leave the primary with the only copy.
+// relinquish makes sure that the database's standbys or other nodes have a stopping node's retained changes: those that
+// are saved, but still kept in memory in case a database failover loses them. Nodes that started later do not have
+// them, so a rolling restart would otherwise leave the primary with the only copy.
 //
 // It hands them over even if the database lists no standby, because a standby that reads the archive or has lost its
 // connection is not listed. If that fails and the database may already have lost the changes, relinquish marks them as

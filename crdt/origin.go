@@ -9,8 +9,8 @@ import (
 // in one of them were not meant to replace those made in the other. The receiving state therefore records the origin of
 // each foreign replica in a register, and assignments compete only within an origin.
 
-// OriginPrefix is the name prefix of the registers that record origins. The replica id follows it as 16 hexadecimal
-// digits.
+// OriginPrefix is the name prefix of the registers that record a replica's origin: the other state, such as a merged
+// guest cart, in which the replica created its events. The replica id follows the prefix as 16 hexadecimal digits.
 const OriginPrefix = "o."
 
 func originName(r ReplicaID) (name [len(OriginPrefix) + 16]byte) {
@@ -20,8 +20,9 @@ func originName(r ReplicaID) (name [len(OriginPrefix) + 16]byte) {
 	return name
 }
 
-// Adopt adds to d, which e must have created, a record that replica r comes from origin. The caller must ensure that no
-// state receives r's events without d.
+// Adopt adds to d, which e must have created, a record that replica r created its events in another state, such as a
+// merged guest cart. origin names that state; assignments compete only with others of the same origin. The caller must
+// ensure that no state receives r's events without d.
 func (e Event) Adopt(d *Delta, r ReplicaID, origin string) {
 	name := originName(r)
 	e.Write(d, string(name[:]), origin, false)

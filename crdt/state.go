@@ -52,7 +52,8 @@ func (s *State) Weight() Weight {
 	return s.weightFrom(&State{})
 }
 
-// weightFrom computes the weight of s incrementally from that of prev, an earlier state that shares most of its lines.
+// weightFrom returns the [Weight] of s: the number of entries, registers and bytes of text in its lines. It starts from
+// the weight of prev, an earlier state of s, and adjusts it for the lines that differ.
 func (s *State) weightFrom(prev *State) Weight {
 	var w Weight
 	before := prev.Lines

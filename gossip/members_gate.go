@@ -49,7 +49,7 @@ func newGate(keys Keyring, label string) (*gate, error) {
 	return g, g.setKeys(keys)
 }
 
-// setKeys replaces the keys that the gate accepts.
+// setKeys replaces the cluster keys with which g checks incoming gossip messages before memberlist sees them.
 func (g *gate) setKeys(keys Keyring) error {
 	var aeads []cipher.AEAD
 	for _, secret := range keys.gossipSecrets() {

@@ -33,7 +33,8 @@ type Sidecar struct {
 	pool   *pool
 }
 
-// NewSidecar returns a Sidecar for the database at url, without waiting for a connection. The caller must close it.
+// NewSidecar returns a [Sidecar], a connection pool for tables other than those of carts (such as the ledger's) in the
+// database at url. It does not wait for a connection. The caller must close it.
 func NewSidecar(url string, opts Options) (*Sidecar, error) {
 	config, err := parseURL(url)
 	if err != nil {

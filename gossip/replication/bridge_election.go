@@ -76,7 +76,9 @@ func (t *Term) Hold(self Member, others []Member, now time.Time) (bridge bool, a
 	return t.next(slices.ContainsFunc(elect(append(slices.Clone(others), self)), is), now)
 }
 
-// next updates the term with an election result, which may repeat the previous one. It returns the same values as Hold.
+// next records whether this process won the latest bridge election, and reports whether it is a bridge now. A bridge
+// that loses stays one for resignAfter. During that time, again is the delay after which to call next again; otherwise
+// it is 0. Repeating a result does not restart that time.
 func (t *Term) next(elected bool, now time.Time) (bridge bool, again time.Duration) {
 	switch {
 	case elected:

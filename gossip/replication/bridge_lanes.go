@@ -159,8 +159,9 @@ func (o *outbox) dropLanes(first lane) {
 	}
 }
 
-// rewindLanes prepares the lanes for a new link, which may take a different route. It resets the send window and keeps
-// only laneChanges. Losing a link triggers repair between the regions, so queued states would otherwise be sent twice.
+// rewindLanes prepares the lanes, the outbox's priority queues for a remote region, for a new link. That link may take
+// a different network path, so the send window is reset. Only laneChanges is kept, and a partly sent item in it starts
+// over. The other lanes are emptied, because losing a link triggers a repair that would send their states again.
 func (o *outbox) rewindLanes() {
 	l := o.lanes
 	o.dropLanes(laneResponses)

@@ -120,8 +120,9 @@ func (c *Core) serveFetch(p *peer, id [16]byte, request uint64) {
 	c.sendFetchResponse(p, id, request, payload, known)
 }
 
-// serveFetchFromDisk starts a job that responds to a fetch with the result of load. The job does nothing if the fetch
-// has timed out or the link has changed by the time it runs.
+// serveFetchFromDisk starts a job that responds to a fetch with the result of load. If p already has maxReloads such
+// jobs, the fetch gets no response. The job does nothing if the fetch has timed out or the link has changed by the time
+// it runs.
 func (c *Core) serveFetchFromDisk(p *peer, id [16]byte, request uint64, load func(context.Context) ([]byte, bool)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -87,8 +87,8 @@ type placement struct {
 // of returns the owners of a slot in rank order, as indices into at.sites.
 func (at *placement) of(slot int) []uint16 { return at.owners[slot*at.copies : (slot+1)*at.copies] }
 
-// choose computes the owners of every slot. They are the first sites in the order that rank gives, up to replicas of
-// them.
+// choose computes the owners of every slot: the first replicas sites (gossip addresses of nodes) in the order that rank
+// gives for the slot, or all sites if there are fewer.
 func (at *placement) choose(replicas int) {
 	at.copies = min(replicas, len(at.sites))
 	at.owners = slices.Grow(at.owners[:0], Slots*at.copies)[:Slots*at.copies]

@@ -116,7 +116,8 @@ func (c *Core) remoteDownLocked(p *peer) {
 	}
 }
 
-// countRemoteHoldersLocked recomputes the value that Abroad returns.
+// countRemoteHoldersLocked recounts the processes in reachable remote regions that can hold a change, and caches the
+// number for [Core.Abroad]. Each region counts for at most its number of owners per slot.
 func (c *Core) countRemoteHoldersLocked() {
 	n := 0
 	for _, r := range c.regions {

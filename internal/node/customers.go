@@ -24,7 +24,8 @@ const startupQueryTimeout = time.Second
 
 var errNoCustomerKey = errors.New("this node has no --customer-key-file")
 
-// customers holds a node's customer key and JWT verifier.
+// customers holds what a node needs to serve logged-in customers: the customer key, a secret from which their cart ids
+// are derived, and the verifier of their JWTs.
 type customers struct {
 	guard    *customerkey.Guard // nil if the node has no customer key
 	keyErr   error              // why guard is nil

@@ -50,8 +50,9 @@ func (a *ledgerAuditor) run(ctx context.Context) {
 	a.save(last, 0)
 }
 
-// load reads the saved fingerprint and passes it to the ledger, unless an earlier call has done so. It reports whether
-// the fingerprint is loaded.
+// load reads the saved fingerprint, which records the ledger's id and latest activity, and passes it to the ledger so
+// that an audit can notice lost checkouts. It does nothing if an earlier call succeeded, and reports whether the
+// fingerprint is loaded.
 func (a *ledgerAuditor) load(ctx context.Context) bool {
 	if !a.loaded {
 		f, err := a.store.load(ctx)

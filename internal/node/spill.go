@@ -70,7 +70,8 @@ func (n *Node) nextSpillNameLocked() string {
 	return fmt.Sprintf("%s%s-%v-%s-%d", UnsavedPrefix, self.Region, self.Keys[0], status.StartID(self.Start), n.spills.sequence)
 }
 
-// isOwnRegionSpill reports whether a spill file's name matches this node's region and one of its cluster keys.
+// isOwnRegionSpill reports whether a spill file, which holds the unsaved changes of a stopped node, comes from this
+// cluster and region. The file's name must contain this node's region and the fingerprint of one of its cluster keys.
 func (n *Node) isOwnRegionSpill(name string) bool {
 	self := n.region.Status().Self
 	return slices.ContainsFunc(self.Keys, func(key gossip.Fingerprint) bool {
@@ -165,8 +166,9 @@ func (u *spillFiles) hasLocked(path string) bool {
 }
 
 // adoptSpillLocked loads the changes in one spill file into the cart service. It renames the file first, because the
-// process that wrote it may still be running and could delete it. If some changes cannot be loaded, the file is not
-// tracked, so it is never deleted. n.spills.mu must be held.
+// process that wrote it may still be running and could delete it. If some changes cannot be loaded, this process does
+// not track or delete the file, so a later start can try again. A partly written file is expected to be truncated, and
+// is tracked unless it has changes from a newer release. n.spills.mu must be held.
 func (n *Node) adoptSpillLocked(path string, dirRank int) {
 	f := spillFile{path: filepath.Join(filepath.Dir(path), n.nextSpillNameLocked()), dirRank: dirRank, adopted: true}
 	if spill.IsPart(path) {
