@@ -10,7 +10,7 @@ import (
 	"cartd/cart/rules"
 )
 
-var errNoLedger = &rules.Error{Reason: checkout.Unavailable, Detail: "no ledger is configured; checkouts in a multi-region cluster require --ledger-url"}
+var errNoLedger = &rules.Error{Reason: checkout.Unavailable, Detail: "no ledger is configured; checkouts in a multi-region cluster require --ledger-url, as do those in a cluster without --database-url; an operator must set it"}
 
 // OpenCheckout opens a checkout for the cart contents that the request's Cart-Context identifies.
 func (s *Server) OpenCheckout(w http.ResponseWriter, r *http.Request, cartID CartID) {

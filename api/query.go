@@ -91,4 +91,4 @@ func (q *query) limit() int {
 	return n
 }
 
-var errCursor = &problem{kind: malformedRequest, detail: "the cursor is malformed or belongs to a query with different filters"}
+var errCursor = &problem{kind: malformedRequest, detail: "the cursor is malformed or belongs to a query with different filters; repeat the original filters, or start again without a cursor"}

@@ -219,7 +219,7 @@ func (s *Server) GetOpenAPI(w http.ResponseWriter, _ *http.Request) {
 // GetReadiness reports whether load balancers should send requests to this node.
 func (s *Server) GetReadiness(w http.ResponseWriter, r *http.Request) {
 	if !s.ready() {
-		s.fail(w, r, &problem{kind: notReady, detail: "the node is starting, stopping or unable to acknowledge writes; send requests to another node"})
+		s.fail(w, r, &problem{kind: notReady, detail: "the node is starting, stopping or unable to acknowledge writes; send requests to another node; /readyz on its admin address shows the exact cause"})
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")

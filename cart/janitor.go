@@ -163,7 +163,7 @@ func (j *janitor) renewMisdated() {
 				err := s.touch(ctx, id, internalAccess)
 				cancel()
 				if err != nil {
-					s.log.Warn("cannot renew a cart that was written while the clock was behind; it may expire early", "cart", id.String(), "error", err)
+					s.log.Warn("cannot renew a cart that was written while the clock was behind; it may expire early unless it is written again", "cart", id.String(), "error", err)
 				}
 			}
 		}

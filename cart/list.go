@@ -255,7 +255,7 @@ const listWait = 1500 * time.Millisecond
 func (s *Service) checkStoreComplete() error {
 	switch {
 	case s.storeCaps.emptied():
-		return &rules.Error{Reason: rules.Unavailable, Detail: "the database was emptied and is not restored yet; retry later", Err: store.ErrEmptied}
+		return &rules.Error{Reason: rules.Unavailable, Detail: "the database was emptied and is not restored yet; retry later, after an operator has run cartd restore or cartd database accept", Err: store.ErrEmptied}
 	case s.mode.sharesStore():
 	case !s.ownsAll():
 		return &rules.Error{Reason: rules.Unavailable, Err: store.ErrUnlisted, Detail: "this node's local store has only some of the carts; " +

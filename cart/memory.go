@@ -221,7 +221,7 @@ func (sh *shard) residentOf(id rules.ID, c idleCart) *resident {
 func (r *resident) decodeLocked(c idleCart) bool {
 	state, err := c.state()
 	if err != nil {
-		r.service.log.Error("cannot decode an idle cart in memory; it will be reloaded from the store", "cart", r.id.String(), "error", err)
+		r.service.log.Error("cannot decode an idle cart in memory; it will be reloaded from the store automatically", "cart", r.id.String(), "error", err)
 		r.latest, r.savedIn = new(crdt.State), 0
 		return false
 	}

@@ -62,7 +62,7 @@ func (p *purger) purge() {
 	gap := p.nextRound()
 	if err != nil {
 		p.stopTimers(&p.large, &p.overdue)
-		s.log.Warn("skipping the purge of expired carts because the current time cannot be verified; retrying in an hour", "error", err)
+		s.log.Warn("skipping the purge of expired carts because the current time cannot be verified; retrying in an hour; if this persists, check the clocks and the database", "error", err)
 		return
 	}
 	cutoff := func() crdt.Timestamp { return crdt.TimestampAt(now.Add(-gap).Add(-rules.TimeToPurge)) }
@@ -271,7 +271,7 @@ func (p *purger) syncTimers(ctx context.Context, timers store.PurgeTimerStore, t
 		p.loaded = err == nil
 	}
 	if err != nil && !p.failed && !s.tasks.Stopping() {
-		s.log.Warn("cannot keep the purge's timers in the store; a restart may delay the purge", "error", err)
+		s.log.Warn("cannot keep the purge's timers in the store; a restart may delay the purge; the node retries by itself", "error", err)
 	}
 	p.failed = err != nil
 }
@@ -303,7 +303,7 @@ func (p *purger) loadTimers(ctx context.Context, timers store.PurgeTimerStore) e
 	}
 	var stored map[string]storedTimer
 	if err := json.Unmarshal(encoded, &stored); err != nil {
-		s.log.Warn("the purge's stored timers are damaged; starting them over", "error", err)
+		s.log.Warn("the purge's stored timers are damaged; starting them over, which only delays the purge of expired carts; no action is needed", "error", err)
 		return nil
 	}
 	p.mu.Lock()

@@ -99,7 +99,7 @@ func (l *loader) refreshFromPeers(r *resident) {
 // joinStateLocked joins a whole state from the store or a peer into r, and logs a failure.
 func (s *Service) joinStateLocked(r *resident, state *crdt.State, safe bool) {
 	if err := s.joinLocked(r, &crdt.Delta{State: *state}, safe, 0); err != nil {
-		s.log.Error("cannot join a stored or fetched state into its cart; keeping the state in memory", "cart", r.id.String(), "error", err)
+		s.log.Error("cannot join a stored or fetched state into its cart; keeping the state in memory as it was before the join", "cart", r.id.String(), "error", err)
 	}
 }
 

@@ -392,7 +392,7 @@ func (t *retention) relinquish(ctx context.Context) (unsaved bool) {
 		if s.mode.clustered() && s.replicator.Peers() > 0 || t.hasStandbys() {
 			level = slog.LevelWarn
 		}
-		s.log.Log(ctx, level, "dropping retained writes: no standby or other node is known to have them; a failover within --database-lag may lose them")
+		s.log.Log(ctx, level, "dropping retained writes: no standby or other node is known to have them; a failover within --database-lag may lose them, although the primary has saved them")
 		return false
 	}
 	for i := range s.shards {

@@ -28,7 +28,7 @@ const (
 func (m *members) join(ctx context.Context, addr string) {
 	resolved, err := resolve(ctx, addr)
 	if err != nil {
-		m.o.Logger.Warn("gossip: cannot resolve a join address; will retry", "addr", addr, "error", err)
+		m.o.Logger.Warn("gossip: cannot resolve a join address; will retry; if this persists, check DNS, --join and --join-wan", "addr", addr, "error", err)
 	}
 	attempts := make(map[string]joinResult, len(resolved))
 	for _, r := range resolved {

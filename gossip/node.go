@@ -272,7 +272,7 @@ func (n *Node) Stop(ctx context.Context) error {
 func (n *Node) leave(ctx context.Context) error {
 	n.inPools(func(pool *members) {
 		if err := pool.leave(ctx); err != nil {
-			n.o.Logger.Warn("gossip: could not announce this node's departure; peers will detect it as a failure", "error", err)
+			n.o.Logger.Warn("gossip: could not announce this node's departure; peers will detect it as a failure; no action is needed", "error", err)
 		}
 	})
 	return n.close()

@@ -86,7 +86,7 @@ func (r *rejections) add(why reason, from string, err error) {
 	}
 	r.mu.Unlock()
 	if shouldLog {
-		r.logger.Warn("gossip: rejected a connection or message", "reason", string(why), "from", from, "error", err, "refused", count)
+		r.logger.Warn("gossip: rejected a connection or message; carts are not affected; if this persists, check the sender's key, --join and --region, or close the ports to outsiders", "reason", string(why), "from", from, "error", err, "refused", count)
 	}
 }
 

@@ -43,7 +43,7 @@ func (s *Store) recreateTables(ctx context.Context) error {
 	if time.Since(s.emptySince) < recreateDelay {
 		return errNoTables
 	}
-	s.log.Error("the database has no cart tables; recreating them")
+	s.log.Error("the database has no cart tables; recreating them empty; run cartd restore to bring the carts back from a backup")
 	if _, err := migrate(ctx, s.config, s.opts); err != nil {
 		return err
 	}

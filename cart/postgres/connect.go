@@ -103,7 +103,7 @@ func (o Options) checkServer(ctx context.Context, c querier, log *slog.Logger) e
 		return fmt.Errorf("%w; if its storage makes commits durable anyway, as some managed services do, set --database-fsync-elsewhere", ErrUnsafe)
 	}
 	if all["synchronous_commit"] == "off" {
-		log.Warn("the database runs with synchronous_commit=off; a server crash loses the most recent acknowledged writes")
+		log.Warn("the database runs with synchronous_commit=off; a server crash loses the most recent acknowledged writes; set it to on")
 	}
 	return nil
 }

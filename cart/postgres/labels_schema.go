@@ -71,7 +71,7 @@ func migrateLabels(ctx context.Context, config *pgxpool.Config, opts Options) er
 	for attempt := 1; ; attempt++ {
 		switch err := extendTable(ctx, config, opts, true); {
 		case errors.Is(err, errNotOwner):
-			opts.Logger.Warn("carts cannot be listed", "error", err)
+			opts.Logger.Warn("carts cannot be listed until the owner of the carts table runs cartd migrate; other requests are not affected", "error", err)
 			return nil
 		case !isSchemaContention(err) || attempt == lockAttempts:
 			return err

@@ -40,7 +40,7 @@ func (s *Store) logGaps(id rules.ID, n int) {
 		delete(s.incomplete, id)
 	case !s.incomplete[id]:
 		s.incomplete[id] = true
-		s.log.Warn("ignoring stored changes of a cart until the changes that they depend on arrive", "cart", id.String(), "left_out", n)
+		s.log.Warn("ignoring stored changes of a cart until the changes that they depend on arrive; they are then applied automatically", "cart", id.String(), "left_out", n)
 	}
 }
 

@@ -116,7 +116,7 @@ func (r *Remote) applyFetch(keys *KeySet, err error) {
 	defer r.mu.Unlock()
 	switch {
 	case err != nil && (changed || r.err == nil):
-		r.log.Error("cannot fetch the JWT verification keys; retrying", "error", err, "keys_in_use", r.verifier.Keys())
+		r.log.Error("cannot fetch the JWT verification keys; retrying; if this persists, check --jwks, the route to it and the CA certificates", "error", err, "keys_in_use", r.verifier.Keys())
 	case err == nil && (changed || r.err != nil):
 		r.log.Info("fetched the JWT verification keys", "keys", keys.Names())
 	}

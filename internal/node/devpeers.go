@@ -110,7 +110,7 @@ func (p *devPeers) probe(ctx context.Context, start uint64) (dev bool, err error
 // warn logs, once per peer, that the peer's --dev setting differs from this node's.
 func (p *devPeers) warn(start uint64) {
 	if _, warned := p.warned.LoadOrStore(start, nil); !warned {
-		p.log.Warn("this node and a peer differ in --dev; ignoring --dev for requests forwarded between them",
+		p.log.Warn("this node and a peer differ in --dev; ignoring --dev for requests forwarded between them; give all nodes the same setting",
 			"peer_start_id", status.StartID(start), "peer_has_dev", !p.dev)
 	}
 }

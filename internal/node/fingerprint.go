@@ -46,7 +46,7 @@ func (n *Node) watchDatabase(ctx context.Context, db *postgres.Store, c *Config)
 		}
 		saved, savedAt = *seen, time.Now()
 		if err := replaceJSON(c.DataDir, databaseFingerprintFile, seen); err != nil {
-			n.log.Warn("cannot save the database fingerprint; the next start may not detect an emptied database", "error", err)
+			n.log.Warn("cannot save the database fingerprint; the next start may not detect an emptied database; check that --data-dir is writable and has free space", "error", err)
 		}
 	}
 	ticker := time.NewTicker(inspectEvery)
@@ -85,7 +85,7 @@ func (n *Node) savedDatabaseFingerprint() *postgres.Landmarks {
 		err = errors.Join(json.NewDecoder(io.LimitReader(f, maxDatabaseFingerprint)).Decode(&saved), f.Close())
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		n.log.Warn("cannot read the saved database fingerprint; accepting the current database", "file", databaseFingerprintFile, "error", err)
+		n.log.Warn("cannot read the saved database fingerprint; accepting the current database; check that --database-url names the right one", "file", databaseFingerprintFile, "error", err)
 		return nil
 	}
 	return saved

@@ -77,7 +77,7 @@ func (c *Public) restrictHosts(l net.Listener, listen string, next http.Handler)
 func (c *Public) edgeOptions(log *slog.Logger) edge.Options {
 	o := edge.Options{Connections: c.MaxConnections, Unread: maxUnread, UnreadPerNetwork: maxUnreadPerNetwork, Proxies: c.Guard.Proxies}
 	if files := fileutil.MaxOpen() / 4 * 3; files < o.Connections {
-		log.Warn("open-file limit is too low for --max-connections; capping client connections at three quarters of the limit", "connections", files)
+		log.Warn("open-file limit is too low for --max-connections; capping client connections at three quarters of the limit; raise the limit or lower the flag", "connections", files)
 		o.Connections = files
 	}
 	if c.Certificate != nil {

@@ -27,7 +27,9 @@ func (n *Node) NotifySystemd() (end func()) {
 	var warn sync.Once
 	notify := func(state string) {
 		if _, err := daemon.SdNotify(false, state); err != nil {
-			warn.Do(func() { n.log.Warn("cannot send status notifications to systemd", "error", err) })
+			warn.Do(func() {
+				n.log.Warn("cannot send status notifications to systemd, which may therefore stop the node; check NOTIFY_SOCKET", "error", err)
+			})
 		}
 	}
 	n.background(func(ctx context.Context) { // started last, so it stops first
@@ -40,7 +42,7 @@ func (n *Node) NotifySystemd() (end func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var watchdog sync.WaitGroup
 	if timeout, err := daemon.SdWatchdogEnabled(false); err != nil {
-		n.log.Warn("not sending systemd watchdog keep-alives", "error", err)
+		n.log.Warn("not sending systemd watchdog keep-alives; check WATCHDOG_USEC and WATCHDOG_PID", "error", err)
 	} else if timeout > 0 {
 		watchdog.Go(func() { feedWatchdog(ctx, timeout, notify) })
 	}

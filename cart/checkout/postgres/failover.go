@@ -31,7 +31,7 @@ func (w *watched) reportsTimeline(ctx context.Context, version string) (bool, er
 	}
 	err := w.queryRow(ctx, "SELECT "+incarnation, nil)
 	if unsupported(err) {
-		w.opts.Logger.Warn("cannot read the ledger database's timeline; checkout will not pause after a failover", "error", err)
+		w.opts.Logger.Warn("cannot read the ledger database's timeline; checkout will not pause after a failover, so use a synchronous standby to avoid selling items twice", "error", err)
 		return false, nil
 	}
 	return true, err

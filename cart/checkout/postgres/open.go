@@ -91,7 +91,7 @@ func Migrate(ctx context.Context, url string, log *slog.Logger) (store.Migration
 		return m, fmt.Errorf("ledger: migrate: %w", err)
 	}
 	if err := createOptionalIndex(ctx, db); err != nil && log != nil {
-		log.Warn("cannot create an optional ledger index; a webhook backlog will be slower to process", "error", err)
+		log.Warn("cannot create an optional ledger index; a webhook backlog will be slower to process; fix the cause, then run cartd migrate as the tables' owner", "error", err)
 	}
 	return m, nil
 }

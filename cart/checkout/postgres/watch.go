@@ -121,7 +121,7 @@ func (w *watched) publish(s server, err error) {
 	}
 	switch before := w.state.Swap(&state{s, err}).err; {
 	case err != nil && (before == nil || w.needsOperator(err) != w.needsOperator(before)):
-		w.opts.Logger.Warn("ledger unavailable; checkout requests fail until it recovers", "error", err)
+		w.opts.Logger.Warn("ledger unavailable; checkout requests fail until it recovers; bring its database back or promote its standby, and the node reconnects by itself", "error", err)
 	case err == nil && before != nil:
 		w.opts.Logger.Info("ledger available again", "ledger", s.id)
 	}
@@ -185,7 +185,7 @@ func (w *watched) setUp(ctx context.Context) error {
 		}
 	}
 	if synchronous == "off" && !w.hadTables && !w.opts.ReadOnly {
-		w.opts.Logger.Warn("the ledger database runs with synchronous_commit=off; a server crash loses the most recent sales")
+		w.opts.Logger.Warn("the ledger database runs with synchronous_commit=off; a server crash loses the most recent sales; set it to on")
 	}
 	w.hadTables, w.emptySince = true, time.Time{}
 	w.hasTimelines, err = w.reportsTimeline(ctx, version)

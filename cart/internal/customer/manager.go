@@ -92,7 +92,7 @@ func New(o Options) *Manager { return &Manager{o: o} }
 var ErrErased = &rules.Error{Reason: rules.CustomerErased, Detail: "the cart was erased with its customer"}
 
 var (
-	errNoKey          = &rules.Error{Reason: rules.CustomersUnavailable, Detail: "this node has no customer key, so it serves only guests"}
+	errNoKey          = &rules.Error{Reason: rules.CustomersUnavailable, Detail: "this node has no customer key, so it serves only guests; an operator must give it a valid --customer-key-file"}
 	errUpgradePending = &rules.Error{Reason: rules.UpgradePending, Detail: "some nodes do not support customers yet; nothing was changed, so retry after the upgrade"}
 )
 

@@ -116,5 +116,5 @@ func (m *Manager) markMerged(ctx context.Context, guest, into rules.ID, want sto
 // MergedError returns the error for a request to a merged guest cart. Pass the zero id if the caller may not learn
 // which cart it was merged into.
 func MergedError(into rules.ID) error {
-	return &rules.Error{Reason: rules.Merged, Detail: "the cart was merged into a customer's cart", MergedInto: into}
+	return &rules.Error{Reason: rules.Merged, Detail: "the cart was merged into a customer's cart; use the customer's cart instead", MergedInto: into}
 }

@@ -59,7 +59,7 @@ func (c *Certificate) Watch(log *slog.Logger) *Watch {
 	warn := func() {
 		why := c.validityProblem(time.Now())
 		if why != "" && why != last {
-			log.Warn("TLS certificate is expired or not yet valid; clients that verify it cannot connect", "file", c.certFile, "why", why)
+			log.Warn("TLS certificate is expired or not yet valid; clients that verify it cannot connect; replace the file, or correct this machine's clock", "file", c.certFile, "why", why)
 		}
 		last = why
 	}

@@ -87,9 +87,9 @@ func (w *Watch) Reload() {
 	if message != "" && message != w.status.LastError {
 		w.status.Failures++
 		if w.status.PartlyTaken {
-			w.log.Error("reload found errors; using only the valid entries of the file", "file", w.file, "error", message)
+			w.log.Error("reload found errors; using only the valid entries of the file; fix the file, and the node reloads it by itself", "file", w.file, "error", message)
 		} else {
-			w.log.Error("reload failed; keeping the previous contents", "file", w.file, "error", message)
+			w.log.Error("reload failed; keeping the previous contents; fix the file or its permissions before the next restart, and the node reloads it by itself", "file", w.file, "error", message)
 		}
 	}
 	w.status.LastError, w.status.GoodAtStart = message, errors.As(err, new(rejectedChangeError))

@@ -69,7 +69,7 @@ func (c *lossLoggingExporter) ExportSpans(ctx context.Context, spans []sdk.ReadO
 	}
 	c.lost += len(spans)
 	if now := time.Now(); now.Sub(c.loggedAt) >= lossLogEvery {
-		c.log.Warn("dropping traces: cannot export them to the collector", "spans", c.lost, "error", err)
+		c.log.Warn("dropping traces: cannot export them to the collector; requests are not affected; check the collector and the OTEL_EXPORTER_OTLP_… settings", "spans", c.lost, "error", err)
 		c.lost, c.loggedAt = 0, now
 	}
 	return nil

@@ -44,7 +44,7 @@ func (r *restoration) joinLedger(ctx context.Context, source *sqlledger.Ledger, 
 	if !needed {
 		exists, err := into.hasLedger(ctx)
 		if err != nil { // not fatal: the carts are restored anyway
-			r.log.Warn("cannot open the ledger, so sold lines are not cleared from the restored carts", "error", err)
+			r.log.Warn("cannot open the ledger, so sold lines are not cleared from the restored carts; fix the cause in the error, then run the restore again", "error", err)
 		}
 		if !exists {
 			return nil
@@ -86,7 +86,7 @@ func (r *restoration) joinCheckouts(ctx context.Context, source, target *sqlledg
 	})
 	for _, id := range joined.SoldTwice { // even after an error, because a second run would not report these sales again
 		r.soldTwice++
-		r.log.Error("units of a restored sale were also sold by another checkout", "checkout", id.String())
+		r.log.Error("units of a restored sale were also sold by another checkout; review both orders and refund one", "checkout", id.String())
 	}
 	if err == nil && report {
 		fmt.Fprintf(out, "%9d checkouts restored into the ledger\n", joined.Checkouts)
