@@ -205,8 +205,9 @@ func TestFaultyRegionsAreCaught(t *testing.T) {
 				}
 			}
 		}, found: func(v Verdict) bool { return v.Sessions > 0 && v.Doubled == 0 }},
-		{name: "a retry counts twice", spoil: func(f *fakeRegion, s uint64) {
-			f.setFaults(randomFaults(s))
+		{name: "a retry counts twice", spoil: func(f *fakeRegion, _ uint64) {
+			// Retries must be frequent: the audit counts a doubled add only if no client removed its line later.
+			f.setFaults(fakecart.Every(4, fakecart.Fault{DropResponse: true}))
 			f.IgnoreKeys = true
 		}, found: func(v Verdict) bool { return v.Doubled > 0 }},
 		{name: "a removed line is back", spoil: func(f *fakeRegion, _ uint64) {
