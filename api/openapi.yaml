@@ -1760,7 +1760,7 @@ components:
             type: /problems/not-durable
             title: Write not durable
             status: 503
-            detail: The node is overloaded and the request timed out; nothing was changed, so retry later.
+            detail: The node or this cart is too busy to apply the request; nothing was changed, so retry later.
             instance: /v1/carts/VfJ5qRGqkUeRDJYwGD4cRw/line-items
 
   schemas:

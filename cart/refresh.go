@@ -207,7 +207,7 @@ func (c *incomplete) damaged() (n int) {
 	return n
 }
 
-var errNoNodeHasBase = errors.New("no other node has its first changes; restore it from a backup")
+var errNoNodeHasBase = errors.New("no other node has the missing changes")
 
 // searchIncomplete asks all other nodes for each incomplete cart, and logs a cart as damaged if none has it. It does
 // nothing while another search is running.
@@ -229,7 +229,7 @@ func (l *loader) searchIncomplete() {
 		case errors.Is(err, rules.ErrNotFound):
 			l.incomplete.remove(id)
 		case errors.Is(err, errNoNodeHasBase) && s.heardFromAll() && l.incomplete.add(id, 1) == maxFailedSearches:
-			s.log.Error("a stored cart is damaged", "cart", id.String(), "error", err)
+			s.log.Error("a stored cart is damaged: its first changes are missing and no other node has them; restore it from a backup", "cart", id.String(), "error", err)
 		}
 	}
 }

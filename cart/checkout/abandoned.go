@@ -31,9 +31,10 @@ type idleCart struct {
 	state *rules.State // nil while the cart is deferred
 }
 
-// searchAbandoned records as abandoned the carts that have become idle since the region's last search, however long ago
-// that was. A cart with an open checkout is deferred until that checkout ends. The ledger records each cart once per
-// idle period, even if several nodes or regions find it.
+// searchAbandoned examines the carts that have become idle since the region's last search, however long ago that was.
+// It records as abandoned those that have lines and either an email address or a customer. A cart that still shows sold
+// entries is cleared instead. A cart with an open checkout is deferred until that checkout ends. The ledger records
+// each cart once per idle period, even if several nodes or regions find it.
 func (s *Service) searchAbandoned(ctx context.Context) error {
 	if err := s.checkGate(); err != nil { // two separate ledgers would each report the cart
 		return err

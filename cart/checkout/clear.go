@@ -138,7 +138,7 @@ func (s *Service) clearLate(ctx context.Context, u *uncleared) error {
 	done, err := s.clearCart(ctx, u.checkout)
 	// Require several attempts, so that after a long downtime other nodes can clear the cart first.
 	if err == nil && !done && u.tries > overduePolls && s.earliestNow().Sub(u.checkout.CompletedAt) > lostAfter {
-		s.log.Warn("giving up on clearing a cart: the items that its checkout sold did not reach this region within 48 hours", "checkout", u.id.String())
+		s.log.Warn("giving up on clearing a cart: the items that its checkout sold did not reach this region within 48 hours; they cannot be sold again, but check replication between regions", "checkout", u.id.String())
 		s.counts.neverCleared.Add(1)
 		s.cleared.add(u.id)
 	}

@@ -8,8 +8,8 @@ import (
 	"cartd/cart/rules"
 )
 
-// Ledger is the database that stores checkouts and decides between competing sales. Each method runs as one
-// transaction, and must return when its context is done.
+// Ledger is the database that stores checkouts and decides between competing sales. Each method makes its changes in
+// one transaction, and must return when its context is done.
 //
 // [ErrNotFound] and [ErrErased] are definite results. After any other error the outcome is unknown: the transaction may
 // have been committed, or may still be. Any checkout, sale or absence that a method reports must be as durable as a
@@ -122,7 +122,8 @@ type Turn struct {
 // Hash is the digest of an offer, or of an idempotency key and its cart. The zero Hash means none.
 type Hash [16]byte
 
-// Inquiry is the query that [Ledger.Survey] runs before a checkout is opened.
+// Inquiry asks [Ledger.Survey] for an earlier opening under an idempotency key, the sales of some entries, and the next
+// sale numbers of some carts.
 type Inquiry struct {
 	Key   Hash // hash of the idempotency key, or zero
 	Keys  []Key

@@ -63,7 +63,7 @@ func (s *Store) markDamaged(id rules.ID, err error) {
 	s.cache.forget(id)
 	if !s.damaged[id] {
 		s.damaged[id] = true
-		s.log.Error("a stored cart is damaged", "cart", id.String(), "error", err)
+		s.log.Error("a stored cart is damaged; restart no node, because a write at one that has the cart in memory repairs it; otherwise restore it from a backup", "cart", id.String(), "error", err)
 	}
 }
 

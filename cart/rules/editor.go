@@ -33,8 +33,9 @@ type Outcome struct {
 	Replayed bool // all steps had already been executed
 }
 
-// ErrBusy is returned if a request was canceled or its deadline passed before it was applied. The cart is unchanged.
-var ErrBusy = &Error{Reason: NotDurable, Detail: "the node is overloaded and the request timed out; nothing was changed, so retry later"}
+// ErrBusy is returned if a request was canceled or timed out before it was applied, or if too many writes are already
+// waiting for its cart. The cart is unchanged.
+var ErrBusy = &Error{Reason: NotDurable, Detail: "the node or this cart is too busy to apply the request; nothing was changed, so retry later"}
 
 // Apply applies the steps of a request to s and returns the resulting state and delta; s is not modified. It skips
 // steps whose idempotency key shows that they were already executed. If any step is rejected, none is applied. The

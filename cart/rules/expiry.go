@@ -16,7 +16,8 @@ const (
 	CustomerTimeToLive = 3 * TimeToLive // from the last write until a customer cart expires
 )
 
-// Moment is the current time together with known clock errors. It decides whether carts have expired.
+// Moment is the current time together with how far the clock may be ahead and the periods in which it was behind. It
+// decides whether carts have expired.
 type Moment struct {
 	time.Time
 	Doubt time.Duration // zero or negative; the true time may be as early as Time plus Doubt

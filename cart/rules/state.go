@@ -77,7 +77,7 @@ func splitKey(key string) (sku, options string) {
 	return sku, options
 }
 
-// pairsOf iterates over encoded options.
+// pairsOf iterates over the names and values of a line's product options, given in the form that splitKey returns.
 func pairsOf(options string) iter.Seq2[string, string] {
 	return func(yield func(string, string) bool) {
 		for options != "" {

@@ -347,7 +347,7 @@ func (s *Store) reportUnreadable(id rules.ID, err error) {
 		}
 	case !s.damaged[id]:
 		s.damaged[id] = true
-		s.log.Error("a stored cart is damaged", "cart", id.String(), "error", err)
+		s.log.Error("a stored cart is damaged; restart no node, because a write at one that has the cart in memory repairs it; otherwise restore it from a backup", "cart", id.String(), "error", err)
 	}
 }
 

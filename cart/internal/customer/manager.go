@@ -103,7 +103,8 @@ func (m *Manager) Key() (*rules.CustomerKey, error) {
 	}
 	switch key, err := m.o.Key(); {
 	case err != nil:
-		return nil, &rules.Error{Reason: rules.CustomersUnavailable, Detail: "this node cannot use its customer key right now; retry later", Err: err}
+		return nil, &rules.Error{Reason: rules.CustomersUnavailable, Detail: "this node's key for customer carts is missing, invalid or not yet agreed with the other nodes; " +
+			"if this persists, an operator must check --customer-key-file", Err: err}
 	case key == nil:
 		return nil, errNoKey
 	default:

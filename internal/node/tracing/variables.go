@@ -18,7 +18,7 @@ func logOpenTelemetryErrors(log *slog.Logger) {
 	otel.SetLogger(logr.New(errorSink{log}))
 	otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) {
 		if !errors.Is(err, resource.ErrPartialResource) { // Start logs this error itself
-			log.Warn("OpenTelemetry", "error", err)
+			log.Warn("OpenTelemetry reported a problem; carts are unaffected, but check the tracing settings", "error", err)
 		}
 	}))
 }
@@ -33,7 +33,7 @@ func (c errorSink) Enabled(int) bool { return false }
 func (c errorSink) Info(int, string, ...any) {}
 
 func (c errorSink) Error(err error, what string, _ ...any) {
-	c.log.Warn("OpenTelemetry", "error", fmt.Errorf("%s: %w", what, err))
+	c.log.Warn("OpenTelemetry reported a problem; carts are unaffected, but check the tracing settings", "error", fmt.Errorf("%s: %w", what, err))
 }
 
 func (c errorSink) WithValues(...any) logr.LogSink { return c }
