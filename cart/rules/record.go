@@ -78,8 +78,14 @@ func (r *Request) stepKind(i int) recordKind {
 // stamp returns the timestamp for the operation record of an event, with the record's kind encoded in it. It is at most
 // RetryWindow ahead of the current time. After a clock has jumped forward, a cart's event timestamps stay ahead for the
 // length of the jump, and records would otherwise be kept that long too.
+//
+// The limit does not apply if the current time is before the cart's creation. The clock is then probably behind, and a
+// record dated by it would be dropped as soon as it is corrected.
 func (e *edit) stamp(event crdt.Timestamp) crdt.Timestamp {
-	at := min(event, crdt.TimestampAt(e.Now.Add(RetryWindow)))
+	at := event
+	if crdt.TimestampAt(e.Now.Time) >= e.state.Lifetime.Created {
+		at = min(event, crdt.TimestampAt(e.Now.Add(RetryWindow)))
+	}
 	if e.kind == kindClientKey {
 		return at
 	}

@@ -129,6 +129,29 @@ func TestRecordsExpireByCurrentTime(t *testing.T) {
 	}
 }
 
+// A record that is created while the clock is far behind must survive the correction of the clock, even at a node that
+// never saw the error.
+func TestRecordsOutlastSlowClock(t *testing.T) {
+	for _, behind := range []time.Duration{time.Hour, 3 * 24 * time.Hour, 54 * 24 * time.Hour} {
+		t.Run(behind.String(), func(t *testing.T) {
+			now := newClock()
+			c := create(t, shop{Now: now.Now}, addN("B", 1))
+			now.advance(-behind)
+			c.keyed("k", addN("A", 1))
+			c.do(remove("A"))
+			now.advance(behind + RetryWindow - time.Minute)
+			c.do(addN("B", 1))
+			wantReplayed(t, c.keyed("k", addN("A", 1)), true)
+			c.want("B=2")
+			now.advance(2 * time.Minute)
+			c.do(addN("B", 1))
+			if left := c.read().Operations; len(left) > 0 {
+				t.Errorf("got %d records, want 0", len(left))
+			}
+		})
+	}
+}
+
 // Released nodes create records dated in the future after a clock jump. Such records must not block new keys.
 func TestFutureRecordsAreDroppedWhenFull(t *testing.T) {
 	now := newClock()
