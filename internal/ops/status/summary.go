@@ -48,8 +48,9 @@ func WriteSummary(w io.Writer, up, all []Reading) (l Level) {
 		}
 	}
 	var lines []string
+	withEnds := 3*len(groups) <= maxFindingLines
 	for _, g := range groups {
-		if lines = append(lines, g.lines(len(all))...); len(lines) > maxFindingLines {
+		if lines = append(lines, g.lines(len(all), withEnds)...); len(lines) > maxFindingLines {
 			lines = append(lines[:maxFindingLines-1], fmt.Sprintf("  … and more, %d findings in all: see --json", len(groups)))
 			break
 		}
@@ -111,8 +112,9 @@ func similar(a, b string) bool {
 	})
 }
 
-// lines formats the finding in at most two lines. asked is the number of queried nodes.
-func (g group) lines(asked int) []string {
+// lines formats the finding in at most two lines. If withEnd is set, a longer finding gets a third line with its end,
+// where a wrapped error has its cause. asked is the number of queried nodes.
+func (g group) lines(asked int, withEnd bool) []string {
 	where := ""
 	switch {
 	case g.nodes > 1:
@@ -133,10 +135,17 @@ func (g group) lines(asked int) []string {
 		}
 		line += " " + word
 	}
-	if lines = append(lines, line); len(lines) > 2 {
+	switch lines = append(lines, line); {
+	case len(lines) <= 2, len(lines) == 3 && withEnd:
+		return lines
+	case !withEnd:
 		return []string{lines[0], lines[1] + " …"}
 	}
-	return lines
+	end := strings.Fields(strings.Join(lines[len(lines)-2:], " "))
+	for margin+utf8.RuneCountInString(strings.Join(end, " ")) > screenWidth {
+		end = end[1:]
+	}
+	return []string{lines[0], lines[1] + " …", strings.Repeat(" ", margin) + strings.Join(end, " ")}
 }
 
 func writeNodes(w io.Writer, up []Reading) {

@@ -2,6 +2,7 @@ package status
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -153,5 +154,20 @@ func TestSimilarIgnoresLocalPort(t *testing.T) {
 	}
 	if similar(first, "connection to 10.0.0.4:7946 is down: read tcp 10.0.0.1:57460->10.0.0.4:7947: reset") {
 		t.Error("findings about different lost nodes are grouped")
+	}
+}
+
+// The cause is at the end of a wrapped error, so a long finding must not lose its end while there is room.
+func TestLongFindingKeepsItsCause(t *testing.T) {
+	const cause = "the server does not accept writes (standby or read-only)"
+	for _, hosts := range []int{1, 2, 10} {
+		doc := healthy()
+		failure := errors.New("failed to connect: " + strings.Repeat("carts.postgres.eu-central-1.example.com:5432 (10.20.30.40): ", hosts) + cause)
+		all := []Reading{{Address: "10.0.0.1:8081", Status: doc}, {Address: "10.0.0.2:8081", Err: failure}}
+		var b bytes.Buffer
+		WriteSummary(&b, Answers(all), all)
+		if text := strings.Join(strings.Fields(b.String()), " "); !strings.Contains(text, "failed to connect") || !strings.Contains(text, cause) {
+			t.Errorf("%d hosts: the start or the end of the error is missing:\n%s", hosts, &b)
+		}
 	}
 }
