@@ -19,7 +19,10 @@ GO      := go
 LINTER  := $(GO) tool -modfile=.ci/lint/go.mod golangci-lint
 comma   := ,
 SOURCES := find . -name '*.go' -not -path './.git/*' -not -path '*/node_modules/*' -type f
-export TOOLS ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/cartd-tools
+
+# .ci/deps installs pinned tools here. Root's tests run PostgreSQL as another user, who cannot read root's home directory.
+TOOLS   ?= $(if $(filter 0,$(shell id -u)),/var/cache,$(or $(XDG_CACHE_HOME),$(HOME)/.cache))/cartd-tools
+export TOOLS := $(TOOLS)
 
 # The slow tiers run programs that the test cache cannot see, so they disable it. make lint vets their code.
 E2E     := $(GO) test -tags e2e -count=1 -vet=off
@@ -51,9 +54,12 @@ test: ## run the default tier: fast tests that need only Go
 
 check: fmt-check lint generate-check test ## run the checks that every change must pass: format, linters, generated code, default tier
 
-test-deps: ## install the tools of the slow tiers (Debian; uses sudo unless you are root)
+test-deps: ## install the tools of the slow tiers (Debian, micromamba; uses sudo unless you are root)
 	@.ci/deps
 	@$(MAKE) --no-print-directory $(foreach dir,test/browser test/example test/e2e/customer/provider web clients/js examples/nextjs .ci/openapi,$(dir)/node_modules/.package-lock.json)
+
+tools-dir:
+	@echo '$(TOOLS)'
 
 e2e: ## run the end-to-end tier: full test sizes, real processes, PostgreSQL failover, browsers
 	@$(E2E) $(if $(filter ./...,$(PACKAGES)),$(SLOWEST)) $(PACKAGES)

@@ -2,6 +2,7 @@ package testutil
 
 import (
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
@@ -35,4 +36,19 @@ func Tool(tb testing.TB, name string) string {
 	}
 	Missing(tb, name+" is not installed")
 	return ""
+}
+
+// PinnedTool returns the path of a program that .ci/deps installs at a fixed version in the directory TOOLS, which the
+// Makefile sets. It calls [Missing] if the program is not there.
+func PinnedTool(tb testing.TB, name string) string {
+	tb.Helper()
+	dir := os.Getenv("TOOLS")
+	if dir == "" {
+		Missing(tb, name+" cannot be found without TOOLS=$(make -s tools-dir)")
+	}
+	path, err := exec.LookPath(filepath.Join(dir, "bin", name))
+	if err != nil {
+		Missing(tb, name+" is not installed in "+dir)
+	}
+	return path
 }
