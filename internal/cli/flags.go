@@ -3,8 +3,6 @@ package cli
 import (
 	"cmp"
 	"fmt"
-	"net"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -15,6 +13,8 @@ import (
 
 // config holds the flags of serve and check.
 type config struct {
+	bind        string
+	platformEnv bool // applied by fromPlatform
 	listen      string
 	adminListen string
 	dataDir     string
@@ -39,8 +39,10 @@ type config struct {
 func (c *config) flags(f *pflag.FlagSet) {
 	defaults := node.Defaults()
 	c.memory = byteSize(defaults.Memory)
-	f.StringVar(&c.listen, "listen", "127.0.0.1:8080", "address of the HTTP API")
-	f.StringVar(&c.adminListen, "admin-listen", "127.0.0.1:8081", "address of the admin listener: /livez, /readyz, /metrics, /debug/cluster, /debug/pprof/")
+	f.StringVar(&c.bind, bindFlag, "", "IP address or host name for all listeners except --admin-listen; a listener's own flag overrides it, unless that has only a port, as in :8000")
+	f.BoolVar(&c.platformEnv, platformEnvFlag, false, "listen on the port in the variable PORT, and use DATABASE_URL as --database-url, as platforms such as Heroku set them")
+	f.StringVar(&c.listen, listenFlag, "127.0.0.1:8080", "address of the HTTP API")
+	f.StringVar(&c.adminListen, adminListenFlag, "127.0.0.1:8081", "address of the admin listener: /livez, /readyz, /metrics, /debug/cluster, /debug/pprof/")
 	f.StringVar(&c.dataDir, dataDirFlag, defaultDataDir, dataDirUsage)
 	f.StringVar(&c.databaseURL, databaseURLFlag, "", databaseURLUsage)
 	c.fsync.flags(f)
@@ -82,7 +84,7 @@ func (c *config) node() node.Config {
 		Limits:         rules.Limits{Lines: c.maxLines, Quantity: c.maxQuantity},
 		Memory:         int64(c.memory),
 		Dev:            c.dev,
-		APIKeysFile:    c.access.keysFile,
+		APIKeysFile:    c.access.secret.file,
 		APIKeys:        c.access.keys,
 		Catalog:        c.access.catalog.source(),
 		KeepPrices:     c.access.catalog.keepPrices,
@@ -106,6 +108,9 @@ func (c *config) check(given func(flag string) bool) error {
 		return err
 	}
 	if err := c.cluster.check(given); err != nil {
+		return err
+	}
+	if err := c.applyBind(given); err != nil {
 		return err
 	}
 	if err := c.checkListeners(); err != nil {
@@ -143,29 +148,6 @@ func (c *config) check(given func(flag string) bool) error {
 	}
 	if given(databaseURLFlag) {
 		return checkDatabaseURL(c.databaseURL)
-	}
-	return nil
-}
-
-// checkListeners rejects invalid listen addresses, and any address that two listeners share.
-func (c *config) checkListeners() error {
-	type listener struct{ flag, address string }
-	all := []listener{{"--listen", c.listen}, {"--admin-listen", c.adminListen}}
-	if c.cluster.Keys != nil {
-		all = append(all, listener{"--gossip-listen", c.cluster.GossipListen}, listener{"--link-listen", c.cluster.LinkListen})
-		if c.cluster.WANListen != "" {
-			all = append(all, listener{"--" + wanListenFlag, c.cluster.WANListen})
-		}
-	}
-	for i, l := range all {
-		if _, err := net.ResolveTCPAddr("tcp", l.address); err != nil || l.address == "" {
-			return fmt.Errorf("%s is %q; it must be an address such as 127.0.0.1:8080", l.flag, l.address)
-		}
-		for _, other := range all[:i] {
-			if l.address == other.address && !strings.HasSuffix(l.address, ":0") {
-				return fmt.Errorf("%s and %s are both %s; each listener needs its own address", other.flag, l.flag, l.address)
-			}
-		}
 	}
 	return nil
 }

@@ -1,8 +1,6 @@
 package cli
 
 import (
-	"fmt"
-
 	"github.com/spf13/pflag"
 
 	"cartd/api"
@@ -12,25 +10,23 @@ import (
 
 // accessConfig holds the flags for API keys and the catalog.
 type accessConfig struct {
-	keysFile string
-	keys     *api.Keys // nil without --api-keys-file
-	catalog  catalogConfig
+	secret  secretConfig
+	keys    *api.Keys // nil if secret is not set
+	catalog catalogConfig
 }
 
 const apiKeysFlag = status.APIKeysFile
 
 func (c *accessConfig) flags(f *pflag.FlagSet) {
-	f.StringVar(&c.keysFile, apiKeysFlag, "", "file of API key hashes, as printed by cartd apikey; reloaded on change")
+	c.secret.flags(f, apiKeysFlag, "file of API key hashes, as printed by cartd apikey; reloaded on change")
 	c.catalog.flags(f)
 }
 
 // check reads the API keys and validates the catalog flags. It leaves reading the catalog to the node: the
 // configuration lives as long as the process, and would keep the first catalog in memory after a reload.
 func (c *accessConfig) check() (err error) {
-	if c.keysFile != "" {
-		if c.keys, err = keyfile.ReadAPIKeys(c.keysFile); err != nil {
-			return fmt.Errorf("--%s: %w; generate a key with \"cartd apikey\"", apiKeysFlag, err)
-		}
+	if c.keys, err = readSecret(&c.secret, keyfile.Source.APIKeys, `generate a key with "cartd apikey"`); err != nil {
+		return err
 	}
 	return c.catalog.check()
 }

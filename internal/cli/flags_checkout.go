@@ -30,7 +30,10 @@ const (
 var errNoLedger = errors.New("--" + webhookURLFlag + " needs --" + ledgerURLFlag + ", because these nodes do not share a database")
 
 // checkoutConfig holds the flags for the ledger, checkouts and webhooks.
-type checkoutConfig struct{ node.Checkout }
+type checkoutConfig struct {
+	node.Checkout
+	secret secretConfig
+}
 
 func (c *checkoutConfig) flags(f *pflag.FlagSet) {
 	defaults := node.Defaults().Checkout
@@ -41,7 +44,7 @@ func (c *checkoutConfig) flags(f *pflag.FlagSet) {
 	f.BoolVar(&c.SeparateGuestOrders, "separate-guest-orders", false, "keep the orders that a guest completed before a login out of "+
 		"the customer's access and export, for shops whose browsers are shared")
 	f.StringVar(&c.WebhookURL, webhookURLFlag, "", "https or loopback URL that receives webhooks; the same on all nodes")
-	f.StringVar(&c.WebhookSecretFile, webhookSecretFlag, "", "file with one or two secrets that sign webhooks and requests to the shop; reloaded on change")
+	c.secret.flags(f, webhookSecretFlag, "file with one or two secrets that sign webhooks and requests to the shop; reloaded on change")
 	f.DurationVar(&c.AbandonedAfter, "abandoned-after", defaults.AbandonedAfter, "time without a write after which a cart is reported as abandoned; 0 disables")
 }
 
@@ -59,18 +62,15 @@ func (c *checkoutConfig) check(given func(flag string) bool) (err error) {
 		return fmt.Errorf("--ledger-timeout is %v; it must be positive and at most %v", c.LedgerTimeout, maxLedgerTimeout)
 	case c.AbandonedAfter < 0 || c.AbandonedAfter >= rules.TimeToLive && given("abandoned-after"):
 		return fmt.Errorf("--abandoned-after is %v; it must be 0, or positive and less than a cart's lifetime of %v", c.AbandonedAfter, rules.TimeToLive)
-	case c.WebhookURL == "" && c.WebhookSecretFile == "":
-		return nil
-	case c.WebhookSecretFile == "":
+	case c.WebhookURL != "" && !c.secret.given():
 		return fmt.Errorf("--%s needs --%s", webhookURLFlag, webhookSecretFlag)
 	}
 	if err := loopback.CheckURL(c.WebhookURL); err != nil && c.WebhookURL != "" {
 		return fmt.Errorf("--%s is %w", webhookURLFlag, err)
 	}
-	if c.WebhookSecrets, err = keyfile.ReadWebhookSecrets(c.WebhookSecretFile); err != nil {
-		return fmt.Errorf("--%s: %w; to create a secret, put whsec_ before the output of \"cartd keygen\"", webhookSecretFlag, err)
-	}
-	return nil
+	c.WebhookSecretFile = c.secret.file
+	c.WebhookSecrets, err = readSecret(&c.secret, keyfile.Source.WebhookSecrets, `to create a secret, put whsec_ before the output of "cartd keygen"`)
+	return err
 }
 
 func checkLedgerURL(url string) error {

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -11,7 +10,6 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"cartd/gossip"
 	"cartd/internal/keyfile"
 	"cartd/internal/node"
 	"cartd/internal/ops/status"
@@ -20,11 +18,10 @@ import (
 // clusterConfig holds the flags for running a node as a member of a region.
 type clusterConfig struct {
 	node.Cluster
-	keyText string // value of --cluster-key; never print or log it, or the parsed keys
+	secret secretConfig
 }
 
 const (
-	keyFlag     = "cluster-key"
 	keyFileFlag = status.ClusterKeysFile
 
 	wanListenFlag = "wan-listen"
@@ -49,8 +46,7 @@ var clusterFlags = []string{
 
 func (c *clusterConfig) flags(f *pflag.FlagSet) {
 	defaults := node.Defaults().Cluster
-	f.StringVar(&c.KeyFile, keyFileFlag, "", "file with the cluster keys, from cartd keygen; enables clustering; reloaded on change")
-	f.StringVar(&c.keyText, keyFlag, "", "the cluster key itself; visible in the process list, so prefer --cluster-key-file")
+	c.secret.flags(f, keyFileFlag, "file with the cluster keys, from cartd keygen; enables clustering; reloaded on change")
 	f.StringVar(&c.Region, "region", defaults.Region, "name of the node's region; the nodes of a region share a database")
 	f.StringVar(&c.Zone, "zone", "", "failure zone of the node, such as a rack; a cart's owners are spread over zones")
 	f.StringSliceVar(&c.Join, "join", nil, "gossip addresses of other nodes, host:port; may be repeated")
@@ -124,25 +120,16 @@ func checkJoin(flag string, addresses []string) error {
 // readKeys sets c.Keys from --cluster-key or --cluster-key-file, if either is set. Its errors never contain a key.
 func (c *clusterConfig) readKeys(given func(flag string) bool) error {
 	switch {
-	case given(keyFlag) && given(keyFileFlag):
-		return errors.New("--cluster-key and --cluster-key-file contradict each other; set only one of them")
-	case given(keyFileFlag):
-		keys, err := keyfile.ReadKeyring(c.KeyFile)
-		if err != nil {
-			return fmt.Errorf("--%s: %w; generate a key with \"cartd keygen\"", keyFileFlag, err)
-		}
-		c.Keys = &keys
-	case given(keyFlag):
-		key, err := gossip.ParseKey(c.keyText)
-		if err != nil {
-			return fmt.Errorf("--%s is %w; generate one with \"cartd keygen\"", keyFlag, err)
-		}
-		keys, err := gossip.NewKeyring(key)
-		if err != nil {
-			return fmt.Errorf("--%s: %w", keyFlag, err)
-		}
-		c.Keys, c.keyText = &keys, ""
+	case given(keyFileFlag) && c.secret.file == "": // must not silently leave the node standalone
+		return fmt.Errorf("--%s is empty; name a file with a key from \"cartd keygen\"", keyFileFlag)
+	case !c.secret.given():
+		return nil
 	}
+	keys, err := readSecret(&c.secret, keyfile.Source.Keyring, `generate a key with "cartd keygen"`)
+	if err != nil {
+		return err
+	}
+	c.Keys, c.KeyFile = &keys, c.secret.file
 	return nil
 }
 

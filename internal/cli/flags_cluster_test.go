@@ -103,7 +103,7 @@ func TestJoinMayBeRepeated(t *testing.T) {
 	if got := strings.Join(c.cluster.Join, " "); got != "a.example:7946 [fd00::7]:7946 10.0.0.7:1" {
 		t.Errorf("got the seeds %s, want all three", got)
 	}
-	if c.cluster.Keys == nil || c.cluster.keyText != "" {
+	if c.cluster.Keys == nil || c.cluster.secret.value.text != "" {
 		t.Error("the key was not parsed, or its text was not cleared")
 	}
 }

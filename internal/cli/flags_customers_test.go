@@ -12,9 +12,9 @@ func TestSecretFileEncodings(t *testing.T) {
 	jwks, _ := newLogin(t)
 	for text, read := range map[string]func(string) (any, error){
 		"# für alle\n" + keygen(t):                  func(file string) (any, error) { return keyfile.ReadCustomerKey(file) },
-		"whsec_" + keygen(t) + "whsec_" + keygen(t): func(file string) (any, error) { return keyfile.ReadWebhookSecrets(file) },
+		"whsec_" + keygen(t) + "whsec_" + keygen(t): func(file string) (any, error) { return keyfile.FromFile(file).WebhookSecrets() },
 		jwks: func(file string) (any, error) {
-			keys, err := keyfile.ReadKeySet(file)
+			keys, err := keyfile.FromFile(file).KeySet()
 			if err != nil {
 				return nil, err
 			}

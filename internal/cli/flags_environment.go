@@ -54,10 +54,10 @@ func fromEnvironment(cmd *cobra.Command, environ []string) error {
 			continue
 		}
 		if err := flags.Set(f.Name, value); err != nil {
-			return fmt.Errorf("%s=%q: %w", name, value, err) // never a secret: those are string flags, which accept any value
+			return fmt.Errorf("%s=%q: %w", name, value, err) // never a secret: their flags accept any value
 		}
 	}
-	return nil
+	return fromPlatform(flags, given, environ)
 }
 
 // kubernetesServiceVar matches the NAME=value entries that Kubernetes adds to every container in a namespace, for each

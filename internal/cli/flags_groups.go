@@ -18,8 +18,8 @@ type FlagGroup struct {
 // flag is in exactly one group.
 func ServeFlagGroups() []FlagGroup {
 	return []FlagGroup{
-		{"Getting started", []string{"listen", "data-dir", "products", "api-keys-file", "cors-origin", "dev"}},
-		{"Listeners", []string{"admin-listen", "tls-cert", "tls-key", "trusted-proxy", "dev-host"}},
+		{"Getting started", []string{"listen", "data-dir", "products", "api-keys-file", "api-keys", "cors-origin", "dev"}},
+		{"Listeners", []string{"bind", "platform-env", "admin-listen", "tls-cert", "tls-key", "trusted-proxy", "dev-host"}},
 		{"Storage", []string{"database-url", "memory", "durability", "database-lag", "database-fsync-elsewhere"}},
 		{"Cluster", []string{
 			"cluster-key-file", "cluster-key", "join", "gossip-listen", "link-listen", "advertise-host", "zone",
@@ -30,9 +30,9 @@ func ServeFlagGroups() []FlagGroup {
 			"catalog-url", "quote-url", "quote-timeout", "products-currency", "products-stock", "products-shrink-ok",
 			"catalog", "keep-prices", "legacy-pricing",
 		}},
-		{"Customers", []string{"jwt-issuer", "jwt-audience", "jwt-audience-claim", "jwt-id-claim", "jwks", "jwt-secret-file", "jwt-provider", "customer-key-file"}},
+		{"Customers", []string{"jwt-issuer", "jwt-audience", "jwt-audience-claim", "jwt-id-claim", "jwks", "jwt-secret-file", "jwt-secret", "jwt-provider", "customer-key-file"}},
 		{"Checkout and webhooks", []string{
-			"ledger-url", "ledger-timeout", "checkout-ttl", "separate-guest-orders", "webhook-url", "webhook-secret-file", "abandoned-after",
+			"ledger-url", "ledger-timeout", "checkout-ttl", "separate-guest-orders", "webhook-url", "webhook-secret-file", "webhook-secret", "abandoned-after",
 		}},
 		{"Limits", []string{
 			"max-lines", "max-quantity", "rate-limit", "rate-burst", "client-streams", "daily-carts", "daily-bytes",

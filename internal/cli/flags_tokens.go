@@ -13,6 +13,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/internal/base/loopback"
 	"cartd/internal/jwtauth"
+	"cartd/internal/keyfile"
 	"cartd/internal/node"
 	"cartd/internal/node/reload"
 	"cartd/internal/ops/status"
@@ -35,7 +36,8 @@ type tokensConfig struct {
 
 // providerConfig holds the settings of one identity provider, either from separate flags or from one --jwt-provider.
 type providerConfig struct {
-	issuer, jwks, secretFile  string
+	issuer, jwks              string
+	secret                    secretConfig
 	audiences, audienceClaims []string
 	idClaim, idPrefix         string
 	inline                    bool // from --jwt-provider
@@ -71,7 +73,7 @@ func (c *tokensConfig) flags(f *pflag.FlagSet) {
 
 // signingFlags declares the JWT flags that serve shares with cartd token.
 func (c *tokensConfig) signingFlags(f *pflag.FlagSet) {
-	f.StringVar(&c.main.secretFile, jwtSecretFlag, "", "file with the shared secret of customers' HS256 tokens, 32 bytes or more")
+	c.main.secret.flags(f, jwtSecretFlag, "file with the shared secret of customers' HS256 tokens, 32 bytes or more")
 	f.Var(&c.issuers, "jwt-issuer", "issuer (iss) of customers' tokens, usually the identity provider's URL")
 	f.Var((*lines)(&c.main.audiences), "jwt-audience", "audience of customers' tokens; may be repeated (default "+defaultAudience+")")
 }
@@ -110,7 +112,7 @@ func (c *tokensConfig) providers() ([]node.TokenProvider, error) {
 // those releases accepted it, with configured keys.
 func (c *tokensConfig) mainProviders() (all []providerConfig, err error) {
 	m := c.main
-	hasKeys := m.jwks != "" || m.secretFile != ""
+	hasKeys := m.jwks != "" || m.secret.given()
 	switch {
 	case len(c.issuers) == 0 && hasKeys:
 		return nil, fmt.Errorf("%s needs --jwt-issuer, so that tokens of other issuers cannot open carts", m.keysName())
@@ -133,7 +135,7 @@ func (c *tokensConfig) mainProviders() (all []providerConfig, err error) {
 func defaultIDPrefix(issuer string) string { return issuer + "#" }
 
 // providerSettings lists the names in a value of --jwt-provider.
-var providerSettings = []string{"issuer", "audience", "audience-claim", "id-claim", "id-prefix", "jwks", "secret-file"}
+var providerSettings = []string{"issuer", "audience", "audience-claim", "id-claim", "id-prefix", "jwks", "secret-file", "secret"}
 
 // parseProvider parses comma-separated NAME=VALUE pairs. As in CSV, a pair that contains a comma is put in double quotes.
 func parseProvider(text string) (p providerConfig, err error) {
@@ -143,7 +145,10 @@ func parseProvider(text string) (p providerConfig, err error) {
 	if err != nil {
 		return p, fmt.Errorf("not a list like issuer=URL,audience=NAME: %w", err)
 	}
-	single := map[string]*string{"issuer": &p.issuer, "id-claim": &p.idClaim, "id-prefix": &p.idPrefix, "jwks": &p.jwks, "secret-file": &p.secretFile}
+	single := map[string]*string{
+		"issuer": &p.issuer, "id-claim": &p.idClaim, "id-prefix": &p.idPrefix, "jwks": &p.jwks, "secret-file": &p.secret.file,
+		"secret": &p.secret.value.text,
+	}
 	repeated := map[string]*[]string{"audience": &p.audiences, "audience-claim": &p.audienceClaims}
 	given := make(map[string]bool)
 	for i, pair := range pairs {
@@ -151,6 +156,8 @@ func parseProvider(text string) (p providerConfig, err error) {
 		switch {
 		case !ok:
 			return p, fmt.Errorf("item %d is not NAME=VALUE; to give a setting several values, repeat its name", i+1)
+		case !slices.Contains(providerSettings, name) && given["secret"]: // name may be a part of the secret
+			return p, fmt.Errorf("item %d is an unknown setting; if the secret has a comma, put secret=… in double quotes", i+1)
 		case !slices.Contains(providerSettings, name):
 			return p, fmt.Errorf("unknown setting %.40q; the settings are %s", name, strings.Join(providerSettings, ", "))
 		case value == "" && name != "id-prefix":
@@ -166,6 +173,7 @@ func parseProvider(text string) (p providerConfig, err error) {
 	if p.issuer == "" {
 		return p, errors.New("issuer=URL is required")
 	}
+	p.secret.value.given = given["secret"]
 	if p.inline = true; !given["id-prefix"] {
 		p.idPrefix = defaultIDPrefix(p.issuer)
 	}
@@ -190,6 +198,9 @@ func flagOfSetting(setting string) string {
 func (c *providerConfig) keysName() string {
 	if c.jwks != "" {
 		return "--" + c.name("jwks")
+	}
+	if c.secret.value.given {
+		return "--" + c.name("secret")
 	}
 	return "--" + c.name("secret-file")
 }
@@ -222,14 +233,19 @@ func (c *providerConfig) load() (p node.TokenProvider, err error) {
 		p.KeysURL = c.jwks
 	case c.jwks != "":
 		p.Keys, err = read("jwks", c.jwks, false)
-	case c.secretFile == "":
+	case !c.secret.given():
 		if err := loopback.CheckURL(c.issuer); err != nil {
 			return p, fmt.Errorf("--%s is %w; other issuers need --%s or --%s", c.name("issuer"), err, jwksFlag, jwtSecretFlag)
 		}
 	}
 	var secretErr error
-	if c.secretFile != "" {
-		p.Secret, secretErr = read("secret-file", c.secretFile, true)
+	switch {
+	case c.secret.file != "" && c.secret.value.given:
+		secretErr = fmt.Errorf("--%s and --%s contradict each other; set only one of them", c.name("secret"), c.name("secret-file"))
+	case c.secret.file != "":
+		p.Secret, secretErr = read("secret-file", c.secret.file, true)
+	case c.secret.value.given:
+		p.Secret, secretErr = keyfile.FromText("--"+c.name("secret"), c.secret.value.text).SecretKey()
 	}
 	return p, cmp.Or(err, secretErr)
 }

@@ -44,18 +44,18 @@ func tokenCommand(environ []string) *cobra.Command {
 }
 
 func (c *tokensConfig) sign(customer string, ttl time.Duration) (string, error) {
-	if c.main.secretFile == "" || len(c.issuers) == 0 {
+	if !c.main.secret.given() || len(c.issuers) == 0 {
 		return "", errors.New("token needs --jwt-secret-file and --jwt-issuer, with the same values as the nodes")
 	}
 	if rules.CheckCustomer(customer) != nil {
 		return "", fmt.Errorf("--sub is %q; it must be 1 to %d bytes of text", customer, rules.MaxCustomer)
 	}
-	secret, err := keyfile.ReadSecret(c.main.secretFile)
-	if err == nil {
-		_, err = jwtauth.SecretKey(secret)
-	}
+	secret, err := readSecret(&c.main.secret, keyfile.Source.Secret, "")
 	if err != nil {
-		return "", fmt.Errorf("--%s: %w", jwtSecretFlag, err)
+		return "", err
+	}
+	if _, err := jwtauth.SecretKey(secret); err != nil {
+		return "", fmt.Errorf("%s: %w", c.main.keysName(), err)
 	}
 	audiences := append([]string{defaultAudience}, c.main.audiences...)
 	return jwtauth.Sign(secret, c.issuers[len(c.issuers)-1], audiences[len(audiences)-1], customer, ttl)

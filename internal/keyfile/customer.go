@@ -19,19 +19,22 @@ import (
 // OwnCustomerKey returns the path of the customer key that a standalone node generates for itself.
 func OwnCustomerKey(dataDir string) string { return filepath.Join(dataDir, "cartd-customers.key") }
 
-// ReadCustomerKey reads a file that contains exactly one key, and possibly comments.
-func ReadCustomerKey(name string) (*rules.CustomerKey, error) {
-	text, err := readText(name, maxKeyFile)
+// ReadCustomerKey reads a customer key file.
+func ReadCustomerKey(name string) (*rules.CustomerKey, error) { return FromFile(name).CustomerKey() }
+
+// CustomerKey reads exactly one key, which may be surrounded by comments.
+func (s Source) CustomerKey() (*rules.CustomerKey, error) {
+	text, err := s.readText(maxKeyFile)
 	if err != nil {
 		return nil, err
 	}
 	lines := slices.DeleteFunc(strings.Split(text, "\n"), func(line string) bool { return !gossip.IsKeyLine(line) })
 	if len(lines) != 1 {
-		return nil, fmt.Errorf("%s has %d non-comment lines; a customer key file must have exactly one", name, len(lines))
+		return nil, fmt.Errorf("%s has %d non-comment lines; a customer key file must have exactly one", s, len(lines))
 	}
 	key, err := gossip.ParseKey(lines[0])
 	if err != nil {
-		return nil, fmt.Errorf("%s is %w", name, err)
+		return nil, fmt.Errorf("%s is %w", s, err)
 	}
 	secret, err := base64.StdEncoding.DecodeString(key.Text())
 	return (*rules.CustomerKey)(secret), err

@@ -35,7 +35,7 @@ func Open(name string) (*File, error) {
 	if !info.Mode().IsRegular() {
 		return nil, fmt.Errorf("%s is not a regular file", path)
 	}
-	text, err := readText(path, maxKeyFile)
+	text, err := FromFile(path).readText(maxKeyFile)
 	if err != nil {
 		return nil, err
 	}

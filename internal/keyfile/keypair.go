@@ -7,20 +7,28 @@ import (
 	"encoding/asn1"
 	"encoding/pem"
 	"fmt"
-	"os"
+	"io"
 	"slices"
 	"strings"
 	"unicode"
 )
 
-// ReadKeyPair reads a certificate chain and the private key of its first certificate. Errors say which file to fix, and
-// how.
-func ReadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
-	chain, err := readPEM(certFile)
+// FromPEMSetting returns the source for a setting whose value is either PEM or the name of a file.
+func FromPEMSetting(name, value string) Source {
+	if strings.Contains(value, "-----BEGIN") {
+		return FromText(name, value)
+	}
+	return FromFile(value)
+}
+
+// ReadKeyPair reads a certificate chain and the private key of its first certificate. Errors say which source to fix,
+// and how.
+func ReadKeyPair(certSource, keySource Source) (tls.Certificate, error) {
+	chain, err := certSource.readPEM()
 	if err != nil {
 		return tls.Certificate{}, err
 	}
-	key, err := readPEM(keyFile)
+	key, err := keySource.readPEM()
 	if err != nil {
 		return tls.Certificate{}, err
 	}
@@ -44,14 +52,19 @@ var pemLines = strings.NewReplacer("\r\n", "\n", "\r", "\n", "----------BEGIN", 
 // readPEM reads a PEM file in any text encoding. A chain is often concatenated from files with different encodings, and
 // the decoder would silently skip a block that it cannot parse. PEM is ASCII, so removing byte order marks and NUL
 // bytes makes all encodings equal.
-func readPEM(name string) (pemFile, error) {
-	saved, err := os.ReadFile(name)
+func (s Source) readPEM() (pemFile, error) {
+	r, err := s.lines().open()
+	if err != nil {
+		return pemFile{}, err
+	}
+	defer r.Close() //nolint:errcheck // read-only file
+	saved, err := io.ReadAll(r)
 	if err != nil {
 		return pemFile{}, err
 	}
 	var value asn1.RawValue
 	rest, err := asn1.Unmarshal(saved, &value)
-	f := pemFile{name: name, binary: err == nil && len(rest) == 0 && value.Tag == asn1.TagSequence}
+	f := pemFile{name: s.name, binary: err == nil && len(rest) == 0 && value.Tag == asn1.TagSequence}
 	const ctrlZ = 0x1a
 	ascii := slices.DeleteFunc(saved, func(b byte) bool { return b == 0 || b == ctrlZ || b > unicode.MaxASCII })
 	for line := range strings.Lines(pemLines.Replace(string(ascii))) {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"regexp"
 	"strings"
 
@@ -14,16 +13,16 @@ import (
 
 var errNotKeys = errors.New("not a key file")
 
-// readText reads a key file of at most limit bytes, and decodes it with keyText.
-func readText(name string, limit int64) (string, error) {
-	f, err := os.Open(name)
+// readText reads at most limit bytes of keys, and decodes them with keyText.
+func (s Source) readText(limit int64) (string, error) {
+	f, err := s.lines().open()
 	if err != nil {
 		return "", err
 	}
 	defer f.Close() //nolint:errcheck // read-only file
 	text, err := keyText(f, limit)
 	if errors.Is(err, errNotKeys) {
-		err = fmt.Errorf("%s: %w", name, err)
+		err = fmt.Errorf("%s: %w", s, err)
 	}
 	return text, err
 }

@@ -5,11 +5,11 @@ import (
 	"cartd/internal/ops/status"
 )
 
-// watchAPIKeys installs the configured API keys and, if there are any, registers their file for reloading.
+// watchAPIKeys installs the configured API keys and, if they have a file, registers it for reloading.
 func (n *Node) watchAPIKeys() {
 	c := &n.config
 	n.apiKeys.Store(c.APIKeys)
-	if c.APIKeys != nil {
+	if c.APIKeysFile != "" {
 		n.files[status.APIKeysFile] = reload.APIKeys(c.APIKeysFile, &n.apiKeys, n.log)
 	}
 }

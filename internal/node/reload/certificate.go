@@ -15,13 +15,14 @@ import (
 
 // Certificate is the TLS certificate of the public listener. It can be reloaded when its files change.
 type Certificate struct {
-	certFile, keyFile string
-	current           atomic.Pointer[tls.Certificate]
+	chain, key keyfile.Source
+	current    atomic.Pointer[tls.Certificate]
 }
 
-// ReadCertificate reads a certificate chain and its private key from PEM files.
-func ReadCertificate(certFile, keyFile string) (*Certificate, error) {
-	c := &Certificate{certFile: certFile, keyFile: keyFile}
+// ReadCertificate reads a certificate chain and its private key from the values of --tls-cert and --tls-key. Each is
+// the name of a PEM file, or the PEM text itself.
+func ReadCertificate(chain, key string) (*Certificate, error) {
+	c := &Certificate{chain: keyfile.FromPEMSetting("--tls-cert", chain), key: keyfile.FromPEMSetting("--tls-key", key)}
 	if _, err := c.load(); err != nil {
 		return nil, fmt.Errorf("--tls-cert and --tls-key: %w", err)
 	}
@@ -32,7 +33,7 @@ func ReadCertificate(certFile, keyFile string) (*Certificate, error) {
 // unchanged. After an error, the previous certificate stays in use. That happens, for example, while only one of the
 // two files has been replaced.
 func (c *Certificate) load() (summary any, err error) {
-	fresh, err := keyfile.ReadKeyPair(c.certFile, c.keyFile)
+	fresh, err := keyfile.ReadKeyPair(c.chain, c.key)
 	if err != nil {
 		return nil, err
 	}
@@ -59,12 +60,12 @@ func (c *Certificate) Watch(log *slog.Logger) *Watch {
 	warn := func() {
 		why := c.validityProblem(time.Now())
 		if why != "" && why != last {
-			log.Warn("TLS certificate is expired or not yet valid; clients that verify it cannot connect; replace the file, or correct this machine's clock", "file", c.certFile, "why", why)
+			log.Warn("TLS certificate is expired or not yet valid; clients that verify it cannot connect; replace the file, or correct this machine's clock", "file", c.chain.String(), "why", why)
 		}
 		last = why
 	}
 	warn()
-	return &Watch{file: c.certFile, log: log, load: func() (any, error) {
+	return &Watch{file: c.chain.String(), log: log, load: func() (any, error) {
 		defer warn()
 		return c.load()
 	}}

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"cartd/internal/keyfile"
 	"cartd/internal/testutil/filetest"
 )
 
@@ -20,7 +21,7 @@ func TestCertificateEncodings(t *testing.T) {
 	}
 	for encoding, first := range filetest.WaysToSave(cert) {
 		for other, second := range filetest.WaysToSave(authority) {
-			c.certFile, c.keyFile = filetest.New(t, first+second), filetest.New(t, filetest.WaysToSave(key)[encoding])
+			c.chain, c.key = keyfile.FromFile(filetest.New(t, first+second)), keyfile.FromFile(filetest.New(t, filetest.WaysToSave(key)[encoding]))
 			if summary, err := c.load(); summary != nil || err != nil {
 				t.Fatalf("certificate as %s, authority as %s: got %v, %v; want an unchanged chain", encoding, other, summary, err)
 			}
@@ -80,4 +81,18 @@ func TestCertificateOutOfDate(t *testing.T) {
 			time.Sleep(time.Hour)
 		}
 	})
+}
+
+func TestCertificateAsText(t *testing.T) {
+	cert, key := filetest.PEMPair(t, "shop", time.Now())
+	if _, err := ReadCertificate(cert, strings.ReplaceAll(key, "\n", `\n`)); err != nil {
+		t.Error(err)
+	}
+	_, otherKey := filetest.PEMPair(t, "other", time.Now())
+	secret := strings.Split(otherKey, "\n")[1]
+	for _, pair := range [][2]string{{cert, otherKey}, {otherKey, cert}, {cert, otherKey[:len(otherKey)/2]}, {cert, otherKey[10:]}} {
+		if _, err := ReadCertificate(pair[0], pair[1]); err == nil || strings.Contains(err.Error(), secret[:30]) {
+			t.Errorf("got %v, want an error without the key", err)
+		}
+	}
 }

@@ -34,7 +34,7 @@ func ClusterKeys(file string, keys gossip.Keyring, set func(gossip.Keyring) erro
 // apply, so that a mistake elsewhere in the file cannot keep a revoked key valid.
 func APIKeys(file string, keys *atomic.Pointer[api.Keys], log *slog.Logger) *Watch {
 	return &Watch{file: file, log: log, load: func() (any, error) {
-		fresh, err := keyfile.ReadAPIKeys(file)
+		fresh, err := keyfile.FromFile(file).APIKeys()
 		switch {
 		case errors.Is(err, syscall.EMFILE), errors.Is(err, syscall.ENFILE): // keep the keys: a connection flood must not lock out the shop
 			return nil, err
@@ -52,7 +52,7 @@ func APIKeys(file string, keys *atomic.Pointer[api.Keys], log *slog.Logger) *Wat
 // WebhookSecrets returns a [Watch] that keeps secrets in sync with a file of webhook signing secrets.
 func WebhookSecrets(file string, secrets *atomic.Pointer[webhook.Secrets], log *slog.Logger) *Watch {
 	return &Watch{file: file, secret: true, log: log, load: func() (any, error) {
-		fresh, err := keyfile.ReadWebhookSecrets(file)
+		fresh, err := keyfile.FromFile(file).WebhookSecrets()
 		if err != nil || fresh.Equal(*secrets.Load()) {
 			return nil, err
 		}

@@ -96,7 +96,7 @@ func TestAPIKeysWatch(t *testing.T) {
 	second := api.NewKey()
 	line := api.KeyLine(second, api.Admin, "second") + "\n"
 	path := filetest.New(t, first)
-	keys, err := keyfile.ReadAPIKeys(path)
+	keys, err := keyfile.FromFile(path).APIKeys()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -142,13 +142,13 @@ func TestAPIKeysEncodings(t *testing.T) {
 		t.Fatal(err)
 	}
 	for encoding, saved := range filetest.WaysToSave("# Zürich\n" + shop + admin) {
-		if got, err := keyfile.ReadAPIKeys(filetest.New(t, saved)); err != nil || !got.Equal(want) || !slices.Equal(got.Names(), want.Names()) {
+		if got, err := keyfile.FromFile(filetest.New(t, saved)).APIKeys(); err != nil || !got.Equal(want) || !slices.Equal(got.Names(), want.Names()) {
 			t.Errorf("%s: %v, %v", encoding, got, err)
 		}
 	}
 	wide := filetest.WaysToSave(shop)["PowerShell"]
 	for _, mixed := range []string{wide + admin, admin + wide} {
-		if _, err := keyfile.ReadAPIKeys(filetest.New(t, mixed)); err == nil || !strings.Contains(err.Error(), "part of it is UTF-16") {
+		if _, err := keyfile.FromFile(filetest.New(t, mixed)).APIKeys(); err == nil || !strings.Contains(err.Error(), "part of it is UTF-16") {
 			t.Errorf("mixed encodings: got %v, want an error about UTF-16", err)
 		}
 	}

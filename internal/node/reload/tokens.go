@@ -17,9 +17,9 @@ type TokenKeySource struct {
 // Read reads and parses the file.
 func (s TokenKeySource) Read() (*jwtauth.KeySet, error) {
 	if s.Secret {
-		return keyfile.ReadSecretKey(s.File)
+		return keyfile.FromFile(s.File).SecretKey()
 	}
-	return keyfile.ReadKeySet(s.File)
+	return keyfile.FromFile(s.File).KeySet()
 }
 
 // TokenKeys returns a [Watch] that keeps the keys of the given issuers of v in sync with the file.

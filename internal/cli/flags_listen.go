@@ -1,0 +1,74 @@
+package cli
+
+import (
+	"fmt"
+	"net"
+	"net/netip"
+	"strings"
+)
+
+const (
+	bindFlag        = "bind"
+	listenFlag      = "listen"
+	adminListenFlag = "admin-listen"
+)
+
+// listener is a flag that holds a listen address.
+type listener struct {
+	flag    string
+	address *string
+}
+
+// listeners returns the listeners that the node will open.
+func (c *config) listeners() []listener {
+	all := []listener{{listenFlag, &c.listen}, {adminListenFlag, &c.adminListen}}
+	if c.cluster.Keys != nil {
+		all = append(all, listener{"gossip-listen", &c.cluster.GossipListen}, listener{"link-listen", &c.cluster.LinkListen})
+		if c.cluster.WANListen != "" {
+			all = append(all, listener{wanListenFlag, &c.cluster.WANListen})
+		}
+	}
+	return all
+}
+
+// applyBind makes --bind the host of each listener whose flag is not set or has only a port. It skips the admin
+// listener, which has no authentication.
+func (c *config) applyBind(given func(flag string) bool) error {
+	if !given(bindFlag) {
+		return nil
+	}
+	bind := c.bind
+	if len(bind) > 2 && bind[0] == '[' && bind[len(bind)-1] == ']' {
+		bind = bind[1 : len(bind)-1]
+	}
+	if _, err := netip.ParseAddr(bind); err != nil && !isHost(bind) {
+		return fmt.Errorf("--%s is %q; it must be an IP address or host name of this machine, without a port", bindFlag, c.bind)
+	}
+	if _, err := net.ResolveIPAddr("ip", bind); err != nil {
+		return fmt.Errorf("--%s: %w", bindFlag, err)
+	}
+	for _, l := range c.listeners() {
+		host, port, err := net.SplitHostPort(*l.address)
+		if err == nil && l.flag != adminListenFlag && (host == "" || !given(l.flag)) {
+			*l.address = net.JoinHostPort(bind, port)
+		}
+	}
+	return nil
+}
+
+// checkListeners rejects invalid listen addresses, and any address that two listeners share.
+func (c *config) checkListeners() error {
+	all := c.listeners()
+	for i, l := range all {
+		address := *l.address
+		if _, err := net.ResolveTCPAddr("tcp", address); err != nil || address == "" {
+			return fmt.Errorf("--%s is %q; it must be an address such as 127.0.0.1:8080", l.flag, address)
+		}
+		for _, other := range all[:i] {
+			if address == *other.address && !strings.HasSuffix(address, ":0") {
+				return fmt.Errorf("--%s and --%s are both %s; each listener needs its own address", other.flag, l.flag, address)
+			}
+		}
+	}
+	return nil
+}

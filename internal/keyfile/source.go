@@ -1,0 +1,62 @@
+package keyfile
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"regexp"
+	"strings"
+)
+
+// Source is where a secret comes from: a file, or the value of a setting, which holds what the file would.
+type Source struct {
+	name   string // the file, or how errors refer to the setting
+	text   string
+	inline bool
+}
+
+// FromFile returns the source for the named file.
+func FromFile(name string) Source { return Source{name: name} }
+
+// FromText returns the source for a setting's value. Errors refer to it by name.
+func FromText(name, text string) Source { return Source{name: name, text: text, inline: true} }
+
+// IsFile reports whether the secret is in a file, and can therefore change.
+func (s Source) IsFile() bool { return !s.inline }
+
+// String returns the name of the file or setting, and never the secret.
+func (s Source) String() string { return s.name }
+
+// ErrSecretAsName is wrapped by the error if a setting that names a file seems to hold the secret itself.
+var ErrSecretAsName = errors.New("instead of a file name")
+
+// secretLike matches keys, URLs, PEM and long random strings, but no usual file name.
+var secretLike = regexp.MustCompile(`\n|://|-----|^(whsec_|cartd_)[\w+/=-]{32}|^[0-9a-f]{64}\s|[\w+/]{40}=|^[\w+-]{32,}$|^[\w+/]{200}`)
+
+// open returns a reader of the secret's bytes. Its errors omit a file name that looks like a secret.
+func (s Source) open() (io.ReadCloser, error) {
+	if s.inline {
+		return io.NopCloser(strings.NewReader(s.text)), nil
+	}
+	f, err := os.Open(s.name)
+	switch {
+	case err == nil:
+		return f, nil
+	case errors.Is(err, fs.ErrPermission):
+		return nil, fmt.Errorf("%w; let user %d read the file", err, os.Getuid())
+	case apiKeyLine.MatchString(s.name):
+		return nil, fmt.Errorf("got an API key %w", ErrSecretAsName)
+	case secretLike.MatchString(s.name):
+		return nil, fmt.Errorf("got a secret %w", ErrSecretAsName)
+	}
+	return nil, err
+}
+
+// lines returns the source with each \n in a setting's value replaced by a line break, because many platforms allow
+// only one line per variable.
+func (s Source) lines() Source {
+	s.text = strings.ReplaceAll(s.text, `\n`, "\n")
+	return s
+}
