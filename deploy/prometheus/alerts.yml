@@ -82,8 +82,9 @@ groups:
           description: "/readyz has returned 503 for 2 minutes. Its response lists the failing checks."
           runbook_url: docs/operations.md#a-node-does-not-become-ready
 
+      # A node that stops cleanly is not lost. Earlier releases lack cartd_members_lost, so they report every departure.
       - alert: CartdNodeLost
-        expr: cartd_members < max_over_time(cartd_members[1h])
+        expr: cartd_members < max_over_time(cartd_members[1h]) unless cartd_members_lost == 0
         for: 2m
         labels:
           severity: warning

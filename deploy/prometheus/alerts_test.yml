@@ -61,13 +61,14 @@ tests:
     interval: 15s
     input_series:
       - {series: 'cartd_members{instance="a"}', values: '3x20 2x400'}
+      - {series: 'cartd_members_lost{instance="a"}', values: '0x20 1x240 0x159'}
       - {series: 'cartd_peers_linked{instance="a"}', values: '2x20 1x400'}
       - {series: 'cartd_peers_needed{instance="a"}', values: '1x420'}
     alert_rule_test:
       - {eval_time: 6m, alertname: CartdNodeLost, exp_alerts: []}
       - eval_time: 8m
         alertname: CartdNodeLost
-        exp_alerts:
+        exp_alerts: &lost
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
               summary: "a has lost a cluster member"
@@ -75,6 +76,24 @@ tests:
               runbook_url: docs/operations.md#a-node-is-lost
       - {eval_time: 8m, alertname: CartdTooFewHolders, exp_alerts: []}
       - {eval_time: 70m, alertname: CartdNodeLost, exp_alerts: []} # after an hour, the removal counts as intentional
+
+  - name: five nodes are scaled in to three, then one is lost and replaced
+    interval: 15s
+    input_series:
+      - {series: 'cartd_members{instance="a"}', values: '5x19 4x19 3x39 2x39 3x39'}
+      - {series: 'cartd_members_lost{instance="a"}', values: '0x79 1x39 0x39'}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: CartdNodeLost, exp_alerts: []}
+      - {eval_time: 19m, alertname: CartdNodeLost, exp_alerts: []}
+      - {eval_time: 23m, alertname: CartdNodeLost, exp_alerts: *lost}
+      - {eval_time: 31m, alertname: CartdNodeLost, exp_alerts: []}
+
+  - name: a node of an earlier release, without cartd_members_lost, loses a peer
+    interval: 15s
+    input_series:
+      - {series: 'cartd_members{instance="a"}', values: '3x20 2x40'}
+    alert_rule_test:
+      - {eval_time: 8m, alertname: CartdNodeLost, exp_alerts: *lost}
 
   - name: gossip arrives with the wrong key
     interval: 15s

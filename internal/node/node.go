@@ -53,6 +53,7 @@ type Node struct {
 	joining atomic.Bool  // the node is still catching up with its peers
 	streams atomic.Int64 // number of open event streams
 	tracker status.Tracker
+	losses  metrics.Losses
 	running context.Context // canceled when Stop begins
 	halt    context.CancelFunc
 
@@ -70,7 +71,7 @@ var ErrInterrupted = errors.New("interrupted during startup")
 // error.
 func Start(ctx context.Context, c Config, log *slog.Logger) (_ *Node, err error) {
 	n := &Node{log: log, config: c, serveErrs: make(chan error, 3), files: make(map[string]*reload.Watch)}
-	n.metrics = metrics.NewRegistry(n.Status)
+	n.metrics = metrics.NewRegistry(n.Status, &n.losses)
 	n.running, n.halt = context.WithCancel(context.WithoutCancel(ctx))
 	defer func() {
 		if err == nil {

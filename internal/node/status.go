@@ -70,15 +70,17 @@ func (n *Node) durabilityStatus() *status.Durability {
 	return &status.Durability{Configured: configured.String(), Effective: effective.String(), Regions: regions}
 }
 
-// track periodically passes the node's status to the tracker until ctx is done. The tracker uses it to report how long
-// a condition has lasted.
+// track periodically passes the node's status to the tracker, which reports how long a condition has lasted, and to
+// the count of lost nodes. It returns when ctx is done.
 func (n *Node) track(ctx context.Context) {
 	ticker := time.NewTicker(status.ObserveEvery)
 	defer ticker.Stop()
 	for {
 		select {
 		case <-ticker.C:
-			n.tracker.Observe(n.Status())
+			doc := n.Status()
+			n.tracker.Observe(doc)
+			n.losses.Observe(doc)
 		case <-ctx.Done():
 			return
 		}

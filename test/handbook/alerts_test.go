@@ -48,7 +48,7 @@ var metricName = regexp.MustCompile(`\b(cartd_\w+|up\b)`)
 // TestAlerts checks that each alert uses existing metrics, has a severity, a summary and a description, and links to a
 // runbook entry that names it.
 func TestAlerts(t *testing.T) {
-	registry := metrics.NewRegistry(nil)
+	registry := metrics.NewRegistry(nil, nil)
 	for _, prefix := range []string{metrics.HTTPPrefix, metrics.PeerPrefix} {
 		api.New(api.Options{Metrics: prometheus.WrapRegistererWithPrefix(prefix, registry)})
 	}

@@ -103,6 +103,7 @@ var (
 
 	mNode        = describe("node_info", "Name, region, zone and state of this node; always 1.", "name", "region", "zone", "state")
 	mMembers     = describe("members", "Live nodes in this region, including this node.")
+	mLost        = describe("members_lost", "Nodes of this region that disappeared in the last hour without a clean stop, and have not been replaced.")
 	mLinked      = describe("peers_linked", "Linked peers that can hold a write.")
 	mNeeded      = describe("peers_needed", "Peers that must hold a write for it to be safe without the database (--tolerate).")
 	mClockOffset = describe("clock_offset_seconds", "Median offset of the peers' clocks from this node's clock; positive if they are ahead.")

@@ -9,11 +9,11 @@ import (
 )
 
 // NewRegistry returns a registry with the Go runtime and process metrics, and with metrics derived from the status that
-// read returns.
-func NewRegistry(read func() *status.Document) *prometheus.Registry {
+// read returns. Each scrape also passes that status to losses.
+func NewRegistry(read func() *status.Document, losses *Losses) *prometheus.Registry {
 	registry := prometheus.NewPedanticRegistry()
 	registry.MustRegister(
-		&collector{read: read},
+		&collector{read: read, losses: losses},
 		collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 	)
@@ -21,7 +21,10 @@ func NewRegistry(read func() *status.Document) *prometheus.Registry {
 }
 
 // collector converts a node's status to metrics. It reads the status on every scrape.
-type collector struct{ read func() *status.Document }
+type collector struct {
+	read   func() *status.Document
+	losses *Losses
+}
 
 // Describe sends the descriptions of all metrics that Collect may emit.
 func (m *collector) Describe(out chan<- *prometheus.Desc) {
@@ -91,6 +94,7 @@ func (m *collector) Collect(out chan<- prometheus.Metric) {
 	}
 	e.gauge(mNode, 1, doc.Node.Name, doc.Node.Region, doc.Node.Zone, doc.Node.State)
 	e.gauge(mMembers, float64(doc.Nodes()))
+	e.gauge(mLost, float64(m.losses.Observe(doc)))
 	e.gauge(mLinked, float64(doc.Linked))
 	e.gauge(mNeeded, float64(doc.Needed))
 	e.gauge(mClockOffset, doc.Clock.Offset)

@@ -94,7 +94,7 @@ func testRegion(t *testing.T, shared bool, args ...string) {
 				t.Errorf("metrics do not contain %q:\n%s", line, page)
 			}
 		}
-		problems, err := promtest.GatherAndLint(metrics.NewRegistry(m.Node.Status))
+		problems, err := promtest.GatherAndLint(metrics.NewRegistry(m.Node.Status, new(metrics.Losses)))
 		if err != nil || len(problems) > 0 {
 			t.Errorf("metrics: %v %v", problems, err)
 		}
@@ -205,7 +205,7 @@ func TestRegions(t *testing.T) {
 			t.Errorf("metrics do not contain %q:\n%s", line, page)
 		}
 	}
-	problems, err := promtest.GatherAndLint(metrics.NewRegistry(c.Node.Status))
+	problems, err := promtest.GatherAndLint(metrics.NewRegistry(c.Node.Status, new(metrics.Losses)))
 	if err != nil || len(problems) > 0 {
 		t.Errorf("metrics: %v %v", problems, err)
 	}
