@@ -9,7 +9,6 @@ import (
 
 	"cartd/cart/postgres"
 	"cartd/cart/rules"
-	"cartd/internal/base/loopback"
 	"cartd/internal/keyfile"
 	"cartd/internal/node"
 	"cartd/internal/ops/status"
@@ -32,18 +31,20 @@ var errNoLedger = errors.New("--" + webhookURLFlag + " needs --" + ledgerURLFlag
 // checkoutConfig holds the flags for the ledger, checkouts and webhooks.
 type checkoutConfig struct {
 	node.Checkout
-	secret secretConfig
+	secret    secretConfig
+	allowHTTP *httpHosts
 }
 
 func (c *checkoutConfig) flags(f *pflag.FlagSet) {
 	defaults := node.Defaults().Checkout
+	c.allowHTTP = allowHTTPFlag(f)
 	f.StringVar(&c.LedgerURL, ledgerURLFlag, "", "PostgreSQL database that records sales, shared by all regions "+
 		"(default: --database-url unless --wan-listen is set, or ledger.db in a standalone node's --data-dir; otherwise no checkout)")
 	f.DurationVar(&c.LedgerTimeout, "ledger-timeout", defaults.LedgerTimeout, "how long a request waits for each call to the ledger, up to 10s")
 	f.DurationVar(&c.TTL, "checkout-ttl", defaults.TTL, "how long a checkout stays open, up to 24h")
 	f.BoolVar(&c.SeparateGuestOrders, "separate-guest-orders", false, "keep the orders that a guest completed before a login out of "+
 		"the customer's access and export, for shops whose browsers are shared")
-	f.StringVar(&c.WebhookURL, webhookURLFlag, "", "https or loopback URL that receives webhooks; the same on all nodes")
+	f.StringVar(&c.WebhookURL, webhookURLFlag, "", "URL that receives webhooks; the same on all nodes")
 	c.secret.flags(f, webhookSecretFlag, "file with one or two secrets that sign webhooks and requests to the shop; reloaded on change")
 	f.DurationVar(&c.AbandonedAfter, "abandoned-after", defaults.AbandonedAfter, "time without a write after which a cart is reported as abandoned; 0 disables")
 }
@@ -65,7 +66,7 @@ func (c *checkoutConfig) check(given func(flag string) bool) (err error) {
 	case c.WebhookURL != "" && !c.secret.given():
 		return fmt.Errorf("--%s needs --%s", webhookURLFlag, webhookSecretFlag)
 	}
-	if err := loopback.CheckURL(c.WebhookURL); err != nil && c.WebhookURL != "" {
+	if err := c.allowHTTP.CheckURL(c.WebhookURL); err != nil && c.WebhookURL != "" {
 		return fmt.Errorf("--%s is %w", webhookURLFlag, err)
 	}
 	c.WebhookSecretFile = c.secret.file

@@ -19,7 +19,8 @@ type FlagGroup struct {
 func ServeFlagGroups() []FlagGroup {
 	return []FlagGroup{
 		{"Getting started", []string{"listen", "data-dir", "products", "api-keys-file", "api-keys", "cors-origin", "dev"}},
-		{"Listeners", []string{"bind", "platform-env", "admin-listen", "tls-cert", "tls-key", "trusted-proxy", "dev-host"}},
+		{"Listeners", []string{"bind", "platform-env", "admin-listen", "tls-cert", "tls-key", "dev-host"}},
+		{"Proxies and networks", []string{"trusted-proxy", "allow-http"}},
 		{"Storage", []string{"database-url", "memory", "durability", "database-lag", "database-fsync-elsewhere"}},
 		{"Cluster", []string{
 			"cluster-key-file", "cluster-key", "join", "gossip-listen", "link-listen", "advertise-host", "zone",

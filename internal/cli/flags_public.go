@@ -60,8 +60,8 @@ const (
 )
 
 func (c *publicConfig) flags(f *pflag.FlagSet) {
-	f.StringVar(&c.tlsCert, tlsCertFlag, "", "PEM file with the certificate chain; enables HTTPS on --listen; reloaded on change")
-	f.StringVar(&c.tlsKey, "tls-key", "", "PEM file with the private key of --tls-cert")
+	f.StringVar(&c.tlsCert, tlsCertFlag, "", "PEM file with the certificate chain; enables HTTPS on --listen; reloaded on change; or the PEM text itself")
+	f.StringVar(&c.tlsKey, "tls-key", "", "PEM file with the private key of --tls-cert, or the PEM text itself")
 	f.IntVar(&c.rateLimit, rateLimitFlag, defaultRate, "requests per second per client address without an API key; 0 disables all per-address limits")
 	f.IntVar(&c.rateBurst, rateBurstFlag, 40, "burst size of --rate-limit")
 	f.IntVar(&c.clientStreams, clientStreamsFlag, defaultClientStreams, "open event streams per client address without an API key; the default grows with --rate-limit")

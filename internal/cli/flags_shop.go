@@ -7,7 +7,6 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"cartd/internal/base/loopback"
 	"cartd/internal/node"
 	"cartd/internal/ops/status"
 	"cartd/internal/sampleshop"
@@ -23,11 +22,15 @@ const (
 )
 
 // shopConfig holds the flags for the endpoints of the shop's back end.
-type shopConfig struct{ node.Shop }
+type shopConfig struct {
+	node.Shop
+	allowHTTP *httpHosts
+}
 
 func (c *shopConfig) flags(f *pflag.FlagSet) {
-	f.StringVar(&c.CatalogURL, catalogURLFlag, "", "https or loopback URL of the shop's catalog endpoint, for prices and stock; replaces --"+productsFlag)
-	f.StringVar(&c.QuoteURL, quoteURLFlag, "", "https or loopback URL of the shop's quote endpoint, for discounts, shipping and tax")
+	c.allowHTTP = allowHTTPFlag(f)
+	f.StringVar(&c.CatalogURL, catalogURLFlag, "", "URL of the shop's catalog endpoint, for prices and stock; replaces --"+productsFlag)
+	f.StringVar(&c.QuoteURL, quoteURLFlag, "", "URL of the shop's quote endpoint, for discounts, shipping and tax")
 	f.DurationVar(&c.Timeout, "quote-timeout", node.Defaults().Shop.Timeout, "how long to wait for a response from --"+quoteURLFlag+" or --"+catalogURLFlag+", up to 10s")
 }
 
@@ -42,10 +45,10 @@ func (c *shopConfig) check(catalog *catalogConfig, checkout *checkoutConfig) err
 		if e.url == "" {
 			continue
 		}
-		if err := loopback.CheckURL(e.url); err != nil {
+		if err := c.allowHTTP.CheckURL(e.url); err != nil {
 			return fmt.Errorf("--%s is %w", e.flag, err)
 		}
-		if checkout.WebhookSecretFile == "" {
+		if checkout.WebhookSecrets == nil {
 			return fmt.Errorf("--%s needs --%s, to sign its requests; to create a secret, put whsec_ before the output of \"cartd keygen\"", e.flag, webhookSecretFlag)
 		}
 	}

@@ -20,26 +20,20 @@ const (
 	maxRedirects = 5
 )
 
-func newClient() *http.Client {
+func newClient(plain loopback.Hosts) *http.Client {
 	return &http.Client{
 		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true},
 		Timeout:   fetchTimeout,
 		CheckRedirect: func(next *http.Request, via []*http.Request) error {
-			switch {
-			case len(via) > maxRedirects:
+			if len(via) > maxRedirects {
 				return errors.New("too many redirects")
-			case !mayFollow(via[len(via)-1].URL.String(), next.URL.String()):
-				return errors.New("redirected to a URL that is not https")
+			}
+			if err := plain.CheckReferral(via[len(via)-1].URL.String(), next.URL.String()); err != nil {
+				return fmt.Errorf("the target of a redirect is %w", err)
 			}
 			return nil
 		},
 	}
-}
-
-// mayFollow reports whether a response from one URL may send the node to another. It may not leave TLS.
-func mayFollow(from, to string) bool {
-	isTLS := func(u string) bool { return strings.HasPrefix(strings.ToLower(u), "https:") }
-	return loopback.CheckURL(to) == nil && (isTLS(to) || !isTLS(from))
 }
 
 // fetchKeys fetches a provider's JWK Set, with the results of [ParseKeySet]. Discovery is repeated each time, because
@@ -47,7 +41,7 @@ func mayFollow(from, to string) bool {
 func fetchKeys(ctx context.Context, client *http.Client, p *Provider) (_ *KeySet, err error) {
 	location := p.KeysURL
 	if location == "" {
-		if location, err = discover(ctx, client, p.Issuer); err != nil {
+		if location, err = discover(ctx, client, p); err != nil {
 			return nil, fmt.Errorf("OpenID Connect discovery: %w", err)
 		}
 	}
@@ -59,8 +53,8 @@ func fetchKeys(ctx context.Context, client *http.Client, p *Provider) (_ *KeySet
 }
 
 // discover returns the URL of an issuer's JWK Set [OpenID Connect Discovery 1.0, 4].
-func discover(ctx context.Context, client *http.Client, issuer string) (string, error) {
-	body, err := get(ctx, client, strings.TrimSuffix(issuer, "/")+"/.well-known/openid-configuration")
+func discover(ctx context.Context, client *http.Client, p *Provider) (string, error) {
+	body, err := get(ctx, client, strings.TrimSuffix(p.Issuer, "/")+"/.well-known/openid-configuration")
 	if err != nil {
 		return "", err
 	}
@@ -71,10 +65,11 @@ func discover(ctx context.Context, client *http.Client, issuer string) (string, 
 	switch err := json.Unmarshal(body, &document); {
 	case err != nil || document.Keys == "":
 		return "", errors.New("the response is not a provider configuration with a jwks_uri; check the issuer, or set --jwks")
-	case document.Issuer != issuer:
+	case document.Issuer != p.Issuer:
 		return "", fmt.Errorf("the provider calls itself %.200q; use exactly that issuer, or set --jwks", document.Issuer)
-	case !mayFollow(issuer, document.Keys):
-		return "", errors.New("the provider's jwks_uri is not an https URL")
+	}
+	if err := p.AllowHTTP.CheckReferral(p.Issuer, document.Keys); err != nil {
+		return "", fmt.Errorf("the provider's jwks_uri is %w", err)
 	}
 	return document.Keys, nil
 }

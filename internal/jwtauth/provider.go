@@ -9,6 +9,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"cartd/cart/rules"
+	"cartd/internal/base/loopback"
 )
 
 // Provider specifies which tokens of one issuer are accepted, and which customer they identify.
@@ -23,6 +24,9 @@ type Provider struct {
 	Keys    *KeySet // public keys; nil if there are none, or if they are fetched
 	Secret  *KeySet // from [SecretKey]; nil if there is none
 	KeysURL string  // where to fetch the public keys
+
+	// AllowHTTP lists the hosts to which discovery and redirects may lead without TLS.
+	AllowHTTP loopback.Hosts
 }
 
 // discovers reports whether the provider has no configured keys, so that they must be found by discovery.

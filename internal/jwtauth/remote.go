@@ -30,7 +30,7 @@ type remote struct {
 }
 
 func newRemote(v *Verifier, i *issuer) *remote {
-	return &remote{verifier: v, issuer: i, client: newClient(), wanted: make(chan struct{}, 1), fetched: make(chan struct{})}
+	return &remote{verifier: v, issuer: i, client: newClient(i.AllowHTTP), wanted: make(chan struct{}, 1), fetched: make(chan struct{})}
 }
 
 // run fetches the keys immediately, and then periodically and on demand, until ctx is done.

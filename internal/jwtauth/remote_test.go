@@ -196,3 +196,30 @@ func TestDiscovery(t *testing.T) {
 		})
 	}
 }
+
+// Discovery and redirects use plain HTTP only for the hosts that the operator has named.
+func TestPlainHTTPInsideACluster(t *testing.T) {
+	const issuer = "http://login.test:8080"
+	a := edSigner("a")
+	for keysURL, wantError := range map[string]string{
+		issuer + "/keys":                 "",
+		issuer + "/moved?to=keys.test":   "",
+		issuer + "/moved?to=other.test":  "--allow-http other.test",
+		issuer + "/moved?to=localhost:1": "--allow-http localhost",
+		"http://other.test/keys":         "--allow-http other.test",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			mux := http.NewServeMux()
+			mux.Handle("/.well-known/openid-configuration", sends([]byte(`{"issuer":"`+issuer+`","jwks_uri":"`+keysURL+`"}`)))
+			mux.Handle("/keys", sends(setOf(a.jwk())))
+			mux.HandleFunc("/moved", func(w http.ResponseWriter, r *http.Request) {
+				http.Redirect(w, r, "http://"+r.URL.Query().Get("to")+"/keys", http.StatusFound)
+			})
+			v, _ := running(t, Provider{Issuer: issuer, AllowHTTP: []string{"login.test", "keys.test"}}, mux.ServeHTTP)
+			synctest.Wait()
+			if n, err := v.Keys(); (n == 1) != (wantError == "") || err != nil && !strings.Contains(err.Error(), wantError) {
+				t.Errorf("%s: got %d keys and error %v, want error %q", keysURL, n, err, wantError)
+			}
+		})
+	}
+}

@@ -16,8 +16,8 @@ import (
 	"strings"
 )
 
-// Hosts lists the host names and IP addresses that a listener serves in addition to the loopback ones. Ports are
-// ignored.
+// Hosts lists host names and IP addresses that are accepted in addition to the loopback ones, by a listener or in a URL
+// without TLS. Ports are ignored.
 type Hosts []string
 
 var hostName = regexp.MustCompile(`^[a-z0-9_-]+(\.[a-z0-9_-]+)*$`)
@@ -55,11 +55,12 @@ func (h Hosts) allow(name string) bool {
 	if name == "" || name == "localhost" || strings.HasSuffix(name, ".localhost") {
 		return true
 	}
-	if slices.ContainsFunc(h, func(host string) bool { return canonical(host) == name }) {
-		return true
-	}
-	a, err := netip.ParseAddr(name)
-	return err == nil && a.IsLoopback()
+	return isLocal(name) || h.contains(name)
+}
+
+// contains reports whether h lists name, which must be canonical.
+func (h Hosts) contains(name string) bool {
+	return slices.ContainsFunc(h, func(host string) bool { return canonical(host) == name })
 }
 
 // canonical returns host in lower case, without its port, brackets or trailing dot.

@@ -1,0 +1,31 @@
+package cli
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"cartd/internal/testutil/filetest"
+)
+
+func TestAllowHTTP(t *testing.T) {
+	secret := "--webhook-secret-file=" + filetest.New(t, "whsec_"+strings.Repeat("A", 43)+"=")
+	for _, setting := range []string{
+		"--webhook-url http://shop.test:3000/hook?s3cret",
+		"--catalog-url http://shop.test/catalog",
+		"--quote-url http://shop.test/quote",
+	} {
+		for environ, wantError := range map[string]string{
+			"CARTD_ALLOW_HTTP=other.test, shop.test": "<nil>",
+			"CARTD_ALLOW_HTTP=other.test":            "add --allow-http shop.test",
+			"CARTD_ALLOW_HTTP=":                      "add --allow-http shop.test",
+			"CARTD_ALLOW_HTTP=http://shop.test":      "neither a host name",
+			"CARTD_ALLOW_HTTP=*":                     "neither a host name",
+		} {
+			_, err := ParseServeFlags(append(strings.Fields(setting), secret), []string{environ})
+			if got := fmt.Sprint(err); !strings.Contains(got, wantError) || strings.Contains(got, "s3cret") {
+				t.Errorf("%s with %s: got %s, want %s", setting, environ, got, wantError)
+			}
+		}
+	}
+}
