@@ -32,6 +32,8 @@ type tokensConfig struct {
 	issuers lines
 	main    providerConfig // the settings of issuers
 	others  lines          // values of --jwt-provider
+
+	allowHTTP *httpHosts
 }
 
 // providerConfig holds the settings of one identity provider, either from separate flags or from one --jwt-provider.
@@ -64,7 +66,8 @@ func (l *lines) Set(text string) error {
 
 func (c *tokensConfig) flags(f *pflag.FlagSet) {
 	c.signingFlags(f)
-	f.StringVar(&c.main.jwks, jwksFlag, "", "file or https URL of the JWK Set that verifies customers' tokens; a file is reloaded on change, "+
+	c.allowHTTP = allowHTTPFlag(f)
+	f.StringVar(&c.main.jwks, jwksFlag, "", "file or URL of the JWK Set that verifies customers' tokens; a file is reloaded on change, "+
 		"a URL hourly (default: found from --jwt-issuer by OpenID Connect discovery)")
 	f.StringSliceVar(&c.main.audienceClaims, "jwt-audience-claim", nil, "claims that may name the audience, such as client_id or azp (default aud)")
 	f.StringVar(&c.main.idClaim, "jwt-id-claim", "", "claim with the customer id, such as uid or oid (default sub)")
@@ -96,7 +99,7 @@ func (c *tokensConfig) providers() ([]node.TokenProvider, error) {
 		if slices.ContainsFunc(all, func(p node.TokenProvider) bool { return p.Issuer == config.issuer }) {
 			return nil, fmt.Errorf("the issuer %q is configured twice; list all of its audiences in one place", config.issuer)
 		}
-		p, err := config.load()
+		p, err := config.load(c.allowHTTP.Hosts)
 		if err != nil {
 			return nil, err
 		}
@@ -205,9 +208,10 @@ func (c *providerConfig) keysName() string {
 	return "--" + c.name("secret-file")
 }
 
-func (c *providerConfig) load() (p node.TokenProvider, err error) {
+func (c *providerConfig) load(allowHTTP loopback.Hosts) (p node.TokenProvider, err error) {
 	p.Provider = jwtauth.Provider{
 		Issuer: c.issuer, Audiences: c.audiences, AudienceClaims: c.audienceClaims, IDClaim: c.idClaim, IDPrefix: c.idPrefix,
+		AllowHTTP: allowHTTP,
 	}
 	if len(p.Audiences) == 0 {
 		p.Audiences = []string{defaultAudience}
@@ -227,14 +231,14 @@ func (c *providerConfig) load() (p node.TokenProvider, err error) {
 	}
 	switch {
 	case strings.Contains(c.jwks, "://"):
-		if err := loopback.CheckURL(c.jwks); err != nil {
+		if err := allowHTTP.CheckURL(c.jwks); err != nil {
 			return p, fmt.Errorf("--%s is %w", c.name("jwks"), err)
 		}
 		p.KeysURL = c.jwks
 	case c.jwks != "":
 		p.Keys, err = read("jwks", c.jwks, false)
 	case !c.secret.given():
-		if err := loopback.CheckURL(c.issuer); err != nil {
+		if err := allowHTTP.CheckURL(c.issuer); err != nil {
 			return p, fmt.Errorf("--%s is %w; other issuers need --%s or --%s", c.name("issuer"), err, jwksFlag, jwtSecretFlag)
 		}
 	}

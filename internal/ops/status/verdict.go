@@ -74,6 +74,7 @@ func Judge(doc *Document) []Finding {
 	all.filling(doc)
 	all.clock(doc)
 	all.rejections(doc)
+	all.sharedAddress(doc)
 	all.files(doc)
 	all.customers(doc)
 	all.pricing(doc)
