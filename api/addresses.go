@@ -2,10 +2,7 @@ package api
 
 import (
 	"hash/maphash"
-	"net/http"
 	"net/netip"
-	"slices"
-	"strings"
 	"sync"
 	"time"
 )
@@ -73,48 +70,4 @@ func clientNetwork(client netip.Addr, bits int) netip.Addr {
 		return netip.PrefixFrom(client, bits).Masked().Addr()
 	}
 	return client
-}
-
-// clientAddr returns the address of the client that sent r. It starts with the connection's remote address and, while
-// that is a trusted proxy, walks X-Forwarded-For from right to left. It stops at the first untrusted address, because
-// the client can forge everything to the left of it. If an entry is missing or invalid, it returns the proxy that
-// should have written the entry.
-func clientAddr(r *http.Request, proxies []netip.Prefix) netip.Addr {
-	connection, _ := netip.ParseAddrPort(r.RemoteAddr) // the zero address for all Unix socket clients
-	client := connection.Addr().Unmap().WithZone("")
-	if len(proxies) == 0 {
-		return client
-	}
-	chain := strings.Join(r.Header["X-Forwarded-For"], ",")
-	for inPrefixes(proxies, client) {
-		comma := strings.LastIndexByte(chain, ',')
-		before, ok := parseAddr(strings.TrimSpace(chain[comma+1:]))
-		if !ok {
-			break
-		}
-		client, chain = before, chain[:max(comma, 0)]
-	}
-	return client
-}
-
-func inPrefixes(prefixes []netip.Prefix, a netip.Addr) bool {
-	return slices.ContainsFunc(prefixes, func(p netip.Prefix) bool { return p.Contains(a) })
-}
-
-// parseAddr parses one entry of X-Forwarded-For. Some proxies include the client's port.
-func parseAddr(s string) (netip.Addr, bool) {
-	a, err := netip.ParseAddr(s)
-	if err != nil {
-		var withPort netip.AddrPort
-		withPort, err = netip.ParseAddrPort(s)
-		a = withPort.Addr()
-	}
-	return a.Unmap().WithZone(""), err == nil
-}
-
-// isUnconfiguredProxy reports whether client looks like a local proxy that is missing from the trusted proxies: it is
-// the direct peer, has a private or loopback address, and sent X-Forwarded-For. Public addresses do not qualify,
-// because any client can send that header.
-func isUnconfiguredProxy(r *http.Request, client netip.Addr, proxies []netip.Prefix) bool {
-	return r.Header["X-Forwarded-For"] != nil && (client.IsPrivate() || client.IsLoopback()) && client == clientAddr(r, nil) && !inPrefixes(proxies, client)
 }

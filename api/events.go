@@ -117,7 +117,7 @@ func (s *Server) newStream(w http.ResponseWriter) *stream {
 	_ = t.control.SetReadDeadline(time.Time{}) // if this fails, the next write fails too
 	h := w.Header()
 	h.Set("Content-Type", eventStream)
-	h.Set("Cache-Control", "no-store")
+	h["Cache-Control"] = noStore
 	h.Set("X-Accel-Buffering", "no") // stops nginx from buffering events
 	return t
 }

@@ -144,7 +144,7 @@ func TestEvents(t *testing.T) {
 	}
 
 	e := follow(t, url, "Cart-Token", c.token)
-	if e.status != http.StatusOK || e.header.Get("Content-Type") != "text/event-stream" || e.header.Get("Cache-Control") != "no-store" || e.header.Get("X-Request-Id") == "" {
+	if e.status != http.StatusOK || e.header.Get("Content-Type") != "text/event-stream" || e.header.Get("Cache-Control") != "no-store, no-transform" || e.header.Get("X-Request-Id") == "" {
 		t.Errorf("%d %v", e.status, e.header)
 	}
 	e.wantRetry()

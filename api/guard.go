@@ -24,6 +24,12 @@ type Guard struct {
 	Rate, Burst int
 	// Proxies lists the proxies whose X-Forwarded-For header is trusted.
 	Proxies []netip.Prefix
+	// ClientIPHeader names a header, such as CF-Connecting-IP, in which Proxies pass the client's address. X-Forwarded-For
+	// then applies only to requests without a valid address in that header.
+	ClientIPHeader string
+	// TrustedHops is the number of proxies that append to X-Forwarded-For, of which only the last must be in Proxies. If
+	// it is zero, the client is the last address that is not in Proxies.
+	TrustedHops int
 	// InFlight is the maximum number of requests that the node handles concurrently, excluding event streams. As many
 	// again may wait for the shop's endpoints. Streams is the maximum number of open event streams.
 	InFlight, Streams int

@@ -51,7 +51,7 @@ func TestClientAddr(t *testing.T) {
 		{"no address", "@", []string{"198.51.100.7"}, "invalid IP"},
 	} {
 		r := &http.Request{RemoteAddr: test.remote, Header: http.Header{"X-Forwarded-For": test.forwarded}}
-		if got := clientAddr(r, balancers).String(); got != test.want {
+		if got := (&clientFinder{proxies: balancers}).addr(r).String(); got != test.want {
 			t.Errorf("%s: got %s, want %s", test.name, got, test.want)
 		}
 	}
@@ -64,7 +64,7 @@ func TestClientCannotChooseItsAddress(t *testing.T) {
 			rapid.String(), rapid.SampledFrom([]string{"10.0.0.1", "203.0.113.9", ",", "10.0.0.1, 10.0.0.2", "::1", "[::1]:80"}),
 		)).Draw(t, "lines")
 		r := &http.Request{RemoteAddr: "10.0.0.1:1", Header: http.Header{"X-Forwarded-For": append(lines, "198.51.100.7, 10.0.0.2")}}
-		if got := clientAddr(r, balancers).String(); got != "198.51.100.7" {
+		if got := (&clientFinder{proxies: balancers}).addr(r).String(); got != "198.51.100.7" {
 			t.Fatalf("got client address %s, want 198.51.100.7", got)
 		}
 	})

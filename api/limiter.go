@@ -110,7 +110,7 @@ func (h *concurrencyLimiter) release(client netip.Addr) {
 // acts. Back ends are exempt. It also limits concurrency with concurrent, because slow readers and open streams hold
 // resources that other clients need.
 func (s *Server) limitRate(g Guard, l *limiter, tooFast limitCounter, concurrent *concurrencyLimiter) MiddlewareFunc {
-	var warnOnce sync.Once
+	clients := newClientFinder(g)
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			c := callerOf(w)
@@ -118,16 +118,22 @@ func (s *Server) limitRate(g Guard, l *limiter, tooFast limitCounter, concurrent
 				next.ServeHTTP(w, r)
 				return
 			}
-			client := clientAddr(r, g.Proxies)
+			client := clients.addr(r)
 			network, who := clientNetwork(client, subnetBits), "this IP address"
 			if c.actsForShopper() {
 				network, who = shopperAddr(r), "this shopper"
 			}
 			left, ok := l.take(network, time.Now())
+			if 2*left < g.Burst && !c.actsForShopper() { // early, so that the warning can precede the first rejection
+				s.sharing.observe(r, client)
+			}
 			h := w.Header()
 			h["Ratelimit-Policy"], h["Ratelimit"] = l.policy, l.remaining[left]
 			if ok {
 				if !concurrent.acquire(network) {
+					if !c.actsForShopper() {
+						s.sharing.observe(r, client)
+					}
 					detail := who + " has reached its limit of " + strconv.Itoa(concurrent.maxCount) + " concurrent " + concurrent.noun
 					s.fail(w, r, concurrent.counter.reject(concurrent.retry, detail+"; retry later"))
 					return
@@ -136,11 +142,8 @@ func (s *Server) limitRate(g Guard, l *limiter, tooFast limitCounter, concurrent
 				next.ServeHTTP(w, r)
 				return
 			}
-			if !c.actsForShopper() && isUnconfiguredProxy(r, client, g.Proxies) {
-				warnOnce.Do(func() {
-					s.log.Warn("rate-limited a proxy as a single client; add it to --trusted-proxy to limit its clients separately",
-						"address", client)
-				})
+			if !c.actsForShopper() && clients.isUnconfiguredProxy(r, client) {
+				s.sharing.found(client)
 			}
 			s.fail(w, r, tooFast.reject(time.Second, who+" exceeded its limit of "+strconv.Itoa(g.Rate)+" requests per second; retry later"))
 		})

@@ -42,7 +42,7 @@ type observer struct {
 	tracer    trace.Tracer // nil if tracing is off
 	forwarded bool         // all requests are forwarded by other nodes
 
-	proxies  []netip.Prefix
+	clients  clientFinder
 	identify func(*http.Request) caller
 
 	all       *prometheus.HistogramVec
@@ -78,7 +78,7 @@ func newObserver(o Options) *observer {
 		logged:    o.Logged,
 		forwarded: o.Relayed != nil,
 		log:       o.Logger,
-		proxies:   o.Guard.Proxies,
+		clients:   newClientFinder(o.Guard),
 		identify:  newAuthenticator(o).identify,
 		durations: make(map[route]*durations),
 		all: metrics.NewHistogramVec(prometheus.HistogramOpts{
@@ -106,6 +106,16 @@ func newObserver(o Options) *observer {
 		b.tracer = o.Tracer.Tracer("cartd/api")
 	}
 	return b
+}
+
+// clientAddr returns the address of the client that sent r, to this node or to the node that forwarded r.
+func (b *observer) clientAddr(r *http.Request) netip.Addr {
+	if b.forwarded {
+		if client, ok := parseAddr(r.Header.Get(forwardedClientHeader)); ok {
+			return client
+		}
+	}
+	return b.clients.addr(r)
 }
 
 // registerRoutes prepares the latency histograms for all routes of router.
@@ -260,7 +270,7 @@ func (x *exchange) log() {
 		slog.Int("status", x.status),
 		slog.Int64("bytes", x.bytes),
 		slog.Float64("seconds", time.Since(x.began).Seconds()),
-		slog.String("client", clientAddr(x.request, x.observer.proxies).String()),
+		slog.String("client", x.observer.clientAddr(x.request).String()),
 	}
 	if id, err := rules.ParseID(cartIDOf(x.request)); err == nil { // do not log arbitrary client input
 		line = append(line, slog.String("cart", id.String()))

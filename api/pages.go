@@ -21,14 +21,16 @@ func LimitPages(o Options, next http.Handler) http.Handler {
 	if pages == nil {
 		return next
 	}
-	s := &Server{log: o.Logger}
+	s, clients := &Server{log: o.Logger, sharing: newSharingDetector(o)}, newClientFinder(o.Guard)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasPrefix(r.URL.Path, "/v1/") || r.URL.Path == "/readyz" {
 			next.ServeHTTP(w, r)
 			return
 		}
-		client, now := clientNetwork(clientAddr(r, o.Guard.Proxies), subnetBits), time.Now()
+		address := clients.addr(r)
+		client, now := clientNetwork(address, subnetBits), time.Now()
 		if wait := pages.wait(client, minPageCharge, now); wait > 0 {
+			s.sharing.observe(r, address)
 			s.fail(w, r, counter.reject(wait, "this IP address exceeded its limit of "+strconv.Itoa(pages.capacity)+" bytes of web pages per "+pagePeriod.String()))
 			return
 		}

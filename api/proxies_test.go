@@ -61,3 +61,28 @@ func TestSpellingsOfUTF8(t *testing.T) {
 		}
 	})
 }
+
+// Proxies must not compress secrets or events, also if the cart's owner runs a release that did not tell them so.
+func TestNoTransform(t *testing.T) {
+	s := open(t, dev)
+	olderOwner := roundTrip(func(r *http.Request) (*http.Response, error) {
+		response, err := (&handlerOwner{Handler: s.handler}).RoundTrip(r)
+		if err == nil {
+			response.Header.Set("Cache-Control", "no-store")
+		}
+		return response, err
+	})
+	c := s.create(`{"currency":"EUR"}`)
+	for _, entry := range []*shop{s, forwardThrough(s, olderOwner)} {
+		for name, a := range map[string]response{
+			"a new cart":     entry.do("POST", "/v1/carts", `{"currency":"EUR"}`),
+			"a ticket":       entry.do("POST", c.path+ticketsPath, "", "Cart-Token", c.token),
+			"a stream":       entry.do("HEAD", c.path+"/events", "", "Cart-Token", c.token),
+			"an extra token": s.do("POST", c.path+"/tokens", ""),
+		} {
+			if got := a.header.Get("Cache-Control"); got != "no-store, no-transform" {
+				t.Errorf("%s: got status %d and Cache-Control %q", name, a.status, got)
+			}
+		}
+	}
+}

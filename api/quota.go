@@ -50,6 +50,7 @@ func (q *quota) charge(client netip.Addr, n int, now time.Time) {
 // back ends. It must run after bufferBody.
 func (s *Server) limitWrites(g Guard, counters limitCounters) MiddlewareFunc {
 	carts, space := newQuota(g.DailyCarts, day), newQuota(g.DailyBytes, day)
+	clients := newClientFinder(g)
 	warning := rate.Sometimes{Interval: time.Minute}
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -58,7 +59,8 @@ func (s *Server) limitWrites(g Guard, counters limitCounters) MiddlewareFunc {
 				next.ServeHTTP(w, r)
 				return
 			}
-			client, now := clientNetwork(quotaAddr(r, g.Proxies), siteBits), time.Now()
+			address := clients.quotaAddr(r)
+			client, now := clientNetwork(address, siteBits), time.Now()
 			if c.actsForShopper() {
 				client = shopperAddr(r)
 			}
@@ -87,6 +89,7 @@ func (s *Server) limitWrites(g Guard, counters limitCounters) MiddlewareFunc {
 				s.fail(w, r, counter.reject(max(forCarts, forSpace), "daily limit reached: a shopper can "+action+" per day"))
 				return
 			}
+			s.sharing.observe(r, address)
 			warning.Do(func() {
 				s.log.Warn("a client address has reached a daily limit; if it is a proxy, add it to --trusted-proxy; if it is flooding the shop, block it", "address", client, "limit", flag)
 			})
@@ -116,15 +119,4 @@ func footprint(r *http.Request) int {
 	}
 	objects, fields := max(bytes.Count(body, []byte{'{'}), 1), bytes.Count(body, []byte{':'})
 	return len(body) + objects*objectFootprint + fields*fieldFootprint
-}
-
-// quotaAddr returns the address whose daily quotas r counts against. If no trusted proxies are configured, it trusts
-// X-Forwarded-For from a proxy on the local network; otherwise one shopper could exhaust the quota of the whole shop.
-// The rate limiter still counts such a proxy as one client.
-func quotaAddr(r *http.Request, proxies []netip.Prefix) netip.Addr {
-	client := clientAddr(r, proxies)
-	if len(proxies) == 0 && isUnconfiguredProxy(r, client, nil) {
-		return clientAddr(r, []netip.Prefix{netip.PrefixFrom(client, client.BitLen())})
-	}
-	return client
 }

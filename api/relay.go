@@ -130,6 +130,7 @@ func (s *Server) relay(w http.ResponseWriter, r *http.Request) *relay {
 	}
 	y.header.Del("Expect") // the body has already been read
 	y.header.Set("X-Request-Id", w.Header().Get("X-Request-Id"))
+	y.header[forwardedClientHeader] = []string{s.observer.clientAddr(r).String()}
 	if isRead(r) {
 		return y
 	}
@@ -344,6 +345,9 @@ func (y *relay) copyHeader(response *http.Response) {
 	}
 	if len(response.Header.Get("Cart-Context")) > rules.MaxContextShown { // only the first release returns such long contexts
 		response.Header.Del("Cart-Context")
+	}
+	if response.StatusCode < http.StatusMultipleChoices && response.Header.Get("Cache-Control") == "no-store" { // from an older release
+		response.Header["Cache-Control"] = noStore
 	}
 	h := y.w.Header()
 	for name, values := range response.Header {

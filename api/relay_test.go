@@ -222,7 +222,7 @@ func TestRelayedRequests(t *testing.T) {
 	})
 	want := http.Header{
 		"Content-Type": {"application/json"}, "Cart-Token": {"t"}, "Cart-Context": {"c"}, "If-Match": {"a", "b"}, "X-Request-Id": {"the-client's"},
-		"Idempotency-Key": seen.Header["Idempotency-Key"], "Content-Length": {"11"}, "User-Agent": {"shop"},
+		"Idempotency-Key": seen.Header["Idempotency-Key"], "Content-Length": {"11"}, "User-Agent": {"shop"}, forwardedClientHeader: {"192.0.2.1"},
 	}
 	if fmt.Sprint(seen.Header) != fmt.Sprint(want) || len(seen.Header.Get("Idempotency-Key")) < 20 || w.Body.String() != `{"sku":"A"}` {
 		t.Errorf("%v %s", seen.Header, w.Body)

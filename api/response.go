@@ -89,13 +89,14 @@ func (out *rendering) Size() int {
 }
 
 // Constant header values, shared to avoid allocations. Only the client may cache a cart, and it must revalidate its
-// copy. A response that contains a token must not be cached at all.
+// copy. A response that contains a token must not be cached at all. Nor may a proxy compress it, which could reveal the
+// token (see compress.go), or an event stream, whose events it would hold back.
 var (
 	contentType        = []string{"application/json"}
 	durabilityDatabase = []string{"database"}
 	durabilityPeers    = [...][]string{1: {"peers=1"}, 2: {"peers=2"}, 3: {"peers=3"}, 4: {"peers=4"}}
 	cacheControl       = []string{"private, no-cache"}
-	noStore            = []string{"no-store"}
+	noStore            = []string{"no-store, no-transform"}
 	varyEncoding       = []string{"Accept-Encoding"}
 	encodingGzip       = []string{"gzip"}
 )

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"log/slog"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"strings"
 	"sync/atomic"
@@ -46,6 +47,9 @@ type Options struct {
 	// Forwarder forwards requests for carts that other nodes own. If it is nil, this node handles all requests.
 	Forwarder Forwarder
 	Guard     Guard
+	// SharedAddress, if non-nil, is called whenever many shoppers seem to share the limits of one address. It is called
+	// concurrently, and must not block.
+	SharedAddress func(netip.Addr)
 	// Streams, if non-nil, is kept up to date with the number of open event streams.
 	Streams *atomic.Int64
 	// Ready reports whether load balancers should send requests to this node. If it is nil, the node is always ready.
@@ -75,6 +79,7 @@ type Server struct {
 	ready      func() bool
 	log        *slog.Logger
 	observer   *observer
+	sharing    *sharingDetector
 }
 
 var _ ServerInterface = (*Server)(nil)
@@ -101,7 +106,7 @@ func New(o Options) http.Handler {
 		s.ready = func() bool { return true }
 	}
 	o.Logger = s.log
-	s.observer = newObserver(o)
+	s.observer, s.sharing = newObserver(o), newSharingDetector(o)
 	front := chi.Chain(requestID, s.observer.observe, s.recoverer)
 	if len(o.Guard.Origins) > 0 {
 		front = append(front, crossOrigin(o.Guard.Origins))

@@ -61,7 +61,7 @@ func (c *Cluster) events(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	w.Header().Set("Content-Type", "text/event-stream")
-	w.Header().Set("Cache-Control", "no-store")
+	w.Header().Set("Cache-Control", "no-store, no-transform")
 	to := http.NewResponseController(w)
 	send := func(event string, data any) bool {
 		b, err := json.Marshal(data)

@@ -1,0 +1,100 @@
+package api
+
+import (
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+)
+
+// forwardedClientHeader tells the owner of a forwarded request which client sent it. Owners only log the address, because
+// the forwarding node has applied the limits, and because a node of an older release passes on a client's own header.
+const forwardedClientHeader = "Cart-Client-Address"
+
+// clientFinder determines the address of the client that sent a request. The zero value trusts no proxy.
+type clientFinder struct {
+	proxies []netip.Prefix
+	header  string // canonical; see Guard.ClientIPHeader
+	hops    int    // see Guard.TrustedHops
+}
+
+func newClientFinder(g Guard) clientFinder {
+	return clientFinder{proxies: g.Proxies, header: http.CanonicalHeaderKey(g.ClientIPHeader), hops: g.TrustedHops}
+}
+
+// addr returns the address of r's client. Headers count only if the connection is from a trusted proxy.
+//
+// Without a valid address in f.header, addr walks X-Forwarded-For from right to left, for f.hops entries or else up to the
+// first untrusted address. The client can forge everything to the left of that. If an entry is missing or invalid, addr
+// returns the proxy that should have written the entry.
+func (f *clientFinder) addr(r *http.Request) netip.Addr {
+	client := peerAddr(r)
+	if !f.trusts(client) {
+		return client
+	}
+	if f.header != "" {
+		if named, _, ok := cutLastAddr(strings.Join(r.Header[f.header], ",")); ok {
+			return named
+		}
+	}
+	chain := strings.Join(r.Header["X-Forwarded-For"], ",")
+	for hop := 1; ; hop++ {
+		before, rest, ok := cutLastAddr(chain)
+		if !ok {
+			return client
+		}
+		if client, chain = before, rest; hop == f.hops || f.hops == 0 && !f.trusts(client) {
+			return client
+		}
+	}
+}
+
+// quotaAddr returns the address whose daily quotas r counts against. If no trusted proxies are configured, it trusts
+// X-Forwarded-For from a proxy on the local network; otherwise one shopper could exhaust the quota of the whole shop.
+// The rate limiter still counts such a proxy as one client.
+func (f *clientFinder) quotaAddr(r *http.Request) netip.Addr {
+	client := f.addr(r)
+	if len(f.proxies) == 0 && f.isUnconfiguredProxy(r, client) {
+		local := clientFinder{proxies: []netip.Prefix{netip.PrefixFrom(client, client.BitLen())}}
+		return local.addr(r)
+	}
+	return client
+}
+
+// isUnconfiguredProxy reports whether client looks like a local proxy that is missing from the trusted proxies: it is
+// the direct peer, has a private or loopback address, and sent X-Forwarded-For. Public addresses do not qualify,
+// because any client can send that header.
+func (f *clientFinder) isUnconfiguredProxy(r *http.Request, client netip.Addr) bool {
+	return r.Header["X-Forwarded-For"] != nil && (client.IsPrivate() || client.IsLoopback()) && client == peerAddr(r) && !f.trusts(client)
+}
+
+func (f *clientFinder) trusts(a netip.Addr) bool {
+	return slices.ContainsFunc(f.proxies, func(p netip.Prefix) bool { return p.Contains(a) })
+}
+
+// peerAddr returns the remote address of r's connection, or the zero address for a Unix socket.
+func peerAddr(r *http.Request) netip.Addr {
+	connection, _ := netip.ParseAddrPort(r.RemoteAddr)
+	return connection.Addr().Unmap().WithZone("")
+}
+
+// cutLastAddr parses the last entry of a comma-separated list of addresses, and returns the entries before it.
+func cutLastAddr(list string) (last netip.Addr, rest string, ok bool) {
+	if list == "" { // a failed parse would allocate its error
+		return last, "", false
+	}
+	comma := strings.LastIndexByte(list, ',')
+	last, ok = parseAddr(strings.TrimSpace(list[comma+1:]))
+	return last, list[:max(comma, 0)], ok
+}
+
+// parseAddr parses an address in a header. Some proxies include the client's port.
+func parseAddr(s string) (netip.Addr, bool) {
+	a, err := netip.ParseAddr(s)
+	if err != nil {
+		var withPort netip.AddrPort
+		withPort, err = netip.ParseAddrPort(s)
+		a = withPort.Addr()
+	}
+	return a.Unmap().WithZone(""), err == nil
+}
