@@ -19,11 +19,13 @@ const (
 
 // conn is a client connection as the HTTP server sees it. If the listener uses TLS, conn reads and writes plaintext.
 type conn struct {
-	net.Conn // socket itself, or a TLS connection over it
+	net.Conn // socket, wrapped for the PROXY protocol and TLS if they apply
 	socket   net.Conn
 	listener *Listener
-	network  *network
-	proxy    bool
+
+	// These fields change at most once, under listener.mu and before the first Read returns.
+	network *network
+	proxy   bool
 
 	// Only the reading goroutine writes these fields.
 	session         *tls.ConnectionState // nil until the handshake has succeeded
@@ -97,8 +99,10 @@ var (
 
 // CloseWrite half-closes the connection. With it, net/http can finish an error response while the client is still
 // sending.
-func (c *conn) CloseWrite() error {
-	if half, ok := c.Conn.(closeWriter); ok {
+func (c *conn) CloseWrite() error { return closeWrite(c.Conn) }
+
+func closeWrite(c net.Conn) error {
+	if half, ok := c.(closeWriter); ok {
 		return half.CloseWrite()
 	}
 	return errors.ErrUnsupported

@@ -12,6 +12,8 @@
 // immediately. A periodic sweep marks the others as stalled, and closes their connections if they are overdue or exceed
 // a memory budget (waits.go).
 //
+// Behind a TCP balancer, a connection belongs to the network that its PROXY protocol header names (proxyproto.go).
+//
 // net/http has no timeout for HTTP/2 request headers, and does not report when they start. To see the frames, the
 // listener terminates TLS itself, and the server treats the decrypted stream as unencrypted HTTP/1 or HTTP/2 (conn.go).
 package edge

@@ -80,6 +80,7 @@ type site struct {
 }
 
 func respondAsRequested(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Client", r.RemoteAddr)
 	var status, size int
 	if _, err := fmt.Sscanf(r.URL.Path, "/%d/%d", &status, &size); err == nil {
 		w.WriteHeader(status)

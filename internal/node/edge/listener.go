@@ -21,6 +21,9 @@ type Options struct {
 	// Proxies lists trusted proxies. A proxy serves many clients, so its connections are never displaced, and only
 	// Unread limits its responses.
 	Proxies []netip.Prefix
+	// ProxyProtocol lets Proxies start a connection with a PROXY protocol header. The address in the header then replaces
+	// the proxy's, for the limits and as the connection's remote address.
+	ProxyProtocol bool
 	// TLS enables HTTPS and HTTP/2. If it is nil, the listener serves plain HTTP/1.
 	TLS *tls.Config
 }
@@ -154,21 +157,55 @@ func (l *Listener) networkOf(client net.Addr) (prefix netip.Prefix, proxy bool) 
 // registerLocked wraps a newly accepted socket in a conn and adds it to its network. l.mu must be held.
 func (l *Listener) registerLocked(socket net.Conn) *conn {
 	prefix, proxy := l.networkOf(socket.RemoteAddr())
+	c := &conn{Conn: socket, socket: socket, listener: l, proxy: proxy}
+	if proxy && l.options.ProxyProtocol {
+		// Some balancers hold the header back until their client sends data, so the connection must be displaceable until then.
+		c.Conn, c.proxy = &proxiedSocket{Conn: socket, conn: c}, false
+	}
+	if l.options.TLS != nil {
+		c.Conn = tls.Server(c.Conn, l.options.TLS)
+	}
+	l.stats.Connections++
+	l.joinLocked(c, prefix)
+	return c
+}
+
+// reassign moves c, which has not yet carried a request, to the network of client.
+func (l *Listener) reassign(c *conn, client net.Addr) {
+	prefix, proxy := l.networkOf(client)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !c.released {
+		l.leaveLocked(c)
+		c.proxy = proxy
+		l.joinLocked(c, prefix)
+	}
+}
+
+// joinLocked adds c to the network with the given prefix. l.mu must be held.
+func (l *Listener) joinLocked(c *conn, prefix netip.Prefix) {
 	n := l.networks[prefix]
 	if n == nil {
 		n = &network{prefix: prefix}
 		n.divider = n.conns.PushBack(nil)
 		l.networks[prefix] = n
 	}
-	c := &conn{Conn: socket, socket: socket, listener: l, network: n, proxy: proxy}
-	if l.options.TLS != nil {
-		c.Conn = tls.Server(socket, l.options.TLS)
-	}
-	c.element = n.conns.PushBack(c)
+	c.network, c.element = n, n.conns.PushBack(c)
 	n.open++
-	l.stats.Connections++
 	l.classifyLocked(c)
-	return c
+}
+
+// leaveLocked removes c from its network. l.mu must be held.
+func (l *Listener) leaveLocked(c *conn) {
+	n := c.network
+	if c.spareSince != 0 {
+		c.spareSince = 0
+		n.spare--
+	}
+	n.conns.Remove(c.element)
+	if n.open--; n.open == 0 {
+		delete(l.networks, n.prefix)
+	}
 }
 
 // classifyLocked moves c between its network's spare and busy connections after c's state has changed. A connection is
@@ -228,12 +265,7 @@ func (l *Listener) releaseLocked(c *conn) {
 		return
 	}
 	c.released = true
-	l.classifyLocked(c)
-	n := c.network
-	n.conns.Remove(c.element)
-	if n.open--; n.open == 0 {
-		delete(l.networks, n.prefix)
-	}
+	l.leaveLocked(c)
 	l.stats.Connections--
 	l.available.Signal()
 }
