@@ -44,12 +44,12 @@ func (s *Store) recreateTables(ctx context.Context) error {
 		return errNoTables
 	}
 	s.log.Error("the database has no cart tables; recreating them empty; run cartd restore to bring the carts back from a backup")
-	if _, err := migrate(ctx, s.config, s.opts); err != nil {
+	if _, err := migrate(ctx, s.source, s.opts); err != nil {
 		return err
 	}
 	missing, err = s.tablesMissing(waiting)
 	if missing {
-		err = fmt.Errorf("%w, although goose_db_version says that they were created", errNoTables)
+		err = fmt.Errorf("%w, although goose_db_version says that they were created; restore them, or if that table is another application's, %s", errNoTables, useOwnSchema)
 	}
 	return err
 }

@@ -6,58 +6,14 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
-	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/jackc/pgx/v5/pgxpool"
 )
 
 func isEOF(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
-}
-
-func parseURL(text string) (*pgxpool.Config, error) {
-	// Check only the scheme. The driver accepts host lists such as [::1]:5432,[::2]:5432, which net/url cannot parse.
-	scheme, _, _ := strings.Cut(text, "://")
-	if err := checkScheme(scheme + "://"); err != nil {
-		return nil, err
-	}
-	config, err := pgxpool.ParseConfig(text)
-	if err != nil {
-		return nil, errURL
-	}
-	return config, nil
-}
-
-// Address returns the location in a database URL as host:port/name, without the user and password. Multiple hosts are
-// separated by commas.
-func Address(text string) (string, error) {
-	config, err := parseURL(text)
-	if err != nil {
-		return "", err
-	}
-	return strings.Join(hosts(config), ",") + "/" + config.ConnConfig.Database, nil
-}
-
-// hosts returns the distinct host:port pairs of a parsed URL.
-func hosts(config *pgxpool.Config) []string {
-	c := config.ConnConfig
-	all := []string{hostPort(c.Host, c.Port)}
-	for _, f := range c.Fallbacks { // a host appears twice if it is tried with and without TLS
-		if host := hostPort(f.Host, f.Port); !slices.Contains(all, host) {
-			all = append(all, host)
-		}
-	}
-	return all
-}
-
-func hostPort(host string, port uint16) string {
-	return net.JoinHostPort(host, strconv.Itoa(int(port)))
 }
 
 func setDefault(params map[string]string, name, value string) {

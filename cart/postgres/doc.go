@@ -79,6 +79,12 @@
 // every 500 ms. If a writable connection becomes read-only, all connections are closed, so that new ones go to the
 // server that the URL leads to by then.
 //
+// # Credentials
+//
+// Each new connection reads the password file, the TLS files and [Options.URLFile] again. Only the credentials may
+// change. If a file is unusable, names another database or changes the TLS settings, the store logs an error and uses
+// the previous credentials. A rejected login or certificate closes no open connection.
+//
 // # Durability settings
 //
 // A server with fsync=off can lose acknowledged commits, so Open rejects it unless [Options.FsyncElsewhere] is set.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/url"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -34,6 +33,11 @@ func isConflict(err error) bool {
 func isMissingTable(err error) bool {
 	var e *pgconn.PgError
 	return errors.As(err, &e) && e.Code == "42P01"
+}
+
+func isPermissionDenied(err error) bool {
+	var e *pgconn.PgError
+	return errors.As(err, &e) && e.Code == "42501"
 }
 
 func isMissingColumn(err error) bool {
@@ -99,11 +103,11 @@ func isClientTimeout(err error) bool {
 }
 
 // isUnreachable reports whether the network or the server is down, or the server is starting or stopping. A server that
-// rejects a statement or has no free connections is still reachable.
+// rejects a statement or a login, or has no free connections, is still reachable.
 func isUnreachable(err error) bool {
 	var e *pgconn.PgError
 	switch {
-	case err == nil || isClientTimeout(err):
+	case err == nil || isClientTimeout(err) || isLoginMisconfigured(err):
 		return false
 	case errors.As(err, &e):
 		return isBrokenConn(err) || e.Code == "57P03" || strings.HasPrefix(e.Code, "08")
@@ -111,22 +115,15 @@ func isUnreachable(err error) bool {
 	return isBrokenConn(err) || errors.As(err, new(*pgconn.ConnectError))
 }
 
-// isLoginRejected reports whether a running server rejected the connection for this user and database. It excludes "too
-// many connections", which is transient.
-func isLoginRejected(err error) bool {
-	var e *pgconn.PgError
-	return errors.As(err, new(*pgconn.ConnectError)) && errors.As(err, &e) && e.Code != "53300"
-}
-
 // mayBeSetUpLater reports whether a lazy Open may succeed despite the setup error err. It may not if the server rejects
-// the user, does not have the database, is unsafe or has a newer schema, because these errors most likely mean a
-// misconfiguration.
+// the user, does not have the database, is unsafe, or has a newer schema or another application's tables, because these
+// errors most likely mean a misconfiguration.
 func mayBeSetUpLater(err error) bool {
 	var e *pgconn.PgError
 	if errors.As(err, &e) && (strings.HasPrefix(e.Code, "28") || strings.HasPrefix(e.Code, "3D")) {
 		return false
 	}
-	return err != nil && !errors.Is(err, ErrUnsafe) && !errors.Is(err, ErrNewerSchema)
+	return err != nil && !errors.Is(err, ErrUnsafe) && !errors.Is(err, ErrNewerSchema) && !errors.Is(err, errForeignTables)
 }
 
 // isBrokenConn reports whether a connection was lost. The driver either wraps the error from the network or the server,
@@ -154,22 +151,4 @@ func isCorrupt(err error) bool {
 // damaged returns an error that wraps store.ErrDamaged, for a cart whose stored data cannot be read.
 func damaged(id rules.ID, format string, args ...any) error {
 	return fmt.Errorf("%w: %v: %w", store.ErrDamaged, id, fmt.Errorf(format, args...))
-}
-
-// CheckURL returns an error if text is not a valid PostgreSQL URL. The error never contains the password.
-func CheckURL(text string) error {
-	_, err := parseURL(text)
-	return err
-}
-
-// errURL quotes no part of the URL, because any part of an unparsable URL may be the password.
-var errURL = errors.New("not a URL like postgres://user@host:5432/database; " +
-	"in a password, write / ? # [ ] @ % as %2F, %3F, %23, %5B, %5D, %40 and %25")
-
-func checkScheme(text string) error {
-	u, err := url.Parse(text)
-	if err != nil || u.Scheme != "postgres" && u.Scheme != "postgresql" {
-		return errURL
-	}
-	return nil
 }

@@ -20,12 +20,12 @@ func warnOfExposure(c *pgconn.Config, log *slog.Logger) {
 		log.Warn("sslmode does not verify the database server: an impostor could read the carts "+
 			"and request the password; add sslmode=verify-full to the URL", "servers", servers)
 	}
-	password, err := (&pgproto3.PasswordMessage{Password: c.Password}).Encode(nil)
-	if c.Password == "" || err != nil { // no password will be sent
-		return
-	}
 	var once sync.Once
-	c.AfterNetConnect = func(_ context.Context, _ *pgconn.Config, conn net.Conn) (net.Conn, error) {
+	c.AfterNetConnect = func(_ context.Context, c *pgconn.Config, conn net.Conn) (net.Conn, error) {
+		password, err := (&pgproto3.PasswordMessage{Password: c.Password}).Encode(nil)
+		if c.Password == "" || err != nil { // no password will be sent
+			return conn, nil
+		}
 		if _, encrypted := conn.(*tls.Conn); encrypted || conn.RemoteAddr().Network() == "unix" {
 			return conn, nil
 		}
@@ -40,7 +40,7 @@ func warnOfExposure(c *pgconn.Config, log *slog.Logger) {
 // unverifiedServers returns the servers in a URL whose identity is not verified. It omits Unix sockets, and loopback
 // addresses with sslmode=disable, which is taken to be deliberate.
 func unverifiedServers(c *pgconn.Config) (servers []string) {
-	for _, target := range append([]*pgconn.FallbackConfig{{Host: c.Host, Port: c.Port, TLSConfig: c.TLSConfig}}, c.Fallbacks...) {
+	for _, target := range targets(c) {
 		network, server := pgconn.NetworkAddress(target.Host, target.Port)
 		protected := network == "unix" || target.Host == "localhost" || net.ParseIP(target.Host).IsLoopback()
 		if t := target.TLSConfig; t != nil {

@@ -67,7 +67,7 @@ func (s *Store) setUpLabels(ctx context.Context) {
 	ctx, cancel := s.withTimeout(ctx)
 	defer cancel()
 	err := s.checkTable(ctx, s.readers)
-	if errors.Is(err, stored.ErrIndexing) && extendTable(ctx, s.config, s.opts, false) == nil {
+	if errors.Is(err, stored.ErrIndexing) && extendTable(ctx, s.source, s.opts, false) == nil {
 		err = s.checkTable(ctx, s.readers)
 	}
 	s.setUnlisted(err)
@@ -133,7 +133,7 @@ func (s *Store) indexLabels(ctx context.Context) error {
 	if err := s.checkListable(ctx); !errors.Is(err, stored.ErrIndexing) {
 		return err
 	}
-	switch err := extendTable(ctx, s.config, s.opts, true); {
+	switch err := extendTable(ctx, s.source, s.opts, true); {
 	case isSchemaContention(err):
 		return stored.ErrIndexing
 	case err != nil:

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
 
 	"cartd/internal/base/retry"
 )
@@ -67,9 +66,9 @@ var errNotOwner = errors.New("the carts table is missing columns or indexes that
 
 // migrateLabels runs extendTable for Migrate, and retries while other sessions hold locks on the table. A role that may
 // not alter the table only gets a warning, because up-to-date numbered migrations need no privileges either.
-func migrateLabels(ctx context.Context, config *pgxpool.Config, opts Options) error {
+func migrateLabels(ctx context.Context, src *source, opts Options) error {
 	for attempt := 1; ; attempt++ {
-		switch err := extendTable(ctx, config, opts, true); {
+		switch err := extendTable(ctx, src, opts, true); {
 		case errors.Is(err, errNotOwner):
 			opts.Logger.Warn("carts cannot be listed until the owner of the carts table runs cartd migrate; other requests are not affected", "error", err)
 			return nil
@@ -82,17 +81,12 @@ func migrateLabels(ctx context.Context, config *pgxpool.Config, opts Options) er
 
 // extendTable adds the missing label columns and indexes. It builds the indexes of a large table only if mayWait is
 // set, and then concurrently, so that writers are not blocked.
-func extendTable(ctx context.Context, config *pgxpool.Config, opts Options, mayWait bool) error {
-	c := config.ConnConfig.Copy()
-	settings := opts.forMigration(c)
-	conn, err := pgx.ConnectConfig(ctx, c)
+func extendTable(ctx context.Context, src *source, opts Options, mayWait bool) error {
+	conn, err := src.connect(ctx, opts)
 	if err != nil {
-		return explain(err)
-	}
-	defer func() { _ = conn.Close(ctx) }() // all work is already committed
-	if _, err := settings.begin(ctx, conn); err != nil {
 		return err
 	}
+	defer func() { _ = conn.Close(ctx) }() // all work is already committed
 	switch t, err := readTable(ctx, conn); {
 	case err != nil || t.ready():
 		return err

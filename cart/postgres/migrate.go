@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/jackc/pgx/v5/stdlib"
 	"github.com/pressly/goose/v3"
 	"github.com/pressly/goose/v3/lock"
@@ -33,15 +32,14 @@ type Migration struct {
 // Migrate brings the schema of a database up to date. Only one process migrates at a time, and others wait for it. The
 // error wraps [ErrNewerSchema] if a later release has migrated the database.
 func Migrate(ctx context.Context, url string, opts Options) (Migration, error) {
-	config, err := parseURL(url)
+	src, err := newSource(url, opts)
 	if err != nil {
 		return Migration{}, fmt.Errorf("postgres: %w", err)
 	}
 	opts = opts.withDefaults()
-	warnOfExposure(&config.ConnConfig.Config, opts.Logger)
-	m, err := migrate(ctx, config, opts)
+	m, err := migrate(ctx, src, opts)
 	if err == nil && !opts.ReadOnly {
-		err = migrateLabels(ctx, config, opts)
+		err = migrateLabels(ctx, src, opts)
 	}
 	if err != nil {
 		return m, fmt.Errorf("postgres: migrate: %w", err)
@@ -49,26 +47,45 @@ func Migrate(ctx context.Context, url string, opts Options) (Migration, error) {
 	return m, nil
 }
 
-func migrate(ctx context.Context, config *pgxpool.Config, opts Options) (m Migration, err error) {
+func migrate(ctx context.Context, src *source, opts Options) (m Migration, err error) {
 	schema, err := fs.Sub(migrations.Postgres, "postgres")
 	if err != nil {
 		return m, err
 	}
-	return migrateSchema(ctx, config, opts, schema, goose.DefaultTablename)
+	return migrateSchema(ctx, src, opts, schema, goose.DefaultTablename)
 }
 
 // migrateSchema applies goose migrations, and records them in the table named by versions. It uses its own connections,
 // which have no statement timeout unless the URL sets one. Behind a pooler, the timeout is not set at all.
-func migrateSchema(ctx context.Context, config *pgxpool.Config, opts Options, schema fs.FS, versions string) (m Migration, err error) {
-	c := config.ConnConfig.Copy()
+func migrateSchema(ctx context.Context, src *source, opts Options, schema fs.FS, versions string) (m Migration, err error) {
+	c := src.config.ConnConfig.Copy()
 	s := opts.forMigration(c)
-	db := stdlib.OpenDB(*c, stdlib.OptionAfterConnect(func(ctx context.Context, c *pgx.Conn) error {
-		_, err := s.begin(ctx, c)
-		return err
-	}))
+	db := stdlib.OpenDB(*c,
+		stdlib.OptionBeforeConnect(func(_ context.Context, c *pgx.ConnConfig) error {
+			src.renew(c)
+			return nil
+		}),
+		stdlib.OptionAfterConnect(func(ctx context.Context, c *pgx.Conn) (err error) {
+			if _, err = s.begin(ctx, c); err == nil {
+				err = src.accept(ctx, c)
+			}
+			if err != nil {
+				_ = c.Close(ctx) // the driver would leak it
+			}
+			return err
+		}))
 	defer func() { err = errors.Join(err, db.Close()) }()
 	if err := checkTransactions(ctx, db); err != nil {
+		return m, src.explain(err)
+	}
+	if err := checkSchemaExists(ctx, db); err != nil {
 		return m, err
+	}
+	ofCarts := versions == goose.DefaultTablename // the other tables' names start with cartd_, so they cannot collide
+	if ofCarts {
+		if err := checkSchemaIsOurs(ctx, db); err != nil {
+			return m, err
+		}
 	}
 
 	// Use a lock table, because CockroachDB accepts advisory locks but ignores them.
@@ -91,8 +108,11 @@ func migrateSchema(ctx context.Context, config *pgxpool.Config, opts Options, sc
 		}
 	}
 	current, known, err := p.GetVersions(ctx)
+	if err == nil && ofCarts && current > maxVersion {
+		current, err = ownVersion(ctx, db)
+	}
 	if err != nil {
-		return m, fmt.Errorf("read the schema version: %w", err)
+		return m, fmt.Errorf("read the schema version: %w", explainPrivilege(err))
 	}
 	m = Migration{From: current, To: max(current, known)}
 	if current > known {
@@ -105,7 +125,7 @@ func migrateSchema(ctx context.Context, config *pgxpool.Config, opts Options, sc
 	default:
 		_, err = p.Up(ctx)
 	}
-	return m, err
+	return m, explainPrivilege(err)
 }
 
 // forMigration configures c for long-running statements, and returns the session settings to apply.

@@ -20,6 +20,7 @@ import (
 // therefore applied per transaction, and no named prepared statements are used.
 type pool struct {
 	*pgxpool.Pool
+	source         *source
 	primary        bool // standbys are rejected
 	settings       settings
 	configuredMode pgx.QueryExecMode // from the URL, or the driver's default
@@ -33,20 +34,21 @@ type pool struct {
 
 // newPool returns a pool of at most conns connections, which are opened on demand. A connection is used only if check
 // returns nil.
-func newPool(config *pgxpool.Config, opts Options, conns int, writes bool, check func(context.Context, *pgx.Conn) error) (*pool, error) {
-	config = config.Copy()
+func newPool(src *source, opts Options, conns int, writes bool, check func(context.Context, *pgx.Conn) error) (*pool, error) {
+	config := src.config.Copy()
 	config.MaxConns, config.MinConns, config.MinIdleConns = int32(conns), 0, 0
-	return newSizedPool(config, opts, writes, check)
+	return newSizedPool(src, config, opts, writes, check)
 }
 
-// newSizedPool is like newPool, but takes the size from config, which it modifies.
-func newSizedPool(config *pgxpool.Config, opts Options, writes bool, check func(context.Context, *pgx.Conn) error) (*pool, error) {
+// newSizedPool is like newPool, but takes the size from config, a copy of src's that it modifies.
+func newSizedPool(src *source, config *pgxpool.Config, opts Options, writes bool, check func(context.Context, *pgx.Conn) error) (*pool, error) {
 	config.PingTimeout = opts.ConnectTimeout
 	c := config.ConnConfig
 	c.ConnectTimeout = opts.ConnectTimeout
 	c.Tracer = opts.Tracer
 	setDefault(c.RuntimeParams, "application_name", "cartd")
 	p := &pool{
+		source:         src,
 		primary:        opts.chooseServer(c, writes),
 		settings:       opts.settings(c, opts.StatementTimeout),
 		configuredMode: c.DefaultQueryExecMode,
@@ -57,12 +59,16 @@ func newSizedPool(config *pgxpool.Config, opts Options, writes bool, check func(
 			return r
 		}
 		c.DefaultQueryExecMode = p.mode(p.pooled.Load())
+		src.renew(c)
 		return nil
 	}
 	config.AfterConnect = func(ctx context.Context, c *pgx.Conn) error {
 		ctx, cancel := context.WithTimeout(ctx, opts.StatementTimeout)
 		defer cancel()
 		if err := p.begin(ctx, c); err != nil {
+			return err
+		}
+		if err := src.accept(ctx, c); err != nil {
 			return err
 		}
 		return check(ctx, c)
@@ -120,7 +126,7 @@ func withConnection[T any](p *pool, f func() (T, error)) (T, error) {
 	if errors.Is(err, errReadOnly) && !errors.As(err, new(*readOnlyError)) {
 		p.lastReadOnly.Store(&readOnlyError{err, time.Now()})
 	}
-	return result, explain(err)
+	return result, p.source.explain(explain(err))
 }
 
 // Query runs a statement in its own transaction. The statement's writes are durable once all rows have been read
@@ -251,15 +257,19 @@ func (s settings) begin(ctx context.Context, c *pgx.Conn) (direct bool, err erro
 	return tag.RowsAffected() > 0, err
 }
 
-// explain adds a remedy to errors that an unsupported pooler configuration causes. It also formats the connection
-// errors of multiple servers as one line.
+// explain adds a remedy to errors that a missing password or an unsupported pooler configuration causes. It also formats
+// the connection errors of multiple servers as one line.
 func explain(err error) error {
-	if errors.As(err, new(*pgconn.ConnectError)) {
+	attempt, connecting := errors.AsType[*pgconn.ConnectError](err)
+	if connecting {
 		err = oneLine{err}
 	}
 	var e *pgconn.PgError
 	if !errors.As(err, &e) {
 		return err
+	}
+	if connecting && e.Code == "28P01" && attempt.Config.Password == "" {
+		return fmt.Errorf("%w: found no password in the URL, PGPASSWORD or a readable password file", err)
 	}
 	if strings.Contains(e.Message, "statement pooling") {
 		return fmt.Errorf("%w: set pool_mode of the connection pooler to transaction or session", err)

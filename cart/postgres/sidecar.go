@@ -29,46 +29,51 @@ const (
 // concurrent use.
 type Sidecar struct {
 	opts   Options
-	config *pgxpool.Config
+	source *source
+	hosts  int // number of hosts in the URL
 	pool   *pool
 }
 
 // NewSidecar returns a [Sidecar], a connection pool for tables other than those of carts (such as the ledger's) in the
 // database at url. It does not wait for a connection. The caller must close it.
 func NewSidecar(url string, opts Options) (*Sidecar, error) {
-	config, err := parseURL(url)
+	src, err := newSource(url, opts)
 	if err != nil {
 		return nil, err
 	}
-	if config.ConnConfig.ConnectTimeout == 0 {
-		config.ConnConfig.DialFunc = (&net.Dialer{Timeout: sidecarDialTimeout}).DialContext
+	config := src.config // not shared yet
+	if dial := config.ConnConfig.DialFunc; config.ConnConfig.ConnectTimeout == 0 {
+		config.ConnConfig.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
+			ctx, cancel := context.WithTimeout(ctx, sidecarDialTimeout)
+			defer cancel()
+			return dial(ctx, network, address)
+		}
 	}
 	opts.ConnectTimeout = cmp.Or(opts.ConnectTimeout, config.ConnConfig.ConnectTimeout, sidecarConnectTimeout)
 	opts = opts.withDefaults()
-	warnOfExposure(&config.ConnConfig.Config, opts.Logger)
 	if !strings.Contains(url, "pool_max_conns=") {
 		config.MaxConns = sidecarConns
 	}
 	config.MaxConnIdleTime = min(config.MaxConnIdleTime, time.Minute)
 	config.MinConns, config.MinIdleConns = min(config.MinConns, config.MaxConns), 0
 	config.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return false } // a ping costs a round trip, and the server may be far away
-	p, err := newSizedPool(config.Copy(), opts, true, opts.checkConnection)
+	p, err := newSizedPool(src, config.Copy(), opts, true, opts.checkConnection)
 	if err != nil {
 		return nil, err
 	}
-	return &Sidecar{opts, config, p}, nil
+	return &Sidecar{opts, src, len(hosts(config)), p}, nil
 }
 
 // Close waits for running operations and closes all connections.
 func (s *Sidecar) Close() { s.pool.Close() }
 
 // MaxConns returns the size of the connection pool.
-func (s *Sidecar) MaxConns() int { return int(s.config.MaxConns) }
+func (s *Sidecar) MaxConns() int { return int(s.source.config.MaxConns) }
 
 // Migrate is like the function [Migrate], but applies the goose migrations in schema and records them in the table
 // named by versions.
 func (s *Sidecar) Migrate(ctx context.Context, schema fs.FS, versions string) (Migration, error) {
-	return migrateSchema(ctx, s.config, s.opts, schema, versions)
+	return migrateSchema(ctx, s.source, s.opts, schema, versions)
 }
 
 // Misconfigured reports whether err indicates wrong settings, so that retrying will not help.
@@ -77,7 +82,7 @@ func (*Sidecar) Misconfigured(err error) bool { return err != nil && !mayBeSetUp
 // Transact runs the statements that queue adds to a batch as one transaction, in one round trip. It retries after a
 // serialization failure or a deadlock, so queue may be called more than once.
 func (s *Sidecar) Transact(ctx context.Context, level pgx.TxIsoLevel, queue func(*pgx.Batch)) error {
-	waiting, cancel := context.WithTimeout(ctx, time.Duration(len(hosts(s.config)))*s.opts.ConnectTimeout+s.timeout())
+	waiting, cancel := context.WithTimeout(ctx, time.Duration(s.hosts)*s.opts.ConnectTimeout+s.timeout())
 	defer cancel()
 	err := s.transact(waiting, level, queue)
 	for isConflict(err) {

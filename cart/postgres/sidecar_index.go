@@ -17,16 +17,11 @@ var ErrLargeTable = errors.New("the table is too large to be indexed at once")
 // A large table is indexed only if mayWait is set, and then concurrently, so that writers are not blocked. AddIndex
 // fails while another process builds an index on the table, and replaces one whose build was interrupted.
 func (s *Sidecar) AddIndex(ctx context.Context, table, name, definition string, mayWait bool) error {
-	c := s.config.ConnConfig.Copy()
-	settings := s.opts.forMigration(c)
-	conn, err := pgx.ConnectConfig(ctx, c)
+	conn, err := s.source.connect(ctx, s.opts)
 	if err != nil {
-		return explain(err)
-	}
-	defer func() { _ = conn.Close(ctx) }() // all work is already committed
-	if _, err := settings.begin(ctx, conn); err != nil {
 		return err
 	}
+	defer func() { _ = conn.Close(ctx) }() // all work is already committed
 	index := name + " ON " + table + " " + definition
 	var valid, large bool
 	err = pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
 
 	"cartd/cart/internal/stored"
 	"cartd/cart/rules"
@@ -24,6 +23,9 @@ type Options struct {
 	// Logger receives events that are not returned to any caller, such as damaged carts, outages and unprotected
 	// connections. Default: no logging.
 	Logger *slog.Logger
+	// URLFile is the file that the URL was read from with [ReadURLFile], if any. Each new connection takes its user and
+	// password from that file. The password file and the TLS files are read for each new connection in any case.
+	URLFile string
 	// ConnectTimeout bounds the time to establish a connection. Default: 2 s.
 	ConnectTimeout time.Duration
 	// StatementTimeout bounds how long a statement may take. Default: 2 s.
@@ -68,7 +70,7 @@ const writers = 3
 type Store struct {
 	opts   Options
 	log    *slog.Logger
-	config *pgxpool.Config
+	source *source
 	hosts  int // number of hosts in the URL
 
 	closed  atomic.Bool
@@ -113,16 +115,15 @@ var _ store.Store = (*Store)(nil)
 // The caller must close the store.
 func Open(ctx context.Context, url string, opts Options) (*Store, error) {
 	opts = opts.withDefaults()
-	config, err := parseURL(url)
+	src, err := newSource(url, opts)
 	if err != nil {
 		return nil, fmt.Errorf("postgres: open: %w", err)
 	}
-	warnOfExposure(&config.ConnConfig.Config, opts.Logger)
 	s := &Store{
 		opts:       opts,
 		log:        opts.Logger,
-		config:     config,
-		hosts:      len(hosts(config)),
+		source:     src,
+		hosts:      len(hosts(src.config)),
 		limit:      maxStatementLimit,
 		slow:       make(map[rules.ID]bool),
 		damaged:    make(map[rules.ID]bool),
@@ -144,10 +145,10 @@ func Open(ctx context.Context, url string, opts Options) (*Store, error) {
 }
 
 func (s *Store) open(ctx context.Context) (err error) {
-	if s.writers, err = newPool(s.config, s.opts, writers, true, s.opts.checkConnection); err != nil {
+	if s.writers, err = newPool(s.source, s.opts, writers, true, s.opts.checkConnection); err != nil {
 		return err
 	}
-	if s.readers, err = newPool(s.config, s.opts, s.opts.Readers, false, s.identify); err != nil {
+	if s.readers, err = newPool(s.source, s.opts, s.opts.Readers, false, s.identify); err != nil {
 		return err
 	}
 	err = s.setUp(ctx)
@@ -169,7 +170,7 @@ func (s *Store) setUp(ctx context.Context) error {
 	if err := s.opts.checkServer(checking, s.readers, s.log); err != nil {
 		return err
 	}
-	if _, err := migrate(ctx, s.config, s.opts); err != nil {
+	if _, err := migrate(ctx, s.source, s.opts); err != nil {
 		return err
 	}
 	s.setUpLabels(ctx)

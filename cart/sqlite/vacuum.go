@@ -25,11 +25,16 @@ func Vacuum(ctx context.Context, dir string, sidecars ...string) (done []Vacuume
 	if _, err := os.Stat(file); err != nil {
 		return nil, fmt.Errorf("sqlite: vacuum: no store in %s: %w", dir, err)
 	}
+	retired := Retired(dir)
 	s, err := Open(ctx, dir, Options{}) // its lock also keeps a node from opening the sidecars
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, s.Close()) }()
+	defer func() {
+		if err = errors.Join(err, s.Close()); retired { // Open has removed the mark
+			err = errors.Join(err, Retire(dir))
+		}
+	}()
 	v, err := measureVacuum(file, func() error { return s.vacuum(ctx) })
 	if err != nil {
 		return nil, err

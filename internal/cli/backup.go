@@ -7,11 +7,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"cartd/cart/sqlite"
+	"cartd/internal/base/program"
 	"cartd/internal/ops/restore"
 )
 
 func backupCommand(environ []string) *cobra.Command {
 	var p storeConfig
+	var retired bool
 	cmd := &cobra.Command{
 		Use:   "backup FILE",
 		Short: "Back up a data directory to a file",
@@ -29,18 +32,29 @@ func backupCommand(environ []string) *cobra.Command {
 				return usageError{errors.New("backup supports only --data-dir; back up a PostgreSQL database with pg_dump, see docs/backup.md")}
 			case p.dataDir == "":
 				return usageError{errNoDataDir}
+			case sqlite.Retired(p.dataDir) && !retired:
+				return fmt.Errorf("the node in %s has moved to PostgreSQL, so the SQLite store there is out of date; "+
+					"back up the database with pg_dump, see docs/backup.md; to copy the old store anyway, add --retired", p.dataDir)
 			}
 			return backup(cmd, p, args[0])
 		},
 	}
 	p.flags(cmd.Flags())
-	cmd.Flags().StringVar(&p.customerKeyFile, customerKeyFlag, "", "customer key to include in the backup (default: the node's own, in --data-dir)")
+	p.urlFiles.databaseFlag(cmd.Flags())
+	p.customerKey.flags(cmd.Flags(), customerKeyFlag, "customer key to include in the backup (default: the node's own, in --data-dir)")
+	cmd.Flags().BoolVar(&retired, "retired", false, "back up the store even though its node has moved to PostgreSQL")
+	program.NoVariable(cmd.Flags().Lookup("retired"))
 	return cmd
 }
 
 func backup(cmd *cobra.Command, p storeConfig, file string) error {
 	begin := time.Now()
-	saved, err := restore.Backup(cmd.Context(), p.dataDir, p.customerKeyFile, file, newLogger(cmd.ErrOrStderr(), isTerminal(cmd.OutOrStdout())))
+	from := p.target()
+	var err error
+	if from.CustomerKey, err = p.inlineCustomerKey(); err != nil {
+		return usageError{err}
+	}
+	saved, err := restore.Backup(cmd.Context(), from, file, newLogger(cmd.ErrOrStderr(), isTerminal(cmd.OutOrStdout())))
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"cartd/cart/sqlite"
+	"cartd/internal/keyfile"
+	"cartd/internal/testutil/filetest"
 )
 
 // TestBackupSettings checks that backup and restore reject invalid sources and targets, without printing a password or
@@ -80,4 +82,51 @@ func emptyBackup(t *testing.T) (file string) {
 		t.Fatal(err)
 	}
 	return mustBackUp(t, dir)
+}
+
+// TestBackupOfRetiredStore checks that backup rejects a store that PostgreSQL has replaced, until it is used again.
+func TestBackupOfRetiredStore(t *testing.T) {
+	t.Parallel()
+	dir, nothing := t.TempDir(), emptyBackup(t)
+	want := func(wantCode int, text string, args ...string) {
+		t.Helper()
+		if code, stdout, stderr := cartd(t, append(args, "--data-dir", dir)...); code != wantCode || !strings.Contains(stdout+stderr, text) {
+			t.Fatalf("%q: exit code %d: %s%s", args, code, stdout, stderr)
+		}
+	}
+	file := func() string { return filepath.Join(t.TempDir(), "backup") }
+	want(0, "restored", "restore", nothing)
+	if err := sqlite.Retire(dir); err != nil {
+		t.Fatal(err)
+	}
+	want(1, "has moved to PostgreSQL", "backup", file())
+	want(0, "checked", "backup", "--retired", file())
+	want(0, "rebuilt", "vacuum")
+	want(1, "has moved to PostgreSQL", "backup", file())
+	want(0, "restored", "restore", nothing)
+	want(0, "checked", "backup", file())
+}
+
+// TestCustomerKeyVariable checks that backup and restore take the customer key from a variable.
+func TestCustomerKeyVariable(t *testing.T) {
+	t.Parallel()
+	dir, file := t.TempDir(), filepath.Join(t.TempDir(), "backup")
+	key := strings.TrimSpace(keygen(t))
+	run := func(environ []string, args ...string) {
+		t.Helper()
+		var out bytes.Buffer
+		if code := Run(t.Context(), args, environ, &out, &out); code != 0 {
+			t.Fatalf("%q: exit code %d: %s", args, code, &out)
+		}
+	}
+	run(nil, "restore", "--data-dir", dir, emptyBackup(t))
+	run([]string{"CARTD_CUSTOMER_KEY=" + key}, "backup", "--data-dir", dir, file)
+	run([]string{"CARTD_CUSTOMER_KEY=" + keygen(t)}, "restore", "--data-dir", dir, file)
+	if _, err := os.Stat(keyfile.OwnCustomerKey(dir)); err == nil {
+		t.Error("restore installed the backup's key although it was given another")
+	}
+	run(nil, "restore", "--data-dir", dir, file)
+	if got := strings.TrimSpace(filetest.Content(t, keyfile.OwnCustomerKey(dir))); got != key {
+		t.Error("the backup has another key")
+	}
 }

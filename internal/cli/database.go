@@ -34,11 +34,11 @@ func acceptCommand(environ []string) *cobra.Command {
 		Long: "After a database or a ledger has lost data, nodes return 503 for unknown carts or checkouts until cartd restore\n" +
 			"has finished. This command declares that there will be no restore. Nodes then return 404, so storefronts forget those\n" +
 			"carts, and shops release the payments of those checkouts. It applies to all nodes, whether or not they are running.\n\n" +
-			"With --database-url, a separate ledger is accepted only if --ledger-url is on the command line.\n" +
+			"With --database-url, a separate ledger is accepted only if --ledger-url or its file is on the command line.\n" +
 			"If the carts in --database-url are older than the ledger, the nodes also clear the lines that were sold since.",
 		Args: usageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			named := cmd.Flags().Changed(ledgerURLFlag)
+			named := cmd.Flags().Changed(ledgerURLFlag) || cmd.Flags().Changed(ledgerURLFileFlag)
 			if err := fromEnvironment(cmd, environ); err != nil {
 				return usageError{err}
 			}
@@ -57,6 +57,7 @@ func acceptCommand(environ []string) *cobra.Command {
 	cmd.Flags().StringVar(&p.databaseURL, databaseURLFlag, "", "PostgreSQL database: postgres://user:password@host:5432/database")
 	cmd.Flags().StringVar(&p.ledgerURL, ledgerURLFlag, "", "PostgreSQL database of the ledger, if it is separate from the carts")
 	cmd.Flags().StringVar(&p.dataDir, dataDirFlag, "", "directory that contains ledger.db, if there is no PostgreSQL database")
+	p.urlFiles.flags(cmd.Flags())
 	p.fsync.flags(cmd.Flags())
 	return cmd
 }
@@ -97,6 +98,7 @@ func acceptDatabase(cmd *cobra.Command, p storeConfig, withLedger bool, log *slo
 func acceptLedger(cmd *cobra.Command, p storeConfig, carts store.Store, accept bool, log *slog.Logger) (err error) {
 	var l *sqlledger.Ledger
 	if p.databaseURL == "" && p.ledgerURL == "" {
+		warnIfRetired(cmd.ErrOrStderr(), p.dataDir)
 		l, err = sqlite.OpenExisting(cmd.Context(), p.dataDir)
 	} else {
 		l, err = p.target().OpenLedger(cmd.Context(), log) // an emptied database may have no ledger yet

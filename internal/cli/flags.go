@@ -20,6 +20,7 @@ type config struct {
 	dataDir     string
 	hasDataDir  bool   // --data-dir was set explicitly, so it is used even with a database
 	databaseURL string // may contain a password; never print or log it
+	urlFiles    urlFiles
 	fsync       fsyncConfig
 	dev         bool
 	maxLines    int
@@ -45,6 +46,7 @@ func (c *config) flags(f *pflag.FlagSet) {
 	f.StringVar(&c.adminListen, adminListenFlag, "127.0.0.1:8081", "address of the admin listener: /livez, /readyz, /metrics, /debug/cluster, /debug/pprof/")
 	f.StringVar(&c.dataDir, dataDirFlag, defaultDataDir, dataDirUsage)
 	f.StringVar(&c.databaseURL, databaseURLFlag, "", databaseURLUsage)
+	c.urlFiles.flags(f)
 	c.fsync.flags(f)
 	f.BoolVar(&c.dev, "dev", false, "for development: let any caller open any cart and set prices, without rate limits")
 	f.IntVar(&c.maxLines, "max-lines", defaults.Limits.Lines, "maximum lines per cart, 1 to 10000")
@@ -75,29 +77,30 @@ func (c *config) load(cmd *cobra.Command, environ []string) error {
 func (c *config) node() node.Config {
 	p := &c.public
 	return node.Config{
-		Listen:         c.listen,
-		AdminListen:    c.adminListen,
-		DataDir:        c.dataDir,
-		HasDataDir:     c.hasDataDir,
-		DatabaseURL:    c.databaseURL,
-		FsyncElsewhere: c.fsync.elsewhere,
-		Limits:         rules.Limits{Lines: c.maxLines, Quantity: c.maxQuantity},
-		Memory:         int64(c.memory),
-		Dev:            c.dev,
-		APIKeysFile:    c.access.secret.file,
-		APIKeys:        c.access.keys,
-		Catalog:        c.access.catalog.source(),
-		KeepPrices:     c.access.catalog.keepPrices,
-		LegacyPricing:  c.access.catalog.legacyPricing,
-		Shop:           c.shop.Shop,
-		Customers:      c.customers.Customers,
-		Checkout:       c.checkout.Checkout,
-		Durability:     c.durability.level,
-		DatabaseLag:    c.durability.lag,
-		Public:         node.Public{Guard: c.guard(), Certificate: p.certificate, MaxConnections: p.maxConnections, DevHosts: p.devHosts},
-		Cluster:        c.cluster.Cluster,
-		Logged:         requestLogModes[c.observe.logRequests],
-		OTLPEndpoint:   c.observe.otlpEndpoint,
+		Listen:          c.listen,
+		AdminListen:     c.adminListen,
+		DataDir:         c.dataDir,
+		HasDataDir:      c.hasDataDir,
+		DatabaseURL:     c.databaseURL,
+		DatabaseURLFile: c.urlFiles.database,
+		FsyncElsewhere:  c.fsync.elsewhere,
+		Limits:          rules.Limits{Lines: c.maxLines, Quantity: c.maxQuantity},
+		Memory:          int64(c.memory),
+		Dev:             c.dev,
+		APIKeysFile:     c.access.secret.file,
+		APIKeys:         c.access.keys,
+		Catalog:         c.access.catalog.source(),
+		KeepPrices:      c.access.catalog.keepPrices,
+		LegacyPricing:   c.access.catalog.legacyPricing,
+		Shop:            c.shop.Shop,
+		Customers:       c.customers.Customers,
+		Checkout:        c.checkout.Checkout,
+		Durability:      c.durability.level,
+		DatabaseLag:     c.durability.lag,
+		Public:          node.Public{Guard: c.guard(), Certificate: p.certificate, MaxConnections: p.maxConnections, DevHosts: p.devHosts},
+		Cluster:         c.cluster.Cluster,
+		Logged:          requestLogModes[c.observe.logRequests],
+		OTLPEndpoint:    c.observe.otlpEndpoint,
 	}
 }
 
@@ -128,7 +131,7 @@ func (c *config) check(given func(flag string) bool) error {
 	if err := c.shop.check(&c.access.catalog, &c.checkout); err != nil {
 		return err
 	}
-	c.hasDataDir = given(dataDirFlag)
+	c.hasDataDir, c.checkout.LedgerURLFile = given(dataDirFlag), c.urlFiles.ledger
 	switch n := c.node(); {
 	case n.Customers.TakesTokens() && !n.HasCustomerKey():
 		return errNoCustomerKey

@@ -37,7 +37,9 @@ func fromEnvironment(cmd *cobra.Command, environ []string) error {
 	})
 	given := make(map[string]bool)
 	flags.Visit(func(f *pflag.Flag) { given[f.Name] = true })
-	hasLedger := given[ledgerURLFlag] || slices.ContainsFunc(environ, func(s string) bool { return strings.HasPrefix(s, "CARTD_LEDGER_URL=") })
+	hasLedger := given[ledgerURLFlag] || given[ledgerURLFileFlag] || slices.ContainsFunc(environ, func(s string) bool {
+		return strings.HasPrefix(s, "CARTD_LEDGER_URL=") || strings.HasPrefix(s, "CARTD_LEDGER_URL_FILE=")
+	})
 	for _, entry := range slices.Sorted(slices.Values(environ)) {
 		name, value, _ := strings.Cut(entry, "=")
 		if !strings.HasPrefix(name, envPrefix) || kubernetesServiceVar.MatchString(entry) {
@@ -50,12 +52,15 @@ func fromEnvironment(cmd *cobra.Command, environ []string) error {
 		case f == nil, f.Changed:
 			continue
 		case f.Name == fsyncElsewhereFlag && hasLedger: // it also applies to the ledger, so --data-dir does not override it
-		case given[overriddenBy[f.Name]]:
+		case given[overriddenBy[f.Name]], given[urlTwins[overriddenBy[f.Name]]], given[urlTwins[f.Name]]:
 			continue
 		}
 		if err := flags.Set(f.Name, value); err != nil {
 			return fmt.Errorf("%s=%q: %w", name, value, err) // never a secret: their flags accept any value
 		}
+	}
+	if err := readURLFiles(flags); err != nil {
+		return err
 	}
 	return fromPlatform(flags, given, environ)
 }
@@ -72,7 +77,9 @@ var kubernetesServiceVar = regexp.MustCompile(`^CARTD_([A-Z0-9_]+_)?(` + strings
 
 // overriddenBy maps each flag that configures one kind of store to the flag that selects the other kind. If that other
 // flag is on the command line, the first flag's variable is ignored.
-var overriddenBy = map[string]string{databaseURLFlag: dataDirFlag, dataDirFlag: databaseURLFlag, fsyncElsewhereFlag: dataDirFlag}
+var overriddenBy = map[string]string{
+	databaseURLFlag: dataDirFlag, databaseURLFileFlag: dataDirFlag, dataDirFlag: databaseURLFlag, fsyncElsewhereFlag: dataDirFlag,
+}
 
 // envName returns the name of the environment variable that sets f, or "" if there is none.
 func envName(f *pflag.Flag) string { return program.Variable("cartd", f) }

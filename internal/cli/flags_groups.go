@@ -21,7 +21,7 @@ func ServeFlagGroups() []FlagGroup {
 		{"Getting started", []string{"listen", "data-dir", "products", "api-keys-file", "api-keys", "cors-origin", "dev"}},
 		{"Listeners", []string{"bind", "platform-env", "admin-listen", "tls-cert", "tls-key", "dev-host"}},
 		{"Proxies and networks", []string{"trusted-proxy", "allow-http"}},
-		{"Storage", []string{"database-url", "memory", "durability", "database-lag", "database-fsync-elsewhere"}},
+		{"Storage", []string{"database-url", "database-url-file", "memory", "durability", "database-lag", "database-fsync-elsewhere"}},
 		{"Cluster", []string{
 			"cluster-key-file", "cluster-key", "join", "gossip-listen", "link-listen", "advertise-host", "zone",
 			"replicas", "tolerate", "drain-time", "flush-time",
@@ -33,7 +33,7 @@ func ServeFlagGroups() []FlagGroup {
 		}},
 		{"Customers", []string{"jwt-issuer", "jwt-audience", "jwt-audience-claim", "jwt-id-claim", "jwks", "jwt-secret-file", "jwt-secret", "jwt-provider", "customer-key-file"}},
 		{"Checkout and webhooks", []string{
-			"ledger-url", "ledger-timeout", "checkout-ttl", "separate-guest-orders", "webhook-url", "webhook-secret-file", "webhook-secret", "abandoned-after",
+			"ledger-url", "ledger-url-file", "ledger-timeout", "checkout-ttl", "separate-guest-orders", "webhook-url", "webhook-secret-file", "webhook-secret", "abandoned-after",
 		}},
 		{"Limits", []string{
 			"max-lines", "max-quantity", "rate-limit", "rate-burst", "client-streams", "daily-carts", "daily-bytes",

@@ -3,10 +3,14 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"io"
 
 	"github.com/spf13/pflag"
 
 	"cartd/cart/postgres"
+	"cartd/cart/rules"
+	"cartd/cart/sqlite"
+	"cartd/internal/keyfile"
 	"cartd/internal/ops/restore"
 )
 
@@ -28,11 +32,12 @@ var (
 type storeConfig struct {
 	dataDir     string
 	databaseURL string // may contain a password; never print or log it
+	urlFiles    urlFiles
 	fsync       fsyncConfig
 
-	ledgerURL       string
-	ledgerOnly      bool
-	customerKeyFile string
+	ledgerURL   string
+	ledgerOnly  bool
+	customerKey secretConfig
 }
 
 func (p *storeConfig) flags(f *pflag.FlagSet) {
@@ -59,7 +64,24 @@ func (p *storeConfig) check(given func(flag string) bool) error {
 func (p *storeConfig) target() restore.Target {
 	return restore.Target{
 		DataDir: p.dataDir, DatabaseURL: p.databaseURL, FsyncElsewhere: p.fsync.elsewhere,
-		LedgerURL: p.ledgerURL, LedgerOnly: p.ledgerOnly, CustomerKeyFile: p.customerKeyFile,
+		LedgerURL: p.ledgerURL, LedgerOnly: p.ledgerOnly, CustomerKeyFile: p.customerKey.file,
+		DatabaseURLFile: p.urlFiles.database, LedgerURLFile: p.urlFiles.ledger,
+	}
+}
+
+// inlineCustomerKey returns the key in --customer-key, or nil. It leaves --customer-key-file to the command, because a
+// restore may create that file.
+func (p *storeConfig) inlineCustomerKey() (*rules.CustomerKey, error) {
+	if !p.customerKey.value.given {
+		return nil, nil
+	}
+	return readSecret(&p.customerKey, keyfile.Source.CustomerKey, "")
+}
+
+// warnIfRetired prints a warning if a command is about to use the ledger in a data directory that PostgreSQL has replaced.
+func warnIfRetired(w io.Writer, dir string) {
+	if sqlite.Retired(dir) {
+		fmt.Fprintln(w, "the node in", dir, "has moved to PostgreSQL, so this ledger is out of date; use --database-url or --ledger-url")
 	}
 }
 

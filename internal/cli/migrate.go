@@ -14,6 +14,7 @@ import (
 
 func migrateCommand(environ []string) *cobra.Command {
 	var url, ledgerURL string
+	var files urlFiles
 	cmd := &cobra.Command{
 		Use:   "migrate",
 		Short: "Update the schema of a PostgreSQL database",
@@ -34,18 +35,19 @@ func migrateCommand(environ []string) *cobra.Command {
 			if err := checkLedgerURL(cmp.Or(ledgerURL, url)); err != nil {
 				return usageError{err}
 			}
-			return migrate(cmd, url, ledgerURL)
+			return migrate(cmd, url, ledgerURL, files)
 		},
 	}
 	cmd.Flags().StringVar(&url, databaseURLFlag, "", "PostgreSQL database: postgres://user:password@host:5432/database")
 	cmd.Flags().StringVar(&ledgerURL, ledgerURLFlag, "", "PostgreSQL database of the ledger (default: --database-url)")
+	files.flags(cmd.Flags())
 	return cmd
 }
 
-func migrate(cmd *cobra.Command, url, ledgerURL string) error {
+func migrate(cmd *cobra.Command, url, ledgerURL string, files urlFiles) error {
 	log := newLogger(cmd.ErrOrStderr(), isTerminal(cmd.OutOrStdout()))
 	if url != "" {
-		m, err := postgres.Migrate(cmd.Context(), url, postgres.Options{Logger: log})
+		m, err := postgres.Migrate(cmd.Context(), url, postgres.Options{Logger: log, URLFile: files.database})
 		if err != nil {
 			return err
 		}
@@ -53,7 +55,9 @@ func migrate(cmd *cobra.Command, url, ledgerURL string) error {
 			return err
 		}
 	}
-	m, err := pgledger.Migrate(cmd.Context(), cmp.Or(ledgerURL, url), log)
+	o := pgledger.Options{URLFile: files.ofLedger(ledgerURL)}
+	o.Logger = log
+	m, err := pgledger.MigrateWith(cmd.Context(), cmp.Or(ledgerURL, url), o)
 	if err != nil || ledgerURL == "" { // report the ledger only if --ledger-url named it
 		return err
 	}

@@ -41,22 +41,28 @@ func restoreCommand(environ []string) *cobra.Command {
 					return usageError{err}
 				}
 			}
-			if err := p.target().CheckSource(args[0]); err != nil {
+			into := p.target()
+			var err error
+			if into.CustomerKey, err = p.inlineCustomerKey(); err != nil {
+				return usageError{err}
+			}
+			if err := into.CheckSource(args[0]); err != nil {
 				return usageError{err}
 			}
 			if p.databaseURL == "" {
 				defer warnIfOwnedByRoot(cmd.ErrOrStderr(), p.dataDir)
 			}
 			log := newLogger(cmd.ErrOrStderr(), isTerminal(cmd.OutOrStdout()))
-			return restore.Run(cmd.Context(), args[0], p.target(), cmd.OutOrStdout(), log)
+			return restore.Run(cmd.Context(), args[0], into, cmd.OutOrStdout(), log)
 		},
 	}
 	p.flags(cmd.Flags())
+	p.urlFiles.flags(cmd.Flags())
 	p.fsync.flags(cmd.Flags())
 	cmd.Flags().StringVar(&p.ledgerURL, ledgerURLFlag, "", "the ledger to restore checkouts into (default: the carts' store)")
 	cmd.Flags().BoolVar(&p.ledgerOnly, "ledger-only", false, "restore only the ledger, even if the source has carts")
 	program.NoVariable(cmd.Flags().Lookup("ledger-only"))
-	cmd.Flags().StringVar(&p.customerKeyFile, customerKeyFlag, "", "the nodes' customer key; if the file is missing, the backup's key is written to it")
+	p.customerKey.flags(cmd.Flags(), customerKeyFlag, "the nodes' customer key; if the file is missing, the backup's key is written to it")
 	return cmd
 }
 

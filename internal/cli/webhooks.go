@@ -40,6 +40,7 @@ func ledgerCommand(environ []string, readOnly bool, work func(*cobra.Command, *s
 	var p ledgerConfig
 	p.flags(cmd.Flags())
 	cmd.Flags().StringVar(&p.ledgerURL, ledgerURLFlag, "", "PostgreSQL database of the ledger, if it is separate from the carts")
+	p.urlFiles.flags(cmd.Flags())
 	if !readOnly {
 		p.fsync.flags(cmd.Flags())
 	}
@@ -50,6 +51,9 @@ func ledgerCommand(environ []string, readOnly bool, work func(*cobra.Command, *s
 		}
 		if err != nil {
 			return usageError{err}
+		}
+		if p.ledgerURL == "" && p.databaseURL == "" {
+			warnIfRetired(cmd.ErrOrStderr(), p.dataDir)
 		}
 		l, err := p.open(cmd.Context(), readOnly)
 		if err != nil {
@@ -83,14 +87,15 @@ func (p *ledgerConfig) open(ctx context.Context, readOnly bool) (*sqlledger.Ledg
 	if url == "" {
 		return sqlite.OpenExisting(ctx, p.dataDir)
 	}
-	l, err := postgres.Open(ctx, url, postgres.Options{ReadOnly: true})
+	file := p.urlFiles.ofLedger(p.ledgerURL)
+	l, err := postgres.Open(ctx, url, postgres.Options{URLFile: file, ReadOnly: true})
 	if err != nil || readOnly {
 		return l, err
 	}
 	if err := l.Close(); err != nil {
 		return nil, err
 	}
-	return postgres.Open(ctx, url, postgres.Options{FsyncElsewhere: p.fsync.elsewhere})
+	return postgres.Open(ctx, url, postgres.Options{URLFile: file, FsyncElsewhere: p.fsync.elsewhere})
 }
 
 func listWebhooks(cmd *cobra.Command, l *sqlledger.Ledger, _ []string) error {

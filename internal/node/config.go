@@ -19,10 +19,11 @@ type Config struct {
 	Listen      string // address of the public API
 	AdminListen string // address of the admin listener
 
-	DataDir        string
-	HasDataDir     bool   // DataDir was set explicitly, so it is used even with a database
-	DatabaseURL    string // may contain a password; never print or log it
-	FsyncElsewhere bool   // accept a PostgreSQL server that runs with fsync=off
+	DataDir         string
+	HasDataDir      bool   // DataDir was set explicitly, so it is used even with a database
+	DatabaseURL     string // may contain a password; never print or log it
+	DatabaseURLFile string // file that DatabaseURL was read from, if any
+	FsyncElsewhere  bool   // accept a PostgreSQL server that runs with fsync=off
 
 	Durability  store.Durability // for requests without a Cart-Durability header
 	DatabaseLag time.Duration    // how long after a commit a PostgreSQL failover may still lose it
@@ -93,6 +94,7 @@ func (c Customers) Verifier() *jwtauth.Verifier {
 // Checkout configures the ledger, checkouts and webhooks.
 type Checkout struct {
 	LedgerURL     string        // may contain a password; never log it. If empty, see [Config.HasLedger]
+	LedgerURLFile string        // file that LedgerURL was read from, if any
 	TTL           time.Duration // how long a checkout stays open
 	LedgerTimeout time.Duration // for each call to the ledger
 

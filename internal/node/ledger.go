@@ -31,6 +31,7 @@ func (n *Node) openLedger(ctx context.Context) (err error) {
 	o := sqlledger.Options{Logger: n.log, Webhooks: c.Checkout.WebhookURL != "", Audited: true}
 	if url := cmp.Or(c.Checkout.LedgerURL, c.DatabaseURL); url != "" {
 		s.ledger, s.location, err = n.connectLedger(ctx, url, o)
+		n.warnOfOldLedger()
 	} else {
 		s.location = filepath.Join(c.DataDir, fileledger.FileName)
 		s.ledger, err = n.openLedgerFile(ctx, o)
@@ -69,6 +70,9 @@ func (n *Node) connectLedger(ctx context.Context, url string, common sqlledger.O
 	}
 	o := pgledger.Options{Options: common, Lazy: true, FsyncElsewhere: n.config.FsyncElsewhere, Lag: n.config.DatabaseLag}
 	o.Timeout = n.config.Checkout.LedgerTimeout
+	if o.URLFile = n.config.Checkout.LedgerURLFile; n.config.Checkout.LedgerURL == "" {
+		o.URLFile = n.config.DatabaseURLFile
+	}
 	if n.tracer != nil {
 		o.Tracer = otelpgx.NewTracer(otelpgx.WithTracerProvider(n.tracer))
 	}

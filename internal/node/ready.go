@@ -27,6 +27,9 @@ func (n *Node) checks() (checks map[string]string, ready bool) {
 			checks[flag] = "reload failed; keeping the previous contents: " + reason
 		}
 	}
+	if err := n.firstLoginErr(); err != nil {
+		fail("login", err.Error())
+	}
 	notReady := n.service.Ready()
 	ready = ready && notReady == nil
 	if unreachable := n.databaseErr(); unreachable != nil {

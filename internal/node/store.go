@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/exaring/otelpgx"
@@ -26,7 +27,7 @@ func (n *Node) openStore(ctx context.Context) (err error) {
 		return err
 	}
 	// A clustered node connects lazily, because it can accept writes even if the database is down when it starts.
-	o := postgres.Options{Logger: n.log, Lazy: c.Cluster.Keys != nil, FsyncElsewhere: c.FsyncElsewhere}
+	o := postgres.Options{Logger: n.log, Lazy: c.Cluster.Keys != nil, FsyncElsewhere: c.FsyncElsewhere, URLFile: c.DatabaseURLFile}
 	o.Replicated, o.Landmarks = c.Cluster.Keys != nil, n.savedDatabaseFingerprint()
 	if n.tracer != nil {
 		o.Tracer = otelpgx.NewTracer(otelpgx.WithTracerProvider(n.tracer))
@@ -34,6 +35,7 @@ func (n *Node) openStore(ctx context.Context) (err error) {
 	s, err := postgres.Open(ctx, c.DatabaseURL, o)
 	if err == nil {
 		n.store = s
+		n.retireOldStore()
 	}
 	return err
 }
@@ -42,6 +44,20 @@ func (n *Node) openStore(ctx context.Context) (err error) {
 func (n *Node) databaseErr() error {
 	if s, ok := store.As[*postgres.Store](n.store); ok {
 		return s.Reachable()
+	}
+	return nil
+}
+
+// firstLoginErr returns an error if the database or the ledger has rejected every login since the node started. Such a
+// node is not ready, so that a rollout with wrong settings stops at its first node.
+func (n *Node) firstLoginErr() error {
+	if err := n.databaseErr(); errors.Is(err, postgres.ErrFirstLogin) {
+		return err
+	}
+	if n.sales.ledger != nil {
+		if _, err := n.sales.ledger.ID(n.running); errors.Is(err, postgres.ErrFirstLogin) { // needs no round trip
+			return err
+		}
 	}
 	return nil
 }

@@ -24,6 +24,8 @@ const minStatementTimeout = 2 * time.Second
 // Options configures a ledger. The zero value selects the defaults.
 type Options struct {
 	sqlledger.Options
+	// URLFile is the file that the URL was read from, if any. See the option of that name in package cart/postgres.
+	URLFile string
 	// Lazy makes Open succeed even if the database is unreachable or not migrated. The ledger starts working once that
 	// is fixed.
 	Lazy bool
@@ -46,7 +48,7 @@ type Options struct {
 func Open(ctx context.Context, url string, opts Options) (*sqlledger.Ledger, error) {
 	opts.Logger = cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))
 	db, err := store.NewSidecar(url, store.Options{
-		Logger: opts.Logger, ReadOnly: opts.ReadOnly, FsyncElsewhere: opts.FsyncElsewhere, Tracer: opts.Tracer,
+		Logger: opts.Logger, URLFile: opts.URLFile, ReadOnly: opts.ReadOnly, FsyncElsewhere: opts.FsyncElsewhere, Tracer: opts.Tracer,
 		StatementTimeout: max(opts.Timeout, minStatementTimeout),
 	})
 	if err != nil {
@@ -83,7 +85,13 @@ func (w *watched) firstCheck(ctx context.Context) (server, error) {
 // Migrate brings the schema of a ledger up to date, while nodes keep selling. The tables that it adds to an existing
 // ledger get the privileges that roles have on the others.
 func Migrate(ctx context.Context, url string, log *slog.Logger) (store.Migration, error) {
-	db, err := store.NewSidecar(url, store.Options{Logger: log, FsyncElsewhere: true}) // the nodes check that setting
+	return MigrateWith(ctx, url, Options{Options: sqlledger.Options{Logger: log}})
+}
+
+// MigrateWith is like [Migrate], but takes the logger and the URL's file from opts. It ignores the other options.
+func MigrateWith(ctx context.Context, url string, opts Options) (store.Migration, error) {
+	log := cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))
+	db, err := store.NewSidecar(url, store.Options{Logger: log, URLFile: opts.URLFile, FsyncElsewhere: true}) // the nodes check that setting
 	if err != nil {
 		return store.Migration{}, fmt.Errorf("ledger: %w", err)
 	}
@@ -92,7 +100,6 @@ func Migrate(ctx context.Context, url string, log *slog.Logger) (store.Migration
 	if err != nil {
 		return m, fmt.Errorf("ledger: migrate: %w", err)
 	}
-	log = cmp.Or(log, slog.New(slog.DiscardHandler))
 	switch err := createPaymentTables(ctx, db); {
 	case errors.Is(err, errNotOwner): // up-to-date numbered migrations need no privileges either
 		log.Warn(noPaymentsWarning, "error", err)

@@ -131,7 +131,7 @@ func (w *watched) publish(s server, err error) {
 }
 
 func (w *watched) needsOperator(err error) bool {
-	return errors.Is(err, ErrNotMigrated) || w.db.Misconfigured(err)
+	return errors.Is(err, ErrNotMigrated) || errors.Is(err, store.ErrFirstLogin) || w.db.Misconfigured(err)
 }
 
 // check runs one health check. It sets up the schema if necessary, reinserts lost changes, and returns the current

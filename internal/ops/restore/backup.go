@@ -15,16 +15,19 @@ import (
 	"cartd/internal/keyfile"
 )
 
-// Backup copies the carts and the ledger of a data directory, and the customer key, into one file. If keyFile is empty,
-// it uses the key in the data directory.
-func Backup(ctx context.Context, dir, keyFile, file string, log *slog.Logger) (sqlite.Saved, error) {
+// Backup copies the carts and the ledger of from's data directory, and the customer key, into one file. If from names no
+// key, it uses the one in the data directory.
+func Backup(ctx context.Context, from Target, file string, log *slog.Logger) (_ sqlite.Saved, err error) {
+	dir, keyFile, key := from.DataDir, from.CustomerKeyFile, from.CustomerKey
 	extras := sqlite.Extras{Add: func(into string) error {
 		if err := fileledger.Backup(ctx, dir, into); !errors.Is(err, sqlledger.ErrNone) {
 			return err
 		}
 		return nil
 	}}
-	key, err := keyfile.ReadCustomerKey(cmp.Or(keyFile, keyfile.OwnCustomerKey(dir)))
+	if key == nil {
+		key, err = keyfile.ReadCustomerKey(cmp.Or(keyFile, keyfile.OwnCustomerKey(dir)))
+	}
 	switch {
 	case err == nil:
 		extras.CustomerKey = key[:]

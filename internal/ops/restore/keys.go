@@ -17,8 +17,8 @@ import (
 // customerKeys holds the customer keys of the backup and of the target. Either is nil if it is unknown.
 type customerKeys struct {
 	backup, store *rules.CustomerKey
-	file          string // where the target's key is or will be stored; empty for a database without --customer-key-file
-	given         bool   // the operator named the file; it is created if missing, but never replaced
+	file          string // where the target's key is or will be stored; empty for --customer-key, or a database without a key
+	given         bool   // the operator gave the key or its file; a file is created if missing, but never replaced
 	unknownUsed   bool   // the backup has a cart that is derived from neither key
 	backupUsed    bool   // the backup has a cart that is derived from its own key
 }
@@ -33,6 +33,10 @@ func (t Target) customerKeys(ctx context.Context, from string) (k customerKeys, 
 		case secret != nil:
 			return k, fmt.Errorf("the customer key in %s is damaged", from)
 		}
+	}
+	if t.CustomerKey != nil {
+		k.store, k.given = t.CustomerKey, true
+		return k, nil
 	}
 	if k.file, k.given = t.CustomerKeyFile, t.CustomerKeyFile != ""; !k.given {
 		if t.DatabaseURL != "" {
@@ -91,7 +95,7 @@ func (r *restoration) settleKey(ctx context.Context, out io.Writer) error {
 	if r.keys.unknownUsed && !r.keys.given {
 		r.log.Warn("the backup contains customer carts but not their key; pass the original --customer-key-file to both restore and the nodes")
 	}
-	if r.keys.file == "" {
+	if r.keys.file == "" && !r.keys.given {
 		if r.keys.backupUsed {
 			fmt.Fprintf(out, "the nodes need the backup's customer key %s; restore with --customer-key-file to write it to a file\n",
 				keyfile.CustomerFingerprint(r.keys.backup))

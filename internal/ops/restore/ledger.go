@@ -15,6 +15,7 @@ import (
 	pgledger "cartd/cart/checkout/postgres"
 	fileledger "cartd/cart/checkout/sqlite"
 	"cartd/cart/checkout/sqlledger"
+	"cartd/cart/postgres"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 )
@@ -169,16 +170,23 @@ func openBackedUpLedger(ctx context.Context, from string) (*sqlledger.Ledger, er
 // ledgerURL returns the URL of the ledger's database, or "" if the ledger is in the data directory.
 func (t Target) ledgerURL() string { return cmp.Or(t.LedgerURL, t.DatabaseURL) }
 
-// HasSeparateLedger reports whether the ledger is in a database other than that of the carts.
+func (t Target) ledgerURLFile() string {
+	if t.LedgerURL == "" {
+		return t.DatabaseURLFile
+	}
+	return t.LedgerURLFile
+}
+
+// HasSeparateLedger reports whether the ledger is in a database or schema other than that of the carts.
 func (t Target) HasSeparateLedger() bool {
-	return t.LedgerURL != "" && !sameDatabase(t.LedgerURL, t.DatabaseURL)
+	return t.LedgerURL != "" && !postgres.SameLocation(t.LedgerURL, t.DatabaseURL)
 }
 
 // OpenLedger opens the target's ledger, and creates it if it is missing.
 func (t Target) OpenLedger(ctx context.Context, log *slog.Logger) (*sqlledger.Ledger, error) {
 	o := sqlledger.Options{Logger: log}
 	if url := t.ledgerURL(); url != "" {
-		return pgledger.Open(ctx, url, pgledger.Options{Options: o, FsyncElsewhere: t.FsyncElsewhere, Timeout: ledgerTimeout})
+		return pgledger.Open(ctx, url, pgledger.Options{Options: o, URLFile: t.ledgerURLFile(), FsyncElsewhere: t.FsyncElsewhere, Timeout: ledgerTimeout})
 	}
 	return fileledger.Open(ctx, t.DataDir, o)
 }
@@ -188,7 +196,7 @@ func (t Target) hasLedger(ctx context.Context) (bool, error) {
 	var l *sqlledger.Ledger
 	var err error
 	if url := t.ledgerURL(); url != "" {
-		l, err = pgledger.Open(ctx, url, pgledger.Options{ReadOnly: true})
+		l, err = pgledger.Open(ctx, url, pgledger.Options{URLFile: t.ledgerURLFile(), ReadOnly: true})
 	} else {
 		l, err = fileledger.OpenExisting(ctx, t.DataDir)
 	}

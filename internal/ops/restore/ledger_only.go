@@ -17,7 +17,7 @@ import (
 // hasOnlyLedger reports whether a source has a ledger but no carts to restore: it is a ledger.db, a ledger's database, or the
 // target's own database of carts. It reports false for a source that cannot be read, so that opening it shows the error.
 func (t Target) hasOnlyLedger(ctx context.Context, from string) bool {
-	if sameDatabase(from, t.DatabaseURL) {
+	if postgres.SameLocation(from, t.DatabaseURL) {
 		return true
 	}
 	hasCarts := fileHasCarts

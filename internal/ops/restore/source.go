@@ -28,18 +28,11 @@ func (t Target) CheckSource(from string) error {
 		return fmt.Errorf("the source is %w", err)
 	}
 	// The carts can be moved out of a database that keeps the ledger, and the ledger out of one that keeps the carts.
-	if sameDatabase(from, t.ledgerURL()) && (t.LedgerOnly || sameDatabase(from, t.DatabaseURL)) {
+	if postgres.SameLocation(from, t.ledgerURL()) && (t.LedgerOnly || postgres.SameLocation(from, t.DatabaseURL)) {
 		source, _ := postgres.Address(from)
 		return fmt.Errorf("%s is both the source and the target of the restore", source)
 	}
 	return nil
-}
-
-// sameDatabase reports whether two URLs have the same hosts and database name.
-func sameDatabase(a, b string) bool {
-	one, errA := postgres.Address(a)
-	other, errB := postgres.Address(b)
-	return errA == nil && errB == nil && one == other
 }
 
 func isDatabaseURL(text string) bool {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"cartd/cart/postgres"
+	"cartd/cart/rules"
 	"cartd/cart/sqlite"
 	"cartd/cart/store"
 )
@@ -21,6 +22,10 @@ type Target struct {
 	LedgerURL       string // if empty, the ledger is stored with the carts
 	LedgerOnly      bool   // ignore the carts of the source
 	CustomerKeyFile string // if empty, the data directory's key is used, if any
+
+	CustomerKey *rules.CustomerKey // used instead of CustomerKeyFile, if not nil
+
+	DatabaseURLFile, LedgerURLFile string // the files that the URLs were read from, if any
 }
 
 // open opens the target's store for writing. name identifies it in messages.
@@ -49,7 +54,9 @@ func (t Target) OpenDatabase(ctx context.Context, log *slog.Logger) (db *postgre
 	}
 	// Replicated keeps carts without their first changes from being logged as damaged. The restore is about to supply
 	// these.
-	db, err = postgres.Open(ctx, t.DatabaseURL, postgres.Options{Logger: log, FsyncElsewhere: t.FsyncElsewhere, Replicated: true})
+	db, err = postgres.Open(ctx, t.DatabaseURL, postgres.Options{
+		Logger: log, URLFile: t.DatabaseURLFile, FsyncElsewhere: t.FsyncElsewhere, Replicated: true,
+	})
 	return db, name, err
 }
 

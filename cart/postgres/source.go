@@ -1,0 +1,186 @@
+package postgres
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
+)
+
+// source supplies the configuration of each new connection. The credentials, which are the user, the password and the
+// contents of the TLS files, are read again each time. Everything else is fixed at startup, so a file that is wrong or
+// half written can neither redirect connections nor weaken them. It is safe for concurrent use.
+type source struct {
+	config *pgxpool.Config // as of startup; not modified once connections are made
+	url    string          // as of startup; contains the password
+	file   string          // see [Options.URLFile]
+	log    *slog.Logger
+
+	loggedIn atomic.Bool // some connection has succeeded
+
+	mu      sync.Mutex     // guards the fields below; held while the files are read, so that an older read cannot win
+	latest  *pgconn.Config // has the latest usable credentials
+	problem error          // why the files were last rejected, or nil
+	user    string         // the latest user that was found to use schema
+	schema  string         // the current schema of the first connection; empty if unknown
+}
+
+// newSource parses url, and logs the ways in which its connections are less protected than they should be.
+func newSource(url string, opts Options) (*source, error) {
+	config, err := parseURL(url)
+	if err != nil {
+		return nil, fmt.Errorf("the URL is %w", err)
+	}
+	log := opts.withDefaults().Logger
+	warnOfExposure(&config.ConnConfig.Config, log)
+	warnOfUnreadVariables(log)
+	s := &source{config: config, url: url, log: log, latest: &config.ConnConfig.Config}
+	if info, err := os.Stat(opts.URLFile); err != nil || info.Mode().IsRegular() { // a pipe can be read only once
+		s.file = opts.URLFile
+	}
+	return s, nil
+}
+
+// renew puts the current credentials into c, which is a copy of s.config's. If the files cannot be used, it logs that
+// once and supplies the previous credentials.
+func (s *source) renew(c *pgx.ConnConfig) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	next, err := s.rereadLocked()
+	switch {
+	case err == nil:
+		if s.problem != nil || next.User != s.latest.User || next.Password != s.latest.Password {
+			s.log.Info("reloaded the database credentials", "database", address(s.config), "user", next.User)
+		}
+		s.latest = next
+	case s.problem == nil || s.problem.Error() != err.Error():
+		s.log.Error("cannot reload the database credentials; keeping the previous ones", "database", address(s.config), "error", err)
+	}
+	s.problem = err
+	c.User, c.Password, c.TLSConfig, c.Fallbacks = s.latest.User, s.latest.Password, s.latest.TLSConfig, s.latest.Fallbacks
+}
+
+const restartToSwitch = "correct it, or restart the node to switch"
+
+// rereadLocked reads the URL and the files that it names, and checks that only the credentials have changed.
+func (s *source) rereadLocked() (_ *pgconn.Config, err error) {
+	url := s.url
+	if s.file != "" {
+		if url, err = ReadURLFile(s.file); err != nil {
+			return nil, err
+		}
+	}
+	config, err := parseURL(url)
+	if err != nil {
+		return nil, fmt.Errorf("the URL is %w", err)
+	}
+	next := &config.ConnConfig.Config
+	switch {
+	case address(config) != address(s.config) || searchPath(config) != searchPath(s.config):
+		// The new address is not quoted, because a truncated URL has the user and password in its place.
+		return nil, errors.New("the URL now names another server, database or schema; " + restartToSwitch)
+	case !slices.Equal(protections(next), protections(s.latest)):
+		return nil, errors.New("the TLS settings have changed, or a TLS file is gone; " + restartToSwitch)
+	case next.Password == "" && s.latest.Password != "" && next.User == s.latest.User:
+		return nil, errors.New("the password is gone from the URL or the password file; " + restartToSwitch)
+	}
+	return next, nil
+}
+
+// protection describes the TLS settings of one connection attempt, apart from the contents of their files.
+type protection struct {
+	encrypted, checksName, checksChain, privateCA, clientCertificate bool
+	lowestVersion                                                    uint16
+}
+
+func protections(c *pgconn.Config) (all []protection) {
+	for _, t := range targets(c) {
+		all = append(all, protectionOf(t.TLSConfig))
+	}
+	return all
+}
+
+func protectionOf(t *tls.Config) protection {
+	if t == nil {
+		return protection{}
+	}
+	return protection{
+		encrypted: true, checksName: !t.InsecureSkipVerify, checksChain: t.VerifyPeerCertificate != nil,
+		privateCA: t.RootCAs != nil, clientCertificate: len(t.Certificates) > 0, lowestVersion: t.MinVersion,
+	}
+}
+
+var errOtherSchema = errors.New("the URL's new user has another current schema; give it the same search_path and privileges as the previous user")
+
+// accept checks a new connection. The schema can depend on the user, so a user from a changed URL file is rejected if
+// it would find other tables.
+func (s *source) accept(ctx context.Context, c *pgx.Conn) error {
+	s.loggedIn.Store(true)
+	if s.file == "" {
+		return nil
+	}
+	user := c.Config().User
+	s.mu.Lock()
+	checked := user == s.user
+	s.mu.Unlock()
+	if checked {
+		return nil
+	}
+	var schema string
+	if err := c.QueryRow(ctx, "SELECT coalesce(current_schema()::TEXT, '')", pgx.QueryExecModeExec).Scan(&schema); err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.schema != "" && schema != s.schema {
+		return errOtherSchema
+	}
+	if s.schema = schema; schema != "" {
+		s.user = user
+	}
+	return nil
+}
+
+// explain adds what the source knows to the error of a connection attempt.
+func (s *source) explain(err error) error {
+	if !errors.As(err, new(*pgconn.ConnectError)) {
+		return err
+	}
+	if !s.loggedIn.Load() && isLoginMisconfigured(err) {
+		err = firstLoginError{err}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.problem != nil {
+		return fmt.Errorf("%w; cannot reload the credentials: %s", err, s.problem.Error())
+	}
+	return err
+}
+
+// connect opens a connection outside the pools, for long-running statements. The caller must close it.
+func (s *source) connect(ctx context.Context, opts Options) (*pgx.Conn, error) {
+	c := s.config.ConnConfig.Copy()
+	settings := opts.forMigration(c)
+	s.renew(c)
+	conn, err := pgx.ConnectConfig(ctx, c)
+	if err != nil {
+		return nil, s.explain(explain(err))
+	}
+	if _, err = settings.begin(ctx, conn); err == nil {
+		err = s.accept(ctx, conn)
+	}
+	if err != nil {
+		_ = conn.Close(ctx) // the first error is the cause
+		return nil, err
+	}
+	return conn, nil
+}
