@@ -9,7 +9,7 @@ import (
 
 var errForeignTables = errors.New("another application uses this schema")
 
-const useOwnSchema = "give cartd a separate schema: run CREATE SCHEMA cartd AUTHORIZATION <cartd's user>, and add search_path=cartd to the URL's parameters"
+const useOwnSchema = "give cartd a separate schema: run CREATE SCHEMA cartd AUTHORIZATION <cartd's user>, and add options=-csearch_path%3Dcartd to the URL's parameters"
 
 // maxVersion is the highest version that a migration's five digits allow. By default goose numbers migrations by their
 // time, so a higher version belongs to another application.

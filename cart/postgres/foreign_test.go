@@ -32,7 +32,7 @@ func TestSchemaOfTheShop(t *testing.T) {
 			_, openErr := Open(background, shop, Options{Lazy: true})
 			_, migrateErr := Migrate(background, shop, Options{})
 			for _, err := range []error{openErr, migrateErr} {
-				if !errors.Is(err, errForeignTables) || !strings.Contains(err.Error(), "search_path=cartd") {
+				if !errors.Is(err, errForeignTables) || !strings.Contains(err.Error(), "CREATE SCHEMA") {
 					t.Errorf("got %v", err)
 				}
 			}
