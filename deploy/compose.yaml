@@ -1,6 +1,6 @@
 # A three-node region on one machine, with PostgreSQL, Prometheus and Grafana. It needs Compose 2.23.1, the cartd image,
-# and two secrets in a .env file in this directory: see "A region with Compose" in docs/install.md. Ports are published
-# on the loopback interface only.
+# a .env file with two secrets, and a directory shop with API keys and products. "A region with Compose" in docs/install.md
+# creates them. Ports are published on the loopback interface only.
 name: cartd
 
 x-node: &node
@@ -11,9 +11,12 @@ x-node: &node
     CARTD_GOSSIP_LISTEN: ":7946"
     CARTD_LINK_LISTEN: ":7947"
     CARTD_JOIN: cartd-1:7946,cartd-2:7946,cartd-3:7946
+    CARTD_REGION: local # never change the name of a running region
     CARTD_CLUSTER_KEY: ${CLUSTER_KEY:?generate a key with cartd keygen}
     CARTD_DATABASE_URL: postgres://cartd@postgres/cartd?sslmode=disable
     PGPASSWORD: ${POSTGRES_PASSWORD:?choose a password}
+    CARTD_API_KEYS_FILE: ${API_KEYS_FILE:-} # such as /shop/api.keys; needed to complete checkouts
+    CARTD_PRODUCTS: ${PRODUCTS:-} # such as /shop/products.csv; needed for prices
     CARTD_DATA_DIR: /data # for changes that are still unsaved when the node stops
     CARTD_MEMORY: 256MiB
     CARTD_ADMIN: cartd-1:8081,cartd-2:8081,cartd-3:8081 # the nodes that cartd status queries
@@ -34,17 +37,17 @@ services:
     <<: *node
     command: [serve, --advertise-host=cartd-1]
     ports: ["127.0.0.1:8080:8080"]
-    volumes: ["cartd-1:/data"]
+    volumes: ["cartd-1:/data", "./shop:/shop:ro"]
   cartd-2:
     <<: *node
     command: [serve, --advertise-host=cartd-2]
     ports: ["127.0.0.1:8180:8080"]
-    volumes: ["cartd-2:/data"]
+    volumes: ["cartd-2:/data", "./shop:/shop:ro"]
   cartd-3:
     <<: *node
     command: [serve, --advertise-host=cartd-3]
     ports: ["127.0.0.1:8280:8080"]
-    volumes: ["cartd-3:/data"]
+    volumes: ["cartd-3:/data", "./shop:/shop:ro"]
 
   postgres:
     image: postgres:17

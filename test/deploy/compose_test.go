@@ -15,30 +15,48 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// TestCompose checks that cartd accepts each node's settings in deploy/compose.yaml, that Prometheus scrapes every
-// node, and that all mounted files exist.
-func TestCompose(t *testing.T) {
-	dotEnv := map[string]string{"IMAGE": "cartd", "CLUSTER_KEY": strings.TrimSpace(harness.Keygen(t)), "POSTGRES_PASSWORD": "secret"}
+// composeFile holds the fields of a Compose file that the tests check.
+type composeFile struct {
+	Services map[string]composeService
+	Configs  map[string]struct{ Content string }
+}
+
+type composeService struct {
+	Image            string
+	Command, Volumes []string
+	Environment      map[string]string
+	Grace            time.Duration `yaml:"stop_grace_period"`
+}
+
+// readCompose parses deploy/compose.yaml with the variables of a .env file.
+func readCompose(t *testing.T, dotEnv map[string]string) (compose composeFile) {
+	t.Helper()
 	text := os.Expand(testutil.ReadFile(t, "deploy", "compose.yaml"), func(reference string) string {
-		name, _, _ := strings.Cut(reference, ":")
+		name, ifUnset, _ := strings.Cut(reference, ":")
+		if dotEnv[name] == "" && ifUnset != "-" {
+			t.Fatalf("compose.yaml requires %s", name)
+		}
 		return dotEnv[name]
 	})
-	var compose struct {
-		Services map[string]struct {
-			Image            string
-			Command, Volumes []string
-			Environment      map[string]string
-			Grace            time.Duration `yaml:"stop_grace_period"`
-		}
-		Configs map[string]struct{ Content string }
+	harness.NoError(t, yaml.Unmarshal([]byte(text), &compose))
+	return compose
+}
+
+func (s composeService) environ() (environ []string) {
+	for variable, value := range s.Environment {
+		environ = append(environ, variable+"="+value)
 	}
-	if err := yaml.Unmarshal([]byte(text), &compose); err != nil {
-		t.Fatal(err)
-	}
+	return environ
+}
+
+// TestCompose checks that cartd accepts each node's settings in deploy/compose.yaml, that Prometheus scrapes every
+// node, and that all mounted files exist. Its .env has only the variables that every release has required.
+func TestCompose(t *testing.T) {
+	compose := readCompose(t, map[string]string{"IMAGE": "cartd", "CLUSTER_KEY": strings.TrimSpace(harness.Keygen(t)), "POSTGRES_PASSWORD": "secret"})
 	nodes := 0
 	for name, s := range compose.Services {
 		for _, volume := range s.Volumes {
-			if source, _, _ := strings.Cut(volume, ":"); strings.HasPrefix(source, "./") {
+			if source, _, _ := strings.Cut(volume, ":"); strings.HasPrefix(source, "./") && source != "./shop" { // the user creates shop
 				testutil.ReadFile(t, "deploy", source)
 			}
 		}
@@ -46,14 +64,13 @@ func TestCompose(t *testing.T) {
 			continue
 		}
 		nodes++
-		var environ []string
-		for variable, value := range s.Environment {
-			environ = append(environ, variable+"="+value)
-		}
 		if len(s.Command) == 0 || s.Command[0] != "serve" {
 			t.Fatalf("%s: got command %q, want serve", name, s.Command)
 		}
-		c := accepted(t, s.Command[1:], environ)
+		c := accepted(t, s.Command[1:], s.environ())
+		if region := s.Environment["CARTD_REGION"]; region != "local" {
+			t.Errorf("%s: got CARTD_REGION %q, want local, which running regions have", name, region)
+		}
 		if c.Cluster.AdvertiseHost != name || !slices.Contains(c.Cluster.Join, name+c.Cluster.GossipListen) {
 			t.Errorf("%s: got --advertise-host %s and --join %s, want both to include the service name", name, c.Cluster.AdvertiseHost, c.Cluster.Join)
 		}

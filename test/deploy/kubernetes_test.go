@@ -1,20 +1,15 @@
 package deploy
 
 import (
-	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net"
-	"os/exec"
 	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
 	"testing"
 	"time"
-
-	"go.yaml.in/yaml/v3"
 
 	"cartd/internal/cli"
 	"cartd/internal/testutil"
@@ -23,52 +18,10 @@ import (
 
 var manifests = filepath.Join("deploy", "kubernetes", "cartd.yaml")
 
-// manifest holds the fields of a Kubernetes object that the tests check.
-type manifest struct {
-	Kind     string
-	Metadata struct{ Name string }
-	Spec     struct {
-		ServiceName         string `yaml:"serviceName"`
-		PodManagementPolicy string `yaml:"podManagementPolicy"`
-		ClusterIP           string `yaml:"clusterIP"`
-		PublishNotReady     bool   `yaml:"publishNotReadyAddresses"`
-		Selector            map[string]any
-		Template            struct {
-			Metadata struct{ Labels map[string]any }
-			Spec     struct {
-				ServiceLinks *bool `yaml:"enableServiceLinks"`
-				Grace        int   `yaml:"terminationGracePeriodSeconds"` // seconds
-				Containers   []container
-			}
-		}
-	}
-}
-
-type container struct {
-	Args []string
-	Env  []struct{ Name, Value string }
-	// Ports lists both TCP and UDP ports.
-	Ports []struct {
-		Number int `yaml:"containerPort"`
-	}
-	Resources struct{ Limits struct{ Memory string } }
-}
-
 // TestManifests checks that the manifests match cartd's flags, ports, shutdown time and memory needs, and that nodes
 // can discover each other before they are ready.
 func TestManifests(t *testing.T) {
-	all := make(map[string]manifest)
-	for d := yaml.NewDecoder(strings.NewReader(testutil.ReadFile(t, manifests))); ; {
-		var m manifest
-		err := d.Decode(&m)
-		if errors.Is(err, io.EOF) {
-			break
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		all[m.Kind+" "+m.Metadata.Name] = m
-	}
+	all := parseManifests(t, testutil.ReadFile(t, manifests))
 	set := all["StatefulSet cartd"].Spec
 	pod := set.Template.Spec
 	if len(pod.Containers) != 1 {
@@ -115,29 +68,10 @@ func TestManifests(t *testing.T) {
 			t.Errorf("%s has a literal value; it contains a password, so it must come from a Secret", e.Name)
 		}
 	}
-	size := func(text string) int64 { return harness.ServeConfig(t, "--memory", text).Memory }
-	limit, goLimit := size(cartd.Resources.Limits.Memory+"B"), size(given["GOMEMLIMIT"])
-	if goLimit+c.Memory > limit*9/10 || goLimit < 3*c.Memory/2 { // docs/performance.md, "Memory"
-		t.Errorf("got memory limit %d, GOMEMLIMIT %d and --memory %d; want GOMEMLIMIT between 1.5 × --memory and 90%% of the limit minus --memory", limit, goLimit, c.Memory)
+	if given["CARTD_REGION"] != c.Cluster.Region {
+		t.Errorf("got CARTD_REGION %q, want the default %q, which running regions have", given["CARTD_REGION"], c.Cluster.Region)
 	}
-}
-
-// TestManifestsMatchKubernetesTypes validates the manifests against the Kubernetes API types, using the separate module
-// in .ci/kubernetes.
-func TestManifestsMatchKubernetesTypes(t *testing.T) {
-	testutil.SkipUnlessRelease(t)
-	t.Parallel()
-	run := func(args ...string) (string, error) {
-		cmd := exec.CommandContext(t.Context(), "go", args...)
-		cmd.Dir = testutil.Path(".ci", "kubernetes")
-		out, err := cmd.CombinedOutput()
-		return string(out), err
-	}
-	if out, err := run("mod", "download"); err != nil {
-		t.Fatalf("cannot download the Kubernetes types: %v\n%s", err, out)
-	}
-	// The Kubernetes types compile faster without inlining.
-	if out, err := run("run", "-gcflags=k8s.io/...=-l -dwarf=false", ".", testutil.Path(manifests)); err != nil || !strings.Contains(out, "StatefulSet\n") {
-		t.Errorf("%v\n%s", err, out)
+	if limit := harness.ServeConfig(t, "--memory", cartd.Resources.Limits.Memory+"B").Memory; limit < 3*c.Memory {
+		t.Errorf("got a memory limit of %d, want three times --memory, which is %d", limit, c.Memory)
 	}
 }

@@ -1,0 +1,5 @@
+apiVersion: v2
+name: cartd
+description: A region of cartd, the replicated shopping-cart service, on an existing PostgreSQL database
+type: application
+version: 0.1.0

@@ -1,0 +1,44 @@
+{{- if .Values.networkPolicy.enabled -}}
+# The API is open to all clients, and the peer ports only to other nodes. The admin listener has no authentication, so
+# only nodes and Prometheus may reach it.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  {{- include "cartd.metadata" . | nindent 2 }}
+spec:
+  podSelector:
+    matchLabels:
+      {{- include "cartd.labels" . | nindent 6 }}
+  policyTypes: [Ingress]
+  ingress:
+    - ports:
+        - {port: api}
+    - ports:
+        - {port: gossip}
+        - {port: gossip-udp, protocol: UDP}
+        - {port: link}
+      from:
+        - podSelector:
+            matchLabels:
+              {{- include "cartd.labels" . | nindent 14 }}
+    {{- if .Values.wan.enabled }}
+    - ports:
+        - {port: wan}
+        - {port: wan-udp, protocol: UDP}
+        - {port: link}
+      from:
+        - podSelector:
+            matchLabels:
+              {{- include "cartd.labels" . | nindent 14 }}
+        {{- toYaml (.Values.wan.from | default nil | required "wan.from must list the other regions' addresses, or the NetworkPolicy blocks them") | nindent 8 }}
+    {{- end }}
+    - ports:
+        - {port: admin}
+      from:
+        - podSelector:
+            matchLabels:
+              {{- include "cartd.labels" . | nindent 14 }}
+        {{- with .Values.networkPolicy.adminFrom }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+{{- end }}
