@@ -13,6 +13,7 @@ type storeCapabilities struct {
 	scrubber    store.Scrubber
 	incomplete  store.IncompleteLister
 	purgeTimers store.PurgeTimerStore
+	leases      store.LeaseStore
 	timekeeper  store.Timekeeper
 	standbys    store.StandbyReporter
 	emptiness   store.EmptinessDetector
@@ -30,6 +31,7 @@ func resolveStore(s store.Store) storeCapabilities {
 		scrubber:    storeAs[store.Scrubber](s, nil),
 		incomplete:  storeAs[store.IncompleteLister](s, nil),
 		purgeTimers: storeAs[store.PurgeTimerStore](s, nil),
+		leases:      storeAs[store.LeaseStore](s, nil),
 		timekeeper:  storeAs[store.Timekeeper](s, nil),
 		standbys:    storeAs[store.StandbyReporter](s, nil),
 		emptiness:   storeAs[store.EmptinessDetector](s, nil),

@@ -28,6 +28,7 @@ func (s *Service) Create(ctx context.Context, a Access, currency string, steps [
 	}
 	id, token := s.newID(), rules.NewToken()
 	r := &resident{id: id, replica: newReplicaID(), service: s, sequence: sequence{latest: new(crdt.State)}}
+	r.stamp = s.sharing.stamp() // no other node knows the id yet
 	outcome, err := s.firstState(ctx, s.editor(r.replica, a), currency, token, steps)
 	if err != nil {
 		return fail(err)
@@ -111,11 +112,11 @@ func (s *Service) createAt(ctx context.Context, id rules.ID, first *firstChange)
 	return Result{State: first.change.state, Reached: r.reachedLocked(first.change)}, nil
 }
 
-// insertNew makes a new cart resident and applies its first change.
-func (l *loader) insertNew(sh *shard, id rules.ID, first *firstChange) (*resident, error) {
+// insertNew makes a new cart resident and applies its first change. stamp belongs to the load that did not find it.
+func (l *loader) insertNew(sh *shard, id rules.ID, first *firstChange, stamp uint64) (*resident, error) {
 	s := l.service
 	r := &resident{id: id, replica: first.replica, service: s, sequence: sequence{latest: new(crdt.State)}}
-	r.refreshedAt = s.janitor.tick.Load() + 1
+	r.refreshedAt, r.stamp = s.janitor.tick.Load()+1, stamp
 	if err := l.insert(sh, r); err != nil {
 		return nil, err
 	}

@@ -26,6 +26,12 @@
 // writes fail with [rules.NotDurable], new ones are rejected before they change anything, and the commit is retried.
 // After any other store error the Service stops acknowledging writes and closes [Service.Failed].
 //
+// # Standalone nodes on one database
+//
+// With [Options.Shared] and a [store.LeaseStore], several standalone nodes may run at once. A node that is alone holds a
+// lease and serves carts from memory. Otherwise it reads a cart from the store for every request, and polls the store for
+// the carts that have followers. No node acknowledges a write while another holds the lease.
+//
 // # Clusters
 //
 // With a [Replicator], a write is safe once [Options.Tolerate] peers hold it, even if the database is down.

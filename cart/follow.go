@@ -13,6 +13,7 @@ import (
 // states, and a waiting one does not keep the cart in memory. The shard's lock guards it.
 type notifier struct {
 	followers int
+	polled    uint64        // the stored version at the last poll; see sharing.pollFollowed
 	next      chan struct{} // closed at the next change; nil if no follower is waiting
 }
 

@@ -85,10 +85,11 @@ func (l *loader) awaitCart(ctx context.Context, id rules.ID, a Access, c *rules.
 }
 
 // acquire returns a resident cart, awake and locked, and loads it first if necessary. With askPeers, it consults peers
-// if the store lacks the cart, fails or may be out of date, and it refreshes a non-owned copy.
+// if the store lacks the cart, fails or may be out of date, and it refreshes a non-owned copy. A standalone node without the
+// lease always reads the store.
 func (l *loader) acquire(ctx context.Context, id rules.ID, askPeers bool) (*resident, error) {
 	s := l.service
-	sh := s.shard(id)
+	sh, required := s.shard(id), s.sharing.required()
 	for {
 		r, nonOwned := sh.find(id)
 		if r == nil {
@@ -104,11 +105,13 @@ func (l *loader) acquire(ctx context.Context, id rules.ID, askPeers bool) (*resi
 			continue
 		}
 		r.used = s.janitor.tick.Load()
+		err := s.sharing.catchUpLocked(ctx, r, required)
 		if askPeers && nonOwned {
-			if err := l.updateNonOwnedLocked(ctx, r); err != nil {
-				r.mu.Unlock()
-				return nil, err
-			}
+			err = l.updateNonOwnedLocked(ctx, r)
+		}
+		if err != nil {
+			r.mu.Unlock()
+			return nil, err
 		}
 		return r, nil
 	}
@@ -117,6 +120,7 @@ func (l *loader) acquire(ctx context.Context, id rules.ID, askPeers bool) (*resi
 // load is a load in progress. All requests for the cart share it.
 type load struct {
 	asksPeers bool          // it consults peers as well as the store
+	stamp     uint64        // from before it read the store
 	done      chan struct{} // closed once resident and err are set
 	resident  *resident
 	err       error
@@ -128,6 +132,7 @@ func (l *loader) load(ctx context.Context, sh *shard, id rules.ID, askPeers bool
 	s := l.service
 	over, stop := s.scheduler.After(loadWait)
 	defer stop()
+	required := s.sharing.required()
 	for {
 		sh.mu.Lock()
 		if r := sh.wakeLocked(id); r != nil {
@@ -136,12 +141,12 @@ func (l *loader) load(ctx context.Context, sh *shard, id rules.ID, askPeers bool
 		}
 		pending := sh.loads[id]
 		if pending == nil {
-			pending = &load{asksPeers: askPeers, done: make(chan struct{})}
+			pending = &load{asksPeers: askPeers, stamp: s.sharing.stamp(), done: make(chan struct{})}
 			sh.loads[id] = pending
 			s.tasks.Go(func() {
-				pending.resident, pending.err = l.fetch(trace.ContextWithSpan(s.tasks.Context(), trace.SpanFromContext(ctx)), sh, id, askPeers)
+				pending.resident, pending.err = l.fetch(trace.ContextWithSpan(s.tasks.Context(), trace.SpanFromContext(ctx)), sh, id, askPeers, pending.stamp)
 				if first != nil && mayCreate(pending.err) {
-					pending.resident, pending.err = l.insertNew(sh, id, first)
+					pending.resident, pending.err = l.insertNew(sh, id, first, pending.stamp)
 				}
 				sh.mu.Lock()
 				sh.finishLoadLocked(id)
@@ -158,6 +163,8 @@ func (l *loader) load(ctx context.Context, sh *shard, id rules.ID, askPeers bool
 			return nil, &rules.Error{Reason: rules.Unavailable, Detail: "timed out loading the cart; retry", Err: ctx.Err()}
 		case pending.err != nil && askPeers && !pending.asksPeers:
 			continue // that load did not consult the peers
+		case pending.err != nil && pending.stamp < required:
+			continue // another node may have created the cart since that load began
 		case first != nil && mayCreate(pending.err):
 			continue // that load belonged to another request
 		}
@@ -167,10 +174,11 @@ func (l *loader) load(ctx context.Context, sh *shard, id rules.ID, askPeers bool
 
 // fetch reads a cart from the store and makes it resident. If askPeers is set and the store's copy may be missing or
 // out of date, it joins the copies of other nodes as well.
-func (l *loader) fetch(ctx context.Context, sh *shard, id rules.ID, askPeers bool) (*resident, error) {
+func (l *loader) fetch(ctx context.Context, sh *shard, id rules.ID, askPeers bool, stamp uint64) (*resident, error) {
 	s := l.service
 	f := l.readStore(ctx, sh, id, askPeers)
 	r := &resident{id: id, replica: newReplicaID(), service: s, sequence: sequence{latest: new(crdt.State)}}
+	r.stamp = stamp
 	owned := sh.owns(id)
 	trusted := s.storeTrusted(id)
 	if f.err != nil {

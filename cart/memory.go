@@ -133,7 +133,8 @@ func (c idleCart) state() (*crdt.State, error) { return crdt.DecodeState(c[idleH
 func (c idleCart) size() int64                 { return int64(offheap.Overhead + len(c)) }
 
 // setHeaderLocked fills in the header from r. tenure is the last tenure of the slot during which the cart received all
-// changes. The caller must hold r.mu.
+// changes. A node that shares its store without peers passes its term as the lease's holder instead. The caller must
+// hold r.mu.
 func (c idleCart) setHeaderLocked(r *resident, tenure uint32) {
 	binary.LittleEndian.PutUint64(c, uint64(r.replica))
 	binary.LittleEndian.PutUint32(c[8:], uint32(r.used))
@@ -157,6 +158,9 @@ func (sh *shard) makeIdleLocked(r *resident) {
 	tenure := slot.tenure
 	if sh.nonOwned[r.id] != nil {
 		tenure--
+	}
+	if lease := sh.service.sharing.lease; lease != nil {
+		tenure = lease.Shorten(r.stamp)
 	}
 	c.setHeaderLocked(r, tenure)
 	sh.detachLocked(r)
@@ -184,7 +188,7 @@ func (sh *shard) wakeLocked(id rules.ID) *resident {
 		r := sh.residentOf(id, c)
 		r.mu.Lock()
 		sh.slot(id).idle.Delete(id)
-		sh.attachLocked(r, c.tenure() != sh.slot(id).tenure)
+		sh.attachLocked(r, sh.service.mode.clustered() && c.tenure() != sh.slot(id).tenure)
 		sh.mu.Unlock()
 		decoded := r.decodeLocked(c)
 		sh.service.memory.resizeLocked(r)
@@ -213,6 +217,9 @@ func (sh *shard) peek(id rules.ID) *resident {
 func (sh *shard) residentOf(id rules.ID, c idleCart) *resident {
 	r := &resident{id: id, replica: c.replica(), service: sh.service, used: c.used(), size: c.size()}
 	r.savedIn, r.unjoined = c.savedIn(), c.unjoined()
+	if lease := sh.service.sharing.lease; lease != nil {
+		r.stamp = lease.Restore(c.tenure())
+	}
 	return r
 }
 

@@ -15,7 +15,8 @@ import (
 
 // syncing tracks whether the store or the peers may have changes that a resident cart lacks.
 type syncing struct {
-	refreshedAt int64 // the janitor tick of the last refresh, plus 1; at most 0 if the peers have not been consulted
+	refreshedAt int64  // the janitor tick of the last refresh, plus 1; at most 0 if the peers have not been consulted
+	stamp       uint64 // of the last read of the store, on a standalone node that shares it; see package lease
 	freshness   freshness
 	pinned      bool // a scan found another version in the store, and the indexer has not handled it yet
 	unjoined    bool // the store has parts of the cart that it could not join yet
@@ -40,13 +41,19 @@ func (r *resident) isCurrent() bool {
 func (r *resident) behindLocked() bool { return !extentOf(r.latest).includes(r.stored) }
 
 // refreshLocked starts joining the stored state and the peers' states into r, in the background. It does nothing on a
-// standalone node.
+// standalone node whose store is its own.
 func (l *loader) refreshLocked(r *resident) { l.refreshWithLocked(r, nil) }
 
 // refreshWithLocked is like refreshLocked, but uses the store lookup that is already pending, if that is not nil.
 func (l *loader) refreshWithLocked(r *resident, pending *lookup) {
 	s := l.service
-	if !s.mode.clustered() || r.freshness == refreshing || s.tasks.Stopping() {
+	switch {
+	case r.freshness == refreshing || s.tasks.Stopping():
+		return
+	case s.sharing.lease != nil:
+		s.sharing.refreshLocked(r)
+		return
+	case !s.mode.clustered():
 		return
 	}
 	r.freshness = refreshing // this also prevents eviction

@@ -49,9 +49,9 @@ func (db *laggingStore) failOver() {
 
 // node starts a Service on db with a database lag of a minute. It is standalone if peers is nil.
 func (db *laggingStore) node(t *testing.T, peers *fakeReplicator) *Service {
-	o := Options{Store: db, DatabaseLag: time.Minute}
+	o := Options{Store: db, Shared: true, DatabaseLag: time.Minute}
 	if peers != nil {
-		o.Shared, o.Replicator = true, peers
+		o.Replicator = peers
 	}
 	defer synctest.Wait()
 	return start(t, o)

@@ -23,7 +23,8 @@ type Scheduler = sched.Scheduler
 type Options struct {
 	Store store.Store
 	// Shared reports that other nodes write to Store too, and that it outlives each of them. In a cluster, only a
-	// commit to a shared store makes a write safe.
+	// commit to a shared store makes a write safe. Standalone nodes coordinate through it if it is a
+	// [store.LeaseStore].
 	Shared     bool
 	Replicator Replicator   // nil for a standalone node
 	Placed     bool         // own no slots until the first call to [Service.Keep], instead of all
@@ -96,6 +97,7 @@ type Service struct {
 	ownership ownership
 	memory    memory
 	loader    loader
+	sharing   sharing
 	committer *commit.Committer
 	flusher   flusher
 	indexer   indexer
@@ -132,6 +134,7 @@ func New(o Options) *Service {
 	s.caughtUp = customerCarts{s}.CaughtUp
 	s.initParts(o)
 
+	s.sharing.start()
 	s.scheduler.Go(s.committer.Run)
 	s.retention.start(o.DatabaseLag)
 	s.tasks.Go(s.janitor.run)
@@ -158,6 +161,7 @@ func (s *Service) initParts(o Options) {
 	s.ownership.placed.Store(!o.Placed)
 	s.memory = memory{service: s, budget: cmp.Or(o.Memory, 1<<30)}
 	s.loader = loader{service: s}
+	s.sharing = sharing{service: s}
 	s.flusher = flusher{service: s}
 	s.indexer = indexer{service: s}
 	s.retention = retention{service: s}
@@ -224,7 +228,9 @@ func (m mode) commitIsSafe() bool { return m != clusterLocal }
 // have made safe; call [Service.Flush] first for that. No other method may run concurrently or be called afterward.
 func (s *Service) Close(ctx context.Context) error {
 	s.tasks.Stop()
-	err := errors.Join(s.committer.Close(ctx), s.store.Close())
+	err := s.committer.Close(ctx)
+	s.sharing.release(ctx)
+	err = errors.Join(err, s.store.Close())
 	for i := range s.shards {
 		s.shards[i].close()
 	}

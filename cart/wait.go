@@ -88,7 +88,7 @@ func (s *Service) awaitLatestLocked(ctx context.Context, r *resident, want store
 	}
 	rejected := func() bool { return r.rejected && needsStore }
 	r.awaitLocked(ctx, stall, func() bool { return durable() || rejected() })
-	if !durable() {
+	if !durable() || !s.sharing.confirmLocked(ctx, r) {
 		return store.Reached{}, false
 	}
 	regions, enough := s.awaitRegionsLocked(ctx, r, target, want)

@@ -286,7 +286,7 @@ func (s *Service) awaitChangeLocked(ctx context.Context, r *resident, c *change,
 	r.mu.Unlock()
 	s.scheduler.Wait(c.done, stalled, ctx.Done())
 	r.mu.Lock()
-	if !c.durable {
+	if !c.durable || !s.sharing.confirmLocked(ctx, r) {
 		return errNotDurable
 	}
 	regions, enough := s.awaitRegionsLocked(ctx, r, c.state, want) // the database commit proceeds concurrently

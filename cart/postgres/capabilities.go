@@ -6,6 +6,7 @@ import "cartd/cart/store"
 var (
 	_ store.EmptinessDetector = (*Store)(nil)
 	_ store.ExpiryCounter     = (*Store)(nil)
+	_ store.LeaseStore        = (*Store)(nil)
 	_ store.Lister            = (*Store)(nil)
 	_ store.NewerDetector     = (*Store)(nil)
 	_ store.PurgeTimerStore   = (*Store)(nil)

@@ -19,6 +19,8 @@ const (
 	regionsNote     noteKey = 1
 	ledgerNote      noteKey = 2
 	purgeTimersNote noteKey = 10
+	leaseNote       noteKey = 11
+	customerKeyNote noteKey = 12
 )
 
 // noteCondition is the SQL condition under which writeNote replaces an existing note.
@@ -50,6 +52,37 @@ func (s *Store) writeNote(ctx context.Context, key noteKey, note []byte, conditi
 		_, err := s.writers.Exec(ctx, statement, append([]any{note}, args...)...)
 		return err
 	})
+}
+
+// swapNote replaces a note if it equals old, or inserts it if old is nil and there is none. condition is further SQL that
+// must hold. After a broken connection, swapNote may report false although it has written the note.
+func (s *Store) swapNote(ctx context.Context, key noteKey, old, next []byte, condition string) (swapped bool, err error) {
+	statement, args := "UPDATE fragments SET delta = $1 WHERE id = '' AND checksum = %d AND delta = $2 AND %s", []any{next, old}
+	if old == nil {
+		statement, args = "INSERT INTO fragments (id, checksum, delta) SELECT ''::BYTEA, %d, $1::BYTEA WHERE %s ON CONFLICT DO NOTHING", args[:1]
+	}
+	err = s.runIdempotent(ctx, s.writers, func(ctx context.Context) error {
+		tag, err := s.writers.Exec(ctx, fmt.Sprintf(statement, key, condition), args...)
+		swapped = err == nil && tag.RowsAffected() == 1
+		return err
+	})
+	return swapped, err
+}
+
+// CustomerKey returns the customer key that standalone nodes keep in the database, in the format of a key file, or nil.
+func (s *Store) CustomerKey(ctx context.Context) (text []byte, err error) {
+	if text, err = s.readNote(ctx, customerKeyNote); err != nil {
+		return nil, fmt.Errorf("postgres: read the customer key: %w", err)
+	}
+	return text, nil
+}
+
+// SwapCustomerKey stores a customer key if [Store.CustomerKey] still returns old, and reports whether it did.
+func (s *Store) SwapCustomerKey(ctx context.Context, old, next []byte) (swapped bool, err error) {
+	if swapped, err = s.swapNote(ctx, customerKeyNote, old, next, "TRUE"); err != nil {
+		return false, fmt.Errorf("postgres: save the customer key: %w", err)
+	}
+	return swapped, nil
 }
 
 // RegionsNote returns the note that any node last passed to [Store.PutRegionsNote], or nil.

@@ -15,7 +15,7 @@ const selectVersions = "SELECT id, version FROM carts WHERE id > $1 AND id <= $2
 func (s *Store) Versions(ctx context.Context, after, last rules.ID, limit int) ([]store.StoredVersion, error) {
 	var all []store.StoredVersion
 	err := s.read(ctx, func(ctx context.Context, c querier) (err error) {
-		all, err = readVersions(ctx, c, after, last, limit)
+		all, err = queryVersions(ctx, c, selectVersions, after[:], last[:], limit)
 		return err
 	})
 	if err != nil {
@@ -24,8 +24,8 @@ func (s *Store) Versions(ctx context.Context, after, last rules.ID, limit int) (
 	return all, nil
 }
 
-func readVersions(ctx context.Context, c querier, after, last rules.ID, limit int) ([]store.StoredVersion, error) {
-	rows, err := c.Query(ctx, selectVersions, after[:], last[:], limit)
+func queryVersions(ctx context.Context, c querier, statement string, args ...any) ([]store.StoredVersion, error) {
+	rows, err := c.Query(ctx, statement, args...)
 	if err != nil {
 		return nil, err
 	}

@@ -60,6 +60,18 @@ type PurgeTimerStore interface {
 	PutPurgeTimers(ctx context.Context, timers []byte) error
 }
 
+// LeaseStore is a shared [Store] on which standalone nodes notice each other. With other stores, standalone nodes that
+// run at the same time serve stale carts.
+type LeaseStore interface {
+	// Lease returns the record that any node last passed to SwapLease, or nil. It is small and opaque to the store.
+	Lease(ctx context.Context) ([]byte, error)
+	// SwapLease atomically replaces the record with next if it equals old, which is nil if there must be none. It may
+	// have done so even if it returns false or an error.
+	SwapLease(ctx context.Context, old, next []byte) (swapped bool, err error)
+	// VersionsOf is like [Store.Versions] for the given carts, in any order.
+	VersionsOf(ctx context.Context, ids []rules.ID) ([]StoredVersion, error)
+}
+
 // Timekeeper is a [Store] with its own clock. A purge uses the earlier of that clock and the node's.
 type Timekeeper interface {
 	// Time returns the store's current time.

@@ -72,6 +72,7 @@ func Run(t *testing.T, create func(t *testing.T) Database) {
 		{"PurgePages", purgePages},
 		{"PurgeOfFragments", purgeOfFragments},
 		{"PurgeTimers", purgeTimers},
+		{"Leases", leases},
 		{"Versions", versions},
 		{"List", list},
 		{"ListDuringWrites", listDuringWrites},

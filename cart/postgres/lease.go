@@ -1,0 +1,41 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+
+	"cartd/cart/rules"
+	"cartd/cart/store"
+)
+
+// Lease implements [store.LeaseStore].
+func (s *Store) Lease(ctx context.Context) (record []byte, err error) {
+	if record, err = s.readNote(ctx, leaseNote); err != nil {
+		return nil, fmt.Errorf("postgres: read the lease: %w", err)
+	}
+	return record, nil
+}
+
+// skipStandby is a true SQL condition that keeps its transaction from waiting for a synchronous standby.
+const skipStandby = "set_config('synchronous_commit', 'local', TRUE) IS NOT NULL"
+
+// SwapLease implements [store.LeaseStore]. It does not wait for a synchronous standby, so that a standby's outage blocks
+// no more than it has to.
+func (s *Store) SwapLease(ctx context.Context, old, next []byte) (swapped bool, err error) {
+	if swapped, err = s.swapNote(ctx, leaseNote, old, next, skipStandby); err != nil {
+		return false, fmt.Errorf("postgres: write the lease: %w", err)
+	}
+	return swapped, nil
+}
+
+// VersionsOf implements [store.LeaseStore].
+func (s *Store) VersionsOf(ctx context.Context, ids []rules.ID) (all []store.StoredVersion, err error) {
+	err = s.read(ctx, func(ctx context.Context, c querier) (err error) {
+		all, err = queryVersions(ctx, c, "SELECT id, version FROM carts WHERE id = ANY($1)", bytesOf(ids))
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("postgres: versions: %w", err)
+	}
+	return all, nil
+}

@@ -1,0 +1,46 @@
+package storetest
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"cartd/cart/rules"
+	"cartd/cart/store"
+)
+
+// leases checks that exactly one of several concurrent swaps succeeds, and that the record is not counted as a cart.
+func leases(t *testing.T, db Database) {
+	s := open(t, db)
+	st, ok := s.(store.LeaseStore)
+	if !ok {
+		t.Skip("the store does not implement store.LeaseStore")
+	}
+	if swapped, err := st.SwapLease(t.Context(), []byte("absent"), []byte("next")); swapped || err != nil {
+		t.Fatalf("SwapLease of a missing record = %v, %v; want false, nil", swapped, err)
+	}
+	var old []byte
+	for round := range byte(3) {
+		var winners atomic.Int64
+		var swaps sync.WaitGroup
+		for node := range byte(3) {
+			swaps.Go(func() {
+				if swapped, err := st.SwapLease(t.Context(), old, []byte{round, node}); err != nil {
+					t.Error(err)
+				} else if swapped {
+					winners.Add(1)
+				}
+			})
+		}
+		swaps.Wait()
+		record, err := st.Lease(t.Context())
+		if err != nil || winners.Load() != 1 || len(record) != 2 || record[0] != round {
+			t.Fatalf("round %d: %d swaps succeeded, and Lease = %v, %v", round, winners.Load(), record, err)
+		}
+		old = slices.Clone(record)
+	}
+	if versions, err := st.VersionsOf(t.Context(), []rules.ID{{}, rules.NewID()}); len(versions) > 0 || err != nil {
+		t.Errorf("VersionsOf missing carts = %v, %v; want none", versions, err)
+	}
+}
