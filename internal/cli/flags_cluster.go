@@ -41,7 +41,7 @@ const (
 // node.
 var clusterFlags = []string{
 	"join", "gossip-listen", "link-listen", "wan-listen", "join-wan", "advertise-host", "advertise-wan-host", "region", "zone",
-	"replicas", "tolerate", "drain-time", "flush-time",
+	"replicas", "tolerate", "flush-time",
 }
 
 func (c *clusterConfig) flags(f *pflag.FlagSet) {
@@ -58,7 +58,7 @@ func (c *clusterConfig) flags(f *pflag.FlagSet) {
 	f.StringVar(&c.AdvertiseWAN, "advertise-wan-host", "", "host at which nodes of other regions reach this node (default: the same as --advertise-host)")
 	f.IntVar(&c.Replicas, "replicas", defaults.Replicas, fmt.Sprintf("number of nodes per region that own each cart, 2 to %d", maxReplicas))
 	f.IntVar(&c.Tolerate, "tolerate", defaults.Tolerate, "number of nodes that may fail at once without losing a write; at least 1 and less than --replicas")
-	f.DurationVar(&c.DrainTime, "drain-time", defaults.DrainTime, fmt.Sprintf("how long a stopping node keeps serving, so that load balancers can notice, 0 to %v", maxDrainTime))
+	f.DurationVar(&c.DrainTime, "drain-time", defaults.DrainTime, fmt.Sprintf("how long a stopping node keeps serving, so that load balancers can notice, 0 to %v; a standalone node drains only if this is set", maxDrainTime))
 	f.DurationVar(&c.FlushTime, "flush-time", defaults.FlushTime, fmt.Sprintf("how long a stopping node waits for the database or its peers to receive its unsaved writes, %v to %v", minFlushTime, maxFlushTime))
 }
 
@@ -67,7 +67,13 @@ func (c *clusterConfig) check(given func(flag string) bool) error {
 	if err := c.readKeys(given); err != nil {
 		return err
 	}
+	if c.DrainTime < 0 || c.DrainTime > maxDrainTime {
+		return fmt.Errorf("--drain-time is %v; it must be 0 to %v", c.DrainTime, maxDrainTime)
+	}
 	if c.Keys == nil {
+		if !given("drain-time") { // unless a successor is already running, draining only delays a restart
+			c.DrainTime = 0
+		}
 		for _, flag := range clusterFlags {
 			if given(flag) {
 				return fmt.Errorf("--%s needs a cluster key: "+
@@ -85,8 +91,6 @@ func (c *clusterConfig) check(given func(flag string) bool) error {
 		return fmt.Errorf("--replicas is %d; it must be 2 to %d", c.Replicas, maxReplicas)
 	case c.Tolerate < 1 || c.Tolerate >= c.Replicas:
 		return fmt.Errorf("--tolerate is %d; it must be 1 to %d, which is less than --replicas", c.Tolerate, c.Replicas-1)
-	case c.DrainTime < 0 || c.DrainTime > maxDrainTime:
-		return fmt.Errorf("--drain-time is %v; it must be 0 to %v", c.DrainTime, maxDrainTime)
 	case c.FlushTime < minFlushTime || c.FlushTime > maxFlushTime:
 		return fmt.Errorf("--flush-time is %v; it must be %v to %v", c.FlushTime, minFlushTime, maxFlushTime)
 	case given("advertise-host") && !isHost(c.AdvertiseHost):

@@ -68,7 +68,7 @@ func TestClusterSettings(t *testing.T) {
 		{"a negative drain time", with("--drain-time", "-1s"), nil, "--drain-time is -1s"},
 		{"a short flush", with("--flush-time", "999ms"), nil, "--flush-time is 999ms; it must be 1s to 1h"},
 		{"a long flush", with("--flush-time", "61m"), nil, "--flush-time is 1h1m0s"},
-		{"drain time without a key", []string{"--drain-time", "1s"}, nil, "--drain-time needs a cluster key"},
+		{"a long drain without a key", []string{"--drain-time", "61s"}, nil, "--drain-time is 1m1s"},
 		{"no region", with("--region", ""), nil, "--region"},
 		{"a region of two words", with("--region", "eu west"), nil, "--region"},
 		{"a long zone", with("--zone", strings.Repeat("z", 65)), nil, "--zone"},

@@ -2,17 +2,15 @@ package node
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
-	"fmt"
-	"io/fs"
+	"sync/atomic"
 	"time"
 
 	"cartd/api"
+	"cartd/cart/postgres"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/internal/jwtauth"
-	"cartd/internal/keyfile"
 	"cartd/internal/node/customerkey"
 	"cartd/internal/node/reload"
 	"cartd/internal/ops/status"
@@ -27,60 +25,64 @@ var errNoCustomerKey = errors.New("this node has no --customer-key-file")
 // customers holds what a node needs to serve logged-in customers: the customer key, a secret from which their cart ids
 // are derived, and the verifier of their JWTs.
 type customers struct {
-	guard    *customerkey.Guard // nil if the node has no customer key
-	keyErr   error              // why guard is nil
-	verifier *jwtauth.Verifier  // nil if the node accepts no JWTs
+	state    atomic.Pointer[keyState]
+	verifier *jwtauth.Verifier // nil if the node accepts no JWTs
 }
 
+// keyState is a node's customer key, or the reason that it has none.
+type keyState struct {
+	guard *customerkey.Guard
+	err   error
+}
+
+func (c *customers) use(guard *customerkey.Guard) { c.state.Store(&keyState{guard: guard}) }
+func (c *customers) reject(reason error)          { c.state.Store(&keyState{err: reason}) }
+
 func (c *customers) key() (*rules.CustomerKey, error) {
-	if c.guard == nil {
-		return nil, c.keyErr
+	s := c.state.Load()
+	if s.guard == nil {
+		return nil, s.err
 	}
-	return c.guard.Key()
+	return s.guard.Key()
+}
+
+// keyDatabase returns the database in which the node keeps its own customer key, if it does.
+func (n *Node) keyDatabase() (customerkey.Database, bool) {
+	db, ok := store.As[*postgres.Store](n.store)
+	return db, ok && n.region == nil && n.config.Customers.Key == nil
 }
 
 // guardCustomerKey loads the customer key and announces it to the cluster. A missing or unreadable key does not fail
 // the start, because guests can be served without it.
 func (n *Node) guardCustomerKey() {
-	key, err := n.config.customerKey()
+	key := n.config.Customers.Key
+	_, inDatabase := n.keyDatabase()
 	switch {
-	case err != nil:
-		if n.customers.keyErr = err; !errors.Is(err, errNoCustomerKey) {
-			n.log.Warn("rejecting customer requests; fix the customer key file and restart the node", "why", err)
-		}
-	case n.region == nil:
-		n.customers.guard = customerkey.New(key, nil, n.log)
+	case key != nil && n.region != nil:
+		n.customers.use(customerkey.New(key, n.region, n.log))
+	case key != nil:
+		n.customers.use(customerkey.New(key, nil, n.log))
+	case n.region != nil, inDatabase: // compareCustomerKey reads the database
+		n.customers.reject(errNoCustomerKey)
 	default:
-		n.customers.guard = customerkey.New(key, n.region, n.log)
+		key, err := n.config.keyInDataDir()
+		if err != nil {
+			n.log.Warn("rejecting customer requests; fix the customer key file and restart the node", "why", err)
+			n.customers.reject(err)
+			return
+		}
+		n.customers.use(customerkey.New(key, nil, n.log))
 	}
 }
 
-// customerKey returns the configured customer key. Without one, a standalone node reads its own key from the data
-// directory, and creates it on first use. An unreadable key file is an error and is never replaced.
-func (c *Config) customerKey() (*rules.CustomerKey, error) {
-	switch {
-	case c.Customers.Key != nil:
-		return c.Customers.Key, nil
-	case !c.HasCustomerKey():
-		return nil, errNoCustomerKey
-	}
-	file := keyfile.OwnCustomerKey(c.DataDir)
-	key, err := keyfile.ReadCustomerKey(file)
-	if errors.Is(err, fs.ErrNotExist) {
-		key = new(rules.CustomerKey)
-		rand.Read(key[:])
-		err = keyfile.WriteCustomerKey(file, key)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("cannot read or create this node's customer key: %w", err)
-	}
-	return key, nil
-}
-
-// compareCustomerKey checks the customer key against the carts in the store and against the other nodes' keys. The
-// checks continue in the background.
+// compareCustomerKey checks the customer key against the store and against the other nodes' keys. The checks continue
+// in the background.
 func (n *Node) compareCustomerKey(ctx context.Context) {
-	guard := n.customers.guard
+	if db, ok := n.keyDatabase(); ok {
+		n.keepKeyInDatabase(ctx, db)
+		return
+	}
+	guard := n.customers.state.Load().guard
 	if guard == nil {
 		return
 	}
@@ -127,13 +129,13 @@ func (n *Node) verifyTokens(o *api.Options) {
 // status returns the state of the customer key and the JWT keys, or nil if the node is not configured to serve
 // customers.
 func (c *customers) status() (s *status.Customers) {
-	switch {
-	case c.guard != nil:
-		s = c.guard.Status()
-	case errors.Is(c.keyErr, errNoCustomerKey):
+	switch key := c.state.Load(); {
+	case key.guard != nil:
+		s = key.guard.Status()
+	case errors.Is(key.err, errNoCustomerKey):
 		return nil
 	default:
-		s = &status.Customers{Refusal: c.keyErr.Error()}
+		s = &status.Customers{Refusal: key.err.Error()}
 	}
 	if c.verifier != nil {
 		keys, err := c.verifier.Keys()

@@ -139,8 +139,8 @@ func Start(ctx context.Context, c Config, log *slog.Logger) (_ *Node, err error)
 	for _, w := range n.files {
 		n.background(w.Run) // registered before the drain, so reloading continues during it
 	}
+	n.onStop(n.config.Cluster.DrainTime+stopTimeout, n.drain)
 	if n.region != nil {
-		n.onStop(n.config.Cluster.DrainTime+stopTimeout, n.drain)
 		n.background(n.join)
 		n.background(n.track)
 	}

@@ -22,14 +22,14 @@ func (n *Node) startService(ctx context.Context) error {
 	o := cart.Options{Store: n.store, Limits: c.Limits, Catalogue: n.catalog.Load, Memory: c.Memory, Logger: n.log}
 	o.KeepPrices, o.LegacyPricing = c.KeepPrices, c.LegacyPricing
 	if c.DatabaseURL != "" {
-		o.DatabaseLag = c.DatabaseLag
+		o.Shared, o.DatabaseLag = true, c.DatabaseLag
 	}
 	keys, err := n.ticketKeys()
 	if err != nil {
 		return errors.Join(err, n.store.Close())
 	}
 	n.ticketSecrets.Store(new(keys.TicketSecrets()))
-	o.TicketSecrets = func() [][]byte { return *n.ticketSecrets.Load() }
+	o.TicketSecrets = n.currentTicketSecrets
 	var carts struct{ replication.Carts }
 	if c.Cluster.Keys != nil {
 		region, err := gossip.New(n.gossipOptions(&carts))
@@ -40,7 +40,7 @@ func (n *Node) startService(ctx context.Context) error {
 		if c.Hooks.Replicator != nil {
 			o.Replicator = c.Hooks.Replicator(region.Core())
 		}
-		o.Placed, o.Tolerate, o.Shared = true, c.Cluster.Tolerate, c.DatabaseURL != ""
+		o.Placed, o.Tolerate = true, c.Cluster.Tolerate
 		o.Wire = region.Wire
 		n.region = region
 		if c.Cluster.KeyFile != "" {
@@ -59,7 +59,8 @@ func (n *Node) startService(ctx context.Context) error {
 	}
 	if n.region == nil {
 		n.onStop(stopTimeout, n.awaitStandbys)
-		return nil
+		n.service.AwaitAdmission(ctx)
+		return ctx.Err()
 	}
 	carts.Carts = applyHook(c.Hooks.Carts, replication.Carts(n.service))
 	if err := n.region.Start(ctx); err != nil {

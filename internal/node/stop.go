@@ -31,7 +31,7 @@ func (n *Node) onStop(timeout time.Duration, do func(context.Context) error) {
 
 // Stop shuts the node down, and returns the errors of all steps.
 //
-// The node first becomes unready. In a cluster, it keeps serving for the drain time so that load balancers can notice.
+// The node first becomes unready. It keeps serving for the drain time so that load balancers can notice.
 // It then finishes the requests in flight, first those of clients and then forwarded ones. Next it saves all accepted
 // writes, or leaves them to enough peers or to a spill file. The admin listener closes last.
 func (n *Node) Stop() error {
@@ -60,14 +60,16 @@ func runWithTimeout(timeout time.Duration, stop func(context.Context) error) err
 	}
 }
 
-// drain announces that this node is leaving, so that peers stop counting it as a holder. It then waits for the drain
-// time, during which the node still serves clients that have not yet noticed that it is unready. Before waiting, it
-// writes the unsaved changes to a spill file, in case the supervisor kills the process early.
+// drain waits for the drain time, during which the node still serves clients that have not yet noticed that it is
+// unready. In a cluster, it first announces that this node is leaving, so that peers stop counting it as a holder. It
+// also writes the unsaved changes to a spill file, in case the supervisor kills the process early.
 func (n *Node) drain(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, n.config.Cluster.DrainTime)
 	defer cancel()
-	n.region.SetState(replication.Draining)
-	_, _ = n.writeSpill() // writeSpill logs any error
+	if n.region != nil {
+		n.region.SetState(replication.Draining)
+		_, _ = n.writeSpill() // writeSpill logs any error
+	}
 	<-ctx.Done()
 	return nil
 }

@@ -1,11 +1,15 @@
 package node
 
 import (
+	"crypto/hmac"
+	"crypto/sha256"
 	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
+	"cartd/cart"
 	"cartd/gossip"
 	"cartd/internal/keyfile"
 )
@@ -32,6 +36,33 @@ func (n *Node) ticketKeys() (gossip.Keyring, error) {
 		}
 	}
 	return gossip.NewKeyring(fresh)
+}
+
+// sharedTicketTime covers the life of a ticket, including the skew between nodes' clocks.
+const sharedTicketTime = 2 * cart.TicketTime
+
+// currentTicketSecrets returns the secrets for verifying tickets. The first one also signs them.
+//
+// Standalone nodes on one database have only the customer key in common, so they derive a secret from that. A key that
+// they created themselves is in the database, where it would let a reader forge tickets. They therefore use it only while
+// they share the database.
+func (n *Node) currentTicketSecrets() [][]byte {
+	own := *n.ticketSecrets.Load()
+	if n.region != nil || n.config.DatabaseURL == "" {
+		return own
+	}
+	key, err := n.customers.key()
+	configured := n.config.Customers.Key != nil
+	if err != nil || !configured && !n.service.SharedWithin(sharedTicketTime) {
+		return own
+	}
+	mac := hmac.New(sha256.New, key[:])
+	mac.Write([]byte("cartd standalone tickets"))
+	common := [][]byte{mac.Sum(nil)}
+	if configured || n.service.SharedWithin(0) {
+		return slices.Concat(common, own)
+	}
+	return slices.Concat(own, common)
 }
 
 // writeKey writes key to a new file that only its owner can read. It removes any existing file first, so that the old

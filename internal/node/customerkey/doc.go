@@ -6,4 +6,6 @@
 //
 // Stages are not saved. After a restart, a node checks the ids of the customer carts in the store to find out whether
 // its key created them.
+//
+// Standalone nodes announce nothing. Unless they are given a key, they agree on one through their database ([Agree]).
 package customerkey

@@ -1,0 +1,140 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"time"
+
+	"cartd/cart/rules"
+	"cartd/internal/base/retry"
+	"cartd/internal/keyfile"
+	"cartd/internal/node/customerkey"
+)
+
+const (
+	// A standalone node compares its customer key with the database's every ownKeyEvery, because a failover or a restore
+	// can remove that. Until it has a key, it tries every ownKeyRetry.
+	ownKeyEvery = 10 * time.Second
+	ownKeyRetry = time.Second
+	// ownKeyTimeout bounds one comparison. The first one delays the start, because customers need its result.
+	ownKeyTimeout = 5 * time.Second
+)
+
+// readOwnKey returns the customer key in the data directory, or nil if there is no such file.
+func (c *Config) readOwnKey() (*rules.CustomerKey, error) {
+	if !c.usesDataDir() {
+		return nil, nil
+	}
+	key, err := keyfile.ReadCustomerKey(keyfile.OwnCustomerKey(c.DataDir))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("cannot read this node's customer key: %w", err)
+	}
+	return key, nil
+}
+
+// keyInDataDir returns the customer key of a standalone node with a local store, and creates it on first use. An
+// unreadable key file is an error and is never replaced.
+func (c *Config) keyInDataDir() (*rules.CustomerKey, error) {
+	key, err := c.readOwnKey()
+	if key != nil || err != nil {
+		return key, err
+	}
+	key = customerkey.Generate()
+	if err := keyfile.WriteCustomerKey(keyfile.OwnCustomerKey(c.DataDir), key); err != nil {
+		return nil, fmt.Errorf("cannot create this node's customer key: %w", err)
+	}
+	return key, nil
+}
+
+// ownKey keeps a standalone node's customer key in its database, where the key outlives the node and reaches the other
+// nodes. The data directory gets a copy, which earlier releases need.
+type ownKey struct {
+	node    *Node
+	db      customerkey.Database
+	key     *rules.CustomerKey // in use, or nil
+	filed   bool               // the data directory has a key file, or needs none
+	fileErr error              // why that file is unreadable
+	checked bool               // key needs no more comparisons with the stored carts
+	failing bool
+}
+
+// keepKeyInDatabase sets the node's customer key from its data directory and db, and keeps db's copy in place.
+func (n *Node) keepKeyInDatabase(ctx context.Context, db customerkey.Database) {
+	k := &ownKey{node: n, db: db}
+	key, err := n.config.readOwnKey()
+	if k.fileErr = err; err != nil {
+		n.log.Warn("cannot read the customer key file; using the key in the database, if it has one; fix the file, but do not replace the key", "why", err)
+	}
+	if k.filed = key != nil || err != nil || !n.config.usesDataDir(); key != nil {
+		k.use(key)
+	}
+	k.agree(ctx)
+	n.background(func(ctx context.Context) {
+		for retry.Sleep(ctx, k.pause()) {
+			k.agree(ctx)
+		}
+	})
+}
+
+func (k *ownKey) pause() time.Duration {
+	if k.key == nil {
+		return ownKeyRetry
+	}
+	return ownKeyEvery
+}
+
+func (k *ownKey) use(key *rules.CustomerKey) {
+	k.key, k.checked = key, false
+	k.node.customers.use(customerkey.New(key, nil, k.node.log))
+}
+
+// agree switches to the key that the database's nodes agree on, and checks that key against the stored carts.
+func (k *ownKey) agree(running context.Context) {
+	ctx, cancel := context.WithTimeout(running, ownKeyTimeout)
+	defer cancel()
+	key, err := k.agreed(ctx)
+	switch n := k.node; {
+	case err == nil && (k.key == nil || *k.key != *key):
+		if k.key != nil {
+			n.log.Warn("this node's customer key differs from the database's; using the database's",
+				"own", keyfile.CustomerFingerprint(k.key), "database", keyfile.CustomerFingerprint(key))
+		}
+		k.use(key)
+	case err == nil, running.Err() != nil:
+	case k.key == nil:
+		if n.customers.reject(err); !k.failing {
+			n.log.Error("rejecting customer requests, because this node has no customer key", "why", err)
+		}
+	case !k.failing:
+		n.log.Warn("cannot check that the database has this node's customer key; retrying", "error", err)
+	}
+	if k.failing = err != nil; k.key == nil {
+		return
+	}
+	k.writeFile()
+	k.checked = k.checked || k.node.customers.state.Load().guard.Inspect(ctx, k.db)
+}
+
+// agreed returns the key to use. It creates none beside an unreadable key file, which may have the real one.
+func (k *ownKey) agreed(ctx context.Context) (*rules.CustomerKey, error) {
+	if k.key != nil || k.fileErr == nil {
+		return customerkey.Agree(ctx, k.db, k.key)
+	}
+	key, err := customerkey.Stored(ctx, k.db)
+	if key == nil {
+		return nil, errors.Join(k.fileErr, err)
+	}
+	return key, nil
+}
+
+func (k *ownKey) writeFile() {
+	if k.filed {
+		return
+	}
+	k.filed = true
+	if err := keyfile.WriteCustomerKey(keyfile.OwnCustomerKey(k.node.config.DataDir), k.key); err != nil {
+		k.node.log.Warn("cannot copy the customer key from the database to --data-dir; only an earlier release would need that copy", "error", err)
+	}
+}
