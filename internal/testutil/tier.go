@@ -3,9 +3,23 @@ package testutil
 import (
 	"flag"
 	"os"
+	"runtime/debug"
+	"slices"
 	"strconv"
+	"strings"
 	"testing"
 )
+
+// The tier comes from the binary's build information. Files with build constraints would make the go command compile this
+// package, and every test that imports it, again for each tier.
+var e2e, release = hasBuildTag("e2e"), hasBuildTag("release")
+
+func hasBuildTag(tag string) bool {
+	info, ok := debug.ReadBuildInfo()
+	return ok && slices.ContainsFunc(info.Settings, func(s debug.BuildSetting) bool {
+		return s.Key == "-tags" && slices.Contains(strings.Split(s.Value, ","), tag)
+	})
+}
 
 // Long reports whether a tier other than the default one is running.
 func Long() bool { return e2e || release }

@@ -37,9 +37,12 @@ func Dir() string { return dir }
 
 var buildOnce = sync.OnceValue(func() error {
 	cmd := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-w", "-o", dir, "./cmd/cartd", "./cmd/cartload")
+	if built := os.Getenv("TEST_PROGRAMS"); built != "" { // linking takes seconds, so a run of many packages does it once
+		cmd = exec.Command("cp", filepath.Join(built, "cartd"), filepath.Join(built, "cartload"), dir)
+	}
 	cmd.Dir = testutil.Path()
 	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("go build: %w\n%s", err, out)
+		return fmt.Errorf("%v: %w\n%s", cmd, err, out)
 	}
 	return nil
 })

@@ -1,5 +1,0 @@
-//go:build !release
-
-package testutil
-
-const release = false
