@@ -70,11 +70,11 @@ func RealDays(t *testing.T) []string {
 	return files
 }
 
-// Days returns [RealDays] if they are available, and otherwise one [InventedDay].
+// Days returns [RealDays] if they are available, and otherwise one [InventedDay]. The small size has only one real day.
 func Days(t *testing.T) []string {
 	t.Helper()
 	if files := RealDays(t); len(files) > 0 {
-		return files
+		return testutil.Size(files[len(files)/2:][:1], files)
 	}
 	t.Log("real invoices not found; set SHARED_DIR to use them")
 	return []string{InventedDay(t)}
