@@ -64,18 +64,19 @@ export function inBrowser(name, { expected, ...options }, body) {
 }
 
 /**
- * Retries `check` until it stops throwing, for up to `within` ms.
+ * Retries `check` until it stops throwing, for up to `within` ms. The pauses grow, because a check takes CPU time from
+ * the page and the nodes that it waits for.
  * @template T
  * @param {() => Promise<T>} check
  * @returns {Promise<T>}
  */
 export async function eventually(check, within = defaultTimeout) {
-  for (const deadline = Date.now() + within; ; ) {
+  for (let deadline = Date.now() + within, pause = 50; ; pause = Math.min(2 * pause, 250)) {
     try {
       return await check();
     } catch (error) {
       if (Date.now() > deadline) throw error;
-      await new Promise((resolve) => setTimeout(resolve, 50));
+      await new Promise((resolve) => setTimeout(resolve, pause));
     }
   }
 }

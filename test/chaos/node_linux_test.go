@@ -71,6 +71,9 @@ func (n *node) start() {
 		"--listen", on(apiPort), "--admin-listen", on(adminPort), "--gossip-listen", on(gossipPort), "--link-listen", on(linkPort),
 		"--cluster-key-file", c.key, "--zone", n.name, "--join", strings.Join(others, ","),
 	}
+	if drain := c.duration / 2; drain < 5*time.Second { // the default would make up most of a short run
+		args = append(args, "--drain-time", max(drain, 2*time.Second).String())
+	}
 	if n.region.server != nil {
 		args = append(args, "--database-url", n.region.databaseURL())
 	} else {

@@ -28,7 +28,7 @@ func TestReplay(t *testing.T) {
 		kills []int64 // response counts at which the node is killed
 	}{
 		{"synthetic day, killed twice", []string{harness.InventedDay(t)}, []int64{300, 900}},
-		{"three days", harness.RealDays(t), nil},
+		{"not killed", harness.Days(t), nil},
 		{"three days, killed twice", harness.RealDays(t), []int64{1500, 5000}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
