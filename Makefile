@@ -31,8 +31,8 @@ RELEASE := $(GO) test -tags release -count=1 -vet=off
 # go test starts packages in the order given. Starting these first keeps both cores busy until the end.
 SLOWEST := ./test/browser ./test/sim ./test/e2e/...
 
-# The release tier, in the order that CI runs it.
-RELEASE_CHECKS := chaos-short handbook released upgrade patroni compat mutation endure-short peers-check example-check deploy-check inputs module-check package-check
+# The release tier, in the order that CI runs it. upgrade builds the releases, and released reuses them.
+RELEASE_CHECKS := chaos-short handbook patroni upgrade released compat mutation endure-short peers-check example-check deploy-check inputs module-check package-check
 
 .DEFAULT_GOAL := help
 .PHONY: $(shell awk -F: '/^[a-z0-9-]+:/ { print $$1 }' $(firstword $(MAKEFILE_LIST)))
@@ -70,6 +70,18 @@ WITH_SLOW_TESTS = $(sort $(dir $(shell $(SOURCES) | xargs grep -lE 'testutil\.(L
 
 e2e-short: ## run the scenarios that the end-to-end tier adds, with the default tier's repetitions
 	@TEST_SIZE=small $(E2E) $(SLOWEST) $(WITH_SLOW_TESTS)
+
+# CI runs e2e-short in parts. The models never wait for a real clock, so they can run at the lowest priority.
+MODELS := ./test/sim/ ./cart/rules/ ./gossip/replication/
+e2e-models:
+	@TEST_SIZE=small $(E2E) -timeout 1h $(MODELS)
+
+# The other slow tests are left to make deploy-check and make race, unless the latter skips or shortens some in their package.
+NOT_ALL_IN_RACE = $(shell printf '%s\n' $(WITH_SLOW_TESTS) | grep -E '/($(SEQUENTIAL)|$(PROCESSES))/$$') \
+	$(dir $(shell $(SOURCES) | xargs grep -lE 'testutil\.Race|go:build.*race|/internal/harness"'))
+e2e-processes:
+	@TEST_SIZE=small $(E2E) ./test/browser ./test/e2e/... \
+		$(filter-out $(MODELS) ./test/deploy/,$(filter $(NOT_ALL_IN_RACE),$(WITH_SLOW_TESTS)))
 
 ##@ Source code
 
@@ -119,14 +131,20 @@ workflow-check: ## check the GitHub Actions workflow (actionlint)
 ##@ Races, fuzzing and simulation
 
 # make race skips these unless PACKAGES names them: packages that start no goroutines, and those that only test other processes.
-SEQUENTIAL := crdt|cart/rules|gossip/replication|internal/(base/(pack|textfile)|cartload/compare|catalog)|test/(sim|docs|mutation|internal/.*)
+SEQUENTIAL := crdt|cart/rules|gossip/replication|internal/(base/(pack|textfile)|cartload/compare|catalog|testutil/released)|test/(sim|docs|mutation|internal/.*)
 PROCESSES  := test/(browser|chaos|handbook|smoke|e2e/(partition|rolling))
 RACE_PACKAGES = $(if $(filter ./...,$(PACKAGES)),$(shell $(GO) list -tags e2e ./... | grep -Ev '/($(SEQUENTIAL)|$(PROCESSES))$$'),$(PACKAGES))
-# SQLite is translated C whose memory the detector cannot see, so it is not instrumented. Omitting DWARF shortens the build.
-RACE_FLAGS := -race -tags e2e -gcflags=all=-dwarf=false $(foreach package,sqlite/lib libc memory,'-gcflags=modernc.org/$(package)=-dwarf=false -race=false')
+# These are not instrumented: SQLite, which is translated C whose memory the detector cannot see, and the arithmetic of TLS
+# handshakes, which shares nothing.
+UNINSTRUMENTED := $(addprefix modernc.org/,sqlite/lib libc memory) $(addprefix crypto/internal/fips140/,edwards25519/... mlkem sha3 bigmod)
+# Only cartd's own uses of unsafe.Pointer are checked. Omitting DWARF shortens the build.
+RACE_FLAGS := -race -tags e2e '-gcflags=all=-dwarf=false -d=checkptr=0' -gcflags=./...=-dwarf=false \
+	$(foreach package,$(UNINSTRUMENTED),'-gcflags=$(package)=-dwarf=false -race=false')
+# The first keeps both cores busy while the others wait for their nodes.
+RACE_FIRST := ./gossip ./test/e2e/cluster ./test/e2e/region ./test/e2e/customer ./test/e2e/demo ./test/e2e/node
 
 race: ## run the in-process tests of the default and end-to-end tiers under the race detector (C compiler)
-	@CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) test $(RACE_FLAGS) -vet=off -timeout 20m $(RACE_PACKAGES)
+	@CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) test $(RACE_FLAGS) -vet=off -timeout 20m $(if $(filter ./...,$(PACKAGES)),$(RACE_FIRST)) $(RACE_PACKAGES)
 
 # CI uses this target to compile the race build early, while other tests are waiting for their processes.
 race-build:
@@ -149,7 +167,7 @@ fuzz: ## run every fuzz target in PACKAGES for FUZZTIME, guided by coverage
 # FUZZTIME is a count here, because Go reports a failure if a deadline interrupts a target in the middle of an input.
 # Instrumenting only this module avoids compiling all dependencies again.
 fuzz-smoke: FUZZTIME = 2000x
-fuzz-smoke: INSTRUMENT = -gcflags=./...=-d=libfuzzer
+fuzz-smoke: INSTRUMENT = '-gcflags=./...=-d=libfuzzer -dwarf=false'
 fuzz-smoke: fuzz ## like fuzz, but with 2,000 inputs per target and coverage of only cartd's own code
 
 sim: ## simulate a region with SEEDS seeds; SEED=17 replays one seed and prints its trace
@@ -202,6 +220,7 @@ inputs: ## test with the requests and products files of real shops in SHARED_DIR
 
 module-check: ## release a copy of the sources, install cartd from there, and import its packages
 	@$(GO) test -C deploy/package -count=1 .
+	@CGO_ENABLED=0 $(GO) test -C deploy/package -trimpath -vet=off ./packer # the flags of make dist, to share its build cache
 
 package-check: ## build and install the packages, and run the commands in the README, API guide and install page verbatim
 	@work=$$(mktemp -d); trap 'rm -rf "$$work"' EXIT; \
