@@ -105,6 +105,11 @@ generate-check: ## fail if the generated code is out of date
 		echo 'generated code was out of date and has been regenerated; review and commit it' >&2; exit 1; \
 	fi
 
+manifest: ## regenerate deploy/kubernetes/cartd.yaml, below its header, from the Helm chart (Helm)
+	@objects=$$(PATH="$$TOOLS/bin:$$PATH" helm template cartd deploy/helm/cartd) || exit 1; \
+	header=$$(sed '/^---$$/,$$d' deploy/kubernetes/cartd.yaml); \
+	printf '%s\n' "$$header" "$$objects" >deploy/kubernetes/cartd.yaml
+
 vendor: web/node_modules/.package-lock.json ## copy the web UI's libraries, as pinned in web/package.json, to the directories that cartd serves (npm)
 	@cd web && node vendor.js
 
@@ -212,7 +217,7 @@ peers-check: ## test the benchmarks' baseline services and the ledger's round tr
 example-check: $(foreach dir,clients/js examples/nextjs test/example,$(dir)/node_modules/.package-lock.json) ## test a production build of the Next.js shop against three nodes; ONLY=offline selects scenarios (npm, Chromium, PostgreSQL)
 	@$(RELEASE) ./test/example -v -timeout 30m -example.only '$(ONLY)'
 
-deploy-check: ## check the alerts, the dashboard and the Kubernetes manifests with the tools that read them
+deploy-check: ## check the alerts, the dashboard and the Helm chart, and buy from the shipped deployments
 	@$(RELEASE) ./test/deploy
 
 inputs: ## test with the requests and products files of real shops in SHARED_DIR
