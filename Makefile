@@ -32,7 +32,7 @@ RELEASE := $(GO) test -tags release -count=1 -vet=off
 SLOWEST := ./test/browser ./test/sim ./test/e2e/...
 
 # The release tier, in the order that CI runs it. upgrade builds the releases, and released reuses them.
-RELEASE_CHECKS := chaos-short handbook patroni upgrade released compat mutation endure-short peers-check example-check deploy-check inputs module-check package-check
+RELEASE_CHECKS := chaos-short handbook patroni postgres-18 upgrade released compat mutation endure-short peers-check example-check deploy-check inputs module-check package-check
 
 .DEFAULT_GOAL := help
 .PHONY: $(shell awk -F: '/^[a-z0-9-]+:/ { print $$1 }' $(firstword $(MAKEFILE_LIST)))
@@ -201,6 +201,11 @@ upgrade: ## upgrade regions from each release and to a simulated future one; ONL
 
 patroni: ## run checkouts during failovers of a synchronous Patroni cluster, COUNT times; CARTD= tests another binary
 	@$(RELEASE) ./test/patroni -v -count $(COUNT) -timeout $$(($(COUNT) * 15))m $(if $(CARTD),-patroni.cartd $(abspath $(CARTD)))
+
+# The flags are those of the end-to-end tier, so nothing is compiled again. pgtest prefers the server on the PATH.
+postgres-18: ## run the tests of the store and the ledger on PostgreSQL 18
+	@"$$TOOLS/bin/initdb" --version | grep -F ') 18.' || { echo 'PostgreSQL 18 is not installed; make test-deps installs it' >&2; exit 1; }
+	@PATH="$$TOOLS/bin:$$PATH" DATABASE_URL= TEST_SIZE=small $(E2E) ./cart/postgres ./cart/checkout/postgres
 
 compat: ## compile a program that uses every Go name that a release exported, and compare the JSON tags
 	@$(RELEASE) ./internal/testutil/released -v -timeout 30m
