@@ -213,8 +213,10 @@ linters:
             - cartd/cart/checkout/sqlledger$
             - cartd/cart/rules$
             - cartd/internal/base
+            - cartd/internal/catalog/xlsx$
             - github.com/MicahParks
             - github.com/golang-jwt/jwt/v5
+            - github.com/xuri/excelize/v2$
             - golang.org/x/text
             - golang.org/x/time/rate
         backend:

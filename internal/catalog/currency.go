@@ -37,10 +37,14 @@ func currenciesOf(unit string) []string {
 // cannot decide.
 func (r *reader) readCurrency(f field, unit, fallback string) (code string, ok bool) {
 	var possible []string
+	column := r.cell(currency)
+	if r.unit != "" && len(r.layout.prices) > 1 {
+		column = "" // it cannot describe all of the row's prices
+	}
 	for _, source := range [...]struct {
 		in   field
 		unit string
-	}{{currency, r.cell(currency)}, {f, unit}, {f, r.layout.unit}} {
+	}{{currency, column}, {f, unit}, {f, r.unit}} {
 		if source.unit == "" {
 			continue
 		}

@@ -15,9 +15,14 @@ var feedElements = []string{"id", "title", "price", "sale_price", "sale_price_ef
 
 // readFeed reads a Google Merchant feed in RSS or Atom.
 func (r *reader) readFeed(text io.Reader) error {
-	r.layout = layoutOf(feedElements)
-	if !r.Stock {
-		r.layout.ignoreStock()
+	elements := slices.Clone(feedElements)
+	for _, c := range r.Columns.columns {
+		if name := strings.TrimPrefix(c.heading, "g:"); !slices.Contains(elements, name) {
+			elements = append(elements, name)
+		}
+	}
+	if !r.useLayout(layoutOf(elements, &r.Options), nil) {
+		return nil
 	}
 	d := xml.NewDecoder(text)
 	d.Entity, d.CharsetReader = xml.HTMLEntity, decoded
@@ -65,15 +70,16 @@ func (r *reader) readItems(d *xml.Decoder) error {
 // shipping element also has a price. Google's elements override those of the same name in space, the namespace of RSS
 // or Atom.
 func (r *reader) readItem(d *xml.Decoder, space string) error {
-	clear(r.cells[:])
+	cells := make([][]byte, len(r.layout.all))
 	for {
 		token, err := d.Token()
 		switch e := token.(type) {
 		case xml.EndElement:
+			r.setRow(cells)
 			return nil
 		case xml.StartElement:
-			if f := slices.Index(r.layout.headings[:], e.Name.Local); f > 0 && (r.cells[f] == "" || e.Name.Space != space) {
-				err = d.DecodeElement(&r.cells[f], &e)
+			if i := slices.Index(r.layout.all, e.Name.Local); i >= 0 && (len(cells[i]) == 0 || e.Name.Space != space) {
+				err = d.DecodeElement(&cells[i], &e)
 			} else {
 				err = d.Skip()
 			}

@@ -43,7 +43,7 @@ func (r *reader) readMoney(f field, fallback string) (m rules.Money, ok bool) {
 		return m, false
 	}
 	decimals := decimalsOf(m.Currency)
-	d, ok := r.readNumber(f, number, decimals)
+	d, ok := r.readNumber(f, number, m.Currency)
 	if !ok {
 		return m, false
 	}
@@ -62,7 +62,8 @@ func (r *reader) readMoney(f field, fallback string) (m rules.Money, ok bool) {
 
 // readNumber parses a number with the only decimal separator that fits it. If both point and comma fit, it uses the
 // separator seen elsewhere in the column.
-func (r *reader) readNumber(f field, number string, decimals int) (d decimal, ok bool) {
+func (r *reader) readNumber(f field, number, currency string) (d decimal, ok bool) {
+	decimals := decimalsOf(currency)
 	byPoint, pointFits := parseDecimal(number, ".")
 	byComma, commaFits := parseDecimal(number, ",")
 	switch {
@@ -89,6 +90,8 @@ func (r *reader) readNumber(f field, number string, decimals int) (d decimal, ok
 		return byComma, true
 	case decimals == 0: // a currency without minor units, such as yen, is never written with three decimals
 		return large, true
+	case decimals == 3 && small == byPoint && currency != "IQD": // Iraqi prices are in thousands, and omit the minor unit
+		return small, true
 	}
 	r.fault(f, "the price is ambiguous: it could be %s or the decimal %s.%s, and the other prices do not show which; enter %[1]s, or use two or four decimal places",
 		large.whole, small.whole, cmp.Or(small.fraction, "0"))
@@ -122,6 +125,9 @@ func (r *reader) noteSeparator(f field, sign separators) {
 	r.revised = r.revised || r.relied && r.separators[f]&sign == 0
 	r.separators[f] |= sign
 }
+
+// isZero reports whether a trimmed cell is empty or the number 0.
+func isZero(cell string) bool { return strings.Trim(cell, "0.,%") == "" }
 
 func isDigit(r rune) bool  { return '0' <= r && r <= '9' }
 func notDigit(r rune) bool { return !isDigit(r) }

@@ -10,6 +10,7 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/internal/base/textfile"
+	"cartd/internal/catalog/xlsx"
 )
 
 // Limits on a products file. The previous catalog stays in memory while a new one is read.
@@ -26,9 +27,12 @@ type Options struct {
 	// MinorUnits selects the rules of --catalog. Prices are whole numbers of minor units, SKUs and titles keep their
 	// spelling, and suspicious but usable values cause warnings instead of faults.
 	MinorUnits bool
-	Stock      bool      // read the columns for stock, availability and quantity rules
-	Currency   string    // optional default for prices without a currency
-	Now        time.Time // the time for which sample prices are computed
+	Stock      bool           // read the columns for stock, availability and quantity rules
+	Currency   string         // optional default for prices without a currency
+	Columns    Mapping        // overrides the meaning of headings
+	Zone       *time.Location // of sale dates without an offset; nil means UTC
+	DeriveSKU  bool           // give a product without a SKU one that is derived from its handle or id
+	Now        time.Time      // the time for which sample prices are computed
 }
 
 // ReadFile is like [Read] for the named file, which may be a pipe.
@@ -55,7 +59,10 @@ func ReadFile(name string, o Options) (*Report, error) {
 // Read reads a products file of size bytes. It returns an error only if reading fails. Problems with the content are in
 // the report.
 func Read(name string, file io.ReaderAt, size int64, o Options) (*Report, error) {
-	known := &crossRowState{parents: make(map[string]parent), missed: make(map[string]bool)}
+	known := &crossRowState{
+		parents: make(map[string]*parent), missed: make(map[string]bool),
+		followers: make(map[string]followers), shared: make(map[offerKey]*sharedSKU),
+	}
 	pass := func(counting bool) (*reader, error) {
 		known.revised = false
 		r := &reader{Options: o, crossRowState: known, report: newReport(name), catalog: new(rules.Catalogue), counting: counting}
@@ -72,7 +79,7 @@ func Read(name string, file io.ReaderAt, size int64, o Options) (*Report, error)
 	if err == nil && r.counting && (!r.full || known.revised || len(known.missed) > 0) {
 		r, err = pass(false)
 	}
-	if err == nil && known.revised {
+	for err == nil && known.revised { // this ends, because each revision adds a fact and none is removed
 		r, err = pass(false)
 	}
 	if err != nil {
@@ -92,9 +99,14 @@ func (n *lineCounter) Write(b []byte) (int, error) {
 // crossRowState holds information from some rows that affects the interpretation of others. A second pass starts with
 // all of it.
 type crossRowState struct {
-	separators [fields]separators // the decimal separators seen in each column
-	relied     bool               // an ambiguous price was parsed or rejected based on separators
-	parents    map[string]parent  // keyed by the name by which variants refer to them
+	separators [fields]separators   // the decimal separators seen in each column
+	relied     bool                 // an ambiguous price was parsed or rejected based on separators
+	dateOrders dateOrders           // the orders of day and month that dates have shown
+	undated    bool                 // an ambiguous date was parsed or rejected based on dateOrders
+	followers  map[string]followers // keyed like parents
+	shared     map[offerKey]*sharedSKU
+	sheet      *xlsx.Sheet        // the workbook's sheet with the products, once it is converted
+	parents    map[string]*parent // keyed by the name by which variants refer to them
 	missed     map[string]bool    // parents that were referenced before their own rows
 	revised    bool               // a row changed the interpretation of an earlier one, so another pass is needed
 }
@@ -108,11 +120,40 @@ type reader struct {
 	layout  layout
 
 	row, line int            // position of the current row; 0 if there is none
+	record    [][]byte       // the current row's cells, in column order
 	cells     [fields]string // the current row's untrimmed values
-	highest   rules.Money    // highest price in a currency that has a minor unit
-	counting  bool           // this pass only counts prices
-	prices    int            // prices seen so far, valid or not
-	full      bool           // the file has more than MaxPrices prices
+	item      item           // the current row's product
+	unit      string         // the currency code or symbol in the heading of the current price
+	group     string         // the name of the latest product, to which following rows may belong
+	notes     []Message
+	tallies   []tally
+
+	highest  rules.Money // highest price in a currency that has a minor unit
+	counting bool        // this pass only counts prices
+	prices   int         // prices seen so far, valid or not
+	full     bool        // the file has more than MaxPrices prices
+}
+
+// setRow makes record the current row. It is used until the next call.
+func (r *reader) setRow(record [][]byte) {
+	r.record = record
+	for _, f := range r.layout.system.inherits { // these are set even if the file has no such column
+		r.cells[f] = ""
+	}
+	for _, f := range r.layout.bound {
+		// Avoid an allocation, since many cells repeat the previous row's value.
+		if cell := r.column(r.layout.columns[f]); r.cells[f] != string(cell) {
+			r.cells[f] = string(cell)
+		}
+	}
+}
+
+// column returns a cell of the current row, which is empty if the row ends before it.
+func (r *reader) column(i int) []byte {
+	if i >= len(r.record) {
+		return nil
+	}
+	return r.record[i]
 }
 
 func (r *reader) read(file *io.SectionReader) error {
@@ -125,8 +166,11 @@ func (r *reader) read(file *io.SectionReader) error {
 		return err
 	}
 	switch m := string(magic[:]); {
-	case m == "PK\x03\x04" || m == "\xd0\xcf\x11\xe0":
-		r.fault(none, `the file is a workbook (.xlsx, .xls, .ods) or a ZIP archive, not text; open it and save the sheet as "CSV UTF-8"`)
+	case m == "PK\x03\x04":
+		r.report.FileType, r.counting = "XLSX", false
+		return r.readWorkbook(file)
+	case m == "\xd0\xcf\x11\xe0":
+		r.fault(none, `the file is an .xls workbook or has a password; open it and save it as .xlsx without a password, or as "CSV UTF-8"`)
 		return nil
 	case m[:2] == "\x1f\x8b":
 		r.fault(none, "the file is compressed; unpack it with gunzip")
@@ -146,11 +190,18 @@ func (r *reader) read(file *io.SectionReader) error {
 	case len(start) == 0:
 		r.fault(none, "the file is empty; export or upload it again")
 		return nil
+	case start[0] == '<' && bytes.Contains(head, []byte(`xmlns:wp="http://wordpress.org/export/`)):
+		r.fault(none, "the file is a WordPress export, not a product feed; use Export on WooCommerce's Products page, which writes CSV")
+		return nil
+	case jsonStart.Match(start):
+		r.report.FileType, r.counting = "JSON", false
+		return r.readJSON(file)
 	case start[0] == '<':
-		r.counting = false // XML parsing dominates the time, so a counting pass would save nothing
+		r.report.FileType, r.counting = "XML", false // XML parsing dominates the time, so a counting pass would save nothing
 		return r.readFeed(text)
 	}
-	return r.readTable(text, head)
+	r.report.FileType = "CSV"
+	return r.readTable(text, findHeader(head, separatorsOf(head), &r.Options))
 }
 
 // finish runs the checks on the file as a whole and completes the report.
@@ -158,9 +209,19 @@ func (r *reader) finish() {
 	const cheap = 500 // minor units
 	rep := r.report
 	r.row, r.line = 0, 0
-	rep.Format, rep.Products, rep.Prices = string(r.layout.system), r.catalog.Products(), r.catalog.Len()
+	rep.Products, rep.Prices = r.catalog.Products(), r.catalog.Len()
+	if s := r.layout.system; s != nil {
+		rep.Format = s.name
+	}
+	if r.Columns.sheet != "" && rep.FileType != "XLSX" {
+		r.note("the file is not a workbook, so the sheet in --products-columns is ignored")
+	}
 	if rep.Prices == 0 && len(rep.Faults) == 0 {
-		r.suspect(none, "the file has no products for sale; export active products, each with a SKU and a price")
+		or := ""
+		if r.layout.derivable && !r.DeriveSKU {
+			or = ", or set --products-derive-sku if they have no SKUs"
+		}
+		r.suspect(none, "the file has no products for sale; export active products, each with a SKU and a price%s", or)
 	}
 	if r.Stock && rep.Prices > 0 && !r.layout.hasStock() {
 		r.warn(none, `the file has no column for stock, availability or quantity rules, so no quantity is limited; add a "stock" column`)
@@ -169,7 +230,7 @@ func (r *reader) finish() {
 		r.warn(none, "the prices look like whole currency units, but are read as minor units: the highest, %d, means %s; if you meant %d %s, "+
 			"load the file with --products", m.Amount, FormatMoney(m), m.Amount, m.Currency)
 	}
-	if len(rep.Faults) == 0 {
+	if r.collectWarnings(); len(rep.Faults) == 0 {
 		rep.Catalogue = r.catalog
 	}
 }

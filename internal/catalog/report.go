@@ -3,13 +3,15 @@ package catalog
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"cartd/cart/rules"
 )
 
 const (
-	maxMessages = 20 // faults that are listed individually, and likewise warnings
+	maxMessages = 20  // faults that are listed individually, and likewise warnings
+	maxNotes    = 100 // warnings about the file as a whole, which do not count toward maxMessages
 	maxSamples  = 5
 	maxShown    = 80 // maximum characters of a value quoted in a message
 )
@@ -19,8 +21,11 @@ type Report struct {
 	Catalogue *rules.Catalogue `json:"-"` // nil if there are faults
 
 	File         string         `json:"file"`
-	Format       string         `json:"format,omitempty"`
+	Format       string         `json:"format,omitempty"` // the shop system, or "table"
 	Encoding     string         `json:"encoding,omitempty"`
+	FileType     string         `json:"file_type,omitempty"` // CSV, XML, JSON or XLSX
+	Sheet        string         `json:"sheet,omitempty"`     // the workbook's sheet that was read
+	Columns      []Column       `json:"columns"`
 	Products     int            `json:"products"`
 	Prices       int            `json:"prices"`
 	NotSold      int            `json:"not_sold"`   // rows that are not for sale, such as drafts
@@ -33,7 +38,13 @@ type Report struct {
 }
 
 func newReport(file string) *Report {
-	return &Report{File: file, Currencies: map[string]int{}, Samples: []Sample{}, Warnings: []Message{}, Faults: []Message{}}
+	return &Report{File: file, Columns: []Column{}, Currencies: map[string]int{}, Samples: []Sample{}, Warnings: []Message{}, Faults: []Message{}}
+}
+
+// Column says which column of the file was used for a field.
+type Column struct {
+	Field   string `json:"field"` // as in --products-columns
+	Heading string `json:"heading"`
 }
 
 // Sample is a product as a shopper sees it.
@@ -70,7 +81,7 @@ func (s Sample) Quantities() string {
 
 // Message is a fault or a warning about a cell, a row or the whole file.
 type Message struct {
-	Row    int    `json:"row,omitempty"`    // row number in a spreadsheet
+	Row    int    `json:"row,omitempty"`    // row number in a spreadsheet, or position in a JSON list
 	Line   int    `json:"line,omitempty"`   // line number in a text editor
 	Column string `json:"column,omitempty"` // the column's heading
 	Value  string `json:"value,omitempty"`
@@ -80,8 +91,10 @@ type Message struct {
 func (m Message) String() string {
 	var place string
 	switch {
-	case m.Line == 0:
+	case m.Line == 0 && m.Row == 0:
 		return m.Text
+	case m.Line == 0:
+		place = fmt.Sprintf("item %d", m.Row)
 	case m.Row == 0:
 		place = fmt.Sprintf("line %d", m.Line)
 	case m.Row == m.Line:
@@ -126,6 +139,43 @@ func (r *reader) fault(f field, format string, args ...any) {
 
 func (r *reader) warn(f field, format string, args ...any) {
 	r.addMessage(&r.report.Warnings, &r.report.MoreWarnings, f, format, args...)
+}
+
+// note records a warning about the file as a whole. Notes come first, so that warnings about rows cannot displace them.
+func (r *reader) note(format string, args ...any) {
+	if len(r.notes) == maxNotes {
+		r.report.MoreWarnings++
+		return
+	}
+	r.notes = append(r.notes, Message{Text: fmt.Sprintf(format, args...)})
+}
+
+// tally is a warning that many rows may cause. Only the first is listed.
+type tally struct {
+	Message
+	more int
+}
+
+// tally records a warning about field f of the current row, or counts it if an earlier row caused the same text.
+func (r *reader) tally(f field, text string) {
+	for i := range r.tallies {
+		if r.tallies[i].Text == text {
+			r.tallies[i].more++
+			return
+		}
+	}
+	r.tallies = append(r.tallies, tally{Message: Message{r.row, r.line, r.layout.headings[f], shortened(r.cells[f]), text}})
+}
+
+// collectWarnings puts the notes and tallies before the report's other warnings.
+func (r *reader) collectWarnings() {
+	for _, t := range r.tallies {
+		if t.more > 0 {
+			t.Text += fmt.Sprintf(" (and %d more like this)", t.more)
+		}
+		r.notes = append(r.notes, t.Message)
+	}
+	r.report.Warnings = slices.Insert(r.report.Warnings, 0, r.notes...)
 }
 
 // suspect reports a value that is usable but probably a mistake. It is a fault, except with MinorUnits: --catalog has

@@ -111,3 +111,12 @@ func (s *rows) filled() int {
 	}
 	return n
 }
+
+// trimmed returns a copy of the row's cells without surrounding spaces.
+func (s *rows) trimmed() []string {
+	cells := make([]string, len(s.cells))
+	for i, cell := range s.cells {
+		cells[i] = trim(string(cell))
+	}
+	return cells
+}

@@ -1,30 +1,23 @@
 package catalog
 
 import (
+	"math/big"
+	"regexp"
 	"strings"
-	"time"
 
 	"cartd/cart/rules"
 )
 
-// readSale returns the sale price and period of the current row, or nil if it has no valid sale price.
+// readSale returns the sale price and period of the current row, or nil if it has no valid sale price or discount.
 func (r *reader) readSale(regular rules.Money) *rules.Sale {
-	if r.cell(salePrice) == "" {
+	if !r.readFlag(onSale, true) {
 		return nil
 	}
-	m, ok := r.readMoney(salePrice, regular.Currency)
-	switch {
-	case !ok:
-		return nil
-	case m.Currency != regular.Currency:
-		r.fault(salePrice, "the regular price is in %s; the sale price must be in %[1]s too", regular.Currency)
-		return nil
-	case m.Amount > regular.Amount:
-		r.warn(salePrice, "the sale price is ignored because it is more than the regular price, %s; lower it, or leave the cell empty", FormatMoney(regular))
-		return nil
-	case m.Amount == 0 && r.layout.system != wooCommerce: // WooCommerce itself treats a sale price of 0 as free
-		r.warn(salePrice, "a sale price of 0 is treated as no sale; leave the cell empty, or set the regular price to 0 if the product is free")
-		return nil
+	amount, ok := r.readSalePrice(regular)
+	if !ok {
+		if amount, ok = r.readDiscount(regular); !ok {
+			return nil
+		}
 	}
 	first, last := saleFrom, saleUntil
 	from, until := r.cell(first), r.cell(last)
@@ -36,7 +29,7 @@ func (r *reader) readSale(regular rules.Money) *rules.Sale {
 		first, last = salePeriod, salePeriod
 		from, until, _ = strings.Cut(period, "/")
 	}
-	sale := &rules.Sale{Amount: m.Amount}
+	sale := &rules.Sale{Amount: amount}
 	sale.From, _ = r.readDate(first, trim(from))
 	_, sale.Until = r.readDate(last, trim(until))
 	if !sale.Until.IsZero() && !sale.From.Before(sale.Until) {
@@ -45,36 +38,94 @@ func (r *reader) readSale(regular rules.Money) *rules.Sale {
 	return sale
 }
 
-// timeLayouts lists the accepted time-of-day formats, each with the length of the period that it denotes.
-var timeLayouts = []struct {
-	layout string
-	lasts  time.Duration
-}{
-	{"", 24 * time.Hour},
-	{" 15:04:05", time.Second},
-	{" 15:04", time.Minute},
-	{" 15:04Z0700", time.Minute},
-	{" 15:04Z07:00", time.Minute},
-	{" 15:04:05Z0700", time.Second},
-	{" 15:04:05Z07:00", time.Second},
+func (r *reader) readSalePrice(regular rules.Money) (amount int64, ok bool) {
+	if r.cell(salePrice) == "" {
+		return 0, false
+	}
+	m, ok := r.readMoneyLike(salePrice, regular)
+	switch {
+	case !ok:
+	case m > regular.Amount:
+		r.warn(salePrice, "the sale price is ignored because it is more than the regular price, %s; lower it, or leave the cell empty", FormatMoney(regular))
+	case m > 0 || r.zeroSaleIsFree():
+		return m, true
+	case r.layout.system.zeroSale != zeroIsNone:
+		r.tally(salePrice, "a sale price of 0 is treated as no sale; leave the cell empty, or set the regular price to 0 if the product is free")
+	}
+	return 0, false
 }
 
-// readDate returns the start and end of the day, minute or second that text denotes, or zero times if text is empty. A
-// time without an offset is in UTC, so that all nodes agree.
-func (r *reader) readDate(f field, text string) (begins, ends time.Time) {
-	if text == "" {
-		return begins, ends
+// zeroSaleIsFree reports whether the current row comes from WooCommerce, which gives such a product away. The row's
+// type is better evidence than the headings, which a spreadsheet may share.
+func (r *reader) zeroSaleIsFree() bool {
+	s := r.layout.system
+	return s.grouping == byReference && wooCommerceType.MatchString(strings.ToLower(r.cell(kind))) || s.zeroSale == zeroIsFree && r.cell(kind) == ""
+}
+
+// readMoneyLike parses the amount in field f, which must have the currency of the regular price.
+func (r *reader) readMoneyLike(f field, regular rules.Money) (amount int64, ok bool) {
+	m, ok := r.readMoney(f, regular.Currency)
+	if ok && m.Currency != regular.Currency {
+		r.fault(f, "the regular price is in %s; this amount must be in %[1]s too", regular.Currency)
+		return 0, false
 	}
-	const dayFirst, monthFirst = "2/1/2006", "1/2/2006" // accepted only if the other layout cannot give a different date
-	text = strings.Replace(text, "T", " ", 1)
-	for _, day := range [...]string{"2006-1-2", "2006/1/2", "2.1.2006", "2 Jan 2006", dayFirst, monthFirst} {
-		for _, c := range timeLayouts {
-			t, err := time.Parse(day+c.layout, text)
-			if err == nil && (day != dayFirst && day != monthFirst || t.Day() > 12 || t.Day() == int(t.Month())) {
-				return t, t.Add(c.lasts)
-			}
+	return m.Amount, ok
+}
+
+// readDiscount returns the price after the current row's discount, or false if there is none.
+func (r *reader) readDiscount(regular rules.Money) (amount int64, ok bool) {
+	if isZero(r.cell(discount)) {
+		if isZero(r.cell(discountPercent)) {
+			return 0, false
 		}
+		return r.readPercentOff(discountPercent, regular.Amount)
 	}
-	r.fault(f, "this is not a date, or its day and month are ambiguous; use a format such as 2026-11-30 or 2026-11-30T23:59+01:00")
-	return begins, ends
+	switch mode := fold(r.cell(discountMode)); {
+	case mode == "none":
+		return 0, false
+	case mode == "percent", strings.HasSuffix(r.cell(discount), "%"):
+		return r.readPercentOff(discount, regular.Amount)
+	case mode != "amount" && (r.layout.has(discountMode) || r.layout.system == wixClassic):
+		r.fault(discount, "the discount could be an amount or a percentage; set its mode to AMOUNT or PERCENT")
+		return 0, false
+	}
+	off, ok := r.readMoneyLike(discount, regular)
+	if ok && off > regular.Amount {
+		r.warn(discount, "the discount is ignored because it is more than the price, %s; lower it", FormatMoney(regular))
+		return 0, false
+	}
+	return regular.Amount - off, ok
+}
+
+var percentage = regexp.MustCompile(`^(\d\d?(?:[.,]\d{1,20})?|100(?:[.,]0+)?) ?%?$`)
+
+// readPercentOff subtracts the percentage in field f from an amount, and rounds half up to the minor unit.
+func (r *reader) readPercentOff(f field, amount int64) (int64, bool) {
+	m := percentage.FindStringSubmatch(r.cell(f))
+	if m == nil {
+		r.fault(f, "this is not a percentage; enter a number from 0 to 100")
+		return 0, false
+	}
+	x, _ := new(big.Rat).SetString(strings.Replace(m[1], ",", ".", 1))
+	x.Sub(big.NewRat(100, 1), x).Mul(x, big.NewRat(amount, 100)).Add(x, big.NewRat(1, 2))
+	return new(big.Int).Quo(x.Num(), x.Denom()).Int64(), true
+}
+
+// addSurcharge adds the current row's surcharge, which may be negative, to m. It returns false after a fault.
+func (r *reader) addSurcharge(m *rules.Money) bool {
+	written := r.cells[surcharge]
+	if isZero(r.cell(surcharge)) {
+		return true
+	}
+	var negative bool
+	r.cells[surcharge], negative = strings.CutPrefix(strings.TrimLeft(r.cell(surcharge), "'+"), "-")
+	amount, ok := r.readMoneyLike(surcharge, *m)
+	if r.cells[surcharge] = written; negative {
+		amount = -amount
+	}
+	if m.Amount += amount; ok && (m.Amount < 0 || m.Amount > rules.MaxPrice) {
+		r.fault(surcharge, "the surcharge makes the price negative or too high; correct it")
+		return false
+	}
+	return ok
 }

@@ -4,34 +4,21 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 
 	"cartd/cart/rules"
 )
-
-// squareStock is the folded prefix of Square's stock headings, which end in the name of a location.
-const squareStock = "currentquantity"
-
-// findSquareStock uses Square's stock column if there is only one. With several, the file does not show which location
-// ships online orders.
-func (l *layout) findSquareStock(headings, folded []string) {
-	isStock := func(heading string) bool { return strings.HasPrefix(heading, squareStock) }
-	if i := slices.IndexFunc(folded, isStock); i >= 0 && !l.has(stock) && !slices.ContainsFunc(folded[i+1:], isStock) {
-		l.columns[stock], l.headings[stock] = i, headings[i]
-	}
-}
-
-// ignoreStock removes the columns for stock and quantity rules from the layout.
-func (l *layout) ignoreStock() { clear(l.headings[stock:]) }
 
 // hasStock reports whether any column can limit a quantity.
 func (l *layout) hasStock() bool {
 	return slices.ContainsFunc([]field{stock, available, minQuantity, maxQuantity, quantityStep, soldSingly}, l.has)
 }
 
-// readQuantities returns the quantity rule of the current row. p holds the values that it may have inherited.
-func (r *reader) readQuantities(p parent) (q rules.QuantityRule) {
+// readQuantities returns the quantity rule of the current row's item.
+func (r *reader) readQuantities(it *item) (q rules.QuantityRule) {
 	if !r.Stock {
+		if yes, ok := flagOf(r.cell(available)); ok && !yes {
+			r.tally(available, "the product is marked as unavailable, but is sold because stock is ignored; set --products-stock to apply it")
+		}
 		return q
 	}
 	limit := func(n int64) {
@@ -39,13 +26,13 @@ func (r *reader) readQuantities(p parent) (q rules.QuantityRule) {
 			q.Max = &n
 		}
 	}
-	if p.stock != nil {
-		limit(*p.stock)
+	if it.stock != nil {
+		limit(*it.stock)
 	}
 	if !r.readFlag(available, true) {
 		limit(0)
 	}
-	if p.soldSingly {
+	if it.soldSingly {
 		limit(1)
 	}
 	// Magento writes 0 for no maximum.
@@ -65,12 +52,14 @@ func (r *reader) readStock() *int64 {
 		return nil
 	}
 	switch word := fold(r.cell(stock)); {
-	case word == "parent", word == "no", word == "unlimited": // WooCommerce's and Square's words for no stock of its own
+	case among(word, "parent no unlimited instock"): // the systems' words for no limit of its own
 		return nil
-	case r.layout.has(tracker) && r.cell(tracker) == "":
+	case r.layout.has(tracker) && (r.cell(tracker) == "" || fold(r.cell(tracker)) == "none"):
 		return nil
 	case !r.readFlag(managed, true) && !r.readFlag(managedByDefault, false), r.readFlag(backorders, false):
 		return nil
+	case word == "outofstock":
+		return new(int64(0))
 	}
 	if n, ok := r.readCount(stock); ok {
 		return &n
@@ -98,19 +87,23 @@ func (r *reader) readCount(f field) (int64, bool) {
 
 // readFlag returns the truth value in field f of the current row, or otherwise if the cell is empty or unknown.
 func (r *reader) readFlag(f field, otherwise bool) bool {
-	if r.cells[f] == "" {
-		return otherwise
+	if yes, ok := flagOf(r.cells[f]); ok {
+		return yes
 	}
-	switch fold(r.cell(f)) {
-	case "":
-	case "1", "true", "yes", "y", "wahr", "vrai", "verdadero",
-		"instock", "available", "limitedavailability", "preorder", "backorder", "onbackorder", // availability
-		"continue", "notify", "2": // backorders in Shopify, WooCommerce and Magento
-		return true
-	case "0", "false", "no", "n", "falsch", "faux", "falso", "outofstock", "soldout", "unavailable", "discontinued", "deny":
-		return false
-	default:
+	if fold(r.cells[f]) != "" {
 		r.warn(f, "unknown value, so it is ignored; use yes or no, or rename the column")
 	}
 	return otherwise
+}
+
+func flagOf(cell string) (yes, ok bool) {
+	switch word := fold(cell); word {
+	case "instock", "available", "limitedavailability", "preorder", "backorder", "onbackorder", // availability
+		"continue", "notify", "2": // backorders in Shopify, WooCommerce and Magento
+		return true, true
+	case "outofstock", "soldout", "unavailable", "discontinued", "deny":
+		return false, true
+	default:
+		return truth(word)
+	}
 }

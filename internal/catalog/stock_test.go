@@ -11,7 +11,7 @@ var withStock = Options{Currency: "EUR", Stock: true}
 func quantitiesOf(t *testing.T, text string, o Options) string {
 	t.Helper()
 	rep := read(t, text, o)
-	if rep.Err() != nil || len(rep.Warnings) > 0 {
+	if rep.Err() != nil || o.Stock && len(rep.Warnings) > 0 {
 		t.Errorf("%q: faults %v, warnings %v", text, rep.Err(), rep.Warnings)
 	}
 	var all []string
@@ -79,6 +79,7 @@ func TestInvalidStock(t *testing.T) {
 		wantProducts(t, file, inEuros, "A|1.00 EUR|a", "")
 	}
 	wantProducts(t, "sku,title,price,availability\nA,a,1,soon\n", withStock, "A|1.00 EUR|a", "unknown value")
+	wantProducts(t, "sku,title,price,availability\nA,a,1,sold out\n", inEuros, "A|1.00 EUR|a", "set --products-stock")
 	wantProducts(t, "sku,title,price\nA,a,1\n", withStock, "A|1.00 EUR|a", "no column for stock")
 	wantProducts(t, "Token,Item Name,SKU,Price,Current Quantity X,Current Quantity Y\n,a,A,1,5,0\n", withStock, "A|1.00 EUR|a", "no column for stock")
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -14,28 +15,37 @@ type header struct {
 	layout
 	separator byte
 	row, line int
-	text      string
-	all       []string // all headings, in column order
 	named     int      // number of columns up to the last one with a heading
+	next      []string // the first row after it that is not blank
 }
 
 var separatorLine = regexp.MustCompile(`(?i)^"?sep=([[:punct:]\t])`)
 
-// findHeader returns the first row that has SKU and price headings with any supported separator. If there is none, it
-// returns the row with the most recognized headings.
-func findHeader(head []byte) (best header) {
+// separatorsOf returns the separators that a file starting with head may have.
+func separatorsOf(head []byte) []byte {
 	separators := []byte(",;\t|")
 	if m := separatorLine.FindSubmatch(head); m != nil {
-		separators = append([]byte{m[1][0]}, separators...)
+		return append([]byte{m[1][0]}, separators...)
 	}
+	return separators
+}
+
+// findHeader returns the first row that has SKU and price headings with one of the separators. If there is none, it
+// returns the row that looks most like a header.
+func findHeader(head, separators []byte, o *Options) (best header) {
 	for _, separator := range separators {
-		for s := newRows(bytes.NewReader(head), separator); s.Scan() && !(best.usable() && s.line >= best.line); {
-			h := header{separator: separator, row: s.row, line: s.line, text: s.Text(), named: s.filled()}
-			for _, cell := range s.cells {
-				h.all = append(h.all, trim(string(cell)))
+		for s := newRows(bytes.NewReader(head), separator); s.Scan(); {
+			if s.filled() == 0 {
+				continue
 			}
-			h.layout = layoutOf(h.all)
-			if h.usable() || !best.usable() && (best.named == 0 || h.found > best.found) {
+			if best.separator == separator && best.next == nil {
+				best.next = s.trimmed()
+			}
+			if best.usable(o) && s.line >= best.line {
+				break
+			}
+			h := header{layout: layoutOf(s.trimmed(), o), separator: separator, row: s.row, line: s.line, named: s.filled()}
+			if h.usable(o) || !best.usable(o) && h.betterThan(&best) {
 				best = h
 			}
 		}
@@ -43,14 +53,22 @@ func findHeader(head []byte) (best header) {
 	return best
 }
 
-// readTable reads delimited text such as CSV. head is the beginning of text, in which the header is searched for.
-func (r *reader) readTable(text io.Reader, head []byte) error {
-	h := findHeader(head)
-	if !r.Stock {
-		h.ignoreStock()
+// betterThan compares two unusable headers. Without any known heading, a row with several cells beats a title above it.
+func (h *header) betterThan(other *header) bool {
+	if len(h.bound) != len(other.bound) {
+		return len(h.bound) > len(other.bound)
 	}
-	r.layout, r.row, r.line = h.layout, h.row, h.line
-	if !r.checkHeader(&h) {
+	return h.named > other.named && (other.named < 2 || h.line == other.line)
+}
+
+// readTable reads delimited text such as CSV, whose header is h.
+func (r *reader) readTable(text io.Reader, h header) error {
+	if h.named == 0 {
+		r.fault(none, "the file does not start with a row of headings; export or upload it again")
+		return nil
+	}
+	sheet := r.report.Sheet != "" // its cells cannot be misaligned, and it has no lines
+	if r.row, r.line = h.row, h.line; !r.useLayout(h.layout, h.next) {
 		return nil
 	}
 	s := newRows(text, h.separator)
@@ -58,15 +76,10 @@ func (r *reader) readTable(text io.Reader, head []byte) error {
 		if s.row <= h.row || s.filled() == 0 {
 			continue
 		}
-		r.row, r.line = s.row, s.line
-		for f := range fields {
-			if i := h.columns[f]; !h.has(f) || i >= len(s.cells) {
-				r.cells[f] = ""
-			} else if r.cells[f] != string(s.cells[i]) { // avoid an allocation, since many cells repeat the previous row's value
-				r.cells[f] = string(s.cells[i])
-			}
+		if r.row, r.line = s.row, s.line; sheet {
+			r.line = s.row
 		}
-		if r.checkShape(s, &h) {
+		if r.setRow(s.cells); sheet || r.checkShape(s, &h) {
 			r.processRow()
 		}
 	}
@@ -78,27 +91,6 @@ func (r *reader) readTable(text io.Reader, head []byte) error {
 	return s.Err()
 }
 
-func (r *reader) checkHeader(h *header) bool {
-	const like = "the header row must name the columns in English, for example sku,title,price,currency,image_url"
-	switch {
-	case !h.has(price) && h.has(netPrice):
-		r.fault(none, `the column %q has net prices, as PrestaShop exports them, and cartd adds no tax; add a "price" column with the amount that `+
-			"shoppers pay, including tax, or export a Google Merchant feed", h.headings[netPrice])
-	case !h.has(sku):
-		r.fault(none, `there is no "sku" column in %q; %s`, shortened(h.text), like)
-	case !h.has(price):
-		r.fault(none, `there is no "price" column in %q; %s`, shortened(h.text), like)
-	case h.duplicate != none:
-		r.fault(none, "the column %q appears twice; remove or rename the one that should be ignored", h.headings[h.duplicate])
-	default:
-		if !h.has(title) {
-			r.warn(none, `there is no "title" column in %q, so products have no titles; add one, or rename a column`, shortened(h.text))
-		}
-		return true
-	}
-	return false
-}
-
 // checkShape reports whether the cells of a row line up with the header. It records a fault if they do not.
 func (r *reader) checkShape(s *rows, h *header) bool {
 	switch n := len(s.cells); {
@@ -108,7 +100,7 @@ func (r *reader) checkShape(s *rows, h *header) bool {
 		r.fault(none, "the file is cut off in its last line, %q, after %d of %d cells; upload it again", shortened(s.Text()), n, h.named)
 	case n <= max(h.columns[sku], h.columns[price], h.columns[currency]):
 		r.fault(none, "the row %q has only %d of the header's %d cells; complete the row, or remove it", shortened(s.Text()), n, h.named)
-	case splitsPrice(s, h, price) || splitsPrice(s, h, salePrice):
+	case slices.ContainsFunc(h.prices, func(c priceColumn) bool { return splitsPrice(s, h, c.column) || splitsPrice(s, h, c.sale) }):
 		r.fault(none, `a comma seems to split a price in %q; put the price in quotes, as in "38,50"`, shortened(s.Text()))
 	case s.filled() > len(h.all):
 		r.fault(none, "the row %q has %d cells, but the header has %d; put quotes around any cell that contains %q", shortened(s.Text()), n, len(h.all), h.separator)
@@ -128,11 +120,11 @@ func (r *reader) checkShape(s *rows, h *header) bool {
 // restOfPrice matches the part of a price after a comma.
 var restOfPrice = regexp.MustCompile(`^\d{1,3}(\.\d+)?\D*$`)
 
-// splitsPrice reports whether an unquoted comma seems to have split the price in field f into two cells. The resulting
+// splitsPrice reports whether an unquoted comma seems to have split the price in a column into two cells. The resulting
 // extra cell at the end of the row may be empty.
-func splitsPrice(s *rows, h *header, f field) bool {
-	next := h.columns[f] + 1
-	return h.has(f) && h.separator == ',' && next < len(s.cells) && (len(s.cells) > len(h.all) || h.all[next] == "") &&
+func splitsPrice(s *rows, h *header, column int) bool {
+	next := column + 1
+	return column >= 0 && h.separator == ',' && next < len(s.cells) && (len(s.cells) > len(h.all) || h.all[next] == "") &&
 		len(s.cells[next-1]) > 0 && restOfPrice.Match(s.cells[next]) && !hasCents.Match(s.cells[next-1])
 }
 

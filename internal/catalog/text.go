@@ -41,6 +41,8 @@ func (r *reader) readSKU(written string) string {
 		r.suspect(sku, "a spreadsheet converted this SKU to a number and lost digits; "+asText)
 	case strings.HasPrefix(code, "#") && formulaError.MatchString(code):
 		r.suspect(sku, "a spreadsheet replaced this SKU with an error value; "+asText)
+	case len(code) > 15 && r.report.Sheet != "" && !strings.ContainsFunc(code, notDigit) && isZero(code[15:]):
+		r.warn(sku, "a spreadsheet keeps 15 digits of a number, so this SKU may have lost its last ones; "+asText)
 	case r.cell(title) == "" && (strings.EqualFold(code, "total") || strings.EqualFold(code, "sum")):
 		r.suspect(sku, "this looks like a row of totals; remove it, or give the product a title")
 	case repairMojibake(code) != code:

@@ -4,10 +4,13 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
+	"time"
+	_ "time/tzdata" // the container image has no time zone database
 
 	"github.com/spf13/pflag"
 
 	"cartd/cart/rules"
+	"cartd/internal/catalog"
 	"cartd/internal/node/reload"
 	"cartd/internal/ops/status"
 )
@@ -17,6 +20,9 @@ const (
 	catalogFlag  = status.CatalogFile
 	currencyFlag = "products-currency"
 	stockFlag    = "products-stock"
+	columnsFlag  = "products-columns"
+	timezoneFlag = "products-timezone"
+	deriveFlag   = "products-derive-sku"
 	shrinkFlag   = "products-shrink-ok"
 )
 
@@ -24,6 +30,10 @@ const (
 type catalogConfig struct {
 	products, catalog string // file names; at most one is set
 	currency          string
+	columns           catalog.Mapping
+	timezone          string
+	zone              *time.Location // set by check
+	deriveSKU         bool
 	stock             bool
 	shrinkOK          bool
 	keepPrices        bool
@@ -43,6 +53,9 @@ func (c *catalogConfig) flags(f *pflag.FlagSet) {
 func (c *catalogConfig) readingFlags(f *pflag.FlagSet) {
 	f.BoolVar(&c.stock, stockFlag, false, "limit quantities by the products file's columns for stock, availability and quantity rules")
 	f.StringVar(&c.currency, currencyFlag, "", "currency of prices that have none in the products file, such as EUR")
+	f.Var(&c.columns, columnsFlag, "columns of the products file whose headings cartd does not know, such as 'sku=Item no,price=Gross'")
+	f.StringVar(&c.timezone, timezoneFlag, "", "time zone of the products file's sale dates without an offset, such as Europe/Berlin (default UTC)")
+	f.BoolVar(&c.deriveSKU, deriveFlag, false, "sell products without a SKU under one derived from their handle and options, or from the shop system's id")
 }
 
 func (c *catalogConfig) check() error {
@@ -56,6 +69,15 @@ func (c *catalogConfig) check() error {
 		return fmt.Errorf("--%s and --%s need --%s", currencyFlag, shrinkFlag, productsFlag)
 	case c.file() == "" && c.stock:
 		return fmt.Errorf("--%s needs --%s", stockFlag, productsFlag)
+	case c.file() == "" && (c.columns.String() != "" || c.timezone != "" || c.deriveSKU):
+		return fmt.Errorf("--%s, --%s and --%s need --%s", columnsFlag, timezoneFlag, deriveFlag, productsFlag)
+	case c.timezone == "":
+		return nil
+	}
+	var err error
+	// Local could differ between nodes.
+	if c.zone, err = time.LoadLocation(strings.TrimSpace(c.timezone)); err != nil || c.zone == time.Local {
+		return fmt.Errorf("--%s is %q; it must be an IANA time zone such as Europe/Berlin or America/Los_Angeles", timezoneFlag, c.timezone)
 	}
 	return nil
 }
@@ -63,5 +85,8 @@ func (c *catalogConfig) check() error {
 func (c *catalogConfig) file() string { return cmp.Or(c.products, c.catalog) }
 
 func (c *catalogConfig) source() reload.CatalogSource {
-	return reload.CatalogSource{File: c.file(), MinorUnits: c.catalog != "", Currency: c.currency, Stock: c.stock, ShrinkOK: c.shrinkOK || c.catalog != ""}
+	return reload.CatalogSource{
+		File: c.file(), MinorUnits: c.catalog != "", Currency: c.currency, Stock: c.stock,
+		Columns: c.columns, Zone: c.zone, DeriveSKU: c.deriveSKU, ShrinkOK: c.shrinkOK || c.catalog != "",
+	}
 }

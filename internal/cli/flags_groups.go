@@ -28,8 +28,8 @@ func ServeFlagGroups() []FlagGroup {
 		}},
 		{"Regions", []string{"region", "wan-listen", "join-wan", "advertise-wan-host"}},
 		{"Products and prices", []string{
-			"catalog-url", "quote-url", "quote-timeout", "products-currency", "products-stock", "products-shrink-ok",
-			"catalog", "keep-prices", "legacy-pricing",
+			"catalog-url", "quote-url", "quote-timeout", "products-currency", "products-columns", "products-timezone",
+			"products-derive-sku", "products-stock", "products-shrink-ok", "catalog", "keep-prices", "legacy-pricing",
 		}},
 		{"Customers", []string{"jwt-issuer", "jwt-audience", "jwt-audience-claim", "jwt-id-claim", "jwks", "jwt-secret-file", "jwt-secret", "jwt-provider", "customer-key-file"}},
 		{"Checkout and webhooks", []string{

@@ -32,8 +32,9 @@ func productsCheckCommand(environ []string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "check FILE",
 		Short: "Check and summarize a file for --" + productsFlag,
-		Long: "Read a file the way --" + productsFlag + " does, without starting a node. Print the number of products, their currencies, the\n" +
-			"first five as a shopper sees them, and any warnings and faults. Exit with 1 if there are faults, because a node would\nreject the file.",
+		Long: "Read a file the way --" + productsFlag + " does, without starting a node. Print the shop system that exported it, the column\n" +
+			"used for each field, the number of products, their currencies, the first five as a shopper sees them, and any warnings\n" +
+			"and faults. Exit with 1 if there are faults, because a node would reject the file.",
 		Args: usageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := fromEnvironment(cmd, environ); err != nil {
@@ -72,8 +73,18 @@ func productsCheckCommand(environ []string) *cobra.Command {
 
 func printProducts(to io.Writer, report *catalog.Report) error {
 	w := tabwriter.NewWriter(to, 0, 0, 2, ' ', 0)
+	if len(report.Columns) > 0 {
+		saved := report.Encoding
+		if report.Sheet != "" {
+			saved = fmt.Sprintf("sheet %q", report.Sheet)
+		}
+		fmt.Fprintf(w, "%s (%s, %s)\ncolumns:\n", report.File, report.Format, saved)
+		for _, c := range report.Columns {
+			fmt.Fprintf(w, "  %s\t%q\n", c.Field, c.Heading)
+		}
+	}
 	if report.Products+report.NotSold > 0 {
-		fmt.Fprintf(w, "%s (%s, %s)\nproducts: %d", report.File, report.Format, report.Encoding, report.Products)
+		fmt.Fprintf(w, "products: %d", report.Products)
 		for _, currency := range slices.Sorted(maps.Keys(report.Currencies)) {
 			fmt.Fprintf(w, ", %d in %s", report.Currencies[currency], currency)
 		}

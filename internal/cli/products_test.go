@@ -33,6 +33,9 @@ func TestCatalogMayShrink(t *testing.T) {
 func TestProductsCommandLine(t *testing.T) {
 	const example = "../../examples/products.csv"
 	bare := filetest.New(t, "sku,title,price\nA,a,7\n")
+	foreign := filetest.New(t, "Artikelnummer;Preis\nA;7\n")
+	noSKU := filetest.New(t, "Handle,Title,Option1 Value,Variant SKU,Variant Price\ncap,Cap,S,,7\n")
+	sale := filetest.New(t, "sku,price,sale_price,sale_until\nA,9 EUR,5,"+time.Now().UTC().Add(-time.Hour).Format(time.DateTime)+"\n")
 	for _, c := range []struct {
 		args     []string
 		code     int
@@ -43,6 +46,15 @@ func TestProductsCommandLine(t *testing.T) {
 		{[]string{"products", "check", bare, "--products-currency", "usd"}, 0, "7.00 USD"},
 		{[]string{"products", "check", bare, "--products-currency", "USD", "--minor-units"}, 0, "0.07 USD"},
 		{[]string{"products", "check", bare, "--products-currency", "Euro"}, 2, "ISO 4217"},
+		{[]string{"products", "check", example}, 0, "(table, UTF-8)\ncolumns:\n  sku "},
+		{[]string{"products", "check", foreign}, 1, "--products-columns 'sku=Artikelnummer,price=Preis'"},
+		{[]string{"products", "check", foreign, "--products-columns", "sku=Artikelnummer", "--products-columns", "price.CHF=Preis"}, 0, "7.00 CHF"},
+		{[]string{"products", "check", foreign, "--products-columns", "cost=Preis"}, 2, "not a field"},
+		{[]string{"products", "check", "--products-currency", "EUR", "--products-derive-sku", noSKU}, 0, "cap:S"},
+		{[]string{"products", "check", sale}, 0, "9.00 EUR"},
+		{[]string{"products", "check", sale, "--products-timezone", "America/Los_Angeles"}, 0, "5.00 EUR"},
+		{[]string{"products", "check", sale, "--products-timezone", "Local"}, 2, "IANA time zone"},
+		{[]string{"serve", "--products-derive-sku"}, 2, "need --products"},
 		{[]string{"serve", "--products", bare}, 2, "--products: " + bare + ": row 2"},
 		{[]string{"serve", "--products", bare, "--catalog", bare}, 2, "set only one of them"},
 		{[]string{"serve", "--products-shrink-ok"}, 2, "need --products"},

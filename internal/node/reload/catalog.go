@@ -32,11 +32,14 @@ const (
 
 // CatalogSource names a products file and the options for reading it.
 type CatalogSource struct {
-	File       string // empty if there is no products file
-	MinorUnits bool   // prices are in minor units, such as cents
-	Currency   string // for prices without a currency
-	Stock      bool   // read the columns for stock, availability and quantity rules
-	ShrinkOK   bool   // accept a reload that leaves less than half of the products
+	File       string          // empty if there is no products file
+	MinorUnits bool            // prices are in minor units, such as cents
+	Currency   string          // for prices without a currency
+	Stock      bool            // read the columns for stock, availability and quantity rules
+	Columns    catalog.Mapping // overrides the meaning of headings
+	Zone       *time.Location  // of sale dates without an offset; nil means UTC
+	DeriveSKU  bool            // derive SKUs for products without one
+	ShrinkOK   bool            // accept a reload that leaves less than half of the products
 }
 
 // Flag returns the name of the flag that sets the file.
@@ -49,7 +52,9 @@ func (c CatalogSource) Flag() string {
 
 // Read reads and parses the file.
 func (c CatalogSource) Read() (*catalog.Report, error) {
-	return catalog.ReadFile(c.File, catalog.Options{MinorUnits: c.MinorUnits, Stock: c.Stock, Currency: c.Currency, Now: time.Now()})
+	return catalog.ReadFile(c.File, catalog.Options{
+		MinorUnits: c.MinorUnits, Stock: c.Stock, Currency: c.Currency, Columns: c.Columns, Zone: c.Zone, DeriveSKU: c.DeriveSKU, Now: time.Now(),
+	})
 }
 
 // Catalog loads a products file into current, and returns a [Watch] that updates current when the file changes.
@@ -90,7 +95,7 @@ func (f *catalogFile) load() (summary any, err error) {
 	case v == nil:
 		return nil, f.err
 	}
-	if v.info.Size() >= largeCatalog {
+	if v.info.Size() >= largeCatalog || v.report.Sheet != "" { // a workbook is compressed
 		defer debug.FreeOSMemory()
 	}
 	f.pending, f.tried = nil, false

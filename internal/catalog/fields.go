@@ -1,0 +1,139 @@
+package catalog
+
+import (
+	"strings"
+	"unicode"
+)
+
+// field identifies the meaning of a column.
+type field int
+
+const (
+	none field = iota
+
+	// A file is rejected if the heading of one of these fields appears twice.
+	sku
+	title
+	price
+	netPrice
+	currency
+	image
+	variantImage
+	salePrice
+	saleFrom
+	saleUntil
+	salePeriod
+	status
+	published
+	archived
+	option1
+	option2
+	option3
+
+	option4
+	option5
+	option6
+	visible
+	sellable
+	onSale          // if false, the sale price does not apply
+	discount        // an amount, unless discountMode says that it is a percentage
+	discountMode    // Wix
+	discountPercent // PrestaShop
+	surcharge       // Wix: added to the price
+	handle          // shared by all rows of one product
+	id              // the system's own id of the row
+	kind            // the type of the row, such as variable or image
+	parentRef       // WooCommerce: the parent of a variation
+	storeView       // Magento: set in rows that override a product for one store
+	children        // Magento: the variants of a configurable product
+	listed          // Magento: whether a variant can be bought without its parent
+
+	// The remaining fields limit quantities only with [Options.Stock].
+	available
+	stock
+	minQuantity
+	maxQuantity
+	quantityStep
+	backorders
+	tracker          // empty or "none" if the stock is not tracked
+	soldSingly       // WooCommerce
+	managed          // the stock is tracked
+	managedByDefault // Magento: the store's setting overrides managed
+	stepEnabled      // Magento
+
+	fields // the number of fields
+)
+
+// fieldKeys names the fields in --products-columns and in reports.
+var fieldKeys = [fields]string{
+	sku: "sku", title: "title", price: "price", netPrice: "net_price", currency: "currency", image: "image_url",
+	variantImage: "variant_image_url", salePrice: "sale_price", saleFrom: "sale_from", saleUntil: "sale_until",
+	salePeriod: "sale_period", status: "status", published: "published", archived: "archived", option1: "option1",
+	option2: "option2", option3: "option3", option4: "option4", option5: "option5", option6: "option6",
+	visible: "visible", sellable: "sellable", onSale: "on_sale", discount: "discount", discountMode: "discount_mode",
+	discountPercent: "discount_percent", surcharge: "surcharge", handle: "handle", id: "id", kind: "type",
+	parentRef: "parent", storeView: "store_view", children: "variations", listed: "listed", available: "availability",
+	stock: "stock", minQuantity: "min_quantity", maxQuantity: "max_quantity", quantityStep: "quantity_step",
+	backorders: "backorders", tracker: "stock_tracker", soldSingly: "sold_individually", managed: "manage_stock",
+	managedByDefault: "manage_stock_by_default", stepEnabled: "quantity_step_enabled",
+}
+
+// headings lists the headings of some fields, in folded form and separated by spaces. If a file has several headings
+// of a field, the first in the list is used.
+type headings map[field]string
+
+// commonHeadings are recognized in every file. Adding one changes how existing files are read, so a new heading
+// usually belongs to a [system].
+var commonHeadings = headings{
+	sku:          "sku variantsku reference id",
+	title:        "title name itemname productname",
+	price:        "price variantprice regularprice unitprice pricetaxincluded pricetaxincl",
+	netPrice:     "pricetaxexcluded pricetaxexcl",
+	currency:     "currency currencycode",
+	image:        "imageurl imagelink imagesrc productimageurl images image1 image baseimage",
+	variantImage: "variantimage variantimageurl",
+	salePrice:    "saleprice onlinesaleprice specialprice",
+	saleFrom:     "salefrom salestart salestartdate datesalepricestarts specialpricefromdate",
+	saleUntil:    "saleuntil saleend saleenddate datesalepriceends specialpricetodate",
+	salePeriod:   "salepriceeffectivedate",
+	status:       "status",
+	published:    "published publishedononlinestore active active01 productonline",
+	archived:     "archived",
+	option1:      "option1value variationname",
+	option2:      "option2value",
+	option3:      "option3value",
+	onSale:       "onsale",
+	id:           "id",
+
+	available:        "availability instock isinstock available",
+	stock:            "stock stockquantity variantinventoryqty inventoryquantity inventory quantity qty",
+	minQuantity:      "minquantity minimumquantity minimalquantity mincartqty",
+	maxQuantity:      "maxquantity maximumquantity maxcartqty",
+	quantityStep:     "quantitystep qtyincrements",
+	backorders:       "backorders backordersallowed allowbackorders variantinventorypolicy continuesellingwhenoutofstock",
+	tracker:          "variantinventorytracker inventorytracker",
+	soldSingly:       "soldindividually",
+	managed:          "managestock",
+	managedByDefault: "useconfigmanagestock",
+	stepEnabled:      "enableqtyincrements",
+}
+
+// fold normalizes a heading by keeping only its letters, in lowercase, and its digits.
+func fold(word string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsLetter(r) || unicode.IsDigit(r) {
+			return unicode.ToLower(r)
+		}
+		return -1
+	}, word)
+}
+
+// among reports whether word is in a list of words that are separated by spaces.
+func among(word, list string) bool {
+	for w := range strings.FieldsSeq(list) {
+		if w == word {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,176 @@
+package catalog
+
+import (
+	"bytes"
+	"encoding/csv"
+	"encoding/json"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/xuri/excelize/v2"
+	"golang.org/x/text/encoding/charmap"
+	"golang.org/x/text/encoding/unicode"
+)
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+// workbookOf returns the .xlsx file that fill creates from an empty sheet named Sheet1.
+func workbookOf(t testing.TB, fill func(f *excelize.File) error) []byte {
+	t.Helper()
+	f := excelize.NewFile()
+	defer f.Close()
+	if err := fill(f); err != nil {
+		t.Fatal(err)
+	}
+	return must(f.WriteToBuffer()).Bytes()
+}
+
+// asWorkbook stores numbers as numbers, as a spreadsheet does when it opens a CSV file.
+func asWorkbook(t testing.TB, records [][]string) []byte {
+	return workbookOf(t, func(f *excelize.File) error {
+		w := must(f.NewStreamWriter("Sheet1"))
+		for i, record := range records {
+			cells := make([]any, len(record))
+			for j, text := range record {
+				if x, err := strconv.ParseFloat(text, 64); err == nil {
+					cells[j] = x
+				} else if text != "" {
+					cells[j] = text
+				}
+			}
+			if err := w.SetRow("A"+strconv.Itoa(i+1), cells); err != nil {
+				return err
+			}
+		}
+		return w.Flush()
+	})
+}
+
+// asObjects returns a JSON object for each record after the first, without its empty cells.
+func asObjects(records [][]string) (objects []string) {
+	for _, record := range records[1:] {
+		object := map[string]string{}
+		for i, text := range record {
+			if text != "" || objects == nil {
+				object[records[0][i]] = text
+			}
+		}
+		objects = append(objects, string(must(json.Marshal(object))))
+	}
+	return objects
+}
+
+func TestExportsInOtherFormats(t *testing.T) {
+	for _, e := range exports {
+		text := sample(t, e.file)
+		in := csv.NewReader(strings.NewReader(text))
+		in.Comma = rune(findHeader([]byte(text), separatorsOf(nil), &inEuros).separator)
+		records := must(in.ReadAll())
+		separated := func(comma rune) string {
+			var out bytes.Buffer
+			w := csv.NewWriter(&out)
+			w.Comma, w.UseCRLF = comma, true
+			return must(&out, w.WriteAll(records)).String()
+		}
+		for format, saved := range map[string]string{
+			"Windows-1252": must(charmap.Windows1252.NewEncoder().String(separated(';'))),
+			"UTF-16":       must(unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(separated('\t'))),
+			"JSON":         "\ufeff[\n" + strings.Join(asObjects(records), ",\n") + "]",
+			"JSON Lines":   strings.Join(asObjects(records), "\r\n"),
+			"XLSX":         string(asWorkbook(t, slices.Insert(slices.Clone(records), 0, []string{"Our products"}, nil))),
+		} {
+			rep := read(t, saved, inEuros)
+			if got := strings.Join(samplesOf(rep), "; "); got != e.sells || rep.Format != e.system.name || rep.Err() != nil {
+				t.Errorf("%s as %s: got %s with %q, want %q; faults: %v", e.file, format, rep.Format, got, e.sells, rep.Err())
+			}
+		}
+	}
+}
+
+func TestJSON(t *testing.T) {
+	const list = `[{"sku": 12345678901234567890, "title": "R \u0026 B", "price": 19.990000000000002, "images": ["//s/1", "//s/2"], "tags": [{}]},
+		{"sku": "B", "title": null, "price": 1e1, "sale_price": "7,50", "active": true}, {}, {"sku": "C", "price": 1, "active": false}]`
+	for _, text := range []string{list, `{"products": ` + list + `, "page": {"next": [1]}}`} {
+		wantProducts(t, text, inEuros, "12345678901234567890|19.99 EUR|R & B|https://s/1; B|7.50 EUR", "")
+		for n := 1; n < len(text); n++ {
+			wantError(t, text[:n], inEuros, "p.csv: ")
+		}
+	}
+	wantProducts(t, `{"sku": "A", "title": "a", "price": 1.250, "currency": "KWD"}`, inEuros, "A|1.250 KWD|a", "")
+	wantProducts(t, `{"sku": "A", "title": "a", "price": 900, "currency": "EUR"}`, minorUnits, "A|9.00 EUR|a", "")
+	const a = `{"sku": "A", "price": "1,50"}`
+	for text, says := range map[string]string{
+		a + `{"sku": "B", "price": 1.299}`:               `item 2, column "price", value "1.299000": the price has 3 decimal places`,
+		a + `{"sku": "B", "price": {"amount": 5}}`:       "not a price",
+		a + `{"sku": {"id": 1}, "price": 5}`:             "nested",
+		a + `{"sku": "B", "pri`:                          "item 2: the JSON is malformed",
+		`[["sku", "price"]]`:                             "not an object",
+		"[" + a + "][" + a + "]":                         "more after the list",
+		"[]":                                             "no products",
+		`[{"name": "a", "variants": [{"sku": "A"}]}]`:    `there is no "sku" column in "name, variants"`,
+		`{"sku": "` + strings.Repeat("a", maxRow+headSize) + `"}`: "more than 16 MiB",
+	} {
+		wantError(t, text, inEuros, says)
+	}
+}
+
+func TestWorkbookCells(t *testing.T) {
+	// book returns a workbook with one product, whose cells have the given number formats.
+	book := func(formats [4]string, cells ...any) string {
+		return string(workbookOf(t, func(f *excelize.File) error {
+			must(0, f.SetSheetRow("Sheet1", "B2", &[]any{"sku", "price", "sale_price", "sale_until", "title"}))
+			must(0, f.SetSheetRow("Sheet1", "B3", &cells))
+			for i, format := range formats {
+				if cell := string(rune('B'+i)) + "3"; format != "" {
+					must(0, f.SetCellStyle("Sheet1", cell, cell, must(f.NewStyle(&excelize.Style{CustomNumFmt: &format}))))
+				}
+			}
+			return f.SetCellValue("Sheet1", "K3", "a note beside the table")
+		}))
+	}
+	day := func(month time.Month, day, hour int) time.Time {
+		return time.Date(2030, month, day, hour, 0, 0, 0, time.UTC)
+	}
+	tenth := 0.1
+	wantProducts(t, book([4]string{}, 4006381333931, tenth+0.2), inEuros, "4006381333931|0.30 EUR", "")
+	wantProducts(t, book([4]string{"00000", `#,##0\ "Kr.";[Red]\-0`}, 420, 1299.5), inEuros, "00420|1299.50 EUR", "")
+	wantProducts(t, book([4]string{3: "mm/dd/yy"}, "A", 9, 7, day(6, 15, 0)), inEuros, "A|7.00 EUR", "")
+	wantProducts(t, book([4]string{3: "dd/mm/yy"}, "A", 9, 7, day(5, 7, 0)), inEuros, "A|9.00 EUR", "")
+	wantProducts(t, book([4]string{3: "d.m.yy h:mm"}, "A", 9, 7, day(6, 15, 11)), inEuros, "A|9.00 EUR", "")
+	wantProducts(t, book([4]string{}, int64(1234567890123450000), 9), inEuros, "1234567890123450000|9.00 EUR", "15 digits")
+	wantError(t, book([4]string{}, int64(1234567890123456789), 9), inEuros, "lost digits")
+	wantError(t, book([4]string{1: "d-mmm"}, "A", day(5, 12, 0)), inEuros, `row 3, column "price", value "2030-05-12": this is not a price`)
+	wantError(t, book([4]string{2: "0%"}, "A", 9, 0.25), inEuros, "not a price")
+	wantError(t, book([4]string{1: "0.00"}, "A", 45.2081), inEuros, "round it")
+	wantError(t, book([4]string{}, "A", 9)[:2000], inEuros, "cut off")
+}
+
+func TestWorkbookSheets(t *testing.T) {
+	book := func(hideOld bool) string {
+		return string(workbookOf(t, func(f *excelize.File) error {
+			must(f.NewSheet("Empty"))
+			for price, name := range []string{"Old", "Prices, new"} {
+				must(f.NewSheet(name))
+				must(0, f.SetSheetRow(name, "A1", &[]any{"sku", "title", "price"}))
+				must(0, f.SetSheetRow(name, "A2", &[]any{"A", "a", price + 1}))
+			}
+			must(0, f.SetCellValue("Sheet1", "A1", "Read me"))
+			return f.SetSheetVisible("Old", !hideOld)
+		}))
+	}
+	wantProducts(t, book(true), inEuros, "A|2.00 EUR|a", "")
+	both := book(false)
+	wantError(t, both, inEuros, `several sheets have products, including "Old" and "Prices, new"`)
+	wantProducts(t, both, proposed(t, both), "A|1.00 EUR|a", "")
+	wantProducts(t, both, mapped(t, "sheet=prices new"), "A|2.00 EUR|a", "")
+	wantError(t, both, mapped(t, "sheet=Newer"), `no sheet "Newer"`)
+	wantError(t, both, mapped(t, "sheet=Empty"), "row of headings")
+}

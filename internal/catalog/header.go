@@ -1,0 +1,162 @@
+package catalog
+
+import (
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+)
+
+// useLayout makes l the layout of the file, and reports whether its rows can be read. first is the first row of
+// products, if it is known.
+func (r *reader) useLayout(l layout, first []string) bool {
+	r.layout = l
+	r.report.Columns = l.describe(&r.Options)
+	all := shortened(strings.Join(l.all, ", "))
+	switch {
+	case l.unmatched != "":
+		r.fault(none, "there is no column %q in %q; correct --products-columns", l.unmatched, all)
+	case !r.checkTranslation(first):
+	case !l.has(price) && l.has(netPrice):
+		r.fault(none, `the column %q has net prices, as PrestaShop exports them, and cartd adds no tax; add a "price" column with the amount that `+
+			"shoppers pay, including tax, or export a Google Merchant feed. To sell at net prices, use %s",
+			l.headings[netPrice], r.Columns.flagWith(assignment("price", l.headings[netPrice])))
+	case !l.usable(&r.Options):
+		r.reportUnusable(all)
+	case l.duplicate != "":
+		r.fault(none, "the column %q appears twice, or another has the same meaning and currency; remove or rename one, or choose with --products-columns",
+			shortened(l.duplicate))
+	default:
+		if !l.has(title) {
+			r.warn(none, `there is no "title" column in %q, so products have no titles; add one, or use %s`, all, r.Columns.flagWith(r.proposal(title)))
+		}
+		r.warnOfIgnored(r.warnOfStandIns())
+		return true
+	}
+	return false
+}
+
+// reportUnusable reports that there is no column for SKUs or prices, and proposes a mapping.
+func (r *reader) reportUnusable(all string) {
+	l, missing, derive := &r.layout, price, ""
+	if !l.has(sku) && !(r.DeriveSKU && l.derivable) {
+		if missing = sku; l.derivable {
+			derive = ", or set --products-derive-sku"
+		}
+	}
+	var assignments []string
+	for _, f := range [...]field{sku, title, price, salePrice, status, currency} {
+		if (!l.has(f) || l.standsIn(f)) && l.candidate(f) >= 0 || !l.has(f) && (f == missing || f == price) {
+			assignments = append(assignments, r.proposal(f))
+		}
+	}
+	r.fault(none, "there is no %q column in %q; use English headings such as sku,title,price,currency, or name the columns after checking this guess: %s%s",
+		fieldKeys[missing], all, r.Columns.flagWith(assignments...), derive)
+}
+
+// checkTranslation handles a WooCommerce export in a language or wording that its description does not have. It returns
+// false if it has rejected the file.
+func (r *reader) checkTranslation(first []string) bool {
+	l := &r.layout
+	at := wooCommercePositions(l.all, first)
+	if at == nil || r.Columns.system != nil || l.system == wooCommerce || l.system.grouping != byReference && l.system != table {
+		return true
+	}
+	if _, complete := at[price]; !complete && (l.uses(at[sku]) && l.columns[sku] != at[sku] || l.has(published) || l.has(status) || isEnglish(l.all[1])) {
+		return true // too little evidence
+	}
+	assignments, needed := []string{"system=woocommerce"}, false
+	for _, f := range slices.Sorted(maps.Keys(at)) {
+		if (!l.has(f) || l.standsIn(f)) && !r.Columns.has(f) && l.folded[at[f]] != "" {
+			assignments = append(assignments, assignment(fieldKeys[f], l.all[at[f]]))
+			needed = needed || f != title && f != image && (f < available || r.Stock)
+		}
+	}
+	if !needed {
+		return true
+	}
+	if _, guessed := at[price]; !guessed && !l.has(price) {
+		assignments = append(assignments, r.proposal(price))
+	}
+	const text = "this looks like a WooCommerce export with translated headings that cartd does not know, so it would miss SKUs, sales or drafts; " +
+		"export it with the admin's language set to English, or use this mapping after checking it: %s"
+	// A file with English headings for its SKUs and prices may be in use, and may have no sales or drafts.
+	if l.usable(&r.Options) && !l.standsIn(sku) && (r.Columns.has(price) || among(l.folded[l.columns[price]], commonHeadings[price])) {
+		r.note(text, r.Columns.flagWith(assignments...))
+		return true
+	}
+	r.fault(none, text, r.Columns.flagWith(assignments...))
+	return false
+}
+
+func isEnglish(typeHeading string) bool { return among(fold(typeHeading), "type producttype kind") }
+
+// standsIn reports whether the column of f was chosen only because the file has no better known heading.
+func (l *layout) standsIn(f field) bool {
+	if !l.has(f) {
+		return false
+	}
+	heading := l.folded[l.columns[f]]
+	return f == sku && heading == "id" && l.system != google || f == price && heading == "unitprice"
+}
+
+// warnOfStandIns warns if id or unit price is used although another column looks more suitable, and returns those
+// columns. It keeps the choice, because a shop may be selling under it.
+func (r *reader) warnOfStandIns() (mentioned []int) {
+	l := &r.layout
+	for _, f := range [...]field{sku, price} {
+		if i := l.candidate(f); i >= 0 && l.standsIn(f) {
+			r.note("the column %q is used as the %s, but %q looks more suitable; choose it with %s, or confirm the choice with %s",
+				shortened(l.headings[f]), fieldKeys[f], shortened(l.all[i]), r.Columns.flagWith(r.proposal(f)), assignment(fieldKeys[f], l.headings[f]))
+			mentioned = append(mentioned, i)
+		}
+	}
+	return mentioned
+}
+
+// likely matches the words of headings that probably mean a field. Such a guess is proposed, but never applied.
+var likely = [fields]*regexp.Regexp{
+	sku: regexp.MustCompile(`sku|\b(ugs|ref|code)\b|r[eé]f[eé]ren[cz]|c[oó]digo|codice|артикул|` +
+		`(product|produkt|item|article|artikel|art|part|model|stock|catalog|bestell) ?(code|num|no\b|nr\b)`),
+	title:     regexp.MustCompile(`title|tit[er][le]|t[ií]t[ou]lo|name|\b(nom|nombre|nome|naam|nazwa|product|item)\b|bezeichnung|имя|название`),
+	price:     regexp.MustCompile(`price|preis|prix|precio|prezzo|prijs|preço|\bpris|cena|цена|tarif|\b(ttc|gross|brutto|amount)\b`),
+	salePrice: regexp.MustCompile(`(sale|special|offer|promo|discounted) ?price|angebotspreis|aktionspreis|sonderpreis|(prix|tarif) promo|oferta|offerta`),
+	status:    regexp.MustCompile(`^(product )?(status|statut|état|estado|stato|aktiv|actif|activo)$`),
+	currency:  regexp.MustCompile(`currency|währung|devise|moneda|moeda|valuta`),
+}
+
+// candidate returns the first unused column that probably means f, or -1.
+func (l *layout) candidate(f field) int {
+	for i, heading := range l.all {
+		if w := words(heading); l.folded[i] != "" && likely[f].MatchString(w) && !informative.MatchString(w) && !l.uses(i) &&
+			(f != price || !likely[salePrice].MatchString(w)) {
+			return i
+		}
+	}
+	return -1
+}
+
+// proposal returns an assignment of the candidate for f, or of a placeholder.
+func (r *reader) proposal(f field) string {
+	if i := r.layout.candidate(f); i >= 0 {
+		return assignment(fieldKeys[f], r.layout.all[i])
+	}
+	return assignment(fieldKeys[f], "HEADING")
+}
+
+// words returns the words of a heading such as "isOnSale" or "is_on_sale", in lowercase and separated by spaces.
+func words(heading string) string {
+	var b strings.Builder
+	previous := ' '
+	for _, c := range shortened(heading) {
+		if unicode.IsUpper(c) && unicode.IsLower(previous) {
+			b.WriteByte(' ')
+		}
+		if previous = c; !unicode.IsLetter(c) && !unicode.IsDigit(c) {
+			c = ' '
+		}
+		b.WriteRune(unicode.ToLower(c))
+	}
+	return strings.Join(strings.Fields(b.String()), " ")
+}

@@ -1,0 +1,231 @@
+package catalog
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"golang.org/x/text/unicode/norm"
+)
+
+// layout maps the fields to the columns of one file.
+type layout struct {
+	system *system
+	all    []string // all headings, in column order
+	folded []string // the same without currencies; empty if the mapping assigns or ignores the column
+	units  []string // the currency code or symbol in each heading, if any
+
+	columns  [fields]int
+	headings [fields]string // as written in the file; empty if the column is absent
+	bound    []field        // the fields that have a column
+	prices   []priceColumn  // one for each currency
+
+	derivable bool   // there is a column from which SKUs can be derived
+	duplicate string // a heading that appears twice, or a second one for the same currency
+	unmatched string // a heading of the mapping that the file does not have
+}
+
+// priceColumn is a column of prices, with its sale prices.
+type priceColumn struct {
+	column, sale int    // sale is -1 if there are no sale prices
+	unit         string // the currency code or symbol of all its prices, or empty
+}
+
+// maxPriceColumns exceeds the number of currencies.
+const maxPriceColumns = 256
+
+func (l *layout) has(f field) bool { return l.headings[f] != "" }
+
+// usable reports whether the file has the columns that every product needs.
+func (l *layout) usable(o *Options) bool {
+	return l.unmatched == "" && l.has(price) && (l.has(sku) || o.DeriveSKU && l.derivable)
+}
+
+func (l *layout) use(f field, column int) { l.columns[f], l.headings[f] = column, l.all[column] }
+
+// withUnit matches a price heading with a currency, such as "Price (EUR)".
+var withUnit = regexp.MustCompile(`(?i)^(.*price)[ _(\[]+(?:in )?([^ )\]]+)[)\]]?$`)
+
+func layoutOf(all []string, o *Options) layout {
+	l := layout{all: all, folded: make([]string, len(all)), units: make([]string, len(all))}
+	for i, heading := range all {
+		if m := withUnit.FindStringSubmatch(heading); m != nil && currenciesOf(m[2]) != nil {
+			heading, l.units[i] = m[1], m[2]
+		}
+		l.folded[i] = foldHeading(heading)
+	}
+	l.system = systemOf(l.folded, &o.Columns)
+	sales := l.applyMapping(&o.Columns)
+	for f := sku; f < fields; f++ {
+		if l.has(f) {
+			continue
+		}
+		for n, i := range l.find(f) {
+			switch {
+			case f == price:
+				l.addPrice(i, l.units[i])
+			case f == salePrice:
+				sales = append(sales, priceColumn{column: i, unit: l.units[i]})
+			case n == 0:
+				l.use(f, i)
+			case f <= option3:
+				l.duplicate = all[i]
+			}
+		}
+	}
+	if l.system.bind != nil {
+		l.system.bind(&l)
+	}
+	l.pairSales(sales)
+	if !l.has(salePrice) && !l.has(discount) && !l.has(discountPercent) {
+		l.headings[onSale] = "" // it may mean "for sale"
+	}
+	l.derivable = l.has(handle) || l.has(id) && (!l.has(sku) || l.columns[sku] != l.columns[id])
+	if !o.DeriveSKU && l.system.grouping != byReference {
+		l.headings[id] = ""
+	}
+	for f := sku; f < fields; f++ {
+		if l.has(f) && (o.Stock || f <= available) {
+			l.bound = append(l.bound, f)
+		}
+	}
+	return l
+}
+
+func foldHeading(heading string) string {
+	return fold(norm.NFC.String(strings.TrimPrefix(heading, "g:")))
+}
+
+// find returns the columns that have the preferred heading of f.
+func (l *layout) find(f field) (columns []int) {
+	for _, list := range [...]string{l.system.headings[f], commonHeadings[f]} {
+		for name := range strings.FieldsSeq(list) {
+			for i, heading := range l.folded {
+				if heading == name && !among(name, l.system.misleads) {
+					columns = append(columns, i)
+				}
+			}
+			if columns != nil {
+				return columns
+			}
+		}
+	}
+	return nil
+}
+
+// applyMapping binds the columns that m assigns, and hides them and the ignored ones from recognition. It returns the
+// columns of sale prices.
+func (l *layout) applyMapping(m *Mapping) (sales []priceColumn) {
+	for _, heading := range m.ignored {
+		for _, i := range l.columnsNamed(heading) {
+			l.folded[i] = ""
+		}
+	}
+	for _, c := range m.columns {
+		columns := l.columnsNamed(c.heading)
+		if columns == nil {
+			l.unmatched = c.heading
+			continue
+		}
+		i := columns[0]
+		if len(columns) > 1 {
+			l.duplicate = l.all[i]
+		}
+		if c.currency != "" {
+			l.units[i] = c.currency
+		}
+		switch l.use(c.field, i); c.field {
+		case price:
+			l.addPrice(i, l.units[i])
+		case salePrice:
+			sales = append(sales, priceColumn{column: i, unit: l.units[i]})
+		}
+		l.folded[i] = ""
+	}
+	return sales
+}
+
+// columnsNamed returns the columns with exactly this heading or, failing that, with the same folded form.
+func (l *layout) columnsNamed(heading string) []int {
+	var exact, similar []int
+	folded := foldHeading(heading)
+	for i, h := range l.all {
+		if h == heading {
+			exact = append(exact, i)
+		} else if folded != "" && foldHeading(h) == folded {
+			similar = append(similar, i)
+		}
+	}
+	if exact != nil {
+		return exact
+	}
+	return similar
+}
+
+func (l *layout) addPrice(column int, unit string) {
+	if len(l.prices) == maxPriceColumns || l.priceIn(unit) >= 0 {
+		l.duplicate = l.all[column]
+		return
+	}
+	l.prices = append(l.prices, priceColumn{column, -1, unit})
+	l.use(price, l.prices[0].column)
+}
+
+func (l *layout) priceIn(unit string) int {
+	return slices.IndexFunc(l.prices, func(c priceColumn) bool { return slices.Equal(currenciesOf(c.unit), currenciesOf(unit)) })
+}
+
+// pairSales assigns each column of sale prices to the prices in its currency. One without such prices stays unused.
+func (l *layout) pairSales(sales []priceColumn) {
+	l.headings[salePrice] = ""
+	for _, s := range sales {
+		i := l.priceIn(s.unit)
+		if len(l.prices) == 1 && len(sales) == 1 {
+			i = 0
+		}
+		switch {
+		case i < 0:
+		case l.prices[i].sale >= 0:
+			l.duplicate = l.all[s.column]
+		default:
+			l.prices[i].sale = s.column
+			l.use(salePrice, s.column)
+		}
+	}
+}
+
+// uses reports whether a field has the column.
+func (l *layout) uses(column int) bool {
+	for f := sku; f < fields; f++ {
+		if l.has(f) && l.columns[f] == column {
+			return true
+		}
+	}
+	return slices.ContainsFunc(l.prices, func(c priceColumn) bool { return c.column == column || c.sale == column })
+}
+
+// describe lists the columns that affect the catalog.
+func (l *layout) describe(o *Options) []Column {
+	used := []Column{}
+	for _, f := range l.bound {
+		if f != price && f != salePrice {
+			if f != netPrice && (f != available || o.Stock) {
+				used = append(used, Column{fieldKeys[f], l.headings[f]})
+			}
+			continue
+		}
+		for _, c := range l.prices {
+			key, column := fieldKeys[f], c.column
+			if f == salePrice {
+				column = c.sale
+			}
+			if len(l.prices) > 1 && c.unit != "" {
+				key += "." + c.unit
+			}
+			if column >= 0 {
+				used = append(used, Column{key, l.all[column]})
+			}
+		}
+	}
+	return used
+}

@@ -1,0 +1,49 @@
+package catalog
+
+import (
+	"slices"
+	"strings"
+)
+
+var statusFields = []field{status, published, archived, visible, sellable}
+
+func (r *reader) hasStatus() bool {
+	return slices.ContainsFunc(statusFields, func(f field) bool { return r.cell(f) != "" })
+}
+
+// withdrawn reports whether the row's status columns mark its product as not for sale.
+func (r *reader) withdrawn() bool {
+	s := r.layout.system
+	for _, f := range statusFields {
+		if r.cells[f] == "" {
+			continue
+		}
+		word := strings.ToLower(strings.TrimPrefix(r.cell(f), "'"))
+		if yes, ok := truth(word); ok {
+			if yes == (f == archived) {
+				return true
+			}
+			continue
+		}
+		switch {
+		case word == "", among(word, "active publish published enabled unlisted visible"), among(word, s.sold):
+		case among(word, "draft archived inactive disabled private pending unpublished discontinued trash -1 2"), among(word, s.notSold),
+			f == visible && among(word, "hidden unavailable"):
+			return true
+		default:
+			r.warn(f, "unknown status, so it does not stop the product from being sold; use active, draft or archived, or rename the column")
+		}
+	}
+	return false
+}
+
+// truth parses a lowercase yes or no. Spreadsheets translate TRUE and FALSE.
+func truth(word string) (yes, ok bool) {
+	switch word {
+	case "1", "true", "yes", "y", "wahr", "vrai", "verdadero", "vero", "waar", "verdadeiro", "ja", "oui", "sí", "sì", "si", "sim":
+		return true, true
+	case "0", "false", "no", "n", "falsch", "faux", "falso", "onwaar", "nein", "non", "nee", "não":
+		return false, true
+	}
+	return false, false
+}

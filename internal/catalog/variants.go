@@ -1,0 +1,250 @@
+package catalog
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// item is the product of the current row, completed with what it inherits.
+type item struct {
+	sku, title, image string
+	moreSKUs          []string // further products with the same row
+	options           []string // the values that distinguish it from other variants
+	withdrawn         bool
+	stock             *int64 // nil if it is unlimited
+	soldSingly        bool
+
+	product  *parent // set only for a variantRow
+	ownPrice bool    // the variantRow has a price that differs from its product's
+}
+
+// parent holds the values that a product's variants inherit.
+type parent struct {
+	title, image          string
+	withdrawn, soldSingly bool
+	stock                 *int64
+	*lead                 // set only for a leadRow
+}
+
+type lead struct {
+	sku, id, price, salePrice string
+	inherited                 []string // the cells of system.inherits
+}
+
+// followers summarizes the rows that belong to a leadRow.
+type followers struct {
+	variants bool
+	image    string // that of the first imageRow
+}
+
+// processRow applies the conventions of the exporting system to the current row, and adds its products to the catalog.
+func (r *reader) processRow() {
+	s := r.layout.system
+	it := &r.item
+	*it = item{sku: r.cells[sku], title: r.cells[title], image: r.firstImage()}
+	role := r.role()
+	switch role {
+	case otherRow:
+		return
+	case imageRow:
+		r.follow(followers{image: it.image})
+		return
+	case variantRow:
+		r.inheritCells(it)
+	}
+	it.withdrawn = r.withdrawn() || role == externalRow || it.withdrawn
+	it.stock, it.soldSingly = r.readStock(), r.Stock && r.readFlag(soldSingly, false)
+	if role != leadRow { // its option cells list the values of all variants
+		it.options = r.readOptions()
+	}
+	sold := true
+	switch {
+	case role == leadRow:
+		sold = r.leadVariants(it)
+	case role == variantRow:
+	case s.grouping == byReference:
+		sold = r.groupByReference(it, role)
+	case s.grouping != ungrouped:
+		r.groupByTitle(it)
+	}
+	switch {
+	case !sold, s.adjust != nil && !s.adjust(r, it), s.bareRows && r.cell(sku) == "" && r.cell(price) == "":
+	case it.withdrawn:
+		r.report.NotSold++
+	default:
+		it.image = cmp.Or(r.cell(variantImage), it.image)
+		quantities := r.readQuantities(it)
+		r.addProduct(it.sku, it, quantities)
+		for _, code := range it.moreSKUs {
+			r.addProduct(code, it, quantities)
+		}
+	}
+}
+
+func (r *reader) role() role {
+	if roles := r.layout.system.roles; roles != nil {
+		what := strings.ToLower(r.cell(kind))
+		for _, k := range roles {
+			if strings.Contains(what, k.word) {
+				return k.role
+			}
+		}
+	}
+	return plainRow
+}
+
+// groupName returns the name under which the current row's product is in r.parents. starts says that the row is the
+// first of a product.
+func (r *reader) groupName(starts bool) string {
+	switch name := r.cell(handle); {
+	case name != "" || r.layout.system.grouping == byHandle:
+		r.group = name
+	case starts:
+		r.group = "\n" + strconv.Itoa(r.row)
+	}
+	return r.group
+}
+
+// groupByTitle relates rows of which only a product's first has its title and status.
+func (r *reader) groupByTitle(it *item) {
+	previous, titled := r.group, r.cell(title) != ""
+	name := r.groupName(titled)
+	if name == "" || !titled {
+		of := r.parentOf(name)
+		it.title, it.image, it.withdrawn = cmp.Or(r.cell(title), of.title), cmp.Or(of.image, it.image), it.withdrawn || of.withdrawn
+		return
+	}
+	if name == previous && !r.hasStatus() { // some tools repeat the title, but not the status
+		it.withdrawn = r.parentOf(name).withdrawn
+	}
+	r.setParent(name, it.asParent())
+}
+
+// groupByReference relates variants to the products that they name, and reports whether the row is sold itself.
+func (r *reader) groupByReference(it *item, role role) bool {
+	if role == templateRow {
+		p := it.asParent()
+		r.setParent(cleanSKU(it.sku), p)
+		r.setParent("id:"+r.cell(id), p)
+		return false
+	}
+	of := r.parentOf(cleanSKU(r.cells[parentRef]))
+	it.title, it.image, it.withdrawn = cmp.Or(it.title, of.title), cmp.Or(it.image, of.image), it.withdrawn || of.withdrawn
+	if it.soldSingly = it.soldSingly || of.soldSingly; fold(r.cell(stock)) == "parent" {
+		it.stock = of.stock
+	}
+	return true
+}
+
+// leadVariants records a leadRow for its variants, and reports whether it is sold itself.
+func (r *reader) leadVariants(it *item) bool {
+	name := r.groupName(true)
+	it.image = cmp.Or(it.image, r.followers[name].image)
+	p := it.asParent()
+	p.lead = &lead{sku: it.sku, id: r.cell(id), price: r.cell(price), salePrice: r.cell(salePrice)}
+	for _, f := range r.layout.system.inherits {
+		p.inherited = append(p.inherited, r.cells[f])
+	}
+	r.setParent(name, p)
+	return !r.followers[name].variants
+}
+
+// inheritCells completes a variantRow from its leadRow.
+func (r *reader) inheritCells(it *item) {
+	r.follow(followers{variants: true})
+	of := r.parentOf(r.group)
+	if of.lead == nil {
+		return
+	}
+	it.product, it.ownPrice = of, r.cell(price) != "" && r.cell(price) != of.price || !isZero(r.cell(surcharge))
+	it.title, it.image, it.withdrawn = of.title, cmp.Or(it.image, of.image), of.withdrawn
+	if r.cell(sku) == "" && !it.ownPrice {
+		it.sku = of.sku
+	}
+	for i, f := range r.layout.system.inherits {
+		if r.cell(f) == "" {
+			r.cells[f] = of.inherited[i]
+		}
+	}
+}
+
+// follow records that the current row belongs to a leadRow, which the next pass then reads differently.
+func (r *reader) follow(f followers) {
+	name := r.groupName(false)
+	before := r.followers[name]
+	if f.variants, f.image = f.variants || before.variants, cmp.Or(before.image, f.image); f != before {
+		r.followers[name], r.revised = f, true
+	}
+}
+
+func (it *item) asParent() *parent {
+	return &parent{title: it.title, image: it.image, withdrawn: it.withdrawn, soldSingly: it.soldSingly, stock: it.stock}
+}
+
+func (r *reader) setParent(name string, p *parent) {
+	r.parents[name] = p
+	r.revised = r.revised || r.missed[name]
+	delete(r.missed, name)
+}
+
+var noParent = new(parent)
+
+func (r *reader) parentOf(name string) *parent {
+	if name == "" {
+		return noParent
+	}
+	p := r.parents[name]
+	if p == nil {
+		r.missed[name] = true
+		return noParent
+	}
+	return p
+}
+
+func (r *reader) readOptions() (values []string) {
+	s := r.layout.system
+	for f := option1; f <= option6; f++ {
+		if r.cells[f] == "" {
+			continue
+		}
+		switch o := r.cell(f); {
+		case o == "" || o == "Default Title" || slices.Contains(s.soleOptions, o):
+		case s.optionValue != nil:
+			values = append(values, submatches(s.optionValue, o)...)
+		default:
+			values = append(values, o)
+		}
+	}
+	return values
+}
+
+// fullTitle appends the option values to the title, to distinguish the variants of a product.
+func (it *item) fullTitle() string {
+	if it.title == "" || it.options == nil {
+		return it.title
+	}
+	return it.title + " - " + strings.Join(it.options, " / ")
+}
+
+// submatches returns the first group of each match.
+func submatches(pattern *regexp.Regexp, text string) (groups []string) {
+	for _, m := range pattern.FindAllStringSubmatch(text, -1) {
+		groups = append(groups, m[1])
+	}
+	return groups
+}
+
+// firstImage returns the URL of the first image in the current row.
+func (r *reader) firstImage() string {
+	s, url := r.layout.system, r.cell(image)
+	for _, separator := range s.imageBreaks {
+		url, _, _ = strings.Cut(url, separator)
+	}
+	if s.imageBase != "" && url != "" && !strings.Contains(url, "/") {
+		return s.imageBase + url
+	}
+	return url
+}

@@ -1,0 +1,59 @@
+package catalog
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"io/fs"
+
+	"cartd/internal/catalog/xlsx"
+)
+
+// readWorkbook reads the sheet of an .xlsx file that has the products.
+func (r *reader) readWorkbook(file *io.SectionReader) error {
+	if r.sheet == nil {
+		sheets, err := xlsx.Read(file, file.Size(), MaxBytes, r.Columns.sheet)
+		if errors.As(err, new(*fs.PathError)) {
+			return err
+		} else if err != nil {
+			r.fault(none, `%v; save the sheet with the products as "CSV UTF-8", or alone in a new .xlsx workbook`, err)
+			return nil
+		}
+		if r.sheet = r.chooseSheet(sheets); r.sheet == nil {
+			return nil
+		}
+	}
+	r.report.Sheet = r.sheet.Name
+	return r.readTable(bytes.NewReader(r.sheet.CSV), r.headerOf(r.sheet))
+}
+
+func (r *reader) headerOf(s *xlsx.Sheet) header {
+	return findHeader(s.CSV[:min(len(s.CSV), headSize)], []byte{','}, &r.Options)
+}
+
+// chooseSheet returns the only sheet with products or, if there is none, the most likely one, whose header will be
+// reported. If there are several, it records a fault and returns nil.
+func (r *reader) chooseSheet(sheets []xlsx.Sheet) *xlsx.Sheet {
+	var usable []int
+	var best header
+	likeliest := 0
+	for i := range sheets {
+		h := r.headerOf(&sheets[i])
+		if h.usable(&r.Options) && h.next != nil {
+			usable = append(usable, i)
+		}
+		if h.betterThan(&best) {
+			best, likeliest = h, i
+		}
+	}
+	switch len(usable) {
+	case 0:
+		return new(sheets[likeliest])
+	case 1:
+		return new(sheets[usable[0]])
+	}
+	first, second := sheets[usable[0]].Name, sheets[usable[1]].Name
+	r.fault(none, "several sheets have products, including %q and %q; choose one, as with %s",
+		shortened(first), shortened(second), r.Columns.flagWith(assignment("sheet", first)))
+	return nil
+}
