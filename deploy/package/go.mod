@@ -9,6 +9,7 @@ require (
 	github.com/goreleaser/nfpm/v2 v2.46.3
 	github.com/rs/zerolog v1.34.0
 	github.com/spf13/cobra v1.10.2
+	golang.org/x/crypto/x509roots/fallback v0.0.0-20261202032733-168022f7de66
 )
 
 require (

@@ -81,6 +81,9 @@ func (r release) image(stage fs.FS, platform *v1.Platform) (v1.Image, error) {
 // folders lists the directories to create in the image.
 var folders = []tar.Header{
 	{Name: "data/", Mode: 0o700, Uid: 65532, Gid: 65532},
+	{Name: "etc/", Mode: 0o755},
+	{Name: "etc/ssl/", Mode: 0o755},
+	{Name: "etc/ssl/certs/", Mode: 0o755},
 	{Name: "tmp/", Mode: 0o1777}, // for cartd restore
 	{Name: "usr/", Mode: 0o755},
 	{Name: "usr/bin/", Mode: 0o755},
@@ -98,6 +101,13 @@ func (r release) writeRoot(w *tar.Writer, stage fs.FS) error {
 		if err := w.WriteHeader(&h); err != nil {
 			return err
 		}
+	}
+	certificates := roots()
+	if err := w.WriteHeader(&tar.Header{Name: rootsFile, Mode: 0o644, Size: int64(len(certificates)), ModTime: r.date}); err != nil {
+		return err
+	}
+	if _, err := w.Write(certificates); err != nil {
+		return err
 	}
 	err := fs.WalkDir(stage, ".", func(name string, entry fs.DirEntry, err error) error {
 		top, _, _ := strings.Cut(name, "/")

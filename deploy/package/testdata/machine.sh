@@ -42,7 +42,7 @@ start_unit() {
 	$(unit=${unit%.service}-user.service setting ExecStart) --root "$1"
 	user=$(grep "^$(setting User):" "$1/etc/passwd" | cut -d : -f 3,4)
 	command install -d -m 700 -o "${user%:*}" -g "${user#*:}" "$1/var/lib/$(setting StateDirectory)" "$1/run/$(setting RuntimeDirectory)"
-	mapfile -t variables < <(setting Environment && grep '^[A-Z]' "$1$(setting EnvironmentFile)")
+	mapfile -t variables < <(setting Environment && grep '^[A-Z]' "$1$(setting EnvironmentFile | grep -v ^-)")
 	enter=(env -i "${variables[@]}" "$(type -P chroot)" --userspec "$user" "$1")
 	"${enter[@]}" $(setting ExecStartPre)
 	start "${enter[@]}" $(setting ExecStart)
