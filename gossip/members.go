@@ -41,6 +41,7 @@ type members struct {
 	self         replication.Member
 	others       map[string]replication.Member // live members, by name
 	candidates   map[string]*candidate         // announced but not yet verified, by name
+	rivals       map[string]rival              // by region name
 	rejoin       *Rejoin
 	seeds        map[string]map[string]joinResult // last join results, by seed and then by resolved address
 	list         *memberlist.Memberlist           // nil before start and after stop
@@ -68,6 +69,7 @@ func newMembers(o Options, rejected *rejections) (*members, error) {
 		self:         o.Member,
 		others:       make(map[string]replication.Member),
 		candidates:   make(map[string]*candidate),
+		rivals:       make(map[string]rival),
 		seeds:        make(map[string]map[string]joinResult),
 	}, err
 }
@@ -126,7 +128,7 @@ func (m *members) start() error {
 	c.GossipVerifyOutgoing = true
 	c.EnableCompression = false
 	c.Logger = log.New(gossipLog{m.o.Logger}, "", 0)
-	c.Delegate, c.Events, c.Alive, c.Conflict = m, m, m, m
+	c.Delegate, c.Events, c.Alive, c.Conflict, c.Merge = m, m, m, m, m
 	if m.o.tune != nil {
 		m.o.tune(c)
 	}

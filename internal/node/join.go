@@ -38,13 +38,13 @@ func (n *Node) join(ctx context.Context) {
 }
 
 // mayBeActive reports whether other nodes may rely on this one, which has been joining for the duration waited. That is
-// never the case while a peer rejects its cluster key.
+// never the case while a peer rejects its cluster key or its region name.
 //
 // Normally the node must have found a peer, if it has seeds, indexed the store, and synchronized with its peers and the
 // reachable remote regions. After joinTimeout it becomes active regardless. During a database outage, it instead needs
 // the unsaved changes of all linked peers, however long that takes.
 func (n *Node) mayBeActive(waited time.Duration) bool {
-	if len(n.region.RefusedBy()) > 0 {
+	if region, _ := n.region.RegionConflict(); region != "" || len(n.region.RefusedBy()) > 0 {
 		return false
 	}
 	core := n.region.Core()

@@ -50,6 +50,9 @@ func (n *Node) checks() (checks map[string]string, ready bool) {
 			fail("joining", fmt.Sprintf("the cluster key was rejected by %s; give this node the same keys as the other nodes", by[0]))
 		}
 	}
+	if region, at := n.region.RegionConflict(); region != "" {
+		fail("joining", fmt.Sprintf("the region name was rejected by %s; start this node with --region %s, or correct --join", at, region))
+	}
 	checks["filling"] = cmp.Or(status.FillProgress(core.Filling()...), "ok")
 	if offset, bad := core.ClockSkew(); bad {
 		fail("clock", fmt.Sprintf("this node's clock differs from the majority by %s", status.InWords(offset.Abs())))
