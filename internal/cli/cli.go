@@ -30,7 +30,7 @@ func Run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) 
 		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	root.SetFlagErrorFunc(flagError)
-	root.AddCommand(serveCommand(environ), checkCommand(environ), demoCommand(), membersCommand(environ), statusCommand(environ),
+	root.AddCommand(initCommand(environ), serveCommand(environ), checkCommand(environ), demoCommand(), membersCommand(environ), statusCommand(environ),
 		healthcheckCommand(environ), backupCommand(environ), restoreCommand(environ), migrateCommand(environ), databaseCommand(environ),
 		keygenCommand(), keysCommand(environ), regionsCommand(environ), apikeyCommand(), webhooksCommand(environ), tokenCommand(environ), productsCommand(environ),
 		cartsCommand(environ), checkoutsCommand(environ), customersCommand(environ), vacuumCommand(environ))

@@ -1,0 +1,90 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"cartd/internal/base/program"
+	"cartd/internal/node"
+	"cartd/internal/ops/setup"
+)
+
+const defaultSetupDir = "cartd-setup"
+
+func initCommand(environ []string) *cobra.Command {
+	var p setup.Plan
+	cmd := &cobra.Command{
+		Use:   "init [DIR]",
+		Short: "Write the secrets and settings for a new node or region",
+		Long: "Write new secrets and a commented settings file to DIR (default " + defaultSetupDir + "), and print the next steps. The files are\n" +
+			"for one node or, with --nodes, for a region. No file is ever overwritten.\n\n" +
+			"A shop that already runs cartd must keep its secrets, or its customers lose their carts. Pass --secrets-from when\n" +
+			"you move from one node to a region, or add a region.",
+		Args: usageArgs(cobra.MaximumNArgs(1)),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if p.Dir = defaultSetupDir; len(args) > 0 {
+				p.Dir = args[0]
+			}
+			if err := fromEnvironment(cmd, environ); err != nil {
+				return usageError{err}
+			}
+			if err := checkPlan(p, cmd.Flags().Changed); err != nil {
+				return usageError{err}
+			}
+			if p.InPlace {
+				if p.Dir, err = filepath.Abs(p.Dir); err != nil {
+					return err
+				}
+			}
+			report, err := p.Write()
+			if err != nil {
+				return err
+			}
+			_, err = io.WriteString(cmd.OutOrStdout(), report)
+			return err
+		},
+	}
+	f := cmd.Flags()
+	f.StringSliceVar(&p.Nodes, "nodes", nil, "IP addresses or host names at which the region's nodes reach each other; may be repeated (default: one standalone node)")
+	f.StringVar(&p.Region, "region", node.Defaults().Cluster.Region, "name of the region; choose it well, because renaming needs a full stop")
+	f.StringVar(&p.DatabaseURL, databaseURLFlag, "", "PostgreSQL database of the nodes; required with --nodes")
+	f.StringVar(&p.SecretsFrom, "secrets-from", "", "directory with the customer.key and other key files of existing nodes, such as /etc/cartd; only missing keys are generated")
+	f.BoolVar(&p.InPlace, "in-place", false, "for one node without the packages: use the files in DIR instead of in /etc/cartd")
+	for _, name := range []string{"nodes", "secrets-from", "in-place"} {
+		program.NoVariable(f.Lookup(name))
+	}
+	return cmd
+}
+
+func checkPlan(p setup.Plan, given func(flag string) bool) error {
+	for i, host := range p.Nodes {
+		if !isHost(host) || host[0] == '.' || host[0] == '-' {
+			return fmt.Errorf("--nodes has %q; it must list IP addresses or host names without a port, such as 10.0.0.7,10.0.0.8,10.0.0.9", host)
+		}
+		if slices.Contains(p.Nodes[:i], host) {
+			return fmt.Errorf("--nodes has %s twice; each node needs its own address", host)
+		}
+	}
+	switch region := len(p.Nodes) > 0; {
+	case p.Dir == "":
+		return errors.New("DIR must not be empty")
+	case given("secrets-from") && p.SecretsFrom == "":
+		return errors.New("--secrets-from must not be empty")
+	case !region && (given("region") || given("nodes")):
+		return errors.New("a region needs --nodes, such as 10.0.0.7,10.0.0.8,10.0.0.9")
+	case region && p.InPlace:
+		return errors.New("--in-place is for one node, and contradicts --nodes")
+	case region && !given(databaseURLFlag):
+		return errors.New("a region needs a PostgreSQL database; set CARTD_DATABASE_URL")
+	case !isName(p.Region) || p.Region == "":
+		return fmt.Errorf("--region is %q; it must be 1 to 64 letters, digits, dots, hyphens or underscores", p.Region)
+	case given(databaseURLFlag):
+		return checkDatabaseURL(p.DatabaseURL)
+	}
+	return nil
+}

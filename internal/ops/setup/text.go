@@ -1,0 +1,128 @@
+package setup
+
+import (
+	"fmt"
+	"net"
+	"path"
+	"path/filepath"
+	"strings"
+	"text/tabwriter"
+)
+
+// gossipPort is the default port of --gossip-listen.
+const gossipPort = "7946"
+
+// quote returns text in a form that both a shell and systemd read as one value.
+func quote(text string) string {
+	const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.,:/=@"
+	switch {
+	case strings.Trim(text, plain) == "":
+		return text
+	case !strings.Contains(text, "'"):
+		return "'" + text + "'"
+	}
+	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "$", `\$`, "`", "\\`").Replace(text) + `"`
+}
+
+// installed returns the path at which a node finds one of the shared files.
+func (p Plan) installed(name string) string {
+	if p.InPlace {
+		return quote(filepath.Join(p.Dir, sharedDir, name))
+	}
+	return path.Join(installedDir, name)
+}
+
+// settings returns the contents of settingsFile.
+func (p Plan) settings() string {
+	var b strings.Builder
+	fmt.Fprintf(&b, `# Settings for cartd serve. Each flag has a variable: --max-lines is CARTD_MAX_LINES.
+# "cartd serve --help" lists them all. Restart the node after editing this file.
+
+# Prices. To ask the shop's back end instead, replace CARTD_PRODUCTS with CARTD_CATALOG_URL.
+CARTD_PRODUCTS=%s
+#CARTD_PRODUCTS_CURRENCY=EUR
+#CARTD_CATALOG_URL=https://shop.example/cartd/catalog
+
+# Secrets. The node reloads these files when they change, except the customer key, which must never change.
+CARTD_API_KEYS_FILE=%s
+CARTD_WEBHOOK_SECRET_FILE=%s
+CARTD_CUSTOMER_KEY_FILE=%s
+
+`, p.installed(productsFile), p.installed(apiKeysFile), p.installed(webhookSecretFile), p.installed(customerKeyFile))
+	switch {
+	case p.DatabaseURL != "":
+		fmt.Fprintf(&b, "# The database of carts and sales.\nCARTD_DATABASE_URL=%s\n\n", quote(p.DatabaseURL))
+	case p.InPlace:
+		fmt.Fprintf(&b, "# The directory of carts and sales.\nCARTD_DATA_DIR=%s\n\n", quote(filepath.Join(p.Dir, "data")))
+	default:
+		b.WriteString("# Carts and sales are stored in /var/lib/cartd, unless you name a database.\n" +
+			"#CARTD_DATABASE_URL=postgres://cartd:PASSWORD@db.internal/cartd?sslmode=verify-full\n\n")
+	}
+	if len(p.Nodes) == 0 {
+		b.WriteString("# The API listens on 127.0.0.1:8080. Set this machine's address to reach it from others.\n#CARTD_BIND=10.0.0.7\n\n")
+	} else {
+		var seeds []string
+		for _, node := range p.Nodes {
+			seeds = append(seeds, net.JoinHostPort(node, gossipPort))
+		}
+		fmt.Fprintf(&b, `# The region. Keep its name, because nodes reject a node with another. Each node's address is in %s.
+CARTD_REGION=%s
+CARTD_CLUSTER_KEY_FILE=%s
+CARTD_JOIN=%s
+
+# Several regions.
+#CARTD_WAN_LISTEN=:7948
+#CARTD_JOIN_WAN=nodes.us.example:7948
+#CARTD_LEDGER_URL=postgres://cartd:PASSWORD@ledger.internal/cartd?sslmode=verify-full
+
+`, nodeFile, p.Region, p.installed(clusterKeysFile), quote(strings.Join(seeds, ",")))
+	}
+	b.WriteString(`# The storefront's origin, and the load balancer in front of the node.
+#CARTD_CORS_ORIGIN=https://shop.example
+#CARTD_TRUSTED_PROXY=10.0.0.0/8
+
+# Customer login and checkout webhooks.
+#CARTD_JWT_ISSUER=https://login.shop.example/
+#CARTD_JWT_AUDIENCE=carts
+#CARTD_WEBHOOK_URL=https://shop.example/hooks/cartd
+
+# Lets Prometheus reach the admin port. It has no authentication, so close it to all other machines.
+#CARTD_ADMIN_LISTEN=:8081
+`)
+	return b.String()
+}
+
+// nodeSettings returns the contents of a node's nodeFile.
+func nodeSettings(node string) string {
+	return "# Settings of this node alone. They override " + settingsFile + ".\nCARTD_BIND=" + quote(node) + "\n\n" +
+		"# The rack or availability zone. A cart's copies are spread over zones.\n#CARTD_ZONE=rack-1\n"
+}
+
+// report lists the written files and the commands that start the nodes.
+func (p Plan) report(files []file) string {
+	var b strings.Builder
+	table := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "Wrote these files. Keep them secret.")
+	for _, f := range files {
+		fmt.Fprintf(table, "  %s\t%s\n", filepath.Join(p.Dir, f.name), f.purpose)
+	}
+	_ = table.Flush() // a strings.Builder cannot fail
+	shared := filepath.Join(p.Dir, sharedDir)
+	fmt.Fprintf(&b, "\nNext, add your products and review %s:\n  cp products.csv %s\n\n", settingsFile, quote(filepath.Join(shared, productsFile)))
+	switch {
+	case p.InPlace:
+		fmt.Fprintf(&b, "Then start the node:\n  (set -a; . %s; exec cartd serve)\n", quote(filepath.Join(shared, settingsFile)))
+	case len(p.Nodes) == 0:
+		fmt.Fprintf(&b, "Then install the files, which replaces the package's %s, and start the node:\n"+
+			"  sudo install -g cartd -m 640 -t %s %s/*\n  sudo systemctl enable --now cartd\n", settingsFile, installedDir, quote(shared))
+	default:
+		fmt.Fprintf(&b, "Then copy the files, which replaces the package's %s, and start each node:\n", settingsFile)
+		for _, node := range p.Nodes {
+			target := strings.TrimSuffix(net.JoinHostPort(node, ""), ":")
+			fmt.Fprintf(&b, "  rsync -a --chown=root:cartd --chmod=g+rX %s/ %s/ %s\n  ssh root@%s systemctl enable --now cartd\n",
+				quote(shared), quote(filepath.Join(p.Dir, nodeDir(node))), quote("root@"+target+":"+installedDir), quote(node))
+		}
+		fmt.Fprintf(&b, "\nCheck the region:\n  ssh root@%s cartd status --all\n", quote(p.Nodes[0]))
+	}
+	return b.String()
+}
