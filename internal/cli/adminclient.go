@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"strings"
 	"sync"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 const (
 	adminTimeout     = 3 * time.Second // per request to an admin listener
 	maxAdminResponse = 16 << 20        // bytes
+	statusPath       = "/debug/cluster"
 )
 
 // fetchStatuses queries all configured nodes concurrently. It returns one reading per address, in the same order.
@@ -26,7 +28,9 @@ func (c *adminConfig) fetchStatuses(ctx context.Context) []status.Reading {
 	for i, address := range c.addresses {
 		all.Go(func() {
 			r := status.Reading{Address: address}
-			r.Status, r.Raw, r.Err = fetchStatus(ctx, address)
+			if r.Status, r.Raw, r.Err = fetchDocument(ctx, address, statusPath); r.Err != nil {
+				r.Err = fmt.Errorf("%s: %w", address, r.Err)
+			}
 			readings[i] = r
 		})
 	}
@@ -34,21 +38,26 @@ func (c *adminConfig) fetchStatuses(ctx context.Context) []status.Reading {
 	return readings
 }
 
-// fetchStatus reads /debug/cluster from the admin listener at address. It also returns the raw response, which keeps
-// any fields that this release does not know.
-func fetchStatus(ctx context.Context, address string) (doc *status.Document, raw []byte, err error) {
+// errNoStatus is wrapped by the error for an unexpected HTTP status.
+var errNoStatus = errors.New("is this a node's --admin-listen address?")
+
+// fetchDocument reads a status from the admin listener at address. It also returns the raw response, which keeps any
+// fields that this release does not know.
+func fetchDocument(ctx context.Context, address, path string) (doc *status.Document, raw []byte, err error) {
 	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
 	defer cancel()
-	code, raw, err := callAdmin(ctx, http.MethodGet, address, "/debug/cluster")
+	code, raw, err := callAdmin(ctx, http.MethodGet, address, path)
 	switch {
 	case err != nil:
-		return nil, nil, fmt.Errorf("%s: %w", address, err)
+		return nil, nil, err
+	case code == http.StatusBadGateway && path != statusPath: // the node could not reach its peer
+		return nil, nil, errors.New(printable(strings.TrimSpace(string(raw[:min(len(raw), 500)]))))
 	case code != http.StatusOK:
-		return nil, nil, fmt.Errorf("%s: unexpected response %d %s; is this a node's --admin-listen address?", address, code, http.StatusText(code))
+		return nil, nil, fmt.Errorf("unexpected response %d %s; %w", code, http.StatusText(code), errNoStatus)
 	}
 	doc = new(status.Document)
 	if err := json.Unmarshal(raw, doc); err != nil {
-		return nil, nil, fmt.Errorf("%s: the response is not a cartd status: %w", address, err)
+		return nil, nil, fmt.Errorf("the response is not a cartd status: %w", err)
 	}
 	return doc, raw, nil
 }

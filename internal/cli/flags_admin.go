@@ -10,6 +10,8 @@ import (
 	"github.com/spf13/pflag"
 )
 
+const adminFlag = "admin"
+
 // adminConfig holds the flags of commands that query the nodes' admin listeners.
 type adminConfig struct {
 	addresses []string // host:port of each admin listener
@@ -17,8 +19,22 @@ type adminConfig struct {
 }
 
 func (c *adminConfig) addressFlag(f *pflag.FlagSet) {
-	f.StringSliceVar(&c.addresses, "admin", []string{"127.0.0.1:8081"},
-		"--admin-listen addresses of the nodes to query, host:port; may be repeated")
+	f.StringSliceVar(&c.addresses, adminFlag, []string{"127.0.0.1:8081"},
+		"--admin-listen addresses of the nodes to query, host:port; may be repeated; follows CARTD_ADMIN_LISTEN if not set")
+}
+
+// followAdminListen makes CARTD_ADMIN_LISTEN the default of --admin, so that a command with a node's settings queries
+// that node. It leaves an --admin without a default alone, because that flag is optional.
+func followAdminListen(flags *pflag.FlagSet, environ []string) error {
+	listen, _ := lookupEnv(environ, envPrefix+"ADMIN_LISTEN")
+	host, port, err := net.SplitHostPort(listen)
+	if f := flags.Lookup(adminFlag); f == nil || f.Changed || f.DefValue == "[]" || err != nil || port == "0" {
+		return nil
+	}
+	if !isHost(host) { // all addresses
+		host = "127.0.0.1"
+	}
+	return flags.Set(adminFlag, net.JoinHostPort(host, port))
 }
 
 func (c *adminConfig) flags(f *pflag.FlagSet) {

@@ -62,6 +62,9 @@ func fromEnvironment(cmd *cobra.Command, environ []string) error {
 	if err := readURLFiles(flags); err != nil {
 		return err
 	}
+	if err := followAdminListen(flags, environ); err != nil {
+		return err
+	}
 	return fromPlatform(flags, given, environ)
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"cartd/internal/base/program"
 	"cartd/internal/ops/status"
 )
 
@@ -37,7 +38,7 @@ func statusCommand(environ []string) *cobra.Command {
 		Use:   "status",
 		Short: "Show a region's health and any problems",
 		Long: "Report whether nodes accept writes and keep acknowledged writes safe, and list any problems. The report covers only\n" +
-			"the queried nodes, so pass the --admin address of every node to check a whole region.\n\n" +
+			"the queried nodes, so pass --all to check a whole region. That reports a lost node for a minute; to keep\nreporting it, list every node in --admin instead.\n\n" +
 			"Exit codes: 0 ok, 3 at risk (writes are accepted and safe, but one more failure may change that), 4 failing (a\n" +
 			"node rejects writes), 1 no node responds, 2 invalid flags.",
 	}, func(w io.Writer, readings []status.Reading) error {
@@ -55,10 +56,11 @@ func statusCommand(environ []string) *cobra.Command {
 	})
 }
 
-// statusQueryCommand adds --admin and --json to cmd, and makes it fetch the nodes' statuses and print them with show.
+// statusQueryCommand adds --admin, --all and --json to cmd, and makes it fetch the nodes' statuses and print them with show.
 // With --json, it prints the raw responses instead.
 func statusQueryCommand(environ []string, cmd *cobra.Command, show func(io.Writer, []status.Reading) error) *cobra.Command {
 	var c adminConfig
+	var all bool
 	cmd.Args = usageArgs(cobra.NoArgs)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := fromEnvironment(cmd, environ); err != nil {
@@ -68,6 +70,9 @@ func statusQueryCommand(environ []string, cmd *cobra.Command, show func(io.Write
 			return usageError{err}
 		}
 		readings, w := c.fetchStatuses(cmd.Context()), cmd.OutOrStdout()
+		if all {
+			readings = withPeers(cmd.Context(), readings)
+		}
 		if !c.json {
 			return show(w, readings)
 		}
@@ -79,5 +84,7 @@ func statusQueryCommand(environ []string, cmd *cobra.Command, show func(io.Write
 		return status.Failures(readings)
 	}
 	c.flags(cmd.Flags())
+	cmd.Flags().BoolVar(&all, "all", false, "also query the other nodes of the region, through the nodes in --admin")
+	program.NoVariable(cmd.Flags().Lookup("all"))
 	return cmd
 }

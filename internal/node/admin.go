@@ -59,12 +59,8 @@ func (n *Node) adminHandler() http.Handler {
 		checks, ready := n.allChecks()
 		writeHealth(w, checks, ready)
 	})
-	mux.HandleFunc("GET /debug/cluster", func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		e := json.NewEncoder(w)
-		e.SetIndent("", "  ")
-		_ = e.Encode(n.Status()) // fails only if the client has disconnected
-	})
+	mux.HandleFunc("GET /debug/cluster", n.serveStatus)
+	mux.HandleFunc("GET /debug/cluster/{start}", n.relayStatus)
 	mux.HandleFunc("DELETE /regions/{name}", n.serveForget)
 	mux.Handle("GET /metrics", promhttp.HandlerFor(n.metrics, promhttp.HandlerOpts{ErrorLog: slog.NewLogLogger(n.log.Handler(), slog.LevelError)}))
 	mux.Handle("GET /debug/pprof/", pprofHandler())

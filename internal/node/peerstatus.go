@@ -1,0 +1,61 @@
+package node
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+)
+
+// statusHost is the Host of a request for a peer's status. No release lets a client choose the Host of a forwarded
+// request, so only a node can ask.
+const statusHost = "status.cartd"
+
+// serveStatus handles GET /debug/cluster.
+func (n *Node) serveStatus(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("Content-Type", "application/json")
+	e := json.NewEncoder(w)
+	e.SetIndent("", "  ")
+	_ = e.Encode(n.Status()) // fails only if the client has disconnected
+}
+
+// withPeerStatus wraps next, the handler for requests from peers, so that it also serves this node's status.
+func (n *Node) withPeerStatus(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Host == statusHost {
+			n.serveStatus(w, r)
+		} else {
+			next.ServeHTTP(w, r)
+		}
+	})
+}
+
+// relayStatus handles GET /debug/cluster/{start}. It fetches the status of the peer with that start id over the link
+// port, so that admin listeners can stay on the loopback address. A peer of an older release responds with 404.
+func (n *Node) relayStatus(w http.ResponseWriter, r *http.Request) {
+	start, err := strconv.ParseUint(r.PathValue("start"), 16, 64)
+	if err != nil || !n.serving.Load() || n.forwards == nil {
+		http.NotFound(w, r)
+		return
+	}
+	request, err := http.NewRequestWithContext(r.Context(), http.MethodGet, fmt.Sprintf("https://%016x/debug/cluster", start), nil)
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+		return
+	}
+	request.Host = statusHost
+	request.Close = true // a peer's shutdown need not wait for this connection
+	response, err := n.forwards.transport.RoundTrip(request)
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusBadGateway)
+		return
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		http.NotFound(w, r)
+		return
+	}
+	w.Header().Set("Content-Type", "application/json")
+	_, _ = io.Copy(w, response.Body) // the client notices a truncated document
+}
