@@ -33,7 +33,7 @@ func (s Source) String() string { return s.name }
 var ErrSecretAsName = errors.New("instead of a file name")
 
 // secretLike matches keys, URLs, PEM and long random strings, but no usual file name.
-var secretLike = regexp.MustCompile(`\n|://|-----|^(whsec_|cartd_)[\w+/=-]{32}|^[0-9a-f]{64}\s|[\w+/]{40}=|^[\w+-]{32,}$|^[\w+/]{200}`)
+var secretLike = regexp.MustCompile(`\n|://|-----|^whsec_[\w+/=-]{32}|^[0-9a-f]{64}\s|^\s*[\w+/-]{40,}=+\s*$|^[\w+-]{32,}$|^[\w+/]{200}`)
 
 // open returns a reader of the secret's bytes. Its errors omit a file name that looks like a secret.
 func (s Source) open() (io.ReadCloser, error) {
@@ -47,9 +47,9 @@ func (s Source) open() (io.ReadCloser, error) {
 	case errors.Is(err, fs.ErrPermission):
 		return nil, fmt.Errorf("%w; let user %d read the file", err, os.Getuid())
 	case apiKeyLine.MatchString(s.name):
-		return nil, fmt.Errorf("got an API key %w", ErrSecretAsName)
+		return nil, fmt.Errorf("got an API key %w: %w", ErrSecretAsName, errors.Unwrap(err))
 	case secretLike.MatchString(s.name):
-		return nil, fmt.Errorf("got a secret %w", ErrSecretAsName)
+		return nil, fmt.Errorf("got a secret %w: %w", ErrSecretAsName, errors.Unwrap(err))
 	}
 	return nil, err
 }
