@@ -166,7 +166,5 @@ func (c Cluster) LongestStop() time.Duration {
 func (c *Config) usesDataDir() bool { return c.DatabaseURL == "" || c.HasDataDir }
 
 // HasCustomerKey reports whether the node will have a customer key: either a configured one, or one that a standalone
-// node keeps in its data directory.
-func (c *Config) HasCustomerKey() bool {
-	return c.Customers.Key != nil || c.Cluster.Keys == nil && c.usesDataDir()
-}
+// node keeps in its data directory or its database.
+func (c *Config) HasCustomerKey() bool { return c.Customers.Key != nil || c.Cluster.Keys == nil }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 
+	"cartd/cart/postgres"
 	"cartd/cart/rules"
 	"cartd/cart/sqlite"
 	"cartd/cart/store"
@@ -18,13 +19,18 @@ import (
 type customerKeys struct {
 	backup, store *rules.CustomerKey
 	file          string // where the target's key is or will be stored; empty for --customer-key, or a database without a key
+	storedText    []byte // the backup's key as a source database stores it
 	given         bool   // the operator gave the key or its file; a file is created if missing, but never replaced
 	unknownUsed   bool   // the backup has a cart that is derived from neither key
 	backupUsed    bool   // the backup has a cart that is derived from its own key
 }
 
-func (t Target) customerKeys(ctx context.Context, from string) (k customerKeys, err error) {
-	if !isDatabaseURL(from) {
+func (t Target) customerKeys(ctx context.Context, from string, source store.Store) (k customerKeys, err error) {
+	if db, ok := source.(*postgres.Store); ok {
+		if k.backup, k.storedText, err = usedKeyIn(ctx, db); err != nil {
+			return k, err
+		}
+	} else {
 		switch secret, err := sqlite.BackedUpCustomerKey(ctx, from); {
 		case err != nil:
 			return k, err
@@ -96,11 +102,15 @@ func (r *restoration) settleKey(ctx context.Context, out io.Writer) error {
 		r.log.Warn("the backup contains customer carts but not their key; pass the original --customer-key-file to both restore and the nodes")
 	}
 	if r.keys.file == "" && !r.keys.given {
-		if r.keys.backupUsed {
+		if !r.keys.backupUsed {
+			return nil
+		}
+		copied, err := r.copyStoredKey(ctx, out)
+		if !copied && err == nil {
 			fmt.Fprintf(out, "the nodes need the backup's customer key %s; restore with --customer-key-file to write it to a file\n",
 				keyfile.CustomerFingerprint(r.keys.backup))
 		}
-		return nil
+		return err
 	}
 	key, err := r.chooseKey(ctx)
 	if key == nil || err != nil {

@@ -34,7 +34,7 @@ func Run(ctx context.Context, from string, into Target, out io.Writer, log *slog
 	defer func() { err = errors.Join(err, target.Close()) }()
 	begin := time.Now()
 	r := restoration{from: source, into: target, now: begin, log: log}
-	if r.keys, err = into.customerKeys(ctx, from); err != nil {
+	if r.keys, err = into.customerKeys(ctx, from, source); err != nil {
 		return err
 	}
 	if err := r.run(ctx); err != nil {
