@@ -52,8 +52,9 @@ func TestFailover(t *testing.T) {
 	fresh.Equal("sales", []checkout.Row{fresh.Get(toErase), fresh.Get(paid), fresh.Get(unknown)}, want)
 	fresh.WantAnonymous(erased)
 	fresh.Refuse(unknown.Rival(), unknown)
-	stats := seller.stats()
-	seller.Equal("reinstated, sold twice, to be cleared", []int64{stats.Reinstated, stats.SoldTwice, stats.Uncleared}, []int64{3, 0, 4})
+	// If the other node read the sales before the primary died, it reinserts them before the seller can.
+	a, b := seller.stats(), other.stats()
+	seller.Equal("reinstated, sold twice, to be cleared", []int64{a.Reinstated + b.Reinstated, a.SoldTwice + b.SoldTwice, a.Uncleared}, []int64{3, 0, 4})
 }
 
 func TestFailoverAfterTheSellerEnded(t *testing.T) {
