@@ -88,20 +88,19 @@ func (s *Service) reindexLocked(r *resident, from, to *crdt.State) {
 	r.versionShift ^= difference
 }
 
-// stepHash returns the XOR of the version hashes of two vectors. to must descend from from.
+// stepHash returns the XOR of the version hashes of two vectors. It hashes only the entries that differ.
 func stepHash(id rules.ID, from, to crdt.VV) (sum uint64) {
-	for i, k := 0, 0; k < len(to); k++ {
-		switch {
-		case i < len(from) && from[i] == to[k]:
-			i++
-		case i < len(from) && from[i].Replica == to[k].Replica:
-			sum ^= store.VectorHash(id, from[i:i+1]) ^ store.VectorHash(id, to[k:k+1])
-			i++
+	for len(from) > 0 && len(to) > 0 {
+		switch c := from[0].Compare(to[0]); {
+		case c == 0:
+			from, to = from[1:], to[1:]
+		case c < 0:
+			sum, from = sum^store.VectorHash(id, from[:1]), from[1:]
 		default:
-			sum ^= store.VectorHash(id, to[k:k+1])
+			sum, to = sum^store.VectorHash(id, to[:1]), to[1:]
 		}
 	}
-	return sum
+	return sum ^ store.VectorHash(id, from) ^ store.VectorHash(id, to)
 }
 
 // spanHash returns the XOR of a cart's version hashes before and after d, assuming that the cart had exactly d's base.

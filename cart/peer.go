@@ -126,7 +126,7 @@ func (s *Service) joinOneLocked(r *resident, d *crdt.Delta, safe bool, sender ui
 	case state == from:
 		s.counters.duplicates.Add(1)
 		return nil
-	case len(state.VV) > crdt.MaxReplicas: // no node could decode the result
+	case state.VV.Exceeds(crdt.MaxReplicas): // no node could decode the result
 		return errForged
 	}
 	c := &change{state: state, delta: d, events: extentOf(&d.State), safe: safe}

@@ -11,10 +11,11 @@ import (
 	"cartd/crdt"
 )
 
-// resident is an awake cart in memory. It is one replica of the cart, and keeps its replica id until it is evicted. The
-// fields that every request uses come first, because most carts are not in the CPU cache.
+// resident is an awake cart in memory. It is one replica of the cart, and keeps its replica id until it is evicted, or
+// for a day if it is a customer's. The fields that every request uses come first, because most carts are not in the CPU
+// cache.
 type resident struct {
-	mu sync.Mutex // guards all fields except id, replica, service and versionShift
+	mu sync.Mutex // guards all fields except id, service and versionShift
 
 	phase     phase
 	format    contextFormat // of the context in rendering

@@ -69,6 +69,10 @@ type Options struct {
 	// GuestErased is called before a merged guest cart is erased with its customer, so that related data can be erased
 	// too. After an error, it is called again later. It may be nil.
 	GuestErased func(ctx context.Context, guest rules.ID) error
+	// ForgettingGuests is called before a customer's cart drops the ids of guest carts that were merged into it months
+	// ago, so that their data elsewhere can be linked to the customer. After an error, the cart keeps them for now. If it
+	// is nil, carts never drop their old replicas, and grow with each login.
+	ForgettingGuests func(ctx context.Context, customerCart *crdt.State, guests []rules.ID) error
 }
 
 // Service keeps the carts of one node. It is safe for concurrent use.
@@ -186,6 +190,8 @@ func (s *Service) initParts(o Options) {
 		AllKnow:     s.AllKnow,
 		Key:         o.CustomerKey,
 		GuestErased: o.GuestErased,
+
+		ForgettingGuests: o.ForgettingGuests,
 	})
 }
 

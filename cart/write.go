@@ -147,6 +147,7 @@ func (s *Service) write(ctx context.Context, q *Request, edit editFunc) (Result,
 	case !durable:
 		return Result{}, errNotDurable
 	case err != nil:
+		s.customers.Observe(r.id, r.durable) // a full cart has no more changes that would start its compaction
 		return Result{}, err
 	case r.durable.Erased:
 		return Result{}, rules.ErrNotFound
@@ -204,11 +205,18 @@ func (r *resident) endWriteLocked() {
 
 // editLocked calls edit on r.latest. It releases r.mu during the call, so that reads, commits and peers' deltas can
 // proceed. The caller must also hold the write lock.
-func (s *Service) editLocked(r *resident, a Access, edit editFunc) (rules.Outcome, error) {
-	from := r.latest
+func (s *Service) editLocked(r *resident, a Access, edit editFunc) (outcome rules.Outcome, _ error) {
+	from, by := r.latest, s.editor(r.replica, a)
+	if by.NeedsNewReplica(from) {
+		by.Replica = newReplicaID()
+	}
 	r.mu.Unlock()
-	defer r.mu.Lock()
-	return edit(s.editor(r.replica, a), from)
+	defer func() {
+		if r.mu.Lock(); outcome.Delta != nil {
+			r.replica = by.Replica
+		}
+	}()
+	return edit(by, from)
 }
 
 func (s *Service) editor(replica crdt.ReplicaID, a Access) rules.Editor {

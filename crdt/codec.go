@@ -14,7 +14,8 @@ import (
 //	version, flags, vector, times, [horizon], lines, [members], [registers], [operations], [canceled], [forgotten]
 //
 // A tombstone has only the version and flags. A section in brackets is present, and its flag set, exactly if it is not
-// empty. The horizon is present if it or the floor of any line is not zero, and each line then has its floor.
+// empty. The horizon is present if it or the floor of any line is not zero, and each line then has its floor. A vector
+// with a cutoff has a flag too, so that a decoder that would take the cutoff for a replica rejects it.
 //
 // A dot is encoded as (index into the vector, seq). All timestamps except that of the last update are relative, as
 // (milliseconds, counter). Consecutive increments by one replica on one line form a run: the index once, then (seq
@@ -32,6 +33,7 @@ const (
 	flagCancelled
 	flagForgotten
 	flagHorizon
+	flagCutoff
 	flagsKnown = 1<<iota - 1
 )
 
@@ -40,7 +42,9 @@ const (
 	MaxString   = 8 << 10 // bytes in a key, name or value
 	MaxN        = 1 << 32 // absolute value of an entry's N
 	MaxDots     = 1 << 20 // dots that one delta cancels, and dots that it forgets
-	MaxReplicas = 1 << 16 // entries in a version vector
+	MaxReplicas = 1 << 16 // replicas in a version vector
+
+	maxEntries = 2*MaxReplicas + 1 // entries in a version vector, including the dates and the cutoff
 )
 
 // ErrMalformed is wrapped by the errors for input that is not a valid encoding of a state or delta.
@@ -123,6 +127,7 @@ func (w *encoder) delta(d *Delta, flags uint64) {
 		{flagCancelled, len(d.Cancelled) > 0},
 		{flagForgotten, len(d.Forgotten) > 0},
 		{flagHorizon, !d.Erased && d.pruned()},
+		{flagCutoff, !d.Erased && d.VV.Cutoff() != 0},
 	} {
 		if f.set {
 			flags |= f.flag

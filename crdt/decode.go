@@ -156,7 +156,9 @@ func (r *decoder) delta(kind uint64) *Delta {
 	if d.Erased = flags&flagErased != 0; d.Erased {
 		return d
 	}
-	r.vector(d, kind)
+	if r.vector(d, kind); r.Err() == nil && (d.VV.Cutoff() != 0) != (flags&flagCutoff != 0) {
+		r.Failf("the cutoff and its flag disagree")
+	}
 	updated := Timestamp(r.Uint())
 	d.Lifetime.Updated = updated
 	if flags&flagCreated != 0 {
@@ -231,7 +233,7 @@ func (r *decoder) requireAbsent(d Dot, from Dots) {
 
 func (r *decoder) vector(d *Delta, kind uint64) {
 	n := r.Count(2)
-	if n > MaxReplicas {
+	if n > maxEntries {
 		r.Failf("version vector too long (%d entries)", n)
 		return
 	}
@@ -251,6 +253,9 @@ func (r *decoder) vector(d *Delta, kind uint64) {
 		if base > 0 {
 			d.Base = append(d.Base, Dot{e.Replica, base})
 		}
+	}
+	if d.VV.Exceeds(MaxReplicas) {
+		r.Failf("version vector too long (%d entries)", n)
 	}
 	r.base, r.vv = d.Base, d.VV
 }

@@ -3,10 +3,13 @@ package crdt
 import "slices"
 
 // Difference returns the delta that turns before into after, which must include all events of before. The delta's base
-// is before's version vector.
+// is before's version vector, unless after has been compacted since. It then contains the whole state.
 func Difference(before, after *State) *Delta {
 	if after.Erased {
 		return &Delta{State: State{Erased: true}}
+	}
+	if after.compactedSince(before) {
+		return &Delta{State: *after}
 	}
 	d := &Delta{Base: before.VV}
 	d.VV, d.Lifetime = after.VV, after.Lifetime

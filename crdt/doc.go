@@ -38,5 +38,6 @@
 //   - A context is the version vector that a command's client had seen.
 //   - An origin names the other state from which a replica's events were joined in.
 //   - A horizon is the time up to which a state has dropped its removed lines; see [Event.Prune].
+//   - A cutoff is the day up to which a state has dropped its old replicas; see [Event.Compact].
 //   - A tombstone is an erased state. Joining it with anything gives the tombstone.
 package crdt

@@ -1,6 +1,9 @@
 package crdt
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // Event describes an event that is about to be created: its replica, its time, and the earlier events that it observes.
 //
@@ -12,6 +15,7 @@ type Event struct {
 	Operation OperationID // the command's idempotency key; zero if it has none
 	Context   VV          // the events that the client had seen; used only if Narrowed is set
 	Narrowed  bool        // observe only Context and Also, instead of the whole state
+	Day       Day         // the date that the replica gets at its first event; 0 leaves it undated
 	Also      Dots        // events observed in addition to Context: earlier commands of the same request
 }
 
@@ -32,6 +36,9 @@ func (e Event) begin(s *State) (*Delta, Dot) {
 	if dot.Seq > 1 {
 		d.Base = ends[1:]
 	}
+	if e.Day != 0 || s.VV.Cutoff() != 0 {
+		e.addDate(s, d)
+	}
 	d.Lifetime.Updated = e.At
 	if e.Operation != (OperationID{}) {
 		d.Operations = Operations{{ID: e.Operation, Dot: dot, At: e.At, Spent: true}}
@@ -39,11 +46,26 @@ func (e Event) begin(s *State) (*Delta, Dot) {
 	return d, dot
 }
 
+// addDate adds the replica's date to the vectors of the new delta d. Without it, a compacted state that does not know the
+// replica yet would take it for a dropped one.
+func (e Event) addDate(s *State, d *Delta) {
+	date := dateEntry(dateID(e.Replica), s.VV.Date(e.Replica))
+	if s.VV.Has(date) {
+		d.Base = d.Base.With(date)
+	} else {
+		date = dateEntry(date.Replica, max(cmp.Or(e.Day, DayOf(e.At.Time())), s.VV.Cutoff()))
+	}
+	d.VV = d.VV.With(date)
+}
+
 // requireAll makes d, the delta of the event dot, depend on all events in s. This is necessary if the event cancels
 // entries or its effect was computed from s.
 func (d *Delta) requireAll(s *State, dot Dot) {
-	d.Base = s.VV
-	d.VV = s.VV.With(dot)
+	end := s.VV.With(dot)
+	if date := d.VV.Date(dot.Replica); date != 0 && s.VV.Date(dot.Replica) == 0 {
+		end = end.With(dateEntry(dateID(dot.Replica), date))
+	}
+	d.Base, d.VV = s.VV, end
 }
 
 // put sets entry as d's only entry, on the line with the given key, and marks d's operation record as live.

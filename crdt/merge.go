@@ -21,6 +21,10 @@ func (z *Delta) merge(a, b *Delta, lines *arena) {
 		*z = Delta{State: State{Erased: true}}
 		return
 	}
+	if a.VV.Cutoff() != 0 || b.VV.Cutoff() != 0 {
+		keptA, keptB := a.without(b), b.without(a)
+		a, b = &keptA, &keptB
+	}
 	m := merger{a: a, b: b, lines: lines}
 	if z.VV == nil {
 		z.VV = make(VV, 0, max(len(a.VV), len(b.VV)))

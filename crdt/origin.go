@@ -3,6 +3,8 @@ package crdt
 import (
 	"encoding/binary"
 	"encoding/hex"
+	"strconv"
+	"strings"
 )
 
 // Replica ids are never reused, so one state can be joined into an unrelated one, as in a login merge. Assignments made
@@ -18,6 +20,16 @@ func originName(r ReplicaID) (name [len(OriginPrefix) + 16]byte) {
 	binary.BigEndian.PutUint64(id[:], uint64(r))
 	hex.Encode(name[copy(name[:], OriginPrefix):], id[:])
 	return name
+}
+
+// adoptedBy returns the replica whose origin r records, and false if r is another kind of register.
+func adoptedBy(r Register) (ReplicaID, bool) {
+	digits, isOrigin := strings.CutPrefix(r.Name, OriginPrefix)
+	if !isOrigin {
+		return 0, false
+	}
+	id, err := strconv.ParseUint(digits, 16, 64)
+	return ReplicaID(id), err == nil
 }
 
 // Adopt adds to d, which e must have created, a record that replica r created its events in another state, such as a

@@ -4,6 +4,8 @@ package crdt
 // no gaps, so a VV identifies a set of events exactly, without a dot cloud. A VV must not be modified once it is
 // shared.
 //
+// Some entries may hold dates instead of events. Use [VV.Latest] to iterate over the replicas.
+//
 // See Parker et al., "Detection of Mutual Inconsistency in Distributed Systems" (1983).
 type VV []Dot
 
@@ -51,7 +53,7 @@ func (c *cursor) get(r ReplicaID) (seq uint64) {
 	return seq
 }
 
-// Has reports whether v includes the event d.
+// Has reports whether v includes the event d. It is false if v has dropped d's replica, which a dot alone does not reveal.
 func (v VV) Has(d Dot) bool { return v.Get(d.Replica) >= d.Seq }
 
 // Descends reports whether v includes every event of o, that is, whether o ≤ v.
@@ -61,7 +63,7 @@ func (v VV) Descends(o VV) bool {
 	}
 	rest := cursor(v)
 	for _, d := range o {
-		if rest.get(d.Replica) < d.Seq {
+		if rest.get(d.Replica) < d.Seq && !v.dropped(d, o) {
 			return false
 		}
 	}
@@ -76,7 +78,7 @@ func (v VV) Join(o VV) VV {
 	case o.Descends(v):
 		return o
 	}
-	_, z := uniteSpans(nil, make(VV, 0, len(v)+len(o)), nil, v, nil, o)
+	_, z := uniteSpans(nil, make(VV, 0, len(v)+len(o)), nil, v.without(o), nil, o.without(v))
 	return z
 }
 

@@ -63,18 +63,31 @@ func (s *Service) reviewExpired(ctx context.Context, after *store.Position) (*st
 	}
 	for _, c := range carts {
 		guests := slices.DeleteFunc(rules.Guests(c.State, time.Time{}), func(id rules.ID) bool { return !slices.Contains(known, id) })
-		if guests, err = s.attributable(ctx, c.State, guests); err != nil {
-			return nil, err
-		}
-		if len(guests) == 0 {
-			continue
-		}
-		customer, _ := rules.CustomerOf(c.State)
-		if err := s.callLedger(ctx, batchTimeout, func(ctx context.Context) error { return s.ledger.Attribute(ctx, customer, guests) }); err != nil {
+		if err := s.attribute(ctx, c.State, guests); err != nil {
 			return nil, err
 		}
 	}
 	return next, nil
+}
+
+// AttributeGuests attributes the checkouts of guest carts to the customer into whose cart they were merged, so that
+// export and erasure find them without that cart's help. It is meant for [cart.Options.ForgettingGuests].
+func (s *Service) AttributeGuests(ctx context.Context, customerCart *rules.State, guests []rules.ID) error {
+	known, err := s.known(ctx, guests)
+	if err != nil {
+		return err
+	}
+	return s.attribute(ctx, customerCart, known)
+}
+
+// attribute is like AttributeGuests, for guest carts that are known to the ledger.
+func (s *Service) attribute(ctx context.Context, customerCart *rules.State, guests []rules.ID) error {
+	guests, err := s.attributable(ctx, customerCart, guests)
+	if err != nil || len(guests) == 0 {
+		return err
+	}
+	customer, _ := rules.CustomerOf(customerCart)
+	return s.callLedger(ctx, batchTimeout, func(ctx context.Context) error { return s.ledger.Attribute(ctx, customer, guests) })
 }
 
 // attributable returns the guest carts that have no checkout that is kept from the owner of customerCart.

@@ -83,7 +83,13 @@ func (m summary) vector(s *State) crdt.VV {
 			todo = append(todo, one.checkpoints...)
 		}
 	}
-	return covered.vector()
+	vv := covered.vector()
+	// The checkpoints of old replicas may have been dropped, but a client that has seen the proposal has seen them all.
+	if p, ok := proposalOf(s); ok && p.enactedCutoff != 0 && len(vv) < len(s.VV) && vv.Has(p.enacted) {
+		covered.add(s.VV.Before(p.enactedCutoff))
+		return covered.vector()
+	}
+	return vv
 }
 
 // summarize returns the version vector of s in compressed form: the checkpoints that no other checkpoint refers to, and
@@ -133,6 +139,21 @@ func (e *edit) checkpoint(event crdt.Event, d *crdt.Delta) {
 		left = summary{append(left.checkpoints[names:], name), left.vv[dots:]}
 		slices.Sort(left.checkpoints)
 	}
+}
+
+// supersededBefore returns the names of the checkpoints that another one, written before the given time, refers to. No
+// context that was issued since names them.
+func supersededBefore(s *State, before crdt.Timestamp) map[uint64]bool {
+	names := make(map[uint64]bool)
+	var one summary
+	for _, r := range checkpointsOf(s) {
+		if r.Stamp.At < before && one.parse([]byte(r.Value)) {
+			for _, name := range one.checkpoints {
+				names[name] = true
+			}
+		}
+	}
+	return names
 }
 
 // IsCheckpoint reports whether a cart register holds a checkpoint of the version vector, as opposed to client data.

@@ -86,7 +86,7 @@ func (c Claim) Context() *Context {
 			vv = append(vv, d)
 		}
 	}
-	return ContextOf(vv)
+	return &Context{summary: summary{vv: vv}, partial: true}
 }
 
 func (c Claim) has(key SaleKey) bool {
@@ -136,7 +136,7 @@ func (by Editor) ClearSale(s *State, sold Claim) *crdt.Delta {
 	if len(live) == 0 && len(discounted) == 0 && !offered && record == "" {
 		return nil
 	}
-	event := crdt.Event{Replica: by.Replica, At: s.Lifetime.Updated + 1}
+	event := by.event(s, s.Lifetime.Updated+1)
 	alive := !by.Now.Expired(s.Lifetime)
 	if alive {
 		event.At = s.Lifetime.Updated.Next(by.Clock())

@@ -18,6 +18,7 @@ type Context struct {
 	summary
 	shown   uint64
 	expires uint32 // the day after the customer cart would have expired, counted from 1970; 0 if the context has no date
+	partial bool   // vv has only some replicas and none of their dates, so they cannot be told from dropped ones
 }
 
 // ContextOf returns the context of a client that has seen the events in vv.
@@ -197,7 +198,12 @@ func shortUvarint(b []byte) (n uint64, size int) {
 }
 
 // SeenBy reports whether s contains every event that the client has seen. It is true for a nil context.
-func (c *Context) SeenBy(s *State) bool { return c == nil || c.summary.seenBy(s) }
+func (c *Context) SeenBy(s *State) bool {
+	if c != nil && c.partial {
+		return !slices.ContainsFunc(c.vv, func(last crdt.Dot) bool { return !s.VV.Has(last) })
+	}
+	return c == nil || c.summary.seenBy(s)
+}
 
 // Empty reports whether the context is nil or contains no events.
 func (c *Context) Empty() bool { return c == nil || len(c.vv)+len(c.checkpoints) == 0 }

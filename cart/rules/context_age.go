@@ -23,10 +23,14 @@ func (c *Context) Expired(now Moment) bool {
 }
 
 // Predates reports whether s is a customer cart that has none of the events of c. If s is known to be complete, c must
-// be from an earlier cart with the same id.
+// be from an earlier cart with the same id. It is also true if c was issued before contexts had dates, and s has dropped
+// history since.
 func (c *Context) Predates(s *State) bool {
 	if c.Empty() || KindOf(s) != CustomerCart {
 		return false
+	}
+	if s.VV.Cutoff() != 0 && !c.Dated() && !c.partial {
+		return true
 	}
 	hasCheckpoint := func(name uint64) bool { _, found := checkpointsOf(s).find(name); return found }
 	hasReplica := func(d crdt.Dot) bool { return s.VV.Get(d.Replica) > 0 }

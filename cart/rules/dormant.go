@@ -51,7 +51,7 @@ func isClientRegister(r crdt.Register) bool {
 }
 
 func (by Editor) needsRevival(s *State) bool {
-	return by.Now.Dormant(s) || dropLapsed(s, by.Replica) != nil
+	return by.Now.Dormant(s) || by.dropLapsed(s) != nil
 }
 
 // revive applies write to a customer cart that does not exist yet or has expired content, which clients do not see. It
@@ -65,7 +65,7 @@ func (by Editor) revive(s *State, write func(*State) (Outcome, error)) (Outcome,
 	case by.Now.Dormant(s):
 		revived = applyDelta(s, by.Sweep(s))
 	default:
-		revived = applyDelta(s, dropLapsed(s, by.Replica))
+		revived = applyDelta(s, by.dropLapsed(s))
 	}
 	made, err := write(revived)
 	switch {
@@ -80,7 +80,7 @@ func (by Editor) revive(s *State, write func(*State) (Outcome, error)) (Outcome,
 
 // Sweep returns the event that empties an expired customer cart. It does not extend the cart's lifetime.
 func (by Editor) Sweep(s *State) *crdt.Delta {
-	event := crdt.Event{Replica: by.Replica, At: s.Lifetime.Updated + 1}
+	event := by.event(s, s.Lifetime.Updated+1)
 	d := event.Reset(s, endsWithCart)
 	event.Write(d, registerSwept, strconv.FormatInt(by.Now.UnixMilli(), 10), false)
 	return d

@@ -40,7 +40,7 @@ func (e *edit) run(ctx context.Context, q *Request) (Outcome, error) {
 			return Outcome{}, err
 		}
 	}
-	event := crdt.Event{Replica: e.Replica}
+	event := e.Editor.event(e.state, 0)
 	if q.Context != nil {
 		event.Context, event.Narrowed = q.Context.vector(e.state), true
 	}

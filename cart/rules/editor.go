@@ -30,6 +30,15 @@ type Editor struct {
 	CaughtUp func() bool
 }
 
+// event returns the author's next event in s, with the given timestamp.
+func (by Editor) event(s *State, at crdt.Timestamp) crdt.Event {
+	event := crdt.Event{Replica: by.Replica, At: at}
+	if KindOf(s) == CustomerCart {
+		event.Day = by.Now.today(s)
+	}
+	return event
+}
+
 // Outcome is the result of applying a request to a cart.
 type Outcome struct {
 	State    *State
@@ -67,7 +76,7 @@ func (by Editor) Create(ctx context.Context, currency string, token Token, steps
 
 // begin returns the first event of a new cart, which writes the given registers.
 func (by Editor) begin(registers ...crdt.Register) *crdt.Delta {
-	event := crdt.Event{Replica: by.Replica, At: crdt.Timestamp(0).Next(by.Clock())}
+	event := by.event(&State{Registers: registers}, crdt.Timestamp(0).Next(by.Clock()))
 	d := event.Touch(new(State))
 	for _, r := range registers {
 		event.Write(d, r.Name, r.Value, false)

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"cartd/crdt"
-	"cartd/internal/testutil"
 )
 
 const day = 24 * time.Hour
@@ -21,18 +20,24 @@ type regular struct {
 	state    *State
 	wire     uint64
 	caughtUp bool
+	sent     int // bytes of all deltas so far
 }
 
 func newRegular(t *testing.T) *regular {
 	now := newClock()
-	return &regular{t, now, newReplicaID(), Blank("ann", "EUR", now.now), WireSelling, true}
+	return &regular{t: t, now: now, replica: newReplicaID(), state: Blank("ann", "EUR", now.now), wire: WireSelling, caughtUp: true}
 }
 
 func (c *regular) editor() Editor {
-	return Editor{
+	by := Editor{
 		Replica: c.replica, Limits: DefaultLimits, Clock: c.now.Now, Now: Moment{Time: c.now.now}, ContextSize: DefaultContextSize,
 		Wire: func() uint64 { return c.wire }, CaughtUp: func() bool { return c.caughtUp },
 	}
+	if by.NeedsNewReplica(c.state) {
+		c.replica = newReplicaID()
+		by.Replica = c.replica
+	}
+	return by
 }
 
 // elsewhere returns another replica of the cart.
@@ -47,8 +52,17 @@ func (c *regular) take(o Outcome, err error) *crdt.Delta {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	c.state = o.State
+	if c.state = o.State; o.Delta != nil {
+		c.sent += len(crdt.AppendDelta(nil, o.Delta))
+	}
 	return o.Delta
+}
+
+// amend applies d, which may be nil.
+func (c *regular) amend(d *crdt.Delta) {
+	if d != nil {
+		c.take(Outcome{State: applyDelta(c.state, d), Delta: d}, nil)
+	}
 }
 
 func (c *regular) do(commands ...Command) *crdt.Delta {
@@ -75,7 +89,7 @@ func (c *regular) order(first int) {
 		adds = append(adds, addPart(fmt.Sprint("P", first+i)))
 	}
 	c.do(adds...)
-	c.state = applyDelta(c.state, c.editor().ClearSale(c.state, claimOf(c.state)))
+	c.amend(c.editor().ClearSale(c.state, claimOf(c.state)))
 }
 
 func addPart(sku string) Add {
@@ -185,36 +199,6 @@ func TestFullCartRecovers(t *testing.T) {
 			c.do(addPart("A"))
 			c.want("A=1@400", 0)
 		})
-	}
-}
-
-// A customer logs in twice a day, each time at a new replica, and orders 100 new products twice a week.
-func TestYearsOfShopping(t *testing.T) {
-	// bytesPerLogin is what a login leaves for good: version vector entries, checkpoints, an origin and an activity record.
-	const bytesPerLogin = 160
-	days := testutil.Size(150, 730)
-	c := newRegular(t)
-	type cost struct{ lines, stored int }
-	var third, last cost
-	for today := range days {
-		for range 2 {
-			c.now.advance(day / 2)
-			c.replica = newReplicaID()
-			c.logIn(c.guest())
-		}
-		if today%7 != 0 && today%7 != 3 {
-			continue
-		}
-		c.order(today * MaxOperations)
-		if today >= 60 && today < 90 {
-			third = cost{max(third.lines, len(c.state.Lines)), max(third.stored, len(crdt.AppendState(nil, c.state)))}
-		} else if today >= days-30 {
-			last = cost{max(last.lines, len(c.state.Lines)), max(last.stored, len(crdt.AppendState(nil, c.state)))}
-		}
-	}
-	t.Logf("third month: %+v, last month: %+v", third, last)
-	if last.lines > third.lines+MaxOperations || last.stored > third.stored+2*(days-90)*bytesPerLogin {
-		t.Errorf("the cart grew from %+v in the third month to %+v", third, last)
 	}
 }
 

@@ -59,14 +59,16 @@ func lapsed(s *State) crdt.VV {
 
 func between(from, to crdt.Timestamp) time.Duration { return to.Time().Sub(from.Time()) }
 
-// dropLapsed returns an event by replica that removes the content of an earlier cart with the same id, or nil if there
+// dropLapsed returns an event that removes the content of an earlier cart with the same id, or nil if there
 // is no such content.
-func dropLapsed(s *State, replica crdt.ReplicaID) *crdt.Delta {
+func (by Editor) dropLapsed(s *State) *crdt.Delta {
 	earlier := lapsed(s)
 	if len(earlier) == 0 {
 		return nil
 	}
-	d := crdt.Event{Replica: replica, At: s.Lifetime.Updated + 1, Context: earlier, Narrowed: true}.Reset(s, endsWithCart)
+	event := by.event(s, s.Lifetime.Updated+1)
+	event.Context, event.Narrowed = earlier, true
+	d := event.Reset(s, endsWithCart)
 	if len(d.Cancelled)+len(d.Registers) == 0 {
 		return nil
 	}
@@ -76,7 +78,7 @@ func dropLapsed(s *State, replica crdt.ReplicaID) *crdt.Delta {
 // withoutLapsed returns s without the content left from an earlier, expired customer cart with the same id. The version
 // vector is unchanged.
 func withoutLapsed(s *State) *State {
-	d := dropLapsed(s, 0)
+	d := Editor{}.dropLapsed(s)
 	if d == nil {
 		return s
 	}

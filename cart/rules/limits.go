@@ -92,7 +92,7 @@ func (l Limits) lineBudget(s *State) int {
 // checkStep returns an error if command c, which changed the state from before to e.state, exceeded a limit. key
 // identifies the line that c affects.
 func (e *edit) checkStep(before *State, c Command, key string) error {
-	if len(e.state.VV) > max(maxReplicas, len(before.VV)) {
+	if len(e.state.VV) > len(before.VV) && e.state.VV.Exceeds(maxReplicas) {
 		return &Error{Reason: TooLarge, Detail: "the cart's history has more than " + strconv.Itoa(maxReplicas) + " writers (replicas), so it accepts no more changes; use a new cart"}
 	}
 	switch c.(type) {

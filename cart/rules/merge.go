@@ -44,7 +44,7 @@ func (by Editor) MarkMerged(guest *State, into ID) *crdt.Delta {
 	if _, merged := MergedInto(guest); merged {
 		return nil
 	}
-	event := crdt.Event{Replica: by.Replica, At: guest.Lifetime.Updated.Next(by.Clock())}
+	event := by.event(guest, guest.Lifetime.Updated.Next(by.Clock()))
 	d := event.Touch(guest)
 	event.Write(d, registerMerged, string(into[:]), false)
 	prolong(guest, event, d) // leave time for late writes to arrive
@@ -52,27 +52,34 @@ func (by Editor) MarkMerged(guest *State, into ID) *crdt.Delta {
 }
 
 // Holds reports whether the customer cart s contains all events of guest, except for the event that marked guest as
-// merged.
+// merged. That is assumed if s has dropped its history from the time of the merge.
 func Holds(s, guest *State) bool {
 	mark := guest.Registers.Find(registerMerged)
-	return !slices.ContainsFunc(guest.VV, func(last crdt.Dot) bool {
-		if mark != nil && !mark.Deleted && last == mark.Stamp.Dot {
+	marked := mark != nil && !mark.Deleted
+	if cutoff := s.VV.Cutoff(); marked && cutoff != 0 && crdt.DayOf(mark.Stamp.At.Time()) <= cutoff {
+		return true
+	}
+	for last := range guest.VV.Latest() {
+		if marked && last == mark.Stamp.Dot {
 			last.Seq--
 		}
-		return !s.VV.Has(last)
-	})
+		if !s.VV.Has(last) {
+			return false
+		}
+	}
+	return true
 }
 
 func (by Editor) join(s *State, guestID ID, guest *State, at crdt.Timestamp) Outcome {
 	if Holds(s, guest) {
 		return Outcome{State: s}
 	}
-	m := merger{by: by, customer: s, guest: guest, event: crdt.Event{Replica: by.Replica, At: at}}
+	m := merger{by: by, customer: s, guest: guest, event: by.event(s, at)}
 	incoming := m.incoming()
 	joined := crdt.Join(s, incoming)
 	d := m.event.Cancel(joined, m.negativeEntries(incoming))
 	prolong(s, m.event, d)
-	for _, last := range guest.VV {
+	for last := range guest.VV.Latest() {
 		if s.Origin(last.Replica) == "" {
 			m.event.Adopt(d, last.Replica, string(guestID[:]))
 		}
@@ -97,7 +104,7 @@ type merger struct {
 // token, personal details that went into an order, deletions of customer values that the guest never saw, lines with no
 // entry that survives the join, and the details of lines whose quantity is 0.
 func (m *merger) incoming() *State {
-	result := &State{VV: m.guest.VV, Members: m.guest.Members, Operations: m.guest.Operations, Lines: make([]*crdt.Line, 0, len(m.guest.Lines))}
+	result := &State{VV: m.guest.VV.Onto(m.customer.VV, m.event.Day), Members: m.guest.Members, Operations: m.guest.Operations, Lines: make([]*crdt.Line, 0, len(m.guest.Lines))}
 	for _, r := range m.guest.Registers {
 		if isClientRegister(r) && !wentIntoOrder(m.guest, r) && !deletesUnseen(m.guest, &r, m.customer.Registers.Find(r.Name)) {
 			result.Registers = append(result.Registers, r)
@@ -279,7 +286,7 @@ const (
 // checkMerge rejects a login merge whose result s is far over the size limits, or has had more than maxRecentGuests
 // carts merged into it within RetryWindow. The guest cart is then left unchanged.
 func (by Editor) checkMerge(s *State) error {
-	if len(s.VV) > maxReplicas || len(s.Lines) > mergeOvershoot*by.Limits.maxLifetimeLines(s) || textOf(s) > min(mergeOvershoot*by.Limits.maxText(s), maxMergedText) ||
+	if s.VV.Exceeds(maxReplicas) || len(s.Lines) > mergeOvershoot*by.Limits.maxLifetimeLines(s) || textOf(s) > min(mergeOvershoot*by.Limits.maxText(s), maxMergedText) ||
 		s.Weight().Entries+len(s.Members) > mergeOvershoot*maxCartEntries || len(s.Operations) > mergeOvershoot*maxStepIDs {
 		return &Error{Reason: TooLarge, Detail: "the merged cart would be far over the size limits, so nothing was merged"}
 	}

@@ -23,7 +23,7 @@ func (by Editor) Reopen(s *State) *crdt.Delta {
 	if _, merged := MergedInto(s); !merged || KindOf(s) != CustomerCart {
 		return nil
 	}
-	event := crdt.Event{Replica: by.Replica, At: s.Lifetime.Updated + 1}
+	event := by.event(s, s.Lifetime.Updated+1)
 	d := event.Touch(s)
 	event.Retract(d, *s.Registers.Find(registerMerged))
 	return d

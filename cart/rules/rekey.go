@@ -1,7 +1,5 @@
 package rules
 
-import "cartd/crdt"
-
 // After the customer key changes, a cart whose id came from the old key is merged into the customer's current cart like
 // a guest cart, and remains as a merged cart. Its checkouts and idempotency keys thus stay with the customer, an old
 // backup cannot resurrect it, and it is erased with the customer.
@@ -10,7 +8,7 @@ import "cartd/crdt"
 // [CustomerKey]. s is an empty state if the customer has no cart under the current key.
 func (by Editor) Inherit(id ID, s *State, formerID ID, former *State) *State {
 	s = by.Swept(s)
-	event := crdt.Event{Replica: by.Replica, At: max(s.Lifetime.Updated, former.Lifetime.Updated) + 1}
+	event := by.event(former, max(s.Lifetime.Updated, former.Lifetime.Updated)+1)
 	d := event.Touch(s)
 	d.Lifetime.Created, d.Lifetime.Expires = former.Lifetime.Created, former.Lifetime.Expires
 	customer, _ := CustomerOf(former)
@@ -19,7 +17,7 @@ func (by Editor) Inherit(id ID, s *State, formerID ID, former *State) *State {
 	if KindOf(s) == MergedCart {
 		event.Write(d, registerMerged, "", true)
 	}
-	for _, last := range former.VV {
+	for last := range former.VV.Latest() {
 		switch origin := former.Origin(last.Replica); origin {
 		case "":
 		case string(id[:]): // these events return to their original cart, which must not become its own guest
@@ -33,7 +31,7 @@ func (by Editor) Inherit(id ID, s *State, formerID ID, former *State) *State {
 
 // Redirect returns s, a customer cart or a merged cart, marked as merged into the cart with id into.
 func (by Editor) Redirect(s *State, into ID) *State {
-	event := crdt.Event{Replica: by.Replica, At: s.Lifetime.Updated + 1}
+	event := by.event(s, s.Lifetime.Updated+1)
 	d := event.Touch(s)
 	event.Write(d, registerMerged, string(into[:]), false)
 	if KindOf(s) == CustomerCart {
@@ -54,7 +52,7 @@ func (by Editor) Swept(s *State) *State {
 	if by.Now.Dormant(s) {
 		return applyDelta(s, by.Sweep(s))
 	}
-	if d := dropLapsed(s, by.Replica); d != nil {
+	if d := by.dropLapsed(s); d != nil {
 		return applyDelta(s, d)
 	}
 	return s

@@ -101,7 +101,7 @@ func (l *LineView) PriceIn(s *State) (amount int64, ok bool) {
 // write is dated one tick after the value that it replaces, so a concurrent write from a back end wins.
 func (by Editor) Reprice(s *State, catalogs Catalogs, check *PriceCheck) *crdt.Delta {
 	shown := by.Now.Show(s)
-	event := crdt.Event{Replica: by.Replica, At: s.Lifetime.Updated + 1}
+	event := by.event(s, s.Lifetime.Updated+1)
 	d := event.Touch(s)
 	spare := by.Limits.maxText(s) - textOf(s)
 	for _, checked := range slices.Concat(check.Outdated, check.Retitled) {

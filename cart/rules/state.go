@@ -27,6 +27,7 @@ const (
 	registerEmail    = "e" // cart: email address
 	registerCustomer = "u" // customer cart: customer id
 	registerSwept    = "x" // customer cart: time of the last sweep, in decimal Unix milliseconds
+	registerProposal = "h" // customer cart: see proposal
 	registerMerged   = "g" // cart: id of the cart it was merged into, whose crdt.OriginPrefix registers point back
 
 	registerShippingAddress = "sa" // cart: see Address.encode

@@ -37,12 +37,13 @@ type sales struct {
 func (n *Node) hasCheckout() bool { return n.sales.ledger != nil || n.config.Hooks.Ledger != nil }
 
 // prepareSales does the checkout setup that must precede the start of the cart service and of gossip. It sets the
-// callback for erased guest carts in o, announces the ledger's id, and loads the ledger's fingerprint.
+// callbacks for guest carts in o, announces the ledger's id, and loads the ledger's fingerprint.
 func (n *Node) prepareSales(ctx context.Context, o *cart.Options) {
 	s := &n.sales
 	if n.hasCheckout() {
 		o.GuestErased = s.eraseGuest
 	}
+	o.ForgettingGuests = n.attributeGuests
 	if s.ledger != nil {
 		s.gate.region, s.gate.log = n.region, n.log
 		s.identify(ctx)
@@ -56,9 +57,31 @@ func (n *Node) prepareSales(ctx context.Context, o *cart.Options) {
 func (s *sales) eraseGuest(ctx context.Context, guest rules.ID) error {
 	checkouts := s.checkouts.Load()
 	if checkouts == nil {
-		return errors.New("the node is starting")
+		return errStarting
 	}
 	return checkouts.EraseCart(ctx, guest)
+}
+
+var (
+	errStarting        = errors.New("the node is starting")
+	errLedgerElsewhere = errors.New("other nodes have a ledger, but this one has none")
+)
+
+// attributeGuests implements [cart.Options.ForgettingGuests].
+func (n *Node) attributeGuests(ctx context.Context, customerCart *rules.State, guests []rules.ID) error {
+	if !n.hasCheckout() {
+		if n.region != nil {
+			if others, _ := n.region.Announcements(ledgerTopic); len(others) > 0 {
+				return errLedgerElsewhere
+			}
+		}
+		return nil
+	}
+	checkouts := n.sales.checkouts.Load()
+	if checkouts == nil {
+		return errStarting
+	}
+	return checkouts.AttributeGuests(ctx, customerCart, guests)
 }
 
 // startSales starts the checkout service and its background tasks. It returns the service, or nil if the node has no

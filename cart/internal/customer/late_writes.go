@@ -20,7 +20,7 @@ const (
 	maxRepairBackoff = time.Minute            // while the customer cart has not reached this region
 )
 
-// repairQueue holds the merged carts that may have late writes, and the customer carts that may be strays.
+// repairQueue holds the carts that are waiting for background work.
 type repairQueue struct {
 	mu      sync.Mutex // callers may hold any of the service's locks
 	added   []repair   // not yet taken by the worker
@@ -28,27 +28,38 @@ type repairQueue struct {
 	running bool // there is a worker
 }
 
+// repairKind says what a cart is queued for. A customer cart can need all kinds.
+type repairKind uint8
+
+const (
+	lateWrites repairKind = iota // a merged cart may have writes that its customer cart lacks
+	stray                        // a customer cart may have an erasure marker
+	compaction                   // a customer cart is due to drop old history
+)
+
 type repair struct {
 	cart  rules.ID
+	kind  repairKind
 	since int64         // when it was queued, in elapsed nanoseconds
 	delay time.Duration // for the first owner
 
-	customer, currency string // empty for a merged cart
+	customer, currency string // only for a stray
 }
 
-// repairKey identifies a repair. A customer cart can need both kinds.
 type repairKey struct {
-	cart  rules.ID
-	stray bool
+	cart rules.ID
+	kind repairKind
 }
 
-func (r repair) key() repairKey { return repairKey{r.cart, r.customer != ""} }
+func (r repair) key() repairKey { return repairKey{r.cart, r.kind} }
 
-// Observe schedules a check for late writes if state marks the cart as merged. It does not block, and the caller may
-// hold any lock.
+// Observe schedules a check for late writes if state marks the cart as merged, and a compaction if one is due. It does
+// not block, and the caller may hold any lock.
 func (m *Manager) Observe(id rules.ID, state *crdt.State) {
 	if _, merged := rules.MergedInto(state); merged {
 		m.Changed(id)
+	} else if m.o.ForgettingGuests != nil && rules.HasLongHistory(state) && m.o.Clock.Moment().CompactionDue(state) {
+		m.enqueue(repair{cart: id, kind: compaction, delay: repairDelay})
 	}
 }
 
@@ -113,15 +124,18 @@ func (m *Manager) runRepairs() {
 // attempt performs a repair, and queues it again if it fails.
 func (m *Manager) attempt(r repair) {
 	var err error
-	if r.customer != "" {
-		err = m.eraseStray(r)
-	} else {
+	switch r.kind {
+	case lateWrites:
 		err = m.repair(r.cart)
+	case stray:
+		err = m.eraseStray(r)
+	case compaction:
+		m.compact(r) // the cart's next change queues it again if necessary
 	}
 	switch {
 	case err == nil:
 		return
-	case r.customer != "", errors.Is(err, rules.ErrNotFound):
+	case r.kind == stray, errors.Is(err, rules.ErrNotFound):
 		r.delay = min(2*r.delay, maxRepairBackoff)
 	default:
 		r.delay = repairStagger

@@ -38,7 +38,7 @@ func (m *Manager) MarkerOf(customer, currency string, id rules.ID) (rules.ID, bo
 // not block, and the caller may hold any lock.
 func (m *Manager) Appeared(id rules.ID, state *crdt.State) {
 	if customer, ok := rules.CustomerOf(state); ok && m.o.Key != nil {
-		m.enqueue(repair{cart: id, delay: repairDelay, customer: customer, currency: rules.CurrencyOf(state)})
+		m.enqueue(repair{cart: id, kind: stray, delay: repairDelay, customer: customer, currency: rules.CurrencyOf(state)})
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 func (r *record) history(id rules.ID, o Options) (h *History, whole bool) {
 	tl, whole := r.replay(o)
 	h = &History{CartID: id.String(), Events: []Event{}, Lines: []Line{}, Receipt: tl.receipt()}
-	for _, d := range r.start.VV {
+	for d := range r.start.VV.Latest() {
 		h.Earlier += d.Seq
 	}
 	for i, s := range tl.steps {

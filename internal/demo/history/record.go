@@ -42,7 +42,7 @@ type node struct {
 
 // last returns the request's last event, or the zero dot if the request erased the cart.
 func (q *request) last() crdt.Dot {
-	for _, d := range q.delta.VV {
+	for d := range q.delta.VV.Latest() {
 		if d.Seq > q.delta.Base.Get(d.Replica) {
 			return d
 		}

@@ -1,0 +1,127 @@
+package rules
+
+import (
+	"encoding/binary"
+	"slices"
+	"strings"
+
+	"cartd/crdt"
+)
+
+// Each login leaves replicas, origins, checkpoints and activity records in a customer's cart. Compaction drops the old
+// ones, with [crdt.Event.Compact]. It would ignore an old write that arrived afterwards, so it takes two steps, each
+// at a node that has the writes of all regions. The first proposes a cutoff, and the second enacts it after a wait.
+
+const (
+	// cutoffAge is how many days before its proposal a cutoff lies. It exceeds the time for which a merged guest cart is
+	// kept, and together with cutoffWait the lifetime of a context.
+	cutoffAge = 60
+	// cutoffWait is how many days a proposal must stand. After a long partition, that lets the late writes of merged
+	// guest carts arrive and those carts be purged. It also lets a forgotten region or a backup come back.
+	cutoffWait = 45
+	// longHistory is the number of version vector entries from which a cart is compacted. That is about 30 logins.
+	longHistory = 128
+)
+
+// today returns the date for a new replica of s. It is never before the cart's last change, even if the clock is behind.
+func (m Moment) today(s *State) crdt.Day {
+	return max(crdt.DayOf(m.Time), crdt.DayOf(s.Lifetime.Updated.Time()))
+}
+
+// NeedsNewReplica reports whether by.Replica must not write to s again. A replica of a customer cart writes only on the
+// day of its date, so that all of its events are old once that date is.
+func (by Editor) NeedsNewReplica(s *State) bool {
+	if date := s.VV.Date(by.Replica); date != 0 {
+		return date < by.Now.today(s)
+	}
+	return s.VV.Cutoff() != 0 // it may have been dropped
+}
+
+// proposal is the value of registerProposal.
+type proposal struct {
+	day   crdt.Day // when it was made
+	event crdt.Dot // the event that made it, which depends on all that its author had
+
+	// The event and cutoff of the previous proposal, if there was one.
+	enacted       crdt.Dot
+	enactedCutoff crdt.Day
+}
+
+func (p proposal) cutoff() crdt.Day { return p.day - cutoffAge }
+
+// storedProposal is the encoding of a proposal, in little-endian order.
+type storedProposal struct {
+	Day, EnactedCutoff crdt.Day
+	Enacted            crdt.Dot
+}
+
+func (p proposal) encode() string {
+	b, _ := binary.Append(nil, binary.LittleEndian, storedProposal{p.day, p.enactedCutoff, p.enacted}) // the size is fixed
+	return string(b)
+}
+
+func proposalOf(s *State) (proposal, bool) {
+	r := s.Registers.Find(registerProposal)
+	if r == nil {
+		return proposal{}, false
+	}
+	var stored storedProposal
+	_, err := binary.Decode([]byte(r.Value), binary.LittleEndian, &stored)
+	return proposal{stored.Day, r.Stamp.Dot, stored.Enacted, stored.EnactedCutoff}, err == nil && stored.Day > cutoffAge
+}
+
+// HasLongHistory reports whether s has enough replicas for [Moment.CompactionDue] to be true. It needs no clock.
+func HasLongHistory(s *State) bool { return len(s.VV) >= longHistory }
+
+// CompactionDue reports whether s is a customer cart in use for which the next step of compaction is due.
+func (m Moment) CompactionDue(s *State) bool {
+	if _, merged := MergedInto(s); merged || !HasLongHistory(s) || KindOf(s) != CustomerCart || s.Lifetime.Created == 0 || m.Dormant(s) {
+		return false
+	}
+	today := int(crdt.DayOf(m.Add(m.Doubt)))
+	if p, ok := proposalOf(s); ok {
+		return today > int(p.day)+cutoffWait
+	}
+	return today > int(crdt.DayOf(s.Lifetime.Created.Time()))+cutoffAge
+}
+
+// OldGuests returns the guest carts whose ids the next compaction of s may drop.
+func OldGuests(s *State) (guests []ID) {
+	p, ok := proposalOf(s)
+	if !ok {
+		return nil
+	}
+	for _, r := range s.Registers.WithPrefix(crdt.OriginPrefix) {
+		if id, ok := idOf(r.Value); ok && r.Stamp.At < max(p.cutoff(), s.VV.Cutoff()).Start() {
+			guests = append(guests, id)
+		}
+	}
+	slices.SortFunc(guests, func(a, b ID) int { return slices.Compare(a[:], b[:]) })
+	return slices.Compact(guests)
+}
+
+// Compact returns the delta that enacts the cutoff proposed in s, if any, and proposes the next one. It returns nil if
+// that is not due or not safe yet. The cart's contents and lifetime stay the same.
+func (by Editor) Compact(s *State) *crdt.Delta {
+	if !by.Now.CompactionDue(s) || !by.mayDropHistory() || by.needsRevival(s) {
+		return nil
+	}
+	next := proposal{day: crdt.DayOf(by.Now.Add(by.Now.Doubt))}
+	p, proposed := proposalOf(s)
+	if proposed {
+		next.enacted, next.enactedCutoff = p.event, p.cutoff()
+		superseded := supersededBefore(s, p.cutoff().Start())
+		s = applyDelta(s, by.event(s, s.Lifetime.Updated+1).Compact(s, p.cutoff(), func(r crdt.Register) bool {
+			return strings.HasPrefix(r.Name, prefixActivity) || r.Deleted && endsWithCart(r) || IsCheckpoint(r) && superseded[checkpointName(r)]
+		}))
+	}
+	event := by.event(s, s.Lifetime.Updated+1)
+	d := event.Touch(s)
+	event.Write(d, registerProposal, next.encode(), false)
+	event.Observe(s, d)
+	(&edit{Editor: by, state: s}).checkpoint(event, d)
+	if proposed {
+		return &crdt.Delta{State: *applyDelta(s, d)}
+	}
+	return d
+}
