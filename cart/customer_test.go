@@ -72,6 +72,41 @@ func TestFirstWriteCreatesCustomerCart(t *testing.T) {
 	wantAnnCart(t, s, id, "")
 }
 
+// A cart that stays in memory for months must be compacted too, although it is never loaded again.
+func TestResidentCustomerCartIsCompacted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var days, forgotten atomic.Int64
+		db, started := newFakeStore(), time.Now()
+		now := func() time.Time { return time.Now().Add(time.Duration(days.Load()) * 24 * time.Hour) }
+		s, id := startWithCustomers(t, db, Options{
+			Now: now, Elapsed: func() time.Duration { return now().Sub(started) },
+			ForgettingGuests: func(_ context.Context, _ *crdt.State, guests []rules.ID) error {
+				forgotten.Add(int64(len(guests)))
+				return nil
+			},
+		})
+		executeAsAnn(t, s, id, addN("A", 1))
+		for days.Add(1) < 365 {
+			mergeIntoAnnCart(t, s, create(t, s, addN("B", 1)))
+			executeAsAnn(t, s, id, remove("B"))
+			time.Sleep(time.Second)
+		}
+		wantAnnCart(t, s, id, "A=1")
+		state := db.state(id)
+		if kept := len(rules.Guests(state, time.Time{})); state.VV.Exceeds(2*160) || kept+int(forgotten.Load()) < 364 {
+			t.Errorf("got %d vector entries and %d guests, after %d were reported as forgotten; want five months of logins, and all others reported",
+				len(state.VV), kept, forgotten.Load())
+		}
+	})
+}
+
+func TestStepHashFollowsDroppedReplicas(t *testing.T) {
+	id, from, to := rules.NewID(), crdt.VV{{Replica: 1, Seq: 1}, {Replica: 2, Seq: 1}, {Replica: 5, Seq: 1}}, crdt.VV{{Replica: 2, Seq: 2}, {Replica: 3, Seq: 1}}
+	if got, want := stepHash(id, from, to), store.VectorHash(id, from)^store.VectorHash(id, to); got != want {
+		t.Errorf("got %#x, want %#x", got, want)
+	}
+}
+
 func TestFirstLoginWhileANodeHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()

@@ -13,6 +13,7 @@ import (
 	"cartd/cart/internal/sched"
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/crdt"
 )
 
 // Scheduler starts and blocks all goroutines of a [Service]. It has the methods Go, Yield, Wait, After and WithTimeout.

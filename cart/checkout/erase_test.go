@@ -3,6 +3,7 @@ package checkout_test
 import (
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -98,6 +99,36 @@ func TestErasureAfterCustomerCartWasPurged(t *testing.T) {
 		w.sleep(time.Minute)
 		equal(t, "checkouts in the customer's export", len(must(r.OfCustomer(r.ctx, "ada", must(r.carts.CartsOf(r.ctx, "ada"))))), 1)
 	}
+	must(r.EraseCustomer(r.ctx, "ada", store.Default))
+	equal(t, "the e-mail of the sale", must(r.Get(r.ctx, sold, backEnd)).Email, nil)
+}
+
+// Compaction drops the only link from a customer to a guest's order, so the ledger must have that link first.
+func TestErasureAfterCustomerCartWasCompacted(t *testing.T) {
+	w := newShop(t)
+	r, ada := w.eu, customer("ada")
+	h := r.guest(add("A", 1), giveEmail)
+	sold := must(r.complete(r.open(h))).ID
+	must(r.logIn(h, ada))
+	for range 70 {
+		must(r.logIn(r.guest(), ada))
+	}
+	returnAfter := func(days time.Duration) (knowsGuest bool) {
+		r.kill()
+		w.sleep(5 * time.Second)
+		w.ahead += days * 24 * time.Hour
+		r.boot()
+		r.do(ada, add("B", 1))
+		w.sleep(time.Minute)
+		return slices.Contains(rules.Guests(must(r.carts.Inspect(r.ctx, ada.cart, ada.access, nil)), time.Time{}), h.cart)
+	}
+	w.onlyEU = true
+	returnAfter(65)
+	w.route = only("Attribute", trip{request: never})
+	equal(t, "the cart knows the guest while the ledger hangs", returnAfter(50), true)
+	w.route = prompt
+	equal(t, "the cart knows the guest", returnAfter(1), false)
+	equal(t, "checkouts in the customer's export", len(must(r.OfCustomer(r.ctx, "ada", must(r.carts.CartsOf(r.ctx, "ada"))))), 1)
 	must(r.EraseCustomer(r.ctx, "ada", store.Default))
 	equal(t, "the e-mail of the sale", must(r.Get(r.ctx, sold, backEnd)).Email, nil)
 }

@@ -85,6 +85,14 @@ func (s fakeStore) List(_ context.Context, q store.Query) (page []store.Listed, 
 func (fakeStore) Purge(context.Context, crdt.Timestamp) (int, error) { return 0, nil }
 func (fakeStore) Close() error                                       { return nil }
 
+// catchingUp is a cart.CatchUpReporter with a fixed answer.
+type catchingUp struct {
+	noPeers
+	caughtUp bool
+}
+
+func (c catchingUp) CaughtUp() bool { return c.caughtUp }
+
 // noPeers is the cart.Replicator of the only node of a region.
 type noPeers struct{ *scheduler }
 

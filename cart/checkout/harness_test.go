@@ -31,6 +31,7 @@ type world struct {
 	route   func(method string) trip // chooses the latency of each ledger call
 	ahead   time.Duration            // offset added to the nodes' clocks
 	catalog *rules.Catalogue         // nil if products have no prices
+	onlyEU  bool                     // nodes that boot believe that they have the writes of all regions
 }
 
 // trip holds the latencies of a ledger call's request and response.
@@ -98,11 +99,14 @@ func (r *region) boot() {
 	w, p := r.w, new(process)
 	p.ctx, p.kill = context.WithCancel(context.Background())
 	p.carts = cart.New(cart.Options{
-		Store: timedStore{fakeStore{r.database, p.ctx}, &r.purgeTimers}, Shared: true, Replicator: noPeers{w.scheduler}, Limits: limits, Scheduler: w.scheduler,
+		Store: timedStore{fakeStore{r.database, p.ctx}, &r.purgeTimers}, Shared: true, Replicator: catchingUp{noPeers{w.scheduler}, w.onlyEU}, Limits: limits, Scheduler: w.scheduler,
 		Now: func() time.Time { return w.now().Add(w.ahead) }, Elapsed: func() time.Duration { return w.elapsed },
 		Catalogue:   func() *rules.Catalogue { return w.catalog },
 		CustomerKey: func() (*rules.CustomerKey, error) { return customerKey, nil },
 		GuestErased: func(ctx context.Context, id rules.ID) error { return p.EraseCart(ctx, id) },
+		ForgettingGuests: func(ctx context.Context, customerCart *rules.State, guests []rules.ID) error {
+			return p.AttributeGuests(ctx, customerCart, guests)
+		},
 	})
 	r.options.Carts, r.options.Ledger = p.carts, ledger{w.ledger, w.send}
 	p.Service, r.process = checkout.New(r.options), p

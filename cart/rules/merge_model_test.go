@@ -264,6 +264,19 @@ func TestMergeHistories(t *testing.T) {
 	})
 }
 
+// The source may also be another customer's cart, whose vector has dates of its own.
+func TestCustomerMergeHistories(t *testing.T) {
+	start, bob := newLogin(t, Editor.Merge), newRegular(t)
+	bob.state = Blank("bob", "EUR", bob.now.now)
+	bob.do(Touch{})
+	start.states[ofGuest] = [2]*State{bob.state, bob.state}
+	for seed := range testutil.Size(50, 2000) {
+		if mismatch := start.live(40, rand.New(rand.NewPCG(uint64(seed), 0)).IntN); mismatch != "" {
+			t.Fatalf("seed %d: %s", seed, mismatch)
+		}
+	}
+}
+
 // copying returns a deliberately wrong merge rule that copies the guest's line into the customer cart with keyed steps.
 func copying(steps func(guest *State, l *crdt.Line) []Step) mergeRule {
 	return func(by Editor, customer *State, _ ID, guest *State) (Outcome, error) {

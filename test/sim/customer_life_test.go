@@ -25,12 +25,12 @@ func TestCustomers(t *testing.T) {
 	}
 }
 
-// TestDroppedLines is like TestCustomers, but the carts drop their removed lines before a region is restored from a
-// backup that still has them.
-func TestDroppedLines(t *testing.T) {
-	sum, complete := simulate(t, 12, func(w *world) { w.addCustomers(); w.ages = true })
-	if complete && sum["pruned carts"] == 0 {
-		t.Error("no cart dropped a line")
+// TestDroppedHistory is like TestCustomers, but the carts drop their removed lines and old replicas before a region is
+// restored from a backup that still has them.
+func TestDroppedHistory(t *testing.T) {
+	sum, complete := simulate(t, 8, func(w *world) { w.addCustomers(); w.ages = true })
+	if complete && (sum["pruned carts"] == 0 || sum["compacted carts"] == 0) {
+		t.Error("no cart dropped a line, or none was compacted")
 	}
 }
 
@@ -45,27 +45,11 @@ func (w *world) directCustomers() {
 		r.database.staleRate = 0
 		w.bootRegion(r)
 	}
-	w.shopping = true
-	for _, c := range slices.Repeat(w.customers, 3) {
-		w.startFault(func(*world) { c.shop() })
-	}
 	if w.plan.memory > 1<<20 && w.rand.IntN(2) == 0 { // erase only if there is enough memory for the erasure markers
 		w.startFault(func(*world) { w.sleepBetween(0, w.plan.trouble); w.customers[1].erase() })
 	}
-	w.startFault(func(*world) { w.sleepBetween(0, w.plan.trouble); w.crash() })
-	troubles := []func(*world){(*world).partition, (*world).partition, (*world).cutOff, (*world).cutOff, (*world).flicker, (*world).reset, (*world).outage, (*world).slow}
 	restored := w.anyRegion()
-	var backup map[rules.ID][]row
-	for end := w.now + w.plan.trouble; w.now < end; w.sleepBetween(0, w.plan.calm) {
-		w.startFault(troubles[w.rand.IntN(len(troubles))])
-		if backup == nil || w.rand.IntN(3) == 0 {
-			backup = maps.Clone(restored.database.rows)
-		}
-	}
-	w.shopping = false
-	close(w.closing)
-	close(w.healing)
-	w.until(time.Hour, func() bool { return w.faults == 0 })
+	backup := w.shopUnderFaults(restored)
 	if w.audit("all faults ended"); len(w.regions) == 1 || w.failed() {
 		return
 	}
@@ -82,6 +66,28 @@ func (w *world) directCustomers() {
 	restored.database.rows = backup
 	w.bootRegion(restored)
 	w.audit("the restore")
+}
+
+// shopUnderFaults lets the customers shop while faults occur, and waits until all faults have ended. It returns a backup
+// of a region from that time.
+func (w *world) shopUnderFaults(backedUp *region) (backup map[rules.ID][]row) {
+	w.shopping = true
+	for _, c := range slices.Repeat(w.customers, 3) {
+		w.startFault(func(*world) { c.shop() })
+	}
+	w.startFault(func(*world) { w.sleepBetween(0, w.plan.trouble); w.crash() })
+	troubles := []func(*world){(*world).partition, (*world).partition, (*world).cutOff, (*world).cutOff, (*world).flicker, (*world).reset, (*world).outage, (*world).slow}
+	for end := w.now + w.plan.trouble; w.now < end; w.sleepBetween(0, w.plan.calm) {
+		w.startFault(troubles[w.rand.IntN(len(troubles))])
+		if backup == nil || w.rand.IntN(3) == 0 {
+			backup = maps.Clone(backedUp.database.rows)
+		}
+	}
+	w.shopping = false
+	close(w.closing)
+	close(w.healing)
+	w.until(time.Hour, func() bool { return w.faults == 0 })
+	return backup
 }
 
 func (w *world) bootRegion(r *region) {
@@ -165,22 +171,39 @@ func (w *world) expire() {
 	w.audit("the customer's return")
 }
 
-// age lets the customers return after their removed lines have become due to be dropped.
+// age lets the customers return after their removed lines have become due to be dropped, and again once their old
+// replicas have. The second return is under faults, which race with the compaction.
 func (w *world) age() {
-	w.skip(50 * day)
-	for _, c := range w.customers {
-		c.guests = nil // the guest carts have been purged
+	ann := w.customers[0]
+	for range 50 { // a history that is long enough to be compacted
+		ann.createGuestCart()
+		ann.logIn(ann.guests[len(ann.guests)-1])
 	}
+	w.audit("many logins")
+	w.returnAfter(65 * day)
 	w.audit("a pause of several weeks")
 	for _, c := range w.customers {
 		p, add := c.newProduct(c.customerCart())
 		p.unconfirmed = !w.until(saveTimeout, func() bool { return c.erased || w.runRequest(w.regions[0].live()[0], add) == nil })
 	}
 	w.audit("dropping removed lines")
+	w.returnAfter(50 * day)
+	w.closing, w.healing = make(chan struct{}), make(chan struct{})
+	w.shopUnderFaults(w.regions[0])
+	w.audit("compaction")
 	for _, c := range w.customers {
-		if state := w.databases()[0].last(c.customerCart().id).state; state != nil && state.Horizon != 0 {
-			w.count["pruned carts"]++
+		if state := w.databases()[0].last(c.customerCart().id).state; state != nil {
+			w.count["pruned carts"] += int(min(state.Horizon, 1))
+			w.count["compacted carts"] += int(min(state.VV.Cutoff(), 1))
 		}
+	}
+}
+
+// returnAfter skips a time that is long enough for all guest carts to be purged.
+func (w *world) returnAfter(d time.Duration) {
+	w.skip(d)
+	for _, c := range w.customers {
+		c.guests = nil
 	}
 }
 

@@ -34,7 +34,7 @@ type world struct {
 	born      int
 	carts     []*trackedCart
 	customers []*customer // if not nil, customers shop instead of sessions
-	ages      bool        // the customers shop for long enough that their carts drop removed lines
+	ages      bool        // the customers shop for long enough that their carts drop their history
 	check     checker
 
 	shopping         bool
