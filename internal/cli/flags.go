@@ -75,7 +75,6 @@ func (c *config) load(cmd *cobra.Command, environ []string) error {
 
 // node converts the flags to a node's configuration. It is only valid after check has read the files that they name.
 func (c *config) node() node.Config {
-	p := &c.public
 	return node.Config{
 		Listen:          c.listen,
 		AdminListen:     c.adminListen,
@@ -97,7 +96,7 @@ func (c *config) node() node.Config {
 		Checkout:        c.checkout.Checkout,
 		Durability:      c.durability.level,
 		DatabaseLag:     c.durability.lag,
-		Public:          node.Public{Guard: c.guard(), Certificate: p.certificate, MaxConnections: p.maxConnections, DevHosts: p.devHosts},
+		Public:          c.publicListener(),
 		Cluster:         c.cluster.Cluster,
 		Logged:          requestLogModes[c.observe.logRequests],
 		OTLPEndpoint:    c.observe.otlpEndpoint,

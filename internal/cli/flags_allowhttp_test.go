@@ -14,6 +14,9 @@ func TestAllowHTTP(t *testing.T) {
 		"--webhook-url http://shop.test:3000/hook?s3cret",
 		"--catalog-url http://shop.test/catalog",
 		"--quote-url http://shop.test/quote",
+		"--jwt-issuer http://shop.test:8080/realms/shop",
+		"--jwt-issuer shop --jwks http://shop.test/keys",
+		"--jwt-provider issuer=http://shop.test",
 	} {
 		for environ, wantError := range map[string]string{
 			"CARTD_ALLOW_HTTP=other.test, shop.test": "<nil>",
@@ -27,5 +30,12 @@ func TestAllowHTTP(t *testing.T) {
 				t.Errorf("%s with %s: got %s, want %s", setting, environ, got, wantError)
 			}
 		}
+	}
+}
+
+func TestAllowHTTPAppliesToDiscovery(t *testing.T) {
+	c := mustParse(t, "--jwt-issuer=https://login.test", "--allow-http=keys.test")
+	if got := c.customers.Providers[0].AllowHTTP; len(got) != 1 || got[0] != "keys.test" {
+		t.Errorf("the provider may use plain HTTP for %v, want keys.test", got)
 	}
 }

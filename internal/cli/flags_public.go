@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"net/netip"
 
 	"github.com/spf13/pflag"
 
@@ -25,8 +24,7 @@ type publicConfig struct {
 	dailyCarts           int
 	dailyBytes           byteSize
 	devHosts             loopback.Hosts
-	trustedProxies       []string
-	proxies              []netip.Prefix // trustedProxies, parsed
+	proxies              proxyConfig
 	corsOrigins          []string
 
 	maxInFlight, maxStreams, maxConnections int
@@ -69,7 +67,7 @@ func (c *publicConfig) flags(f *pflag.FlagSet) {
 	c.dailyBytes = defaultDailyBytes
 	f.Var(&c.dailyBytes, dailyBytesFlag, "bytes written per day per client address without an API key; 0 for no limit; the default grows with --rate-limit")
 	devHostFlag(f, &c.devHosts, "loopback listeners accept (--admin-listen, and --listen with --dev)")
-	f.StringSliceVar(&c.trustedProxies, "trusted-proxy", nil, "proxies whose X-Forwarded-For is trusted, such as 10.0.0.0/8; needed behind a load balancer; may be repeated")
+	c.proxies.flags(f)
 	f.StringSliceVar(&c.corsOrigins, "cors-origin", nil, "origin allowed to call the API, such as https://shop.example, https://*.shop.example or *; may be repeated")
 	defaults := node.Defaults().Public
 	f.IntVar(&c.maxInFlight, "max-in-flight", defaults.Guard.InFlight, "maximum concurrent requests; further requests get 503; four times as many may still be uploading")
@@ -105,12 +103,8 @@ func (c *publicConfig) check(given func(flag string) bool, dev bool) (err error)
 	if err := c.devHosts.Check(); err != nil {
 		return fmt.Errorf("--dev-host is %w", err)
 	}
-	for _, text := range c.trustedProxies {
-		p, err := parsePrefix(text)
-		if err != nil {
-			return fmt.Errorf("--trusted-proxy is %q; it must be an IP address or a range such as 10.0.0.0/8: %w", text, err)
-		}
-		c.proxies = append(c.proxies, p)
+	if err := c.proxies.check(); err != nil {
+		return err
 	}
 	for i, text := range c.corsOrigins {
 		if c.corsOrigins[i], err = normalizeOrigin(text); err != nil {
@@ -156,19 +150,6 @@ func (c *publicConfig) scaled(n int64) int {
 	return int(min(n*int64(max(c.rateLimit, defaultRate))/defaultRate, math.MaxInt))
 }
 
-// parsePrefix parses a trusted proxy, which is a CIDR range or a single IP address. It rejects a range that covers all
-// addresses.
-func parsePrefix(text string) (netip.Prefix, error) {
-	if a, err := netip.ParseAddr(text); err == nil {
-		return netip.PrefixFrom(a, a.BitLen()), nil
-	}
-	p, err := netip.ParsePrefix(text)
-	if err == nil && p.Bits() == 0 {
-		err = errors.New("this range covers all addresses, so any client could forge X-Forwarded-For")
-	}
-	return p.Masked(), err
-}
-
 // scheme returns the URL prefix of the API: "https://" with a certificate, otherwise "http://".
 func (c *publicConfig) scheme() string {
 	if c.certificate != nil {
@@ -180,10 +161,22 @@ func (c *publicConfig) scheme() string {
 // guard returns the API's CORS, proxy and limit settings. Per-address limits are off with --dev or --rate-limit 0.
 func (c *config) guard() api.Guard {
 	p := &c.public
-	g := api.Guard{Origins: p.corsOrigins, Proxies: p.proxies, InFlight: p.maxInFlight, Streams: p.maxStreams}
+	g := api.Guard{
+		Origins: p.corsOrigins, InFlight: p.maxInFlight, Streams: p.maxStreams,
+		Proxies: p.proxies.prefixes, ClientIPHeader: p.proxies.header, TrustedHops: p.proxies.hops,
+	}
 	if !c.dev && p.rateLimit > 0 {
 		g.Rate, g.Burst, g.ClientStreams = p.rateLimit, p.rateBurst, p.clientStreams
 		g.DailyCarts, g.DailyBytes, g.PageBytes = p.dailyCarts, int(min(p.dailyBytes, math.MaxInt)), p.scaled(defaultPageBytes)
 	}
 	return g
+}
+
+// publicListener returns the settings of the node's public listener.
+func (c *config) publicListener() node.Public {
+	p := &c.public
+	return node.Public{
+		Guard: c.guard(), Certificate: p.certificate, MaxConnections: p.maxConnections, DevHosts: p.devHosts,
+		ProxyProtocol: p.proxies.protocol, IdleTimeout: p.proxies.idleTimeout,
+	}
 }

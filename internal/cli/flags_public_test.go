@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"strings"
 	"testing"
+	"time"
 
 	"cartd/internal/testutil/filetest"
 )
@@ -28,6 +29,14 @@ func TestPublicSettings(t *testing.T) {
 		{"--trusted-proxy 10.0.0.0/33", `--trusted-proxy is "10.0.0.0/33"`},
 		{"--trusted-proxy balancer", `--trusted-proxy is "balancer"`},
 		{"--trusted-proxy 10.0.0.1,0.0.0.0/0", `--trusted-proxy is "0.0.0.0/0"`},
+		{"--trusted-hops -1", "--trusted-hops is -1"},
+		{"--trusted-hops 2", "need --trusted-proxy"},
+		{"--proxy-protocol", "need --trusted-proxy"},
+		{"--client-ip-header X-Real-IP", "need --trusted-proxy"},
+		{"--client-ip-header X-Real-IP:", `--client-ip-header is "X-Real-IP:"`},
+		{"--client-ip-header forwarded", "a single plain address"},
+		{"--client-ip-header X-Real-IP --trusted-hops 2", "contradict"},
+		{"--idle-timeout 0", "--idle-timeout is 0s"},
 		{"--cors-origin shop.example", `--cors-origin is "shop.example"`},
 		{"--cors-origin https://shop.example/cart", `--cors-origin is "https://shop.example/cart"`},
 		{"--cors-origin https://shop*.example", "--cors-origin"},
@@ -54,6 +63,17 @@ func TestPublicSettings(t *testing.T) {
 	}
 	if c := mustParse(t, "--dev"); c.guard().Rate != 0 {
 		t.Error("got a rate limit with --dev, want none")
+	}
+}
+
+func TestProxySettings(t *testing.T) {
+	c := mustParse(t, strings.Fields("--trusted-proxy ::1 --trusted-hops 2 --proxy-protocol --idle-timeout 620s")...)
+	if p := c.node().Public; p.Guard.TrustedHops != 2 || !p.ProxyProtocol || p.IdleTimeout != 620*time.Second {
+		t.Errorf("%+v", p)
+	}
+	c = mustParse(t, strings.Fields("--trusted-proxy ::1 --client-ip-header CF-Connecting-IP")...)
+	if p := c.node().Public; p.Guard.ClientIPHeader != "CF-Connecting-IP" || p.ProxyProtocol || p.IdleTimeout != 2*time.Minute {
+		t.Errorf("%+v", p)
 	}
 }
 

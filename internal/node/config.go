@@ -112,6 +112,8 @@ type Public struct {
 	Certificate    *reload.Certificate // nil disables TLS
 	MaxConnections int
 	DevHosts       loopback.Hosts // host names besides localhost that loopback listeners accept
+	ProxyProtocol  bool           // Guard.Proxies may send a PROXY protocol header
+	IdleTimeout    time.Duration  // how long a client connection stays open between requests
 }
 
 // Cluster configures a node's membership in a region, and replication between regions.
@@ -140,7 +142,7 @@ func Defaults() Config {
 		Limits: rules.Limits{Lines: 1000, Quantity: rules.DefaultLimits.Quantity},
 		Memory: 1 << 30,
 		// With 4,096 requests in flight, a node that serves 10,000 per second survives a disk stall of 0.4 s.
-		Public:  Public{Guard: api.Guard{InFlight: 4096, Streams: 10_000}, MaxConnections: 15_000},
+		Public:  Public{Guard: api.Guard{InFlight: 4096, Streams: 10_000}, MaxConnections: 15_000, IdleTimeout: idleTimeout},
 		Cluster: Cluster{Region: "local", Replicas: 3, Tolerate: 1, DrainTime: 2 * time.Second, FlushTime: time.Minute},
 		Logged:  api.LogFailures,
 

@@ -52,6 +52,7 @@ type Node struct {
 	serving atomic.Bool  // the fields above are initialized
 	joining atomic.Bool  // the node is still catching up with its peers
 	streams atomic.Int64 // number of open event streams
+	sharing sharedAddress
 	tracker status.Tracker
 	losses  metrics.Losses
 	running context.Context // canceled when Stop begins

@@ -20,6 +20,7 @@ import (
 func (n *Node) serveClients(public net.Listener, o api.Options) {
 	c, log := &n.config, n.log
 	o.Guard, o.Streams, o.Logger = c.Public.Guard, &n.streams, log
+	o.SharedAddress = n.sharing.record
 	o.Metrics = prometheus.WrapRegistererWithPrefix(metrics.HTTPPrefix, n.metrics)
 	if c.Public.Certificate != nil {
 		n.files[status.CertificateFile] = c.Public.Certificate.Watch(log)
@@ -32,6 +33,7 @@ func (n *Node) serveClients(public net.Listener, o api.Options) {
 	}
 	n.public = &http.Server{Handler: n.withConnectionClose(c.withSecurityHeaders(site)), MaxHeaderBytes: maxHeaderBytes}
 	n.configureServer(n.public)
+	n.public.IdleTimeout = c.Public.IdleTimeout
 	guarded := edge.Guard(n.public, public, c.Public.edgeOptions(log))
 	n.metrics.MustRegister(metrics.Listener(guarded))
 	n.runServer(guarded, n.public)
@@ -75,7 +77,10 @@ func (c *Public) restrictHosts(l net.Listener, listen string, next http.Handler)
 // edgeOptions returns the limits and TLS configuration of the public listener. It caps client connections at three
 // quarters of the open-file limit, which leaves the rest for the store and for peers.
 func (c *Public) edgeOptions(log *slog.Logger) edge.Options {
-	o := edge.Options{Connections: c.MaxConnections, Unread: maxUnread, UnreadPerNetwork: maxUnreadPerNetwork, Proxies: c.Guard.Proxies}
+	o := edge.Options{
+		Connections: c.MaxConnections, Unread: maxUnread, UnreadPerNetwork: maxUnreadPerNetwork,
+		Proxies: c.Guard.Proxies, ProxyProtocol: c.ProxyProtocol,
+	}
 	if files := fileutil.MaxOpen() / 4 * 3; files < o.Connections {
 		log.Warn("open-file limit is too low for --max-connections; capping client connections at three quarters of the limit; raise the limit or lower the flag", "connections", files)
 		o.Connections = files
