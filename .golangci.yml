@@ -271,6 +271,7 @@ linters:
             - github.com/coreos/go-systemd/v22/daemon
             - github.com/exaring/otelpgx
             - github.com/go-logr/logr
+            - github.com/pires/go-proxyproto
             - github.com/prometheus/client_golang
             - go.opentelemetry.io/otel
         # The load generator uses cartd only through its HTTP API.
