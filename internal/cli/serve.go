@@ -58,8 +58,14 @@ func serve(cmd *cobra.Command, c config, environ []string) error {
 	hangup := make(chan os.Signal, 1) // never read: it only keeps SIGHUP, which reloads files, from killing the process
 	signal.Notify(hangup, syscall.SIGHUP)
 	defer signal.Stop(hangup)
+	limit := containerMemory()
+	c.fitInto(limit, cmd.Flags().Changed, log)
+	if c.platformEnv && c.databaseURL == "" {
+		log.Warn("--platform-env: DATABASE_URL is not set, so carts are stored in --data-dir; unless that is a volume, the next deploy loses them", "data_dir", c.dataDir)
+	}
 	ballast := make([]byte, ballastSize(c.memory, environ))
 	defer runtime.KeepAlive(ballast)
+	defer c.followContainer(limit, byteSize(len(ballast)), environ)()
 	if c.wantsSampleShop() {
 		stop, err := c.shop.startSample()
 		if err != nil {

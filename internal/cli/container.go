@@ -1,0 +1,99 @@
+package cli
+
+import (
+	"context"
+	"log/slog"
+	"math"
+	"runtime/debug"
+	"sync"
+	"time"
+
+	"github.com/KimMachineGun/automemlimit/memlimit"
+
+	"cartd/internal/base/offheap"
+	"cartd/internal/base/retry"
+)
+
+// Estimates that fit a node into its container.
+const (
+	// fixedMemory is for the program, the store's caches and the smallest failover buffer.
+	fixedMemory = 96 << 20
+	// minFittedMemory is the smallest budget for carts that fitting chooses.
+	minFittedMemory = 8 << 20
+	// connectionMemory is for one client connection with an event stream.
+	connectionMemory = 64 << 10
+	// minFittedConnections is the lowest --max-connections that fitting chooses.
+	minFittedConnections = 300
+	// sqliteMemory is for SQLite's page caches, which are outside the Go heap.
+	sqliteMemory = 32 << 20
+)
+
+// containerMemory returns the memory limit of the process's control group, or 0 if there is none or it is unknown.
+func containerMemory() byteSize {
+	limit, err := memlimit.FromCgroup()
+	if err != nil || limit > math.MaxInt64 {
+		return 0
+	}
+	return byteSize(limit)
+}
+
+// fitInto lowers the defaults that cannot fit into a container with the given memory limit. It never changes a setting
+// that the operator has made.
+func (c *config) fitInto(limit byteSize, given func(flag string) bool, log *slog.Logger) {
+	if limit == 0 {
+		return
+	}
+	// Carts take up to twice their budget, the failover buffer a quarter, and garbage an eighth.
+	const mib = 1 << 20
+	fits := max((limit-fixedMemory)/5*2/mib*mib, minFittedMemory)
+	switch {
+	case c.memory <= fits:
+	case !given("memory"):
+		c.memory = fits
+		log.Info("lowered the default of --memory to fit the container", "memory", c.memory.String(), "container_limit", limit.String())
+	case c.memory > limit/2:
+		log.Warn("--memory is too large for the container, so the node may be killed when carts fill it; remove the setting or raise the limit",
+			"memory", c.memory.String(), "container_limit", limit.String(), "fits", fits.String())
+	}
+	p := &c.public
+	room := max((limit-fixedMemory-min(c.memory, fits))/connectionMemory, minFittedConnections)
+	if room < byteSize(p.maxConnections) && !given("max-connections") && !given("max-streams") {
+		p.maxConnections, p.maxStreams = int(room), int(room)*p.maxStreams/p.maxConnections
+		log.Info("lowered the defaults of --max-connections and --max-streams to fit the container",
+			"max_connections", p.maxConnections, "max_streams", p.maxStreams, "container_limit", limit.String())
+	}
+}
+
+// goMemoryLimit returns Go's soft memory limit in a container. Go does not count the memory that is mapped outside its
+// heap, and does count the ballast, which is never touched. The lower bound keeps the collector from running constantly.
+func goMemoryLimit(container, outsideHeap, ballast byteSize) int64 {
+	return int64(max(container/10*9-outsideHeap, container/4) + ballast)
+}
+
+// followContainer keeps Go's memory limit within the container's while idle carts come and go, until stop is called. It
+// does nothing without a container limit, or if the operator has set GOMEMLIMIT.
+func (c *config) followContainer(limit, ballast byteSize, environ []string) (stop func()) {
+	if _, set := lookupEnv(environ, "GOMEMLIMIT"); set || limit == 0 {
+		return func() {}
+	}
+	var store byteSize
+	if c.databaseURL == "" {
+		store = sqliteMemory
+	}
+	update := func() int64 {
+		return debug.SetMemoryLimit(goMemoryLimit(limit, store+byteSize(offheap.Mapped()), ballast))
+	}
+	before := update()
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() {
+		for retry.Sleep(ctx, 250*time.Millisecond) {
+			update()
+		}
+	})
+	return func() {
+		cancel()
+		running.Wait()
+		debug.SetMemoryLimit(before)
+	}
+}

@@ -1,0 +1,74 @@
+package cli
+
+import (
+	"log/slog"
+	"runtime/debug"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"cartd/internal/base/offheap"
+)
+
+func TestFitIntoContainer(t *testing.T) {
+	const mib = 1 << 20
+	for _, test := range []struct {
+		limit                byteSize
+		args                 string
+		memory               byteSize
+		connections, streams int
+		logged               string
+	}{
+		{0, "", 1024 * mib, 15_000, 10_000, ""},
+		{64 << 30, "", 1024 * mib, 15_000, 10_000, ""},
+		{3 << 30, "", 1024 * mib, 15_000, 10_000, ""},
+		{2 << 30, "", 780 * mib, 15_000, 10_000, "memory=780MiB"},
+		{512 * mib, "", 166 * mib, 4000, 2666, "max_streams=2666"},
+		{256 * mib, "", 64 * mib, 1536, 1024, "memory=64MiB"},
+		{64 * mib, "", 8 * mib, 300, 200, "memory=8MiB"},
+		{256 * mib, "--memory 1GiB --max-streams 5000", 1024 * mib, 15_000, 5000, "--memory is too large"},
+		{256 * mib, "--memory 32MiB --max-connections 12000", 32 * mib, 12_000, 10_000, ""},
+	} {
+		c := mustParse(t, strings.Fields(test.args)...)
+		var log strings.Builder
+		c.fitInto(test.limit, func(flag string) bool { return strings.Contains(test.args, "--"+flag+" ") }, slog.New(slog.NewTextHandler(&log, nil)))
+		n := c.node()
+		if n.Memory != int64(test.memory) || n.Public.MaxConnections != test.connections || n.Public.Guard.Streams != test.streams {
+			t.Errorf("%q in %s: got %s, %d connections and %d streams; want %s, %d and %d", test.args, test.limit,
+				c.memory, n.Public.MaxConnections, n.Public.Guard.Streams, test.memory, test.connections, test.streams)
+		}
+		if got := log.String(); !strings.Contains(got, test.logged) || test.logged == "" && got != "" {
+			t.Errorf("%q in %s: got the log %q, want %q", test.args, test.limit, got, test.logged)
+		}
+	}
+}
+
+func TestGoMemoryLimitFollowsTheContainer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const container = 10 << 30
+		c, current := mustParse(t), func() int64 { return debug.SetMemoryLimit(-1) }
+		before := current()
+		stop := c.followContainer(container, 0, []string{"GOMEMLIMIT=off"})
+		if got := current(); got != before {
+			t.Errorf("with GOMEMLIMIT: got the limit %d, want it unchanged", got)
+		}
+		stop()
+
+		defer c.followContainer(container, 0, nil)()
+		empty := current()
+		if empty > container/10*9 || empty < container/10*8 {
+			t.Errorf("got the limit %d, want just under nine tenths of %d", empty, int64(container))
+		}
+		var idle offheap.Log
+		defer idle.Clear()
+		idle.Put(offheap.Key{1}, make([]byte, 1<<20))
+		time.Sleep(time.Second)
+		if got := current(); got > empty-1<<20 {
+			t.Errorf("with 1 MiB outside the heap: got the limit %d, want at most %d", got, empty-1<<20)
+		}
+	})
+	if got := goMemoryLimit(400, 1000, 7); got != 107 {
+		t.Errorf("in a full container: got the limit %d, want a quarter of it and the ballast", got)
+	}
+}
