@@ -31,7 +31,7 @@ func ServeFlagGroups() []FlagGroup {
 			"catalog-url", "quote-url", "quote-timeout", "products-currency", "products-columns", "products-timezone",
 			"products-derive-sku", "products-stock", "products-shrink-ok", "catalog", "keep-prices", "legacy-pricing",
 		}},
-		{"Customers", []string{"jwt-issuer", "jwt-audience", "jwt-audience-claim", "jwt-id-claim", "jwks", "jwt-secret-file", "jwt-secret", "jwt-provider", "customer-key-file"}},
+		{"Customers", []string{"jwt-issuer", "jwt-audience", "jwt-audience-claim", "jwt-id-claim", "jwks", "jwt-secret-file", "jwt-secret", "jwt-provider", "customer-key-file", "customer-key"}},
 		{"Checkout and webhooks", []string{
 			"ledger-url", "ledger-url-file", "ledger-timeout", "checkout-ttl", "separate-guest-orders", "webhook-url", "webhook-secret-file", "webhook-secret", "abandoned-after",
 		}},

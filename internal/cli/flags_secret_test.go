@@ -37,7 +37,10 @@ func TestSecretsAsVariables(t *testing.T) {
 		if p := c.Customers.Providers; len(p) != 2 || p[0].Secret == nil || p[1].Secret == nil || len(p[0].Files)+len(p[1].Files) > 0 {
 			t.Errorf("%s: got the providers %v, want two with a secret and without files", name, p)
 		}
-		c = mustConfig(t, "", "CARTD_CLUSTER_KEY="+form(keygen(t)+keygen(t)))
+		c = mustConfig(t, "", "CARTD_CLUSTER_KEY="+form(keygen(t)+keygen(t)), "CARTD_CUSTOMER_KEY="+form(keygen(t)))
+		if c.Customers.Key == nil {
+			t.Errorf("%s: no customer key", name)
+		}
 		if got := len(c.Cluster.Keys.Fingerprints()); got != 2 {
 			t.Errorf("%s: got %d cluster keys, want 2", name, got)
 		}
@@ -50,6 +53,7 @@ func TestSecretsAreNeverPrinted(t *testing.T) {
 	for _, test := range []struct{ command, variable, good, bad string }{
 		{"check", "API_KEYS", line, key},
 		{"check", "CLUSTER_KEY", keygen(t), keygen(t)[:40]},
+		{"check", "CUSTOMER_KEY", keygen(t), keygen(t)[:40]},
 		{"check", "WEBHOOK_SECRET", "whsec_" + keygen(t), keygen(t)},
 		{"check --jwt-issuer login", "JWT_SECRET", keygen(t), keygen(t)[:20]},
 		{"token --sub ada --jwt-issuer login", "JWT_SECRET", keygen(t), keygen(t)[:20]},
@@ -82,7 +86,7 @@ func TestUnreadableKeyIsNotToBeReplaced(t *testing.T) {
 	if _, err := os.ReadFile(file); err == nil {
 		t.Skip("this user can read every file")
 	}
-	if _, _, got := cartd(t, "check", "--cluster-key-file", file); !strings.Contains(got, "permission denied; let user") || strings.Contains(got, "keygen") {
+	if _, _, got := cartd(t, "check", "--customer-key-file", file); !strings.Contains(got, "permission denied; let user") || strings.Contains(got, "keygen") {
 		t.Errorf("got %q, want the permission problem and no advice to make a key", got)
 	}
 }
