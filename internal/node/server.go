@@ -14,7 +14,7 @@ const (
 	readHeaderTimeout = 5 * time.Second
 	readTimeout       = 10 * time.Second // for the headers and a body of up to 64 KiB
 	writeTimeout      = 30 * time.Second // from the end of the headers; long enough to respond after a body times out
-	idleTimeout       = 2 * time.Minute // on the public listener, only the default
+	idleTimeout       = 2 * time.Minute  // on the public listener, only the default
 	maxHeaderBytes    = 32 << 10
 )
 
