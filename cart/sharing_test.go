@@ -190,7 +190,6 @@ func TestLeaseLapses(t *testing.T) {
 		c.at(next.Service).do(addN("B", 1))
 		c.want("A=1 B=1")
 
-		time.Sleep(takeover)
 		wantFromMemory(t, db, c.at(next.Service))
 		_, err := c.try(Request{Key: "late", Steps: stepsOf([]rules.Command{addN("C", 1)})})
 		wantReason(t, err, rules.NotDurable) // the new holder would hide it

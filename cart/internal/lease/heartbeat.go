@@ -28,7 +28,7 @@ type heart struct {
 	seen       record
 	encoded    []byte // seen as it is stored; nil if there is no record
 	leaseSince int64  // when seen.Lease was first seen
-	quietSince int64  // since when all heartbeats were this node's; 0 if the last one was not
+	quietSince int64  // since when the record has had no changes but this node's
 	started    bool   // a heartbeat of this node has been stored
 	sharing    bool   // the presence of another node has been logged
 }
@@ -96,10 +96,11 @@ func (k *Keeper) read(ctx context.Context) error {
 			return err
 		}
 	}
+	k.quietSince = k.o.Elapsed()
 	if r.Lease != k.seen.Lease {
-		k.leaseSince = k.o.Elapsed()
+		k.leaseSince = k.quietSince
 	}
-	k.seen, k.encoded, k.quietSince = r, encoded, 0
+	k.seen, k.encoded = r, encoded
 	if r.Last.Node != k.node || r.Lease.Node != k.node {
 		k.update(func(s *standing) { s.alone = false })
 	}
@@ -138,7 +139,7 @@ func (k *Keeper) nextRecord() record {
 	case holder != "" && holder != k.node && now-k.leaseSince < int64(Duration):
 		next.Lease = k.seen.Lease
 	case k.standing.Load().alone,
-		k.quietSince != 0 && now-k.quietSince >= int64(Duration),
+		now-k.quietSince >= int64(Duration),
 		!k.started && k.seen.Last == beat{}: // later, a vacant record can only be the result of a rollback
 		next.Lease = next.Last
 	}
@@ -185,9 +186,7 @@ func (k *Keeper) adopt(r record, sent int64) {
 			s.sharedUntil = now
 		}
 	})
-	if k.started = true; k.quietSince == 0 {
-		k.quietSince = now
-	}
+	k.started = true
 	if outlived {
 		k.o.OnAlone()
 	}
