@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -62,13 +63,15 @@ func importable(t *testing.T, dir string) (packages []*types.Package) {
 	list := func(args ...string) string {
 		return output(t, dir, "go", append([]string{"list", "-buildvcs=false"}, args...)...)
 	}
-	compiled := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) {
-		return os.Open(list("-export", "-f", "{{.Export}}", path))
-	})
-	for path := range strings.FieldsSeq(list("-f", `{{if and .GoFiles (ne .Name "main")}}{{.ImportPath}}{{end}}`, "./...")) {
-		if strings.Contains(path+"/", "/internal/") {
-			continue
-		}
+	paths := strings.Fields(list("-f", `{{if and .GoFiles (ne .Name "main")}}{{.ImportPath}}{{end}}`, "./..."))
+	paths = slices.DeleteFunc(paths, func(path string) bool { return strings.Contains(path+"/", "/internal/") })
+	exports := make(map[string]string) // one call for all, because each call checks every dependency
+	for line := range strings.SplitSeq(list(append([]string{"-export", "-f", "{{.ImportPath}} {{.Export}}"}, paths...)...), "\n") {
+		path, file, _ := strings.Cut(line, " ")
+		exports[path] = file
+	}
+	compiled := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) { return os.Open(exports[path]) })
+	for _, path := range paths {
 		p, err := compiled.Import(path)
 		if err != nil {
 			t.Fatal(err)
