@@ -137,7 +137,7 @@ workflow-check: ## check the GitHub Actions workflow (actionlint)
 
 # make race skips these unless PACKAGES names them: packages that start no goroutines, and those that only test other processes.
 SEQUENTIAL := crdt|cart/rules|gossip/replication|internal/(base/(pack|textfile)|cartload/compare|catalog|testutil/released)|test/(sim|docs|mutation|internal/.*)
-PROCESSES  := test/(browser|chaos|handbook|smoke|e2e/(partition|rolling))
+PROCESSES  := test/(browser|chaos|handbook|smoke|e2e/(partition|platform|rolling))
 RACE_PACKAGES = $(if $(filter ./...,$(PACKAGES)),$(shell $(GO) list -tags e2e ./... | grep -Ev '/($(SEQUENTIAL)|$(PROCESSES))$$'),$(PACKAGES))
 # These are not instrumented: SQLite, which is translated C whose memory the detector cannot see, and the arithmetic of TLS
 # handshakes, which shares nothing.
