@@ -17,7 +17,7 @@ func (n *Node) openStore(ctx context.Context) (err error) {
 	if c.DatabaseURL == "" {
 		n.storeLocation = c.DataDir
 		// Assign n.store only on success, because a nil pointer would make the interface non-nil.
-		s, err := sqlite.Open(ctx, c.DataDir, sqlite.Options{Logger: n.log, Replicated: c.Cluster.Keys != nil})
+		s, err := sqlite.Open(ctx, c.DataDir, sqlite.Options{Logger: n.log, Replicated: c.Cluster.Keys != nil, JournalBytes: journalBytes(c.Memory)})
 		if err == nil {
 			n.store = s
 		}
@@ -39,6 +39,10 @@ func (n *Node) openStore(ctx context.Context) (err error) {
 	}
 	return err
 }
+
+// journalBytes returns the journal size at which SQLite writes snapshots. Until then, the journal's changes are also kept
+// in memory, outside the budget for carts and at about four times their size. So a small budget gets a small journal.
+func journalBytes(memory int64) int64 { return min(max(memory/64, 1<<20), 16<<20) }
 
 // databaseErr returns an error if PostgreSQL is currently unreachable. It returns nil for any other store.
 func (n *Node) databaseErr() error {
