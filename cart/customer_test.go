@@ -75,29 +75,50 @@ func TestFirstWriteCreatesCustomerCart(t *testing.T) {
 // A cart that stays in memory for months must be compacted too, although it is never loaded again.
 func TestResidentCustomerCartIsCompacted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var days, forgotten atomic.Int64
+		var days atomic.Int64
+		var reported sync.Map
+		var guests []rules.ID
 		db, started := newFakeStore(), time.Now()
 		now := func() time.Time { return time.Now().Add(time.Duration(days.Load()) * 24 * time.Hour) }
 		s, id := startWithCustomers(t, db, Options{
 			Now: now, Elapsed: func() time.Duration { return now().Sub(started) },
-			ForgettingGuests: func(_ context.Context, _ *crdt.State, guests []rules.ID) error {
-				forgotten.Add(int64(len(guests)))
-				return nil
+			ForgettingGuests: func(_ context.Context, _ *crdt.State, guests []rules.ID) ([]rules.ID, error) {
+				for _, id := range guests {
+					reported.Store(id, true)
+				}
+				return nil, nil
 			},
 		})
 		executeAsAnn(t, s, id, addN("A", 1))
 		for days.Add(1) < 365 {
-			mergeIntoAnnCart(t, s, create(t, s, addN("B", 1)))
+			guest := create(t, s, addN("B", 1))
+			guests = append(guests, guest.id)
+			mergeIntoAnnCart(t, s, guest)
 			executeAsAnn(t, s, id, remove("B"))
 			time.Sleep(time.Second)
 		}
 		wantAnnCart(t, s, id, "A=1")
 		state := db.state(id)
-		if kept := len(rules.Guests(state, time.Time{})); state.VV.Exceeds(2*160) || kept+int(forgotten.Load()) < 364 {
-			t.Errorf("got %d vector entries and %d guests, after %d were reported as forgotten; want five months of logins, and all others reported",
-				len(state.VV), kept, forgotten.Load())
+		if state.VV.Exceeds(2 * 160) {
+			t.Errorf("got %d vector entries, want those of five months", len(state.VV))
+		}
+		for _, guest := range guests {
+			_, kept := rules.LoginTime(state, guest)
+			if _, ok := reported.Load(guest); !ok && !kept {
+				t.Fatalf("the guest cart %v was dropped without a report", guest)
+			}
 		}
 	})
+}
+
+// A peer that has not seen a compaction still lists the replicas that it dropped, which may include this node's own.
+func TestPeerMayListADroppedReplicaOfThisNode(t *testing.T) {
+	r := &resident{replica: 1, sequence: sequence{latest: new(crdt.State)}}
+	old, _ := r.latest.Apply(crdt.Event{Replica: r.replica, Day: 5}.Touch(r.latest))
+	r.latest, _ = old.Apply(crdt.Event{Replica: 2, Day: 9}.Compact(old, 7, nil))
+	if err := new(Service).joinOneLocked(r, &crdt.Delta{State: *old}, true, 0); err != nil {
+		t.Error(err)
+	}
 }
 
 func TestStepHashFollowsDroppedReplicas(t *testing.T) {

@@ -115,7 +115,7 @@ var errForged = errors.New("cart: the delta has events of this replica that it d
 
 // joinOneLocked is like joinLocked, but leaves the fragments alone.
 func (s *Service) joinOneLocked(r *resident, d *crdt.Delta, safe bool, sender uint64) error {
-	if !r.latest.Erased && d.VV.Get(r.replica) > r.latest.VV.Get(r.replica) {
+	if vv := r.latest.VV; !r.latest.Erased && d.VV.Get(r.replica) > vv.Get(r.replica) && d.VV.Date(r.replica) >= vv.Cutoff() {
 		return errForged
 	}
 	from := r.latest

@@ -71,9 +71,9 @@ type Options struct {
 	// too. After an error, it is called again later. It may be nil.
 	GuestErased func(ctx context.Context, guest rules.ID) error
 	// ForgettingGuests is called before a customer's cart drops the ids of guest carts that were merged into it months
-	// ago, so that their data elsewhere can be linked to the customer. After an error, the cart keeps them for now. If it
-	// is nil, carts never drop their old replicas, and grow with each login.
-	ForgettingGuests func(ctx context.Context, customerCart *crdt.State, guests []rules.ID) error
+	// ago, so that their data elsewhere can be linked to the customer. The cart keeps those that it returns, and all of
+	// them after an error. If it is nil, carts never drop their old replicas, and grow with each login.
+	ForgettingGuests func(ctx context.Context, customerCart *crdt.State, guests []rules.ID) (keep []rules.ID, _ error)
 }
 
 // Service keeps the carts of one node. It is safe for concurrent use.

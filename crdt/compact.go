@@ -12,8 +12,8 @@ import "slices"
 // The price is that an event which the compacting replica had not received is ignored if it is dated before the cutoff.
 
 // Compact returns the delta of an event that drops the history of s from before cutoff. It drops the state-level
-// registers of that time for which obsolete returns true, the origins of dropped replicas, and each replica of that time
-// that the remaining content does not refer to. The delta contains the whole new state.
+// registers of that time for which obsolete returns true, and each replica of that time that the remaining content does
+// not refer to. An origin is dropped only together with its replica. The delta contains the whole new state.
 //
 // The caller must ensure that s has all events of the replicas dated before cutoff, and that they create no more. Each
 // replica must write only on the day of its date, because a dropped register no longer hides the writes that it replaced.
@@ -21,17 +21,15 @@ func (e Event) Compact(s *State, cutoff Day, obsolete func(Register) bool) *Delt
 	touched, _ := s.Apply(e.Touch(s)) // s has the base
 	z := *touched
 	cutoff = max(cutoff, s.VV.Cutoff())
-	old := func(r Register) bool { return r.Stamp.At < cutoff.Start() && s.VV.Date(r.Stamp.Dot.Replica) < cutoff }
-
-	z.Registers = slices.DeleteFunc(slices.Clone(z.Registers), func(r Register) bool {
-		_, isOrigin := adoptedBy(r)
-		return old(r) && (isOrigin || obsolete(r))
-	})
+	unwanted := func(r Register) bool {
+		return r.Stamp.At < cutoff.Start() && s.VV.Date(r.Stamp.Dot.Replica) < cutoff && obsolete(r)
+	}
+	z.Registers = slices.DeleteFunc(slices.Clone(z.Registers), unwanted)
 	needed := z.referenced()
 	needed[e.Replica] = true
 	var origins Registers
 	for _, r := range s.Registers.WithPrefix(OriginPrefix) {
-		if adopted, ok := adoptedBy(r); ok && (!old(r) || needed[adopted] || s.VV.Date(adopted) >= cutoff) {
+		if adopted, ok := adoptedBy(r); ok && (!unwanted(r) || needed[adopted] || s.VV.Date(adopted) >= cutoff) {
 			origins = append(origins, r)
 			needed[adopted], needed[r.Stamp.Dot.Replica] = true, true
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"cartd/internal/base/pack"
@@ -117,7 +118,7 @@ func (r *compactionRun) compact(at int) error {
 	if cutoff <= firstModelDay {
 		return nil
 	}
-	d := e.Compact(s.pruned, cutoff, func(r Register) bool { return r.Deleted })
+	d := e.Compact(s.pruned, cutoff, func(r Register) bool { return r.Deleted || strings.HasPrefix(r.Name, OriginPrefix) })
 	r.dropped += len(s.pruned.VV) - len(s.pruned.VV.without(d.VV))
 	whole, _ := s.whole.Apply(e.Touch(s.whole))
 	return r.publish(at, twinDelta{d, &Delta{State: *whole}})

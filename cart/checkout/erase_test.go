@@ -110,6 +110,8 @@ func TestErasureAfterCustomerCartWasCompacted(t *testing.T) {
 	h := r.guest(add("A", 1), giveEmail)
 	sold := must(r.complete(r.open(h))).ID
 	must(r.logIn(h, ada))
+	soldToAlias := must(r.complete(r.open(r.do(customer("alias"), add("A", 1), giveEmail)))).ID
+	must(r.carts.MergeCustomer(r.ctx, "alias", "ada", store.Default))
 	for range 70 {
 		must(r.logIn(r.guest(), ada))
 	}
@@ -128,9 +130,10 @@ func TestErasureAfterCustomerCartWasCompacted(t *testing.T) {
 	equal(t, "the cart knows the guest while the ledger hangs", returnAfter(50), true)
 	w.route = prompt
 	equal(t, "the cart knows the guest", returnAfter(1), false)
-	equal(t, "checkouts in the customer's export", len(must(r.OfCustomer(r.ctx, "ada", must(r.carts.CartsOf(r.ctx, "ada"))))), 1)
+	equal(t, "checkouts in the customer's export", len(must(r.OfCustomer(r.ctx, "ada", must(r.carts.CartsOf(r.ctx, "ada"))))), 2)
 	must(r.EraseCustomer(r.ctx, "ada", store.Default))
-	equal(t, "the e-mail of the sale", must(r.Get(r.ctx, sold, backEnd)).Email, nil)
+	equal(t, "the e-mail of the guest's sale", must(r.Get(r.ctx, sold, backEnd)).Email, nil)
+	equal(t, "the e-mail of the merged customer's sale", must(r.Get(r.ctx, soldToAlias, backEnd)).Email, nil)
 }
 
 // With one ledger call per login over several years, neither an export nor an erasure would finish within a request's

@@ -104,7 +104,7 @@ func (r *region) boot() {
 		Catalogue:   func() *rules.Catalogue { return w.catalog },
 		CustomerKey: func() (*rules.CustomerKey, error) { return customerKey, nil },
 		GuestErased: func(ctx context.Context, id rules.ID) error { return p.EraseCart(ctx, id) },
-		ForgettingGuests: func(ctx context.Context, customerCart *rules.State, guests []rules.ID) error {
+		ForgettingGuests: func(ctx context.Context, customerCart *rules.State, guests []rules.ID) ([]rules.ID, error) {
 			return p.AttributeGuests(ctx, customerCart, guests)
 		},
 	})

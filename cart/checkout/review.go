@@ -72,15 +72,34 @@ func (s *Service) reviewExpired(ctx context.Context, after *store.Position) (*st
 
 // AttributeGuests attributes the checkouts of guest carts to the customer into whose cart they were merged, so that
 // export and erasure find them without that cart's help. It is meant for [cart.Options.ForgettingGuests].
-func (s *Service) AttributeGuests(ctx context.Context, customerCart *rules.State, guests []rules.ID) error {
+//
+// It returns the carts for which that is not enough: those of another customer, and those with a checkout that
+// [Options.SeparateGuestOrders] keeps from this one.
+func (s *Service) AttributeGuests(ctx context.Context, customerCart *rules.State, guests []rules.ID) (left []rules.ID, _ error) {
+	if err := s.checkGate(); err != nil {
+		return nil, err
+	}
 	known, err := s.known(ctx, guests)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return s.attribute(ctx, customerCart, known)
+	if err := s.attribute(ctx, customerCart, known); err != nil {
+		return nil, err
+	}
+	customer, _ := rules.CustomerOf(customerCart)
+	for _, id := range known {
+		checkouts, err := s.listAll(ctx, Query{Cart: id})
+		if err != nil {
+			return nil, err
+		}
+		if slices.ContainsFunc(checkouts, func(c *Checkout) bool { return c.Customer != customer }) {
+			left = append(left, id)
+		}
+	}
+	return left, nil
 }
 
-// attribute is like AttributeGuests, for guest carts that are known to the ledger.
+// attribute attributes the checkouts of guest carts, which are known to the ledger, to the owner of customerCart.
 func (s *Service) attribute(ctx context.Context, customerCart *rules.State, guests []rules.ID) error {
 	guests, err := s.attributable(ctx, customerCart, guests)
 	if err != nil || len(guests) == 0 {

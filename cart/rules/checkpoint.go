@@ -141,8 +141,8 @@ func (e *edit) checkpoint(event crdt.Event, d *crdt.Delta) {
 	}
 }
 
-// supersededBefore returns the names of the checkpoints that another one, written before the given time, refers to. No
-// context that was issued since names them.
+// supersededBefore returns the names of the checkpoints that another one, written before the given time, refers to. Only
+// a region that has not received that one issues contexts that name them.
 func supersededBefore(s *State, before crdt.Timestamp) map[uint64]bool {
 	names := make(map[uint64]bool)
 	var one summary

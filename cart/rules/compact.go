@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"bytes"
 	"encoding/binary"
 	"slices"
 	"strings"
@@ -85,24 +86,22 @@ func (m Moment) CompactionDue(s *State) bool {
 	return today > int(crdt.DayOf(s.Lifetime.Created.Time()))+cutoffAge
 }
 
-// OldGuests returns the guest carts whose ids the next compaction of s may drop.
-func OldGuests(s *State) (guests []ID) {
-	p, ok := proposalOf(s)
-	if !ok {
-		return nil
-	}
+// OldGuests returns the sorted ids of the guest carts that the next step of compaction may drop from s, or propose to.
+func (m Moment) OldGuests(s *State) (guests []ID) {
+	before := (m.today(s) - cutoffAge).Start()
 	for _, r := range s.Registers.WithPrefix(crdt.OriginPrefix) {
-		if id, ok := idOf(r.Value); ok && r.Stamp.At < max(p.cutoff(), s.VV.Cutoff()).Start() {
+		if id, ok := idOf(r.Value); ok && r.Stamp.At < before {
 			guests = append(guests, id)
 		}
 	}
-	slices.SortFunc(guests, func(a, b ID) int { return slices.Compare(a[:], b[:]) })
+	slices.SortFunc(guests, func(a, b ID) int { return bytes.Compare(a[:], b[:]) })
 	return slices.Compact(guests)
 }
 
 // Compact returns the delta that enacts the cutoff proposed in s, if any, and proposes the next one. It returns nil if
-// that is not due or not safe yet. The cart's contents and lifetime stay the same.
-func (by Editor) Compact(s *State) *crdt.Delta {
+// that is not due or not safe yet. The cart's contents and lifetime stay the same, and so do [Guests] and [LoginTime] for
+// the guest carts in keep.
+func (by Editor) Compact(s *State, keep ...ID) *crdt.Delta {
 	if !by.Now.CompactionDue(s) || !by.mayDropHistory() || by.needsRevival(s) {
 		return nil
 	}
@@ -110,10 +109,7 @@ func (by Editor) Compact(s *State) *crdt.Delta {
 	p, proposed := proposalOf(s)
 	if proposed {
 		next.enacted, next.enactedCutoff = p.event, p.cutoff()
-		superseded := supersededBefore(s, p.cutoff().Start())
-		s = applyDelta(s, by.event(s, s.Lifetime.Updated+1).Compact(s, p.cutoff(), func(r crdt.Register) bool {
-			return strings.HasPrefix(r.Name, prefixActivity) || r.Deleted && endsWithCart(r) || IsCheckpoint(r) && superseded[checkpointName(r)]
-		}))
+		s = applyDelta(s, by.event(s, s.Lifetime.Updated+1).Compact(s, p.cutoff(), obsoleteIn(s, p, keep)))
 	}
 	event := by.event(s, s.Lifetime.Updated+1)
 	d := event.Touch(s)
@@ -124,4 +120,26 @@ func (by Editor) Compact(s *State) *crdt.Delta {
 		return &crdt.Delta{State: *applyDelta(s, d)}
 	}
 	return d
+}
+
+// obsoleteIn returns a function that reports whether enacting p may drop a register of s from before its cutoff.
+func obsoleteIn(s *State, p proposal, keep []ID) func(crdt.Register) bool {
+	// Checkpoints stay a round longer, because a region may have named them in contexts until its partition ended.
+	superseded := supersededBefore(s, p.enactedCutoff.Start())
+	firstOrigins := make(map[string]crdt.Register) // by the id of a guest cart in keep
+	for _, r := range s.Registers.WithPrefix(crdt.OriginPrefix) {
+		id, _ := idOf(r.Value)
+		if first, found := firstOrigins[r.Value]; slices.Contains(keep, id) && (!found || r.Stamp.At < first.Stamp.At) {
+			firstOrigins[r.Value] = r
+		}
+	}
+	return func(r crdt.Register) bool {
+		switch {
+		case strings.HasPrefix(r.Name, crdt.OriginPrefix):
+			return firstOrigins[r.Value] != r
+		case IsCheckpoint(r):
+			return superseded[checkpointName(r)]
+		}
+		return strings.HasPrefix(r.Name, prefixActivity) || r.Deleted && endsWithCart(r)
+	}
 }

@@ -255,7 +255,7 @@ func liveYears(t *testing.T, seed uint64, compact func(Editor, *State) *crdt.Del
 func TestCompactionHistories(t *testing.T) {
 	total, seeds := 0, testutil.Size(3, 100)
 	for seed := range seeds {
-		compactions, err := liveYears(t, uint64(seed), Editor.Compact)
+		compactions, err := liveYears(t, uint64(seed), func(by Editor, s *State) *crdt.Delta { return by.Compact(s) })
 		if err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}

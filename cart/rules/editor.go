@@ -33,7 +33,7 @@ type Editor struct {
 // event returns the author's next event in s, with the given timestamp.
 func (by Editor) event(s *State, at crdt.Timestamp) crdt.Event {
 	event := crdt.Event{Replica: by.Replica, At: at}
-	if KindOf(s) == CustomerCart {
+	if s.VV.Cutoff() != 0 || KindOf(s) == CustomerCart {
 		event.Day = by.Now.today(s)
 	}
 	return event

@@ -63,25 +63,29 @@ func (s *sales) eraseGuest(ctx context.Context, guest rules.ID) error {
 }
 
 var (
-	errStarting        = errors.New("the node is starting")
-	errLedgerElsewhere = errors.New("other nodes have a ledger, but this one has none")
+	errStarting         = errors.New("the node is starting")
+	errLedgerElsewhere  = errors.New("other nodes have a ledger, but this one has none")
+	errLedgerIncomplete = errors.New("the ledger has lost checkouts")
 )
 
 // attributeGuests implements [cart.Options.ForgettingGuests].
-func (n *Node) attributeGuests(ctx context.Context, customerCart *rules.State, guests []rules.ID) error {
+func (n *Node) attributeGuests(ctx context.Context, customerCart *rules.State, guests []rules.ID) (keep []rules.ID, _ error) {
 	if !n.hasCheckout() {
 		if n.region != nil {
 			if others, _ := n.region.Announcements(ledgerTopic); len(others) > 0 {
-				return errLedgerElsewhere
+				return nil, errLedgerElsewhere
 			}
 		}
-		return nil
+		return nil, nil
 	}
-	checkouts := n.sales.checkouts.Load()
-	if checkouts == nil {
-		return errStarting
+	switch checkouts := n.sales.checkouts.Load(); {
+	case checkouts == nil:
+		return nil, errStarting
+	case n.sales.auditor.loss() != "":
+		return nil, errLedgerIncomplete
+	default:
+		return checkouts.AttributeGuests(ctx, customerCart, guests)
 	}
-	return checkouts.AttributeGuests(ctx, customerCart, guests)
 }
 
 // startSales starts the checkout service and its background tasks. It returns the service, or nil if the node has no

@@ -157,7 +157,7 @@ func (w *world) boot(m *machine) {
 		Memory: w.plan.memory, Now: m.wall, Elapsed: n.uptime, Scheduler: threads{&w.scheduler, n},
 		DatabaseLag: w.plan.lag, Logger: slog.New(dropWatcher{slog.DiscardHandler, n}),
 		Wire: n.core.Wire, ContextSize: w.plan.contextSize, CustomerKey: func() (*rules.CustomerKey, error) { return &customerKey, nil },
-		ForgettingGuests: func(context.Context, *rules.State, []rules.ID) error { return nil },
+		ForgettingGuests: func(context.Context, *rules.State, []rules.ID) ([]rules.ID, error) { return nil, nil },
 	})
 	c.Service = n.service
 	m.process, m.used = n, true

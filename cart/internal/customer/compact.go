@@ -29,17 +29,18 @@ func (m *Manager) compactCart(ctx context.Context, id rules.ID) error {
 	if state == nil || !m.o.Clock.Moment().CompactionDue(state) {
 		return err
 	}
-	guests := rules.OldGuests(state)
+	var keep []rules.ID
+	guests := m.o.Clock.Moment().OldGuests(state)
 	if len(guests) > 0 {
-		if err := m.o.ForgettingGuests(ctx, state, guests); err != nil {
+		if keep, err = m.o.ForgettingGuests(ctx, state, guests); err != nil {
 			return err
 		}
 	}
 	_, _, err = m.o.Carts.Amend(ctx, id, store.Default, func(by rules.Editor, state *crdt.State) (*crdt.Delta, error) {
-		if !slices.Equal(rules.OldGuests(state), guests) {
+		if !slices.Equal(by.Now.OldGuests(state), guests) {
 			return nil, nil
 		}
-		return by.Compact(state), nil
+		return by.Compact(state, keep...), nil
 	})
 	return err
 }

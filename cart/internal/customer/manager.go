@@ -76,9 +76,9 @@ type Options struct {
 	// GuestErased, if not nil, is called before a merged cart is erased with its customer. An error postpones the
 	// erasure.
 	GuestErased func(ctx context.Context, guest rules.ID) error
-	// ForgettingGuests is called before a customer cart drops the ids of guest carts. An error postpones the compaction.
-	// If it is nil, nothing is compacted.
-	ForgettingGuests func(ctx context.Context, customerCart *crdt.State, guests []rules.ID) error
+	// ForgettingGuests is called before a customer cart drops the ids of guest carts, and returns those that it must keep.
+	// An error postpones the compaction. If it is nil, nothing is compacted.
+	ForgettingGuests func(ctx context.Context, customerCart *crdt.State, guests []rules.ID) (keep []rules.ID, _ error)
 }
 
 // Manager manages the carts of customers. It is safe for concurrent use.
