@@ -36,11 +36,21 @@ func currenciesOf(unit string) []string {
 // price, and the price heading, which must all agree. If they leave it open, it uses fallback. It records a fault if it
 // cannot decide.
 func (r *reader) readCurrency(f field, unit, fallback string) (code string, ok bool) {
-	var possible []string
 	column := r.cell(currency)
 	if r.unit != "" && len(r.layout.prices) > 1 {
 		column = "" // it cannot describe all of the row's prices
 	}
+	sources := [...]string{column, unit, r.unit, fallback}
+	if r.lastCurrency == "" || sources != r.lastSources { // most rows repeat the previous one
+		r.lastSources = sources
+		r.lastCurrency = r.resolveCurrency(f, column, unit, fallback)
+	}
+	return r.lastCurrency, r.lastCurrency != ""
+}
+
+// resolveCurrency returns "" after a fault.
+func (r *reader) resolveCurrency(f field, column, unit, fallback string) string {
+	var possible []string
 	for _, source := range [...]struct {
 		in   field
 		unit string
@@ -51,29 +61,29 @@ func (r *reader) readCurrency(f field, unit, fallback string) (code string, ok b
 		these := currenciesOf(source.unit)
 		if these == nil {
 			r.fault(source.in, "%q is not an ISO 4217 currency code; use a code such as EUR", shortened(source.unit))
-			return "", false
+			return ""
 		}
 		if possible != nil {
 			these = slices.DeleteFunc(slices.Clone(these), func(c string) bool { return !slices.Contains(possible, c) })
 		}
 		if len(these) == 0 {
 			r.fault(source.in, "the price is marked as both %s and %s; use one currency", possible[0], source.unit)
-			return "", false
+			return ""
 		}
 		possible = these
 	}
 	if len(possible) == 1 {
-		return possible[0], true
+		return possible[0]
 	}
 	if possible == nil && fallback != "" || slices.Contains(possible, fallback) {
-		return fallback, true
+		return fallback
 	}
 	likely := ""
 	if possible != nil {
 		likely = possible[0]
 	}
 	r.fault(f, `the currency is missing or ambiguous; add a "currency" column, or set it with a flag such as --products-currency %s`, cmp.Or(likely, "EUR"))
-	return "", false
+	return ""
 }
 
 func decimalsOf(code string) int {

@@ -8,6 +8,9 @@ import (
 	"cartd/cart/rules"
 )
 
+// orDerive ends a message about a missing SKU.
+const orDerive = ", or set --products-derive-sku"
+
 // deriveSKU returns a SKU that does not depend on the row's position, title or price, or "" if the row has neither an
 // id nor a handle. Carts store it, so its form must never change.
 func (r *reader) deriveSKU(it *item) string {

@@ -85,7 +85,7 @@ type headings map[field]string
 // commonHeadings are recognized in every file. Adding one changes how existing files are read, so a new heading
 // usually belongs to a [system].
 var commonHeadings = headings{
-	sku:          "sku variantsku reference id",
+	sku:          "sku variantsku reference",
 	title:        "title name itemname productname",
 	price:        "price variantprice regularprice unitprice pricetaxincluded pricetaxincl",
 	netPrice:     "pricetaxexcluded pricetaxexcl",

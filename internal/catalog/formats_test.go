@@ -108,14 +108,15 @@ func TestJSON(t *testing.T) {
 	wantProducts(t, `{"sku": "A", "title": "a", "price": 900, "currency": "EUR"}`, minorUnits, "A|9.00 EUR|a", "")
 	const a = `{"sku": "A", "price": "1,50"}`
 	for text, says := range map[string]string{
-		a + `{"sku": "B", "price": 1.299}`:               `item 2, column "price", value "1.299000": the price has 3 decimal places`,
-		a + `{"sku": "B", "price": {"amount": 5}}`:       "not a price",
-		a + `{"sku": {"id": 1}, "price": 5}`:             "nested",
-		a + `{"sku": "B", "pri`:                          "item 2: the JSON is malformed",
-		`[["sku", "price"]]`:                             "not an object",
-		"[" + a + "][" + a + "]":                         "more after the list",
-		"[]":                                             "no products",
-		`[{"name": "a", "variants": [{"sku": "A"}]}]`:    `there is no "sku" column in "name, variants"`,
+		a + `{"sku": "B", "price": 1.299}`:                        `item 2, column "price", value "1.299000": the price has 3 decimal places`,
+		a + `{"sku": "B", "price": {"amount": 5}}`:                "not a price",
+		a + `{"sku": {"id": 1}, "price": 5}`:                      "nested",
+		a + `{"sku": "B", "pri`:                                   "item 2: the JSON is malformed",
+		`[["sku", "price"]]`:                                      "not an object",
+		"[" + a + "][" + a + "]":                                  "more after the list",
+		"// products\n" + a:                                       "looks like JSON",
+		"[]":                                                      "no products",
+		`[{"name": "a", "variants": [{"sku": "A"}]}]`:             `there is no "sku" column in "name, variants"`,
 		`{"sku": "` + strings.Repeat("a", maxRow+headSize) + `"}`: "more than 16 MiB",
 	} {
 		wantError(t, text, inEuros, says)
@@ -142,6 +143,7 @@ func TestWorkbookCells(t *testing.T) {
 	tenth := 0.1
 	wantProducts(t, book([4]string{}, 4006381333931, tenth+0.2), inEuros, "4006381333931|0.30 EUR", "")
 	wantProducts(t, book([4]string{"00000", `#,##0\ "Kr.";[Red]\-0`}, 420, 1299.5), inEuros, "00420|1299.50 EUR", "")
+	wantProducts(t, book([4]string{"00000", "d-mmm"}, "42", "9"), inEuros, "42|9.00 EUR", "")
 	wantProducts(t, book([4]string{3: "mm/dd/yy"}, "A", 9, 7, day(6, 15, 0)), inEuros, "A|7.00 EUR", "")
 	wantProducts(t, book([4]string{3: "dd/mm/yy"}, "A", 9, 7, day(5, 7, 0)), inEuros, "A|9.00 EUR", "")
 	wantProducts(t, book([4]string{3: "d.m.yy h:mm"}, "A", 9, 7, day(6, 15, 11)), inEuros, "A|9.00 EUR", "")

@@ -8,7 +8,7 @@ import (
 // These patterns match the words of a heading.
 var (
 	// decisive matches headings that may affect what a product costs, or whether it is for sale.
-	decisive = regexp.MustCompile(`pric(e|ing)|discount|surcharge|promo|rebate|markdown|reduction|clearance|` +
+	decisive = regexp.MustCompile(`pric(e|ing)|discount|surcharge|promo|rebate|reduction|clearance|` +
 		`visib|hidden|status|publi[sc]|draft|availab|sellable|sal(e)?able|purchasable|archiv|discontinued|deleted|` +
 		`\b(sale|special|offer|(in)?active|enabled|disabled|online|live|hide|sold out|out of stock|variants)\b|` +
 		`preis|rabatt|angebot|sichtbar|veröffentlicht|verfügbar|\b(in)?aktiv\b|prix|tarif\b|remise|publié|\bactif|statut|` +

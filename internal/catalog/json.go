@@ -17,7 +17,8 @@ import (
 )
 
 var (
-	jsonStart = regexp.MustCompile(`^(\[\s*([{\[\]]|$)|\{\s*(["}]|$))`)
+	jsonStart  = regexp.MustCompile(`^(\[\s*([{\[\]]|$)|\{\s*(["}]|$))`)
+	jsonMember = regexp.MustCompile(`^\{?\s*"[^"]+"\s*:`)
 	// jsonWrapper matches the start of an object whose first member is the list of products.
 	jsonWrapper = regexp.MustCompile(`^\s*\{\s*"(products|items|data)"\s*:\s*\[`)
 )

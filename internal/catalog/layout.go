@@ -98,7 +98,11 @@ func foldHeading(heading string) string {
 
 // find returns the columns that have the preferred heading of f.
 func (l *layout) find(f field) (columns []int) {
-	for _, list := range [...]string{l.system.headings[f], commonHeadings[f]} {
+	lastResort := ""
+	if f == sku {
+		lastResort = "id"
+	}
+	for _, list := range [...]string{commonHeadings[f], l.system.headings[f], lastResort} {
 		for name := range strings.FieldsSeq(list) {
 			for i, heading := range l.folded {
 				if heading == name && !among(name, l.system.misleads) {

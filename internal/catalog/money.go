@@ -64,6 +64,10 @@ func (r *reader) readMoney(f field, fallback string) (m rules.Money, ok bool) {
 // separator seen elsewhere in the column.
 func (r *reader) readNumber(f field, number, currency string) (d decimal, ok bool) {
 	decimals := decimalsOf(currency)
+	if whole, cents, _ := strings.Cut(number, "."); len(cents) == 2 && !strings.ContainsFunc(whole, notDigit) && !strings.ContainsFunc(cents, notDigit) {
+		r.noteSeparator(f, point) // the usual spelling needs none of the work below
+		return decimal{whole, strings.TrimRight(cents, "0")}, true
+	}
 	byPoint, pointFits := parseDecimal(number, ".")
 	byComma, commaFits := parseDecimal(number, ",")
 	switch {

@@ -23,7 +23,7 @@ func (r *reader) addProduct(code string, it *item, q rules.QuantityRule) {
 	if code == "" {
 		or := ""
 		if !r.DeriveSKU && r.layout.derivable {
-			or = ", or set --products-derive-sku"
+			or, r.underived = orDerive, true
 		}
 		r.reportMissing(sku, it, "a SKU", or)
 		return

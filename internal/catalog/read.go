@@ -128,10 +128,13 @@ type reader struct {
 	notes     []Message
 	tallies   []tally
 
-	highest  rules.Money // highest price in a currency that has a minor unit
-	counting bool        // this pass only counts prices
-	prices   int         // prices seen so far, valid or not
-	full     bool        // the file has more than MaxPrices prices
+	lastSources  [4]string // from which readCurrency determined lastCurrency
+	lastCurrency string
+	highest      rules.Money // highest price in a currency that has a minor unit
+	counting     bool        // this pass only counts prices
+	prices       int         // prices seen so far, valid or not
+	underived    bool        // a product has no SKU, but one could be derived
+	full         bool        // the file has more than MaxPrices prices
 }
 
 // setRow makes record the current row. It is used until the next call.
@@ -218,8 +221,8 @@ func (r *reader) finish() {
 	}
 	if rep.Prices == 0 && len(rep.Faults) == 0 {
 		or := ""
-		if r.layout.derivable && !r.DeriveSKU {
-			or = ", or set --products-derive-sku if they have no SKUs"
+		if r.underived {
+			or = orDerive
 		}
 		r.suspect(none, "the file has no products for sale; export active products, each with a SKU and a price%s", or)
 	}

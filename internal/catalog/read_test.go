@@ -188,6 +188,12 @@ func TestWarnings(t *testing.T) {
 	wantProducts(t, "sku,title,price,status\nA,,9,soon\n", inEuros, "A|9.00 EUR", "unknown status")
 }
 
+func TestStatusAsNumber(t *testing.T) {
+	for _, no := range []string{"0.0", "-1.0", "2,00", "−1", "(1)", "1-", "-1.0E+00"} {
+		wantProducts(t, "sku;title;price;published\nA;a;1;1.0\nB;b;1;"+no+"\n", inEuros, "A|1.00 EUR|a", "")
+	}
+}
+
 func TestFaults(t *testing.T) {
 	for _, c := range [][2]string{
 		{"\n", "empty"},

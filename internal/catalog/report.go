@@ -89,23 +89,29 @@ type Message struct {
 }
 
 func (m Message) String() string {
-	var place string
-	switch {
-	case m.Line == 0 && m.Row == 0:
+	place := m.place()
+	if place == "" {
 		return m.Text
-	case m.Line == 0:
-		place = fmt.Sprintf("item %d", m.Row)
-	case m.Row == 0:
-		place = fmt.Sprintf("line %d", m.Line)
-	case m.Row == m.Line:
-		place = fmt.Sprintf("row %d", m.Row)
-	default:
-		place = fmt.Sprintf("row %d (line %d)", m.Row, m.Line)
 	}
 	if m.Column != "" {
 		place += fmt.Sprintf(", column %q, value %q", m.Column, m.Value)
 	}
 	return place + ": " + m.Text
+}
+
+// place names the message's row, or returns "" if it has none.
+func (m Message) place() string {
+	switch {
+	case m.Line == 0 && m.Row == 0:
+		return ""
+	case m.Line == 0:
+		return fmt.Sprintf("item %d", m.Row)
+	case m.Row == 0:
+		return fmt.Sprintf("line %d", m.Line)
+	case m.Row == m.Line:
+		return fmt.Sprintf("row %d", m.Row)
+	}
+	return fmt.Sprintf("row %d (line %d)", m.Row, m.Line)
 }
 
 // WarningLines returns the warnings formatted for display, one per line.

@@ -118,7 +118,7 @@ func (r *reader) addSurcharge(m *rules.Money) bool {
 		return true
 	}
 	var negative bool
-	r.cells[surcharge], negative = strings.CutPrefix(strings.TrimLeft(r.cell(surcharge), "'+"), "-")
+	r.cells[surcharge], negative = strings.CutPrefix(strings.TrimLeft(strings.Replace(r.cell(surcharge), "−", "-", 1), "'+"), "-")
 	amount, ok := r.readMoneyLike(surcharge, *m)
 	if r.cells[surcharge] = written; negative {
 		amount = -amount

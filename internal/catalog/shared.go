@@ -15,6 +15,7 @@ type offerKey struct{ sku, currency string }
 // sharedSKU describes the rows that have the same SKU and currency. They become one product if their prices agree.
 type sharedSKU struct {
 	first *offer // nil during the pass that finds the second row
+	where string // the position of first
 	stock *int64 // the highest limit of the later rows; nil if one has none
 }
 
@@ -24,7 +25,7 @@ func (r *reader) mergeShared(o *offer, it *item) bool {
 	earlier, _ := r.catalog.Find(o.sku, o.regular.Currency, r.Now)
 	if r.MinorUnits { // two spellings of a SKU keep separate prices
 		if earlier != nil {
-			r.reportConflict(*earlier.UnitPrice)
+			r.warn(sku, "the SKU already has a price in %s (%s); remove one of the rows, or give each its own SKU", o.regular.Currency, FormatMoney(*earlier.UnitPrice))
 		}
 		return true
 	}
@@ -34,7 +35,7 @@ func (r *reader) mergeShared(o *offer, it *item) bool {
 	case earlier == nil:
 		if s != nil {
 			o.title, o.quantities.Max = it.title, higherLimit(o.quantities.Max, s.stock)
-			s.first = new(*o)
+			s.first, s.where = new(*o), Message{Row: r.row, Line: r.line}.place()
 		}
 		return true
 	case s == nil:
@@ -42,15 +43,12 @@ func (r *reader) mergeShared(o *offer, it *item) bool {
 	case s.first == nil:
 		s.stock = higherLimit(s.stock, o.quantities.Max)
 	case s.first.regular != o.regular || !sameSale(s.first.sale, o.sale):
-		r.reportConflict(*earlier.UnitPrice)
+		r.fault(sku, "the SKU already has another price or sale in %s, in %s (%s); give both the same, or each its own SKU",
+			key.currency, s.where, FormatMoney(*earlier.UnitPrice))
 	case it.options == nil || it.title != s.first.title:
 		r.tally(sku, "an earlier row has the same SKU and price, so both are sold as that row's product; give each product its own SKU")
 	}
 	return false
-}
-
-func (r *reader) reportConflict(earlier rules.Money) {
-	r.suspect(sku, "the SKU already has a price in %s (%s); remove one of the rows, or give each its own SKU", earlier.Currency, FormatMoney(earlier))
 }
 
 // higherLimit returns the looser of two limits, of which nil is none. It does not add them, because variants that share

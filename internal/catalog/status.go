@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -18,7 +19,7 @@ func (r *reader) withdrawn() bool {
 		if r.cells[f] == "" {
 			continue
 		}
-		word := strings.ToLower(strings.TrimPrefix(r.cell(f), "'"))
+		word := plainNumber(strings.ToLower(strings.TrimPrefix(r.cell(f), "'")))
 		if yes, ok := truth(word); ok {
 			if yes == (f == archived) {
 				return true
@@ -35,6 +36,23 @@ func (r *reader) withdrawn() bool {
 		}
 	}
 	return false
+}
+
+var smallNumber = regexp.MustCompile(`^([-−(]?)(\d)(?:[.,]0+)?(?:[Ee]\+00)?([-)]?)$`)
+
+// plainNumber returns "1" for 1.0, and "-1" for −1 or (1), as spreadsheets may save them. Other text is unchanged.
+func plainNumber(text string) string {
+	if len(text) < 2 || 'a' <= text[0] && text[0] <= 'z' { // the common cases
+		return text
+	}
+	switch m := smallNumber.FindStringSubmatch(text); {
+	case m == nil:
+		return text
+	case m[1] != "" || m[3] != "":
+		return "-" + m[2]
+	default:
+		return m[2]
+	}
 }
 
 // truth parses a lowercase yes or no. Spreadsheets translate TRUE and FALSE.

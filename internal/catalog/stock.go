@@ -97,7 +97,7 @@ func (r *reader) readFlag(f field, otherwise bool) bool {
 }
 
 func flagOf(cell string) (yes, ok bool) {
-	switch word := fold(cell); word {
+	switch word := fold(plainNumber(cell)); word {
 	case "instock", "available", "limitedavailability", "preorder", "backorder", "onbackorder", // availability
 		"continue", "notify", "2": // backorders in Shopify, WooCommerce and Magento
 		return true, true

@@ -17,7 +17,7 @@ type system struct {
 	anchors, marks string
 	needs          int
 
-	headings headings       // take precedence over commonHeadings
+	headings headings       // used if the file has none of commonHeadings
 	misleads string         // common headings that mean something else in this system
 	harmless *regexp.Regexp // matches folded headings that seem to affect price or availability, but do not
 
@@ -79,8 +79,8 @@ const (
 
 // systems lists the descriptions in the order in which they are tried.
 var systems = []*system{
-	wix, wixClassic, shopify, squarespace, bigCommerce, magento, medusa, prestaShop, wooCommerce, wooCommerceTranslated,
-	tableWithHandles, tableWithTypes, etsy, square, google,
+	wix, wixClassic, shopify, tableWithHandles, wooCommerce, wooCommerceTranslated, tableWithTypes,
+	squarespace, bigCommerce, magento, medusa, prestaShop, etsy, square, google,
 }
 
 // table describes a file that is not the export of a known system.

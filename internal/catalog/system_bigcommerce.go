@@ -11,7 +11,7 @@ var bigCommerce = &system{
 	needs:   2,
 
 	headings: headings{
-		sku: "sku productcodesku", id: "id productid", kind: "item itemtype", option1: "options",
+		sku: "productcodesku", id: "productid", kind: "item itemtype", option1: "options",
 		visible: "isvisible productvisible", sellable: "allowpurchases",
 		image: "internalimageurlexport imageurlimport productimageurl1",
 		stock: "currentstock currentstocklevel", tracker: "inventorytracking trackinventory",

@@ -14,7 +14,7 @@ var magento = &system{
 	needs:   2,
 
 	headings: headings{kind: "producttype type", storeView: "storeviewcode store", children: "configurablevariations", listed: "visibility"},
-	harmless: regexp.MustCompile(`^map|^bundle|^configurable|^hidefromproductpage$|^giftmessage`),
+	harmless: regexp.MustCompile(`^map|^useconfig|^outofstockqty$|^bundle|^configurable|^hidefromproductpage$|^giftmessage`),
 	roles:    []kindRole{{"grouped", otherRow}, {"bundle", otherRow}},
 	bareRows: true,
 	adjust:   adjustMagento,

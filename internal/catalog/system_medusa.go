@@ -15,7 +15,7 @@ var medusa = &system{
 		id: "variantid", option1: "varianttitle", stock: "variantinventoryquantity",
 		managed: "variantmanageinventory", backorders: "variantallowbackorder",
 	},
-	misleads:    "option2value option3value", // the variant's title has all options
+	misleads:    "option1value option2value option3value", // the variant's title has all options
 	harmless:    regexp.MustCompile(`^productdiscountable$|deletedat$|saleschannel`),
 	notSold:     "proposed rejected",
 	soleOptions: []string{"Default variant", "Default Variant", "Default"},

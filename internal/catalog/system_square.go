@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// square describes Square's item library export. A hidden item can still be bought through its link.
+// square describes Square's item library export. An item that is hidden online is unlisted, not unavailable.
 var square = &system{
 	name: "Square", key: "square",
 	anchors: "itemname",
@@ -18,13 +18,19 @@ var square = &system{
 	sold:        "hidden unindexed",
 	soleOptions: []string{"Regular"},
 	bind:        bindSquareStock,
-	adjust: func(r *reader, it *item) bool {
-		if !it.withdrawn && strings.EqualFold(r.cell(price), "variable") {
-			r.reportMissing(price, it, "a fixed price", "")
-			return false
-		}
-		return true
-	},
+	adjust:      adjustSquare,
+}
+
+func adjustSquare(r *reader, it *item) bool {
+	switch {
+	case it.withdrawn:
+	case strings.EqualFold(r.cell(price), "variable"):
+		r.reportMissing(price, it, "a fixed price", "")
+		return false
+	case strings.EqualFold(r.cell(visible), "hidden"):
+		r.tally(visible, "a hidden item is still sold; make it unavailable in Square to withdraw it")
+	}
+	return true
 }
 
 // bindSquareStock uses the stock column, whose heading ends in the name of a location, if there is only one. With

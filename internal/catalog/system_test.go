@@ -134,6 +134,9 @@ func TestEarlierFilesKeepLoading(t *testing.T) {
 	wantProducts(t, "handle,fieldType,name,price,sku\na,PRODUCT,a,5,\na,VARIANT,,,A1\na,VARIANT,,6,A2\n", inEuros, "A2|6.00 EUR|a", "give it a price")
 	wantProducts(t, "sku,store_view_code,product_type,name,price\nA,default,simple,a,1\nB,default,simple,b,2\n", inEuros, "A|1.00 EUR|a; B|2.00 EUR|b", "")
 	wantProducts(t, "id,type,color,name,size,price\n7,simple,red,a,1,5\n", inEuros, "7|5.00 EUR|a", "")
+	wantProducts(t, "handle,type,sku,title,Regular price,published\na,Hats,A1,a,1,0\na,,A2,,1,\nb,Hats,B,b,2,1\n", inEuros, "B|2.00 EUR|b", "")
+	wantProducts(t, "Product Handle,Product Title,Product Status,Variant SKU,price,status\na,a,published,A,1,draft\nb,b,published,B,2,\n", inEuros,
+		"B|2.00 EUR|b", `"Product Status" is ignored`)
 	wantProducts(t, "[Prices of June]\nsku,title,price\nA,a,1\n", inEuros, "A|1.00 EUR|a", "")
 	wantProducts(t, "Title,SKU,Price,Visible,Hosted Image URLs\na,A,1,Yes,a.png\n", inEuros, "A|1.00 EUR|a", "image is not a valid")
 }
@@ -165,6 +168,7 @@ func TestSystemDetails(t *testing.T) {
 	wantError(t, medusa+"Price South [USD]\nh,a,published,A,1,2\n", inEuros, "--products-columns")
 
 	wantProducts(t, "Handle,Title,Variant SKU,Variant Price,Status\nh,a,A,1,draft\nh,a,B,1,\ng,c,C,1,\n", inEuros, "C|1.00 EUR|c", "")
+	wantProducts(t, "Item Name,SKU,Price,Square Online Item Visibility\na,A,1,hidden\n", inEuros, "A|1.00 EUR|a", "hidden item is still sold")
 	wantError(t, `<rss xmlns:wp="http://wordpress.org/export/1.2/"><item><title>a</title></item></rss>`, inEuros, "WordPress export")
 }
 
@@ -183,7 +187,7 @@ func TestSharedSKUs(t *testing.T) {
 	wantProducts(t, header+"h,,M,A,5.00,4,2020-01-01\nh,,L,B,6,,\n", inEuros, "A|5.00 EUR|a; B|6.00 EUR|a - L", "")
 	wantProducts(t, header+"g,b,S,A,5,4,2020-01-01\n", inEuros, "A|5.00 EUR|a", "same SKU and price")
 	for _, differs := range []string{"6,4,2020-01-01", "5,3,2020-01-01", "5,4,2020-01-02", "5,,"} {
-		wantError(t, header+"h,,M,A,5,4,2020-01-01\nh,,L,A,"+differs+"\n", inEuros, "row 4")
+		wantError(t, header+"h,,M,A,5,4,2020-01-01\nh,,L,A,"+differs+"\n", inEuros, `row 4, column "Variant SKU", value "A": the SKU already has another price or sale in EUR, in row 2`)
 	}
 	for stocks, want := range map[[3]string]string{{"0", "7", "2"}: "A at most 7", {"0", "0", "0"}: "A sold out", {"1", "2", ""}: "A"} {
 		text := fmt.Sprintf("Handle,Title,Option1 Value,SKU,Price,Stock\nh,a,S,A,5,%s\nh,,M,A,5,%s\nh,,L,A,5,%s\n", stocks[0], stocks[1], stocks[2])

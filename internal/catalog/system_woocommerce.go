@@ -31,18 +31,18 @@ var wooCommerceTranslated = &system{
 	needs:   3,
 
 	headings: headings{
-		sku:       "sku artikelnummer ugs cod ref",
-		title:     "title name nom nombre nome naam",
-		price:     "price " + translatedPrice,
+		sku:       "artikelnummer ugs cod ref",
+		title:     "nom nombre nome naam",
+		price:     translatedPrice,
 		published: translatedPublished,
-		salePrice: "saleprice angebotspreis tarifpromo preciorebajado prezzoinofferta actieprijs preçopromocional",
+		salePrice: "angebotspreis tarifpromo preciorebajado prezzoinofferta actieprijs preçopromocional",
 		saleFrom: "datumandemangebotspreisbeginnt datumandemderangebotspreisbeginnt datededébutdepromo " +
 			"díaenqueempiezaelpreciorebajado datadipartenzadelprezzoinsaldo startdatumactieprijs datadepreçopromocionalcomeçaem",
 		saleUntil: "datumandemangebotspreisendet datumandemderangebotspreisendet datedefindepromo díaenqueterminaelpreciorebajado " +
 			"dataincuiterminalofferta terminedatadelprezzodivendita einddatumactieprijs datadepreçopromocionalterminaem",
 		kind:      "type typ tipo",
 		parentRef: "parent übergeordnetesprodukt superior genitore hoofd ascendente",
-		image:     "images bilder imágenes immagine afbeeldingen imagens",
+		image:     "bilder imágenes immagine afbeeldingen imagens",
 		available: "vorrätig enstock eninventario existencias opvoorraad emestoque",
 		stock:     "bestand lager inventario magazzino voorraad estoque",
 		backorders: "lieferrückstandeerlaubt lieferrückständeerlaubt autoriserlescommandesdeproduitsenrupture " +
@@ -73,7 +73,7 @@ func wooCommercePositions(all, first []string) map[field]int {
 	if strings.Contains(all[3], "GTIN") {
 		shift = 1
 	}
-	if !among(strings.TrimPrefix(first[4+shift], "'"), "-1 0 1 2") {
+	if !among(plainNumber(strings.TrimPrefix(first[4+shift], "'")), "-1 0 1 2") {
 		return nil
 	}
 	at := map[field]int{kind: 1, sku: 2, title: 3 + shift, published: 4 + shift}

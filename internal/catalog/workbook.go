@@ -9,6 +9,9 @@ import (
 	"cartd/internal/catalog/xlsx"
 )
 
+// headLines limits the search for a sheet's header, which is repeated for every sheet.
+const headLines = 200
+
 // readWorkbook reads the sheet of an .xlsx file that has the products.
 func (r *reader) readWorkbook(file *io.SectionReader) error {
 	if r.sheet == nil {
@@ -28,7 +31,11 @@ func (r *reader) readWorkbook(file *io.SectionReader) error {
 }
 
 func (r *reader) headerOf(s *xlsx.Sheet) header {
-	return findHeader(s.CSV[:min(len(s.CSV), headSize)], []byte{','}, &r.Options)
+	head := s.CSV[:min(len(s.CSV), headSize)]
+	if lines := bytes.SplitAfterN(head, []byte("\n"), headLines+1); len(lines) > headLines {
+		head = head[:len(head)-len(lines[headLines])]
+	}
+	return findHeader(head, []byte{','}, &r.Options)
 }
 
 // chooseSheet returns the only sheet with products or, if there is none, the most likely one, whose header will be

@@ -13,7 +13,7 @@ import (
 
 const (
 	maxDirectory = 4 << 20 // bytes of the ZIP directory, which takes several times as much memory
-	maxSheets    = 256     // that are read
+	maxSheets    = 64      // that are read
 )
 
 // archive is the ZIP file that holds a workbook's parts.

@@ -12,26 +12,23 @@ import (
 // Decoding takes time and memory for each tag and attribute, however few bytes it has. These limits therefore count
 // markup: start tags, end tags and attributes. They do not depend on the machine, so all nodes accept the same files.
 const (
-	maxMarkup       = 30_000_000 // in all parts; 500,000 products with five columns need about 25 million
-	formattedMarkup = 30         // the cost of formatting one cell, as markup
+	maxMarkup      = 24_000_000 // in all parts; enough for about two million cells
+	bytesPerMarkup = 40         // the bytes of text that cost as much as a tag
 
+	maxUnitMarkup = 1_000_000 // in a row or a small part, which are held in memory as a whole
 	maxDepth      = 64
 	maxAttributes = 256
-	maxStrings    = 2_000_000
-	maxRowText    = 64 << 20 // bytes that one row could get from shared strings
+	maxToken      = 1 << 20 // bytes of a tag and the text before it; a cell has at most 32,767 characters
+	cellCost      = 3       // bytes of text, also for an empty cell
 )
 
-// partKind holds the limits of a kind of part.
-type partKind struct {
-	markup     int    // in the whole part
-	item       string // the element of which the part is a list, if any
-	itemMarkup int    // in one such element
-}
+// partKind is the kind of a part, which determines its limits.
+type partKind int
 
-var (
-	smallPart   = partKind{markup: 1_000_000}
-	stringsPart = partKind{10_000_000, "si", 4096}
-	sheetPart   = partKind{maxMarkup, "row", 200_000}
+const (
+	smallPart partKind = iota // decoded as a whole
+	stringsPart
+	sheetPart
 )
 
 // budget tracks what reading one workbook has cost.
@@ -39,13 +36,15 @@ type budget struct {
 	limit       int64 // of bytes
 	bytes, text int64
 	markup      int
+	cells       cells // noted on the way, to avoid another scan
 
-	formatted     []bool // whether each cell style has a number format
-	longestString int    // an upper bound, in bytes
-	rows          int    // the number of the latest part's last item
+	rows int // the number of the latest row
 }
 
-var errTooLarge = errors.New("the workbook has too many cells, or too much text or formatting")
+var (
+	errTooLarge  = errors.New("the workbook has too many cells, or too much text or formatting")
+	errMalformed = errors.New("malformed XML")
+)
 
 func (b *budget) spendBytes(n uint64) error {
 	if n > uint64(b.limit-b.bytes) {
@@ -58,84 +57,79 @@ func (b *budget) spendBytes(n uint64) error {
 // spendText accounts for a row. Shared strings and gaps between cells can make it much larger than its XML.
 func (b *budget) spendText(cells []string) error {
 	for _, cell := range cells {
-		b.text += int64(len(cell)) + 1 + int64(strings.Count(cell, `"`))
-	}
-	if b.text > b.limit/2 {
-		return fmt.Errorf("the workbook's cells have more than %d MiB of text, counting a byte for each empty one", b.limit/2>>20)
+		b.text += int64(len(cell)) + cellCost + int64(strings.Count(cell, `"`))
+		if b.text > b.limit/2 {
+			return fmt.Errorf("the workbook's cells have more than %d MiB of text, counting %d bytes more for each cell", b.limit/2>>20, cellCost)
+		}
 	}
 	return nil
 }
 
-// spendMarkup accounts for a part's markup without allocating. It only finds the tags; the decoder checks their syntax.
+// spendMarkup accounts for a part's markup. It only finds the tags; the decoder checks their syntax.
 func (b *budget) spendMarkup(part []byte, kind partKind) error {
-	var depth, itemDepth, itemStart, itemMarkup, values int
-	start := b.markup
-	b.rows = 0
-	for rest := part; ; {
+	b.markup += len(part) / bytesPerMarkup
+	b.rows, b.cells.pending = 0, nil
+	depth, rowDepth, start := 0, 0, b.markup // start is that of the part, or of the current row
+	for rest := part; rest != nil; {
 		var t tag
-		if rest = t.scan(rest); rest == nil {
-			if t.err == nil && depth != 0 {
-				t.fail()
-			}
+		left := len(rest)
+		switch rest = t.scan(rest); {
+		case t.err != nil:
 			return t.err
+		case left-len(rest) > maxToken:
+			return errTooLarge
+		case rest == nil:
+			continue
 		}
-		before := b.markup
-		b.markup += 1 + t.attributes
-		if !t.closes || t.empty {
-			depth++
-			switch name := string(t.name); {
-			case name == kind.item:
-				if err := b.startItem(&t, kind, itemDepth > 0); err != nil {
-					return err
-				}
-				itemDepth, itemStart, itemMarkup, values = depth, len(rest), before, 0
-			case kind == sheetPart && name == "c" && itemDepth == 0:
-				return damaged(errors.New("a cell is outside a row"))
-			case kind == sheetPart && name == "c" && b.isFormatted(t.style):
-				b.markup += formattedMarkup
-			case name == "v":
-				values++
-			}
-		}
-		if t.empty {
+		if b.markup += 1 + t.attributes; t.empty {
 			b.markup++
 		}
-		if depth > maxDepth || t.attributes > maxAttributes || b.markup > maxMarkup || b.markup-start > kind.markup ||
-			itemDepth > 0 && (b.markup-itemMarkup > kind.itemMarkup || values*b.longestString > maxRowText) {
+		var err error
+		if !t.closes || t.empty {
+			depth++
+			switch {
+			case kind != sheetPart:
+			case string(t.name) == "row":
+				err = b.startRow(&t, rowDepth > 0)
+				rowDepth, start = depth, b.markup
+			case string(t.name) == "c" && rowDepth == 0:
+				err = damaged(errors.New("a cell is outside a row"))
+			case string(t.name) == "c":
+				err = b.cells.note(&t, b.rows)
+			}
+		}
+		if err != nil {
+			return err
+		}
+		if depth > maxDepth || t.attributes > maxAttributes || b.markup > maxMarkup || (kind == smallPart || rowDepth > 0) && b.markup-start > maxUnitMarkup {
 			return errTooLarge
 		}
 		if t.closes {
-			if depth == itemDepth {
-				if itemDepth = 0; kind == stringsPart {
-					b.longestString = max(b.longestString, itemStart-len(rest))
-				}
+			if depth == rowDepth {
+				rowDepth = 0
 			}
 			depth--
 		}
 	}
+	if depth != 0 {
+		return damaged(errMalformed)
+	}
+	return nil
 }
 
-// startItem counts a row or a shared string. The library would merge rows that are nested or out of order.
-func (b *budget) startItem(t *tag, kind partKind, nested bool) error {
+// startRow checks a row's number. The library would merge rows that are nested or out of order.
+func (b *budget) startRow(t *tag, nested bool) error {
 	number := b.rows + 1
-	if t.reference != nil && kind == sheetPart {
+	if t.reference != nil {
 		number, _ = strconv.Atoi(string(t.reference))
 	}
 	switch {
 	case nested || number <= b.rows:
-		return damaged(errors.New("its rows or strings are out of order"))
-	case number > maxStrings || kind == sheetPart && number > excelize.TotalRows:
+		return damaged(errors.New("its rows are out of order"))
+	case number > excelize.TotalRows:
 		return errTooLarge
 	}
 	b.markup += (number - b.rows - 1) / 4 // skipped rows cost a little too
-	b.rows = number
+	b.rows, b.cells.column = number, 0
 	return nil
-}
-
-func (b *budget) isFormatted(style []byte) bool {
-	if style == nil {
-		return false
-	}
-	i, err := strconv.Atoi(string(style))
-	return err != nil || i > 0 && i < len(b.formatted) && b.formatted[i]
 }

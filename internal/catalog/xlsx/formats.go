@@ -3,18 +3,24 @@ package xlsx
 import (
 	"fmt"
 	"regexp"
-	"slices"
+	"strconv"
 	"strings"
+	"time"
+
+	"github.com/xuri/excelize/v2"
 )
 
-// The formats that replace a workbook's own. All others are dropped, so that numbers keep their exact values.
-const (
-	dateFormat    = "yyyy-mm-dd"
-	timeFormat    = "yyyy-mm-dd hh:mm:ss"
-	percentFormat = "0.00%"
+// format is what remains of a number format. Most are dropped, so that numbers keep their exact values. But a date or a
+// percentage must not pass for a price, and leading zeros are part of a SKU. A positive format is the number of digits to
+// which zeros pad a number.
+type format int8
 
-	firstCustomID = 164 // lower ids are built in
-	noFormatID    = 163 // unassigned, so the library returns the value as it is
+const (
+	noFormat format = -iota
+	dateFormat
+	timeFormat
+	percentFormat
+	sharedString // the number is the index of a string
 )
 
 var (
@@ -22,9 +28,8 @@ var (
 	zeroPadded = regexp.MustCompile(`^0{2,20}$`)
 )
 
-// replacement returns the format to use instead of a built-in or custom one, or "" for none. A date must not appear as
-// its serial number, which would pass for a price or a SKU. Leading zeros are part of a SKU.
-func replacement(id int, code string) string {
+// formatOf classifies a custom format by its code, or a built-in one, which has none, by its id.
+func formatOf(id int, code string) format {
 	section, _, _ := strings.Cut(literals.ReplaceAllString(strings.ToLower(code), ""), ";")
 	builtIn := func(from, to int) bool { return code == "" && from <= id && id <= to }
 	switch {
@@ -35,48 +40,60 @@ func replacement(id int, code string) string {
 	case builtIn(9, 10), strings.Contains(section, "%"):
 		return percentFormat
 	case zeroPadded.MatchString(code):
-		return code
+		return format(len(code))
 	}
-	return ""
+	return noFormat
 }
 
-// readFormats returns a style sheet with the cell styles of the named part, reduced to replacement formats. It tells
-// the budget which styles have one.
-func (a *archive) readFormats(name string) (string, error) {
-	type format struct {
+// apply formats a stored number. The library's own formatting takes some fifty times as long as reading the cell.
+func (f format) apply(number string, date1904 bool) string {
+	x, err := strconv.ParseFloat(number, 64)
+	switch {
+	case err != nil:
+		return number
+	case f == percentFormat:
+		return strconv.FormatFloat(100*x, 'g', 15, 64) + "%"
+	case f > 0 && strings.Trim(number, "0123456789") == "":
+		return strings.Repeat("0", max(0, int(f)-len(number))) + number
+	case f > 0:
+		return number
+	}
+	t, err := excelize.ExcelDateToTime(x, date1904)
+	switch t = t.Round(time.Second); {
+	case err != nil:
+		return "####" // as a spreadsheet shows it
+	case f == dateFormat:
+		return t.Format(time.DateOnly)
+	}
+	return t.Format(time.DateTime)
+}
+
+// readFormats returns the format of each cell style in the named part, which may be absent.
+func (a *archive) readFormats(name string) ([]format, error) {
+	type entry struct {
 		ID   int    `xml:"numFmtId,attr"`
 		Code string `xml:"formatCode,attr"`
 	}
 	var sheet struct {
-		Formats []format `xml:"numFmts>numFmt"`
-		Styles  []format `xml:"cellXfs>xf"`
+		Custom []entry `xml:"numFmts>numFmt"`
+		Styles []entry `xml:"cellXfs>xf"`
 	}
-	if a.parts[partKey(name)] != nil {
-		if err := a.decode(name, &sheet); err != nil {
-			return "", err
+	if a.parts[partKey(name)] == nil {
+		return nil, nil
+	}
+	if err := a.decode(name, &sheet); err != nil {
+		return nil, err
+	}
+	custom := make(map[int]format)
+	for _, e := range sheet.Custom {
+		custom[e.ID] = formatOf(e.ID, fmt.Sprintf("%.255s", e.Code))
+	}
+	formats := make([]format, len(sheet.Styles))
+	for i, e := range sheet.Styles {
+		var ok bool
+		if formats[i], ok = custom[e.ID]; !ok {
+			formats[i] = formatOf(e.ID, "")
 		}
 	}
-	custom := make(map[int]string)
-	for _, f := range sheet.Formats {
-		custom[f.ID] = replacement(f.ID, fmt.Sprintf("%.255s", f.Code))
-	}
-	var codes []string
-	var formats, styles strings.Builder
-	for _, s := range sheet.Styles {
-		code, ok := custom[s.ID]
-		if !ok {
-			code = replacement(s.ID, "")
-		}
-		id := noFormatID
-		if code != "" {
-			if !slices.Contains(codes, code) {
-				fmt.Fprintf(&formats, `<numFmt numFmtId="%d" formatCode=%q/>`, firstCustomID+len(codes), code)
-				codes = append(codes, code)
-			}
-			id = firstCustomID + slices.Index(codes, code)
-		}
-		fmt.Fprintf(&styles, `<xf numFmtId="%d"/>`, id)
-		a.budget.formatted = append(a.budget.formatted, code != "")
-	}
-	return fmt.Sprintf(`<styleSheet %s><numFmts>%s</numFmts><cellXfs>%s</cellXfs></styleSheet>`, mainSpace, &formats, &styles), nil
+	return formats, nil
 }

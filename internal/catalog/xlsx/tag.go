@@ -1,18 +1,15 @@
 package xlsx
 
-import (
-	"bytes"
-	"errors"
-)
+import "bytes"
 
 // tag is an XML tag, scanned only as far as the budget needs it. encoding/xml would double the time to read a
 // workbook, and allocates all of a tag's attributes before they can be counted.
 type tag struct {
-	name             []byte // without a namespace prefix
-	closes, empty    bool   // an empty-element tag both opens and closes
-	attributes       int
-	reference, style []byte // the attributes r and s, or nil
-	err              error
+	name                       []byte // without a namespace prefix
+	closes, empty              bool   // an empty-element tag both opens and closes
+	attributes                 int
+	reference, style, cellType []byte // the attributes r, s and t, or nil
+	err                        error
 }
 
 // scan finds the next tag in text, and returns the text after it. It returns nil at the end, or after setting t.err.
@@ -53,6 +50,8 @@ func (t *tag) scan(text []byte) (rest []byte) {
 				t.reference = value
 			case name == "s" && t.style == nil:
 				t.style = value
+			case name == "t":
+				t.cellType = value
 			case name == "r" || name == "s": // the decoder might use either value
 				return t.fail()
 			}
@@ -77,6 +76,6 @@ func (t *tag) skip(text []byte) (rest []byte) {
 }
 
 func (t *tag) fail() []byte {
-	t.err = damaged(errors.New("malformed XML"))
+	t.err = damaged(errMalformed)
 	return nil
 }

@@ -1,8 +1,9 @@
 // Package xlsx converts the sheets of an .xlsx workbook to CSV, in bounded time and memory.
 //
-// The excelize library decodes rows, shared strings, numbers and dates. It trusts its input, so this package unpacks
-// only the parts that hold cells (archive.go), checks their size and shape first (budget.go), and replaces the number
-// formats, which could round a price or swap day and month (formats.go). No temporary files are written.
+// The excelize library decodes rows and cells. It trusts its input, so this package unpacks only the parts that hold
+// cells (archive.go), and checks their size and shape first (budget.go). It then completes the stored values (cells.go)
+// with shared strings (strings.go) and with those number formats that cannot round a price or swap day and month
+// (formats.go). No temporary files are written.
 package xlsx
 
 import (
@@ -36,17 +37,17 @@ func Read(file io.ReaderAt, size, limit int64, name string) ([]Sheet, error) {
 	if err != nil {
 		return nil, err
 	}
-	styles, err := a.readFormats(book.styles)
-	if err != nil {
+	b.cells.date1904 = book.date1904
+	if b.cells.styles, err = a.readFormats(book.styles); err != nil {
 		return nil, err
 	}
-	f, err := openSkeleton(book.date1904, styles)
+	f, err := openSkeleton()
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close() //nolint:errcheck // it has no temporary files
 	if book.sharedStrings != "" {
-		if err := loadSharedStrings(f, a, book.sharedStrings); err != nil {
+		if b.cells.strings, err = a.readStrings(book.sharedStrings); err != nil {
 			return nil, err
 		}
 	}
@@ -60,7 +61,7 @@ func Read(file io.ReaderAt, size, limit int64, name string) ([]Sheet, error) {
 		if err != nil {
 			return nil, fmt.Errorf("sheet %.40q: %w", s.name, err)
 		}
-		sheets = append(sheets, Sheet{s.name, text})
+		sheets = append(sheets, Sheet{s.name, bytes.Join(text, nil)})
 	}
 	return sheets, nil
 }
@@ -69,23 +70,21 @@ func Read(file io.ReaderAt, size, limit int64, name string) ([]Sheet, error) {
 const (
 	skeletonSheet     = "Sheet1"
 	skeletonSheetPart = "xl/worksheets/sheet1.xml"
-	skeletonStrings   = "xl/sharedStrings.xml"
 
 	mainSpace = `xmlns="http://schemas.openxmlformats.org/spreadsheetml/2006/main"`
 	relsSpace = `xmlns="http://schemas.openxmlformats.org/package/2006/relationships"`
 	relTypes  = "http://schemas.openxmlformats.org/officeDocument/2006/relationships"
 )
 
-func openSkeleton(date1904 bool, styles string) (*excelize.File, error) {
+func openSkeleton() (*excelize.File, error) {
 	const rels = `<Relationships ` + relsSpace + `><Relationship Id="r" Type="` + relTypes + `/%s" Target="/%s"/></Relationships>`
 	var packed bytes.Buffer
 	w := zip.NewWriter(&packed)
 	for name, content := range map[string]string{
 		"_rels/.rels":                fmt.Sprintf(rels, "officeDocument", "xl/workbook.xml"),
 		"xl/_rels/workbook.xml.rels": fmt.Sprintf(rels, "worksheet", skeletonSheetPart),
-		"xl/workbook.xml": fmt.Sprintf(`<workbook %s xmlns:r=%q><workbookPr date1904="%t"/><sheets><sheet name=%q sheetId="1" r:id="r"/></sheets></workbook>`,
-			mainSpace, relTypes, date1904, skeletonSheet),
-		"xl/styles.xml":   styles,
+		"xl/workbook.xml": fmt.Sprintf(`<workbook %s xmlns:r=%q><sheets><sheet name=%q sheetId="1" r:id="r"/></sheets></workbook>`,
+			mainSpace, relTypes, skeletonSheet),
 		skeletonSheetPart: "<worksheet><sheetData><row/></sheetData></worksheet>",
 	} {
 		part, err := w.CreateHeader(&zip.FileHeader{Name: name, Method: zip.Store})
@@ -107,26 +106,15 @@ func openSkeleton(date1904 bool, styles string) (*excelize.File, error) {
 	return f.CharsetTranscoder(func(string, io.Reader) (io.Reader, error) { return nil, errors.New("not UTF-8") }), nil
 }
 
-// loadSharedStrings has the library decode the shared strings, and then releases their XML.
-func loadSharedStrings(f *excelize.File, a *archive, name string) error {
+func (a *archive) readStrings(name string) (sharedStrings, error) {
 	part, err := a.unpack(name, stringsPart)
 	if err != nil {
-		return err
+		return sharedStrings{}, err
 	}
-	large := len(part) > largePart
-	f.Pkg.Store(skeletonStrings, part)
-	rows, err := f.Rows(skeletonSheet)
-	if err != nil {
-		return err
+	if len(part) > largePart {
+		defer runtime.GC()
 	}
-	rows.Next()
-	if _, err := rows.Columns(); err != nil {
-		return damaged(err)
-	}
-	if f.Pkg.Delete(skeletonStrings); large {
-		runtime.GC()
-	}
-	return rows.Close()
+	return decodeStrings(part)
 }
 
 // largePart is the size in bytes from which a part is collected at once, to keep the heap's target low.
@@ -139,7 +127,10 @@ const (
 	endRow  = `<row><c t="str"><v>` + endMark + `</v></c></row>`
 )
 
-func convert(f *excelize.File, part []byte, b *budget) ([]byte, error) {
+func convert(f *excelize.File, part []byte, b *budget) (pages, error) {
+	if len(part) > largePart {
+		defer runtime.GC()
+	}
 	f.Pkg.Store(skeletonSheetPart, append(part, endRow...))
 	defer f.Pkg.Delete(skeletonSheetPart)
 	rows, err := f.Rows(skeletonSheet)
@@ -149,14 +140,17 @@ func convert(f *excelize.File, part []byte, b *budget) ([]byte, error) {
 	defer rows.Close() //nolint:errcheck // it has no temporary file
 	var text pages
 	w := csv.NewWriter(&text)
-	for rows.Next() {
+	for row := 1; rows.Next(); row++ {
 		cells, err := rows.Columns()
 		if err != nil {
 			return nil, damaged(err)
 		}
 		if len(cells) == 1 && cells[0] == endMark {
 			w.Flush()
-			return bytes.Join(text, nil), w.Error()
+			return text, w.Error()
+		}
+		if err := b.cells.complete(row, cells); err != nil {
+			return nil, err
 		}
 		if err := b.spendText(cells); err != nil {
 			return nil, err
@@ -168,7 +162,7 @@ func convert(f *excelize.File, part []byte, b *budget) ([]byte, error) {
 	if b.rows == 0 {
 		return nil, nil
 	}
-	return nil, damaged(errors.New("malformed XML"))
+	return nil, damaged(errMalformed)
 }
 
 // pages collects text without the spare capacity and the copying of a growing buffer.

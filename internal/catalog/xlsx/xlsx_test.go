@@ -52,9 +52,9 @@ func read(file []byte) (string, error) {
 
 const (
 	someRows = `<row r="1"><c r="A1" t="s"><v>1</v></c><c r="C1" t="b"><v>1</v></c><c r="XFD1" s="2"/></row><!-- <row> -->` +
-		`<row r="3"><c s="2"><v>38.899999999999999</v></c><c s="1"><v>47649</v></c><c t="inlineStr"><is><t><![CDATA[<a>]]></t></is></c></row>` +
+		`<row r="3"><c s="2"><v>38.899999999999999</v></c><c s="1"><v>47649</v></c><c s="1" t="inlineStr"><is><t><![CDATA[<a>]]></t></is></c></row>` +
 		`<row><c t="e"><f>1/0</f><v>#DIV/0!</v></c></row>`
-	someStrings = `<si><t>unused</t></si><si><r><t>a,</t></r><r><t>b</t></r><rPh><t>reading</t></rPh></si>`
+	someStrings = `<si><t>unused</t></si><si><r><t>a,</t></r><r><t>_x0062_</t></r><rPh><t>reading</t></rPh></si>`
 )
 
 func TestRead(t *testing.T) {
@@ -79,8 +79,9 @@ func TestRejectedWorkbooks(t *testing.T) {
 		says         string
 	}{
 		"large part":        {rows: repeat(" ", testLimit), says: "larger than 4 MiB after decompression"},
+		"long text":         {rows: "<row><c><v>" + repeat("x", maxToken) + "</v></c></row>", says: "too much text"},
 		"repeated string":   {rows: repeat("<row>"+cell+"</row>", 40), shared: long, says: "more than 2 MiB of text"},
-		"repeated in a row": {rows: "<row>" + repeat(cell, 2000) + "</row>", shared: long, says: "too much text"},
+		"repeated in a row": {rows: "<row>" + repeat(cell, 2000) + "</row>", shared: long, says: "more than 2 MiB of text"},
 		"sparse cells":      {rows: repeat(`<row><c r="XFD1"><v>1</v></c></row>`, 200), says: "more than 2 MiB of text"},
 		"distant column":    {rows: `<row><c r="ZZZZZZZ1"><v>1</v></c></row>`, says: "damaged"},
 		"distant row":       {rows: `<row r="2000000000"/>`, says: "too many cells"},
@@ -89,8 +90,8 @@ func TestRejectedWorkbooks(t *testing.T) {
 		"stray cell":        {rows: `<row/>` + cell, says: "outside a row"},
 		"deep nesting":      {rows: repeat(`<a b="/>"><!-- </a> -->`, maxDepth), says: "too many cells"},
 		"many attributes":   {rows: "<row" + repeat(` a=""`, maxAttributes+1) + "/>", says: "too many cells"},
-		"many runs":         {shared: "<si>" + repeat("<r/>", 3000) + "</si>", says: "too many cells"},
-		"many dates":        {rows: "<row>" + repeat(`<c s="1"/>`, 7000) + "</row>", says: "too many cells"},
+		"missing string":    {rows: "<row>" + cell + "</row>", says: "missing string"},
+		"repeated cell":     {rows: `<row><c r="A1"/><c r="A1"/></row>`, says: "out of order"},
 		"many styles":       {parts: map[string]string{"xl/f.xml": "<s>" + repeat("<xf/>", 600_000) + "</s>"}, says: "too many cells"},
 		"malformed row":     {rows: `<row><c><v>1</v></c></row><row><c><v>R & B</v></c></row>`, says: "malformed XML"},
 		"malformed string":  {shared: "<si><t>R & B</t></si>", says: "damaged"},
