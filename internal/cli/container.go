@@ -17,13 +17,15 @@ import (
 // Estimates that fit a node into its container.
 const (
 	// fixedMemory is for the program, the store's caches and the smallest failover buffer.
-	fixedMemory = 96 << 20
+	fixedMemory = 128 << 20
 	// minFittedMemory is the smallest budget for carts that fitting chooses.
 	minFittedMemory = 8 << 20
 	// connectionMemory is for one client connection with an event stream.
 	connectionMemory = 64 << 10
 	// minFittedConnections is the lowest --max-connections that fitting chooses.
 	minFittedConnections = 300
+	// codeMemory is for the program's code, which the container counts but Go does not.
+	codeMemory = 32 << 20
 	// sqliteMemory is for SQLite's page caches, which are outside the Go heap.
 	sqliteMemory = 32 << 20
 )
@@ -76,12 +78,12 @@ func (c *config) followContainer(limit, ballast byteSize, environ []string) (sto
 	if _, set := lookupEnv(environ, "GOMEMLIMIT"); set || limit == 0 {
 		return func() {}
 	}
-	var store byteSize
+	fixed := byteSize(codeMemory)
 	if c.databaseURL == "" {
-		store = sqliteMemory
+		fixed += sqliteMemory
 	}
 	update := func() int64 {
-		return debug.SetMemoryLimit(goMemoryLimit(limit, store+byteSize(offheap.Mapped()), ballast))
+		return debug.SetMemoryLimit(goMemoryLimit(limit, fixed+byteSize(offheap.Mapped()), ballast))
 	}
 	before := update()
 	ctx, cancel := context.WithCancel(context.Background())
