@@ -102,7 +102,8 @@ func (c *clusterConfig) check(given func(flag string) bool) error {
 	case len(c.JoinWAN) > 0 && c.WANListen == "":
 		return fmt.Errorf("--join-wan needs --%s, so that other regions can reach this node", wanListenFlag)
 	case c.WANListen != "" && !given("region"):
-		return fmt.Errorf("--%s needs --region; give each region its own name", wanListenFlag)
+		return fmt.Errorf("--%s needs --region; give each region its own name; a running region must keep its name, which is %s by default",
+			wanListenFlag, c.Region)
 	}
 	if err := checkJoin("join", c.Join); err != nil {
 		return err

@@ -55,6 +55,9 @@ func readSecret[T any](c *secretConfig, parse func(keyfile.Source) (T, error), a
 		return secret, fmt.Errorf("--%s and --%s contradict each other; set only one of them", c.valueFlag(), c.fileFlag)
 	case c.value.given:
 		secret, err = parse(keyfile.FromText("--"+c.valueFlag(), c.value.text))
+		if err == nil && strings.TrimSpace(c.value.text) == "" {
+			err = fmt.Errorf("--%s is empty", c.valueFlag())
+		}
 		c.value.text = ""
 	default:
 		if secret, err = parse(keyfile.FromFile(c.file)); err != nil {

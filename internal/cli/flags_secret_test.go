@@ -63,6 +63,7 @@ func TestSecretsAreNeverPrinted(t *testing.T) {
 		flag := "--" + strings.ToLower(strings.ReplaceAll(test.variable, "_", "-"))
 		for want, environ := range map[string][]string{
 			flag:                     {name + "=" + test.bad},
+			"cartd: " + flag:         {name + "="},
 			"instead of a file name": {name + "_FILE=" + good},
 			"contradict":             {name + "=" + good, name + "_FILE=" + filetest.New(t, good)},
 		} {

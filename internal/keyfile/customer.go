@@ -34,7 +34,7 @@ func (s Source) CustomerKey() (*rules.CustomerKey, error) {
 	}
 	key, err := gossip.ParseKey(lines[0])
 	if err != nil {
-		return nil, fmt.Errorf("%s is %w", s, err)
+		return nil, fmt.Errorf("%s is not a customer key (expected 32 random bytes in base64, 44 characters)", s)
 	}
 	secret, err := base64.StdEncoding.DecodeString(key.Text())
 	return (*rules.CustomerKey)(secret), err
