@@ -1,14 +1,54 @@
 package handbook
 
 import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
+	"cartd/internal/testutil"
 	"cartd/internal/testutil/handbook"
+	"cartd/internal/testutil/pgtest"
+	"cartd/test/internal/harness"
 )
 
 func TestHandbookDeployment(t *testing.T) {
-	followPage(t, "deployment.md", handbook.Scenario{Name: "settings", Run: checkSettings})
+	followPage(t, "deployment.md",
+		handbook.Scenario{Name: "settings", Run: checkSettings},
+		handbook.Scenario{Name: "one node", Sections: []string{"One node"}, Run: deployOneNode},
+		handbook.Scenario{Name: "region", Sections: []string{"A region"}, Run: deployRegion})
+}
+
+// TestRegionTakesTenCommands counts the commands of the section, and those in a loop once for each node.
+func TestRegionTakesTenCommands(t *testing.T) {
+	_, section, _ := strings.Cut(testutil.ReadFile(t, "docs/deployment.md"), "\n## A region\n")
+	section, _, _ = strings.Cut(section, "\n#")
+	count, times := 0, 1
+	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, -1) {
+		for line := range strings.Lines(block[1]) {
+			switch loop := regexp.MustCompile(`^for \w+ in ([\d. ]+); do\n`).FindStringSubmatch(line); {
+			case loop != nil:
+				times = len(strings.Fields(loop[1]))
+			case line == "done\n":
+				times = 1
+			case strings.ContainsAny(line, ";&|(`"):
+				t.Errorf("this line has several commands: %s", line)
+			default:
+				count += times
+			}
+		}
+	}
+	if t.Log(count, "commands"); count == 0 || count > 10 {
+		t.Errorf("got %d commands, want 1 to 10", count)
+	}
 }
 
 // checkSettings runs cartd check with the page's example settings. The command does not connect to the addresses in
@@ -22,4 +62,130 @@ func checkSettings(_ *testing.T, o *handbook.Operator) {
 		}
 		o.Start("cartd check").Succeeds()
 	}
+}
+
+// fleet simulates machines that have the package. Each is a directory, which stands for its /etc/cartd, and a loopback
+// address, which stands for its address on the page. Nodes use their default ports there.
+type fleet struct {
+	t       *testing.T
+	o       *handbook.Operator
+	network string // replaces "10.0.0."
+}
+
+func newFleet(t *testing.T, o *handbook.Operator) *fleet {
+	t.Helper()
+	if runtime.GOOS != "linux" {
+		t.Skip("needs several loopback addresses")
+	}
+	o.Start("cp " + testutil.Path("examples", "products.csv") + " .").Succeeds()
+	return &fleet{t, o, fmt.Sprintf("127.%d.%d.", 1+rand.N(250), rand.N(250))}
+}
+
+func (f *fleet) address(host string) string { return strings.Replace(host, "10.0.0.", f.network, 1) }
+
+// install copies files, or the files in directories, to a machine.
+func (f *fleet) install(host string, sources []string) error {
+	dir := f.o.Host(host)
+	local := strings.NewReplacer("/etc/cartd", dir, "10.0.0.", f.network)
+	for _, source := range sources {
+		if strings.HasSuffix(source, "/") {
+			source += "*"
+		}
+		names, _ := filepath.Glob(filepath.Join(f.o.Dir, source))
+		if len(names) == 0 {
+			return fmt.Errorf("%s does not exist", source)
+		}
+		for _, name := range names {
+			text, err := os.ReadFile(name)
+			if err := errors.Join(err, os.WriteFile(filepath.Join(dir, filepath.Base(name)), []byte(local.Replace(string(text))), 0o600)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// start does what the systemd unit does, and waits until the node is ready. Since all machines share one 127.0.0.1, it
+// moves the listeners that would be there to the machine's address.
+func (f *fleet) start(host string) {
+	script := fmt.Sprintf("set -a; cd %s; CARTD_DATA_DIR=data CARTD_BIND=%s CARTD_ADMIN_LISTEN=%[2]s:8081\n", f.o.Host(host), f.address(host))
+	for _, m := range regexp.MustCompile(`(?m)^EnvironmentFile=(-?)/etc/cartd/(.+)`).FindAllStringSubmatch(testutil.ReadFile(f.t, "deploy/package/cartd.service"), -1) {
+		script += fmt.Sprintf("[[ -n %q && ! -e %s ]] || . ./%[2]s\n", m[1], m[2])
+	}
+	node := f.o.Start("unset CARTD_DATABASE_URL; " + script + "cartd check --offline; exec cartd serve")
+	harness.Await(f.t, host+" is ready", func() bool {
+		if node.Ended() {
+			f.t.Fatalf("%s did not start: %s", host, node.Output())
+		}
+		response, err := f.node(host).Call(http.MethodGet, "/readyz", "")
+		return err == nil && response.Status == http.StatusOK
+	})
+}
+
+func (f *fleet) node(host string) *harness.Process {
+	return &harness.Process{T: f.t, API: "http://" + f.address(host) + ":8080"}
+}
+
+// sell lets a shopper order at one machine, and the back end complete the checkout at another.
+func (f *fleet) sell(shopperAt, backEndAt string) {
+	t := f.t
+	backEnd := "Bearer " + f.o.Start(`. cartd-setup/backend.env; printf %s "$CARTD_API_KEY"`).Succeeds()
+	created := harness.Expect(t, http.StatusCreated, f.node(shopperAt), http.MethodPost, "/v1/carts", `{"currency":"EUR","line_items":[{"sku":"MUG","quantity":2}]}`)
+	var cart struct {
+		Token    string
+		Subtotal struct{ Amount int }
+	}
+	if err := json.Unmarshal([]byte(created.Body), &cart); err != nil || cart.Subtotal.Amount != 2800 {
+		t.Fatalf("want two mugs at the price of the products file, got %s", created.Body)
+	}
+	purchase := harness.PurchaseOf(created)
+	opened := harness.Expect(t, http.StatusCreated, f.node(shopperAt), http.MethodPost, purchase.Path()+"/checkout", "", append(purchase.Opening, "Cart-Token", cart.Token)...)
+	harness.Expect(t, http.StatusOK, f.node(backEndAt), http.MethodPost, harness.CompletionPath(opened.Cart.ID), "{}", "Authorization", backEnd)
+}
+
+var enableUnit = []string{"systemctl", "enable", "--now", "cartd"}
+
+func deployOneNode(t *testing.T, o *handbook.Operator) {
+	const host = "10.0.0.7"
+	f := newFleet(t, o)
+	o.StandIn("sudo", func(args ...string) error {
+		if slices.Equal(args, enableUnit) {
+			f.start(host)
+			return nil
+		}
+		return f.install(host, args[slices.Index(args, "/etc/cartd")+1:])
+	})
+	o.Section("One node").Run("cartd init")
+	f.sell(host, host)
+}
+
+func deployRegion(t *testing.T, o *handbook.Operator) {
+	f := newFleet(t, o)
+	o.Set("CARTD_DATABASE_URL", pgtest.New(t))
+	o.StandIn("rsync", func(args ...string) error {
+		paths := slices.DeleteFunc(args, func(arg string) bool { return arg[0] == '-' })
+		host := strings.TrimSuffix(strings.TrimPrefix(paths[len(paths)-1], "root@"), ":/etc/cartd")
+		return f.install(host, paths[:len(paths)-1])
+	})
+	var status string
+	o.StandIn("ssh", func(args ...string) error {
+		host := strings.TrimPrefix(args[0], "root@")
+		if slices.Equal(args[1:], enableUnit) {
+			f.start(host)
+			return nil
+		}
+		var code int
+		if status, code = o.Start("CARTD_ADMIN=" + f.address(host) + ":8081 " + strings.Join(args[1:], " ")).Wait(); code != 0 {
+			return fmt.Errorf("exit code %d", code)
+		}
+		return nil
+	})
+	section := o.Section("A region")
+	section.Run("cartd init")
+	f.sell("10.0.0.8", "10.0.0.9")
+	defer func() { t.Log(status) }()
+	harness.Await(t, "the status is ok and has three nodes", func() bool {
+		_, code := section.Start("cartd status").Wait()
+		return code == 0 && strings.Count(status, " active ") == 3
+	})
 }

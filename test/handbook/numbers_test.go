@@ -83,6 +83,8 @@ func figures(t *testing.T) []figure {
 		{"of up to {24 KiB}", "cart/rules", "maxContext"},
 		{"for more than {15 s}", "api", "heartbeat"},
 		{"which is after {2 minutes}", "internal/node", "idleTimeout"},
+		{"shows the address for {an hour}", "internal/node", "sharingShownFor"},
+		{"When {16} different shoppers", "api", "manyShoppers"},
 		{"| Rate of {20}", here, fmt.Sprint(defaults.Public.Guard.Rate)},
 		{"second, burst of {40}", here, fmt.Sprint(defaults.Public.Guard.Burst)},
 		{"| `streams` | {400}", here, "defaultClientStreams"},
@@ -132,7 +134,7 @@ var (
 func prose(t *testing.T) string {
 	t.Helper()
 	pages := testutil.ReadFile(t, operations) + testutil.ReadFile(t, "docs/deployment.md") + testutil.ReadFile(t, "docs/observability.md") +
-		testutil.ReadFile(t, "docs/login.md")
+		testutil.ReadFile(t, "docs/login.md") + testutil.ReadFile(t, "docs/proxies.md")
 	return strings.Join(strings.Fields(fencedBlock.ReplaceAllString(pages, "")), " ")
 }
 
