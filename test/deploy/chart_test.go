@@ -65,17 +65,19 @@ func TestManifestIsCurrent(t *testing.T) {
 func TestChartRejectsMistakes(t *testing.T) {
 	t.Parallel()
 	for value, want := range map[string]string{
-		"replica=5":                       "'replica' not allowed",
-		"shop.apiKeyFile=api.keys":        "'apiKeyFile' not allowed",
-		"memoryMiB=1GiB":                  "/memoryMiB",
-		"drainSeconds=61":                 "/drainSeconds",
-		"settings.--cors-origin=*":        "--cors-origin",
-		"settings.database-url=postgres:": "name a Secret",
-		"settings.region=eu":              "is set by the chart",
-		"ingress.enabled=true":            "ingress.host must",
-		"wan.enabled=true":                "wan.from must",
+		"replica=5":                         "'replica' not allowed",
+		"shop.apiKeyFile=api.keys":          "'apiKeyFile' not allowed",
+		"memoryMiB=1GiB":                    "/memoryMiB",
+		"drainSeconds=61":                   "/drainSeconds",
+		"settings.--cors-origin=*":          "--cors-origin",
+		"settings.database-url=postgres:":   "name a Secret",
+		"settings.region=eu":                "is set by the chart",
+		"ingress.enabled=true":              "ingress.host must",
+		"wan.enabled=true,region=eu":        "wan.from must",
+		"settings.tls-key=PRIVATE KEY-----": "would put a secret",
 
-		"alerts.enabled=true,alerts.disabled={CartdLost}": "do not exist: CartdLost",
+		"wan.enabled=true,wan.from[0].ipBlock.cidr=10.0.0.0/8": "region must be set",
+		"alerts.enabled=true,alerts.disabled={CartdLost}":      "do not exist: CartdLost",
 	} {
 		if out, err := helm(t, "template", "cartd", chart, "--set", value).CombinedOutput(); err == nil || !strings.Contains(string(out), want) {
 			t.Errorf("--set %s: got %v, want an error with %q:\n%s", value, err, want, out)

@@ -9,8 +9,9 @@ imagePullSecrets: []
 # The number of nodes, unless autoscaling is enabled.
 replicas: 3
 
-# Never change the name of a running region: its nodes would reject each other.
-region: local
+# The region's name, which is local if it is empty. It must be set with wan.enabled. Never change the name of a running
+# region: its nodes would reject each other.
+region: ""
 
 # Further flags of cartd serve, without the dashes. A list repeats the flag. Secrets do not belong here.
 settings: {}

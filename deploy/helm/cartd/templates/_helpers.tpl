@@ -19,6 +19,14 @@ labels:
   {{- include "cartd.labels" . | nindent 2 }}
 {{- end }}
 
+{{/* The region's name. With several regions it must be chosen, because two regions with one name do not replicate. */}}
+{{- define "cartd.region" -}}
+{{- if and .Values.wan.enabled (not .Values.region) -}}
+{{- fail "region must be set with wan.enabled; a region that is already running without a name is called local" -}}
+{{- end -}}
+{{- .Values.region | default "local" -}}
+{{- end }}
+
 {{/* The arguments of cartd serve. */}}
 {{- define "cartd.args" -}}
 - --listen=:8080
@@ -48,6 +56,9 @@ labels:
 {{- range $flag, $values := .Values.settings }}
 {{- include "cartd.checkSetting" $flag }}
 {{- range ternary $values (list $values) (kindIs "slice" $values) }}
+{{- if regexMatch "PRIVATE KEY-----|(^|,)\"?secret=" (toString .) }}
+{{- fail (printf "settings.%s would put a secret into the StatefulSet; give the path of a file in the Secret shop.secret" $flag) }}
+{{- end }}
 {{- /* Without toJson, a large number would be printed with an exponent. */}}
 - {{ printf "--%s=%s" $flag (ternary . (toJson .) (kindIs "string" .)) | quote }}
 {{- end }}
@@ -64,9 +75,10 @@ labels:
 {{- end }}
 {{- end }}
 
-{{/* The container's resources. The memory request and limit default to each other, or else to three times --memory. */}}
+{{/* The container's resources. The memory request and limit default to each other, or else to three times --memory,
+but at least 256 MiB. */}}
 {{- define "cartd.resources" -}}
 {{- $given := deepCopy (.Values.resources | default dict) }}
-{{- $memory := coalesce ($given.limits).memory ($given.requests).memory (printf "%dMi" (mul 3 .Values.memoryMiB)) }}
+{{- $memory := coalesce ($given.limits).memory ($given.requests).memory (printf "%dMi" (max 256 (mul 3 .Values.memoryMiB))) }}
 {{- toYaml (merge $given (dict "requests" (dict "memory" $memory) "limits" (dict "memory" $memory))) }}
 {{- end }}

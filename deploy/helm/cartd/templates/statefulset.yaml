@@ -43,12 +43,14 @@ spec:
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
           whenUnsatisfiable: {{ .Values.spread.hosts }}
+          nodeTaintsPolicy: Honor # otherwise a control-plane host, which takes no pod, limits each other host to one
           labelSelector:
             matchLabels:
               {{- include "cartd.labels" . | nindent 14 }}
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: {{ .Values.spread.zones }}
+          nodeTaintsPolicy: Honor
           labelSelector:
             matchLabels:
               {{- include "cartd.labels" . | nindent 14 }}
@@ -70,7 +72,7 @@ spec:
               valueFrom:
                 fieldRef: {fieldPath: status.podIP}
             - name: CARTD_REGION # never change the name of a running region
-              value: {{ quote .Values.region }}
+              value: {{ include "cartd.region" . | quote }}
             - name: CARTD_ZONE # empty before Kubernetes 1.35, which is harmless
               valueFrom:
                 fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}
