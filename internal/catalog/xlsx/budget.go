@@ -12,7 +12,7 @@ import (
 // Decoding takes time and memory for each tag and attribute, however few bytes it has. These limits therefore count
 // markup: start tags, end tags and attributes. They do not depend on the machine, so all nodes accept the same files.
 const (
-	maxMarkup      = 24_000_000 // in all parts; enough for about two million cells
+	maxMarkup      = 18_000_000 // in all parts; enough for about 1.5 million cells
 	bytesPerMarkup = 40         // the bytes of text that cost as much as a tag
 
 	maxUnitMarkup = 1_000_000 // in a row or a small part, which are held in memory as a whole
