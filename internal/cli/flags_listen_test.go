@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"context"
 	"strings"
 	"testing"
 )
@@ -53,5 +54,15 @@ func TestPlatformEnv(t *testing.T) {
 		if got := out.String(); code != 2 || !strings.Contains(got, test.want) || strings.Contains(got, "hunter2") {
 			t.Errorf("%s with %s: got exit code %d and %q, want 2 and %q", test.command, test.variable, code, got, test.want)
 		}
+	}
+}
+
+func TestPlatformWithoutDatabaseWarns(t *testing.T) {
+	ctx, stop := context.WithCancel(t.Context())
+	stop()
+	var out logBuffer
+	Run(ctx, append(serveArgs(), "--platform-env", "--data-dir", t.TempDir()), nil, &out, &out)
+	if got := out.String(); !strings.Contains(got, "DATABASE_URL is not set") {
+		t.Errorf("the log has no warning: %s", got)
 	}
 }
