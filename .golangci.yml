@@ -127,6 +127,7 @@ linters:
             - github.com/cespare/xxhash/v2
             - github.com/jackc/pgx/v5
             - github.com/pressly/goose/v3
+            - go.opentelemetry.io/otel/trace$
             - modernc.org/sqlite
         ledgers:
           list-mode: strict

@@ -19,6 +19,17 @@
 // Statements run one at a time, and rows are written in id order. The SQL is limited to the subset that CockroachDB and
 // YugabyteDB share with PostgreSQL, but neither is tested.
 //
+// # Loads
+//
+// A load runs its own statement while one of the [Options.Readers] connections is free of loads. Otherwise it waits, and
+// up to 64 waiting loads share the next statement. No timer delays a load, and none joins a statement that has started,
+// so a load sees every commit that preceded it.
+//
+// Loads that share a statement stay independent. The statement runs until the last of them has given up. It leaves out
+// large snapshots and all fragments, and the affected loads then read their carts alone. If the server rejects the
+// statement, as it does for a corrupt page, all of its loads do so. The statement is traced as part of the first traced
+// load, to which the others get a link.
+//
 // # Lists
 //
 // Each row has an indexed label, which consists of the cart's kind and the time of its last write. For a bounded number

@@ -110,7 +110,7 @@ func TestNoPooler(t *testing.T) {
 	var timeout string
 	var prepared int
 	const left = "SELECT current_setting('statement_timeout'), (SELECT count(*) FROM pg_prepared_statements WHERE statement = $1)"
-	if err := s.readers.QueryRow(background, left, selectRows).Scan(&timeout, &prepared); err != nil || timeout != "3s" || prepared != 1 {
+	if err := s.readers.QueryRow(background, left, selectRow).Scan(&timeout, &prepared); err != nil || timeout != "3s" || prepared != 1 {
 		t.Errorf("got %s, %d, %v", timeout, prepared, err)
 	}
 }

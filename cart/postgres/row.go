@@ -16,6 +16,10 @@ import (
 const selectRows = `SELECT id, revision, state, checksum, ` + isSynchronous + ` FROM carts WHERE id = ANY($1)
 	UNION ALL SELECT id, CAST(0 AS BIGINT), delta, checksum, ` + isSynchronous + ` FROM fragments WHERE id = ANY($1)`
 
+// selectRow is selectRows for one cart. The server reuses its plan, whereas it plans an array of one id each time.
+const selectRow = `SELECT id, revision, state, checksum, ` + isSynchronous + ` FROM carts WHERE id = $1
+	UNION ALL SELECT id, CAST(0 AS BIGINT), delta, checksum, ` + isSynchronous + ` FROM fragments WHERE id = $1`
+
 // row holds the stored snapshot and fragments of one cart.
 type row struct {
 	revision  int64       // 0 if there is no snapshot
@@ -23,6 +27,7 @@ type row struct {
 	state     *crdt.State // nil if the snapshot is missing or unreadable
 	err       error       // set if the snapshot is damaged or newer
 	fragments []fragment
+	omitted   bool // selectShared left out some of the data, so the row must be read again
 }
 
 // fragment is a stored delta that has not been joined into the snapshot.
@@ -51,12 +56,17 @@ func bytesOf(ids []rules.ID) [][]byte {
 
 // readRows reads the snapshots and fragments of the given carts. Carts with neither are absent from the result.
 func (s *Store) readRows(ctx context.Context, c querier, ids [][]byte) (map[rules.ID]row, error) {
-	rows, err := c.Query(ctx, selectRows, ids)
+	return s.queryRows(ctx, c, len(ids), selectRows, ids)
+}
+
+// queryRows runs a statement that has the columns of selectRows, for the given number of carts.
+func (s *Store) queryRows(ctx context.Context, c querier, carts int, statement string, arg any) (map[rules.ID]row, error) {
+	rows, err := c.Query(ctx, statement, arg)
 	if err != nil {
 		return nil, err
 	}
 	defer rows.Close()
-	all := make(map[rules.ID]row, len(ids))
+	all := make(map[rules.ID]row, carts)
 	for rows.Next() {
 		var idBytes, encoded []byte
 		var revision, checksum int64
@@ -68,11 +78,14 @@ func (s *Store) readRows(ctx context.Context, c querier, ids [][]byte) (map[rule
 		var id rules.ID
 		copy(id[:], idBytes)
 		r := all[id]
-		if revision == 0 {
+		switch {
+		case encoded == nil:
+			r.omitted = true
+		case revision == 0:
 			f := fragment{checksum: checksum}
 			f.delta, f.err = stored.Decode(id, "fragment", encoded, checksum, crdt.DecodeDelta)
 			r.fragments = append(r.fragments, f)
-		} else {
+		default:
 			r.revision, r.checksum = revision, checksum
 			r.state, r.err = stored.Decode(id, "snapshot", encoded, checksum, crdt.DecodeState)
 		}

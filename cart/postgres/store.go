@@ -15,7 +15,6 @@ import (
 	"cartd/cart/internal/stored"
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/crdt"
 )
 
 // Options configure a [Store]. The zero value selects the defaults.
@@ -30,7 +29,7 @@ type Options struct {
 	ConnectTimeout time.Duration
 	// StatementTimeout bounds how long a statement may take. Default: 2 s.
 	StatementTimeout time.Duration
-	// Readers is the number of connections that Load may use at once. Default: 4.
+	// Readers is the number of connections that Load may use at once. Further loads share statements. Default: 4.
 	Readers int
 	// Replicated means that other nodes may have the first changes of a cart for which this store has only later ones.
 	// Such a cart is then not logged or counted as damaged. Load returns store.ErrIncomplete for it either way.
@@ -76,6 +75,7 @@ type Store struct {
 	closed  atomic.Bool
 	writers *pool // separate from readers, so that loads cannot delay commits
 	readers *pool
+	loads   loadQueue
 
 	breaker      *breaker
 	lastResponse atomic.Int64 // when the database last responded, in Unix nanoseconds
@@ -129,6 +129,7 @@ func Open(ctx context.Context, url string, opts Options) (*Store, error) {
 		damaged:    make(map[rules.ID]bool),
 		incomplete: make(map[rules.ID]bool),
 	}
+	s.loads.limit, s.loads.read = opts.Readers, s.readForLoads
 	s.fingerprint.Store(cmp.Or(opts.Landmarks, new(Landmarks)))
 	s.breaker = newBreaker(s.log, s.probe)
 	var running context.Context
@@ -191,6 +192,7 @@ func (s *Store) Close() error {
 			p.Close()
 		}
 	}
+	s.loads.close() // after the pools, so that waiting loads fail instead of running
 	return nil
 }
 
@@ -205,42 +207,16 @@ func (s *Store) runIdempotent(ctx context.Context, p *pool, run func(context.Con
 	return s.withBreaker(ctx, func() error {
 		waiting, cancel := s.withTimeout(ctx)
 		defer cancel()
-		err := run(waiting)
-		if err != nil && isBrokenConn(err) { // a server restart breaks all pooled connections
-			p.Reset()
-			err = run(waiting)
-		}
-		return err
+		return retryIfBroken(waiting, p, run)
 	})
 }
 
-// Load returns the join of all committed changes of a cart. It is interrupted if ctx is done. The error wraps
-// [store.ErrUnavailable] if the database is currently unavailable.
-func (s *Store) Load(ctx context.Context, id rules.ID) (*crdt.State, error) {
-	rows, err := s.rowsOf(ctx, id)
-	if isCorrupt(err) {
-		err = damaged(id, "cannot read its rows: %w", err)
-		s.markDamaged(id, err)
+// retryIfBroken calls run. If the connection is broken, it resets p and calls run once more.
+func retryIfBroken(ctx context.Context, p *pool, run func(context.Context) error) error {
+	err := run(ctx)
+	if err != nil && isBrokenConn(err) { // a server restart breaks all pooled connections
+		p.Reset()
+		err = run(ctx)
 	}
-	if err == nil {
-		err = s.trackNewer(id, rows[id])
-	}
-	if err != nil {
-		return nil, fmt.Errorf("postgres: load: %w", err)
-	}
-	state, gapCount, err := rows[id].load(id)
-	switch {
-	case errors.Is(err, rules.ErrNotFound):
-		s.clearDamaged(id)
-		return nil, err
-	case s.opts.Replicated && errors.Is(err, store.ErrIncomplete):
-		s.logGaps(id, len(rows[id].fragments))
-		return nil, fmt.Errorf("postgres: load: %w", err)
-	case err != nil:
-		s.markDamaged(id, err)
-		return nil, fmt.Errorf("postgres: load: %w", err)
-	}
-	s.clearDamaged(id)
-	s.logGaps(id, gapCount)
-	return state, nil
+	return err
 }
