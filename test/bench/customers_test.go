@@ -70,7 +70,7 @@ func (c *customerSet) read(times int, carts []harness.HeldCart) float64 {
 }
 
 func doChecked(client *driver.Client, r driver.Request) (body []byte, err error) {
-	a, err := client.Do(r)
+	a, err := asShopper(client, r)
 	if err == nil && a.Status >= http.StatusMultipleChoices {
 		err = fmt.Errorf("%s %s: %s", r.Method, r.Path, a.Body)
 	}

@@ -3,7 +3,6 @@
 package bench
 
 import (
-	"crypto/rand"
 	"fmt"
 	"net/url"
 	"runtime"
@@ -48,6 +47,7 @@ func BenchmarkTwoRegions(b *testing.B) {
 	median := measurement{name: "add with regions=2: median", unit: " ms"}
 	p99 := measurement{name: "p99", unit: " ms", limit: 90}
 	late := measurement{name: "extra delay of the proxy, p99", unit: " ms"}
+	harness.NoError(b, driver.Open(b.Context(), workers, schedule.Arrivals(), 5*time.Second, driver.NewRecorder(1))) // warm up
 	for range *benchRounds {
 		recorder := driver.NewRecorder(1)
 		runtime.GC()     // collect now, not during the measurement
@@ -65,11 +65,10 @@ func BenchmarkTwoRegions(b *testing.B) {
 }
 
 func addInTwoRegions(client *driver.Client, cart string, n uint64) driver.Outcome {
-	a, err := client.Do(driver.Request{
+	a, err := asShopper(client, driver.Request{
 		Method: "POST", Path: cart + "/line-items", Body: fmt.Sprintf(`{"sku":"SKU-%d","quantity":1}`, n%7),
 		Header: []driver.Field{
 			{Name: "Content-Type", Value: "application/json"},
-			{Name: "Idempotency-Key", Value: rand.Text()},
 			{Name: "Cart-Durability", Value: "regions=2"},
 		},
 	})

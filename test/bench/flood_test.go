@@ -237,7 +237,7 @@ func (c *caller) call(client *driver.Client, n uint64) driver.Outcome {
 		body := fmt.Sprintf(`{"sku":"TEE-%d"}`, n/2%11) // a line accepts only 2,000 adds
 		request = driver.Request{Method: "POST", Path: c.path + addPath, Header: c.header, Body: body}
 	}
-	return floodOutcome(client.Do(request))
+	return floodOutcome(asShopper(client, request))
 }
 
 func floodOutcome(response driver.Response, err error) driver.Outcome {

@@ -3,6 +3,7 @@
 package bench
 
 import (
+	"crypto/rand"
 	"fmt"
 	"net/http"
 	"strings"
@@ -39,6 +40,7 @@ func BenchmarkForward(b *testing.B) {
 			owner = n
 		}
 	}
+	seen := owner.Must("GET", path, "").Header.Get(contextHeader)
 	for _, request := range []struct{ name, method, path, body string }{
 		{"read", "GET", path, ""},
 		{"add", "POST", path + "/line-items", `{"sku":"SKU-0"}`},
@@ -50,10 +52,16 @@ func BenchmarkForward(b *testing.B) {
 					if (i+j)%2 == 1 { // alternate which node goes first
 						j, n = 1-j, map[*harness.Member]*harness.Member{owner: other, other: owner}[n]
 					}
+					headers := []string{contextHeader, seen}
+					if request.method != "GET" {
+						headers = append(headers, "Idempotency-Key", rand.Text())
+					}
 					began, before := time.Now(), ownCPU(b)
-					if a := n.Must(request.method, request.path, request.body); a.Status != http.StatusOK {
+					a := n.Must(request.method, request.path, request.body, headers...)
+					if a.Status != http.StatusOK {
 						b.Fatalf("%d %s", a.Status, a.Body)
 					}
+					seen = a.Header.Get(contextHeader)
 					cpu[j] += ownCPU(b) - before
 					took[j] += time.Since(began).Seconds()
 				}

@@ -36,7 +36,7 @@ func measureGrowth(b *testing.B, res *results) {
 			awaitStable(g.residentBytes)
 			memory = append(memory, float64(g.residentBytes())/float64(size))
 			adds := func() float64 {
-				return float64(g.openLoop(addWithKey, float64(size*growthRate), *benchDuration).completed)
+				return float64(g.openLoop(addToCart, float64(size*growthRate), *benchDuration).completed)
 			}
 			adds() // warm up the connections that nodes use for forwarding
 			busy := g.traffic(adds)

@@ -3,7 +3,6 @@
 package bench
 
 import (
-	crand "crypto/rand"
 	"errors"
 	"fmt"
 	"math"
@@ -33,11 +32,12 @@ func (l *load) dial(i int) *driver.Client {
 
 var jsonHeader = []driver.Field{{Name: "Content-Type", Value: "application/json"}}
 
-// post sends a POST request with a JSON body.
+// post sends a POST request with a JSON body, as a shopper.
 func post(c *driver.Client, path, body string) (driver.Response, error) {
-	return c.Do(driver.Request{Method: "POST", Path: path, Header: jsonHeader, Body: body})
+	return asShopper(c, driver.Request{Method: "POST", Path: path, Header: jsonHeader, Body: body})
 }
 
+// get sends a GET request without a context.
 func get(c *driver.Client, path string) (driver.Response, error) {
 	return c.Do(driver.Request{Method: "GET", Path: path})
 }
@@ -96,14 +96,16 @@ func createCart(c *driver.Client) (id string, err error) {
 	if err == nil && a.Status != 201 {
 		err = fmt.Errorf("create: %d %s", a.Status, a.Body)
 	}
-	return cartID(a.Body), err
+	id = cartID(a.Body)
+	keepContext(id, a)
+	return id, err
 }
 
 // cartID extracts the id from the response body of a create request.
 func cartID(created []byte) string {
 	_, id, _ := strings.Cut(string(created), `"id":"`) // the cart's id precedes the ids of its lines
 	id, _, _ = strings.Cut(id, `"`)
-	return id
+	return strings.Clone(id) // does not keep the whole response in memory
 }
 
 // each calls f concurrently for i from 0 to n-1, using the given number of connections per node. Call i goes to node i
@@ -132,18 +134,11 @@ func (l *load) each(connections, n int, f func(c *driver.Client, i int) error) {
 type call func(c *driver.Client, cart string, line int) (driver.Response, error)
 
 func readCart(c *driver.Client, cart string, _ int) (driver.Response, error) {
-	return get(c, cartPath+cart)
+	return asShopper(c, driver.Request{Method: "GET", Path: cartPath + cart})
 }
 
 func addToCart(c *driver.Client, cart string, line int) (driver.Response, error) {
 	return post(c, cartPath+cart+addPath, adds[line])
-}
-
-// addWithKey is addToCart with an Idempotency-Key, as a shop would send it. A node that forwards a write without a key
-// generates one anyway.
-func addWithKey(c *driver.Client, cart string, line int) (driver.Response, error) {
-	key := driver.Field{Name: "Idempotency-Key", Value: crand.Text()}
-	return c.Do(driver.Request{Method: "POST", Path: cartPath + cart + addPath, Header: append([]driver.Field{key}, jsonHeader...), Body: adds[line]})
 }
 
 // Kinds of responses, by how the write was acknowledged.

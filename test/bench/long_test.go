@@ -3,10 +3,9 @@
 package bench
 
 import (
-	"crypto/rand"
 	"errors"
 	"fmt"
-	"strings"
+	"slices"
 	"testing"
 	"time"
 
@@ -24,7 +23,6 @@ func BenchmarkLongCarts(b *testing.B) {
 	const carts = 100 // of each length
 	variants := []addVariant{
 		{name: "minimal", description: "minimal responses", limit: 1.5, minimal: true},
-		{name: "keyed", description: "minimal responses and an Idempotency-Key", limit: 1.5, minimal: true, keyed: true},
 		{name: "whole", description: "full responses"},
 		{name: "gzip", description: "full responses with gzip", gzip: true},
 	}
@@ -49,11 +47,11 @@ func BenchmarkLongCarts(b *testing.B) {
 	res.print()
 }
 
-// addVariant selects the headers that clients send with their adds, in addition to the context of their last response.
+// addVariant selects the headers that clients send with their adds, in addition to a key and a context.
 type addVariant struct {
-	name, description    string
-	limit                float64
-	minimal, keyed, gzip bool
+	name, description string
+	limit             float64
+	minimal, gzip     bool
 }
 
 // measure returns the CPU time per add in µs. Each cart has one client, which adds to five lines spread evenly over the
@@ -61,10 +59,8 @@ type addVariant struct {
 func (w addVariant) measure(b *testing.B, p *harness.Process, carts []string, lines int) float64 {
 	const connections = 25 // divides the number of carts, so each cart stays on one connection
 	l := &load{tb: b, targets: targetsOf(p)}
-	contexts := make([]string, len(carts))
 	l.each(connections, len(carts), func(c *driver.Client, i int) error {
-		a, err := readCart(c, carts[i], 0)
-		contexts[i] = strings.Clone(a.Header.Get("Cart-Context"))
+		_, err := readCart(c, carts[i], 0)
 		return err
 	})
 	n := int(*benchDuration / (100 * time.Microsecond))
@@ -72,34 +68,30 @@ func (w addVariant) measure(b *testing.B, p *harness.Process, carts []string, li
 		n /= 5
 	}
 	before := cpuOf(b, p.Cmd.Process.Pid)
-	l.each(connections, n, func(c *driver.Client, i int) (err error) {
+	l.each(connections, n, func(c *driver.Client, i int) error {
 		cart, line := i%len(carts), (2*(i/len(carts)%5)+1)*lines/10
-		contexts[cart], err = w.add(c, carts[cart], contexts[cart], line)
-		return err
+		return w.add(c, carts[cart], line)
 	})
 	return (cpuOf(b, p.Cmd.Process.Pid) - before) * 1e6 / float64(n)
 }
 
-// add adds one unit to a line and returns the response's context.
-func (w addVariant) add(c *driver.Client, cart, seen string, line int) (string, error) {
-	header := append([]driver.Field{{Name: "Cart-Context", Value: seen}}, jsonHeader...)
+// add adds one unit to a line.
+func (w addVariant) add(c *driver.Client, cart string, line int) error {
+	header := slices.Clone(jsonHeader)
 	if w.minimal {
 		header = append(header, driver.Field{Name: "Prefer", Value: "return=minimal"})
-	}
-	if w.keyed {
-		header = append(header, driver.Field{Name: "Idempotency-Key", Value: rand.Text()})
 	}
 	if w.gzip {
 		header = append(header, driver.Field{Name: "Accept-Encoding", Value: "gzip"})
 	}
-	a, err := c.Do(driver.Request{Method: "POST", Path: cartPath + cart + addPath, Header: header, Body: fmt.Sprintf(`{"sku":"SKU-%04d"}`, line)})
+	a, err := asShopper(c, driver.Request{Method: "POST", Path: cartPath + cart + addPath, Header: header, Body: fmt.Sprintf(`{"sku":"SKU-%04d"}`, line)})
 	switch {
 	case err != nil:
-		return "", err
+		return err
 	case a.Status != 200:
-		return "", fmt.Errorf("add: %d %s", a.Status, a.Body)
+		return fmt.Errorf("add: %d %s", a.Status, a.Body)
 	case w.minimal && a.Header.Get("Preference-Applied") == "":
-		return "", errors.New("the response has no Preference-Applied header")
+		return errors.New("the response has no Preference-Applied header")
 	}
-	return strings.Clone(a.Header.Get("Cart-Context")), nil
+	return nil
 }

@@ -43,6 +43,7 @@ func measureRegions(b *testing.B, res *results) {
 	harness.AwaitRegions(b, regions)
 	l := &load{tb: b, targets: targets[0]}
 	l.prepare(1000)
+	l.openLoop(addToCart, benchRate, warmUp)
 	details := harness.Grid{{"adds/s in one region", "probe writes", "visible remotely after p50, ms", "p90, ms", "p99, ms", "acknowledged in p99, ms", "extra delay of the proxy, p99, ms"}}
 	for _, rate := range []float64{200, benchRate} {
 		overshoot.take() // discard earlier samples
@@ -160,8 +161,7 @@ func portOf(tb testing.TB, address string) string {
 	return port
 }
 
-// delayProxy listens on a loopback address and relays connections to the same port of 127.0.0.1, adding a delay in both
-// directions.
+// delayProxy listens on a loopback address and relays connections to a local server, adding a delay in both directions.
 type delayProxy struct {
 	tb    testing.TB
 	host  string
@@ -189,13 +189,26 @@ func (l *delayErrors) take() []time.Duration {
 	return times
 }
 
-// open proxies port until the test ends.
+func (l *delayErrors) mean() (sum time.Duration) {
+	times := l.take()
+	for _, d := range times {
+		sum += d
+	}
+	return sum / time.Duration(max(1, len(times)))
+}
+
+// open proxies port to the same port of 127.0.0.1 until the test ends.
 func (d *delayProxy) open(port string) {
 	d.tb.Helper()
 	listener, err := net.Listen("tcp", net.JoinHostPort(d.host, port))
 	if err != nil {
 		d.tb.Fatal(err)
 	}
+	d.relay(listener, "tcp", net.JoinHostPort("127.0.0.1", port))
+}
+
+// relay connects the clients of listener to an address until the test ends.
+func (d *delayProxy) relay(listener net.Listener, network, address string) {
 	var running sync.WaitGroup
 	var mu sync.Mutex
 	var open []net.Conn
@@ -205,7 +218,7 @@ func (d *delayProxy) open(port string) {
 			if err != nil {
 				return // the listener is closed
 			}
-			out, err := net.Dial("tcp", net.JoinHostPort("127.0.0.1", port))
+			out, err := net.Dial(network, address)
 			if err != nil {
 				_ = in.Close() // the dialer sees the node as down
 				continue
@@ -239,11 +252,11 @@ func (d *delayProxy) pipe(to, from net.Conn) {
 	queue := make(chan chunk, 1<<16)
 	go func() {
 		defer close(queue)
+		b := make([]byte, 16<<10)
 		for {
-			b := make([]byte, 16<<10)
 			n, err := from.Read(b)
 			if n > 0 {
-				queue <- chunk{b[:n], time.Now().Add(d.delay)}
+				queue <- chunk{slices.Clone(b[:n]), time.Now().Add(d.delay)}
 			}
 			if err != nil {
 				return

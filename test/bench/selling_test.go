@@ -89,7 +89,7 @@ func productsArgs(tb testing.TB) []string {
 }
 
 func (s *storefront) send(c *driver.Client, method, cart, path, body string, more ...driver.Field) (driver.Response, error) {
-	return c.Do(driver.Request{Method: method, Path: cartPath + cart + path, Header: append(more, s.headers[cart]...), Body: body})
+	return asShopper(c, driver.Request{Method: method, Path: cartPath + cart + path, Header: append(more, s.headers[cart]...), Body: body})
 }
 
 func (s *storefront) read(c *driver.Client, cart string, _ int) (driver.Response, error) {

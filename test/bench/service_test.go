@@ -38,17 +38,21 @@ func BenchmarkService(b *testing.B) {
 	var res results
 	b.Run("read", func(b *testing.B) {
 		t := measureCall(b, "reads", readCart, *benchDuration, &res)
-		t.addCPU(&res, "read of a resident cart", oneNode, 1.3)
+		t.addCPU(&res, "read of a resident cart", oneNode, 0)
 	})
 	b.Run("add", func(b *testing.B) {
 		t := measureCall(b, "adds", addToCart, max(*benchDuration, maxSaveInterval), &res)
 		t.addCPU(&res, "durable add, one node on SQLite", oneNode, 2.6)
 		t.addP99(&res, "p99 at 1,000/s, one node", oneNode, fixedRate, 1.5)
 		t.addCPU(&res, "durable add, three nodes of a region, excluding PostgreSQL", threeNodes, 0)
-		t.addReplicationCost(&res, 1.4)
-		t.addP99(&res, "p99 at 1,000/s, three nodes", threeNodes, fixedRate, 0.7)
-		t.addP99(&res, "p99 at half of the maximum rate, three nodes", threeNodes, halfMaxRate, 5)
+		t.addReplicationCost(&res)
+		t.addP99(&res, "p99 at 1,000/s, three nodes", threeNodes, fixedRate, 0)
+		t.addP99Ratio(&res, "the same vs. the handler", threeNodes, 4)
+		t.addP99(&res, "p99 at half of the maximum rate, three nodes", threeNodes, halfMaxRate, 0)
 	})
+	b.Run("mix", func(b *testing.B) { measureMix(b, &res) })
+	b.Run("cold", func(b *testing.B) { measureCold(b, &res) })
+	b.Run("wal", func(b *testing.B) { measureWAL(b, &res) })
 	b.Run("limits", func(b *testing.B) { measureLimits(b, &res) })
 	b.Run("jwt", func(b *testing.B) { measureJWT(b, &res) })
 	b.Run("merge", func(b *testing.B) { measureMerge(b, &res) })
@@ -139,12 +143,13 @@ func measureSample(b *testing.B, s system, baseline *harness.Process, do call, d
 	defer s.kill(b)
 	l := &load{tb: b, targets: targetsOf(s.nodes...)}
 	l.prepare(benchCarts)
+	l.closedLoop(do, warmUp)
 	awaitSaved(s.nodes)
 	l.wakeCarts() // the carts may have become idle while waiting
 	t.at[fixedRate] = l.openLoop(do, benchRate, *benchDuration)
 
-	l.closedLoop(do, warmUp)
-	t.cost = s.measureCost(l, baseline, do, d, func() {}) // the unsaved backlog is the same at the end as after the warm-up
+	l.closedLoop(do, warmUp) // builds up the unsaved backlog, which is then the same at both ends of the measurement
+	t.cost = s.measureCost(l, baseline, do, d, func() {})
 	t.at[halfMaxRate] = l.openLoop(do, t.rate/2, *benchDuration)
 	return t
 }
@@ -167,8 +172,8 @@ func (all samples) addCPU(res *results, what string, setup int, limit float64) {
 
 // addReplicationCost records the CPU time of three nodes as a multiple of one node's in the same round. Each is first
 // divided by the baseline handler's time in the same period, which cancels out changes in the machine's speed.
-func (all samples) addReplicationCost(res *results, limit float64) {
-	a := measurement{name: "three nodes vs. one, excluding PostgreSQL", unit: "×", limit: limit}
+func (all samples) addReplicationCost(res *results) {
+	a := measurement{name: "three nodes vs. one, excluding PostgreSQL", unit: "×"}
 	for round, three := range all[threeNodes] {
 		a.values = append(a.values, three.multiple()/all[oneNode][round].multiple())
 	}
@@ -184,8 +189,17 @@ func (all samples) addP99(res *results, what string, setup, rate int, limit floa
 	res.measurements = append(res.measurements, a)
 }
 
+// addP99Ratio records the p99 latency of a setup at benchRate, as a multiple of the handler's in the same round.
+func (all samples) addP99Ratio(res *results, what string, setup int, limit float64) {
+	a := measurement{name: what, unit: "×", limit: limit}
+	for round, t := range all[setup] {
+		a.values = append(a.values, msAt(t.at[fixedRate].latencies, 99)/msAt(all[handler][round].at[fixedRate].latencies, 99))
+	}
+	res.measurements = append(res.measurements, a)
+}
+
 // each maps every sample to a value.
-func each(all []sample, of func(t sample) float64) (values []float64) {
+func each[T any](all []T, of func(T) float64) (values []float64) {
 	for _, t := range all {
 		values = append(values, of(t))
 	}

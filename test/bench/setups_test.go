@@ -4,6 +4,7 @@ package bench
 
 import (
 	"fmt"
+	"net/http"
 	"os/exec"
 	"path/filepath"
 	"strconv"
@@ -31,6 +32,7 @@ var (
 	onRedisReplica     = setup{"the same with a replica, `WAIT 1`", survivesCrash + "; a lost machine, after a failover", func(tb testing.TB) system { return startOnRedis(tb, 1) }}
 	onPostgres         = setup{"PostgreSQL, one row per line", survivesCrash, startOnPostgres}
 	cartdAlone         = setup{"cartd, one node on SQLite", survivesCrash, func(tb testing.TB) system { return serving(harness.Start(tb, tb.TempDir())) }}
+	cartdOnPostgres    = setup{"cartd, one node on PostgreSQL", survivesCrash, startOneNode}
 	cartdRegion        = setup{"cartd, three nodes on PostgreSQL", "a lost machine, without a failover; a power cut of all nodes only once saved, within 5 s", startThreeNodes}
 )
 
@@ -57,6 +59,18 @@ func (s system) kill(tb testing.TB) {
 	for _, store := range s.stores {
 		store.Kill(tb)
 	}
+}
+
+func startOneNode(tb testing.TB) system {
+	server := pgtest.Start(tb)
+	return system{[]*harness.Process{startStandalone(tb, server.URL)}, []storeServer{server}}
+}
+
+// startStandalone starts a standalone node on PostgreSQL and waits until it is ready.
+func startStandalone(tb testing.TB, url string) *harness.Process {
+	p := harness.StartOn(tb, "--database-url", url, "--drain-time", "0s")
+	harness.Await(tb, "the node is ready", func() bool { return p.ReadyStatus() == http.StatusOK })
+	return p
 }
 
 func startThreeNodes(tb testing.TB) system {
@@ -102,10 +116,15 @@ func startLinkedHandlers(tb testing.TB) system {
 	return serving(startBaseline(tb, "linked", a), startBaseline(tb, "linked", b, a), startBaseline(tb, "linked", c, a, b))
 }
 
+// startPlainDatabase starts the server of the plain PostgreSQL service. Its planner settings reflect that all rows are in
+// memory.
+func startPlainDatabase(tb testing.TB, settings ...string) *pgtest.Server {
+	return pgtest.Start(tb, append(settings, "random_page_cost=1.1", "plan_cache_mode=force_generic_plan")...)
+}
+
 func startOnPostgres(tb testing.TB) system {
-	// The planner settings reflect that all rows are in memory. The pool size is a trade-off: more connections share
-	// more commits, but cause more context switches.
-	server := pgtest.Start(tb, "random_page_cost=1.1", "plan_cache_mode=force_generic_plan")
+	server := startPlainDatabase(tb)
+	// The pool size is a trade-off: more connections share more commits, but cause more context switches.
 	return system{[]*harness.Process{startBaseline(tb, "postgres", server.URL+"&pool_max_conns=8")}, []storeServer{server}}
 }
 

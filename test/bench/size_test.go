@@ -49,6 +49,9 @@ func BenchmarkSize(b *testing.B) {
 			measurement{name: what + ", many vs. few", unit: "×", limit: limit, values: ratios})
 	}
 	p99 := func(do call) func(*filledNode) float64 {
+		for _, n := range []*filledNode{few, many} {
+			n.shoppers.openLoop(do, benchRate, warmUp)
+		}
 		return func(n *filledNode) float64 {
 			return msAt(n.shoppers.openLoop(do, benchRate, *benchDuration).latencies, 99)
 		}
@@ -85,7 +88,7 @@ func startFilled(b *testing.B, carts int) *filledNode {
 	n.ready = time.Since(began)
 	n.shoppers = &load{tb: b, targets: targetsOf(n.Process)}
 	n.shoppers.each(16, carts, func(c *driver.Client, i int) error {
-		_, err := readCart(c, ids[i], 0)
+		_, err := get(c, cartPath+ids[i]) // keeps no context, because there are millions
 		return err
 	})
 	// Keep only a sample of the ids, because all of them would keep the benchmark's own garbage collector busy. The

@@ -9,12 +9,12 @@ import (
 
 // schema indexes no column that changes and leaves free space in each page, so that updates are heap-only (HOT).
 const schema = `
-CREATE TABLE carts (
+CREATE TABLE IF NOT EXISTS carts (
 	id         text COLLATE "C" PRIMARY KEY,
 	currency   text NOT NULL,
 	expires_at timestamptz NOT NULL
 ) WITH (fillfactor = 70);
-CREATE TABLE lines (
+CREATE TABLE IF NOT EXISTS lines (
 	cart_id  text COLLATE "C" REFERENCES carts ON DELETE CASCADE,
 	sku      text COLLATE "C",
 	quantity bigint NOT NULL,
@@ -40,7 +40,7 @@ FROM carts LEFT JOIN lines ON cart_id = id WHERE id = $1 AND expires_at > now()`
 // postgresStore keeps one row per cart and one per line. pgx prepares each statement once per pooled connection.
 type postgresStore struct{ pool *pgxpool.Pool }
 
-// openPostgres connects to an empty database and creates the tables.
+// openPostgres connects to a database and creates the tables if they are missing.
 func openPostgres(ctx context.Context, url string) (store, error) {
 	pool, err := pgxpool.New(ctx, url)
 	if err != nil {
