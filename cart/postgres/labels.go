@@ -55,7 +55,7 @@ func (s *Store) checkTable(ctx context.Context, c querier) error {
 	case t.ready():
 		return nil
 	case t.restoring():
-		return fmt.Errorf("%w: %w", store.ErrUnlisted, errRestoring)
+		return fmt.Errorf("%w: %w", store.ErrUnlistedYet, errRestoring)
 	case !t.owned || s.opts.ReadOnly:
 		return fmt.Errorf("%w: %w", store.ErrUnlisted, errNotOwner)
 	}

@@ -59,7 +59,9 @@ func (s *Store) writeNote(ctx context.Context, key noteKey, note []byte, conditi
 func (s *Store) swapNote(ctx context.Context, key noteKey, old, next []byte, condition string) (swapped bool, err error) {
 	statement, args := "UPDATE fragments SET delta = $1 WHERE id = '' AND checksum = %d AND delta = $2 AND %s", []any{next, old}
 	if old == nil {
-		statement, args = "INSERT INTO fragments (id, checksum, delta) SELECT ''::BYTEA, %d, $1::BYTEA WHERE %s ON CONFLICT DO NOTHING", args[:1]
+		// Naming the key makes this fail while a dump is being restored, where a second copy of the note would break the key.
+		statement = "INSERT INTO fragments (id, checksum, delta) SELECT ''::BYTEA, %d, $1::BYTEA WHERE %s ON CONFLICT (id, checksum) DO NOTHING"
+		args = args[:1]
 	}
 	err = s.runIdempotent(ctx, s.writers, func(ctx context.Context) error {
 		tag, err := s.writers.Exec(ctx, fmt.Sprintf(statement, key, condition), args...)

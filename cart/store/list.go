@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"cartd/cart/rules"
@@ -23,6 +24,9 @@ type Lister interface {
 
 // ErrUnlisted means that the store lacks the index for listing carts. The error that wraps it explains why.
 var ErrUnlisted = errors.New("carts cannot be listed")
+
+// ErrUnlistedYet is an [ErrUnlisted] that is expected to end by itself.
+var ErrUnlistedYet = fmt.Errorf("%w yet", ErrUnlisted)
 
 // Query selects a page of carts.
 type Query struct {

@@ -49,14 +49,14 @@ type Node struct {
 	secrets       atomic.Pointer[webhook.Secrets] // sign webhooks and requests to the shop
 	catalog       atomic.Pointer[rules.Catalogue]
 
-	serving atomic.Bool  // the fields above are initialized
-	joining atomic.Bool  // the node is still catching up with its peers
-	streams atomic.Int64 // number of open event streams
-	sharing sharedAddress
-	tracker status.Tracker
-	losses  metrics.Losses
-	running context.Context // canceled when Stop begins
-	halt    context.CancelFunc
+	serving       atomic.Bool  // the fields above are initialized
+	joining       atomic.Bool  // the node is still catching up with its peers
+	streams       atomic.Int64 // number of open event streams
+	sharedAddress sharedAddress
+	tracker       status.Tracker
+	losses        metrics.Losses
+	running       context.Context // canceled when Stop begins
+	halt          context.CancelFunc
 
 	public, admin         *http.Server
 	publicAddr, adminAddr net.Addr

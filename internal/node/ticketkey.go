@@ -43,23 +43,22 @@ const sharedTicketTime = 2 * cart.TicketTime
 
 // currentTicketSecrets returns the secrets for verifying tickets. The first one also signs them.
 //
-// Standalone nodes on one database have only the customer key in common, so they derive a secret from that. A key that
-// they created themselves is in the database, where it would let a reader forge tickets. They therefore use it only while
-// they share the database.
+// Standalone nodes on one database have only the customer key in common, so they derive a secret from that. That key
+// may be in the database or a backup, where it would let a reader forge tickets. They therefore use it only while they
+// share the database.
 func (n *Node) currentTicketSecrets() [][]byte {
 	own := *n.ticketSecrets.Load()
 	if n.region != nil || n.config.DatabaseURL == "" {
 		return own
 	}
 	key, err := n.customers.key()
-	configured := n.config.Customers.Key != nil
-	if err != nil || !configured && !n.service.SharedWithin(sharedTicketTime) {
+	if err != nil || !n.service.SharedWithin(sharedTicketTime) {
 		return own
 	}
 	mac := hmac.New(sha256.New, key[:])
 	mac.Write([]byte("cartd standalone tickets"))
 	common := [][]byte{mac.Sum(nil)}
-	if configured || n.service.SharedWithin(0) {
+	if n.service.SharedWithin(0) {
 		return slices.Concat(common, own)
 	}
 	return slices.Concat(own, common)

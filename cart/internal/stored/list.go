@@ -32,7 +32,7 @@ func LabelOf(s *crdt.State) Label {
 const LabelWait = time.Second
 
 // ErrIndexing means that carts cannot be listed until all rows are labeled.
-var ErrIndexing = fmt.Errorf("%w yet: carts written by an earlier release are being indexed", store.ErrUnlisted)
+var ErrIndexing = fmt.Errorf("%w: carts written by an earlier release are being indexed", store.ErrUnlistedYet)
 
 // IsOfKind reports whether s belongs in the list of the given kind. It is false for nil and for tombstones.
 func IsOfKind(s *crdt.State, kind rules.Kind) bool {

@@ -83,7 +83,7 @@ func choose(ctx context.Context, db Database, stored, own *rules.CustomerKey) (*
 		return own, nil
 	}
 	newest, _, err := db.List(ctx, store.Query{Kind: rules.CustomerCart, NewestFirst: true, Limit: cartsPerPage})
-	if errors.Is(err, store.ErrUnavailable) || ctx.Err() != nil {
+	if errors.Is(err, store.ErrUnavailable) || errors.Is(err, store.ErrUnlistedYet) || ctx.Err() != nil {
 		return nil, errors.Join(err, ctx.Err())
 	}
 	// After any other error the database cannot list carts, perhaps for good. That must not keep customers out.

@@ -49,14 +49,15 @@ func TestAgree(t *testing.T) {
 		used              keys
 		listErr, wantErr  error
 	}{
-		"a new container":            {stored: a, used: keys{a}, want: a},
-		"a key from the disk":        {own: a, used: keys{a}, want: a},
-		"neither key was used":       {stored: a, own: b, want: a},
-		"the stored key was used":    {stored: a, own: b, used: keys{a}, want: a},
-		"both keys were used":        {stored: a, own: b, used: keys{a, b}, want: a},
-		"only the node's was used":   {stored: a, own: b, used: keys{b}, want: b},
-		"the used key is elsewhere":  {used: keys{a}, wantErr: ErrMissing},
-		"the carts cannot be listed": {listErr: store.ErrUnavailable, wantErr: store.ErrUnavailable},
+		"a new container":             {stored: a, used: keys{a}, want: a},
+		"a key from the disk":         {own: a, used: keys{a}, want: a},
+		"neither key was used":        {stored: a, own: b, want: a},
+		"the stored key was used":     {stored: a, own: b, used: keys{a}, want: a},
+		"both keys were used":         {stored: a, own: b, used: keys{a, b}, want: a},
+		"only the node's was used":    {stored: a, own: b, used: keys{b}, want: b},
+		"the used key is elsewhere":   {used: keys{a}, wantErr: ErrMissing},
+		"the carts are being indexed": {listErr: store.ErrUnlistedYet, wantErr: store.ErrUnlistedYet},
+		"the carts cannot be listed":  {listErr: store.ErrUnavailable, wantErr: store.ErrUnavailable},
 	} {
 		t.Run(name, func(t *testing.T) {
 			db := &fakeDatabase{listErr: test.listErr}

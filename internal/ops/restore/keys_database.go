@@ -37,6 +37,27 @@ func usedKeyIn(ctx context.Context, db *postgres.Store) (key *rules.CustomerKey,
 	}
 }
 
+// useTargetsStoredKey makes the restore move the backup's customer carts to the key in a target database, if that is
+// another key and has created the newest customer cart. The nodes made such a key if they served before the restore.
+func (r *restoration) useTargetsStoredKey(ctx context.Context) error {
+	db, ok := r.into.(*postgres.Store)
+	if !ok || r.keys.given || r.keys.backup == nil {
+		return nil
+	}
+	key, _, err := usedKeyIn(ctx, db)
+	if key == nil || sameKey(key, r.keys.backup) {
+		return err
+	}
+	newest, _, err := db.List(ctx, store.Query{Kind: rules.CustomerCart, NewestFirst: true, Limit: 1})
+	if len(newest) > 0 && derivedFrom(key, newest[0].ID, newest[0].State) {
+		r.keys.store, r.keys.given = key, true
+	}
+	if errors.Is(err, store.ErrUnlisted) {
+		return nil
+	}
+	return err
+}
+
 // copyStoredKey copies the customer key from a source database to a target database, unless the target's own has created
 // carts. It reports whether the target has the source's key afterward.
 func (r *restoration) copyStoredKey(ctx context.Context, out io.Writer) (bool, error) {

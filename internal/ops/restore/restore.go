@@ -37,6 +37,9 @@ func Run(ctx context.Context, from string, into Target, out io.Writer, log *slog
 	if r.keys, err = into.customerKeys(ctx, from, source); err != nil {
 		return err
 	}
+	if err := r.useTargetsStoredKey(ctx); err != nil {
+		return err
+	}
 	if err := r.run(ctx); err != nil {
 		return fmt.Errorf("stopped after %d carts: %w; restored carts are kept, and it is safe to run the same restore again", r.read, err)
 	}

@@ -5,6 +5,7 @@ package platform
 import (
 	"net/http"
 	"os"
+	"strings"
 	"testing"
 
 	"cartd/internal/keyfile"
@@ -72,4 +73,34 @@ func TestRestoreCopiesTheStoredKey(t *testing.T) {
 	harness.StartOn(t, "--database-url", into).Terminate() // creates a key of its own
 	harness.MustRestore(t, harness.RestoreCounts{Changed: 1}, "--database-url", into, from)
 	wantCustomerCart(t, harness.StartOn(t, "--database-url", into), path)
+}
+
+// After a database is lost, the platform starts nodes on an empty one, and customers shop before the restore.
+func TestRestoreMovesCartsToTheKeyInUse(t *testing.T) {
+	t.Parallel()
+	from, into := pgtest.New(t), pgtest.New(t)
+	for url, customer := range map[string]string{from: "anna", into: "bert"} {
+		node := harness.StartOn(t, "--database-url", url)
+		node.AddToOwn(customer, 1)
+		node.Terminate()
+	}
+	harness.MustRestore(t, harness.RestoreCounts{Changed: 1}, "--database-url", into, from)
+	node := harness.StartOn(t, "--database-url", into)
+	for _, customer := range []string{"anna", "bert"} {
+		if lines := node.AsCustomer(customer, http.StatusOK, "GET", harness.OwnCart, "").Cart.LineItems; len(lines) != 1 {
+			t.Errorf("%s has the lines %+v, want one", customer, lines)
+		}
+	}
+}
+
+// A dump creates its primary keys last, which fails if a node has inserted a second copy of a row meanwhile.
+func TestNodeInsertsNothingIntoADumpThatIsBeingRestored(t *testing.T) {
+	t.Parallel()
+	url := pgtest.New(t)
+	node := harness.StartOn(t, "--database-url", url)
+	harness.NoError(t, pgtest.Exec(url, "ALTER TABLE fragments DROP CONSTRAINT fragments_pkey; DELETE FROM fragments"))
+	harness.Await(t, "the heartbeat fails", func() bool { return strings.Contains(node.Output(), "cannot renew this node's heartbeat") })
+	if n, err := pgtest.Count(url, "fragments"); n != 0 || err != nil {
+		t.Errorf("the table has %d rows, error %v; want none", n, err)
+	}
 }
