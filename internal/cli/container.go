@@ -40,7 +40,7 @@ func containerMemory() byteSize {
 }
 
 // fitInto lowers the defaults that cannot fit into a container with the given memory limit. It never changes a setting
-// that the operator has made.
+// that the operator has made, and changes nothing if the operator has sized the node with --memory.
 func (c *config) fitInto(limit byteSize, given func(flag string) bool, log *slog.Logger) {
 	if limit == 0 {
 		return
@@ -48,17 +48,17 @@ func (c *config) fitInto(limit byteSize, given func(flag string) bool, log *slog
 	// Carts take up to twice their budget, the failover buffer a quarter, and garbage an eighth.
 	const mib = 1 << 20
 	fits := max((limit-fixedMemory)/5*2/mib*mib, minFittedMemory)
-	switch {
-	case c.memory <= fits:
-	case !given("memory"):
-		c.memory = fits
-		log.Info("lowered the default of --memory to fit the container", "memory", c.memory.String(), "container_limit", limit.String())
-	case c.memory > limit/2:
+	if given("memory") && c.memory > max(fits, limit/2) {
 		log.Warn("--memory is too large for the container, so the node may be killed when carts fill it; remove the setting or raise the limit",
 			"memory", c.memory.String(), "container_limit", limit.String(), "fits", fits.String())
 	}
+	if given("memory") || c.memory <= fits {
+		return
+	}
+	c.memory = fits
+	log.Info("lowered the default of --memory to fit the container", "memory", c.memory.String(), "container_limit", limit.String())
 	p := &c.public
-	room := max((limit-fixedMemory-min(c.memory, fits))/connectionMemory, minFittedConnections)
+	room := max((limit-fixedMemory-fits)/connectionMemory, minFittedConnections)
 	if room < byteSize(p.maxConnections) && !given("max-connections") && !given("max-streams") {
 		p.maxConnections, p.maxStreams = int(room), int(room)*p.maxStreams/p.maxConnections
 		log.Info("lowered the defaults of --max-connections and --max-streams to fit the container",

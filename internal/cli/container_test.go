@@ -27,6 +27,8 @@ func TestFitIntoContainer(t *testing.T) {
 		{1 << 30, "", 358 * mib, 8608, 5738, "memory=358MiB"},
 		{512 * mib, "", 153 * mib, 3696, 2464, "max_streams=2464"},
 		{256 * mib, "", 51 * mib, 1232, 821, "memory=51MiB"},
+		{768 * mib, "--memory 256MiB", 256 * mib, 15_000, 10_000, ""},
+		{256 * mib, "--max-streams 5000", 51 * mib, 15_000, 5000, "memory=51MiB"},
 		{64 * mib, "", 8 * mib, 300, 200, "memory=8MiB"},
 		{256 * mib, "--memory 1GiB --max-streams 5000", 1024 * mib, 15_000, 5000, "--memory is too large"},
 		{256 * mib, "--memory 32MiB --max-connections 12000", 32 * mib, 12_000, 10_000, ""},

@@ -49,7 +49,7 @@ func fromEnvironment(cmd *cobra.Command, environ []string) error {
 		switch {
 		case !ok:
 			return fmt.Errorf("unknown %s%s", name, didYouMean(envPrefix, name, slices.Sorted(maps.Keys(known))))
-		case f == nil, f.Changed:
+		case f == nil, f.Changed, given[secretTwin(flags, f)]:
 			continue
 		case f.Name == fsyncElsewhereFlag && hasLedger: // it also applies to the ledger, so --data-dir does not override it
 		case given[overriddenBy[f.Name]], given[urlTwins[overriddenBy[f.Name]]], given[urlTwins[f.Name]]:

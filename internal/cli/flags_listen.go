@@ -44,7 +44,11 @@ func (c *config) applyBind(given func(flag string) bool) error {
 	if _, err := netip.ParseAddr(bind); err != nil && !isHost(bind) {
 		return fmt.Errorf("--%s is %q; it must be an IP address or host name of this machine, without a port", bindFlag, c.bind)
 	}
-	if _, err := net.ResolveIPAddr("ip", bind); err != nil {
+	resolved, err := net.ResolveIPAddr("ip", bind)
+	if err == nil {
+		err = checkNotLoopback(bind, resolved.IP)
+	}
+	if err != nil {
 		return fmt.Errorf("--%s: %w", bindFlag, err)
 	}
 	for _, l := range c.listeners() {
@@ -54,6 +58,15 @@ func (c *config) applyBind(given func(flag string) bool) error {
 		}
 	}
 	return nil
+}
+
+// checkNotLoopback rejects a host name that unexpectedly stands for a loopback address, as a machine's own name does on
+// Debian. Each node would then serve alone.
+func checkNotLoopback(host string, ip net.IP) error {
+	if _, err := netip.ParseAddr(host); err == nil || !ip.IsLoopback() || strings.EqualFold(host, "localhost") {
+		return nil
+	}
+	return fmt.Errorf("%s is the loopback address %s on this machine, which other machines cannot reach; use the machine's IP address", host, ip)
 }
 
 // checkListeners rejects invalid listen addresses, and any address that two listeners share.

@@ -3,6 +3,7 @@ package cli
 import (
 	"bytes"
 	"context"
+	"net"
 	"strings"
 	"testing"
 )
@@ -23,6 +24,16 @@ func TestBind(t *testing.T) {
 	for _, bad := range []string{"", "10.0.0.7:8080", "10.0.0.0/8"} {
 		if _, err := ParseServeFlags([]string{"--bind", bad}, nil); err == nil || !strings.HasPrefix(err.Error(), "--bind is") {
 			t.Errorf("--bind %q: got %v", bad, err)
+		}
+	}
+}
+
+func TestBindNameMustNotBeLoopback(t *testing.T) {
+	for test, ok := range map[[2]string]bool{
+		{"cart-1", "127.0.1.1"}: false, {"cart-1", "10.0.0.7"}: true, {"localhost", "127.0.0.1"}: true, {"127.0.1.1", "127.0.1.1"}: true,
+	} {
+		if err := checkNotLoopback(test[0], net.ParseIP(test[1])); (err == nil) != ok {
+			t.Errorf("%s at %s: got %v", test[0], test[1], err)
 		}
 	}
 }

@@ -41,6 +41,20 @@ func (c *secretConfig) flags(f *pflag.FlagSet, fileFlag, usage string) {
 
 func (c *secretConfig) valueFlag() string { return strings.TrimSuffix(c.fileFlag, "-file") }
 
+// secretTwin returns the other flag of the secret that f sets, or "" if there is none. That flag on the command line
+// overrides the variable of f. The cluster key is exempt, because released versions reject that combination.
+func secretTwin(flags *pflag.FlagSet, f *pflag.Flag) string {
+	name, isFile := strings.CutSuffix(f.Name, "-file")
+	value := flags.Lookup(name)
+	switch {
+	case value == nil || value.Value.Type() != new(secretValue).Type() || name+"-file" == keyFileFlag:
+		return ""
+	case isFile:
+		return name
+	}
+	return name + "-file"
+}
+
 // given reports whether either flag is set. An empty value counts, because it usually means that a platform's secret
 // is missing.
 func (c *secretConfig) given() bool { return c.file != "" || c.value.given }

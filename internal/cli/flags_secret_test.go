@@ -47,6 +47,17 @@ func TestSecretsAsVariables(t *testing.T) {
 	}
 }
 
+func TestSecretFlagOverridesItsTwinsVariable(t *testing.T) {
+	secret := "whsec_" + strings.TrimSpace(keygen(t))
+	file := filetest.New(t, secret)
+	if c := mustConfig(t, "--webhook-secret-file "+file, "CARTD_WEBHOOK_SECRET=invalid"); c.Checkout.WebhookSecretFile != file {
+		t.Errorf("got the file %q, want %q", c.Checkout.WebhookSecretFile, file)
+	}
+	if c := mustConfig(t, "--webhook-secret "+secret, "CARTD_WEBHOOK_SECRET_FILE=missing"); len(c.Checkout.WebhookSecrets) != 1 {
+		t.Error("the flag's secret is not used")
+	}
+}
+
 // TestSecretsAreNeverPrinted makes the usual mistakes with each secret.
 func TestSecretsAreNeverPrinted(t *testing.T) {
 	key, line := apikey(t, "--scope", "admin")

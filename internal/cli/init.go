@@ -55,7 +55,7 @@ func initCommand(environ []string) *cobra.Command {
 	f.StringVar(&p.DatabaseURL, databaseURLFlag, "", "PostgreSQL database of the nodes; required with --nodes")
 	f.StringVar(&p.SecretsFrom, "secrets-from", "", "directory with the customer.key and other key files of existing nodes, such as /etc/cartd; only missing keys are generated")
 	f.BoolVar(&p.InPlace, "in-place", false, "for one node without the packages: use the files in DIR instead of in /etc/cartd")
-	for _, name := range []string{"nodes", "secrets-from", "in-place"} {
+	for _, name := range []string{"nodes", "region", "secrets-from", "in-place"} {
 		program.NoVariable(f.Lookup(name))
 	}
 	return cmd
@@ -81,6 +81,8 @@ func checkPlan(p setup.Plan, given func(flag string) bool) error {
 		return errors.New("--in-place is for one node, and contradicts --nodes")
 	case region && !given(databaseURLFlag):
 		return errors.New("a region needs a PostgreSQL database; set CARTD_DATABASE_URL")
+	case !given("region") && p.JoinsCluster():
+		return errors.New("--secrets-from has a cluster key, so set --region: the name of that region for more of its nodes, or a new name for another region")
 	case !isName(p.Region) || p.Region == "":
 		return fmt.Errorf("--region is %q; it must be 1 to 64 letters, digits, dots, hyphens or underscores", p.Region)
 	case given(databaseURLFlag):

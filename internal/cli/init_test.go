@@ -84,6 +84,13 @@ func TestInitOneNode(t *testing.T) {
 	}
 }
 
+func TestInitIgnoresTheRegionVariable(t *testing.T) {
+	var out bytes.Buffer
+	if code := Run(t.Context(), []string{"init", t.TempDir()}, []string{"CARTD_REGION=eu"}, &out, &out); code != 0 {
+		t.Errorf("exit code %d: %s", code, &out)
+	}
+}
+
 func TestInitRegion(t *testing.T) {
 	const url = `postgres://cartd:hunter2$'x@db.internal/cartd?sslmode=require&connect_timeout=3`
 	first, second := t.TempDir(), t.TempDir()
@@ -103,6 +110,9 @@ func TestInitRegion(t *testing.T) {
 		"10.0.0.7:7946 [fd00::8]:7946 [fd00::8]:7947 127.0.0.1:8081 "+url; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
+	if code, _, got := cartd(t, "init", t.TempDir(), "--nodes", "10.1.0.7", "--database-url", url, "--secrets-from", filepath.Join(second, "etc")); code != 2 || !strings.Contains(got, "set --region") {
+		t.Errorf("a further region without a name: got exit code %d and %q", code, got)
+	}
 	// The commented settings are valid too, apart from the one that replaces another.
 	settings = strings.ReplaceAll(strings.ReplaceAll(settings, "#CARTD_", "CARTD_"), "\nCARTD_CATALOG_URL", "\n#")
 	if c := mustConfig(t, "", variablesOf(t, settings)...); c.Cluster.Region != "local" || c.Cluster.WANListen != "[fd00::8]:7948" {
@@ -121,7 +131,7 @@ func TestInitChangesNothingOnError(t *testing.T) {
 	before := filesIn(t, dir)
 	const database = " --database-url postgres://db/cartd"
 	for args, want := range map[string]string{
-		"":                      "already exists",
+		"":                      "--secrets-from " + filepath.Join(dir, "etc"),
 		"--region eu":           "needs --nodes",
 		"--nodes 10.0.0.7":      "needs a PostgreSQL database",
 		"--secrets-from " + dir: "copy the shop's customer key",

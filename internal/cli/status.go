@@ -38,7 +38,8 @@ func statusCommand(environ []string) *cobra.Command {
 		Use:   "status",
 		Short: "Show a region's health and any problems",
 		Long: "Report whether nodes accept writes and keep acknowledged writes safe, and list any problems. The report covers only\n" +
-			"the queried nodes, so pass --all to check a whole region. That reports a lost node for a minute; to keep\nreporting it, list every node in --admin instead.\n\n" +
+			"the queried nodes, so pass --all to check a whole region. That reports a lost node for a minute. To keep\n" +
+			"reporting it, list every node in --admin instead.\n\n" +
 			"Exit codes: 0 ok, 3 at risk (writes are accepted and safe, but one more failure may change that), 4 failing (a\n" +
 			"node rejects writes), 1 no node responds, 2 invalid flags.",
 	}, func(w io.Writer, readings []status.Reading) error {

@@ -31,7 +31,7 @@ func (n *Node) warnAboutConfig() {
 	}
 	self := n.region.Status().Self
 	if a, err := netip.ParseAddrPort(self.LinkAddr); err == nil && a.Addr().IsLoopback() && joinsOtherMachines(slices.Concat(c.Cluster.Join, c.Cluster.JoinWAN)) {
-		n.log.Warn("nodes on other machines cannot reach this node because it listens on a loopback address; check --gossip-listen, --link-listen, --wan-listen and --advertise-host",
+		n.log.Warn("nodes on other machines cannot reach this node because it listens on a loopback address; check --bind, --gossip-listen, --link-listen, --wan-listen and --advertise-host",
 			"gossip", self.GossipAddr, "link", self.LinkAddr)
 	}
 }

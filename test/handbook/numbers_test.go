@@ -71,6 +71,8 @@ func figures(t *testing.T) []figure {
 		{"is normal for {a minute}", "internal/ops/status", "CatchUp"},
 		{"its members` after {3 minutes}", "gossip", "splitAfter"},
 		{"still counts for {30 s}", "gossip/replication", "replaceAfter"},
+		{"takes more than {45 days}", "cart/rules", "cutoffWait * 24 * 3600 * 1000000000"},
+		{"at the earliest {46 days}", "cart/rules", "(cutoffWait + 1) * 24 * 3600 * 1000000000"},
 		{"keep trying for {48 hours}", "cart/rules", "RetryWindow"},
 		{"`--tolerate` peers (default {1}", here, fmt.Sprint(defaults.Cluster.Tolerate)},
 		{"are resolved every {15 s}", "gossip", "rejoinEvery"},

@@ -64,7 +64,8 @@ func (p Plan) Write() (report string, err error) {
 		name := filepath.Join(p.Dir, f.name)
 		if err := create(name, f.text); err != nil {
 			if errors.Is(err, fs.ErrExist) {
-				err = fmt.Errorf("%s already exists, so nothing was written; name another directory", name)
+				err = fmt.Errorf("%s already exists, so nothing was written; for the same shop, name another directory and keep the secrets with --secrets-from %s",
+					name, quote(filepath.Join(p.Dir, sharedDir)))
 			}
 			for _, name := range written {
 				err = errors.Join(err, os.Remove(name))
@@ -74,6 +75,12 @@ func (p Plan) Write() (report string, err error) {
 		written = append(written, name)
 	}
 	return p.report(files), nil
+}
+
+// JoinsCluster reports whether the plan's nodes get the cluster key of existing nodes.
+func (p Plan) JoinsCluster() bool {
+	_, err := p.existing(clusterKeysFile, checkWith(keyfile.Source.Keyring))
+	return err == nil && len(p.Nodes) > 0
 }
 
 // nodeDir returns the directory of a node's own settings. It has no colon, which rsync would take for a host's name.

@@ -107,19 +107,23 @@ func (p Plan) report(files []file) string {
 		fmt.Fprintf(table, "  %s\t%s\n", filepath.Join(p.Dir, f.name), f.purpose)
 	}
 	_ = table.Flush() // a strings.Builder cannot fail
+	if p.SecretsFrom == "" {
+		b.WriteString("\nThese secrets are new. If the shop already runs cartd, do not install them; run cartd init with --secrets-from.\n")
+	}
 	shared := filepath.Join(p.Dir, sharedDir)
 	fmt.Fprintf(&b, "\nNext, add your products and review %s:\n  cp products.csv %s\n\n", settingsFile, quote(filepath.Join(shared, productsFile)))
 	switch {
 	case p.InPlace:
 		fmt.Fprintf(&b, "Then start the node:\n  (set -a; . %s; exec cartd serve)\n", quote(filepath.Join(shared, settingsFile)))
 	case len(p.Nodes) == 0:
-		fmt.Fprintf(&b, "Then install the files, which replaces the package's %s, and start the node:\n"+
-			"  sudo install -g cartd -m 640 -t %s %s/*\n  sudo systemctl enable --now cartd\n", settingsFile, installedDir, quote(shared))
+		fmt.Fprintf(&b, "Then install the files and start the node. A file that is replaced is kept, with a suffix:\n  sudo systemd-sysusers\n"+
+			"  sudo install --backup=numbered -g cartd -m 640 -t %s %s/*\n  sudo systemctl enable --now cartd\n", installedDir, quote(shared))
 	default:
-		fmt.Fprintf(&b, "Then copy the files, which replaces the package's %s, and start each node:\n", settingsFile)
+		b.WriteString("Then copy the files and start each node. A file that is replaced is kept, with the suffix ~:\n")
 		for _, node := range p.Nodes {
 			target := strings.TrimSuffix(net.JoinHostPort(node, ""), ":")
-			fmt.Fprintf(&b, "  rsync -a --chown=root:cartd --chmod=g+rX %s/ %s/ %s\n  ssh root@%s systemctl enable --now cartd\n",
+			fmt.Fprintf(&b, "  rsync -a --backup --chown=root:cartd --chmod=g+rX --rsync-path='systemd-sysusers && rsync' \\\n    %s/ %s/ %s\n"+
+				"  ssh root@%s systemctl enable --now cartd\n",
 				quote(shared), quote(filepath.Join(p.Dir, nodeDir(node))), quote("root@"+target+":"+installedDir), quote(node))
 		}
 		fmt.Fprintf(&b, "\nCheck the region:\n  ssh root@%s cartd status --all\n", quote(p.Nodes[0]))
