@@ -135,7 +135,7 @@ var (
 // prose returns the operators' pages as a single line, without their code blocks.
 func prose(t *testing.T) string {
 	t.Helper()
-	pages := testutil.ReadFile(t, operations) + testutil.ReadFile(t, "docs/deployment.md") + testutil.ReadFile(t, "docs/observability.md") +
+	pages := testutil.ReadFile(t, operations) + testutil.ReadFile(t, "docs/deployment.md") + testutil.ReadFile(t, "docs/upgrading.md") + testutil.ReadFile(t, "docs/observability.md") +
 		testutil.ReadFile(t, "docs/login.md") + testutil.ReadFile(t, "docs/proxies.md")
 	return strings.Join(strings.Fields(fencedBlock.ReplaceAllString(pages, "")), " ")
 }
