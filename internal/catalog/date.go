@@ -50,7 +50,7 @@ func (r *reader) readDate(f field, text string) (begins, ends time.Time) {
 	case dayFits && monthFits && byDay.begins.Equal(byMonth.begins):
 		order = dayFirst
 	case dayFits && monthFits:
-		order, r.undated = r.dateOrders, true
+		order, r.undated = cmp.Or(r.dateOrders, r.createdOrders), true
 	case dayFits:
 		order = r.noteOrder(dayFirst)
 	case monthFits:
@@ -71,6 +71,23 @@ func (r *reader) noteOrder(order dateOrders) dateOrders {
 	r.revised = r.revised || r.undated && r.dateOrders&order == 0
 	r.dateOrders |= order
 	return order
+}
+
+// noteCreation records the order of day and month in the current row's creation date, if it shows one. A shop may have
+// too few sales for their own dates to show it.
+func (r *reader) noteCreation() {
+	first, rest, _ := strings.Cut(r.cell(created), "/")
+	second, _, ok := strings.Cut(rest, "/")
+	var order dateOrders
+	switch {
+	case !ok || len(first) > 2 || len(second) > 2:
+	case len(first) == 2 && first > "12":
+		order = dayFirst
+	case len(second) == 2 && second > "12":
+		order = monthFirst
+	}
+	r.revised = r.revised || r.undated && order&^r.createdOrders != 0
+	r.createdOrders |= order
 }
 
 // parseDate parses text with the first layout of days that fits. The default zone is UTC, so that all nodes agree.

@@ -37,3 +37,13 @@ func TestOrderOfDayAndMonth(t *testing.T) {
 	wantError(t, file+"12/12/30\n", inEuros, "ambiguous")
 	wantError(t, file+"12/31/30\nC,,9,7,31/12/30\n", inEuros, "ambiguous")
 }
+
+func TestOrderOfDayAndMonthInMagento(t *testing.T) {
+	const file = "sku,product_type,product_online,name,price,special_price,special_price_to_date,created_at\n" +
+		"A,simple,1,a,9,7,5/7/30,\"1/2/29, 8:19 AM\"\nB,simple,1,b,9,,,"
+	wantProducts(t, file+"\"10/22/29, 8:19 AM\"\n", inEuros, "A|9.00 EUR|a; B|9.00 EUR|b", "")
+	wantProducts(t, file+"\"22/10/2029, 08:19\"\n", inEuros, "A|7.00 EUR|a; B|9.00 EUR|b", "")
+	wantError(t, file+"2029/10/22\n", inEuros, "ambiguous")
+	// The dates of sales are better evidence.
+	wantProducts(t, file+"10/22/29\nC,simple,1,c,9,7,31/12/30,\n", inEuros, "A|7.00 EUR|a; B|9.00 EUR|b; C|7.00 EUR|c", "")
+}

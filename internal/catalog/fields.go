@@ -47,6 +47,7 @@ const (
 	storeView       // Magento: set in rows that override a product for one store
 	children        // Magento: the variants of a configurable product
 	listed          // Magento: whether a variant can be bought without its parent
+	created         // Magento: shows the order of day and month
 
 	// The remaining fields limit quantities only with [Options.Stock].
 	available
@@ -75,7 +76,7 @@ var fieldKeys = [fields]string{
 	parentRef: "parent", storeView: "store_view", children: "variations", listed: "listed", available: "availability",
 	stock: "stock", minQuantity: "min_quantity", maxQuantity: "max_quantity", quantityStep: "quantity_step",
 	backorders: "backorders", tracker: "stock_tracker", soldSingly: "sold_individually", managed: "manage_stock",
-	managedByDefault: "manage_stock_by_default", stepEnabled: "quantity_step_enabled",
+	managedByDefault: "manage_stock_by_default", stepEnabled: "quantity_step_enabled", created: "created_at",
 }
 
 // headings lists the headings of some fields, in folded form and separated by spaces. If a file has several headings

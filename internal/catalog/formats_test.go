@@ -116,7 +116,10 @@ func TestJSON(t *testing.T) {
 		"[" + a + "][" + a + "]":                                  "more after the list",
 		"// products\n" + a:                                       "looks like JSON",
 		"[]":                                                      "no products",
-		`[{"name": "a", "variants": [{"sku": "A"}]}]`:             `there is no "sku" column in "name, variants"`,
+		`[{"name": "a", "variants": [{"sku": "A"}]}]`:             `the key "variants" holds a list of objects`,
+		`{"total": 1, "products": [` + a + `]}`:                   `the key "products" holds a list of objects`,
+		`{"A": {"price": 1}, "B": {"price": 2}}`:                  `the key "A" holds an object`,
+		`[{"nr": "A", "preis": 1, "images": [{"src": "a"}]}]`:     "price=preis",
 		`{"sku": "` + strings.Repeat("a", maxRow+headSize) + `"}`: "more than 16 MiB",
 	} {
 		wantError(t, text, inEuros, says)

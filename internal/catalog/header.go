@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -41,11 +42,14 @@ func (r *reader) useLayout(l layout, first []string) bool {
 
 // reportUnusable reports that there is no column for SKUs or prices, and proposes a mapping.
 func (r *reader) reportUnusable(all string) {
-	l, missing, derive := &r.layout, price, ""
+	l, missing, more := &r.layout, price, ""
 	if !l.has(sku) && !(r.DeriveSKU && l.derivable) {
 		if missing = sku; l.derivable {
-			derive = orDerive
+			more = orDerive
 		}
+	}
+	if i := l.candidate(price); i >= 0 && !l.has(price) && untaxed.MatchString(words(l.all[i])) {
+		more += fmt.Sprintf("; note that %q seems to have net prices, and cartd adds no tax", shortened(l.all[i]))
 	}
 	var assignments []string
 	for _, f := range [...]field{sku, title, price, salePrice, status, currency} {
@@ -54,7 +58,7 @@ func (r *reader) reportUnusable(all string) {
 		}
 	}
 	r.fault(none, "there is no %q column in %q; use English headings such as sku,title,price,currency, or name the columns after checking this guess: %s%s",
-		fieldKeys[missing], all, r.Columns.flagWith(assignments...), derive)
+		fieldKeys[missing], all, r.Columns.flagWith(assignments...), more)
 }
 
 // checkTranslation handles a WooCommerce export in a language or wording that its description does not have. It returns
@@ -120,23 +124,48 @@ func (r *reader) warnOfStandIns() (mentioned []int) {
 // likely matches the words of headings that probably mean a field. Such a guess is proposed, but never applied.
 var likely = [fields]*regexp.Regexp{
 	sku: regexp.MustCompile(`sku|\b(ugs|ref|code)\b|r[eé]f[eé]ren[cz]|c[oó]digo|codice|артикул|` +
-		`(product|produkt|item|article|artikel|art|part|model|stock|catalog|bestell) ?(code|num|no\b|nr\b)`),
+		`(product|produkt|item|article|artikel|art|part|model|style|stock|catalog|bestell) ?(code|num|no\b|nr\b)|\b(item|article) id\b`),
 	title:     regexp.MustCompile(`title|tit[er][le]|t[ií]t[ou]lo|name|\b(nom|nombre|nome|naam|nazwa|product|item)\b|bezeichnung|имя|название`),
 	price:     regexp.MustCompile(`price|preis|prix|precio|prezzo|prijs|preço|\bpris|cena|цена|tarif|\b(ttc|gross|brutto|amount)\b`),
-	salePrice: regexp.MustCompile(`(sale|special|offer|promo|discounted) ?price|angebotspreis|aktionspreis|sonderpreis|(prix|tarif) promo|oferta|offerta`),
-	status:    regexp.MustCompile(`^(product )?(status|statut|état|estado|stato|aktiv|actif|activo)$`),
+	salePrice: regexp.MustCompile(`(sale|special|offer|promo|discounted) ?price|angebotspreis|aktionspreis|sonderpreis|(prix|tarif|cena|preço) promo|oferta|offerta`),
+	status:    regexp.MustCompile(`^(product )?(status|statut|état|estado|stato|aktiv|actif|activo|attivo|actief)( 0 1)?$`),
 	currency:  regexp.MustCompile(`currency|währung|devise|moneda|moeda|valuta`),
 }
 
-// candidate returns the first unused column that probably means f, or -1.
+// These patterns match the words of price headings.
+var (
+	paidPrice  = regexp.MustCompile(`\b(incl?|inkl|included|including|gross|ttc|final|selling|calculated)\b|brutto`)
+	untaxed    = regexp.MustCompile(`\b(excl?|exkl|excluded|excluding|net|ht)\b|netto`)
+	otherPrice = regexp.MustCompile(`\b(list|base|old|unit|unitaire|unitario|per)\b|grundpreis|listenpreis`)
+)
+
+// priceRank is higher for a heading that is more likely to be that of the price that shoppers pay.
+func priceRank(words string) int {
+	switch {
+	case untaxed.MatchString(words):
+		return 1
+	case paidPrice.MatchString(words):
+		return 3
+	case otherPrice.MatchString(words):
+		return 0
+	}
+	return 2
+}
+
+// candidate returns the unused column that most probably means f, or -1. Among equals it is the first.
 func (l *layout) candidate(f field) int {
+	best, bestRank := -1, -1
 	for i, heading := range l.all {
-		if w := words(heading); l.folded[i] != "" && likely[f].MatchString(w) && !informative.MatchString(w) && !l.uses(i) &&
-			(f != price || !likely[salePrice].MatchString(w)) {
+		w := words(heading)
+		switch {
+		case l.folded[i] == "" || !likely[f].MatchString(w) || informative.MatchString(w) || l.uses(i):
+		case f != price:
 			return i
+		case !likely[salePrice].MatchString(w) && priceRank(w) > bestRank:
+			best, bestRank = i, priceRank(w)
 		}
 	}
-	return -1
+	return best
 }
 
 // proposal returns an assignment of the candidate for f, or of a placeholder.
@@ -148,10 +177,11 @@ func (r *reader) proposal(f field) string {
 }
 
 // words returns the words of a heading such as "isOnSale" or "is_on_sale", in lowercase and separated by spaces.
+// A number sign becomes "no".
 func words(heading string) string {
 	var b strings.Builder
 	previous := ' '
-	for _, c := range shortened(heading) {
+	for _, c := range strings.ReplaceAll(shortened(heading), "#", " no ") {
 		if unicode.IsUpper(c) && unicode.IsLower(previous) {
 			b.WriteByte(' ')
 		}

@@ -12,7 +12,8 @@ var (
 		`visib|hidden|status|publi[sc]|draft|availab|sellable|sal(e)?able|purchasable|archiv|discontinued|deleted|` +
 		`\b(sale|special|offer|(in)?active|enabled|disabled|online|live|hide|sold out|out of stock|variants)\b|` +
 		`preis|rabatt|angebot|sichtbar|veröffentlicht|verfügbar|\b(in)?aktiv\b|prix|tarif\b|remise|publié|\bactif|statut|` +
-		`precio|descuento|oferta|\bactivo|prezzo|sconto|offerta|prijs|korting|preço|desconto|disponib|цена`)
+		`precio|descuento|oferta|\bactivo|prezzo|sconto|offerta|prijs|korting|preço|desconto|disponib|цена|` +
+		`publik|\b(actief|attivo|ativo|cena|pris|listed|unlisted|retired|withdrawn)\b|^(show|display|sell|selling|off)$|^(show|display|sell) (in|on)\b`)
 	// informative matches headings that the other patterns would mistake, such as those of prices that no shopper pays.
 	informative = regexp.MustCompile(`compare|strikethrough|wholesale|supplier|vendor|einkauf|publisher|publication|` +
 		`\b(cost|msrp|rrp|uvp|purchase price|tax (status|code)|hs code|url|bar code|zip|postal|country|published at)\b`)

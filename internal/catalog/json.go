@@ -3,6 +3,7 @@ package catalog
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -17,8 +18,10 @@ import (
 )
 
 var (
-	jsonStart  = regexp.MustCompile(`^(\[\s*([{\[\]]|$)|\{\s*(["}]|$))`)
-	jsonMember = regexp.MustCompile(`^\{?\s*"[^"]+"\s*:`)
+	jsonStart      = regexp.MustCompile(`^(\[\s*([{\[\]]|$)|\{\s*(["}]|$))`)
+	jsonMember     = regexp.MustCompile(`^\{?\s*"[^"]+"\s*:`)
+	jsonObjects    = regexp.MustCompile(`^(\[\s*)?\{`)
+	jsonProductKey = regexp.MustCompile(`(?i)(sku|prices?)"\s*:`)
 	// jsonWrapper matches the start of an object whose first member is the list of products.
 	jsonWrapper = regexp.MustCompile(`^\s*\{\s*"(products|items|data)"\s*:\s*\[`)
 )
@@ -30,6 +33,7 @@ const maxKeys = 1 << 10
 // scan collects them.
 func (r *reader) readJSON(file *io.SectionReader) error {
 	var keys []string
+	var nested string // describes the first value that may hide products
 	columns := make(map[string]int)
 	err := r.scanJSON(file, func(object map[string]json.RawMessage) error {
 		for _, key := range newKeys(object, columns) {
@@ -37,10 +41,16 @@ func (r *reader) readJSON(file *io.SectionReader) error {
 				return fmt.Errorf("the objects have more than %d different keys", maxKeys)
 			}
 			columns[key], keys = len(keys), append(keys, trim(key))
+			nested = cmp.Or(nested, describeNested(key, object[key]))
 		}
 		return nil
 	})
-	if err == nil && keys != nil && r.useLayout(layoutOf(keys, &r.Options), nil) {
+	l := layoutOf(keys, &r.Options)
+	if err == nil && nested != "" && !l.has(price) && !l.has(netPrice) && l.unmatched == "" && l.candidate(price) < 0 {
+		r.fault(none, "%s, but cartd reads only flat JSON; write an array with one object for each product or variant, each with a sku and a price", nested)
+		return nil
+	}
+	if err == nil && keys != nil && r.useLayout(l, nil) {
 		record := make([][]byte, len(keys))
 		amounts := map[int]bool{}
 		for _, c := range r.layout.prices {
@@ -70,6 +80,18 @@ func (r *reader) readJSON(file *io.SectionReader) error {
 		return nil
 	}
 	return err
+}
+
+// describeNested describes a member whose value is an object or a list of objects with prices or SKUs. It returns ""
+// for others.
+func describeNested(key string, value json.RawMessage) string {
+	switch {
+	case !jsonObjects.Match(value) || !jsonProductKey.Match(value):
+		return ""
+	case value[0] == '{':
+		return fmt.Sprintf("the key %q holds an object", shortened(key))
+	}
+	return fmt.Sprintf("the key %q holds a list of objects", shortened(key))
 }
 
 // nestedField returns a field of the current row that holds JSON which could pass for its text, or none.

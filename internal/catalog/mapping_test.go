@@ -67,10 +67,28 @@ func TestProposedMappings(t *testing.T) {
 	wantProducts(t, numbered, inEuros, "1|9.00 EUR|a", `"product_code" looks more suitable`)
 	wantProducts(t, numbered, proposed(t, numbered), "A|9.00 EUR|a", "")
 	wantProducts(t, numbered, mapped(t, "sku=id"), "1|9.00 EUR|a", "")
+	for _, heading := range []string{"Item #", "Part#", "Item ID", "Style No."} {
+		wantProducts(t, "id,"+heading+",name,price\n1,A,a,9\n", inEuros, "1|9.00 EUR|a", fmt.Sprintf("%q looks more suitable", heading))
+	}
 	const perUnit = "sku,name,unit price,Selling price\nA,a,50,5\n"
 	wantProducts(t, perUnit, inEuros, "A|50.00 EUR|a", `"Selling price" looks more suitable`)
 	wantProducts(t, perUnit, proposed(t, perUnit), "A|5.00 EUR|a", `"unit price" is ignored`)
 	wantProducts(t, "id,name,unit price,cost price\n1,a,9,4\n", inEuros, "1|9.00 EUR|a", "")
+}
+
+func TestProposedPriceIsWhatShoppersPay(t *testing.T) {
+	for headings, want := range map[string]string{
+		"Price excl. VAT;Price incl. VAT":          "price=Price incl. VAT'",
+		"Preis netto;Preis brutto":                 "price=Preis brutto'",
+		"List price;Selling price":                 "price=Selling price'",
+		"Base price;Final price":                   "price=Final price'",
+		"Retail Price;Sale Price;Calculated Price": "price=Calculated Price,sale_price=Sale Price'",
+		"Cena promocyjna;Cena":                     "price=Cena,sale_price=Cena promocyjna'",
+		"Prix unitaire;Prix de vente;Actif (0/1)":  "price=Prix de vente,status=Actif (0/1)'",
+		"Prix HT;Prix unitaire":                    `"Prix HT" seems to have net prices`,
+	} {
+		wantError(t, "sku;title;"+headings+"\n", inEuros, want)
+	}
 }
 
 func TestUnknownTranslation(t *testing.T) {
@@ -78,6 +96,9 @@ func TestUnknownTranslation(t *testing.T) {
 		"1,simple,A,a,1,,,,,,2031-01-01,,,,,,,,,,,,,,4,5,,,,,,,\n2,simple,B,b,-1,,,,,,,,,,,,,,,,,,,,,5,,,,,,,\n"
 	wantError(t, polish, inEuros, "language set to English")
 	wantProducts(t, polish, proposed(t, polish), "A|4.00 EUR|a", "")
+
+	translatedID := strings.Replace(polish, "ID", "Identyfikator", 1)
+	wantProducts(t, translatedID, proposed(t, translatedID), "A|4.00 EUR|a", "")
 
 	renamed := strings.Replace(polish, "Cena", "price", 1)
 	wantProducts(t, renamed, inEuros, "A|5.00 EUR; B|5.00 EUR", "published=Opublikowany")
@@ -87,12 +108,15 @@ func TestUnknownTranslation(t *testing.T) {
 }
 
 func TestIgnoredHeadings(t *testing.T) {
-	for _, heading := range []string{"Discount %", "is_visible", "Hidden", "onSale", "Product Status", "Member price", "Rabatt", "isActive", "Enabled"} {
+	for _, heading := range []string{
+		"Discount %", "is_visible", "Hidden", "onSale", "Product Status", "Member price", "Rabatt", "isActive", "Enabled",
+		"Show", "Show in shop", "Sell", "Listed", "Retired", "% off", "Opublikowano", "Actief", "Attivo", "Cena hurtowa",
+	} {
 		text := "sku,title,price," + heading + "\nA,a,1,x\n"
 		wantProducts(t, text, inEuros, "A|1.00 EUR|a", fmt.Sprintf("%q is ignored", heading))
 		wantProducts(t, text, mapped(t, "ignore="+heading), "A|1.00 EUR|a", "")
 	}
-	for _, heading := range []string{"Notes", "Cost price", "Wholesale price", "Compare at price", "Publisher", "Tax status", "Delivery"} {
+	for _, heading := range []string{"Notes", "Cost price", "Wholesale price", "Compare at price", "Publisher", "Tax status", "Delivery", "Display size", "Sell by"} {
 		wantProducts(t, "sku,title,price,"+heading+"\nA,a,1,x\n", inEuros, "A|1.00 EUR|a", "")
 	}
 	wantProducts(t, "sku,title,price,sale price,on sale\nA,a,9,5,no\nB,b,9,5,yes\n", inEuros, "A|9.00 EUR|a; B|5.00 EUR|b", "")

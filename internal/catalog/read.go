@@ -99,16 +99,17 @@ func (n *lineCounter) Write(b []byte) (int, error) {
 // crossRowState holds information from some rows that affects the interpretation of others. A second pass starts with
 // all of it.
 type crossRowState struct {
-	separators [fields]separators   // the decimal separators seen in each column
-	relied     bool                 // an ambiguous price was parsed or rejected based on separators
-	dateOrders dateOrders           // the orders of day and month that dates have shown
-	undated    bool                 // an ambiguous date was parsed or rejected based on dateOrders
-	followers  map[string]followers // keyed like parents
-	shared     map[offerKey]*sharedSKU
-	sheet      *xlsx.Sheet        // the workbook's sheet with the products, once it is converted
-	parents    map[string]*parent // keyed by the name by which variants refer to them
-	missed     map[string]bool    // parents that were referenced before their own rows
-	revised    bool               // a row changed the interpretation of an earlier one, so another pass is needed
+	separators    [fields]separators   // the decimal separators seen in each column
+	relied        bool                 // an ambiguous price was parsed or rejected based on separators
+	dateOrders    dateOrders           // the orders of day and month that dates have shown
+	createdOrders dateOrders           // the same for creation dates, which count only if dateOrders is empty
+	undated       bool                 // an ambiguous date was parsed or rejected based on dateOrders
+	followers     map[string]followers // keyed like parents
+	shared        map[offerKey]*sharedSKU
+	sheet         *xlsx.Sheet        // the workbook's sheet with the products, once it is converted
+	parents       map[string]*parent // keyed by the name by which variants refer to them
+	missed        map[string]bool    // parents that were referenced before their own rows
+	revised       bool               // a row changed the interpretation of an earlier one, so another pass is needed
 }
 
 // reader holds the state of one pass over a file.

@@ -4,6 +4,7 @@ import (
 	"math/big"
 	"regexp"
 	"strings"
+	"unicode"
 
 	"cartd/cart/rules"
 )
@@ -39,7 +40,7 @@ func (r *reader) readSale(regular rules.Money) *rules.Sale {
 }
 
 func (r *reader) readSalePrice(regular rules.Money) (amount int64, ok bool) {
-	if r.cell(salePrice) == "" {
+	if text := r.cell(salePrice); text == "" || isDash(text) {
 		return 0, false
 	}
 	m, ok := r.readMoneyLike(salePrice, regular)
@@ -53,6 +54,12 @@ func (r *reader) readSalePrice(regular rules.Money) (amount int64, ok bool) {
 		r.tally(salePrice, "a sale price of 0 is treated as no sale; leave the cell empty, or set the regular price to 0 if the product is free")
 	}
 	return 0, false
+}
+
+// isDash reports whether a cell is a dash, possibly with a currency symbol. Spreadsheets' accounting formats save 0 so.
+func isDash(cell string) bool {
+	cell = strings.TrimFunc(cell, func(c rune) bool { return unicode.IsSpace(c) || unicode.Is(unicode.Sc, c) })
+	return cell == "-" || cell == "–" || cell == "—"
 }
 
 // zeroSaleIsFree reports whether the current row comes from WooCommerce, which gives such a product away. The row's

@@ -13,7 +13,10 @@ var magento = &system{
 	marks:   "producttype attributeset taxclassname",
 	needs:   2,
 
-	headings: headings{kind: "producttype type", storeView: "storeviewcode store", children: "configurablevariations", listed: "visibility"},
+	headings: headings{
+		kind: "producttype type", storeView: "storeviewcode store", children: "configurablevariations", listed: "visibility",
+		created: "createdat",
+	},
 	harmless: regexp.MustCompile(`^map|^useconfig|^outofstockqty$|^bundle|^configurable|^hidefromproductpage$|^giftmessage`),
 	roles:    []kindRole{{"grouped", otherRow}, {"bundle", otherRow}},
 	bareRows: true,
@@ -23,6 +26,7 @@ var magento = &system{
 var magentoChild = regexp.MustCompile(`(?:^|[|,])sku=([^|,]+)`)
 
 func adjustMagento(r *reader, it *item) bool {
+	r.noteCreation()
 	code := cleanSKU(it.sku)
 	if r.cell(storeView) != "" {
 		// The row overrides the product's default row, which comes first. A file for a single store has no default rows.
@@ -35,10 +39,8 @@ func adjustMagento(r *reader, it *item) bool {
 	}
 	r.group = code
 	if fold(r.cell(kind)) == "configurable" {
-		if it.withdrawn {
-			for _, child := range submatches(magentoChild, r.cell(children)) {
-				r.setParent(child, &parent{withdrawn: true})
-			}
+		for _, child := range submatches(magentoChild, r.cell(children)) {
+			r.addMagentoParent(child, it.withdrawn)
 		}
 		return false
 	}
@@ -46,4 +48,15 @@ func adjustMagento(r *reader, it *item) bool {
 		it.withdrawn = it.withdrawn || r.parentOf(code).withdrawn
 	}
 	return true
+}
+
+// addMagentoParent records a configurable product of child. A child may have several, and is sold if any is enabled.
+func (r *reader) addMagentoParent(child string, withdrawn bool) {
+	switch known := r.parents[child]; {
+	case !withdrawn:
+		r.parents[child], r.revised = noParent, r.revised || known != nil && known.withdrawn
+		delete(r.missed, child)
+	case known == nil:
+		r.setParent(child, &parent{withdrawn: true})
+	}
 }

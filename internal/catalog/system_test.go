@@ -172,10 +172,34 @@ func TestSystemDetails(t *testing.T) {
 	wantError(t, `<rss xmlns:wp="http://wordpress.org/export/1.2/"><item><title>a</title></item></rss>`, inEuros, "WordPress export")
 }
 
+func TestMagentoChildOfTwoProducts(t *testing.T) {
+	const header = "sku,product_type,name,price,product_online,visibility,configurable_variations\n"
+	rows := []string{
+		"A,simple,a,1,1,Not Visible Individually,\nB,simple,b,1,1,Not Visible Individually,\n",
+		"OLD,configurable,old,,2,Catalog,\"sku=A,size=S|sku=B,size=M\"\n",
+		"NEW,configurable,new,,1,Catalog,\"sku=A,size=S\"\n",
+	}
+	for _, order := range [][3]int{{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}} {
+		wantProducts(t, header+rows[order[0]]+rows[order[1]]+rows[order[2]], inEuros, "A|1.00 EUR|a", "")
+	}
+}
+
+func TestMedusaVariantsOfDraft(t *testing.T) {
+	wantProducts(t, "Product Handle,Product Title,Product Status,Variant Title,Variant Sku,Variant Price EUR\n"+
+		"a,a,draft,S,A1,1\na,,,M,A2,1\nb,b,published,S,B1,2\nb,,,M,B2,2\n", inEuros, "B1|2.00 EUR|b - S; B2|2.00 EUR|b - M", "")
+}
+
+func TestWixSurchargeIsAddedOnce(t *testing.T) {
+	wantProducts(t, "handleId,fieldType,name,sku,price,surcharge\nh,Product,a,,10,\nh,Variant,,A,12,2\n", inEuros, "A|12.00 EUR|a", "")
+}
+
 func TestZeroPrices(t *testing.T) {
 	wantProducts(t, "SKU,Name,Regular price,Sale price\nA,a,9,0\n", inEuros, "A|9.00 EUR|a", "no sale")
 	wantProducts(t, "SKU,Name,Type,Published,Regular price,Sale price\nA,a,Mugs,1,9,0\n", inEuros, "A|9.00 EUR|a", "no sale")
 	wantProducts(t, "SKU,Name,Type,Regular price,Sale price\nA,a,simple,9,0\n", inEuros, "A|0.00 EUR|a", "costs 0")
+
+	wantProducts(t, "SKU,Name,Price,Sale price\nA,a,9, -   € \nB,b,9, $-   \nC,c,9,–\n", inEuros, "A|9.00 EUR|a; B|9.00 EUR|b; C|9.00 EUR|c", "")
+	wantError(t, "SKU,Name,Price,Sale price\nA,a,9,-1\n", inEuros, "not a price")
 
 	// Warnings about other rows do not displace this one.
 	text := "Handle,Title,Variant SKU,Variant Price\n" + strings.Repeat("h,a,,1\n", 2*maxMessages) + "h,a,A,0\nh,a,B,0.00\n"

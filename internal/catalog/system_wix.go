@@ -41,4 +41,11 @@ var wixClassic = &system{
 	optionValue: wix.optionValue,
 	imageBreaks: wix.imageBreaks,
 	imageBase:   wix.imageBase,
+	adjust: func(r *reader, it *item) bool {
+		// A variant's own price, which some tools fill in, already includes its surcharge.
+		if of := it.product; of != nil && of.price != "" && !isZero(r.cell(surcharge)) {
+			r.cells[price] = of.price
+		}
+		return true
+	},
 }

@@ -66,7 +66,11 @@ var wooCommerceType = regexp.MustCompile(`^(simple|variable|variation|grouped|ex
 // wooCommercePositions guesses the columns of a WooCommerce export in any language from their order, which is fixed.
 // first is the first row of products. It returns nil if the file does not look like such an export.
 func wooCommercePositions(all, first []string) map[field]int {
-	if len(all) < 6 || len(first) < 6 || fold(all[0]) != "id" || !wooCommerceType.MatchString(first[1]) {
+	if len(all) < 6 || len(first) < 6 || !wooCommerceType.MatchString(first[1]) {
+		return nil
+	}
+	// Some languages translate even "ID".
+	if heading := fold(all[0]); heading != "id" && (among(heading, commonHeadings[sku]) || first[0] == "" || strings.ContainsFunc(first[0], notDigit)) {
 		return nil
 	}
 	shift := 0 // newer versions have a column for the GTIN after the SKU
