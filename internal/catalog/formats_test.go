@@ -158,6 +158,22 @@ func TestWorkbookCells(t *testing.T) {
 	wantError(t, book([4]string{}, "A", 9)[:2000], inEuros, "cut off")
 }
 
+// A formula's result may have three decimals, which must not pass for thousands.
+func TestWorkbookNumberIsNotThousands(t *testing.T) {
+	book := func(currency string, prices ...string) string {
+		records := [][]string{{"sku", "title", "price", "currency"}}
+		for i, price := range prices {
+			records = append(records, []string{string(rune('A' + i)), "a", price, currency})
+		}
+		return string(asWorkbook(t, records))
+	}
+	wantError(t, book("JPY", "816.375"), inEuros, "round it")
+	wantError(t, book("EUR", "9,50", "11.305"), inEuros, "round it")
+	wantProducts(t, book("KWD", "9,50", "1.255"), inEuros, "A|9.500 KWD|a; B|1.255 KWD|a", "")
+	wantError(t, book("IQD", "1.255"), inEuros, "ambiguous")
+	wantProducts(t, book("JPY", "1,299"), inEuros, "A|1299 JPY|a", "")
+}
+
 func TestWorkbookSheets(t *testing.T) {
 	book := func(hideOld bool) string {
 		return string(workbookOf(t, func(f *excelize.File) error {

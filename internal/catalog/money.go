@@ -81,6 +81,8 @@ func (r *reader) readNumber(f field, number, currency string) (d decimal, ok boo
 		return byComma, true
 	case byPoint == byComma:
 		return byPoint, true
+	case r.sheet != nil && strings.Contains(number, ".") && currency != "IQD": // a workbook stores numbers with a point
+		return byPoint, true
 	}
 	small, large := byPoint, byComma
 	if strings.Contains(number, ",") {
