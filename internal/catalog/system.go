@@ -21,7 +21,7 @@ type system struct {
 	misleads string         // common headings that mean something else in this system
 	harmless *regexp.Regexp // matches folded headings that seem to affect price or availability, but do not
 
-	roles    []kindRole // the first whose word is part of a row's type applies
+	roles    []kindRole // the first whose word matches a row's type applies
 	grouping grouping
 	inherits []field // cells that a variant takes from its product if its own are empty
 

@@ -137,6 +137,8 @@ func TestEarlierFilesKeepLoading(t *testing.T) {
 	wantProducts(t, "handle,type,sku,title,Regular price,published\na,Hats,A1,a,1,0\na,,A2,,1,\nb,Hats,B,b,2,1\n", inEuros, "B|2.00 EUR|b", "")
 	wantProducts(t, "Product Handle,Product Title,Product Status,Variant SKU,price,status\na,a,published,A,1,draft\nb,b,published,B,2,\n", inEuros,
 		"B|2.00 EUR|b", `"Product Status" is ignored`)
+	wantProducts(t, "sku,name,price,Item Type,Inventory Tracking\nA,a,1,Video game,yes\nB,b,2,Image frame,no\n", inEuros, "A|1.00 EUR|a; B|2.00 EUR|b", "")
+	wantProducts(t, "sku,name,price,type,product_online,tax_class_name\nA,a,1,Gift bundle,1,\n", inEuros, "A|1.00 EUR|a", "")
 	wantProducts(t, "[Prices of June]\nsku,title,price\nA,a,1\n", inEuros, "A|1.00 EUR|a", "")
 	wantProducts(t, "Title,SKU,Price,Visible,Hosted Image URLs\na,A,1,Yes,a.png\n", inEuros, "A|1.00 EUR|a", "image is not a valid")
 }

@@ -85,10 +85,11 @@ func (r *reader) processRow() {
 }
 
 func (r *reader) role() role {
-	if roles := r.layout.system.roles; roles != nil {
+	if s := r.layout.system; s.roles != nil {
 		what := strings.ToLower(r.cell(kind))
-		for _, k := range roles {
-			if strings.Contains(what, k.word) {
+		for _, k := range s.roles {
+			// Only WooCommerce combines types, as in "variable, virtual". Elsewhere, "Video game" is a product.
+			if what == k.word || s.grouping == byReference && strings.Contains(what, k.word) {
 				return k.role
 			}
 		}
