@@ -17,6 +17,7 @@ type storeCapabilities struct {
 	timekeeper  store.Timekeeper
 	standbys    store.StandbyReporter
 	emptiness   store.EmptinessDetector
+	monitor     store.Monitored
 
 	// These default to basicStore.
 	store.NewerDetector
@@ -35,6 +36,7 @@ func resolveStore(s store.Store) storeCapabilities {
 		timekeeper:  storeAs[store.Timekeeper](s, nil),
 		standbys:    storeAs[store.StandbyReporter](s, nil),
 		emptiness:   storeAs[store.EmptinessDetector](s, nil),
+		monitor:     storeAs[store.Monitored](s, nil),
 
 		NewerDetector:    storeAs[store.NewerDetector](s, basicStore{}),
 		RollbackDetector: storeAs[store.RollbackDetector](s, basicStore{}),

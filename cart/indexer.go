@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"cartd/cart/internal/sched"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
@@ -29,9 +28,6 @@ const (
 	// scanEvery is the interval between full scans of a shared store. A scan finds changes that only the database has,
 	// because their author was partitioned and then died. It also finds changes that the database lost in a rollback.
 	scanEvery = time.Minute
-	// probeEvery is the interval at which the store is probed between scans. An outage triggers a scan at once, because
-	// an operator takes the database down to restore a backup.
-	probeEvery = time.Second
 	// Background work reloads refreshBatch carts at a time, with refreshPause between batches.
 	refreshBatch = 64
 	refreshPause = 50 * time.Millisecond
@@ -69,29 +65,14 @@ func (x *indexer) run() {
 		case invalid:
 			probesLeft = 0
 		default:
-			over, stop := s.scheduler.After(probeEvery)
-			s.scheduler.Wait(over, gained, s.tasks.Context().Done())
-			stop()
-			if !sched.Closed(over) {
+			if !s.awaitProbe(gained) {
 				continue
 			}
-			if probesLeft--; s.mayHaveRolledBack(incarnation) {
+			if probesLeft--; s.probeFails() || s.storeCaps.Incarnation() != incarnation {
 				probesLeft = 0
 			}
 		}
 	}
-}
-
-// mayHaveRolledBack reports whether the store is unreachable or has left the given incarnation. In both cases it may
-// have lost commits.
-func (s *Service) mayHaveRolledBack(incarnation int64) bool {
-	return s.storeUnreachable() || s.storeCaps.Incarnation() != incarnation
-}
-
-// storeUnreachable probes the store, which also refreshes its incarnation.
-func (s *Service) storeUnreachable() bool {
-	_, err := s.store.Versions(s.tasks.Context(), rules.LastID, rules.LastID, 1)
-	return err != nil
 }
 
 // scan reads the stored versions of the owned slots, and compares them with the index. Unless all is set, it reads only

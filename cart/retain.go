@@ -241,8 +241,12 @@ func (t *retention) run() {
 	var passed time.Duration // in the current period
 	var dropped int64        // the total at the start of the current period
 	unreachable, dropping := false, false
-	for running := true; running; running = s.tasks.Sleep(probeEvery) {
-		if s.storeUnreachable() {
+	for running := true; running; running = s.awaitProbe(nil) && !s.tasks.Stopping() {
+		fails := s.probeFails
+		if passed+probeEvery >= t.lag/periodsPerLag { // changes are about to expire, so an earlier check is not enough
+			fails = s.storeUnreachable
+		}
+		if fails() {
 			unreachable = true
 			continue
 		}

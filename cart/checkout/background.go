@@ -21,7 +21,7 @@ type job struct {
 }
 
 // Run performs the service's background work until ctx is done. Every node must call it. While there is no work, it
-// costs one ledger read per second.
+// calls [Ledger.Due] once per second.
 func (s *Service) Run(ctx context.Context) {
 	jobs := []job{
 		{"poll", pollInterval, s.poll},

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"cartd/cart/store"
@@ -22,6 +23,8 @@ const (
 // breaker is a circuit breaker that is open while the database is unreachable. While it is open, callers fail
 // immediately, and a single background probe checks for recovery.
 type breaker struct {
+	inspected atomic.Pointer[time.Time] // when the last Store.Inspect succeeded; nil if it failed
+
 	log   *slog.Logger
 	probe func(context.Context) error // returns nil if the database is reachable
 

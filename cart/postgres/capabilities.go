@@ -8,6 +8,7 @@ var (
 	_ store.ExpiryCounter     = (*Store)(nil)
 	_ store.LeaseStore        = (*Store)(nil)
 	_ store.Lister            = (*Store)(nil)
+	_ store.Monitored         = (*Store)(nil)
 	_ store.NewerDetector     = (*Store)(nil)
 	_ store.PurgeTimerStore   = (*Store)(nil)
 	_ store.RollbackDetector  = (*Store)(nil)

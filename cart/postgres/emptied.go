@@ -22,9 +22,10 @@ func (s *Store) Landmarks() *Landmarks { return s.fingerprint.Load() }
 func (s *Store) Emptied() bool { return !s.Landmarks().Emptied.IsZero() }
 
 // Inspect checks whether the database has been emptied since the last call, and records the result in the database for
-// other nodes. It also refreshes [Store.Size]. Call it about once a second.
+// other nodes. It also refreshes [Store.Size] and [Store.Responsive]. Call it about once a second.
 func (s *Store) Inspect(ctx context.Context) error {
 	v, current, err := s.inspect(ctx)
+	s.recordInspection(err)
 	if err == nil && current.Emptied.IsZero() != v.parsedNote().Emptied.IsZero() {
 		note := current
 		if current.Emptied.IsZero() { // the rows have been restored

@@ -116,7 +116,8 @@ func (s *Store) observeOn(ctx context.Context, c querier, known *Landmarks, ids 
 	if moved {
 		v.Database, err = readIdentity(ctx, c)
 	}
-	if err == nil && (moved || !known.anyRowIn(v)) {
+	stillEmpty := len(known.Rows) == 0 && len(v.Rows) == 0 // the creation time matters only together with rows
+	if err == nil && (moved || !stillEmpty && !known.anyRowIn(v)) {
 		v.Made, err = readCreationTime(ctx, c)
 	}
 	return v, err

@@ -94,6 +94,14 @@ func (s *Sidecar) Transact(ctx context.Context, level pgx.TxIsoLevel, queue func
 	return err
 }
 
+// implicit is the level of a transaction without BEGIN and COMMIT.
+const implicit pgx.TxIsoLevel = "implicit"
+
+// Read is like [Sidecar.Transact] for a single query, and sends no BEGIN and COMMIT.
+func (s *Sidecar) Read(ctx context.Context, queue func(*pgx.Batch)) error {
+	return s.Transact(ctx, implicit, queue)
+}
+
 // timeout bounds a transaction on an open connection.
 func (s *Sidecar) timeout() time.Duration { return s.opts.StatementTimeout + transactionSlack }
 
@@ -106,16 +114,20 @@ func (s *Sidecar) transact(ctx context.Context, level pgx.TxIsoLevel, queue func
 	ctx, cancel := context.WithTimeout(ctx, s.timeout())
 	defer cancel()
 	var b pgx.Batch
-	if level == "" {
+	switch level {
+	case implicit:
+	case "":
 		b.Queue("BEGIN")
-	} else {
+	default:
 		b.Queue("BEGIN ISOLATION LEVEL " + string(level))
 	}
 	if s.pool.pooled.Load() {
 		b.Queue(setForTransaction, s.pool.settings.names, s.pool.settings.values).QueryRow(s.checkPooled)
 	}
 	queue(&b)
-	b.Queue("COMMIT")
+	if level != implicit {
+		b.Queue("COMMIT")
+	}
 	err = conn.SendBatch(ctx, &b).Close()
 	if conn.Conn().PgConn().TxStatus() == 'E' && !becameReadOnly(err) {
 		_, _ = conn.Exec(ctx, "ROLLBACK") // if it fails, the pool drops the connection

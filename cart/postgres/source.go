@@ -8,12 +8,21 @@ import (
 	"log/slog"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
+)
+
+const (
+	// closeIdleAfter is longer than a minute, so that the notes that are saved every minute keep one writer connected.
+	closeIdleAfter = 2 * time.Minute
+	// pingIdleAfter is longer than the driver's one second, which would add a ping to each check and heartbeat.
+	pingIdleAfter = 2 * time.Second
 )
 
 // source supplies the configuration of each new connection. The credentials, which are the user, the password and the
@@ -40,6 +49,10 @@ func newSource(url string, opts Options) (*source, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the URL is %w", err)
 	}
+	if !strings.Contains(url, "pool_max_conn_idle_time=") {
+		config.MaxConnIdleTime = closeIdleAfter
+	}
+	config.ShouldPing = func(_ context.Context, c pgxpool.ShouldPingParams) bool { return c.IdleDuration > pingIdleAfter }
 	log := opts.withDefaults().Logger
 	warnOfExposure(&config.ConnConfig.Config, log)
 	warnOfUnreadVariables(log)

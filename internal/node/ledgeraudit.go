@@ -12,7 +12,10 @@ import (
 )
 
 const (
-	auditLedgerEvery = time.Second
+	// An audit needs no statement if the ledger's summary is enough, and is then made at the shorter interval. That makes
+	// up for the summary's age.
+	auditLedgerEvery  = time.Second
+	auditSummaryEvery = auditLedgerEvery / 4
 	// failoverSlack is added to --database-lag to allow for the time that it takes to detect a failover.
 	failoverSlack = 10 * time.Second
 	// A fingerprint of the same ledger that has only advanced is saved at the first interval. An unchanged one is saved
@@ -24,7 +27,7 @@ const (
 // ledgerAuditor detects that the ledger was emptied, replaced or rolled back, even across restarts. Until the operator
 // restores or accepts the ledger, unknown checkouts get 503, because a 404 would make the shop release the payment.
 type ledgerAuditor struct {
-	ledger *sqlledger.Ledger
+	ledger sqlledger.Polled
 	store  ledgerFingerprintStore
 	gate   func() error // returns nil if this node may sell with the ledger
 	lag    time.Duration
@@ -41,8 +44,17 @@ type ledgerAuditor struct {
 
 // run audits the ledger until ctx is done, and then saves its last fingerprint.
 func (a *ledgerAuditor) run(ctx context.Context) {
-	every(ctx, auditLedgerEvery, func() {
-		a.audit(ctx)
+	var next time.Time // of the next audit that may run statements; half a tick early, because ticks vary
+	every(ctx, auditSummaryEvery, func() {
+		now := time.Now()
+		if result, ok := a.ledger.AuditSummary(now); ok && a.loaded && !a.failing {
+			a.record(result)
+		} else if now.After(next) {
+			next = now.Add(auditLedgerEvery - auditSummaryEvery/2)
+			a.audit(ctx)
+		} else {
+			return
+		}
 		a.save(ctx, saveLedgerFingerprintEvery)
 	})
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), auditLedgerEvery/2)
@@ -76,6 +88,11 @@ func (a *ledgerAuditor) audit(ctx context.Context) {
 	if err != nil {
 		return // the ledger's status reports the error
 	}
+	a.record(result)
+}
+
+// record updates the expected fingerprint and the reported loss after an audit.
+func (a *ledgerAuditor) record(result sqlledger.Audit) {
 	// A different ledger becomes the expected one only once it contains a checkout. So a wrong --ledger-url that is
 	// corrected before any checkout has no lasting effect.
 	if found := result.Found; found.Latest > 0 && (found.ID == a.ledger.Expected().ID || a.gate() == nil) {

@@ -34,6 +34,9 @@ type sales struct {
 	webhooks  *webhook.Sender                 // nil if webhooks are disabled
 }
 
+// polled returns the ledger for background work, whose polls run no statements while nothing is pending.
+func (s *sales) polled() sqlledger.Polled { return sqlledger.Polled{Ledger: s.ledger} }
+
 func (n *Node) hasCheckout() bool { return n.sales.ledger != nil || n.config.Hooks.Ledger != nil }
 
 // prepareSales does the checkout setup that must precede the start of the cart service and of gossip. It sets the
@@ -47,7 +50,7 @@ func (n *Node) prepareSales(ctx context.Context, o *cart.Options) {
 	if s.ledger != nil {
 		s.gate.region, s.gate.log = n.region, n.log
 		s.identify(ctx)
-		s.auditor = ledgerAuditor{ledger: s.ledger, store: n.ledgerFingerprintStore(), gate: s.gate.check, lag: n.config.DatabaseLag, log: n.log}
+		s.auditor = ledgerAuditor{ledger: s.polled(), store: n.ledgerFingerprintStore(), gate: s.gate.check, lag: n.config.DatabaseLag, log: n.log}
 		loadCtx, cancel := context.WithTimeout(ctx, startupQueryTimeout)
 		defer cancel()
 		s.auditor.load(loadCtx) // otherwise the first requests for unknown checkouts get 503
@@ -103,7 +106,7 @@ func (n *Node) startSales() *checkout.Service {
 		o.Region += "/" + status.ShortName(n.region.Status().Self.Name)
 	}
 	if s.ledger != nil {
-		o.Ledger, o.Gate = s.ledger, s.gate.check
+		o.Ledger, o.Gate = s.polled(), s.gate.check
 		n.watchLedger()
 		if c.Checkout.WebhookURL != "" {
 			o.AbandonedAfter = c.Checkout.AbandonedAfter
@@ -138,7 +141,7 @@ func (s *sales) identify(ctx context.Context) {
 func (s *sales) count(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, countLedgerEvery)
 	defer cancel()
-	if counts, err := s.ledger.Stats(ctx); err == nil {
+	if counts, err := s.polled().Stats(ctx); err == nil {
 		s.counts.Store(&counts)
 	}
 }
@@ -147,7 +150,7 @@ func (n *Node) sendWebhooks() {
 	c := n.config.Checkout
 	n.sales.webhooks = webhook.NewSender(webhook.Options{
 		URL: c.WebhookURL, Secrets: func() webhook.Secrets { return *n.secrets.Load() },
-		Outbox: n.sales.ledger, Render: api.CheckoutJSON, Logger: n.log, Timeout: 2 * c.LedgerTimeout,
+		Outbox: n.sales.polled(), Render: api.CheckoutJSON, Logger: n.log, Timeout: 2 * c.LedgerTimeout,
 	})
 	n.background(n.sales.webhooks.Run)
 }

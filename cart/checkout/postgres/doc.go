@@ -13,6 +13,11 @@
 // A health check runs twice per second. While it fails, every method fails immediately. If the database is empty, the
 // tables are created, which gives the ledger a new id.
 //
+// # Idle cost
+//
+// While the server stays the same, the health check is one statement. It also reads a [sqlledger.Summary], which lets
+// the polls of a [sqlledger.Polled] skip their own statements while nothing is pending.
+//
 // # Upgrades
 //
 // A process adds the tables for payment attempts if its role may, and builds the indexes for lists in the background.

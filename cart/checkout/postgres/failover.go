@@ -12,6 +12,9 @@ import (
 const (
 	timeline    = "substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8)"
 	incarnation = timeline + " || extract(epoch FROM pg_postmaster_start_time())::TEXT"
+	unnoted     = "timeline IS DISTINCT FROM " + timeline
+
+	isSerializable = "current_setting('default_transaction_isolation') = 'serializable'"
 
 	// settling is an SQL condition that is true while other processes may still be abandoning their connections to the
 	// old primary.
@@ -40,7 +43,7 @@ func (w *watched) reportsTimeline(ctx context.Context, version string) (bool, er
 // catchUp identifies the server that currently hosts the ledger, and reinserts any retained changes that it has lost.
 func (w *watched) catchUp(ctx context.Context) (server, error) {
 	begin := time.Now()
-	s, unsettled, err := w.identify(ctx)
+	s, unsettled, err := w.recognize(ctx)
 	if err == nil && !s.hasPayments && !w.opts.ReadOnly {
 		w.addPaymentTables(ctx)
 		s, unsettled, err = w.identify(ctx)
@@ -68,16 +71,13 @@ func (w *watched) catchUp(ctx context.Context) (server, error) {
 // identify returns the server that currently hosts the ledger, and records a new timeline in the ledger. unsettled
 // reports whether the server was promoted within the last five seconds.
 func (w *watched) identify(ctx context.Context) (s server, unsettled bool, err error) {
-	const facts = "id, " + hasPaymentTables + ", current_setting('default_transaction_isolation') = 'serializable'"
+	const facts = "id, " + hasPaymentTables + ", " + isSerializable
 	if !w.hasTimelines {
 		s = server{db: w.db, expression: "''"}
 		err = w.queryRow(ctx, "SELECT "+facts+" FROM cartd_ledger", &s.id, &s.hasPayments, &s.serializable)
 		return s, false, err
 	}
-	const (
-		unnoted = "timeline IS DISTINCT FROM " + timeline
-		note    = "UPDATE cartd_ledger SET timeline = " + timeline + ", promoted_at = CASE WHEN timeline IS NOT NULL THEN now() END WHERE " + unnoted
-	)
+	const note = "UPDATE cartd_ledger SET timeline = " + timeline + ", promoted_at = CASE WHEN timeline IS NOT NULL THEN now() END WHERE " + unnoted
 	s = server{db: w.db, expression: incarnation}
 	for {
 		var timelineChanged bool

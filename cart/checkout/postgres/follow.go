@@ -31,6 +31,10 @@ func (w *watched) follow(ctx context.Context, s server) error {
 	if s != w.followed {
 		w.followed, w.followedTo, w.fetched = s, time.Time{}, nil
 	}
+	if found := w.surveyed.Load(); found != nil && found.server == s && !found.lastChange.After(w.followedTo) {
+		w.followedTo, w.fetched = found.now.Add(-overlap), nil // selectDecided would have listed nothing
+		return nil
+	}
 	clock := &sqlledger.Statement{SQL: "SELECT now()"}
 	decided := &sqlledger.Statement{SQL: selectDecided, Args: sqlledger.Args{"since": w.followedTo, "lag": w.opts.Lag.Milliseconds()}}
 	if err := s.Run(ctx, sqlledger.Transaction{clock, decided}); err != nil {

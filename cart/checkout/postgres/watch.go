@@ -36,7 +36,9 @@ type watched struct {
 	retained  *sqlledger.Retained
 	runner    *runner
 	state     atomic.Pointer[state]
-	unindexed atomic.Bool // the indexes for lists may be missing
+	surveyed  atomic.Pointer[survey] // nil unless the last health check made one
+	writes    atomic.Int64           // counts the finished transactions that may have written
+	unindexed atomic.Bool            // the indexes for lists may be missing
 	stop      context.CancelFunc
 	running   sync.WaitGroup
 
@@ -51,8 +53,9 @@ type watched struct {
 }
 
 var (
-	_ sqlledger.Database  = (*watched)(nil)
-	_ sqlledger.Confirmer = (*watched)(nil)
+	_ sqlledger.Database   = (*watched)(nil)
+	_ sqlledger.Confirmer  = (*watched)(nil)
+	_ sqlledger.Summarizer = (*watched)(nil)
 )
 
 // state is the result of a health check.
@@ -81,7 +84,12 @@ func (w *watched) run(ctx context.Context, t sqlledger.Transaction, confirm bool
 	if s.err != nil {
 		return s.err
 	}
-	err := w.runner.run(ctx, t, func(ctx context.Context, t sqlledger.Transaction) error { return s.run(ctx, t, confirm) })
+	err := w.runner.run(ctx, t, func(ctx context.Context, t sqlledger.Transaction) error {
+		if !t.ReadOnly() {
+			defer w.writes.Add(1)
+		}
+		return s.run(ctx, t, confirm)
+	})
 	if err != nil {
 		return fmt.Errorf("ledger: %w", err)
 	}

@@ -34,6 +34,8 @@ type Audit struct {
 	Missing []string // ids of the ledgers whose checkouts are missing, sorted; it may include this ledger's own
 }
 
+const newestFirst = " ORDER BY created_at DESC, id DESC LIMIT 1"
+
 func asWitness(rows [][]any) (w Witness) {
 	for _, r := range rows {
 		w = Witness{Checkout: asID(r[0]), Cart: asID(r[1]), Created: as[int64](r[2])}
@@ -122,7 +124,7 @@ func (l *Ledger) Audit(ctx context.Context, now time.Time, lag time.Duration) (A
 	opened := t.add(nil, "SELECT max(created_at) FROM cartd_ledger_checkouts")
 	sold := t.add(nil, "SELECT max(sold_at) FROM cartd_ledger_sold")
 	witness := t.add(Args{"before": millis(now.Add(-lag))},
-		"SELECT id, cart, created_at FROM cartd_ledger_checkouts WHERE created_at < @before ORDER BY created_at DESC LIMIT 1")
+		"SELECT id, cart, created_at FROM cartd_ledger_checkouts WHERE created_at < @before"+newestFirst)
 	if err := l.db.Run(ctx, t); err != nil {
 		return Audit{}, err
 	}

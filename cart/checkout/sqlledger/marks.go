@@ -11,7 +11,8 @@ const (
 	markMissing  = markPrefix + "missing:"  // plus a ledger's id: checkouts of that ledger up to this time are missing
 	markRestored = markPrefix + "restored:" // plus a ledger's id: that ledger was restored into this one
 
-	selectMarks = "SELECT region, through FROM cartd_ledger_searches WHERE region LIKE '" + markPrefix + "%'"
+	fromMarks   = "FROM cartd_ledger_searches WHERE region LIKE '" + markPrefix + "%'"
+	selectMarks = "SELECT region, through " + fromMarks
 )
 
 // marks maps names to Unix milliseconds.

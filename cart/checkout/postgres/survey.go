@@ -1,0 +1,80 @@
+package postgres
+
+import (
+	"context"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"cartd/cart/checkout/sqlledger"
+)
+
+// summaryLifetime is how long a summary is used. If the next health check is late, polls query the ledger themselves,
+// and so report a server that hangs.
+const summaryLifetime = 2 * checkEvery
+
+// survey is the result of the one statement that an idle process runs for a health check.
+type survey struct {
+	server  server
+	summary *sqlledger.Summary
+	writes  int64     // watched.writes before the statement
+	at      time.Time // when the result arrived
+
+	// These are by the server's clock. lastChange is the latest time that selectDecided could list, or zero.
+	now, lastChange time.Time
+}
+
+const selectSurvey = `SELECT now(), greatest(
+		(SELECT max(decided_at) FROM cartd_ledger_checkouts),
+		(SELECT max(changed_at) FROM cartd_ledger_payments),
+		(SELECT max(erased_at) FROM cartd_ledger_carts)),
+	` + sqlledger.SummaryColumns + `
+	FROM cartd_ledger WHERE id = $1 AND (` + isSerializable + `) = $2 AND `
+
+// recognize is like identify. If the server is the one that the last health check found, it also surveys the ledger in
+// the same statement.
+func (w *watched) recognize(ctx context.Context) (s server, unsettled bool, err error) {
+	if s = w.state.Load().server; s.hasPayments && !w.opts.ReadOnly {
+		found, err := w.survey(ctx, s)
+		w.surveyed.Store(found)
+		// A statement that the server rejects, perhaps for one locked table, does not make the ledger unusable.
+		if found != nil || err != nil && codeOf(err) == "" {
+			return s, false, err
+		}
+	}
+	w.surveyed.Store(nil)
+	return w.identify(ctx)
+}
+
+// survey returns nil if the ledger is no longer on s.
+func (w *watched) survey(ctx context.Context, s server) (*survey, error) {
+	sql := selectSurvey + s.expression + " = $3"
+	if w.hasTimelines {
+		sql += " AND NOT (" + unnoted + ")"
+	}
+	writes := w.writes.Load()
+	var rows [][]any
+	err := w.db.Read(ctx, func(b *pgx.Batch) {
+		b.Queue(sql, s.id, s.serializable, s.incarnation).Query(func(result pgx.Rows) (err error) {
+			rows, err = pgx.CollectRows(result, pgx.CollectableRow.Values)
+			return err
+		})
+	})
+	if err != nil || len(rows) == 0 {
+		return nil, err
+	}
+	r := rows[0]
+	found := &survey{server: s, summary: sqlledger.NewSummary(s.id, r[2:]), writes: writes, at: time.Now()}
+	found.now, _ = r[0].(time.Time)
+	found.lastChange, _ = r[1].(time.Time)
+	return found, nil
+}
+
+// Summary implements [sqlledger.Summarizer].
+func (w *watched) Summary() *sqlledger.Summary {
+	found := w.surveyed.Load()
+	if found == nil || found.server != w.state.Load().server || found.writes != w.writes.Load() || time.Since(found.at) > summaryLifetime {
+		return nil
+	}
+	return found.summary
+}

@@ -1,0 +1,107 @@
+package sqlledger
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"cartd/cart/checkout"
+)
+
+// Summary is a snapshot of the few facts that show whether a ledger needs any background work.
+type Summary struct {
+	id         string
+	nextExpiry time.Time // of an open checkout; zero if there is none
+	nextEvent  time.Time // when an event is due or its lease ends; zero if none is pending
+	uncleared  bool
+	backlog    bool // the outbox or the reservations have rows
+	newest     Witness
+	lastSale   int64 // Unix milliseconds
+	marks      marks
+}
+
+// SummaryColumns is the select list of a [Summary], for PostgreSQL. It needs the tables for payment attempts. Its
+// ORDER BY clauses let it read one end of an index; EXISTS would scan the dead rows of an emptied queue.
+const SummaryColumns = `(SELECT min(expires_at) FROM cartd_ledger_checkouts WHERE state = 'open'),
+	(SELECT min(due_at) FROM cartd_ledger_outbox),
+	(SELECT id FROM cartd_ledger_uncleared ORDER BY id LIMIT 1) IS NOT NULL,
+	coalesce((SELECT cart FROM cartd_ledger_outbox ORDER BY cart LIMIT 1),
+		(SELECT checkout FROM cartd_ledger_reservations ORDER BY checkout LIMIT 1)) IS NOT NULL,
+	(SELECT id FROM cartd_ledger_checkouts` + newestFirst + `),
+	(SELECT cart FROM cartd_ledger_checkouts` + newestFirst + `),
+	(SELECT created_at FROM cartd_ledger_checkouts` + newestFirst + `),
+	(SELECT max(sold_at) FROM cartd_ledger_sold),
+	ARRAY(SELECT region ` + fromMarks + ` ORDER BY region),
+	ARRAY(SELECT through ` + fromMarks + ` ORDER BY region)`
+
+// NewSummary converts a result row of [SummaryColumns] from the ledger with the given id.
+func NewSummary(id string, r []any) *Summary {
+	s := &Summary{
+		id: id, nextExpiry: asTime(r[0]), nextEvent: asTime(r[1]), uncleared: asBool(r[2]), backlog: asBool(r[3]),
+		newest: asWitness([][]any{r[4:7]}), lastSale: as[int64](r[7]), marks: make(marks),
+	}
+	names, _ := r[8].([]any)
+	times, _ := r[9].([]any)
+	for i, name := range names {
+		s.marks[as[string](name)] = as[int64](times[i])
+	}
+	return s
+}
+
+// Summarizer is an optional interface of a [Database] that reads a [Summary] with each of its health checks.
+type Summarizer interface {
+	// Summary returns the latest summary without a round trip. It returns nil if the ledger is unusable, if the summary
+	// is over a second old, or if this process has written to the ledger since.
+	Summary() *Summary
+}
+
+// Polled is a [Ledger] for callers that poll it. Its polls run no statement if the latest [Summary] shows that they would
+// find nothing. They may therefore find another process's change one health check later than the Ledger's methods would.
+type Polled struct{ *Ledger }
+
+func (p Polled) summary() *Summary {
+	if db, ok := p.db.(Summarizer); ok {
+		return db.Summary()
+	}
+	return nil
+}
+
+// reached reports whether a deadline is set and not after now.
+func reached(deadline, now time.Time) bool { return !deadline.IsZero() && !deadline.After(now) }
+
+// Due is like [Ledger.Due].
+func (p Polled) Due(ctx context.Context, now time.Time, after checkout.ID, limit int) (checkout.Due, error) {
+	if s := p.summary(); s != nil && !s.uncleared && !reached(s.nextExpiry, now) {
+		return checkout.Due{}, nil
+	}
+	return p.Ledger.Due(ctx, now, after, limit)
+}
+
+// LeaseLimited is like [Ledger.LeaseLimited].
+func (p Polled) LeaseLimited(ctx context.Context, now, until time.Time, limit, maxAbandoned int) ([]Event, error) {
+	if s := p.summary(); s != nil && !reached(s.nextEvent, now) {
+		return nil, nil
+	}
+	return p.Ledger.LeaseLimited(ctx, now, until, limit, maxAbandoned)
+}
+
+// Stats is like [Ledger.Stats].
+func (p Polled) Stats(ctx context.Context) (Stats, error) {
+	if s := p.summary(); s != nil && !s.uncleared && !s.backlog {
+		return p.retained.stats(), nil
+	}
+	return p.Ledger.Stats(ctx)
+}
+
+// AuditSummary returns the result of [Ledger.Audit] if the summary is enough to derive it. That is the case if the
+// ledger is the expected one and its newest checkout is the witness, because there is then no new loss to record and no
+// new witness to confirm.
+func (p Polled) AuditSummary(now time.Time) (_ Audit, ok bool) {
+	s, f := p.summary(), p.Expected()
+	if s == nil || f.Witness != s.newest || f.ID != s.id && f.Latest > 0 {
+		return Audit{}, false
+	}
+	found := Fingerprint{ID: s.id, Latest: min(max(s.newest.Created, s.lastSale), millis(now)), Witness: f.Witness}
+	return Audit{Found: found, Missing: slices.Sorted(maps.Keys(s.marks.missing()))}, true
+}
