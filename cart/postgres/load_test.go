@@ -223,7 +223,7 @@ func TestStandaloneNodesShareLoads(t *testing.T) {
 	var nodes [2]*cart.Service
 	for i := range nodes {
 		nodes[i] = cart.New(cart.Options{Store: open(t, url, oneReader(&statements)), Shared: true})
-		defer nodes[i].Close(background)
+		defer func() { _ = nodes[i].Close(background) }()
 		nodes[i].AwaitAdmission(t.Context())
 	}
 	add := []rules.Step{{Command: rules.Add{Line: rules.LineRef{SKU: "apples"}, Quantity: 1}}}

@@ -44,7 +44,7 @@ var wooCommerceTranslated = &system{
 		parentRef: "parent übergeordnetesprodukt superior genitore hoofd ascendente",
 		image:     "bilder imágenes immagine afbeeldingen imagens",
 		available: "vorrätig enstock eninventario existencias opvoorraad emestoque",
-		stock:     "bestand lager inventario magazzino voorraad estoque",
+		stock:     "bestand lager inventario magazzino voorraad estoque", //nolint:misspell // Spanish
 		backorders: "lieferrückstandeerlaubt lieferrückständeerlaubt autoriserlescommandesdeproduitsenrupture " +
 			"permitirreservasdeproductosagotados abilitagliordiniarretrati nabestellingentoestaan sãopermitidasencomendas",
 		soldSingly: "nureinzelnverkaufen vendreindividuellement vendidoindividualmente vendutosingolarmente wordtindividueelverkocht",

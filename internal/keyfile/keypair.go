@@ -57,7 +57,7 @@ func (s Source) readPEM() (pemFile, error) {
 	if err != nil {
 		return pemFile{}, err
 	}
-	defer r.Close() //nolint:errcheck // read-only file
+	defer r.Close()
 	saved, err := io.ReadAll(r)
 	if err != nil {
 		return pemFile{}, err

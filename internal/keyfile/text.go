@@ -19,7 +19,7 @@ func (s Source) readText(limit int64) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	defer f.Close() //nolint:errcheck // read-only file
+	defer f.Close()
 	text, err := keyText(f, limit)
 	if errors.Is(err, errNotKeys) {
 		err = fmt.Errorf("%s: %w", s, err)

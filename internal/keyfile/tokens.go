@@ -28,7 +28,7 @@ func (s Source) Secret() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer f.Close() //nolint:errcheck // read-only file
+	defer f.Close()
 	secret, err := io.ReadAll(io.LimitReader(f, maxKeyFile+1))
 	if len(secret) > maxKeyFile {
 		return nil, fmt.Errorf("%s is larger than %d bytes", s, maxKeyFile)

@@ -148,7 +148,7 @@ func (d *delayProxy) openDatabase(server *pgtest.Server) string {
 func queryNumber(tb testing.TB, server *pgtest.Server, query string) (n float64) {
 	tb.Helper()
 	conn := harness.ConnectTo(tb, server.URL)
-	defer conn.Close(tb.Context())
+	defer func() { _ = conn.Close(tb.Context()) }()
 	harness.NoError(tb, conn.QueryRow(tb.Context(), query).Scan(&n))
 	return n
 }

@@ -138,7 +138,7 @@ func (f *fleet) sell(shopperAt, backEndAt string) {
 		Token    string
 		Subtotal struct{ Amount int }
 	}
-	if err := json.Unmarshal([]byte(created.Body), &cart); err != nil || cart.Subtotal.Amount != 2800 {
+	if err := json.Unmarshal(created.Body, &cart); err != nil || cart.Subtotal.Amount != 2800 {
 		t.Fatalf("want two mugs at the price of the products file, got %s", created.Body)
 	}
 	purchase := harness.PurchaseOf(created)
