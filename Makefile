@@ -232,7 +232,7 @@ module-check: ## release a copy of the sources, install cartd from there, and im
 	@$(GO) test -C deploy/package -count=1 .
 	@CGO_ENABLED=0 $(GO) test -C deploy/package -trimpath -vet=off ./packer # the flags of make dist, to share its build cache
 
-package-check: ## build and install the packages, and run the commands in the README, API guide and install page verbatim
+package-check: ## build and install the packages, and run the commands in the README, tutorial, API guide and install page verbatim
 	@work=$$(mktemp -d); trap 'rm -rf "$$work"' EXIT; \
 	deploy/package/dist v0.1.0 "$$work/dist" "$$($(GO) env GOHOSTARCH)" && deploy/package/check "$$work/dist" && .ci/readme "$$work/dist"
 
