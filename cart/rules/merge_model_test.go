@@ -40,6 +40,7 @@ type action struct {
 	key     string
 	units   int64 // quantity of the action's entry; 0 if it has none
 	assigns bool
+	merged  bool // its cart had merged the guest cart, so it knew where else its key could be
 	stamp   crdt.Stamp
 	cancels actionSet
 	delta   *crdt.Delta
@@ -63,7 +64,7 @@ func (o oracle) counting(seen actionSet) (counting actionSet) {
 	for i, d := range o {
 		for k, twin := range o {
 			if d.key != "" && twin.key == d.key && seen.has(k) &&
-				(twin.cart > d.cart || twin.cart == d.cart && (dead.has(k) || twin.stamp.Dot.Compare(d.stamp.Dot) < 0)) {
+				(twin.cart > d.cart && twin.merged || twin.cart == d.cart && (dead.has(k) || twin.stamp.Dot.Compare(d.stamp.Dot) < 0)) {
 				counting &^= 1 << i
 			}
 		}
@@ -168,6 +169,7 @@ func (l login) write(cart, region int, c Command, key string) login {
 	made, err := by.Apply(context.Background(), s, Request{Cart: loginCarts[cart], Key: key, Steps: []Step{{Command: c}}})
 	d := l.oracle.effect(l.seen[cart][region], c, key != "")
 	d.cart, d.command, d.key, d.stamp = cart, c, key, crdt.Stamp{At: crdt.TimestampAt(by.Clock()), Dot: s.VV.Next(by.Replica)}
+	d.merged = len(Guests(s, time.Time{})) > 0
 	l.trace += fmt.Sprintf("\ncart %d in region %d: %T of %d under %q", cart, region, c, d.units, key)
 	return l.did(region, d, made, err)
 }
