@@ -139,8 +139,15 @@ func (c customerCarts) Amend(ctx context.Context, id rules.ID, want store.Durabi
 	return c.s.amend(ctx, id, want, amend)
 }
 
-func (c customerCarts) WriteAs(ctx context.Context, customer string, id rules.ID, want store.Durability, edit customer.Edit) (*crdt.State, store.Reached, error) {
-	result, err := c.s.writeOrCreate(ctx, &Request{Cart: id, Access: Access{Customer: customer}, Durability: want}, edit)
+func (c customerCarts) WriteAs(ctx context.Context, cart customer.Location, want store.Durability, edit customer.Edit) (*crdt.State, store.Reached, error) {
+	q := &Request{Cart: cart.ID, Access: Access{Customer: cart.Customer}, Durability: want}
+	if cart.Missing { // do not repeat the search, which may wait for other regions
+		result, err := c.s.writeFirst(ctx, q, rules.Blank(cart.Customer, cart.Currency, c.s.clock.Moment().Time), edit)
+		if err != nil || result.State != nil {
+			return result.State, result.Reached, err
+		}
+	}
+	result, err := c.s.writeOrCreate(ctx, q, edit)
 	return result.State, result.Reached, err
 }
 

@@ -142,6 +142,21 @@ func TestFirstLoginWhileANodeHangs(t *testing.T) {
 	})
 }
 
+// In the first seconds of a partition, each search for a missing cart waits 400 ms for the other regions.
+func TestFirstLoginAtTheStartOfAPartition(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db, peers := newFakeStore(), newFakeReplicator()
+		peers.fetch = func(rules.ID) ([][]byte, bool) { time.Sleep(400 * time.Millisecond); return nil, true }
+		s, id := startWithCustomers(t, db, sharedOptions(db, peers))
+		guest, began := create(t, s, addN("A", 1)), time.Now()
+		mergeIntoAnnCart(t, s, guest)
+		if waited := time.Since(began); waited > 1500*time.Millisecond {
+			t.Errorf("the login waited for %v, which leaves too little of a request's 2 s", waited)
+		}
+		wantAnnCart(t, s, id, "A=1")
+	})
+}
+
 func TestMergeAtANodeThatOwnsNeitherCart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()

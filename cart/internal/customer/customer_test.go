@@ -79,8 +79,9 @@ func (c *memoryCarts) Amend(_ context.Context, id rules.ID, _ store.Durability, 
 	return state, store.Reached{Database: true}, err
 }
 
-func (c *memoryCarts) WriteAs(_ context.Context, customer string, id rules.ID, _ store.Durability, edit Edit) (*crdt.State, store.Reached, error) {
-	outcome, err := edit(editor(), cmp.Or(c.get(id), rules.Blank(customer, "EUR", time.Now())))
+func (c *memoryCarts) WriteAs(_ context.Context, cart Location, _ store.Durability, edit Edit) (*crdt.State, store.Reached, error) {
+	id := cart.ID
+	outcome, err := edit(editor(), cmp.Or(c.get(id), rules.Blank(cart.Customer, cart.Currency, time.Now())))
 	if err == nil && outcome.Delta != nil {
 		c.put(id, outcome.State)
 	}

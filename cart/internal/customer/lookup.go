@@ -14,9 +14,21 @@ import (
 
 // CartID returns the id of a customer's current cart in a currency, whether or not the cart exists yet.
 func (m *Manager) CartID(ctx context.Context, customer, currency string) (rules.ID, error) {
+	cart, err := m.locate(ctx, customer, currency)
+	return cart.ID, err
+}
+
+// Location is the result of a search for a customer's current cart.
+type Location struct {
+	ID                 rules.ID
+	Customer, Currency string
+	Missing            bool // neither the cart nor an erasure marker was found
+}
+
+func (m *Manager) locate(ctx context.Context, customer, currency string) (Location, error) {
 	key, err := m.KeyFor(customer)
 	if err := cmp.Or(rules.CheckCurrency(currency), err); err != nil {
-		return rules.ID{}, err
+		return Location{}, err
 	}
 	for generation := range rules.MaxErasures + 1 {
 		id := key.CartID(customer, currency, generation)
@@ -26,10 +38,10 @@ func (m *Manager) CartID(ctx context.Context, customer, currency string) (rules.
 			erased, err = m.isMarked(ctx, key, customer, generation)
 		}
 		if !erased {
-			return id, err
+			return Location{id, customer, currency, state == nil}, err
 		}
 	}
-	return rules.ID{}, ErrErased
+	return Location{}, ErrErased
 }
 
 // currentCarts returns the first generation of a customer's cart that is not erased, for each currency in which that

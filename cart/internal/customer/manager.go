@@ -30,7 +30,7 @@ type Carts interface {
 	// Amend changes any cart that is not erased, without an access check. Otherwise it returns [rules.ErrNotFound].
 	Amend(ctx context.Context, id rules.ID, want store.Durability, amend Amendment) (*crdt.State, store.Reached, error)
 	// WriteAs edits a customer's cart on that customer's behalf, and creates it if necessary.
-	WriteAs(ctx context.Context, customer string, id rules.ID, want store.Durability, edit Edit) (*crdt.State, store.Reached, error)
+	WriteAs(ctx context.Context, cart Location, want store.Durability, edit Edit) (*crdt.State, store.Reached, error)
 	// CreateTombstone stores a tombstone under id if no such cart exists, and reports whether it did.
 	CreateTombstone(ctx context.Context, id rules.ID, want store.Durability) (created bool, _ store.Reached, _ error)
 	// Erase replaces a cart of any kind with a tombstone. It succeeds if the cart is missing or already erased.

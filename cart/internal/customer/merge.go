@@ -42,10 +42,10 @@ func (m *Manager) Merge(ctx context.Context, q MergeRequest) (MergeResult, error
 }
 
 // join merges guest, the state of the cart q.Guest, into the customer's cart.
-func (m *Manager) join(ctx context.Context, q MergeRequest, guest *crdt.State, into rules.ID) (MergeResult, error) {
-	result := MergeResult{Cart: into}
+func (m *Manager) join(ctx context.Context, q MergeRequest, guest *crdt.State, into Location) (MergeResult, error) {
+	result := MergeResult{Cart: into.ID}
 	local := q.Durability & store.Database // finishMerge waits for the other regions
-	written, reached, err := m.o.Carts.WriteAs(ctx, q.Customer, into, local, func(by rules.Editor, from *crdt.State) (rules.Outcome, error) {
+	written, reached, err := m.o.Carts.WriteAs(ctx, into, local, func(by rules.Editor, from *crdt.State) (rules.Outcome, error) {
 		outcome, err := by.Merge(from, q.Guest, guest)
 		if err != nil {
 			return outcome, err
@@ -67,8 +67,8 @@ func (m *Manager) join(ctx context.Context, q MergeRequest, guest *crdt.State, i
 	return result, nil
 }
 
-// checkMerge returns the guest cart and the id of the customer cart, or the reason that they cannot be merged.
-func (m *Manager) checkMerge(ctx context.Context, q *MergeRequest) (guest *crdt.State, into rules.ID, err error) {
+// checkMerge returns the guest cart and the location of the customer cart, or the reason that they cannot be merged.
+func (m *Manager) checkMerge(ctx context.Context, q *MergeRequest) (guest *crdt.State, into Location, err error) {
 	if _, err = m.KeyFor(q.Customer); err != nil {
 		return nil, into, err
 	}
@@ -78,10 +78,10 @@ func (m *Manager) checkMerge(ctx context.Context, q *MergeRequest) (guest *crdt.
 	if rules.KindOf(guest) == rules.CustomerCart {
 		return nil, into, &rules.Error{Reason: rules.Invalid, Pointer: "/cart_id", Detail: "only a guest cart can be merged"}
 	}
-	if into, err = m.CartID(ctx, q.Customer, rules.CurrencyOf(guest)); err != nil {
+	if into, err = m.locate(ctx, q.Customer, rules.CurrencyOf(guest)); err != nil {
 		return nil, into, err
 	}
-	if target, merged := rules.MergedInto(guest); merged && target != into {
+	if target, merged := rules.MergedInto(guest); merged && target != into.ID {
 		return nil, into, MergedError(rules.ID{})
 	}
 	if m.o.Clock.Moment().Expired(guest.Lifetime) {

@@ -35,11 +35,11 @@ func (m *Manager) MergeSources(ctx context.Context, from, into string) (sources 
 // MergeCustomerCart is like Merge, for a cart from MergeSources. A closed cart accepts no merge, which prevents cycles
 // among the merges that this node knows of.
 func (m *Manager) MergeCustomerCart(ctx context.Context, source store.Listed, customer string, want store.Durability) (MergeResult, error) {
-	into, err := m.CartID(ctx, customer, rules.CurrencyOf(source.State))
+	into, err := m.locate(ctx, customer, rules.CurrencyOf(source.State))
 	if err != nil {
 		return MergeResult{}, err
 	}
-	if target, merged := rules.MergedInto(source.State); merged && target != into {
+	if target, merged := rules.MergedInto(source.State); merged && target != into.ID {
 		return MergeResult{}, MergedError(target)
 	}
 	return m.join(ctx, MergeRequest{Customer: customer, Guest: source.ID, Durability: want}, source.State, into)
