@@ -24,7 +24,7 @@ type secretValue struct {
 	given bool
 }
 
-func (v *secretValue) Type() string   { return "secret" }
+func (v *secretValue) Type() string   { return "string" }
 func (v *secretValue) String() string { return "" }
 
 func (v *secretValue) Set(text string) error {
@@ -46,8 +46,11 @@ func (c *secretConfig) valueFlag() string { return strings.TrimSuffix(c.fileFlag
 func secretTwin(flags *pflag.FlagSet, f *pflag.Flag) string {
 	name, isFile := strings.CutSuffix(f.Name, "-file")
 	value := flags.Lookup(name)
-	switch {
-	case value == nil || value.Value.Type() != new(secretValue).Type() || name+"-file" == keyFileFlag:
+	if value == nil {
+		return ""
+	}
+	switch _, isSecret := value.Value.(*secretValue); {
+	case !isSecret || name+"-file" == keyFileFlag:
 		return ""
 	case isFile:
 		return name
