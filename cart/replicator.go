@@ -108,3 +108,24 @@ type RegionCounter interface {
 	// RegionCounts returns how many regions remain, including this one, and how many an operator has forgotten.
 	RegionCounts() (remaining, forgotten int)
 }
+
+// LogReplicator is a [Replicator] that can leave saved changes to the change logs of the regions' stores, so that its own
+// repair covers only unsaved ones. Without it, a node indexes all stored carts of its slots.
+type LogReplicator interface {
+	// UsesLog reports whether every node of every region has a change log. Otherwise repair needs the index.
+	UsesLog() bool
+	// Coordinates reports whether this node does the work that is needed once per region. Two nodes may briefly both
+	// believe so.
+	Coordinates() bool
+	// RemoteRegions returns the sorted names of the known remote regions that are not forgotten.
+	RemoteRegions() []string
+	// Losses returns a count that grows whenever changes from a region may have been lost, and whether it is reachable.
+	Losses(region string) (losses uint64, reachable bool)
+	// QueryRegion passes a request of at most 1 MiB to [Service.Answer] on a node of a remote region. It calls answer
+	// once, with false if there is no response. It waits for as long as a slow link makes progress.
+	QueryRegion(region string, request []byte, answer func(response []byte, ok bool))
+	// Pulled reports the coordinator's progress with a region. The first slots have been compared with it in full.
+	// current means that the store has everything that the region had saved after Losses returned losses. Until then,
+	// the nodes of this region ask that one for the carts that they load.
+	Pulled(region string, losses uint64, slots int, current bool)
+}
