@@ -18,6 +18,8 @@ type storeCapabilities struct {
 	standbys    store.StandbyReporter
 	emptiness   store.EmptinessDetector
 	monitor     store.Monitored
+	log         store.ChangeLog
+	bookmarks   store.Bookmarker
 
 	// These default to basicStore.
 	store.NewerDetector
@@ -37,6 +39,8 @@ func resolveStore(s store.Store) storeCapabilities {
 		standbys:    storeAs[store.StandbyReporter](s, nil),
 		emptiness:   storeAs[store.EmptinessDetector](s, nil),
 		monitor:     storeAs[store.Monitored](s, nil),
+		log:         storeAs[store.ChangeLog](s, nil),
+		bookmarks:   storeAs[store.Bookmarker](s, nil),
 
 		NewerDetector:    storeAs[store.NewerDetector](s, basicStore{}),
 		RollbackDetector: storeAs[store.RollbackDetector](s, basicStore{}),
@@ -70,6 +74,7 @@ type replicatorCapabilities struct {
 	offerer   Offerer
 	confirmer RegionConfirmer
 	regions   RegionCounter
+	log       LogReplicator
 }
 
 func resolveReplicator(r Replicator) (c replicatorCapabilities) {
@@ -79,5 +84,6 @@ func resolveReplicator(r Replicator) (c replicatorCapabilities) {
 	c.offerer, _ = r.(Offerer)
 	c.confirmer, _ = r.(RegionConfirmer)
 	c.regions, _ = r.(RegionCounter)
+	c.log, _ = r.(LogReplicator)
 	return c
 }

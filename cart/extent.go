@@ -1,6 +1,10 @@
 package cart
 
-import "cartd/crdt"
+import (
+	"cartd/cart/rules"
+	"cartd/cart/store"
+	"cartd/crdt"
+)
 
 // extent is a set of events, given by a version vector. The extent of a tombstone includes all events.
 type extent struct {
@@ -15,6 +19,11 @@ func (e extent) covers(s *crdt.State) bool { return e.includes(extentOf(s)) }
 func (e extent) includes(o extent) bool { return e.erased || !o.erased && e.vv.Descends(o.vv) }
 
 func (e extent) nonEmpty() bool { return e.erased || len(e.vv) > 0 }
+
+// version returns the [store.VersionHash] of a cart that has exactly these events.
+func (e extent) version(id rules.ID) uint64 {
+	return store.VersionHash(id, &crdt.State{VV: e.vv, Erased: e.erased})
+}
 
 func (e extent) join(o extent) extent {
 	if e.erased || o.erased {

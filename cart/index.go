@@ -3,6 +3,7 @@ package cart
 import (
 	"bytes"
 	"iter"
+	"maps"
 	"slices"
 
 	"cartd/cart/rules"
@@ -10,8 +11,9 @@ import (
 	"cartd/crdt"
 )
 
-// The index maps every cart in this node's slots, resident or not, to its [store.VersionHash]. A slot's digest is the
-// XOR of its versions, and anti-entropy compares digests.
+// The index maps carts to their [store.VersionHash]. While the node follows the change log, it is partial, and has only
+// the carts in memory. Otherwise it has every cart in this node's slots, resident or not. A slot's digest is the XOR of
+// its versions, and anti-entropy then compares digests.
 //
 // The version of a cart that is not resident is its stored version, adjusted by the fragments that arrived since. That
 // is wrong if a fragment does not start where the stored state ends. The digests then differ needlessly, and repair
@@ -50,6 +52,19 @@ func (sh *shard) unindexLocked(id rules.ID) {
 	sh.digests[slotInShard(id)] ^= sh.versionLocked(id)
 	sh.slot(id).versions.Delete(id)
 	delete(sh.suspects, id)
+}
+
+// setPartialIndex reduces the index to the carts in memory, or prepares it for being filled from the store.
+func (s *Service) setPartialIndex(partial bool) {
+	for i := range s.shards {
+		sh := &s.shards[i]
+		sh.mu.Lock()
+		sh.partial, sh.indexed, sh.scanning, sh.suspects = partial, 0, 0, nil
+		for id := range maps.Collect(sh.versionsInLocked(allOfShard)) {
+			sh.unindexIfDroppedLocked(id)
+		}
+		sh.mu.Unlock()
+	}
 }
 
 // isIndexed reports whether a cart is in the index, which means that this node believes it to exist.

@@ -1,23 +1,31 @@
 package cart
 
 import (
-	"context"
 	"slices"
 	"sync/atomic"
 	"time"
 
+	"cartd/cart/internal/sched"
 	"cartd/cart/rules"
-	"cartd/cart/store"
-	"cartd/crdt"
 	"cartd/internal/base/slots"
 )
 
-// indexer fills the version index from the store, and keeps comparing the two to detect changes that bypassed this node.
+// indexer detects changes of the store that bypassed this node. If all nodes write a change log, it follows that log; see
+// tail.go. Otherwise it fills the version index from the store, and keeps comparing the two.
 type indexer struct {
 	service      *Service
 	recovery     recovery
 	purged       atomic.Bool  // the local store was purged since the last full comparison
 	erasurePager versionPager // for [Service.StoredErasures]
+
+	following atomic.Bool  // it follows the change log, and has read it
+	recalled  bool         // it has started recallErasures
+	logged    sched.Signal // notified when the log has new entries
+	rewinds   atomic.Int64 // grows when the store may have lost commits, while it follows the log
+
+	wake          sched.Signal // notified when one of the following is set
+	readWanted    atomic.Bool
+	compareWanted atomic.Bool
 }
 
 const (
@@ -33,14 +41,25 @@ const (
 	refreshPause = 50 * time.Millisecond
 )
 
-// run scans the stored versions of newly gained slots until the Service is closed. It rescans all owned slots
-// periodically if the store is shared, and after each purge if it is local.
+// run follows the log or scans the store, whichever the cluster needs, until the Service is closed.
 func (x *indexer) run() {
+	for s := x.service; !s.tasks.Stopping(); {
+		if s.usesLog() {
+			x.followLog()
+		} else {
+			x.runScans()
+		}
+	}
+}
+
+// runScans scans the stored versions of newly gained slots, until the log can be used or the Service is closed. It
+// rescans all owned slots periodically if the store is shared, and after each purge if it is local.
+func (x *indexer) runScans() {
 	s := x.service
 	var incarnation int64
 	pager := new(versionPager)
 	probesLeft := 0 // until the next full scan
-	for !s.tasks.Stopping() {
+	for !s.tasks.Stopping() && !s.usesLog() {
 		gained := s.ownership.gained.Next()
 		all := x.purged.Swap(false) || probesLeft == 0
 		if all {
@@ -68,7 +87,7 @@ func (x *indexer) run() {
 			if !s.awaitProbe(gained) {
 				continue
 			}
-			if probesLeft--; s.probeFails() || s.storeCaps.Incarnation() != incarnation {
+			if probesLeft--; x.compareWanted.Swap(false) || s.probeFails() || s.storeCaps.Incarnation() != incarnation {
 				probesLeft = 0
 			}
 		}
@@ -97,7 +116,7 @@ func (x *indexer) scan(all bool, incarnation int64, pager *versionPager, c *comp
 			after = lastOf(first - 1)
 		}
 		page, full, err := pager.read(s.tasks.Context(), s, after, lastOf(last), maxVersionPage)
-		if s.tasks.Stopping() || failed && incarnation != 0 && incarnation != s.storeCaps.Incarnation() {
+		if s.tasks.Stopping() || s.usesLog() || failed && incarnation != 0 && incarnation != s.storeCaps.Incarnation() {
 			return true
 		}
 		if err != nil {
@@ -223,9 +242,8 @@ func (sh *shard) compare(stored map[rules.ID]uint64, shared bool) (differ []diff
 		case !shared && found: // a peer's delta arrived before the scan; the next load computes the combined version
 			sh.setVersionLocked(id, is)
 		case sh.fragments[id] != nil || sh.loads[id] != nil: // a commit or load may be in progress
-		case version == store.VersionHash(id, &crdt.State{Erased: true}):
-			erased := &crdt.Delta{State: crdt.State{Erased: true}}
-			sh.addFragmentLocked(id, erased, crdt.AppendDelta(nil, erased), true, 0)
+		case version == erasedVersion(id):
+			sh.eraseAgainLocked(id)
 		case !again || was != version:
 			suspects[id] = version // it may have been committed during the scan, so wait for the next one
 		case found:
@@ -269,75 +287,4 @@ func (x *indexer) reconcile(r *resident, first bool) {
 	default:
 		s.loader.refreshLocked(r)
 	}
-}
-
-const (
-	maxVersionPage = 4096 // rows
-	maxPageShrinks = 8    // down to 1/256 of the largest size
-
-	// fastPage is well below the database's statement timeout, so a page that took less time can be doubled.
-	fastPage = 250 * time.Millisecond
-)
-
-// versionPager reads stored versions in pages that the store can return in time. Each row may cost a random disk read, so
-// a size that suits a warm cache can exceed the statement timeout with a cold one. The zero value is ready to use.
-type versionPager struct {
-	shrinks atomic.Int32 // how often the largest page size is halved
-}
-
-// read returns the next page of [store.Store.Versions]. If the page is full, more versions may follow. An error halves
-// the size of later pages, and a fast, full page doubles it.
-func (p *versionPager) read(ctx context.Context, s *Service, after, last rules.ID, maxRows int) (page []store.StoredVersion, full bool, err error) {
-	shrinks, began := p.shrinks.Load(), s.clock.Elapsed()
-	limit := maxRows >> shrinks
-	page, err = s.store.Versions(ctx, after, last, limit)
-	if err != nil {
-		p.shrinks.Store(min(shrinks+1, maxPageShrinks))
-		return nil, false, err
-	}
-	full = len(page) == limit
-	if full && s.clock.Elapsed()-began < int64(fastPage) {
-		p.shrinks.Store(max(shrinks-1, 0))
-	}
-	return page, full, nil
-}
-
-// recovery tracks whether a database that may have been rolled back has regained all of this node's changes. Operators
-// must not stop the node before then. Only the indexer's loop uses the fields other than recovered.
-type recovery struct {
-	recovered atomic.Int64 // the incarnation that is known to have all changes; 0 before the first scan
-
-	compared    int64       // the incarnation of the last full scan
-	refreshing  []*resident // carts that differed in that scan and are still being refreshed
-	refreshedAt int64       // when the last of those refreshes ended, in elapsed nanoseconds
-}
-
-// noteComparison records a full scan of the given incarnation, and the carts that differed. A new incarnation starts a
-// recovery.
-func (x *indexer) noteComparison(incarnation int64, differed []*resident) {
-	c := &x.recovery
-	if !c.recovered.CompareAndSwap(0, incarnation) && incarnation != c.compared {
-		c.refreshing, c.refreshedAt = differed, x.service.clock.Elapsed()
-	}
-	c.compared = incarnation
-}
-
-// advanceRecovery ends a recovery once all carts that differed have been refreshed and saved.
-func (x *indexer) advanceRecovery() {
-	c := &x.recovery
-	if len(c.refreshing) > 0 {
-		c.refreshing = slices.DeleteFunc(c.refreshing, (*resident).isCurrent)
-		c.refreshedAt = x.service.clock.Elapsed()
-	}
-	if len(c.refreshing) == 0 && x.service.flusher.backlog.upTo(c.refreshedAt).Carts == 0 {
-		c.refreshing = nil
-		c.recovered.Store(c.compared)
-	}
-}
-
-func (x *indexer) recovering() bool {
-	outdated := func(incarnation int64) bool {
-		return incarnation != 0 && incarnation != x.service.storeCaps.Incarnation()
-	}
-	return outdated(x.recovery.recovered.Load()) || outdated(x.service.retention.resaved.Load())
 }

@@ -48,7 +48,7 @@ func (s *Service) Keep(own, handover [slots.Count / 64]uint64) {
 }
 
 // Seeded returns the owned slots that are fully indexed, so that [Service.Digests] and [Service.EachVersion] cover all
-// their stored carts.
+// their stored carts. There are none while the node follows the change log.
 func (s *Service) Seeded() [slots.Count / 64]uint64 {
 	var seeded slotSet
 	for i := range s.shards {
@@ -60,10 +60,14 @@ func (s *Service) Seeded() [slots.Count / 64]uint64 {
 	return seeded
 }
 
-// Indexed reports whether this node knows which slots it owns, and has indexed all of them.
+// Indexed reports whether this node knows which slots it owns, and either follows the change log or has indexed all
+// of them.
 func (s *Service) Indexed() bool {
-	if !s.mode.clustered() || !s.ownership.placed.Load() {
+	switch {
+	case !s.mode.clustered() || !s.ownership.placed.Load():
 		return false
+	case s.indexer.following.Load():
+		return true
 	}
 	for i := range s.shards {
 		sh := &s.shards[i]
@@ -154,12 +158,16 @@ func (sh *shard) evictNonOwnedLocked(since int64) {
 	}
 }
 
-// unindexIfDroppedLocked removes a cart from the index if it is no longer in memory, unless this node owns its slot, is
-// handing the slot over, or has recently received a change in it.
+// unindexIfDroppedLocked removes a cart from the index if it is no longer in memory. A full index keeps it if this node
+// owns its slot, is handing the slot over, or has recently received a change in it.
 func (sh *shard) unindexIfDroppedLocked(id rules.ID) {
-	if !sh.keptLocked().has(id) && !sh.inMemoryLocked(id) {
-		sh.unindexLocked(id)
+	if !sh.partial && sh.keptLocked().has(id) || sh.inMemoryLocked(id) {
+		return
 	}
+	if sh.partial && sh.versionLocked(id) == erasedVersion(id) {
+		sh.rememberErasureLocked(id)
+	}
+	sh.unindexLocked(id)
 }
 
 func (s *Service) ownsAll() bool {

@@ -65,6 +65,7 @@ type FullReplicator interface {
 	Offerer
 	RegionConfirmer
 	RegionCounter
+	LogReplicator
 }
 
 // CoverageReporter is a [Replicator] that knows when a lost holder has been replaced. Without it, the changes that the

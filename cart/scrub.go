@@ -100,7 +100,8 @@ func (s *Service) Erasure(id [16]byte) (payload []byte) {
 func (sh *shard) isErased(id rules.ID) bool {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	return sh.versionLocked(id) == erasedVersion(id)
+	_, remembered := sh.erasures.Get(id)
+	return remembered || sh.versionLocked(id) == erasedVersion(id)
 }
 
 func erasedVersion(id rules.ID) uint64 { return store.VersionHash(id, &crdt.State{Erased: true}) }

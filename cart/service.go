@@ -139,6 +139,10 @@ func New(o Options) *Service {
 	s.caughtUp = customerCarts{s}.CaughtUp
 	s.initParts(o)
 
+	if s.writesLog() {
+		s.storeCaps.log.EnableLog()
+		s.tasks.Go(s.trimLog)
+	}
 	s.sharing.start()
 	s.scheduler.Go(s.committer.Run)
 	s.retention.start(o.DatabaseLag)

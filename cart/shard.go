@@ -25,6 +25,8 @@ type shard struct {
 	slots     [slotsPerShard]slot
 	digests   [slotsPerShard]uint64
 	retained  [generations]generation
+	partial   bool          // the index has only the carts in memory
+	erasures  offheap.Table // erased carts that a partial index lacks, with the janitor tick at which they became known
 
 	own      shardSlots             // this node receives all their changes
 	handover shardSlots             // kept until their owners have them
@@ -193,6 +195,7 @@ func (sh *shard) close() {
 		sh.slots[i].idle.Clear()
 		sh.slots[i].versions.Clear()
 	}
+	sh.erasures.Clear()
 }
 
 // slotsPerShard is the number of slots in a shard. The first 8 bits of a cart id select its shard, and the first 12 its

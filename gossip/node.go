@@ -68,6 +68,7 @@ func New(o Options) (*Node, error) {
 	n.core = replication.NewCore(replication.CoreOptions{
 		Self:     o.Member,
 		Carts:    o.Carts,
+		Log:      o.Log,
 		Replicas: o.Replicas,
 		Tolerate: o.Tolerate,
 		Now:      time.Now,

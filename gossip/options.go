@@ -34,7 +34,8 @@ type Options struct {
 	Replicas int // number of owners of each cart in the region (default 3)
 	Tolerate int // number of nodes that may fail at once (default 1)
 	Carts    replication.Carts
-	Network  Network // default Internet
+	Log      replication.LogCarts // nil unless the region's nodes share a store that keeps a change log
+	Network  Network              // default Internet
 	Logger   *slog.Logger
 
 	tune func(*memberlist.Config)

@@ -118,7 +118,7 @@ func (c *Core) regionBulletinLocked() bulletin {
 		return bulletin{}
 	}
 	c.heardPeersOnce = len(c.peers) > 0
-	return c.bulletinWithLocked(c.peerAnnouncementsLocked())
+	return c.bulletinWithLocked(c.peerAnnouncementsLocked()).withLog(c.localLogLocked())
 }
 
 // updateBulletinLocked replaces *b with update if update is known and differs from it. It then schedules adverts to

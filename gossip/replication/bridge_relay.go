@@ -127,8 +127,12 @@ func (c *Core) handleEnvelope(p *peer, it *item) {
 		}
 		return
 	}
-	if x.pullsBase() && from.slowLink(c.o.Now()) {
-		c.sendBaseLocked(from, x.item.id)
+	if slow := from.slowLink(c.o.Now()); x.pullsBase() && (slow || c.usesLog) {
+		if slow {
+			c.sendBaseLocked(from, x.item.id)
+		} else { // a session's pull would get only the unsaved changes
+			c.queuePushLocked(from, x.item.id)
+		}
 		c.mu.Unlock()
 		return
 	}

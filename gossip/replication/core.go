@@ -19,9 +19,10 @@ const (
 type CoreOptions struct {
 	Self      Member
 	Carts     Carts
-	Replicas  int // number of owners of each cart in the region
-	Tolerate  int // number of simultaneous node failures to survive
-	MaxOutbox int // limit on the bytes queued or in flight to one peer, which repair may exceed; 0 means 64 MiB
+	Log       LogCarts // nil unless the region's nodes share a store that keeps a change log
+	Replicas  int      // number of owners of each cart in the region
+	Tolerate  int      // number of simultaneous node failures to survive
+	MaxOutbox int      // limit on the bytes queued or in flight to one peer, which repair may exceed; 0 means 64 MiB
 	Logger    *slog.Logger
 
 	ExpectsRegions bool // remote regions are configured, so assume that some exist before any is known
@@ -65,11 +66,13 @@ type Core struct {
 	forwards      forwards
 	pulls         map[[16]byte]pull
 	fetches       []*fetch // fetches in progress, oldest first
-	requests      uint64   // number of fetches started
+	queries       []*query // queries in progress
+	requests      uint64   // number of fetches and queries started
 	sessions      uint64   // number of repair sessions opened
 	repairAt      time.Time
 	routineAt     time.Time
 	draining      bool // this node is about to stop
+	usesLog       bool // the last result of usesLogLocked
 
 	announced map[string]string // this process's announcements, by topic
 	recalled  []RegionRecord    // records saved by an earlier process; nil if it knew no remote region
@@ -97,7 +100,7 @@ func NewCore(o CoreOptions) *Core {
 	if o.Wall == nil {
 		o.Wall = o.Now
 	}
-	c := &Core{o: o, began: o.Now(), pulls: make(map[[16]byte]pull), announced: make(map[string]string)}
+	c := &Core{o: o, began: o.Now(), usesLog: o.Log != nil, pulls: make(map[[16]byte]pull), announced: make(map[string]string)}
 	c.agreedClock = clockReading{clock: o.Wall().Round(0), at: c.began}
 	c.reportedClock = c.agreedClock
 	c.updatePlacementLocked()
@@ -143,8 +146,10 @@ func (c *Core) Tick() (stale []uint64) {
 	if at := c.handover.notifyAt; !at.IsZero() && !now.Before(at) {
 		c.notifyCartsLocked()
 	}
+	c.usesLogLocked()
 	c.advertiseLocked(now)
 	c.expireReceiptsLocked(now)
+	c.expireQueriesLocked(now)
 	c.startRepairsLocked(now)
 	finished := c.expiredFetchesLocked(now)
 	c.mu.Unlock()

@@ -35,6 +35,11 @@ const (
 	kindReceipt    // only in envelopes; n: receipt number; m: 1 if the sender holds the payload, else 0
 	kindCongestion // n: hash of the region whose link is congested; from wire version 2 on
 
+	// Messages that need the change log, from wire version 4 on.
+	kindUnsavedRoot // like kindRoot, for a session that covers only unsaved changes; see repair_unsaved.go
+	kindQuery       // only in envelopes; n: request number; body: the request; see region_query.go
+	kindAnswer      // response to a query; n: request number; body: the response, if m is 1
+
 	kinds // one more than the highest kind
 )
 
@@ -74,6 +79,10 @@ var fieldsOf = [kinds]fields{
 	kindEnvelope:   hasID | hasN | hasM | hasBody,
 	kindReceipt:    hasN | hasM,
 	kindCongestion: hasN,
+
+	kindUnsavedRoot: hasN | hasM | hasBody,
+	kindQuery:       hasN | hasBody,
+	kindAnswer:      hasN | hasM | hasBody,
 }
 
 // item is one message in a frame. It is encoded as its kind, followed by the fields that fieldsOf lists for that kind.
@@ -88,7 +97,7 @@ type item struct {
 // carry only adverts, envelopes and congestion notices.
 func (it *item) allowedOnLink(betweenRegions bool) bool {
 	switch it.kind {
-	case kindReceipt: // valid only inside an envelope
+	case kindReceipt, kindQuery, kindAnswer: // valid only inside an envelope
 		return false
 	case kindAdvert, kindEnvelope, kindCongestion:
 		return true
@@ -154,9 +163,9 @@ func (it *item) valid() bool {
 	switch it.kind {
 	case kindPart:
 		return it.n > minPiece && it.n <= maxItem && len(it.body) > 0 && it.m <= it.n-min(it.n, uint64(len(it.body)))
-	case kindFetched:
+	case kindFetched, kindAnswer:
 		return it.m == 1 || it.m == 0 && len(it.body) == 0
-	case kindRoot:
+	case kindRoot, kindUnsavedRoot:
 		_, _, _, err := decodeSlots(it.body)
 		return err == nil
 	case kindDigests:

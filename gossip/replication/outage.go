@@ -100,6 +100,9 @@ func (s *session) listingFlags(slot int) (flags uint64) {
 	if s.unsaved.has(slot) {
 		flags = listingPushOnly | listingUnsaved
 	}
+	if s.onlyUnsaved {
+		flags |= listingUnsaved
+	}
 	return flags
 }
 
@@ -124,7 +127,10 @@ func (c *Core) unsavedVersions(from [16]byte, limit int) (versions []Version) {
 // pushPayloads returns the payloads to push to p for a cart. If unsaved is true, they contain its unsaved changes and
 // held is nil. Otherwise the only payload is the whole state, and held, if not nil, must be called when p holds it.
 func (c *Core) pushPayloads(ctx context.Context, p *peer, id [16]byte, unsaved bool) (payloads [][]byte, held func(uint64), err error) {
-	if unsaved {
+	switch {
+	case unsaved && p.region != nil:
+		return c.o.Log.UnsavedDurable(id), nil, nil
+	case unsaved:
 		payloads, err = c.o.Carts.Unsaved(ctx, id)
 		return payloads, nil, err
 	}

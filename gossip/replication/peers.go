@@ -247,6 +247,7 @@ func (c *Core) linkDownLocked(p *peer, reason error) finishedFetches {
 	c.abandonSessionsLocked(p)
 	c.updatePlacementLocked()
 	c.reportLostLocked(p)
+	c.compareSurvivorsLocked()
 	return c.dropFromFetchesLocked(p)
 }
 

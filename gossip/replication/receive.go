@@ -261,19 +261,22 @@ func (p *peer) reject(index int, needsState bool) {
 	p.recv.rejections = append(p.recv.rejections, rejection{p.recv.header.seq, index, needsState})
 }
 
-// dispatchLocked processes the fetch responses among items immediately, and queues a job for the other items. If too
+// dispatchLocked processes the fetch responses and answers among items immediately, and queues a job for the other items. If too
 // much is already queued, it drops those items and abandons the repair sessions with p. It returns the fetches that
 // have ended.
 func (c *Core) dispatchLocked(p *peer, items []item) (finished finishedFetches) {
 	size := 0
 	queued := items[:0]
 	for _, it := range items {
-		if it.kind == kindFetched {
+		switch it.kind {
+		case kindFetched:
 			finished = c.handleFetchedLocked(p, &it, finished)
-			continue
+		case kindAnswer:
+			c.handleAnswerLocked(p, &it)
+		default:
+			queued = append(queued, it)
+			size += itemOverhead + len(it.body)
 		}
-		queued = append(queued, it)
-		size += itemOverhead + len(it.body)
 	}
 	if len(queued) == 0 {
 		return finished
@@ -286,8 +289,11 @@ func (c *Core) dispatchLocked(p *peer, items []item) (finished finishedFetches) 
 	}
 	p.queued += size
 	link, queue := p.generation, p.start
-	if queued[0].kind == kindFetch { // a remote fetch is dispatched alone, and must not wait for repair to load states
+	switch queued[0].kind { // items from a remote region are dispatched alone
+	case kindFetch: // it must not wait for repair to load states
 		queue = ^p.start
+	case kindQuery: // it may take long, and must delay neither fetches nor repair
+		queue = p.region.hash
 	}
 	c.o.Spawn(queue, func(ctx context.Context) {
 		for i := range queued {

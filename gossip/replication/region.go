@@ -26,6 +26,9 @@ type region struct {
 	losses    uint64
 	settlesAt time.Time // until then, this node assumes that its own region may be behind this one
 
+	pullState
+	failedQueries int // selects the process to query
+
 	regionState
 	reviewAt    time.Time
 	behind      bool    // this node may be missing changes from the region, as advertised to its peers

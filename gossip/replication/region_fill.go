@@ -23,10 +23,12 @@ func (c *Core) reviewFillLocked(r *region, now time.Time) {
 		return
 	}
 	r.reviewAt = now.Add(reviewEvery)
-	found, behind := regionState{epoch: r.epoch}, !r.reachable()
+	found, behind := regionState{epoch: r.epoch}, c.reviewPullLocked(r) || !r.reachable()
 	for _, p := range r.remotes {
 		switch {
 		case !p.up:
+		case c.usesLog: // only the coordinator's pull fills slots
+			behind = behind || p.needsSync
 		case p.needsSync:
 			behind = true
 			some := p.filledSlots()
@@ -64,10 +66,13 @@ func (c *Core) unfilledLocked(r *region) slotSet {
 // mayBeBehindLocked reports whether this region may be missing changes in a slot from the region of leader, which is
 // the slot's remote leader.
 func (c *Core) mayBeBehindLocked(leader *peer, slot int) bool {
-	if leader.shared.has(slot) {
+	r := leader.region
+	switch {
+	case c.unpulledLocked(r):
+		return true
+	case leader.shared.has(slot):
 		return leader.needsSync
 	}
-	r := leader.region
 	return c.o.Now().Before(r.settlesAt) || slices.ContainsFunc(r.peersBehind, func(p *peer) bool { return p.up && p.owns.has(slot) })
 }
 
@@ -95,7 +100,7 @@ func (c *Core) caughtUpWithLocked(r *region) bool {
 	unconfirmed := func(p *peer) bool {
 		return now.Sub(p.left) < settleFor || p.up && (now.Before(r.settlesAt) || p.wire < wireRegionState || slices.Contains(r.peersBehind, p))
 	}
-	return compared == allSlots && r.filled == allSlots && !slices.ContainsFunc(c.peers, unconfirmed)
+	return compared == allSlots && r.filled == allSlots && !c.unpulledLocked(r) && !slices.ContainsFunc(c.peers, unconfirmed)
 }
 
 // Filling describes the progress of this region's first comparison with a remote region.
@@ -178,7 +183,7 @@ func (g *fillProgress) noteListed(slot int, flags uint64) {
 // endRound updates the fill progress once all outstanding listings of this node's session s have responses. Shared
 // slots with no listings left count as listed, unless the session may have missed differences.
 func (p *peer) endRound(s *session) {
-	if p.region == nil || s.gaps {
+	if p.region == nil || s.gaps || s.onlyUnsaved {
 		return
 	}
 	var left slotSet

@@ -145,7 +145,7 @@ func (c *Core) SyncedAbroad() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, r := range c.regions {
-		if slices.ContainsFunc(r.remotes, func(p *peer) bool { return p.up && p.needsSync }) {
+		if slices.ContainsFunc(r.remotes, func(p *peer) bool { return p.up && p.needsSync }) || r.reachable() && c.unpulledLocked(r) {
 			return false
 		}
 	}

@@ -100,6 +100,7 @@ func (c *Core) selectRouteLocked(r *region) {
 		c.advertiseAt = now // pass the roster on to the peers that route through this node
 	}
 	if rosterChanged || switched {
+		r.needPull()
 		c.applyRosterLocked(r)
 	}
 }
@@ -123,6 +124,8 @@ func (c *Core) noteLossViaLocked(via *peer) {
 func (c *Core) noteLossLocked(r *region, own bool) {
 	now := c.o.Now()
 	r.settlesAt = now.Add(settleFor)
+	r.needPull()
+	c.loseQueriesLocked(r)
 	if own {
 		r.losses++
 		c.advertiseAt = now

@@ -61,15 +61,16 @@ type repair struct {
 	session       *session  // the session that this node opened, or nil
 	serving       uint64    // number of the peer's session, if it began after needsSync was last set; or 0
 	compared      slotSet   // the shared slots that the peer's session compares
+	servesUnsaved bool      // the peer's session covers only unsaved changes
 	served        time.Time // when this node last handled a message of the peer's session
 	skipped       bool      // the peer's session skipped carts that another peer is about to send
 	skippedBefore bool      // the peer's previous session skipped such carts
 	stateAt       time.Time // when the peer last sent a whole cart
 
-	// pushes queues the carts whose states must be sent to the peer. inPushes holds the same ids, to prevent
-	// duplicates.
+	// pushes queues the carts whose states must be sent to the peer. inPushes holds the same ids, with what to
+	// send.
 	pushes   fifo[[16]byte]
-	inPushes map[[16]byte]struct{}
+	inPushes map[[16]byte]pushKind
 	pushing  bool // a job is sending the queued states
 
 	steps    fifo[func(context.Context)] // session steps that wait until pushes is empty
@@ -111,6 +112,9 @@ func (c *Core) markNeedsSyncLocked(p *peer, reason string) {
 
 // markInSyncLocked records that a repair session with p has resolved every difference.
 func (c *Core) markInSyncLocked(p *peer) {
+	if c.usesLog {
+		c.o.Spawn(p.start, func(context.Context) { c.o.Log.Repaired() })
+	}
 	if p.needsSync {
 		name := p.info.Name
 		c.o.Spawn(p.start, func(ctx context.Context) {
@@ -153,7 +157,7 @@ func (c *Core) startRepairsLocked(now time.Time) {
 	routine := !now.Before(c.routineAt)
 	var idle []*peer
 	for _, p := range c.peers {
-		if (routine || now.Sub(p.exchanged) >= repairEvery) && !p.shared.empty() && p.mayOpen(now) {
+		if (routine || !c.usesLog && now.Sub(p.exchanged) >= repairEvery) && !p.shared.empty() && p.mayOpen(now) {
 			idle = append(idle, p)
 		}
 	}
@@ -164,7 +168,11 @@ func (c *Core) startRepairsLocked(now time.Time) {
 		c.routineAt = now.Add(routineEvery)
 	}
 	// Choose peers round-robin, which bounds how long an undetected difference can last.
-	c.openSessionLocked(slices.MinFunc(idle, func(a, b *peer) int { return a.routineAt.Compare(b.routineAt) }), now)
+	if p := slices.MinFunc(idle, func(a, b *peer) int { return a.routineAt.Compare(b.routineAt) }); c.usesLog {
+		c.compareIfOverdueLocked(p)
+	} else {
+		c.openSessionLocked(p, now)
+	}
 }
 
 // wantsSessionLocked reports whether a repair session with p is needed: after a possible loss or a request, for a
@@ -210,11 +218,13 @@ func (c *Core) abandonSessionsLocked(p *peer) {
 	}
 }
 
-// handleRepair processes a repair message or a remote fetch from p. It runs in a job, because it may load carts.
+// handleRepair processes a repair message, a query or a remote fetch from p. It runs in a job, because it may load carts.
 func (c *Core) handleRepair(ctx context.Context, p *peer, it *item) {
 	switch it.kind {
-	case kindRoot:
+	case kindRoot, kindUnsavedRoot:
 		c.handleRoot(p, it)
+	case kindQuery:
+		c.serveQuery(ctx, p, it)
 	case kindDigests:
 		c.handleDigests(p, it)
 	case kindVector:
@@ -233,7 +243,11 @@ func (c *Core) handleRepair(ctx context.Context, p *peer, it *item) {
 func (c *Core) handleControlLocked(p *peer, it *item) {
 	switch it.kind {
 	case kindPull:
-		c.queuePushLocked(p, it.id)
+		if p.session != nil && p.session.onlyUnsaved {
+			c.queueLocked(p, it.id, pushUnsaved)
+		} else {
+			c.queuePushLocked(p, it.id)
+		}
 		return
 	case kindListing:
 		if p.steps.len() > roundSlots { // a valid session never has this many outstanding listings
@@ -288,7 +302,7 @@ func (c *Core) repairPeersLocked(yield func(*peer) bool) {
 }
 
 // routineDueLocked reports whether this node should open a routine session with the remote peer p. Only the side with
-// the smaller start id opens these.
+// the smaller start id opens these. With the change log, the coordinator's routine pull takes their place.
 func (c *Core) routineDueLocked(p *peer, now time.Time) bool {
-	return p.region != nil && !p.shared.empty() && c.o.Self.Start < p.start && !now.Before(p.routineAt)
+	return p.region != nil && !c.usesLog && !p.shared.empty() && c.o.Self.Start < p.start && !now.Before(p.routineAt)
 }

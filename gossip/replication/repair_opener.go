@@ -11,6 +11,7 @@ import (
 // session is the state of a repair session that this node opened.
 type session struct {
 	number      uint64
+	onlyUnsaved bool           // it covers only unsaved changes; see repair_unsaved.go
 	shared      slotSet        // slots in the session that both nodes own, which are repaired in both directions
 	pushOnly    slotSet        // the session's other slots, in which this node only sends
 	handingOver slotSet        // push-only slots in handover that have not changed here since the session began
@@ -28,7 +29,7 @@ type session struct {
 
 func (c *Core) openSessionLocked(p *peer, now time.Time) {
 	c.sessions++
-	s := &session{number: c.sessions, activeAt: now}
+	s := &session{number: c.sessions, onlyUnsaved: c.usesLogLocked(), activeAt: now}
 	p.session = s
 	p.routineAt = now.Add(routineEvery)
 	p.counters.Repairs++
@@ -48,16 +49,19 @@ func (c *Core) sessionLocked(p *peer, number uint64) *session {
 // sendRoot chooses the slots of the session s and sends its first message, which carries a hash of their digests. It
 // runs in a job.
 func (c *Core) sendRoot(p *peer, s *session) {
-	seeded := slotSet(c.o.Carts.Seeded())
+	seeded := c.comparableSlots(s.onlyUnsaved)
 	about, some := c.chooseSlots(p, s, &seeded)
 	if !some {
 		return
 	}
-	hash := root(c.o.Carts.Digests(), &about)
+	hash, opening := root(c.digests(s.onlyUnsaved), &about), kindRoot
+	if s.onlyUnsaved {
+		opening = kindUnsavedRoot
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if p.session == s {
-		c.sendItemLocked(p, item{kind: kindRoot, n: s.number, m: hash, body: encodeSlots(&s.shared, &s.pushOnly, &s.unindexed)})
+		c.sendItemLocked(p, item{kind: opening, n: s.number, m: hash, body: encodeSlots(&s.shared, &s.pushOnly, &s.unindexed)})
 	}
 }
 
@@ -92,7 +96,10 @@ func (c *Core) chooseSlots(p *peer, s *session, seeded *slotSet) (about slotSet,
 
 // handleDigests compares the responder's digests with this node's, and starts listing the slots that differ.
 func (c *Core) handleDigests(p *peer, it *item) {
-	ours := c.o.Carts.Digests()
+	c.mu.Lock()
+	onlyUnsaved := c.usesLog // the session was abandoned if this has changed
+	c.mu.Unlock()
+	ours := c.digests(onlyUnsaved)
 	compared, uncompared, theirs, _ := decodeDigests(it.body) // validated when the frame was read
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -118,6 +125,9 @@ func (c *Core) handleDigests(p *peer, it *item) {
 		if differ && (s.shared.has(slot) || s.pushOnly.has(slot) && ours[slot] != 0) {
 			s.todo.push(slots.First(slot))
 		}
+		if onlyUnsaved { // the digests say nothing about filled slots
+			continue
+		}
 		if !differ || digest == 0 {
 			p.complete.add(slot)
 		}
@@ -125,7 +135,7 @@ func (c *Core) handleDigests(p *peer, it *item) {
 			peerComplete.add(slot)
 		}
 	}
-	if p.region != nil && p.needsSync {
+	if p.region != nil && p.needsSync && !onlyUnsaved {
 		c.sendItemLocked(p, item{kind: kindDigests, n: noSession, body: encodeDigests(ours, &slotSet{}, &peerComplete)})
 	}
 	c.nextRoundLocked(p, s)
@@ -156,7 +166,7 @@ func (c *Core) sendListings(p *peer, s *session) {
 			versions, listing.m = versions[:maxListing], listingMore
 		}
 		listing.m |= s.listingFlags(slots.Of(from))
-		if len(versions) == 0 && listing.m&listingUnsaved != 0 {
+		if len(versions) == 0 && listing.m&listingUnsaved != 0 && listing.m&listingPushOnly != 0 {
 			c.skipListing(s)
 			continue
 		}

@@ -11,10 +11,22 @@ import (
 // session can find.
 const maxPushes = 1 << 16
 
-// queuePushLocked queues a cart's state to be sent to p, unless it is already queued. If the queue is full, it marks p
-// as needing sync instead.
-func (c *Core) queuePushLocked(p *peer, id [16]byte) {
-	if _, found := p.inPushes[id]; found {
+// pushKind says how much of a cart to send. A greater value includes the smaller ones.
+type pushKind uint8
+
+const (
+	pushUnsaved pushKind = iota
+	pushWhole
+)
+
+// queuePushLocked queues a cart's whole state to be sent to p.
+func (c *Core) queuePushLocked(p *peer, id [16]byte) { c.queueLocked(p, id, pushWhole) }
+
+// queueLocked queues a cart to be sent to p, unless it is already queued. If the queue is full, it marks p as needing
+// sync instead.
+func (c *Core) queueLocked(p *peer, id [16]byte, kind pushKind) {
+	if was, found := p.inPushes[id]; found {
+		p.inPushes[id] = max(was, kind)
 		return
 	}
 	if len(p.inPushes) == maxPushes {
@@ -22,9 +34,9 @@ func (c *Core) queuePushLocked(p *peer, id [16]byte) {
 		return
 	}
 	if p.inPushes == nil {
-		p.inPushes = make(map[[16]byte]struct{})
+		p.inPushes = make(map[[16]byte]pushKind)
 	}
-	p.inPushes[id] = struct{}{}
+	p.inPushes[id] = kind
 	p.pushes.push(id)
 	c.startPushingLocked(p)
 }
@@ -92,8 +104,9 @@ func (c *Core) nextPush(p *peer) (id [16]byte, unsaved, some bool) {
 		return id, false, false
 	}
 	id = p.pushes.pop()
+	unsaved = p.inPushes[id] == pushUnsaved || p.session != nil && p.session.unsaved.has(slots.Of(id))
 	delete(p.inPushes, id)
-	return id, p.session != nil && p.session.unsaved.has(slots.Of(id)), true
+	return id, unsaved, true
 }
 
 // queueStepLocked queues a session step, which runs in a job once no states are waiting to be pushed to p.

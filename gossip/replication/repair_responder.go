@@ -9,7 +9,8 @@ import (
 // handleRoot responds to the first message of a session that p opened. If both nodes have opened a session, the one
 // opened by the smaller start id continues. The other node opens a new session afterward if it still needs one.
 func (c *Core) handleRoot(p *peer, it *item) {
-	seeded := slotSet(c.o.Carts.Seeded())
+	onlyUnsaved := it.kind == kindUnsavedRoot
+	seeded := c.comparableSlots(onlyUnsaved)
 	both, pushOnly, unindexed, _ := decodeSlots(it.body) // validated when the frame was read
 	about, asked := both.or(&pushOnly), both.or(&unindexed)
 	c.mu.Lock()
@@ -18,7 +19,10 @@ func (c *Core) handleRoot(p *peer, it *item) {
 	if p.region != nil { // a remote region has its own database, so accept only indexed slots
 		accepted = accepted.and(&seeded)
 	}
-	if accepted.empty() || p.session != nil && c.o.Self.Start < p.start {
+	if onlyUnsaved && p.region != nil { // the opener suspects a loss that this region may not have noticed
+		p.region.needPull()
+	}
+	if accepted.empty() || onlyUnsaved != c.usesLogLocked() || p.session != nil && c.o.Self.Start < p.start {
 		if uncovered := c.uncoveredLocked(p); !uncovered.empty() {
 			p.repairAt = c.o.Now()
 		}
@@ -27,14 +31,14 @@ func (c *Core) handleRoot(p *peer, it *item) {
 		return
 	}
 	p.session = nil
-	p.serving, p.served = it.n, c.o.Now()
+	p.serving, p.servesUnsaved, p.served = it.n, onlyUnsaved, c.o.Now()
 	p.skippedBefore, p.skipped = p.skipped, false
 	compared := accepted.and(&seeded)
 	compared = compared.without(&unindexed)
 	p.compared, p.receiving = compared.and(&both), accepted
 	c.mu.Unlock()
 
-	digests := c.o.Carts.Digests()
+	digests := c.digests(onlyUnsaved)
 	equal := compared == about && root(digests, &compared) == it.m
 
 	c.mu.Lock()
@@ -51,14 +55,24 @@ func (c *Core) handleRoot(p *peer, it *item) {
 // handleListing compares the opener's listing with this node's carts. For each cart that differs, it sends its own
 // version vector or pulls the cart. It ends the response with a kindListed item.
 func (c *Core) handleListing(ctx context.Context, p *peer, it *item) {
-	reply := item{kind: kindListed, n: it.n}
-	if !c.ownsSlot(slots.Of(it.id)) { // ownership changed during the session
-		reply.m = listedFailed
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		c.sendItemLocked(p, reply)
-		return
+	owned := c.ownsSlot(slots.Of(it.id))
+	c.mu.Lock()
+	onlyUnsaved := p.servesUnsaved
+	if !owned { // ownership changed during the session
+		c.sendItemLocked(p, item{kind: kindListed, n: it.n, m: listedFailed})
 	}
+	c.mu.Unlock()
+	switch {
+	case !owned:
+	case onlyUnsaved:
+		c.handleUnsavedListing(p, it)
+	default:
+		c.handleFullListing(ctx, p, it)
+	}
+}
+
+// handleFullListing is handleListing for a session that covers all carts.
+func (c *Core) handleFullListing(ctx context.Context, p *peer, it *item) {
 	theirs := decodeListing(it.body)
 	var ours []Version
 	if it.m&listingPushOnly != 0 {
@@ -68,15 +82,7 @@ func (c *Core) handleListing(ctx context.Context, p *peer, it *item) {
 		// is reached.
 		ours = c.versions(it.id, len(theirs)+maxDifferences+1)
 	}
-	if it.m&listingMore != 0 {
-		reply.id, reply.m = successor(theirs[len(theirs)-1].ID), listedMore
-		ours = before(reply.id, ours)
-	}
-	differ := differences(ours, theirs)
-	if len(differ) > maxDifferences {
-		reply.id, reply.m = differ[maxDifferences].id, listedMore
-		differ = differ[:maxDifferences]
-	}
+	differ, reply := answerListing(it, ours, theirs)
 	responses := make([]item, 0, len(differ))
 	for _, d := range differ {
 		d.local = d.local && it.m&listingUnsaved == 0
@@ -100,6 +106,22 @@ func (c *Core) handleListing(ctx context.Context, p *peer, it *item) {
 	}
 	p.noteListed(slots.Of(it.id), reply.m)
 	c.sendItemLocked(p, reply)
+}
+
+// answerListing returns up to maxDifferences carts that differ within the range of a listing, and the item that ends the
+// response. theirs are the listed versions.
+func answerListing(listing *item, ours, theirs []Version) (differ []difference, reply item) {
+	reply = item{kind: kindListed, n: listing.n}
+	if listing.m&listingMore != 0 {
+		reply.id, reply.m = successor(theirs[len(theirs)-1].ID), listedMore
+		ours = before(reply.id, ours)
+	}
+	differ = differences(ours, theirs)
+	if len(differ) > maxDifferences {
+		reply.id, reply.m = differ[maxDifferences].id, listedMore
+		differ = differ[:maxDifferences]
+	}
+	return differ, reply
 }
 
 // describe returns the response for a cart that differs: its version vector if d.local is set and the cart still

@@ -216,6 +216,9 @@ func (c *Core) regionStatusLocked(now, wall time.Time) []RegionStatus {
 			s.OwedStates += p.pushes.len()
 			s.Repairs.add(&p.counters)
 		}
+		if r.reachable() && c.unpulledLocked(r) {
+			s.NeedSync = max(s.NeedSync, 1)
+		}
 		for _, p := range c.remoteBridges {
 			if p.info.Region != r.name || !p.up && !p.member {
 				continue

@@ -1,0 +1,217 @@
+package cart
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"cartd/cart/rules"
+	"cartd/cart/store"
+)
+
+const (
+	// The change log is read every probeEvery, but only every idleLogEvery once nothing has happened for logActiveFor.
+	idleLogEvery = 2 * time.Second
+	logActiveFor = 10 * time.Second
+	// logRefreshPause follows each batch of refreshes. It is short because readers see stale carts meanwhile.
+	logRefreshPause = 10 * time.Millisecond
+
+	trimLogEvery = time.Minute
+	// A reader that falls further behind than the log's age must compare all its carts. For a node these are only the
+	// carts in its memory, but for a remote region they are all stored ones.
+	localLogAge  = time.Hour
+	remoteLogAge = 48 * time.Hour
+)
+
+// UsesLog reports whether this node finds missed changes through the store's change log. Otherwise a node of a cluster
+// indexes all stored carts of its slots, because its store has no log or some other node writes none.
+func (s *Service) UsesLog() bool { return s.usesLog() }
+
+func (s *Service) usesLog() bool { return s.writesLog() && s.replicatorCaps.log.UsesLog() }
+
+// writesLog reports whether this node's commits are logged, which does not depend on the other nodes.
+func (s *Service) writesLog() bool {
+	return s.mode == clusterShared && s.storeCaps.log != nil && s.replicatorCaps.log != nil
+}
+
+// coordinates reports whether this node does the work that is needed once per store.
+func (s *Service) coordinates() bool {
+	return s.mode != clusterShared || s.replicatorCaps.log == nil || s.replicatorCaps.log.Coordinates()
+}
+
+// Repaired tells the Service that a peer has sent all its unsaved changes. The log has the rest of what this node
+// missed, so it is read at once.
+func (s *Service) Repaired() { s.indexer.readSoon() }
+
+// readSoon makes the indexer read the change log without waiting for its timer.
+func (x *indexer) readSoon() {
+	x.readWanted.Store(true)
+	x.wake.Notify()
+}
+
+// compareSoon makes the indexer compare all carts in memory with the store, at full speed.
+func (x *indexer) compareSoon() {
+	x.compareWanted.Store(true)
+	x.wake.Notify()
+}
+
+// followLog keeps the carts in memory up to date with the store, until the cluster needs the full index or the Service is
+// closed.
+func (x *indexer) followLog() {
+	s := x.service
+	s.setPartialIndex(true)
+	defer s.setPartialIndex(false)
+	defer x.following.Store(false)
+	if !x.recalled {
+		x.recalled = true
+		s.tasks.Go(s.recallErasures)
+	}
+	t, check := tail{service: s, busy: make(map[rules.ID]uint64)}, recheck{service: s}
+	var incarnation int64
+	for s.usesLog() && !s.tasks.Stopping() {
+		wake := x.wake.Next()
+		if x.readWanted.Swap(false) {
+			t.due, t.activeAt = 0, s.clock.Elapsed()
+		}
+		first := t.position == nil
+		page, read := t.step()
+		if read {
+			x.following.Store(true)
+		}
+		was := incarnation
+		incarnation = s.storeCaps.Incarnation()
+		lost := page.Rewound || page.Gap && !first || was != 0 && incarnation != was
+		if lost {
+			x.rewinds.Add(1)
+		}
+		if x.compareWanted.Swap(false) || lost || page.Gap || incarnation != was {
+			check.restart(true)
+		}
+		hurry := t.position != nil && !t.failing && check.step()
+		x.advanceRecovery()
+		if !hurry && !page.More && s.awaitProbe(wake) && s.clock.Elapsed() < t.due {
+			s.probeFails() // to learn of a new incarnation
+		}
+	}
+}
+
+// tail reads the change log, and refreshes the resident carts that lack a logged change. It thereby finds the changes
+// whose deltas never arrived, because a link was down or because only the database has them.
+type tail struct {
+	service  *Service
+	position store.LogPosition // nil until the log has been read
+	pager    versionPager
+	due      int64               // when to read next, in elapsed nanoseconds
+	activeAt int64               // when there were last entries or a repair, in elapsed nanoseconds
+	failing  bool                // the last read failed
+	busy     map[rules.ID]uint64 // the logged versions of carts that were being read from the store, perhaps too early
+}
+
+// step reads and applies one page of the log if that is due. read reports whether it did.
+func (t *tail) step() (page store.LogPage, read bool) {
+	s := t.service
+	began := s.clock.Elapsed()
+	if began < t.due {
+		return page, false
+	}
+	page, err := s.storeCaps.log.Changes(s.tasks.Context(), t.position, t.pager.limit(maxVersionPage))
+	t.pager.adapt(err, page.More, time.Duration(s.clock.Elapsed()-began))
+	if err != nil {
+		if !t.failing && !s.tasks.Stopping() {
+			s.log.Warn("cannot read the change log; retrying", "error", err)
+		}
+		t.failing = true
+		return store.LogPage{}, false
+	}
+	t.position, t.failing = page.Next, false
+	if len(page.Changes) > 0 {
+		t.activeAt = began
+		s.indexer.logged.Notify()
+	}
+	t.apply(page.Changes)
+	if t.due = 0; len(t.busy) == 0 && !page.More && began-t.activeAt > int64(logActiveFor) {
+		t.due = began + int64(idleLogEvery-probeEvery/2) // so that jitter does not cost a whole further probe
+	}
+	return page, true
+}
+
+// apply checks the last entry of each cart, including the carts that were busy at the previous call.
+func (t *tail) apply(entries []store.StoredVersion) {
+	s := t.service
+	logged := t.busy
+	t.busy = make(map[rules.ID]uint64)
+	for _, e := range entries {
+		if s.shard(e.ID).noteLogged(e) {
+			logged[e.ID] = e.Version
+		}
+	}
+	refreshed := 0
+	for _, id := range slices.SortedFunc(maps.Keys(logged), compareIDs) {
+		if !t.check(id, logged[id]) {
+			continue
+		}
+		if refreshed++; refreshed%refreshBatch == 0 && !s.tasks.Sleep(logRefreshPause) {
+			return
+		}
+	}
+}
+
+// noteLogged handles the part of a log entry that needs no cart. It reports whether the cart is resident or being loaded.
+// Any later load reads the logged change itself.
+func (sh *shard) noteLogged(e store.StoredVersion) (inUse bool) {
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	if e.Version == erasedVersion(e.ID) {
+		sh.rememberErasureLocked(e.ID)
+	}
+	if inUse = sh.isResidentLocked(e.ID) || sh.loads[e.ID] != nil; !inUse {
+		sh.followed[e.ID].notifyLocked()
+	}
+	return inUse
+}
+
+// check starts refreshing a resident cart unless it is known to include the logged version, and reports whether it did.
+func (t *tail) check(id rules.ID, version uint64) (refreshes bool) {
+	sh := t.service.shard(id)
+	sh.mu.Lock()
+	loading, same := sh.loads[id] != nil, sh.isResidentLocked(id) && sh.versionLocked(id) == version
+	sh.mu.Unlock()
+	if loading && !same {
+		t.busy[id] = version
+	}
+	if loading || same {
+		return false
+	}
+	r := sh.lock(id)
+	if r == nil {
+		return false
+	}
+	defer r.mu.Unlock()
+	switch {
+	case r.stored.version(id) == version && !r.behindLocked(): // it has changed again since it was saved
+		return false
+	case r.freshness == refreshing:
+		t.busy[id] = version
+		return false
+	}
+	t.service.loader.refreshLocked(r)
+	return true
+}
+
+// trimLog periodically deletes the old entries of the change log, until the Service is closed.
+func (s *Service) trimLog() {
+	for failing := false; s.tasks.Sleep(trimLogEvery); {
+		if !s.coordinates() {
+			continue
+		}
+		age := localLogAge
+		if regions := s.replicatorCaps.confirmer; regions != nil && regions.Regions() > 1 {
+			age = remoteLogAge
+		}
+		err := s.storeCaps.log.TrimLog(s.tasks.Context(), age)
+		if err != nil && !failing && !s.tasks.Stopping() {
+			s.log.Warn("cannot delete the old entries of the change log; retrying every minute", "error", err)
+		}
+		failing = err != nil
+	}
+}

@@ -1,0 +1,205 @@
+package replication
+
+import (
+	"context"
+	"slices"
+)
+
+// If every node's store keeps a change log, saved changes need no repair sessions. A node finds those of its own region
+// in the log, and each region's coordinator pulls those of the other regions from their logs; see region_query.go.
+// Sessions then cover only unsaved changes; see repair_unsaved.go.
+
+const (
+	// wireChangeLog is the first wire version that has sessions for unsaved changes, and queries.
+	wireChangeLog = 4
+	// logTopic is in the bulletin of a process that has a change log, and of a region whose processes all do.
+	logTopic = "cartd change log"
+)
+
+// LogCarts is the part of a node's carts that replication needs if their store keeps a change log.
+type LogCarts interface {
+	// UnsavedDigests is like [Carts.Digests] for the carts that [Carts.EachUnsaved] yields.
+	UnsavedDigests() *[Slots]uint64
+
+	// UnsavedDurable is like [Carts.Unsaved], but leaves out the changes that are not durable.
+	UnsavedDurable(id [16]byte) (payloads [][]byte)
+
+	// Overdue reports whether there are changes that should have been saved by now.
+	Overdue() bool
+
+	// Repaired reports that a peer has sent all its unsaved changes, so the rest of what was lost is in a log.
+	Repaired()
+
+	// Answer returns the response to a request that a remote region passed to [Core.QueryRegion].
+	Answer(ctx context.Context, request []byte) (response []byte, err error)
+}
+
+// pullState tracks whether the coordinator has pulled a remote region's saved changes.
+type pullState struct {
+	pullLosses uint64 // counts the events after which changes from the region may be missing
+	pulled     bool   // this node coordinates, and has pulled everything that was saved before the last of them
+}
+
+// needPull records that changes from the region may be missing until the next pull.
+func (s *pullState) needPull() {
+	s.pullLosses++
+	s.pulled = false
+}
+
+// UsesLog reports whether this node has [CoreOptions.Log], and no node of any region is known to lack it.
+func (c *Core) UsesLog() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.usesLogLocked()
+}
+
+// usesLogLocked updates c.usesLog and returns it. After a change, no earlier session counts, because it covered the wrong
+// carts.
+func (c *Core) usesLogLocked() bool {
+	uses := c.localLogLocked() && c.remoteLogsLocked()
+	if uses == c.usesLog {
+		return uses
+	}
+	c.usesLog = uses
+	c.o.Spawn(0, func(ctx context.Context) {
+		if uses {
+			c.o.Logger.InfoContext(ctx, "gossip: all nodes have a change log; repair compares only what has changed")
+		} else {
+			c.o.Logger.InfoContext(ctx, "gossip: a node has no change log; repair compares all stored carts")
+		}
+	})
+	for p := range c.repairPeersLocked {
+		c.abandonSessionsLocked(p)
+		c.markNeedsSyncLocked(p, "the kind of repair has changed")
+		p.compareSoon(c.o.Self.Start, c.o.Now())
+	}
+	for _, r := range c.regions {
+		r.needPull()
+	}
+	return uses
+}
+
+// localLogLocked reports whether no process of this region is known to lack a change log.
+func (c *Core) localLogLocked() bool {
+	return c.o.Log != nil && !slices.ContainsFunc(c.peers, func(p *peer) bool {
+		return lacksLog(p.maxWire(), p.bulletin) && c.isRelevantLocked(p)
+	})
+}
+
+// remoteLogsLocked reports whether no remote region is known to lack a change log. Mere ignorance must not count, or every
+// start would begin to index the store.
+func (c *Core) remoteLogsLocked() bool {
+	for _, r := range c.onlyRecalledLocked() {
+		if lacksLog(r.Wire, bulletin{r.Announced, r.Announcements}) {
+			return false
+		}
+	}
+	for _, r := range c.regions {
+		record, board := c.recalledRecordLocked(r), r.bulletin
+		if !board.known {
+			board = bulletin{record.Announced, record.Announcements}
+		}
+		known := r.wire != 0 || record.Wire != 0 || slices.ContainsFunc(c.remoteBridges, func(p *peer) bool { return p.info.Region == r.name })
+		if known && !r.forgotten() && lacksLog(c.regionWireLocked(r), board) {
+			return false
+		}
+	}
+	return true
+}
+
+// lacksLog reports whether a process or region with the given wire version and bulletin is known to have no change log.
+func lacksLog(wire uint64, b bulletin) bool {
+	return wire < wireChangeLog || b.known && !slices.ContainsFunc(b.entries, isAboutLog)
+}
+
+func isAboutLog(a Announcement) bool { return a.Topic == logTopic }
+
+// withLog returns b with a single announcement of the change log if has is set, and otherwise with none.
+func (b bulletin) withLog(has bool) bulletin {
+	if b.entries = slices.DeleteFunc(b.entries, isAboutLog); has {
+		b.entries = append(b.entries, Announcement{Topic: logTopic})
+	}
+	return b
+}
+
+// Coordinates reports whether this node does the work that is needed once per region. The coordinator is the first live
+// owner of slot 0, so two nodes may briefly both believe so.
+func (c *Core) Coordinates() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.coordinatesLocked()
+}
+
+func (c *Core) coordinatesLocked() bool { return c.placement.lead.has(0) }
+
+// RemoteRegions returns the sorted names of the known remote regions that are not forgotten.
+func (c *Core) RemoteRegions() (names []string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, r := range c.regions {
+		if !r.forgotten() {
+			names = append(names, r.name)
+		}
+	}
+	return names
+}
+
+// Losses returns a count that grows whenever changes from a region may have been lost, and whether it is reachable.
+func (c *Core) Losses(region string) (losses uint64, reachable bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	r := c.regionLocked(regionHash(region))
+	if r == nil {
+		return 0, false
+	}
+	return r.pullLosses, r.reachable()
+}
+
+// Pulled records the coordinator's progress with a region. The first slots have been compared with it in full. current
+// means that the store has everything that the region had saved after [Core.Losses] returned losses.
+func (c *Core) Pulled(region string, losses uint64, slots int, current bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	r := c.regionLocked(regionHash(region))
+	if r == nil || r.forgotten() {
+		return
+	}
+	r.pulled = current && losses == r.pullLosses
+	found := regionState{epoch: r.epoch}
+	for slot := range min(slots, Slots) {
+		found.filled.add(slot)
+	}
+	c.mergeStateLocked(r, &found)
+}
+
+// reviewPullLocked reports whether this node coordinates and has yet to pull from r.
+func (c *Core) reviewPullLocked(r *region) (wanted bool) {
+	if !c.coordinatesLocked() && r.pulled { // so that it pulls again before it next vouches for the region
+		r.needPull()
+	}
+	return c.usesLog && c.coordinatesLocked() && !r.pulled
+}
+
+// unpulledLocked reports whether this region's store may lack changes that r has saved, according to the coordinator.
+func (c *Core) unpulledLocked(r *region) bool {
+	if !c.usesLog || c.coordinatesLocked() {
+		return c.usesLog && !r.pulled
+	}
+	at := &c.placement
+	for _, i := range at.of(0) {
+		if p := at.sites[i].peer; p != nil && p.available() {
+			return slices.Contains(r.peersBehind, p)
+		}
+	}
+	return true
+}
+
+// compareSurvivorsLocked schedules repair with all other processes after a peer was lost. Its last changes may have
+// reached only some of them, and may stay unsaved for long during an outage.
+func (c *Core) compareSurvivorsLocked() {
+	for p := range c.repairPeersLocked {
+		if c.usesLog && p.up && !p.shared.empty() {
+			p.compareSoon(c.o.Self.Start, c.o.Now())
+		}
+	}
+}
