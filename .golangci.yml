@@ -123,6 +123,7 @@ linters:
             - cartd/cart/store$
             - cartd/crdt$
             - cartd/internal/base
+            - cartd/internal/logpos$
             - cartd/migrations$
             - github.com/cespare/xxhash/v2
             - github.com/jackc/pgx/v5

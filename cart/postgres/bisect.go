@@ -129,7 +129,8 @@ func (s *Store) inProbeTx(ctx context.Context, query func(context.Context, pgx.T
 // example, a missing privilege, an altered table or a table lock.
 func (s *Store) tryEmptyUpsert(ctx context.Context, tx pgx.Tx) error {
 	var none []int64
-	_, err := tx.Exec(ctx, upsert, [][]byte{}, none, [][]byte{}, none, none, none, none)
+	queries, args := s.logQueries(tx, nil, []any{[][]byte{}, none, [][]byte{}, none, none, none, none})
+	_, err := tx.Exec(ctx, followedBy(upsert, queries), args...)
 	return err
 }
 

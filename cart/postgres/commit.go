@@ -41,7 +41,7 @@ const (
 
 	setSnapshot = `ON CONFLICT (id) DO UPDATE SET revision = carts.revision + 1, state = excluded.state,
 		checksum = excluded.checksum, version = excluded.version, expires_at = excluded.expires_at, expires_hour = excluded.expires_hour`
-	ifUnchanged = " WHERE carts.revision # carts.checksum = excluded.revision RETURNING id, revision, " + isSynchronous
+	ifUnchanged = " WHERE carts.revision # carts.checksum = excluded.revision RETURNING id, revision, " + isSynchronous + " AS synchronous"
 
 	// insertFragments inserts fragments. A damaged fragment with the same key is overwritten with the intact one.
 	insertFragments = `INSERT INTO fragments (id, checksum, delta, expires_at)
@@ -369,7 +369,8 @@ func (s *Store) writeLocked(ctx context.Context, c conn, writes []write) (writte
 	if !s.hasLabelColumns.Load() {
 		statement, args = upsert, args[:len(args)-3]
 	}
-	rows, err := c.Query(ctx, statement, args...)
+	queries, args := s.logQueries(c, writes, args)
+	rows, err := c.Query(ctx, followedBy(statement, queries), args...)
 	if err != nil {
 		return nil, err
 	}
@@ -388,6 +389,15 @@ func (s *Store) writeLocked(ctx context.Context, c conn, writes []write) (writte
 		written[id] = revision
 	}
 	return written, rows.Err()
+}
+
+// followedBy adds WITH queries, each of which starts with a comma, to an upsert. They find the id and version of the rows
+// that it has written in the relation written.
+func followedBy(upsert, queries string) string {
+	if queries == "" {
+		return upsert
+	}
+	return "WITH written AS (" + upsert + ", version)" + queries + " SELECT id, revision, synchronous FROM written"
 }
 
 func (s *Store) insertFragmentsLocked(ctx context.Context, c conn, fragments []newFragment) error {

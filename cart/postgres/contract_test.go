@@ -42,6 +42,11 @@ func TestContract(t *testing.T) {
 	})
 }
 
+func TestChangeLogContract(t *testing.T) {
+	t.Parallel()
+	storetest.RunChangeLog(t, func(t *testing.T) storetest.Database { return database{pgtest.New(t)} })
+}
+
 // TestContractThroughPooler runs the contract suite through PgBouncer in transaction mode.
 func TestContractThroughPooler(t *testing.T) {
 	testutil.SkipUnlessLong(t)
@@ -55,6 +60,12 @@ func TestContractThroughPooler(t *testing.T) {
 			server.Database(t, name)
 			databases[t] = database{bouncer.URL(name)}
 		}
+		return databases[t]
+	})
+	storetest.RunChangeLog(t, func(t *testing.T) storetest.Database {
+		name := fmt.Sprint("carts", len(databases))
+		server.Database(t, name)
+		databases[t] = database{bouncer.URL(name)}
 		return databases[t]
 	})
 }

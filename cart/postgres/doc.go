@@ -16,8 +16,23 @@
 // delta is stored in the fragments table. Load joins fragments with the snapshot. The first commit that reads the row
 // and can join the fragments moves them into the snapshot.
 //
-// Statements run one at a time, and rows are written in id order. The SQL is limited to the subset that CockroachDB and
-// YugabyteDB share with PostgreSQL, but neither is tested.
+// Statements run one at a time, and rows are written in id order.
+//
+// # Change log
+//
+// After [Store.EnableLog], the statement that writes snapshots also inserts a row that lists them. A new table would stop
+// earlier releases from starting, so these rows are in the fragments table, as are the bookmarks. Their ids start with
+// six bytes of 0xff and are not 16 bytes long, and they never expire. Earlier releases therefore neither load nor purge
+// them, and find all real fragments before them.
+//
+//	Row         Rest of the id     checksum              delta
+//	Bookmark    0x01               xxHash64 of the name  the value
+//	Erasures    0x02               time                  cart ids
+//	Commit      0x03, epoch, txid  time                  cart ids, each followed by its version
+//
+// Numbers have 8 big-endian bytes. The time is the start of the transaction in Unix microseconds, and decides only when a
+// row is trimmed. The epoch combines the server's start time with the table's file number, so it changes in a restart, a
+// failover and a restore. A note holds the log's header. Package logpos explains the header and the positions.
 //
 // # Loads
 //

@@ -30,8 +30,12 @@ func (s *Store) Inspect(ctx context.Context) error {
 		note := current
 		if current.Emptied.IsZero() { // the rows have been restored
 			note = acceptance()
+		} else {
+			err = s.forgetProgress(ctx)
 		}
-		err = s.writeEmptiedNote(ctx, note, replaceIfExpected, v.note)
+		if err == nil {
+			err = s.writeEmptiedNote(ctx, note, replaceIfExpected, v.note)
+		}
 	}
 	if err != nil {
 		return fmt.Errorf("postgres: inspect: %w", err)

@@ -21,6 +21,7 @@ const (
 	purgeTimersNote noteKey = 10
 	leaseNote       noteKey = 11
 	customerKeyNote noteKey = 12
+	logNote         noteKey = 13 // the header of the change log
 )
 
 // noteCondition is the SQL condition under which writeNote replaces an existing note.

@@ -37,7 +37,15 @@ type pool struct {
 func newPool(src *source, opts Options, conns int, writes bool, check func(context.Context, *pgx.Conn) error) (*pool, error) {
 	config := src.config.Copy()
 	config.MaxConns, config.MinConns, config.MinIdleConns = int32(conns), 0, 0
-	return newSizedPool(src, config, opts, writes, check)
+	p, err := newSizedPool(src, config, opts, writes, check)
+	if err != nil {
+		return nil, err
+	}
+	// A plan that was cached while the change log was short would otherwise scan it for every load, until the table is
+	// next analyzed. A scan that has no alternative then looks expensive enough to be compiled, which takes far longer.
+	p.settings.names = append(p.settings.names, "enable_seqscan", "jit")
+	p.settings.values = append(p.settings.values, "off", "off")
+	return p, nil
 }
 
 // newSizedPool is like newPool, but takes the size from config, a copy of src's that it modifies.

@@ -14,9 +14,13 @@ import (
 )
 
 const (
+	// isFragment is the SQL condition that a row of the fragments table belongs to a cart. It is a range of the index, so
+	// that no plan reads the other rows, of which the change log can have millions.
+	isFragment = `fragments.id >= '\x00000000000000000000000000000000'::BYTEA AND fragments.id < ` + reservedIDs
+
 	// hasExpired is the SQL condition that a cart's row and all its fragments expired before $1.
 	hasExpired = `expires_at < $1
-		AND NOT EXISTS (SELECT 1 FROM fragments WHERE fragments.id = carts.id AND fragments.expires_at >= $1)`
+		AND NOT EXISTS (SELECT 1 FROM fragments WHERE fragments.id = carts.id AND ` + isFragment + ` AND fragments.expires_at >= $1)`
 
 	// selectExpired returns up to $2 expired carts, excluding the ids in $3. $4 is the hour of $1.
 	selectExpired = `SELECT id FROM carts WHERE expires_hour <= $4 AND ` + hasExpired + `
@@ -28,18 +32,20 @@ const (
 			DELETE FROM carts WHERE expires_at < $1 AND id IN (
 				SELECT id FROM carts WHERE id = ANY($2) AND checksum = ANY($3) AND ` + hasExpired + ` FOR UPDATE SKIP LOCKED)
 			RETURNING id
-		), left_over AS (DELETE FROM fragments WHERE id IN (SELECT id FROM gone) AND checksum = ANY($3))
+		), left_over AS (DELETE FROM fragments WHERE id = ANY(ARRAY(SELECT id FROM gone)) AND checksum = ANY($3))
 		SELECT id FROM gone`
 
-	// orphans selects the carts that have fragments but no snapshot, and whose last fragment expired before $1.
-	orphans = `SELECT id FROM fragments WHERE NOT EXISTS (SELECT 1 FROM carts WHERE carts.id = fragments.id)
+	// orphans selects the carts that have fragments but no snapshot, and whose last fragment expired before $1. The
+	// OFFSET rules out a join, which would read all carts if the planner overestimates the fragments.
+	orphans = `SELECT id FROM fragments WHERE ` + isFragment + `
+		AND NOT EXISTS (SELECT 1 FROM carts WHERE carts.id = fragments.id OFFSET 0)
 		GROUP BY id HAVING max(expires_at) < $1`
 
 	// selectOrphans and deleteOrphans are the equivalents of selectExpired and deleteExpired for orphans.
 	selectOrphans = orphans + " AND id NOT IN (SELECT unnest($3::BYTEA[])) LIMIT $2"
-	deleteOrphans = "DELETE FROM fragments WHERE checksum = ANY($3) AND id IN (" + orphans + " AND id = ANY($2)) RETURNING id"
+	deleteOrphans = "DELETE FROM fragments WHERE id = ANY($2) AND checksum = ANY($3) AND id IN (" + orphans + " AND id = ANY($2)) RETURNING id"
 
-	selectFragmented = "SELECT DISTINCT id FROM fragments WHERE id > $1 ORDER BY id LIMIT $2"
+	selectFragmented = "SELECT DISTINCT id FROM fragments WHERE id > $1 AND " + isFragment + " ORDER BY id LIMIT $2"
 )
 
 const (

@@ -89,6 +89,7 @@ type Store struct {
 	timesEmptied atomic.Int64 // added to the incarnation
 
 	hasLabelColumns atomic.Bool
+	logMode         atomic.Int32
 	newer           stored.NewerCarts
 	size            atomic.Pointer[measurement]
 

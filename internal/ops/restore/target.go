@@ -57,7 +57,11 @@ func (t Target) OpenDatabase(ctx context.Context, log *slog.Logger) (db *postgre
 	db, err = postgres.Open(ctx, t.DatabaseURL, postgres.Options{
 		Logger: log, URLFile: t.DatabaseURLFile, FsyncElsewhere: t.FsyncElsewhere, Replicated: true,
 	})
-	return db, name, err
+	if err != nil {
+		return nil, "", err
+	}
+	db.EnableLogIfRead() // running nodes and remote regions must notice the restored carts
+	return db, name, nil
 }
 
 // throttledStore is a SQLite store whose commits wait while the journal exceeds maxJournal. This bounds memory use,
