@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"cartd/cart/rules"
@@ -41,6 +42,8 @@ type flusher struct {
 	service *Service
 	backlog ageHistogram
 	losses  losses
+
+	draining atomic.Int32 // calls of Flush in progress; no pulled carts are saved meanwhile, so that the committer drains
 
 	mu          sync.Mutex
 	queue       dueHeap
@@ -272,6 +275,8 @@ var ErrLeft = errors.New("cart: some writes are not saved; other nodes hold them
 // Flush also hands the changes saved within [Options.DatabaseLag] to other nodes, unless the database's standbys have
 // them.
 func (s *Service) Flush(ctx context.Context) error {
+	s.flusher.draining.Add(1)
+	defer s.flusher.draining.Add(-1)
 	err := s.flusher.flushAll(ctx, true)
 	if s.retention.relinquish(ctx) {
 		err = s.flusher.flushAll(ctx, false)

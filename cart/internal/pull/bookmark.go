@@ -1,0 +1,50 @@
+package pull
+
+import (
+	"cartd/cart/rules"
+	"cartd/cart/store"
+	"cartd/internal/base/pack"
+	"cartd/internal/base/slots"
+)
+
+const bookmarkVersion = 1
+
+func bookmarkName(region string) string { return "pull/" + region }
+
+// progress is the value of a region's bookmark. The zero value means that nothing has been pulled.
+type progress struct {
+	position store.LogPosition // the remote log's entries up to here have been checked
+	passing  bool              // a full pass is open
+	after    rules.ID          // the open pass has compared the carts up to this one
+	compared int               // the first slots that this pass or an earlier one has compared in full
+}
+
+// passed returns p after the full pass has compared the carts up to last.
+func (p progress) passed(last rules.ID) progress {
+	if last == rules.LastID {
+		return progress{position: p.position, compared: slots.Count}
+	}
+	p.after, p.compared = last, max(p.compared, slots.Of(last))
+	return p
+}
+
+func (p progress) encode() []byte {
+	b := pack.AppendBytes([]byte{bookmarkVersion}, p.position)
+	b = pack.AppendBytes(pack.AppendBool(b, p.passing), p.after[:])
+	return pack.AppendUint(b, uint64(p.compared))
+}
+
+// decodeProgress returns the zero value for a bookmark that is missing, damaged or from a later release. That is safe,
+// because it leads to a full pass.
+func decodeProgress(b []byte) (p progress) {
+	r := pack.NewReader(b, ErrMalformed)
+	version := r.BigEndian(1)
+	p.position, p.passing = r.Bytes(store.MaxLogPosition), r.Bool()
+	r.ID(p.after[:])
+	compared := r.Uint()
+	if r.End(); r.Err() != nil || version != bookmarkVersion || compared > slots.Count {
+		return progress{}
+	}
+	p.compared = int(compared)
+	return p
+}

@@ -1,0 +1,269 @@
+package pull
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"cartd/cart/internal/sched"
+	"cartd/cart/rules"
+	"cartd/cart/store"
+	"cartd/crdt"
+)
+
+const (
+	// lanes is how many requests for states are in flight. One lane uses the link while the other waits or saves.
+	lanes = 2
+	// bytesPerCart converts the size of a page of states to bytes.
+	bytesPerCart = maxStatesBytes / maxStates
+	// saveBatch limits the carts that a lane commits at once, since shoppers' writes wait for that commit.
+	saveBatch = 256
+	// stepsPerRange is about how many round trips the comparison of a range should take, including its states.
+	stepsPerRange = 4
+)
+
+var errNoResponse = errors.New("the region did not respond, or cannot read its database")
+
+// copier compares carts with a remote region and saves those that are ahead there. It knows nothing of bookmarks.
+type copier struct {
+	*Puller
+	region string
+
+	logPages, rangePages, localPages, statePages pager
+
+	pulled atomic.Int64
+
+	timing  sync.Mutex
+	latency time.Duration // of the fastest query so far, which smaller pages cannot shorten
+
+	rejected rejections
+}
+
+func (p *Puller) newCopier(region string) *copier {
+	return &copier{
+		Puller:     p,
+		region:     region,
+		logPages:   pager{limit: maxRows},
+		rangePages: pager{limit: maxRows},
+		localPages: pager{limit: maxRows},
+		statePages: pager{limit: maxStates},
+	}
+}
+
+// query sends a request and waits for the response. took excludes the link's latency.
+func (c *copier) query(ctx context.Context, q request) (_ []byte, took time.Duration, _ error) {
+	if err := ctx.Err(); err != nil {
+		return nil, 0, err
+	}
+	var response []byte
+	var ok bool
+	start, done := c.now(), make(chan struct{})
+	c.o.Regions.QueryRegion(c.region, q.encode(), func(b []byte, responded bool) {
+		response, ok = b, responded
+		close(done)
+	})
+	c.o.Tasks.Scheduler().Wait(done, ctx.Done(), nil)
+	switch {
+	case !sched.Closed(done):
+		return nil, 0, ctx.Err()
+	case !ok:
+		return nil, 0, errNoResponse
+	}
+	took = c.now() - start
+	c.timing.Lock()
+	defer c.timing.Unlock()
+	if c.latency == 0 || took < c.latency {
+		c.latency = max(took, 1)
+	}
+	return response, took - c.latency, nil
+}
+
+// readLog returns the next page of the region's change log.
+func (c *copier) readLog(ctx context.Context, after store.LogPosition) (page store.LogPage, err error) {
+	q := changesRequest{after, c.logPages.size()}
+	response, took, err := c.query(ctx, q)
+	if err == nil {
+		page, err = decodeChanges(response)
+	}
+	c.logPages.adapt(q.limit, page.More, took, err)
+	return page, err
+}
+
+// copyRange copies the carts that q lists. local is as for [Puller.Compare]. took is a measure for the size of q.
+func (c *copier) copyRange(ctx context.Context, q versionsRequest, local []store.StoredVersion) (_ Comparison, took time.Duration, _ error) {
+	response, took, err := c.query(ctx, q)
+	if err != nil {
+		return Comparison{}, 0, err
+	}
+	remote, err := decodeVersions(response, q)
+	if err != nil {
+		return Comparison{}, 0, err
+	}
+	result := Comparison{Reached: q.last, Examined: len(remote)}
+	if len(remote) == 0 {
+		return result, took, nil
+	}
+	highest := remote[len(remote)-1].ID
+	if len(remote) == q.limit {
+		result.Reached = highest
+	}
+	defer c.ranges.claim(ctx, c.o.Tasks.Scheduler(), remote[0].ID, highest)()
+	start, before := c.now(), c.pulled.Load()
+	if err := c.copyCarts(ctx, remote, local); err != nil {
+		return Comparison{}, 0, err
+	}
+	result.Pulled = int(c.pulled.Load() - before)
+	return result, max(took, (c.now()-start)/stepsPerRange), nil
+}
+
+// want is a cart whose remote version differs from the local one.
+type want struct {
+	store.StoredVersion         // of the remote region
+	stored              bool    // the local store has the cart
+	unread              bool    // has must be read from the local store
+	has                 crdt.VV // the events in the local store
+}
+
+func isTombstone(v store.StoredVersion) bool {
+	return v.Version == store.VersionHash(v.ID, &crdt.State{Erased: true})
+}
+
+// copyCarts makes the local store include the given remote versions. It reads the local versions if local is nil.
+func (c *copier) copyCarts(ctx context.Context, remote, local []store.StoredVersion) (err error) {
+	if local == nil {
+		if local, err = c.localVersions(ctx, idsOf(remote)); err != nil {
+			return err
+		}
+	}
+	wants := differing(remote, local)
+	parts := slices.Collect(slices.Chunk(wants, max(minPage, (len(wants)+lanes-1)/lanes)))
+	_, err = sched.Map(c.o.Tasks.Scheduler(), lanes, parts, func(wants []want) (_ struct{}, err error) {
+		for n := 0; len(wants) > 0 && err == nil; wants = wants[n:] {
+			n, err = c.copyStates(ctx, wants)
+			clear(wants[:n])
+		}
+		return struct{}{}, err
+	})
+	return err
+}
+
+func (c *copier) localVersions(ctx context.Context, ids []rules.ID) (all []store.StoredVersion, _ error) {
+	for len(ids) > 0 {
+		size, start := c.localPages.size(), c.now()
+		n := min(size, len(ids))
+		versions, err := c.o.Store.VersionsOf(ctx, ids[:n])
+		c.localPages.adapt(size, n == size, c.now()-start, err)
+		if err != nil {
+			return nil, err
+		}
+		all, ids = append(all, versions...), ids[n:]
+	}
+	return all, nil
+}
+
+// differing returns the carts of which the local store may lack events. A tombstone lacks none, and is ahead of every
+// other state.
+func differing(remote, local []store.StoredVersion) (wants []want) {
+	byID := make(map[rules.ID]store.StoredVersion, len(local))
+	for _, v := range local {
+		byID[v.ID] = v
+	}
+	for _, v := range remote {
+		if have, stored := byID[v.ID]; !stored || have != v && !isTombstone(have) {
+			wants = append(wants, want{StoredVersion: v, stored: stored, unread: stored && !isTombstone(v)})
+		}
+	}
+	return wants
+}
+
+// copyStates fetches and saves one page from the front of wants, and returns how many carts it covered.
+func (c *copier) copyStates(ctx context.Context, wants []want) (int, error) {
+	size, start := c.statePages.size(), c.now()
+	q, err := c.requestFor(ctx, wants[:min(size, len(wants))], size*bytesPerCart)
+	reading := c.now() - start
+	var response []byte
+	var took time.Duration
+	if err == nil {
+		response, took, err = c.query(ctx, q)
+	}
+	var states [][]byte
+	if err == nil {
+		states, err = decodeStates(response, len(q.carts))
+	}
+	c.statePages.adapt(size, len(states) < len(wants), max(reading, took), err)
+	if err != nil {
+		return 0, err
+	}
+	return len(states), c.save(ctx, wants, states)
+}
+
+// requestFor returns a request for the first of wants. It reads up to about maxBytes of their local states.
+func (c *copier) requestFor(ctx context.Context, wants []want, maxBytes int) (statesRequest, error) {
+	var ids []rules.ID
+	for _, w := range wants {
+		if w.unread {
+			ids = append(ids, w.ID)
+		}
+	}
+	var states []*crdt.State
+	if len(ids) > 0 {
+		var err error
+		if states, err = c.o.Store.States(ctx, ids, maxBytes); err != nil {
+			return statesRequest{}, err
+		}
+	}
+	q, size := statesRequest{maxBytes: maxBytes}, 0
+	for i := range wants {
+		w := &wants[i]
+		if w.unread {
+			if len(states) == 0 {
+				break
+			}
+			if states[0] != nil { // otherwise the cart is damaged here, and the remote state replaces it
+				w.has = states[0].VV
+			}
+			w.unread, states = false, states[1:]
+		}
+		cart := cartVector{id: w.ID}
+		if len(w.has) > 0 {
+			if b := encodeVector(w.has); len(b) <= maxVectorBytes { // otherwise the state is sent even if it is not ahead
+				cart.vector = b
+			}
+		}
+		if size += len(cart.vector); size > maxRequestBytes/2 { // the ids fit in the other half
+			break
+		}
+		q.carts = append(q.carts, cart)
+	}
+	return q, nil
+}
+
+// save commits the valid ones of the encoded states, which correspond to the first of wants.
+func (c *copier) save(ctx context.Context, wants []want, states [][]byte) error {
+	var changes []store.Change
+	for i, encoded := range states {
+		if len(encoded) == 0 {
+			continue
+		}
+		if state := c.o.Decode(encoded, wants[i].has); state != nil {
+			changes = append(changes, store.Change{ID: wants[i].ID, State: state, New: !wants[i].stored})
+		}
+	}
+	for batch := range slices.Chunk(changes, saveBatch) {
+		rejected, err := c.o.Save(ctx, batch)
+		if err != nil {
+			return err
+		}
+		c.pulled.Add(int64(len(batch) - len(rejected)))
+		for _, change := range batch {
+			if cause := rejected[change.ID]; cause != nil && c.rejected.add(change) {
+				c.o.Logger.Error("the store rejects a cart from another region; skipping it and retrying later",
+					"region", c.region, "cart", change.ID.String(), "error", cause)
+			}
+		}
+	}
+	return nil
+}

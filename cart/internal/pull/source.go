@@ -1,0 +1,335 @@
+package pull
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"cartd/cart/internal/sched"
+	"cartd/cart/rules"
+	"cartd/cart/store"
+	"cartd/internal/base/retry"
+	"cartd/internal/base/slots"
+)
+
+const (
+	// roundInterval is the usual time between two reads of a region's log.
+	roundInterval = 10 * time.Second
+
+	// After a loss, the log is read every eagerInterval for eagerTime. A lost change may be saved in the remote region
+	// only after the first read, and repair of unsaved changes may then miss it too.
+	eagerInterval = time.Second
+	eagerTime     = 10 * time.Second
+
+	minRetryDelay = 100 * time.Millisecond
+	maxRetryDelay = 2 * time.Second
+	// outageTime is how long pulls must fail before that is logged.
+	outageTime = 10 * time.Second
+
+	maxRejectedDelay = 10 * time.Minute
+)
+
+// errSuperseded means that the bookmark cannot be advanced, because another coordinator has done so or because the
+// store may have lost the work.
+var errSuperseded = errors.New("the bookmark or the database has changed")
+
+// conditions are the inputs whose change means that the store may lack changes of a region.
+type conditions struct {
+	losses  uint64
+	rewinds int64
+	usesLog bool
+}
+
+// source is the task that pulls from one remote region while this node is the coordinator.
+type source struct {
+	*copier
+	stop context.CancelFunc
+	wake sched.Signal
+
+	// Puller.mu guards these.
+	latest    conditions
+	reachable bool
+	unlogged  bool // nodes have written without logging since the bookmark was last deleted
+	stopped   bool
+	compared  int // a copy of progress.compared, or -1 until the bookmark has been read
+	status    Status
+
+	// Only run uses the rest.
+	seen     conditions
+	loaded   bool // the next three are valid
+	bookmark store.Bookmark
+	progress progress
+	window   window
+
+	behind     bool // the log must be read to its end, and all entries checked
+	eagerUntil time.Duration
+	nextRound  time.Duration
+
+	rejectedDelay retry.Backoff
+	nextRejected  time.Duration
+
+	failingSince time.Duration // 0 while pulls succeed
+	outageLogged bool
+}
+
+// run pulls until ctx ends.
+func (s *source) run(ctx context.Context) {
+	scheduler := s.o.Tasks.Scheduler()
+	backoff := retry.Backoff{Min: minRetryDelay, Max: maxRetryDelay}
+	for ctx.Err() == nil {
+		wake := s.wake.Next()
+		pause, err := s.step(ctx)
+		if ctx.Err() != nil {
+			return
+		}
+		s.record(err)
+		if err == nil || errors.Is(err, ErrUnreachable) {
+			backoff.Reset()
+		} else {
+			pause = backoff.Next()
+		}
+		if pause > 0 {
+			timeout, stop := scheduler.After(pause)
+			scheduler.Wait(timeout, wake, ctx.Done())
+			stop()
+		}
+	}
+}
+
+// step reads the log if that is due, and compares one page of an open full pass. It returns the time until the next step.
+func (s *source) step(ctx context.Context) (pause time.Duration, _ error) {
+	s.mu.Lock()
+	latest, reachable, unlogged := s.latest, s.reachable, s.unlogged || !s.latest.usesLog
+	s.unlogged = false
+	s.mu.Unlock()
+	if latest != s.seen {
+		s.loaded = s.loaded && latest.rewinds == s.seen.rewinds
+		s.seen, s.behind = latest, true
+	}
+	err := s.load(ctx)
+	if err == nil && unlogged && s.bookmark.Value != nil {
+		if err = s.swap(ctx, nil); err == nil {
+			s.restart()
+		}
+	}
+	switch {
+	case err != nil:
+		s.mu.Lock()
+		s.unlogged = s.unlogged || unlogged
+		s.mu.Unlock()
+		return 0, err
+	case !latest.usesLog:
+		return roundInterval, nil
+	case !reachable:
+		return roundInterval, ErrUnreachable
+	}
+	if s.behind || s.now() >= s.nextRound {
+		if err := s.round(ctx); err != nil {
+			return 0, err
+		}
+	}
+	if s.progress.passing {
+		return 0, s.continuePass(ctx)
+	}
+	return s.nextRound - s.now(), nil
+}
+
+// load reads the bookmark, and starts over from it unless it is the one that this task left.
+func (s *source) load(ctx context.Context) error {
+	b, err := s.o.Store.Bookmark(ctx, bookmarkName(s.region))
+	if err != nil {
+		return err
+	}
+	if !s.loaded || b.Server != s.bookmark.Server || !bytes.Equal(b.Value, s.bookmark.Value) {
+		s.bookmark, s.loaded = b, true
+		s.restart()
+	}
+	return nil
+}
+
+// restart forgets all progress that the bookmark does not record.
+func (s *source) restart() {
+	s.progress = decodeProgress(s.bookmark.Value)
+	s.window, s.behind = window{head: s.progress.position}, true
+	s.publish()
+}
+
+func (s *source) swap(ctx context.Context, value []byte) error {
+	if s.o.Rewinds() != s.seen.rewinds { // a restore can keep both the server and the bookmark's value
+		return errSuperseded
+	}
+	next, swapped, err := s.o.Store.SwapBookmark(ctx, s.bookmark, value)
+	switch {
+	case err != nil:
+		return err
+	case !swapped:
+		s.loaded = false
+		return errSuperseded
+	}
+	s.bookmark = next
+	return nil
+}
+
+// advance saves p in the bookmark, unless nothing has changed.
+func (s *source) advance(ctx context.Context, p progress) error {
+	if value := p.encode(); !bytes.Equal(value, s.bookmark.Value) {
+		if err := s.swap(ctx, value); err != nil {
+			return err
+		}
+	}
+	s.progress = p
+	return nil
+}
+
+// round reads the log to its end, and checks the entries that are due.
+func (s *source) round(ctx context.Context) error {
+	eager := s.behind || s.now() < s.eagerUntil
+	for more := true; more; {
+		page, err := s.readLog(ctx, s.window.head)
+		if err != nil {
+			return err
+		}
+		more = page.More
+		if page.Gap {
+			if err := s.startPass(ctx, page.Next); err != nil {
+				return err
+			}
+			break
+		}
+		s.window.add(page, s.now())
+		if all := eager || s.window.full(); all || !more {
+			if err := s.check(ctx, all); err != nil {
+				return err
+			}
+		}
+	}
+	if err := s.retryRejected(ctx); err != nil {
+		return err
+	}
+	now := s.now()
+	if s.behind {
+		s.behind, s.eagerUntil = false, now+eagerTime
+	}
+	s.nextRound = now + roundInterval
+	if now < s.eagerUntil {
+		s.nextRound = now + eagerInterval
+	}
+	s.mu.Lock()
+	s.status.LastPull = s.o.Wall()
+	s.mu.Unlock()
+	return nil
+}
+
+// check copies the carts of the window that are due, or all of them, and advances the bookmark.
+func (s *source) check(ctx context.Context, all bool) error {
+	for due := range slices.Chunk(s.window.due(s.now(), all), maxRows) {
+		if err := s.copyCarts(ctx, due, nil); err != nil {
+			return err
+		}
+		s.window.remove(due)
+	}
+	p := s.progress
+	p.position = s.window.checked()
+	return s.advance(ctx, p)
+}
+
+func (s *source) retryRejected(ctx context.Context) error {
+	if s.rejected.count() == 0 {
+		s.rejectedDelay.Reset()
+		return nil
+	}
+	if s.now() < s.nextRejected {
+		return nil
+	}
+	s.nextRejected = s.now() + s.rejectedDelay.Next()
+	return s.rejected.retry(func(carts []store.StoredVersion) error { return s.copyCarts(ctx, carts, nil) })
+}
+
+// startPass opens a full pass, which covers everything before position.
+func (s *source) startPass(ctx context.Context, position store.LogPosition) error {
+	reason := "the region's change log no longer reaches back to the last pull"
+	if len(s.progress.position) == 0 {
+		reason = "this database has no record of an earlier pull"
+	}
+	s.behind = true
+	s.publish()
+	if err := s.advance(ctx, progress{position: position, passing: true, compared: s.progress.compared}); err != nil {
+		return err
+	}
+	s.window = window{head: position}
+	s.publish()
+	s.o.Logger.Info("comparing all carts with another region", "region", s.region, "reason", reason)
+	return nil
+}
+
+func (s *source) continuePass(ctx context.Context) error {
+	size := s.rangePages.size()
+	c, took, err := s.copyRange(ctx, versionsRequest{s.progress.after, rules.LastID, size}, nil)
+	s.rangePages.adapt(size, c.Examined == size, took, err)
+	if err == nil {
+		err = s.advance(ctx, s.progress.passed(c.Reached))
+	}
+	if err == nil && !s.progress.passing {
+		s.o.Logger.Info("compared all carts with another region", "region", s.region, "pulled", s.pulled.Load())
+	}
+	return err
+}
+
+// record publishes the outcome of a step, and logs the start and the end of an outage. The replicator logs unreachable
+// regions.
+func (s *source) record(err error) {
+	switch {
+	case errors.Is(err, ErrUnreachable):
+		s.failingSince = 0
+	case err == nil:
+		if s.outageLogged {
+			s.o.Logger.Info("pulling changes from another region again", "region", s.region)
+		}
+		s.failingSince, s.outageLogged = 0, false
+	case s.failingSince == 0:
+		s.failingSince = s.now()
+	case !s.outageLogged && s.now()-s.failingSince >= outageTime:
+		s.outageLogged = true
+		s.o.Logger.Warn("cannot pull changes from another region; the node retries by itself; if this persists, check the databases of both regions",
+			"region", s.region, "error", err)
+	}
+	s.mu.Lock()
+	s.status.Err = err
+	s.mu.Unlock()
+	s.publish()
+}
+
+// publish reports the progress to the replicator and to [Puller.Status].
+func (s *source) publish() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.loaded {
+		s.compared = s.progress.compared
+	}
+	s.status.FullPass, s.status.PassSlots = s.progress.passing, slots.Of(s.progress.after)
+	s.status.Current = s.loaded && !s.behind && !s.progress.passing && s.latest == s.seen && !s.unlogged
+	s.reportLocked()
+}
+
+func (s *source) reportLocked() {
+	if !s.stopped && s.latest.usesLog && s.compared >= 0 {
+		s.o.Regions.Pulled(s.region, s.latest.losses, s.compared, s.status.Current)
+	}
+}
+
+// updateLocked passes the current conditions to the task. It withdraws the report that the store is current at once,
+// because the task may be waiting for a slow link or for the store.
+func (s *source) updateLocked(c conditions, reachable bool) {
+	changed := c != s.latest
+	if changed || reachable != s.reachable {
+		s.wake.Notify()
+	}
+	s.latest, s.reachable = c, reachable
+	s.unlogged = s.unlogged || !c.usesLog
+	if changed {
+		s.status.Current = false
+		s.reportLocked()
+	}
+}

@@ -1,0 +1,128 @@
+package cart
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"cartd/cart/internal/pull"
+	"cartd/cart/internal/sched"
+	"cartd/cart/rules"
+	"cartd/cart/store"
+	"cartd/crdt"
+)
+
+// PullStatus describes how far this region's database has caught up with that of a remote region.
+type PullStatus = pull.Status
+
+var errNoLog = errors.New("cart: the store has no change log")
+
+// Answer responds to a request from [LogReplicator.QueryRegion] in another region. It reads the store, so it may block.
+func (s *Service) Answer(ctx context.Context, request []byte) ([]byte, error) {
+	if s.storeCaps.log == nil {
+		return nil, errNoLog
+	}
+	server := pull.Server{Store: loggedStore{s.store, s.storeCaps.log}, Purged: s.clock.Moment().Purged, Logger: s.log}
+	response, err := server.Answer(ctx, request)
+	if errors.Is(err, pull.ErrMalformed) {
+		s.counters.rejected.malformed.Add(1)
+	}
+	return response, err
+}
+
+// loggedStore combines a store with its change log, which may belong to a store that it wraps.
+type loggedStore struct {
+	store.Store
+	store.ChangeLog
+}
+
+// newPuller returns nil unless both the store and the replicator support change logs.
+func (s *Service) newPuller() *pull.Puller {
+	if s.storeCaps.log == nil || s.replicatorCaps.log == nil || !s.mode.sharesStore() {
+		return nil
+	}
+	return pull.New(pull.Options{
+		Regions: s.replicatorCaps.log,
+		Store:   s.storeCaps.log,
+		Tasks:   s.tasks,
+		Elapsed: s.clock.Elapsed,
+		Wall:    s.clock.Wall,
+		Logger:  s.log,
+		Rewinds: s.indexer.rewinds.Load,
+		Decode:  s.decodePulled,
+		Save:    s.savePulled,
+	})
+}
+
+// decodePulled is like decodePeerDelta for a pulled state that is to be joined into a stored cart with the vector has.
+// The memory budget does not apply, because the state does not stay in memory.
+func (s *Service) decodePulled(encoded []byte, has crdt.VV) *crdt.State {
+	state, err := crdt.DecodeState(encoded)
+	switch {
+	case err != nil, has.Join(state.VV).Exceeds(crdt.MaxReplicas):
+		s.counters.rejected.malformed.Add(1)
+	case (&crdt.Delta{State: *state}).Newest() > crdt.TimestampAt(s.clock.Wall().Add(maxAhead)):
+		s.counters.rejected.tooNew.Add(1)
+	case s.clock.Moment().Purged(state):
+		s.counters.rejected.expired.Add(1)
+	default:
+		return state
+	}
+	return nil
+}
+
+var errDraining = errors.New("the node is saving its changes in order to stop")
+
+// savePulled commits pulled states without loading their carts. The owners learn of them from the change log.
+func (s *Service) savePulled(ctx context.Context, changes []store.Change) (rejected map[rules.ID]error, _ error) {
+	if s.flusher.draining.Load() > 0 {
+		return nil, errDraining
+	}
+	stalled := s.committer.Stalled()
+	if err := s.committer.Unavailable(); err != nil {
+		return nil, err
+	}
+	batch := &pulledBatch{left: len(changes), done: make(chan struct{})}
+	for _, c := range changes {
+		s.committer.Enqueue(&pulledCart{batch, c})
+	}
+	s.scheduler.Wait(batch.done, stalled, ctx.Done())
+	if !sched.Closed(batch.done) {
+		return nil, cmp.Or(ctx.Err(), s.committer.Unavailable(), store.ErrUnavailable)
+	}
+	s.indexer.readSoon()
+	return batch.rejected, nil
+}
+
+// pulledBatch collects the outcomes of the carts of one call to savePulled. Only the committer's goroutine writes to it.
+type pulledBatch struct {
+	left     int
+	rejected map[rules.ID]error
+	done     chan struct{} // closed when left reaches zero
+}
+
+// pulledCart is a [commit.Item] for a pulled state.
+type pulledCart struct {
+	batch  *pulledBatch
+	change store.Change
+}
+
+func (p *pulledCart) CartID() rules.ID { return p.change.ID }
+
+func (p *pulledCart) Take(batch []store.Change) []store.Change { return append(batch, p.change) }
+
+func (p *pulledCart) Saved() {
+	if p.batch.left--; p.batch.left == 0 {
+		close(p.batch.done)
+	}
+}
+
+// Rejected leaves retries to the puller. In quarantine, the cart would count as an unsaved write of this node.
+func (p *pulledCart) Rejected(cause error) (quarantine bool) {
+	if p.batch.rejected == nil {
+		p.batch.rejected = make(map[rules.ID]error)
+	}
+	p.batch.rejected[p.change.ID] = cause
+	p.Saved()
+	return false
+}
