@@ -71,6 +71,9 @@ func oneOfEach() []item {
 		(&envelope{to: 1, process: 9, from: 2, origin: 3, item: item{kind: kindRoot, n: 1, m: 2, body: encodeSlots(&allSlots, &slotSet{}, &slotSet{})}}).wrap(),
 		{kind: kindReceipt, n: 1, m: 1},
 		{kind: kindCongestion, n: 7},
+		{kind: kindUnsavedRoot, n: 1, m: 2, body: encodeSlots(&someSlots, &slotSet{1: 1}, &slotSet{})},
+		{kind: kindQuery, n: 1, body: []byte("request")},
+		{kind: kindAnswer, n: 1, m: 1, body: []byte("response")},
 	}
 }
 

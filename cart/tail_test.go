@@ -1,0 +1,324 @@
+package cart
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"cartd/cart/rules"
+	"cartd/cart/store"
+	"cartd/crdt"
+	"cartd/internal/base/slots"
+)
+
+// loggingStore is a store.ChangeLog whose position is the number of entries. Only save writes to its log.
+type loggingStore struct {
+	rollbackStore
+	entries  []store.StoredVersion
+	erasures []rules.ID
+	rewound  bool
+	reads    int             // calls to Changes
+	lookups  int             // carts passed to VersionsOf
+	trims    []time.Duration // arguments of TrimLog
+}
+
+var _ store.ChangeLog = (*loggingStore)(nil)
+
+// save stores a state as another node's commit would.
+func (db *loggingStore) save(id rules.ID, s *crdt.State) {
+	db.mu.Lock()
+	defer db.mu.Unlock()
+	db.carts[id] = s
+	db.entries = append(db.entries, store.StoredVersion{ID: id, Version: store.VersionHash(id, s)})
+}
+
+func (db *loggingStore) locked(f func()) {
+	db.mu.Lock()
+	defer db.mu.Unlock()
+	f()
+}
+
+func (db *loggingStore) Changes(_ context.Context, after store.LogPosition, limit int) (page store.LogPage, _ error) {
+	db.mu.Lock()
+	defer db.mu.Unlock()
+	if db.reads++; db.unreachable {
+		return page, store.ErrUnavailable
+	}
+	from, err := strconv.Atoi(string(after))
+	if page.Gap = err != nil; page.Gap {
+		from = len(db.entries)
+	}
+	to := min(from+limit, len(db.entries))
+	page.Changes, page.Next, page.More = slices.Clone(db.entries[from:to]), []byte(strconv.Itoa(to)), to < len(db.entries)
+	page.Rewound, db.rewound = db.rewound, false
+	return page, nil
+}
+
+func (db *loggingStore) Erasures(context.Context, store.LogPosition, int) (ids []rules.ID, _ store.LogPosition, _ error) {
+	db.locked(func() { ids = slices.Clone(db.erasures) })
+	return ids, nil, nil
+}
+
+func (db *loggingStore) TrimLog(_ context.Context, age time.Duration) error {
+	db.locked(func() { db.trims = append(db.trims, age) })
+	return nil
+}
+
+func (db *loggingStore) VersionsOf(_ context.Context, ids []rules.ID) (found []store.StoredVersion, _ error) {
+	db.mu.Lock()
+	defer db.mu.Unlock()
+	db.lookups += len(ids)
+	for _, id := range ids {
+		if s := db.carts[id]; s != nil {
+			found = append(found, store.StoredVersion{ID: id, Version: store.VersionHash(id, s)})
+		}
+	}
+	return found, nil
+}
+
+func (*loggingStore) EnableLog() {}
+
+func (db *loggingStore) States(_ context.Context, ids []rules.ID, _ int) ([]*crdt.State, error) {
+	return []*crdt.State{db.state(ids[0])}, nil
+}
+
+func (*loggingStore) Bookmark(context.Context, string) (store.Bookmark, error) {
+	return store.Bookmark{}, store.ErrUnavailable
+}
+
+func (*loggingStore) SwapBookmark(context.Context, store.Bookmark, []byte) (store.Bookmark, bool, error) {
+	return store.Bookmark{}, false, store.ErrUnavailable
+}
+
+// loggingPeers is the LogReplicator of a single region's coordinator.
+type loggingPeers struct {
+	*fakeReplicator
+	old atomic.Bool // a node without a log is running
+}
+
+func (p *loggingPeers) UsesLog() bool                                { return !p.old.Load() }
+func (*loggingPeers) Coordinates() bool                              { return true }
+func (*loggingPeers) RemoteRegions() []string                        { return nil }
+func (*loggingPeers) Losses(string) (uint64, bool)                   { return 0, false }
+func (*loggingPeers) QueryRegion(string, []byte, func([]byte, bool)) {}
+func (*loggingPeers) Pulled(string, uint64, int, bool)               {}
+
+func newLoggingStore() *loggingStore {
+	db := &loggingStore{rollbackStore: rollbackStore{fakeStore: newFakeStore()}}
+	db.incarnation.Store(1)
+	return db
+}
+
+func startLogging(t *testing.T, db *loggingStore) (*Service, *loggingPeers) {
+	peers := &loggingPeers{fakeReplicator: newFakeReplicator()}
+	s := start(t, Options{Store: db, Shared: true, Replicator: peers})
+	synctest.Wait()
+	return s, peers
+}
+
+// residentAt stores a new cart with one unit, and loads it. The cart's later states have up to three.
+func residentAt(t *testing.T, s *Service, db *loggingStore) peerCart {
+	f := newPeerCart(t, time.Now(), 3)
+	db.save(f.id, f.states[1])
+	f.client(t, s).read()
+	return f
+}
+
+func wantUnits(t *testing.T, s *Service, f peerCart, want int) {
+	t.Helper()
+	if got := f.client(t, s).read(); linesOf(got) != linesOf(f.states[want]) {
+		t.Errorf("the cart has %q, want %q", linesOf(got), linesOf(f.states[want]))
+	}
+}
+
+func TestIdleNodeReadsOnlyTheLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db := newLoggingStore()
+		f := newPeerCart(t, time.Now(), 1)
+		for range 100 {
+			db.save(rules.NewID(), f.states[1])
+		}
+		s, _ := startLogging(t, db)
+		if !s.Indexed() {
+			t.Error("the node is not ready after reading the log")
+		}
+		const idle = 10 * time.Minute
+		time.Sleep(idle + time.Second)
+		db.locked(func() {
+			if db.rows+db.lookups > 0 || db.reads > int((idle+2*logActiveFor)/idleLogEvery) {
+				t.Errorf("read %d versions, and the log %d times", db.rows+db.lookups, db.reads)
+			}
+			if len(db.trims) != 10 || db.trims[0] != localLogAge {
+				t.Errorf("trimmed the log to %v", db.trims)
+			}
+		})
+		if *s.Digests() != [slots.Count]uint64{} {
+			t.Error("the index is not empty")
+		}
+	})
+}
+
+func TestLoggedChangeReachesAResidentCart(t *testing.T) {
+	for name, prepare := range map[string]func(*Service){"awake": func(*Service) {}, "idle": makeAllIdle} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				db := newLoggingStore()
+				s, _ := startLogging(t, db)
+				f := residentAt(t, s, db)
+				prepare(s)
+				db.save(f.id, f.states[2])
+				for range 2 * maxVersionPage {
+					db.save(rules.NewID(), f.states[1])
+				}
+				db.save(f.id, f.states[3])
+				time.Sleep(idleLogEvery)
+				wantUnits(t, s, f, 3)
+				if loads := db.allLoads(); loads > 3 {
+					t.Errorf("%d loads for one resident cart", loads)
+				}
+				checkIndex(t, s)
+			})
+		})
+	}
+}
+
+func TestKnownChangesCauseNoLoads(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db := newLoggingStore()
+		s, _ := startLogging(t, db)
+		f := residentAt(t, s, db)
+		db.hangCommits()
+		deliver(t, s, f.id, payload(f.deltas[2]), payload(f.deltas[3]))
+		db.save(f.id, f.states[2])
+		s.Mark(1, f.id, watermark{stored: extentOf(f.states[2])}.encode())
+		time.Sleep(idleLogEvery)
+		if loads := db.loadsOf(f.id); loads != 1 {
+			t.Errorf("got %d loads, want 1", loads)
+		}
+		closeWithoutWaiting(t, s)
+	})
+}
+
+// The store's response to a load may be older than an entry that the node has read meanwhile.
+func TestChangeLoggedDuringALoadIsNotMissed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db := newLoggingStore()
+		s, _ := startLogging(t, db)
+		f := newPeerCart(t, time.Now(), 2)
+		db.hookLoad(func(context.Context, rules.ID) error {
+			db.hookLoad(nil)
+			db.save(f.id, f.states[2])
+			s.Repaired()
+			time.Sleep(slowAfter / 2)
+			db.put(f.id, f.states[1])
+			return nil
+		})
+		wantUnits(t, s, f, 1)
+		db.put(f.id, f.states[2])
+		time.Sleep(idleLogEvery)
+		wantUnits(t, s, f, 2)
+	})
+}
+
+func TestLostCommitsAreSavedAgain(t *testing.T) {
+	for name, test := range map[string]struct {
+		sign   func(*loggingStore)
+		within time.Duration
+	}{
+		"failover":     {func(db *loggingStore) { db.incarnation.Add(1) }, 10 * time.Second},
+		"restore":      {func(db *loggingStore) { db.locked(func() { db.rewound = true }) }, 10 * time.Second},
+		"deleted rows": {func(*loggingStore) {}, scanEvery + 10*time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				db := newLoggingStore()
+				tombstone := &crdt.State{Erased: true}
+				early, late := newPeerCart(t, time.Now(), 1), newPeerCart(t, time.Now(), 1)
+				db.save(early.id, tombstone)
+				db.erasures = []rules.ID{early.id}
+				s, _ := startLogging(t, db)
+				f := residentAt(t, s, db)
+				db.save(late.id, tombstone)
+				time.Sleep(scanEvery + 5*time.Second)
+
+				db.rollBack(f.id, nil)
+				db.rollBack(early.id, early.states[1])
+				db.rollBack(late.id, late.states[1])
+				test.sign(db)
+				time.Sleep(test.within)
+				if db.state(f.id) == nil || !db.state(early.id).Erased || !db.state(late.id).Erased || s.Stats().Recovering {
+					t.Errorf("saved again: the cart %v, the erasure before startup %v, the later one %v; still recovering: %v",
+						db.state(f.id) != nil, db.state(early.id).Erased, db.state(late.id).Erased, s.Stats().Recovering)
+				}
+			})
+		})
+	}
+}
+
+func TestRoutineComparisonIsPaced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db := newLoggingStore()
+		for range 2 * recheckRate * int(scanEvery/time.Second) {
+			db.erasures = append(db.erasures, rules.NewID())
+			db.put(db.erasures[len(db.erasures)-1], &crdt.State{Erased: true})
+		}
+		startLogging(t, db)
+		time.Sleep(scanEvery)
+		db.locked(func() { db.lookups = 0 })
+		time.Sleep(scanEvery)
+		db.locked(func() {
+			if want := len(db.erasures) / 2; db.lookups < want-2*recheckPage || db.lookups > want+recheckPage {
+				t.Errorf("compared %d carts in a minute, want about %d", db.lookups, want)
+			}
+		})
+	})
+}
+
+func TestIndexIsFullOnlyWhileAnOldNodeRuns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db := newLoggingStore()
+		s, peers := startLogging(t, db)
+		resident, stored := residentAt(t, s, db), newPeerCart(t, time.Now(), 1)
+		db.put(stored.id, stored.states[1])
+		peers.old.Store(true)
+		time.Sleep(2 * probeEvery)
+		if !s.Indexed() || !s.shard(stored.id).isIndexed(stored.id) || s.UsesLog() {
+			t.Error("the node has not indexed the store")
+		}
+
+		db.put(resident.id, resident.states[2]) // the old node's last commit
+		peers.old.Store(false)
+		time.Sleep(2 * probeEvery)
+		if !s.Indexed() || s.shard(stored.id).isIndexed(stored.id) || s.Seeded() != [slots.Count / 64]uint64{} {
+			t.Error("the node has kept its full index")
+		}
+		wantUnits(t, s, resident, 2)
+		checkIndex(t, s)
+	})
+}
+
+// Repair skips a cart whose unsaved versions are equal at two nodes, so they must differ whenever the changes do.
+func TestUnsavedVersionsOfFragments(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newPeerCart(t, time.Now(), 3)
+		version := func(deltas ...*crdt.Delta) uint64 {
+			s, _ := startLogging(t, newLoggingStore())
+			for _, d := range deltas {
+				deliver(t, s, f.id, payload(d))
+			}
+			return s.UnsavedDigests()[slots.Of(f.id)]
+		}
+		d := f.deltas
+		all := []uint64{version(), version(d[2]), version(d[3]), version(d[2], d[3]), version(d[1], d[3]), version(d[0], d[1], d[3]), version(d...)}
+		if distinct := slices.Compact(slices.Sorted(slices.Values(all))); len(distinct) < len(all) {
+			t.Errorf("different fragments have equal versions: %x", all)
+		}
+		if got, want := version(d[3], &crdt.Delta{State: *f.states[2]}), store.VersionHash(f.id, f.states[3]); got != want || version(d...) != want {
+			t.Errorf("fragments that add up to the cart have version %x, want the cart's %x", got, want)
+		}
+	})
+}
