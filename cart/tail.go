@@ -66,7 +66,8 @@ func (x *indexer) followLog() {
 		x.recalled = true
 		s.tasks.Go(s.recallErasures)
 	}
-	t, check := tail{service: s, busy: make(map[rules.ID]uint64)}, recheck{service: s}
+	t := tail{service: s, activeAt: s.clock.Elapsed(), busy: make(map[rules.ID]uint64)}
+	check := recheck{service: s}
 	var incarnation int64
 	for s.usesLog() && !s.tasks.Stopping() {
 		wake := x.wake.Next()

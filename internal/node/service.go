@@ -30,7 +30,7 @@ func (n *Node) startService(ctx context.Context) error {
 	}
 	n.ticketSecrets.Store(new(keys.TicketSecrets()))
 	o.TicketSecrets = n.currentTicketSecrets
-	var carts struct{ replication.Carts }
+	var carts lateCarts
 	if c.Cluster.Keys != nil {
 		region, err := gossip.New(n.gossipOptions(&carts))
 		if err != nil {
@@ -62,7 +62,7 @@ func (n *Node) startService(ctx context.Context) error {
 		n.service.AwaitAdmission(ctx)
 		return ctx.Err()
 	}
-	carts.Carts = applyHook(c.Hooks.Carts, replication.Carts(n.service))
+	carts = lateCarts{applyHook(c.Hooks.Carts, replication.Carts(n.service)), n.service}
 	if err := n.region.Start(ctx); err != nil {
 		var l *gossip.ListenError
 		if errors.As(err, &l) {
@@ -92,8 +92,18 @@ func (n *Node) setKeys(keys gossip.Keyring) error {
 	return nil
 }
 
-func (n *Node) gossipOptions(carts replication.Carts) gossip.Options {
+// lateCarts lets replication be created before the service, which needs it. It is filled in before replication starts.
+type lateCarts struct {
+	replication.Carts
+	replication.LogCarts
+}
+
+func (n *Node) gossipOptions(carts *lateCarts) gossip.Options {
 	c := n.config.Cluster
+	var log replication.LogCarts
+	if _, ok := store.As[store.ChangeLog](n.store); ok && n.config.DatabaseURL != "" {
+		log = carts
+	}
 	return gossip.Options{
 		Member:        replication.Member{Region: c.Region, Zone: c.Zone, APIAddr: n.apiAddr()},
 		Keys:          *c.Keys,
@@ -107,6 +117,7 @@ func (n *Node) gossipOptions(carts replication.Carts) gossip.Options {
 		Replicas:      c.Replicas,
 		Tolerate:      c.Tolerate,
 		Carts:         carts,
+		Log:           log,
 		Network:       n.network(),
 		Logger:        n.log,
 	}
