@@ -19,6 +19,7 @@ type storeCapabilities struct {
 	emptiness   store.EmptinessDetector
 	monitor     store.Monitored
 	log         store.ChangeLog
+	queues      store.ReviewQueues
 	bookmarks   store.Bookmarker
 
 	// These default to basicStore.
@@ -40,6 +41,7 @@ func resolveStore(s store.Store) storeCapabilities {
 		emptiness:   storeAs[store.EmptinessDetector](s, nil),
 		monitor:     storeAs[store.Monitored](s, nil),
 		log:         storeAs[store.ChangeLog](s, nil),
+		queues:      storeAs[store.ReviewQueues](s, nil),
 		bookmarks:   storeAs[store.Bookmarker](s, nil),
 
 		NewerDetector:    storeAs[store.NewerDetector](s, basicStore{}),

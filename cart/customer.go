@@ -121,6 +121,32 @@ func (s *Service) ExpiredCustomers(ctx context.Context, after *store.Position) (
 	return s.customers.Expired(ctx, after)
 }
 
+// QueuedErasures returns a page of the erased carts whose data elsewhere may not be erased yet, like
+// [store.ReviewQueues.Queued]. It returns nothing if the store has no queues. A Service on which it is never called
+// discards the entries every hour.
+func (s *Service) QueuedErasures(ctx context.Context, after int64, limit int) ([]store.QueueEntry, error) {
+	return s.customers.QueuedErasures(ctx, after, limit)
+}
+
+// DequeueErasures removes entries that [Service.QueuedErasures] returned.
+func (s *Service) DequeueErasures(ctx context.Context, entries []store.QueueEntry) error {
+	return s.customers.DequeueErasures(ctx, entries)
+}
+
+// QueuesSuffice reports whether every cart that is erased now reaches [Service.QueuedErasures]. It is false if the store
+// has no queues, or if nodes of an earlier release are running. Use [Service.StoredErasures] then.
+func (s *Service) QueuesSuffice() bool { return s.customers.QueuesSuffice() }
+
+// ReportsGuests reports whether [Options.ForgettingGuests] is set. If it is not, use [Service.ExpiredCustomers] to find
+// the guests of a customer cart before it is purged.
+func (s *Service) ReportsGuests() bool { return s.customers.ReportsGuests() }
+
+// reviewStored enqueues the stored carts in (after, last] that need background work; see [customer.Manager.Audit].
+// versions are those of the range.
+func (s *Service) reviewStored(ctx context.Context, after, last rules.ID, versions []store.StoredVersion) (customer.Audited, error) {
+	return s.customers.Audit(ctx, after, last, versions)
+}
+
 // UsedCustomerKey reports whether this process has created a cart or a tombstone with [Options.CustomerKey].
 func (s *Service) UsedCustomerKey() bool { return s.customers.KeyUsed() }
 
@@ -216,6 +242,8 @@ func (c customerCarts) SlotsGained() (next <-chan struct{}, placed bool) {
 	next = c.s.ownership.gained.Next()
 	return next, c.s.ownership.placed.Load()
 }
+
+func (c customerCarts) Logged() <-chan struct{} { return c.s.indexer.logged.Next() }
 
 // watchMerged records that a cart is merged. A delta that arrives while the cart is not in memory does not reveal this,
 // but must still trigger a repair.

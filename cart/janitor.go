@@ -40,7 +40,7 @@ func (j *janitor) run() {
 	if scrubber := s.storeCaps.scrubber; scrubber != nil {
 		s.tasks.Go(func() { j.runScrubs(scrubber) })
 	}
-	if s.storeCaps.lister != nil {
+	if s.storeCaps.lister != nil || s.storeCaps.queues != nil {
 		s.tasks.Go(s.customers.Review)
 	}
 	timers := s.storeCaps.purgeTimers

@@ -72,7 +72,8 @@ type Options struct {
 	GuestErased func(ctx context.Context, guest rules.ID) error
 	// ForgettingGuests is called before a customer's cart drops the ids of guest carts that were merged into it months
 	// ago, so that their data elsewhere can be linked to the customer. The cart keeps those that it returns, and all of
-	// them after an error. If it is nil, carts never drop their old replicas, and grow with each login.
+	// them after an error. If it is nil, carts never drop their old replicas, and grow with each login. It is also called
+	// before an expired customer cart is emptied for the purge, which an error postpones.
 	ForgettingGuests func(ctx context.Context, customerCart *crdt.State, guests []rules.ID) (keep []rules.ID, _ error)
 }
 
@@ -184,17 +185,20 @@ func (s *Service) initParts(o Options) {
 		OnCommit:  s.counters.countCommit,
 	})
 	s.customers = customer.New(customer.Options{
-		Carts:       customerCarts{s},
-		Store:       s.store,
-		Lister:      s.storeCaps.lister,
-		SharedStore: s.mode.sharesStore(),
-		Clock:       s.clock,
-		Tasks:       s.tasks,
-		Logger:      s.log,
-		Timeout:     2 * loadWait,
-		AllKnow:     s.AllKnow,
-		Key:         o.CustomerKey,
-		GuestErased: o.GuestErased,
+		Carts:        customerCarts{s},
+		Store:        s.store,
+		Lister:       s.storeCaps.lister,
+		Queues:       s.storeCaps.queues,
+		Log:          s.storeCaps.log,
+		SharedStore:  s.mode.sharesStore(),
+		PartialStore: s.mode == clusterLocal,
+		Clock:        s.clock,
+		Tasks:        s.tasks,
+		Logger:       s.log,
+		Timeout:      2 * loadWait,
+		AllKnow:      s.AllKnow,
+		Key:          o.CustomerKey,
+		GuestErased:  o.GuestErased,
 
 		ForgettingGuests: o.ForgettingGuests,
 	})

@@ -27,6 +27,7 @@ type Stats struct {
 	RefusedBy       error         // the cause for one of them
 	Recovering      bool          // the store may have been rolled back, and the lost changes are not all saved again yet
 	Incomplete      int           // stored carts whose first changes are missing on every node
+	PendingReviews  int           // queued reviews of merged and customer carts that this node has tried and must repeat
 	Commits         Latencies     // the durations of successful commits
 
 	Retained Retained
@@ -66,6 +67,7 @@ func (s *Service) Stats() Stats {
 		Retained:        s.retention.read(),
 		Recovering:      s.indexer.recovering(),
 		Incomplete:      s.loader.incomplete.damaged(),
+		PendingReviews:  s.customers.Pending(),
 		UnderReplicated: s.flusher.underReplicated(),
 	}
 	unsaved := s.unsaved()

@@ -29,7 +29,11 @@ func (s *Service) Run(ctx context.Context) {
 		{"erase", pollInterval, s.flushErasures},
 		{"purge", purgePause, s.purge},
 		s.firstPurge(),
-		reviewJob(s, "review erased carts", s.reviewErased), reviewJob(s, "review expired carts", s.reviewExpired),
+		reviewJob(s, "review erased carts", QueuedCarts.QueuesSuffice, s.reviewErased),
+		reviewJob(s, "review expired carts", sweepAttributes, s.reviewExpired),
+	}
+	if carts, ok := s.carts.(QueuedCarts); ok {
+		jobs = append(jobs, s.erasureQueueJob(carts))
 	}
 	if s.abandonedAfter > 0 {
 		jobs = append(jobs, job{"abandoned", min(max(s.abandonedAfter/10, time.Second), time.Minute), s.searchAbandoned})

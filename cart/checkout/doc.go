@@ -42,5 +42,6 @@
 // # Optional interfaces
 //
 // A [Ledger] may also implement [Inspector], [GuestEraser] and [PaymentLedger], and a [Carts] may also implement
-// [Pricer]. The service detects them by type assertion, so a wrapper must forward their methods to keep these features.
+// [Pricer] and [QueuedCarts]. The service detects them by type assertion, so a wrapper must forward their methods to
+// keep these features.
 package checkout

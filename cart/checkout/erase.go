@@ -25,8 +25,8 @@ const (
 
 // Erase is like [cart.Service.Erase], but also queues an erased cart so that [Service.Run] removes its personal data
 // from the ledger. A customer cart is only emptied, and is not queued. If a crash loses the queue, the ledger's data is
-// erased by the next periodic review of the store, or when a back end repeats the request, even though that request
-// reports the cart as not found.
+// erased through the store's durable queue or its next review, or when a back end repeats the request, even though that
+// request reports the cart as not found.
 //
 // Erase waits for the ledger only if a back end names a cart that has been purged, or never existed.
 func (s *Service) Erase(ctx context.Context, q *cart.Request) (store.Reached, error) {

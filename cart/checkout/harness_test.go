@@ -57,6 +57,8 @@ type region struct {
 	options     checkout.Options
 	database    database
 	purgeTimers []byte
+	queue       *erasureQueue                         // nil if the store has no review queues
+	wrapLedger  func(checkout.Ledger) checkout.Ledger // may be nil
 }
 
 // process is one run of a region's node, from boot to kill.
@@ -98,8 +100,13 @@ func newShop(t *testing.T) *world { return newWorld(t, 1, checkout.Options{}) }
 func (r *region) boot() {
 	w, p := r.w, new(process)
 	p.ctx, p.kill = context.WithCancel(context.Background())
+	timed := timedStore{fakeStore{r.database, p.ctx}, &r.purgeTimers}
+	var db store.Store = timed
+	if r.queue != nil {
+		db = queuingStore{timed, r.queue}
+	}
 	p.carts = cart.New(cart.Options{
-		Store: timedStore{fakeStore{r.database, p.ctx}, &r.purgeTimers}, Shared: true, Replicator: catchingUp{noPeers{w.scheduler}, w.onlyEU}, Limits: limits, Scheduler: w.scheduler,
+		Store: db, Shared: true, Replicator: catchingUp{noPeers{w.scheduler}, w.onlyEU}, Limits: limits, Scheduler: w.scheduler,
 		Now: func() time.Time { return w.now().Add(w.ahead) }, Elapsed: func() time.Duration { return w.elapsed },
 		Catalogue:   func() *rules.Catalogue { return w.catalog },
 		CustomerKey: func() (*rules.CustomerKey, error) { return customerKey, nil },
@@ -109,6 +116,9 @@ func (r *region) boot() {
 		},
 	})
 	r.options.Carts, r.options.Ledger = p.carts, ledger{w.ledger, w.send}
+	if r.wrapLedger != nil {
+		r.options.Ledger = r.wrapLedger(r.options.Ledger)
+	}
 	p.Service, r.process = checkout.New(r.options), p
 	w.Go(func() {
 		p.Run(p.ctx)

@@ -10,7 +10,8 @@ import (
 )
 
 // Cart operations never wait for the ledger, so the ledger may be missing information that erasures need. The store has
-// that information, so every node reviews its store soon after startup and a few times a day.
+// that information. Normally it queues the erased carts, and the cart service reports a customer's guests before a
+// purge. Otherwise every node reviews its store soon after startup and a few times a day.
 
 const (
 	reviewSoon  = 10 * time.Second // delay after a failure, and after startup so that peers can save the changes they held
@@ -19,10 +20,14 @@ const (
 )
 
 // reviewJob returns a job that calls page repeatedly, starting at the zero position, until page returns the zero
-// position again. The job then sleeps for reviewEvery. After an error it resumes at the failed page.
-func reviewJob[P comparable](s *Service, name string, page func(context.Context, P) (P, error)) job {
+// position again. The job then sleeps for reviewEvery. After an error it resumes at the failed page. It starts no
+// review while needless reports true.
+func reviewJob[P comparable](s *Service, name string, needless func(QueuedCarts) bool, page func(context.Context, P) (P, error)) job {
 	var start, at P
 	return job{name, reviewSoon, func(ctx context.Context) error {
+		if carts, ok := s.carts.(QueuedCarts); ok && at == start && needless(carts) {
+			return nil
+		}
 		for more := true; more && s.sleep(ctx, reviewPause); more = at != start {
 			bounded, cancel := s.scheduler.WithTimeout(ctx, time.Minute)
 			next, err := page(bounded, at)
@@ -35,6 +40,9 @@ func reviewJob[P comparable](s *Service, name string, page func(context.Context,
 		return nil
 	}}
 }
+
+// sweepAttributes reports whether every node attributes a customer's guests before it lets the purge delete the cart.
+func sweepAttributes(carts QueuedCarts) bool { return carts.QueuesSuffice() && carts.ReportsGuests() }
 
 // reviewErased reads one page of erased carts from the store, starting after the given id, and erases the personal data
 // that the ledger still has for them. It thereby completes erasures that a node failed to send to the ledger. next is

@@ -12,6 +12,7 @@ var (
 	_ store.Monitored         = (*Store)(nil)
 	_ store.NewerDetector     = (*Store)(nil)
 	_ store.PurgeTimerStore   = (*Store)(nil)
+	_ store.ReviewQueues      = (*Store)(nil)
 	_ store.RollbackDetector  = (*Store)(nil)
 	_ store.Scrubber          = (*Store)(nil)
 	_ store.StandbyReporter   = (*Store)(nil)

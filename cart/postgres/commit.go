@@ -322,12 +322,15 @@ func (s *Store) cacheRows(writes []write, written map[rules.ID]int64) {
 	for i := range writes {
 		w := &writes[i]
 		revision, ok := written[w.p.id]
+		if ok {
+			s.enqueued.Count(w.reviews)
+		}
 		if w.replaces && ok {
 			delete(s.damaged, w.p.id)
 			s.log.Warn("replaced the damaged data of a stored cart with this node's copy; changes that only the old data had are lost; check the database's disk", "cart", w.p.id.String())
 		}
 		if ok && !w.state.Erased { // a tombstone's version vector does not describe the states that it absorbs
-			s.cache.put(w.p.id, cachedRow{tagOf(revision, w.checksum), w.state.VV})
+			s.cache.put(w.p.id, cachedRow{tagOf(revision, w.checksum), w.state.VV, rules.KindOf(w.state)})
 		} else {
 			s.cache.forget(w.p.id)
 		}
@@ -370,7 +373,8 @@ func (s *Store) writeLocked(ctx context.Context, c conn, writes []write) (writte
 		statement, args = upsert, args[:len(args)-3]
 	}
 	queries, args := s.logQueries(c, writes, args)
-	rows, err := c.Query(ctx, followedBy(statement, queries), args...)
+	enqueue, args := queueQueries(writes, args)
+	rows, err := c.Query(ctx, followedBy(statement, queries+enqueue), args...)
 	if err != nil {
 		return nil, err
 	}

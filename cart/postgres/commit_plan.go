@@ -19,7 +19,8 @@ type write struct {
 	expectedTag int64 // tag of the existing row, or a random first revision if there is none
 	checksum    int64 // checksum of state; set when the row is written
 	state       *crdt.State
-	replaces    bool // the write replaces a damaged snapshot or fragment
+	replaces    bool           // the write replaces a damaged snapshot or fragment
+	reviews     []store.Review // what to enqueue with the snapshot
 }
 
 // fragmentKey is the primary key of a fragment. A plan lists the keys of obsolete fragments, which the snapshot or
@@ -54,10 +55,11 @@ func (s *Store) plan(ctx context.Context, c conn, all []*cartChanges) (*plan, er
 		// A tombstone always needs a read, because the cart's fragments must be deleted too.
 		whole := !p.mustRead && p.state != nil && !p.state.Erased && len(p.deltas) == 0
 		switch {
-		case whole && ok && p.state.VV.Descends(k.vv):
-			pl.writes = append(pl.writes, write{p: p, expectedTag: k.tag, state: p.state})
+		case whole && ok && p.state.VV.Descends(k.vv) && (k.kind == rules.CustomerCart || rules.KindOf(p.state) != rules.CustomerCart):
+			// The cart is not becoming a customer cart, so its reviews do not depend on the state that it replaces.
+			pl.writes = append(pl.writes, write{p: p, expectedTag: k.tag, state: p.state, reviews: store.Reviews(p.id, p.state, p.state)})
 		case whole && !ok && p.absent:
-			pl.writes = append(pl.writes, write{p: p, expectedTag: firstRevision(), state: p.state})
+			pl.writes = append(pl.writes, write{p: p, expectedTag: firstRevision(), state: p.state, reviews: store.Reviews(p.id, nil, p.state)})
 		default:
 			unknown = append(unknown, p)
 			ids = append(ids, p.id[:])
@@ -164,7 +166,7 @@ func (pl *plan) addSnapshot(p *cartChanges, r row) {
 	if r.revision == 0 {
 		before = firstRevision()
 	}
-	pl.writes = append(pl.writes, write{p: p, expectedTag: before, state: state, replaces: replaces})
+	pl.writes = append(pl.writes, write{p: p, expectedTag: before, state: state, replaces: replaces, reviews: store.Reviews(p.id, r.state, state)})
 }
 
 // firstRevision returns a random revision for a new row.

@@ -104,10 +104,10 @@ func execute(tb testing.TB, url, statement string, args ...any) {
 	}
 }
 
-// fragments returns the number of rows in the fragments table.
+// fragments returns the number of fragments of all carts.
 func fragments(tb testing.TB, s *Store) (n int) {
 	tb.Helper()
-	if err := s.readers.QueryRow(background, "SELECT count(*) FROM fragments").Scan(&n); err != nil {
+	if err := s.readers.QueryRow(background, "SELECT count(*) FROM fragments WHERE length(id) = 16").Scan(&n); err != nil {
 		tb.Fatal(err)
 	}
 	return n

@@ -10,8 +10,9 @@ const maxCachedRows = 1 << 14
 
 // cachedRow describes a row as this process last wrote it.
 type cachedRow struct {
-	tag int64
-	vv  crdt.VV
+	tag  int64
+	vv   crdt.VV
+	kind rules.Kind
 }
 
 // tagOf returns the compare-and-set tag of a row: its revision XOR its checksum. The tag distinguishes the row from its

@@ -91,6 +91,7 @@ type Store struct {
 	hasLabelColumns atomic.Bool
 	logMode         atomic.Int32
 	newer           stored.NewerCarts
+	enqueued        stored.EnqueueCounter
 	size            atomic.Pointer[measurement]
 
 	writeMu  sync.Mutex // held during each commit; guards the next five fields

@@ -9,5 +9,6 @@ var (
 	_ store.Lister           = (*Store)(nil)
 	_ store.NewerDetector    = (*Store)(nil)
 	_ store.PurgeTimerStore  = (*Store)(nil)
+	_ store.ReviewQueues     = (*Store)(nil)
 	_ store.Scrubber         = (*Store)(nil)
 )

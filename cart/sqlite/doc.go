@@ -36,6 +36,11 @@
 // and merges in the pending carts. Rows that the first release wrote are indexed and labeled in the background after
 // Open. List returns [store.ErrUnlisted] until that has finished.
 //
+// # Review queues
+//
+// The reviews table holds the entries of the [store.ReviewQueues]. A round adds them in the transaction that writes the
+// cart's snapshot. Until then the journal has the change, so a crash only delays the entry.
+//
 // # Remnants of deleted carts
 //
 // SQLite's secure_delete zeroes the row of an erased or purged cart. Older versions remain in the journal and in the

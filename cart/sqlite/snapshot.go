@@ -39,6 +39,7 @@ type writer struct {
 	move                    *sql.Stmt // like update, but also changes expires_hour
 	carry, truncate         *sql.Stmt // insert into and empty the journal table
 	purge, label            *sql.Stmt
+	enqueue, dequeue        *sql.Stmt
 	statements              []*sql.Stmt // all of the above
 }
 
@@ -62,6 +63,9 @@ func (b *writer) open(ctx context.Context) (err error) {
 	if err := b.addLabels(ctx); err != nil {
 		return err
 	}
+	if _, err := b.db.ExecContext(ctx, createReviews); err != nil {
+		return err
+	}
 	if b.conn, err = b.db.Conn(ctx); err != nil {
 		return err
 	}
@@ -75,6 +79,8 @@ func (b *writer) open(ctx context.Context) (err error) {
 		&b.update:   updateSnapshot + " WHERE id = ?7 AND revision = ?8",
 		&b.move:     updateSnapshot + ", expires_hour = ?7 WHERE id = ?8 AND revision = ?9",
 		&b.label:    updateLabel,
+		&b.enqueue:  insertReview,
+		&b.dequeue:  deleteReview,
 		&b.carry:    insertBatch,
 		&b.truncate: "DELETE FROM journal",
 		&b.purge:    "DELETE FROM carts WHERE id = ? AND expires_at < ?",
@@ -246,9 +252,10 @@ type write struct {
 	id       rules.ID
 	before   row
 	state    *crdt.State
-	written  entry         // the part of the pending entry that state includes
-	gaps     []*crdt.Delta // the remaining deltas, whose base is missing
-	replaces bool          // the write replaces a damaged row
+	written  entry          // the part of the pending entry that state includes
+	gaps     []*crdt.Delta  // the remaining deltas, whose base is missing
+	replaces bool           // the write replaces a damaged row
+	reviews  []store.Review // what to enqueue if the write changes the row
 
 	start, end int   // range of the encoded state in Store.states
 	revision   int64 // the row's revision after the write
@@ -260,14 +267,16 @@ type cachedRow struct {
 	revision int64
 	hour     int64 // expiry hour, as in row
 	vv       crdt.VV
+	kind     rules.Kind
 }
 
 // prepareLocked joins the applicable changes of e with the cart's snapshot, and returns the resulting write. A full
 // state replaces a damaged row. Without one, the error wraps store.ErrDamaged and the deltas stay pending. If the row is
 // newer, all changes stay pending. The caller must hold s.roundMu.
 func (s *Store) prepareLocked(id rules.ID, e entry) (write, error) {
-	if k, ok := s.previousRound[id]; ok && len(e.deltas) == 0 && (e.state.Erased || e.state.VV.Descends(k.vv)) {
-		return write{id: id, before: row{revision: k.revision, hour: k.hour}, state: e.state, written: e}, nil
+	// The reviews of a tombstone, or of a cart that changes its kind, depend on the state that it replaces.
+	if k, ok := s.previousRound[id]; ok && len(e.deltas) == 0 && !e.state.Erased && e.state.VV.Descends(k.vv) && rules.KindOf(e.state) == k.kind {
+		return write{id: id, before: row{revision: k.revision, hour: k.hour}, state: e.state, written: e, reviews: store.Reviews(id, e.state, e.state)}, nil
 	}
 	before, err := readRow(context.Background(), s.writer.read, id)
 	replaces := errors.Is(err, store.ErrDamaged) && e.state != nil && before.revision != 0
@@ -279,7 +288,7 @@ func (s *Store) prepareLocked(id rules.ID, e entry) (write, error) {
 		return write{}, incompleteError(id, left)
 	}
 	e.deltas = without(e.deltas, left)
-	return write{id: id, before: before, state: state, written: e, gaps: left, replaces: replaces}, nil
+	return write{id: id, before: before, state: state, written: e, gaps: left, replaces: replaces, reviews: store.Reviews(id, before.state, state)}, nil
 }
 
 // writeLocked writes snapshots in one transaction. It returns the carts whose rows have changed since they were read.
@@ -327,6 +336,7 @@ func (s *Store) writeLocked(writes []write) (changed []rules.ID, err error) {
 func (s *Store) recordWrittenLocked(w *write) {
 	s.settleLocked(w.id, w.written)
 	s.stats.Snapshots++
+	s.enqueued.Count(w.reviews)
 	if len(w.gaps) == 0 {
 		delete(s.incomplete, w.id)
 	}
@@ -336,14 +346,15 @@ func (s *Store) recordWrittenLocked(w *write) {
 	}
 	if !w.state.Erased {
 		_, hour := expiry(w.state)
-		s.currentRound[w.id] = cachedRow{w.revision, hour.Int64, w.state.VV}
+		s.currentRound[w.id] = cachedRow{w.revision, hour.Int64, w.state.VV, rules.KindOf(w.state)}
 	}
 }
 
-// put writes one snapshot with compare-and-set, and reports whether the row had the expected revision.
+// put writes one snapshot with compare-and-set, together with its queue entries. It reports whether the row had the
+// expected revision.
 func (b *writer) put(w *write, encoded []byte) (bool, error) {
 	if w.before.state != nil && stored.Descends(w.before.state, w.state) {
-		w.revision = w.before.revision
+		w.revision, w.reviews = w.before.revision, nil
 		return true, nil
 	}
 	w.revision = w.before.revision + 1
@@ -363,8 +374,10 @@ func (b *writer) put(w *write, encoded []byte) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	n, err := result.RowsAffected()
-	return n == 1, err
+	if n, err := result.RowsAffected(); n != 1 || err != nil {
+		return false, err
+	}
+	return true, b.enqueueAll(w.reviews)
 }
 
 // coverLocked records that snapshots cover all batches up to end, except for the pending changes of the carts in left.

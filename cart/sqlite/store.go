@@ -76,6 +76,9 @@ type Store struct {
 
 	newer stored.NewerCarts
 
+	enqueued stored.EnqueueCounter
+	replayed atomic.Bool // Open replayed changes, and Queued has not been called since
+
 	labeled  chan struct{}         // closed when all rows are labeled
 	labelErr atomic.Pointer[error] // the latest error from labeling
 
@@ -173,6 +176,7 @@ func (s *Store) replay(ctx context.Context, dir string) error {
 		size.add(f.batch)
 	}
 	s.pending, s.unsaved = found.pending(), size
+	s.replayed.Store(len(s.pending) > 0)
 	s.journal, err = openJournal(dir, contents, covered)
 	return err
 }

@@ -14,5 +14,11 @@
 //   - It compacts long-lived customer carts in the background ([Manager.Observe]).
 //   - It empties expired customer carts, so that they can be purged ([Manager.Sweep]).
 //
-// It reads and writes carts only through [Carts], and knows nothing of how they are cached or replicated.
+// Late writes and strays are handled twice. A queue in memory reacts within 100 ms to the changes that this node sees.
+// The store's durable [store.CustomerQueue] covers crashes, and carts that are saved without passing through memory. An
+// entry is processed by the cart's first owner, or by each node that has a store of its own, and is removed only when
+// the result is saved. Earlier releases enqueue nothing. While they run, and with a store that has no queues, every
+// node therefore reviews all merged and customer carts. [Manager.Audit] finds what they left behind.
+//
+// A Manager writes carts only through [Carts], and knows nothing of how they are cached or replicated.
 package customer

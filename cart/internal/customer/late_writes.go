@@ -1,6 +1,7 @@
 package customer
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"sync"
@@ -143,8 +144,7 @@ func (m *Manager) attempt(r repair) {
 	m.enqueue(r)
 }
 
-// repair joins the late writes of a merged cart into its customer cart. If that cart is erased, it erases the merged
-// cart instead. It returns [rules.ErrNotFound] if the customer cart has not reached this region.
+// repair calls carryOver with the current state of a merged cart.
 func (m *Manager) repair(id rules.ID) error {
 	ctx, cancel := m.scheduler().WithTimeout(m.o.Tasks.Context(), m.o.Timeout)
 	defer cancel()
@@ -153,7 +153,13 @@ func (m *Manager) repair(id rules.ID) error {
 	if guest == nil {
 		return err
 	}
-	if reopened, err := m.breakCycle(ctx, id, guest); reopened || err != nil {
+	return m.carryOver(ctx, id, guest, store.Default)
+}
+
+// carryOver joins the late writes of a merged cart into its customer cart. If that cart is erased, it erases the merged
+// cart instead. It returns [rules.ErrNotFound] if the customer cart has not reached this region.
+func (m *Manager) carryOver(ctx context.Context, id rules.ID, guest *crdt.State, want store.Durability) error {
+	if reopened, err := m.breakCycle(ctx, id, guest, want); reopened || err != nil {
 		return err
 	}
 	into, _ := rules.MergedInto(guest)
@@ -163,13 +169,30 @@ func (m *Manager) repair(id rules.ID) error {
 	case target == nil:
 		return rules.ErrNotFound
 	case target.Erased:
-		_, err := m.eraseGuest(ctx, id, store.Default)
+		_, err := m.eraseGuest(ctx, id, want)
 		return err
-	case rules.Holds(target, guest):
+	case rules.Holds(target, guest) && want == store.Default: // otherwise Amend waits until the cart is saved
 		return nil
 	}
-	_, _, err = m.o.Carts.Amend(ctx, into, store.Default, func(by rules.Editor, target *crdt.State) (*crdt.Delta, error) {
+	_, _, err := m.o.Carts.Amend(ctx, into, want, func(by rules.Editor, target *crdt.State) (*crdt.Delta, error) {
 		return by.Rejoin(target, id, guest), nil
 	})
 	return err
+}
+
+// targetOf returns the cart that must receive the late writes of a cart, and false if there is none.
+func (m *Manager) targetOf(state *crdt.State) (rules.ID, bool) {
+	now := m.o.Clock.Moment()
+	into, closed := now.Closed(state)
+	return into, closed && !now.Purged(state)
+}
+
+// isSettled reports whether a merged cart needs no work, given its target, which may be nil. A target that is merged
+// itself may be part of a cycle.
+func isSettled(merged, target *crdt.State) bool {
+	if target == nil || target.Erased {
+		return false
+	}
+	_, chained := rules.MergedInto(target)
+	return rules.Holds(target, merged) && (!chained || rules.KindOf(merged) != rules.CustomerCart)
 }

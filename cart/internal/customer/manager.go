@@ -51,6 +51,8 @@ type Carts interface {
 	CaughtUp() bool
 	// SlotsGained returns a channel that is closed when this node next gains slots, and whether it knows its slots yet.
 	SlotsGained() (next <-chan struct{}, placed bool)
+	// Logged returns a channel that is closed when this node next finds new entries in the store's change log.
+	Logged() <-chan struct{}
 }
 
 // Loader reads single carts from the store, bypassing the service's memory.
@@ -60,13 +62,16 @@ type Loader interface {
 
 // Options configure a [Manager].
 type Options struct {
-	Carts       Carts
-	Store       Loader
-	Lister      store.Lister // nil if the store cannot list carts; nothing is reviewed or swept then
-	SharedStore bool         // other nodes use the same store
-	Clock       *clock.Clock
-	Tasks       *sched.Group
-	Logger      *slog.Logger
+	Carts        Carts
+	Store        Loader
+	Lister       store.Lister       // nil if the store cannot list carts; nothing is swept or fully reviewed then
+	Queues       store.ReviewQueues // nil if the store has none
+	Log          store.ChangeLog    // nil if the store has none; used only to read many carts at once
+	SharedStore  bool               // other nodes use the same store
+	PartialStore bool               // the store may lack carts that other nodes of the region have saved
+	Clock        *clock.Clock
+	Tasks        *sched.Group
+	Logger       *slog.Logger
 	// Timeout limits the repair of one merged cart.
 	Timeout time.Duration
 	// AllKnow reports whether every node of every region supports a wire version.
@@ -77,7 +82,7 @@ type Options struct {
 	// erasure.
 	GuestErased func(ctx context.Context, guest rules.ID) error
 	// ForgettingGuests is called before a customer cart drops the ids of guest carts, and returns those that it must keep.
-	// An error postpones the compaction. If it is nil, nothing is compacted.
+	// It is also called before the cart is swept. An error postpones either. If it is nil, nothing is compacted.
 	ForgettingGuests func(ctx context.Context, customerCart *crdt.State, guests []rules.ID) (keep []rules.ID, _ error)
 }
 
@@ -86,6 +91,10 @@ type Manager struct {
 	o       Options
 	keyUsed atomic.Bool
 	repairs repairQueue
+	queue   queueStatus
+	// oldNodes is set while nodes of an earlier release run, which add nothing to the review queues.
+	oldNodes      atomic.Bool
+	oldNodesFound sched.Signal
 }
 
 // New returns a Manager. Its background work runs in o.Tasks, and stops with that group.

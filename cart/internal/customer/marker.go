@@ -14,7 +14,7 @@ import (
 //
 // A stray is a cart of a marked generation that the erasure did not find: it was in a partitioned region or a backup,
 // or was being created. A marker does not reveal its customer, so the search starts from the carts. Each is checked
-// when it is created or arrives from another node, and by [Manager.Review].
+// when it is created or arrives from another node, after the store first saves it, and by [Manager.Audit].
 
 // isMarked reports whether a generation of a customer's carts has an erasure marker.
 func (m *Manager) isMarked(ctx context.Context, key *rules.CustomerKey, customer string, generation int) (bool, error) {
@@ -47,20 +47,26 @@ func (m *Manager) eraseStray(r repair) error {
 	ctx, cancel := m.scheduler().WithTimeout(m.o.Tasks.Context(), m.o.Timeout)
 	defer cancel()
 	m.repairs.release(r.key())
-	id, ok := m.MarkerOf(r.customer, r.currency, r.cart)
+	_, err := m.eraseIfMarked(ctx, r.cart, r.customer, r.currency, store.Default)
+	return err
+}
+
+// eraseIfMarked is eraseStray with a choice of durability. It reports whether it found a marker.
+func (m *Manager) eraseIfMarked(ctx context.Context, id rules.ID, customer, currency string, want store.Durability) (marked bool, _ error) {
+	markerID, ok := m.MarkerOf(customer, currency, id)
 	if !ok {
-		return nil
+		return false, nil
 	}
-	if marker, err := m.o.Carts.Peek(ctx, "", id); marker == nil {
-		return err
+	if marker, err := m.o.Carts.Peek(ctx, "", markerID); marker == nil { // not only the store: the marker may be unsaved
+		return false, err
 	}
 	if m.o.GuestErased != nil { // it may have checkouts from before the ledger had the marker
-		if err := m.o.GuestErased(ctx, r.cart); err != nil {
-			return err
+		if err := m.o.GuestErased(ctx, id); err != nil {
+			return true, err
 		}
 	}
-	_, err := m.eraseCart(ctx, r.cart, store.Default)
-	return err
+	_, err := m.eraseCart(ctx, id, want)
+	return true, err
 }
 
 // reviewCustomerCart schedules a check of a stored customer cart, unless a shared store shows that it has no marker.

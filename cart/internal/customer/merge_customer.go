@@ -47,7 +47,7 @@ func (m *Manager) MergeCustomerCart(ctx context.Context, source store.Listed, cu
 
 // breakCycle checks whether concurrent merges have put the merged cart id in a cycle. If so, it reopens the cart of the
 // cycle that has the lowest id, which the others' contents then reach as late writes. It reports whether that is id.
-func (m *Manager) breakCycle(ctx context.Context, id rules.ID, state *crdt.State) (reopened bool, _ error) {
+func (m *Manager) breakCycle(ctx context.Context, id rules.ID, state *crdt.State, want store.Durability) (reopened bool, _ error) {
 	if rules.KindOf(state) != rules.CustomerCart {
 		return false, nil
 	}
@@ -65,7 +65,7 @@ func (m *Manager) breakCycle(ctx context.Context, id rules.ID, state *crdt.State
 		}
 	}
 	lowest := slices.MinFunc(chain, func(a, b rules.ID) int { return bytes.Compare(a[:], b[:]) })
-	_, _, err := m.o.Carts.Amend(ctx, lowest, store.Default, func(by rules.Editor, from *crdt.State) (*crdt.Delta, error) {
+	_, _, err := m.o.Carts.Amend(ctx, lowest, want, func(by rules.Editor, from *crdt.State) (*crdt.Delta, error) {
 		return by.Reopen(from), nil
 	})
 	return lowest == id, err

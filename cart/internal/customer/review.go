@@ -15,13 +15,48 @@ const (
 	reviewPause    = 100 * time.Millisecond // between pages
 	// maxReviewBacklog is the length of the repair queue above which a review pauses.
 	maxReviewBacklog = 10_000
+	// oldNodesAfter is how long the wire version must stay low to count as a sign of an earlier release. It is also low
+	// while this node joins its cluster.
+	oldNodesAfter = 10 * time.Second
 )
 
-// Review checks all stored merged carts for late writes, and all customer carts for erasure markers: at startup,
-// whenever this node gains slots, and daily. This is needed because the repair queue is kept only in memory. Review
-// returns when the task group stops, and requires [Options.Lister].
+// Review does the work that the repair queue loses in a crash, or never learns of. It processes the store's review
+// queue, and runs full reviews while that does not suffice. It returns when the task group stops.
 func (m *Manager) Review() {
+	if m.o.Queues != nil {
+		m.o.Tasks.Go(m.runQueue)
+		m.o.Tasks.Go(m.discardErasures)
+		m.o.Tasks.Go(m.watchOldNodes)
+	}
+	if m.o.Lister != nil {
+		m.reviewFully()
+	}
+}
+
+// QueuesSuffice reports whether the store has review queues, and all nodes add to them.
+func (m *Manager) QueuesSuffice() bool { return m.o.Queues != nil && !m.oldNodes.Load() }
+
+// watchOldNodes maintains m.oldNodes until the task group stops.
+func (m *Manager) watchOldNodes() {
+	var doubted time.Duration
+	for m.o.Tasks.Sleep(queueTick) {
+		if doubted += queueTick; m.o.AllKnow(rules.WireSelling) {
+			doubted = 0
+		}
+		if old := doubted >= oldNodesAfter; !m.oldNodes.Swap(old) && old {
+			m.oldNodesFound.Notify()
+		}
+	}
+}
+
+// reviewFully checks all stored merged carts for late writes, and all customer carts for erasure markers: at startup,
+// whenever this node gains slots, and daily. It pauses while the queues suffice.
+func (m *Manager) reviewFully() {
 	for !m.o.Tasks.Stopping() {
+		if found := m.oldNodesFound.Next(); m.QueuesSuffice() {
+			m.o.Tasks.SleepUnless(found, reviewEvery)
+			continue
+		}
 		gained, placed := m.o.Carts.SlotsGained()
 		if placed {
 			m.reviewAll(rules.MergedCart, gained)

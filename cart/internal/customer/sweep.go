@@ -74,6 +74,12 @@ func needsSweep(state *crdt.State, expiredBefore time.Time) bool {
 func (m *Manager) sweepPage(ctx context.Context, page []store.Listed, due time.Time) (swept int) {
 	errs := make([]error, len(page))
 	sched.ForEach(m.scheduler(), sched.FanOut, len(page), func(i int) {
+		// The purge that follows deletes the only record of the cart's guests.
+		if guests := rules.Guests(page[i].State, time.Time{}); len(guests) > 0 && m.ReportsGuests() {
+			if _, errs[i] = m.o.ForgettingGuests(ctx, page[i].State, guests); errs[i] != nil {
+				return
+			}
+		}
 		_, _, errs[i] = m.o.Carts.Amend(ctx, page[i].ID, store.Default, func(by rules.Editor, state *crdt.State) (*crdt.Delta, error) {
 			if !needsSweep(state, due) { // the stored copy was out of date
 				return nil, nil
@@ -87,6 +93,9 @@ func (m *Manager) sweepPage(ctx context.Context, page []store.Listed, due time.T
 	}
 	return len(page) - len(errs)
 }
+
+// ReportsGuests reports whether a customer cart is swept only after [Options.ForgettingGuests] has accepted its guests.
+func (m *Manager) ReportsGuests() bool { return m.o.ForgettingGuests != nil }
 
 // Expired returns a page of the stored customer carts that have expired, like [store.Lister].
 func (m *Manager) Expired(ctx context.Context, after *store.Position) (carts []store.Listed, next *store.Position, err error) {

@@ -1,0 +1,204 @@
+package customer
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"cartd/cart/internal/sched"
+	"cartd/cart/rules"
+	"cartd/cart/store"
+)
+
+const (
+	queueTick     = time.Second      // the shortest interval between two passes over the queue
+	idlePoll      = 30 * time.Second // the interval while nothing suggests that there are new entries
+	queuePageSize = 256
+	queueWorkers  = 4                // few, to leave the store's connections to requests
+	storeTimeout  = 10 * time.Second // for each call that reads or changes a queue
+
+	// maxPostponed limits the failed entries whose backoff is remembered. Beyond it, passes are idlePoll apart instead.
+	maxPostponed = 10_000
+	// discardEvery is the interval at which a node without a ledger empties the erasure queue.
+	discardEvery = time.Hour
+)
+
+// queueStatus is what other goroutines share with the worker of the review queues.
+type queueStatus struct {
+	pending        atomic.Int64 // see [Manager.Pending]
+	erasuresWanted atomic.Bool  // [Manager.QueuedErasures] has been called
+}
+
+// backoff is when a failed entry is tried again.
+type backoff struct {
+	due   int64 // in elapsed nanoseconds
+	delay time.Duration
+}
+
+// queueWorker processes [store.CustomerQueue].
+type queueWorker struct {
+	*Manager
+	postponed map[int64]backoff // by entry key
+}
+
+// Pending returns the number of entries that this node's last pass over the customer queue could not finish.
+func (m *Manager) Pending() int { return int(m.queue.pending.Load()) }
+
+// runQueue makes a pass over the customer queue at startup, whenever there may be new entries, and when a failed entry
+// is due. It returns when the task group stops.
+func (m *Manager) runQueue() {
+	w := queueWorker{Manager: m}
+	var due, enqueued int64
+	var gained, logged <-chan struct{}
+	for pause := reviewPause; m.o.Tasks.Sleep(pause); {
+		count := m.o.Queues.Enqueued(store.CustomerQueue)
+		if pause = queueTick; m.o.Clock.Elapsed() < due && count == enqueued && !sched.Closed(gained) && !sched.Closed(logged) {
+			continue
+		}
+		var placed bool
+		if gained, placed = m.o.Carts.SlotsGained(); !placed {
+			continue
+		}
+		enqueued, logged = count, m.o.Carts.Logged()
+		if due = w.pass(); m.Pending() > maxPostponed {
+			pause = idlePoll
+		}
+	}
+}
+
+// pass processes each entry that is this node's to review and not postponed. It returns when the next pass is due, in
+// elapsed nanoseconds.
+func (w *queueWorker) pass() (due int64) {
+	postponed, pending := make(map[int64]backoff), 0
+	due = w.o.Clock.Elapsed() + int64(idlePoll)
+	for after, more := int64(0), true; more; {
+		page, err := w.queued(w.o.Tasks.Context(), store.CustomerQueue, after, queuePageSize)
+		if err != nil { // the store logs its own errors
+			return w.o.Clock.Elapsed() + int64(5*queueTick)
+		}
+		if more = len(page) == queuePageSize; more {
+			after = page[len(page)-1].Key
+		}
+		page = slices.DeleteFunc(page, func(e store.QueueEntry) bool { return w.o.SharedStore && w.o.Carts.Rank(e.ID) > 0 })
+		for _, e := range w.process(page) {
+			b, now := w.postponed[e.Key], w.o.Clock.Elapsed()
+			if b.due <= now {
+				b.delay = min(max(2*b.delay, queueTick), maxRepairBackoff)
+				b.due = now + int64(b.delay)
+			}
+			if pending++; pending <= maxPostponed {
+				postponed[e.Key], due = b, min(due, b.due)
+			}
+		}
+	}
+	w.postponed = postponed
+	w.queue.pending.Store(int64(pending))
+	return due
+}
+
+// process reviews the carts of those entries that are due, and removes the entries that are finished. It returns the
+// others.
+func (w *queueWorker) process(entries []store.QueueEntry) (left []store.QueueEntry) {
+	now := w.o.Clock.Elapsed()
+	var ids []rules.ID
+	for _, e := range entries {
+		if w.postponed[e.Key].due <= now && !slices.Contains(ids, e.ID) {
+			ids = append(ids, e.ID)
+		}
+	}
+	errs := make([]error, len(ids))
+	sched.ForEach(w.scheduler(), queueWorkers, len(ids), func(i int) { errs[i] = w.reviewQueued(ids[i]) })
+	var finished []store.QueueEntry
+	for _, e := range entries {
+		if i := slices.Index(ids, e.ID); i >= 0 && errs[i] == nil {
+			finished = append(finished, e)
+		} else {
+			left = append(left, e)
+		}
+	}
+	if w.dequeue(w.o.Tasks.Context(), store.CustomerQueue, finished) != nil {
+		return entries
+	}
+	return left
+}
+
+// reviewQueued does the work that a stored cart needs, and returns nil once the store has the result. It starts from
+// the stored state, because the copy in memory may not have the change that caused the entry yet.
+func (m *Manager) reviewQueued(id rules.ID) error {
+	ctx, cancel := m.scheduler().WithTimeout(m.o.Tasks.Context(), m.o.Timeout)
+	defer cancel()
+	want := store.Database
+	if m.o.PartialStore { // the other carts may not belong in this store, and their owners save changes immediately
+		want = store.Default
+	}
+	state, err := m.o.Store.Load(ctx, id)
+	switch {
+	case errors.Is(err, rules.ErrNotFound), errors.Is(err, store.ErrDamaged), errors.Is(err, store.ErrIncomplete):
+		return nil // the store enqueues the cart again if it gets a usable snapshot
+	case err != nil:
+		return err
+	}
+	if customer, ok := rules.CustomerOf(state); ok && m.o.Key != nil {
+		if _, err := m.Key(); err != nil {
+			return err
+		}
+		if erased, err := m.eraseIfMarked(ctx, id, customer, rules.CurrencyOf(state), want); erased || err != nil {
+			return err
+		}
+	}
+	into, merged := m.targetOf(state)
+	if !merged {
+		return nil
+	}
+	// Nearly all carts need no repair. Reading them from the store keeps them from evicting carts that are in use.
+	switch target, err := m.o.Store.Load(ctx, into); {
+	case err == nil && isSettled(state, target):
+		return nil
+	case err != nil && !m.o.PartialStore: // the customer cart is not saved yet, or has not reached this region
+		return err
+	}
+	return m.carryOver(ctx, id, m.o.Clock.Moment().Show(state), want)
+}
+
+// QueuedErasures returns a page of [store.ErasureQueue]. It returns nothing if the store has no queues.
+func (m *Manager) QueuedErasures(ctx context.Context, after int64, limit int) ([]store.QueueEntry, error) {
+	if m.o.Queues == nil {
+		return nil, nil
+	}
+	m.queue.erasuresWanted.Store(true)
+	return m.queued(ctx, store.ErasureQueue, after, limit)
+}
+
+// DequeueErasures removes entries that QueuedErasures returned.
+func (m *Manager) DequeueErasures(ctx context.Context, entries []store.QueueEntry) error {
+	return m.dequeue(ctx, store.ErasureQueue, entries)
+}
+
+// discardErasures keeps the erasure queue from growing forever if nothing reads it, because there is no ledger.
+func (m *Manager) discardErasures() {
+	for ctx := m.o.Tasks.Context(); m.o.Tasks.Sleep(discardEvery) && !m.queue.erasuresWanted.Load(); {
+		for {
+			page, err := m.queued(ctx, store.ErasureQueue, 0, queuePageSize)
+			if err != nil || len(page) == 0 || m.DequeueErasures(ctx, page) != nil {
+				break
+			}
+		}
+	}
+}
+
+func (m *Manager) queued(ctx context.Context, q store.Queue, after int64, limit int) ([]store.QueueEntry, error) {
+	ctx, cancel := m.scheduler().WithTimeout(ctx, storeTimeout)
+	defer cancel()
+	return m.o.Queues.Queued(ctx, q, after, limit)
+}
+
+func (m *Manager) dequeue(ctx context.Context, q store.Queue, entries []store.QueueEntry) error {
+	if len(entries) == 0 {
+		return nil
+	}
+	ctx, cancel := m.scheduler().WithTimeout(ctx, storeTimeout)
+	defer cancel()
+	return m.o.Queues.Dequeue(ctx, q, entries)
+}
