@@ -15,6 +15,15 @@ import (
 // PullStatus describes how far this region's database has caught up with that of a remote region.
 type PullStatus = pull.Status
 
+// PullStatus returns the status for each remote region, sorted by name. It is empty unless this node is the coordinator
+// and the regions use their change logs.
+func (s *Service) PullStatus() []PullStatus {
+	if s.puller == nil {
+		return nil
+	}
+	return s.puller.Status()
+}
+
 var errNoLog = errors.New("cart: the store has no change log")
 
 // Answer responds to a request from [LogReplicator.QueryRegion] in another region. It reads the store, so it may block.

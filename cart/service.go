@@ -10,6 +10,7 @@ import (
 	"cartd/cart/internal/clock"
 	"cartd/cart/internal/commit"
 	"cartd/cart/internal/customer"
+	"cartd/cart/internal/pull"
 	"cartd/cart/internal/sched"
 	"cartd/cart/rules"
 	"cartd/cart/store"
@@ -112,6 +113,7 @@ type Service struct {
 	janitor   janitor
 	purger    purger
 	customers *customer.Manager
+	puller    *pull.Puller // nil unless the store and the replicator support change logs
 	counters  counters
 	tasks     *sched.Group
 }
@@ -153,6 +155,9 @@ func New(o Options) *Service {
 		s.tasks.Go(s.flusher.run)
 		s.tasks.Go(s.indexer.run)
 	}
+	if s.puller != nil {
+		s.tasks.Go(s.puller.Run)
+	}
 	return s
 }
 
@@ -184,6 +189,7 @@ func (s *Service) initParts(o Options) {
 		Size:      sizeOfChange,
 		OnCommit:  s.counters.countCommit,
 	})
+	s.puller = s.newPuller()
 	s.customers = customer.New(customer.Options{
 		Carts:        customerCarts{s},
 		Store:        s.store,
