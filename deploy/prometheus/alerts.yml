@@ -17,7 +17,7 @@ groups:
         annotations:
           summary: "No cartd node can be scraped"
           description: "The Prometheus job cartd has no targets, or none of them responds. Either all nodes are down or scraping is misconfigured."
-          runbook_url: docs/operations.md#no-metrics-come
+          runbook_url: docs/operations.md#metrics-are-missing
 
       - alert: CartdNodeUnreachable
         expr: up{job="cartd"} == 0
@@ -27,7 +27,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot be scraped"
           description: "Scrapes have failed for 2 minutes, so other alerts for this node cannot fire. Check that it is running and that its admin port is reachable."
-          runbook_url: docs/operations.md#no-metrics-come
+          runbook_url: docs/operations.md#metrics-are-missing
 
       - alert: CartdWritesRefused
         expr: rate(cartd_writes_not_durable_total[5m]) > 0
@@ -37,7 +37,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is rejecting writes"
           description: "{{ $value | humanize }} writes per second fail with 503. Either they reach neither a write quorum nor the database in time, or the node's clock is wrong."
-          runbook_url: docs/operations.md#writes-are-refused
+          runbook_url: docs/operations.md#writes-are-rejected
 
       - alert: CartdRequestsFail
         expr: >-
@@ -143,7 +143,7 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} is filling up"
           description: "{{ $value | humanize1024 }}B are free. That is under 10% of the disk, or will run out within 12 hours at the last hour's rate."
-          runbook_url: docs/operations.md#room-is-running-out
+          runbook_url: docs/operations.md#disk-space-is-running-low
 
       # At this rate, 37 days of carts take 888 GiB. Lower the threshold to suit your disk.
       - alert: CartdStoreGrowing
@@ -154,7 +154,7 @@ groups:
         annotations:
           summary: "The store of {{ $labels.instance }} is growing quickly"
           description: "It grew by {{ $value | humanize1024 }}B in 30 minutes. A client may be creating carts to fill the disk."
-          runbook_url: docs/operations.md#room-is-running-out
+          runbook_url: docs/operations.md#disk-space-is-running-low
 
       - alert: CartdCartsRefused
         expr: cartd_store_refused_carts > 0
@@ -164,7 +164,7 @@ groups:
         annotations:
           summary: "The store of {{ $labels.instance }} is rejecting some carts"
           description: "{{ $value }} carts are quarantined because the store rejects them while accepting others. Their unsaved changes exist only on the nodes."
-          runbook_url: docs/operations.md#the-database-refuses
+          runbook_url: docs/operations.md#the-database-rejects-writes-or-logins
 
       - alert: CartdDatabaseSlow
         expr: histogram_quantile(0.99, rate(cartd_store_commit_duration_seconds_bucket[5m])) > 1
@@ -204,7 +204,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} sees slots with too few live owners"
           description: "{{ $value }} of 4096 slots have too few live owners. Their writes go to other nodes or to the database until the lost owners are replaced."
-          runbook_url: docs/operations.md#slots-lack-owners
+          runbook_url: docs/operations.md#slots-have-too-few-owners
 
       - alert: CartdSlotsHeld
         expr: cartd_slots{role="held"} > 0
@@ -214,7 +214,7 @@ groups:
         annotations:
           summary: "Slot handover is stuck on {{ $labels.instance }}"
           description: "The node has held {{ $value }} slots that it does not own for 15 minutes, because their owners have not accepted the data."
-          runbook_url: docs/operations.md#slots-are-held-for-long
+          runbook_url: docs/operations.md#a-handover-does-not-finish
 
       - alert: CartdRegionUnreachable
         expr: cartd_region_reachable == 0
@@ -333,7 +333,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is rejecting traffic on its peer ports: {{ $labels.reason }}"
           description: "{{ $value | humanize }} rejections in 10 minutes. The source may be a node with the wrong cluster key or an unauthorized client."
-          runbook_url: docs/operations.md#the-peer-ports-refuse-something
+          runbook_url: docs/operations.md#the-peer-ports-reject-traffic
 
       # These rejections occur for a few seconds when a node restarts at the same address. They persist if a node has
       # the wrong key.
@@ -345,7 +345,7 @@ groups:
         annotations:
           summary: "A peer is failing authentication on the link port of {{ $labels.instance }}: {{ $labels.reason }}"
           description: "This has lasted 3 minutes. The source may be a node with the wrong cluster key or an unauthorized client."
-          runbook_url: docs/operations.md#the-peer-ports-refuse-something
+          runbook_url: docs/operations.md#the-peer-ports-reject-traffic
 
       - alert: CartdCartInDoubt
         expr: cartd_store_damaged_carts > 0
@@ -355,7 +355,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} found damaged carts in the store"
           description: "{{ $value }} of the stored carts that the node has read fail their checksum."
-          runbook_url: docs/operations.md#a-cart-is-in-doubt
+          runbook_url: docs/operations.md#a-stored-cart-is-damaged
 
       - alert: CartdFile
         expr: cartd_file_good == 0
@@ -365,7 +365,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot reload the --{{ $labels.flag }} file"
           description: "The node keeps using the previous contents (for API keys, only the valid lines). Fix the file before restarting, or the node will not start."
-          runbook_url: docs/operations.md#a-file-is-no-good
+          runbook_url: docs/operations.md#a-file-cannot-be-reloaded
 
       - alert: CartdCustomersUnserved
         expr: cartd_customers_served == 0
@@ -437,7 +437,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot reach the ledger"
           description: "Checkout requests to this node return 503. Carts are not affected."
-          runbook_url: docs/operations.md#nothing-is-sold
+          runbook_url: docs/operations.md#checkout-is-unavailable
 
       - alert: CartdLedgersDiffer
         expr: cartd_ledgers_differ == 1
@@ -447,7 +447,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} sees a node that uses a different ledger"
           description: "Checkouts cannot be opened or completed until all nodes have the same --ledger-url. Carts are not affected."
-          runbook_url: docs/operations.md#nothing-is-sold
+          runbook_url: docs/operations.md#checkout-is-unavailable
 
       - alert: CartdLedgerIncomplete
         expr: cartd_ledger_incomplete == 1
@@ -466,7 +466,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} found units that were sold twice"
           description: "The ledger lost {{ $value }} sales, and their units were sold again. The node's log names the checkouts."
-          runbook_url: docs/operations.md#something-was-sold-twice
+          runbook_url: docs/operations.md#items-were-sold-twice
 
       - alert: CartdCartsUncleared
         expr: max(cartd_checkouts_uncleared) > 0
@@ -476,7 +476,7 @@ groups:
         annotations:
           summary: "Sold units have not been cleared from carts"
           description: "The units of {{ $value }} sales have stayed in their carts for 5 minutes. They cannot be sold again."
-          runbook_url: docs/operations.md#a-cart-still-has-what-was-sold
+          runbook_url: docs/operations.md#sold-items-stay-in-a-cart
 
       - alert: CartdWebhooksUnsent
         expr: max(cartd_webhooks_oldest_unsent_seconds) > 600

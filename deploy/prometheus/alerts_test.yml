@@ -17,7 +17,7 @@ tests:
             exp_annotations:
               summary: "a cannot be scraped"
               description: "Scrapes have failed for 2 minutes, so other alerts for this node cannot fire. Check that it is running and that its admin port is reachable."
-              runbook_url: docs/operations.md#no-metrics-come
+              runbook_url: docs/operations.md#metrics-are-missing
       - {eval_time: 10m, alertname: CartdNoNodes, exp_alerts: []}
       - eval_time: 12m
         alertname: CartdNoNodes
@@ -26,7 +26,7 @@ tests:
             exp_annotations:
               summary: "No cartd node can be scraped"
               description: "The Prometheus job cartd has no targets, or none of them responds. Either all nodes are down or scraping is misconfigured."
-              runbook_url: docs/operations.md#no-metrics-come
+              runbook_url: docs/operations.md#metrics-are-missing
       - {eval_time: 16m, alertname: CartdNoNodes, exp_alerts: []}
 
   - name: targets are missing at the start or disappear later
@@ -108,7 +108,7 @@ tests:
             exp_annotations:
               summary: "a is rejecting traffic on its peer ports: gossip-key"
               description: "3 rejections in 10 minutes. The source may be a node with the wrong cluster key or an unauthorized client."
-              runbook_url: docs/operations.md#the-peer-ports-refuse-something
+              runbook_url: docs/operations.md#the-peer-ports-reject-traffic
       - {eval_time: 20m, alertname: CartdPeerPortRefusals, exp_alerts: []}
 
   - name: a region is cut off, and catches up
@@ -208,7 +208,7 @@ tests:
             exp_annotations:
               summary: "The disk of a is filling up"
               description: "31GiB are free. That is under 10% of the disk, or will run out within 12 hours at the last hour's rate."
-              runbook_url: docs/operations.md#room-is-running-out
+              runbook_url: docs/operations.md#disk-space-is-running-low
       - eval_time: 16m
         alertname: CartdStoreGrowing
         exp_alerts:
@@ -216,7 +216,7 @@ tests:
             exp_annotations:
               summary: "The store of a is growing quickly"
               description: "It grew by 1GiB in 30 minutes. A client may be creating carts to fill the disk."
-              runbook_url: docs/operations.md#room-is-running-out
+              runbook_url: docs/operations.md#disk-space-is-running-low
 
   - name: a failing endpoint fires, but a rare error or a single one on a quiet node does not
     interval: 1m

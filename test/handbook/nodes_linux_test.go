@@ -33,7 +33,7 @@ func metricsAreMissing(in *incident) {
 	in.awaitStatus(strings.Split(in.Block("ok: every"), "\n")...)
 	in.Inline("cartd members").Succeeds()
 
-	in.goToSection("No metrics come")
+	in.goToSection("Metrics are missing")
 	s.StopAll()
 	in.awaitFiring("CartdNoNodes", "CartdNodeUnreachable")
 	in.Inline("cartd status").Exits(1)
@@ -141,7 +141,7 @@ func peerPortsRejectConnections(in *incident) {
 	in.awaitStatus("the cluster key was rejected by …")
 	filetest.Replace(in.t, wrong.Key, in.key)
 	in.awaitResolved()
-	in.goToSection("The peer ports refuse something")
+	in.goToSection("The peer ports reject traffic")
 
 	certificate, err := tls.LoadX509KeyPair(filetest.WriteCertificate(in.t, in.t.TempDir(), "stranger"))
 	harness.NoError(in.t, err)

@@ -99,7 +99,7 @@ func salesNeedIntervention(in *incident) {
 	s.SQL("UPDATE cartd_ledger_outbox SET occurred_at = occurred_at - 3600000")
 	in.awaitStatus("undelivered")
 
-	in.goToSection("A cart still has what was sold")
+	in.goToSection("Sold items stay in a cart")
 	dir := in.t.TempDir() // the store of a node that the others cannot reach
 	elsewhere := harness.Start(in.t, dir, "--ledger-url", s.URL)
 	paying := elsewhere.OfferAll(elsewhere.Create(1)).Header.Get("Location")
@@ -107,7 +107,7 @@ func salesNeedIntervention(in *incident) {
 	a.MustDo("POST", paying+"/complete", "{}")
 	in.awaitStatus("completed but not yet cleared from their carts")
 
-	in.goToSection("Something was sold twice")
+	in.goToSection("Items were sold twice")
 	sale := filepath.Base(a.SellAll(a.Create(1)))
 	id := "decode(translate('" + sale + "', '-_', '+/') || '==', 'base64')"
 	harness.NoError(in.t, pgtest.Exec(s.Root, "UPDATE cartd_ledger_checkouts SET state = 'open', completed_at = NULL WHERE id = "+id+
