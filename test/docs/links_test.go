@@ -21,12 +21,29 @@ func TestLinks(t *testing.T) {
 	}
 }
 
+// TestReleasedAlertLinks checks the runbook's anchors that the alert rules of earlier releases link to. Operators keep
+// their copy of those rules across upgrades.
+func TestReleasedAlertLinks(t *testing.T) {
+	for anchor := range strings.FieldsSeq(`
+		a-cart-is-in-doubt a-cart-still-has-what-was-sold a-clock-is-off a-file-is-no-good a-node-does-not-become-ready
+		a-node-is-lost a-peer-lags a-region-cannot-be-reached a-region-is-being-filled a-region-lags
+		carts-are-under-replicated customers-are-not-served no-metrics-come nothing-is-sold requests-are-slow requests-fail
+		room-is-running-out slots-are-held-for-long slots-lack-owners something-was-sold-twice the-database-is-down
+		the-database-is-slow the-database-refuses the-database-was-emptied the-disk-is-full the-peer-ports-refuse-something
+		two-regions-have-one-name webhooks-are-not-delivered writes-are-refused`) {
+		if target := "docs/operations.md#" + anchor; !exists(os.DirFS(repository), target) {
+			t.Errorf("%s is gone; if its heading was renamed, keep it as <a id=%q></a>", target, anchor)
+		}
+	}
+}
+
 func TestDeadLinksAreFound(t *testing.T) {
 	for _, test := range []struct{ file, text, dead string }{
 		{"README.md", "[a](docs/a.md#run-cartd---dev) [b](docs/a.md#twice-1) [c](docs) [d](https://example.com/docs/b.md)", ""},
 		{"README.md", "`f[a](b)`\n```go\nf[a](b)\n```", ""},
 		{"README.md", "![two\nlines](a.png \"title\")", "a.png"},
 		{"README.md", "[a]: gone", "gone"},
+		{"README.md", "[a](docs/a.md#former) [b](docs/a.md#form)", "docs/a.md#form"},
 		{"README.md", "[a](docs/a.md#comment)", "docs/a.md#comment"},
 		{"docs/b.md", "# Here\n[a](#here) [b](#twice)", "docs/b.md#twice"},
 		{"docs/b.md", "[a](../docs/a.md) [b](../a.md)", "a.md"},
@@ -37,7 +54,7 @@ func TestDeadLinksAreFound(t *testing.T) {
 		{"compose.yaml", `# see "Not here" in docs/a.md`, "docs/a.md#not-here"},
 	} {
 		got := deadLinks(t, fstest.MapFS{
-			"docs/a.md": {Data: []byte("# Run `cartd --dev`\n## Twice\n## Twice\n```sh\n# comment\n```\n")},
+			"docs/a.md": {Data: []byte("# Run `cartd --dev`\n## Twice\n<a id=\"former\"></a>\n## Twice\n```sh\n# comment\n```\n")},
 			test.file:   {Data: []byte(test.text)},
 		})
 		if strings.TrimPrefix(strings.Join(got, "\n"), test.file+": ") != test.dead {
@@ -54,6 +71,7 @@ var (
 	codeBlock   = regexp.MustCompile("(?ms)^ *```.*?^ *```")
 	codeSpan    = regexp.MustCompile("`[^`]*`")
 	heading     = regexp.MustCompile(`(?m)^#+ (.*)`)
+	htmlAnchor  = regexp.MustCompile(`<a id="([^"]+)">`)
 	punctuation = regexp.MustCompile(`[^\pL\pN_ -]`)
 	link        = regexp.MustCompile(`(?m)(?:\]\(|^\[[^\]]+\]: +)([^)\s]+)`)
 	mention     = regexp.MustCompile(`(?:"([^"]+)" in |^|[^\w/])(?:\.\./)*(` + pageName + `)(?:#([\w-]+)|(?:,|[\w ,]* under) "([^"]+)")?`)
@@ -129,8 +147,11 @@ func exists(files fs.FS, target string) bool {
 	return err == nil && slices.Contains(anchors(string(text)), anchor)
 }
 
-// anchors returns the anchors that GitHub generates for the headings of a Markdown page.
+// anchors returns the HTML anchors of a Markdown page, and those that GitHub generates for its headings.
 func anchors(text string) (all []string) {
+	for _, m := range htmlAnchor.FindAllStringSubmatch(text, -1) {
+		all = append(all, m[1])
+	}
 	for _, m := range heading.FindAllStringSubmatch(codeBlock.ReplaceAllString(text, ""), -1) {
 		anchor := slug(m[1])
 		for n := 1; slices.Contains(all, anchor); n++ {
