@@ -22,6 +22,7 @@ type indexer struct {
 	recalled  bool         // it has started recallErasures
 	logged    sched.Signal // notified when the log has new entries
 	rewinds   atomic.Int64 // grows when the store may have lost commits, while it follows the log
+	rewoundAt atomic.Int64 // when rewinds last grew, in elapsed nanoseconds
 
 	wake          sched.Signal // notified when one of the following is set
 	readWanted    atomic.Bool

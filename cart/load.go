@@ -278,10 +278,10 @@ func (f *found) build(r *resident, trusted bool) {
 	}
 }
 
-// mayHaveLost reports whether there is evidence that this region once had a cart that the store does not find.
+// mayHaveLost reports whether this region may once have had a cart that the store does not find.
 func (l *loader) mayHaveLost(id rules.ID) bool {
 	sh := l.service.shard(id)
-	return sh.hasFragments(id) || sh.isIndexed(id) || l.service.storeCaps.emptied()
+	return sh.hasFragments(id) || sh.isIndexed(id) || l.service.storeCaps.emptied() || l.service.indexer.justRewound()
 }
 
 // loadError returns the caller's error for a cart that could not be loaded. err is the store's error, asked reports

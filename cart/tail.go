@@ -55,6 +55,13 @@ func (x *indexer) compareSoon() {
 	x.wake.Notify()
 }
 
+// justRewound reports whether the store may have lost carts so recently that the coordinator has not announced it yet. A
+// partial index does not show which carts.
+func (x *indexer) justRewound() bool {
+	recently := x.rewinds.Load() > 0 && x.service.clock.Elapsed()-x.rewoundAt.Load() < int64(logActiveFor)
+	return x.following.Load() && (recently || x.recovering())
+}
+
 // followLog keeps the carts in memory up to date with the store, until the cluster needs the full index or the Service is
 // closed.
 func (x *indexer) followLog() {
@@ -83,6 +90,7 @@ func (x *indexer) followLog() {
 		incarnation = s.storeCaps.Incarnation()
 		lost := page.Rewound || page.Gap && !first || was != 0 && incarnation != was
 		if lost {
+			x.rewoundAt.Store(s.clock.Elapsed())
 			x.rewinds.Add(1)
 		}
 		if x.compareWanted.Swap(false) || lost || page.Gap || incarnation != was {

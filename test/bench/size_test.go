@@ -26,7 +26,7 @@ import (
 	"cartd/test/internal/harness"
 )
 
-var benchIdleCarts = flag.Int("bench.carts", 1_000_000, "number of carts on the larger node of BenchmarkSize")
+var benchIdleCarts = flag.Int("bench.carts", 1_000_000, "number of carts on the larger side of BenchmarkSize, TestScale and TestFill")
 
 // BenchmarkSize compares a SQLite node that has many idle carts with one that has few. Run it with make bench-size.
 func BenchmarkSize(b *testing.B) {
@@ -126,19 +126,11 @@ func (n *filledNode) collect() (milliseconds float64) {
 	return milliseconds
 }
 
-// storeCopies puts n identical carts with the given number of lines into the store in dir, and returns their ids. A
-// node creates the original, in which each line has a 24-byte title, a price and an operation id.
+// storeCopies puts n identical carts with the given number of lines into the store in dir, and returns their ids.
 func storeCopies(b *testing.B, dir string, lines, n int) (ids []string) {
 	b.Helper()
 	p := harness.Start(b, dir)
-	path := p.Must("POST", "/v1/carts", `{"currency":"EUR"}`).Cart.ID
-	for i := range lines {
-		a := p.Must("POST", cartPath+path+addPath, fmt.Sprintf(`{"sku":"SKU-%04d","quantity":2,"title":"A title of 24 characters","unit_price":{"amount":%d,"currency":"EUR"}}`, i, 1000+i),
-			"Idempotency-Key", fmt.Sprint("add-", i))
-		if a.Status != http.StatusOK {
-			b.Fatalf("%d %s", a.Status, a.Body)
-		}
-	}
+	path := createLines(b, p, lines)
 	p.Terminate()
 
 	original, err := rules.ParseID(path)
