@@ -54,6 +54,11 @@
 // such rows into its result, and larger numbers are labeled in the background. The store adds the label columns and
 // indexes itself if its role is allowed to. It stores carts with or without them.
 //
+// # Review queues
+//
+// An entry of the [store.ReviewQueues] is a row of the fragments table whose id no cart has. The statement that writes a
+// snapshot inserts its entries, if the compare-and-set succeeds. A statement without entries is unchanged.
+//
 // # Errors
 //
 // Every failure of the network or the server wraps [store.ErrUnavailable]: a shutdown, a failover, a full disk, a timeout, or

@@ -83,6 +83,7 @@ func Run(t *testing.T, create func(t *testing.T) Database) {
 		{"ReviewQueues", reviewQueues},
 		{"ReviewQueuesOfBusyCarts", reviewQueuesOfBusyCarts},
 		{"ReviewOfARange", reviewOfARange},
+		{"StartAfterACrash", startAfterACrash},
 		{"ManyCarts", manyCarts},
 		{"LargeCart", largeCart},
 		{"ConcurrentLoads", concurrentLoads},
