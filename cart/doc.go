@@ -43,7 +43,9 @@
 //     stays pending, and may still become safe.
 //   - The first owner saves safe changes after 250 ms to 5 s, and sends the others a watermark ([Service.Mark]). They
 //     save the cart if it does not, and immediately if a holder is lost.
-//   - Anti-entropy recovers lost messages. Nodes compare digests and exchange whole states ([Service.Digests],
+//   - Anti-entropy recovers lost messages. With a [store.ChangeLog], nodes exchange only unsaved changes
+//     ([Service.UnsavedDigests]), find saved ones in the log, and pull those of remote regions from their logs
+//     ([Service.Answer]). Otherwise they index all carts, compare digests and exchange whole states ([Service.Digests],
 //     [Service.Vector], [Service.Compare], [Service.State]).
 //   - Each cart belongs to one of 4,096 slots. [Service.Keep] sets the slots that this node owns.
 //

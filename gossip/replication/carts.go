@@ -42,7 +42,7 @@ type Carts interface {
 	Keep(own, handover [Slots / 64]uint64)
 
 	// Seeded returns the slots that have been indexed from the store. For these, Digests and EachVersion cover every
-	// stored cart.
+	// stored cart. In other slots, they cover the carts in memory.
 	Seeded() (slots [Slots / 64]uint64)
 
 	// Digests returns a digest of each slot. If a slot has the same contents on two nodes, the digests are equal.

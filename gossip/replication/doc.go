@@ -35,6 +35,9 @@
 // exchange version vectors, and finally the states that either side is missing. During a database outage, they exchange
 // only unsaved changes.
 //
+// If all stores keep a change log (changelog.go), sessions always cover only unsaved changes. Each region's coordinator
+// then pulls the saved changes of the other regions, by queries that are opaque to this package.
+//
 // # Remote regions (region*.go, bridge*.go)
 //
 // Each region elects two bridges, which link with the bridges of other regions. Bridges send adverts, which describe a
