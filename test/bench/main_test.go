@@ -4,9 +4,17 @@
 package bench
 
 import (
+	"os"
 	"testing"
 
 	"cartd/test/internal/harness"
 )
 
-func TestMain(m *testing.M) { harness.Main(m) }
+func TestMain(m *testing.M) {
+	// The nodes inherit the environment, and must run as the packages ship them. GOGC, for one, turns off a node's own
+	// tuning of the garbage collector.
+	for _, name := range []string{"GOGC", "GOMEMLIMIT", "GODEBUG"} {
+		_ = os.Unsetenv(name) // fails only for an invalid name
+	}
+	harness.Main(m)
+}

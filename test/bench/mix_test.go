@@ -21,30 +21,100 @@ func keyedMix(c *driver.Client, cart string, line int) (driver.Response, error) 
 	return addToCart(c, cart, line)
 }
 
-// measureMix compares the CPU time of all processes under keyedMix with that of the services on Redis and PostgreSQL.
+// mixSetups are the systems that are compared under keyedMix.
+var mixSetups = []setup{onRedis, cartdAlone, onPostgres, cartdOnPostgres, cartdRegion}
+
+// busyRate is the rate in requests per second for which docs/performance.md sizes a deployment.
+const busyRate = 5000
+
+// mixSample holds the measurements of one setup under keyedMix.
+type mixSample struct {
+	cost
+	busy, light           *loadResult // at busyRate and benchRate
+	nodeCores, storeCores float64     // in use at busyRate
+	memory                float64     // peak of the largest node, in MiB
+}
+
+// total returns the CPU time of all processes for a request at the maximum rate, in µs.
+func (t mixSample) total() float64 { return t.nodes + t.stores }
+
+// measureMix compares cartd under keyedMix with the services on Redis and PostgreSQL.
 func measureMix(b *testing.B, res *results) {
 	baseline := startHandler(b)
-	all := startContenders(b, onRedis, cartdAlone, onPostgres, cartdOnPostgres, cartdRegion)
-	costs := make(map[string][]cost)
+	defer baseline.Kill()
+	all := make(map[string][]mixSample)
 	for range *benchRounds {
-		for _, c := range all {
-			c.load.wakeCarts()
-			costs[c.name] = append(costs[c.name], c.measureCost(c.load, baseline, keyedMix, *benchDuration, c.settle))
+		for _, s := range mixSetups {
+			all[s.name] = append(all[s.name], measureMixSample(b, s.start(b), baseline))
 		}
 	}
-	total := func(c cost) float64 { return c.nodes + c.stores }
 	compare := func(ours, other setup, limit float64) {
 		a := measurement{name: fmt.Sprintf("keyed mix, %s vs. %s: CPU time", ours.name, other.name), unit: "×", limit: limit}
-		for round, c := range costs[ours.name] {
-			o := costs[other.name][round]
-			a.values = append(a.values, total(c)/c.baseline/(total(o)/o.baseline)) // the handler cancels out the machine's speed
+		for round, t := range all[ours.name] {
+			o := all[other.name][round]
+			a.values = append(a.values, t.total()/t.baseline/(o.total()/o.baseline)) // the handler cancels out the machine's speed
 		}
-		a.baseline = fmt.Sprintf("%.0f µs", harness.SpreadOf(each(costs[other.name], total)).Middle)
+		a.baseline = fmt.Sprintf("%.0f µs", harness.SpreadOf(each(all[other.name], mixSample.total)).Middle)
 		res.measurements = append(res.measurements, a)
 	}
 	compare(cartdAlone, onRedis, 0.5)
 	compare(cartdOnPostgres, onPostgres, 0.45)
 	compare(cartdRegion, onPostgres, 0.7)
+
+	details := harness.Grid{{"keyed mix"}}
+	for _, s := range mixSetups {
+		details[0] = append(details[0], s.name)
+	}
+	for _, line := range []struct {
+		name string
+		of   func(mixSample) float64
+	}{
+		{"requests/s, maximum", func(t mixSample) float64 { return t.rate }},
+		{"CPU time of all processes, µs", mixSample.total},
+		{"of which the database, µs", func(t mixSample) float64 { return t.stores }},
+		{"of the handler in the same period, µs", func(t mixSample) float64 { return t.baseline }},
+		{"of the load generator, µs", func(t mixSample) float64 { return t.client }},
+		{"at 1,000/s: p50, ms", func(t mixSample) float64 { return msAt(t.light.latencies, 50) }},
+		{"p99, ms", func(t mixSample) float64 { return msAt(t.light.latencies, 99) }},
+		{"at 5,000/s: p50, ms", func(t mixSample) float64 { return msAt(t.busy.latencies, 50) }},
+		{"p99, ms", func(t mixSample) float64 { return msAt(t.busy.latencies, 99) }},
+		{"cores that the nodes use", func(t mixSample) float64 { return t.nodeCores }},
+		{"cores that the database uses", func(t mixSample) float64 { return t.storeCores }},
+		{"peak memory of a node, MiB", func(t mixSample) float64 { return t.memory }},
+	} {
+		cells := []string{line.name}
+		for _, s := range mixSetups {
+			cells = append(cells, harness.SpreadOf(each(all[s.name], line.of)).Text(""))
+		}
+		details = append(details, cells)
+	}
+	res.details = append(res.details, details)
+}
+
+// measureMixSample measures a system in its steady state, and then kills it.
+//
+// A node saves a cart once per interval, however many writes it had. Saving everything after a shorter burst would
+// charge that burst with the saves of a whole interval, and stopping before the first save would charge it with none.
+// So each measurement begins with a backlog of unsaved changes, and lasts at least one interval.
+func measureMixSample(b *testing.B, s system, baseline *harness.Process) (t mixSample) {
+	b.Helper()
+	defer s.kill(b)
+	d := max(*benchDuration, maxSaveInterval)
+	l := &load{tb: b, targets: targetsOf(s.nodes...)}
+	l.prepare(benchCarts)
+	l.closedLoop(keyedMix, warmUp)
+	t.cost = s.measureCost(l, baseline, keyedMix, d, func() {})
+
+	nodesBefore, storesBefore := s.cpu(b)
+	t.busy = l.openLoop(keyedMix, busyRate, d)
+	nodes, stores := s.cpu(b)
+	t.nodeCores, t.storeCores = (nodes-nodesBefore)/t.busy.took.Seconds(), (stores-storesBefore)/t.busy.took.Seconds()
+
+	t.light = l.openLoop(keyedMix, benchRate, *benchDuration)
+	for _, n := range s.nodes {
+		t.memory = max(t.memory, float64(n.Memory("VmHWM")>>20))
+	}
+	return t
 }
 
 // At a shopper's pace, a cart gets an add every 5 s on average, so few adds share a row write.
