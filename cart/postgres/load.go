@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
@@ -53,8 +54,12 @@ func (s *Store) Load(ctx context.Context, id rules.ID) (*crdt.State, error) {
 // by itself, so the time in the queue counts toward both.
 func (s *Store) loadRow(ctx context.Context, id rules.ID) (r row, err error) {
 	err = s.withBreaker(ctx, func() (err error) {
-		ctx, cancel := s.withTimeout(ctx)
-		defer cancel()
+		ctx := ctx
+		if !s.endsInTime(ctx) { // a further context is a noticeable part of a load's CPU time
+			var cancel context.CancelFunc
+			ctx, cancel = s.withTimeout(ctx)
+			defer cancel()
+		}
 		var shared bool
 		r, shared, err = s.loads.load(ctx, id)
 		if shared && (r.omitted || isRejection(err)) { // another cart, on a corrupt page, may have caused the rejection
@@ -65,6 +70,12 @@ func (s *Store) loadRow(ctx context.Context, id rules.ID) (r row, err error) {
 		return err
 	})
 	return r, err
+}
+
+// endsInTime reports whether ctx has a deadline that makes withTimeout unnecessary.
+func (s *Store) endsInTime(ctx context.Context) bool {
+	deadline, ok := ctx.Deadline()
+	return ok && time.Until(deadline) <= s.opts.ConnectTimeout+s.opts.StatementTimeout
 }
 
 // readForLoads runs the statement of one or more loads. If there are several, it may omit rows.

@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"runtime"
 	"slices"
 	"sync"
 
@@ -14,8 +15,8 @@ import (
 const maxSharedLoads = 64
 
 // loadQueue lets waiting loads share a statement. Without it, a store could load only one cart per connection and round
-// trip. A load runs immediately if fewer than limit statements are running. Otherwise it joins a batch, which starts when
-// a statement ends.
+// trip. A load runs its own statement if no other is running. Otherwise it joins a batch, which starts as soon as fewer
+// than limit statements are running and the batch has stopped growing.
 //
 // A load never joins a batch that has started, so it sees every commit that preceded it.
 type loadQueue struct {
@@ -25,8 +26,8 @@ type loadQueue struct {
 	active sync.WaitGroup // counts the same as running, for close
 
 	mu      sync.Mutex // guards the fields below
-	running int
-	waiting []*loadBatch // oldest first; empty unless running equals limit
+	running int          // goroutines that run a statement, or are about to
+	waiting []*loadBatch // oldest first; each has a goroutine that is about to start it, unless running equals limit
 	closed  bool
 }
 
@@ -72,13 +73,18 @@ func (q *loadQueue) enter(ctx context.Context, id rules.ID) (*loadBatch, error) 
 	if q.closed {
 		return nil, ErrClosed
 	}
-	if q.running < q.limit {
+	if q.running == 0 {
 		q.running++
 		q.active.Add(1)
 		return nil, nil
 	}
 	if n := len(q.waiting); n == 0 || len(q.waiting[n-1].ids) == maxSharedLoads {
 		q.waiting = append(q.waiting, &loadBatch{done: make(chan struct{})})
+		if q.running < q.limit {
+			q.running++
+			q.active.Add(1)
+			go q.work()
+		}
 	}
 	b := q.waiting[len(q.waiting)-1]
 	b.ids = append(b.ids, id)
@@ -108,25 +114,64 @@ func (q *loadQueue) leave(b *loadBatch) {
 	}
 }
 
-// startNext starts the oldest batch, if there is one, in place of a statement that has ended.
+// startNext lets the waiting batches, if there are any, take the place of a statement that has ended.
 func (q *loadQueue) startNext() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if len(q.waiting) == 0 {
-		q.running--
-		q.active.Done()
-		return
+	if !q.retireLocked() {
+		go q.work()
+	}
+}
+
+// retireLocked gives up the caller's place among the running statements if no batch waits, and reports whether it did.
+func (q *loadQueue) retireLocked() bool {
+	if len(q.waiting) > 0 {
+		return false
+	}
+	q.running--
+	q.active.Done()
+	return true
+}
+
+// work runs the statements of batches until none waits.
+func (q *loadQueue) work() {
+	for {
+		ctx, b := q.take()
+		if b == nil {
+			return
+		}
+		b.rows, b.err = q.read(ctx, b.ids)
+		b.cancel()
+		close(b.done)
+	}
+}
+
+// take starts the oldest batch and returns it with the context for its statement. If no batch waits, it retires the
+// caller and returns nil.
+//
+// It first yields to runnable requests for as long as that makes the batch grow. A statement costs several times the
+// CPU time of a load that shares one, so a busy node gains by waiting. An idle node has nothing to yield to.
+func (q *loadQueue) take() (context.Context, *loadBatch) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for seen := 0; ; {
+		if q.retireLocked() {
+			return nil, nil
+		}
+		size := len(q.waiting[0].ids)
+		if size <= seen || size == maxSharedLoads {
+			break
+		}
+		seen = size
+		q.mu.Unlock()
+		runtime.Gosched()
+		q.mu.Lock()
 	}
 	b := q.waiting[0]
 	q.waiting = slices.Delete(q.waiting, 0, 1)
 	ctx, cancel := context.WithCancel(trace.ContextWithSpan(context.Background(), b.span))
 	b.cancel = cancel
-	go func() {
-		defer q.startNext()
-		defer cancel()
-		b.rows, b.err = q.read(ctx, b.ids)
-		close(b.done)
-	}()
+	return ctx, b
 }
 
 // close rejects further loads and waits for all statements.

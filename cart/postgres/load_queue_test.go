@@ -105,6 +105,30 @@ func TestLoadJoinsNoStartedStatement(t *testing.T) {
 	})
 }
 
+// TestLoadUsesFreeConnection checks that a load waits for no other statement while a connection is free, and that each
+// connection is free again afterward.
+func TestLoadUsesFreeConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		q := newHeldQueue(t)
+		q.limit = 2
+		for range 2 {
+			first := q.ask(t.Context(), 1)
+			slow := q.statement(1)
+			second := q.ask(t.Context(), 2)
+			fast := q.statement(2)
+			third, fourth := q.ask(t.Context(), 3), q.ask(t.Context(), 4)
+			fast.revision <- 20
+			q.statement(3, 4).revision <- 30
+			q.want(second, 20, nil)
+			q.want(third, 30, nil)
+			q.want(fourth, 30, nil)
+			slow.revision <- 10
+			q.want(first, 10, nil)
+			synctest.Wait()
+		}
+	})
+}
+
 func TestSharedLoadsAreLimitedAndInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := newHeldQueue(t)
