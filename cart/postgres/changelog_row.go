@@ -29,6 +29,8 @@ const (
 
 	// transactionTime is the start of the transaction in Unix microseconds.
 	transactionTime = `(date_part('epoch', now()) * 1e6)::BIGINT`
+	// clockTime is the time of evaluation in Unix microseconds.
+	clockTime = `(date_part('epoch', clock_timestamp()) * 1e6)::BIGINT`
 )
 
 const (

@@ -60,6 +60,16 @@ func wantPage(t *testing.T, s *Store, after store.LogPosition, flags store.LogPa
 
 var continued, gap, rewound = store.LogPage{}, store.LogPage{Gap: true}, store.LogPage{Rewound: true}
 
+// logRows returns the number of rows of the log, including its header and erasures.
+func logRows(t *testing.T, url string) int {
+	t.Helper()
+	n, err := pgtest.Count(url, fmt.Sprintf("fragments WHERE id > %s OR id = '' AND checksum = %d", bookmarkID, logNote))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return n
+}
+
 func trimLog(t *testing.T, s *Store, age time.Duration) {
 	t.Helper()
 	if err := s.TrimLog(background, age); err != nil {
@@ -104,6 +114,23 @@ func TestLateCommit(t *testing.T) {
 	trimLog(t, s, 0)
 	wantPage(t, s, meanwhile, continued, first, second, last)
 	wantPage(t, s, wantPage(t, s, at, continued, first, second, last), continued)
+}
+
+// TestOrderOfEntries checks that a cart's newest entry is its last, even if that transaction has the lower txid.
+func TestOrderOfEntries(t *testing.T) {
+	t.Parallel()
+	s := openLogging(t, pgtest.New(t))
+	at := wantPage(t, s, nil, gap)
+	tx := beginWith(t, s)
+	if _, err := tx.Exec(background, "SELECT txid_current()"); err != nil {
+		t.Fatal(err)
+	}
+	b := newCart(t, s)
+	older := *b
+	if _, err := s.planAndWriteLocked(background, tx, groupByCart([]store.Change{b.add(t, "pears")}), func() error { return tx.Commit(background) }); err != nil {
+		t.Fatal(err)
+	}
+	wantPage(t, s, at, continued, &older, b)
 }
 
 func TestLogWithoutLabels(t *testing.T) {
@@ -239,7 +266,7 @@ func TestRetiredEpochs(t *testing.T) {
 		at = wantPage(t, s, at, continued, newCart(t, s), newCart(t, s))
 		trimLog(t, s, 0)
 	}
-	if n := fragments(t, s); n != 2 {
+	if n := logRows(t, url); n != 2 {
 		t.Errorf("got %d rows, want the header and the newest commit", n)
 	}
 	wantPage(t, s, at, continued)
@@ -259,7 +286,7 @@ func TestDropLog(t *testing.T) {
 		t.Fatal(err)
 	}
 	commit(t, tool, store.Change{ID: rules.NewID(), State: &crdt.State{Erased: true}})
-	if n := fragments(t, s); n != 0 {
+	if n := logRows(t, url); n != 0 {
 		t.Errorf("got %d rows, want none", n)
 	}
 	wantPage(t, s, at, gap)
@@ -344,7 +371,7 @@ func TestCostOfLongLog(t *testing.T) {
 	execute(t, url, "ANALYZE fragments")
 	check("current statistics")
 	trimLog(t, s, time.Hour)
-	if n := fragments(t, s); n != 4 {
+	if n := logRows(t, url); n != 4 {
 		t.Errorf("got %d rows, want the header and three commits", n)
 	}
 	check("trimmed")

@@ -24,10 +24,17 @@ func (s *Store) EnableLogIfRead() { s.logMode.Store(logIfRead) }
 
 // These queries follow the upsert, named written, in a WITH clause.
 const (
-	insertLogRow = `, logged AS (INSERT INTO fragments (id, checksum, delta)
-		SELECT ` + logStart + ` || int8send(` + currentEpoch + `) || int8send(txid_current()), ` + transactionTime + `,
-			string_agg(id || int8send(version), '')
-		FROM written HAVING count(*) > 0`
+	ownLogKey = logStart + ` || int8send(` + currentEpoch + `) || int8send(txid_current())`
+
+	// insertLogRow reads the clock after the aggregate, when the carts' rows are locked. The entries of a cart are
+	// therefore in the order of their times.
+	insertLogRow = `, logged AS (INSERT INTO fragments (id, checksum, delta) SELECT ` + ownLogKey + `, ` + clockTime + logEntries
+
+	// extendLogRow is like insertLogRow, but reuses the key of a row that the transaction has inserted before.
+	extendLogRow = `, logged AS (INSERT INTO fragments (id, checksum, delta) SELECT ` + ownLogKey + `,
+		coalesce((SELECT checksum FROM fragments WHERE id = ` + ownLogKey + `), ` + clockTime + `)` + logEntries
+
+	logEntries = `, string_agg(id || int8send(version), '') FROM written HAVING count(*) > 0`
 
 	insertErasures = `, erasures AS (INSERT INTO fragments (id, checksum, delta)
 		SELECT ` + erasureID + `, ` + transactionTime + `, string_agg(id, '')
@@ -42,17 +49,18 @@ var hasLogHeader = fmt.Sprintf("EXISTS (SELECT FROM fragments WHERE id = '' AND 
 // logQueries returns the WITH queries that log the rows which an upsert on c has written, and appends their arguments to
 // args. It returns no queries if the log is not enabled.
 func (s *Store) logQueries(c conn, writes []write, args []any) (queries string, _ []any) {
-	var condition, onConflict string
+	var condition string
 	switch s.logMode.Load() {
 	case logNever:
 		return "", args
 	case logIfRead:
 		condition = " AND " + hasLogHeader
 	}
-	if _, several := c.(pgx.Tx); several { // a single statement cannot conflict, and the clause costs a WAL record
-		onConflict = orAppend
+	if _, several := c.(pgx.Tx); several {
+		queries = extendLogRow + condition + orAppend + ")"
+	} else { // a single statement cannot conflict, and ON CONFLICT would cost a WAL record
+		queries = insertLogRow + condition + ")"
 	}
-	queries = insertLogRow + condition + onConflict + ")"
 	var erased [][]byte
 	for i := range writes {
 		if writes[i].state.Erased {

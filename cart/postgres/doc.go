@@ -30,8 +30,8 @@
 //	Erasures    0x02               time                  cart ids
 //	Commit      0x03, epoch, txid  time                  cart ids, each followed by its version
 //
-// Numbers have 8 big-endian bytes. The time is the start of the transaction in Unix microseconds, and decides only when a
-// row is trimmed. The epoch combines the server's start time with the table's file number, so it changes in a restart, a
+// Numbers have 8 big-endian bytes. The time is in Unix microseconds, and decides only when a row is trimmed and how a page
+// is ordered. The epoch combines the server's start time with the table's file number, so it changes in a restart, a
 // failover and a restore. A note holds the log's header. Package logpos explains the header and the positions.
 //
 // # Loads

@@ -208,7 +208,7 @@ func TestTooManyRunning(t *testing.T) {
 	}
 	late := s.commit(last)
 	s.running = nil
-	s.wantPage(t, s.wantPage(t, at, late, first))
+	s.wantPage(t, s.wantPage(t, at, first, late))
 }
 
 // TestManyRestarts checks that ended epochs do not accumulate, and that only a reader which missed some gets a gap.

@@ -47,8 +47,8 @@ func (v View) Read(p Position, rows []Row, exists func(Commit) bool, limit int) 
 	rows = slices.DeleteFunc(slices.Clone(rows), func(r Row) bool { return p.Covers(r.Commit) })
 	slices.SortFunc(rows, func(a, b Row) int { return v.compare(a.Commit, b.Commit) })
 	n := 0
-	for ; n < len(rows) && len(page.Changes) < limit; n++ {
-		page.Changes = append(page.Changes, rows[n].Changes...)
+	for entries := 0; n < len(rows) && entries < limit; n++ {
+		entries += len(rows[n].Changes)
 	}
 	read, unread := rows[:n], rows[n:]
 	for _, epoch := range v.epochs() {
@@ -56,15 +56,11 @@ func (v View) Read(p Position, rows []Row, exists func(Commit) bool, limit int) 
 		next.Marks, page.More = append(next.Marks, m), page.More || more
 	}
 
-	var late []Commit // these probably committed last
+	// Times are closer to the order of commits than txids, which are assigned before a transaction waits for locks.
+	slices.SortStableFunc(read, func(a, b Row) int { return cmp.Or(v.compareEpochs(a.Epoch, b.Epoch), cmp.Compare(a.Time, b.Time)) })
 	for _, r := range read {
-		if r.Txid < p.Mark(r.Epoch).Next {
-			late = append(late, r.Commit)
-		} else {
-			next.Witnesses = append(next.Witnesses, r.Commit)
-		}
+		page.Changes, next.Witnesses = append(page.Changes, r.Changes...), append(next.Witnesses, r.Commit)
 	}
-	next.Witnesses = append(next.Witnesses, late...)
 	return page, v.limitWitnesses(next)
 }
 
@@ -135,17 +131,22 @@ func (v View) limitWitnesses(p Position) Position {
 	return p
 }
 
-// compare orders rows by epoch, the current one last, and then by txid.
+// compare orders rows by epoch, and then by txid.
 func (v View) compare(a, b Commit) int {
+	return cmp.Or(v.compareEpochs(a.Epoch, b.Epoch), cmp.Compare(a.Txid, b.Txid))
+}
+
+// compareEpochs puts the current epoch last. The order of the others has no meaning.
+func (v View) compareEpochs(a, b int64) int {
 	switch {
-	case a.Epoch == b.Epoch:
-		return cmp.Compare(a.Txid, b.Txid)
-	case a.Epoch == v.Epoch:
+	case a == b:
+		return 0
+	case a == v.Epoch:
 		return 1
-	case b.Epoch == v.Epoch:
+	case b == v.Epoch:
 		return -1
 	}
-	return cmp.Compare(a.Epoch, b.Epoch)
+	return cmp.Compare(a, b)
 }
 
 // epochs returns the epochs that have rows or a floor, ascending.
