@@ -133,8 +133,12 @@ func (f *erasureRegion) advance(d time.Duration) {
 		f.await("all changes are replicated and saved", func(doc *status.Document) bool {
 			return doc.Carts.Unsaved == 0 && !slices.ContainsFunc(doc.Links, func(l status.Link) bool { return !l.Up || l.BacklogItems > 0 })
 		})
+		timers := len(f.nodes) // for the scrub
+		if f.url != "" {
+			timers *= 2 // and for trimming the change log
+		}
 		f.clock.advance(time.Minute)
-		harness.Await(f.t, "every node has set its next timer", func() bool { return f.clock.advance(0) == len(f.nodes) })
+		harness.Await(f.t, "every node has set its next timers", func() bool { return f.clock.advance(0) == timers })
 	}
 }
 
