@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"time"
 
+	"cartd/cart/internal/audit"
 	"cartd/cart/internal/clock"
 	"cartd/cart/internal/commit"
 	"cartd/cart/internal/customer"
@@ -37,6 +38,9 @@ type Options struct {
 	// again after a failover. They may use a quarter of Memory, or at least 32 MiB, in addition to it. Zero disables
 	// retention.
 	DatabaseLag time.Duration
+	// AuditRate is how many stored carts the daily audit checks in a second; [DefaultAuditRate] if zero. If it is
+	// negative, the audit runs only after [Service.StartAudit].
+	AuditRate int
 	// Catalogue returns the current catalog, which supplies the price, title and image of an added product unless the
 	// caller sets them. It may be nil.
 	Catalogue func() *rules.Catalogue
@@ -113,6 +117,7 @@ type Service struct {
 	janitor   janitor
 	purger    purger
 	customers *customer.Manager
+	auditor   *audit.Auditor
 	puller    *pull.Puller // nil unless the store and the replicator support change logs
 	counters  counters
 	tasks     *sched.Group
@@ -150,6 +155,7 @@ func New(o Options) *Service {
 	s.scheduler.Go(s.committer.Run)
 	s.retention.start(o.DatabaseLag)
 	s.tasks.Go(s.janitor.run)
+	s.tasks.Go(s.auditor.Run)
 	if s.mode.clustered() {
 		s.flusher.pause = minPause
 		s.tasks.Go(s.flusher.run)
@@ -190,6 +196,7 @@ func (s *Service) initParts(o Options) {
 		OnCommit:  s.counters.countCommit,
 	})
 	s.puller = s.newPuller()
+	s.auditor = s.newAuditor(o.AuditRate)
 	s.customers = customer.New(customer.Options{
 		Carts:        customerCarts{s},
 		Store:        s.store,
