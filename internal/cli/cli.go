@@ -32,7 +32,7 @@ func Run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) 
 	root.SetFlagErrorFunc(flagError)
 	root.AddCommand(initCommand(environ), serveCommand(environ), checkCommand(environ), demoCommand(), membersCommand(environ), statusCommand(environ),
 		healthcheckCommand(environ), backupCommand(environ), restoreCommand(environ), migrateCommand(environ), databaseCommand(environ),
-		keygenCommand(), keysCommand(environ), regionsCommand(environ), apikeyCommand(), webhooksCommand(environ), tokenCommand(environ), productsCommand(environ),
+		keygenCommand(), keysCommand(environ), regionsCommand(environ), auditCommand(environ), apikeyCommand(), webhooksCommand(environ), tokenCommand(environ), productsCommand(environ),
 		cartsCommand(environ), checkoutsCommand(environ), customersCommand(environ), vacuumCommand(environ))
 	program.AddCommands(root, root.Args)
 	root.SetArgs(args)

@@ -26,6 +26,7 @@ type config struct {
 	maxLines    int
 	maxQuantity int64
 	memory      byteSize
+	auditRate   int
 	access      accessConfig
 	shop        shopConfig
 	customers   customersConfig
@@ -52,6 +53,7 @@ func (c *config) flags(f *pflag.FlagSet) {
 	f.IntVar(&c.maxLines, "max-lines", defaults.Limits.Lines, "maximum lines per cart, 1 to 10000")
 	f.Int64Var(&c.maxQuantity, "max-quantity", defaults.Limits.Quantity, "maximum units per line, 1 to 1000000")
 	f.Var(&c.memory, "memory", "memory budget for carts, such as 512MiB; the least recently used carts are evicted; the whole process uses more")
+	f.IntVar(&c.auditRate, "audit-rate", defaults.AuditRate, "stored carts that the daily audit checks per second; with 0 it runs only on cartd audit")
 	c.public.flags(f)
 	c.access.flags(f)
 	c.shop.flags(f)
@@ -85,6 +87,7 @@ func (c *config) node() node.Config {
 		FsyncElsewhere:  c.fsync.elsewhere,
 		Limits:          rules.Limits{Lines: c.maxLines, Quantity: c.maxQuantity},
 		Memory:          int64(c.memory),
+		AuditRate:       c.auditRate,
 		Dev:             c.dev,
 		APIKeysFile:     c.access.secret.file,
 		APIKeys:         c.access.keys,
@@ -144,6 +147,8 @@ func (c *config) check(given func(flag string) bool) error {
 		return fmt.Errorf("--max-quantity is %d; it must be 1 to 1000000", c.maxQuantity)
 	case c.memory < 1<<20:
 		return fmt.Errorf("--memory is %s; it must be at least 1MiB", c.memory)
+	case c.auditRate < 0 || c.auditRate > node.MaxAuditRate:
+		return fmt.Errorf("--audit-rate is %d; it must be 0 to %d", c.auditRate, node.MaxAuditRate)
 	}
 	if err := c.fsync.check(given); err != nil {
 		return err

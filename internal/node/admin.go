@@ -62,6 +62,7 @@ func (n *Node) adminHandler() http.Handler {
 	mux.HandleFunc("GET /debug/cluster", n.serveStatus)
 	mux.HandleFunc("GET /debug/cluster/{start}", n.relayStatus)
 	mux.HandleFunc("DELETE /regions/{name}", n.serveForget)
+	mux.HandleFunc("PUT /audit", n.serveAudit)
 	mux.Handle("GET /metrics", promhttp.HandlerFor(n.metrics, promhttp.HandlerOpts{ErrorLog: slog.NewLogLogger(n.log.Handler(), slog.LevelError)}))
 	mux.Handle("GET /debug/pprof/", pprofHandler())
 	return mux

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"cartd/api"
+	"cartd/cart"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
 	"cartd/cart/store"
@@ -27,6 +28,7 @@ type Config struct {
 
 	Durability  store.Durability // for requests without a Cart-Durability header
 	DatabaseLag time.Duration    // how long after a commit a PostgreSQL failover may still lose it
+	AuditRate   int              // carts a second; 0 turns the periodic audit off
 
 	Limits rules.Limits
 	Memory int64 // budget for carts, in bytes
@@ -50,6 +52,9 @@ type Config struct {
 
 	Hooks Hooks
 }
+
+// MaxAuditRate is the highest rate of the audit, in carts a second.
+const MaxAuditRate = 1_000_000
 
 // Shop configures the two endpoints of the shop's back end. Requests to them are signed with the webhook secrets.
 type Shop struct {
@@ -147,6 +152,7 @@ func Defaults() Config {
 		Logged:  api.LogFailures,
 
 		DatabaseLag: time.Minute,
+		AuditRate:   cart.DefaultAuditRate,
 		Shop:        Shop{Timeout: quote.DefaultTimeout},
 		Checkout:    Checkout{TTL: time.Hour, LedgerTimeout: time.Second, AbandonedAfter: 24 * time.Hour},
 	}

@@ -130,7 +130,7 @@ func Start(ctx context.Context, c Config, log *slog.Logger) (_ *Node, err error)
 		// This server starts before the public one, so it stops after it. Its header limit is higher because forwarding
 		// adds headers.
 		n.serve(n.region.Requests(), &http.Server{
-			Handler: n.withPeerStatus(n.forwards.peerHandler(n.withConnectionClose(api.New(relayed)))), ConnContext: withPeer,
+			Handler: n.withPeerAdmin(n.forwards.peerHandler(n.withConnectionClose(api.New(relayed)))), ConnContext: withPeer,
 			MaxHeaderBytes: 2 * maxHeaderBytes, Protocols: peerProtocols(),
 		})
 		n.onStop(stopTimeout, n.forwards.close)

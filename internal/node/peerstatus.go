@@ -13,19 +13,24 @@ import (
 const statusHost = "status.cartd"
 
 // serveStatus handles GET /debug/cluster.
-func (n *Node) serveStatus(w http.ResponseWriter, _ *http.Request) {
+func (n *Node) serveStatus(w http.ResponseWriter, r *http.Request) {
+	n.refreshAudit(r.Context())
 	w.Header().Set("Content-Type", "application/json")
 	e := json.NewEncoder(w)
 	e.SetIndent("", "  ")
 	_ = e.Encode(n.Status()) // fails only if the client has disconnected
 }
 
-// withPeerStatus wraps next, the handler for requests from peers, so that it also serves this node's status.
-func (n *Node) withPeerStatus(next http.Handler) http.Handler {
+// withPeerAdmin wraps next, the handler for requests from peers, so that it also serves this node's status and the audit
+// command.
+func (n *Node) withPeerAdmin(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Host == statusHost {
+		switch r.Host {
+		case statusHost:
 			n.serveStatus(w, r)
-		} else {
+		case auditHost:
+			n.servePeerAudit(w, r)
+		default:
 			next.ServeHTTP(w, r)
 		}
 	})

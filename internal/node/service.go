@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,6 +22,7 @@ func (n *Node) startService(ctx context.Context) error {
 	c := n.config
 	o := cart.Options{Store: n.store, Limits: c.Limits, Catalogue: n.catalog.Load, Memory: c.Memory, Logger: n.log}
 	o.KeepPrices, o.LegacyPricing = c.KeepPrices, c.LegacyPricing
+	o.AuditRate = cmp.Or(c.AuditRate, -1)
 	if c.DatabaseURL != "" {
 		o.Shared, o.DatabaseLag = true, c.DatabaseLag
 	}

@@ -30,6 +30,7 @@ func (n *Node) Status() *status.Document {
 	}
 	carts := n.service.Stats()
 	fillCarts(doc, carts, n.service.Indexed())
+	doc.Audit = auditStatus(n.service.Audit())
 	fillStore(doc, n.store, n.storeLocation)
 	if doc.Store != nil { // nil if a hook has wrapped the store
 		fillCommits(doc, carts)
@@ -44,6 +45,8 @@ func (n *Node) Status() *status.Document {
 			doc.Links[i].Covered = n.region.Core().Covered(l.Start)
 		}
 		fillLags(doc, carts.Abroad)
+		fillPulls(doc, n.service.PullStatus())
+		doc.ChangeLog = n.changeLogStatus(doc)
 		doc.Wire = n.region.Wire()
 		doc.Abroad, doc.WANSeeds = n.region.Core().Abroad(), len(n.config.Cluster.JoinWAN)
 		doc.AwaitsRegions, doc.RecalledRegions = n.region.Core().AwaitsRegions(), n.region.Core().Recalled()
@@ -116,6 +119,7 @@ func fillCarts(doc *status.Document, s cart.Stats, indexed bool) {
 		FlushPause:      s.FlushPause.Seconds(),
 		Indexed:         indexed,
 		Repeated:        s.Repeated,
+		PendingReviews:  s.PendingReviews,
 		Retained:        status.Retained(s.Retained),
 
 		AckedByPeers:    s.AckedByPeers,

@@ -61,6 +61,15 @@ var (
 	mStoreDisk        = describe("store_disk_bytes", "Size of the file system of --data-dir.")
 	mStoreFree        = describe("store_free_bytes", "Free space on the file system of --data-dir.")
 
+	mCoordinator    = describe("coordinator", "Whether this node does the work that its store needs once, such as the audit.")
+	mChangeLog      = describe("change_log_used", "Whether this node finds missed changes through the change log, instead of indexing and scanning all stored carts.")
+	mPendingReviews = describe("reviews_pending", "Login merges and erasures in the review queue that this node could not finish yet.")
+	mAuditCarts     = describe("audit_carts_total", "Stored carts that this node has audited.")
+	mAuditRepaired  = describe("audit_repaired_total", "Carts that this node's audits have updated from remote regions.")
+	mAuditProgress  = describe("audit_progress_ratio", "Progress of the running pass of the audit, from 0 to 1. Only the coordinator reports it.")
+	mAuditCompleted = describe("audit_completed_timestamp_seconds", "When the last pass of the audit ended. Only the coordinator reports it.")
+	mAuditLeftOut   = describe("audit_regions_left_out", "Remote regions with which the last pass of the audit did not compare all carts. Only the coordinator reports it.")
+
 	mCustomersServed = describe("customers_served", "Whether this node serves customers: its customer key is valid and, if it accepts JWTs, it has keys to verify them.")
 	mTokenKeys       = describe("token_keys", "Keys available for verifying customers' JWTs; 0 if any identity provider has none.")
 	mTokenKeysStale  = describe("token_keys_stale", "Whether the last fetch of any identity provider's keys failed.")
@@ -123,6 +132,8 @@ var (
 	mRegionClock       = describe("region_clock_offset_seconds", "Largest clock offset among the linked bridges of a remote region; positive if that clock is ahead. Only bridges report it.", "region")
 	mRegionRepairs     = describe("region_repair_sessions_total", "Completed repair sessions with nodes of a remote region, by outcome.", "region", "outcome")
 	mRegionStates      = describe("region_repair_states_sent_total", "Full cart states sent to nodes of a remote region.", "region")
+	mPullCurrent       = describe("region_pull_current", "Whether the database has everything that a remote region is known to have saved. Only the coordinator reports it.", "region")
+	mPulled            = describe("region_pulled_carts_total", "Carts that this node has pulled from a remote region's database. Only the coordinator reports it.", "region")
 	mCrossings         = describe("region_crossings_total", "Replication items exchanged with a remote region, by outcome.", "region", "what")
 	mCrossingBytes     = describe("region_crossing_bytes_total", "Bytes of replication items exchanged with a remote region, by direction.", "region", "direction")
 

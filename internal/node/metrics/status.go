@@ -57,6 +57,7 @@ func (m *collector) Collect(out chan<- prometheus.Metric) {
 		e.counter(mNotDurable, float64(c.NotDurable))
 		e.counter(mHedges, float64(c.Hedges))
 		e.counter(mPayloadsRepeated, float64(c.Repeated))
+		e.gauge(mPendingReviews, float64(c.PendingReviews))
 		e.counter(mAskedRemote, float64(c.AskedAbroad))
 		e.gauge(mRetained, float64(c.Retained.Carts))
 		e.gauge(mRetainedBytes, float64(c.Retained.Bytes))
@@ -83,6 +84,7 @@ func (m *collector) Collect(out chan<- prometheus.Metric) {
 		e.gauge(mStoreJournal, float64(s.Journal))
 		e.storeSpace(s)
 	}
+	e.audit(doc.Audit)
 	e.customers(doc.Customers)
 	e.pricing(doc.Pricing)
 	e.checkout(doc.Checkout)
@@ -98,6 +100,9 @@ func (m *collector) Collect(out chan<- prometheus.Metric) {
 	e.gauge(mLinked, float64(doc.Linked))
 	e.gauge(mNeeded, float64(doc.Needed))
 	e.gauge(mClockOffset, doc.Clock.Offset)
+	if doc.ChangeLog != nil {
+		e.gauge(mChangeLog, boolValue(doc.ChangeLog.Used))
+	}
 	if doc.WANAddress != "" {
 		e.gauge(mWANMembers, float64(1+len(doc.WANMembers)))
 		e.gauge(mBridge, boolValue(doc.Node.Bridge))
@@ -180,6 +185,10 @@ func (e emitter) region(r *status.Region, bridge bool) {
 	e.counter(mRegionRepairs, float64(r.Repairs.RepairsEqual), r.Region, "equal")
 	e.counter(mRegionRepairs, float64(r.Repairs.RepairsDone), r.Region, "repaired")
 	e.counter(mRegionStates, float64(r.Repairs.StatesSent), r.Region)
+	if p := r.Pull; p != nil {
+		e.gauge(mPullCurrent, boolValue(p.Current), r.Region)
+		e.counter(mPulled, float64(p.Carts), r.Region)
+	}
 	x := r.Crossings
 	e.counter(mCrossings, float64(x.Sent), r.Region, "sent")
 	e.counter(mCrossings, float64(x.Received), r.Region, "received")

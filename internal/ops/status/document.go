@@ -29,6 +29,8 @@ type Document struct {
 	Forwards Forwards             `json:"forwards"`
 	Refused  Refused              `json:"refused"`
 
+	ChangeLog *ChangeLog `json:"change_log,omitempty"`
+
 	Wire     uint64   `json:"wire,omitempty"`     // highest wire version that all nodes of all regions support
 	Outdated []string `json:"outdated,omitempty"` // nodes with a lower wire version than this one, or their regions
 
@@ -54,6 +56,7 @@ type Document struct {
 
 	Carts *Carts `json:"carts,omitempty"` // nil until the store is open
 	Store *Store `json:"store,omitempty"`
+	Audit *Audit `json:"audit,omitempty"`
 
 	Customers *Customers `json:"customers,omitempty"` // nil without a customer key
 	Pricing   *Pricing   `json:"pricing,omitempty"`   // nil until the node serves
@@ -107,6 +110,8 @@ type Region struct {
 
 	Unfilled int  `json:"unfilled_slots"` // slots that were never compared with the region
 	Divided  bool `json:"divided"`        // the region's bridges report different members
+
+	Pull *Pull `json:"pull,omitempty"` // nil unless this node is the coordinator and uses the change log
 
 	Lags cart.Latencies `json:"-"` // since startup
 }
@@ -193,6 +198,7 @@ type Carts struct {
 	FlushPause      float64 `json:"flush_pause_seconds"`
 	Indexed         bool    `json:"indexed"`
 	Repeated        int64   `json:"repeated_payloads"` // payloads from peers that contained no new events
+	PendingReviews  int     `json:"pending_reviews"`   // entries of the review queue that this node could not finish yet
 
 	Retained Retained `json:"retained"`
 

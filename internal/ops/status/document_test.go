@@ -17,6 +17,9 @@ func healthy() *Document {
 		Refused: Refused{Network: map[string]uint64{"gossip-key": 0}, Payloads: map[string]int64{"malformed": 0}},
 		Carts:   &Carts{Resident: 1000, Unsaved: 12, OldestUnsaved: 0.3},
 		Store:   &Store{Kind: "postgres", Reachable: true},
+		Audit:   &Audit{Known: true, Rate: 1000, Last: &AuditPass{Ended: now.Add(-time.Hour), Carts: 100_000_000}},
+
+		ChangeLog: &ChangeLog{Used: true},
 	}
 	for _, peer := range []string{"10.0.0.2:7946/b2", "10.0.0.3:7946/c3"} {
 		id := peer[len(peer)-2:]

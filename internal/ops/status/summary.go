@@ -12,10 +12,11 @@ import (
 	"unicode/utf8"
 )
 
-// The summary fits in 100 columns and, for up to six nodes, in 25 lines.
+// The summary fits in 100 columns and, for up to maxNodes nodes, in 25 lines.
 const (
 	screenWidth     = 98 // columns, leaving space for an ellipsis
 	maxLines        = 25
+	maxNodes        = 6
 	maxFindingLines = 9
 )
 
@@ -57,12 +58,21 @@ func WriteSummary(w io.Writer, up, all []Reading) (l Level) {
 	}
 	fmt.Fprintln(w, strings.Join(append(lines, ""), "\n"))
 	writeNodes(w, up)
-	var footer bytes.Buffer
+	var footer, routine bytes.Buffer
 	writeRegions(&footer, up)
 	writeTotals(&footer, up)
 	writePricing(&footer, up)
-	const fixedLines = 5 // the verdict, and an empty line and a header for each of two tables
-	writeLinks(w, up, maxLines-fixedLines-len(lines)-len(up)-bytes.Count(footer.Bytes(), []byte("\n")))
+	writeChangeLogs(&routine, up)
+	writeAudits(&routine, up)
+	const fixedLines = 5  // the verdict, and an empty line and a header for each of two tables
+	const linksHeader = 2 // omitted if no link fits
+	free := maxLines - fixedLines - len(lines) - len(up) - bytes.Count(footer.Bytes(), []byte("\n"))
+	// The routine lines give way only to a screenful of problems.
+	if n := bytes.Count(routine.Bytes(), []byte("\n")); n <= free+linksHeader || l == OK || len(up) > maxNodes {
+		free -= n
+		_, _ = routine.WriteTo(&footer)
+	}
+	writeLinks(w, up, free)
 	_, _ = footer.WriteTo(w) // errors are ignored, as in table.flush
 	return l
 }

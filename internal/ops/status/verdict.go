@@ -72,6 +72,8 @@ func Judge(doc *Document) []Finding {
 	all.durability(doc)
 	all.regions(doc)
 	all.filling(doc)
+	all.pulls(doc)
+	all.audit(doc)
 	all.clock(doc)
 	all.rejections(doc)
 	all.sharedAddress(doc)

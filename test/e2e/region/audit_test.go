@@ -1,0 +1,84 @@
+//go:build e2e
+
+package region
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"cartd/internal/testutil/pgtest"
+	"cartd/test/internal/harness"
+)
+
+// Rows are deleted behind the nodes' backs: some of carts that only another region still has, and one of a cart that only
+// the nodes' memory has.
+func TestAuditRestoresDeletedRows(t *testing.T) {
+	t.Parallel()
+	key, euURL, usURL := strings.TrimSpace(harness.Keygen(t)), pgtest.New(t), pgtest.New(t)
+	common := []string{"--wan-listen", "127.0.0.1:0", "--drain-time", "0s", "--audit-rate", "0", "--database-lag", "0s"}
+	us := harness.StartMember(t, key, nil, slices.Concat(common, []string{"--region", "us", "--database-url", usURL})...)
+	var eu []*harness.Member
+	startEU := func() {
+		m := harness.StartMember(t, key, eu, slices.Concat(common, []string{"--region", "eu", "--database-url", euURL, "--join-wan", us.Debug().WANAddress})...)
+		m.WantReady()
+		eu = append(eu, m)
+	}
+	rows := func(url string) string { return harness.Query(t, url, "SELECT count(*)::text FROM carts") }
+	cartd := func(m *harness.Member, args ...string) (code int, output string) {
+		code, stdout, stderr := harness.Cartd(t, append(args, "--admin", strings.TrimPrefix(m.Admin, "http://"))...)
+		t.Logf("cartd %s:\n%s%s", strings.Join(args, " "), stdout, stderr)
+		return code, stdout + stderr
+	}
+
+	var paths []string
+	for range 20 {
+		paths = append(paths, us.Create(1))
+	}
+	want := us.Shown(paths)
+	harness.Await(t, "us has saved the carts", func() bool { return rows(usURL) == "20" })
+	startEU()
+	startEU()
+	harness.Await(t, "eu is filled", func() bool {
+		return rows(euURL) == "20" && slices.ContainsFunc(eu, func(m *harness.Member) bool {
+			regions := m.Status().Regions
+			return len(regions) == 1 && regions[0].Pull != nil && regions[0].Pull.Current && !regions[0].Pull.FullPass
+		})
+	})
+	harness.AwaitPlaced(t, eu...)
+	follower := eu[slices.IndexFunc(eu, func(m *harness.Member) bool { return !m.Status().Audit.Coordinator })]
+
+	// A node takes the loss of all rows for an emptied database, so the fingerprint's samples must not all go.
+	harness.Query(t, euURL, "WITH gone AS (DELETE FROM carts WHERE id IN (SELECT id FROM carts ORDER BY id OFFSET 10 LIMIT 3) RETURNING 1) SELECT count(*)::text FROM gone")
+	if code, output := cartd(follower, "audit", "--wait"); code != 0 || !strings.Contains(output, "20 carts, 3 repaired") {
+		t.Fatalf("cartd audit exited with %d, want 0 and 3 of 20 carts repaired", code)
+	}
+	for _, m := range eu {
+		if _, output := cartd(m, "status", "--all"); !strings.Contains(output, "(20 carts, 3 repaired)") || !strings.Contains(output, "by change log; us current") {
+			t.Error("the status does not show the audit and the pull")
+		}
+		if last := m.Status().Audit.Last; last == nil || last.Repaired != 3 {
+			t.Errorf("a node reports the last pass as %+v, want 3 carts repaired", last)
+		}
+	}
+
+	us.Halt()
+	eu[0].WantShown(want) // the carts are now in eu's memory
+	harness.Query(t, euURL, "WITH gone AS (DELETE FROM carts WHERE id IN (SELECT id FROM carts ORDER BY id OFFSET 10 LIMIT 1) RETURNING 1) SELECT count(*)::text FROM gone")
+	if code, output := cartd(follower, "audit", "--wait", "--rate", "5000"); code != 1 || !strings.Contains(output, "left out us") {
+		t.Errorf("cartd audit exited with %d, want 1 because us is left out", code)
+	}
+	if got := rows(euURL); got != "20" {
+		t.Errorf("the database has %s carts, want 20: the nodes save the deleted one again", got)
+	}
+	if _, output := cartd(follower, "status"); !strings.Contains(output, "the last pass left out us") {
+		t.Error("the status does not say that us was left out")
+	}
+
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodPut, follower.Admin+"/audit?rate=0", nil)
+	harness.NoError(t, err)
+	if a, _ := harness.Send(http.DefaultClient, request); a.Status != http.StatusBadRequest {
+		t.Errorf("a rate of 0 got %d, want 400", a.Status)
+	}
+}
