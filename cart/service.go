@@ -39,7 +39,7 @@ type Options struct {
 	// retention.
 	DatabaseLag time.Duration
 	// AuditRate is how many stored carts the daily audit checks in a second; [DefaultAuditRate] if zero. If it is
-	// negative, the audit runs only after [Service.StartAudit].
+	// negative, the audit runs only after [Service.StartAudit]. Only a [store.Bookmarker] is audited.
 	AuditRate int
 	// Catalogue returns the current catalog, which supplies the price, title and image of an added product unless the
 	// caller sets them. It may be nil.

@@ -3,6 +3,7 @@ package audit
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -22,7 +23,7 @@ const DefaultRate = 1000
 // Options configure an [Auditor].
 type Options struct {
 	Store     store.Store
-	Bookmarks store.Bookmarker // if nil, each process starts over
+	Bookmarks store.Bookmarker // if nil, there is no audit
 	Tasks     *sched.Group
 	Clock     *clock.Clock
 	Logger    *slog.Logger
@@ -86,16 +87,16 @@ type Auditor struct {
 }
 
 // New returns an Auditor. It audits nothing until [Auditor.Run] is called.
-func New(o Options) *Auditor {
-	if o.Bookmarks == nil {
-		o.Bookmarks = new(memoryBookmark)
-	}
-	return &Auditor{o: o}
-}
+func New(o Options) *Auditor { return &Auditor{o: o} }
+
+var errNoBookmarks = errors.New("the store cannot be audited, because it keeps no bookmarks")
 
 // Start makes the coordinator begin a pass in place of any unfinished one, and returns that pass. If rate is zero, the
 // coordinator chooses. Another node notices the pass within ten seconds, or when [Auditor.Wake] is called there.
 func (a *Auditor) Start(ctx context.Context, rate int) (Pass, error) {
+	if a.o.Bookmarks == nil {
+		return Pass{}, errNoBookmarks
+	}
 	for ctx.Err() == nil {
 		mark, err := a.o.Bookmarks.Bookmark(ctx, bookmarkName)
 		if err != nil {
@@ -126,7 +127,7 @@ func (a *Auditor) Refresh(ctx context.Context) error {
 	a.mu.Lock()
 	current := a.running
 	a.mu.Unlock()
-	if current {
+	if current || a.o.Bookmarks == nil {
 		return nil
 	}
 	mark, err := a.o.Bookmarks.Bookmark(ctx, bookmarkName)

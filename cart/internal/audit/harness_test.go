@@ -206,3 +206,25 @@ func (n *node) wantLast(t *testing.T, d time.Duration, number int64) Pass {
 	}
 	return s.Last
 }
+
+// memoryBookmark is a [store.Bookmarker] for one bookmark.
+type memoryBookmark struct {
+	mu    sync.Mutex
+	value []byte
+}
+
+func (m *memoryBookmark) Bookmark(_ context.Context, name string) (store.Bookmark, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return store.Bookmark{Name: name, Value: m.value}, nil
+}
+
+func (m *memoryBookmark) SwapBookmark(_ context.Context, old store.Bookmark, value []byte) (store.Bookmark, bool, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !bytes.Equal(m.value, old.Value) {
+		return old, false, nil
+	}
+	m.value = value
+	return store.Bookmark{Name: old.Name, Value: value}, true, nil
+}

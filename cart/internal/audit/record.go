@@ -1,11 +1,9 @@
 package audit
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
 	"encoding/json"
-	"sync"
 	"time"
 
 	"cartd/cart/rules"
@@ -83,26 +81,4 @@ func (r *record) swap(ctx context.Context, bookmarks store.Bookmarker, old store
 		return old, false, err
 	}
 	return bookmarks.SwapBookmark(ctx, old, value)
-}
-
-// memoryBookmark keeps the audit's bookmark for a store that cannot.
-type memoryBookmark struct {
-	mu    sync.Mutex
-	value []byte
-}
-
-func (m *memoryBookmark) Bookmark(_ context.Context, name string) (store.Bookmark, error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return store.Bookmark{Name: name, Value: m.value}, nil
-}
-
-func (m *memoryBookmark) SwapBookmark(_ context.Context, old store.Bookmark, value []byte) (store.Bookmark, bool, error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if !bytes.Equal(m.value, old.Value) {
-		return old, false, nil
-	}
-	m.value = value
-	return store.Bookmark{Name: old.Name, Value: value}, true, nil
 }
