@@ -170,76 +170,102 @@ func checkHistory(t *testing.T, r *Run) {
 	}
 }
 
-// Each planted fault must be reported as the right kind of violation.
+// Each planted fault must be reported as the right kind of violation. The clients work until the fault has taken effect
+// often enough, because a fixed number of random writes may never give it the chance.
 func TestFaultyRegionsAreCaught(t *testing.T) {
 	t.Parallel()
 	nth := func(n int) func() bool {
 		i := 0
 		return func() bool { i++; return i%n == 0 }
 	}
+	const (
+		visible = 3  // suffices if a client or the audit is certain to see each hit
+		hidable = 20 // for hits that a later write may hide, as it does with fewer than half of them
+	)
 	type test struct {
-		name   string
-		spoil  func(f *fakeRegion, s uint64)
+		name string
+		// spoil plants the fault, which calls hit whenever it takes effect. Calls with the same arguments count once.
+		spoil  func(f *fakeRegion, hit func(what ...any))
+		hits   int
 		found  func(v Verdict) bool
 		alone  bool // no violation other than Sessions or Wrong may be found
 		within time.Duration
 	}
 	tests := []test{
-		{name: "an acknowledged add is lost", spoil: func(f *fakeRegion, _ uint64) {
+		{name: "an acknowledged add is lost", hits: hidable, spoil: func(f *fakeRegion, hit func(...any)) {
 			f.AfterWrite = func(c *fakecart.Cart) {
 				for sku, n := range c.Lines {
 					if n > 0 && strings.HasPrefix(sku, oncePrefix) && c.Version()%10 == 0 {
 						delete(c.Lines, sku)
+						hit(sku)
 						return
 					}
 				}
 			}
 		}, found: func(v Verdict) bool { return v.Lost > 0 && v.Sessions > 0 && v.Doubled+v.Resurfaced == 0 }},
-		{name: "an acknowledged assignment is undone", spoil: func(f *fakeRegion, _ uint64) {
+		{name: "an acknowledged assignment is undone", hits: hidable, spoil: func(f *fakeRegion, hit func(...any)) {
 			f.AfterWrite = func(c *fakecart.Cart) {
 				for sku, n := range c.Lines {
-					if n > 1 && strings.HasPrefix(sku, ownPrefix) && c.Version()%10 == 0 {
+					if n > 1 && strings.HasPrefix(sku, ownPrefix) && c.Version()%5 == 0 {
 						c.Lines[sku] = n - 1
+						hit(c.ID, sku)
 						return
 					}
 				}
 			}
 		}, found: func(v Verdict) bool { return v.Sessions > 0 && v.Doubled == 0 }},
-		{name: "a retry counts twice", spoil: func(f *fakeRegion, _ uint64) {
+		{name: "a retry counts twice", hits: hidable, spoil: func(f *fakeRegion, hit func(...any)) {
 			// Retries must be frequent: the audit counts a doubled add only if no client removed its line later.
 			f.setFaults(fakecart.Every(4, fakecart.Fault{DropResponse: true}))
 			f.IgnoreKeys = true
+			sent := make(map[string]bool)
+			f.Intercept = func(_ int, _ http.ResponseWriter, q *http.Request) bool {
+				key := q.Header.Get("Idempotency-Key")
+				if sent[key] && q.Method == http.MethodPost && strings.HasSuffix(q.URL.Path, "/line-items") {
+					hit(key)
+				}
+				sent[key] = true
+				return false
+			}
 		}, found: func(v Verdict) bool { return v.Doubled > 0 }},
-		{name: "a removed line is back", spoil: func(f *fakeRegion, _ uint64) {
+		{name: "a removed line is back", hits: hidable, spoil: func(f *fakeRegion, hit func(...any)) {
 			f.AfterWrite = func(c *fakecart.Cart) {
 				before := c.OldLines(10)
 				for sku, n := range before {
 					if n > 0 && strings.HasPrefix(sku, oncePrefix) && c.Lines[sku] == 0 {
 						c.Lines[sku] = n
+						hit(sku)
 					}
 				}
 			}
 		}, found: func(v Verdict) bool { return v.Resurfaced > 0 && v.Sessions > 0 && v.Lost+v.Doubled == 0 }},
-		{name: "a node ignores the context and shows an old version", spoil: func(f *fakeRegion, _ uint64) {
+		{name: "a node ignores the context and shows an old version", hits: visible, spoil: func(f *fakeRegion, hit func(...any)) {
 			behind := nth(3)
 			f.Intercept = func(node int, w http.ResponseWriter, q *http.Request) bool {
 				c := f.Carts[strings.TrimPrefix(q.URL.Path, "/v1/carts/")]
 				if c == nil || q.Header.Get("Cart-Context") == "" || node != 1 || !behind() {
 					return false
 				}
+				if sawMore(c, q.Header.Get("Cart-Context"), c.OldLines(30)) {
+					hit(q.Header.Get("Cart-Context"))
+				}
 				c.WriteOld(w, 30, `"old"`)
 				return true
 			}
 		}, found: func(v Verdict) bool { return v.Sessions > 0 }, alone: true},
-		{name: "a line is larger at one node", spoil: func(f *fakeRegion, _ uint64) {
+		{name: "a line is larger at one node", hits: visible, spoil: func(f *fakeRegion, hit func(...any)) {
 			f.Show = func(node int, c *fakecart.Cart, got *api.Cart) {
 				if node == 2 && c.ID == "cart-3" && c.Version() > 20 && len(got.LineItems) > 0 {
 					got.LineItems[0].Quantity++
 					got.TotalQuantity++
+					if strings.HasPrefix(got.LineItems[len(got.LineItems)-1].SKU, sharedPrefix) { // so the cart is not empty in the audit
+						hit(c.Version())
+					}
 				}
 			}
 		}, found: func(v Verdict) bool { return v.Unequal > 0 && v.Lost+v.Doubled+v.Resurfaced == 0 }, within: time.Second},
-		{name: "the ETag differs at one node", spoil: func(f *fakeRegion, _ uint64) {
+		{name: "the ETag differs at one node", spoil: func(f *fakeRegion, _ func(...any)) {
+			// Only the audit reads without a context, and it reads every cart.
 			f.Intercept = func(node int, w http.ResponseWriter, q *http.Request) bool {
 				c := f.Carts[strings.TrimPrefix(q.URL.Path, "/v1/carts/")]
 				if c == nil || node != 2 || q.Header.Get("Cart-Context") != "" {
@@ -249,22 +275,24 @@ func TestFaultyRegionsAreCaught(t *testing.T) {
 				return true
 			}
 		}, found: func(v Verdict) bool { return v.Unequal > 0 && v.Sessions+v.Wrong == 0 }, within: time.Second},
-		{name: "a line shows as two", spoil: func(f *fakeRegion, _ uint64) {
+		{name: "a line shows as two", hits: visible, spoil: func(f *fakeRegion, hit func(...any)) {
 			double := nth(100)
-			f.Show = func(_ int, _ *fakecart.Cart, got *api.Cart) {
+			f.Show = func(_ int, c *fakecart.Cart, got *api.Cart) {
 				if len(got.LineItems) > 0 && double() {
 					got.LineItems = append(got.LineItems, got.LineItems[0])
+					hit(c.Context(0))
 				}
 			}
 		}, found: func(v Verdict) bool { return v.Wrong > 0 && v.Doubled+v.Resurfaced == 0 }},
 	}
 	for name, body := range map[string]string{"no JSON": "{", "another cart": `{"id":"cart-x"}`, "no cart": "[]"} {
-		tests = append(tests, test{name: "200 with " + name, spoil: func(f *fakeRegion, _ uint64) {
+		tests = append(tests, test{name: "200 with " + name, hits: visible, spoil: func(f *fakeRegion, hit func(...any)) {
 			nonsense := nth(50)
 			f.Intercept = func(_ int, w http.ResponseWriter, q *http.Request) bool {
 				if q.Header.Get("Cart-Context") == "" || !nonsense() {
 					return false
 				}
+				hit(q.Header.Get("Cart-Context"))
 				w.Header().Set("Cart-Context", "x")
 				w.Header().Set("ETag", `"x"`)
 				w.Header().Set("Cart-Durability", "database")
@@ -274,12 +302,13 @@ func TestFaultyRegionsAreCaught(t *testing.T) {
 		}, found: func(v Verdict) bool { return v.Wrong > 0 }, alone: true})
 	}
 	for name, status := range map[string]int{"a fault": http.StatusInternalServerError, "503 without a problem": http.StatusServiceUnavailable, "a redirect": http.StatusFound} {
-		tests = append(tests, test{name: name, spoil: func(f *fakeRegion, _ uint64) {
+		tests = append(tests, test{name: name, hits: visible, spoil: func(f *fakeRegion, hit func(...any)) {
 			nonsense := nth(50)
 			f.Intercept = func(_ int, w http.ResponseWriter, q *http.Request) bool {
 				if q.Header.Get("Cart-Context") == "" || !nonsense() {
 					return false
 				}
+				hit(q.Header.Get("Cart-Context"))
 				w.Header().Set("Location", q.URL.Path)
 				w.WriteHeader(status)
 				return true
@@ -289,15 +318,15 @@ func TestFaultyRegionsAreCaught(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			s := seed(t)
-			f := newFakeRegion(t, 3)
-			test.spoil(f, s)
-			r := start(t, f.options(s))
-			writes := int64(400)
-			if test.alone { // these faults hit every few requests, whatever the carts contain
-				writes = testutil.Size(150, writes)
-			}
-			work(t, r, writes)
+			f, hits := newFakeRegion(t, 3), make(map[string]bool)
+			test.spoil(f, func(what ...any) { hits[fmt.Sprintln(what...)] = true })
+			r := start(t, f.options(seed(t)))
+			await(t, fmt.Sprintf("the fault has taken effect %d times", test.hits), func() bool {
+				f.Lock()
+				defer f.Unlock()
+				return len(hits) >= test.hits
+			})
+			work(t, r, testutil.Size[int64](50, 400)) // clients return to the damaged carts
 			v := auditWithin(t, r, cmp.Or(test.within, 20*time.Second))
 			if !test.found(v) || v.OK() {
 				t.Errorf("verdict does not name the planted fault: %v\n%s", v, strings.Join(v.Findings, "\n"))
@@ -310,6 +339,21 @@ func TestFaultyRegionsAreCaught(t *testing.T) {
 			}
 		})
 	}
+}
+
+// sawMore reports whether the version of c with the given context has more units of a grow-only line than lines has.
+func sawMore(c *fakecart.Cart, context string, lines map[string]int) bool {
+	for ago := range c.Version() {
+		if c.Context(ago) != context {
+			continue
+		}
+		for sku, units := range c.OldLines(ago) {
+			if strings.HasPrefix(sku, sharedPrefix) && units > lines[sku] {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // A write that was given up may be applied after its client has moved on.
@@ -463,7 +507,7 @@ func TestRetryTimeout(t *testing.T) {
 	for _, unready := range []bool{false, true} {
 		f := newFakeRegion(t, 2)
 		o := f.options(seed(t))
-		o.Patience, o.FollowReady = 100*time.Millisecond, unready
+		o.Patience, o.FollowReady = 500*time.Millisecond, unready // Start must get its first poll in that time
 		r := start(t, o)
 		await(t, "the clients have made progress", func() bool { return r.Totals().Acknowledged > 100 })
 		if unready {
