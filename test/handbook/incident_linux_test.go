@@ -78,7 +78,10 @@ func (in *incident) startMonitoring(regions ...*harness.Cluster) {
 // slowShoppers starts shoppers with a fifth of the load of harness.SendShoppers, because a dozen drills run at once.
 func (in *incident) slowShoppers(regions []*harness.Cluster) harness.Shoppers {
 	in.t.Helper()
-	o := checker.Options{Carts: 6, Clients: 2, Rest: 200 * time.Millisecond, Seed: *harness.ClusterSeed, FollowReady: true, Patience: 5 * time.Minute}
+	o := checker.Options{
+		Carts: 6, Clients: 2, Rest: 200 * time.Millisecond, Seed: *harness.ClusterSeed, Patience: 5 * time.Minute,
+		FollowReady: true, PollEvery: time.Second, // at the default, there would be several polls for each request
+	}
 	for r, c := range regions {
 		for _, n := range c.Nodes { // restarted nodes keep their addresses
 			o.Nodes = append(o.Nodes, checker.Node{Name: n.API, Region: fmt.Sprint(r), API: func() string { return n.API }})

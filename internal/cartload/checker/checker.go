@@ -1,6 +1,7 @@
 package checker
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -51,8 +52,10 @@ type Options struct {
 	Rest    time.Duration // mean pause between a client's operations
 	Seed    uint64        // seeds the clients' choices, but not their timing
 	// FollowReady sends requests only to nodes whose public /readyz returned 200 at the last poll, as a load balancer
-	// would. Nodes are polled every 100 ms. Clients wait while no node is ready.
+	// would. Clients wait while no node is ready.
 	FollowReady bool
+	// PollEvery is the time between the polls of FollowReady. Zero means 100 ms.
+	PollEvery time.Duration
 	// CartWrites is the number of writes, from 1 to 1,000, after which a cart is replaced by a new one with the same
 	// number. Zero means DefaultCartWrites.
 	CartWrites int
@@ -188,6 +191,7 @@ func Start(ctx context.Context, o Options) (*Run, error) {
 	r := &Run{options: o, began: time.Now(), api: newHTTPClient(o), carts: make([]*cart, o.Carts), followers: make(map[int]*follower)}
 	r.totals.Retries = make(map[string]int64)
 	r.balancer = NewBalancer(o.Nodes)
+	r.balancer.every = cmp.Or(o.PollEvery, pollInterval)
 	r.running, r.end = context.WithCancel(ctx)
 	r.stopping, r.stop = context.WithCancel(r.running)
 	if o.FollowReady {

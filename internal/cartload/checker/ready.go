@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// pollInterval is the time between readiness polls of a node.
+	// pollInterval is the default time between readiness polls of a node.
 	pollInterval = 100 * time.Millisecond
 	// pollTimeout limits a poll. A node that does not respond in time is not ready.
 	pollTimeout = 500 * time.Millisecond
@@ -23,11 +23,12 @@ type Balancer struct {
 	nodes   []Node
 	regions [][]int       // node indexes per region, with regions in order of first appearance
 	ready   []atomic.Bool // indexed by node
+	every   time.Duration // time between polls
 }
 
 // NewBalancer returns a balancer in which no node is ready yet.
 func NewBalancer(nodes []Node) *Balancer {
-	return &Balancer{nodes: nodes, regions: regions(nodes), ready: make([]atomic.Bool, len(nodes))}
+	return &Balancer{nodes: nodes, regions: regions(nodes), ready: make([]atomic.Bool, len(nodes)), every: pollInterval}
 }
 
 // Poll polls the readiness of all nodes until ctx ends.
@@ -40,7 +41,7 @@ func (b *Balancer) Poll(ctx context.Context, client *http.Client) {
 }
 
 func (b *Balancer) poll(ctx context.Context, client *http.Client, i int) {
-	ticker := time.NewTicker(pollInterval)
+	ticker := time.NewTicker(b.every)
 	defer ticker.Stop()
 	for {
 		b.ready[i].Store(isReady(ctx, client, b.nodes[i]))

@@ -100,7 +100,8 @@ func (s *Site) Install(o pgtest.Options) {
 	s.Server = pgtest.StartWith(s.T, o)
 	s.URL, s.Root = "postgres://cartd:secret@"+o.Address+"/cartd", "postgres://root@"+o.Address+"/cartd"
 	NoError(s.T, pgtest.Exec(s.Server.URL, "CREATE ROLE root SUPERUSER LOGIN"))
-	s.Administer("ALTER ROLE cartd RENAME TO postgres; CREATE ROLE cartd LOGIN PASSWORD 'secret'")
+	// To check a password against a SCRAM secret, the server would compute 4,096 hashes for each connection.
+	s.Administer("ALTER ROLE cartd RENAME TO postgres; SET password_encryption = md5; CREATE ROLE cartd LOGIN PASSWORD 'secret'")
 	hba := filepath.Join(s.Server.Dir(), "data", "pg_hba.conf")
 	NoError(s.T, os.WriteFile(hba, []byte("host all cartd samenet password\n"+filetest.Content(s.T, hba)), 0o600))
 	s.Administer("SELECT pg_reload_conf()")
