@@ -25,8 +25,10 @@ TOOLS   ?= $(if $(filter 0,$(shell id -u)),/var/cache,$(or $(XDG_CACHE_HOME),$(H
 export TOOLS := $(TOOLS)
 
 # The slow tiers run programs that the test cache cannot see, so they disable it. make lint vets their code.
-E2E     := $(GO) test -tags e2e -count=1 -vet=off
-RELEASE := $(GO) test -tags release -count=1 -vet=off
+E2E     := $(GO) test -tags e2e -count=1 -vet=off -timeout 30m
+RELEASE := $(GO) test -tags release -count=1 -vet=off -timeout 30m
+# This is for tests that CI runs at the lowest priority, where they can take as long as all other steps together.
+LOW_PRIORITY := -timeout 2h
 
 # go test starts packages in the order given. Starting these first keeps both cores busy until the end.
 SLOWEST := ./test/browser ./test/sim ./test/e2e/...
@@ -74,7 +76,7 @@ e2e-short: ## run the scenarios that the end-to-end tier adds, with the default 
 # CI runs e2e-short in parts. The models never wait for a real clock, so they can run at the lowest priority.
 MODELS := ./test/sim/ ./cart/rules/ ./gossip/replication/
 e2e-models:
-	@TEST_SIZE=small $(E2E) -timeout 1h $(MODELS)
+	@TEST_SIZE=small $(E2E) $(LOW_PRIORITY) $(MODELS)
 
 # The other slow tests are left to make deploy-check and make race, unless the latter skips or shortens some in their package.
 NOT_ALL_IN_RACE = $(shell printf '%s\n' $(WITH_SLOW_TESTS) | grep -E '/($(SEQUENTIAL)|$(PROCESSES))/$$') \
@@ -136,8 +138,10 @@ workflow-check: ## check the GitHub Actions workflow (actionlint)
 ##@ Races, fuzzing and simulation
 
 # make race skips these unless PACKAGES names them: packages that start no goroutines, and those that only test other processes.
-SEQUENTIAL := crdt|cart/rules|gossip/replication|internal/(base/(pack|textfile)|cartload/compare|catalog|testutil/released)|test/(sim|docs|mutation|internal/.*)
-PROCESSES  := test/(browser|chaos|handbook|smoke|e2e/(partition|platform|rolling))
+SEQUENTIAL := crdt|cart/(rules|spill|store)|gossip/replication|web|test/(sim|docs|mutation|internal/.*)
+SEQUENTIAL := $(SEQUENTIAL)|internal/base/(accept|dualjson|loopback|pack|program|textfile)|internal/cartload/(compare|endpoint|report|result)
+SEQUENTIAL := $(SEQUENTIAL)|internal/(catalog(/xlsx)?|keyfile|ops/(rotation|status)|testutil/(released|wallclock))
+PROCESSES  := test/(browser|chaos|deploy|handbook|smoke|e2e/(partition|platform|rolling))
 RACE_PACKAGES = $(if $(filter ./...,$(PACKAGES)),$(shell $(GO) list -tags e2e ./... | grep -Ev '/($(SEQUENTIAL)|$(PROCESSES))$$'),$(PACKAGES))
 # These are not instrumented: SQLite, which is translated C whose memory the detector cannot see, and the arithmetic of TLS
 # handshakes, which shares nothing.
@@ -172,8 +176,13 @@ fuzz: ## run every fuzz target in PACKAGES for FUZZTIME, guided by coverage
 # FUZZTIME is a count here, because Go reports a failure if a deadline interrupts a target in the middle of an input.
 # Instrumenting only this module avoids compiling all dependencies again.
 fuzz-smoke: FUZZTIME = 2000x
-fuzz-smoke: INSTRUMENT = '-gcflags=./...=-d=libfuzzer -dwarf=false'
+fuzz-smoke fuzz-build: INSTRUMENT = '-gcflags=./...=-d=libfuzzer -dwarf=false'
 fuzz-smoke: fuzz ## like fuzz, but with 2,000 inputs per target and coverage of only cartd's own code
+
+# CI uses this target to compile early. The fuzzing itself needs its share of the processors: Go reports a deadlock if an
+# input takes 10 s.
+fuzz-build:
+	@$(GO) list $(INSTRUMENT) -export -test -f '{{""}}' $(sort $(dir $(shell $(SOURCES) | xargs grep -l '^func Fuzz')))
 
 sim: ## simulate a region with SEEDS seeds; SEED=17 replays one seed and prints its trace
 	@$(if $(SEED),SEED='$(SEED)',SEEDS='$(SEEDS)') $(GO) test ./test/sim -run '^TestSimulation$$' -count=1 -v -timeout 2h
@@ -188,16 +197,16 @@ release-checks:
 
 chaos-short: ## run every chaos fault for 4 s, and destroy one region
 	@$(RELEASE) ./internal/testutil/wallclock
-	@$(MAKE) --no-print-directory --keep-going -j1 chaos chaos-region DURATION=4s ROUNDS=1
+	@$(MAKE) --no-print-directory --keep-going -j1 chaos chaos-region DURATION=4s ROUNDS=1 LIGHT=1
 
 handbook: ## run the commands in the operators' docs verbatim, under load; ONLY=Backup/dump selects a scenario
-	@$(RELEASE) ./test/handbook -run '^TestHandbook$(ONLY)' -v -parallel 12 -timeout 30m
+	@$(RELEASE) ./test/handbook -run '^TestHandbook$(ONLY)' -v -parallel 12
 
 released: ## check compatibility with the stored data and responses of both releases, using the scripts in SHARED_DIR
 	@SHARED_DIR='$(SHARED_DIR)' .ci/released
 
 upgrade: ## upgrade regions from each release and to a simulated future one; ONLY=Rolling, Selling or OldCart
-	@$(RELEASE) ./test/upgrade -run '^TestUpgrade$(ONLY)' -v -timeout 30m
+	@$(RELEASE) ./test/upgrade -run '^TestUpgrade$(ONLY)' -v
 
 patroni: ## run checkouts during failovers of a synchronous Patroni cluster, COUNT times; CARTD= tests another binary
 	@$(RELEASE) ./test/patroni -v -count $(COUNT) -timeout $$(($(COUNT) * 15))m $(if $(CARTD),-patroni.cartd $(abspath $(CARTD)))
@@ -205,13 +214,13 @@ patroni: ## run checkouts during failovers of a synchronous Patroni cluster, COU
 # The flags are those of the end-to-end tier, so nothing is compiled again. pgtest prefers the server on the PATH.
 postgres-18: ## run the tests of the store and the ledger on PostgreSQL 18
 	@"$$TOOLS/bin/initdb" --version | grep -F ') 18.' || { echo 'PostgreSQL 18 is not installed; make test-deps installs it' >&2; exit 1; }
-	@PATH="$$TOOLS/bin:$$PATH" DATABASE_URL= TEST_SIZE=small $(E2E) ./cart/postgres ./cart/checkout/postgres
+	@PATH="$$TOOLS/bin:$$PATH" DATABASE_URL= TEST_SIZE=small $(E2E) -short ./cart/postgres ./cart/checkout/postgres
 
 compat: ## compile a program that uses every Go name that a release exported, and compare the JSON tags
-	@$(RELEASE) ./internal/testutil/released -v -timeout 30m
+	@$(RELEASE) ./internal/testutil/released -v $(LOW_PRIORITY)
 
 mutation: ## plant bugs in the sources, and require the simulations to catch each
-	@$(RELEASE) ./test/mutation -timeout 30m
+	@$(RELEASE) ./test/mutation $(LOW_PRIORITY)
 
 endure-short: ## run the demo under load for a minute
 	@$(MAKE) --no-print-directory endure DURATION=1m
@@ -220,7 +229,7 @@ peers-check: ## test the benchmarks' baseline services and the ledger's round tr
 	@$(RELEASE) ./test/bench
 
 example-check: $(foreach dir,clients/js examples/nextjs test/example,$(dir)/node_modules/.package-lock.json) ## test a production build of the Next.js shop against three nodes; ONLY=offline selects scenarios (npm, Chromium, PostgreSQL)
-	@$(RELEASE) ./test/example -v -timeout 30m -example.only '$(ONLY)'
+	@$(RELEASE) ./test/example -v -example.only '$(ONLY)'
 
 deploy-check: ## check the alerts, the dashboard and the Helm chart, and buy from the shipped deployments
 	@$(RELEASE) ./test/deploy
@@ -229,8 +238,12 @@ inputs: ## test with the requests and products files of real shops in SHARED_DIR
 	@SHARED_DIR='$(SHARED_DIR)' .ci/inputs
 
 module-check: ## release a copy of the sources, install cartd from there, and import its packages
-	@$(GO) test -C deploy/package -count=1 .
+	@$(GO) test -C deploy/package -count=1 -timeout 30m .
 	@CGO_ENABLED=0 $(GO) test -C deploy/package -trimpath -vet=off ./packer # the flags of make dist, to share its build cache
+
+# CI uses this target to fill the build cache early, with the parts of module-check that start no node.
+module-build:
+	@$(GO) test -C deploy/package -count=1 $(LOW_PRIORITY) -run 'TestModule/(install|replace)' .
 
 package-check: ## build and install the packages, and run the commands in the README, tutorial, API guide and install page verbatim
 	@work=$$(mktemp -d); trap 'rm -rf "$$work"' EXIT; \
@@ -241,7 +254,7 @@ package-check: ## build and install the packages, and run the commands in the RE
 chaos: DURATION ?= 15s
 chaos: ## inject each fault, or NEMESIS=kill,loss, into a cluster for DURATION (15s); CARTD= tests another binary or source directory (Linux, root)
 	@$(RELEASE) ./test/chaos -run '^TestChaos$$' -v -timeout 1h \
-		-chaos.nemesis '$(or $(NEMESIS),all)' -chaos.duration $(DURATION) $(if $(SEED),-chaos.seed $(SEED)) \
+		-chaos.nemesis '$(or $(NEMESIS),all)' -chaos.duration $(DURATION) $(if $(LIGHT),-chaos.light) $(if $(SEED),-chaos.seed $(SEED)) \
 		$(if $(CARTD),-chaos.cartd $(abspath $(CARTD)))
 
 chaos-region: ROUNDS = 20

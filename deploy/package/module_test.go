@@ -30,14 +30,19 @@ func TestModule(t *testing.T) {
 	t.Setenv("HTTPS_PROXY", notFound.URL)
 	commit := run(t, source, "git", "rev-parse", "main")
 
+	install := func(t *testing.T) { run(t, t.TempDir(), "go", "install", module+"/cmd/cartd@latest") }
+
 	t.Run("install", func(t *testing.T) {
-		run(t, t.TempDir(), "go", "install", module+"/cmd/cartd@latest")
+		install(t)
 		if v := run(t, dir, cartd, "--version"); !strings.HasPrefix(v, "cartd v0.1.0 ") || !strings.Contains(v, commit+", 2026-07-01T12:00:00Z") {
 			t.Errorf("cartd --version printed %q, want v0.1.0 with commit %s and its date", v, commit)
 		}
 		// Go omits some files in directories named vendor from a module, so check that the web assets are complete.
 		run(t, dir, "diff", "--recursive", "--brief", "--exclude=*.go", "source/web", "modules/"+module+"@v0.1.0/web")
+	})
 
+	t.Run("client", func(t *testing.T) {
+		install(t)
 		shop := t.TempDir()
 		run(t, ".", "cp", "testdata/client.go", shop)
 		run(t, shop, "go", "mod", "init", "shop")

@@ -43,7 +43,7 @@ func TestPage(t *testing.T) {
 	} {
 		t.Run(server.name, func(t *testing.T) {
 			url := start(t, cartd, server.args...)
-			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+			ctx, cancel := context.WithTimeout(t.Context(), 15*time.Minute) // other packages run at the same time
 			defer cancel()
 			tests := exec.CommandContext(ctx, "node", "--test", "--test-reporter=spec", server.name+".test.js")
 			tests.Env = append(os.Environ(), "CARTD_URL="+url, "CHROMIUM="+chromium, "CATALOG="+changing)

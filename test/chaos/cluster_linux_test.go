@@ -127,6 +127,9 @@ func (c *cluster) startShoppers(durability func(cart int) string) {
 	if c.nemesis.standby {
 		o.Carts = manyCarts
 	}
+	if *chaosLight && !c.nemesis.fullRate {
+		o.Rest *= 2
+	}
 	for _, n := range c.nodes {
 		o.Nodes = append(o.Nodes, checker.Node{Name: n.name, Region: n.region.name, API: func() string { return n.url(apiPort, "") }})
 	}

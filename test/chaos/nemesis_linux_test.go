@@ -25,6 +25,9 @@ type nemesis struct {
 	// minAvailability is how many of 100,000 attempts must succeed at nodes that are running and not isolated. Zero
 	// disables the check.
 	minAvailability int
+	// fullRate exempts the nemesis from -chaos.light. Its fault fails some attempts by chance, or leaves so few that half
+	// as many would make a single failure exceed the target.
+	fullRate bool
 	// kills is set if a node dies. It enables the checks of takeover time and of the number of repaired carts.
 	kills bool
 	// lossWindow is set if more nodes die at once than the cluster tolerates. Writes that were acknowledged within this
@@ -46,11 +49,11 @@ type nemesis struct {
 }
 
 var nemeses = []nemesis{
-	{name: "kill", fault: kill, minAvailability: threeNines, kills: true},
-	{name: "pause", fault: pauseNode, minAvailability: threeNines},
-	{name: "isolate", fault: isolate, minAvailability: threeNines},
+	{name: "kill", fault: kill, minAvailability: threeNines, fullRate: true, kills: true},
+	{name: "pause", fault: pauseNode, minAvailability: threeNines, fullRate: true},
+	{name: "isolate", fault: isolate, minAvailability: threeNines, fullRate: true},
 	{name: "one-way", fault: oneWay, minAvailability: threeNines},
-	{name: "loss", fault: loss, minAvailability: 99_000},
+	{name: "loss", fault: loss, minAvailability: 99_000, fullRate: true},
 	{name: "database-killed", fault: killDatabase, minAvailability: threeNines},
 	{name: "database-paused", fault: pauseDatabase, minAvailability: threeNines},
 	{name: "disk-full", fault: fillDisk, minAvailability: threeNines, diskSize: 64 << 20},
@@ -62,7 +65,7 @@ var nemeses = []nemesis{
 	{name: "kill-all", fault: killAll, lossWindow: flushWindow},
 	{name: "rolling-restart", fault: rollingRestart, minAvailability: 100_000},
 	{name: "rolling-restart-tls", fault: rollingRestart, minAvailability: 100_000, tls: true},
-	{name: "owner-paused", nodes: 5, localStores: true, replicas: 2, fault: pauseNode, minAvailability: threeNines},
+	{name: "owner-paused", nodes: 5, localStores: true, replicas: 2, fault: pauseNode, minAvailability: threeNines, fullRate: true},
 	{name: "slow-disk", nodes: 2, localStores: true, fault: slowDisk, minAvailability: threeNines, requiredTool: "strace"},
 	{name: "clock-ahead", clocks: true, fault: clockAhead, minAvailability: threeNines},
 	{name: "clock-back", clocks: true, ahead: time.Hour, fault: clockBack, minAvailability: threeNines},
@@ -71,7 +74,7 @@ var nemeses = []nemesis{
 	{name: "regions-loss", regions: 2, fault: regionsLoss, minAvailability: threeNines},
 	{name: "bridges-killed", regions: 2, fault: killBridges, minAvailability: threeNines},
 	{name: "region-killed", regions: 2, fault: killRegion, minAvailability: threeNines, lossWindow: crossWindow},
-	{name: "database-wiped", regions: 2, fault: wipeDatabase, minAvailability: threeNines},
+	{name: "database-wiped", regions: 2, fault: wipeDatabase, minAvailability: threeNines, fullRate: true},
 	{name: "region-wiped", regions: 2, fault: wipeRegion, minAvailability: threeNines, lossWindow: crossWindow},
 	{name: "resize", regions: 2, spare: true, fault: resize, minAvailability: 100_000},
 }

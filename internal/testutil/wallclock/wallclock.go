@@ -101,7 +101,7 @@ func runGo(ctx context.Context, dir string, args ...string) (string, error) {
 	cmd.Dir, cmd.Stderr = dir, &stderr
 	// Without -trimpath, an overlaid file of the standard library is recorded under its real path instead of $GOROOT. That changes
 	// the export data of package time, and the linker reports a fingerprint mismatch. Disabling cgo shares the cache with make build.
-	cmd.Env = append(os.Environ(), "GOFLAGS=-trimpath -buildvcs=false", "CGO_ENABLED=0")
+	cmd.Env = append(os.Environ(), "GOFLAGS="+os.Getenv("GOFLAGS")+" -trimpath -buildvcs=false", "CGO_ENABLED=0")
 	out, err := cmd.Output()
 	if err != nil {
 		return "", fmt.Errorf("go %s: %w\n%s", args[0], err, &stderr)

@@ -4,17 +4,19 @@ package wallclock
 
 import (
 	"errors"
+	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
 	"cartd/internal/testutil"
 )
 
-func TestBuildNeedsNoSpecialFlags(t *testing.T) {
+func TestBuildNeedsNoTrimpath(t *testing.T) {
 	testutil.SkipUnlessRelease(t) // a first run compiles part of the standard library
-	t.Setenv("GOFLAGS", "")
+	t.Setenv("GOFLAGS", strings.ReplaceAll(os.Getenv("GOFLAGS"), "-trimpath", ""))
 	dir := t.TempDir()
 	binary, clock := filepath.Join(dir, "now"), filepath.Join(dir, "clock")
 	const ahead = 1000 * time.Hour
