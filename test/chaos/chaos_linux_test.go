@@ -25,7 +25,7 @@ var (
 	chaosNemesis  = flag.String("chaos.nemesis", "", "comma-separated nemeses for TestChaos to run, or all; the test is skipped if empty")
 	chaosDuration = flag.Duration("chaos.duration", 15*time.Second, "duration of each fault")
 	chaosCartd    = flag.String("chaos.cartd", "", "cartd binary or source directory to test, for comparison (default: build this checkout)")
-	chaosLight    = flag.Bool("chaos.light", false, "halve the request rate, except for nemeses whose availability check needs a large sample")
+	chaosLight    = flag.Bool("chaos.light", false, "halve the request rate, except for the nemeses that need all of it")
 	chaosSeed     = flag.Uint64("chaos.seed", 0, "seed for the shoppers and the choice of victims; 0 picks a random one")
 )
 

@@ -25,8 +25,8 @@ type nemesis struct {
 	// minAvailability is how many of 100,000 attempts must succeed at nodes that are running and not isolated. Zero
 	// disables the check.
 	minAvailability int
-	// fullRate exempts the nemesis from -chaos.light. Its fault fails some attempts by chance, or leaves so few that half
-	// as many would make a single failure exceed the target.
+	// fullRate exempts the nemesis from -chaos.light. It is for faults that take effect only if a commit meets them, and
+	// for those whose availability would otherwise be decided by one or two failed attempts.
 	fullRate bool
 	// kills is set if a node dies. It enables the checks of takeover time and of the number of repaired carts.
 	kills bool
@@ -56,10 +56,10 @@ var nemeses = []nemesis{
 	{name: "loss", fault: loss, minAvailability: 99_000, fullRate: true},
 	{name: "database-killed", fault: killDatabase, minAvailability: threeNines},
 	{name: "database-paused", fault: pauseDatabase, minAvailability: threeNines},
-	{name: "disk-full", fault: fillDisk, minAvailability: threeNines, diskSize: 64 << 20},
-	{name: "slow-fsync", fault: slowFsync, minAvailability: threeNines, requiredTool: "strace"},
-	{name: "failing-fsync", fault: failingFsync, minAvailability: threeNines, requiredTool: "strace"},
-	{name: "database-refuses", fault: rejectQueries, minAvailability: threeNines, pooled: true, requiredTool: "pgbouncer"},
+	{name: "disk-full", fault: fillDisk, minAvailability: threeNines, fullRate: true, diskSize: 64 << 20},
+	{name: "slow-fsync", fault: slowFsync, minAvailability: threeNines, fullRate: true, requiredTool: "strace"},
+	{name: "failing-fsync", fault: failingFsync, minAvailability: threeNines, fullRate: true, requiredTool: "strace"},
+	{name: "database-refuses", fault: rejectQueries, minAvailability: threeNines, fullRate: true, pooled: true, requiredTool: "pgbouncer"},
 	{name: "database-failover", fault: failOver, standby: true},
 	{name: "database-failover-restarts", fault: failOverAfterRestarts, standby: true},
 	{name: "kill-all", fault: killAll, lossWindow: flushWindow},
