@@ -22,7 +22,7 @@ import (
 //
 //	go test ./cart/checkout -run Simulation -seeds 5000
 //	go test ./cart/checkout -run 'Simulation/^17$' -seeds 17
-var seeds = flag.Uint64("seeds", testutil.Size[uint64](20, 100), "how many runs TestSimulation makes")
+var seeds = flag.Uint64("seeds", testutil.UnderRace(4, testutil.Size[uint64](20, 100)), "how many runs TestSimulation makes")
 
 // units is a bit set of adds and sets. Each write has a distinct power of two as its quantity, so a total shows which
 // writes count, and the checks need no knowledge of dots or keys.

@@ -36,6 +36,22 @@ func Size[T any](small, full T) T {
 	return small
 }
 
+// UnderRace returns fewer under the race detector, and usual otherwise. It is for repetitions that add no concurrency.
+func UnderRace[T any](fewer, usual T) T {
+	if Race {
+		return fewer
+	}
+	return usual
+}
+
+// SkipUnderRace skips a test of the default tier under the race detector. Other tests must run the same goroutines.
+func SkipUnderRace(tb testing.TB) {
+	tb.Helper()
+	if Race {
+		tb.Skip("slow under the race detector, and adds no concurrency to the other tests")
+	}
+}
+
 // SkipUnlessLong skips a slow test in the default tier.
 func SkipUnlessLong(tb testing.TB) {
 	tb.Helper()

@@ -6,7 +6,14 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"cartd/internal/testutil"
 )
+
+func TestMain(m *testing.M) {
+	testutil.LimitChecks(testutil.UnderRace(10, 100)) // the race build only adds checks of unsafe pointers here
+	m.Run()
+}
 
 func keyOf(n int) (key Key) {
 	binary.BigEndian.PutUint32(key[4:], uint32(n))

@@ -35,6 +35,7 @@ func allFound(v Verdict) bool { return v.Acknowledged == v.Found && v.Unseen == 
 
 // In a long run, all acknowledged units are found and retired carts do not accumulate.
 func TestLong(t *testing.T) {
+	testutil.SkipUnderRace(t)
 	run(t, func(t *testing.T, w *world, l *Load) {
 		// Without reads, the same number of adds takes less time.
 		rate, reads := 200.0, testutil.Size(0, 0.5)
@@ -94,6 +95,7 @@ func TestChange(t *testing.T) {
 
 // An add that never reaches one region is reported as missing.
 func TestLost(t *testing.T) {
+	testutil.SkipUnderRace(t)
 	run(t, func(t *testing.T, w *world, l *Load) {
 		time.Sleep(10 * time.Second)
 		w.change(func() { w.LoseNext = true })
@@ -139,6 +141,7 @@ func TestCutShort(t *testing.T) {
 }
 
 func TestDoubledAdd(t *testing.T) {
+	testutil.SkipUnderRace(t)
 	run(t, func(t *testing.T, w *world, l *Load) {
 		time.Sleep(10 * time.Second)
 		w.change(func() { w.DoubleNext = true })
@@ -153,7 +156,7 @@ func TestDoubledAdd(t *testing.T) {
 func TestSevered(t *testing.T) {
 	run(t, func(t *testing.T, w *world, l *Load) {
 		before := l.State()
-		for _, region := range []string{"us", "eu"} {
+		for _, region := range testutil.UnderRace([]string{"us"}, []string{"us", "eu"}) {
 			w.change(func() { w.Severed = region })
 			for range testutil.Size(7, 10) {
 				time.Sleep(5 * time.Second)
