@@ -14,9 +14,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"cartd/cart/rules"
 	"cartd/gossip"
-	"cartd/gossip/replication"
 	"cartd/internal/demo/network"
 	"cartd/internal/node"
 	"cartd/internal/testutil/pgtest"
@@ -31,7 +32,7 @@ func BenchmarkNarrowWay(b *testing.B) {
 	if *benchRounds == 0 {
 		b.Skip("takes minutes; use make bench-narrow")
 	}
-	w := &narrowCluster{b: b, network: network.New(1), key: strings.TrimSpace(gossip.GenerateKey().Text())}
+	w := &narrowCluster{b: b, network: network.New(1), databases: map[string]string{}, key: strings.TrimSpace(gossip.GenerateKey().Text())}
 	b.Cleanup(w.network.Close)
 	eu, us := w.startRegion("eu"), w.startRegion("us")
 	for _, m := range slices.Concat(eu, us) {
@@ -40,14 +41,12 @@ func BenchmarkNarrowWay(b *testing.B) {
 	for n := range 10_000 {
 		createSizedCart(eu[0], n < 10)
 	}
-	harness.Await(b, "region us has all carts", func() bool { return *eu[0].Service().Digests() == *us[0].Service().Digests() })
-	ids, bytes := cartsOf(eu[0]), 0
-	for id := range ids {
-		state, err := eu[0].Service().Durable(b.Context(), id)
-		if err != nil {
-			b.Fatal(err)
-		}
-		bytes += len(state)
+	harness.Await(b, "both regions have saved all carts", func() bool {
+		return len(w.storedCarts("eu")) == 10_000 && summarizeCarts(b, w.databases["eu"]) == summarizeCarts(b, w.databases["us"])
+	})
+	ids, bytes := w.storedCarts("eu"), 0
+	for _, size := range ids {
+		bytes += size
 	}
 	need := time.Duration(bytes) * time.Second / narrowRate
 
@@ -60,13 +59,13 @@ func BenchmarkNarrowWay(b *testing.B) {
 	var delays []time.Duration
 	for n := 0; slices.ContainsFunc(ap, func(m *harness.Member) bool { return len(m.Region().Core().Filling()) > 0 }); n++ {
 		if time.Since(began) > 4*need {
-			b.Fatalf("region ap has only %d carts after %v\n%s", len(cartsOf(ap[0])), time.Since(began), ap[0].Logs)
+			b.Fatalf("region ap has only %d carts after %v\n%s", len(w.storedCarts("ap")), time.Since(began), ap[0].Logs)
 		}
 		delays = append(delays, replicationDelay(eu[n%2], ap[0]), replicationDelay(us[n%2], ap[1]), replicationDelay(ap[n%2], eu[0]))
 	}
-	took, has := time.Since(began), cartsOf(ap[0])
+	took, has := time.Since(began), w.storedCarts("ap")
 	for id := range ids {
-		if !has[id] {
+		if has[id] == 0 {
 			b.Fatalf("region ap reports that it is filled, but cart %x is missing", id)
 		}
 	}
@@ -85,12 +84,15 @@ type narrowCluster struct {
 	network *network.Network
 	key     string
 	regions byte
+
+	databases map[string]string // the URL for each region
 }
 
 // startRegion starts a region and returns its nodes.
 func (w *narrowCluster) startRegion(name string) (nodes []*harness.Member) {
 	w.regions++
 	url := pgtest.Start(w.b).URL
+	w.databases[name] = url
 	for i := range byte(2) {
 		addr := netip.AddrFrom4([4]byte{127, 1, w.regions, i + 1})
 		args := strings.Fields(fmt.Sprintf("--dev --listen 127.0.0.1:0 --admin-listen 127.0.0.1:0 --drain-time 0 "+
@@ -153,20 +155,34 @@ func createSizedCart(m *harness.Member, large bool) {
 	}
 }
 
-// cartsOf returns the ids of the carts that a node has.
-func cartsOf(m *harness.Member) map[[16]byte]bool {
-	ids := map[[16]byte]bool{}
-	for slot := range replication.Slots {
-		m.Service().EachVersion([16]byte{byte(slot >> 4), byte(slot << 4)}, func(id [16]byte, _ uint64) bool {
-			ids[id] = true
-			return true
-		})
-	}
-	return ids
+// storedCarts returns the encoded size of each cart in a region's database.
+func (w *narrowCluster) storedCarts(region string) map[[16]byte]int {
+	conn := harness.ConnectTo(w.b, w.databases[region])
+	defer conn.Close(w.b.Context())
+	rows, err := conn.Query(w.b.Context(), "SELECT id, length(state) FROM carts")
+	harness.NoError(w.b, err)
+	sizes := map[[16]byte]int{}
+	var id []byte
+	var size int
+	_, err = pgx.ForEachRow(rows, []any{&id, &size}, func() error {
+		sizes[[16]byte(id)] = size
+		return nil
+	})
+	harness.NoError(w.b, err)
+	return sizes
 }
 
-// replicationDelay creates a cart on one node and returns the time until it appears in the other node's index. It does
-// not request the cart there.
+// summarizeCarts returns a text that is equal for databases with the same versions of the same carts.
+func summarizeCarts(b *testing.B, url string) (summary string) {
+	conn := harness.ConnectTo(b, url)
+	defer conn.Close(b.Context())
+	const query = "SELECT count(*) || ' carts with the digest ' || coalesce(sum(version), 0) FROM carts"
+	harness.NoError(b, conn.QueryRow(b.Context(), query).Scan(&summary))
+	return summary
+}
+
+// replicationDelay creates a cart on one node and returns the time until it is in the other node's memory. It does not
+// request the cart there.
 func replicationDelay(from, to *harness.Member) time.Duration {
 	id, err := rules.ParseID(strings.TrimPrefix(from.Create(1), "/v1/carts/"))
 	if err != nil {
