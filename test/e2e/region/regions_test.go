@@ -250,30 +250,45 @@ func (rejectingCarts) Arrive(string, bool, [16]byte, []byte) (held, missing bool
 }
 
 // TestRegionRejectsPayloads checks that status reports a risk if a remote region is reachable but rejects all payloads.
+// That region is on SQLite, so it cannot pull the changes instead.
 func TestRegionRejectsPayloads(t *testing.T) {
 	t.Parallel()
-	key := strings.TrimSpace(harness.Keygen(t))
-	eu := harness.StartMember(t, key, nil, "--database-url", pgtest.New(t), "--region", "eu", "--wan-listen", "127.0.0.1:0")
-	const free = "127.0.0.1:0"
-	c := harness.ServeConfig(t, "--database-url", pgtest.New(t), "--region", "us", "--wan-listen", free, "--join-wan", eu.Debug().WANAddress, "--cluster-key", key,
-		"--listen", free, "--admin-listen", free, "--gossip-listen", free, "--link-listen", free)
-	c.Hooks.Carts = func(carts replication.Carts) replication.Carts { return rejectingCarts{carts} }
-	us, err := node.Start(t.Context(), c, slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() {
-		if err := us.Stop(); err != nil {
-			t.Error(err)
-		}
-	}()
-	eu.WantReady()
-	harness.Await(t, "the other region is reachable", func() bool { doc := eu.Debug(); return len(doc.Regions) == 1 && doc.Regions[0].Reachable })
+	eu := startWithRejectingRegion(t, "--data-dir", t.TempDir())
 	eu.Create(1)
 	harness.Await(t, "status reports that the other region is out of sync", func() bool {
 		code, output, _ := harness.Cartd(t, "status", "--admin", eu.AdminAddr().String())
 		return code == harness.StatusAtRisk && strings.Contains(output, "\n  sync       us out of sync for ")
 	})
+}
+
+// TestRegionPullsWhatItRejected checks that a region on PostgreSQL gets a cart even if no payload for it arrives.
+func TestRegionPullsWhatItRejected(t *testing.T) {
+	t.Parallel()
+	url := pgtest.New(t)
+	startWithRejectingRegion(t, "--database-url", url).Create(1)
+	harness.Await(t, "the other region has saved the cart", func() bool { return harness.Query(t, url, "SELECT count(*)::text FROM carts") == "1" })
+}
+
+// startWithRejectingRegion starts a node on PostgreSQL, and a remote region with the given store that rejects all payloads.
+func startWithRejectingRegion(t *testing.T, store ...string) *harness.Member {
+	key := strings.TrimSpace(harness.Keygen(t))
+	eu := harness.StartMember(t, key, nil, "--database-url", pgtest.New(t), "--region", "eu", "--wan-listen", "127.0.0.1:0")
+	const free = "127.0.0.1:0"
+	c := harness.ServeConfig(t, append(store, "--region", "us", "--wan-listen", free, "--join-wan", eu.Debug().WANAddress, "--cluster-key", key,
+		"--listen", free, "--admin-listen", free, "--gossip-listen", free, "--link-listen", free)...)
+	c.Hooks.Carts = func(carts replication.Carts) replication.Carts { return rejectingCarts{carts} }
+	us, err := node.Start(t.Context(), c, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := us.Stop(); err != nil {
+			t.Error(err)
+		}
+	})
+	eu.WantReady()
+	harness.Await(t, "the other region is reachable", func() bool { doc := eu.Debug(); return len(doc.Regions) == 1 && doc.Regions[0].Reachable })
+	return eu
 }
 
 // TestNoRegionToReach checks that a node eventually becomes ready if no --join-wan address responds, and reports that
