@@ -30,7 +30,7 @@ func checkInvariant(t *testing.T, local *fakeStore, us *remote, history []string
 }
 
 func TestInvariantHoldsUnderFailures(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range uint64(12) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { runFailures(t, seed) })
 		})

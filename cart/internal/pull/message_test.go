@@ -27,7 +27,7 @@ func TestFormats(t *testing.T) {
 	const zeros = "\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00"
 	const version = "\x02" + zeros + "\x00\x00\x00\x00\x00\x00\x00\x02"
 	for want, got := range map[string][]byte{
-		"\x01\x01\xc4\x01p\x05":                                          changesRequest{[]byte("p"), 5}.encode(),
+		"\x01\x01\xc4\x01p\x05": changesRequest{[]byte("p"), 5}.encode(),
 		"\x01\x02\xc4\x10\x01" + zeros + "\xc4\x10\x02" + zeros + "\x05": versionsRequest{rules.ID{1}, rules.ID{2}, 5}.encode(),
 		"\x01\x03\x05\x91\x01" + zeros + "\xc4\x01v":                     statesRequest{5, []cartVector{{rules.ID{1}, []byte("v")}}}.encode(),
 		"\x01\x01\xc4\x01p\xc3\xc2\x91" + version:                        encodeChanges(store.LogPage{Next: []byte("p"), More: true, Changes: twoCarts[1:]}),

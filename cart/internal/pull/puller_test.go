@@ -91,6 +91,8 @@ func TestIdleCost(t *testing.T) {
 		us.fill(10, 0)
 		n := start()
 		settle(t, n)
+		us.edit(0, 1)
+		sleep(idleAfter + 2*roundInterval)
 		cost := func() (here, there, swaps int) {
 			local.locked(func() { local.statements, local.swaps = 0, 0 })
 			us.locked(func() { us.statements = 0 })
@@ -142,7 +144,7 @@ func TestUnnoticedLossIsRepaired(t *testing.T) {
 		settle(t, start())
 		quiet, busy := us.edit(0, 1), us.edit(1, 1)
 		for elapsed := time.Duration(0); elapsed < maxDelay+2*roundInterval+time.Second; elapsed += time.Second {
-			if elapsed > 2*roundInterval+time.Second && !covers(local.get(cartID(0)), quiet) {
+			if elapsed > roundInterval+settleTime+time.Second && !covers(local.get(cartID(0)), quiet) {
 				t.Fatal("a quiet cart was not pulled within two rounds")
 			}
 			us.edit(1, 1)
@@ -150,6 +152,19 @@ func TestUnnoticedLossIsRepaired(t *testing.T) {
 		}
 		if !covers(local.get(cartID(1)), busy) {
 			t.Error("a cart that keeps changing was never pulled")
+		}
+	})
+}
+
+func TestBusyRegionIsReadMoreOften(t *testing.T) {
+	withPair(t, func(t *testing.T, local *fakeStore, us *remote, start func() *node) {
+		settle(t, start())
+		us.edit(0, 1)
+		sleep(roundInterval)
+		for i := range 10 {
+			us.edit(1+i, 1)
+			sleep(busyInterval + settleTime + time.Second)
+			assertCovers(t, local, us)
 		}
 	})
 }
@@ -430,6 +445,43 @@ func TestCompare(t *testing.T) {
 			if _, err := n.Compare(t.Context(), "us", after, last, 30, nil); !errors.Is(err, ErrUnreachable) {
 				t.Errorf("got %v for an unreachable region", err)
 			}
+		})
+	}
+}
+
+// The bookmark waits for a busy cart, so a rollback can lose other pulled carts without changing it.
+func TestRollbackThatKeepsTheBookmark(t *testing.T) {
+	for _, rollBack := range []func(*fakeStore, contents){(*fakeStore).failOver, (*fakeStore).restore} {
+		withPair(t, func(t *testing.T, local *fakeStore, us *remote, start func() *node) {
+			settle(t, start())
+			backup := local.backup()
+			for us.edit(0, 1); local.get(cartID(0)) == nil; sleep(time.Second) {
+				us.edit(1, 1)
+			}
+			if string(local.progress("us").encode()) != string(backup.bookmarks[bookmarkName("us")]) {
+				t.Fatal("the bookmark has moved")
+			}
+			rollBack(local, backup)
+			sleep(3 * roundInterval)
+			assertCovers(t, local, us)
+		})
+	}
+}
+
+func TestRollbackWithinAPage(t *testing.T) {
+	for _, rollBack := range []func(*fakeStore, contents){(*fakeStore).failOver, (*fakeStore).restore} {
+		withPair(t, func(t *testing.T, local *fakeStore, us *remote, start func() *node) {
+			us.fill(100, 0)
+			us.rate = 1000
+			n := start()
+			var backup contents
+			for next := local.backup(); len(next.carts) == 0; next = local.backup() { // until the first lane has saved
+				backup = next
+				sleep(pollInterval)
+			}
+			rollBack(local, backup)
+			n.awaitCurrent(t, "us")
+			assertCovers(t, local, us)
 		})
 	}
 }

@@ -15,8 +15,10 @@ import (
 )
 
 const (
-	// roundInterval is the usual time between two reads of a region's log.
+	// A region's log is read every busyInterval, or every roundInterval once it has had no entries for idleAfter.
+	busyInterval  = 5 * time.Second
 	roundInterval = 10 * time.Second
+	idleAfter     = time.Minute
 
 	// After a loss, the log is read every eagerInterval for eagerTime. A lost change may be saved in the remote region
 	// only after the first read, and repair of unsaved changes may then miss it too.
@@ -65,6 +67,7 @@ type source struct {
 
 	behind     bool // the log must be read to its end, and all entries checked
 	eagerUntil time.Duration
+	busyUntil  time.Duration
 	nextRound  time.Duration
 
 	rejectedDelay retry.Backoff
@@ -198,6 +201,9 @@ func (s *source) round(ctx context.Context) error {
 			}
 			break
 		}
+		if len(page.Changes) > 0 {
+			s.busyUntil = s.now() + idleAfter
+		}
 		s.window.add(page, s.now())
 		if all := eager || s.window.full(); all || !more {
 			if err := s.check(ctx, all); err != nil {
@@ -212,9 +218,13 @@ func (s *source) round(ctx context.Context) error {
 	if s.behind {
 		s.behind, s.eagerUntil = false, now+eagerTime
 	}
-	s.nextRound = now + roundInterval
-	if now < s.eagerUntil {
+	switch {
+	case now < s.eagerUntil:
 		s.nextRound = now + eagerInterval
+	case now < s.busyUntil:
+		s.nextRound = now + busyInterval
+	default:
+		s.nextRound = now + roundInterval
 	}
 	s.mu.Lock()
 	s.status.LastPull = s.o.Wall()

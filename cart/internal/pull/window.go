@@ -10,7 +10,7 @@ import (
 
 const (
 	// settleTime is how long a change that arrived as a delta may take to be saved here.
-	settleTime = roundInterval
+	settleTime = busyInterval
 	// maxDelay limits how long further changes to a cart postpone its check, and thus how far the bookmark lags.
 	maxDelay = time.Minute
 	// maxWindow is the number of carts at which all are checked at once, to bound memory.
