@@ -36,9 +36,9 @@
 //
 // # Loads
 //
-// A load runs its own statement while one of the [Options.Readers] connections is free of loads. Otherwise it waits, and
-// up to 64 waiting loads share the next statement. No timer delays a load, and none joins a statement that has started,
-// so a load sees every commit that preceded it.
+// A load runs its own statement if no other load is running. Otherwise up to 64 loads share a statement, which starts
+// once one of the [Options.Readers] connections is free and runnable requests have had the chance to join. No timer
+// delays a load, and none joins a statement that has started, so a load sees every commit that preceded it.
 //
 // Loads that share a statement stay independent. The statement runs until the last of them has given up. It leaves out
 // large snapshots and all fragments, and the affected loads then read their carts alone. If the server rejects the
