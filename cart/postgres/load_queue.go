@@ -25,7 +25,7 @@ type loadQueue struct {
 
 	active sync.WaitGroup // counts the same as running, for close
 
-	mu      sync.Mutex // guards the fields below
+	mu      sync.Mutex   // guards the fields below
 	running int          // goroutines that run a statement, or are about to
 	waiting []*loadBatch // oldest first; each has a goroutine that is about to start it, unless running equals limit
 	closed  bool
