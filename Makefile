@@ -306,6 +306,13 @@ bench-size: ## measure a node with CARTS (1000000) idle carts in ROUNDS (9) roun
 	@$(GO) test -run '^$$' -bench '^BenchmarkWake$$' -benchtime 20000x ./cart
 	@$(RELEASE) -run '^$$' -bench '^BenchmarkSize$$' -benchtime 1x -timeout 1h ./test/bench -bench.rounds $(ROUNDS) -bench.duration $(DURATION) -bench.carts $(CARTS)
 
+bench-scale: ROUNDS = 5
+bench-scale: ## compare two regions of CARTS (1000000) stored carts with two of 10,000, in ROUNDS (5) rounds: startup, idle cost, healing, audit (Linux, PostgreSQL)
+	@$(RELEASE) -run '^TestScale$$' -v -timeout 3h ./test/bench -bench.rounds $(ROUNDS) -bench.carts $(CARTS)
+
+bench-fill: ## fill a new region from one with CARTS (1000000) stored carts, while shoppers use both (Linux, PostgreSQL)
+	@$(RELEASE) -run '^TestFill$$' -v -timeout 3h ./test/bench -bench.rounds 1 -bench.carts $(CARTS)
+
 bench-long: DURATION ?= 3s
 bench-long: ## compare adds to carts of 1,000 lines with adds to carts of five (Linux)
 	@$(RELEASE) -run '^$$' -bench '^BenchmarkLongCarts$$' -benchtime 1x -timeout 1h ./test/bench -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
