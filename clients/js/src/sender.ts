@@ -207,8 +207,9 @@ export function createSender({ request, name, currency, lazy, signal, hasCart, a
 
   /** Applies the snapshot from an event, or reads the cart again if there is none. */
   const refresh = (event?: Snapshot) => {
-    if (event) latestEvent = event;
-    else stale = true;
+    // A snapshot can replace a newer one that is still waiting, as when a quote is slow. Only a read can then decide.
+    if (!event || (latestEvent && latestEvent.context !== event.context && latestEvent.cart.updated_at >= event.cart.updated_at)) stale = true;
+    latestEvent = event ?? latestEvent;
     return flush();
   };
 

@@ -206,6 +206,16 @@ test('an event neither duplicates nor reverts a command', async (t) => {
   assert.deepEqual([...shown], [1]);
 });
 
+test('the older cart of a slow quote does not hide an event that arrived just before it', async (t) => {
+  const { cart } = await open(t);
+  await cart.add(mug);
+  const snapshot = async (response) => ({ cart: await response.json(), context: response.headers.get('Cart-Context') });
+  const quoted = await snapshot(await cartd.send(cart.key));
+  const event = await snapshot(await cartd.add(cart.key, 'TEE', 1));
+  await Promise.all([cart.refresh(event), cart.refresh(quoted)]);
+  assert.deepEqual(quantities(cart.current), { MUG: 1, TEE: 1 });
+});
+
 test('a command that cannot be stored is reported and not sent', async (t) => {
   const store = new Map();
   const { cart, refused } = await open(t, { store });
