@@ -34,7 +34,7 @@ func (p *parser) money() *rules.Money {
 		}
 	})
 	if !ok || !amount || !currency {
-		p.invalid("amount and currency are both required")
+		p.invalid("the fields amount and currency are both required")
 		return nil
 	}
 	return m
@@ -91,7 +91,7 @@ func (p *parser) detail(name string, d *rules.Details, allowed pricingAllowed) {
 		}
 	case "adjustable":
 		if d.Adjustable = p.boolean(); !allowed {
-			p.invalid("adjustable requires an API key with the storefront scope")
+			p.invalid("the field adjustable requires an API key with the storefront scope")
 		}
 		return
 	case "title":
@@ -101,7 +101,7 @@ func (p *parser) detail(name string, d *rules.Details, allowed pricingAllowed) {
 	}
 	if !allowed {
 		// Released versions of cartload look for "not taken from this caller".
-		p.invalid("unit_price, title and image_url are not taken from this caller; setting them requires an API key with the storefront scope")
+		p.invalid("the fields unit_price, title and image_url are not taken from this caller; setting them requires an API key with the storefront scope")
 	}
 }
 
@@ -138,7 +138,7 @@ func (p *parser) lineItem(allowed pricingAllowed) rules.Add {
 		}
 	})
 	if ok && c.Line.SKU == "" {
-		p.invalidMember("sku", "sku is required")
+		p.invalidMember("sku", "the field sku is required")
 		c.Line.SKU = placeholderSKU
 	}
 	return c
@@ -158,7 +158,7 @@ func (p *parser) newCart(allowed pricingAllowed) (currency string, steps []rules
 		}
 	})
 	if ok && currency == "" {
-		p.invalidMember("currency", "currency is required")
+		p.invalidMember("currency", "the field currency is required")
 	}
 	return currency, steps
 }
@@ -212,7 +212,7 @@ func (p *parser) linePatch(line rules.LineRef, maxDelta int64, allowed pricingAl
 		case "quantity_delta":
 			n := p.integer()
 			if n < -maxDelta || n > maxDelta {
-				p.invalid("quantity_delta is %d, but must be between %d and %d", n, -maxDelta, maxDelta)
+				p.invalid("the field quantity_delta is %d, but must be between %d and %d", n, -maxDelta, maxDelta)
 			}
 			delta, p.layout.delta = &n, true
 		case "metadata":
@@ -232,9 +232,9 @@ func (p *parser) linePatch(line rules.LineRef, maxDelta int64, allowed pricingAl
 	steps := []rules.Step{{Command: describe}}
 	switch {
 	case quantity != nil && delta != nil:
-		p.invalid("quantity and quantity_delta cannot be combined")
+		p.invalid("the fields quantity and quantity_delta cannot be combined")
 	case flagged && !priced: // also if it is false, which would not withdraw the flag
-		p.invalidMember("adjustable", "adjustable belongs to a price; send it with unit_price")
+		p.invalidMember("adjustable", "the field adjustable belongs to a price; send it with unit_price")
 	case quantity == nil && delta == nil && !described && !priced:
 		p.invalid("one of quantity, quantity_delta, unit_price or metadata is required")
 	case quantity != nil:
@@ -299,17 +299,17 @@ func (p *parser) operation(allowed pricingAllowed) (o operation) {
 		switch name {
 		case "type":
 			if o.kind = p.string(); !slices.Contains(operationTypes, o.kind) {
-				p.invalid("type must be one of %s", strings.Join(operationTypes, ", "))
+				p.invalid("the field type must be one of %s", strings.Join(operationTypes, ", "))
 			}
 		case "operation_id":
 			o.id = p.string()
 			if o.step.Key = strings.ToLower(o.id); !isUUID(o.step.Key) {
-				p.invalid("operation_id must be a UUID")
+				p.invalid("the field operation_id must be a UUID")
 			}
 		case "line_item_id":
 			var err error
 			if line.ID, err = rules.ParseLineID(p.string()); err != nil {
-				p.invalid("line_item_id is not a valid line item ID")
+				p.invalid("the field line_item_id is not a valid line item ID")
 			}
 			o.line, byID = line.ID, true
 		case "sku":
@@ -329,13 +329,13 @@ func (p *parser) operation(allowed pricingAllowed) (o operation) {
 	}
 	switch bySKU := line.SKU != ""; {
 	case !slices.Contains(operationTypes, o.kind):
-		p.invalidMember("type", "type is required")
+		p.invalidMember("type", "the field type is required")
 	case o.kind == "clear" && (byID || bySKU || line.Options != nil):
-		p.invalid("clear applies to all lines and does not accept line_item_id, sku or options")
+		p.invalid("a clear operation applies to all lines and does not accept line_item_id, sku or options")
 	case o.kind != "clear" && byID == bySKU:
 		p.invalid("exactly one of line_item_id and sku is required")
 	case byID && line.Options != nil:
-		p.invalid("options can be combined with sku, but not with line_item_id")
+		p.invalid("the field options can be combined with sku, but not with line_item_id")
 	case detailed && o.kind != "add" && o.kind != "set":
 		p.invalid("only add and set operations accept unit_price, adjustable, title, image_url and metadata")
 	}
@@ -343,7 +343,7 @@ func (p *parser) operation(allowed pricingAllowed) (o operation) {
 	case counted && (o.kind == "remove" || o.kind == "clear"):
 		p.invalidMember("quantity", o.kind+" does not accept a quantity")
 	case !counted && o.kind == "set":
-		p.invalidMember("quantity", "set requires a quantity")
+		p.invalidMember("quantity", "a set operation requires a quantity")
 	}
 	return o
 }

@@ -24,7 +24,7 @@ func (p *parser) opening(q *checkout.OpenRequest, allowed pricingAllowed) (curre
 	}
 	p.fields(openingFields, func(name string) {
 		if name != "expected_total" && !allowed {
-			p.invalid("%s requires an API key with the storefront scope", name)
+			p.invalid("the field %s requires an API key with the storefront scope", name)
 		}
 		switch name {
 		case "expected_total":
@@ -66,7 +66,7 @@ func (p *parser) adjustment() (a quote.Adjustment, currency string) {
 		switch name {
 		case "type":
 			if a.Type = p.string(); !slices.Contains(adjustmentTypes, a.Type) {
-				p.invalid("type must be one of %s", strings.Join(adjustmentTypes, ", "))
+				p.invalid("the field type must be one of %s", strings.Join(adjustmentTypes, ", "))
 			}
 		case "label":
 			a.Label = p.string()
@@ -84,7 +84,7 @@ func (p *parser) adjustment() (a quote.Adjustment, currency string) {
 		case "line_item_id":
 			var err error
 			if a.Line, err = rules.ParseLineID(p.string()); err != nil || a.Line == (rules.LineID{}) {
-				p.invalid("line_item_id is not a valid line item ID")
+				p.invalid("the field line_item_id is not a valid line item ID")
 			}
 		default:
 			p.unknown(name)
@@ -107,10 +107,10 @@ func (p *parser) completion() (order string, attempt int) {
 		if name == "attempt" {
 			n := p.integer()
 			if attempt = int(n); n < 1 || n > math.MaxInt32 {
-				p.invalid("attempt must be the number of a payment attempt")
+				p.invalid("the field attempt must be the number of a payment attempt")
 			}
 		} else if order = p.string(); order == "" {
-			p.invalid("order_id must not be empty")
+			p.invalid("the field order_id must not be empty")
 		}
 	})
 	return order, attempt
@@ -120,7 +120,7 @@ func (p *parser) completion() (order string, attempt int) {
 func (p *parser) paymentPatch() (reference string) {
 	ok := p.fields([]string{"reference"}, func(string) { reference = p.string() })
 	if ok && reference == "" {
-		p.invalidMember("reference", "reference is required")
+		p.invalidMember("reference", "the field reference is required")
 	}
 	return reference
 }

@@ -48,7 +48,7 @@ func (s *Server) performCustomerMerge(w http.ResponseWriter, r *http.Request) ([
 	}
 	var from string
 	if p.fields([]string{"from_customer_id"}, func(string) { from = p.string() }) && rules.CheckCustomer(from) != nil {
-		p.invalidMember("from_customer_id", "from_customer_id must be a valid customer ID")
+		p.invalidMember("from_customer_id", "the field from_customer_id must be a valid customer ID")
 	}
 	if err := p.finish(nil, s.service.Limits()); err != nil {
 		return nil, err

@@ -116,6 +116,12 @@ func (s *shop) send(r *http.Request) response {
 	return a
 }
 
+// startsWithFieldName reports whether the first word of p's detail is a JSON name, such as that of the invalid field.
+func startsWithFieldName(p Problem) bool {
+	word, _, _ := strings.Cut(strings.ToLower(p.Detail), " ")
+	return strings.ContainsAny(word, "_[") || len(p.Errors) > 0 && strings.HasSuffix(p.Errors[0].Pointer, "/"+word)
+}
+
 // validate checks a response against the OpenAPI document and the conventions for all responses.
 func (s *shop) validate(r *http.Request, a response) {
 	s.t.Helper()
@@ -127,6 +133,9 @@ func (s *shop) validate(r *http.Request, a response) {
 		if a.header.Get("Content-Type") != "application/problem+json" || p.Status != a.status || p.Title == "" || p.Detail == "" ||
 			!strings.HasPrefix(p.Type, "/problems/") || !strings.HasPrefix(r.URL.EscapedPath(), p.Instance) || p.Instance == "" {
 			s.t.Errorf("%s %s: invalid problem response: %d %s", r.Method, r.URL, a.status, a.body)
+		}
+		if startsWithFieldName(p) {
+			s.t.Errorf("%s %s: the detail starts with a field's name, which capitalizing it misspells: %s", r.Method, r.URL, p.Detail)
 		}
 		if wait := a.status == http.StatusServiceUnavailable || a.status == http.StatusTooManyRequests; wait != (a.header.Get("Retry-After") != "") {
 			s.t.Errorf("%s %s: %d with Retry-After %q", r.Method, r.URL, a.status, a.header.Get("Retry-After"))

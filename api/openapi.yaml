@@ -1822,8 +1822,8 @@ components:
         `removed_line_item_ids` or `line_items`, then insert each element of `line_items` at its `position`.
 
         Send the `Cart-Context` of your copy. If the cart has changed since then, through another client or an earlier
-        attempt of the same request, you get the whole cart instead. Nodes of the first release always return the whole
-        cart. Without `Cart-Context` there is no such check: you can use the response for a badge or a total, but not to
+        attempt of the same request, you get the whole cart instead. A node of protocol version 1 always returns it.
+        Without `Cart-Context` there is no such check: you can use the response for a badge or a total, but not to
         update a copy, and its context and `ETag` refer to the whole cart. Other preferences are ignored.
       schema: {type: string}
       example: return=minimal
@@ -2223,7 +2223,7 @@ components:
 
         This error is also returned, with a `Retry-After` of 3600, if the cart already remembers 5,000 idempotency keys
         or 100,000 operations. A batch uses one key, and its operations count if the batch has a key or the operations
-        have IDs. While the cluster includes a node of the first release, keys and operations share the limit of 5,000.
+        have IDs. While the cluster includes a node of protocol version 1, keys and operations share the limit of 5,000.
         Keys and operations whose effects are no longer in the cart are forgotten at the first command after 48 hours.
         Line removals, and commands without a key or ID, are still accepted.
       headers:

@@ -50,7 +50,7 @@ func (s *Service) checkTerms(q *OpenRequest, d *draft) error {
 	case own && !q.Access.Trusted:
 		return &rules.Error{Reason: rules.Invalid, Detail: "only the shop's back end may send adjustments and private_metadata"}
 	case asksShop && q.Adjustments != nil:
-		return &rules.Error{Reason: rules.Invalid, Pointer: "/adjustments", Detail: "adjustments come from the shop's quote endpoint, so the request must not have any"}
+		return &rules.Error{Reason: rules.Invalid, Pointer: "/adjustments", Detail: "the adjustments come from the shop's quote endpoint, so the request must not have any"}
 	case asksShop && !q.Access.Trusted && q.ExpectedTotal == nil && d.view.Priced(): // without all prices, there was no total to see
 		return errTotalRequired
 	case own:

@@ -63,7 +63,7 @@ type checker struct {
 
 func (c *checker) each(list string, n, limit int, check func(i int)) {
 	if c.err == nil && n > limit {
-		c.err = invalid("/"+list, "%s has %d entries; at most %d are allowed", list, n, limit)
+		c.err = invalid("/"+list, "the list %s has %d entries; at most %d are allowed", list, n, limit)
 	}
 	for c.list, c.index = list, 0; c.index < n && c.err == nil; c.index++ {
 		check(c.index)
@@ -73,7 +73,7 @@ func (c *checker) each(list string, n, limit int, check func(i int)) {
 // report records a problem with a field of the current entry. An empty problem means that the field is valid.
 func (c *checker) report(field, problem string) {
 	if c.err == nil && problem != "" {
-		c.err = invalid("/"+c.list+"/"+strconv.Itoa(c.index)+"/"+field, "%s[%d].%s %s", c.list, c.index, field, problem)
+		c.err = invalid("/"+c.list+"/"+strconv.Itoa(c.index)+"/"+field, "the field %s[%d].%s %s", c.list, c.index, field, problem)
 	}
 }
 

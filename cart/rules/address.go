@@ -66,9 +66,9 @@ func (f *faults) address(pointer string, update **Address) {
 	for i, field := range a.fields() {
 		at, text := pointer+"/"+addressFields[i], Trim(*field)
 		if field != &a.Country {
-			f.text(at, addressFields[i], text, oneLine, MaxAddressField)
+			f.text(at, "the field "+addressFields[i], text, oneLine, MaxAddressField)
 		} else if _, known := slices.BinarySearch(countries, text); !known {
-			f.add(at, "country must be an ISO 3166-1 alpha-2 code in upper case, such as DE")
+			f.add(at, "the country must be an ISO 3166-1 alpha-2 code in upper case, such as DE")
 		}
 	}
 }

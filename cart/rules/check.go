@@ -94,15 +94,15 @@ func (c RemoveCode) check(Limits) (f faults) {
 
 func (c Update) check(Limits) (f faults) {
 	if c.Note != nil && *c.Note != nil {
-		f.text("/note", "note", **c.Note, prose, MaxNote)
+		f.text("/note", "the note", **c.Note, prose, MaxNote)
 	}
-	if email := trimmed(c.Email); email != "" && f.text("/email", "email", email, identifier, MaxEmail) && !isAddress(email) {
+	if email := trimmed(c.Email); email != "" && f.text("/email", "the email address", email, identifier, MaxEmail) && !isAddress(email) {
 		f.add("/email", "the value is not a valid email address")
 	}
 	f.address("/shipping_address", c.ShippingAddress)
 	f.address("/billing_address", c.BillingAddress)
 	if option := trimmed(c.ShippingOption); option != "" {
-		f.text("/shipping_option", "shipping_option", option, identifier, MaxShippingOption)
+		f.text("/shipping_option", "the shipping option", option, identifier, MaxShippingOption)
 	}
 	f.metadata(c.Metadata)
 	return f
@@ -181,7 +181,7 @@ func (f *faults) details(d Details) {
 		}
 	}
 	if d.Adjustable && d.UnitPrice == nil {
-		f.add("/adjustable", "adjustable belongs to a price, so it must be sent together with unit_price")
+		f.add("/adjustable", "the field adjustable belongs to a price, so it must be sent together with unit_price")
 	}
 	if d.Title != nil {
 		f.text("/title", "the title", *d.Title, oneLine, MaxTitle)

@@ -15,7 +15,7 @@ type Editor struct {
 	Live      LiveListings // the shop's endpoint, which takes precedence over Catalogue; may be nil
 	Trusted   bool         // the caller is a back end, which may set its own prices and add products not in the catalog
 
-	// LegacyPricing restores two rules of the first release: shoppers may raise the quantity of a line priced by a back
+	// LegacyPricing restores two older rules: shoppers may raise the quantity of a line priced by a back
 	// end, and a [Set] updates an existing line to the catalog's price unless the line is [LineRef.Required].
 	LegacyPricing bool
 

@@ -45,7 +45,7 @@ func (c *catalogConfig) flags(f *pflag.FlagSet) {
 	f.StringVar(&c.catalog, catalogFlag, "", "like --"+productsFlag+", with prices in minor units: sku,title,price,currency,image_url")
 	f.BoolVar(&c.shrinkOK, shrinkFlag, false, "reload --"+productsFlag+" even if it has lost more than half of its products")
 	f.BoolVar(&c.keepPrices, "keep-prices", false, "open checkouts at the prices in the cart, even if the catalog has changed them or no longer sells a product")
-	f.BoolVar(&c.legacyPricing, "legacy-pricing", false, "use the first release's price rules: shoppers may increase the quantity of a line priced by a back end, and a set operation takes the catalog's price")
+	f.BoolVar(&c.legacyPricing, "legacy-pricing", false, "use the older price rules: shoppers may increase the quantity of a line priced by a back end, and a set operation takes the catalog's price")
 	c.readingFlags(f)
 }
 

@@ -2335,7 +2335,7 @@ export interface components {
          *
          *     This error is also returned, with a `Retry-After` of 3600, if the cart already remembers 5,000 idempotency keys
          *     or 100,000 operations. A batch uses one key, and its operations count if the batch has a key or the operations
-         *     have IDs. While the cluster includes a node of the first release, keys and operations share the limit of 5,000.
+         *     have IDs. While the cluster includes a node of protocol version 1, keys and operations share the limit of 5,000.
          *     Keys and operations whose effects are no longer in the cart are forgotten at the first command after 48 hours.
          *     Line removals, and commands without a key or ID, are still accepted.
          */
@@ -2531,8 +2531,8 @@ export interface components {
          *     `removed_line_item_ids` or `line_items`, then insert each element of `line_items` at its `position`.
          *
          *     Send the `Cart-Context` of your copy. If the cart has changed since then, through another client or an earlier
-         *     attempt of the same request, you get the whole cart instead. Nodes of the first release always return the whole
-         *     cart. Without `Cart-Context` there is no such check: you can use the response for a badge or a total, but not to
+         *     attempt of the same request, you get the whole cart instead. A node of protocol version 1 always returns it.
+         *     Without `Cart-Context` there is no such check: you can use the response for a badge or a total, but not to
          *     update a copy, and its context and `ETag` refer to the whole cart. Other preferences are ignored.
          * @example return=minimal
          */
@@ -2990,8 +2990,8 @@ export interface operations {
                  *     `removed_line_item_ids` or `line_items`, then insert each element of `line_items` at its `position`.
                  *
                  *     Send the `Cart-Context` of your copy. If the cart has changed since then, through another client or an earlier
-                 *     attempt of the same request, you get the whole cart instead. Nodes of the first release always return the whole
-                 *     cart. Without `Cart-Context` there is no such check: you can use the response for a badge or a total, but not to
+                 *     attempt of the same request, you get the whole cart instead. A node of protocol version 1 always returns it.
+                 *     Without `Cart-Context` there is no such check: you can use the response for a badge or a total, but not to
                  *     update a copy, and its context and `ETag` refer to the whole cart. Other preferences are ignored.
                  * @example return=minimal
                  */
@@ -3117,8 +3117,8 @@ export interface operations {
                  *     `removed_line_item_ids` or `line_items`, then insert each element of `line_items` at its `position`.
                  *
                  *     Send the `Cart-Context` of your copy. If the cart has changed since then, through another client or an earlier
-                 *     attempt of the same request, you get the whole cart instead. Nodes of the first release always return the whole
-                 *     cart. Without `Cart-Context` there is no such check: you can use the response for a badge or a total, but not to
+                 *     attempt of the same request, you get the whole cart instead. A node of protocol version 1 always returns it.
+                 *     Without `Cart-Context` there is no such check: you can use the response for a badge or a total, but not to
                  *     update a copy, and its context and `ETag` refer to the whole cart. Other preferences are ignored.
                  * @example return=minimal
                  */
@@ -3232,8 +3232,8 @@ export interface operations {
                  *     `removed_line_item_ids` or `line_items`, then insert each element of `line_items` at its `position`.
                  *
                  *     Send the `Cart-Context` of your copy. If the cart has changed since then, through another client or an earlier
-                 *     attempt of the same request, you get the whole cart instead. Nodes of the first release always return the whole
-                 *     cart. Without `Cart-Context` there is no such check: you can use the response for a badge or a total, but not to
+                 *     attempt of the same request, you get the whole cart instead. A node of protocol version 1 always returns it.
+                 *     Without `Cart-Context` there is no such check: you can use the response for a badge or a total, but not to
                  *     update a copy, and its context and `ETag` refer to the whole cart. Other preferences are ignored.
                  * @example return=minimal
                  */
@@ -3331,8 +3331,8 @@ export interface operations {
                  *     `removed_line_item_ids` or `line_items`, then insert each element of `line_items` at its `position`.
                  *
                  *     Send the `Cart-Context` of your copy. If the cart has changed since then, through another client or an earlier
-                 *     attempt of the same request, you get the whole cart instead. Nodes of the first release always return the whole
-                 *     cart. Without `Cart-Context` there is no such check: you can use the response for a badge or a total, but not to
+                 *     attempt of the same request, you get the whole cart instead. A node of protocol version 1 always returns it.
+                 *     Without `Cart-Context` there is no such check: you can use the response for a badge or a total, but not to
                  *     update a copy, and its context and `ETag` refer to the whole cart. Other preferences are ignored.
                  * @example return=minimal
                  */
@@ -3435,8 +3435,8 @@ export interface operations {
                  *     `removed_line_item_ids` or `line_items`, then insert each element of `line_items` at its `position`.
                  *
                  *     Send the `Cart-Context` of your copy. If the cart has changed since then, through another client or an earlier
-                 *     attempt of the same request, you get the whole cart instead. Nodes of the first release always return the whole
-                 *     cart. Without `Cart-Context` there is no such check: you can use the response for a badge or a total, but not to
+                 *     attempt of the same request, you get the whole cart instead. A node of protocol version 1 always returns it.
+                 *     Without `Cart-Context` there is no such check: you can use the response for a badge or a total, but not to
                  *     update a copy, and its context and `ETag` refer to the whole cart. Other preferences are ignored.
                  * @example return=minimal
                  */
@@ -3557,8 +3557,8 @@ export interface operations {
                  *     `removed_line_item_ids` or `line_items`, then insert each element of `line_items` at its `position`.
                  *
                  *     Send the `Cart-Context` of your copy. If the cart has changed since then, through another client or an earlier
-                 *     attempt of the same request, you get the whole cart instead. Nodes of the first release always return the whole
-                 *     cart. Without `Cart-Context` there is no such check: you can use the response for a badge or a total, but not to
+                 *     attempt of the same request, you get the whole cart instead. A node of protocol version 1 always returns it.
+                 *     Without `Cart-Context` there is no such check: you can use the response for a badge or a total, but not to
                  *     update a copy, and its context and `ETag` refer to the whole cart. Other preferences are ignored.
                  * @example return=minimal
                  */
@@ -3663,8 +3663,8 @@ export interface operations {
                  *     `removed_line_item_ids` or `line_items`, then insert each element of `line_items` at its `position`.
                  *
                  *     Send the `Cart-Context` of your copy. If the cart has changed since then, through another client or an earlier
-                 *     attempt of the same request, you get the whole cart instead. Nodes of the first release always return the whole
-                 *     cart. Without `Cart-Context` there is no such check: you can use the response for a badge or a total, but not to
+                 *     attempt of the same request, you get the whole cart instead. A node of protocol version 1 always returns it.
+                 *     Without `Cart-Context` there is no such check: you can use the response for a badge or a total, but not to
                  *     update a copy, and its context and `ETag` refer to the whole cart. Other preferences are ignored.
                  * @example return=minimal
                  */
@@ -3769,8 +3769,8 @@ export interface operations {
                  *     `removed_line_item_ids` or `line_items`, then insert each element of `line_items` at its `position`.
                  *
                  *     Send the `Cart-Context` of your copy. If the cart has changed since then, through another client or an earlier
-                 *     attempt of the same request, you get the whole cart instead. Nodes of the first release always return the whole
-                 *     cart. Without `Cart-Context` there is no such check: you can use the response for a badge or a total, but not to
+                 *     attempt of the same request, you get the whole cart instead. A node of protocol version 1 always returns it.
+                 *     Without `Cart-Context` there is no such check: you can use the response for a badge or a total, but not to
                  *     update a copy, and its context and `ETag` refer to the whole cart. Other preferences are ignored.
                  * @example return=minimal
                  */
@@ -4795,8 +4795,8 @@ export interface operations {
                  *     `removed_line_item_ids` or `line_items`, then insert each element of `line_items` at its `position`.
                  *
                  *     Send the `Cart-Context` of your copy. If the cart has changed since then, through another client or an earlier
-                 *     attempt of the same request, you get the whole cart instead. Nodes of the first release always return the whole
-                 *     cart. Without `Cart-Context` there is no such check: you can use the response for a badge or a total, but not to
+                 *     attempt of the same request, you get the whole cart instead. A node of protocol version 1 always returns it.
+                 *     Without `Cart-Context` there is no such check: you can use the response for a badge or a total, but not to
                  *     update a copy, and its context and `ETag` refer to the whole cart. Other preferences are ignored.
                  * @example return=minimal
                  */
