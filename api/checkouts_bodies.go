@@ -92,7 +92,7 @@ func (p *parser) adjustment() (a quote.Adjustment, currency string) {
 	})
 	for _, name := range []string{"type", "label", "amount"} {
 		if ok && !slices.Contains(present, name) {
-			p.invalidMember(name, name+" is required")
+			p.invalidMember(name, "the field "+name+" is required")
 		}
 	}
 	return a, currency
