@@ -214,7 +214,7 @@ func (s *Service) trimLog() {
 			continue
 		}
 		age := localLogAge
-		if regions := s.replicatorCaps.confirmer; regions != nil && regions.Regions() > 1 {
+		if regions := s.replicatorCaps.confirmer; regions != nil && regions.Regions() > 1 && s.usesLog() {
 			age = remoteLogAge
 		}
 		err := s.storeCaps.log.TrimLog(s.tasks.Context(), age)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/exaring/otelpgx"
 
@@ -30,7 +31,7 @@ func (n *Node) openStore(ctx context.Context) (err error) {
 	o := postgres.Options{Logger: n.log, Lazy: c.Cluster.Keys != nil, FsyncElsewhere: c.FsyncElsewhere, URLFile: c.DatabaseURLFile}
 	o.Replicated, o.Landmarks = c.Cluster.Keys != nil, n.savedDatabaseFingerprint()
 	if n.tracer != nil {
-		o.Tracer = otelpgx.NewTracer(otelpgx.WithTracerProvider(n.tracer))
+		o.Tracer = otelpgx.NewTracer(otelpgx.WithTracerProvider(n.tracer), otelpgx.WithSpanNameCtxFunc(statementSpanName))
 	}
 	s, err := postgres.Open(ctx, c.DatabaseURL, o)
 	if err == nil {
@@ -38,6 +39,11 @@ func (n *Node) openStore(ctx context.Context) (err error) {
 		n.retireOldStore()
 	}
 	return err
+}
+
+// statementSpanName names a span after the statement's operation. A commit is an INSERT, even if a WITH clause wraps it.
+func statementSpanName(ctx context.Context, statement string) string {
+	return otelpgx.SQLOperationName(ctx, strings.TrimPrefix(statement, "WITH written AS ("))
 }
 
 // journalBytes returns the journal size at which SQLite writes snapshots. Until then, the journal's changes are also kept

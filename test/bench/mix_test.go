@@ -110,6 +110,8 @@ func measureMixSample(b *testing.B, s system, baseline *harness.Process) (t mixS
 	nodes, stores := s.cpu(b)
 	t.nodeCores, t.storeCores = (nodes-nodesBefore)/t.busy.took.Seconds(), (stores-storesBefore)/t.busy.took.Seconds()
 
+	awaitSaved(s.nodes) // or the latencies would include saving the heavier load
+	l.wakeCarts()
 	t.light = l.openLoop(keyedMix, benchRate, *benchDuration)
 	for _, n := range s.nodes {
 		t.memory = max(t.memory, float64(n.Memory("VmHWM")>>20))
