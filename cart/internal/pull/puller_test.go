@@ -383,7 +383,7 @@ func TestTwoRegionsSendEachCartOnce(t *testing.T) {
 	}{
 		"equal":   {100_000, 100_000, 30 * time.Second},
 		"slow":    {10_000_000, 10_000, 10 * time.Second},
-		"stalled": {10_000_000, 100, 15 * time.Second},
+		"stalled": {10_000_000, 100, maxClaimWait + 5*time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -410,6 +410,23 @@ func TestTwoRegionsSendEachCartOnce(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestTwoRegionsSendLargeCartsOnceOverSlowLinks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const carts = 10
+		local, us, ap := newStore(), newRemote(), newRemote()
+		for _, r := range []*remote{us, ap} {
+			r.fill(carts, 100_000)
+			r.rate = 25_000
+		}
+		n := startNode(t, local, map[string]*remote{"us": us, "ap": ap})
+		n.awaitCurrent(t, "us")
+		n.awaitCurrent(t, "ap")
+		if sent := us.sent() + ap.sent(); sent != carts {
+			t.Errorf("%d states were sent for %d carts", sent, carts)
+		}
+	})
 }
 
 func TestCompare(t *testing.T) {

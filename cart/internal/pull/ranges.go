@@ -10,8 +10,9 @@ import (
 	"cartd/cart/rules"
 )
 
-// maxClaimWait is longer than a range takes to copy from a region that is making progress.
-const maxClaimWait = 10 * time.Second
+// maxClaimWait allows for a range with several large carts on a slow link. A dead region delays the others for less,
+// because its query fails.
+const maxClaimWait = time.Minute
 
 // ranges keeps two regions from sending the same carts at once. A range is copied from one region at a time, so the
 // next one finds only versions to compare. The faster region has the larger pages and gets ahead, after which neither
