@@ -16,7 +16,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	testutil.LimitChecks(testutil.UnderRace(5, 20))
+	testutil.LimitChecks(20)
 	goleak.VerifyTestMain(m)
 }
 
