@@ -42,14 +42,13 @@ func TestAuditRestoresDeletedRows(t *testing.T) {
 	startEU()
 	harness.Await(t, "eu is filled", func() bool {
 		return rows(euURL) == "20" && slices.ContainsFunc(eu, func(m *harness.Member) bool {
-			regions := m.Status().Regions
+			regions := m.Debug().Regions
 			return len(regions) == 1 && regions[0].Pull != nil && regions[0].Pull.Current && !regions[0].Pull.FullPass
 		})
 	})
 	harness.AwaitPlaced(t, eu...)
-	follower := eu[slices.IndexFunc(eu, func(m *harness.Member) bool { return !m.Status().Audit.Coordinator })]
+	follower := eu[slices.IndexFunc(eu, func(m *harness.Member) bool { return !m.Debug().Audit.Coordinator })]
 
-	// A node takes the loss of all rows for an emptied database, so the fingerprint's samples must not all go.
 	harness.Query(t, euURL, "WITH gone AS (DELETE FROM carts WHERE id IN (SELECT id FROM carts ORDER BY id OFFSET 10 LIMIT 3) RETURNING 1) SELECT count(*)::text FROM gone")
 	if code, output := cartd(follower, "audit", "--wait"); code != 0 || !strings.Contains(output, "20 carts, 3 repaired") {
 		t.Fatalf("cartd audit exited with %d, want 0 and 3 of 20 carts repaired", code)
@@ -58,7 +57,7 @@ func TestAuditRestoresDeletedRows(t *testing.T) {
 		if _, output := cartd(m, "status", "--all"); !strings.Contains(output, "(20 carts, 3 repaired)") || !strings.Contains(output, "by change log; us current") {
 			t.Error("the status does not show the audit and the pull")
 		}
-		if last := m.Status().Audit.Last; last == nil || last.Repaired != 3 {
+		if last := m.Debug().Audit.Last; last == nil || last.Repaired != 3 {
 			t.Errorf("a node reports the last pass as %+v, want 3 carts repaired", last)
 		}
 	}
@@ -69,9 +68,7 @@ func TestAuditRestoresDeletedRows(t *testing.T) {
 	if code, output := cartd(follower, "audit", "--wait", "--rate", "5000"); code != 1 || !strings.Contains(output, "left out us") {
 		t.Errorf("cartd audit exited with %d, want 1 because us is left out", code)
 	}
-	if got := rows(euURL); got != "20" {
-		t.Errorf("the database has %s carts, want 20: the nodes save the deleted one again", got)
-	}
+	harness.Await(t, "the nodes have saved the deleted cart again", func() bool { return rows(euURL) == "20" })
 	if _, output := cartd(follower, "status"); !strings.Contains(output, "the last pass left out us") {
 		t.Error("the status does not say that us was left out")
 	}
