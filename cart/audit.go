@@ -3,6 +3,7 @@ package cart
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"cartd/cart/internal/audit"
 	"cartd/cart/rules"
@@ -47,6 +48,7 @@ func (s *Service) newAuditor(rate int) *audit.Auditor {
 		Rate:        max(0, cmp.Or(rate, DefaultAuditRate)),
 		Coordinates: s.coordinates,
 		Upgraded:    func() bool { return s.AllKnow(rules.WireSelling) },
+		Filling:     s.filling,
 		Regions:     s.auditedRegions,
 		Compare:     s.auditRegion,
 		Review:      s.auditReview,
@@ -58,7 +60,25 @@ func (s *Service) auditedRegions() []string {
 	if !s.usesLog() {
 		return nil
 	}
-	return s.replicatorCaps.log.RemoteRegions()
+	regions := s.replicatorCaps.log.RemoteRegions()
+	if r, ok := s.replicator.(regionRecaller); ok { // so that the pass reports them as left out
+		regions = slices.Concat(regions, r.Recalled())
+		slices.Sort(regions)
+	}
+	return slices.Compact(regions)
+}
+
+// regionRecaller is a [Replicator] that remembers regions which it has not seen since startup.
+type regionRecaller interface {
+	Recalled() []string
+}
+
+// filling reports whether the pull is making progress in comparing all carts with a region.
+func (s *Service) filling() bool {
+	return slices.ContainsFunc(s.PullStatus(), func(p PullStatus) bool {
+		_, reachable := s.replicatorCaps.log.Losses(p.Region)
+		return p.FullPass && p.Err == nil && reachable
+	})
 }
 
 func (s *Service) auditRegion(ctx context.Context, region string, r audit.Range, limit int) (audit.Compared, error) {

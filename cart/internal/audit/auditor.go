@@ -34,6 +34,8 @@ type Options struct {
 	Coordinates func() bool
 	// Upgraded reports whether all nodes record their changes in the change log and the review queues. It must do no I/O.
 	Upgraded func() bool
+	// Filling reports whether all carts are being pulled from a region anyway. A periodic pass waits for that to end.
+	Filling func() bool
 	// Regions returns the remote regions to compare with.
 	Regions func() []string
 	// Compare pulls what the store lacks of a region's first limit carts in r.

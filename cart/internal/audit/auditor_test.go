@@ -261,6 +261,16 @@ func TestPassFollowsAnUpgrade(t *testing.T) {
 	})
 }
 
+func TestPeriodicPassWaitsForAFill(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newWorld(10).start(t, DefaultRate, 0)
+		n.filling.Store(true)
+		n.wantLast(t, time.Minute, 0)
+		n.filling.Store(false)
+		n.wantLast(t, time.Minute, 1)
+	})
+}
+
 func TestClocks(t *testing.T) {
 	const year = 365 * day
 	// run runs a process with the given clock, and returns the number of completed passes.

@@ -167,8 +167,8 @@ func (w *world) review(_ context.Context, r Range) (Reviewed, error) {
 // node is a process with an Auditor. It starts as an upgraded coordinator.
 type node struct {
 	*Auditor
-	follower, mixed atomic.Bool
-	offset          atomic.Int64 // of its wall clock
+	follower, mixed, filling atomic.Bool
+	offset                   atomic.Int64 // of its wall clock
 }
 
 func (w *world) start(t *testing.T, rate int, offset time.Duration) *node {
@@ -181,6 +181,7 @@ func (w *world) start(t *testing.T, rate int, offset time.Duration) *node {
 		Logger:      slog.New(slog.DiscardHandler),
 		Coordinates: func() bool { return !n.follower.Load() },
 		Upgraded:    func() bool { return !n.mixed.Load() },
+		Filling:     n.filling.Load,
 		Regions:     w.regionNames, Compare: w.compare, Review: w.review,
 	})
 	n.o.Tasks.Go(n.Run)

@@ -90,7 +90,7 @@ func (l *loop) turn() time.Duration {
 		l.began, l.dirty, l.walker = l.o.Clock.Elapsed(), true, walker{o: &l.o}
 	}
 	delay := checkEvery
-	if p := &l.record.Current; l.proceeds(p) && (upgraded || mixed || p.Requested) {
+	if p := &l.record.Current; l.proceeds(p) && (p.Requested || (upgraded || mixed) && !l.o.Filling()) {
 		if l.o.Clock.Elapsed() >= l.nextStep {
 			l.step()
 		}

@@ -38,11 +38,18 @@ type AuditPass struct {
 
 // Counts describes what the pass has done, such as "1200 carts, 3 repaired".
 func (p *AuditPass) Counts() string {
-	text := fmt.Sprintf("%d carts, %d repaired", p.Carts, p.Repaired)
+	text := fmt.Sprintf("%s, %d repaired", countCarts(p.Carts), p.Repaired)
 	if p.Queued > 0 {
 		text += fmt.Sprintf(", %d queued for review", p.Queued)
 	}
 	return text
+}
+
+func countCarts(n int64) string {
+	if n == 1 {
+		return "1 cart"
+	}
+	return fmt.Sprintf("%d carts", n)
 }
 
 // Percent returns the progress, rounded down.

@@ -63,7 +63,7 @@ func (doc *Document) changeLogSummary() string {
 	parts := []string{"by change log"}
 	for _, r := range doc.Regions {
 		if p := r.Pull; p != nil {
-			parts = append(parts, fmt.Sprintf("%s %s, %d carts pulled", r.Region, p.state(), p.Carts))
+			parts = append(parts, fmt.Sprintf("%s %s, %s pulled", r.Region, p.state(), countCarts(p.Carts)))
 		}
 	}
 	if text := strings.Join(parts, "; "); len(text) <= screenWidth-len("repair in : ")-len(doc.region()) {

@@ -19,9 +19,10 @@ func TestAuditRestoresDeletedRows(t *testing.T) {
 	key, euURL, usURL := strings.TrimSpace(harness.Keygen(t)), pgtest.New(t), pgtest.New(t)
 	common := []string{"--wan-listen", "127.0.0.1:0", "--drain-time", "0s", "--audit-rate", "0", "--database-lag", "0s"}
 	us := harness.StartMember(t, key, nil, slices.Concat(common, []string{"--region", "us", "--database-url", usURL})...)
+	usWAN := us.Debug().WANAddress
 	var eu []*harness.Member
 	startEU := func() {
-		m := harness.StartMember(t, key, eu, slices.Concat(common, []string{"--region", "eu", "--database-url", euURL, "--join-wan", us.Debug().WANAddress})...)
+		m := harness.StartMember(t, key, eu, slices.Concat(common, []string{"--region", "eu", "--database-url", euURL, "--join-wan", usWAN})...)
 		m.WantReady()
 		eu = append(eu, m)
 	}
@@ -73,7 +74,16 @@ func TestAuditRestoresDeletedRows(t *testing.T) {
 		t.Error("the status does not say that us was left out")
 	}
 
-	request, err := http.NewRequestWithContext(t.Context(), http.MethodPut, follower.Admin+"/audit?rate=0", nil)
+	for _, m := range eu {
+		m.Halt()
+	}
+	eu = nil
+	startEU() // it knows of us only from the database
+	if code, output := cartd(eu[0], "audit", "--wait"); code != 1 || !strings.Contains(output, "left out us") {
+		t.Errorf("cartd audit exited with %d after a restart, want 1 because us is left out", code)
+	}
+
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodPut, eu[0].Admin+"/audit?rate=0", nil)
 	harness.NoError(t, err)
 	if a, _ := harness.Send(http.DefaultClient, request); a.Status != http.StatusBadRequest {
 		t.Errorf("a rate of 0 got %d, want 400", a.Status)
