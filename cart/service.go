@@ -38,6 +38,9 @@ type Options struct {
 	// again after a failover. They may use a quarter of Memory, or at least 32 MiB, in addition to it. Zero disables
 	// retention.
 	DatabaseLag time.Duration
+	// FullIndex ignores the store's change log. The node then indexes and scans all stored carts of its slots, as it does
+	// with a store that has none.
+	FullIndex bool
 	// AuditRate is how many stored carts the daily audit checks in a second; [DefaultAuditRate] if zero. If it is
 	// negative, the audit runs only after [Service.StartAudit]. Only a [store.Bookmarker] is audited.
 	AuditRate int
@@ -52,7 +55,7 @@ type Options struct {
 	ShopScope func(sku string) bool
 	// KeepPrices makes quotes and checkouts use the prices that the cart has, without consulting the catalog.
 	KeepPrices bool
-	// LegacyPricing selects the price rules of the first release; see [rules.Editor].
+	// LegacyPricing selects the earlier price rules; see [rules.Editor].
 	LegacyPricing bool
 
 	Now       func() time.Time     // the wall clock; [time.Now] if nil
@@ -143,6 +146,9 @@ func New(o Options) *Service {
 	}
 	if s.scheduler == nil {
 		s.scheduler = sched.Runtime{}
+	}
+	if o.FullIndex {
+		s.storeCaps.log = nil
 	}
 	s.caughtUp = customerCarts{s}.CaughtUp
 	s.initParts(o)

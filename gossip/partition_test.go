@@ -100,7 +100,7 @@ func TestShortPartitionHealsQuickly(t *testing.T) {
 	dropping := func(h *memoryHost) Network { return droppingHost{h} }
 	isolate := func(n *memoryNetwork) { n.cut(hosts[2:], hosts[:2]) }
 	lengths := []time.Duration{20 * time.Second, 45 * time.Second}
-	for ms := 3000; ms <= 9000; ms += testutil.Size(1500, 250) {
+	for ms := 3000; ms <= 9000; ms += testutil.UnderRace(3000, testutil.Size(1500, 250)) {
 		lengths = append(lengths, time.Duration(ms)*time.Millisecond)
 	}
 	for _, tt := range []struct {

@@ -254,9 +254,10 @@ const setForTransaction = `SELECT pg_is_in_recovery(), pg_postmaster_start_time(
 var errPooledStandby = &pgconn.PgError{Severity: "ERROR", Code: "25006", Message: "the connection pooler routes to a standby"}
 
 // setForSession applies the settings to the session, if the backend's process id is the one that the client was given.
-// A pooler makes up that id, so the statement does nothing behind one.
+// A pooler makes up that id, so the statement does nothing behind one. It skips the settings that a server which
+// only resembles PostgreSQL may lack.
 const setForSession = `SELECT set_config(name, setting, false) FROM unnest($1::TEXT[], $2::TEXT[]) AS s (name, setting)
-	WHERE pg_backend_pid()::BIGINT = $3`
+	WHERE pg_backend_pid()::BIGINT = $3 AND current_setting(name, true) IS NOT NULL`
 
 // begin applies the settings to the session of a new connection. It reports whether the connection is direct, that is,
 // not through a pooler.

@@ -237,6 +237,9 @@ func (c *Core) deliverRemote(p *peer, r *region, x *envelope) {
 	if from := c.remoteLocked(r, x.origin); from != nil && x.item.kind == kindState {
 		c.stateReceivedLocked(from, x.item.id)
 	}
+	if !held && !needsState { // no session will find the change once it is saved
+		r.needPull()
+	}
 	if held && x.item.kind == kindState {
 		c.noteCartFilledLocked(x.item.id)
 	}

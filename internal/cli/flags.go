@@ -27,6 +27,7 @@ type config struct {
 	maxQuantity int64
 	memory      byteSize
 	auditRate   int
+	fullIndex   bool
 	access      accessConfig
 	shop        shopConfig
 	customers   customersConfig
@@ -54,6 +55,7 @@ func (c *config) flags(f *pflag.FlagSet) {
 	f.Int64Var(&c.maxQuantity, "max-quantity", defaults.Limits.Quantity, "maximum units per line, 1 to 1000000")
 	f.Var(&c.memory, "memory", "memory budget for carts, such as 512MiB; the least recently used carts are evicted; the whole process uses more")
 	f.IntVar(&c.auditRate, "audit-rate", defaults.AuditRate, "stored carts that the daily audit checks per second; with 0 it runs only on cartd audit")
+	f.BoolVar(&c.fullIndex, "full-index", false, "keep no change log in PostgreSQL; the nodes of all regions then index every stored cart, and scan their databases every minute")
 	c.public.flags(f)
 	c.access.flags(f)
 	c.shop.flags(f)
@@ -88,6 +90,7 @@ func (c *config) node() node.Config {
 		Limits:          rules.Limits{Lines: c.maxLines, Quantity: c.maxQuantity},
 		Memory:          int64(c.memory),
 		AuditRate:       c.auditRate,
+		FullIndex:       c.fullIndex,
 		Dev:             c.dev,
 		APIKeysFile:     c.access.secret.file,
 		APIKeys:         c.access.keys,

@@ -21,7 +21,7 @@ func ServeFlagGroups() []FlagGroup {
 		{"Getting started", []string{"listen", "data-dir", "products", "api-keys-file", "api-keys", "cors-origin", "dev"}},
 		{"Listeners", []string{"bind", "platform-env", "admin-listen", "tls-cert", "tls-key", "dev-host"}},
 		{"Proxies and networks", []string{"trusted-proxy", "trusted-hops", "client-ip-header", "proxy-protocol", "idle-timeout", "allow-http"}},
-		{"Storage", []string{"database-url", "database-url-file", "memory", "durability", "database-lag", "database-fsync-elsewhere", "audit-rate"}},
+		{"Storage", []string{"database-url", "database-url-file", "memory", "durability", "database-lag", "database-fsync-elsewhere", "audit-rate", "full-index"}},
 		{"Cluster", []string{
 			"cluster-key-file", "cluster-key", "join", "gossip-listen", "link-listen", "advertise-host", "zone",
 			"replicas", "tolerate", "drain-time", "flush-time",

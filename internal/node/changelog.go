@@ -14,10 +14,12 @@ func (n *Node) changeLogStatus(doc *status.Document) *status.ChangeLog {
 		return &status.ChangeLog{Used: true}
 	case n.config.DatabaseURL == "":
 		return &status.ChangeLog{WhyNot: "SQLite stores have no change log"}
+	case n.config.FullIndex:
+		return &status.ChangeLog{WhyNot: "--full-index is set"}
 	case len(doc.Outdated) > 0:
 		return &status.ChangeLog{WhyNot: "an older release is running"}
 	}
-	return &status.ChangeLog{WhyNot: "another node uses SQLite, or ran an older release when last seen"}
+	return &status.ChangeLog{WhyNot: "another node uses SQLite or --full-index, or ran an older release when last seen"}
 }
 
 // fillPulls adds the coordinator's progress with each remote region.

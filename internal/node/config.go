@@ -28,6 +28,7 @@ type Config struct {
 
 	Durability  store.Durability // for requests without a Cart-Durability header
 	DatabaseLag time.Duration    // how long after a commit a PostgreSQL failover may still lose it
+	FullIndex   bool             // keep no change log, and scan all stored carts instead
 	AuditRate   int              // carts a second; 0 turns the periodic audit off
 
 	Limits rules.Limits

@@ -22,7 +22,7 @@ func (n *Node) startService(ctx context.Context) error {
 	c := n.config
 	o := cart.Options{Store: n.store, Limits: c.Limits, Catalogue: n.catalog.Load, Memory: c.Memory, Logger: n.log}
 	o.KeepPrices, o.LegacyPricing = c.KeepPrices, c.LegacyPricing
-	o.AuditRate = cmp.Or(c.AuditRate, -1)
+	o.AuditRate, o.FullIndex = cmp.Or(c.AuditRate, -1), c.FullIndex
 	if c.DatabaseURL != "" {
 		o.Shared, o.DatabaseLag = true, c.DatabaseLag
 	}
@@ -104,7 +104,7 @@ type lateCarts struct {
 func (n *Node) gossipOptions(carts *lateCarts) gossip.Options {
 	c := n.config.Cluster
 	var log replication.LogCarts
-	if _, ok := store.As[store.ChangeLog](n.store); ok && n.config.DatabaseURL != "" {
+	if _, ok := store.As[store.ChangeLog](n.store); ok && n.config.DatabaseURL != "" && !n.config.FullIndex {
 		log = carts
 	}
 	return gossip.Options{

@@ -89,3 +89,22 @@ func TestAuditRestoresDeletedRows(t *testing.T) {
 		t.Errorf("a rate of 0 got %d, want 400", a.Status)
 	}
 }
+
+func TestFullIndexInOneRegion(t *testing.T) {
+	t.Parallel()
+	key, euURL, usURL := strings.TrimSpace(harness.Keygen(t)), pgtest.New(t), pgtest.New(t)
+	common := []string{"--wan-listen", "127.0.0.1:0", "--drain-time", "0s", "--audit-rate", "0"}
+	us := harness.StartMember(t, key, nil, slices.Concat(common, []string{"--region", "us", "--database-url", usURL, "--full-index"})...)
+	us.WantReady()
+	us.Create(1)
+	eu := harness.StartMember(t, key, nil, slices.Concat(common, []string{"--region", "eu", "--database-url", euURL, "--join-wan", us.Debug().WANAddress})...)
+	harness.Await(t, "eu is filled", func() bool { return harness.Query(t, euURL, "SELECT count(*)::text FROM carts") == "1" })
+	for _, m := range []*harness.Member{us, eu} {
+		if log := m.Debug().ChangeLog; log.Used || !strings.Contains(log.WhyNot, "--full-index") {
+			t.Errorf("the status of the change log is %+v", log)
+		}
+	}
+	if rows := harness.Query(t, usURL, "SELECT count(*)::text FROM fragments WHERE length(id) > 16"); rows != "0" {
+		t.Errorf("the node with --full-index wrote %s rows of a log", rows)
+	}
+}
