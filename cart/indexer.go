@@ -192,7 +192,7 @@ func (c *comparison) upTo(shard int) bool {
 // reconcile starts reconciling one cart, and pauses after each batch. It returns false if the Service is closed
 // meanwhile.
 func (c *comparison) reconcile(d difference) bool {
-	c.service.indexer.reconcile(d.resident, d.first)
+	c.service.indexer.reconcile(d)
 	c.differed = append(c.differed, d.resident)
 	if c.refreshed++; c.refreshed%refreshBatch != 0 {
 		return true
@@ -206,6 +206,7 @@ type difference struct {
 	id       rules.ID
 	resident *resident // set once the cart is pinned
 	first    bool      // the cart is stored, and this is the first scan of its slot
+	missed   bool      // the store may have changes that the change log will not show
 }
 
 // compare checks the index against the stored versions, for the slots that were scanned and are still owned. It
@@ -272,16 +273,19 @@ func (sh *shard) pin(id rules.ID) *resident {
 
 // reconcile handles a resident cart whose stored version differs. Either the store has changes from a node that has
 // died since, or it has lost changes. A dirty cart differs anyway and is not refreshed, except in the first scan of its
-// slot, when it came from a peer rather than from the store.
-func (x *indexer) reconcile(r *resident, first bool) {
-	s := x.service
+// slot, when it came from a peer rather than from the store, and after entries of the log may have been missed.
+func (x *indexer) reconcile(d difference) {
+	s, r := x.service, d.resident
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.pinned = false
 	switch {
-	case !first && r.dirtyLocked():
+	case !d.first && r.dirtyLocked():
 		if s.mode.sharesStore() {
 			r.stored = extent{} // the store may have lost changes, so save the whole cart regardless of other nodes' watermarks
+		}
+		if d.missed {
+			s.loader.refreshLocked(r)
 		}
 	case s.clock.Moment().Purged(r.latest): // the store has purged it too
 		s.dropLocked(r)

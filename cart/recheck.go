@@ -83,7 +83,7 @@ func (c *recheck) check(ids []rules.ID, stored []store.StoredVersion) bool {
 	var differ []difference
 	for _, id := range ids {
 		if sh := c.service.shard(id); sh.differsFromStore(id, versions[id]) {
-			differ = append(differ, difference{id: id, resident: sh.pin(id)})
+			differ = append(differ, difference{id: id, resident: sh.pin(id), missed: c.urgent})
 		}
 	}
 	for _, d := range differ {

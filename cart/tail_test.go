@@ -162,6 +162,22 @@ func TestIdleNodeReadsOnlyTheLog(t *testing.T) {
 	})
 }
 
+// Saving the cart adds no entry to the log, because the store has all of it already.
+func TestDirtyCartIsRefreshedAfterMissedEntries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db := newLoggingStore()
+		s, _ := startLogging(t, db)
+		f := residentAt(t, s, db)
+		if held, _ := s.Deliver(1, f.id, crdt.AppendDelta(nil, f.deltas[2])); !held {
+			t.Fatal("the delta was rejected")
+		}
+		db.locked(func() { db.carts[f.id] = f.states[3] })
+		s.indexer.compareSoon()
+		synctest.Wait()
+		wantUnits(t, s, f, 3)
+	})
+}
+
 func TestLoggedChangeReachesAResidentCart(t *testing.T) {
 	for name, prepare := range map[string]func(*Service){"awake": func(*Service) {}, "idle": makeAllIdle} {
 		t.Run(name, func(t *testing.T) {
