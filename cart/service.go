@@ -161,7 +161,9 @@ func New(o Options) *Service {
 	s.scheduler.Go(s.committer.Run)
 	s.retention.start(o.DatabaseLag)
 	s.tasks.Go(s.janitor.run)
-	s.tasks.Go(s.auditor.Run)
+	if s.storeCaps.bookmarks != nil {
+		s.tasks.Go(s.auditor.Run)
+	}
 	if s.mode.clustered() {
 		s.flusher.pause = minPause
 		s.tasks.Go(s.flusher.run)
