@@ -10,6 +10,7 @@ type bug struct {
 	fault    string   // the fault that exposes it, or empty for any
 }
 
+// bugs show in a single region. The lists in this file run without change logs; see log_bugs_test.go for the others.
 var bugs = []bug{
 	{
 		"keep owning slots while draining", "gossip",
@@ -280,13 +281,13 @@ var bugsBetweenRegions = []bug{
 	},
 	{
 		"skip the periodic repair between regions", "gossip",
-		"return p.region != nil && !p.shared.empty()", "return false && !p.shared.empty()",
+		"return p.region != nil && !c.usesLog", "return false && !c.usesLog",
 		[]string{"convergence"},
 		"",
 	},
 	{
 		"become active before syncing with remote regions", "gossip",
-		"return p.up && p.needsSync }) {", "return false }) {",
+		"return p.up && p.needsSync }) ||", "return false }) ||",
 		[]string{"recovery"},
 		"lose a region",
 	},
@@ -301,7 +302,7 @@ var customerBugs = []bug{
 	},
 	{
 		"keep a guest cart that was merged into an erased cart", "cart",
-		"_, err := m.eraseGuest(ctx, id, store.Default)", "var err error",
+		"_, err := m.eraseGuest(ctx, id, want)", "var err error",
 		[]string{"resurfaced"},
 		"",
 	},

@@ -21,7 +21,7 @@ func plantAll(t *testing.T) *overlay.Overlay {
 	o := overlay.New(t)
 	insertions := map[string][]insertion{}
 	var constants []string
-	for _, b := range slices.Concat(bugs, bugsBetweenRegions, customerBugs) {
+	for _, b := range slices.Concat(bugs, bugsBetweenRegions, customerBugs, logBugs, pullBugs, queueBugs) {
 		path, source := b.find(t)
 		file, err := parser.ParseFile(token.NewFileSet(), path, source, parser.SkipObjectResolution)
 		if err != nil {

@@ -41,9 +41,12 @@ func TestPlantedBugs(t *testing.T) {
 			})
 		}
 	}
-	run(bugs, simulation{binary, "TestSimulation", "1"})
-	run(bugsBetweenRegions, simulation{binary, "TestSimulation", "2"})
-	run(customerBugs, simulation{binary, "TestCustomers", "2"})
+	run(bugs, simulation{binary, "TestSimulation", "1", "none"})
+	run(bugsBetweenRegions, simulation{binary, "TestSimulation", "2", "none"})
+	run(customerBugs, simulation{binary, "TestCustomers", "2", "none"})
+	run(logBugs, simulation{binary, "TestSimulation", "1", "all"})
+	run(pullBugs, simulation{binary, "TestSimulation", "2", "all"})
+	run(queueBugs, simulation{binary, "TestCustomers", "2", "all"})
 }
 
 func readSeeds(t *testing.T) (seeds map[string]int) {
@@ -67,8 +70,8 @@ func writeSeeds(t *testing.T, seeds map[string]int) {
 	}
 }
 
-// simulation selects a test of package sim and its number of regions.
-type simulation struct{ binary, test, regions string }
+// simulation selects a test of package sim, its number of regions, and the stores that have a change log.
+type simulation struct{ binary, test, regions, log string }
 
 var verdict = regexp.MustCompile(`seed (\d+): ([a-z-]+): .*`)
 
@@ -76,7 +79,8 @@ var verdict = regexp.MustCompile(`seed (\d+): ([a-z-]+): .*`)
 func (s simulation) catch(t *testing.T, b *bug, first int) (seed int) {
 	run := exec.Command(s.binary, "-test.run=^"+s.test+"$")
 	run.Dir = t.TempDir()
-	run.Env = append(os.Environ(), "PLANTED="+b.name, "FAULT="+b.fault, "REGIONS="+s.regions, "FIRST="+strconv.Itoa(first), "SEEDS=1000", "FAILURES=1")
+	run.Env = append(os.Environ(), "PLANTED="+b.name, "FAULT="+b.fault, "REGIONS="+s.regions, "LOG="+s.log,
+		"FIRST="+strconv.Itoa(first), "SEEDS=1000", "FAILURES=1")
 	out, err := run.CombinedOutput()
 	if err == nil {
 		t.Fatal("no seed fails")

@@ -445,7 +445,51 @@ func (c *checker) differences(stored bool) string {
 			}
 		}
 	}
+	if w.logMode() {
+		return c.ownersDiffer()
+	}
 	return c.digestsDiffer()
+}
+
+// ownersDiffer describes two owners of a cart that have different states of it, or returns "" if there are none. An
+// owner that does not have the cart in memory has the state that it would load.
+func (c *checker) ownersDiffer() string {
+	live := c.world.live()
+	for _, s := range c.subjects {
+		var first *node
+		var want crdt.State
+		for _, n := range live {
+			if !n.owns(s.id) {
+				continue
+			}
+			var k knowledge
+			if memory := n.memory(s.id); memory.resident {
+				k.add(memory.state(), nil)
+			} else {
+				k.add(n.store.last(s.id).state, memory.fragments)
+			}
+			if has := k.whole(); first == nil {
+				first, want = n, has
+			} else if !sameVersion(&has, &want) {
+				return fmt.Sprintf("%s has %s at %s, but %s at %s", s.label, c.world.vector(&want), first.name(), c.world.vector(&has), n.name())
+			}
+		}
+	}
+	return ""
+}
+
+// storesDiffer describes two regions whose databases have different states of a cart, or returns "" if there are none.
+func (c *checker) storesDiffer() string {
+	w := c.world
+	first := w.regions[0].database
+	for _, s := range c.subjects {
+		for _, d := range w.databases()[1:] {
+			if a, b := first.last(s.id).state, d.last(s.id).state; !sameVersion(a, b) {
+				return fmt.Sprintf("%s has %s in %s, but %s in %s", s.label, w.vector(a), first.name, w.vector(b), d.name)
+			}
+		}
+	}
+	return ""
 }
 
 // digestsDiffer describes two owners of a slot whose digests differ, or returns "" if there are none.

@@ -150,8 +150,8 @@ func (n *node) hasUndetectedSkew() bool {
 const purgeEvery = time.Hour
 
 // purges advances time until every process has run a purge, while one machine has a wrong clock. In some runs, that
-// machine's process starts with the wrong clock. All machines are partitioned until shortly before the purge, which
-// keeps the idle hour cheap to simulate.
+// machine's process starts with the wrong clock. All machines are partitioned until shortly before the purge, and
+// most of that idle time is skipped.
 func (w *world) purges() {
 	n := w.anyNode()
 	if n == nil || w.clocksWrong || w.failed() {
@@ -170,13 +170,23 @@ func (w *world) purges() {
 			w.network.blocked[i][j] = i != j
 		}
 	}
-	w.sleep(purgeEvery-4*time.Minute, nil)
+	w.sleep(time.Minute, nil)
+	w.fastForward(purgeEvery - 6*time.Minute)
+	w.sleep(time.Minute, nil)
 	w.network.blocked = [maxMachines][maxMachines]bool{}
 	m.setClockError(off)
 	w.sleep(6*time.Minute, nil)
 	m.setClockError(0)
 	w.clocksWrong, w.quiet = false, false
 	w.converge()
+}
+
+// fastForward advances all clocks, and the janitors' ticks, without running the processes.
+func (w *world) fastForward(d time.Duration) {
+	w.now += d
+	for _, n := range w.live() {
+		n.ticks().Add(int64(d / time.Second))
+	}
 }
 
 // pace returns the interval for a periodic task whose usual interval is d. It is 20 times longer during a long idle

@@ -4,21 +4,20 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"testing"
 	"time"
 
+	"cartd/cart"
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/crdt"
 )
 
 // TestCustomers is like TestSimulation, but with logins, erasures, restores from backup, and time jumps of several
 // months.
 func TestCustomers(t *testing.T) {
 	sum, complete := simulate(t, 30, (*world).addCustomers)
-	for _, name := range []string{"merges", "late writes", "erasures", "evictions", "crashes", "restores", "expiries"} {
+	for _, name := range []string{"merges", "late writes", "erasures", "evictions", "crashes", "restores", "expiries", "late writes at rest"} {
 		if complete && sum[name] == 0 {
 			t.Errorf("no run had %s", name)
 		}
@@ -60,17 +59,19 @@ func (w *world) directCustomers() {
 		w.expire()
 	case w.seed%4 == 1:
 		w.partitionForMonths()
+	case w.seed%4 == 2:
+		w.lateWriteAtRest()
 	}
 	w.count["restores"]++
 	w.haltRegions(restored)
-	restored.database.rows = backup
+	restored.database.restore(backup)
 	w.bootRegion(restored)
 	w.audit("the restore")
 }
 
 // shopUnderFaults lets the customers shop while faults occur, and waits until all faults have ended. It returns a backup
 // of a region from that time.
-func (w *world) shopUnderFaults(backedUp *region) (backup map[rules.ID][]row) {
+func (w *world) shopUnderFaults(backedUp *region) (last *backup) {
 	w.shopping = true
 	for _, c := range slices.Repeat(w.customers, 3) {
 		w.startFault(func(*world) { c.shop() })
@@ -79,15 +80,15 @@ func (w *world) shopUnderFaults(backedUp *region) (backup map[rules.ID][]row) {
 	troubles := []func(*world){(*world).partition, (*world).partition, (*world).cutOff, (*world).cutOff, (*world).flicker, (*world).reset, (*world).outage, (*world).slow}
 	for end := w.now + w.plan.trouble; w.now < end; w.sleepBetween(0, w.plan.calm) {
 		w.startFault(troubles[w.rand.IntN(len(troubles))])
-		if backup == nil || w.rand.IntN(3) == 0 {
-			backup = maps.Clone(backedUp.database.rows)
+		if last == nil || w.rand.IntN(3) == 0 {
+			last = backedUp.database.backUp()
 		}
 	}
 	w.shopping = false
 	close(w.closing)
 	close(w.healing)
 	w.until(time.Hour, func() bool { return w.faults == 0 })
-	return backup
+	return last
 }
 
 func (w *world) bootRegion(r *region) {
@@ -207,12 +208,45 @@ func (w *world) returnAfter(d time.Duration) {
 	}
 }
 
-// partitionForMonths partitions the regions and keeps the carts alive in one of them until they have expired in the
-// others. It then heals the partition and audits the carts.
-func (w *world) partitionForMonths() {
+// severAll cuts every region off from all others.
+func (w *world) severAll() {
 	for _, r := range w.regions {
 		w.eachOtherRegion(r, func(other *region) { w.network.severed[r.number][other.number] = true })
 	}
+}
+
+// lateWriteAtRest merges a guest cart in one region while another one writes to it. All processes stop before the
+// partition heals, so the two changes meet in the databases, and no request loads the guest cart again.
+func (w *world) lateWriteAtRest() {
+	ann := w.customers[0]
+	ann.createGuestCart()
+	guest := ann.guests[len(ann.guests)-1]
+	w.sleep(saveTimeout, nil)
+	w.severAll()
+	succeeds := func(r *region, do func(context.Context, *cart.Service) error) bool {
+		return w.until(saveTimeout, func() bool { return w.runRequest(r.live()[0], do) == nil })
+	}
+	guest.login = true
+	guest.merged = succeeds(w.regions[0], func(ctx context.Context, s *cart.Service) error {
+		_, err := s.Merge(ctx, cart.MergeRequest{Customer: ann.name, Guest: guest.id, Token: guest.access.Token})
+		return err
+	})
+	p, add := ann.newProduct(guest)
+	if p.unconfirmed = !succeeds(w.regions[1], add); guest.merged && !p.unconfirmed {
+		w.count["late writes at rest"]++
+	}
+	w.haltRegions(w.regions...)
+	w.network.severed = [maxRegions][maxRegions]bool{}
+	for _, r := range w.regions {
+		w.bootRegion(r)
+	}
+	w.audit("a late write that no process has in memory")
+}
+
+// partitionForMonths partitions the regions and keeps the carts alive in one of them until they have expired in the
+// others. It then heals the partition and audits the carts.
+func (w *world) partitionForMonths() {
+	w.severAll()
 	w.skip(rules.CustomerTimeToLive - day)
 	for _, c := range w.customers {
 		c.guests = nil
@@ -225,13 +259,8 @@ func (w *world) partitionForMonths() {
 	w.audit("a partition of several months")
 }
 
-// listing is a store that implements store.Lister. It reports no expired carts, so that no purge is postponed for being
-// unusually large.
+// listing is a store that implements store.Lister.
 type listing struct{ *simStore }
-
-func (s listing) Expired(context.Context, crdt.Timestamp) (expired, all int, err error) {
-	return 0, 1, nil
-}
 
 // List returns all carts of the requested kind in a single page.
 func (s listing) List(_ context.Context, q store.Query) (carts []store.Listed, _ *store.Position, _ error) {

@@ -28,7 +28,11 @@ type database struct {
 
 	standby     standby
 	written     time.Duration // time of the last commit
-	incarnation int64         // starts at 1 and is incremented by each failover
+	incarnation int64         // starts at 1 and is incremented by each failover or restart
+
+	transactions transactions
+	history      []records // oldest first
+	files        int64     // changes whenever the server restarts or the tables are replaced
 }
 
 // row is a cart's stored value after one commit.
@@ -39,7 +43,9 @@ type row struct {
 }
 
 func newDatabase(w *world, name string) *database {
-	return &database{world: w, name: name, rows: make(map[rules.ID][]row), latency: time.Millisecond, incarnation: 1}
+	d := &database{world: w, name: name, rows: make(map[rules.ID][]row), latency: time.Millisecond, history: []records{{}}}
+	d.restart()
+	return d
 }
 
 // last returns a cart's current row.
@@ -62,38 +68,36 @@ func (r row) load() (*crdt.State, error) {
 	return crdt.DecodeState(crdt.AppendState(nil, r.state))
 }
 
-// join commits the changes by joining them into the stored carts.
-func (d *database) join(changes []store.Change) {
-	for _, c := range changes {
-		was := d.last(c.ID)
-		state := was.state
-		left := slices.Clone(was.fragments)
-		if c.Delta != nil {
-			left = append(left, c.Delta)
-		} else {
-			if state == nil {
-				state = new(crdt.State)
-			}
-			state = crdt.Join(state, c.State)
+// join joins a change into the stored cart.
+func (d *database) join(c store.Change) {
+	was := d.last(c.ID)
+	state := was.state
+	left := slices.Clone(was.fragments)
+	if c.Delta != nil {
+		left = append(left, c.Delta)
+	} else {
+		if state == nil {
+			state = new(crdt.State)
 		}
-		for n := -1; n != len(left); {
-			n = len(left)
-			left = slices.DeleteFunc(left, func(delta *crdt.Delta) bool {
-				base := state
-				if base == nil {
-					base = new(crdt.State)
-				}
-				next, err := base.Apply(delta)
-				if err == nil {
-					state = next
-				}
-				return err == nil
-			})
-		}
-		d.rows[c.ID] = append(d.rows[c.ID], row{d.world.now, state, left})
-		d.written = d.world.now
-		d.world.check.state(c.ID, state, d.name)
+		state = crdt.Join(state, c.State)
 	}
+	for n := -1; n != len(left); {
+		n = len(left)
+		left = slices.DeleteFunc(left, func(delta *crdt.Delta) bool {
+			base := state
+			if base == nil {
+				base = new(crdt.State)
+			}
+			next, err := base.Apply(delta)
+			if err == nil {
+				state = next
+			}
+			return err == nil
+		})
+	}
+	d.rows[c.ID] = append(d.rows[c.ID], row{d.world.now, state, left})
+	d.written = d.world.now
+	d.world.check.state(c.ID, state, d.name)
 }
 
 // simStore is one process's connection to a database. It implements store.Store.
@@ -101,6 +105,28 @@ type simStore struct {
 	*database
 	node      *node
 	connected int64 // incarnation of the server that last responded
+
+	logs, queues bool // its commits write the change log, and the review queues
+	enqueued     [store.Queues]int64
+}
+
+// commit joins the changes. It logs and enqueues the carts whose stored state changes.
+func (s *simStore) commit(x transaction, changes []store.Change) {
+	var written []rules.ID
+	for _, c := range changes {
+		before := s.last(c.ID).state
+		s.join(c)
+		after := s.last(c.ID).state
+		if sameVersion(before, after) {
+			continue
+		}
+		if written = append(written, c.ID); s.queues {
+			s.enqueue(store.Reviews(c.ID, before, after))
+		}
+	}
+	if s.logs {
+		s.appendLog(x, written)
+	}
 }
 
 const (
@@ -112,7 +138,10 @@ const (
 	lateCommitWindow = 50 * time.Millisecond
 )
 
-var errTimeout = errors.New("sim: the database did not answer")
+var (
+	errTimeout = errors.New("sim: the database did not answer")
+	errDown    = fmt.Errorf("%w: the database is down", store.ErrUnavailable)
+)
 
 // oneWay simulates one direction of the round trip of a statement that started at began. It fails if the database is
 // down, the statement times out or the process dies.
@@ -136,7 +165,7 @@ func (s *simStore) oneWay(began time.Duration) error {
 	case w.now >= began+timeout:
 		return fmt.Errorf("%w: %w", store.ErrUnavailable, errTimeout)
 	case s.down, s.incarnation != incarnation: // a failover breaks the connection
-		return fmt.Errorf("%w: the database is down", store.ErrUnavailable)
+		return errDown
 	}
 	s.connected = incarnation
 	return nil
@@ -189,34 +218,8 @@ func (s *simStore) Commit(_ context.Context, changes []store.Change) error {
 		return errGone
 	}
 	w.count["commits"]++
-	began := w.now
 	changes = slices.Clone(changes) // a delayed commit uses the changes after Commit has returned
-	sent, incarnation := !s.down, s.incarnation
-	err := s.oneWay(began)
-	if err == nil {
-		s.join(changes)
-	} else if sent && w.rand.IntN(2) == 0 {
-		w.trace("%s commit of %d: later", s.node.name(), len(changes))
-		w.count["unsure"]++
-		late := time.Second
-		if s.node.dead { // a database soon aborts the work of a disconnected client
-			late = lateCommitWindow
-		}
-		w.after(time.Duration(w.rand.Int64N(int64(late))), func() {
-			if s.incarnation == incarnation { // otherwise the commit went to the former primary
-				s.join(changes)
-			}
-		})
-	}
-	if err == nil {
-		if err = s.oneWay(began); err != nil {
-			w.count["unsure"]++
-		}
-	}
-	if err == nil && w.rand.Float64() < s.lostAckRate {
-		w.count["unsure"]++
-		err = fmt.Errorf("%w: the answer was lost", store.ErrUnavailable)
-	}
+	err := s.write("commit", func(x transaction) { s.commit(x, changes) })
 	for _, c := range changes {
 		state := c.State
 		if state == nil {
@@ -267,8 +270,12 @@ func (s *simStore) Purge(_ context.Context, before crdt.Timestamp) (int, error) 
 	return len(ids), nil
 }
 
-// Expired returns the number of carts that Purge would delete, and the total number of carts.
+// Expired returns the number of carts that Purge would delete, and the total number of carts. With customers it
+// reports none, so that no purge is postponed for being unusually large.
 func (s *simStore) Expired(_ context.Context, before crdt.Timestamp) (expired, all int, err error) {
+	if s.world.customers != nil {
+		return 0, 1, nil
+	}
 	if err := s.oneWay(s.world.now); err != nil {
 		return 0, 0, err
 	}
@@ -278,12 +285,11 @@ func (s *simStore) Expired(_ context.Context, before crdt.Timestamp) (expired, a
 // server is a shared store, which runs on its own machine and has its own clock.
 type server struct{ *simStore }
 
-// Time returns the time on the database's clock, which is always correct.
 func (s server) Time(context.Context) (time.Time, error) {
 	if err := s.oneWay(s.world.now); err != nil {
 		return time.Time{}, err
 	}
-	return epoch.Add(s.world.now), nil
+	return s.clock(), nil
 }
 
 // Versions returns the version hashes of the stored states in an id range, ignoring fragments.
@@ -293,13 +299,7 @@ func (s *simStore) Versions(_ context.Context, after, last rules.ID, limit int) 
 		return nil, err
 	}
 	s.world.trace("%s versions", s.node.name())
-	var versions []store.StoredVersion
-	for id := range s.rows {
-		if state := s.last(id).state; state != nil && bytes.Compare(id[:], after[:]) > 0 && bytes.Compare(id[:], last[:]) <= 0 {
-			versions = append(versions, store.StoredVersion{ID: id, Version: store.VersionHash(id, state)})
-		}
-	}
-	slices.SortFunc(versions, func(a, b store.StoredVersion) int { return bytes.Compare(a.ID[:], b.ID[:]) })
+	versions := s.versionsOf(s.between(after, last))
 	return versions[:min(limit, len(versions))], nil
 }
 

@@ -23,15 +23,20 @@
 //   - In a fifth of the runs with a shared database, it has a standby that lags by up to --database-lag, and that the
 //     primary may not list. The standby is promoted under load and again after the last write, sometimes after a
 //     rolling restart.
+//   - In most runs, the shared databases have a change log. Other applications keep transactions open, servers restart,
+//     and logs are trimmed before their readers have caught up. In the other runs, no store has a log, or one region's
+//     does not, or a rolling deploy adds or removes it. The audit runs in only a sixth of the runs, because it would hide
+//     faults of the pull and the review queues.
 //   - In a quarter of the runs, clocks are wrong. One machine's clock steps by up to two months for a few seconds, or
 //     is wrong when its process starts. All clocks of a region run hours ahead or weeks behind and are then corrected,
 //     or they drift, permanently if there is another region. Some of these runs continue for an hour, until the stores
 //     purge.
 //   - All faults end. The nodes get one period of the rejoin loop to find each other, and must then agree on placement.
-//     Five seconds later, the owners' replicas must be equal. Several regions get extra time for one routine repair,
-//     because an author may have died before sending its change, and for one abandoned session, because a new bridge
-//     may not have a return route yet. Non-owners must release their data.
-//   - Every node serves a write and a read, the checkers inspect every replica, and all nodes are closed.
+//     Five seconds later, the owners' replicas must be equal. Several regions get extra time for one routine repair
+//     or pull, because an author may have died before sending its change, and for one abandoned session, because a new
+//     bridge may not have a return route yet. Non-owners must release their data.
+//   - Every node serves a write and a read, the checkers inspect every replica, and all nodes are closed. In a third
+//     of the runs in log mode, the last writes go only to a database, so that the other owners must find them in a log.
 //
 // # What is real and what is modeled
 //
@@ -42,6 +47,10 @@
 // A request may go to any node. A model of the HTTP forwarder passes it to the owner that
 // [cartd/gossip/replication.Core.Forward] selects. Each region's database is a model that joins commits, and that has
 // outages, hangs, lost responses and stale reads.
+//
+// As in PostgreSQL, a transaction gets its id when it begins, and may commit after later ones, or after its client has
+// given up. A failover or a restore takes the log, the bookmarks and the review queues back together with the carts,
+// and a new server reuses transaction ids. Production code ([cartd/internal/logpos]) reads and trims the log.
 //
 // Production code elects the bridges ([cartd/gossip/replication.Term]). Links between regions connect bridges and have
 // a one-way latency of 10 to 80 ms. In a third of the runs, all links between two regions share 0.4 to 2 Mbit/s.
@@ -65,7 +74,7 @@
 //   - stale: a cart's event stream delivers, without polling, every event that any client has seen.
 //   - forward: no request is forwarded twice.
 //   - placement: a healed region agrees on the owners of each slot, which are in distinct zones if possible.
-//   - convergence: a cart's owners in all regions converge in time, and every database saves their state.
+//   - convergence: a cart's owners in all regions converge in time, and every database saves the same state.
 //   - purged: no store purges a cart that a session has seen, since no run lasts as long as a cart's lifetime.
 //   - came-back: commits that a database loses in a rollback or failover are saved again.
 //   - regions: a write acknowledged with regions=N, and its causal predecessors, stay held in N regions.
@@ -87,9 +96,10 @@
 //
 // TestCustomers uses the same nodes, network and databases. Two customers shop on three devices each, as guests and
 // logged in, and one of them may be erased. Months may then pass, during which their carts either expire and are
-// purged, or stay alive in a region that is cut off. Finally, one region's database is restored from a backup. After
-// each phase, every node must return each acknowledged add exactly once, and nothing that was removed, erased or
-// expired. Carts share shards in this test, so a seed may not replay exactly.
+// purged, or stay alive in a region that is cut off. In other runs, a late write meets its cart's merge only in the
+// databases. Finally, one region's database is restored from a backup. After each phase, every node must return each
+// acknowledged add exactly once, and nothing that was removed, erased or expired. Carts share shards in this test, so a
+// seed may not replay exactly.
 //
 // # Running the simulation
 //
@@ -100,6 +110,7 @@
 //	SEED=17              run one seed; with -v, print its whole trace
 //	REGIONS=2            use at least that many regions; 1 means exactly one
 //	FILES=1              use one region in which each node has a local store
+//	LOG=none             choose the stores that have a change log and review queues: all, none, mixed or switch
 //	FAULT='restart all'  inject that fault often: a name in faults, or resize, large carts, start off, purge,
-//	                     fail over or regions=2
+//	                     fail over, regions=2 or silent writes
 package sim

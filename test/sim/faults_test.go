@@ -54,6 +54,9 @@ func (w *world) injectFault() {
 	if w.plan.lag > 0 {
 		all = slices.Concat(all, faultsOfStandbys)
 	}
+	if w.regions[0].database.logged() {
+		all = slices.Concat(all, faultsOfLogs)
+	}
 	often := slices.IndexFunc(all, func(f fault) bool { return f.name == w.often })
 	if often >= 0 && w.rand.IntN(2) == 0 {
 		w.startFault(all[often].run)
@@ -371,7 +374,7 @@ func (w *world) someDatabase() *database {
 	return w.machines[w.rand.IntN(len(w.machines))].file
 }
 
-// outage temporarily makes every call to a database fail.
+// outage temporarily makes every call to a database fail. The server may restart, without losing a commit.
 func (w *world) outage() {
 	d := w.someDatabase()
 	if d.down || d.hung {
@@ -381,6 +384,9 @@ func (w *world) outage() {
 	w.trace("%s is down", d.name)
 	d.down, d.changed = true, w.now
 	w.sleepBetween(100*time.Millisecond, 8*time.Second)
+	if d.logged() && w.rand.IntN(2) == 0 {
+		d.restart()
+	}
 	d.down, d.changed = false, w.now
 	w.trace("%s is up", d.name)
 }
@@ -419,7 +425,7 @@ func (w *world) slow() {
 // goBack rolls a database back to an earlier time, like a point-in-time recovery or a failover to a lagging standby. It
 // rolls back only carts whose lost commits enough processes have in memory, because the others could not be recovered.
 //
-// The nodes consider these changes saved until they next compare their index with the database. Until the commits are
+// The nodes consider these changes saved until they next compare their carts with the database. Until the commits are
 // saved again, no process may therefore stop, and no cart may leave memory by moving to other owners.
 func (w *world) goBack() {
 	if !w.plan.shared || w.plan.memory < 1<<20 || !w.check.cameBack() {
@@ -449,6 +455,9 @@ func (w *world) goBack() {
 		w.check.lostCommits = append(w.check.lostCommits, lostCommit{database: d, subject: s, extent: was})
 		w.count["gone back"]++
 		w.trace("%s goes back to %v with %s", d.name, to, s.label)
+	}
+	if d.logged() {
+		d.rewindLog(to)
 	}
 }
 

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"encoding/binary"
+	"fmt"
 	"reflect"
 	"slices"
 	"sync/atomic"
@@ -22,20 +23,20 @@ type memory struct {
 
 func (n *node) memory(id rules.ID) (mem memory) {
 	key := reflect.ValueOf(id)
-	shard := reflect.ValueOf(n.service).Elem().FieldByName("shards").Index(int(id[0]))
-	if r := shard.FieldByName("carts").MapIndex(key); r.IsValid() {
+	shard := field(reflect.ValueOf(n.service).Elem(), "shards").Index(int(id[0]))
+	if r := field(shard, "carts").MapIndex(key); r.IsValid() {
 		r = r.Elem()
-		mem.resident, mem.nonOwned = true, shard.FieldByName("nonOwned").MapIndex(key).IsValid()
-		mem.latest = (*crdt.State)(r.FieldByName("latest").UnsafePointer())
-		mem.durable = (*crdt.State)(r.FieldByName("durable").UnsafePointer())
+		mem.resident, mem.nonOwned = true, field(shard, "nonOwned").MapIndex(key).IsValid()
+		mem.latest = (*crdt.State)(field(r, "latest").UnsafePointer())
+		mem.durable = (*crdt.State)(field(r, "durable").UnsafePointer())
 	}
-	slot := shard.FieldByName("slots").Index(int(id[1] >> 4))
-	if c, ok := (*offheap.Log)(slot.FieldByName("idle").Addr().UnsafePointer()).Get(id); ok {
+	slot := field(shard, "slots").Index(int(id[1] >> 4))
+	if c, ok := (*offheap.Log)(field(slot, "idle").Addr().UnsafePointer()).Get(id); ok {
 		const tenureAt, stateAt = 16, 21 // offsets in package cart's encoding of an idle cart
 		mem.resident, mem.idle = true, slices.Clone(c[stateAt:])
-		mem.nonOwned = uint64(binary.LittleEndian.Uint32(c[tenureAt:])) != slot.FieldByName("tenure").Uint()
+		mem.nonOwned = uint64(binary.LittleEndian.Uint32(c[tenureAt:])) != field(slot, "tenure").Uint()
 	}
-	if f := shard.FieldByName("fragments").MapIndex(key); f.IsValid() {
+	if f := field(shard, "fragments").MapIndex(key); f.IsValid() {
 		deltas := f.Elem().FieldByName("deltas")
 		for i := range deltas.Len() {
 			for b := deltas.Index(i).FieldByName("encoded").Bytes(); len(b) > 0; {
@@ -49,6 +50,28 @@ func (n *node) memory(id rules.ID) (mem memory) {
 		}
 	}
 	return mem
+}
+
+// fieldIndexes caches the lookups of field, which would otherwise take much of a run's time.
+var fieldIndexes = map[fieldName][]int{}
+
+type fieldName struct {
+	of   reflect.Type
+	name string
+}
+
+// field is like v.FieldByName.
+func field(v reflect.Value, name string) reflect.Value {
+	key := fieldName{v.Type(), name}
+	index := fieldIndexes[key]
+	if index == nil {
+		f, found := key.of.FieldByName(name)
+		if !found {
+			panic(fmt.Sprintf("%v has no field %s", key.of, name))
+		}
+		index, fieldIndexes[key] = f.Index, f.Index
+	}
+	return v.FieldByIndex(index)
 }
 
 // mayLoad reports whether a request for the cart may have to wait for the store, because the cart is not resident or is

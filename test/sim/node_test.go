@@ -93,7 +93,9 @@ type replicator struct {
 // created the delta.
 func (r replicator) Replicate(id [16]byte, delta []byte, held func(uint64)) {
 	r.node.world.authored(r.node, id, delta)
-	r.Core.Replicate(id, delta, held)
+	if !r.node.world.silent {
+		r.Core.Replicate(id, delta, held)
+	}
 }
 
 // Home returns a home slot whose shard has no cart yet, or -1. Go's map order makes iteration over a shard's carts
@@ -132,8 +134,12 @@ func (w *world) boot(m *machine) {
 	}
 	n.running, n.cancel = context.WithCancel(context.Background())
 	c := &carts{node: n}
+	var logCarts replication.LogCarts
+	if w.hasLog(m.region) && m.file == nil {
+		logCarts = c
+	}
 	n.core = replication.NewCore(replication.CoreOptions{
-		Self: n.member, Carts: c, Replicas: w.plan.replicas, Tolerate: w.plan.tolerate, Now: n.elapsed, Wall: m.wall, Logger: slog.New(slog.DiscardHandler),
+		Self: n.member, Carts: c, Log: logCarts, Replicas: w.plan.replicas, Tolerate: w.plan.tolerate, Now: n.elapsed, Wall: m.wall, Logger: slog.New(slog.DiscardHandler),
 		Rand:  rand.New(rand.NewPCG(w.rand.Uint64(), w.rand.Uint64())),
 		Spawn: n.spawn, Wake: n.wake, MaxOutbox: w.plan.outbox, ExpectsRegions: w.customers != nil && len(w.regions) > 1,
 	})
@@ -152,10 +158,16 @@ func (w *world) boot(m *machine) {
 	if w.customers != nil {
 		kept = listing{n.store}
 	}
+	if n.store.queues = w.hasLog(m.region); n.store.queues {
+		kept = queueStore{n.store, kept}
+	}
+	if logCarts != nil {
+		kept = logStore{n.store, kept}
+	}
 	n.service = cart.New(cart.Options{
 		Store: kept, Shared: m.file == nil, Replicator: replicator{n.core, n}, Placed: true, Tolerate: w.plan.tolerate,
 		Memory: w.plan.memory, Now: m.wall, Elapsed: n.uptime, Scheduler: threads{&w.scheduler, n},
-		DatabaseLag: w.plan.lag, Logger: slog.New(dropWatcher{slog.DiscardHandler, n}),
+		DatabaseLag: w.plan.lag, AuditRate: w.plan.auditRate, Logger: slog.New(dropWatcher{slog.DiscardHandler, n}),
 		Wire: n.core.Wire, ContextSize: w.plan.contextSize, CustomerKey: func() (*rules.CustomerKey, error) { return &customerKey, nil },
 		ForgettingGuests: func(context.Context, *rules.State, []rules.ID) ([]rules.ID, error) { return nil, nil },
 	})

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"cartd/cart/rules"
 	"cartd/gossip/replication"
 )
 
@@ -244,7 +243,7 @@ func (w *world) loseRegion() {
 	if wiped {
 		w.count["databases wiped"]++
 		w.trace("%s is wiped", r.database.name)
-		r.database.rows = make(map[rules.ID][]row)
+		r.database.wipe()
 		w.check.excuseLosses()
 		r.toRecover, r.wipedAt = nil, w.now
 		w.eachOtherRegion(r, func(other *region) {

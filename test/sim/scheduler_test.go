@@ -172,7 +172,7 @@ func isClosed(c <-chan struct{}) bool {
 }
 
 // step resumes a random runnable activity. If there is none, it advances the clock to the next activity or timer, and
-// fires that timer.
+// runs that.
 func (s *scheduler) step() {
 	s.steps++
 	s.ready = s.ready[:0]
@@ -189,19 +189,32 @@ func (s *scheduler) step() {
 			next = min(next, a.at)
 		}
 	}
+	if len(s.ready) == 0 {
+		if t := s.nextTimer(next); t != nil {
+			s.now = max(s.now, t.at)
+			t.f()
+			return
+		}
+		s.now = next
+		for _, a := range s.activities {
+			if a.ready && a.at <= s.now {
+				s.ready = append(s.ready, a)
+			}
+		}
+	}
 	if len(s.ready) > 0 {
 		s.run(s.ready[s.rand.IntN(len(s.ready))])
-		return
 	}
-	if len(s.timers) == 0 || s.timers[0].at > next {
-		s.now = next
-		return
+}
+
+// nextTimer removes and returns the first timer that is not stopped, or nil if none is due by the given time.
+func (s *scheduler) nextTimer(by time.Duration) *timer {
+	for len(s.timers) > 0 && s.timers[0].at <= by {
+		if t := heap.Pop(&s.timers).(*timer); !t.stopped {
+			return t
+		}
 	}
-	t := heap.Pop(&s.timers).(*timer)
-	s.now = max(s.now, t.at)
-	if !t.stopped {
-		t.f()
-	}
+	return nil
 }
 
 func (s *scheduler) run(a *activity) {

@@ -92,7 +92,7 @@ func simulate(t *testing.T, usual uint64, prepare func(*world)) (sum counts, com
 		t.Errorf("seed %d: %s\nreplay: SEED=%d go test ./test/sim -run %s -count=1 -v", seed, failure, seed, t.Name())
 	}
 	t.Logf("%d seeds in %v, slowest convergence %v: %v", seeds, time.Since(began).Round(time.Millisecond), slowest, sum)
-	return sum, seeds >= usual && failed == 0 && number(t, "REGIONS", 0) == 0 && number(t, "FILES", 0) == 0
+	return sum, seeds >= usual && failed == 0 && number(t, "REGIONS", 0) == 0 && number(t, "FILES", 0) == 0 && os.Getenv("LOG") == ""
 }
 
 // TestOneSeedOneTrace checks determinism: running a seed twice must produce the same trace.

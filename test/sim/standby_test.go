@@ -102,7 +102,8 @@ func (w *world) failOver(r *region) {
 		w.trace("%s loses %d commits of %s", d.name, len(rows)-kept, s.label)
 	}
 	w.count["failovers"]++
-	d.incarnation++
+	d.rewind(copied)
+	d.restart()
 	d.down, d.changed, w.impairedAt = false, w.now, w.now
 	w.trace("the standby of %s is promoted", d.name)
 }

@@ -49,6 +49,8 @@ type world struct {
 	impairedAt       time.Duration // when a fault last impaired the network or a database
 	ownershipChanges int           // number of calls to Keep that changed a node's owned slots
 	exposed          []*node       // crashed processes whose loss still reduces fault tolerance
+	deploysLog       bool          // new processes get a store with a log; see hasLog
+	silent           bool          // the nodes replicate nothing; see writeSilently
 	over             bool
 
 	count   counts
@@ -79,6 +81,10 @@ type plan struct {
 
 	lag      time.Duration // --database-lag; 0 if the databases have no standbys
 	confirms bool          // writes ask for regions=2 or regions=all
+
+	logs       logUse
+	auditRate  int  // negative if the audit is off
+	smallPages bool // the store returns one commit of its log, or one state, at a time
 }
 
 // newWorld draws the plan, regions and machines for a seed. If out is not nil, it receives the whole trace.
@@ -152,6 +158,7 @@ func newWorld(t *testing.T, seed uint64, out io.Writer) *world {
 		w.drawStandbys()
 	}
 	w.drawSeeds()
+	w.drawLogUse()
 	w.trace("seed %d: %+v", seed, *p)
 	for _, r := range w.regions {
 		w.trace("%s: %d nodes, %d at most, which join %v and %v", r.name, r.nodes, r.maxSize, r.join, r.joinAll)
@@ -243,6 +250,9 @@ func (w *world) direct() {
 			w.startFault(func(*world) { r.resize() })
 		}
 	}
+	if w.plan.logs == logSwitch {
+		w.startFault((*world).deploy)
+	}
 	w.shopping = true
 	shoppers, followers := w.openShop(), w.openStreams()
 	for end := w.now + w.plan.trouble; w.now < end; {
@@ -264,6 +274,9 @@ func (w *world) direct() {
 	close(w.closing)
 	for _, done := range shoppers {
 		w.wait(done, nil, nil)
+	}
+	if w.plan.logs == logSwitch && w.rand.IntN(3) > 0 { // otherwise both kinds of process keep running
+		w.finishDeploy()
 	}
 	if w.plan.lag > 0 {
 		w.lastFailover()
@@ -377,8 +390,9 @@ func (w *world) converge() {
 		return
 	}
 	// If a node left permanently, changes that it saved only to the database are found by the others' periodic
-	// comparison with the database, so allow more time for them. A replacement process would read them immediately.
-	gone := w.count["leaves"]+w.count["machines lost"] > 0
+	// comparison with the database, so allow more time for them. A replacement process would read them immediately, and so
+	// does every node in log mode.
+	gone := w.count["leaves"]+w.count["machines lost"] > 0 && !w.logMode()
 	began := w.now
 	if !w.until(w.convergeTimeout(), func() bool { reason = w.check.differences(!gone); return reason == "" }) {
 		w.fail("convergence", "%v after placement settled: %s", w.convergeTimeout(), reason)
@@ -390,7 +404,10 @@ func (w *world) converge() {
 	}
 	w.trace("all replicas are equal after %v", w.now-began)
 	w.slowest = max(w.slowest, w.now-began)
-	if !w.until(saveTimeout, func() bool { reason = cmp.Or(w.check.stillPending(), w.check.unsaved()); return reason == "" }) {
+	if !w.until(saveTimeout, func() bool {
+		reason = cmp.Or(w.check.stillPending(), w.check.unsaved(), w.check.storesDiffer())
+		return reason == ""
+	}) {
 		w.fail("convergence", "%v after the replicas converged: %s", saveTimeout, reason)
 		return
 	}
@@ -428,6 +445,9 @@ func (w *world) probeAllNodes() {
 				w.fail("liveness", "%s rejected a write to %s after all faults ended: %v", n.name(), s.label, a.err)
 			}
 		}
+	}
+	if w.logMode() && (w.seed%3 == 1 || w.often == oftenSilent) {
+		w.writeSilently()
 	}
 	reason, within := "", saveTimeout+w.multiRegionExtra()
 	if !w.until(within, func() bool { reason = cmp.Or(w.check.differences(true), w.check.stillPending()); return reason == "" }) {

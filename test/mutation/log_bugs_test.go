@@ -1,0 +1,61 @@
+package mutation
+
+// logBugs show only if every store has a change log.
+var logBugs = []bug{
+	{
+		"skip a transaction that commits after a later one", "internal/logpos",
+		"m = m.extend(next, running)", "m = m.extend(next, nil)",
+		[]string{"convergence", "stale"},
+		"silent writes",
+	},
+	{
+		"do not refresh a cart that the log shows to be behind", "cart",
+		"t.apply(page.Changes)", "t.apply(nil)",
+		[]string{"convergence", "stale"},
+		"silent writes",
+	},
+	{
+		"do not compare the carts in memory with a restored database", "cart",
+		"return sh.versionLocked(id) != stored", "return false",
+		[]string{"came-back"},
+		"go back",
+	},
+}
+
+// pullBugs are like logBugs, and need several regions.
+var pullBugs = []bug{
+	{
+		"move a bookmark past entries that were not checked", "cart",
+		"p.position = s.window.checked()", "p.position = s.window.head",
+		[]string{"convergence"},
+		"silent writes",
+	},
+	{
+		"continue after a gap without comparing all carts", "cart",
+		"passing: true, compared: s.progress.compared}", "compared: slots.Count}",
+		[]string{"convergence", "recovery"},
+		"lose a region",
+	},
+	{
+		"become active before pulling from remote regions", "gossip",
+		"|| r.reachable() && c.unpulledLocked(r) {", "{",
+		[]string{"recovery"},
+		"lose a region",
+	},
+}
+
+// queueBugs show only if every store has review queues.
+var queueBugs = []bug{
+	{
+		"do not enqueue a merged cart that changes", "cart",
+		"if merged || rules.KindOf(after)", "if merged && false || rules.KindOf(after)",
+		[]string{"lost-write", "resurfaced"},
+		"",
+	},
+	{
+		"dequeue a merged cart without reviewing it", "cart",
+		"errs[i] = w.reviewQueued(ids[i])", "errs[i] = nil",
+		[]string{"lost-write", "resurfaced"},
+		"",
+	},
+}
