@@ -130,7 +130,7 @@ func (w *world) call(n *node, q *request) *response {
 		defer close(a.done)
 		n.serve(ctx, q, a)
 		took := w.now - began
-		if cannotPersist && n.cannotPersist() && reasonOf(a.err) == rules.NotDurable && took > fastRejectTime+contextWait+slack {
+		if cannotPersist && n.cannotPersist() && reasonOf(a.err) == rules.NotDurable && !n.awaitsOnlyRegions(q) && took > fastRejectTime+contextWait+slack {
 			w.fail("liveness", "%s was too slow to reject %s (%v), although it had no peer and no database", n.name(), q.session, took)
 		}
 		if took > clientTimeout+slack && !n.dead {
@@ -146,6 +146,16 @@ func (w *world) call(n *node, q *request) *response {
 	}
 	w.sleep(w.vary(w.network.latency)/2, nil)
 	return a
+}
+
+// awaitsOnlyRegions reports whether q asks other regions to confirm a state that is durable already, as a replay can. It
+// then waits for them as long as any such write does.
+func (n *node) awaitsOnlyRegions(q *request) bool {
+	if q.want.Regions() == 0 && q.want != store.AllRegions || q.made.Seq > 0 || q.subject == nil {
+		return false
+	}
+	memory := n.memory(q.subject.id)
+	return memory.latest == memory.durable
 }
 
 // cannotPersist reports whether the node has had neither a link nor a working shared database for at least

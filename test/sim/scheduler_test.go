@@ -21,6 +21,7 @@ type scheduler struct {
 	activities []*activity
 	idle       []*coroutine
 	ready      []*activity // scratch space for step
+	watches    map[<-chan struct{}]*watch
 	current    *activity
 	steps      int
 	panicked   string // message and stack of an activity that panicked
@@ -33,9 +34,69 @@ type activity struct {
 	request *request
 	runs    *coroutine
 	over    bool
-	waits   [3]<-chan struct{}
+	waits   [3]*watch     // nil for a nil channel
 	ready   bool          // the activity is new, or one of its waits is closed
 	at      time.Duration // earliest time to resume, once ready
+}
+
+// watch is a channel that activities wait for, or that a timer will close. Polling channels would take a third of a
+// run's time, so a step polls each only once, and a timer's not at all.
+type watch struct {
+	c      <-chan struct{}
+	users  int
+	timed  bool // a timer closes c and sets closed
+	closed bool
+	polled int // the step in which closed was last updated
+}
+
+// watch returns the watch of c, which the caller must pass to unwatch.
+func (s *scheduler) watch(c <-chan struct{}) *watch {
+	if c == nil {
+		return nil
+	}
+	w := s.watches[c]
+	if w == nil {
+		w = &watch{c: c}
+		s.watches[c] = w
+	}
+	w.users++
+	return w
+}
+
+func (s *scheduler) unwatch(w *watch) {
+	if w == nil {
+		return
+	}
+	if w.users--; w.users == 0 {
+		delete(s.watches, w.c)
+	}
+}
+
+// closedAt reports whether the channel is closed at the start of the given step. w may be nil.
+func (w *watch) closedAt(step int) bool {
+	return w != nil && (w.closed || !w.timed && w.polled != step && w.poll(step))
+}
+
+func (w *watch) poll(step int) bool {
+	w.closed, w.polled = isClosed(w.c), step
+	return w.closed
+}
+
+// After returns a channel that is closed after d, unless stop is called first.
+func (s *scheduler) After(d time.Duration) (_ <-chan struct{}, stop func()) {
+	done := make(chan struct{})
+	w := s.watch(done)
+	w.timed = true
+	t := s.after(d, func() {
+		close(done)
+		w.closed = true
+	})
+	return done, func() {
+		if !t.stopped {
+			t.stopped = true
+			s.unwatch(w)
+		}
+	}
 }
 
 // coroutine runs activities one after another. Coroutines are reused, because a new one would have to grow its stack
@@ -125,20 +186,21 @@ func (s *scheduler) jitter() time.Duration {
 // wait blocks the current activity until one of the channels is closed. Any of them may be nil.
 func (s *scheduler) wait(x, y, z <-chan struct{}) {
 	a := s.current
-	a.waits = [...]<-chan struct{}{x, y, z}
-	if a.released() && s.rand.IntN(4) > 0 {
+	if (isClosed(x) || isClosed(y) || isClosed(z)) && s.rand.IntN(4) > 0 {
 		return
 	}
-	a.ready = false
+	a.ready, a.waits = false, [...]*watch{s.watch(x), s.watch(y), s.watch(z)}
 	a.runs.yield(struct{}{})
+	for _, w := range a.waits {
+		s.unwatch(w)
+	}
 }
 
 // sleep blocks the current activity for d, or until x is closed.
 func (s *scheduler) sleep(d time.Duration, x <-chan struct{}) {
-	over := make(chan struct{})
-	t := s.after(d, func() { close(over) })
+	over, stop := s.After(d)
 	s.wait(over, x, nil)
-	t.stopped = true
+	stop()
 }
 
 // until polls holds every 20 ms, and reports whether it became true within d.
@@ -155,7 +217,7 @@ func (s *scheduler) until(d time.Duration, holds func() bool) bool {
 }
 
 func (a *activity) released() bool {
-	return isClosed(a.waits[0]) || isClosed(a.waits[1]) || isClosed(a.waits[2])
+	return slices.ContainsFunc(a.waits[:], func(w *watch) bool { return w != nil && isClosed(w.c) })
 }
 
 // isClosed reports whether c is closed. Values must never be sent on c.
@@ -178,7 +240,7 @@ func (s *scheduler) step() {
 	s.ready = s.ready[:0]
 	next := time.Duration(1<<63 - 1)
 	for _, a := range s.activities {
-		if !a.ready && a.released() {
+		if !a.ready && (a.waits[0].closedAt(s.steps) || a.waits[1].closedAt(s.steps) || a.waits[2].closedAt(s.steps)) {
 			a.ready, a.at = true, s.now+s.jitter()
 		}
 		switch {
@@ -278,10 +340,4 @@ func (t threads) WithTimeout(ctx context.Context, d time.Duration) (context.Cont
 		x.stopped = true
 		cancel()
 	}
-}
-
-func (t threads) After(d time.Duration) (<-chan struct{}, func()) {
-	done := make(chan struct{})
-	x := t.after(d, func() { close(done) })
-	return done, func() { x.stopped = true }
 }

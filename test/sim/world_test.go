@@ -91,7 +91,7 @@ type plan struct {
 func newWorld(t *testing.T, seed uint64, out io.Writer) *world {
 	cryptotest.SetGlobalRandom(t, seed)
 	w := &world{t: t, seed: seed, often: os.Getenv("FAULT"), closing: make(chan struct{}), healing: make(chan struct{}), ending: make(chan struct{}), count: counts{}}
-	w.log.out = out
+	w.log.out, w.watches = out, map[<-chan struct{}]*watch{}
 	w.rand = mathrand.New(mathrand.NewPCG(seed, 1))
 	w.check.world, w.check.byID = w, map[rules.ID]*trackedCart{}
 	w.network.latency = time.Duration(100+w.rand.IntN(3000)) * time.Microsecond
