@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"cartd/cart/internal/audit"
-	"cartd/cart/rules"
 )
 
 // DefaultAuditRate is the default of [Options.AuditRate].
@@ -47,7 +46,7 @@ func (s *Service) newAuditor(rate int) *audit.Auditor {
 		Logger:      s.log,
 		Rate:        max(0, cmp.Or(rate, DefaultAuditRate)),
 		Coordinates: s.coordinates,
-		Upgraded:    func() bool { return s.AllKnow(rules.WireSelling) },
+		Upgraded:    s.upgraded,
 		Filling:     s.filling,
 		Regions:     s.auditedRegions,
 		Compare:     s.auditRegion,

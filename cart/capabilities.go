@@ -20,6 +20,7 @@ type storeCapabilities struct {
 	monitor     store.Monitored
 	log         store.ChangeLog
 	queues      store.ReviewQueues
+	logDropper  store.LogDropper
 	bookmarks   store.Bookmarker
 
 	// These default to basicStore.
@@ -42,6 +43,7 @@ func resolveStore(s store.Store) storeCapabilities {
 		monitor:     storeAs[store.Monitored](s, nil),
 		log:         storeAs[store.ChangeLog](s, nil),
 		queues:      storeAs[store.ReviewQueues](s, nil),
+		logDropper:  storeAs[store.LogDropper](s, nil),
 		bookmarks:   storeAs[store.Bookmarker](s, nil),
 
 		NewerDetector:    storeAs[store.NewerDetector](s, basicStore{}),

@@ -19,7 +19,7 @@ type indexer struct {
 	erasurePager versionPager // for [Service.StoredErasures]
 
 	following atomic.Bool  // it follows the change log, and has read it
-	recalled  bool         // it has started recallErasures
+	recalling atomic.Bool  // recallErasures is running
 	logged    sched.Signal // notified when the log has new entries
 	rewinds   atomic.Int64 // grows when the store may have lost commits, while it follows the log
 	rewoundAt atomic.Int64 // when rewinds last grew, in elapsed nanoseconds
@@ -47,9 +47,12 @@ func (x *indexer) run() {
 	for s := x.service; !s.tasks.Stopping(); {
 		if s.usesLog() {
 			x.followLog()
-		} else {
-			x.runScans()
+			continue
 		}
+		if s.mode == clusterShared && s.storeCaps.logDropper != nil {
+			s.tasks.Go(s.dropLog)
+		}
+		x.runScans()
 	}
 }
 

@@ -86,12 +86,19 @@ func (c *recheck) check(ids []rules.ID, stored []store.StoredVersion) bool {
 			differ = append(differ, difference{id: id, resident: sh.pin(id), missed: c.urgent})
 		}
 	}
+	before := len(c.ids)
 	for _, d := range differ {
-		if d.resident != nil && !c.comparison.reconcile(d) {
+		if d.resident == nil {
+			continue
+		}
+		if c.urgent && d.resident.isRefreshing() { // that refresh may have read the store before it went back
+			c.ids = append(c.ids, d.id)
+		}
+		if !c.comparison.reconcile(d) {
 			return false
 		}
 	}
-	return true
+	return len(c.ids) == before || c.service.tasks.Sleep(refreshPause)
 }
 
 // appendCheckable appends the ids of the shard's carts in memory, and of its remembered erasures in owned slots. It also
@@ -120,20 +127,17 @@ func (sh *shard) appendCheckable(ids []rules.ID) []rules.ID {
 }
 
 // differsFromStore reports whether a cart is resident with a version other than the stored one, which is 0 if there is
-// none. If the cart is not in memory and the store has lost its erasure, it saves the tombstone again.
+// none. If the store has lost the cart's erasure, it saves the tombstone again.
 func (sh *shard) differsFromStore(id rules.ID, stored uint64) bool {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	if sh.isResidentLocked(id) {
-		return sh.versionLocked(id) != stored
-	}
 	if _, erased := sh.erasures.Get(id); erased && stored != erasedVersion(id) {
 		sh.eraseAgainLocked(id)
 	}
-	return false
+	return sh.isResidentLocked(id) && sh.versionLocked(id) != stored
 }
 
-// eraseAgainLocked saves the tombstone of a cart that is not resident.
+// eraseAgainLocked saves the tombstone of a cart. A resident copy joins it when it is next refreshed.
 func (sh *shard) eraseAgainLocked(id rules.ID) {
 	erased := &crdt.Delta{State: crdt.State{Erased: true}}
 	sh.addFragmentLocked(id, erased, crdt.AppendDelta(nil, erased), true, 0)
@@ -146,8 +150,9 @@ func (sh *shard) rememberErasureLocked(id rules.ID) {
 	}
 }
 
-// recallErasures remembers the erasures from before this node started.
+// recallErasures remembers the erasures that the tail has not seen, because it has just started or found a gap.
 func (s *Service) recallErasures() {
+	defer s.indexer.recalling.Store(false)
 	var pager versionPager
 	var after store.LogPosition
 	for {

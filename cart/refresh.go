@@ -37,6 +37,12 @@ func (r *resident) isCurrent() bool {
 	return r.freshness == current
 }
 
+func (r *resident) isRefreshing() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.freshness == refreshing
+}
+
 // behindLocked reports whether the store is known to have events that r lacks.
 func (r *resident) behindLocked() bool { return !extentOf(r.latest).includes(r.stored) }
 

@@ -118,6 +118,8 @@ type LogReplicator interface {
 	// Coordinates reports whether this node does the work that is needed once per region. Two nodes may briefly both
 	// believe so.
 	Coordinates() bool
+	// SetLogReadable reports whether this node can read its log. If it cannot, another node should coordinate.
+	SetLogReadable(readable bool)
 	// RemoteRegions returns the sorted names of the known remote regions that are not forgotten.
 	RemoteRegions() []string
 	// Losses returns a count that grows whenever changes from a region may have been lost, and whether it is reachable.

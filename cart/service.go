@@ -218,6 +218,7 @@ func (s *Service) initParts(o Options) {
 		Logger:       s.log,
 		Timeout:      2 * loadWait,
 		AllKnow:      s.AllKnow,
+		Upgraded:     s.upgraded,
 		Key:          o.CustomerKey,
 		GuestErased:  o.GuestErased,
 

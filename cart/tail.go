@@ -13,6 +13,8 @@ const (
 	// The change log is read every probeEvery, but only every idleLogEvery once nothing has happened for logActiveFor.
 	idleLogEvery = 2 * time.Second
 	logActiveFor = 10 * time.Second
+	// logOutageAfter is how long a coordinator may fail to read the log before another node takes over.
+	logOutageAfter = 5 * time.Second
 	// logRefreshPause follows each batch of refreshes. It is short because readers see stale carts meanwhile.
 	logRefreshPause = 10 * time.Millisecond
 
@@ -33,6 +35,10 @@ func (s *Service) usesLog() bool { return s.writesLog() && s.replicatorCaps.log.
 func (s *Service) writesLog() bool {
 	return s.mode == clusterShared && s.storeCaps.log != nil && s.replicatorCaps.log != nil
 }
+
+// upgraded reports whether no node is known to run an earlier release. Unlike AllKnow, it holds while a node of a cluster
+// with a change log has not heard from the others yet.
+func (s *Service) upgraded() bool { return s.AllKnow(rules.WireSelling) || s.usesLog() }
 
 // coordinates reports whether this node does the work that is needed once per store.
 func (s *Service) coordinates() bool {
@@ -69,11 +75,8 @@ func (x *indexer) followLog() {
 	s.setPartialIndex(true)
 	defer s.setPartialIndex(false)
 	defer x.following.Store(false)
-	if !x.recalled {
-		x.recalled = true
-		s.tasks.Go(s.recallErasures)
-	}
-	t := tail{service: s, activeAt: s.clock.Elapsed(), busy: make(map[rules.ID]uint64)}
+	defer s.replicatorCaps.log.SetLogReadable(true)
+	t := tail{service: s, activeAt: s.clock.Elapsed(), readAt: s.clock.Elapsed(), busy: make(map[rules.ID]uint64)}
 	check := recheck{service: s}
 	var incarnation int64
 	for s.usesLog() && !s.tasks.Stopping() {
@@ -86,6 +89,10 @@ func (x *indexer) followLog() {
 		if read {
 			x.following.Store(true)
 		}
+		if page.Gap && x.recalling.CompareAndSwap(false, true) {
+			s.tasks.Go(s.recallErasures)
+		}
+		s.replicatorCaps.log.SetLogReadable(!t.failing || s.clock.Elapsed()-t.readAt < int64(logOutageAfter))
 		was := incarnation
 		incarnation = s.storeCaps.Incarnation()
 		lost := page.Rewound || page.Gap && !first || was != 0 && incarnation != was
@@ -112,6 +119,7 @@ type tail struct {
 	pager    versionPager
 	due      int64               // when to read next, in elapsed nanoseconds
 	activeAt int64               // when there were last entries or a repair, in elapsed nanoseconds
+	readAt   int64               // when the last successful read began, in elapsed nanoseconds
 	failing  bool                // the last read failed
 	busy     map[rules.ID]uint64 // the logged versions of carts that were being read from the store, perhaps too early
 }
@@ -132,7 +140,7 @@ func (t *tail) step() (page store.LogPage, read bool) {
 		t.failing = true
 		return store.LogPage{}, false
 	}
-	t.position, t.failing = page.Next, false
+	t.position, t.readAt, t.failing = page.Next, began, false
 	if len(page.Changes) > 0 {
 		t.activeAt = began
 		s.indexer.logged.Notify()
@@ -207,10 +215,20 @@ func (t *tail) check(id rules.ID, version uint64) (refreshes bool) {
 	return true
 }
 
+// dropLog deletes the change log, which is incomplete while some node writes without it. A region that is cut off
+// meanwhile then finds a gap, and compares all carts.
+func (s *Service) dropLog() {
+	for {
+		if s.storeCaps.logDropper.DropLog(s.tasks.Context()) == nil || !s.tasks.Sleep(logOutageAfter) { // the scan reports an outage
+			return
+		}
+	}
+}
+
 // trimLog periodically deletes the old entries of the change log, until the Service is closed.
 func (s *Service) trimLog() {
 	for failing := false; s.tasks.Sleep(trimLogEvery); {
-		if !s.coordinates() {
+		if s.usesLog() && !s.coordinates() { // otherwise the coordinator may be a node without a log
 			continue
 		}
 		age := localLogAge

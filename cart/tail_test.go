@@ -21,6 +21,7 @@ type loggingStore struct {
 	entries  []store.StoredVersion
 	erasures []rules.ID
 	rewound  bool
+	drops    int             // calls to DropLog
 	reads    int             // calls to Changes
 	lookups  int             // carts passed to VersionsOf
 	trims    []time.Duration // arguments of TrimLog
@@ -82,6 +83,11 @@ func (db *loggingStore) VersionsOf(_ context.Context, ids []rules.ID) (found []s
 
 func (*loggingStore) EnableLog() {}
 
+func (db *loggingStore) DropLog(context.Context) error {
+	db.locked(func() { db.drops++ })
+	return nil
+}
+
 func (db *loggingStore) States(_ context.Context, ids []rules.ID, _ int) ([]*crdt.State, error) {
 	return []*crdt.State{db.state(ids[0])}, nil
 }
@@ -101,6 +107,7 @@ type loggingPeers struct {
 }
 
 func (p *loggingPeers) UsesLog() bool                                { return !p.old.Load() }
+func (*loggingPeers) SetLogReadable(bool)                            {}
 func (*loggingPeers) Coordinates() bool                              { return true }
 func (*loggingPeers) RemoteRegions() []string                        { return nil }
 func (*loggingPeers) Losses(string) (uint64, bool)                   { return 0, false }
@@ -275,6 +282,22 @@ func TestLostCommitsAreSavedAgain(t *testing.T) {
 	}
 }
 
+func TestRestoredCartIsErasedAgainAfterALoad(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db, f := newLoggingStore(), newPeerCart(t, time.Now(), 1)
+		db.save(f.id, &crdt.State{Erased: true})
+		db.erasures = []rules.ID{f.id}
+		s, _ := startLogging(t, db)
+		db.rollBack(f.id, f.states[1])
+		f.client(t, s).read()
+		db.incarnation.Add(1)
+		time.Sleep(10 * time.Second)
+		if !db.state(f.id).Erased || !s.shard(f.id).peek(f.id).latest.Erased {
+			t.Error("the cart was not erased again in the store and in memory")
+		}
+	})
+}
+
 func TestRoutineComparisonIsPaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newLoggingStore()
@@ -305,6 +328,11 @@ func TestIndexIsFullOnlyWhileAnOldNodeRuns(t *testing.T) {
 		if !s.Indexed() || !s.shard(stored.id).isIndexed(stored.id) || s.UsesLog() {
 			t.Error("the node has not indexed the store")
 		}
+		db.locked(func() {
+			if db.drops != 1 {
+				t.Errorf("the log was dropped %d times, want once", db.drops)
+			}
+		})
 
 		db.put(resident.id, resident.states[2]) // the old node's last commit
 		peers.old.Store(false)

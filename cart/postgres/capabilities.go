@@ -4,6 +4,7 @@ import "cartd/cart/store"
 
 // The service finds these capabilities at run time, so only this list makes a renamed method a compile error.
 var (
+	_ store.LogDropper        = (*Store)(nil)
 	_ store.ChangeLog         = (*Store)(nil)
 	_ store.EmptinessDetector = (*Store)(nil)
 	_ store.ExpiryCounter     = (*Store)(nil)

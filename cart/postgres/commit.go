@@ -305,6 +305,7 @@ func (s *Store) planAndWriteLocked(ctx context.Context, c conn, all []*cartChang
 		stats.Fragments += int64(len(plan.fragments))
 	})
 	s.cacheRows(plan.writes, written)
+	s.foldSoon(plan.fragments)
 	return left, nil
 }
 

@@ -166,7 +166,11 @@ func (pl *plan) addSnapshot(p *cartChanges, r row) {
 	if r.revision == 0 {
 		before = firstRevision()
 	}
-	pl.writes = append(pl.writes, write{p: p, expectedTag: before, state: state, replaces: replaces, reviews: store.Reviews(p.id, r.state, state)})
+	reviewed := r.state
+	if replaces && !state.Erased { // a review that found the cart damaged has given up
+		reviewed = nil
+	}
+	pl.writes = append(pl.writes, write{p: p, expectedTag: before, state: state, replaces: replaces, reviews: store.Reviews(p.id, reviewed, state)})
 }
 
 // firstRevision returns a random revision for a new row.

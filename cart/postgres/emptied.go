@@ -71,6 +71,9 @@ func (s *Store) RuleOut(ctx context.Context, id rules.ID) error {
 // emptied.
 func (s *Store) Accept(ctx context.Context) (emptied bool, err error) {
 	v, err := s.observe(ctx, s.Landmarks(), nil)
+	if err == nil { // no node may have noticed the loss
+		err = s.forgetProgress(ctx)
+	}
 	if err == nil {
 		err = s.writeEmptiedNote(ctx, acceptance(), replaceAlways)
 	}

@@ -210,6 +210,25 @@ func TestFragmentBeforeItsBase(t *testing.T) {
 	}
 }
 
+// The node that saves the base has the row cached, and so does not read the fragment.
+func TestFragmentIsFoldedSoon(t *testing.T) {
+	t.Parallel()
+	url := pgtest.New(t)
+	owner, other := open(t, url, Options{}), open(t, url, Options{foldAfter: 500 * time.Millisecond})
+	b := newBasket()
+	commit(t, owner, b.add(t, "apples"))
+	base := b.add(t, "pears")
+	commit(t, other, deltaOnly(b.remove(t, "pears")))
+	commit(t, owner, base)
+	for deadline := time.Now().Add(foldAfter); fragments(t, owner) > 0 && time.Now().Before(deadline); {
+		<-time.After(20 * time.Millisecond)
+	}
+	if n := fragments(t, owner); n != 0 {
+		t.Errorf("got %d fragments, want 0", n)
+	}
+	wantState(t, owner, b)
+}
+
 // TestPurgeOfFragments checks that a cart without a snapshot is purged once all its fragments have expired.
 func TestPurgeOfFragments(t *testing.T) {
 	t.Parallel()

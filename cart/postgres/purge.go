@@ -141,33 +141,6 @@ func (s *Store) Scrub(ctx context.Context) error {
 	return nil
 }
 
-// fold moves every joinable fragment into its cart's snapshot, and deletes fragments that the snapshot already
-// includes. This is needed because a commit of a full state does not always read the fragments, and those of an erased
-// cart must not remain.
-func (s *Store) fold(ctx context.Context) error {
-	for after := (rules.ID{}); ; {
-		ids, err := s.queryIDs(ctx, selectFragmented, after[:], cartsPerFold)
-		if err != nil || len(ids) == 0 {
-			return err
-		}
-		some := make([]*cartChanges, len(ids))
-		for i, id := range ids {
-			some[i] = &cartChanges{id: id}
-		}
-		after = ids[len(ids)-1]
-		if err := s.foldSome(ctx, some); err != nil {
-			return err
-		}
-	}
-}
-
-func (s *Store) foldSome(ctx context.Context, some []*cartChanges) error {
-	s.writeMu.Lock()
-	defer s.writeMu.Unlock()
-	rejected := rejections{carts: make(map[rules.ID]error)} // ignored; the next fold retries these carts
-	return s.withBreaker(ctx, func() error { return s.commitAllLocked(ctx, some, &rejected) })
-}
-
 // Time returns the current time according to the database server.
 func (s *Store) Time(ctx context.Context) (now time.Time, err error) {
 	err = s.read(ctx, func(ctx context.Context, c querier) error {

@@ -48,6 +48,8 @@ type Options struct {
 	FsyncElsewhere bool
 	// Tracer traces the statements and connections of commits and loads. Default: no tracing.
 	Tracer pgx.QueryTracer
+
+	foldAfter time.Duration // for tests
 }
 
 const statementTimeout = 2 * time.Second
@@ -90,6 +92,7 @@ type Store struct {
 
 	hasLabelColumns atomic.Bool
 	logMode         atomic.Int32
+	fragmented      chan rules.ID // the carts for foldLoop
 	newer           stored.NewerCarts
 	enqueued        stored.EnqueueCounter
 	size            atomic.Pointer[measurement]
@@ -122,6 +125,7 @@ func Open(ctx context.Context, url string, opts Options) (*Store, error) {
 		return nil, fmt.Errorf("postgres: open: %w", err)
 	}
 	s := &Store{
+		fragmented: make(chan rules.ID, maxFoldSoon),
 		opts:       opts,
 		log:        opts.Logger,
 		source:     src,
@@ -143,6 +147,7 @@ func Open(ctx context.Context, url string, opts Options) (*Store, error) {
 	s.running.Go(func() { s.recheckLoop(running) })
 	if !opts.ReadOnly {
 		s.running.Go(func() { s.labelLoop(running) })
+		s.running.Go(func() { s.foldLoop(running, cmp.Or(opts.foldAfter, foldAfter)) })
 	}
 	return s, nil
 }

@@ -37,6 +37,12 @@ type ChangeLog interface {
 	States(ctx context.Context, ids []rules.ID, maxBytes int) ([]*crdt.State, error)
 }
 
+// LogDropper is a [ChangeLog] that can be declared incomplete.
+type LogDropper interface {
+	// DropLog makes every existing position report a gap. It keeps the erasures and the bookmarks.
+	DropLog(ctx context.Context) error
+}
+
 // ErasureLogAge is how long a [ChangeLog] lists an erasure, so that nodes can repeat it after a restore. It is the
 // longest period for point-in-time recovery at the common providers.
 const ErasureLogAge = 35 * 24 * time.Hour

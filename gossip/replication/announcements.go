@@ -118,7 +118,7 @@ func (c *Core) regionBulletinLocked() bulletin {
 		return bulletin{}
 	}
 	c.heardPeersOnce = len(c.peers) > 0
-	return c.bulletinWithLocked(c.peerAnnouncementsLocked()).withLog(c.localLogLocked())
+	return c.withLogLocked(c.bulletinWithLocked(c.peerAnnouncementsLocked()), c.localLogLocked(), false)
 }
 
 // updateBulletinLocked replaces *b with update if update is known and differs from it. It then schedules adverts to

@@ -219,6 +219,7 @@ func (c *Core) relayToOwnersLocked(r *region, slot int, e entry) (own bool) {
 	}
 	if live == 0 {
 		c.dropEnvelopeLocked(r)
+		c.noteDropLocked(r, true)
 	}
 	return own
 }
@@ -237,8 +238,8 @@ func (c *Core) deliverRemote(p *peer, r *region, x *envelope) {
 	if from := c.remoteLocked(r, x.origin); from != nil && x.item.kind == kindState {
 		c.stateReceivedLocked(from, x.item.id)
 	}
-	if !held && !needsState { // no session will find the change once it is saved
-		r.needPull()
+	if !held && !needsState {
+		c.noteDropLocked(r, false)
 	}
 	if held && x.item.kind == kindState {
 		c.noteCartFilledLocked(x.item.id)

@@ -14,6 +14,11 @@ const (
 	wireChangeLog = 4
 	// logTopic is in the bulletin of a process that has a change log, and of a region whose processes all do.
 	logTopic = "cartd change log"
+	// indexTopic is in the bulletin of a process or region that knows of a node without a log. Its neighbors then use the
+	// index too, even if they know better, because repair between two nodes needs the same kind on both.
+	indexTopic = "cartd needs index"
+	// unreadableTopic is in the bulletin of a process that cannot read its log.
+	unreadableTopic = "cartd log unreadable"
 )
 
 // LogCarts is the part of a node's carts that replication needs if their store keeps a change log.
@@ -56,7 +61,12 @@ func (c *Core) UsesLog() bool {
 // usesLogLocked updates c.usesLog and returns it. After a change, no earlier session counts, because it covered the wrong
 // carts.
 func (c *Core) usesLogLocked() bool {
-	uses := c.localLogLocked() && c.remoteLogsLocked()
+	allLog := c.localLogLocked() && c.remoteLogsLocked()
+	if allLog != c.allLog {
+		c.allLog, c.advertiseAt = allLog, c.o.Now()
+	}
+	uses := allLog && !slices.ContainsFunc(c.peers, func(p *peer) bool { return p.up && p.bulletin.has(indexTopic) }) &&
+		!slices.ContainsFunc(c.regions, func(r *region) bool { return r.reachable() && r.bulletin.has(indexTopic) })
 	if uses == c.usesLog {
 		return uses
 	}
@@ -109,28 +119,64 @@ func (c *Core) remoteLogsLocked() bool {
 
 // lacksLog reports whether a process or region with the given wire version and bulletin is known to have no change log.
 func lacksLog(wire uint64, b bulletin) bool {
-	return wire < wireChangeLog || b.known && !slices.ContainsFunc(b.entries, isAboutLog)
+	return wire < wireChangeLog || b.known && !b.has(logTopic)
 }
 
-func isAboutLog(a Announcement) bool { return a.Topic == logTopic }
+func (b bulletin) has(topic string) bool {
+	return slices.ContainsFunc(b.entries, func(a Announcement) bool { return a.Topic == topic })
+}
 
-// withLog returns b with a single announcement of the change log if has is set, and otherwise with none.
-func (b bulletin) withLog(has bool) bulletin {
-	if b.entries = slices.DeleteFunc(b.entries, isAboutLog); has {
-		b.entries = append(b.entries, Announcement{Topic: logTopic})
+// with returns b with a single announcement of topic if present is set, and otherwise with none.
+func (b bulletin) with(topic string, present bool) bulletin {
+	if b.entries = slices.DeleteFunc(b.entries, func(a Announcement) bool { return a.Topic == topic }); present {
+		b.entries = append(b.entries, Announcement{Topic: topic})
 	}
 	return b
 }
 
-// Coordinates reports whether this node does the work that is needed once per region. The coordinator is the first live
-// owner of slot 0, so two nodes may briefly both believe so.
+// withLogLocked returns b with the announcements of a process or region that has a change log or not.
+func (c *Core) withLogLocked(b bulletin, hasLog, unreadable bool) bulletin {
+	return b.with(logTopic, hasLog).with(indexTopic, hasLog && !c.allLog).with(unreadableTopic, unreadable)
+}
+
+// SetLogReadable sets whether this node can read its change log. If it cannot, it leaves the coordinator's work to a
+// node that can.
+func (c *Core) SetLogReadable(readable bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.logUnreadable == readable {
+		c.logUnreadable, c.advertiseAt = !readable, c.o.Now()
+	}
+}
+
+// Coordinates reports whether this node does the work that is needed once per region. Two nodes may briefly both believe
+// so.
 func (c *Core) Coordinates() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.coordinatesLocked()
 }
 
-func (c *Core) coordinatesLocked() bool { return c.placement.lead.has(0) }
+func (c *Core) coordinatesLocked() bool {
+	p, found := c.coordinatorLocked()
+	return found && p == nil
+}
+
+// coordinatorLocked returns the first live owner of slot 0 that can read its log or, if none can, the first live one. The
+// result is nil for this node.
+func (c *Core) coordinatorLocked() (coordinator *peer, found bool) {
+	at := &c.placement
+	for _, i := range at.of(0) {
+		switch p := at.sites[i].peer; {
+		case p != nil && !p.available():
+		case p == nil && !c.logUnreadable, p != nil && !p.bulletin.has(unreadableTopic):
+			return p, true
+		case !found:
+			coordinator, found = p, true
+		}
+	}
+	return coordinator, found
+}
 
 // RemoteRegions returns the sorted names of the known remote regions that are not forgotten.
 func (c *Core) RemoteRegions() (names []string) {
@@ -182,16 +228,19 @@ func (c *Core) reviewPullLocked(r *region) (wanted bool) {
 
 // unpulledLocked reports whether this region's store may lack changes that r has saved, according to the coordinator.
 func (c *Core) unpulledLocked(r *region) bool {
-	if !c.usesLog || c.coordinatesLocked() {
-		return c.usesLog && !r.pulled
+	if !c.usesLog {
+		return false
 	}
-	at := &c.placement
-	for _, i := range at.of(0) {
-		if p := at.sites[i].peer; p != nil && p.available() {
-			return slices.Contains(r.peersBehind, p)
-		}
+	p, found := c.coordinatorLocked()
+	return !found || p == nil && !r.pulled || p != nil && slices.Contains(r.peersBehind, p)
+}
+
+// noteDropLocked records that a change from r has arrived in this region, but was not kept. Without the log, a routine
+// session finds it. own is as for noteLossLocked.
+func (c *Core) noteDropLocked(r *region, own bool) {
+	if c.usesLog {
+		c.noteLossLocked(r, own)
 	}
-	return true
 }
 
 // compareSurvivorsLocked schedules repair with all other processes after a peer was lost. Its last changes may have

@@ -244,3 +244,61 @@ func TestQueries(t *testing.T) {
 	expect(t, "response of the next node", ask("us", nothing), "re: hello")
 	expect(t, "response during a partition", ask("us", s.cutRegions), "")
 }
+
+func TestRejectedChangesAreNotVouchedFor(t *testing.T) {
+	for _, full := range []int{0, 1} { // the opener, and the responder
+		s := newTestCluster(t, 2, withLog)
+		a, b := s.nodes[full], s.nodes[1-full]
+		a.carts.reject = func([16]byte) bool { return true }
+		b.carts.put(cartID(1), vector{1: 1})
+		s.connect()
+		s.run(5*time.Second + repairEvery/2)
+		linked, _ := a.Uncovered()
+		expect(t, "peers whose changes the node lacks", linked, 1)
+		expect(t, "covered", b.Covered(a.start), false)
+		a.carts.reject = nil
+		s.run(3 * time.Second)
+		s.expectEqual(1)
+		expect(t, "covered afterward", b.Covered(a.start), true)
+	}
+}
+
+func TestUnsavedChangeThatARegionRejectedIsSentAgain(t *testing.T) {
+	s := logRegions(t, withLog)
+	for _, a := range s.in("us") {
+		a.carts.reject = func([16]byte) bool { return true }
+	}
+	s.nodes[0].cross(cartID(1))
+	s.run(2 * time.Second)
+	for _, a := range s.in("us") {
+		a.carts.reject = nil
+	}
+	s.run(5 * time.Second)
+	s.expectOwned(cartID(1))
+}
+
+func TestNodeWithoutItsLogDoesNotCoordinate(t *testing.T) {
+	s := connected(t, 3, withLog)
+	first := s.coordinator("")
+	first.SetLogReadable(false)
+	s.run(time.Second)
+	expect(t, "the role has moved", s.coordinator("") != first, true)
+	for _, a := range s.nodes {
+		a.SetLogReadable(false)
+	}
+	s.run(time.Second)
+	expect(t, "the coordinator during an outage", s.coordinator("").name, first.name)
+}
+
+// Only one node still counts an old one, which has died.
+func TestNeighborsAgreeToUseTheIndex(t *testing.T) {
+	s := connected(t, 2, withLog)
+	a, b := s.nodes[0], s.nodes[1]
+	a.SetMembers([]Member{a.self, b.self, memberOf(3)})
+	s.run(3 * time.Second)
+	expect(t, "either uses the log", a.UsesLog() || b.UsesLog(), false)
+	expect(t, "synced", a.Synced() && b.Synced(), true)
+	s.syncMembers()
+	s.run(2 * forgetAfter)
+	expect(t, "both use the log afterward", a.UsesLog() && b.UsesLog(), true)
+}

@@ -73,6 +73,8 @@ type Core struct {
 	routineAt     time.Time
 	draining      bool // this node is about to stop
 	usesLog       bool // the last result of usesLogLocked
+	allLog        bool // this node itself knows of no node without a change log
+	logUnreadable bool // see SetLogReadable
 
 	announced map[string]string // this process's announcements, by topic
 	recalled  []RegionRecord    // records saved by an earlier process; nil if it knew no remote region
@@ -100,7 +102,7 @@ func NewCore(o CoreOptions) *Core {
 	if o.Wall == nil {
 		o.Wall = o.Now
 	}
-	c := &Core{o: o, began: o.Now(), usesLog: o.Log != nil, pulls: make(map[[16]byte]pull), announced: make(map[string]string)}
+	c := &Core{o: o, began: o.Now(), usesLog: o.Log != nil, allLog: o.Log != nil, pulls: make(map[[16]byte]pull), announced: make(map[string]string)}
 	c.agreedClock = clockReading{clock: o.Wall().Round(0), at: c.began}
 	c.reportedClock = c.agreedClock
 	c.updatePlacementLocked()

@@ -48,6 +48,9 @@ func (c *Core) Receive(start uint64, frame []byte) error {
 	for _, slot := range p.recv.rejectedSlots {
 		p.noteRejectedLocally(slot)
 	}
+	if c.usesLog && len(p.recv.rejectedSlots) > 0 && !p.remoteBridge { // or the session would vouch for the rejected changes
+		c.markNeedsSyncLocked(p, "this node rejected a change")
+	}
 	if p.generation != link {
 		c.mu.Unlock()
 		return errDown
@@ -177,7 +180,7 @@ func (c *Core) handleAckLocked(p *peer, h *header) {
 		switch {
 		case r.kind == kindDelta && r.needsState:
 			c.queuePushLocked(p, r.id)
-		case r.kind != kindState: // a rejected state is left to a later session
+		case r.kind != kindState || c.usesLog: // otherwise a rejected state is left to a routine session
 			c.markNeedsSyncLocked(p, "the peer rejected a change")
 		}
 		p.noteRejectedByPeer(slots.Of(r.id))

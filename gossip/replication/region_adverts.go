@@ -176,7 +176,7 @@ func (c *Core) advertiseLocked(now time.Time) {
 		c.advertiseRegionLocked(r)
 	}
 	// Send the bulletin last, so that a peer that has received it also knows every region that this node knows.
-	own := advert{region: c.o.Self.Region, bulletin: c.bulletinWithLocked(nil).withLog(c.o.Log != nil)}
+	own := advert{region: c.o.Self.Region, bulletin: c.withLogLocked(c.bulletinWithLocked(nil), c.o.Log != nil, c.logUnreadable)}
 	c.sendAdvertLocked(c.peers, &own, func(p *peer) bool { return p.wire >= wireAnnouncements })
 }
 

@@ -76,6 +76,8 @@ type Options struct {
 	Timeout time.Duration
 	// AllKnow reports whether every node of every region supports a wire version.
 	AllKnow func(wire uint64) bool
+	// Upgraded reports whether all nodes are believed to add to the review queues. It is required with Queues.
+	Upgraded func() bool
 	// Key returns the key for deriving cart ids. If it is nil, there are only guests.
 	Key func() (*rules.CustomerKey, error)
 	// GuestErased, if not nil, is called before a merged cart is erased with its customer. An error postpones the

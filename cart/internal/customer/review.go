@@ -40,7 +40,7 @@ func (m *Manager) QueuesSuffice() bool { return m.o.Queues != nil && !m.oldNodes
 func (m *Manager) watchOldNodes() {
 	var doubted time.Duration
 	for m.o.Tasks.Sleep(queueTick) {
-		if doubted += queueTick; m.o.AllKnow(rules.WireSelling) {
+		if doubted += queueTick; m.o.Upgraded() {
 			doubted = 0
 		}
 		if old := doubted >= oldNodesAfter; !m.oldNodes.Swap(old) && old {
