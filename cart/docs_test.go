@@ -1,15 +1,20 @@
 package cart
 
 import (
+	"fmt"
 	"testing"
 
+	"cartd/cart/store"
 	"cartd/internal/testutil/handbook"
 )
 
 // The durations that docs/backup.md promises match the constants in the code.
 func TestBackupPageMatchesTheCode(t *testing.T) {
 	page := handbook.Read(t, "../docs/backup.md")
-	page.Says(t, "A part of the database is lost", "learn within "+handbook.Duration(scanEvery))
-	page.Says(t, "When the database goes back in time", "knows each "+handbook.Period(scanEvery), "takes "+handbook.Duration(scanEvery)+" at most")
+	page.Says(t, "A part of the database is lost", "that takes "+handbook.Duration(scanEvery))
+	page.Says(t, "When the database goes back in time",
+		"erasures of the "+handbook.Duration(store.ErasureLogAge), fmt.Sprintf("more than %.0f hours", remoteLogAge.Hours()))
+	page.Says(t, "How soon a loss is noticed",
+		fmt.Sprintf("%s for up to %.0f,000 carts", handbook.Duration(scanEvery), recheckRate*scanEvery.Seconds()/1000), fmt.Sprint("every further ", recheckRate))
 	page.Says(t, "What a backup does not have", handbook.Duration(minPause)+" to "+handbook.Duration(maxPause))
 }

@@ -143,11 +143,14 @@ func measureWAL(b *testing.B, res *results) {
 		return (written() - before) / float64(adds)
 	}
 	a := measurement{name: "WAL per add at a shopper's pace, three nodes vs. plain PostgreSQL", unit: "×", limit: 3.8}
+	ofLog := measurement{name: "the same vs. three nodes without a change log", unit: "×"}
+	withoutLog := setup{start: func(tb testing.TB) system { return startThreeNodesWith(tb, "--full-index") }}
 	var plain []float64
 	for round := range *benchRounds {
 		plain = append(plain, perAdd(onPostgres))
-		a.values = append(a.values, perAdd(cartdRegion)/plain[round])
+		ours := perAdd(cartdRegion)
+		a.values, ofLog.values = append(a.values, ours/plain[round]), append(ofLog.values, ours/perAdd(withoutLog))
 	}
 	a.baseline = harness.SpreadOf(plain).Text(" B")
-	res.measurements = append(res.measurements, a)
+	res.measurements = append(res.measurements, a, ofLog)
 }

@@ -42,9 +42,9 @@ func TestScale(t *testing.T) {
 			measurement{name: fmt.Sprintf("%s, %d carts", what, *benchIdleCarts), unit: unit, values: many},
 			measurement{name: what + ", many vs. few", unit: "×", limit: limit, values: []float64{harness.SpreadOf(many).Middle / harness.SpreadOf(few).Middle}})
 	}
-	alternate := func(what string, measure func(*deployment) time.Duration) {
+	alternate := func(what string, rounds int, measure func(*deployment) time.Duration) {
 		var seconds [2][]float64
-		for range *benchRounds {
+		for range rounds {
 			for i, d := range sizes {
 				seconds[i] = append(seconds[i], measure(d).Seconds())
 			}
@@ -58,13 +58,13 @@ func TestScale(t *testing.T) {
 		firstPass[i] = []float64{d.start("--audit-rate", "0").Seconds()}
 	}
 	report("first comparison of two regions", " s", 0, firstPass[0], firstPass[1])
-	alternate("start until ready and ok", (*deployment).restartNode)
+	alternate("start until ready and ok", *benchRounds*3, (*deployment).restartNode) // a round restarts each node
 
 	idle := measureIdle(sizes[:]...)
 	report("an idle node's memory", " MiB", 1.2, []float64{idle[0].memory}, []float64{idle[1].memory})
 	report("an idle region's database CPU", "% of a core", 1.5, []float64{idle[0].cpu}, []float64{idle[1].cpu})
 	report("an idle region's database blocks, cached or not", "/s", 1.5, []float64{idle[0].blocks}, []float64{idle[1].blocks})
-	alternate("healing after a partition", (*deployment).heal)
+	alternate("healing after a partition", *benchRounds, (*deployment).heal)
 
 	sizes[0].stop()
 	sizes[1].stop()

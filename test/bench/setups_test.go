@@ -73,10 +73,12 @@ func startStandalone(tb testing.TB, url string) *harness.Process {
 	return p
 }
 
-func startThreeNodes(tb testing.TB) system {
+func startThreeNodes(tb testing.TB) system { return startThreeNodesWith(tb) }
+
+func startThreeNodesWith(tb testing.TB, args ...string) system {
 	server := pgtest.Start(tb)
 	s := system{stores: []storeServer{server}}
-	for _, n := range harness.NewCluster(tb, 3, server.URL).Nodes {
+	for _, n := range harness.NewCluster(tb, 3, server.URL, args...).Nodes {
 		s.nodes = append(s.nodes, n.Process)
 	}
 	return s
