@@ -133,11 +133,12 @@ func (sh *shard) differsFromStore(id rules.ID, stored uint64) bool {
 	defer sh.mu.Unlock()
 	if _, erased := sh.erasures.Get(id); erased && stored != erasedVersion(id) {
 		sh.eraseAgainLocked(id)
+		return sh.isResidentLocked(id) // so that a refresh joins the tombstone
 	}
 	return sh.isResidentLocked(id) && sh.versionLocked(id) != stored
 }
 
-// eraseAgainLocked saves the tombstone of a cart. A resident copy joins it when it is next refreshed.
+// eraseAgainLocked saves the tombstone of a cart.
 func (sh *shard) eraseAgainLocked(id rules.ID) {
 	erased := &crdt.Delta{State: crdt.State{Erased: true}}
 	sh.addFragmentLocked(id, erased, crdt.AppendDelta(nil, erased), true, 0)

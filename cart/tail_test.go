@@ -291,9 +291,13 @@ func TestRestoredCartIsErasedAgainAfterALoad(t *testing.T) {
 		db.rollBack(f.id, f.states[1])
 		f.client(t, s).read()
 		db.incarnation.Add(1)
-		time.Sleep(10 * time.Second)
-		if !db.state(f.id).Erased || !s.shard(f.id).peek(f.id).latest.Erased {
-			t.Error("the cart was not erased again in the store and in memory")
+		time.Sleep(2 * probeEvery)
+		if _, err := f.client(t, s).try(Request{Steps: stepsOf([]rules.Command{addN("A", 1)})}); !isNotFound(err) {
+			t.Errorf("a write got %v, want not found", err)
+		}
+		time.Sleep(2 * maxPause)
+		if !db.state(f.id).Erased {
+			t.Error("the cart was not erased again in the store")
 		}
 	})
 }
