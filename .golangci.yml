@@ -221,6 +221,14 @@ linters:
             - github.com/xuri/excelize/v2$
             - golang.org/x/text
             - golang.org/x/time/rate
+        logpos:
+          list-mode: strict
+          files:
+            - ${config-path}/internal/logpos/**
+            - "!$test"
+          allow:
+            - $gostd
+            - cartd/cart/store$
         backend:
           list-mode: strict
           files:
@@ -363,6 +371,7 @@ linters:
             - "!${config-path}/internal/demo/**"
             - "!${config-path}/internal/jwtauth/**"
             - "!${config-path}/internal/keyfile/**"
+            - "!${config-path}/internal/logpos/**"
             - "!${config-path}/internal/node/**"
             - "!${config-path}/internal/ops/**"
             - "!${config-path}/internal/sampleshop/**"

@@ -76,9 +76,10 @@ func (s *testCluster) pull(to, from string) {
 	s.run(time.Second)
 }
 
-func expectSyncedAbroad(t *testing.T, s *testCluster, region, when string, want bool) {
+// expectSyncedAbroad checks whether the nodes of eu are in sync with the other region.
+func expectSyncedAbroad(t *testing.T, s *testCluster, when string, want bool) {
 	t.Helper()
-	for _, a := range s.in(region) {
+	for _, a := range s.in("eu") {
 		expect(t, a.name+" is in sync "+when, a.SyncedAbroad(), want)
 		expect(t, a.name+" shows that it is in sync "+when, a.Status().Regions[0].NeedSync == 0, want)
 	}
@@ -156,7 +157,7 @@ func TestOneNodeWithoutALogNeedsTheIndexEverywhere(t *testing.T) {
 	for _, a := range s.nodes {
 		expect(t, a.name+" uses the log", a.UsesLog(), false)
 	}
-	expectSyncedAbroad(t, s, "eu", "without any pull", true)
+	expectSyncedAbroad(t, s, "without any pull", true)
 
 	s.kill(s.node(6))
 	s.linkBridges()
@@ -164,7 +165,7 @@ func TestOneNodeWithoutALogNeedsTheIndexEverywhere(t *testing.T) {
 	for _, a := range s.live() {
 		expect(t, a.name+" uses the log afterward", a.UsesLog(), true)
 	}
-	expectSyncedAbroad(t, s, "eu", "before the first pull", false)
+	expectSyncedAbroad(t, s, "before the first pull", false)
 }
 
 func TestOldWireVersionNeedsTheIndex(t *testing.T) {
@@ -200,7 +201,7 @@ func TestRegionIsBehindUntilItsCoordinatorHasPulled(t *testing.T) {
 	}
 	expectFetched(t, s, "eu", id, cartFound)
 	s.pull("eu", "us")
-	expectSyncedAbroad(t, s, "eu", "after the pull", true)
+	expectSyncedAbroad(t, s, "after the pull", true)
 	expect(t, "caught up", a.CaughtUp(), true)
 	expectFetched(t, s, "eu", id, cartAbsent)
 
@@ -210,16 +211,16 @@ func TestRegionIsBehindUntilItsCoordinatorHasPulled(t *testing.T) {
 	s.run(2 * settleFor)
 	a.Pulled("us", losses, Slots, true)
 	s.run(time.Second)
-	expectSyncedAbroad(t, s, "eu", "after a pull that began before the partition", false)
+	expectSyncedAbroad(t, s, "after a pull that began before the partition", false)
 	expect(t, "caught up after that pull", a.CaughtUp(), false)
 	expectFetched(t, s, "eu", id, cartFound)
 	s.pull("eu", "us")
-	expectSyncedAbroad(t, s, "eu", "after the next pull", true)
+	expectSyncedAbroad(t, s, "after the next pull", true)
 
 	s.kill(a)
 	s.linkBridges()
 	s.run(2 * settleFor)
-	expectSyncedAbroad(t, s, "eu", "under a new coordinator", false)
+	expectSyncedAbroad(t, s, "under a new coordinator", false)
 }
 
 func TestQueries(t *testing.T) {

@@ -158,7 +158,7 @@ func createSizedCart(m *harness.Member, large bool) {
 // storedCarts returns the encoded size of each cart in a region's database.
 func (w *narrowCluster) storedCarts(region string) map[[16]byte]int {
 	conn := harness.ConnectTo(w.b, w.databases[region])
-	defer conn.Close(w.b.Context())
+	defer func() { _ = conn.Close(w.b.Context()) }()
 	rows, err := conn.Query(w.b.Context(), "SELECT id, length(state) FROM carts")
 	harness.NoError(w.b, err)
 	sizes := map[[16]byte]int{}
@@ -175,7 +175,7 @@ func (w *narrowCluster) storedCarts(region string) map[[16]byte]int {
 // summarizeCarts returns a text that is equal for databases with the same versions of the same carts.
 func summarizeCarts(b *testing.B, url string) (summary string) {
 	conn := harness.ConnectTo(b, url)
-	defer conn.Close(b.Context())
+	defer func() { _ = conn.Close(b.Context()) }()
 	const query = "SELECT count(*) || ' carts with the digest ' || coalesce(sum(version), 0) FROM carts"
 	harness.NoError(b, conn.QueryRow(b.Context(), query).Scan(&summary))
 	return summary

@@ -84,7 +84,7 @@ func (c storedCart) writeCopies(to io.Writer, n int) error {
 	b := []byte("PGCOPY\n\xff\r\n\x00" + "\x00\x00\x00\x00" + "\x00\x00\x00\x00")
 	for range n {
 		var id rules.ID
-		ids.Read(id[:])
+		_, _ = ids.Read(id[:]) // never fails
 		checksum := binary.BigEndian.AppendUint64(nil, xxhash.Sum64(slices.Concat(id[:], c.fields[0])))
 		version := binary.BigEndian.AppendUint64(nil, store.VersionHash(id, c.state))
 		fields := append([][]byte{id[:], checksum, version}, c.fields...)
@@ -97,6 +97,6 @@ func (c storedCart) writeCopies(to io.Writer, n int) error {
 		}
 		b = b[:0]
 	}
-	w.Write(append(b, 0xff, 0xff))
+	_, _ = w.Write(append(b, 0xff, 0xff)) // Flush returns the error
 	return w.Flush()
 }

@@ -250,8 +250,9 @@ func (s *fakeStore) save(_ context.Context, changes []store.Change) (rejected ma
 	return rejected, err
 }
 
-func (s *fakeStore) progress(region string) (p progress) {
-	s.locked(func() { p = decodeProgress(s.bookmarks[bookmarkName(region)]) })
+// progress returns the bookmark for the region "us".
+func (s *fakeStore) progress() (p progress) {
+	s.locked(func() { p = decodeProgress(s.bookmarks[bookmarkName("us")]) })
 	return p
 }
 

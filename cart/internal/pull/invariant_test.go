@@ -14,7 +14,7 @@ import (
 // checkInvariant checks the invariant in the package's documentation. The stores must not change meanwhile.
 func checkInvariant(t *testing.T, local *fakeStore, us *remote, history []string) {
 	t.Helper()
-	p, here, there := local.progress("us"), local.backup(), us.backup()
+	p, here, there := local.progress(), local.backup(), us.backup()
 	var checked uint64
 	var continues bool
 	us.locked(func() { checked, continues = us.numberLocked(p.position) })

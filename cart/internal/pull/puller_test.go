@@ -68,7 +68,7 @@ func TestFullPassResumesAtAnotherNode(t *testing.T) {
 			t.Errorf("status is %+v", s)
 		}
 		first.stop()
-		reached := local.progress("us").compared
+		reached := local.progress().compared
 
 		us.locked(func() { us.unreachable, us.losses, us.bytes = true, 7, 0 })
 		second := start()
@@ -120,7 +120,7 @@ func TestSteadyTrafficTransfersNoStates(t *testing.T) {
 	withPair(t, func(t *testing.T, local *fakeStore, us *remote, start func() *node) {
 		n := start()
 		settle(t, n)
-		before := local.progress("us").position
+		before := local.progress().position
 		for second := range 180 {
 			for cart := second; cart < second+30; cart += 3 { // a cart changes every 3 s, for 30 s
 				state := us.edit(cart, 1)
@@ -132,7 +132,7 @@ func TestSteadyTrafficTransfersNoStates(t *testing.T) {
 		if states := us.sent(); states > 0 {
 			t.Errorf("%d states were sent", states)
 		}
-		if string(local.progress("us").position) == string(before) {
+		if string(local.progress().position) == string(before) {
 			t.Error("the bookmark has not advanced")
 		}
 		sleep(5 * time.Second)
@@ -475,7 +475,7 @@ func TestRollbackThatKeepsTheBookmark(t *testing.T) {
 			for us.edit(0, 1); local.get(cartID(0)) == nil; sleep(time.Second) {
 				us.edit(1, 1)
 			}
-			if string(local.progress("us").encode()) != string(backup.bookmarks[bookmarkName("us")]) {
+			if string(local.progress().encode()) != string(backup.bookmarks[bookmarkName("us")]) {
 				t.Fatal("the bookmark has moved")
 			}
 			rollBack(local, backup)
