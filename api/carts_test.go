@@ -150,10 +150,10 @@ func TestAccess(t *testing.T) {
 	s.do("POST", c.path+"/line-items", `{"sku":"A","unit_price":{"amount":1,"currency":"EUR"}}`, "Cart-Token", c.token).
 		wantProblem(http.StatusUnprocessableEntity, "validation-failed", "/unit_price")
 
-	s.now = s.now.Add(rules.TimeToLive + time.Hour)
+	s.passed.Add(int64(rules.TimeToLive + time.Hour))
 	s.do("GET", c.path, "", "Cart-Token", c.token).wantProblem(http.StatusGone, "cart-expired", "")
 	s.do("GET", c.path, "").wantProblem(http.StatusNotFound, "cart-not-found", "")
-	s.now = s.now.Add(rules.TimeToPurge)
+	s.passed.Add(int64(rules.TimeToPurge))
 	s.do("GET", c.path, "", "Cart-Token", c.token).wantProblem(http.StatusNotFound, "cart-not-found", "")
 }
 

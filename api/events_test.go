@@ -220,7 +220,7 @@ func TestTickets(t *testing.T) {
 	c := s.create(`{"currency":"EUR"}`)
 	var ticket Ticket
 	s.do("POST", c.path+"/events/tickets", "", "Cart-Token", c.token).want(http.StatusCreated).decode(&ticket)
-	if left := ticket.ExpiresAt.Sub(s.now); left <= cart.TicketTime-time.Second || left > cart.TicketTime {
+	if left := ticket.ExpiresAt.Sub(s.now()); left <= cart.TicketTime-time.Second || left > cart.TicketTime {
 		t.Errorf("the ticket expires in %v, want cart.TicketTime", left)
 	}
 	query := "?ticket=" + ticket.Ticket

@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -30,18 +31,21 @@ type shop struct {
 	options Options // the options that handler was created with
 	service *cart.Service
 	router  routers.Router
-	now     time.Time
+	began   time.Time
+	passed  atomic.Int64 // nanoseconds by which the test has advanced the clock; the service reads it in the background
 }
+
+func (s *shop) elapsed() time.Duration { return time.Duration(s.passed.Load()) }
+func (s *shop) now() time.Time         { return s.began.Add(s.elapsed()) }
 
 func open(t testing.TB, configure ...func(*Options, *cart.Options)) *shop {
 	t.Helper()
-	s := &shop{t: t, now: time.Now()}
+	s := &shop{t: t, began: time.Now()}
 	db, err := sqlite.Open(t.Context(), t.TempDir(), sqlite.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	began := s.now
-	o, co := Options{}, cart.Options{Store: db, Now: func() time.Time { return s.now }, Elapsed: func() time.Duration { return s.now.Sub(began) }}
+	o, co := Options{}, cart.Options{Store: db, Now: s.now, Elapsed: s.elapsed}
 	for _, c := range configure {
 		c(&o, &co)
 	}
