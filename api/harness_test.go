@@ -32,7 +32,7 @@ type shop struct {
 	service *cart.Service
 	router  routers.Router
 	began   time.Time
-	passed  atomic.Int64 // nanoseconds by which the test has advanced the clock; the service reads it in the background
+	passed  *atomic.Int64 // nanoseconds by which the test has advanced the clock; the service reads it in the background
 }
 
 func (s *shop) elapsed() time.Duration { return time.Duration(s.passed.Load()) }
@@ -40,7 +40,7 @@ func (s *shop) now() time.Time         { return s.began.Add(s.elapsed()) }
 
 func open(t testing.TB, configure ...func(*Options, *cart.Options)) *shop {
 	t.Helper()
-	s := &shop{t: t, began: time.Now()}
+	s := &shop{t: t, began: time.Now(), passed: new(atomic.Int64)}
 	db, err := sqlite.Open(t.Context(), t.TempDir(), sqlite.Options{})
 	if err != nil {
 		t.Fatal(err)
