@@ -32,6 +32,7 @@ type connection struct {
 	db          *database
 	cut         atomic.Bool // loads, commits and heartbeats fail
 	noHeartbeat atomic.Bool // only heartbeats fail, which is how a pause looks to the lease
+	slowSwap    atomic.Bool // a heartbeat takes time between its read and its write
 }
 
 func (c *connection) check(heartbeat bool) error {
@@ -63,6 +64,9 @@ func (c *connection) Lease(context.Context) ([]byte, error) {
 }
 
 func (c *connection) SwapLease(_ context.Context, old, next []byte) (bool, error) {
+	if c.slowSwap.Load() {
+		time.Sleep(time.Millisecond)
+	}
 	c.db.statements.Add(1)
 	c.db.mu.Lock()
 	defer c.db.mu.Unlock()
@@ -193,6 +197,7 @@ func TestLeaseLapses(t *testing.T) {
 		wantFromMemory(t, db, c.at(next.Service))
 		_, err := c.try(Request{Key: "late", Steps: stepsOf([]rules.Command{addN("C", 1)})})
 		wantReason(t, err, rules.NotDurable) // the new holder would hide it
+		paused.link.slowSwap.Store(true)     // the retry must wait for the whole heartbeat
 		paused.link.noHeartbeat.Store(false)
 		wantReplayed(t, c.keyed("late", addN("C", 1)), true)
 		c.at(next.Service).want("A=1 B=1 C=1")

@@ -47,7 +47,7 @@ func (k *Keeper) Run() {
 				if !s.failed {
 					k.o.Logger.Warn("cannot renew this node's heartbeat in the database; writes fail until that works again", "error", err)
 				}
-				s.failed = true
+				s.failed, s.failures = true, s.failures+1
 			})
 		}
 		pause := Interval

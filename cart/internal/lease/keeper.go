@@ -61,6 +61,7 @@ type standing struct {
 	waryUntil     int64  // 0 unless an unannounced writer may be running
 	sharedUntil   int64  // when this node last became alone, if other nodes ran before
 	failed        bool   // the last heartbeat failed
+	failures      uint32 // counts the failed heartbeats
 
 	replaced chan struct{} // closed when there is a newer standing
 }
@@ -140,15 +141,16 @@ func (k *Keeper) SharedWithin(d time.Duration) bool {
 // lease.
 func (k *Keeper) Admitted() bool { return k.o.Elapsed() < k.standing.Load().admittedUntil }
 
-// AwaitAdmission waits until this node is admitted. It returns false if ctx ends, the next heartbeat fails, or waiting
+// AwaitAdmission waits until this node is admitted. It returns false if ctx ends, a heartbeat fails meanwhile, or waiting
 // out a lease was not enough.
 func (k *Keeper) AwaitAdmission(ctx context.Context) bool {
 	scheduler := k.o.Tasks.Scheduler()
 	over, stop := scheduler.After(Duration + Interval)
 	defer stop()
-	for s := k.standing.Load(); !k.Admitted(); {
+	s := k.standing.Load()
+	for failures := s.failures; !k.Admitted(); {
 		scheduler.Wait(s.replaced, over, ctx.Done())
-		if s = k.standing.Load(); s.failed || sched.Closed(over) || ctx.Err() != nil {
+		if s = k.standing.Load(); s.failures != failures || sched.Closed(over) || ctx.Err() != nil {
 			return k.Admitted()
 		}
 	}
