@@ -56,6 +56,8 @@ export function inBrowser(name, { expected, ...options }, body) {
       const path = join(mkdtempSync(join(tmpdir(), 'cartd-page-')), 'page.png');
       await page.screenshot({ path, fullPage: true }).catch(() => {});
       t.diagnostic(`screenshot of ${page.url()}: ${path}; page errors: ${errors.join('\n') || 'none'}`);
+      const text = await page.locator('body').innerText().catch(String);
+      t.diagnostic(`text of the page: ${text.replace(/\s+/g, ' ').slice(0, 3000)}`); // CI keeps no screenshots.
       throw error;
     } finally {
       await context.close();

@@ -150,6 +150,23 @@ inBrowser('three regions buy at once, and there is one order', { ...desktop, exp
   assert.deepEqual(checkouts.map((/** @type {any} */ { total }) => total.amount), [8690]);
 });
 
+inBrowser('a late response does not bring back a cut that has ended', desktop, async (page) => {
+  await openWithoutGuide(page);
+  const reconnect = page.getByRole('button', { name: `Reconnect ${ap}` });
+  await page.route('**/demo/regions/ap', async (route) => {
+    const response = await route.fetch();
+    await reconnect.waitFor();
+    await page.request.post('/demo/heal');
+    await reconnect.waitFor({ state: 'detached' });
+    await page.evaluate(() => new MutationObserver(() => document.body.textContent?.includes('Reconnect Asia') && console.error('the cut is back'))
+      .observe(document.body, { subtree: true, childList: true, characterData: true }));
+    await route.fulfill({ response });
+  });
+  await Promise.all([page.waitForResponse('**/demo/regions/ap'), page.getByRole('button', { name: `Cut off ${ap}` }).click()]);
+  await press(page, eu, 'One more Enamel mug');
+  await expectQuantityEverywhere(page, 'Enamel mug', 3);
+});
+
 for (const by of ['the mouse', 'Enter']) {
   inBrowser(`four steps of the guide lead a new visitor to a receipt, with ${by}`, desktop, async (page) => {
     await open(page);

@@ -71,6 +71,16 @@ import { sale } from './catalog.js';
 /** The demo's latest state, updated twice a second; null until the first update. */
 export const state = signal(/** @type {State | null} */ (null));
 
+/** The uptime in the newest state since the stream was opened. */
+let newest = 0;
+
+/** Shows a state unless a newer one is shown. The stream and the responses to changes can overtake each other. */
+function show(/** @type {State} */ now) {
+  if (now.uptime_seconds < newest) return;
+  newest = now.uptime_seconds;
+  state.value = now;
+}
+
 export const regionCount = computed(() => state.value?.regions.length ?? 0);
 
 export const backEndDown = computed(() => state.value?.shop.down ?? false);
@@ -107,10 +117,11 @@ effect(() => {
   if (hidden.value) return;
   void ended.value;
   const events = new EventSource('/demo/events' + (cart && nodes ? `?${new URLSearchParams({ cart, nodes })}` : ''));
+  events.addEventListener('open', () => (newest = 0)); // The demo may have restarted with the same seed.
   events.addEventListener('state', ({ data }) => {
     const now = /** @type {State} */ (JSON.parse(data));
     if (state.value && now.seed !== state.value.seed) return location.reload(); // The demo restarted, so its carts are gone.
-    state.value = now;
+    show(now);
     connected.value = true;
   });
   events.addEventListener('cart', ({ data }) => {
@@ -134,7 +145,7 @@ export const baseOf = (/** @type {string} */ node) => `/demo/nodes/${node}`;
  * @returns {Promise<void>} resolves once the change is applied
  */
 async function change(method, path, body) {
-  state.value = await (await send(method, `/demo/${path}`, { body })).json();
+  show(await (await send(method, `/demo/${path}`, { body })).json());
 }
 
 /** Updates links. Fields that a change omits keep their values. */
