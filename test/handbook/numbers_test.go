@@ -76,7 +76,7 @@ func figures(t *testing.T) []figure {
 		{"Once {a day}", "cart/internal/audit", "passEvery"},
 		{"pass that takes over {a day}", "cart/internal/audit", "passEvery"},
 		{"prints the progress every {10 s}", here, "auditReportEvery"},
-		{"At the default of {1000} carts a second", "cart/internal/audit", "DefaultRate"},
+		{"At the default of {250} carts a second", "cart/internal/audit", "DefaultRate"},
 		{"cut off for more than {48 hours}", "cart", "remoteLogAge"},
 		{"scan the database {every minute}", "cart", "scanEvery"},
 		{"keep trying for {48 hours}", "cart/rules", "RetryWindow"},

@@ -16,9 +16,9 @@ import (
 	"cartd/cart/store"
 )
 
-// DefaultRate is the number of carts that a pass audits in a second. It takes under 2% of a core of PostgreSQL, which also
-// serves the audits of the remote regions.
-const DefaultRate = 1000
+// DefaultRate is the number of carts that a pass audits in a second. A database also serves the audits of the remote
+// regions, and those of three regions should together take under 2% of a core, even if each row is a disk read.
+const DefaultRate = 250
 
 // Options configure an [Auditor].
 type Options struct {
