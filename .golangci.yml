@@ -32,6 +32,7 @@ linters:
           list-mode: strict
           files:
             - ${config-path}/internal/base/**
+            - ${config-path}/internal/wire/**
             - ${config-path}/migrations/**
             - "!$test"
           allow:
@@ -58,6 +59,7 @@ linters:
           allow:
             - $gostd
             - cartd/crdt$
+            - cartd/internal/wire$
             - github.com/cespare/xxhash/v2
             - golang.org/x/text
         replication:
@@ -105,6 +107,7 @@ linters:
             - cartd/cart/store$
             - cartd/crdt$
             - cartd/internal/base
+            - cartd/internal/wire$
             - github.com/cespare/xxhash/v2
             - github.com/vmihailenco/msgpack/v5
             - go.opentelemetry.io/otel
@@ -169,6 +172,7 @@ linters:
             - cartd/cart/rules$
             - cartd/cart/store$
             - cartd/internal/base
+            - cartd/internal/wire$
             - github.com/go-chi
             - github.com/klauspost/compress/flate
             - github.com/oapi-codegen/runtime

@@ -95,5 +95,10 @@ func (s *Server) eraseCheckout(w http.ResponseWriter, r *http.Request) {
 
 // mayErasePurgedCart reports whether r may be a back end's request to erase a cart.
 func mayErasePurgedCart(r *http.Request) bool {
-	return r.Method == http.MethodDelete && r.Pattern == cartRoute && r.Header.Get("Cart-Token") == ""
+	return erasesCart(r) && r.Header.Get("Cart-Token") == ""
+}
+
+// erasesCart reports whether r is a request to erase a cart.
+func erasesCart(r *http.Request) bool {
+	return r.Method == http.MethodDelete && r.Pattern == cartRoute
 }

@@ -71,7 +71,8 @@ const (
 )
 
 // Address A postal address. It is stored as one value, so concurrent updates never mix two addresses. Each field is one
-// line of up to 255 bytes, and is trimmed. Empty fields are omitted from responses.
+// line of up to 255 bytes, and is trimmed. A street with line breaks is spread over `line1` and `line2`. Empty
+// fields are omitted from responses.
 type Address struct {
 	// City Example: Berlin
 	City *string `json:"city,omitempty"`
@@ -79,7 +80,9 @@ type Address struct {
 	// Company Example: Analytical Engines
 	Company *string `json:"company,omitempty"`
 
-	// Country Two-letter ISO 3166-1 country code, in uppercase.
+	// Country Two-letter ISO 3166-1 country code, or a reserved code that carriers use, such as `IC`. It is accepted in
+	// either case, and returned in uppercase.
+	//
 	//
 	// Example: DE
 	Country string `json:"country"`
@@ -139,7 +142,8 @@ type AdjustmentType string
 // are set. Timestamps are in UTC.
 type Cart struct {
 	// BillingAddress A postal address. It is stored as one value, so concurrent updates never mix two addresses. Each field is one
-	// line of up to 255 bytes, and is trimmed. Empty fields are omitted from responses.
+	// line of up to 255 bytes, and is trimmed. A street with line breaks is spread over `line1` and `line2`. Empty
+	// fields are omitted from responses.
 	BillingAddress *Address  `json:"billing_address,omitempty"`
 	CreatedAt      time.Time `json:"created_at"`
 
@@ -175,7 +179,8 @@ type Cart struct {
 	RemovedLineItemIDs []string `json:"removed_line_item_ids,omitempty"`
 
 	// ShippingAddress A postal address. It is stored as one value, so concurrent updates never mix two addresses. Each field is one
-	// line of up to 255 bytes, and is trimmed. Empty fields are omitted from responses.
+	// line of up to 255 bytes, and is trimmed. A street with line breaks is spread over `line1` and `line2`. Empty
+	// fields are omitted from responses.
 	ShippingAddress *Address `json:"shipping_address,omitempty"`
 
 	// ShippingOption The `id` of the shipping option that the shopper chose.
@@ -231,7 +236,8 @@ type CartMerge struct {
 // CartPatch The changes to a cart's note, email, addresses, shipping option or metadata.
 type CartPatch struct {
 	// BillingAddress A postal address. It is stored as one value, so concurrent updates never mix two addresses. Each field is one
-	// line of up to 255 bytes, and is trimmed. Empty fields are omitted from responses.
+	// line of up to 255 bytes, and is trimmed. A street with line breaks is spread over `line1` and `line2`. Empty
+	// fields are omitted from responses.
 	BillingAddress *Address `json:"billing_address,omitempty"`
 
 	// Email A single email address of up to 254 bytes. Surrounding spaces are trimmed. Send `null` or `""` to delete it.
@@ -248,7 +254,8 @@ type CartPatch struct {
 	Note *string `json:"note,omitempty"`
 
 	// ShippingAddress A postal address. It is stored as one value, so concurrent updates never mix two addresses. Each field is one
-	// line of up to 255 bytes, and is trimmed. Empty fields are omitted from responses.
+	// line of up to 255 bytes, and is trimmed. A street with line breaks is spread over `line1` and `line2`. Empty
+	// fields are omitted from responses.
 	ShippingAddress *Address `json:"shipping_address,omitempty"`
 
 	// ShippingOption The `id` of one of the quote's `shipping_options`. Send `null` to delete it.
@@ -263,12 +270,13 @@ type CartState string
 // Checkout A frozen offer of the cart contents that the shopper saw. It is also the `data` of `checkout.*` webhooks.
 //
 // Only nodes of an earlier release omit `total` and `adjustments`; treat such a total as not confirmed. Addresses,
-// `shipping_option`, `messages`, `private_metadata` and `payment` are present only if they are set.
+// `shipping_option`, `messages`, `private_metadata`, `payment` and `other_payments` are present only if they are set.
 type Checkout struct {
 	Adjustments []Adjustment `json:"adjustments,omitempty"`
 
 	// BillingAddress A postal address. It is stored as one value, so concurrent updates never mix two addresses. Each field is one
-	// line of up to 255 bytes, and is trimmed. Empty fields are omitted from responses.
+	// line of up to 255 bytes, and is trimmed. A street with line breaks is spread over `line1` and `line2`. Empty
+	// fields are omitted from responses.
 	BillingAddress *Address   `json:"billing_address,omitempty"`
 	CartID         string     `json:"cart_id"`
 	CompletedAt    *time.Time `json:"completed_at"`
@@ -294,14 +302,20 @@ type Checkout struct {
 	// OrderID The order ID that you supplied when you completed the checkout.
 	OrderID *string `json:"order_id"`
 
-	// Payment A checkout's latest payment attempt. Shoppers see neither `idempotency_key` nor `reference`.
+	// OtherPayments The attempts other than `payment` that have a `reference`, oldest first. Shown only to `Bearer` API keys and
+	// in webhooks.
+	OtherPayments []Payment `json:"other_payments,omitempty"`
+
+	// Payment A payment attempt. A checkout's `payment` is the attempt that completed it, or else the latest. Shoppers see
+	// neither `idempotency_key` nor `reference`.
 	Payment *Payment `json:"payment,omitempty"`
 
 	// PrivateMetadata Key-value pairs from your back end. Shown only to `Bearer` API keys and in webhooks.
 	PrivateMetadata map[string]string `json:"private_metadata,omitempty"`
 
 	// ShippingAddress A postal address. It is stored as one value, so concurrent updates never mix two addresses. Each field is one
-	// line of up to 255 bytes, and is trimmed. Empty fields are omitted from responses.
+	// line of up to 255 bytes, and is trimmed. A street with line breaks is spread over `line1` and `line2`. Empty
+	// fields are omitted from responses.
 	ShippingAddress *Address `json:"shipping_address,omitempty"`
 
 	// ShippingOption The `id` of the shipping option that the shopper chose.
@@ -343,6 +357,10 @@ type CheckoutCreate struct {
 
 	// PrivateMetadata Key-value pairs that shoppers never see, with the limits of `metadata`. Requires a `storefront` key.
 	PrivateMetadata Metadata `json:"private_metadata,omitempty"`
+
+	// QuoteID The `id` of the quote that the shopper saw. The response is a 409 if the total, the email, an address or the
+	// shipping option has changed since.
+	QuoteID *string `json:"quote_id,omitempty"`
 }
 
 // CheckoutList A page of checkouts.
@@ -359,7 +377,8 @@ type CheckoutState string
 // CreatedCart A new guest cart and its token.
 type CreatedCart struct {
 	// BillingAddress A postal address. It is stored as one value, so concurrent updates never mix two addresses. Each field is one
-	// line of up to 255 bytes, and is trimmed. Empty fields are omitted from responses.
+	// line of up to 255 bytes, and is trimmed. A street with line breaks is spread over `line1` and `line2`. Empty
+	// fields are omitted from responses.
 	BillingAddress *Address  `json:"billing_address,omitempty"`
 	CreatedAt      time.Time `json:"created_at"`
 
@@ -395,7 +414,8 @@ type CreatedCart struct {
 	RemovedLineItemIDs []string `json:"removed_line_item_ids,omitempty"`
 
 	// ShippingAddress A postal address. It is stored as one value, so concurrent updates never mix two addresses. Each field is one
-	// line of up to 255 bytes, and is trimmed. Empty fields are omitted from responses.
+	// line of up to 255 bytes, and is trimmed. A street with line breaks is spread over `line1` and `line2`. Empty
+	// fields are omitted from responses.
 	ShippingAddress *Address `json:"shipping_address,omitempty"`
 
 	// ShippingOption The `id` of the shipping option that the shopper chose.
@@ -501,6 +521,10 @@ type FieldError struct {
 	Pointer string `json:"pointer"`
 }
 
+// HoldPrice If `true`, quotes and checkouts keep this `unit_price`, which must be sent with it, even if it equals the price in
+// the products file. Without the flag, such a price goes on following the file.
+type HoldPrice = bool
+
 // IssuedToken A further token for a guest cart.
 type IssuedToken struct {
 	// ExpiresAt The time after which the token no longer grants access.
@@ -573,6 +597,10 @@ type LineItemAdd struct {
 	// to that price, and a later price does not inherit it.
 	Adjustable *Adjustable `json:"adjustable,omitempty"`
 
+	// HoldPrice If `true`, quotes and checkouts keep this `unit_price`, which must be sent with it, even if it equals the price in
+	// the products file. Without the flag, such a price goes on following the file.
+	HoldPrice *HoldPrice `json:"hold_price,omitempty"`
+
 	// ImageURL The URL of the product's image. An absolute HTTP or HTTPS URL of up to 2,048 bytes.
 	//
 	// Example: https://shop.example/tee.png
@@ -613,6 +641,10 @@ type LineItemPatch struct {
 	// to that price, and a later price does not inherit it.
 	Adjustable *Adjustable `json:"adjustable,omitempty"`
 
+	// HoldPrice If `true`, quotes and checkouts keep this `unit_price`, which must be sent with it, even if it equals the price in
+	// the products file. Without the flag, such a price goes on following the file.
+	HoldPrice *HoldPrice `json:"hold_price,omitempty"`
+
 	// Metadata Metadata keys to set, or to delete with a `null` value. Other keys are unchanged. Set the whole object to `null`
 	// to delete all keys. The limits of `MetadataInput` apply to the result, so deleted keys do not count.
 	Metadata MetadataPatch `json:"metadata,omitempty"`
@@ -640,7 +672,8 @@ type MergeReport struct {
 // MergedCart A customer's cart after a merge, with a report of the merged lines.
 type MergedCart struct {
 	// BillingAddress A postal address. It is stored as one value, so concurrent updates never mix two addresses. Each field is one
-	// line of up to 255 bytes, and is trimmed. Empty fields are omitted from responses.
+	// line of up to 255 bytes, and is trimmed. A street with line breaks is spread over `line1` and `line2`. Empty
+	// fields are omitted from responses.
 	BillingAddress *Address  `json:"billing_address,omitempty"`
 	CreatedAt      time.Time `json:"created_at"`
 
@@ -679,7 +712,8 @@ type MergedCart struct {
 	RemovedLineItemIDs []string `json:"removed_line_item_ids,omitempty"`
 
 	// ShippingAddress A postal address. It is stored as one value, so concurrent updates never mix two addresses. Each field is one
-	// line of up to 255 bytes, and is trimmed. Empty fields are omitted from responses.
+	// line of up to 255 bytes, and is trimmed. A street with line breaks is spread over `line1` and `line2`. Empty
+	// fields are omitted from responses.
 	ShippingAddress *Address `json:"shipping_address,omitempty"`
 
 	// ShippingOption The `id` of the shipping option that the shopper chose.
@@ -736,6 +770,10 @@ type Message struct {
 	// - `quantity_unavailable`: the line breaks the rule in `min_quantity`, `max_quantity` or `quantity_step`.
 	// - `price_missing`: the line has no price.
 	// - `pricing_unavailable`: the shop did not respond.
+	// - `shipping_option_unavailable`: the cart's `shipping_option` is not among `shipping_options`. It is an error,
+	//   unless the shop charged for another option instead.
+	// - `discount_exceeds_total`: the discounts are more than the cart costs.
+	// - `email_doubtful`: the domain of the cart's `email` cannot exist.
 	//
 	//
 	// Example: price_changed
@@ -789,6 +827,10 @@ type Operation struct {
 	// Adjustable If `true`, the shopper may change the quantity at this `unit_price`, which must be sent with it. The flag belongs
 	// to that price, and a later price does not inherit it.
 	Adjustable *Adjustable `json:"adjustable,omitempty"`
+
+	// HoldPrice If `true`, quotes and checkouts keep this `unit_price`, which must be sent with it, even if it equals the price in
+	// the products file. Without the flag, such a price goes on following the file.
+	HoldPrice *HoldPrice `json:"hold_price,omitempty"`
 
 	// ImageURL The URL of the product's image. An absolute HTTP or HTTPS URL of up to 2,048 bytes.
 	//
@@ -861,7 +903,8 @@ type OperationResults struct {
 // OperationType The type of an operation.
 type OperationType string
 
-// Payment A checkout's latest payment attempt. Shoppers see neither `idempotency_key` nor `reference`.
+// Payment A payment attempt. A checkout's `payment` is the attempt that completed it, or else the latest. Shoppers see
+// neither `idempotency_key` nor `reference`.
 type Payment struct {
 	// Attempt The number of the attempt, starting at 1.
 	Attempt int `json:"attempt"`
@@ -896,7 +939,7 @@ type PaymentAttempt struct {
 	// Reference The provider's ID for the payment, or `null` if none was stored.
 	Reference *string `json:"reference"`
 
-	// StartedAt `null` if a later attempt has started.
+	// StartedAt `null` if a later attempt has started and this one has no reference.
 	StartedAt *time.Time `json:"started_at"`
 
 	// State The state of a payment attempt.
@@ -1001,7 +1044,11 @@ type Problem struct {
 // Quote What a cart would cost now, and what the shopper should know before checking out.
 type Quote struct {
 	Adjustments []Adjustment `json:"adjustments"`
-	Messages    []Message    `json:"messages"`
+
+	// ID An opaque value that covers the total, the email, both addresses and the shipping option. Send it as
+	// `quote_id` when you open the checkout. Absent if the quote has no total, and until all nodes are upgraded.
+	ID       *string   `json:"id,omitempty"`
+	Messages []Message `json:"messages"`
 
 	// ShippingOptions The choices for the cart's `shipping_option`.
 	ShippingOptions []ShippingOption `json:"shipping_options"`
@@ -1014,7 +1061,8 @@ type Quote struct {
 // QuotedCart A cart with current prices, and its quote.
 type QuotedCart struct {
 	// BillingAddress A postal address. It is stored as one value, so concurrent updates never mix two addresses. Each field is one
-	// line of up to 255 bytes, and is trimmed. Empty fields are omitted from responses.
+	// line of up to 255 bytes, and is trimmed. A street with line breaks is spread over `line1` and `line2`. Empty
+	// fields are omitted from responses.
 	BillingAddress *Address  `json:"billing_address,omitempty"`
 	CreatedAt      time.Time `json:"created_at"`
 
@@ -1053,7 +1101,8 @@ type QuotedCart struct {
 	RemovedLineItemIDs []string `json:"removed_line_item_ids,omitempty"`
 
 	// ShippingAddress A postal address. It is stored as one value, so concurrent updates never mix two addresses. Each field is one
-	// line of up to 255 bytes, and is trimmed. Empty fields are omitted from responses.
+	// line of up to 255 bytes, and is trimmed. A street with line breaks is spread over `line1` and `line2`. Empty
+	// fields are omitted from responses.
 	ShippingAddress *Address `json:"shipping_address,omitempty"`
 
 	// ShippingOption The `id` of the shipping option that the shopper chose.

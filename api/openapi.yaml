@@ -253,6 +253,10 @@ paths:
         Shortly after the response, the email, addresses, note and metadata are removed from the cart's checkouts. An
         open checkout can still be completed.
 
+        If a shopper deletes the cart, a checkout that is being paid keeps that data until the payment has ended. A
+        completed checkout keeps it until its `checkout.completed` webhook was delivered or dropped. A request with a
+        `Bearer` key waits for neither.
+
         Checkouts outlive their cart. With an API key, the request also erases the checkouts of a guest cart that no
         longer exists. The status is then 404, and `Cart-Erasure` reports whether any were found.
 
@@ -773,13 +777,15 @@ paths:
         email. The checkout freezes the lines, addresses, shipping option, adjustments and total. Returns 428 if the
         header is missing, and 422 if the cart had no lines at that context.
 
-        The body is optional. Send the total that the shopper saw as `expected_total`. If the shop has a quote endpoint,
-        a shopper must send it, or gets a 428.
+        The body is optional. Send the `id` of the quote that the shopper saw as `quote_id`, and its total as
+        `expected_total`. If the shop has a quote endpoint, a shopper must send at least one of them, or gets a 428. A
+        body that names no field of `CheckoutCreate` is ignored, whatever its content type.
 
         Opening takes a fresh quote of the offer. Lines that were added after the context are not part of it. The
         response is a 409 if anything in the offer was removed, sold or repriced, if the quote has an error other than
-        `price_missing`, or if the total is not `expected_total`. Show the problem's `cart` and `quote` to the shopper,
-        then open a checkout with its context. If the shop does not respond, the response is 503 `pricing-unavailable`.
+        `price_missing`, or if it does not match `quote_id` or `expected_total`. Show the problem's `cart` and `quote` to
+        the shopper, then open a checkout with its context. If the shop does not respond, the response is 503
+        `pricing-unavailable`.
 
         Lines priced by a back end are not checked against the catalog, nor is any line with `--keep-prices`.
 
@@ -802,7 +808,9 @@ paths:
             example: {expected_total: {amount: 3010, currency: EUR}}
       responses:
         '200':
-          description: A checkout for the same offer was already open. This lets two tabs share one checkout.
+          description: |
+            A checkout for the same offer was already open. This lets two tabs share one checkout. If it had less than
+            half of its lifetime left and no pending payment, `expires_at` is now that of a new checkout.
           headers:
             Location: {$ref: '#/components/headers/Location'}
             Idempotent-Replayed: {$ref: '#/components/headers/IdempotentReplayed'}
@@ -2054,9 +2062,9 @@ components:
     CheckoutConflict:
       description: |
         - `checkout-conflict` when opening: the cart no longer contains everything that the context identifies, a price
-          was outdated, the quote has an error, or the total is not `expected_total`. `cart` is the current cart with
-          updated prices, and the `Cart-Context` header is its context. `quote` says what changed, and `not_for_sale`
-          lists withdrawn lines.
+          was outdated, the quote has an error, or it does not match `quote_id` or `expected_total`. `cart` is the
+          current cart with updated prices, and the `Cart-Context` header is its context. `quote` says what changed, and
+          `not_for_sale` lists withdrawn lines.
         - `checkout-conflict` when paying or completing: the checkout in `sold_by` was completed first.
         - `payment-pending`: the payment `attempt` of the checkout in `checkout_id` is pending. Wait for its outcome, or
           cancel that payment at the provider and fail the attempt.
@@ -2079,7 +2087,7 @@ components:
     PreconditionRequired:
       description: |
         `precondition-required`: the `Cart-Context` header is missing, or the shop has a quote endpoint and a shopper
-        did not send `expected_total`.
+        sent neither `quote_id` nor `expected_total`.
       headers:
         RateLimit: {$ref: '#/components/headers/RateLimit'}
         RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
@@ -2366,10 +2374,19 @@ components:
       type: boolean
       nullable: true
 
+    HoldPrice:
+      description: |
+        If `true`, quotes and checkouts keep this `unit_price`, which must be sent with it, even if it equals the price in
+        the products file. Without the flag, such a price goes on following the file.
+      x-go-type: bool
+      type: boolean
+      nullable: true
+
     Address:
       description: |
         A postal address. It is stored as one value, so concurrent updates never mix two addresses. Each field is one
-        line of up to 255 bytes, and is trimmed. Empty fields are omitted from responses.
+        line of up to 255 bytes, and is trimmed. A street with line breaks is spread over `line1` and `line2`. Empty
+        fields are omitted from responses.
       type: object
       nullable: true
       additionalProperties: false
@@ -2382,7 +2399,13 @@ components:
         city: {type: string, nullable: true, maxLength: 255, example: Berlin}
         region: {type: string, nullable: true, maxLength: 255, example: Berlin}
         postal_code: {type: string, nullable: true, maxLength: 255, example: '10117'}
-        country: {description: 'Two-letter ISO 3166-1 country code, in uppercase.', type: string, pattern: '^[A-Z]{2}$', example: DE}
+        country:
+          description: |
+            Two-letter ISO 3166-1 country code, or a reserved code that carriers use, such as `IC`. It is accepted in
+            either case, and returned in uppercase.
+          type: string
+          pattern: '^[A-Za-z]{2}$'
+          example: DE
         phone: {type: string, nullable: true, maxLength: 255, example: '+49 30 123456'}
 
     LineItemOptions:
@@ -2602,6 +2625,11 @@ components:
       type: object
       required: [adjustments, shipping_options, total, messages]
       properties:
+        id:
+          description: |
+            An opaque value that covers the total, the email, both addresses and the shipping option. Send it as
+            `quote_id` when you open the checkout. Absent if the quote has no total, and until all nodes are upgraded.
+          type: string
         adjustments:
           type: array
           items: {$ref: '#/components/schemas/Adjustment'}
@@ -2662,6 +2690,10 @@ components:
             - `quantity_unavailable`: the line breaks the rule in `min_quantity`, `max_quantity` or `quantity_step`.
             - `price_missing`: the line has no price.
             - `pricing_unavailable`: the shop did not respond.
+            - `shipping_option_unavailable`: the cart's `shipping_option` is not among `shipping_options`. It is an error,
+              unless the shop charged for another option instead.
+            - `discount_exceeds_total`: the discounts are more than the cart costs.
+            - `email_doubtful`: the domain of the cart's `email` cannot exist.
           type: string
           example: price_changed
         severity: {$ref: '#/components/schemas/Severity'}
@@ -2831,7 +2863,7 @@ components:
         A frozen offer of the cart contents that the shopper saw. It is also the `data` of `checkout.*` webhooks.
 
         Only nodes of an earlier release omit `total` and `adjustments`; treat such a total as not confirmed. Addresses,
-        `shipping_option`, `messages`, `private_metadata` and `payment` are present only if they are set.
+        `shipping_option`, `messages`, `private_metadata`, `payment` and `other_payments` are present only if they are set.
       type: object
       required:
         - id
@@ -2881,6 +2913,12 @@ components:
           type: object
           additionalProperties: {type: string}
         payment: {$ref: '#/components/schemas/Payment'}
+        other_payments:
+          description: |
+            The attempts other than `payment` that have a `reference`, oldest first. Shown only to `Bearer` API keys and
+            in webhooks.
+          type: array
+          items: {$ref: '#/components/schemas/Payment'}
         order_id: {description: The order ID that you supplied when you completed the checkout., type: string, nullable: true}
         created_at: {type: string, format: date-time}
         expires_at: {description: The time at which the checkout expires if it is still open., type: string, format: date-time}
@@ -2896,6 +2934,14 @@ components:
       type: object
       additionalProperties: false
       properties:
+        quote_id:
+          description: |
+            The `id` of the quote that the shopper saw. The response is a 409 if the total, the email, an address or the
+            shipping option has changed since.
+          type: string
+          nullable: true
+          minLength: 1
+          maxLength: 255
         expected_total: {$ref: '#/components/schemas/Total'}
         adjustments:
           description: |
@@ -2929,7 +2975,9 @@ components:
       enum: [pending, completed, failed, cancelled, expired]
 
     Payment:
-      description: A checkout's latest payment attempt. Shoppers see neither `idempotency_key` nor `reference`.
+      description: |
+        A payment attempt. A checkout's `payment` is the attempt that completed it, or else the latest. Shoppers see
+        neither `idempotency_key` nor `reference`.
       type: object
       required: [attempt, state, started_at]
       properties:
@@ -2948,7 +2996,7 @@ components:
         state: {$ref: '#/components/schemas/PaymentState'}
         idempotency_key: {description: The key to give to the payment provider. Each attempt has its own., type: string}
         reference: {description: "The provider's ID for the payment, or `null` if none was stored.", type: string, nullable: true}
-        started_at: {description: '`null` if a later attempt has started.', type: string, format: date-time, nullable: true}
+        started_at: {description: '`null` if a later attempt has started and this one has no reference.', type: string, format: date-time, nullable: true}
         total: {$ref: '#/components/schemas/Money'}
 
     PaymentPatch:
@@ -3072,6 +3120,7 @@ components:
         options: {$ref: '#/components/schemas/OptionsInput'}
         unit_price: {$ref: '#/components/schemas/Price'}
         adjustable: {$ref: '#/components/schemas/Adjustable'}
+        hold_price: {$ref: '#/components/schemas/HoldPrice'}
         title: {description: "The product's title, up to 512 bytes.", type: string, nullable: true, maxLength: 512}
         image_url:
           description: The URL of the product's image. An absolute HTTP or HTTPS URL of up to 2,048 bytes.
@@ -3110,6 +3159,7 @@ components:
             amount: {type: integer, format: int64, minimum: 0, maximum: 100000000000}
             currency: {type: string, pattern: '^[A-Z]{3}$', example: EUR}
         adjustable: {$ref: '#/components/schemas/Adjustable'}
+        hold_price: {$ref: '#/components/schemas/HoldPrice'}
         metadata: {$ref: '#/components/schemas/MetadataPatch'}
 
     OperationType:
@@ -3167,6 +3217,7 @@ components:
           maximum: 1000000
         unit_price: {$ref: '#/components/schemas/Price'}
         adjustable: {$ref: '#/components/schemas/Adjustable'}
+        hold_price: {$ref: '#/components/schemas/HoldPrice'}
         title: {description: "The product's title, up to 512 bytes.", type: string, nullable: true, maxLength: 512}
         image_url:
           description: The URL of the product's image. An absolute HTTP or HTTPS URL of up to 2,048 bytes.
@@ -3196,6 +3247,7 @@ components:
           maximum: 1000000
         unit_price: {$ref: '#/components/schemas/Price'}
         adjustable: {$ref: '#/components/schemas/Adjustable'}
+        hold_price: {$ref: '#/components/schemas/HoldPrice'}
         title: {description: "The product's title, up to 512 bytes.", type: string, nullable: true, maxLength: 512}
         image_url:
           description: The URL of the product's image. An absolute HTTP or HTTPS URL of up to 2,048 bytes.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"cartd/cart/rules"
+	"cartd/internal/wire"
 )
 
 // addition is an API feature that earlier releases do not support. An older node would either reject a request that
@@ -34,6 +35,10 @@ var additions = []addition{
 	{wire: rules.WireSelling, asks: usesSelling},
 	// Older nodes leave the checkouts of a purged cart as they are.
 	{wire: rules.WireSelling, localOnly: true, asks: mayErasePurgedCart},
+	// Older nodes erase a paid order's address before the shop has it, and keep only the latest payment's reference.
+	{wire: wire.Orders, localOnly: true, asks: func(r *http.Request) bool { return usesLedger(r) || erasesCart(r) }},
+	{wire: wire.Orders, asks: usesHoldPrice},
+	{wire: wire.Orders, localOnly: true, asks: needsLenientAddress},
 }
 
 // isNewRoute reports whether r's route was added in the release that introduced customers and checkouts.

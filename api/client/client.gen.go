@@ -84,7 +84,8 @@ const (
 )
 
 // Address A postal address. It is stored as one value, so concurrent updates never mix two addresses. Each field is one
-// line of up to 255 bytes, and is trimmed. Empty fields are omitted from responses.
+// line of up to 255 bytes, and is trimmed. A street with line breaks is spread over `line1` and `line2`. Empty
+// fields are omitted from responses.
 type Address struct {
 	// City Example: Berlin
 	City *string `json:"city,omitempty"`
@@ -92,7 +93,9 @@ type Address struct {
 	// Company Example: Analytical Engines
 	Company *string `json:"company,omitempty"`
 
-	// Country Two-letter ISO 3166-1 country code, in uppercase.
+	// Country Two-letter ISO 3166-1 country code, or a reserved code that carriers use, such as `IC`. It is accepted in
+	// either case, and returned in uppercase.
+	//
 	//
 	// Example: DE
 	Country string `json:"country"`
@@ -152,7 +155,8 @@ type AdjustmentType string
 // are set. Timestamps are in UTC.
 type Cart struct {
 	// BillingAddress A postal address. It is stored as one value, so concurrent updates never mix two addresses. Each field is one
-	// line of up to 255 bytes, and is trimmed. Empty fields are omitted from responses.
+	// line of up to 255 bytes, and is trimmed. A street with line breaks is spread over `line1` and `line2`. Empty
+	// fields are omitted from responses.
 	BillingAddress *Address  `json:"billing_address,omitempty"`
 	CreatedAt      time.Time `json:"created_at"`
 
@@ -188,7 +192,8 @@ type Cart struct {
 	RemovedLineItemIDs []string `json:"removed_line_item_ids,omitempty"`
 
 	// ShippingAddress A postal address. It is stored as one value, so concurrent updates never mix two addresses. Each field is one
-	// line of up to 255 bytes, and is trimmed. Empty fields are omitted from responses.
+	// line of up to 255 bytes, and is trimmed. A street with line breaks is spread over `line1` and `line2`. Empty
+	// fields are omitted from responses.
 	ShippingAddress *Address `json:"shipping_address,omitempty"`
 
 	// ShippingOption The `id` of the shipping option that the shopper chose.
@@ -244,7 +249,8 @@ type CartMerge struct {
 // CartPatch is an update to a cart. Nil fields are unchanged; use [Null], [NullAddress] or [NullMetadata] to delete a field.
 type CartPatch struct {
 	// BillingAddress A postal address. It is stored as one value, so concurrent updates never mix two addresses. Each field is one
-	// line of up to 255 bytes, and is trimmed. Empty fields are omitted from responses.
+	// line of up to 255 bytes, and is trimmed. A street with line breaks is spread over `line1` and `line2`. Empty
+	// fields are omitted from responses.
 	BillingAddress *Address `json:"billing_address,omitempty"`
 
 	// Email A single email address of up to 254 bytes. Surrounding spaces are trimmed. Send `null` or `""` to delete it.
@@ -261,7 +267,8 @@ type CartPatch struct {
 	Note *string `json:"note,omitempty"`
 
 	// ShippingAddress A postal address. It is stored as one value, so concurrent updates never mix two addresses. Each field is one
-	// line of up to 255 bytes, and is trimmed. Empty fields are omitted from responses.
+	// line of up to 255 bytes, and is trimmed. A street with line breaks is spread over `line1` and `line2`. Empty
+	// fields are omitted from responses.
 	ShippingAddress *Address `json:"shipping_address,omitempty"`
 
 	// ShippingOption The `id` of one of the quote's `shipping_options`. Send `null` to delete it.
@@ -276,12 +283,13 @@ type CartState string
 // Checkout A frozen offer of the cart contents that the shopper saw. It is also the `data` of `checkout.*` webhooks.
 //
 // Only nodes of an earlier release omit `total` and `adjustments`; treat such a total as not confirmed. Addresses,
-// `shipping_option`, `messages`, `private_metadata` and `payment` are present only if they are set.
+// `shipping_option`, `messages`, `private_metadata`, `payment` and `other_payments` are present only if they are set.
 type Checkout struct {
 	Adjustments []Adjustment `json:"adjustments,omitempty"`
 
 	// BillingAddress A postal address. It is stored as one value, so concurrent updates never mix two addresses. Each field is one
-	// line of up to 255 bytes, and is trimmed. Empty fields are omitted from responses.
+	// line of up to 255 bytes, and is trimmed. A street with line breaks is spread over `line1` and `line2`. Empty
+	// fields are omitted from responses.
 	BillingAddress *Address   `json:"billing_address,omitempty"`
 	CartID         string     `json:"cart_id"`
 	CompletedAt    *time.Time `json:"completed_at"`
@@ -307,14 +315,20 @@ type Checkout struct {
 	// OrderID The order ID that you supplied when you completed the checkout.
 	OrderID *string `json:"order_id"`
 
-	// Payment A checkout's latest payment attempt. Shoppers see neither `idempotency_key` nor `reference`.
+	// OtherPayments The attempts other than `payment` that have a `reference`, oldest first. Shown only to `Bearer` API keys and
+	// in webhooks.
+	OtherPayments []Payment `json:"other_payments,omitempty"`
+
+	// Payment A payment attempt. A checkout's `payment` is the attempt that completed it, or else the latest. Shoppers see
+	// neither `idempotency_key` nor `reference`.
 	Payment *Payment `json:"payment,omitempty"`
 
 	// PrivateMetadata Key-value pairs from your back end. Shown only to `Bearer` API keys and in webhooks.
 	PrivateMetadata map[string]string `json:"private_metadata,omitempty"`
 
 	// ShippingAddress A postal address. It is stored as one value, so concurrent updates never mix two addresses. Each field is one
-	// line of up to 255 bytes, and is trimmed. Empty fields are omitted from responses.
+	// line of up to 255 bytes, and is trimmed. A street with line breaks is spread over `line1` and `line2`. Empty
+	// fields are omitted from responses.
 	ShippingAddress *Address `json:"shipping_address,omitempty"`
 
 	// ShippingOption The `id` of the shipping option that the shopper chose.
@@ -356,6 +370,10 @@ type CheckoutCreate struct {
 
 	// PrivateMetadata Key-value pairs that shoppers never see, with the limits of `metadata`. Requires a `storefront` key.
 	PrivateMetadata Metadata `json:"private_metadata,omitempty"`
+
+	// QuoteID The `id` of the quote that the shopper saw. The response is a 409 if the total, the email, an address or the
+	// shipping option has changed since.
+	QuoteID *string `json:"quote_id,omitempty"`
 }
 
 // CheckoutList A page of checkouts.
@@ -372,7 +390,8 @@ type CheckoutState string
 // CreatedCart A new guest cart and its token.
 type CreatedCart struct {
 	// BillingAddress A postal address. It is stored as one value, so concurrent updates never mix two addresses. Each field is one
-	// line of up to 255 bytes, and is trimmed. Empty fields are omitted from responses.
+	// line of up to 255 bytes, and is trimmed. A street with line breaks is spread over `line1` and `line2`. Empty
+	// fields are omitted from responses.
 	BillingAddress *Address  `json:"billing_address,omitempty"`
 	CreatedAt      time.Time `json:"created_at"`
 
@@ -408,7 +427,8 @@ type CreatedCart struct {
 	RemovedLineItemIDs []string `json:"removed_line_item_ids,omitempty"`
 
 	// ShippingAddress A postal address. It is stored as one value, so concurrent updates never mix two addresses. Each field is one
-	// line of up to 255 bytes, and is trimmed. Empty fields are omitted from responses.
+	// line of up to 255 bytes, and is trimmed. A street with line breaks is spread over `line1` and `line2`. Empty
+	// fields are omitted from responses.
 	ShippingAddress *Address `json:"shipping_address,omitempty"`
 
 	// ShippingOption The `id` of the shipping option that the shopper chose.
@@ -514,6 +534,10 @@ type FieldError struct {
 	Pointer string `json:"pointer"`
 }
 
+// HoldPrice If `true`, quotes and checkouts keep this `unit_price`, which must be sent with it, even if it equals the price in
+// the products file. Without the flag, such a price goes on following the file.
+type HoldPrice = bool
+
 // IssuedToken A further token for a guest cart.
 type IssuedToken struct {
 	// ExpiresAt The time after which the token no longer grants access.
@@ -586,6 +610,10 @@ type LineItemAdd struct {
 	// to that price, and a later price does not inherit it.
 	Adjustable *Adjustable `json:"adjustable,omitempty"`
 
+	// HoldPrice If `true`, quotes and checkouts keep this `unit_price`, which must be sent with it, even if it equals the price in
+	// the products file. Without the flag, such a price goes on following the file.
+	HoldPrice *HoldPrice `json:"hold_price,omitempty"`
+
 	// ImageURL The URL of the product's image. An absolute HTTP or HTTPS URL of up to 2,048 bytes.
 	//
 	// Example: https://shop.example/tee.png
@@ -626,6 +654,10 @@ type LineItemPatch struct {
 	// to that price, and a later price does not inherit it.
 	Adjustable *Adjustable `json:"adjustable,omitempty"`
 
+	// HoldPrice If `true`, quotes and checkouts keep this `unit_price`, which must be sent with it, even if it equals the price in
+	// the products file. Without the flag, such a price goes on following the file.
+	HoldPrice *HoldPrice `json:"hold_price,omitempty"`
+
 	// Metadata Metadata keys to set, or to delete with a `null` value. Other keys are unchanged. Set the whole object to `null`
 	// to delete all keys. The limits of `MetadataInput` apply to the result, so deleted keys do not count.
 	Metadata MetadataPatch `json:"metadata,omitempty"`
@@ -653,7 +685,8 @@ type MergeReport struct {
 // MergedCart A customer's cart after a merge, with a report of the merged lines.
 type MergedCart struct {
 	// BillingAddress A postal address. It is stored as one value, so concurrent updates never mix two addresses. Each field is one
-	// line of up to 255 bytes, and is trimmed. Empty fields are omitted from responses.
+	// line of up to 255 bytes, and is trimmed. A street with line breaks is spread over `line1` and `line2`. Empty
+	// fields are omitted from responses.
 	BillingAddress *Address  `json:"billing_address,omitempty"`
 	CreatedAt      time.Time `json:"created_at"`
 
@@ -692,7 +725,8 @@ type MergedCart struct {
 	RemovedLineItemIDs []string `json:"removed_line_item_ids,omitempty"`
 
 	// ShippingAddress A postal address. It is stored as one value, so concurrent updates never mix two addresses. Each field is one
-	// line of up to 255 bytes, and is trimmed. Empty fields are omitted from responses.
+	// line of up to 255 bytes, and is trimmed. A street with line breaks is spread over `line1` and `line2`. Empty
+	// fields are omitted from responses.
 	ShippingAddress *Address `json:"shipping_address,omitempty"`
 
 	// ShippingOption The `id` of the shipping option that the shopper chose.
@@ -749,6 +783,10 @@ type Message struct {
 	// - `quantity_unavailable`: the line breaks the rule in `min_quantity`, `max_quantity` or `quantity_step`.
 	// - `price_missing`: the line has no price.
 	// - `pricing_unavailable`: the shop did not respond.
+	// - `shipping_option_unavailable`: the cart's `shipping_option` is not among `shipping_options`. It is an error,
+	//   unless the shop charged for another option instead.
+	// - `discount_exceeds_total`: the discounts are more than the cart costs.
+	// - `email_doubtful`: the domain of the cart's `email` cannot exist.
 	//
 	//
 	// Example: price_changed
@@ -802,6 +840,10 @@ type Operation struct {
 	// Adjustable If `true`, the shopper may change the quantity at this `unit_price`, which must be sent with it. The flag belongs
 	// to that price, and a later price does not inherit it.
 	Adjustable *Adjustable `json:"adjustable,omitempty"`
+
+	// HoldPrice If `true`, quotes and checkouts keep this `unit_price`, which must be sent with it, even if it equals the price in
+	// the products file. Without the flag, such a price goes on following the file.
+	HoldPrice *HoldPrice `json:"hold_price,omitempty"`
 
 	// ImageURL The URL of the product's image. An absolute HTTP or HTTPS URL of up to 2,048 bytes.
 	//
@@ -874,7 +916,8 @@ type OperationResults struct {
 // OperationType The type of an operation.
 type OperationType string
 
-// Payment A checkout's latest payment attempt. Shoppers see neither `idempotency_key` nor `reference`.
+// Payment A payment attempt. A checkout's `payment` is the attempt that completed it, or else the latest. Shoppers see
+// neither `idempotency_key` nor `reference`.
 type Payment struct {
 	// Attempt The number of the attempt, starting at 1.
 	Attempt int `json:"attempt"`
@@ -909,7 +952,7 @@ type PaymentAttempt struct {
 	// Reference The provider's ID for the payment, or `null` if none was stored.
 	Reference *string `json:"reference"`
 
-	// StartedAt `null` if a later attempt has started.
+	// StartedAt `null` if a later attempt has started and this one has no reference.
 	StartedAt *time.Time `json:"started_at"`
 
 	// State The state of a payment attempt.
@@ -1014,7 +1057,11 @@ type Problem struct {
 // Quote What a cart would cost now, and what the shopper should know before checking out.
 type Quote struct {
 	Adjustments []Adjustment `json:"adjustments"`
-	Messages    []Message    `json:"messages"`
+
+	// ID An opaque value that covers the total, the email, both addresses and the shipping option. Send it as
+	// `quote_id` when you open the checkout. Absent if the quote has no total, and until all nodes are upgraded.
+	ID       *string   `json:"id,omitempty"`
+	Messages []Message `json:"messages"`
 
 	// ShippingOptions The choices for the cart's `shipping_option`.
 	ShippingOptions []ShippingOption `json:"shipping_options"`
@@ -1027,7 +1074,8 @@ type Quote struct {
 // QuotedCart A cart with current prices, and its quote.
 type QuotedCart struct {
 	// BillingAddress A postal address. It is stored as one value, so concurrent updates never mix two addresses. Each field is one
-	// line of up to 255 bytes, and is trimmed. Empty fields are omitted from responses.
+	// line of up to 255 bytes, and is trimmed. A street with line breaks is spread over `line1` and `line2`. Empty
+	// fields are omitted from responses.
 	BillingAddress *Address  `json:"billing_address,omitempty"`
 	CreatedAt      time.Time `json:"created_at"`
 
@@ -1066,7 +1114,8 @@ type QuotedCart struct {
 	RemovedLineItemIDs []string `json:"removed_line_item_ids,omitempty"`
 
 	// ShippingAddress A postal address. It is stored as one value, so concurrent updates never mix two addresses. Each field is one
-	// line of up to 255 bytes, and is trimmed. Empty fields are omitted from responses.
+	// line of up to 255 bytes, and is trimmed. A street with line breaks is spread over `line1` and `line2`. Empty
+	// fields are omitted from responses.
 	ShippingAddress *Address `json:"shipping_address,omitempty"`
 
 	// ShippingOption The `id` of the shipping option that the shopper chose.
@@ -1397,6 +1446,10 @@ type ClientInterface interface {
 	// Shortly after the response, the email, addresses, note and metadata are removed from the cart's checkouts. An
 	// open checkout can still be completed.
 	//
+	// If a shopper deletes the cart, a checkout that is being paid keeps that data until the payment has ended. A
+	// completed checkout keeps it until its `checkout.completed` webhook was delivered or dropped. A request with a
+	// `Bearer` key waits for neither.
+	//
 	// Checkouts outlive their cart. With an API key, the request also erases the checkouts of a guest cart that no
 	// longer exists. The status is then 404, and `Cart-Erasure` reports whether any were found.
 	//
@@ -1448,13 +1501,15 @@ type ClientInterface interface {
 	// email. The checkout freezes the lines, addresses, shipping option, adjustments and total. Returns 428 if the
 	// header is missing, and 422 if the cart had no lines at that context.
 	//
-	// The body is optional. Send the total that the shopper saw as `expected_total`. If the shop has a quote endpoint,
-	// a shopper must send it, or gets a 428.
+	// The body is optional. Send the `id` of the quote that the shopper saw as `quote_id`, and its total as
+	// `expected_total`. If the shop has a quote endpoint, a shopper must send at least one of them, or gets a 428. A
+	// body that names no field of `CheckoutCreate` is ignored, whatever its content type.
 	//
 	// Opening takes a fresh quote of the offer. Lines that were added after the context are not part of it. The
 	// response is a 409 if anything in the offer was removed, sold or repriced, if the quote has an error other than
-	// `price_missing`, or if the total is not `expected_total`. Show the problem's `cart` and `quote` to the shopper,
-	// then open a checkout with its context. If the shop does not respond, the response is 503 `pricing-unavailable`.
+	// `price_missing`, or if it does not match `quote_id` or `expected_total`. Show the problem's `cart` and `quote` to
+	// the shopper, then open a checkout with its context. If the shop does not respond, the response is 503
+	// `pricing-unavailable`.
 	//
 	// Lines priced by a back end are not checked against the catalog, nor is any line with `--keep-prices`.
 	//
@@ -1887,6 +1942,10 @@ func (c *Client) CreateCart(ctx context.Context, body CreateCartJSONRequestBody,
 // Shortly after the response, the email, addresses, note and metadata are removed from the cart's checkouts. An
 // open checkout can still be completed.
 //
+// If a shopper deletes the cart, a checkout that is being paid keeps that data until the payment has ended. A
+// completed checkout keeps it until its `checkout.completed` webhook was delivered or dropped. A request with a
+// `Bearer` key waits for neither.
+//
 // Checkouts outlive their cart. With an API key, the request also erases the checkouts of a guest cart that no
 // longer exists. The status is then 404, and `Cart-Erasure` reports whether any were found.
 //
@@ -1978,13 +2037,15 @@ func (c *Client) UpdateCart(ctx context.Context, cartID CartID, body UpdateCartJ
 // email. The checkout freezes the lines, addresses, shipping option, adjustments and total. Returns 428 if the
 // header is missing, and 422 if the cart had no lines at that context.
 //
-// The body is optional. Send the total that the shopper saw as `expected_total`. If the shop has a quote endpoint,
-// a shopper must send it, or gets a 428.
+// The body is optional. Send the `id` of the quote that the shopper saw as `quote_id`, and its total as
+// `expected_total`. If the shop has a quote endpoint, a shopper must send at least one of them, or gets a 428. A
+// body that names no field of `CheckoutCreate` is ignored, whatever its content type.
 //
 // Opening takes a fresh quote of the offer. Lines that were added after the context are not part of it. The
 // response is a 409 if anything in the offer was removed, sold or repriced, if the quote has an error other than
-// `price_missing`, or if the total is not `expected_total`. Show the problem's `cart` and `quote` to the shopper,
-// then open a checkout with its context. If the shop does not respond, the response is 503 `pricing-unavailable`.
+// `price_missing`, or if it does not match `quote_id` or `expected_total`. Show the problem's `cart` and `quote` to
+// the shopper, then open a checkout with its context. If the shop does not respond, the response is 503
+// `pricing-unavailable`.
 //
 // Lines priced by a back end are not checked against the catalog, nor is any line with `--keep-prices`.
 //
@@ -3882,6 +3943,10 @@ type ClientWithResponsesInterface interface {
 	// Shortly after the response, the email, addresses, note and metadata are removed from the cart's checkouts. An
 	// open checkout can still be completed.
 	//
+	// If a shopper deletes the cart, a checkout that is being paid keeps that data until the payment has ended. A
+	// completed checkout keeps it until its `checkout.completed` webhook was delivered or dropped. A request with a
+	// `Bearer` key waits for neither.
+	//
 	// Checkouts outlive their cart. With an API key, the request also erases the checkouts of a guest cart that no
 	// longer exists. The status is then 404, and `Cart-Erasure` reports whether any were found.
 	//
@@ -3937,13 +4002,15 @@ type ClientWithResponsesInterface interface {
 	// email. The checkout freezes the lines, addresses, shipping option, adjustments and total. Returns 428 if the
 	// header is missing, and 422 if the cart had no lines at that context.
 	//
-	// The body is optional. Send the total that the shopper saw as `expected_total`. If the shop has a quote endpoint,
-	// a shopper must send it, or gets a 428.
+	// The body is optional. Send the `id` of the quote that the shopper saw as `quote_id`, and its total as
+	// `expected_total`. If the shop has a quote endpoint, a shopper must send at least one of them, or gets a 428. A
+	// body that names no field of `CheckoutCreate` is ignored, whatever its content type.
 	//
 	// Opening takes a fresh quote of the offer. Lines that were added after the context are not part of it. The
 	// response is a 409 if anything in the offer was removed, sold or repriced, if the quote has an error other than
-	// `price_missing`, or if the total is not `expected_total`. Show the problem's `cart` and `quote` to the shopper,
-	// then open a checkout with its context. If the shop does not respond, the response is 503 `pricing-unavailable`.
+	// `price_missing`, or if it does not match `quote_id` or `expected_total`. Show the problem's `cart` and `quote` to
+	// the shopper, then open a checkout with its context. If the shop does not respond, the response is 503
+	// `pricing-unavailable`.
 	//
 	// Lines priced by a back end are not checked against the catalog, nor is any line with `--keep-prices`.
 	//
@@ -4984,6 +5051,10 @@ func (c *ClientWithResponses) CreateCartWithResponse(ctx context.Context, body C
 // Shortly after the response, the email, addresses, note and metadata are removed from the cart's checkouts. An
 // open checkout can still be completed.
 //
+// If a shopper deletes the cart, a checkout that is being paid keeps that data until the payment has ended. A
+// completed checkout keeps it until its `checkout.completed` webhook was delivered or dropped. A request with a
+// `Bearer` key waits for neither.
+//
 // Checkouts outlive their cart. With an API key, the request also erases the checkouts of a guest cart that no
 // longer exists. The status is then 404, and `Cart-Erasure` reports whether any were found.
 //
@@ -5063,13 +5134,15 @@ func (c *ClientWithResponses) UpdateCartWithResponse(ctx context.Context, cartID
 // email. The checkout freezes the lines, addresses, shipping option, adjustments and total. Returns 428 if the
 // header is missing, and 422 if the cart had no lines at that context.
 //
-// The body is optional. Send the total that the shopper saw as `expected_total`. If the shop has a quote endpoint,
-// a shopper must send it, or gets a 428.
+// The body is optional. Send the `id` of the quote that the shopper saw as `quote_id`, and its total as
+// `expected_total`. If the shop has a quote endpoint, a shopper must send at least one of them, or gets a 428. A
+// body that names no field of `CheckoutCreate` is ignored, whatever its content type.
 //
 // Opening takes a fresh quote of the offer. Lines that were added after the context are not part of it. The
 // response is a 409 if anything in the offer was removed, sold or repriced, if the quote has an error other than
-// `price_missing`, or if the total is not `expected_total`. Show the problem's `cart` and `quote` to the shopper,
-// then open a checkout with its context. If the shop does not respond, the response is 503 `pricing-unavailable`.
+// `price_missing`, or if it does not match `quote_id` or `expected_total`. Show the problem's `cart` and `quote` to
+// the shopper, then open a checkout with its context. If the shop does not respond, the response is 503
+// `pricing-unavailable`.
 //
 // Lines priced by a back end are not checked against the catalog, nor is any line with `--keep-prices`.
 //

@@ -36,7 +36,7 @@ const (
 // frame type or context format. See [Core.Wire], and docs/upgrading.md#mixed-releases for what each version added.
 const (
 	MinWire = 1
-	MaxWire = 4
+	MaxWire = 5
 )
 
 // MaxPlace is the maximum length of a region or zone name, in bytes.

@@ -75,6 +75,10 @@ export interface paths {
          *     Shortly after the response, the email, addresses, note and metadata are removed from the cart's checkouts. An
          *     open checkout can still be completed.
          *
+         *     If a shopper deletes the cart, a checkout that is being paid keeps that data until the payment has ended. A
+         *     completed checkout keeps it until its `checkout.completed` webhook was delivered or dropped. A request with a
+         *     `Bearer` key waits for neither.
+         *
          *     Checkouts outlive their cart. With an API key, the request also erases the checkouts of a guest cart that no
          *     longer exists. The status is then 404, and `Cart-Erasure` reports whether any were found.
          *
@@ -435,13 +439,15 @@ export interface paths {
          *     email. The checkout freezes the lines, addresses, shipping option, adjustments and total. Returns 428 if the
          *     header is missing, and 422 if the cart had no lines at that context.
          *
-         *     The body is optional. Send the total that the shopper saw as `expected_total`. If the shop has a quote endpoint,
-         *     a shopper must send it, or gets a 428.
+         *     The body is optional. Send the `id` of the quote that the shopper saw as `quote_id`, and its total as
+         *     `expected_total`. If the shop has a quote endpoint, a shopper must send at least one of them, or gets a 428. A
+         *     body that names no field of `CheckoutCreate` is ignored, whatever its content type.
          *
          *     Opening takes a fresh quote of the offer. Lines that were added after the context are not part of it. The
          *     response is a 409 if anything in the offer was removed, sold or repriced, if the quote has an error other than
-         *     `price_missing`, or if the total is not `expected_total`. Show the problem's `cart` and `quote` to the shopper,
-         *     then open a checkout with its context. If the shop does not respond, the response is 503 `pricing-unavailable`.
+         *     `price_missing`, or if it does not match `quote_id` or `expected_total`. Show the problem's `cart` and `quote` to
+         *     the shopper, then open a checkout with its context. If the shop does not respond, the response is 503
+         *     `pricing-unavailable`.
          *
          *     Lines priced by a back end are not checked against the catalog, nor is any line with `--keep-prices`.
          *
@@ -951,8 +957,14 @@ export interface components {
          */
         Adjustable: boolean | null;
         /**
+         * @description If `true`, quotes and checkouts keep this `unit_price`, which must be sent with it, even if it equals the price in
+         *     the products file. Without the flag, such a price goes on following the file.
+         */
+        HoldPrice: boolean | null;
+        /**
          * @description A postal address. It is stored as one value, so concurrent updates never mix two addresses. Each field is one
-         *     line of up to 255 bytes, and is trimmed. Empty fields are omitted from responses.
+         *     line of up to 255 bytes, and is trimmed. A street with line breaks is spread over `line1` and `line2`. Empty
+         *     fields are omitted from responses.
          */
         Address: {
             /** @example Ada Lovelace */
@@ -970,7 +982,8 @@ export interface components {
             /** @example 10117 */
             postal_code?: string | null;
             /**
-             * @description Two-letter ISO 3166-1 country code, in uppercase.
+             * @description Two-letter ISO 3166-1 country code, or a reserved code that carriers use, such as `IC`. It is accepted in
+             *     either case, and returned in uppercase.
              * @example DE
              */
             country: string;
@@ -1120,6 +1133,11 @@ export interface components {
         };
         /** @description What a cart would cost now, and what the shopper should know before checking out. */
         Quote: {
+            /**
+             * @description An opaque value that covers the total, the email, both addresses and the shipping option. Send it as
+             *     `quote_id` when you open the checkout. Absent if the quote has no total, and until all nodes are upgraded.
+             */
+            id?: string;
             adjustments: components["schemas"]["Adjustment"][];
             /** @description The choices for the cart's `shipping_option`. */
             shipping_options: components["schemas"]["ShippingOption"][];
@@ -1176,6 +1194,10 @@ export interface components {
              *     - `quantity_unavailable`: the line breaks the rule in `min_quantity`, `max_quantity` or `quantity_step`.
              *     - `price_missing`: the line has no price.
              *     - `pricing_unavailable`: the shop did not respond.
+             *     - `shipping_option_unavailable`: the cart's `shipping_option` is not among `shipping_options`. It is an error,
+             *       unless the shop charged for another option instead.
+             *     - `discount_exceeds_total`: the discounts are more than the cart costs.
+             *     - `email_doubtful`: the domain of the cart's `email` cannot exist.
              * @example price_changed
              */
             code: string;
@@ -1336,7 +1358,7 @@ export interface components {
          * @description A frozen offer of the cart contents that the shopper saw. It is also the `data` of `checkout.*` webhooks.
          *
          *     Only nodes of an earlier release omit `total` and `adjustments`; treat such a total as not confirmed. Addresses,
-         *     `shipping_option`, `messages`, `private_metadata` and `payment` are present only if they are set.
+         *     `shipping_option`, `messages`, `private_metadata`, `payment` and `other_payments` are present only if they are set.
          */
         Checkout: {
             id: string;
@@ -1365,6 +1387,11 @@ export interface components {
                 [key: string]: string;
             };
             payment?: components["schemas"]["Payment"];
+            /**
+             * @description The attempts other than `payment` that have a `reference`, oldest first. Shown only to `Bearer` API keys and
+             *     in webhooks.
+             */
+            other_payments?: components["schemas"]["Payment"][];
             /** @description The order ID that you supplied when you completed the checkout. */
             order_id: string | null;
             /** Format: date-time */
@@ -1381,6 +1408,11 @@ export interface components {
         };
         /** @description The parameters for opening a checkout. `null` is the same as omitting a field. */
         CheckoutCreate: {
+            /**
+             * @description The `id` of the quote that the shopper saw. The response is a 409 if the total, the email, an address or the
+             *     shipping option has changed since.
+             */
+            quote_id?: string | null;
             expected_total?: components["schemas"]["Total"];
             /**
              * @description Adjustments that your back end computed. Requires a `storefront` key, and returns 422 if the shop has a quote
@@ -1405,7 +1437,10 @@ export interface components {
          * @enum {string}
          */
         PaymentState: "pending" | "completed" | "failed" | "cancelled" | "expired";
-        /** @description A checkout's latest payment attempt. Shoppers see neither `idempotency_key` nor `reference`. */
+        /**
+         * @description A payment attempt. A checkout's `payment` is the attempt that completed it, or else the latest. Shoppers see
+         *     neither `idempotency_key` nor `reference`.
+         */
         Payment: {
             /** @description The number of the attempt, starting at 1. */
             attempt: number;
@@ -1428,7 +1463,7 @@ export interface components {
             reference: string | null;
             /**
              * Format: date-time
-             * @description `null` if a later attempt has started.
+             * @description `null` if a later attempt has started and this one has no reference.
              */
             started_at: string | null;
             total: components["schemas"]["Money"];
@@ -1512,6 +1547,7 @@ export interface components {
             options?: components["schemas"]["OptionsInput"];
             unit_price?: components["schemas"]["Price"];
             adjustable?: components["schemas"]["Adjustable"];
+            hold_price?: components["schemas"]["HoldPrice"];
             /** @description The product's title, up to 512 bytes. */
             title?: string | null;
             /**
@@ -1538,6 +1574,7 @@ export interface components {
                 currency: string;
             };
             adjustable?: components["schemas"]["Adjustable"];
+            hold_price?: components["schemas"]["HoldPrice"];
             metadata?: components["schemas"]["MetadataPatch"];
         };
         /**
@@ -1576,6 +1613,7 @@ export interface components {
             quantity?: number | null;
             unit_price?: components["schemas"]["Price"];
             adjustable?: components["schemas"]["Adjustable"];
+            hold_price?: components["schemas"]["HoldPrice"];
             /** @description The product's title, up to 512 bytes. */
             title?: string | null;
             /**
@@ -1605,6 +1643,7 @@ export interface components {
             quantity: number;
             unit_price?: components["schemas"]["Price"];
             adjustable?: components["schemas"]["Adjustable"];
+            hold_price?: components["schemas"]["HoldPrice"];
             /** @description The product's title, up to 512 bytes. */
             title?: string | null;
             /**
@@ -2109,9 +2148,9 @@ export interface components {
         };
         /**
          * @description - `checkout-conflict` when opening: the cart no longer contains everything that the context identifies, a price
-         *       was outdated, the quote has an error, or the total is not `expected_total`. `cart` is the current cart with
-         *       updated prices, and the `Cart-Context` header is its context. `quote` says what changed, and `not_for_sale`
-         *       lists withdrawn lines.
+         *       was outdated, the quote has an error, or it does not match `quote_id` or `expected_total`. `cart` is the
+         *       current cart with updated prices, and the `Cart-Context` header is its context. `quote` says what changed, and
+         *       `not_for_sale` lists withdrawn lines.
          *     - `checkout-conflict` when paying or completing: the checkout in `sold_by` was completed first.
          *     - `payment-pending`: the payment `attempt` of the checkout in `checkout_id` is pending. Wait for its outcome, or
          *       cancel that payment at the provider and fail the attempt.
@@ -2141,7 +2180,7 @@ export interface components {
         };
         /**
          * @description `precondition-required`: the `Cart-Context` header is missing, or the shop has a quote endpoint and a shopper
-         *     did not send `expected_total`.
+         *     sent neither `quote_id` nor `expected_total`.
          */
         PreconditionRequired: {
             headers: {
@@ -4188,7 +4227,10 @@ export interface operations {
             };
         };
         responses: {
-            /** @description A checkout for the same offer was already open. This lets two tabs share one checkout. */
+            /**
+             * @description A checkout for the same offer was already open. This lets two tabs share one checkout. If it had less than
+             *     half of its lifetime left and no pending payment, `expires_at` is now that of a new checkout.
+             */
             200: {
                 headers: {
                     Location: components["headers"]["Location"];

@@ -1,0 +1,7 @@
+// Package wire names the protocol versions that were added after release 0.3.0. A feature that older nodes would reject
+// or ignore waits until every node supports its version. The constants for earlier versions are in cartd/cart/rules.
+package wire
+
+// Orders is the first version whose nodes support quote ids, held prices, the references of earlier payment attempts,
+// and erasures that wait for a payment.
+const Orders = 5
