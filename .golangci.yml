@@ -106,6 +106,7 @@ linters:
             - cartd/cart/rules$
             - cartd/cart/store$
             - cartd/crdt$
+            - cartd/internal/additions$
             - cartd/internal/base
             - cartd/internal/wire$
             - github.com/cespare/xxhash/v2
@@ -125,6 +126,7 @@ linters:
             - cartd/cart/rules$
             - cartd/cart/store$
             - cartd/crdt$
+            - cartd/internal/additions$
             - cartd/internal/base
             - cartd/internal/logpos$
             - cartd/migrations$
@@ -141,6 +143,7 @@ linters:
           allow:
             - $gostd
             - cartd/cart
+            - cartd/internal/additions$
             - cartd/internal/base
             - cartd/migrations$
             - github.com/jackc/pgx/v5

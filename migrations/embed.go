@@ -13,9 +13,10 @@ var SQLite embed.FS
 //go:embed postgres/*.sql
 var Postgres embed.FS
 
-// Ledger holds the schemas of the checkout ledger, in the directories ledger/sqlite and ledger/postgres.
+// Ledger holds the schemas of the checkout ledger, in the directories ledger/sqlite and ledger/postgres, and the
+// additions to both in additions/ledger.
 //
-//go:embed ledger
+//go:embed ledger additions/ledger
 var Ledger embed.FS
 
 // LedgerVersions is the name of the ledger's goose version table. It is separate from that of the carts, which may be

@@ -3,25 +3,25 @@ package postgres
 import (
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"cartd/cart/checkout/sqlledger"
 	store "cartd/cart/postgres"
+	"cartd/internal/additions"
 	"cartd/internal/base/retry"
 )
 
 const (
-	hasPaymentTables = "to_regclass('" + sqlledger.PaymentsTable + "') IS NOT NULL AND to_regclass('" + sqlledger.ReservationsTable + "') IS NOT NULL"
-
 	// isRestoring is true while a dump is being restored, which would fail on a table or index that already exists. A
 	// restore drops this index before the additions, and creates it after them.
 	isRestoring = "to_regclass('cartd_ledger_outbox_due') IS NULL"
 	ofCheckouts = " FROM pg_class WHERE oid = to_regclass('cartd_ledger_checkouts')"
 
 	// selectGrants yields the statements that give every role the privileges that it has on the table of checkouts.
-	selectGrants = `SELECT 'GRANT ' || privilege_type || ' ON ` + sqlledger.PaymentsTable + `, ` + sqlledger.ReservationsTable + ` TO ' ||
+	selectGrants = `SELECT 'GRANT ' || privilege_type || ' ON ' || $1::TEXT || ' TO ' ||
 			CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::REGROLE::TEXT END
 		FROM aclexplode((SELECT coalesce(relacl, acldefault('r', relowner))` + ofCheckouts + `))`
 
@@ -59,12 +59,17 @@ func mayAdd(ctx context.Context, db *store.Sidecar, exists, permitted string) (b
 // createPaymentTables creates the tables for payment attempts if they are missing. They are granted in the same
 // transaction, because every sale reads them from then on.
 func createPaymentTables(ctx context.Context, db *store.Sidecar) error {
-	if ok, err := mayAdd(ctx, db, hasPaymentTables, "has_schema_privilege(relnamespace, 'CREATE')"); !ok {
+	if ok, err := mayAdd(ctx, db, missingTables+" = 0", "has_schema_privilege(relnamespace, 'CREATE')"); !ok {
 		return err
 	}
-	var grants []string
+	var tables, grants []string
+	for _, a := range additions.Ledger.Additions {
+		for _, table := range a.Tables {
+			tables = append(tables, table.Name)
+		}
+	}
 	err := db.Transact(ctx, "", func(b *pgx.Batch) {
-		b.Queue(selectGrants).Query(func(rows pgx.Rows) (err error) {
+		b.Queue(selectGrants, strings.Join(tables, ", ")).Query(func(rows pgx.Rows) (err error) {
 			grants, err = pgx.CollectRows(rows, pgx.RowTo[string])
 			return err
 		})
@@ -75,7 +80,7 @@ func createPaymentTables(ctx context.Context, db *store.Sidecar) error {
 	return db.Transact(ctx, pgx.ReadCommitted, func(b *pgx.Batch) {
 		b.Queue("SELECT id FROM cartd_ledger FOR NO KEY UPDATE") // IF NOT EXISTS does not wait for a concurrent creation
 		b.Queue("SELECT set_config('search_path', relnamespace::REGNAMESPACE::TEXT, TRUE)" + ofCheckouts)
-		for _, statement := range append(sqlledger.CreatePaymentTables("BYTEA", "TIMESTAMPTZ"), grants...) {
+		for _, statement := range append(additions.Ledger.CreateTables(), grants...) {
 			b.Queue(statement)
 		}
 	})

@@ -44,7 +44,7 @@ func (w *watched) reportsTimeline(ctx context.Context, version string) (bool, er
 func (w *watched) catchUp(ctx context.Context) (server, error) {
 	begin := time.Now()
 	s, unsettled, err := w.recognize(ctx)
-	if err == nil && !s.hasPayments && !w.opts.ReadOnly {
+	if err == nil && s.missing != 0 && !w.opts.ReadOnly {
 		w.addPaymentTables(ctx)
 		s, unsettled, err = w.identify(ctx)
 	}
@@ -71,10 +71,10 @@ func (w *watched) catchUp(ctx context.Context) (server, error) {
 // identify returns the server that currently hosts the ledger, and records a new timeline in the ledger. unsettled
 // reports whether the server was promoted within the last five seconds.
 func (w *watched) identify(ctx context.Context) (s server, unsettled bool, err error) {
-	const facts = "id, " + hasPaymentTables + ", " + isSerializable
+	facts := "id, " + missingTables + ", " + isSerializable
 	if !w.hasTimelines {
 		s = server{db: w.db, expression: "''"}
-		err = w.queryRow(ctx, "SELECT "+facts+" FROM cartd_ledger", &s.id, &s.hasPayments, &s.serializable)
+		err = w.queryRow(ctx, "SELECT "+facts+" FROM cartd_ledger", &s.id, &s.missing, &s.serializable)
 		return s, false, err
 	}
 	const note = "UPDATE cartd_ledger SET timeline = " + timeline + ", promoted_at = CASE WHEN timeline IS NOT NULL THEN now() END WHERE " + unnoted
@@ -82,7 +82,7 @@ func (w *watched) identify(ctx context.Context) (s server, unsettled bool, err e
 	for {
 		var timelineChanged bool
 		err = w.queryRow(ctx, "SELECT "+facts+", "+incarnation+", "+unnoted+", "+settling+" FROM cartd_ledger",
-			&s.id, &s.hasPayments, &s.serializable, &s.incarnation, &timelineChanged, &unsettled)
+			&s.id, &s.missing, &s.serializable, &s.incarnation, &timelineChanged, &unsettled)
 		if err != nil || !timelineChanged {
 			return s, unsettled, err
 		}

@@ -10,21 +10,23 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"cartd/cart/checkout"
+	"cartd/cart/checkout/internal/dialect"
 	"cartd/cart/checkout/sqlledger"
 	store "cartd/cart/postgres"
 )
 
-var fullDialect, dialectWithoutPayments = newDialect(false), newDialect(true)
-
-func newDialect(noPayments bool) *sqlledger.Dialect {
-	return &sqlledger.Dialect{
-		Parameter:  func(position int, value any) string { return fmt.Sprintf("$%d::%s", position, typeOf(value)) },
-		In:         "= ANY(%s)",
-		From:       "FROM unnest(%s) AS list (value)",
-		RowLocks:   true,
-		NoPayments: noPayments,
+var (
+	syntax = dialect.Syntax{
+		Parameter: func(position int, value any) string { return fmt.Sprintf("$%d::%s", position, typeOf(value)) },
+		In:        "= ANY(%s)",
+		From:      "FROM unnest(%s) AS list (value)",
+		RowLocks:  true,
 	}
-}
+	translations dialect.Cache
+
+	// missingTables is an SQL expression that yields the ledger's dialect.Missing.
+	missingTables = dialect.MissingSQL("to_regclass('%s') IS NULL")
+)
 
 func typeOf(value any) string {
 	switch value.(type) {
@@ -69,7 +71,7 @@ type server struct {
 	incarnation string // changes after a restart or a promotion
 	expression  string // SQL expression that yields the incarnation
 
-	hasPayments  bool // the ledger has the tables for payment attempts
+	missing      dialect.Missing
 	serializable bool // the default isolation level is SERIALIZABLE, as in CockroachDB
 }
 
@@ -83,23 +85,21 @@ func (s server) Run(ctx context.Context, t sqlledger.Transaction) error { return
 
 // run runs a transaction. With confirm, it succeeds only if everything that it has read is durable.
 func (s server) run(ctx context.Context, t sqlledger.Transaction, confirm bool) error {
-	level, dialect := pgx.ReadCommitted, fullDialect
+	level := pgx.ReadCommitted
 	if t.ReadOnly() {
 		level = pgx.RepeatableRead
 	} else if s.serializable {
 		level = pgx.Serializable
 	}
-	if !s.hasPayments {
-		if dialect = dialectWithoutPayments; t.StoresPayments() {
-			return checkout.ErrNoPayments
-		}
+	if !s.missing.HasPayments() && t.StoresPayments() {
+		return checkout.ErrNoPayments
 	}
 	err := s.db.Transact(ctx, level, func(b *pgx.Batch) {
 		// The guard divides by zero on the wrong server. Plain SQL has no other way to abort a transaction
 		// conditionally.
 		b.Queue("SELECT 1 / count(*) AS same_server FROM cartd_ledger WHERE id = $1 AND "+s.expression+" = $2", s.id, s.incarnation)
 		for _, statement := range t {
-			sql, args := dialect.Translate(statement)
+			sql, args := translations.Translate(syntax, s.missing, statement.SQL, statement.Args)
 			b.Queue(sql, args...).Query(func(rows pgx.Rows) (err error) {
 				statement.Rows, err = pgx.CollectRows(rows, pgx.CollectableRow.Values)
 				return err
@@ -107,8 +107,8 @@ func (s server) run(ctx context.Context, t sqlledger.Transaction, confirm bool) 
 		}
 		// Another process may have created the tables and started an attempt since the health check. This guard comes last,
 		// because a sale's claims make later attempts wait.
-		if !s.hasPayments && !t.ReadOnly() {
-			b.Queue("SELECT 1 / count(*) AS same_tables FROM cartd_ledger WHERE NOT (" + hasPaymentTables + ")")
+		if s.missing != 0 && !t.ReadOnly() {
+			b.Queue("SELECT 1 / count(*) AS same_tables FROM cartd_ledger WHERE "+missingTables+" = $1", int64(s.missing))
 		}
 		if confirm {
 			store.QueueConfirmation(b, "cartd_ledger")

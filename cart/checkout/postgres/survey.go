@@ -34,7 +34,8 @@ const selectSurvey = `SELECT now(), greatest(
 // recognize is like identify. If the server is the one that the last health check found, it also surveys the ledger in
 // the same statement.
 func (w *watched) recognize(ctx context.Context) (s server, unsettled bool, err error) {
-	if s = w.state.Load().server; s.hasPayments && !w.opts.ReadOnly {
+	s = w.state.Load().server
+	if s.db != nil && s.missing.HasPayments() && !w.opts.ReadOnly {
 		found, err := w.survey(ctx, s)
 		w.surveyed.Store(found)
 		// A statement that the server rejects, perhaps for one locked table, does not make the ledger unusable.
@@ -46,16 +47,16 @@ func (w *watched) recognize(ctx context.Context) (s server, unsettled bool, err 
 	return w.identify(ctx)
 }
 
-// survey returns nil if the ledger is no longer on s.
+// survey returns nil if the ledger is no longer on s, or has gained or lost tables.
 func (w *watched) survey(ctx context.Context, s server) (*survey, error) {
-	sql := selectSurvey + s.expression + " = $3"
+	sql := selectSurvey + s.expression + " = $3 AND " + missingTables + " = $4"
 	if w.hasTimelines {
 		sql += " AND NOT (" + unnoted + ")"
 	}
 	writes := w.writes.Load()
 	var rows [][]any
 	err := w.db.Read(ctx, func(b *pgx.Batch) {
-		b.Queue(sql, s.id, s.serializable, s.incarnation).Query(func(result pgx.Rows) (err error) {
+		b.Queue(sql, s.id, s.serializable, s.incarnation, int64(s.missing)).Query(func(result pgx.Rows) (err error) {
 			rows, err = pgx.CollectRows(result, pgx.CollectableRow.Values)
 			return err
 		})

@@ -56,9 +56,8 @@ func OpenBackup(ctx context.Context, file string) (*sqlledger.Ledger, error) {
 	}
 	d := newDatabase(db)
 	d.backup = true
-	var hasPayments bool
-	switch err = db.QueryRowContext(ctx, "SELECT EXISTS (SELECT 1 FROM sqlite_schema WHERE name = ?) FROM sqlite_schema WHERE name = 'cartd_ledger'",
-		sqlledger.PaymentsTable).Scan(&hasPayments); {
+	err = db.QueryRowContext(ctx, "SELECT "+missingTables+" FROM sqlite_schema WHERE name = 'cartd_ledger'").Scan(&d.db.missing)
+	switch {
 	case errors.Is(err, sql.ErrNoRows):
 		err = sqlledger.ErrNone
 	case err == nil:
@@ -66,9 +65,6 @@ func OpenBackup(ctx context.Context, file string) (*sqlledger.Ledger, error) {
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", file, errors.Join(err, db.Close()))
-	}
-	if !hasPayments { // an older release made the backup
-		d.db.dialect = dialectWithoutPayments
 	}
 	return sqlledger.New(d, sqlledger.Options{}, nil), nil
 }

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"cartd/cart/checkout/internal/admission"
+	"cartd/cart/checkout/internal/dialect"
 	"cartd/cart/checkout/sqlledger"
 	store "cartd/cart/sqlite"
 )
@@ -13,13 +14,13 @@ import (
 // connection runs one transaction at a time.
 type connection struct {
 	store.Sidecar
-	dialect  *sqlledger.Dialect
+	missing  dialect.Missing // zero except in a backup
 	queue    *admission.Queue
 	prepared sync.Map // prepared statements by SQL text; closed with the connection
 }
 
 func newConnection(db store.Sidecar) *connection {
-	return &connection{Sidecar: db, dialect: dialect, queue: admission.New(1)}
+	return &connection{Sidecar: db, queue: admission.New(1)}
 }
 
 func (c *connection) run(ctx context.Context, t sqlledger.Transaction) error {
@@ -51,7 +52,7 @@ type query struct {
 
 func (c *connection) prepare(ctx context.Context, s *sqlledger.Statement) (q query, err error) {
 	var text string
-	text, q.args = c.dialect.Translate(s)
+	text, q.args = translations.Translate(syntax, c.missing, s.SQL, s.Args)
 	for i, arg := range q.args {
 		if list, ok := arg.([][]byte); ok {
 			q.args[i] = jsonList(list)

@@ -14,21 +14,23 @@ import (
 	sqlite3 "modernc.org/sqlite/lib"
 
 	"cartd/cart/checkout"
+	"cartd/cart/checkout/internal/dialect"
 	"cartd/cart/checkout/sqlledger"
 	store "cartd/cart/sqlite"
 )
 
-var dialect, dialectWithoutPayments = newDialect(false), newDialect(true)
-
-// newDialect passes a list as one JSON parameter, because SQLite limits the number of parameters.
-func newDialect(noPayments bool) *sqlledger.Dialect {
-	return &sqlledger.Dialect{
-		Parameter:  func(position int, _ any) string { return "?" + strconv.Itoa(position) },
-		In:         "IN (SELECT unhex(value) FROM json_each(%s))",
-		From:       "FROM (SELECT unhex(value) AS value FROM json_each(%s))",
-		NoPayments: noPayments,
+var (
+	// syntax passes a list as one JSON parameter, because SQLite limits the number of parameters.
+	syntax = dialect.Syntax{
+		Parameter: func(position int, _ any) string { return "?" + strconv.Itoa(position) },
+		In:        "IN (SELECT unhex(value) FROM json_each(%s))",
+		From:      "FROM (SELECT unhex(value) AS value FROM json_each(%s))",
 	}
-}
+	translations dialect.Cache
+
+	// missingTables is an SQL expression that yields the ledger's dialect.Missing.
+	missingTables = dialect.MissingSQL("NOT EXISTS (SELECT 1 FROM sqlite_schema WHERE name = '%s')")
+)
 
 func jsonList(list [][]byte) string {
 	items := make([]string, len(list))

@@ -16,6 +16,7 @@ import (
 
 	"cartd/cart/checkout/sqlledger"
 	store "cartd/cart/sqlite"
+	"cartd/internal/additions"
 	"cartd/migrations"
 )
 
@@ -98,7 +99,8 @@ func (d *database) setUp(ctx context.Context) error {
 }
 
 func createPaymentTables(tx *sql.Tx) error {
-	_, err := tx.Exec(strings.Join(sqlledger.CreatePaymentTables("BLOB", "TEXT"), ";"))
+	types := strings.NewReplacer("BYTEA", "BLOB", "TIMESTAMPTZ", "TEXT")
+	_, err := tx.Exec(types.Replace(strings.Join(additions.Ledger.CreateTables(), ";")))
 	return err
 }
 

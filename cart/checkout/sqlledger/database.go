@@ -3,12 +3,11 @@ package sqlledger
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
-	"sync"
+
+	"cartd/cart/checkout/internal/dialect"
 )
 
 // Database is the driver through which a [Ledger] accesses SQLite or PostgreSQL.
@@ -73,7 +72,8 @@ func (t Transaction) ReadOnly() bool {
 	return !slices.ContainsFunc(t, func(s *Statement) bool { return !strings.HasPrefix(s.SQL, "SELECT") })
 }
 
-// Dialect translates statements for one kind of database.
+// Dialect translates statements for a [Database] outside this module. Such a database has no added tables other than those
+// of [CreatePaymentTables], so the others read as empty and are not written.
 type Dialect struct {
 	Parameter func(position int, value any) string // returns the placeholder for a 1-based position; may depend on the value's type
 	In, From  string                               // format strings that replace "IN @name" and "FROM @name"
@@ -82,48 +82,15 @@ type Dialect struct {
 	// with checkout.ErrNoPayments if [Transaction.StoresPayments].
 	NoPayments bool
 
-	known sync.Map // cached translations by Statement.SQL
+	cache dialect.Cache
 }
-
-type translation struct {
-	sql   string
-	names []string
-}
-
-var (
-	parameter = regexp.MustCompile(`(IN |FROM )?@\w+`)
-	rowLock   = regexp.MustCompile(`FOR UPDATE( SKIP LOCKED)?`)
-)
 
 // Translate returns the statement in the database's syntax, with positional arguments.
 func (d *Dialect) Translate(s *Statement) (sql string, args []any) {
-	known, _ := d.known.Load(s.SQL)
-	t, ok := known.(translation)
-	if !ok {
-		t = d.translate(s)
-		d.known.Store(s.SQL, t)
+	missing := dialect.All
+	if !d.NoPayments {
+		missing &^= dialect.Payments
 	}
-	args = make([]any, len(t.names))
-	for i, name := range t.names {
-		args[i] = s.Args[name]
-	}
-	return t.sql, args
-}
-
-func (d *Dialect) translate(s *Statement) (t translation) {
-	formats := map[string]string{"": "%s", "IN ": d.In, "FROM ": d.From}
-	if t.sql = s.SQL; d.NoPayments {
-		t.sql = withoutPayments(t.sql)
-	}
-	t.sql = parameter.ReplaceAllStringFunc(t.sql, func(match string) string {
-		keyword, name, _ := strings.Cut(match, "@")
-		if !slices.Contains(t.names, name) {
-			t.names = append(t.names, name)
-		}
-		return fmt.Sprintf(formats[keyword], d.Parameter(slices.Index(t.names, name)+1, s.Args[name]))
-	})
-	if !d.RowLocks {
-		t.sql = rowLock.ReplaceAllString(t.sql, "")
-	}
-	return t
+	syntax := dialect.Syntax{Parameter: d.Parameter, In: d.In, From: d.From, RowLocks: d.RowLocks}
+	return d.cache.Translate(syntax, missing, s.SQL, s.Args)
 }

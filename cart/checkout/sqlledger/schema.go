@@ -2,7 +2,6 @@ package sqlledger
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 )
@@ -64,24 +63,4 @@ func ListIndexes() []Index {
 // StoresPayments reports whether t fails in a ledger without the tables for payment attempts.
 func (t Transaction) StoresPayments() bool {
 	return slices.ContainsFunc(t, func(s *Statement) bool { return strings.HasPrefix(s.SQL, insertPayment) })
-}
-
-var (
-	changesPayments = regexp.MustCompile(`(INTO|UPDATE|DELETE FROM) cartd_ledger_(payments|reservations)`)
-	emptyPayments   = strings.NewReplacer(
-		"FROM "+PaymentsTable, "FROM "+emptyTable(PaymentsTable, "0 AS started, 0 AS failed, 0 AS paid_by, 0 AS revision, '' AS reference, CURRENT_TIMESTAMP AS changed_at"),
-		"FROM "+ReservationsTable, "FROM "+emptyTable(ReservationsTable, "CAST(NULL AS BYTEA) AS claim, CAST(0 AS BIGINT) AS expires_at"))
-)
-
-func emptyTable(name, columns string) string {
-	return "(SELECT CAST(NULL AS BYTEA) AS checkout, CAST(0 AS BIGINT) AS started_at, " + columns + " WHERE FALSE) AS " + name
-}
-
-// withoutPayments rewrites a statement to have the effect that it would have if the tables for payment attempts were
-// empty and stayed so.
-func withoutPayments(sql string) string {
-	if changesPayments.MatchString(sql) {
-		return "SELECT 1 WHERE FALSE"
-	}
-	return emptyPayments.Replace(sql)
 }

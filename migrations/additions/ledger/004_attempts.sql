@@ -1,0 +1,12 @@
+-- The provider's reference of each payment attempt. cartd_ledger_payments has only the latest. Trimmed by the purge once
+-- the checkout is gone.
+CREATE TABLE IF NOT EXISTS cartd_ledger_attempts (
+    checkout   BYTEA  NOT NULL,
+    attempt    BIGINT NOT NULL,
+    started_at BIGINT NOT NULL,
+    revision   BIGINT NOT NULL,
+    reference  TEXT   NOT NULL,
+    PRIMARY KEY (checkout, attempt)
+);
+
+CREATE INDEX IF NOT EXISTS cartd_ledger_attempts_age ON cartd_ledger_attempts (started_at ASC);
