@@ -1,5 +1,6 @@
 // The shopper's side of a checkout. Only the shop's back end can complete one.
 import type { HeaderMap, Identity } from './identity.js';
+import { sendOpening, type Opening } from './opening.js';
 import { isEdit, lineKey } from './overlay.js';
 import type { Purchases } from './purchases.js';
 import { bodyOf, closed, contextOf, errorOf, noResponse } from './request.js';
@@ -9,6 +10,11 @@ import type { CartKey, Checkout, CurrentCart, Money } from './types.js';
 export interface CheckoutOptions {
   /** The total that the shopper saw. It defaults to the total of this cart's last quote, if there was one. */
   expected_total?: Money | null;
+  /**
+   * The `id` of the quote that the shopper saw, or null to send none. It defaults to that of this cart's last quote, if
+   * that quote has the expected total and was made for the email, addresses and shipping option in `current`.
+   */
+  quote_id?: string | null;
 }
 
 /** Checkout calls are never queued or retried. On failure they reject with an error that has a `problem` property. */
@@ -34,6 +40,9 @@ function asShown(shown: CurrentCart, cart: CurrentCart) {
     return line?.quantity === seen.quantity && (!seen.unit_price || seen.unit_price.amount === line.unit_price?.amount);
   });
 }
+
+/** Returns a string that changes with everything that a quote's id covers, except the total. */
+const deliveryOf = (cart: CurrentCart) => JSON.stringify([cart.email, cart.shipping_address, cart.billing_address, cart.shipping_option]);
 
 export function checkouts({ client, signal, quotes, saved }: Tab, request: Identity['request'], purchases?: Purchases): Checkouts {
   const call = async (method: string, path: string, key?: CartKey, headers?: HeaderMap, payload?: object): Promise<Checkout> => {
@@ -64,18 +73,31 @@ export function checkouts({ client, signal, quotes, saved }: Tab, request: Ident
     if (editRejected || !asShown(shown, client.current)) throw errorOf({ type: '/problems/checkout-conflict', detail: 'The cart has changed.' });
   };
 
+  /** Returns what the shopper confirms by opening a checkout now. */
+  const confirmed = (options?: CheckoutOptions): Opening => {
+    const last = quotes.last();
+    const quote = last?.cart.id === client.key?.id ? last?.quote : undefined;
+    const expected_total = (options?.expected_total ?? quote?.total) || undefined;
+    if (options?.quote_id !== undefined) return { quote_id: options.quote_id || undefined, expected_total };
+
+    // The id of a quote that the page no longer shows would cause a conflict that the shopper cannot understand.
+    const sameTotal = expected_total?.amount === quote?.total?.amount;
+    const sameDelivery = last && deliveryOf(last.cart) === deliveryOf(client.current);
+    return { quote_id: sameTotal && sameDelivery ? quote?.id : undefined, expected_total };
+  };
+
   return {
     async checkout(options?: CheckoutOptions) {
-      const last = quotes.last();
-      const expected_total = (options?.expected_total ?? (last?.cart === client.key?.id && last?.quote.total)) || undefined;
+      const opening = confirmed(options);
+      const { quote_id, expected_total } = opening;
       await savedAsShown();
       const { key, context } = client;
       if (!key) throw errorOf({ type: '/problems/validation-failed', detail: 'The cart is empty.' });
-      const checkout = await call('POST', `/carts/${encodeURIComponent(key.id)}/checkout`, key, { 'Cart-Context': context }, expected_total && { expected_total });
-      // An older node ignores `expected_total`, and returns a checkout without a total.
-      if (expected_total && checkout.total?.amount !== expected_total.amount) {
-        throw errorOf({ type: '/problems/total-unconfirmed', detail: 'The shop could not confirm the total. Try again.' });
-      }
+      const path = `/carts/${encodeURIComponent(key.id)}/checkout`;
+      const checkout = await sendOpening(opening, (body) => call('POST', path, key, { 'Cart-Context': context }, quote_id || expected_total ? body : undefined));
+      // An older node ignores the body, and returns a checkout without a total.
+      const unconfirmed = expected_total ? checkout.total?.amount !== expected_total.amount : quote_id && !checkout.total;
+      if (unconfirmed) throw errorOf({ type: '/problems/total-unconfirmed', detail: 'The shop could not confirm the total. Try again.' });
       return checkout;
     },
     readCheckout: async (id) => call('GET', `/checkouts/${encodeURIComponent(id)}`, await keyFor(id)),

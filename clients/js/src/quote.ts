@@ -17,13 +17,13 @@ const pricedContentsOf = (cart: CurrentCart) => contentsOf(cart) + cart.line_ite
  * @param onChange called when there is a new quote
  */
 export function createQuotes(client: CartClient, request: Requester, saved: () => Promise<void>, onChange: () => void) {
-  let last: { quote: Quote; cart: string; contents: string } | undefined;
+  let last: { quote: Quote; cart: Cart; contents: string } | undefined;
 
   /** Keeps a quote, unless the cart that it was computed for is not the one shown. */
   const accept = (quote: Quote, cart: Cart) => {
     const contents = pricedContentsOf(cart);
     if (contents !== pricedContentsOf(client.current)) return;
-    last = { quote, cart: cart.id, contents };
+    last = { quote, cart, contents };
     onChange();
   };
 
@@ -33,7 +33,7 @@ export function createQuotes(client: CartClient, request: Requester, saved: () =
     /** Returns the last quote if it belongs to `cart`. */
     of: (cart: CurrentCart) => (last && last.contents === pricedContentsOf(cart) ? last.quote : undefined),
 
-    /** Returns the last quote that was current, with the id of its cart. */
+    /** Returns the last quote that was current, with the cart that it was computed for. */
     last: () => last,
 
     async request() {

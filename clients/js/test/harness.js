@@ -76,7 +76,8 @@ export async function startProxy(t, cartd) {
     if (url === '/released.js') return outgoing.writeHead(200, { 'Content-Type': 'text/javascript' }).end(readFileSync(new URL('released/93647b8.js', import.meta.url)));
     if (!url.startsWith('/v1/')) return outgoing.writeHead(200, { 'Content-Type': 'text/html' }).end(`<script type="importmap">${JSON.stringify({ imports })}</script>`);
     const body = await text(incoming).catch(() => '');
-    const seen = { url, method, at: performance.now(), context: headers['cart-context'], operations: JSON.parse(body || '{}').operations };
+    const sent = JSON.parse(body || '{}');
+    const seen = { url, method, at: performance.now(), context: headers['cart-context'], body: sent, operations: sent.operations };
     proxy.requests.push(seen);
     const fault = await proxy.fault?.(seen);
     if (fault === 'drop' || !cartd.url) return outgoing.destroy();

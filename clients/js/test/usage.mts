@@ -16,6 +16,7 @@ const customerCart = await openShopCart({ url: '', currency: 'EUR', credentials:
 
 await customerCart.add({ ...cart.current.line_items[0], quantity: 1 }, { preview: { title: 'Mug' } });
 await customerCart.update({ email: null, shipping_address: { country: 'DE' } });
+await customerCart.checkout({ quote_id: customerCart.currentQuote?.id });
 (await customerCart.checkout({ expected_total: (await customerCart.quote())?.total })).total?.amount satisfies number | undefined;
 
 await Promise.all([{ sku: 'MUG' }].map(cart.add));

@@ -1,4 +1,5 @@
 // The calls that pages and actions make for the shopper of the present request.
+import { sendOpening } from '../opening.js';
 import type { Cart, CartPatch, Checkout, Line, LineItemAdd, MergeReport, Money, Quote, ServerSnapshot, Snapshot } from '../types.js';
 import { CartdError, cartdError } from './error.js';
 import { restore } from './reminders.js';
@@ -16,8 +17,13 @@ export interface CommandOptions {
 }
 
 export interface CheckoutOptions extends CommandOptions {
-  /** The total that the shopper saw. A number is in minor units. It is required if cartd has a quote endpoint. */
+  /** The total that the shopper saw. A number is in minor units. If cartd has a quote endpoint, set this or `quoteId`. */
   expectedTotal?: Money | number;
+  /**
+   * The `id` of the quote that the shopper saw, which also covers the email, both addresses and the shipping option. An
+   * empty value is ignored. Set `expectedTotal` too: a node of an older release checks only that.
+   */
+  quoteId?: string | null;
 }
 
 export interface QuotedSnapshot extends Snapshot {
@@ -51,7 +57,7 @@ export interface Shopper {
   /** Changes the note, email, addresses, shipping option or metadata. `null` deletes a field. */
   update(changes: CartPatch, options?: CommandOptions): Promise<Snapshot>;
 
-  /** Opens a checkout. If the cart or its total is not what the shopper saw, it throws `checkout-conflict`. */
+  /** Opens a checkout. If the cart or its quote is not what the shopper saw, it throws `checkout-conflict`. */
   checkout(options?: CheckoutOptions): Promise<Checkout>;
   /** Returns a checkout, or undefined if it is not this shopper's. */
   readCheckout(id: string): Promise<Checkout | undefined>;
@@ -118,12 +124,14 @@ export function createShopper(open: OpenSession, onError: (error: unknown) => vo
     removeCode: async (code, options) => command('DELETE', codePath(code), undefined, options),
     update: (changes, options) => command('PATCH', '', changes, options),
 
-    async checkout({ expectedTotal, ...options } = {}) {
+    async checkout({ expectedTotal, quoteId, ...options } = {}) {
       const session = await open('write');
       const snapshot = await session.load();
       if (!snapshot) throw cartdError(404, '/problems/cart-not-found', 'The cart is empty.');
-      const expected_total = typeof expectedTotal === 'number' ? { amount: strict(expectedTotal), currency: session.currency } : expectedTotal;
-      const { body } = await session.call<Checkout>('POST', `/carts/${snapshot.cart.id}/checkout`, headersOf(session, snapshot.context, options), { expected_total });
+      const expected_total = typeof expectedTotal === 'number' ? { amount: strict(expectedTotal) as number, currency: session.currency } : expectedTotal;
+      const headers = headersOf(session, snapshot.context, options);
+      const { body } = await sendOpening({ quote_id: quoteId || undefined, expected_total }, (opening) =>
+        session.call<Checkout>('POST', `/carts/${snapshot.cart.id}/checkout`, headers, opening));
       session.opened(body);
       return body;
     },

@@ -1,0 +1,85 @@
+// Tests how the browser and server clients send a quote's id when they open a checkout.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { problem, quantities, startProxy } from './harness.js';
+import { euros, hasProblem, installed, startShop } from './shop-harness.js';
+
+const { openCart } = await installed('cartd-client/shop');
+const { createCartHandler } = await installed('cartd-client/server');
+const { cartd } = await startShop();
+
+const total = euros(1000);
+const berlin = { country: 'DE', city: 'Berlin' };
+const hamburg = { country: 'DE', city: 'Hamburg' };
+
+/** The responses to `quote_id` of a node that was rolled back, and of a node beside one that was. */
+const rejections = {
+  'as unknown': { status: 400, body: JSON.stringify({ type: '/problems/malformed-request', status: 400, detail: 'invalid JSON body at byte 12: unknown field "quote_id"' }) },
+  'until the upgrade': problem(503, 'upgrade-pending'),
+};
+
+/** Returns the bodies of the openings that passed a proxy. */
+const openings = (proxy) => proxy.requests.filter(({ url }) => url.endsWith('/checkout')).map(({ body }) => body);
+
+/** Returns a browser client that shows a quote for a mug to Berlin. */
+async function browserClient(t) {
+  const proxy = await startProxy(t, cartd);
+  const cart = await openCart({ url: proxy.url, currency: 'EUR', lazy: true });
+  t.after(cart.close);
+  await Promise.all([cart.add({ sku: 'MUG' }), cart.update({ shipping_address: berlin })]);
+  const quote = await cart.quote();
+  return { proxy, cart, quote, checkout: (quote_id, expected_total) => cart.checkout({ quote_id, expected_total }) };
+}
+
+/** Returns a server's shopper who has a quote for a mug to Berlin. */
+async function serverClient(t) {
+  const proxy = await startProxy(t, cartd);
+  const handler = createCartHandler({ url: proxy.url, apiKey: cartd.apiKey, currency: 'EUR', timeout: 20_000, writeTimeout: 20_000 });
+  const shopper = handler.for(new Request('https://shop.test'), new Headers());
+  await shopper.add({ sku: 'MUG' });
+  await shopper.update({ shipping_address: berlin });
+  const { context, quote } = await shopper.quote();
+  return { proxy, shopper, quote, checkout: (quoteId, expectedTotal) => shopper.checkout({ context, quoteId, expectedTotal }) };
+}
+
+for (const [name, start] of Object.entries({ browser: browserClient, server: serverClient })) {
+  for (const [how, rejection] of Object.entries(rejections)) {
+    test(`the ${name} client checks only the total if a node rejects the id ${how}`, async (t) => {
+      const { proxy, checkout } = await start(t);
+      proxy.fault = ({ body }) => body.quote_id && rejection;
+      assert.deepEqual((await checkout('id', total)).total, total);
+      assert.deepEqual(openings(proxy), [{ quote_id: 'id', expected_total: total }, { expected_total: total }]);
+      await assert.rejects(checkout('id', euros(900)), hasProblem('checkout-conflict'));
+    });
+  }
+
+  test(`the ${name} client keeps the id after any other error`, async (t) => {
+    const { proxy, checkout } = await start(t);
+    proxy.fault = ({ body }) => body.quote_id && problem(400, 'malformed-request');
+    await assert.rejects(checkout('id', total), hasProblem('malformed-request'));
+    assert.equal(openings(proxy).length, 1);
+  });
+
+  test(`the ${name} client sends no empty id`, async (t) => {
+    const { proxy, checkout } = await start(t);
+    await checkout('', total);
+    await checkout(null, total);
+    assert.deepEqual(openings(proxy), [{ expected_total: total }, { expected_total: total }]);
+  });
+}
+
+test('an id without a total is never dropped', async (t) => {
+  const { proxy, checkout } = await serverClient(t);
+  proxy.fault = ({ body }) => body.quote_id && rejections['as unknown'];
+  await assert.rejects(checkout('id'), hasProblem('malformed-request'));
+  assert.deepEqual(openings(proxy), [{ quote_id: 'id' }]);
+});
+
+test('an id that a node ignores is unconfirmed', async (t) => {
+  const proxy = await startProxy(t, cartd);
+  const cart = await openCart({ url: proxy.url, currency: 'EUR', lazy: true });
+  t.after(cart.close);
+  await cart.add({ sku: 'MUG' });
+  proxy.fault = ({ body }) => body.quote_id && { status: 201, body: JSON.stringify({ id: 'old', subtotal: total }) };
+  await assert.rejects(cart.checkout({ quote_id: 'id' }), hasProblem('total-unconfirmed'));
+});
