@@ -12,9 +12,12 @@ import (
 )
 
 var (
-	openingFields   = []string{"expected_total", "adjustments", "private_metadata"}
+	openingFields   = []string{"quote_id", "expected_total", "adjustments", "private_metadata"}
 	adjustmentTypes = []string{quote.Discount, quote.Shipping, quote.Tax, quote.Fee}
 )
+
+// maxQuoteID is the maximum length of the field quote_id, in bytes.
+const maxQuoteID = 255
 
 // opening parses the optional CheckoutCreate body into q. It returns the currency of each adjustment, which the caller
 // must compare with the cart's.
@@ -23,10 +26,16 @@ func (p *parser) opening(q *checkout.OpenRequest, allowed pricingAllowed) (curre
 		return nil
 	}
 	p.fields(openingFields, func(name string) {
-		if name != "expected_total" && !allowed {
+		backEndOnly := name == "adjustments" || name == "private_metadata"
+		if backEndOnly && !bool(allowed) {
 			p.invalid("the field %s requires an API key with the storefront scope", name)
 		}
 		switch name {
+		case "quote_id":
+			q.QuoteID = p.string()
+			if q.QuoteID == "" || len(q.QuoteID) > maxQuoteID {
+				p.invalid("the field quote_id must be the id of a quote")
+			}
 		case "expected_total":
 			if q.ExpectedTotal = p.checkedMoney(); q.ExpectedTotal != nil && q.ExpectedTotal.Amount < 0 {
 				p.invalidMember("amount", "a total must not be negative")

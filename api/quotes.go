@@ -41,7 +41,11 @@ func appendQuote(b []byte, q *quote.Quote, currency string) []byte {
 		return append(appendMoney(append(b, `,"amount":`...), o.Amount, currency), '}')
 	})
 	b = appendOrNull(append(b, `,"total":`...), q.Total, func(b []byte, total int64) []byte { return appendMoney(b, total, currency) })
-	return append(appendMessages(append(b, `,"messages":`...), q.Messages, currency), '}')
+	b = appendMessages(append(b, `,"messages":`...), q.Messages, currency)
+	if q.ID != "" {
+		b = appendString(append(b, `,"id":`...), q.ID)
+	}
+	return append(b, '}')
 }
 
 func appendAdjustments(b []byte, adjustments []quote.Adjustment, currency string) []byte {

@@ -71,7 +71,7 @@ func TestQuoteRepricesAndTotals(t *testing.T) {
 	m, c := openPricedShop(t)
 	line := c.LineItems[0].ID
 	m.do("POST", c.path+"/quote", "", c.credentials...).want(200).
-		wantContains(`"quote":{"adjustments":[],"shipping_options":[],"total":` + eur(100) + `,"messages":[]}`)
+		wantContains(`"quote":{"adjustments":[],"shipping_options":[],"total":` + eur(100) + `,"messages":[],"id":"`)
 
 	m.quoteWith(springSale)
 	m.sell(map[string]int64{"A": 120})

@@ -35,6 +35,7 @@ var additions = []addition{
 	{wire: rules.WireSelling, asks: usesSelling},
 	// Older nodes leave the checkouts of a purged cart as they are.
 	{wire: rules.WireSelling, localOnly: true, asks: mayErasePurgedCart},
+	{wire: wire.Orders, asks: namesQuote},
 	// Older nodes erase a paid order's address before the shop has it, and keep only the latest payment's reference.
 	{wire: wire.Orders, localOnly: true, asks: func(r *http.Request) bool { return usesLedger(r) || erasesCart(r) }},
 	{wire: wire.Orders, asks: usesHoldPrice},

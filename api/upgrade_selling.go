@@ -37,6 +37,11 @@ func usesSelling(r *http.Request) bool {
 	return false
 }
 
+// namesQuote reports whether r opens a checkout with a quote_id.
+func namesQuote(r *http.Request) bool {
+	return r.Pattern == openRoute && hasField(r, "", "quote_id")
+}
+
 // hasField reports whether r's body is an object with one of the named fields. If list is not empty, it inspects the
 // elements of that field instead.
 func hasField(r *http.Request, list string, names ...string) bool {

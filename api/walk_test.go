@@ -66,8 +66,9 @@ func TestWalk(t *testing.T) {
 			// The maximum delta is in range, but adding it to any existing line exceeds the quantity limit.
 			kind := c.answer.problem().Type
 			tooMany := c.name == "/quantity_delta at maximum" && kind == "/problems/quantity-limit"
-			// A well-formed expected_total is rarely the cart's total.
-			if unexpected := strings.HasPrefix(c.name, "/expected_total") && kind == "/problems/checkout-conflict"; !tooMany && !unexpected {
+			// A well-formed expected_total or quote_id rarely matches the cart's quote.
+			expects := strings.HasPrefix(c.name, "/expected_total") || strings.HasPrefix(c.name, "/quote_id")
+			if unexpected := expects && kind == "/problems/checkout-conflict"; !tooMany && !unexpected {
 				t.Errorf("undecided even on a new cart: %s", c)
 			}
 		}

@@ -19,12 +19,16 @@ type OpenRequest struct {
 	IfMatch []uint64       // the cart must have one of these versions; nil allows any
 	Key     string         // optional idempotency key, scoped to this cart
 
-	// ExpectedTotal is the total that the shopper saw. If the shop has a quote endpoint, a shopper must send it.
+	// ExpectedTotal is the total that the shopper saw. If the shop has a quote endpoint, a shopper must send it or
+	// QuoteID.
 	ExpectedTotal *rules.Money
 	// Adjustments and PrivateMetadata may be set only by a trusted caller. Adjustments is nil if absent, as it must be
 	// if the shop has a quote endpoint.
 	Adjustments     []quote.Adjustment
 	PrivateMetadata []rules.Pair
+
+	// QuoteID is the ID of the quote that the shopper saw, or empty. Unlike ExpectedTotal, it does not cover Adjustments.
+	QuoteID string
 }
 
 // Opened is the result of [Service.Open].
@@ -36,9 +40,9 @@ type Opened struct {
 
 // Open opens a checkout for the cart as q.Context showed it, or returns the checkout that is already open for the same
 // offer and adjustments. It returns a [ConflictError] with the current cart and its quote if items were removed, sold
-// or repriced since, the catalog or the shop objects to the offer, or the total is not q.ExpectedTotal. If the shop does
-// not respond, the reason is [quote.Unavailable]. A retry with the same q.Key returns the earlier checkout, without
-// calling the shop.
+// or repriced since, the catalog or the shop objects to the offer, or its quote does not match q.QuoteID or
+// q.ExpectedTotal. If the shop does not respond, the reason is [quote.Unavailable]. A retry with the same q.Key returns
+// the earlier checkout, without calling the shop or comparing a quote.
 //
 // Open changes the cart only to remove sold units, or to update outdated prices before it returns a conflict.
 func (s *Service) Open(ctx context.Context, q OpenRequest) (_ Opened, err error) {

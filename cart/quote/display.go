@@ -60,14 +60,20 @@ func (r *request) display(ctx context.Context, state *rules.State) (*rules.State
 		state, check = repriced, r.prices.Check(repriced, false)
 	}
 	r.notForSale, messages = check.NotForSale, append(messages, messagesOf(&check)...)
+	var view rules.View
+	view.Read(r.id, state, s.carts.Limits())
 	var response Response
 	if answered && s.Asks(state) {
-		response, answered = r.askForDisplay(ctx, state)
+		response, answered = r.askForDisplay(ctx, &view)
 	}
 	if !answered {
 		return state, s.withoutShop(span, messages), nil
 	}
-	return state, assemble(&check, messages, &response), nil
+	q := assemble(&check, messages, &response)
+	if q.Total != nil {
+		q.ID = s.identify(&view, *q.Total)
+	}
+	return state, q, nil
 }
 
 // check compares state with the catalog. If that needs a call to the shop, the call also covers whole, if not nil.
@@ -86,14 +92,12 @@ func (r *request) check(ctx context.Context, state, whole *rules.State) rules.Pr
 }
 
 // askForDisplay returns the shop's response for a cart, from the cache if possible, and false if there is none.
-func (r *request) askForDisplay(ctx context.Context, state *rules.State) (Response, bool) {
+func (r *request) askForDisplay(ctx context.Context, v *rules.View) (Response, bool) {
 	s := r.service
 	ctx, cancel := s.shopContext(ctx)
 	defer cancel()
-	response, shared, err := s.cache.get(ctx, r.id, rules.Version(state), func() (Response, error) {
-		var v rules.View
-		v.Read(r.id, state, s.carts.Limits())
-		response, err := s.shop.Quote(ctx, Display, &v)
+	response, shared, err := s.cache.get(ctx, r.id, v.Version(), func() (Response, error) {
+		response, err := s.shop.Quote(ctx, Display, v)
 		response.PrivateMetadata = nil
 		return response, err
 	})

@@ -25,7 +25,7 @@ var (
 
 // Price returns the quote for exactly offer, a view from [rules.View.ReadOffer] of the cart in state, and the shop's
 // private metadata. If there is no quote endpoint for the offer, the quote has the adjustments in own, which must have
-// passed [Response.Check].
+// passed [Response.Check]. The quote's ID leaves those out, so that it is the one that [Service.Quote] returned.
 //
 // The error's reason is [Unavailable] if the shop does not respond, and [rules.CheckoutConflict] if the catalog
 // disagrees with the offer or the shop objects to it. Price never changes the cart.
@@ -50,7 +50,8 @@ func (o *Opening) Price(ctx context.Context, state *rules.State, offer *rules.Vi
 		return Quote{}, nil, errNotAvailable
 	}
 	response := Response{Adjustments: own}
-	if s.Asks(offer.State()) {
+	asksShop := s.Asks(offer.State())
+	if asksShop {
 		shopCtx, cancel := s.shopContext(ctx)
 		defer cancel()
 		var err error
@@ -60,6 +61,13 @@ func (o *Opening) Price(ctx context.Context, state *rules.State, offer *rules.Vi
 		s.cache.forget(o.request.id) // or the cart page would go back to the total that this one replaces
 	}
 	q := assemble(&check, messagesOf(&check), &response)
+	switch {
+	case q.Total == nil:
+	case asksShop:
+		q.ID = s.identify(offer, *q.Total)
+	default:
+		q.ID = s.identify(offer, check.Subtotal)
+	}
 	if offer.Covers(state) {
 		o.quote = &q
 	}

@@ -14,6 +14,10 @@ type Quote struct {
 	ShippingOptions []ShippingOption
 	Messages        []Message
 	Total           *int64 // nil if a line has no price or the shop did not respond
+
+	// ID is an opaque value that covers the total, the email, both addresses and the shipping option. It is empty if
+	// there is no total, and until all nodes are upgraded.
+	ID string
 }
 
 // Adjustment is a discount, shipping cost, tax or fee.

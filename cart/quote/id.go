@@ -1,0 +1,78 @@
+package quote
+
+import (
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/binary"
+	"strconv"
+
+	"cartd/cart/rules"
+	"cartd/internal/wire"
+)
+
+// versioned is an optional interface of [Carts]. Without it, all nodes are assumed to run this release.
+type versioned interface {
+	AllKnow(wire uint64) bool
+}
+
+// identify returns the ID of a quote with the given total for the cart v. It returns "" until all nodes are upgraded,
+// because an older node would reject an opening that names the ID.
+func (s *Service) identify(v *rules.View, total int64) string {
+	if cluster, ok := s.carts.(versioned); ok && !cluster.AllKnow(wire.Orders) {
+		return ""
+	}
+	return idOf(v, total)
+}
+
+// idSize is the number of bytes of the hash in an ID.
+const idSize = 16
+
+// idOf hashes the terms of a purchase that a context does not cover. All of them are in the response that has the ID.
+// The cart's id is a salt, so that an ID alone neither confirms a guessed address nor links the carts of one person.
+//
+// Nodes of different releases must agree on the result. To cover a new term, add a field that is empty unless the
+// term is used.
+func idOf(v *rules.View, total int64) string {
+	email, _ := v.Email()
+	option, _ := v.ShippingOption()
+	shipping, _ := v.ShippingAddress()
+	billing, _ := v.BillingAddress()
+
+	var terms idFields
+	terms.add("cart", v.ID.String())
+	terms.add("currency", v.Currency)
+	terms.add("total", strconv.FormatInt(total, 10))
+	terms.add("email", email)
+	terms.add("shipping_option", option)
+	terms.addAddress("shipping_address.", &shipping)
+	terms.addAddress("billing_address.", &billing)
+
+	sum := sha256.Sum256(terms)
+	return base64.RawURLEncoding.EncodeToString(sum[:idSize])
+}
+
+// idFields is a sequence of names and values, each preceded by its length as a uvarint.
+type idFields []byte
+
+// add appends a field, unless its value is empty.
+func (f *idFields) add(name, value string) {
+	if value == "" {
+		return
+	}
+	for _, text := range [...]string{name, value} {
+		*f = binary.AppendUvarint(*f, uint64(len(text)))
+		*f = append(*f, text...)
+	}
+}
+
+func (f *idFields) addAddress(prefix string, a *rules.Address) {
+	f.add(prefix+"name", a.Name)
+	f.add(prefix+"company", a.Company)
+	f.add(prefix+"line1", a.Line1)
+	f.add(prefix+"line2", a.Line2)
+	f.add(prefix+"city", a.City)
+	f.add(prefix+"region", a.Region)
+	f.add(prefix+"postal_code", a.PostalCode)
+	f.add(prefix+"country", a.Country)
+	f.add(prefix+"phone", a.Phone)
+}
