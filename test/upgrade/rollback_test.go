@@ -1,0 +1,204 @@
+//go:build release
+
+package upgrade
+
+import (
+	"encoding/json"
+	"net/http"
+	"os/exec"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"cartd/api"
+	"cartd/internal/testutil/pgtest"
+	"cartd/internal/testutil/released"
+	"cartd/test/internal/harness"
+)
+
+// TestUpgradeRollback checks that a shop that uses no new feature can roll back to the latest release. It upgrades all
+// nodes, rolls them back and upgrades them again. Every story begins before each of these steps, and continues after
+// each later step.
+func TestUpgradeRollback(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct {
+		name   string
+		deploy func(t *testing.T, args []string) deployment
+	}{
+		{"SQLite", func(t *testing.T, args []string) deployment {
+			return &standalone{t: t, args: append(args, "--data-dir", t.TempDir())}
+		}},
+		{"SQLite after a crash", func(t *testing.T, args []string) deployment {
+			return &standalone{t: t, args: append(args, "--data-dir", t.TempDir()), crashes: true}
+		}},
+		{"standalone on PostgreSQL", func(t *testing.T, args []string) deployment {
+			return &standalone{t: t, args: append(args, "--database-url", pgtest.New(t))}
+		}},
+		{"region on PostgreSQL", func(t *testing.T, args []string) deployment {
+			return &rollingRegion{t: t, args: args}
+		}},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			t.Parallel()
+			previous := released.All[len(released.All)-1].Program(t)
+			current := currentProgram(t)
+			s := &shop{t: t, Merchant: harness.NewMerchant(t), inbox: newInbox(t)}
+			d := test.deploy(t, s.Args(harness.ReceiveWebhooks(t, s.inbox.receive)...))
+			s.nodes = d.run(previous)
+
+			var sequels []func()
+			for _, step := range []struct{ name, program string }{
+				{"upgrade", current},
+				{"rollback", previous},
+				{"second upgrade", current},
+			} {
+				for _, begin := range stories {
+					sequels = append(sequels, begin(s))
+				}
+				t.Log(step.name)
+				s.nodes = d.run(step.program)
+				s.inbox.resume()
+				for _, sequel := range sequels {
+					sequel()
+				}
+			}
+		})
+	}
+}
+
+// A deployment is a set of nodes whose data outlives them.
+type deployment interface {
+	// run starts the nodes with program, in place of any that are running. It returns them when they are ready.
+	run(program string) []*harness.Process
+}
+
+// standalone is a deployment of one node.
+type standalone struct {
+	t       *testing.T
+	args    []string
+	crashes bool // the node is killed, so its successor must replay its journal
+	node    *harness.Process
+}
+
+func (d *standalone) run(program string) []*harness.Process {
+	d.t.Helper()
+	if d.node != nil {
+		d.stop()
+	}
+	n := harness.LaunchCommand(d.t, exec.Command(program, slices.Concat(harness.ServeArgs(), d.args)...))
+	d.t.Cleanup(func() {
+		if d.t.Failed() {
+			d.t.Logf("%s:\n%s", program, n.Output())
+		}
+	})
+	if n.API == "" {
+		d.t.Fatal("cartd did not start")
+	}
+	harness.Await(d.t, "the node is ready", func() bool { return n.ReadyStatus() == http.StatusOK })
+	d.node = n
+	return []*harness.Process{n}
+}
+
+func (d *standalone) stop() {
+	d.t.Helper()
+	if d.crashes {
+		d.node.Kill()
+	} else if code := d.node.Terminate(); code != 0 {
+		d.t.Errorf("got exit code %d, want 0", code)
+	}
+	if strings.Contains(d.node.Output(), "damaged") {
+		d.t.Error("the node logged damaged data")
+	}
+}
+
+// rollingRegion is a deployment of three nodes that are restarted one at a time.
+type rollingRegion struct {
+	t      *testing.T
+	args   []string
+	region mixedRegion
+}
+
+func (d *rollingRegion) run(program string) []*harness.Process {
+	d.t.Helper()
+	if d.region.Cluster == nil {
+		d.region = newMixedRegion(d.t, pgtest.New(d.t), program, d.args...)
+	} else {
+		for i := range d.region.Nodes {
+			d.region.install(i, program)
+			d.region.wantNoRejectedPayloads()
+		}
+	}
+	d.region.Placed()
+	d.region.awaitOutdated()
+	return d.region.processes()
+}
+
+// inbox is a shop's webhook receiver.
+type inbox struct {
+	t *testing.T
+
+	mu        sync.Mutex
+	completed map[string]api.Checkout  // the data of checkout.completed, by checkout id
+	stalled   map[string]chan struct{} // by checkout id; closed by resume
+}
+
+func newInbox(t *testing.T) *inbox {
+	return &inbox{t: t, completed: make(map[string]api.Checkout), stalled: make(map[string]chan struct{})}
+}
+
+func (in *inbox) receive(r *http.Request, body []byte) int {
+	var event struct {
+		Type string
+		Data api.Checkout
+	}
+	if err := json.Unmarshal(body, &event); err != nil {
+		in.t.Errorf("webhook %s: %v", body, err)
+	}
+	if event.Type != "checkout.completed" {
+		return http.StatusNoContent
+	}
+	in.mu.Lock()
+	resumed := in.stalled[event.Data.ID]
+	in.mu.Unlock()
+	if resumed != nil {
+		select {
+		case <-resumed:
+		case <-r.Context().Done():
+			return http.StatusServiceUnavailable
+		}
+	}
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.completed[event.Data.ID] = event.Data
+	return http.StatusNoContent
+}
+
+// stall leaves the checkout's checkout.completed without a response until resume is called. An error response would
+// not do, because the second one postpones the event by five minutes.
+func (in *inbox) stall(id string) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.stalled[id] = make(chan struct{})
+}
+
+func (in *inbox) resume() {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	for _, resumed := range in.stalled {
+		close(resumed)
+	}
+	clear(in.stalled)
+}
+
+// await waits for the checkout's checkout.completed, and returns its data.
+func (in *inbox) await(id string) (data api.Checkout) {
+	in.t.Helper()
+	harness.Await(in.t, "checkout.completed arrives for "+id, func() (arrived bool) {
+		in.mu.Lock()
+		defer in.mu.Unlock()
+		data, arrived = in.completed[id]
+		return arrived
+	})
+	return data
+}
