@@ -202,10 +202,10 @@ chaos-short: ## run every chaos fault for 4 s, and destroy one region
 handbook: ## run the commands in the operators' docs verbatim, under load; ONLY=Backup/dump selects a scenario
 	@$(RELEASE) ./test/handbook -run '^TestHandbook$(ONLY)' -v -parallel 12
 
-released: ## check compatibility with the stored data and responses of both releases, using the scripts in SHARED_DIR
+released: ## check compatibility with the stored data and responses of every release, using the scripts in SHARED_DIR
 	@SHARED_DIR='$(SHARED_DIR)' .ci/released
 
-upgrade: ## upgrade regions from each release and to a simulated future one; ONLY=Rolling, Selling or OldCart
+upgrade: ## upgrade from each release and to a simulated future one, and roll back; ONLY=Rolling, Rollback, Selling or OldCart
 	@$(RELEASE) ./test/upgrade -run '^TestUpgrade$(ONLY)' -v
 
 patroni: ## run checkouts during failovers of a synchronous Patroni cluster, COUNT times; CARTD= tests another binary

@@ -1,6 +1,6 @@
 //go:build release
 
-// Package upgrade runs this build beside both releases and beside a simulated future one.
+// Package upgrade runs this build beside every release and beside a simulated future one.
 package upgrade
 
 import (

@@ -165,13 +165,15 @@ func TestUpgradeOldCart(t *testing.T) {
 	c.nginx = behindNginx(t, c.Nodes)
 	wantCompact()
 
-	// The second release reads the checkpoints that this build wrote, and accepts contexts that name them.
-	for i := range 2 {
-		c.install(i, released.Second.Program(t))
+	// Later releases read the checkpoints that this build wrote, and accept contexts that name them.
+	for _, release := range released.All[1:] {
+		for i := range 2 {
+			c.install(i, release.Program(t))
+		}
+		c.Everywhere(c.old, time.Now().Add(time.Minute))
+		c.nginx = behindNginx(t, c.Nodes)
+		wantCompact()
 	}
-	c.Everywhere(c.old, time.Now().Add(time.Minute))
-	c.nginx = behindNginx(t, c.Nodes)
-	wantCompact()
 }
 
 // BenchmarkOldCart alternates requests for the old and the fresh cart, each with the context of that cart's last

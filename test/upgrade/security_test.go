@@ -52,10 +52,17 @@ func TestUpgradeTickets(t *testing.T) {
 	r.expectTickets(t, http.StatusNotFound)
 }
 
-// TestUpgradeTicketsOfSecondRelease checks that both releases accept each other's tickets and reject one derived from a backup.
-func TestUpgradeTicketsOfSecondRelease(t *testing.T) {
+// TestUpgradeTicketsOfLaterReleases checks that this build and each release after the first accept each other's tickets,
+// and reject one derived from a backup.
+func TestUpgradeTicketsOfLaterReleases(t *testing.T) {
 	t.Parallel()
-	oddRegion(t, currentProgram(t), withoutDev, released.Second.Program(t), withoutDev).expectTickets(t, http.StatusNotFound)
+	for _, release := range released.All[1:] {
+		t.Run(release.Commit, func(t *testing.T) {
+			t.Parallel()
+			r := oddRegion(t, currentProgram(t), withoutDev, release.Program(t), withoutDev)
+			r.expectTickets(t, http.StatusNotFound)
+		})
+	}
 }
 
 // expectTickets checks that every node accepts every node's tickets, and responds with fromBackup to one derived from a backup.
@@ -77,23 +84,22 @@ func (r mixedRegion) expectTickets(t *testing.T, fromBackup int) {
 // node also has --dev.
 func TestUpgradeDev(t *testing.T) {
 	t.Parallel()
-	old, second, current := released.First.Program(t), released.Second.Program(t), currentProgram(t)
-	for _, test := range []struct {
-		name, others, owner string
-		args                []string
-		expect              func(harness.GuestCart, testing.TB, ...*harness.Process)
-	}{
-		{"first release owner", current, old, withoutDev, harness.GuestCart.ExpectClosed},
-		{"current owner", old, current, withoutDev, harness.GuestCart.ExpectClosed},
-		{"dev on all nodes", old, current, nil, harness.GuestCart.ExpectOpen},
-		{"owner of the second release", current, second, withoutDev, harness.GuestCart.ExpectClosed},
-		{"current owner beside the second release", second, current, withoutDev, harness.GuestCart.ExpectClosed},
-		{"dev on all nodes with the second release", second, current, nil, harness.GuestCart.ExpectOpen},
-	} {
-		t.Run(test.name, func(t *testing.T) {
-			t.Parallel()
-			all := oddRegion(t, test.others, test.args, test.owner, nil).processes()
-			test.expect(harness.NewGuestCart(t, all[2]), t, all[:2]...)
-		})
+	for _, release := range released.All {
+		old, current := release.Program(t), currentProgram(t)
+		for _, test := range []struct {
+			name, others, owner string
+			args                []string
+			expect              func(harness.GuestCart, testing.TB, ...*harness.Process)
+		}{
+			{"released owner", current, old, withoutDev, harness.GuestCart.ExpectClosed},
+			{"current owner", old, current, withoutDev, harness.GuestCart.ExpectClosed},
+			{"dev on all nodes", old, current, nil, harness.GuestCart.ExpectOpen},
+		} {
+			t.Run(release.Commit+"/"+test.name, func(t *testing.T) {
+				t.Parallel()
+				all := oddRegion(t, test.others, test.args, test.owner, nil).processes()
+				test.expect(harness.NewGuestCart(t, all[2]), t, all[:2]...)
+			})
+		}
 	}
 }

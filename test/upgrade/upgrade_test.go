@@ -101,7 +101,7 @@ const (
 // writing.
 func TestUpgradeRolling(t *testing.T) {
 	t.Parallel()
-	first, second := released.First, released.Second
+	first, second, third := released.First, released.Second, released.Third
 	for _, test := range []struct {
 		name            string
 		from, to        func(testing.TB) string
@@ -114,6 +114,8 @@ func TestUpgradeRolling(t *testing.T) {
 		{name: "first release to future", from: first.Program, to: futureProgram, route: true},
 		{name: "second release to current", from: second.Program, to: currentProgram, sameWire: second.MaxWire == replication.MaxWire, customers: throughout},
 		{name: "second release to future", from: second.Program, to: futureProgram, route: true, encoding: true},
+		{name: "third release to current", from: third.Program, to: currentProgram, sameWire: third.MaxWire == replication.MaxWire, customers: throughout},
+		{name: "third release to future", from: third.Program, to: futureProgram, route: true, encoding: true},
 		{name: "current to future", from: currentProgram, to: futureProgram, route: true, encoding: true},
 	} {
 		t.Run(test.name, func(t *testing.T) {

@@ -18,12 +18,14 @@ type Release struct {
 }
 
 var (
-	// First supports only guest carts.
+	// First is 0.1.0, which supports only guest carts.
 	First = Release{Commit: "835a449", MaxWire: 1}
-	// Second adds customers, checkout and webhooks.
+	// Second is 0.2.0, which adds customers, checkout and webhooks.
 	Second = Release{Commit: "93647b8", MaxWire: 3}
+	// Third is 0.3.0, which adds quotes, totals, payment attempts and the change log.
+	Third = Release{Commit: "e1988ca", MaxWire: 4}
 	// All lists the releases, oldest first.
-	All = []Release{First, Second}
+	All = []Release{First, Second, Third}
 )
 
 // Sources returns a directory with the release's sources. It fails the test if the Git history lacks the commit.
