@@ -45,7 +45,10 @@ func appendCheckout(b []byte, c *checkout.Checkout) []byte {
 		b = appendMessages(append(b, `,"messages":`...), messages, c.Currency)
 	}
 	if c.Payment != nil {
-		b = append(appendPaymentFields(append(b, `,"payment":{`...), c.Payment), '}')
+		b = appendPayment(append(b, `,"payment":`...), *c.Payment)
+	}
+	if len(c.OtherPayments) > 0 {
+		b = appendList(append(b, `,"other_payments":`...), c.OtherPayments, appendPayment)
 	}
 	b = appendNonEmpty(append(b, `,"order_id":`...), c.OrderID)
 	if c.SoldBy != (checkout.ID{}) {

@@ -939,7 +939,7 @@ type PaymentAttempt struct {
 	// Reference The provider's ID for the payment, or `null` if none was stored.
 	Reference *string `json:"reference"`
 
-	// StartedAt `null` if a later attempt has started and this one has no reference.
+	// StartedAt `null` if a node of release 0.3.0 started the next attempt.
 	StartedAt *time.Time `json:"started_at"`
 
 	// State The state of a payment attempt.

@@ -2996,7 +2996,7 @@ components:
         state: {$ref: '#/components/schemas/PaymentState'}
         idempotency_key: {description: The key to give to the payment provider. Each attempt has its own., type: string}
         reference: {description: "The provider's ID for the payment, or `null` if none was stored.", type: string, nullable: true}
-        started_at: {description: '`null` if a later attempt has started and this one has no reference.', type: string, format: date-time, nullable: true}
+        started_at: {description: '`null` if a node of release 0.3.0 started the next attempt.', type: string, format: date-time, nullable: true}
         total: {$ref: '#/components/schemas/Money'}
 
     PaymentPatch:

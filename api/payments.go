@@ -66,6 +66,10 @@ func writeAttempt(w http.ResponseWriter, r *http.Request, status int, c *checkou
 	writeJSON(w, r, status, append(b, '}'))
 }
 
+func appendPayment(b []byte, p checkout.Payment) []byte {
+	return append(appendPaymentFields(append(b, '{'), &p), '}')
+}
+
 // appendPaymentFields appends the members of p. It omits the key and the reference if the key has been withheld.
 func appendPaymentFields(b []byte, p *checkout.Payment) []byte {
 	b = strconv.AppendInt(append(b, `"attempt":`...), int64(p.Attempt), 10)

@@ -2,6 +2,7 @@ package checkout
 
 import (
 	"cmp"
+	"slices"
 	"strconv"
 	"time"
 )
@@ -66,19 +67,53 @@ func (h Head) paidBy() int {
 	}
 }
 
-// Attempt returns the payment attempt with the given number, or nil if there is none. Only the latest attempt has a
-// Reference and a StartedAt.
+// Attempt returns the payment attempt with the given number, or nil if there is none. An attempt that is missing from
+// [Row.EarlierAttempts] has no Reference and no StartedAt.
 func (c *Checkout) Attempt(number int) *Payment {
 	switch {
 	case number < 1 || number > c.Attempts.Started:
 		return nil
-	case number == c.Attempts.Started:
+	case c.Payment != nil && c.Payment.Attempt == number:
 		return c.Payment
-	case number == c.paidBy():
-		return &Payment{Attempt: number, State: PaymentCompleted, IdempotencyKey: c.paymentKey(number)}
-	default:
-		return &Payment{Attempt: number, State: PaymentFailed, IdempotencyKey: c.paymentKey(number)}
+	case number == c.Attempts.Started:
+		return c.latestAttempt(c.CompletedAt) // another attempt has completed the checkout
 	}
+	return c.earlierAttempt(number)
+}
+
+// setPayments derives c.Payment and c.OtherPayments from the stored attempts, as of the given time.
+func (c *Checkout) setPayments(now time.Time) {
+	latest, paidBy := c.latestAttempt(now), c.paidBy()
+	c.Payment, c.OtherPayments = latest, nil
+	for _, stored := range c.earlierAttempts {
+		if stored.Attempt != paidBy && stored.Reference != "" {
+			c.OtherPayments = append(c.OtherPayments, *c.earlierAttempt(stored.Attempt))
+		}
+	}
+	paidByEarlier := paidBy != 0 && paidBy < c.Attempts.Started
+	if !paidByEarlier {
+		return
+	}
+	c.Payment = c.earlierAttempt(paidBy)
+	if c.Payment.StartedAt.IsZero() { // clients require a time for a checkout's payment
+		c.Payment.StartedAt = c.CreatedAt
+	}
+	if latest.Reference != "" {
+		c.OtherPayments = append(c.OtherPayments, *latest)
+	}
+}
+
+// earlierAttempt returns an attempt that precedes the latest. It has failed, but may have completed the checkout anyway.
+func (c *Checkout) earlierAttempt(number int) *Payment {
+	p := &Payment{Attempt: number, State: PaymentFailed, IdempotencyKey: c.paymentKey(number)}
+	if number == c.paidBy() {
+		p.State = PaymentCompleted
+	}
+	i, found := slices.BinarySearchFunc(c.earlierAttempts, number, func(p Payment, number int) int { return cmp.Compare(p.Attempt, number) })
+	if found {
+		p.Reference, p.StartedAt = c.earlierAttempts[i].Reference, c.earlierAttempts[i].StartedAt
+	}
+	return p
 }
 
 // paymentKey returns the idempotency key of an attempt. Payment providers remember it, so its form must never change.
@@ -86,8 +121,8 @@ func (h Head) paymentKey(attempt int) string {
 	return "cartd_" + h.ID.String() + "_" + strconv.Itoa(attempt)
 }
 
-// payment returns the latest attempt as of the given time, or nil if there is none.
-func (h Head) payment(now time.Time) *Payment {
+// latestAttempt returns the latest attempt as of the given time, or nil if there is none.
+func (h Head) latestAttempt(now time.Time) *Payment {
 	a := h.Attempts
 	if a.Started == 0 {
 		return nil

@@ -1,6 +1,7 @@
 package checkout
 
 import (
+	"slices"
 	"time"
 
 	"cartd/cart/quote"
@@ -66,11 +67,13 @@ type Checkout struct {
 	ShippingOption                  *string
 	Adjustments                     []quote.Adjustment
 	PrivateMetadata                 []rules.Pair // for back ends and webhooks only; erased with the personal data
-	Payment                         *Payment     // the latest payment attempt, or nil
+	Payment                         *Payment     // the attempt that completed the checkout, or else the latest; nil if none
+	OtherPayments                   []Payment    // the other attempts that have a reference, oldest first; for back ends only
 
-	optionsErased bool
-	claim         rules.Claim
-	turns         []Turn
+	earlierAttempts []Payment // see Row.EarlierAttempts
+	optionsErased   bool
+	claim           rules.Claim
+	turns           []Turn
 }
 
 // Total returns the amount to charge, in minor units: the subtotal plus the adjustments that are not included in the
@@ -92,5 +95,10 @@ func (c *Checkout) setHead(h Head, now time.Time) {
 	if h.State == Open && !h.ExpiresAt.After(now) {
 		h.State = Expired
 	}
-	c.Head, c.Payment = h, h.payment(now)
+	if a := c.Attempts; a.Started > 0 && a.Started < h.Attempts.Started {
+		superseded := Payment{Attempt: a.Started, Reference: a.Reference, StartedAt: a.StartedAt}
+		c.earlierAttempts = append(slices.Clip(c.earlierAttempts), superseded)
+	}
+	c.Head = h
+	c.setPayments(now)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"time"
 
 	"cartd/cart"
 	"cartd/cart/rules"
@@ -28,6 +29,9 @@ const (
 // erased through the store's durable queue or its next review, or when a back end repeats the request, even though that
 // request reports the cart as not found.
 //
+// If the caller is a shopper, the ledgers of package sqlledger keep the data while a checkout of the cart has a pending
+// payment or an undelivered checkout.completed event.
+//
 // Erase waits for the ledger only if a back end names a cart that has been purged, or never existed.
 func (s *Service) Erase(ctx context.Context, q *cart.Request) (store.Reached, error) {
 	reached, _, err := s.EraseAndReport(ctx, q)
@@ -46,8 +50,10 @@ func (s *Service) EraseAndReport(ctx context.Context, q *cart.Request) (store.Re
 	switch erased, unknown := s.carts.Erased(ctx, q.Cart); { // a customer cart is only emptied, not erased
 	case unknown != nil:
 		s.warnNotErased(q.Cart, unknown.Error())
-	case erased:
+	case erased && q.Access.Trusted:
 		return reached, s.enqueue(&s.erasures, q.Cart), err
+	case erased:
+		return reached, s.enqueue(&s.deletions, q.Cart), err
 	case missing && q.Access.Customer == "" && canEraseCheckouts && q.Cart != (rules.ID{}): // the zero id would match all carts
 		switch found, failure := s.erasePurged(ctx, q.Cart); {
 		case failure != nil:
@@ -80,6 +86,12 @@ func (s *Service) flushErasures(ctx context.Context) error {
 		}
 		s.erasures.drop(len(ids))
 	}
+	for ids := range slices.Chunk(s.deletions.waiting(), batchSize) {
+		if _, err := s.eraseDeleted(ctx, ids); err != nil {
+			return err
+		}
+		s.deletions.drop(len(ids))
+	}
 	for _, id := range s.purgedErasures.waiting() {
 		if _, err := s.erasePurged(ctx, id); err != nil {
 			return err
@@ -89,13 +101,36 @@ func (s *Service) flushErasures(ctx context.Context) error {
 	return nil
 }
 
+// deferringEraser is an optional interface of a [Ledger]. Without it, a shopper who deletes a cart can remove the address
+// from an order that the shop has not received yet.
+type deferringEraser interface {
+	// EraseDeleted is like [Ledger.Erase] without a customer, but defers the erasure of a guest cart while one of its
+	// checkouts has a pending payment or an undelivered checkout.completed event. It returns those carts. A later call
+	// completes their erasure, as does [Ledger.Purge].
+	EraseDeleted(ctx context.Context, carts []rules.ID, now time.Time) (deferred []rules.ID, err error)
+}
+
+// eraseDeleted erases carts that a shopper may have deleted from the ledger, and returns those whose erasure is deferred.
+// Background jobs use it for all erased carts, because a tombstone does not record who erased the cart.
+func (s *Service) eraseDeleted(ctx context.Context, ids []rules.ID) (deferred []rules.ID, err error) {
+	err = s.callLedger(ctx, batchTimeout, func(ctx context.Context) error {
+		l, ok := s.ledger.(deferringEraser)
+		if !ok {
+			return s.ledger.Erase(ctx, "", ids, s.now())
+		}
+		deferred, err = l.EraseDeleted(ctx, ids, s.earliestNow())
+		return err
+	})
+	return deferred, err
+}
+
 // flushErasuresAtStop makes a final attempt to send the queued erasures to the ledger when the node stops, even if ctx
 // is canceled. It logs a warning for each cart that remains queued.
 func (s *Service) flushErasuresAtStop(ctx context.Context) {
 	ctx, cancel := s.scheduler.WithTimeout(context.WithoutCancel(ctx), s.timeout)
 	defer cancel()
 	if s.flushErasures(ctx) != nil {
-		for _, id := range slices.Concat(s.erasures.waiting(), s.purgedErasures.waiting()) {
+		for _, id := range slices.Concat(s.erasures.waiting(), s.deletions.waiting(), s.purgedErasures.waiting()) {
 			s.warnNotErased(id, "the ledger was unavailable at shutdown")
 		}
 	}

@@ -150,6 +150,10 @@ func (l ledger) Insert(ctx context.Context, o checkout.Opening) (checkout.Insert
 			i, l.rows = len(l.rows), append(l.rows, row{Row: o.Row, digest: o.Digest})
 			l.change(&l.rows[i], checkout.Open)
 		}
+		halfway := now.Add(o.Row.ExpiresAt.Sub(now) / 2)
+		if r := &l.rows[i]; r.ExpiresAt.Before(halfway) && !r.Pending(now) {
+			r.ExpiresAt = o.Row.ExpiresAt
+		}
 		in.Row = l.rows[i].Row
 		l.openings[o.Key] = opening{in.Row.ID, in.Created, now}
 		return in, nil

@@ -24,7 +24,8 @@ type Ledger interface {
 
 	// Insert opens a checkout. If the idempotency key o.Key is known, it returns the earlier result. Otherwise it
 	// returns the open checkout with the digest o.Digest or, if there is none, inserts o.Row, and it binds the key to
-	// that checkout for [KeyWindow].
+	// that checkout for [KeyWindow]. If that open checkout has no pending payment and less than half of the lifetime
+	// of o.Row left, Insert should extend it to o.Row.ExpiresAt.
 	//
 	// The current time is o.Row.CreatedAt; an overdue checkout with the same digest is expired first. Insert returns
 	// ErrErased for a cart that was passed to Erase.

@@ -20,7 +20,7 @@ var (
 	errNoTotal    = &rules.Error{Reason: rules.Invalid, Detail: "the checkout has no total, because a line has no price; price the line and open the checkout again"}
 	errNoAttempt  = &rules.Error{Reason: NotFound, Detail: "the checkout has no payment attempt with this number"}
 	errPaid       = &rules.Error{Reason: Closed, Detail: "the payment attempt has completed the checkout and cannot be failed"}
-	errSuperseded = &rules.Error{Reason: Closed, Detail: "the payment attempt has failed and a later one has started, so its reference is no longer stored"}
+	errSuperseded = &rules.Error{Reason: Closed, Detail: "the payment attempt has failed and a later one has started, so its reference can no longer be changed"}
 
 	errBadReference = &rules.Error{
 		Reason: rules.Invalid, Pointer: "/reference",

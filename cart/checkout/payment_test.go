@@ -168,3 +168,16 @@ func TestListPagesByCompletionTime(t *testing.T) {
 	}
 	equal(t, "cursor after the last page", q.After, nil)
 }
+
+// Releases up to 0.3.0 overwrote an attempt when the next one started.
+func TestPayingAttemptThatWasNotKept(t *testing.T) {
+	opened := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	attempts := checkout.Attempts{Started: 2, Failed: 1, PaidBy: 1, StartedAt: opened.Add(time.Minute), Reference: "pi_2"}
+	stored := checkout.Checkout{Head: checkout.Head{State: checkout.Completed, CreatedAt: opened, Attempts: attempts}}
+	c := must(stored.Row().Checkout())
+	want := checkout.Payment{Attempt: 1, State: checkout.PaymentCompleted, IdempotencyKey: c.Attempt(1).IdempotencyKey, StartedAt: opened}
+	equal(t, "the payment", *c.Payment, want)
+	equal(t, "other payments", len(c.OtherPayments), 1)
+	equal(t, "the other payment", c.OtherPayments[0], *c.Attempt(2))
+	equal(t, "its state", c.Attempt(2).State, checkout.PaymentCancelled)
+}

@@ -55,7 +55,8 @@ func (s *Service) reviewErased(ctx context.Context, after rules.ID) (next rules.
 	if err != nil || len(ids) == 0 {
 		return next, err
 	}
-	return next, s.callLedger(ctx, batchTimeout, func(ctx context.Context) error { return s.ledger.Erase(ctx, "", ids, s.now()) })
+	_, err = s.eraseDeleted(ctx, ids)
+	return next, err
 }
 
 // reviewExpired processes one page of expired customer carts. It attributes the checkouts of their merged guest carts

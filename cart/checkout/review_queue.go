@@ -23,22 +23,26 @@ type QueuedCarts interface {
 var _ QueuedCarts = (*cart.Service)(nil)
 
 const (
-	queueEvery    = 30 * time.Second // the interval between passes over the erasure queue
+	queueEvery    = 30 * time.Second // the pause after a pass that has emptied the erasure queue
 	queuePageSize = 10 * batchSize
 	// queueDelay separates reading entries from processing them. A request that read a cart just before it was erased
 	// may still be writing to the ledger.
 	queueDelay = 5 * time.Second
 )
 
-// erasureQueueJob returns the job that completes the erasures that a node failed to send to the ledger.
+// erasureQueueJob returns the job that completes the erasures that were deferred, or that a node failed to send to the
+// ledger. A deferred erasure stays in the queue, so it also survives a failover of the ledger, and a rollback to a release
+// that does not read the ledger's record of it.
 func (s *Service) erasureQueueJob(carts QueuedCarts) job {
 	return job{"erase queued carts", reviewSoon - queueDelay, func(ctx context.Context) (failure error) {
+		drained := true
 		for after, more := int64(0), true; more; {
 			page, err := carts.QueuedErasures(ctx, after, queuePageSize)
 			if err != nil || len(page) > 0 && !s.sleep(ctx, queueDelay) {
 				return err
 			}
-			if more = len(page) == queuePageSize; more {
+			more = len(page) == queuePageSize
+			if more {
 				after = page[len(page)-1].Key
 			}
 			for entries := range slices.Chunk(page, batchSize) {
@@ -50,27 +54,28 @@ func (s *Service) erasureQueueJob(carts QueuedCarts) job {
 				if err != nil {
 					return err
 				}
-				failed, err := s.eraseEach(ctx, known)
-				entries = slices.DeleteFunc(entries, func(e store.QueueEntry) bool { return slices.Contains(failed, e.ID) })
+				left, err := s.eraseEach(ctx, known)
+				drained = drained && len(left) == 0
+				entries = slices.DeleteFunc(entries, func(e store.QueueEntry) bool { return slices.Contains(left, e.ID) })
 				failure = cmp.Or(failure, err, carts.DequeueErasures(ctx, entries))
 			}
 		}
-		if failure == nil {
+		if drained && failure == nil {
 			s.sleep(ctx, queueEvery)
 		}
 		return failure
 	}}
 }
 
-// eraseEach erases the personal data of carts from the ledger, and returns the carts for which that failed, with the
-// first error. It bisects a failed batch, so that one cart cannot block the others.
-func (s *Service) eraseEach(ctx context.Context, ids []rules.ID) (failed []rules.ID, _ error) {
+// eraseEach erases the personal data of carts from the ledger. It returns the carts for which that failed or was
+// deferred, with the first error. It bisects a failed batch, so that one cart cannot block the others.
+func (s *Service) eraseEach(ctx context.Context, ids []rules.ID) (left []rules.ID, _ error) {
 	if len(ids) == 0 {
 		return nil, nil
 	}
-	err := s.callLedger(ctx, batchTimeout, func(ctx context.Context) error { return s.ledger.Erase(ctx, "", ids, s.now()) })
+	deferred, err := s.eraseDeleted(ctx, ids)
 	if err == nil {
-		return nil, nil
+		return deferred, nil
 	}
 	if len(ids) == 1 {
 		return ids, err

@@ -17,6 +17,10 @@ type Row struct {
 	Head
 	Goods    []byte // the encoded offer without personal data, and the keys that its sale claims
 	Personal []byte // the encoded note, email address, addresses and metadata; empty after an erasure
+
+	// EarlierAttempts has the number, start time and reference of the payment attempts before the latest, oldest first.
+	// It may be incomplete, because releases up to 0.3.0 did not keep them, and a [Ledger] need not.
+	EarlierAttempts []Payment
 }
 
 // rowFormat is the first byte of Row.Goods and Row.Personal. It is followed by msgpack with structs encoded as arrays,
@@ -45,7 +49,12 @@ func (c *Checkout) Row() Row {
 		o.Lines[i].Metadata = nil
 	}
 	gx, px := c.extensions()
-	return Row{Head: c.Head, Goods: appendExtension(encode(&goods{o, c.claim, c.turns}), gx), Personal: appendExtension(encode(&p), px)}
+	return Row{
+		Head:            c.Head,
+		Goods:           appendExtension(encode(&goods{o, c.claim, c.turns}), gx),
+		Personal:        appendExtension(encode(&p), px),
+		EarlierAttempts: c.earlierAttempts,
+	}
 }
 
 // Checkout decodes the row. It returns an error if the row is damaged or in a newer format.
@@ -61,7 +70,8 @@ func (r Row) Checkout() (*Checkout, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot decode checkout %s: %w", r.ID, err)
 	}
-	c := &Checkout{Head: r.Head, Offer: g.Offer, Payment: r.payment(time.Time{}), claim: g.Claim, turns: g.Turns}
+	c := &Checkout{Head: r.Head, Offer: g.Offer, earlierAttempts: r.EarlierAttempts, claim: g.Claim, turns: g.Turns}
+	c.setPayments(time.Time{})
 	c.setExtensions(gx, px)
 	c.Note, c.Email, c.Metadata = p.Note, p.Email, p.Metadata
 	for i := range min(len(c.Lines), len(p.OfLines)) {

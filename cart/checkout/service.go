@@ -79,8 +79,9 @@ type Service struct {
 
 	cleared        cleared
 	uncleared      map[ID]*uncleared // used only by poll
-	erasures       erasures
-	purgedErasures erasures // of carts that have no tombstone
+	erasures       erasures          // of carts that a back end erased
+	deletions      erasures          // of carts that a shopper deleted
+	purgedErasures erasures          // of carts that have no tombstone
 	search         abandonedSearch
 	counts         counts
 

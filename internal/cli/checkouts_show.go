@@ -71,6 +71,9 @@ func printCheckoutFacts(w io.Writer, c *api.Checkout) {
 		fact("reference", orEmpty(p.Reference))
 		fact("idempotency key", orEmpty(p.IdempotencyKey))
 	}
+	for _, p := range c.OtherPayments {
+		fact("other payment", fmt.Sprintf("attempt %d, %s, reference %s", p.Attempt, p.State, orEmpty(p.Reference)))
+	}
 }
 
 // printReceipt prints the lines, adjustments and total, with the amounts in a column on the left.

@@ -26,6 +26,7 @@ type fullLedger interface {
 	checkout.GuestEraser
 	checkout.SelectiveEraser
 	checkout.PaymentLedger
+	EraseDeleted(ctx context.Context, carts []rules.ID, now time.Time) ([]rules.ID, error)
 }
 
 func (c *Cluster) ledgerOf(region string) checkout.Ledger {
@@ -95,6 +96,10 @@ func (l *ledger) Erase(ctx context.Context, customer string, carts []rules.ID, n
 		return errCutOff
 	}
 	return l.fullLedger.Erase(ctx, customer, carts, now)
+}
+
+func (l *ledger) EraseDeleted(ctx context.Context, carts []rules.ID, now time.Time) ([]rules.ID, error) {
+	return ifReachable(l, func() ([]rules.ID, error) { return l.fullLedger.EraseDeleted(ctx, carts, now) })
 }
 
 func (l *ledger) EraseGuests(ctx context.Context, carts []rules.ID, now time.Time) error {

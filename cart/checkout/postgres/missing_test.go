@@ -28,7 +28,7 @@ func TestLedgerWithOnlyThePaymentTables(t *testing.T) {
 			(SELECT count(*) FROM cartd_ledger_attempts WHERE cartd_ledger_attempts.checkout = @id AND attempt > 0 AND reference <> '') +
 			(SELECT count(*) FROM cartd_ledger_deferred_erasures WHERE cart = @id)`}
 		err := s.Run(t.Context(), sqlledger.Transaction{
-			{Args: args, SQL: "INSERT INTO cartd_ledger_attempts VALUES (@id, 1, 0, 0, 'pi_1') ON CONFLICT DO NOTHING"},
+			{Args: args, SQL: "INSERT INTO cartd_ledger_attempts VALUES (@id, 1, 0, 'pi_1') ON CONFLICT DO NOTHING"},
 			{Args: args, SQL: "INSERT INTO cartd_ledger_deferred_erasures VALUES (@id, 0) ON CONFLICT DO NOTHING"},
 			{SQL: "SELECT cart FROM cartd_ledger_deferred_erasures FOR UPDATE"},
 			count,

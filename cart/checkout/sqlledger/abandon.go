@@ -27,7 +27,7 @@ const (
 
 // Abandon records carts as abandoned and advances the region's search. It returns how many carts it recorded.
 func (l *Ledger) Abandon(ctx context.Context, s checkout.Search) (noted int, err error) {
-	const ifUnreported = "WHERE cart = @cart AND NOT erased AND (abandoned_at IS NULL OR abandoned_at < @updated)"
+	const ifUnreported = "WHERE cart = @cart AND NOT erased AND NOT " + isDeferred + " AND (abandoned_at IS NULL OR abandoned_at < @updated)"
 	byCart := func(a, b checkout.AbandonedCart) int { return bytes.Compare(a.Cart[:], b.Cart[:]) }
 	var t Transaction
 	for _, c := range slices.SortedFunc(slices.Values(s.Found), byCart) {

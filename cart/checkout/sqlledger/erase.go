@@ -25,6 +25,7 @@ func (t *Transaction) addErasure(carts [][]byte, deleteUnsold bool) {
 	t.add(Args{"carts": carts, "all": deleteUnsold},
 		erasedIDs+" ORDER BY id FOR UPDATE",
 		"UPDATE cartd_ledger_payments SET failed = started, reference = '' WHERE checkout IN ("+unsold+")",
+		"DELETE FROM cartd_ledger_attempts WHERE checkout IN ("+unsold+")",
 		"DELETE FROM cartd_ledger_offers WHERE id IN ("+unsold+")",
 		"DELETE FROM cartd_ledger_checkouts WHERE id IN ("+unsold+")",
 		"DELETE FROM cartd_ledger_outbox WHERE "+ofErased+" AND subject NOT IN ("+erasedIDs+")",

@@ -66,7 +66,7 @@ func (e Event) Data(render func(*checkout.Checkout) []byte) ([]byte, error) {
 		c.OrderID, c.CompletedAt = "", time.Time{}
 	}
 	if e.Type == Opened {
-		c.Attempts, c.Payment = checkout.Attempts{}, nil
+		c.Attempts, c.Payment, c.OtherPayments = checkout.Attempts{}, nil, nil
 	}
 	return render(c), nil
 }

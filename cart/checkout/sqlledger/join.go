@@ -24,8 +24,8 @@ type Joined struct {
 }
 
 // Join merges all data of another ledger into l. Each checkout gets the later of its two states, in the order open,
-// expired, canceled, completed, and the later of its payment attempts. Data erased in either ledger is erased. l keeps
-// its id. Join is idempotent, and nodes may use both ledgers while it runs.
+// expired, canceled, completed, the later expiry time, and the payment attempts of both. Data erased in either ledger
+// is erased. l keeps its id. Join is idempotent, and nodes may use both ledgers while it runs.
 //
 // Afterward, the checkouts of the other ledger no longer count as missing; see [Ledger.Audit].
 func (l *Ledger) Join(ctx context.Context, from *Ledger) (Joined, error) {
@@ -167,6 +167,7 @@ func (j *join) addCheckout(t *Transaction, c checkout.Opening) (r joinResult, er
 		r.attempts = t.addJoinedAttempts(c.Row, sale)
 	}
 	r.state = j.addState(t, c, args)
+	t.add(args, "UPDATE cartd_ledger_checkouts SET expires_at = @expires WHERE id = @id AND expires_at < @expires")
 	if c.Row.OptionsErased() {
 		t.add(args, replaceGoods)
 	}
@@ -177,7 +178,9 @@ func (j *join) addCheckout(t *Transaction, c checkout.Opening) (r joinResult, er
 		t.add(args, release)
 	}
 	if attempted {
-		t.add(args, "UPDATE cartd_ledger_payments SET reference = '' WHERE checkout = @id AND "+checkoutIsGone) // as in addErasure
+		// As in addErasure, an erased checkout leaves no references.
+		t.add(args, "UPDATE cartd_ledger_payments SET reference = '' WHERE checkout = @id AND "+checkoutIsGone,
+			"DELETE FROM cartd_ledger_attempts WHERE checkout = @id AND NOT EXISTS (SELECT 1 FROM cartd_ledger_checkouts WHERE id = @id)")
 	}
 	if j.recent {
 		t.add(args, "UPDATE cartd_ledger_checkouts SET decided_at = CURRENT_TIMESTAMP WHERE id = @id AND "+decided,

@@ -35,8 +35,10 @@ func attemptsArgs(id checkout.ID, a checkout.Attempts) Args {
 func (t *Transaction) addJoinedAttempts(row checkout.Row, s checkout.Sale) (changed *Statement) {
 	args := attemptsArgs(row.ID, row.Attempts)
 	args["claims"], args["expires"] = claims(s), millis(row.ExpiresAt)
-	changed = t.add(args, lockCheckout, mergeAttempts)
-	t.add(args, releaseIfFailed)
+	t.add(args, lockCheckout)
+	t.addJoinedEarlierAttempts(row)
+	changed = t.add(args, mergeAttempts)
+	t.add(args, releaseIfFailed, "UPDATE cartd_ledger_reservations SET expires_at = @expires WHERE checkout = @id AND expires_at < @expires")
 	if row.Pending(time.Now()) {
 		t.add(args, insertReservation+"SELECT value, @id, @started_at, @expires FROM @claims WHERE "+unfailed+
 			" AND NOT EXISTS (SELECT 1 FROM cartd_ledger_checkouts WHERE id = @id AND "+decided+") ON CONFLICT DO NOTHING")

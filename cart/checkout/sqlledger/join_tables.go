@@ -44,6 +44,11 @@ var otherCopies = []tableCopy{
 		func(r []any) Args { return Args{"region": r[0], "through": r[1]} },
 		advanceSearch,
 	},
+	{ // before the outbox, whose abandoned carts may have been deleted
+		deferredTable.with("cart, requested_at"),
+		func(r []any) Args { return Args{"cart": r[0], "now": r[1]} },
+		insertDeferred + "VALUES (@cart, @now) ON CONFLICT DO NOTHING",
+	},
 	{
 		outboxTable.with(eventColumns + ", customer, body"),
 		func(r []any) Args {
@@ -54,7 +59,7 @@ var otherCopies = []tableCopy{
 		},
 		"INSERT INTO cartd_ledger_outbox (" + eventColumns + `, customer, body)
 		SELECT @subject, @type, @occurred, @cart, @tries, @failure, nullif(@due, 0), nullif(@customer, ''), @body
-		WHERE @body IS NOT NULL AND NOT EXISTS (` + selectErased + `) OR EXISTS (SELECT 1 FROM cartd_ledger_checkouts
+		WHERE @body IS NOT NULL AND NOT EXISTS (` + selectErased + `) AND NOT ` + isDeferred + ` OR EXISTS (SELECT 1 FROM cartd_ledger_checkouts
 			WHERE id = @subject AND @type IN ('checkout.opened', 'checkout.expired', 'checkout.' || state))
 		ON CONFLICT DO NOTHING`,
 	},

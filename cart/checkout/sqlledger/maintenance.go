@@ -9,7 +9,10 @@ import (
 	"cartd/cart/checkout"
 )
 
-const whereOverdue = "WHERE state = 'open' AND expires_at <= @now ORDER BY expires_at LIMIT "
+const (
+	isOverdue    = "state = 'open' AND expires_at <= @now"
+	whereOverdue = "WHERE " + isOverdue + " ORDER BY expires_at LIMIT "
+)
 
 // Due returns the uncleared sales and whether any checkout is overdue.
 func (l *Ledger) Due(ctx context.Context, now time.Time, after checkout.ID, limit int) (checkout.Due, error) {
@@ -51,8 +54,9 @@ func (l *Ledger) Expire(ctx context.Context, now time.Time, limit int) (int, err
 	args["ids"], args["payable"] = list(ids), list(payable)
 	var t Transaction
 	t.add(args, lockCheckouts)
-	l.addEvent(&t, args, Expired, "id IN @payable AND state = 'open'")
-	expired := t.add(args, "UPDATE cartd_ledger_checkouts SET state = 'expired', digest = NULL WHERE id IN @ids AND state = 'open' RETURNING id")
+	// A checkout may have been closed or extended since it was read.
+	l.addEvent(&t, args, Expired, "id IN @payable AND "+isOverdue)
+	expired := t.add(args, "UPDATE cartd_ledger_checkouts SET state = 'expired', digest = NULL WHERE id IN @ids AND "+isOverdue+" RETURNING id")
 	if err := l.db.Run(ctx, t); err != nil {
 		return 0, err
 	}
@@ -79,10 +83,13 @@ var purges = []struct{ table, key, old string }{
 	{"cartd_ledger_sold", "entry", "sold_at < @before ORDER BY sold_at"},
 	{"cartd_ledger_outbox", "subject, type", "occurred_at < @before"},
 	{PaymentsTable, "checkout", "started_at < @before AND " + checkoutIsGone + " ORDER BY started_at"},
+	{"cartd_ledger_attempts", "checkout, attempt", `started_at < @before AND
+		(SELECT count(*) FROM cartd_ledger_checkouts WHERE id = cartd_ledger_attempts.checkout) = 0 ORDER BY started_at`},
 	{ReservationsTable, "claim, checkout", "NOT (" + binding + ")"},
 }
 
-// Purge deletes up to limit expired rows of each kind, and reports whether more may remain.
+// Purge deletes up to limit expired rows of each kind, and reports whether more may remain. The last call of a series
+// also completes the deferred erasures that no longer have to wait.
 func (l *Ledger) Purge(ctx context.Context, now time.Time, limit int) (more bool, err error) {
 	args := Args{"before": millis(now.Add(-checkout.Retention)), "window": millis(now.Add(-checkout.KeyWindow)), "limit": int64(limit)}
 	args["lapsed"] = lapsed(now)
@@ -102,5 +109,8 @@ func (l *Ledger) Purge(ctx context.Context, now time.Time, limit int) (more bool
 	if err := l.db.Run(ctx, t); err != nil {
 		return false, err
 	}
-	return slices.ContainsFunc(t, func(s *Statement) bool { return len(s.Rows) >= limit }), nil
+	if slices.ContainsFunc(t, func(s *Statement) bool { return len(s.Rows) >= limit }) {
+		return true, nil
+	}
+	return false, l.retryDeferred(ctx, now)
 }

@@ -73,24 +73,31 @@ func asReplay(rows [][]any) *checkout.Inserted {
 	return &checkout.Inserted{Row: asRow(rows[0][1:]), Created: asBool(rows[0][0]), Replayed: true}
 }
 
-// Insert opens a checkout, or returns the existing one if the idempotency key is known or the same offer is open.
+// Insert opens a checkout, or returns the existing one if the idempotency key is known or the same offer is open. In the
+// latter case, a checkout with less than half of the new one's lifetime left gets its expiry time, unless a payment is
+// pending.
 func (l *Ledger) Insert(ctx context.Context, o checkout.Opening) (checkout.Inserted, error) {
 	const (
 		same    = "(SELECT id FROM cartd_ledger_checkouts WHERE digest = @digest)"
 		overdue = "id = " + same + " AND expires_at <= @now"
 		offered = "WHERE id = coalesce(" + same + ", @id)"
+
+		// A payment that is about to start must have time to finish. A pending one must not block the cart for longer.
+		extend = "UPDATE cartd_ledger_checkouts SET expires_at = @expires WHERE digest = @digest AND expires_at < @halfway AND " +
+			keyIsNew + " AND NOT " + hasUnfailedAttempt
+		cartExists = "NOT EXISTS (" + selectErased + ") AND NOT EXISTS (" + selectMarker + ") AND NOT " + isDeferred
 	)
 	now := o.Row.CreatedAt
 	args := rowArgs(o.Row, o.Digest)
 	args["now"], args["key"], args["window"] = millis(now), optional(o.Key), millis(now.Add(-checkout.KeyWindow))
-
 	args["marker"] = optional(checkout.Hash(o.Marker))
+	args["halfway"] = millis(now.Add(o.Row.ExpiresAt.Sub(now) / 2))
 
 	var t Transaction
 	t.add(args, lockCart, "SELECT id FROM cartd_ledger_checkouts WHERE digest = @digest FOR UPDATE")
 	earlier := t.addReplay(o.Key, args)
 	l.addChange(&t, args, checkout.Expired, overdue)
-	t.add(args, insertCheckout+"WHERE "+keyIsNew+" AND NOT EXISTS ("+selectErased+") AND NOT EXISTS ("+selectMarker+") ON CONFLICT DO NOTHING")
+	t.add(args, extend, insertCheckout+"WHERE "+keyIsNew+" AND "+cartExists+" ON CONFLICT DO NOTHING")
 	l.addEvent(&t, args, Opened, "id = @id AND NOT EXISTS (SELECT 1 FROM cartd_ledger_offers WHERE id = @id)")
 	t.add(args, insertOffer+"WHERE EXISTS (SELECT 1 FROM cartd_ledger_checkouts WHERE id = @id) ON CONFLICT DO NOTHING")
 	if o.Key != (checkout.Hash{}) {

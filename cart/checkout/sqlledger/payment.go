@@ -14,6 +14,8 @@ const (
 	updatePayment = "UPDATE cartd_ledger_payments SET changed_at = CURRENT_TIMESTAMP, "
 	// unfailed is true if the latest attempt of the checkout @id has not failed.
 	unfailed = "EXISTS (SELECT 1 FROM cartd_ledger_payments WHERE checkout = @id AND failed < started)"
+	// hasUnfailedAttempt is like unfailed, for the current row of cartd_ledger_checkouts.
+	hasUnfailedAttempt = "((SELECT count(*) FROM cartd_ledger_payments WHERE checkout = cartd_ledger_checkouts.id AND failed < started) > 0)"
 
 	// packedAttempts yields a row of cartd_ledger_payments as one value, so that a subquery can return it.
 	packedAttempts = "started || ' ' || failed || ' ' || paid_by || ' ' || started_at || ' ' || revision || ' ' || reference"
@@ -53,6 +55,7 @@ func (l *Ledger) StartPayment(ctx context.Context, s checkout.Sale) (result chec
 		t.add(args, failIfReserved(ifStartable),
 			insertReservation+"SELECT value, @id, @now, (SELECT expires_at FROM cartd_ledger_checkouts WHERE id = @id) FROM @claims "+
 				ifStartable+" ON CONFLICT DO NOTHING")
+		t.add(args, archiveLatest(ifStartable))
 		started := t.add(args, insertPayment+"SELECT @id, 1, 0, 0, @now, 0, '', CURRENT_TIMESTAMP "+ifStartable+` ON CONFLICT (checkout) DO UPDATE
 			SET started = cartd_ledger_payments.started + 1, started_at = @now, revision = 0, reference = '', changed_at = CURRENT_TIMESTAMP
 			RETURNING checkout`)

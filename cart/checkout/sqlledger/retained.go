@@ -15,6 +15,7 @@ import (
 const (
 	maxRetained   = 64 << 20 // bytes; enough for one minute at about 900 sales per second
 	decisionBytes = 400      // memory per decision, excluding the row data that it points to
+	attemptBytes  = 128      // memory per earlier payment attempt, with a typical reference
 )
 
 // Retained keeps sales, cancellations, payment attempts and erasures in memory for as long as a database standby may be
@@ -52,7 +53,9 @@ func (d *decision) includes(other *decision) bool {
 	return (state == other.row.State || state == checkout.Completed || !isFinal(other.row.State)) && d.row.Attempts.Includes(other.row.Attempts)
 }
 
-func (d *decision) size() int { return decisionBytes + len(d.row.Goods) + len(d.row.Personal) }
+func (d *decision) size() int {
+	return decisionBytes + len(d.row.Goods) + len(d.row.Personal) + attemptBytes*len(d.row.EarlierAttempts)
+}
 
 // Retain returns a Retained that keeps each change for lag.
 func Retain(lag time.Duration, log *slog.Logger) *Retained {

@@ -68,7 +68,8 @@ func millis(t time.Time) int64 {
 }
 
 const (
-	rowColumns  = "id, cart, customer, state, order_id, created_at, expires_at, completed_at, (SELECT goods" + itsOffer + "), (SELECT personal" + itsOffer + "), " + itsAttempts
+	rowColumns = "id, cart, customer, state, order_id, created_at, expires_at, completed_at, (SELECT goods" + itsOffer + "), (SELECT personal" + itsOffer + "), " +
+		itsAttempts + ", " + itsEarlierAttempts
 	itsAttempts = "(SELECT " + packedAttempts + " FROM cartd_ledger_payments WHERE cartd_ledger_payments.checkout = cartd_ledger_checkouts.id)"
 	itsOffer    = " FROM cartd_ledger_offers WHERE cartd_ledger_offers.id = cartd_ledger_checkouts.id"
 	selectRows  = "SELECT " + rowColumns + " FROM cartd_ledger_checkouts "
@@ -83,7 +84,7 @@ func asRow(r []any) checkout.Row {
 			State: checkout.State(as[string](r[3])), OrderID: as[string](r[4]),
 			CreatedAt: asTime(r[5]), ExpiresAt: asTime(r[6]), CompletedAt: asTime(r[7]), Attempts: asAttempts(r[10]),
 		},
-		Goods: as[[]byte](r[8]), Personal: as[[]byte](r[9]),
+		Goods: as[[]byte](r[8]), Personal: as[[]byte](r[9]), EarlierAttempts: asEarlierAttempts(r[11]),
 	}
 }
 

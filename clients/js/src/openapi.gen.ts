@@ -1463,7 +1463,7 @@ export interface components {
             reference: string | null;
             /**
              * Format: date-time
-             * @description `null` if a later attempt has started and this one has no reference.
+             * @description `null` if a node of release 0.3.0 started the next attempt.
              */
             started_at: string | null;
             total: components["schemas"]["Money"];

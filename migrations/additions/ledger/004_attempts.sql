@@ -1,10 +1,9 @@
--- The provider's reference of each payment attempt. cartd_ledger_payments has only the latest. Trimmed by the purge once
--- the checkout is gone.
+-- A checkout's payment attempts before the latest, which is in cartd_ledger_payments. Trimmed by the purge once the
+-- checkout is gone.
 CREATE TABLE IF NOT EXISTS cartd_ledger_attempts (
     checkout   BYTEA  NOT NULL,
     attempt    BIGINT NOT NULL,
     started_at BIGINT NOT NULL,
-    revision   BIGINT NOT NULL,
     reference  TEXT   NOT NULL,
     PRIMARY KEY (checkout, attempt)
 );
