@@ -4,15 +4,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"cartd/api/client"
 )
 
-// A collector performs one call of [Payments] for one checkout. Three rules make each step safe to repeat:
+// A collector performs one call of [Payments] for one checkout. These rules make each step safe to repeat:
 //
 //   - A payment is confirmed only after its reference is stored in a pending attempt, so it can always be found again.
 //   - An attempt is failed only when its payment can no longer take money.
 //   - A payment is refunded only if it can no longer complete the checkout.
+//   - A checkout is reported as unpaid only if it has no pending attempt.
+//
+// cartd-client/server has the same helper in TypeScript. Both run the scenarios in testdata/payments.json.
 type collector struct {
 	*Payments
 	carts    *client.ClientWithResponses
@@ -33,6 +37,9 @@ func (c *collector) pay(ctx context.Context) (Result, error) {
 		return c.resume(ctx, c.latest())
 	case total == nil:
 		return Result{}, fmt.Errorf("shop: checkout %s has no total, because a line has no price or the node's release is too old", c.id)
+	case total.Amount == 0 && c.checkout.State != client.CheckoutStateOpen:
+		// cartd completes an expired checkout for the sake of late payments, and a total of zero has none.
+		return Result{Outcome: Closed, SoldBy: orZero(c.checkout.SoldBy)}, nil
 	case total.Amount == 0:
 		if err := c.complete(ctx, nil); err != nil {
 			return c.unblock(ctx, err)
@@ -131,10 +138,26 @@ func (c *collector) create(ctx context.Context) (Payment, error) {
 }
 
 func (c *collector) resume(ctx context.Context, p Payment) (Result, error) {
-	_, captures := c.provider.(Capturer)
-	if p.Reference == "" || c.stateOf(p) == client.PaymentStateCompleted && !captures {
+	if p.Reference == "" {
+		interrupted := c.pending() && c.latest().Reference == "" && c.overdue()
+		if interrupted {
+			return c.cancel(ctx)
+		}
 		return c.result(), nil
 	}
+	if c.stateOf(p) == client.PaymentStateCompleted && !c.captures() {
+		return c.finish(ctx, p)
+	}
+	return c.retrieveAndSettle(ctx, p)
+}
+
+// captures reports whether the provider takes the money in a separate step.
+func (c *collector) captures() bool {
+	_, ok := c.provider.(Capturer)
+	return ok
+}
+
+func (c *collector) retrieveAndSettle(ctx context.Context, p Payment) (Result, error) {
 	status, err := c.provider.Retrieve(ctx, p)
 	if err != nil {
 		return Result{}, err
@@ -164,13 +187,32 @@ func (c *collector) cancel(ctx context.Context) (Result, error) {
 func (c *collector) abandon(ctx context.Context, p Payment) (Result, error) {
 	err := c.provider.Cancel(ctx, p)
 	if err == nil {
-		return c.settle(ctx, p, Status{State: StateCanceled})
+		return c.settle(ctx, p, c.verify(ctx, p, StateCanceled, StatePaid, StateProcessing))
 	}
 	status, lookupErr := c.provider.Retrieve(ctx, p)
-	if s := status.State; lookupErr == nil && (s == StateCanceled || s == StatePaid || s == StateProcessing) {
-		return c.settle(ctx, p, status)
+	if lookupErr != nil {
+		return Result{}, errors.Join(err, lookupErr)
 	}
-	return Result{}, errors.Join(err, lookupErr)
+	switch status.State {
+	case StateCanceled, StatePaid, StateProcessing:
+		return c.settle(ctx, p, status)
+	case StateDeclined:
+		// A declined capture may leave nothing to cancel. The payment is harmless, because only a capture takes money.
+		if c.captures() {
+			return c.settle(ctx, p, Status{State: StateCanceled})
+		}
+	}
+	return Result{}, err
+}
+
+// verify returns the status of a payment after the provider has accepted a capture or cancellation. The provider's reads
+// may lag or fail, so only one of the contrary states overrides the expected one.
+func (c *collector) verify(ctx context.Context, p Payment, expected State, contrary ...State) Status {
+	status, err := c.provider.Retrieve(ctx, p)
+	if err == nil && slices.Contains(contrary, status.State) {
+		return status
+	}
+	return Status{State: expected}
 }
 
 // settle brings the checkout in line with the status of one of its payments.
@@ -191,14 +233,18 @@ func (c *collector) settle(ctx context.Context, p Payment, status Status) (Resul
 			if err := c.fail(ctx, p); err != nil {
 				return Result{}, err
 			}
+			c.checkout.Payment.State = client.PaymentStateFailed
 		}
 		return c.result(), nil
-	case StateUnpaid, StateActionRequired:
-		switch {
-		case !pending:
+	case StateUnpaid:
+		// A confirmation may be in flight. Only a cancellation rules that out, but it would also stop a concurrent Pay.
+		if pending && !c.overdue() {
+			return Result{Outcome: Processing, Checkout: c.checkout}, nil
+		}
+		return c.abandon(ctx, p)
+	case StateActionRequired:
+		if !pending {
 			return c.abandon(ctx, p)
-		case status.State == StateUnpaid:
-			return Result{Outcome: Unpaid}, nil
 		}
 		return Result{Outcome: ActionRequired, URL: status.URL}, nil
 	case StateDeclined:
@@ -220,7 +266,7 @@ func (c *collector) capture(ctx context.Context, p Payment) (Result, error) {
 	}
 	err := capturer.Capture(ctx, p)
 	if err == nil {
-		return c.collect(ctx, p)
+		return c.settle(ctx, p, c.verify(ctx, p, StatePaid, StateDeclined, StateCanceled, StateProcessing))
 	}
 	status, lookupErr := c.provider.Retrieve(ctx, p)
 	if lookupErr != nil || status.State == StateAuthorized {
@@ -238,14 +284,25 @@ func (c *collector) collect(ctx context.Context, p Payment) (Result, error) {
 	case !sold:
 		return c.refund(ctx, p)
 	}
+	return c.finish(ctx, p)
+}
+
+// finish returns the result for a checkout that paying has completed, after it has canceled or refunded a later payment.
+func (c *collector) finish(ctx context.Context, paying Payment) (Result, error) {
+	latest := c.latest()
+	if latest.Attempt > paying.Attempt && latest.Reference != "" {
+		if _, err := c.retrieveAndSettle(ctx, latest); err != nil {
+			return Result{}, err
+		}
+	}
 	return c.result(), nil
 }
 
 // sell completes the checkout with p. If it returns false, p can never complete the checkout. It lets cartd decide even
 // for an attempt that has ended, so that one call cannot refund a payment with which another completes the checkout.
 func (c *collector) sell(ctx context.Context, p Payment) (sold bool, err error) {
-	if latest := c.latest(); latest.Attempt == p.Attempt && latest.Reference != "" && latest.Reference != p.Reference {
-		return false, nil // the attempt has another payment
+	if c.isDuplicate(p) {
+		return false, nil
 	}
 	if c.stateOf(p) == client.PaymentStateCompleted {
 		return true, nil
@@ -256,12 +313,17 @@ func (c *collector) sell(ctx context.Context, p Payment) (sold bool, err error) 
 		return err == nil, err
 	}
 	if problem.Type == paymentPending { // the other payment may yet fail, so make the rejection final
-		if _, err := c.carts.CancelCheckoutWithResponse(ctx, c.id); err != nil {
+		_, err = c.carts.CancelCheckoutWithResponse(ctx, c.id)
+		if err != nil && conflictIn(err) == nil {
 			return false, err
 		}
 	}
-	err = c.read(ctx)
-	return c.stateOf(p) == client.PaymentStateCompleted, err
+	// The attempt may have completed the checkout with another order ID, or just before the cancellation.
+	err = c.sendCompletion(ctx, client.CheckoutCompletion{Attempt: &p.Attempt})
+	if conflictIn(err) != nil {
+		return false, c.read(ctx)
+	}
+	return err == nil, err
 }
 
 // refund returns the money of a payment that cannot complete the checkout.
@@ -276,32 +338,15 @@ func (c *collector) refund(ctx context.Context, p Payment) (Result, error) {
 	return result, nil
 }
 
-// result returns the result for a checkout that has no payment in progress.
+// result returns the result that follows from the checkout alone.
 func (c *collector) result() Result {
 	switch {
 	case c.checkout.State == client.CheckoutStateCompleted:
 		return Result{Outcome: Completed, Checkout: c.checkout}
+	case c.pending():
+		return Result{Outcome: Processing, Checkout: c.checkout}
 	case c.checkout.State == client.CheckoutStateOpen && c.checkout.SoldBy == nil:
 		return Result{Outcome: Unpaid}
 	}
 	return Result{Outcome: Closed, SoldBy: orZero(c.checkout.SoldBy)}
-}
-
-func (c *collector) payment(attempt int, reference string) Payment {
-	return Payment{CheckoutID: c.id, Attempt: attempt, Total: orZero(c.checkout.Total), Reference: reference}
-}
-
-// latest returns the payment of the checkout's latest attempt. Its reference is empty if none is stored.
-func (c *collector) latest() Payment {
-	attempt := orZero(c.checkout.Payment)
-	return c.payment(attempt.Attempt, orZero(attempt.Reference))
-}
-
-// stateOf returns the state of the attempt that p belongs to. Only the latest attempt can be pending or completed.
-func (c *collector) stateOf(p Payment) client.PaymentState {
-	latest := c.checkout.Payment
-	if latest == nil || latest.Attempt != p.Attempt || latest.Reference != nil && p.Reference != "" && *latest.Reference != p.Reference {
-		return client.PaymentStateFailed
-	}
-	return latest.State
 }

@@ -18,5 +18,10 @@
 //   - The provider's webhook reports a payment: [Payments.ResumePayment].
 //   - cartd's webhook reports checkout.expired: [Payments.Cancel].
 //
-// Amounts are integers in the minor unit of the request's currency, such as cents.
+// A pending payment attempt blocks the whole cart: no other checkout of the cart can be paid, even for other goods. For a
+// method that takes days, such as a direct debit, report [StatePaid] as soon as you accept the order, and wait for the
+// money in your order system.
+//
+// Amounts are integers in the currency's minor unit according to ISO 4217, such as cents. A payment service's units can
+// differ, so convert them in your [Provider]. For example, 500 ISK is 500 in cartd and 50000 at Stripe.
 package shop

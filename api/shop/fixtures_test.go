@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"sync"
+	"time"
 
 	"cartd/api"
 	"cartd/api/client"
@@ -23,6 +24,9 @@ func must(err error) {
 		panic(err)
 	}
 }
+
+// checkoutTTL is short, because background work makes even simulated time costly.
+const checkoutTTL = 2 * time.Minute
 
 // cartd is an API server in this process. It implements client.HttpRequestDoer.
 type cartd struct {
@@ -45,7 +49,7 @@ func startCartd() *cartd {
 	must(err)
 	return &cartd{
 		handler: api.New(api.Options{
-			Service: carts, Checkouts: checkout.New(checkout.Options{Carts: carts, Ledger: sales}), Keys: func() *api.Keys { return keys },
+			Service: carts, Checkouts: checkout.New(checkout.Options{Carts: carts, Ledger: sales, TTL: checkoutTTL}), Keys: func() *api.Keys { return keys },
 		}),
 		key:  key,
 		stop: func() { must(errors.Join(carts.Close(ctx), sales.Close(), os.RemoveAll(dir))) },
@@ -97,6 +101,7 @@ func euros(cents int64) *client.Money { return &client.Money{Amount: cents, Curr
 type bank struct {
 	mu       sync.Mutex
 	payments map[string]*bankPayment // by reference
+	created  []*bankPayment          // oldest first
 }
 
 type bankPayment struct {
@@ -121,20 +126,50 @@ func (b *bank) finish(from, to shop.State) {
 	}
 }
 
-// balance returns the amount that the shop has received, and the number of payments that could still take money.
-func (b *bank) balance() (received int64, payable int) {
+// set changes the state of one payment.
+func (b *bank) set(p shop.Payment, to shop.State) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for _, p := range b.payments {
-		switch {
-		case p.state == shop.StatePaid && !p.refunded:
-			received += p.Total.Amount
-		case p.state != shop.StatePaid && p.state != shop.StateCanceled:
-			payable++
+	b.payments[p.Reference].state = to
+}
+
+// payment returns the nth payment, counting from 1.
+func (b *bank) payment(n int) shop.Payment {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.created[n-1].Payment
+}
+
+// states returns the state of each payment, or "refunded", oldest first.
+func (b *bank) states() []shop.State {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	states := make([]shop.State, len(b.created))
+	for i, p := range b.created {
+		states[i] = p.state
+		if p.refunded {
+			states[i] = "refunded"
 		}
 	}
-	return received, payable
+	return states
 }
+
+// received returns the amount that the shop has received and not refunded.
+func (b *bank) received() (amount int64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, p := range b.created {
+		if p.state == shop.StatePaid && !p.refunded {
+			amount += p.Total.Amount
+		}
+	}
+	return amount
+}
+
+const (
+	verifyURL      = "https://bank.example/verify"
+	declineMessage = "Insufficient funds."
+)
 
 type card struct {
 	*bank
@@ -146,6 +181,7 @@ func (c card) Create(_ context.Context, p shop.Payment, key string) (string, err
 	defer c.mu.Unlock()
 	if p.Reference = "pay_" + key; c.payments[p.Reference] == nil {
 		c.payments[p.Reference] = &bankPayment{Payment: p, state: shop.StateUnpaid}
+		c.created = append(c.created, c.payments[p.Reference])
 	}
 	return p.Reference, nil
 }
@@ -174,7 +210,7 @@ func (c card) Confirm(ctx context.Context, p shop.Payment) (shop.Status, error) 
 func (c card) Retrieve(_ context.Context, p shop.Payment) (shop.Status, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return shop.Status{State: c.payments[p.Reference].state, URL: "https://bank.example/verify", Message: "Insufficient funds."}, nil
+	return shop.Status{State: c.payments[p.Reference].state, URL: verifyURL, Message: declineMessage}, nil
 }
 
 func (c card) Cancel(_ context.Context, p shop.Payment) error {

@@ -35,8 +35,8 @@ const (
 	maxRounds = 5
 )
 
-// Pay charges the shopper for a checkout and completes it. A checkout with a total of zero is completed without the
-// provider. If an earlier payment for the same cart is still waiting for the shopper, Pay cancels it first.
+// Pay charges the shopper for a checkout and completes it. An open checkout with a total of zero is completed without
+// the provider. If an earlier payment for the same cart is still waiting for the shopper, Pay cancels it first.
 //
 // Once Pay has begun to charge, it continues for up to a minute even if ctx is canceled, so that a closed browser tab
 // does not leave a paid checkout open. Unless the error wraps [ErrUnknownOutcome], this call has not charged the shopper.
@@ -55,6 +55,9 @@ func (p *Payments) Pay(ctx context.Context, checkoutID string, provider Provider
 
 // Resume acts on the current status of the checkout's latest payment. Call it when the shopper returns from the
 // provider's page, or after an unknown outcome. It never charges the shopper. After an error, call it again.
+//
+// A payment that has not been confirmed is reported as [Processing], because a confirmation may be in flight. Once its
+// attempt is a minute old, Resume cancels the payment and reports [Unpaid].
 func (p *Payments) Resume(ctx context.Context, checkoutID string, provider Provider) (Result, error) {
 	c, err := p.collector(ctx, checkoutID, provider)
 	if err != nil {
@@ -64,7 +67,8 @@ func (p *Payments) Resume(ctx context.Context, checkoutID string, provider Provi
 }
 
 // ResumePayment is like [Payments.Resume] for the payment that a provider's webhook is about, which may belong to an
-// earlier attempt. It refunds a payment that succeeded but can no longer complete its checkout. payment.Total is ignored.
+// earlier attempt. It refunds a payment that succeeded but can no longer complete its checkout. If an earlier attempt
+// completes the checkout, it cancels or refunds the latest attempt's payment. payment.Total is ignored.
 func (p *Payments) ResumePayment(ctx context.Context, payment Payment, provider Provider) (Result, error) {
 	c, err := p.collector(ctx, payment.CheckoutID, provider)
 	if err != nil {

@@ -19,7 +19,8 @@ type Provider interface {
 	// Retrieve returns the payment's current status. If the shop may refund an unfinished payment by hand, it must report
 	// that payment as canceled, or the payment could still complete its checkout.
 	Retrieve(ctx context.Context, p Payment) (Status, error)
-	// Cancel prevents the payment from taking money. It must return an error if it is too late for that.
+	// Cancel prevents the payment from taking money. It may return an error if it is too late for that. If it returns
+	// nil, the payment counts as canceled, unless Retrieve then reports it as paid or processing.
 	Cancel(ctx context.Context, p Payment) error
 	// Refund returns the money of a payment that bought nothing. It must refund a payment only once.
 	Refund(ctx context.Context, p Payment) error
@@ -27,7 +28,8 @@ type Provider interface {
 
 // A Capturer is a [Provider] whose payments can be [StateAuthorized].
 type Capturer interface {
-	// Capture takes the money of an authorized payment.
+	// Capture takes the money of an authorized payment. If it returns nil, the payment counts as paid, unless Retrieve
+	// then reports it as declined, canceled or processing.
 	Capture(ctx context.Context, p Payment) error
 }
 
@@ -35,7 +37,8 @@ type Capturer interface {
 type Payment struct {
 	CheckoutID string
 	Attempt    int
-	Total      client.Money
+	// Total is in the minor unit of ISO 4217. For some currencies, a payment service may use another unit.
+	Total client.Money
 	// Reference is the result of [Provider.Create], and empty in the call to it.
 	Reference string
 }
@@ -47,7 +50,7 @@ type State string
 const (
 	StateUnpaid         State = "unpaid"          // it has not been confirmed
 	StateActionRequired State = "action-required" // the shopper must visit a page, as for 3-D Secure
-	StateProcessing     State = "processing"      // the provider will report the outcome later
+	StateProcessing     State = "processing"      // the provider will report the outcome soon
 	StateAuthorized     State = "authorized"      // the money is reserved, and Capture will take it
 	StatePaid           State = "paid"            // the money was taken, or the shop accepts the order without it, as for a bank transfer
 	StateDeclined       State = "declined"        // it failed, but could still be confirmed again
@@ -70,11 +73,11 @@ const (
 	Completed Outcome = "completed"
 	// ActionRequired means that the shopper must visit [Result.URL]. Call [Payments.Resume] when they return.
 	ActionRequired Outcome = "action-required"
-	// Processing means that the provider is still working on a payment. Call [Payments.Resume] when it has finished.
+	// Processing means that a payment can still succeed. Call [Payments.Resume] later.
 	Processing Outcome = "processing"
 	// Declined means that the payment failed and took no money. [Payments.Pay] can be called again.
 	Declined Outcome = "declined"
-	// Unpaid means that no payment has taken money so far. [Payments.Pay] can be called again.
+	// Unpaid means that no payment has taken money, and none is in progress. [Payments.Pay] can be called again.
 	Unpaid Outcome = "unpaid"
 	// Closed means that the checkout cannot be paid.
 	Closed Outcome = "closed"

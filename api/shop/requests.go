@@ -42,6 +42,7 @@ func (c *collector) start(ctx context.Context) error {
 	}
 	c.checkout.Payment = &client.Payment{
 		Attempt: attempt.Attempt, State: attempt.State, IdempotencyKey: &attempt.IdempotencyKey, Reference: attempt.Reference,
+		StartedAt: orZero(attempt.StartedAt),
 	}
 	return nil
 }
@@ -61,6 +62,10 @@ func (c *collector) complete(ctx context.Context, attempt *int) error {
 		}
 		body.OrderID = &id
 	}
+	return c.sendCompletion(ctx, body)
+}
+
+func (c *collector) sendCompletion(ctx context.Context, body client.CheckoutCompletion) error {
 	response, err := c.carts.CompleteCheckoutWithResponse(ctx, c.id, body)
 	if err != nil {
 		return err

@@ -1,9 +1,12 @@
 // Collects a checkout's total exactly once.
 //
-// Three rules make every step safe to repeat, also after a crash or from two requests at once:
+// These rules make every step safe to repeat, also after a crash or from two requests at once:
 // - A payment is confirmed only after its reference is stored in a pending attempt, so it can always be found again.
-// - An attempt is failed only after the provider has canceled its payment, or if it has no reference.
+// - An attempt is failed only when its payment can no longer take money.
 // - A payment is refunded only after cartd has rejected it for good.
+// - A checkout is reported as unpaid only if it has no pending attempt.
+//
+// api/shop is the same helper in Go. Both run the scenarios in api/shop/testdata/payments.json.
 import type { components } from '../openapi.gen.js';
 import type { Checkout } from '../types.js';
 import { CartdError, cartdError } from './error.js';
@@ -11,6 +14,7 @@ import type { Payment, PaymentProvider, PaymentResult, PaymentStatus } from './p
 import { Deadline, segment, type Transport } from './transport.js';
 
 type Attempt = components['schemas']['PaymentAttempt'];
+type StoredAttempt = components['schemas']['Payment'];
 
 /** The result of a step that throws if the outcome is unknown. */
 export type KnownPaymentResult = Exclude<PaymentResult, { status: 'unknown' }>;
@@ -25,6 +29,9 @@ export interface PaymentSettings {
 
 /** How often `pay` starts over after it has ended an earlier attempt. Only concurrent calls need more than two. */
 const maxRestarts = 4;
+
+/** How long after the start of an attempt its payment may stay unconfirmed before it is canceled, in ms. */
+const confirmationPeriod = 60_000;
 
 const isConflict = (error: unknown): error is CartdError => error instanceof CartdError && error.problem.status === 409;
 
@@ -57,10 +64,14 @@ export class Payments {
   /** Acts on the present state of the latest payment, or of the `given` one. It never charges the shopper. */
   async resume(given?: Pick<Payment, 'attempt' | 'reference'>): Promise<KnownPaymentResult> {
     const checkout = await this.#read();
-    const { attempt, reference } = given ?? checkout.payment ?? {};
-    if (!attempt || !reference) return resultOf(checkout);
+    const latest = latestAttempt(checkout);
+    const { attempt, reference } = given ?? latest ?? {};
+    if (!attempt || !reference) {
+      const interrupted = latest?.state === 'pending' && !latest.reference && isOverdue(latest);
+      return interrupted ? this.cancel() : resultOf(checkout);
+    }
     const payment = this.#payment(checkout, attempt, reference);
-    if (stateOf(checkout, payment) === 'completed' && !this.#provider.capture) return resultOf(checkout);
+    if (stateOf(checkout, payment) === 'completed' && !this.#provider.capture) return this.#finish(checkout, payment);
     return this.#settle(checkout, payment, await this.#provider.retrieve(payment));
   }
 
@@ -84,6 +95,8 @@ export class Payments {
     if (checkout.state === 'completed') return this.resume();
     const { total } = checkout;
     if (!total) throw cartdError(422, '/problems/validation-failed', 'The checkout has no total, so it cannot be paid.');
+    // cartd completes an expired checkout for the sake of late payments, and a total of zero has none.
+    if (total.amount === 0 && checkout.state !== 'open') return { status: 'closed', soldBy: checkout.sold_by, refunded: false };
 
     let attempt: Attempt;
     try {
@@ -156,11 +169,27 @@ export class Payments {
   async #cancel(payment: Payment): Promise<PaymentStatus> {
     try {
       await this.#provider.cancel(payment);
-      return { status: 'canceled' };
     } catch (error) {
       const status = await this.#provider.retrieve(payment);
       if (['canceled', 'paid', 'processing'].includes(status.status)) return status;
+      // A declined capture may leave nothing to cancel. The payment is harmless, because only a capture takes money.
+      if (status.status === 'declined' && this.#provider.capture) return { status: 'canceled' };
       throw error;
+    }
+    return this.#verify(payment, { status: 'canceled' }, ['paid', 'processing']);
+  }
+
+  /**
+   * Returns the status of a payment after the provider has accepted a capture or cancellation. The provider's reads may
+   * lag or fail, so only one of the `contrary` statuses overrides the `expected` one.
+   */
+  async #verify(payment: Payment, expected: PaymentStatus, contrary: PaymentStatus['status'][]) {
+    try {
+      const status = await this.#provider.retrieve(payment);
+      return contrary.includes(status.status) ? status : expected;
+    } catch (error) {
+      this.#settings.onError(error);
+      return expected;
     }
   }
 
@@ -177,9 +206,13 @@ export class Payments {
       case 'processing':
         return { status: 'processing', checkoutId: this.#id };
       case 'canceled':
-        if (state === 'pending') await this.#fail(payment.attempt);
-        return resultOf(checkout);
+        if (state !== 'pending') return resultOf(checkout);
+        await this.#fail(payment.attempt);
+        return resultOf({ ...checkout, payment: { ...checkout.payment!, state: 'failed' } });
       case 'unpaid':
+        // A confirmation may be in flight. Only a cancellation rules that out, but it would also stop a concurrent `pay`.
+        if (state === 'pending' && !isOverdue(checkout.payment!)) return { status: 'processing', checkoutId: this.#id };
+        break;
       case 'action-required':
         if (state === 'pending') return status;
     }
@@ -191,12 +224,22 @@ export class Payments {
   /** Completes the checkout with a successful payment, or returns the money if that is no longer possible. */
   async #collect(checkout: Checkout, payment: Payment): Promise<KnownPaymentResult> {
     // A second payment under one attempt, which only a provider without idempotency can produce, must not buy anything.
-    const duplicate = checkout.payment?.attempt === payment.attempt && stateOf(checkout, payment) === 'other';
+    const duplicate = stateOf(checkout, payment) === 'duplicate';
     const sold = duplicate ? undefined : await this.#sell(checkout, payment);
-    if (sold) return { status: 'completed', checkout: sold };
+    if (sold) return this.#finish(sold, payment);
     await this.#provider.refund(payment);
     const latest = await this.#read();
     return { status: 'closed', soldBy: latest.state === 'completed' ? latest.id : latest.sold_by, refunded: true };
+  }
+
+  /** Returns the result for a checkout that `paying` has completed, after it has canceled or refunded a later payment. */
+  async #finish(checkout: Checkout, paying: Payment): Promise<KnownPaymentResult> {
+    const latest = latestAttempt(checkout);
+    if (latest?.reference && latest.attempt > paying.attempt) {
+      const surplus = this.#payment(checkout, latest.attempt, latest.reference);
+      await this.#settle(checkout, surplus, await this.#provider.retrieve(surplus));
+    }
+    return { status: 'completed', checkout };
   }
 
   /**
@@ -220,12 +263,12 @@ export class Payments {
     if (!this.#provider.capture) throw new TypeError('the payment provider reported `authorized`, but has no `capture` method');
     try {
       await this.#provider.capture(payment);
-      return { status: 'paid' };
     } catch (error) {
       const status = await this.#provider.retrieve(payment);
       if (status.status === 'authorized') throw error;
       return status;
     }
+    return this.#verify(payment, { status: 'paid' }, ['declined', 'canceled', 'processing']);
   }
 
   async #complete(checkout: Checkout, attempt?: number) {
@@ -251,13 +294,28 @@ export class Payments {
   }
 }
 
-/** Returns the state of the attempt that `payment` belongs to, or 'other' if it is not the checkout's latest payment. */
-function stateOf({ payment: latest }: Checkout, { attempt, reference }: Payment) {
-  return latest?.attempt === attempt && (latest.reference ?? reference) === reference ? latest.state : 'other';
+/** Returns the attempts that cartd shows, in order. Release 0.3.0 shows only the latest, even if another one paid. */
+function attemptsOf({ payment, other_payments = [] }: Checkout): StoredAttempt[] {
+  return payment ? [payment, ...other_payments].sort((a, b) => a.attempt - b.attempt) : [];
 }
 
-/** Returns the result for a checkout that has no payment in progress. */
+const latestAttempt = (checkout: Checkout) => attemptsOf(checkout).at(-1);
+
+const isOverdue = ({ started_at }: StoredAttempt) => Date.now() - Date.parse(started_at) >= confirmationPeriod;
+
+/**
+ * Returns the state of the attempt that `payment` belongs to. It is 'ended' if cartd does not show that attempt, and
+ * 'duplicate' if the attempt has another payment.
+ */
+function stateOf(checkout: Checkout, { attempt, reference }: Payment) {
+  const stored = attemptsOf(checkout).find((other) => other.attempt === attempt);
+  if (!stored) return 'ended';
+  return stored.reference && stored.reference !== reference ? 'duplicate' : stored.state;
+}
+
+/** Returns the result that follows from the checkout alone. */
 function resultOf(checkout: Checkout): KnownPaymentResult {
   if (checkout.state === 'completed') return { status: 'completed', checkout };
+  if (checkout.payment?.state === 'pending') return { status: 'processing', checkoutId: checkout.id };
   return checkout.state === 'open' && !checkout.sold_by ? { status: 'unpaid' } : { status: 'closed', soldBy: checkout.sold_by, refunded: false };
 }

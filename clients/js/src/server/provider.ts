@@ -4,7 +4,7 @@ import type { Checkout, Money } from '../types.js';
 export interface PaymentRequest {
   checkoutId: string;
   attempt: number;
-  /** The amount to collect. */
+  /** The amount to collect, in the minor unit of ISO 4217. For some currencies, a provider may use another unit. */
   total: Money;
 }
 
@@ -19,7 +19,7 @@ export type PaymentStatus =
   | { status: 'unpaid' }
   /** The shopper must go to `url`, as for 3-D Secure or a bank's own page. */
   | { status: 'action-required'; url: string }
-  /** The provider will report the outcome later. */
+  /** The provider will report the outcome soon. Until then, no other checkout of the cart can be paid. */
   | { status: 'processing' }
   /** The money is reserved, and `capture` will take it. */
   | { status: 'authorized' }
@@ -40,11 +40,17 @@ export interface PaymentProvider {
   /** Charges the shopper's payment method. A payment must take money at most once, however often it is confirmed. */
   confirm(payment: Payment): Promise<PaymentStatus>;
   retrieve(payment: Payment): Promise<PaymentStatus>;
-  /** Prevents the payment from taking money. It may throw if it is too late, or if the payment is already canceled. */
+  /**
+   * Prevents the payment from taking money. It may throw if it is too late, or if the payment is already canceled. If it
+   * returns, the payment counts as canceled, unless `retrieve` then reports `paid` or `processing`.
+   */
   cancel(payment: Payment): Promise<unknown>;
   /** Returns the money of a payment that did not buy anything. It must refund a payment only once. */
   refund(payment: Payment): Promise<unknown>;
-  /** Takes the money of an `authorized` payment. Only providers that report that status need it. */
+  /**
+   * Takes the money of an `authorized` payment. Only providers that report that status need it. If it returns, the payment
+   * counts as paid, unless `retrieve` then reports `declined`, `canceled` or `processing`.
+   */
   capture?(payment: Payment): Promise<unknown>;
 }
 
@@ -53,11 +59,11 @@ export type PaymentResult =
   | { status: 'completed'; checkout: Checkout }
   /** Send the shopper to `url`, and call `resumePayment` when they return. */
   | { status: 'action-required'; url: string }
-  /** The provider is still working on the payment of `checkoutId`, which may be an earlier checkout of the same cart. */
+  /** The payment of `checkoutId`, which may be an earlier checkout of the cart, can still succeed. Call `resumePayment` later. */
   | { status: 'processing'; checkoutId: string }
   /** The payment failed, and took no money. `pay` can be called again. */
   | { status: 'declined'; message?: string }
-  /** No payment has taken money so far. `pay` can be called again. */
+  /** No payment has taken money, and none is in progress. `pay` can be called again. */
   | { status: 'unpaid' }
   /** This checkout cannot be paid. `soldBy` is the checkout that was sold instead, which may be this one. */
   | { status: 'closed'; soldBy?: string; refunded: boolean }

@@ -1,0 +1,324 @@
+package shop_test
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"os"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"cartd/api/client"
+	"cartd/api/shop"
+)
+
+// A scenario is an entry of testdata/payments.json, which clients/js/test/server-scenarios.test.js runs too. It starts
+// with a cart that has two checkouts: "first" for one mug, and "second" for two.
+type scenario struct {
+	Name           string
+	Price          json.RawMessage // of a mug; 1400 if absent, and none if null. If it is 0 or null, there is no provider.
+	WithoutCapture bool            // the provider has no Capture method
+	Steps          []scenarioStep
+	Sold           string       // the checkout that is completed in the end, if any
+	Payments       []shop.State // the provider's payments in the end, oldest first
+}
+
+type scenarioStep struct {
+	// Do is one of:
+	//   - pay, resume, cancel: call the helper
+	//   - webhook: resume Payment
+	//   - change: move Payment to the state To, as a shopper or a bank does
+	//   - post: send Body to Path below the checkout, as the shop's staff might
+	//   - wait: let a minute pass
+	//   - expire: let the checkouts expire
+	Do       string
+	Checkout string // "first" if absent
+	Payment  int    // counts the provider's payments from 1
+	To       shop.State
+	Path     string
+	Body     json.RawMessage
+
+	Card     shop.State        // the state of a payment after its confirmation
+	Provider map[string]effect // replaces methods during this call
+	Times    int               // the number of concurrent calls
+
+	Want     string // an outcome, "unknown" or "error"
+	SoldBy   string
+	Refunded bool
+	WaitsFor string // the checkout that is being paid, if it is another one
+	OrderID  string // if it is not the helper's
+
+	Attempt  string       // the state of the checkout's payment afterward, or "none"
+	Payments []shop.State // the provider's payments afterward
+}
+
+// An effect replaces a provider's method. The zero value accepts the call and does nothing.
+type effect struct {
+	To    shop.State
+	Fails bool
+}
+
+func TestScenarios(t *testing.T) {
+	file, err := os.ReadFile("testdata/payments.json")
+	must(err)
+	decoder := json.NewDecoder(bytes.NewReader(file))
+	decoder.DisallowUnknownFields()
+	var scenarios []scenario
+	must(decoder.Decode(&scenarios))
+
+	// A bubble has no subtests, and a node for each scenario would be slow.
+	withCartd(t, func(t *testing.T, server *cartd) {
+		for _, sc := range scenarios {
+			runScenario(t, server, server, sc, sc.Name)
+			runScenario(t, server, latestAttemptOnly{server}, sc, sc.Name+" (0.3.0)")
+		}
+	})
+}
+
+// scenarioRun is the state of a scenario.
+type scenarioRun struct {
+	scenario
+	t        *testing.T
+	server   *cartd
+	bank     *bank
+	payments *shop.Payments
+	ids      map[string]string // of the checkouts, by name
+}
+
+func runScenario(t *testing.T, server *cartd, transport client.HttpRequestDoer, sc scenario, name string) {
+	price := euros(1400)
+	if string(sc.Price) == "null" {
+		price = nil
+	} else if sc.Price != nil {
+		must(json.Unmarshal(sc.Price, &price.Amount))
+	}
+	ids := server.openCheckouts(2, price)
+	r := scenarioRun{sc, t, server, newBank(), server.payments(), map[string]string{"first": ids[0], "second": ids[1]}}
+	r.Name = name
+	r.payments.HTTP = transport
+	r.payments.OrderID = func(_ context.Context, c *client.Checkout) (string, error) { return "order-" + c.ID, nil }
+
+	for i, step := range sc.Steps {
+		id := r.ids[cmp.Or(step.Checkout, "first")]
+		r.perform(i+1, step, id)
+		if step.Payments != nil && !slices.Equal(r.bank.states(), step.Payments) {
+			t.Errorf("%s, step %d: the payments are %v, want %v", name, i+1, r.bank.states(), step.Payments)
+		}
+		if state := attemptState(r.read(id)); step.Attempt != "" && state != step.Attempt {
+			t.Errorf("%s, step %d: the attempt is %s, want %s", name, i+1, state, step.Attempt)
+		}
+	}
+	r.checkEnd()
+}
+
+func (r scenarioRun) perform(number int, step scenarioStep, id string) {
+	switch step.Do {
+	case "change":
+		r.bank.set(r.bank.payment(step.Payment), step.To)
+	case "post":
+		r.post(id, step.Path, step.Body)
+	case "wait":
+		<-time.After(time.Minute)
+	case "expire":
+		<-time.After(checkoutTTL)
+	default:
+		var calls sync.WaitGroup
+		for range max(step.Times, 1) {
+			calls.Go(func() {
+				result, err := r.call(step, id)
+				if got, want := summarize(result, err), r.expected(step, id); got != want {
+					r.t.Errorf("%s, step %d: got %+v and error %v, want %+v", r.Name, number, got, err, want)
+				}
+			})
+		}
+		calls.Wait()
+	}
+}
+
+func (r scenarioRun) call(step scenarioStep, id string) (shop.Result, error) {
+	var provider shop.Provider
+	if r.Price == nil {
+		provider = scripted{r.bank.card(step.Card), step.Provider}
+	}
+	if r.WithoutCapture {
+		provider = struct{ shop.Provider }{provider}
+	}
+	ctx := r.t.Context()
+	switch step.Do {
+	case "pay":
+		return r.payments.Pay(ctx, id, provider)
+	case "resume":
+		return r.payments.Resume(ctx, id, provider)
+	case "cancel":
+		return r.payments.Cancel(ctx, id, provider)
+	case "webhook":
+		return r.payments.ResumePayment(ctx, r.bank.payment(step.Payment), provider)
+	}
+	panic("unknown step " + step.Do)
+}
+
+// A summary is a result in a form that can be compared.
+type summary struct {
+	status, checkoutID, orderID, url, message, soldBy string
+	refunded                                          bool
+}
+
+func summarize(result shop.Result, err error) summary {
+	switch {
+	case errors.Is(err, shop.ErrUnknownOutcome):
+		return summary{status: "unknown"}
+	case err != nil:
+		return summary{status: "error"}
+	}
+	s := summary{status: string(result.Outcome), url: result.URL, message: result.Message, soldBy: result.SoldBy, refunded: result.Refunded}
+	if result.Checkout != nil {
+		s.checkoutID = result.Checkout.ID
+	}
+	if result.Outcome == shop.Completed && result.Checkout.OrderID != nil {
+		s.orderID = *result.Checkout.OrderID
+	}
+	return s
+}
+
+func (r scenarioRun) expected(step scenarioStep, id string) summary {
+	s := summary{status: step.Want, soldBy: r.ids[step.SoldBy], refunded: step.Refunded}
+	switch shop.Outcome(step.Want) {
+	case shop.Completed:
+		s.checkoutID = id
+		s.orderID = cmp.Or(step.OrderID, "order-"+id)
+	case shop.Processing:
+		s.checkoutID = cmp.Or(r.ids[step.WaitsFor], id)
+	case shop.ActionRequired:
+		s.url = verifyURL
+	case shop.Declined:
+		s.message = declineMessage
+	}
+	return s
+}
+
+// checkEnd requires that no attempt is pending, and that the shop has received the total of the checkout that it sold.
+func (r scenarioRun) checkEnd() {
+	if !slices.Equal(r.bank.states(), r.Payments) {
+		r.t.Errorf("%s: the payments are %v, want %v", r.Name, r.bank.states(), r.Payments)
+	}
+	var total int64
+	for name, id := range r.ids {
+		c := r.read(id)
+		completed := c.State == client.CheckoutStateCompleted
+		if completed != (name == r.Sold) || attemptState(c) == "pending" {
+			r.t.Errorf("%s: the %s checkout is %s, and its attempt is %s", r.Name, name, c.State, attemptState(c))
+		}
+		if completed {
+			total += c.Total.Amount
+		}
+	}
+	if received := r.bank.received(); received != total {
+		r.t.Errorf("%s: sold %d, but received %d", r.Name, total, received)
+	}
+}
+
+func attemptState(c *client.Checkout) string {
+	if c.Payment == nil {
+		return "none"
+	}
+	return string(c.Payment.State)
+}
+
+func (r scenarioRun) read(id string) *client.Checkout {
+	response, err := r.server.backEnd().GetCheckoutWithResponse(r.t.Context(), id)
+	must(err)
+	return response.JSON200
+}
+
+func (r scenarioRun) post(id, path string, body []byte) {
+	request, err := http.NewRequestWithContext(r.t.Context(), http.MethodPost, "http://cartd/v1/checkouts/"+id+path, bytes.NewReader(body))
+	must(err)
+	request.Header.Set("Authorization", "Bearer "+r.server.key)
+	request.Header.Set("Content-Type", "application/json")
+	session := client.Session{HTTP: r.server}
+	response, err := session.Do(request)
+	must(err)
+	must(response.Body.Close())
+}
+
+// scripted is a card with some methods replaced.
+type scripted struct {
+	card
+	effects map[string]effect
+}
+
+// call applies the effect that replaces a method, or else calls the original.
+func (s scripted) call(method string, p shop.Payment, original func(context.Context, shop.Payment) error) error {
+	e, replaced := s.effects[method]
+	if !replaced {
+		return original(context.Background(), p)
+	}
+	if e.To != "" {
+		s.set(p, e.To)
+	}
+	if e.Fails {
+		return errNoResponse
+	}
+	return nil
+}
+
+var errNoResponse = errors.New("no response")
+
+func (s scripted) Create(ctx context.Context, p shop.Payment, key string) (string, error) {
+	if s.effects["create"].Fails {
+		return "", errNoResponse
+	}
+	return s.card.Create(ctx, p, key)
+}
+
+func (s scripted) Confirm(ctx context.Context, p shop.Payment) (shop.Status, error) {
+	if s.effects["confirm"].Fails {
+		return shop.Status{}, errNoResponse
+	}
+	return s.card.Confirm(ctx, p)
+}
+
+func (s scripted) Retrieve(ctx context.Context, p shop.Payment) (shop.Status, error) {
+	if s.effects["retrieve"].Fails {
+		return shop.Status{}, errNoResponse
+	}
+	return s.card.Retrieve(ctx, p)
+}
+
+func (s scripted) Cancel(_ context.Context, p shop.Payment) error {
+	return s.call("cancel", p, s.card.Cancel)
+}
+
+func (s scripted) Capture(_ context.Context, p shop.Payment) error {
+	return s.call("capture", p, s.card.Capture)
+}
+
+// latestAttemptOnly shows checkouts as release 0.3.0 does: with the latest attempt, even if another one paid.
+type latestAttemptOnly struct{ *cartd }
+
+func (l latestAttemptOnly) Do(r *http.Request) (*http.Response, error) {
+	response, err := l.cartd.Do(r)
+	if err != nil {
+		return nil, err
+	}
+	body, err := io.ReadAll(response.Body)
+	must(errors.Join(err, response.Body.Close()))
+	var c client.Checkout
+	if json.Unmarshal(body, &c) == nil && c.OtherPayments != nil {
+		if last := c.OtherPayments[len(c.OtherPayments)-1]; last.Attempt > c.Payment.Attempt {
+			c.Payment = &last
+		}
+		c.OtherPayments = nil
+		body, err = json.Marshal(c)
+		must(err)
+		response.ContentLength = int64(len(body))
+	}
+	response.Body = io.NopCloser(bytes.NewReader(body))
+	return response, nil
+}

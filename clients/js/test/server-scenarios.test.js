@@ -1,0 +1,190 @@
+// Runs the payment scenarios that the Go helper runs too. api/shop/scenarios_test.go describes their format.
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { after, describe, test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
+import { Bank, declineMessage, verifyURL } from './bank.js';
+import { Cartd, until } from './harness.js';
+import { sdk } from './server-harness.js';
+
+/** @typedef {Record<string, any>} Entry A scenario, or one of its steps. */
+
+/** @type {Entry[]} */
+const scenarios = JSON.parse(readFileSync(new URL('../../../api/shop/testdata/payments.json', import.meta.url), 'utf8'));
+
+const [apiKey, keyHash] = execFileSync(process.env.CARTD, ['apikey', '--scope', 'storefront'], { encoding: 'utf8', stdio: 'pipe' }).split('\n');
+const keysFile = `${process.env.CARTD}-scenarios.keys`;
+writeFileSync(keysFile, keyHash);
+const [ordinary, expiring] = await Promise.all(['1h', '5s'].map((ttl) => new Cartd().start(`--api-keys-file=${keysFile}`, `--checkout-ttl=${ttl}`)));
+after(() => Promise.all([ordinary.kill(), expiring.kill()]));
+
+/** The state of a scenario. */
+class Run {
+  #scenario;
+  #node;
+  #latestAttemptOnly;
+  #bank = new Bank();
+  #carts;
+  /** The ids of the checkouts, by name. @type {Record<string, string>} */
+  #ids = {};
+  /** The time that `wait` steps have skipped, in ms. */
+  #waited = 0;
+
+  /**
+   * @param {Entry} scenario
+   * @param {Cartd} node
+   * @param {boolean} latestAttemptOnly shows checkouts as release 0.3.0 does: with the latest attempt, even if another one paid
+   */
+  constructor(scenario, node, latestAttemptOnly) {
+    this.#scenario = scenario;
+    this.#node = node;
+    this.#latestAttemptOnly = latestAttemptOnly;
+    this.#carts = sdk.createCartHandler({
+      url: node.url,
+      apiKey,
+      currency: 'EUR',
+      writeTimeout: 20_000, // Other tests may be loading the machine.
+      orderId: ({ id }) => `order-${id}`,
+      onError() {},
+      fetch: (url, init) => this.#fetch(url, init),
+    });
+  }
+
+  async run() {
+    await this.#openCheckouts();
+    for (const [i, step] of this.#scenario.steps.entries()) {
+      const id = this.#ids[step.checkout ?? 'first'];
+      const actual = { step: i + 1, results: await this.#perform(step, id) };
+      const expected = { step: i + 1, results: step.want && Array(step.times ?? 1).fill(this.#expected(step, id)) };
+      if (step.payments) {
+        actual.payments = this.#bank.statuses;
+        expected.payments = step.payments;
+      }
+      if (step.attempt) {
+        actual.attempt = (await this.#read(id)).payment?.state ?? 'none';
+        expected.attempt = step.attempt;
+      }
+      assert.deepEqual(actual, expected);
+    }
+    await this.#checkEnd();
+  }
+
+  async #openCheckouts() {
+    const { price = 1400 } = this.#scenario;
+    const unit_price = price === null ? undefined : { amount: price, currency: 'EUR' };
+    const cart = await this.#send('POST', '/carts', { currency: 'EUR' });
+    for (const name of ['first', 'second']) {
+      const added = await this.#send('POST', `/carts/${cart.body.id}/line-items`, { sku: 'MUG', unit_price });
+      const opened = await this.#send('POST', `/carts/${cart.body.id}/checkout`, {}, { 'Cart-Context': added.context });
+      this.#ids[name] = opened.body.id;
+    }
+  }
+
+  /** Performs a step, and returns the results of the helper's calls, if any. */
+  async #perform(/** @type {Entry} */ step, /** @type {string} */ id) {
+    switch (step.do) {
+      case 'change':
+        this.#bank.payments[step.payment - 1].status = step.to;
+        break;
+      case 'post':
+        await this.#send('POST', `/checkouts/${id}${step.path}`, step.body);
+        break;
+      case 'wait':
+        this.#waited += 60_000;
+        break;
+      case 'expire':
+        await setTimeout(Date.parse((await this.#read(id)).expires_at) - Date.now());
+        await until(async () => (await this.#read(id)).state === 'expired');
+        break;
+      default:
+        return Promise.all(Array.from({ length: step.times ?? 1 }, () => this.#call(step, id).then(summarize, () => ({ status: 'error' }))));
+    }
+  }
+
+  #call(/** @type {Entry} */ step, /** @type {string} */ id) {
+    const provider = 'price' in this.#scenario ? {} : this.#bank.card(step.card, step.provider);
+    if (this.#scenario.withoutCapture) delete provider.capture;
+    switch (step.do) {
+      case 'pay':
+        return this.#carts.pay(id, provider);
+      case 'resume':
+        return this.#carts.resumePayment(id, provider);
+      case 'cancel':
+        return this.#carts.cancelPayment(id, provider);
+      case 'webhook':
+        return this.#carts.resumePayment(id, provider, this.#bank.payments[step.payment - 1]);
+    }
+    throw new Error(`unknown step ${step.do}`);
+  }
+
+  #expected(/** @type {Entry} */ { want: status, orderId, waitsFor, soldBy, refunded = false }, /** @type {string} */ id) {
+    const details = {
+      completed: { checkoutId: id, orderId: orderId ?? `order-${id}` },
+      processing: { checkoutId: this.#ids[waitsFor] ?? id },
+      'action-required': { url: verifyURL },
+      declined: { message: declineMessage },
+      closed: { soldBy: this.#ids[soldBy], refunded },
+    };
+    return { status, ...details[status] };
+  }
+
+  /** Requires that no attempt is pending, and that the shop has received the total of the checkout that it sold. */
+  async #checkEnd() {
+    assert.deepEqual(this.#bank.statuses, this.#scenario.payments ?? []);
+    const totals = [];
+    for (const [name, id] of Object.entries(this.#ids)) {
+      const { state, total, payment } = await this.#read(id);
+      assert.equal(state === 'completed', name === this.#scenario.sold, `the ${name} checkout is ${state}`);
+      assert.notEqual(payment?.state, 'pending');
+      if (state === 'completed' && total.amount) totals.push(total.amount);
+    }
+    assert.deepEqual(this.#bank.kept, totals);
+  }
+
+  /** Sends the helper's request. The node's clock cannot be set, so attempts are dated back by the time waited. */
+  async #fetch(/** @type {string} */ url, /** @type {RequestInit} */ init) {
+    const response = await fetch(url, init);
+    const dateBack = (key, value) => (key === 'started_at' && value ? new Date(Date.parse(value) - this.#waited) : value);
+    const body = JSON.parse(await response.text(), dateBack);
+    if (this.#latestAttemptOnly && body.other_payments) {
+      const last = body.other_payments.at(-1);
+      if (last.attempt > body.payment.attempt) body.payment = last;
+      delete body.other_payments;
+    }
+    return Response.json(body, { status: response.status });
+  }
+
+  async #read(/** @type {string} */ id) {
+    return (await this.#send('GET', `/checkouts/${id}`)).body;
+  }
+
+  /** Sends a request with the shop's rights, which must succeed. */
+  async #send(/** @type {string} */ method, /** @type {string} */ path, /** @type {object=} */ body, /** @type {object=} */ more) {
+    const headers = { Authorization: `Bearer ${apiKey}`, 'Content-Type': 'application/json', ...more };
+    const response = await fetch(`${this.#node.url}/v1${path}`, { method, headers, body: JSON.stringify(body) });
+    const text = await response.text();
+    assert.ok(response.ok, text);
+    return { body: JSON.parse(text), context: response.headers.get('Cart-Context') };
+  }
+}
+
+/** Returns a result in a form that can be compared. */
+function summarize(/** @type {Record<string, any>} */ result) {
+  const { status, checkout } = result;
+  if (status === 'completed') return { status, checkoutId: checkout.id, orderId: checkout.order_id };
+  return status === 'unknown' ? { status } : result;
+}
+
+/** Declares the tests for some scenarios. */
+function declare(/** @type {Entry[]} */ some, /** @type {Cartd} */ node) {
+  for (const scenario of some) {
+    test(scenario.name, () => new Run(scenario, node, false).run());
+    test(`${scenario.name} (0.3.0)`, () => new Run(scenario, node, true).run());
+  }
+}
+
+const expires = (/** @type {Entry} */ scenario) => scenario.steps.some((step) => step.do === 'expire');
+
+describe('payments', () => declare(scenarios.filter((scenario) => !expires(scenario)), ordinary));
+describe('payments that outlast their checkout', { concurrency: true }, () => declare(scenarios.filter(expires), expiring));
