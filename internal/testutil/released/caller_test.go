@@ -1,9 +1,11 @@
 package released
 
 import (
+	"cmp"
 	"fmt"
 	"go/types"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -13,12 +15,21 @@ import (
 type caller struct {
 	mayGrow []string          // interfaces that may gain methods, so the program does not implement them
 	imports map[string]string // import names by path
+	aliases map[string]string // the exported names of internal types, which the program cannot import
 	uses    []string
 }
 
 // writeCaller returns the source of a program that uses every exported name of packages.
 func writeCaller(packages []*types.Package, mayGrow ...string) string {
-	c := caller{mayGrow: mayGrow, imports: make(map[string]string)}
+	c := caller{mayGrow: mayGrow, imports: make(map[string]string), aliases: make(map[string]string)}
+	for _, p := range packages {
+		for _, name := range p.Scope().Names() {
+			o := p.Scope().Lookup(name)
+			if _, isType := o.(*types.TypeName); isType && o.Exported() && isInternalType(o.Type()) {
+				c.aliases[types.TypeString(types.Unalias(o.Type()), c.qualify)] = c.qualify(p) + "." + name
+			}
+		}
+	}
 	for _, p := range packages {
 		for _, name := range p.Scope().Names() {
 			if o := p.Scope().Lookup(name); o.Exported() {
@@ -33,13 +44,27 @@ func writeCaller(packages []*types.Package, mayGrow ...string) string {
 	return fmt.Sprintf("package main\n%sfunc main() {}\nfunc _() {\n%s\n}\n", &imports, strings.Join(c.uses, "\n"))
 }
 
-func (c *caller) qualify(p *types.Package) string {
-	c.imports[p.Path()] = strings.NewReplacer("cartd/", "", "/", "_", ".", "_", "-", "_").Replace(p.Path())
-	return c.imports[p.Path()]
+func isInternal(path string) bool { return strings.Contains(path+"/", "/internal/") }
+
+// isInternalType reports whether t, or the target of the alias t, is declared in an internal package.
+func isInternalType(t types.Type) bool {
+	named, ok := types.Unalias(t).(*types.Named)
+	return ok && named.Obj().Pkg() != nil && isInternal(named.Obj().Pkg().Path())
 }
 
+func (c *caller) qualify(p *types.Package) string {
+	name := strings.NewReplacer("cartd/", "", "/", "_", ".", "_", "-", "_").Replace(p.Path())
+	if !isInternal(p.Path()) {
+		c.imports[p.Path()] = name
+	}
+	return name
+}
+
+var qualifiedName = regexp.MustCompile(`\w+\.\w+`)
+
 func (c *caller) typeString(t types.Type) string {
-	return strings.ReplaceAll(types.TypeString(t, c.qualify), "#rv", "rv") // the compiler names some results #rv1, #rv2 and so on
+	text := strings.ReplaceAll(types.TypeString(t, c.qualify), "#rv", "rv") // the compiler names some results #rv1, #rv2 and so on
+	return qualifiedName.ReplaceAllStringFunc(text, func(name string) string { return cmp.Or(c.aliases[name], name) })
 }
 
 func (c *caller) use(format string, args ...any) {
@@ -53,7 +78,8 @@ func (c *caller) assertPointsTo(pointer string, t types.Type) {
 }
 
 func (c *caller) object(name string, o types.Object) {
-	switch t := o.Type(); o.(type) {
+	name, t := instantiate(name, o.Type())
+	switch o.(type) {
 	case *types.Const:
 		c.assertPointsTo("new("+name+")", types.Default(t))
 		if types.Default(t) == t {
@@ -70,8 +96,20 @@ func (c *caller) object(name string, o types.Object) {
 	}
 }
 
+// instantiate returns an instance of a generic function or type, with its name. It returns any other as it is.
+func instantiate(name string, t types.Type) (string, types.Type) {
+	generic, ok := t.(interface{ TypeParams() *types.TypeParamList })
+	if !ok || generic.TypeParams().Len() == 0 {
+		return name, t
+	}
+	// No declaration uses complex64, so a type parameter that was replaced by a fixed type is noticed.
+	count := generic.TypeParams().Len()
+	instance, _ := types.Instantiate(nil, t, slices.Repeat([]types.Type{types.Typ[types.Complex64]}, count), false) // only validation can fail
+	return name + "[" + strings.Repeat("complex64,", count) + "]", instance
+}
+
 func (c *caller) typeName(name string, t types.Type) {
-	if alias, ok := t.(*types.Alias); ok {
+	if alias, ok := t.(*types.Alias); ok && !isInternalType(t) {
 		c.assertPointsTo("new("+name+")", alias.Rhs())
 		return
 	}

@@ -64,7 +64,7 @@ func importable(t *testing.T, dir string) (packages []*types.Package) {
 		return output(t, dir, "go", append([]string{"list", "-buildvcs=false"}, args...)...)
 	}
 	paths := strings.Fields(list("-f", `{{if and .GoFiles (ne .Name "main")}}{{.ImportPath}}{{end}}`, "./..."))
-	paths = slices.DeleteFunc(paths, func(path string) bool { return strings.Contains(path+"/", "/internal/") })
+	paths = slices.DeleteFunc(paths, isInternal)
 	exports := make(map[string]string) // one call for all, because each call checks every dependency
 	for line := range strings.SplitSeq(list(append([]string{"-export", "-f", "{{.ImportPath}} {{.Export}}"}, paths...)...), "\n") {
 		path, file, _ := strings.Cut(line, " ")
@@ -94,6 +94,8 @@ type owner struct{ Email string }
 type Cart struct{ owner; Units int }
 type Store interface{ Load() Cart }
 type Server interface{ Serve() }
+type Event[T any] struct{ Data T }
+func As[T any](Store) (capability T) { return }
 func Open(name string) {}
 func (Cart) Total() int64 { return 0 }
 func (*Cart) Clear() {}
@@ -133,6 +135,8 @@ func TestCallerDetectsBreakingChanges(t *testing.T) {
 		{"Units int", "Units int32", true},
 		{"Units int", "Units int; lines []int", true},
 		{"int64", "int", true},
+		{"Data T", "Data any", true},
+		{"capability T", "capability *T", true},
 		{"(Cart) Total", "(*Cart) Total", true},
 		{"Load() Cart", "Load() Cart; Close()", true},
 	} {
@@ -146,13 +150,38 @@ func TestCallerDetectsBreakingChanges(t *testing.T) {
 	}
 }
 
+func TestCallerChecksAliasesOfInternalTypes(t *testing.T) {
+	shopWith := func(fields string) *types.Package {
+		p, err := typeCheckAs("shop/internal/engine", "package engine; type Status struct{ Next *Status; "+fields+" }", nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		shop, err := typeCheck(`package shop; import "shop/internal/engine"; type Status = engine.Status`, singleImporter{p})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return shop
+	}
+	source := writeCaller([]*types.Package{shopWith("Carts int")})
+	for fields, breaks := range map[string]bool{"Carts int": false, "Carts, Lines int": false, "Carts int32": true, "": true} {
+		if _, err := typeCheck(source, singleImporter{shopWith(fields)}); (err != nil) != breaks {
+			t.Errorf("with the fields %q: unexpected type check result: %v", fields, err)
+		}
+	}
+}
+
+// typeCheck checks a package whose import path does not matter.
 func typeCheck(source string, imports types.Importer) (*types.Package, error) {
+	return typeCheckAs("shop", source, imports)
+}
+
+func typeCheckAs(path, source string, imports types.Importer) (*types.Package, error) {
 	files := token.NewFileSet()
 	file, err := parser.ParseFile(files, "", source, 0)
 	if err != nil {
 		return nil, err
 	}
-	return (&types.Config{Importer: imports}).Check(file.Name.Name, files, []*ast.File{file}, nil)
+	return (&types.Config{Importer: imports}).Check(path, files, []*ast.File{file}, nil)
 }
 
 // singleImporter is a types.Importer that returns the same package for every path.
