@@ -10,6 +10,8 @@ import (
 
 // Types that have moved to package rules, where they are documented.
 //
+// Deprecated: Use the names in package rules.
+//
 //nolint:revive // each is documented under its new name
 type (
 	State         = rules.State
@@ -46,6 +48,8 @@ type (
 )
 
 // Constants that have moved to package rules.
+//
+// Deprecated: Use the names in package rules.
 const (
 	NotFound            = rules.NotFound
 	LineNotFound        = rules.LineNotFound
@@ -87,6 +91,8 @@ const (
 )
 
 // Variables that have moved to package rules.
+//
+// Deprecated: Use the names in package rules.
 var (
 	DefaultLimits  = rules.DefaultLimits
 	LastID         = rules.LastID
@@ -94,31 +100,49 @@ var (
 	ErrMalformedID = rules.ErrMalformedID
 )
 
-// NewID is [rules.NewID].
+// NewID is the former name of [rules.NewID].
+//
+// Deprecated: Use [rules.NewID].
 func NewID() ID { return rules.NewID() }
 
-// ParseID is [rules.ParseID].
+// ParseID is the former name of [rules.ParseID].
+//
+// Deprecated: Use [rules.ParseID].
 func ParseID(text string) (ID, error) { return rules.ParseID(text) }
 
-// LineOf is [rules.LineOf].
+// LineOf is the former name of [rules.LineOf].
+//
+// Deprecated: Use [rules.LineOf].
 func LineOf(key string) (id LineID, sku string) { return rules.LineOf(key) }
 
-// ParseLineID is [rules.ParseLineID].
+// ParseLineID is the former name of [rules.ParseLineID].
+//
+// Deprecated: Use [rules.ParseLineID].
 func ParseLineID(text string) (LineID, error) { return rules.ParseLineID(text) }
 
-// NewToken is [rules.NewToken].
+// NewToken is the former name of [rules.NewToken].
+//
+// Deprecated: Use [rules.NewToken].
 func NewToken() Token { return rules.NewToken() }
 
-// ParseToken is [rules.ParseToken].
+// ParseToken is the former name of [rules.ParseToken].
+//
+// Deprecated: Use [rules.ParseToken].
 func ParseToken(text string) (Token, error) { return rules.ParseToken(text) }
 
-// ParseContext is [rules.ParseContext].
+// ParseContext is the former name of [rules.ParseContext].
+//
+// Deprecated: Use [rules.ParseContext].
 func ParseContext(cart ID, text string) (*Context, error) { return rules.ParseContext(cart, text) }
 
-// Version is [rules.Version].
+// Version is the former name of [rules.Version].
+//
+// Deprecated: Use [rules.Version].
 func Version(s *State) uint64 { return rules.Version(s) }
 
 // Types that have moved to package store, where they are documented.
+//
+// Deprecated: Use the names in package store.
 //
 //nolint:revive // each is documented under its new name
 type (
@@ -138,6 +162,8 @@ type (
 )
 
 // Constants that have moved to package store.
+//
+// Deprecated: Use the names in package store.
 const (
 	Default    = store.Default
 	Database   = store.Database
@@ -145,6 +171,8 @@ const (
 )
 
 // Errors that have moved to package store.
+//
+// Deprecated: Use the names in package store. ErrNoRoom is [store.ErrUnavailable].
 var (
 	ErrDamaged    = store.ErrDamaged
 	ErrIncomplete = store.ErrIncomplete
@@ -154,11 +182,17 @@ var (
 	ErrNoRoom     = store.ErrUnavailable
 )
 
-// InRegions is [store.InRegions].
+// InRegions is the former name of [store.InRegions].
+//
+// Deprecated: Use [store.InRegions].
 func InRegions(n int) Durability { return store.InRegions(n) }
 
-// ParseDurability is [store.ParseDurability].
+// ParseDurability is the former name of [store.ParseDurability].
+//
+// Deprecated: Use [store.ParseDurability].
 func ParseDurability(s string) (Durability, error) { return store.ParseDurability(s) }
 
-// VersionHash is [store.VersionHash].
+// VersionHash is the former name of [store.VersionHash].
+//
+// Deprecated: Use [store.VersionHash].
 func VersionHash(id ID, s *crdt.State) uint64 { return store.VersionHash(id, s) }

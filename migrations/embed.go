@@ -1,4 +1,6 @@
 // Package migrations embeds the database schemas as goose migrations, with one directory per database.
+//
+// This package is frozen: it keeps its exported names, and gets no new API. New code goes into internal packages.
 package migrations
 
 import "embed"

@@ -1,5 +1,7 @@
 // Package postgres implements [store.Store] on a PostgreSQL database.
 //
+// This package is frozen: it keeps its exported names, and gets no new API. New code goes into internal packages.
+//
 // # Commits
 //
 // Commit joins the changes of each cart with the cart's stored snapshot. It writes the snapshots of the whole batch in

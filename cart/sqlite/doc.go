@@ -1,6 +1,8 @@
 // Package sqlite implements [store.Store] in a local directory, with a SQLite database and a write-ahead journal of its
 // own.
 //
+// This package is frozen: it keeps its exported names, and gets no new API. New code goes into internal packages.
+//
 // # Commits
 //
 // Commit encodes the deltas of a batch, for any number of carts, and appends them to the journal with one write and one

@@ -2,6 +2,8 @@
 // connects in the same way as package cart/postgres, directly or through a pooler. Each transaction takes one round
 // trip.
 //
+// This package is frozen: it keeps its exported names, and gets no new API. New code goes into internal packages.
+//
 // # Synchronous standbys
 //
 // If a commit's wait for the standby is interrupted, the commit is visible on the primary but would be lost in a
