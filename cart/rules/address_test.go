@@ -70,7 +70,7 @@ func TestInvalidAddresses(t *testing.T) {
 	}{
 		{Update{ShippingAddress: new(&Address{})}, "/shipping_address/country"},
 		{Update{ShippingAddress: new(&Address{Country: "UK"})}, "/shipping_address/country"},
-		{Update{BillingAddress: new(&Address{Country: "de"})}, "/billing_address/country"},
+		{Update{BillingAddress: new(&Address{Country: "zz"})}, "/billing_address/country"},
 		{Update{BillingAddress: new(&Address{Country: "DE", Name: "a\x00b"})}, "/billing_address/name"},
 		{Update{BillingAddress: new(&Address{Country: "DE", PostalCode: strings.Repeat("1", MaxAddressField+1)})}, "/billing_address/postal_code"},
 		{Update{ShippingOption: new(new(strings.Repeat("x", MaxShippingOption+1)))}, "/shipping_option"},

@@ -226,10 +226,10 @@ func (c Update) apply(e *edit, _ string, _ bool) (*crdt.Delta, error) {
 		e.event.Write(d, registerEmail, email, email == "")
 	}
 	if c.ShippingAddress != nil {
-		write(registerShippingAddress, (*c.ShippingAddress).encode())
+		write(registerShippingAddress, (*c.ShippingAddress).normalized().encode())
 	}
 	if c.BillingAddress != nil {
-		write(registerBillingAddress, (*c.BillingAddress).encode())
+		write(registerBillingAddress, (*c.BillingAddress).normalized().encode())
 	}
 	if c.ShippingOption != nil {
 		option := trimmed(c.ShippingOption)
