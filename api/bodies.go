@@ -78,8 +78,8 @@ func (p *parser) metadata() (patch rules.MetadataPatch) {
 	return patch
 }
 
-// detail parses the named field (metadata, unit_price, adjustable, title or image_url) into d. All but metadata are
-// field errors unless the caller is allowed to set prices.
+// detail parses the named field (metadata, unit_price, adjustable, hold_price, title or image_url) into d. All but
+// metadata are field errors unless the caller is allowed to set prices.
 func (p *parser) detail(name string, d *rules.Details, allowed pricingAllowed) {
 	switch name {
 	case "metadata":
@@ -90,9 +90,10 @@ func (p *parser) detail(name string, d *rules.Details, allowed pricingAllowed) {
 			d.UnitPrice = &placeholderPrice
 		}
 	case "adjustable":
-		if d.Adjustable = p.boolean(); !allowed {
-			p.invalid("the field adjustable requires an API key with the storefront scope")
-		}
+		d.Adjustable = p.priceFlag(name, allowed)
+		return
+	case "hold_price":
+		d.HoldPrice = p.priceFlag(name, allowed)
 		return
 	case "title":
 		d.Title = new(p.string())
@@ -103,6 +104,15 @@ func (p *parser) detail(name string, d *rules.Details, allowed pricingAllowed) {
 		// Released versions of cartload look for "not taken from this caller".
 		p.invalid("the fields unit_price, title and image_url are not taken from this caller; setting them requires an API key with the storefront scope")
 	}
+}
+
+// priceFlag parses a boolean field that qualifies a price.
+func (p *parser) priceFlag(name string, allowed pricingAllowed) bool {
+	value := p.boolean()
+	if !allowed {
+		p.invalid("the field %s requires an API key with the storefront scope", name)
+	}
+	return value
 }
 
 // placeholderPrice replaces an invalid price, so that it is not also reported as missing.
@@ -120,7 +130,7 @@ func (p *parser) sku() string {
 	return placeholderSKU
 }
 
-var lineItemFields = []string{"sku", "quantity", "options", "unit_price", "title", "image_url", "metadata", "adjustable"}
+var lineItemFields = []string{"sku", "quantity", "options", "unit_price", "title", "image_url", "metadata", "adjustable", "hold_price"}
 
 // lineItem parses a LineItemAdd object.
 func (p *parser) lineItem(allowed pricingAllowed) rules.Add {
@@ -202,7 +212,8 @@ func (p *parser) cartPatch() (c rules.Update) {
 // of quantity_delta.
 func (p *parser) linePatch(line rules.LineRef, maxDelta int64, allowed pricingAllowed) []rules.Step {
 	var quantity, delta *int64
-	var described, flagged bool
+	var described bool
+	var flag string // the name of a field that requires unit_price
 	describe := rules.Describe{Line: line}
 	p.object(func(name string) {
 		switch name {
@@ -219,8 +230,9 @@ func (p *parser) linePatch(line rules.LineRef, maxDelta int64, allowed pricingAl
 			describe.Metadata, described = p.mergePatch(), true
 		case "unit_price":
 			p.detail(name, &describe.Details, allowed)
-		case "adjustable":
-			if flagged = !p.null(); flagged {
+		case "adjustable", "hold_price":
+			if !p.null() {
+				flag = name
 				p.detail(name, &describe.Details, allowed)
 			}
 		default:
@@ -233,8 +245,8 @@ func (p *parser) linePatch(line rules.LineRef, maxDelta int64, allowed pricingAl
 	switch {
 	case quantity != nil && delta != nil:
 		p.invalid("the fields quantity and quantity_delta cannot be combined")
-	case flagged && !priced: // also if it is false, which would not withdraw the flag
-		p.invalidMember("adjustable", "the field adjustable belongs to a price; send it with unit_price")
+	case flag != "" && !priced: // also if it is false, which would not withdraw the flag
+		p.invalidMember(flag, "the field "+flag+" belongs to a price; send it with unit_price")
 	case quantity == nil && delta == nil && !described && !priced:
 		p.invalid("one of quantity, quantity_delta, unit_price or metadata is required")
 	case quantity != nil:
@@ -337,7 +349,7 @@ func (p *parser) operation(allowed pricingAllowed) (o operation) {
 	case byID && line.Options != nil:
 		p.invalid("the field options can be combined with sku, but not with line_item_id")
 	case detailed && o.kind != "add" && o.kind != "set":
-		p.invalid("only add and set operations accept unit_price, adjustable, title, image_url and metadata")
+		p.invalid("only add and set operations accept unit_price, adjustable, hold_price, title, image_url and metadata")
 	}
 	switch {
 	case counted && (o.kind == "remove" || o.kind == "clear"):

@@ -22,6 +22,7 @@ func FuzzBodies(f *testing.F) {
 		`{"shipping_address":{"city":"Köln","country":"DE"},"billing_address":null}`, `{"unit_price":null,"adjustable":true}`,
 		`{"expected_total":{"amount":1,"currency":"EUR"},"adjustments":[{"type":"tax","included":false}],"private_metadata":{}}`,
 		`{"quantity_delta":-3,"metadata":null}`,
+		`{"billing_address":{"line1":"a\r\nb\u2028","line2":"\n","country":"ic"}}`, `{"sku":"A","hold_price":true}`,
 		`{"operations":[{"type":"set","sku":"A","quantity":0},{"type":"clear","operation_id":"0b6f8a52-6f5c-4f0e-9d7a-9f0f3a1c2b3d"}]}`,
 		`{"sku":"\ud800"}`, `{"a":-0.0e+10}`, `[[[[`, `"`, `{"sku":"` + "\xc2\x85" + `"}`,
 	} {

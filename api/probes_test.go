@@ -152,7 +152,7 @@ func (g *generator) sized(s *openapi3.Schema, n int) any {
 		}
 		return list
 	case len(s.Properties) > 0:
-		names := slices.DeleteFunc(sortedKeys(s.Properties), func(name string) bool { return name == "adjustable" })
+		names := slices.DeleteFunc(sortedKeys(s.Properties), func(name string) bool { return slices.Contains(priceFlags, name) })
 		return g.fill(s, object{}, names[:n]...)
 	}
 	o := object{}
@@ -167,6 +167,9 @@ var excluded = map[string][]string{
 	"sku": {"line_item_id"}, "options": {"line_item_id"}, "line_item_id": {"sku", "options"},
 	"quantity": {"quantity_delta"}, "quantity_delta": {"quantity"},
 }
+
+// priceFlags are the fields that need a unit_price. The document states this only in prose.
+var priceFlags = []string{"adjustable", "hold_price"}
 
 // complete adds all required fields and a random choice of optional fields to o.
 func (g *generator) complete(s *openapi3.Schema, o object) object {
@@ -183,11 +186,12 @@ func (g *generator) complete(s *openapi3.Schema, o object) object {
 			g.fill(s, o, name)
 		}
 	}
-	// adjustable needs a price. This too is stated only in prose.
-	if price, said := o["unit_price"]; said && price == nil && present("adjustable") {
-		delete(o, "adjustable")
-	} else if _, flagged := o["adjustable"]; flagged {
-		g.fill(s, o, "unit_price")
+	for _, flag := range priceFlags {
+		if price, said := o["unit_price"]; said && price == nil && present(flag) {
+			delete(o, flag)
+		} else if _, flagged := o[flag]; flagged {
+			g.fill(s, o, "unit_price")
+		}
 	}
 	return o
 }

@@ -15,7 +15,8 @@ func usesHoldPrice(r *http.Request) bool {
 	return false
 }
 
-// needsLenientAddress reports whether r may have an address that older nodes reject.
+// needsLenientAddress reports whether r has an address, which an older node may reject or store without normalizing it.
+// A false positive is harmless: the request is then handled by a node that does not own the cart.
 func needsLenientAddress(r *http.Request) bool {
 	return r.Pattern == cartRoute && r.Method == http.MethodPatch && hasField(r, "", "shipping_address", "billing_address")
 }

@@ -82,6 +82,9 @@ func (r LineRef) append(b []byte) []byte {
 }
 
 func (c Details) append(b []byte) []byte {
+	if c.HoldPrice {
+		b = append(b, 3) // differs from all values of the next byte
+	}
 	if c.Adjustable {
 		b = append(b, 2) // differs from both values of the next byte
 	}

@@ -183,6 +183,9 @@ func (f *faults) details(d Details) {
 	if d.Adjustable && d.UnitPrice == nil {
 		f.add("/adjustable", "the field adjustable belongs to a price, so it must be sent together with unit_price")
 	}
+	if d.HoldPrice && d.UnitPrice == nil {
+		f.add("/hold_price", "the field hold_price belongs to a price, so it must be sent together with unit_price")
+	}
 	if d.Title != nil {
 		f.text("/title", "the title", *d.Title, oneLine, MaxTitle)
 	}

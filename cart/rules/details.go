@@ -15,6 +15,9 @@ type Details struct {
 	// Adjustable lets the shopper change the quantity at UnitPrice, which a back end sets. A later price does not
 	// inherit it.
 	Adjustable bool
+	// HoldPrice makes UnitPrice a back-end price even if it equals the price in the products file, so that it does not
+	// follow the file. A later price does not inherit it.
+	HoldPrice bool
 }
 
 // MetadataPatch is a JSON merge patch (RFC 7396) for metadata.
@@ -50,7 +53,7 @@ func (c Details) write(e *edit, d *crdt.Delta, key string) error {
 			flag = adjustableMark
 		}
 		e.writePrice(d, key, c.UnitPrice.Amount)
-		if e.ownPrice(key, *c.UnitPrice) {
+		if e.ownPrice(key, c) {
 			e.event.WriteLine(d, key, registerOwnPrice, flag, false)
 		}
 	}

@@ -67,14 +67,14 @@ func (e *edit) takeFromCatalog(d *crdt.Delta, key string, has crdt.Registers, ov
 	update(registerImage, p.image)
 }
 
-// ownPrice reports whether an explicit price is a back-end price: one that a trusted caller set and that is not the
-// price in the products file.
-func (e *edit) ownPrice(key string, price Money) bool {
+// ownPrice reports whether the price in explicit is a back-end price: one that a trusted caller set, and that is either
+// held or not the price in the products file.
+func (e *edit) ownPrice(key string, explicit Details) bool {
 	if !e.Trusted {
 		return false
 	}
 	amount, listed := e.filePrice(key)
-	return !listed || amount != price.Amount
+	return explicit.HoldPrice || !listed || amount != explicit.UnitPrice.Amount
 }
 
 // pricedByBackEnd reports whether a line has a back-end price. The flag register applies only to a price written by the
