@@ -35,7 +35,7 @@
 //
 // [ClientWithResponses.QuoteCartWithResponse] returns the cart with current prices and its total.
 // [ClientWithResponses.OpenCheckoutWithResponse] opens a checkout for the cart as the session last saw it; pass
-// [ExpectTotal] with the total that the shopper saw. If the cart or its prices have changed, the returned [Problem]
+// [ExpectQuote] with the quote that the shopper saw. If the cart or its prices have changed, the returned [Problem]
 // contains the current cart and quote. Show them to the shopper, remove any lines listed in [Problem.NotForSale], and
 // open the checkout again.
 //

@@ -57,13 +57,3 @@ func setBody(r *http.Request, value any) error {
 	r.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(content)), nil }
 	return rewind(r)
 }
-
-// Opening returns a [RequestEditorFn] that adds a body to a request that opens a checkout.
-//
-// Nodes of earlier releases ignore the body. Their checkouts have no Total, so check it before you charge.
-func Opening(body CheckoutCreate) RequestEditorFn {
-	return func(_ context.Context, r *http.Request) error { return setBody(r, body) }
-}
-
-// ExpectTotal is an [Opening] that only states the total that the shopper saw.
-func ExpectTotal(total Money) RequestEditorFn { return Opening(CheckoutCreate{ExpectedTotal: &total}) }
