@@ -104,7 +104,9 @@ inBrowser('a code, shipping and tax make up the total, which is charged once aft
   const id = new URL(page.url()).searchParams.get('cart');
   const opened = page.waitForRequest('**/checkout');
   await press(page, 'Buy €56.92');
-  assert.deepEqual((await opened).postDataJSON(), { expected_total: { amount: 5692, currency: 'EUR' } });
+  const { quote_id, ...opening } = (await opened).postDataJSON();
+  assert.ok(quote_id);
+  assert.deepEqual(opening, { expected_total: { amount: 5692, currency: 'EUR' } });
   await press(page, 'Decline the card');
   await expectText(cart(page), /Card declined/);
   await press(page, 'Buy €56.92');

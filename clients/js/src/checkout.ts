@@ -88,13 +88,18 @@ export function checkouts({ client, signal, quotes, saved }: Tab, request: Ident
 
   return {
     async checkout(options?: CheckoutOptions) {
-      const opening = confirmed(options);
-      const { quote_id, expected_total } = opening;
+      const shown = client.current;
+      let { quote_id, expected_total } = confirmed(options);
       await savedAsShown();
       const { key, context } = client;
       if (!key) throw errorOf({ type: '/problems/validation-failed', detail: 'The cart is empty.' });
+      // A quote's id is valid for one cart, and a login may have moved the shopper to another meanwhile.
+      const movedUnchanged = key.id !== shown.id && deliveryOf(client.current) === deliveryOf(shown);
+      if (movedUnchanged && expected_total) quote_id = undefined;
+
       const path = `/carts/${encodeURIComponent(key.id)}/checkout`;
-      const checkout = await sendOpening(opening, (body) => call('POST', path, key, { 'Cart-Context': context }, quote_id || expected_total ? body : undefined));
+      const checkout = await sendOpening({ quote_id, expected_total }, (body) =>
+        call('POST', path, key, { 'Cart-Context': context }, quote_id || expected_total ? body : undefined));
       // An older node ignores the body, and returns a checkout without a total.
       const unconfirmed = expected_total ? checkout.total?.amount !== expected_total.amount : quote_id && !checkout.total;
       if (unconfirmed) throw errorOf({ type: '/problems/total-unconfirmed', detail: 'The shop could not confirm the total. Try again.' });

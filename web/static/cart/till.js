@@ -41,7 +41,7 @@ export class Till {
     this.#place = place;
   }
 
-  /** Opens a checkout of the displayed cart at the displayed total, and passes it to `pay`. */
+  /** Opens a checkout of the displayed cart, address and total, and passes it to `pay`. The client adds the quote's id. */
   async open(/** @type {(checkout: Checkout) => unknown} */ pay) {
     this.outcome.value = null;
     this.busy.value = true;
