@@ -119,13 +119,14 @@ done
 request PATCH "$cart/line-items/$(field id | sed -n 2p)" -H "$json" -d '{"unit_price":{"amount":1200,"currency":"EUR"},"adjustable":true}'
 expect status "$status" 200
 
-# A quote has the total to show on the cart page.
+# A quote has the total to show on the cart page. Its id also covers the email, the addresses and the shipping option.
 request POST "$cart/quote"
 expect status "$status" 200
 total=$(printf '%s\n' "$body" | sed 's/.*"total":\({[^}]*}\).*/\1/')
+quote_id=$(printf '%s\n' "$body" | sed -n 's/.*"messages":.*"id":\("[^"]*"\).*/\1/p') # absent until all nodes are upgraded
 
 # A checkout contains exactly the units that the customer has seen. Units added during payment stay in the cart.
-request POST "$cart/checkout" -H "$json" -d "{\"expected_total\":$total}"
+request POST "$cart/checkout" -H "$json" -d "{\"quote_id\":${quote_id:-null},\"expected_total\":$total}"
 expect status "$status" 201
 checkout=$(header Location)
 request POST "$cart/line-items" -H "$json" -d '{"sku":"MUG"}'
