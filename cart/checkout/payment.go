@@ -29,7 +29,7 @@ var (
 )
 
 // StartPayment starts a payment attempt, and returns the checkout with that attempt as its Payment. Until the attempt
-// ends, no other checkout can sell the same units, so completing this checkout cannot be refused. If an attempt is
+// ends, no other checkout of the cart can be sold, so completing this checkout cannot be refused. If an attempt is
 // already pending, StartPayment returns that one, and started is false. Only a back end may call it; other callers get
 // [ErrNotFound].
 //
