@@ -77,6 +77,7 @@ func (s *Store) withBreaker(ctx context.Context, operation func() error) error {
 	}
 	begin := time.Now()
 	err = operation()
+	s.reaper.observe(err)
 	switch {
 	case becameReadOnly(err):
 		s.recordResponse()

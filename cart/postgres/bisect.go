@@ -51,6 +51,9 @@ func (s *Store) commitOrBisectLocked(ctx context.Context, all []*cartChanges, re
 // single cart as slow, and returns err instead of waiting for further timeouts. The caller must hold s.writeMu.
 func (s *Store) handleTimeoutLocked(ctx context.Context, all []*cartChanges, rejected *rejections, err error) error {
 	if !isClientTimeout(err) {
+		if ended, _ := s.reaper.reap(ctx); ended { // the reaper's own loop reports errors
+			return err // the caller retries sooner than it would for a rejected cart
+		}
 		free, err := s.skipLockedRowsLocked(ctx, all, rejected)
 		switch {
 		case err != nil || len(free) == 0:
@@ -171,6 +174,7 @@ func (s *Store) skipLockedRowsLocked(ctx context.Context, all []*cartChanges, re
 		if locked[p.id] {
 			rejected.carts[p.id] = errLocked
 			s.markSlowLocked(p.id)
+			s.reaper.observe(errLocked)
 		} else {
 			free = append(free, p)
 		}

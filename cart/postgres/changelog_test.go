@@ -80,7 +80,7 @@ func trimLog(t *testing.T, s *Store, age time.Duration) {
 // beginWith starts a transaction that writes each cart in its own statement.
 func beginWith(t *testing.T, s *Store, carts ...*basket) pgx.Tx {
 	t.Helper()
-	tx, err := s.writers.Begin(background)
+	tx, err := s.writers.Pool.Begin(background) // without the limit on idle time
 	if err != nil {
 		t.Fatal(err)
 	}

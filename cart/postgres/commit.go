@@ -206,6 +206,11 @@ func (s *Store) commitLocked(ctx context.Context, all []*cartChanges) error {
 			lastErr = err
 			s.hasLabelColumns.Store(false)
 			continue
+		case err != nil && locking && isBrokenConn(err) && !isClientTimeout(err):
+			// The transaction may have been ended because this node or its link is slow. An attempt without locks may
+			// take longer.
+			locking, lastErr = false, err
+			continue
 		case err != nil && !reconnected && isBrokenConn(err):
 			// A server restart breaks all pooled connections, so reconnect once. If the server did execute the
 			// statement, the retry sees different revisions and reads the rows again.

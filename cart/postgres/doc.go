@@ -77,6 +77,14 @@
 // none are, the server is slow or the whole table is locked. Commit then returns immediately, and the following
 // statements are half as large. A cart that times out even on its own is committed after all others from then on.
 //
+// # Stalled nodes
+//
+// A node that freezes or vanishes inside a transaction must not keep its locks. A transaction of several round trips
+// therefore sets idle_in_transaction_session_timeout for itself, in the same message as BEGIN. That timeout does not fire
+// while the server waits for the rest of a batch, or for the client to read a result. A [Store] or [Sidecar] whose
+// statement has timed out looks for sessions of cartd in these two states, and terminates them. If their node is alive,
+// it sees a broken connection, which is safe to retry.
+//
 // # Damaged and newer data
 //
 // Load returns [store.ErrDamaged] for a damaged snapshot or fragment, and leaves it unchanged. Further deltas for a

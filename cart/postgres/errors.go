@@ -65,7 +65,7 @@ func retryable(err error) error {
 // condition or the network.
 func isRejection(err error) bool {
 	var e *pgconn.PgError
-	if !errors.As(err, &e) || errors.As(err, new(*pgconn.ConnectError)) {
+	if !errors.As(err, &e) || errors.As(err, new(*pgconn.ConnectError)) || isSessionTimeout(err) {
 		return false
 	}
 	switch e.Code {
@@ -131,7 +131,7 @@ func mayBeSetUpLater(err error) bool {
 func isBrokenConn(err error) bool {
 	var e *pgconn.PgError
 	if errors.As(err, &e) {
-		return e.Code == "57P01" || e.Code == "57P02" // shutdown or crash
+		return e.Code == "57P01" || e.Code == "57P02" || isSessionTimeout(err) // shutdown, termination or crash
 	}
 	var scan pgx.ScanArgError
 	if errors.As(err, &scan) {

@@ -60,7 +60,7 @@ func migrate(ctx context.Context, src *source, opts Options) (m Migration, err e
 func migrateSchema(ctx context.Context, src *source, opts Options, schema fs.FS, versions string) (m Migration, err error) {
 	c := src.config.ConnConfig.Copy()
 	s := opts.forMigration(c)
-	db := stdlib.OpenDB(*c,
+	connector := stdlib.GetConnector(*c,
 		stdlib.OptionBeforeConnect(func(_ context.Context, c *pgx.ConnConfig) error {
 			src.renew(c)
 			return nil
@@ -74,6 +74,7 @@ func migrateSchema(ctx context.Context, src *source, opts Options, schema fs.FS,
 			}
 			return err
 		}))
+	db := sql.OpenDB(limitedConnector{connector})
 	defer func() { err = errors.Join(err, db.Close()) }()
 	if err := checkTransactions(ctx, db); err != nil {
 		return m, src.explain(err)

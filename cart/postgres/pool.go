@@ -184,10 +184,10 @@ func (p *pool) Exec(ctx context.Context, sql string, args ...any) (pgconn.Comman
 	return rows.CommandTag(), rows.Err()
 }
 
-// Begin starts a multi-statement transaction.
+// Begin starts a multi-statement transaction, which the server ends if this node stalls.
 func (p *pool) Begin(ctx context.Context) (pgx.Tx, error) {
 	return withConnection(p, func() (pgx.Tx, error) {
-		tx, err := p.Pool.Begin(ctx)
+		tx, err := p.BeginTx(ctx, limitedTx)
 		if err != nil || !p.pooled.Load() {
 			return tx, err
 		}

@@ -126,7 +126,7 @@ func TestPoolerTimeout(t *testing.T) {
 	b := newBasket()
 	commit(t, s, b.add(t, "apples"))
 	locker := open(t, server.URL, Options{})
-	tx, err := locker.writers.Begin(background)
+	tx, err := locker.writers.Pool.Begin(background) // without the limit on idle time
 	if err != nil {
 		t.Fatal(err)
 	}

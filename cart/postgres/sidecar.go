@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"net"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -32,6 +33,10 @@ type Sidecar struct {
 	source *source
 	hosts  int // number of hosts in the URL
 	pool   *pool
+
+	reaper  *reaper
+	stop    context.CancelFunc
+	running sync.WaitGroup
 }
 
 // NewSidecar returns a [Sidecar], a connection pool for tables other than those of carts (such as the ledger's) in the
@@ -61,11 +66,18 @@ func NewSidecar(url string, opts Options) (*Sidecar, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Sidecar{opts, src, len(hosts(config)), p}, nil
+	running, stop := context.WithCancel(context.Background())
+	s := &Sidecar{opts: opts, source: src, hosts: len(hosts(config)), pool: p, reaper: newReaper(p, opts), stop: stop}
+	s.running.Go(func() { s.reaper.run(running) })
+	return s, nil
 }
 
 // Close waits for running operations and closes all connections.
-func (s *Sidecar) Close() { s.pool.Close() }
+func (s *Sidecar) Close() {
+	s.stop()
+	s.running.Wait()
+	s.pool.Close()
+}
 
 // MaxConns returns the size of the connection pool.
 func (s *Sidecar) MaxConns() int { return int(s.source.config.MaxConns) }
@@ -91,6 +103,7 @@ func (s *Sidecar) Transact(ctx context.Context, level pgx.TxIsoLevel, queue func
 	if isUnreachable(err) || becameReadOnly(err) || isClientTimeout(err) && ctx.Err() == nil {
 		s.pool.Reset() // the other connections have the same problem
 	}
+	s.reaper.observe(err)
 	return err
 }
 

@@ -78,6 +78,7 @@ type Store struct {
 	writers *pool // separate from readers, so that loads cannot delay commits
 	readers *pool
 	loads   loadQueue
+	reaper  *reaper
 
 	breaker      *breaker
 	lastResponse atomic.Int64 // when the database last responded, in Unix nanoseconds
@@ -85,7 +86,7 @@ type Store struct {
 	isSetUp      bool         // accessed only by Open and later by probe
 	emptySince   time.Time    // when probe first found the tables missing; zero while they exist
 	stop         context.CancelFunc
-	running      sync.WaitGroup // the probe, recheck and label goroutines
+	running      sync.WaitGroup // the background goroutines
 
 	fingerprint  atomic.Pointer[Landmarks]
 	timesEmptied atomic.Int64 // added to the incarnation
@@ -147,6 +148,7 @@ func Open(ctx context.Context, url string, opts Options) (*Store, error) {
 	s.running.Go(func() { s.recheckLoop(running) })
 	if !opts.ReadOnly {
 		s.running.Go(func() { s.labelLoop(running) })
+		s.running.Go(func() { s.reaper.run(running) })
 		s.running.Go(func() { s.foldLoop(running, cmp.Or(opts.foldAfter, foldAfter)) })
 	}
 	return s, nil
@@ -156,6 +158,7 @@ func (s *Store) open(ctx context.Context) (err error) {
 	if s.writers, err = newPool(s.source, s.opts, writers, true, s.opts.checkConnection); err != nil {
 		return err
 	}
+	s.reaper = newReaper(s.writers, s.opts)
 	if s.readers, err = newPool(s.source, s.opts, s.opts.Readers, false, s.identify); err != nil {
 		return err
 	}

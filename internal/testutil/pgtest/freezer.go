@@ -1,0 +1,188 @@
+package pgtest
+
+import (
+	"encoding/binary"
+	"fmt"
+	"io"
+	"net"
+	"net/url"
+	"sync"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// Freezer is a proxy on a loopback port that can stop at a chosen message of the PostgreSQL protocol. While it is frozen,
+// it forwards nothing in either direction and closes nothing, like a client that is suspended or has lost its network.
+type Freezer struct {
+	// URL reaches the database through the proxy.
+	URL string
+
+	network, address string
+	running          sync.WaitGroup
+
+	mu      sync.Mutex
+	trigger func(Message) bool
+	frozen  chan struct{} // closed when trigger has matched
+	thawed  chan struct{} // nil unless the proxy is frozen
+	conns   []net.Conn
+	closed  bool
+}
+
+// Message is a message from a client, such as a Query ('Q'), Parse ('P'), Bind ('B'), Execute ('E') or Sync ('S').
+type Message struct {
+	Type byte
+	Body []byte
+}
+
+// NewFreezer starts a proxy in front of the server or pooler at a URL.
+func NewFreezer(tb testing.TB, target string) *Freezer {
+	tb.Helper()
+	config, err := pgconn.ParseConfig(target)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	u, err := url.Parse(target)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		tb.Fatal(err)
+	}
+	query := u.Query()
+	query.Del("host")
+	query.Del("port")
+	query.Set("sslmode", "disable")
+	u.Host, u.RawQuery = listener.Addr().String(), query.Encode()
+
+	f := &Freezer{URL: u.String()}
+	f.network, f.address = pgconn.NetworkAddress(config.Host, config.Port)
+	f.running.Go(func() { f.accept(listener) })
+	tb.Cleanup(func() {
+		_ = listener.Close()
+		f.close()
+	})
+	return f
+}
+
+// FreezeBefore freezes all connections before the first message for which trigger returns true. The channel is closed
+// when that happens. Calls of trigger do not overlap.
+func (f *Freezer) FreezeBefore(trigger func(Message) bool) <-chan struct{} {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.trigger, f.frozen = trigger, make(chan struct{})
+	return f.frozen
+}
+
+// Thaw forwards the data that was held back, and continues normally.
+func (f *Freezer) Thaw() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.thawed != nil {
+		close(f.thawed)
+	}
+	f.trigger, f.thawed = nil, nil
+}
+
+func (f *Freezer) close() {
+	f.mu.Lock()
+	f.closed = true
+	for _, c := range f.conns {
+		_ = c.Close()
+	}
+	f.mu.Unlock()
+	f.Thaw()
+	f.running.Wait()
+}
+
+func (f *Freezer) accept(listener net.Listener) {
+	for {
+		client, err := listener.Accept()
+		if err != nil {
+			return
+		}
+		server, err := net.Dial(f.network, f.address)
+		if err != nil {
+			_ = client.Close()
+			continue
+		}
+		f.serve(client, server)
+	}
+}
+
+func (f *Freezer) serve(client, server net.Conn) {
+	hangUp := func() {
+		f.awaitThaw()
+		_ = client.Close()
+		_ = server.Close()
+	}
+	f.mu.Lock()
+	f.conns = append(f.conns, client, server)
+	closed := f.closed
+	f.mu.Unlock()
+	if closed {
+		hangUp()
+		return
+	}
+	f.running.Go(func() {
+		defer hangUp()
+		_ = f.forwardMessages(server, client) // ends when either side disconnects
+	})
+	f.running.Go(func() {
+		defer hangUp()
+		_, _ = io.Copy(thawedWriter{f, client}, server)
+	})
+}
+
+func (f *Freezer) forwardMessages(server io.Writer, client io.Reader) error {
+	const lengthSize, maxLength = 4, 1 << 30
+	// The startup message has no type.
+	for typeSize := 0; ; typeSize = 1 {
+		header := make([]byte, typeSize+lengthSize)
+		if _, err := io.ReadFull(client, header); err != nil {
+			return err
+		}
+		length := binary.BigEndian.Uint32(header[typeSize:])
+		if length < lengthSize || length > maxLength {
+			return fmt.Errorf("invalid message length %d", length)
+		}
+		body := make([]byte, length-lengthSize)
+		if _, err := io.ReadFull(client, body); err != nil {
+			return err
+		}
+		f.inspect(Message{header[0], body})
+		if _, err := (thawedWriter{f, server}).Write(append(header, body...)); err != nil {
+			return err
+		}
+	}
+}
+
+func (f *Freezer) inspect(m Message) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.trigger != nil && f.trigger(m) {
+		f.trigger, f.thawed = nil, make(chan struct{})
+		close(f.frozen)
+	}
+}
+
+func (f *Freezer) awaitThaw() {
+	f.mu.Lock()
+	thawed := f.thawed
+	f.mu.Unlock()
+	if thawed != nil {
+		<-thawed
+	}
+}
+
+// thawedWriter blocks writes while a Freezer is frozen.
+type thawedWriter struct {
+	freezer *Freezer
+	to      io.Writer
+}
+
+func (w thawedWriter) Write(b []byte) (int, error) {
+	w.freezer.awaitThaw()
+	return w.to.Write(b)
+}
