@@ -38,8 +38,17 @@ type copier struct {
 
 	timing  sync.Mutex
 	latency time.Duration // of the fastest query so far, which smaller pages cannot shorten
+}
 
-	rejected rejections
+// rejection is a pulled cart that the local store did not accept.
+type rejection struct {
+	id    rules.ID
+	cause error
+}
+
+func (c *copier) logRejection(r rejection) {
+	c.o.Logger.Error("the store rejects a cart from another region; skipping it and retrying later",
+		"region", c.region, "cart", r.id.String(), "error", r.cause)
 }
 
 func (p *Puller) newCopier(region string) *copier {
@@ -92,17 +101,23 @@ func (c *copier) readLog(ctx context.Context, after store.LogPosition) (page sto
 	return page, err
 }
 
+// copiedRange is the result of copyRange.
+type copiedRange struct {
+	Comparison
+	rejected []rejection
+}
+
 // copyRange copies the carts that q lists. local is as for [Puller.Compare]. took is a measure for the size of q.
-func (c *copier) copyRange(ctx context.Context, q versionsRequest, local []store.StoredVersion) (_ Comparison, took time.Duration, _ error) {
+func (c *copier) copyRange(ctx context.Context, q versionsRequest, local []store.StoredVersion) (_ copiedRange, took time.Duration, _ error) {
 	response, took, err := c.query(ctx, q)
 	if err != nil {
-		return Comparison{}, 0, err
+		return copiedRange{}, 0, err
 	}
 	remote, err := decodeVersions(response, q)
 	if err != nil {
-		return Comparison{}, 0, err
+		return copiedRange{}, 0, err
 	}
-	result := Comparison{Reached: q.last, Examined: len(remote)}
+	result := copiedRange{Comparison: Comparison{Reached: q.last, Examined: len(remote)}}
 	if len(remote) == 0 {
 		return result, took, nil
 	}
@@ -112,8 +127,8 @@ func (c *copier) copyRange(ctx context.Context, q versionsRequest, local []store
 	}
 	defer c.ranges.claim(ctx, c.o.Tasks.Scheduler(), remote[0].ID, highest)()
 	start, before := c.now(), c.pulled.Load()
-	if err := c.copyCarts(ctx, remote, local); err != nil {
-		return Comparison{}, 0, err
+	if result.rejected, err = c.copyCarts(ctx, remote, local); err != nil {
+		return copiedRange{}, 0, err
 	}
 	result.Pulled = int(c.pulled.Load() - before)
 	return result, max(took, (c.now()-start)/stepsPerRange), nil
@@ -131,23 +146,29 @@ func isTombstone(v store.StoredVersion) bool {
 	return v.Version == store.VersionHash(v.ID, &crdt.State{Erased: true})
 }
 
-// copyCarts makes the local store include the given remote versions. It reads the local versions if local is nil.
-func (c *copier) copyCarts(ctx context.Context, remote, local []store.StoredVersion) (err error) {
+// copyCarts makes the local store include the given remote versions, except those that it rejects. It reads the local
+// versions if local is nil.
+func (c *copier) copyCarts(ctx context.Context, remote, local []store.StoredVersion) (_ []rejection, err error) {
 	if local == nil {
 		if local, err = c.localVersions(ctx, idsOf(remote)); err != nil {
-			return err
+			return nil, err
 		}
 	}
 	wants := differing(remote, local)
 	parts := slices.Collect(slices.Chunk(wants, max(minPage, (len(wants)+lanes-1)/lanes)))
-	_, err = sched.Map(c.o.Tasks.Scheduler(), lanes, parts, func(wants []want) (_ struct{}, err error) {
-		for n := 0; len(wants) > 0 && err == nil; wants = wants[n:] {
-			n, err = c.copyStates(ctx, wants)
+	byLane, err := sched.Map(c.o.Tasks.Scheduler(), lanes, parts, func(wants []want) (all []rejection, _ error) {
+		for len(wants) > 0 {
+			n, rejected, err := c.copyStates(ctx, wants)
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, rejected...)
 			clear(wants[:n])
+			wants = wants[n:]
 		}
-		return struct{}{}, err
+		return all, nil
 	})
-	return err
+	return slices.Concat(byLane...), err
 }
 
 func (c *copier) localVersions(ctx context.Context, ids []rules.ID) (all []store.StoredVersion, _ error) {
@@ -180,7 +201,7 @@ func differing(remote, local []store.StoredVersion) (wants []want) {
 }
 
 // copyStates fetches and saves one page from the front of wants, and returns how many carts it covered.
-func (c *copier) copyStates(ctx context.Context, wants []want) (int, error) {
+func (c *copier) copyStates(ctx context.Context, wants []want) (covered int, _ []rejection, _ error) {
 	size, start := c.statePages.size(), c.now()
 	q, err := c.requestFor(ctx, wants[:min(size, len(wants))], size*bytesPerCart)
 	reading := c.now() - start
@@ -195,9 +216,10 @@ func (c *copier) copyStates(ctx context.Context, wants []want) (int, error) {
 	}
 	c.statePages.adapt(size, len(states) < len(wants), max(reading, took), err)
 	if err != nil {
-		return 0, err
+		return 0, nil, err
 	}
-	return len(states), c.save(ctx, wants, states)
+	rejected, err := c.save(ctx, wants, states)
+	return len(states), rejected, err
 }
 
 // requestFor returns a request for the first of wants. It reads up to about maxBytes of their local states.
@@ -242,7 +264,7 @@ func (c *copier) requestFor(ctx context.Context, wants []want, maxBytes int) (st
 }
 
 // save commits the valid ones of the encoded states, which correspond to the first of wants.
-func (c *copier) save(ctx context.Context, wants []want, states [][]byte) error {
+func (c *copier) save(ctx context.Context, wants []want, states [][]byte) (all []rejection, _ error) {
 	var changes []store.Change
 	for i, encoded := range states {
 		if len(encoded) == 0 {
@@ -255,15 +277,14 @@ func (c *copier) save(ctx context.Context, wants []want, states [][]byte) error 
 	for batch := range slices.Chunk(changes, saveBatch) {
 		rejected, err := c.o.Save(ctx, batch)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		c.pulled.Add(int64(len(batch) - len(rejected)))
 		for _, change := range batch {
-			if cause := rejected[change.ID]; cause != nil && c.rejected.add(change) {
-				c.o.Logger.Error("the store rejects a cart from another region; skipping it and retrying later",
-					"region", c.region, "cart", change.ID.String(), "error", cause)
+			if cause := rejected[change.ID]; cause != nil {
+				all = append(all, rejection{change.ID, cause})
 			}
 		}
 	}
-	return nil
+	return all, nil
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"cartd/crdt"
+	"cartd/internal/base/slots"
 )
 
 // checkInvariant checks the invariant in the package's documentation. The stores must not change meanwhile.
@@ -23,7 +24,8 @@ func checkInvariant(t *testing.T, local *fakeStore, us *remote, history []string
 	}
 	for id, state := range there.carts {
 		logged := slices.ContainsFunc(there.log, func(e logEntry) bool { return e.ID == id && e.number > checked })
-		if !covers(here.carts[id], state) && !logged && (!p.passing || compareIDs(id, p.after) <= 0) {
+		passed := !p.passing || compareIDs(id, p.after) <= 0
+		if !covers(here.carts[id], state) && !logged && passed && !p.rejected.has(slots.Of(id)) {
 			t.Fatalf("no pull will find cart %v after %q", id, history)
 		}
 	}
@@ -69,6 +71,14 @@ func runFailures(t *testing.T, seed uint64) {
 		{"remote backup", 8, func() { there = us.backup() }},
 		{"remote failover", 3, func() { us.failOver(there) }},
 		{"remote store emptied", 1, us.empty},
+		{"rejections", 6, func() {
+			local.locked(func() {
+				clear(local.rejected)
+				for range random.IntN(40) {
+					local.rejected[cartID(random.IntN(1+random.IntN(carts)))] = true
+				}
+			})
+		}},
 		{"trim", 2, us.trim},
 		{"outage", 4, func() { local.locked(func() { local.down = random.IntN(4) == 0 }) }},
 		{"partition", 4, func() { us.locked(func() { us.unreachable = random.IntN(4) == 0 }) }},
@@ -91,12 +101,12 @@ func runFailures(t *testing.T, seed uint64) {
 		checkInvariant(t, local, us, history)
 	}
 
-	local.locked(func() { local.down = false })
+	local.locked(func() { local.down, local.rejected = false, nil })
 	us.locked(func() { us.unreachable = false })
 	for i, n := range nodes {
 		n.locked(func() { n.follower = i > 0 })
 	}
-	sleep(time.Minute)
+	sleep(maxRejectedDelay + time.Minute)
 	nodes[0].awaitCurrent(t, "us")
 	assertCovers(t, local, us)
 }

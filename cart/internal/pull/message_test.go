@@ -33,7 +33,7 @@ func TestFormats(t *testing.T) {
 		"\x01\x01\xc4\x01p\xc3\xc2\x91" + version:                        encodeChanges(store.LogPage{Next: []byte("p"), More: true, Changes: twoCarts[1:]}),
 		"\x01\x02\x91" + version:                                         encodeVersions(twoCarts[1:]),
 		"\x01\x03\x92\xc4\x00\xc4\x01s":                                  encodeStates([][]byte{nil, []byte("s")}),
-		"\x01\xc4\x01p\xc3\xc4\x10\x01" + zeros + "\x10":                 progress{[]byte("p"), true, rules.ID{1}, 16}.encode(),
+		"\x01\xc4\x01p\xc3\xc4\x10\x01" + zeros + "\x10":                 progress{[]byte("p"), true, rules.ID{1}, 16, slotSet{}}.encode(),
 	} {
 		if string(got) != want {
 			t.Errorf("got %q, want %q", got, want)
@@ -109,7 +109,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add(encodeChanges(store.LogPage{Next: []byte("p"), Changes: twoCarts}))
 	f.Add(encodeVersions(twoCarts))
 	f.Add(encodeStates([][]byte{nil, []byte("s")}))
-	f.Add(progress{[]byte("p"), true, rules.ID{1}, 16}.encode())
+	f.Add(progress{[]byte("p"), true, rules.ID{1}, 16, slotSet{}}.encode())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		roundTrip := func(got any, err error, want any) {
 			if err != nil || !reflect.DeepEqual(got, want) {

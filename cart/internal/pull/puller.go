@@ -13,7 +13,6 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
-	"cartd/internal/base/retry"
 )
 
 const (
@@ -66,7 +65,7 @@ type Status struct {
 	FullPass  bool      // all carts are being compared
 	PassSlots int       // how many of the 4,096 slots the full pass has compared
 	Carts     int64     // how many states were pulled and saved
-	Rejected  int       // how many carts the store rejects
+	Rejected  int       // how many carts the store rejects; a lower bound until they have been retried
 	Err       error     // why the last attempt failed, or nil
 }
 
@@ -115,7 +114,6 @@ func (p *Puller) pullFrom(regions []string) {
 		if !found {
 			ctx, stop := context.WithCancel(p.o.Tasks.Context())
 			s := &source{copier: p.newCopier(region), stop: stop, compared: -1}
-			s.rejectedDelay = retry.Backoff{Min: eagerInterval, Max: maxRejectedDelay}
 			p.sources = slices.Insert(p.sources, i, s)
 			p.o.Tasks.Go(func() { s.run(ctx) })
 		}
@@ -131,7 +129,8 @@ func (p *Puller) Status() (all []Status) {
 	for _, s := range p.sources {
 		if s.latest.usesLog {
 			status := s.status
-			status.Region, status.Carts, status.Rejected = s.region, s.pulled.Load(), s.rejected.count()
+			status.Region, status.Carts = s.region, s.pulled.Load()
+			status.Current = s.caughtUp && status.Rejected == 0
 			all = append(all, status)
 		}
 	}
@@ -153,6 +152,10 @@ func (p *Puller) Compare(ctx context.Context, region string, after, last rules.I
 	if _, reachable := p.o.Regions.Losses(region); !reachable {
 		return Comparison{}, ErrUnreachable
 	}
-	c, _, err := p.newCopier(region).copyRange(ctx, versionsRequest{after, last, min(max(limit, 1), maxRows)}, local)
-	return c, err
+	copier := p.newCopier(region)
+	c, _, err := copier.copyRange(ctx, versionsRequest{after, last, min(max(limit, 1), maxRows)}, local)
+	for _, r := range c.rejected {
+		copier.logRejection(r)
+	}
+	return c.Comparison, err
 }

@@ -29,8 +29,6 @@ const (
 	maxRetryDelay = 2 * time.Second
 	// outageTime is how long pulls must fail before that is logged.
 	outageTime = 10 * time.Second
-
-	maxRejectedDelay = 10 * time.Minute
 )
 
 // errSuperseded means that the bookmark cannot be advanced, because another coordinator has done so or because the
@@ -55,23 +53,22 @@ type source struct {
 	reachable bool
 	unlogged  bool // nodes have written without logging since the bookmark was last deleted
 	stopped   bool
-	compared  int // a copy of progress.compared, or -1 until the bookmark has been read
+	compared  int  // a copy of progress.compared, or -1 until the bookmark has been read
+	caughtUp  bool // no change is known to be missing, apart from rejected carts
 	status    Status
 
 	// Only run uses the rest.
 	seen     conditions
-	loaded   bool // the next three are valid
+	loaded   bool // the next four are valid
 	bookmark store.Bookmark
 	progress progress
 	window   window
+	retries  retries
 
 	behind     bool // the log must be read to its end, and all entries checked
 	eagerUntil time.Duration
 	busyUntil  time.Duration
 	nextRound  time.Duration
-
-	rejectedDelay retry.Backoff
-	nextRejected  time.Duration
 
 	failingSince time.Duration // 0 while pulls succeed
 	outageLogged bool
@@ -101,7 +98,8 @@ func (s *source) run(ctx context.Context) {
 	}
 }
 
-// step reads the log if that is due, and compares one page of an open full pass. It returns the time until the next step.
+// step reads the log if that is due, and compares one page of an open full pass or of the rejected slots. It returns the
+// time until the next step.
 func (s *source) step(ctx context.Context) (pause time.Duration, _ error) {
 	s.mu.Lock()
 	latest, reachable, unlogged := s.latest, s.reachable, s.unlogged || !s.latest.usesLog
@@ -136,6 +134,9 @@ func (s *source) step(ctx context.Context) (pause time.Duration, _ error) {
 	if s.progress.passing {
 		return 0, s.continuePass(ctx)
 	}
+	if s.retryIsDue() {
+		return 0, s.continueRetry(ctx)
+	}
 	return s.nextRound - s.now(), nil
 }
 
@@ -156,6 +157,7 @@ func (s *source) load(ctx context.Context) error {
 func (s *source) restart() {
 	s.progress = decodeProgress(s.bookmark.Value)
 	s.window, s.behind = window{head: s.progress.position}, true
+	s.retries = retries{delay: retry.Backoff{Min: eagerInterval, Max: maxRejectedDelay}}
 	s.publish()
 }
 
@@ -211,9 +213,6 @@ func (s *source) round(ctx context.Context) error {
 			}
 		}
 	}
-	if err := s.retryRejected(ctx); err != nil {
-		return err
-	}
 	now := s.now()
 	if s.behind {
 		s.behind, s.eagerUntil = false, now+eagerTime
@@ -235,26 +234,16 @@ func (s *source) round(ctx context.Context) error {
 // check copies the carts of the window that are due, or all of them, and advances the bookmark.
 func (s *source) check(ctx context.Context, all bool) error {
 	for due := range slices.Chunk(s.window.due(s.now(), all), maxRows) {
-		if err := s.copyCarts(ctx, due, nil); err != nil {
+		rejected, err := s.copyCarts(ctx, due, nil)
+		if err != nil {
 			return err
 		}
+		s.noteRejected(rejected)
 		s.window.remove(due)
 	}
 	p := s.progress
 	p.position = s.window.checked()
 	return s.advance(ctx, p)
-}
-
-func (s *source) retryRejected(ctx context.Context) error {
-	if s.rejected.count() == 0 {
-		s.rejectedDelay.Reset()
-		return nil
-	}
-	if s.now() < s.nextRejected {
-		return nil
-	}
-	s.nextRejected = s.now() + s.rejectedDelay.Next()
-	return s.rejected.retry(func(carts []store.StoredVersion) error { return s.copyCarts(ctx, carts, nil) })
 }
 
 // startPass opens a full pass, which covers everything before position.
@@ -265,7 +254,9 @@ func (s *source) startPass(ctx context.Context, position store.LogPosition) erro
 	}
 	s.behind = true
 	s.publish()
-	if err := s.advance(ctx, progress{position: position, passing: true, compared: s.progress.compared}); err != nil {
+	p := s.progress
+	p.position, p.passing, p.after = position, true, rules.ID{}
+	if err := s.advance(ctx, p); err != nil {
 		return err
 	}
 	s.window = window{head: position}
@@ -274,10 +265,17 @@ func (s *source) startPass(ctx context.Context, position store.LogPosition) erro
 	return nil
 }
 
-func (s *source) continuePass(ctx context.Context) error {
+// copyPage copies the first page of the carts in (after, last].
+func (s *source) copyPage(ctx context.Context, after, last rules.ID) (copiedRange, error) {
 	size := s.rangePages.size()
-	c, took, err := s.copyRange(ctx, versionsRequest{s.progress.after, rules.LastID, size}, nil)
+	c, took, err := s.copyRange(ctx, versionsRequest{after, last, size}, nil)
 	s.rangePages.adapt(size, c.Examined == size, took, err)
+	s.noteRejected(c.rejected)
+	return c, err
+}
+
+func (s *source) continuePass(ctx context.Context) error {
+	c, err := s.copyPage(ctx, s.progress.after, rules.LastID)
 	if err == nil {
 		err = s.advance(ctx, s.progress.passed(c.Reached))
 	}
@@ -319,13 +317,16 @@ func (s *source) publish() {
 		s.compared = s.progress.compared
 	}
 	s.status.FullPass, s.status.PassSlots = s.progress.passing, slots.Of(s.progress.after)
-	s.status.Current = s.loaded && !s.behind && !s.progress.passing && s.latest == s.seen && !s.unlogged
+	s.status.Rejected = max(s.retries.carts, s.progress.rejected.len())
+	s.caughtUp = s.loaded && !s.behind && !s.progress.passing && s.latest == s.seen && !s.unlogged
 	s.reportLocked()
 }
 
+// reportLocked ignores rejected carts. They may stay rejected for weeks, and new nodes wait for this report before they
+// serve.
 func (s *source) reportLocked() {
 	if !s.stopped && s.latest.usesLog && s.compared >= 0 {
-		s.o.Regions.Pulled(s.region, s.latest.losses, s.compared, s.status.Current)
+		s.o.Regions.Pulled(s.region, s.latest.losses, s.compared, s.caughtUp)
 	}
 }
 
@@ -339,7 +340,7 @@ func (s *source) updateLocked(c conditions, reachable bool) {
 	s.latest, s.reachable = c, reachable
 	s.unlogged = s.unlogged || !c.usesLog
 	if changed {
-		s.status.Current = false
+		s.caughtUp = false
 		s.reportLocked()
 	}
 }
