@@ -21,8 +21,11 @@ func newParser(r *http.Request) (*parser, error) {
 }
 
 // readBody returns the body that the bufferBody middleware has read, after checking its type, encoding and size. An
-// empty body needs no Content-Type.
+// empty body needs no Content-Type. The foreign body of an opening counts as empty.
 func readBody(r *http.Request) ([]byte, error) {
+	if hasForeignBody(r) {
+		return nil, nil
+	}
 	kind, _, err := singleHeader(r, "Content-Type")
 	if err != nil {
 		return nil, err
@@ -34,8 +37,6 @@ func readBody(r *http.Request) ([]byte, error) {
 	a, _ := r.Body.(*bufferedBody)
 	switch {
 	case r.ContentLength == 0, a != nil && a.Len() == 0:
-		return nil, nil
-	case r.Pattern == openRoute && a != nil && isBlank(a.Bytes()): // earlier releases accepted any body and type here
 		return nil, nil
 	case kind != contentType[0] && !isJSON(kind, r.Method):
 		return nil, &problem{kind: unsupportedMediaType, detail: "Content-Type must be application/json, in UTF-8"}
@@ -49,15 +50,6 @@ func readBody(r *http.Request) ([]byte, error) {
 		}
 	}
 	return bytes.TrimPrefix(a.Bytes(), []byte("\ufeff")), nil
-}
-
-// isBlank reports whether a body is one that HTTP libraries send if they are given nothing to send.
-func isBlank(body []byte) bool {
-	switch string(bytes.TrimSpace(body)) {
-	case "", "{}", "null", `""`:
-		return true
-	}
-	return false
 }
 
 // isJSON reports whether mediaType declares UTF-8 JSON. The merge patch type is accepted only for PATCH.
@@ -83,7 +75,11 @@ var bodyPool = sync.Pool{New: func() any { return new(bufferedBody) }}
 // next receives the body as a bufferedBody, unless the body is absent or its declared length is too large.
 func (s *Server) bufferBody(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.ContentLength == 0 || r.ContentLength > maxBody { // readBody rejects an oversized body without reading it
+		limit := int64(maxBody)
+		if r.Pattern == openRoute && contentEncoding(r) == "" {
+			limit = maxForeignBody
+		}
+		if r.ContentLength == 0 || r.ContentLength > limit { // readBody rejects an oversized body without reading it
 			next.ServeHTTP(w, r)
 			return
 		}
@@ -95,7 +91,11 @@ func (s *Server) bufferBody(next http.Handler) http.Handler {
 			bodyPool.Put(a)
 		}()
 		a.from = io.LimitedReader{R: body, N: maxBody + 1} // the extra byte detects an oversized body
-		if _, err := a.ReadFrom(&a.from); err != nil {
+		_, err := a.ReadFrom(&a.from)
+		if err == nil && a.Len() > maxBody && limit > maxBody {
+			err = a.discardForeign(body)
+		}
+		if err != nil {
 			// Do not reword this detail: released versions of the JavaScript client match it to retry the request.
 			s.fail(w, r, &problem{kind: malformedRequest, detail: "the body ended early", members: []byte(`,"body_incomplete":true`)})
 			return

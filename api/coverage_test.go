@@ -188,10 +188,11 @@ func TestSharedErrorsOnAllRoutes(t *testing.T) {
 		keyless.send(c.request(route, as("ada")...)).wantProblem(503, "customers-unavailable", "")
 		if operation.RequestBody != nil {
 			text := c.request(route, append(m.credentialsFor(route, c), "Content-Type", "text/plain")...)
-			text.Body, text.ContentLength = io.NopCloser(strings.NewReader("text")), 4
+			const body = "quote_id" // an opening ignores a body that names none of its fields
+			text.Body, text.ContentLength = io.NopCloser(strings.NewReader(body)), int64(len(body))
 			m.send(text).wantProblem(415, "unsupported-media-type", "")
 			large := c.request(route, append(m.credentialsFor(route, c), "Content-Type", "application/json")...)
-			large.ContentLength = maxBody + 1
+			large.Body, large.ContentLength = io.NopCloser(strings.NewReader(body+strings.Repeat(" ", maxBody+1-len(body)))), maxBody+1
 			m.send(large).wantProblem(413, "body-too-large", "")
 		}
 	}

@@ -70,7 +70,7 @@ func TestFurtherTokens(t *testing.T) {
 	m.do("GET", c.path, "", c.credentials...).want(200)
 }
 
-// The body of an opening is either honored or rejected, also if another node forwards it.
+// A body with one of the opening's fields is either honored or rejected, also if another node forwards it.
 func TestOpeningBody(t *testing.T) {
 	m, c := openPricedShop(t)
 	for _, node := range []*shop{m.shop, m.forwardingTo(&handlerOwner{Handler: m.handler})} {
@@ -80,7 +80,7 @@ func TestOpeningBody(t *testing.T) {
 		fee := func(amount string) string {
 			return `{"adjustments":[{"type":"fee","label":"Wrap","amount":` + amount + `}]}`
 		}
-		node.openWith(c, `{"total":`+eur(2249)+`}`, m.storefront...).wantProblem(400, "malformed-request", "")
+		node.openWith(c, `{"quote_id":null,"total":`+eur(2249)+`}`, m.storefront...).wantProblem(400, "malformed-request", "")
 		node.openWith(c, fee(eur(20)), m.storefront...).wantContains(`"total":` + eur(120))
 		node.openWith(c, fee(eur(-101)), m.storefront...).wantProblem(422, "validation-failed", "/adjustments")
 		node.openWith(c, fee(`{"amount":20,"currency":"USD"}`), m.storefront...).wantProblem(409, "currency-mismatch", "/adjustments/0/amount/currency")

@@ -292,7 +292,9 @@ func (w *walk) checkOutcome(c call) (decided bool) {
 		}
 		valid = true
 	}
-	valid = valid || c.path == openRoute && c.name == " null" // accepted as no body, as earlier releases did
+	if c.path == openRoute && c.parameter == nil { // a body that names none of the opening's fields is ignored
+		valid = valid || !slices.ContainsFunc(openingFields, func(name string) bool { return bytes.Contains(c.body, []byte(name)) })
+	}
 	var right bool
 	switch place, _, _ := strings.Cut(c.name, " "); {
 	case a.status < 400:
