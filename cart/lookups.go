@@ -3,6 +3,8 @@ package cart
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
 	"time"
 
 	"go.opentelemetry.io/otel/attribute"
@@ -90,6 +92,29 @@ func (l *lookups) want(key string) {
 	item.asked = true
 	l.record(key, item)
 	l.wanted = append(l.wanted, key)
+}
+
+// confirm asks the shop for every item that the request has used, even if its cached listing is fresh. An item that the
+// shop was already asked for is not fetched again.
+func (l *lookups) confirm(ctx context.Context) {
+	for _, key := range slices.Sorted(maps.Keys(l.items)) {
+		l.want(key)
+	}
+	if !l.pending() {
+		return
+	}
+	keys := l.wanted
+	l.fetch(ctx)
+
+	// A fetch fails as a whole if one item does, but it caches the others. Their old listings must not be used.
+	for _, key := range keys {
+		if l.items[key].confirmed {
+			continue
+		}
+		if listing, freshness := l.pricing.live.Cached(l.currency, rules.ItemOf(key)); freshness == Fresh {
+			l.items[key] = knownItem{listing: listing, freshness: Fresh, asked: true}
+		}
+	}
 }
 
 // pending reports whether any item is waiting to be fetched.

@@ -76,8 +76,14 @@ func (p Prices) Check(state *crdt.State, texts bool) rules.PriceCheck {
 func (p Prices) Pending() bool { return p.live.pending() }
 
 // Fetch asks the shop for all pending items at once. If it does not respond, later checks report them as unanswered.
+//
+// If ctx is marked by [ForCheckout], Fetch also asks for the checked items whose listings are fresh, because they may
+// have sold out since. Those keep their listings if the shop does not respond.
 func (p Prices) Fetch(ctx context.Context) {
-	if p.Pending() {
+	switch {
+	case p.live != nil && IsCheckout(ctx):
+		p.live.confirm(ctx)
+	case p.Pending():
 		p.live.fetch(ctx)
 	}
 }

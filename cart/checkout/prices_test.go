@@ -143,11 +143,11 @@ func TestConflictHasTheQuoteOfItsCart(t *testing.T) {
 	h := m.guest(add("MUG", 1))
 	q := m.expecting(h, 1000)
 	m.conflicts(q, "MUG=1@1000", "1011")
-	m.called("", "checkout MUG=1@1000")
+	m.called("fetch MUG", "checkout MUG=1@1000")
 
 	m.do(h, rules.PutCode{Code: "TENTH"})
 	m.conflicts(q, "MUG=1@1000", "911")
-	m.called("", "checkout MUG=1@1000; display MUG=1@1000")
+	m.called("fetch MUG", "checkout MUG=1@1000; display MUG=1@1000")
 
 	m.do(h, rules.PutCode{Code: "STOLEN"})
 	m.conflicts(m.expecting(h, 911), "MUG=1@1000", "911 code_blocked")

@@ -76,10 +76,12 @@ func (r *request) display(ctx context.Context, state *rules.State) (*rules.State
 	return state, q, nil
 }
 
-// check compares state with the catalog. If that needs a call to the shop, the call also covers whole, if not nil.
+// check compares state with the catalog. If that needs a call to the shop, as it always does for a checkout, the call
+// also covers whole, if not nil.
 func (r *request) check(ctx context.Context, state, whole *rules.State) rules.PriceCheck {
 	check := r.prices.Check(state, r.texts)
-	if !r.prices.Pending() {
+	confirms := cart.IsCheckout(ctx) && r.service.pricer.HasLiveCatalog()
+	if !confirms && !r.prices.Pending() {
 		return check
 	}
 	if whole != nil && whole != state {

@@ -5,8 +5,8 @@
 // [Service.Quote] serves the cart page. It compares the cart with the catalog, writes the prices, titles and images that
 // differ, and asks the [Shop] for discounts, shipping and tax. If the shop does not respond, the quote has no total.
 //
-// An [Opening] does the same for the offer that a checkout is about to freeze. It never uses a stale listing or a cached
-// response, and fails if the shop does not respond.
+// An [Opening] does the same for the offer that a checkout is about to freeze. It always asks the shop, and fails if
+// that does not respond. The only exception is a catalog endpoint whose listings are still fresh in the cache.
 //
 // The catalog is asked at most once for either, and never while the cart is locked.
 package quote

@@ -113,6 +113,20 @@ func TestShoppersShareLookups(t *testing.T) {
 	})
 }
 
+func TestOpeningsShareALookupOfAFreshItem(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShop(t, sell(t, 50*time.Millisecond))
+		c := s.catalog()
+		mustFetch(t, t.Context(), c, item("P"))
+		var openings sync.WaitGroup
+		for range 100 {
+			openings.Go(func() { mustFetch(t, cart.ForCheckout(t.Context()), c, item("P")) })
+		}
+		openings.Wait()
+		s.wantRequests(2)
+	})
+}
+
 func TestLongCartsAreSplit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newShop(t, sell(t, 50*time.Millisecond))
