@@ -127,6 +127,8 @@ func (g *generator) value(field string, s *openapi3.Schema) any {
 		return fmt.Sprintf("%08X-0000-4000-8000-%012x", g.Uint32(), g.Uint32())
 	case len(s.OneOf) > 0:
 		return g.value(field, s.OneOf[g.pick(len(s.OneOf))].Value)
+	case g.plain && slices.Contains(s.Enum, "fee"): // unlike a discount, a fee may have any amount
+		return "fee"
 	case len(s.Enum) > 0:
 		return s.Enum[g.pick(len(s.Enum))]
 	case len(s.Properties) > 0:
@@ -176,6 +178,9 @@ func (g *generator) complete(s *openapi3.Schema, o object) object {
 	present := func(name string) bool {
 		v, has := o[name]
 		return has && (v != nil || !s.Properties[name].Value.Nullable)
+	}
+	if o["type"] == "discount" && !present("amount") { // the document states its sign only in prose
+		o["amount"] = object{"amount": -1.0, "currency": "EUR"}
 	}
 	g.fill(s, o, s.Required...)
 	for _, name := range sortedKeys(s.Properties) {

@@ -3,6 +3,8 @@ package checkout
 import (
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 
 	"cartd/cart/quote"
 	"cartd/cart/rules"
@@ -31,14 +33,38 @@ func (s *Service) price(ctx context.Context, q *OpenRequest, d *draft, opening *
 		return err
 	}
 	result, private, err := opening.Price(ctx, d.state, &d.view, q.Adjustments)
+	if result.Total != nil && s.needsExpectation(q, d) { // a quote without a total gives the shopper nothing to send
+		return errTotalRequired
+	}
 	if err == nil {
 		err = q.compare(&result, d.Currency)
 	}
 	if hasReason(err, Conflict) {
 		return &ConflictError{Err: err, Cart: d.state}
 	}
+	if err != nil {
+		return err
+	}
 	d.Adjustments, d.PrivateMetadata = result.Adjustments, rules.MergePairs(q.PrivateMetadata, private)
-	return err
+	d.dropUnofferedOption(result.ShippingOptions)
+	return nil
+}
+
+// needsExpectation reports whether q lacks the QuoteID or ExpectedTotal that a shopper must send if the total comes from
+// the shop's quote endpoint.
+func (s *Service) needsExpectation(q *OpenRequest, d *draft) bool {
+	return !q.Access.Trusted && q.QuoteID == "" && q.ExpectedTotal == nil && s.quotes.Asks(d.view.State())
+}
+
+// dropUnofferedOption removes the shipping option if the shop lists only others. The shop has then charged for one of
+// those, and only the adjustment says which.
+func (d *draft) dropUnofferedOption(offered []quote.ShippingOption) {
+	if d.ShippingOption == nil || len(offered) == 0 {
+		return
+	}
+	if !slices.ContainsFunc(offered, func(o quote.ShippingOption) bool { return o.ID == *d.ShippingOption }) {
+		d.ShippingOption = nil
+	}
 }
 
 // compare returns a conflict if the offer's quote is not the one that the caller expects.
@@ -75,10 +101,21 @@ func (s *Service) checkTerms(q *OpenRequest, d *draft) error {
 		return &rules.Error{Reason: rules.Invalid, Detail: "only the shop's back end may send adjustments and private_metadata"}
 	case asksShop && q.Adjustments != nil:
 		return &rules.Error{Reason: rules.Invalid, Pointer: "/adjustments", Detail: "the adjustments come from the shop's quote endpoint, so the request must not have any"}
-	case asksShop && !q.Access.Trusted && q.ExpectedTotal == nil && q.QuoteID == "" && d.view.Priced(): // without all prices, there was no total to see
-		return errTotalRequired
 	case own:
-		return (&quote.Response{Adjustments: q.Adjustments, PrivateMetadata: q.PrivateMetadata}).Check(&d.view)
+		return q.checkAdjustments(&d.view)
+	}
+	return nil
+}
+
+// checkAdjustments validates a back end's own adjustments and private metadata. Unlike a quote endpoint, the caller can
+// correct discounts that exceed the total, so those are invalid too.
+func (q *OpenRequest) checkAdjustments(offer *rules.View) error {
+	own := quote.Response{Adjustments: q.Adjustments, PrivateMetadata: q.PrivateMetadata}
+	if err := own.Check(offer); err != nil {
+		return err
+	}
+	if total, _ := quote.Total(offer.Subtotal, q.Adjustments); total < 0 && offer.Priced() {
+		return &rules.Error{Reason: rules.Invalid, Pointer: "/adjustments", Detail: fmt.Sprintf("the adjustments make the total negative: %d", total)}
 	}
 	return nil
 }

@@ -40,9 +40,11 @@ func (r *request) display(ctx context.Context, state *rules.State) (*rules.State
 	s := r.service
 	ctx, span := s.begin(ctx, Display)
 	defer span.End()
+	var view rules.View
 	if err := s.gate(); err != nil {
 		check := rules.Catalogs{}.Check(state, false)
-		return state, s.withoutShop(span, messagesOf(&check)), nil
+		view.Read(r.id, state, s.carts.Limits())
+		return state, s.withoutShop(span, &view, messagesOf(&check)), nil
 	}
 	check := r.check(ctx, state, nil)
 	answered := !check.Unanswered
@@ -60,16 +62,15 @@ func (r *request) display(ctx context.Context, state *rules.State) (*rules.State
 		state, check = repriced, r.prices.Check(repriced, false)
 	}
 	r.notForSale, messages = check.NotForSale, append(messages, messagesOf(&check)...)
-	var view rules.View
 	view.Read(r.id, state, s.carts.Limits())
 	var response Response
 	if answered && s.Asks(state) {
 		response, answered = r.askForDisplay(ctx, &view)
 	}
 	if !answered {
-		return state, s.withoutShop(span, messages), nil
+		return state, s.withoutShop(span, &view, messages), nil
 	}
-	q := assemble(&check, messages, &response)
+	q := assemble(&view, messages, &response)
 	if q.Total != nil {
 		q.ID = s.identify(&view, *q.Total)
 	}
@@ -128,7 +129,8 @@ func (s *Service) countUnavailable(span trace.Span) {
 }
 
 // withoutShop returns the quote for a cart whose total the shop has not confirmed.
-func (s *Service) withoutShop(span trace.Span, messages []Message) Quote {
+func (s *Service) withoutShop(span trace.Span, v *rules.View, messages []Message) Quote {
 	s.countUnavailable(span)
-	return Quote{Messages: append(messages, Message{Code: PricingUnavailable, Severity: Error, Detail: unavailableDetail})}
+	messages = append(messages, Message{Code: PricingUnavailable, Severity: Error, Detail: unavailableDetail})
+	return Quote{Messages: append(messages, emailMessages(v)...)}
 }

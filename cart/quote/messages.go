@@ -42,14 +42,58 @@ func messagesOf(check *rules.PriceCheck) (messages []Message) {
 	return messages
 }
 
-// assemble combines cartd's own findings about a cart with the shop's response.
-func assemble(check *rules.PriceCheck, own []Message, r *Response) Quote {
-	q := Quote{Adjustments: r.Adjustments, ShippingOptions: r.ShippingOptions, Messages: append(own, r.Messages...)}
-	if total, ok := Total(check.Subtotal, r.Adjustments); ok && len(check.Unpriced) == 0 && !check.Overflow {
+// assemble combines cartd's own findings about the cart v with the shop's response.
+func assemble(v *rules.View, own []Message, r *Response) Quote {
+	q := Quote{Adjustments: r.Adjustments, ShippingOptions: r.ShippingOptions}
+	q.Messages = slices.Concat(own, r.Messages, shippingMessages(v, r), emailMessages(v))
+	switch total, ok := Total(v.Subtotal, r.Adjustments); {
+	case !ok || !v.Priced():
+	case total < 0:
+		q.Messages = append(q.Messages, excessiveDiscounts(r.Adjustments)...)
+	default:
 		q.Total = &total
 	}
 	return q
 }
+
+// shippingMessages returns a message if the response lists shipping options, but not the cart's. This happens if the
+// shopper changes the address after choosing an option.
+func shippingMessages(v *rules.View, r *Response) []Message {
+	chosen, ok := v.ShippingOption()
+	offered := slices.ContainsFunc(r.ShippingOptions, func(o ShippingOption) bool { return o.ID == chosen })
+	if !ok || offered || len(r.ShippingOptions) == 0 {
+		return nil
+	}
+	m := Message{Code: shippingOptionUnavailable, Severity: Error, Detail: "the chosen shipping option is not available; choose another"}
+	if slices.ContainsFunc(r.Adjustments, func(a Adjustment) bool { return a.Type == Shipping }) {
+		m.Severity = Warning
+		m.Detail = "the chosen shipping option is not available, so the shop uses another"
+	}
+	return []Message{m}
+}
+
+// excessiveDiscounts returns the errors for adjustments that make a total negative: one for each discount code that
+// lowers the total, or a single one if the shop has named no code.
+func excessiveDiscounts(adjustments []Adjustment) (messages []Message) {
+	named := make(map[string]bool)
+	for _, a := range adjustments {
+		if !isDeduction(a) || a.DiscountCode == "" || named[a.DiscountCode] {
+			continue
+		}
+		named[a.DiscountCode] = true
+		messages = append(messages, Message{
+			Code: discountExceedsTotal, Severity: Error, DiscountCode: a.DiscountCode,
+			Detail: "with the code " + a.DiscountCode + ", the discounts exceed the total; remove the code or add more to the cart",
+		})
+	}
+	if len(messages) == 0 {
+		return []Message{{Code: discountExceedsTotal, Severity: Error, Detail: "the discounts exceed the total; add more to the cart"}}
+	}
+	return messages
+}
+
+// isDeduction reports whether a is a discount that lowers the total.
+func isDeduction(a Adjustment) bool { return a.Type == Discount && a.Amount < 0 && !a.Included }
 
 // Blocker returns the first message that prevents a checkout, or nil.
 func (q *Quote) Blocker() *Message {

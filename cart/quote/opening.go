@@ -28,7 +28,8 @@ var (
 // passed [Response.Check]. The quote's ID leaves those out, so that it is the one that [Service.Quote] returned.
 //
 // The error's reason is [Unavailable] if the shop does not respond, and [rules.CheckoutConflict] if the catalog
-// disagrees with the offer or the shop objects to it. Price never changes the cart.
+// disagrees with the offer or the quote has a [Quote.Blocker]. In the last case Price also returns the quote. It never
+// changes the cart.
 func (o *Opening) Price(ctx context.Context, state *rules.State, offer *rules.View, own []Adjustment) (Quote, []rules.Pair, error) {
 	s := o.request.service
 	ctx, span := s.begin(cart.ForCheckout(ctx), Checkout)
@@ -60,7 +61,7 @@ func (o *Opening) Price(ctx context.Context, state *rules.State, offer *rules.Vi
 		}
 		s.cache.forget(o.request.id) // or the cart page would go back to the total that this one replaces
 	}
-	q := assemble(&check, messagesOf(&check), &response)
+	q := assemble(offer, messagesOf(&check), &response)
 	switch {
 	case q.Total == nil:
 	case asksShop:
@@ -72,7 +73,7 @@ func (o *Opening) Price(ctx context.Context, state *rules.State, offer *rules.Vi
 		o.quote = &q
 	}
 	if m := q.Blocker(); m != nil {
-		return Quote{}, nil, &rules.Error{Reason: rules.CheckoutConflict, Detail: "the shop does not accept this checkout (" + m.Code + "); see the quote's messages"}
+		return q, nil, &rules.Error{Reason: rules.CheckoutConflict, Detail: "the shop does not accept this checkout (" + m.Code + "); see the quote's messages"}
 	}
 	return q, response.PrivateMetadata, nil
 }

@@ -13,7 +13,7 @@ type Quote struct {
 	Adjustments     []Adjustment
 	ShippingOptions []ShippingOption
 	Messages        []Message
-	Total           *int64 // nil if a line has no price or the shop did not respond
+	Total           *int64 // nil if a line has no price, the shop did not respond, or discounts exceed the total
 
 	// ID is an opaque value that covers the total, the email, both addresses and the shipping option. It is empty if
 	// there is no total, and until all nodes are upgraded.
@@ -67,6 +67,10 @@ const (
 	QuantityUnavailable = "quantity_unavailable"
 	PriceMissing        = "price_missing"
 	PricingUnavailable  = "pricing_unavailable"
+
+	shippingOptionUnavailable = "shipping_option_unavailable"
+	discountExceedsTotal      = "discount_exceeds_total"
+	emailDoubtful             = "email_doubtful"
 )
 
 // Unavailable is the reason for not opening a checkout while one of the shop's endpoints does not respond.

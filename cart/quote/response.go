@@ -27,7 +27,8 @@ const (
 	MaxAmount          = 1<<53 - 1 // the largest integer that every JSON parser reads exactly
 )
 
-// Check returns a [rules.Invalid] error for the first value that is not valid in a response for the cart v.
+// Check returns a [rules.Invalid] error for the first value that is not valid in a response for the cart v. Discounts
+// that exceed the total are valid: the shopper can remove a code, so the quote reports them in a message.
 func (r *Response) Check(v *rules.View) error {
 	c := checker{view: v}
 	c.each("adjustments", len(r.Adjustments), MaxAdjustments, func(i int) { c.adjustment(r.Adjustments[i]) })
@@ -38,11 +39,11 @@ func (r *Response) Check(v *rules.View) error {
 	if c.err != nil {
 		return c.err
 	}
-	// While a line has no price there is no total, so discounts may exceed the subtotal of the other lines.
+	// While a line has no price there is no total, so deductions may exceed the subtotal of the other lines.
 	switch total, ok := Total(v.Subtotal, r.Adjustments); {
 	case !ok || total > max(MaxAmount, v.Subtotal):
 		return invalid("/adjustments", "the adjustments make the total too large")
-	case total < 0 && v.Priced():
+	case total < 0 && v.Priced() && !slices.ContainsFunc(r.Adjustments, isDeduction):
 		return invalid("/adjustments", "the adjustments make the total negative: %d", total)
 	}
 	return rules.CheckMetadata("/private_metadata", r.PrivateMetadata)
@@ -83,6 +84,9 @@ func (c *checker) adjustment(a Adjustment) {
 	}
 	c.report("label", rules.LabelViolation(a.Label, MaxLabel))
 	c.amount(a.Amount, -MaxAmount)
+	if a.Type == Discount && a.Amount > 0 && !a.Included {
+		c.report("amount", fmt.Sprintf("is %d, which would raise the total; a discount must have a negative amount", a.Amount))
+	}
 	c.subject(a.DiscountCode, a.Line)
 }
 

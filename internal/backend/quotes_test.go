@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -58,8 +59,10 @@ func fee(fields string) string {
 var quoteFaults = map[string]string{
 	`{ }`: "",
 	`{"adjustments":null,"private_metadata":[]}`: "",
+	fee(`"amount":-2801,"type":"discount"`):      "",
 	fee(`"amount":-2800,"currency":"EUR"`):       "",
 
+	fee(`"amount":1,"type":"discount"`):                         "adjustments[0].amount is 1, which would raise the total",
 	fee(`"amount":-2801`):                                       "make the total negative",
 	fee(`"amount":9223372036854775807`):                         "amount",
 	fee(`"amount":9007199254740991`):                            "too large",
@@ -102,7 +105,8 @@ func FuzzDecodeQuote(f *testing.F) {
 	f.Fuzz(func(t *testing.T, body []byte) {
 		r, err := decodeQuote(body, v)
 		wantPrintable(t, err)
-		if total, ok := quote.Total(v.Subtotal, r.Adjustments); !ok || total < 0 || r.Check(v) != nil {
+		discounted := slices.ContainsFunc(r.Adjustments, func(a quote.Adjustment) bool { return a.Type == quote.Discount })
+		if total, ok := quote.Total(v.Subtotal, r.Adjustments); !ok || total < 0 && !discounted || r.Check(v) != nil {
 			t.Errorf("accepted %+v", r)
 		}
 	})

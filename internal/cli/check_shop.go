@@ -101,6 +101,9 @@ func (s *shopCheck) quote(ctx context.Context, o backend.Options, listing rules.
 		return "", err
 	}
 	total, _ := quote.Total(v.Subtotal, response.Adjustments) // the response was checked for overflow
+	if total < 0 {
+		return "", fmt.Errorf("the discounts make the total negative: %s for a subtotal of %s", s.money(total), s.money(v.Subtotal))
+	}
 	lines := []string{fmt.Sprintf("a subtotal of %s makes a total of %s", s.money(v.Subtotal), s.money(total))}
 	for _, a := range response.Adjustments {
 		line := fmt.Sprintf("%s %q: %s", a.Type, a.Label, s.money(a.Amount))

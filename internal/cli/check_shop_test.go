@@ -44,6 +44,8 @@ func TestCheckExplainsResponses(t *testing.T) {
 			"/catalog": `{"items":[{"sku":"MUG","unit_price":14,"image_url":"/mug.png"}]}`,
 			"/quote":   `{"adjustments":[{"type":"discount","label":"Sale","amount":-4}],"shipping_options":[{"id":"post","label":"Post","amount":490}]}`,
 			"/float":   `{"adjustments":[{"type":"tax","label":"VAT","amount":2.24}]}`,
+			"/plus":    `{"adjustments":[{"type":"discount","label":"Sale","amount":4}]}`,
+			"/excess":  `{"adjustments":[{"type":"discount","label":"Sale","amount":-15}]}`,
 			"/login":   `<!doctype html>`,
 		}[r.URL.Path])
 	}))
@@ -55,10 +57,12 @@ func TestCheckExplainsResponses(t *testing.T) {
 	checkShop(t, secret, urls("/catalog", "/quote"), 0,
 		`"MUG" costs 0.14 EUR`, "ignored: /items/0: ", "makes a total of 0.10 EUR", `discount "Sale": -0.04 EUR`, `shipping option "post": 4.90 EUR`)
 	checkShop(t, secret, urls("/login", "/float"), 1, "failed: the response is HTML", "failed: /adjustments/0/amount must be a 64-bit integer")
+	checkShop(t, secret, urls("/catalog", "/plus"), 1, "a discount must have a negative amount")
+	checkShop(t, secret, urls("/catalog", "/excess"), 1, "the discounts make the total negative: -0.01 EUR")
 	checkShop(t, secret, urls("/login", "/float")+" --offline", 0, "ok")
 	checkShop(t, secret, "", 0, "ok")
-	if calls.Load() != 4 {
-		t.Errorf("got %d requests, want one for each endpoint in each of two checks", calls.Load())
+	if calls.Load() != 8 {
+		t.Errorf("got %d requests, want one for each endpoint in each of four checks", calls.Load())
 	}
 }
 

@@ -67,6 +67,7 @@ func quote(cart client.Cart) (q shop.QuoteResponse) {
 		return q
 	}
 	// The chosen option may not exist for this country, because the shopper can change the address afterward.
+	// The shop then charges for its default, and cartd adds a warning to the quote.
 	shipping := to.shipping[max(0, slices.IndexFunc(to.shipping, func(o shop.ShippingOption) bool { return o.ID == option }))]
 	due += shipping.Amount
 
