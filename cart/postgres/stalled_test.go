@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/fstest"
@@ -31,13 +32,13 @@ func onEachRoute(t *testing.T, test func(t *testing.T, url string)) {
 	})
 }
 
-// afterRowLock returns a trigger for the first message of the given type that follows the Bind message of the first
-// statement in a transaction.
-func afterRowLock(messageType byte) func(pgtest.Message) bool {
+// afterRowLock returns a trigger for the first message of one of the given types that follows the Bind message of the
+// first statement in a transaction.
+func afterRowLock(messageTypes string) func(pgtest.Message) bool {
 	begun, locked := false, false
 	return func(m pgtest.Message) bool {
 		if locked {
-			return m.Type == messageType
+			return strings.Contains(messageTypes, string(m.Type))
 		}
 		begun = begun || m.Type == 'Q' && bytes.HasPrefix(bytes.ToUpper(m.Body), []byte("BEGIN"))
 		isSettings := bytes.Contains(m.Body, []byte("statement_timeout")) // behind a pooler, these come first
@@ -86,8 +87,8 @@ func commitSoon(t *testing.T, s *Store, c store.Change) {
 
 func TestFrozenCommitLosesItsLocksButNoChanges(t *testing.T) {
 	t.Parallel()
-	stalls := map[string]byte{"between statements": 'B', "within a statement": 'S'}
-	for name, messageType := range stalls {
+	stalls := map[string]string{"between statements": "PB", "within a statement": "S"}
+	for name, messageTypes := range stalls {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			onEachRoute(t, func(t *testing.T, url string) {
@@ -99,7 +100,7 @@ func TestFrozenCommitLosesItsLocksButNoChanges(t *testing.T) {
 				other := &basket{b.id, 8, b.state}
 				commit(t, live, other.add(t, "pears")) // makes the next commit conflict, and lock the row
 
-				frozen := freezer.FreezeBefore(afterRowLock(messageType))
+				frozen := freezer.FreezeBefore(afterRowLock(messageTypes))
 				plums := b.add(t, "plums")
 				var resumed sync.WaitGroup
 				defer resumed.Wait()
