@@ -228,6 +228,16 @@ linters:
             - github.com/xuri/excelize/v2$
             - golang.org/x/text
             - golang.org/x/time/rate
+        # The runner knows no driver, so that each store and ledger links only its own.
+        additions:
+          list-mode: strict
+          files:
+            - ${config-path}/internal/additions/**
+            - "!$test"
+          allow:
+            - $gostd
+            - cartd/internal/base
+            - cartd/migrations$
         logpos:
           list-mode: strict
           files:
@@ -370,6 +380,7 @@ linters:
             - "!${config-path}/crdt/**"
             - "!${config-path}/gossip/**"
             - "!${config-path}/web/**"
+            - "!${config-path}/internal/additions/**"
             - "!${config-path}/internal/backend/**"
             - "!${config-path}/internal/base/**"
             - "!${config-path}/internal/cartload/**"

@@ -1,4 +1,5 @@
-// Package migrations embeds the database schemas as goose migrations, with one directory per database.
+// Package migrations embeds the database schemas as goose migrations, with one directory per database. Older releases
+// reject a newer migration, so the schemas grow by the files in the directory additions instead.
 //
 // This package is frozen: it keeps its exported names, and gets no new API. New code goes into internal packages.
 package migrations
@@ -10,9 +11,9 @@ import "embed"
 //go:embed sqlite/*.sql
 var SQLite embed.FS
 
-// Postgres holds the schema of package cart/postgres, in the directory postgres.
+// Postgres holds the schema of package cart/postgres, in the directory postgres, and its additions in additions/carts.
 //
-//go:embed postgres/*.sql
+//go:embed postgres/*.sql additions/carts
 var Postgres embed.FS
 
 // Ledger holds the schemas of the checkout ledger, in the directories ledger/sqlite and ledger/postgres, and the

@@ -22,8 +22,8 @@
 //
 // # Change log
 //
-// After [Store.EnableLog], the statement that writes snapshots also inserts a row that lists them. A new table would stop
-// earlier releases from starting, so these rows are in the fragments table, as are the bookmarks. Their ids start with
+// After [Store.EnableLog], the statement that writes snapshots also inserts a row that lists them. These rows are in the
+// fragments table, as are the bookmarks, because released nodes read them there. Their ids start with
 // six bytes of 0xff and are not 16 bytes long, and they never expire. Earlier releases therefore neither load nor purge
 // them, and find all real fragments before them.
 //
@@ -60,6 +60,11 @@
 //
 // An entry of the [store.ReviewQueues] is a row of the fragments table whose id no cart has. The statement that writes a
 // snapshot inserts its entries, if the compare-and-set succeeds. A statement without entries is unchanged.
+//
+// # Schema
+//
+// New data gets tables of its own, as SQL files that package additions applies. The store makes quick additions at startup,
+// and the others in the background. The views in one of those files decode every kind of row in the fragments table.
 //
 // # Errors
 //

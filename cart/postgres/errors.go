@@ -45,13 +45,6 @@ func isMissingColumn(err error) bool {
 	return errors.As(err, &e) && e.Code == "42703"
 }
 
-// isSchemaContention reports whether a schema change failed because another session holds the lock or has created the
-// same index.
-func isSchemaContention(err error) bool {
-	var e *pgconn.PgError
-	return isConflict(err) || errors.As(err, &e) && (e.Code == "55P03" || e.Code == "42P07")
-}
-
 // retryable wraps err in store.ErrUnavailable, so that the caller retries the same changes. This applies to every error
 // except ErrClosed: the nodes may hold the only copy of the changes, and an operator can fix the cause.
 func retryable(err error) error {

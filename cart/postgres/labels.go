@@ -16,8 +16,8 @@ import (
 // store labels such rows in the background.
 
 const (
-	// isUnlabeled is the SQL condition for a row whose label is missing or stale. It is the predicate of a partial
-	// index, so it must not use a column that every write changes. Instead, a labeled write stores an expires_hour that
+	// isUnlabeled is the SQL condition for a row whose label is missing or stale. It is the predicate of the index
+	// carts_awaiting_label, so it must not use a column that every write changes. Instead, a labeled write stores an expires_hour that
 	// is one hour early, which is harmless to the purge, and copies it to labelled_hour. An unlabeled write stores the
 	// true hour, or lastHour if the cart does not expire, so that the two columns differ.
 	isUnlabeled = "labelled_hour IS DISTINCT FROM coalesce(expires_hour, 0)"
@@ -41,38 +41,6 @@ const (
 	labelSoon     = 2 * time.Second // interval while listing is unavailable
 )
 
-var errRestoring = errors.New("the carts table is missing its indexes; unless a dump is being restored, run cartd migrate")
-
-// checkTable returns nil if the table has the columns and indexes that List needs. It returns [stored.ErrIndexing] if
-// this store can add them, and otherwise an error that explains why it cannot.
-func (s *Store) checkTable(ctx context.Context, c querier) error {
-	t, err := readTable(ctx, c)
-	if err != nil {
-		return err
-	}
-	s.hasLabelColumns.Store(t.columns)
-	switch {
-	case t.ready():
-		return nil
-	case t.restoring():
-		return fmt.Errorf("%w: %w", store.ErrUnlistedYet, errRestoring)
-	case !t.owned || s.opts.ReadOnly:
-		return fmt.Errorf("%w: %w", store.ErrUnlisted, errNotOwner)
-	}
-	return stored.ErrIndexing
-}
-
-// setUpLabels makes the schema changes for labels that are fast enough for startup. A failure affects only listing.
-func (s *Store) setUpLabels(ctx context.Context) {
-	ctx, cancel := s.withTimeout(ctx)
-	defer cancel()
-	err := s.checkTable(ctx, s.readers)
-	if errors.Is(err, stored.ErrIndexing) && extendTable(ctx, s.source, s.opts, false) == nil {
-		err = s.checkTable(ctx, s.readers)
-	}
-	s.setUnlisted(err)
-}
-
 // setUnlisted records whether carts can be listed, and logs changes. It ignores errors that do not wrap
 // store.ErrUnlisted.
 func (s *Store) setUnlisted(err error) {
@@ -94,7 +62,7 @@ func (s *Store) setUnlisted(err error) {
 	}
 }
 
-// labelLoop maintains the label columns, indexes and values until ctx is done. It has to keep running, because older
+// labelLoop maintains the additions to the schema and the labels until ctx is done. It has to keep running, because older
 // nodes may write to the table, and an old dump may replace it.
 func (s *Store) labelLoop(ctx context.Context) {
 	for last := time.Now(); ; {
@@ -112,7 +80,7 @@ func (s *Store) labelLoop(ctx context.Context) {
 }
 
 func (s *Store) labelAll(ctx context.Context) error {
-	if err := s.indexLabels(ctx); err != nil {
+	if err := s.keepExtended(ctx); err != nil {
 		return err
 	}
 	for {
@@ -126,36 +94,6 @@ func (s *Store) labelAll(ctx context.Context) error {
 		}
 		retry.Sleep(ctx, time.Since(begin)) // sleep as long as the step took, to leave the database half of the time
 	}
-}
-
-// indexLabels adds any missing label columns and indexes. It returns nil once the table has them all.
-func (s *Store) indexLabels(ctx context.Context) error {
-	if err := s.checkListable(ctx); !errors.Is(err, stored.ErrIndexing) {
-		return err
-	}
-	switch err := extendTable(ctx, s.source, s.opts, true); {
-	case isSchemaContention(err):
-		return stored.ErrIndexing
-	case err != nil:
-		s.setUnlisted(fmt.Errorf("%w: %w", store.ErrUnlisted, err))
-		retry.Sleep(ctx, labelEvery) // back off, because each attempt may scan the whole table
-		return err
-	}
-	return s.checkListable(ctx)
-}
-
-// checkListable runs checkTable on a reader connection.
-func (s *Store) checkListable(ctx context.Context) (unfit error) {
-	err := s.read(ctx, func(ctx context.Context, c querier) error {
-		if unfit = s.checkTable(ctx, c); errors.Is(unfit, store.ErrUnlisted) {
-			return nil
-		}
-		return unfit
-	})
-	if err != nil {
-		return err
-	}
-	return unfit
 }
 
 // label writes the labels of the given rows, skipping those that have changed since they were read.

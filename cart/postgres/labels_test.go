@@ -12,6 +12,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
+	"cartd/internal/additions"
 	"cartd/internal/testutil/pgtest"
 )
 
@@ -180,7 +181,7 @@ func TestLabelsOfALargeTable(t *testing.T) {
 	for name, hinder := range map[string]func(t *testing.T, url string) (nodes string, end func()){
 		"dumped": func(t *testing.T, url string) (string, func()) { return url, keepLocked(t, url, "SELECT 1 FROM carts") },
 		"pooled": func(t *testing.T, url string) (string, func()) {
-			execute(t, url, addLabels)
+			execute(t, url, "ALTER TABLE carts ADD kind SMALLINT, ADD hourly BOOLEAN, ADD updated_at BIGINT, ADD filed_at BIGINT, ADD labelled_hour BIGINT")
 			if pgtest.Exec(url, "CREATE UNIQUE INDEX CONCURRENTLY carts_by_label ON carts (expires_hour)") == nil {
 				t.Fatal("the index build succeeded, so there is no invalid index to test with")
 			}
@@ -190,8 +191,8 @@ func TestLabelsOfALargeTable(t *testing.T) {
 			execute(t, url, "GRANT SELECT, INSERT, UPDATE, DELETE ON carts, fragments, goose_db_version TO clerk")
 			as := strings.Replace(url, "cartd@", "clerk@", 1)
 			return as, func() {
-				if err := open(t, as, Options{}).Stats().Unlisted; !errors.Is(err, errNotOwner) {
-					t.Errorf("Stats().Unlisted = %v, want errNotOwner", err)
+				if err := open(t, as, Options{}).Stats().Unlisted; !errors.Is(err, additions.ErrNotPermitted) {
+					t.Errorf("Stats().Unlisted = %v, want ErrNotPermitted", err)
 				}
 				if m, err := Migrate(background, url, Options{}); err != nil || m.To != 1 {
 					t.Fatalf("migrate: %+v, %v", m, err)

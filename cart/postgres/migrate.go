@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/stdlib"
 	"github.com/pressly/goose/v3"
 	"github.com/pressly/goose/v3/lock"
 
+	"cartd/internal/additions"
 	"cartd/migrations"
 )
 
@@ -39,7 +39,9 @@ func Migrate(ctx context.Context, url string, opts Options) (Migration, error) {
 	opts = opts.withDefaults()
 	m, err := migrate(ctx, src, opts)
 	if err == nil && !opts.ReadOnly {
-		err = migrateLabels(ctx, src, opts)
+		db := src.openDB(opts)
+		defer func() { _ = db.Close() }() // all work is already committed
+		err = additions.Carts.Migrate(ctx, db, additions.Forced, opts.Logger)
 	}
 	if err != nil {
 		return m, fmt.Errorf("postgres: migrate: %w", err)
@@ -55,26 +57,9 @@ func migrate(ctx context.Context, src *source, opts Options) (m Migration, err e
 	return migrateSchema(ctx, src, opts, schema, goose.DefaultTablename)
 }
 
-// migrateSchema applies goose migrations, and records them in the table named by versions. It uses its own connections,
-// which have no statement timeout unless the URL sets one. Behind a pooler, the timeout is not set at all.
+// migrateSchema applies goose migrations, and records them in the table named by versions.
 func migrateSchema(ctx context.Context, src *source, opts Options, schema fs.FS, versions string) (m Migration, err error) {
-	c := src.config.ConnConfig.Copy()
-	s := opts.forMigration(c)
-	connector := stdlib.GetConnector(*c,
-		stdlib.OptionBeforeConnect(func(_ context.Context, c *pgx.ConnConfig) error {
-			src.renew(c)
-			return nil
-		}),
-		stdlib.OptionAfterConnect(func(ctx context.Context, c *pgx.Conn) (err error) {
-			if _, err = s.begin(ctx, c); err == nil {
-				err = src.accept(ctx, c)
-			}
-			if err != nil {
-				_ = c.Close(ctx) // the driver would leak it
-			}
-			return err
-		}))
-	db := sql.OpenDB(limitedConnector{connector})
+	db := src.openDB(opts)
 	defer func() { err = errors.Join(err, db.Close()) }()
 	if err := checkTransactions(ctx, db); err != nil {
 		return m, src.explain(err)

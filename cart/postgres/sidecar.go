@@ -3,6 +3,8 @@ package postgres
 import (
 	"cmp"
 	"context"
+	"database/sql"
+	"fmt"
 	"io/fs"
 	"net"
 	"strings"
@@ -11,6 +13,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+
+	"cartd/internal/additions"
 )
 
 const (
@@ -86,6 +90,34 @@ func (s *Sidecar) MaxConns() int { return int(s.source.config.MaxConns) }
 // named by versions.
 func (s *Sidecar) Migrate(ctx context.Context, schema fs.FS, versions string) (Migration, error) {
 	return migrateSchema(ctx, s.source, s.opts, schema, versions)
+}
+
+func init() {
+	additions.OpenSidecar = func(sidecar any) *sql.DB {
+		s := sidecar.(*Sidecar)
+		return s.source.openDB(s.opts)
+	}
+}
+
+// ErrLargeTable is returned by [Sidecar.AddIndex] if it may not wait for a concurrent build.
+var ErrLargeTable = additions.ErrLargeTable
+
+// AddIndex creates the index name on a live table, unless a valid one exists. definition is the SQL that follows the
+// table's name in CREATE INDEX. The role must own the table.
+//
+// A large table is indexed only if mayWait is set, and then concurrently, so that writers are not blocked. AddIndex
+// fails while another process builds an index on the table, and replaces one whose build was interrupted.
+func (s *Sidecar) AddIndex(ctx context.Context, table, name, definition string, mayWait bool) error {
+	mode := additions.Quick
+	if mayWait {
+		mode = additions.Full
+	}
+	db := s.source.openDB(s.opts)
+	defer func() { _ = db.Close() }() // all work is already committed
+	if err := additions.AddIndex(ctx, db, additions.Index{Name: name, Table: table, Definition: definition}, mode); err != nil {
+		return fmt.Errorf("add the index %s: %w", name, s.source.explain(explain(err)))
+	}
+	return nil
 }
 
 // Misconfigured reports whether err indicates wrong settings, so that retrying will not help.

@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"crypto/tls"
+	"database/sql"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -16,6 +17,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/jackc/pgx/v5/stdlib"
 )
 
 const (
@@ -179,21 +181,25 @@ func (s *source) explain(err error) error {
 	return err
 }
 
-// connect opens a connection outside the pools, for long-running statements. The caller must close it.
-func (s *source) connect(ctx context.Context, opts Options) (*pgx.Conn, error) {
-	c := s.config.ConnConfig.Copy()
-	settings := opts.forMigration(c)
-	s.renew(c)
-	conn, err := pgx.ConnectConfig(ctx, c)
-	if err != nil {
-		return nil, s.explain(explain(err))
-	}
-	if _, err = settings.begin(ctx, conn); err == nil {
-		err = s.accept(ctx, conn)
-	}
-	if err != nil {
-		_ = conn.Close(ctx) // the first error is the cause
-		return nil, err
-	}
-	return conn, nil
+// openDB returns connections outside the pools, for changing the schema. They have no statement timeout unless the URL sets
+// one. Behind a pooler, the timeout is not set at all. The caller must close the result.
+func (s *source) openDB(opts Options) *sql.DB {
+	config := s.config.ConnConfig.Copy()
+	settings := opts.forMigration(config)
+	connector := stdlib.GetConnector(*config,
+		stdlib.OptionBeforeConnect(func(_ context.Context, c *pgx.ConnConfig) error {
+			s.renew(c)
+			return nil
+		}),
+		stdlib.OptionAfterConnect(func(ctx context.Context, c *pgx.Conn) error {
+			_, err := settings.begin(ctx, c)
+			if err == nil {
+				err = s.accept(ctx, c)
+			}
+			if err != nil {
+				_ = c.Close(ctx) // the driver would leak it
+			}
+			return err
+		}))
+	return sql.OpenDB(limitedConnector{connector})
 }

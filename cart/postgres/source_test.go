@@ -11,6 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"cartd/internal/additions"
 	"cartd/internal/testutil/filetest"
 	"cartd/internal/testutil/pgtest"
 )
@@ -133,7 +134,7 @@ func TestPasswordRotation(t *testing.T) {
 	if _, err := migrate(background, s.source, s.opts); err != nil {
 		t.Error(err)
 	}
-	if err := extendTable(background, s.source, s.opts, true); err != nil {
+	if err := s.extend(background, additions.Full); err != nil {
 		t.Error(err)
 	}
 

@@ -26,7 +26,7 @@ const limitIdleTime = `SELECT set_config('idle_in_transaction_session_timeout', 
 // limitIdleTime would fix the snapshot before the transaction has its locks.
 var limitedTx = pgx.TxOptions{BeginQuery: "BEGIN ISOLATION LEVEL READ COMMITTED; " + limitIdleTime}
 
-// limitedConnector applies limitIdleTime to the transactions that goose starts through database/sql.
+// limitedConnector applies limitIdleTime to the transactions that change the schema through database/sql.
 type limitedConnector struct{ driver.Connector }
 
 func (c limitedConnector) Connect(ctx context.Context) (driver.Conn, error) {

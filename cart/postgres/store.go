@@ -92,6 +92,7 @@ type Store struct {
 	timesEmptied atomic.Int64 // added to the incarnation
 
 	hasLabelColumns atomic.Bool
+	lacksOptional   atomic.Bool // the last attempt to make an optional addition failed
 	logMode         atomic.Int32
 	fragmented      chan rules.ID // the carts for foldLoop
 	newer           stored.NewerCarts
@@ -184,7 +185,7 @@ func (s *Store) setUp(ctx context.Context) error {
 	if _, err := migrate(ctx, s.source, s.opts); err != nil {
 		return err
 	}
-	s.setUpLabels(ctx)
+	s.extendAtStartup(ctx)
 	s.readers.Reset() // these connections may have been identified before the tables existed
 	s.incarnation.Store(0)
 	s.inspectFirst(ctx)

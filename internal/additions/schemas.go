@@ -1,26 +1,63 @@
-// Package additions lists the additions to the released schemas, which are SQL files in migrations/additions.
 package additions
 
-import "cartd/migrations"
+import (
+	"io/fs"
+
+	"cartd/migrations"
+)
 
 // Schema is a released schema with its additions.
 type Schema struct {
-	Additions []Addition
+	Additions []Addition // in the order of their versions, which start at 1
+
+	// model is the released table whose owner may extend the schema, and whose privileges new tables get. They are created in
+	// its PostgreSQL schema.
+	model string
+	// mutex is a small released table. Processes take turns by locking its rows, because IF NOT EXISTS does not wait for a
+	// concurrent creation, and CockroachDB ignores advisory locks.
+	mutex string
+	// lastIndex is the released index that pg_restore drops first and creates last, because it goes by their names. While the
+	// index is missing, a restore may be running, which would fail on anything that already exists.
+	lastIndex string
+	// versions is the name of the version table.
+	versions string
+
+	versionTable Addition // creates the version table
+	selectState  string
 }
 
-// Ledger is the schema of the checkout ledger.
-var Ledger = Schema{Additions: mustRead(migrations.Ledger, "additions/ledger")}
+var (
+	// Carts is the schema of package cart/postgres.
+	Carts = mustLoad(migrations.Postgres, "additions/carts", Schema{
+		model:     "carts",
+		mutex:     "goose_db_version",
+		lastIndex: "carts_expiry",
+		versions:  "cartd_additions",
+	})
+	// Ledger is the schema of the checkout ledger.
+	Ledger = mustLoad(migrations.Ledger, "additions/ledger", Schema{
+		model:     "cartd_ledger_checkouts",
+		mutex:     "cartd_ledger",
+		lastIndex: "cartd_ledger_turns_age",
+		versions:  "cartd_ledger_additions",
+	})
 
-// CreateTables returns the statements that create the added tables and their indexes if they are missing.
-func (s Schema) CreateTables() (statements []string) {
-	for _, a := range s.Additions {
-		if len(a.Tables) == 0 {
-			continue
-		}
-		statements = append(statements, a.Statements...)
-		for _, i := range a.Indexes {
-			statements = append(statements, "CREATE INDEX IF NOT EXISTS "+i.Name+" ON "+i.Table+" "+i.Definition)
-		}
+	// Labels is the addition without which carts cannot be listed.
+	Labels = Carts.Additions[0]
+	// Payments is the addition without which no payment attempt can start.
+	Payments = Ledger.Additions[1]
+	// ListIndexes is the addition without which some lists of checkouts read the whole table.
+	ListIndexes = Ledger.Additions[2]
+)
+
+// mustLoad completes s with the additions in dir. It panics if one is invalid, because they are embedded in the program.
+func mustLoad(files fs.FS, dir string, s Schema) *Schema {
+	var err error
+	s.Additions, err = readAll(files, dir)
+	if err != nil {
+		panic(err)
 	}
-	return statements
+	s.versionTable = versionTable(s.versions)
+	s.selectState = selectPostgresState(&s)
+	return &s
 }

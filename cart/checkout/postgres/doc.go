@@ -22,8 +22,9 @@
 //
 // # Upgrades
 //
-// A process adds the tables for payment attempts if its role may, and builds the indexes for lists in the background.
-// Otherwise it works without them until [Migrate] has run, and only cannot start attempts.
+// A process makes the additions to the schema if its role may, and indexes large tables in the background. Otherwise it works
+// without them until [Migrate] has run: a missing table reads as empty and is not written, and no payment attempt can start
+// without the tables for them. The health check notices when tables appear or vanish.
 //
 // # Failover
 //

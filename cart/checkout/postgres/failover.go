@@ -44,8 +44,8 @@ func (w *watched) reportsTimeline(ctx context.Context, version string) (bool, er
 func (w *watched) catchUp(ctx context.Context) (server, error) {
 	begin := time.Now()
 	s, unsettled, err := w.recognize(ctx)
-	if err == nil && s.missing != 0 && !w.opts.ReadOnly {
-		w.addPaymentTables(ctx)
+	lacksTables := err == nil && s.missing != 0 && !w.opts.ReadOnly
+	if lacksTables && w.extendIfPossible(ctx) {
 		s, unsettled, err = w.identify(ctx)
 	}
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 
 	"cartd/cart/checkout/sqlledger"
 	store "cartd/cart/postgres"
+	"cartd/internal/additions"
 	"cartd/migrations"
 )
 
@@ -100,31 +101,12 @@ func MigrateWith(ctx context.Context, url string, opts Options) (store.Migration
 	if err != nil {
 		return m, fmt.Errorf("ledger: migrate: %w", err)
 	}
-	switch err := createPaymentTables(ctx, db); {
-	case errors.Is(err, errNotOwner): // up-to-date numbered migrations need no privileges either
-		log.Warn(noPaymentsWarning, "error", err)
-	case err != nil:
-		return m, fmt.Errorf("ledger: create the tables for payment attempts: %w", err)
-	}
-	if err := addListIndexes(ctx, db, true); err != nil {
-		log.Warn(noIndexesWarning, "error", err)
-	}
-	if err := createOptionalIndex(ctx, db); err != nil {
-		log.Warn("cannot create an optional ledger index; a webhook backlog will be slower to process; fix the cause, then run cartd migrate as the tables' owner", "error", err)
+	direct := additions.OpenSidecar(db)
+	defer func() { _ = direct.Close() }() // all work is already committed
+	if err := additions.Ledger.Migrate(ctx, direct, additions.Full, log); err != nil {
+		return m, fmt.Errorf("ledger: migrate: %w", err)
 	}
 	return m, nil
-}
-
-// createOptionalIndex checks first, because CREATE INDEX locks the table and needs its owner even if the index exists.
-func createOptionalIndex(ctx context.Context, db *store.Sidecar) error {
-	var missing bool
-	err := db.Transact(ctx, "", func(b *pgx.Batch) {
-		b.Queue("SELECT to_regclass($1) IS NULL", sqlledger.OptionalIndex).QueryRow(func(row pgx.Row) error { return row.Scan(&missing) })
-	})
-	if err != nil || !missing {
-		return err
-	}
-	return db.Transact(ctx, "", func(b *pgx.Batch) { b.Queue(sqlledger.CreateOptionalIndex) })
 }
 
 func migrate(ctx context.Context, db *store.Sidecar) (store.Migration, error) {

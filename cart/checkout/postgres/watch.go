@@ -38,7 +38,7 @@ type watched struct {
 	state     atomic.Pointer[state]
 	surveyed  atomic.Pointer[survey] // nil unless the last health check made one
 	writes    atomic.Int64           // counts the finished transactions that may have written
-	unindexed atomic.Bool            // the indexes for lists may be missing
+	unindexed atomic.Bool            // keepIndexed has work
 	stop      context.CancelFunc
 	running   sync.WaitGroup
 
@@ -48,7 +48,8 @@ type watched struct {
 	followed              server
 	followedTo            time.Time       // according to the server's clock
 	fetched               map[change]bool // the changes that follow listed last time, most of which it lists again
-	warnedOfPayments      bool
+	warnedOfTables        bool
+	inspectedAt           time.Time // when extendIfPossible last read the schema
 	emptySince            time.Time
 }
 
@@ -190,11 +191,10 @@ func (w *watched) setUp(ctx context.Context) error {
 		return err
 	}
 	if !w.opts.ReadOnly {
-		_ = createOptionalIndex(ctx, w.db) // needs table ownership, and the ledger works without the index
-		w.unindexed.Store(addListIndexes(ctx, w.db, false) != nil)
 		if err := w.db.Transact(ctx, pgx.Serializable, func(b *pgx.Batch) { b.Queue(restoreID) }); err != nil {
 			return err
 		}
+		w.extend(ctx)
 	}
 	if synchronous == "off" && !w.hadTables && !w.opts.ReadOnly {
 		w.opts.Logger.Warn("the ledger database runs with synchronous_commit=off; a server crash loses the most recent sales; set it to on")

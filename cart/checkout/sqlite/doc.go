@@ -6,5 +6,6 @@
 // in the file's free space are zeroed every 15 minutes and when the ledger is closed. [Backup] adds the ledger's tables
 // to a backup of the carts.
 //
-// A ledger of an older release gets the tables for payment attempts and the indexes for lists when it is first opened.
+// A ledger of an older release gets the additions to the schema when it is first opened. A backup is read as it is, and
+// the tables that it lacks read as empty.
 package sqlite

@@ -3,14 +3,12 @@ package sqlite
 import (
 	"cmp"
 	"context"
-	"database/sql"
 	"errors"
 	"fmt"
 	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/pressly/goose/v3"
 
@@ -32,8 +30,9 @@ func Open(ctx context.Context, dir string, opts sqlledger.Options) (*sqlledger.L
 		return nil, err
 	}
 	log := cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))
-	if err := d.addListIndexes(ctx); err != nil {
-		log.Warn("cannot index the ledger; listing checkouts by order id or completion time is slower until the next start", "error", err)
+	// SQLite has one writer at a time, so large tables are indexed before the node sells, and never by a command beside it.
+	if err := d.extend(ctx, additions.Full).Err(); err != nil {
+		log.Warn("cannot index the ledger; lists of checkouts and webhooks may be slower until the next start", "error", err)
 	}
 	var running context.Context
 	running, d.stop = context.WithCancel(context.Background())
@@ -88,9 +87,9 @@ func (d *database) setUp(ctx context.Context) error {
 	if d.id != "" {
 		return nil
 	}
-	if d.err = migrate(ctx, d.db.Sidecar); d.err == nil && !d.backup {
-		_, _ = d.db.ExecContext(ctx, sqlledger.CreateOptionalIndex) // the ledger works without it
-		d.err = d.db.Transact(ctx, false, createPaymentTables)
+	d.err = migrate(ctx, d.db.Sidecar)
+	if d.err == nil && !d.backup {
+		d.err = d.extend(ctx, additions.Quick).Essential
 	}
 	if d.err == nil {
 		d.err = d.db.QueryRowContext(ctx, "SELECT id FROM cartd_ledger").Scan(&d.id)
@@ -98,21 +97,9 @@ func (d *database) setUp(ctx context.Context) error {
 	return d.err
 }
 
-func createPaymentTables(tx *sql.Tx) error {
-	types := strings.NewReplacer("BYTEA", "BLOB", "TIMESTAMPTZ", "TEXT")
-	_, err := tx.Exec(types.Replace(strings.Join(additions.Ledger.CreateTables(), ";")))
-	return err
-}
-
-// addListIndexes builds the missing indexes for lists. SQLite has one writer at a time, so this must happen before the
-// node sells, and never in a command that runs alongside a node.
-func (d *database) addListIndexes(ctx context.Context) error {
-	for _, index := range sqlledger.ListIndexes() {
-		if _, err := d.db.ExecContext(ctx, "CREATE INDEX IF NOT EXISTS "+index.Name+" ON cartd_ledger_checkouts "+index.Definition); err != nil {
-			return err
-		}
-	}
-	return nil
+// extend makes the missing additions to the schema.
+func (d *database) extend(ctx context.Context, mode additions.Mode) additions.Result {
+	return additions.Ledger.Apply(ctx, d.db.DB, additions.SQLite, mode)
 }
 
 func migrate(ctx context.Context, db store.Sidecar) error {

@@ -41,9 +41,6 @@ func openDatabase(t *testing.T) *database {
 
 func TestQueriesUseTheSelectiveIndex(t *testing.T) {
 	p := planner{openDatabase(t), new(strings.Builder)}
-	if err := p.addListIndexes(t.Context()); err != nil {
-		t.Fatal(err)
-	}
 	l, o := sqlledger.New(p, sqlledger.Options{}, nil), ledgertest.Fresh("ann")
 	list := func(q checkout.Query) error { _, err := l.List(t.Context(), q); return err }
 	for index, query := range map[string]func() error{

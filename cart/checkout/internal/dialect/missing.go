@@ -12,12 +12,11 @@ import (
 // addition are consistent only with each other, so all of them count as missing if one is.
 type Missing int64
 
-const (
-	// Payments is the addition without which no payment attempt can start.
-	Payments Missing = 1 << 2
-	// All is the set of a ledger that has only the tables of the numbered migrations.
-	All Missing = -1
-)
+// All is the set of a ledger that has only the tables of the numbered migrations.
+const All Missing = -1
+
+// Payments is the set of a ledger that lacks only the tables for payment attempts.
+var Payments = bitOf(additions.Payments)
 
 func bitOf(a additions.Addition) Missing { return 1 << a.Version }
 

@@ -1,0 +1,145 @@
+package additions
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"slices"
+	"strings"
+)
+
+// Postgres is the [Engine] for PostgreSQL. Its connections must have no statement timeout, and must limit how long a
+// transaction may be idle, so that a frozen process loses its locks.
+var Postgres Engine = postgres{}
+
+// OpenSidecar returns such connections to the database of a *Sidecar of package cart/postgres. That package sets this
+// variable, because it may not export new methods. The caller must close the result.
+var OpenSidecar func(sidecar any) *sql.DB
+
+type postgres struct{}
+
+func (postgres) selectState(s *Schema) string { return s.selectState }
+
+// selectPostgresState builds the query of [Schema.SelectState]. It looks only in the PostgreSQL schema of the released
+// tables, because the search path may also lead to another installation's.
+func selectPostgresState(s *Schema) string {
+	names := []string{s.model, s.lastIndex, s.versions}
+	var altered []string
+	for _, a := range s.Additions {
+		names = slices.Concat(names, a.relations(), a.altered)
+		altered = append(altered, a.altered...)
+		for _, i := range a.Indexes {
+			names = append(names, i.Name, i.Table)
+		}
+	}
+	return `WITH model AS (SELECT relnamespace, relowner` + ofModel(s) + `),
+		found AS (SELECT c.oid, c.relname::TEXT FROM pg_class c JOIN model USING (relnamespace)
+			WHERE c.relname IN ('` + strings.Join(names, "', '") + `')
+			AND NOT EXISTS (SELECT 1 FROM pg_index WHERE indexrelid = c.oid AND NOT indisvalid))
+		SELECT coalesce(string_agg(fact, ','), '') FROM (
+			SELECT relname AS fact FROM found
+			UNION ALL SELECT relname || '.' || attname::TEXT FROM found JOIN pg_attribute ON attrelid = found.oid
+				WHERE relname IN ('` + strings.Join(altered, "', '") + `')
+			UNION ALL SELECT '` + isOwner + `' FROM model WHERE pg_has_role(relowner, 'USAGE')
+			UNION ALL SELECT '` + mayCreate + `' FROM model WHERE has_schema_privilege(relnamespace, 'CREATE')) AS facts`
+}
+
+const (
+	// waitBriefly applies to the locks that writers would queue behind.
+	waitBriefly = "SET LOCAL lock_timeout = '100ms';"
+	// waitPatiently outlasts autovacuum, which releases its lock after 1 s.
+	waitPatiently = "SET LOCAL lock_timeout = '3s';"
+)
+
+// lockTables returns statements that lock tables without blocking their writers. A concurrent index build holds the same
+// lock, so an index that is still invalid afterward has been abandoned.
+func lockTables(tables []string, mode Mode) string {
+	if len(tables) == 0 {
+		return ""
+	}
+	wait := waitPatiently
+	if mode == Quick {
+		wait = waitBriefly
+	}
+	return wait + "LOCK TABLE " + strings.Join(tables, ", ") + " IN SHARE UPDATE EXCLUSIVE MODE;"
+}
+
+// lock takes the mutex last, so that its holder never waits long. It also limits the search path to the PostgreSQL schema
+// of the released tables.
+func (postgres) lock(ctx context.Context, tx *sql.Tx, s *Schema, tables []string, mode Mode) error {
+	lockMutex := waitPatiently + "SELECT 1 FROM " + s.mutex + " FOR NO KEY UPDATE;"
+	limitPath := "SELECT set_config('search_path', relnamespace::REGNAMESPACE::TEXT, TRUE)" + ofModel(s)
+	_, err := tx.ExecContext(ctx, lockTables(tables, mode)+lockMutex+waitBriefly+limitPath)
+	return err
+}
+
+// ofModel returns the clauses that select the catalog's row for the model table.
+func ofModel(s *Schema) string { return " FROM pg_class WHERE oid = to_regclass('" + s.model + "')" }
+
+// adapt appends the grants, which must commit with the new tables because nodes use those as soon as they exist.
+func (postgres) adapt(ctx context.Context, db *sql.DB, s *Schema, statements string, created []string) (string, error) {
+	if len(created) == 0 {
+		return statements, nil
+	}
+	var schema, grants string
+	if err := db.QueryRowContext(ctx, "SELECT relnamespace::REGNAMESPACE::TEXT"+ofModel(s)).Scan(&schema); err != nil {
+		return "", err
+	}
+	selectGrants := `SELECT coalesce(string_agg(';GRANT ' || privilege_type || ' ON ` + strings.Join(created, ", ") + ` TO ' ||
+			CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::REGROLE::TEXT END, ''), '')
+		FROM aclexplode((SELECT coalesce(relacl, acldefault('r', relowner))` + ofModel(s) + `))`
+	err := db.QueryRowContext(ctx, selectGrants).Scan(&grants)
+	unsupported := sqlState(err) == undefinedFunction || sqlState(err) == featureNotSupported // a server that is only compatible
+	if err != nil && !unsupported {
+		return "", err
+	}
+	return strings.ReplaceAll(statements, "@schema", schema) + grants, nil
+}
+
+func (postgres) indexLarge(i Index) string { return i.create("CONCURRENTLY") }
+
+// AddIndex builds an index that is not part of a [Schema] in the same way, unless a valid one exists in PostgreSQL.
+func AddIndex(ctx context.Context, db *sql.DB, i Index, mode Mode) error {
+	var large []Index
+	err := transact(ctx, db, func(tx *sql.Tx) error {
+		if _, err := tx.ExecContext(ctx, lockTables([]string{i.Table}, mode)+waitBriefly); err != nil {
+			return err
+		}
+		const isValid = "SELECT EXISTS (SELECT 1 FROM pg_index WHERE indexrelid = to_regclass($1) AND indisvalid)"
+		var valid bool
+		err := tx.QueryRowContext(ctx, isValid, i.Name).Scan(&valid)
+		if err != nil || valid {
+			return err
+		}
+		large, err = indexSmall(ctx, tx, []Index{i})
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return indexLarge(ctx, db, Postgres, large, mode)
+}
+
+// PostgreSQL error codes (SQLSTATE).
+const (
+	featureNotSupported   = "0A000"
+	serializationFailure  = "40001"
+	deadlockDetected      = "40P01"
+	insufficientPrivilege = "42501"
+	undefinedFunction     = "42883"
+	duplicateTable        = "42P07"
+	lockNotAvailable      = "55P03"
+)
+
+func sqlState(err error) string {
+	var coded interface{ SQLState() string }
+	if errors.As(err, &coded) {
+		return coded.SQLState()
+	}
+	return ""
+}
+
+// IsContention reports whether an addition failed because another session holds a lock or has created the same index.
+func IsContention(err error) bool {
+	return slices.Contains([]string{serializationFailure, deadlockDetected, duplicateTable, lockNotAvailable}, sqlState(err))
+}
