@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"cartd/cart/store"
+	"cartd/internal/additions"
 	"cartd/internal/testutil/pgtest"
 )
 
@@ -205,6 +206,33 @@ func TestFrozenMigrationLosesItsLocks(t *testing.T) {
 		migrating.Go(func() {
 			if _, err := dead.Migrate(background, schema, "cartd_test_versions"); err == nil {
 				t.Error("the migration succeeded without its transaction")
+			}
+		})
+		awaitFreeze(t, frozen)
+		commitSoon(t, live, b.add(t, "apples"))
+	})
+}
+
+func TestFrozenAdditionLosesItsLocks(t *testing.T) {
+	t.Parallel()
+	onEachRoute(t, func(t *testing.T, url string) {
+		live, b := open(t, url, Options{}), newBasket()
+		freezer := pgtest.NewFreezer(t, url)
+		dead, err := NewSidecar(freezer.URL, Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer dead.Close()
+		db := additions.OpenSidecar(dead)
+		defer db.Close()
+		frozen := freezer.FreezeBefore(func(m pgtest.Message) bool { return bytes.HasPrefix(m.Body, []byte("commit")) })
+		var indexing sync.WaitGroup
+		defer indexing.Wait()
+		defer freezer.Thaw()
+		indexing.Go(func() {
+			index := additions.Index{Name: "carts_version", Table: "carts", Definition: "(version)"}
+			if additions.AddIndex(background, db, index, additions.Full) == nil {
+				t.Error("the index was added without its transaction")
 			}
 		})
 		awaitFreeze(t, frozen)
