@@ -98,8 +98,11 @@ inBrowser('a code, shipping and tax make up the total, which is charged once aft
   await page.getByRole('combobox', { name: 'Shipping option' }).selectOption('express');
   await expectText(cart(page), /Welcome, 10% off -€3\.80 Express shipping €12\.00 .* Total €46\.20/);
   await page.getByRole('combobox', { name: 'Ship to' }).selectOption('US');
-  await expectText(cart(page), /Standard shipping €19\.00 Sales tax 7% €3\.72 Total €56\.92/);
+  await expectText(cart(page), /Standard shipping €19\.00 Sales tax 7% €3\.72 The chosen shipping option is not available.* Total €56\.92/);
+  assert.equal(await page.getByRole('combobox', { name: 'Shipping option' }).inputValue(), '');
   await checkAccessibility(page, 'totals');
+  await page.getByRole('combobox', { name: 'Shipping option' }).selectOption('standard');
+  await expectText(cart(page), /Standard shipping €19\.00 Sales tax 7% €3\.72 Total €56\.92/);
 
   const id = new URL(page.url()).searchParams.get('cart');
   const opened = page.waitForRequest('**/checkout');
@@ -127,6 +130,22 @@ inBrowser('the stock limit and the destination can prevent a checkout', { expect
   await press(page, 'One less Day pack');
   await page.getByRole('combobox', { name: 'Ship to' }).selectOption('DE');
   await press(page, 'Buy €241.90');
+  await page.getByRole('dialog').waitFor();
+});
+
+inBrowser('an address that the page has not shown prevents a checkout', { expected: /\b409\b.*\/checkout\)/ }, async (page) => {
+  await page.goto('/');
+  await press(page, 'Add Teapot');
+  await expectText(cart(page), /Total €42\.90/);
+  const id = new URL(page.url()).searchParams.get('cart');
+  // Another device saves an address with the same total while the opening is in flight.
+  await page.route('**/checkout', async (route) => {
+    await page.request.patch(`/v1/carts/${id}`, { data: { shipping_address: { city: 'Hamburg', country: 'DE' } } });
+    await route.continue();
+  }, { times: 1 });
+  await press(page, 'Buy €42.90');
+  await expectText(cart(page), /Not sold: the cart had changed/);
+  await press(page, 'Buy €42.90');
   await page.getByRole('dialog').waitFor();
 });
 

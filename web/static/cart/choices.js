@@ -27,7 +27,9 @@ export function Choices({ replica, fullAddress }) {
   const { discount_codes: codes = [], shipping_address: address, shipping_option: chosen } = replica.cart.value ?? {};
   const options = replica.lastQuote.value?.shipping_options ?? [];
   const country = address?.country ?? (sampleShop ? countries[0] : '');
-  const option = options.find(({ id }) => id === chosen)?.id ?? (sampleShop ? options[0]?.id : '');
+  // If the chosen option is no longer offered, select none. The shopper can then pick any, which ends the quote's warning.
+  const defaultOption = sampleShop && !chosen ? options[0]?.id : '';
+  const option = options.find(({ id }) => id === chosen)?.id ?? defaultOption;
   const apply = submitted(({ code }, form) => {
     replica.applyCode(code);
     form.reset();
