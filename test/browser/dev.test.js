@@ -98,7 +98,7 @@ inBrowser('a code, shipping and tax make up the total, which is charged once aft
   await page.getByRole('combobox', { name: 'Shipping option' }).selectOption('express');
   await expectText(cart(page), /Welcome, 10% off -€3\.80 Express shipping €12\.00 .* Total €46\.20/);
   await page.getByRole('combobox', { name: 'Ship to' }).selectOption('US');
-  await expectText(cart(page), /Standard shipping €19\.00 Sales tax 7% €3\.72 The chosen shipping option is not available.* Total €56\.92/);
+  await expectText(cart(page), /Standard shipping €19\.00 Sales tax 7% €3\.72 The chosen shipping option is not available.*\. Total €56\.92/);
   assert.equal(await page.getByRole('combobox', { name: 'Shipping option' }).inputValue(), '');
   await checkAccessibility(page, 'totals');
   await page.getByRole('combobox', { name: 'Shipping option' }).selectOption('standard');

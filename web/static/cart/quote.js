@@ -17,7 +17,7 @@ export const Sums = ({ subtotal, adjustments, outdated }) => html`
 /** Returns a message as a sentence for the shopper. */
 export function sentenceOf(/** @type {QuoteMessage} */ { code, detail, line_item_id, was, now, max_quantity }, /** @type {Line[]} */ lines) {
   const title = lines.find(({ id }) => id === line_item_id)?.title;
-  let words = inline(detail || code);
+  let words = inline(detail || code).replace(/\w$/, '$&.'); // cartd's own details have no final period.
   if (code === 'price_changed' && was && now) words = `was ${price(was)}, now ${price(now)}.`;
   if (code === 'quantity_unavailable' && max_quantity !== undefined) words = max_quantity === 0 ? 'sold out.' : `only ${max_quantity} in stock.`;
   if (code === 'not_for_sale') words = 'no longer for sale.';
