@@ -32,7 +32,7 @@ var pullBugs = []bug{
 	},
 	{
 		"continue after a gap without comparing all carts", "cart",
-		"passing: true, compared: s.progress.compared}", "compared: slots.Count}",
+		"p.position, p.passing, p.after = position, true, rules.ID{}", "p.position, p.compared = position, slots.Count",
 		[]string{"convergence", "recovery"},
 		"lose a region",
 	},
