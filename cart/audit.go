@@ -56,7 +56,7 @@ func (s *Service) newAuditor(rate int) *audit.Auditor {
 
 // auditedRegions returns the regions that the audit compares with. With a full index, repair compares all carts anyway.
 func (s *Service) auditedRegions() []string {
-	if !s.usesLog() {
+	if !s.mode.clustered() || !s.usesLog() {
 		return nil
 	}
 	regions := s.replicatorCaps.log.RemoteRegions()

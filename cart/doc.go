@@ -34,6 +34,9 @@
 // lease and serves carts from memory. Otherwise it reads a cart from the store for every request, and polls the store for
 // the carts that have followers. No node acknowledges a write while another holds the lease.
 //
+// With a [store.ChangeLog], a standalone node writes, follows and trims the log as a node of a cluster does. It thereby
+// notices a rollback of the store, and saves its resident carts and the recent erasures again.
+//
 // # Clusters
 //
 // With a [Replicator], a write is safe once [Options.Tolerate] peers hold it, even if the database is down.

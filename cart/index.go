@@ -25,6 +25,23 @@ func (sh *shard) versionLocked(id rules.ID) uint64 {
 	return sh.currentVersionLocked(id, version)
 }
 
+// residentVersion returns the version of a resident cart, without waking it. A standalone node hashes the state, because
+// an index would cost each write another lock.
+func (sh *shard) residentVersion(id rules.ID) (version uint64, resident bool) {
+	if sh.service.mode.clustered() {
+		sh.mu.Lock()
+		defer sh.mu.Unlock()
+		return sh.versionLocked(id), sh.isResidentLocked(id)
+	}
+	r := sh.peek(id)
+	if r == nil {
+		return 0, false
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return store.VersionHash(id, r.latest), true
+}
+
 // currentVersionLocked corrects a version from the off-heap table, which is not updated while its cart is awake.
 func (sh *shard) currentVersionLocked(id rules.ID, version uint64) uint64 {
 	if r := sh.carts[id]; r != nil {

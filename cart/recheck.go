@@ -1,6 +1,7 @@
 package cart
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -101,21 +102,24 @@ func (c *recheck) check(ids []rules.ID, stored []store.StoredVersion) bool {
 	return len(c.ids) == before || c.service.tasks.Sleep(refreshPause)
 }
 
-// appendCheckable appends the ids of the shard's carts in memory, and of its remembered erasures in owned slots. It also
-// forgets the erasures that are too old.
+// appendCheckable appends the ids of the shard's resident carts, and of the remembered erasures that are in owned slots or
+// have fragments. It also forgets the erasures that are too old.
 func (sh *shard) appendCheckable(ids []rules.ID) []rules.ID {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	from := len(ids)
-	for id := range sh.versionsInLocked(allOfShard) {
-		ids = append(ids, id)
+	ids = slices.AppendSeq(ids, maps.Keys(sh.carts))
+	for i := range sh.slots {
+		for id := range sh.slots[i].idle.All() {
+			ids = append(ids, id)
+		}
 	}
 	var old []rules.ID
 	for id, at := range sh.erasures.All() {
 		switch {
 		case sh.service.janitor.tick.Load()-int64(at) > int64(store.ErasureLogAge/tick):
 			old = append(old, id)
-		case sh.own.has(id) && !sh.inMemoryLocked(id):
+		case !sh.isResidentLocked(id) && (sh.own.has(id) || sh.fragments[id] != nil):
 			ids = append(ids, id)
 		}
 	}
@@ -127,15 +131,26 @@ func (sh *shard) appendCheckable(ids []rules.ID) []rules.ID {
 }
 
 // differsFromStore reports whether a cart is resident with a version other than the stored one, which is 0 if there is
-// none. If the store has lost the cart's erasure, it saves the tombstone again.
+// none. If the store has lost the cart's erasure, it erases the cart again.
 func (sh *shard) differsFromStore(id rules.ID, stored uint64) bool {
 	sh.mu.Lock()
-	defer sh.mu.Unlock()
-	if _, erased := sh.erasures.Get(id); erased && stored != erasedVersion(id) {
+	_, erased := sh.erasures.Get(id)
+	erasureLost := erased && stored != erasedVersion(id)
+	if erasureLost {
 		sh.eraseAgainLocked(id)
-		return sh.isResidentLocked(id) // so that a refresh joins the tombstone
 	}
-	return sh.isResidentLocked(id) && sh.versionLocked(id) != stored
+	sh.mu.Unlock()
+	if !erasureLost {
+		version, resident := sh.residentVersion(id)
+		return resident && version != stored
+	}
+	r := sh.lock(id)
+	if r == nil {
+		return false
+	}
+	defer r.mu.Unlock()
+	sh.service.joinStateLocked(r, &crdt.State{Erased: true}, true) // it may have been loaded from the restored store
+	return true
 }
 
 // eraseAgainLocked saves the tombstone of a cart.

@@ -15,6 +15,16 @@ type recovery struct {
 	refreshedAt int64       // when the last of those refreshes ended, in elapsed nanoseconds
 }
 
+// rewoundIncarnation stands for an incarnation that no comparison has covered.
+const rewoundIncarnation = -1
+
+// noteRewind starts a recovery after the change log has shown that the store lost commits. The incarnation does not
+// change if the store was restored under its open connections.
+func (x *indexer) noteRewind() {
+	x.recovery.compared = rewoundIncarnation
+	x.recovery.recovered.Store(rewoundIncarnation)
+}
+
 // noteComparison records a full comparison of the given incarnation, and the carts that differed. A new incarnation starts a
 // recovery.
 func (x *indexer) noteComparison(incarnation int64, differed []*resident) {
@@ -32,7 +42,8 @@ func (x *indexer) advanceRecovery() {
 		c.refreshing = slices.DeleteFunc(c.refreshing, (*resident).isCurrent)
 		c.refreshedAt = x.service.clock.Elapsed()
 	}
-	if len(c.refreshing) == 0 && x.service.flusher.backlog.upTo(c.refreshedAt).Carts == 0 {
+	flushed := x.service.flusher.backlog.upTo(c.refreshedAt).Carts == 0 // always true unless saves are deferred
+	if len(c.refreshing) == 0 && flushed && x.service.storedUpTo(c.refreshedAt) {
 		c.refreshing = nil
 		c.recovered.Store(c.compared)
 	}

@@ -16,16 +16,22 @@ import (
 // carts in memory can be trusted; sharing reads them again when they cannot.
 type sharing struct {
 	service *Service
-	lease   *lease.Keeper // nil unless this is a standalone node on a shared [store.LeaseStore]
+	lease   *lease.Keeper  // nil unless this is a standalone node on a shared [store.LeaseStore]
+	watcher *lease.Watcher // nil unless this is a node of a cluster on such a store
 }
 
 // releaseTimeout limits how long a stopping node tries to give up its lease.
 const releaseTimeout = 500 * time.Millisecond
 
-// start begins the heartbeats, if this node needs them.
+// start begins to send heartbeats or, in a cluster, to watch for them.
 func (h *sharing) start() {
 	s := h.service
-	if s.mode != standaloneShared || s.storeCaps.leases == nil {
+	if !s.mode.sharesStore() || s.storeCaps.leases == nil {
+		return
+	}
+	if s.mode.clustered() {
+		h.watcher = lease.NewWatcher(s.storeCaps.leases, s.tasks, s.log)
+		s.tasks.Go(h.watcher.Run)
 		return
 	}
 	h.lease = lease.New(lease.Options{
@@ -38,6 +44,11 @@ func (h *sharing) start() {
 	})
 	s.tasks.Go(h.lease.Run)
 	s.tasks.Go(h.pollFollowed)
+}
+
+// mixed reports whether a standalone node and a region both use the store.
+func (h *sharing) mixed() bool {
+	return h.lease != nil && h.lease.BesideRegion() || h.watcher != nil && h.watcher.Standalone()
 }
 
 // release gives up the lease. The Service's tasks must have stopped.
@@ -94,11 +105,13 @@ func (h *sharing) catchUpLocked(ctx context.Context, r *resident, required uint6
 
 var errBehindWrite = errors.New("cart: another node's changes follow a write that is not saved yet")
 
-// rereadLocked joins the stored state into r, and waits until readers can see it. It releases r.mu meanwhile.
+// rereadLocked joins the stored state into r, and waits until readers can see it. If the store has lost some of r's
+// changes, r is saved again. It releases r.mu while it waits.
 func (h *sharing) rereadLocked(ctx context.Context, r *resident) error {
 	s := h.service
 	stamp, term := h.lease.Stamp(), h.lease.Term()
 	trusted := term != 0 && r.stamp >= h.lease.Required()
+	was := r.stored
 	r.waiting++ // prevents eviction
 	r.mu.Unlock()
 	found := s.loader.lookUp(s.tasks.Context(), r.id, false)
@@ -107,36 +120,44 @@ func (h *sharing) rereadLocked(ctx context.Context, r *resident) error {
 	if freshnessAfter(found.err) != current {
 		return found.err
 	}
-	if found.err == nil {
-		stored := extentOf(found.state)
-		if !extentOf(r.latest).includes(stored) {
-			if trusted && h.lease.Term() == term {
-				h.lease.Suspect()
-			}
-			r.stored = r.stored.join(stored)
-			s.joinStateLocked(r, found.state, true)
-			r.settleLocked(s.clock.Elapsed())
+	var stored extent
+	switch {
+	case found.err == nil:
+		stored = extentOf(found.state)
+	case errors.Is(found.err, store.ErrNewer), s.clock.Moment().Purged(r.latest): // neither is a loss
+		r.stamp = max(r.stamp, stamp)
+		return nil
+	}
+	r.setStoredLocked(stored, was)
+	if !extentOf(r.latest).includes(stored) {
+		if trusted && h.lease.Term() == term {
+			h.lease.Suspect()
 		}
-		// The stored changes may be queued behind this node's own pending ones.
-		visible := func() bool { return r.durable != nil && extentOf(r.durable).includes(stored) }
-		r.awaitLocked(ctx, s.committer.Stalled(), func() bool { return visible() || r.rejected })
-		if !visible() {
-			return errBehindWrite
-		}
+		s.joinStateLocked(r, found.state, true)
+	}
+	if r.dirtyLocked() && r.taken == nil {
+		s.saveLocked(r, required)
+	}
+	r.settleLocked(s.clock.Elapsed())
+	// The stored changes may be queued behind this node's own pending ones.
+	visible := func() bool { return found.err != nil || r.durable != nil && extentOf(r.durable).includes(stored) }
+	r.awaitLocked(ctx, s.committer.Stalled(), func() bool { return visible() || r.rejected })
+	if !visible() {
+		return errBehindWrite
 	}
 	r.stamp = max(r.stamp, stamp)
 	return nil
 }
 
-// refreshLocked starts reading r from the store in the background.
+// refreshLocked starts reading r from the store in the background. The janitor repeats that after a failure.
 func (h *sharing) refreshLocked(r *resident) {
 	s := h.service
 	r.freshness = refreshing
 	s.tasks.Go(func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		_ = h.rereadLocked(s.tasks.Context(), r) // the next request that needs the result tries again
-		r.freshness = current
+		err := h.rereadLocked(s.tasks.Context(), r)
+		r.freshness = freshnessAfter(err)
 	})
 }
 

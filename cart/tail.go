@@ -13,27 +13,32 @@ const (
 	// The change log is read every probeEvery, but only every idleLogEvery once nothing has happened for logActiveFor.
 	idleLogEvery = 2 * time.Second
 	logActiveFor = 10 * time.Second
+	// A standalone node rarely finds entries other than its own. After an empty page, it waits for standaloneLogEvery.
+	standaloneLogEvery = 5 * time.Second
 	// logOutageAfter is how long a coordinator may fail to read the log before another node takes over.
 	logOutageAfter = 5 * time.Second
 	// logRefreshPause follows each batch of refreshes. It is short because readers see stale carts meanwhile.
 	logRefreshPause = 10 * time.Millisecond
-
-	trimLogEvery = time.Minute
-	// A reader that falls further behind than the log's age must compare all its carts. For a node these are only the
-	// carts in its memory, but for a remote region they are all stored ones.
-	localLogAge  = time.Hour
-	remoteLogAge = 48 * time.Hour
 )
 
 // UsesLog reports whether this node finds missed changes through the store's change log. Otherwise a node of a cluster
 // indexes all stored carts of its slots, because its store has no log or some other node writes none.
 func (s *Service) UsesLog() bool { return s.usesLog() }
 
-func (s *Service) usesLog() bool { return s.writesLog() && s.replicatorCaps.log.UsesLog() }
+func (s *Service) usesLog() bool {
+	return s.writesLog() && (!s.mode.clustered() || s.replicatorCaps.log.UsesLog())
+}
 
 // writesLog reports whether this node's commits are logged, which does not depend on the other nodes.
 func (s *Service) writesLog() bool {
-	return s.mode == clusterShared && s.storeCaps.log != nil && s.replicatorCaps.log != nil
+	return s.mode.sharesStore() && s.storeCaps.log != nil && (!s.mode.clustered() || s.replicatorCaps.log != nil)
+}
+
+// setLogReadable tells the peers, if there are any, whether this node can read the log and so be their coordinator.
+func (s *Service) setLogReadable(readable bool) {
+	if s.replicatorCaps.log != nil {
+		s.replicatorCaps.log.SetLogReadable(readable)
+	}
 }
 
 // upgraded reports whether no node is known to run an earlier release. Unlike AllKnow, it holds while a node of a cluster
@@ -75,7 +80,7 @@ func (x *indexer) followLog() {
 	s.setPartialIndex(true)
 	defer s.setPartialIndex(false)
 	defer x.following.Store(false)
-	defer s.replicatorCaps.log.SetLogReadable(true)
+	defer s.setLogReadable(true)
 	t := tail{service: s, activeAt: s.clock.Elapsed(), readAt: s.clock.Elapsed(), busy: make(map[rules.ID]uint64)}
 	check := recheck{service: s}
 	var incarnation int64
@@ -92,13 +97,16 @@ func (x *indexer) followLog() {
 		if page.Gap && x.recalling.CompareAndSwap(false, true) {
 			s.tasks.Go(s.recallErasures)
 		}
-		s.replicatorCaps.log.SetLogReadable(!t.failing || s.clock.Elapsed()-t.readAt < int64(logOutageAfter))
+		s.setLogReadable(!t.failing || s.clock.Elapsed()-t.readAt < int64(logOutageAfter))
 		was := incarnation
 		incarnation = s.storeCaps.Incarnation()
 		lost := page.Rewound || page.Gap && !first || was != 0 && incarnation != was
 		if lost {
 			x.rewoundAt.Store(s.clock.Elapsed())
 			x.rewinds.Add(1)
+		}
+		if page.Rewound {
+			x.noteRewind()
 		}
 		if x.compareWanted.Swap(false) || lost || page.Gap || incarnation != was {
 			check.restart(true)
@@ -146,8 +154,12 @@ func (t *tail) step() (page store.LogPage, read bool) {
 		s.indexer.logged.Notify()
 	}
 	t.apply(page.Changes)
-	if t.due = 0; len(t.busy) == 0 && !page.More && began-t.activeAt > int64(logActiveFor) {
-		t.due = began + int64(idleLogEvery-probeEvery/2) // so that jitter does not cost a whole further probe
+	activeFor, idleEvery := logActiveFor, idleLogEvery
+	if !s.mode.clustered() {
+		activeFor, idleEvery = 0, standaloneLogEvery
+	}
+	if t.due = 0; len(t.busy) == 0 && !page.More && began-t.activeAt > int64(activeFor) {
+		t.due = began + int64(idleEvery-probeEvery/2) // so that jitter does not cost a whole further probe
 	}
 	return page, true
 }
@@ -191,8 +203,10 @@ func (sh *shard) noteLogged(e store.StoredVersion) (inUse bool) {
 func (t *tail) check(id rules.ID, version uint64) (refreshes bool) {
 	sh := t.service.shard(id)
 	sh.mu.Lock()
-	loading, same := sh.loads[id] != nil, sh.isResidentLocked(id) && sh.versionLocked(id) == version
+	loading := sh.loads[id] != nil
 	sh.mu.Unlock()
+	held, resident := sh.residentVersion(id)
+	same := resident && held == version
 	if loading && !same {
 		t.busy[id] = version
 	}
@@ -213,32 +227,4 @@ func (t *tail) check(id rules.ID, version uint64) (refreshes bool) {
 	}
 	t.service.loader.refreshLocked(r)
 	return true
-}
-
-// dropLog deletes the change log, which is incomplete while some node writes without it. A region that is cut off
-// meanwhile then finds a gap, and compares all carts.
-func (s *Service) dropLog() {
-	for {
-		if s.storeCaps.logDropper.DropLog(s.tasks.Context()) == nil || !s.tasks.Sleep(logOutageAfter) { // the scan reports an outage
-			return
-		}
-	}
-}
-
-// trimLog periodically deletes the old entries of the change log, until the Service is closed.
-func (s *Service) trimLog() {
-	for failing := false; s.tasks.Sleep(trimLogEvery); {
-		if s.usesLog() && !s.coordinates() { // otherwise the coordinator may be a node without a log
-			continue
-		}
-		age := localLogAge
-		if regions := s.replicatorCaps.confirmer; regions != nil && regions.Regions() > 1 && s.usesLog() {
-			age = remoteLogAge
-		}
-		err := s.storeCaps.log.TrimLog(s.tasks.Context(), age)
-		if err != nil && !failing && !s.tasks.Stopping() {
-			s.log.Warn("cannot delete the old entries of the change log; retrying every minute", "error", err)
-		}
-		failing = err != nil
-	}
 }

@@ -46,7 +46,6 @@ var selectLog = fmt.Sprintf(`WITH RECURSIVE newest (id, checksum) AS (
 
 var (
 	errLogOnStandby  = errors.New("a standby does not show which transactions are running")
-	errLogDropped    = errors.New("the log was dropped as soon as it was created; a standalone node may be using this database")
 	errTooManyEpochs = errors.New("the server has restarted too often since the log was last trimmed")
 )
 
@@ -77,7 +76,8 @@ func (s *Store) Changes(ctx context.Context, after store.LogPosition, limit int)
 	return page, nil
 }
 
-// openLog is like readLog, but first creates the header if it is missing or damaged.
+// openLog is like readLog, but first creates the header if it is missing or damaged. If the log is dropped again at once,
+// the snapshot has no header: it then reports a gap, yields a position that reports another, and cannot be trimmed.
 func (s *Store) openLog(ctx context.Context, p logpos.Position, limit int) (*logSnapshot, error) {
 	v, err := s.readLog(ctx, p, limit)
 	if err != nil || v.Header.ID != 0 {
@@ -87,10 +87,7 @@ func (s *Store) openLog(ctx context.Context, p logpos.Position, limit int) (*log
 	if _, err := s.swapNote(ctx, logNote, v.note, logpos.Header{ID: newLogID()}.Encode(), skipStandby); err != nil {
 		return nil, err
 	}
-	if v, err = s.readLog(ctx, p, limit); err == nil && v.Header.ID == 0 {
-		return nil, retryable(errLogDropped)
-	}
-	return v, err
+	return s.readLog(ctx, p, limit)
 }
 
 func newLogID() int64 { return 1 + rand.Int64N(math.MaxInt64) }

@@ -1,13 +1,18 @@
 package node
 
 import (
+	"encoding/json"
+	"slices"
 	"testing"
 
+	"cartd/cart"
 	"cartd/cart/postgres"
+	"cartd/cart/store"
+	"cartd/gossip/replication"
 	"cartd/internal/testutil/pgtest"
 )
 
-func TestStandaloneNodeDropsChangeLog(t *testing.T) {
+func TestStandaloneNodeContinuesChangeLog(t *testing.T) {
 	t.Parallel()
 	c := standaloneConfig(t)
 	c.DatabaseURL = pgtest.New(t)
@@ -20,9 +25,27 @@ func TestStandaloneNodeDropsChangeLog(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	mustStart(t, c)
-	await(t, "a reader of the log sees a gap", func() bool {
-		page, err := db.Changes(t.Context(), before.Next, 1)
-		return err == nil && page.Gap
-	})
+	id, _, _, err := mustStart(t, c).Service().Create(t.Context(), cart.Access{}, "EUR", nil, store.Default)
+	if err != nil {
+		t.Fatal(err)
+	}
+	page, err := db.Changes(t.Context(), before.Next, 10)
+	logged := slices.ContainsFunc(page.Changes, func(v store.StoredVersion) bool { return v.ID == id })
+	if err != nil || page.Gap || !logged {
+		t.Errorf("got %+v, %v; want the new cart, and no gap", page, err)
+	}
+}
+
+// Package cart reads this field to decide how long a standalone node keeps the change log.
+func TestRegionsNoteListsOthers(t *testing.T) {
+	encoded, err := json.Marshal(regionsNote{Others: make([]replication.RegionRecord, 1)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var note struct {
+		Others []json.RawMessage `json:"others"`
+	}
+	if err := json.Unmarshal(encoded, &note); err != nil || len(note.Others) != 1 {
+		t.Errorf("got %s, %v; want one entry in others", encoded, err)
+	}
 }

@@ -165,6 +165,7 @@ func fillStore(doc *status.Document, db store.Store, at string) {
 func fillCommits(doc *status.Document, s cart.Stats) {
 	doc.Store.Latencies = s.Commits
 	doc.Store.Recovering = s.Recovering
+	doc.Store.Mixed = s.MixedStore
 	doc.Store.Damaged += s.Incomplete
 	doc.Store.StalledSince = s.StalledSince
 	if s.StalledBy != nil {

@@ -16,7 +16,7 @@ var logBugs = []bug{
 	},
 	{
 		"do not compare the carts in memory with a restored database", "cart",
-		"return sh.isResidentLocked(id) && sh.versionLocked(id) != stored", "return false",
+		"return resident && version != stored", "return false && resident && version != stored",
 		[]string{"came-back"},
 		"go back",
 	},

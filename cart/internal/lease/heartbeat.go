@@ -12,6 +12,16 @@ type record struct {
 	Last  beat  `json:"last,omitzero"`
 	Lease beat  `json:"lease,omitzero"`    // zero if no node holds the lease
 	Wary  int64 `json:"wary_ms,omitempty"` // how much longer a node that starts now should be wary
+
+	Region beat `json:"region,omitzero"` // the last mark of a [Watcher]; heartbeats copy it, so that all nodes see it
+}
+
+// decodeRecord decodes a stored record, which is nil if there is none. A damaged one counts as another node's heartbeat.
+func decodeRecord(encoded []byte) (r record) {
+	if encoded != nil && json.Unmarshal(encoded, &r) != nil {
+		return record{Last: beat{Node: "unknown"}}
+	}
+	return r
 }
 
 // beat identifies a heartbeat.
@@ -87,9 +97,10 @@ func (k *Keeper) read(ctx context.Context) error {
 	if err != nil || k.started && bytes.Equal(encoded, k.encoded) {
 		return err
 	}
-	var r record
-	if encoded != nil && json.Unmarshal(encoded, &r) != nil {
-		r = record{Last: beat{Node: "unknown"}}
+	r := decodeRecord(encoded)
+	marked := k.started && r.Region != k.seen.Region && r.Region != beat{}
+	if marked {
+		k.noteRegion()
 	}
 	if !k.started {
 		if err := k.inheritWariness(ctx, r, encoded == nil); err != nil {
@@ -109,6 +120,14 @@ func (k *Keeper) read(ctx context.Context) error {
 		k.o.Logger.Info("another standalone node uses this database; reading carts from the database for every request")
 	}
 	return nil
+}
+
+// noteRegion records that a node of a region has just marked the record.
+func (k *Keeper) noteRegion() {
+	if !k.BesideRegion() {
+		k.o.Logger.Warn("this standalone node uses the database of a running region, and may serve stale carts; give it the region's cluster settings, or stop it")
+	}
+	k.update(func(s *standing) { s.regionUntil = k.o.Elapsed() + int64(RegionTime) })
 }
 
 // inheritWariness makes a starting node wary if the record asks for that, or if an earlier release used the store last.
@@ -134,7 +153,7 @@ func (k *Keeper) inheritWariness(ctx context.Context, r record, missing bool) er
 func (k *Keeper) nextRecord() record {
 	now := k.o.Elapsed()
 	k.beats++
-	next := record{Last: beat{k.node, k.beats}, Wary: k.waryMillis()}
+	next := record{Last: beat{k.node, k.beats}, Wary: k.waryMillis(), Region: k.seen.Region}
 	switch holder := k.seen.Lease.Node; {
 	case holder != "" && holder != k.node && now-k.leaseSince < int64(Duration):
 		next.Lease = k.seen.Lease

@@ -60,6 +60,7 @@ type standing struct {
 	admittedUntil int64  // if alone is set, the lease ends then too
 	waryUntil     int64  // 0 unless an unannounced writer may be running
 	sharedUntil   int64  // when this node last became alone, if other nodes ran before
+	regionUntil   int64  // until when a region counts as running on the store
 	failed        bool   // the last heartbeat failed
 	failures      uint32 // counts the failed heartbeats
 
@@ -135,6 +136,12 @@ func (k *Keeper) Restore(short uint32) uint64 {
 func (k *Keeper) SharedWithin(d time.Duration) bool {
 	s := k.standing.Load()
 	return !s.alone || s.sharedUntil != 0 && k.o.Elapsed()-s.sharedUntil < int64(d)
+}
+
+// BesideRegion reports whether a node of a region has marked the record within [RegionTime].
+func (k *Keeper) BesideRegion() bool {
+	until := k.standing.Load().regionUntil
+	return until != 0 && k.o.Elapsed() < until
 }
 
 // Admitted reports whether a write that has been committed may be acknowledged now, because no other node holds the

@@ -230,6 +230,7 @@ type Store struct {
 	StalledBy    string    `json:"stalled_by,omitempty"`
 	EmptiedSince time.Time `json:"emptied_since,omitzero"` // by the database's clock; zero again once it is restored or accepted
 	Recovering   bool      `json:"recovering,omitempty"`   // the store may have been rolled back, and changes are being saved again
+	Mixed        bool      `json:"mixed,omitempty"`        // a standalone node and a running region both use the database
 	RefusedCarts int       `json:"refused_carts"`          // carts that the store rejects while it accepts the others
 	RefusedBy    string    `json:"refused_by,omitempty"`
 	Unlisted     string    `json:"unlisted,omitempty"` // why carts cannot be listed

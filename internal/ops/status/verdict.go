@@ -180,6 +180,10 @@ func (all *findings) store(doc *Document) {
 		all.add(AtRisk, name, "was emptied %s ago; carts that are on no node get 503 until you run cartd restore "+
 			"or cartd database accept", doc.age(s.EmptiedSince))
 	}
+	if s.Mixed {
+		all.add(AtRisk, "mixed", "a standalone node shares the database with a running region, and may serve stale carts; "+
+			"give it the region's cluster settings, or stop it")
+	}
 	if s.RefusedCarts > 0 {
 		all.add(AtRisk, "rejected", "carts that the %s rejects while it accepts the others: %d; %s", name, s.RefusedCarts, s.RefusedBy)
 	}

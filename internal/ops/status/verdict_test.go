@@ -76,6 +76,11 @@ func TestJudge(t *testing.T) {
 			doc.Store.StalledSince, doc.Store.StalledBy = doc.Time, "disk full"
 		}, Failing, "disk: commits failing for 0s: disk full"},
 		{"standalone, database down", func(doc *Document) { standalone(doc, "postgres"); databaseDown(doc) }, Failing, "database: unreachable for 2m0s: connection refused"},
+		{
+			"standalone beside a region", func(doc *Document) { standalone(doc, "postgres"); doc.Store.Mixed = true }, AtRisk,
+			"mixed: a standalone node shares the database with a running region, and may serve stale carts; " +
+				"give it the region's cluster settings, or stop it",
+		},
 		{"starting", func(doc *Document) {
 			*doc = Document{Time: doc.Time, Checks: map[string]string{"serving": "starting", "store": "ok"}}
 		}, AtRisk, "serving: the node is not ready: starting"},
