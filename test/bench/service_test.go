@@ -51,6 +51,7 @@ func BenchmarkService(b *testing.B) {
 		t.addP99(&res, "p99 at half of the maximum rate, three nodes", threeNodes, halfMaxRate, 0)
 	})
 	b.Run("mix", func(b *testing.B) { measureMix(b, &res) })
+	b.Run("release", func(b *testing.B) { measureAgainstRelease(b, &res) })
 	b.Run("cold", func(b *testing.B) { measureCold(b, &res) })
 	b.Run("wal", func(b *testing.B) { measureWAL(b, &res) })
 	b.Run("limits", func(b *testing.B) { measureLimits(b, &res) })
