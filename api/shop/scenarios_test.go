@@ -202,10 +202,12 @@ func (r scenarioRun) expected(step scenarioStep, id string) summary {
 	return s
 }
 
-// checkEnd requires that no attempt is pending, and that the shop has received the total of the checkout that it sold.
+// checkEnd requires that no attempt is pending, and that the shop has received the total of the checkout that it sold,
+// through the payment that the checkout names.
 func (r scenarioRun) checkEnd() {
 	if !slices.Equal(r.bank.states(), r.Payments) {
 		r.t.Errorf("%s: the payments are %v, want %v", r.Name, r.bank.states(), r.Payments)
+		return
 	}
 	var total int64
 	for name, id := range r.ids {
@@ -214,8 +216,13 @@ func (r scenarioRun) checkEnd() {
 		if completed != (name == r.Sold) || attemptState(c) == "pending" {
 			r.t.Errorf("%s: the %s checkout is %s, and its attempt is %s", r.Name, name, c.State, attemptState(c))
 		}
-		if completed {
-			total += c.Total.Amount
+		if !completed || c.Total.Amount == 0 {
+			continue
+		}
+		total += c.Total.Amount
+		paying := r.bank.payment(slices.Index(r.bank.states(), shop.StatePaid) + 1)
+		if *c.Payment.Reference != paying.Reference {
+			r.t.Errorf("%s: the checkout names payment %s, want %s", r.Name, *c.Payment.Reference, paying.Reference)
 		}
 	}
 	if received := r.bank.received(); received != total {

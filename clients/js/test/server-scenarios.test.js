@@ -129,7 +129,10 @@ class Run {
     return { status, ...details[status] };
   }
 
-  /** Requires that no attempt is pending, and that the shop has received the total of the checkout that it sold. */
+  /**
+   * Requires that no attempt is pending, and that the shop has received the total of the checkout that it sold, through the
+   * payment that the checkout names.
+   */
   async #checkEnd() {
     assert.deepEqual(this.#bank.statuses, this.#scenario.payments ?? []);
     const totals = [];
@@ -137,7 +140,9 @@ class Run {
       const { state, total, payment } = await this.#read(id);
       assert.equal(state === 'completed', name === this.#scenario.sold, `the ${name} checkout is ${state}`);
       assert.notEqual(payment?.state, 'pending');
-      if (state === 'completed' && total.amount) totals.push(total.amount);
+      if (state !== 'completed' || total.amount === 0) continue;
+      totals.push(total.amount);
+      assert.equal(payment.reference, this.#bank.payments[this.#bank.statuses.indexOf('paid')].reference);
     }
     assert.deepEqual(this.#bank.kept, totals);
   }
