@@ -1,7 +1,7 @@
 //go:build release && unix
 
 // Package example tests a production build of examples/nextjs in Chromium, against a region of three nodes. The
-// scenarios are in shop.test.js.
+// scenarios are in shop.test.js. stripe.test.js tests the payment provider alone.
 package example
 
 import (
@@ -57,10 +57,13 @@ func TestShop(t *testing.T) {
 	<-built
 	harness.NoError(t, buildErr)
 
-	tests := node(ctx, "test/example", "--test-reporter=spec", "--test-name-pattern="+*only+".*", "shop.test.js")
-	tests.Env = append(append(tests.Env, env...), "CHROMIUM="+chromium, "SHOP_DATA="+t.TempDir())
-	tests.Stdout, tests.Stderr = t.Output(), t.Output()
-	harness.NoError(t, tests.Run())
+	env = append(env, "CHROMIUM="+chromium, "SHOP_DATA="+t.TempDir())
+	for _, file := range []string{"stripe.test.js", "shop.test.js"} {
+		tests := node(ctx, "test/example", "--test-reporter=spec", "--test-name-pattern="+*only+".*", file)
+		tests.Env = append(tests.Env, env...)
+		tests.Stdout, tests.Stderr = t.Output(), t.Output()
+		harness.NoError(t, tests.Run())
+	}
 }
 
 // startRegion starts three nodes, and returns the environment that connects the shop and the scenarios to them.

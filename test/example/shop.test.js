@@ -24,8 +24,8 @@ async function fill(page, ...titles) {
   await saved(page, titles.length);
 }
 
-async function enterDelivery(page, { shipping = 'Standard', email = 'ada@shop.test' } = {}) {
-  for (const [label, value] of Object.entries({ Email: email, Name: 'Ada Lovelace', Street: 'Unter den Linden 1', 'Postal code': '10117', City: 'Berlin' })) {
+async function enterDelivery(page, { shipping = 'Standard', email = 'ada@shop.test', city = 'Berlin' } = {}) {
+  for (const [label, value] of Object.entries({ Email: email, Name: 'Ada Lovelace', Street: 'Unter den Linden 1', 'Postal code': '10117', City: city })) {
     await page.getByLabel(label, { exact: true }).fill(value);
   }
   await page.getByLabel(`${shipping} shipping`).check();
@@ -45,6 +45,19 @@ async function pay(page, cents, card = 'Succeeds') {
   await page.getByLabel(card).check();
   await press(page, `Pay ${euros(cents)}`);
 }
+
+/** Replaces a value in the next submission that has it, for a choice that the form does not offer. */
+async function substitute(page, offered, wanted) {
+  let done = false;
+  await page.route(/\/(checkout|pay)$/, (route) => {
+    const body = route.request().postData();
+    if (done || !body?.includes(offered)) return route.continue();
+    done = true;
+    return route.continue({ postData: body.replace(offered, wanted) });
+  });
+}
+
+const latestIntent = () => [...stripe.intents.values()].at(-1);
 
 async function logIn(page, name) {
   await follow(page, 'Log in');
@@ -144,11 +157,119 @@ scenario('a price change between the cart and the payment', async (visit) => {
   await changeProduct('BOWL', '--price', '2600');
   await new Promise((resolve) => setTimeout(resolve, 2200)); // The catalog's ttl is 2 s.
   await pay(page, 2890);
-  await see(page, 'Nothing was charged, because your cart has changed. The total is now €30.90.');
+  await see(page, /Your order has changed, so we did not start this payment.* The total is €30\.90\./);
   await page.unroute('**/quote');
   await look(page, 'price-changed');
   await pay(page, 3090);
   await expectOrder(page, 3090);
+});
+
+scenario('a second tab changes the address', async (visit) => {
+  const live = await visit();
+  await fill(live, mug);
+  await goToPayment(live);
+  const second = await live.context().newPage();
+
+  // Without JavaScript, this tab cannot learn of the change.
+  const stale = await visit({ ...noScript, storageState: { cookies: await live.context().cookies(), origins: [] } });
+  await stale.goto('/pay');
+  await see(stale, '10117 Berlin');
+  await goToPayment(second, { city: 'Hamburg' });
+  const payments = stripe.intents.size;
+  await pay(stale, 1890);
+  await see(stale, 'Your order has changed, so we did not start this payment.');
+  await see(stale, '10117 Hamburg');
+  assert.equal(stripe.intents.size, payments);
+  await look(stale, 'address-changed');
+
+  // A tab that shows the change can pay at once.
+  await see(live, '10117 Hamburg');
+  await pay(live, 1890);
+  assert.equal((await expectOrder(live, 1890)).shipping_address.city, 'Hamburg');
+});
+
+scenario('a shipping option that is not offered prevents the payment, and a doubtful email does not', async (visit) => {
+  const page = await visit();
+  await fill(page, mug);
+  await page.goto('/checkout');
+  await hydrated(page);
+  await substitute(page, 'express', 'withdrawn');
+  await enterDelivery(page, { shipping: 'Express', email: 'ada@shoptest' });
+  await see(page, 'That shipping option is not available.');
+  await see(page, 'Check your email address.');
+  assert.ok(await page.getByRole('button', { name: /^Pay/ }).isDisabled());
+  await look(page, 'delivery-problems');
+
+  await follow(page, 'Edit');
+  await see(page, 'Step 1 of 2');
+  await enterDelivery(page, { email: 'ada@shoptest' });
+  await see(page, 'Check your email address.');
+  await pay(page, 1890);
+  await expectOrder(page, 1890);
+});
+
+scenario('a confirmation times out, and succeeds later', async (visit) => {
+  const page = await visit();
+  await fill(page, mug);
+  await goToPayment(page);
+  await substitute(page, 'pm_card_visa', 'pm_timeout');
+  await pay(page, 1890);
+  await see(page, 'There is no need to pay again.');
+  stripe.succeed(latestIntent());
+  await expectOrder(page, 1890);
+});
+
+scenario('a direct debit places the order at once, and does not block the next one', async (visit) => {
+  const page = await visit();
+  await fill(page, mug);
+  await logIn(page, 'Barbara'); // A customer keeps the same cart after a purchase.
+  await goToPayment(page);
+  await substitute(page, 'pm_card_visa', 'pm_debit');
+  await pay(page, 1890);
+  await see(page, 'We will ship your order when your payment arrives.');
+  await look(page, 'debit');
+  const order = page.url();
+  const debit = latestIntent();
+  accounted.add(debit.id);
+
+  await follow(page, 'Continue shopping');
+  await fill(page, teapot);
+  await goToPayment(page);
+  await pay(page, 4390);
+  await expectOrder(page, 4390);
+  assert.doesNotMatch(await page.innerText('main'), /mug|when your payment arrives/);
+
+  assert.equal(debit.status, 'processing');
+  stripe.fail(debit, { type: 'card_error', code: 'insufficient_funds', message: 'The account has insufficient funds.' });
+  await page.goto(order);
+  await see(page, 'we cannot ship this order');
+  await look(page, 'debit-failed');
+});
+
+scenario('an earlier payment is not shown as the order of other goods', async (visit) => {
+  const page = await visit();
+  await fill(page, mug);
+  await goToPayment(page);
+  await pay(page, 1890, 'Needs 3-D Secure');
+  await see(page, 'Approve €18.90?');
+  const earlier = Object.assign(latestIntent(), { status: 'processing', processing: { type: 'card' }, next_action: null });
+
+  await page.goto('/');
+  await hydrated(page);
+  await add(page, teapot);
+  await saved(page, 2);
+  await page.goto('/pay');
+  await pay(page, 5790);
+  await see(page, 'An earlier payment for this cart is still in progress');
+  await look(page, 'earlier-payment');
+
+  Object.assign(earlier, { status: 'succeeded', amount_received: earlier.amount }); // Its webhook is late.
+  await pay(page, 5790);
+  await see(page, 'This order was not placed');
+  await look(page, 'not-placed');
+  await follow(page, 'a different order');
+  await expectOrder(page, 1890);
+  await badge(page, 1);
 });
 
 scenario('a second tab follows the first, and paying in both charges once', async (visit) => {

@@ -21,7 +21,10 @@ async function attempt(work: () => Promise<Message>) {
     if (!(error instanceof CartdError)) throw error;
     const { type, quote, detail, max_quantity } = error.problem;
     if (max_quantity !== undefined) return tooMany(max_quantity);
-    if (type === '/problems/checkout-conflict' && quote) return `Nothing was charged, because your cart has changed. The total is now ${format(quote.total)}.`;
+    if (type === '/problems/checkout-conflict' && quote) {
+      const total = quote.total ? ` The total is ${format(quote.total)}.` : '';
+      return `Your order has changed, so we did not start this payment. Check the items and the address.${total}`;
+    }
     return error.unavailable ? 'The cart is unavailable. Try again in a moment.' : detail;
   }
 }
@@ -51,17 +54,20 @@ export async function saveDelivery(_: Message, form: FormData) {
 
 export async function pay(_: Message, form: FormData) {
   return attempt(async () => {
-    const checkout = await carts.checkout({ context: text(form, 'context'), expectedTotal: Number(form.get('total')) });
+    const seen = { context: text(form, 'context'), quoteId: text(form, 'quote'), expectedTotal: Number(form.get('total')) };
+    const checkout = await carts.checkout(seen);
     const result = await carts.pay(checkout.id, stripePayments(text(form, 'card')));
     switch (result.status) {
       case 'declined':
-        return `${result.message ?? 'The payment was declined.'} Try another card.`;
+        return result.message ?? 'The payment was declined. Try another way to pay.';
       case 'unpaid':
         return 'The payment did not go through. Try again.';
       case 'action-required':
         redirect(result.url);
       case 'processing':
-        redirect(`/orders/${result.checkoutId}`);
+        // An earlier checkout may be for other goods, so its page is no response to this purchase.
+        if (result.checkoutId !== checkout.id) return 'An earlier payment for this cart is still in progress, so we did not start this one. Try again in a moment.';
+        redirect(`/orders/${checkout.id}`);
       default:
         redirect(`/orders/${checkout.id}`);
     }

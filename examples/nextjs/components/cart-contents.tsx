@@ -1,7 +1,7 @@
 'use client';
 import { useCart } from 'cartd-client/react';
 import Link from 'next/link';
-import { format } from '@/lib/text';
+import { describe, format } from '@/lib/text';
 import { CartForm } from './cart-forms';
 import { Totals } from './receipt';
 
@@ -53,16 +53,16 @@ export function EmptyCart() {
   );
 }
 
-/** Shows changed prices, missing stock and invalid codes. */
+/** Shows changed prices, missing stock, invalid codes and problems with the delivery. */
 export function QuoteMessages() {
   const { cart, messages, quoteStatus, requestQuote } = useCart();
   const titleOf = (id?: string) => id && cart.line_items.find((line) => line.id === id)?.title;
   return (
     <>
-      {messages.filter(({ code }) => code !== 'delivery_missing').map(({ line_item_id, severity, detail, was, now }, i) => (
-        <p key={i} className={`message ${severity}`}>
-          {titleOf(line_item_id) && <strong>{titleOf(line_item_id)}: </strong>}
-          {was && now ? `The price has changed from ${format(was)} to ${format(now)}.` : detail}
+      {messages.filter(({ code }) => code !== 'delivery_missing').map((message, i) => (
+        <p key={i} className={`message ${message.severity}`}>
+          {titleOf(message.line_item_id) && <strong>{titleOf(message.line_item_id)}: </strong>}
+          {describe(message)}
         </p>
       ))}
       {quoteStatus === 'outdated' && (

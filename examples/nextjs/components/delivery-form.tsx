@@ -27,7 +27,7 @@ export function DeliveryForm() {
         <legend>Shipping</legend>
         {shippingOptions.map((option) => (
           <label key={option.id}>
-            <input type="radio" name="shipping" value={option.id} defaultChecked={option.id === (cart.shipping_option ?? 'standard')} />
+            <input type="radio" name="shipping" required value={option.id} defaultChecked={option.id === (cart.shipping_option ?? 'standard')} />
             {option.label} <span>{format(option)}</span>
           </label>
         ))}

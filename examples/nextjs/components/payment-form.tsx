@@ -14,7 +14,7 @@ const cards = [
 ];
 
 export function PaymentForm() {
-  const { cart, context, total, messages } = useCart();
+  const { cart, context, quote, total, messages } = useCart();
   return (
     <>
       <div className="recipient">
@@ -22,8 +22,9 @@ export function PaymentForm() {
         <Link href="/checkout">Edit</Link>
       </div>
       <Form action={pay} button={`Pay ${format(total)}`} disabled={!total || messages.some(({ severity }) => severity === 'error')}>
-        {/* cartd opens the checkout only for the cart and the total that are on screen. */}
+        {/* cartd opens the checkout only for the items, the address and the total that are on screen. */}
         <input type="hidden" name="context" value={context} />
+        <input type="hidden" name="quote" value={quote?.id ?? ''} />
         <input type="hidden" name="total" value={total?.amount ?? ''} />
         <fieldset>
           <legend>Test card</legend>

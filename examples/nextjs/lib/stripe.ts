@@ -2,6 +2,7 @@
 import type { PaymentProvider, PaymentStatus } from 'cartd-client/server';
 import Stripe from 'stripe';
 import { shopURL } from './settings';
+import { stripeAmount } from './stripe-amount';
 
 export function stripe() {
   const key = process.env.STRIPE_SECRET_KEY ?? '';
@@ -9,30 +10,100 @@ export function stripe() {
   return new Stripe(key, { telemetry: false, timeout: 10_000, ...(port && { protocol: 'http', host: '127.0.0.1', port }) });
 }
 
-function statusOf({ status, next_action, last_payment_error }: Stripe.PaymentIntent): PaymentStatus {
-  if (status === 'succeeded') return { status: 'paid' };
-  if (status === 'canceled') return { status: 'canceled' };
-  if (status === 'processing') return { status: 'processing' };
-  if (next_action?.redirect_to_url?.url) return { status: 'action-required', url: next_action.redirect_to_url.url };
-  return last_payment_error ? { status: 'declined', message: last_payment_error.message } : { status: 'unpaid' };
+/**
+ * The messages for totals that Stripe cannot charge, by error code. Such a total has no PaymentIntent, so `create`
+ * returns the code as the reference of a payment that is always declined.
+ */
+const rejections = new Map([
+  ['amount_too_small', 'The total is below the smallest amount that we can charge. Add something to your cart.'],
+  ['amount_too_large', 'The total is above the largest amount that we can charge. Split your order.'],
+  ['amount_too_precise', 'The total includes a fraction that we cannot charge in this currency. Please contact us.'],
+]);
+
+const declined = (code: string): PaymentStatus => ({ status: 'declined', message: rejections.get(code) });
+
+/** Returns the code of an error that rejects the total, and throws any other error. */
+function rejectionOf(error: unknown) {
+  const code = error instanceof Stripe.errors.StripeError ? error.code : undefined;
+  if (code && rejections.has(code)) return code;
+  throw error;
+}
+
+/** Reports whether a slow method, such as a direct debit, is under way. */
+const isSlow = ({ status, processing }: Stripe.PaymentIntent) => status === 'processing' && processing?.type !== 'card';
+
+/** Returns the page on which the shopper continues. Each kind of action has its details under its own name. */
+function pageOf(action: Stripe.PaymentIntent.NextAction) {
+  const details: Record<string, string | null> = Reflect.get(action, action.type) ?? {};
+  return details.url ?? details.hosted_instructions_url ?? details.hosted_voucher_url ?? details.hosted_verification_url;
+}
+
+function statusOf(intent: Stripe.PaymentIntent): PaymentStatus {
+  const { id, status, next_action, last_payment_error } = intent;
+  switch (status) {
+    case 'succeeded':
+      return { status: 'paid' };
+    case 'canceled':
+      return { status: 'canceled' };
+    case 'processing':
+      // A slow method would block the cart for days, so the shop accepts the order now. See `moneyOf`.
+      return { status: isSlow(intent) ? 'paid' : 'processing' };
+    case 'requires_confirmation':
+      return { status: 'unpaid' };
+    case 'requires_payment_method':
+      if (!last_payment_error) return { status: 'unpaid' };
+      return { status: 'declined', message: `${last_payment_error.message ?? 'The payment was declined.'} Try another way to pay.` };
+    case 'requires_action': {
+      const url = next_action && pageOf(next_action);
+      if (url) return { status: 'action-required', url };
+    }
+  }
+  throw new Error(`cannot handle PaymentIntent ${id} with the status ${status} and the next action ${next_action?.type ?? 'none'}`);
 }
 
 /** Only `carts.pay` needs `paymentMethod`. */
 export const stripePayments = (paymentMethod?: string): PaymentProvider => ({
   async create({ checkoutId, attempt, total, idempotencyKey }) {
-    const intent = await stripe().paymentIntents.create(
-      { amount: total.amount, currency: total.currency.toLowerCase(), metadata: { checkout_id: checkoutId, attempt } },
-      { idempotencyKey },
-    );
-    return intent.id;
+    const amount = stripeAmount(total);
+    if (amount === undefined) return 'amount_too_precise';
+    const parameters = { amount, currency: total.currency.toLowerCase(), metadata: { checkout_id: checkoutId, attempt } };
+    return stripe().paymentIntents.create(parameters, { idempotencyKey }).then(({ id }) => id, rejectionOf);
   },
-  // A decline throws. `pay` then calls `retrieve`, as it does after any error.
-  confirm: async ({ reference, checkoutId }) =>
-    statusOf(await stripe().paymentIntents.confirm(reference, { payment_method: paymentMethod, return_url: `${shopURL}/orders/${checkoutId}` })),
-  retrieve: async ({ reference }) => statusOf(await stripe().paymentIntents.retrieve(reference)),
-  cancel: ({ reference }) => stripe().paymentIntents.cancel(reference),
-  refund: ({ reference }) =>
-    stripe().refunds.create({ payment_intent: reference }).catch((error) => {
+
+  // A declined card throws. `pay` then calls `retrieve`, as it does after any error.
+  async confirm({ reference, checkoutId }) {
+    if (rejections.has(reference)) return declined(reference);
+    const parameters = { payment_method: paymentMethod, return_url: `${shopURL}/orders/${checkoutId}` };
+    // A payment method can have limits of its own.
+    return stripe().paymentIntents.confirm(reference, parameters).then(statusOf, (error) => declined(rejectionOf(error)));
+  },
+
+  async retrieve({ reference }) {
+    if (rejections.has(reference)) return declined(reference);
+    return statusOf(await stripe().paymentIntents.retrieve(reference));
+  },
+
+  async cancel({ reference }) {
+    if (rejections.has(reference)) return;
+    // Stripe can still cancel some debits, but the shop counts them as paid.
+    const intent = await stripe().paymentIntents.retrieve(reference);
+    if (isSlow(intent)) throw new Error(`PaymentIntent ${reference} is already being processed`);
+    await stripe().paymentIntents.cancel(reference);
+  },
+
+  async refund({ reference }) {
+    // A debit that is under way has no money to return yet. If it is too late to cancel, its webhook leads here again.
+    const intent = await stripe().paymentIntents.retrieve(reference);
+    if (isSlow(intent)) return stripe().paymentIntents.cancel(reference);
+    return stripe().refunds.create({ payment_intent: reference }).catch((error) => {
       if (error.code !== 'charge_already_refunded') throw error;
-    }),
+    });
+  },
 });
+
+/** Returns the state of an order's money. Ship an order only once its money has arrived. */
+export async function moneyOf(reference: string) {
+  const { status } = await stripe().paymentIntents.retrieve(reference);
+  if (status === 'succeeded') return 'arrived';
+  return status === 'processing' ? 'awaited' : 'failed';
+}

@@ -1,5 +1,5 @@
 // A local stand-in for the few calls that the shop makes to Stripe. It follows Stripe's documentation of idempotency,
-// declines and 3-D Secure, keeps everything in memory, and never contacts Stripe.
+// declines, 3-D Secure and direct debits, keeps everything in memory, and never contacts Stripe.
 import { createHmac, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
@@ -16,7 +16,7 @@ const invalid = (/** @type {string} */ code, /** @type {string} */ message, stat
 
 const payable = ['requires_payment_method', 'requires_action'];
 
-/** @param {{ port: number, webhookURL: string, webhookSecret: string }} options */
+/** @param {{ port: number, webhookURL?: string, webhookSecret?: string }} options */
 export async function startStripeStandIn({ port, webhookURL, webhookSecret }) {
   /** @type {Map<string, Intent>} */
   const intents = new Map();
@@ -27,6 +27,7 @@ export async function startStripeStandIn({ port, webhookURL, webhookSecret }) {
 
   /** Sends a signed event, and retries for a minute. */
   async function notify(/** @type {string} */ type, /** @type {Intent} */ intent) {
+    if (!webhookURL || !webhookSecret) return;
     const body = JSON.stringify({ id: newId('evt'), object: 'event', type, data: { object: intent } });
     for (let delay = 500; delay < 60_000; delay *= 2) {
       await setTimeout(delay, undefined, { ref: false });
@@ -71,6 +72,13 @@ export async function startStripeStandIn({ port, webhookURL, webhookSecret }) {
         const redirect_to_url = { url: `http://127.0.0.1:${port}/authenticate/${intent.id}`, return_url: form.get('return_url') };
         return [200, Object.assign(intent, { status: 'requires_action', next_action: { type: 'redirect_to_url', redirect_to_url }, last_payment_error: null })];
       }
+      // The last two are not Stripe's. Tests decide their outcome with `succeed` or `fail`.
+      case 'pm_debit':
+        Object.assign(intent, { status: 'processing', next_action: null, last_payment_error: null });
+        void notify('payment_intent.processing', intent);
+        return [200, intent];
+      case 'pm_timeout':
+        return [504, { error: { type: 'api_error', message: 'The request timed out.' } }];
       default:
         return invalid('resource_missing', 'There is no such payment method.');
     }
@@ -92,7 +100,8 @@ export async function startStripeStandIn({ port, webhookURL, webhookSecret }) {
     const intent = intents.get(id);
     if (!intent) return invalid('resource_missing', 'There is no such payment intent.', 404);
     if (!action) return [200, intent];
-    if (!payable.includes(intent.status)) return invalid('payment_intent_unexpected_state', `Cannot ${action} a payment intent whose status is ${intent.status}.`);
+    const cancelsDebit = action === 'cancel' && intent.status === 'processing' && intent.processing?.type !== 'card';
+    if (!payable.includes(intent.status) && !cancelsDebit) return invalid('payment_intent_unexpected_state', `Cannot ${action} a payment intent whose status is ${intent.status}.`);
     return action === 'confirm' ? confirm(intent, form) : [200, Object.assign(intent, { status: 'canceled', next_action: null })];
   }
 
@@ -124,7 +133,7 @@ export async function startStripeStandIn({ port, webhookURL, webhookSecret }) {
     response.writeHead(status, { 'Content-Type': 'application/json' }).end(JSON.stringify(body));
   });
   await once(server.listen(port, '127.0.0.1'), 'listening');
-  return { server, intents, refunded };
+  return { server, intents, refunded, succeed, fail };
 }
 
 const challengePage = (/** @type {Intent} */ { amount }) => `<!doctype html>

@@ -1,11 +1,11 @@
 import Link from 'next/link';
-import { notFound, redirect } from 'next/navigation';
+import { notFound } from 'next/navigation';
 import { Notice } from '@/components/notice';
 import { Refresh } from '@/components/refresh';
 import { Address, Receipt } from '@/components/receipt';
 import { carts } from '@/lib/carts';
 import { findOrder } from '@/lib/orders';
-import { stripePayments } from '@/lib/stripe';
+import { moneyOf, stripePayments } from '@/lib/stripe';
 
 /** Returns the state of the payment, or undefined if the checkout is not this shopper's. */
 async function paymentOf(id: string) {
@@ -19,6 +19,14 @@ async function paymentOf(id: string) {
   }
 }
 
+/** Tells the buyer if the money of a slow payment method has not arrived. */
+async function MoneyStatus({ reference }: { reference?: string | null }) {
+  const money = reference && (await moneyOf(reference).catch(console.error));
+  if (money === 'awaited') return <p className="message">We will ship your order when your payment arrives. That can take a few days.</p>;
+  if (money === 'failed') return <p className="message error">Your bank did not make the payment, so we cannot ship this order. Please order again.</p>;
+  return null;
+}
+
 // Shoppers arrive here after paying, and from 3-D Secure. The order itself comes from the webhook.
 export default async function Order({ params }: { params: Promise<{ id: string }> }) {
   const { id } = await params;
@@ -30,6 +38,7 @@ export default async function Order({ params }: { params: Promise<{ id: string }
       <section className="card narrow">
         <p className="eyebrow">Order {order.number}</p>
         <h1>Thank you!</h1>
+        <MoneyStatus reference={order.checkout.payment?.reference} />
         <Address of={order.checkout} />
         <Receipt cart={order.checkout} totals={order.checkout} />
         <Link href="/" className="button secondary">Continue shopping</Link>
@@ -43,7 +52,15 @@ export default async function Order({ params }: { params: Promise<{ id: string }
     case 'action-required':
       return <Notice title="Your bank needs a confirmation" href={payment.url} link="Confirm the payment" />;
     case 'closed':
-      if (payment.soldBy && payment.soldBy !== id) redirect(`/orders/${payment.soldBy}`);
+      if (payment.soldBy && payment.soldBy !== id) {
+        // That order may be for other goods.
+        return (
+          <Notice title="This order was not placed" href="/cart" link="Back to your cart">
+            Another payment for your cart went through first, and placed <a href={`/orders/${payment.soldBy}`}>a different order</a>.
+            {payment.refunded ? ' This payment was refunded.' : ' You were not charged for this one.'}
+          </Notice>
+        );
+      }
       return <Notice title="This checkout has ended" href="/cart" link="Back to your cart">{payment.refunded ? 'Your payment was refunded.' : 'Nothing was charged.'}</Notice>;
     default:
       return <Notice title="Confirming your order…">There is no need to pay again. This page updates by itself.<Refresh /></Notice>;
