@@ -237,7 +237,12 @@ func (s *priceSimulation) openFromPage() {
 		return
 	}
 	m, q, began := s.anyMarket(), pick(s, s.pages[max(0, len(s.pages)-2):]...), s.now()
+	during := m.catalog.During
+	if s.rand.IntN(3) == 0 { // an opening uses the cache only if the catalog endpoint alone is down
+		m.catalog.During = shoptest.Down
+	}
 	opened, err := m.Open(m.ctx, q)
+	m.catalog.During = during
 	s.outcomes["open "+string(reason(opened, err))]++
 	if c, ok := errors.AsType[*checkout.ConflictError](err); ok {
 		s.checkQuote(viewOf(q.Cart, c.Cart), c.Quote)

@@ -42,7 +42,7 @@ var checkoutFaults = []fault{
 var priceFaults = []fault{
 	{
 		"a stale listing in a checkout", "cart/lookups.go", "if l.forQuote && item.freshness == Stale {",
-		"if item.freshness == Stale { item.freshness = Fresh }", "price",
+		"if l.forQuote && item.freshness == Stale { item.freshness = Fresh }", "price",
 	},
 	{"a withdrawn product in a checkout", "cart/quote/opening.go", "switch {\n\tcase check.Unanswered:", "check.NotForSale = nil", "price"},
 	{
