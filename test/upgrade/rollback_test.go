@@ -58,6 +58,7 @@ func TestUpgradeRollback(t *testing.T) {
 				}
 				t.Log(step.name)
 				s.nodes = d.run(step.program)
+				s.upgraded = step.program == current
 				s.inbox.resume()
 				for _, sequel := range sequels {
 					sequel()

@@ -44,6 +44,8 @@ type shop struct {
 	inbox *inbox
 	nodes []*harness.Process
 	turn  int
+
+	upgraded bool // the nodes run this build
 }
 
 // node returns the nodes in turn, as a load balancer would.
@@ -211,14 +213,14 @@ func (s *shop) guestDeletesAfterSale() func() {
 	p := s.open(s.node().Guest("EUR"), s.BackEnd)
 	s.payOnSecondAttempt(p)
 	s.inbox.await(p.id)
-	s.deleteCart(p)
+	s.deleteCart(s.node(), p)
 	return func() { s.awaitErased(p, api.CheckoutStateCompleted) }
 }
 
 func (s *shop) guestDeletesWhilePaymentSucceeds() func() {
 	p := s.open(s.node().Guest("EUR"), s.BackEnd)
 	s.startAttempt(p, 1)
-	s.deleteCart(p)
+	s.deleteCartEarly(p)
 	return func() {
 		s.complete(p, 1)
 		s.inbox.await(p.id)
@@ -229,7 +231,7 @@ func (s *shop) guestDeletesWhilePaymentSucceeds() func() {
 func (s *shop) guestDeletesWhilePaymentFails() func() {
 	p := s.open(s.node().Guest("EUR"), s.BackEnd)
 	s.startAttempt(p, 1)
-	s.deleteCart(p)
+	s.deleteCartEarly(p)
 	return func() {
 		s.failAttempt(p, 1)
 		s.awaitErased(p, api.CheckoutStateOpen)
@@ -240,7 +242,7 @@ func (s *shop) guestDeletesBeforeWebhook() func() {
 	p := s.open(s.node().Guest("EUR"), s.BackEnd)
 	s.inbox.stall(p.id)
 	s.payOnSecondAttempt(p)
-	s.deleteCart(p)
+	s.deleteCartEarly(p)
 	return func() {
 		s.inbox.await(p.id)
 		s.awaitErased(p, api.CheckoutStateCompleted)
@@ -356,9 +358,27 @@ func (s *shop) payOnSecondAttempt(p purchase) {
 }
 
 // deleteCart deletes the purchase's cart as its guest.
-func (s *shop) deleteCart(p purchase) {
+func (s *shop) deleteCart(n *harness.Process, p purchase) {
 	s.t.Helper()
-	harness.Expect(s.t, http.StatusNoContent, s.node(), "DELETE", p.cart.Path(), "", p.cart.As...)
+	harness.Expect(s.t, http.StatusNoContent, n, "DELETE", p.cart.Path(), "", p.cart.As...)
+}
+
+// deleteCartEarly deletes the cart of an order that the shop has not received yet. Upgraded nodes must defer the
+// checkout's erasure, which leaves it to the release that runs next.
+func (s *shop) deleteCartEarly(p purchase) {
+	s.t.Helper()
+	n := s.node()
+	s.deleteCart(n, p)
+	if !s.upgraded {
+		return
+	}
+	// A node sends its deletions to the ledger in order, so the erasure of a later one shows that it has sent p's.
+	later := s.open(n.Guest("EUR"), s.BackEnd)
+	s.deleteCart(n, later)
+	s.awaitErased(later, api.CheckoutStateOpen)
+	if c := s.checkout(p); !hasPersonalData(c) {
+		s.t.Errorf("the checkout is %+v, want its erasure deferred", c)
+	}
 }
 
 func (s *shop) checkout(p purchase) api.Checkout {
