@@ -33,8 +33,9 @@ LOW_PRIORITY := -timeout 2h
 # go test starts packages in the order given. Starting these first keeps both cores busy until the end.
 SLOWEST := ./test/browser ./test/sim ./test/e2e/...
 
-# The release tier, in the order that CI runs it. upgrade builds the releases, and released reuses them.
-RELEASE_CHECKS := chaos-short handbook patroni postgres-18 upgrade released compat mutation endure-short peers-check example-check deploy-check inputs module-check package-check
+# The release tier, in the order that CI runs it. example-check measures response times, so it comes after the checks that
+# CI runs beside others.
+RELEASE_CHECKS := chaos-short handbook patroni postgres-18 upgrade released compat mutation endure-short inputs module-check package-check deploy-check peers-check example-check
 
 .DEFAULT_GOAL := help
 .PHONY: $(shell awk -F: '/^[a-z0-9-]+:/ { print $$1 }' $(firstword $(MAKEFILE_LIST)))
@@ -81,8 +82,9 @@ e2e-models:
 # The other slow tests are left to make deploy-check and make race, unless the latter skips or shortens some in their package.
 NOT_ALL_IN_RACE = $(shell printf '%s\n' $(WITH_SLOW_TESTS) | grep -E '/($(SEQUENTIAL)|$(PROCESSES))/$$') \
 	$(dir $(shell $(SOURCES) | xargs grep -lE 'testutil\.Race|go:build.*race|/internal/harness"'))
+# Most of these packages wait for their nodes, and use less than half a core.
 e2e-processes:
-	@TEST_SIZE=small $(E2E) ./test/browser ./test/e2e/... \
+	@TEST_SIZE=small $(E2E) -p 3 ./test/browser ./test/e2e/... \
 		$(filter-out $(MODELS) ./test/deploy/,$(filter $(NOT_ALL_IN_RACE),$(WITH_SLOW_TESTS)))
 
 ##@ Source code
@@ -205,6 +207,10 @@ handbook: ## run the commands in the operators' docs verbatim, under load; ONLY=
 released: ## check compatibility with the stored data and responses of every release, using the scripts in SHARED_DIR
 	@SHARED_DIR='$(SHARED_DIR)' .ci/released
 
+# CI uses this target to build the releases early. All checks share these builds, in RELEASED_BIN.
+released-build:
+	@$(RELEASE) ./internal/testutil/released -run '^TestReleasesBuild$$' $(LOW_PRIORITY)
+
 upgrade: ## upgrade from each release and to a simulated future one, and roll back; ONLY=Rolling, Rollback, Selling or OldCart
 	@$(RELEASE) ./test/upgrade -run '^TestUpgrade$(ONLY)' -v
 
@@ -217,7 +223,7 @@ postgres-18: ## run the tests of the store and the ledger on PostgreSQL 18
 	@PATH="$$TOOLS/bin:$$PATH" DATABASE_URL= TEST_SIZE=small $(E2E) -short ./cart/postgres ./cart/checkout/postgres
 
 compat: ## compile a program that uses every Go name that a release exported, and compare the JSON tags
-	@$(RELEASE) ./internal/testutil/released -v $(LOW_PRIORITY)
+	@$(RELEASE) ./internal/testutil/released -run '^TestCompat$$' -v $(LOW_PRIORITY)
 
 mutation: ## plant bugs in the sources, and require the simulations to catch each
 	@$(RELEASE) ./test/mutation $(LOW_PRIORITY)
