@@ -13,11 +13,15 @@ import (
 	"cartd/internal/testutil"
 	"cartd/internal/testutil/handbook"
 	"cartd/internal/testutil/pgtest"
+	"cartd/internal/testutil/released"
 	"cartd/test/internal/harness"
 )
 
-// releasedManifest is the only manifest that was released. The first release had none.
-const releasedManifest = "93647b8:deploy/kubernetes/cartd.yaml"
+// manifestOf returns the manifest of a release. The first release had none.
+func manifestOf(t *testing.T, r released.Release) string {
+	t.Helper()
+	return output(t, exec.CommandContext(t.Context(), "git", "-C", testutil.Path(), "show", r.Commit+":deploy/kubernetes/cartd.yaml"))
+}
 
 // TestKubernetes submits the chart to a real API server, and follows docs/kubernetes.md.
 func TestKubernetes(t *testing.T) {
@@ -95,15 +99,19 @@ func installWithHelm(t *testing.T, o *handbook.Operator, n *namespace) {
 	awaitMembers(1, 1)
 }
 
-// updateReleasedManifest applies the manifest over the released one, makes the region sell, and hands it to Helm.
+// updateReleasedManifest applies the manifest over the released ones, makes the region sell, and hands it to Helm.
 func updateReleasedManifest(t *testing.T, o *handbook.Operator, n *namespace) {
 	o.Section("Secrets and products").Run("cartd-cluster-key")
-	n.apply(output(t, exec.CommandContext(t.Context(), "git", "-C", testutil.Path(), "show", releasedManifest)))
+	n.apply(manifestOf(t, released.Second))
 	identities := func() string {
 		return n.run("get", "statefulsets,services,poddisruptionbudgets,networkpolicies", "--output=jsonpath={.items[*].metadata.uid}")
 	}
-	released := identities()
+	before := identities()
 	n.apply(render(t))
+	for _, r := range released.All[2:] { // rolls back to each later release, and upgrades from it
+		n.apply(manifestOf(t, r))
+		n.apply(render(t))
+	}
 	harness.NoError(t, n.admitPod("cartd"))
 	startPods(t, n.objects()).KillAll() // the nodes become ready without any new Secret or ConfigMap
 
@@ -118,8 +126,8 @@ func updateReleasedManifest(t *testing.T, o *handbook.Operator, n *namespace) {
 	if got := n.objects()["StatefulSet cartd"].Spec.Replicas; got != 4 {
 		t.Errorf("got %d replicas after Helm took over, want 4", got)
 	}
-	if got := identities(); got != released {
-		t.Errorf("got the objects %s, want the released ones, %s", got, released)
+	if got := identities(); got != before {
+		t.Errorf("got the objects %s, want the released ones, %s", got, before)
 	}
 }
 
