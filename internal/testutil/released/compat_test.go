@@ -37,6 +37,9 @@ func TestCompat(t *testing.T) {
 		t.Run(release.Commit, func(t *testing.T) {
 			packages := importable(t, release.Sources(t))
 			checkExports(t, release, packages, module)
+			if unlisted := without(exportedNames("cartd", packages), listedNames(t)); len(unlisted) > 0 {
+				t.Errorf("add these names of the release to %s:\n\n%s", nameList, strings.Join(unlisted, "\n"))
+			}
 			for _, p := range packages {
 				for _, change := range changedTags(p, current[p.Path()]) {
 					t.Error(change)
