@@ -2321,8 +2321,8 @@ components:
 
     Total:
       description: |
-        The amount to charge: the subtotal plus all adjustments that are not `included`. `null` if a line has no price
-        or the shop did not respond.
+        The amount to charge: the subtotal plus all adjustments that are not `included`. `null` if a line has no price,
+        the shop did not respond, or the discounts exceed the total.
       x-go-type: Money
       type: object
       nullable: true

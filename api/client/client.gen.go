@@ -343,8 +343,8 @@ type Checkout struct {
 	// Subtotal An amount of money in one currency.
 	Subtotal Money `json:"subtotal"`
 
-	// Total The amount to charge: the subtotal plus all adjustments that are not `included`. `null` if a line has no price
-	// or the shop did not respond.
+	// Total The amount to charge: the subtotal plus all adjustments that are not `included`. `null` if a line has no price,
+	// the shop did not respond, or the discounts exceed the total.
 	Total         *Total `json:"total,omitempty"`
 	TotalQuantity int64  `json:"total_quantity"`
 }
@@ -364,8 +364,8 @@ type CheckoutCreate struct {
 	// endpoint. Different adjustments make a different checkout.
 	Adjustments []Adjustment `json:"adjustments,omitempty"`
 
-	// ExpectedTotal The amount to charge: the subtotal plus all adjustments that are not `included`. `null` if a line has no price
-	// or the shop did not respond.
+	// ExpectedTotal The amount to charge: the subtotal plus all adjustments that are not `included`. `null` if a line has no price,
+	// the shop did not respond, or the discounts exceed the total.
 	ExpectedTotal *Total `json:"expected_total,omitempty"`
 
 	// PrivateMetadata Key-value pairs that shoppers never see, with the limits of `metadata`. Requires a `storefront` key.
@@ -1066,8 +1066,8 @@ type Quote struct {
 	// ShippingOptions The choices for the cart's `shipping_option`.
 	ShippingOptions []ShippingOption `json:"shipping_options"`
 
-	// Total The amount to charge: the subtotal plus all adjustments that are not `included`. `null` if a line has no price
-	// or the shop did not respond.
+	// Total The amount to charge: the subtotal plus all adjustments that are not `included`. `null` if a line has no price,
+	// the shop did not respond, or the discounts exceed the total.
 	Total *Total `json:"total"`
 }
 
@@ -1182,8 +1182,8 @@ type Ticket struct {
 	Ticket string `json:"ticket"`
 }
 
-// Total The amount to charge: the subtotal plus all adjustments that are not `included`. `null` if a line has no price
-// or the shop did not respond.
+// Total The amount to charge: the subtotal plus all adjustments that are not `included`. `null` if a line has no price,
+// the shop did not respond, or the discounts exceed the total.
 type Total = Money
 
 // Attempt defines model for Attempt.

@@ -42,7 +42,8 @@ const (
 	Fee      AdjustmentType = "fee"
 )
 
-// An Adjustment is an amount that is added to the subtotal. The total must not become negative.
+// An Adjustment is an amount that is added to the subtotal. If discounts make the total negative, the quote has an
+// error message.
 type Adjustment struct {
 	Type  AdjustmentType `json:"type"`
 	Label string         `json:"label"`

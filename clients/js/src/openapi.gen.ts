@@ -918,8 +918,8 @@ export interface components {
             currency: string;
         };
         /**
-         * @description The amount to charge: the subtotal plus all adjustments that are not `included`. `null` if a line has no price
-         *     or the shop did not respond.
+         * @description The amount to charge: the subtotal plus all adjustments that are not `included`. `null` if a line has no price,
+         *     the shop did not respond, or the discounts exceed the total.
          */
         Total: {
             /** Format: int64 */
