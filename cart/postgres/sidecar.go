@@ -39,7 +39,7 @@ type Sidecar struct {
 	pool   *pool
 
 	reaper  *reaper
-	stop    context.CancelFunc
+	stop    *context.CancelFunc // a pointer, because the released type is comparable
 	running sync.WaitGroup
 }
 
@@ -71,14 +71,14 @@ func NewSidecar(url string, opts Options) (*Sidecar, error) {
 		return nil, err
 	}
 	running, stop := context.WithCancel(context.Background())
-	s := &Sidecar{opts: opts, source: src, hosts: len(hosts(config)), pool: p, reaper: newReaper(p, opts), stop: stop}
+	s := &Sidecar{opts: opts, source: src, hosts: len(hosts(config)), pool: p, reaper: newReaper(p, opts), stop: &stop}
 	s.running.Go(func() { s.reaper.run(running) })
 	return s, nil
 }
 
 // Close waits for running operations and closes all connections.
 func (s *Sidecar) Close() {
-	s.stop()
+	(*s.stop)()
 	s.running.Wait()
 	s.pool.Close()
 }
