@@ -233,7 +233,6 @@ func (c *collector) settle(ctx context.Context, p Payment, status Status) (Resul
 			if err := c.fail(ctx, p); err != nil {
 				return Result{}, err
 			}
-			c.checkout.Payment.State = client.PaymentStateFailed
 		}
 		return c.result(), nil
 	case StateUnpaid:

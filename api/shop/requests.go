@@ -47,9 +47,19 @@ func (c *collector) start(ctx context.Context) error {
 	return nil
 }
 
+// fail fails the pending attempt, which p belongs to, and updates c.checkout.
 func (c *collector) fail(ctx context.Context, p Payment) error {
-	_, err := c.carts.FailPaymentWithResponse(ctx, c.id, p.Attempt)
-	return err
+	response, err := c.carts.FailPaymentWithResponse(ctx, c.id, p.Attempt)
+	if err != nil {
+		return err
+	}
+	if orZero(response.JSON200).State != client.PaymentStateFailed {
+		return c.read(ctx) // the checkout was closed meanwhile, perhaps by an earlier attempt's late payment
+	}
+	if orZero(c.checkout.Payment).Attempt == p.Attempt {
+		c.checkout.Payment.State = client.PaymentStateFailed
+	}
+	return nil
 }
 
 // complete completes the checkout. attempt is nil for a total of zero.

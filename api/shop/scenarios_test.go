@@ -48,6 +48,8 @@ type scenarioStep struct {
 	Provider map[string]effect // replaces methods during this call
 	Times    int               // the number of concurrent calls
 
+	BeforeConfirm *scenarioStep // performed when this call is about to confirm its payment
+
 	Want     string // an outcome, "unknown" or "error"
 	SoldBy   string
 	Refunded bool
@@ -131,7 +133,7 @@ func (r scenarioRun) perform(number int, step scenarioStep, id string) {
 		var calls sync.WaitGroup
 		for range max(step.Times, 1) {
 			calls.Go(func() {
-				result, err := r.call(step, id)
+				result, err := r.call(number, step, id)
 				if got, want := summarize(result, err), r.expected(step, id); got != want {
 					r.t.Errorf("%s, step %d: got %+v and error %v, want %+v", r.Name, number, got, err, want)
 				}
@@ -141,10 +143,15 @@ func (r scenarioRun) perform(number int, step scenarioStep, id string) {
 	}
 }
 
-func (r scenarioRun) call(step scenarioStep, id string) (shop.Result, error) {
+func (r scenarioRun) call(number int, step scenarioStep, id string) (shop.Result, error) {
+	beforeConfirm := func() {
+		if step.BeforeConfirm != nil {
+			r.perform(number, *step.BeforeConfirm, id)
+		}
+	}
 	var provider shop.Provider
 	if r.Price == nil {
-		provider = scripted{r.bank.card(step.Card), step.Provider}
+		provider = scripted{r.bank.card(step.Card), step.Provider, beforeConfirm}
 	}
 	if r.WithoutCapture {
 		provider = struct{ shop.Provider }{provider}
@@ -257,7 +264,8 @@ func (r scenarioRun) post(id, path string, body []byte) {
 // scripted is a card with some methods replaced.
 type scripted struct {
 	card
-	effects map[string]effect
+	effects       map[string]effect
+	beforeConfirm func()
 }
 
 // call applies the effect that replaces a method, or else calls the original.
@@ -285,6 +293,7 @@ func (s scripted) Create(ctx context.Context, p shop.Payment, key string) (strin
 }
 
 func (s scripted) Confirm(ctx context.Context, p shop.Payment) (shop.Status, error) {
+	s.beforeConfirm()
 	if s.effects["confirm"].Fails {
 		return shop.Status{}, errNoResponse
 	}

@@ -105,6 +105,13 @@ class Run {
   #call(/** @type {Entry} */ step, /** @type {string} */ id) {
     const provider = 'price' in this.#scenario ? {} : this.#bank.card(step.card, step.provider);
     if (this.#scenario.withoutCapture) delete provider.capture;
+    if (step.beforeConfirm) {
+      const { confirm } = provider;
+      provider.confirm = async (payment) => {
+        await this.#perform(step.beforeConfirm, id);
+        return confirm(payment);
+      };
+    }
     switch (step.do) {
       case 'pay':
         return this.#carts.pay(id, provider);

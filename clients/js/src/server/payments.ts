@@ -147,7 +147,7 @@ export class Payments {
       // reference, nothing can have been confirmed.
       const { payment } = await this.#read();
       if (payment?.attempt === attempt && payment.reference) return payment.reference;
-      await this.#fail(attempt);
+      await this.#fail(checkout, attempt);
       throw error;
     }
     const stored = await this.#call<Attempt>('PATCH', `/payments/${attempt}`, { reference }).catch(ignoreConflict);
@@ -206,9 +206,7 @@ export class Payments {
       case 'processing':
         return { status: 'processing', checkoutId: this.#id };
       case 'canceled':
-        if (state !== 'pending') return resultOf(checkout);
-        await this.#fail(payment.attempt);
-        return resultOf({ ...checkout, payment: { ...checkout.payment!, state: 'failed' } });
+        return resultOf(state === 'pending' ? await this.#fail(checkout, payment.attempt) : checkout);
       case 'unpaid':
         // A confirmation may be in flight. Only a cancellation rules that out, but it would also stop a concurrent `pay`.
         if (state === 'pending' && !isOverdue(checkout.payment!)) return { status: 'processing', checkoutId: this.#id };
@@ -275,8 +273,11 @@ export class Payments {
     return this.#call<Checkout>('POST', '/complete', { attempt, order_id: await this.#settings.orderId?.(checkout) });
   }
 
-  #fail(attempt: number) {
-    return this.#call('POST', `/payments/${attempt}/fail`);
+  /** Fails the pending attempt, and returns the checkout as it is afterward. */
+  async #fail(checkout: Checkout, attempt: number): Promise<Checkout> {
+    const { state } = await this.#call<Attempt>('POST', `/payments/${attempt}/fail`);
+    // In any other state, the checkout was closed meanwhile, perhaps by an earlier attempt's late payment.
+    return state === 'failed' ? { ...checkout, payment: { ...checkout.payment!, state } } : this.#read();
   }
 
   #read() {
