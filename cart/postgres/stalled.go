@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql/driver"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -15,12 +16,15 @@ import (
 
 // stallLimit is how long a transaction may hold locks while the server waits for its client. It is shorter than the
 // default statement timeout, so that a write which waits for such a lock usually succeeds.
-const stallLimit = "'1500ms'"
+const stallLimit = 1500 * time.Millisecond
+
+// stallInterval is stallLimit as an SQL literal.
+var stallInterval = fmt.Sprintf("'%dms'", stallLimit.Milliseconds())
 
 // limitIdleTime makes the server end the current transaction if it is idle for stallLimit, unless a stricter limit is
 // in force. The setting ends with the transaction, so it is safe behind a pooler.
-const limitIdleTime = `SELECT set_config('idle_in_transaction_session_timeout', ` + stallLimit + `, TRUE)
-	WHERE current_setting('idle_in_transaction_session_timeout', TRUE)::INTERVAL NOT BETWEEN '1ms' AND ` + stallLimit
+var limitIdleTime = `SELECT set_config('idle_in_transaction_session_timeout', ` + stallInterval + `, TRUE)
+	WHERE current_setting('idle_in_transaction_session_timeout', TRUE)::INTERVAL NOT BETWEEN '1ms' AND ` + stallInterval
 
 // limitedTx holds the options for every transaction that takes several round trips. Under a stricter isolation level,
 // limitIdleTime would fix the snapshot before the transaction has its locks.
@@ -57,13 +61,13 @@ func (c limitedConn) BeginTx(ctx context.Context, opts driver.TxOptions) (driver
 //
 // psql and pg_restore can get the nodes' application name from the URL. They are spared because they wait for their
 // client only while idle or in COPY. Readers such as pg_dump have no transaction id.
-const terminateStalled = `SELECT pid, coalesce(host(client_addr), 'local'), pg_terminate_backend(pid)
+var terminateStalled = `SELECT pid, coalesce(host(client_addr), 'local'), pg_terminate_backend(pid)
 	FROM pg_stat_activity AS a
 	WHERE datname = current_database() AND backend_xid IS NOT NULL
 		AND (application_name LIKE 'cartd%' OR application_name = current_setting('application_name'))
 		AND (wait_event = 'ClientWrite' OR wait_event = 'ClientRead' AND state = 'active')
 		AND query !~* '^\s*COPY\s'
-		AND state_change < clock_timestamp() - INTERVAL ` + stallLimit + `
+		AND state_change < clock_timestamp() - INTERVAL ` + stallInterval + `
 		AND EXISTS (SELECT 1 FROM pg_locks AS l JOIN pg_class AS c ON c.oid = l.relation
 			WHERE l.pid = a.pid AND l.mode <> 'AccessShareLock' AND pg_table_is_visible(c.oid)
 				AND (c.relname IN ('carts', 'fragments') OR c.relname LIKE 'cartd\_%'))`

@@ -122,6 +122,9 @@ func figures(t *testing.T) []figure {
 		{"node counts for {30 s}", "gossip/replication", "replaceAfter"},
 		{"that takes over {a second}", "api", "slowRequest"},
 		{"most one warning {a minute}", "internal/node/tracing", "lossLogEvery"},
+		{"other nodes for about {2 s}", "cart/postgres", "stallLimit + reapPause"},
+		{"The server, after {1500 ms}", "cart/postgres", "stallLimit"},
+		{"intervals that grow to {10 minutes}", "cart/internal/pull", "maxRejectedDelay"},
 	}
 }
 
@@ -185,6 +188,7 @@ func TestRunbookRareMessages(t *testing.T) {
 			"not fully upgraded when last seen", "new features are disabled until these are upgraded: …", "cannot be opened",
 			"using the previous keys until the next restart", "until the database owner runs cartd migrate",
 			"until all regions have reported their ledger", "comparing all carts once",
+			"a standalone node shares the database with a running region",
 		},
 		"internal/node/customerkey": {"two different customer keys have both created carts", "is not the key that created the customer carts"},
 		"gossip":                    {"link-identity", "link-wire", "gossip-label"},
@@ -192,10 +196,11 @@ func TestRunbookRareMessages(t *testing.T) {
 		"cart/store":                {"store unavailable"},
 		"cart/postgres": {
 			"sslmode does not verify the database server", "the database password was sent in plain text",
-			"the cart tables are missing", "… connection pooler …", "this role may not add",
+			"the cart tables are missing", "… connection pooler …",
 		},
-		"cart/sqlite": {"cannot read …; the file contains acknowledged changes", "in the journal table: …"},
-		"api":         {"rate-limited", "overloaded", "unmatched", "has reached a daily limit"},
+		"internal/additions": {"this role may not add"},
+		"cart/sqlite":        {"cannot read …; the file contains acknowledged changes", "in the journal table: …"},
+		"api":                {"rate-limited", "overloaded", "unmatched", "has reached a daily limit"},
 	} {
 		literals := code.literals(folder)
 		for _, message := range messages {
