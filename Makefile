@@ -291,7 +291,7 @@ bench: ## run the benchmarks that match BENCH in PACKAGES, COUNT times
 	@$(GO) test -run '^$$' -bench '$(BENCH)' -benchmem -count $(COUNT) $(PACKAGES)
 
 bench-service: DURATION ?= 3s
-bench-service: ## measure the service against its targets, in ROUNDS rounds of DURATION (3s) per measurement; ONLY=read,add,mix,cold,wal,limits,jwt,merge,erasure,regions,growth,healing (Linux, PostgreSQL, Redis for mix, root for healing)
+bench-service: ## measure the service against its targets, in ROUNDS rounds of DURATION (3s) per measurement; ONLY=read,add,mix,release,cold,wal,limits,jwt,merge,erasure,regions,growth,healing (Linux, PostgreSQL, Redis for mix, root for healing)
 	@$(RELEASE) -run '^$$' -bench '^BenchmarkService$$/^($(or $(subst $(comma),|,$(ONLY)),.*))$$' -benchtime 1x -timeout 2h ./test/bench -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
 
 bench-peers: DURATION ?= 3s

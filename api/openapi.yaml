@@ -790,7 +790,7 @@ paths:
         Lines priced by a back end are not checked against the catalog, nor is any line with `--keep-prices`.
 
         For 48 hours, reusing an `Idempotency-Key` returns the original checkout, regardless of its state and even with
-        a different `Cart-Context`. Use a new key each time you show the cart.
+        a different `Cart-Context`. Use a new key each time the shopper confirms.
       parameters:
         - name: Cart-Context
           in: header

@@ -126,7 +126,7 @@ total=$(printf '%s\n' "$body" | sed 's/.*"total":\({[^}]*}\).*/\1/')
 quote_id=$(printf '%s\n' "$body" | sed -n 's/.*"messages":.*"id":\("[^"]*"\).*/\1/p') # absent until all nodes are upgraded
 
 # A checkout contains exactly the units that the customer has seen. Units added during payment stay in the cart.
-request POST "$cart/checkout" -H "$json" -d "{\"quote_id\":${quote_id:-null},\"expected_total\":$total}"
+request POST "$cart/checkout" -H "$json" -d "{${quote_id:+\"quote_id\":$quote_id,}\"expected_total\":$total}"
 expect status "$status" 201
 checkout=$(header Location)
 request POST "$cart/line-items" -H "$json" -d '{"sku":"MUG"}'

@@ -1514,7 +1514,7 @@ type ClientInterface interface {
 	// Lines priced by a back end are not checked against the catalog, nor is any line with `--keep-prices`.
 	//
 	// For 48 hours, reusing an `Idempotency-Key` returns the original checkout, regardless of its state and even with
-	// a different `Cart-Context`. Use a new key each time you show the cart.
+	// a different `Cart-Context`. Use a new key each time the shopper confirms.
 	//
 	// Corresponds with POST /v1/carts/{cart_id}/checkout (the `OpenCheckout` operationId).
 	OpenCheckout(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error)
@@ -2050,7 +2050,7 @@ func (c *Client) UpdateCart(ctx context.Context, cartID CartID, body UpdateCartJ
 // Lines priced by a back end are not checked against the catalog, nor is any line with `--keep-prices`.
 //
 // For 48 hours, reusing an `Idempotency-Key` returns the original checkout, regardless of its state and even with
-// a different `Cart-Context`. Use a new key each time you show the cart.
+// a different `Cart-Context`. Use a new key each time the shopper confirms.
 //
 // Corresponds with POST /v1/carts/{cart_id}/checkout (the `OpenCheckout` operationId).
 func (c *Client) OpenCheckout(ctx context.Context, cartID CartID, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -4015,7 +4015,7 @@ type ClientWithResponsesInterface interface {
 	// Lines priced by a back end are not checked against the catalog, nor is any line with `--keep-prices`.
 	//
 	// For 48 hours, reusing an `Idempotency-Key` returns the original checkout, regardless of its state and even with
-	// a different `Cart-Context`. Use a new key each time you show the cart.
+	// a different `Cart-Context`. Use a new key each time the shopper confirms.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
@@ -5147,7 +5147,7 @@ func (c *ClientWithResponses) UpdateCartWithResponse(ctx context.Context, cartID
 // Lines priced by a back end are not checked against the catalog, nor is any line with `--keep-prices`.
 //
 // For 48 hours, reusing an `Idempotency-Key` returns the original checkout, regardless of its state and even with
-// a different `Cart-Context`. Use a new key each time you show the cart.
+// a different `Cart-Context`. Use a new key each time the shopper confirms.
 //
 // Returns a wrapper object for the known response body format(s).
 //
