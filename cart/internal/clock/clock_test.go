@@ -101,3 +101,18 @@ func TestLargeForwardStepRecordsASlowPeriod(t *testing.T) {
 		t.Errorf("the periods %v remain after the step was undone", r.Slow)
 	}
 }
+
+func TestSlowPeriodCoversTheWritesOfPeers(t *testing.T) {
+	var m machine
+	c := m.clock()
+	beforeStart := m.wall().Add(-time.Minute)
+	m.uptime = time.Hour
+	afterCorrection := m.wall().Add(time.Minute)
+	m.stepped = 40 * day
+	for _, written := range []time.Time{beforeStart, afterCorrection} {
+		lifetime := crdt.Lifetime{Updated: crdt.TimestampAt(written), Expires: crdt.TimestampAt(written.Add(rules.TimeToLive))}
+		if c.Moment().Expired(lifetime) {
+			t.Errorf("a cart that a peer wrote at %v has expired", written)
+		}
+	}
+}

@@ -29,6 +29,10 @@ type Reading struct {
 	since crdt.Timestamp // the wall clock at startup, or after its last large step
 }
 
+// slowMargin extends a slow period at both ends. Peers with an equally wrong clock may start a little earlier or be
+// corrected a little later, and a cart that they write meanwhile would otherwise look expired.
+const slowMargin = 5 * time.Minute
+
 // afterStep returns r's history after the wall clock was stepped by step and now shows wall.
 func (r *Reading) afterStep(step time.Duration, wall time.Time) Reading {
 	next := Reading{since: r.since, Slow: r.Slow, Steps: r.Steps}
@@ -42,8 +46,9 @@ func (r *Reading) afterStep(step time.Duration, wall time.Time) Reading {
 		}
 	}
 	if step > 0 {
-		end := crdt.TimestampAt(wall.Add(time.Millisecond - step))
-		next.Slow = append(next.Slow, rules.SlowPeriod{From: r.since, To: end, Behind: step})
+		start := crdt.TimestampAt(r.since.Time().Add(-slowMargin))
+		end := crdt.TimestampAt(wall.Add(slowMargin - step))
+		next.Slow = append(next.Slow, rules.SlowPeriod{From: start, To: end, Behind: step})
 		next.Steps++
 	}
 	return next
