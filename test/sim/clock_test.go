@@ -94,6 +94,25 @@ func (w *world) setBack() { w.skewRegion("clocks set back", w.drawSkew(maxRegion
 // longAgo puts all clocks of a region behind for a while, as on machines that have not synchronized their time yet.
 func (w *world) longAgo() { w.skewRegion("clocks set ahead", -w.drawSkew(maxNodeSkew)) }
 
+// oftenBootLongAgo is the FAULT value that runs bootLongAgo.
+const oftenBootLongAgo = "boot long ago"
+
+// bootLongAgo is like longAgo for the start of a run, so that carts are created meanwhile. The database's clock is behind
+// too, because it would otherwise keep the nodes from writing.
+//
+// The model does not know that operation records expire. The few runs in which a process that started after the correction
+// forgets a retry from before it therefore report a lost write.
+func (w *world) bootLongAgo() {
+	w.startsLongAgo = true
+	w.longAgo()
+	w.sleep(renewalTime, nil)
+	w.startsLongAgo = false
+}
+
+// renewalTime is how long the nodes get to renew misdated carts, before other faults begin. Only the process that wrote a
+// cart renews it.
+const renewalTime = 3 * time.Second
+
 // skewRegion offsets all clocks of a random region by off for a while, and then corrects them one at a time.
 func (w *world) skewRegion(kind string, off time.Duration) {
 	if w.clocksWrong {
@@ -106,7 +125,11 @@ func (w *world) skewRegion(kind string, off time.Duration) {
 	for _, m := range r.machines {
 		m.setClockError(off)
 	}
+	if w.startsLongAgo {
+		r.database.clockError = off
+	}
 	w.sleepBetween(500*time.Millisecond, 6*time.Second)
+	r.database.clockError = 0
 	pause := time.Duration(w.rand.Int64N(int64(300 * time.Millisecond)))
 	for _, m := range r.machines {
 		m.setClockError(0)

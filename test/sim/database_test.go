@@ -22,6 +22,7 @@ type database struct {
 	latency     time.Duration
 	down        bool          // every call fails with store.ErrUnavailable
 	hung        bool          // every call blocks until it times out
+	clockError  time.Duration // how far its clock is ahead
 	changed     time.Duration // when it last failed or recovered
 	lostAckRate float64       // fraction of commits that succeed but return an error
 	staleRate   float64       // fraction of loads that return an earlier version

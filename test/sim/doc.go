@@ -71,7 +71,8 @@
 //   - part: every returned state includes the event that created the cart.
 //   - unique-dots: no two events have the same dot.
 //   - session: a session that sends its context gets monotonic reads and reads its own writes.
-//   - stale: a cart's event stream delivers, without polling, every event that any client has seen.
+//   - stale: a cart's event stream delivers, without polling, every event that any client has seen. It ends soon after
+//     its node has lost the cart's slot.
 //   - forward: no request is forwarded twice.
 //   - placement: a healed region agrees on the owners of each slot, which are in distinct zones if possible.
 //   - convergence: a cart's owners in all regions converge in time, and every database saves the same state.
@@ -79,6 +80,7 @@
 //   - came-back: commits that a database loses in a rollback or failover are saved again.
 //   - regions: a write acknowledged with regions=N, and its causal predecessors, stay held in N regions.
 //   - recovery: a wiped region that can reach the others recovers their stored carts before any of its nodes is active.
+//   - unsaved: a process that becomes active during a database outage holds the unsaved changes of its active peers.
 //   - left-over: a non-owner eventually releases all its data of a cart.
 //   - unreadable: soon after a crash, surviving owners serve the acknowledged writes that they hold.
 //   - liveness: every request gets a timely response, and every node of a healed region accepts writes.
@@ -110,7 +112,9 @@
 //	SEED=17              run one seed; with -v, print its whole trace
 //	REGIONS=2            use at least that many regions; 1 means exactly one
 //	FILES=1              use one region in which each node has a local store
-//	LOG=none             choose the stores that have a change log and review queues: all, none, mixed or switch
+//	LOG=none             choose the stores that have a change log and review queues: all, none, mixed or switch;
+//	                     all also rules out local stores, unless FILES is set
 //	FAULT='restart all'  inject that fault often: a name in faults, or resize, large carts, start off, purge,
-//	                     fail over, regions=2 or silent writes
+//	                     fail over, regions=2, silent writes, scale in, long outage, low memory or boot long ago;
+//	                     commas combine them
 package sim

@@ -39,10 +39,24 @@ var faultsOfRegions = []fault{
 // oftenResize is the FAULT value that makes a single region grow and shrink. It is not a fault that injectFault draws.
 const oftenResize = "resize"
 
+// oftenScaleIn is the FAULT value that runs scaleIn instead of resize.
+const oftenScaleIn = "scale in"
+
 // oftenLarge is the FAULT value that selects large carts.
 const oftenLarge = "large carts"
 
-// injectFault starts one random fault. If FAULT names a fault, that one is chosen at least half of the time.
+// oftenLowMemory is the FAULT value that selects a memory budget of a few carts.
+const oftenLowMemory = "low memory"
+
+// oftenLongOutage is the FAULT value that runs longOutage.
+const oftenLongOutage = "long outage"
+
+// wanted is the comma-separated list in FAULT. A combination exposes bugs that random faults rarely reach.
+type wanted []string
+
+func (w wanted) has(name string) bool { return slices.Contains(w, name) }
+
+// injectFault starts one random fault. Each fault that FAULT names first gets an even chance to be chosen.
 func (w *world) injectFault() {
 	total, all := 0, faults
 	if len(w.regions) > 1 {
@@ -57,10 +71,11 @@ func (w *world) injectFault() {
 	if w.regions[0].database.logged() {
 		all = slices.Concat(all, faultsOfLogs)
 	}
-	often := slices.IndexFunc(all, func(f fault) bool { return f.name == w.often })
-	if often >= 0 && w.rand.IntN(2) == 0 {
-		w.startFault(all[often].run)
-		return
+	for _, f := range all {
+		if w.often.has(f.name) && w.rand.IntN(2) == 0 {
+			w.startFault(f.run)
+			return
+		}
 	}
 	for _, f := range all {
 		total += f.weight
@@ -120,6 +135,25 @@ func (r *region) resize() {
 			w.startFault(func(*world) { w.leave(m) })
 		}
 		w.sleepBetween(0, pace)
+	}
+}
+
+// scaleIn grows the region to its maximum size, and later stops all the added processes almost at once, as an autoscaler
+// may. Some carts thereby lose all their owners.
+func (r *region) scaleIn() {
+	w := r.machines[0].world
+	for _, m := range r.machines[r.nodes:] {
+		w.count["joins"]++
+		w.boot(m)
+	}
+	w.sleepBetween(2*time.Second, 4*time.Second)
+	for _, m := range r.machines {
+		running := m.used && !m.process.dead && !m.process.leaving
+		if running && w.plan.shared && w.removable(m) && w.check.cameBack() {
+			m.used = false
+			w.startFault(func(*world) { w.leave(m) })
+			w.sleepBetween(0, 100*time.Millisecond)
+		}
 	}
 }
 
@@ -387,6 +421,21 @@ func (w *world) outage() {
 	if d.logged() && w.rand.IntN(2) == 0 {
 		d.restart()
 	}
+	d.down, d.changed = false, w.now
+	w.trace("%s is up", d.name)
+}
+
+// longOutage takes a database down soon after the start and until the faults end, so that the other faults meet unsaved
+// changes.
+func (w *world) longOutage() {
+	w.sleepBetween(500*time.Millisecond, 2*time.Second)
+	d := w.someDatabase()
+	for d.down || d.hung {
+		w.sleep(10*time.Millisecond, nil)
+	}
+	w.trace("%s is down", d.name)
+	d.down, d.changed = true, w.now
+	w.wait(w.healing, nil, nil)
 	d.down, d.changed = false, w.now
 	w.trace("%s is up", d.name)
 }

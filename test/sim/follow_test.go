@@ -20,13 +20,16 @@ type follower struct {
 	context *rules.Context // context of the last state received
 	seen    crdt.VV        // version vector of the last state received
 	gone    bool           // the cart has been erased
+
+	at         *node         // the process whose stream is open, or nil
+	disownedAt time.Duration // when at was first seen not to own the cart, or 0
 }
 
 // openStreams starts two followers, each of which follows a random cart until the run ends.
-func (w *world) openStreams() (followers []*follower) {
+func (w *world) openStreams() {
 	for i := range 2 {
 		f := &follower{world: w, name: fmt.Sprintf("f%d", i)}
-		followers = append(followers, f)
+		w.followers = append(w.followers, f)
 		w.start(nil, f.name, func() {
 			for len(w.carts) == 0 && !isClosed(w.ending) {
 				w.sleep(50*time.Millisecond, w.ending)
@@ -37,7 +40,6 @@ func (w *world) openStreams() (followers []*follower) {
 			}
 		})
 	}
-	return followers
 }
 
 func (f *follower) follow() {
@@ -67,6 +69,7 @@ func (f *follower) stream(ctx context.Context, n *node) {
 	following, state, err := n.service.Follow(ctx, s.id, cart.Access{Trusted: true}, f.context)
 	if err == nil {
 		defer following.Close()
+		f.at, f.disownedAt = n, 0
 	}
 	for err == nil && state != nil && !n.dead && !w.failed() {
 		w.count["events"]++
@@ -80,6 +83,7 @@ func (f *follower) stream(ctx context.Context, n *node) {
 	if n.dead {
 		return
 	}
+	f.at = nil
 	w.trace("%s has nothing more of %s for %s: %v", n.name(), s.label, f.name, err)
 	f.gone = reasonOf(err) == rules.NotFound && s.erasing
 }
@@ -88,9 +92,24 @@ func (f *follower) stream(ctx context.Context, n *node) {
 // another node.
 const streamTimeout = 5 * time.Second
 
+// checkStreams checks that no stream stays open at a process that has lost the cart's slot. That process receives no
+// more deltas, and the change log tells it nothing while the database is down.
+func (w *world) checkStreams() {
+	for _, f := range w.followers {
+		switch {
+		case f.at == nil || f.at.dead || f.at.owns(f.subject.id):
+			f.disownedAt = 0
+		case f.disownedAt == 0:
+			f.disownedAt = w.now
+		case w.now-f.disownedAt > streamTimeout:
+			w.fail("stale", "the stream of %s stays open at %s, which no longer owns %s", f.name, f.at.name(), f.subject.label)
+		}
+	}
+}
+
 // endStreams checks that each follower has received every event that any client has seen, and then stops the followers.
-func (w *world) endStreams(followers []*follower) {
-	for _, f := range followers {
+func (w *world) endStreams() {
+	for _, f := range w.followers {
 		s := f.subject
 		if s != nil && !w.until(streamTimeout, func() bool { return f.gone || s.erasing || f.seen.Descends(s.shown) }) {
 			w.fail("stale", "the stream of %s missed events of %s that other clients saw:%s", f.name, s.label, s.model.listMissing(f.seen, s.shown))
@@ -98,7 +117,7 @@ func (w *world) endStreams(followers []*follower) {
 	}
 	close(w.ending)
 	for slices.ContainsFunc(w.activities, func(a *activity) bool {
-		return slices.ContainsFunc(followers, func(f *follower) bool { return a.name == f.name })
+		return slices.ContainsFunc(w.followers, func(f *follower) bool { return a.name == f.name })
 	}) {
 		w.sleep(time.Millisecond, nil)
 	}

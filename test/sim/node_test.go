@@ -113,7 +113,7 @@ func (r replicator) Home() int {
 // boot starts a process on a machine.
 func (w *world) boot(m *machine) {
 	w.born++
-	if w.plan.clocks && !w.clocksWrong && len(m.region.live()) > 1 && (w.often == faultStartSkewed || w.rand.IntN(3) == 0) {
+	if w.plan.clocks && !w.clocksWrong && len(m.region.live()) > 1 && (w.often.has(faultStartSkewed) || w.rand.IntN(3) == 0) {
 		w.startSkewed(m)
 	}
 	n := &node{
@@ -206,6 +206,7 @@ const flushTimeout = time.Minute
 func (n *node) join() {
 	w := n.world
 	began := w.now
+	held := w.check.heldByPeers(n)
 	for !n.dead && !n.mayBeActive(w.now-began) {
 		w.sleep(joinTick, n.gone)
 	}
@@ -218,6 +219,7 @@ func (n *node) join() {
 	w.trace("%s has joined, %d linked, indexed %v, synced %v", n.name(), n.core.Peers(), n.service.Indexed(), n.core.Synced())
 	n.announce(replication.Active)
 	w.check.recovered(n)
+	w.check.receivedUnsaved(n, held)
 }
 
 // mayBeActive reports whether a process that started waited ago may become active. It must have found a peer, if there

@@ -17,7 +17,7 @@ const eagerPullTime = 10 * time.Second
 // wait for locks, so that they end out of order. A server may restart soon after, which makes its region's pull resume
 // from the bookmark.
 func (w *world) writeSilently() {
-	restarts := len(w.regions) > 1 && (w.often == oftenSilent || w.rand.IntN(2) == 0)
+	restarts := len(w.regions) > 1 && (w.often.has(oftenSilent) || w.rand.IntN(2) == 0)
 	if restarts {
 		w.sleep(eagerPullTime, nil)
 	}

@@ -58,8 +58,8 @@ func (x transaction) end() {
 	}
 }
 
-// clock returns the time on the database's clock, which is always correct.
-func (d *database) clock() time.Time { return epoch.Add(d.world.now) }
+// clock returns the time on the database's clock.
+func (d *database) clock() time.Time { return epoch.Add(d.world.now + d.clockError) }
 
 // records returns the current records.
 func (d *database) records() records { return d.history[len(d.history)-1] }
@@ -159,6 +159,9 @@ func (s *simStore) write(name string, apply func(transaction)) error {
 		w.after(time.Duration(w.rand.Int64N(int64(late))), func() {
 			if x.end(); s.incarnation == incarnation { // otherwise the statement went to the former primary
 				apply(x)
+				if s.node.dead { // the retained write is gone with the process, so no failover may lose this commit
+					s.standby.floor = max(s.standby.floor, w.now)
+				}
 			}
 		})
 		return err

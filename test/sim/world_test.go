@@ -25,7 +25,7 @@ type world struct {
 	t     *testing.T
 	seed  uint64
 	plan  plan
-	often string // value of FAULT: the fault to inject often, or ""
+	often wanted // value of FAULT
 
 	network   network
 	regions   []*region
@@ -33,6 +33,7 @@ type world struct {
 	processes []*node    // all processes ever started, including dead ones
 	born      int
 	carts     []*trackedCart
+	followers []*follower
 	customers []*customer // if not nil, customers shop instead of sessions
 	ages      bool        // the customers shop for long enough that their carts drop their history
 	check     checker
@@ -45,6 +46,7 @@ type world struct {
 	partitioned      bool          // a fault that partitions machines is active, or restartAll is excluding one
 	severed          bool          // a fault that partitions regions is active
 	clocksWrong      bool          // a clock fault is active
+	startsLongAgo    bool          // bootLongAgo is active
 	quiet            bool          // a long idle period is being simulated; see pace
 	impairedAt       time.Duration // when a fault last impaired the network or a database
 	ownershipChanges int           // number of calls to Keep that changed a node's owned slots
@@ -90,7 +92,7 @@ type plan struct {
 // newWorld draws the plan, regions and machines for a seed. If out is not nil, it receives the whole trace.
 func newWorld(t *testing.T, seed uint64, out io.Writer) *world {
 	cryptotest.SetGlobalRandom(t, seed)
-	w := &world{t: t, seed: seed, often: os.Getenv("FAULT"), closing: make(chan struct{}), healing: make(chan struct{}), ending: make(chan struct{}), count: counts{}}
+	w := &world{t: t, seed: seed, often: strings.Split(os.Getenv("FAULT"), ","), closing: make(chan struct{}), healing: make(chan struct{}), ending: make(chan struct{}), count: counts{}}
 	w.log.out, w.watches = out, map[<-chan struct{}]*watch{}
 	w.rand = mathrand.New(mathrand.NewPCG(seed, 1))
 	w.check.world, w.check.byID = w, map[rules.ID]*trackedCart{}
@@ -110,15 +112,19 @@ func newWorld(t *testing.T, seed uint64, out io.Writer) *world {
 	if oneIn(5) {
 		p.outbox = 2000 + w.rand.IntN(20000)
 	}
-	several, minRegions, files := oneIn(3), int(number(t, "REGIONS", 0)), number(t, "FILES", 0) > 0 || w.often == faultLongAgo
-	p.shared = p.shared && !files
+	several, minRegions, files := oneIn(3), int(number(t, "REGIONS", 0)), number(t, "FILES", 0) > 0 || w.often.has(faultLongAgo)
+	needsLog := logUse(os.Getenv("LOG")) == logAll // local stores have none
+	p.shared = (p.shared || needsLog) && !files
 	if minRegions > 1 || several && minRegions == 0 && !files {
 		w.drawRegions(max(minRegions, 2+w.rand.IntN(maxRegions-1)))
 	} else {
 		w.drawRegion()
 	}
-	if p.shared && oneIn(2) {
+	if p.shared && (oneIn(2) || w.often.has(oftenLowMemory)) {
 		p.memory = int64(2000 + w.rand.IntN(6000))
+	}
+	if w.often.has(oftenBootLongAgo) {
+		p.memory = 1 << 30
 	}
 	if oneIn(6) {
 		p.erasures = 8
@@ -126,8 +132,8 @@ func newWorld(t *testing.T, seed uint64, out io.Writer) *world {
 	if oneIn(3) {
 		p.loseAnswers = 0.05
 	}
-	p.clocks = oneIn(4) || isClockFault(w.often)
-	p.large = p.memory == 1<<30 && p.outbox == 0 && (w.often == oftenLarge || oneIn(6))
+	p.clocks = oneIn(4) || slices.ContainsFunc(w.often, isClockFault)
+	p.large = p.memory == 1<<30 && p.outbox == 0 && (w.often.has(oftenLarge) || oneIn(6))
 	p.contextSize = []int{0, 72, 0, 108}[seed%4]
 	unsure, stale := oneIn(3), oneIn(3)
 	zones := oneIn(3)
@@ -153,8 +159,8 @@ func newWorld(t *testing.T, seed uint64, out io.Writer) *world {
 			w.machines = append(w.machines, m)
 		}
 	}
-	p.confirms = len(w.regions) > 1 && (seed%3 == 0 || w.often == oftenConfirm)
-	if p.shared && (seed%5 == 2 || w.often == oftenFailover) {
+	p.confirms = len(w.regions) > 1 && (seed%3 == 0 || w.often.has(oftenConfirm))
+	if p.shared && (seed%5 == 2 || w.often.has(oftenFailover)) {
 		w.drawStandbys()
 	}
 	w.drawSeeds()
@@ -173,8 +179,14 @@ func (w *world) drawRegion() {
 		nodes = 4 + w.rand.IntN(2)
 	}
 	maxSize := nodes
-	if w.rand.IntN(3) == 0 || w.often == oftenResize {
+	if w.rand.IntN(3) == 0 || w.often.has(oftenResize) {
 		maxSize += 1 + w.rand.IntN(maxNodes-nodes)
+	}
+	switch {
+	case w.often.has(oftenScaleIn):
+		maxSize = maxNodes
+	case w.often.has(oftenBootLongAgo): // a misdated cart must stay in its author's memory until it is renewed
+		nodes, maxSize = 3, 3
 	}
 	if !w.plan.shared && w.rand.IntN(3) == 0 { // two nodes with local stores, as in cartd demo
 		nodes, maxSize = 2, 2+maxSize-nodes
@@ -241,20 +253,31 @@ func (w *world) run() string {
 // direct is the script of a TestSimulation run: it boots the nodes, injects faults under load, heals them and checks
 // convergence.
 func (w *world) direct() {
+	if w.often.has(oftenBootLongAgo) {
+		w.startFault((*world).bootLongAgo)
+	}
 	for _, r := range w.regions {
 		for _, m := range r.machines[:r.nodes] {
 			w.boot(m)
 			w.sleep(time.Duration(w.rand.IntN(int(200*time.Millisecond))), nil)
 		}
-		if r.maxSize > r.nodes {
+		switch {
+		case w.often.has(oftenScaleIn):
+			w.startFault(func(*world) { r.scaleIn() })
+		case r.maxSize > r.nodes:
 			w.startFault(func(*world) { r.resize() })
 		}
 	}
 	if w.plan.logs == logSwitch {
 		w.startFault((*world).deploy)
 	}
+	if w.often.has(oftenLongOutage) {
+		w.startFault((*world).longOutage)
+	}
 	w.shopping = true
-	shoppers, followers := w.openShop(), w.openStreams()
+	shoppers := w.openShop()
+	w.openStreams()
+	w.until(time.Minute, func() bool { return !w.startsLongAgo })
 	for end := w.now + w.plan.trouble; w.now < end; {
 		w.sleep(time.Duration(w.rand.Int64N(int64(w.plan.calm))), nil)
 		w.injectFault()
@@ -283,11 +306,11 @@ func (w *world) direct() {
 	}
 	w.converge()
 	// An idle hour is slow to simulate with a standby, since nodes then poll the database and expire retained writes.
-	if w.plan.clocks && (w.often == "purge" || w.rand.IntN(6) == 0 && w.plan.lag == 0) {
+	if w.plan.clocks && (w.often.has("purge") || w.rand.IntN(6) == 0 && w.plan.lag == 0) {
 		w.purges()
 	}
 	w.probeAllNodes()
-	w.endStreams(followers)
+	w.endStreams()
 	w.closeAll()
 }
 
@@ -446,7 +469,7 @@ func (w *world) probeAllNodes() {
 			}
 		}
 	}
-	if w.logMode() && (w.seed%3 == 1 || w.often == oftenSilent) {
+	if w.logMode() && (w.seed%3 == 1 || w.often.has(oftenSilent)) {
 		w.writeSilently()
 	}
 	reason, within := "", saveTimeout+w.multiRegionExtra()
@@ -555,6 +578,7 @@ func (w *world) checkPeriodically() {
 			w.impairedAt = w.now
 		}
 		w.check.checkAll()
+		w.checkStreams()
 		w.check.settle()
 		w.checkPeriodically()
 	})
