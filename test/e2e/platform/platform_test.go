@@ -98,10 +98,11 @@ func (p *platform) pick() *harness.Process {
 // awaitAlone waits until an instance that has shared its database serves carts from memory.
 func awaitAlone(t *testing.T, instance *harness.Process) {
 	t.Helper()
-	harness.Await(t, "the instance is alone", func() bool {
-		log := instance.Output()
-		return strings.LastIndex(log, "serving carts from memory again") > strings.LastIndex(log, "another standalone node uses")
-	})
+	harness.Await(t, "the instance is alone", func() bool { return isAlone(instance.Output()) })
+}
+
+func isAlone(log string) bool {
+	return strings.LastIndex(log, "serving carts from memory again") > strings.LastIndex(log, "another standalone node uses")
 }
 
 // serveKeys plays a login provider, and returns the URL of its key set.
