@@ -7,16 +7,16 @@ type bug struct {
 	folder   string // the directory tree to search for old
 	old, new string
 	checkers []string // the checkers that may detect it first
-	fault    string   // the fault that exposes it, or empty for any
+	fault    string   // the simulation's FAULT that exposes it, or empty for any
 }
 
-// bugs show in a single region. The lists in this file run without change logs; see log_bugs_test.go for the others.
+// bugs show in a single region. All lists run in log mode, except those of index_bugs_test.go.
 var bugs = []bug{
 	{
 		"keep owning slots while draining", "gossip",
 		"if !c.draining {", "if c != nil {",
 		[]string{"dirty-read", "lost-write", "placement", "convergence"},
-		"resize",
+		"scale in,long outage",
 	},
 	{
 		"stop before peers have the unsaved changes", "cart",
@@ -72,7 +72,7 @@ var bugs = []bug{
 		"serve a fragment as the whole cart", "cart",
 		"if f.err != nil && r.durable == nil && !f.inFragments {", "if f.err != nil && r.durable == nil && !f.inFragments && !sh.hasFragments(id) {",
 		[]string{"part"},
-		"",
+		"long outage,low memory",
 	},
 	{
 		"show pending changes to readers", "cart",
@@ -105,12 +105,6 @@ var bugs = []bug{
 		"",
 	},
 	{
-		"treat a commit to a local store as safe", "cart",
-		"return m != clusterLocal }", "return true }",
-		[]string{"dirty-read"},
-		"",
-	},
-	{
 		"acknowledge rejected payloads", "gossip",
 		"p.reject(index, needsState)", "_ = needsState",
 		[]string{"dirty-read", "lost-write"},
@@ -119,18 +113,12 @@ var bugs = []bug{
 	{
 		"skip differing carts in repair", "gossip",
 		"if equal {", "if equal || true {",
-		[]string{"convergence", "dirty-read"},
-		"",
+		[]string{"unsaved", "convergence", "dirty-read"},
+		"restart all",
 	},
 	{
 		"ignore that a rollback lost saved changes", "cart",
 		"!saving {\n\t\tr.stored = stored", "!saving {\n\t\tr.stored = r.stored.join(stored)",
-		[]string{"came-back"},
-		"go back",
-	},
-	{
-		"ignore carts that are missing from the database", "cart",
-		"case found && is == version:", "case found && is == version, !found:",
 		[]string{"came-back"},
 		"go back",
 	},
@@ -156,24 +144,18 @@ var bugs = []bug{
 		"end a handover before all owners have the slot", "gossip",
 		"if !p.handedOver.has(slot) {", "if false {",
 		[]string{"convergence", "dirty-read", "lost-write", "left-over"},
-		"resize",
+		"resize,long outage",
 	},
 	{
 		"drop a lost slot without a handover", "gossip",
 		"c.beginHandoverLocked(lost)", "_ = lost",
 		[]string{"dirty-read", "lost-write", "convergence"},
-		"resize",
-	},
-	{
-		"send a new node no unsaved changes", "gossip",
-		"if !known.has(slot) {", "if !known.has(slot) && false {",
-		[]string{"dirty-read", "lost-write", "part"},
-		"restart all",
+		"scale in,long outage",
 	},
 	{
 		"become ready before receiving the unsaved changes", "gossip",
 		"p.needsSync && !left.empty():", "p.needsSync && !left.empty() && false:",
-		[]string{"dirty-read", "lost-write"},
+		[]string{"unsaved", "dirty-read", "lost-write"},
 		"restart all",
 	},
 	{
@@ -186,7 +168,7 @@ var bugs = []bug{
 		"do not notify followers when a slot is lost", "cart",
 		"if changed.has(id) {\n\t\t\t\tn.notifyLocked()", "if false && changed.has(id) {\n\t\t\t\tn.notifyLocked()",
 		[]string{"stale"},
-		"resize",
+		"resize,long outage",
 	},
 	{
 		"purge by the clock of this node alone", "cart",
@@ -197,14 +179,8 @@ var bugs = []bug{
 	{
 		"expire carts that were written while the clock was behind", "cart",
 		"if step > 0 {", "if false {",
-		[]string{"session", "lost-write", "liveness", "dirty-read", "purged"},
-		"long ago",
-	},
-	{
-		"reject events from a clock that jumped ahead", "cart",
-		"const maxAhead = 100 * 365 * 24 * time.Hour", "const maxAhead = 5 * time.Minute",
-		[]string{"convergence", "liveness", "lost-write"},
-		"set back",
+		[]string{"session", "liveness", "purged"},
+		"boot long ago",
 	},
 	{
 		"trust a clock that has jumped", "cart",
@@ -234,7 +210,7 @@ var bugs = []bug{
 		"deliver a checkpoint before the events that it covers", "cart",
 		"event.Observe(e.state, d)", "_ = d",
 		[]string{"session", "resurfaced", "lost-write", "quantity"},
-		"",
+		"flicker,long outage",
 	},
 	{
 		"reuse a replica id from the version vector", "cart",
@@ -247,6 +223,12 @@ var bugs = []bug{
 
 // bugsBetweenRegions show only in simulations with several regions.
 var bugsBetweenRegions = []bug{
+	{ // within a region, the change log delivers the rejected events
+		"reject events from a clock that jumped ahead", "cart",
+		"const maxAhead = 100 * 365 * 24 * time.Hour", "const maxAhead = 5 * time.Minute",
+		[]string{"convergence", "liveness", "lost-write"},
+		"set back",
+	},
 	{
 		"reject events from a region whose clocks are ahead", "cart",
 		"const maxAhead = 100 * 365 * 24 * time.Hour", "const maxAhead = 5 * time.Minute",
@@ -278,18 +260,6 @@ var bugsBetweenRegions = []bug{
 		"if !slices.Contains(others, region) {", "if !slices.Contains(others, region) || true {",
 		[]string{"regions"},
 		"regions=2",
-	},
-	{
-		"skip the periodic repair between regions", "gossip",
-		"return p.region != nil && !c.usesLog", "return false && !c.usesLog",
-		[]string{"convergence"},
-		"",
-	},
-	{
-		"become active before syncing with remote regions", "gossip",
-		"return p.up && p.needsSync }) ||", "return false }) ||",
-		[]string{"recovery"},
-		"lose a region",
 	},
 }
 

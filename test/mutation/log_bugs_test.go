@@ -1,6 +1,6 @@
 package mutation
 
-// logBugs show only if every store has a change log.
+// logBugs are in the code that reads the change log.
 var logBugs = []bug{
 	{
 		"skip a transaction that commits after a later one", "internal/logpos",
@@ -20,10 +20,22 @@ var logBugs = []bug{
 		[]string{"came-back"},
 		"go back",
 	},
+	{
+		"do not save a cart that a restored database has lost", "cart",
+		"return resident && version != stored", "return resident && stored != 0 && version != stored",
+		[]string{"came-back"},
+		"go back",
+	},
 }
 
 // pullBugs are like logBugs, and need several regions.
 var pullBugs = []bug{
+	{
+		"skip the periodic pull", "cart",
+		"if s.behind || s.now() >= s.nextRound {", "if !s.behind { s.nextRound = s.now() + roundInterval }\nif s.behind {",
+		[]string{"convergence"},
+		"silent writes",
+	},
 	{
 		"move a bookmark past entries that were not checked", "cart",
 		"p.position = s.window.checked()", "p.position = s.window.head",
@@ -44,7 +56,7 @@ var pullBugs = []bug{
 	},
 }
 
-// queueBugs show only if every store has review queues.
+// queueBugs are in the code of the review queues.
 var queueBugs = []bug{
 	{
 		"do not enqueue a merged cart that changes", "cart",

@@ -21,7 +21,11 @@ func plantAll(t *testing.T) *overlay.Overlay {
 	o := overlay.New(t)
 	insertions := map[string][]insertion{}
 	var constants []string
-	for _, b := range slices.Concat(bugs, bugsBetweenRegions, customerBugs, logBugs, pullBugs, queueBugs) {
+	var all []bug
+	for _, s := range simulations {
+		all = append(all, s.bugs...)
+	}
+	for _, b := range all {
 		path, source := b.find(t)
 		file, err := parser.ParseFile(token.NewFileSet(), path, source, parser.SkipObjectResolution)
 		if err != nil {
@@ -35,10 +39,10 @@ func plantAll(t *testing.T) *overlay.Overlay {
 			insertions[path] = append(insertions[path], b.detour(t, file, source))
 		}
 	}
-	for path, all := range insertions {
-		slices.SortStableFunc(all, func(a, b insertion) int { return b.at - a.at })
+	for path, inFile := range insertions {
+		slices.SortStableFunc(inFile, func(a, b insertion) int { return b.at - a.at })
 		source := o.Source(path)
-		for _, in := range all {
+		for _, in := range inFile {
 			source = source[:in.at] + in.text + source[in.at:]
 		}
 		o.Set(path, strings.NewReplacer(constants...).Replace(source))

@@ -29,24 +29,18 @@ func TestPlantedBugs(t *testing.T) {
 	if *pin {
 		t.Cleanup(func() { writeSeeds(t, seeds) })
 	}
-	run := func(bugs []bug, s simulation) {
-		for _, b := range bugs {
+	for _, s := range simulations {
+		for _, b := range s.bugs {
 			first := max(1, seeds[b.name])
 			t.Run(strings.ReplaceAll(b.name, " ", "-"), func(t *testing.T) {
 				t.Parallel()
-				seed := s.catch(t, &b, first)
+				seed := s.catch(t, binary, &b, first)
 				mu.Lock()
 				defer mu.Unlock()
 				seeds[b.name] = seed
 			})
 		}
 	}
-	run(bugs, simulation{binary, "TestSimulation", "1", "none"})
-	run(bugsBetweenRegions, simulation{binary, "TestSimulation", "2", "none"})
-	run(customerBugs, simulation{binary, "TestCustomers", "2", "none"})
-	run(logBugs, simulation{binary, "TestSimulation", "1", "all"})
-	run(pullBugs, simulation{binary, "TestSimulation", "2", "all"})
-	run(queueBugs, simulation{binary, "TestCustomers", "2", "all"})
 }
 
 func readSeeds(t *testing.T) (seeds map[string]int) {
@@ -70,17 +64,30 @@ func writeSeeds(t *testing.T, seeds map[string]int) {
 	}
 }
 
-// simulation selects a test of package sim, its number of regions, and the stores that have a change log.
-type simulation struct{ binary, test, regions, log string }
+// simulation is a test of package sim, the variables that select its runs, and the bugs that it must catch.
+type simulation struct {
+	test      string
+	variables string
+	bugs      []bug
+}
+
+var simulations = []simulation{
+	{"TestSimulation", "LOG=all REGIONS=1", slices.Concat(bugs, logBugs)},
+	{"TestSimulation", "LOG=all REGIONS=2", slices.Concat(bugsBetweenRegions, pullBugs)},
+	{"TestCustomers", "LOG=all REGIONS=2", slices.Concat(customerBugs, queueBugs)},
+	{"TestSimulation", "LOG=none REGIONS=1", indexBugs},
+	{"TestSimulation", "LOG=none REGIONS=2", indexBugsBetweenRegions},
+	{"TestSimulation", "LOG=all FILES=1", localStoreBugs},
+}
 
 var verdict = regexp.MustCompile(`seed (\d+): ([a-z-]+): .*`)
 
 // catch returns the first seed that fails with a bug. The rarest bugs show in less than 1% of seeds.
-func (s simulation) catch(t *testing.T, b *bug, first int) (seed int) {
-	run := exec.Command(s.binary, "-test.run=^"+s.test+"$")
+func (s simulation) catch(t *testing.T, binary string, b *bug, first int) (seed int) {
+	run := exec.Command(binary, "-test.run=^"+s.test+"$")
 	run.Dir = t.TempDir()
-	run.Env = append(os.Environ(), "PLANTED="+b.name, "FAULT="+b.fault, "REGIONS="+s.regions, "LOG="+s.log,
-		"FIRST="+strconv.Itoa(first), "SEEDS=1000", "FAILURES=1")
+	run.Env = append(os.Environ(), "PLANTED="+b.name, "FAULT="+b.fault, "FIRST="+strconv.Itoa(first), "SEEDS=1000", "FAILURES=1")
+	run.Env = append(run.Env, strings.Fields(s.variables)...)
 	out, err := run.CombinedOutput()
 	if err == nil {
 		t.Fatal("no seed fails")
