@@ -47,13 +47,13 @@ func TestViews(t *testing.T) {
 
 	const recent = " BETWEEN now() - INTERVAL '1 hour' AND now()"
 	for query, want := range map[string]string{
-		"SELECT cart || ' ' || (expires_at AT TIME ZONE 'UTC')::DATE FROM cartd_fragments":               partial.id.String() + " 2026-07-31",
-		"SELECT string_agg(note, ', ' ORDER BY note) FROM cartd_notes":                                   "change log header, customer key, emptied, lease, ledger, purge timers, regions",
-		"SELECT string_agg(queue || ' ' || cart, ', ' ORDER BY queue) FROM cartd_review_queues":          fmt.Sprintf("customers %v, erasures %v", first.id, erased.id),
-		"SELECT bytes FROM cartd_bookmarks":                                                              "8",
-		"SELECT array_to_string(carts, ' ') FROM cartd_erasures WHERE erased_at" + recent:                erased.id.String(),
-		"SELECT count(*) FROM cartd_change_log WHERE committed_at" + recent:                              "2",
-		fmt.Sprintf("SELECT bytes FROM cartd_change_log WHERE carts @> '{%v, %v}'", first.id, second.id): fmt.Sprint(2 * logEntrySize),
+		"SELECT cart || ' ' || (expires_at AT TIME ZONE 'UTC')::DATE FROM fragments_unjoined":                partial.id.String() + " 2026-07-31",
+		"SELECT string_agg(note, ', ' ORDER BY note) FROM fragments_notes":                                   "change log header, customer key, emptied, lease, ledger, purge timers, regions",
+		"SELECT string_agg(queue || ' ' || cart, ', ' ORDER BY queue) FROM fragments_review_queues":          fmt.Sprintf("customers %v, erasures %v", first.id, erased.id),
+		"SELECT bytes FROM fragments_bookmarks":                                                              "8",
+		"SELECT array_to_string(carts, ' ') FROM fragments_erasures WHERE erased_at" + recent:                erased.id.String(),
+		"SELECT count(*) FROM fragments_change_log WHERE committed_at" + recent:                              "2",
+		fmt.Sprintf("SELECT bytes FROM fragments_change_log WHERE carts @> '{%v, %v}'", first.id, second.id): fmt.Sprint(2 * logEntrySize),
 	} {
 		if got := queryText(t, s, query); got != want {
 			t.Errorf("%s: got %q, want %q", query, got, want)
@@ -100,7 +100,7 @@ func TestViewsCannotBeCreated(t *testing.T) {
 	if err := s.labelAll(background); err != nil {
 		t.Error(err)
 	}
-	if got := queryText(t, s, "SELECT count(*) FROM cartd_fragments"); got != "0" {
+	if got := queryText(t, s, "SELECT count(*) FROM fragments_unjoined"); got != "0" {
 		t.Errorf("got %s fragments, want 0", got)
 	}
 }

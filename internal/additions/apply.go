@@ -7,8 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
-	"strings"
 	"time"
 
 	"cartd/internal/base/retry"
@@ -38,10 +36,16 @@ type Engine interface {
 	selectState(s *Schema) string
 	// lock keeps other processes from extending s, and from indexing the given tables, until tx ends.
 	lock(ctx context.Context, tx *sql.Tx, s *Schema, tables []string, mode Mode) error
-	// adapt converts statements from the files. They create the named tables and views.
-	adapt(ctx context.Context, db *sql.DB, s *Schema, statements string, created []string) (string, error)
+	// adapt returns the SQL that makes a, except for its indexes, in a schema that has the given state.
+	adapt(ctx context.Context, db *sql.DB, st State, a Addition) (script, error)
 	// indexLarge returns the statement that indexes a large table, outside a transaction.
 	indexLarge(i Index) string
+}
+
+// script is the SQL for one addition.
+type script struct {
+	create string // the statements of the file
+	finish string // sets the owner and the privileges of new objects; it ends the transaction's work, and may be empty
 }
 
 // Result says why additions are still missing after [Schema.Apply].
@@ -169,8 +173,7 @@ func (r runner) apply(ctx context.Context, before State, a Addition) error {
 	if err := before.Check(a); !errors.Is(err, ErrPending) {
 		return err
 	}
-	created := slices.DeleteFunc(a.relations(), before.has)
-	statements, err := r.engine.adapt(ctx, r.db, r.schema, strings.Join(a.statements, ";\n"), created)
+	statements, err := r.engine.adapt(ctx, r.db, before, a)
 	if err != nil {
 		return err
 	}
@@ -180,12 +183,16 @@ func (r runner) apply(ctx context.Context, before State, a Addition) error {
 		if !errors.Is(err, ErrPending) {
 			return err
 		}
-		if !current.Usable(a) {
-			if _, err := tx.ExecContext(ctx, statements); err != nil {
+		creates := !current.Usable(a)
+		if creates {
+			if _, err := tx.ExecContext(ctx, statements.create); err != nil {
 				return err
 			}
 		}
 		large, err = indexSmall(ctx, tx, current.missingIndexes(a))
+		if err == nil && creates && statements.finish != "" {
+			_, err = tx.ExecContext(ctx, statements.finish)
+		}
 		return err
 	})
 	if err != nil {

@@ -25,7 +25,7 @@
 //
 // # Live databases
 //
-// Each addition is one short transaction, in which new tables and views also get the privileges that roles have on the
+// Each addition is one short transaction, in which new tables and views also get the owner and the privileges of the
 // released tables. A lock that writers would queue behind times out after 100 ms. An index of a large table is built
 // afterward, concurrently. Nothing outlasts a transaction in the session, so a connection pooler does no harm.
 package additions

@@ -20,6 +20,7 @@ type Addition struct {
 	Indexes []Index
 
 	statements []string // all but CREATE INDEX, in order
+	functions  []string // the names of the functions that it creates
 	altered    []string // the tables that get columns
 	columns    []string // those columns, as table.column
 }
@@ -73,7 +74,7 @@ var (
 	addColumn      = regexp.MustCompile(`ADD COLUMN IF NOT EXISTS (\w+)`)
 	createIndex    = regexp.MustCompile(`(?s)^CREATE INDEX IF NOT EXISTS (\w+) ON (\w+) (.+)`)
 	createView     = regexp.MustCompile(`^CREATE OR REPLACE VIEW (\w+)`)
-	createFunction = regexp.MustCompile(`^CREATE OR REPLACE FUNCTION `)
+	createFunction = regexp.MustCompile(`^CREATE OR REPLACE FUNCTION (\w+)`)
 	foreignKey     = regexp.MustCompile(`\bREFERENCES\b`)
 )
 
@@ -145,7 +146,9 @@ func (a *Addition) add(statement string) error {
 		}
 	case createView.MatchString(statement):
 		a.Views = append(a.Views, createView.FindStringSubmatch(statement)[1])
-	case !createFunction.MatchString(statement):
+	case createFunction.MatchString(statement):
+		a.functions = append(a.functions, createFunction.FindStringSubmatch(statement)[1])
+	default:
 		return fmt.Errorf("package additions does not list this kind of statement: %s", statement)
 	}
 	a.statements = append(a.statements, statement)

@@ -41,8 +41,17 @@ func selectPostgresState(s *Schema) string {
 			UNION ALL SELECT relname || '.' || attname::TEXT FROM found JOIN pg_attribute ON attrelid = found.oid
 				WHERE relname IN ('` + strings.Join(altered, "', '") + `')
 			UNION ALL SELECT '` + isOwner + `' FROM model WHERE pg_has_role(relowner, 'USAGE')
+			UNION ALL SELECT '` + mayHandOver + `' FROM model WHERE ` + canAlterOwner + `
 			UNION ALL SELECT '` + mayCreate + `' FROM model WHERE has_schema_privilege(relnamespace, 'CREATE')) AS facts`
 }
+
+// canAlterOwner is the condition under which PostgreSQL lets the role give a new object to relowner. Since version 16, not
+// every member of a role may act as that role.
+const canAlterOwner = `CASE
+	WHEN pg_get_userbyid(relowner) = current_user THEN TRUE
+	WHEN (SELECT rolsuper FROM pg_roles WHERE rolname = current_user) THEN TRUE
+	ELSE has_schema_privilege(relowner, relnamespace, 'CREATE') AND pg_has_role(relowner,
+		CASE WHEN current_setting('server_version_num')::INTEGER >= 160000 THEN 'SET' ELSE 'MEMBER' END) END`
 
 const (
 	// waitBriefly applies to the locks that writers would queue behind.
@@ -76,14 +85,20 @@ func (postgres) lock(ctx context.Context, tx *sql.Tx, s *Schema, tables []string
 // ofModel returns the clauses that select the catalog's row for the model table.
 func ofModel(s *Schema) string { return " FROM pg_class WHERE oid = to_regclass('" + s.model + "')" }
 
-// adapt appends the grants, which must commit with the new tables because nodes use those as soon as they exist.
-func (postgres) adapt(ctx context.Context, db *sql.DB, s *Schema, statements string, created []string) (string, error) {
+// adapt adds the owner and the grants, which must commit with the new tables because nodes use those as soon as they exist.
+func (postgres) adapt(ctx context.Context, db *sql.DB, st State, a Addition) (script, error) {
+	s := st.schema
+	statements := strings.Join(a.statements, ";\n")
+	created := slices.DeleteFunc(a.relations(), st.has)
 	if len(created) == 0 {
-		return statements, nil
+		return script{create: statements}, nil
 	}
-	var schema, grants string
-	if err := db.QueryRowContext(ctx, "SELECT relnamespace::REGNAMESPACE::TEXT"+ofModel(s)).Scan(&schema); err != nil {
-		return "", err
+	const selectModel = `SELECT relnamespace::REGNAMESPACE::TEXT, quote_ident(pg_get_userbyid(relowner)),
+		pg_get_userbyid(relowner) = current_user`
+	var schema, owner, grants string
+	var runsAsOwner bool
+	if err := db.QueryRowContext(ctx, selectModel+ofModel(s)).Scan(&schema, &owner, &runsAsOwner); err != nil {
+		return script{}, err
 	}
 	selectGrants := `SELECT coalesce(string_agg(';GRANT ' || privilege_type || ' ON ` + strings.Join(created, ", ") + ` TO ' ||
 			CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::REGROLE::TEXT END, ''), '')
@@ -91,9 +106,29 @@ func (postgres) adapt(ctx context.Context, db *sql.DB, s *Schema, statements str
 	err := db.QueryRowContext(ctx, selectGrants).Scan(&grants)
 	unsupported := sqlState(err) == undefinedFunction || sqlState(err) == featureNotSupported // a server that is only compatible
 	if err != nil && !unsupported {
-		return "", err
+		return script{}, err
 	}
-	return strings.ReplaceAll(statements, "@schema", schema) + grants, nil
+	result := script{create: strings.ReplaceAll(statements, "@schema", schema), finish: grants}
+	if !runsAsOwner && st.has(mayHandOver) {
+		result.finish = handOver(st, owner, created, a.functions) + grants
+	}
+	return result, nil
+}
+
+// handOver returns statements that give tables, views and functions to owner. Grants must follow them, because the previous
+// owner's privileges pass to the new one.
+func handOver(st State, owner string, relations, functions []string) string {
+	var statements []string
+	for _, name := range relations {
+		statements = append(statements, "ALTER TABLE "+name+" OWNER TO "+owner)
+	}
+	for _, name := range functions {
+		statements = append(statements, "ALTER FUNCTION "+name+" OWNER TO "+owner)
+	}
+	if st.lacks(isOwner) { // a member that does not inherit the owner's right to grant
+		statements = append(statements, "SET LOCAL ROLE "+owner)
+	}
+	return strings.Join(statements, ";")
 }
 
 func (postgres) indexLarge(i Index) string { return i.create("CONCURRENTLY") }

@@ -188,7 +188,7 @@ func TestDroppedObjectsComeBack(t *testing.T) {
 	for _, statement := range []string{
 		"DROP INDEX carts_by_label, cartd_ledger_outbox_checkouts, cartd_ledger_payments_age",
 		"ALTER TABLE carts DROP hourly",
-		"DROP VIEW cartd_notes",
+		"DROP VIEW fragments_notes",
 		"DROP FUNCTION cartd_rows CASCADE",
 		"DROP TABLE cartd_ledger_reservations",
 		"DROP TABLE cartd_additions, cartd_ledger_additions",
@@ -237,8 +237,8 @@ func TestAnotherInstallationInTheSearchPath(t *testing.T) {
 	both.check(both.apply(additions.Quick))
 	own.wantComplete()
 	other.want(selectIndexes, indexes)
-	own.want("SELECT count(*) FROM cartd_notes", "0")
-	own.want("SELECT note FROM "+otherSchema+".cartd_notes", "lease")
+	own.want("SELECT count(*) FROM fragments_notes", "0")
+	own.want("SELECT note FROM "+otherSchema+".fragments_notes", "lease")
 }
 
 func TestAddIndex(t *testing.T) {
@@ -263,6 +263,10 @@ func TestWithOwnServer(t *testing.T) {
 	server := pgtest.Start(t, "default_transaction_isolation=repeatable read")
 	for name, test := range map[string]func(d database, server *pgtest.Server, name string){
 		"roles":      testRoles,
+		"owner":      testAdditionsBelongToTheOwner,
+		"stranger":   testRoleThatCannotHandOver,
+		"denied":     testDeniedVersionTablesAndViews,
+		"patterns":   testDumpOfTablePatterns,
 		"concurrent": testConcurrentBehindPooler,
 		"restoring":  testRestoreIsNotDisturbed,
 		"older":      testOlderDump,
@@ -290,20 +294,16 @@ func testRoles(d database, server *pgtest.Server, name string) {
 	node.wantError(additions.Forced, additions.ErrNotPermitted)
 	d.want("SELECT count(*) FROM pg_class WHERE relowner = 'node'::REGROLE", "0")
 
-	d.exec("GRANT CREATE ON SCHEMA public TO node") // enough for tables, but not for views
-	node.wantError(additions.Full, additions.ErrNotPermitted)
-	node.want(versionsIn("cartd_additions"), "labels")
-	node.want("SELECT count(*) FROM cartd_ledger_attempts", "0")
-
 	d.check(d.apply(additions.Full))
 	node.check(node.apply(additions.Quick))
 	node.wantComplete()
-	node.want("SELECT count(*) FROM cartd_change_log", "0")
+	node.want("SELECT count(*) FROM cartd_ledger_attempts", "0")
+	node.want("SELECT count(*) FROM fragments_change_log", "0")
 	run(d, server, "pg_dump", name, "--role=nightly dump")
 	d.want("SELECT has_table_privilege('nightly dump', 'cartd_ledger_attempts', 'INSERT')", "false")
 
-	d.exec("GRANT SELECT ON cartd_erasures TO viewer")
-	_, err := pgtest.Count(d.as("viewer").url, "cartd_erasures")
+	d.exec("GRANT SELECT ON fragments_erasures TO viewer")
+	_, err := pgtest.Count(d.as("viewer").url, "fragments_erasures")
 	if err == nil || !strings.Contains(err.Error(), "permission denied for table fragments") {
 		d.Errorf("a role that may read only a view: got %v", err)
 	}
@@ -364,7 +364,7 @@ func restoreOlderDump(d database, server *pgtest.Server, name string, args ...st
 	d.exec("DELETE FROM fragments")
 
 	run(d, server, "pg_restore", name, append(args, "--clean", "--single-transaction", dump)...)
-	d.want("SELECT note FROM cartd_notes", "lease")
+	d.want("SELECT note FROM fragments_notes", "lease")
 	d.want(versionsIn("cartd_additions"), "labels views") // no longer true
 	d.check(d.apply(additions.Quick))
 	d.wantComplete()

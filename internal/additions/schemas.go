@@ -10,8 +10,8 @@ import (
 type Schema struct {
 	Additions []Addition // in the order of their versions, which start at 1
 
-	// model is the released table whose owner may extend the schema, and whose privileges new tables get. They are created in
-	// its PostgreSQL schema.
+	// model is the released table whose owner may extend the schema. New tables get its owner, its privileges and its
+	// PostgreSQL schema.
 	model string
 	// mutex is a small released table. Processes take turns by locking its rows, because IF NOT EXISTS does not wait for a
 	// concurrent creation, and CockroachDB ignores advisory locks.
@@ -21,6 +21,8 @@ type Schema struct {
 	lastIndex string
 	// versions is the name of the version table.
 	versions string
+	// anyOwner names the addition that a role makes even if it cannot hand the tables over, as in release 0.3.0.
+	anyOwner string
 
 	versionTable Addition // creates the version table
 	selectState  string
@@ -40,6 +42,7 @@ var (
 		mutex:     "cartd_ledger",
 		lastIndex: "cartd_ledger_turns_age",
 		versions:  "cartd_ledger_additions",
+		anyOwner:  "payments",
 	})
 
 	// Labels is the addition without which carts cannot be listed.

@@ -16,7 +16,7 @@ func (sqlite) selectState(s *Schema) string {
 	return `SELECT group_concat(fact) FROM (
 		SELECT name AS fact FROM sqlite_schema
 		UNION ALL SELECT t.name || '.' || c.name FROM sqlite_schema AS t, pragma_table_info(t.name) AS c WHERE t.type = 'table'
-		UNION ALL VALUES ('` + isOwner + `'), ('` + mayCreate + `'), ('` + s.lastIndex + `'))`
+		UNION ALL VALUES ('` + isOwner + `'), ('` + mayCreate + `'), ('` + mayHandOver + `'), ('` + s.lastIndex + `'))`
 }
 
 // lock does nothing, because the transaction has locked the whole file.
@@ -24,8 +24,8 @@ func (sqlite) lock(context.Context, *sql.Tx, *Schema, []string, Mode) error { re
 
 var sqliteTypes = strings.NewReplacer("BYTEA", "BLOB", "TIMESTAMPTZ", "TEXT")
 
-func (sqlite) adapt(_ context.Context, _ *sql.DB, _ *Schema, statements string, _ []string) (string, error) {
-	return sqliteTypes.Replace(statements), nil
+func (sqlite) adapt(_ context.Context, _ *sql.DB, _ State, a Addition) (script, error) {
+	return script{create: sqliteTypes.Replace(strings.Join(a.statements, ";\n"))}, nil
 }
 
 func (sqlite) indexLarge(i Index) string { return i.create("") }

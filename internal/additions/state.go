@@ -19,8 +19,9 @@ var (
 
 // These facts are part of a [State] beside the names of objects.
 const (
-	isOwner   = "is owner"   // the role may alter the released tables
-	mayCreate = "may create" // the role may create objects in their PostgreSQL schema
+	isOwner     = "is owner"      // the role may alter the released tables
+	mayCreate   = "may create"    // the role may create objects in their PostgreSQL schema
+	mayHandOver = "may hand over" // the role can make its new objects belong to the owner of the released tables
 )
 
 // State is what the system catalog says about a schema.
@@ -78,12 +79,25 @@ func (st State) Check(a Addition) error {
 	if err := st.checkRestore(); err != nil {
 		return err
 	}
-	// Views that belonged to another role would keep the owner from restoring a dump over them.
-	needsOwner := len(st.liveTables(a)) > 0 || len(a.Views) > 0
-	if st.lacks(mayCreate) || needsOwner && st.lacks(isOwner) {
+	if !st.permits(a) {
 		return ErrNotPermitted
 	}
 	return ErrPending
+}
+
+// permits reports whether the role may complete a.
+func (st State) permits(a Addition) bool {
+	changesExisting := len(st.liveTables(a)) > 0 || len(a.Views) > 0 // views and functions are replaced
+	if changesExisting && st.lacks(isOwner) {
+		return false
+	}
+	// Objects that belonged to another role would keep the owner from restoring a dump over them.
+	creates := slices.ContainsFunc(a.relations(), st.lacks)
+	exempt := a.Name == st.schema.anyOwner
+	if creates && !exempt && st.lacks(mayHandOver) {
+		return false
+	}
+	return st.has(mayCreate)
 }
 
 func (st State) checkRestore() error {

@@ -13,12 +13,14 @@ import (
 func versionTable(name string) Addition {
 	const columns = "version BIGINT NOT NULL PRIMARY KEY, name TEXT NOT NULL, recorded_at TIMESTAMPTZ NOT NULL DEFAULT CURRENT_TIMESTAMP"
 	return Addition{
+		Name:       name,
 		Tables:     []Table{{Name: name}},
 		statements: []string{"CREATE TABLE IF NOT EXISTS " + name + " (" + columns + ")"},
 	}
 }
 
-// record makes the version table list the complete additions, and no others that this release knows.
+// record makes the version table list the complete additions, and no others that this release knows. Nothing depends on
+// the table, so a role that may not read it leaves it alone.
 func (r runner) record(ctx context.Context, before State, complete []Addition) error {
 	s := r.schema
 	if err := r.apply(ctx, before, s.versionTable); err != nil {
@@ -34,6 +36,9 @@ func (r runner) record(ctx context.Context, before State, complete []Addition) e
 
 	var recorded, mistaken int
 	err := r.db.QueryRowContext(ctx, "SELECT (SELECT count(*) "+known+"), (SELECT count(*) "+wrong+")").Scan(&recorded, &mistaken)
+	if sqlState(err) == insufficientPrivilege {
+		return nil
+	}
 	if err != nil {
 		return err
 	}

@@ -40,17 +40,23 @@ func (w *watched) extend(ctx context.Context) {
 }
 
 // extendIfPossible runs extend if the schema allows an addition, and reports whether it did. It looks at most once per
-// extendEvery, because a role without privileges would otherwise look in every health check.
+// extendEvery, because a role without privileges would otherwise look in every health check. It also warns of tables that
+// exist but that the role may not use.
 func (w *watched) extendIfPossible(ctx context.Context) bool {
 	if time.Since(w.inspectedAt) < extendEvery {
 		return false
 	}
 	w.inspectedAt = time.Now()
-	var state string
+	var state, denied, role string
+	query := "SELECT (" + additions.Ledger.SelectState() + "), " + w.access().denied + ", quote_ident(current_user)"
 	err := w.db.Read(ctx, func(b *pgx.Batch) {
-		b.Queue(additions.Ledger.SelectState()).QueryRow(func(row pgx.Row) error { return row.Scan(&state) })
+		b.Queue(query).QueryRow(func(row pgx.Row) error { return row.Scan(&state, &denied, &role) })
 	})
-	if err != nil || !additions.Ledger.ParseState(state).Pending() {
+	if err != nil {
+		return false
+	}
+	w.warnOfDenied(denied, role)
+	if w.opts.ReadOnly || !additions.Ledger.ParseState(state).Pending() {
 		return false
 	}
 	w.extend(ctx)

@@ -44,12 +44,15 @@ func (w *watched) reportsTimeline(ctx context.Context, version string) (bool, er
 func (w *watched) catchUp(ctx context.Context) (server, error) {
 	begin := time.Now()
 	s, unsettled, err := w.recognize(ctx)
-	lacksTables := err == nil && s.missing != 0 && !w.opts.ReadOnly
+	lacksTables := err == nil && s.missing != 0
 	if lacksTables && w.extendIfPossible(ctx) {
 		s, unsettled, err = w.identify(ctx)
 	}
 	if err != nil {
 		return s, err
+	}
+	if s.missing == 0 {
+		w.denied = ""
 	}
 	ledger := sqlledger.New(s, w.opts.Options, nil)
 	if s == w.state.Load().server {
@@ -71,7 +74,7 @@ func (w *watched) catchUp(ctx context.Context) (server, error) {
 // identify returns the server that currently hosts the ledger, and records a new timeline in the ledger. unsettled
 // reports whether the server was promoted within the last five seconds.
 func (w *watched) identify(ctx context.Context) (s server, unsettled bool, err error) {
-	facts := "id, " + missingTables + ", " + isSerializable
+	facts := "id, " + w.access().missing + ", " + isSerializable
 	if !w.hasTimelines {
 		s = server{db: w.db, expression: "''"}
 		err = w.queryRow(ctx, "SELECT "+facts+" FROM cartd_ledger", &s.id, &s.missing, &s.serializable)

@@ -23,9 +23,6 @@ var (
 		RowLocks:  true,
 	}
 	translations dialect.Cache
-
-	// missingTables is an SQL expression that yields the ledger's dialect.Missing.
-	missingTables = dialect.MissingSQL("to_regclass('%s') IS NULL")
 )
 
 func typeOf(value any) string {
@@ -108,7 +105,7 @@ func (s server) run(ctx context.Context, t sqlledger.Transaction, confirm bool) 
 		// Another process may have created the tables and started an attempt since the health check. This guard comes last,
 		// because a sale's claims make later attempts wait.
 		if s.missing != 0 && !t.ReadOnly() {
-			b.Queue("SELECT 1 / count(*) AS same_tables FROM cartd_ledger WHERE "+missingTables+" = $1", int64(s.missing))
+			b.Queue("SELECT 1 / count(*) AS same_tables FROM cartd_ledger WHERE "+writing.missing+" = $1", int64(s.missing))
 		}
 		if confirm {
 			store.QueueConfirmation(b, "cartd_ledger")

@@ -49,6 +49,7 @@ type watched struct {
 	followedTo            time.Time       // according to the server's clock
 	fetched               map[change]bool // the changes that follow listed last time, most of which it lists again
 	warnedOfTables        bool
+	denied                string    // the tables in the last warning about privileges
 	inspectedAt           time.Time // when extendIfPossible last read the schema
 	emptySince            time.Time
 }

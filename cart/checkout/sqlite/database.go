@@ -29,7 +29,9 @@ var (
 	translations dialect.Cache
 
 	// missingTables is an SQL expression that yields the ledger's dialect.Missing.
-	missingTables = dialect.MissingSQL("NOT EXISTS (SELECT 1 FROM sqlite_schema WHERE name = '%s')")
+	missingTables = dialect.MissingSQL(func(table string) string {
+		return "NOT EXISTS (SELECT 1 FROM sqlite_schema WHERE name = '" + table + "')"
+	})
 )
 
 func jsonList(list [][]byte) string {

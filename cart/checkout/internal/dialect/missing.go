@@ -23,14 +23,14 @@ func bitOf(a additions.Addition) Missing { return 1 << a.Version }
 // HasPayments reports whether the ledger can store payment attempts.
 func (m Missing) HasPayments() bool { return m&Payments == 0 }
 
-// MissingSQL returns an SQL expression that yields a ledger's [Missing]. absent is a format string for the condition that
-// the named table does not exist.
-func MissingSQL(absent string) string {
+// MissingSQL returns an SQL expression that yields a ledger's [Missing]. absent returns the condition under which a table
+// counts as missing.
+func MissingSQL(absent func(table string) string) string {
 	var terms []string
 	for _, a := range additions.Ledger.Additions {
 		var conditions []string
 		for _, table := range a.Tables {
-			conditions = append(conditions, fmt.Sprintf(absent, table.Name))
+			conditions = append(conditions, absent(table.Name))
 		}
 		if len(conditions) > 0 {
 			terms = append(terms, fmt.Sprintf("CASE WHEN %s THEN %d ELSE 0 END", strings.Join(conditions, " OR "), bitOf(a)))
