@@ -26,6 +26,7 @@ type Stats struct {
 	RefusedCarts    int           // quarantined carts, which the store rejects while it accepts others
 	RefusedBy       error         // the cause for one of them
 	Recovering      bool          // the store may have been rolled back, and the lost changes are not all saved again yet
+	Rewinds         int64         // how often a node that uses the change log has found that the store may have lost commits
 	MixedStore      bool          // a standalone node and a region both use this node's store
 	Incomplete      int           // stored carts whose first changes are missing on every node
 	PendingReviews  int           // queued reviews of merged and customer carts that this node has tried and must repeat
@@ -67,6 +68,7 @@ func (s *Service) Stats() Stats {
 		Commits:         s.counters.commitLatency.read(),
 		Retained:        s.retention.read(),
 		Recovering:      s.indexer.recovering(),
+		Rewinds:         s.indexer.rewinds.Load(),
 		MixedStore:      s.sharing.mixed(),
 		Incomplete:      s.loader.incomplete.damaged(),
 		PendingReviews:  s.customers.Pending(),

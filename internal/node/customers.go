@@ -27,6 +27,7 @@ var errNoCustomerKey = errors.New("this node has no --customer-key-file")
 type customers struct {
 	state    atomic.Pointer[keyState]
 	verifier *jwtauth.Verifier // nil if the node accepts no JWTs
+	own      *ownKey           // nil unless the node keeps its key in its database
 }
 
 // keyState is a node's customer key, or the reason that it has none.
@@ -47,7 +48,7 @@ func (c *customers) key() (*rules.CustomerKey, error) {
 }
 
 // keyDatabase returns the database in which the node keeps its own customer key, if it does.
-func (n *Node) keyDatabase() (customerkey.Database, bool) {
+func (n *Node) keyDatabase() (*postgres.Store, bool) {
 	db, ok := store.As[*postgres.Store](n.store)
 	return db, ok && n.region == nil && n.config.Customers.Key == nil
 }

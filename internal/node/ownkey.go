@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"sync/atomic"
 	"time"
 
+	"cartd/cart/postgres"
 	"cartd/cart/rules"
 	"cartd/internal/base/retry"
 	"cartd/internal/keyfile"
@@ -15,11 +17,13 @@ import (
 
 const (
 	// A standalone node compares its customer key with the database's every ownKeyEvery, because a failover or a restore
-	// can remove that. Until it has a key, it tries every ownKeyRetry.
+	// can remove that. Until it has a key, and after any sign of such a loss, it tries every ownKeyRetry.
 	ownKeyEvery = 10 * time.Second
 	ownKeyRetry = time.Second
 	// ownKeyTimeout bounds one comparison. The first one delays the start, because customers need its result.
 	ownKeyTimeout = 5 * time.Second
+	// ownKeyStopTimeout bounds the last comparison, which delays the shutdown.
+	ownKeyStopTimeout = 2 * time.Second
 )
 
 // readOwnKey returns the customer key in the data directory, or nil if there is no such file.
@@ -52,17 +56,41 @@ func (c *Config) keyInDataDir() (*rules.CustomerKey, error) {
 // nodes. The data directory gets a copy, which earlier releases need.
 type ownKey struct {
 	node    *Node
-	db      customerkey.Database
+	db      *postgres.Store
 	key     *rules.CustomerKey // in use, or nil
 	filed   bool               // the data directory has a key file, or needs none
 	fileErr error              // why that file is unreadable
 	checked bool               // key needs no more comparisons with the stored carts
 	failing bool
+
+	savedIn atomic.Pointer[lossSigns] // as of the last comparison that succeeded; nil before that
+}
+
+// lossSigns change whenever the database may have lost commits.
+type lossSigns struct {
+	incarnation int64
+	rewinds     int64
+	emptied     bool
+}
+
+func (k *ownKey) lossSigns() lossSigns {
+	return lossSigns{
+		incarnation: k.db.Incarnation(),
+		rewinds:     k.node.service.Stats().Rewinds,
+		emptied:     k.db.Emptied(),
+	}
+}
+
+// mayBeLost reports whether the database may have lost the key since it last had it. It is safe for concurrent use.
+func (k *ownKey) mayBeLost() bool {
+	saved := k.savedIn.Load()
+	return saved != nil && *saved != k.lossSigns()
 }
 
 // keepKeyInDatabase sets the node's customer key from its data directory and db, and keeps db's copy in place.
-func (n *Node) keepKeyInDatabase(ctx context.Context, db customerkey.Database) {
+func (n *Node) keepKeyInDatabase(ctx context.Context, db *postgres.Store) {
 	k := &ownKey{node: n, db: db}
+	n.customers.own = k
 	key, err := n.config.readOwnKey()
 	if k.fileErr = err; err != nil {
 		n.log.Warn("cannot read the customer key file; using the key in the database, if it has one; fix the file, but do not replace the key", "why", err)
@@ -71,18 +99,32 @@ func (n *Node) keepKeyInDatabase(ctx context.Context, db customerkey.Database) {
 		k.use(key)
 	}
 	k.agree(ctx)
-	n.background(func(ctx context.Context) {
-		for retry.Sleep(ctx, k.pause()) {
-			k.agree(ctx)
-		}
-	})
+	n.onStop(ownKeyStopTimeout, k.saveAtStop) // runs after k.run has returned
+	n.background(k.run)
 }
 
-func (k *ownKey) pause() time.Duration {
-	if k.key == nil {
-		return ownKeyRetry
+// run repeats the comparison until ctx is done.
+func (k *ownKey) run(ctx context.Context) {
+	last := time.Now()
+	for retry.Sleep(ctx, ownKeyRetry) {
+		urgent := k.savedIn.Load() == nil || k.mayBeLost()
+		if urgent || time.Since(last) >= ownKeyEvery {
+			k.agree(ctx)
+			last = time.Now()
+		}
 	}
-	return ownKeyEvery
+}
+
+// saveAtStop saves the key if the database has lost it, because this node may have the only copy. A failure is only
+// logged, since the database usually has the key.
+func (k *ownKey) saveAtStop(ctx context.Context) error {
+	if k.key == nil || k.db.Reachable() != nil {
+		return nil
+	}
+	if _, err := customerkey.Agree(ctx, k.db, k.key); err != nil {
+		k.node.log.Warn("cannot check that the database has this node's customer key", "error", err)
+	}
+	return nil
 }
 
 func (k *ownKey) use(key *rules.CustomerKey) {
@@ -94,7 +136,11 @@ func (k *ownKey) use(key *rules.CustomerKey) {
 func (k *ownKey) agree(running context.Context) {
 	ctx, cancel := context.WithTimeout(running, ownKeyTimeout)
 	defer cancel()
+	signs := k.lossSigns() // read first, so that a loss during the comparison causes another
 	key, err := k.agreed(ctx)
+	if err == nil {
+		k.savedIn.Store(&signs)
+	}
 	switch n := k.node; {
 	case err == nil && (k.key == nil || *k.key != *key):
 		if k.key != nil {

@@ -34,6 +34,9 @@ func (n *Node) Status() *status.Document {
 	fillStore(doc, n.store, n.storeLocation)
 	if doc.Store != nil { // nil if a hook has wrapped the store
 		fillCommits(doc, carts)
+		if own := n.customers.own; own != nil && own.mayBeLost() {
+			doc.Store.Recovering = true
+		}
 		if n.config.usesDataDir() {
 			doc.Store.Disk = diskUsage(n.config.DataDir)
 		}
