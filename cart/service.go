@@ -38,8 +38,8 @@ type Options struct {
 	// again after a failover. They may use a quarter of Memory, or at least 32 MiB, in addition to it. Zero disables
 	// retention.
 	DatabaseLag time.Duration
-	// FullIndex makes a node of a cluster ignore the store's change log. It then indexes and scans all stored carts of its
-	// slots, as it does with a store that has none. A standalone node has no index, and always uses the log.
+	// FullIndex ignores the store's change log. A node of a cluster then indexes and scans all stored carts of its slots, as
+	// it does with a store that has none. A standalone node then does not compare its carts with a restored store.
 	FullIndex bool
 	// AuditRate is how many stored carts the daily audit checks in a second; [DefaultAuditRate] if zero. If it is
 	// negative, the audit runs only after [Service.StartAudit]. Only a [store.Bookmarker] is audited.
@@ -147,7 +147,7 @@ func New(o Options) *Service {
 	if s.scheduler == nil {
 		s.scheduler = sched.Runtime{}
 	}
-	if o.FullIndex && s.mode.clustered() {
+	if o.FullIndex {
 		s.storeCaps.log = nil
 	}
 	s.caughtUp = customerCarts{s}.CaughtUp

@@ -246,7 +246,7 @@ func TestStandaloneNodeDoesNotSaveAPurgedCart(t *testing.T) {
 func TestStandaloneNodeFollowsTheLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newFullDatabase()
-		s, _ := db.launch(t, Options{FullIndex: true}) // which concerns only clusters
+		s, _ := db.launch(t, Options{})
 		c := create(t, s)
 		const writes = 100
 		for range writes {

@@ -273,7 +273,7 @@ func TestRetiredEpochs(t *testing.T) {
 	wantPage(t, s, start, gap)
 }
 
-// TestDropLog checks that a dropped log causes a gap, and that a store logs nothing unless it is asked to.
+// TestDropLog checks that a dropped log causes a gap, and that a tool logs only while the log has readers.
 func TestDropLog(t *testing.T) {
 	t.Parallel()
 	url := pgtest.New(t)
@@ -285,7 +285,7 @@ func TestDropLog(t *testing.T) {
 	if err := tool.DropLog(background); err != nil {
 		t.Fatal(err)
 	}
-	commit(t, open(t, url, Options{}), store.Change{ID: rules.NewID(), State: &crdt.State{Erased: true}})
+	commit(t, tool, store.Change{ID: rules.NewID(), State: &crdt.State{Erased: true}})
 	if n := logRows(t, url); n != 0 {
 		t.Errorf("got %d rows, want none", n)
 	}

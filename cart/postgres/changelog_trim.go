@@ -26,8 +26,6 @@ var (
 		), trimmed AS (DELETE FROM fragments WHERE id = ANY($3) AND EXISTS (SELECT FROM header))
 		SELECT FROM header`, logNote)
 
-	hasLogHeader = fmt.Sprintf("EXISTS (SELECT FROM fragments WHERE id = '' AND checksum = %d)", logNote)
-
 	// dropRows deletes up to $2 rows of the log after the id $1, and returns the last id. It does nothing once the log has
 	// a header again, because the rows may then have readers.
 	dropRows = `WITH dropped AS (DELETE FROM fragments WHERE NOT ` + hasLogHeader + ` AND id = ANY(ARRAY(

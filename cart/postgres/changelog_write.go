@@ -6,8 +6,21 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
+// logMode says whether commits write the change log.
+type logMode = int32
+
+const (
+	logNever logMode = iota
+	logIfRead
+	logAlways
+)
+
 // EnableLog implements [store.ChangeLog].
-func (s *Store) EnableLog() { s.logs.Store(true) }
+func (s *Store) EnableLog() { s.logMode.Store(logAlways) }
+
+// EnableLogIfRead is like [Store.EnableLog], but logs only while the database has a log that some node has read. It is
+// for tools, which do not know whether the database belongs to a region, and do not trim the log.
+func (s *Store) EnableLogIfRead() { s.logMode.Store(logIfRead) }
 
 // These queries follow the upsert, named written, in a WITH clause.
 const (
@@ -30,16 +43,23 @@ const (
 	orAppend = " ON CONFLICT (id, checksum) DO UPDATE SET delta = fragments.delta || excluded.delta"
 )
 
+// hasLogHeader is the SQL condition that the log has been read since it was last dropped.
+var hasLogHeader = fmt.Sprintf("EXISTS (SELECT FROM fragments WHERE id = '' AND checksum = %d)", logNote)
+
 // logQueries returns the WITH queries that log the rows which an upsert on c has written, and appends their arguments to
 // args. It returns no queries if the log is not enabled.
 func (s *Store) logQueries(c conn, writes []write, args []any) (queries string, _ []any) {
-	if !s.logs.Load() {
+	var condition string
+	switch s.logMode.Load() {
+	case logNever:
 		return "", args
+	case logIfRead:
+		condition = " AND " + hasLogHeader
 	}
 	if _, several := c.(pgx.Tx); several {
-		queries = extendLogRow + orAppend + ")"
+		queries = extendLogRow + condition + orAppend + ")"
 	} else { // a single statement cannot conflict, and ON CONFLICT would cost a WAL record
-		queries = insertLogRow + ")"
+		queries = insertLogRow + condition + ")"
 	}
 	var erased [][]byte
 	for i := range writes {
@@ -49,7 +69,7 @@ func (s *Store) logQueries(c conn, writes []write, args []any) (queries string, 
 	}
 	if len(erased) > 0 {
 		args = append(args, erased)
-		queries += fmt.Sprintf(insertErasures, len(args)) + orAppend + ")"
+		queries += fmt.Sprintf(insertErasures, len(args)) + condition + orAppend + ")"
 	}
 	return queries, args
 }

@@ -11,8 +11,3 @@ func (s *Store) Failed() <-chan struct{} { return nil }
 //
 // Deprecated: There is no need to call this method.
 func (s *Store) Err() error { return nil }
-
-// EnableLogIfRead is the same as [Store.EnableLog]. Every database has a log that its nodes read and trim.
-//
-// Deprecated: Use [Store.EnableLog].
-func (s *Store) EnableLogIfRead() { s.EnableLog() }

@@ -92,8 +92,8 @@ type Store struct {
 	timesEmptied atomic.Int64 // added to the incarnation
 
 	hasLabelColumns atomic.Bool
-	lacksOptional   atomic.Bool   // the last attempt to make an optional addition failed
-	logs            atomic.Bool   // commits write the change log
+	lacksOptional   atomic.Bool // the last attempt to make an optional addition failed
+	logMode         atomic.Int32
 	fragmented      chan rules.ID // the carts for foldLoop
 	newer           stored.NewerCarts
 	enqueued        stored.EnqueueCounter

@@ -55,7 +55,7 @@ func (c *config) flags(f *pflag.FlagSet) {
 	f.Int64Var(&c.maxQuantity, "max-quantity", defaults.Limits.Quantity, "maximum units per line, 1 to 1000000")
 	f.Var(&c.memory, "memory", "memory budget for carts, such as 512MiB; the least recently used carts are evicted; the whole process uses more")
 	f.IntVar(&c.auditRate, "audit-rate", defaults.AuditRate, "stored carts that the daily audit checks per second; with 0 it runs only on cartd audit")
-	f.BoolVar(&c.fullIndex, "full-index", false, "in a cluster, keep no change log in PostgreSQL; the nodes of all regions then index every stored cart, and scan their databases every minute")
+	f.BoolVar(&c.fullIndex, "full-index", false, "keep no change log in PostgreSQL; in a cluster, the nodes of all regions then index every stored cart, and scan their databases every minute")
 	c.public.flags(f)
 	c.access.flags(f)
 	c.shop.flags(f)

@@ -62,6 +62,9 @@ func (n *Node) startService(ctx context.Context) error {
 	if n.region == nil {
 		n.onStop(stopTimeout, n.awaitStandbys)
 		n.service.AwaitAdmission(ctx)
+		if c.FullIndex {
+			n.background(n.dropChangeLog)
+		}
 		return ctx.Err()
 	}
 	carts = lateCarts{applyHook(c.Hooks.Carts, replication.Carts(n.service)), n.service}

@@ -36,6 +36,40 @@ func TestStandaloneNodeContinuesChangeLog(t *testing.T) {
 	}
 }
 
+func TestStandaloneNodeWithFullIndexKeepsNoLog(t *testing.T) {
+	t.Parallel()
+	c := standaloneConfig(t)
+	c.DatabaseURL, c.FullIndex = pgtest.New(t), true
+	db, err := postgres.Open(t.Context(), c.DatabaseURL, postgres.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	page, err := db.Changes(t.Context(), nil, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	service := mustStart(t, c).Service()
+	if service.UsesLog() {
+		t.Fatal("the node uses the log")
+	}
+	await(t, "a reader of the log sees a gap", func() bool {
+		next, err := db.Changes(t.Context(), page.Next, 1)
+		if err != nil {
+			t.Fatal(err)
+		}
+		page = next
+		return page.Gap
+	})
+	if _, _, _, err := service.Create(t.Context(), cart.Access{}, "EUR", nil, store.Default); err != nil {
+		t.Fatal(err)
+	}
+	page, err = db.Changes(t.Context(), page.Next, 10)
+	if err != nil || len(page.Changes) > 0 {
+		t.Errorf("got %+v, %v; want no entries", page, err)
+	}
+}
+
 // Package cart reads this field to decide how long a standalone node keeps the change log.
 func TestRegionsNoteListsOthers(t *testing.T) {
 	encoded, err := json.Marshal(regionsNote{Others: make([]replication.RegionRecord, 1)})

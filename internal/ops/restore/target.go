@@ -60,7 +60,7 @@ func (t Target) OpenDatabase(ctx context.Context, log *slog.Logger) (db *postgre
 	if err != nil {
 		return nil, "", err
 	}
-	db.EnableLog() // running nodes and remote regions must notice the restored carts
+	db.EnableLogIfRead() // running nodes and remote regions must notice the restored carts
 	return db, name, nil
 }
 
