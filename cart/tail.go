@@ -81,7 +81,7 @@ func (x *indexer) followLog() {
 	defer s.setPartialIndex(false)
 	defer x.following.Store(false)
 	defer s.setLogReadable(true)
-	t := tail{service: s, activeAt: s.clock.Elapsed(), readAt: s.clock.Elapsed(), busy: make(map[rules.ID]uint64)}
+	t := tail{service: s, activeAt: s.clock.Elapsed(), readAt: s.clock.Elapsed(), busy: make(map[rules.ID]loggedChange)}
 	check := recheck{service: s}
 	var incarnation int64
 	for s.usesLog() && !s.tasks.Stopping() {
@@ -125,11 +125,19 @@ type tail struct {
 	service  *Service
 	position store.LogPosition // nil until the log has been read
 	pager    versionPager
-	due      int64               // when to read next, in elapsed nanoseconds
-	activeAt int64               // when there were last entries or a repair, in elapsed nanoseconds
-	readAt   int64               // when the last successful read began, in elapsed nanoseconds
-	failing  bool                // the last read failed
-	busy     map[rules.ID]uint64 // the logged versions of carts that were being read from the store, perhaps too early
+	due      int64                     // when to read next, in elapsed nanoseconds
+	activeAt int64                     // when there were last entries or a repair, in elapsed nanoseconds
+	readAt   int64                     // when the last successful read began, in elapsed nanoseconds
+	failing  bool                      // the last read failed
+	busy     map[rules.ID]loggedChange // of the carts that were being read from the store, perhaps too early
+}
+
+// loggedChange is a cart's last entry in the change log.
+type loggedChange struct {
+	version uint64
+	// refreshed means that the entry has caused a refresh. If the cart still lacks the version afterward, the store may
+	// have returned an earlier state, so it is read once more. It may also have a later one, so there is no third read.
+	refreshed bool
 }
 
 // step reads and applies one page of the log if that is due. read reports whether it did.
@@ -168,10 +176,10 @@ func (t *tail) step() (page store.LogPage, read bool) {
 func (t *tail) apply(entries []store.StoredVersion) {
 	s := t.service
 	logged := t.busy
-	t.busy = make(map[rules.ID]uint64)
+	t.busy = make(map[rules.ID]loggedChange)
 	for _, e := range entries {
 		if s.shard(e.ID).noteLogged(e) {
-			logged[e.ID] = e.Version
+			logged[e.ID] = loggedChange{version: e.Version}
 		}
 	}
 	refreshed := 0
@@ -200,7 +208,8 @@ func (sh *shard) noteLogged(e store.StoredVersion) (inUse bool) {
 }
 
 // check starts refreshing a resident cart unless it is known to include the logged version, and reports whether it did.
-func (t *tail) check(id rules.ID, version uint64) (refreshes bool) {
+func (t *tail) check(id rules.ID, change loggedChange) (refreshes bool) {
+	version := change.version
 	sh := t.service.shard(id)
 	sh.mu.Lock()
 	loading := sh.loads[id] != nil
@@ -208,7 +217,7 @@ func (t *tail) check(id rules.ID, version uint64) (refreshes bool) {
 	held, resident := sh.residentVersion(id)
 	same := resident && held == version
 	if loading && !same {
-		t.busy[id] = version
+		t.busy[id] = change
 	}
 	if loading || same {
 		return false
@@ -222,9 +231,12 @@ func (t *tail) check(id rules.ID, version uint64) (refreshes bool) {
 	case r.stored.version(id) == version && !r.behindLocked(): // it has changed again since it was saved
 		return false
 	case r.freshness == refreshing:
-		t.busy[id] = version
+		t.busy[id] = change
 		return false
 	}
 	t.service.loader.refreshLocked(r)
+	if !change.refreshed {
+		t.busy[id] = loggedChange{version: version, refreshed: true}
+	}
 	return true
 }

@@ -209,6 +209,32 @@ func TestLoggedChangeReachesAResidentCart(t *testing.T) {
 	}
 }
 
+func TestRefreshThatMissesALoggedChangeIsRepeatedOnce(t *testing.T) {
+	for name, last := range map[string]int{"the store catches up": 2, "the store has a later state": 3} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				db := newLoggingStore()
+				s, _ := startLogging(t, db)
+				f := residentAt(t, s, db)
+				db.save(f.id, f.states[2])
+				reads := []*crdt.State{f.states[1], f.states[last]}
+				before := db.allLoads()
+				db.locked(func() {
+					db.onLoad = func(context.Context, rules.ID) error {
+						db.locked(func() { db.carts[f.id] = reads[min(db.loads[f.id]-before, len(reads))-1] })
+						return nil
+					}
+				})
+				time.Sleep(logActiveFor)
+				wantUnits(t, s, f, last)
+				if loads := db.allLoads() - before; loads != 2 {
+					t.Errorf("got %d loads, want 2", loads)
+				}
+			})
+		})
+	}
+}
+
 func TestKnownChangesCauseNoLoads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := newLoggingStore()
