@@ -37,8 +37,13 @@ func TestReadsWaitForSynchronousStandby(t *testing.T) {
 	}
 	standby.Stop(t)
 	execute(t, primary.URL, "ALTER SYSTEM SET synchronous_standby_names = '*'")
+	// A health check that fails late would make the ledger reject the calls below without running them.
+	restart := func() {
+		n.await("the health check fails", func() bool { _, err := n.l.ID(t.Context()); return err != nil })
+		primary.Restart(t)
+	}
 	primary.Stop(t)
-	primary.Restart(t)
+	restart()
 	n.stats()
 
 	ctx, now := t.Context(), time.Now()
@@ -72,7 +77,7 @@ func TestReadsWaitForSynchronousStandby(t *testing.T) {
 			t.Errorf("an unconfirmed checkout is taken as the witness: %+v, %v", audit, err)
 		}
 		primary.Kill(t)
-		primary.Restart(t)
+		restart()
 		n.Equal("sales that are visible on the primary", n.stats().Uncleared, int64(1))
 	}
 	stop()
