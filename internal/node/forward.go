@@ -40,12 +40,13 @@ type forwarder struct {
 	core               *replication.Core
 	transport, streams *http.Transport // the host in a request's URL is the owner's start id
 
+	steps    *stepGate
 	peers    devPeers
 	received atomic.Int64 // requests forwarded to this node
 }
 
 func newForwarder(region *gossip.Node, dev bool, log *slog.Logger) *forwarder {
-	f := &forwarder{core: region.Core(), transport: &http.Transport{
+	f := &forwarder{core: region.Core(), steps: newStepGate(time.Now), transport: &http.Transport{
 		DialTLSContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
 			host, _, err := net.SplitHostPort(addr)
 			if err != nil {
@@ -82,6 +83,7 @@ func peerProtocols() *http.Protocols {
 // Forward implements [api.Forwarder]. It calls try with a transport to each owner of the cart in turn, until one
 // responds. It returns true if this node has to serve the request itself.
 func (f *forwarder) Forward(id rules.ID, stream bool, try func(owner http.RoundTripper) (answered bool)) (here bool) {
+	f.steps.wait()
 	transport := f.transport
 	if stream {
 		transport = f.streams
@@ -94,6 +96,7 @@ var _ api.CartMaker = (*forwarder)(nil)
 // MakesCarts reports whether this node can create carts. It cannot while its clock is skewed, because it then creates
 // no events.
 func (f *forwarder) MakesCarts() bool {
+	f.steps.wait()
 	_, off := f.core.ClockSkew()
 	return !off
 }
@@ -106,6 +109,7 @@ func (f *forwarder) peerHandler(next http.Handler) http.Handler {
 			panic(http.ErrAbortHandler) // without a response, the peer tries another owner or serves the request itself
 		}
 		f.received.Add(1)
+		f.steps.wait()
 		next.ServeHTTP(w, r)
 	})
 }
