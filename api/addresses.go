@@ -49,7 +49,8 @@ func (t *byAddress[T]) get(client netip.Addr, now time.Time) T {
 	}
 	b, ok := s.recent[client]
 	if !ok {
-		if b, ok = s.earlier[client]; !ok {
+		b, ok = s.earlier[client]
+		if !ok {
 			b = t.newBucket()
 		}
 		s.recent[client] = b

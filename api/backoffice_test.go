@@ -94,7 +94,8 @@ type failingLedger struct {
 }
 
 func (l *failingLedger) Erase(ctx context.Context, customer string, carts []rules.ID, now time.Time) error {
-	if l.left--; l.left < 0 {
+	l.left--
+	if l.left < 0 {
 		return errUnreachable
 	}
 	return l.Ledger.Erase(ctx, customer, carts, now)

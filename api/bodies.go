@@ -86,7 +86,8 @@ func (p *parser) detail(name string, d *rules.Details, allowed pricingAllowed) {
 		d.Metadata = p.metadata()
 		return
 	case "unit_price":
-		if d.UnitPrice = p.money(); d.UnitPrice == nil {
+		d.UnitPrice = p.money()
+		if d.UnitPrice == nil {
 			d.UnitPrice = &placeholderPrice
 		}
 	case "adjustable":
@@ -310,17 +311,20 @@ func (p *parser) operation(allowed pricingAllowed) (o operation) {
 	ok := p.fields(operationFields, func(name string) {
 		switch name {
 		case "type":
-			if o.kind = p.string(); !slices.Contains(operationTypes, o.kind) {
+			o.kind = p.string()
+			if !slices.Contains(operationTypes, o.kind) {
 				p.invalid("the field type must be one of %s", strings.Join(operationTypes, ", "))
 			}
 		case "operation_id":
 			o.id = p.string()
-			if o.step.Key = strings.ToLower(o.id); !isUUID(o.step.Key) {
+			o.step.Key = strings.ToLower(o.id)
+			if !isUUID(o.step.Key) {
 				p.invalid("the field operation_id must be a UUID")
 			}
 		case "line_item_id":
 			var err error
-			if line.ID, err = rules.ParseLineID(p.string()); err != nil {
+			line.ID, err = rules.ParseLineID(p.string())
+			if err != nil {
 				p.invalid("the field line_item_id is not a valid line item ID")
 			}
 			o.line, byID = line.ID, true

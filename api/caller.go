@@ -65,10 +65,14 @@ func (a *authenticator) identify(r *http.Request) caller {
 // parseAuthorization stores the credential from an Authorization header in c. It reports whether the credential is a
 // valid API key or has the form of a JWT, which is verified later.
 func (c *caller) parseAuthorization(authorization string) (ok bool) {
-	if c.key, ok = keyIn(authorization, "Bearer"); ok {
+	c.key, ok = keyIn(authorization, "Bearer")
+	if ok {
 		c.scopes = c.auth.keys().scopesOf(c.key)
-	} else if c.key, ok = keyIn(authorization, shopperScheme); ok {
-		c.agent = c.auth.keys().scopesOf(c.key)
+	} else {
+		c.key, ok = keyIn(authorization, shopperScheme)
+		if ok {
+			c.agent = c.auth.keys().scopesOf(c.key)
+		}
 	}
 	if c.hasKey() {
 		return true

@@ -37,7 +37,8 @@ func (p *parser) opening(q *checkout.OpenRequest, allowed pricingAllowed) (curre
 				p.invalid("the field quote_id must be the id of a quote")
 			}
 		case "expected_total":
-			if q.ExpectedTotal = p.checkedMoney(); q.ExpectedTotal != nil && q.ExpectedTotal.Amount < 0 {
+			q.ExpectedTotal = p.checkedMoney()
+			if q.ExpectedTotal != nil && q.ExpectedTotal.Amount < 0 {
 				p.invalidMember("amount", "a total must not be negative")
 			}
 		case "adjustments":
@@ -74,7 +75,8 @@ func (p *parser) adjustment() (a quote.Adjustment, currency string) {
 		present = append(present, name)
 		switch name {
 		case "type":
-			if a.Type = p.string(); !slices.Contains(adjustmentTypes, a.Type) {
+			a.Type = p.string()
+			if !slices.Contains(adjustmentTypes, a.Type) {
 				p.invalid("the field type must be one of %s", strings.Join(adjustmentTypes, ", "))
 			}
 		case "label":
@@ -92,7 +94,8 @@ func (p *parser) adjustment() (a quote.Adjustment, currency string) {
 			a.DiscountCode = p.string()
 		case "line_item_id":
 			var err error
-			if a.Line, err = rules.ParseLineID(p.string()); err != nil || a.Line == (rules.LineID{}) {
+			a.Line, err = rules.ParseLineID(p.string())
+			if err != nil || a.Line == (rules.LineID{}) {
 				p.invalid("the field line_item_id is not a valid line item ID")
 			}
 		default:
@@ -115,10 +118,14 @@ func (p *parser) completion() (order string, attempt int) {
 	p.fields([]string{"order_id", "attempt"}, func(name string) {
 		if name == "attempt" {
 			n := p.integer()
-			if attempt = int(n); n < 1 || n > math.MaxInt32 {
+			attempt = int(n)
+			if n < 1 || n > math.MaxInt32 {
 				p.invalid("the field attempt must be the number of a payment attempt")
 			}
-		} else if order = p.string(); order == "" {
+			return
+		}
+		order = p.string()
+		if order == "" {
 			p.invalid("the field order_id must not be empty")
 		}
 	})

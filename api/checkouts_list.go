@@ -61,7 +61,8 @@ func checkoutQueryOf(r *http.Request) (checkout.Query, error) {
 		parameters.invalid("email", "an email address of at most "+strconv.Itoa(maxEmailFilter)+" bytes")
 	}
 	if text := parameters.Get("cart_id"); text != "" {
-		if q.Cart, _ = rules.ParseID(text); q.Cart == (rules.ID{}) { // the zero ID would match all carts
+		q.Cart, _ = rules.ParseID(text)
+		if q.Cart == (rules.ID{}) { // the zero ID would match all carts
 			parameters.invalid("cart_id", "a valid cart ID")
 		}
 	}

@@ -43,7 +43,8 @@ func (f *clientFinder) addr(r *http.Request) netip.Addr {
 		if !ok {
 			return client
 		}
-		if client, chain = before, rest; hop == f.hops || f.hops == 0 && !f.trusts(client) {
+		client, chain = before, rest
+		if hop == f.hops || f.hops == 0 && !f.trusts(client) {
 			return client
 		}
 	}

@@ -107,8 +107,11 @@ func (s *Server) mergeRequest(w http.ResponseWriter, r *http.Request) (q cart.Me
 	q.Token = &token
 	if body.CartContext == nil || *body.CartContext == "" {
 		q.Context = contextFor(r, q.Guest)
-	} else if q.Context, err = rules.ParseContext(q.Guest, *body.CartContext); err != nil {
-		return q, &problem{kind: malformedRequest, detail: "the cart_context is malformed or belongs to a different cart than cart_id; send the guest cart's Cart-Context unchanged"}
+	} else {
+		q.Context, err = rules.ParseContext(q.Guest, *body.CartContext)
+		if err != nil {
+			return q, &problem{kind: malformedRequest, detail: "the cart_context is malformed or belongs to a different cart than cart_id; send the guest cart's Cart-Context unchanged"}
+		}
 	}
 	q.Durability, err = s.durabilityOf(r)
 	return q, err

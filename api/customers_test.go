@@ -143,7 +143,8 @@ func TestMerge(t *testing.T) {
 	}
 	m.do("GET", guest.path, "", as("bob")...).want(404)
 	for _, a := range []response{m.merge(guest.created, as("bob")...), m.do("GET", guest.path, "", as("bob", guest.credentials...)...)} {
-		if a.wantProblem(410, "cart-merged", ""); a.problem().MergedInto != nil {
+		a.wantProblem(410, "cart-merged", "")
+		if a.problem().MergedInto != nil {
 			t.Errorf("merged_into leaked to another customer: %s", a.body)
 		}
 	}

@@ -84,7 +84,8 @@ func TestDurability(t *testing.T) {
 			region := &replicator{}
 			region.peers.Store(test.peers)
 			s := open(t, dev, func(_ *Options, o *cart.Options) {
-				if o.Shared = test.shared; test.peers > 0 {
+				o.Shared = test.shared
+				if test.peers > 0 {
 					o.Replicator = region
 				}
 			})

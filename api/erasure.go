@@ -41,7 +41,8 @@ func (s *Server) EraseCustomer(w http.ResponseWriter, r *http.Request, customer 
 }
 
 func (s *Server) customerErasure(r *http.Request, customer string) (q checkout.CustomerErasure, err error) {
-	if q.Durability, err = s.durabilityOf(r); err != nil {
+	q.Durability, err = s.durabilityOf(r)
+	if err != nil {
 		return q, err
 	}
 	parameters := query{Values: r.URL.Query()} // earlier releases ignored unknown parameters here

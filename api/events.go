@@ -92,13 +92,15 @@ func (s *Server) FollowCart(w http.ResponseWriter, r *http.Request, cartID CartI
 
 // parseFollowRequest parses a request for an event stream. last is its Last-Event-ID, or empty.
 func (s *Server) parseFollowRequest(w http.ResponseWriter, r *http.Request, cartID string) (q cart.Request, last string, err error) {
-	if q, err = s.request(w, r, cartID); err != nil {
+	q, err = s.request(w, r, cartID)
+	if err != nil {
 		return q, "", err
 	}
 	if ticket, err := cart.ParseTicket(q.Cart, r.URL.Query().Get("ticket")); err == nil {
 		q.Access.Ticket = &ticket
 	}
-	if last, _, err = singleHeader(r, "Last-Event-Id"); err == nil && last != "" {
+	last, _, err = singleHeader(r, "Last-Event-Id")
+	if err == nil && last != "" {
 		q.Context, err = rules.ParseContext(q.Cart, last)
 	}
 	return q, last, err

@@ -59,7 +59,8 @@ func (l layout) locate(f *fieldErrors, err error) {
 // unchanged if no field is at fault.
 func (l layout) withPointers(err error) error {
 	var f fieldErrors
-	if l.locate(&f, err); f == nil {
+	l.locate(&f, err)
+	if f == nil {
 		return err
 	}
 	p := problemOf(err)
@@ -71,7 +72,8 @@ func (l layout) withPointers(err error) error {
 // finish checks that the whole body was consumed and returns the parse error, if any. If there are field errors, it
 // also checks steps against limits, so that one response reports all invalid values.
 func (p *parser) finish(steps []rules.Step, limits rules.Limits) error {
-	if p.end(); p.fieldErrors == nil {
+	p.end()
+	if p.fieldErrors == nil {
 		return p.err
 	}
 	if p.err == nil { // otherwise parsing stopped early and the steps are incomplete

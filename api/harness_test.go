@@ -63,7 +63,8 @@ func open(t testing.TB, configure ...func(*Options, *cart.Options)) *shop {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if s.router, err = gorillamux.NewRouter(doc); err != nil {
+	s.router, err = gorillamux.NewRouter(doc)
+	if err != nil {
 		t.Fatal(err)
 	}
 	return s

@@ -82,7 +82,8 @@ func ParseKeys(text string) (*Keys, error) {
 	n := 0
 	for line := range strings.Lines(text) {
 		n++
-		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
+		line = strings.TrimSpace(line)
+		if line == "" || line[0] == '#' {
 			continue
 		}
 		if err := k.add(strings.Fields(line)); err != nil && first == nil {

@@ -101,7 +101,8 @@ func (h *concurrencyLimiter) acquire(client netip.Addr) bool {
 func (h *concurrencyLimiter) release(client netip.Addr) {
 	h.Lock()
 	defer h.Unlock()
-	if h.active[client]--; h.active[client] == 0 {
+	h.active[client]--
+	if h.active[client] == 0 {
 		delete(h.active, client)
 	}
 }

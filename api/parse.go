@@ -42,7 +42,8 @@ func (p *parser) invalid(format string, args ...any) {
 	if p.err != nil {
 		return
 	}
-	if p.fieldErrors.add(string(p.pointer), fmt.Sprintf(format, args...)); len(p.fieldErrors) == rules.MaxFaults {
+	p.fieldErrors.add(string(p.pointer), fmt.Sprintf(format, args...))
+	if len(p.fieldErrors) == rules.MaxFaults {
 		p.abort()
 	}
 }
@@ -102,7 +103,8 @@ func (p *parser) expect(c byte) bool {
 
 // end reports a syntax error if anything but white space follows the top-level value.
 func (p *parser) end() {
-	if p.space(); p.err == nil && p.pos < len(p.data) {
+	p.space()
+	if p.err == nil && p.pos < len(p.data) {
 		p.malformed("unexpected data after the JSON value")
 	}
 }

@@ -90,7 +90,8 @@ func TestTime(t *testing.T) {
 func TestControlCharacterIsNamed(t *testing.T) {
 	for text, want := range map[string]string{`"01\u001d21"`: "U+001D", "\"it\u0092s\"": "U+0092", "\"a\nb\"": "U+000A", "\"\\n\t\"": "U+0009"} {
 		p := &parser{data: []byte(text)}
-		if p.string(); p.err == nil || !strings.Contains(problemOf(p.err).detail, want) {
+		p.string()
+		if p.err == nil || !strings.Contains(problemOf(p.err).detail, want) {
 			t.Errorf("%q: got %v, want an error that names %s", text, p.err, want)
 		}
 	}

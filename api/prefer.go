@@ -22,7 +22,8 @@ func (s *Server) readView(c *scratch, w http.ResponseWriter, r *http.Request, id
 	}
 	h := w.Header()
 	vary(h, varyPrefer)
-	if s.service.ReadChange(&c.view, id, before, after, seen); c.view.Partial {
+	s.service.ReadChange(&c.view, id, before, after, seen)
+	if c.view.Partial {
 		h["Preference-Applied"] = returnMinimal
 	}
 }

@@ -42,7 +42,8 @@ func (k *cachingClient) request(method, path, body string, headers ...string) re
 // response with N changed and M removed lines.
 func (k *cachingClient) apply(a response) string {
 	var batch struct{ Cart json.RawMessage }
-	if a.decode(&batch); batch.Cart != nil {
+	a.decode(&batch)
+	if batch.Cart != nil {
 		a.body = batch.Cart
 	}
 	var shown client.Cart
@@ -139,7 +140,8 @@ func TestASessionWithoutContextGetsTheWholeCart(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if a.Body.Close(); a.Header.Get("Preference-Applied") != want {
+		a.Body.Close()
+		if a.Header.Get("Preference-Applied") != want {
 			t.Errorf("want Preference-Applied %q, got %v", want, a.Header)
 		}
 	}

@@ -185,13 +185,15 @@ func TestSlowCatalogLeavesConnectionsForOtherRequests(t *testing.T) {
 		}
 		synctest.Wait()
 		began := time.Now()
-		if send("GET", ""); time.Since(began) != 0 {
+		send("GET", "")
+		if time.Since(began) != 0 {
 			t.Errorf("a read waited %v for a connection", time.Since(began))
 		}
 
 		adding.Wait()
 		adding.Go(func() { send("POST", lineItemsPath) })
-		if synctest.Wait(); len(pool.busy) != 1 {
+		synctest.Wait()
+		if len(pool.busy) != 1 {
 			t.Error("a single add does not use the pool, which is faster")
 		}
 	})

@@ -139,13 +139,15 @@ func (s *Server) relay(w http.ResponseWriter, r *http.Request) *relay {
 	}
 	if hasBody(r) {
 		content, err := readBody(r)
-		if y.err = err; err != nil {
+		y.err = err
+		if err != nil {
 			return y
 		}
 		y.body = bytes.Clone(content) // the transport may read it after the pooled buffer is reused
 		y.header["Content-Type"] = contentType
 	}
-	if y.generatedKey = len(y.header["Idempotency-Key"]) == 0; y.generatedKey {
+	y.generatedKey = len(y.header["Idempotency-Key"]) == 0
+	if y.generatedKey {
 		y.header.Set("Idempotency-Key", rules.DrawKey())
 	}
 	return y

@@ -231,18 +231,21 @@ func TestRelayedRequests(t *testing.T) {
 		t.Error("got Idempotent-Replayed for a key that the client did not send")
 	}
 	first := seen.Header.Get("Idempotency-Key")
-	if seen, _ = do("DELETE", path+"/discount-codes/10%25%20OFF", "ignored", http.Header{}); seen.ContentLength > 0 || seen.Header.Get("Idempotency-Key") == first {
+	seen, _ = do("DELETE", path+"/discount-codes/10%25%20OFF", "ignored", http.Header{})
+	if seen.ContentLength > 0 || seen.Header.Get("Idempotency-Key") == first {
 		t.Errorf("%d bytes, %v", seen.ContentLength, seen.Header)
 	}
 	seen, w = do("PUT", path+"/discount-codes/A", "", http.Header{"Idempotency-Key": {"mine"}})
 	if seen.Header.Get("Idempotency-Key") != "mine" || w.Header().Get("Idempotent-Replayed") != "true" {
 		t.Errorf("%v %v", seen.Header, w.Header())
 	}
-	if seen, _ = do("PUT", path+"/discount-codes/A", "", http.Header{"Idempotency-Key": {"a", "b"}}); len(seen.Header["Idempotency-Key"]) != 2 {
+	seen, _ = do("PUT", path+"/discount-codes/A", "", http.Header{"Idempotency-Key": {"a", "b"}})
+	if len(seen.Header["Idempotency-Key"]) != 2 {
 		t.Errorf("%v", seen.Header)
 	}
 	for _, method := range []string{"GET", "HEAD"} {
-		if seen, _ = do(method, path, "", http.Header{}); seen.Header["Idempotency-Key"] != nil {
+		seen, _ = do(method, path, "", http.Header{})
+		if seen.Header["Idempotency-Key"] != nil {
 			t.Errorf("%v", seen.Header)
 		}
 	}
@@ -264,7 +267,8 @@ func TestRelayedRoutes(t *testing.T) {
 			}
 			with := httptest.NewRequest(r.Method, r.URL.Path, from)
 			r.Body, r.ContentLength, r.TransferEncoding = with.Body, with.ContentLength, with.TransferEncoding
-			if delete(r.Header, "Content-Type"); mediaType != "" {
+			delete(r.Header, "Content-Type")
+			if mediaType != "" {
 				r.Header.Set("Content-Type", mediaType)
 			}
 		}
@@ -457,7 +461,8 @@ func TestRelayedWriteWithFullKeyQuota(t *testing.T) {
 	}
 	tries := 0
 	once := roundTrip(func(r *http.Request) (*http.Response, error) {
-		if tries++; tries == 2 {
+		tries++
+		if tries == 2 {
 			return dropResponse(full).RoundTrip(r)
 		}
 		return full.RoundTrip(r)

@@ -63,7 +63,8 @@ func (c *scratch) rendering(service *cart.Service) rendering {
 }
 
 func (out *rendering) setBody(body []byte) {
-	if out.body = body; len(body) >= minCompressedSize {
+	out.body = body
+	if len(body) >= minCompressedSize {
 		out.compressed = sync.OnceValue(func() []byte { return compress(body) })
 	}
 }
@@ -138,7 +139,8 @@ func (out *rendering) write(w http.ResponseWriter, r *http.Request, status int, 
 
 // writeNotModified sends a 304 response for this rendering.
 func (out *rendering) writeNotModified(w http.ResponseWriter) {
-	if out.setVersionHeaders(w.Header()); out.compressed != nil {
+	out.setVersionHeaders(w.Header())
+	if out.compressed != nil {
 		vary(w.Header(), varyEncoding)
 	}
 	w.WriteHeader(http.StatusNotModified)
@@ -150,7 +152,8 @@ func (out *rendering) writeNotModified(w http.ResponseWriter) {
 func (out *rendering) send(w http.ResponseWriter, r *http.Request, status int) {
 	h, body, length := w.Header(), out.body, out.length
 	if out.compressed != nil && status != http.StatusCreated {
-		if vary(h, varyEncoding); accept.Gzip(r.Header) {
+		vary(h, varyEncoding)
+		if accept.Gzip(r.Header) {
 			body = out.compressed()
 			h["Content-Encoding"], length = encodingGzip, lengthOf(body)
 		}

@@ -237,7 +237,8 @@ func allowedMethods(mux *chi.Mux, path string) string {
 		if !mux.Match(chi.NewRouteContext(), method, path) {
 			continue
 		}
-		if methods = append(methods, method); method == http.MethodGet {
+		methods = append(methods, method)
+		if method == http.MethodGet {
 			methods = append(methods, http.MethodHead)
 		}
 	}

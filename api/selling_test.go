@@ -118,7 +118,8 @@ func TestSecondCardAfterADecline(t *testing.T) {
 	}
 
 	post(path+"/payments/1/fail", "").want(200).wantContains(`"state":"failed"`)
-	if post(path+"/payments", "").want(201).decode(&second); second.Attempt != 2 || second.IdempotencyKey == first.IdempotencyKey {
+	post(path+"/payments", "").want(201).decode(&second)
+	if second.Attempt != 2 || second.IdempotencyKey == first.IdempotencyKey {
 		t.Errorf("got %+v after %+v", second, first)
 	}
 	post(path+"/payments/1/fail", "").want(200).wantContains(`"attempt":1,"state":"failed"`, first.IdempotencyKey)
@@ -165,7 +166,8 @@ func TestCheckoutFilters(t *testing.T) {
 			for _, c := range page.Checkouts {
 				got = append(got, slices.IndexFunc(all, func(s scene) bool { return s.checkout == c.ID }))
 			}
-			if cursor = page.NextCursor; cursor != nil {
+			cursor = page.NextCursor
+			if cursor != nil {
 				m.do("GET", checkoutsRoute+"?order_id=other&cursor="+*cursor, "", m.admin...).wantProblem(400, "malformed-request", "")
 			}
 		}
@@ -242,7 +244,8 @@ func TestOlderOwnersDoNotStandInForTheShop(t *testing.T) {
 	entry := m.forwardingTo(old)
 	entry.openWith(c, "", m.storefront...).wantProblem(503, "upgrade-pending", "")
 	entry.do("POST", c.path+lineItemsPath, `{"sku":"B"}`, c.credentials...).want(200)
-	if entry.do("GET", c.path, "", c.credentials...).want(200); len(old.seen) != 1 {
+	entry.do("GET", c.path, "", c.credentials...).want(200)
+	if len(old.seen) != 1 {
 		t.Errorf("the old owner got %d requests, want only the read", len(old.seen))
 	}
 }

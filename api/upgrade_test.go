@@ -114,7 +114,8 @@ func TestNewRulesAreNotForwardedToFirstRelease(t *testing.T) {
 		old := versioned{&handlerOwner{Handler: s.handler}, 1}
 		entry := *s
 		entry.handler = New(Options{Service: s.service, Dev: true, Forwarder: owners{old}, Timeout: time.Minute})
-		if entry.do(q[0], c.path+q[1], q[2]).want(http.StatusOK); len(old.seen) != passedOn {
+		entry.do(q[0], c.path+q[1], q[2]).want(http.StatusOK)
+		if len(old.seen) != passedOn {
 			t.Errorf("%q: unexpectedly forwarded to the old owner %d times", q, len(old.seen))
 		}
 	}

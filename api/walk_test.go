@@ -192,7 +192,8 @@ func (w *walk) round(trials ...trial) (undecided []call) {
 		w.path = ""
 		return undecided
 	}
-	if w.refresh(); w.issued {
+	w.refresh()
+	if w.issued {
 		return undecided
 	}
 	if written == nil && w.tag != before || written != nil && !slices.Contains(written, w.tag) {

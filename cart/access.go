@@ -104,7 +104,8 @@ func (s *Service) visibleError(ctx context.Context, id rules.ID, a Access, denia
 	owned := false
 	if a.Customer != "" && (isMerged || errors.Is(denial, errGone)) {
 		_, err := s.customers.CurrencyOf(ctx, a.Customer, id)
-		if owned = err == nil; !owned && !errors.Is(err, rules.ErrNotFound) {
+		owned = err == nil
+		if !owned && !errors.Is(err, rules.ErrNotFound) {
 			return err
 		}
 	}

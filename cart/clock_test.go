@@ -68,7 +68,8 @@ func TestOutvotedClockRejectsWrites(t *testing.T) {
 				d := c.at(s)
 				wantRejected := func(err error) {
 					t.Helper()
-					if wantReason(t, err, rules.NotDurable); err != nil && !strings.Contains(err.Error(), "nothing was changed") {
+					wantReason(t, err, rules.NotDurable)
+					if err != nil && !strings.Contains(err.Error(), "nothing was changed") {
 						t.Error(err)
 					}
 				}

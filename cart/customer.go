@@ -78,7 +78,8 @@ func (s *Service) MergeCustomer(ctx context.Context, from, into string, want sto
 	}
 	for _, source := range sources {
 		result, err := s.customers.MergeCustomerCart(ctx, source, into, want)
-		if s.countWrite(result.Reached, err); err != nil {
+		s.countWrite(result.Reached, err)
+		if err != nil {
 			return nil, err
 		}
 		merged = append(merged, CustomerMerge{source.ID, MergeResult(result)})

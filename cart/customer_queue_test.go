@@ -269,7 +269,8 @@ func TestAllCartsAreReviewedWhileOldNodesRun(t *testing.T) {
 		db.put(guests[0], lateWrite(t, db, guests[0]))
 		s := db.start(t, Options{Wire: func() uint64 { return rules.WireCustomers }})
 		time.Sleep(15 * time.Second)
-		if wantStoredLines(t, db, "A=1 B=2"); s.QueuesSuffice() {
+		wantStoredLines(t, db, "A=1 B=2")
+		if s.QueuesSuffice() {
 			t.Error("QueuesSuffice = true while old nodes run")
 		}
 	})
@@ -312,7 +313,8 @@ func TestErasuresAreDiscardedOnlyWithoutALedger(t *testing.T) {
 			if s := db.start(t, Options{}); ledgers > 0 {
 				_, _ = s.QueuedErasures(t.Context(), 0, 1)
 			}
-			if time.Sleep(61 * time.Minute); db.length(store.ErasureQueue) != ledgers {
+			time.Sleep(61 * time.Minute)
+			if db.length(store.ErasureQueue) != ledgers {
 				t.Errorf("got %d entries with %d ledgers", db.length(store.ErasureQueue), ledgers)
 			}
 		})

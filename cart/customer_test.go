@@ -57,7 +57,8 @@ func TestFirstWriteCreatesCustomerCart(t *testing.T) {
 		t.Fatalf("dry run: got %+v, %v; want B=1", preview, err)
 	}
 	_, err = s.Execute(t.Context(), &Request{Cart: id, Access: Access{Customer: "bob", Trusted: true}, Steps: stepsOf([]rules.Command{addN("A", 1)})})
-	if guest.want("B=1"); !isNotFound(err) || db.state(id) != nil || s.UsedCustomerKey() {
+	guest.want("B=1")
+	if !isNotFound(err) || db.state(id) != nil || s.UsedCustomerKey() {
 		t.Fatalf("the customer's cart was created before its first real write; error: %v", err)
 	}
 	var writers sync.WaitGroup
@@ -195,7 +196,8 @@ func TestMergedCartsAreReviewedAtStartup(t *testing.T) {
 			}
 			return nil
 		}})
-		if time.Sleep(5 * time.Second); !db.state(guest.id).Erased || calls.Load() != 2 {
+		time.Sleep(5 * time.Second)
+		if !db.state(guest.id).Erased || calls.Load() != 2 {
 			t.Errorf("got the guest cart %+v after %d calls of GuestErased, want a tombstone after 2", db.state(guest.id), calls.Load())
 		}
 	})
@@ -218,7 +220,8 @@ func TestCustomerReturnsAfterErasure(t *testing.T) {
 		}
 		_, err := s.Read(t.Context(), id, annAccess, nil)
 		wantReason(t, err, rules.CustomerErased)
-		if id, err = s.CustomerCart(t.Context(), "ann", "EUR"); id != new(rules.CustomerKey).CartID("ann", "EUR", number+1) {
+		id, err = s.CustomerCart(t.Context(), "ann", "EUR")
+		if id != new(rules.CustomerKey).CartID("ann", "EUR", number+1) {
 			t.Fatalf("CustomerCart: got %v, %v; want the next generation's id", id, err)
 		}
 	}

@@ -264,7 +264,8 @@ func takeUntil(from *[]watched, upTo int64) []watched {
 		return nil
 	}
 	taken := (*from)[:n:n]
-	if *from = (*from)[n:]; len(*from) == 0 {
+	*from = (*from)[n:]
+	if len(*from) == 0 {
 		*from = nil
 	}
 	return taken

@@ -249,7 +249,8 @@ func (n *node) Fetch(id [16]byte, _ bool, answer func([][]byte, bool)) {
 
 // recall answers a fetch as the real replicator does: from memory, or else from the local store.
 func (n *node) recall(id [16]byte) (payload []byte, known bool) {
-	if payload, known = n.s.Recall(id); !known {
+	payload, known = n.s.Recall(id)
+	if !known {
 		if load := n.s.Reload(id); load != nil {
 			return load(n.cluster.t.Context())
 		}
@@ -284,7 +285,8 @@ func (g *testCluster) repair(a, b *node) {
 			}
 			ahead, behind := true, false
 			if known {
-				if ahead, behind, err = a.s.Compare(ctx, id, vector); err != nil {
+				ahead, behind, err = a.s.Compare(ctx, id, vector)
+				if err != nil {
 					continue
 				}
 			}

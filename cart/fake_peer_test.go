@@ -115,7 +115,8 @@ func agedCart(t *testing.T, loads int) *crdt.State {
 // newPeerCartIn is like newPeerCart, for a cart in an even or an odd slot.
 func newPeerCartIn(t testing.TB, even bool, now time.Time, n int) peerCart {
 	x := newPeerCart(t, now, n)
-	if x.id[1] &^= 1 << 4; !even {
+	x.id[1] &^= 1 << 4
+	if !even {
 		x.id[1] |= 1 << 4
 	}
 	return x

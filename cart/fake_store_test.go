@@ -91,7 +91,8 @@ func (f *fakeStore) Commit(ctx context.Context, changes []store.Change) error {
 			g.append(crdt.AppendDelta(nil, d), spanOf(d))
 			whole.deltas = append(whole.deltas, g)
 		}
-		if s, _ = whole.joinToLocked(s); s.Erased || len(s.VV) > 0 {
+		s, _ = whole.joinToLocked(s)
+		if s.Erased || len(s.VV) > 0 {
 			f.carts[c.ID] = s
 		}
 		f.unjoined[c.ID] = slices.DeleteFunc(f.unjoined[c.ID], func(d *crdt.Delta) bool { return canJoin(s, spanOf(d)) })
@@ -245,7 +246,8 @@ func (f *fakeStore) hangCommits() {
 func (f *fakeStore) rollBack(id rules.ID, s *crdt.State) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.carts[id] = s; s == nil {
+	f.carts[id] = s
+	if s == nil {
 		delete(f.carts, id)
 	}
 }

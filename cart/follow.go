@@ -56,7 +56,8 @@ func (s *Service) Follow(ctx context.Context, id rules.ID, a Access, c *rules.Co
 		f.Close()
 		return nil, nil, err
 	}
-	if f.remember(state); len(state.VV) == 0 { // only the customer can read a cart that does not exist yet
+	f.remember(state)
+	if len(state.VV) == 0 { // only the customer can read a cart that does not exist yet
 		f.access.Customer = a.Customer
 	}
 	return f, state, nil
@@ -105,7 +106,8 @@ func (f *Follower) Close() {
 	sh := f.service.shard(f.id)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	if f.notifier.followers--; f.notifier.followers == 0 {
+	f.notifier.followers--
+	if f.notifier.followers == 0 {
 		delete(sh.followed, f.id)
 	}
 }
@@ -147,7 +149,8 @@ func (f *Follower) Next(ctx context.Context) (*crdt.State, error) {
 				return nil, nil
 			}
 		}
-		if f.subscribe(); !f.subscribed {
+		f.subscribe()
+		if !f.subscribed {
 			continue
 		}
 		f.unread = true
@@ -160,7 +163,8 @@ func (f *Follower) Next(ctx context.Context) (*crdt.State, error) {
 		}
 		f.unread = false
 		fresh := f.awaited != nil || !f.seen.Descends(state.VV) || f.dormant != rules.StandsIn(state)
-		if f.remember(state); fresh && f.awaited.SeenBy(state) {
+		f.remember(state)
+		if fresh && f.awaited.SeenBy(state) {
 			f.awaited = nil
 			return state, nil
 		}

@@ -91,7 +91,8 @@ func (x *indexer) runScans() {
 			if !s.awaitProbe(gained) {
 				continue
 			}
-			if probesLeft--; x.compareWanted.Swap(false) || s.probeFails() || s.storeCaps.Incarnation() != incarnation {
+			probesLeft--
+			if x.compareWanted.Swap(false) || s.probeFails() || s.storeCaps.Incarnation() != incarnation {
 				probesLeft = 0
 			}
 		}
@@ -141,7 +142,8 @@ func (x *indexer) scan(all bool, incarnation int64, pager *versionPager, c *comp
 				c.stored[v.ID] = v.Version
 			}
 		}
-		if after, from = lastOf(last), last+1; full {
+		after, from = lastOf(last), last+1
+		if full {
 			after = page[len(page)-1].ID
 			from = slots.Of(after) // this slot may have more carts
 		}
@@ -156,7 +158,8 @@ func (x *indexer) slotsToScan(all bool) (wanted slotSet) {
 	for i := range x.service.shards {
 		sh := &x.service.shards[i]
 		sh.mu.Lock()
-		if sh.scanning = sh.own; !all {
+		sh.scanning = sh.own
+		if !all {
 			sh.scanning &^= sh.indexed
 		}
 		wanted.addShard(i, sh.scanning)
@@ -197,7 +200,8 @@ func (c *comparison) upTo(shard int) bool {
 func (c *comparison) reconcile(d difference) bool {
 	c.service.indexer.reconcile(d)
 	c.differed = append(c.differed, d.resident)
-	if c.refreshed++; c.refreshed%refreshBatch != 0 {
+	c.refreshed++
+	if c.refreshed%refreshBatch != 0 {
 		return true
 	}
 	c.differed = slices.DeleteFunc(c.differed, (*resident).isCurrent) // so that the finished ones can be garbage collected

@@ -170,7 +170,8 @@ func TestStoredErasuresOnASlowDisk(t *testing.T) {
 				failures++
 				continue
 			}
-			if found, after = append(found, erased...), next; next == (rules.ID{}) {
+			found, after = append(found, erased...), next
+			if next == (rules.ID{}) {
 				break
 			}
 		}
@@ -617,7 +618,8 @@ func TestRecoveryInTheFirstMinute(t *testing.T) {
 		if s.Stats().Recovering {
 			t.Error("the node reports a recovery after a normal start")
 		}
-		if db.restarts.Add(1); !s.Stats().Recovering {
+		db.restarts.Add(1)
+		if !s.Stats().Recovering {
 			t.Error("the node reports no recovery after the incarnation changed")
 		}
 	})

@@ -115,7 +115,8 @@ func TestLimitAwake(t *testing.T) {
 		s.janitor.tick.Add(crowdedIdleTicks)
 		used.read()
 		for _, limit := range []int{10, 4, 0} {
-			if s.janitor.limitAwake(int64(limit)); len(residentsOf(s)) != max(limit, 1) || isIdle(s, used.id) {
+			s.janitor.limitAwake(int64(limit))
+			if len(residentsOf(s)) != max(limit, 1) || isIdle(s, used.id) {
 				t.Errorf("got %d awake carts for a limit of %d; the cart in use is idle: %v", len(residentsOf(s)), limit, isIdle(s, used.id))
 			}
 		}

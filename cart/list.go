@@ -81,7 +81,8 @@ type Page struct {
 // List returns carts in the order of their last write, oldest first. Following the cursors yields each cart exactly
 // once, unless it is written meanwhile, in which case it may appear again. An error is [ErrCursor] or a [*rules.Error].
 func (s *Service) List(ctx context.Context, q Search) (page Page, err error) {
-	switch q.Limit = cmp.Or(q.Limit, defaultPage); {
+	q.Limit = cmp.Or(q.Limit, defaultPage)
+	switch {
 	case q.Limit < 1 || q.Limit > MaxPage:
 		return page, &rules.Error{Reason: rules.Invalid, Detail: fmt.Sprintf("the page size must be between 1 and %d", MaxPage)}
 	case kindsAt[q.Stage] == nil:
@@ -92,7 +93,8 @@ func (s *Service) List(ctx context.Context, q Search) (page Page, err error) {
 	if err != nil {
 		return page, err
 	}
-	if f.after, err = cursors.parse(q.Cursor); err != nil {
+	f.after, err = cursors.parse(q.Cursor)
+	if err != nil {
 		return page, err
 	}
 	carts, err := s.find(ctx, &f)
@@ -162,7 +164,8 @@ func (f *filter) read(ctx context.Context, lister store.Lister) (all []store.Lis
 		q := f.query(kind)
 		for enough, more := len(all)+q.Limit, true; more && len(all) < enough; more = q.After != nil {
 			var carts []store.Listed
-			if carts, q.After, err = lister.List(ctx, q); err != nil {
+			carts, q.After, err = lister.List(ctx, q)
+			if err != nil {
 				return nil, listError(err)
 			}
 			all = append(all, slices.DeleteFunc(carts, f.rejects)...)

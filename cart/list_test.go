@@ -79,7 +79,8 @@ func TestList(t *testing.T) {
 		clock.advance(rules.TimeToLive - day)
 		executeAsAnn(t, s, customerCart, addN("C", 1))
 
-		if wantFound(t, s, Search{Stage: StageActive}, active, customerCart); db.returned >= 20 {
+		wantFound(t, s, Search{Stage: StageActive}, active, customerCart)
+		if db.returned >= 20 {
 			t.Errorf("the store returned %d carts for a search that finds two", db.returned)
 		}
 		wantFound(t, s, Search{}, dormant, expired, active, merged.id, customerCart)

@@ -94,7 +94,8 @@ func (l *loader) acquire(ctx context.Context, id rules.ID, askPeers bool) (*resi
 		r, nonOwned := sh.find(id)
 		if r == nil {
 			var err error
-			if r, err = l.load(ctx, sh, id, askPeers && s.mode.clustered(), nil); err != nil {
+			r, err = l.load(ctx, sh, id, askPeers && s.mode.clustered(), nil)
+			if err != nil {
 				return nil, err
 			}
 			_, nonOwned = sh.find(id)

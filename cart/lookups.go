@@ -181,7 +181,8 @@ func (l *lookups) fetchForWrite(ctx context.Context, s *Service) {
 	ctx, cancel := s.scheduler.WithTimeout(ctx, wait)
 	defer cancel()
 	l.fetch(ctx)
-	if l.waited += time.Duration(s.clock.Elapsed() - start); ctx.Err() != nil {
+	l.waited += time.Duration(s.clock.Elapsed() - start)
+	if ctx.Err() != nil {
 		l.waited = CatalogWait
 	}
 }

@@ -37,7 +37,8 @@ func withLiveCatalog(t *testing.T, o cart.Options, test func(s *shopper)) {
 }
 
 func (s *shopper) check(err error) {
-	if s.Helper(); err != nil {
+	s.Helper()
+	if err != nil {
 		s.Fatal(err)
 	}
 }
@@ -87,7 +88,8 @@ func (s *shopper) want(lines, calls string) {
 func (s *shopper) takes(want time.Duration, f func()) {
 	s.Helper()
 	start := time.Now()
-	if f(); time.Since(start) != want {
+	f()
+	if time.Since(start) != want {
 		s.Fatalf("took %v, want %v", time.Since(start), want)
 	}
 }

@@ -51,7 +51,10 @@ func (m *memory) trim() bool {
 		m.hand = (m.hand + 1) % shards
 		if m.evictOne(sh) {
 			misses = 0
-		} else if misses++; misses == shards {
+			continue
+		}
+		misses++
+		if misses == shards {
 			m.lastFailure = now
 			if s.mode.defersSaves() && s.flusher.mayExpedite(s.clock.Elapsed()) {
 				s.flusher.expedite() // saved carts can be evicted
@@ -206,7 +209,8 @@ func (sh *shard) peek(id rules.ID) *resident {
 	r, c := sh.carts[id], slices.Clone(sh.idleLocked(id))
 	sh.mu.Unlock()
 	if c != nil {
-		if r = sh.residentOf(id, c); !r.decodeLocked(c) {
+		r = sh.residentOf(id, c)
+		if !r.decodeLocked(c) {
 			return nil
 		}
 	}

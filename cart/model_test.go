@@ -43,7 +43,8 @@ func (m *model) put(sku string, n int64) rules.Reason {
 	if n > 0 && !slices.Contains(m.ever, sku) {
 		m.ever = append(m.ever, sku)
 	}
-	if m.quantity[sku] = max(0, n); m.quantity[sku] == 0 {
+	m.quantity[sku] = max(0, n)
+	if m.quantity[sku] == 0 {
 		delete(m.quantity, sku)
 	}
 	if held == 0 && len(m.quantity) > modelLimits.Lines {
@@ -222,7 +223,8 @@ func (m *machine) write(t *rapid.T) {
 	var reason rules.Reason
 	var at int
 	for i, c := range drawn {
-		if reason = next.apply(c); reason != "" {
+		reason = next.apply(c)
+		if reason != "" {
 			at = i
 			break
 		}

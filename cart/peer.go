@@ -235,10 +235,12 @@ func decodeWatermark(b []byte) (m watermark, err error) {
 			return m, errWatermark
 		}
 		n := binary.BigEndian.Uint32(b)
-		if b = b[4:]; uint64(n) > uint64(len(b)) {
+		b = b[4:]
+		if uint64(n) > uint64(len(b)) {
 			return m, errWatermark
 		}
-		if parts[i], err = crdt.DecodeDelta(b[:n]); err != nil {
+		parts[i], err = crdt.DecodeDelta(b[:n])
+		if err != nil {
 			return m, err
 		}
 		b = b[n:]

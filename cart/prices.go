@@ -93,7 +93,8 @@ func (p Prices) Fetch(ctx context.Context) {
 func (p Prices) Reprice(ctx context.Context, id rules.ID, a Access, check *rules.PriceCheck) (_ *crdt.State, lines int, _ error) {
 	s := p.service
 	result, err := s.write(ctx, &Request{Cart: id, Access: a}, func(by rules.Editor, from *crdt.State) (outcome rules.Outcome, err error) {
-		if outcome.Delta = by.Reprice(from, p.catalogs, check); outcome.Delta != nil {
+		outcome.Delta = by.Reprice(from, p.catalogs, check)
+		if outcome.Delta != nil {
 			lines = len(outcome.Delta.Lines)
 			outcome.State, err = from.Apply(outcome.Delta)
 		}

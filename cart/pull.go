@@ -121,7 +121,8 @@ func (p *pulledCart) CartID() rules.ID { return p.change.ID }
 func (p *pulledCart) Take(batch []store.Change) []store.Change { return append(batch, p.change) }
 
 func (p *pulledCart) Saved() {
-	if p.batch.left--; p.batch.left == 0 {
+	p.batch.left--
+	if p.batch.left == 0 {
 		close(p.batch.done)
 	}
 }

@@ -73,7 +73,8 @@ func (p *purger) purge() {
 	n := 0
 	if err == nil {
 		var may bool
-		if gap, may = p.mayPurge(expired, all, gap); !may {
+		gap, may = p.mayPurge(expired, all, gap)
+		if !may {
 			return
 		}
 		p.asOf.Store(new(now.Add(-gap)))
@@ -97,7 +98,8 @@ func (p *purger) purge() {
 		Await: func(gap time.Duration, warn func()) (time.Duration, bool) { return p.awaitTimer(&p.overdue, gap, warn) },
 		Reset: func() { p.stopTimers(&p.overdue) },
 	}
-	if n, err = s.customers.Sweep(ctx, now, gap, guard); err != nil {
+	n, err = s.customers.Sweep(ctx, now, gap, guard)
+	if err != nil {
 		s.log.Warn("cannot empty some expired customer carts; retrying at the next purge", "error", err)
 	} else if n > 0 {
 		s.log.Info("emptied expired customer carts", "carts", n)
@@ -140,7 +142,8 @@ func (p *purger) agreedTime(ctx context.Context) (time.Time, error) {
 	r, now := p.service.clock.Read()
 	p.mu.Lock()
 	err := r.Suspect(p.lead)
-	if p.lead = r.Lead; err != nil { // under the same lock, so that saveTimers cannot store the timers as valid
+	p.lead = r.Lead // under the same lock, so that saveTimers cannot store the timers as valid
+	if err != nil {
 		p.round, p.large, p.overdue = purgeTimer{}, purgeTimer{}, purgeTimer{}
 	}
 	p.mu.Unlock()

@@ -53,7 +53,8 @@ func TestConcurrentReadersShareARendering(t *testing.T) {
 			}
 		})
 	}
-	if requests.Wait(); renderings.Load() != 1 {
+	requests.Wait()
+	if renderings.Load() != 1 {
 		t.Errorf("got %d renderings of one state, want 1", renderings.Load())
 	}
 }

@@ -69,7 +69,8 @@ func (l *loader) refreshWithLocked(r *resident, pending *lookup) {
 	}
 	s.tasks.Go(func() {
 		if pending == nil {
-			if pending = l.lookUp(s.tasks.Context(), r.id, true); !sched.Closed(pending.done) {
+			pending = l.lookUp(s.tasks.Context(), r.id, true)
+			if !sched.Closed(pending.done) {
 				l.refreshFromPeers(r)
 			}
 		}

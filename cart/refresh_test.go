@@ -57,7 +57,8 @@ func TestIdleCartIsRefreshedAfterItsSlotIsRegained(t *testing.T) {
 		db.put(x.id, x.states[2])
 		sh.assign(allOfShard, 0)
 		sh.get(x.id) // wake it as a peer's delta would, without a refresh
-		if makeAllIdle(s); !isIdle(s, x.id) {
+		makeAllIdle(s)
+		if !isIdle(s, x.id) {
 			t.Fatal("the cart is not idle")
 		}
 		x.client(t, s).want("A=2")
@@ -66,7 +67,8 @@ func TestIdleCartIsRefreshedAfterItsSlotIsRegained(t *testing.T) {
 			t.Error("the cart is still a non-owned copy after its refresh")
 		}
 		makeAllIdle(s)
-		if sh.assign(0, 0); s.Stats().Resident != 0 || sh.isIndexed(x.id) {
+		sh.assign(0, 0)
+		if s.Stats().Resident != 0 || sh.isIndexed(x.id) {
 			t.Error("the cart is still resident or indexed after its slot was lost")
 		}
 		checkMemory(t, s)

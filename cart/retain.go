@@ -146,7 +146,8 @@ func (sh *shard) recentIDs() []rules.ID {
 
 // removeLocked removes a cart from g and returns its runs. The caller must hold the lock of g's shard.
 func (t *retention) removeLocked(g *generation, id rules.ID) (runs [][]byte) {
-	if runs = g.carts[id]; runs == nil {
+	runs = g.carts[id]
+	if runs == nil {
 		return nil
 	}
 	delete(g.carts, id)
@@ -255,7 +256,8 @@ func (t *retention) run() {
 			t.resaved.Store(incarnation)
 		}
 		unreachable = false
-		if passed += probeEvery; passed < t.lag/periodsPerLag {
+		passed += probeEvery
+		if passed < t.lag/periodsPerLag {
 			continue
 		}
 		passed = 0
@@ -445,7 +447,8 @@ func (t *retention) handOver(ctx context.Context) bool {
 	for i := range t.service.shards {
 		for _, c := range t.service.shards[i].recentChanges() {
 			p := &parcel{id: c.ID, payload: crdt.AppendDelta(nil, c.Delta)}
-			if window, size = append(window, p), size+len(p.payload); size < handoverWindow {
+			window, size = append(window, p), size+len(p.payload)
+			if size < handoverWindow {
 				continue
 			}
 			left := t.sendParcels(ctx, window)
@@ -480,7 +483,8 @@ func (t *retention) sendParcels(ctx context.Context, unconfirmed []*parcel) (lef
 			break
 		}
 		before := len(unconfirmed)
-		if unconfirmed = slices.DeleteFunc(unconfirmed, func(p *parcel) bool { return p.held.Load() }); len(unconfirmed) < before {
+		unconfirmed = slices.DeleteFunc(unconfirmed, func(p *parcel) bool { return p.held.Load() })
+		if len(unconfirmed) < before {
 			lastProgress = s.clock.Elapsed()
 		}
 	}

@@ -145,7 +145,8 @@ func TestRetainedByAllOwners(t *testing.T) {
 			t.Error("Recall reports a retained cart as unknown")
 		}
 		time.Sleep(3 * time.Second)
-		if db.want(t, kept.id, "A=2"); !db.state(erased.id).Erased || *s.Digests() != before {
+		db.want(t, kept.id, "A=2")
+		if !db.state(erased.id).Erased || *s.Digests() != before {
 			t.Error("an erasure is lost, or the index has changed")
 		}
 		checkMemory(t, s)

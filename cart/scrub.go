@@ -31,7 +31,8 @@ func (j *janitor) runScrubs(scrubber store.Scrubber) {
 		case err == nil && failing:
 			s.log.Info("scrubbing has recovered; the remnants of erased carts are gone from the store")
 		}
-		if failing, wait = err != nil, scrubEvery; failing {
+		failing, wait = err != nil, scrubEvery
+		if failing {
 			wait = scrubSoon
 		}
 	}
@@ -58,7 +59,8 @@ func (j *janitor) queryErasures() error {
 			return err
 		}
 		for _, v := range page {
-			if after = v.ID; v.Version != erasedVersion(v.ID) {
+			after = v.ID
+			if v.Version != erasedVersion(v.ID) {
 				s.queryErasure(v.ID)
 			}
 		}

@@ -26,7 +26,8 @@ func TestRunsOfSlots(t *testing.T) {
 			}
 			hole := 0
 			for i := first; i <= last; i++ {
-				if hole++; set.has(i) {
+				hole++
+				if set.has(i) {
 					hole = 0
 					in++
 				}

@@ -123,7 +123,8 @@ func wantFromMemory(t *testing.T, db *database, c *client) {
 	before := db.loadsOf(c.id)
 	c.do(rules.Touch{})
 	makeAllIdle(c.s)
-	if c.read(); db.loadsOf(c.id) != before {
+	c.read()
+	if db.loadsOf(c.id) != before {
 		t.Errorf("a lone node read a resident cart %d times from the store", db.loadsOf(c.id)-before)
 	}
 }
@@ -135,7 +136,8 @@ func TestLoneNodeServesFromMemory(t *testing.T) {
 		for range 2 { // on a new database, and after a clean stop
 			wantTakes(t, 0, func() { n = db.start(t) })
 			c := create(t, n.Service, addN("A", 1))
-			if wantFromMemory(t, db, c); db.loadsOf(c.id) != 0 || n.SharedWithin(time.Hour) {
+			wantFromMemory(t, db, c)
+			if db.loadsOf(c.id) != 0 || n.SharedWithin(time.Hour) {
 				t.Errorf("a new cart was read %d times; shared: %v", db.loadsOf(c.id), n.SharedWithin(time.Hour))
 			}
 			before := db.statements.Load()

@@ -166,7 +166,8 @@ func (t *tail) step() (page store.LogPage, read bool) {
 	if !s.mode.clustered() {
 		activeFor, idleEvery = 0, standaloneLogEvery
 	}
-	if t.due = 0; len(t.busy) == 0 && !page.More && began-t.activeAt > int64(activeFor) {
+	t.due = 0
+	if len(t.busy) == 0 && !page.More && began-t.activeAt > int64(activeFor) {
 		t.due = began + int64(idleEvery-probeEvery/2) // so that jitter does not cost a whole further probe
 	}
 	return page, true
@@ -187,7 +188,8 @@ func (t *tail) apply(entries []store.StoredVersion) {
 		if !t.check(id, logged[id]) {
 			continue
 		}
-		if refreshed++; refreshed%refreshBatch == 0 && !s.tasks.Sleep(logRefreshPause) {
+		refreshed++
+		if refreshed%refreshBatch == 0 && !s.tasks.Sleep(logRefreshPause) {
 			return
 		}
 	}
@@ -201,7 +203,8 @@ func (sh *shard) noteLogged(e store.StoredVersion) (inUse bool) {
 	if e.Version == erasedVersion(e.ID) {
 		sh.rememberErasureLocked(e.ID)
 	}
-	if inUse = sh.isResidentLocked(e.ID) || sh.loads[e.ID] != nil; !inUse {
+	inUse = sh.isResidentLocked(e.ID) || sh.loads[e.ID] != nil
+	if !inUse {
 		sh.followed[e.ID].notifyLocked()
 	}
 	return inUse

@@ -46,11 +46,13 @@ func (db *loggingStore) locked(f func()) {
 func (db *loggingStore) Changes(_ context.Context, after store.LogPosition, limit int) (page store.LogPage, _ error) {
 	db.mu.Lock()
 	defer db.mu.Unlock()
-	if db.reads++; db.unreachable {
+	db.reads++
+	if db.unreachable {
 		return page, store.ErrUnavailable
 	}
 	from, err := strconv.Atoi(string(after))
-	if page.Gap = err != nil; page.Gap {
+	page.Gap = err != nil
+	if page.Gap {
 		from = len(db.entries)
 	}
 	to := min(from+limit, len(db.entries))

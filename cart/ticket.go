@@ -87,7 +87,8 @@ func (s *Service) ticketKeys(state *crdt.State) [][]byte {
 	hash, ok := rules.TokenHash(state)
 	var secrets [][]byte
 	if s.ticketSecrets != nil {
-		if secrets = s.ticketSecrets(); !ok || s.AllKnow(wireTicketSecrets) {
+		secrets = s.ticketSecrets()
+		if !ok || s.AllKnow(wireTicketSecrets) {
 			return secrets
 		}
 	}

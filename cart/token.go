@@ -20,12 +20,14 @@ func (s *Service) IssueToken(ctx context.Context, id rules.ID, a Access, want st
 	token = rules.NewToken()
 	q := Request{Cart: id, Access: a, Durability: want}
 	result, err := s.writeOrCreate(ctx, &q, func(by rules.Editor, from *crdt.State) (outcome rules.Outcome, err error) {
-		if outcome.Delta, expires, err = by.IssueToken(from, token); err == nil {
+		outcome.Delta, expires, err = by.IssueToken(from, token)
+		if err == nil {
 			outcome.State, err = from.Apply(outcome.Delta)
 		}
 		return outcome, err
 	})
-	if s.countWrite(result.Reached, err); err != nil {
+	s.countWrite(result.Reached, err)
+	if err != nil {
 		return rules.Token{}, time.Time{}, store.Reached{}, err
 	}
 	return token, expires, result.Reached, nil

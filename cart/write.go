@@ -86,7 +86,8 @@ func (s *Service) writeOrCreate(ctx context.Context, q *Request, edit editFunc) 
 	if err != nil {
 		return Result{}, err
 	}
-	if result, err = s.writeFirst(ctx, q, blank, edit); err != nil || result.State != nil {
+	result, err = s.writeFirst(ctx, q, blank, edit)
+	if err != nil || result.State != nil {
 		return result, err
 	}
 	result, err = s.write(ctx, q, edit) // a concurrent request created the cart
@@ -118,14 +119,16 @@ func (s *Service) write(ctx context.Context, q *Request, edit editFunc) (Result,
 			return rules.ErrNotFound
 		}
 		outcome, err := s.editLocked(r, q.Access, edit)
-		if result.Steps, result.Replayed = outcome.Steps, outcome.Replayed; err != nil || outcome.Delta == nil {
+		result.Steps, result.Replayed = outcome.Steps, outcome.Replayed
+		if err != nil || outcome.Delta == nil {
 			return err
 		}
 		if err := cmp.Or(s.clock.CheckWritable(), r.checkWritableLocked(q.Durability)); err != nil {
 			return err
 		}
 		ch = s.appendLocked(r, outcome.Delta, from, outcome.State, q.Durability)
-		if result.Before, result.State = from, ch.state; ch.state.Erased { // a peer's tombstone arrived during the edit
+		result.Before, result.State = from, ch.state
+		if ch.state.Erased { // a peer's tombstone arrived during the edit
 			ch = nil
 			return rules.ErrNotFound
 		}
@@ -212,7 +215,8 @@ func (s *Service) editLocked(r *resident, a Access, edit editFunc) (outcome rule
 	}
 	r.mu.Unlock()
 	defer func() {
-		if r.mu.Lock(); outcome.Delta != nil {
+		r.mu.Lock()
+		if outcome.Delta != nil {
 			r.replica = by.Replica
 		}
 	}()
@@ -256,7 +260,8 @@ func (s *Service) appendLocked(r *resident, d *crdt.Delta, base, state *crdt.Sta
 	from := r.latest
 	if from != base {
 		var err error
-		if state, err = from.Apply(d); err != nil {
+		state, err = from.Apply(d)
+		if err != nil {
 			panic(err) // d was made from a state that r.latest includes
 		}
 	}
@@ -346,7 +351,8 @@ func (s *Service) amend(ctx context.Context, id rules.ID, want store.Durability,
 ) (*crdt.State, store.Reached, error) {
 	q := Request{Cart: id, Access: internalAccess, Durability: want}
 	result, err := s.write(ctx, &q, func(by rules.Editor, from *crdt.State) (outcome rules.Outcome, err error) {
-		if outcome.Delta, err = edit(by, from); err == nil && outcome.Delta != nil {
+		outcome.Delta, err = edit(by, from)
+		if err == nil && outcome.Delta != nil {
 			outcome.State, err = from.Apply(outcome.Delta)
 		}
 		return outcome, err

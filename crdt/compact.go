@@ -97,7 +97,8 @@ func (d *Delta) without(o *Delta) Delta {
 	if cutoff == 0 {
 		return z
 	}
-	if z.VV = d.VV.without(o.VV); len(z.VV) < len(d.VV) {
+	z.VV = d.VV.without(o.VV)
+	if len(z.VV) < len(d.VV) {
 		z.keepListed()
 	}
 	if o.Base.Cutoff() == 0 { // otherwise the base has the registers of old replicas

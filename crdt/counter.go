@@ -53,7 +53,8 @@ func (s *State) sum(c Counter, counts func(Dot) bool) int64 {
 		case e.Kind == Increment:
 			sum += e.N
 		default:
-			if assignments++; assigned == nil || e.stamp().Compare(assigned.stamp()) > 0 {
+			assignments++
+			if assigned == nil || e.stamp().Compare(assigned.stamp()) > 0 {
 				assigned = e
 			}
 		}

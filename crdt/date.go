@@ -101,7 +101,8 @@ func (v VV) Onto(o VV, day Day) VV {
 	var events VV
 	var dates Dots
 	for last := range v.Latest() {
-		if events = append(events, last); day != 0 && o.Get(last.Replica) == 0 {
+		events = append(events, last)
+		if day != 0 && o.Get(last.Replica) == 0 {
 			dates = append(dates, dateEntry(dateID(last.Replica), day))
 		}
 	}

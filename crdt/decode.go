@@ -14,7 +14,8 @@ import (
 func DecodeState(b []byte) (*State, error) {
 	r := decoder{Reader: pack.NewCanonicalReader(b, ErrMalformed)}
 	d := r.delta(0)
-	if r.End(); r.Err() != nil {
+	r.End()
+	if r.Err() != nil {
 		return nil, r.Err()
 	}
 	s := d.State // drop the fields that only deltas have
@@ -26,7 +27,8 @@ func DecodeState(b []byte) (*State, error) {
 func DecodeDelta(b []byte) (*Delta, error) {
 	r := decoder{Reader: pack.NewCanonicalReader(b, ErrMalformed)}
 	d := r.delta(flagDelta)
-	if r.End(); r.Err() != nil {
+	r.End()
+	if r.Err() != nil {
 		return nil, r.Err()
 	}
 	return d, nil
@@ -153,10 +155,12 @@ func (r *decoder) delta(kind uint64) *Delta {
 		r.Failf("invalid flags %#x", flags)
 		return d
 	}
-	if d.Erased = flags&flagErased != 0; d.Erased {
+	d.Erased = flags&flagErased != 0
+	if d.Erased {
 		return d
 	}
-	if r.vector(d, kind); r.Err() == nil && (d.VV.Cutoff() != 0) != (flags&flagCutoff != 0) {
+	r.vector(d, kind)
+	if r.Err() == nil && (d.VV.Cutoff() != 0) != (flags&flagCutoff != 0) {
 		r.Failf("the cutoff and its flag disagree")
 	}
 	updated := Timestamp(r.Uint())
@@ -170,7 +174,8 @@ func (r *decoder) delta(kind uint64) *Delta {
 	if flags&flagHorizon != 0 {
 		d.Horizon = Timestamp(r.Uint())
 	}
-	if r.lines(d, flags&flagHorizon != 0); r.Err() != nil {
+	r.lines(d, flags&flagHorizon != 0)
+	if r.Err() != nil {
 		return d
 	}
 	if flags&flagHorizon != 0 && !d.pruned() {
@@ -273,7 +278,8 @@ func (r *decoder) lines(d *Delta, floors bool) {
 		if floors {
 			l.Floor = r.time(d.Horizon)
 		}
-		if r.line(l, d.Lifetime.Updated); l.impliedBy(d.Horizon) {
+		r.line(l, d.Lifetime.Updated)
+		if l.impliedBy(d.Horizon) {
 			r.Failf("a line that the horizon implies")
 		}
 		if i > 0 && lines[i-1].Key >= l.Key {
@@ -321,7 +327,8 @@ func (r *decoder) registers(relativeTo Timestamp) Registers {
 	for i := range z {
 		g := &z[i]
 		g.Name = r.name()
-		if g.Deleted = r.Nil(); !g.Deleted {
+		g.Deleted = r.Nil()
+		if !g.Deleted {
 			g.Value = r.string()
 		}
 		g.Stamp.Dot = r.dot()
@@ -385,7 +392,8 @@ func (r *decoder) increments(c Counter, index uint64) Counter {
 	seq := uint64(0)
 	for range n {
 		difference := r.Uint()
-		if seq += difference; seq < difference {
+		seq += difference
+		if seq < difference {
 			r.Failf("sequence number overflows")
 		}
 		c = append(c, Entry{Dot: r.aboveBase(r.dotAt(index, seq)), N: r.Int()})

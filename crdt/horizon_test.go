@@ -183,7 +183,8 @@ func TestPruningModel(t *testing.T) {
 func TestPruningModelCatchesBugs(t *testing.T) {
 	afterPrune := func(bug func(s *State, d *Delta)) pruning {
 		return pruning{join: Join, prune: func(e Event, s *State, d *Delta, before Timestamp) {
-			if e.Prune(s, d, before); d.Horizon != 0 {
+			e.Prune(s, d, before)
+			if d.Horizon != 0 {
 				bug(s, d)
 			}
 		}}

@@ -288,7 +288,8 @@ func TestForget(t *testing.T) {
 	// The second alias is not older than the cutoff, so nothing is forgotten yet.
 	e := Event{Replica: 1, At: 40}
 	young := e.Add(r1, "B", 1)
-	if e.Forget(r1, young, 20); len(young.Forgotten) > 0 {
+	e.Forget(r1, young, 20)
+	if len(young.Forgotten) > 0 {
 		t.Fatalf("forgets %v", young.Forgotten)
 	}
 	forget := e.Add(r1, "B", 1)

@@ -285,7 +285,8 @@ func (m *model) registers(at string) map[string]string {
 			if last != nil && (x.at < last.at || x.at == last.at && x.dot.Compare(last.dot) < 0) {
 				continue
 			}
-			if by[key] = x; w.deleted {
+			by[key] = x
+			if w.deleted {
 				delete(shown, key)
 			} else {
 				shown[key] = w.value

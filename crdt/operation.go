@@ -52,7 +52,8 @@ func (o Operations) WithPrefix(prefix []byte) Operations {
 // Aliased returns the records that share their id with another record.
 func (o Operations) Aliased() (aliased Operations) {
 	for n := 0; len(o) > 0; o = o[n:] {
-		if n = o.aliases(); n > 1 {
+		n = o.aliases()
+		if n > 1 {
 			aliased = append(aliased, o[:n]...)
 		}
 	}

@@ -118,7 +118,8 @@ func truthTable() iter.Seq[script] {
 	return func(yield func(script) bool) {
 		for _, c := range truths {
 			s := scenario(c.script, c.shows)
-			if s.Name = c.name; !yield(*s) {
+			s.Name = c.name
+			if !yield(*s) {
 				return
 			}
 		}
@@ -150,7 +151,8 @@ func scenario(text string, shown map[string]int64) *script {
 		if last, err := strconv.ParseUint(words[len(words)-1], 10, 32); err == nil {
 			n, words = last, words[:len(words)-1]
 		}
-		switch st.At, st.Do = words[0], words[1]; st.Do {
+		st.At, st.Do = words[0], words[1]
+		switch st.Do {
 		case ">":
 			st.Do, st.From, st.To = "state", words[0], words[2]
 		case "read":

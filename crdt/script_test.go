@@ -247,7 +247,8 @@ func (r *runner) invariants() error {
 			}
 		}
 		before := r.encoding(a)
-		if r.join(a, a); before != r.encoding(a) {
+		r.join(a, a)
+		if before != r.encoding(a) {
 			return fmt.Errorf("%s changed when joined with itself", a)
 		}
 	}

@@ -69,7 +69,8 @@ func (s *State) weightFrom(prev *State) Weight {
 	}
 	for lines := s.Lines; len(lines) > 0; lines = lines[1:] {
 		n := sharedLines(lines, before)
-		if lines, before = lines[n:], before[n:]; len(lines) == 0 {
+		lines, before = lines[n:], before[n:]
+		if len(lines) == 0 {
 			break
 		}
 		for len(before) > 0 && before[0].Key <= lines[0].Key { // pruned or replaced

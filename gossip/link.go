@@ -180,7 +180,8 @@ func (l *link) read() error {
 	var b []byte
 	var err error
 	for first := true; ; first = false {
-		if b, err = readFrame(r, b[:0], replication.MaxFrame); err != nil {
+		b, err = readFrame(r, b[:0], replication.MaxFrame)
+		if err != nil {
 			return err
 		}
 		if first {

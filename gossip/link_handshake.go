@@ -94,10 +94,12 @@ func (ls *links) exchangeHellos(conn authConn, ours hello) (in handshakeResult, 
 		return in, fmt.Errorf("%w: the certificate has start id %s, but the hello names %s", errIdentity, formatStart(conn.peer), h.Name)
 	}
 	in.peerKey, in.localKey, in.remote = conn.peerKey, conn.localKey, h.Region != ours.Region
-	if in.wire, err = ours.negotiate(h); err != nil {
+	in.wire, err = ours.negotiate(h)
+	if err != nil {
 		return in, err
 	}
-	if in.peer, err = ls.find(h.Member); err != nil {
+	in.peer, err = ls.find(h.Member)
+	if err != nil {
 		return in, err
 	}
 	return in, conn.SetDeadline(time.Time{})

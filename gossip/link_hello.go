@@ -75,7 +75,8 @@ func exchangeHello(conn io.ReadWriter, ours hello) (theirs hello, err error) {
 	if _, err := conn.Write(b); err != nil {
 		return hello{}, err
 	}
-	if b, err = readFrame(conn, b[:0], maxHello); err != nil {
+	b, err = readFrame(conn, b[:0], maxHello)
+	if err != nil {
 		return hello{}, err
 	}
 	return decodeHello(b)

@@ -182,7 +182,8 @@ func (id *credentials) handshake(ctx context.Context, conn *tls.Conn) (authConn,
 		return authConn{}, errProtocol
 	}
 	var err error
-	if c.peer, err = startOf(state); err != nil {
+	c.peer, err = startOf(state)
+	if err != nil {
 		return authConn{}, err
 	}
 	c.peerKey, err = id.peerKey(state)

@@ -76,7 +76,8 @@ func newMembers(o Options, rejected *rejections) (*members, error) {
 
 // open opens the gossip port and returns the address to advertise for it.
 func (m *members) open(ctx context.Context) (addr netip.AddrPort, err error) {
-	if m.transport, err = openTransport(ctx, m.o, m.gate, m.rejections, m.state); err != nil {
+	m.transport, err = openTransport(ctx, m.o, m.gate, m.rejections, m.state)
+	if err != nil {
 		return addr, err
 	}
 	return m.transport.address, nil

@@ -30,7 +30,8 @@ func TestRegionIsRenamed(t *testing.T) {
 		for i, want := range [][]string{{"local", "", ""}, {"", "", "eu"}, {"", "", ""}} {
 			_ = nodes[i].Stop(t.Context())
 			startAt(i, "eu", replication.Joining)
-			if time.Sleep(time.Second); i == 0 {
+			time.Sleep(time.Second)
+			if i == 0 {
 				expect(t, "conflict before the node would become active", conflictOf(nodes[0]), "local")
 			}
 			time.Sleep(3 * rivalFor)

@@ -81,7 +81,8 @@ func (r *Rejoin) Alive(addr string) {
 
 // Left records that a member at addr is gone. Unlike [Rejoin.Lost], it schedules no attempts to find the member again.
 func (r *Rejoin) Left(addr string) {
-	if r.alive[addr]--; r.alive[addr] <= 0 {
+	r.alive[addr]--
+	if r.alive[addr] <= 0 {
 		delete(r.alive, addr)
 	}
 }

@@ -53,7 +53,8 @@ func TestRejoinRounds(t *testing.T) {
 	intervals := make(map[time.Duration]bool)
 	for i := 1; i < len(at); i++ {
 		d := at[i] - at[i-1]
-		if intervals[d] = true; d < 13*time.Second || d > 17*time.Second {
+		intervals[d] = true
+		if d < 13*time.Second || d > 17*time.Second {
 			t.Errorf("got %v between two rounds, want about 15s", d)
 		}
 	}

@@ -179,7 +179,8 @@ func TestSilentStream(t *testing.T) {
 	if n := a.Status().Refused[string(gossipSilent)]; n != 1 {
 		t.Errorf("got %d rejections, want 1", n)
 	}
-	if conn, err = net.Dial("tcp", a.addr()); err != nil {
+	conn, err = net.Dial("tcp", a.addr())
+	if err != nil {
 		t.Fatal(err)
 	}
 	defer conn.Close()

@@ -60,7 +60,8 @@ func New(o Options) (*Node, error) {
 	if err != nil {
 		return nil, fmt.Errorf("gossip: %w", err)
 	}
-	if n.members, err = newMembers(o, n.rejections); err != nil {
+	n.members, err = newMembers(o, n.rejections)
+	if err != nil {
 		return nil, fmt.Errorf("gossip: %w", err)
 	}
 	n.run, n.cancel = context.WithCancel(context.Background())
@@ -83,7 +84,8 @@ func New(o Options) (*Node, error) {
 	n.requests = newRequests(n.links.credentials)
 	n.dials = newDials(n.dial, o.Logger)
 	if o.WANListen != "" {
-		if n.wan, err = newWAN(n); err != nil {
+		n.wan, err = newWAN(n)
+		if err != nil {
 			return nil, fmt.Errorf("gossip: %w", err)
 		}
 	}
@@ -107,7 +109,8 @@ func (n *Node) Start(ctx context.Context) (err error) {
 			_ = pool.stop() // the startup error matters more
 		}
 	}()
-	if n.listener, err = n.o.Network.Listen(ctx, n.o.LinkListen); err != nil {
+	n.listener, err = n.o.Network.Listen(ctx, n.o.LinkListen)
+	if err != nil {
 		return &ListenError{"link", err}
 	}
 	name := ""

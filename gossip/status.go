@@ -49,7 +49,8 @@ func (n *Node) Status() NodeStatus {
 		var self replication.Member
 		self, s.WAN = n.wan.pool.all()
 		s.WANAddr, s.Strays, s.StaleSeeds = self.GossipAddr, n.wan.split.names(), n.wan.pool.staleSeeds()
-		if s.Self.Bridge = self.Bridge; self.Bridge {
+		s.Self.Bridge = self.Bridge
+		if self.Bridge {
 			expected = slices.Concat(expected, replication.RemoteBridges(self, s.WAN))
 		}
 	}
@@ -72,7 +73,8 @@ func (n *Node) connection(self, peer replication.Member, l *link) ConnectionStat
 		dials = n.wan.dials
 	}
 	failures, err := dials.lastFailure(peer.Start)
-	if c.Failures = failures; err != nil {
+	c.Failures = failures
+	if err != nil {
 		c.Error = err.Error()
 	}
 	return c

@@ -57,7 +57,8 @@ func (w *wan) watchMembers(ctx context.Context) {
 		}
 		self, others := w.node.members.all()
 		bridge, again := t.Hold(self, others, time.Now())
-		if ends = nil; again > 0 {
+		ends = nil
+		if again > 0 {
 			ends = time.After(again)
 		}
 		w.setBridge(ctx, bridge)

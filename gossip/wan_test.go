@@ -83,7 +83,8 @@ func awaitBridges(t testing.TB, regions ...[]testNode) {
 	t.Helper()
 	var wrong string
 	for began := time.Now(); time.Since(began) < convergeTime; time.Sleep(100 * time.Millisecond) {
-		if wrong = notBridged(regions); wrong == "" {
+		wrong = notBridged(regions)
+		if wrong == "" {
 			return
 		}
 	}

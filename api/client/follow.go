@@ -123,7 +123,8 @@ func (f *follower) events(lines *bufio.Scanner) iter.Seq[event] {
 				e = event{}
 			}
 			field, value, _ := strings.Cut(lines.Text(), ":")
-			switch value = strings.TrimPrefix(value, " "); field {
+			value = strings.TrimPrefix(value, " ")
+			switch field {
 			case "event":
 				e.name = value
 			case "id":

@@ -98,7 +98,8 @@ func TestSessionRetries(t *testing.T) {
 				}
 				first := server.got[0]
 				for _, a := range server.got {
-					if a.at = first.at; a != first || a.key == "" || a.body != `{"sku":"A"}` || a.token != "token" || a.seen != "before" {
+					a.at = first.at
+					if a != first || a.key == "" || a.body != `{"sku":"A"}` || a.token != "token" || a.seen != "before" {
 						t.Errorf("got attempt %+v, want the original request %+v", a, first)
 					}
 				}
@@ -188,7 +189,8 @@ func TestSessionRetriesLoadBalancerErrors(t *testing.T) {
 				began, attempts, keys := time.Now(), 0, make(map[string]bool)
 				session := &Session{HTTP: doer(func(r *http.Request) (*http.Response, error) {
 					keys[r.Header.Get("Idempotency-Key")] = true
-					if attempts++; attempts > 1 && time.Since(began) >= test.back {
+					attempts++
+					if attempts > 1 && time.Since(began) >= test.back {
 						return respond(r, http.StatusOK, "application/json", `{"total_quantity":1}`), nil
 					}
 					response := respond(r, test.status, "text/html", page)
@@ -365,7 +367,8 @@ func TestSessionBrokenConnections(t *testing.T) {
 				attempts := 0
 				session := &Session{Patience: time.Hour, HTTP: doer(func(r *http.Request) (*http.Response, error) {
 					response := respond(r, http.StatusOK, "application/json", whole)
-					if attempts++; attempts == 1 {
+					attempts++
+					if attempts == 1 {
 						body, err := test.first(r.Context())
 						if err != nil {
 							return nil, err
@@ -472,7 +475,8 @@ func TestSessionReportsPreviousError(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			attempts := 0
 			session := &Session{HTTP: doer(func(r *http.Request) (*http.Response, error) {
-				if attempts++; attempts < 3 {
+				attempts++
+				if attempts < 3 {
 					return respond(r, http.StatusServiceUnavailable, "application/problem+json", `{"type":"/problems/not-durable","detail":"Not now."}`), nil
 				}
 				return nil, test.last(r.Context())

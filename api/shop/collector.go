@@ -53,7 +53,8 @@ func (c *collector) pay(ctx context.Context) (Result, error) {
 	status := Status{State: StateUnpaid}
 	var err error
 	if p.Reference == "" {
-		if p, err = c.create(ctx); err != nil {
+		p, err = c.create(ctx)
+		if err != nil {
 			return Result{}, err
 		}
 	} else {
@@ -82,10 +83,12 @@ func (c *collector) charge(ctx context.Context, p Payment, status Status) (Resul
 		return result, err
 	case StateUnpaid:
 		var err error
-		if status, err = c.provider.Confirm(ctx, p); err != nil {
+		status, err = c.provider.Confirm(ctx, p)
+		if err != nil {
 			// The response may have been lost. If the payment is still unpaid, the request may be in flight.
 			var lookupErr error
-			if status, lookupErr = c.provider.Retrieve(ctx, p); lookupErr != nil || status.State == StateUnpaid {
+			status, lookupErr = c.provider.Retrieve(ctx, p)
+			if lookupErr != nil || status.State == StateUnpaid {
 				return Result{}, errors.Join(err, lookupErr)
 			}
 		}
@@ -170,7 +173,8 @@ func (c *collector) cancel(ctx context.Context) (Result, error) {
 	if c.stateOf(p) == client.PaymentStatePending && p.Reference == "" {
 		// Another call may be between creating the payment and confirming it. The idempotency key finds that payment.
 		var err error
-		if p, err = c.create(ctx); err != nil {
+		p, err = c.create(ctx)
+		if err != nil {
 			if c.read(ctx) != nil || c.stateOf(p) == client.PaymentStatePending {
 				return Result{}, err
 			}

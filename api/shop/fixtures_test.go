@@ -61,7 +61,8 @@ func (c *cartd) Do(r *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 	w := httptest.NewRecorder()
-	if r = r.Clone(r.Context()); r.Body == nil {
+	r = r.Clone(r.Context())
+	if r.Body == nil {
 		r.Body = http.NoBody
 	}
 	c.handler.ServeHTTP(w, r)
@@ -179,7 +180,8 @@ type card struct {
 func (c card) Create(_ context.Context, p shop.Payment, key string) (string, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if p.Reference = "pay_" + key; c.payments[p.Reference] == nil {
+	p.Reference = "pay_" + key
+	if c.payments[p.Reference] == nil {
 		c.payments[p.Reference] = &bankPayment{Payment: p, state: shop.StateUnpaid}
 		c.created = append(c.created, c.payments[p.Reference])
 	}

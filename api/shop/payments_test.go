@@ -79,7 +79,8 @@ type outage struct {
 }
 
 func during[T any](o *outage, call func() (T, error)) (v T, _ error) {
-	if o.calls++; o.calls < o.from || o.calls > o.to {
+	o.calls++
+	if o.calls < o.from || o.calls > o.to {
 		return call()
 	}
 	if o.calls == o.from && o.takeEffect {

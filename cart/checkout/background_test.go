@@ -149,7 +149,8 @@ func TestExpiryShrinksItsBatch(t *testing.T) {
 	r.options.Ledger = slowExpiry{r.options.Ledger}
 	s, failures := checkout.New(r.options), 0
 	for reason(listOpen(r.ctx, s)) != "" {
-		if failures++; failures > 10 {
+		failures++
+		if failures > 10 {
 			t.Fatal("the batch does not shrink")
 		}
 	}

@@ -39,7 +39,8 @@ func (s *Service) clearAfterSale(ctx context.Context, c *Checkout) {
 }
 
 func (s *Service) clearCart(ctx context.Context, c *Checkout) (done bool, err error) {
-	if done, err = s.carts.ClearSale(ctx, c.Cart, c.claim); done {
+	done, err = s.carts.ClearSale(ctx, c.Cart, c.claim)
+	if done {
 		s.cleared.add(c.ID)
 	}
 	return done, err
@@ -116,7 +117,8 @@ func (s *Service) track(unmarked []ID) (left []*uncleared) {
 	for _, id := range unmarked {
 		u := cmp.Or(before[id], &uncleared{id: id})
 		s.uncleared[id] = u
-		if u.polls++; u.polls > overduePolls {
+		u.polls++
+		if u.polls > overduePolls {
 			overdue++
 		}
 		if u.polls > 1 && (u.tries < overduePolls || u.polls%overduePolls == 0) {

@@ -92,7 +92,8 @@ func (s *Service) sell(ctx context.Context, c *Checkout, orderID string, attempt
 	if err != nil {
 		return err
 	}
-	if c.setHead(head, sale.Now); head.CompletedAt.Equal(sale.Now) {
+	c.setHead(head, sale.Now)
+	if head.CompletedAt.Equal(sale.Now) {
 		s.counts.completed.Add(1)
 		if head.paidBy() != 0 {
 			s.counts.paymentsCompleted.Add(1)
@@ -140,7 +141,8 @@ func (s *Service) cancel(ctx context.Context, c *Checkout, a cart.Access) (err e
 	if err != nil {
 		return err
 	}
-	if c.setHead(head, s.now()); head.State == Cancelled {
+	c.setHead(head, s.now())
+	if head.State == Cancelled {
 		s.counts.cancelled.Add(1)
 	}
 	return nil

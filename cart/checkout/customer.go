@@ -111,12 +111,14 @@ func (s *Service) EraseCustomerAndReport(ctx context.Context, q CustomerErasure)
 func (s *Service) eraseCartsOf(ctx context.Context, customer string, want store.Durability) (reached store.Reached, ids []rules.ID, err error) {
 	carts, ok := s.carts.(customerIDs)
 	if _, knowsMarkers := s.ledger.(SelectiveEraser); !ok || !knowsMarkers {
-		if reached, err = s.carts.EraseCustomer(ctx, customer, want); err == nil {
+		reached, err = s.carts.EraseCustomer(ctx, customer, want)
+		if err == nil {
 			ids, err = s.carts.ErasedCarts(ctx, customer)
 		}
 		return reached, ids, err
 	}
-	if reached, err = carts.EraseCustomerWith(ctx, customer, want, s.anyErased); err == nil {
+	reached, err = carts.EraseCustomerWith(ctx, customer, want, s.anyErased)
+	if err == nil {
 		ids, err = carts.Tombstones(ctx, customer)
 	}
 	return reached, ids, err

@@ -11,7 +11,8 @@ func TestErasuresAreBounded(t *testing.T) {
 	if e.add(rules.ID{1}) {
 		t.Error("a full queue accepted another erasure")
 	}
-	if e.drop(1); !e.add(rules.ID{1}) {
+	e.drop(1)
+	if !e.add(rules.ID{1}) {
 		t.Error("dropping an erasure freed no capacity")
 	}
 }

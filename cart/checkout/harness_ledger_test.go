@@ -146,7 +146,8 @@ func (l ledger) Insert(ctx context.Context, o checkout.Opening) (checkout.Insert
 			l.change(&l.rows[i], checkout.Expired)
 			i = -1
 		}
-		if in.Created = i < 0; in.Created {
+		in.Created = i < 0
+		if in.Created {
 			i, l.rows = len(l.rows), append(l.rows, row{Row: o.Row, digest: o.Digest})
 			l.change(&l.rows[i], checkout.Open)
 		}
@@ -170,15 +171,18 @@ func (l ledger) Sell(ctx context.Context, s checkout.Sale) (_ checkout.Head, sol
 		if !r.undecided() {
 			return
 		}
-		if soldBy = cmp.Or(takenBy(l.keys, s.Keys), takenBy(l.turns, s.Turns)); soldBy != (checkout.ID{}) {
+		soldBy = cmp.Or(takenBy(l.keys, s.Keys), takenBy(l.turns, s.Turns))
+		if soldBy != (checkout.ID{}) {
 			return
 		}
-		if blocked = l.blocker(s); blocked != nil {
+		blocked = l.blocker(s)
+		if blocked != nil {
 			return
 		}
 		take(l.keys, s.Keys, s.ID)
 		take(l.turns, s.Turns, s.ID)
-		if r.Attempts.PaidBy = s.Attempt; s.Attempt == 0 && r.Pending(s.Now) {
+		r.Attempts.PaidBy = s.Attempt
+		if s.Attempt == 0 && r.Pending(s.Now) {
 			r.Attempts.PaidBy = r.Attempts.Started
 		}
 		r.OrderID, r.CompletedAt = s.OrderID, s.Now

@@ -37,7 +37,8 @@ func (l ledger) StartPayment(ctx context.Context, s checkout.Sale) (checkout.Res
 			return result, checkout.ErrNotFound
 		}
 		if r.State == checkout.Open && !r.overdue(s.Now) && !r.Pending(s.Now) {
-			if result.SoldBy = cmp.Or(takenBy(l.keys, s.Keys), takenBy(l.turns, s.Turns)); result.SoldBy == (checkout.ID{}) {
+			result.SoldBy = cmp.Or(takenBy(l.keys, s.Keys), takenBy(l.turns, s.Turns))
+			if result.SoldBy == (checkout.ID{}) {
 				err = l.blocker(s)
 				result.Started = err == nil
 			}

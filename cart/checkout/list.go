@@ -81,7 +81,8 @@ func (s *Service) List(ctx context.Context, q Query) (page []*Checkout, next *Po
 func (s *Service) listAll(ctx context.Context, q Query) (all []*Checkout, err error) {
 	for more := true; more; more = q.After != nil {
 		var page []*Checkout
-		if page, q.After, err = s.List(ctx, q); err != nil {
+		page, q.After, err = s.List(ctx, q)
+		if err != nil {
 			return nil, err
 		}
 		all = append(all, page...)
@@ -99,7 +100,8 @@ func (s *Service) searchEmail(ctx context.Context, q Query) (page []*Checkout, _
 	q.Limit = searchBatch
 	for range searchBatches {
 		var batch []*Checkout
-		if batch, q.After, err = s.list(ctx, q); err != nil {
+		batch, q.After, err = s.list(ctx, q)
+		if err != nil {
 			return nil, nil, err
 		}
 		for _, c := range batch {
@@ -121,7 +123,8 @@ func (s *Service) searchEmail(ctx context.Context, q Query) (page []*Checkout, _
 func (s *Service) list(ctx context.Context, q Query) (page []*Checkout, next *Position, err error) {
 	now := s.earliestNow()
 	for more := q.State == Open || q.State == Expired; more; { // expire overdue checkouts first, so that the filter matches the reported states
-		if more, err = s.expire(ctx, now); err != nil {
+		more, err = s.expire(ctx, now)
+		if err != nil {
 			return nil, nil, err
 		}
 	}

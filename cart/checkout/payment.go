@@ -56,7 +56,8 @@ func (s *Service) StartPayment(ctx context.Context, id ID, a cart.Access) (_ *Ch
 	if result.SoldBy != (ID{}) {
 		return nil, false, &ConflictError{Err: errAlreadySold, SoldBy: result.SoldBy}
 	}
-	if c.setHead(result.Head, sale.Now); !c.Pending(sale.Now) {
+	c.setHead(result.Head, sale.Now)
+	if !c.Pending(sale.Now) {
 		return nil, false, &rules.Error{Reason: Closed, Detail: fmt.Sprintf("a payment can start only on an open checkout, and this one is %s", c.State)}
 	}
 	if result.Started {

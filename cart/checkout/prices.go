@@ -131,7 +131,8 @@ func withReview(ctx context.Context, opening *quote.Opening, err error) error {
 	if err != nil {
 		return err
 	}
-	if conflict.Cart, conflict.Quote = review.Cart, &review.Quote; len(review.NotForSale) > 0 {
+	conflict.Cart, conflict.Quote = review.Cart, &review.Quote
+	if len(review.NotForSale) > 0 {
 		conflict.Err = &rules.NotForSaleError{Lines: review.NotForSale}
 	}
 	return conflict

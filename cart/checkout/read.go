@@ -80,7 +80,8 @@ func (s *Service) authorize(ctx context.Context, h Head, a cart.Access) error {
 	}
 	if into, merged := rules.MergedInto(guest); merged {
 		var target *rules.State
-		if target, rejection = s.carts.Inspect(ctx, into, a, nil); rejection == nil && s.keptFrom(target, h) {
+		target, rejection = s.carts.Inspect(ctx, into, a, nil)
+		if rejection == nil && s.keptFrom(target, h) {
 			return rules.ErrNotFound
 		}
 	}

@@ -31,7 +31,8 @@ func reviewJob[P comparable](s *Service, name string, needless func(QueuedCarts)
 		for more := true; more && s.sleep(ctx, reviewPause); more = at != start {
 			bounded, cancel := s.scheduler.WithTimeout(ctx, time.Minute)
 			next, err := page(bounded, at)
-			if cancel(); err != nil {
+			cancel()
+			if err != nil {
 				return err
 			}
 			at = next

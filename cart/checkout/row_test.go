@@ -128,7 +128,8 @@ func TestDigest(t *testing.T) {
 		"shipping option":   {func(c *Checkout) { c.ShippingOption = new("post") }, false},
 	} {
 		changed := example()
-		if tc.change(changed); (changed.digest() == c.digest()) != tc.same {
+		tc.change(changed)
+		if (changed.digest() == c.digest()) != tc.same {
 			t.Errorf("%s: the digest is the same: %v, want %v", name, !tc.same, tc.same)
 		}
 	}

@@ -220,7 +220,8 @@ func TestList(t *testing.T) {
 	q := checkout.Query{State: checkout.Expired, Limit: 2}
 	for i := range 2 {
 		page, next, err := r.List(r.ctx, q)
-		if q.After = next; err != nil || len(page) != 2 || page[0].ID != want[2*i] || (next == nil) != (i == 1) {
+		q.After = next
+		if err != nil || len(page) != 2 || page[0].ID != want[2*i] || (next == nil) != (i == 1) {
 			t.Fatalf("page %d: %v, %v, %v", i, page, next, err)
 		}
 	}

@@ -62,7 +62,8 @@ type logSnapshot struct {
 // Changes implements [store.ChangeLog]. If the log has no identity yet, Changes writes one.
 func (s *Store) Changes(ctx context.Context, after store.LogPosition, limit int) (store.LogPage, error) {
 	p := logpos.DecodePosition(after)
-	if limit = max(limit, 1); p.Log == 0 {
+	limit = max(limit, 1)
+	if p.Log == 0 {
 		limit = 0
 	}
 	v, err := s.openLog(ctx, p, limit)
@@ -70,7 +71,8 @@ func (s *Store) Changes(ctx context.Context, after store.LogPosition, limit int)
 		return store.LogPage{}, fmt.Errorf("postgres: read the change log: %w", err)
 	}
 	page, next := v.Read(p, v.rows, func(c logpos.Commit) bool { return slices.Contains(v.witnesses, c) }, limit)
-	if page.Next = next.Encode(); len(page.Next) > store.MaxLogPosition {
+	page.Next = next.Encode()
+	if len(page.Next) > store.MaxLogPosition {
 		return store.LogPage{}, fmt.Errorf("postgres: read the change log: %w", retryable(errTooManyEpochs))
 	}
 	return page, nil

@@ -37,7 +37,8 @@ func readChanges(t *testing.T, s *Store, after store.LogPosition) (page store.Lo
 	t.Helper()
 	await(t, "cannot read the log", func() bool {
 		var err error
-		if page, err = s.Changes(background, after, 1000); err != nil {
+		page, err = s.Changes(background, after, 1000)
+		if err != nil {
 			t.Log(err)
 		}
 		return err == nil

@@ -57,7 +57,8 @@ func (s *Store) trimChanges(ctx context.Context, age time.Duration) error {
 	}
 	last := make(map[logpos.Commit]bool)
 	for _, newest := range v.Newest {
-		if last[newest], err = s.trimEpoch(ctx, v, newest, age); err != nil {
+		last[newest], err = s.trimEpoch(ctx, v, newest, age)
+		if err != nil {
 			return err
 		}
 	}

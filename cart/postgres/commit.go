@@ -286,7 +286,8 @@ func (s *Store) planAndWriteLocked(ctx context.Context, c conn, all []*cartChang
 	if err != nil {
 		return nil, err
 	}
-	if left, err = confirmRows(ctx, c, plan.unchanged); err != nil {
+	left, err = confirmRows(ctx, c, plan.unchanged)
+	if err != nil {
 		return nil, err
 	}
 	for _, w := range plan.writes {
@@ -362,7 +363,8 @@ func (s *Store) writeLocked(ctx context.Context, c conn, writes []write) (writte
 		s.buf = crdt.AppendState(s.buf, w.state)
 		ids[i], states[i] = w.p.id[:], s.buf[start:] // stays valid if buf is reallocated
 		tags[i], labels[i] = w.expectedTag, stored.LabelOf(w.state)
-		if filed[i] = labels[i].Updated.Int64; !w.p.absent && s.hourly.tryAdd(w.p.id, now) {
+		filed[i] = labels[i].Updated.Int64
+		if !w.p.absent && s.hourly.tryAdd(w.p.id, now) {
 			filed[i] = startOfHour(filed[i])
 		}
 		w.checksum = int64(stored.Checksum(w.p.id, states[i]))

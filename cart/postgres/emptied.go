@@ -88,7 +88,8 @@ func acceptance() *Landmarks { return &Landmarks{Accepted: rand.Text()} }
 // inspect observes the database, updates the store's fingerprint, and returns the observation and the new fingerprint.
 func (s *Store) inspect(ctx context.Context, ids ...[]byte) (v *observation, current *Landmarks, err error) {
 	previous := s.Landmarks()
-	if v, err = s.observe(ctx, previous, ids); err != nil {
+	v, err = s.observe(ctx, previous, ids)
+	if err != nil {
 		return nil, nil, err
 	}
 	return v, s.adopt(previous, v), nil
@@ -141,7 +142,8 @@ func (v *observation) nextFingerprint(previous *Landmarks) *Landmarks {
 		current.Emptied, current.foreign = time.Time{}, true
 		return &current
 	case previous.lostIn(v):
-		if current = *previous; current.Emptied.IsZero() {
+		current = *previous
+		if current.Emptied.IsZero() {
 			current.Emptied = v.now
 		}
 	}

@@ -169,7 +169,8 @@ func TestForeignLandmarks(t *testing.T) {
 			if _, err := live.Accept(background); err != nil {
 				t.Fatal(err)
 			}
-			if wantEmptied(t, false, newcomer); newcomer.Landmarks().Foreign() {
+			wantEmptied(t, false, newcomer)
+			if newcomer.Landmarks().Foreign() {
 				t.Error("still foreign after the database was accepted")
 			}
 		})

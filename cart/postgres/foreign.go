@@ -65,7 +65,8 @@ func checkSchemaIsOurs(ctx context.Context, db *sql.DB) error {
 	} else if err != nil || version == 0 {
 		return err
 	}
-	if tables, err = readNamesakes(ctx, db); err != nil || tables["carts"] { // another node may just have migrated
+	tables, err = readNamesakes(ctx, db)
+	if err != nil || tables["carts"] { // another node may just have migrated
 		return err
 	}
 	// Version 1 with the lock table, which goose does not use by default, is what remains if the store's tables are dropped.

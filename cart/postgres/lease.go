@@ -10,7 +10,8 @@ import (
 
 // Lease implements [store.LeaseStore].
 func (s *Store) Lease(ctx context.Context) (record []byte, err error) {
-	if record, err = s.readNote(ctx, leaseNote); err != nil {
+	record, err = s.readNote(ctx, leaseNote)
+	if err != nil {
 		return nil, fmt.Errorf("postgres: read the lease: %w", err)
 	}
 	return record, nil
@@ -22,7 +23,8 @@ const skipStandby = "set_config('synchronous_commit', 'local', TRUE) IS NOT NULL
 // SwapLease implements [store.LeaseStore]. It does not wait for a synchronous standby, so that a standby's outage blocks
 // no more than it has to.
 func (s *Store) SwapLease(ctx context.Context, old, next []byte) (swapped bool, err error) {
-	if swapped, err = s.swapNote(ctx, leaseNote, old, next, skipStandby); err != nil {
+	swapped, err = s.swapNote(ctx, leaseNote, old, next, skipStandby)
+	if err != nil {
 		return false, fmt.Errorf("postgres: write the lease: %w", err)
 	}
 	return swapped, nil

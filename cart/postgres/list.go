@@ -54,7 +54,8 @@ func (s *Store) remainingUnlabeled(ctx context.Context) ([]snapshot, error) {
 	err := s.checkListable(ctx)
 	for begin := time.Now(); err == nil; {
 		var rows []snapshot
-		if rows, err = s.readSnapshots(ctx, selectUnlabeled, labelsPerStep); err != nil || len(rows) < labelsPerStep {
+		rows, err = s.readSnapshots(ctx, selectUnlabeled, labelsPerStep)
+		if err != nil || len(rows) < labelsPerStep {
 			return rows, err
 		}
 		if s.opts.ReadOnly || time.Since(begin) > stored.LabelWait {
@@ -115,7 +116,8 @@ func (s *Store) scanSnapshot(from pgx.CollectableRow) (r snapshot, err error) {
 		return r, err
 	}
 	copy(r.ID[:], id)
-	switch r.state, err = stored.Decode(r.ID, "snapshot", encoded, r.checksum, crdt.DecodeState); {
+	r.state, err = stored.Decode(r.ID, "snapshot", encoded, r.checksum, crdt.DecodeState)
+	switch {
 	case errors.Is(err, store.ErrNewer):
 		s.newer.Add(s.log, r.ID, err)
 	case err != nil:

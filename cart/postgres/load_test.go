@@ -234,7 +234,8 @@ func TestStandaloneNodesShareLoads(t *testing.T) {
 			id, _, written, err := nodes[0].Create(t.Context(), access, "EUR", add, store.Default)
 			for i := 1; i <= 10 && err == nil; i++ {
 				var shown *crdt.State
-				if shown, err = nodes[i%2].Read(t.Context(), id, access, nil); err != nil {
+				shown, err = nodes[i%2].Read(t.Context(), id, access, nil)
+				if err != nil {
 					break
 				}
 				if store.VersionHash(id, shown) != store.VersionHash(id, written.State) {

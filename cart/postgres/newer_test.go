@@ -62,7 +62,8 @@ func TestNewerRow(t *testing.T) {
 		t.Errorf("want the cart logged once and not as damaged, got: %s", logged)
 	}
 	putRow(t, url, b.id, crdt.AppendState(nil, later.state))
-	if s.recheck(background); s.Newer(b.id) {
+	s.recheck(background)
+	if s.Newer(b.id) {
 		t.Error("the cart is still reported as newer")
 	}
 	b.state = crdt.Join(b.state, later.state)

@@ -74,7 +74,8 @@ func (s *Store) swapNote(ctx context.Context, key noteKey, old, next []byte, con
 
 // CustomerKey returns the customer key that standalone nodes keep in the database, in the format of a key file, or nil.
 func (s *Store) CustomerKey(ctx context.Context) (text []byte, err error) {
-	if text, err = s.readNote(ctx, customerKeyNote); err != nil {
+	text, err = s.readNote(ctx, customerKeyNote)
+	if err != nil {
 		return nil, fmt.Errorf("postgres: read the customer key: %w", err)
 	}
 	return text, nil
@@ -82,7 +83,8 @@ func (s *Store) CustomerKey(ctx context.Context) (text []byte, err error) {
 
 // SwapCustomerKey stores a customer key if [Store.CustomerKey] still returns old, and reports whether it did.
 func (s *Store) SwapCustomerKey(ctx context.Context, old, next []byte) (swapped bool, err error) {
-	if swapped, err = s.swapNote(ctx, customerKeyNote, old, next, "TRUE"); err != nil {
+	swapped, err = s.swapNote(ctx, customerKeyNote, old, next, "TRUE")
+	if err != nil {
 		return false, fmt.Errorf("postgres: save the customer key: %w", err)
 	}
 	return swapped, nil
@@ -90,7 +92,8 @@ func (s *Store) SwapCustomerKey(ctx context.Context, old, next []byte) (swapped 
 
 // RegionsNote returns the note that any node last passed to [Store.PutRegionsNote], or nil.
 func (s *Store) RegionsNote(ctx context.Context) (note []byte, err error) {
-	if note, err = s.readNote(ctx, regionsNote); err != nil {
+	note, err = s.readNote(ctx, regionsNote)
+	if err != nil {
 		return nil, fmt.Errorf("postgres: read the regions note: %w", err)
 	}
 	return note, nil
@@ -106,7 +109,8 @@ func (s *Store) PutRegionsNote(ctx context.Context, note []byte) error {
 
 // LedgerNote returns the note that any node last passed to [Store.PutLedgerNote], or nil.
 func (s *Store) LedgerNote(ctx context.Context) (note []byte, err error) {
-	if note, err = s.readNote(ctx, ledgerNote); err != nil {
+	note, err = s.readNote(ctx, ledgerNote)
+	if err != nil {
 		return nil, fmt.Errorf("postgres: read the ledger note: %w", err)
 	}
 	return note, nil
@@ -122,7 +126,8 @@ func (s *Store) PutLedgerNote(ctx context.Context, note []byte) error {
 
 // PurgeTimers implements [store.PurgeTimerStore].
 func (s *Store) PurgeTimers(ctx context.Context) (timers []byte, err error) {
-	if timers, err = s.readNote(ctx, purgeTimersNote); err != nil {
+	timers, err = s.readNote(ctx, purgeTimersNote)
+	if err != nil {
 		return nil, fmt.Errorf("postgres: read the purge timers: %w", err)
 	}
 	return timers, nil

@@ -88,7 +88,8 @@ func TestBreaker(t *testing.T) {
 		if len(probed()) != n {
 			t.Error("the breaker probes while closed")
 		}
-		if generation, err = b.enter(); err != nil {
+		generation, err = b.enter()
+		if err != nil {
 			t.Fatal(err)
 		}
 

@@ -83,7 +83,8 @@ func newSizedPool(src *source, config *pgxpool.Config, opts Options, writes bool
 	}
 	config.PrepareConn = keepConn
 	var err error
-	if p.Pool, err = pgxpool.NewWithConfig(context.Background(), config); err != nil { // does not connect yet
+	p.Pool, err = pgxpool.NewWithConfig(context.Background(), config) // does not connect yet
+	if err != nil {
 		return nil, err
 	}
 	return p, nil

@@ -90,7 +90,8 @@ const restartToSwitch = "correct it, or restart the node to switch"
 func (s *source) rereadLocked() (_ *pgconn.Config, err error) {
 	url := s.url
 	if s.file != "" {
-		if url, err = ReadURLFile(s.file); err != nil {
+		url, err = ReadURLFile(s.file)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -159,7 +160,8 @@ func (s *source) accept(ctx context.Context, c *pgx.Conn) error {
 	if s.schema != "" && schema != s.schema {
 		return errOtherSchema
 	}
-	if s.schema = schema; schema != "" {
+	s.schema = schema
+	if schema != "" {
 		s.user = user
 	}
 	return nil

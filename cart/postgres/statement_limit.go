@@ -18,7 +18,8 @@ var maxStatementLimit = statementLimit{cartsPerStatement, bytesPerStatement}
 func (p statementLimit) fit(next []*cartChanges) int {
 	n, size := 1, next[0].size()
 	for ; n < min(len(next), p.carts); n++ {
-		if size += next[n].size(); size > p.bytes {
+		size += next[n].size()
+		if size > p.bytes {
 			break
 		}
 	}

@@ -156,11 +156,13 @@ func Open(ctx context.Context, url string, opts Options) (*Store, error) {
 }
 
 func (s *Store) open(ctx context.Context) (err error) {
-	if s.writers, err = newPool(s.source, s.opts, writers, true, s.opts.checkConnection); err != nil {
+	s.writers, err = newPool(s.source, s.opts, writers, true, s.opts.checkConnection)
+	if err != nil {
 		return err
 	}
 	s.reaper = newReaper(s.writers, s.opts)
-	if s.readers, err = newPool(s.source, s.opts, s.opts.Readers, false, s.identify); err != nil {
+	s.readers, err = newPool(s.source, s.opts, s.opts.Readers, false, s.identify)
+	if err != nil {
 		return err
 	}
 	err = s.setUp(ctx)

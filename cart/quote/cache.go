@@ -65,7 +65,8 @@ func (c *cache) find(id rules.ID, version uint64) (e *entry, found bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.trimLocked()
-	if e = c.entries[id]; e != nil && e.version == version {
+	e = c.entries[id]
+	if e != nil && e.version == version {
 		return e, true
 	}
 	c.removeLocked(id)

@@ -28,7 +28,8 @@ func TestCacheIsBounded(t *testing.T) {
 			t.Errorf("got %d entries, %d queued, of %d bytes", len(c.entries), c.queue.Len(), c.size)
 		}
 		time.Sleep(cacheTime)
-		if put(rules.ID{}, 0); len(c.entries) != 1 {
+		put(rules.ID{}, 0)
+		if len(c.entries) != 1 {
 			t.Errorf("%d entries are left, want 1", len(c.entries))
 		}
 	})
@@ -61,7 +62,8 @@ func TestCacheSharesACallUnlessItsRequestIsCanceled(t *testing.T) {
 		}
 		synctest.Wait()
 		cancel()
-		if requests.Wait(); calls != 1 {
+		requests.Wait()
+		if calls != 1 {
 			t.Errorf("got %d calls, want 1", calls)
 		}
 	})

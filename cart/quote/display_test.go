@@ -63,7 +63,8 @@ func priceOnly(sku string, amount int64) rules.Describe {
 var backEnd = cart.Access{Trusted: true}
 
 func (p *page) check(err error) {
-	if p.Helper(); err != nil {
+	p.Helper()
+	if err != nil {
 		p.Fatal(err)
 	}
 }
@@ -110,7 +111,8 @@ func TestQuoteReprices(t *testing.T) {
 			p.Errorf("the lifetime went from %v to %v", before, got)
 		}
 		version := p.view.Version()
-		if p.shows("A=1@140 B=2@200", "590", ""); p.view.Version() != version {
+		p.shows("A=1@140 B=2@200", "590", "")
+		if p.view.Version() != version {
 			p.Error("a quote without changes wrote to the cart")
 		}
 		if got, want := p.quotes.Stats(), (quote.Stats{Quotes: 3, CacheHits: 1, RepricedLines: 1}); got != want {

@@ -56,7 +56,8 @@ func (o *Opening) Price(ctx context.Context, state *rules.State, offer *rules.Vi
 		shopCtx, cancel := s.shopContext(ctx)
 		defer cancel()
 		var err error
-		if response, err = s.shop.Quote(shopCtx, Checkout, offer); err != nil {
+		response, err = s.shop.Quote(shopCtx, Checkout, offer)
+		if err != nil {
 			return unavailable(err)
 		}
 		s.cache.forget(o.request.id) // or the cart page would go back to the total that this one replaces

@@ -44,7 +44,8 @@ func TestAddressesAreNeverMixed(t *testing.T) {
 func TestAddressesAreClientData(t *testing.T) {
 	guest, customer, clock := beforeLogin(t)
 	before := textOf(guest.state)
-	if guest.do(shipTo(berlin)); textOf(guest.state) <= before {
+	guest.do(shipTo(berlin))
+	if textOf(guest.state) <= before {
 		t.Error("addresses do not count as text")
 	}
 	customer.do(shipTo(paris), Update{ShippingAddress: new(*Address), BillingAddress: new(*Address), ShippingOption: new(*string)})
@@ -55,7 +56,8 @@ func TestAddressesAreClientData(t *testing.T) {
 
 	clock.advance(CustomerTimeToLive + time.Hour)
 	wantDelivery(t, customer.editor().Now.Show(customer.state), Address{})
-	if customer.do(addN("A", 1)); bytes.Contains(crdt.AppendState(nil, customer.state), []byte("Berlin")) {
+	customer.do(addN("A", 1))
+	if bytes.Contains(crdt.AppendState(nil, customer.state), []byte("Berlin")) {
 		t.Error("the address outlived the cart's expiry")
 	}
 }

@@ -99,7 +99,8 @@ func (t *priceTable) find(sku, currency string) (found packedPrice, known bool) 
 		}
 		known = true
 		if string(o.currency) == currency {
-			if found = o; exact {
+			found = o
+			if exact {
 				break
 			}
 		}

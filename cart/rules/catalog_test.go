@@ -144,7 +144,8 @@ func TestCatalogSale(t *testing.T) {
 	now := func() time.Time { return began.Add(time.Duration(passed.Load()) * time.Second) }
 	c := create(t, shop{Now: now, Catalogue: func() *Catalogue { return sold }})
 	for _, want := range []string{"A=1 100 a;", "A=2 80 a;", "A=3 80 a;", "A=4 100 a;"} {
-		if c.do(addN("A", 1)); offers(c.read()) != want {
+		c.do(addN("A", 1))
+		if offers(c.read()) != want {
 			t.Errorf("got cart %s, want %s", offers(c.read()), want)
 		}
 		passed.Add(1)

@@ -154,7 +154,8 @@ func TestStateWithoutCheckpointIsBehindContext(t *testing.T) {
 	old := aged(fresh(t), 100, 0)
 	c := clientOf(t, shop{}, old)
 	x := c.echo(c.header(aged(old, 1, DefaultContextSize)))
-	if x.vv = nil; x.SeenBy(old) {
+	x.vv = nil
+	if x.SeenBy(old) {
 		t.Error("SeenBy = true for a state without the checkpoint")
 	}
 }

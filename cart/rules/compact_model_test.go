@@ -195,7 +195,8 @@ func (m *lifeModel) step() error {
 
 // background does what the nodes do without being asked.
 func (m *lifeModel) background() {
-	if m.partitioned = m.partitioned && m.IntN(25) != 0; !m.partitioned {
+	m.partitioned = m.partitioned && m.IntN(25) != 0
+	if !m.partitioned {
 		both := m.regions[0].learn(crdt.Join(m.regions[0].state, m.regions[1].state), m.regions[1])
 		m.regions = [2]version{both, both}
 	}

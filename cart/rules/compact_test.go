@@ -23,7 +23,8 @@ func (c *regular) visitUntilCompacted() (before *State) {
 	for range 2 * (cutoffAge + cutoffWait) {
 		before = c.state
 		c.now.advance(day)
-		if c.visit(); c.state.VV.Cutoff() != before.VV.Cutoff() {
+		c.visit()
+		if c.state.VV.Cutoff() != before.VV.Cutoff() {
 			return before
 		}
 	}
@@ -96,7 +97,8 @@ func TestCompactionWaits(t *testing.T) {
 		"the cart is merged":  func(c *regular) { c.amend(c.editor().MarkMerged(c.state, NewID())) },
 	} {
 		other := c.elsewhere()
-		if change(other); other.editor().Compact(other.state) != nil {
+		change(other)
+		if other.editor().Compact(other.state) != nil {
 			t.Errorf("the cart was compacted although %s", name)
 		}
 	}
@@ -149,13 +151,15 @@ func TestUndatedReplicasAreDroppedOnlyOnceOld(t *testing.T) {
 	undated := c.state
 	c.now.advance(2 * day)
 	c.replica = newReplicaID()
-	if c.amend(c.editor().Compact(c.state)); c.state.VV.Cutoff() == 0 || !Holds(c.state, guest) {
+	c.amend(c.editor().Compact(c.state))
+	if c.state.VV.Cutoff() == 0 || !Holds(c.state, guest) {
 		t.Fatalf("got the cutoff %d, want one that keeps the last guest", c.state.VV.Cutoff())
 	}
 	for range 3 {
 		c.visitUntilCompacted()
 	}
-	if c.state = crdt.Join(c.state, undated); c.state.VV.Has(guest.VV[0]) {
+	c.state = crdt.Join(c.state, undated)
+	if c.state.VV.Has(guest.VV[0]) {
 		t.Error("an undated replica was never dropped")
 	}
 	c.want("", 0)

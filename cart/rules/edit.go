@@ -36,7 +36,8 @@ func (e *edit) run(ctx context.Context, q *Request) (Outcome, error) {
 	}
 	var marked crdt.Operations
 	if mark != (OperationID{}) {
-		if marked, err = executed(e.state, mark, nil); err != nil {
+		marked, err = executed(e.state, mark, nil)
+		if err != nil {
 			return Outcome{}, err
 		}
 	}
@@ -65,7 +66,8 @@ func (e *edit) run(ctx context.Context, q *Request) (Outcome, error) {
 		}
 		at := &result.Steps[i]
 		key, _ := e.find(step.Command.target())
-		if at.Replayed = len(known[i]) > 0 || ids[i] != (OperationID{}) && slices.Contains(ids[:i], ids[i]); !at.Replayed {
+		at.Replayed = len(known[i]) > 0 || ids[i] != (OperationID{}) && slices.Contains(ids[:i], ids[i])
+		if !at.Replayed {
 			execute(i, step.Command, ids[i], q.stepKind(i))
 			for _, id := range ofGuests.twins(q, i) {
 				execute(i, Touch{}, id, kindTwin)

@@ -108,7 +108,8 @@ func (r *stepErrors) add(fault error, step int) {
 			return
 		}
 	}
-	if *r = append(*r, &StepError{Step: step, Err: fault}); n > 0 {
+	*r = append(*r, &StepError{Step: step, Err: fault})
+	if n > 0 {
 		(*r)[n-1].next = (*r)[n]
 	}
 }

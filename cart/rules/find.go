@@ -17,7 +17,8 @@ func (e *edit) find(r LineRef) (key string, line *crdt.Line) {
 		}
 		return key, e.state.Line(key)
 	case r.ID != (LineID{}):
-		if line = e.lineByID(r.ID); line != nil {
+		line = e.lineByID(r.ID)
+		if line != nil {
 			return line.Key, line
 		}
 	}

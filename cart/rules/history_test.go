@@ -52,7 +52,8 @@ func (c *regular) take(o Outcome, err error) *crdt.Delta {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	if c.state = o.State; o.Delta != nil {
+	c.state = o.State
+	if o.Delta != nil {
 		c.sent += len(crdt.AppendDelta(nil, o.Delta))
 	}
 	return o.Delta

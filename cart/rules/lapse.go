@@ -50,7 +50,8 @@ func lapsed(s *State) crdt.VV {
 	active := make(map[crdt.ReplicaID]bool)
 	for i := 1; i < len(notes); i++ {
 		later := notes[i-1].Stamp
-		if active[later.Dot.Replica] = true; between(notes[i].Stamp.At, later.At) > CustomerTimeToLive+activityPeriod {
+		active[later.Dot.Replica] = true
+		if between(notes[i].Stamp.At, later.At) > CustomerTimeToLive+activityPeriod {
 			return slices.DeleteFunc(slices.Clone(s.VV), func(last crdt.Dot) bool { return active[s.Adopter(last.Replica)] })
 		}
 	}

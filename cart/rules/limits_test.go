@@ -175,7 +175,8 @@ func TestLimits(t *testing.T) {
 				names += 20
 				_, err = c.try(Request{Steps: stepsOf([]Command{write(MetadataPatch{DropAll: true, Edits: edits(names, names+20, new("v")).Edits})})})
 			}
-			if wantReason(t, err, TooLarge); names < 10_000 || names > 12_000 {
+			wantReason(t, err, TooLarge)
+			if names < 10_000 || names > 12_000 {
 				t.Errorf("got the limit after %d names, want 10,000 to 12,000", names)
 			}
 			c.do(write(MetadataPatch{DropAll: true, Edits: edits(0, 20, new("v")).Edits}))

@@ -9,7 +9,8 @@ import "cartd/crdt"
 // Closed returns the cart that s was merged into, and false if s is in use. Unlike [MergedInto], it ignores the mark of
 // a customer cart that has expired since.
 func (m Moment) Closed(s *State) (into ID, ok bool) {
-	if into, ok = MergedInto(s); !ok || KindOf(s) != CustomerCart {
+	into, ok = MergedInto(s)
+	if !ok || KindOf(s) != CustomerCart {
 		return into, ok
 	}
 	if m.Dormant(s) {

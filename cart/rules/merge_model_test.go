@@ -92,7 +92,8 @@ func (o oracle) effect(seen actionSet, c Command, keyed bool) (d action) {
 	sum := o.sum(seen)
 	switch c := c.(type) {
 	case Add:
-		if d.units = c.Quantity; sum >= 0 {
+		d.units = c.Quantity
+		if sum >= 0 {
 			return d
 		}
 	case Set:
@@ -154,7 +155,8 @@ func (l login) did(region int, d action, made Outcome, err error) login {
 	if made.Delta == nil {
 		return l
 	}
-	if d.delta, err = crdt.DecodeDelta(crdt.AppendDelta(nil, made.Delta)); err != nil {
+	d.delta, err = crdt.DecodeDelta(crdt.AppendDelta(nil, made.Delta))
+	if err != nil {
 		panic(err)
 	}
 	d.carries |= 1 << len(l.oracle)

@@ -42,7 +42,8 @@ func TestMergeReport(t *testing.T) {
 		t.Errorf("unexpected customer cart: %+v", merged)
 	}
 	guest.state = applyDelta(guest.state, guest.editor().MarkMerged(guest.state, customer.id))
-	if customer.merge(guest); customer.state != merged {
+	customer.merge(guest)
+	if customer.state != merged {
 		t.Error("a merge without new events changed the cart")
 	}
 }
@@ -138,7 +139,8 @@ func TestMergeTakesTheCurrentCatalogPrice(t *testing.T) {
 					guest.shop.Catalogue = selling(t, map[string]int64{"A": amount})
 					customer.shop.Catalogue = guest.shop.Catalogue
 				}
-				if setPrice(1400); guestFirst {
+				setPrice(1400)
+				if guestFirst {
 					test.shop(guest, customer, setPrice)
 				} else {
 					test.shop(customer, guest, setPrice)
@@ -253,7 +255,8 @@ func TestDormantCart(t *testing.T) {
 	_, customer, now := beforeLogin(t)
 	customer.do(addN("A", 1), PutCode{"X"}, Update{Email: new(new("ann@example.com"))})
 	old := customer.state
-	if now.advance(CustomerTimeToLive - time.Second); customer.editor().Now.Show(old) != old {
+	now.advance(CustomerTimeToLive - time.Second)
+	if customer.editor().Now.Show(old) != old {
 		t.Error("the cart is shown empty before it expires")
 	}
 	now.advance(3 * TimeToPurge)
@@ -271,7 +274,8 @@ func TestDormantCart(t *testing.T) {
 	customer.request(Request{IfMatch: []uint64{Version(shown)}, Steps: stepsOf([]Command{addN("B", 1)})})
 	customer.state = crdt.Join(crdt.Join(customer.state, old), swept)
 	customer.want("B=1")
-	if customer.do(Clear{}); purged(customer.state, 2*CustomerTimeToLive) {
+	customer.do(Clear{})
+	if purged(customer.state, 2*CustomerTimeToLive) {
 		t.Error("an old sweep allowed a purge after the next expiry")
 	}
 }

@@ -76,7 +76,8 @@ func (r *reordering) putBack(moved []int, n int) bool {
 			if r.left <= 0 {
 				return false
 			}
-			if move(lines, to-1, to); r.putBack(moved[1:], n-1) {
+			move(lines, to-1, to)
+			if r.putBack(moved[1:], n-1) {
 				return true
 			}
 		}

@@ -32,7 +32,8 @@ func (c *client) sell(claim Claim) {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	if c.state = applyDelta(c.state, d); c.editor().ClearSale(c.state, claim) != nil {
+	c.state = applyDelta(c.state, d)
+	if c.editor().ClearSale(c.state, claim) != nil {
 		c.t.Error("clearing twice created a second event")
 	}
 }

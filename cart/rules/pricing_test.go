@@ -80,7 +80,8 @@ func TestQuantityChangesAtTheOldPrice(t *testing.T) {
 				sold := tc.before
 				c := create(t, shop{Catalogue: func() *Catalogue { return sold }})
 				c.backEnd(Add{bySKU("A"), 5, priced(tc.price, "EUR", "a")})
-				if sold = tc.now; want == "" {
+				sold = tc.now
+				if want == "" {
 					c.wantRejected(Invalid, change)
 					c.backEnd(change)
 				} else if got := offers(c.do(change).State); got != want {

@@ -139,7 +139,8 @@ func surplusOf(records crdt.Operations, early func(crdt.Operation) bool) map[boo
 			if hasGeneratedKey(o) != byNode {
 				continue
 			}
-			if n++; o.Spent && early(o) {
+			n++
+			if o.Spent && early(o) {
 				times = append(times, o.At)
 			}
 		}
@@ -212,7 +213,8 @@ func replays(state *State, steps []Step, ids []OperationID) (known []crdt.Operat
 	all = len(ids) > 0
 	for i, id := range ids {
 		if id != (OperationID{}) {
-			if known[i], err = executed(state, id, ids[:i]); err != nil {
+			known[i], err = executed(state, id, ids[:i])
+			if err != nil {
 				if steps[i].Key != "" { // otherwise the error concerns the request's key, not this step
 					err = inStep(err, i)
 				}

@@ -43,7 +43,8 @@ func (c Catalogs) Check(s *State, texts bool) (check PriceCheck) {
 			continue
 		}
 		amount, priced := priceOf(l.Registers)
-		if check.count(quantity, amount); !priced {
+		check.count(quantity, amount)
+		if !priced {
 			check.Unpriced = append(check.Unpriced, lineViewOf(l, quantity))
 		}
 		if fixedPrice(l.Registers) {

@@ -111,7 +111,8 @@ func (t *Tally) moveTo(s *State) {
 func (t *Tally) update(s *State) (done bool) {
 	left := MaxOperations
 	for was, is := range crdt.ChangedLines(t.state, s) {
-		if left--; left < 0 {
+		left--
+		if left < 0 {
 			return false
 		}
 		if present(t.state, was) {

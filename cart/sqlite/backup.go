@@ -77,7 +77,8 @@ func backup(ctx context.Context, dir, file string, extras Extras) (saved Saved, 
 	if err := extras.addTo(ctx, f.Name()); err != nil {
 		return saved, err
 	}
-	if saved, err = checkBackup(ctx, f.Name(), extras); errors.Is(err, store.ErrNewer) {
+	saved, err = checkBackup(ctx, f.Name(), extras)
+	if errors.Is(err, store.ErrNewer) {
 		return saved, err
 	} else if err != nil {
 		return saved, fmt.Errorf("the copy failed verification: %w", err)
@@ -260,7 +261,8 @@ func (s *Store) openBackup(ctx context.Context, file string) (err error) {
 	if log, err := os.Stat(file + "-wal"); err == nil && log.Size() > 0 {
 		return errors.New("the file has a write-ahead log, so it is a node's store and not a backup; run cartd backup on its directory and use the result")
 	}
-	if s.scratch, err = os.MkdirTemp("", "cartd-backup-*"); err != nil {
+	s.scratch, err = os.MkdirTemp("", "cartd-backup-*")
+	if err != nil {
 		return err
 	}
 	copied := filepath.Join(s.scratch, databaseName)

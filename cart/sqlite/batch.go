@@ -56,11 +56,13 @@ func decodeBatch(b []byte, each func(change)) error {
 		}
 		c := change{id: rules.ID(b[:16])}
 		length := binary.LittleEndian.Uint32(b[16:])
-		if b = b[batchOverhead:]; uint64(length) > uint64(len(b)) {
+		b = b[batchOverhead:]
+		if uint64(length) > uint64(len(b)) {
 			return fmt.Errorf("%w: delta of %d bytes, but only %d remain", errMalformedBatch, length, len(b))
 		}
 		var err error
-		if c.delta, err = crdt.DecodeDelta(b[:length]); err != nil {
+		c.delta, err = crdt.DecodeDelta(b[:length])
+		if err != nil {
 			return fmt.Errorf("%w: cart %v: %w", errMalformedBatch, c.id, err)
 		}
 		b = b[length:]

@@ -52,7 +52,8 @@ func readFiles(dir string, read func(name string) ([]byte, error)) (contents [2]
 		}
 		var files [2][]byte
 		for i := range files {
-			if files[i], err = read(journalName(dir, i)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			files[i], err = read(journalName(dir, i))
+			if err != nil && !errors.Is(err, fs.ErrNotExist) {
 				return contents, err
 			}
 		}

@@ -48,7 +48,8 @@ func (s *Store) list(ctx context.Context, q store.Query) ([]store.Listed, *store
 		},
 		Load: func(id rules.ID) (*crdt.State, error) { return s.loadListed(ctx, read, id, pending[id]) },
 	}
-	if l.Unindexed, err = positionsOf(pending, q.Kind, l.Load); err != nil {
+	l.Unindexed, err = positionsOf(pending, q.Kind, l.Load)
+	if err != nil {
 		return nil, nil, err
 	}
 	return l.Page(q)
@@ -74,7 +75,8 @@ func positionsOf(pending map[rules.ID]entry, kind rules.Kind, load func(rules.ID
 	for id, e := range pending {
 		state := e.state
 		if len(e.deltas) > 0 {
-			if state, err = load(id); err != nil {
+			state, err = load(id)
+			if err != nil {
 				return nil, err
 			}
 		}

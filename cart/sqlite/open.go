@@ -100,7 +100,8 @@ func fileURI(path string, q url.Values) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if path = filepath.ToSlash(path); path[0] != '/' {
+	path = filepath.ToSlash(path)
+	if path[0] != '/' {
 		path = "/" + path // a Windows path with a drive letter
 	}
 	return (&url.URL{Scheme: "file", Path: path, RawQuery: q.Encode()}).String(), nil

@@ -299,11 +299,13 @@ type orders struct {
 func (h *orders) open() {
 	var err error
 	if h.dir == "" {
-		if h.dir, err = os.MkdirTemp(h.root, ""); err != nil {
+		h.dir, err = os.MkdirTemp(h.root, "")
+		if err != nil {
 			h.t.Fatal(err)
 		}
 	}
-	if h.s, err = Open(background, h.dir, Options{SnapshotEvery: 24 * time.Hour}); err != nil {
+	h.s, err = Open(background, h.dir, Options{SnapshotEvery: 24 * time.Hour})
+	if err != nil {
 		h.t.Fatal(err)
 	}
 }
@@ -321,7 +323,8 @@ func (h *orders) act() {
 		crashed := h.s
 		from := h.dir
 		h.dir = ""
-		if h.dir, err = os.MkdirTemp(h.root, ""); err == nil {
+		h.dir, err = os.MkdirTemp(h.root, "")
+		if err == nil {
 			err = os.CopyFS(h.dir, os.DirFS(from))
 		}
 		_ = crashed.Close()

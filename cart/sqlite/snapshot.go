@@ -66,7 +66,8 @@ func (b *writer) open(ctx context.Context) (err error) {
 	if _, err := b.db.ExecContext(ctx, createReviews); err != nil {
 		return err
 	}
-	if b.conn, err = b.db.Conn(ctx); err != nil {
+	b.conn, err = b.db.Conn(ctx)
+	if err != nil {
 		return err
 	}
 	for stmt, text := range map[**sql.Stmt]string{
@@ -85,7 +86,8 @@ func (b *writer) open(ctx context.Context) (err error) {
 		&b.truncate: "DELETE FROM journal",
 		&b.purge:    "DELETE FROM carts WHERE id = ? AND expires_at < ?",
 	} {
-		if *stmt, err = b.conn.PrepareContext(ctx, text); err != nil { //nolint:sqlclosecheck // closed by writer.close
+		*stmt, err = b.conn.PrepareContext(ctx, text) //nolint:sqlclosecheck // closed by writer.close
+		if err != nil {
 			return fmt.Errorf("prepare %q: %w", text, err)
 		}
 		b.statements = append(b.statements, *stmt)
@@ -201,7 +203,8 @@ func (s *Store) rotateJournal() (end int64, size journalSize, err error) {
 	s.mu.Lock()
 	size = s.unsaved
 	s.mu.Unlock()
-	if end = s.journal.last; end != s.covered {
+	end = s.journal.last
+	if end != s.covered {
 		err = s.journal.rotate()
 	}
 	if err != nil {
@@ -240,7 +243,8 @@ func (s *Store) snapshotLocked(ids []rules.ID) (left []rules.ID, err error) {
 				writes = append(writes, w)
 			}
 		}
-		if ids, err = s.writeLocked(writes); err != nil || len(ids) == 0 {
+		ids, err = s.writeLocked(writes)
+		if err != nil || len(ids) == 0 {
 			return left, err
 		}
 	}

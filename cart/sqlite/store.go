@@ -139,16 +139,20 @@ func (s *Store) open(ctx context.Context, dir string) (err error) {
 	if err := createDirectory(dir); err != nil {
 		return err
 	}
-	if s.lock, err = lockFile(filepath.Join(dir, lockName)); err != nil {
+	s.lock, err = lockFile(filepath.Join(dir, lockName))
+	if err != nil {
 		return err
 	}
-	if s.writer, err = openWriter(ctx, dir); err != nil {
+	s.writer, err = openWriter(ctx, dir)
+	if err != nil {
 		return err
 	}
-	if s.readers, err = connect(dir, true, s.opts.Readers); err != nil {
+	s.readers, err = connect(dir, true, s.opts.Readers)
+	if err != nil {
 		return err
 	}
-	if s.load, err = s.readers.PrepareContext(ctx, selectRow); err != nil {
+	s.load, err = s.readers.PrepareContext(ctx, selectRow)
+	if err != nil {
 		return err
 	}
 	return s.replay(ctx, dir)
@@ -266,7 +270,8 @@ func (s *Store) Commit(ctx context.Context, changes []store.Change) error {
 		}
 		b = appendChange(b, changes[i].ID, d)
 	}
-	if s.frame = b; cap(b) > maxKeptBatch {
+	s.frame = b
+	if cap(b) > maxKeptBatch {
 		s.frame = nil
 	}
 	switch err := s.journal.append(b); {

@@ -17,7 +17,8 @@ type Wrapper interface {
 // As returns the first store that implements the optional interface T, starting at s and following [Wrapper].
 func As[T any](s Store) (capability T, ok bool) {
 	for {
-		if capability, ok = s.(T); ok {
+		capability, ok = s.(T)
+		if ok {
 			return capability, true
 		}
 		wrapper, ok := s.(Wrapper)

@@ -125,7 +125,8 @@ func tombstones(t *testing.T, db Database) {
 	for i := range rules.Currencies() {
 		a := newAuthor(rules.NewID(), nil)
 		c := a.erase(t)
-		if c.New = true; i%2 == 1 {
+		c.New = true
+		if i%2 == 1 {
 			c = deltaOnly(c)
 		}
 		authors, changes = append(authors, a), append(changes, c)

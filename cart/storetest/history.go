@@ -124,7 +124,8 @@ func (h *history) commit(t *rapid.T) {
 			continue
 		}
 		var err error
-		if h.committed[c.ID], err = h.committed[c.ID].Apply(c.Delta); err != nil {
+		h.committed[c.ID], err = h.committed[c.ID].Apply(c.Delta)
+		if err != nil {
 			t.Fatalf("bug in the suite: it committed a delta without its base: %v", err)
 		}
 	}

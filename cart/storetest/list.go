@@ -38,7 +38,8 @@ func listAll(tb TB, s store.Store, q store.Query) (all []store.Listed) {
 		if err != nil || len(page) > q.Limit || next != nil && len(page) < q.Limit {
 			tb.Fatalf("list %+v: got %d carts, next position %v, error %v", q, len(page), next, err)
 		}
-		if all, q.After = append(all, page...), next; next == nil {
+		all, q.After = append(all, page...), next
+		if next == nil {
 			return all
 		}
 	}
@@ -91,7 +92,8 @@ func list(t *testing.T, db Database) {
 	for i := range 120 {
 		a := newAuthor(rules.NewID(), nil)
 		at := start.Add(time.Duration(i%11) * time.Millisecond)
-		if authors = append(authors, a); i%3 == 0 {
+		authors = append(authors, a)
+		if i%3 == 0 {
 			changes = append(changes, a.beginCustomer(t, at, "apples"))
 		} else {
 			changes = append(changes, a.beginGuest(t, at, "pears"))
@@ -136,7 +138,8 @@ func listDuringWrites(t *testing.T, db Database) {
 	seen := make(map[rules.ID]int)
 	for i := range carts {
 		a := newAuthor(rules.NewID(), nil)
-		if changes = append(changes, a.beginGuest(t, start.Add(time.Duration(i/7)*time.Second), "apples")); i%10 == 0 {
+		changes = append(changes, a.beginGuest(t, start.Add(time.Duration(i/7)*time.Second), "apples"))
+		if i%10 == 0 {
 			busy = append(busy, a)
 		} else {
 			seen[a.id] = 0

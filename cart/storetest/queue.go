@@ -27,7 +27,8 @@ func newQueueTest(t *testing.T, db Database) *queueTest {
 func (q *queueTest) open() {
 	q.store = open(q.T, q.db)
 	var ok bool
-	if q.ReviewQueues, ok = q.store.(store.ReviewQueues); !ok {
+	q.ReviewQueues, ok = q.store.(store.ReviewQueues)
+	if !ok {
 		q.Skip("the store does not implement store.ReviewQueues")
 	}
 }

@@ -58,7 +58,8 @@ var errSides = errors.New("compare needs old results and new ones, as in: cartlo
 // paths before "--".
 func readSides(paths []string, dash int, w io.Writer) (rounds result.Rounds, err error) {
 	if len(paths) == 1 {
-		if rounds, err = result.Read(paths[0]); err != nil || len(rounds.Against) == 0 {
+		rounds, err = result.Read(paths[0])
+		if err != nil || len(rounds.Against) == 0 {
 			return rounds, errors.Join(err, errSides)
 		}
 		nameSides(w, rounds.Runs[0].Targets, rounds.Against[0].Targets)
@@ -73,7 +74,8 @@ func readSides(paths []string, dash int, w io.Writer) (rounds result.Rounds, err
 	if dash == 0 || dash == len(paths) {
 		return rounds, errSides
 	}
-	if rounds.Runs, err = result.ReadRuns(paths[:dash]); err == nil {
+	rounds.Runs, err = result.ReadRuns(paths[:dash])
+	if err == nil {
 		rounds.Against, err = result.ReadRuns(paths[dash:])
 	}
 	if err != nil {
@@ -120,7 +122,8 @@ func printComparison(rounds result.Rounds, thresholds []compare.Threshold, w io.
 	var reasons []string
 	for _, t := range thresholds {
 		said, why := c.Judge(t)
-		if worst = max(worst, said); said == compare.Passed {
+		worst = max(worst, said)
+		if said == compare.Passed {
 			fmt.Fprintln(w, why)
 		} else {
 			reasons = append(reasons, why)

@@ -35,7 +35,8 @@ func TestFindMaxCommand(t *testing.T) {
 		}
 		return r.URL.Path != "/v1/carts"
 	}
-	if code, printed = find("--from", "4"); code != exitWrong || !strings.Contains(printed, "does not hold at any rate") {
+	code, printed = find("--from", "4")
+	if code != exitWrong || !strings.Contains(printed, "does not hold at any rate") {
 		t.Errorf("exit code %d: %s", code, printed)
 	}
 }

@@ -44,14 +44,17 @@ func (f *serverFlags) usageFlags(flags *pflag.FlagSet) {
 // be a pipe.
 func (f *serverFlags) engine(stderr io.Writer) (e meter.Engine, err error) {
 	e.Stderr, e.Servers.HTTP2 = stderr, f.http2
-	if e.Servers.Regions, err = endpoint.ParseTargets("--target", f.targets); err != nil {
+	e.Servers.Regions, err = endpoint.ParseTargets("--target", f.targets)
+	if err != nil {
 		return e, err
 	}
-	if e.Servers.Fields, err = endpoint.ParseHeaders(f.headers); err != nil {
+	e.Servers.Fields, err = endpoint.ParseHeaders(f.headers)
+	if err != nil {
 		return e, err
 	}
 	if f.caFile != "" {
-		if e.Servers.Roots, err = endpoint.ReadRoots(f.caFile); err != nil {
+		e.Servers.Roots, err = endpoint.ReadRoots(f.caFile)
+		if err != nil {
 			return e, fmt.Errorf("--ca-file: %w", err)
 		}
 	}

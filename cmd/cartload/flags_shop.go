@@ -83,12 +83,14 @@ func (f *loadFlags) checkShop(regions []string) (err error) {
 	if errors.Join(bad[:]...) != nil || o.MinLines < 1 || o.MinLines > o.MaxLines || o.MaxLines > min(1000, o.Products) {
 		return fmt.Errorf("--cart-lines %q must be a number or range such as 5 or 1-20, from 1 to 1000 and at most --products", f.cartLines)
 	}
-	if o.Mix, err = shop.ParseWeights(f.mix, result.KindNames[:result.Create]); err != nil {
+	o.Mix, err = shop.ParseWeights(f.mix, result.KindNames[:result.Create])
+	if err != nil {
 		return fmt.Errorf("--mix: %w", err)
 	}
 	o.Weights = slices.Repeat([]float64{1}, len(regions))
 	if f.weights != "" {
-		if o.Weights, err = shop.ParseWeights(f.weights, regions); err != nil {
+		o.Weights, err = shop.ParseWeights(f.weights, regions)
+		if err != nil {
 			return fmt.Errorf("--weights: %w", err)
 		}
 	}

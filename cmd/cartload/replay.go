@@ -127,7 +127,8 @@ func (f *replayFlags) check() (conditions []result.Condition, err error) {
 		return nil, fmt.Errorf("--converge %s must not be negative", f.Converge)
 	}
 	if f.rateText != "" {
-		if f.Rate, err = driver.ParseRate(f.rateText); err != nil || f.Rate == 0 {
+		f.Rate, err = driver.ParseRate(f.rateText)
+		if err != nil || f.Rate == 0 {
 			return nil, fmt.Errorf("--rate %q must be a rate above 0, such as 200 or 1.5k", f.rateText)
 		}
 	}
@@ -137,7 +138,8 @@ func (f *replayFlags) check() (conditions []result.Condition, err error) {
 	if slices.Contains(f.Files, f.out.csv) {
 		return nil, fmt.Errorf("--csv %s would overwrite an input file", f.out.csv)
 	}
-	if conditions, err = parseAsserts(f.asserts, false, nil); err != nil {
+	conditions, err = parseAsserts(f.asserts, false, nil)
+	if err != nil {
 		return nil, err
 	}
 	return conditions, meter.CheckLogs(f.logs)

@@ -50,7 +50,8 @@ func (r *regional) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 		fakecart.WriteProblem(w, http.StatusTeapot, "of-another-region")
 		return
 	case q.Method == http.MethodGet && !r.own[c.ID]:
-		if r.reads[c.ID]++; r.reads[c.ID] == 1 {
+		r.reads[c.ID]++
+		if r.reads[c.ID] == 1 {
 			fakecart.WriteProblem(w, http.StatusNotFound, "cart-not-found")
 			return
 		}

@@ -90,7 +90,8 @@ func TestVerifierCatches(t *testing.T) {
 		return func(f *fakecart.Server) {
 			n := 0
 			f.Execute = func(command func()) {
-				if n++; n == 3 {
+				n++
+				if n == 3 {
 					wrong(command)
 				} else {
 					command()
@@ -337,7 +338,8 @@ func TestReplayAtARate(t *testing.T) {
 	if content, err := os.ReadFile(log); err != nil || !strings.Contains(string(content), ",200,") {
 		t.Errorf("%v: %s", err, content)
 	}
-	if code, _, printed = replayFile(t.Context(), t, oneInvoice, "--target", url, "--assert", "max<1ns"); code != exitWrong || !strings.Contains(printed, "cartload: max<1ns: measured") {
+	code, _, printed = replayFile(t.Context(), t, oneInvoice, "--target", url, "--assert", "max<1ns")
+	if code != exitWrong || !strings.Contains(printed, "cartload: max<1ns: measured") {
 		t.Errorf("exit code %d: %s", code, printed)
 	}
 	path := filepath.Join(t.TempDir(), "result.json")

@@ -153,7 +153,8 @@ func (f *runFlags) plan(stderr io.Writer) (*plan, error) {
 	} else if f.count > 0 {
 		p.load.Schedule = p.load.Schedule.First(f.count)
 	}
-	if p.conditions, err = parseAsserts(f.asserts, f.verify, f.server.targets); err != nil {
+	p.conditions, err = parseAsserts(f.asserts, f.verify, f.server.targets)
+	if err != nil {
 		return nil, err
 	}
 	if f.earlyStop {
@@ -202,14 +203,16 @@ func (p *plan) runOnce(ctx context.Context, g *shop.Generator, files *meter.Logs
 	}
 	var w *verify.Verifier
 	if p.verify {
-		if w, err = verify.Start(ctx, g.Servers, besideLoad(p.options.Seed)); err != nil {
+		w, err = verify.Start(ctx, g.Servers, besideLoad(p.options.Seed))
+		if err != nil {
 			return nil, err
 		}
 		defer w.Stop()
 		g.Lags = w.Lags
 	}
 	g.Logs = files
-	if r, err = g.Run(ctx, p.load); w != nil && err == nil {
+	r, err = g.Run(ctx, p.load)
+	if w != nil && err == nil {
 		r.Verification, err = w.Audit(ctx)
 	}
 	r.Setup["warm-up"], r.Setup["verify"] = p.warmUp.String(), strconv.FormatBool(p.verify)

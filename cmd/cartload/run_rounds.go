@@ -43,14 +43,16 @@ func (p *plan) checkRounds() (err error) {
 		return nil
 	}
 	p.rounds = cmp.Or(p.rounds, 5)
-	if p.thresholds, err = compare.ParseThresholds(p.failIf); err != nil {
+	p.thresholds, err = compare.ParseThresholds(p.failIf)
+	if err != nil {
 		return fmt.Errorf("--fail-if: %w", err)
 	}
 	for i, target := range p.against {
 		p.against[i] = withScheme(target)
 	}
 	other := p.sides[0]
-	if other.Servers.Regions, err = endpoint.ParseTargets("--against", p.against); err != nil {
+	other.Servers.Regions, err = endpoint.ParseTargets("--against", p.against)
+	if err != nil {
 		return err
 	}
 	if len(other.Servers.Regions) != len(p.sides[0].Servers.Regions) {

@@ -243,11 +243,13 @@ func TestRunThatCannotBegin(t *testing.T) {
 		fakecart.WriteProblem(w, http.StatusTooManyRequests, "rate-limited")
 		return true
 	}
-	if code, _, printed = runLoad(t.Context(), t, "--target", url); code != exitFailed || !strings.Contains(printed, "--rate-limit 0") {
+	code, _, printed = runLoad(t.Context(), t, "--target", url)
+	if code != exitFailed || !strings.Contains(printed, "--rate-limit 0") {
 		t.Errorf("exit code %d: %s", code, printed)
 	}
 	shop.respond = func(http.ResponseWriter, *http.Request) bool { return true }
-	if code, _, printed = runLoad(t.Context(), t, "--target", url); code != exitFailed || !strings.Contains(printed, "is it cartd?") {
+	code, _, printed = runLoad(t.Context(), t, "--target", url)
+	if code != exitFailed || !strings.Contains(printed, "is it cartd?") {
 		t.Errorf("exit code %d: %s", code, printed)
 	}
 }

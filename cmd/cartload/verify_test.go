@@ -178,10 +178,12 @@ func TestConvergenceLag(t *testing.T) {
 	if code != exitOK || v.Lag == nil || v.Lag.FromAnswer.Count == 0 || v.Lag.Unseen != 0 || v.Lag.FromSend.Max == 0 || !strings.Contains(printed, "in another region") {
 		t.Errorf("exit code %d, %+v: %s", code, v.Lag, printed)
 	}
-	if code, _, printed = runVerify(t, append(asTwoTargets(url), "--writes", testutil.Size("250", "500"), "--assert", "lag.max<1ns")...); code != exitWrong || !strings.Contains(printed, "cartload: lag.max<1ns: measured ") {
+	code, _, printed = runVerify(t, append(asTwoTargets(url), "--writes", testutil.Size("250", "500"), "--assert", "lag.max<1ns")...)
+	if code != exitWrong || !strings.Contains(printed, "cartload: lag.max<1ns: measured ") {
 		t.Errorf("exit code %d: %s", code, printed)
 	}
-	if code, v, printed = runVerify(t, "--target", url, "--writes", "50"); code != exitOK || v.Lag != nil || !strings.Contains(printed, "not measured") {
+	code, v, printed = runVerify(t, "--target", url, "--writes", "50")
+	if code != exitOK || v.Lag != nil || !strings.Contains(printed, "not measured") {
 		t.Errorf("exit code %d: %s", code, printed)
 	}
 

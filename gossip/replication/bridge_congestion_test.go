@@ -88,7 +88,8 @@ func newJoinScenario(t *testing.T, o joinSetup) *joinScenario {
 	small, large := make([]byte, 900), make([]byte, 1_000_000)
 	for n := range o.carts {
 		id := cartID(n)
-		if j.paddings[id] = small; n < o.large {
+		j.paddings[id] = small
+		if n < o.large {
 			j.paddings[id] = large
 		}
 		j.ids, j.bytes = append(j.ids, id), j.bytes+len(vector{}.encode())+len(j.paddings[id])
@@ -111,7 +112,8 @@ func (j *joinScenario) fill(within time.Duration, meanwhile func()) (took time.D
 	for slices.ContainsFunc(j.in("ap"), func(a *testNode) bool { return !a.SyncedAbroad() }) {
 		meanwhile()
 		j.run(100 * time.Millisecond)
-		if took = j.now.Sub(j.began); took > within {
+		took = j.now.Sub(j.began)
+		if took > within {
 			j.t.Fatalf("not in sync after %v: %d of %d carts; sent %d bytes for %d bytes of states; %d links closed",
 				took, len(j.in("ap")[0].carts.carts), len(j.ids), j.outbound.bytes, j.bytes, j.linksClosed)
 		}
@@ -239,7 +241,8 @@ func TestSlowLinkWithWireVersion1(t *testing.T) {
 		r.header(&header{wire: 1})
 		for len(r.Rest()) > 0 {
 			var it item
-			if r.item(&it); it.kind > kindReceipt || it.kind == kindPart && it.n <= maxPiece {
+			r.item(&it)
+			if it.kind > kindReceipt || it.kind == kindPart && it.n <= maxPiece {
 				t.Fatalf("item of kind %d with n=%d is not valid in wire version 1", it.kind, it.n)
 			}
 			if it.kind != kindPart {

@@ -86,7 +86,8 @@ func (o *outbox) dequeue(from lane) {
 	o.bytes -= q.size() - q.taken
 	if q.state {
 		_, id := identity(q.encoded)
-		if o.lanes.states[id]--; o.lanes.states[id] == 0 {
+		o.lanes.states[id]--
+		if o.lanes.states[id] == 0 {
 			delete(o.lanes.states, id)
 		}
 	}
@@ -134,7 +135,8 @@ func (o *outbox) promote() bool {
 	e.thisLinkOnly = from != laneChanges || size < len(q.encoded)
 	o.entries.push(e)
 	o.bytes += e.size() - size
-	if q.taken += size; q.taken == len(q.encoded) {
+	q.taken += size
+	if q.taken == len(q.encoded) {
 		o.dequeue(from)
 	}
 	return true

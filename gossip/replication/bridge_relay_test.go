@@ -792,7 +792,8 @@ func (f *faultyRegions) write(n int, crosses bool) {
 	for range n {
 		a := f.any("author")
 		id := cartID(rapid.IntRange(0, 60).Draw(f.r, "cart"))
-		if f.ids = append(f.ids, id); crosses {
+		f.ids = append(f.ids, id)
+		if crosses {
 			a.cross(id)
 		} else {
 			a.change(id)
@@ -876,7 +877,8 @@ func TestRemoteLinkNeedsTwoBridges(t *testing.T) {
 	c.Mark(cartID(1), []byte("mark"))
 	frame, _ := c.Next(2, nil)
 	r := newReader(frame)
-	if r.header(&header{wire: MaxWire}); r.Err() != nil || len(r.Rest()) > 0 {
+	r.header(&header{wire: MaxWire})
+	if r.Err() != nil || len(r.Rest()) > 0 {
 		t.Errorf("got a frame of %d bytes with %d bytes of items and error %v, want only a header", len(frame), len(r.Rest()), r.Err())
 	}
 	b := appendHeader(nil, &header{seq: 1})

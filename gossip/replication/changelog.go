@@ -128,7 +128,8 @@ func (b bulletin) has(topic string) bool {
 
 // with returns b with a single announcement of topic if present is set, and otherwise with none.
 func (b bulletin) with(topic string, present bool) bulletin {
-	if b.entries = slices.DeleteFunc(b.entries, func(a Announcement) bool { return a.Topic == topic }); present {
+	b.entries = slices.DeleteFunc(b.entries, func(a Announcement) bool { return a.Topic == topic })
+	if present {
 		b.entries = append(b.entries, Announcement{Topic: topic})
 	}
 	return b

@@ -228,7 +228,8 @@ func TestQueries(t *testing.T) {
 	ask := func(region string, meanwhile func()) (response string) {
 		answers := 0
 		s.nonBridge().QueryRegion(region, []byte("hello"), func(b []byte, ok bool) {
-			if answers++; ok {
+			answers++
+			if ok {
 				response = string(b)
 			}
 		})

@@ -235,7 +235,8 @@ func (s *testCluster) next(end time.Time) time.Time {
 	soonest := s.now.Add(time.Duration(10-s.now.UnixMilli()%10) * time.Millisecond) // the next tick
 	for _, a := range s.nodes {
 		for _, at := range a.wakeAt {
-			if at = at.Add(time.Millisecond - 1).Truncate(time.Millisecond); at.After(s.now) && at.Before(soonest) {
+			at = at.Add(time.Millisecond - 1).Truncate(time.Millisecond)
+			if at.After(s.now) && at.Before(soonest) {
 				soonest = at
 			}
 		}

@@ -105,7 +105,8 @@ func (r *reader) header(h *header) {
 		last = next
 	}
 	h.draining = r.Bool()
-	if h.uptime, h.clockStepped = 0, false; h.hasClockInfo() {
+	h.uptime, h.clockStepped = 0, false
+	if h.hasClockInfo() {
 		h.uptime, h.clockStepped = r.Uint(), r.Bool()
 	}
 	if (h.seq == 0) != (len(r.Rest()) == 0) && r.Err() == nil {

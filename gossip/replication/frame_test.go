@@ -23,7 +23,8 @@ func decodeFrame(b []byte) (h header, items []item, err error) {
 	r.header(&h)
 	for r.Err() == nil && len(r.Rest()) > 0 {
 		var it item
-		if r.item(&it); r.Err() == nil {
+		r.item(&it)
+		if r.Err() == nil {
 			items = append(items, it)
 		}
 	}
@@ -243,7 +244,8 @@ func TestParts(t *testing.T) {
 		}
 		r := newReader(part)
 		var it item
-		if r.item(&it); r.Err() != nil {
+		r.item(&it)
+		if r.Err() != nil {
 			t.Fatal(r.Err())
 		}
 		pieces = append(pieces, it)

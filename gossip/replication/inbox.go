@@ -26,7 +26,8 @@ func (in *inbox) confirm(acked uint64) {
 	for n < len(in.rejections) && in.rejections[n].seq <= acked {
 		n++
 	}
-	if in.rejections = in.rejections[n:]; len(in.rejections) == 0 {
+	in.rejections = in.rejections[n:]
+	if len(in.rejections) == 0 {
 		in.rejections = nil
 	}
 }

@@ -64,7 +64,8 @@ func (c *Core) applyRosterLocked(r *region) {
 	now := c.o.Now()
 	for _, p := range remotes {
 		if up := r.reachable(); up != p.up {
-			if p.up = up; up {
+			p.up = up
+			if up {
 				p.compareSoon(c.o.Self.Start, now)
 			} else {
 				c.remoteDownLocked(p)

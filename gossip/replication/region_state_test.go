@@ -127,7 +127,8 @@ func TestWireVersion1ReceivesNoRegionState(t *testing.T) {
 		r := newReader(frame)
 		for r.header(&header{wire: 1}); len(r.Rest()) > 0; {
 			var it item
-			if r.item(&it); it.kind != kindAdvert {
+			r.item(&it)
+			if it.kind != kindAdvert {
 				continue
 			}
 			adverts++

@@ -120,7 +120,8 @@ func compareHeads(a, b []Version) int {
 // successor returns id + 1, treating id as a big-endian integer.
 func successor(id [16]byte) [16]byte {
 	for i := len(id) - 1; i >= 0; i-- {
-		if id[i]++; id[i] != 0 {
+		id[i]++
+		if id[i] != 0 {
 			break
 		}
 	}

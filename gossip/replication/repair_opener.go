@@ -232,7 +232,8 @@ func (c *Core) handleListedLocked(p *peer, s *session, it *item) {
 	if it.m&listedMore != 0 {
 		s.todo.push(it.id)
 	}
-	if s.outstanding--; s.outstanding == 0 {
+	s.outstanding--
+	if s.outstanding == 0 {
 		p.endRound(s)
 		c.nextRoundLocked(p, s)
 	}

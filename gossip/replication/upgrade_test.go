@@ -9,7 +9,8 @@ import (
 // gossip address.
 func (s *testCluster) startAs(wire uint64, addr string) *testNode {
 	m := memberIn("us", uint64(len(s.nodes)+1))
-	if m.WANAddr = ""; addr != "" { // without a WAN address, the node cannot become a bridge
+	m.WANAddr = ""
+	if addr != "" { // without a WAN address, the node cannot become a bridge
 		m.GossipAddr = addr
 	}
 	a := s.add(m)

@@ -208,7 +208,8 @@ func (c *Catalog) drain(lane *lane) {
 			c.send(b)
 		}
 		c.mu.Lock()
-		if more = len(lane.queue) > 0; !more {
+		more = len(lane.queue) > 0
+		if !more {
 			lane.senders--
 		}
 		c.mu.Unlock()

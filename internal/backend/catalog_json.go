@@ -141,7 +141,8 @@ func (r *catalogResponse) apply(pointer string, raw json.RawMessage, currency st
 			continue
 		}
 		if !decoded {
-			if found.listing, found.err = r.decodeListing(pointer, raw, currency); found.err != nil {
+			found.listing, found.err = r.decodeListing(pointer, raw, currency)
+			if found.err != nil {
 				found.err = invalidf("SKU %.64q: %v", sku, found.err)
 			}
 			found.listing.AnyOptions, decoded = found.match == anyOptions, true

@@ -16,7 +16,8 @@ func TestTimeZone(t *testing.T) {
 	} {
 		o := inEuros
 		var err error
-		if o.Zone, err = time.LoadLocation(c.zone); err != nil {
+		o.Zone, err = time.LoadLocation(c.zone)
+		if err != nil {
 			t.Fatal(err)
 		}
 		rep := read(t, "sku,title,price,sale_price,sale_from,sale_until\nA,a,9,7,"+c.date+","+c.date+"\n", o)

@@ -28,7 +28,8 @@ func (r *reader) deriveSKU(it *item) string {
 	default: // a bare number could be another product's SKU
 		code = "id:" + own
 	}
-	if code = rules.CanonicalSKU(strings.Join(strings.Fields(code), " ")); len(code) > rules.MaxSKU {
+	code = rules.CanonicalSKU(strings.Join(strings.Fields(code), " "))
+	if len(code) > rules.MaxSKU {
 		sum := sha256.Sum256([]byte(code))
 		suffix := "~" + hex.EncodeToString(sum[:8])
 		code = strings.ToValidUTF8(code[:rules.MaxSKU-len(suffix)], "") + suffix

@@ -44,7 +44,8 @@ func (r *reader) useLayout(l layout, first []string) bool {
 func (r *reader) reportUnusable(all string) {
 	l, missing, more := &r.layout, price, ""
 	if !l.has(sku) && !(r.DeriveSKU && l.derivable) {
-		if missing = sku; l.derivable {
+		missing = sku
+		if l.derivable {
 			more = orDerive
 		}
 	}
@@ -185,7 +186,8 @@ func words(heading string) string {
 		if unicode.IsUpper(c) && unicode.IsLower(previous) {
 			b.WriteByte(' ')
 		}
-		if previous = c; !unicode.IsLetter(c) && !unicode.IsDigit(c) {
+		previous = c
+		if !unicode.IsLetter(c) && !unicode.IsDigit(c) {
 			c = ' '
 		}
 		b.WriteRune(unicode.ToLower(c))

@@ -138,7 +138,8 @@ func (l *layout) applyMapping(m *Mapping) (sales []priceColumn) {
 		if c.currency != "" {
 			l.units[i] = c.currency
 		}
-		switch l.use(c.field, i); c.field {
+		l.use(c.field, i)
+		switch c.field {
 		case price:
 			l.addPrice(i, l.units[i])
 		case salePrice:

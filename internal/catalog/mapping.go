@@ -31,7 +31,8 @@ var mappingKey = regexp.MustCompile(`(?:^|,)\s*([A-Za-z_][\w.-]*)\s*=`)
 
 // Set adds assignments such as "sku=Item no,price=Gross" to m.
 func (m *Mapping) Set(text string) error {
-	if text = strings.TrimRight(text, ", "); text == "" {
+	text = strings.TrimRight(text, ", ")
+	if text == "" {
 		return nil
 	}
 	keys := mappingKey.FindAllStringSubmatchIndex(text, -1)
@@ -90,7 +91,8 @@ func (m *Mapping) selectSystem(name string) error {
 		if s.key == "" {
 			continue
 		}
-		if keys = append(keys, s.key); s.key == fold(name) {
+		keys = append(keys, s.key)
+		if s.key == fold(name) {
 			m.system = s
 			return nil
 		}

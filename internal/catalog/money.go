@@ -39,7 +39,8 @@ func (r *reader) readMoney(f field, fallback string) (m rules.Money, ok bool) {
 		r.fault(f, notAPrice)
 		return m, false
 	}
-	if m.Currency, ok = r.readCurrency(f, unit, fallback); !ok {
+	m.Currency, ok = r.readCurrency(f, unit, fallback)
+	if !ok {
 		return m, false
 	}
 	decimals := decimalsOf(m.Currency)

@@ -17,7 +17,8 @@ func (r *reader) cell(f field) string {
 
 // addProduct adds a product to the catalog with the prices of the current row.
 func (r *reader) addProduct(code string, it *item, q rules.QuantityRule) {
-	if code = r.readSKU(code); code == "" && r.DeriveSKU {
+	code = r.readSKU(code)
+	if code == "" && r.DeriveSKU {
 		code = r.deriveSKU(it)
 	}
 	if code == "" {
@@ -30,7 +31,8 @@ func (r *reader) addProduct(code string, it *item, q rules.QuantityRule) {
 	}
 	priced := false
 	for _, c := range r.layout.prices {
-		if r.selectPrice(c); r.cell(price) != "" {
+		r.selectPrice(c)
+		if r.cell(price) != "" {
 			priced = true
 			r.addPrice(code, it, q)
 		}
@@ -42,7 +44,8 @@ func (r *reader) addProduct(code string, it *item, q rules.QuantityRule) {
 
 // selectPrice makes c the column of the price and sale price fields.
 func (r *reader) selectPrice(c priceColumn) {
-	if r.unit = c.unit; len(r.layout.prices) == 1 {
+	r.unit = c.unit
+	if len(r.layout.prices) == 1 {
 		return
 	}
 	r.layout.use(price, c.column)
@@ -54,7 +57,8 @@ func (r *reader) selectPrice(c priceColumn) {
 }
 
 func (r *reader) addPrice(code string, it *item, q rules.QuantityRule) {
-	if r.prices++; r.prices == MaxPrices+1 {
+	r.prices++
+	if r.prices == MaxPrices+1 {
 		r.full = true
 		r.fault(none, "the file has more than %d prices; remove the products that are not for sale", MaxPrices)
 	}
@@ -69,7 +73,8 @@ func (r *reader) addPrice(code string, it *item, q rules.QuantityRule) {
 	if !r.mergeShared(&o, it) {
 		return
 	}
-	if o.title, o.image = r.readTitle(o.title), r.readImage(o.image); !r.put(&o) {
+	o.title, o.image = r.readTitle(o.title), r.readImage(o.image)
+	if !r.put(&o) {
 		return
 	}
 	if regular.Amount == 0 {

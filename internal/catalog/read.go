@@ -234,7 +234,8 @@ func (r *reader) finish() {
 		r.warn(none, "the prices look like whole currency units, but are read as minor units: the highest, %d, means %s; if you meant %d %s, "+
 			"load the file with --products", m.Amount, FormatMoney(m), m.Amount, m.Currency)
 	}
-	if r.collectWarnings(); len(rep.Faults) == 0 {
+	r.collectWarnings()
+	if len(rep.Faults) == 0 {
 		rep.Catalogue = r.catalog
 	}
 }

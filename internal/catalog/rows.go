@@ -58,7 +58,8 @@ func (s *rows) split(data []byte, atEOF bool) (advance int, row []byte, err erro
 func (s *rows) cell(data []byte, atEOF bool) (end int) {
 	if quoted := skipBlanks(data); len(quoted) > 0 && quoted[0] == '"' {
 		text, rest, closed := unquote(quoted[1:])
-		switch rest = skipBlanks(rest); {
+		rest = skipBlanks(rest)
+		switch {
 		case !closed && !atEOF:
 			return len(data)
 		case closed && (len(rest) == 0 || s.ends(rest[0])):

@@ -16,7 +16,8 @@ func (r *reader) readSale(regular rules.Money) *rules.Sale {
 	}
 	amount, ok := r.readSalePrice(regular)
 	if !ok {
-		if amount, ok = r.readDiscount(regular); !ok {
+		amount, ok = r.readDiscount(regular)
+		if !ok {
 			return nil
 		}
 	}
@@ -127,10 +128,12 @@ func (r *reader) addSurcharge(m *rules.Money) bool {
 	var negative bool
 	r.cells[surcharge], negative = strings.CutPrefix(strings.TrimLeft(strings.Replace(r.cell(surcharge), "−", "-", 1), "'+"), "-")
 	amount, ok := r.readMoneyLike(surcharge, *m)
-	if r.cells[surcharge] = written; negative {
+	r.cells[surcharge] = written
+	if negative {
 		amount = -amount
 	}
-	if m.Amount += amount; ok && (m.Amount < 0 || m.Amount > rules.MaxPrice) {
+	m.Amount += amount
+	if ok && (m.Amount < 0 || m.Amount > rules.MaxPrice) {
 		r.fault(surcharge, "the surcharge makes the price negative or too high; correct it")
 		return false
 	}

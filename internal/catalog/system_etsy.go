@@ -15,7 +15,8 @@ var etsy = &system{
 	adjust: func(r *reader, it *item) bool {
 		it.title = html.UnescapeString(it.title)
 		skus := strings.Split(strings.Trim(it.sku, ", "), ",")
-		if it.sku, it.moreSKUs = skus[0], skus[1:]; len(skus) > 1 {
+		it.sku, it.moreSKUs = skus[0], skus[1:]
+		if len(skus) > 1 {
 			r.warn(sku, "Etsy exports one price for all these variations; put variations with a different price in separate rows")
 		}
 		return true

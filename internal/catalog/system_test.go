@@ -104,7 +104,8 @@ func TestExports(t *testing.T) {
 			if got := strings.Join(added, "; "); got != e.derived || len(rep.Warnings) > 0 {
 				t.Errorf("with derived SKUs: got %q, want %q; warnings: %v", got, e.derived, rep.Warnings)
 			}
-			if o.Stock = true; e.quantities != "" {
+			o.Stock = true
+			if e.quantities != "" {
 				if got := quantitiesOf(t, text, o); got != e.quantities {
 					t.Errorf("got quantities %q, want %q", got, e.quantities)
 				}

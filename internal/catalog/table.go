@@ -68,7 +68,8 @@ func (r *reader) readTable(text io.Reader, h header) error {
 		return nil
 	}
 	sheet := r.report.Sheet != "" // its cells cannot be misaligned, and it has no lines
-	if r.row, r.line = h.row, h.line; !r.useLayout(h.layout, h.next) {
+	r.row, r.line = h.row, h.line
+	if !r.useLayout(h.layout, h.next) {
 		return nil
 	}
 	s := newRows(text, h.separator)
@@ -76,10 +77,12 @@ func (r *reader) readTable(text io.Reader, h header) error {
 		if s.row <= h.row || s.filled() == 0 {
 			continue
 		}
-		if r.row, r.line = s.row, s.line; sheet {
+		r.row, r.line = s.row, s.line
+		if sheet {
 			r.line = s.row
 		}
-		if r.setRow(s.cells); sheet || r.checkShape(s, &h) {
+		r.setRow(s.cells)
+		if sheet || r.checkShape(s, &h) {
 			r.processRow()
 		}
 	}

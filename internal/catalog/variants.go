@@ -134,7 +134,8 @@ func (r *reader) groupByReference(it *item, role role) bool {
 	}
 	of := r.parentOf(cleanSKU(r.cells[parentRef]))
 	it.title, it.image, it.withdrawn = cmp.Or(it.title, of.title), cmp.Or(it.image, of.image), it.withdrawn || of.withdrawn
-	if it.soldSingly = it.soldSingly || of.soldSingly; fold(r.cell(stock)) == "parent" {
+	it.soldSingly = it.soldSingly || of.soldSingly
+	if fold(r.cell(stock)) == "parent" {
 		it.stock = of.stock
 	}
 	return true
@@ -176,7 +177,8 @@ func (r *reader) inheritCells(it *item) {
 func (r *reader) follow(f followers) {
 	name := r.groupName(false)
 	before := r.followers[name]
-	if f.variants, f.image = f.variants || before.variants, cmp.Or(before.image, f.image); f != before {
+	f.variants, f.image = f.variants || before.variants, cmp.Or(before.image, f.image)
+	if f != before {
 		r.followers[name], r.revised = f, true
 	}
 }

@@ -22,7 +22,8 @@ func (r *reader) readWorkbook(file *io.SectionReader) error {
 			r.fault(none, `%v; save the sheet with the products as "CSV UTF-8", or alone in a new .xlsx workbook`, err)
 			return nil
 		}
-		if r.sheet = r.chooseSheet(sheets); r.sheet == nil {
+		r.sheet = r.chooseSheet(sheets)
+		if r.sheet == nil {
 			return nil
 		}
 	}

@@ -28,7 +28,8 @@ func (c *adminConfig) fetchStatuses(ctx context.Context) []status.Reading {
 	for i, address := range c.addresses {
 		all.Go(func() {
 			r := status.Reading{Address: address}
-			if r.Status, r.Raw, r.Err = fetchDocument(ctx, address, statusPath); r.Err != nil {
+			r.Status, r.Raw, r.Err = fetchDocument(ctx, address, statusPath)
+			if r.Err != nil {
 				r.Err = fmt.Errorf("%s: %w", address, r.Err)
 			}
 			readings[i] = r

@@ -157,7 +157,8 @@ func (a *storeAudit) wait(ctx context.Context, w io.Writer) error {
 		case !p.Ended.IsZero():
 			return a.reportEnd(w, p)
 		default:
-			if seen = time.Now(); time.Since(reported) >= auditReportEvery {
+			seen = time.Now()
+			if time.Since(reported) >= auditReportEvery {
 				reported = seen
 				a.reportProgress(w, p)
 			}

@@ -22,7 +22,8 @@ func auditNode(t *testing.T, region string, code int, last status.AuditPass, sta
 		if rate := r.URL.Query().Get("rate"); rate != "50" {
 			t.Errorf("the rate is %q, want 50", rate)
 		}
-		if w.WriteHeader(code); code == http.StatusOK {
+		w.WriteHeader(code)
+		if code == http.StatusOK {
 			starts.Add(1)
 			_ = json.NewEncoder(w).Encode(status.AuditPass{Number: 7, Rate: 50})
 		}

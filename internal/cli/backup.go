@@ -51,7 +51,8 @@ func backup(cmd *cobra.Command, p storeConfig, file string) error {
 	begin := time.Now()
 	from := p.target()
 	var err error
-	if from.CustomerKey, err = p.inlineCustomerKey(); err != nil {
+	from.CustomerKey, err = p.inlineCustomerKey()
+	if err != nil {
 		return usageError{err}
 	}
 	saved, err := restore.Backup(cmd.Context(), from, file, newLogger(cmd.ErrOrStderr(), isTerminal(cmd.OutOrStdout())))

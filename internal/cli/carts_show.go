@@ -58,7 +58,8 @@ func withIDArg(kind string, cmd *cobra.Command) *cobra.Command {
 		if f.Changed("help") {
 			return cmd.Help()
 		}
-		if ids = append(ids, f.Args()...); len(ids) != 1 {
+		ids = append(ids, f.Args()...)
+		if len(ids) != 1 {
 			return usageError{fmt.Errorf("exactly one %s id is required", kind)}
 		}
 		if _, err := rules.ParseID(ids[0]); err != nil {

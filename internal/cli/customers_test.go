@@ -20,7 +20,8 @@ func TestEraseCommands(t *testing.T) {
 	} {
 		var request string
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if request = r.Method + " " + r.RequestURI; r.Method == http.MethodDelete {
+			request = r.Method + " " + r.RequestURI
+			if r.Method == http.MethodDelete {
 				w.Header().Set("Cart-Erasure", test.effect)
 				w.WriteHeader(http.StatusNoContent)
 			}

@@ -63,7 +63,8 @@ func runDemo(cmd *cobra.Command, c demoConfig) (err error) {
 	}
 	defer func() { _ = listener.Close() }() // already closed if the server ran
 	if c.dataDir == "" {
-		if c.dataDir, err = os.MkdirTemp("", "cartd-demo-"); err != nil {
+		c.dataDir, err = os.MkdirTemp("", "cartd-demo-")
+		if err != nil {
 			return err
 		}
 		defer func() { err = errors.Join(err, os.RemoveAll(c.dataDir)) }()

@@ -25,7 +25,8 @@ func (c *accessConfig) flags(f *pflag.FlagSet) {
 // check reads the API keys and validates the catalog flags. It leaves reading the catalog to the node: the
 // configuration lives as long as the process, and would keep the first catalog in memory after a reload.
 func (c *accessConfig) check() (err error) {
-	if c.keys, err = readSecret(&c.secret, keyfile.Source.APIKeys, `generate a key with "cartd apikey"`); err != nil {
+	c.keys, err = readSecret(&c.secret, keyfile.Source.APIKeys, `generate a key with "cartd apikey"`)
+	if err != nil {
 		return err
 	}
 	return c.catalog.check()

@@ -76,7 +76,8 @@ func (c *catalogConfig) check() error {
 	}
 	var err error
 	// Local could differ between nodes.
-	if c.zone, err = time.LoadLocation(strings.TrimSpace(c.timezone)); err != nil || c.zone == time.Local {
+	c.zone, err = time.LoadLocation(strings.TrimSpace(c.timezone))
+	if err != nil || c.zone == time.Local {
 		return fmt.Errorf("--%s is %q; it must be an IANA time zone such as Europe/Berlin or America/Los_Angeles", timezoneFlag, c.timezone)
 	}
 	return nil

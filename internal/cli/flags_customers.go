@@ -30,7 +30,8 @@ func (c *customersConfig) flags(f *pflag.FlagSet) {
 // check validates the flags and reads the key files.
 func (c *customersConfig) check() (err error) {
 	const advice = `use the key that the shop has used so far; only for a new shop, generate one with "cartd keygen"`
-	if c.Key, err = readSecret(&c.key, keyfile.Source.CustomerKey, advice); err != nil {
+	c.Key, err = readSecret(&c.key, keyfile.Source.CustomerKey, advice)
+	if err != nil {
 		return err
 	}
 	c.Providers, err = c.tokens.providers()

@@ -24,7 +24,8 @@ func (c *durabilityConfig) flags(f *pflag.FlagSet) {
 }
 
 func (c *durabilityConfig) check(cluster node.Cluster) (err error) {
-	switch c.level, err = store.ParseDurability(c.text); {
+	c.level, err = store.ParseDurability(c.text)
+	switch {
 	case err != nil:
 		return fmt.Errorf("--durability is %q; it must be default, database, regions=N or regions=all", c.text)
 	case c.level.Regions() > 1 && cluster.WANListen == "":

@@ -67,7 +67,8 @@ func TestListedVariablesAreRead(t *testing.T) {
 				continue
 			}
 			var out bytes.Buffer
-			if Run(ctx, args, []string{"CARTD_NONSENSE=1"}, &out, &out); !strings.Contains(out.String(), "unknown CARTD_NONSENSE") {
+			Run(ctx, args, []string{"CARTD_NONSENSE=1"}, &out, &out)
+			if !strings.Contains(out.String(), "unknown CARTD_NONSENSE") {
 				t.Errorf("%s ignores the environment: %s", args, &out)
 			}
 		}

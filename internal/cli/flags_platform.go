@@ -54,7 +54,8 @@ func listenOnPort(flags *pflag.FlagSet, port string) error {
 	host := ""
 	if f := flags.Lookup(listenFlag); f.Changed {
 		var err error
-		if host, _, err = net.SplitHostPort(f.Value.String()); err != nil {
+		host, _, err = net.SplitHostPort(f.Value.String())
+		if err != nil {
 			return fmt.Errorf("--%s is %q; it must be an address such as 127.0.0.1:8080", listenFlag, f.Value)
 		}
 	}

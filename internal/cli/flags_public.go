@@ -107,7 +107,8 @@ func (c *publicConfig) check(given func(flag string) bool, dev bool) (err error)
 		return err
 	}
 	for i, text := range c.corsOrigins {
-		if c.corsOrigins[i], err = normalizeOrigin(text); err != nil {
+		c.corsOrigins[i], err = normalizeOrigin(text)
+		if err != nil {
 			return fmt.Errorf("--cors-origin is %q, %w", text, err)
 		}
 	}

@@ -77,7 +77,8 @@ func readSecret[T any](c *secretConfig, parse func(keyfile.Source) (T, error), a
 		}
 		c.value.text = ""
 	default:
-		if secret, err = parse(keyfile.FromFile(c.file)); err != nil {
+		secret, err = parse(keyfile.FromFile(c.file))
+		if err != nil {
 			err = fmt.Errorf("--%s: %w", c.fileFlag, err)
 		}
 	}

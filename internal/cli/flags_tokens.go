@@ -57,7 +57,8 @@ func (l *lines) Set(text string) error {
 		*l = nil
 	}
 	for line := range strings.Lines(text) {
-		if line = strings.TrimRight(line, "\r\n"); line != "" {
+		line = strings.TrimRight(line, "\r\n")
+		if line != "" {
 			*l = append(slices.DeleteFunc(*l, func(earlier string) bool { return earlier == line }), line)
 		}
 	}
@@ -125,7 +126,8 @@ func (c *tokensConfig) mainProviders() (all []providerConfig, err error) {
 		return nil, fmt.Errorf("--jwt-issuer is repeated; keep the issuer of your existing customers there, and add the other with --%s issuer=URL", jwtProviderFlag)
 	}
 	for i, issuer := range slices.Backward(c.issuers) {
-		if m.issuer = issuer; i < len(c.issuers)-1 {
+		m.issuer = issuer
+		if i < len(c.issuers)-1 {
 			m.idPrefix = defaultIDPrefix(issuer)
 		}
 		all = append(all, m)
@@ -177,7 +179,8 @@ func parseProvider(text string) (p providerConfig, err error) {
 		return p, errors.New("issuer=URL is required")
 	}
 	p.secret.value.given = given["secret"]
-	if p.inline = true; !given["id-prefix"] {
+	p.inline = true
+	if !given["id-prefix"] {
 		p.idPrefix = defaultIDPrefix(p.issuer)
 	}
 	return p, nil

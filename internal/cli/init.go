@@ -27,7 +27,8 @@ func initCommand(environ []string) *cobra.Command {
 			"you move from one node to a region, or add a region.",
 		Args: usageArgs(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if p.Dir = defaultSetupDir; len(args) > 0 {
+			p.Dir = defaultSetupDir
+			if len(args) > 0 {
 				p.Dir = args[0]
 			}
 			if err := fromEnvironment(cmd, environ); err != nil {
@@ -37,7 +38,8 @@ func initCommand(environ []string) *cobra.Command {
 				return usageError{err}
 			}
 			if p.InPlace {
-				if p.Dir, err = filepath.Abs(p.Dir); err != nil {
+				p.Dir, err = filepath.Abs(p.Dir)
+				if err != nil {
 					return err
 				}
 			}

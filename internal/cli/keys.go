@@ -81,7 +81,8 @@ func keysAddCommand() *cobra.Command {
 			}
 			key := gossip.GenerateKey()
 			if cmd.Flags().Changed("key-file") {
-				if key, err = keyfile.ReadKey(from, cmd.InOrStdin()); err != nil {
+				key, err = keyfile.ReadKey(from, cmd.InOrStdin())
+				if err != nil {
 					return err
 				}
 			}

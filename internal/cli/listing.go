@@ -100,7 +100,8 @@ func (l *listing[T]) print(cmd *cobra.Command, c *apiClient, _ []string) error {
 				err = l.printRow(cmd.OutOrStdout(), &item, printed == 0)
 			}
 		}
-		if printed++; err != nil || printed == l.limit {
+		printed++
+		if err != nil || printed == l.limit {
 			return err
 		}
 	}

@@ -24,7 +24,8 @@ func TestCatalogMayShrink(t *testing.T) {
 			t.Fatal(err)
 		}
 		filetest.ReplaceAged(t, c.File, filetest.Products("A"), time.Hour)
-		if w.Reload(); sold.Load().Len() != 1 || !strings.Contains(logged.String(), "less than half") {
+		w.Reload()
+		if sold.Load().Len() != 1 || !strings.Contains(logged.String(), "less than half") {
 			t.Errorf("%+v: %d prices\n%s", c, sold.Load().Len(), logged)
 		}
 	}

@@ -64,7 +64,8 @@ func forgetRegion(ctx context.Context, readings []status.Reading, name string) e
 			}
 			known = append(known, other.Region)
 		}
-		if names = append(names, known...); slices.Contains(known, name) {
+		names = append(names, known...)
+		if slices.Contains(known, name) {
 			targets = append(targets, r.Address)
 		}
 	}

@@ -43,7 +43,8 @@ func restoreCommand(environ []string) *cobra.Command {
 			}
 			into := p.target()
 			var err error
-			if into.CustomerKey, err = p.inlineCustomerKey(); err != nil {
+			into.CustomerKey, err = p.inlineCustomerKey()
+			if err != nil {
 				return usageError{err}
 			}
 			if err := into.CheckSource(args[0]); err != nil {

@@ -96,7 +96,8 @@ func (c *Cluster) noteCuts(before []string) {
 			c.cuts.set(region, false)
 		}
 	}
-	if now = slices.DeleteFunc(now, func(region string) bool { return slices.Contains(before, region) }); len(now) == 1 {
+	now = slices.DeleteFunc(now, func(region string) bool { return slices.Contains(before, region) })
+	if len(now) == 1 {
 		c.cuts.set(now[0], true)
 	}
 }

@@ -51,7 +51,8 @@ func (c *cache) put(token string, g grant, now time.Time) {
 			delete(c.grants, other)
 			c.bytes -= sizeOf(other, granted)
 		}
-		if seen++; seen >= sampled && c.bytes <= cacheBytes {
+		seen++
+		if seen >= sampled && c.bytes <= cacheBytes {
 			break
 		}
 	}

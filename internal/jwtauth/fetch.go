@@ -41,7 +41,8 @@ func newClient(plain loopback.Hosts) *http.Client {
 func fetchKeys(ctx context.Context, client *http.Client, p *Provider) (_ *KeySet, err error) {
 	location := p.KeysURL
 	if location == "" {
-		if location, err = discover(ctx, client, p); err != nil {
+		location, err = discover(ctx, client, p)
+		if err != nil {
 			return nil, fmt.Errorf("OpenID Connect discovery: %w", err)
 		}
 	}

@@ -41,11 +41,13 @@ func (v *Verifier) decode(text string) (*token, error) {
 	}
 	if id, present := parsed.Header["kid"]; present {
 		var isString bool
-		if t.keyID, isString = id.(string); !isString {
+		t.keyID, isString = id.(string)
+		if !isString {
 			return nil, errMalformed
 		}
 	}
-	if t.signature, err = v.parser.DecodeSegment(parts[2]); err != nil {
+	t.signature, err = v.parser.DecodeSegment(parts[2])
+	if err != nil {
 		return nil, errMalformed
 	}
 	t.method, t.signed = parsed.Method, strings.Join(parts[:2], ".")

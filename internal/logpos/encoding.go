@@ -112,7 +112,8 @@ func (d *decoder) done() bool { return !d.failed && len(d.rest) == 0 }
 
 func (d *decoder) number() int64 {
 	n, size := binary.Uvarint(d.rest)
-	if d.require(size > 0); d.failed {
+	d.require(size > 0)
+	if d.failed {
 		return 0
 	}
 	d.rest = d.rest[size:]
@@ -122,7 +123,8 @@ func (d *decoder) number() int64 {
 // length reads a number from 0 to limit.
 func (d *decoder) length(limit int) int {
 	n := d.number()
-	if d.require(0 <= n && n <= int64(limit)); d.failed {
+	d.require(0 <= n && n <= int64(limit))
+	if d.failed {
 		return 0
 	}
 	return int(n)

@@ -278,7 +278,8 @@ func TestWrongClock(t *testing.T) {
 	s.write()
 	s.now = s.now.AddDate(-10, 0, 0)
 	want := []Commit{s.write(), s.write()}
-	if s.trim(time.Hour); !slices.Equal(s.rows, want) {
+	s.trim(time.Hour)
+	if !slices.Equal(s.rows, want) {
 		t.Errorf("got %v, want %v", s.rows, want)
 	}
 }

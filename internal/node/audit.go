@@ -49,7 +49,8 @@ func (n *Node) startAudit(w http.ResponseWriter, r *http.Request) (pass cart.Aud
 	rate := 0
 	if query := r.URL.Query(); query.Has("rate") {
 		var err error
-		if rate, err = strconv.Atoi(query.Get("rate")); err != nil || rate < 1 || rate > MaxAuditRate {
+		rate, err = strconv.Atoi(query.Get("rate"))
+		if err != nil || rate < 1 || rate > MaxAuditRate {
 			http.Error(w, fmt.Sprintf("rate must be 1 to %d carts a second", MaxAuditRate), http.StatusBadRequest)
 			return pass, false
 		}

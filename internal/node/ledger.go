@@ -65,12 +65,14 @@ func (u unopenedLedger) ID() (string, error)                              { retu
 func (unopenedLedger) Close() error                                       { return nil }
 
 func (n *Node) connectLedger(ctx context.Context, url string, common sqlledger.Options) (l *sqlledger.Ledger, at string, err error) {
-	if at, err = postgres.Address(url); err != nil {
+	at, err = postgres.Address(url)
+	if err != nil {
 		return nil, "", err
 	}
 	o := pgledger.Options{Options: common, Lazy: true, FsyncElsewhere: n.config.FsyncElsewhere, Lag: n.config.DatabaseLag}
 	o.Timeout = n.config.Checkout.LedgerTimeout
-	if o.URLFile = n.config.Checkout.LedgerURLFile; n.config.Checkout.LedgerURL == "" {
+	o.URLFile = n.config.Checkout.LedgerURLFile
+	if n.config.Checkout.LedgerURL == "" {
 		o.URLFile = n.config.DatabaseURLFile
 	}
 	if n.tracer != nil {

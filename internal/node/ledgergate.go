@@ -38,7 +38,8 @@ type ledgerGate struct {
 func (g *ledgerGate) setID(id string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.id = id; g.region != nil {
+	g.id = id
+	if g.region != nil {
 		_ = g.region.Announce(ledgerTopic, id) // fails only if the value is too long
 	}
 }

@@ -92,10 +92,12 @@ func (n *Node) keepKeyInDatabase(ctx context.Context, db *postgres.Store) {
 	k := &ownKey{node: n, db: db}
 	n.customers.own = k
 	key, err := n.config.readOwnKey()
-	if k.fileErr = err; err != nil {
+	k.fileErr = err
+	if err != nil {
 		n.log.Warn("cannot read the customer key file; using the key in the database, if it has one; fix the file, but do not replace the key", "why", err)
 	}
-	if k.filed = key != nil || err != nil || !n.config.usesDataDir(); key != nil {
+	k.filed = key != nil || err != nil || !n.config.usesDataDir()
+	if key != nil {
 		k.use(key)
 	}
 	k.agree(ctx)
@@ -150,13 +152,15 @@ func (k *ownKey) agree(running context.Context) {
 		k.use(key)
 	case err == nil, running.Err() != nil:
 	case k.key == nil:
-		if n.customers.reject(err); !k.failing {
+		n.customers.reject(err)
+		if !k.failing {
 			n.log.Error("rejecting customer requests, because this node has no customer key", "why", err)
 		}
 	case !k.failing:
 		n.log.Warn("cannot check that the database has this node's customer key; retrying", "error", err)
 	}
-	if k.failing = err != nil; k.key == nil {
+	k.failing = err != nil
+	if k.key == nil {
 		return
 	}
 	k.writeFile()

@@ -46,7 +46,8 @@ func TestSharedAddressBehindProxies(t *testing.T) {
 	if all := status.Judge(doc); len(all) != 1 || all[0].Level != status.OK || !strings.Contains(all[0].Says, "203.0.113.9") {
 		t.Errorf("got findings %+v, want one of level OK about the CDN", all)
 	}
-	if doc.Time = doc.Time.Add(2 * sharingShownFor); n.sharedAddress.status(doc) != nil {
+	doc.Time = doc.Time.Add(2 * sharingShownFor)
+	if n.sharedAddress.status(doc) != nil {
 		t.Error("the address is still reported long afterward")
 	}
 }

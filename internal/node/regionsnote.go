@@ -102,7 +102,8 @@ func (k *regionsNoteSaver) load(ctx context.Context) error {
 		return nil
 	}
 	encoded, err := k.store.RegionsNote(ctx)
-	if k.loaded = err == nil; err != nil || encoded == nil {
+	k.loaded = err == nil
+	if err != nil || encoded == nil {
 		return err
 	}
 	var note regionsNote

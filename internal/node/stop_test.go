@@ -23,7 +23,8 @@ func TestListenersAcceptWhileDraining(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer response.Body.Close()
-		if body, err = io.ReadAll(response.Body); err != nil {
+		body, err = io.ReadAll(response.Body)
+		if err != nil {
 			t.Errorf("%s: %v", url, err)
 		}
 		return response.StatusCode, body

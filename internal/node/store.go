@@ -24,7 +24,8 @@ func (n *Node) openStore(ctx context.Context) (err error) {
 		}
 		return err
 	}
-	if n.storeLocation, err = postgres.Address(c.DatabaseURL); err != nil {
+	n.storeLocation, err = postgres.Address(c.DatabaseURL)
+	if err != nil {
 		return err
 	}
 	// A clustered node connects lazily, because it can accept writes even if the database is down when it starts.

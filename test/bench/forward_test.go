@@ -34,7 +34,8 @@ func BenchmarkForward(b *testing.B) {
 	owner, other := nodes[0], nodes[0] // identified below by their forwarding counters
 	for _, n := range nodes {
 		before := n.Debug().Forwards.Forwarded
-		if n.Must("GET", path, ""); n.Debug().Forwards.Forwarded > before {
+		n.Must("GET", path, "")
+		if n.Debug().Forwards.Forwarded > before {
 			other = n
 		} else {
 			owner = n

@@ -122,7 +122,8 @@ func (p *probe) run(end time.Time) error {
 	defer ticker.Stop()
 	for units := 1; time.Now().Before(end); units++ {
 		began := time.Now()
-		if a, err = post(local, cartPath+id+addPath, adds[0]); err != nil || a.Status != 200 {
+		a, err = post(local, cartPath+id+addPath, adds[0])
+		if err != nil || a.Status != 200 {
 			return fmt.Errorf("add: %d %s: %w", a.Status, a.Body, err)
 		}
 		done := time.Now()

@@ -137,7 +137,8 @@ func (c *cluster) startShoppers(durability func(cart int) string) {
 	c.t.Cleanup(cancel)
 	c.cancelRequests = cancel
 	var err error
-	if c.shoppers, err = checker.Start(ctx, o); err != nil {
+	c.shoppers, err = checker.Start(ctx, o)
+	if err != nil {
 		c.t.Fatal(err)
 	}
 	c.t.Cleanup(func() {

@@ -60,7 +60,8 @@ func destroyRegion(c *cluster, partitionFirst bool) {
 	shopping, cancelRequests := context.WithCancel(c.ctx)
 	defer cancelRequests()
 	var err error
-	if c.shoppers, err = checker.Start(shopping, o); err != nil {
+	c.shoppers, err = checker.Start(shopping, o)
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(c.shoppers.Stop)

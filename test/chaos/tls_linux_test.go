@@ -32,10 +32,12 @@ var testCertificate = sync.OnceValue(func() *certificate {
 	}
 	c := &certificate{roots: x509.NewCertPool()}
 	template := &x509.Certificate{SerialNumber: big.NewInt(1), DNSNames: []string{serverName}, NotAfter: time.Now().AddDate(1, 0, 0)}
-	if c.der, err = x509.CreateCertificate(rand.Reader, template, template, private.Public(), private); err != nil {
+	c.der, err = x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
+	if err != nil {
 		panic(err)
 	}
-	if c.key, err = x509.MarshalPKCS8PrivateKey(private); err != nil {
+	c.key, err = x509.MarshalPKCS8PrivateKey(private)
+	if err != nil {
 		panic(err)
 	}
 	parsed, err := x509.ParseCertificate(c.der)

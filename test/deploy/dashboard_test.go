@@ -48,7 +48,8 @@ func readDashboard(t *testing.T) (queries []panelQuery) {
 	}
 	for i := range queries {
 		q := &queries[i]
-		if q.Expr = strings.NewReplacer(values...).Replace(q.Expr); strings.Contains(q.Expr, "$") {
+		q.Expr = strings.NewReplacer(values...).Replace(q.Expr)
+		if strings.Contains(q.Expr, "$") {
 			t.Errorf("%s has an unknown variable", q.Expr)
 		}
 	}

@@ -75,8 +75,10 @@ func newPod(t *testing.T, objects map[string]manifest, set string) *sandbox {
 			if value, found := data("Secret", *e.From.Secret)[e.From.Secret.Key]; found {
 				variables[e.Name] = value
 			}
-		} else if variables[e.Name] = e.Value; e.From.Field.Path == "status.podIP" {
+		} else if e.From.Field.Path == "status.podIP" {
 			variables[e.Name] = s.host
+		} else {
+			variables[e.Name] = e.Value
 		}
 	}
 	var references []string

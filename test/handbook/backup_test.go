@@ -50,7 +50,8 @@ func startSingleNodeService(t *testing.T, o *handbook.Operator) *harness.Cluster
 		case "start cartd":
 			cmd := exec.Command(filepath.Join(harness.Dir(), "cartd"), append(harness.ServeArgs(), "--data-dir", dir)...)
 			cmd.SysProcAttr = &syscall.SysProcAttr{Credential: user}
-			if c.Set(0, &harness.ClusterNode{Process: harness.LaunchCommand(t, cmd)}); c.Node(0).API != "" {
+			c.Set(0, &harness.ClusterNode{Process: harness.LaunchCommand(t, cmd)})
+			if c.Node(0).API != "" {
 				return nil
 			}
 		}

@@ -49,7 +49,8 @@ func TestRegionTakesTenCommands(t *testing.T) {
 			}
 		}
 	}
-	if t.Log(count, "commands"); count == 0 || count > 10 {
+	t.Log(count, "commands")
+	if count == 0 || count > 10 {
 		t.Errorf("got %d commands, want 1 to 10", count)
 	}
 }
@@ -188,7 +189,8 @@ func deployRegion(t *testing.T, o *handbook.Operator) {
 			return nil
 		}
 		var code int
-		if status, code = o.Start("CARTD_ADMIN=" + f.address(host) + ":8081 " + strings.Join(args[1:], " ")).Wait(); code != 0 {
+		status, code = o.Start("CARTD_ADMIN=" + f.address(host) + ":8081 " + strings.Join(args[1:], " ")).Wait()
+		if code != 0 {
 			return fmt.Errorf("exit code %d", code)
 		}
 		return nil

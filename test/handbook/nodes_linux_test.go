@@ -209,7 +209,8 @@ func (in *incident) rollingRestart(s *harness.Site) {
 		restarted = append(restarted, m.Host)
 		return nil
 	})
-	if in.Run("systemctl restart"); !slices.Equal(restarted, hosts) {
+	in.Run("systemctl restart")
+	if !slices.Equal(restarted, hosts) {
 		in.t.Errorf("restarted %v, want %v", restarted, hosts)
 	}
 }

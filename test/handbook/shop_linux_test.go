@@ -17,7 +17,8 @@ import (
 func shopFails(in *incident) {
 	var hung atomic.Bool
 	shop := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if _, _ = io.Copy(io.Discard, r.Body); hung.Load() {
+		_, _ = io.Copy(io.Discard, r.Body)
+		if hung.Load() {
 			<-r.Context().Done()
 		}
 		_, _ = io.WriteString(w, `{"adjustments":[{"type":"shipping","label":"Post","amount":490}]}`)
@@ -33,7 +34,8 @@ func shopFails(in *incident) {
 	}
 	awaitOpening := func(p *harness.Process, cart, text string) (response harness.Response) {
 		harness.Eventually(in.t, func() error {
-			if response = p.OfferAll(cart); !strings.Contains(string(response.Body), text) {
+			response = p.OfferAll(cart)
+			if !strings.Contains(string(response.Body), text) {
 				return fmt.Errorf("opening a checkout: got %s, want %s", response.Body, text)
 			}
 			return nil

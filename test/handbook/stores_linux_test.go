@@ -160,7 +160,8 @@ func databaseDiskIsFull(in *incident) {
 	harness.NoError(in.t, err)
 	defer func() { _ = conn.Close(in.t.Context()) }()
 	harness.Eventually(in.t, func() error {
-		if disk.fill(in.t); s.Server.Ended() {
+		disk.fill(in.t)
+		if s.Server.Ended() {
 			return nil
 		}
 		_, err := conn.Exec(in.t.Context(), "SELECT pg_switch_wal(), txid_current()")

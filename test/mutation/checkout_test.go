@@ -28,7 +28,7 @@ var checkoutFaults = []fault{
 	{"a payment that reserves no cart", "cart/checkout/payment.go", "var result Reserved", "sale.Turns = nil", "both-pending"},
 	{"a shopper who cancels during a payment", "cart/checkout/close.go", "if err == nil && !c.State.final() && (a.Trusted", "a.Trusted = true", "refused"},
 	{
-		"a sale that ignores reservations", "cart/checkout/harness_ledger_test.go", "if blocked = l.blocker(s)",
+		"a sale that ignores reservations", "cart/checkout/harness_ledger_test.go", "blocked = l.blocker(s)",
 		"s.Now = s.Now.Add(checkout.Retention)", "refused",
 	},
 	{ // the ledger implements the outbox, so this fault goes into the simulation's ledger

@@ -100,7 +100,8 @@ func (s simulation) catch(t *testing.T, binary string, b *bug, first int) (seed 
 		t.Fatalf("caught by a checker other than %v: %s", b.checkers, found[0])
 	}
 	t.Log(found[0])
-	if seed, _ = strconv.Atoi(found[1]); seed != first { // the pattern matches only digits
+	seed, _ = strconv.Atoi(found[1]) // the pattern matches only digits
+	if seed != first {
 		t.Logf("the search began at seed %d; run with -pin to shorten it", first)
 	}
 	return seed

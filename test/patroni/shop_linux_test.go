@@ -75,13 +75,16 @@ func (s *shop) prepare(ctx context.Context) (p purchase, ok bool) {
 		return p, false
 	}
 	path := "/v1/carts/" + cart.Cart.ID
-	if p[0], ok = s.open(ctx, path, cart); !ok {
+	p[0], ok = s.open(ctx, path, cart)
+	if !ok {
 		return p, false
 	}
-	if cart, ok = s.post(ctx, path+"/line-items", harness.OneTee, "Cart-Context", cart.Header.Get("Cart-Context")); !ok {
+	cart, ok = s.post(ctx, path+"/line-items", harness.OneTee, "Cart-Context", cart.Header.Get("Cart-Context"))
+	if !ok {
 		return p, false
 	}
-	if p[1], ok = s.open(ctx, path, cart); !ok {
+	p[1], ok = s.open(ctx, path, cart)
+	if !ok {
 		return p, false
 	}
 	s.history.addPurchase(p)

@@ -176,7 +176,8 @@ func (s logStore) States(_ context.Context, ids []rules.ID, maxBytes int) ([]*cr
 	return query(s.simStore, func() (states []*crdt.State) {
 		for _, id := range ids {
 			state, _ := s.last(id).load() // a cart that cannot be loaded has no state
-			if states = append(states, state); state != nil {
+			states = append(states, state)
+			if state != nil {
 				maxBytes -= len(crdt.AppendState(nil, state))
 			}
 			if maxBytes <= 0 || s.world.plan.smallPages {

@@ -216,7 +216,8 @@ func (c *checker) compareShown(s *trackedCart, r reading, state *crdt.State, whe
 		return
 	}
 	checker, twins := "quantity", r
-	if twins.countRetries = true; same(twins) {
+	twins.countRetries = true
+	if same(twins) {
 		checker = "counted-twice"
 	}
 	c.world.fail(checker, "%s at %s: got %v %v, want %v %v", s.label, where, lines, codes, r.lines(), r.codes())
@@ -417,7 +418,8 @@ func (c *checker) differences(stored bool) string {
 		var all knowledge
 		stores := make([]knowledge, len(w.regions))
 		for i, r := range w.regions {
-			if stores[i] = r.database.knowledge(s.id); stored {
+			stores[i] = r.database.knowledge(s.id)
+			if stored {
 				all.join(stores[i])
 			}
 		}

@@ -364,7 +364,8 @@ func (s *session) try(q *request) {
 				return
 			}
 		case reason == rules.ContextUnavailable:
-			if s.contextFailures++; s.contextFailures > 4 { // give up on the context and continue like a new session
+			s.contextFailures++
+			if s.contextFailures > 4 { // give up on the context and continue like a new session
 				s.context, s.seen, s.contextFailures = "", nil, 0
 			}
 		case reason == rules.PreconditionFailed || reason == rules.NotFound || q.kind == toRead:

@@ -49,7 +49,8 @@ func (w *world) directCustomers() {
 	}
 	restored := w.anyRegion()
 	backup := w.shopUnderFaults(restored)
-	if w.audit("all faults ended"); len(w.regions) == 1 || w.failed() {
+	w.audit("all faults ended")
+	if len(w.regions) == 1 || w.failed() {
 		return
 	}
 	switch { // not random, so that the few seeds of a default run cover all cases
@@ -117,7 +118,8 @@ func (w *world) audit(after string) {
 	for _, n := range w.live() {
 		for _, c := range w.customers {
 			for checker, problem := c.checkCart(n); problem != "" && !w.failed(); checker, problem = c.checkCart(n) {
-				if w.sleep(time.Second, nil); w.now > end {
+				w.sleep(time.Second, nil)
+				if w.now > end {
 					w.fail(checker, "after %s, %s at %s: %s", after, c.name, n.name(), problem)
 				}
 			}
@@ -232,7 +234,8 @@ func (w *world) lateWriteAtRest() {
 		return err
 	})
 	p, add := ann.newProduct(guest)
-	if p.unconfirmed = !succeeds(w.regions[1], add); guest.merged && !p.unconfirmed {
+	p.unconfirmed = !succeeds(w.regions[1], add)
+	if guest.merged && !p.unconfirmed {
 		w.count["late writes at rest"]++
 	}
 	w.haltRegions(w.regions...)

@@ -108,7 +108,8 @@ func (c *customer) newProduct(b *deviceCart) (*product, func(context.Context, *c
 func (c *customer) add(b *deviceCart) {
 	p, add := c.newProduct(b)
 	merged := b.merged
-	if p.unconfirmed = c.world.retryUntilFinal("add", add) != ""; merged && !p.unconfirmed {
+	p.unconfirmed = c.world.retryUntilFinal("add", add) != ""
+	if merged && !p.unconfirmed {
 		c.world.count["late writes"]++
 	}
 }

@@ -121,7 +121,8 @@ func (s *simStore) commit(x transaction, changes []store.Change) {
 		if sameVersion(before, after) {
 			continue
 		}
-		if written = append(written, c.ID); s.queues {
+		written = append(written, c.ID)
+		if s.queues {
 			s.enqueue(store.Reviews(c.ID, before, after))
 		}
 	}
@@ -189,7 +190,8 @@ func (s *simStore) Load(_ context.Context, id rules.ID) (*crdt.State, error) {
 	if w.rand.Float64() < s.staleRate {
 		before := w.now - time.Duration(w.rand.Int64N(int64(maxStale)))
 		for i := len(s.rows[id]) - 1; i >= 0; i-- {
-			if read = s.rows[id][i]; read.at <= before {
+			read = s.rows[id][i]
+			if read.at <= before {
 				break
 			}
 			read = row{}

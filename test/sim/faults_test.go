@@ -82,7 +82,8 @@ func (w *world) injectFault() {
 	}
 	n := w.rand.IntN(total)
 	for _, f := range all {
-		if n -= f.weight; n < 0 {
+		n -= f.weight
+		if n < 0 {
 			w.startFault(f.run)
 			return
 		}

@@ -76,7 +76,8 @@ func (f *follower) stream(ctx context.Context, n *node) {
 		w.trace("%s shows %s %s: %v", n.name(), f.name, s.label, w.vector(state))
 		w.check.checkResponse(n, &request{session: f.name, subject: s, contextVV: f.seen}, state, false)
 		f.seen = state.VV
-		if f.context, err = rules.ParseContext(s.id, n.contextOf(s, state)); err == nil {
+		f.context, err = rules.ParseContext(s.id, n.contextOf(s, state))
+		if err == nil {
 			state, err = following.Next(ctx)
 		}
 	}

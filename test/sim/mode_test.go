@@ -24,7 +24,8 @@ const (
 // drawLogUse completes the plan. The choice is not random, so that the few seeds of a default run cover all cases.
 func (w *world) drawLogUse() {
 	p := &w.plan
-	switch p.logs = logUse(os.Getenv("LOG")); {
+	p.logs = logUse(os.Getenv("LOG"))
+	switch {
 	case p.logs == logAll, p.logs == logNone, p.logs == logMixed, p.logs == logSwitch:
 	case p.logs != "":
 		w.t.Fatalf("LOG: unknown value %q", p.logs)

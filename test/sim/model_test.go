@@ -283,7 +283,8 @@ func (m *model) execute(by *author, c command, operation string, at func(crdt.Do
 			e.kills = live(by.seen, ofLine)
 		}
 	case assign:
-		if e.entry = c.n > 0; !e.entry {
+		e.entry = c.n > 0
+		if !e.entry {
 			e.kind = remove
 			changes = r.raw(c.line, by.seen) > 0
 		}
@@ -315,7 +316,8 @@ func (m *model) execute(by *author, c command, operation string, at func(crdt.Do
 	}
 	known := m.replicas[by.replica]
 	e.dot = crdt.Dot{Replica: by.replica, Seq: uint64(len(known)) + 1}
-	if e.at = at(e.dot); e.at == 0 { // a later step canceled the entry, so date it after all events that its author saw
+	e.at = at(e.dot)
+	if e.at == 0 { // a later step canceled the entry, so date it after all events that its author saw
 		by.seen.each(func(i int) { e.at = max(e.at, m.events[i].at+1) })
 	}
 	i := len(m.events)

@@ -158,7 +158,8 @@ func (w *world) boot(m *machine) {
 	if w.customers != nil {
 		kept = listing{n.store}
 	}
-	if n.store.queues = w.hasLog(m.region); n.store.queues {
+	n.store.queues = w.hasLog(m.region)
+	if n.store.queues {
 		kept = queueStore{n.store, kept}
 	}
 	if logCarts != nil {
@@ -213,7 +214,8 @@ func (n *node) join() {
 	if n.dead || n.leaving {
 		return
 	}
-	if n.complete = w.now-began <= joinTimeout; n.store.unavailable() && n.core.Peers() > 0 {
+	n.complete = w.now-began <= joinTimeout
+	if n.store.unavailable() && n.core.Peers() > 0 {
 		w.count["newcomers in an outage"]++
 	}
 	w.trace("%s has joined, %d linked, indexed %v, synced %v", n.name(), n.core.Peers(), n.service.Indexed(), n.core.Synced())

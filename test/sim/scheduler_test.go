@@ -67,7 +67,8 @@ func (s *scheduler) unwatch(w *watch) {
 	if w == nil {
 		return
 	}
-	if w.users--; w.users == 0 {
+	w.users--
+	if w.users == 0 {
 		delete(s.watches, w.c)
 	}
 }

@@ -34,7 +34,8 @@ func (w *world) writeSilently() {
 		w.start(nil, "silent write", func() {
 			a := &response{}
 			w.serveDirectly(n, &request{session: "probe", subject: s, kind: toWrite, steps: []command{{add, "A", 1}}, want: store.Database}, a)
-			if left--; a.err == nil {
+			left--
+			if a.err == nil {
 				w.count["silent writes"]++
 			}
 		})

@@ -157,7 +157,8 @@ func (s *simStore) write(name string, apply func(transaction)) error {
 			late = lateCommitWindow
 		}
 		w.after(time.Duration(w.rand.Int64N(int64(late))), func() {
-			if x.end(); s.incarnation == incarnation { // otherwise the statement went to the former primary
+			x.end()
+			if s.incarnation == incarnation { // otherwise the statement went to the former primary
 				apply(x)
 				if s.node.dead { // the retained write is gone with the process, so no failover may lose this commit
 					s.standby.floor = max(s.standby.floor, w.now)

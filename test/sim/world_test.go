@@ -400,7 +400,8 @@ func (w *world) converge() {
 		return
 	}
 	w.trace("all agree on who owns what")
-	if reason = w.check.misrouted(); reason != "" {
+	reason = w.check.misrouted()
+	if reason != "" {
 		w.fail("placement", "%s", reason)
 		return
 	}

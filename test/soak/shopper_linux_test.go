@@ -91,7 +91,8 @@ func (v *soakVisit) checkOut() (path string) {
 }
 
 func (v *soakVisit) complete(checkout string) {
-	if v.request("POST", checkout+"/complete", "{}", v.merchant.BackEnd...); v.err == nil {
+	v.request("POST", checkout+"/complete", "{}", v.merchant.BackEnd...)
+	if v.err == nil {
 		v.sales.Add(1)
 	}
 }

@@ -169,7 +169,8 @@ func TestSoak(t *testing.T) {
 	window := min(5, (minutes-warmUp)/3) * samplesPerMinute
 	wantStable(t, medians(samples[warmUp*samplesPerMinute:][:window]), medians(samples[len(samples)-window:]))
 	grown := (sizes[minutes-1] - sizes[0]) / (minutes - 1)
-	if t.Logf("the long-lived cart grew by %d bytes per restart", grown); grown > bytesPerRestart {
+	t.Logf("the long-lived cart grew by %d bytes per restart", grown)
+	if grown > bytesPerRestart {
 		t.Errorf("want at most %d bytes per restart", bytesPerRestart)
 	}
 	if s.sales.Load() == 0 || s.hooks.Load() < s.sales.Load() {

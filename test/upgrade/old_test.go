@@ -109,7 +109,8 @@ func TestUpgradeOldCart(t *testing.T) {
 	request := func(at *harness.Process, method, path, body string, more int64) (context string) {
 		t.Helper()
 		a := at.Insist(method, c.old+path, body, "Cart-Context", seen)
-		if units += more; a.Cart.TotalQuantity != units {
+		units += more
+		if a.Cart.TotalQuantity != units {
 			t.Fatalf("%s %s: got %d units, want %d", method, path, a.Cart.TotalQuantity, units)
 		}
 		return a.Header.Get("Cart-Context")
@@ -197,7 +198,8 @@ func BenchmarkOldCart(b *testing.B) {
 					began := time.Now()
 					a, err := c.nginx.Call(kind.method, path+kind.path, kind.body, "Cart-Context", seen[i])
 					took[i] += time.Since(began)
-					if seen[i] = a.Header.Get("Cart-Context"); err != nil || a.Status != http.StatusOK || seen[i] == "" {
+					seen[i] = a.Header.Get("Cart-Context")
+					if err != nil || a.Status != http.StatusOK || seen[i] == "" {
 						b.Fatalf("%v %d %v %s", err, a.Status, a.Header, a.Body)
 					}
 				}

@@ -297,7 +297,8 @@ func (s *seller) useNewData(n *harness.Process, o *order) {
 // eraseWithOldRelease erases a customer at a node that knows nothing of addresses. They must be gone nonetheless.
 func (s *seller) eraseWithOldRelease(o *order) {
 	s.t.Helper()
-	if o.erased = s.checkouts; o.erased {
+	o.erased = s.checkouts
+	if o.erased {
 		harness.Expect(s.t, http.StatusNoContent, s.Node(2).Process, "DELETE", harness.CustomerPath(o.customer), "", s.Office...)
 	}
 }

@@ -274,7 +274,8 @@ func racingSales(s Shop) {
 		var completed atomic.Int32
 		race(func(i int) {
 			var head checkout.Head
-			if head, winners[i] = s.Sell(offers[i/2]); head.State == checkout.Completed {
+			head, winners[i] = s.Sell(offers[i/2])
+			if head.State == checkout.Completed {
 				s.Equal("soldBy of the winner", winners[i], checkout.ID{})
 				winners[i] = head.ID
 				completed.Add(1)

@@ -288,7 +288,8 @@ func listFilters(s Shop) {
 func (s Shop) listOneByOne(q checkout.Query) (ids []checkout.ID) {
 	for q.Limit = 1; len(ids) < 10; {
 		rows, err := s.Ledger.List(s.Context(), q)
-		if s.Check(err); len(rows) == 0 {
+		s.Check(err)
+		if len(rows) == 0 {
 			break
 		}
 		ids, q.After = append(ids, rows[0].ID), &checkout.Position{Created: rows[0].CreatedAt.UnixMilli(), ID: rows[0].ID}

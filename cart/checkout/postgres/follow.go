@@ -48,7 +48,8 @@ func (w *watched) follow(ctx context.Context, s server) error {
 		c := change{at: at.UnixMicro()}
 		copy(c.ID[:], id)
 		c.Erased, _ = r[1].(bool)
-		if listed[c] = true; !w.fetched[c] {
+		listed[c] = true
+		if !w.fetched[c] {
 			subjects = append(subjects, c.Subject)
 		}
 	}

@@ -183,7 +183,8 @@ func (w *watched) setUp(ctx context.Context) error {
 	case !mayCreate:
 		return ErrNotMigrated
 	case w.hadTables:
-		if w.emptySince = cmp.Or(w.emptySince, time.Now()); time.Since(w.emptySince) < emptyFor {
+		w.emptySince = cmp.Or(w.emptySince, time.Now())
+		if time.Since(w.emptySince) < emptyFor {
 			return errNoTables
 		}
 		w.opts.Logger.Error("the ledger database is empty; creating a new ledger; run cartd restore to merge a backup into it")

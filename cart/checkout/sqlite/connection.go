@@ -31,13 +31,15 @@ func (c *connection) run(ctx context.Context, t sqlledger.Transaction) error {
 	defer leave()
 	queries := make([]query, len(t))
 	for i, s := range t { // prepare first, because the transaction occupies the connection
-		if queries[i], err = c.prepare(ctx, s); err != nil {
+		queries[i], err = c.prepare(ctx, s)
+		if err != nil {
 			return err
 		}
 	}
 	return c.Transact(ctx, t.ReadOnly(), func(tx *sql.Tx) (err error) {
 		for i, q := range queries {
-			if t[i].Rows, err = q.run(tx); err != nil {
+			t[i].Rows, err = q.run(tx)
+			if err != nil {
 				return err
 			}
 		}
@@ -59,10 +61,12 @@ func (c *connection) prepare(ctx context.Context, s *sqlledger.Statement) (q que
 		}
 	}
 	known, _ := c.prepared.Load(text)
-	if q.statement, _ = known.(*sql.Stmt); q.statement != nil {
+	q.statement, _ = known.(*sql.Stmt)
+	if q.statement != nil {
 		return q, nil
 	}
-	if q.statement, err = c.PrepareContext(ctx, text); err == nil {
+	q.statement, err = c.PrepareContext(ctx, text)
+	if err == nil {
 		c.prepared.Store(text, q.statement)
 	}
 	return q, err

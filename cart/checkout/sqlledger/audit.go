@@ -110,7 +110,8 @@ func (c comparison) missing(now time.Time) (_ map[string]int64, unmarked bool) {
 	// An old witness may have been purged. The margin is generous, because clocks can differ.
 	rolledBack := f.Witness.Created > millis(now.Add(-checkout.Retention/2)) && len(c.witness.Rows) == 0 &&
 		!m.resolved(f.ID, f.Witness.Created)
-	if unmarked = (f.ID != c.ledgerID() || rolledBack) && !m.resolved(f.ID, f.Latest) && missing[f.ID] < f.Latest; unmarked {
+	unmarked = (f.ID != c.ledgerID() || rolledBack) && !m.resolved(f.ID, f.Latest) && missing[f.ID] < f.Latest
+	if unmarked {
 		missing[f.ID] = f.Latest
 	}
 	return missing, unmarked

@@ -50,11 +50,13 @@ func (l *Ledger) compete(ctx context.Context, s checkout.Sale, try func(checkout
 		}
 		var t Transaction
 		taken, holder := t.addTaken(s), t.add(saleArgs(s), selectHolder)
-		if row, err = l.runAndGet(ctx, t, s.ID); err != nil || isFinal(row.State) {
+		row, err = l.runAndGet(ctx, t, s.ID)
+		if err != nil || isFinal(row.State) {
 			return row.Head, checkout.ID{}, err
 		}
 		var rival checkout.ID
-		if rival, s.Turns = taken().rival(s, row.CreatedAt); rival != (checkout.ID{}) {
+		rival, s.Turns = taken().rival(s, row.CreatedAt)
+		if rival != (checkout.ID{}) {
 			return row.Head, rival, nil
 		}
 		if len(holder.Rows) > 0 && !row.Pending(s.Now) {

@@ -62,7 +62,8 @@ func (e Event) Data(render func(*checkout.Checkout) []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if c.State = stateAfter[e.Type]; c.State != checkout.Completed {
+	c.State = stateAfter[e.Type]
+	if c.State != checkout.Completed {
 		c.OrderID, c.CompletedAt = "", time.Time{}
 	}
 	if e.Type == Opened {

@@ -123,7 +123,8 @@ func (j *join) add(ctx context.Context, checkouts []checkout.Opening) (err error
 	results := make([]joinResult, len(checkouts))
 	for i, c := range checkouts {
 		carts = append(carts, c.Row.Cart, rules.ID(c.Row.ID))
-		if results[i], err = j.addCheckout(&t, c); err != nil {
+		results[i], err = j.addCheckout(&t, c)
+		if err != nil {
 			return err
 		}
 	}
@@ -156,7 +157,8 @@ func (j *join) addCheckout(t *Transaction, c checkout.Opening) (r joinResult, er
 	completed, attempted := c.Row.State == checkout.Completed, c.Row.Attempts.Started > 0
 	var sale checkout.Sale
 	if completed || attempted {
-		if sale, err = c.Row.Sale(); err != nil {
+		sale, err = c.Row.Sale()
+		if err != nil {
 			return r, err
 		}
 	}
@@ -193,7 +195,8 @@ func (j *join) addCheckout(t *Transaction, c checkout.Opening) (r joinResult, er
 func (t *Transaction) addMergedMark(checkouts []checkout.Opening) {
 	var all, unsold []checkout.ID
 	for _, c := range checkouts {
-		if all = append(all, c.Row.ID); c.Row.State != checkout.Completed {
+		all = append(all, c.Row.ID)
+		if c.Row.State != checkout.Completed {
 			unsold = append(unsold, c.Row.ID)
 		}
 	}

@@ -219,7 +219,8 @@ func (j *join) addMissing(ctx context.Context, decisions []decision) error {
 	}
 	checkouts := make([]checkout.Opening, len(lost))
 	for i, d := range lost {
-		if checkouts[i].Row = d.row; d.row.State == checkout.Expired {
+		checkouts[i].Row = d.row
+		if d.row.State == checkout.Expired {
 			checkouts[i].Row.State = checkout.Open // so that a lost expiry happens again, with its event
 		}
 	}

@@ -21,7 +21,8 @@ func TestRetainedIsBounded(t *testing.T) {
 	if n := r.stats().Retained; n != 64 || r.decisions[0].ID[0] != 36 || strings.Count(logged.String(), "buffer full") != 1 {
 		t.Errorf("got %d retained sales, want the last 64 and one warning; log: %s", n, &logged)
 	}
-	if r.Release(time.Now().Add(2 * time.Minute)); r.bytes != 0 || len(r.bySubject) != 0 {
+	r.Release(time.Now().Add(2 * time.Minute))
+	if r.bytes != 0 || len(r.bySubject) != 0 {
 		t.Errorf("got %d bytes in %d sales after the lag, want none", r.bytes, len(r.bySubject))
 	}
 }
@@ -37,7 +38,8 @@ func TestRetainedKeepsOnlyTheLatestStateOfAPayment(t *testing.T) {
 	if kept := copyOfLocked(r.decisions); len(kept) != 1 || kept[0].row.Attempts != states[3] || r.stats().Retained != 1 || r.bytes >= 2<<20 {
 		t.Errorf("got %d decisions in %d bytes, want only the last attempt", len(kept), r.bytes)
 	}
-	if r.Release(time.Now().Add(2 * time.Minute)); r.bytes != 0 || r.stats().Retained != 0 {
+	r.Release(time.Now().Add(2 * time.Minute))
+	if r.bytes != 0 || r.stats().Retained != 0 {
 		t.Errorf("got %d bytes after the lag, want none", r.bytes)
 	}
 }

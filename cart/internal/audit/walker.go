@@ -75,7 +75,8 @@ func (w *walker) audit(p *Pass, limit int) (cost int, err error) {
 	}
 	waited = w.o.Clock.Elapsed() - waited // a region's distance says nothing about the size of a range
 	if p.Repaired > repaired {
-		if r, err = w.read(r.After, r.Last, 2*limit); err != nil {
+		r, err = w.read(r.After, r.Last, 2*limit)
+		if err != nil {
 			return cost, err
 		}
 	}

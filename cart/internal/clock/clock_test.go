@@ -49,7 +49,8 @@ func TestSkewCheckIsCachedUntilAStep(t *testing.T) {
 		checks        int
 	}{{0, 0, 1}, {skewCheckTTL / 2, 0, 1}, {0, time.Second, 2}, {skewCheckTTL, 0, 3}} {
 		m.uptime, m.stepped = m.uptime+step.passes, m.stepped+step.steps
-		if c.Read(); m.checks != step.checks {
+		c.Read()
+		if m.checks != step.checks {
 			t.Fatalf("step %d: %d skew checks, want %d", i, m.checks, step.checks)
 		}
 	}

@@ -41,7 +41,8 @@ func (r *Reading) afterStep(step time.Duration, wall time.Time) Reading {
 	}
 	next.since, next.Slow = crdt.TimestampAt(wall), nil
 	for _, p := range r.Slow {
-		if p.Behind += step; p.Behind >= largeStep {
+		p.Behind += step
+		if p.Behind >= largeStep {
 			next.Slow = append(next.Slow, p)
 		}
 	}

@@ -131,7 +131,8 @@ func TestCommitsAreBounded(t *testing.T) {
 			if len(changes) > maxBatchBytes/itemSize+1 {
 				t.Errorf("a commit has %d large carts", len(changes))
 			}
-			if commits++; commits == 3 {
+			commits++
+			if commits == 3 {
 				return store.ErrUnavailable
 			}
 			carts += len(changes)
@@ -162,7 +163,8 @@ func TestUnavailableStoreIsRetriedWithBackoff(t *testing.T) {
 		start := time.Now()
 		var attempts []time.Duration
 		c := New(options(func([]store.Change) error {
-			if attempts = append(attempts, time.Since(start)/time.Millisecond); len(attempts) < 5 {
+			attempts = append(attempts, time.Since(start)/time.Millisecond)
+			if len(attempts) < 5 {
 				return store.ErrUnavailable
 			}
 			return nil

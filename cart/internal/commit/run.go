@@ -123,7 +123,8 @@ func (c *Committer) take(batch []Item, changes []store.Change) (taken, remaining
 			return taken, batch[i:], changes
 		}
 		n := len(changes)
-		if changes = item.Take(changes); len(changes) > n {
+		changes = item.Take(changes)
+		if len(changes) > n {
 			taken = append(taken, item)
 		}
 		for ; n < len(changes); n++ {

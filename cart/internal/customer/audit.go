@@ -35,7 +35,8 @@ func (m *Manager) Audit(ctx context.Context, after, last rules.ID, versions []st
 	var work [store.Queues][]rules.ID
 	for ids := range slices.Chunk(candidates, auditBatch) {
 		found, read, err := m.unsettled(ctx, ids)
-		if result.Read += read; err != nil {
+		result.Read += read
+		if err != nil {
 			return result, err
 		}
 		work[store.CustomerQueue] = append(work[store.CustomerQueue], found...)

@@ -32,7 +32,8 @@ func (m *Manager) compactCart(ctx context.Context, id rules.ID) error {
 	var keep []rules.ID
 	guests := m.o.Clock.Moment().OldGuests(state)
 	if len(guests) > 0 {
-		if keep, err = m.o.ForgettingGuests(ctx, state, guests); err != nil {
+		keep, err = m.o.ForgettingGuests(ctx, state, guests)
+		if err != nil {
 			return err
 		}
 	}

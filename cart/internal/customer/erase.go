@@ -160,7 +160,8 @@ func (m *Manager) eraseWithMarker(ctx context.Context, customer string, markerID
 	marker.Reached = all[0].Reached
 	erasures := make([]erasure, len(ids))
 	for i, e := range all[1:] {
-		if erasures[i] = marker; e != nil {
+		erasures[i] = marker
+		if e != nil {
 			erasures[i].repeated = marker.repeated || e.repeated
 			if marker.Database {
 				erasures[i].Reached = e.Reached

@@ -72,13 +72,15 @@ func (m *Manager) checkMerge(ctx context.Context, q *MergeRequest) (guest *crdt.
 	if _, err = m.KeyFor(q.Customer); err != nil {
 		return nil, into, err
 	}
-	if guest, err = m.o.Carts.Inspect(ctx, q.Guest, q.Customer, q.Token, q.Context); err != nil {
+	guest, err = m.o.Carts.Inspect(ctx, q.Guest, q.Customer, q.Token, q.Context)
+	if err != nil {
 		return nil, into, err
 	}
 	if rules.KindOf(guest) == rules.CustomerCart {
 		return nil, into, &rules.Error{Reason: rules.Invalid, Pointer: "/cart_id", Detail: "only a guest cart can be merged"}
 	}
-	if into, err = m.locate(ctx, q.Customer, rules.CurrencyOf(guest)); err != nil {
+	into, err = m.locate(ctx, q.Customer, rules.CurrencyOf(guest))
+	if err != nil {
 		return nil, into, err
 	}
 	if target, merged := rules.MergedInto(guest); merged && target != into.ID {

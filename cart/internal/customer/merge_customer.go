@@ -56,11 +56,13 @@ func (m *Manager) breakCycle(ctx context.Context, id rules.ID, state *crdt.State
 		if !closed || slices.Contains(chain, next) {
 			return false, nil
 		}
-		if chain = append(chain, next); next == id {
+		chain = append(chain, next)
+		if next == id {
 			break
 		}
 		var err error
-		if state, err = m.o.Carts.Peek(ctx, "", next); state == nil {
+		state, err = m.o.Carts.Peek(ctx, "", next)
+		if state == nil {
 			return false, err
 		}
 	}

@@ -54,15 +54,18 @@ func (m *Manager) runQueue() {
 	var gained, logged <-chan struct{}
 	for pause := reviewPause; m.o.Tasks.Sleep(pause); {
 		count := m.o.Queues.Enqueued(store.CustomerQueue)
-		if pause = queueTick; m.o.Clock.Elapsed() < due && count == enqueued && !sched.Closed(gained) && !sched.Closed(logged) {
+		pause = queueTick
+		if m.o.Clock.Elapsed() < due && count == enqueued && !sched.Closed(gained) && !sched.Closed(logged) {
 			continue
 		}
 		var placed bool
-		if gained, placed = m.o.Carts.SlotsGained(); !placed {
+		gained, placed = m.o.Carts.SlotsGained()
+		if !placed {
 			continue
 		}
 		enqueued, logged = count, m.o.Carts.Logged()
-		if due = w.pass(); m.Pending() > maxPostponed {
+		due = w.pass()
+		if m.Pending() > maxPostponed {
 			pause = idlePoll
 		}
 	}
@@ -78,7 +81,8 @@ func (w *queueWorker) pass() (due int64) {
 		if err != nil { // the store logs its own errors
 			return w.o.Clock.Elapsed() + int64(5*queueTick)
 		}
-		if more = len(page) == queuePageSize; more {
+		more = len(page) == queuePageSize
+		if more {
 			after = page[len(page)-1].Key
 		}
 		page = slices.DeleteFunc(page, func(e store.QueueEntry) bool { return w.o.SharedStore && w.o.Carts.Rank(e.ID) > 0 })
@@ -88,7 +92,8 @@ func (w *queueWorker) pass() (due int64) {
 				b.delay = min(max(2*b.delay, queueTick), maxRepairBackoff)
 				b.due = now + int64(b.delay)
 			}
-			if pending++; pending <= maxPostponed {
+			pending++
+			if pending <= maxPostponed {
 				postponed[e.Key], due = b, min(due, b.due)
 			}
 		}

@@ -40,7 +40,8 @@ func (m *Manager) QueuesSuffice() bool { return m.o.Queues != nil && !m.oldNodes
 func (m *Manager) watchOldNodes() {
 	var doubted time.Duration
 	for m.o.Tasks.Sleep(queueTick) {
-		if doubted += queueTick; m.o.Upgraded() {
+		doubted += queueTick
+		if m.o.Upgraded() {
 			doubted = 0
 		}
 		if old := doubted >= oldNodesAfter; !m.oldNodes.Swap(old) && old {
@@ -73,14 +74,16 @@ func (m *Manager) reviewFully() {
 func (m *Manager) reviewAll(kind rules.Kind, outdated <-chan struct{}) {
 	q := store.Query{Kind: kind, NewestFirst: true, Limit: reviewPageSize}
 	for delay := reviewPause; m.o.Tasks.Sleep(delay) && !sched.Closed(outdated); {
-		if delay = repairStagger; m.repairs.len() > maxReviewBacklog {
+		delay = repairStagger
+		if m.repairs.len() > maxReviewBacklog {
 			continue
 		}
 		next, err := m.reviewPage(q)
 		if err != nil { // the store logs its own errors
 			continue
 		}
-		if q.After, delay = next, reviewPause; next == nil {
+		q.After, delay = next, reviewPause
+		if next == nil {
 			return
 		}
 	}

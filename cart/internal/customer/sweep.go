@@ -37,14 +37,16 @@ func (m *Manager) Sweep(ctx context.Context, now time.Time, gap time.Duration, g
 	q := store.Query{Kind: rules.CustomerCart, UpdatedBefore: due.Add(-rules.CustomerTimeToLive), Limit: sweepPageSize}
 	for m.o.Carts.CaughtUp() {
 		var page []store.Listed
-		if page, q.After, err = m.o.Lister.List(ctx, q); err != nil {
+		page, q.After, err = m.o.Lister.List(ctx, q)
+		if err != nil {
 			return swept, err
 		}
 		// Carts of other owners count here too, so that the timers of all nodes agree: a new node may continue any of them.
 		oldest := slices.IndexFunc(page, func(c store.Listed) bool { return needsSweep(c.State, due) })
 		if oldest >= 0 && needsSweep(page[oldest].State, due.Add(-guard.Delay)) {
 			var over bool
-			if gap, over = guard.Await(gap, m.warnOverdue); !over {
+			gap, over = guard.Await(gap, m.warnOverdue)
+			if !over {
 				break
 			}
 			due = now.Add(-gap)
@@ -76,7 +78,8 @@ func (m *Manager) sweepPage(ctx context.Context, page []store.Listed, due time.T
 	sched.ForEach(m.scheduler(), sched.FanOut, len(page), func(i int) {
 		// The purge that follows deletes the only record of the cart's guests.
 		if guests := rules.Guests(page[i].State, time.Time{}); len(guests) > 0 && m.ReportsGuests() {
-			if _, errs[i] = m.o.ForgettingGuests(ctx, page[i].State, guests); errs[i] != nil {
+			_, errs[i] = m.o.ForgettingGuests(ctx, page[i].State, guests)
+			if errs[i] != nil {
 				return
 			}
 		}

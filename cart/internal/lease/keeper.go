@@ -157,7 +157,8 @@ func (k *Keeper) AwaitAdmission(ctx context.Context) bool {
 	s := k.standing.Load()
 	for failures := s.failures; !k.Admitted(); {
 		scheduler.Wait(s.replaced, over, ctx.Done())
-		if s = k.standing.Load(); s.failures != failures || sched.Closed(over) || ctx.Err() != nil {
+		s = k.standing.Load()
+		if s.failures != failures || sched.Closed(over) || ctx.Err() != nil {
 			return k.Admitted()
 		}
 	}

@@ -52,7 +52,8 @@ func decodeProgress(b []byte) (p progress) {
 	if len(r.Rest()) > 0 {
 		copy(p.rejected[:], r.Take(len(p.rejected)))
 	}
-	if r.End(); r.Err() != nil || version != bookmarkVersion || compared > slots.Count {
+	r.End()
+	if r.Err() != nil || version != bookmarkVersion || compared > slots.Count {
 		return progress{}
 	}
 	p.compared = int(compared)

@@ -127,7 +127,8 @@ func (c *copier) copyRange(ctx context.Context, q versionsRequest, local []store
 	}
 	defer c.ranges.claim(ctx, c.o.Tasks.Scheduler(), remote[0].ID, highest)()
 	start, before := c.now(), c.pulled.Load()
-	if result.rejected, err = c.copyCarts(ctx, remote, local); err != nil {
+	result.rejected, err = c.copyCarts(ctx, remote, local)
+	if err != nil {
 		return copiedRange{}, 0, err
 	}
 	result.Pulled = int(c.pulled.Load() - before)
@@ -150,7 +151,8 @@ func isTombstone(v store.StoredVersion) bool {
 // versions if local is nil.
 func (c *copier) copyCarts(ctx context.Context, remote, local []store.StoredVersion) (_ []rejection, err error) {
 	if local == nil {
-		if local, err = c.localVersions(ctx, idsOf(remote)); err != nil {
+		local, err = c.localVersions(ctx, idsOf(remote))
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -233,7 +235,8 @@ func (c *copier) requestFor(ctx context.Context, wants []want, maxBytes int) (st
 	var states []*crdt.State
 	if len(ids) > 0 {
 		var err error
-		if states, err = c.o.Store.States(ctx, ids, maxBytes); err != nil {
+		states, err = c.o.Store.States(ctx, ids, maxBytes)
+		if err != nil {
 			return statesRequest{}, err
 		}
 	}
@@ -255,7 +258,8 @@ func (c *copier) requestFor(ctx context.Context, wants []want, maxBytes int) (st
 				cart.vector = b
 			}
 		}
-		if size += len(cart.vector); size > maxRequestBytes/2 { // the ids fit in the other half
+		size += len(cart.vector)
+		if size > maxRequestBytes/2 { // the ids fit in the other half
 			break
 		}
 		q.carts = append(q.carts, cart)

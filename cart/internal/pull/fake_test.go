@@ -158,7 +158,8 @@ func (s *fakeStore) Changes(_ context.Context, after store.LogPosition, limit in
 		n, ok := s.numberLocked(after)
 		page.Gap = !ok
 		for _, e := range s.log {
-			if page.More = len(page.Changes) == limit; page.More || page.Gap {
+			page.More = len(page.Changes) == limit
+			if page.More || page.Gap {
 				break
 			}
 			if e.number > n {
@@ -208,7 +209,8 @@ func (s *fakeStore) States(_ context.Context, ids []rules.ID, maxBytes int) (all
 				continue
 			}
 			all = append(all, state)
-			if maxBytes -= len(crdt.AppendState(nil, state)); maxBytes <= 0 {
+			maxBytes -= len(crdt.AppendState(nil, state))
+			if maxBytes <= 0 {
 				break
 			}
 		}
@@ -227,7 +229,8 @@ func (s *fakeStore) SwapBookmark(_ context.Context, old store.Bookmark, value []
 	err = s.statement(0, func() {
 		s.swaps++
 		// A restore cannot both begin and end during a statement.
-		if swapped = old.Server == s.server && rewinds == s.rewinds && slices.Equal(old.Value, s.bookmarks[old.Name]); swapped {
+		swapped = old.Server == s.server && rewinds == s.rewinds && slices.Equal(old.Value, s.bookmarks[old.Name])
+		if swapped {
 			s.bookmarks[old.Name], next = value, store.Bookmark{Name: old.Name, Value: value, Server: s.server}
 		}
 	})

@@ -104,7 +104,8 @@ func (p *Puller) pullFrom(regions []string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.sources = slices.DeleteFunc(p.sources, func(s *source) bool {
-		if s.stopped = !slices.Contains(regions, s.region); s.stopped {
+		s.stopped = !slices.Contains(regions, s.region)
+		if s.stopped {
 			s.stop()
 		}
 		return s.stopped

@@ -41,7 +41,8 @@ func (g *Group) Go(task func()) {
 		task()
 		g.mu.Lock()
 		defer g.mu.Unlock()
-		if g.running--; g.running == 0 && g.done != nil && !Closed(g.done) {
+		g.running--
+		if g.running == 0 && g.done != nil && !Closed(g.done) {
 			close(g.done)
 		}
 	})

@@ -71,7 +71,8 @@ func (c *Catalog) Fetch(ctx context.Context, _ string, items []rules.Item) ([]ru
 	at, listings := c.Now(), make([]rules.Listing, len(items))
 	for i, item := range items {
 		var exact bool
-		if listings[i], exact = c.Products[Name(item)]; !exact {
+		listings[i], exact = c.Products[Name(item)]
+		if !exact {
 			listings[i] = c.Products[item.SKU+"*"]
 			listings[i].AnyOptions = listings[i].ForSale
 		}

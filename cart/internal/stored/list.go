@@ -87,12 +87,14 @@ func (l Listing) Page(q store.Query) (carts []store.Listed, next *store.Position
 	}
 	for left := spanOf(q); left != (Span{}); {
 		var some []store.Position
-		if some, left, err = l.nextBatch(left, q); err != nil {
+		some, left, err = l.nextBatch(left, q)
+		if err != nil {
 			return nil, nil, err
 		}
 		for _, p := range some {
 			c := store.Listed{ID: p.ID}
-			if c.State, err = l.Load(p.ID); err != nil {
+			c.State, err = l.Load(p.ID)
+			if err != nil {
 				return nil, nil, err
 			}
 			if !IsOfKind(c.State, q.Kind) || c.Position() != p {
@@ -112,7 +114,8 @@ func (l Listing) Page(q store.Query) (carts []store.Listed, next *store.Position
 func (l Listing) nextBatch(s Span, q store.Query) (some []store.Position, remaining Span, err error) {
 	const minBatch, maxBatch = 32, 1024
 	limit := min(max(q.Limit, minBatch), maxBatch) + 1 // the extra position shows whether there is another page
-	if some, err = l.Indexed(s, limit); err != nil {
+	some, err = l.Indexed(s, limit)
+	if err != nil {
 		return nil, remaining, err
 	}
 	if len(some) == limit {

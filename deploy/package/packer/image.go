@@ -123,7 +123,8 @@ func (r release) writeRoot(w *tar.Writer, stage fs.FS) error {
 		if err != nil {
 			return err
 		}
-		if h.Size = int64(len(content)); name != "cartd" {
+		h.Size = int64(len(content))
+		if name != "cartd" {
 			h.Mode = 0o644
 		}
 		if err := w.WriteHeader(h); err != nil {

@@ -24,7 +24,8 @@ func TestOnly(t *testing.T) {
 		for _, host := range asked {
 			w, r := httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil)
 			r.Host = host
-			if handler.ServeHTTP(w, r); w.Code != want {
+			handler.ServeHTTP(w, r)
+			if w.Code != want {
 				t.Errorf("%q: got %d, want %d", host, w.Code, want)
 			}
 		}
@@ -53,7 +54,8 @@ func TestCrossOrigin(t *testing.T) {
 		{"Referer", "https://other.example/"}:     true,
 	} {
 		r := httptest.NewRequest("GET", "http://localhost:8081/", nil)
-		if r.Header.Set(header[0], header[1]); CrossOrigin(r) != want {
+		r.Header.Set(header[0], header[1])
+		if CrossOrigin(r) != want {
 			t.Errorf("%v: want %t", header, want)
 		}
 	}

@@ -59,7 +59,8 @@ func (l *Log) All() iter.Seq2[Key, []byte] {
 	return func(yield func(Key, []byte) bool) {
 		for offset := l.start; offset < l.end; {
 			r := l.at(offset)
-			if offset += len(r); r.live() && !yield(r.key(), r.value()) {
+			offset += len(r)
+			if r.live() && !yield(r.key(), r.value()) {
 				return
 			}
 		}

@@ -43,7 +43,8 @@ func (t *Table) Get(key Key) (value uint64, ok bool) {
 // Set sets the value of key.
 func (t *Table) Set(key Key, value uint64) {
 	if _, ok := t.Get(key); !ok {
-		if t.len++; t.len*5 > t.capacity()*4 {
+		t.len++
+		if t.len*5 > t.capacity()*4 {
 			t.resize()
 		}
 	}
@@ -64,7 +65,8 @@ func (t *Table) Delete(key Key) {
 		}
 	}
 	*t.cell(hole) = cell{}
-	if t.len--; t.len*4 < t.capacity() {
+	t.len--
+	if t.len*4 < t.capacity() {
 		t.resize()
 	}
 }

@@ -24,11 +24,13 @@ func checkRoundTrip[T any](t *testing.T, v T, write func([]byte, T) []byte, read
 	}
 	r := NewCanonicalReader(b, errBad)
 	again := write(nil, read(&r))
-	if r.End(); r.Err() != nil || !bytes.Equal(again, b) {
+	r.End()
+	if r.Err() != nil || !bytes.Equal(again, b) {
 		t.Errorf("%.9x is read as %.9x: %v", b, again, r.Err())
 	}
 	r = NewReader(b[:len(b)-1], errBad)
-	if read(&r); !errors.Is(r.Err(), errBad) {
+	read(&r)
+	if !errors.Is(r.Err(), errBad) {
 		t.Errorf("%.9x, cut off: %v", b, r.Err())
 	}
 }

@@ -155,7 +155,8 @@ func byMajority(r *bufio.Reader) (Encoding, error) {
 	var sequences, invalid int
 	for last := false; !last; {
 		page, err := r.Peek(pageSize)
-		if last = errors.Is(err, io.EOF); err != nil && !last {
+		last = errors.Is(err, io.EOF)
+		if err != nil && !last {
 			return "", err
 		}
 		i := 0
@@ -168,7 +169,8 @@ func byMajority(r *bufio.Reader) (Encoding, error) {
 				break
 			}
 			_, size := utf8.DecodeRune(page[i:])
-			if i += size; size > 1 {
+			i += size
+			if size > 1 {
 				sequences++
 			} else {
 				invalid++

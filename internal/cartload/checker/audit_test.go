@@ -143,7 +143,8 @@ func TestAuditCounts(t *testing.T) {
 				if len(findings) == 0 != want.OK() {
 					t.Errorf("%d findings", len(findings))
 				}
-				if v.Converged, v.Findings = 0, nil; !equal(v, want) {
+				v.Converged, v.Findings = 0, nil
+				if !equal(v, want) {
 					t.Errorf("got %v, want %v\n%s", v, want, strings.Join(findings, "\n"))
 				}
 			}
@@ -338,7 +339,8 @@ func TestJudge(t *testing.T) {
 			if (got.why != "") != (got.lost+got.resurfaced+got.doubled > 0) {
 				t.Errorf("%s, %d units: got %+v, want a reason if and only if there is a violation", test.name, units, got)
 			}
-			if got.why, got.missing, got.extra = "", 0, 0; got != want {
+			got.why, got.missing, got.extra = "", 0, 0
+			if got != want {
 				t.Errorf("%s, %d units: got %+v, want %+v", test.name, units, got, want)
 			}
 		}

@@ -527,7 +527,8 @@ func TestRetryTimeout(t *testing.T) {
 		if v.Wrong <= o.Clients || len(v.Findings) == 0 || !strings.Contains(v.Findings[0], "no node accepted it") {
 			t.Errorf("%v\n%q", v, v.Findings)
 		}
-		if v.Wrong = 0; !v.OK() {
+		v.Wrong = 0
+		if !v.OK() {
 			t.Errorf("verdict has unrelated violations: %v", v)
 		}
 	}
@@ -556,7 +557,8 @@ func TestContextLost(t *testing.T) {
 	if v.Lost == 0 {
 		t.Errorf("lost writes are not reported: %v", v)
 	}
-	if v.Lost, v.Resurfaced, v.Findings = 0, 0, nil; !v.OK() {
+	v.Lost, v.Resurfaced, v.Findings = 0, 0, nil
+	if !v.OK() {
 		t.Errorf("got violations from clients that dropped their context: %v", v)
 	}
 	r.AtRisk(Risk{From: began, To: spoiled.Add(time.Second)})

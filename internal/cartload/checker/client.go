@@ -73,7 +73,8 @@ func (cl *client) choose() *view {
 			continue // cart 0 is always shared, so the loop terminates
 		}
 		if c.isFull() {
-			if c = cl.replace(c); c == nil {
+			c = cl.replace(c)
+			if c == nil {
 				return nil
 			}
 		}

@@ -123,7 +123,8 @@ func (f *follower) isDone(c *cart) bool {
 func (f *follower) read(ctx context.Context, c *cart) {
 	last, node := "", -1
 	for ctx.Err() == nil {
-		if node = f.balancer.draw(f.balancer.regions[f.region], node, f.random); node >= 0 {
+		node = f.balancer.draw(f.balancer.regions[f.region], node, f.random)
+		if node >= 0 {
 			last = f.stream(ctx, c, node, last)
 		}
 		retry.Sleep(ctx, retryDelay)

@@ -75,7 +75,8 @@ func (c *Comparison) changeOf(m metric, confidence float64) Change {
 	case min(c.before.requests(), c.after.requests()) < m.minRequests:
 		change.Needs = display.Thousands(int64(m.minRequests)) + " requests per side"
 	default:
-		if change.Low, change.High = welch(a, b, confidence); m.logScale {
+		change.Low, change.High = welch(a, b, confidence)
+		if m.logScale {
 			change.Low, change.High = before*math.Expm1(change.Low), before*math.Expm1(change.High)
 		}
 	}

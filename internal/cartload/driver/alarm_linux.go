@@ -22,7 +22,8 @@ func newAlarm() (*alarm, error) {
 		return nil, os.NewSyscallError("timerfd_create", err)
 	}
 	a := &alarm{file: os.NewFile(uintptr(fd), "timerfd")}
-	if a.raw, err = a.file.SyscallConn(); err != nil {
+	a.raw, err = a.file.SyscallConn()
+	if err != nil {
 		a.close()
 		return nil, err
 	}

@@ -39,7 +39,8 @@ func (c *Client) exchangeHTTP2(q Request, deadline time.Time) (Response, error) 
 	if c.h2 == nil || c.h2.Available() == 0 {
 		c.Close()
 		t := &http.Transport{DialContext: c.Dial, TLSClientConfig: &tls.Config{RootCAs: c.Roots}, Protocols: OnlyHTTP2(), DisableCompression: true}
-		if c.h2, err = t.NewClientConn(ctx, scheme, c.address); err != nil {
+		c.h2, err = t.NewClientConn(ctx, scheme, c.address)
+		if err != nil {
 			return Response{}, err
 		}
 	}

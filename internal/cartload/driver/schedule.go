@@ -30,13 +30,16 @@ func ParseStages(text string) (stages []Stage, err error) {
 			return nil, fmt.Errorf("stage %q is not FROM:TO:DURATION, such as 0:1k:30s", part)
 		}
 		var s Stage
-		if s.From, err = ParseRate(fields[0]); err != nil {
+		s.From, err = ParseRate(fields[0])
+		if err != nil {
 			return nil, fmt.Errorf("stage %q: %w", part, err)
 		}
-		if s.To, err = ParseRate(fields[1]); err != nil {
+		s.To, err = ParseRate(fields[1])
+		if err != nil {
 			return nil, fmt.Errorf("stage %q: %w", part, err)
 		}
-		if s.For, err = time.ParseDuration(fields[2]); err != nil || s.For <= 0 {
+		s.For, err = time.ParseDuration(fields[2])
+		if err != nil || s.For <= 0 {
 			return nil, fmt.Errorf("stage %q: %q is not a duration above 0, such as 30s", part, fields[2])
 		}
 		stages = append(stages, s)
@@ -113,7 +116,8 @@ func (s Schedule) Arrivals() iter.Seq[time.Duration] {
 		var n int64
 		for _, stage := range s.Stages {
 			for ; next < stage.expected(); next += gap() {
-				if n++; !yield(began+stage.at(next)) || n == s.Count {
+				n++
+				if !yield(began+stage.at(next)) || n == s.Count {
 					return
 				}
 			}

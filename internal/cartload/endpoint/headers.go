@@ -56,7 +56,8 @@ func readHeaders(name string) (fields []driver.Field, err error) {
 		return nil, fmt.Errorf("file is larger than %d bytes", maxHeadersFile)
 	}
 	for i, line := range strings.Split(string(textfile.Decode(saved)), "\n") {
-		if line = strings.TrimSpace(line); line == "" {
+		line = strings.TrimSpace(line)
+		if line == "" {
 			continue
 		}
 		field, ok := parseField(line)

@@ -97,7 +97,8 @@ func (c *client) do(ctx context.Context, h *cartHandle, r request) error {
 	var body []byte
 	if r.body != nil {
 		var err error
-		if body, err = json.Marshal(r.body); err != nil {
+		body, err = json.Marshal(r.body)
+		if err != nil {
 			return err
 		}
 	}
@@ -125,7 +126,8 @@ func (c *client) do(ctx context.Context, h *cartHandle, r request) error {
 			c.stats.abandonedCarts.Add(1)
 		}
 		if a.retryReason == contextUnavailable && echo != "" {
-			if contextRejections++; contextRejections == maxContextRejections {
+			contextRejections++
+			if contextRejections == maxContextRejections {
 				echo = ""
 				c.stats.droppedContexts.Add(1)
 			}

@@ -182,10 +182,12 @@ func (c columns) parseRow(record []string) (number string, r row, err error) {
 	case r.sku == "B" && adjustment.MatchString(number):
 		return "", row{}, skipAdjustment
 	}
-	if r.quantity, err = parseQuantity(record[c.quantity]); err != nil {
+	r.quantity, err = parseQuantity(record[c.quantity])
+	if err != nil {
 		return "", row{}, err
 	}
-	if r.price, err = c.parsePrice(record[c.price]); err != nil {
+	r.price, err = c.parsePrice(record[c.price])
+	if err != nil {
 		return "", row{}, err
 	}
 	return number, r, nil

@@ -46,7 +46,8 @@ func (r *Replay) check(ctx context.Context, n uint64) driver.Outcome {
 		wrong = c.want.compare(shown)
 	} else {
 		var recoverable bool
-		if outcome, recoverable = outcomeOf(result.Browse, err); !recoverable {
+		outcome, recoverable = outcomeOf(result.Browse, err)
+		if !recoverable {
 			r.stop(err)
 			return outcome
 		}

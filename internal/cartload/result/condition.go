@@ -41,24 +41,28 @@ func ParseConditions(text string) (all []Condition, err error) {
 		c := Condition{Text: part, Lag: lag != "", metric: p + m[4] + m[5], sign: m[6]}
 		switch c.metric {
 		case "p":
-			if c.percent, err = strconv.ParseFloat(percent, 64); err != nil || c.percent > 100 {
+			c.percent, err = strconv.ParseFloat(percent, 64)
+			if err != nil || c.percent > 100 {
 				return nil, fmt.Errorf("%q: invalid percentile %s", part, percent)
 			}
 			fallthrough
 		case "max":
 			var d time.Duration
-			if d, err = time.ParseDuration(limit); err != nil {
+			d, err = time.ParseDuration(limit)
+			if err != nil {
 				return nil, fmt.Errorf("%q: %q is not a duration such as 20ms", part, limit)
 			}
 			c.limit = d.Seconds() * 1000
 		case "err":
 			number, isPercent := strings.CutSuffix(limit, "%")
-			if c.limit, err = strconv.ParseFloat(number, 64); err != nil || !isPercent || !(c.limit >= 0 && c.limit <= 100) {
+			c.limit, err = strconv.ParseFloat(number, 64)
+			if err != nil || !isPercent || !(c.limit >= 0 && c.limit <= 100) {
 				return nil, fmt.Errorf("%q: %q is not a percentage such as 0.1%%", part, limit)
 			}
 			c.limit /= 100
 		case "rate":
-			if c.limit, err = driver.ParseRate(limit); err != nil {
+			c.limit, err = driver.ParseRate(limit)
+			if err != nil {
 				return nil, fmt.Errorf("%q: %w", part, err)
 			}
 		}

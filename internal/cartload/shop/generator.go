@@ -75,7 +75,8 @@ func (g *Generator) durability() string {
 	writes, commonest := make(map[string]int64), "unknown"
 	for _, snd := range g.senders {
 		for held, n := range snd.durabilities {
-			if writes[held] += n; writes[held] > writes[commonest] {
+			writes[held] += n
+			if writes[held] > writes[commonest] {
 				commonest = held
 			}
 		}

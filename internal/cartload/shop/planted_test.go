@@ -33,7 +33,8 @@ func measure(t *testing.T, s *fakecart.Server, l meter.Load, http2 bool) (r *res
 			t.Fatal(err)
 		}
 		defer g.Close()
-		if r, err = g.Run(t.Context(), l); err != nil {
+		r, err = g.Run(t.Context(), l)
+		if err != nil {
 			t.Fatal(err)
 		}
 	})
@@ -106,7 +107,8 @@ func TestEarlyStop(t *testing.T) {
 		l := steady(50, 4*time.Second)
 		l.While = conditions
 		r := measure(t, &fakecart.Server{Fault: fakecart.Between(1, 25, fakecart.Fault{Delay: time.Second / 2, Reject: true})}, l, false)
-		if r.Judge(conditions); r.Verdicts[0].Held != holds || (r.Stopped == "") != holds || (r.Requests > 51) != holds {
+		r.Judge(conditions)
+		if r.Verdicts[0].Held != holds || (r.Stopped == "") != holds || (r.Requests > 51) != holds {
 			t.Errorf("%s: %+v after %d requests", text, r.Verdicts, r.Requests)
 		}
 	}
@@ -129,7 +131,8 @@ func TestMergedPercentilesAreThoseOfAllRequests(t *testing.T) {
 	near(t, "CPU of a node that both watched", sum.Processes.Servers(), 1000)
 
 	slow.Started = slow.Started.Add(time.Hour)
-	if sum, warnings, err = result.Merge([]*result.Result{slow, fast}); err != nil || len(warnings) != 1 {
+	sum, warnings, err = result.Merge([]*result.Result{slow, fast})
+	if err != nil || len(warnings) != 1 {
 		t.Fatalf("%q, %v", warnings, err)
 	}
 	near(t, "rate of one after the other", sum.Rate, 47.5)

@@ -111,7 +111,8 @@ func readAll(sources []Source) Processes {
 	for i, read := range sources {
 		reading.Go(func() {
 			var err error
-			if all[i], err = read(); err != nil {
+			all[i], err = read()
+			if err != nil {
 				all[i].Unknown = err.Error()
 			}
 		})

@@ -62,7 +62,8 @@ func Start(ctx context.Context, at endpoint.Servers, v Options) (w *Verifier, er
 		w.Lags = meter.NewLags(len(at.Regions))
 		o.Follow = &checker.Follow{Carts: followed, Within: v.Converge, Sighted: w.Lags.Add}
 	}
-	if w.clients, err = checker.Start(ctx, o); err != nil {
+	w.clients, err = checker.Start(ctx, o)
+	if err != nil {
 		return nil, endpoint.Advise(err)
 	}
 	return w, nil

@@ -50,7 +50,8 @@ type limitedFile struct {
 }
 
 func (f *limitedFile) ReadAt(p []byte, offset int64) (int, error) {
-	if f.left -= int64(len(p)); f.left < 0 {
+	f.left -= int64(len(p))
+	if f.left < 0 {
 		return 0, zip.ErrFormat
 	}
 	return f.ReaderAt.ReadAt(p, offset)

@@ -73,7 +73,8 @@ func (b *budget) spendMarkup(part []byte, kind partKind) error {
 	for rest := part; rest != nil; {
 		var t tag
 		left := len(rest)
-		switch rest = t.scan(rest); {
+		rest = t.scan(rest)
+		switch {
 		case t.err != nil:
 			return t.err
 		case left-len(rest) > maxToken:
@@ -81,7 +82,8 @@ func (b *budget) spendMarkup(part []byte, kind partKind) error {
 		case rest == nil:
 			continue
 		}
-		if b.markup += 1 + t.attributes; t.empty {
+		b.markup += 1 + t.attributes
+		if t.empty {
 			b.markup++
 		}
 		var err error

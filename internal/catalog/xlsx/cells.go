@@ -28,7 +28,8 @@ type pendingCell struct {
 // note examines the next cell of a row. It retypes a shared string as a number, so that the library returns its index.
 func (c *cells) note(cell *tag, row int) error {
 	previous := c.column
-	if c.column++; cell.reference != nil {
+	c.column++
+	if cell.reference != nil {
 		c.column, _ = excelize.ColumnNameToNumber(strings.Trim(string(cell.reference), "$0123456789"))
 	}
 	if c.column <= previous || c.column > excelize.MaxColumns { // the library would shift such a cell

@@ -59,7 +59,8 @@ func (f format) apply(number string, date1904 bool) string {
 		return number
 	}
 	t, err := excelize.ExcelDateToTime(x, date1904)
-	switch t = t.Round(time.Second); {
+	t = t.Round(time.Second)
+	switch {
 	case err != nil:
 		return "####" // as a spreadsheet shows it
 	case f == dateFormat:
@@ -91,7 +92,8 @@ func (a *archive) readFormats(name string) ([]format, error) {
 	formats := make([]format, len(sheet.Styles))
 	for i, e := range sheet.Styles {
 		var ok bool
-		if formats[i], ok = custom[e.ID]; !ok {
+		formats[i], ok = custom[e.ID]
+		if !ok {
 			formats[i] = formatOf(e.ID, "")
 		}
 	}

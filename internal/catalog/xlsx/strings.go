@@ -36,7 +36,8 @@ func decodeStrings(part []byte) (s sharedStrings, err error) {
 		case xml.StartElement:
 			inText, inReading = t.Name.Local == "t", inReading || t.Name.Local == "rPh" // a phonetic reading is not shown
 		case xml.EndElement:
-			if inText, inReading = false, inReading && t.Name.Local != "rPh"; t.Name.Local == "si" {
+			inText, inReading = false, inReading && t.Name.Local != "rPh"
+			if t.Name.Local == "si" {
 				s.ends = append(s.ends, uint32(len(text)))
 			}
 		case xml.CharData:

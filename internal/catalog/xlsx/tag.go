@@ -31,11 +31,13 @@ func (t *tag) scan(text []byte) (rest []byte) {
 			from = i + 1
 		case ' ', '\t', '\r', '\n', '=', '/', '>':
 			if i > from {
-				if word = text[from:i]; t.name == nil {
+				word = text[from:i]
+				if t.name == nil {
 					t.name = word
 				}
 			}
-			if from = i + 1; c == '>' {
+			from = i + 1
+			if c == '>' {
 				t.empty = i > 0 && text[i-1] == '/'
 				t.closes = t.closes || t.empty
 				return text[i+1:]
@@ -66,7 +68,8 @@ func (t *tag) scan(text []byte) (rest []byte) {
 func (t *tag) skip(text []byte) (rest []byte) {
 	for _, delimiters := range [...][2]string{{"?", "?>"}, {"!--", "-->"}, {"![CDATA[", "]]>"}} {
 		if body, ok := bytes.CutPrefix(text, []byte(delimiters[0])); ok {
-			if _, rest, ok = bytes.Cut(body, []byte(delimiters[1])); ok {
+			_, rest, ok = bytes.Cut(body, []byte(delimiters[1]))
+			if ok {
 				t.name, t.closes, t.empty = text[:1], true, true
 				return rest
 			}

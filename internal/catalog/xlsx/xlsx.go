@@ -38,7 +38,8 @@ func Read(file io.ReaderAt, size, limit int64, name string) ([]Sheet, error) {
 		return nil, err
 	}
 	b.cells.date1904 = book.date1904
-	if b.cells.styles, err = a.readFormats(book.styles); err != nil {
+	b.cells.styles, err = a.readFormats(book.styles)
+	if err != nil {
 		return nil, err
 	}
 	f, err := openSkeleton()
@@ -47,7 +48,8 @@ func Read(file io.ReaderAt, size, limit int64, name string) ([]Sheet, error) {
 	}
 	defer f.Close() //nolint:errcheck // it has no temporary files
 	if book.sharedStrings != "" {
-		if b.cells.strings, err = a.readStrings(book.sharedStrings); err != nil {
+		b.cells.strings, err = a.readStrings(book.sharedStrings)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -173,7 +173,8 @@ func TestSevered(t *testing.T) {
 			}
 			w.Heal()
 			time.Sleep(testutil.Size(25*time.Second, 40*time.Second))
-			if before = l.State(); before.Everywhere != before.Found {
+			before = l.State()
+			if before.Everywhere != before.Found {
 				t.Errorf("after the cut: %+v", before)
 			}
 		}

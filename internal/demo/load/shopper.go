@@ -84,7 +84,8 @@ func (s *shopper) act(due time.Time) {
 		now := time.Now()
 		l.requests.record(now, now.Sub(due))
 	}
-	if c = s.cart.Load(); c != nil && time.Since(c.checked) > compareEvery {
+	c = s.cart.Load()
+	if c != nil && time.Since(c.checked) > compareEvery {
 		s.compare(c)
 	}
 }
@@ -129,7 +130,8 @@ func (s *shopper) add(c *cart) bool {
 	c.wrote[region], c.written = true, time.Now()
 	c.context = a.context
 	s.load.follow(c, region)
-	if c.adds++; c.adds == maxAdds {
+	c.adds++
+	if c.adds == maxAdds {
 		s.retire(c)
 	}
 	return true
@@ -158,7 +160,8 @@ func (s *shopper) sendWithRetries(q cartclient.Request) (a response, ok bool) {
 		if left <= 0 || l.stopping.Err() != nil {
 			return cartclient.Decision{}
 		}
-		if attempts++; attempts == 3 {
+		attempts++
+		if attempts == 3 {
 			region = -1 // try all regions: this one may be failing even though its nodes report ready
 		}
 		node := l.balancer.Pick(region, s.node, s.random)
@@ -168,7 +171,8 @@ func (s *shopper) sendWithRetries(q cartclient.Request) (a response, ok bool) {
 		s.node = node
 		var err error
 		a, err = l.send(l.running, node, q)
-		if ok = err == nil && a.status < http.StatusBadRequest; !ok {
+		ok = err == nil && a.status < http.StatusBadRequest
+		if !ok {
 			l.fail()
 		}
 		return cartclient.Decision{Retry: err != nil || a.status == http.StatusServiceUnavailable}

@@ -83,9 +83,12 @@ func TestLoss(t *testing.T) {
 		p.Change("a", "b", func(l *Link) { l.Loss = 0.2 })
 		words := strings.Fields(strings.Repeat("one two three ", 50))
 		go send(t, p.ab, words...)
-		if got := receiveFor(t, p.ba, 200*time.Millisecond); len(got) >= 4*len(words) {
-			t.Error("nothing was lost")
-		} else if got += receiveFor(t, p.ba, time.Minute); got != strings.Join(words, " ")+" " {
+		got := receiveFor(t, p.ba, 200*time.Millisecond)
+		if len(got) >= 4*len(words) {
+			t.Fatal("nothing was lost")
+		}
+		got += receiveFor(t, p.ba, time.Minute)
+		if got != strings.Join(words, " ")+" " {
 			t.Errorf("received %q", got)
 		}
 	})
@@ -174,7 +177,8 @@ func TestSlowReader(t *testing.T) {
 		segment := make([]byte, maxSegment)
 		for p.ab.SetWriteDeadline(time.Now().Add(time.Minute)) == nil {
 			n, err := p.ab.Write(segment)
-			if sent += n; err != nil {
+			sent += n
+			if err != nil {
 				break
 			}
 		}

@@ -150,7 +150,8 @@ func (c *countingStore) List(ctx context.Context, q store.Query) ([]store.Listed
 func TestStoreOfAnotherKeyIsReadOnce(t *testing.T) {
 	n, s := start(1), &countingStore{fakeStore: fakeStore{2, 2, 2}}
 	n.Inspect(t.Context(), s)
-	if s.pages = 0; n.Inspect(t.Context(), s) || s.pages != 1 || meet(n) != "-" {
+	s.pages = 0
+	if n.Inspect(t.Context(), s) || s.pages != 1 || meet(n) != "-" {
 		t.Errorf("the second inspection read %d pages, want 1 and a rejected key: %+v", s.pages, n.Status())
 	}
 	if !n.Inspect(t.Context(), fakeStore{1, 2, 2}) || meet(n) != "+" {

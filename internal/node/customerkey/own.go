@@ -61,7 +61,8 @@ func Agree(ctx context.Context, db Database, own *rules.CustomerKey) (*rules.Cus
 		}
 		next, err := choose(ctx, db, stored, own)
 		if errors.Is(err, ErrMissing) { // another node may have stored its key and used it since the first read
-			if stored, _ = Stored(ctx, db); stored != nil {
+			stored, _ = Stored(ctx, db)
+			if stored != nil {
 				return stored, nil
 			}
 		}

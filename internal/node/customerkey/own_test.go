@@ -83,7 +83,8 @@ func TestNodesThatStartAtOnceAgree(t *testing.T) {
 		db := new(fakeDatabase)
 		var first *rules.CustomerKey
 		db.beforeList = func() {
-			if first, _ = Agree(t.Context(), db, nil); used {
+			first, _ = Agree(t.Context(), db, nil)
+			if used {
 				db.addCart(first)
 			}
 		}

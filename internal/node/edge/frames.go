@@ -36,7 +36,8 @@ func (f *frameScanner) scan(b []byte) (requests int) {
 			f.payload -= n
 		default:
 			n = copy(f.header[f.filled:], b)
-			if f.filled += n; f.filled < len(f.header) {
+			f.filled += n
+			if f.filled < len(f.header) {
 				break
 			}
 			f.filled, f.payload = 0, int(binary.BigEndian.Uint32(f.header[:])>>8)

@@ -57,7 +57,8 @@ func TestBacklogSlowsItsNetwork(t *testing.T) {
 		if own, other := paced("192.0.2.2"), paced("198.51.100.1"); !own || other {
 			t.Errorf("got delays for the same network: %t, for another: %t; want true, false", own, other)
 		}
-		if advance(smallTimeout); paced("192.0.2.1") {
+		advance(smallTimeout)
+		if paced("192.0.2.1") {
 			t.Error("requests are still delayed after the backlog has cleared")
 		}
 	})

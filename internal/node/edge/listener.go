@@ -203,7 +203,8 @@ func (l *Listener) leaveLocked(c *conn) {
 		n.spare--
 	}
 	n.conns.Remove(c.element)
-	if n.open--; n.open == 0 {
+	n.open--
+	if n.open == 0 {
 		delete(l.networks, n.prefix)
 	}
 }

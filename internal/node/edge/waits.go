@@ -102,16 +102,19 @@ func (l *Listener) sweep() {
 			continue
 		}
 		wasStalled := w.isStalled()
-		if w.sweeps++; !w.isStalled() {
+		w.sweeps++
+		if !w.isStalled() {
 			continue
 		}
-		if stalled = append(stalled, w); !wasStalled {
+		stalled = append(stalled, w)
+		if !wasStalled {
 			l.countStalledLocked(w, 1)
 		}
 	}
 	l.dropOverdueLocked(stalled)
 	l.stats.Unread = l.dropOverBudgetLocked(stalled)
-	if l.sweeping = len(l.waits) > 0; l.sweeping {
+	l.sweeping = len(l.waits) > 0
+	if l.sweeping {
 		time.AfterFunc(sweepEvery, l.sweep)
 	}
 }

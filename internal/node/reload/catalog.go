@@ -99,7 +99,8 @@ func (f *catalogFile) load() (summary any, err error) {
 		defer debug.FreeOSMemory()
 	}
 	f.pending, f.tried = nil, false
-	if f.info, f.err = v.info, f.apply(v.report); f.err != nil {
+	f.info, f.err = v.info, f.apply(v.report)
+	if f.err != nil {
 		return nil, f.err
 	}
 	return fmt.Sprint(v.report.Prices, " prices"), nil
@@ -123,7 +124,8 @@ func (f *catalogFile) next() (*catalogVersion, error) {
 	case f.pending == nil:
 		f.tried = true
 		var report *catalog.Report
-		if report, err = f.read(); err == nil {
+		report, err = f.read()
+		if err == nil {
 			f.pending = &catalogVersion{info, report}
 		}
 	}

@@ -89,7 +89,8 @@ func (r *restoration) restoreCart(ctx context.Context, id rules.ID) error {
 		return err
 	}
 	r.read++
-	if state, err = r.applyErasure(ctx, store.Listed{ID: id, State: state}); err != nil {
+	state, err = r.applyErasure(ctx, store.Listed{ID: id, State: state})
+	if err != nil {
 		return err
 	}
 	return r.joinCart(ctx, id, state)
@@ -119,7 +120,8 @@ func (r *restoration) joinCart(ctx context.Context, id rules.ID, state *crdt.Sta
 		r.skipNewer(id, "store", err)
 		return nil
 	case errors.Is(err, store.ErrDamaged): // a full state replaces a damaged snapshot
-		if joined, err = r.unlessErased(ctx, id, state); err != nil {
+		joined, err = r.unlessErased(ctx, id, state)
+		if err != nil {
 			return err
 		}
 		state = joined
@@ -151,7 +153,8 @@ func (r *restoration) skipNewer(id rules.ID, where string, err error) {
 // add appends a change of the given encoded size to the batch, and commits the batch if it is full.
 func (r *restoration) add(ctx context.Context, c store.Change, size int) error {
 	r.batch = append(r.batch, c)
-	if r.size += size; r.size < bytesPerCommit && len(r.batch) < cartsPerCommit {
+	r.size += size
+	if r.size < bytesPerCommit && len(r.batch) < cartsPerCommit {
 		return nil
 	}
 	return r.commit(ctx)
@@ -162,7 +165,8 @@ func (r *restoration) add(ctx context.Context, c store.Change, size int) error {
 func (r *restoration) unlessErased(ctx context.Context, id rules.ID, state *crdt.State) (*crdt.State, error) {
 	before := id // decremented below to the id that immediately precedes id
 	for i := len(before) - 1; i >= 0; i-- {
-		if before[i]--; before[i] != 0xff {
+		before[i]--
+		if before[i] != 0xff {
 			break
 		}
 	}

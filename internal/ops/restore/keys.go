@@ -27,7 +27,8 @@ type customerKeys struct {
 
 func (t Target) customerKeys(ctx context.Context, from string, source store.Store) (k customerKeys, err error) {
 	if db, ok := source.(*postgres.Store); ok {
-		if k.backup, k.storedText, err = usedKeyIn(ctx, db); err != nil {
+		k.backup, k.storedText, err = usedKeyIn(ctx, db)
+		if err != nil {
 			return k, err
 		}
 	} else {
@@ -44,7 +45,8 @@ func (t Target) customerKeys(ctx context.Context, from string, source store.Stor
 		k.store, k.given = t.CustomerKey, true
 		return k, nil
 	}
-	if k.file, k.given = t.CustomerKeyFile, t.CustomerKeyFile != ""; !k.given {
+	k.file, k.given = t.CustomerKeyFile, t.CustomerKeyFile != ""
+	if !k.given {
 		if t.DatabaseURL != "" {
 			return k, nil
 		}

@@ -15,10 +15,12 @@ import (
 // usedKeyIn returns the customer key that standalone nodes keep in db, and its stored text. The key is nil unless one of
 // the customer carts is derived from it, because the nodes may have been given another key since.
 func usedKeyIn(ctx context.Context, db *postgres.Store) (key *rules.CustomerKey, text []byte, err error) {
-	if text, err = db.CustomerKey(ctx); text == nil {
+	text, err = db.CustomerKey(ctx)
+	if text == nil {
 		return nil, nil, err
 	}
-	if key, err = keyfile.FromText("the database's customer key", string(text)).CustomerKey(); err != nil {
+	key, err = keyfile.FromText("the database's customer key", string(text)).CustomerKey()
+	if err != nil {
 		return nil, text, nil //nolint:nilerr // a damaged key is treated as lost
 	}
 	for q := (store.Query{Kind: rules.CustomerCart, NewestFirst: true, Limit: 256}); ; {
@@ -31,7 +33,8 @@ func usedKeyIn(ctx context.Context, db *postgres.Store) (key *rules.CustomerKey,
 				return key, text, nil
 			}
 		}
-		if q.After = next; next == nil || err != nil {
+		q.After = next
+		if next == nil || err != nil {
 			return nil, text, err
 		}
 	}

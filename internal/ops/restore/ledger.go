@@ -38,7 +38,8 @@ func (r *restoration) restoreLedger(ctx context.Context, from string, into Targe
 func (r *restoration) joinLedger(ctx context.Context, source *sqlledger.Ledger, into Target, out io.Writer) (err error) {
 	needed := into.LedgerOnly
 	if source != nil && !needed {
-		if needed, err = hasCheckouts(ctx, source, ""); err != nil {
+		needed, err = hasCheckouts(ctx, source, "")
+		if err != nil {
 			return err
 		}
 	}
@@ -123,7 +124,8 @@ func (r *restoration) clearSold(ctx context.Context, ledger *sqlledger.Ledger, o
 	for _, kind := range []rules.Kind{rules.GuestCart, rules.CustomerCart} {
 		err := r.eachCartOfKind(ctx, kind, func(c store.Listed) error {
 			carts++
-			if keys = append(keys, rules.SaleKeys(c.State)...); len(keys) < keysPerQuery {
+			keys = append(keys, rules.SaleKeys(c.State)...)
+			if len(keys) < keysPerQuery {
 				return nil
 			}
 			return flush()

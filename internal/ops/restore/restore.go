@@ -34,7 +34,8 @@ func Run(ctx context.Context, from string, into Target, out io.Writer, log *slog
 	defer func() { err = errors.Join(err, target.Close()) }()
 	begin := time.Now()
 	r := restoration{from: source, into: target, now: begin, log: log}
-	if r.keys, err = into.customerKeys(ctx, from, source); err != nil {
+	r.keys, err = into.customerKeys(ctx, from, source)
+	if err != nil {
 		return err
 	}
 	if err := r.useTargetsStoredKey(ctx); err != nil {

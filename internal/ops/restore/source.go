@@ -51,7 +51,8 @@ func openBackup(ctx context.Context, from string, log *slog.Logger) (db store.St
 		}
 		return s, from, nil
 	}
-	if name, err = postgres.Address(from); err != nil {
+	name, err = postgres.Address(from)
+	if err != nil {
 		return nil, "", err
 	}
 	s, err := postgres.Open(ctx, from, postgres.Options{ReadOnly: true, Logger: log.With("source", name)})

@@ -49,7 +49,8 @@ func (t Target) open(ctx context.Context, log *slog.Logger) (db store.Store, nam
 
 // OpenDatabase opens the target's database for writing. name is its address without the password.
 func (t Target) OpenDatabase(ctx context.Context, log *slog.Logger) (db *postgres.Store, name string, err error) {
-	if name, err = postgres.Address(t.DatabaseURL); err != nil {
+	name, err = postgres.Address(t.DatabaseURL)
+	if err != nil {
 		return nil, "", err
 	}
 	// Replicated keeps carts without their first changes from being logged as damaged. The restore is about to supply

@@ -55,7 +55,8 @@ func eachListed(ctx context.Context, db store.Lister, kind rules.Kind, visit fun
 				return err
 			}
 		}
-		if q.After = next; next == nil {
+		q.After = next
+		if next == nil {
 			return nil
 		}
 	}

@@ -51,7 +51,8 @@ func WriteSummary(w io.Writer, up, all []Reading) (l Level) {
 	var lines []string
 	withEnds := 3*len(groups) <= maxFindingLines
 	for _, g := range groups {
-		if lines = append(lines, g.lines(len(all), withEnds)...); len(lines) > maxFindingLines {
+		lines = append(lines, g.lines(len(all), withEnds)...)
+		if len(lines) > maxFindingLines {
 			lines = append(lines[:maxFindingLines-1], fmt.Sprintf("  … and more, %d findings in all: see --json", len(groups)))
 			break
 		}
@@ -146,7 +147,8 @@ func (g group) lines(asked int, withEnd bool) []string {
 		}
 		line += " " + word
 	}
-	switch lines = append(lines, line); {
+	lines = append(lines, line)
+	switch {
 	case len(lines) <= 2, len(lines) == 3 && withEnd:
 		return lines
 	case !withEnd:

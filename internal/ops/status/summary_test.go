@@ -93,7 +93,8 @@ func TestStatusFitsOnAScreen(t *testing.T) {
 	// Two of the three nodes are bridges, and one bridge has lost its links.
 	text = fit("regions", AtRisk, three(func(i int, doc *Document) {
 		us := regions(doc)
-		if doc.Node.Bridge = i < 2; i == 1 {
+		doc.Node.Bridge = i < 2
+		if i == 1 {
 			cutOff(us)
 			us.Reachable, us.Via = true, "10.0.0.2:7946/b2"
 		}
@@ -121,7 +122,8 @@ func TestStatusFitsOnAScreen(t *testing.T) {
 		}
 	}
 	for i, r := range two {
-		if r.Status.Node.Bridge = i%3 < 2; i >= 3 {
+		r.Status.Node.Bridge = i%3 < 2
+		if i >= 3 {
 			r.Status.Node.Name = fmt.Sprintf("10.1.0.%d:7946/f6", i-2)
 			two[i].Address = fmt.Sprintf("10.1.0.%d:8081", i-2)
 		}

@@ -33,7 +33,8 @@ func TestTracker(t *testing.T) {
 	doc := healthy()
 	doc.Time, doc.Refused.Payloads["too-new"] = now.Add(2*rejectionQuietTime), 10
 	s.Observe(doc)
-	if s.AddDurations(doc); len(doc.Refused.PayloadsFor) > 0 {
+	s.AddDurations(doc)
+	if len(doc.Refused.PayloadsFor) > 0 {
 		t.Errorf("rejections have stopped but are still reported: %v", doc.Refused.PayloadsFor)
 	}
 }

@@ -158,7 +158,8 @@ func (c *Cart) postpone(r request) {
 	key, observed, left := r.Header.Get("Idempotency-Key"), maps.Clone(c.Lines), 20
 	var write func()
 	write = func() {
-		if left--; left > 0 {
+		left--
+		if left > 0 {
 			c.postponed = append(c.postponed, write)
 			return
 		}

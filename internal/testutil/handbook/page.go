@@ -48,7 +48,8 @@ func Read(tb testing.TB, path string) *Page {
 		case open != nil:
 			open.text += strings.TrimPrefix(line, indent) + "\n"
 		case h != nil:
-			if section = h[1]; p.text[section] != "" {
+			section = h[1]
+			if p.text[section] != "" {
 				tb.Fatalf("%s:%d: duplicate section %q", path, i+1, section)
 			}
 		}

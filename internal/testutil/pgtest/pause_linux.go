@@ -14,7 +14,8 @@ import (
 func (s *Server) Pause(tb testing.TB) []int {
 	tb.Helper()
 	pids, err := processes(s.Pid())
-	if s.paused = pids; err == nil {
+	s.paused = pids
+	if err == nil {
 		err = signalAll(pids, syscall.SIGSTOP)
 	}
 	if err != nil {

@@ -105,7 +105,8 @@ func BinDir(tb testing.TB) string {
 func binaries() (string, error) {
 	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb") // the pattern is well-formed
 	if path, err := exec.LookPath("initdb"); err == nil {
-		if path, err = filepath.EvalSymlinks(path); err != nil {
+		path, err = filepath.EvalSymlinks(path)
+		if err != nil {
 			return "", err
 		}
 		found = append(found, path)
@@ -146,10 +147,12 @@ func create(o Options) (*Server, error) {
 // newServer creates a server's directory. It neither initializes nor starts the server.
 func newServer(o Options) (s *Server, err error) {
 	s = &Server{options: o}
-	if s.bin, err = binaries(); err != nil {
+	s.bin, err = binaries()
+	if err != nil {
 		return nil, err
 	}
-	if s.dir = o.Dir; s.dir == "" {
+	s.dir = o.Dir
+	if s.dir == "" {
 		s.dir, err = os.MkdirTemp("", "pg") // short, because a socket path is limited to 107 bytes
 	} else {
 		err = os.Mkdir(s.dir, 0o700)
@@ -158,7 +161,8 @@ func newServer(o Options) (s *Server, err error) {
 		return nil, err
 	}
 	s.URL = fmt.Sprintf("postgres://cartd@/postgres?host=%s&port=%d", url.QueryEscape(s.dir), Port)
-	if s.attr, err = runAs(s.dir); err != nil {
+	s.attr, err = runAs(s.dir)
+	if err != nil {
 		return nil, errors.Join(err, s.remove())
 	}
 	return s, nil
@@ -249,7 +253,8 @@ func (s *Server) awaitStartup(ctx context.Context) (ended bool, err error) {
 	defer ticker.Stop()
 	for {
 		var conn *pgx.Conn
-		if conn, err = pgx.Connect(ctx, s.URL); err == nil {
+		conn, err = pgx.Connect(ctx, s.URL)
+		if err == nil {
 			return false, conn.Close(ctx)
 		}
 		if s.hasEnded() {

@@ -120,7 +120,8 @@ func (m *mesh) write(l *link) error {
 			runtime.Gosched() // runnable goroutines may add changes to this frame
 		case <-timer.C:
 		}
-		if frame = m.next(l, frame[:0], timer); len(frame) == 0 {
+		frame = m.next(l, frame[:0], timer)
+		if len(frame) == 0 {
 			continue
 		}
 		if _, err := l.conn.Write(frame); err != nil {

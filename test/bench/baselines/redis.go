@@ -139,7 +139,8 @@ func cartOfHash(id string, fields map[string]string) (c cart, err error) {
 			continue
 		}
 		l := line{SKU: sku}
-		if l.Quantity, err = strconv.ParseInt(quantity, 10, 64); err != nil {
+		l.Quantity, err = strconv.ParseInt(quantity, 10, 64)
+		if err != nil {
 			return cart{}, err
 		}
 		if title, found := fields[titlePrefix+sku]; found {
@@ -147,7 +148,8 @@ func cartOfHash(id string, fields map[string]string) (c cart, err error) {
 		}
 		if price, found := fields[pricePrefix+sku]; found {
 			l.UnitPrice = new(money)
-			if l.UnitPrice.Amount, err = strconv.ParseInt(price, 10, 64); err != nil {
+			l.UnitPrice.Amount, err = strconv.ParseInt(price, 10, 64)
+			if err != nil {
 				return cart{}, err
 			}
 		}

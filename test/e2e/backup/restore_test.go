@@ -111,7 +111,8 @@ func TestRestoreReplacesOnlyAnUnusedCustomerKey(t *testing.T) {
 	p.Terminate()
 	keyOf := func(dir string) string { return filetest.Content(t, keyfile.OwnCustomerKey(dir)) }
 	for dir, want := range map[string]string{unused: keyOf(other), used: keyOf(used)} {
-		if restoreWith(t, "--data-dir", dir, mustBackUp(t, other)); keyOf(dir) != want {
+		restoreWith(t, "--data-dir", dir, mustBackUp(t, other))
+		if keyOf(dir) != want {
 			t.Errorf("restore kept the wrong customer key (store's key had created carts: %v)", dir == used)
 		}
 	}

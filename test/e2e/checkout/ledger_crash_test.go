@@ -82,7 +82,8 @@ func (c *crashingNode) restart() {
 	c.arm("")
 	cmd := exec.Command(c.program, slices.Concat(harness.ServeArgs(), c.where, c.hooks, c.products)...)
 	cmd.Env = []string{"CRASH_PLAN=" + c.plan}
-	if c.Process = harness.LaunchCommand(c.t, cmd); c.API == "" {
+	c.Process = harness.LaunchCommand(c.t, cmd)
+	if c.API == "" {
 		c.t.Fatalf("cartd did not start:\n%s", c.Output())
 	}
 }
@@ -144,7 +145,8 @@ func (c *crashingNode) tryPayment(step paymentStep, point int) (committed bool) 
 		harness.Expect(c.t, http.StatusCreated, c.Process, "POST", paid+"/payments", "")
 	}
 	state := step.before
-	if committed = c.crashIn(step.method, point, paid+step.route, ""); committed {
+	committed = c.crashIn(step.method, point, paid+step.route, "")
+	if committed {
 		state = step.after
 	}
 	c.restart()

@@ -83,7 +83,8 @@ func TestLedgersAreCompared(t *testing.T) {
 	other := harness.StartMember(t, key, []*harness.Member{first}, "--database-url", url, "--drain-time", "0s", "--ledger-url", pgtest.New(t))
 	for _, m := range []*harness.Member{first, other} {
 		m.AwaitCheck("ledger", "the nodes use different ledgers")
-		if m.WantNoSale(); !strings.Contains(m.Logs.String(), "the nodes use different ledgers") {
+		m.WantNoSale()
+		if !strings.Contains(m.Logs.String(), "the nodes use different ledgers") {
 			t.Errorf("the log does not report the ledger mismatch:\n%s", m.Logs)
 		}
 	}

@@ -128,7 +128,8 @@ func TestForeignDataDirectory(t *testing.T) {
 		}
 	}
 	harness.NoError(t, os.Remove(file))
-	if p = harness.StartOn(t, "--database-url", url, "--data-dir", dir); p.ReadyStatus() != http.StatusOK {
+	p = harness.StartOn(t, "--database-url", url, "--data-dir", dir)
+	if p.ReadyStatus() != http.StatusOK {
 		t.Errorf("not ready without the file: %v", p.Status().Checks)
 	}
 }

@@ -151,7 +151,8 @@ func TestDiscovery(t *testing.T) {
 		m := &harness.Member{Logs: new(harness.LogBuffer), Key: key}
 		c := harness.ServeConfig(t, "--dev", "--data-dir", t.TempDir(), "--cluster-key", key, "--join", net.JoinHostPort(name, port),
 			"--listen", host+":0", "--admin-listen", host+":0", "--gossip-listen", net.JoinHostPort(host, port), "--link-listen", host+":0")
-		if m.Node, err = node.Start(t.Context(), c, slog.New(slog.NewJSONHandler(m.Logs, nil))); err != nil {
+		m.Node, err = node.Start(t.Context(), c, slog.New(slog.NewJSONHandler(m.Logs, nil)))
+		if err != nil {
 			t.Fatal(err)
 		}
 		m.Process = harness.Process{T: t, API: "http://" + m.Addr().String(), Admin: "http://" + m.AdminAddr().String()}

@@ -70,7 +70,8 @@ func testDrain(t *testing.T, args ...string) {
 		if a.Status != http.StatusOK || a.Header.Get("Cart-Durability") == "" || !a.Closes && len(args) == 0 { // HTTP/2 signals the close in a separate frame
 			t.Fatalf("got %d %v %s, want a durable 200 that closes the connection", a.Status, a.Header, a.Body)
 		}
-		if a = elsewhere(strconv.FormatInt(units, 10)); a.Header.Get("Cart-Durability") != "database" {
+		a = elsewhere(strconv.FormatInt(units, 10))
+		if a.Header.Get("Cart-Durability") != "database" {
 			t.Fatalf("the other node counts the draining node as a holder: %d %v %s", a.Status, a.Header, a.Body)
 		}
 	}

@@ -92,7 +92,8 @@ func TestTrace(t *testing.T) {
 	path := nodes[0].Create(1)
 	var nonOwner *harness.Member
 	for _, m := range nodes {
-		if m.Must("GET", path, ""); m.Debug().Forwards.Forwarded > 0 {
+		m.Must("GET", path, "")
+		if m.Debug().Forwards.Forwarded > 0 {
 			nonOwner = m
 		}
 		harness.Await(t, "the cart is saved", func() bool { return m.Debug().Carts.Unsaved == 0 }) // otherwise the next write would be saved together with the creation

@@ -80,7 +80,8 @@ func TestOwnCustomerKey(t *testing.T) {
 		p.AsCustomer("anna", 503, "GET", harness.OwnCart, "")
 		p.AwaitCheck("customers", wantText)
 		p.Create(1)
-		if p.Kill(); filetest.Content(t, file) != text {
+		p.Kill()
+		if filetest.Content(t, file) != text {
 			t.Error("the node overwrote the key file")
 		}
 	}

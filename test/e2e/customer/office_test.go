@@ -92,7 +92,8 @@ func TestOfficeShowsExportsAndErases(t *testing.T) {
 	d.wantWords(listed, own.ID, "12.05 EUR  "+name+" <zoe@example.com>")
 	d.wantWords(shown, `ring\nstate  paid`, "3 × MUG\n", "set 2", "from guest cart "+guest.ID, "1 × TEE size=M  Red tee  at 12.05 EUR")
 	for _, text := range []string{d.command(0, "customers", "export", name), d.command(0, "carts", "show", "--json", own.ID)} {
-		if d.wantWords(text, name, own.ID, guest.ID); !json.Valid([]byte(text)) {
+		d.wantWords(text, name, own.ID, guest.ID)
+		if !json.Valid([]byte(text)) {
 			t.Errorf("invalid JSON: %s", text)
 		}
 	}
@@ -131,7 +132,8 @@ func TestOfficeErrors(t *testing.T) {
 		{2, "customers erase " + strings.Repeat("z", 256), "the customer id"},
 	} {
 		output := d.command(test.code, strings.Fields(test.args)...)
-		if d.wantWords(output, test.output); strings.Contains(output, storefront) {
+		d.wantWords(output, test.output)
+		if strings.Contains(output, storefront) {
 			t.Errorf("the output contains the API key: %s", output)
 		}
 	}

@@ -259,7 +259,8 @@ func TestStopUnderLoad(t *testing.T) {
 				if err != nil || a.Status != http.StatusOK {
 					return
 				}
-				if l.acked++; i == 20 {
+				l.acked++
+				if i == 20 {
 					started <- struct{}{}
 				}
 			}

@@ -45,7 +45,8 @@ func TestIdleStreams(t *testing.T) {
 		}
 	}()
 	inParallel(t, streams, func(i int) (err error) {
-		if conns[i], err = net.Dial("tcp", strings.TrimPrefix(p.API, "http://")); err != nil {
+		conns[i], err = net.Dial("tcp", strings.TrimPrefix(p.API, "http://"))
+		if err != nil {
 			return err
 		}
 		if _, err := fmt.Fprintf(conns[i], "GET %s/events HTTP/1.1\r\nHost: localhost\r\n\r\n", paths[i%carts]); err != nil {
@@ -125,7 +126,8 @@ func TestSlowConnections(t *testing.T) {
 
 	conns := make([]net.Conn, slow)
 	inParallel(t, slow, func(i int) (err error) {
-		if conns[i], err = net.Dial("tcp", strings.TrimPrefix(p.API, "http://")); err != nil {
+		conns[i], err = net.Dial("tcp", strings.TrimPrefix(p.API, "http://"))
+		if err != nil {
 			return err
 		}
 		_, err = fmt.Fprintf(conns[i], "POST %s/line-items HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 60000\r\nX-Slow: ", path)

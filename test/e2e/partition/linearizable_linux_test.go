@@ -138,7 +138,8 @@ func (m *market) requestNotingLosses(lost func(), in *harness.Site, method, path
 		if !errors.Is(err, syscall.ECONNREFUSED) && outcome(a) != "upgrade-pending" {
 			lost()
 		}
-		if <-pace; ctx.Err() != nil || m.T.Failed() {
+		<-pace
+		if ctx.Err() != nil || m.T.Failed() {
 			m.T.Errorf("%s %s: %s, %v", method, path, a.Body, err)
 			return a
 		}
@@ -249,7 +250,8 @@ func (b *buyer) write(in *harness.Site, c harness.HeldCart, saw harness.Response
 	}
 	verb, headers, removes := "add", c.As, unitSet(0)
 	if kind := rand.IntN(8); kind < 3 {
-		if verb, headers, removes = "set", withContext(c, saw), units(saw)&lineUnits(line); kind == 0 {
+		verb, headers, removes = "set", withContext(c, saw), units(saw)&lineUnits(line)
+		if kind == 0 {
 			unit, quantity = 0, 0
 		}
 		b.sets.Or(unit)
@@ -272,7 +274,8 @@ func (b *buyer) write(in *harness.Site, c harness.HeldCart, saw harness.Response
 func (b *buyer) open(in *harness.Site, c harness.HeldCart, saw harness.Response) {
 	called := time.Since(b.began)
 	a := b.request(in, "POST", c.Path()+"/checkout", "", withContext(c, saw)...)
-	if b.got(a, "open", "completed", "cancelled", "checkout-conflict", "cart-merged"); a.Cart.ID == "" {
+	b.got(a, "open", "completed", "cancelled", "checkout-conflict", "cart-merged")
+	if a.Cart.ID == "" {
 		return
 	}
 	b.mu.Lock()

@@ -85,7 +85,8 @@ func (s *sales) step(offers []saleOffer, c saleCall) (legal bool) {
 	case s.blocked(offers, c.offer):
 		return false
 	}
-	if s.claim(offers, c); c.verb == "pay" {
+	s.claim(offers, c)
+	if c.verb == "pay" {
 		return c.outcome == "pending" && c.attempt == s.started[c.offer]
 	}
 	return c.outcome == "completed"

@@ -217,7 +217,8 @@ func TestRemoteHolders(t *testing.T) {
 		if a.Status != http.StatusOK || !strings.HasPrefix(a.Header.Get("Cart-Durability"), "peers=") {
 			t.Fatalf("%d %v %s\n%s", a.Status, a.Header, a.Body, left.Output())
 		}
-		if units++; a.Cart.TotalQuantity != units {
+		units++
+		if a.Cart.TotalQuantity != units {
 			t.Errorf("write: got %d units, want %d", a.Cart.TotalQuantity, units)
 		}
 		if a := left.Must("GET", path, ""); a.Cart.TotalQuantity != units {

@@ -76,7 +76,8 @@ func TestRestartsDuringAnOutage(t *testing.T) {
 			})
 			i := 0
 			for path := range units {
-				if i++; i <= 20 { // after the restarts, only the database has the base of these deltas
+				i++
+				if i <= 20 { // after the restarts, only the database has the base of these deltas
 					r.add(i%3, path)
 					units[path]++
 				}
@@ -176,7 +177,8 @@ func (r *rolling) load(command string, args ...string) (out []byte, err error) {
 	_, cartload := harness.Build(r.t)
 	cmd := exec.CommandContext(r.t.Context(), cartload, append([]string{command, "--follow-ready", "--target", strings.Join(r.apis, ",")}, args...)...)
 	cmd.Env = append(os.Environ(), "SSL_CERT_FILE="+r.certificate)
-	if out, err = cmd.CombinedOutput(); err != nil {
+	out, err = cmd.CombinedOutput()
+	if err != nil {
 		r.t.Errorf("cartload: %v\n%s", err, out)
 	}
 	return out, err

@@ -66,7 +66,8 @@ func TestReplayRealDayThroughOutage(t *testing.T) {
 func replayThroughOutage(t *testing.T, day string, args []string) {
 	report := filepath.Join(t.TempDir(), "report.json")
 	output, err := runReplay(t, append(args, "--json", report, day)...)
-	if t.Logf("\n%s", output); err != nil {
+	t.Logf("\n%s", output)
+	if err != nil {
 		t.Fatalf("cartload: %v", err)
 	}
 	text, err := os.ReadFile(report)

@@ -20,7 +20,8 @@ var dir string
 func Main(m *testing.M) {
 	pgtest.RaiseParallelism()
 	var err error
-	if dir, err = os.MkdirTemp("", "cartd-test"); err != nil {
+	dir, err = os.MkdirTemp("", "cartd-test")
+	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}

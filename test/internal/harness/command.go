@@ -57,7 +57,8 @@ func MustRestore(t *testing.T, want RestoreCounts, args ...string) {
 	for i, line := range strings.Split(strings.TrimSpace(stdout), "\n") {
 		if counts := []*int{&got.Changed, &got.Unchanged, &got.expired, &got.Damaged, &got.Erased}; i > 0 && i <= len(counts) {
 			var err error
-			if *counts[i-1], err = strconv.Atoi(strings.Fields(line)[0]); err != nil {
+			*counts[i-1], err = strconv.Atoi(strings.Fields(line)[0])
+			if err != nil {
 				t.Fatal(err)
 			}
 		}

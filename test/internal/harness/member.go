@@ -162,7 +162,8 @@ func StartWithoutDev(t *testing.T, args ...string) *Member {
 	m := &Member{Logs: new(LogBuffer), Key: rand.Text()}
 	c := ServeConfig(t, append(args, "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0", "--rate-limit", "0")...)
 	var err error
-	if m.Node, err = node.Start(t.Context(), c, slog.New(slog.NewJSONHandler(m.Logs, nil))); err != nil {
+	m.Node, err = node.Start(t.Context(), c, slog.New(slog.NewJSONHandler(m.Logs, nil)))
+	if err != nil {
 		t.Fatal(err)
 	}
 	m.Process = Process{T: t, API: "http://" + m.Addr().String(), Admin: "http://" + m.AdminAddr().String()}

@@ -61,7 +61,8 @@ func Send(client *http.Client, r *http.Request) (Response, error) {
 	}
 	defer response.Body.Close()
 	a := Response{Status: response.StatusCode, Header: response.Header, Closes: response.Close}
-	if a.Body, err = io.ReadAll(response.Body); err != nil {
+	a.Body, err = io.ReadAll(response.Body)
+	if err != nil {
 		return Response{}, err
 	}
 	switch {
@@ -182,7 +183,8 @@ func Expect(t testing.TB, status int, at *Process, method, path, body string, he
 	headers = append([]string{"Idempotency-Key", rand.Text()}, headers...)
 	Await(t, method+" "+path+" is served", func() bool {
 		var err error
-		if a, err = at.Call(method, path, body, headers...); err != nil {
+		a, err = at.Call(method, path, body, headers...)
+		if err != nil {
 			t.Fatal(err)
 		}
 		return a.Status != http.StatusServiceUnavailable

@@ -158,7 +158,8 @@ func (s *Site) Dialled() *Machine {
 // Start starts the node with the extra flags in more, and waits until it serves.
 func (m *Machine) Start(more ...string) {
 	m.Site.T.Helper()
-	if m.Launch(more...); m.API == "" {
+	m.Launch(more...)
+	if m.API == "" {
 		m.T.Fatalf("cartd did not start:\n%s", m.Output())
 	}
 }

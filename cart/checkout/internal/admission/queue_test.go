@@ -60,7 +60,8 @@ func TestOverload(t *testing.T) {
 					return
 				}
 				defer leave()
-				if time.Sleep(work); ctx.Err() == nil {
+				time.Sleep(work)
+				if ctx.Err() == nil {
 					inTime.Add(1)
 				} else {
 					late.Add(1)
