@@ -95,8 +95,9 @@ fmt: ## format the sources (gofumpt, goimports)
 fmt-check: ## fail if a source file is not formatted, and show the difference
 	@$(LINTER) fmt --diff ./...
 
-lint: ## run the linters configured in .golangci.yml
+lint: ## run the linters configured in .golangci.yml, and the checks in test/style
 	@$(LINTER) run ./...
+	@$(GO) test ./test/style
 
 generate: ## regenerate the generated code
 	@$(GO) generate ./...
@@ -140,7 +141,7 @@ workflow-check: ## check the GitHub Actions workflow (actionlint)
 ##@ Races, fuzzing and simulation
 
 # make race skips these unless PACKAGES names them: packages that start no goroutines, and those that only test other processes.
-SEQUENTIAL := crdt|cart/(rules|spill|store)|gossip/replication|web|test/(sim|docs|mutation|internal/.*)
+SEQUENTIAL := crdt|cart/(rules|spill|store)|gossip/replication|web|test/(sim|docs|style|mutation|internal/.*)
 SEQUENTIAL := $(SEQUENTIAL)|internal/base/(accept|dualjson|loopback|pack|program|textfile)|internal/cartload/(compare|endpoint|report|result)
 SEQUENTIAL := $(SEQUENTIAL)|internal/(catalog(/xlsx)?|keyfile|ops/(rotation|status)|testutil/(released|wallclock))
 PROCESSES  := test/(browser|chaos|deploy|handbook|smoke|e2e/(partition|platform|rolling))
