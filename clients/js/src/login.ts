@@ -114,10 +114,9 @@ export class Login implements Identity {
       // The queue is kept and retried with new credentials. A 403 without a type is from a proxy, and may be about a command.
       if (problem.type || response.status === 401) throw new Error('the credentials were rejected');
     }
-    if (response.status === 410 && !this.#waiting.length && (await peek(response)).type === '/problems/customer-erased') {
-      await this.#tab.access(() => ({ erased: true })); // Otherwise an open tab would create a new cart and store the customer id again.
-      this.#options.onErased?.();
-    }
+    // A login leaves a stored cart that was erased, and goes on to the customer's next cart.
+    const loginContinues = this.#waiting.length && state.key;
+    if (response.status === 410 && !loginContinues) await this.#noticeErasure(await peek(response));
     return response;
   };
 
@@ -152,6 +151,14 @@ export class Login implements Identity {
     this.#accepted = true;
     await moveTo(this.#tab, from, cart, response, { owner: { cart: cart.id, subject: claimsOf(customer).sub } });
     return response;
+  }
+
+  /** Makes the client a guest if `problem` says that the customer was erased. */
+  async #noticeErasure(problem: Problem) {
+    if (problem.type !== '/problems/customer-erased') return;
+    await this.#tab.access(() => ({ erased: true })); // Otherwise an open tab would create a new cart and store the customer id again.
+    this.#fail(problem);
+    this.#options.onErased?.();
   }
 
   async #credentials() {

@@ -86,6 +86,20 @@ test('an erased customer stays a guest across reloads until the next login', asy
   assert.ok(reloaded.current.customer_id);
 });
 
+test('a login fails if the customer is erased while the node looks up the cart', async (t) => {
+  const onErased = t.mock.fn();
+  const device = await open(t, undefined, { lazy: true, onErased });
+  device.proxy.fault = ({ url }) => url.includes('/me/cart') && problem(410, 'customer-erased');
+  device.as = customer();
+  await assert.rejects(device.cart.logIn(), hasProblem('customer-erased'));
+  assert.equal(onErased.mock.callCount(), 1);
+  device.proxy.fault = undefined;
+  await device.cart.refresh(); // Until the sender has handled the erasure, it also rejects new commands.
+  assert.equal((await device.cart.add(mug)).customer_id, null);
+  await device.cart.logIn();
+  assert.ok(device.cart.current.customer_id);
+});
+
 test('a checkout contains the lines that were shown or is rejected', async (t) => {
   const { cart } = await open(t);
   cart.add(mug);
