@@ -5,7 +5,7 @@ import { execSync } from 'node:child_process';
 import { eventually, checkAccessibility, inBrowser } from './harness.js';
 import { expectText } from './shop.js';
 
-/** @import { Page } from 'playwright-core' */
+/** @import { Page, Route } from 'playwright-core' */
 
 const cart = (/** @type {Page} */ page) => page.getByRole('region', { name: 'Your cart' });
 const press = (/** @type {Page} */ page, /** @type {string} */ name) => page.getByRole('button', { name }).click();
@@ -16,10 +16,23 @@ async function secondTab(/** @type {Page} */ page) {
   return tab;
 }
 
+async function logInAs(/** @type {Page} */ page, /** @type {string} */ name) {
+  await page.getByRole('textbox', { name: 'Your name' }).fill(name);
+  await press(page, 'Log in');
+}
+
+/** Logs in, and returns the page's next request for `url`. That request waits until the caller continues it. */
+async function logInUntil(/** @type {Page} */ page, /** @type {string} */ name, /** @type {string} */ url) {
+  /** @type {Route | undefined} */
+  let held;
+  await page.route(url, (route) => void (held = route), { times: 1 });
+  await logInAs(page, name);
+  return eventually(async () => held ?? assert.fail(`the page has not requested ${url}`));
+}
+
 inBrowser('a login merges the guest cart into the customer cart in all tabs', {}, async (page) => {
   const logIn = async () => {
-    await page.getByRole('textbox', { name: 'Your name' }).fill('Zoë');
-    await press(page, 'Log in');
+    await logInAs(page, 'Zoë');
     await expectText(cart(page), /Logged in as Zoë/);
   };
   await page.goto('/');
@@ -42,17 +55,46 @@ inBrowser('a login merges the guest cart into the customer cart in all tabs', {}
   await expectText(cart(second), /Total €75\.90/);
 });
 
-// The event stream gets a 404 if it connects after the erasure.
-inBrowser('an open tab logs an erased customer out', { expected: /\b410\b|\b404\b.*\/events/ }, async (page) => {
+inBrowser('the page reports a login only once the node has responded', {}, async (page) => {
   await page.goto('/');
-  await press(page, 'Log in');
-  await expectText(cart(page), /Logged in as Mia/);
-  assert.ok((await page.request.delete('/v1/customers/Mia')).ok());
+  const login = await logInUntil(page, 'Noah', '**/me/cart?*');
+  await expectText(cart(page), /Logging in as Noah/);
+  await login.continue();
+  await expectText(cart(page), /Logged in as Noah/);
+});
+
+// The event stream gets a 404 if it connects after the erasure.
+const erasureErrors = /\b410\b|\b404\b.*\/events/;
+
+/**
+ * Erases a customer, and then continues the `held` request. It checks that the page goes on as a guest, without storing
+ * the customer id again.
+ */
+async function eraseAndExpectGuest(/** @type {Page} */ page, /** @type {string} */ name, /** @type {Route=} */ held) {
+  await expectText(cart(page), new RegExp(`Logged in as ${name}`));
+  assert.ok((await page.request.delete(`/v1/customers/${name}`)).ok());
+  await held?.continue();
   await page.getByRole('button', { name: 'Log in' }).waitFor();
   await press(page, 'Add Teapot');
   await page.waitForURL(/cart=/); // Only a guest cart's id appears in the URL.
-  assert.deepEqual((await (await page.request.get('/v1/carts?customer_id=Mia')).json()).carts, []);
+  assert.deepEqual((await (await page.request.get(`/v1/carts?customer_id=${name}`)).json()).carts, []);
+}
+
+inBrowser('an open tab logs an erased customer out', { expected: erasureErrors }, async (page) => {
+  await page.goto('/');
+  const streaming = page.waitForResponse('**/events?*');
+  await logInAs(page, 'Mia');
+  await streaming;
+  await eraseAndExpectGuest(page, 'Mia');
 });
+
+for (const [name, request, url] of [['Ida', 'ticket', '**/events/tickets'], ['Eva', 'event stream', '**/events?*']]) {
+  inBrowser(`a tab logs a customer out who is erased just before it gets its ${request}`, { expected: erasureErrors }, async (page) => {
+    await page.goto('/');
+    const held = await logInUntil(page, name, url);
+    await eraseAndExpectGuest(page, name, held);
+  });
+}
 
 inBrowser('concurrent payments in two tabs place one order, and later adds stay in the cart', { expected: /\b409\b.*\/(complete|payments)\)/ }, async (page) => {
   await page.goto('/');

@@ -56,10 +56,11 @@ export function Account(/** @type {{ replica: Replica }} */ { replica }) {
     event.preventDefault();
     void (customer.value ? logOut(replica) : logIn(replica, String(new FormData(event.currentTarget).get('name')).trim()));
   };
+  const onCustomerCart = !!replica.cart.value?.customer_id;
   return html`
     <form class="account" onSubmit=${submit}>
       ${customer.value
-        ? html`<span>${replica.key.value?.token ? 'Logging' : 'Logged'} in as <bdi>${customer.value}</bdi></span>`
+        ? html`<span>${onCustomerCart ? 'Logged' : 'Logging'} in as <bdi>${customer.value}</bdi></span>`
         : html`<input class="field" name="name" aria-label="Your name" placeholder="Your name" defaultValue="Mia" required pattern=".*\\S.*" maxlength="24" />`}
       <button>${customer.value ? 'Log out' : 'Log in'}</button>
     </form>`;
