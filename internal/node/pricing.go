@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"strings"
 
 	"cartd/api"
 	"cartd/cart"
@@ -15,7 +16,7 @@ type pricing struct {
 	quotes  *quote.Service
 	catalog *backend.Catalog // nil without --catalog-url
 	shop    *backend.Quotes  // nil without --quote-url
-	gate    pricingGate
+	gate    gate
 }
 
 // connectShop creates the clients of the configured endpoints, and sets the live catalog in o. It must precede the start
@@ -25,19 +26,23 @@ func (n *Node) connectShop(o *cart.Options) {
 	options := func(url string) backend.Options {
 		return backend.Options{URL: url, Secrets: n.shopSecrets, Timeout: c.Timeout, Logger: n.log}
 	}
+	var flags []string
 	if c.CatalogURL != "" {
+		flags = append(flags, status.CatalogURL)
 		p.catalog = backend.NewCatalog(options(c.CatalogURL))
 		o.LiveCatalog = p.catalog
 	}
 	if c.QuoteURL != "" {
+		flags = append(flags, status.QuoteURL)
 		p.shop = backend.NewQuotes(options(c.QuoteURL), api.CartJSON)
 	}
 	n.onStop(stopTimeout, p.close)
 	if c.Sample != nil {
 		o.ShopScope = c.Sample.Sells
 	}
-	if n.region != nil {
-		p.gate.announce(n.region, c, n.log)
+	p.gate = gate{rule: &sameEndpoints, region: n.region, log: n.log}
+	if c.Sample == nil { // the sample shop changes no total of a real product
+		p.gate.announce(strings.Join(flags, " "))
 	}
 }
 
@@ -77,9 +82,10 @@ func (n *Node) startQuotes() {
 func (n *Node) pricingStatus(doc *status.Document) *status.Pricing {
 	p := &n.pricing
 	q := p.quotes.Stats()
+	_, mismatch, _ := p.gate.status()
 	report := &status.Pricing{
 		Quotes: q.Quotes, CachedQuotes: q.CacheHits, Unavailable: q.Unavailable, RepricedLines: q.RepricedLines,
-		Sample: n.config.Shop.Sample != nil, Mismatch: p.gate.describe(),
+		Sample: n.config.Shop.Sample != nil, Mismatch: mismatch,
 	}
 	if p.catalog != nil {
 		s := p.catalog.Stats()

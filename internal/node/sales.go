@@ -17,7 +17,6 @@ import (
 )
 
 const (
-	compareLedgersEvery = 100 * time.Millisecond
 	identifyLedgerEvery = 250 * time.Millisecond // cheap, because it needs no database round trip
 	countLedgerEvery    = 5 * time.Second
 )
@@ -28,7 +27,7 @@ type sales struct {
 	ledger    *sqlledger.Ledger // nil if there is no ledger, or if Hooks.Ledger replaces it
 	location  string            // file path or database address, without a password
 	openErr   error             // set if the ledger file could not be opened
-	gate      ledgerGate
+	gate      gate
 	auditor   ledgerAuditor
 	counts    atomic.Pointer[sqlledger.Stats] // the ledger's most recently read statistics
 	webhooks  *webhook.Sender                 // nil if webhooks are disabled
@@ -48,7 +47,7 @@ func (n *Node) prepareSales(ctx context.Context, o *cart.Options) {
 	}
 	o.ForgettingGuests = n.attributeGuests
 	if s.ledger != nil {
-		s.gate.region, s.gate.log = n.region, n.log
+		s.gate = gate{rule: &sameLedger, region: n.region, log: n.log}
 		s.identify(ctx)
 		s.auditor = ledgerAuditor{ledger: s.polled(), store: n.ledgerFingerprintStore(), gate: s.gate.check, lag: n.config.DatabaseLag, log: n.log}
 		loadCtx, cancel := context.WithTimeout(ctx, startupQueryTimeout)
@@ -75,7 +74,7 @@ var (
 func (n *Node) attributeGuests(ctx context.Context, customerCart *rules.State, guests []rules.ID) (keep []rules.ID, _ error) {
 	if !n.hasCheckout() {
 		if n.region != nil {
-			if others, _ := n.region.Announcements(ledgerTopic); len(others) > 0 {
+			if others, _ := n.region.Announcements(sameLedger.topic); len(others) > 0 {
 				return nil, errLedgerElsewhere
 			}
 		}
@@ -134,7 +133,7 @@ func (s *sales) identify(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, startupQueryTimeout)
 	defer cancel()
 	if id, err := s.ledger.ID(ctx); err == nil {
-		s.gate.setID(id)
+		s.gate.announce(id)
 	}
 }
 
@@ -171,7 +170,7 @@ func (n *Node) checkoutStatus() *status.Checkout {
 		Unavailable: c.Unavailable, Abandoned: c.Abandoned, Uncleared: c.Uncleared, NeverCleared: c.NeverCleared,
 		Payments: status.Payments{Started: c.PaymentsStarted, Completed: c.PaymentsCompleted, Failed: c.PaymentsFailed, Blocked: c.PaymentPending},
 	}
-	s.gate.fill(report)
+	report.LedgerID, report.Refusal, report.Uncompared = s.gate.status()
 	report.Incomplete = s.auditor.loss()
 	if l := s.counts.Load(); l != nil {
 		report.Retained, report.Reinstated, report.SoldTwice = l.Retained, l.Reinstated, l.SoldTwice
