@@ -1,19 +1,15 @@
 package node
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
-	"io"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"sync"
 	"time"
 
 	"cartd/cart/postgres"
 	"cartd/cart/store"
-	"cartd/internal/base/fileutil"
 )
 
 const (
@@ -45,7 +41,7 @@ func (n *Node) watchDatabase(ctx context.Context, db *postgres.Store, c *Config)
 			return
 		}
 		saved, savedAt = *seen, time.Now()
-		if err := replaceJSON(c.DataDir, databaseFingerprintFile, seen); err != nil {
+		if err := writeNote(c.DataDir, databaseFingerprintFile, seen); err != nil {
 			n.log.Warn("cannot save the database fingerprint; the next start may not detect an emptied database; check that --data-dir is writable and has free space", "error", err)
 		}
 	}
@@ -80,32 +76,13 @@ func (n *Node) savedDatabaseFingerprint() *postgres.Landmarks {
 		return nil
 	}
 	var saved *postgres.Landmarks
-	f, err := os.Open(filepath.Join(n.config.DataDir, databaseFingerprintFile))
-	if err == nil {
-		err = errors.Join(json.NewDecoder(io.LimitReader(f, maxDatabaseFingerprint)).Decode(&saved), f.Close())
+	note, err := readNote(n.config.DataDir, databaseFingerprintFile, maxDatabaseFingerprint)
+	if err == nil && note != nil {
+		err = json.NewDecoder(bytes.NewReader(note)).Decode(&saved)
 	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err != nil {
 		n.log.Warn("cannot read the saved database fingerprint; accepting the current database; check that --database-url names the right one", "file", databaseFingerprintFile, "error", err)
 		return nil
 	}
 	return saved
-}
-
-// replaceJSON atomically replaces the file name in dir with the JSON encoding of content. A crash leaves either the old
-// file or the new one.
-func replaceJSON(dir, name string, content any) error {
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return err
-	}
-	f, err := os.CreateTemp(dir, "."+name+".*")
-	if err != nil {
-		return err
-	}
-	if err = errors.Join(json.NewEncoder(f).Encode(content), f.Sync(), f.Close()); err == nil {
-		err = os.Rename(f.Name(), filepath.Join(dir, name))
-	}
-	if err != nil {
-		return errors.Join(err, os.Remove(f.Name()))
-	}
-	return fileutil.SyncDir(dir)
 }

@@ -4,8 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"io"
-	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -86,14 +84,7 @@ func (m ledgerFingerprintStore) readFile() ([]byte, error) {
 	if m.dir == "" {
 		return nil, nil
 	}
-	f, err := os.Open(filepath.Join(m.dir, ledgerNoteName))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	} else if err != nil {
-		return nil, err
-	}
-	note, err := io.ReadAll(io.LimitReader(f, maxLedgerNote))
-	return note, errors.Join(err, f.Close())
+	return readNote(m.dir, ledgerNoteName, maxLedgerNote)
 }
 
 // decode parses a saved fingerprint. It returns the zero value if note is nil or invalid, or if err, the error from
@@ -115,7 +106,7 @@ func (m ledgerFingerprintStore) save(ctx context.Context, f sqlledger.Fingerprin
 		return err
 	}
 	if m.dir != "" {
-		err = replaceJSON(m.dir, ledgerNoteName, json.RawMessage(note))
+		err = writeNote(m.dir, ledgerNoteName, json.RawMessage(note))
 	}
 	if m.db != nil {
 		err = errors.Join(err, m.db.PutLedgerNote(ctx, note))

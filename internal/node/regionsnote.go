@@ -4,12 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
-	"io"
-	"io/fs"
 	"log/slog"
-	"os"
-	"path/filepath"
 	"time"
 
 	"cartd/cart/postgres"
@@ -120,16 +115,9 @@ func (k *regionsNoteSaver) load(ctx context.Context) error {
 type regionsNoteDir string
 
 func (d regionsNoteDir) RegionsNote(context.Context) ([]byte, error) {
-	f, err := os.Open(filepath.Join(string(d), regionsNoteName))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	} else if err != nil {
-		return nil, err
-	}
-	note, err := io.ReadAll(io.LimitReader(f, maxRegionsNote))
-	return note, errors.Join(err, f.Close())
+	return readNote(string(d), regionsNoteName, maxRegionsNote)
 }
 
 func (d regionsNoteDir) PutRegionsNote(_ context.Context, note []byte) error {
-	return replaceJSON(string(d), regionsNoteName, json.RawMessage(note))
+	return writeNote(string(d), regionsNoteName, json.RawMessage(note))
 }
