@@ -92,13 +92,7 @@ func (n *Node) relayAudit(r *http.Request) {
 }
 
 func (n *Node) relayAuditTo(ctx context.Context, start uint64, query string) error {
-	request, err := http.NewRequestWithContext(ctx, http.MethodPut, "https://"+status.StartID(start)+"/audit?"+query, nil)
-	if err != nil {
-		return err
-	}
-	request.Host = auditHost
-	request.Close = true // a peer's shutdown need not wait for this connection
-	response, err := n.forwards.transport.RoundTrip(request)
+	response, err := n.askPeer(ctx, start, http.MethodPut, auditHost, "/audit?"+query)
 	if err != nil {
 		return err
 	}

@@ -1,11 +1,13 @@
 package node
 
 import (
+	"context"
 	"encoding/json"
-	"fmt"
 	"io"
 	"net/http"
 	"strconv"
+
+	"cartd/internal/ops/status"
 )
 
 // statusHost is the Host of a request for a peer's status. No release lets a client choose the Host of a forwarded
@@ -36,6 +38,17 @@ func (n *Node) withPeerAdmin(next http.Handler) http.Handler {
 	})
 }
 
+// askPeer sends a request to [Node.withPeerAdmin] at the peer with the given start id.
+func (n *Node) askPeer(ctx context.Context, start uint64, method, host, path string) (*http.Response, error) {
+	request, err := http.NewRequestWithContext(ctx, method, "https://"+status.StartID(start)+path, nil)
+	if err != nil {
+		return nil, err
+	}
+	request.Host = host
+	request.Close = true // a peer's shutdown need not wait for this connection
+	return n.forwards.transport.RoundTrip(request)
+}
+
 // relayStatus handles GET /debug/cluster/{start}. It fetches the status of the peer with that start id over the link
 // port, so that admin listeners can stay on the loopback address. A peer of an older release responds with 404.
 func (n *Node) relayStatus(w http.ResponseWriter, r *http.Request) {
@@ -44,14 +57,7 @@ func (n *Node) relayStatus(w http.ResponseWriter, r *http.Request) {
 		http.NotFound(w, r)
 		return
 	}
-	request, err := http.NewRequestWithContext(r.Context(), http.MethodGet, fmt.Sprintf("https://%016x/debug/cluster", start), nil)
-	if err != nil {
-		http.Error(w, err.Error(), http.StatusInternalServerError)
-		return
-	}
-	request.Host = statusHost
-	request.Close = true // a peer's shutdown need not wait for this connection
-	response, err := n.forwards.transport.RoundTrip(request)
+	response, err := n.askPeer(r.Context(), start, http.MethodGet, statusHost, "/debug/cluster")
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadGateway)
 		return

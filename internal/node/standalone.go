@@ -6,6 +6,7 @@ import (
 
 	"cartd/cart/postgres"
 	"cartd/cart/store"
+	"cartd/internal/base/retry"
 )
 
 const dropLogRetryDelay = 10 * time.Second
@@ -25,9 +26,7 @@ func (n *Node) dropChangeLog(ctx context.Context) {
 		if first {
 			n.log.Warn("cannot check for or delete the change log; retrying", "error", err)
 		}
-		select {
-		case <-time.After(dropLogRetryDelay):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, dropLogRetryDelay) {
 			return
 		}
 	}

@@ -171,13 +171,9 @@ func fillCommits(doc *status.Document, s cart.Stats) {
 	doc.Store.Mixed = s.MixedStore
 	doc.Store.Damaged += s.Incomplete
 	doc.Store.StalledSince = s.StalledSince
-	if s.StalledBy != nil {
-		doc.Store.StalledBy = s.StalledBy.Error()
-	}
+	doc.Store.StalledBy = errorText(s.StalledBy)
 	doc.Store.RefusedCarts = s.RefusedCarts
-	if s.RefusedBy != nil {
-		doc.Store.RefusedBy = s.RefusedBy.Error()
-	}
+	doc.Store.RefusedBy = errorText(s.RefusedBy)
 }
 
 func fillCluster(doc *status.Document, s gossip.NodeStatus, needed int) {
