@@ -42,11 +42,8 @@ func auditCommand(environ []string) *cobra.Command {
 			"Exit with 1 if the pass cannot be started or, with --wait, if it is lost or had to leave out a region.",
 		Args: usageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := fromEnvironment(cmd, environ); err != nil {
-				return usageError{err}
-			}
-			if err := c.check(); err != nil {
-				return usageError{err}
+			if err := c.load(cmd, environ); err != nil {
+				return err
 			}
 			if cmd.Flags().Changed("rate") && (rate < 1 || rate > node.MaxAuditRate) {
 				return usageError{fmt.Errorf("--rate is %d; it must be 1 to %d", rate, node.MaxAuditRate)}

@@ -55,7 +55,7 @@ func backup(cmd *cobra.Command, p storeConfig, file string) error {
 	if err != nil {
 		return usageError{err}
 	}
-	saved, err := restore.Backup(cmd.Context(), from, file, newLogger(cmd.ErrOrStderr(), isTerminal(cmd.OutOrStdout())))
+	saved, err := restore.Backup(cmd.Context(), from, file, commandLogger(cmd))
 	if err != nil {
 		return err
 	}

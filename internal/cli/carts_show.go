@@ -102,28 +102,26 @@ func printExplanation(to io.Writer, encoded json.RawMessage) error {
 }
 
 func printCartFacts(w io.Writer, c *api.Cart) {
-	for _, fact := range []struct {
-		name  string
-		value *string
-	}{
-		{"cart", &c.ID},
-		{"state", new(string(c.State))},
-		{"customer", c.CustomerID},
-		{"e-mail", c.Email},
-		{"ship to", new(addressLine(c.ShippingAddress))},
-		{"bill to", new(addressLine(c.BillingAddress))},
-		{"shipping", c.ShippingOption},
-		{"note", c.Note},
-		{"codes", new(strings.Join(c.DiscountCodes, ", "))},
-		{"units", new(fmt.Sprint(c.TotalQuantity))},
-		{"subtotal", new(inMajorUnits(c.Subtotal))},
-		{"updated", new(inUTC(c.UpdatedAt))},
-		{"expires", new(inUTC(c.ExpiresAt))},
-		{"warnings", new(strings.Join(c.Warnings, "; "))},
-	} {
-		if fact.value != nil && *fact.value != "" {
-			fmt.Fprintf(w, "%s\t%s\n", fact.name, printable(*fact.value))
-		}
+	printFact(w, "cart", c.ID)
+	printFact(w, "state", string(c.State))
+	printFact(w, "customer", orEmpty(c.CustomerID))
+	printFact(w, "e-mail", orEmpty(c.Email))
+	printFact(w, "ship to", addressLine(c.ShippingAddress))
+	printFact(w, "bill to", addressLine(c.BillingAddress))
+	printFact(w, "shipping", orEmpty(c.ShippingOption))
+	printFact(w, "note", orEmpty(c.Note))
+	printFact(w, "codes", strings.Join(c.DiscountCodes, ", "))
+	printFact(w, "units", fmt.Sprint(c.TotalQuantity))
+	printFact(w, "subtotal", inMajorUnits(c.Subtotal))
+	printFact(w, "updated", inUTC(c.UpdatedAt))
+	printFact(w, "expires", inUTC(c.ExpiresAt))
+	printFact(w, "warnings", strings.Join(c.Warnings, "; "))
+}
+
+// printFact prints a row of a two-column table, unless value is empty.
+func printFact(w io.Writer, name, value string) {
+	if value != "" {
+		fmt.Fprintf(w, "%s\t%s\n", name, printable(value))
 	}
 }
 

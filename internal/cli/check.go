@@ -30,7 +30,7 @@ func checkCommand(environ []string) *cobra.Command {
 				return err
 			}
 			if source := c.access.catalog.source(); source.File != "" {
-				log := newLogger(cmd.ErrOrStderr(), isTerminal(cmd.OutOrStdout()))
+				log := commandLogger(cmd)
 				if _, err := reload.Catalog(source, new(atomic.Pointer[rules.Catalogue]), log); err != nil {
 					return usageError{err}
 				}

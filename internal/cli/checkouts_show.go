@@ -41,38 +41,33 @@ func checkoutsShowCommand(environ []string) *cobra.Command {
 }
 
 func printCheckoutFacts(w io.Writer, c *api.Checkout) {
-	fact := func(name, value string) {
-		if value != "" {
-			fmt.Fprintf(w, "%s\t%s\n", name, printable(value))
-		}
-	}
-	fact("checkout", c.ID)
-	fact("state", string(c.State))
-	fact("sold by", orEmpty(c.SoldBy))
-	fact("order", orEmpty(c.OrderID))
-	fact("cart", c.CartID)
-	fact("customer", orEmpty(c.CustomerID))
-	fact("e-mail", orEmpty(c.Email))
-	fact("ship to", addressLine(c.ShippingAddress))
-	fact("bill to", addressLine(c.BillingAddress))
-	fact("shipping", orEmpty(c.ShippingOption))
-	fact("note", orEmpty(c.Note))
-	fact("codes", strings.Join(c.DiscountCodes, ", "))
-	fact("metadata", pairsLine(c.Metadata))
-	fact("private", pairsLine(c.PrivateMetadata))
-	fact("opened", inUTC(c.CreatedAt))
+	printFact(w, "checkout", c.ID)
+	printFact(w, "state", string(c.State))
+	printFact(w, "sold by", orEmpty(c.SoldBy))
+	printFact(w, "order", orEmpty(c.OrderID))
+	printFact(w, "cart", c.CartID)
+	printFact(w, "customer", orEmpty(c.CustomerID))
+	printFact(w, "e-mail", orEmpty(c.Email))
+	printFact(w, "ship to", addressLine(c.ShippingAddress))
+	printFact(w, "bill to", addressLine(c.BillingAddress))
+	printFact(w, "shipping", orEmpty(c.ShippingOption))
+	printFact(w, "note", orEmpty(c.Note))
+	printFact(w, "codes", strings.Join(c.DiscountCodes, ", "))
+	printFact(w, "metadata", pairsLine(c.Metadata))
+	printFact(w, "private", pairsLine(c.PrivateMetadata))
+	printFact(w, "opened", inUTC(c.CreatedAt))
 	if c.CompletedAt != nil {
-		fact("completed", inUTC(*c.CompletedAt))
+		printFact(w, "completed", inUTC(*c.CompletedAt))
 	} else {
-		fact("expires", inUTC(c.ExpiresAt))
+		printFact(w, "expires", inUTC(c.ExpiresAt))
 	}
 	if p := c.Payment; p != nil {
-		fact("payment", fmt.Sprintf("attempt %d, %s, started %s", p.Attempt, p.State, inUTC(p.StartedAt)))
-		fact("reference", orEmpty(p.Reference))
-		fact("idempotency key", orEmpty(p.IdempotencyKey))
+		printFact(w, "payment", fmt.Sprintf("attempt %d, %s, started %s", p.Attempt, p.State, inUTC(p.StartedAt)))
+		printFact(w, "reference", orEmpty(p.Reference))
+		printFact(w, "idempotency key", orEmpty(p.IdempotencyKey))
 	}
 	for _, p := range c.OtherPayments {
-		fact("other payment", fmt.Sprintf("attempt %d, %s, reference %s", p.Attempt, p.State, orEmpty(p.Reference)))
+		printFact(w, "other payment", fmt.Sprintf("attempt %d, %s, reference %s", p.Attempt, p.State, orEmpty(p.Reference)))
 	}
 }
 

@@ -21,14 +21,8 @@ import (
 
 // Run executes the command line and returns the exit code.
 func Run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) int {
-	root := &cobra.Command{
-		Use:           "cartd",
-		Short:         "A replicated shopping-cart service",
-		SilenceUsage:  true,
-		SilenceErrors: true,
-		Args:          usageArgs(cobra.NoArgs),
-		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
+	root := parentCommand("cartd", "A replicated shopping-cart service")
+	root.SilenceUsage, root.SilenceErrors = true, true
 	root.SetFlagErrorFunc(flagError)
 	root.AddCommand(initCommand(environ), serveCommand(environ), checkCommand(environ), demoCommand(), membersCommand(environ), statusCommand(environ),
 		healthcheckCommand(environ), backupCommand(environ), restoreCommand(environ), migrateCommand(environ), databaseCommand(environ),
@@ -51,6 +45,16 @@ func Run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) 
 		return 2
 	}
 	return 1
+}
+
+// parentCommand returns a command that only groups subcommands, and prints its help if it is run itself.
+func parentCommand(name, short string) *cobra.Command {
+	return &cobra.Command{
+		Use:   name,
+		Short: short,
+		Args:  usageArgs(cobra.NoArgs),
+		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
 }
 
 // exitCode is an error that sets the process's exit code without printing a message. A command returns it after

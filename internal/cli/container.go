@@ -75,7 +75,7 @@ func goMemoryLimit(container, outsideHeap, ballast byteSize) int64 {
 // followContainer keeps Go's memory limit within the container's while idle carts come and go, until stop is called. It
 // does nothing without a container limit, or if the operator has set GOMEMLIMIT.
 func (c *config) followContainer(limit, ballast byteSize, environ []string) (stop func()) {
-	if _, set := lookupEnv(environ, "GOMEMLIMIT"); set || limit == 0 {
+	if hasEnv(environ, "GOMEMLIMIT") || limit == 0 {
 		return func() {}
 	}
 	fixed := byteSize(codeMemory)

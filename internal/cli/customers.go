@@ -13,12 +13,7 @@ import (
 )
 
 func customersCommand(environ []string) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "customers",
-		Short: "Export or erase a customer's data",
-		Args:  usageArgs(cobra.NoArgs),
-		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
+	cmd := parentCommand("customers", "Export or erase a customer's data")
 	const idHelp = "ID is the sub claim of the customer's tokens, or the Cart-Customer header that the back end sends. If it starts with\na dash, put -- before it."
 	oneCustomer := usageArgs(cobra.MatchAll(cobra.ExactArgs(1), func(_ *cobra.Command, args []string) error { return checkCustomerID(args[0]) }))
 	cmd.AddCommand(apiCommand(environ, &cobra.Command{

@@ -16,12 +16,7 @@ import (
 )
 
 func databaseCommand(environ []string) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "database",
-		Short: "Manage the nodes' database and ledger",
-		Args:  usageArgs(cobra.NoArgs),
-		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
+	cmd := parentCommand("database", "Manage the nodes' database and ledger")
 	cmd.AddCommand(acceptCommand(environ))
 	return cmd
 }
@@ -45,7 +40,7 @@ func acceptCommand(environ []string) *cobra.Command {
 			if err := checkAccept(p); err != nil {
 				return usageError{err}
 			}
-			log := newLogger(cmd.ErrOrStderr(), isTerminal(cmd.OutOrStdout()))
+			log := commandLogger(cmd)
 			if p.databaseURL == "" {
 				return acceptLedger(cmd, p, nil, true, log)
 			}

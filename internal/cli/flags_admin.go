@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"net"
 	"slices"
-	"strconv"
 
+	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 )
 
@@ -42,13 +42,23 @@ func (c *adminConfig) flags(f *pflag.FlagSet) {
 	f.BoolVar(&c.json, "json", false, "print each node's /debug/cluster response")
 }
 
+// load fills in unset flags from the environment and validates the result. All its errors are usage errors.
+func (c *adminConfig) load(cmd *cobra.Command, environ []string) error {
+	if err := fromEnvironment(cmd, environ); err != nil {
+		return usageError{err}
+	}
+	if err := c.check(); err != nil {
+		return usageError{err}
+	}
+	return nil
+}
+
 func (c *adminConfig) check() error {
 	if len(c.addresses) == 0 {
 		return errors.New("--admin must not be empty")
 	}
 	for _, address := range c.addresses {
-		host, port, err := net.SplitHostPort(address)
-		if n, _ := strconv.ParseUint(port, 10, 16); err != nil || !isHost(host) || n == 0 {
+		if !isAddress(address) {
 			return fmt.Errorf("--admin is %q; it must be a node's --admin-listen address, such as 127.0.0.1:8081", address)
 		}
 	}

@@ -111,11 +111,9 @@ func (c *clusterConfig) check(given func(flag string) bool) error {
 	return checkJoin("join-wan", c.JoinWAN)
 }
 
-// checkJoin returns an error unless every address has the form host:port, with a specific host and a nonzero port.
 func checkJoin(flag string, addresses []string) error {
 	for _, address := range addresses {
-		host, port, err := net.SplitHostPort(address)
-		if n, _ := strconv.ParseUint(port, 10, 16); err != nil || !isHost(host) || n == 0 {
+		if !isAddress(address) {
 			return fmt.Errorf("--%s is %q; it must be a node's address, such as 10.0.0.7:7946", flag, address)
 		}
 	}
@@ -140,13 +138,15 @@ func (c *clusterConfig) readKeys(given func(flag string) bool) error {
 
 // isName reports whether s is a valid region or zone name. It accepts the empty string.
 func isName(s string) bool {
-	const others = "-._"
-	for _, r := range s {
-		if (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && !strings.ContainsRune(others, r) {
-			return false
-		}
-	}
-	return len(s) <= 64
+	const allowed = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._"
+	return len(s) <= 64 && strings.Trim(s, allowed) == ""
+}
+
+// isAddress reports whether s has the form host:port, with a specific host and a nonzero port.
+func isAddress(s string) bool {
+	host, port, err := net.SplitHostPort(s)
+	number, _ := strconv.ParseUint(port, 10, 16)
+	return err == nil && isHost(host) && number != 0
 }
 
 // isHost reports whether s is the IP address of a specific host, or a plausible host name.

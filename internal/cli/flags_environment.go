@@ -37,9 +37,8 @@ func fromEnvironment(cmd *cobra.Command, environ []string) error {
 	})
 	given := make(map[string]bool)
 	flags.Visit(func(f *pflag.Flag) { given[f.Name] = true })
-	hasLedger := given[ledgerURLFlag] || given[ledgerURLFileFlag] || slices.ContainsFunc(environ, func(s string) bool {
-		return strings.HasPrefix(s, "CARTD_LEDGER_URL=") || strings.HasPrefix(s, "CARTD_LEDGER_URL_FILE=")
-	})
+	hasLedger := given[ledgerURLFlag] || given[ledgerURLFileFlag] ||
+		hasEnv(environ, "CARTD_LEDGER_URL") || hasEnv(environ, "CARTD_LEDGER_URL_FILE")
 	for _, entry := range slices.Sorted(slices.Values(environ)) {
 		name, value, _ := strings.Cut(entry, "=")
 		if !strings.HasPrefix(name, envPrefix) || kubernetesServiceVar.MatchString(entry) {

@@ -62,6 +62,11 @@ func listenOnPort(flags *pflag.FlagSet, port string) error {
 	return flags.Set(listenFlag, net.JoinHostPort(host, port))
 }
 
+func hasEnv(environ []string, name string) bool {
+	_, ok := lookupEnv(environ, name)
+	return ok
+}
+
 // lookupEnv returns the value of the last entry for name in environ.
 func lookupEnv(environ []string, name string) (value string, ok bool) {
 	for _, entry := range slices.Backward(environ) {

@@ -35,15 +35,11 @@ func healthcheckCommand(environ []string) *cobra.Command {
 			"in one line and exit with 1. With several --admin addresses, all nodes must pass.",
 		Args: usageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			err := fromEnvironment(cmd, environ)
-			if err == nil {
-				err = admin.check()
+			if err := admin.load(cmd, environ); err != nil {
+				return err
 			}
-			if err == nil && c.timeout <= 0 {
-				err = fmt.Errorf("--timeout is %v; it must be positive", c.timeout)
-			}
-			if err != nil {
-				return usageError{err}
+			if c.timeout <= 0 {
+				return usageError{fmt.Errorf("--timeout is %v; it must be positive", c.timeout)}
 			}
 			ctx, cancel := context.WithTimeout(cmd.Context(), c.timeout)
 			defer cancel()

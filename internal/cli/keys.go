@@ -14,16 +14,11 @@ import (
 )
 
 func keysCommand(environ []string) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "keys",
-		Short: "Rotate the cluster key without downtime",
-		Long: "Rotate the cluster key without downtime. The file named by --cluster-key-file holds up to " + fmt.Sprint(gossip.MaxKeys) + " keys, one per line.\n" +
-			"A node uses the first key, accepts all of them from other nodes, and reloads the file when it changes.\n\n" +
-			"Finish each step on every node before you start the next: add the new key, use it, and remove the old key.\n" +
-			"The commands identify keys by their fingerprints, which are not secret.",
-		Args: usageArgs(cobra.NoArgs),
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
+	cmd := parentCommand("keys", "Rotate the cluster key without downtime")
+	cmd.Long = "Rotate the cluster key without downtime. The file named by --cluster-key-file holds up to " + fmt.Sprint(gossip.MaxKeys) + " keys, one per line.\n" +
+		"A node uses the first key, accepts all of them from other nodes, and reloads the file when it changes.\n\n" +
+		"Finish each step on every node before you start the next: add the new key, use it, and remove the old key.\n" +
+		"The commands identify keys by their fingerprints, which are not secret."
 	cmd.AddCommand(keysListCommand(), keysAddCommand(),
 		keysStepCommand(environ, keysStep{
 			name:       "use",
@@ -189,11 +184,8 @@ func keysStatusCommand(environ []string) *cobra.Command {
 			"later. While a region is unreachable, the next step has to wait.",
 		Args: usageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := fromEnvironment(cmd, environ); err != nil {
-				return usageError{err}
-			}
-			if err := admin.check(); err != nil {
-				return usageError{err}
+			if err := admin.load(cmd, environ); err != nil {
+				return err
 			}
 			holders, err := rotation.Holders(admin.fetchStatuses(cmd.Context()))
 			for _, h := range holders {

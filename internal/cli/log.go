@@ -8,6 +8,7 @@ import (
 
 	"github.com/lmittmann/tint"
 	"github.com/mattn/go-isatty"
+	"github.com/spf13/cobra"
 )
 
 func isTerminal(w io.Writer) bool {
@@ -15,9 +16,11 @@ func isTerminal(w io.Writer) bool {
 	return ok && isatty.IsTerminal(f.Fd())
 }
 
-// newLogger returns a logger that writes readable text if terminal is set, and JSON otherwise.
-func newLogger(w io.Writer, terminal bool) *slog.Logger {
-	if terminal {
+// commandLogger returns a logger for standard error. It writes readable text if standard output is a terminal, and JSON
+// otherwise.
+func commandLogger(cmd *cobra.Command) *slog.Logger {
+	w := cmd.ErrOrStderr()
+	if isTerminal(cmd.OutOrStdout()) {
 		_, plain := os.LookupEnv("NO_COLOR")
 		return slog.New(tint.NewTextHandler(w, &tint.Options{TimeFormat: time.TimeOnly, NoColor: plain}))
 	}

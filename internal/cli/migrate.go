@@ -45,7 +45,7 @@ func migrateCommand(environ []string) *cobra.Command {
 }
 
 func migrate(cmd *cobra.Command, url, ledgerURL string, files urlFiles) error {
-	log := newLogger(cmd.ErrOrStderr(), isTerminal(cmd.OutOrStdout()))
+	log := commandLogger(cmd)
 	if url != "" {
 		m, err := postgres.Migrate(cmd.Context(), url, postgres.Options{Logger: log, URLFile: files.database})
 		if err != nil {

@@ -16,12 +16,7 @@ import (
 )
 
 func productsCommand(environ []string) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "products",
-		Short: "Check a products file",
-		Args:  usageArgs(cobra.NoArgs),
-		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
+	cmd := parentCommand("products", "Check a products file")
 	cmd.AddCommand(productsCheckCommand(environ))
 	return cmd
 }

@@ -24,11 +24,8 @@ func regionsCommand(environ []string) *cobra.Command {
 			"Exit with 1 if the region is reachable or unknown, or if no node responds.",
 		Args: usageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := fromEnvironment(cmd, environ); err != nil {
-				return usageError{err}
-			}
-			if err := c.check(); err != nil {
-				return usageError{err}
+			if err := c.load(cmd, environ); err != nil {
+				return err
 			}
 			if err := forgetRegion(cmd.Context(), c.fetchStatuses(cmd.Context()), args[0]); err != nil {
 				return err
@@ -38,12 +35,7 @@ func regionsCommand(environ []string) *cobra.Command {
 		},
 	}
 	c.addressFlag(forget.Flags())
-	cmd := &cobra.Command{
-		Use:   "regions",
-		Short: "Manage remote regions",
-		Args:  usageArgs(cobra.NoArgs),
-		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
+	cmd := parentCommand("regions", "Manage remote regions")
 	cmd.AddCommand(forget)
 	return cmd
 }

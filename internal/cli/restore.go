@@ -53,7 +53,7 @@ func restoreCommand(environ []string) *cobra.Command {
 			if p.databaseURL == "" {
 				defer warnIfOwnedByRoot(cmd.ErrOrStderr(), p.dataDir)
 			}
-			log := newLogger(cmd.ErrOrStderr(), isTerminal(cmd.OutOrStdout()))
+			log := commandLogger(cmd)
 			return restore.Run(cmd.Context(), args[0], into, cmd.OutOrStdout(), log)
 		},
 	}

@@ -7,8 +7,6 @@ import (
 	"os"
 	"os/signal"
 	"runtime"
-	"slices"
-	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -46,15 +44,14 @@ func serveCommand(environ []string) *cobra.Command {
 // The size is an eighth of the memory budget, up to 128 MiB. A larger budget mostly holds idle carts, which do not make
 // collections longer. The size is 0 if the operator tunes the collector with GOGC or GOMEMLIMIT.
 func ballastSize(memory byteSize, environ []string) byteSize {
-	if slices.ContainsFunc(environ, func(s string) bool { return strings.HasPrefix(s, "GOGC=") || strings.HasPrefix(s, "GOMEMLIMIT=") }) {
+	if hasEnv(environ, "GOGC") || hasEnv(environ, "GOMEMLIMIT") {
 		return 0
 	}
 	return min(memory/8, 128<<20)
 }
 
 func serve(cmd *cobra.Command, c config, environ []string) error {
-	terminal := isTerminal(cmd.OutOrStdout())
-	log := newLogger(cmd.ErrOrStderr(), terminal)
+	log := commandLogger(cmd)
 	hangup := make(chan os.Signal, 1) // never read: it only keeps SIGHUP, which reloads files, from killing the process
 	signal.Notify(hangup, syscall.SIGHUP)
 	defer signal.Stop(hangup)
@@ -83,7 +80,7 @@ func serve(cmd *cobra.Command, c config, environ []string) error {
 	case err != nil:
 		return err
 	}
-	if terminal {
+	if isTerminal(cmd.OutOrStdout()) {
 		banner(cmd.OutOrStdout(), c, n)
 	} else {
 		log.Info("serving", append([]any{

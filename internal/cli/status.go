@@ -64,11 +64,8 @@ func statusQueryCommand(environ []string, cmd *cobra.Command, show func(io.Write
 	var all bool
 	cmd.Args = usageArgs(cobra.NoArgs)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if err := fromEnvironment(cmd, environ); err != nil {
-			return usageError{err}
-		}
-		if err := c.check(); err != nil {
-			return usageError{err}
+		if err := c.load(cmd, environ); err != nil {
+			return err
 		}
 		readings, w := c.fetchStatuses(cmd.Context()), cmd.OutOrStdout()
 		if all {

@@ -18,12 +18,7 @@ import (
 )
 
 func webhooksCommand(environ []string) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "webhooks",
-		Short: "List, resend or discard undelivered webhooks",
-		Args:  usageArgs(cobra.NoArgs),
-		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
+	cmd := parentCommand("webhooks", "List, resend or discard undelivered webhooks")
 	list := ledgerCommand(environ, true, listWebhooks, &cobra.Command{
 		Use:   "list",
 		Short: "List pending and failed webhooks, oldest first",
@@ -65,10 +60,7 @@ func ledgerCommand(environ []string, readOnly bool, work func(*cobra.Command, *s
 }
 
 // ledgerConfig holds the flags that determine which ledger a command opens.
-type ledgerConfig struct {
-	storeConfig
-	ledgerURL string
-}
+type ledgerConfig struct{ storeConfig }
 
 func (p *ledgerConfig) check(given func(flag string) bool) error {
 	switch {
