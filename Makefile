@@ -232,7 +232,7 @@ mutation: ## plant bugs in the sources, and require the simulations to catch eac
 endure-short: ## run the demo under load for a minute
 	@$(MAKE) --no-print-directory endure DURATION=1m
 
-peers-check: ## test the benchmarks' baseline services and the ledger's round trips
+peers-check: ## test the benchmarks' baseline services, and count the calls to the ledger and the shop
 	@$(RELEASE) ./test/bench
 
 example-check: $(foreach dir,clients/js examples/nextjs test/example,$(dir)/node_modules/.package-lock.json) ## test a production build of the Next.js shop against three nodes; ONLY=offline selects scenarios (npm, Chromium, PostgreSQL)
@@ -292,26 +292,8 @@ bench: ## run the benchmarks that match BENCH in PACKAGES, COUNT times
 	@$(GO) test -run '^$$' -bench '$(BENCH)' -benchmem -count $(COUNT) $(PACKAGES)
 
 bench-service: DURATION ?= 3s
-bench-service: ## measure the service against its targets, in ROUNDS rounds of DURATION (3s) per measurement; ONLY=read,add,mix,release,cold,wal,limits,jwt,merge,erasure,regions,growth,healing (Linux, PostgreSQL, Redis for mix, root for healing)
+bench-service: ## measure the service against its targets, in ROUNDS rounds of DURATION (3s) per measurement; ONLY=add,mix,release,cold,wal (Linux, PostgreSQL, Redis for mix)
 	@$(RELEASE) -run '^$$' -bench '^BenchmarkService$$/^($(or $(subst $(comma),|,$(ONLY)),.*))$$' -benchtime 1x -timeout 2h ./test/bench -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
-
-bench-peers: DURATION ?= 3s
-bench-peers: ## compare cartd with cart services on Redis and on PostgreSQL, in ROUNDS rounds with DURATION (3s) of adds (Linux, Redis, PostgreSQL)
-	@$(RELEASE) -run '^TestPeers' -bench '^BenchmarkPeers$$' -benchtime 1x -timeout 1h ./test/bench -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
-
-bench-checkout: ## measure checkout against its targets, in ROUNDS rounds; ONLY=trips,rate,latency,webhooks,adds (Linux, PostgreSQL, Git history)
-	@$(RELEASE) -run '^$$' -bench '^BenchmarkCheckout$$/^($(or $(subst $(comma),|,$(ONLY)),.*))$$' -benchtime 1x -timeout 1h ./test/bench -bench.rounds $(ROUNDS)
-
-bench-selling: ROUNDS = 20
-bench-selling: DURATION ?= 500ms
-bench-selling: ## measure the live catalog and quotes against their targets, in ROUNDS (20) paired rounds of DURATION (500ms); ONLY=warm,lookups,quote,hung (Linux)
-	@$(RELEASE) -run '^$$' -bench '^BenchmarkSelling$$/^($(or $(subst $(comma),|,$(ONLY)),.*))$$' -benchtime 1x -timeout 1h ./test/bench -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
-
-bench-size: ROUNDS = 9
-bench-size: DURATION ?= 3s
-bench-size: ## measure a node with CARTS (1000000) idle carts in ROUNDS (9) rounds, and the time to wake a cart (Linux)
-	@$(GO) test -run '^$$' -bench '^BenchmarkWake$$' -benchtime 20000x ./cart
-	@$(RELEASE) -run '^$$' -bench '^BenchmarkSize$$' -benchtime 1x -timeout 1h ./test/bench -bench.rounds $(ROUNDS) -bench.duration $(DURATION) -bench.carts $(CARTS)
 
 bench-scale: ROUNDS = 5
 bench-scale: ## compare two regions of CARTS (1000000) stored carts with two of 10,000, in ROUNDS (5) rounds: startup, idle cost, healing, audit (Linux, PostgreSQL)
@@ -320,25 +302,10 @@ bench-scale: ## compare two regions of CARTS (1000000) stored carts with two of 
 bench-fill: ## fill a new region from one with CARTS (1000000) stored carts, while shoppers use both (Linux, PostgreSQL)
 	@$(RELEASE) -run '^TestFill$$' -v -timeout 3h ./test/bench -bench.rounds 1 -bench.carts $(CARTS)
 
-bench-long: DURATION ?= 3s
-bench-long: ## compare adds to carts of 1,000 lines with adds to carts of five (Linux)
-	@$(RELEASE) -run '^$$' -bench '^BenchmarkLongCarts$$' -benchtime 1x -timeout 1h ./test/bench -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
-
 bench-flood: ROUNDS = 12
 bench-flood: DURATION ?= 2s
-bench-flood: ## measure shoppers' latency with and without clients that flood the node, never read, or create large carts, in ROUNDS (12) rounds of DURATION (2s) (Linux)
-	@$(RELEASE) -run '^$$' -bench '^BenchmarkFlood$$' -benchtime 1x -timeout 1h ./test/bench -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
-
-bench-narrow: ## measure how a third region fetches 10,000 carts over 2 Mbit/s with a 100 ms round trip (PostgreSQL)
-	@$(RELEASE) -run '^$$' -bench '^BenchmarkNarrowWay$$' -benchtime 1x -timeout 1h ./test/bench -bench.rounds 1
-
-bench-regions: DURATION ?= 15s
-bench-regions: ## measure adds with Cart-Durability: regions=2 at 200/s and a one-way delay of 40 ms, in ROUNDS rounds of DURATION (15s) (Linux, PostgreSQL)
-	@$(RELEASE) -run '^$$' -bench '^BenchmarkTwoRegions$$' -benchtime 1x ./test/bench -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
-
-bench-old: ROUNDS = 1000
-bench-old: ## compare a cart written across 2,000 restarts with a fresh one, alternating ROUNDS (1000, at most 2000) requests of each kind (PostgreSQL, nginx)
-	@$(RELEASE) -run '^$$' -bench '^BenchmarkOldCart$$' -benchtime $(ROUNDS)x -timeout 1h ./test/upgrade
+bench-flood: ## check a node's memory and disk limits while clients never read or create large carts, in ROUNDS (12) rounds of DURATION (2s) (Linux)
+	@$(RELEASE) -run '^TestFlood$$' -v -timeout 1h ./test/bench -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
 
 streams: ## measure a node's memory with 10,000 idle event streams, and with 5,000 slow connections (Linux)
 	@$(E2E) ./test/e2e/node -run '^Test(IdleStreams|SlowConnections)$$' -v

@@ -37,9 +37,8 @@ func (s system) cpu(tb testing.TB) (nodes, stores float64) {
 }
 
 // measureCost puts the system under maximum load for d. The machine's speed varies from second to second, so each
-// second of load is preceded by a short run against the baseline handler. All CPU time that the system uses counts,
-// until finish returns.
-func (s system) measureCost(l *load, baseline *harness.Process, do call, d time.Duration, finish func()) cost {
+// second of load is preceded by a short run against the baseline handler. All CPU time that the system uses counts.
+func (s system) measureCost(l *load, baseline *harness.Process, do call, d time.Duration) cost {
 	tb := l.tb
 	h := &load{tb: tb, targets: targetsOf(baseline), carts: l.carts}
 	nodesBefore, storesBefore := s.cpu(tb)
@@ -53,7 +52,6 @@ func (s system) measureCost(l *load, baseline *harness.Process, do call, d time.
 		res := l.closedLoop(do, time.Second)
 		completed, took, own = completed+res.completed, took+res.took, own+ownCPU(tb)-before
 	}
-	finish()
 	nodes, stores := s.cpu(tb)
 	perCall := 1e6 / float64(completed) // converts total seconds to µs per request
 	return cost{

@@ -37,11 +37,6 @@ func post(c *driver.Client, path, body string) (driver.Response, error) {
 	return asShopper(c, driver.Request{Method: "POST", Path: path, Header: jsonHeader, Body: body})
 }
 
-// get sends a GET request without a context.
-func get(c *driver.Client, path string) (driver.Response, error) {
-	return c.Do(driver.Request{Method: "GET", Path: path})
-}
-
 const (
 	cartPath = "/v1/carts/"
 	addPath  = "/line-items"

@@ -103,7 +103,7 @@ func measureMixSample(b *testing.B, s system, baseline *harness.Process) (t mixS
 	l := &load{tb: b, targets: targetsOf(s.nodes...)}
 	l.prepare(benchCarts)
 	l.closedLoop(keyedMix, warmUp)
-	t.cost = s.measureCost(l, baseline, keyedMix, d, func() {})
+	t.cost = s.measureCost(l, baseline, keyedMix, d)
 
 	nodesBefore, storesBefore := s.cpu(b)
 	t.busy = l.openLoop(keyedMix, busyRate, d)

@@ -5,7 +5,6 @@ package bench
 import (
 	"fmt"
 	"runtime"
-	"slices"
 
 	"github.com/HdrHistogram/hdrhistogram-go"
 
@@ -23,7 +22,6 @@ type measurement struct {
 	name, unit string
 	limit      float64   // upper bound; 0 means no target
 	floor      float64   // lower bound; 0 means no target
-	parity     bool      // the values are ratios, and the target is that they do not all exceed 1
 	values     []float64 // one per round; empty if nothing could be measured
 	baseline   string    // the same figure on this machine without cartd
 	noisy      bool      // the baseline alone exceeds the limit
@@ -37,19 +35,14 @@ func (a measurement) cells() []string {
 	if a.floor != 0 {
 		target = fmt.Sprintf("≥ %v%s", a.floor, a.unit)
 	}
-	if a.parity {
-		target = "1" + a.unit + ", within the spread"
-	}
 	verdict := ""
 	s := harness.SpreadOf(a.values)
 	switch {
 	case len(a.values) == 0:
 		return []string{a.name, target, "not measured", "", a.baseline}
-	case a.parity && slices.Min(a.values) <= 1:
-		verdict = "yes"
 	case a.floor != 0 && s.Middle >= a.floor:
 		verdict = "yes"
-	case a.parity, a.floor != 0:
+	case a.floor != 0:
 		verdict = "no"
 	case a.limit == 0:
 	case s.Middle <= a.limit:

@@ -32,14 +32,14 @@ func TestScale(t *testing.T) {
 	}
 	cart := newStoredCart(t)
 	var sizes [2]*deployment
-	for i, n := range []int{benchCarts, *benchIdleCarts} {
+	for i, n := range []int{benchCarts, *benchStoredCarts} {
 		sizes[i] = &deployment{t: t, databases: [2]*pgtest.Server{cart.startDatabase(t, n), cart.startDatabase(t, n)}}
 	}
 	var res results
 	report := func(what, unit string, limit float64, few, many []float64) {
 		res.measurements = append(res.measurements,
 			measurement{name: fmt.Sprintf("%s, %d carts", what, benchCarts), unit: unit, values: few},
-			measurement{name: fmt.Sprintf("%s, %d carts", what, *benchIdleCarts), unit: unit, values: many},
+			measurement{name: fmt.Sprintf("%s, %d carts", what, *benchStoredCarts), unit: unit, values: many},
 			measurement{name: what + ", many vs. few", unit: "×", limit: limit, values: []float64{harness.SpreadOf(many).Middle / harness.SpreadOf(few).Middle}})
 	}
 	alternate := func(what string, rounds int, measure func(*deployment) time.Duration) {
@@ -71,7 +71,7 @@ func TestScale(t *testing.T) {
 	sizes[1].start()
 	res.measurements = append(res.measurements,
 		measurement{name: "database CPU for the audits of both regions", unit: "% of a core", limit: 2, values: []float64{measureIdle(sizes[1])[0].cpu - idle[1].cpu}},
-		measurement{name: "table with indexes, per cart", unit: " B", values: []float64{sizes[1].number("SELECT pg_total_relation_size('carts')") / float64(*benchIdleCarts)}})
+		measurement{name: "table with indexes, per cart", unit: " B", values: []float64{sizes[1].number("SELECT pg_total_relation_size('carts')") / float64(*benchStoredCarts)}})
 }
 
 // deployment is two regions of three nodes, whose databases start with the same carts.
@@ -215,7 +215,7 @@ func TestFill(t *testing.T) {
 		t.Skip("takes minutes; use make bench-fill")
 	}
 	cart := newStoredCart(t)
-	full, empty := cart.startDatabase(t, *benchIdleCarts), cart.startDatabase(t, 0)
+	full, empty := cart.startDatabase(t, *benchStoredCarts), cart.startDatabase(t, 0)
 	began := time.Now()
 	regions := harness.StartRegions(t, 3, []harness.RegionOn{{Name: "eu", Database: full.URL}, {Name: "us", Database: empty.URL}})
 	shoppers := harness.SendShoppers(t, regions...)
@@ -245,7 +245,7 @@ func TestFill(t *testing.T) {
 		peak = max(peak, n.Memory("VmHWM"))
 	}
 	res := results{measurements: []measurement{
-		{name: fmt.Sprintf("filling a region with %d carts", *benchIdleCarts), unit: " s", values: []float64{took.Seconds()}},
+		{name: fmt.Sprintf("filling a region with %d carts", *benchStoredCarts), unit: " s", values: []float64{took.Seconds()}},
 		{name: "peak memory of any node", unit: " MiB", values: []float64{float64(peak >> 20)}},
 	}}
 	res.print()

@@ -5,20 +5,18 @@ package bench
 import (
 	"flag"
 	"fmt"
-	"os/exec"
 	"runtime/debug"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
 
-	"cartd/internal/testutil"
 	"cartd/test/internal/harness"
 )
 
 var (
-	benchRounds   = flag.Int("bench.rounds", 0, "number of measurement rounds; benchmarks that start processes are skipped if 0")
-	benchDuration = flag.Duration("bench.duration", 3*time.Second, "duration of each measurement")
+	benchRounds      = flag.Int("bench.rounds", 0, "number of measurement rounds; benchmarks that start processes are skipped if 0")
+	benchDuration    = flag.Duration("bench.duration", 3*time.Second, "duration of each measurement")
+	benchStoredCarts = flag.Int("bench.carts", 1_000_000, "number of carts on the larger side of TestScale and TestFill")
 )
 
 const (
@@ -36,10 +34,6 @@ func BenchmarkService(b *testing.B) {
 	}
 	reduceGC()
 	var res results
-	b.Run("read", func(b *testing.B) {
-		t := measureCall(b, "reads", readCart, *benchDuration, &res)
-		t.addCPU(&res, "read of a resident cart", oneNode, 0)
-	})
 	b.Run("add", func(b *testing.B) {
 		t := measureCall(b, "adds", addToCart, max(*benchDuration, maxSaveInterval), &res)
 		t.addCPU(&res, "durable add, one node on SQLite", oneNode, 2.6)
@@ -54,13 +48,6 @@ func BenchmarkService(b *testing.B) {
 	b.Run("release", func(b *testing.B) { measureAgainstRelease(b, &res) })
 	b.Run("cold", func(b *testing.B) { measureCold(b, &res) })
 	b.Run("wal", func(b *testing.B) { measureWAL(b, &res) })
-	b.Run("limits", func(b *testing.B) { measureLimits(b, &res) })
-	b.Run("jwt", func(b *testing.B) { measureJWT(b, &res) })
-	b.Run("merge", func(b *testing.B) { measureMerge(b, &res) })
-	b.Run("erasure", func(b *testing.B) { measureErasure(b, &res) })
-	b.Run("regions", func(b *testing.B) { measureRegions(b, &res) })
-	b.Run("growth", func(b *testing.B) { measureGrowth(b, &res) })
-	b.Run("healing", func(b *testing.B) { measureHealing(b, &res) })
 	res.print()
 }
 
@@ -150,7 +137,7 @@ func measureSample(b *testing.B, s system, baseline *harness.Process, do call, d
 	t.at[fixedRate] = l.openLoop(do, benchRate, *benchDuration)
 
 	l.closedLoop(do, warmUp) // builds up the unsaved backlog, which is then the same at both ends of the measurement
-	t.cost = s.measureCost(l, baseline, do, d, func() {})
+	t.cost = s.measureCost(l, baseline, do, d)
 	t.at[halfMaxRate] = l.openLoop(do, t.rate/2, *benchDuration)
 	return t
 }
@@ -215,34 +202,4 @@ func targetsOf(nodes ...*harness.Process) (targets []string) {
 		targets = append(targets, target(n))
 	}
 	return targets
-}
-
-// measureHealing runs the regions-cut chaos test and records how long the nodes take to converge after the partition
-// heals.
-func measureHealing(b *testing.B, res *results) {
-	a := measurement{name: "convergence after a partition between regions", unit: " s", limit: 5}
-	defer func() { res.measurements = append(res.measurements, a) }()
-	out, err := exec.Command("go", "test", "-tags", "release", testutil.Path("test", "chaos"), "-run", "^TestChaos$", "-count", "1", "-v", "-chaos.nemesis", "regions-cut").CombinedOutput()
-	if err != nil {
-		b.Errorf("%v\n%s", err, out)
-	}
-	var column int
-	for line := range strings.Lines(string(out)) {
-		cells := strings.Split(line, "|")
-		for i, cell := range cells {
-			if strings.TrimSpace(cell) == "convergence" {
-				column = i
-			}
-		}
-		if len(cells) > column && strings.TrimSpace(cells[min(1, len(cells)-1)]) == "regions-cut" {
-			seconds, err := strconv.ParseFloat(strings.TrimSuffix(strings.TrimSpace(cells[column]), " s"), 64)
-			if err != nil {
-				b.Fatal(err)
-			}
-			a.values = []float64{seconds}
-		}
-	}
-	if a.values == nil {
-		b.Logf("the chaos test reported no convergence time:\n%s", out) // the test needs root
-	}
 }

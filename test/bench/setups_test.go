@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -18,25 +17,18 @@ import (
 
 // setup describes a system that the benchmarks can start and measure.
 type setup struct {
-	name     string
-	survives string // the failures that an acknowledged add survives
-	start    func(testing.TB) system
+	name  string
+	start func(testing.TB) system
 }
 
 var (
-	bareHandler        = setup{"handler", "nothing", func(tb testing.TB) system { return serving(startHandler(tb)) }}
-	handlerWithHeaders = setup{"handler with cartd's headers, length and timeouts", "nothing", func(tb testing.TB) system { return serving(startBaseline(tb, "dressed")) }}
-	threeHandlers      = setup{"three handlers", "nothing", startThreeHandlers}
-	linkedHandlers     = setup{"three handlers with links", "nothing", startLinkedHandlers}
-	onRedis            = setup{"Redis, `appendfsync always`", survivesCrash, func(tb testing.TB) system { return startOnRedis(tb, 0) }}
-	onRedisReplica     = setup{"the same with a replica, `WAIT 1`", survivesCrash + "; a lost machine, after a failover", func(tb testing.TB) system { return startOnRedis(tb, 1) }}
-	onPostgres         = setup{"PostgreSQL, one row per line", survivesCrash, startOnPostgres}
-	cartdAlone         = setup{"cartd, one node on SQLite", survivesCrash, func(tb testing.TB) system { return serving(harness.Start(tb, tb.TempDir())) }}
-	cartdOnPostgres    = setup{"cartd, one node on PostgreSQL", survivesCrash, startOneNode}
-	cartdRegion        = setup{"cartd, three nodes on PostgreSQL", "a lost machine, without a failover; a power cut of all nodes only once saved, within 5 s", startThreeNodes}
+	bareHandler     = setup{"handler", func(tb testing.TB) system { return serving(startHandler(tb)) }}
+	onRedis         = setup{"Redis, `appendfsync always`", startOnRedis}
+	onPostgres      = setup{"PostgreSQL, one row per line", startOnPostgres}
+	cartdAlone      = setup{"cartd, one node on SQLite", func(tb testing.TB) system { return serving(harness.Start(tb, tb.TempDir())) }}
+	cartdOnPostgres = setup{"cartd, one node on PostgreSQL", startOneNode}
+	cartdRegion     = setup{"cartd, three nodes on PostgreSQL", startThreeNodes}
 )
-
-const survivesCrash = "a crash or a power cut"
 
 // system holds the running processes of a setup.
 type system struct {
@@ -109,15 +101,6 @@ func startBaseline(tb testing.TB, args ...string) *harness.Process {
 // startHandler starts the baseline handler, which parses requests and sends a canned response.
 func startHandler(tb testing.TB) *harness.Process { return startBaseline(tb, "handler") }
 
-func startThreeHandlers(tb testing.TB) system {
-	return serving(startHandler(tb), startHandler(tb), startHandler(tb))
-}
-
-func startLinkedHandlers(tb testing.TB) system {
-	a, b, c := harness.FreeAddress(tb), harness.FreeAddress(tb), harness.FreeAddress(tb)
-	return serving(startBaseline(tb, "linked", a), startBaseline(tb, "linked", b, a), startBaseline(tb, "linked", c, a, b))
-}
-
 // startPlainDatabase starts the server of the plain PostgreSQL service. Its planner settings reflect that all rows are in
 // memory.
 func startPlainDatabase(tb testing.TB, settings ...string) *pgtest.Server {
@@ -130,16 +113,9 @@ func startOnPostgres(tb testing.TB) system {
 	return system{[]*harness.Process{startBaseline(tb, "postgres", server.URL+"&pool_max_conns=8")}, []storeServer{server}}
 }
 
-func startOnRedis(tb testing.TB, replicas int) system {
-	port := portOf(tb, harness.FreeAddress(tb))
-	primary := startRedis(tb, "--port", port, "--repl-diskless-sync-delay", "0")
-	s := system{stores: []storeServer{primary}}
-	for range replicas {
-		s.stores = append(s.stores, startRedis(tb, "--port", "0", "--replicaof", "127.0.0.1", port))
-	}
-	harness.Await(tb, "the replicas are online", func() bool { return strings.Count(primary.info(), "state=online") == replicas })
-	s.nodes = []*harness.Process{startBaseline(tb, "redis", primary.socket, strconv.Itoa(replicas))}
-	return s
+func startOnRedis(tb testing.TB) system {
+	server := startRedis(tb)
+	return system{[]*harness.Process{startBaseline(tb, "redis", server.socket)}, []storeServer{server}}
 }
 
 type redisServer struct {
@@ -148,12 +124,12 @@ type redisServer struct {
 }
 
 // startRedis starts a Redis server that syncs each write before it replies, and takes no snapshots.
-func startRedis(tb testing.TB, args ...string) redisServer {
+func startRedis(tb testing.TB) redisServer {
 	tb.Helper()
 	dir := tb.TempDir()
 	r := redisServer{socket: filepath.Join(dir, "socket")}
-	r.cmd = exec.Command("redis-server", append(args,
-		"--bind", "127.0.0.1", "--unixsocket", r.socket, "--dir", dir, "--appendonly", "yes", "--appendfsync", "always", "--save", "")...)
+	r.cmd = exec.Command("redis-server",
+		"--port", "0", "--unixsocket", r.socket, "--dir", dir, "--appendonly", "yes", "--appendfsync", "always", "--save", "")
 	if err := r.cmd.Start(); err != nil {
 		tb.Fatalf("%v: install the package redis-server", err)
 	}

@@ -16,11 +16,11 @@ const contextHeader = "Cart-Context"
 // contexts maps a cart's id to the Cart-Context of the latest response. Ids are random, so all systems can share it.
 var contexts sync.Map
 
-// asShopper sends a request as docs/api.md advises: with the cart's latest Cart-Context, unless the request has its own,
-// and with a new Idempotency-Key if it is a write. Creating a cart takes no key.
+// asShopper sends a request as docs/api.md advises: with the cart's latest Cart-Context, and with a new Idempotency-Key if
+// it is a write. Creating a cart takes no key.
 func asShopper(c *driver.Client, r driver.Request) (driver.Response, error) {
 	r.Header = slices.Clip(r.Header) // callers share their headers
-	if r.Method != "GET" && r.Path != "/v1/carts" && !strings.HasSuffix(r.Path, "/quote") {
+	if r.Method != "GET" && r.Path != "/v1/carts" {
 		r.Header = append(r.Header, driver.Field{Name: "Idempotency-Key", Value: rand.Text()})
 	}
 	rest, isCart := strings.CutPrefix(r.Path, cartPath)
@@ -28,7 +28,7 @@ func asShopper(c *driver.Client, r driver.Request) (driver.Response, error) {
 		return c.Do(r)
 	}
 	cart, _, _ := strings.Cut(rest, "/")
-	if seen, ok := contexts.Load(cart); ok && !slices.ContainsFunc(r.Header, func(f driver.Field) bool { return f.Name == contextHeader }) {
+	if seen, ok := contexts.Load(cart); ok {
 		r.Header = append(r.Header, driver.Field{Name: contextHeader, Value: seen.(string)})
 	}
 	a, err := c.Do(r)

@@ -4,7 +4,6 @@ package upgrade
 
 import (
 	"errors"
-	"net/http"
 	"testing"
 	"time"
 
@@ -174,40 +173,5 @@ func TestUpgradeOldCart(t *testing.T) {
 		c.Everywhere(c.old, time.Now().Add(time.Minute))
 		c.nginx = behindNginx(t, c.Nodes)
 		wantCompact()
-	}
-}
-
-// BenchmarkOldCart alternates requests for the old and the fresh cart, each with the context of that cart's last
-// response. The target for the old/fresh ratio is at most 2.
-func BenchmarkOldCart(b *testing.B) {
-	c := newOldCart(b)
-	paths := [2]string{c.old, c.fresh}
-	var seen [2]string
-	for i, path := range paths {
-		seen[i] = c.nginx.Insist("GET", path, "").Header.Get("Cart-Context")
-	}
-	for _, kind := range []struct{ name, method, path, body string }{
-		{"read", "GET", "", ""},
-		{"add", "POST", "/line-items", `{"sku":"MUG"}`},
-		{"set", "PATCH", c.line, `{"quantity":3}`},
-	} {
-		b.Run(kind.name, func(b *testing.B) {
-			var took [2]time.Duration
-			for b.Loop() {
-				for i, path := range paths {
-					began := time.Now()
-					a, err := c.nginx.Call(kind.method, path+kind.path, kind.body, "Cart-Context", seen[i])
-					took[i] += time.Since(began)
-					seen[i] = a.Header.Get("Cart-Context")
-					if err != nil || a.Status != http.StatusOK || seen[i] == "" {
-						b.Fatalf("%v %d %v %s", err, a.Status, a.Header, a.Body)
-					}
-				}
-			}
-			b.ReportMetric(0, "ns/op")
-			b.ReportMetric(float64(took[0].Microseconds())/float64(b.N), "µs/old")
-			b.ReportMetric(float64(took[1].Microseconds())/float64(b.N), "µs/fresh")
-			b.ReportMetric(float64(took[0])/float64(took[1]), "old/fresh")
-		})
 	}
 }

@@ -9,9 +9,9 @@ import (
 	"github.com/go-chi/chi/v5"
 )
 
-// newHandler returns the minimal cart service on net/http. It routes a request, parses an add and calls added, and
-// sends a canned cart of five lines. The response has about 700 bytes, and is padded to size if that is larger.
-func newHandler(size int, added func()) (http.Handler, error) {
+// newHandler returns the minimal cart service on net/http. It routes a request, parses an add, and sends a canned
+// cart of five lines. The response has about 700 bytes.
+func newHandler() (http.Handler, error) {
 	c := cart{ID: rand.Text(), Currency: "EUR"}
 	for i := range int64(5) {
 		c.Lines = append(c.Lines, line{fmt.Sprintf("SKU-%04d", i), 2, new("A title of 24 characters"), &money{Amount: 1000 + i}})
@@ -20,7 +20,6 @@ func newHandler(size int, added func()) (http.Handler, error) {
 	if err != nil {
 		return nil, err
 	}
-	prepared = fmt.Appendf(nil, "%-*s", size, prepared)
 	r := chi.NewRouter()
 	r.Post("/v1/carts", func(w http.ResponseWriter, _ *http.Request) { send(w, http.StatusCreated, prepared) })
 	r.Get("/v1/carts/{id}", func(w http.ResponseWriter, _ *http.Request) { send(w, http.StatusOK, prepared) })
@@ -29,7 +28,6 @@ func newHandler(size int, added func()) (http.Handler, error) {
 			w.WriteHeader(http.StatusBadRequest)
 			return
 		}
-		added()
 		send(w, http.StatusOK, prepared)
 	})
 	return r, nil

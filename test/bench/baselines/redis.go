@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"runtime"
 	"strconv"
 	"strings"
@@ -25,16 +24,12 @@ if redis.call('EXPIRE', KEYS[1], ARGV[1]) == 0 then return 0 end
 if #ARGV > 3 then redis.call('HSET', KEYS[1], unpack(ARGV, 4)) end
 return redis.call('HINCRBY', KEYS[1], ARGV[2], ARGV[3])`
 
-const (
-	maxPipeline    = 256 // requests
-	replicaTimeout = 2 * time.Second
-)
+const maxPipeline = 256 // requests
 
-// redisStore sends concurrent requests as one pipeline. They then share system calls, the fsync and the WAIT, just as
+// redisStore sends concurrent requests as one pipeline. They then share system calls and the fsync, just as
 // cartd's requests share a commit or a frame.
 type redisStore struct {
 	client   *redis.Client
-	replicas int
 	addSHA   string
 	requests chan *redisRequest
 }
@@ -47,13 +42,13 @@ type redisRequest struct {
 	done   chan error
 }
 
-func openRedis(ctx context.Context, socket string, replicas int) (store, error) {
+func openRedis(ctx context.Context, socket string) (store, error) {
 	client := redis.NewClient(&redis.Options{Network: "unix", Addr: socket, Protocol: 2, MaxRetries: -1}) // a retry could add twice
 	sha, err := client.ScriptLoad(ctx, addScript).Result()
 	if err != nil {
 		return nil, err
 	}
-	s := &redisStore{client, replicas, sha, make(chan *redisRequest, maxPipeline)}
+	s := &redisStore{client, sha, make(chan *redisRequest, maxPipeline)}
 	go s.pipeline(ctx)
 	return s, nil
 }
@@ -109,25 +104,13 @@ func (s *redisStore) pipeline(ctx context.Context) {
 
 func (s *redisStore) execute(ctx context.Context, batch []*redisRequest) error {
 	p := s.client.Pipeline()
-	wrote := false
 	for _, r := range batch {
 		for _, command := range r.writes {
 			p.Do(ctx, command...)
-			wrote = true
 		}
 		r.fields = p.HGetAll(ctx, r.id)
 	}
-	var wait *redis.Cmd
-	if wrote && s.replicas > 0 {
-		wait = p.Do(ctx, "WAIT", s.replicas, replicaTimeout.Milliseconds())
-	}
-	if _, err := p.Exec(ctx); err != nil || wait == nil {
-		return err
-	}
-	reached, err := wait.Int()
-	if err == nil && reached < s.replicas {
-		err = fmt.Errorf("%d of %d replicas have the write", reached, s.replicas)
-	}
+	_, err := p.Exec(ctx)
 	return err
 }
 

@@ -26,7 +26,6 @@ const (
 // Shop is a shop's back end that sells every SKU.
 type Shop struct {
 	Lookups, Quotes atomic.Int64 // requests that reached the endpoints
-	Items           atomic.Int64 // in all lookups
 
 	url, secretFile string
 	intercept       atomic.Pointer[Interceptor]
@@ -50,7 +49,6 @@ func StartShop(t testing.TB, ttl int) *Shop {
 	mux := http.NewServeMux()
 	mux.Handle("/catalog", endpoints.Catalog(func(_ context.Context, r shop.CatalogRequest) (shop.CatalogResponse, error) {
 		s.Lookups.Add(1)
-		s.Items.Add(int64(len(r.Items)))
 		response := shop.CatalogResponse{TTL: &ttl}
 		for _, item := range r.Items {
 			response.Items = append(response.Items, shop.Product{SKU: item.SKU, Options: item.Options, UnitPrice: ShopPrice, Title: item.SKU})

@@ -72,7 +72,7 @@ func TestPeersRespondLikeCartd(t *testing.T) {
 	needBaselines(t)
 	unknown := harness.Start(t, t.TempDir()).Create(1) // a cart that the services under test do not have
 	want := runShoppingScript(t, harness.Start(t, t.TempDir()), unknown)
-	for _, s := range []setup{onRedis, onRedisReplica, onPostgres} {
+	for _, s := range []setup{onRedis, onPostgres} {
 		for i, got := range runShoppingScript(t, s.start(t).nodes[0], unknown) {
 			if got != want[i] {
 				t.Errorf("%s:\n%s\ncartd:\n%s", s.name, got, want[i])
@@ -81,31 +81,18 @@ func TestPeersRespondLikeCartd(t *testing.T) {
 	}
 }
 
-func TestPeersHandlersShowTheSameCart(t *testing.T) {
+func TestPeersHandlerShowsTheSameCart(t *testing.T) {
 	needBaselines(t)
 	node := harness.Start(t, t.TempDir())
 	path := cartPath + node.Must("POST", "/v1/carts", newCart).Cart.ID
 	want := summarize(t, node.Must("GET", path, ""))
-	for _, p := range append(startLinkedHandlers(t).nodes, startHandler(t)) {
-		for _, a := range []harness.Response{p.Must("GET", path, ""), p.Must("POST", path+addPath, adds[0])} {
-			if got := summarize(t, a); got != want {
-				t.Errorf("handler:\n%s\ncartd:\n%s", got, want)
-			}
-		}
-		if a := p.Must("POST", path+addPath, `{"sku":`); a.Status != http.StatusBadRequest {
-			t.Errorf("malformed add: got status %d, want 400", a.Status)
+	p := startHandler(t)
+	for _, a := range []harness.Response{p.Must("GET", path, ""), p.Must("POST", path+addPath, adds[0])} {
+		if got := summarize(t, a); got != want {
+			t.Errorf("handler:\n%s\ncartd:\n%s", got, want)
 		}
 	}
-}
-
-func TestPeersWaitForTheReplica(t *testing.T) {
-	needBaselines(t)
-	s := onRedisReplica.start(t)
-	path := s.nodes[0].Create(1)
-	s.stores[1].Kill(t)
-	c := (&load{tb: t, targets: targetsOf(s.nodes...)}).dial(0)
-	defer c.Close()
-	if a, err := post(c, path+addPath, adds[0]); err != nil || !strings.Contains(string(a.Body), "0 of 1 replicas") {
-		t.Errorf("add while the replica is down: got %d %s, %v; want a replication error", a.Status, a.Body, err)
+	if a := p.Must("POST", path+addPath, `{"sku":`); a.Status != http.StatusBadRequest {
+		t.Errorf("malformed add: got status %d, want 400", a.Status)
 	}
 }

@@ -1,0 +1,138 @@
+//go:build release && linux
+
+package bench
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"cartd/internal/testutil/pgtest"
+	"cartd/test/internal/harness"
+)
+
+func TestLedgerRoundTrips(t *testing.T) {
+	t.Parallel()
+	harness.Build(t)
+	if opening, completing := ledgerRoundTrips(t); opening != 2 || completing != 2 {
+		t.Errorf("opening takes %d round trips and completing takes %d, want 2 each", opening, completing)
+	}
+}
+
+// ledgerRoundTrips counts, on the wire, the round trips to the ledger for opening and for completing a checkout. It
+// returns the minimum over several sales, because background work is counted too.
+func ledgerRoundTrips(t testing.TB) (opening, completing int64) {
+	var trips atomic.Int64
+	p := harness.Start(t, t.TempDir(), "--ledger-url", countRoundTrips(t, pgtest.New(t), &trips))
+	opening, completing = math.MaxInt64, math.MaxInt64
+	for range 20 {
+		u := harness.PurchaseOf(harness.Expect(t, http.StatusCreated, p, "POST", "/v1/carts", newCart))
+		trips.Store(0)
+		id := harness.Expect(t, http.StatusCreated, p, "POST", u.Path()+"/checkout", "", u.Opening...).Cart.ID
+		opening = min(opening, trips.Swap(0))
+		harness.Expect(t, http.StatusOK, p, "POST", harness.CompletionPath(id), "{}")
+		completing = min(completing, trips.Load())
+	}
+	return opening, completing
+}
+
+// countRoundTrips starts a proxy for database and returns its URL. The proxy increments trips whenever a client sends
+// after having received.
+func countRoundTrips(t testing.TB, database string, trips *atomic.Int64) string {
+	config, errConfig := pgconn.ParseConfig(database)
+	relayed, errURL := url.Parse(database)
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err := errors.Join(errConfig, errURL, err); err != nil {
+		t.Fatal(err)
+	}
+	var relays sync.WaitGroup
+	t.Cleanup(func() {
+		_ = listener.Close()
+		relays.Wait()
+	})
+	relay := func(to, from net.Conn, onData onWrite) {
+		relays.Go(func() {
+			_, _ = io.Copy(to, io.TeeReader(from, onData)) // until either side closes
+			_ = to.Close()
+		})
+	}
+	relays.Go(func() {
+		for client, err := listener.Accept(); err == nil; client, err = listener.Accept() {
+			network, address := pgconn.NetworkAddress(config.Host, config.Port)
+			server, err := net.Dial(network, address)
+			if err != nil {
+				t.Error(errors.Join(err, client.Close()))
+				return
+			}
+			var awaitingReply atomic.Bool
+			relay(client, server, func() { awaitingReply.Store(false) })
+			relay(server, client, func() {
+				if !awaitingReply.Swap(true) {
+					trips.Add(1)
+				}
+			})
+		}
+	})
+	query := relayed.Query()
+	query.Del("host")
+	query.Del("port")
+	relayed.Host, relayed.RawQuery = listener.Addr().String(), query.Encode()
+	return relayed.String()
+}
+
+type onWrite func()
+
+func (f onWrite) Write(b []byte) (int, error) {
+	f()
+	return len(b), nil
+}
+
+// TestCallsPerOpening opens a checkout of 100 lines, none of which is cached.
+func TestCallsPerOpening(t *testing.T) {
+	t.Parallel()
+	shop := harness.StartShop(t, 0)
+	p, c := startWithCart(t, shop, 100)
+	_, opening := p.Quote(c)
+	lookups, quotes := shop.Lookups.Load(), shop.Quotes.Load()
+	total := harness.ExpectedTotal(100*harness.ShopPrice + harness.ShopShipping)
+	harness.Expect(t, http.StatusCreated, p, "POST", c.Path()+"/checkout", total, opening...)
+	lookups, quotes = shop.Lookups.Load()-lookups, shop.Quotes.Load()-quotes
+	if lookups != 1 || quotes != 1 {
+		t.Errorf("opening made %d catalog lookups and %d quotes, want one each", lookups, quotes)
+	}
+}
+
+func TestWarmCacheMakesNoCalls(t *testing.T) {
+	t.Parallel()
+	shop := harness.StartShop(t, 3600)
+	p, c := startWithCart(t, shop, len(skus))
+	before := shop.Lookups.Load()
+	for _, add := range adds {
+		harness.Expect(t, http.StatusOK, p, "POST", c.Path()+addPath, add, c.As...)
+		harness.Expect(t, http.StatusOK, p, "GET", c.Path(), "", c.As...)
+	}
+	if calls := shop.Lookups.Load() - before + shop.Quotes.Load(); calls > 0 {
+		t.Errorf("reads and adds with a warm cache called the shop %d times", calls)
+	}
+}
+
+// startWithCart starts a node without --dev that uses the shop's endpoints, and creates a guest's cart of n lines.
+func startWithCart(t *testing.T, shop *harness.Shop, n int) (*harness.Process, harness.HeldCart) {
+	p := harness.Start(t, t.TempDir(), append(shop.Args(), "--dev=false", "--rate-limit", "0")...)
+	lines := make([]string, n)
+	for i := range lines {
+		lines[i] = fmt.Sprintf(`{"sku":"SKU-%04d"}`, i)
+	}
+	body := `{"currency":"EUR","line_items":[` + strings.Join(lines, ",") + `]}`
+	return p, harness.HeldByGuest(harness.Expect(t, http.StatusCreated, p, "POST", "/v1/carts", body))
+}
