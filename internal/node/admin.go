@@ -74,8 +74,10 @@ func (n *Node) adminHandler() http.Handler {
 func rejectCrossOrigin(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		mode := r.Header.Get("Sec-Fetch-Mode")
-		link := r.Header.Get("Origin") == "" && (mode == "" || mode == "navigate")
-		if loopback.CrossOrigin(r) && (!link || strings.HasPrefix(r.URL.Path, "/debug/pprof/")) {
+		navigates := mode == "" || mode == "navigate"
+		isLink := navigates && r.Header.Get("Origin") == ""
+		allowed := isLink && !strings.HasPrefix(r.URL.Path, "/debug/pprof/")
+		if loopback.CrossOrigin(r) && !allowed {
 			http.Error(w, "the admin listener does not accept cross-origin requests", http.StatusForbidden)
 			return
 		}

@@ -50,7 +50,8 @@ func (n *Node) startAudit(w http.ResponseWriter, r *http.Request) (pass cart.Aud
 	if query := r.URL.Query(); query.Has("rate") {
 		var err error
 		rate, err = strconv.Atoi(query.Get("rate"))
-		if err != nil || rate < 1 || rate > MaxAuditRate {
+		inRange := rate >= 1 && rate <= MaxAuditRate
+		if err != nil || !inRange {
 			http.Error(w, fmt.Sprintf("rate must be 1 to %d carts a second", MaxAuditRate), http.StatusBadRequest)
 			return pass, false
 		}

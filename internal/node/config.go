@@ -40,7 +40,7 @@ type Config struct {
 	Catalog     reload.CatalogSource
 
 	KeepPrices    bool // checkouts do not consult the catalog
-	LegacyPricing bool // the price rules of the first release apply
+	LegacyPricing bool // the price rules of 0.1.0 apply
 
 	Shop      Shop
 	Customers Customers

@@ -89,8 +89,11 @@ func (n *Node) compareCustomerKey(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, startupQueryTimeout)
 	defer cancel()
-	if db, ok := store.As[store.Lister](n.store); ok && !guard.Inspect(ctx, db) {
-		n.background(func(ctx context.Context) { guard.KeepInspecting(ctx, db) })
+	if db, ok := store.As[store.Lister](n.store); ok {
+		settled := guard.Inspect(ctx, db)
+		if !settled {
+			n.background(func(ctx context.Context) { guard.KeepInspecting(ctx, db) })
+		}
 	}
 	if n.region != nil {
 		n.background(func(ctx context.Context) { guard.Follow(ctx, n.service.UsedCustomerKey) })

@@ -30,14 +30,14 @@ type devPeers struct {
 	transport http.RoundTripper
 	log       *slog.Logger
 
-	probed sync.Map // start id to bool: whether that first-release node runs with --dev
+	probed sync.Map // start id to bool: whether that 0.1.0 node runs with --dev
 	warned sync.Map // start ids of the peers that a warning was logged for
 }
 
 var errDevOwner = errors.New("the owner runs with --dev and would trust this node's clients")
 
 // prepareOutgoing sets the Host of a request that is being forwarded to an owner. It returns an error if the request
-// must not be sent, because the owner is a first-release node that has --dev, or may have it, while this node does not.
+// must not be sent, because the owner is a 0.1.0 node that has --dev, or may have it, while this node does not.
 func (p *devPeers) prepareOutgoing(r *http.Request, to owner) error {
 	if p.dev {
 		r.Host = devHost
@@ -55,7 +55,7 @@ func (p *devPeers) prepareOutgoing(r *http.Request, to owner) error {
 	return err
 }
 
-// prepareIncoming makes sure that fromDev is correct for a forwarded request. A first-release peer does not mark the
+// prepareIncoming makes sure that fromDev is correct for a forwarded request. A 0.1.0 peer does not mark the
 // Host, so a node with --dev probes that peer. It returns an error if the probe fails.
 func (p *devPeers) prepareIncoming(r *http.Request) error {
 	peer, _ := r.Context().Value(peerKey{}).(uint64)
@@ -80,7 +80,7 @@ func (p *devPeers) prepareIncoming(r *http.Request) error {
 // fromDev reports whether the node that forwarded r runs with --dev.
 func fromDev(r *http.Request) bool { return r.Host == devHost }
 
-// probe reports whether the first-release node with the given start id runs with --dev, and caches the result. Such a
+// probe reports whether the 0.1.0 node with the given start id runs with --dev, and caches the result. Such a
 // node does not announce the setting, so probe sends it a request to create a cart with a price and an invalid
 // durability. Without --dev, the node rejects the price with 422. With --dev, it rejects the durability with 400.
 // Neither case creates a cart.

@@ -37,7 +37,8 @@ func (n *Node) watchDatabase(ctx context.Context, db *postgres.Store, c *Config)
 			warn.Do(func() { n.log.Error("the node is not ready", "reason", n.foreignDataDir()) })
 			return
 		}
-		if !c.HasDataDir || seen.Like(&saved) && time.Since(savedAt) < resaveDatabaseFingerprintEvery {
+		upToDate := seen.Like(&saved) && time.Since(savedAt) < resaveDatabaseFingerprintEvery
+		if !c.HasDataDir || upToDate {
 			return
 		}
 		saved, savedAt = *seen, time.Now()

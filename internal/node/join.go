@@ -52,8 +52,10 @@ func (n *Node) mayBeActive(waited time.Duration) bool {
 	timedOut := waited > joinTimeout
 	if n.databaseErr() != nil {
 		linked, unlinked := n.region.Uncovered()
-		return foundLocal && linked == 0 && (unlinked == 0 || timedOut)
+		doneWithUnlinked := unlinked == 0 || timedOut
+		return foundLocal && linked == 0 && doneWithUnlinked
 	}
 	foundRemote := len(n.config.Cluster.JoinWAN) == 0 || core.Abroad() > 0 || waited > remotePeerTimeout
-	return foundLocal && foundRemote && n.service.Indexed() && core.Synced() && core.SyncedAbroad() || timedOut
+	caughtUp := foundLocal && foundRemote && n.service.Indexed() && core.Synced() && core.SyncedAbroad()
+	return caughtUp || timedOut
 }

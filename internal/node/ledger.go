@@ -18,7 +18,8 @@ import (
 // HasLedger reports whether the node has a ledger. It has one if LedgerURL is set, or if all nodes share its store. The
 // latter is true for a standalone node, and for a single region with a database.
 func (c *Config) HasLedger() bool {
-	return c.Checkout.LedgerURL != "" || c.Cluster.Keys == nil || c.DatabaseURL != "" && c.Cluster.WANListen == ""
+	oneDatabase := c.DatabaseURL != "" && c.Cluster.WANListen == ""
+	return c.Checkout.LedgerURL != "" || c.Cluster.Keys == nil || oneDatabase
 }
 
 // openLedger opens the node's ledger, if it has one. An unreachable or damaged ledger does not fail the start, because
@@ -48,7 +49,8 @@ func (n *Node) openLedger(ctx context.Context) (err error) {
 // returns an error only if ctx is done or the schema is from a newer release.
 func (n *Node) openLedgerFile(ctx context.Context, o sqlledger.Options) (*sqlledger.Ledger, error) {
 	l, err := fileledger.Open(ctx, n.config.DataDir, o)
-	if err == nil || ctx.Err() != nil || errors.Is(err, sqlite.ErrNewerSchema) {
+	fatal := ctx.Err() != nil || errors.Is(err, sqlite.ErrNewerSchema)
+	if err == nil || fatal {
 		return l, err
 	}
 	n.log.Error("cannot open the ledger, so checkout is unavailable; repair or restore the file, and restart the node", "error", err)

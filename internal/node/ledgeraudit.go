@@ -47,12 +47,15 @@ func (a *ledgerAuditor) run(ctx context.Context) {
 	var next time.Time // of the next audit that may run statements; half a tick early, because ticks vary
 	every(ctx, auditSummaryEvery, func() {
 		now := time.Now()
-		if result, ok := a.ledger.AuditSummary(now); ok && a.loaded && !a.failing {
+		result, ok := a.ledger.AuditSummary(now)
+		summarySuffices := ok && a.loaded && !a.failing
+		switch {
+		case summarySuffices:
 			a.record(result)
-		} else if now.After(next) {
+		case now.After(next):
 			next = now.Add(auditLedgerEvery - auditSummaryEvery/2)
 			a.audit(ctx)
-		} else {
+		default:
 			return
 		}
 		a.save(ctx, saveLedgerFingerprintEvery)
@@ -95,8 +98,11 @@ func (a *ledgerAuditor) audit(ctx context.Context) {
 func (a *ledgerAuditor) record(result sqlledger.Audit) {
 	// A different ledger becomes the expected one only once it contains a checkout. So a wrong --ledger-url that is
 	// corrected before any checkout has no lasting effect.
-	if found := result.Found; found.Latest > 0 && (found.ID == a.ledger.Expected().ID || a.gate() == nil) {
-		a.ledger.Expect(found)
+	if found := result.Found; found.Latest > 0 {
+		acceptable := found.ID == a.ledger.Expected().ID || a.gate() == nil
+		if acceptable {
+			a.ledger.Expect(found)
+		}
 	}
 	was := a.loss()
 	a.missing.Store(&result.Missing)
@@ -113,8 +119,12 @@ func (a *ledgerAuditor) record(result sqlledger.Audit) {
 // it has advanced, and after resaveLedgerFingerprintEvery if it is unchanged.
 func (a *ledgerAuditor) save(ctx context.Context, interval time.Duration) {
 	f, age := a.ledger.Expected(), time.Since(a.savedAt)
-	due := f.ID != a.saved.ID || f != a.saved && age >= interval || age >= resaveLedgerFingerprintEvery
-	if !a.loaded || f.ID == "" || !due {
+	if !a.loaded || f.ID == "" {
+		return
+	}
+	advanced := f != a.saved && age >= interval
+	due := f.ID != a.saved.ID || advanced || age >= resaveLedgerFingerprintEvery
+	if !due {
 		return
 	}
 	err := a.store.save(ctx, f)

@@ -79,7 +79,8 @@ func Start(ctx context.Context, c Config, log *slog.Logger) (_ *Node, err error)
 			return
 		}
 		interrupted := ctx.Err() != nil && errors.Is(err, context.Canceled)
-		switch failure := n.Stop(); {
+		failure := n.Stop()
+		switch {
 		case !interrupted:
 			err = errors.Join(err, failure)
 		case failure != nil:

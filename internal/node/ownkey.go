@@ -143,8 +143,9 @@ func (k *ownKey) agree(running context.Context) {
 	if err == nil {
 		k.savedIn.Store(&signs)
 	}
+	inUse := err == nil && k.key != nil && *k.key == *key
 	switch n := k.node; {
-	case err == nil && (k.key == nil || *k.key != *key):
+	case err == nil && !inUse:
 		if k.key != nil {
 			n.log.Warn("this node's customer key differs from the database's; using the database's",
 				"own", keyfile.CustomerFingerprint(k.key), "database", keyfile.CustomerFingerprint(key))
@@ -164,7 +165,9 @@ func (k *ownKey) agree(running context.Context) {
 		return
 	}
 	k.writeFile()
-	k.checked = k.checked || k.node.customers.state.Load().guard.Inspect(ctx, k.db)
+	if !k.checked {
+		k.checked = k.node.customers.state.Load().guard.Inspect(ctx, k.db)
+	}
 }
 
 // agreed returns the key to use. It creates none beside an unreadable key file, which may have the real one.

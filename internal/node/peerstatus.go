@@ -53,7 +53,8 @@ func (n *Node) askPeer(ctx context.Context, start uint64, method, host, path str
 // port, so that admin listeners can stay on the loopback address. A peer of an older release responds with 404.
 func (n *Node) relayStatus(w http.ResponseWriter, r *http.Request) {
 	start, err := strconv.ParseUint(r.PathValue("start"), 16, 64)
-	if err != nil || !n.serving.Load() || n.forwards == nil {
+	hasPeers := n.serving.Load() && n.forwards != nil
+	if err != nil || !hasPeers {
 		http.NotFound(w, r)
 		return
 	}

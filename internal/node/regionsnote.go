@@ -51,7 +51,8 @@ func (n *Node) saveRegionsNote(ctx context.Context) {
 	failing := false
 	every(ctx, saveRegionsNoteEvery, func() {
 		err := k.save(ctx)
-		if err != nil && !failing && ctx.Err() == nil {
+		firstFailure := err != nil && !failing
+		if firstFailure && ctx.Err() == nil {
 			n.log.Warn("cannot save the last known state of remote regions; retrying", "error", err)
 		}
 		failing = err != nil
@@ -81,7 +82,8 @@ func (k *regionsNoteSaver) save(ctx context.Context) error {
 		return nil
 	}
 	note, err := json.Marshal(regionsNote{k.region, others, k.core.Forgotten()})
-	if err != nil || bytes.Equal(note, k.written) && time.Since(k.writtenAt) < resaveRegionsNoteEvery {
+	upToDate := bytes.Equal(note, k.written) && time.Since(k.writtenAt) < resaveRegionsNoteEvery
+	if err != nil || upToDate {
 		return err
 	}
 	if err = k.store.PutRegionsNote(ctx, note); err == nil {

@@ -106,7 +106,9 @@ type lateCarts struct {
 func (n *Node) gossipOptions(carts *lateCarts) gossip.Options {
 	c := n.config.Cluster
 	var log replication.LogCarts
-	if _, ok := store.As[store.ChangeLog](n.store); ok && n.config.DatabaseURL != "" && !n.config.FullIndex {
+	_, hasLog := store.As[store.ChangeLog](n.store)
+	usesLog := hasLog && n.config.DatabaseURL != "" && !n.config.FullIndex
+	if usesLog {
 		log = carts
 	}
 	return gossip.Options{

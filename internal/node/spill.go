@@ -145,8 +145,9 @@ func (n *Node) adoptSpills() (rescan bool) {
 		for _, entry := range found {
 			name, path := entry.Name(), filepath.Join(dir, entry.Name())
 			info, err := entry.Info()
+			isNewSpill := strings.HasPrefix(name, UnsavedPrefix) && !n.spills.hasLocked(path)
 			switch {
-			case err != nil || !strings.HasPrefix(name, UnsavedPrefix) || n.spills.hasLocked(path):
+			case err != nil || !isNewSpill:
 			case !fileutil.IsOwn(info):
 				n.log.Warn("skipping a spill file that belongs to another user; its unsaved writes are not loaded; start a node as that user, or import the file with cartd restore", "file", path)
 			case !n.isOwnRegionSpill(name):
@@ -219,9 +220,11 @@ func (n *Node) cleanUpSpills(ctx context.Context, rescan bool) {
 			return
 		}
 		if rescan && time.Since(began) > partialFileTimeout {
-			began, rescan = time.Now(), n.adoptSpills()
+			began = time.Now()
+			rescan = n.adoptSpills()
 		}
-		if n.removeSavedSpills() == 0 && !rescan {
+		left := n.removeSavedSpills()
+		if left == 0 && !rescan {
 			return
 		}
 	}
@@ -264,7 +267,8 @@ func (n *Node) pruneSpill(path string) error {
 	var kept []spill.Change
 	changed := false
 	for c, err := range spill.Read(path) {
-		if err != nil && (!spill.IsPart(path) || !errors.Is(err, spill.ErrDamaged)) {
+		truncatedPart := spill.IsPart(path) && errors.Is(err, spill.ErrDamaged)
+		if err != nil && !truncatedPart {
 			return err
 		}
 		if err != nil || n.service.Saved(c.ID) {

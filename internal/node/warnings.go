@@ -30,7 +30,9 @@ func (n *Node) warnAboutConfig() {
 		n.log.Info("checkout is disabled because these nodes do not share a database; set --ledger-url to enable it")
 	}
 	self := n.region.Status().Self
-	if a, err := netip.ParseAddrPort(self.LinkAddr); err == nil && a.Addr().IsLoopback() && joinsOtherMachines(slices.Concat(c.Cluster.Join, c.Cluster.JoinWAN)) {
+	a, err := netip.ParseAddrPort(self.LinkAddr)
+	onLoopback := err == nil && a.Addr().IsLoopback()
+	if onLoopback && joinsOtherMachines(slices.Concat(c.Cluster.Join, c.Cluster.JoinWAN)) {
 		n.log.Warn("nodes on other machines cannot reach this node because it listens on a loopback address; check --bind, --gossip-listen, --link-listen, --wan-listen and --advertise-host",
 			"gossip", self.GossipAddr, "link", self.LinkAddr)
 	}
@@ -41,6 +43,7 @@ func joinsOtherMachines(join []string) bool {
 	return slices.ContainsFunc(join, func(address string) bool {
 		host, _, _ := net.SplitHostPort(address)
 		ip, err := netip.ParseAddr(host)
-		return host != "localhost" && (err != nil || !ip.IsLoopback())
+		isLoopback := err == nil && ip.IsLoopback()
+		return host != "localhost" && !isLoopback
 	})
 }

@@ -66,7 +66,7 @@ func (g *Guard) Follow(ctx context.Context, madeCarts func() bool) {
 	defer ticker.Stop()
 	for {
 		if madeCarts() {
-			g.recordCarts(true, false)
+			g.recordCarts(ownCarts)
 		}
 		_ = g.review() // review logs the error
 		select {
@@ -77,15 +77,22 @@ func (g *Guard) Follow(ctx context.Context, madeCarts func() bool) {
 	}
 }
 
-// recordCarts records which customer carts exist. If own is set, this key has created some. If foreign is set, only
-// other keys have.
-func (g *Guard) recordCarts(own, foreign bool) {
+// cartsFound says which keys have created the customer carts that are known.
+type cartsFound int
+
+const (
+	noCarts      cartsFound = iota
+	foreignCarts            // only other keys
+	ownCarts                // this key, at least
+)
+
+func (g *Guard) recordCarts(found cartsFound) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if own {
+	if found == ownCarts {
 		g.stage = used
 	}
-	g.foreign = foreign
+	g.foreign = found == foreignCarts
 }
 
 // review decides whether the key may serve, and updates and announces its stage. It returns an error if the key must

@@ -84,9 +84,9 @@ func TestKeyPrecedence(t *testing.T) {
 			t.Errorf("both keys have served without creating carts: got %s, want exactly one to serve", got)
 		}
 
-		first.recordCarts(true, false)
+		first.recordCarts(ownCarts)
 		expect("one key has created carts", "-++", other, first, successor)
-		other.recordCarts(true, false)
+		other.recordCarts(ownCarts)
 		expect("both keys have created carts, and the first node is replaced", "--", other, successor)
 		expect("the other node gets the same key", "++", start(a), successor)
 	}

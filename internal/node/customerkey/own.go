@@ -56,7 +56,8 @@ func Agree(ctx context.Context, db Database, own *rules.CustomerKey) (*rules.Cus
 			return nil, err
 		}
 		stored := parse(text)
-		if stored != nil && (own == nil || *own == *stored) {
+		conflicting := stored != nil && own != nil && *own != *stored
+		if stored != nil && !conflicting {
 			return stored, nil
 		}
 		next, err := choose(ctx, db, stored, own)
@@ -69,7 +70,8 @@ func Agree(ctx context.Context, db Database, own *rules.CustomerKey) (*rules.Cus
 		if err != nil || next == stored {
 			return next, err
 		}
-		switch swapped, err := db.SwapCustomerKey(ctx, text, []byte(base64.StdEncoding.EncodeToString(next[:]))); {
+		swapped, err := db.SwapCustomerKey(ctx, text, []byte(base64.StdEncoding.EncodeToString(next[:])))
+		switch {
 		case err != nil:
 			return nil, err
 		case swapped:
@@ -84,7 +86,8 @@ func choose(ctx context.Context, db Database, stored, own *rules.CustomerKey) (*
 		return own, nil
 	}
 	newest, _, err := db.List(ctx, store.Query{Kind: rules.CustomerCart, NewestFirst: true, Limit: cartsPerPage})
-	if errors.Is(err, store.ErrUnavailable) || errors.Is(err, store.ErrUnlistedYet) || ctx.Err() != nil {
+	temporary := errors.Is(err, store.ErrUnavailable) || errors.Is(err, store.ErrUnlistedYet)
+	if temporary || ctx.Err() != nil {
 		return nil, errors.Join(err, ctx.Err())
 	}
 	// After any other error the database cannot list carts, perhaps for good. That must not keep customers out.

@@ -23,20 +23,26 @@ const (
 // Inspect must not be called concurrently.
 func (g *Guard) Inspect(ctx context.Context, db store.Lister) bool {
 	q := store.Query{Kind: rules.CustomerCart, NewestFirst: true, Limit: cartsPerPage}
-	for foreign, erasures := false, rules.MaxErasures; ; erasures = usualErasures {
+	found := noCarts
+	for erasures := rules.MaxErasures; ; erasures = usualErasures {
 		page, next, err := db.List(ctx, q)
 		if err != nil {
 			return false // the store's status reports the error
 		}
-		own := slices.ContainsFunc(page, func(c store.Listed) bool { return g.derived(c, erasures) })
-		foreign = !own && (foreign || len(page) > 0)
+		if slices.ContainsFunc(page, func(c store.Listed) bool { return g.derived(c, erasures) }) {
+			found = ownCarts
+		} else if len(page) > 0 {
+			found = foreignCarts
+		}
 		if len(page) > 0 || next == nil {
-			g.recordCarts(own, foreign)
+			g.recordCarts(found)
 			_ = g.review() // review logs the error
 		}
-		if own || next == nil || foreign && g.searched {
+		stillForeign := found == foreignCarts && g.searched
+		done := found == ownCarts || next == nil || stillForeign
+		if done {
 			g.searched = true
-			return !foreign
+			return found != foreignCarts
 		}
 		q.After = next
 	}

@@ -212,7 +212,9 @@ func (l *Listener) leaveLocked(c *conn) {
 // classifyLocked moves c between its network's spare and busy connections after c's state has changed. A connection is
 // spare if it is idle or stalled, and is not from a proxy. l.mu must be held.
 func (l *Listener) classifyLocked(c *conn) {
-	n, spare := c.network, !c.released && !c.proxy && (!c.active || c.stalled > 0)
+	n := c.network
+	idleOrStalled := !c.active || c.stalled > 0
+	spare := idleOrStalled && !c.released && !c.proxy
 	switch {
 	case spare && c.spareSince == 0:
 		l.spareSeq++
@@ -238,7 +240,9 @@ func (l *Listener) pickVictimLocked() (found *conn) {
 		if n.spare < maxSpare {
 			continue
 		}
-		if c := n.conns.Front().Value.(*conn); found == nil || n.spare > maxSpare || c.spareSince < found.spareSince {
+		c := n.conns.Front().Value.(*conn)
+		better := found == nil || n.spare > maxSpare || c.spareSince < found.spareSince
+		if better {
 			found, maxSpare = c, n.spare
 		}
 	}

@@ -55,7 +55,8 @@ func (l *Listener) watch(next http.Handler) http.Handler {
 			next.ServeHTTP(resp, r)
 		}
 		tail := resp.waitFor(0)
-		if resp.written <= smallResponse && (multiplexed || body == 0) { // HTTP/1 reads the rest of the body before it responds
+		awaitsBody := !multiplexed && body != 0 // HTTP/1 reads the rest of the body before it responds
+		if resp.written <= smallResponse && !awaitsBody {
 			tail.kind = forSmallResponse
 		}
 		if multiplexed {

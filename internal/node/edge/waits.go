@@ -127,11 +127,12 @@ func (l *Listener) dropOverdueLocked(stalled []*wait) {
 		}
 	}
 	for _, w := range stalled {
+		headersOverdue := w.kind == forHeaders && w.age() >= l.server.ReadHeaderTimeout
+		responseOverdue := w.kind == forSmallResponse && w.age() >= smallTimeout && !w.conn.proxy
 		switch {
 		case w.kind == forSmallResponse && downloading[w.conn]:
 			w.excused++
-		case w.kind == forHeaders && w.age() >= l.server.ReadHeaderTimeout,
-			w.kind == forSmallResponse && w.age() >= smallTimeout && !w.conn.proxy:
+		case headersOverdue, responseOverdue:
 			l.dropLocked(w.conn, &l.stats.TimedOut)
 		}
 	}

@@ -66,7 +66,8 @@ func missingFrom(some, all []status.Member) (addresses []string) {
 func (l *Losses) drainedLocked(address string, links []status.Link) bool {
 	return slices.ContainsFunc(l.members, func(m status.Member) bool {
 		announced := func(link status.Link) bool { return link.StartID == m.StartID && link.Draining }
-		return m.GossipAddress == address && (m.State == status.StateName(replication.Draining) || slices.ContainsFunc(links, announced))
+		draining := m.State == status.StateName(replication.Draining) || slices.ContainsFunc(links, announced)
+		return m.GossipAddress == address && draining
 	})
 }
 

@@ -99,7 +99,8 @@ func (f *catalogFile) load() (summary any, err error) {
 		defer debug.FreeOSMemory()
 	}
 	f.pending, f.tried = nil, false
-	f.info, f.err = v.info, f.apply(v.report)
+	f.err = f.apply(v.report)
+	f.info = v.info
 	if f.err != nil {
 		return nil, f.err
 	}
@@ -110,7 +111,8 @@ func (f *catalogFile) load() (summary any, err error) {
 // without waiting.
 func (f *catalogFile) next() (*catalogVersion, error) {
 	info, err := os.Stat(f.File)
-	if err != nil || f.pending != nil && !sameVersion(info, f.pending.info) {
+	stillPending := err == nil && f.pending != nil && sameVersion(info, f.pending.info)
+	if !stillPending {
 		f.pending = nil
 	}
 	switch {

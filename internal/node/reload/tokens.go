@@ -26,12 +26,16 @@ func (s TokenKeySource) Read() (*jwtauth.KeySet, error) {
 func TokenKeys(s TokenKeySource, v *jwtauth.Verifier, issuers []string, log *slog.Logger) *Watch {
 	return &Watch{file: s.File, secret: s.Secret, log: log, load: func() (any, error) {
 		keys, err := s.Read()
-		if keys != nil && err != nil {
+		if keys == nil {
+			return nil, err
+		}
+		if err != nil {
 			err = partialLoadError{err}
 		}
 		changed := false
 		for _, issuer := range issuers {
-			changed = keys != nil && v.SetKeys(issuer, keys) || changed
+			isNew := v.SetKeys(issuer, keys)
+			changed = changed || isNew
 		}
 		if !changed {
 			return nil, err

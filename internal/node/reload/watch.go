@@ -49,7 +49,8 @@ func (w *Watch) Run(ctx context.Context) {
 		w.log.Info("not a regular file; it was read at startup and will not be reloaded", "file", w.file)
 		return
 	}
-	if err == nil && w.secret && fileutil.OthersMayRead(info) {
+	exposed := err == nil && w.secret && fileutil.OthersMayRead(info)
+	if exposed {
 		w.log.Warn("every user of this machine can read this key file; restrict its permissions", "file", w.file, "mode", info.Mode().Perm().String())
 	}
 	hangup := make(chan os.Signal, 1)
