@@ -79,7 +79,8 @@ func fetchPeerStatus(ctx context.Context, via string, m status.Member) (*status.
 		host, _, _ := net.SplitHostPort(m.GossipAddress)
 		_, port, _ := net.SplitHostPort(via)
 		doc, raw, err = fetchDocument(ctx, net.JoinHostPort(host, port), statusPath)
-		if err != nil || doc.Node == nil || doc.Node.StartID != m.StartID {
+		reached := err == nil && doc.Node != nil && doc.Node.StartID == m.StartID
+		if !reached {
 			err = errors.New("an older release cannot relay this node's status; list its admin address in --admin")
 		}
 	}

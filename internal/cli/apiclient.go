@@ -84,7 +84,8 @@ func (c *apiClient) exchange(ctx context.Context, method, path string, want int)
 		}
 		seconds, err := strconv.ParseUint(response.header.Get("Retry-After"), 10, 16)
 		pause := time.Duration(seconds) * time.Second
-		if err != nil || pause > maxRetryAfter || attempt == apiAttempts {
+		mayRetry := err == nil && pause <= maxRetryAfter && attempt < apiAttempts
+		if !mayRetry {
 			return apiResponse{}, errors.New(printable(c.describeFailure(response)))
 		}
 		if !retry.Sleep(ctx, pause) {

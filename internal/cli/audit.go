@@ -45,7 +45,8 @@ func auditCommand(environ []string) *cobra.Command {
 			if err := c.load(cmd, environ); err != nil {
 				return err
 			}
-			if cmd.Flags().Changed("rate") && (rate < 1 || rate > node.MaxAuditRate) {
+			inRange := rate >= 1 && rate <= node.MaxAuditRate
+			if cmd.Flags().Changed("rate") && !inRange {
 				return usageError{fmt.Errorf("--rate is %d; it must be 1 to %d", rate, node.MaxAuditRate)}
 			}
 			return runAudits(cmd.Context(), cmd.OutOrStdout(), c.fetchStatuses(cmd.Context()), rate, wait)

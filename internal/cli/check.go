@@ -54,7 +54,9 @@ func checkCommand(environ []string) *cobra.Command {
 // parents, is a file. The error has the same text as the one that serve would get from the store.
 func (c *config) checkDataDir() error {
 	info, err := os.Stat(c.dataDir)
-	if blocked := errors.Is(err, syscall.ENOTDIR) || err == nil && !info.IsDir(); !blocked || c.databaseURL != "" {
+	isFile := err == nil && !info.IsDir()
+	blocked := isFile || errors.Is(err, syscall.ENOTDIR)
+	if !blocked || c.databaseURL != "" {
 		return nil
 	}
 	return fmt.Errorf("sqlite: open %s: %w", c.dataDir, os.MkdirAll(c.dataDir, 0o700)) // MkdirAll must fail here, and names the file

@@ -38,7 +38,8 @@ func (s *shopCheck) flags(f *pflag.FlagSet) {
 
 // run prints one result for each configured endpoint, and returns an error if any of them failed.
 func (s *shopCheck) run(ctx context.Context, out io.Writer, c node.Config) error {
-	if s.offline || c.Shop.CatalogURL == "" && c.Shop.QuoteURL == "" {
+	hasEndpoint := c.Shop.CatalogURL != "" || c.Shop.QuoteURL != ""
+	if s.offline || !hasEndpoint {
 		return nil
 	}
 	s.sku, s.currency = rules.CanonicalSKU(s.sku), strings.ToUpper(s.currency)

@@ -24,10 +24,13 @@ func Run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) 
 	root := parentCommand("cartd", "A replicated shopping-cart service")
 	root.SilenceUsage, root.SilenceErrors = true, true
 	root.SetFlagErrorFunc(flagError)
-	root.AddCommand(initCommand(environ), serveCommand(environ), checkCommand(environ), demoCommand(), membersCommand(environ), statusCommand(environ),
-		healthcheckCommand(environ), backupCommand(environ), restoreCommand(environ), migrateCommand(environ), databaseCommand(environ),
-		keygenCommand(), keysCommand(environ), regionsCommand(environ), auditCommand(environ), apikeyCommand(), webhooksCommand(environ), tokenCommand(environ), productsCommand(environ),
-		cartsCommand(environ), checkoutsCommand(environ), customersCommand(environ), vacuumCommand(environ))
+	root.AddCommand(
+		initCommand(environ), serveCommand(environ), checkCommand(environ), demoCommand(),
+		membersCommand(environ), statusCommand(environ), healthcheckCommand(environ), regionsCommand(environ), auditCommand(environ),
+		backupCommand(environ), restoreCommand(environ), migrateCommand(environ), databaseCommand(environ), vacuumCommand(environ),
+		keygenCommand(), keysCommand(environ), apikeyCommand(), tokenCommand(environ), productsCommand(environ),
+		cartsCommand(environ), checkoutsCommand(environ), customersCommand(environ), webhooksCommand(environ),
+	)
 	program.AddCommands(root, root.Args)
 	root.SetArgs(args)
 	root.SetOut(stdout)

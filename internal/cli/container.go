@@ -59,7 +59,8 @@ func (c *config) fitInto(limit byteSize, given func(flag string) bool, log *slog
 	log.Info("lowered the default of --memory to fit the container", "memory", c.memory.String(), "container_limit", limit.String())
 	p := &c.public
 	room := max((limit-fixedMemory-fits)/connectionMemory, minFittedConnections)
-	if room < byteSize(p.maxConnections) && !given("max-connections") && !given("max-streams") {
+	setByOperator := given("max-connections") || given("max-streams")
+	if room < byteSize(p.maxConnections) && !setByOperator {
 		p.maxConnections, p.maxStreams = int(room), int(room)*p.maxStreams/p.maxConnections
 		log.Info("lowered the defaults of --max-connections and --max-streams to fit the container",
 			"max_connections", p.maxConnections, "max_streams", p.maxStreams, "container_limit", limit.String())

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -42,11 +43,14 @@ func acceptCommand(environ []string) *cobra.Command {
 			}
 			log := commandLogger(cmd)
 			if p.databaseURL == "" {
-				return acceptLedger(cmd, p, nil, true, log)
+				return acceptLedger(cmd, p, nil, acceptAndClear, log)
 			}
 			// A separate ledger is accepted only if --ledger-url is on the command line. Otherwise an operator who
 			// accepts the loss of carts would also accept the loss of checkouts, just because CARTD_LEDGER_URL is set.
-			return acceptDatabase(cmd, p, named || !p.target().HasSeparateLedger(), log)
+			if !named && p.target().HasSeparateLedger() {
+				return acceptDatabase(cmd, p, onlyClear, log)
+			}
+			return acceptDatabase(cmd, p, acceptAndClear, log)
 		},
 	}
 	cmd.Flags().StringVar(&p.databaseURL, databaseURLFlag, "", "PostgreSQL database: postgres://user:password@host:5432/database")
@@ -58,7 +62,7 @@ func acceptCommand(environ []string) *cobra.Command {
 }
 
 func checkAccept(p storeConfig) (err error) {
-	if p.databaseURL == "" && p.ledgerURL == "" && p.dataDir == "" {
+	if cmp.Or(p.databaseURL, p.ledgerURL, p.dataDir) == "" {
 		return errors.New("database accept needs --database-url, --ledger-url or --data-dir")
 	}
 	if p.databaseURL != "" {
@@ -70,7 +74,12 @@ func checkAccept(p storeConfig) (err error) {
 	return err
 }
 
-func acceptDatabase(cmd *cobra.Command, p storeConfig, withLedger bool, log *slog.Logger) (err error) {
+// ledgerAction says whether a ledger is accepted as complete before its sold lines are cleared from the carts.
+type ledgerAction bool
+
+const onlyClear, acceptAndClear ledgerAction = false, true
+
+func acceptDatabase(cmd *cobra.Command, p storeConfig, action ledgerAction, log *slog.Logger) (err error) {
 	db, name, err := p.target().OpenDatabase(cmd.Context(), log)
 	if err != nil {
 		return err
@@ -85,12 +94,12 @@ func acceptDatabase(cmd *cobra.Command, p storeConfig, withLedger bool, log *slo
 		result = "is accepted without a restore; missing carts now return 404"
 	}
 	fmt.Fprintln(cmd.OutOrStdout(), name, result)
-	return acceptLedger(cmd, p, db, withLedger, log)
+	return acceptLedger(cmd, p, db, action, log)
 }
 
-// acceptLedger opens the ledger and, if accept is set, accepts it as complete. It then arranges for sold lines to be
+// acceptLedger opens the ledger and, depending on action, accepts it as complete. It then arranges for sold lines to be
 // cleared from the store carts, which may be nil.
-func acceptLedger(cmd *cobra.Command, p storeConfig, carts store.Store, accept bool, log *slog.Logger) (err error) {
+func acceptLedger(cmd *cobra.Command, p storeConfig, carts store.Store, action ledgerAction, log *slog.Logger) (err error) {
 	var l *sqlledger.Ledger
 	if p.databaseURL == "" && p.ledgerURL == "" {
 		warnIfRetired(cmd.ErrOrStderr(), p.dataDir)
@@ -104,7 +113,7 @@ func acceptLedger(cmd *cobra.Command, p storeConfig, carts store.Store, accept b
 		return err
 	}
 	defer func() { err = errors.Join(err, l.Close()) }()
-	if accept {
+	if action == acceptAndClear {
 		incomplete, err := l.Accept(cmd.Context(), time.Now())
 		switch {
 		case err != nil:

@@ -28,7 +28,10 @@ func (c *adminConfig) addressFlag(f *pflag.FlagSet) {
 func followAdminListen(flags *pflag.FlagSet, environ []string) error {
 	listen, _ := lookupEnv(environ, envPrefix+"ADMIN_LISTEN")
 	host, port, err := net.SplitHostPort(listen)
-	if f := flags.Lookup(adminFlag); f == nil || f.Changed || f.DefValue == "[]" || err != nil || port == "0" {
+	f := flags.Lookup(adminFlag)
+	usesDefault := f != nil && !f.Changed && f.DefValue != "[]"
+	hasPort := err == nil && port != "0"
+	if !usesDefault || !hasPort {
 		return nil
 	}
 	if !isHost(host) { // all addresses

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"errors"
-	"net/url"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -24,8 +23,9 @@ func (c *apiConfig) flags(f *pflag.FlagSet) {
 }
 
 func (c *apiConfig) client() (*apiClient, error) {
-	u, err := url.Parse(c.url)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil || strings.ContainsAny(c.url, "?#") {
+	u, ok := parseHTTPURL(c.url)
+	valid := ok && u.Hostname() != "" && !strings.ContainsAny(c.url, "?#")
+	if !valid {
 		return nil, errors.New("--url must be a URL such as https://carts.shop.example, without a password or a query")
 	}
 	key, err := readSecret(&c.key, keyfile.Source.APIKey, "")

@@ -60,24 +60,25 @@ func (c *catalogConfig) readingFlags(f *pflag.FlagSet) {
 
 func (c *catalogConfig) check() error {
 	c.currency = strings.ToUpper(strings.TrimSpace(c.currency))
+	hasCurrencyOrShrink := c.currency != "" || c.shrinkOK
+	hasReadingFlags := c.columns.String() != "" || c.timezone != "" || c.deriveSKU
 	switch _, known := rules.Decimals(c.currency); {
 	case c.products != "" && c.catalog != "":
 		return fmt.Errorf("--%s and --%s both name a products file; set only one of them", productsFlag, catalogFlag)
 	case c.currency != "" && !known:
 		return fmt.Errorf("--%s is %q; it must be an ISO 4217 currency code such as EUR", currencyFlag, c.currency)
-	case c.file() == "" && (c.currency != "" || c.shrinkOK):
+	case c.file() == "" && hasCurrencyOrShrink:
 		return fmt.Errorf("--%s and --%s need --%s", currencyFlag, shrinkFlag, productsFlag)
 	case c.file() == "" && c.stock:
 		return fmt.Errorf("--%s needs --%s", stockFlag, productsFlag)
-	case c.file() == "" && (c.columns.String() != "" || c.timezone != "" || c.deriveSKU):
+	case c.file() == "" && hasReadingFlags:
 		return fmt.Errorf("--%s, --%s and --%s need --%s", columnsFlag, timezoneFlag, deriveFlag, productsFlag)
 	case c.timezone == "":
 		return nil
 	}
 	var err error
-	// Local could differ between nodes.
 	c.zone, err = time.LoadLocation(strings.TrimSpace(c.timezone))
-	if err != nil || c.zone == time.Local {
+	if err != nil || c.zone == time.Local { // Local could differ between nodes
 		return fmt.Errorf("--%s is %q; it must be an IANA time zone such as Europe/Berlin or America/Los_Angeles", timezoneFlag, c.timezone)
 	}
 	return nil

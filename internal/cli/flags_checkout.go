@@ -56,12 +56,13 @@ func (c *checkoutConfig) check(given func(flag string) bool) (err error) {
 			return err
 		}
 	}
+	abandonedTooLate := given("abandoned-after") && c.AbandonedAfter >= rules.TimeToLive
 	switch {
 	case c.TTL <= 0 || c.TTL > maxCheckoutTTL:
 		return fmt.Errorf("--checkout-ttl is %v; it must be positive and at most %v", c.TTL, maxCheckoutTTL)
 	case c.LedgerTimeout <= 0 || c.LedgerTimeout > maxLedgerTimeout:
 		return fmt.Errorf("--ledger-timeout is %v; it must be positive and at most %v", c.LedgerTimeout, maxLedgerTimeout)
-	case c.AbandonedAfter < 0 || c.AbandonedAfter >= rules.TimeToLive && given("abandoned-after"):
+	case c.AbandonedAfter < 0 || abandonedTooLate:
 		return fmt.Errorf("--abandoned-after is %v; it must be 0, or positive and less than a cart's lifetime of %v", c.AbandonedAfter, rules.TimeToLive)
 	case c.WebhookURL != "" && !c.secret.given():
 		return fmt.Errorf("--%s needs --%s", webhookURLFlag, webhookSecretFlag)

@@ -38,7 +38,8 @@ func (c *config) applyBind(given func(flag string) bool) error {
 		return nil
 	}
 	bind := c.bind
-	if len(bind) > 2 && bind[0] == '[' && bind[len(bind)-1] == ']' {
+	bracketed := len(bind) > 2 && bind[0] == '[' && bind[len(bind)-1] == ']'
+	if bracketed {
 		bind = bind[1 : len(bind)-1]
 	}
 	if _, err := netip.ParseAddr(bind); err != nil && !isHost(bind) {
@@ -53,7 +54,9 @@ func (c *config) applyBind(given func(flag string) bool) error {
 	}
 	for _, l := range c.listeners() {
 		host, port, err := net.SplitHostPort(*l.address)
-		if err == nil && l.flag != adminListenFlag && (host == "" || !given(l.flag)) {
+		hasOwnHost := host != "" && given(l.flag)
+		followsBind := l.flag != adminListenFlag && !hasOwnHost
+		if err == nil && followsBind {
 			*l.address = net.JoinHostPort(bind, port)
 		}
 	}
@@ -63,7 +66,9 @@ func (c *config) applyBind(given func(flag string) bool) error {
 // checkNotLoopback rejects a host name that unexpectedly stands for a loopback address, as a machine's own name does on
 // Debian. Each node would then serve alone.
 func checkNotLoopback(host string, ip net.IP) error {
-	if _, err := netip.ParseAddr(host); err == nil || !ip.IsLoopback() || strings.EqualFold(host, "localhost") {
+	_, err := netip.ParseAddr(host)
+	explicit := err == nil || strings.EqualFold(host, "localhost")
+	if explicit || !ip.IsLoopback() {
 		return nil
 	}
 	return fmt.Errorf("%s is the loopback address %s on this machine, which other machines cannot reach; use the machine's IP address", host, ip)

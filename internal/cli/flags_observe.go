@@ -3,7 +3,6 @@ package cli
 import (
 	"errors"
 	"fmt"
-	"net/url"
 
 	"github.com/spf13/pflag"
 
@@ -31,8 +30,9 @@ func (c *observeConfig) check() error {
 	if c.otlpEndpoint == "" {
 		return nil
 	}
-	u, err := url.Parse(c.otlpEndpoint)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" {
+	u, ok := parseHTTPURL(c.otlpEndpoint)
+	valid := ok && u.Host != "" && u.RawQuery == "" && u.Fragment == ""
+	if !valid {
 		return errors.New("--otlp-endpoint must be a collector's URL such as http://127.0.0.1:4318; put credentials in OTEL_EXPORTER_OTLP_HEADERS")
 	}
 	return nil

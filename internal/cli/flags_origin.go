@@ -23,8 +23,9 @@ func normalizeOrigin(text string) (string, error) {
 	}
 	scheme, address, _ := strings.Cut(text, "://")
 	address, wildcard := strings.CutPrefix(address, "*.")
-	u, err := url.Parse(scheme + "://" + address)
-	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.User != nil || u.Path != "" && u.Path != "/" || strings.ContainsAny(address, "?#") {
+	u, ok := parseHTTPURL(scheme + "://" + address)
+	valid := ok && strings.TrimPrefix(u.Path, "/") == "" && !strings.ContainsAny(address, "?#")
+	if !valid {
 		return "", errInvalidOrigin
 	}
 	host, err := normalizeHost(u, wildcard)
@@ -44,6 +45,15 @@ func normalizeOrigin(text string) (string, error) {
 	return u.Scheme + "://" + host, nil
 }
 
+// parseHTTPURL parses text, and reports whether it is an http or https URL without credentials.
+func parseHTTPURL(text string) (_ *url.URL, ok bool) {
+	u, err := url.Parse(text)
+	if err != nil || u.User != nil {
+		return nil, false
+	}
+	return u, u.Scheme == "http" || u.Scheme == "https"
+}
+
 // defaultPorts has the port of each scheme that browsers omit from an origin.
 var defaultPorts = map[string]uint64{"https": 443, "http": 80}
 
@@ -60,8 +70,9 @@ func normalizeHost(u *url.URL, wildcard bool) (string, error) {
 	name := u.Hostname()
 	if strings.Contains(name, ":") {
 		a, err := netip.ParseAddr(name)
+		valid := err == nil && a.Zone() == "" && !wildcard
 		switch b := a.As16(); {
-		case err != nil || a.Zone() != "" || wildcard:
+		case !valid:
 			return "", errInvalidOrigin
 		case a.Is4In6(): // Go would format the IPv4 part with dots; browsers use hex
 			return fmt.Sprintf("[::ffff:%x:%x]", int(b[12])<<8|int(b[13]), int(b[14])<<8|int(b[15])), nil
@@ -69,7 +80,8 @@ func normalizeHost(u *url.URL, wildcard bool) (string, error) {
 		return "[" + a.String() + "]", nil
 	}
 	name, err := idnaProfile.ToASCII(name)
-	if err != nil || name == "" || strings.ContainsAny(name, " #%*/:<>?@[\\]^|") {
+	valid := err == nil && name != "" && !strings.ContainsAny(name, " #%*/:<>?@[\\]^|")
+	if !valid {
 		return "", errInvalidOrigin
 	}
 	if numericLabel.MatchString(name[strings.LastIndexByte(name, '.')+1:]) {

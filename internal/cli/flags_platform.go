@@ -28,7 +28,8 @@ func fromPlatform(flags *pflag.FlagSet, onCommandLine map[string]bool, environ [
 	if on, _ := strconv.ParseBool(setting); !on {
 		return nil
 	}
-	if port, ok := lookupEnv(environ, "PORT"); ok && flags.Lookup(platformEnvFlag) != nil && !onCommandLine[listenFlag] {
+	followsPort := flags.Lookup(platformEnvFlag) != nil && !onCommandLine[listenFlag]
+	if port, ok := lookupEnv(environ, "PORT"); ok && followsPort {
 		if err := listenOnPort(flags, port); err != nil {
 			return err
 		}

@@ -44,6 +44,7 @@ func (c *proxyConfig) check() error {
 		}
 		c.prefixes = append(c.prefixes, p)
 	}
+	needsProxy := c.header != "" || c.hops > 0 || c.protocol
 	switch {
 	case c.hops < 0 || c.hops > maxTrustedHops:
 		return fmt.Errorf("--trusted-hops is %d; it must be 0 to %d", c.hops, maxTrustedHops)
@@ -53,7 +54,7 @@ func (c *proxyConfig) check() error {
 		return fmt.Errorf("--client-ip-header is %s; it must name a header with a single plain address; X-Forwarded-For is read without this flag", c.header)
 	case c.header != "" && c.hops > 0:
 		return errors.New("--client-ip-header and --trusted-hops contradict each other; set only one of them")
-	case len(c.prefixes) == 0 && (c.header != "" || c.hops > 0 || c.protocol):
+	case len(c.prefixes) == 0 && needsProxy:
 		return errors.New("--client-ip-header, --trusted-hops and --proxy-protocol need --trusted-proxy, with the addresses from which your proxy connects")
 	case c.idleTimeout < time.Second:
 		return fmt.Errorf("--idle-timeout is %v; it must be at least 1s", c.idleTimeout)

@@ -81,8 +81,9 @@ func devHostFlag(f *pflag.FlagSet, hosts *loopback.Hosts, where string) {
 
 // check validates the flags, parses the proxies and origins, and reads the TLS certificate.
 func (c *publicConfig) check(given func(flag string) bool, dev bool) (err error) {
+	wantsRateLimit := given(rateLimitFlag) && c.rateLimit != 0
 	switch {
-	case dev && given(rateLimitFlag) && c.rateLimit != 0:
+	case dev && wantsRateLimit:
 		return fmt.Errorf("--dev and --%s contradict each other: --dev disables rate limits", rateLimitFlag)
 	case c.rateLimit < 0 || c.rateLimit > maxRate:
 		return fmt.Errorf("--%s is %d; it must be 0 to %d", rateLimitFlag, c.rateLimit, maxRate)
@@ -122,7 +123,10 @@ func (c *publicConfig) check(given func(flag string) bool, dev bool) (err error)
 // checkQuotas rejects per-address quotas that are out of range, or that would not be enforced because rate limiting is
 // off. It then computes the defaults of the quotas that are not set.
 func (c *publicConfig) checkQuotas(given func(flag string) bool, dev bool) error {
-	wanted := given(clientStreamsFlag) || given(dailyCartsFlag) && c.dailyCarts != 0 || given(dailyBytesFlag) && c.dailyBytes != 0
+	limitsCarts := given(dailyCartsFlag) && c.dailyCarts != 0
+	limitsBytes := given(dailyBytesFlag) && c.dailyBytes != 0
+	wanted := given(clientStreamsFlag) || limitsCarts || limitsBytes
+	enforced := !dev && c.rateLimit != 0
 	switch {
 	case c.clientStreams < 1:
 		return fmt.Errorf("--%s is %d; it must be at least 1", clientStreamsFlag, c.clientStreams)
@@ -130,12 +134,12 @@ func (c *publicConfig) checkQuotas(given func(flag string) bool, dev bool) error
 		return fmt.Errorf("--%s is %d; it must not be negative", dailyCartsFlag, c.dailyCarts)
 	case c.dailyBytes != 0 && c.dailyBytes < 1<<20:
 		return fmt.Errorf("--%s is %s; it must be 0 or at least 1MiB", dailyBytesFlag, c.dailyBytes)
-	case wanted && (dev || c.rateLimit == 0):
+	case wanted && !enforced:
 		return fmt.Errorf("--%s, --%s and --%s contradict --dev and --%s 0, which disable all per-address limits",
 			clientStreamsFlag, dailyCartsFlag, dailyBytesFlag, rateLimitFlag)
 	}
 	if !given(clientStreamsFlag) {
-		c.clientStreams = max(c.scaled(defaultClientStreams), c.rateBurst) // the first release used the burst as this limit
+		c.clientStreams = max(c.scaled(defaultClientStreams), c.rateBurst) // 0.1.0 used the burst as this limit
 	}
 	if !given(dailyCartsFlag) {
 		c.dailyCarts = c.scaled(defaultDailyCarts)

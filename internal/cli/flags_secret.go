@@ -82,10 +82,11 @@ func readSecret[T any](c *secretConfig, parse func(keyfile.Source) (T, error), a
 			err = fmt.Errorf("--%s: %w", c.fileFlag, err)
 		}
 	}
+	mayAdvise := advice != "" && !errors.Is(err, fs.ErrPermission) // an unreadable secret must not be replaced
 	switch {
 	case errors.Is(err, keyfile.ErrSecretAsName):
 		return secret, fmt.Errorf("%w; put it in a file, or pass it in the variable of --%s", err, c.valueFlag())
-	case err != nil && advice != "" && !errors.Is(err, fs.ErrPermission): // an unreadable secret must not be replaced
+	case err != nil && mayAdvise:
 		return secret, fmt.Errorf("%w; %s", err, advice)
 	}
 	return secret, err

@@ -58,7 +58,8 @@ func (c *shopConfig) check(catalog *catalogConfig, checkout *checkoutConfig) err
 // wantsSampleShop reports whether the node runs with --dev, and without any source of prices or price rule of its own.
 func (c *config) wantsSampleShop() bool {
 	catalog := &c.access.catalog
-	return c.dev && c.shop.CatalogURL == "" && c.shop.QuoteURL == "" && catalog.file() == "" && !catalog.keepPrices
+	hasPrices := c.shop.CatalogURL != "" || c.shop.QuoteURL != "" || catalog.file() != ""
+	return c.dev && !hasPrices && !catalog.keepPrices
 }
 
 // startSample starts the built-in shop and points c at it. Call stop after the node has stopped.

@@ -18,7 +18,9 @@ func (b *byteSize) Set(text string) error {
 			continue
 		}
 		n, err := strconv.ParseFloat(number, 64)
-		if bytes := n * float64(unit.size); err == nil && bytes >= 0 && bytes < math.MaxInt64 {
+		bytes := n * float64(unit.size)
+		inRange := bytes >= 0 && bytes < math.MaxInt64
+		if err == nil && inRange {
 			*b = byteSize(bytes)
 			return nil
 		}

@@ -104,7 +104,8 @@ func (c *fsyncConfig) flags(f *pflag.FlagSet) {
 }
 
 func (c *fsyncConfig) check(given func(flag string) bool) error {
-	if c.elsewhere && !given(databaseURLFlag) && !given(ledgerURLFlag) {
+	usesPostgres := given(databaseURLFlag) || given(ledgerURLFlag)
+	if c.elsewhere && !usesPostgres {
 		return errors.New("--" + fsyncElsewhereFlag + " needs --" + databaseURLFlag + " or --" + ledgerURLFlag)
 	}
 	return nil

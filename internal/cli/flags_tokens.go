@@ -223,8 +223,7 @@ func (c *providerConfig) load(allowHTTP loopback.Hosts) (p node.TokenProvider, e
 	if rules.CheckCustomer(c.idPrefix+uuid) != nil {
 		return p, fmt.Errorf("the id prefix of issuer %q is too long or has control characters; set a short id-prefix in --%s", c.issuer, jwtProviderFlag)
 	}
-	read := func(setting, file string, secret bool) (*jwtauth.KeySet, error) {
-		source := reload.TokenKeySource{Flag: c.name(setting), File: file, Secret: secret}
+	read := func(source reload.TokenKeySource) (*jwtauth.KeySet, error) {
 		p.Files = append(p.Files, source)
 		keys, err := source.Read()
 		if err != nil {
@@ -239,7 +238,7 @@ func (c *providerConfig) load(allowHTTP loopback.Hosts) (p node.TokenProvider, e
 		}
 		p.KeysURL = c.jwks
 	case c.jwks != "":
-		p.Keys, err = read("jwks", c.jwks, false)
+		p.Keys, err = read(reload.TokenKeySource{Flag: c.name("jwks"), File: c.jwks})
 	case !c.secret.given():
 		if err := allowHTTP.CheckURL(c.issuer); err != nil {
 			return p, fmt.Errorf("--%s is %w; other issuers need --%s or --%s", c.name("issuer"), err, jwksFlag, jwtSecretFlag)
@@ -250,7 +249,7 @@ func (c *providerConfig) load(allowHTTP loopback.Hosts) (p node.TokenProvider, e
 	case c.secret.file != "" && c.secret.value.given:
 		secretErr = fmt.Errorf("--%s and --%s contradict each other; set only one of them", c.name("secret"), c.name("secret-file"))
 	case c.secret.file != "":
-		p.Secret, secretErr = read("secret-file", c.secret.file, true)
+		p.Secret, secretErr = read(reload.TokenKeySource{Flag: c.name("secret-file"), File: c.secret.file, Secret: true})
 	case c.secret.value.given:
 		p.Secret, secretErr = keyfile.FromText("--"+c.name("secret"), c.secret.value.text).SecretKey()
 	}

@@ -65,19 +65,21 @@ func initCommand(environ []string) *cobra.Command {
 
 func checkPlan(p setup.Plan, given func(flag string) bool) error {
 	for i, host := range p.Nodes {
-		if !isHost(host) || host[0] == '.' || host[0] == '-' {
+		valid := isHost(host) && host[0] != '.' && host[0] != '-'
+		if !valid {
 			return fmt.Errorf("--nodes has %q; it must list IP addresses or host names without a port, such as 10.0.0.7,10.0.0.8,10.0.0.9", host)
 		}
 		if slices.Contains(p.Nodes[:i], host) {
 			return fmt.Errorf("--nodes has %s twice; each node needs its own address", host)
 		}
 	}
+	wantsRegion := given("region") || given("nodes")
 	switch region := len(p.Nodes) > 0; {
 	case p.Dir == "":
 		return errors.New("DIR must not be empty")
 	case given("secrets-from") && p.SecretsFrom == "":
 		return errors.New("--secrets-from must not be empty")
-	case !region && (given("region") || given("nodes")):
+	case wantsRegion && !region:
 		return errors.New("a region needs --nodes, such as 10.0.0.7,10.0.0.8,10.0.0.9")
 	case region && p.InPlace:
 		return errors.New("--in-place is for one node, and contradicts --nodes")

@@ -70,7 +70,9 @@ func restoreCommand(environ []string) *cobra.Command {
 // warnIfOwnedByRoot prints a warning if the process runs as root and dir belongs to root. A node that runs as another
 // user could not open the restored files.
 func warnIfOwnedByRoot(w io.Writer, dir string) {
-	if info, err := os.Stat(dir); err == nil && os.Geteuid() == 0 && fileutil.Owns(info) {
+	info, err := os.Stat(dir)
+	ownedByRoot := err == nil && os.Geteuid() == 0 && fileutil.Owns(info)
+	if ownedByRoot {
 		fmt.Fprintln(w, dir, "is owned by root; if the node runs as another user, change the owner with chown -R")
 	}
 }

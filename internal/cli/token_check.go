@@ -39,8 +39,10 @@ func tokenCheckCommand(environ []string) *cobra.Command {
 			}
 			e := node.Customers{Providers: providers}.Verifier().Explain(cmd.Context(), token)
 			// The separate flags describe one provider, so any other needs --jwt-provider.
-			inline := !slices.Contains(c.issuers, e.Issuer) && (e.Known || len(c.issuers) > 0)
-			if _, err := io.WriteString(cmd.OutOrStdout(), describeToken(&e, inline)); err != nil || len(e.Problems) == 0 {
+			hasProvider := e.Known || len(c.issuers) > 0
+			inline := hasProvider && !slices.Contains(c.issuers, e.Issuer)
+			_, err = io.WriteString(cmd.OutOrStdout(), describeToken(&e, inline))
+			if err != nil || len(e.Problems) == 0 {
 				return err
 			}
 			return errors.New("the token is rejected")

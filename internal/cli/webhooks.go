@@ -19,7 +19,7 @@ import (
 
 func webhooksCommand(environ []string) *cobra.Command {
 	cmd := parentCommand("webhooks", "List, resend or discard undelivered webhooks")
-	list := ledgerCommand(environ, true, listWebhooks, &cobra.Command{
+	list := ledgerCommand(environ, readOnly, listWebhooks, &cobra.Command{
 		Use:   "list",
 		Short: "List pending and failed webhooks, oldest first",
 		Args:  usageArgs(cobra.NoArgs),
@@ -29,14 +29,19 @@ func webhooksCommand(environ []string) *cobra.Command {
 	return cmd
 }
 
+// ledgerAccess says whether a command changes the ledger.
+type ledgerAccess bool
+
+const readOnly, readWrite ledgerAccess = false, true
+
 // ledgerCommand adds the store flags to cmd, and makes it run work on the ledger that serve would use with the same
 // settings.
-func ledgerCommand(environ []string, readOnly bool, work func(*cobra.Command, *sqlledger.Ledger, []string) error, cmd *cobra.Command) *cobra.Command {
+func ledgerCommand(environ []string, access ledgerAccess, work func(*cobra.Command, *sqlledger.Ledger, []string) error, cmd *cobra.Command) *cobra.Command {
 	var p ledgerConfig
 	p.flags(cmd.Flags())
 	cmd.Flags().StringVar(&p.ledgerURL, ledgerURLFlag, "", "PostgreSQL database of the ledger, if it is separate from the carts")
 	p.urlFiles.flags(cmd.Flags())
-	if !readOnly {
+	if access == readWrite {
 		p.fsync.flags(cmd.Flags())
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -50,7 +55,7 @@ func ledgerCommand(environ []string, readOnly bool, work func(*cobra.Command, *s
 		if p.ledgerURL == "" && p.databaseURL == "" {
 			warnIfRetired(cmd.ErrOrStderr(), p.dataDir)
 		}
-		l, err := p.open(cmd.Context(), readOnly)
+		l, err := p.open(cmd.Context(), access)
 		if err != nil {
 			return err
 		}
@@ -74,14 +79,14 @@ func (p *ledgerConfig) check(given func(flag string) bool) error {
 
 // open opens an existing ledger, and fails if there is none. It first opens a PostgreSQL ledger read-only, because
 // opening it for writing would create the tables.
-func (p *ledgerConfig) open(ctx context.Context, readOnly bool) (*sqlledger.Ledger, error) {
+func (p *ledgerConfig) open(ctx context.Context, access ledgerAccess) (*sqlledger.Ledger, error) {
 	url := cmp.Or(p.ledgerURL, p.databaseURL)
 	if url == "" {
 		return sqlite.OpenExisting(ctx, p.dataDir)
 	}
 	file := p.urlFiles.ofLedger(p.ledgerURL)
 	l, err := postgres.Open(ctx, url, postgres.Options{URLFile: file, ReadOnly: true})
-	if err != nil || readOnly {
+	if err != nil || access == readOnly {
 		return l, err
 	}
 	if err := l.Close(); err != nil {

@@ -62,7 +62,7 @@ func (c *eventChange) command(environ []string, cmd *cobra.Command) *cobra.Comma
 	f.StringVar((*string)(&c.filter.Type), "type", "", "with --all, only webhooks of this type, such as cart.abandoned")
 	f.VisitAll(program.NoVariable)
 	cmd.Args = usageArgs(func(_ *cobra.Command, ids []string) error { return c.check(ids) })
-	return ledgerCommand(environ, false, c.run, cmd)
+	return ledgerCommand(environ, readWrite, c.run, cmd)
 }
 
 func (c *eventChange) check(ids []string) error {
