@@ -158,15 +158,23 @@ func (a *Auditor) Status() Status {
 	return s
 }
 
+// role says whether this node runs the audit.
+type role bool
+
+const bystander, coordinator role = false, true
+
 // show publishes the loop's record.
-func (a *Auditor) show(r record, running bool) {
+func (a *Auditor) show(r record, as role) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.shown, a.running = &r, running
+	a.shown, a.running = &r, as == coordinator
 }
 
 // proceeds reports whether the unfinished pass p exists and is to be continued.
-func (a *Auditor) proceeds(p *Pass) bool { return p.Number != 0 && (p.Requested || a.o.Rate > 0) }
+func (a *Auditor) proceeds(p *Pass) bool {
+	enabled := p.Requested || a.o.Rate > 0
+	return p.Number != 0 && enabled
+}
 
 func (a *Auditor) rateOf(p *Pass) int { return cmp.Or(max(p.Rate, 0), a.o.Rate, DefaultRate) }
 

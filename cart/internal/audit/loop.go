@@ -74,30 +74,46 @@ func (l *loop) turn() time.Duration {
 		l.resign(l.o.Tasks.Context(), syncTimeout)
 		return checkEvery
 	}
-	if l.changed.Swap(false) || l.o.Clock.Elapsed() >= l.nextSync {
+	changed := l.changed.Swap(false)
+	if changed || l.o.Clock.Elapsed() >= l.nextSync {
 		l.sync()
 	}
 	if !l.loaded {
 		return checkEvery
 	}
 	mixed := l.o.Clock.Elapsed()-l.upgraded >= int64(mixedAfter)
-	if mixed && !l.record.Mixed && l.countsAge() {
+	newlyMixed := mixed && !l.record.Mixed
+	if newlyMixed && l.countsAge() {
 		l.record.Mixed, l.dirty = true, true
 	}
-	if (upgraded || mixed) && l.due(upgraded) {
+	versionsKnown := upgraded || mixed
+	if versionsKnown && l.due(upgraded) {
 		l.record.begin(l.now())
 		l.record.Mixed = mixed
 		l.began, l.dirty, l.walker = l.o.Clock.Elapsed(), true, walker{o: &l.o}
 	}
 	delay := checkEvery
-	if p := &l.record.Current; l.proceeds(p) && (p.Requested || (upgraded || mixed) && !l.o.Filling()) {
+	if l.mayStep(versionsKnown) {
 		if l.o.Clock.Elapsed() >= l.nextStep {
 			l.step()
 		}
 		delay = min(delay, time.Duration(max(0, l.nextStep-l.o.Clock.Elapsed())))
 	}
-	l.show(l.record, true)
+	l.show(l.record, coordinator)
 	return delay
+}
+
+// mayStep reports whether the current pass can go on. A periodic pass waits until the nodes' versions are known and the
+// region is filled.
+func (l *loop) mayStep(versionsKnown bool) bool {
+	p := &l.record.Current
+	switch {
+	case !l.proceeds(p):
+		return false
+	case p.Requested:
+		return true
+	}
+	return versionsKnown && !l.o.Filling()
 }
 
 // due reports whether a periodic pass is to begin.
@@ -149,8 +165,11 @@ func (l *loop) sync() {
 	defer cancel()
 	now := l.o.Clock.Elapsed()
 	l.nextSync = now + int64(syncEvery)
-	if l.loaded && (l.dirty || l.countsAge() && now-l.savedAt >= int64(saveAgeEvery)) {
-		if saved, err := l.save(ctx); saved || err != nil {
+	ageIsDue := l.countsAge() && now-l.savedAt >= int64(saveAgeEvery)
+	needsSave := l.dirty || ageIsDue
+	if l.loaded && needsSave {
+		saved, err := l.save(ctx)
+		if saved || err != nil {
 			return
 		}
 	}
@@ -178,8 +197,10 @@ func (l *loop) adopt(mark store.Bookmark) {
 	switch {
 	case !stored.newest().is(l.record.newest()):
 		l.began, l.nextStep, l.walker = now-int64(stored.ageAt(l.now())), now, walker{o: &l.o}
-		if l.loaded && l.dirty && !stored.Current.Requested && stored.Current.Number == l.record.newest().Number {
-			l.nextStep = now + int64(standBy) // another node began this pass too
+		samePeriodicPass := !stored.Current.Requested && stored.Current.Number == l.record.newest().Number
+		beganElsewhereToo := l.loaded && l.dirty && samePeriodicPass
+		if beganElsewhereToo {
+			l.nextStep = now + int64(standBy)
 		}
 	case l.loaded && stored.Current.After != decodeRecord(l.mark.Value).Current.After:
 		l.nextStep = now + int64(standBy)
@@ -199,5 +220,5 @@ func (l *loop) resign(ctx context.Context, timeout time.Duration) {
 		_, _ = l.save(ctx)
 	}
 	l.loaded = false
-	l.show(l.record, false)
+	l.show(l.record, bystander)
 }

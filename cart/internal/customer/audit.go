@@ -65,7 +65,8 @@ func (m *Manager) unsettled(ctx context.Context, ids []rules.ID) (found []rules.
 	if err := m.loadAll(ctx, ids, states); err != nil {
 		return nil, len(ids), err
 	}
-	ids, read = slices.DeleteFunc(slices.Clone(ids), func(id rules.ID) bool { return states[id] == nil }), len(ids)
+	read = len(ids)
+	ids = slices.DeleteFunc(slices.Clone(ids), func(id rules.ID) bool { return states[id] == nil })
 	var related []rules.ID
 	markers, targets := make(map[rules.ID]rules.ID), make(map[rules.ID]rules.ID)
 	for _, id := range ids {
@@ -83,13 +84,16 @@ func (m *Manager) unsettled(ctx context.Context, ids []rules.ID) (found []rules.
 	}
 	others := make(map[rules.ID]*crdt.State)
 	err := m.loadAll(ctx, related, others)
-	return slices.DeleteFunc(ids, func(id rules.ID) bool {
-		if marker, ok := markers[id]; ok && (others[marker] != nil || m.o.PartialStore) {
+	found = slices.DeleteFunc(ids, func(id rules.ID) bool {
+		marker, isCustomerCart := markers[id]
+		mayBeMarked := others[marker] != nil || m.o.PartialStore
+		if isCustomerCart && mayBeMarked {
 			return false
 		}
 		into, merged := targets[id]
 		return !merged || isSettled(states[id], others[into])
-	}), read + len(related), err
+	})
+	return found, read + len(related), err
 }
 
 // loadAll adds the stored states of carts to states. The state of a missing or unusable cart is nil.
@@ -113,7 +117,8 @@ func (m *Manager) loadFirst(ctx context.Context, ids []rules.ID) ([]*crdt.State,
 		return m.o.Log.States(ctx, ids, auditBytes)
 	}
 	state, err := m.o.Store.Load(ctx, ids[0])
-	if errors.Is(err, rules.ErrNotFound) || errors.Is(err, store.ErrDamaged) || errors.Is(err, store.ErrIncomplete) || errors.Is(err, store.ErrNewer) {
+	unusable := errors.Is(err, store.ErrDamaged) || errors.Is(err, store.ErrIncomplete) || errors.Is(err, store.ErrNewer)
+	if unusable || errors.Is(err, rules.ErrNotFound) {
 		err = nil
 	}
 	return []*crdt.State{state}, err

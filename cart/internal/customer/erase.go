@@ -28,7 +28,8 @@ func (m *Manager) Erase(ctx context.Context, customer string, want store.Durabil
 			return store.Reached{}, err
 		}
 		more, err := m.mayHaveReturned(ctx, key, customer, generation+1, erasures, used)
-		if err != nil || !more || generation == rules.MaxErasures {
+		last := !more || generation == rules.MaxErasures
+		if err != nil || last {
 			weakest := max(0, slices.IndexFunc(erasures, func(e erasure) bool { return !e.Database }))
 			return erasures[weakest].Reached, err
 		}
@@ -96,7 +97,9 @@ func (m *Manager) mayHaveReturned(ctx context.Context, key *rules.CustomerKey, c
 	}
 	candidates = append(candidates, key.MarkerID(customer, next))
 	states, err := m.peekAll(ctx, customer, candidates)
-	if found := slices.ContainsFunc(states, func(s *crdt.State) bool { return s != nil }); found || err != nil || used == nil {
+	found := slices.ContainsFunc(states, func(s *crdt.State) bool { return s != nil })
+	decided := found || err != nil
+	if decided || used == nil {
 		return found, err
 	}
 	return used(ctx, candidates)

@@ -59,7 +59,10 @@ func (r repair) key() repairKey { return repairKey{r.cart, r.kind} }
 func (m *Manager) Observe(id rules.ID, state *crdt.State) {
 	if _, merged := rules.MergedInto(state); merged {
 		m.Changed(id)
-	} else if m.o.ForgettingGuests != nil && rules.HasLongHistory(state) && m.o.Clock.Moment().CompactionDue(state) {
+		return
+	}
+	compactable := m.o.ForgettingGuests != nil && rules.HasLongHistory(state)
+	if compactable && m.o.Clock.Moment().CompactionDue(state) {
 		m.enqueue(repair{cart: id, kind: compaction, delay: repairDelay})
 	}
 }
@@ -107,7 +110,10 @@ func (q *repairQueue) len() int {
 
 // runRepairs repairs queued carts as they become due, until the queue is empty.
 func (m *Manager) runRepairs() {
-	for waiting := m.repairs.take(nil); len(waiting) > 0 && m.o.Tasks.Sleep(repairDelay); waiting = m.repairs.take(waiting) {
+	for waiting := m.repairs.take(nil); len(waiting) > 0; waiting = m.repairs.take(waiting) {
+		if !m.o.Tasks.Sleep(repairDelay) {
+			return
+		}
 		var due []repair
 		now := m.o.Clock.Elapsed()
 		waiting = slices.DeleteFunc(waiting, func(r repair) bool {
@@ -159,7 +165,8 @@ func (m *Manager) repair(id rules.ID) error {
 // carryOver joins the late writes of a merged cart into its customer cart. If that cart is erased, it erases the merged
 // cart instead. It returns [rules.ErrNotFound] if the customer cart has not reached this region.
 func (m *Manager) carryOver(ctx context.Context, id rules.ID, guest *crdt.State, want store.Durability) error {
-	if reopened, err := m.breakCycle(ctx, id, guest, want); reopened || err != nil {
+	reopened, err := m.breakCycle(ctx, id, guest, want)
+	if reopened || err != nil {
 		return err
 	}
 	into, _ := rules.MergedInto(guest)
@@ -174,7 +181,7 @@ func (m *Manager) carryOver(ctx context.Context, id rules.ID, guest *crdt.State,
 	case rules.Holds(target, guest) && want == store.Default: // otherwise Amend waits until the cart is saved
 		return nil
 	}
-	_, _, err := m.o.Carts.Amend(ctx, into, want, func(by rules.Editor, target *crdt.State) (*crdt.Delta, error) {
+	_, _, err = m.o.Carts.Amend(ctx, into, want, func(by rules.Editor, target *crdt.State) (*crdt.Delta, error) {
 		return by.Rejoin(target, id, guest), nil
 	})
 	return err
@@ -194,5 +201,6 @@ func isSettled(merged, target *crdt.State) bool {
 		return false
 	}
 	_, chained := rules.MergedInto(target)
-	return rules.Holds(target, merged) && (!chained || rules.KindOf(merged) != rules.CustomerCart)
+	mayBeInCycle := chained && rules.KindOf(merged) == rules.CustomerCart
+	return rules.Holds(target, merged) && !mayBeInCycle
 }

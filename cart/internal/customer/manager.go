@@ -143,4 +143,9 @@ func (m *Manager) NoteKeyUsed() { m.keyUsed.Store(true) }
 // KeyUsed reports whether NoteKeyUsed has been called.
 func (m *Manager) KeyUsed() bool { return m.keyUsed.Load() }
 
+// leftToFirstOwner reports whether another node does the background work for a stored cart.
+func (m *Manager) leftToFirstOwner(id rules.ID) bool {
+	return m.o.SharedStore && m.o.Carts.Rank(id) > 0
+}
+
 func (m *Manager) scheduler() sched.Scheduler { return m.o.Tasks.Scheduler() }

@@ -55,7 +55,8 @@ func (m *Manager) runQueue() {
 	for pause := reviewPause; m.o.Tasks.Sleep(pause); {
 		count := m.o.Queues.Enqueued(store.CustomerQueue)
 		pause = queueTick
-		if m.o.Clock.Elapsed() < due && count == enqueued && !sched.Closed(gained) && !sched.Closed(logged) {
+		mayHaveNewEntries := count != enqueued || sched.Closed(gained) || sched.Closed(logged)
+		if m.o.Clock.Elapsed() < due && !mayHaveNewEntries {
 			continue
 		}
 		var placed bool
@@ -85,7 +86,7 @@ func (w *queueWorker) pass() (due int64) {
 		if more {
 			after = page[len(page)-1].Key
 		}
-		page = slices.DeleteFunc(page, func(e store.QueueEntry) bool { return w.o.SharedStore && w.o.Carts.Rank(e.ID) > 0 })
+		page = slices.DeleteFunc(page, func(e store.QueueEntry) bool { return w.leftToFirstOwner(e.ID) })
 		for _, e := range w.process(page) {
 			b, now := w.postponed[e.Key], w.o.Clock.Elapsed()
 			if b.due <= now {
@@ -123,7 +124,7 @@ func (w *queueWorker) process(entries []store.QueueEntry) (left []store.QueueEnt
 			left = append(left, e)
 		}
 	}
-	if w.dequeue(w.o.Tasks.Context(), store.CustomerQueue, finished) != nil {
+	if err := w.dequeue(w.o.Tasks.Context(), store.CustomerQueue, finished); err != nil {
 		return entries
 	}
 	return left
@@ -149,7 +150,8 @@ func (m *Manager) reviewQueued(id rules.ID) error {
 		if _, err := m.Key(); err != nil {
 			return err
 		}
-		if erased, err := m.eraseIfMarked(ctx, id, customer, rules.CurrencyOf(state), want); erased || err != nil {
+		erased, err := m.eraseIfMarked(ctx, id, customer, rules.CurrencyOf(state), want)
+		if erased || err != nil {
 			return err
 		}
 	}
@@ -183,10 +185,17 @@ func (m *Manager) DequeueErasures(ctx context.Context, entries []store.QueueEntr
 
 // discardErasures keeps the erasure queue from growing forever if nothing reads it, because there is no ledger.
 func (m *Manager) discardErasures() {
-	for ctx := m.o.Tasks.Context(); m.o.Tasks.Sleep(discardEvery) && !m.queue.erasuresWanted.Load(); {
+	ctx := m.o.Tasks.Context()
+	for m.o.Tasks.Sleep(discardEvery) {
+		if m.queue.erasuresWanted.Load() {
+			return
+		}
 		for {
 			page, err := m.queued(ctx, store.ErasureQueue, 0, queuePageSize)
-			if err != nil || len(page) == 0 || m.DequeueErasures(ctx, page) != nil {
+			if err != nil || len(page) == 0 {
+				break
+			}
+			if err := m.DequeueErasures(ctx, page); err != nil {
 				break
 			}
 		}

@@ -44,7 +44,9 @@ func (m *Manager) watchOldNodes() {
 		if m.o.Upgraded() {
 			doubted = 0
 		}
-		if old := doubted >= oldNodesAfter; !m.oldNodes.Swap(old) && old {
+		old := doubted >= oldNodesAfter
+		wasOld := m.oldNodes.Swap(old)
+		if old && !wasOld {
 			m.oldNodesFound.Notify()
 		}
 	}
@@ -54,7 +56,8 @@ func (m *Manager) watchOldNodes() {
 // whenever this node gains slots, and daily. It pauses while the queues suffice.
 func (m *Manager) reviewFully() {
 	for !m.o.Tasks.Stopping() {
-		if found := m.oldNodesFound.Next(); m.QueuesSuffice() {
+		found := m.oldNodesFound.Next() // before the check, so that no notification is missed
+		if m.QueuesSuffice() {
 			m.o.Tasks.SleepUnless(found, reviewEvery)
 			continue
 		}
@@ -73,7 +76,10 @@ func (m *Manager) reviewFully() {
 // repair a crash is most likely to have interrupted.
 func (m *Manager) reviewAll(kind rules.Kind, outdated <-chan struct{}) {
 	q := store.Query{Kind: kind, NewestFirst: true, Limit: reviewPageSize}
-	for delay := reviewPause; m.o.Tasks.Sleep(delay) && !sched.Closed(outdated); {
+	for delay := reviewPause; m.o.Tasks.Sleep(delay); {
+		if sched.Closed(outdated) {
+			return
+		}
 		delay = repairStagger
 		if m.repairs.len() > maxReviewBacklog {
 			continue
@@ -110,7 +116,9 @@ func (m *Manager) reviewMergedCart(ctx context.Context, guest store.Listed) {
 	}
 	// Nearly all carts need no repair. Reading them from the store keeps them from evicting carts that are in use.
 	into, _ := rules.MergedInto(guest.State)
-	if target, err := m.o.Store.Load(ctx, into); err != nil || !rules.Holds(target, guest.State) || m.o.Carts.HasFragments(guest.ID) {
+	target, err := m.o.Store.Load(ctx, into)
+	carriedOver := err == nil && rules.Holds(target, guest.State) && !m.o.Carts.HasFragments(guest.ID)
+	if !carriedOver {
 		m.Changed(guest.ID)
 	}
 }

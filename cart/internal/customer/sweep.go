@@ -52,7 +52,7 @@ func (m *Manager) Sweep(ctx context.Context, now time.Time, gap time.Duration, g
 			due = now.Add(-gap)
 		}
 		page = slices.DeleteFunc(page, func(c store.Listed) bool {
-			return !needsSweep(c.State, due) || m.o.SharedStore && m.o.Carts.Rank(c.ID) > 0
+			return !needsSweep(c.State, due) || m.leftToFirstOwner(c.ID)
 		})
 		swept += m.sweepPage(ctx, page, due)
 		if q.After == nil {

@@ -53,7 +53,8 @@ func decodeProgress(b []byte) (p progress) {
 		copy(p.rejected[:], r.Take(len(p.rejected)))
 	}
 	r.End()
-	if r.Err() != nil || version != bookmarkVersion || compared > slots.Count {
+	valid := r.Err() == nil && version == bookmarkVersion && compared <= slots.Count
+	if !valid {
 		return progress{}
 	}
 	p.compared = int(compared)

@@ -195,7 +195,9 @@ func differing(remote, local []store.StoredVersion) (wants []want) {
 		byID[v.ID] = v
 	}
 	for _, v := range remote {
-		if have, stored := byID[v.ID]; !stored || have != v && !isTombstone(have) {
+		have, stored := byID[v.ID]
+		mayBeBehind := have != v && !isTombstone(have)
+		if !stored || mayBeBehind {
 			wants = append(wants, want{StoredVersion: v, stored: stored, unread: stored && !isTombstone(v)})
 		}
 	}

@@ -36,7 +36,8 @@ func (r *ranges) claim(ctx context.Context, s sched.Scheduler, first, last rules
 	defer stop()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for slices.ContainsFunc(r.claimed, own.overlaps) && !sched.Closed(timeout) && ctx.Err() == nil {
+	mayWait := func() bool { return !sched.Closed(timeout) && ctx.Err() == nil }
+	for slices.ContainsFunc(r.claimed, own.overlaps) && mayWait() {
 		released := r.released.Next()
 		r.mu.Unlock()
 		s.Wait(released, timeout, ctx.Done())

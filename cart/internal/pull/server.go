@@ -48,7 +48,8 @@ func (s Server) changes(ctx context.Context, q changesRequest) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(page.Changes) == 0 && !page.More && !page.Gap && !page.Rewound {
+	idle := len(page.Changes) == 0 && !page.More && !page.Gap && !page.Rewound
+	if idle {
 		page.Next = q.after // spares an idle requester the write of its bookmark
 	}
 	ids := idsOf(page.Changes)
@@ -90,8 +91,11 @@ func (s Server) states(ctx context.Context, q statesRequest) ([]byte, error) {
 			return nil, err
 		}
 		var b []byte
-		if state != nil && (state.Erased || !has.Descends(state.VV)) && !s.Purged(state) {
-			b = crdt.AppendState(nil, state)
+		if state != nil {
+			missing := state.Erased || !has.Descends(state.VV)
+			if missing && !s.Purged(state) {
+				b = crdt.AppendState(nil, state)
+			}
 		}
 		if len(b) > room {
 			if i > 0 {

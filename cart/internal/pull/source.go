@@ -110,7 +110,8 @@ func (s *source) step(ctx context.Context) (pause time.Duration, _ error) {
 		s.seen, s.behind = latest, true
 	}
 	err := s.load(ctx)
-	if err == nil && unlogged && s.bookmark.Value != nil {
+	staleBookmark := unlogged && s.bookmark.Value != nil
+	if err == nil && staleBookmark {
 		if err = s.swap(ctx, nil); err == nil {
 			s.restart()
 		}
@@ -146,7 +147,8 @@ func (s *source) load(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if !s.loaded || b.Server != s.bookmark.Server || !bytes.Equal(b.Value, s.bookmark.Value) {
+	unchanged := s.loaded && b.Server == s.bookmark.Server && bytes.Equal(b.Value, s.bookmark.Value)
+	if !unchanged {
 		s.bookmark, s.loaded = b, true
 		s.restart()
 	}
@@ -325,7 +327,8 @@ func (s *source) publish() {
 // reportLocked ignores rejected carts. They may stay rejected for weeks, and new nodes wait for this report before they
 // serve.
 func (s *source) reportLocked() {
-	if !s.stopped && s.latest.usesLog && s.compared >= 0 {
+	active := !s.stopped && s.latest.usesLog
+	if active && s.compared >= 0 {
 		s.o.Regions.Pulled(s.region, s.latest.losses, s.compared, s.caughtUp)
 	}
 }

@@ -59,7 +59,8 @@ func (w *window) full() bool { return len(w.carts) >= maxWindow }
 // due returns the carts to check now, or all carts, in id order.
 func (w *window) due(now time.Duration, all bool) (due []store.StoredVersion) {
 	for id, e := range w.carts {
-		if all || now-e.readAt >= settleTime || now-e.first.readAt >= maxDelay {
+		waitedEnough := now-e.readAt >= settleTime || now-e.first.readAt >= maxDelay
+		if all || waitedEnough {
 			due = append(due, store.StoredVersion{ID: id, Version: e.version})
 		}
 	}

@@ -42,7 +42,8 @@ func (g *Group) Go(task func()) {
 		g.mu.Lock()
 		defer g.mu.Unlock()
 		g.running--
-		if g.running == 0 && g.done != nil && !Closed(g.done) {
+		awaited := g.done != nil && !Closed(g.done)
+		if g.running == 0 && awaited {
 			close(g.done)
 		}
 	})
