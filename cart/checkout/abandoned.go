@@ -143,7 +143,8 @@ func (s *Service) qualifies(id rules.ID, state *rules.State, before time.Time) b
 	v := s.view(id, state)
 	_, email := v.Email()
 	_, customer := v.Customer()
-	return len(v.Lines) > 0 && (email || customer) && v.UpdatedAt().Before(before)
+	contactable := email || customer
+	return len(v.Lines) > 0 && contactable && v.UpdatedAt().Before(before)
 }
 
 func (s *Service) idleCart(id rules.ID, state *rules.State, now time.Time) idleCart {

@@ -44,7 +44,8 @@ type Attempts struct {
 
 // Includes reports whether a has every change that b has.
 func (a Attempts) Includes(b Attempts) bool {
-	return a.Failed >= b.Failed && a.PaidBy >= b.PaidBy && cmp.Or(cmp.Compare(a.Started, b.Started), cmp.Compare(a.Revision, b.Revision)) >= 0
+	hasLatest := cmp.Or(cmp.Compare(a.Started, b.Started), cmp.Compare(a.Revision, b.Revision)) >= 0
+	return hasLatest && a.Failed >= b.Failed && a.PaidBy >= b.PaidBy
 }
 
 // Pending reports whether the checkout has a pending payment attempt at the given time.

@@ -45,9 +45,11 @@ func (s *Service) Run(ctx context.Context) {
 // repeat runs a job until ctx is done, and waits for the job's interval before each run, including the first. It logs
 // only the first of consecutive failures.
 func (s *Service) repeat(ctx context.Context, c job) {
-	for failing := false; s.sleep(ctx, c.interval); {
+	failing := false
+	for s.sleep(ctx, c.interval) {
 		err := c.do(ctx)
-		if err != nil && !failing && ctx.Err() == nil {
+		firstFailure := err != nil && !failing
+		if firstFailure && ctx.Err() == nil {
 			s.log.Warn("background checkout job failed; retrying", "work", c.name, "error", err)
 		}
 		failing = err != nil

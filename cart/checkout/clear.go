@@ -5,9 +5,9 @@ import (
 	"context"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
+	"cartd/cart/internal/sched"
 	"cartd/cart/rules"
 )
 
@@ -29,7 +29,8 @@ const (
 // clearAfterSale makes a best-effort attempt to remove the sold entries of a completed checkout from its cart before
 // Complete returns. It ignores errors, because a later poll tries again.
 func (s *Service) clearAfterSale(ctx context.Context, c *Checkout) {
-	if done, err := s.clearCart(ctx, c); done || err != nil {
+	done, err := s.clearCart(ctx, c)
+	if done || err != nil {
 		return
 	}
 	// The checkout was opened on another node, whose events may still be in flight. Wait for them and retry.
@@ -95,14 +96,15 @@ func (s *Service) clearOverdue(ctx context.Context, unmarked []ID) {
 	slices.SortStableFunc(left, func(a, b *uncleared) int { return cmp.Compare(a.tries, b.tries) })
 	ctx, cancel := s.scheduler.WithTimeout(ctx, clearTimeout)
 	defer cancel()
-	var taken atomic.Int64
-	s.runConcurrently(min(clearers, len(left)), func(int) {
-		for n := int(taken.Add(1)); n <= len(left) && ctx.Err() == nil; n = int(taken.Add(1)) {
-			u := left[n-1]
-			u.tries++
-			if err := s.clearLate(ctx, u); err != nil && u.tries == overduePolls {
-				s.log.Warn("cannot remove sold items from a cart; retrying", "checkout", u.id.String(), "error", err)
-			}
+	sched.ForEach(s.scheduler, clearers, len(left), func(i int) {
+		if ctx.Err() != nil {
+			return
+		}
+		u := left[i]
+		u.tries++
+		err := s.clearLate(ctx, u)
+		if err != nil && u.tries == overduePolls {
+			s.log.Warn("cannot remove sold items from a cart; retrying", "checkout", u.id.String(), "error", err)
 		}
 	})
 }
@@ -121,7 +123,8 @@ func (s *Service) track(unmarked []ID) (left []*uncleared) {
 		if u.polls > overduePolls {
 			overdue++
 		}
-		if u.polls > 1 && (u.tries < overduePolls || u.polls%overduePolls == 0) {
+		backingOff := u.tries >= overduePolls && u.polls%overduePolls != 0
+		if u.polls > 1 && !backingOff {
 			left = append(left, u)
 		}
 	}
@@ -138,11 +141,14 @@ func (s *Service) clearLate(ctx context.Context, u *uncleared) error {
 		u.checkout = &Checkout{Head: c.Head, claim: c.claim}
 	}
 	done, err := s.clearCart(ctx, u.checkout)
+	if done || err != nil {
+		return err
+	}
 	// Require several attempts, so that after a long downtime other nodes can clear the cart first.
-	if err == nil && !done && u.tries > overduePolls && s.earliestNow().Sub(u.checkout.CompletedAt) > lostAfter {
+	if u.tries > overduePolls && s.earliestNow().Sub(u.checkout.CompletedAt) > lostAfter {
 		s.log.Warn("giving up on clearing a cart: the items that its checkout sold did not reach this region within 48 hours; they cannot be sold again, but check replication between regions", "checkout", u.id.String())
 		s.counts.neverCleared.Add(1)
 		s.cleared.add(u.id)
 	}
-	return err
+	return nil
 }

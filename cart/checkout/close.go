@@ -110,8 +110,11 @@ func (s *Service) sell(ctx context.Context, c *Checkout, orderID string, attempt
 func (s *Service) Cancel(ctx context.Context, id ID, a cart.Access) (_ *Checkout, err error) {
 	defer s.counts.countOutcome(&err)
 	c, err := s.get(ctx, id, a)
-	if err == nil && !c.State.final() && (a.Trusted || !c.Pending(s.now())) {
-		err = s.cancel(ctx, c, a)
+	if err == nil && !c.State.final() {
+		mayCancel := a.Trusted || !c.Pending(s.now())
+		if mayCancel {
+			err = s.cancel(ctx, c, a)
+		}
 	}
 	switch {
 	case err != nil:

@@ -43,19 +43,22 @@ func (s *Service) Erase(ctx context.Context, q *cart.Request) (store.Reached, er
 func (s *Service) EraseAndReport(ctx context.Context, q *cart.Request) (store.Reached, Erasure, error) {
 	reached, err := s.carts.Erase(ctx, q)
 	missing := q.Access.Trusted && hasReason(err, rules.NotFound)
-	if err != nil && !missing && !hasReason(err, rules.NotDurable) {
+	accepted := err == nil || hasReason(err, rules.NotDurable)
+	if !accepted && !missing {
 		return reached, "", err
 	}
 	_, canEraseCheckouts := s.ledger.(SelectiveEraser)
-	switch erased, unknown := s.carts.Erased(ctx, q.Cart); { // a customer cart is only emptied, not erased
+	mayBePurged := missing && q.Access.Customer == "" && q.Cart != (rules.ID{}) // the zero id would match all carts
+	switch erased, unknown := s.carts.Erased(ctx, q.Cart); {                    // a customer cart is only emptied, not erased
 	case unknown != nil:
 		s.warnNotErased(q.Cart, unknown.Error())
 	case erased && q.Access.Trusted:
 		return reached, s.enqueue(&s.erasures, q.Cart), err
 	case erased:
 		return reached, s.enqueue(&s.deletions, q.Cart), err
-	case missing && q.Access.Customer == "" && canEraseCheckouts && q.Cart != (rules.ID{}): // the zero id would match all carts
-		switch found, failure := s.erasePurged(ctx, q.Cart); {
+	case mayBePurged && canEraseCheckouts:
+		found, failure := s.erasePurged(ctx, q.Cart)
+		switch {
 		case failure != nil:
 			return reached, s.enqueue(&s.purgedErasures, q.Cart), err
 		case found:

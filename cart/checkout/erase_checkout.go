@@ -68,9 +68,7 @@ func (s *Service) eraseCheckouts(ctx context.Context, ids []ID) error {
 }
 
 // closed reports whether it is too late to complete the checkout.
-func (h Head) closed(now time.Time) bool {
-	return h.State.final() || now.After(h.ExpiresAt.Add(LatePayment))
-}
+func (h Head) closed(now time.Time) bool { return h.State.final() || h.tooLate(now) }
 
 // eraseOptions removes the options of c's lines, in c and in the ledger. Those lines get new ids, because an id is a
 // hash of the options.

@@ -54,12 +54,23 @@ func (q Query) compare(a, b Position) int {
 // honoredBy reports whether rows have the order id, completion times and order that q asks for. A [Ledger] that was
 // written for an earlier release ignores these fields.
 func (q Query) honoredBy(rows []Row) bool {
-	unwanted := func(r Row) bool {
-		return cmp.Or(q.OrderID, r.OrderID) != r.OrderID || q.ByCompletion() && (r.State != Completed ||
-			r.CompletedAt.Before(q.CompletedFrom) || !q.CompletedBefore.IsZero() && !r.CompletedAt.Before(q.CompletedBefore))
+	if slices.ContainsFunc(rows, q.excludes) {
+		return false
 	}
-	inOrder := func(a, b Row) int { return q.compare(q.position(a.Head), q.position(b.Head)) }
-	return !slices.ContainsFunc(rows, unwanted) && (!q.NewestFirst && !q.ByCompletion() || slices.IsSortedFunc(rows, inOrder))
+	defaultOrder := !q.NewestFirst && !q.ByCompletion()
+	return defaultOrder || slices.IsSortedFunc(rows, func(a, b Row) int { return q.compare(q.position(a.Head), q.position(b.Head)) })
+}
+
+// excludes reports whether r lacks the order id or the completion time that q asks for.
+func (q Query) excludes(r Row) bool {
+	if q.OrderID != "" && q.OrderID != r.OrderID {
+		return true
+	}
+	if !q.ByCompletion() {
+		return false
+	}
+	tooLate := !q.CompletedBefore.IsZero() && !r.CompletedAt.Before(q.CompletedBefore)
+	return r.State != Completed || r.CompletedAt.Before(q.CompletedFrom) || tooLate
 }
 
 var errQueryIgnored = &rules.Error{Reason: Unavailable, Detail: "the ledger does not support this filter or order"}

@@ -49,7 +49,8 @@ func (s *Service) Open(ctx context.Context, q OpenRequest) (_ Opened, err error)
 	defer s.counts.countOutcome(&err)
 	opening := s.quotes.Open(q.Cart, q.Access)
 	opened, err := s.openOffer(ctx, q, opening)
-	if err = withReview(ctx, opening, err); err == nil && opened.Replayed { // another sale may have blocked the replayed checkout since it was opened
+	err = withReview(ctx, opening, err)
+	if err == nil && opened.Replayed { // another sale may have blocked the replayed checkout since it was opened
 		err = s.setSoldBy(ctx, opened.Checkout)
 	}
 	return opened, err

@@ -71,7 +71,9 @@ func (s *Service) StartPayment(ctx context.Context, id ID, a cart.Access) (_ *Ch
 // may call it.
 func (s *Service) SetPaymentReference(ctx context.Context, id ID, a cart.Access, attempt int, reference string) (_ *Checkout, err error) {
 	defer s.counts.countOutcome(&err)
-	if reference == "" || len(reference) > MaxReference || !utf8.ValidString(reference) || strings.ContainsFunc(reference, unicode.IsControl) {
+	fits := reference != "" && len(reference) <= MaxReference
+	valid := fits && utf8.ValidString(reference) && !strings.ContainsFunc(reference, unicode.IsControl)
+	if !valid {
 		return nil, errBadReference
 	}
 	c, err := s.changeAttempt(ctx, id, a, attempt, func(ctx context.Context, l PaymentLedger, _ Head) (Head, error) {
@@ -91,7 +93,8 @@ func (s *Service) FailPayment(ctx context.Context, id ID, a cart.Access, attempt
 	defer s.counts.countOutcome(&err)
 	c, err := s.changeAttempt(ctx, id, a, attempt, func(ctx context.Context, l PaymentLedger, before Head) (Head, error) {
 		after, err := l.FailPayment(ctx, id, attempt)
-		if err == nil && before.Attempts.Failed < attempt && attempt <= after.Attempts.Failed {
+		newlyFailed := before.Attempts.Failed < attempt && attempt <= after.Attempts.Failed
+		if err == nil && newlyFailed {
 			s.counts.paymentsFailed.Add(1)
 		}
 		return after, err

@@ -89,7 +89,8 @@ func (s *Service) allKnow(version uint64) bool {
 
 // checkTerms validates the parts of q that concern the total.
 func (s *Service) checkTerms(q *OpenRequest, d *draft) error {
-	asksShop, own := s.quotes.Asks(d.view.State()), q.Adjustments != nil || len(q.PrivateMetadata) > 0
+	asksShop := s.quotes.Asks(d.view.State())
+	own := q.Adjustments != nil || len(q.PrivateMetadata) > 0
 	delivery := d.ShippingAddress != nil || d.BillingAddress != nil || d.ShippingOption != nil
 	usesSelling := asksShop || own || delivery || q.ExpectedTotal != nil
 	switch {

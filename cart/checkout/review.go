@@ -25,10 +25,12 @@ const (
 func reviewJob[P comparable](s *Service, name string, needless func(QueuedCarts) bool, page func(context.Context, P) (P, error)) job {
 	var start, at P
 	return job{name, reviewSoon, func(ctx context.Context) error {
-		if carts, ok := s.carts.(QueuedCarts); ok && at == start && needless(carts) {
+		carts, queued := s.carts.(QueuedCarts)
+		skip := queued && at == start && needless(carts)
+		if skip {
 			return nil
 		}
-		for more := true; more && s.sleep(ctx, reviewPause); more = at != start {
+		for s.sleep(ctx, reviewPause) {
 			bounded, cancel := s.scheduler.WithTimeout(ctx, time.Minute)
 			next, err := page(bounded, at)
 			cancel()
@@ -36,6 +38,9 @@ func reviewJob[P comparable](s *Service, name string, needless func(QueuedCarts)
 				return err
 			}
 			at = next
+			if at == start {
+				break
+			}
 		}
 		s.sleep(ctx, reviewEvery)
 		return nil

@@ -38,8 +38,14 @@ func (s *Service) erasureQueueJob(carts QueuedCarts) job {
 		drained := true
 		for after, more := int64(0), true; more; {
 			page, err := carts.QueuedErasures(ctx, after, queuePageSize)
-			if err != nil || len(page) > 0 && !s.sleep(ctx, queueDelay) {
+			if err != nil {
 				return err
+			}
+			if len(page) == 0 {
+				break
+			}
+			if !s.sleep(ctx, queueDelay) {
+				return nil
 			}
 			more = len(page) == queuePageSize
 			if more {
@@ -57,7 +63,8 @@ func (s *Service) erasureQueueJob(carts QueuedCarts) job {
 				left, err := s.eraseEach(ctx, known)
 				drained = drained && len(left) == 0
 				entries = slices.DeleteFunc(entries, func(e store.QueueEntry) bool { return slices.Contains(left, e.ID) })
-				failure = cmp.Or(failure, err, carts.DequeueErasures(ctx, entries))
+				dequeueErr := carts.DequeueErasures(ctx, entries)
+				failure = cmp.Or(failure, err, dequeueErr)
 			}
 		}
 		if drained && failure == nil {

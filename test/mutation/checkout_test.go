@@ -26,7 +26,7 @@ var checkoutFaults = []fault{
 		"live = event.Clear(s).Cancelled", "vanished",
 	},
 	{"a payment that reserves no cart", "cart/checkout/payment.go", "var result Reserved", "sale.Turns = nil", "both-pending"},
-	{"a shopper who cancels during a payment", "cart/checkout/close.go", "if err == nil && !c.State.final() && (a.Trusted", "a.Trusted = true", "refused"},
+	{"a shopper who cancels during a payment", "cart/checkout/close.go", "mayCancel := a.Trusted", "a.Trusted = true", "refused"},
 	{
 		"a sale that ignores reservations", "cart/checkout/harness_ledger_test.go", "blocked = l.blocker(s)",
 		"s.Now = s.Now.Add(checkout.Retention)", "refused",

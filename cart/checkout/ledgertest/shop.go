@@ -149,7 +149,10 @@ func (s Shop) Erase(customer string, carts ...rules.ID) {
 // WantAnonymous checks that an offer is completed and has its goods but no personal data.
 func (s Shop) WantAnonymous(o Offer) {
 	s.Helper()
-	if r := s.Get(o); r.State != checkout.Completed || r.Customer != "" || len(r.Personal) > 0 || !bytes.Equal(r.Goods, o.Row.Goods) {
+	r := s.Get(o)
+	sold := r.State == checkout.Completed && bytes.Equal(r.Goods, o.Row.Goods)
+	anonymous := r.Customer == "" && len(r.Personal) == 0
+	if !sold || !anonymous {
 		s.Errorf("got %+v with personal data %q, want an anonymous sale", r.Head, r.Personal)
 	}
 }

@@ -30,7 +30,8 @@ func (w *watched) extend(ctx context.Context) {
 	extending, cancel := context.WithTimeout(ctx, extendTimeout)
 	defer cancel()
 	result := w.apply(extending, additions.Quick)
-	if result.Essential != nil && !w.warnedOfTables && ctx.Err() == nil {
+	firstFailure := result.Essential != nil && !w.warnedOfTables
+	if firstFailure && ctx.Err() == nil {
 		w.opts.Logger.Warn("cannot add tables to the ledger; sales continue, but some payment features are unavailable; fix the cause in the error", "error", result.Essential)
 	}
 	w.warnedOfTables = result.Essential != nil

@@ -29,7 +29,9 @@ var (
 // reportsTimeline reports whether failovers should and can be detected from the server's timeline. Distributed
 // databases are excluded, because they have many servers and never lose commits in a failover.
 func (w *watched) reportsTimeline(ctx context.Context, version string) (bool, error) {
-	if w.opts.Lag == 0 || w.opts.ReadOnly || strings.Contains(version, "CockroachDB") || strings.Contains(version, "-YB-") {
+	wanted := w.opts.Lag != 0 && !w.opts.ReadOnly
+	distributed := strings.Contains(version, "CockroachDB") || strings.Contains(version, "-YB-")
+	if !wanted || distributed {
 		return false, nil
 	}
 	err := w.queryRow(ctx, "SELECT "+incarnation, nil)

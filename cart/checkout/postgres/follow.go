@@ -31,7 +31,9 @@ func (w *watched) follow(ctx context.Context, s server) error {
 	if s != w.followed {
 		w.followed, w.followedTo, w.fetched = s, time.Time{}, nil
 	}
-	if found := w.surveyed.Load(); found != nil && found.server == s && !found.lastChange.After(w.followedTo) {
+	found := w.surveyed.Load()
+	unchanged := found != nil && found.server == s && !found.lastChange.After(w.followedTo)
+	if unchanged {
 		w.followedTo, w.fetched = found.now.Add(-overlap), nil // selectDecided would have listed nothing
 		return nil
 	}

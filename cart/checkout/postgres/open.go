@@ -58,9 +58,12 @@ func Open(ctx context.Context, url string, opts Options) (*sqlledger.Ledger, err
 	w := &watched{db: db, opts: opts, retained: sqlledger.Retain(opts.Lag, opts.Logger), runner: newRunner(db.MaxConns())}
 	w.state.Store(new(state))
 	found, err := w.firstCheck(ctx)
-	if err != nil && !errors.Is(err, errSettling) && (!opts.Lazy || db.Misconfigured(err) || ctx.Err() != nil) {
-		db.Close()
-		return nil, fmt.Errorf("ledger: %w", err)
+	if err != nil && !errors.Is(err, errSettling) {
+		mayRetry := opts.Lazy && !db.Misconfigured(err) && ctx.Err() == nil
+		if !mayRetry {
+			db.Close()
+			return nil, fmt.Errorf("ledger: %w", err)
+		}
 	}
 	w.publish(found, err)
 	var running context.Context

@@ -78,10 +78,16 @@ func (s server) ID() (string, error) { return s.id, nil }
 
 func (server) Close() error { return nil }
 
-func (s server) Run(ctx context.Context, t sqlledger.Transaction) error { return s.run(ctx, t, false) }
+func (s server) Run(ctx context.Context, t sqlledger.Transaction) error {
+	return s.run(ctx, t, unconfirmed)
+}
 
-// run runs a transaction. With confirm, it succeeds only if everything that it has read is durable.
-func (s server) run(ctx context.Context, t sqlledger.Transaction, confirm bool) error {
+// confirmation says whether a transaction succeeds only if everything that it has read is durable.
+type confirmation bool
+
+const unconfirmed, confirmed confirmation = false, true
+
+func (s server) run(ctx context.Context, t sqlledger.Transaction, confirm confirmation) error {
 	level := pgx.ReadCommitted
 	if t.ReadOnly() {
 		level = pgx.RepeatableRead

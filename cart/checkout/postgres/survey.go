@@ -35,11 +35,13 @@ const selectSurvey = `SELECT now(), greatest(
 // the same statement.
 func (w *watched) recognize(ctx context.Context) (s server, unsettled bool, err error) {
 	s = w.state.Load().server
-	if s.db != nil && s.missing.HasPayments() && !w.opts.ReadOnly {
+	canSurvey := s.db != nil && s.missing.HasPayments() && !w.opts.ReadOnly
+	if canSurvey {
 		found, err := w.survey(ctx, s)
 		w.surveyed.Store(found)
 		// A statement that the server rejects, perhaps for one locked table, does not make the ledger unusable.
-		if found != nil || err != nil && codeOf(err) == "" {
+		unreachable := err != nil && codeOf(err) == ""
+		if found != nil || unreachable {
 			return s, false, err
 		}
 	}
@@ -74,7 +76,8 @@ func (w *watched) survey(ctx context.Context, s server) (*survey, error) {
 // Summary implements [sqlledger.Summarizer].
 func (w *watched) Summary() *sqlledger.Summary {
 	found := w.surveyed.Load()
-	if found == nil || found.server != w.state.Load().server || found.writes != w.writes.Load() || time.Since(found.at) > summaryLifetime {
+	current := found != nil && found.server == w.state.Load().server && found.writes == w.writes.Load()
+	if !current || time.Since(found.at) > summaryLifetime {
 		return nil
 	}
 	return found.summary

@@ -72,16 +72,19 @@ func (w *watched) ID() (string, error) {
 }
 
 func (w *watched) Run(ctx context.Context, t sqlledger.Transaction) error {
-	return w.run(ctx, t, false)
+	return w.run(ctx, t, unconfirmed)
 }
 
 // RunConfirmed implements [sqlledger.Confirmer]. A read-only ledger, which may be on a standby, skips the confirmation
 // because its results reach no client.
 func (w *watched) RunConfirmed(ctx context.Context, t sqlledger.Transaction) error {
-	return w.run(ctx, t, !w.opts.ReadOnly)
+	if w.opts.ReadOnly {
+		return w.run(ctx, t, unconfirmed)
+	}
+	return w.run(ctx, t, confirmed)
 }
 
-func (w *watched) run(ctx context.Context, t sqlledger.Transaction, confirm bool) error {
+func (w *watched) run(ctx context.Context, t sqlledger.Transaction, confirm confirmation) error {
 	s := w.state.Load()
 	if s.err != nil {
 		return s.err
@@ -107,20 +110,24 @@ func (w *watched) Close() error {
 }
 
 func (w *watched) watch(ctx context.Context) {
+	retains := w.opts.Lag > 0 && !w.opts.ReadOnly
 	for {
-		if s := w.state.Load(); s.err == nil && w.opts.Lag > 0 && !w.opts.ReadOnly {
+		if s := w.state.Load(); s.err == nil && retains {
 			if err := w.follow(ctx, s.server); err != nil && ctx.Err() == nil {
 				w.publish(s.server, err)
 			}
 		}
 		wait := checkEvery
-		if err := w.state.Load().err; codeOf(err) == permissionDenied || codeOf(err) == duplicateTable || errors.Is(err, store.ErrNewerSchema) {
+		err := w.state.Load().err
+		lasting := codeOf(err) == permissionDenied || codeOf(err) == duplicateTable || errors.Is(err, store.ErrNewerSchema)
+		if lasting {
 			wait = checkRarely
 		}
 		if !retry.Sleep(ctx, wait) {
 			return
 		}
-		if found, err := w.check(ctx); ctx.Err() == nil {
+		found, err := w.check(ctx)
+		if ctx.Err() == nil {
 			w.publish(found, err)
 		}
 	}
@@ -132,8 +139,10 @@ func (w *watched) publish(s server, err error) {
 	if err != nil {
 		s, err = server{}, fmt.Errorf("ledger: %w", err)
 	}
-	switch before := w.state.Swap(&state{s, err}).err; {
-	case err != nil && (before == nil || w.needsOperator(err) != w.needsOperator(before)):
+	before := w.state.Swap(&state{s, err}).err
+	sameFailure := err != nil && before != nil && w.needsOperator(err) == w.needsOperator(before)
+	switch {
+	case err != nil && !sameFailure:
 		w.opts.Logger.Warn("ledger unavailable; checkout requests fail until it recovers; bring its database back or promote its standby, and the node reconnects by itself", "error", err)
 	case err == nil && before != nil:
 		w.opts.Logger.Info("ledger available again", "ledger", s.id)
@@ -197,9 +206,9 @@ func (w *watched) setUp(ctx context.Context) error {
 			return err
 		}
 		w.extend(ctx)
-	}
-	if synchronous == "off" && !w.hadTables && !w.opts.ReadOnly {
-		w.opts.Logger.Warn("the ledger database runs with synchronous_commit=off; a server crash loses the most recent sales; set it to on")
+		if synchronous == "off" && !w.hadTables {
+			w.opts.Logger.Warn("the ledger database runs with synchronous_commit=off; a server crash loses the most recent sales; set it to on")
+		}
 	}
 	w.hadTables, w.emptySince = true, time.Time{}
 	w.hasTimelines, err = w.reportsTimeline(ctx, version)

@@ -82,12 +82,12 @@ func (d *database) Run(ctx context.Context, t sqlledger.Transaction) (err error)
 		return fmt.Errorf("ledger: %w", err)
 	}
 	c := d.db
-	if d.reports != nil && checkout.PriorityOf(ctx) == checkout.PriorityReport && t.ReadOnly() {
+	isReport := checkout.PriorityOf(ctx) == checkout.PriorityReport && t.ReadOnly()
+	if d.reports != nil && isReport {
 		c = d.reports
 	}
 	err = c.run(ctx, t)
-	if e, ok := errors.AsType[*sqlite.Error](err); ok &&
-		(e.Code() == sqlite3.SQLITE_CONSTRAINT_PRIMARYKEY || e.Code() == sqlite3.SQLITE_CONSTRAINT_UNIQUE) {
+	if code := codeOf(err); code == sqlite3.SQLITE_CONSTRAINT_PRIMARYKEY || code == sqlite3.SQLITE_CONSTRAINT_UNIQUE {
 		err = sqlledger.ErrDuplicate
 	}
 	if err != nil {
@@ -97,6 +97,14 @@ func (d *database) Run(ctx context.Context, t sqlledger.Transaction) (err error)
 }
 
 func isDiskError(err error) bool {
-	e, ok := errors.AsType[*sqlite.Error](err)
-	return ok && (e.Code()&0xff == sqlite3.SQLITE_FULL || e.Code()&0xff == sqlite3.SQLITE_IOERR)
+	primary := codeOf(err) & 0xff
+	return primary == sqlite3.SQLITE_FULL || primary == sqlite3.SQLITE_IOERR
+}
+
+// codeOf returns the extended result code of a SQLite error, or 0 for any other error.
+func codeOf(err error) int {
+	if e, ok := errors.AsType[*sqlite.Error](err); ok {
+		return e.Code()
+	}
+	return 0
 }

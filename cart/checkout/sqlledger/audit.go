@@ -110,7 +110,8 @@ func (c comparison) missing(now time.Time) (_ map[string]int64, unmarked bool) {
 	// An old witness may have been purged. The margin is generous, because clocks can differ.
 	rolledBack := f.Witness.Created > millis(now.Add(-checkout.Retention/2)) && len(c.witness.Rows) == 0 &&
 		!m.resolved(f.ID, f.Witness.Created)
-	unmarked = (f.ID != c.ledgerID() || rolledBack) && !m.resolved(f.ID, f.Latest) && missing[f.ID] < f.Latest
+	lost := f.ID != c.ledgerID() || rolledBack
+	unmarked = lost && !m.resolved(f.ID, f.Latest) && missing[f.ID] < f.Latest
 	if unmarked {
 		missing[f.ID] = f.Latest
 	}
@@ -182,8 +183,9 @@ func (l *Ledger) Get(ctx context.Context, id checkout.ID) (checkout.Row, error) 
 		return checkout.Row{}, checkout.ErrNotFound
 	}
 	row := asRow(found.Rows[0])
+	undecided := row.State == checkout.Open || row.State == checkout.Expired
 	for _, through := range missing {
-		if millis(row.CreatedAt) <= through && (row.State == checkout.Open || row.State == checkout.Expired) {
+		if undecided && millis(row.CreatedAt) <= through {
 			return checkout.Row{}, checkout.ErrIncomplete
 		}
 	}

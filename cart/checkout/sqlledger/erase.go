@@ -13,16 +13,21 @@ const (
 	erasedIDs   = "SELECT id FROM cartd_ledger_checkouts WHERE " + ofErased
 )
 
+// unsoldPolicy says what an erasure does with the uncompleted checkouts of guests.
+type unsoldPolicy bool
+
+const keepUnsold, deleteUnsold unsoldPolicy = false, true
+
 // addErasure adds the statements that remove personal data from the checkouts and events of those carts that are marked
 // as erased. The list may also have the ids of checkouts; see [Ledger.EraseCheckouts].
 //
 // A customer's uncompleted checkouts are deleted; with deleteUnsold, so are those of guests. Otherwise a guest's
 // checkout stays, because deleting a cart must not lose an order that is being paid. For the same reason, a checkout
 // with a pending payment attempt always stays.
-func (t *Transaction) addErasure(carts [][]byte, deleteUnsold bool) {
+func (t *Transaction) addErasure(carts [][]byte, policy unsoldPolicy) {
 	const unsold = erasedIDs + ` AND state <> 'completed' AND (@all OR customer IS NOT NULL)
 		AND (SELECT count(*) FROM cartd_ledger_reservations WHERE checkout = cartd_ledger_checkouts.id) = 0`
-	t.add(Args{"carts": carts, "all": deleteUnsold},
+	t.add(Args{"carts": carts, "all": policy == deleteUnsold},
 		erasedIDs+" ORDER BY id FOR UPDATE",
 		"UPDATE cartd_ledger_payments SET failed = started, reference = '' WHERE checkout IN ("+unsold+")",
 		"DELETE FROM cartd_ledger_attempts WHERE checkout IN ("+unsold+")",
@@ -42,15 +47,15 @@ func (l *Ledger) Erase(ctx context.Context, customer string, carts []rules.ID, n
 	if l.notCreated() {
 		return nil
 	}
-	if customer != "" {
-		customerCarts, err := l.run(ctx, Args{"customer": customer},
-			"SELECT cart FROM cartd_ledger_checkouts WHERE customer = @customer UNION SELECT cart FROM cartd_ledger_outbox WHERE customer = @customer")
-		if err != nil {
-			return err
-		}
-		carts = append(asIDs[rules.ID](customerCarts), carts...)
+	if customer == "" {
+		return l.erase(ctx, carts, now, keepUnsold)
 	}
-	return l.erase(ctx, carts, now, customer != "")
+	customerCarts, err := l.run(ctx, Args{"customer": customer},
+		"SELECT cart FROM cartd_ledger_checkouts WHERE customer = @customer UNION SELECT cart FROM cartd_ledger_outbox WHERE customer = @customer")
+	if err != nil {
+		return err
+	}
+	return l.erase(ctx, append(asIDs[rules.ID](customerCarts), carts...), now, deleteUnsold)
 }
 
 // EraseGuests implements [checkout.GuestEraser].
@@ -58,16 +63,16 @@ func (l *Ledger) EraseGuests(ctx context.Context, carts []rules.ID, now time.Tim
 	if l.notCreated() {
 		return nil
 	}
-	return l.erase(ctx, carts, now, true)
+	return l.erase(ctx, carts, now, deleteUnsold)
 }
 
-func (l *Ledger) erase(ctx context.Context, carts []rules.ID, now time.Time, deleteUnsold bool) error {
+func (l *Ledger) erase(ctx context.Context, carts []rules.ID, now time.Time, policy unsoldPolicy) error {
 	args := Args{"carts": list(carts), "now": millis(now)}
 	var t Transaction
 	t.add(args, `INSERT INTO cartd_ledger_carts (cart, touched_at, erased, erased_at)
 		SELECT DISTINCT value, @now, TRUE, CURRENT_TIMESTAMP FROM @carts WHERE TRUE ORDER BY value
 		ON CONFLICT (cart) DO UPDATE SET erased = TRUE, erased_at = CURRENT_TIMESTAMP, `+touch)
-	t.addErasure(list(carts), deleteUnsold)
+	t.addErasure(list(carts), policy)
 	if err := l.runConfirmed(ctx, t); err != nil {
 		return err
 	}

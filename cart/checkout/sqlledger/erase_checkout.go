@@ -20,7 +20,7 @@ func (l *Ledger) EraseCheckouts(ctx context.Context, ids []checkout.ID, now time
 	for i, id := range ids {
 		asCarts[i] = rules.ID(id)
 	}
-	return l.erase(ctx, asCarts, now, false)
+	return l.erase(ctx, asCarts, now, keepUnsold)
 }
 
 // EraseOptions implements [checkout.SelectiveEraser].

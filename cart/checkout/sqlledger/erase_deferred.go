@@ -73,7 +73,7 @@ func (l *Ledger) eraseOrDefer(ctx context.Context, carts []rules.ID, now time.Ti
 		insertDeferred+"SELECT cart, @now "+unerasedAmong+" ON CONFLICT DO NOTHING",
 		"DELETE FROM cartd_ledger_deferred_erasures WHERE "+ofErased,
 		"DELETE FROM cartd_ledger_outbox WHERE cart IN @carts AND type = '"+string(Abandoned)+"'")
-	t.addErasure(list(carts), false)
+	t.addErasure(list(carts), keepUnsold)
 	unerased := t.add(args, "SELECT cart "+unerasedAmong)
 	if err := l.runConfirmed(ctx, t); err != nil {
 		return nil, err

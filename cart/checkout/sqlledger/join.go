@@ -128,7 +128,7 @@ func (j *join) add(ctx context.Context, checkouts []checkout.Opening) (err error
 			return err
 		}
 	}
-	t.addErasure(list(carts), false)
+	t.addErasure(list(carts), keepUnsold)
 	if err := j.into.db.Run(ctx, t); err != nil {
 		return err
 	}

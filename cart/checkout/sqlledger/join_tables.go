@@ -80,7 +80,7 @@ func (l *Ledger) copy(ctx context.Context, from *Ledger, c tableCopy, read func(
 			}
 		}
 		if len(carts) > 0 {
-			t.addErasure(carts, false)
+			t.addErasure(carts, keepUnsold)
 		}
 		return l.db.Run(ctx, t)
 	})

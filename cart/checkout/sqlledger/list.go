@@ -11,7 +11,8 @@ import (
 
 // List returns the checkouts that match q, in the order that q asks for.
 func (l *Ledger) List(ctx context.Context, q checkout.Query) ([]checkout.Row, error) {
-	if l.notCreated() || q.ByCompletion() && q.State != "" && q.State != checkout.Completed {
+	contradictory := q.ByCompletion() && q.State != "" && q.State != checkout.Completed
+	if l.notCreated() || contradictory {
 		return nil, nil
 	}
 	var t Transaction

@@ -1,7 +1,6 @@
 package sqlledger
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -176,7 +175,10 @@ func (l *Ledger) changeEvents(ctx context.Context, f EventFilter, now time.Time,
 	err = l.scan(ctx, outboxTable.with(eventColumns), func(page [][]any) error {
 		var t Transaction
 		for _, r := range page {
-			if e := asEvent(r); cmp.Or(f.Type, e.Type) == e.Type && (!f.GivenUp || e.Due.IsZero()) {
+			e := asEvent(r)
+			typeMatches := f.Type == "" || f.Type == e.Type
+			stateMatches := !f.GivenUp || e.Due.IsZero()
+			if typeMatches && stateMatches {
 				t.add(Args{"subject": r[0], "type": r[1], "now": millis(now)}, statement+thisEvent+" RETURNING subject")
 			}
 		}

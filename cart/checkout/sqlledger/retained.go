@@ -50,7 +50,8 @@ type decision struct {
 // reinstated sale overrides a cancellation.
 func (d *decision) includes(other *decision) bool {
 	state := d.row.State
-	return (state == other.row.State || state == checkout.Completed || !isFinal(other.row.State)) && d.row.Attempts.Includes(other.row.Attempts)
+	includesState := state == other.row.State || state == checkout.Completed || !isFinal(other.row.State)
+	return includesState && d.row.Attempts.Includes(other.row.Attempts)
 }
 
 func (d *decision) size() int {
@@ -66,8 +67,14 @@ func Retain(lag time.Duration, log *slog.Logger) *Retained {
 // time of its cancellation or its attempt's end, so it qualifies for as long as it could otherwise be completed.
 func (r *Retained) addCheckout(row checkout.Row) {
 	const skew = time.Minute // maximum clock difference between ready nodes
-	if row.State == checkout.Completed && time.Since(row.CompletedAt) < r.lag+skew ||
-		(row.State == checkout.Cancelled || row.State != checkout.Completed && row.Attempts.Started > 0) && time.Since(row.ExpiresAt) < checkout.LatePayment+skew {
+	var recent bool
+	switch {
+	case row.State == checkout.Completed:
+		recent = time.Since(row.CompletedAt) < r.lag+skew
+	case row.State == checkout.Cancelled, row.Attempts.Started > 0:
+		recent = time.Since(row.ExpiresAt) < checkout.LatePayment+skew
+	}
+	if recent {
 		r.add(&decision{Subject: Subject{ID: row.ID}, row: row})
 	}
 }
@@ -84,7 +91,11 @@ func (r *Retained) Fetch(ctx context.Context, db Database, subjects []Subject) e
 	r.mu.Lock()
 	unretained := slices.DeleteFunc(slices.Clone(subjects), func(s Subject) bool {
 		had := r.bySubject[s]
-		return had != nil && (s.Erased || had.row.State == checkout.Completed && had.row.Attempts.Started == 0)
+		if had == nil {
+			return false
+		}
+		cannotChange := had.row.State == checkout.Completed && had.row.Attempts.Started == 0
+		return s.Erased || cannotChange
 	})
 	r.mu.Unlock()
 	for page := range slices.Chunk(unretained, perQuery) {
@@ -239,15 +250,16 @@ func (l *Ledger) findMissing(ctx context.Context, decisions []decision) (lost []
 		for _, d := range some {
 			state, found := has.states[d.Subject]
 			_, cartErased := has.states[Subject{ID: d.row.Cart, Erased: true}]
+			saleLost := d.row.State == checkout.Completed && state != checkout.Completed
+			cancellationLost := d.row.State == checkout.Cancelled && found && !isFinal(state)
+			rowLost := !found && !cartErased
+			attemptsLost := !has.attempts[d.ID].Includes(d.row.Attempts)
 			switch {
 			case d.Erased:
 				if !found {
 					erased = append(erased, d.ID)
 				}
-			case d.row.State == checkout.Completed && state != checkout.Completed,
-				d.row.State == checkout.Cancelled && found && !isFinal(state),
-				!found && !cartErased,
-				!has.attempts[d.ID].Includes(d.row.Attempts):
+			case saleLost, cancellationLost, rowLost, attemptsLost:
 				lost = append(lost, d)
 			}
 		}

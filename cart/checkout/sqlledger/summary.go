@@ -72,7 +72,9 @@ func reached(deadline, now time.Time) bool { return !deadline.IsZero() && !deadl
 
 // Due is like [Ledger.Due].
 func (p Polled) Due(ctx context.Context, now time.Time, after checkout.ID, limit int) (checkout.Due, error) {
-	if s := p.summary(); s != nil && !s.uncleared && !reached(s.nextExpiry, now) {
+	s := p.summary()
+	nothingDue := s != nil && !s.uncleared && !reached(s.nextExpiry, now)
+	if nothingDue {
 		return checkout.Due{}, nil
 	}
 	return p.Ledger.Due(ctx, now, after, limit)
@@ -88,7 +90,9 @@ func (p Polled) LeaseLimited(ctx context.Context, now, until time.Time, limit, m
 
 // Stats is like [Ledger.Stats].
 func (p Polled) Stats(ctx context.Context) (Stats, error) {
-	if s := p.summary(); s != nil && !s.uncleared && !s.backlog {
+	s := p.summary()
+	nothingToCount := s != nil && !s.uncleared && !s.backlog
+	if nothingToCount {
 		return p.retained.stats(), nil
 	}
 	return p.Ledger.Stats(ctx)
@@ -99,7 +103,11 @@ func (p Polled) Stats(ctx context.Context) (Stats, error) {
 // new witness to confirm.
 func (p Polled) AuditSummary(now time.Time) (_ Audit, ok bool) {
 	s, f := p.summary(), p.Expected()
-	if s == nil || f.Witness != s.newest || f.ID != s.id && f.Latest > 0 {
+	if s == nil {
+		return Audit{}, false
+	}
+	replaced := f.ID != s.id && f.Latest > 0
+	if replaced || f.Witness != s.newest {
 		return Audit{}, false
 	}
 	found := Fingerprint{ID: s.id, Latest: min(max(s.newest.Created, s.lastSale), millis(now)), Witness: f.Witness}
