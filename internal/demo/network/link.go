@@ -92,7 +92,7 @@ func (l *link) packet(bytes int) (delay time.Duration, lost bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.countLocked(bytes)
-	return l.delayLocked() + l.settings.Through.pass(bytes), l.isCutLocked() || l.random.Float64() < l.settings.Loss
+	return l.delayLocked(), l.isCutLocked() || l.random.Float64() < l.settings.Loss
 }
 
 // segment counts a TCP segment and returns its delay. A lost segment is retransmitted, so loss only adds delay.
@@ -100,7 +100,7 @@ func (l *link) segment(bytes int) (delay time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.countLocked(bytes)
-	delay = l.delayLocked() + l.settings.Through.pass(bytes)
+	delay = l.delayLocked()
 	wait := 2*l.settings.Delay + resendAfter
 	for range maxResends {
 		if l.random.Float64() >= l.settings.Loss {

@@ -58,8 +58,6 @@ type Link struct {
 	Loss  float64       // fraction of packets lost, 0 to 1
 	Cut   bool
 	Flap  bool // alternates between open and cut every few seconds
-
-	Through *Bottleneck // bandwidth limit; may be nil
 }
 
 // Change updates the link from one host to another. A cut also affects data that is already in flight.

@@ -207,15 +207,3 @@ func TestBothEndDuringACut(t *testing.T) {
 		}
 	})
 }
-
-func TestBottleneck(t *testing.T) {
-	connect(t, func(t *testing.T, p *pair) {
-		p.Change("a", "b", func(l *Link) { l.Through = &Bottleneck{Rate: len("one ") + packetHeaders} })
-		send(t, p.ab, "one", "two")
-		for _, want := range []string{"", "one ", "two "} {
-			if got := receiveFor(t, p.ba, time.Second); got != want {
-				t.Errorf("received %q, want %q", got, want)
-			}
-		}
-	})
-}
