@@ -128,7 +128,10 @@ func (h Head) latestAttempt(now time.Time) *Payment {
 	if a.Started == 0 {
 		return nil
 	}
-	p := &Payment{Attempt: a.Started, State: PaymentPending, IdempotencyKey: h.paymentKey(a.Started), Reference: a.Reference, StartedAt: a.StartedAt}
+	p := &Payment{
+		Attempt: a.Started, State: PaymentPending, IdempotencyKey: h.paymentKey(a.Started), Reference: a.Reference,
+		StartedAt: a.StartedAt,
+	}
 	switch {
 	case h.paidBy() == a.Started:
 		p.State = PaymentCompleted

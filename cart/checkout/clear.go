@@ -146,7 +146,8 @@ func (s *Service) clearLate(ctx context.Context, u *uncleared) error {
 	}
 	// Require several attempts, so that after a long downtime other nodes can clear the cart first.
 	if u.tries > overduePolls && s.earliestNow().Sub(u.checkout.CompletedAt) > lostAfter {
-		s.log.Warn("giving up on clearing a cart: the items that its checkout sold did not reach this region within 48 hours; they cannot be sold again, but check replication between regions", "checkout", u.id.String())
+		s.log.Warn("giving up on clearing a cart: the items that its checkout sold did not reach this region within 48 hours; "+
+			"they cannot be sold again, but check replication between regions", "checkout", u.id.String())
 		s.counts.neverCleared.Add(1)
 		s.cleared.add(u.id)
 	}

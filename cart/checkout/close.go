@@ -8,12 +8,18 @@ import (
 )
 
 var (
-	errAlreadySold  = &rules.Error{Reason: Conflict, Detail: "another checkout of this cart was completed after this one was opened, so this one cannot be completed"}
+	errAlreadySold = &rules.Error{
+		Reason: Conflict,
+		Detail: "another checkout of this cart was completed after this one was opened, so this one cannot be completed",
+	}
 	errCancelled    = &rules.Error{Reason: Closed, Detail: "the checkout was canceled and cannot be completed"}
 	errCompleted    = &rules.Error{Reason: Closed, Detail: "the checkout is already completed and cannot be canceled"}
 	errAnotherOrder = &rules.Error{Reason: Closed, Detail: "the checkout was already completed with a different order_id"}
 	errTooLate      = &rules.Error{Reason: Closed, Detail: "the checkout expired more than 7 days ago and can no longer be completed"}
-	errAnotherPayer = &rules.Error{Reason: Closed, Detail: "the checkout was already completed, but not by this payment attempt; refund this payment"}
+	errAnotherPayer = &rules.Error{
+		Reason: Closed,
+		Detail: "the checkout was already completed, but not by this payment attempt; refund this payment",
+	}
 )
 
 // Complete records the sale of a checkout and removes the sold units from the cart. Only a back end may call it; other

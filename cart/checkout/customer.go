@@ -38,7 +38,8 @@ func (s *Service) OfCustomer(ctx context.Context, customer string, carts []store
 	slices.SortFunc(all, func(a, b *Checkout) int {
 		return cmp.Or(a.CreatedAt.Compare(b.CreatedAt), bytes.Compare(a.ID[:], b.ID[:]))
 	})
-	return slices.CompactFunc(all, func(a, b *Checkout) bool { return a.ID == b.ID }), nil // a guest checkout attributed to the customer matches two queries
+	// A guest checkout attributed to the customer matches two queries.
+	return slices.CompactFunc(all, func(a, b *Checkout) bool { return a.ID == b.ID }), nil
 }
 
 // keptFrom reports whether [Options.SeparateGuestOrders] keeps a checkout from the owner of a customer cart.
@@ -108,7 +109,9 @@ func (s *Service) EraseCustomerAndReport(ctx context.Context, q CustomerErasure)
 // eraseCartsOf erases a customer's carts in the store, and returns the ids for which the ledger must reject openings.
 // It includes the carts that the store has purged and the ledger has just erased; otherwise the customer would get such
 // an id again, and could never check out.
-func (s *Service) eraseCartsOf(ctx context.Context, customer string, want store.Durability) (reached store.Reached, ids []rules.ID, err error) {
+func (s *Service) eraseCartsOf(
+	ctx context.Context, customer string, want store.Durability,
+) (reached store.Reached, ids []rules.ID, err error) {
 	carts, ok := s.carts.(customerIDs)
 	if _, knowsMarkers := s.ledger.(SelectiveEraser); !ok || !knowsMarkers {
 		reached, err = s.carts.EraseCustomer(ctx, customer, want)

@@ -78,7 +78,8 @@ func (s *Service) enqueue(queue *erasures, id rules.ID) Erasure {
 }
 
 func (s *Service) warnNotErased(id rules.ID, reason string) {
-	s.log.Warn("a deleted cart's personal data was not erased from the ledger; repeat the DELETE with an API key", "cart", id.String(), "reason", reason)
+	s.log.Warn("a deleted cart's personal data was not erased from the ledger; repeat the DELETE with an API key",
+		"cart", id.String(), "reason", reason)
 }
 
 // flushErasures sends the queued erasures to the ledger. After an error, the unsent ones stay queued.

@@ -12,7 +12,9 @@ import (
 // customerIDs is an optional interface of [Carts], whose methods [cart.Service] documents.
 type customerIDs interface {
 	ErasureMarker(customer, currency string, id rules.ID) (rules.ID, bool)
-	EraseCustomerWith(ctx context.Context, customer string, want store.Durability, erased func(context.Context, []rules.ID) (bool, error)) (store.Reached, error)
+	EraseCustomerWith(
+		ctx context.Context, customer string, want store.Durability, erased func(context.Context, []rules.ID) (bool, error),
+	) (store.Reached, error)
 	Tombstones(ctx context.Context, customer string) ([]rules.ID, error)
 }
 

@@ -133,7 +133,8 @@ func (s *Service) searchEmail(ctx context.Context, q Query) (page []*Checkout, _
 
 func (s *Service) list(ctx context.Context, q Query) (page []*Checkout, next *Position, err error) {
 	now := s.earliestNow()
-	for more := q.State == Open || q.State == Expired; more; { // expire overdue checkouts first, so that the filter matches the reported states
+	// Expire overdue checkouts first, so that the filter matches the reported states.
+	for more := q.State == Open || q.State == Expired; more; {
 		more, err = s.expire(ctx, now)
 		if err != nil {
 			return nil, nil, err

@@ -58,7 +58,10 @@ func (s *Service) Open(ctx context.Context, q OpenRequest) (_ Opened, err error)
 
 func (s *Service) openOffer(ctx context.Context, q OpenRequest, opening *quote.Opening) (Opened, error) {
 	if q.Context == nil {
-		return Opened{}, &rules.Error{Reason: rules.MalformedContext, Detail: "opening a checkout requires the Cart-Context of the cart that the shopper saw"}
+		return Opened{}, &rules.Error{
+			Reason: rules.MalformedContext,
+			Detail: "opening a checkout requires the Cart-Context of the cart that the shopper saw",
+		}
 	}
 	var key Hash
 	if q.Key != "" {

@@ -16,11 +16,21 @@ import (
 const MaxReference = 255
 
 var (
-	errNoPayments = &rules.Error{Reason: Unavailable, Detail: "the ledger cannot store payment attempts; if it is in PostgreSQL, run cartd migrate as the owner of its tables", Err: ErrNoPayments}
-	errNoTotal    = &rules.Error{Reason: rules.Invalid, Detail: "the checkout has no total, because a line has no price; price the line and open the checkout again"}
+	errNoPayments = &rules.Error{
+		Reason: Unavailable,
+		Detail: "the ledger cannot store payment attempts; if it is in PostgreSQL, run cartd migrate as the owner of its tables",
+		Err:    ErrNoPayments,
+	}
+	errNoTotal = &rules.Error{
+		Reason: rules.Invalid,
+		Detail: "the checkout has no total, because a line has no price; price the line and open the checkout again",
+	}
 	errNoAttempt  = &rules.Error{Reason: NotFound, Detail: "the checkout has no payment attempt with this number"}
 	errPaid       = &rules.Error{Reason: Closed, Detail: "the payment attempt has completed the checkout and cannot be failed"}
-	errSuperseded = &rules.Error{Reason: Closed, Detail: "the payment attempt has failed and a later one has started, so its reference can no longer be changed"}
+	errSuperseded = &rules.Error{
+		Reason: Closed,
+		Detail: "the payment attempt has failed and a later one has started, so its reference can no longer be changed",
+	}
 
 	errBadReference = &rules.Error{
 		Reason: rules.Invalid, Pointer: "/reference",
@@ -58,7 +68,10 @@ func (s *Service) StartPayment(ctx context.Context, id ID, a cart.Access) (_ *Ch
 	}
 	c.setHead(result.Head, sale.Now)
 	if !c.Pending(sale.Now) {
-		return nil, false, &rules.Error{Reason: Closed, Detail: fmt.Sprintf("a payment can start only on an open checkout, and this one is %s", c.State)}
+		return nil, false, &rules.Error{
+			Reason: Closed,
+			Detail: fmt.Sprintf("a payment can start only on an open checkout, and this one is %s", c.State),
+		}
 	}
 	if result.Started {
 		s.counts.paymentsStarted.Add(1)
@@ -106,7 +119,9 @@ func (s *Service) FailPayment(ctx context.Context, id ID, a cart.Access, attempt
 }
 
 // changeAttempt calls change if the checkout has the given attempt, and returns the checkout with the resulting head.
-func (s *Service) changeAttempt(ctx context.Context, id ID, a cart.Access, attempt int, change func(context.Context, PaymentLedger, Head) (Head, error)) (*Checkout, error) {
+func (s *Service) changeAttempt(
+	ctx context.Context, id ID, a cart.Access, attempt int, change func(context.Context, PaymentLedger, Head) (Head, error),
+) (*Checkout, error) {
 	c, ledger, err := s.getForPayment(ctx, id, a)
 	if err != nil {
 		return nil, err
@@ -153,7 +168,8 @@ func (e *PaymentPendingError) Error() string { return e.Unwrap().Error() }
 
 func (e *PaymentPendingError) Unwrap() error {
 	return &rules.Error{Reason: PaymentInProgress, Detail: fmt.Sprintf(
-		"payment attempt %d of checkout %s is pending; wait for its result, or have the shop cancel that payment and fail the attempt", e.Attempt, e.Checkout)}
+		"payment attempt %d of checkout %s is pending; wait for its result, or have the shop cancel that payment and fail the attempt",
+		e.Attempt, e.Checkout)}
 }
 
 func isPaymentPending(err error) bool {

@@ -21,9 +21,16 @@ type Versioned interface {
 }
 
 var (
-	errTotalChanged  = &rules.Error{Reason: Conflict, Detail: "the total is not expected_total; review the quote and open the checkout again"}
-	errQuoteChanged  = &rules.Error{Reason: Conflict, Detail: "the total, the email, an address or the shipping option differs from the quote in quote_id; review the cart and open the checkout again"}
-	errTotalRequired = &rules.Error{Reason: PreconditionRequired, Detail: "send the id of the quote that the shopper saw as quote_id, or its total as expected_total"}
+	errTotalChanged = &rules.Error{Reason: Conflict, Detail: "the total is not expected_total; review the quote and open the checkout again"}
+	errQuoteChanged = &rules.Error{
+		Reason: Conflict,
+		Detail: "the total, the email, an address or the shipping option differs from the quote in quote_id; " +
+			"review the cart and open the checkout again",
+	}
+	errTotalRequired = &rules.Error{
+		Reason: PreconditionRequired,
+		Detail: "send the id of the quote that the shopper saw as quote_id, or its total as expected_total",
+	}
 )
 
 // price checks the offer of d against the catalog, and adds its adjustments and private metadata to the checkout. It
@@ -101,7 +108,11 @@ func (s *Service) checkTerms(q *OpenRequest, d *draft) error {
 	case own && !q.Access.Trusted:
 		return &rules.Error{Reason: rules.Invalid, Detail: "only the shop's back end may send adjustments and private_metadata"}
 	case asksShop && q.Adjustments != nil:
-		return &rules.Error{Reason: rules.Invalid, Pointer: "/adjustments", Detail: "the adjustments come from the shop's quote endpoint, so the request must not have any"}
+		return &rules.Error{
+			Reason:  rules.Invalid,
+			Pointer: "/adjustments",
+			Detail:  "the adjustments come from the shop's quote endpoint, so the request must not have any",
+		}
 	case own:
 		return q.checkAdjustments(&d.view)
 	}
@@ -116,7 +127,11 @@ func (q *OpenRequest) checkAdjustments(offer *rules.View) error {
 		return err
 	}
 	if total, _ := quote.Total(offer.Subtotal, q.Adjustments); total < 0 && offer.Priced() {
-		return &rules.Error{Reason: rules.Invalid, Pointer: "/adjustments", Detail: fmt.Sprintf("the adjustments make the total negative: %d", total)}
+		return &rules.Error{
+			Reason:  rules.Invalid,
+			Pointer: "/adjustments",
+			Detail:  fmt.Sprintf("the adjustments make the total negative: %d", total),
+		}
 	}
 	return nil
 }

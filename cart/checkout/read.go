@@ -110,7 +110,11 @@ func (s *Service) readAfterFailure(ctx context.Context, id ID, outcome error) (R
 func checkoutAt(row Row, now time.Time) (*Checkout, error) {
 	c, err := row.Checkout()
 	if err != nil {
-		return nil, &rules.Error{Reason: Unavailable, Detail: "this node cannot decode the stored checkout; it is damaged or was written by a newer release", Err: err}
+		return nil, &rules.Error{
+			Reason: Unavailable,
+			Detail: "this node cannot decode the stored checkout; it is damaged or was written by a newer release",
+			Err:    err,
+		}
 	}
 	c.setHead(row.Head, now)
 	return c, nil

@@ -67,7 +67,8 @@ func (c *Checkout) extensions() (goodsExtension, personalExtension) {
 }
 
 func (c *Checkout) setExtensions(g goodsExtension, p personalExtension) {
-	c.ShippingOption, c.ShippingAddress, c.BillingAddress = g.ShippingOption, (*rules.Address)(p.ShippingAddress), (*rules.Address)(p.BillingAddress)
+	c.ShippingOption = g.ShippingOption
+	c.ShippingAddress, c.BillingAddress = (*rules.Address)(p.ShippingAddress), (*rules.Address)(p.BillingAddress)
 	c.optionsErased = g.OptionsErased
 	for _, a := range g.Adjustments {
 		c.Adjustments = append(c.Adjustments, quote.Adjustment(a))

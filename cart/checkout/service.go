@@ -137,7 +137,11 @@ func (s *Service) callLedger(ctx context.Context, wait time.Duration, call func(
 	case errors.Is(err, ErrErased):
 		return rules.ErrNotFound
 	case errors.Is(err, ErrIncomplete):
-		return &rules.Error{Reason: Unavailable, Detail: "the ledger has lost data that may include this checkout and is waiting for a restore; retry later", Err: err}
+		return &rules.Error{
+			Reason: Unavailable,
+			Detail: "the ledger has lost data that may include this checkout and is waiting for a restore; retry later",
+			Err:    err,
+		}
 	default:
 		return &rules.Error{Reason: Unavailable, Detail: "the ledger is unavailable; the request may still take effect, so retry it", Err: err}
 	}

@@ -131,7 +131,8 @@ func (c *apiClient) describeFailure(response apiResponse) string {
 	}
 	var p api.Problem
 	if json.Unmarshal(response.body, &p) != nil || p.Type == "" {
-		return fmt.Sprintf("%s responded with %d %s, which is not from the cartd API; is --url a node's --listen address?", c.url, response.status, http.StatusText(response.status))
+		return fmt.Sprintf("%s responded with %d %s, which is not from the cartd API; is --url a node's --listen address?",
+			c.url, response.status, http.StatusText(response.status))
 	}
 	name := strings.TrimPrefix(p.Type, "/problems/")
 	parts := []string{fmt.Sprintf("%s (%d %s)", strings.TrimSuffix(p.Detail, "."), response.status, name)}

@@ -19,7 +19,8 @@ func apikeyCommand() *cobra.Command {
 		Short: "Generate an API key and its line for --" + apiKeysFlag,
 		Long: "Generate an API key and the line to add to --" + apiKeysFlag + ".\n\n" +
 			"Give the key to the client, which sends it as \"Authorization: Bearer KEY\". The key cannot be shown again, because\n" +
-			"the line holds only its SHA-256. Append the line to the file on every node; nodes reload it within a second. To\nrevoke the key, remove the line.\n\n" +
+			"the line holds only its SHA-256. Append the line to the file on every node; nodes reload it within a second. To\n" +
+			"revoke the key, remove the line.\n\n" +
 			"The storefront scope is for a shop's back end: it can access any cart and set prices. The admin scope is for staff:\n" +
 			"it can read and erase any cart, but cannot edit one.",
 		Args: usageArgs(cobra.NoArgs),

@@ -196,7 +196,8 @@ func (a *storeAudit) reportProgress(w io.Writer, p *status.AuditPass) {
 func (a *storeAudit) reportEnd(w io.Writer, p *status.AuditPass) error {
 	fmt.Fprintf(w, "%s: audit completed in %s: %s\n", a.scope, status.InWords(max(0, p.Ended.Sub(p.Began))), p.Counts())
 	if len(p.LeftOut) > 0 {
-		return fmt.Errorf("%s: the audit left out %s, which did not respond; run it again later", a.scope, printable(strings.Join(p.LeftOut, ", ")))
+		return fmt.Errorf("%s: the audit left out %s, which did not respond; run it again later",
+			a.scope, printable(strings.Join(p.LeftOut, ", ")))
 	}
 	return nil
 }

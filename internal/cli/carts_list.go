@@ -16,7 +16,8 @@ func cartsListCommand(environ []string) *cobra.Command {
 	cmd := apiCommand(environ, &cobra.Command{
 		Use:   "list",
 		Short: "List carts, least recently updated first",
-		Long: "List the carts of the node's region, least recently updated first. A cart that is updated during the listing may\nappear twice.\n\n" +
+		Long: "List the carts of the node's region, least recently updated first. A cart that is updated during the listing may\n" +
+			"appear twice.\n\n" +
 			timeFilterHelp,
 		Example: "  cartd carts list --state active --updated-before 24h\n  cartd carts list --customer-id 4711 --json",
 		Args:    usageArgs(cobra.NoArgs),

@@ -19,8 +19,10 @@ func checkCommand(environ []string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "check",
 		Short: "Validate the settings of serve, their files and the shop's endpoints",
-		Long: "Validate the flags and variables of serve, and read the files that they name. Exit with 0 if they are valid, or with\n2 and the error that serve would print.\n\n" +
-			"Then send one sample request each to --" + catalogURLFlag + " and --" + quoteURLFlag + ", if they are set, and print the results. Exit with 1\n" +
+		Long: "Validate the flags and variables of serve, and read the files that they name. Exit with 0 if they are valid, or with\n" +
+			"2 and the error that serve would print.\n\n" +
+			"Then send one sample request each to --" + catalogURLFlag + " and --" + quoteURLFlag + ", if they are set, " +
+			"and print the results. Exit with 1\n" +
 			"if a response is missing or invalid. Before starting a node, use --offline: a node runs well without the shop.\n\n" +
 			"This command opens no port or store and changes nothing, so it can run beside a node with the same settings. It does\n" +
 			"not check that ports are free, that the store is writable or that other nodes respond.",

@@ -14,8 +14,11 @@ import (
 
 func customersCommand(environ []string) *cobra.Command {
 	cmd := parentCommand("customers", "Export or erase a customer's data")
-	const idHelp = "ID is the sub claim of the customer's tokens, or the Cart-Customer header that the back end sends. If it starts with\na dash, put -- before it."
-	oneCustomer := usageArgs(cobra.MatchAll(cobra.ExactArgs(1), func(_ *cobra.Command, args []string) error { return checkCustomerID(args[0]) }))
+	const idHelp = "ID is the sub claim of the customer's tokens, or the Cart-Customer header that the back end sends. If it starts with\n" +
+		"a dash, put -- before it."
+	oneCustomer := usageArgs(cobra.MatchAll(cobra.ExactArgs(1), func(_ *cobra.Command, args []string) error {
+		return checkCustomerID(args[0])
+	}))
 	cmd.AddCommand(apiCommand(environ, &cobra.Command{
 		Use:   "export ID",
 		Short: "Print all of a customer's data as JSON",
@@ -25,7 +28,8 @@ func customersCommand(environ []string) *cobra.Command {
 		Use:   "erase ID",
 		Short: "Permanently erase a customer in all regions",
 		Long: "Erase a customer's carts, the guest carts that were merged into them, and the customer's data in checkouts. This\n" +
-			"cannot be undone. An unreachable region applies the erasure when it reconnects. If the command exits with 1, run\nit again.\n\n" + idHelp,
+			"cannot be undone. An unreachable region applies the erasure when it reconnects. If the command exits with 1, run\n" +
+			"it again.\n\n" + idHelp,
 		Args: oneCustomer,
 	}, eraseCustomer))
 	return cmd
@@ -66,7 +70,8 @@ func eraseCustomer(cmd *cobra.Command, c *apiClient, id, query string) error {
 	}
 	switch effect := response.header.Get("Cart-Erasure"); {
 	case effect == "" && query != "":
-		return errors.New("the customer is erased, but the node's release is too old for --erase-options; use cartd checkouts erase after the upgrade")
+		return errors.New("the customer is erased, but the node's release is too old for --erase-options; " +
+			"use cartd checkouts erase after the upgrade")
 	case effect == "nothing-found":
 		fmt.Fprintln(cmd.ErrOrStderr(), "no cart or checkout was found; unless the customer was erased before, check the id")
 	}

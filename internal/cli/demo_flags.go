@@ -34,7 +34,8 @@ type demoConfig struct {
 const maxDemoNodes = 5
 
 func (c *demoConfig) flags(f *pflag.FlagSet) {
-	f.StringVar(&c.regionNames, "regions", "3", fmt.Sprintf("number of regions, 1 to %d, or a list of names from %s", len(demo.Regions), strings.Join(demoRegionNames(demo.Regions), ",")))
+	f.StringVar(&c.regionNames, "regions", "3", fmt.Sprintf("number of regions, 1 to %d, or a list of names from %s",
+		len(demo.Regions), strings.Join(demoRegionNames(demo.Regions), ",")))
 	f.IntVar(&c.nodes, "nodes-per-region", 2, fmt.Sprintf("nodes in each region, 1 to %d", maxDemoNodes))
 	f.DurationVar(&c.latency, "latency", 0, "round-trip time between regions, up to 1s (default: realistic for their locations)")
 	f.Float64Var(&c.loss, "loss", 0, "fraction of packets lost between regions, 0 to 0.5")

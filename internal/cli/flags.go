@@ -42,10 +42,14 @@ type config struct {
 func (c *config) flags(f *pflag.FlagSet) {
 	defaults := node.Defaults()
 	c.memory = byteSize(defaults.Memory)
-	f.StringVar(&c.bind, bindFlag, "", "IP address or host name for all listeners except --admin-listen; a listener's own flag overrides it, unless that has only a port, as in :8000")
-	f.BoolVar(&c.platformEnv, platformEnvFlag, false, "listen on the port in the variable PORT, and use DATABASE_URL as --database-url, as platforms such as Heroku set them")
+	f.StringVar(&c.bind, bindFlag, "",
+		"IP address or host name for all listeners except --admin-listen; "+
+			"a listener's own flag overrides it, unless that has only a port, as in :8000")
+	f.BoolVar(&c.platformEnv, platformEnvFlag, false,
+		"listen on the port in the variable PORT, and use DATABASE_URL as --database-url, as platforms such as Heroku set them")
 	f.StringVar(&c.listen, listenFlag, "127.0.0.1:8080", "address of the HTTP API")
-	f.StringVar(&c.adminListen, adminListenFlag, "127.0.0.1:8081", "address of the admin listener: /livez, /readyz, /metrics, /debug/cluster, /debug/pprof/")
+	f.StringVar(&c.adminListen, adminListenFlag, "127.0.0.1:8081",
+		"address of the admin listener: /livez, /readyz, /metrics, /debug/cluster, /debug/pprof/")
 	f.StringVar(&c.dataDir, dataDirFlag, defaultDataDir, dataDirUsage)
 	f.StringVar(&c.databaseURL, databaseURLFlag, "", databaseURLUsage)
 	c.urlFiles.flags(f)
@@ -53,9 +57,13 @@ func (c *config) flags(f *pflag.FlagSet) {
 	f.BoolVar(&c.dev, "dev", false, "for development: let any caller open any cart and set prices, without rate limits")
 	f.IntVar(&c.maxLines, "max-lines", defaults.Limits.Lines, "maximum lines per cart, 1 to 10000")
 	f.Int64Var(&c.maxQuantity, "max-quantity", defaults.Limits.Quantity, "maximum units per line, 1 to 1000000")
-	f.Var(&c.memory, "memory", "memory budget for carts, such as 512MiB; the least recently used carts are evicted; the whole process uses more")
-	f.IntVar(&c.auditRate, "audit-rate", defaults.AuditRate, "stored carts that the daily audit checks per second; with 0 it runs only on cartd audit")
-	f.BoolVar(&c.fullIndex, "full-index", false, "keep no change log in PostgreSQL; in a cluster, the nodes of all regions then index every stored cart, and scan their databases every minute")
+	f.Var(&c.memory, "memory",
+		"memory budget for carts, such as 512MiB; the least recently used carts are evicted; the whole process uses more")
+	f.IntVar(&c.auditRate, "audit-rate", defaults.AuditRate,
+		"stored carts that the daily audit checks per second; with 0 it runs only on cartd audit")
+	f.BoolVar(&c.fullIndex, "full-index", false,
+		"keep no change log in PostgreSQL; "+
+			"in a cluster, the nodes of all regions then index every stored cart, and scan their databases every minute")
 	c.public.flags(f)
 	c.access.flags(f)
 	c.shop.flags(f)

@@ -41,11 +41,15 @@ type catalogConfig struct {
 }
 
 func (c *catalogConfig) flags(f *pflag.FlagSet) {
-	f.StringVar(&c.products, productsFlag, "", "products file exported from a shop system or spreadsheet, with prices such as 38.00; reloaded on change")
+	f.StringVar(&c.products, productsFlag, "",
+		"products file exported from a shop system or spreadsheet, with prices such as 38.00; reloaded on change")
 	f.StringVar(&c.catalog, catalogFlag, "", "like --"+productsFlag+", with prices in minor units: sku,title,price,currency,image_url")
 	f.BoolVar(&c.shrinkOK, shrinkFlag, false, "reload --"+productsFlag+" even if it has lost more than half of its products")
-	f.BoolVar(&c.keepPrices, "keep-prices", false, "open checkouts at the prices in the cart, even if the catalog has changed them or no longer sells a product")
-	f.BoolVar(&c.legacyPricing, "legacy-pricing", false, "use the older price rules: shoppers may increase the quantity of a line priced by a back end, and a set operation takes the catalog's price")
+	f.BoolVar(&c.keepPrices, "keep-prices", false,
+		"open checkouts at the prices in the cart, even if the catalog has changed them or no longer sells a product")
+	f.BoolVar(&c.legacyPricing, "legacy-pricing", false,
+		"use the older price rules: "+
+			"shoppers may increase the quantity of a line priced by a back end, and a set operation takes the catalog's price")
 	c.readingFlags(f)
 }
 
@@ -54,8 +58,10 @@ func (c *catalogConfig) readingFlags(f *pflag.FlagSet) {
 	f.BoolVar(&c.stock, stockFlag, false, "limit quantities by the products file's columns for stock, availability and quantity rules")
 	f.StringVar(&c.currency, currencyFlag, "", "currency of prices that have none in the products file, such as EUR")
 	f.Var(&c.columns, columnsFlag, "columns of the products file whose headings cartd does not know, such as 'sku=Item no,price=Gross'")
-	f.StringVar(&c.timezone, timezoneFlag, "", "time zone of the products file's sale dates without an offset, such as Europe/Berlin (default UTC)")
-	f.BoolVar(&c.deriveSKU, deriveFlag, false, "sell products without a SKU under one derived from their handle and options, or from the shop system's id")
+	f.StringVar(&c.timezone, timezoneFlag, "",
+		"time zone of the products file's sale dates without an offset, such as Europe/Berlin (default UTC)")
+	f.BoolVar(&c.deriveSKU, deriveFlag, false,
+		"sell products without a SKU under one derived from their handle and options, or from the shop system's id")
 }
 
 func (c *catalogConfig) check() error {

@@ -40,13 +40,15 @@ func (c *checkoutConfig) flags(f *pflag.FlagSet) {
 	c.allowHTTP = allowHTTPFlag(f)
 	f.StringVar(&c.LedgerURL, ledgerURLFlag, "", "PostgreSQL database that records sales, shared by all regions "+
 		"(default: --database-url unless --wan-listen is set, or ledger.db in a standalone node's --data-dir; otherwise no checkout)")
-	f.DurationVar(&c.LedgerTimeout, "ledger-timeout", defaults.LedgerTimeout, "how long a request waits for each call to the ledger, up to 10s")
+	f.DurationVar(&c.LedgerTimeout, "ledger-timeout", defaults.LedgerTimeout,
+		"how long a request waits for each call to the ledger, up to 10s")
 	f.DurationVar(&c.TTL, "checkout-ttl", defaults.TTL, "how long a checkout stays open, up to 24h")
 	f.BoolVar(&c.SeparateGuestOrders, "separate-guest-orders", false, "keep the orders that a guest completed before a login out of "+
 		"the customer's access and export, for shops whose browsers are shared")
 	f.StringVar(&c.WebhookURL, webhookURLFlag, "", "URL that receives webhooks; the same on all nodes")
 	c.secret.flags(f, webhookSecretFlag, "file with one or two secrets that sign webhooks and requests to the shop; reloaded on change")
-	f.DurationVar(&c.AbandonedAfter, "abandoned-after", defaults.AbandonedAfter, "time without a write after which a cart is reported as abandoned; 0 disables")
+	f.DurationVar(&c.AbandonedAfter, "abandoned-after", defaults.AbandonedAfter,
+		"time without a write after which a cart is reported as abandoned; 0 disables")
 }
 
 // check validates the flags and reads the webhook secrets.
@@ -63,7 +65,8 @@ func (c *checkoutConfig) check(given func(flag string) bool) (err error) {
 	case c.LedgerTimeout <= 0 || c.LedgerTimeout > maxLedgerTimeout:
 		return fmt.Errorf("--ledger-timeout is %v; it must be positive and at most %v", c.LedgerTimeout, maxLedgerTimeout)
 	case c.AbandonedAfter < 0 || abandonedTooLate:
-		return fmt.Errorf("--abandoned-after is %v; it must be 0, or positive and less than a cart's lifetime of %v", c.AbandonedAfter, rules.TimeToLive)
+		return fmt.Errorf("--abandoned-after is %v; it must be 0, or positive and less than a cart's lifetime of %v",
+			c.AbandonedAfter, rules.TimeToLive)
 	case c.WebhookURL != "" && !c.secret.given():
 		return fmt.Errorf("--%s needs --%s", webhookURLFlag, webhookSecretFlag)
 	}
@@ -71,7 +74,8 @@ func (c *checkoutConfig) check(given func(flag string) bool) (err error) {
 		return fmt.Errorf("--%s is %w", webhookURLFlag, err)
 	}
 	c.WebhookSecretFile = c.secret.file
-	c.WebhookSecrets, err = readSecret(&c.secret, keyfile.Source.WebhookSecrets, `to create a secret, put whsec_ before the output of "cartd keygen"`)
+	c.WebhookSecrets, err = readSecret(&c.secret, keyfile.Source.WebhookSecrets,
+		`to create a secret, put whsec_ before the output of "cartd keygen"`)
 	return err
 }
 

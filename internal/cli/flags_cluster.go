@@ -52,14 +52,23 @@ func (c *clusterConfig) flags(f *pflag.FlagSet) {
 	f.StringSliceVar(&c.Join, "join", nil, "gossip addresses of other nodes, host:port; may be repeated")
 	f.StringVar(&c.GossipListen, "gossip-listen", "127.0.0.1:7946", "address for membership gossip within the region, TCP and UDP")
 	f.StringVar(&c.LinkListen, "link-listen", "127.0.0.1:7947", "address for replication and forwarded requests, TCP")
-	f.StringVar(&c.WANListen, wanListenFlag, "", "address for membership gossip between regions, TCP and UDP; needs --region (default: no cross-region replication)")
-	f.StringSliceVar(&c.JoinWAN, "join-wan", nil, "--wan-listen addresses of nodes in other regions, host:port; may be repeated; needed on one node, best set on all")
-	f.StringVar(&c.AdvertiseHost, "advertise-host", "", "host at which other nodes reach this node (default: the host of --gossip-listen and --link-listen, or the first private address)")
-	f.StringVar(&c.AdvertiseWAN, "advertise-wan-host", "", "host at which nodes of other regions reach this node (default: the same as --advertise-host)")
+	f.StringVar(&c.WANListen, wanListenFlag, "",
+		"address for membership gossip between regions, TCP and UDP; needs --region (default: no cross-region replication)")
+	f.StringSliceVar(&c.JoinWAN, "join-wan", nil,
+		"--wan-listen addresses of nodes in other regions, host:port; may be repeated; needed on one node, best set on all")
+	f.StringVar(&c.AdvertiseHost, "advertise-host", "",
+		"host at which other nodes reach this node (default: the host of --gossip-listen and --link-listen, or the first private address)")
+	f.StringVar(&c.AdvertiseWAN, "advertise-wan-host", "",
+		"host at which nodes of other regions reach this node (default: the same as --advertise-host)")
 	f.IntVar(&c.Replicas, "replicas", defaults.Replicas, fmt.Sprintf("number of nodes per region that own each cart, 2 to %d", maxReplicas))
-	f.IntVar(&c.Tolerate, "tolerate", defaults.Tolerate, "number of nodes that may fail at once without losing a write; at least 1 and less than --replicas")
-	f.DurationVar(&c.DrainTime, "drain-time", defaults.DrainTime, fmt.Sprintf("how long a stopping node keeps serving, so that load balancers can notice, 0 to %v; a standalone node drains only if this is set", maxDrainTime))
-	f.DurationVar(&c.FlushTime, "flush-time", defaults.FlushTime, fmt.Sprintf("how long a stopping node waits for the database or its peers to receive its unsaved writes, %v to %v", minFlushTime, maxFlushTime))
+	f.IntVar(&c.Tolerate, "tolerate", defaults.Tolerate,
+		"number of nodes that may fail at once without losing a write; at least 1 and less than --replicas")
+	f.DurationVar(&c.DrainTime, "drain-time", defaults.DrainTime,
+		fmt.Sprintf("how long a stopping node keeps serving, so that load balancers can notice, 0 to %v; "+
+			"a standalone node drains only if this is set", maxDrainTime))
+	f.DurationVar(&c.FlushTime, "flush-time", defaults.FlushTime,
+		fmt.Sprintf("how long a stopping node waits for the database or its peers to receive its unsaved writes, %v to %v",
+			minFlushTime, maxFlushTime))
 }
 
 // check reads the cluster keys and validates the other flags.
@@ -94,9 +103,11 @@ func (c *clusterConfig) check(given func(flag string) bool) error {
 	case c.FlushTime < minFlushTime || c.FlushTime > maxFlushTime:
 		return fmt.Errorf("--flush-time is %v; it must be %v to %v", c.FlushTime, minFlushTime, maxFlushTime)
 	case given("advertise-host") && !isHost(c.AdvertiseHost):
-		return fmt.Errorf("--advertise-host is %q; it must be a host name or IP address that other nodes can reach, without a port", c.AdvertiseHost)
+		return fmt.Errorf("--advertise-host is %q; it must be a host name or IP address that other nodes can reach, without a port",
+			c.AdvertiseHost)
 	case given("advertise-wan-host") && !isHost(c.AdvertiseWAN):
-		return fmt.Errorf("--advertise-wan-host is %q; it must be a host name or IP address that other regions can reach, without a port", c.AdvertiseWAN)
+		return fmt.Errorf("--advertise-wan-host is %q; it must be a host name or IP address that other regions can reach, without a port",
+			c.AdvertiseWAN)
 	case c.AdvertiseWAN != "" && c.WANListen == "":
 		return fmt.Errorf("--advertise-wan-host needs --%s", wanListenFlag)
 	case len(c.JoinWAN) > 0 && c.WANListen == "":

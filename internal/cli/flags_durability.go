@@ -18,7 +18,8 @@ type durabilityConfig struct {
 }
 
 func (c *durabilityConfig) flags(f *pflag.FlagSet) {
-	f.StringVar(&c.text, "durability", "default", "durability of requests without a Cart-Durability header: default, database, regions=2 or regions=all")
+	f.StringVar(&c.text, "durability", "default",
+		"durability of requests without a Cart-Durability header: default, database, regions=2 or regions=all")
 	f.DurationVar(&c.lag, "database-lag", node.Defaults().DatabaseLag,
 		"how long saved writes are kept, to save them again after a failover to a lagging standby; 0 disables")
 }

@@ -21,7 +21,10 @@ func ServeFlagGroups() []FlagGroup {
 		{"Getting started", []string{"listen", "data-dir", "products", "api-keys-file", "api-keys", "cors-origin", "dev"}},
 		{"Listeners", []string{"bind", "platform-env", "admin-listen", "tls-cert", "tls-key", "dev-host"}},
 		{"Proxies and networks", []string{"trusted-proxy", "trusted-hops", "client-ip-header", "proxy-protocol", "idle-timeout", "allow-http"}},
-		{"Storage", []string{"database-url", "database-url-file", "memory", "durability", "database-lag", "database-fsync-elsewhere", "audit-rate", "full-index"}},
+		{"Storage", []string{
+			"database-url", "database-url-file", "memory", "durability", "database-lag", "database-fsync-elsewhere", "audit-rate",
+			"full-index",
+		}},
 		{"Cluster", []string{
 			"cluster-key-file", "cluster-key", "join", "gossip-listen", "link-listen", "advertise-host", "zone",
 			"replicas", "tolerate", "drain-time", "flush-time",
@@ -31,9 +34,13 @@ func ServeFlagGroups() []FlagGroup {
 			"catalog-url", "quote-url", "quote-timeout", "products-currency", "products-columns", "products-timezone",
 			"products-derive-sku", "products-stock", "products-shrink-ok", "catalog", "keep-prices", "legacy-pricing",
 		}},
-		{"Customers", []string{"jwt-issuer", "jwt-audience", "jwt-audience-claim", "jwt-id-claim", "jwks", "jwt-secret-file", "jwt-secret", "jwt-provider", "customer-key-file", "customer-key"}},
+		{"Customers", []string{
+			"jwt-issuer", "jwt-audience", "jwt-audience-claim", "jwt-id-claim", "jwks", "jwt-secret-file", "jwt-secret", "jwt-provider",
+			"customer-key-file", "customer-key",
+		}},
 		{"Checkout and webhooks", []string{
-			"ledger-url", "ledger-url-file", "ledger-timeout", "checkout-ttl", "separate-guest-orders", "webhook-url", "webhook-secret-file", "webhook-secret", "abandoned-after",
+			"ledger-url", "ledger-url-file", "ledger-timeout", "checkout-ttl", "separate-guest-orders", "webhook-url",
+			"webhook-secret-file", "webhook-secret", "abandoned-after",
 		}},
 		{"Limits", []string{
 			"max-lines", "max-quantity", "rate-limit", "rate-burst", "client-streams", "daily-carts", "daily-bytes",

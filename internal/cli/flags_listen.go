@@ -71,7 +71,8 @@ func checkNotLoopback(host string, ip net.IP) error {
 	if explicit || !ip.IsLoopback() {
 		return nil
 	}
-	return fmt.Errorf("%s is the loopback address %s on this machine, which other machines cannot reach; use the machine's IP address", host, ip)
+	return fmt.Errorf("%s is the loopback address %s on this machine, which other machines cannot reach; use the machine's IP address",
+		host, ip)
 }
 
 // checkListeners rejects invalid listen addresses, and any address that two listeners share.

@@ -20,7 +20,8 @@ var requestLogModes = map[string]api.Logged{"none": api.LogNothing, "errors": ap
 
 func (c *observeConfig) flags(f *pflag.FlagSet) {
 	f.StringVar(&c.logRequests, "log-requests", "errors", "which requests to log: none, errors (status 5xx, or slower than a second) or all")
-	f.StringVar(&c.otlpEndpoint, "otlp-endpoint", "", "send traces to this OpenTelemetry collector, such as http://127.0.0.1:4318 (default: no tracing)")
+	f.StringVar(&c.otlpEndpoint, "otlp-endpoint", "",
+		"send traces to this OpenTelemetry collector, such as http://127.0.0.1:4318 (default: no tracing)")
 }
 
 func (c *observeConfig) check() error {
@@ -33,7 +34,8 @@ func (c *observeConfig) check() error {
 	u, ok := parseHTTPURL(c.otlpEndpoint)
 	valid := ok && u.Host != "" && u.RawQuery == "" && u.Fragment == ""
 	if !valid {
-		return errors.New("--otlp-endpoint must be a collector's URL such as http://127.0.0.1:4318; put credentials in OTEL_EXPORTER_OTLP_HEADERS")
+		return errors.New("--otlp-endpoint must be a collector's URL such as http://127.0.0.1:4318; " +
+			"put credentials in OTEL_EXPORTER_OTLP_HEADERS")
 	}
 	return nil
 }

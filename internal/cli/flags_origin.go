@@ -12,7 +12,8 @@ import (
 	"golang.org/x/net/idna"
 )
 
-var errInvalidOrigin = errors.New("not a valid origin: use * or a form such as https://shop.example or https://*.shop.example, without a path")
+var errInvalidOrigin = errors.New("not a valid origin: " +
+	"use * or a form such as https://shop.example or https://*.shop.example, without a path")
 
 // normalizeOrigin converts a --cors-origin value to the form that browsers send in the Origin header, because origins
 // are compared byte for byte. The value may be * for all origins, and its host may start with *. for all subdomains.

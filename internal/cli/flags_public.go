@@ -58,21 +58,29 @@ const (
 )
 
 func (c *publicConfig) flags(f *pflag.FlagSet) {
-	f.StringVar(&c.tlsCert, tlsCertFlag, "", "PEM file with the certificate chain; enables HTTPS on --listen; reloaded on change; or the PEM text itself")
+	f.StringVar(&c.tlsCert, tlsCertFlag, "",
+		"PEM file with the certificate chain; enables HTTPS on --listen; reloaded on change; or the PEM text itself")
 	f.StringVar(&c.tlsKey, "tls-key", "", "PEM file with the private key of --tls-cert, or the PEM text itself")
-	f.IntVar(&c.rateLimit, rateLimitFlag, defaultRate, "requests per second per client address without an API key; 0 disables all per-address limits")
+	f.IntVar(&c.rateLimit, rateLimitFlag, defaultRate,
+		"requests per second per client address without an API key; 0 disables all per-address limits")
 	f.IntVar(&c.rateBurst, rateBurstFlag, 40, "burst size of --rate-limit")
-	f.IntVar(&c.clientStreams, clientStreamsFlag, defaultClientStreams, "open event streams per client address without an API key; the default grows with --rate-limit")
-	f.IntVar(&c.dailyCarts, dailyCartsFlag, defaultDailyCarts, "new carts per day per client address without an API key; 0 for no limit; the default grows with --rate-limit")
+	f.IntVar(&c.clientStreams, clientStreamsFlag, defaultClientStreams,
+		"open event streams per client address without an API key; the default grows with --rate-limit")
+	f.IntVar(&c.dailyCarts, dailyCartsFlag, defaultDailyCarts,
+		"new carts per day per client address without an API key; 0 for no limit; the default grows with --rate-limit")
 	c.dailyBytes = defaultDailyBytes
-	f.Var(&c.dailyBytes, dailyBytesFlag, "bytes written per day per client address without an API key; 0 for no limit; the default grows with --rate-limit")
+	f.Var(&c.dailyBytes, dailyBytesFlag,
+		"bytes written per day per client address without an API key; 0 for no limit; the default grows with --rate-limit")
 	devHostFlag(f, &c.devHosts, "loopback listeners accept (--admin-listen, and --listen with --dev)")
 	c.proxies.flags(f)
-	f.StringSliceVar(&c.corsOrigins, "cors-origin", nil, "origin allowed to call the API, such as https://shop.example, https://*.shop.example or *; may be repeated")
+	f.StringSliceVar(&c.corsOrigins, "cors-origin", nil,
+		"origin allowed to call the API, such as https://shop.example, https://*.shop.example or *; may be repeated")
 	defaults := node.Defaults().Public
-	f.IntVar(&c.maxInFlight, "max-in-flight", defaults.Guard.InFlight, "maximum concurrent requests; further requests get 503; four times as many may still be uploading")
+	f.IntVar(&c.maxInFlight, "max-in-flight", defaults.Guard.InFlight,
+		"maximum concurrent requests; further requests get 503; four times as many may still be uploading")
 	f.IntVar(&c.maxStreams, "max-streams", defaults.Guard.Streams, "maximum open event streams; further streams get 503")
-	f.IntVar(&c.maxConnections, "max-connections", defaults.MaxConnections, "maximum client connections; at the limit, a new connection replaces an idle one")
+	f.IntVar(&c.maxConnections, "max-connections", defaults.MaxConnections,
+		"maximum client connections; at the limit, a new connection replaces an idle one")
 }
 
 func devHostFlag(f *pflag.FlagSet, hosts *loopback.Hosts, where string) {
@@ -94,7 +102,8 @@ func (c *publicConfig) check(given func(flag string) bool, dev bool) (err error)
 	case c.maxStreams < 1:
 		return fmt.Errorf("--max-streams is %d; it must be at least 1", c.maxStreams)
 	case c.maxConnections <= c.maxStreams:
-		return fmt.Errorf("--max-connections is %d; it must be more than --max-streams (%d), or streams could use up all connections", c.maxConnections, c.maxStreams)
+		return fmt.Errorf("--max-connections is %d; it must be more than --max-streams (%d), or streams could use up all connections",
+			c.maxConnections, c.maxStreams)
 	case (c.tlsCert == "") != (c.tlsKey == ""):
 		return errors.New("--tls-cert and --tls-key must be set together")
 	}

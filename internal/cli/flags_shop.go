@@ -31,7 +31,8 @@ func (c *shopConfig) flags(f *pflag.FlagSet) {
 	c.allowHTTP = allowHTTPFlag(f)
 	f.StringVar(&c.CatalogURL, catalogURLFlag, "", "URL of the shop's catalog endpoint, for prices and stock; replaces --"+productsFlag)
 	f.StringVar(&c.QuoteURL, quoteURLFlag, "", "URL of the shop's quote endpoint, for discounts, shipping and tax")
-	f.DurationVar(&c.Timeout, "quote-timeout", node.Defaults().Shop.Timeout, "how long to wait for a response from --"+quoteURLFlag+" or --"+catalogURLFlag+", up to 10s")
+	f.DurationVar(&c.Timeout, "quote-timeout", node.Defaults().Shop.Timeout,
+		"how long to wait for a response from --"+quoteURLFlag+" or --"+catalogURLFlag+", up to 10s")
 }
 
 func (c *shopConfig) check(catalog *catalogConfig, checkout *checkoutConfig) error {
@@ -49,7 +50,8 @@ func (c *shopConfig) check(catalog *catalogConfig, checkout *checkoutConfig) err
 			return fmt.Errorf("--%s is %w", e.flag, err)
 		}
 		if checkout.WebhookSecrets == nil {
-			return fmt.Errorf("--%s needs --%s, to sign its requests; to create a secret, put whsec_ before the output of \"cartd keygen\"", e.flag, webhookSecretFlag)
+			return fmt.Errorf("--%s needs --%s, to sign its requests; to create a secret, put whsec_ before the output of \"cartd keygen\"",
+				e.flag, webhookSecretFlag)
 		}
 	}
 	return nil

@@ -70,7 +70,8 @@ func (c *tokensConfig) flags(f *pflag.FlagSet) {
 	c.allowHTTP = allowHTTPFlag(f)
 	f.StringVar(&c.main.jwks, jwksFlag, "", "file or URL of the JWK Set that verifies customers' tokens; a file is reloaded on change, "+
 		"a URL hourly (default: found from --jwt-issuer by OpenID Connect discovery)")
-	f.StringSliceVar(&c.main.audienceClaims, "jwt-audience-claim", nil, "claims that may name the audience, such as client_id or azp (default aud)")
+	f.StringSliceVar(&c.main.audienceClaims, "jwt-audience-claim", nil,
+		"claims that may name the audience, such as client_id or azp (default aud)")
 	f.StringVar(&c.main.idClaim, "jwt-id-claim", "", "claim with the customer id, such as uid or oid (default sub)")
 	f.Var(&c.others, jwtProviderFlag, "further identity provider, as issuer=URL,audience=NAME,…; may be repeated; see docs/login.md")
 }
@@ -121,9 +122,11 @@ func (c *tokensConfig) mainProviders() (all []providerConfig, err error) {
 	case len(c.issuers) == 0 && hasKeys:
 		return nil, fmt.Errorf("%s needs --jwt-issuer, so that tokens of other issuers cannot open carts", m.keysName())
 	case len(c.issuers) == 0 && len(m.audiences)+len(m.audienceClaims)+len(m.idClaim) > 0:
-		return nil, fmt.Errorf("--jwt-audience, --jwt-audience-claim and --jwt-id-claim need --jwt-issuer; a --%s has its own settings", jwtProviderFlag)
+		return nil, fmt.Errorf("--jwt-audience, --jwt-audience-claim and --jwt-id-claim need --jwt-issuer; a --%s has its own settings",
+			jwtProviderFlag)
 	case len(c.issuers) > 1 && !hasKeys:
-		return nil, fmt.Errorf("--jwt-issuer is repeated; keep the issuer of your existing customers there, and add the other with --%s issuer=URL", jwtProviderFlag)
+		return nil, fmt.Errorf("--jwt-issuer is repeated; "+
+			"keep the issuer of your existing customers there, and add the other with --%s issuer=URL", jwtProviderFlag)
 	}
 	for i, issuer := range slices.Backward(c.issuers) {
 		m.issuer = issuer
@@ -221,7 +224,8 @@ func (c *providerConfig) load(allowHTTP loopback.Hosts) (p node.TokenProvider, e
 	}
 	const uuid = "00000000-0000-0000-0000-000000000000" // the most common form of id must fit behind the prefix
 	if rules.CheckCustomer(c.idPrefix+uuid) != nil {
-		return p, fmt.Errorf("the id prefix of issuer %q is too long or has control characters; set a short id-prefix in --%s", c.issuer, jwtProviderFlag)
+		return p, fmt.Errorf("the id prefix of issuer %q is too long or has control characters; set a short id-prefix in --%s",
+			c.issuer, jwtProviderFlag)
 	}
 	read := func(source reload.TokenKeySource) (*jwtauth.KeySet, error) {
 		p.Files = append(p.Files, source)

@@ -21,7 +21,8 @@ func initCommand(environ []string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "init [DIR]",
 		Short: "Write the secrets and settings for a new node or region",
-		Long: "Write new secrets and a commented settings file to DIR (default " + defaultSetupDir + "), and print the next steps. The files are\n" +
+		Long: "Write new secrets and a commented settings file to DIR (default " + defaultSetupDir + "), " +
+			"and print the next steps. The files are\n" +
 			"for one node or, with --nodes, for a region. No file is ever overwritten.\n\n" +
 			"A shop that already runs cartd must keep its secrets, or its customers lose their carts. Pass --secrets-from when\n" +
 			"you move from one node to a region, or add a region.",
@@ -52,10 +53,12 @@ func initCommand(environ []string) *cobra.Command {
 		},
 	}
 	f := cmd.Flags()
-	f.StringSliceVar(&p.Nodes, "nodes", nil, "IP addresses or host names at which the region's nodes reach each other; may be repeated (default: one standalone node)")
+	f.StringSliceVar(&p.Nodes, "nodes", nil,
+		"IP addresses or host names at which the region's nodes reach each other; may be repeated (default: one standalone node)")
 	f.StringVar(&p.Region, "region", node.Defaults().Cluster.Region, "name of the region; choose it well, because renaming needs a full stop")
 	f.StringVar(&p.DatabaseURL, databaseURLFlag, "", "PostgreSQL database of the nodes; required with --nodes")
-	f.StringVar(&p.SecretsFrom, "secrets-from", "", "directory with the customer.key and other key files of existing nodes, such as /etc/cartd; only missing keys are generated")
+	f.StringVar(&p.SecretsFrom, "secrets-from", "",
+		"directory with the customer.key and other key files of existing nodes, such as /etc/cartd; only missing keys are generated")
 	f.BoolVar(&p.InPlace, "in-place", false, "for one node without the packages: use the files in DIR instead of in /etc/cartd")
 	for _, name := range []string{"nodes", "region", "secrets-from", "in-place"} {
 		program.NoVariable(f.Lookup(name))
@@ -86,7 +89,8 @@ func checkPlan(p setup.Plan, given func(flag string) bool) error {
 	case region && !given(databaseURLFlag):
 		return errors.New("a region needs a PostgreSQL database; set CARTD_DATABASE_URL")
 	case !given("region") && p.JoinsCluster():
-		return errors.New("--secrets-from has a cluster key, so set --region: the name of that region for more of its nodes, or a new name for another region")
+		return errors.New("--secrets-from has a cluster key, so set --region: " +
+			"the name of that region for more of its nodes, or a new name for another region")
 	case !isName(p.Region) || p.Region == "":
 		return fmt.Errorf("--region is %q; it must be 1 to 64 letters, digits, dots, hyphens or underscores", p.Region)
 	case given(databaseURLFlag):

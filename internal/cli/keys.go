@@ -15,7 +15,8 @@ import (
 
 func keysCommand(environ []string) *cobra.Command {
 	cmd := parentCommand("keys", "Rotate the cluster key without downtime")
-	cmd.Long = "Rotate the cluster key without downtime. The file named by --cluster-key-file holds up to " + fmt.Sprint(gossip.MaxKeys) + " keys, one per line.\n" +
+	cmd.Long = "Rotate the cluster key without downtime. The file named by --cluster-key-file holds up to " + fmt.Sprint(gossip.MaxKeys) +
+		" keys, one per line.\n" +
 		"A node uses the first key, accepts all of them from other nodes, and reloads the file when it changes.\n\n" +
 		"Finish each step on every node before you start the next: add the new key, use it, and remove the old key.\n" +
 		"The commands identify keys by their fingerprints, which are not secret."
@@ -111,7 +112,8 @@ func keysAddCommand() *cobra.Command {
 func openKeyFile(cmd *cobra.Command, name string) (*keyfile.File, error) {
 	f, err := keyfile.Open(name)
 	if err == nil && fileutil.OthersMayRead(f.Info) {
-		fmt.Fprintf(cmd.ErrOrStderr(), "cartd: warning: every user of this machine can read %s (%v); restrict its permissions\n", f.Path, f.Info.Mode().Perm())
+		fmt.Fprintf(cmd.ErrOrStderr(), "cartd: warning: every user of this machine can read %s (%v); restrict its permissions\n",
+			f.Path, f.Info.Mode().Perm())
 	}
 	return f, err
 }

@@ -58,7 +58,8 @@ func serve(cmd *cobra.Command, c config, environ []string) error {
 	limit := containerMemory()
 	c.fitInto(limit, cmd.Flags().Changed, log)
 	if c.platformEnv && c.databaseURL == "" {
-		log.Warn("--platform-env: DATABASE_URL is not set, so carts are stored in --data-dir; unless that is a volume, the next deploy loses them", "data_dir", c.dataDir)
+		log.Warn("--platform-env: DATABASE_URL is not set, so carts are stored in --data-dir; "+
+			"unless that is a volume, the next deploy loses them", "data_dir", c.dataDir)
 	}
 	ballast := make([]byte, ballastSize(c.memory, environ))
 	defer runtime.KeepAlive(ballast)
@@ -84,7 +85,8 @@ func serve(cmd *cobra.Command, c config, environ []string) error {
 		banner(cmd.OutOrStdout(), c, n)
 	} else {
 		log.Info("serving", append([]any{
-			"version", version(), "listen", n.Addr().String(), "tls", c.public.certificate != nil, "admin_listen", n.AdminAddr().String(), "store", n.StoredIn(),
+			"version", version(), "listen", n.Addr().String(), "tls", c.public.certificate != nil,
+			"admin_listen", n.AdminAddr().String(), "store", n.StoredIn(),
 		}, clusterAttrs(n)...)...)
 	}
 	defer n.NotifySystemd()()
@@ -119,7 +121,8 @@ func clusterAttrs(n *node.Node) []any {
 }
 
 func banner(w io.Writer, c config, n *node.Node) {
-	fmt.Fprintf(w, "cartd %s\n  API       %s%s   (reference: /openapi.yaml)\n  admin     http://%s/readyz\n  store     %s, with up to %s of carts in memory\n",
+	fmt.Fprintf(w, "cartd %s\n  API       %s%s   (reference: /openapi.yaml)\n  admin     http://%s/readyz\n"+
+		"  store     %s, with up to %s of carts in memory\n",
 		version(), c.public.scheme(), n.Addr(), n.AdminAddr(), n.StoredIn(), c.memory)
 	if c.shop.Sample != nil {
 		fmt.Fprintf(w, "  shop      built-in sample, for SKUs that start with %s\n", sampleshop.Prefix)

@@ -36,7 +36,9 @@ const readOnly, readWrite ledgerAccess = false, true
 
 // ledgerCommand adds the store flags to cmd, and makes it run work on the ledger that serve would use with the same
 // settings.
-func ledgerCommand(environ []string, access ledgerAccess, work func(*cobra.Command, *sqlledger.Ledger, []string) error, cmd *cobra.Command) *cobra.Command {
+func ledgerCommand(
+	environ []string, access ledgerAccess, work func(*cobra.Command, *sqlledger.Ledger, []string) error, cmd *cobra.Command,
+) *cobra.Command {
 	var p ledgerConfig
 	p.flags(cmd.Flags())
 	cmd.Flags().StringVar(&p.ledgerURL, ledgerURLFlag, "", "PostgreSQL database of the ledger, if it is separate from the carts")

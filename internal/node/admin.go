@@ -63,7 +63,8 @@ func (n *Node) adminHandler() http.Handler {
 	mux.HandleFunc("GET /debug/cluster/{start}", n.relayStatus)
 	mux.HandleFunc("DELETE /regions/{name}", n.serveForget)
 	mux.HandleFunc("PUT /audit", n.serveAudit)
-	mux.Handle("GET /metrics", promhttp.HandlerFor(n.metrics, promhttp.HandlerOpts{ErrorLog: slog.NewLogLogger(n.log.Handler(), slog.LevelError)}))
+	errorLog := slog.NewLogLogger(n.log.Handler(), slog.LevelError)
+	mux.Handle("GET /metrics", promhttp.HandlerFor(n.metrics, promhttp.HandlerOpts{ErrorLog: errorLog}))
 	mux.Handle("GET /debug/pprof/", pprofHandler())
 	return mux
 }

@@ -43,7 +43,8 @@ func (n *Node) watchDatabase(ctx context.Context, db *postgres.Store, c *Config)
 		}
 		saved, savedAt = *seen, time.Now()
 		if err := writeNote(c.DataDir, databaseFingerprintFile, seen); err != nil {
-			n.log.Warn("cannot save the database fingerprint; the next start may not detect an emptied database; check that --data-dir is writable and has free space", "error", err)
+			n.log.Warn("cannot save the database fingerprint; the next start may not detect an emptied database; "+
+				"check that --data-dir is writable and has free space", "error", err)
 		}
 	}
 	ticker := time.NewTicker(inspectEvery)
@@ -82,7 +83,8 @@ func (n *Node) savedDatabaseFingerprint() *postgres.Landmarks {
 		err = json.NewDecoder(bytes.NewReader(note)).Decode(&saved)
 	}
 	if err != nil {
-		n.log.Warn("cannot read the saved database fingerprint; accepting the current database; check that --database-url names the right one", "file", databaseFingerprintFile, "error", err)
+		n.log.Warn("cannot read the saved database fingerprint; accepting the current database; check that --database-url names the right one",
+			"file", databaseFingerprintFile, "error", err)
 		return nil
 	}
 	return saved

@@ -68,7 +68,11 @@ func newForwarder(region *gossip.Node, dev bool, log *slog.Logger) *forwarder {
 	f.streams = f.transport.Clone()
 	f.streams.Protocols = new(http.Protocols)
 	f.streams.Protocols.SetUnencryptedHTTP2(true) // the link is encrypted, but the transport does not know that
-	f.streams.HTTP2 = &http.HTTP2Config{MaxReceiveBufferPerStream: streamWindow, SendPingTimeout: streamPingAfter, PingTimeout: streamPingTimeout}
+	f.streams.HTTP2 = &http.HTTP2Config{
+		MaxReceiveBufferPerStream: streamWindow,
+		SendPingTimeout:           streamPingAfter,
+		PingTimeout:               streamPingTimeout,
+	}
 	return f
 }
 

@@ -94,7 +94,8 @@ func (m ledgerFingerprintStore) decode(note []byte, err error) (f sqlledger.Fing
 		err = json.Unmarshal(note, &f)
 	}
 	if err != nil {
-		m.log.Warn("cannot read a saved fingerprint of the ledger; ignoring it, so checkouts lost while all nodes were down may go unnoticed", "error", err)
+		m.log.Warn("cannot read a saved fingerprint of the ledger; ignoring it, so checkouts lost while all nodes were down may go unnoticed",
+			"error", err)
 		return sqlledger.Fingerprint{}
 	}
 	return f

@@ -94,7 +94,8 @@ func (n *Node) keepKeyInDatabase(ctx context.Context, db *postgres.Store) {
 	key, err := n.config.readOwnKey()
 	k.fileErr = err
 	if err != nil {
-		n.log.Warn("cannot read the customer key file; using the key in the database, if it has one; fix the file, but do not replace the key", "why", err)
+		n.log.Warn("cannot read the customer key file; using the key in the database, if it has one; fix the file, but do not replace the key",
+			"why", err)
 	}
 	k.filed = key != nil || err != nil || !n.config.usesDataDir()
 	if key != nil {
@@ -188,6 +189,7 @@ func (k *ownKey) writeFile() {
 	}
 	k.filed = true
 	if err := keyfile.WriteCustomerKey(keyfile.OwnCustomerKey(k.node.config.DataDir), k.key); err != nil {
-		k.node.log.Warn("cannot copy the customer key from the database to --data-dir; only an earlier release would need that copy", "error", err)
+		k.node.log.Warn("cannot copy the customer key from the database to --data-dir; only an earlier release would need that copy",
+			"error", err)
 	}
 }

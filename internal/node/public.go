@@ -82,7 +82,8 @@ func (c *Public) edgeOptions(log *slog.Logger) edge.Options {
 		Proxies: c.Guard.Proxies, ProxyProtocol: c.ProxyProtocol,
 	}
 	if files := fileutil.MaxOpen() / 4 * 3; files < o.Connections {
-		log.Warn("open-file limit is too low for --max-connections; capping client connections at three quarters of the limit; raise the limit or lower the flag", "connections", files)
+		log.Warn("open-file limit is too low for --max-connections; capping client connections at three quarters of the limit; "+
+			"raise the limit or lower the flag", "connections", files)
 		o.Connections = files
 	}
 	if c.Certificate != nil {

@@ -105,7 +105,8 @@ func (k *regionsNoteSaver) load(ctx context.Context) error {
 	}
 	var note regionsNote
 	if err := json.Unmarshal(encoded, &note); err != nil {
-		k.log.Warn("the saved state of remote regions is damaged; ignoring it; customers and checkouts may get 503 until another region is reached", "error", err)
+		k.log.Warn("the saved state of remote regions is damaged; ignoring it; "+
+			"customers and checkouts may get 503 until another region is reached", "error", err)
 	} else if note.Region == k.region {
 		k.core.Recall(note.Others)
 		k.core.RecallForgotten(note.Forgotten)

@@ -49,7 +49,9 @@ func (n *Node) prepareSales(ctx context.Context, o *cart.Options) {
 	if s.ledger != nil {
 		s.gate = gate{rule: &sameLedger, region: n.region, log: n.log}
 		s.identify(ctx)
-		s.auditor = ledgerAuditor{ledger: s.polled(), store: n.ledgerFingerprintStore(), gate: s.gate.check, lag: n.config.DatabaseLag, log: n.log}
+		s.auditor = ledgerAuditor{
+			ledger: s.polled(), store: n.ledgerFingerprintStore(), gate: s.gate.check, lag: n.config.DatabaseLag, log: n.log,
+		}
 		loadCtx, cancel := context.WithTimeout(ctx, startupQueryTimeout)
 		defer cancel()
 		s.auditor.load(loadCtx) // otherwise the first requests for unknown checkouts get 503
@@ -165,10 +167,13 @@ func (n *Node) checkoutStatus() *status.Checkout {
 		c.LedgerErr = cartErr.Err // report the cause, not the message for clients
 	}
 	report := &status.Checkout{
-		At: s.location, LastError: errorText(cmp.Or(s.openErr, c.LedgerErr)), Unopened: s.openErr != nil, NotSetUp: n.config.neverSetUp(c.LedgerErr),
+		At: s.location, LastError: errorText(cmp.Or(s.openErr, c.LedgerErr)),
+		Unopened: s.openErr != nil, NotSetUp: n.config.neverSetUp(c.LedgerErr),
 		Opened: c.Opened, Completed: c.Completed, Cancelled: c.Cancelled, Expired: c.Expired, Conflicts: c.Conflicts,
 		Unavailable: c.Unavailable, Abandoned: c.Abandoned, Uncleared: c.Uncleared, NeverCleared: c.NeverCleared,
-		Payments: status.Payments{Started: c.PaymentsStarted, Completed: c.PaymentsCompleted, Failed: c.PaymentsFailed, Blocked: c.PaymentPending},
+		Payments: status.Payments{
+			Started: c.PaymentsStarted, Completed: c.PaymentsCompleted, Failed: c.PaymentsFailed, Blocked: c.PaymentPending,
+		},
 	}
 	report.LedgerID, report.Refusal, report.Uncompared = s.gate.status()
 	report.Incomplete = s.auditor.loss()

@@ -106,7 +106,8 @@ func (n *Node) writeSpill() (path string, err error) {
 		return path, nil
 	}
 	err = errors.Join(errs...)
-	n.log.Error("cannot write unsaved writes to a spill file; they may be lost unless the database or peers receive them; check free space and permissions in --data-dir and TMPDIR", "error", err)
+	n.log.Error("cannot write unsaved writes to a spill file; they may be lost unless the database or peers receive them; "+
+		"check free space and permissions in --data-dir and TMPDIR", "error", err)
 	return "", err
 }
 
@@ -149,7 +150,8 @@ func (n *Node) adoptSpills() (rescan bool) {
 			switch {
 			case err != nil || !isNewSpill:
 			case !fileutil.IsOwn(info):
-				n.log.Warn("skipping a spill file that belongs to another user; its unsaved writes are not loaded; start a node as that user, or import the file with cartd restore", "file", path)
+				n.log.Warn("skipping a spill file that belongs to another user; its unsaved writes are not loaded; "+
+					"start a node as that user, or import the file with cartd restore", "file", path)
 			case !n.isOwnRegionSpill(name):
 				n.log.Warn("skipping a spill file of another region or cluster; use cartd restore to merge it into its store", "file", path)
 			case spill.IsPart(name) && time.Since(info.ModTime()) < partialFileTimeout:
@@ -198,7 +200,8 @@ func (n *Node) adoptSpillLocked(path string, dirRank int) {
 	}
 	n.log.Info("loaded unsaved writes from a spill file", "carts", len(f.carts), "file", f.path)
 	if failure != nil {
-		n.log.Error("cannot load all writes from a spill file; keeping the file; the next start tries again, or you can import it with cartd restore", "file", f.path, "error", failure)
+		n.log.Error("cannot load all writes from a spill file; keeping the file; "+
+			"the next start tries again, or you can import it with cartd restore", "file", f.path, "error", failure)
 		return
 	}
 	n.spills.files = append(n.spills.files, f)

@@ -81,7 +81,8 @@ func (n *Node) flush(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, n.config.Cluster.FlushTime)
 	defer cancel()
 	warning := time.AfterFunc(flushWarnAfter, func() {
-		n.log.Warn("delaying shutdown: unsaved writes have reached neither the database nor enough peers; do not kill the node, which keeps trying for --flush-time",
+		n.log.Warn("delaying shutdown: unsaved writes have reached neither the database nor enough peers; "+
+			"do not kill the node, which keeps trying for --flush-time",
 			"for", n.config.Cluster.FlushTime, "database", n.service.Stalled())
 	})
 	defer warning.Stop()
@@ -92,7 +93,8 @@ func (n *Node) flush(ctx context.Context) error {
 		return nil
 	case errors.Is(err, cart.ErrLeft):
 		n.handedOff = true
-		n.log.Warn("could not save all writes to the database; leaving them to the peers that hold them; keep those peers running until they have saved them", "database", n.service.Stalled())
+		n.log.Warn("could not save all writes to the database; leaving them to the peers that hold them; "+
+			"keep those peers running until they have saved them", "database", n.service.Stalled())
 		n.spills.clear()
 		return nil
 	}

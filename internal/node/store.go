@@ -18,7 +18,11 @@ func (n *Node) openStore(ctx context.Context) (err error) {
 	if c.DatabaseURL == "" {
 		n.storeLocation = c.DataDir
 		// Assign n.store only on success, because a nil pointer would make the interface non-nil.
-		s, err := sqlite.Open(ctx, c.DataDir, sqlite.Options{Logger: n.log, Replicated: c.Cluster.Keys != nil, JournalBytes: journalBytes(c.Memory)})
+		s, err := sqlite.Open(ctx, c.DataDir, sqlite.Options{
+			Logger:       n.log,
+			Replicated:   c.Cluster.Keys != nil,
+			JournalBytes: journalBytes(c.Memory),
+		})
 		if err == nil {
 			n.store = s
 		}

@@ -32,7 +32,8 @@ func (n *Node) ticketKeys() (gossip.Keyring, error) {
 			return saved, nil
 		}
 		if err := writeKey(path, fresh); err != nil {
-			n.log.Warn("cannot save the ticket key; event stream tickets will not survive a restart; check that --data-dir is writable and has free space", "error", err)
+			n.log.Warn("cannot save the ticket key; event stream tickets will not survive a restart; "+
+				"check that --data-dir is writable and has free space", "error", err)
 		}
 	}
 	return gossip.NewKeyring(fresh)

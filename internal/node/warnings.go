@@ -13,10 +13,12 @@ func (n *Node) warnAboutConfig() {
 		n.log.Warn("--dev: any caller can open any cart and set prices, without rate limits; do not expose this node")
 	}
 	if !c.Dev && slices.ContainsFunc(c.Customers.Providers, func(p TokenProvider) bool { return p.Secret != nil }) {
-		n.log.Warn("--jwt-secret-file: anyone who can read it can impersonate any customer; prefer public keys if your identity provider has them")
+		n.log.Warn("--jwt-secret-file: anyone who can read it can impersonate any customer; " +
+			"prefer public keys if your identity provider has them")
 	}
 	if c.KeepPrices && c.Shop.CatalogURL != "" {
-		n.log.Warn("--keep-prices: quotes and checkouts do not consult --catalog-url, so a line that was added while the shop was down stays without a price")
+		n.log.Warn("--keep-prices: " +
+			"quotes and checkouts do not consult --catalog-url, so a line that was added while the shop was down stays without a price")
 	}
 	if n.region == nil {
 		return
@@ -33,7 +35,8 @@ func (n *Node) warnAboutConfig() {
 	a, err := netip.ParseAddrPort(self.LinkAddr)
 	onLoopback := err == nil && a.Addr().IsLoopback()
 	if onLoopback && joinsOtherMachines(slices.Concat(c.Cluster.Join, c.Cluster.JoinWAN)) {
-		n.log.Warn("nodes on other machines cannot reach this node because it listens on a loopback address; check --bind, --gossip-listen, --link-listen, --wan-listen and --advertise-host",
+		n.log.Warn("nodes on other machines cannot reach this node because it listens on a loopback address; "+
+			"check --bind, --gossip-listen, --link-listen, --wan-listen and --advertise-host",
 			"gossip", self.GossipAddr, "link", self.LinkAddr)
 	}
 }

@@ -211,7 +211,8 @@ func attribute(s Shop) {
 	asGuest, erased, bobs, other := s.Buy(Fresh("")), s.Buy(Fresh("")), s.Buy(Fresh("bob")), s.Buy(Fresh(""))
 	s.Erase("", erased.Row.Cart)
 	s.Check(s.Ledger.Attribute(s.Context(), "ann", []rules.ID{asGuest.Row.Cart, erased.Row.Cart, bobs.Row.Cart}))
-	s.Equal("customers of the checkouts", []string{s.Get(asGuest).Customer, s.Get(bobs).Customer, s.Get(other).Customer}, []string{"ann", "bob", ""})
+	s.Equal("customers of the checkouts", []string{s.Get(asGuest).Customer, s.Get(bobs).Customer, s.Get(other).Customer},
+		[]string{"ann", "bob", ""})
 	s.WantAnonymous(erased)
 	s.Erase("ann")
 	s.WantAnonymous(asGuest)

@@ -161,16 +161,22 @@ func (s Shop) WantAnonymous(o Offer) {
 // recorded it, as opposed to skipping it.
 func (s Shop) Abandon(o Offer) bool {
 	s.Helper()
-	n, err := s.Ledger.Abandon(s.Context(), checkout.Search{Region: "eu", Through: o.Row.CreatedAt, Now: o.Sale.Now, Found: []checkout.AbandonedCart{{
+	found := []checkout.AbandonedCart{{
 		Cart: o.Row.Cart, Customer: o.Row.Customer, UpdatedAt: o.Row.CreatedAt, Body: fmt.Appendf(nil, `{"customer_id":%q}`, o.Row.Customer),
-	}}})
+	}}
+	n, err := s.Ledger.Abandon(s.Context(), checkout.Search{Region: "eu", Through: o.Row.CreatedAt, Now: o.Sale.Now, Found: found})
 	s.Check(err)
 	return n == 1
 }
 
 func (s Shop) survey(o Offer) checkout.Findings {
 	s.Helper()
-	f, err := s.Ledger.Survey(s.Context(), checkout.Inquiry{Key: o.Key, Keys: o.Sale.Keys, Carts: []rules.ID{o.Row.Cart}, Now: o.Row.CreatedAt})
+	f, err := s.Ledger.Survey(s.Context(), checkout.Inquiry{
+		Key:   o.Key,
+		Keys:  o.Sale.Keys,
+		Carts: []rules.ID{o.Row.Cart},
+		Now:   o.Row.CreatedAt,
+	})
 	s.Check(err)
 	return f
 }

@@ -61,7 +61,8 @@ func (w *watched) access() access {
 func (w *watched) warnOfDenied(tables, role string) {
 	if tables != "" && tables != w.denied {
 		grant := fmt.Sprintf("GRANT %s ON %s TO %s", strings.Join(w.access().privileges, ", "), tables, role)
-		w.opts.Logger.Warn("this role may not use some of the ledger's tables; continuing as if they were missing; run the statement as their owner", "statement", grant)
+		w.opts.Logger.Warn("this role may not use some of the ledger's tables; continuing as if they were missing; "+
+			"run the statement as their owner", "statement", grant)
 	}
 	w.denied = tables
 }

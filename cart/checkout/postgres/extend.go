@@ -32,7 +32,8 @@ func (w *watched) extend(ctx context.Context) {
 	result := w.apply(extending, additions.Quick)
 	firstFailure := result.Essential != nil && !w.warnedOfTables
 	if firstFailure && ctx.Err() == nil {
-		w.opts.Logger.Warn("cannot add tables to the ledger; sales continue, but some payment features are unavailable; fix the cause in the error", "error", result.Essential)
+		w.opts.Logger.Warn("cannot add tables to the ledger; sales continue, but some payment features are unavailable; "+
+			"fix the cause in the error", "error", result.Essential)
 	}
 	w.warnedOfTables = result.Essential != nil
 	if result.Err() != nil && !errors.Is(result.Essential, additions.ErrNotPermitted) {
@@ -77,7 +78,8 @@ func (w *watched) keepIndexed(ctx context.Context) {
 		switch {
 		case err == nil || ctx.Err() != nil:
 		case errors.Is(err, additions.ErrNotPermitted) || wait > longestWait:
-			w.opts.Logger.Warn("the ledger's schema is incomplete; lists of checkouts and webhooks may be slower; fix the cause in the error", "error", err)
+			w.opts.Logger.Warn("the ledger's schema is incomplete; lists of checkouts and webhooks may be slower; fix the cause in the error",
+				"error", err)
 			wait = extendEvery
 		default:
 			w.unindexed.Store(true)

@@ -36,7 +36,8 @@ func (w *watched) reportsTimeline(ctx context.Context, version string) (bool, er
 	}
 	err := w.queryRow(ctx, "SELECT "+incarnation, nil)
 	if unsupported(err) {
-		w.opts.Logger.Warn("cannot read the ledger database's timeline; checkout will not pause after a failover, so use a synchronous standby to avoid selling items twice", "error", err)
+		w.opts.Logger.Warn("cannot read the ledger database's timeline; "+
+			"checkout will not pause after a failover, so use a synchronous standby to avoid selling items twice", "error", err)
 		return false, nil
 	}
 	return true, err
@@ -82,7 +83,8 @@ func (w *watched) identify(ctx context.Context) (s server, unsettled bool, err e
 		err = w.queryRow(ctx, "SELECT "+facts+" FROM cartd_ledger", &s.id, &s.missing, &s.serializable)
 		return s, false, err
 	}
-	const note = "UPDATE cartd_ledger SET timeline = " + timeline + ", promoted_at = CASE WHEN timeline IS NOT NULL THEN now() END WHERE " + unnoted
+	const note = "UPDATE cartd_ledger SET timeline = " + timeline +
+		", promoted_at = CASE WHEN timeline IS NOT NULL THEN now() END WHERE " + unnoted
 	s = server{db: w.db, expression: incarnation}
 	for {
 		var timelineChanged bool

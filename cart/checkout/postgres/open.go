@@ -18,7 +18,8 @@ import (
 )
 
 // ErrNotMigrated means that the database user lacks the privileges to create or use the ledger's tables.
-var ErrNotMigrated = errors.New("the database user cannot create or use the ledger tables; run cartd migrate as a user who can, and grant the privileges")
+var ErrNotMigrated = errors.New("the database user cannot create or use the ledger tables; " +
+	"run cartd migrate as a user who can, and grant the privileges")
 
 const minStatementTimeout = 2 * time.Second
 

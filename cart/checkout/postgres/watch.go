@@ -143,7 +143,8 @@ func (w *watched) publish(s server, err error) {
 	sameFailure := err != nil && before != nil && w.needsOperator(err) == w.needsOperator(before)
 	switch {
 	case err != nil && !sameFailure:
-		w.opts.Logger.Warn("ledger unavailable; checkout requests fail until it recovers; bring its database back or promote its standby, and the node reconnects by itself", "error", err)
+		w.opts.Logger.Warn("ledger unavailable; checkout requests fail until it recovers; "+
+			"bring its database back or promote its standby, and the node reconnects by itself", "error", err)
 	case err == nil && before != nil:
 		w.opts.Logger.Info("ledger available again", "ledger", s.id)
 	}
@@ -173,7 +174,8 @@ func (w *watched) check(ctx context.Context) (s server, err error) {
 }
 
 // restoreID assigns a new id to a ledger whose tables were truncated.
-const restoreID = "INSERT INTO cartd_ledger (id) SELECT replace(gen_random_uuid()::TEXT, '-', '') WHERE NOT EXISTS (SELECT 1 FROM cartd_ledger)"
+const restoreID = "INSERT INTO cartd_ledger (id) SELECT replace(gen_random_uuid()::TEXT, '-', '') " +
+	"WHERE NOT EXISTS (SELECT 1 FROM cartd_ledger)"
 
 // setUp migrates the schema and detects whether the server reports its timeline.
 func (w *watched) setUp(ctx context.Context) error {

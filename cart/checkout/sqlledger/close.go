@@ -41,7 +41,9 @@ func (l *Ledger) Sell(ctx context.Context, s checkout.Sale) (checkout.Head, chec
 // compete calls try, which runs a transaction that fails with ErrDuplicate if an entry or a sale number is sold or
 // reserved. In that case compete returns the competing sale or a [checkout.PaymentPendingError]. If the obstacle is
 // gone, because an attempt failed or a sale was purged meanwhile, it tries again.
-func (l *Ledger) compete(ctx context.Context, s checkout.Sale, try func(checkout.Sale) (checkout.Row, error)) (checkout.Head, checkout.ID, error) {
+func (l *Ledger) compete(
+	ctx context.Context, s checkout.Sale, try func(checkout.Sale) (checkout.Row, error),
+) (checkout.Head, checkout.ID, error) {
 	const maxTries = 8 // only a damaged ledger keeps rejecting a sale without a cause
 	for range maxTries {
 		row, err := try(s)
@@ -60,7 +62,10 @@ func (l *Ledger) compete(ctx context.Context, s checkout.Sale, try func(checkout
 			return row.Head, rival, nil
 		}
 		if len(holder.Rows) > 0 && !row.Pending(s.Now) {
-			return row.Head, checkout.ID{}, &checkout.PaymentPendingError{Checkout: asID(holder.Rows[0][0]), Attempt: int(as[int64](holder.Rows[0][1]))}
+			return row.Head, checkout.ID{}, &checkout.PaymentPendingError{
+				Checkout: asID(holder.Rows[0][0]),
+				Attempt:  int(as[int64](holder.Rows[0][1])),
+			}
 		}
 	}
 	return checkout.Head{}, checkout.ID{}, ErrDuplicate

@@ -37,7 +37,8 @@ func (t *Transaction) addErasure(carts [][]byte, policy unsoldPolicy) {
 		"UPDATE cartd_ledger_offers SET personal = NULL WHERE personal IS NOT NULL AND id IN ("+erasedIDs+")",
 		// The digest is a hash of personal data too.
 		"UPDATE cartd_ledger_checkouts SET customer = NULL, digest = NULL WHERE (customer IS NOT NULL OR digest IS NOT NULL) AND "+ofErased,
-		"UPDATE cartd_ledger_checkouts SET customer = NULL, digest = NULL WHERE (customer IS NOT NULL OR digest IS NOT NULL) AND id IN ("+erasedAmong+")",
+		"UPDATE cartd_ledger_checkouts SET customer = NULL, digest = NULL "+
+			"WHERE (customer IS NOT NULL OR digest IS NOT NULL) AND id IN ("+erasedAmong+")",
 		"UPDATE cartd_ledger_offers SET personal = NULL WHERE personal IS NOT NULL AND id IN ("+erasedAmong+")")
 }
 
@@ -51,7 +52,8 @@ func (l *Ledger) Erase(ctx context.Context, customer string, carts []rules.ID, n
 		return l.erase(ctx, carts, now, keepUnsold)
 	}
 	customerCarts, err := l.run(ctx, Args{"customer": customer},
-		"SELECT cart FROM cartd_ledger_checkouts WHERE customer = @customer UNION SELECT cart FROM cartd_ledger_outbox WHERE customer = @customer")
+		"SELECT cart FROM cartd_ledger_checkouts WHERE customer = @customer "+
+			"UNION SELECT cart FROM cartd_ledger_outbox WHERE customer = @customer")
 	if err != nil {
 		return err
 	}

@@ -35,7 +35,8 @@ func (l *Ledger) EraseAbandoned(ctx context.Context, cart rules.ID) (bool, error
 	if l.notCreated() {
 		return false, nil
 	}
-	rows, err := l.run(ctx, Args{"cart": cart[:]}, "DELETE FROM cartd_ledger_outbox WHERE cart = @cart AND body IS NOT NULL AND customer IS NULL RETURNING cart")
+	rows, err := l.run(ctx, Args{"cart": cart[:]},
+		"DELETE FROM cartd_ledger_outbox WHERE cart = @cart AND body IS NOT NULL AND customer IS NULL RETURNING cart")
 	return len(rows) > 0, err
 }
 

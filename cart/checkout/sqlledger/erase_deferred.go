@@ -25,8 +25,9 @@ const (
 
 	// These conditions are about a row of cartd_ledger_checkouts.
 	isBeingPaid   = "state IN ('open', 'expired') AND expires_at >= @lapsed AND " + hasUnfailedAttempt
-	isUndelivered = "(SELECT count(*) FROM cartd_ledger_outbox WHERE subject = cartd_ledger_checkouts.id AND type = '" + string(Completed) + "') > 0"
-	wasJustSold   = "completed_at > @grace AND cart IN (" + deferredAmong + ")"
+	isUndelivered = "(SELECT count(*) FROM cartd_ledger_outbox WHERE subject = cartd_ledger_checkouts.id " +
+		"AND type = '" + string(Completed) + "') > 0"
+	wasJustSold = "completed_at > @grace AND cart IN (" + deferredAmong + ")"
 
 	// neededAmong yields the guest carts among @carts that have a checkout whose personal data the shop still needs.
 	neededAmong = "SELECT cart FROM cartd_ledger_checkouts WHERE cart IN @carts AND customer IS NULL AND (" +

@@ -80,7 +80,8 @@ func asEvent(r []any) Event {
 		subject: asID(r[0]), Type: EventType(as[string](r[1])), At: asTime(r[2]), Cart: asID(r[3]),
 		Progress: Progress{Tries: int(as[int64](r[4])), Failure: as[string](r[5]), Due: asTime(r[6])},
 	}
-	e.ID = strings.Replace(string(e.Type), ".", "_", 1) + "_" + e.subject.String() // no dots, because they separate the fields of a signed message
+	// No dots, because they separate the fields of a signed message.
+	e.ID = strings.Replace(string(e.Type), ".", "_", 1) + "_" + e.subject.String()
 	return e
 }
 

@@ -211,17 +211,20 @@ func (t *Transaction) addMergedMark(checkouts []checkout.Opening) {
 func (t *Transaction) addJoinedSale(s checkout.Sale) (rivals *Statement) {
 	const ofCart = " FROM cartd_ledger_turns WHERE cart = @cart"
 	for _, turn := range s.Turns {
-		t.add(turnArgs(s, turn), insertTurn+"SELECT @cart, CASE WHEN EXISTS (SELECT 1"+ofCart+" AND turn = @turn) THEN (SELECT max(turn) + 1"+ofCart+
-			") ELSE @turn END, @id, @now WHERE NOT EXISTS (SELECT 1"+ofCart+" AND checkout = @id) ON CONFLICT DO NOTHING")
+		t.add(turnArgs(s, turn),
+			insertTurn+"SELECT @cart, CASE WHEN EXISTS (SELECT 1"+ofCart+" AND turn = @turn) THEN (SELECT max(turn) + 1"+ofCart+
+				") ELSE @turn END, @id, @now WHERE NOT EXISTS (SELECT 1"+ofCart+" AND checkout = @id) ON CONFLICT DO NOTHING")
 	}
 	t.addEntries(s, "WHERE TRUE", " ON CONFLICT DO NOTHING")
-	return t.add(Args{"id": s.ID[:], "entries": list(s.Keys)}, "SELECT checkout FROM cartd_ledger_sold WHERE entry IN @entries AND checkout <> @id LIMIT 1")
+	return t.add(Args{"id": s.ID[:], "entries": list(s.Keys)},
+		"SELECT checkout FROM cartd_ledger_sold WHERE entry IN @entries AND checkout <> @id LIMIT 1")
 }
 
 // addState adds the statements that insert a checkout or advance its state. The returned statement yields a row if they
 // did.
 func (j *join) addState(t *Transaction, c checkout.Opening, args Args) (changed *Statement) {
-	const wanted = "WHERE @state = 'completed' OR @customer = '' OR NOT EXISTS (" + selectErased + ") OR " + hasReservation // the same rule as in addErasure
+	// The same rule as in addErasure.
+	const wanted = "WHERE @state = 'completed' OR @customer = '' OR NOT EXISTS (" + selectErased + ") OR " + hasReservation
 	rank := func(state string) string {
 		return "CASE " + state + " WHEN 'open' THEN 0 WHEN 'expired' THEN 1 WHEN 'cancelled' THEN 2 ELSE 3 END"
 	}

@@ -40,7 +40,11 @@ var otherCopies = []tableCopy{
 		insertUncleared + "FROM cartd_ledger_checkouts WHERE id = @id AND state = 'completed' ON CONFLICT DO NOTHING",
 	},
 	{
-		table{"(SELECT * FROM cartd_ledger_searches WHERE region NOT LIKE '" + markPrefix + "%') AS searches", []string{"region"}, "region, through"},
+		table{
+			"(SELECT * FROM cartd_ledger_searches WHERE region NOT LIKE '" + markPrefix + "%') AS searches",
+			[]string{"region"},
+			"region, through",
+		},
 		func(r []any) Args { return Args{"region": r[0], "through": r[1]} },
 		advanceSearch,
 	},

@@ -56,7 +56,8 @@ func (l *Ledger) Expire(ctx context.Context, now time.Time, limit int) (int, err
 	t.add(args, lockCheckouts)
 	// A checkout may have been closed or extended since it was read.
 	l.addEvent(&t, args, Expired, "id IN @payable AND "+isOverdue)
-	expired := t.add(args, "UPDATE cartd_ledger_checkouts SET state = 'expired', digest = NULL WHERE id IN @ids AND "+isOverdue+" RETURNING id")
+	expired := t.add(args,
+		"UPDATE cartd_ledger_checkouts SET state = 'expired', digest = NULL WHERE id IN @ids AND "+isOverdue+" RETURNING id")
 	if err := l.db.Run(ctx, t); err != nil {
 		return 0, err
 	}

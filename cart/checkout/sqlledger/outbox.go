@@ -19,7 +19,8 @@ const (
 // Events refer to their checkouts instead of copying them, so an erasure has no copies to find.
 func (l *Ledger) addEvent(t *Transaction, args Args, kind EventType, which string) {
 	if l.webhooks {
-		t.add(args, insertEvent+"SELECT id, '"+string(kind)+"', cart, @now, @now FROM cartd_ledger_checkouts WHERE "+which+" ON CONFLICT DO NOTHING")
+		t.add(args,
+			insertEvent+"SELECT id, '"+string(kind)+"', cart, @now, @now FROM cartd_ledger_checkouts WHERE "+which+" ON CONFLICT DO NOTHING")
 	}
 }
 
@@ -97,7 +98,8 @@ func (l *Ledger) Settle(ctx context.Context, outcomes []Outcome) error {
 		}
 		args["lease"], args["due"], args["tries"] = millis(o.Lease), millis(o.Due), int64(o.Tries)
 		args["failure"] = strings.Map(printable, o.Failure)
-		t.add(args, "UPDATE cartd_ledger_outbox SET due_at = nullif(@due, 0), tries = @tries, failure = @failure"+thisEvent+" AND due_at = @lease")
+		t.add(args,
+			"UPDATE cartd_ledger_outbox SET due_at = nullif(@due, 0), tries = @tries, failure = @failure"+thisEvent+" AND due_at = @lease")
 	}
 	return l.db.Run(ctx, t)
 }

@@ -19,7 +19,8 @@ const (
 		coalesce((SELECT state FROM cartd_ledger_checkouts WHERE id = cartd_ledger_reservations.checkout), '') IN ('open', 'expired')`
 
 	// holders yields the checkouts other than @id that have reserved any of @claims.
-	holders = `(SELECT (SELECT checkout FROM cartd_ledger_reservations WHERE claim = value AND checkout <> @id AND ` + binding + ` LIMIT 1) AS holder
+	holders = `(SELECT (SELECT checkout FROM cartd_ledger_reservations WHERE claim = value AND checkout <> @id AND ` +
+		binding + ` LIMIT 1) AS holder
 		FROM @claims) AS holders WHERE holder IS NOT NULL`
 	selectHolder = "SELECT holder, (SELECT started FROM cartd_ledger_payments WHERE checkout = holder) FROM " + holders + " LIMIT 1"
 )

@@ -144,7 +144,9 @@ func (r *Retained) add(d *decision) {
 	for r.bytes += d.size(); r.bytes > maxRetained; r.dropOldestLocked() {
 		if time.Since(r.warned) > time.Minute {
 			r.warned = time.Now()
-			r.log.Warn("ledger failover buffer full; dropping sales younger than --database-lag from memory; they are saved, but a failover may lose them unless the standby is synchronous", "retained_for", time.Since(r.decisions[0].since).String())
+			r.log.Warn("ledger failover buffer full; dropping sales younger than --database-lag from memory; "+
+				"they are saved, but a failover may lose them unless the standby is synchronous",
+				"retained_for", time.Since(r.decisions[0].since).String())
 		}
 	}
 }
@@ -300,10 +302,12 @@ func (l *Ledger) lookUp(ctx context.Context, decisions []decision) (stored, erro
 
 func (r *Retained) report(j *Joined) {
 	if j.Checkouts > 0 {
-		r.log.Warn("the ledger had lost sales or cancellations; reinserted them; give the ledger a synchronous standby to prevent such losses in a failover", "checkouts", j.Checkouts)
+		r.log.Warn("the ledger had lost sales or cancellations; reinserted them; "+
+			"give the ledger a synchronous standby to prevent such losses in a failover", "checkouts", j.Checkouts)
 	}
 	for _, id := range j.SoldTwice {
-		r.log.Error("items were sold twice while the ledger was missing this sale; both checkouts stay completed, so review the orders and refund one", "checkout", id.String())
+		r.log.Error("items were sold twice while the ledger was missing this sale; "+
+			"both checkouts stay completed, so review the orders and refund one", "checkout", id.String())
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -68,7 +68,8 @@ func millis(t time.Time) int64 {
 }
 
 const (
-	rowColumns = "id, cart, customer, state, order_id, created_at, expires_at, completed_at, (SELECT goods" + itsOffer + "), (SELECT personal" + itsOffer + "), " +
+	rowColumns = "id, cart, customer, state, order_id, created_at, expires_at, completed_at, " +
+		"(SELECT goods" + itsOffer + "), (SELECT personal" + itsOffer + "), " +
 		itsAttempts + ", " + itsEarlierAttempts
 	itsAttempts = "(SELECT " + packedAttempts + " FROM cartd_ledger_payments WHERE cartd_ledger_payments.checkout = cartd_ledger_checkouts.id)"
 	itsOffer    = " FROM cartd_ledger_offers WHERE cartd_ledger_offers.id = cartd_ledger_checkouts.id"

@@ -82,7 +82,9 @@ type erasure struct {
 
 // mayHaveReturned reports whether the customer may have used the next generation after an earlier erasure. Checking
 // this keeps a retried erasure from using up a generation.
-func (m *Manager) mayHaveReturned(ctx context.Context, key *rules.CustomerKey, customer string, next int, erasures []erasure, used UsedElsewhere) (bool, error) {
+func (m *Manager) mayHaveReturned(
+	ctx context.Context, key *rules.CustomerKey, customer string, next int, erasures []erasure, used UsedElsewhere,
+) (bool, error) {
 	var candidates []rules.ID
 	for i, id := range cartIDs(key, customer, next) {
 		if erasures[i].repeated {
@@ -108,7 +110,9 @@ func (m *Manager) mayHaveReturned(ctx context.Context, key *rules.CustomerKey, c
 // eraseGeneration erases one generation of a customer's carts, and returns an outcome for each currency. A partitioned
 // region may have a cart in any of them, so it leaves a marker or, if some nodes would ignore that, a tombstone in
 // every currency.
-func (m *Manager) eraseGeneration(ctx context.Context, key *rules.CustomerKey, customer string, generation int, want store.Durability) ([]erasure, error) {
+func (m *Manager) eraseGeneration(
+	ctx context.Context, key *rules.CustomerKey, customer string, generation int, want store.Durability,
+) ([]erasure, error) {
 	ids, limit := cartIDs(key, customer, generation), sched.FanOut
 	if want.Regions() != 0 { // each erasure waits for a round trip between regions
 		limit = len(ids)
@@ -128,7 +132,9 @@ func (m *Manager) eraseGeneration(ctx context.Context, key *rules.CustomerKey, c
 }
 
 // eraseWithMarker writes a marker, and erases those of the carts that exist, up to limit at a time.
-func (m *Manager) eraseWithMarker(ctx context.Context, customer string, markerID rules.ID, ids []rules.ID, limit int, want store.Durability) ([]erasure, error) {
+func (m *Manager) eraseWithMarker(
+	ctx context.Context, customer string, markerID rules.ID, ids []rules.ID, limit int, want store.Durability,
+) ([]erasure, error) {
 	// Once the marker exists, any node may erase a cart as a stray. Its guest carts must still become as durable as wanted.
 	guests := make(map[rules.ID][]rules.ID)
 	if want != store.Default {

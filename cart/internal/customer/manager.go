@@ -106,8 +106,14 @@ func New(o Options) *Manager { return &Manager{o: o} }
 var ErrErased = &rules.Error{Reason: rules.CustomerErased, Detail: "the cart was erased with its customer"}
 
 var (
-	errNoKey          = &rules.Error{Reason: rules.CustomersUnavailable, Detail: "this node has no customer key, so it serves only guests; an operator must give it a valid --customer-key-file"}
-	errUpgradePending = &rules.Error{Reason: rules.UpgradePending, Detail: "some nodes do not support customers yet; nothing was changed, so retry after the upgrade"}
+	errNoKey = &rules.Error{
+		Reason: rules.CustomersUnavailable,
+		Detail: "this node has no customer key, so it serves only guests; an operator must give it a valid --customer-key-file",
+	}
+	errUpgradePending = &rules.Error{
+		Reason: rules.UpgradePending,
+		Detail: "some nodes do not support customers yet; nothing was changed, so retry after the upgrade",
+	}
 )
 
 // Key returns the key for deriving cart ids, or the reason that this node serves no customers.
@@ -117,8 +123,12 @@ func (m *Manager) Key() (*rules.CustomerKey, error) {
 	}
 	switch key, err := m.o.Key(); {
 	case err != nil:
-		return nil, &rules.Error{Reason: rules.CustomersUnavailable, Detail: "this node's key for customer carts is missing, invalid or not yet agreed with the other nodes; " +
-			"if this persists, an operator must check --customer-key-file", Err: err}
+		return nil, &rules.Error{
+			Reason: rules.CustomersUnavailable,
+			Detail: "this node's key for customer carts is missing, invalid or not yet agreed with the other nodes; " +
+				"if this persists, an operator must check --customer-key-file",
+			Err: err,
+		}
 	case key == nil:
 		return nil, errNoKey
 	default:

@@ -117,11 +117,19 @@ func (m *Manager) markMerged(ctx context.Context, guest, into rules.ID, want sto
 	if err == nil || errors.Is(err, rules.ErrNotFound) { // the guest cart was erased meanwhile
 		return nil
 	}
-	return &rules.Error{Reason: rules.NotDurable, Detail: "the carts are merged, but the guest cart is not closed yet; retry the request", Err: err}
+	return &rules.Error{
+		Reason: rules.NotDurable,
+		Detail: "the carts are merged, but the guest cart is not closed yet; retry the request",
+		Err:    err,
+	}
 }
 
 // MergedError returns the error for a request to a merged guest cart. Pass the zero id if the caller may not learn
 // which cart it was merged into.
 func MergedError(into rules.ID) error {
-	return &rules.Error{Reason: rules.Merged, Detail: "the cart was merged into a customer's cart; use the customer's cart instead", MergedInto: into}
+	return &rules.Error{
+		Reason:     rules.Merged,
+		Detail:     "the cart was merged into a customer's cart; use the customer's cart instead",
+		MergedInto: into,
+	}
 }

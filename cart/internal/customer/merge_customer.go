@@ -20,7 +20,11 @@ func (m *Manager) MergeSources(ctx context.Context, from, into string) (sources 
 	case !m.o.AllKnow(rules.WireSelling):
 		return nil, rules.ErrSellingPending
 	case from == into:
-		return nil, &rules.Error{Reason: rules.Invalid, Pointer: "/from_customer_id", Detail: "a customer's carts cannot be merged into themselves"}
+		return nil, &rules.Error{
+			Reason:  rules.Invalid,
+			Pointer: "/from_customer_id",
+			Detail:  "a customer's carts cannot be merged into themselves",
+		}
 	}
 	carts, err := m.currentCarts(ctx, key, from)
 	now := m.o.Clock.Moment()

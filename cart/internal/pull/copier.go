@@ -108,7 +108,9 @@ type copiedRange struct {
 }
 
 // copyRange copies the carts that q lists. local is as for [Puller.Compare]. took is a measure for the size of q.
-func (c *copier) copyRange(ctx context.Context, q versionsRequest, local []store.StoredVersion) (_ copiedRange, took time.Duration, _ error) {
+func (c *copier) copyRange(
+	ctx context.Context, q versionsRequest, local []store.StoredVersion,
+) (_ copiedRange, took time.Duration, _ error) {
 	response, took, err := c.query(ctx, q)
 	if err != nil {
 		return copiedRange{}, 0, err

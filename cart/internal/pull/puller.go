@@ -149,7 +149,9 @@ type Comparison struct {
 // It may stop sooner; the result says where. It uses no bookmark and does not retry, and it works on any node.
 //
 // If local is not nil, it has the versions of all local carts in the range, which saves reading them again.
-func (p *Puller) Compare(ctx context.Context, region string, after, last rules.ID, limit int, local []store.StoredVersion) (Comparison, error) {
+func (p *Puller) Compare(
+	ctx context.Context, region string, after, last rules.ID, limit int, local []store.StoredVersion,
+) (Comparison, error) {
 	if _, reachable := p.o.Regions.Losses(region); !reachable {
 		return Comparison{}, ErrUnreachable
 	}

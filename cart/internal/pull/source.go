@@ -302,7 +302,8 @@ func (s *source) record(err error) {
 		s.failingSince = s.now()
 	case !s.outageLogged && s.now()-s.failingSince >= outageTime:
 		s.outageLogged = true
-		s.o.Logger.Warn("cannot pull changes from another region; the node retries by itself; if this persists, check the databases of both regions",
+		s.o.Logger.Warn("cannot pull changes from another region; the node retries by itself; "+
+			"if this persists, check the databases of both regions",
 			"region", s.region, "error", err)
 	}
 	s.mu.Lock()

@@ -62,7 +62,8 @@ func (c claim) compare(rival claim) int {
 func (c claim) checkAgainst(rival claim) error {
 	switch {
 	case c.stage == used && rival.stage == used:
-		return fmt.Errorf("two different customer keys have both created carts: %s on this node, %s at %s", c.fingerprint, rival.fingerprint, rival.holder)
+		return fmt.Errorf("two different customer keys have both created carts: %s on this node, %s at %s",
+			c.fingerprint, rival.fingerprint, rival.holder)
 	case c.compare(rival) < 0:
 		return fmt.Errorf("this node's customer key %s differs from the key in use: %s at %s", c.fingerprint, rival.fingerprint, rival.holder)
 	}

@@ -9,8 +9,9 @@ import (
 )
 
 var (
-	mConnections        = prometheus.NewDesc("cartd_http_connections", "Open client connections.", nil, nil)
-	mUnread             = prometheus.NewDesc("cartd_http_unread_bytes", "Memory held by requests and responses that are waiting for slow clients.", nil, nil)
+	mConnections = prometheus.NewDesc("cartd_http_connections", "Open client connections.", nil, nil)
+	mUnread      = prometheus.NewDesc("cartd_http_unread_bytes",
+		"Memory held by requests and responses that are waiting for slow clients.", nil, nil)
 	mConnectionsDropped = prometheus.NewDesc("cartd_http_connections_dropped_total",
 		"Client connections closed to admit a new one, for being too slow, or for holding too much memory, by reason.", []string{"reason"}, nil)
 )

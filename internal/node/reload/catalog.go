@@ -157,7 +157,8 @@ func (f *catalogFile) apply(report *catalog.Report) error {
 	if before := f.current.Load(); before != nil && 2*report.Products < before.Products() {
 		shrunk := fmt.Sprintf("%s: the file has %d products, less than half of the previous %d", report.File, report.Products, before.Products())
 		if !f.ShrinkOK {
-			return rejectedChangeError{errors.New(shrunk + "; upload the whole file or, if this is intended, restart the node or run it with --products-shrink-ok")}
+			return rejectedChangeError{errors.New(shrunk + "; upload the whole file or, if this is intended, " +
+				"restart the node or run it with --products-shrink-ok")}
 		}
 		warnings = append(warnings, shrunk)
 	}

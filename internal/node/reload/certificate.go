@@ -60,7 +60,8 @@ func (c *Certificate) Watch(log *slog.Logger) *Watch {
 	warn := func() {
 		why := c.validityProblem(time.Now())
 		if why != "" && why != last {
-			log.Warn("TLS certificate is expired or not yet valid; clients that verify it cannot connect; replace the file, or correct this machine's clock", "file", c.chain.String(), "why", why)
+			log.Warn("TLS certificate is expired or not yet valid; clients that verify it cannot connect; "+
+				"replace the file, or correct this machine's clock", "file", c.chain.String(), "why", why)
 		}
 		last = why
 	}
@@ -80,7 +81,8 @@ func (c *Certificate) validityProblem(now time.Time) string {
 		case now.After(cert.NotAfter):
 			return fmt.Sprintf("%s expired at %s: renew it", keyfile.Subject(cert), cert.NotAfter.Format(time.RFC3339))
 		case now.Before(cert.NotBefore):
-			return fmt.Sprintf("%s is not yet valid (it starts at %s): check this machine's clock", keyfile.Subject(cert), cert.NotBefore.Format(time.RFC3339))
+			return fmt.Sprintf("%s is not yet valid (it starts at %s): check this machine's clock",
+				keyfile.Subject(cert), cert.NotBefore.Format(time.RFC3339))
 		}
 	}
 	return ""

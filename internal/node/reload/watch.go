@@ -51,7 +51,8 @@ func (w *Watch) Run(ctx context.Context) {
 	}
 	exposed := err == nil && w.secret && fileutil.OthersMayRead(info)
 	if exposed {
-		w.log.Warn("every user of this machine can read this key file; restrict its permissions", "file", w.file, "mode", info.Mode().Perm().String())
+		w.log.Warn("every user of this machine can read this key file; restrict its permissions",
+			"file", w.file, "mode", info.Mode().Perm().String())
 	}
 	hangup := make(chan os.Signal, 1)
 	signal.Notify(hangup, syscall.SIGHUP)
@@ -88,9 +89,11 @@ func (w *Watch) Reload() {
 	if message != "" && message != w.status.LastError {
 		w.status.Failures++
 		if w.status.PartlyTaken {
-			w.log.Error("reload found errors; using only the valid entries of the file; fix the file, and the node reloads it by itself", "file", w.file, "error", message)
+			w.log.Error("reload found errors; using only the valid entries of the file; fix the file, and the node reloads it by itself",
+				"file", w.file, "error", message)
 		} else {
-			w.log.Error("reload failed; keeping the previous contents; fix the file or its permissions before the next restart, and the node reloads it by itself", "file", w.file, "error", message)
+			w.log.Error("reload failed; keeping the previous contents; "+
+				"fix the file or its permissions before the next restart, and the node reloads it by itself", "file", w.file, "error", message)
 		}
 	}
 	w.status.LastError, w.status.GoodAtStart = message, errors.As(err, new(rejectedChangeError))

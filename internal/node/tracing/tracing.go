@@ -23,7 +23,9 @@ const lossLogEvery = time.Minute
 // Start returns a tracer provider that exports spans to the collector at endpoint, with instance as the service
 // instance id. All other settings come from the OTEL_ variables. The function stop exports the remaining spans, and
 // gives up when its context is done.
-func Start(ctx context.Context, endpoint, instance string, log *slog.Logger) (_ trace.TracerProvider, stop func(context.Context) error, _ error) {
+func Start(
+	ctx context.Context, endpoint, instance string, log *slog.Logger,
+) (_ trace.TracerProvider, stop func(context.Context) error, _ error) {
 	u, err := url.Parse(endpoint)
 	if err != nil {
 		return nil, nil, err
@@ -40,12 +42,15 @@ func Start(ctx context.Context, endpoint, instance string, log *slog.Logger) (_ 
 	self, err := resource.New(ctx,
 		resource.WithTelemetrySDK(),
 		resource.WithHost(),
-		resource.WithAttributes(semconv.ServiceName("cartd"), semconv.ServiceVersion(program.ThisBuild().Short()), semconv.ServiceInstanceID(instance)),
+		resource.WithAttributes(semconv.ServiceName("cartd"), semconv.ServiceVersion(program.ThisBuild().Short()),
+			semconv.ServiceInstanceID(instance)),
 		resource.WithFromEnv())
 	if err != nil { // self still has the valid attributes
-		log.Warn("OpenTelemetry: ignoring some resource attributes; OTEL_RESOURCE_ATTRIBUTES must be comma-separated name=value pairs", "error", err)
+		log.Warn("OpenTelemetry: ignoring some resource attributes; OTEL_RESOURCE_ATTRIBUTES must be comma-separated name=value pairs",
+			"error", err)
 	}
-	provider := sdk.NewTracerProvider(sdk.WithBatcher(&lossLoggingExporter{SpanExporter: exporter, log: log}, validBatchOptions(log)), sdk.WithResource(self))
+	provider := sdk.NewTracerProvider(sdk.WithBatcher(&lossLoggingExporter{SpanExporter: exporter, log: log}, validBatchOptions(log)),
+		sdk.WithResource(self))
 	return provider, func(ctx context.Context) error {
 		uncanceled := context.WithoutCancel(ctx)
 		cancelAbort := context.AfterFunc(ctx, func() { _ = exporter.Shutdown(uncanceled) }) // aborts exports that are waiting for the collector
@@ -69,7 +74,8 @@ func (c *lossLoggingExporter) ExportSpans(ctx context.Context, spans []sdk.ReadO
 	}
 	c.lost += len(spans)
 	if now := time.Now(); now.Sub(c.loggedAt) >= lossLogEvery {
-		c.log.Warn("dropping traces: cannot export them to the collector; requests are not affected; check the collector and the OTEL_EXPORTER_OTLP_… settings", "spans", c.lost, "error", err)
+		c.log.Warn("dropping traces: cannot export them to the collector; requests are not affected; "+
+			"check the collector and the OTEL_EXPORTER_OTLP_… settings", "spans", c.lost, "error", err)
 		c.lost, c.loggedAt = 0, now
 	}
 	return nil

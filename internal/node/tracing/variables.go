@@ -33,7 +33,8 @@ func (c errorSink) Enabled(int) bool { return false }
 func (c errorSink) Info(int, string, ...any) {}
 
 func (c errorSink) Error(err error, what string, _ ...any) {
-	c.log.Warn("OpenTelemetry reported a problem; carts are unaffected, but check the tracing settings", "error", fmt.Errorf("%s: %w", what, err))
+	c.log.Warn("OpenTelemetry reported a problem; carts are unaffected, but check the tracing settings",
+		"error", fmt.Errorf("%s: %w", what, err))
 }
 
 func (c errorSink) WithValues(...any) logr.LogSink { return c }
