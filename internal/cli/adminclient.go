@@ -1,16 +1,22 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"cartd/internal/ops/status"
 )
@@ -79,4 +85,146 @@ func callAdmin(ctx context.Context, method, address, path string) (code int, bod
 	defer response.Body.Close()
 	body, err = io.ReadAll(io.LimitReader(response.Body, maxAdminResponse))
 	return response.StatusCode, body, err
+}
+
+const adminFlag = "admin"
+
+// adminConfig holds the flags of commands that query the nodes' admin listeners.
+type adminConfig struct {
+	addresses []string // host:port of each admin listener
+	json      bool     // print the raw responses
+}
+
+func (c *adminConfig) addressFlag(f *pflag.FlagSet) {
+	f.StringSliceVar(&c.addresses, adminFlag, []string{"127.0.0.1:8081"},
+		"--admin-listen addresses of the nodes to query, host:port; may be repeated; follows CARTD_ADMIN_LISTEN if not set")
+}
+
+// followAdminListen makes CARTD_ADMIN_LISTEN the default of --admin, so that a command with a node's settings queries
+// that node. It leaves an --admin without a default alone, because that flag is optional.
+func followAdminListen(flags *pflag.FlagSet, environ []string) error {
+	listen, _ := lookupEnv(environ, envPrefix+"ADMIN_LISTEN")
+	host, port, err := net.SplitHostPort(listen)
+	f := flags.Lookup(adminFlag)
+	usesDefault := f != nil && !f.Changed && f.DefValue != "[]"
+	hasPort := err == nil && port != "0"
+	if !usesDefault || !hasPort {
+		return nil
+	}
+	if !isHost(host) { // all addresses
+		host = "127.0.0.1"
+	}
+	return flags.Set(adminFlag, net.JoinHostPort(host, port))
+}
+
+func (c *adminConfig) flags(f *pflag.FlagSet) {
+	c.addressFlag(f)
+	f.BoolVar(&c.json, "json", false, "print each node's /debug/cluster response")
+}
+
+// load fills in unset flags from the environment and validates the result. All its errors are usage errors.
+func (c *adminConfig) load(cmd *cobra.Command, environ []string) error {
+	if err := fromEnvironment(cmd, environ); err != nil {
+		return usageError{err}
+	}
+	if err := c.check(); err != nil {
+		return usageError{err}
+	}
+	return nil
+}
+
+func (c *adminConfig) check() error {
+	if len(c.addresses) == 0 {
+		return errors.New("--admin must not be empty")
+	}
+	for _, address := range c.addresses {
+		if !isAddress(address) {
+			return fmt.Errorf("--admin is %q; it must be a node's --admin-listen address, such as 127.0.0.1:8081", address)
+		}
+	}
+	asked := make(map[string]bool)
+	c.addresses = slices.DeleteFunc(c.addresses, func(address string) bool {
+		again := asked[address]
+		asked[address] = true
+		return again
+	})
+	return nil
+}
+
+// withPeers returns readings, followed by one for each other node that the responding nodes know in their regions.
+func withPeers(ctx context.Context, readings []status.Reading) []status.Reading {
+	answers := status.Answers(readings)
+	known := make(map[string]bool) // by gossip address
+	for _, r := range answers {
+		if r.Status.Node != nil {
+			known[status.ShortName(r.Status.Node.Name)] = true
+		}
+	}
+	var found []*status.Reading
+	add := func(name string) *status.Reading {
+		address := status.ShortName(name)
+		if known[address] {
+			return nil
+		}
+		known[address] = true
+		found = append(found, &status.Reading{Address: address})
+		return found[len(found)-1]
+	}
+	var fetches sync.WaitGroup
+	for _, via := range answers {
+		for _, m := range linkedFirst(via.Status) {
+			if r := add(m.Name); r != nil {
+				fetches.Go(func() { r.Status, r.Raw, r.Err = fetchPeerStatus(ctx, via.Address, m) })
+			}
+		}
+	}
+	for _, via := range answers {
+		for _, l := range via.Status.Links {
+			if l.Up || l.Draining {
+				continue
+			}
+			if r := add(l.Peer); r != nil {
+				r.Err = fmt.Errorf("%s: the node was lost", r.Address)
+			}
+		}
+	}
+	fetches.Wait()
+	slices.SortFunc(found, func(a, b *status.Reading) int { return cmp.Compare(a.Address, b.Address) })
+	for _, r := range found {
+		readings = append(readings, *r)
+	}
+	return readings
+}
+
+// linkedFirst returns the members that a node knows, starting with those that it has a link to. After a quick restart,
+// an address has two members for a few seconds, and only the linked one is alive.
+func linkedFirst(doc *status.Document) []status.Member {
+	var linked, others []status.Member
+	for _, m := range doc.Members {
+		if slices.ContainsFunc(doc.Links, func(l status.Link) bool { return l.Up && l.StartID == m.StartID }) {
+			linked = append(linked, m)
+		} else {
+			others = append(others, m)
+		}
+	}
+	return append(linked, others...)
+}
+
+// fetchPeerStatus reads the status of m through the admin listener at via. Older releases cannot relay a status, so for
+// them it tries the same admin port at the host of m.
+func fetchPeerStatus(ctx context.Context, via string, m status.Member) (*status.Document, []byte, error) {
+	doc, raw, err := fetchDocument(ctx, via, statusPath+"/"+m.StartID)
+	if errors.Is(err, errNoStatus) {
+		host, _, _ := net.SplitHostPort(m.GossipAddress)
+		_, port, _ := net.SplitHostPort(via)
+		doc, raw, err = fetchDocument(ctx, net.JoinHostPort(host, port), statusPath)
+		reached := err == nil && doc.Node != nil && doc.Node.StartID == m.StartID
+		if !reached {
+			err = errors.New("an older release cannot relay this node's status; list its admin address in --admin")
+		}
+	}
+	if err != nil {
+		return nil, nil, fmt.Errorf("%s: %w", status.ShortName(m.Name), err)
+	}
+	return doc, raw, nil
 }

@@ -1,15 +1,26 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
+	"strings"
 	"sync/atomic"
 	"syscall"
+	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
+	"cartd/api"
+	"cartd/cart/quote"
 	"cartd/cart/rules"
+	"cartd/internal/backend"
+	"cartd/internal/base/program"
+	"cartd/internal/catalog"
+	"cartd/internal/node"
 	"cartd/internal/node/reload"
 )
 
@@ -62,4 +73,133 @@ func (c *config) checkDataDir() error {
 		return nil
 	}
 	return fmt.Errorf("sqlite: open %s: %w", c.dataDir, os.MkdirAll(c.dataDir, 0o700)) // MkdirAll must fail here, and names the file
+}
+
+// samplePrice is the price in the sample cart, in minor units, unless the catalog endpoint has one.
+const samplePrice = 1000
+
+// shopCheck calls the shop's endpoints once with a sample.
+type shopCheck struct {
+	offline       bool
+	sku, currency string
+}
+
+func (s *shopCheck) flags(f *pflag.FlagSet) {
+	f.BoolVar(&s.offline, "offline", false, "do not call --"+catalogURLFlag+" and --"+quoteURLFlag)
+	f.StringVar(&s.sku, "sample-sku", "SAMPLE", "SKU to send to the shop's endpoints; name a real product to check its fields")
+	f.StringVar(&s.currency, "sample-currency", "EUR", "currency to send to the shop's endpoints")
+	for _, name := range []string{"offline", "sample-sku", "sample-currency"} {
+		program.NoVariable(f.Lookup(name)) // serve, which shares the environment, would reject the variable
+	}
+}
+
+// run prints one result for each configured endpoint, and returns an error if any of them failed.
+func (s *shopCheck) run(ctx context.Context, out io.Writer, c node.Config) error {
+	hasEndpoint := c.Shop.CatalogURL != "" || c.Shop.QuoteURL != ""
+	if s.offline || !hasEndpoint {
+		return nil
+	}
+	s.sku, s.currency = rules.CanonicalSKU(s.sku), strings.ToUpper(s.currency)
+	listing := rules.Listing{UnitPrice: samplePrice}
+	if _, err := s.cart(ctx, listing); err != nil {
+		return usageError{fmt.Errorf("invalid --sample-sku or --sample-currency: %w", err)}
+	}
+	options := func(url string) backend.Options {
+		return backend.Options{URL: url, Timeout: c.Shop.Timeout, Secrets: func() [][]byte { return c.Checkout.WebhookSecrets }}
+	}
+	var failure error
+	report := func(flag string, began time.Time, result string, err error) {
+		if err != nil {
+			failure, result = exitCode(1), "failed: "+err.Error()
+		}
+		fmt.Fprintf(out, "--%s (%v): %s\n", flag, time.Since(began).Round(time.Millisecond), result)
+	}
+	if url := c.Shop.CatalogURL; url != "" {
+		began := time.Now()
+		result, err := s.lookUp(ctx, options(url), &listing)
+		report(catalogURLFlag, began, result, err)
+	}
+	if url := c.Shop.QuoteURL; url != "" {
+		began := time.Now()
+		result, err := s.quote(ctx, options(url), listing)
+		report(quoteURLFlag, began, result, err)
+	}
+	return failure
+}
+
+// lookUp asks the catalog endpoint for the sample, and describes the result. If it is for sale, lookUp sets *listing.
+func (s *shopCheck) lookUp(ctx context.Context, o backend.Options, listing *rules.Listing) (string, error) {
+	client := backend.NewCatalog(o)
+	defer client.Close()
+	found, err := client.Fetch(ctx, s.currency, []rules.Item{{SKU: s.sku}})
+	if err != nil {
+		return "", err
+	}
+	result := fmt.Sprintf("%q is not for sale in %s; to check a product's fields, name it with --sample-sku", s.sku, s.currency)
+	if found[0].ForSale {
+		*listing = found[0]
+		result = fmt.Sprintf("%q costs %s", s.sku, s.money(listing.UnitPrice))
+	}
+	if warning := client.Stats().LastWarning; warning != nil {
+		result += "\n  ignored: " + warning.Error()
+	}
+	return result, nil
+}
+
+// quote asks the quote endpoint for the sample cart, and describes the result.
+func (s *shopCheck) quote(ctx context.Context, o backend.Options, listing rules.Listing) (string, error) {
+	v, err := s.cart(ctx, listing)
+	if err != nil {
+		return "", err
+	}
+	quotes := backend.NewQuotes(o, api.CartJSON)
+	defer quotes.Close()
+	response, err := quotes.Quote(ctx, quote.Display, v)
+	if err != nil {
+		return "", err
+	}
+	total, _ := quote.Total(v.Subtotal, response.Adjustments) // the response was checked for overflow
+	if total < 0 {
+		return "", fmt.Errorf("the discounts make the total negative: %s for a subtotal of %s", s.money(total), s.money(v.Subtotal))
+	}
+	lines := []string{fmt.Sprintf("a subtotal of %s makes a total of %s", s.money(v.Subtotal), s.money(total))}
+	for _, a := range response.Adjustments {
+		line := fmt.Sprintf("%s %q: %s", a.Type, a.Label, s.money(a.Amount))
+		if a.Included {
+			line += ", included"
+		}
+		lines = append(lines, line)
+	}
+	for _, option := range response.ShippingOptions {
+		lines = append(lines, fmt.Sprintf("shipping option %q: %s", option.ID, s.money(option.Amount)))
+	}
+	for _, m := range response.Messages {
+		lines = append(lines, fmt.Sprintf("%s message %q: %q", m.Severity, m.Code, m.Detail))
+	}
+	return strings.Join(lines, "\n  "), nil
+}
+
+// cart returns a guest's cart with one unit of the sample product. It exists only in memory.
+func (s *shopCheck) cart(ctx context.Context, l rules.Listing) (*rules.View, error) {
+	editor := rules.Editor{Replica: 1, Limits: rules.DefaultLimits, Trusted: true, Clock: time.Now, Now: rules.Moment{Time: time.Now()}}
+	details := rules.Details{UnitPrice: &rules.Money{Amount: l.UnitPrice, Currency: s.currency}, Title: l.Title, ImageURL: l.ImageURL}
+	steps := []rules.Step{{Command: rules.Add{Line: rules.LineRef{SKU: s.sku}, Quantity: 1, Details: details}}}
+	if err := editor.Limits.CheckNewCart(s.currency, steps); err != nil {
+		return nil, err
+	}
+	created, err := editor.Create(ctx, s.currency, rules.NewToken(), steps)
+	if err != nil {
+		return nil, err
+	}
+	v := new(rules.View)
+	v.Read(rules.NewID(), created.State, editor.Limits)
+	return v, nil
+}
+
+// money formats an amount as a shopper sees it, which shows at once if the shop sent major units.
+func (s *shopCheck) money(amount int64) string {
+	if amount < 0 {
+		return "-" + s.money(-amount)
+	}
+	return catalog.FormatMoney(rules.Money{Amount: amount, Currency: s.currency})
 }

@@ -1,9 +1,310 @@
 package cli
 
-import "github.com/spf13/cobra"
+import (
+	"cmp"
+	"encoding/csv"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+	"time"
+	"unicode"
+
+	"github.com/spf13/cobra"
+
+	"cartd/api"
+	"cartd/cart/rules"
+)
 
 func checkoutsCommand(environ []string) *cobra.Command {
 	cmd := parentCommand("checkouts", "List, show and erase checkouts")
 	cmd.AddCommand(checkoutsListCommand(environ), checkoutsShowCommand(environ), checkoutsEraseCommand(environ))
 	return cmd
+}
+
+func checkoutsListCommand(environ []string) *cobra.Command {
+	l := newListing("checkouts", printCheckoutRow)
+	var newestFirst, asCSV bool
+	cmd := apiCommand(environ, &cobra.Command{
+		Use:   "list",
+		Short: "List checkouts, oldest first",
+		Long: "List the checkouts of all regions, oldest first. They are ordered by the time of their completion if a filter names\n" +
+			"that time, and otherwise by the time of their opening.\n\n" + timeFilterHelp,
+		Example: "  cartd checkouts list --order-id A-1042\n  cartd checkouts list --newest-first --limit 20\n" +
+			"  cartd checkouts list --completed-from 2026-03-01 --completed-before 2026-04-01 --csv > march.csv",
+		Args: usageArgs(cobra.NoArgs),
+	}, func(cmd *cobra.Command, c *apiClient, args []string) error {
+		if asCSV && l.json {
+			return usageError{errors.New("--csv and --json cannot be used together")}
+		}
+		if asCSV {
+			l.printRow = printCheckoutRecord
+		}
+		if newestFirst {
+			l.query.Set("order", "newest")
+		}
+		return l.print(cmd, c, args)
+	})
+	f := cmd.Flags()
+	l.filter(f, "order-id", "only checkouts completed with this order `id`", parseNonEmpty)
+	l.filter(f, "customer-id", "only checkouts of the customer with this `id`", parseCustomerID)
+	l.filter(f, "email", "only checkouts with this email `address`, ignoring case", parseNonEmpty)
+	l.filter(f, "cart-id", "only checkouts of the cart with this `id`", parseCartID)
+	l.filter(f, "state", "only checkouts in this `state`: "+checkoutStates, parseCheckoutState)
+	l.filter(f, "completed-from", "only checkouts completed at or after this `time`", parseTimeFilter)
+	l.filter(f, "completed-before", "only checkouts completed before this `time`", parseTimeFilter)
+	f.BoolVar(&newestFirst, "newest-first", false, "list the newest checkouts first")
+	f.UintVar(&l.limit, "limit", 0, "stop after this many checkouts; 0 for all")
+	f.BoolVar(&l.json, "json", false, "print each checkout in full, as a line of JSON")
+	f.BoolVar(&asCSV, "csv", false, "print CSV for a spreadsheet, with a column for each type of adjustment")
+	return cmd
+}
+
+// parseNonEmpty rejects an empty filter, which the API would ignore: an unset shell variable must not list every order.
+func parseNonEmpty(text string) (string, error) {
+	if text == "" {
+		return "", errors.New("must not be empty")
+	}
+	return text, nil
+}
+
+func parseCartID(id string) (string, error) {
+	if _, err := rules.ParseID(id); err != nil {
+		return "", errors.New("not a cart id; cartd carts list shows the ids")
+	}
+	return id, nil
+}
+
+const checkoutStates = "open, completed, cancelled or expired"
+
+func parseCheckoutState(text string) (string, error) {
+	switch api.CheckoutState(text) {
+	case api.CheckoutStateOpen, api.CheckoutStateCompleted, api.CheckoutStateCancelled, api.CheckoutStateExpired:
+		return text, nil
+	case "canceled":
+		return string(api.CheckoutStateCancelled), nil
+	}
+	return "", errors.New("must be " + checkoutStates)
+}
+
+// printCheckoutRow prints one checkout as a table row, preceded by the header if first is set.
+func printCheckoutRow(w io.Writer, c *api.Checkout, first bool) error {
+	const row = "%-22s  %-9s  %-19s  %-19s  %14s  %-9s  %-16s  %s\n"
+	if first {
+		fmt.Fprintf(w, row, "CHECKOUT", "STATE", "OPENED (UTC)", "COMPLETED (UTC)", "TOTAL", "PAYMENT", "ORDER", "CUSTOMER")
+	}
+	total, payment := "-", "-"
+	if c.Total != nil {
+		total = inMajorUnits(*c.Total)
+	}
+	if c.Payment != nil {
+		payment = string(c.Payment.State)
+	}
+	_, err := fmt.Fprintf(w, row, c.ID, c.State, timeCell(&c.CreatedAt), cmp.Or(timeCell(c.CompletedAt), "-"), total, payment,
+		printable(cmp.Or(orEmpty(c.OrderID), "-")), customerCell(c.CustomerID, c.Email))
+	return err
+}
+
+// printCheckoutRecord prints one checkout as a CSV record, preceded by the header if first is set. The subtotal and the
+// four types of adjustments add up to the total. Included tax is part of the other amounts.
+func printCheckoutRecord(w io.Writer, c *api.Checkout, first bool) error {
+	currency := c.Subtotal.Currency
+	added := make(map[api.AdjustmentType]int64)
+	var includedTax int64
+	for _, a := range c.Adjustments {
+		if !orEmpty(a.Included) {
+			added[a.Type] += a.Amount.Amount
+		} else if a.Type == api.AdjustmentTypeTax {
+			includedTax += a.Amount.Amount
+		}
+	}
+	var total, attempt string
+	if c.Total != nil {
+		total = decimalAmount(c.Total.Amount, currency)
+	}
+	payment := orEmpty(c.Payment)
+	if c.Payment != nil {
+		attempt = strconv.Itoa(payment.Attempt)
+	}
+	var header, record []string
+	for _, column := range [][2]string{
+		{"checkout_id", textCell(c.ID)},
+		{"state", textCell(string(c.State))},
+		{"order_id", textCell(orEmpty(c.OrderID))},
+		{"customer_id", textCell(orEmpty(c.CustomerID))},
+		{"email", textCell(orEmpty(c.Email))},
+		{"opened_utc", timeCell(&c.CreatedAt)},
+		{"completed_utc", timeCell(c.CompletedAt)},
+		{"currency", textCell(currency)},
+		{"subtotal", decimalAmount(c.Subtotal.Amount, currency)},
+		{"discount", decimalAmount(added[api.AdjustmentTypeDiscount], currency)},
+		{"shipping", decimalAmount(added[api.AdjustmentTypeShipping], currency)},
+		{"tax", decimalAmount(added[api.AdjustmentTypeTax], currency)},
+		{"fee", decimalAmount(added[api.AdjustmentTypeFee], currency)},
+		{"total", total},
+		{"included_tax", decimalAmount(includedTax, currency)},
+		{"payment_attempt", attempt},
+		{"payment_state", textCell(string(payment.State))},
+		{"payment_reference", textCell(orEmpty(payment.Reference))},
+	} {
+		header, record = append(header, column[0]), append(record, column[1])
+	}
+	if first {
+		return csv.NewWriter(w).WriteAll([][]string{header, record})
+	}
+	return csv.NewWriter(w).WriteAll([][]string{record})
+}
+
+// textCell returns text as a CSV field that a spreadsheet does not evaluate: it puts an apostrophe before anything that
+// starts like a formula. It also does so after a semicolon, at which spreadsheets in many countries split a line.
+func textCell(text string) string {
+	parts := strings.Split(printable(text), ";")
+	for i, part := range parts {
+		start := strings.TrimLeftFunc(part, func(r rune) bool { return r == '"' || unicode.IsSpace(r) })
+		if strings.IndexAny(start, "=+-@＝＋－＠") == 0 {
+			parts[i] = "'" + part
+		}
+	}
+	return strings.Join(parts, ";")
+}
+
+func timeCell(t *time.Time) string {
+	if t == nil {
+		return ""
+	}
+	return t.UTC().Format(time.DateTime)
+}
+
+// orEmpty returns the value that p points to, or the zero value if p is nil.
+func orEmpty[T any](p *T) (v T) {
+	if p != nil {
+		v = *p
+	}
+	return v
+}
+
+func checkoutsShowCommand(environ []string) *cobra.Command {
+	var asJSON bool
+	cmd := apiCommand(environ, &cobra.Command{
+		Use:   "show ID",
+		Short: "Show a checkout with its lines, total and payment",
+	}, func(cmd *cobra.Command, c *apiClient, args []string) error {
+		var encoded json.RawMessage
+		if err := c.get(cmd.Context(), "/v1/checkouts/"+args[0], &encoded); err != nil {
+			return err
+		}
+		if asJSON {
+			return printJSON(cmd.OutOrStdout(), encoded, "  ")
+		}
+		var checkout api.Checkout
+		if err := json.Unmarshal(encoded, &checkout); err != nil {
+			return err
+		}
+		w := tabwriter.NewWriter(cmd.OutOrStdout(), 0, 0, 2, ' ', 0)
+		printCheckoutFacts(w, &checkout)
+		printReceipt(w, &checkout)
+		return w.Flush()
+	})
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON")
+	return withIDArg("checkout", cmd)
+}
+
+func printCheckoutFacts(w io.Writer, c *api.Checkout) {
+	printFact(w, "checkout", c.ID)
+	printFact(w, "state", string(c.State))
+	printFact(w, "sold by", orEmpty(c.SoldBy))
+	printFact(w, "order", orEmpty(c.OrderID))
+	printFact(w, "cart", c.CartID)
+	printFact(w, "customer", orEmpty(c.CustomerID))
+	printFact(w, "e-mail", orEmpty(c.Email))
+	printFact(w, "ship to", addressLine(c.ShippingAddress))
+	printFact(w, "bill to", addressLine(c.BillingAddress))
+	printFact(w, "shipping", orEmpty(c.ShippingOption))
+	printFact(w, "note", orEmpty(c.Note))
+	printFact(w, "codes", strings.Join(c.DiscountCodes, ", "))
+	printFact(w, "metadata", pairsLine(c.Metadata))
+	printFact(w, "private", pairsLine(c.PrivateMetadata))
+	printFact(w, "opened", inUTC(c.CreatedAt))
+	if c.CompletedAt != nil {
+		printFact(w, "completed", inUTC(*c.CompletedAt))
+	} else {
+		printFact(w, "expires", inUTC(c.ExpiresAt))
+	}
+	if p := c.Payment; p != nil {
+		printFact(w, "payment", fmt.Sprintf("attempt %d, %s, started %s", p.Attempt, p.State, inUTC(p.StartedAt)))
+		printFact(w, "reference", orEmpty(p.Reference))
+		printFact(w, "idempotency key", orEmpty(p.IdempotencyKey))
+	}
+	for _, p := range c.OtherPayments {
+		printFact(w, "other payment", fmt.Sprintf("attempt %d, %s, reference %s", p.Attempt, p.State, orEmpty(p.Reference)))
+	}
+}
+
+// printReceipt prints the lines, adjustments and total, with the amounts in a column on the left.
+func printReceipt(w io.Writer, c *api.Checkout) {
+	row := func(amount *api.Money, text string) {
+		cell := "-"
+		if amount != nil {
+			cell = inMajorUnits(*amount)
+		}
+		fmt.Fprintf(w, "%14s  %s\n", cell, printable(text))
+	}
+	fmt.Fprintln(w)
+	for _, line := range c.LineItems {
+		row(line.Subtotal, fmt.Sprintf("%d × %s%s", line.Quantity, line.SKU, lineDetails(line)))
+	}
+	row(&c.Subtotal, "subtotal")
+	for _, a := range c.Adjustments {
+		kind := string(a.Type)
+		if orEmpty(a.Included) {
+			kind = "included " + kind
+		}
+		if a.DiscountCode != nil {
+			kind += " " + *a.DiscountCode
+		}
+		row(&a.Amount, kind+": "+a.Label)
+	}
+	row(c.Total, "total")
+}
+
+func addressLine(a *api.Address) string {
+	if a == nil {
+		return ""
+	}
+	var parts []string
+	for _, part := range []*string{a.Name, a.Company, a.Line1, a.Line2, a.PostalCode, a.City, a.Region, &a.Country, a.Phone} {
+		if part != nil {
+			parts = append(parts, *part)
+		}
+	}
+	return strings.Join(parts, ", ")
+}
+
+func pairsLine(pairs map[string]string) string {
+	var parts []string
+	for _, name := range slices.Sorted(maps.Keys(pairs)) {
+		parts = append(parts, name+"="+pairs[name])
+	}
+	return strings.Join(parts, " ")
+}
+
+func checkoutsEraseCommand(environ []string) *cobra.Command {
+	return withIDArg("checkout", eraseCommand(environ, &cobra.Command{
+		Use:   "erase ID",
+		Short: "Permanently remove the personal data from a checkout",
+		Long: "Remove the customer id, email, addresses, note and metadata from a checkout. This cannot be undone. To find a\n" +
+			"guest's checkouts, run cartd checkouts list --email ADDRESS.",
+	}, func(cmd *cobra.Command, c *apiClient, id, query string) error {
+		if _, err := c.call(cmd.Context(), http.MethodPost, "/v1/checkouts/"+id+"/erase"+query, http.StatusOK); err != nil {
+			return fmt.Errorf("the erasure was not confirmed: %w", err)
+		}
+		_, err := fmt.Fprintf(cmd.OutOrStdout(), "checkout %s is erased\n", id)
+		return err
+	}))
 }

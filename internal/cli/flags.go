@@ -2,13 +2,20 @@ package cli
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"net"
+	"net/netip"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"cartd/api"
 	"cartd/cart/rules"
+	"cartd/internal/keyfile"
 	"cartd/internal/node"
+	"cartd/internal/ops/status"
 )
 
 // config holds the flags of serve and check.
@@ -182,4 +189,216 @@ func ParseServeFlags(args, environ []string) (node.Config, error) {
 		return node.Config{}, err
 	}
 	return c.node(), nil
+}
+
+// FlagGroup is a titled list of flags that serve one purpose.
+type FlagGroup struct {
+	Title string
+	Flags []string // names without the leading dashes, in display order
+}
+
+// ServeFlagGroups returns the groups in which both --help and docs/configuration.md list the flags of cartd serve. Every
+// flag is in exactly one group.
+func ServeFlagGroups() []FlagGroup {
+	return []FlagGroup{
+		{"Getting started", []string{"listen", "data-dir", "products", "api-keys-file", "api-keys", "cors-origin", "dev"}},
+		{"Listeners", []string{"bind", "platform-env", "admin-listen", "tls-cert", "tls-key", "dev-host"}},
+		{"Proxies and networks", []string{"trusted-proxy", "trusted-hops", "client-ip-header", "proxy-protocol", "idle-timeout", "allow-http"}},
+		{"Storage", []string{
+			"database-url", "database-url-file", "memory", "durability", "database-lag", "database-fsync-elsewhere", "audit-rate",
+			"full-index",
+		}},
+		{"Cluster", []string{
+			"cluster-key-file", "cluster-key", "join", "gossip-listen", "link-listen", "advertise-host", "zone",
+			"replicas", "tolerate", "drain-time", "flush-time",
+		}},
+		{"Regions", []string{"region", "wan-listen", "join-wan", "advertise-wan-host"}},
+		{"Products and prices", []string{
+			"catalog-url", "quote-url", "quote-timeout", "products-currency", "products-columns", "products-timezone",
+			"products-derive-sku", "products-stock", "products-shrink-ok", "catalog", "keep-prices", "legacy-pricing",
+		}},
+		{"Customers", []string{
+			"jwt-issuer", "jwt-audience", "jwt-audience-claim", "jwt-id-claim", "jwks", "jwt-secret-file", "jwt-secret", "jwt-provider",
+			"customer-key-file", "customer-key",
+		}},
+		{"Checkout and webhooks", []string{
+			"ledger-url", "ledger-url-file", "ledger-timeout", "checkout-ttl", "separate-guest-orders", "webhook-url",
+			"webhook-secret-file", "webhook-secret", "abandoned-after",
+		}},
+		{"Limits", []string{
+			"max-lines", "max-quantity", "rate-limit", "rate-burst", "client-streams", "daily-carts", "daily-bytes",
+			"max-connections", "max-in-flight", "max-streams",
+		}},
+		{"Observability", []string{"log-requests", "otlp-endpoint"}},
+	}
+}
+
+// addTo declares the flags of serve on cmd, and makes its help list them by group.
+func (c *config) addTo(cmd *cobra.Command) {
+	c.flags(cmd.Flags())
+	// A usage template would stop the linker from removing unused methods, so this is a function.
+	cmd.SetUsageFunc(printGroupedUsage)
+}
+
+// printGroupedUsage prints the usage line and the flags of cmd by group. Flags without a group, such as --help, come last.
+func printGroupedUsage(cmd *cobra.Command) error {
+	var b strings.Builder
+	fmt.Fprintf(&b, "Usage:\n  %s\n", cmd.UseLine())
+	listed := make(map[string]bool)
+	for _, group := range ServeFlagGroups() {
+		set := &pflag.FlagSet{SortFlags: false}
+		for _, name := range group.Flags {
+			set.AddFlag(cmd.Flags().Lookup(name))
+			listed[name] = true
+		}
+		fmt.Fprintf(&b, "\n%s:\n%s", group.Title, set.FlagUsages())
+	}
+	var others pflag.FlagSet
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		if !listed[f.Name] {
+			others.AddFlag(f)
+		}
+	})
+	_, err := fmt.Fprintf(cmd.OutOrStderr(), "%s\nOther flags:\n%s", &b, others.FlagUsages())
+	return err
+}
+
+const (
+	bindFlag        = "bind"
+	listenFlag      = "listen"
+	adminListenFlag = "admin-listen"
+)
+
+// listener is a flag that holds a listen address.
+type listener struct {
+	flag    string
+	address *string
+}
+
+// listeners returns the listeners that the node will open.
+func (c *config) listeners() []listener {
+	all := []listener{{listenFlag, &c.listen}, {adminListenFlag, &c.adminListen}}
+	if c.cluster.Keys != nil {
+		all = append(all, listener{"gossip-listen", &c.cluster.GossipListen}, listener{"link-listen", &c.cluster.LinkListen})
+		if c.cluster.WANListen != "" {
+			all = append(all, listener{wanListenFlag, &c.cluster.WANListen})
+		}
+	}
+	return all
+}
+
+// applyBind makes --bind the host of each listener whose flag is not set or has only a port. It skips the admin
+// listener, which has no authentication.
+func (c *config) applyBind(given func(flag string) bool) error {
+	if !given(bindFlag) {
+		return nil
+	}
+	bind := c.bind
+	bracketed := len(bind) > 2 && bind[0] == '[' && bind[len(bind)-1] == ']'
+	if bracketed {
+		bind = bind[1 : len(bind)-1]
+	}
+	if _, err := netip.ParseAddr(bind); err != nil && !isHost(bind) {
+		return fmt.Errorf("--%s is %q; it must be an IP address or host name of this machine, without a port", bindFlag, c.bind)
+	}
+	resolved, err := net.ResolveIPAddr("ip", bind)
+	if err == nil {
+		err = checkNotLoopback(bind, resolved.IP)
+	}
+	if err != nil {
+		return fmt.Errorf("--%s: %w", bindFlag, err)
+	}
+	for _, l := range c.listeners() {
+		host, port, err := net.SplitHostPort(*l.address)
+		hasOwnHost := host != "" && given(l.flag)
+		followsBind := l.flag != adminListenFlag && !hasOwnHost
+		if err == nil && followsBind {
+			*l.address = net.JoinHostPort(bind, port)
+		}
+	}
+	return nil
+}
+
+// checkNotLoopback rejects a host name that unexpectedly stands for a loopback address, as a machine's own name does on
+// Debian. Each node would then serve alone.
+func checkNotLoopback(host string, ip net.IP) error {
+	_, err := netip.ParseAddr(host)
+	explicit := err == nil || strings.EqualFold(host, "localhost")
+	if explicit || !ip.IsLoopback() {
+		return nil
+	}
+	return fmt.Errorf("%s is the loopback address %s on this machine, which other machines cannot reach; use the machine's IP address",
+		host, ip)
+}
+
+// checkListeners rejects invalid listen addresses, and any address that two listeners share.
+func (c *config) checkListeners() error {
+	all := c.listeners()
+	for i, l := range all {
+		address := *l.address
+		if _, err := net.ResolveTCPAddr("tcp", address); err != nil || address == "" {
+			return fmt.Errorf("--%s is %q; it must be an address such as 127.0.0.1:8080", l.flag, address)
+		}
+		for _, other := range all[:i] {
+			if address == *other.address && !strings.HasSuffix(address, ":0") {
+				return fmt.Errorf("--%s and --%s are both %s; each listener needs its own address", other.flag, l.flag, address)
+			}
+		}
+	}
+	return nil
+}
+
+// accessConfig holds the flags for API keys and the catalog.
+type accessConfig struct {
+	secret  secretConfig
+	keys    *api.Keys // nil if secret is not set
+	catalog catalogConfig
+}
+
+const apiKeysFlag = status.APIKeysFile
+
+func (c *accessConfig) flags(f *pflag.FlagSet) {
+	c.secret.flags(f, apiKeysFlag, "file of API key hashes, as printed by cartd apikey; reloaded on change")
+	c.catalog.flags(f)
+}
+
+// check reads the API keys and validates the catalog flags. It leaves reading the catalog to the node: the
+// configuration lives as long as the process, and would keep the first catalog in memory after a reload.
+func (c *accessConfig) check() (err error) {
+	c.keys, err = readSecret(&c.secret, keyfile.Source.APIKeys, `generate a key with "cartd apikey"`)
+	if err != nil {
+		return err
+	}
+	return c.catalog.check()
+}
+
+// observeConfig holds the flags for request logging and tracing.
+type observeConfig struct {
+	logRequests  string
+	otlpEndpoint string
+}
+
+// requestLogModes maps the values of --log-requests to the API's logging modes.
+var requestLogModes = map[string]api.Logged{"none": api.LogNothing, "errors": api.LogFailures, "all": api.LogAll}
+
+func (c *observeConfig) flags(f *pflag.FlagSet) {
+	f.StringVar(&c.logRequests, "log-requests", "errors", "which requests to log: none, errors (status 5xx, or slower than a second) or all")
+	f.StringVar(&c.otlpEndpoint, "otlp-endpoint", "",
+		"send traces to this OpenTelemetry collector, such as http://127.0.0.1:4318 (default: no tracing)")
+}
+
+func (c *observeConfig) check() error {
+	if _, ok := requestLogModes[c.logRequests]; !ok {
+		return fmt.Errorf("--log-requests is %q; it must be none, errors or all", c.logRequests)
+	}
+	if c.otlpEndpoint == "" {
+		return nil
+	}
+	u, ok := parseHTTPURL(c.otlpEndpoint)
+	valid := ok && u.Host != "" && u.RawQuery == "" && u.Fragment == ""
+	if !valid {
+		return errors.New("--otlp-endpoint must be a collector's URL such as http://127.0.0.1:4318; " +
+			"put credentials in OTEL_EXPORTER_OTLP_HEADERS")
+	}
+	return nil
 }

@@ -4,8 +4,16 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"net/netip"
+	"net/url"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
 
 	"github.com/spf13/pflag"
+	"golang.org/x/net/http/httpguts"
+	"golang.org/x/net/idna"
 
 	"cartd/api"
 	"cartd/internal/base/loopback"
@@ -193,4 +201,152 @@ func (c *config) publicListener() node.Public {
 		Guard: c.guard(), Certificate: p.certificate, MaxConnections: p.maxConnections, DevHosts: p.devHosts,
 		ProxyProtocol: p.proxies.protocol, IdleTimeout: p.proxies.idleTimeout,
 	}
+}
+
+// maxTrustedHops bounds --trusted-hops. Every hop beyond the real number lets clients choose their address.
+const maxTrustedHops = 10
+
+// proxyConfig holds the flags that describe the proxies in front of a node.
+type proxyConfig struct {
+	trusted     []string
+	prefixes    []netip.Prefix // trusted, parsed
+	header      string
+	hops        int
+	protocol    bool
+	idleTimeout time.Duration
+}
+
+func (c *proxyConfig) flags(f *pflag.FlagSet) {
+	f.StringSliceVar(&c.trusted, "trusted-proxy", nil,
+		"proxies that may report the client's address, such as 10.0.0.0/8; needed behind a load balancer; may be repeated")
+	f.IntVar(&c.hops, "trusted-hops", 0, "number of proxies that append to X-Forwarded-For, such as 2 for a CDN and a load balancer; "+
+		"only the nearest must be in --trusted-proxy")
+	f.StringVar(&c.header, "client-ip-header", "",
+		"header in which trusted proxies pass the client's address, such as CF-Connecting-IP (default X-Forwarded-For)")
+	f.BoolVar(&c.protocol, "proxy-protocol", false, "accept a PROXY protocol header, version 1 or 2, from trusted proxies")
+	f.DurationVar(&c.idleTimeout, "idle-timeout", node.Defaults().Public.IdleTimeout,
+		"how long an idle client connection stays open; must exceed the load balancer's")
+}
+
+// check validates the flags and parses the trusted proxies.
+func (c *proxyConfig) check() error {
+	for _, text := range c.trusted {
+		p, err := parsePrefix(text)
+		if err != nil {
+			return fmt.Errorf("--trusted-proxy is %q; it must be an IP address or a range such as 10.0.0.0/8: %w", text, err)
+		}
+		c.prefixes = append(c.prefixes, p)
+	}
+	needsProxy := c.header != "" || c.hops > 0 || c.protocol
+	switch {
+	case c.hops < 0 || c.hops > maxTrustedHops:
+		return fmt.Errorf("--trusted-hops is %d; it must be 0 to %d", c.hops, maxTrustedHops)
+	case c.header != "" && !httpguts.ValidHeaderFieldName(c.header):
+		return fmt.Errorf("--client-ip-header is %q; it must be the name of a header, such as CF-Connecting-IP", c.header)
+	case strings.EqualFold(c.header, "Forwarded"), strings.EqualFold(c.header, "X-Forwarded-For"):
+		return fmt.Errorf("--client-ip-header is %s; it must name a header with a single plain address; "+
+			"X-Forwarded-For is read without this flag", c.header)
+	case c.header != "" && c.hops > 0:
+		return errors.New("--client-ip-header and --trusted-hops contradict each other; set only one of them")
+	case len(c.prefixes) == 0 && needsProxy:
+		return errors.New("--client-ip-header, --trusted-hops and --proxy-protocol need --trusted-proxy, " +
+			"with the addresses from which your proxy connects")
+	case c.idleTimeout < time.Second:
+		return fmt.Errorf("--idle-timeout is %v; it must be at least 1s", c.idleTimeout)
+	}
+	return nil
+}
+
+// parsePrefix parses a trusted proxy, which is a CIDR range or a single IP address. It rejects a range that covers all
+// addresses.
+func parsePrefix(text string) (netip.Prefix, error) {
+	if a, err := netip.ParseAddr(text); err == nil {
+		return netip.PrefixFrom(a, a.BitLen()), nil
+	}
+	p, err := netip.ParsePrefix(text)
+	if err == nil && p.Bits() == 0 {
+		err = errors.New("this range covers all addresses, so any client could forge X-Forwarded-For")
+	}
+	return p.Masked(), err
+}
+
+var errInvalidOrigin = errors.New("not a valid origin: " +
+	"use * or a form such as https://shop.example or https://*.shop.example, without a path")
+
+// normalizeOrigin converts a --cors-origin value to the form that browsers send in the Origin header, because origins
+// are compared byte for byte. The value may be * for all origins, and its host may start with *. for all subdomains.
+func normalizeOrigin(text string) (string, error) {
+	text = strings.TrimSpace(text)
+	if text == "*" {
+		return text, nil
+	}
+	scheme, address, _ := strings.Cut(text, "://")
+	address, wildcard := strings.CutPrefix(address, "*.")
+	u, ok := parseHTTPURL(scheme + "://" + address)
+	valid := ok && strings.TrimPrefix(u.Path, "/") == "" && !strings.ContainsAny(address, "?#")
+	if !valid {
+		return "", errInvalidOrigin
+	}
+	host, err := normalizeHost(u, wildcard)
+	if err != nil {
+		return "", err
+	}
+	if wildcard {
+		host = "*." + host
+	}
+	port, err := strconv.ParseUint("0"+u.Port(), 10, 16)
+	if err != nil {
+		return "", fmt.Errorf("not a valid origin: invalid port %s", u.Port())
+	}
+	if u.Port() != "" && port != defaultPorts[u.Scheme] {
+		host += ":" + strconv.FormatUint(port, 10)
+	}
+	return u.Scheme + "://" + host, nil
+}
+
+// parseHTTPURL parses text, and reports whether it is an http or https URL without credentials.
+func parseHTTPURL(text string) (_ *url.URL, ok bool) {
+	u, err := url.Parse(text)
+	if err != nil || u.User != nil {
+		return nil, false
+	}
+	return u, u.Scheme == "http" || u.Scheme == "https"
+}
+
+// defaultPorts has the port of each scheme that browsers omit from an origin.
+var defaultPorts = map[string]uint64{"https": 443, "http": 80}
+
+// idnaProfile converts host names to ASCII as browsers do [UTS 46]. Like browsers, it accepts some names that are
+// invalid in the DNS.
+var idnaProfile = idna.New(idna.MapForLookup(), idna.BidiRule(), idna.StrictDomainName(false), idna.CheckHyphens(false))
+
+// numericLabel matches a final host name label that makes browsers parse the whole host as an IPv4 address.
+var numericLabel = regexp.MustCompile(`^([0-9]+|0x[0-9a-f]*)$`)
+
+// normalizeHost returns the host of u in the form that browsers send. If wildcard is set, the host must be a name,
+// because an IP address has no subdomains.
+func normalizeHost(u *url.URL, wildcard bool) (string, error) {
+	name := u.Hostname()
+	if strings.Contains(name, ":") {
+		a, err := netip.ParseAddr(name)
+		valid := err == nil && a.Zone() == "" && !wildcard
+		switch b := a.As16(); {
+		case !valid:
+			return "", errInvalidOrigin
+		case a.Is4In6(): // Go would format the IPv4 part with dots; browsers use hex
+			return fmt.Sprintf("[::ffff:%x:%x]", int(b[12])<<8|int(b[13]), int(b[14])<<8|int(b[15])), nil
+		}
+		return "[" + a.String() + "]", nil
+	}
+	name, err := idnaProfile.ToASCII(name)
+	valid := err == nil && name != "" && !strings.ContainsAny(name, " #%*/:<>?@[\\]^|")
+	if !valid {
+		return "", errInvalidOrigin
+	}
+	if numericLabel.MatchString(name[strings.LastIndexByte(name, '.')+1:]) {
+		if _, err := netip.ParseAddr(name); err != nil || wildcard {
+			return "", fmt.Errorf("not a valid origin: %s is neither a host name nor an IP address such as 10.0.0.7", name)
+		}
+	}
+	return name, nil
 }

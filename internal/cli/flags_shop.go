@@ -1,13 +1,19 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
+	_ "time/tzdata" // the container image has no time zone database
 
 	"github.com/spf13/pflag"
 
+	"cartd/cart/rules"
+	"cartd/internal/catalog"
 	"cartd/internal/node"
+	"cartd/internal/node/reload"
 	"cartd/internal/ops/status"
 	"cartd/internal/sampleshop"
 	"cartd/internal/webhook"
@@ -77,4 +83,88 @@ func (c *shopConfig) startSample() (stop func(), err error) {
 	c.CatalogURL, c.QuoteURL = shop.CatalogURL(), shop.QuoteURL()
 	c.Sample = &node.SampleShop{Sells: sampleshop.Sells, Secrets: secrets}
 	return func() { _ = shop.Close() }, nil // the shop has no state to lose
+}
+
+const (
+	productsFlag = status.ProductsFile
+	catalogFlag  = status.CatalogFile
+	currencyFlag = "products-currency"
+	stockFlag    = "products-stock"
+	columnsFlag  = "products-columns"
+	timezoneFlag = "products-timezone"
+	deriveFlag   = "products-derive-sku"
+	shrinkFlag   = "products-shrink-ok"
+)
+
+// catalogConfig holds the flags for the products file and the pricing rules.
+type catalogConfig struct {
+	products, catalog string // file names; at most one is set
+	currency          string
+	columns           catalog.Mapping
+	timezone          string
+	zone              *time.Location // set by check
+	deriveSKU         bool
+	stock             bool
+	shrinkOK          bool
+	keepPrices        bool
+	legacyPricing     bool
+}
+
+func (c *catalogConfig) flags(f *pflag.FlagSet) {
+	f.StringVar(&c.products, productsFlag, "",
+		"products file exported from a shop system or spreadsheet, with prices such as 38.00; reloaded on change")
+	f.StringVar(&c.catalog, catalogFlag, "", "like --"+productsFlag+", with prices in minor units: sku,title,price,currency,image_url")
+	f.BoolVar(&c.shrinkOK, shrinkFlag, false, "reload --"+productsFlag+" even if it has lost more than half of its products")
+	f.BoolVar(&c.keepPrices, "keep-prices", false,
+		"open checkouts at the prices in the cart, even if the catalog has changed them or no longer sells a product")
+	f.BoolVar(&c.legacyPricing, "legacy-pricing", false,
+		"use the older price rules: "+
+			"shoppers may increase the quantity of a line priced by a back end, and a set operation takes the catalog's price")
+	c.readingFlags(f)
+}
+
+// readingFlags declares the flags that determine how the file is read.
+func (c *catalogConfig) readingFlags(f *pflag.FlagSet) {
+	f.BoolVar(&c.stock, stockFlag, false, "limit quantities by the products file's columns for stock, availability and quantity rules")
+	f.StringVar(&c.currency, currencyFlag, "", "currency of prices that have none in the products file, such as EUR")
+	f.Var(&c.columns, columnsFlag, "columns of the products file whose headings cartd does not know, such as 'sku=Item no,price=Gross'")
+	f.StringVar(&c.timezone, timezoneFlag, "",
+		"time zone of the products file's sale dates without an offset, such as Europe/Berlin (default UTC)")
+	f.BoolVar(&c.deriveSKU, deriveFlag, false,
+		"sell products without a SKU under one derived from their handle and options, or from the shop system's id")
+}
+
+func (c *catalogConfig) check() error {
+	c.currency = strings.ToUpper(strings.TrimSpace(c.currency))
+	hasCurrencyOrShrink := c.currency != "" || c.shrinkOK
+	hasReadingFlags := c.columns.String() != "" || c.timezone != "" || c.deriveSKU
+	switch _, known := rules.Decimals(c.currency); {
+	case c.products != "" && c.catalog != "":
+		return fmt.Errorf("--%s and --%s both name a products file; set only one of them", productsFlag, catalogFlag)
+	case c.currency != "" && !known:
+		return fmt.Errorf("--%s is %q; it must be an ISO 4217 currency code such as EUR", currencyFlag, c.currency)
+	case c.file() == "" && hasCurrencyOrShrink:
+		return fmt.Errorf("--%s and --%s need --%s", currencyFlag, shrinkFlag, productsFlag)
+	case c.file() == "" && c.stock:
+		return fmt.Errorf("--%s needs --%s", stockFlag, productsFlag)
+	case c.file() == "" && hasReadingFlags:
+		return fmt.Errorf("--%s, --%s and --%s need --%s", columnsFlag, timezoneFlag, deriveFlag, productsFlag)
+	case c.timezone == "":
+		return nil
+	}
+	var err error
+	c.zone, err = time.LoadLocation(strings.TrimSpace(c.timezone))
+	if err != nil || c.zone == time.Local { // Local could differ between nodes
+		return fmt.Errorf("--%s is %q; it must be an IANA time zone such as Europe/Berlin or America/Los_Angeles", timezoneFlag, c.timezone)
+	}
+	return nil
+}
+
+func (c *catalogConfig) file() string { return cmp.Or(c.products, c.catalog) }
+
+func (c *catalogConfig) source() reload.CatalogSource {
+	return reload.CatalogSource{
+		File: c.file(), MinorUnits: c.catalog != "", Currency: c.currency, Stock: c.stock,
+		Columns: c.columns, Zone: c.zone, DeriveSKU: c.deriveSKU, ShrinkOK: c.shrinkOK || c.catalog != "",
+	}
 }

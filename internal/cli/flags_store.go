@@ -4,13 +4,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/spf13/pflag"
 
 	"cartd/cart/postgres"
 	"cartd/cart/rules"
 	"cartd/cart/sqlite"
+	"cartd/cart/store"
 	"cartd/internal/keyfile"
+	"cartd/internal/node"
 	"cartd/internal/ops/restore"
 )
 
@@ -107,6 +110,98 @@ func (c *fsyncConfig) check(given func(flag string) bool) error {
 	usesPostgres := given(databaseURLFlag) || given(ledgerURLFlag)
 	if c.elsewhere && !usesPostgres {
 		return errors.New("--" + fsyncElsewhereFlag + " needs --" + databaseURLFlag + " or --" + ledgerURLFlag)
+	}
+	return nil
+}
+
+const (
+	databaseURLFileFlag = databaseURLFlag + "-file"
+	ledgerURLFileFlag   = ledgerURLFlag + "-file"
+)
+
+// urlFiles holds the flags that name a file with a database URL. readURLFiles copies each file's URL to the flag that it
+// stands for, so only code that opens connections needs these.
+type urlFiles struct{ database, ledger string }
+
+func (u *urlFiles) flags(f *pflag.FlagSet) {
+	u.databaseFlag(f)
+	f.StringVar(&u.ledger, ledgerURLFileFlag, "", urlFileUsage(ledgerURLFlag))
+}
+
+func (u *urlFiles) databaseFlag(f *pflag.FlagSet) {
+	f.StringVar(&u.database, databaseURLFileFlag, "", urlFileUsage(databaseURLFlag))
+}
+
+// ofLedger returns the file of the ledger's URL, which is that of the carts if ledgerURL is empty.
+func (u *urlFiles) ofLedger(ledgerURL string) string {
+	if ledgerURL == "" {
+		return u.database
+	}
+	return u.ledger
+}
+
+func urlFileUsage(flag string) string {
+	return "file that contains --" + flag + "; its user and password are read again for each new connection"
+}
+
+// urlTwins maps each URL flag to its file flag, and the reverse. Either one on the command line overrides the other's
+// variable.
+var urlTwins = map[string]string{
+	databaseURLFlag: databaseURLFileFlag, databaseURLFileFlag: databaseURLFlag,
+	ledgerURLFlag: ledgerURLFileFlag, ledgerURLFileFlag: ledgerURLFlag,
+}
+
+// readURLFiles sets each URL flag from its file, if one is named.
+func readURLFiles(flags *pflag.FlagSet) error {
+	for _, flag := range []string{databaseURLFlag, ledgerURLFlag} {
+		fileFlag := urlTwins[flag]
+		if !flags.Changed(fileFlag) {
+			continue
+		}
+		file := flags.Lookup(fileFlag).Value.String()
+		switch {
+		case flags.Changed(flag):
+			return fmt.Errorf("--%s and --%s contradict each other; set only one of them", flag, fileFlag)
+		case file == "":
+			return fmt.Errorf("--%s must not be empty", fileFlag)
+		}
+		url, err := postgres.ReadURLFile(file)
+		if err != nil {
+			return fmt.Errorf("--%s: %w", fileFlag, err)
+		}
+		if err := postgres.CheckURL(url); err != nil {
+			return fmt.Errorf("--%s: the URL in %s is %w", fileFlag, file, err)
+		}
+		if err := flags.Set(flag, url); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// durabilityConfig holds --durability and --database-lag, which determine the failures that a write survives.
+type durabilityConfig struct {
+	text  string
+	level store.Durability
+	lag   time.Duration
+}
+
+func (c *durabilityConfig) flags(f *pflag.FlagSet) {
+	f.StringVar(&c.text, "durability", "default",
+		"durability of requests without a Cart-Durability header: default, database, regions=2 or regions=all")
+	f.DurationVar(&c.lag, "database-lag", node.Defaults().DatabaseLag,
+		"how long saved writes are kept, to save them again after a failover to a lagging standby; 0 disables")
+}
+
+func (c *durabilityConfig) check(cluster node.Cluster) (err error) {
+	c.level, err = store.ParseDurability(c.text)
+	switch {
+	case err != nil:
+		return fmt.Errorf("--durability is %q; it must be default, database, regions=N or regions=all", c.text)
+	case c.level.Regions() > 1 && cluster.WANListen == "":
+		return fmt.Errorf("--durability %s needs several regions; set --%s", c.text, wanListenFlag)
+	case c.lag < 0:
+		return fmt.Errorf("--database-lag is %v; it must not be negative", c.lag)
 	}
 	return nil
 }

@@ -4,10 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/pflag"
 
+	"cartd/internal/base/loopback"
 	"cartd/internal/keyfile"
 )
 
@@ -90,4 +93,68 @@ func readSecret[T any](c *secretConfig, parse func(keyfile.Source) (T, error), a
 		return secret, fmt.Errorf("%w; %s", err, advice)
 	}
 	return secret, err
+}
+
+// byteSize is a flag value for a number of bytes, with an optional binary unit such as MiB.
+type byteSize int64
+
+// Set parses a size such as 1073741824, 1GiB or 1.5GiB.
+func (b *byteSize) Set(text string) error {
+	for _, unit := range sizeUnits {
+		number, ok := strings.CutSuffix(text, unit.suffix)
+		if !ok {
+			continue
+		}
+		n, err := strconv.ParseFloat(number, 64)
+		bytes := n * float64(unit.size)
+		inRange := bytes >= 0 && bytes < math.MaxInt64
+		if err == nil && inRange {
+			*b = byteSize(bytes)
+			return nil
+		}
+		break
+	}
+	return errors.New("must be a number of bytes, optionally followed by KiB, MiB, GiB or TiB")
+}
+
+func (b byteSize) String() string {
+	for _, unit := range sizeUnits {
+		if n := int64(b); n > 0 && n%unit.size == 0 {
+			return strconv.FormatInt(n/unit.size, 10) + unit.suffix
+		}
+	}
+	return "0B"
+}
+
+// Type returns the placeholder that --help shows for the flag's value.
+func (b *byteSize) Type() string { return "size" }
+
+var sizeUnits = []struct {
+	suffix string
+	size   int64
+}{{"TiB", 1 << 40}, {"GiB", 1 << 30}, {"MiB", 1 << 20}, {"KiB", 1 << 10}, {"B", 1}, {"", 1}}
+
+// httpHosts is the value of --allow-http: the hosts that a node may call without TLS.
+type httpHosts struct{ loopback.Hosts }
+
+// allowHTTPFlag returns the value of --allow-http. Several groups of flags depend on it, and the first declares it on f.
+func allowHTTPFlag(f *pflag.FlagSet) *httpHosts {
+	const name = "allow-http"
+	if f.Lookup(name) == nil {
+		f.Var(new(httpHosts), name, "host that may be called without TLS for webhooks, key sets and the shop's endpoints, "+
+			"such as shop.default.svc; may be repeated")
+	}
+	return f.Lookup(name).Value.(*httpHosts)
+}
+
+func (h *httpHosts) Type() string   { return "strings" }
+func (h *httpHosts) String() string { return strings.Join(h.Hosts, ",") }
+
+func (h *httpHosts) Set(text string) error {
+	hosts := loopback.Hosts(strings.Fields(strings.ReplaceAll(text, ",", " ")))
+	if err := hosts.Check(); err != nil {
+		return fmt.Errorf("it has %w", err)
+	}
+	h.Hosts = append(h.Hosts, hosts...)
+	return nil
 }
