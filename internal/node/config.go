@@ -1,14 +1,19 @@
 package node
 
 import (
+	"net"
+	"net/netip"
+	"slices"
 	"time"
 
 	"cartd/api"
 	"cartd/cart"
+	"cartd/cart/checkout"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/gossip"
+	"cartd/gossip/replication"
 	"cartd/internal/base/loopback"
 	"cartd/internal/jwtauth"
 	"cartd/internal/node/reload"
@@ -177,3 +182,67 @@ func (c *Config) usesDataDir() bool { return c.DatabaseURL == "" || c.HasDataDir
 // HasCustomerKey reports whether the node will have a customer key: either a configured one, or one that a standalone
 // node keeps in its data directory or its database.
 func (c *Config) HasCustomerKey() bool { return c.Customers.Key != nil || c.Cluster.Keys == nil }
+
+// Hooks lets the demo and tests replace a node's network and scheduler, and wrap its parts. Each field may be nil.
+// A store wrapper should implement [store.Wrapper], or it hides the capabilities of the store.
+type Hooks struct {
+	Network    gossip.Network
+	Store      func(store.Store) store.Store
+	Replicator func(*replication.Core) cart.Replicator
+	Carts      func(replication.Carts) replication.Carts
+	Scheduler  cart.Scheduler
+	Ledger     checkout.Ledger // replaces the configured ledger; the node neither closes it nor sends its webhooks
+}
+
+// applyHook returns f(v), or v if f is nil.
+func applyHook[T any](f func(T) T, v T) T {
+	if f == nil {
+		return v
+	}
+	return f(v)
+}
+
+// warnAboutConfig logs settings that are valid but risky, or probably unintended.
+func (n *Node) warnAboutConfig() {
+	c := n.config
+	if c.Dev {
+		n.log.Warn("--dev: any caller can open any cart and set prices, without rate limits; do not expose this node")
+	}
+	if !c.Dev && slices.ContainsFunc(c.Customers.Providers, func(p TokenProvider) bool { return p.Secret != nil }) {
+		n.log.Warn("--jwt-secret-file: anyone who can read it can impersonate any customer; " +
+			"prefer public keys if your identity provider has them")
+	}
+	if c.KeepPrices && c.Shop.CatalogURL != "" {
+		n.log.Warn("--keep-prices: " +
+			"quotes and checkouts do not consult --catalog-url, so a line that was added while the shop was down stays without a price")
+	}
+	if n.region == nil {
+		return
+	}
+	if c.DatabaseURL == "" {
+		n.log.Warn("this node stores carts in a local file, which can be lost with it, so writes fail unless enough peers hold them; "+
+			"set --database-url to give the region a shared store",
+			"needed", c.Cluster.Tolerate)
+	}
+	if !n.hasCheckout() {
+		n.log.Info("checkout is disabled because these nodes do not share a database; set --ledger-url to enable it")
+	}
+	self := n.region.Status().Self
+	a, err := netip.ParseAddrPort(self.LinkAddr)
+	onLoopback := err == nil && a.Addr().IsLoopback()
+	if onLoopback && joinsOtherMachines(slices.Concat(c.Cluster.Join, c.Cluster.JoinWAN)) {
+		n.log.Warn("nodes on other machines cannot reach this node because it listens on a loopback address; "+
+			"check --bind, --gossip-listen, --link-listen, --wan-listen and --advertise-host",
+			"gossip", self.GossipAddr, "link", self.LinkAddr)
+	}
+}
+
+// joinsOtherMachines reports whether any address in join is neither localhost nor a loopback IP address.
+func joinsOtherMachines(join []string) bool {
+	return slices.ContainsFunc(join, func(address string) bool {
+		host, _, _ := net.SplitHostPort(address)
+		ip, err := netip.ParseAddr(host)
+		isLoopback := err == nil && ip.IsLoopback()
+		return host != "localhost" && !isLoopback
+	})
+}

@@ -20,6 +20,7 @@ import (
 	"cartd/gossip"
 	"cartd/internal/node/metrics"
 	"cartd/internal/node/reload"
+	"cartd/internal/node/tracing"
 	"cartd/internal/ops/status"
 	"cartd/internal/webhook"
 )
@@ -221,3 +222,21 @@ func (n *Node) Service() *cart.Service { return n.service }
 
 // Region returns the gossip node that connects this node to its peers, or nil for a standalone node.
 func (n *Node) Region() *gossip.Node { return n.region }
+
+// traceFlushTimeout bounds how long shutdown waits for the collector to receive the remaining spans.
+const traceFlushTimeout = 2 * time.Second
+
+// startTracing exports spans to the configured collector until the node stops. It does nothing if there is no OTLP
+// endpoint.
+func (n *Node) startTracing(ctx context.Context) error {
+	if n.config.OTLPEndpoint == "" {
+		return nil
+	}
+	tracer, stop, err := tracing.Start(ctx, n.config.OTLPEndpoint, n.adminAddr.String(), n.log)
+	if err != nil {
+		return fmt.Errorf("--otlp-endpoint: %w", err)
+	}
+	n.tracer = tracer
+	n.onStop(traceFlushTimeout, stop)
+	return nil
+}

@@ -2,6 +2,9 @@ package node
 
 import (
 	"context"
+	"net/netip"
+	"slices"
+	"sync/atomic"
 	"time"
 
 	"cartd/cart"
@@ -294,4 +297,52 @@ func linkStatus(l replication.LinkStatus, c gossip.ConnectionStatus) status.Link
 		link.LastError = c.Error // the connection error is more recent than the link's last error
 	}
 	return link
+}
+
+// changeLogStatus says whether this node of a cluster uses the change log. doc must have its outdated nodes.
+func (n *Node) changeLogStatus(doc *status.Document) *status.ChangeLog {
+	switch {
+	case n.service.UsesLog():
+		return &status.ChangeLog{Used: true}
+	case n.config.DatabaseURL == "":
+		return &status.ChangeLog{WhyNot: "SQLite stores have no change log"}
+	case n.config.FullIndex:
+		return &status.ChangeLog{WhyNot: "--full-index is set"}
+	case len(doc.Outdated) > 0:
+		return &status.ChangeLog{WhyNot: "an older release is running"}
+	}
+	return &status.ChangeLog{WhyNot: "another node uses SQLite or --full-index, or ran an older release when last seen"}
+}
+
+// fillPulls adds the coordinator's progress with each remote region.
+func fillPulls(doc *status.Document, pulls []cart.PullStatus) {
+	for _, p := range pulls {
+		if i := slices.IndexFunc(doc.Regions, func(r status.Region) bool { return r.Region == p.Region }); i >= 0 {
+			doc.Regions[i].Pull = &status.Pull{
+				Current: p.Current, Last: adjustToClock(doc, p.LastPull), FullPass: p.FullPass, Slots: p.PassSlots,
+				Carts: p.Carts, Rejected: p.Rejected, Error: errorText(p.Err),
+			}
+		}
+	}
+}
+
+// sharingShownFor is how long status reports a shared address after it was last seen.
+const sharingShownFor = time.Hour
+
+// sharedAddress remembers the address whose limits many shoppers most recently seemed to share.
+type sharedAddress struct {
+	last atomic.Pointer[status.SharedAddress]
+}
+
+func (s *sharedAddress) record(address netip.Addr) {
+	s.last.Store(&status.SharedAddress{Address: address.String(), Seen: time.Now()})
+}
+
+// status returns the address for doc, or nil if none was seen recently.
+func (s *sharedAddress) status(doc *status.Document) *status.SharedAddress {
+	last := s.last.Load()
+	if last == nil || doc.Time.Sub(last.Seen) > sharingShownFor {
+		return nil
+	}
+	return &status.SharedAddress{Address: last.Address, Seen: adjustToClock(doc, last.Seen)}
 }

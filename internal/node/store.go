@@ -4,13 +4,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/exaring/otelpgx"
 
+	fileledger "cartd/cart/checkout/sqlite"
 	"cartd/cart/postgres"
 	"cartd/cart/sqlite"
 	"cartd/cart/store"
+	"cartd/internal/base/retry"
 )
 
 func (n *Node) openStore(ctx context.Context) (err error) {
@@ -89,4 +94,54 @@ var _ backgroundWriter = (*sqlite.Store)(nil)
 func storeFailed(err error) error {
 	return fmt.Errorf("the store failed, so the node no longer acknowledges writes and those in progress may be lost; "+
 		"check the disk or the database, and restart the node: %w", err)
+}
+
+// retireOldStore marks a SQLite store that is left in the data directory of a node on PostgreSQL, so that cartd backup
+// rejects it. It also warns, because erasures no longer reach that store.
+func (n *Node) retireOldStore() {
+	dir := n.config.DataDir
+	if !sqlite.Exists(dir) {
+		return
+	}
+	err := sqlite.Retire(dir)
+	if errors.Is(err, sqlite.ErrInUse) { // it belongs to another node
+		return
+	}
+	n.log.Warn("the data directory has a SQLite store that this node does not use, and that keeps carts after their erasure; "+
+		"once PostgreSQL has its carts and is backed up, delete the files that docs/backup.md lists under \"Moving to PostgreSQL\"", "dir", dir)
+	if err != nil {
+		n.log.Warn("cannot mark the unused SQLite store, so cartd backup still copies it; back up PostgreSQL instead", "error", err)
+	}
+}
+
+// warnOfOldLedger warns if a ledger file is left in the data directory of a node whose ledger is in PostgreSQL.
+func (n *Node) warnOfOldLedger() {
+	file := filepath.Join(n.config.DataDir, fileledger.FileName)
+	if _, err := os.Stat(file); err == nil && n.config.usesDataDir() {
+		n.log.Warn("the data directory has a ledger that this node does not use, and that keeps personal data after its erasure; "+
+			"once PostgreSQL has its checkouts and is backed up, delete it with its -wal and -shm files", "file", file)
+	}
+}
+
+const dropLogRetryDelay = 10 * time.Second
+
+// dropChangeLog deletes the change log in the database of a standalone node with --full-index, and retries until that
+// succeeds. This node logs nothing, so a region must not continue from a position in that log.
+func (n *Node) dropChangeLog(ctx context.Context) {
+	db, ok := store.As[*postgres.Store](n.store)
+	if !ok {
+		return
+	}
+	for first := true; ; first = false {
+		err := db.DropLog(ctx)
+		if err == nil || ctx.Err() != nil {
+			return
+		}
+		if first {
+			n.log.Warn("cannot check for or delete the change log; retrying", "error", err)
+		}
+		if !retry.Sleep(ctx, dropLogRetryDelay) {
+			return
+		}
+	}
 }

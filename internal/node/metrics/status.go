@@ -198,3 +198,96 @@ func (e emitter) region(r *status.Region, bridge bool) {
 	e.counter(mCrossingBytes, float64(x.BytesOut), r.Region, "out")
 	e.counter(mCrossingBytes, float64(x.BytesIn), r.Region, "in")
 }
+
+// audit emits the metrics of the audit. Those of its passes come only from the coordinator, because other nodes do not
+// follow them.
+func (e emitter) audit(a *status.Audit) {
+	if a == nil {
+		return
+	}
+	e.gauge(mCoordinator, boolValue(a.Coordinator))
+	e.counter(mAuditCarts, float64(a.Carts))
+	e.counter(mAuditRepaired, float64(a.Repaired))
+	if !a.Coordinator {
+		return
+	}
+	if p := a.Current; p != nil {
+		e.gauge(mAuditProgress, p.Progress)
+	}
+	if p := a.Last; p != nil {
+		e.gauge(mAuditCompleted, float64(p.Ended.Unix()))
+		e.gauge(mAuditLeftOut, float64(len(p.LeftOut)))
+	}
+}
+
+func (e emitter) pricing(p *status.Pricing) {
+	if p == nil {
+		return
+	}
+	e.counter(mQuotes, float64(p.Quotes))
+	e.counter(mQuotesCached, float64(p.CachedQuotes))
+	e.counter(mQuotesUnavailable, float64(p.Unavailable))
+	e.counter(mLinesRepriced, float64(p.RepricedLines))
+	e.gauge(mEndpointMissing, boolValue(p.Mismatch != ""))
+	for _, s := range p.Endpoints {
+		e.histogram(mShopLatency, s.Latencies, s.Name)
+		e.counter(mShopShed, float64(s.Shed), s.Name)
+		for cause, n := range s.Errors {
+			e.counter(mShopErrors, float64(n), s.Name, cause)
+		}
+	}
+	if c := p.Cache; c != nil {
+		e.counter(mCacheLookups, float64(c.Hits), "hit")
+		e.counter(mCacheLookups, float64(c.Expired), "expired")
+		e.counter(mCacheLookups, float64(c.Misses), "miss")
+		e.gauge(mCacheEntries, float64(c.Entries))
+		e.gauge(mCacheBytes, float64(c.Bytes))
+	}
+}
+
+func (e emitter) customers(c *status.Customers) {
+	if c == nil {
+		return
+	}
+	e.gauge(mCustomersServed, boolValue(c.Unserved() == ""))
+	if c.Tokens != nil {
+		e.gauge(mTokenKeys, float64(c.Tokens.Keys))
+		e.gauge(mTokenKeysStale, boolValue(c.Tokens.FetchError != ""))
+	}
+}
+
+func (e emitter) checkout(c *status.Checkout) {
+	if c == nil || c.NotSetUp {
+		return
+	}
+	e.gauge(mLedgerReachable, boolValue(c.LastError == ""))
+	e.gauge(mLedgersDiffer, boolValue(c.Refusal != ""))
+	e.gauge(mLedgerIncomplete, boolValue(c.Incomplete != ""))
+	e.counter(mCheckouts, float64(c.Opened), "opened")
+	e.counter(mCheckouts, float64(c.Completed), "completed")
+	e.counter(mCheckouts, float64(c.Cancelled), "cancelled")
+	e.counter(mCheckouts, float64(c.Expired), "expired")
+	e.counter(mCheckoutsRefused, float64(c.Conflicts), "conflict")
+	e.counter(mCheckoutsRefused, float64(c.Unavailable), "unavailable")
+	e.counter(mAbandoned, float64(c.Abandoned))
+	e.gauge(mUncleared, float64(c.Uncleared))
+	e.counter(mNeverCleared, float64(c.NeverCleared))
+	e.gauge(mSalesRetained, float64(c.Retained))
+	e.counter(mReinstated, float64(c.Reinstated))
+	e.gauge(mSoldTwice, float64(c.SoldTwice))
+
+	p := c.Payments
+	e.counter(mPayments, float64(p.Started), "started")
+	e.counter(mPayments, float64(p.Completed), "completed")
+	e.counter(mPayments, float64(p.Failed), "failed")
+	e.counter(mCheckoutsRefused, float64(p.Blocked), "payment-pending")
+	e.gauge(mPaymentsPending, float64(p.Pending))
+	e.gauge(mPaymentsOverdue, float64(p.Overdue))
+
+	w := c.Webhooks
+	e.gauge(mWebhooksUnsent, float64(w.Unsent))
+	e.gauge(mWebhooksOldest, secondsSince(w.OldestUnsent))
+	e.gauge(mWebhooksGivenUp, float64(w.GivenUp))
+	e.counter(mWebhookTries, float64(w.Delivered), "delivered")
+	e.counter(mWebhookTries, float64(w.Failed), "failed")
+}
