@@ -243,3 +243,152 @@ func (j *join) addState(t *Transaction, c checkout.Opening, args Args) (changed 
 	}
 	return changed
 }
+
+// mergeAttempts merges a checkout.Attempts into the ledger's, and yields a row if that changes anything. The counters
+// take their maximum, and the other columns come from the later attempt and revision. So no attempt number is issued
+// twice, and a failed attempt stays failed.
+const (
+	mergeAttempts = insertPayment + `VALUES (@id, @started, @failed, @paid_by, @started_at, @revision, @reference, NULL)
+		ON CONFLICT (checkout) DO UPDATE SET
+			failed = CASE WHEN @failed > cartd_ledger_payments.failed THEN @failed ELSE cartd_ledger_payments.failed END,
+			paid_by = CASE WHEN @paid_by > cartd_ledger_payments.paid_by THEN @paid_by ELSE cartd_ledger_payments.paid_by END,
+			started = CASE WHEN ` + isLater + ` THEN @started ELSE cartd_ledger_payments.started END,
+			started_at = CASE WHEN ` + isLater + ` THEN @started_at ELSE cartd_ledger_payments.started_at END,
+			revision = CASE WHEN ` + isLater + ` THEN @revision ELSE cartd_ledger_payments.revision END,
+			reference = CASE WHEN ` + isLater + ` THEN @reference ELSE cartd_ledger_payments.reference END
+		WHERE @failed > cartd_ledger_payments.failed OR @paid_by > cartd_ledger_payments.paid_by OR ` + isLater + " RETURNING checkout"
+	isLater = "(@started, @revision) > (cartd_ledger_payments.started, cartd_ledger_payments.revision)"
+)
+
+func attemptsArgs(id checkout.ID, a checkout.Attempts) Args {
+	return Args{
+		"id": id[:], "started": int64(a.Started), "failed": int64(a.Failed), "paid_by": int64(a.PaidBy),
+		"started_at": millis(a.StartedAt), "revision": int64(a.Revision), "reference": a.Reference,
+	}
+}
+
+// addJoinedAttempts adds the statements that merge the attempts of a row, whose claims s names, and that make its
+// reservation agree with the result. The returned statement yields a row if the attempts have changed.
+func (t *Transaction) addJoinedAttempts(row checkout.Row, s checkout.Sale) (changed *Statement) {
+	args := attemptsArgs(row.ID, row.Attempts)
+	args["claims"], args["expires"] = claims(s), millis(row.ExpiresAt)
+	t.add(args, lockCheckout)
+	t.addJoinedEarlierAttempts(row)
+	changed = t.add(args, mergeAttempts)
+	t.add(args, releaseIfFailed, "UPDATE cartd_ledger_reservations SET expires_at = @expires WHERE checkout = @id AND expires_at < @expires")
+	if row.Pending(time.Now()) {
+		t.add(args, insertReservation+"SELECT value, @id, @started_at, @expires FROM @claims WHERE "+unfailed+
+			" AND NOT EXISTS (SELECT 1 FROM cartd_ledger_checkouts WHERE id = @id AND "+decided+") ON CONFLICT DO NOTHING")
+	}
+	return changed
+}
+
+// copyErasedAttempts joins the attempts whose checkouts an erasure has deleted from the other ledger. They have ended,
+// but may still be pending in l.
+func (l *Ledger) copyErasedAttempts(ctx context.Context, from *Ledger, read func(rows int)) error {
+	attempts := table{PaymentsTable, []string{"checkout"}, "checkout, " + packedAttempts + ", " + checkoutIsGone}
+	return from.scan(ctx, attempts, func(page [][]any) error {
+		defer read(len(page))
+		var t Transaction
+		for _, r := range page {
+			if asBool(r[2]) {
+				t.add(attemptsArgs(asID(r[0]), asAttempts(r[1])), lockCheckout, mergeAttempts, releaseIfFailed)
+			}
+		}
+		if len(t) == 0 {
+			return nil
+		}
+		return l.db.Run(ctx, t)
+	})
+}
+
+// checkoutIsGone is true for a row of cartd_ledger_payments whose checkout was erased or purged.
+const checkoutIsGone = "(SELECT count(*) FROM cartd_ledger_checkouts WHERE id = cartd_ledger_payments.checkout) = 0"
+
+// tableCopy describes how to join the rows of one table into another ledger.
+type tableCopy struct {
+	table
+	args   func(row []any) Args
+	insert string
+}
+
+var cartsCopy = tableCopy{
+	table{"cartd_ledger_carts", []string{"cart"}, "cart, touched_at, abandoned_at, erased"},
+	func(r []any) Args {
+		return Args{"cart": r[0], "now": r[1], "abandoned": as[int64](r[2]), "erased": asBool(r[3])}
+	},
+	`INSERT INTO cartd_ledger_carts (cart, touched_at, abandoned_at, erased) VALUES (@cart, @now, nullif(@abandoned, 0), @erased)
+	ON CONFLICT (cart) DO UPDATE SET erased = cartd_ledger_carts.erased OR @erased, abandoned_at =
+		CASE WHEN cartd_ledger_carts.abandoned_at > @abandoned THEN cartd_ledger_carts.abandoned_at ELSE excluded.abandoned_at END, ` + touch,
+}
+
+// otherCopies lists the tables that are joined after the checkouts. They skip rows that refer to a checkout that was
+// opened or completed after the checkouts were read.
+var otherCopies = []tableCopy{
+	{
+		table{"cartd_ledger_openings", []string{"opening"}, "opening, checkout, created, opened_at"},
+		func(r []any) Args { return Args{"key": r[0], "id": r[1], "created": asBool(r[2]), "now": r[3]} },
+		`INSERT INTO cartd_ledger_openings (opening, checkout, created, opened_at)
+		SELECT @key, id, @created, @now FROM cartd_ledger_checkouts WHERE id = @id ON CONFLICT DO NOTHING`,
+	},
+	{ // a cart's last sale number may outlive its checkout
+		table{"cartd_ledger_turns", []string{"cart", "turn"}, "cart, turn, checkout, sold_at"},
+		func(r []any) Args { return Args{"of": r[0], "turn": r[1], "id": r[2], "now": r[3]} },
+		`INSERT INTO cartd_ledger_turns (cart, turn, checkout, sold_at)
+		SELECT @of, @turn, @id, @now WHERE NOT EXISTS (SELECT 1 FROM cartd_ledger_checkouts WHERE id = @id) ON CONFLICT DO NOTHING`,
+	},
+	{
+		table{"cartd_ledger_uncleared", []string{"id"}, "id, sold_at"},
+		func(r []any) Args { return Args{"id": r[0], "now": r[1]} },
+		insertUncleared + "FROM cartd_ledger_checkouts WHERE id = @id AND state = 'completed' ON CONFLICT DO NOTHING",
+	},
+	{
+		table{
+			"(SELECT * FROM cartd_ledger_searches WHERE region NOT LIKE '" + markPrefix + "%') AS searches",
+			[]string{"region"},
+			"region, through",
+		},
+		func(r []any) Args { return Args{"region": r[0], "through": r[1]} },
+		advanceSearch,
+	},
+	{ // before the outbox, whose abandoned carts may have been deleted
+		deferredTable.with("cart, requested_at"),
+		func(r []any) Args { return Args{"cart": r[0], "now": r[1]} },
+		insertDeferred + "VALUES (@cart, @now) ON CONFLICT DO NOTHING",
+	},
+	{
+		outboxTable.with(eventColumns + ", customer, body"),
+		func(r []any) Args {
+			return Args{
+				"subject": r[0], "type": r[1], "occurred": r[2], "cart": r[3], "tries": r[4], "failure": as[string](r[5]),
+				"due": as[int64](r[6]), "customer": as[string](r[7]), "body": as[[]byte](r[8]),
+			}
+		},
+		"INSERT INTO cartd_ledger_outbox (" + eventColumns + `, customer, body)
+		SELECT @subject, @type, @occurred, @cart, @tries, @failure, nullif(@due, 0), nullif(@customer, ''), @body
+		WHERE @body IS NOT NULL AND NOT EXISTS (` + selectErased + `) AND NOT ` + isDeferred + ` OR EXISTS (SELECT 1 FROM cartd_ledger_checkouts
+			WHERE id = @subject AND @type IN ('checkout.opened', 'checkout.expired', 'checkout.' || state))
+		ON CONFLICT DO NOTHING`,
+	},
+}
+
+// copy joins one table of another ledger into l, and applies the erasures of the carts that its rows refer to. It calls
+// read after each page.
+func (l *Ledger) copy(ctx context.Context, from *Ledger, c tableCopy, read func(rows int)) error {
+	return from.scan(ctx, c.table, func(page [][]any) error {
+		defer read(len(page))
+		var t Transaction
+		var carts [][]byte
+		for _, r := range page {
+			args := c.args(r)
+			t.add(args, c.insert)
+			if id, ok := args["cart"].([]byte); ok {
+				carts = append(carts, id)
+			}
+		}
+		if len(carts) > 0 {
+			t.addErasure(carts, keepUnsold)
+		}
+		return l.db.Run(ctx, t)
+	})
+}

@@ -1,7 +1,9 @@
 package sqlledger
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -93,4 +95,95 @@ func (l *Ledger) FailPayment(ctx context.Context, id checkout.ID, attempt int) (
 // CancelUnlessPending implements [checkout.PaymentLedger].
 func (l *Ledger) CancelUnlessPending(ctx context.Context, id checkout.ID, now time.Time) (checkout.Head, error) {
 	return l.cancel(ctx, id, now, undecided+" AND NOT (expires_at >= @lapsed AND "+unfailed+")")
+}
+
+// cartd_ledger_payments describes only a checkout's latest attempt. When the next one starts, that description moves to
+// cartd_ledger_attempts, because the earlier payment may still succeed or need a refund.
+
+const (
+	insertEarlierAttempt = "INSERT INTO cartd_ledger_attempts (checkout, attempt, started_at, reference) "
+	// keepReference resolves a conflict with a copy from another ledger, which may predate the reference.
+	keepReference = " ON CONFLICT (checkout, attempt) DO UPDATE SET reference = excluded.reference WHERE cartd_ledger_attempts.reference = ''"
+
+	// itsEarlierAttempts yields the earlier attempts of a row of cartd_ledger_checkouts, one per line. A reference has no
+	// control characters.
+	itsEarlierAttempts = "(SELECT string_agg(attempt || ' ' || started_at || ' ' || reference, '\n') " +
+		"FROM cartd_ledger_attempts WHERE cartd_ledger_attempts.checkout = cartd_ledger_checkouts.id)"
+)
+
+// asEarlierAttempts converts a value of itsEarlierAttempts.
+func asEarlierAttempts(value any) (attempts []checkout.Payment) {
+	for line := range strings.Lines(as[string](value)) {
+		number, rest, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
+		started, reference, _ := strings.Cut(rest, " ")
+		attempt, _ := strconv.Atoi(number) // both columns are integers
+		startedAt, _ := strconv.ParseInt(started, 10, 64)
+		attempts = append(attempts, checkout.Payment{Attempt: attempt, StartedAt: asTime(startedAt), Reference: reference})
+	}
+	slices.SortFunc(attempts, func(a, b checkout.Payment) int { return cmp.Compare(a.Attempt, b.Attempt) })
+	return attempts
+}
+
+// archiveLatest returns a statement that copies the latest attempt of the checkout @id to its earlier ones, if the given
+// WHERE clause holds.
+func archiveLatest(where string) string {
+	return insertEarlierAttempt + "SELECT checkout, started, started_at, reference FROM cartd_ledger_payments " +
+		where + " AND checkout = @id" + keepReference
+}
+
+// addJoinedEarlierAttempts adds the statements that merge the earlier attempts of a row from another ledger. If one of
+// the two ledgers has started more attempts, the other's latest becomes an earlier one. The statements must precede
+// mergeAttempts.
+func (t *Transaction) addJoinedEarlierAttempts(row checkout.Row) {
+	const values = "SELECT @id, @attempt, @started_at, @reference "
+	for _, p := range row.EarlierAttempts {
+		args := Args{"id": row.ID[:], "attempt": int64(p.Attempt), "started_at": millis(p.StartedAt), "reference": p.Reference}
+		t.add(args, insertEarlierAttempt+values+"WHERE TRUE"+keepReference)
+	}
+	latest := row.Attempts
+	t.add(Args{"id": row.ID[:], "attempt": int64(latest.Started), "started_at": millis(latest.StartedAt), "reference": latest.Reference},
+		archiveLatest("WHERE started < @attempt"),
+		insertEarlierAttempt+values+"FROM cartd_ledger_payments WHERE checkout = @id AND started > @attempt"+keepReference)
+}
+
+const (
+	insertReservation = "INSERT INTO cartd_ledger_reservations (claim, checkout, started_at, expires_at) "
+	release           = "DELETE FROM cartd_ledger_reservations WHERE checkout = @id"
+	releaseIfFailed   = release + " AND NOT " + unfailed
+	// hasReservation counts, because PostgreSQL would scan the table for EXISTS, expecting an early match.
+	hasReservation = "((SELECT count(*) FROM cartd_ledger_reservations WHERE checkout = @id) > 0)"
+
+	// binding selects the reservations that are in force. The others wait for the purge: either the period for late
+	// payments has ended, or an older release has closed or deleted the checkout.
+	binding = `expires_at >= @lapsed AND
+		coalesce((SELECT state FROM cartd_ledger_checkouts WHERE id = cartd_ledger_reservations.checkout), '') IN ('open', 'expired')`
+
+	// holders yields the checkouts other than @id that have reserved any of @claims.
+	holders = `(SELECT (SELECT checkout FROM cartd_ledger_reservations WHERE claim = value AND checkout <> @id AND ` +
+		binding + ` LIMIT 1) AS holder
+		FROM @claims) AS holders WHERE holder IS NOT NULL`
+	selectHolder = "SELECT holder, (SELECT started FROM cartd_ledger_payments WHERE checkout = holder) FROM " + holders + " LIMIT 1"
+)
+
+// lapsed returns the expiry time before which a checkout's period for late payments has ended by now.
+func lapsed(now time.Time) int64 { return millis(now.Add(-checkout.LatePayment)) }
+
+// claims returns what an attempt to pay for s reserves: its carts and entries. A whole cart stands for its next sale
+// number, which can change when ledgers are merged. Entries have a prefix, so that none can equal a cart id.
+func claims(s checkout.Sale) [][]byte {
+	all := make([][]byte, 0, len(s.Turns)+len(s.Keys))
+	for i := range s.Turns {
+		all = append(all, s.Turns[i].Cart[:])
+	}
+	for _, key := range s.Keys {
+		all = append(all, append([]byte{'e'}, key[:]...))
+	}
+	return all
+}
+
+// failIfReserved returns a statement that fails the transaction with ErrDuplicate if the given WHERE clause holds and
+// another checkout has reserved any of @claims. Portable SQL cannot raise an error, so the statement inserts the
+// checkout's offer a second time.
+func failIfReserved(where string) string {
+	return "INSERT INTO cartd_ledger_offers (id, goods) SELECT @id, @id " + where + " AND EXISTS (SELECT 1 FROM " + holders + ")"
 }
