@@ -1,6 +1,6 @@
 // Package cli implements the commands and flags of cartd.
 //
-// Each command is in a file named after it, and shared flags are in flags*.go. The serve command runs package
+// Each command is in a file named after it, and the flags of serve are in flags*.go. That command runs package
 // [cartd/internal/node].
 //
 // The exit code is 0 after a clean stop, 1 after a failure at run time, and 2 for invalid settings. The status command
