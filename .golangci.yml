@@ -112,6 +112,35 @@ linters:
             - github.com/cespare/xxhash/v2
             - github.com/vmihailenco/msgpack/v5
             - go.opentelemetry.io/otel
+        # Inside package cart, imports run from requests to jobs and memory, and from those to support. Any package in
+        # cart/internal may import only support, so a new one starts out as a job.
+        cart-layers:
+          list-mode: lax
+          files:
+            - ${config-path}/cart/internal/**
+            - "!${config-path}/cart/internal/shoptest/**"
+            - "!$test"
+          allow:
+            - cartd/cart/internal/clock$
+            - cartd/cart/internal/commit$
+            - cartd/cart/internal/flush$
+            - cartd/cart/internal/latency$
+            - cartd/cart/internal/lease$
+            - cartd/cart/internal/sched$
+            - cartd/cart/internal/source$
+            - cartd/cart/rules$
+            - cartd/cart/store$
+          deny:
+            - pkg: cartd/cart
+              desc: declare an interface for what the package needs, and let package cart connect it
+        cart-memory:
+          list-mode: lax
+          files:
+            - $all
+            - "!${config-path}/cart/*.go"
+          deny:
+            - pkg: cartd/cart/internal/resident
+              desc: only package cart may reach the carts in memory
         # Stores implement cart/store, and do not import the service.
         stores:
           list-mode: strict

@@ -7,6 +7,7 @@ import (
 
 	"cartd/cart/internal/clock"
 	"cartd/cart/internal/customer"
+	"cartd/cart/internal/resident"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
@@ -37,17 +38,22 @@ func (s *Service) grants(a Access, state *crdt.State, now time.Time) bool {
 	} else if a.Trusted {
 		return true
 	}
-	return a.Token != nil && a.Token.OpensAt(state, now) ||
-		a.follows && a.Ticket != nil && a.Ticket.current(now) && a.Ticket.signedBy(s.ticketKeys(state))
+	if a.Token != nil && a.Token.OpensAt(state, now) {
+		return true
+	}
+	usesTicket := a.follows && a.Ticket != nil
+	return usesTicket && a.Ticket.current(now) && a.Ticket.signedBy(s.ticketKeys(state))
 }
 
 // authorize returns an error if the caller may not use the cart. Only a caller with valid credentials may learn that it
 // is merged or expired, so pass the error through maskAsNotFound.
 func (s *Service) authorize(state *crdt.State, a Access) error {
-	now, kind := s.clock.Moment(), rules.KindOf(state)
+	now, kind := s.env.Clock.Moment(), rules.KindOf(state)
 	into, closed := now.Closed(state)
-	switch granted := s.grants(a, state, now.Time); { // checked even for a tombstone, so that the timing is the same
-	case state.Erased && (a.Token != nil || a.Customer != ""): // a tombstone does not record its owner
+	granted := s.grants(a, state, now.Time) // checked even for a tombstone, so that the timing is the same
+	claimsOwnership := a.Token != nil || a.Customer != ""
+	switch {
+	case state.Erased && claimsOwnership: // a tombstone does not record its owner
 		return errGone
 	case closed && !a.inspects && !now.Purged(state):
 		return mergedError{into, granted}
@@ -64,18 +70,18 @@ func (s *Service) authorize(state *crdt.State, a Access) error {
 	return nil
 }
 
-// authorizeWriteLocked is like authorize, for a caller that is about to observe r.latest. It reports an erasure only
-// once that is durable, because a client must not discard a cart that could still come back. It may release r.mu while
-// it waits.
-func (s *Service) authorizeWriteLocked(ctx context.Context, r *resident, a Access) error {
-	if !r.latest.Erased || r.durable == nil || r.durable.Erased {
-		return s.authorize(r.latest, a)
+// authorizeWrite is like authorize, for a caller that is about to observe the latest state. It reports an erasure only
+// once that is durable, because a client must not discard a cart that could still come back. It may wait for that.
+func (s *Service) authorizeWrite(ctx context.Context, r *resident.Cart, a Access) error {
+	erasurePending := r.Latest().Erased && r.Durable() != nil && !r.Durable().Erased
+	if !erasurePending {
+		return s.authorize(r.Latest(), a)
 	}
-	if err := s.authorize(r.durable, a); err != nil {
+	if err := s.authorize(r.Durable(), a); err != nil {
 		return err
 	}
-	if !s.awaitDurableLocked(ctx, r, store.Default) {
-		return errNotDurable
+	if _, ok := r.AwaitDurable(ctx, store.Default); !ok {
+		return resident.ErrNotDurable
 	}
 	return rules.ErrNotFound
 }
@@ -102,7 +108,8 @@ func (s *Service) visibleError(ctx context.Context, id rules.ID, a Access, denia
 		id = merged.into
 	}
 	owned := false
-	if a.Customer != "" && (isMerged || errors.Is(denial, errGone)) {
+	ended := isMerged || errors.Is(denial, errGone)
+	if ended && a.Customer != "" {
 		_, err := s.customers.CurrencyOf(ctx, a.Customer, id)
 		owned = err == nil
 		if !owned && !errors.Is(err, rules.ErrNotFound) {
@@ -131,17 +138,41 @@ func (s *Service) visibleError(ctx context.Context, id rules.ID, a Access, denia
 func (s *Service) maskAsNotFound(ctx context.Context, id rules.ID, a Access, c *rules.Context, err error) error {
 	err = s.visibleError(ctx, id, a, err)
 	switch gone := errors.Is(err, errGone); {
-	case gone && c != nil && s.mode.clustered():
+	case gone && c != nil && s.env.Mode.Clustered():
 		return rules.ErrNotFound
 	case !gone && !errors.Is(err, errHidden):
 		return err
 	}
 	absent := rules.NewID()
 	copy(absent[:], id[:2]) // the same slot, so that the same nodes are asked
-	r, err := s.loader.awaitCart(ctx, absent, a, c)
+	r, err := s.awaitCart(ctx, absent, a, c)
 	if err == nil {
-		r.mu.Unlock()
+		r.Unlock()
 		err = rules.ErrNotFound
 	}
 	return err
+}
+
+// IssueToken adds a token to a guest cart, and returns it once that is durable. Until it expires, the token grants the
+// same access as the cart's first token. Only a trusted caller may issue one, or a token could renew itself forever.
+func (s *Service) IssueToken(ctx context.Context, id rules.ID, a Access, want store.Durability) (
+	token rules.Token, expires time.Time, reached store.Reached, err error,
+) {
+	if !a.Trusted {
+		return rules.Token{}, time.Time{}, store.Reached{}, rules.ErrNotFound
+	}
+	token = rules.NewToken()
+	q := Request{Cart: id, Access: a, Durability: want}
+	result, err := s.writeOrCreate(ctx, &q, func(by rules.Editor, from *crdt.State) (outcome rules.Outcome, err error) {
+		outcome.Delta, expires, err = by.IssueToken(from, token)
+		if err == nil {
+			outcome.State, err = from.Apply(outcome.Delta)
+		}
+		return outcome, err
+	})
+	s.countWrite(result.Reached, err)
+	if err != nil {
+		return rules.Token{}, time.Time{}, store.Reached{}, err
+	}
+	return token, expires, result.Reached, nil
 }

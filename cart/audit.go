@@ -20,14 +20,14 @@ type AuditStatus = audit.Status
 // StartAudit begins a pass of the audit in place of any running one, and calls [Service.Recheck]. The coordinator runs the
 // pass at the given number of carts a second, or at its own rate if that is zero.
 func (s *Service) StartAudit(ctx context.Context, rate int) (AuditPass, error) {
-	s.indexer.compareSoon()
+	s.repair.CompareSoon()
 	return s.auditor.Start(ctx, rate)
 }
 
 // Recheck makes this node compare its memory with the store, and look for a pass that another node has started, without
 // waiting for its timers.
 func (s *Service) Recheck() {
-	s.indexer.compareSoon()
+	s.repair.CompareSoon()
 	s.auditor.Wake()
 }
 
@@ -39,13 +39,13 @@ func (s *Service) RefreshAudit(ctx context.Context) error { return s.auditor.Ref
 
 func (s *Service) newAuditor(rate int) *audit.Auditor {
 	return audit.New(audit.Options{
-		Store:       s.store,
-		Bookmarks:   s.storeCaps.bookmarks,
-		Tasks:       s.tasks,
-		Clock:       s.clock,
-		Logger:      s.log,
+		Store:       s.env.Store.Store,
+		Bookmarks:   s.env.Store.Bookmarks,
+		Tasks:       s.env.Tasks,
+		Clock:       s.env.Clock,
+		Logger:      s.env.Log,
 		Rate:        max(0, cmp.Or(rate, DefaultAuditRate)),
-		Coordinates: s.coordinates,
+		Coordinates: s.env.Coordinates,
 		Upgraded:    s.upgraded,
 		Filling:     s.filling,
 		Regions:     s.auditedRegions,
@@ -56,11 +56,11 @@ func (s *Service) newAuditor(rate int) *audit.Auditor {
 
 // auditedRegions returns the regions that the audit compares with. With a full index, repair compares all carts anyway.
 func (s *Service) auditedRegions() []string {
-	if !s.mode.clustered() || !s.usesLog() {
+	if !s.env.Mode.Clustered() || !s.env.UsesLog() {
 		return nil
 	}
-	regions := s.replicatorCaps.log.RemoteRegions()
-	if r, ok := s.replicator.(regionRecaller); ok { // so that the pass reports them as left out
+	regions := s.env.Peers.Log.RemoteRegions()
+	if r, ok := s.env.Peers.Replicator.(regionRecaller); ok { // so that the pass reports them as left out
 		regions = slices.Concat(regions, r.Recalled())
 		slices.Sort(regions)
 	}
@@ -75,7 +75,7 @@ type regionRecaller interface {
 // filling reports whether the pull is making progress in comparing all carts with a region.
 func (s *Service) filling() bool {
 	return slices.ContainsFunc(s.PullStatus(), func(p PullStatus) bool {
-		_, reachable := s.replicatorCaps.log.Losses(p.Region)
+		_, reachable := s.env.Peers.Log.Losses(p.Region)
 		return p.FullPass && p.Err == nil && reachable
 	})
 }
@@ -89,6 +89,6 @@ func (s *Service) auditRegion(ctx context.Context, region string, r audit.Range,
 const stateCost = 3
 
 func (s *Service) auditReview(ctx context.Context, r audit.Range) (audit.Reviewed, error) {
-	result, err := s.reviewStored(ctx, r.After, r.Last, r.Stored)
+	result, err := s.customers.Audit(ctx, r.After, r.Last, r.Stored)
 	return audit.Reviewed{Cost: stateCost * result.Read, Queued: result.Queued}, err
 }

@@ -2,7 +2,6 @@ package cart
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"runtime"
 	"sync/atomic"
 	"testing"
@@ -172,7 +171,7 @@ func measureCarts(t testing.TB, n int, requests func(i int) []Request) (written,
 	for i := range clients {
 		clients[i].read()
 	}
-	s.janitor.tendIdle(0, shards) // compacts the off-heap logs
+	s.table.Inspect().TendIdle() // compacts the off-heap logs
 	woken = measure()
 	runtime.KeepAlive(clients)
 	return written, idle, woken
@@ -191,21 +190,5 @@ func BenchmarkResidentMemory(b *testing.B) {
 				b.ReportMetric(m.estimate, "estimated-B/cart")
 			}
 		})
-	}
-}
-
-// BenchmarkWake wakes five-line carts in random order, from a set too large for the CPU caches.
-func BenchmarkWake(b *testing.B) {
-	s := start(b, Options{Store: nullStore{}, Memory: 1 << 40})
-	state := create(b, s).request(Request{Steps: fiveLines(0)}).State
-	ids := make([]rules.ID, max(b.N, 1_000_000))
-	for i := range ids {
-		ids[i] = rules.NewID()
-		insertIdle(b, s, ids[i], state)
-	}
-	rand.Shuffle(len(ids), func(i, k int) { ids[i], ids[k] = ids[k], ids[i] })
-	b.ResetTimer()
-	for _, id := range ids[:b.N] {
-		s.shard(id).get(id)
 	}
 }

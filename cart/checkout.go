@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"cartd/cart/internal/source"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
@@ -32,7 +33,10 @@ func (s *Service) clearSale(ctx context.Context, id rules.ID, sold rules.Claim) 
 	})
 	if errors.Is(err, rules.ErrNotFound) {
 		gone, err := s.peek(ctx, "", id)
-		return nil, gone != nil && (gone.Erased || s.clock.Moment().Purged(gone)), err
+		if gone == nil {
+			return nil, false, err
+		}
+		return nil, gone.Erased || s.env.Clock.Moment().Purged(gone), err
 	}
 	return state, done && err == nil, err
 }
@@ -40,23 +44,23 @@ func (s *Service) clearSale(ctx context.Context, id rules.ID, sold rules.Claim) 
 // Erased reports whether this node has a tombstone for a cart, even one that is not durable yet. It does not consult
 // peers.
 func (s *Service) Erased(ctx context.Context, id rules.ID) (bool, error) {
-	r, err := s.loader.acquire(ctx, id, false)
+	r, err := s.table.Acquire(ctx, id, source.StoreOnly)
 	if errors.Is(err, rules.ErrNotFound) {
 		return false, nil
 	} else if err != nil {
 		return false, err
 	}
-	defer r.mu.Unlock()
-	return r.latest.Erased, nil
+	defer r.Unlock()
+	return r.Latest().Erased, nil
 }
 
 // StoredErasures scans the next page of stored carts with ids above after, and returns the erased ones. Pass next to
 // the following call; it is the zero ID after the last page.
 func (s *Service) StoredErasures(ctx context.Context, after rules.ID) (erased []rules.ID, next rules.ID, err error) {
 	const pageSize = 1024
-	page, full, err := s.indexer.erasurePager.read(ctx, s, after, rules.LastID, pageSize)
+	page, full, err := s.erasurePager.Read(ctx, s.env.Store, after, rules.LastID, pageSize)
 	for _, v := range page {
-		if v.Version == erasedVersion(v.ID) {
+		if v.Version == source.ErasedVersion(v.ID) {
 			erased = append(erased, v.ID)
 		}
 	}
@@ -65,9 +69,3 @@ func (s *Service) StoredErasures(ctx context.Context, after rules.ID) (erased []
 	}
 	return erased, next, err
 }
-
-// Moment returns the current time, corrected by the other nodes' clocks.
-func (s *Service) Moment() rules.Moment { return s.clock.Moment() }
-
-// Scheduler returns the scheduler that the Service runs on.
-func (s *Service) Scheduler() Scheduler { return s.scheduler }

@@ -39,7 +39,7 @@ func TestTimersIgnoreClockSteps(t *testing.T) {
 				}
 				time.Sleep(10 * time.Second)
 				synctest.Wait()
-				if n := len(s.flusher.beforeHedge); n > 0 {
+				if n := s.table.Inspect().Escalating(); n > 0 {
 					t.Errorf("the flusher still watches %d changes that became safe long ago", n)
 				}
 				if stored := linesOf(db.state(busy.id)); stored != "B=300" {

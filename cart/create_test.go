@@ -25,12 +25,9 @@ func TestACartThatIsNotDurableIsNotFound(t *testing.T) {
 			created <- id
 		}()
 		synctest.Wait()
-		for i := range s.shards {
-			for id := range s.shards[i].carts {
-				if _, err := s.Read(t.Context(), id, Access{Trusted: true}, nil); !isNotFound(err) {
-					t.Error(err)
-				}
-			}
+		pending := s.table.Inspect().Awake()[0]
+		if _, err := s.Read(t.Context(), pending, Access{Trusted: true}, nil); !isNotFound(err) {
+			t.Error(err)
 		}
 		release()
 		if _, err := s.Read(t.Context(), <-created, Access{Trusted: true}, nil); err != nil {

@@ -2,7 +2,6 @@ package cart
 
 import (
 	"context"
-	"errors"
 
 	"cartd/cart/internal/customer"
 	"cartd/cart/rules"
@@ -109,12 +108,14 @@ func (s *Service) ErasureMarker(customer, currency string, id rules.ID) (rules.I
 
 // ErasedCarts returns the ids that a customer's erasures have used up: one for each currency and erasure.
 func (s *Service) ErasedCarts(ctx context.Context, customer string) ([]rules.ID, error) {
-	return s.customers.ErasedCartIDs(ctx, customer, true)
+	const expandMarkers = true
+	return s.customers.ErasedCartIDs(ctx, customer, expandMarkers)
 }
 
 // Tombstones is like [Service.ErasedCarts], but returns an erasure's marker instead of the ids that never had a cart.
 func (s *Service) Tombstones(ctx context.Context, customer string) ([]rules.ID, error) {
-	return s.customers.ErasedCartIDs(ctx, customer, false)
+	const expandMarkers = false
+	return s.customers.ErasedCartIDs(ctx, customer, expandMarkers)
 }
 
 // ExpiredCustomers returns a page of the stored customer carts that have expired, like [store.Lister].
@@ -142,120 +143,5 @@ func (s *Service) QueuesSuffice() bool { return s.customers.QueuesSuffice() }
 // the guests of a customer cart before it is purged.
 func (s *Service) ReportsGuests() bool { return s.customers.ReportsGuests() }
 
-// reviewStored enqueues the stored carts in (after, last] that need background work; see [customer.Manager.Audit].
-// versions are those of the range.
-func (s *Service) reviewStored(ctx context.Context, after, last rules.ID, versions []store.StoredVersion) (customer.Audited, error) {
-	return s.customers.Audit(ctx, after, last, versions)
-}
-
 // UsedCustomerKey reports whether this process has created a cart or a tombstone with [Options.CustomerKey].
 func (s *Service) UsedCustomerKey() bool { return s.customers.KeyUsed() }
-
-// customerCarts adapts a Service to [customer.Carts], where its methods are documented.
-type customerCarts struct{ s *Service }
-
-func (c customerCarts) Peek(ctx context.Context, customer string, id rules.ID) (*crdt.State, error) {
-	return c.s.peek(ctx, customer, id)
-}
-
-func (c customerCarts) Inspect(ctx context.Context, id rules.ID, customer string, token *rules.Token, seen *rules.Context) (*crdt.State, error) {
-	return c.s.Inspect(ctx, id, Access{Customer: customer, Token: token}, seen)
-}
-
-func (c customerCarts) Amend(ctx context.Context, id rules.ID, want store.Durability, amend customer.Amendment) (*crdt.State, store.Reached, error) {
-	return c.s.amend(ctx, id, want, amend)
-}
-
-func (c customerCarts) WriteAs(ctx context.Context, cart customer.Location, want store.Durability, edit customer.Edit) (*crdt.State, store.Reached, error) {
-	q := &Request{Cart: cart.ID, Access: Access{Customer: cart.Customer}, Durability: want}
-	if cart.Missing { // do not repeat the search, which may wait for other regions
-		result, err := c.s.writeFirst(ctx, q, rules.Blank(cart.Customer, cart.Currency, c.s.clock.Moment().Time), edit)
-		if err != nil || result.State != nil {
-			return result.State, result.Reached, err
-		}
-	}
-	result, err := c.s.writeOrCreate(ctx, q, edit)
-	return result.State, result.Reached, err
-}
-
-func (c customerCarts) CreateTombstone(ctx context.Context, id rules.ID, want store.Durability) (bool, store.Reached, error) {
-	result, err := c.s.createAt(ctx, id, &firstChange{replica: newReplicaID(), delta: &crdt.Delta{State: crdt.State{Erased: true}}, want: want})
-	return result.State != nil, result.Reached, err
-}
-
-func (c customerCarts) Erase(ctx context.Context, id rules.ID, want store.Durability) (store.Reached, error) {
-	reached, err := c.s.erase(ctx, &Request{Cart: id, Access: internalAccess, Durability: want})
-	if errors.Is(err, errGone) || errors.Is(err, rules.ErrNotFound) {
-		return reached, nil
-	}
-	if err == nil {
-		c.s.awaitPeers(ctx, id)
-	}
-	return reached, err
-}
-
-func (c customerCarts) LoadMerged(ctx context.Context, id rules.ID, loaded func()) (*crdt.State, error) {
-	r, err := c.s.loader.acquire(ctx, id, true)
-	loaded()
-	if errors.Is(err, rules.ErrNotFound) {
-		return nil, nil
-	} else if err != nil {
-		return nil, err
-	}
-	defer r.mu.Unlock()
-	if r.durable == nil {
-		return nil, nil
-	}
-	now := c.s.clock.Moment()
-	if _, closed := now.Closed(r.durable); !closed || now.Purged(r.durable) {
-		return nil, nil
-	}
-	c.s.shard(id).watchMerged(id, r.durable)
-	return now.Show(r.durable), nil
-}
-
-func (c customerCarts) WatchMerged(id rules.ID, state *crdt.State) (owned bool) {
-	sh := c.s.shard(id)
-	if !sh.owns(id) {
-		return false
-	}
-	sh.watchMerged(id, state)
-	return true
-}
-
-func (c customerCarts) HasFragments(id rules.ID) bool { return c.s.shard(id).hasFragments(id) }
-
-func (c customerCarts) Rank(id rules.ID) int {
-	if !c.s.mode.clustered() {
-		return 0
-	}
-	return c.s.replicator.Rank(id)
-}
-
-func (c customerCarts) CaughtUp() bool {
-	if regions := c.s.replicatorCaps.catchUp; regions != nil {
-		return regions.CaughtUp()
-	}
-	return !c.s.mode.clustered() || c.s.heardFromAll()
-}
-
-func (c customerCarts) SlotsGained() (next <-chan struct{}, placed bool) {
-	next = c.s.ownership.gained.Next()
-	return next, c.s.ownership.placed.Load()
-}
-
-func (c customerCarts) Logged() <-chan struct{} { return c.s.indexer.logged.Next() }
-
-// watchMerged records that a cart is merged. A delta that arrives while the cart is not in memory does not reveal this,
-// but must still trigger a repair.
-func (sh *shard) watchMerged(id rules.ID, state *crdt.State) {
-	if !sh.service.mode.clustered() {
-		return
-	}
-	sh.mu.Lock()
-	defer sh.mu.Unlock()
-	if sh.merged == nil {
-		sh.merged = make(map[rules.ID]crdt.Timestamp)
-	}
-	sh.merged[id] = state.Lifetime.Expires
-}

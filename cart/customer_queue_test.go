@@ -283,8 +283,8 @@ func TestAuditFindsWorkThatWasNeverQueued(t *testing.T) {
 		audit := func(queued int) {
 			t.Helper()
 			versions, _ := db.Versions(t.Context(), rules.ID{}, rules.LastID, 1000)
-			if got, err := s.reviewStored(t.Context(), rules.ID{}, rules.LastID, versions); err != nil || got.Queued != queued {
-				t.Fatalf("reviewStored = %+v, %v; want %d queued", got, err, queued)
+			if got, err := s.customers.Audit(t.Context(), rules.ID{}, rules.LastID, versions); err != nil || got.Queued != queued {
+				t.Fatalf("Audit = %+v, %v; want %d queued", got, err, queued)
 			}
 			time.Sleep(3 * time.Second)
 		}

@@ -112,23 +112,6 @@ func TestResidentCustomerCartIsCompacted(t *testing.T) {
 	})
 }
 
-// A peer that has not seen a compaction still lists the replicas that it dropped, which may include this node's own.
-func TestPeerMayListADroppedReplicaOfThisNode(t *testing.T) {
-	r := &resident{replica: 1, sequence: sequence{latest: new(crdt.State)}}
-	old, _ := r.latest.Apply(crdt.Event{Replica: r.replica, Day: 5}.Touch(r.latest))
-	r.latest, _ = old.Apply(crdt.Event{Replica: 2, Day: 9}.Compact(old, 7, nil))
-	if err := new(Service).joinOneLocked(r, &crdt.Delta{State: *old}, true, 0); err != nil {
-		t.Error(err)
-	}
-}
-
-func TestStepHashFollowsDroppedReplicas(t *testing.T) {
-	id, from, to := rules.NewID(), crdt.VV{{Replica: 1, Seq: 1}, {Replica: 2, Seq: 1}, {Replica: 5, Seq: 1}}, crdt.VV{{Replica: 2, Seq: 2}, {Replica: 3, Seq: 1}}
-	if got, want := stepHash(id, from, to), store.VectorHash(id, from)^store.VectorHash(id, to); got != want {
-		t.Errorf("got %#x, want %#x", got, want)
-	}
-}
-
 func TestFirstLoginWhileANodeHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
@@ -271,7 +254,7 @@ func TestCustomerCartIsSweptWhenDue(t *testing.T) {
 		executeAsAnn(t, s, id, addN("A", 1))
 		for _, after := range test.purges {
 			now.advance(after)
-			s.purger.purge()
+			s.purge.Round()
 		}
 		if _, swept := rules.PurgeTime(db.state(id)); swept != test.swept {
 			t.Errorf("%s: got swept = %v, want the opposite", name, swept)

@@ -7,6 +7,18 @@
 // The names that this package once declared for carts, commands and stores, such as ID and Store, remain as aliases.
 // New code should import them from packages rules and store.
 //
+// # Layers
+//
+// This package serves requests: credentials, prices, responses, and the order of a request's steps. It also creates the
+// other layers and connects them (jobs.go). They are in the directory internal, and imports point only down:
+//
+//   - Jobs (repair, purge, failover, customer, pull, audit) do background work. Each declares the few methods that it needs,
+//     and sees no [Service], no cart's lock and no other job.
+//   - Package resident owns the carts in memory and all their locks. Only this package imports it.
+//   - Support packages (source, flush, commit, lease, clock, sched, latency) hold no carts.
+//
+// The section "Inside the cart service" of docs/architecture.md says where a new line belongs.
+//
 // # Writes
 //
 // [Service.Execute] applies a [Request] in these steps:
@@ -64,39 +76,4 @@
 // carts fail with [rules.ServiceOverCapacity].
 //
 // Requests for an expired cart fail with [rules.Expired]. It is deleted [rules.TimeToPurge] later.
-//
-// # States of a resident cart
-//
-// A resident cart has three independent state machines, because requests, the committer and peers work on it
-// concurrently:
-//
-//	phase      available ── a request takes the write lock ─▶ writing ── the last writer leaves ─▶ available
-//	           available ── clean and unused ───────────────▶ evicted (or idle)
-//
-//	urgency    notQueued ── peers are slow or too few ──────▶ tentative
-//	           either ───── due, requested or rejected ─────▶ required
-//	           any ──────── the committer takes it ─────────▶ notQueued
-//
-//	freshness  current ──── it may lack changes ────────────▶ refreshing ── the store responds ──▶ current
-//	           unread ───── the janitor retries ────────────▶ refreshing ── the store fails ─────▶ unread
-//
-// A cart is dirty while it has unsaved changes. It is clean if it is available, notQueued and current, all its changes
-// are durable and saved, and no request is waiting for it.
-//
-// # Lock order
-//
-// A goroutine takes locks only in this order:
-//
-//  1. memory.mu (eviction), or a cart's display.mu (rendering)
-//  2. resident.mu
-//  3. shard.mu
-//  4. the locks of the flusher, the committer, the clock and the customer manager
-//  5. the Replicator's locks
-//
-// A goroutine that holds a shard's lock may lock a resident only with TryLock, or if it has not published the resident
-// yet. A cart's write lock is a queue within the resident, not a mutex.
-//
-// A function whose name ends in Locked needs a lock held. Unless its comment says otherwise, that is the shard's lock
-// for methods of shard and fragments, and the resident's lock for any other function that operates on a resident or
-// one of its changes.
 package cart

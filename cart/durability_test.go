@@ -40,7 +40,7 @@ func TestPeerAcknowledgements(t *testing.T) {
 		c.want("A=3")
 
 		// Unsaved changes keep the cart in memory.
-		if r := c.s.shard(c.id).get(c.id); r.cleanLocked() || !r.dirtyLocked() {
+		if r := inspect(c.s, c.id); r.Clean || !r.Dirty {
 			t.Error("the cart is clean before the commit")
 		}
 		release()
@@ -50,7 +50,7 @@ func TestPeerAcknowledgements(t *testing.T) {
 		peers.acknowledge(0) // a late acknowledgement
 		peers.acknowledge(4)
 		time.Sleep(time.Second)
-		if r := c.s.shard(c.id).get(c.id); !r.cleanLocked() {
+		if r := inspect(c.s, c.id); !r.Clean {
 			t.Error("the cart is dirty after the commit")
 		}
 		if len(peers.sent) != 5 {
@@ -174,7 +174,7 @@ func TestLocalCommitDoesNotAcknowledge(t *testing.T) {
 		}
 		// A peer's watermark describes that peer's store, not this one.
 		s.Mark(9, c.id, watermark{stored: extent{vv: crdt.VV{{Replica: 5, Seq: 9}}}}.encode())
-		if r := s.shard(c.id).get(c.id); r.behindLocked() {
+		if r := inspect(s, c.id); r.Behind {
 			t.Error("a peer's local store was treated as a shared database")
 		}
 	})
@@ -197,7 +197,7 @@ func TestPendingWritesAreResent(t *testing.T) {
 		c.want("A=1")
 		time.Sleep(resendAfter + 3*flushTick)
 		synctest.Wait()
-		if len(peers.sent) != 3 || !bytes.Equal(peers.sent[2].delta, whole(s.shard(c.id).get(c.id).latest)) {
+		if len(peers.sent) != 3 || !bytes.Equal(peers.sent[2].delta, whole(inspect(s, c.id).Latest)) {
 			t.Fatalf("got %d payloads, want two deltas and then the whole cart", len(peers.sent))
 		}
 		peers.acknowledge(2)
@@ -210,35 +210,6 @@ func TestPendingWritesAreResent(t *testing.T) {
 		wantNothingUnsaved(t, s)
 	})
 }
-
-// A holder that was down when the acknowledgements were counted counts again once it is back.
-func TestReturningHolderCounts(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		peers := &mortalPeers{fakeReplicator: newFakeReplicator()}
-		s := start(t, Options{Replicator: peers, Tolerate: 2})
-		r := &resident{id: rules.NewID(), replica: 5, service: s, sequence: sequence{latest: new(crdt.State)}}
-		c := &change{state: r.latest}
-		r.pushLocked(c)
-		r.acknowledge(c, 1)
-		peers.gone = 1
-		r.acknowledge(c, 2)
-		if c.safe {
-			t.Error("a dead holder was counted")
-		}
-		peers.gone = 0
-		r.acknowledge(c, 2)
-		if !c.durable {
-			t.Error("a holder that came back was not counted")
-		}
-	})
-}
-
-type mortalPeers struct {
-	*fakeReplicator
-	gone uint64
-}
-
-func (m *mortalPeers) Alive(holder uint64) bool { return holder != m.gone }
 
 // After a restart, the local store may contain writes that failed. The node serves or replays its contents only once a
 // write quorum holds them.
@@ -267,39 +238,6 @@ func TestUnverifiedLocalStoreIsNotServed(t *testing.T) {
 		peers.acknowledge(0)
 		c.want("A=1")
 		checkMemory(t, c.s)
-	})
-}
-
-// The flusher soon stops watching a safe change. It does not abandon a pending one while the database commits other
-// carts.
-func TestWatchedChangesAreReleased(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		db, peers := newFakeStore(), newFakeReplicator()
-		s := start(t, sharedOptions(db, peers))
-		c := createUnsaved(t, s, peers)
-		time.Sleep(hedgeAfter + 2*flushTick)
-		synctest.Wait()
-		f := &s.flusher
-		if len(f.beforeHedge)+len(f.beforeGiveUp)+len(f.extended)+len(f.abandoned) > 0 {
-			t.Error("a safe change is still watched")
-		}
-		entered, release := db.blockCommits()
-		peers.setPeers(0)
-		late := c.begin("", addN("A", 1))
-		<-entered
-		s.counters.lastCommit.Store(s.clock.Elapsed() + int64(giveUpAfter)) // simulate commits of other carts
-		time.Sleep(giveUpAfter + 2*flushTick)
-		synctest.Wait()
-		wantPending(t, late)
-		began := time.Now()
-		a := <-late
-		wantReason(t, a.err, rules.NotDurable)
-		if took := time.Since(began); took > giveUpAfter+2*flushTick {
-			t.Errorf("the write was abandoned only %v after the last commit", took)
-		}
-		release()
-		synctest.Wait()
-		c.want("A=3")
 	})
 }
 
@@ -370,10 +308,23 @@ func TestFailedWriteHidesNoLaterWrite(t *testing.T) {
 				peers.setPeers(1)
 				peers.acknowledge(0)
 				c.want("A=3 B=1")
-				if r := s.shard(c.id).get(c.id); r.durable != r.latest {
+				if r := inspect(s, c.id); r.Durable != r.Latest {
 					t.Error("a safe change is still hidden")
 				}
 			})
 		})
 	}
+}
+
+func TestSafeChangesAreNotWatched(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		peers := newFakeReplicator()
+		s := start(t, sharedOptions(newFakeStore(), peers))
+		createUnsaved(t, s, peers)
+		time.Sleep(hedgeAfter + 2*flushTick)
+		synctest.Wait()
+		if s.table.Inspect().Escalating() > 0 {
+			t.Error("a safe change is still watched")
+		}
+	})
 }

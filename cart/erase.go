@@ -5,16 +5,18 @@ import (
 	"errors"
 	"time"
 
+	"cartd/cart/internal/resident"
 	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/crdt"
 )
 
 // Erase permanently replaces a guest cart with a tombstone. Every node that receives the tombstone discards its copy of
 // the cart. A customer's cart is only cleared; use [Service.EraseCustomer] to erase it.
 func (s *Service) Erase(ctx context.Context, q *Request) (store.Reached, error) {
 	reached, err := s.erase(ctx, q)
-	if errors.Is(err, errCustomerCart) || q.Access.Customer != "" && (errors.Is(err, rules.ErrNotFound) || errors.Is(err, errHidden)) {
+	unknown := errors.Is(err, rules.ErrNotFound) || errors.Is(err, errHidden)
+	mayBeUncreated := unknown && q.Access.Customer != ""
+	if errors.Is(err, errCustomerCart) || mayBeUncreated {
 		clearing := *q
 		clearing.Steps = []rules.Step{{Command: rules.Reset{}}}
 		result, err := s.Execute(ctx, &clearing)
@@ -37,68 +39,72 @@ const erasureWait = 100 * time.Millisecond
 // itself, because a tombstone has no context. Links are ordered, so a peer that answers a fetch has processed
 // everything sent before it.
 func (s *Service) awaitPeers(ctx context.Context, id rules.ID) {
-	if !s.mode.clustered() {
+	if !s.env.Mode.Clustered() {
 		return
 	}
-	over, stop := s.scheduler.After(erasureWait)
+	over, stop := s.env.Scheduler.After(erasureWait)
 	defer stop()
 	done := make(chan struct{})
-	s.replicator.Fetch(id, false, func([][]byte, bool) { close(done) })
-	s.scheduler.Wait(done, over, ctx.Done())
+	const askRemoteRegions = false
+	s.env.Peers.Fetch(id, askRemoteRegions, func([][]byte, bool) { close(done) })
+	s.env.Scheduler.Wait(done, over, ctx.Done())
 }
 
 func (s *Service) erase(ctx context.Context, q *Request) (store.Reached, error) {
-	r, err := s.loader.acquireFor(ctx, q.Cart, q.Access, q.Context)
+	r, err := s.acquireFor(ctx, q.Cart, q.Access, q.Context)
 	if err != nil {
 		return store.Reached{}, err
 	}
-	defer r.mu.Unlock()
-	if err := s.authorizeWriteLocked(ctx, r, q.Access); err != nil && !errors.Is(err, &rules.Error{Reason: rules.Expired}) {
-		// This may be the retry of an erasure that did not reach the requested durability. Waiting reveals that the
-		// cart existed, so only callers who may know that wait; see maskAsNotFound.
-		mayKnow := q.Access.Trusted && q.Access.Customer == "" || q.Access.Token != nil && !q.Context.Empty() && s.mode.clustered()
-		if !r.latest.Erased || !mayKnow || q.Durability == store.Default && !q.Access.inspects && s.mode.clustered() {
-			return store.Reached{}, err
-		}
-		if reached, ok := s.awaitLatestLocked(ctx, r, q.Durability); ok {
-			return reached, err
-		}
-		return store.Reached{}, errNotDurable
+	defer r.Unlock()
+	if err := s.authorizeWrite(ctx, r, q.Access); err != nil && !errors.Is(err, &rules.Error{Reason: rules.Expired}) {
+		return s.repeatErasure(ctx, r, q, err)
 	}
-	if !q.Access.inspects && rules.KindOf(r.latest) == rules.CustomerCart {
+	if !q.Access.inspects && rules.KindOf(r.Latest()) == rules.CustomerCart {
 		return store.Reached{}, errCustomerCart
 	}
-	if err := s.awaitContextLocked(ctx, r, q.Context, func() *crdt.State { return r.latest }); err != nil {
+	if err := r.AwaitLatestContext(ctx, q.Context); err != nil {
 		return store.Reached{}, err
 	}
-	var c *change
-	err = r.writeExclusivelyLocked(ctx, func() error {
-		if r.latest.Erased {
+	var c *resident.Change
+	err = r.WriteExclusively(ctx, func() error {
+		if r.Latest().Erased {
 			return rules.ErrNotFound
 		}
-		if err := rules.Unmet(r.latest, q.commands()); err != nil {
+		if err := rules.Unmet(r.Latest(), q.commands()); err != nil {
 			return err
 		}
-		if err := s.checkWritable(q.Durability); err != nil {
+		if err := s.table.CheckWritable(q.Durability); err != nil {
 			return err
 		}
-		if r.rejected { // the store may accept the tombstone, although it rejected the contents
-			s.committer.RetryQuarantined()
-		}
-		erased := crdt.State{Erased: true}
-		c = s.appendLocked(r, &crdt.Delta{State: erased}, r.latest, &erased, q.Durability)
+		c = r.Erase(q.Durability)
 		return nil
 	})
-	switch {
-	case errors.Is(err, &rules.Error{Reason: rules.NotDurable}):
+	if c != nil {
+		return r.Await(ctx, c, q.Durability)
+	}
+	if errors.Is(err, &rules.Error{Reason: rules.NotDurable}) {
 		return store.Reached{}, err
-	case c != nil:
-		if err := s.awaitChangeLocked(ctx, r, c, q.Durability); err != nil {
-			return store.Reached{}, err
-		}
-		return r.reachedLocked(c), nil
-	case !s.awaitDurableLocked(ctx, r, q.Durability): // an error must not reveal a state that can still be lost
-		return store.Reached{}, errNotDurable
+	}
+	if _, ok := r.AwaitDurable(ctx, q.Durability); !ok { // an error must not reveal a state that can still be lost
+		return store.Reached{}, resident.ErrNotDurable
 	}
 	return store.Reached{}, err
+}
+
+// repeatErasure returns the result of an erasure that was denied. It may be the retry of one that did not reach the requested
+// durability, and then waits for that. Waiting reveals that the cart existed, so only callers who may know that wait; see
+// maskAsNotFound.
+func (s *Service) repeatErasure(ctx context.Context, r *resident.Cart, q *Request, denial error) (store.Reached, error) {
+	clustered := s.env.Mode.Clustered()
+	seesAllCarts := q.Access.Trusted && q.Access.Customer == ""
+	hasSeenCart := q.Access.Token != nil && !q.Context.Empty() && clustered
+	mayKnow := seesAllCarts || hasSeenCart
+	needsWait := q.Durability != store.Default || q.Access.inspects || !clustered
+	if !r.Latest().Erased || !mayKnow || !needsWait {
+		return store.Reached{}, denial
+	}
+	if reached, ok := r.AwaitDurable(ctx, q.Durability); ok {
+		return reached, denial
+	}
+	return store.Reached{}, resident.ErrNotDurable
 }

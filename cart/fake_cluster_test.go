@@ -265,9 +265,9 @@ func (g *testCluster) repair(a, b *node) {
 	}
 	ctx := g.t.Context()
 	ours, theirs := a.s.Digests(), b.s.Digests()
-	known, knownThere := slotSet(a.s.Seeded()), slotSet(b.s.Seeded())
+	known, knownThere := a.s.Seeded(), b.s.Seeded()
 	for slot := range ours {
-		if ours[slot] == theirs[slot] || !known.has(slot) || !knownThere.has(slot) {
+		if ours[slot] == theirs[slot] || !hasSlot(known, slot) || !hasSlot(knownThere, slot) {
 			continue
 		}
 		from := rules.ID{byte(slot >> 4), byte(slot << 4)}

@@ -2,9 +2,11 @@ package cart
 
 import (
 	"context"
+	"encoding/binary"
 	"testing"
 	"time"
 
+	"cartd/cart/internal/resident"
 	"cartd/cart/rules"
 	"cartd/crdt"
 )
@@ -104,7 +106,7 @@ func (f peerCart) client(t testing.TB, s *Service) *client { return &client{t, s
 func agedCart(t *testing.T, loads int) *crdt.State {
 	s := author{t, 1, time.Now()}.create(rules.Token{})
 	for range loads {
-		a := author{t, newReplicaID(), time.Now()}
+		a := author{t, resident.NewReplicaID(), time.Now()}
 		e := a.editor()
 		e.ContextSize = rules.DefaultContextSize
 		s = a.must(e.Apply(t.Context(), s, rules.Request{Steps: []rules.Step{{Command: setN("A", 1)}}}))
@@ -120,4 +122,51 @@ func newPeerCartIn(t testing.TB, even bool, now time.Time, n int) peerCart {
 		x.id[1] |= 1 << 4
 	}
 	return x
+}
+
+// extent is a set of events, as a watermark names it.
+type extent struct {
+	vv     crdt.VV
+	erased bool
+}
+
+func extentOf(s *crdt.State) extent { return extent{s.VV, s.Erased} }
+
+// covers reports whether e includes all events of s.
+func (e extent) covers(s *crdt.State) bool {
+	if e.erased || s.Erased {
+		return e.erased
+	}
+	return e.vv.Descends(s.VV)
+}
+
+// watermark is a peer's message about how much of a cart is saved and durable.
+type watermark struct {
+	base            crdt.VV
+	stored, durable extent
+}
+
+// encode returns m in the format of all releases: two deltas without content, each after its length.
+func (m watermark) encode() (b []byte) {
+	stored := payload(&crdt.Delta{State: crdt.State{VV: m.stored.vv, Erased: m.stored.erased}, Base: m.base})
+	durable := whole(&crdt.State{VV: m.durable.vv, Erased: m.durable.erased})
+	for _, part := range [][]byte{stored, durable} {
+		b = binary.BigEndian.AppendUint32(b, uint32(len(part)))
+		b = append(b, part...)
+	}
+	return b
+}
+
+// mustBeWatermark panics unless b has the format of watermark.encode.
+func mustBeWatermark(b []byte) {
+	for range 2 {
+		end := 4 + binary.BigEndian.Uint32(b)
+		if _, err := crdt.DecodeDelta(b[4:end]); err != nil {
+			panic(err)
+		}
+		b = b[end:]
+	}
+	if len(b) > 0 {
+		panic("a watermark has trailing bytes")
+	}
 }

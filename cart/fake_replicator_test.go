@@ -22,7 +22,7 @@ type fakeReplicator struct {
 	dead         uint64 // the start id of a dead peer
 	sent         []sent
 	spread       []sent // payloads for non-owners
-	marks        []watermark
+	marks        [][]byte
 	sentRemote   []remoteSend
 	remoteNodes  int // the number of reachable nodes in remote regions
 	fetch        func(id rules.ID) (payloads [][]byte, complete bool)
@@ -66,13 +66,10 @@ func (f *fakeReplicator) spreads() []sent {
 }
 
 func (f *fakeReplicator) Mark(_ [16]byte, encoded []byte) {
-	m, err := decodeWatermark(encoded)
-	if err != nil {
-		panic(err)
-	}
+	mustBeWatermark(encoded)
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.marks = append(f.marks, m)
+	f.marks = append(f.marks, encoded)
 }
 
 func (f *fakeReplicator) Cross(id [16]byte, delta []byte, durable bool, held func(uint64)) {

@@ -85,17 +85,10 @@ func (f *fakeStore) Commit(ctx context.Context, changes []store.Change) error {
 		} else {
 			return fmt.Errorf("a change of %v was committed before its base: %w", c.ID, err)
 		}
-		whole := fragments{}
-		for _, d := range f.unjoined[c.ID] {
-			var g fragment
-			g.append(crdt.AppendDelta(nil, d), spanOf(d))
-			whole.deltas = append(whole.deltas, g)
-		}
-		s, _ = whole.joinToLocked(s)
+		s = f.joinWaitingLocked(c.ID, s)
 		if s.Erased || len(s.VV) > 0 {
 			f.carts[c.ID] = s
 		}
-		f.unjoined[c.ID] = slices.DeleteFunc(f.unjoined[c.ID], func(d *crdt.Delta) bool { return canJoin(s, spanOf(d)) })
 	}
 	if len(rejection.Carts) > 0 {
 		return rejection
@@ -328,4 +321,19 @@ func (w *detectingStore) RuleOut(context.Context, rules.ID) error {
 		return store.ErrEmptied
 	}
 	return nil
+}
+
+// joinWaitingLocked joins the unjoined deltas of a cart into s, as far as it has their bases.
+func (f *fakeStore) joinWaitingLocked(id rules.ID, s *crdt.State) *crdt.State {
+	for before := -1; before != len(f.unjoined[id]); {
+		before = len(f.unjoined[id])
+		f.unjoined[id] = slices.DeleteFunc(f.unjoined[id], func(d *crdt.Delta) bool {
+			next, err := s.Apply(d)
+			if err == nil {
+				s = next
+			}
+			return err == nil
+		})
+	}
+	return s
 }

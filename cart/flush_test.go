@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"cartd/cart/internal/source"
 	"cartd/cart/store"
 )
 
@@ -35,7 +36,7 @@ func TestOwnersFlushInRankOrder(t *testing.T) {
 			if db.state(other.id) != nil {
 				t.Error("a cart that a peer saved was saved again")
 			}
-			if r := s.shard(other.id).get(other.id); !r.cleanLocked() {
+			if r := inspect(s, other.id); !r.Clean {
 				t.Error("a cart that a peer saved is not clean")
 			}
 			time.Sleep(5 * time.Second)
@@ -73,17 +74,20 @@ func TestLostHolderExpeditesFlushes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
 		s := start(t, sharedOptions(db, peers))
-		s.flusher.pause = maxPause
 		peers.rank = 1
 		c := createUnsaved(t, s, peers)
 		x := newPeerCart(t, time.Now(), 1)
 		deliver(t, s, x.id, payload(x.deltas[0]))
 		busy := createUnsaved(t, s, peers)
 		entered, release := db.blockCommits()
-		r := s.shard(busy.id).get(busy.id)
-		r.mu.Lock()
-		s.saveLocked(r, required)
-		r.mu.Unlock()
+		r, err := s.table.Acquire(t.Context(), busy.id, source.StoreOnly)
+		if err != nil {
+			t.Fatal(err)
+		}
+		canceled, cancel := context.WithCancel(t.Context())
+		cancel()
+		r.AwaitDurable(canceled, store.Database) // starts a commit without waiting for it
+		r.Unlock()
 		<-entered
 		n := len(peers.sent)
 		add := busy.begin("", addN("A", 1))
@@ -163,40 +167,5 @@ func TestFlushLeavesChangesToPeers(t *testing.T) {
 			t.Errorf("Flush returned %v, want ErrLeft", err)
 		}
 		release()
-	})
-}
-
-// The flush pause grows while commits take a large share of the time, and shrinks otherwise.
-func TestFlushPauseAdapts(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := start(t, sharedOptions(newFakeStore(), newFakeReplicator()))
-		step := func(share float64) time.Duration {
-			f := &s.flusher
-			f.mu.Lock()
-			now, busy := f.adaptedAt+int64(minPause), f.busy+int64(share*float64(minPause))
-			f.mu.Unlock()
-			s.flusher.adaptPause(now, busy)
-			return s.Stats().FlushPause
-		}
-		if got := step(0); got != minPause {
-			t.Errorf("the pause is %v without load, want minPause", got)
-		}
-		last := minPause
-		for range 30 {
-			if got := step(0.5); got < last || got > maxPause {
-				t.Fatalf("the pause went from %v to %v under load", last, got)
-			} else {
-				last = got
-			}
-		}
-		if last != maxPause || step(0.04) != maxPause {
-			t.Errorf("the pause is %v under load, want it to reach and keep maxPause", last)
-		}
-		for range 30 {
-			last = step(0.01)
-		}
-		if last != minPause {
-			t.Errorf("the pause is %v after the load, want minPause", last)
-		}
 	})
 }

@@ -4,45 +4,22 @@ import (
 	"context"
 	"errors"
 
+	"cartd/cart/internal/resident"
 	"cartd/cart/internal/sched"
 	"cartd/cart/rules"
 	"cartd/crdt"
 )
 
-// notifier wakes the followers of a cart, which then read it themselves. A slow follower thus skips intermediate
-// states, and a waiting one does not keep the cart in memory. The shard's lock guards it.
-type notifier struct {
-	followers int
-	polled    uint64        // the stored version at the last poll; see sharing.pollFollowed
-	next      chan struct{} // closed at the next change; nil if no follower is waiting
-}
-
-// notifyLocked wakes the waiting followers. n may be nil. The caller must hold the shard's lock.
-func (n *notifier) notifyLocked() {
-	if n != nil && n.next != nil {
-		close(n.next)
-		n.next = nil
-	}
-}
-
-// notify wakes the followers of a cart, because it may have a newer state.
-func (sh *shard) notify(id rules.ID) {
-	sh.mu.Lock()
-	defer sh.mu.Unlock()
-	sh.followed[id].notifyLocked()
-}
-
 // Follower yields successively newer durable states of a cart. It is not safe for concurrent use.
 type Follower struct {
 	service    *Service
 	id         rules.ID
-	seen       crdt.VV        // of the last state read
-	lifetime   crdt.Lifetime  // of the last state read
-	dormant    bool           // the last state was the empty stand-in for a customer's cart
-	access     Access         // for reading the next state
-	awaited    *rules.Context // the client's context, until a state includes it
-	notifier   *notifier
-	next       <-chan struct{} // closed when the cart may have changed since the last read
+	seen       crdt.VV         // of the last state read
+	lifetime   crdt.Lifetime   // of the last state read
+	dormant    bool            // the last state was the empty stand-in for a customer's cart
+	access     Access          // for reading the next state
+	awaited    *rules.Context  // the client's context, until a state includes it
+	watch      *resident.Watch // renewed before each read
 	subscribed bool            // this node owned the cart at the last check, and so receives all its changes
 	unread     bool            // a notification has been consumed, but the cart has not been read since
 }
@@ -70,14 +47,14 @@ func (s *Service) Follow(ctx context.Context, id rules.ID, a Access, c *rules.Co
 // ticket is current, Resume returns a Follower that ends immediately.
 func (s *Service) Resume(ctx context.Context, id rules.ID, a Access, c *rules.Context) (*Follower, *crdt.State, error) {
 	f, state, err := s.Follow(ctx, id, a, c)
-	if !s.mode.clustered() || !errors.Is(err, errContextUnavailable) {
+	if !s.env.Mode.Clustered() || !errors.Is(err, resident.ErrContextUnavailable) {
 		return f, state, err
 	}
 	if f, _, readErr := s.Follow(ctx, id, a, nil); readErr == nil {
 		f.awaited, f.unread = c, true
 		return f, nil, nil
 	}
-	if a.Ticket == nil || !a.Ticket.current(s.clock.Moment().Time) {
+	if a.Ticket == nil || !a.Ticket.current(s.env.Clock.Moment().Time) {
 		return nil, nil, err
 	}
 	f = s.newFollower(id)
@@ -87,48 +64,21 @@ func (s *Service) Resume(ctx context.Context, id rules.ID, a Access, c *rules.Co
 
 // newFollower subscribes to the changes of a cart, which need not exist yet.
 func (s *Service) newFollower(id rules.ID) *Follower {
-	sh := s.shard(id)
-	sh.mu.Lock()
-	n := sh.followed[id]
-	if n == nil {
-		n = new(notifier)
-		sh.followed[id] = n
-	}
-	n.followers++
-	sh.mu.Unlock()
-	f := &Follower{service: s, id: id, notifier: n, access: Access{Trusted: true}}
-	f.subscribe()
-	return f
+	watch := s.table.Watch(id)
+	return &Follower{service: s, id: id, watch: watch, subscribed: watch.Owned(), access: Access{Trusted: true}}
 }
 
 // Close unsubscribes the Follower.
-func (f *Follower) Close() {
-	sh := f.service.shard(f.id)
-	sh.mu.Lock()
-	defer sh.mu.Unlock()
-	f.notifier.followers--
-	if f.notifier.followers == 0 {
-		delete(sh.followed, f.id)
-	}
-}
-
-// subscribe sets f.next to a channel that the cart's next change closes.
-func (f *Follower) subscribe() {
-	sh := f.service.shard(f.id)
-	sh.mu.Lock()
-	defer sh.mu.Unlock()
-	if f.notifier.next == nil {
-		f.notifier.next = make(chan struct{})
-	}
-	f.next, f.subscribed = f.notifier.next, sh.own.has(f.id)
-}
+func (f *Follower) Close() { f.watch.Close() }
 
 func (f *Follower) remember(s *crdt.State) {
 	f.seen, f.lifetime, f.dormant = s.VV, s.Lifetime, rules.StandsIn(s)
 }
 
 // expired reports whether the last state read has expired by now.
-func (f *Follower) expired() bool { return !f.dormant && f.service.clock.Moment().Expired(f.lifetime) }
+func (f *Follower) expired() bool {
+	return !f.dormant && f.service.env.Clock.Moment().Expired(f.lifetime)
+}
 
 var errNotOwner = &rules.Error{Reason: rules.Unavailable, Detail: "this node no longer receives the cart's changes; reconnect"}
 
@@ -144,12 +94,13 @@ func (f *Follower) Next(ctx context.Context) (*crdt.State, error) {
 			return nil, errNotOwner
 		}
 		if !f.unread && !f.expired() {
-			s.scheduler.Wait(f.next, ctx.Done(), nil)
-			if !sched.Closed(f.next) {
+			s.env.Scheduler.Wait(f.watch.Changed(), ctx.Done(), nil)
+			if !sched.Closed(f.watch.Changed()) {
 				return nil, nil
 			}
 		}
-		f.subscribe()
+		f.watch.Renew()
+		f.subscribed = f.watch.Owned()
 		if !f.subscribed {
 			continue
 		}

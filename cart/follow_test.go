@@ -135,11 +135,11 @@ func TestFollowersKeepNothingInMemory(t *testing.T) {
 		f.want("A=2")
 
 		time.Sleep(3 * idleTicks * tick) // until the cart is saved
-		if !s.memory.evictOne(s.shard(x.id)) {
+		if !evictOne(s, x.id) {
 			t.Fatal("the cart cannot be evicted")
 		}
 		f.wantNothing()
-		if s.shard(x.id).get(x.id) != nil {
+		if s.table.Wake(x.id) {
 			t.Error("a waiting follower loaded the cart")
 		}
 		deliver(t, s, x.id, payload(x.deltas[3]))
@@ -175,7 +175,7 @@ func TestFollowersOfALostSlot(t *testing.T) {
 func TestClosedFollowersAreRemoved(t *testing.T) {
 	s := start(t, Options{})
 	c := create(t, s)
-	followed := func() int { return len(s.shard(c.id).followed) }
+	followed := func() int { return len(s.table.Watched()) }
 	first, _, err := s.Follow(t.Context(), c.id, c.access(), nil)
 	if err != nil {
 		t.Fatal(err)

@@ -101,7 +101,7 @@ func TestFragmentsInAnyOrder(t *testing.T) {
 					time.Sleep(time.Duration(random.IntN(400)) * time.Millisecond)
 					synctest.Wait()
 				case 2:
-					s.memory.evictOne(s.shard(x.id))
+					evictOne(s, x.id)
 				}
 				checkMemory(t, s)
 				checkQueues(t, s)

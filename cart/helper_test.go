@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"cartd/cart/internal/resident"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
@@ -86,14 +87,14 @@ func (w *timeWarp) sleep(d time.Duration, services ...*Service) {
 		synctest.Wait()
 		skip := left - 1
 		for _, s := range services {
-			next := s.janitor.tick.Load() + 1
-			skip = min(skip, ((s.purger.phase.Load()-next)%purgeTicks+purgeTicks)%purgeTicks)
-			if s.storeCaps.purgeTimers != nil {
+			next := s.table.Ticks() + 1
+			skip = min(skip, ((s.purge.Phase()-next)%purgeTicks+purgeTicks)%purgeTicks)
+			if s.env.Store.PurgeTimers != nil {
 				skip = min(skip, (saveTimersTicks-next%saveTimersTicks)%saveTimersTicks)
 			}
 		}
 		for _, s := range services {
-			s.janitor.tick.Add(skip)
+			s.table.Inspect().SkipTicks(skip)
 		}
 		w.skipped.Add(skip * int64(tick))
 		time.Sleep(tick)
@@ -407,17 +408,6 @@ func createUnsaved(t *testing.T, s *Service, peers *fakeReplicator) *client {
 	return c
 }
 
-// fragmentsOf returns the number of a cart's fragments.
-func fragmentsOf(s *Service, id rules.ID) int {
-	sh := s.shard(id)
-	sh.mu.Lock()
-	defer sh.mu.Unlock()
-	if f := sh.fragments[id]; f != nil {
-		return len(f.deltas)
-	}
-	return 0
-}
-
 // sharedOptions returns the options of a cluster node with a shared database.
 func sharedOptions(db store.Store, peers *fakeReplicator) Options {
 	return Options{Store: db, Shared: true, Replicator: peers}
@@ -428,14 +418,6 @@ func wantReplayed(t *testing.T, r Result, replayed bool) {
 	if r.Replayed != replayed {
 		t.Fatalf("Replayed is %v, want %v", r.Replayed, replayed)
 	}
-}
-
-// sizeOf returns the estimated bytes of the client's cart, which must be resident.
-func (c *client) sizeOf() int64 {
-	r := c.s.shard(c.id).get(c.id)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.size
 }
 
 // slowContext pauses a write in the middle of its edit. The first call to Err closes working, and blocks until finish
@@ -473,18 +455,6 @@ func (c *client) holdWriteLock() (release func()) {
 	}
 }
 
-func isIdle(s *Service, id rules.ID) bool {
-	sh := s.shard(id)
-	sh.mu.Lock()
-	defer sh.mu.Unlock()
-	return sh.idleLocked(id) != nil
-}
-
-func makeAllIdle(s *Service) {
-	s.janitor.tick.Add(idleTicks)
-	s.janitor.tendIdle(0, shards)
-}
-
 // slotsWhere returns the set of slots for which in returns true.
 func slotsWhere(in func(slot int) bool) (set [slots.Count / 64]uint64) {
 	for slot := range slots.Count {
@@ -516,3 +486,28 @@ func contextAhead(c *client) *rules.Context {
 	vv := c.read().VV
 	return rules.ContextOf(vv.With(vv.Next(vv[0].Replica)))
 }
+
+// inspect returns what s has of a cart, without waking it.
+func inspect(s *Service, id rules.ID) resident.Snapshot { return s.table.Inspect().Cart(id) }
+
+// fragmentsOf returns the number of a cart's fragments.
+func fragmentsOf(s *Service, id rules.ID) int { return inspect(s, id).Fragments }
+
+// sizeOf returns the estimated bytes of the client's cart, which must be resident.
+func (c *client) sizeOf() int64 {
+	c.s.table.Wake(c.id)
+	return inspect(c.s, c.id).Size
+}
+
+func isIdle(s *Service, id rules.ID) bool { return inspect(s, id).Idle }
+
+func makeAllIdle(s *Service) {
+	s.table.Inspect().SkipTicks(idleTicks)
+	s.table.Inspect().TendIdle()
+}
+
+// evictOne evicts a clean cart from the shard of id, and reports whether it found one.
+func evictOne(s *Service, id rules.ID) bool { return s.table.Inspect().EvictOne(id[0]) }
+
+// hasSlot reports whether a set from slotsWhere has a slot.
+func hasSlot(set [slots.Count / 64]uint64, slot int) bool { return set[slot/64]>>(slot%64)&1 != 0 }

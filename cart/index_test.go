@@ -6,9 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"cartd/cart/rules"
 	"cartd/cart/store"
-	"cartd/crdt"
 	"cartd/internal/testutil"
 )
 
@@ -108,43 +106,15 @@ func scatter(t *testing.T, random *rand.Rand, s *Service, peerCarts []peerCart) 
 		case 0:
 			_, _ = s.Read(t.Context(), p.x.id, Access{Trusted: true}, nil)
 		case 1:
-			s.memory.evictOne(s.shard(p.x.id))
+			evictOne(s, p.x.id)
 		case 2:
 			time.Sleep(time.Duration(random.IntN(600)) * time.Millisecond)
 		case 3:
-			s.janitor.tick.Add(idleTicks)
-			s.janitor.tendIdle(0, shards)
+			makeAllIdle(s)
 		}
 		checkIndex(t, s)
 	}
 	for i := range peerCarts {
 		deliver(t, s, peerCarts[i].id, whole(peerCarts[i].states[5]))
-	}
-}
-
-// Updating a version with stepHash or spanHash gives the version of the resulting state.
-func TestStepAndSpanHashes(t *testing.T) {
-	id := rules.NewID()
-	x := newPeerCart(t, time.Now(), 4)
-	b := author{t, 3, time.Now()}
-	d, last := b.step(x.states[4], remove("A"), addN("B", 1))
-	states, deltas := append(x.states, last), append(x.deltas, d)
-	for i := range states {
-		for k := i; k < len(states); k++ {
-			got := store.VersionHash(id, states[i]) ^ stepHash(id, states[i].VV, states[k].VV)
-			if got != store.VersionHash(id, states[k]) {
-				t.Errorf("stepHash is wrong from state %d to %d", i, k)
-			}
-			if k == i {
-				continue
-			}
-			m := deltas[i+1]
-			for _, d := range deltas[i+2 : k+1] {
-				m = crdt.Merge(m, d)
-			}
-			if store.VersionHash(id, states[i])^spanHash(id, m) != store.VersionHash(id, states[k]) {
-				t.Errorf("spanHash is wrong from state %d to %d", i, k)
-			}
-		}
 	}
 }

@@ -26,10 +26,10 @@ func TestLocalPurgeUpdatesTheIndex(t *testing.T) {
 		s := start(t, Options{Store: struct{ store.Store }{db}, Replicator: newFakeReplicator()})
 		synctest.Wait()
 		for range 2 { // a cart that one scan misses may have been saved during that scan
-			s.purger.purge()
+			s.purge.Round()
 			synctest.Wait()
 		}
-		if stored, indexed := db.state(old.id) != nil, s.shard(old.id).isIndexed(old.id); stored || indexed {
+		if stored, indexed := db.state(old.id) != nil, inspect(s, old.id).Indexed; stored || indexed {
 			t.Errorf("got stored %v, indexed %v; want neither", stored, indexed)
 		}
 	})
@@ -248,8 +248,8 @@ func TestDatabaseRollback(t *testing.T) {
 			t.Fatal(err)
 		}
 		for i := range gone {
-			for sh := s.shard(gone[i].id); sh.get(gone[i].id) != nil; {
-				s.memory.evictOne(sh)
+			for s.table.Wake(gone[i].id) {
+				evictOne(s, gone[i].id)
 			}
 		}
 		for i := range idle { // reload any that were evicted with the others
@@ -286,7 +286,8 @@ func TestDatabaseRollback(t *testing.T) {
 				}
 			}
 			x := evicted[i]
-			version, known := s.shard(x.id).slot(x.id).versions.Get(x.id)
+			cart := inspect(s, x.id)
+			version, known := cart.Version, cart.Indexed
 			if known != (n > 0) || known && version != store.VersionHash(x.id, x.states[n]) {
 				t.Errorf("the index has version %x, which the store has lost", version)
 			}
@@ -311,12 +312,12 @@ func TestPurgedCartIsNotSavedAgain(t *testing.T) {
 			t.Fatal(err)
 		}
 		clock.advance(rules.TimeToLive + rules.TimeToPurge + time.Second)
-		s.purger.purge() // starts the delay for a large purge
+		s.purge.Round() // starts the delay for a large purge
 		clock.advance(largePurgeDelay)
-		s.purger.purge()
+		s.purge.Round()
 		time.Sleep(scanEvery + 10*time.Second)
 		synctest.Wait()
-		if len(db.carts) > 0 || s.Stats().Resident > 0 || *s.Digests() != [shards * slotsPerShard]uint64{} {
+		if len(db.carts) > 0 || s.Stats().Resident > 0 || *s.Digests() != [slots.Count]uint64{} {
 			t.Errorf("got %d stored and %d resident carts, want none and an empty index", len(db.carts), s.Stats().Resident)
 		}
 	})
@@ -422,7 +423,7 @@ func TestDifferingCartIsNotEvicted(t *testing.T) {
 		db.hookLoad(func(context.Context, rules.ID) error { return context.DeadlineExceeded })
 		time.Sleep(2*scanEvery + 10*time.Second)
 		for range 3 {
-			s.memory.evictOne(s.shard(x.id))
+			evictOne(s, x.id)
 		}
 		db.hookLoad(nil)
 		time.Sleep(2 * idleTicks * tick)
@@ -523,13 +524,13 @@ func TestScanOfScatteredSlots(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				db := new(sortedStore)
 				random := rand.New(rand.NewPCG(1, 2))
-				own := slotSet(slotsWhere(func(int) bool { return random.IntN(8) == 0 }))
+				own := slotsWhere(func(int) bool { return random.IntN(8) == 0 })
 				var want [slots.Count]uint64
 				var versions []store.StoredVersion
 				for i := range tc.carts {
 					v := store.StoredVersion{ID: rules.NewID(), Version: uint64(i + 1)}
 					versions = append(versions, v)
-					if own.has(slots.Of(v.ID)) {
+					if hasSlot(own, slots.Of(v.ID)) {
 						want[slots.Of(v.ID)] ^= v.Version
 					}
 				}

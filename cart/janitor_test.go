@@ -103,23 +103,3 @@ func TestTheJanitorKeepsTheBudget(t *testing.T) {
 		checkMemory(t, s)
 	})
 }
-
-func TestLimitAwake(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := start(t, Options{})
-		used := create(t, s)
-		for range 9 {
-			create(t, s)
-		}
-		synctest.Wait()
-		s.janitor.tick.Add(crowdedIdleTicks)
-		used.read()
-		for _, limit := range []int{10, 4, 0} {
-			s.janitor.limitAwake(int64(limit))
-			if len(residentsOf(s)) != max(limit, 1) || isIdle(s, used.id) {
-				t.Errorf("got %d awake carts for a limit of %d; the cart in use is idle: %v", len(residentsOf(s)), limit, isIdle(s, used.id))
-			}
-		}
-		checkMemory(t, s)
-	})
-}

@@ -8,10 +8,10 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
+	"cartd/cart/internal/flush"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
@@ -36,7 +36,7 @@ var kindsAt = map[Stage][]rules.Kind{
 }
 
 // StageOf returns the current stage of a cart.
-func (s *Service) StageOf(state *crdt.State) Stage { return stageOf(state, s.clock.Moment()) }
+func (s *Service) StageOf(state *crdt.State) Stage { return stageOf(state, s.env.Clock.Moment()) }
 
 func stageOf(state *crdt.State, now rules.Moment) Stage {
 	switch _, closed := now.Closed(state); {
@@ -88,7 +88,7 @@ func (s *Service) List(ctx context.Context, q Search) (page Page, err error) {
 	case kindsAt[q.Stage] == nil:
 		return page, &rules.Error{Reason: rules.Invalid, Detail: "the state must be active, merged or expired"}
 	}
-	f := filter{Search: q, now: s.clock.Moment()}
+	f := filter{Search: q, now: s.env.Clock.Moment()}
 	cursors, err := s.cursorsOf(q)
 	if err != nil {
 		return page, err
@@ -112,14 +112,14 @@ func (s *Service) List(ctx context.Context, q Search) (page Page, err error) {
 
 // find returns the carts of a page, plus one more if there is a next page.
 func (s *Service) find(ctx context.Context, f *filter) ([]store.Listed, error) {
-	lister := s.storeCaps.lister
+	lister := s.env.Store.Lister
 	switch {
 	case f.Customer != "":
 		carts, err := s.CartsOf(ctx, f.Customer)
 		return f.first(slices.DeleteFunc(carts, f.rejects)), err
 	case lister == nil:
 		return nil, &rules.Error{Reason: rules.Unavailable, Detail: "this store does not support listing carts", Err: store.ErrUnlisted}
-	case f.Local || !s.mode.clustered():
+	case f.Local || !s.env.Mode.Clustered():
 		return f.read(ctx, lister)
 	}
 	if err := s.checkStoreComplete(); err != nil {
@@ -144,12 +144,12 @@ type filter struct {
 
 func (f *filter) rejects(c store.Listed) bool {
 	updated := c.State.Lifetime.Updated.Time()
-	return c.State.Lifetime.Created == 0 || // a partial cart whose first event is not saved yet
-		f.now.Purged(c.State) ||
-		f.Stage != "" && f.Stage != stageOf(c.State, f.now) ||
-		!updated.After(f.UpdatedAfter) ||
-		!f.UpdatedBefore.IsZero() && !updated.Before(f.UpdatedBefore) ||
-		f.after != nil && c.Position().Compare(*f.after) <= 0
+	partial := c.State.Lifetime.Created == 0 // its first event is not saved yet
+	otherStage := f.Stage != "" && f.Stage != stageOf(c.State, f.now)
+	tooOld := !updated.After(f.UpdatedAfter)
+	tooNew := !f.UpdatedBefore.IsZero() && !updated.Before(f.UpdatedBefore)
+	onEarlierPage := f.after != nil && c.Position().Compare(*f.after) <= 0
+	return partial || f.now.Purged(c.State) || otherStage || tooOld || tooNew || onEarlierPage
 }
 
 // first sorts carts, and returns at most one more than fit on the page.
@@ -162,13 +162,16 @@ func (f *filter) first(carts []store.Listed) []store.Listed {
 func (f *filter) read(ctx context.Context, lister store.Lister) (all []store.Listed, err error) {
 	for _, kind := range kindsAt[f.Stage] {
 		q := f.query(kind)
-		for enough, more := len(all)+q.Limit, true; more && len(all) < enough; more = q.After != nil {
+		for enough := len(all) + q.Limit; len(all) < enough; {
 			var carts []store.Listed
 			carts, q.After, err = lister.List(ctx, q)
 			if err != nil {
 				return nil, listError(err)
 			}
 			all = append(all, slices.DeleteFunc(carts, f.rejects)...)
+			if q.After == nil {
+				break
+			}
 		}
 	}
 	return f.first(all), nil
@@ -194,10 +197,13 @@ func (f *filter) query(kind rules.Kind) store.Query {
 	if f.Stage == StageActive {
 		oldest = expiring
 	}
-	if from := oldest.Add(-rounding); from.After(q.UpdatedAfter) && len(f.now.Slow) == 0 { // after a slow clock, some carts look older than they are
+	wasSlow := len(f.now.Slow) > 0 // some carts then look older than they are
+	if from := oldest.Add(-rounding); from.After(q.UpdatedAfter) && !wasSlow {
 		q.UpdatedAfter = from
 	}
-	if to := expiring.Add(rounding); f.Stage == StageExpired && (q.UpdatedBefore.IsZero() || to.Before(q.UpdatedBefore)) {
+	to := expiring.Add(rounding)
+	narrows := q.UpdatedBefore.IsZero() || to.Before(q.UpdatedBefore)
+	if f.Stage == StageExpired && narrows {
 		q.UpdatedBefore = to
 	}
 	return q
@@ -257,13 +263,13 @@ const listWait = 1500 * time.Millisecond
 // checkStoreComplete returns an error if this node's store may lack some of the region's carts.
 func (s *Service) checkStoreComplete() error {
 	switch {
-	case s.storeCaps.emptied():
+	case s.env.Store.Emptied():
 		return &rules.Error{Reason: rules.Unavailable, Detail: "the database was emptied and is not restored yet; retry later, after an operator has run cartd restore or cartd database accept", Err: store.ErrEmptied}
-	case s.mode.sharesStore():
-	case !s.ownsAll():
+	case s.env.Mode.SharesStore():
+	case !s.table.OwnsAll():
 		return &rules.Error{Reason: rules.Unavailable, Err: store.ErrUnlisted, Detail: "this node's local store has only some of the carts; " +
 			"listing requires a shared database, or --replicas equal to the number of nodes"}
-	case !s.replicator.Synced():
+	case !s.env.Peers.Synced():
 		return &rules.Error{Reason: rules.Unavailable, Detail: "this node is still receiving carts from its peers; retry later"}
 	}
 	return nil
@@ -275,40 +281,34 @@ func (s *Service) mayBeStale(f *filter, carts []store.Listed) bool {
 	if len(carts) > f.Limit {
 		end = carts[f.Limit].State.Lifetime.Updated.Time()
 	}
-	recent := maxPause
-	if b := s.unsaved(); b.Carts > 0 {
-		recent += time.Duration(s.clock.Elapsed() - b.Since)
+	recent := flush.MaxPause
+	if b := s.table.Backlog(); b.Carts > 0 {
+		recent += time.Duration(s.env.Clock.Elapsed() - b.Since)
 	}
-	return f.Stage != StageExpired && (end.IsZero() || f.now.Sub(end) < recent) ||
-		slices.ContainsFunc(carts, func(c store.Listed) bool { return !s.Saved(c.ID) })
+	reachesPresent := end.IsZero() || f.now.Sub(end) < recent
+	if reachesPresent && f.Stage != StageExpired {
+		return true
+	}
+	return slices.ContainsFunc(carts, func(c store.Listed) bool { return !s.Saved(c.ID) })
 }
 
 // awaitStored flushes this node's unsaved changes and waits until they are saved. It cannot make other nodes flush. If
 // they own carts that this node does not, it waits as long as they need under low load.
 func (s *Service) awaitStored(ctx context.Context) error {
-	begin := s.clock.Elapsed()
+	begin := s.env.Clock.Elapsed()
 	var minWait time.Duration
-	if !s.ownsAll() {
-		minWait = 2 * minPause
+	if !s.table.OwnsAll() {
+		minWait = 2 * flush.MinPause
 	}
 	for {
-		s.flusher.flushDue(math.MaxInt64) // in every iteration, because a cart that is being saved is rescheduled only afterward
-		waited := time.Duration(s.clock.Elapsed() - begin)
-		if waited >= minWait && s.storedUpTo(begin) {
+		s.table.FlushNow() // in every iteration, because a cart that is being saved is rescheduled only afterward
+		waited := time.Duration(s.env.Clock.Elapsed() - begin)
+		if waited >= minWait && s.table.StoredUpTo(begin) {
 			return nil
 		}
-		if waited > listWait || ctx.Err() != nil || !s.tasks.Sleep(flushTick) {
+		timedOut := waited > listWait || ctx.Err() != nil
+		if timedOut || !s.env.Tasks.Sleep(flush.Tick) {
 			return &rules.Error{Reason: rules.Unavailable, Detail: "the latest writes are not saved yet, so the list would be stale; retry", Err: ctx.Err()}
 		}
 	}
-}
-
-// storedUpTo reports whether all changes that this node held at the elapsed time at are saved, apart from quarantined
-// carts.
-func (s *Service) storedUpTo(at int64) bool {
-	b := s.committer.Backlog()
-	if s.mode.defersSaves() {
-		b = s.flusher.backlog.upTo(at)
-	}
-	return b.Since > at || b.Carts <= len(s.committer.Rejections().Carts)
 }

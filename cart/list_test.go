@@ -10,6 +10,7 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/crdt"
 )
 
 // pagedStore is a Lister that counts the carts that it returns.
@@ -122,7 +123,7 @@ func TestListIncludesUnsavedWrites(t *testing.T) {
 		wantFound(t, s, Search{Local: true}, old.id)
 		wantFound(t, s, Search{}, old.id, fresh.id)
 
-		deliver(t, s, old.id, tombstonePayload())
+		deliver(t, s, old.id, whole(&crdt.State{Erased: true}))
 		wantFound(t, s, Search{UpdatedBefore: time.Now().Add(-time.Minute)})
 
 		db.failCommits(store.ErrUnavailable)

@@ -146,8 +146,8 @@ func TestNewerCart(t *testing.T) {
 						t.Errorf("got %v, want %v", err, store.ErrNewer)
 					}
 				}
-				if got := c.errorOf(rules.Unavailable, addN("B", 1)); got.Detail != errNewerCart.Detail {
-					t.Errorf("write: got %v, want errNewerCart", got)
+				if got := c.errorOf(rules.Unavailable, addN("B", 1)); !errors.Is(got, store.ErrNewer) {
+					t.Errorf("write: got %v, want ErrNewer", got)
 				}
 				if _, _, err := s.Vector(t.Context(), x.id); err != nil {
 					t.Errorf("the cart blocks repair: %v", err)
@@ -158,7 +158,7 @@ func TestNewerCart(t *testing.T) {
 				if !extentOf(db.state(x.id)).covers(x.states[2]) {
 					t.Error("a peer's change was not saved")
 				}
-				if sh := s.shard(x.id); sh.get(x.id) != nil && !s.memory.evictOne(sh) {
+				if s.table.Wake(x.id) && !evictOne(s, x.id) {
 					t.Error("the cart cannot be evicted")
 				}
 			})

@@ -39,11 +39,11 @@ type knownItem struct {
 	confirmed bool // the listing comes from this request's fetch
 }
 
-func (p *pricing) newLookups(forQuote bool) *lookups {
+func (p *pricing) newLookups() *lookups {
 	if p.live == nil {
 		return nil
 	}
-	return &lookups{pricing: p, forQuote: forQuote}
+	return &lookups{pricing: p}
 }
 
 // Covers implements [rules.LiveListings].
@@ -173,15 +173,15 @@ func (l *lookups) review(outcome rules.Outcome, err error) (rules.Outcome, error
 // fetchForWrite is like fetch, within the rest of CatalogWait. It leaves at least half of the request's time for the
 // write itself.
 func (l *lookups) fetchForWrite(ctx context.Context, s *Service) {
-	start := s.clock.Elapsed()
+	start := s.env.Clock.Elapsed()
 	wait := CatalogWait - l.waited
 	if deadline, ok := ctx.Deadline(); ok {
 		wait = min(wait, time.Until(deadline)/2)
 	}
-	ctx, cancel := s.scheduler.WithTimeout(ctx, wait)
+	ctx, cancel := s.env.Scheduler.WithTimeout(ctx, wait)
 	defer cancel()
 	l.fetch(ctx)
-	l.waited += time.Duration(s.clock.Elapsed() - start)
+	l.waited += time.Duration(s.env.Clock.Elapsed() - start)
 	if ctx.Err() != nil {
 		l.waited = CatalogWait
 	}
@@ -205,6 +205,8 @@ func (l *lookups) finish() {
 // unconsulted is the live catalog for edits that only need to know which SKUs it covers, such as logins and sales.
 type unconsulted func(sku string) bool
 
-func (inScope unconsulted) Covers(sku string) bool               { return inScope(sku) }
+func (inScope unconsulted) Covers(sku string) bool { return inScope(sku) }
+
 func (unconsulted) Listing(string, string) (rules.Listing, bool) { return rules.Listing{}, false }
-func (unconsulted) Confirmed(string) bool                        { return false }
+
+func (unconsulted) Confirmed(string) bool { return false }

@@ -3,16 +3,15 @@ package cart
 import (
 	"context"
 	"fmt"
-	"runtime"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"cartd/cart/internal/source"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
-	"cartd/internal/base/slots"
 	"cartd/internal/testutil"
 )
 
@@ -64,36 +63,6 @@ func TestReloadedCartHasAFreshReplica(t *testing.T) {
 	after := c.do(addN("A", 1)).State.VV
 	if len(after) != 2 || !after.Has(before[0]) || after.Has(crdt.Dot{Replica: before[0].Replica, Seq: before[0].Seq + 1}) {
 		t.Errorf("the vector went from %v to %v, want one new replica", before, after)
-	}
-	checkMemory(t, s)
-}
-
-// Eviction follows LRU order exactly if the sample covers the whole shard.
-func TestEvictionTakesTheLeastRecentlyUsed(t *testing.T) {
-	s := start(t, Options{})
-	sh := &s.shards[0]
-	var residents []*resident
-	for i := range evictionSample {
-		r := &resident{id: rules.ID{0, byte(i)}, sequence: sequence{latest: new(crdt.State), durable: new(crdt.State)}}
-		if err := s.loader.insert(sh, r); err != nil {
-			t.Fatal(err)
-		}
-		r.used = int64((i * 5) % evictionSample)
-		r.mu.Unlock()
-		residents = append(residents, r)
-	}
-	for want := range evictionSample {
-		if !s.memory.evictOne(sh) {
-			t.Fatal("nothing was evicted")
-		}
-		for _, r := range residents {
-			if (r.phase == evicted) != (r.used <= int64(want)) {
-				t.Fatalf("after %d evictions, the cart last used at tick %d has evicted = %v", want+1, r.used, r.phase == evicted)
-			}
-		}
-	}
-	if s.memory.evictOne(sh) {
-		t.Error("something was evicted from an empty shard")
 	}
 	checkMemory(t, s)
 }
@@ -151,17 +120,15 @@ func TestARequestKeepsTheCartItWaitsFor(t *testing.T) {
 			responses <- err
 		}()
 		synctest.Wait()
-		r := s.shard(c.id).get(c.id)
-		r.used = -100
-		s.janitor.tendIdle(0, shards)
-		if s.memory.trim() || r.phase == evicted {
+		makeAllIdle(s)
+		if s.table.Inspect().Trim() || !inspect(s, c.id).Awake {
 			t.Fatal("a cart that a request waits for was evicted or made idle")
 		}
 		c.do(addN("A", 1))
 		if err := <-responses; err != nil {
 			t.Fatal(err)
 		}
-		if !s.memory.trim() || r.phase != evicted {
+		if !s.table.Inspect().Trim() || s.table.Wake(c.id) {
 			t.Fatal("the cart was not evicted after the request returned")
 		}
 		checkMemory(t, s)
@@ -184,14 +151,14 @@ func TestSafeButUnsavedCartsAreNotEvicted(t *testing.T) {
 		wantResponse(t, second, "A=2")
 		for range 1 { // before the commit
 			time.Sleep(3 * idleTicks * tick)
-			if s.shard(c.id).awake(c.id) == nil {
+			if !inspect(s, c.id).Awake {
 				t.Fatal("a dirty cart was evicted or made idle")
 			}
 			gates <- struct{}{}
 			synctest.Wait()
 		}
 		time.Sleep(2 * tick) // past the janitor's next tick
-		if s.shard(c.id).get(c.id) != nil {
+		if s.table.Wake(c.id) {
 			t.Error("a clean cart above the budget was not evicted")
 		}
 		c.want("A=2")
@@ -211,10 +178,10 @@ func TestEvictionDuringInserts(t *testing.T) {
 			case <-done:
 				return
 			default:
-				for i := range s.shards {
-					s.memory.evictOne(&s.shards[i])
+				for shard := range source.Shards {
+					evictOne(s, rules.ID{byte(shard)})
 				}
-				s.janitor.tendIdle(0, shards)
+				s.table.Inspect().TendIdle()
 			}
 		}
 	}()
@@ -281,75 +248,5 @@ func TestEstimatesOfMemory(t *testing.T) {
 				}
 			}
 		})
-	}
-}
-
-// insertIdle makes state resident as an idle cart.
-func insertIdle(tb testing.TB, s *Service, id rules.ID, state *crdt.State) {
-	r := &resident{id: id, replica: newReplicaID(), service: s, sequence: sequence{latest: state, durable: state}}
-	r.stored = extentOf(state)
-	if err := s.loader.insert(s.shard(id), r); err != nil {
-		tb.Fatal(err)
-	}
-	defer r.mu.Unlock()
-	s.shard(id).makeIdleLocked(r)
-}
-
-func TestIdleCartsAreOffHeap(t *testing.T) {
-	s := start(t, Options{})
-	state := create(t, s).request(Request{Steps: fiveLines(0)}).State
-	objects := func() int {
-		var m runtime.MemStats
-		runtime.GC()
-		runtime.ReadMemStats(&m)
-		return int(m.HeapObjects)
-	}
-	const carts = 10_000
-	before := objects()
-	for range carts {
-		insertIdle(t, s, slots.Into(rules.NewID(), 0), state)
-	}
-	if more := objects() - before; more > carts/10 || s.Stats().Resident != 1+carts {
-		t.Errorf("got %d new heap objects for %d resident carts", more, s.Stats().Resident)
-	}
-	checkMemory(t, s)
-}
-
-func TestIdleCartsAreEvictedFirstAndInOrder(t *testing.T) {
-	s := start(t, Options{})
-	state := create(t, start(t, Options{})).read()
-	var ids []rules.ID
-	for i := range 40 {
-		s.janitor.tick.Add(1)
-		ids = append(ids, slots.Into(rules.NewID(), i*7%slotsPerShard))
-		insertIdle(t, s, ids[i], state)
-	}
-	sh := &s.shards[0]
-	sh.get(ids[0])
-	for i, id := range append(ids[1:], ids[0]) {
-		if !s.memory.evictOne(sh) || sh.peek(id) != nil {
-			t.Fatalf("eviction %d did not remove the expected cart", i)
-		}
-	}
-	checkMemory(t, s)
-}
-
-func TestCorruptIdleCartIsReloaded(t *testing.T) {
-	s := start(t, Options{})
-	c := create(t, s, addN("A", 1))
-	makeAllIdle(s)
-	sh := s.shard(c.id)
-	sh.mu.Lock()
-	clear(sh.idleLocked(c.id)[idleHeader:])
-	sh.mu.Unlock()
-	c.want("A=1")
-	checkMemory(t, s)
-}
-
-func TestOldCartTakesLittleMemory(t *testing.T) {
-	loads := underRace(500, 2000)
-	limit := int64(loads) * (64 << 10) / 2000
-	if more := sizeOfState(agedCart(t, 1+loads)) - sizeOfState(agedCart(t, 1)); more > limit {
-		t.Errorf("the cart grew by %d bytes in %d loads, want at most %d", more, loads, limit)
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"cartd/cart/internal/source"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
@@ -308,8 +309,8 @@ func (m *machine) read(t *rapid.T) {
 
 // forget evicts all carts of node i, whose copies are stale once the other node has written.
 func (m *machine) forget(t *rapid.T, i int) {
-	for k := range m.nodes[i].shards {
-		for m.nodes[i].memory.evictOne(&m.nodes[i].shards[k]) {
+	for k := range source.Shards {
+		for evictOne(m.nodes[i], rules.ID{byte(k)}) {
 			continue
 		}
 	}
@@ -348,8 +349,7 @@ func TestServiceAgainstAModel(t *testing.T) {
 			"evict":  func(t *rapid.T) { m.forget(t, m.at) },
 			"idle": func(*rapid.T) {
 				s := m.nodes[m.at]
-				s.janitor.tick.Add(idleTicks)
-				s.janitor.tendIdle(0, shards)
+				makeAllIdle(s)
 			},
 			"restart": func(t *rapid.T) {
 				m.stop(t, m.at)

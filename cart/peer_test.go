@@ -118,7 +118,7 @@ func TestInvalidPayloadsAreRejected(t *testing.T) {
 		s := start(t, sharedOptions(db, peers))
 		c := create(t, s, addN("A", 1))
 		before := crdt.AppendState(nil, c.read())
-		own := s.shard(c.id).get(c.id).replica
+		own := inspect(s, c.id).Replica
 		now := time.Now()
 		step := func(a author, s *crdt.State) []byte { d, _ := a.step(s, addN("A", 1)); return payload(d) }
 		long := c.read()
@@ -153,7 +153,7 @@ func TestInvalidPayloadsAreRejected(t *testing.T) {
 			t.Fatal(err)
 		}
 		deliver(t, s, c.id, payload(d))
-		if r := s.shard(c.id).get(c.id); r.dirtyLocked() {
+		if inspect(s, c.id).Dirty {
 			t.Error("a duplicate payload made the cart dirty")
 		}
 	})
@@ -294,18 +294,17 @@ func TestPartialWatermarks(t *testing.T) {
 		db, peers := newFakeStore(), newFakeReplicator()
 		s := start(t, sharedOptions(db, peers))
 		c := createUnsaved(t, s, peers)
-		r := s.shard(c.id).get(c.id)
 		state := c.read()
 		s.Mark(9, c.id, watermark{base: state.VV[:1], stored: extentOf(state)}.encode())
-		if !r.dirtyLocked() {
+		if !inspect(s, c.id).Dirty {
 			t.Error("a watermark with an unsaved base marked the cart as saved")
 		}
 		s.Mark(9, c.id, watermark{stored: extent{vv: state.VV[:1]}}.encode())
-		if !r.dirtyLocked() {
+		if !inspect(s, c.id).Dirty {
 			t.Error("a watermark for part of the cart marked all of it as saved")
 		}
 		s.Mark(9, c.id, watermark{base: state.VV[:1], stored: extentOf(state)}.encode())
-		if r.dirtyLocked() {
+		if inspect(s, c.id).Dirty {
 			t.Error("a watermark that adjoins the saved part was ignored")
 		}
 		checkQueues(t, s)

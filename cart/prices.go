@@ -59,8 +59,9 @@ func (s *Service) Prices() Prices {
 	if s.pricing.keepPrices {
 		return Prices{}
 	}
-	p := Prices{s, rules.Catalogs{File: s.pricing.catalog(), At: s.clock.Moment().Time}, s.pricing.newLookups(true)}
+	p := Prices{s, rules.Catalogs{File: s.pricing.catalog(), At: s.env.Clock.Moment().Time}, s.pricing.newLookups()}
 	if p.live != nil {
+		p.live.forQuote = true
 		p.catalogs.Live = p.live
 	}
 	return p
@@ -92,7 +93,8 @@ func (p Prices) Fetch(ctx context.Context) {
 // one. It returns the resulting durable state, and the number of lines that it wrote.
 func (p Prices) Reprice(ctx context.Context, id rules.ID, a Access, check *rules.PriceCheck) (_ *crdt.State, lines int, _ error) {
 	s := p.service
-	result, err := s.write(ctx, &Request{Cart: id, Access: a}, func(by rules.Editor, from *crdt.State) (outcome rules.Outcome, err error) {
+	q := Request{Cart: id, Access: a}
+	result, err := s.write(ctx, &q, func(by rules.Editor, from *crdt.State) (outcome rules.Outcome, err error) {
 		outcome.Delta = by.Reprice(from, p.catalogs, check)
 		if outcome.Delta != nil {
 			lines = len(outcome.Delta.Lines)

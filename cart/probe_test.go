@@ -45,7 +45,7 @@ func TestMonitoredStoreIsProbedOnlyIfUnresponsive(t *testing.T) {
 			time.Sleep(time.Millisecond)
 			db.incarnation.Store(2)
 		}()
-		if !s.awaitProbe(nil) || time.Since(begin) > probeEvery/incarnationChecks {
+		if !s.env.Store.AwaitProbe(nil) || time.Since(begin) > probeEvery/incarnationChecks {
 			t.Errorf("a new incarnation was noticed after %v", time.Since(begin))
 		}
 

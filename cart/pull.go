@@ -28,13 +28,13 @@ var errNoLog = errors.New("cart: the store has no change log")
 
 // Answer responds to a request from [LogReplicator.QueryRegion] in another region. It reads the store, so it may block.
 func (s *Service) Answer(ctx context.Context, request []byte) ([]byte, error) {
-	if s.storeCaps.log == nil {
+	if s.env.Store.Log == nil {
 		return nil, errNoLog
 	}
-	server := pull.Server{Store: loggedStore{s.store, s.storeCaps.log}, Purged: s.clock.Moment().Purged, Logger: s.log}
+	server := pull.Server{Store: loggedStore{s.env.Store.Store, s.env.Store.Log}, Purged: s.env.Clock.Moment().Purged, Logger: s.env.Log}
 	response, err := server.Answer(ctx, request)
 	if errors.Is(err, pull.ErrMalformed) {
-		s.counters.rejected.malformed.Add(1)
+		s.env.Peers.CountMalformed()
 	}
 	return response, err
 }
@@ -47,44 +47,41 @@ type loggedStore struct {
 
 // newPuller returns nil unless both the store and the replicator support change logs.
 func (s *Service) newPuller() *pull.Puller {
-	if s.storeCaps.log == nil || s.replicatorCaps.log == nil || !s.mode.sharesStore() {
+	if s.env.Store.Log == nil || s.env.Peers.Log == nil || !s.env.Mode.SharesStore() {
 		return nil
 	}
 	return pull.New(pull.Options{
-		Regions: s.replicatorCaps.log,
-		Store:   s.storeCaps.log,
-		Tasks:   s.tasks,
-		Elapsed: s.clock.Elapsed,
-		Wall:    s.clock.Wall,
-		Logger:  s.log,
-		Rewinds: s.indexer.rewinds.Load,
+		Regions: s.env.Peers.Log,
+		Store:   s.env.Store.Log,
+		Tasks:   s.env.Tasks,
+		Elapsed: s.env.Clock.Elapsed,
+		Wall:    s.env.Clock.Wall,
+		Logger:  s.env.Log,
+		Rewinds: s.env.Rollbacks.Rewinds,
 		Decode:  s.decodePulled,
 		Save:    s.savePulled,
 	})
 }
 
-// decodePulled is like decodePeerDelta for a pulled state that is to be joined into a stored cart with the vector has.
+// decodePulled decodes a pulled state that is to be joined into a stored cart with the vector has, or rejects it and returns nil.
 // The memory budget does not apply, because the state does not stay in memory.
 func (s *Service) decodePulled(encoded []byte, has crdt.VV) *crdt.State {
 	state, err := crdt.DecodeState(encoded)
-	switch {
-	case err != nil, has.Join(state.VV).Exceeds(crdt.MaxReplicas):
-		s.counters.rejected.malformed.Add(1)
-	case (&crdt.Delta{State: *state}).Newest() > crdt.TimestampAt(s.clock.Wall().Add(maxAhead)):
-		s.counters.rejected.tooNew.Add(1)
-	case s.clock.Moment().Purged(state):
-		s.counters.rejected.expired.Add(1)
-	default:
-		return state
+	if err != nil || has.Join(state.VV).Exceeds(crdt.MaxReplicas) {
+		s.env.Peers.CountMalformed()
+		return nil
 	}
-	return nil
+	if !s.env.Peers.Accepts(&crdt.Delta{State: *state}) {
+		return nil
+	}
+	return state
 }
 
 var errDraining = errors.New("the node is saving its changes in order to stop")
 
 // savePulled commits pulled states without loading their carts. The owners learn of them from the change log.
 func (s *Service) savePulled(ctx context.Context, changes []store.Change) (rejected map[rules.ID]error, _ error) {
-	if s.flusher.draining.Load() > 0 {
+	if s.draining.Load() > 0 {
 		return nil, errDraining
 	}
 	stalled := s.committer.Stalled()
@@ -95,11 +92,11 @@ func (s *Service) savePulled(ctx context.Context, changes []store.Change) (rejec
 	for _, c := range changes {
 		s.committer.Enqueue(&pulledCart{batch, c})
 	}
-	s.scheduler.Wait(batch.done, stalled, ctx.Done())
+	s.env.Scheduler.Wait(batch.done, stalled, ctx.Done())
 	if !sched.Closed(batch.done) {
 		return nil, cmp.Or(ctx.Err(), s.committer.Unavailable(), store.ErrUnavailable)
 	}
-	s.indexer.readSoon()
+	s.repair.ReadSoon()
 	return batch.rejected, nil
 }
 

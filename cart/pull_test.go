@@ -60,7 +60,7 @@ func TestPulledCartsAreNeitherLoadedNorQuarantined(t *testing.T) {
 			t.Fatalf("got %v and %v", rejected, err)
 		}
 		synctest.Wait()
-		if db.state(good.ID) == nil || s.shard(good.ID).peek(good.ID) != nil || !s.committer.Drained() {
+		if db.state(good.ID) == nil || inspect(s, good.ID).Latest != nil || !s.committer.Drained() {
 			t.Error("want the accepted cart in the store, and nothing in memory")
 		}
 	})
@@ -90,7 +90,7 @@ func TestFlushEndsDuringAFullPass(t *testing.T) {
 		db.hookCommit(func(context.Context, []store.Change) error { time.Sleep(37 * time.Millisecond); return nil })
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		s.tasks.Go(func() {
+		s.env.Tasks.Go(func() {
 			for err := error(nil); err == nil; {
 				_, err = s.savePulled(ctx, []store.Change{remoteChange()})
 			}

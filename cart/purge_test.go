@@ -94,7 +94,7 @@ func TestLongPurgeContinuesHourly(t *testing.T) {
 		s := New(Options{Store: db, Elapsed: elapsed, Now: func() time.Time { return began.Add(elapsed()) }})
 		for range (largePurgeDelay + 12*time.Hour) / time.Hour {
 			passed.Add(int64(time.Hour))
-			s.purger.purge()
+			s.purge.Round()
 		}
 		if err := s.Close(t.Context()); err != nil {
 			t.Fatal(err)
@@ -204,7 +204,7 @@ func (r *restarts) serveRounds(d time.Duration) {
 	synctest.Wait()
 	for range d / time.Hour {
 		r.clock.set(ahead + time.Duration(passed.Add(int64(time.Hour))))
-		s.purger.purge()
+		s.purge.Round()
 	}
 	if err := s.Close(r.t.Context()); err != nil {
 		r.t.Fatal(err)
@@ -387,10 +387,10 @@ func TestPurgeAfterAForwardStep(t *testing.T) {
 				purgeAt := func(d time.Duration) {
 					passed.Store(int64(d))
 					r.clock.set(d)
-					s.purger.purge()
+					s.purge.Round()
 				}
 				r.clock.set(0)
-				s.purger.purge() // detects the step
+				s.purge.Round() // detects the step
 				purgeAt(time.Hour)
 				r.wantStored(due, misdated, "an hour after the step")
 				purgeAt(rules.TimeToLive + rules.TimeToPurge - time.Hour)

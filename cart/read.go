@@ -3,8 +3,8 @@ package cart
 import (
 	"context"
 	"errors"
-	"sync"
 
+	"cartd/cart/internal/resident"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
@@ -17,15 +17,15 @@ func (s *Service) Read(ctx context.Context, id rules.ID, a Access, c *rules.Cont
 	if err != nil {
 		return s.blankCart(ctx, id, a, s.maskAsNotFound(ctx, id, a, c, err))
 	}
-	defer r.mu.Unlock()
-	return s.visibleState(r.durable, a), nil
+	defer r.Unlock()
+	return s.visibleState(r.Durable(), a), nil
 }
 
 // Inspect is like [Service.Read], but also returns merged and expired carts, and does not hide the expired lines of a
 // customer cart.
 func (s *Service) Inspect(ctx context.Context, id rules.ID, a Access, c *rules.Context) (*crdt.State, error) {
 	a.inspects = true
-	s.loader.invalidate(id)
+	s.table.Invalidate(id)
 	return s.Read(ctx, id, a, c)
 }
 
@@ -34,43 +34,34 @@ func (s *Service) visibleState(state *crdt.State, a Access) *crdt.State {
 	if _, ok := rules.CustomerOf(state); !ok || a.inspects {
 		return state
 	}
-	return s.clock.Moment().Show(state)
+	return s.env.Clock.Moment().Show(state)
 }
 
-// read returns a resident cart, locked, whose durable state includes c and may be shown to the caller.
-func (s *Service) read(ctx context.Context, id rules.ID, a Access, c *rules.Context) (*resident, error) {
-	r, err := s.loader.acquireFor(ctx, id, a, c)
+// read returns a cart, locked, whose durable state includes c and may be shown to the caller.
+func (s *Service) read(ctx context.Context, id rules.ID, a Access, c *rules.Context) (*resident.Cart, error) {
+	r, err := s.acquireFor(ctx, id, a, c)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.awaitReadableLocked(ctx, r, a, c); err != nil {
-		r.mu.Unlock()
+	if err := s.awaitReadable(ctx, r, a, c); err != nil {
+		r.Unlock()
 		return nil, err
 	}
 	return r, nil
 }
 
-var errNotVisible = &rules.Error{Reason: rules.Unavailable, Detail: "this node cannot confirm yet that the cart is durable; retry"}
-
-// awaitReadableLocked waits until r has a durable state that includes c, and authorizes the caller for it. It releases
-// r.mu while it waits.
-func (s *Service) awaitReadableLocked(ctx context.Context, r *resident, a Access, c *rules.Context) error {
-	durable := func() *crdt.State { return r.durable }
-	if r.durable == nil {
-		if c.Empty() && (len(r.pending) == 0 || r.pending[0].author) {
-			return rules.ErrNotFound // its creation has not been acknowledged to any client
-		}
-		if s.awaitContextLocked(ctx, r, nil, durable) != nil {
-			return errNotVisible
-		}
-	}
-	if err := s.authorize(r.durable, a); err != nil {
+// awaitReadable waits until r has a durable state that includes c, and authorizes the caller for it.
+func (s *Service) awaitReadable(ctx context.Context, r *resident.Cart, a Access, c *rules.Context) error {
+	if err := r.AwaitVisible(ctx, c); err != nil {
 		return err
 	}
-	if err := s.awaitContextLocked(ctx, r, c, durable); err != nil {
+	if err := s.authorize(r.Durable(), a); err != nil {
 		return err
 	}
-	if r.durable.Erased {
+	if err := r.AwaitDurableContext(ctx, c); err != nil {
+		return err
+	}
+	if r.Durable().Erased {
 		return rules.ErrNotFound
 	}
 	return nil
@@ -97,28 +88,28 @@ func (s *Service) datesContext(state *crdt.State) bool {
 	return ok && len(state.VV) > 0 && s.AllKnow(rules.WireSelling)
 }
 
-// contextFormat identifies the options with which AppendContext encodes a context.
-type contextFormat struct{ checkpoints, dated bool }
-
-func (s *Service) contextFormatOf(state *crdt.State) contextFormat {
-	return contextFormat{s.usesCheckpoints(state), s.datesContext(state)}
+// contextFormatOf returns the options with which AppendContext encodes the context of state.
+func (s *Service) contextFormatOf(state *crdt.State) resident.ContextFormat {
+	return resident.ContextFormat{Checkpoints: s.usesCheckpoints(state), Dated: s.datesContext(state)}
 }
 
 // peek returns the durable state of any cart without an access check, or nil if the cart does not exist. A non-empty
-// customer relaxes the test for absence; see mayCreate.
+// customer relaxes the test for absence; see [resident.MayCreate].
 func (s *Service) peek(ctx context.Context, customer string, id rules.ID) (*crdt.State, error) {
-	s.loader.invalidate(id)
-	r, err := s.loader.awaitCart(ctx, id, Access{Customer: customer, inspects: true}, nil)
+	s.table.Invalidate(id)
+	r, err := s.awaitCart(ctx, id, Access{Customer: customer, inspects: true}, nil)
 	if errors.Is(err, rules.ErrNotFound) {
 		return nil, nil
 	} else if err != nil {
 		return nil, err
 	}
-	defer r.mu.Unlock()
-	if r.durable == nil && !s.awaitDurableLocked(ctx, r, store.Default) {
-		return nil, errNotVisible
+	defer r.Unlock()
+	if r.Durable() == nil {
+		if _, ok := r.AwaitDurable(ctx, store.Default); !ok {
+			return nil, resident.ErrNotVisible
+		}
 	}
-	return r.durable, nil
+	return r.Durable(), nil
 }
 
 // blankCart returns an empty stand-in state if denial is a not-found error for the calling customer's own cart, which
@@ -131,25 +122,18 @@ func (s *Service) blankCart(ctx context.Context, id rules.ID, a Access, denial e
 	if err != nil {
 		return nil, err
 	}
-	return rules.Blank(a.Customer, currency, s.clock.Moment().Time), nil
+	return rules.Blank(a.Customer, currency, s.env.Clock.Moment().Time), nil
 }
 
 // Rendering is a caller's representation of a state, such as its JSON. It is cached with the cart and shared between
-// requests, so it must be immutable.
-type Rendering interface {
-	Size() int // bytes of memory
-}
-
-// display serializes the rendering of a resident cart. Rendering a long cart is slow, so it has its own lock, which is
-// taken before the resident's.
-type display struct {
-	mu    sync.Mutex
-	tally *rules.Tally // nil until the first ReadChange; the resident's lock guards the pointer
-}
+// requests, so it must be immutable. Its method Size returns its bytes of memory.
+type Rendering = resident.Rendering
 
 // Render is like [Service.Read], but returns a rendering of the state. It calls render only if there is no cached
 // rendering, because the cart has changed or was idle.
-func (s *Service) Render(ctx context.Context, id rules.ID, a Access, c *rules.Context, render func(rules.ID, *crdt.State) Rendering) (Rendering, error) {
+func (s *Service) Render(ctx context.Context, id rules.ID, a Access, c *rules.Context, render func(rules.ID, *crdt.State) Rendering) (
+	Rendering, error,
+) {
 	r, err := s.read(ctx, id, a, c)
 	if err != nil {
 		blank, err := s.blankCart(ctx, id, a, s.maskAsNotFound(ctx, id, a, c, err))
@@ -158,92 +142,21 @@ func (s *Service) Render(ctx context.Context, id rules.ID, a Access, c *rules.Co
 		}
 		return render(id, blank), nil
 	}
-	state := s.visibleState(r.durable, a)
-	kept := r.renderingOfLocked(state)
-	r.mu.Unlock()
-	if kept != nil {
-		return kept, nil
-	}
-	return r.render(state, render), nil
+	state := s.visibleState(r.Durable(), a)
+	return r.UnlockAndRender(state, s.contextFormatOf(state), render), nil
 }
 
 // RenderState returns a rendering of state, which the caller already has. It does not load the cart or check access. If
 // the cart is in memory and state is its durable state, RenderState shares the cached rendering with [Service.Render],
 // and calls render only if there is none.
 func (s *Service) RenderState(id rules.ID, state *crdt.State, render func(rules.ID, *crdt.State) Rendering) Rendering {
-	if r := s.shard(id).get(id); r != nil {
-		return r.render(state, render)
-	}
-	return render(id, state)
-}
-
-// renderingOfLocked returns the cached rendering of state, or nil.
-func (r *resident) renderingOfLocked(state *crdt.State) Rendering {
-	if state != r.durable || r.format != r.service.contextFormatOf(state) {
-		return nil
-	}
-	return r.rendering
-}
-
-// render returns the rendering of state, and caches it if state is the durable one. Concurrent callers wait for the
-// first instead of rendering it again.
-func (r *resident) render(state *crdt.State, render func(rules.ID, *crdt.State) Rendering) Rendering {
-	r.display.mu.Lock()
-	defer r.display.mu.Unlock()
-	r.mu.Lock()
-	rendering, format := r.renderingOfLocked(state), r.service.contextFormatOf(state)
-	r.mu.Unlock()
-	if rendering != nil {
-		return rendering
-	}
-	rendering = render(r.id, state)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.durable == state && r.phase != evicted {
-		r.rendering, r.format = rendering, format
-		r.service.memory.resizeLocked(r)
-	}
-	return rendering
+	return s.table.Render(id, state, s.contextFormatOf(state), render)
 }
 
 // ReadChange fills v with the state after, omitting the lines that are unchanged since before. It includes all lines if
 // before is nil, or if seen is given and is not exactly before, because the client could not reconstruct the rest.
 func (s *Service) ReadChange(v *rules.View, id rules.ID, before, after *crdt.State, seen *rules.Context) {
-	r := s.shard(id).get(id)
-	if r == nil || before == nil || !r.readChange(v, before, after, seen) {
+	if !s.table.ReadChange(v, id, before, after, seen, s.limits) {
 		v.Read(id, after, s.limits)
 	}
-}
-
-func (r *resident) readChange(v *rules.View, before, after *crdt.State, seen *rules.Context) bool {
-	r.display.mu.Lock()
-	defer r.display.mu.Unlock()
-	tally := r.keepTally()
-	if seen != nil && !tally.Shows(seen, before) {
-		return false
-	}
-	tally.ReadChange(v, r.id, before, after, r.service.limits)
-	return true
-}
-
-func (r *resident) keepTally() *rules.Tally {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.phase == evicted || r.latest.Erased {
-		return new(rules.Tally)
-	}
-	if r.display.tally == nil {
-		r.display.tally = new(rules.Tally)
-		r.service.memory.resizeLocked(r)
-	}
-	return r.display.tally
-}
-
-// sizeLocked estimates the bytes of memory that d.tally, the cache of the cart's totals, uses for state. It returns 0
-// if there is no tally. The caller must hold the resident's lock.
-func (d *display) sizeLocked(state *crdt.State) int64 {
-	if d.tally == nil {
-		return 0
-	}
-	return int64(rules.TallySize * len(state.Lines))
 }

@@ -52,23 +52,23 @@ func TestIdleCartIsRefreshedAfterItsSlotIsRegained(t *testing.T) {
 		x.client(t, s).want("A=1")
 		synctest.Wait()
 		makeAllIdle(s)
-		sh := s.shard(x.id)
-		sh.assign(0, allOfShard)
+		s.Keep(noSlots, allSlots)
 		db.put(x.id, x.states[2])
-		sh.assign(allOfShard, 0)
-		sh.get(x.id) // wake it as a peer's delta would, without a refresh
+		s.Keep(allSlots, noSlots)
+		s.table.Wake(x.id) // wake it as a peer's delta would, without a refresh
 		makeAllIdle(s)
 		if !isIdle(s, x.id) {
 			t.Fatal("the cart is not idle")
 		}
 		x.client(t, s).want("A=2")
 		makeAllIdle(s)
-		if _, nonOwned := sh.find(x.id); nonOwned {
+		s.table.Wake(x.id)
+		if inspect(s, x.id).NonOwned {
 			t.Error("the cart is still a non-owned copy after its refresh")
 		}
 		makeAllIdle(s)
-		sh.assign(0, 0)
-		if s.Stats().Resident != 0 || sh.isIndexed(x.id) {
+		s.Keep(noSlots, noSlots)
+		if s.Stats().Resident != 0 || inspect(s, x.id).Indexed {
 			t.Error("the cart is still resident or indexed after its slot was lost")
 		}
 		checkMemory(t, s)
@@ -106,13 +106,13 @@ func TestNonOwnedCopies(t *testing.T) {
 		if db.loadsOf(x.id) != loads {
 			t.Error("the copy was refreshed for each request")
 		}
-		r := s.shard(x.id).get(x.id)
-		inUse := func() { // keeps the cart in use for longer than a refresh stays valid
+		replica := inspect(s, x.id).Replica // each load gets a new one
+		inUse := func() {                   // keeps the cart in use for longer than a refresh stays valid
 			for range 8 {
 				time.Sleep(tick / 2)
 				_, _ = s.Read(t.Context(), x.id, c.access(), nil)
 			}
-			if s.shard(x.id).get(x.id) != r {
+			if cart := inspect(s, x.id); !cart.Awake || cart.Replica != replica {
 				t.Error("the copy was evicted while in use")
 			}
 		}

@@ -46,7 +46,7 @@ func TestDurableChangesReachRemoteRegions(t *testing.T) {
 		if got := joined(t, before, taken[0].delta); store.VersionHash(c.id, got) != store.VersionHash(c.id, after) {
 			t.Errorf("the remote regions have %s, want %s", linesOf(got), linesOf(after))
 		}
-		if size, state := len(taken[0].delta), len(statePayload(after)); size >= state {
+		if size, state := len(taken[0].delta), len(whole(after)); size >= state {
 			t.Errorf("the delta for two adds has %d bytes, want less than the whole cart's %d", size, state)
 		}
 	})
@@ -212,27 +212,6 @@ func TestPartialCartFromRemoteRegionIsHidden(t *testing.T) {
 			t.Errorf("got %v, %v; want the whole cart", shown, err)
 		}
 	})
-}
-
-// An observation counts toward Lag.Recent for at least 10 s and at most 20 s.
-func TestLag(t *testing.T) {
-	var l lag
-	begin := int64(24 * time.Hour)
-	l.observe(3*time.Second, begin)
-	l.observe(time.Second, begin+int64(9*time.Second))
-	for _, step := range []struct{ after, want time.Duration }{
-		{9 * time.Second, 3 * time.Second},
-		{19 * time.Second, 3 * time.Second},
-		{20 * time.Second, 0},
-	} {
-		if got := l.read(begin + int64(step.after)); got.Recent != step.want || got.Count != 2 || got.Sum != 4*time.Second {
-			t.Errorf("after %v: %+v", step.after, got)
-		}
-	}
-	l.observe(time.Minute, begin+int64(21*time.Second))
-	if got := l.read(begin + int64(time.Hour)); got.Recent != 0 || got.Count != 3 {
-		t.Errorf("after an hour: %+v", got)
-	}
 }
 
 // remoteRegion is a region of one node, at a fixed round-trip time.

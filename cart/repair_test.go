@@ -76,7 +76,7 @@ func TestUnsavedNeedsNoLoad(t *testing.T) {
 			t.Fatal(err)
 		}
 		for id, want := range map[rules.ID]*crdt.State{part.id: part.states[3], resident.id: resident.states[3], erased: {Erased: true}} {
-			if is := db.state(id); is == nil || !extentOf(is).includes(extentOf(want)) {
+			if is := db.state(id); is == nil || !extentOf(is).covers(want) {
 				t.Errorf("the store has the incomplete state %v for %v", is, id)
 			}
 		}
@@ -102,10 +102,7 @@ func TestUnsavedVersionBesideFragments(t *testing.T) {
 		if fragmentsOf(s, x.id) == 0 {
 			t.Fatal("the delta without a base is not kept as a fragment")
 		}
-		r := s.shard(x.id).get(x.id)
-		r.mu.Lock()
-		want := store.VersionHash(x.id, r.latest)
-		r.mu.Unlock()
+		want := store.VersionHash(x.id, inspect(s, x.id).Latest)
 		if got := unsavedOf(s)[x.id]; got != want {
 			t.Errorf("got version %x, want %x", got, want)
 		}
@@ -129,10 +126,10 @@ func TestRepairUnindexesPurgedCarts(t *testing.T) {
 		}
 		x.client(t, s).want("A=1")
 		clock.advance(rules.TimeToLive + rules.TimeToPurge + time.Second)
-		s.purger.purge() // starts the delay for a large purge
+		s.purge.Round() // starts the delay for a large purge
 		clock.advance(largePurgeDelay)
-		s.purger.purge()
-		if len(db.carts) > 0 || *s.Digests() == [shards * slotsPerShard]uint64{} {
+		s.purge.Round()
+		if len(db.carts) > 0 || *s.Digests() == [slots.Count]uint64{} {
 			t.Fatalf("got %d stored carts, want none and a non-empty index", len(db.carts))
 		}
 		for _, id := range []rules.ID{x.id, y.id} {
@@ -140,7 +137,7 @@ func TestRepairUnindexesPurgedCarts(t *testing.T) {
 				t.Errorf("State returned a purged cart or an error: %v", err)
 			}
 		}
-		if *s.Digests() != [shards * slotsPerShard]uint64{} || s.Stats().Resident != 0 {
+		if *s.Digests() != [slots.Count]uint64{} || s.Stats().Resident != 0 {
 			t.Errorf("the index is not empty, or %d carts are resident", s.Stats().Resident)
 		}
 		checkMemory(t, s)

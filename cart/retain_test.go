@@ -67,8 +67,8 @@ func (db *laggingStore) want(t *testing.T, id rules.ID, lines string) {
 func evict(t *testing.T, s *Service, id rules.ID) {
 	t.Helper()
 	synctest.Wait()
-	for sh := s.shard(id); sh.get(id) != nil; {
-		if !s.memory.evictOne(sh) {
+	for s.table.Wake(id) {
+		if !evictOne(s, id) {
 			t.Fatal("the cart cannot be evicted")
 		}
 	}
@@ -131,9 +131,9 @@ func TestRetainedByAllOwners(t *testing.T) {
 		db := newLaggingStore()
 		s := db.node(t, newFakeReplicator())
 		kept, erased := savedByPeer(t, s, db), savedByPeer(t, s, db)
-		deliver(t, s, erased.id, tombstonePayload())
+		deliver(t, s, erased.id, whole(&crdt.State{Erased: true}))
 		time.Sleep(20 * time.Second)
-		for _, c := range s.shard(erased.id).recentChanges() {
+		for _, c := range s.table.RecentChanges(int(erased.id[0])) {
 			if c.ID == erased.id && !c.Delta.Erased {
 				t.Error("the content of an erased cart is retained")
 			}
@@ -150,26 +150,6 @@ func TestRetainedByAllOwners(t *testing.T) {
 			t.Error("an erasure is lost, or the index has changed")
 		}
 		checkMemory(t, s)
-	})
-}
-
-func TestRetainedWithinALimit(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var log bytes.Buffer
-		db := newLaggingStore()
-		o := sharedOptions(db, newFakeReplicator())
-		o.DatabaseLag, o.Logger = time.Minute, slog.New(slog.NewTextHandler(&log, nil))
-		s := start(t, o)
-		s.retention.limit = 10_000
-		synctest.Wait()
-		for range 100 {
-			savedByPeer(t, s, db)
-		}
-		time.Sleep(10 * time.Second)
-		synctest.Wait()
-		if stats := s.Stats().Retained; stats.Bytes > 10_000 || stats.Bytes < 9000 || stats.Dropped == 0 || !strings.Contains(log.String(), "failover buffer full") {
-			t.Errorf("got %+v, and the log %q", stats, &log)
-		}
 	})
 }
 
@@ -204,7 +184,7 @@ func TestRetainedIsHandedOver(t *testing.T) {
 				t.Fatalf("standby caught up: %t; handed over: %t, %v", caughtUp, !successor.Saved(held.id), err)
 			}
 		}
-		s.tasks.Stop()
+		s.env.Tasks.Stop()
 		time.Sleep(5 * time.Second)
 		evict(t, successor, loaded.id)
 		db.failOver()
@@ -228,7 +208,11 @@ func TestRetainedByTheLastNode(t *testing.T) {
 		if err := s.Flush(ctx); err == nil {
 			t.Error("Flush succeeded although the database may have lost writes")
 		}
-		if got := linesOf(joined(t, new(crdt.State), s.shard(x.id).unsavedPayloads(x.id)...)); got != "A=2" {
+		unsaved, err := s.Unsaved(t.Context(), x.id)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := linesOf(joined(t, new(crdt.State), unsaved...)); got != "A=2" {
 			t.Errorf("the unsaved payloads have %q, want A=2", got)
 		}
 	})
@@ -246,7 +230,7 @@ func TestRetainedIsHandedOverWithoutAVisibleStandby(t *testing.T) {
 		if err := s.Flush(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		s.tasks.Stop()
+		s.env.Tasks.Stop()
 		time.Sleep(5 * time.Second)
 		db.failOver()
 		time.Sleep(3 * time.Second)

@@ -176,10 +176,7 @@ func TestQuarantineEndsWhenAPeerSaves(t *testing.T) {
 			t.Fatalf("got %d quarantined carts, want 1", n)
 		}
 		db.reject(c.id, nil)
-		r := s.shard(c.id).get(c.id)
-		r.mu.Lock()
-		saved := r.latest
-		r.mu.Unlock()
+		saved := inspect(s, c.id).Latest
 		db.put(c.id, saved)
 		s.Mark(1, c.id, watermark{stored: extentOf(saved)}.encode())
 		synctest.Wait()
@@ -267,12 +264,12 @@ func TestStoreUnavailable(t *testing.T) {
 		if !errors.Is(s.Ready(), store.ErrUnavailable) {
 			t.Errorf("Ready: got %v, want ErrUnavailable", s.Ready())
 		}
-		version := rules.Version(s.shard(c.id).get(c.id).latest)
+		version := rules.Version(inspect(s, c.id).Latest)
 		_, err := c.try(Request{Key: "l", Steps: stepsOf([]rules.Command{addN("A", 1)})})
 		if e := errorWithReason(t, err, rules.NotDurable); !errors.Is(e, store.ErrUnavailable) {
 			t.Errorf("new write: got %v, want ErrUnavailable", err)
 		}
-		if rules.Version(s.shard(c.id).get(c.id).latest) != version {
+		if rules.Version(inspect(s, c.id).Latest) != version {
 			t.Error("a write that was rejected up front changed the cart")
 		}
 		if _, _, _, err := s.Create(t.Context(), Access{}, "EUR", nil, store.Default); !errors.Is(err, store.ErrUnavailable) {
@@ -358,15 +355,14 @@ func TestChangesDuringACommit(t *testing.T) {
 		wantResponse(t, add, "A=3")
 		release()
 		synctest.Wait()
-		r := s.shard(c.id).get(c.id)
-		if got := linesOf(db.state(c.id)); got != "A=2" || !r.dirtyLocked() {
-			t.Errorf("the store has %q and dirty is %v, want A=2 and true", got, r.dirtyLocked())
+		if got := linesOf(db.state(c.id)); got != "A=2" || !inspect(s, c.id).Dirty {
+			t.Errorf("the store has %q and dirty is %v, want A=2 and true", got, inspect(s, c.id).Dirty)
 		}
 		checkQueues(t, s)
 		time.Sleep(minPause + 2*flushTick)
 		synctest.Wait()
-		if got := linesOf(db.state(c.id)); got != "A=3" || r.dirtyLocked() {
-			t.Errorf("the store has %q and dirty is %v, want A=3 and false", got, r.dirtyLocked())
+		if got := linesOf(db.state(c.id)); got != "A=3" || inspect(s, c.id).Dirty {
+			t.Errorf("the store has %q and dirty is %v, want A=3 and false", got, inspect(s, c.id).Dirty)
 		}
 	})
 }

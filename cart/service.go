@@ -5,14 +5,21 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"cartd/cart/internal/audit"
-	"cartd/cart/internal/clock"
 	"cartd/cart/internal/commit"
 	"cartd/cart/internal/customer"
+	"cartd/cart/internal/failover"
+	"cartd/cart/internal/flush"
+	"cartd/cart/internal/lease"
 	"cartd/cart/internal/pull"
+	"cartd/cart/internal/purge"
+	"cartd/cart/internal/repair"
+	"cartd/cart/internal/resident"
 	"cartd/cart/internal/sched"
+	"cartd/cart/internal/source"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
@@ -88,8 +95,6 @@ type Options struct {
 // Service keeps the carts of one node. It is safe for concurrent use.
 type Service struct {
 	// Configuration.
-	mode          mode
-	tolerate      int
 	limits        rules.Limits
 	pricing       pricing
 	wire          func() uint64
@@ -97,182 +102,72 @@ type Service struct {
 	contextSize   int
 	ticketSecrets func() [][]byte
 
-	// Dependencies.
-	store          store.Store
-	storeCaps      storeCapabilities
-	replicator     Replicator // nil unless mode is clustered
-	replicatorCaps replicatorCapabilities
-	scheduler      sched.Scheduler
-	clock          *clock.Clock
-	log            *slog.Logger
-
-	// Parts.
-	shards    [shards]shard
-	ownership ownership
-	memory    memory
-	loader    loader
-	sharing   sharing
+	// The lower layers.
+	env       *source.Env
+	table     *resident.Table
 	committer *commit.Committer
-	flusher   flusher
-	indexer   indexer
-	retention retention
-	regions   regions
-	janitor   janitor
-	purger    purger
+	lease     *lease.Keeper  // nil unless this is a standalone node on a shared [store.LeaseStore]
+	watcher   *lease.Watcher // nil unless this is a node of a cluster on such a store
+
+	// The jobs.
+	repair    *repair.Job
+	purge     *purge.Job
+	failover  *failover.Job // nil without [Options.DatabaseLag]
 	customers *customer.Manager
 	auditor   *audit.Auditor
 	puller    *pull.Puller // nil unless the store and the replicator support change logs
-	counters  counters
-	tasks     *sched.Group
+
+	writes       writeCounts
+	awaiting     atomic.Int64 // requests that are waiting for an unknown cart
+	draining     atomic.Int32 // calls of Flush in progress; no pulled carts are saved meanwhile, so that the committer drains
+	erasurePager source.Pager // for [Service.StoredErasures]
 }
 
 // New starts a Service. It runs until [Service.Close].
 func New(o Options) *Service {
+	env := source.NewEnv(source.Options{
+		Store:      o.Store,
+		Shared:     o.Shared,
+		FullIndex:  o.FullIndex,
+		Replicator: o.Replicator,
+		Tolerate:   o.Tolerate,
+		Now:        o.Now,
+		Elapsed:    o.Elapsed,
+		Scheduler:  o.Scheduler,
+		Logger:     o.Logger,
+	})
 	s := &Service{
-		mode:          modeOf(o),
-		tolerate:      cmp.Or(o.Tolerate, 1),
 		limits:        cmp.Or(o.Limits, rules.DefaultLimits),
 		pricing:       newPricing(o),
 		wire:          o.Wire,
+		caughtUp:      env.CaughtUp,
 		contextSize:   cmp.Or(o.ContextSize, rules.DefaultContextSize),
 		ticketSecrets: o.TicketSecrets,
-
-		store:          o.Store,
-		storeCaps:      resolveStore(o.Store),
-		replicator:     o.Replicator,
-		replicatorCaps: resolveReplicator(o.Replicator),
-		scheduler:      o.Scheduler,
-		log:            cmp.Or(o.Logger, slog.New(slog.DiscardHandler)),
+		env:           env,
 	}
-	if s.scheduler == nil {
-		s.scheduler = sched.Runtime{}
-	}
-	if o.FullIndex {
-		s.storeCaps.log = nil
-	}
-	s.caughtUp = customerCarts{s}.CaughtUp
-	s.initParts(o)
-
-	if s.writesLog() {
-		s.storeCaps.log.EnableLog()
-		s.tasks.Go(s.trimLog)
-	}
-	s.sharing.start()
-	s.scheduler.Go(s.committer.Run)
-	s.retention.start(o.DatabaseLag)
-	s.tasks.Go(s.janitor.run)
-	if s.storeCaps.bookmarks != nil {
-		s.tasks.Go(s.auditor.Run)
-	}
-	if s.mode.clustered() {
-		s.flusher.pause = minPause
-		s.tasks.Go(s.flusher.run)
-	}
-	if s.mode.clustered() || s.usesLog() {
-		s.tasks.Go(s.indexer.run)
-	}
-	if s.puller != nil {
-		s.tasks.Go(s.puller.Run)
-	}
+	s.initLease()
+	s.customers = s.newCustomers(o)
+	s.table = resident.New(env, resident.Options{
+		Observer:    s.customers,
+		Lease:       s.lease,
+		Placed:      o.Placed,
+		Memory:      o.Memory,
+		DatabaseLag: o.DatabaseLag,
+	})
+	s.committer = s.table.Committer()
+	s.initJobs(o)
+	s.start()
 	return s
 }
-
-// initParts initializes the parts of s without starting them.
-func (s *Service) initParts(o Options) {
-	var skew clock.SkewFunc
-	if s.mode.clustered() {
-		skew = s.replicator.ClockSkew
-	}
-	s.clock = clock.New(o.Now, o.Elapsed, skew)
-	s.tasks = sched.NewGroup(s.scheduler)
-
-	for i := range s.shards {
-		s.shards[i].init(s, !o.Placed || !s.mode.clustered())
-	}
-	s.ownership.placed.Store(!o.Placed)
-	s.memory = memory{service: s, budget: cmp.Or(o.Memory, 1<<30)}
-	s.loader = loader{service: s}
-	s.sharing = sharing{service: s}
-	s.flusher = flusher{service: s}
-	s.indexer = indexer{service: s}
-	s.retention = retention{service: s}
-	s.janitor = janitor{service: s}
-	s.purger = purger{service: s, lead: s.clock.Lead()}
-	s.committer = commit.New(commit.Options{
-		Store:     s.store,
-		Scheduler: s.scheduler,
-		Elapsed:   s.clock.Elapsed,
-		Size:      sizeOfChange,
-		OnCommit:  s.counters.countCommit,
-	})
-	s.puller = s.newPuller()
-	s.auditor = s.newAuditor(o.AuditRate)
-	s.customers = customer.New(customer.Options{
-		Carts:        customerCarts{s},
-		Store:        s.store,
-		Lister:       s.storeCaps.lister,
-		Queues:       s.storeCaps.queues,
-		Log:          s.storeCaps.log,
-		SharedStore:  s.mode.sharesStore(),
-		PartialStore: s.mode == clusterLocal,
-		Clock:        s.clock,
-		Tasks:        s.tasks,
-		Logger:       s.log,
-		Timeout:      2 * loadWait,
-		AllKnow:      s.AllKnow,
-		Upgraded:     s.upgraded,
-		Key:          o.CustomerKey,
-		GuestErased:  o.GuestErased,
-
-		ForgettingGuests: o.ForgettingGuests,
-	})
-}
-
-// mode is the kind of deployment that a Service is part of.
-type mode uint8
-
-const (
-	standaloneLocal  mode = iota // no peers, and a store of its own
-	standaloneShared             // no peers, but other nodes may write to the store
-	clusterShared                // peers that share one database
-	clusterLocal                 // peers that each have a store of their own
-)
-
-func modeOf(o Options) mode {
-	switch {
-	case o.Replicator == nil && o.Shared:
-		return standaloneShared
-	case o.Replicator == nil:
-		return standaloneLocal
-	case o.Shared:
-		return clusterShared
-	}
-	return clusterLocal
-}
-
-// clustered reports whether there is a [Replicator].
-func (m mode) clustered() bool { return m == clusterShared || m == clusterLocal }
-
-// sharesStore reports whether other nodes write to the store.
-func (m mode) sharesStore() bool { return m == standaloneShared || m == clusterShared }
-
-// defersSaves reports whether changes are normally saved after they are acknowledged, because peers hold them meanwhile.
-func (m mode) defersSaves() bool { return m == clusterShared }
-
-// commitIsSafe reports whether a commit makes a change safe. In a cluster a local store does not count, because it can
-// be lost together with its node.
-func (m mode) commitIsSafe() bool { return m != clusterLocal }
 
 // Close commits the queued changes and closes the store. With a shared database, it does not save changes that peers
 // have made safe; call [Service.Flush] first for that. No other method may run concurrently or be called afterward.
 func (s *Service) Close(ctx context.Context) error {
-	s.tasks.Stop()
+	s.env.Tasks.Stop()
 	err := s.committer.Close(ctx)
-	s.sharing.release(ctx)
-	err = errors.Join(err, s.store.Close())
-	for i := range s.shards {
-		s.shards[i].close()
-	}
+	s.releaseLease(ctx)
+	err = errors.Join(err, s.env.Store.Close())
+	s.table.Close()
 	return err
 }
 
@@ -284,19 +179,7 @@ func (s *Service) Failed() <-chan struct{} { return s.committer.Failed() }
 func (s *Service) Err() error { return s.committer.Err() }
 
 // Ready returns nil if the Service can currently acknowledge writes, and otherwise the reason that it cannot.
-func (s *Service) Ready() error {
-	switch {
-	case s.Err() != nil:
-		return s.Err()
-	case s.quorumReachable(), s.regionsReachable():
-		return nil
-	case !s.mode.commitIsSafe():
-		return errNoQuorum
-	}
-	return s.committer.Unavailable()
-}
-
-var errNoQuorum = errors.New("cart: too few peers are reachable for a write quorum")
+func (s *Service) Ready() error { return s.table.Ready() }
 
 // Stalled returns the reason that commits currently fail, or nil. A stalled node may still be ready, if peers can hold
 // its writes.
@@ -307,3 +190,58 @@ func (s *Service) Limits() rules.Limits { return s.limits }
 
 // AllKnow reports whether every node of every region supports a wire version; see [Options.Wire].
 func (s *Service) AllKnow(wire uint64) bool { return s.wire == nil || s.wire() >= wire }
+
+// upgraded reports whether no node is known to run an earlier release. Unlike AllKnow, it holds while a node of a cluster
+// with a change log has not heard from the others yet.
+func (s *Service) upgraded() bool { return s.AllKnow(rules.WireSelling) || s.env.UsesLog() }
+
+// Moment returns the current time, corrected by the other nodes' clocks.
+func (s *Service) Moment() rules.Moment { return s.env.Clock.Moment() }
+
+// Scheduler returns the scheduler that the Service runs on.
+func (s *Service) Scheduler() Scheduler { return s.env.Scheduler }
+
+// ErrLeft is returned by [Service.Flush] if some changes remain unsaved but enough other nodes hold them.
+var ErrLeft = errors.New("cart: some writes are not saved; other nodes hold them and will save them")
+
+// Flush prepares the node to stop by saving all unsaved changes. It returns when that is done or ctx ends. If the store
+// has not committed for a while, or has failed, and enough other nodes hold everything, it returns [ErrLeft]. On a
+// standalone node, saving is left to [Service.Close].
+//
+// Flush also hands the changes saved within [Options.DatabaseLag] to other nodes, unless the database's standbys have
+// them.
+func (s *Service) Flush(ctx context.Context) error {
+	s.draining.Add(1)
+	defer s.draining.Add(-1)
+	err := s.flushAll(ctx, s.table.MayLeave)
+	if s.failover == nil {
+		return err
+	}
+	if unsaved := s.failover.Relinquish(ctx); unsaved {
+		err = s.flushAll(ctx, func(int64) bool { return false }) // no other node has these changes
+	}
+	return err
+}
+
+// flushAll waits until all changes are saved. If the store makes no progress, it returns ErrLeft once mayLeave reports true.
+func (s *Service) flushAll(ctx context.Context, mayLeave func(since int64) bool) error {
+	if !s.env.Mode.Clustered() {
+		return nil
+	}
+	began := s.env.Clock.Elapsed()
+	for {
+		s.table.FlushNow()
+		if s.table.Drained() {
+			return nil
+		}
+		over, stop := s.env.Scheduler.After(flush.Tick)
+		s.env.Scheduler.Wait(over, ctx.Done(), nil)
+		stop()
+		if err := ctx.Err(); err != nil {
+			return errors.Join(err, s.Err())
+		}
+		if mayLeave(began) {
+			return ErrLeft
+		}
+	}
+}

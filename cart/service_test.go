@@ -55,8 +55,8 @@ func TestCartLifecycle(t *testing.T) {
 
 func TestServiceDefaults(t *testing.T) {
 	s := start(t, Options{})
-	if s.Limits() != rules.DefaultLimits || s.Ready() != nil || s.Err() != nil || s.memory.budget != 1<<30 {
-		t.Errorf("limits %+v, ready %v, err %v, budget %d", s.Limits(), s.Ready(), s.Err(), s.memory.budget)
+	if s.Limits() != rules.DefaultLimits || s.Ready() != nil || s.Err() != nil {
+		t.Errorf("limits %+v, ready %v, err %v", s.Limits(), s.Ready(), s.Err())
 	}
 	select {
 	case <-s.Failed():

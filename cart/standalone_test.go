@@ -202,7 +202,7 @@ func TestStandaloneNodeRecallsErasures(t *testing.T) {
 				t.Errorf("the cart that was erased %s is back: a write got %v", name, err)
 			}
 		}
-		if s.sharing.lease.Term() == 0 {
+		if s.lease.Term() == 0 {
 			t.Error("the node took its own tombstone for another program's write")
 		}
 	})
@@ -231,7 +231,7 @@ func TestStandaloneNodeDoesNotSaveAPurgedCart(t *testing.T) {
 		db.put(old.id, old.states[1])
 		c := old.client(t, s)
 		c.wantError(rules.NotFound, addN("A", 1))
-		if s.shard(c.id).peek(c.id) == nil {
+		if inspect(s, c.id).Latest == nil {
 			t.Fatal("the cart is not resident")
 		}
 		db.rollBack(c.id, nil) // the other node's purge
@@ -327,7 +327,7 @@ func TestStandaloneNodesAndARegionNoticeEachOther(t *testing.T) {
 		region, stopRegion := launchRegion()
 		time.Sleep(notice)
 		wantMixed("beside one standalone node", true, first, region)
-		if first.sharing.lease.Term() == 0 {
+		if first.lease.Term() == 0 {
 			t.Error("the region's marks have ended the lease")
 		}
 		second, stopSecond := db.launch(t, Options{})

@@ -2,11 +2,12 @@ package cart
 
 import (
 	"errors"
-	"slices"
 	"sync/atomic"
 	"time"
 
-	"cartd/cart/internal/commit"
+	"cartd/cart/internal/latency"
+	"cartd/cart/internal/resident"
+	"cartd/cart/internal/source"
 	"cartd/cart/rules"
 	"cartd/cart/store"
 )
@@ -44,43 +45,57 @@ type Stats struct {
 	Repeated        int64   // payloads from peers that contained nothing new
 }
 
+// The parts of [Stats].
+type (
+	// Latencies is a snapshot of a latency histogram.
+	Latencies = latency.Latencies
+	// LatencyClass is a cumulative histogram bucket: Count latencies were at most UpTo.
+	LatencyClass = latency.Class
+	// Lag is the replication lag from one remote region.
+	Lag = latency.Lag
+	// Retained describes the saved changes that a node keeps in case the database fails over.
+	Retained = resident.Retained
+	// Refused counts the payloads from peers that this node rejected, by reason.
+	Refused = source.Refused
+)
+
 // Stats returns the current statistics.
 func (s *Service) Stats() Stats {
+	table := s.table.Stats()
+	unsaved := s.table.Backlog()
 	stats := Stats{
-		Resident: s.memory.residents.Load(),
-		Memory:   s.memory.used.Load(),
-		Evicted:  s.counters.evictions.Load(),
-		Hedges:   s.counters.hedges.Load(),
-		Refused: Refused{
-			Malformed:  s.counters.rejected.malformed.Load(),
-			TooNew:     s.counters.rejected.tooNew.Load(),
-			OverMemory: s.counters.rejected.overMemory.Load(),
-			Expired:    s.counters.rejected.expired.Load(),
-		},
-		Repeated:    s.counters.duplicates.Load(),
-		AskedAbroad: s.counters.remoteHolds.Load(),
-		Abroad:      s.regions.lags.read(s.clock.Elapsed()),
+		Resident: table.Resident,
+		Memory:   table.Memory,
+		Evicted:  table.Evicted,
 
-		AckedByPeers:    s.counters.writes.peers.Load(),
-		AckedByDatabase: s.counters.writes.database.Load(),
-		NotDurable:      s.counters.writes.notDurable.Load(),
-		FlushPause:      s.flusher.currentPause(),
-		Commits:         s.counters.commitLatency.read(),
-		Retained:        s.retention.read(),
-		Recovering:      s.indexer.recovering(),
-		Rewinds:         s.indexer.rewinds.Load(),
-		MixedStore:      s.sharing.mixed(),
-		Incomplete:      s.loader.incomplete.damaged(),
+		Unsaved:         unsaved.Carts,
+		UnderReplicated: table.UnderReplicated,
+		FlushPause:      table.FlushPause,
+		Recovering:      s.env.Rollbacks.Recovering(),
+		Rewinds:         s.env.Rollbacks.Rewinds(),
+		MixedStore:      s.storeIsMixed(),
+		Incomplete:      table.Incomplete,
 		PendingReviews:  s.customers.Pending(),
-		UnderReplicated: s.flusher.underReplicated(),
+		Commits:         table.Commits,
+
+		Retained: table.Retained,
+		Abroad:   table.Abroad,
+
+		AckedByPeers:    s.writes.peers.Load(),
+		AckedByDatabase: s.writes.database.Load(),
+		NotDurable:      s.writes.notDurable.Load(),
+		Hedges:          table.Hedges,
+		Refused:         s.env.Peers.Refused(),
+		AskedAbroad:     table.AskedAbroad,
+		Repeated:        table.Repeated,
 	}
-	unsaved := s.unsaved()
-	stats.Unsaved = unsaved.Carts
+	clock := s.env.Clock
 	if unsaved.Carts > 0 {
-		stats.OldestUnsaved = time.Duration(max(0, s.clock.Elapsed()-unsaved.Since))
+		stats.OldestUnsaved = time.Duration(max(0, clock.Elapsed()-unsaved.Since))
 	}
 	if since, cause := s.committer.StalledSince(); cause != nil {
-		stats.StalledSince, stats.StalledBy = s.clock.Wall().Add(-time.Duration(s.clock.Elapsed()-since)), cause
+		stats.StalledSince = clock.Wall().Add(-time.Duration(clock.Elapsed() - since))
+		stats.StalledBy = cause
 	}
 	if rejections := s.committer.Rejections(); len(rejections.Carts) > 0 {
 		stats.RefusedCarts, stats.RefusedBy = len(rejections.Carts), rejections.Example()
@@ -88,85 +103,17 @@ func (s *Service) Stats() Stats {
 	return stats
 }
 
-// unsaved summarizes the carts with unsaved changes.
-func (s *Service) unsaved() commit.Backlog {
-	if s.mode.defersSaves() {
-		return s.flusher.backlog.all()
-	}
-	return s.committer.Backlog()
-}
+// writeCounts counts clients' writes by outcome.
+type writeCounts struct{ peers, database, notDurable atomic.Int64 }
 
 // countWrite counts the outcome of a client's write.
 func (s *Service) countWrite(reached store.Reached, err error) {
 	switch {
 	case err == nil && reached.Database:
-		s.counters.writes.database.Add(1)
+		s.writes.database.Add(1)
 	case err == nil:
-		s.counters.writes.peers.Add(1)
+		s.writes.peers.Add(1)
 	case errors.Is(err, &rules.Error{Reason: rules.NotDurable}):
-		s.counters.writes.notDurable.Add(1)
+		s.writes.notDurable.Add(1)
 	}
-}
-
-// counters are the cumulative figures behind [Stats].
-type counters struct {
-	writes      struct{ peers, database, notDurable atomic.Int64 }            // by outcome
-	rejected    struct{ malformed, tooNew, overMemory, expired atomic.Int64 } // payloads from peers, by reason
-	duplicates  atomic.Int64                                                  // payloads that contained nothing new
-	hedges      atomic.Int64
-	remoteHolds atomic.Int64 // requests to remote regions to hold a cart
-	evictions   atomic.Int64
-
-	commits       atomic.Int64
-	commitLatency latencies
-	lastCommit    atomic.Int64 // when the latest successful commit ended, in elapsed nanoseconds
-}
-
-func (c *counters) countCommit(start, end int64) {
-	c.commits.Add(1)
-	c.lastCommit.Store(end)
-	c.commitLatency.observe(time.Duration(end - start))
-}
-
-// latencyBounds are the upper bounds of the histogram's buckets. Longer latencies count only toward the total.
-var latencyBounds = [...]time.Duration{
-	time.Millisecond, 2500 * time.Microsecond, 5 * time.Millisecond, 10 * time.Millisecond, 25 * time.Millisecond,
-	50 * time.Millisecond, 100 * time.Millisecond, 250 * time.Millisecond, 500 * time.Millisecond,
-	time.Second, 2500 * time.Millisecond, 5 * time.Second,
-}
-
-// Latencies is a snapshot of a latency histogram.
-type Latencies struct {
-	Count   int64
-	Sum     time.Duration
-	Classes []LatencyClass // in ascending order
-}
-
-// LatencyClass is a cumulative histogram bucket: Count latencies were at most UpTo.
-type LatencyClass struct {
-	UpTo  time.Duration
-	Count int64
-}
-
-// latencies is a histogram that is safe for concurrent use.
-type latencies struct {
-	classes [len(latencyBounds) + 1]atomic.Int64
-	sum     atomic.Int64
-}
-
-func (l *latencies) observe(d time.Duration) {
-	class, _ := slices.BinarySearch(latencyBounds[:], d)
-	l.classes[class].Add(1)
-	l.sum.Add(int64(d))
-}
-
-func (l *latencies) read() Latencies {
-	snapshot := Latencies{Sum: time.Duration(l.sum.Load())}
-	for i := range l.classes {
-		snapshot.Count += l.classes[i].Load()
-		if i < len(latencyBounds) {
-			snapshot.Classes = append(snapshot.Classes, LatencyClass{latencyBounds[i], snapshot.Count})
-		}
-	}
-	return snapshot
 }

@@ -109,9 +109,8 @@ func TestStress(t *testing.T) {
 							return err
 						})
 					default:
-						s.janitor.tick.Add(idleTicks)
-						s.janitor.tendIdle(0, shards)
-						s.memory.trim()
+						makeAllIdle(s)
+						s.table.Inspect().Trim()
 					}
 				}
 			})
@@ -227,9 +226,8 @@ func testKeepStress(t *testing.T, seed uint64, shared bool) {
 					s.Keep(half(), half())
 					peers.keeping.Unlock()
 				default:
-					s.janitor.tick.Add(idleTicks)
-					s.janitor.tendIdle(0, shards)
-					s.memory.trim()
+					makeAllIdle(s)
+					s.table.Inspect().Trim()
 				}
 				time.Sleep(time.Duration(random.IntN(300)) * time.Millisecond)
 			}

@@ -181,7 +181,7 @@ func TestDirtyCartIsRefreshedAfterMissedEntries(t *testing.T) {
 			t.Fatal("the delta was rejected")
 		}
 		db.locked(func() { db.carts[f.id] = f.states[3] })
-		s.indexer.compareSoon()
+		s.repair.CompareSoon()
 		synctest.Wait()
 		wantUnits(t, s, f, 3)
 	})
@@ -357,7 +357,7 @@ func TestIndexIsFullOnlyWhileAnOldNodeRuns(t *testing.T) {
 		db.put(stored.id, stored.states[1])
 		peers.old.Store(true)
 		time.Sleep(2 * probeEvery)
-		if !s.Indexed() || !s.shard(stored.id).isIndexed(stored.id) || s.UsesLog() {
+		if !s.Indexed() || !inspect(s, stored.id).Indexed || s.UsesLog() {
 			t.Error("the node has not indexed the store")
 		}
 		db.locked(func() {
@@ -369,7 +369,7 @@ func TestIndexIsFullOnlyWhileAnOldNodeRuns(t *testing.T) {
 		db.put(resident.id, resident.states[2]) // the old node's last commit
 		peers.old.Store(false)
 		time.Sleep(2 * probeEvery)
-		if !s.Indexed() || s.shard(stored.id).isIndexed(stored.id) || s.Seeded() != [slots.Count / 64]uint64{} {
+		if !s.Indexed() || inspect(s, stored.id).Indexed || s.Seeded() != [slots.Count / 64]uint64{} {
 			t.Error("the node has kept its full index")
 		}
 		wantUnits(t, s, resident, 2)

@@ -45,7 +45,7 @@ func (s *Service) Ticket(ctx context.Context, id rules.ID, a Access, c *rules.Co
 	if err != nil {
 		return Ticket{}, err
 	}
-	t = Ticket{cart: id, expires: uint32(s.clock.Moment().Add(TicketTime).Unix())}
+	t = Ticket{cart: id, expires: uint32(s.env.Clock.Moment().Add(TicketTime).Unix())}
 	t.mac = t.sign(s.ticketKeys(state)[0])
 	return t, nil
 }
@@ -80,7 +80,7 @@ func (t Ticket) sign(key []byte) (mac [sha256.Size]byte) {
 	return mac
 }
 
-// ticketKeys returns the keys that verify a cart's tickets. The first also signs them. Nodes of the first release know
+// ticketKeys returns the keys that verify a cart's tickets. The first also signs them. Nodes of 0.1.0 know
 // only the cart's token hash, which every backup contains. That key is therefore used only while such a node is a
 // member, or if [Options.TicketSecrets] is nil.
 func (s *Service) ticketKeys(state *crdt.State) [][]byte {

@@ -137,7 +137,7 @@ func TestWriteLockKeepsTheCartAwake(t *testing.T) {
 		c := create(t, s)
 		finishWrite := c.holdWriteLock()
 		time.Sleep(3 * idleTicks * tick)
-		if s.shard(c.id).awake(c.id) == nil || s.memory.evictOne(s.shard(c.id)) {
+		if !inspect(s, c.id).Awake || evictOne(s, c.id) {
 			t.Error("the cart was evicted or made idle during a write")
 		}
 		finishWrite()

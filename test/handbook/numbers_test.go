@@ -39,19 +39,19 @@ func figures(t *testing.T) []figure {
 		{"risk` (exit code {3}", here, "exitAtRisk"},
 		{"`failing` (exit code {4}", here, "exitFailing"},
 		{"owns, out of {4096}", "internal/base/slots", "Count"},
-		{"write; up to {5 s}", "cart", "maxPause"},
+		{"write; up to {5 s}", "cart/internal/flush", "MaxPause"},
 		{"is gone` for {a minute}", "gossip/replication", "forgetAfter"},
 		{"for at most {10 s}", "internal/node", "joinTimeout"},
 		{"waits up to {5 s}", "internal/node", "remotePeerTimeout"},
 		{"It joins within {15 s}", "gossip", "rejoinEvery"},
-		{"once, the last {5 s}", "cart", "maxPause"},
-		{"a write within {450 ms}", "cart", "giveUpAfter"},
-		{"(or {2 s}", "cart", "giveUpOnPeers"},
+		{"once, the last {5 s}", "cart/internal/flush", "MaxPause"},
+		{"a write within {450 ms}", "cart/internal/flush", "GiveUpAfter"},
+		{"(or {2 s}", "cart/internal/flush", "GiveUpOnPeers"},
 		{"time out after {2 s}", "cart/postgres", "statementTimeout"},
-		{"its peers after {100 ms}", "cart", "slowAfter"},
-		{"returns 503 after {2 s}", "cart", "loadWait"},
+		{"its peers after {100 ms}", "cart/internal/source", "SlowAfter"},
+		{"returns 503 after {2 s}", "cart/internal/source", "LoadWait"},
 		{"They retry {every second}", "cart/internal/commit", "MaxRetryDelay"},
-		{"single carts every {10 s}", "cart", "quarantineTicks * tick"},
+		{"single carts every {10 s}", "cart/internal/resident", "QuarantineTicks * clock.Tick"},
 		{"after {2 s}", "cart/postgres", "recreateDelay"},
 		{"a shop's first {37 days}", "cart/rules", "TimeToLive + TimeToPurge"},
 		{"and resume within {a second}", "cart/internal/commit", "MaxRetryDelay"},
@@ -61,10 +61,10 @@ func figures(t *testing.T) []figure {
 		{"A backlog above {64 MiB}", "gossip/replication", "defaultMaxOutbox"},
 		{"node that is {a minute}", "gossip/replication", "maxSkew"},
 		{"the limit is {a day}", "gossip/replication", "maxDatabaseSkew"},
-		{"off, or for {an hour}", "cart", "purgeTicks * tick"},
+		{"off, or for {an hour}", "cart/internal/purge", "RoundTicks * clock.Tick"},
 		{"of more than {5 minutes}", "cart/internal/clock", "MaxStep"},
-		{"one cart in {10}", "cart", "largePurgeRatio"},
-		{"purge waits for {a day}", "cart", "largePurgeDelay"},
+		{"one cart in {10}", "cart/internal/purge", "largePurgeRatio"},
+		{"purge waits for {a day}", "cart/internal/purge", "LargePurgeDelay"},
 		{"(`from`), at most every {10 s}", "gossip", "rejectionLogInterval"},
 		{"`cause`, at most every {10 s}", "internal/backend", "logEvery"},
 		{"node reloads within {2 s}", "internal/node/reload", "Every + settleTime"},
@@ -77,17 +77,17 @@ func figures(t *testing.T) []figure {
 		{"pass that takes over {a day}", "cart/internal/audit", "passEvery"},
 		{"prints the progress every {10 s}", here, "auditReportEvery"},
 		{"At the default of {250} carts a second", "cart/internal/audit", "DefaultRate"},
-		{"cut off for more than {48 hours}", "cart", "remoteLogAge"},
-		{"scan the database {every minute}", "cart", "scanEvery"},
+		{"cut off for more than {48 hours}", "cart/internal/repair", "RemoteLogAge"},
+		{"scan the database {every minute}", "cart/internal/repair", "ScanEvery"},
 		{"keep trying for {48 hours}", "cart/rules", "RetryWindow"},
 		{"`--tolerate` peers (default {1}", here, fmt.Sprint(defaults.Cluster.Tolerate)},
 		{"are resolved every {15 s}", "gossip", "rejoinEvery"},
 		{"are tried for {24 h}", "gossip", "lostFor"},
-		{"waits up to {250 ms}", "cart", "contextWait"},
+		{"waits up to {250 ms}", "cart/internal/resident", "ContextWait"},
 		{"and look again {every second}", "cart/internal/commit", "MaxRetryDelay"},
 		{"for `--database-lag` (default {1 minute}", here, fmt.Sprint(int64(defaults.DatabaseLag))},
-		{"`--memory` (at least {32 MiB}", "cart", "minRetained"},
-		{"node waits another {10 s}", "cart", "longStandbyWait"},
+		{"`--memory` (at least {32 MiB}", "cart/internal/resident", "minRetained"},
+		{"node waits another {10 s}", "cart/internal/failover", "LongStandbyWait"},
 		{"of up to {24 KiB}", "cart/rules", "maxContext"},
 		{"for more than {15 s}", "api", "heartbeat"},
 		{"which is after {2 minutes}", "internal/node", "idleTimeout"},
@@ -192,7 +192,8 @@ func TestRunbookRareMessages(t *testing.T) {
 		},
 		"internal/node/customerkey": {"two different customer keys have both created carts", "is not the key that created the customer carts"},
 		"gossip":                    {"link-identity", "link-wire", "gossip-label"},
-		"cart":                      {"unusually many carts have expired", "delaying the purge to spare carts", "await durability"},
+		"cart/internal/purge":       {"unusually many carts have expired", "delaying the purge to spare carts"},
+		"cart/internal/resident":    {"await durability"},
 		"cart/store":                {"store unavailable"},
 		"cart/postgres": {
 			"sslmode does not verify the database server", "the database password was sent in plain text",
@@ -260,9 +261,12 @@ func (s *sources) parse(folder string) (all []*ast.File) {
 	return all
 }
 
-// constant evaluates the constant expression expr in the package in folder.
+// constant evaluates the constant expression expr in the package in folder. It may end in " * clock.Tick".
 func (s *sources) constant(folder, expr string) int64 {
 	s.t.Helper()
+	if factor, ok := strings.CutSuffix(expr, " * clock.Tick"); ok {
+		return s.constant(folder, factor) * s.constant("cart/internal/clock", "Tick")
+	}
 	if s.packages[folder] == nil {
 		lenient := types.Config{Importer: s, IgnoreFuncBodies: true, Error: func(error) {}}
 		s.packages[folder], _ = lenient.Check(folder, s.set, s.parse(folder), nil) // errors about the other imports are expected

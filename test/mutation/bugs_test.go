@@ -20,13 +20,13 @@ var bugs = []bug{
 	},
 	{
 		"stop before peers have the unsaved changes", "cart",
-		"s.replicator.HandedOver()", "s.replicator.Peers() > 0",
+		"t.Peers.HandedOver()", "t.Peers.Peers() > 0",
 		[]string{"dirty-read", "lost-write"},
 		"",
 	},
 	{
 		"skip the wait for acknowledgements", "cart",
-		"if err := s.awaitChangeLocked(ctx, r, ch, q.Durability); err != nil {", "if err := ctx.Err(); err != nil {",
+		"result.Reached, err = r.Await(ctx, ch, q.Durability)", "err = ctx.Err()",
 		[]string{"dirty-read", "lost-write"},
 		"",
 	},
@@ -70,25 +70,25 @@ var bugs = []bug{
 	},
 	{
 		"serve a fragment as the whole cart", "cart",
-		"if f.err != nil && r.durable == nil && !f.inFragments {", "if f.err != nil && r.durable == nil && !f.inFragments && !sh.hasFragments(id) {",
+		"if !hasState {", "if !hasState && !sh.hasFragments(id) {",
 		[]string{"part"},
 		"long outage,low memory",
 	},
 	{
 		"show pending changes to readers", "cart",
-		"return s.visibleState(r.durable, a), nil", "return r.latest, nil",
+		"return s.visibleState(r.Durable(), a), nil", "return r.Latest(), nil",
 		[]string{"dirty-read"},
 		"",
 	},
 	{
 		"evict dirty carts", "cart",
-		"!r.pinned && !r.dirtyLocked()", "!r.pinned",
+		"!inFlight && !r.dirtyLocked()", "!inFlight",
 		[]string{"dirty-read", "lost-write"},
 		"",
 	},
 	{
 		"treat one holder as a quorum", "cart",
-		"c.safe = r.service.enoughAcks(c.holders, c.author)", "c.safe = true",
+		"c.safe = r.table.enoughAcks(c.holders, c.author)", "c.safe = true",
 		[]string{"dirty-read"},
 		"",
 	},
@@ -100,7 +100,7 @@ var bugs = []bug{
 	},
 	{
 		"lose held fragments at a load", "cart",
-		"_ = s.joinOneLocked(r, f.delta(), f.safe, f.sender)", "_ = f",
+		"_ = t.joinOneLocked(r, f.delta(), f.safe, f.sender)", "_ = f",
 		[]string{"dirty-read", "lost-write", "part"},
 		"",
 	},
@@ -124,13 +124,13 @@ var bugs = []bug{
 	},
 	{
 		"hand over retained writes only if a standby is listed", "cart",
-		"case t.lag == 0, t.awaitStandbys(", "case t.lag == 0, !t.hasStandbys(), t.awaitStandbys(",
+		"if j.awaitStandbys(ctx, ShortStandbyWait) {", "if !j.hasStandbys() || j.awaitStandbys(ctx, ShortStandbyWait) {",
 		[]string{"came-back"},
 		"fail over",
 	},
 	{
 		"retain writes for a quarter of the lag", "cart",
-		"t.now()-saved < generations", "t.now()-saved < generations/4",
+		"ret.now()-saved < generations", "ret.now()-saved < generations/4",
 		[]string{"came-back"},
 		"fail over",
 	},
@@ -160,7 +160,7 @@ var bugs = []bug{
 	},
 	{
 		"do not notify the followers of a resident cart", "cart",
-		"r.service.shard(r.id).notify(r.id)", "_ = r.id",
+		"r.table.shard(r.id).notify(r.id)", "_ = r.id",
 		[]string{"stale"},
 		"",
 	},
@@ -172,7 +172,7 @@ var bugs = []bug{
 	},
 	{
 		"purge by the clock of this node alone", "cart",
-		"now, err := p.agreedTime(ctx)", "now, err := s.clock.Wall(), error(nil)\np.large = purgeTimer{running: true, since: 1} // for a day",
+		"now, err := j.agreedTime(ctx)", "now, err := j.Clock.Wall(), error(nil)\nj.large = purgeTimer{running: true, since: 1} // for a day",
 		[]string{"purged"},
 		"purge",
 	},
@@ -225,13 +225,13 @@ var bugs = []bug{
 var bugsBetweenRegions = []bug{
 	{ // within a region, the change log delivers the rejected events
 		"reject events from a clock that jumped ahead", "cart",
-		"const maxAhead = 100 * 365 * 24 * time.Hour", "const maxAhead = 5 * time.Minute",
+		"const MaxAhead = 100 * 365 * 24 * time.Hour", "const MaxAhead = 5 * time.Minute",
 		[]string{"convergence", "liveness", "lost-write"},
 		"set back",
 	},
 	{
 		"reject events from a region whose clocks are ahead", "cart",
-		"const maxAhead = 100 * 365 * 24 * time.Hour", "const maxAhead = 5 * time.Minute",
+		"const MaxAhead = 100 * 365 * 24 * time.Hour", "const MaxAhead = 5 * time.Minute",
 		[]string{"convergence"},
 		"drift",
 	},

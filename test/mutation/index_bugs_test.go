@@ -6,7 +6,7 @@ package mutation
 var indexBugs = []bug{
 	{ // see "do not save a cart that a restored database has lost"
 		"ignore carts that are missing from the database", "cart",
-		"case found && is == version:", "case found && is == version, !found:",
+		"case found && version == indexed:", "case found && version == indexed, !found:",
 		[]string{"came-back"},
 		"go back",
 	},
@@ -38,7 +38,7 @@ var indexBugsBetweenRegions = []bug{
 var localStoreBugs = []bug{
 	{
 		"treat a commit to a local store as safe", "cart",
-		"return m != clusterLocal }", "return true }",
+		"return m != ClusterLocal }", "return true }",
 		[]string{"dirty-read"},
 		"",
 	},

@@ -23,7 +23,7 @@ type memory struct {
 
 func (n *node) memory(id rules.ID) (mem memory) {
 	key := reflect.ValueOf(id)
-	shard := field(reflect.ValueOf(n.service).Elem(), "shards").Index(int(id[0]))
+	shard := field(n.table(), "shards").Index(int(id[0]))
 	if r := field(shard, "carts").MapIndex(key); r.IsValid() {
 		r = r.Elem()
 		mem.resident, mem.nonOwned = true, field(shard, "nonOwned").MapIndex(key).IsValid()
@@ -32,7 +32,7 @@ func (n *node) memory(id rules.ID) (mem memory) {
 	}
 	slot := field(shard, "slots").Index(int(id[1] >> 4))
 	if c, ok := (*offheap.Log)(field(slot, "idle").Addr().UnsafePointer()).Get(id); ok {
-		const tenureAt, stateAt = 16, 21 // offsets in package cart's encoding of an idle cart
+		const tenureAt, stateAt = 16, 21 // offsets in package resident's encoding of an idle cart
 		mem.resident, mem.idle = true, slices.Clone(c[stateAt:])
 		mem.nonOwned = uint64(binary.LittleEndian.Uint32(c[tenureAt:])) != field(slot, "tenure").Uint()
 	}
@@ -51,6 +51,9 @@ func (n *node) memory(id rules.ID) (mem memory) {
 	}
 	return mem
 }
+
+// table returns the Service's resident.Table.
+func (n *node) table() reflect.Value { return field(reflect.ValueOf(n.service).Elem(), "table").Elem() }
 
 // fieldIndexes caches the lookups of field, which would otherwise take much of a run's time.
 var fieldIndexes = map[fieldName][]int{}
@@ -83,7 +86,7 @@ func (n *node) mayLoad(id rules.ID) bool {
 
 // ticks returns the Service's counter of janitor ticks.
 func (n *node) ticks() *atomic.Int64 {
-	return (*atomic.Int64)(reflect.ValueOf(n.service).Elem().FieldByName("janitor").FieldByName("tick").Addr().UnsafePointer())
+	return (*atomic.Int64)(field(n.table(), "ticks").Addr().UnsafePointer())
 }
 
 // state returns the cart's latest state, decoding it if the cart is idle. It returns nil if the cart is not resident.

@@ -18,6 +18,8 @@ const (
 	largeStep = 24 * time.Hour
 	// MaxStep is how far the wall clock may be stepped between two purges without being suspected.
 	MaxStep = 5 * time.Minute
+	// Tick is the interval of the service's periodic work, and the unit of the coarse clock by which carts age.
+	Tick = time.Second
 )
 
 // SkewFunc returns how far the other nodes' clocks are ahead of this node's, and whether they outvote it.

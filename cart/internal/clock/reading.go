@@ -68,3 +68,14 @@ func (r *Reading) Suspect(lead int64) error {
 	}
 	return nil
 }
+
+// Safeguard delays a sweep that may be caused by a clock that jumped ahead.
+type Safeguard struct {
+	// Delay is both how overdue a cart must be to raise the suspicion, and how long the sweep then waits.
+	Delay time.Duration
+	// Await starts the wait unless it is running, and calls warn if it starts it. It reports whether the wait is over,
+	// and returns the gap that applies from then on.
+	Await func(gap time.Duration, warn func()) (_ time.Duration, over bool)
+	// Reset cancels the wait. It is called when a sweep has reached the last cart.
+	Reset func()
+}

@@ -8,7 +8,8 @@ type Backlog struct {
 
 // Add returns the summary of both sets.
 func (b Backlog) Add(other Backlog) Backlog {
-	if b.Carts == 0 || other.Carts > 0 && other.Since < b.Since {
+	otherIsOlder := other.Carts > 0 && other.Since < b.Since
+	if b.Carts == 0 || otherIsOlder {
 		b.Since = other.Since
 	}
 	b.Carts += other.Carts

@@ -281,7 +281,7 @@ func TestSweep(t *testing.T) {
 			id := s.logIn(s.newGuest(1))
 			time.Sleep(test.age)
 			s.carts.rank, s.carts.behind = test.rank, test.behind
-			got, err := s.Sweep(t.Context(), time.Now(), 0, Safeguard{
+			got, err := s.Sweep(t.Context(), time.Now(), 0, clock.Safeguard{
 				Delay: day,
 				Await: func(gap time.Duration, _ func()) (time.Duration, bool) { return gap, test.waited },
 				Reset: func() {},

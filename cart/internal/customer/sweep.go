@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"cartd/cart/internal/clock"
 	"cartd/cart/internal/sched"
 	"cartd/cart/rules"
 	"cartd/cart/store"
@@ -14,21 +15,10 @@ import (
 
 const sweepPageSize = 200
 
-// Safeguard delays a sweep that may be caused by a clock that jumped ahead.
-type Safeguard struct {
-	// Delay is both how overdue a cart must be to raise the suspicion, and how long the sweep then waits.
-	Delay time.Duration
-	// Await starts the wait unless it is running, and calls warn if it starts it. It reports whether the wait is over,
-	// and returns the gap that applies from then on.
-	Await func(gap time.Duration, warn func()) (_ time.Duration, over bool)
-	// Reset cancels the wait. It is called when a sweep has reached the last cart.
-	Reset func()
-}
-
 // Sweep empties the expired customer carts that are due, so that a later purge can delete them. It takes now minus gap
 // as the current time, where gap is the time during which no process watched the clock. It stops early unless this node
 // is caught up with all regions, because a write that it has not seen would extend a cart's life.
-func (m *Manager) Sweep(ctx context.Context, now time.Time, gap time.Duration, guard Safeguard) (swept int, err error) {
+func (m *Manager) Sweep(ctx context.Context, now time.Time, gap time.Duration, guard clock.Safeguard) (swept int, err error) {
 	if m.o.Lister == nil || !m.o.AllKnow(rules.WireCustomers) {
 		return 0, nil
 	}

@@ -94,7 +94,8 @@ func (k *Keeper) beat(ctx context.Context) error {
 // read fetches the record, and gives up the lease if the record is no longer this node's alone.
 func (k *Keeper) read(ctx context.Context) error {
 	encoded, err := k.o.Store.Lease(ctx)
-	if err != nil || k.started && bytes.Equal(encoded, k.encoded) {
+	unchanged := k.started && bytes.Equal(encoded, k.encoded)
+	if err != nil || unchanged {
 		return err
 	}
 	r := decodeRecord(encoded)
@@ -198,8 +199,11 @@ func (k *Keeper) adopt(r record, sent int64) {
 		if calmed {
 			s.waryUntil = 0
 		}
-		if holds && (!s.alone || calmed) {
-			s.alone, s.term, s.first = true, s.term+1, k.Stamp()
+		needsNewTerm := !s.alone || calmed
+		if holds && needsNewTerm {
+			s.alone = true
+			s.term++
+			s.first = k.Stamp()
 		}
 		if outlived {
 			s.sharedUntil = now
@@ -219,7 +223,12 @@ func (k *Keeper) adopt(r record, sent int64) {
 // serves no more requests. If it fails, the lease lapses by itself.
 func (k *Keeper) Release(ctx context.Context) {
 	for attempt := range swapAttempts {
-		if attempt > 0 && k.read(ctx) != nil || k.seen.Lease.Node != k.node {
+		if attempt > 0 {
+			if err := k.read(ctx); err != nil {
+				return
+			}
+		}
+		if k.seen.Lease.Node != k.node {
 			return
 		}
 		next := record{Wary: k.waryMillis()}

@@ -135,7 +135,8 @@ func (k *Keeper) Restore(short uint32) uint64 {
 // SharedWithin reports whether another node may have used the store within the last d.
 func (k *Keeper) SharedWithin(d time.Duration) bool {
 	s := k.standing.Load()
-	return !s.alone || s.sharedUntil != 0 && k.o.Elapsed()-s.sharedUntil < int64(d)
+	sharedRecently := s.sharedUntil != 0 && k.o.Elapsed()-s.sharedUntil < int64(d)
+	return !s.alone || sharedRecently
 }
 
 // BesideRegion reports whether a node of a region has marked the record within [RegionTime].

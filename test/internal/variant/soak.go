@@ -17,10 +17,10 @@ var soakConstants = []struct{ folder, name, value string }{
 	{"cart/checkout", "purgePause", "5 * time.Second"},
 	{"cart/postgres", "maxCachedRows", "256"}, // a cache that would take an hour to fill
 	{"cart/internal/customer", "reviewEvery", "time.Minute"},
-	{"cart", "purgeTicks", "5"},
-	{"cart", "largePurgeDelay", "10 * time.Second"},
-	{"cart", "scrubEvery", "time.Minute"},
-	{"cart", "scanEvery", "10 * time.Second"},
+	{"cart/internal/purge", "RoundTicks", "5"},
+	{"cart/internal/purge", "LargePurgeDelay", "10 * time.Second"},
+	{"cart/internal/purge", "scrubEvery", "time.Minute"},
+	{"cart/internal/repair", "ScanEvery", "10 * time.Second"},
 }
 
 // Soak returns a cartd in which lifetimes of hours and months last seconds and minutes. With leak, it also leaks a goroutine
@@ -32,7 +32,7 @@ func Soak(tb testing.TB, leak bool) *overlay.Overlay {
 		o.Define(c.folder, c.name, c.value)
 	}
 	if leak {
-		o.InsertAfter("cart/janitor.go", "j.tick.Add(1)\n", "go func(kept []byte) { <-s.tasks.Context().Done(); clear(kept) }(make([]byte, 32<<10))\n")
+		o.InsertAfter("cart/jobs.go", "s.table.Tick()\n", "go func(kept []byte) { <-env.Tasks.Context().Done(); clear(kept) }(make([]byte, 32<<10))\n")
 	}
 	return o
 }

@@ -1,0 +1,152 @@
+package resident
+
+import (
+	"math"
+
+	"cartd/cart/internal/commit"
+	"cartd/cart/internal/flush"
+)
+
+// RunFlusher saves the carts that are due and escalates pending changes, until the tasks stop. Only a cluster needs it.
+func (t *Table) RunFlusher() {
+	for {
+		delay, wake := t.queue.SleepTime()
+		if !t.Tasks.SleepUnless(wake, delay) {
+			return
+		}
+		if !t.ownership.verified.Load() {
+			t.markVerified()
+		}
+		now := t.Clock.Elapsed()
+		t.queue.Escalate(now, escalationSteps)
+		t.queue.AdaptPause(now, t.committer.Busy(now))
+		if t.queue.IsDue(now) {
+			t.flushDue(now + int64(flush.Early))
+		}
+	}
+}
+
+// scheduleFlushLocked queues r for a flush, unless it is already queued or being saved.
+func (t *Table) scheduleFlushLocked(r *Cart) {
+	if t.Mode.DefersSaves() && !r.scheduled && !r.committingLocked() {
+		r.scheduled = true
+		t.queue.Add(r.id, r.oldestAt)
+	}
+}
+
+// FlushNow passes all carts that wait for a flush to the committer. It does not wait for the commit.
+func (t *Table) FlushNow() { t.flushDue(math.MaxInt64) }
+
+// flushDue passes all carts that are due at now to the committer.
+func (t *Table) flushDue(now int64) {
+	for {
+		d, ok := t.queue.Next(now)
+		if !ok {
+			return
+		}
+		sh := t.shard(d.ID)
+		if r := sh.awake(d.ID); r != nil {
+			t.flushCart(r, d, now)
+		}
+		sh.flushFragments(d.ID)
+		t.queue.Inspected()
+	}
+}
+
+func (t *Table) flushCart(r *Cart, d flush.Due, now int64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.scheduled = false
+	switch {
+	case r.phase == evicted || !r.dirtyLocked():
+	case r.oldestAt > d.Since && t.queue.DueAt(r.id, r.oldestAt) > now:
+		t.scheduleFlushLocked(r) // the change that this entry was for has been saved; a later one is not due yet
+	default:
+		t.saveLocked(r, required)
+	}
+}
+
+// Drained reports whether no cart waits for a flush or a commit.
+func (t *Table) Drained() bool {
+	idle, before := t.queue.Idle()
+	if !idle || !t.committer.Drained() {
+		return false
+	}
+	_, after := t.queue.Idle()
+	return after == before // no cart moved between the queue and the committer during the check
+}
+
+// MayLeave reports whether the store has made no progress for a while since the elapsed time since, and enough other nodes hold
+// all unsaved changes.
+func (t *Table) MayLeave(since int64) bool {
+	waited := t.Clock.Elapsed() - max(since, t.counters.lastCommit.Load())
+	return waited > int64(flush.GiveUpAfter) && t.Peers.HandedOver() && !t.hasUnsavedGaps()
+}
+
+// Lost reports that the peer with the given start id has failed or is about to stop. It may have held unsaved changes,
+// so they are all saved without the usual pause.
+func (t *Table) Lost(holder uint64) {
+	if t.Mode.DefersSaves() {
+		lost := flush.Loss{At: t.Clock.Elapsed(), Peers: max(t.Peers.Tolerate, t.Peers.Peers()+1)}
+		t.losses.Add(holder, lost, t.backlog.All())
+		t.queue.Expedite(t.Clock.Elapsed())
+	}
+}
+
+// Backlog summarizes the carts with unsaved changes.
+func (t *Table) Backlog() commit.Backlog {
+	if t.Mode.DefersSaves() {
+		return t.backlog.All()
+	}
+	return t.committer.Backlog()
+}
+
+// DeferredUpTo reports whether a change that this node held at the elapsed time at still waits for a deferred save. Unlike
+// [Table.StoredUpTo], it counts quarantined carts.
+func (t *Table) DeferredUpTo(at int64) bool { return t.backlog.UpTo(at).Carts > 0 }
+
+// StoredUpTo reports whether all changes that this node held at the elapsed time at are saved, apart from quarantined
+// carts.
+func (t *Table) StoredUpTo(at int64) bool {
+	b := t.committer.Backlog()
+	if t.Mode.DefersSaves() {
+		b = t.backlog.UpTo(at)
+	}
+	return b.Since > at || b.Carts <= len(t.committer.Rejections().Carts)
+}
+
+// replaced reports whether another process has taken a lost peer's place and received all unsaved changes.
+func (t *Table) replaced(lost flush.Loss) bool {
+	peers := t.Peers.Coverage
+	return peers != nil && peers.CoveredPeers() >= lost.Peers
+}
+
+// underReplicated returns the number of carts with an unsaved change that too few live nodes are known to hold. Changes
+// count only once they are older than flush.GiveUpAfter. There are three cases:
+//
+//   - All unsaved changes, while no write quorum is reachable.
+//   - Changes that a lost peer may have held, until that peer is replaced.
+//   - Writes that failed because no peer acknowledged them.
+func (t *Table) underReplicated() int {
+	cutoff := int64(math.MinInt64) // carts that were already dirty at this time are under-replicated
+	if t.Mode.DefersSaves() {
+		if lost := t.losses.Last(t.Peers.Alive); !t.replaced(lost) {
+			cutoff = lost.At
+		}
+		if !t.Peers.QuorumReachable() {
+			cutoff = math.MaxInt64
+		}
+		cutoff = min(cutoff, t.Clock.Elapsed()-int64(flush.GiveUpAfter))
+	}
+	carts := make(map[*Cart]bool)
+	for _, c := range t.queue.Overdue() {
+		r := c.resident
+		r.mu.Lock()
+		countedInBacklog := r.oldest != nil && r.oldestAt/flush.AgeStep <= cutoff/flush.AgeStep
+		if !c.durable && !countedInBacklog {
+			carts[r] = true
+		}
+		r.mu.Unlock()
+	}
+	return len(carts) + t.backlog.UpTo(cutoff).Carts
+}

@@ -1,0 +1,329 @@
+package resident
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"go.opentelemetry.io/otel/trace"
+
+	"cartd/cart/internal/sched"
+	"cartd/cart/internal/source"
+	"cartd/cart/rules"
+	"cartd/cart/store"
+	"cartd/crdt"
+)
+
+// Acquire returns a cart, awake and locked, and loads it first if necessary. With [source.StoreAndPeers], it also refreshes a
+// non-owned copy. A standalone node without the lease always reads the store.
+func (t *Table) Acquire(ctx context.Context, id rules.ID, scope source.Scope) (*Cart, error) {
+	if !t.Mode.Clustered() {
+		scope = source.StoreOnly
+	}
+	sh := t.shard(id)
+	required := t.requiredStamp()
+	for {
+		r, nonOwned := sh.find(id)
+		if r == nil {
+			var err error
+			r, err = t.load(ctx, sh, id, scope, nil)
+			if err != nil {
+				return nil, err
+			}
+			_, nonOwned = sh.find(id)
+		}
+		r.mu.Lock()
+		if r.phase == evicted {
+			r.mu.Unlock()
+			continue
+		}
+		r.used = t.ticks.Load()
+		err := t.catchUpLocked(ctx, r, required)
+		if nonOwned && scope == source.StoreAndPeers {
+			err = t.updateNonOwnedLocked(ctx, r)
+		}
+		if err != nil {
+			r.mu.Unlock()
+			return nil, err
+		}
+		return r, nil
+	}
+}
+
+// Wake wakes a cart if it is idle, and reports whether it is resident.
+func (t *Table) Wake(id rules.ID) bool { return t.shard(id).get(id) != nil }
+
+// load is a load in progress. All requests for the cart share it.
+type load struct {
+	scope    source.Scope
+	stamp    uint64        // from before it read the store
+	done     chan struct{} // closed once resident and err are set
+	resident *Cart
+	err      error
+}
+
+// load starts or joins the load of a cart, and waits at most source.LoadWait for it. The load runs in the background, so it
+// continues if the request that started it ends. If the cart does not exist and first is not nil, first creates it.
+func (t *Table) load(ctx context.Context, sh *shard, id rules.ID, scope source.Scope, first *firstChange) (*Cart, error) {
+	over, stop := t.Scheduler.After(source.LoadWait)
+	defer stop()
+	required := t.requiredStamp()
+	for {
+		sh.mu.Lock()
+		if r := sh.wakeLocked(id); r != nil {
+			sh.mu.Unlock()
+			return r, nil
+		}
+		pending := sh.loads[id]
+		if pending == nil {
+			pending = &load{scope: scope, stamp: t.stamp(), done: make(chan struct{})}
+			sh.loads[id] = pending
+			t.Tasks.Go(func() {
+				traced := trace.ContextWithSpan(t.Tasks.Context(), trace.SpanFromContext(ctx))
+				pending.resident, pending.err = t.fetch(traced, sh, id, scope, pending.stamp)
+				if first != nil && MayCreate(pending.err) {
+					pending.resident, pending.err = t.insertNew(sh, id, first, pending.stamp)
+				}
+				sh.mu.Lock()
+				sh.finishLoadLocked(id)
+				sh.mu.Unlock()
+				close(pending.done)
+			})
+		}
+		sh.mu.Unlock()
+		t.Scheduler.Wait(pending.done, over, ctx.Done())
+		switch {
+		case !sched.Closed(pending.done) && first != nil:
+			return nil, ErrNotDurable
+		case !sched.Closed(pending.done):
+			return nil, &rules.Error{Reason: rules.Unavailable, Detail: "timed out loading the cart; retry", Err: ctx.Err()}
+		case pending.err != nil && pending.scope < scope:
+			continue // that load did not consult the peers
+		case pending.err != nil && pending.stamp < required:
+			continue // another node may have created the cart since that load began
+		case first != nil && MayCreate(pending.err):
+			continue // that load belonged to another request
+		}
+		return pending.resident, pending.err
+	}
+}
+
+// fetch reads a cart from the store and makes it resident. If scope allows it and the store's copy may be missing or
+// out of date, it joins the copies of other nodes as well.
+func (t *Table) fetch(ctx context.Context, sh *shard, id rules.ID, scope source.Scope, stamp uint64) (*Cart, error) {
+	askPeers := scope == source.StoreAndPeers
+	f := t.readStore(ctx, sh, id, scope)
+	r := t.newCart(id, NewReplicaID(), stamp)
+	owned := sh.owns(id)
+	trusted := t.storeTrusted(id)
+	if f.err != nil {
+		whole, _ := sh.assemble(id)
+		f.inFragments = whole != nil
+	}
+	if askPeers {
+		t.consultPeers(&f, sh, id, owned)
+	}
+	f.build(r, trusted)
+	hasState := f.err == nil || r.durable != nil || f.inFragments
+	if !hasState {
+		return nil, t.loadError(ctx, id, f.err, askPeers, f.allResponded)
+	}
+	if askPeers {
+		r.refreshedAt = t.ticks.Load() + 1
+	}
+	if err := t.insert(sh, r); err != nil {
+		return nil, err
+	}
+	if errors.Is(f.err, errSlow) {
+		t.refreshWithLocked(r, f.lookup)
+	}
+	r.mu.Unlock()
+	return r, nil
+}
+
+// newCart returns an empty cart that is not resident yet. stamp is that of the load which looked for it in the store.
+func (t *Table) newCart(id rules.ID, replica crdt.ReplicaID, stamp uint64) *Cart {
+	r := &Cart{id: id, replica: replica, table: t}
+	r.latest = new(crdt.State)
+	r.stamp = stamp
+	return r
+}
+
+// found collects the results of a load.
+type found struct {
+	lookup       *source.Lookup
+	stored       *crdt.State   // nil unless err is nil
+	err          error         // from the store, or errSlow or errPartial
+	partial      *crdt.State   // the stored state, if it lacks the cart's first event
+	inFragments  bool          // the store has no usable state, but this node's fragments add up to the whole cart
+	peers        []*crdt.State // durable states from other nodes
+	allResponded bool          // no node that was asked failed to give a definite response
+}
+
+var errSlow = errors.New("cart: the store has not responded yet")
+
+// readStore reads the stored state of a cart. If the store is slow and scope allows it, it may return the peers' states
+// instead.
+func (t *Table) readStore(ctx context.Context, sh *shard, id rules.ID, scope source.Scope) found {
+	f := found{lookup: t.Store.LookUp(ctx, id, scope), allResponded: true}
+	f.stored, f.peers, f.err = t.firstResult(f.lookup, id)
+	if freshnessAfter(f.err) == current { // without the stored state, retained changes may be out of date
+		sh.lendRetained(id)
+	}
+	if f.err == nil && isPartial(f.stored) {
+		// A peer saved later changes before any node saved the first one.
+		f.partial, f.stored = f.stored, nil
+		f.err = errPartial
+	}
+	return f
+}
+
+// firstResult returns the result of a lookup. If that is still in progress, it asks the peers meanwhile. If their
+// states or this node's fragments provide the cart first, it returns the peers' states and errSlow.
+func (t *Table) firstResult(pending *source.Lookup, id rules.ID) (stored *crdt.State, peers []*crdt.State, err error) {
+	if !pending.Done() {
+		peers, _ = t.Peers.States(id, source.ThisRegion)
+		whole, _ := t.shard(id).assemble(id)
+		provided := len(peers) > 0 || whole != nil
+		if provided && !pending.Done() {
+			return nil, peers, errSlow
+		}
+	}
+	stored, err = pending.Result()
+	return stored, peers, err
+}
+
+// consultPeers asks other nodes for a cart, unless the store's result is conclusive. It turns to remote regions only if
+// this region appears to have lost all or part of the cart.
+func (t *Table) consultPeers(f *found, sh *shard, id rules.ID, owned bool) {
+	absent := errors.Is(f.err, rules.ErrNotFound)
+	storeIsCurrent := f.err == nil && owned && t.Peers.Synced() && !sh.hasGap(id, f.stored)
+	alreadyAsked := errors.Is(f.err, errSlow)
+	newInFragments := absent && f.inFragments
+	if storeIsCurrent || alreadyAsked || newInFragments {
+		return
+	}
+	f.peers, f.allResponded = t.Peers.States(id, source.ThisRegion)
+	if len(f.peers) > 0 || f.inFragments {
+		return
+	}
+	partLost := f.partial != nil || errors.Is(f.err, store.ErrIncomplete)
+	wholeLost := absent && t.mayHaveLost(id)
+	if partLost || wholeLost {
+		f.peers, f.allResponded = t.Peers.States(id, source.AllRegions)
+	}
+}
+
+// build sets the states of the new, unpublished cart r. If the store is not trusted, its state becomes visible only
+// as far as peers confirm it.
+func (f *found) build(r *Cart, trusted bool) {
+	r.unjoined = f.partial != nil || errors.Is(f.err, store.ErrDamaged)
+	if f.partial == nil {
+		r.freshness = freshnessAfter(f.err)
+	}
+	if f.err == nil {
+		r.latest, r.stored = f.stored, extentOf(f.stored)
+		if trusted {
+			r.durable = f.stored
+		}
+	}
+	for _, state := range f.peers {
+		r.latest = crdt.Join(r.latest, state)
+		if r.durable != nil {
+			state = crdt.Join(r.durable, state)
+		}
+		r.durable = state
+	}
+	hasFirstEvent := r.durable != nil || f.inFragments
+	if f.partial != nil && hasFirstEvent {
+		r.latest, r.stored = crdt.Join(r.latest, f.partial), extentOf(f.partial)
+	}
+	if r.durable == nil {
+		return
+	}
+	if trusted || extentOf(r.durable).covers(r.latest) {
+		r.durable = r.latest
+	}
+}
+
+// mayHaveLost reports whether this region may once have had a cart that the store does not find.
+func (t *Table) mayHaveLost(id rules.ID) bool {
+	sh := t.shard(id)
+	return sh.hasFragments(id) || sh.isIndexed(id) || t.Store.Emptied() || t.Rollbacks.JustRewound()
+}
+
+// loadError returns the caller's error for a cart that could not be loaded. err is the store's error, asked reports
+// whether peers were consulted, and allResponded whether all of them gave a definite response.
+func (t *Table) loadError(ctx context.Context, id rules.ID, err error, asked, allResponded bool) error {
+	switch absent := errors.Is(err, rules.ErrNotFound); {
+	case absent && !allResponded:
+		unavailable := &rules.Error{Reason: rules.Unavailable, Detail: "nodes that may have the cart gave no definite response; retry"}
+		storeWouldHaveIt := t.Mode.SharesStore() || t.shard(id).owns(id)
+		if storeWouldHaveIt && !t.mayHaveLost(id) {
+			unavailable.Err = errNoTrace
+		}
+		return unavailable
+	case absent && t.shard(id).hasFragments(id), errors.Is(err, errPartial):
+		return &rules.Error{Reason: rules.Unavailable, Detail: "only part of the cart is available at this node; retry", Err: errPartial}
+	case absent && !asked && t.Mode.Clustered(): // the caller is anti-entropy, which will restore a lost cart
+		return rules.ErrNotFound
+	case absent:
+		return t.Store.RuleOut(ctx, id)
+	case errors.Is(err, store.ErrIncomplete) && t.Mode.Clustered():
+		t.incomplete.add(id, 0)
+		if asked && allResponded {
+			err = fmt.Errorf("%w, and %w", err, errNoNodeHasBase)
+		}
+		return &rules.Error{Reason: rules.Unavailable, Detail: "only part of the cart is available at this node; retry", Err: err}
+	case errors.Is(err, store.ErrNewer):
+		return errNewerCart
+	case errors.Is(err, store.ErrDamaged):
+		return &rules.Error{Reason: rules.Unavailable, Detail: "the stored cart is damaged and must be restored from a backup", Err: err}
+	}
+	return &rules.Error{Reason: rules.Unavailable, Detail: "cannot load the cart from the store; retry", Err: err}
+}
+
+// insert makes r resident and joins its fragments into it. It fails if the memory budget is exhausted. On success it
+// returns with r.mu held, so that r cannot be evicted before the caller uses it.
+func (t *Table) insert(sh *shard, r *Cart) error {
+	if !t.trim() {
+		return &rules.Error{Reason: rules.ServiceOverCapacity, Detail: "unsaved carts have exhausted this node's memory budget; retry later"}
+	}
+	r.mu.Lock()
+	r.used = t.ticks.Load()
+	t.memory.residents.Add(1)
+	sh.mu.Lock()
+	sh.attachLocked(r, !sh.own.has(r.id))
+	indexed, version := sh.versionLocked(r.id), store.VersionHash(r.id, r.latest)
+	stale := indexed != 0 && indexed != version && sh.fragments[r.id] == nil
+	sh.setVersionLocked(r.id, version)
+	sh.followed[r.id].notifyLocked() // this state may be newer than the one that followers last saw
+	sh.mu.Unlock()
+	if stale { // a scan has seen another version in the store
+		t.refreshLocked(r)
+	}
+	t.memory.resizeLocked(r)
+	unverified := r.durable != r.latest && extentOf(r.latest).nonEmpty()
+	if unverified && !t.Mode.CommitIsSafe() {
+		r.concealLocked()
+	}
+	if r.durable != nil && r.dirtyLocked() { // a peer had changes that the store lacks
+		t.recordChangeLocked(r, nil, &crdt.Delta{State: *r.latest})
+	}
+	t.joinFragmentsLocked(r)
+	t.observer.Observe(r.id, r.latest)
+	return nil
+}
+
+// errNewerCart is the error for a cart that a later release stored in a format that this one cannot decode. The node
+// still holds and saves changes to it, but shows it to no client, because part of it would be missing.
+var errNewerCart = &rules.Error{Reason: rules.Unavailable, Detail: "the cart was stored by a newer release; retry at an upgraded node", Err: store.ErrNewer}
+
+// CheckFormat returns an error if the store has a version of the cart that only a later release can decode. A tombstone is
+// complete regardless.
+func (r *Cart) CheckFormat() error {
+	if !r.latest.Erased && r.table.Store.Newer(r.id) {
+		return errNewerCart
+	}
+	return nil
+}

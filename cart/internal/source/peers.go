@@ -1,0 +1,148 @@
+package source
+
+import (
+	"cmp"
+	"sync/atomic"
+	"time"
+
+	"cartd/cart/internal/sched"
+	"cartd/cart/rules"
+	"cartd/crdt"
+)
+
+// Peers is a node's replicator, with its optional interfaces resolved once. A standalone node has one without peers.
+type Peers struct {
+	Replicator
+	Tolerate int // how many peers, together with this node, form a write quorum
+	env      *Env
+
+	// These are nil if the replicator does not implement them.
+	Coverage      CoverageReporter
+	Offerer       Offerer
+	Confirmer     RegionConfirmer
+	RegionCounter RegionCounter
+	Log           LogReplicator
+	catchUp       CatchUpReporter
+	reach         ReachReporter
+
+	rejected struct{ malformed, tooNew, overMemory, expired atomic.Int64 }
+}
+
+func newPeers(e *Env, o Options) *Peers {
+	r := o.Replicator
+	if r == nil {
+		r = noPeers{}
+	}
+	p := &Peers{Replicator: r, Tolerate: cmp.Or(o.Tolerate, 1), env: e}
+	p.Coverage, _ = r.(CoverageReporter)
+	p.Offerer, _ = r.(Offerer)
+	p.Confirmer, _ = r.(RegionConfirmer)
+	p.RegionCounter, _ = r.(RegionCounter)
+	p.Log, _ = r.(LogReplicator)
+	p.catchUp, _ = r.(CatchUpReporter)
+	p.reach, _ = r.(ReachReporter)
+	return p
+}
+
+// noPeers is the [Replicator] of a standalone node, which is the first owner of every cart.
+type noPeers struct{}
+
+func (noPeers) Replicate([16]byte, []byte, func(uint64))              {}
+func (noPeers) Spread([16]byte, []byte, func(uint64))                 {}
+func (noPeers) Mark([16]byte, []byte)                                 {}
+func (noPeers) Cross([16]byte, []byte, bool, func(uint64))            {}
+func (noPeers) Abroad() int                                           { return 0 }
+func (noPeers) Peers() int                                            { return 0 }
+func (noPeers) HandedOver() bool                                      { return false }
+func (noPeers) ClockSkew() (time.Duration, bool)                      { return 0, false }
+func (noPeers) Alive(uint64) bool                                     { return false }
+func (noPeers) Home() int                                             { return -1 }
+func (noPeers) Rank([16]byte) int                                     { return 0 }
+func (noPeers) Synced() bool                                          { return true }
+func (noPeers) Fetch(_ [16]byte, _ bool, answer func([][]byte, bool)) { answer(nil, true) }
+
+// QuorumReachable reports whether enough peers are linked to form a write quorum.
+func (p *Peers) QuorumReachable() bool { return p.Peers() >= p.Tolerate }
+
+// RegionsReachable reports whether enough nodes of remote regions are reachable to form a write quorum.
+func (p *Peers) RegionsReachable() bool { return p.Abroad() >= p.Tolerate }
+
+// Reach says which nodes a fetch asks.
+type Reach uint8
+
+// The reaches of a fetch.
+const (
+	ThisRegion Reach = iota
+	AllRegions
+)
+
+// States returns other nodes' durable states of a cart, and whether every node gave a definite response.
+func (p *Peers) States(id rules.ID, reach Reach) (states []*crdt.State, complete bool) {
+	var reply struct {
+		payloads [][]byte
+		complete bool
+	}
+	done := make(chan struct{})
+	p.Fetch(id, reach == AllRegions, func(payloads [][]byte, complete bool) {
+		reply.payloads, reply.complete = payloads, complete
+		close(done)
+	})
+	p.env.Scheduler.Wait(done, p.env.Tasks.Context().Done(), nil)
+	if !sched.Closed(done) {
+		return nil, false
+	}
+	for _, payload := range reply.payloads {
+		d, err := crdt.DecodeDelta(payload)
+		switch {
+		case err != nil || len(d.Base) > 0:
+			p.CountMalformed()
+		case !d.Erased && len(d.VV) == 0: // the node cannot provide the cart, although it may exist
+			reply.complete = false
+		case p.Accepts(d):
+			if state, err := new(crdt.State).Apply(d); err == nil {
+				states = append(states, state)
+			}
+		}
+	}
+	return states, reply.complete
+}
+
+// MaxAhead is how far in the future a peer's timestamp may be. A hybrid logical clock continues from the largest
+// timestamp that it has joined, even after the faulty clock is corrected [Kulkarni et al. 2014, section 3.3]. Rejecting
+// a timestamp would therefore split the cluster until that time arrives, so the limit excludes only values that no real
+// clock produces. A node whose clock is known to be wrong creates no events anyway.
+const MaxAhead = 100 * 365 * 24 * time.Hour
+
+// Accepts reports whether a delta from another node has plausible timestamps, and is not due to be purged. Otherwise it counts
+// the reason.
+func (p *Peers) Accepts(d *crdt.Delta) bool {
+	switch {
+	case d.Newest() > crdt.TimestampAt(p.env.Clock.Wall().Add(MaxAhead)):
+		p.rejected.tooNew.Add(1)
+	case p.env.Clock.Moment().Purged(&d.State):
+		p.rejected.expired.Add(1)
+	default:
+		return true
+	}
+	return false
+}
+
+// CountMalformed counts a payload that no correct node can have sent.
+func (p *Peers) CountMalformed() { p.rejected.malformed.Add(1) }
+
+// CountOverMemory counts a payload that was rejected for lack of memory.
+func (p *Peers) CountOverMemory() { p.rejected.overMemory.Add(1) }
+
+// Refused counts the payloads from peers that this node rejected, by reason.
+type Refused struct {
+	Malformed  int64 // not decodable, or impossible for a correct node to send
+	TooNew     int64 // a timestamp is more than a century ahead
+	OverMemory int64 // unsaved changes have exhausted the memory budget
+	Expired    int64 // the cart is purged or due to be purged
+}
+
+// Refused returns the counts of rejected payloads.
+func (p *Peers) Refused() Refused {
+	r := &p.rejected
+	return Refused{Malformed: r.malformed.Load(), TooNew: r.tooNew.Load(), OverMemory: r.overMemory.Load(), Expired: r.expired.Load()}
+}

@@ -1,0 +1,220 @@
+package source
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"cartd/cart/internal/sched"
+	"cartd/cart/rules"
+	"cartd/cart/store"
+	"cartd/crdt"
+)
+
+// Store is a node's store, with its optional interfaces resolved once.
+type Store struct {
+	store.Store
+	env *Env
+
+	// These are nil if the store does not implement them.
+	Lister      store.Lister
+	Expiry      store.ExpiryCounter
+	Scrubber    store.Scrubber
+	Incomplete  store.IncompleteLister
+	PurgeTimers store.PurgeTimerStore
+	Leases      store.LeaseStore
+	Timekeeper  store.Timekeeper
+	Standbys    store.StandbyReporter
+	Log         store.ChangeLog
+	Queues      store.ReviewQueues
+	LogDropper  store.LogDropper
+	Bookmarks   store.Bookmarker
+	emptiness   store.EmptinessDetector
+	monitor     store.Monitored
+
+	// These default to basicStore.
+	store.NewerDetector
+	store.RollbackDetector
+	store.SynchronousStore
+}
+
+func newStore(e *Env, o Options) *Store {
+	s := &Store{
+		Store: o.Store,
+		env:   e,
+
+		Lister:      storeAs[store.Lister](o.Store, nil),
+		Expiry:      storeAs[store.ExpiryCounter](o.Store, nil),
+		Scrubber:    storeAs[store.Scrubber](o.Store, nil),
+		Incomplete:  storeAs[store.IncompleteLister](o.Store, nil),
+		PurgeTimers: storeAs[store.PurgeTimerStore](o.Store, nil),
+		Leases:      storeAs[store.LeaseStore](o.Store, nil),
+		Timekeeper:  storeAs[store.Timekeeper](o.Store, nil),
+		Standbys:    storeAs[store.StandbyReporter](o.Store, nil),
+		Log:         storeAs[store.ChangeLog](o.Store, nil),
+		Queues:      storeAs[store.ReviewQueues](o.Store, nil),
+		LogDropper:  storeAs[store.LogDropper](o.Store, nil),
+		Bookmarks:   storeAs[store.Bookmarker](o.Store, nil),
+		emptiness:   storeAs[store.EmptinessDetector](o.Store, nil),
+		monitor:     storeAs[store.Monitored](o.Store, nil),
+
+		NewerDetector:    storeAs[store.NewerDetector](o.Store, basicStore{}),
+		RollbackDetector: storeAs[store.RollbackDetector](o.Store, basicStore{}),
+		SynchronousStore: storeAs[store.SynchronousStore](o.Store, basicStore{}),
+	}
+	if o.FullIndex {
+		s.Log = nil
+	}
+	return s
+}
+
+func storeAs[T any](s store.Store, fallback T) T {
+	if capability, ok := store.As[T](s); ok {
+		return capability
+	}
+	return fallback
+}
+
+// basicStore stands in for a store that detects nothing and has no synchronous standby.
+type basicStore struct{}
+
+func (basicStore) Newer(rules.ID) bool { return false }
+func (basicStore) Incarnation() int64  { return 0 }
+func (basicStore) Synchronous() bool   { return false }
+
+// Emptied reports whether the store is known to have lost all its carts.
+func (s *Store) Emptied() bool { return s.emptiness != nil && s.emptiness.Emptied() }
+
+const (
+	// LoadWait limits how long a request waits for a load.
+	LoadWait = 2 * time.Second
+	// LoadTimeout is the store's own limit. It is shorter so that the request gets the store's error.
+	LoadTimeout = LoadWait - 100*time.Millisecond
+	// SlowAfter is how long a load waits for a shared database before it also asks the peers.
+	SlowAfter = 100 * time.Millisecond
+	// RefreshBatch is how many carts background work reloads at a time, with RefreshPause between batches.
+	RefreshBatch = 64
+	RefreshPause = 50 * time.Millisecond
+)
+
+// Lookup is a read of one cart that may still be in progress.
+type Lookup struct {
+	scheduler sched.Scheduler
+	done      chan struct{} // closed once state and err are set
+	state     *crdt.State
+	err       error
+}
+
+// Done reports whether the read has finished.
+func (l *Lookup) Done() bool { return sched.Closed(l.done) }
+
+// Result waits for the read to finish.
+func (l *Lookup) Result() (*crdt.State, error) {
+	l.scheduler.Wait(l.done, nil, nil)
+	return l.state, l.err
+}
+
+// Read is like Load, but fails after LoadTimeout.
+func (s *Store) Read(ctx context.Context, id rules.ID) (*crdt.State, error) {
+	ctx, cancel := s.env.Scheduler.WithTimeout(ctx, LoadTimeout)
+	defer cancel()
+	return s.Load(ctx, id)
+}
+
+// Scope says where to look for a cart that is not in memory.
+type Scope uint8
+
+// The scopes.
+const (
+	StoreOnly     Scope = iota
+	StoreAndPeers       // the peers are asked if the store lacks the cart, fails, is slow or may be out of date
+)
+
+// LookUp reads a cart. If the caller may ask the peers instead and the store is shared, it returns after SlowAfter even if the
+// read is still in progress.
+func (s *Store) LookUp(ctx context.Context, id rules.ID, scope Scope) *Lookup {
+	l := &Lookup{scheduler: s.env.Scheduler, done: make(chan struct{})}
+	read := func() {
+		l.state, l.err = s.Read(ctx, id)
+		close(l.done)
+	}
+	if scope == StoreOnly || !s.env.Mode.SharesStore() {
+		read()
+		return l
+	}
+	s.env.Tasks.Go(read)
+	slow, stop := s.env.Scheduler.After(SlowAfter)
+	defer stop()
+	s.env.Scheduler.Wait(l.done, slow, nil)
+	return l
+}
+
+// RuleOut returns ErrNotFound for a cart that no node has, unless the store may have lost it by being emptied. That
+// case gets a retryable error, because a client discards a cart for good after a not-found.
+func (s *Store) RuleOut(ctx context.Context, id rules.ID) error {
+	if s.emptiness == nil {
+		return rules.ErrNotFound
+	}
+	ctx, cancel := s.env.Scheduler.WithTimeout(ctx, LoadTimeout)
+	defer cancel()
+	switch err := s.emptiness.RuleOut(ctx, id); {
+	case err == nil:
+		return rules.ErrNotFound
+	case errors.Is(err, store.ErrEmptied):
+		return &rules.Error{Reason: rules.Unavailable, Detail: "the database was emptied, and the cart may return when it is restored; retry later", Err: err}
+	default:
+		return &rules.Error{Reason: rules.Unavailable, Detail: "cannot load the cart from the store; retry", Err: err}
+	}
+}
+
+const (
+	// ProbeEvery is the interval at which a shared store is probed for an outage or a new incarnation. An outage triggers
+	// a scan at once, because an operator takes the database down to restore a backup.
+	ProbeEvery = time.Second
+	// IncarnationChecks is how often the incarnation of a monitored store is read between two probes, which takes no I/O.
+	IncarnationChecks = 10
+)
+
+// AwaitProbe waits until the next probe is due. It returns false if wake is closed or the service stops first.
+//
+// A monitored store may find a new incarnation just after a probe. That ends the wait, so that relying on the store's
+// checks does not add a second interval to the time in which a rollback is detected.
+func (s *Store) AwaitProbe(wake <-chan struct{}) bool {
+	steps := 1
+	if s.monitor != nil {
+		steps = IncarnationChecks
+	}
+	incarnation := s.Incarnation()
+	for range steps {
+		over, stop := s.env.Scheduler.After(ProbeEvery / time.Duration(steps))
+		s.env.Scheduler.Wait(over, wake, s.env.Tasks.Context().Done())
+		stop()
+		if !sched.Closed(over) {
+			return false
+		}
+		if s.Incarnation() != incarnation {
+			break
+		}
+	}
+	return true
+}
+
+// ProbeFails is the periodic form of Unreachable. It sends no query if the store's own check has just succeeded.
+func (s *Store) ProbeFails() bool {
+	if m := s.monitor; m != nil && m.Responsive() {
+		return false
+	}
+	return s.Unreachable()
+}
+
+// MayHaveRolledBack reports whether the store is unreachable or has left the given incarnation. In both cases it may
+// have lost commits.
+func (s *Store) MayHaveRolledBack(incarnation int64) bool {
+	return s.Unreachable() || s.Incarnation() != incarnation
+}
+
+// Unreachable queries the store, which also refreshes its incarnation.
+func (s *Store) Unreachable() bool {
+	_, err := s.Versions(s.env.Tasks.Context(), rules.LastID, rules.LastID, 1)
+	return err != nil
+}
