@@ -1,5 +1,7 @@
 // Package flush decides when a cluster saves the changes that peers hold in memory, and when it escalates a change that does
 // not become safe. It holds only ids, times and opaque changes; package resident acts on them.
 //
+// [Queue.AdaptPause] keeps the pause before a save between [MinPause] and [MaxPause], by the share of time that commits take.
+//
 // All times are in elapsed nanoseconds. No lock of this package is held during a callback, so callers may hold their own.
 package flush

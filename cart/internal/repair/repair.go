@@ -25,7 +25,7 @@ type Carts interface {
 	BeginScan(all bool) [slots.Count / 64]uint64
 	CompareScan(shard int, stored map[rules.ID]uint64) []source.Difference
 
-	// The follower uses these.
+	// The log reader uses these.
 	SetPartialIndex(partial bool)
 	NoteLogged(store.StoredVersion) (inUse bool)
 	CatchUp(id rules.ID, version uint64) (started, busy bool)
@@ -61,7 +61,7 @@ func New(env *source.Env, carts Carts) *Job { return &Job{Env: env, carts: carts
 func (j *Job) Run() {
 	for !j.Tasks.Stopping() {
 		if j.UsesLog() {
-			newFollower(j).run()
+			newLogReader(j).run()
 			continue
 		}
 		if j.Mode == source.ClusterShared && j.Store.LogDropper != nil {

@@ -23,76 +23,76 @@ const (
 	logRefreshPause = 10 * time.Millisecond
 )
 
-// follower is the repair with a change log.
-type follower struct {
+// logReader is the repair with a change log.
+type logReader struct {
 	*Job
 	tail        tail
 	recheck     recheck
 	incarnation int64 // of the store at the last step
 }
 
-func newFollower(j *Job) *follower {
+func newLogReader(j *Job) *logReader {
 	now := j.Clock.Elapsed()
-	return &follower{Job: j, tail: tail{Job: j, activeAt: now, readAt: now, busy: make(map[rules.ID]loggedChange)}, recheck: recheck{Job: j}}
+	return &logReader{Job: j, tail: tail{Job: j, activeAt: now, readAt: now, busy: make(map[rules.ID]loggedChange)}, recheck: recheck{Job: j}}
 }
 
 // run keeps the carts in memory up to date with the store, until the cluster needs the full index or the tasks stop.
-func (f *follower) run() {
-	f.carts.SetPartialIndex(true)
-	defer f.carts.SetPartialIndex(false)
-	defer f.Rollbacks.Following.Store(false)
-	defer f.setLogReadable(true)
-	for f.UsesLog() && !f.Tasks.Stopping() {
-		wake := f.wake.Next()
-		more := f.readLog()
+func (l *logReader) run() {
+	l.carts.SetPartialIndex(true)
+	defer l.carts.SetPartialIndex(false)
+	defer l.Rollbacks.Following.Store(false)
+	defer l.setLogReadable(true)
+	for l.UsesLog() && !l.Tasks.Stopping() {
+		wake := l.wake.Next()
+		more := l.readLog()
 		hurry := false
-		if f.tail.position != nil && !f.tail.failing {
-			hurry = f.recheck.step()
+		if l.tail.position != nil && !l.tail.failing {
+			hurry = l.recheck.step()
 		}
-		f.advanceRecovery()
+		l.advanceRecovery()
 		if hurry || more {
 			continue
 		}
-		probeDue := f.Store.AwaitProbe(wake)
-		if probeDue && f.Clock.Elapsed() < f.tail.due {
-			f.Store.ProbeFails() // to learn of a new incarnation
+		probeDue := l.Store.AwaitProbe(wake)
+		if probeDue && l.Clock.Elapsed() < l.tail.due {
+			l.Store.ProbeFails() // to learn of a new incarnation
 		}
 	}
 }
 
 // readLog reads a page of the log if that is due, and restarts the recheck if entries or commits may have been lost. It reports
 // whether more entries follow.
-func (f *follower) readLog() (more bool) {
-	t := &f.tail
-	if f.readWanted.Swap(false) {
+func (l *logReader) readLog() (more bool) {
+	t := &l.tail
+	if l.readWanted.Swap(false) {
 		t.due = 0
-		t.activeAt = f.Clock.Elapsed()
+		t.activeAt = l.Clock.Elapsed()
 	}
 	first := t.position == nil
 	page, read := t.step()
 	if read {
-		f.Rollbacks.Following.Store(true)
+		l.Rollbacks.Following.Store(true)
 	}
-	if page.Gap && f.recalling.CompareAndSwap(false, true) {
-		f.Tasks.Go(f.recallErasures)
+	if page.Gap && l.recalling.CompareAndSwap(false, true) {
+		l.Tasks.Go(l.recallErasures)
 	}
-	outage := t.failing && f.Clock.Elapsed()-t.readAt >= int64(logOutageAfter)
-	f.setLogReadable(!outage)
+	outage := t.failing && l.Clock.Elapsed()-t.readAt >= int64(logOutageAfter)
+	l.setLogReadable(!outage)
 
-	was := f.incarnation
-	f.incarnation = f.Store.Incarnation()
-	newIncarnation := f.incarnation != was
+	was := l.incarnation
+	l.incarnation = l.Store.Incarnation()
+	newIncarnation := l.incarnation != was
 	restarted := newIncarnation && was != 0
 	missedEntries := page.Gap && !first
 	if page.Rewound || missedEntries || restarted {
-		f.Rollbacks.NoteRewind()
+		l.Rollbacks.NoteRewind()
 	}
 	if page.Rewound {
-		f.recoverFromRewind()
+		l.recoverFromRewind()
 	}
-	wanted := f.compareWanted.Swap(false)
+	wanted := l.compareWanted.Swap(false)
 	if wanted || page.Rewound || page.Gap || newIncarnation {
-		f.recheck.restart(urgent)
+		l.recheck.restart(urgent)
 	}
 	return page.More
 }

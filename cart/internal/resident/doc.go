@@ -13,6 +13,15 @@
 //   - A job calls methods of the Table through an interface of its own. They take and return ids, versions and immutable
 //     states, and never a *Cart. A job that works through all carts takes one of the [source.Shards] at a time.
 //
+// A job or request that only asks about a cart must not load or wake it. Give it a method of the Table that uses shard.peek or
+// shard.awake.
+//
+// # Files
+//
+// load.go and refresh.go read carts; write.go, durability.go, flush.go and save.go follow a change until it is saved; memory.go
+// estimates sizes, makes carts idle and evicts them; watch.go notifies followers, which the shard tracks and which do not keep a
+// cart in memory; peer.go and fragment.go take the peers' changes; reconcile.go and retain.go serve the jobs.
+//
 // # States of a cart
 //
 // An awake cart has three independent state machines, because requests, the committer and peers work on it
