@@ -16,7 +16,7 @@ func (s *Service) newCustomers(o Options) *customer.Manager {
 	env := s.env
 	return customer.New(customer.Options{
 		Carts:        customerCarts{s},
-		Store:        env.Store,
+		Store:        env.Store.Store,
 		Lister:       env.Store.Lister,
 		Queues:       env.Store.Queues,
 		Log:          env.Store.Log,

@@ -82,7 +82,7 @@ func (s *Service) erase(ctx context.Context, q *Request) (store.Reached, error) 
 	if c != nil {
 		return r.Await(ctx, c, q.Durability)
 	}
-	if errors.Is(err, &rules.Error{Reason: rules.NotDurable}) {
+	if isNotDurable(err) {
 		return store.Reached{}, err
 	}
 	if _, ok := r.AwaitDurable(ctx, q.Durability); !ok { // an error must not reveal a state that can still be lost

@@ -140,7 +140,8 @@ func (e extent) covers(s *crdt.State) bool {
 	return e.vv.Descends(s.VV)
 }
 
-// watermark is a peer's message about how much of a cart is saved and durable.
+// watermark is a peer's message about how much of a cart is saved and durable. The tests encode it themselves, which pins
+// its format.
 type watermark struct {
 	base            crdt.VV
 	stored, durable extent

@@ -169,3 +169,12 @@ func TestFlushLeavesChangesToPeers(t *testing.T) {
 		release()
 	})
 }
+
+func TestOnlyAClusterReportsAFlushPause(t *testing.T) {
+	if got := start(t, Options{}).Stats().FlushPause; got != 0 {
+		t.Errorf("a standalone node reports a pause of %v", got)
+	}
+	if got := start(t, sharedOptions(newFakeStore(), newFakeReplicator())).Stats().FlushPause; got != minPause {
+		t.Errorf("an idle cluster reports a pause of %v, want %v", got, minPause)
+	}
+}

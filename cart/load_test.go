@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -146,7 +147,7 @@ func TestNewerCart(t *testing.T) {
 						t.Errorf("got %v, want %v", err, store.ErrNewer)
 					}
 				}
-				if got := c.errorOf(rules.Unavailable, addN("B", 1)); !errors.Is(got, store.ErrNewer) {
+				if got := c.errorOf(rules.Unavailable, addN("B", 1)); !errors.Is(got, store.ErrNewer) || !strings.Contains(got.Detail, "newer release") {
 					t.Errorf("write: got %v, want ErrNewer", got)
 				}
 				if _, _, err := s.Vector(t.Context(), x.id); err != nil {

@@ -7,7 +7,7 @@ import (
 )
 
 // The methods in this file serve the replicator, and the node that owns it. Each calls the method of resident.Table with the
-// same name, whose comment has the whole contract.
+// same name, whose comment has the whole contract. A payload is an encoded delta; a whole state is one without a base.
 
 // Deliver joins a peer's payload into its cart. held reports that this node now has it, and lacks that its base is missing.
 func (s *Service) Deliver(peer uint64, id [16]byte, payload []byte) (held, lacks bool) {
@@ -43,7 +43,8 @@ func (s *Service) Erasure(id [16]byte) (payload []byte) { return s.table.Erasure
 // Lost reports that the peer with the given start id has failed or is about to stop.
 func (s *Service) Lost(holder uint64) { s.table.Lost(holder) }
 
-// Keep sets the slots that this node owns, and those that it keeps for a handover.
+// Keep sets the slots that this node owns, and those that it keeps for a handover. Slot n is bit n%64 of word n/64.
+// Calls must not overlap.
 func (s *Service) Keep(own, handover [slots.Count / 64]uint64) { s.table.Keep(own, handover) }
 
 // Seeded returns the owned slots that are fully indexed.

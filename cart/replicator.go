@@ -7,7 +7,8 @@ import (
 
 // The interfaces to the other nodes. They are declared in an internal package, which documents their methods.
 type (
-	// Replicator sends changes to the other nodes, and reports on the cluster. Its methods must not block.
+	// Replicator sends changes to the other nodes, and reports on the cluster. Its methods must not block, and must
+	// call their callbacks asynchronously, from any goroutine.
 	Replicator = source.Replicator
 	// FullReplicator is a [Replicator] with every optional capability.
 	FullReplicator = source.FullReplicator

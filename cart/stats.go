@@ -1,14 +1,12 @@
 package cart
 
 import (
-	"errors"
 	"sync/atomic"
 	"time"
 
 	"cartd/cart/internal/latency"
 	"cartd/cart/internal/resident"
 	"cartd/cart/internal/source"
-	"cartd/cart/rules"
 	"cartd/cart/store"
 )
 
@@ -113,7 +111,7 @@ func (s *Service) countWrite(reached store.Reached, err error) {
 		s.writes.database.Add(1)
 	case err == nil:
 		s.writes.peers.Add(1)
-	case errors.Is(err, &rules.Error{Reason: rules.NotDurable}):
+	case isNotDurable(err):
 		s.writes.notDurable.Add(1)
 	}
 }

@@ -136,7 +136,7 @@ func (s *Service) write(ctx context.Context, q *Request, edit editFunc) (Result,
 		}
 		return result, nil
 	}
-	if errors.Is(err, errLookUp) || errors.Is(err, &rules.Error{Reason: rules.NotDurable}) {
+	if errors.Is(err, errLookUp) || isNotDurable(err) {
 		return Result{}, err
 	}
 	// A rejection or a replay reveals the state that it observed, so that state must be durable first.
@@ -154,6 +154,10 @@ func (s *Service) write(ctx context.Context, q *Request, edit editFunc) (Result,
 	result.Reached = reached
 	result.Before = result.State
 	return result, nil
+}
+
+func isNotDurable(err error) bool {
+	return err != nil && errors.Is(err, &rules.Error{Reason: rules.NotDurable})
 }
 
 // editor returns an editor without a replica id.

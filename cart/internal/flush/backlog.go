@@ -15,7 +15,7 @@ type Ages struct {
 }
 
 // AgeStep is the resolution of Ages. A coarse step keeps the number of buckets small, since a query visits
-// All of them.
+// all of them.
 const AgeStep = int64(100 * time.Millisecond)
 
 // Add counts a cart that became dirty at since.

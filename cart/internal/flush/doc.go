@@ -3,5 +3,6 @@
 //
 // [Queue.AdaptPause] keeps the pause before a save between [MinPause] and [MaxPause], by the share of time that commits take.
 //
-// All times are in elapsed nanoseconds. No lock of this package is held during a callback, so callers may hold their own.
+// All times are in elapsed nanoseconds. A [Queue] releases its lock while it performs a step or asks for a rank, so the
+// steps may take a cart's lock, and callers may hold one.
 package flush

@@ -28,13 +28,13 @@ type watched[C any] struct {
 	change C
 }
 
-// Watch starts the escalation of a change that was created at now. Unless it becomes durable first, a local change is hedged,
+// Watch starts the escalation of a new change. Unless it becomes durable first, a local change is hedged,
 // then spread to non-owners, and then abandoned. Any change that stays pending is resent periodically.
-func (q *Queue[C]) Watch(change C, now int64) {
+func (q *Queue[C]) Watch(change C) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.wakeLocked()
-	q.beforeHedge = append(q.beforeHedge, watched[C]{now, change})
+	q.beforeHedge = append(q.beforeHedge, watched[C]{q.elapsed(), change}) // read under the lock, to keep the list sorted
 }
 
 // Steps perform the escalation of a change. Each reports whether the change is still pending, and must stay watched.

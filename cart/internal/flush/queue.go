@@ -28,7 +28,7 @@ const (
 	ownerStagger = 500 * time.Millisecond
 	// LossStagger separates the flushes of the owners after a holder is lost, when there is no pause.
 	LossStagger = 250 * time.Millisecond
-	// minExpediteInterval limits how often memory pressure may Expedite the flushes.
+	// minExpediteInterval limits how often memory pressure may expedite the flushes.
 	minExpediteInterval = 50 * time.Millisecond
 
 	// Tick is the interval of the loop while it has work.
@@ -37,7 +37,8 @@ const (
 
 // Queue orders the carts that wait for a flush, and watches the pending changes, of type C. Both share one lock and one loop.
 type Queue[C any] struct {
-	rank func(id [16]byte) int // this node's position among the owners of a cart
+	rank    func(id [16]byte) int
+	elapsed func() int64
 
 	mu          sync.Mutex
 	due         dueHeap
@@ -56,8 +57,8 @@ type Queue[C any] struct {
 }
 
 // NewQueue returns an empty Queue. rank returns this node's position among the owners of a cart.
-func NewQueue[C any](rank func(id [16]byte) int) *Queue[C] {
-	return &Queue[C]{rank: rank, pause: MinPause}
+func NewQueue[C any](rank func(id [16]byte) int, elapsed func() int64) *Queue[C] {
+	return &Queue[C]{rank: rank, elapsed: elapsed, pause: MinPause}
 }
 
 // Due is an entry in a [Queue]. Another node may have saved the cart by the time it is due.
@@ -196,7 +197,8 @@ func (q *Queue[C]) MayExpedite(now int64) bool {
 }
 
 // Expedite makes all dirty carts due without a pause, in the order of their owners' ranks.
-func (q *Queue[C]) Expedite(now int64) {
+func (q *Queue[C]) Expedite() {
+	now := q.elapsed()
 	q.mu.Lock()
 	q.expeditedAt = now
 	due := q.due

@@ -6,7 +6,7 @@ import (
 )
 
 func TestPauseAdapts(t *testing.T) {
-	q := NewQueue[int](func([16]byte) int { return 0 })
+	q := NewQueue[int](func([16]byte) int { return 0 }, nil)
 	var now, busy int64
 	step := func(share float64) time.Duration {
 		now += int64(MinPause)

@@ -22,7 +22,7 @@ type recheck struct {
 	*Job
 	pager source.Pager
 
-	urgent      bool
+	pace        pace
 	incarnation int64 // of the store when the pass began
 	beganAt     int64 // in elapsed nanoseconds
 	due         int64 // when to check the next page, in elapsed nanoseconds
@@ -41,7 +41,7 @@ const (
 
 // restart begins a new pass at once.
 func (c *recheck) restart(p pace) {
-	c.urgent = p == urgent
+	c.pace = p
 	c.incarnation = c.Store.Incarnation()
 	c.beganAt = c.Clock.Elapsed()
 	c.due = 0
@@ -71,11 +71,11 @@ func (c *recheck) step() (hurry bool) {
 		}
 		c.ids = c.ids[len(page):]
 	}
-	if !c.urgent {
+	if c.pace == routine {
 		c.due = began + int64(len(page))*int64(time.Second/RecheckRate)
 	}
 	if !c.finished() {
-		return c.urgent
+		return c.pace == urgent
 	}
 	c.noteComparison(c.incarnation, c.comparison.differed)
 	c.due = max(c.due, c.beganAt+int64(ScanEvery))
@@ -94,12 +94,12 @@ func (c *recheck) check(ids []rules.ID, stored []store.StoredVersion) bool {
 	var differ []source.Difference
 	for _, id := range ids {
 		if c.carts.PinIfDifferent(id, versions[id]) {
-			differ = append(differ, source.Difference{ID: id, Missed: c.urgent})
+			differ = append(differ, source.Difference{ID: id, Missed: c.pace == urgent})
 		}
 	}
 	before := len(c.ids)
 	for _, d := range differ {
-		if c.urgent && c.carts.IsRefreshing(d.ID) { // that refresh may have read the store before it went back
+		if c.pace == urgent && c.carts.IsRefreshing(d.ID) { // that refresh may have read the store before it went back
 			c.ids = append(c.ids, d.ID)
 		}
 		if !c.reconcile(&c.comparison, d) {

@@ -67,7 +67,7 @@ func (j *Job) Run() {
 		if j.Mode == source.ClusterShared && j.Store.LogDropper != nil {
 			j.Tasks.Go(j.dropLog)
 		}
-		newScanner(j).run()
+		(&scanner{Job: j}).run()
 	}
 }
 

@@ -31,8 +31,6 @@ type scanner struct {
 	stored     map[rules.ID]uint64
 }
 
-func newScanner(j *Job) *scanner { return &scanner{Job: j} }
-
 // run scans the stored versions of newly gained slots, until the log can be used or the tasks stop. It rescans all owned slots
 // periodically if the store is shared, and after each purge if it is local.
 func (s *scanner) run() {

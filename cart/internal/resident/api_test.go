@@ -92,6 +92,9 @@ func exportedNames(decl ast.Decl) (names []string) {
 			if fields, ok := node.Type.(*ast.StructType); ok {
 				for _, field := range fields.Fields.List {
 					add(node.Name.Name+".", field.Names...)
+					if pointer, ok := field.Type.(*ast.StarExpr); ok && field.Names == nil {
+						add(node.Name.Name+".", pointer.X.(*ast.SelectorExpr).Sel) // embedded from another package
+					}
 				}
 			}
 		}

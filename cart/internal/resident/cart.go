@@ -15,7 +15,8 @@ import (
 // if it is a customer's.
 //
 // Other packages get a Cart only from [Table.Acquire], locked, and may call its methods until Unlock. The methods that wait
-// release the lock meanwhile, so the cart's states may have changed when they return.
+// release the lock meanwhile, so the cart's states may have changed when they return. Take, Saved and Rejected are only for the
+// committer, and take the lock themselves.
 type Cart struct {
 	// The fields that every request uses come first, because most carts are not in the CPU cache.
 	mu sync.Mutex // guards all fields except id, table and versionShift
@@ -155,7 +156,7 @@ func (r *Cart) markDurableLocked(c *Change) {
 	case r.overtaken:
 		state = crdt.Join(r.durable, state)
 	}
-	if state.Erased || state.Lifetime.Created != 0 {
+	if !isPartial(state) {
 		r.publishLocked(state)
 	}
 }
@@ -183,7 +184,7 @@ func (r *Cart) publishLocked(state *crdt.State) {
 func (r *Cart) concealLocked() {
 	c := &Change{state: r.latest, events: extentOf(r.latest)}
 	r.pushLocked(c)
-	r.table.escalateLater(c)
+	r.table.queue.Watch(c)
 	r.resendLocked()
 }
 

@@ -61,12 +61,8 @@ func (t *Table) CreateAt(ctx context.Context, id rules.ID, replica crdt.ReplicaI
 	if err := t.CheckWritable(want); err != nil {
 		return nil, store.Reached{}, err
 	}
-	scope := source.StoreOnly
-	if t.Mode.Clustered() {
-		scope = source.StoreAndPeers
-	}
 	first := &firstChange{replica: replica, delta: d, want: want}
-	r, err := t.load(ctx, t.shard(id), id, scope, first)
+	r, err := t.load(ctx, t.shard(id), id, source.StoreAndPeers, first)
 	if err != nil || first.change == nil {
 		return nil, store.Reached{}, err
 	}

@@ -175,7 +175,7 @@ func (r *Cart) creditSenderLocked(peer uint64, d *crdt.Delta) {
 // databaseCommitting reports whether the store is shared and has committed within the last flush.GiveUpAfter, so that a hedge
 // is likely to succeed.
 func (t *Table) databaseCommitting() bool {
-	return t.committer.Unavailable() == nil && t.committedRecently(t.Clock.Elapsed())
+	return t.committedRecently(t.Clock.Elapsed()) && t.committer.Unavailable() == nil
 }
 
 // committedRecently is like databaseCommitting at the elapsed time now, but disregards a failure since the last commit.
@@ -183,9 +183,7 @@ func (t *Table) committedRecently(now int64) bool {
 	return t.Mode.SharesStore() && now-t.counters.lastCommit.Load() < int64(flush.GiveUpAfter)
 }
 
-// escalateLater makes the flusher perform escalationSteps for c while it stays pending.
-func (t *Table) escalateLater(c *Change) { t.queue.Watch(c, t.Clock.Elapsed()) }
-
+// escalationSteps are what the flusher does with a watched change while it stays pending.
 var escalationSteps = flush.Steps[*Change]{
 	Hedge:  (*Change).hedge,
 	Spread: (*Change).spreadToNonOwners,

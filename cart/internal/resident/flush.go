@@ -89,7 +89,7 @@ func (t *Table) Lost(holder uint64) {
 	if t.Mode.DefersSaves() {
 		lost := flush.Loss{At: t.Clock.Elapsed(), Peers: max(t.Peers.Tolerate, t.Peers.Peers()+1)}
 		t.losses.Add(holder, lost, t.backlog.All())
-		t.queue.Expedite(t.Clock.Elapsed())
+		t.queue.Expedite()
 	}
 }
 

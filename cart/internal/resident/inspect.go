@@ -125,7 +125,7 @@ func (in Inspector) CheckIndex(errorf Errorf) {
 			}
 		}
 		if digests != sh.digests {
-			errorf("the digests of a shard do not match its versions")
+			errorf("the digests of a shard are %x, but its versions give %x", sh.digests, digests)
 		}
 	})
 }

@@ -17,9 +17,6 @@ import (
 // Acquire returns a cart, awake and locked, and loads it first if necessary. With [source.StoreAndPeers], it also refreshes a
 // non-owned copy. A standalone node without the lease always reads the store.
 func (t *Table) Acquire(ctx context.Context, id rules.ID, scope source.Scope) (*Cart, error) {
-	if !t.Mode.Clustered() {
-		scope = source.StoreOnly
-	}
 	sh := t.shard(id)
 	required := t.requiredStamp()
 	for {
@@ -65,6 +62,9 @@ type load struct {
 // load starts or joins the load of a cart, and waits at most source.LoadWait for it. The load runs in the background, so it
 // continues if the request that started it ends. If the cart does not exist and first is not nil, first creates it.
 func (t *Table) load(ctx context.Context, sh *shard, id rules.ID, scope source.Scope, first *firstChange) (*Cart, error) {
+	if !t.Mode.Clustered() {
+		scope = source.StoreOnly
+	}
 	over, stop := t.Scheduler.After(source.LoadWait)
 	defer stop()
 	required := t.requiredStamp()
@@ -97,7 +97,7 @@ func (t *Table) load(ctx context.Context, sh *shard, id rules.ID, scope source.S
 			return nil, ErrNotDurable
 		case !sched.Closed(pending.done):
 			return nil, &rules.Error{Reason: rules.Unavailable, Detail: "timed out loading the cart; retry", Err: ctx.Err()}
-		case pending.err != nil && pending.scope < scope:
+		case pending.err != nil && pending.scope == source.StoreOnly && scope == source.StoreAndPeers:
 			continue // that load did not consult the peers
 		case pending.err != nil && pending.stamp < required:
 			continue // another node may have created the cart since that load began

@@ -13,7 +13,7 @@ import (
 	"cartd/internal/base/offheap"
 )
 
-// memory accounts for the carts in memory, and evicts clean ones to stay within the budget.
+// memory accounts for the carts in memory. Table.trim keeps them within the budget.
 type memory struct {
 	budget    int64        // in bytes
 	used      atomic.Int64 // estimated bytes of resident carts and fragments
@@ -56,7 +56,7 @@ func (t *Table) trim() bool {
 		if misses == source.Shards {
 			t.memory.lastFailure = now
 			if t.Mode.DefersSaves() && t.queue.MayExpedite(t.Clock.Elapsed()) {
-				t.queue.Expedite(t.Clock.Elapsed()) // saved carts can be evicted
+				t.queue.Expedite() // saved carts can be evicted
 			}
 			return false
 		}

@@ -110,9 +110,14 @@ func TestLimitAwake(t *testing.T) {
 	for range 9 {
 		insertClean(t, table, rules.NewID(), state).Unlock()
 	}
-	table.ticks.Add(crowdedIdleTicks)
 	used := rules.NewID()
 	insertClean(t, table, used, state).Unlock()
+	table.ticks.Add(crowdedIdleTicks)
+	r, err := table.Acquire(t.Context(), used, source.StoreOnly)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.Unlock()
 	in := table.Inspect()
 	for _, limit := range []int{10, 4, 0} {
 		table.limitAwake(int64(limit))

@@ -14,9 +14,10 @@ import (
 
 // Arguments that describe the origin of a change.
 const (
-	knownSafe    = true // a write quorum or a surviving store has it
-	notKnownSafe = false
-	noPeer       = 0 // in place of a start id: the sender is not a node of this region
+	knownSafe       = true // a write quorum or a surviving store has it
+	knownDurable    = true // it and all earlier changes are safe
+	notKnownDurable = false
+	noPeer          = 0 // in place of a start id: the sender is not a node of this region
 )
 
 // Deliver joins a peer's payload into its cart, or keeps it as a fragment if the cart is not resident. A payload is an
@@ -29,7 +30,7 @@ func (t *Table) Deliver(peer uint64, id [16]byte, payload []byte) (held, lacks b
 	if d == nil {
 		return false, false
 	}
-	return t.receive(peer, id, d, payload, notKnownSafe)
+	return t.receive(peer, id, d, payload, notKnownDurable)
 }
 
 // Arrive is like [Table.Deliver], for a payload from a remote region. If durable is set, the changes count as durable
@@ -71,7 +72,7 @@ func (t *Table) TakeUp(id [16]byte, payload []byte) error {
 	if err != nil {
 		return fmt.Errorf("%w: cannot decode a change of cart %v: %w", store.ErrNewer, rules.ID(id), err)
 	}
-	if _, lacks := t.receive(noPeer, id, d, payload, knownSafe); lacks {
+	if _, lacks := t.receive(noPeer, id, d, payload, knownDurable); lacks {
 		sh := t.shard(id)
 		sh.mu.Lock()
 		defer sh.mu.Unlock()
@@ -142,7 +143,8 @@ var errForged = errors.New("cart: the delta has events of this replica that it d
 func (t *Table) joinOneLocked(r *Cart, d *crdt.Delta, safe bool, sender uint64) error {
 	from := r.latest
 	hasUnknownOwnEvents := !from.Erased && d.VV.Get(r.replica) > from.VV.Get(r.replica)
-	if hasUnknownOwnEvents && d.VV.Date(r.replica) >= from.VV.Cutoff() { // an older replica was dropped by a compaction
+	droppedByCompaction := func() bool { return d.VV.Date(r.replica) < from.VV.Cutoff() }
+	if hasUnknownOwnEvents && !droppedByCompaction() {
 		return errForged
 	}
 	state, err := from.Apply(d)
@@ -165,7 +167,7 @@ func (t *Table) joinOneLocked(r *Cart, d *crdt.Delta, safe bool, sender uint64) 
 	}
 	t.recordChangeLocked(r, from, d)
 	if !safe {
-		t.escalateLater(c)
+		t.queue.Watch(c)
 	}
 	return nil
 }

@@ -276,7 +276,7 @@ func (sh *shard) differsFromStore(id rules.ID, stored uint64) bool {
 // eraseAgainLocked saves the tombstone of a cart.
 func (sh *shard) eraseAgainLocked(id rules.ID) {
 	erased := &crdt.Delta{State: crdt.State{Erased: true}}
-	sh.addFragmentLocked(id, erased, crdt.AppendDelta(nil, erased), knownSafe, noPeer)
+	sh.addFragmentLocked(id, erased, tombstonePayload(), knownSafe, noPeer)
 }
 
 // RememberErasure records that a cart was erased, so that a restore of the database does not bring it back.

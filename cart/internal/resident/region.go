@@ -74,7 +74,7 @@ func (t *Table) sendOutbound() {
 // flushOutboundLocked sends r's queued changes to the remote regions.
 func (r *Cart) flushOutboundLocked() {
 	if r.outbound != nil {
-		r.table.Peers.Cross(r.id, crdt.AppendDelta(nil, r.outbound), knownSafe, nil)
+		r.table.Peers.Cross(r.id, crdt.AppendDelta(nil, r.outbound), knownDurable, nil)
 		r.outbound = nil
 	}
 }
@@ -92,7 +92,7 @@ func (c *Change) askRegionsLocked() {
 		other.asked = true
 	}
 	t.counters.remoteHolds.Add(1)
-	t.Peers.Cross(r.id, payload, notKnownSafe, held)
+	t.Peers.Cross(r.id, payload, notKnownDurable, held)
 }
 
 // A write that must survive the loss of its region is sent up to ConfirmTries times, ConfirmWait apart, because a

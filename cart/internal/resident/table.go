@@ -59,7 +59,7 @@ type Table struct {
 // New returns an empty Table. It starts no goroutine: the caller runs [Table.Committer] and, in a cluster,
 // [Table.RunFlusher], and calls [Table.Tick] and [Table.Tidy].
 func New(env *source.Env, o Options) *Table {
-	t := &Table{Env: env, observer: o.Observer, lease: o.Lease, queue: flush.NewQueue[*Change](env.Peers.Rank)}
+	t := &Table{Env: env, observer: o.Observer, lease: o.Lease, queue: flush.NewQueue[*Change](env.Peers.Rank, env.Clock.Elapsed)}
 	own := allOfShard
 	if o.Placed && t.Mode.Clustered() {
 		own = 0

@@ -195,6 +195,8 @@ func (sh *shard) unsavedPayloads(id rules.ID) (payloads [][]byte) {
 // Saved reports whether this node has no unsaved changes of a cart.
 func (t *Table) Saved(id [16]byte) bool {
 	r, parts := t.shard(id).unsavedParts(id)
-	dirty := r != nil && r.dirty()
-	return len(parts) == 0 && !dirty
+	if len(parts) > 0 {
+		return false
+	}
+	return r == nil || !r.dirty()
 }

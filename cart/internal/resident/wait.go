@@ -86,8 +86,10 @@ func (r *Cart) awaitContextLocked(ctx context.Context, c *rules.Context, at func
 		}
 		t.refreshLocked(r)
 	}
-	timedOut := ctx.Err() == nil
-	if timedOut && at() != nil && t.isLeftOver(c, r.latest) {
+	if ctx.Err() != nil {
+		return ErrContextUnavailable
+	}
+	if at() != nil && t.isLeftOver(c, r.latest) {
 		return nil
 	}
 	return ErrContextUnavailable

@@ -114,7 +114,7 @@ func (t *Table) Mark(peer uint64, id [16]byte, encoded []byte) {
 // QueryErasure asks the owners of a cart to send its tombstone, if there is one. An owner does not ask, because it
 // receives the tombstone anyway.
 func (t *Table) QueryErasure(id rules.ID) {
-	if t.Mode.Clustered() && !t.shard(id).owns(id) {
+	if !t.shard(id).owns(id) {
 		t.Peers.Mark(id, watermark{}.encode())
 	}
 }

@@ -133,7 +133,7 @@ func (r *Cart) Append(d *crdt.Delta, base, state *crdt.State, want store.Durabil
 		} else if t.Mode.SharesStore() && !t.Peers.QuorumReachable() {
 			t.saveLocked(r, tentative)
 		}
-		t.escalateLater(c)
+		t.queue.Watch(c)
 		if !t.Peers.QuorumReachable() && !t.databaseCommitting() {
 			c.askRegionsLocked()
 		}

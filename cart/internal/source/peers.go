@@ -1,7 +1,6 @@
 package source
 
 import (
-	"cmp"
 	"sync/atomic"
 	"time"
 
@@ -33,7 +32,7 @@ func newPeers(e *Env, o Options) *Peers {
 	if r == nil {
 		r = noPeers{}
 	}
-	p := &Peers{Replicator: r, Tolerate: cmp.Or(o.Tolerate, 1), env: e}
+	p := &Peers{Replicator: r, Tolerate: max(o.Tolerate, 1), env: e}
 	p.Coverage, _ = r.(CoverageReporter)
 	p.Offerer, _ = r.(Offerer)
 	p.Confirmer, _ = r.(RegionConfirmer)
@@ -59,7 +58,7 @@ func (noPeers) Alive(uint64) bool                                     { return f
 func (noPeers) Home() int                                             { return -1 }
 func (noPeers) Rank([16]byte) int                                     { return 0 }
 func (noPeers) Synced() bool                                          { return true }
-func (noPeers) Fetch(_ [16]byte, _ bool, answer func([][]byte, bool)) { answer(nil, true) }
+func (noPeers) Fetch(_ [16]byte, _ bool, answer func([][]byte, bool)) { go answer(nil, true) }
 
 // QuorumReachable reports whether enough peers are linked to form a write quorum.
 func (p *Peers) QuorumReachable() bool { return p.Peers() >= p.Tolerate }

@@ -3,8 +3,6 @@ package source
 import (
 	"sync/atomic"
 	"time"
-
-	"cartd/cart/rules"
 )
 
 // Rollbacks is what this node knows of commits that the store may have lost. The jobs repair and failover write it, and the
@@ -48,11 +46,4 @@ func (r *Rollbacks) Recovering() bool {
 		return incarnation != 0 && incarnation != r.env.Store.Incarnation()
 	}
 	return outdated(r.Recovered.Load()) || outdated(r.Resaved.Load())
-}
-
-// Difference is a resident cart that the store lacks or has in another version.
-type Difference struct {
-	ID     rules.ID
-	First  bool // the cart is stored, and this is the first scan of its slot
-	Missed bool // the store may have changes that the change log will not show
 }

@@ -218,3 +218,10 @@ func (s *Store) Unreachable() bool {
 	_, err := s.Versions(s.env.Tasks.Context(), rules.LastID, rules.LastID, 1)
 	return err != nil
 }
+
+// Difference is a resident cart that the store lacks or has in another version.
+type Difference struct {
+	ID     rules.ID
+	First  bool // the cart is stored, and this is the first scan of its slot
+	Missed bool // the store may have changes that the change log will not show
+}
