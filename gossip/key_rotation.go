@@ -47,7 +47,11 @@ func (n *Node) outdated(l *link) bool {
 		return true
 	}
 	peer, err := n.find(l.peer)
-	return err == nil && len(peer.Keys) > 0 && peer.Keys[0] != l.peerKey && id.has(peer.Keys[0])
+	if err != nil || len(peer.Keys) == 0 {
+		return false
+	}
+	inUse := peer.Keys[0]
+	return inUse != l.peerKey && id.has(inUse)
 }
 
 // switchLink starts the link fresh to replace the running link l, whose end is signaled by ended. It returns the link

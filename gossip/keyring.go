@@ -65,7 +65,8 @@ func ParseKeyring(text string) (Keyring, error) {
 		if len(keys) == MaxKeys {
 			return Keyring{}, fmt.Errorf("line %d is one key too many: the limit is %d", number, MaxKeys)
 		}
-		keys, lines = append(keys, k), append(lines, number)
+		keys = append(keys, k)
+		lines = append(lines, number)
 	}
 	return NewKeyring(keys...)
 }

@@ -48,7 +48,8 @@ func (d *dials) setPeers(ctx context.Context, peers []replication.Member) {
 	}
 	for _, peer := range peers {
 		if p, known := d.peers[peer.Start]; known {
-			p.Member, p.announced = peer, true
+			p.Member = peer
+			p.announced = true
 			continue
 		}
 		d.peers[peer.Start] = &dial{Member: peer, announced: true}

@@ -37,7 +37,8 @@ func (ls *links) handshakeDialed(ctx context.Context, raw net.Conn, ours hello, 
 	if err != nil && ctx.Err() == nil {
 		ls.reject(raw, err)
 	}
-	if !stop() || err != nil {
+	canceled := !stop()
+	if canceled || err != nil {
 		_ = raw.Close()
 		return nil, errors.Join(ctx.Err(), err)
 	}
@@ -72,11 +73,15 @@ func (ls *links) serveAccepted(ctx context.Context, raw net.Conn, ours hello, se
 	if err != nil && ctx.Err() == nil {
 		ls.reject(raw, err)
 	}
-	if !stop() || err != nil {
+	canceled := !stop()
+	if canceled || err != nil {
 		return
 	}
 	err = ls.run(newLink(in, conn.Conn, ls.core))
-	if errors.Is(err, errRenewed) && raw.SetDeadline(time.Now().Add(handshakeTimeout)) == nil {
+	if !errors.Is(err, errRenewed) {
+		return
+	}
+	if err := raw.SetDeadline(time.Now().Add(handshakeTimeout)); err == nil {
 		stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
 		defer stop()
 		_, _ = io.Copy(io.Discard, raw) // wait until the peer has switched and closes the connection
@@ -93,7 +98,8 @@ func (ls *links) exchangeHellos(conn authConn, ours hello) (in handshakeResult, 
 	if conn.peer != h.Start {
 		return in, fmt.Errorf("%w: the certificate has start id %s, but the hello names %s", errIdentity, formatStart(conn.peer), h.Name)
 	}
-	in.peerKey, in.localKey, in.remote = conn.peerKey, conn.localKey, h.Region != ours.Region
+	in.peerKey, in.localKey = conn.peerKey, conn.localKey
+	in.remote = h.Region != ours.Region
 	in.wire, err = ours.negotiate(h)
 	if err != nil {
 		return in, err
@@ -117,6 +123,7 @@ func (ls *links) reject(conn net.Conn, err error) {
 		op     *net.OpError
 		why    = linkSilent // the connection was closed or timed out
 	)
+	isNetError := errors.As(err, &op)
 	switch {
 	case errors.Is(err, errProtocol):
 		why = linkProtocols
@@ -140,9 +147,9 @@ func (ls *links) reject(conn net.Conn, err error) {
 		why = linkHello
 	case errors.As(err, &record):
 		why = linkPlaintext
-	case errors.As(err, &verify), errors.As(err, &op) && op.Op == "remote error":
+	case errors.As(err, &verify), isNetError && op.Op == "remote error":
 		why = linkCertificate // either side rejected the other's certificate
-	case op != nil, errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.ErrClosedPipe):
+	case isNetError, errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.ErrClosedPipe):
 	case errors.Is(err, errHandshake):
 		why = linkHandshake
 	}

@@ -24,7 +24,13 @@ type links struct {
 	stopped bool
 }
 
-func newLinks(id *credentials, core *replication.Core, find func(replication.Member) (replication.Member, error), rejected *rejections, logger *slog.Logger) *links {
+func newLinks(
+	id *credentials,
+	core *replication.Core,
+	find func(replication.Member) (replication.Member, error),
+	rejected *rejections,
+	logger *slog.Logger,
+) *links {
 	ls := &links{id: id, rejections: rejected, logger: logger, core: core, find: find, up: make(map[uint64]*link)}
 	ls.halfOpen = halfOpen{limit: maxHalfOpen, onEvict: func(conn net.Conn) {
 		rejected.add(linkCrowd, conn.RemoteAddr().String(), errTooManyConns)
@@ -143,12 +149,8 @@ func (ls *links) close(peer uint64, cause error) {
 func (ls *links) stop() {
 	ls.mu.Lock()
 	ls.stopped = true
-	up := make([]*link, 0, len(ls.up))
-	for _, l := range ls.up {
-		up = append(up, l)
-	}
 	ls.mu.Unlock()
-	for _, l := range up {
+	for _, l := range ls.all() {
 		l.close(errStopped)
 	}
 }

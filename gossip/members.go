@@ -102,7 +102,9 @@ func (m *members) port() string {
 func (m *members) setAddrs(link, gossip netip.AddrPort, name string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.self.LinkAddr, m.self.GossipAddr, m.self.Name = link.String(), gossip.String(), name
+	m.self.LinkAddr = link.String()
+	m.self.GossipAddr = gossip.String()
+	m.self.Name = name
 	return checkMember(m.self)
 }
 
@@ -163,7 +165,8 @@ func (m *members) leave(ctx context.Context) error {
 func (m *members) stop() error {
 	m.mu.Lock()
 	list := m.list
-	m.list, m.stopped = nil, true
+	m.list = nil
+	m.stopped = true
 	clear(m.others)
 	clear(m.candidates)
 	m.mu.Unlock()
@@ -234,7 +237,8 @@ func (m *members) find(other replication.Member) (replication.Member, error) {
 	case !found:
 		return other, nil
 	case known.Region != other.Region:
-		return replication.Member{}, fmt.Errorf("%w: %s claims both region %q and region %q", errConflict, other.Name, known.Region, other.Region)
+		return replication.Member{}, fmt.Errorf("%w: %s claims both region %q and region %q",
+			errConflict, other.Name, known.Region, other.Region)
 	}
 	return known, nil
 }

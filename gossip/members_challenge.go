@@ -58,7 +58,8 @@ func (m *members) addCandidateLocked(other replication.Member) {
 				return
 			}
 			if delay == 4*minRedial { // log once, and not for a brief failure
-				m.o.Logger.Info("gossip: announced node does not respond on its gossip port; it is not a member until it does", "peer", other.Name, "error", err)
+				m.o.Logger.Info("gossip: announced node does not respond on its gossip port; it is not a member until it does",
+					"peer", other.Name, "error", err)
 			}
 		}
 		m.mu.Lock()
@@ -129,10 +130,13 @@ func (t *transport) challenge(other replication.Member) error {
 		return err
 	}
 	reply, err := t.gate.readReply(conn)
-	if err == nil && (reply[0] != ackTag || !bytes.Contains(reply, number)) {
+	if err != nil {
+		return err
+	}
+	if reply[0] != ackTag || !bytes.Contains(reply, number) {
 		return errStaleReply
 	}
-	return err
+	return nil
 }
 
 // Uncovered is like [replication.Core.Uncovered], but also counts as away the active nodes that are announced and have

@@ -65,9 +65,12 @@ func (m *members) NotifyUpdate(n *memberlist.Node) { m.update(n) }
 
 func (m *members) update(n *memberlist.Node) {
 	other, err := decodeMetadata(n.Name, n.Address(), n.Meta)
+	if err != nil {
+		return
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if err != nil || other.Name == m.self.Name || m.stopped {
+	if other.Name == m.self.Name || m.stopped {
 		return
 	}
 	if _, member := m.others[other.Name]; member {

@@ -28,7 +28,8 @@ const (
 func (m *members) join(ctx context.Context, addr string) {
 	resolved, err := resolve(ctx, addr)
 	if err != nil {
-		m.o.Logger.Warn("gossip: cannot resolve a join address; will retry; if this persists, check DNS, --join and --join-wan", "addr", addr, "error", err)
+		m.o.Logger.Warn("gossip: cannot resolve a join address; will retry; if this persists, check DNS, --join and --join-wan",
+			"addr", addr, "error", err)
 	}
 	attempts := make(map[string]joinResult, len(resolved))
 	for _, r := range resolved {
@@ -156,7 +157,7 @@ func (m *members) setExtraSeeds(addrs []string) {
 // rejoinUntil joins the addresses that are due, and repeats this process's last announcement, until ctx is done.
 //
 // A join can hang on a dead address, so the loop never waits for one. Each address has at most one join in flight. Regular
-// rounds run joinsAtOnce joins at a time. Quick retries, of which there are at most maxLost, bypass that limit so that dead
+// rounds run maxConcurrentJoins joins at a time. Quick retries, of which there are at most maxLost, bypass that limit so that dead
 // seeds cannot delay them.
 func (m *members) rejoinUntil(ctx context.Context) {
 	var joins sync.WaitGroup
@@ -185,7 +186,8 @@ func (m *members) rejoinUntil(ctx context.Context) {
 		now := time.Now()
 		var round []string
 		for _, addr := range m.rejoin.Due(now) {
-			switch _, busy := inFlight.LoadOrStore(addr, true); {
+			_, busy := inFlight.LoadOrStore(addr, true)
+			switch {
 			case busy:
 			case m.rejoin.hasQuickRetries(addr):
 				joins.Go(func() { join(addr) })

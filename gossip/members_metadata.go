@@ -135,7 +135,8 @@ func checkMember(m replication.Member) error {
 	case m.Start == 0:
 		return fmt.Errorf("%w: missing start id", replication.ErrMalformed)
 	case len(m.Name) > maxName || !strings.HasSuffix(m.Name, "/"+formatStart(m.Start)):
-		return fmt.Errorf("%w: name %.*q is too long or does not match start id %s", replication.ErrMalformed, maxName, m.Name, formatStart(m.Start))
+		return fmt.Errorf("%w: name %.*q is too long or does not match start id %s",
+			replication.ErrMalformed, maxName, m.Name, formatStart(m.Start))
 	case len(m.Region) > maxPlace, len(m.Zone) > maxPlace:
 		return fmt.Errorf("%w: region or zone is longer than %d bytes", replication.ErrMalformed, maxPlace)
 	case len(m.APIAddr) > maxAPIAddr:
@@ -158,7 +159,12 @@ func checkMember(m replication.Member) error {
 // not an IPv4-mapped address.
 func isWANAddr(addr string) bool {
 	a, err := netip.ParseAddrPort(addr)
-	return err == nil && a.Port() != 0 && !a.Addr().IsUnspecified() && a.Addr() == a.Addr().Unmap().WithZone("")
+	if err != nil {
+		return false
+	}
+	dialable := a.Port() != 0 && !a.Addr().IsUnspecified()
+	canonical := a.Addr() == a.Addr().Unmap().WithZone("")
+	return dialable && canonical
 }
 
 // memberState converts n to a member state, or returns 0 if n does not fit into a byte. It preserves states that this

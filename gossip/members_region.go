@@ -27,7 +27,9 @@ type group struct {
 func groupOf(all []replication.Member) (g group) {
 	for _, m := range all {
 		if m.State != replication.Draining {
-			g = group{g.size + 1, g.active || m.State == replication.Active, g.wan || m.WANAddr != ""}
+			g.size++
+			g.active = g.active || m.State == replication.Active
+			g.wan = g.wan || m.WANAddr != ""
 		}
 	}
 	return g
@@ -35,10 +37,12 @@ func groupOf(all []replication.Member) (g group) {
 
 // yieldsTo reports whether g must leave serving to other. Two groups never yield to each other.
 func (g group) yieldsTo(other group) bool {
+	established := g.active || g.size > 1
+	bothReplicate := g.wan && other.wan
 	switch {
 	case g.active && g.size > 1: // a stranger's mistake must not stop a working region
 		return false
-	case g.wan && other.wan && (g.active || g.size > 1): // two real regions, whose Join lists each other's nodes
+	case bothReplicate && established: // two real regions, whose Join lists each other's nodes
 		return false
 	case g.size != other.size:
 		return g.size < other.size
@@ -63,10 +67,12 @@ func (m *members) NotifyMerge(nodes []*memberlist.Node) error {
 		}
 	}
 	self, others := m.all()
-	if m.o.wanPool || len(theirs) == 0 || theirs[0].Region == self.Region {
+	otherRegion := len(theirs) > 0 && theirs[0].Region != self.Region
+	if m.o.wanPool || !otherRegion {
 		return nil
 	}
-	region, witness := theirs[0].Region, -1
+	region := theirs[0].Region
+	witness := -1
 	if groupOf(append(others, self)).yieldsTo(groupOf(theirs)) {
 		// The message may be a replay, so one of its processes has to prove that it is alive.
 		witness = slices.IndexFunc(theirs, func(other replication.Member) bool { return m.transport.challenge(other) == nil })

@@ -68,7 +68,8 @@ func (r *Rejoin) Name(addrs []string) {
 	r.named = slices.DeleteFunc(slices.Clone(addrs), func(addr string) bool { return slices.Contains(r.seeds, addr) })
 	isNew := func(addr string) bool { return !slices.Contains(before, addr) }
 	if len(r.alive) == 0 && slices.ContainsFunc(r.named, isNew) {
-		r.next, r.backoff = time.Time{}, retry.Backoff{Min: rejoinFirst, Max: rejoinEvery}
+		r.next = time.Time{}
+		r.backoff = retry.Backoff{Min: rejoinFirst, Max: rejoinEvery}
 	}
 }
 
@@ -149,7 +150,8 @@ func (r *Rejoin) dueRetries(lost []string, now time.Time) (addrs []string) {
 		if now.Sub(l.since) >= quickRetryFor {
 			delay = l.backoff.Next()
 		}
-		l.quick, l.next = delay < rejoinEvery, now.Add(r.jitter(delay))
+		l.quick = delay < rejoinEvery
+		l.next = now.Add(r.jitter(delay))
 		addrs = append(addrs, addr)
 	}
 	return addrs

@@ -52,7 +52,9 @@ type transport struct {
 var _ memberlist.NodeAwareTransport = (*transport)(nil)
 
 // openTransport opens the gossip port at o.GossipListen and starts receiving on it.
-func openTransport(ctx context.Context, o Options, gate *gate, rejected *rejections, state func() replication.MemberState) (*transport, error) {
+func openTransport(
+	ctx context.Context, o Options, gate *gate, rejected *rejections, state func() replication.MemberState,
+) (*transport, error) {
 	tcp, udp, err := listenBoth(ctx, o.Network, o.GossipListen)
 	if err != nil {
 		return nil, err
@@ -169,7 +171,8 @@ func (s *stream) Read(b []byte) (n int, err error) {
 		s.unread = s.unread[n:]
 	case s.remaining > 0:
 		n, err = s.Conn.Read(b[:min(len(b), s.remaining)])
-		if s.remaining == maxStream && n > 0 && b[0] == keyRejectedTag {
+		startsReply := s.remaining == maxStream && n > 0
+		if startsReply && b[0] == keyRejectedTag {
 			return 0, errKeyRejected
 		}
 		s.remaining -= n
@@ -225,7 +228,7 @@ func (t *transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, e
 	return s, nil
 }
 
-// DialAddressTimeout opens a stream. Only a join dials an address without a node name. It gives up after dialTime instead of
+// DialAddressTimeout opens a stream. Only a join dials an address without a node name. It gives up after dialTimeout instead of
 // memberlist's 10 or 30 s, because the kernel's SYN backoff would otherwise hide a healed partition for seconds.
 func (t *transport) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (net.Conn, error) {
 	if a.Name == "" {

@@ -183,7 +183,8 @@ func (n *Node) hello() hello {
 // region. It returns errConflict if the hello contradicts a known member.
 func (n *Node) find(other replication.Member) (replication.Member, error) {
 	known, err := n.members.find(other)
-	if err != nil || n.wan == nil || other.Region == n.o.Member.Region {
+	inWANPool := n.wan != nil && other.Region != n.o.Member.Region
+	if err != nil || !inWANPool {
 		return known, err
 	}
 	return n.wan.pool.find(other)
@@ -276,7 +277,8 @@ func (n *Node) Stop(ctx context.Context) error {
 func (n *Node) leave(ctx context.Context) error {
 	n.inPools(func(pool *members) {
 		if err := pool.leave(ctx); err != nil {
-			n.o.Logger.Warn("gossip: could not announce this node's departure; peers will detect it as a failure; no action is needed", "error", err)
+			n.o.Logger.Warn("gossip: could not announce this node's departure; peers will detect it as a failure; no action is needed",
+				"error", err)
 		}
 	})
 	return n.close()

@@ -89,7 +89,9 @@ func (o Options) withDefaults() (Options, error) {
 // forWAN derives the options of the WAN pool from the node's options.
 func (o Options) forWAN() Options {
 	o.Label += "/wan"
-	o.GossipListen, o.Join, o.AdvertiseHost = o.WANListen, o.JoinWAN, cmp.Or(o.AdvertiseWAN, o.AdvertiseHost)
+	o.GossipListen = o.WANListen
+	o.Join = o.JoinWAN
+	o.AdvertiseHost = cmp.Or(o.AdvertiseWAN, o.AdvertiseHost)
 	o.wanPool = true
 	return o
 }

@@ -46,8 +46,8 @@ const (
 
 var reasons = []reason{
 	gossipLabel, gossipPlaintext, gossipKey, gossipCompressed, gossipSize, gossipSilent, gossipCrowd, gossipMember, gossipRegion,
-	gossipConflict, linkPlaintext, linkCertificate, linkProtocols, linkHandshake, linkSilent, linkCrowd, linkHello, linkIdentity, linkStranger, linkConflict,
-	linkLabel, linkRegion, linkWire, linkReplaced, frameSize, frameTruncated, frameMalformed,
+	gossipConflict, linkPlaintext, linkCertificate, linkProtocols, linkHandshake, linkSilent, linkCrowd, linkHello, linkIdentity,
+	linkStranger, linkConflict, linkLabel, linkRegion, linkWire, linkReplaced, frameSize, frameTruncated, frameMalformed,
 }
 
 // rejectionLogInterval is the minimum time between log lines for the same reason, so that a sender of garbage cannot
@@ -86,7 +86,8 @@ func (r *rejections) add(why reason, from string, err error) {
 	}
 	r.mu.Unlock()
 	if shouldLog {
-		r.logger.Warn("gossip: rejected a connection or message; carts are not affected; if this persists, check the sender's key, --join and --region, or close the ports to outsiders", "reason", string(why), "from", from, "error", err, "refused", count)
+		r.logger.Warn("gossip: rejected a connection or message; carts are not affected; if this persists, check the sender's key, --join and --region, or close the ports to outsiders",
+			"reason", string(why), "from", from, "error", err, "refused", count)
 	}
 }
 

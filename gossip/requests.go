@@ -43,13 +43,21 @@ func newRequests(credentials func() *credentials) *requests {
 	}
 }
 
+// direction says which side opened a request connection.
+type direction uint8
+
+const (
+	incoming direction = iota
+	outgoing
+)
+
 // requestConn is an incoming or outgoing connection for forwarded requests.
 type requestConn struct {
 	authConn
-	dialed   bool // opened by this process
-	requests *requests
-	once     sync.Once
-	closed   chan struct{}
+	direction direction
+	requests  *requests
+	once      sync.Once
+	closed    chan struct{}
 }
 
 // Close unregisters and closes the connection.
@@ -75,11 +83,11 @@ func (c *requestConn) forget() {
 
 // register adds conn to the open connections and clears its deadline. It fails if the node has stopped or the peer's
 // key has been removed. An incoming connection also fails if the listener is closed or the peer has too many.
-func (rs *requests) register(conn authConn, dialed bool) (*requestConn, error) {
+func (rs *requests) register(conn authConn, direction direction) (*requestConn, error) {
 	if err := conn.SetDeadline(time.Time{}); err != nil {
 		return nil, err
 	}
-	c := &requestConn{authConn: conn, dialed: dialed, requests: rs, closed: make(chan struct{})}
+	c := &requestConn{authConn: conn, direction: direction, requests: rs, closed: make(chan struct{})}
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	switch {
@@ -88,13 +96,13 @@ func (rs *requests) register(conn authConn, dialed bool) (*requestConn, error) {
 	case !rs.credentials().has(c.peerKey): // the key was removed during the handshake
 		return nil, errKeyRemoved
 	}
-	if !dialed {
+	if direction == incoming {
 		if rs.closed {
 			return nil, errStopped
 		}
 		n := 0
 		for o := range rs.open {
-			if !o.dialed && o.peer == c.peer {
+			if o.direction == incoming && o.peer == c.peer {
 				n++
 			}
 		}
@@ -108,7 +116,7 @@ func (rs *requests) register(conn authConn, dialed bool) (*requestConn, error) {
 
 // serve hands an incoming connection to the listener and blocks until the connection is closed.
 func (rs *requests) serve(conn authConn) error {
-	c, err := rs.register(conn, false)
+	c, err := rs.register(conn, incoming)
 	if err != nil {
 		return err
 	}
@@ -152,7 +160,7 @@ func (rs *requests) dropNonMembers(members []replication.Member) {
 	gone := func(start uint64) bool {
 		return !slices.ContainsFunc(members, func(m replication.Member) bool { return m.Start == start })
 	}
-	rs.abort(func(c *requestConn) bool { return c.dialed && gone(c.peer) })
+	rs.abort(func(c *requestConn) bool { return c.direction == outgoing && gone(c.peer) })
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	for start, slots := range rs.dialSlots {
@@ -267,7 +275,7 @@ func (n *Node) dialRequests(ctx context.Context, start uint64) (*requestConn, er
 	}
 	var c *requestConn
 	if err == nil {
-		c, err = n.requests.register(conn, true)
+		c, err = n.requests.register(conn, outgoing)
 	}
 	if err != nil {
 		_ = raw.Close()

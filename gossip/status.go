@@ -10,16 +10,17 @@ import (
 
 // NodeStatus is a snapshot of a node's membership, connections and replication state.
 type NodeStatus struct {
-	Self        replication.Member   `json:"self"`
-	Members     []replication.Member `json:"members"`             // the other live members of the region
-	WANAddr     string               `json:"wan_addr,omitempty"`  // this node's host:port in the WAN pool, if any
-	WAN         []replication.Member `json:"wan,omitempty"`       // the other members of the WAN pool, with their WAN addresses
-	Strays      []string             `json:"strays,omitempty"`    // names of WAN members that have claimed this region for 3 minutes without being its members
-	StaleSeeds  bool                 `json:"stale_seeds"`         // no node of a remote region responds at any JoinWAN address
-	Connections []ConnectionStatus   `json:"connections"`         // sorted by the peer's start id
-	Refused     map[string]uint64    `json:"refused"`             // counts of rejected network input, by reason
-	RefusedAt   time.Time            `json:"refused_at,omitzero"` // time of the latest rejection
-	Core        replication.Status   `json:"core"`
+	Self    replication.Member   `json:"self"`
+	Members []replication.Member `json:"members"`            // the other live members of the region
+	WANAddr string               `json:"wan_addr,omitempty"` // this node's host:port in the WAN pool, if any
+	WAN     []replication.Member `json:"wan,omitempty"`      // the other members of the WAN pool, with their WAN addresses
+	// Strays lists the names of WAN members that have claimed this region for 3 minutes without being its members.
+	Strays      []string           `json:"strays,omitempty"`
+	StaleSeeds  bool               `json:"stale_seeds"`         // no node of a remote region responds at any JoinWAN address
+	Connections []ConnectionStatus `json:"connections"`         // sorted by the peer's start id
+	Refused     map[string]uint64  `json:"refused"`             // counts of rejected network input, by reason
+	RefusedAt   time.Time          `json:"refused_at,omitzero"` // time of the latest rejection
+	Core        replication.Status `json:"core"`
 }
 
 // ConnectionStatus describes the link to one peer, whether it is up or down.
@@ -48,7 +49,9 @@ func (n *Node) Status() NodeStatus {
 	if n.wan != nil {
 		var self replication.Member
 		self, s.WAN = n.wan.pool.all()
-		s.WANAddr, s.Strays, s.StaleSeeds = self.GossipAddr, n.wan.split.names(), n.wan.pool.staleSeeds()
+		s.WANAddr = self.GossipAddr
+		s.Strays = n.wan.split.names()
+		s.StaleSeeds = n.wan.pool.staleSeeds()
 		s.Self.Bridge = self.Bridge
 		if self.Bridge {
 			expected = slices.Concat(expected, replication.RemoteBridges(self, s.WAN))
@@ -66,7 +69,10 @@ func (n *Node) Status() NodeStatus {
 func (n *Node) connection(self, peer replication.Member, l *link) ConnectionStatus {
 	c := ConnectionStatus{Peer: peer.Name, Start: peer.Start, Dialled: self.Start < peer.Start}
 	if l != nil {
-		c.Up, c.Since, c.Wire, c.Key = true, l.since, l.wire, l.peerKey.String()
+		c.Up = true
+		c.Since = l.since
+		c.Wire = l.wire
+		c.Key = l.peerKey.String()
 	}
 	dials := n.dials
 	if peer.Region != self.Region {

@@ -2,7 +2,7 @@ package gossip
 
 import "cartd/internal/base/dualjson"
 
-// The first release encoded the status types by their JSON tags, and the second release had no tags. These methods keep
+// Version 0.1.0 encoded the status types by their JSON tags, and 0.2.0 had no tags. These methods keep
 // programs written for either release working.
 
 // MarshalJSON writes each field under both its tag and its Go name.

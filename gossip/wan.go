@@ -72,7 +72,8 @@ func (w *wan) watchForSplit(region []replication.Member) <-chan time.Time {
 	_, all := w.pool.all()
 	found, again := w.split.update(w.node.o.Member.Region, region, all, time.Now())
 	for _, name := range found {
-		w.node.o.Logger.Warn("gossip: WAN member claims this region but is not a local member; check for a split region or a duplicate region name", "peer", name)
+		w.node.o.Logger.Warn("gossip: WAN member claims this region but is not a local member; check for a split region or a duplicate region name",
+			"peer", name)
 	}
 	if again == 0 {
 		return nil

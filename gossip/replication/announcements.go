@@ -68,16 +68,21 @@ func (c *Core) Announce(topic, value string) error {
 func (c *Core) Announcements(topic string) (others []Announcement, complete bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	others, complete = c.peerAnnouncementsLocked(), c.heardAllPeersLocked() && !c.awaitsRegionsLocked()
+	others = c.peerAnnouncementsLocked()
+	complete = c.heardAllPeersLocked() && !c.awaitsRegionsLocked()
 	for _, r := range c.recordsLocked() {
-		others, complete = append(others, r.Announcements...), complete && r.Announced
+		others = append(others, r.Announcements...)
+		complete = complete && r.Announced
 	}
 	return slices.DeleteFunc(others, func(a Announcement) bool { return a.Topic != topic }), complete
 }
 
 // heardAllPeersLocked reports whether every running peer in this region has sent its bulletin.
 func (c *Core) heardAllPeersLocked() bool {
-	return !slices.ContainsFunc(c.peers, func(p *peer) bool { return !p.bulletin.known && (p.up || p.member) && c.isRelevantLocked(p) })
+	return !slices.ContainsFunc(c.peers, func(p *peer) bool {
+		running := p.up || p.member
+		return running && !p.bulletin.known && c.isRelevantLocked(p)
+	})
 }
 
 // peerAnnouncementsLocked returns the announcements of the other processes in this region.
@@ -101,7 +106,9 @@ func (c *Core) bulletinWithLocked(all []Announcement) bulletin {
 	})
 	var distinct []Announcement
 	for _, a := range all {
-		if last := len(distinct) - 1; last >= 0 && distinct[last].Topic == a.Topic && distinct[last].Value == a.Value {
+		last := len(distinct) - 1
+		repeated := last >= 0 && distinct[last].Topic == a.Topic && distinct[last].Value == a.Value
+		if repeated {
 			distinct[last].Nodes++
 		} else {
 			distinct = append(distinct, a)
@@ -118,22 +125,27 @@ func (c *Core) regionBulletinLocked() bulletin {
 		return bulletin{}
 	}
 	c.heardPeersOnce = len(c.peers) > 0
-	return c.withLogLocked(c.bulletinWithLocked(c.peerAnnouncementsLocked()), c.localLogLocked(), false)
+	board := c.bulletinWithLocked(c.peerAnnouncementsLocked())
+	return c.withLogLocked(board, c.localLogLocked()).with(unreadableTopic, false)
 }
 
 // updateBulletinLocked replaces *b with update if update is known and differs from it. It then schedules adverts to
 // propagate the change.
 func (c *Core) updateBulletinLocked(b *bulletin, update bulletin) {
-	if update.known && (!b.known || !slices.Equal(b.entries, update.entries)) {
-		*b, c.advertiseAt = update, c.o.Now()
+	unchanged := b.known && slices.Equal(b.entries, update.entries)
+	if update.known && !unchanged {
+		*b = update
+		c.advertiseAt = c.o.Now()
 	}
 }
 
 func appendBulletin(b []byte, board bulletin) []byte {
 	b = pack.AppendArray(b, len(board.entries))
 	for _, a := range board.entries {
-		b = pack.AppendBytes(pack.AppendBytes(b, []byte(a.Topic)), []byte(a.Value))
-		b = pack.AppendUint(pack.AppendBytes(b, []byte(a.Node)), uint64(a.Nodes))
+		b = pack.AppendBytes(b, []byte(a.Topic))
+		b = pack.AppendBytes(b, []byte(a.Value))
+		b = pack.AppendBytes(b, []byte(a.Node))
+		b = pack.AppendUint(b, uint64(a.Nodes))
 	}
 	return b
 }

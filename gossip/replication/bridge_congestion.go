@@ -50,7 +50,9 @@ func (c *Core) measureLinkLocked(p *peer, ack uint64) {
 	p.progressAt = now
 	o.lanes.window.observe(o.frames.at(int(ack-o.acked()-1)), now)
 	p.counters.Dropped += uint64(o.dropLateResponses(now))
-	if o.lag(now) > o.lanes.window.target()+congestedAfter && now.Sub(p.congestedAt) >= congestionNoticeEvery {
+	congested := o.lag(now) > o.lanes.window.target()+congestedAfter
+	noticeDue := now.Sub(p.congestedAt) >= congestionNoticeEvery
+	if congested && noticeDue {
 		p.congestedAt = now
 		c.sendCongestionLocked(p, regionHash(c.o.Self.Region))
 		c.noteCongestionLocked(p, regionHash(p.info.Region))
@@ -109,7 +111,8 @@ func (c *Core) sendBaseLocked(p *peer, id [16]byte) {
 		payload, err := c.o.Carts.Durable(ctx, id)
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if err == nil && payload != nil && len(payload) <= maxPriorityState { // otherwise the cart is left to repair
+		loaded := err == nil && payload != nil
+		if loaded && len(payload) <= maxPriorityState { // otherwise the cart is left to repair
 			p.counters.StatesSent++
 			c.sendRemoteLocked(p, item{kind: kindState, id: id, body: payload}, 0)
 		}

@@ -25,7 +25,8 @@ func elect(members []Member) (bridges []Member) {
 	addresses, last := 0, ""
 	for _, m := range candidates {
 		if m.GossipAddr != last {
-			addresses, last = addresses+1, m.GossipAddr
+			addresses++
+			last = m.GossipAddr
 		}
 		if addresses > maxBridges {
 			break
@@ -72,8 +73,9 @@ func (t *Term) Hold(self Member, others []Member, now time.Time) (bridge bool, a
 	if wait := t.abstainUntil.Sub(now); wait > 0 && self.State == Joining {
 		return false, wait
 	}
-	is := func(m Member) bool { return m.Start == self.Start }
-	return t.next(slices.ContainsFunc(elect(append(slices.Clone(others), self)), is), now)
+	bridges := elect(append(slices.Clone(others), self))
+	elected := slices.ContainsFunc(bridges, func(m Member) bool { return m.Start == self.Start })
+	return t.next(elected, now)
 }
 
 // next records whether this process won the latest bridge election, and reports whether it is a bridge now. A bridge

@@ -48,7 +48,7 @@ func decodeEnvelope(it *item) (envelope, error) {
 	r := newReader(it.body)
 	x := envelope{to: it.n, process: it.m, from: r.Uint(), origin: r.Uint(), receipt: r.Uint(), durable: r.Bool()}
 	k := r.Uint()
-	if k == 0 || k >= uint64(kinds) || !kind(k).relayable() {
+	if !knownKind(k) || !kind(k).relayable() {
 		r.Failf("item kind %d cannot be relayed between regions", k)
 	}
 	x.item = item{kind: kind(k), id: it.id, n: r.Uint(), m: r.Uint(), body: r.Rest()}
@@ -76,7 +76,18 @@ func (x *envelope) pullsBase() bool { return x.item.kind == kindPull && !x.durab
 
 // hasOnlyOwnFields reports whether all fields that the item's kind does not use are zero.
 func (it *item) hasOnlyOwnFields() bool {
-	has := fieldsOf[it.kind]
-	return (has&hasID != 0 || it.id == [16]byte{}) && (has&hasN != 0 || it.n == 0) &&
-		(has&hasM != 0 || it.m == 0) && (has&hasBody != 0 || len(it.body) == 0)
+	var set fields
+	if it.id != [16]byte{} {
+		set |= hasID
+	}
+	if it.n != 0 {
+		set |= hasN
+	}
+	if it.m != 0 {
+		set |= hasM
+	}
+	if len(it.body) > 0 {
+		set |= hasBody
+	}
+	return set&^fieldsOf[it.kind] == 0
 }

@@ -66,7 +66,8 @@ func (o *outbox) pushEnvelope(x *envelope, e entry) {
 	o.enqueue(in, queued{entry: e, state: in == laneRepair && x.forOwners()})
 	// This delta overtakes a queued state of its cart, and may depend on that state. Queue a second copy behind the
 	// state; otherwise the receiver would never catch up with a busy cart.
-	if in == laneChanges && x.item.kind == kindDelta && o.lanes.states[x.item.id] > 0 && o.hasCapacity(len(e.encoded)) {
+	overtakesState := in == laneChanges && x.item.kind == kindDelta && o.lanes.states[x.item.id] > 0
+	if overtakesState && o.hasCapacity(len(e.encoded)) {
 		o.enqueue(laneRepair, queued{entry: e, state: true})
 	}
 }
@@ -102,16 +103,17 @@ func (o *outbox) nextLane() (next lane, some bool) {
 		return 0, false
 	}
 	window := l.window.size()
-	repairs := l.queues[laneRepair].len() > 0
+	repairWaits := l.queues[laneRepair].len() > 0
+	repairStarved := l.repairSeq <= o.acked() && o.sentBytes >= window // the other lanes fill the whole window
 	switch {
-	case repairs && l.repairSeq <= o.acked() && o.sentBytes >= window: // keep the other lanes from starving repair
+	case repairWaits && repairStarved:
 		return laneRepair, true
 	case l.queues[laneChanges].len() > 0:
 		return laneChanges, !l.window.limited || o.sentBytes < 2*window+flushSize
 	case l.queues[laneResponses].len() > 0:
 		return laneResponses, !l.window.limited || o.sentBytes < window+maxPriorityState
 	}
-	return laneRepair, repairs && o.sentBytes < window
+	return laneRepair, repairWaits && o.sentBytes < window
 }
 
 // promote moves the next envelope, or its next part, from the lanes to the outbox's entries. It returns false if the
@@ -127,7 +129,10 @@ func (o *outbox) promote() bool {
 	}
 	q := l.queues[from].at(0)
 	e, size := q.entry, len(q.encoded)
-	if piece := o.frameSize(); q.taken > 0 || size > maxPiece || size > piece && l.interleaves {
+	piece := o.frameSize()
+	mustSplit := q.taken > 0 || size > maxPiece
+	shouldSplit := l.interleaves && size > piece
+	if mustSplit || shouldSplit {
 		size = min(piece, size-q.taken)
 		part := item{kind: kindPart, id: [16]byte{byte(from)}, n: uint64(len(q.encoded)), m: uint64(q.taken), body: q.encoded[q.taken:][:size]}
 		e.encoded = part.encode()
@@ -146,8 +151,14 @@ func (o *outbox) promote() bool {
 // them would make the responses behind them late too.
 func (o *outbox) dropLateResponses(now time.Time) (dropped int) {
 	q := &o.lanes.queues[laneResponses]
-	for ; q.len() > 0 && q.at(0).taken == 0 && now.Sub(q.at(0).at) >= fetchWaitRemote; dropped++ {
+	for q.len() > 0 {
+		first := q.at(0)
+		partlySent := first.taken > 0
+		if partlySent || now.Sub(first.at) < fetchWaitRemote {
+			break
+		}
 		o.dequeue(laneResponses)
+		dropped++
 	}
 	return dropped
 }
@@ -171,7 +182,8 @@ func (o *outbox) rewindLanes() {
 		o.bytes += q.at(0).taken
 		q.at(0).taken = 0
 	}
-	l.window, l.repairSeq = sendWindow{}, 0
+	l.window = sendWindow{}
+	l.repairSeq = 0
 }
 
 // assemblyOf returns the reassembly buffer for a part received from p. A remote bridge has one buffer per lane, and its

@@ -26,6 +26,11 @@ type pendingReceipt struct {
 	size       int // bytes in the state
 }
 
+// awaitsState reports whether k is for an unconfirmed state whose recipient has stayed reachable.
+func (k *pendingReceipt) awaitsState() bool {
+	return k.peer != nil && k.peer.generation == k.generation
+}
+
 // receipts tracks the pending receipts. The queue is ordered by age and has consecutive numbers, so a receipt's number
 // gives its position.
 type receipts struct {
@@ -77,7 +82,10 @@ func (c *Core) handleReceiptLocked(p *peer, it *item) (held func(holder uint64, 
 		}
 		return nil
 	}
-	if it.m == 0 || k.held == nil || slices.Contains(k.holders, p.start) || len(k.holders) == maxHolders {
+	if it.m == 0 || k.held == nil {
+		return nil
+	}
+	if slices.Contains(k.holders, p.start) || len(k.holders) == maxHolders {
 		return nil
 	}
 	k.holders = append(k.holders, p.start)
@@ -109,7 +117,7 @@ func (c *Core) expireReceiptsLocked(now time.Time) {
 		}
 	}
 	t.late = slices.DeleteFunc(t.late, func(k *pendingReceipt) bool {
-		if p := k.peer; p != nil && p.generation == k.generation && p.waited(k.issued, now) < receiptTimeout {
+		if k.awaitsState() && k.peer.waited(k.issued, now) < receiptTimeout {
 			return false
 		}
 		c.expireReceiptLocked(k)
@@ -120,7 +128,8 @@ func (c *Core) expireReceiptsLocked(now time.Time) {
 // expireReceiptLocked stops waiting for a receipt. An unconfirmed state is considered lost, so its recipient is marked
 // as needing sync.
 func (c *Core) expireReceiptLocked(k *pendingReceipt) {
-	if p := k.peer; p != nil && p.generation == k.generation {
+	if k.awaitsState() {
+		p := k.peer
 		p.inFlight -= k.size
 		c.markNeedsSyncLocked(p, "timed out waiting for the peer to confirm a cart")
 		c.startPushingLocked(p)

@@ -24,18 +24,18 @@ func (c *Core) Cross(id [16]byte, delta []byte, durable bool, held func(holder u
 	if held != nil {
 		k = &pendingReceipt{held: func(holder uint64, _ string) { held(holder) }}
 	}
-	c.sendToRegions(id, delta, durable, k)
+	c.sendToRegions(envelope{durable: durable, item: item{kind: kindDelta, id: id, body: delta}}, k)
 }
 
 // CrossAndConfirm is like [Core.Cross], but sends a whole durable cart and calls held with the region of each process
 // that holds it.
 func (c *Core) CrossAndConfirm(id [16]byte, state []byte, held func(region string)) {
-	c.sendToRegions(id, state, true, &pendingReceipt{held: func(_ uint64, region string) { held(region) }})
+	k := &pendingReceipt{held: func(_ uint64, region string) { held(region) }}
+	c.sendToRegions(envelope{durable: true, item: item{kind: kindDelta, id: id, body: state}}, k)
 }
 
 // sendToRegions sends a change to every reachable remote region. If k is not nil, it requests receipts.
-func (c *Core) sendToRegions(id [16]byte, delta []byte, durable bool, k *pendingReceipt) {
-	x := envelope{durable: durable, item: item{kind: kindDelta, id: id, body: delta}}
+func (c *Core) sendToRegions(x envelope, k *pendingReceipt) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if k != nil {
@@ -50,7 +50,9 @@ func (c *Core) sendToRegions(id [16]byte, delta []byte, durable bool, k *pending
 
 // sendToRegionLocked sets this process as the sender of x and sends x to the region r. It drops x if r is unreachable.
 func (c *Core) sendToRegionLocked(r *region, x *envelope) {
-	x.to, x.from, x.origin = r.hash, regionHash(c.o.Self.Region), c.o.Self.Start
+	x.to = r.hash
+	x.from = regionHash(c.o.Self.Region)
+	x.origin = c.o.Self.Start
 	if !r.reachable() {
 		c.dropEnvelopeLocked(r)
 		return
@@ -69,7 +71,10 @@ func (c *Core) offerEnvelopeLocked(via *peer, x *envelope, encoded []byte) {
 		c.offerLocked(via, entry{encoded: encoded}, time.Time{})
 	case len(encoded) > MaxPayload:
 		via.counters.Dropped++
-	case c.ensureCapacityLocked(via, len(encoded)):
+	default:
+		if !c.ensureCapacityLocked(via, len(encoded)) {
+			return
+		}
 		via.out.pushEnvelope(x, entry{encoded: encoded, at: c.o.Now()})
 		c.wakeLocked(via)
 	}
@@ -127,17 +132,16 @@ func (c *Core) handleEnvelope(p *peer, it *item) {
 		}
 		return
 	}
-	if slow := from.slowLink(c.o.Now()); x.pullsBase() && (slow || c.usesLog) {
-		if slow {
-			c.sendBaseLocked(from, x.item.id)
-		} else { // a session's pull would get only the unsaved changes
-			c.queuePushLocked(from, x.item.id)
-		}
-		c.mu.Unlock()
-		return
+	var finished finishedFetches
+	switch {
+	case x.pullsBase() && from.slowLink(c.o.Now()):
+		c.sendBaseLocked(from, x.item.id)
+	case x.pullsBase() && c.usesLog: // a session's pull would get only the unsaved changes
+		c.queuePushLocked(from, x.item.id)
+	default:
+		x.item.body = slices.Clone(x.item.body)
+		finished = c.dispatchLocked(from, []item{x.item})
 	}
-	x.item.body = slices.Clone(x.item.body)
-	finished := c.dispatchLocked(from, []item{x.item})
 	c.mu.Unlock()
 	finished.notify()
 }
@@ -154,16 +158,17 @@ func (c *Core) relayLocked(p *peer, x *envelope, it *item) (from *region, here b
 		return nil, false
 	}
 	r := c.regionLocked(x.from)
-	switch {
-	case r == nil:
+	if r == nil {
 		c.rejectedEnvelopes++
 		return nil, false
-	case p.remoteBridge && regionHash(p.info.Region) != x.from, !p.remoteBridge && x.process != 0 && x.process != c.o.Self.Start:
+	}
+	wrongSource := p.remoteBridge && regionHash(p.info.Region) != x.from
+	wrongRecipient := !p.remoteBridge && x.process != 0 && x.process != c.o.Self.Start
+	if wrongSource || wrongRecipient {
 		r.traffic.Refused++
 		return nil, false
 	}
-	encoded := len(it.body)
-	r.traffic.BytesIn += uint64(encoded)
+	r.traffic.BytesIn += uint64(len(it.body))
 	if !p.remoteBridge || x.process == c.o.Self.Start {
 		return r, true
 	}
@@ -184,10 +189,11 @@ func (c *Core) relayLocked(p *peer, x *envelope, it *item) (from *region, here b
 // unless p is in this region and is the original sender.
 func (c *Core) relayOutLocked(p *peer, x *envelope, it *item) {
 	r := c.regionLocked(x.to)
+	fromSender := !p.remoteBridge && x.from == regionHash(c.o.Self.Region) && x.origin == p.start
 	switch {
 	case r == nil:
 		c.rejectedEnvelopes++
-	case p.remoteBridge, x.from != regionHash(c.o.Self.Region), x.origin != p.start:
+	case !fromSender:
 		r.traffic.Refused++
 	case r.link() == nil:
 		c.dropEnvelopeLocked(r)
@@ -219,7 +225,7 @@ func (c *Core) relayToOwnersLocked(r *region, slot int, e entry) (own bool) {
 	}
 	if live == 0 {
 		c.dropEnvelopeLocked(r)
-		c.noteDropLocked(r, true)
+		c.noteDropLocked(r, advertiseLoss)
 	}
 	return own
 }
@@ -239,15 +245,15 @@ func (c *Core) deliverRemote(p *peer, r *region, x *envelope) {
 		c.stateReceivedLocked(from, x.item.id)
 	}
 	if !held && !needsState {
-		c.noteDropLocked(r, false)
+		c.noteDropLocked(r, keepLossLocal)
 	}
 	if held && x.item.kind == kindState {
 		c.noteCartFilledLocked(x.item.id)
 	}
 	if held && x.process != 0 {
-		on := *x
-		on.process, on.receipt = 0, 0
-		c.relayToOwnersLocked(r, slot, entry{encoded: on.encode()})
+		toOwners := *x
+		toOwners.process, toOwners.receipt = 0, 0
+		c.relayToOwnersLocked(r, slot, entry{encoded: toOwners.encode()})
 	}
 	if x.receipt != 0 {
 		reply := item{kind: kindReceipt, n: x.receipt, m: flag(held && !c.draining)}

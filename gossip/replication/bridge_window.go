@@ -46,17 +46,23 @@ func (g *sendWindow) observe(f *frame, now time.Time) {
 		g.shortest, g.current = trip, trip
 	}
 	if now.Sub(g.began) >= measureFor {
-		g.recent, g.current, g.began = g.current, trip, now
+		g.recent = g.current
+		g.current = trip
+		g.began = now
 	}
-	g.shortest, g.current, g.recent = min(g.shortest, trip), min(g.current, trip), min(g.recent, trip)
+	g.shortest = min(g.shortest, trip)
+	g.current = min(g.current, trip)
+	g.recent = min(g.recent, trip)
 
 	late := trip > g.target()
 	if late {
 		g.lateAt = now
 	}
 	g.limited = now.Sub(g.lateAt) < limitedFor
-	carries := int(float64(f.inFlight) * min(maxGrowth, float64(g.target())/float64(trip)))
-	if carries >= g.capacity || late || now.Sub(g.at) >= windowTTL {
-		g.capacity, g.at = carries, now
+	growth := min(maxGrowth, float64(g.target())/float64(trip))
+	estimate := int(float64(f.inFlight) * growth)
+	mayShrink := late || now.Sub(g.at) >= windowTTL
+	if estimate >= g.capacity || mayShrink {
+		g.capacity, g.at = estimate, now
 	}
 }

@@ -63,10 +63,10 @@ func (c *Core) UsesLog() bool {
 func (c *Core) usesLogLocked() bool {
 	allLog := c.localLogLocked() && c.remoteLogsLocked()
 	if allLog != c.allLog {
-		c.allLog, c.advertiseAt = allLog, c.o.Now()
+		c.allLog = allLog
+		c.advertiseAt = c.o.Now()
 	}
-	uses := allLog && !slices.ContainsFunc(c.peers, func(p *peer) bool { return p.up && p.bulletin.has(indexTopic) }) &&
-		!slices.ContainsFunc(c.regions, func(r *region) bool { return r.reachable() && r.bulletin.has(indexTopic) })
+	uses := allLog && !c.indexRequestedLocked()
 	if uses == c.usesLog {
 		return uses
 	}
@@ -89,6 +89,12 @@ func (c *Core) usesLogLocked() bool {
 	return uses
 }
 
+// indexRequestedLocked reports whether a linked peer or a reachable region announces indexTopic.
+func (c *Core) indexRequestedLocked() bool {
+	return slices.ContainsFunc(c.peers, func(p *peer) bool { return p.up && p.bulletin.has(indexTopic) }) ||
+		slices.ContainsFunc(c.regions, func(r *region) bool { return r.reachable() && r.bulletin.has(indexTopic) })
+}
+
 // localLogLocked reports whether no process of this region is known to lack a change log.
 func (c *Core) localLogLocked() bool {
 	return c.o.Log != nil && !slices.ContainsFunc(c.peers, func(p *peer) bool {
@@ -105,12 +111,17 @@ func (c *Core) remoteLogsLocked() bool {
 		}
 	}
 	for _, r := range c.regions {
-		record, board := c.recalledRecordLocked(r), r.bulletin
+		if r.forgotten() {
+			continue
+		}
+		record := c.recalledRecordLocked(r)
+		board := r.bulletin
 		if !board.known {
 			board = bulletin{record.Announced, record.Announcements}
 		}
-		known := r.wire != 0 || record.Wire != 0 || slices.ContainsFunc(c.remoteBridges, func(p *peer) bool { return p.info.Region == r.name })
-		if known && !r.forgotten() && lacksLog(c.regionWireLocked(r), board) {
+		isItsBridge := func(p *peer) bool { return p.info.Region == r.name }
+		wireKnown := r.wire != 0 || record.Wire != 0 || slices.ContainsFunc(c.remoteBridges, isItsBridge)
+		if wireKnown && lacksLog(c.regionWireLocked(r), board) {
 			return false
 		}
 	}
@@ -119,7 +130,10 @@ func (c *Core) remoteLogsLocked() bool {
 
 // lacksLog reports whether a process or region with the given wire version and bulletin is known to have no change log.
 func lacksLog(wire uint64, b bulletin) bool {
-	return wire < wireChangeLog || b.known && !b.has(logTopic)
+	if wire < wireChangeLog {
+		return true
+	}
+	return b.known && !b.has(logTopic)
 }
 
 func (b bulletin) has(topic string) bool {
@@ -136,8 +150,8 @@ func (b bulletin) with(topic string, present bool) bulletin {
 }
 
 // withLogLocked returns b with the announcements of a process or region that has a change log or not.
-func (c *Core) withLogLocked(b bulletin, hasLog, unreadable bool) bulletin {
-	return b.with(logTopic, hasLog).with(indexTopic, hasLog && !c.allLog).with(unreadableTopic, unreadable)
+func (c *Core) withLogLocked(b bulletin, hasLog bool) bulletin {
+	return b.with(logTopic, hasLog).with(indexTopic, hasLog && !c.allLog)
 }
 
 // SetLogReadable sets whether this node can read its change log. If it cannot, it leaves the coordinator's work to a
@@ -146,7 +160,8 @@ func (c *Core) SetLogReadable(readable bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.logUnreadable == readable {
-		c.logUnreadable, c.advertiseAt = !readable, c.o.Now()
+		c.logUnreadable = !readable
+		c.advertiseAt = c.o.Now()
 	}
 }
 
@@ -168,11 +183,18 @@ func (c *Core) coordinatesLocked() bool {
 func (c *Core) coordinatorLocked() (coordinator *peer, found bool) {
 	at := &c.placement
 	for _, i := range at.of(0) {
-		switch p := at.sites[i].peer; {
-		case p != nil && !p.available():
-		case p == nil && !c.logUnreadable, p != nil && !p.bulletin.has(unreadableTopic):
+		p := at.sites[i].peer
+		if p != nil && !p.available() {
+			continue
+		}
+		unreadable := c.logUnreadable
+		if p != nil {
+			unreadable = p.bulletin.has(unreadableTopic)
+		}
+		if !unreadable {
 			return p, true
-		case !found:
+		}
+		if !found {
 			coordinator, found = p, true
 		}
 	}
@@ -233,22 +255,31 @@ func (c *Core) unpulledLocked(r *region) bool {
 		return false
 	}
 	p, found := c.coordinatorLocked()
-	return !found || p == nil && !r.pulled || p != nil && slices.Contains(r.peersBehind, p)
+	switch {
+	case !found:
+		return true
+	case p == nil: // this node coordinates
+		return !r.pulled
+	}
+	return slices.Contains(r.peersBehind, p)
 }
 
 // noteDropLocked records that a change from r has arrived in this region, but was not kept. Without the log, a routine
-// session finds it. own is as for noteLossLocked.
-func (c *Core) noteDropLocked(r *region, own bool) {
+// session finds it.
+func (c *Core) noteDropLocked(r *region, scope lossScope) {
 	if c.usesLog {
-		c.noteLossLocked(r, own)
+		c.noteLossLocked(r, scope)
 	}
 }
 
 // compareSurvivorsLocked schedules repair with all other processes after a peer was lost. Its last changes may have
 // reached only some of them, and may stay unsaved for long during an outage.
 func (c *Core) compareSurvivorsLocked() {
+	if !c.usesLog {
+		return
+	}
 	for p := range c.repairPeersLocked {
-		if c.usesLog && p.up && !p.shared.empty() {
+		if p.up && !p.shared.empty() {
 			p.compareSoon(c.o.Self.Start, c.o.Now())
 		}
 	}

@@ -52,11 +52,14 @@ type clockView struct {
 	uptimeLead int64         // how much longer that node has run than this one, in ms
 }
 
+func (t clockView) isDatabase() bool { return t.start == 0 }
+
 func (t clockView) agrees(with clockView) bool { return (t.ahead - with.ahead).Abs() <= maxSkew }
 
 // replaces reports whether t is a later process than old at the same site.
 func (t clockView) replaces(old clockView) bool {
-	return t.site != "" && t.site == old.site && cmp.Or(cmp.Compare(t.uptimeLead, old.uptimeLead), cmp.Compare(t.start, old.start)) < 0
+	sameSite := t.site != "" && t.site == old.site
+	return sameSite && cmp.Or(cmp.Compare(t.uptimeLead, old.uptimeLead), cmp.Compare(t.start, old.start)) < 0
 }
 
 // referenceClock returns the clock that counts as correct: that of the node with which the most clocks agree. Every
@@ -69,16 +72,28 @@ func referenceClock(all []clockView) clockView {
 	var best clockView
 	bestAgree := 0
 	for _, t := range voters {
+		if t.isDatabase() {
+			continue
+		}
 		agree := 0
 		for _, other := range voters {
-			agree += int(flag(t.agrees(other)))
+			if t.agrees(other) {
+				agree++
+			}
 		}
-		if t.start != 0 && cmp.Or(cmp.Compare(agree, bestAgree), cmp.Compare(flag(best.stepped), flag(t.stepped)),
-			cmp.Compare(t.uptimeLead, best.uptimeLead), cmp.Compare(best.start, t.start)) > 0 {
+		order := cmp.Or(
+			cmp.Compare(agree, bestAgree),
+			cmp.Compare(flag(best.stepped), flag(t.stepped)),
+			cmp.Compare(t.uptimeLead, best.uptimeLead),
+			cmp.Compare(best.start, t.start),
+		)
+		if order > 0 {
 			best, bestAgree = t, agree
 		}
 	}
-	if last := all[len(all)-1]; last.start == 0 && bestAgree == 1 && (best.ahead-last.ahead).Abs() >= maxDatabaseSkew {
+	last := all[len(all)-1]
+	farFromDatabase := last.isDatabase() && (best.ahead-last.ahead).Abs() >= maxDatabaseSkew
+	if bestAgree == 1 && farFromDatabase {
 		return last
 	}
 	return best
@@ -149,11 +164,14 @@ func (c *Core) compareClockLocked(with clockReading, now time.Time) {
 // skewed or has recovered. Peers use the heartbeat to check their own clocks and to decide whether to forward requests
 // to this node.
 func (c *Core) reportClockChangeLocked(now time.Time) {
-	wall, off := c.o.Wall(), c.checkClocksLocked().selfSkewed()
-	if off == c.skewed && c.reportedClock.ahead(now, wall).Abs() <= maxSkew {
+	wall := c.o.Wall()
+	skewed := c.checkClocksLocked().selfSkewed()
+	stepped := c.reportedClock.ahead(now, wall).Abs() > maxSkew
+	if skewed == c.skewed && !stepped {
 		return
 	}
-	c.skewed, c.reportedClock = off, clockReading{clock: wall.Round(0), at: now}
+	c.skewed = skewed
+	c.reportedClock = clockReading{clock: wall.Round(0), at: now}
 	for _, p := range c.peers {
 		p.heartbeatAt = now
 	}

@@ -102,7 +102,14 @@ func NewCore(o CoreOptions) *Core {
 	if o.Wall == nil {
 		o.Wall = o.Now
 	}
-	c := &Core{o: o, began: o.Now(), usesLog: o.Log != nil, allLog: o.Log != nil, pulls: make(map[[16]byte]pull), announced: make(map[string]string)}
+	c := &Core{
+		o:         o,
+		began:     o.Now(),
+		usesLog:   o.Log != nil,
+		allLog:    o.Log != nil,
+		pulls:     make(map[[16]byte]pull),
+		announced: make(map[string]string),
+	}
 	c.agreedClock = clockReading{clock: o.Wall().Round(0), at: c.began}
 	c.reportedClock = c.agreedClock
 	c.updatePlacementLocked()
@@ -141,7 +148,8 @@ func (c *Core) Tick() (stale []uint64) {
 			}
 		}
 	}
-	c.peers, c.remoteBridges = c.forgetPeersLocked(c.peers, now), c.forgetPeersLocked(c.remoteBridges, now)
+	c.peers = c.forgetPeersLocked(c.peers, now)
+	c.remoteBridges = c.forgetPeersLocked(c.remoteBridges, now)
 	if out := c.placement.expires; !out.IsZero() && !now.Before(out) {
 		c.updatePlacementLocked()
 	}

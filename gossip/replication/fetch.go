@@ -73,10 +73,13 @@ func (c *Core) askRegionsLocked(f *fetch, it item, lacking bool) {
 		if r.reachable() {
 			leader = r.placement.leader(f.slot)
 		}
-		switch needed := c.fetchRequiresLocked(f, r); {
-		case leader == nil || !leader.up:
-			f.incomplete = f.incomplete || needed
-		case lacking || needed || c.mayBeBehindLocked(leader, f.slot):
+		required := c.fetchRequiresLocked(f, r)
+		if leader == nil || !leader.up {
+			f.incomplete = f.incomplete || required
+			continue
+		}
+		ask := lacking || required || c.mayBeBehindLocked(leader, f.slot)
+		if ask {
 			f.waiting = append(f.waiting, leader.start)
 			f.deadline = c.o.Now().Add(fetchWaitRemote)
 			c.sendItemLocked(leader, it)
@@ -158,7 +161,10 @@ func (c *Core) sendFetchResponse(p *peer, id [16]byte, request uint64, payload [
 // to finished, which is returned.
 func (c *Core) handleFetchedLocked(p *peer, it *item, finished finishedFetches) finishedFetches {
 	for i, f := range c.fetches {
-		if f.request != it.n || !f.stopWaitingFor(p.start) {
+		if f.request != it.n {
+			continue
+		}
+		if !f.stopWaitingFor(p.start) {
 			continue
 		}
 		if it.m == 1 {
@@ -172,7 +178,9 @@ func (c *Core) handleFetchedLocked(p *peer, it *item, finished finishedFetches) 
 	}
 	// The fetch has already ended. On a slow link, a large cart would arrive late every time, so keep it for the next
 	// request.
-	if id, payload := it.id, it.body; p.region != nil && it.m == 1 && c.placement.own.has(slots.Of(id)) {
+	remoteCart := p.region != nil && it.m == 1
+	if remoteCart && c.placement.own.has(slots.Of(it.id)) {
+		id, payload := it.id, it.body
 		c.o.Spawn(0, func(context.Context) { c.o.Carts.Arrive(p.region.name, true, id, payload) })
 	}
 	return finished
@@ -195,7 +203,9 @@ func (c *Core) dropFromFetchesLocked(p *peer) (finished finishedFetches) {
 		if !f.stopWaitingFor(p.start) {
 			return false
 		}
-		f.incomplete = f.incomplete || p.region == nil || c.fetchRequiresLocked(f, p.region)
+		if p.region == nil || c.fetchRequiresLocked(f, p.region) {
+			f.incomplete = true
+		}
 		if len(f.waiting) > 0 {
 			return false
 		}

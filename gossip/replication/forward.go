@@ -24,19 +24,20 @@ type forwards struct {
 // The parameter forwarded is deprecated. Pass false, and serve a request that was already forwarded without calling
 // Forward. If it is true, Forward always returns true.
 func (c *Core) Forward(id [16]byte, forwarded bool, try func(owner Member) (answered bool)) (here bool) {
-	owners, own := c.forwardTargets(slots.Of(id))
+	slot := slots.Of(id)
+	owners, own := c.forwardTargets(slot)
 	if own || forwarded {
 		return true
 	}
 	unanswered := 0
 	for _, owner := range owners[:min(len(owners), maxTries)] {
 		if try(owner) {
-			c.recordForward(slots.Of(id), true, unanswered)
+			c.recordForward(unanswered)
 			return false
 		}
 		unanswered++
 	}
-	c.recordForward(slots.Of(id), false, unanswered)
+	c.recordTakeover(slot, unanswered)
 	return true
 }
 
@@ -51,18 +52,20 @@ func (p *peer) servesRequests() bool { return p.available() && p.info.State != J
 func (c *Core) forwardTargets(slot int) (owners []Member, own bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	at, t := &c.placement, c.checkClocksLocked()
-	if at.own.has(slot) && !t.selfSkewed() {
+	at := &c.placement
+	clocks := c.checkClocksLocked()
+	if at.own.has(slot) && !clocks.selfSkewed() {
 		return nil, true
 	}
+	suitable := func(p *peer) bool { return p.servesRequests() && !clocks.peerSkewed(p) }
 	for _, i := range at.of(slot) {
-		if p := at.sites[i].peer; p != nil && p.servesRequests() && !t.peerSkewed(p) {
+		if p := at.sites[i].peer; p != nil && suitable(p) {
 			owners = append(owners, p.info)
 		}
 	}
-	if t.selfSkewed() {
+	if clocks.selfSkewed() {
 		for _, s := range c.sparesLocked(slot) {
-			if s.peer.servesRequests() && !t.peerSkewed(s.peer) {
+			if suitable(s.peer) {
 				owners = append(owners, s.peer.info)
 			}
 		}
@@ -70,16 +73,19 @@ func (c *Core) forwardTargets(slot int) (owners []Member, own bool) {
 	return owners, false
 }
 
-// recordForward counts the outcome of forwarding a request. If no owner responded, this node will serve the request, so
-// it starts a handover of the slot.
-func (c *Core) recordForward(slot int, answered bool, unanswered int) {
+// recordForward counts a request that an owner served, and the unanswered attempts before that.
+func (c *Core) recordForward(unanswered int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.forwards.unanswered += uint64(unanswered)
-	if answered {
-		c.forwards.forwarded++
-		return
-	}
+	c.forwards.forwarded++
+}
+
+// recordTakeover counts a request to which no owner responded. This node will serve it, so a handover of the slot starts.
+func (c *Core) recordTakeover(slot, unanswered int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.forwards.unanswered += uint64(unanswered)
 	c.forwards.takenOver++
 	c.keepForOwnersLocked(slot)
 }

@@ -61,7 +61,10 @@ type rejection struct {
 }
 
 func (r rejection) before(s rejection) bool {
-	return r.seq < s.seq || r.seq == s.seq && r.index < s.index
+	if r.seq != s.seq {
+		return r.seq < s.seq
+	}
+	return r.index < s.index
 }
 
 func appendHeader(b []byte, h *header) []byte {
@@ -78,14 +81,19 @@ func appendHeader(b []byte, h *header) []byte {
 	}
 	b = pack.AppendBool(b, h.draining)
 	if h.hasClockInfo() {
-		b = pack.AppendBool(pack.AppendUint(b, h.uptime), h.clockStepped)
+		b = pack.AppendUint(b, h.uptime)
+		b = pack.AppendBool(b, h.clockStepped)
 	}
 	return b
 }
 
 // header decodes a frame header into h, reusing the memory of h.rejections. The caller must set h.wire first.
 func (r *reader) header(h *header) {
-	h.seq, h.ack, h.acked, h.clock, h.echo = r.Uint(), r.Uint(), r.Uint(), r.Uint(), r.Uint()
+	h.seq = r.Uint()
+	h.ack = r.Uint()
+	h.acked = r.Uint()
+	h.clock = r.Uint()
+	h.echo = r.Uint()
 	h.rejections = h.rejections[:0]
 	n := r.Array(3)
 	if n > maxRejections {
@@ -97,7 +105,8 @@ func (r *reader) header(h *header) {
 		if r.Err() != nil {
 			break
 		}
-		if !last.before(next) || next.seq == 0 || next.seq > h.ack {
+		acknowledged := next.seq > 0 && next.seq <= h.ack
+		if !acknowledged || !last.before(next) {
 			r.Failf("refused item %d of frame %d", next.index, next.seq)
 			break
 		}
@@ -107,9 +116,11 @@ func (r *reader) header(h *header) {
 	h.draining = r.Bool()
 	h.uptime, h.clockStepped = 0, false
 	if h.hasClockInfo() {
-		h.uptime, h.clockStepped = r.Uint(), r.Bool()
+		h.uptime = r.Uint()
+		h.clockStepped = r.Bool()
 	}
-	if (h.seq == 0) != (len(r.Rest()) == 0) && r.Err() == nil {
+	numbered, hasItems := h.seq != 0, len(r.Rest()) > 0
+	if r.Err() == nil && numbered != hasItems {
 		r.Failf("frame %d with %d bytes of items", h.seq, len(r.Rest()))
 	}
 }

@@ -43,6 +43,9 @@ const (
 	kinds // one more than the highest kind
 )
 
+// knownKind reports whether the decoded number k is an item kind.
+func knownKind(k uint64) bool { return k > 0 && k < uint64(kinds) }
+
 // outlivesLink reports whether queued or unacknowledged items of kind k are sent on the next link after a link goes
 // down.
 func (k kind) outlivesLink() bool { return k <= kindPart || k == kindEnvelope }
@@ -135,7 +138,7 @@ func (it *item) encode() []byte {
 func (r *reader) item(it *item) {
 	*it = item{}
 	k := r.Uint()
-	if k == 0 || k >= uint64(kinds) {
+	if !knownKind(k) {
 		r.Failf("an item of kind %d", k)
 		return
 	}
@@ -162,9 +165,14 @@ func (r *reader) item(it *item) {
 func (it *item) valid() bool {
 	switch it.kind {
 	case kindPart:
-		return it.n > minPiece && it.n <= maxItem && len(it.body) > 0 && it.m <= it.n-min(it.n, uint64(len(it.body)))
+		total, offset, size := it.n, it.m, uint64(len(it.body))
+		splittable := total > minPiece && total <= maxItem
+		return splittable && size > 0 && offset <= total-min(total, size)
 	case kindFetched, kindAnswer:
-		return it.m == 1 || it.m == 0 && len(it.body) == 0
+		if it.m == 0 {
+			return len(it.body) == 0
+		}
+		return it.m == 1
 	case kindRoot, kindUnsavedRoot:
 		_, _, _, err := decodeSlots(it.body)
 		return err == nil
@@ -172,7 +180,9 @@ func (it *item) valid() bool {
 		_, _, _, err := decodeDigests(it.body)
 		return err == nil
 	case kindListing:
-		return it.m <= listingMore|listingPushOnly|listingUnsaved && (it.m&listingMore == 0 || len(it.body) > 0) && validListing(it.id, it.body)
+		knownFlags := it.m <= listingMore|listingPushOnly|listingUnsaved
+		moreAfterNothing := it.m&listingMore != 0 && len(it.body) == 0
+		return knownFlags && !moreAfterNothing && validListing(it.id, it.body)
 	case kindListed:
 		return it.m <= listedMore|listedFailed
 	case kindFinish, kindFinished, kindReceipt:

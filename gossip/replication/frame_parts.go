@@ -22,10 +22,11 @@ type assembly struct {
 // add appends a part. last reports whether it is the item's final part. If so, whole reports whether all earlier parts
 // arrived in order, and in that case encoded is the reassembled item.
 func (a *assembly) add(part *item) (encoded []byte, last, whole bool) {
+	continues := part.id == a.id && part.n == a.total && part.m == uint64(len(a.b))
 	switch {
 	case part.m == 0:
 		*a = assembly{id: part.id, total: part.n}
-	case part.id != a.id || part.n != a.total || part.m != uint64(len(a.b)):
+	case !continues:
 		*a = assembly{}
 	}
 	last = part.m+uint64(len(part.body)) == part.n

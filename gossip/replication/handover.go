@@ -130,11 +130,11 @@ func (c *Core) endHandoversLocked() {
 // noteRejectedByPeer records that p rejected a payload in a slot. The slot no longer counts as handed over to p, nor
 // its unsaved changes as sent. The Core's mutex must be held.
 func (p *peer) noteRejectedByPeer(slot int) {
-	var one slotSet
-	one.add(slot)
-	p.handedOver, p.unsavedSent = p.handedOver.without(&one), p.unsavedSent.without(&one)
+	p.handedOver.remove(slot)
+	p.unsavedSent.remove(slot)
 	if p.session != nil {
-		p.session.handingOver, p.session.unsavedSent = p.session.handingOver.without(&one), p.session.unsavedSent.without(&one)
+		p.session.handingOver.remove(slot)
+		p.session.unsavedSent.remove(slot)
 	}
 }
 
@@ -178,7 +178,9 @@ func (c *Core) notifyCartsLocked() {
 		c.mu.Lock()
 		own, handover := c.placement.own, h.slots
 		changed := !h.notified || own != h.notifiedOwn || handover != h.notifiedHandover
-		h.notifying, h.notified, h.notifiedOwn, h.notifiedHandover = false, true, own, handover
+		h.notifying = false
+		h.notified = true
+		h.notifiedOwn, h.notifiedHandover = own, handover
 		c.mu.Unlock()
 		if changed {
 			c.o.Carts.Keep(own, handover)
@@ -222,12 +224,13 @@ func (c *Core) HandedOver() bool {
 		if !p.available() {
 			continue
 		}
-		if p.pushes.len() > 0 || p.steps.len() > 0 || p.out.sent+p.out.waiting() > 0 {
+		repairing := p.pushes.len() > 0 || p.steps.len() > 0
+		backlog := p.out.sent + p.out.waiting()
+		if repairing || backlog > 0 {
 			idle = false
 			continue
 		}
-		pending, unsent := c.toHandOverLocked(p), p.shared.without(&p.unsavedSent)
-		if p.owns == allSlots && (!p.needsSync || unsent.empty()) && pending.empty() {
+		if p.owns == allSlots && c.isCoveredLocked(p) {
 			upToDate++
 		}
 	}

@@ -25,7 +25,10 @@ type outage struct {
 
 // uncoveredLocked returns the slots that p has not indexed and whose unsaved changes this node has yet to send to p.
 func (c *Core) uncoveredLocked(p *peer) slotSet {
-	if p.unindexed.empty() || p.leaving() || p.region != nil { // a remote region has its own database
+	if p.region != nil { // a remote region has its own database
+		return slotSet{}
+	}
+	if p.unindexed.empty() || p.leaving() {
 		return slotSet{}
 	}
 	here := c.placement.own.or(&c.handover.slots)
@@ -42,11 +45,10 @@ func (p *peer) setUnindexed(asked, unindexed *slotSet) {
 // noteRejectedLocally records that this node rejected a payload from p in a slot, so it may be missing some of p's
 // unsaved changes there.
 func (p *peer) noteRejectedLocally(slot int) {
-	var one slotSet
-	one.add(slot)
-	p.unsavedReceived, p.receiving = p.unsavedReceived.without(&one), p.receiving.without(&one)
+	p.unsavedReceived.remove(slot)
+	p.receiving.remove(slot)
 	if p.session != nil {
-		p.session.received = p.session.received.without(&one)
+		p.session.received.remove(slot)
 	}
 }
 
@@ -59,10 +61,12 @@ func (c *Core) Uncovered() (linked, away int) {
 		left := p.shared.without(&p.unsavedReceived)
 		switch {
 		case p.leaving():
-		case p.up && p.needsSync && !left.empty():
+		case !p.up:
+			if p.member && p.info.State == Active {
+				away++
+			}
+		case p.needsSync && !left.empty():
 			linked++
-		case !p.up && p.member && p.info.State == Active:
-			away++
 		}
 	}
 	return linked, away
@@ -73,11 +77,12 @@ func (c *Core) Uncovered() (linked, away int) {
 // cart has failed to load, they also include all slots that are being handed over to p.
 func (c *Core) planUnsavedLocked(p *peer, s *session, compared, uncompared *slotSet) {
 	about := s.shared.or(&s.pushOnly)
-	asked, unindexed, accepted := about.without(&s.unindexed), uncompared.without(&s.unindexed), compared.or(uncompared)
-	unindexed = unindexed.and(&asked)
+	asked := about.without(&s.unindexed)
+	unindexed := uncompared.and(&asked)
 	p.setUnindexed(&asked, &unindexed)
 	s.unsaved = about.and(uncompared)
 	s.unsavedSent = s.unsaved
+	accepted := compared.or(uncompared)
 	s.handingOver = s.handingOver.and(&accepted)
 	s.shared = s.shared.and(compared)
 	s.received = s.shared
@@ -124,13 +129,13 @@ func (c *Core) unsavedVersions(from [16]byte, limit int) (versions []Version) {
 	return versions
 }
 
-// pushPayloads returns the payloads to push to p for a cart. If unsaved is true, they contain its unsaved changes and
+// pushPayloads returns the payloads to push to p for a cart. For pushUnsaved, they contain its unsaved changes and
 // held is nil. Otherwise the only payload is the whole state, and held, if not nil, must be called when p holds it.
-func (c *Core) pushPayloads(ctx context.Context, p *peer, id [16]byte, unsaved bool) (payloads [][]byte, held func(uint64), err error) {
+func (c *Core) pushPayloads(ctx context.Context, p *peer, id [16]byte, kind pushKind) (payloads [][]byte, held func(uint64), err error) {
 	switch {
-	case unsaved && p.region != nil:
+	case kind == pushUnsaved && p.region != nil:
 		return c.o.Log.UnsavedDurable(id), nil, nil
-	case unsaved:
+	case kind == pushUnsaved:
 		payloads, err = c.o.Carts.Unsaved(ctx, id)
 		return payloads, nil, err
 	}
@@ -165,6 +170,8 @@ func (c *Core) CoveredPeers() (n int) {
 
 // isCoveredLocked implements Covered.
 func (c *Core) isCoveredLocked(p *peer) bool {
-	pending, unsent := c.toHandOverLocked(p), p.shared.without(&p.unsavedSent)
-	return p.available() && (!p.needsSync || unsent.empty()) && pending.empty()
+	pending := c.toHandOverLocked(p)
+	unsent := p.shared.without(&p.unsavedSent)
+	hasUnsaved := !p.needsSync || unsent.empty()
+	return p.available() && hasUnsaved && pending.empty()
 }

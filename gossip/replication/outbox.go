@@ -98,10 +98,10 @@ func (o *outbox) hasCapacity(encoded int) bool {
 // push appends an item that should be sent at the time due. It reports whether the result of ready may have changed, in
 // which case the caller must wake the sender.
 func (o *outbox) push(e entry, due time.Time) (wake bool) {
-	wake = o.updateDue(due, e.size()) || o.lanes != nil // the item overtakes envelopes that wait in the lanes
+	dueChanged := o.updateDue(due, e.size())
 	o.bytes += e.size()
 	o.entries.push(e)
-	return wake
+	return dueChanged || o.lanes != nil // the item overtakes envelopes that wait in the lanes
 }
 
 // pushParts splits a large item into parts and appends them. The item's held callback is attached to the last part.
@@ -167,7 +167,8 @@ func (o *outbox) ready(now time.Time) (ok bool, wait time.Duration) {
 // canSend reports whether there are unsent items that the send window admits, whether or not they are due.
 func (o *outbox) canSend() bool {
 	_, inLane := o.nextLane()
-	return (inLane || o.sent < o.entries.len() || len(o.order) > 0) && o.sentBytes < o.window()
+	unsent := inLane || o.sent < o.entries.len() || len(o.order) > 0
+	return unsent && o.sentBytes < o.window()
 }
 
 // fill appends the items of the next frame to b and records the frame as sent. If canSend is true, it appends at least
@@ -176,7 +177,12 @@ func (o *outbox) fill(b []byte, now time.Time) []byte {
 	o.flushWatermarks()
 	end := len(b) + o.frameSize()
 	f := frame{at: now}
-	for f.items < maxItems && len(b) < end && (o.sent < o.entries.len() || o.promote()) {
+	for f.items < maxItems && len(b) < end {
+		if o.sent >= o.entries.len() {
+			if promoted := o.promote(); !promoted {
+				break
+			}
+		}
 		e := o.entries.at(o.sent)
 		b = append(b, e.encoded...)
 		o.sent++
@@ -203,18 +209,19 @@ func (o *outbox) flushWatermarks() {
 // ack removes the frames that h acknowledges. An old acknowledgement has no effect. It appends the callbacks of the
 // accepted items to held and the rejected items to rejected, and returns both slices.
 func (o *outbox) ack(h *header, held []func(uint64), rejected []rejectedItem) ([]func(uint64), []rejectedItem) {
-	names := h.rejections
+	rejections := h.rejections
 	for o.acked() < h.ack {
 		seq := o.acked() + 1
 		f := *o.frames.at(0)
-		for len(names) > 0 && names[0].seq < seq {
-			names = names[1:]
+		for len(rejections) > 0 && rejections[0].seq < seq {
+			rejections = rejections[1:]
 		}
 		for i := range f.items {
 			e := o.entries.at(i)
-			if len(names) > 0 && names[0].seq == seq && names[0].index == i {
-				rejected = append(rejected, newRejectedItem(e.encoded, names[0].needsState))
-				names = names[1:]
+			isRejected := len(rejections) > 0 && rejections[0].seq == seq && rejections[0].index == i
+			if isRejected {
+				rejected = append(rejected, newRejectedItem(e.encoded, rejections[0].needsState))
+				rejections = rejections[1:]
 			} else if e.held != nil {
 				held = append(held, e.held)
 			}

@@ -142,11 +142,11 @@ func (c *Core) SetMembers(members []Member) {
 // longer listed.
 func noteMembers(peers []*peer, members []Member, now time.Time) {
 	for _, p := range peers {
-		is := slices.ContainsFunc(members, func(m Member) bool { return m.Start == p.start })
-		if p.member && !is {
+		listed := slices.ContainsFunc(members, func(m Member) bool { return m.Start == p.start })
+		if p.member && !listed {
 			p.left = now
 		}
-		p.member = is
+		p.member = listed
 	}
 }
 
@@ -192,9 +192,11 @@ func (c *Core) Up(m Member, wire uint64) error {
 	now := c.o.Now()
 	p.up = true // p.draining is kept: a draining peer is still draining on a new link
 	p.generation++
-	p.wire, p.uptime = wire, now.Sub(c.began).Milliseconds()
+	p.wire = wire
+	p.uptime = now.Sub(c.began).Milliseconds()
 	p.in = inbox{}
-	p.heard, p.exchanged, p.heartbeatAt, p.unechoed = now, now, now, time.Time{}
+	p.heard, p.exchanged, p.heartbeatAt = now, now, now
+	p.unechoed = time.Time{}
 	p.clock, p.echo = 0, 0
 	if p.remoteBridge {
 		p.out.lanes.interleaves = wire >= 2
@@ -274,7 +276,8 @@ func (p *peer) stale(now time.Time) bool {
 // remaining ones.
 func (c *Core) forgetPeersLocked(peers []*peer, now time.Time) []*peer {
 	return slices.DeleteFunc(peers, func(p *peer) bool {
-		if p.up || p.member || now.Sub(p.left) < forgetAfter {
+		gone := !p.up && !p.member
+		if !gone || now.Sub(p.left) < forgetAfter {
 			return false
 		}
 		c.pastCounters.add(&p.counters)
@@ -299,6 +302,8 @@ func (c *Core) Peers() (n int) {
 func (c *Core) Alive(holder uint64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	p := c.peerLocked(holder)
-	return holder == c.o.Self.Start || p != nil && p.available() || c.remoteAliveLocked(holder)
+	if p := c.peerLocked(holder); p != nil && p.available() {
+		return true
+	}
+	return holder == c.o.Self.Start || c.remoteAliveLocked(holder)
 }

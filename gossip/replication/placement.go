@@ -125,7 +125,12 @@ func (at *placement) choose(replicas int) {
 // scores holds each site's rendezvous hashing score for one slot, indexed like placement.sites.
 type scores []uint64
 
-func (s scores) beats(i, j int) bool { return s[i] > s[j] || s[i] == s[j] && i < j }
+func (s scores) beats(i, j int) bool {
+	if s[i] != s[j] {
+		return s[i] > s[j]
+	}
+	return i < j
+}
 
 // insert adds the site index candidate to best[:n], which is sorted by descending score, and returns the new length. If
 // best is full, the lowest-scoring site is dropped, which may be the candidate.
@@ -196,8 +201,12 @@ func (c *Core) currentSitesLocked() (sites []site, expires time.Time) {
 		return p.info.GossipAddr == "" || p.info.GossipAddr == c.o.Self.GossipAddr
 	})
 	slices.SortStableFunc(peers, func(a, b *peer) int {
-		return cmp.Or(cmp.Compare(a.info.GossipAddr, b.info.GossipAddr), cmp.Compare(flag(b.up), flag(a.up)),
-			b.heard.Compare(a.heard), cmp.Compare(b.presence(now), a.presence(now)))
+		return cmp.Or(
+			cmp.Compare(a.info.GossipAddr, b.info.GossipAddr),
+			cmp.Compare(flag(b.up), flag(a.up)),
+			b.heard.Compare(a.heard),
+			cmp.Compare(b.presence(now), a.presence(now)),
+		)
 	})
 	for len(peers) > 0 {
 		n := 1
@@ -242,7 +251,8 @@ func (c *Core) updatePlacementLocked() {
 	}
 	var own slotSet
 	at.lead = slotSet{}
-	at.homes, at.short = at.homes[:0], 0
+	at.homes = at.homes[:0]
+	at.short = 0
 	for slot := range Slots {
 		place, live := -1, 0
 		for _, i := range at.of(slot) {

@@ -48,7 +48,8 @@ func (c *Core) Receive(start uint64, frame []byte) error {
 	for _, slot := range p.recv.rejectedSlots {
 		p.noteRejectedLocally(slot)
 	}
-	if c.usesLog && len(p.recv.rejectedSlots) > 0 && !p.remoteBridge { // or the session would vouch for the rejected changes
+	rejectedLocalChange := len(p.recv.rejectedSlots) > 0 && !p.remoteBridge
+	if c.usesLog && rejectedLocalChange { // otherwise the current session would count the rejected changes as received
 		c.markNeedsSyncLocked(p, "this node rejected a change")
 	}
 	if p.generation != link {
@@ -135,7 +136,8 @@ func (c *Core) handleClockLocked(p *peer, h *header, now time.Time) {
 		p.echo = h.clock
 		p.wallClock = clockReading{clock: time.UnixMilli(int64(h.clock)).Add(p.roundTrip / 2), at: now}
 		// In a tie, a node with wire version 1 considers its own clock the wrong one, so treat that clock as stepped.
-		p.clockStepped, p.uptimeLead = h.clockStepped || p.wire < 2, int64(min(h.uptime, maxUptime))-p.uptime
+		p.clockStepped = h.clockStepped || p.wire < 2
+		p.uptimeLead = int64(min(h.uptime, maxUptime)) - p.uptime
 		if !p.remoteBridge {
 			c.compareClockLocked(p.wallClock, now)
 		}
@@ -195,7 +197,9 @@ func (c *Core) handleAckLocked(p *peer, h *header) {
 // repair messages and fetch responses, which the caller must pass to dispatchLocked.
 func (c *Core) handleItems(p *peer, r *reader) (todo []item, err error) {
 	p.recv.rejections = p.recv.rejections[:0]
-	p.recv.slots, p.recv.states, p.recv.rejectedSlots = p.recv.slots[:0], p.recv.states[:0], p.recv.rejectedSlots[:0]
+	p.recv.slots = p.recv.slots[:0]
+	p.recv.states = p.recv.states[:0]
+	p.recv.rejectedSlots = p.recv.rejectedSlots[:0]
 	var it item
 	for index := 0; len(r.Rest()) > 0; index++ {
 		if index == maxItems {
@@ -209,7 +213,7 @@ func (c *Core) handleItems(p *peer, r *reader) (todo []item, err error) {
 		if it.kind == kindPart {
 			encoded, last, whole := p.assemblyOf(&it).add(&it)
 			if last && !whole {
-				p.reject(index, true)
+				p.reject(rejection{index: index, needsState: true})
 			}
 			if encoded == nil {
 				continue
@@ -236,17 +240,7 @@ func (c *Core) handleItems(p *peer, r *reader) (todo []item, err error) {
 		case kindEnvelope:
 			c.handleEnvelope(p, &it)
 		case kindDelta, kindState:
-			if it.kind == kindState {
-				p.recv.states = append(p.recv.states, it.id)
-			}
-			if held, needsState := c.o.Carts.Deliver(p.start, it.id, it.body); held {
-				p.recv.slots = append(p.recv.slots, slots.Of(it.id))
-			} else {
-				p.reject(index, needsState)
-				if !needsState || it.kind == kindState {
-					p.recv.rejectedSlots = append(p.recv.rejectedSlots, slots.Of(it.id))
-				}
-			}
+			c.handlePayload(p, &it, index)
 		case kindWatermark:
 			c.o.Carts.Mark(p.start, it.id, it.body)
 		case kindFetch:
@@ -259,9 +253,27 @@ func (c *Core) handleItems(p *peer, r *reader) (todo []item, err error) {
 	return todo, r.Err()
 }
 
-// reject records that the item at index in the current frame was rejected.
-func (p *peer) reject(index int, needsState bool) {
-	p.recv.rejections = append(p.recv.rejections, rejection{p.recv.header.seq, index, needsState})
+// handlePayload passes the delta or state at index in the current frame to Carts, and records the outcome in p.recv.
+func (c *Core) handlePayload(p *peer, it *item, index int) {
+	if it.kind == kindState {
+		p.recv.states = append(p.recv.states, it.id)
+	}
+	held, needsState := c.o.Carts.Deliver(p.start, it.id, it.body)
+	if held {
+		p.recv.slots = append(p.recv.slots, slots.Of(it.id))
+		return
+	}
+	p.reject(rejection{index: index, needsState: needsState})
+	stateFollows := needsState && it.kind == kindDelta
+	if !stateFollows {
+		p.recv.rejectedSlots = append(p.recv.rejectedSlots, slots.Of(it.id))
+	}
+}
+
+// reject records the rejection of an item in the current frame.
+func (p *peer) reject(r rejection) {
+	r.seq = p.recv.header.seq
+	p.recv.rejections = append(p.recv.rejections, r)
 }
 
 // dispatchLocked processes the fetch responses and answers among items immediately, and queues a job for the other items. If too

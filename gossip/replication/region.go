@@ -79,8 +79,11 @@ func (c *Core) regionLocked(hash uint64) *region {
 // ensureRegionLocked returns the remote region with the given name, adding it if necessary. It returns nil if the
 // region is new and the limit of maxRegions has been reached.
 func (c *Core) ensureRegionLocked(name string) *region {
-	if r := c.regionLocked(regionHash(name)); r != nil || !c.reserveRegionLocked() {
+	if r := c.regionLocked(regionHash(name)); r != nil {
 		return r
+	}
+	if !c.reserveRegionLocked() {
+		return nil
 	}
 	r := &region{name: name, hash: regionHash(name), since: c.o.Now()}
 	c.regions = append(c.regions, r)
@@ -103,7 +106,8 @@ func (c *Core) noRegionKnownYetLocked() bool { return c.o.ExpectsRegions && len(
 func (c *Core) Regions() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.noRegionKnownYetLocked() && (c.recalled == nil || len(c.recalled) > 0) {
+	forgotAll := c.recalled != nil && len(c.recalled) == 0
+	if c.noRegionKnownYetLocked() && !forgotAll {
 		return 2
 	}
 	return 1 + len(c.regions) - len(c.forgottenRegionsLocked())

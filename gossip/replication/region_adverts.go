@@ -57,7 +57,9 @@ func (w *advert) forWire(wire uint64) *advert {
 		known.bulletin = bulletin{}
 	}
 	if wire < wireRegionState {
-		known.state, known.behind, known.wire = regionState{}, false, 0
+		known.state = regionState{}
+		known.behind = false
+		known.wire = 0
 	}
 	return &known
 }
@@ -71,9 +73,13 @@ func (w *advert) item() item {
 		b = pack.AppendString(b, s.zone)
 		b = pack.AppendUint(b, s.start)
 	}
-	if s := &w.state; *s != (regionState{}) || w.behind || w.wire != 0 || w.bulletin.known {
-		b = pack.AppendBool(pack.AppendUint(b, s.epoch), s.reached)
-		b = pack.AppendUint(pack.AppendBool(s.filled.append(b), w.behind), w.wire)
+	hasState := w.state != regionState{} || w.behind || w.wire != 0
+	if hasState || w.bulletin.known {
+		b = pack.AppendUint(b, w.state.epoch)
+		b = pack.AppendBool(b, w.state.reached)
+		b = w.state.filled.append(b)
+		b = pack.AppendBool(b, w.behind)
+		b = pack.AppendUint(b, w.wire)
 	}
 	if w.bulletin.known {
 		b = appendBulletin(b, w.bulletin)
@@ -89,7 +95,9 @@ func decodeAdvert(it *item) (advert, error) {
 	w := advert{region: r.Text(MaxPlace), losses: it.m}
 	replicas := r.Uint()
 	n := r.Array(minRosterSite)
-	if replicas > maxReplicas || n > maxSites || n > 0 && replicas == 0 {
+	tooLarge := replicas > maxReplicas || n > maxSites
+	noOwners := n > 0 && replicas == 0
+	if tooLarge || noOwners {
 		r.Failf("invalid roster: %d sites, %d replicas", n, replicas)
 		return advert{}, r.Err()
 	}
@@ -112,7 +120,8 @@ func decodeAdvert(it *item) (advert, error) {
 	}
 	if len(r.Rest()) > 0 {
 		w.state = regionState{epoch: r.Uint(), reached: r.Bool(), filled: r.slots()}
-		w.behind, w.wire = r.Bool(), r.Uint()
+		w.behind = r.Bool()
+		w.wire = r.Uint()
 	}
 	if len(r.Rest()) > 0 {
 		w.bulletin = r.bulletin(w.region)
@@ -131,7 +140,8 @@ func (r roster) disjoint(other roster) bool {
 	shared := func(s rosterSite) bool {
 		return occupied(s) && slices.ContainsFunc(other.sites, func(o rosterSite) bool { return o.start == s.start })
 	}
-	return slices.ContainsFunc(r.sites, occupied) && slices.ContainsFunc(other.sites, occupied) && !slices.ContainsFunc(r.sites, shared)
+	bothOccupied := slices.ContainsFunc(r.sites, occupied) && slices.ContainsFunc(other.sites, occupied)
+	return bothOccupied && !slices.ContainsFunc(r.sites, shared)
 }
 
 // rosterLocked builds the roster of this region from this node's view of its members.
@@ -150,7 +160,8 @@ func (c *Core) rosterLocked() roster {
 		result.sites = append(result.sites, live)
 	}
 	for _, p := range c.peers {
-		if p.available() && !p.leaving() && !listed[p.start] {
+		live := p.available() && !p.leaving()
+		if live && !listed[p.start] {
 			result.sites = append(result.sites, rosterSite{zone: p.info.Zone, start: p.start})
 		}
 	}
@@ -176,7 +187,8 @@ func (c *Core) advertiseLocked(now time.Time) {
 		c.advertiseRegionLocked(r)
 	}
 	// Send the bulletin last, so that a peer that has received it also knows every region that this node knows.
-	own := advert{region: c.o.Self.Region, bulletin: c.withLogLocked(c.bulletinWithLocked(nil), c.o.Log != nil, c.logUnreadable)}
+	board := c.withLogLocked(c.bulletinWithLocked(nil), c.o.Log != nil)
+	own := advert{region: c.o.Self.Region, bulletin: board.with(unreadableTopic, c.logUnreadable)}
 	c.sendAdvertLocked(c.peers, &own, func(p *peer) bool { return p.wire >= wireAnnouncements })
 }
 
@@ -188,7 +200,8 @@ func (c *Core) advertiseRegionLocked(r *region) {
 	if linked {
 		w.roster = r.routes[0].advert.roster
 	}
-	c.sendAdvertLocked(c.peers, &w, func(p *peer) bool { return p.wire >= wireRegionState || linked || r.advertised })
+	offersOrWithdraws := linked || r.advertised
+	c.sendAdvertLocked(c.peers, &w, func(p *peer) bool { return p.wire >= wireRegionState || offersOrWithdraws })
 	r.advertised = linked
 	w = advert{region: r.name, state: regionState{epoch: r.epoch}, wire: r.wire, bulletin: r.bulletin}
 	c.sendAdvertLocked(c.remoteBridges, &w, func(p *peer) bool { return p.wire >= wireRegionState && p.info.Region != r.name })
@@ -215,12 +228,15 @@ func (c *Core) handleAdvert(p *peer, it *item) {
 	isRoute := len(w.roster.sites) > 0
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if w.region == c.o.Self.Region && !p.remoteBridge && w.bulletin.known {
+	aboutOwnRegion := w.region == c.o.Self.Region
+	isPeerBulletin := aboutOwnRegion && !p.remoteBridge && w.bulletin.known
+	if isPeerBulletin {
 		c.updateBulletinLocked(&p.bulletin, w.bulletin)
 		return
 	}
+	routeToThirdRegion := isRoute && p.remoteBridge && w.region != p.info.Region
 	var r *region
-	if w.region != c.o.Self.Region && (!p.remoteBridge || !isRoute || w.region == p.info.Region) {
+	if !aboutOwnRegion && !routeToThirdRegion {
 		r = c.ensureRegionLocked(w.region)
 	}
 	switch {

@@ -23,7 +23,9 @@ func (c *Core) reviewFillLocked(r *region, now time.Time) {
 		return
 	}
 	r.reviewAt = now.Add(reviewEvery)
-	found, behind := regionState{epoch: r.epoch}, c.reviewPullLocked(r) || !r.reachable()
+	found := regionState{epoch: r.epoch}
+	pullWanted := c.reviewPullLocked(r)
+	behind := pullWanted || !r.reachable()
 	for _, p := range r.remotes {
 		switch {
 		case !p.up:
@@ -39,7 +41,8 @@ func (c *Core) reviewFillLocked(r *region, now time.Time) {
 	}
 	c.mergeStateLocked(r, &found)
 	if behind != r.behind {
-		r.behind, c.advertiseAt = behind, now
+		r.behind = behind
+		c.advertiseAt = now
 	}
 }
 
@@ -57,7 +60,8 @@ func (c *Core) unfilledLocked(r *region) slotSet {
 	if !r.reached {
 		return slotSet{}
 	}
-	if slices.ContainsFunc(c.peers, func(p *peer) bool { return p.up && p.wire < wireRegionState }) { // such a peer does not report its filled slots
+	reportsNoSlots := func(p *peer) bool { return p.up && p.wire < wireRegionState }
+	if slices.ContainsFunc(c.peers, reportsNoSlots) {
 		return c.placement.lead.without(&r.filled)
 	}
 	return allSlots.without(&r.filled)
@@ -82,9 +86,17 @@ func (c *Core) mayBeBehindLocked(leader *peer, slot int) bool {
 func (c *Core) CaughtUp() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	unsynced := func(p *peer) bool { return p.up && p.needsSync || !p.up && p.member && c.isRelevantLocked(p) }
+	if c.noRegionKnownYetLocked() {
+		return false
+	}
+	unsynced := func(p *peer) bool {
+		if p.up {
+			return p.needsSync
+		}
+		return p.member && c.isRelevantLocked(p)
+	}
 	ahead := func(r *region) bool { return !r.forgotten() && !c.caughtUpWithLocked(r) }
-	return !c.noRegionKnownYetLocked() && !slices.ContainsFunc(c.peers, unsynced) && !slices.ContainsFunc(c.regions, ahead)
+	return !slices.ContainsFunc(c.peers, unsynced) && !slices.ContainsFunc(c.regions, ahead)
 }
 
 // caughtUpWithLocked reports whether every slot has been compared with r since data may last have been lost.
@@ -95,12 +107,19 @@ func (c *Core) caughtUpWithLocked(r *region) bool {
 			compared = compared.or(&p.leads)
 		}
 	}
+	if compared != allSlots || r.filled != allSlots {
+		return false
+	}
 	// For slots that peers lead, this node relies on their adverts, which lag behind a loss or a change of leader.
 	now := c.o.Now()
 	unconfirmed := func(p *peer) bool {
-		return now.Sub(p.left) < settleFor || p.up && (now.Before(r.settlesAt) || p.wire < wireRegionState || slices.Contains(r.peersBehind, p))
+		if now.Sub(p.left) < settleFor {
+			return true
+		}
+		mayBeBehind := now.Before(r.settlesAt) || p.wire < wireRegionState || slices.Contains(r.peersBehind, p)
+		return p.up && mayBeBehind
 	}
-	return compared == allSlots && r.filled == allSlots && !c.unpulledLocked(r) && !slices.ContainsFunc(c.peers, unconfirmed)
+	return !c.unpulledLocked(r) && !slices.ContainsFunc(c.peers, unconfirmed)
 }
 
 // Filling describes the progress of this region's first comparison with a remote region.
@@ -183,7 +202,8 @@ func (g *fillProgress) noteListed(slot int, flags uint64) {
 // endRound updates the fill progress once all outstanding listings of this node's session s have responses. Shared
 // slots with no listings left count as listed, unless the session may have missed differences.
 func (p *peer) endRound(s *session) {
-	if p.region == nil || s.gaps || s.onlyUnsaved {
+	fills := p.region != nil && !s.onlyUnsaved
+	if !fills || s.gaps {
 		return
 	}
 	var left slotSet

@@ -29,7 +29,8 @@ func (c *Core) applyRosterLocked(r *region) {
 	r.holders = 0
 	for _, s := range r.roster.sites {
 		var p *peer
-		if s.start != 0 && s.start != c.o.Self.Start && c.peerLocked(s.start) == nil {
+		isLocal := s.start == c.o.Self.Start || c.peerLocked(s.start) != nil
+		if s.start != 0 && !isLocal {
 			p = c.findOrNewRemoteLocked(r, s.start)
 			remotes = append(remotes, p)
 		}
@@ -146,7 +147,10 @@ func (c *Core) SyncedAbroad() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, r := range c.regions {
-		if slices.ContainsFunc(r.remotes, func(p *peer) bool { return p.up && p.needsSync }) || r.reachable() && c.unpulledLocked(r) {
+		if slices.ContainsFunc(r.remotes, func(p *peer) bool { return p.up && p.needsSync }) {
+			return false
+		}
+		if r.reachable() && c.unpulledLocked(r) {
 			return false
 		}
 	}

@@ -26,7 +26,11 @@ func (c *Core) QueryRegion(region string, request []byte, answer func(response [
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	r := c.regionLocked(regionHash(region))
-	if r == nil || !r.reachable() || len(r.remotes) == 0 || !c.usesLogLocked() {
+	canAsk := r != nil && r.reachable() && len(r.remotes) > 0
+	if canAsk {
+		canAsk = c.usesLogLocked()
+	}
+	if !canAsk {
 		c.o.Spawn(0, func(context.Context) { answer(nil, false) })
 		return
 	}
@@ -52,7 +56,7 @@ func (c *Core) serveQuery(ctx context.Context, p *peer, it *item) {
 // handleAnswerLocked ends the query that p has answered, unless it has ended already.
 func (c *Core) handleAnswerLocked(p *peer, it *item) {
 	if i := slices.IndexFunc(c.queries, func(q *query) bool { return q.number == it.n && q.to == p }); i >= 0 {
-		c.endQueryLocked(c.queries[i], it.body, it.m == 1)
+		c.endQueryLocked(c.queries[i], it)
 		c.queries = slices.Delete(c.queries, i, i+1)
 	}
 }
@@ -74,12 +78,14 @@ func (c *Core) expireQueriesLocked(now time.Time) {
 		if q.to.generation == q.generation && q.to.waited(q.sent, now) < timeout {
 			return false
 		}
-		c.endQueryLocked(q, nil, false)
+		c.endQueryLocked(q, &item{})
 		return true
 	})
 }
 
-func (c *Core) endQueryLocked(q *query, response []byte, ok bool) {
+// endQueryLocked passes the answer to the caller of q. The zero item stands for a failure.
+func (c *Core) endQueryLocked(q *query, answer *item) {
+	response, ok := answer.body, answer.m == 1
 	if !ok {
 		q.to.region.failedQueries++
 	}

@@ -25,7 +25,7 @@ func (c *Core) addRouteLocked(r *region, w route) {
 	switch {
 	case i >= 0:
 		if r.routes[i].advert.losses != w.advert.losses {
-			c.noteLossLocked(r, false)
+			c.noteLossLocked(r, keepLossLocal)
 		}
 		r.routes[i] = w
 	case len(r.routes) == maxRoutes:
@@ -40,13 +40,13 @@ func (c *Core) addRouteLocked(r *region, w route) {
 
 // dropRouteLocked removes the route to r through via and reports whether there was one. Envelopes on that route may
 // have been lost, so it triggers repair.
-func (c *Core) dropRouteLocked(r *region, via *peer) (was bool) {
+func (c *Core) dropRouteLocked(r *region, via *peer) (dropped bool) {
 	i := slices.IndexFunc(r.routes, func(w route) bool { return w.via == via })
 	if i < 0 {
 		return false
 	}
 	r.routes = slices.Delete(r.routes, i, i+1)
-	c.noteLossLocked(r, via.remoteBridge)
+	c.noteLossLocked(r, scopeOfLossVia(via))
 	c.selectRouteLocked(r)
 	return true
 }
@@ -54,11 +54,13 @@ func (c *Core) dropRouteLocked(r *region, via *peer) (was bool) {
 // dropRoutesLocked removes all routes through via. If via was a bridge of this region, it may have relayed a change to
 // only some of the owners, so repair with all local peers is scheduled too.
 func (c *Core) dropRoutesLocked(via *peer) {
-	was := false
+	dropped := false
 	for _, r := range c.regions {
-		was = c.dropRouteLocked(r, via) || was
+		if c.dropRouteLocked(r, via) {
+			dropped = true
+		}
 	}
-	if !was || via.remoteBridge {
+	if !dropped || via.remoteBridge {
 		return
 	}
 	now := c.o.Now()
@@ -83,14 +85,15 @@ func (c *Core) selectRouteLocked(r *region) {
 			r.since = now
 		}
 		if via != nil && r.via != nil {
-			c.noteLossLocked(r, false) // envelopes on different routes may arrive out of order
+			c.noteLossLocked(r, keepLossLocal) // envelopes on different routes may arrive out of order
 		}
 		r.via = via
 		c.advertiseAt = now
 	}
 	if via != nil {
 		if wire := max(MinWire, r.routes[0].advert.wire); wire != r.wire {
-			r.wire, c.advertiseAt = wire, now
+			r.wire = wire
+			c.advertiseAt = now
 		}
 		c.updateBulletinLocked(&r.bulletin, r.routes[0].advert.bulletin)
 	}
@@ -114,19 +117,34 @@ func (c *Core) noteLossViaLocked(via *peer) {
 	}
 	for _, r := range c.regions {
 		if r.via == via {
-			c.noteLossLocked(r, via.remoteBridge)
+			c.noteLossLocked(r, scopeOfLossVia(via))
 		}
 	}
 }
 
-// noteLossLocked records that envelopes for r may have been lost, and schedules repair with r's processes. If own is
-// true, the loss was on this node's own link, and it is advertised to the rest of this region.
-func (c *Core) noteLossLocked(r *region, own bool) {
+// lossScope says whether this node advertises a possible loss of envelopes to the rest of its region.
+type lossScope uint8
+
+const (
+	keepLossLocal lossScope = iota
+	advertiseLoss           // the loss was on this node's own link, so its peers cannot have noticed it
+)
+
+// scopeOfLossVia returns the scope of a loss on the link with via.
+func scopeOfLossVia(via *peer) lossScope {
+	if via.remoteBridge {
+		return advertiseLoss
+	}
+	return keepLossLocal
+}
+
+// noteLossLocked records that envelopes for r may have been lost, and schedules repair with r's processes.
+func (c *Core) noteLossLocked(r *region, scope lossScope) {
 	now := c.o.Now()
 	r.settlesAt = now.Add(settleFor)
 	r.needPull()
 	c.loseQueriesLocked(r)
-	if own {
+	if scope == advertiseLoss {
 		r.losses++
 		c.advertiseAt = now
 	}

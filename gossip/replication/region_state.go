@@ -27,7 +27,8 @@ func (s *regionState) join(other *regionState) {
 	case other.epoch > s.epoch:
 		*s = *other
 	case other.epoch == s.epoch:
-		s.reached, s.filled = s.reached || other.reached, s.filled.or(&other.filled)
+		s.reached = s.reached || other.reached
+		s.filled = s.filled.or(&other.filled)
 	}
 }
 

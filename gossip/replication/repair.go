@@ -154,21 +154,31 @@ func (c *Core) startRepairsLocked(now time.Time) {
 	}
 	c.repairAt = now.Add(repairEvery)
 	c.forgetPullsLocked(now)
+	c.startRoutineSessionLocked(now)
+}
+
+// startRoutineSessionLocked starts a routine session with one peer in this region, if any is eligible.
+func (c *Core) startRoutineSessionLocked(now time.Time) {
 	routine := !now.Before(c.routineAt)
-	var idle []*peer
+	var candidates []*peer
 	for _, p := range c.peers {
-		if (routine || !c.usesLog && now.Sub(p.exchanged) >= repairEvery) && !p.shared.empty() && p.mayOpen(now) {
-			idle = append(idle, p)
+		idle := !c.usesLog && now.Sub(p.exchanged) >= repairEvery
+		if !routine && !idle {
+			continue
+		}
+		if !p.shared.empty() && p.mayOpen(now) {
+			candidates = append(candidates, p)
 		}
 	}
-	if len(idle) == 0 {
+	if len(candidates) == 0 {
 		return
 	}
 	if routine {
 		c.routineAt = now.Add(routineEvery)
 	}
 	// Choose peers round-robin, which bounds how long an undetected difference can last.
-	if p := slices.MinFunc(idle, func(a, b *peer) int { return a.routineAt.Compare(b.routineAt) }); c.usesLog {
+	p := slices.MinFunc(candidates, func(a, b *peer) int { return a.routineAt.Compare(b.routineAt) })
+	if c.usesLog {
 		c.compareIfOverdueLocked(p)
 	} else {
 		c.openSessionLocked(p, now)
@@ -178,11 +188,11 @@ func (c *Core) startRepairsLocked(now time.Time) {
 // wantsSessionLocked reports whether a repair session with p is needed: after a possible loss or a request, for a
 // handover or unsaved changes, or as a routine check of a remote peer.
 func (c *Core) wantsSessionLocked(p *peer, now time.Time) bool {
-	if p.needsSync || p.compare || c.routineDueLocked(p, now) {
+	if p.needsSync || p.compare {
 		return true
 	}
 	if p.region != nil { // slots are never handed over to a remote region
-		return false
+		return c.routineDueLocked(p, now)
 	}
 	pending, uncovered := c.toHandOverLocked(p), c.uncoveredLocked(p)
 	return !pending.empty() || !uncovered.empty()
@@ -192,7 +202,8 @@ func (c *Core) wantsSessionLocked(p *peer, now time.Time) bool {
 // p.repairAt has passed.
 func (p *peer) mayOpen(now time.Time) bool {
 	serving := p.serving != 0 && p.waited(p.served, now) <= p.sessionTimeout()
-	return p.up && p.session == nil && !serving && !now.Before(p.repairAt)
+	busy := p.session != nil || serving
+	return p.up && !busy && !now.Before(p.repairAt)
 }
 
 // sessionTimeout returns how long a session with p may be silent before it is abandoned.
@@ -304,5 +315,6 @@ func (c *Core) repairPeersLocked(yield func(*peer) bool) {
 // routineDueLocked reports whether this node should open a routine session with the remote peer p. Only the side with
 // the smaller start id opens these. With the change log, the coordinator's routine pull takes their place.
 func (c *Core) routineDueLocked(p *peer, now time.Time) bool {
-	return p.region != nil && !c.usesLog && !p.shared.empty() && c.o.Self.Start < p.start && !now.Before(p.routineAt)
+	opens := !c.usesLog && c.o.Self.Start < p.start
+	return opens && !p.shared.empty() && !now.Before(p.routineAt)
 }

@@ -15,14 +15,18 @@ func root(digests *[Slots]uint64, slots *slotSet) (hash uint64) {
 // encodeSlots returns the body of a kindRoot item. It consists of three sets: the slots that both nodes own, the
 // push-only slots, and the slots that the opener has not indexed.
 func encodeSlots(both, pushOnly, unindexed *slotSet) []byte {
-	return unindexed.append(pushOnly.append(both.append(nil)))
+	b := both.append(nil)
+	b = pushOnly.append(b)
+	return unindexed.append(b)
 }
 
 // decodeSlots decodes the body of a kindRoot item. At least one set must be non-empty, and the first set must not
 // overlap the other two. A slot may be push-only and unindexed at once.
 func decodeSlots(b []byte) (both, pushOnly, unindexed slotSet, err error) {
 	r := newReader(b)
-	both, pushOnly, unindexed = r.slots(), r.slots(), r.slots()
+	both = r.slots()
+	pushOnly = r.slots()
+	unindexed = r.slots()
 	r.End()
 	others := pushOnly.or(&unindexed)
 	about, twice := both.or(&others), both.and(&others)
@@ -36,7 +40,8 @@ func decodeSlots(b []byte) (both, pushOnly, unindexed slotSet, err error) {
 // without comparison because one side has not indexed them, and the digest of each compared slot.
 func encodeDigests(digests *[Slots]uint64, compared, uncompared *slotSet) []byte {
 	b := make([]byte, 0, 2*(slotsSize+3)+digestSize*compared.len())
-	b = uncompared.append(compared.append(b))
+	b = compared.append(b)
+	b = uncompared.append(b)
 	for slot := range compared.all() {
 		b = binary.BigEndian.AppendUint64(b, digests[slot])
 	}
@@ -47,7 +52,8 @@ func encodeDigests(digests *[Slots]uint64, compared, uncompared *slotSet) []byte
 // order.
 func decodeDigests(b []byte) (compared, uncompared slotSet, digests []byte, err error) {
 	r := newReader(b)
-	compared, uncompared = r.slots(), r.slots()
+	compared = r.slots()
+	uncompared = r.slots()
 	digests = r.Take(digestSize * compared.len())
 	r.End()
 	return compared, uncompared, digests, r.Err()

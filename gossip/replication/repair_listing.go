@@ -70,7 +70,9 @@ func validListing(from [16]byte, b []byte) bool {
 	for i := 0; i < len(b); i += listingSize {
 		id := [16]byte(b[i:])
 		order := bytes.Compare(from[:], id[:])
-		if order > 0 || order == 0 && i > 0 || slots.Of(id) != slots.Of(from) {
+		repeated := order == 0 && i > 0 // only the first id may equal from
+		ascending := order <= 0 && !repeated
+		if !ascending || slots.Of(id) != slots.Of(from) {
 			return false
 		}
 		from = id
@@ -90,14 +92,14 @@ func differences(ours, theirs []Version) (differ []difference) {
 	for len(ours) > 0 || len(theirs) > 0 {
 		switch order := compareHeads(ours, theirs); {
 		case order < 0:
-			differ = append(differ, difference{ours[0].ID, true})
+			differ = append(differ, difference{id: ours[0].ID, local: true})
 			ours = ours[1:]
 		case order > 0:
-			differ = append(differ, difference{theirs[0].ID, false})
+			differ = append(differ, difference{id: theirs[0].ID})
 			theirs = theirs[1:]
 		default:
 			if ours[0].Version != theirs[0].Version {
-				differ = append(differ, difference{ours[0].ID, true})
+				differ = append(differ, difference{id: ours[0].ID, local: true})
 			}
 			ours, theirs = ours[1:], theirs[1:]
 		}

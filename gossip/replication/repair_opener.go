@@ -54,7 +54,8 @@ func (c *Core) sendRoot(p *peer, s *session) {
 	if !some {
 		return
 	}
-	hash, opening := root(c.digests(s.onlyUnsaved), &about), kindRoot
+	hash := root(c.digests(s.onlyUnsaved), &about)
+	opening := kindRoot
 	if s.onlyUnsaved {
 		opening = kindUnsavedRoot
 	}
@@ -81,7 +82,8 @@ func (c *Core) chooseSlots(p *peer, s *session, seeded *slotSet) (about slotSet,
 	s.handingOver = c.toHandOverLocked(p)
 	unindexed := s.unindexed.or(&p.unindexed)
 	p.unsavedSent = p.unsavedSent.and(&unindexed)
-	uncovered, unsent := c.uncoveredLocked(p), s.unindexed.without(&p.unsavedSent)
+	uncovered := c.uncoveredLocked(p)
+	unsent := s.unindexed.without(&p.unsavedSent)
 	s.pushOnly = s.handingOver.or(&uncovered)
 	s.pushOnly = s.pushOnly.or(&unsent)
 	s.shared = s.shared.without(&s.pushOnly)
@@ -122,7 +124,9 @@ func (c *Core) handleDigests(p *peer, it *item) {
 		digest := binary.BigEndian.Uint64(theirs)
 		differ := ours[slot] != digest
 		theirs = theirs[digestSize:]
-		if differ && (s.shared.has(slot) || s.pushOnly.has(slot) && ours[slot] != 0) {
+		hasCartsToPush := s.pushOnly.has(slot) && ours[slot] != 0
+		repairable := s.shared.has(slot) || hasCartsToPush
+		if differ && repairable {
 			s.todo.push(slots.First(slot))
 		}
 		if onlyUnsaved { // the digests say nothing about filled slots
@@ -135,7 +139,8 @@ func (c *Core) handleDigests(p *peer, it *item) {
 			peerComplete.add(slot)
 		}
 	}
-	if p.region != nil && p.needsSync && !onlyUnsaved {
+	fills := p.region != nil && !onlyUnsaved
+	if fills && p.needsSync {
 		c.sendItemLocked(p, item{kind: kindDigests, n: noSession, body: encodeDigests(ours, &slotSet{}, &peerComplete)})
 	}
 	c.nextRoundLocked(p, s)
@@ -146,7 +151,8 @@ func (c *Core) nextRoundLocked(p *peer, s *session) {
 	// A slot's leader can change during a session, especially when the nodes of a new region become active. Drop such
 	// slots, or their carts would be sent between the regions twice.
 	if still := s.shared.and(&p.shared); p.region != nil && still != s.shared {
-		s.shared, s.failed = still, true
+		s.shared = still
+		s.failed = true
 		s.todo.keep(func(from *[16]byte) bool { return still.has(slots.Of(*from)) })
 		p.compareAgain()
 	}
@@ -163,10 +169,12 @@ func (c *Core) sendListings(p *peer, s *session) {
 		listing := item{kind: kindListing, id: from, n: s.number}
 		versions := c.versionsFor(s, from, maxListing+1)
 		if len(versions) > maxListing {
-			versions, listing.m = versions[:maxListing], listingMore
+			versions = versions[:maxListing]
+			listing.m = listingMore
 		}
 		listing.m |= s.listingFlags(slots.Of(from))
-		if len(versions) == 0 && listing.m&listingUnsaved != 0 && listing.m&listingPushOnly != 0 {
+		onlyPushesUnsaved := listing.m&listingUnsaved != 0 && listing.m&listingPushOnly != 0
+		if onlyPushesUnsaved && len(versions) == 0 {
 			c.skipListing(s)
 			continue
 		}
@@ -190,7 +198,8 @@ func (c *Core) sendListings(p *peer, s *session) {
 func (c *Core) nextListing(p *peer, s *session) (from [16]byte, some bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if p.session != s || s.todo.len() == 0 || s.outstanding == roundSlots {
+	roundComplete := s.todo.len() == 0 || s.outstanding == roundSlots
+	if p.session != s || roundComplete {
 		return from, false
 	}
 	s.outstanding++
@@ -212,12 +221,18 @@ func (c *Core) handleVector(ctx context.Context, p *peer, it *item) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if err != nil && p.session != nil {
-		p.session.failed, p.session.gaps, p.unloadable = true, true, true
+		p.session.failed, p.session.gaps = true, true
+		p.unloadable = true
 	}
 	if ahead && err == nil {
 		c.queuePushLocked(p, it.id)
 	}
-	if behind && (err != nil || c.placement.own.has(slots.Of(it.id))) && !c.pullLocked(p, it.id) && p.session != nil {
+	wanted := err != nil || c.placement.own.has(slots.Of(it.id))
+	if !behind || !wanted {
+		return
+	}
+	asked := c.pullLocked(p, it.id)
+	if !asked && p.session != nil {
 		p.session.failed = true
 		p.compareAgain()
 	}
@@ -227,7 +242,8 @@ func (c *Core) handleVector(ctx context.Context, p *peer, it *item) {
 // starts the next round.
 func (c *Core) handleListedLocked(p *peer, s *session, it *item) {
 	if it.m&listedFailed != 0 {
-		s.failed, s.gaps, p.unloadable = true, true, true
+		s.failed, s.gaps = true, true
+		p.unloadable = true
 	}
 	if it.m&listedMore != 0 {
 		s.todo.push(it.id)
@@ -249,7 +265,8 @@ func (c *Core) completeSessionLocked(p *peer, now time.Time) {
 		return
 	}
 	p.handedOver = p.handedOver.or(&s.handingOver)
-	p.unsavedSent, p.unsavedReceived = p.unsavedSent.or(&s.unsavedSent), p.unsavedReceived.or(&s.received)
+	p.unsavedSent = p.unsavedSent.or(&s.unsavedSent)
+	p.unsavedReceived = p.unsavedReceived.or(&s.received)
 	p.unloadable = false
 	c.endHandoversLocked()
 	if s.partial {

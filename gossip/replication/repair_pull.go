@@ -31,12 +31,14 @@ func (c *Core) pullLocked(p *peer, id [16]byte) (asked bool) {
 	now := c.o.Now()
 	p.await(id)
 	w, found := c.pulls[id]
-	again := found && w.from == p && w.generation == p.generation
-	if found && w.pending(now) && w.excludes(p, now) {
+	expected := found && w.pending(now)
+	if expected && w.excludes(p, now) {
 		return false
 	}
 	// If p was asked before and did not deliver, keep the old timestamp, so that other peers can be asked too.
-	if !again && (found || len(c.pulls) < maxPulls) {
+	askedBefore := found && w.from == p && w.generation == p.generation
+	fits := found || len(c.pulls) < maxPulls
+	if !askedBefore && fits {
 		c.pulls[id] = pull{p, p.generation, now}
 	}
 	c.sendItemLocked(p, item{kind: kindPull, id: id})
@@ -60,7 +62,8 @@ func (w *pull) pending(now time.Time) bool {
 	if w.from.stateAt.After(last) {
 		last = w.from.stateAt
 	}
-	return w.from.up && w.from.generation == w.generation && w.from.waited(last, now) < pullWait
+	sameLink := w.from.up && w.from.generation == w.generation
+	return sameLink && w.from.waited(last, now) < pullWait
 }
 
 // stateReceivedLocked records that p sent a whole cart, which completes any pull of that cart.

@@ -44,10 +44,15 @@ func (c *Core) queueLocked(p *peer, id [16]byte, kind pushKind) {
 // startPushingLocked starts a job that sends the states queued for p. It does nothing if p is down, such a job is
 // already running, or too much data is in flight.
 func (c *Core) startPushingLocked(p *peer) {
-	if p.up && !p.pushing && p.pushes.len() > 0 && c.canSendStateLocked(p) {
+	if !p.pushing && c.canPushLocked(p) {
 		p.pushing = true
 		c.o.Spawn(p.start, func(ctx context.Context) { c.pushStates(ctx, p) })
 	}
+}
+
+// canPushLocked reports whether a state is queued for p and can be sent now.
+func (c *Core) canPushLocked(p *peer) bool {
+	return p.up && p.pushes.len() > 0 && c.canSendStateLocked(p)
 }
 
 // canSendStateLocked reports whether p's backlog is small enough that another state will not delay other items for
@@ -58,24 +63,28 @@ func (c *Core) canSendStateLocked(p *peer) bool {
 	if r == nil {
 		return p.out.bytes < min(stateWindow, p.out.limit/2)
 	}
-	room, all := stateWindow, 0
+	if r.via == nil {
+		return false
+	}
+	window := stateWindow
 	if p.congested(c.o.Now()) {
-		room = congestedStateWindow
+		window = congestedStateWindow
 	}
+	regionInFlight := 0
 	for _, q := range r.remotes {
-		all += q.inFlight
+		regionInFlight += q.inFlight
 	}
-	return r.via != nil && p.inFlight < room && all < maxWindow && c.canSendStateLocked(r.via)
+	return p.inFlight < window && regionInFlight < maxWindow && c.canSendStateLocked(r.via)
 }
 
 // pushStates sends the states queued for p until the queue is empty or too much data is in flight. It runs in a job.
 func (c *Core) pushStates(ctx context.Context, p *peer) {
 	for {
-		id, unsaved, some := c.nextPush(p)
+		id, kind, some := c.nextPush(p)
 		if !some {
 			return
 		}
-		payloads, held, err := c.pushPayloads(ctx, p, id, unsaved)
+		payloads, held, err := c.pushPayloads(ctx, p, id, kind)
 		c.mu.Lock()
 		if p.session != nil {
 			p.session.activeAt = c.o.Now()
@@ -92,21 +101,23 @@ func (c *Core) pushStates(ctx context.Context, p *peer) {
 	}
 }
 
-// nextPush dequeues the next cart to push to p, and reports whether only its unsaved changes should be sent. If some is
-// false, the push job must end, and the next session step may start. The cart must be queued again for later changes to
-// be pushed.
-func (c *Core) nextPush(p *peer) (id [16]byte, unsaved, some bool) {
+// nextPush dequeues the next cart to push to p, and returns how much of it to send. If some is false, the push job must
+// end, and the next session step may start. The cart must be queued again for later changes to be pushed.
+func (c *Core) nextPush(p *peer) (id [16]byte, kind pushKind, some bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !p.up || p.pushes.len() == 0 || !c.canSendStateLocked(p) {
+	if !c.canPushLocked(p) {
 		p.pushing = false
 		c.nextStepLocked(p)
-		return id, false, false
+		return id, kind, false
 	}
 	id = p.pushes.pop()
-	unsaved = p.inPushes[id] == pushUnsaved || p.session != nil && p.session.unsaved.has(slots.Of(id))
+	kind = p.inPushes[id]
 	delete(p.inPushes, id)
-	return id, unsaved, true
+	if p.session != nil && p.session.unsaved.has(slots.Of(id)) {
+		kind = pushUnsaved
+	}
+	return id, kind, true
 }
 
 // queueStepLocked queues a session step, which runs in a job once no states are waiting to be pushed to p.
@@ -117,7 +128,8 @@ func (c *Core) queueStepLocked(p *peer, do func(context.Context)) {
 
 // nextStepLocked starts p's next queued step, unless another step is running or states remain to be pushed.
 func (c *Core) nextStepLocked(p *peer) {
-	if p.stepping || p.pushing || p.pushes.len() > 0 || p.steps.len() == 0 {
+	busy := p.stepping || p.pushing || p.pushes.len() > 0
+	if busy || p.steps.len() == 0 {
 		return
 	}
 	p.stepping = true

@@ -22,7 +22,7 @@ func (c *Core) handleRoot(p *peer, it *item) {
 	if onlyUnsaved && p.region != nil { // the opener suspects a loss that this region may not have noticed
 		p.region.needPull()
 	}
-	if accepted.empty() || onlyUnsaved != c.usesLogLocked() || p.session != nil && c.o.Self.Start < p.start {
+	if !c.acceptsSessionLocked(p, &accepted, onlyUnsaved) {
 		if uncovered := c.uncoveredLocked(p); !uncovered.empty() {
 			p.repairAt = c.o.Now()
 		}
@@ -31,11 +31,15 @@ func (c *Core) handleRoot(p *peer, it *item) {
 		return
 	}
 	p.session = nil
-	p.serving, p.servesUnsaved, p.served = it.n, onlyUnsaved, c.o.Now()
-	p.skippedBefore, p.skipped = p.skipped, false
+	p.serving = it.n
+	p.servesUnsaved = onlyUnsaved
+	p.served = c.o.Now()
+	p.skippedBefore = p.skipped
+	p.skipped = false
 	compared := accepted.and(&seeded)
 	compared = compared.without(&unindexed)
-	p.compared, p.receiving = compared.and(&both), accepted
+	p.compared = compared.and(&both)
+	p.receiving = accepted
 	c.mu.Unlock()
 
 	digests := c.digests(onlyUnsaved)
@@ -50,6 +54,16 @@ func (c *Core) handleRoot(p *peer, it *item) {
 	}
 	uncompared := accepted.without(&compared)
 	c.sendItemLocked(p, item{kind: kindDigests, n: it.n, body: encodeDigests(digests, &compared, &uncompared)})
+}
+
+// acceptsSessionLocked reports whether this node serves the session that p has opened for the accepted slots.
+func (c *Core) acceptsSessionLocked(p *peer, accepted *slotSet, onlyUnsaved bool) bool {
+	if accepted.empty() {
+		return false
+	}
+	usesLog := c.usesLogLocked() // may abandon p.session
+	ownSessionWins := p.session != nil && c.o.Self.Start < p.start
+	return onlyUnsaved == usesLog && !ownSessionWins
 }
 
 // handleListing compares the opener's listing with this node's carts. For each cart that differs, it sends its own
@@ -83,9 +97,10 @@ func (c *Core) handleFullListing(ctx context.Context, p *peer, it *item) {
 		ours = c.versions(it.id, len(theirs)+maxDifferences+1)
 	}
 	differ, reply := answerListing(it, ours, theirs)
+	listsUnsaved := it.m&listingUnsaved != 0
 	responses := make([]item, 0, len(differ))
 	for _, d := range differ {
-		d.local = d.local && it.m&listingUnsaved == 0
+		d.local = d.local && !listsUnsaved
 		about, err := c.describe(ctx, d)
 		if err != nil {
 			reply.m |= listedFailed
@@ -97,12 +112,15 @@ func (c *Core) handleFullListing(ctx context.Context, p *peer, it *item) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p.served = c.o.Now()
+	mustNotSkip := listsUnsaved && p.skippedBefore // see repair_pull.go
 	for _, about := range responses {
-		if about.kind == kindPull && (it.m&listingUnsaved == 0 || !p.skippedBefore) {
-			p.skipped = !c.pullLocked(p, about.id) || p.skipped
+		if about.kind != kindPull || mustNotSkip {
+			c.sendItemLocked(p, about)
 			continue
 		}
-		c.sendItemLocked(p, about)
+		if asked := c.pullLocked(p, about.id); !asked {
+			p.skipped = true
+		}
 	}
 	p.noteListed(slots.Of(it.id), reply.m)
 	c.sendItemLocked(p, reply)

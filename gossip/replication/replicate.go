@@ -86,7 +86,12 @@ func (c *Core) Mark(id [16]byte, watermark []byte) {
 	c.eachHolderLocked(slots.Of(id), func(p *peer) {
 		if len(encoded) > maxPiece {
 			c.offerLocked(p, entry{encoded: encoded}, soon)
-		} else if c.ensureCapacityLocked(p, len(encoded)) && p.out.pushWatermark(id, encoded, now, soon) {
+			return
+		}
+		if !c.ensureCapacityLocked(p, len(encoded)) {
+			return
+		}
+		if wake := p.out.pushWatermark(id, encoded, now, soon); wake {
 			c.wakeLocked(p)
 		}
 	})

@@ -22,8 +22,10 @@ func (c *Core) sendLocked(p *peer, e entry, due time.Time) {
 	case len(e.encoded) > maxPiece:
 		p.out.pushParts(e, due)
 		c.wakeLocked(p)
-	case p.out.push(e, due):
-		c.wakeLocked(p)
+	default:
+		if wake := p.out.push(e, due); wake {
+			c.wakeLocked(p)
+		}
 	}
 }
 
@@ -61,27 +63,31 @@ func (c *Core) Next(start uint64, b []byte) (frame []byte, again time.Duration) 
 		return b, 0
 	}
 	now := c.o.Now()
-	beat := !now.Before(p.heartbeatAt)
-	full, again := p.out.ready(now)
-	if !full && !beat && !p.in.ackDue && p.echo == 0 {
+	heartbeatDue := !now.Before(p.heartbeatAt)
+	headerDue := heartbeatDue || p.in.ackDue || p.echo != 0
+	itemsDue, again := p.out.ready(now)
+	if !itemsDue && !headerDue {
 		return b, again
 	}
-	full = p.out.canSend()
+	hasItems := p.out.canSend() // items that are not due yet share the frame
 
 	h := header{wire: p.wire, acked: p.out.acked(), echo: p.echo, draining: c.draining}
 	h.ack, h.rejections = p.in.acknowledgement()
-	if full {
+	if hasItems {
 		h.seq = p.out.seq + 1
 		p.exchanged = now
 	}
-	if beat {
-		h.clock, h.uptime, h.clockStepped = c.heartbeatLocked(p, now), uint64(p.uptime), c.clockSteppedLocked(now, c.o.Wall())
+	if heartbeatDue {
+		h.clock = c.heartbeatLocked(p, now)
+		h.uptime = uint64(p.uptime)
+		h.clockStepped = c.clockSteppedLocked(now, c.o.Wall())
 	}
-	p.in.ackDue, p.echo = false, 0
+	p.in.ackDue = false
+	p.echo = 0
 
 	size := len(b)
 	b = appendHeader(b, &h)
-	if full {
+	if hasItems {
 		before := p.out.sent
 		b = p.out.fill(b, now)
 		p.counters.ItemsSent += uint64(p.out.sent - before)

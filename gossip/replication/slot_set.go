@@ -25,6 +25,7 @@ var allSlots = slotSet(func() (all [Slots / 64]uint64) {
 
 func (s *slotSet) has(slot int) bool { return s[slot/64]>>(slot%64)&1 != 0 }
 func (s *slotSet) add(slot int)      { s[slot/64] |= 1 << (slot % 64) }
+func (s *slotSet) remove(slot int)   { s[slot/64] &^= 1 << (slot % 64) }
 func (s *slotSet) empty() bool       { return *s == slotSet{} }
 
 func (s *slotSet) len() (n int) {

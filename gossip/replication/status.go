@@ -113,8 +113,14 @@ func (c *Core) Status() Status {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now, wall := c.o.Now(), c.o.Wall()
-	s := Status{Links: make([]LinkStatus, 0, len(c.peers)), Bridge: c.bridge, Regions: c.regionStatusLocked(now, wall), Counters: c.pastCounters}
-	s.RefusedCrossings, s.Forgotten = c.rejectedEnvelopes, c.forgottenRegionsLocked()
+	s := Status{
+		Links:            make([]LinkStatus, 0, len(c.peers)),
+		Bridge:           c.bridge,
+		Regions:          c.regionStatusLocked(now, wall),
+		Counters:         c.pastCounters,
+		RefusedCrossings: c.rejectedEnvelopes,
+		Forgotten:        c.forgottenRegionsLocked(),
+	}
 	s.Placement = PlacementStatus{
 		Sites: len(c.placement.sites),
 		Own:   c.placement.own.len(),
@@ -220,11 +226,13 @@ func (c *Core) regionStatusLocked(now, wall time.Time) []RegionStatus {
 			s.NeedSync = max(s.NeedSync, 1)
 		}
 		for _, p := range c.remoteBridges {
-			if p.info.Region != r.name || !p.up && !p.member {
+			gone := !p.up && !p.member
+			if gone || p.info.Region != r.name {
 				continue
 			}
 			s.Bridges = append(s.Bridges, p.status(now, wall))
-			if p.up && (s.RoundTrip == 0 || p.roundTrip < s.RoundTrip) {
+			fastest := s.RoundTrip == 0 || p.roundTrip < s.RoundTrip
+			if p.up && fastest {
 				s.RoundTrip = p.roundTrip
 			}
 		}

@@ -2,7 +2,7 @@ package replication
 
 import "cartd/internal/base/dualjson"
 
-// The first release encoded the status types with their JSON tags, and the second had no tags. The methods in this file
+// Version 0.1.0 encoded the status types with their JSON tags, and 0.2.0 had no tags. The methods in this file
 // keep programs that were written for either release working.
 
 // MarshalJSON writes each field under both its tag and its Go name.

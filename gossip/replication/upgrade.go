@@ -60,8 +60,11 @@ func (c *Core) outdatedLocked() (peers []*peer) {
 // that has just disappeared may be restarting with the same release and settings. It therefore counts for replaceAfter,
 // or until another process at its address is linked.
 func (c *Core) isRelevantLocked(p *peer) bool {
+	if p.up {
+		return true
+	}
 	replaces := func(next *peer) bool { return next.up && next.info.GossipAddr == p.info.GossipAddr }
-	return p.up || p.presence(c.o.Now()) != absent && !slices.ContainsFunc(c.peers, replaces)
+	return p.presence(c.o.Now()) != absent && !slices.ContainsFunc(c.peers, replaces)
 }
 
 // maxWire returns the highest wire version that the peer is known to support.

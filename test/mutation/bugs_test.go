@@ -106,7 +106,7 @@ var bugs = []bug{
 	},
 	{
 		"acknowledge rejected payloads", "gossip",
-		"p.reject(index, needsState)", "_ = needsState",
+		"p.reject(rejection{index: index, needsState: needsState})", "_ = index",
 		[]string{"dirty-read", "lost-write"},
 		"",
 	},

@@ -22,13 +22,13 @@ var indexBugs = []bug{
 var indexBugsBetweenRegions = []bug{
 	{ // see "skip the periodic pull"
 		"skip the periodic repair between regions", "gossip",
-		"return p.region != nil && !c.usesLog", "return false && !c.usesLog",
+		"opens := !c.usesLog", "opens := false && !c.usesLog",
 		[]string{"convergence"},
 		"",
 	},
 	{ // in log mode, sessions carry no stored carts; see "become active before pulling from remote regions"
 		"become active before syncing with remote regions", "gossip",
-		"return p.up && p.needsSync }) ||", "return false }) ||",
+		"(r.remotes, func(p *peer) bool { return p.up && p.needsSync })", "(r.remotes, func(p *peer) bool { return false })",
 		[]string{"recovery"},
 		"lose a region",
 	},

@@ -50,7 +50,7 @@ var pullBugs = []bug{
 	},
 	{
 		"become active before pulling from remote regions", "gossip",
-		"|| r.reachable() && c.unpulledLocked(r) {", "{",
+		"if r.reachable() && c.unpulledLocked(r) {\n\t\t\treturn false", "if false {\n\t\t\treturn false",
 		[]string{"recovery"},
 		"lose a region",
 	},
