@@ -44,7 +44,8 @@ func (t *byAddress[T]) get(client netip.Addr, now time.Time) T {
 	s.Lock()
 	defer s.Unlock()
 	if now.Sub(s.turned) >= t.refill || len(s.recent) == shardBuckets {
-		s.recent, s.earlier, s.turned = s.earlier, s.recent, now
+		s.recent, s.earlier = s.earlier, s.recent
+		s.turned = now
 		clear(s.recent)
 	}
 	b, ok := s.recent[client]

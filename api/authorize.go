@@ -62,7 +62,8 @@ func audienceOf(r *http.Request) audience {
 	case completeRoute, tokensRoute, paymentsRoute, paymentRoute, failRoute, linkRoute:
 		return storefront
 	}
-	if isRead(r) || r.Pattern == cartRoute+ticketsPath || r.Pattern == cartRoute && r.Method == http.MethodDelete {
+	deletesCart := r.Pattern == cartRoute && r.Method == http.MethodDelete
+	if isRead(r) || r.Pattern == cartRoute+ticketsPath || deletesCart {
 		return holdersOrAdmin
 	}
 	return cartHolders
@@ -89,15 +90,27 @@ func (c *caller) checkRoute(r *http.Request) error {
 	case to == customers && !loggedIn && c.isBackEnd():
 		return &problem{kind: notAllowed, detail: "this endpoint requires a customer; send the customer ID in Cart-Customer"}
 	case to == customers && !loggedIn && c.actsForShopper():
-		return &problem{kind: noCredentials, detail: "this endpoint requires a customer; send the customer ID in Cart-Customer", header: bearerChallenge}
+		return &problem{
+			kind:   noCredentials,
+			detail: "this endpoint requires a customer; send the customer ID in Cart-Customer",
+			header: bearerChallenge,
+		}
 	case to == customers && !loggedIn:
-		return &problem{kind: noCredentials, detail: "this endpoint requires a customer; send the customer's JWT as a Bearer token", header: bearerChallenge}
+		return &problem{
+			kind:   noCredentials,
+			detail: "this endpoint requires a customer; send the customer's JWT as a Bearer token",
+			header: bearerChallenge,
+		}
 	case to == storefront && !c.hasScope(Storefront):
 		return &problem{kind: notAllowed, detail: "this endpoint requires an API key with the storefront scope, sent as a Bearer token"}
 	case to == backOffice && loggedIn:
 		return &problem{kind: notAllowed, detail: "customers cannot use back office endpoints; send an API key with the admin scope"}
 	case to == backOffice && !c.hasScope(Admin):
-		return &problem{kind: noCredentials, detail: "this endpoint requires an API key with the admin scope; send it as a Bearer token", header: bearerChallenge}
+		return &problem{
+			kind:   noCredentials,
+			detail: "this endpoint requires an API key with the admin scope; send it as a Bearer token",
+			header: bearerChallenge,
+		}
 	}
 	return nil
 }

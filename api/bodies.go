@@ -243,12 +243,13 @@ func (p *parser) linePatch(line rules.LineRef, maxDelta int64, allowed pricingAl
 	priced := describe.UnitPrice != nil
 	// Update the price and metadata first, because the quantity change may remove the line.
 	steps := []rules.Step{{Command: describe}}
+	counted := quantity != nil || delta != nil
 	switch {
 	case quantity != nil && delta != nil:
 		p.invalid("the fields quantity and quantity_delta cannot be combined")
 	case flag != "" && !priced: // also if it is false, which would not withdraw the flag
 		p.invalidMember(flag, "the field "+flag+" belongs to a price; send it with unit_price")
-	case quantity == nil && delta == nil && !described && !priced:
+	case !counted && !described && !priced:
 		p.invalid("one of quantity, quantity_delta, unit_price or metadata is required")
 	case quantity != nil:
 		steps = append(steps, rules.Step{Command: rules.Set{Line: line, Quantity: *quantity}})
@@ -343,10 +344,13 @@ func (p *parser) operation(allowed pricingAllowed) (o operation) {
 	if !ok {
 		return o
 	}
-	switch bySKU := line.SKU != ""; {
+	bySKU := line.SKU != ""
+	namesLine := byID || bySKU || line.Options != nil
+	takesQuantity := o.kind != "remove" && o.kind != "clear"
+	switch {
 	case !slices.Contains(operationTypes, o.kind):
 		p.invalidMember("type", "the field type is required")
-	case o.kind == "clear" && (byID || bySKU || line.Options != nil):
+	case o.kind == "clear" && namesLine:
 		p.invalid("a clear operation applies to all lines and does not accept line_item_id, sku or options")
 	case o.kind != "clear" && byID == bySKU:
 		p.invalid("exactly one of line_item_id and sku is required")
@@ -356,7 +360,7 @@ func (p *parser) operation(allowed pricingAllowed) (o operation) {
 		p.invalid("only add and set operations accept unit_price, adjustable, hold_price, title, image_url and metadata")
 	}
 	switch {
-	case counted && (o.kind == "remove" || o.kind == "clear"):
+	case counted && !takesQuantity:
 		p.invalidMember("quantity", o.kind+" does not accept a quantity")
 	case !counted && o.kind == "set":
 		p.invalidMember("quantity", "a set operation requires a quantity")
@@ -386,12 +390,13 @@ func isUUID(s string) bool {
 		return false
 	}
 	for i := range len(s) {
-		switch c := s[i]; {
-		case i == 8 || i == 13 || i == 18 || i == 23:
-			if c != '-' {
-				return false
-			}
-		case (c < '0' || c > '9') && (c < 'a' || c > 'f'):
+		c := s[i]
+		valid := isDigit(c) || 'a' <= c && c <= 'f'
+		switch i {
+		case 8, 13, 18, 23:
+			valid = c == '-'
+		}
+		if !valid {
 			return false
 		}
 	}

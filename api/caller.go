@@ -50,13 +50,18 @@ func newAuthenticator(o Options) *authenticator {
 // that the request still counts against the rate limits.
 func (a *authenticator) identify(r *http.Request) caller {
 	c := caller{auth: a}
-	switch values := credentials(r.Header); {
-	case len(values) > 1:
+	values := credentials(r.Header)
+	if len(values) > 1 {
 		return caller{authErr: errUnauthorized}
-	case len(values) == 1 && !c.parseAuthorization(values[0]):
-		return caller{authErr: explainCredential(values[0])}
 	}
-	c.dev = a.dev && !c.hasKey() && (a.forwardedDev == nil || a.forwardedDev(r))
+	if len(values) == 1 {
+		if ok := c.parseAuthorization(values[0]); !ok {
+			return caller{authErr: explainCredential(values[0])}
+		}
+	}
+	if a.dev && !c.hasKey() {
+		c.dev = a.forwardedDev == nil || a.forwardedDev(r)
+	}
 	token, err := rules.ParseToken(r.Header.Get("Cart-Token"))
 	c.token, c.hasToken = token, err == nil
 	return c
@@ -68,11 +73,9 @@ func (c *caller) parseAuthorization(authorization string) (ok bool) {
 	c.key, ok = keyIn(authorization, "Bearer")
 	if ok {
 		c.scopes = c.auth.keys().scopesOf(c.key)
-	} else {
-		c.key, ok = keyIn(authorization, shopperScheme)
-		if ok {
-			c.agent = c.auth.keys().scopesOf(c.key)
-		}
+	} else if key, ok := keyIn(authorization, shopperScheme); ok {
+		c.key = key
+		c.agent = c.auth.keys().scopesOf(key)
 	}
 	if c.hasKey() {
 		return true
@@ -161,7 +164,8 @@ func (c *caller) canSetPrices() pricingAllowed { return pricingAllowed(c.trusted
 // access returns the caller's credentials in the form that package cart checks.
 func (c *caller) access() cart.Access {
 	a := cart.Access{Trusted: c.trusted(), Customer: c.customer}
-	if c.hasToken && (c.customer != "" || !c.isBackEnd()) { // an API key without a customer needs no token
+	needsToken := c.customer != "" || !c.isBackEnd() // an API key without a customer needs none
+	if c.hasToken && needsToken {
 		a.Token = &c.token
 	}
 	return a

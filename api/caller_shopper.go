@@ -34,7 +34,10 @@ func (c *caller) checkAgent(r *http.Request) error {
 	switch {
 	case c.agent == 0:
 	case !c.actsForShopper():
-		return &problem{kind: forbidden, detail: "the Shopper scheme requires an API key with the storefront scope, but this key's scope is " + c.agent.String()}
+		return &problem{
+			kind:   forbidden,
+			detail: "the Shopper scheme requires an API key with the storefront scope, but this key's scope is " + c.agent.String(),
+		}
 	case !namesShopper(r) && !createsCart(r):
 		return &problem{kind: notAllowed, detail: "without Cart-Token or Cart-Customer, a Shopper request can only create a cart"}
 	}

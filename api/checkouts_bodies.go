@@ -118,10 +118,10 @@ func (p *parser) completion() (order string, attempt int) {
 	p.fields([]string{"order_id", "attempt"}, func(name string) {
 		if name == "attempt" {
 			n := p.integer()
-			attempt = int(n)
 			if n < 1 || n > math.MaxInt32 {
 				p.invalid("the field attempt must be the number of a payment attempt")
 			}
+			attempt = int(n)
 			return
 		}
 		order = p.string()

@@ -142,7 +142,8 @@ func formNamesOpeningField(form string) bool {
 		name, _, hasValue := strings.Cut(pair, "=")
 		name = unescapeASCII(name)
 		unfinished := i == len(pairs)-1 && !hasValue
-		if isOpeningFormField(name) || unfinished && beginsOpeningField(name) {
+		mayBecomeOne := unfinished && beginsOpeningField(name)
+		if isOpeningFormField(name) || mayBecomeOne {
 			return true
 		}
 	}

@@ -57,7 +57,8 @@ func checkoutQueryOf(r *http.Request) (checkout.Query, error) {
 	if len(q.OrderID) > checkout.MaxOrderID || !utf8.ValidString(q.OrderID) || strings.ContainsRune(q.OrderID, 0) {
 		parameters.invalid("order_id", "text of at most "+strconv.Itoa(checkout.MaxOrderID)+" bytes")
 	}
-	if parameters.Get("email") != "" && (q.Email == "" || len(q.Email) > maxEmailFilter) {
+	validEmail := q.Email != "" && len(q.Email) <= maxEmailFilter
+	if parameters.Get("email") != "" && !validEmail {
 		parameters.invalid("email", "an email address of at most "+strconv.Itoa(maxEmailFilter)+" bytes")
 	}
 	if text := parameters.Get("cart_id"); text != "" {
@@ -81,7 +82,8 @@ func cursorOf(q checkout.Query) string {
 	}
 	b := append(binary.BigEndian.AppendUint64(nil, uint64(q.After.Created)), q.After.ID[:]...)
 	covered := slices.Concat(b, q.Cart[:], []byte(q.State))
-	if q.OrderID != "" || q.Customer != "" || q.ByCompletion() || q.NewestFirst { // other cursors also work on older nodes
+	usesNewFilters := q.OrderID != "" || q.Customer != "" || q.ByCompletion() || q.NewestFirst
+	if usesNewFilters { // other cursors also work on older nodes
 		covered = fmt.Appendf(covered, "%q%q %v %v %t", q.OrderID, q.Customer, q.CompletedFrom.UTC(), q.CompletedBefore.UTC(), q.NewestFirst)
 	}
 	sum := crc32.ChecksumIEEE(append(covered, q.Email...))

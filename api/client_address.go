@@ -44,7 +44,8 @@ func (f *clientFinder) addr(r *http.Request) netip.Addr {
 			return client
 		}
 		client, chain = before, rest
-		if hop == f.hops || f.hops == 0 && !f.trusts(client) {
+		firstUntrusted := f.hops == 0 && !f.trusts(client)
+		if hop == f.hops || firstUntrusted {
 			return client
 		}
 	}
@@ -66,7 +67,11 @@ func (f *clientFinder) quotaAddr(r *http.Request) netip.Addr {
 // the direct peer, has a private or loopback address, and sent X-Forwarded-For. Public addresses do not qualify,
 // because any client can send that header.
 func (f *clientFinder) isUnconfiguredProxy(r *http.Request, client netip.Addr) bool {
-	return r.Header["X-Forwarded-For"] != nil && (client.IsPrivate() || client.IsLoopback()) && client == peerAddr(r) && !f.trusts(client)
+	if r.Header["X-Forwarded-For"] == nil {
+		return false
+	}
+	local := client.IsPrivate() || client.IsLoopback()
+	return local && client == peerAddr(r) && !f.trusts(client)
 }
 
 func (f *clientFinder) trusts(a netip.Addr) bool {

@@ -57,7 +57,8 @@ func isJSON(mediaType, method string) bool {
 	kind, parameters, err := mime.ParseMediaType(mediaType)
 	patch := method == http.MethodPatch && kind == "application/merge-patch+json"
 	inUTF8 := slices.Contains([]string{"", "utf-8", "utf8", "us-ascii"}, strings.ToLower(parameters["charset"]))
-	return err == nil && (kind == contentType[0] || patch) && inUTF8
+	accepted := kind == contentType[0] || patch
+	return err == nil && accepted && inUTF8
 }
 
 // bufferedBody is a request body that has been read into memory.

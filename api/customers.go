@@ -30,7 +30,11 @@ func (s *Server) GetMyCart(w http.ResponseWriter, r *http.Request) {
 func currencyOf(r *http.Request) (string, error) {
 	values := r.URL.Query()["currency"]
 	if len(values) != 1 {
-		return "", &rules.Error{Reason: rules.Invalid, Pointer: "/currency", Detail: "exactly one currency parameter is required, as in ?currency=EUR"}
+		return "", &rules.Error{
+			Reason:  rules.Invalid,
+			Pointer: "/currency",
+			Detail:  "exactly one currency parameter is required, as in ?currency=EUR",
+		}
 	}
 	return values[0], rules.CheckCurrency(truncate(values[0]))
 }

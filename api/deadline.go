@@ -36,7 +36,8 @@ func (s *Server) timeoutOf(r *http.Request) time.Duration {
 
 // shopWait returns how long r may wait for the shop's endpoints to quote a cart, or 0 if it does not.
 func (s *Server) shopWait(r *http.Request) time.Duration {
-	if s.quotes == nil || r.Pattern != quoteRoute && r.Pattern != openRoute {
+	quotesCart := r.Pattern == quoteRoute || r.Pattern == openRoute
+	if s.quotes == nil || !quotesCart {
 		return 0
 	}
 	return s.quotes.Wait()

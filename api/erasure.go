@@ -79,14 +79,15 @@ func (s *Server) eraseCart(ctx context.Context, w http.ResponseWriter, q *cart.R
 
 // eraseCheckout removes the personal data of one checkout.
 func (s *Server) eraseCheckout(w http.ResponseWriter, r *http.Request) {
-	c, err := s.perform(w, r, chi.URLParam(r, "checkout_id"), func(ctx context.Context, id checkout.ID, _ cart.Access) (*checkout.Checkout, error) {
+	erase := func(ctx context.Context, id checkout.ID, _ cart.Access) (*checkout.Checkout, error) {
 		parameters := parseQuery(r, eraseOptions)
 		options := parameters.flag(eraseOptions)
 		if err := parameters.finish(); err != nil {
 			return nil, err
 		}
 		return s.checkouts.EraseCheckout(ctx, id, options)
-	})
+	}
+	c, err := s.perform(w, r, chi.URLParam(r, "checkout_id"), erase)
 	if err != nil {
 		s.fail(w, r, err)
 		return

@@ -84,7 +84,7 @@ func variantOf(service *cart.Service, v *rules.View) []string {
 
 // customLimitWarnings returns a cart's warnings as its ETag variant, if this node's limits may produce other warnings
 // than the default limits. Otherwise it returns nil, so that the cart has the same tag in every release. It also
-// returns nil while the cluster includes the first release, which cannot parse the longer tag.
+// returns nil while the cluster includes version 0.1.0, which cannot parse the longer tag.
 func customLimitWarnings(service *cart.Service, v *rules.View) []string {
 	limits, usual := service.Limits(), rules.DefaultLimits
 	if limits == usual {

@@ -193,7 +193,12 @@ func (y *relay) stream(owner http.RoundTripper) (responded bool) {
 	piece := make([]byte, 4<<10) // large enough for most events
 	for {
 		n, err := response.Body.Read(piece)
-		if n > 0 && !t.write(piece[:n]) || err != nil {
+		if n > 0 {
+			if ok := t.write(piece[:n]); !ok {
+				return true
+			}
+		}
+		if err != nil {
 			return true
 		}
 	}

@@ -41,7 +41,9 @@ func (s *Server) changeByBody(w http.ResponseWriter, r *http.Request, cartID str
 	out.write(w, r, http.StatusOK, result.Reached)
 }
 
-func (s *Server) executeBody(c *scratch, w http.ResponseWriter, r *http.Request, cartID string, read func(*parser) []rules.Step) (cart.Result, error) {
+func (s *Server) executeBody(
+	c *scratch, w http.ResponseWriter, r *http.Request, cartID string, read func(*parser) []rules.Step,
+) (cart.Result, error) {
 	content, err := readBody(r)
 	if err != nil {
 		return cart.Result{}, err

@@ -61,7 +61,7 @@ func crossOrigin(origins []string) func(http.Handler) http.Handler {
 			MaxAge: 2 * 60 * 60, // seconds; the maximum that Chromium honors
 		})
 	}
-	// Preference-Applied is exposed only for requests with Prefer, so other responses keep the first release's headers.
+	// Preference-Applied is exposed only for requests with Prefer, so other responses keep 0.1.0's headers.
 	return func(next http.Handler) http.Handler {
 		plain, preferring := exposing()(next), exposing("Preference-Applied")(next)
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -81,7 +81,10 @@ func (s *Server) limitInFlight(n *atomic.Int64, maxCount int, noun string) Middl
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			defer n.Add(-1)
 			if n.Add(1) > int64(maxCount) && maxCount > 0 {
-				s.fail(w, r, &problem{kind: overloaded, detail: "the node has reached its limit of " + strconv.Itoa(maxCount) + " concurrent " + noun + "; retry later"})
+				s.fail(w, r, &problem{
+					kind:   overloaded,
+					detail: "the node has reached its limit of " + strconv.Itoa(maxCount) + " concurrent " + noun + "; retry later",
+				})
 				return
 			}
 			next.ServeHTTP(w, r)
@@ -122,7 +125,8 @@ func (s *Server) guards(o Options) (direct, streams chi.Middlewares) {
 		o.Streams = new(atomic.Int64)
 	}
 	streams = append(streams, s.limitInFlight(o.Streams, g.Streams, "event streams"))
-	direct, streams = append(direct, s.authorize, s.rejectUntilUpgraded), append(streams, s.authorize, s.rejectUntilUpgraded)
+	direct = append(direct, s.authorize, s.rejectUntilUpgraded)
+	streams = append(streams, s.authorize, s.rejectUntilUpgraded)
 	if g.DailyCarts > 0 || g.DailyBytes > 0 {
 		direct = append(direct, s.limitWrites(g, counters))
 	}
@@ -130,7 +134,8 @@ func (s *Server) guards(o Options) (direct, streams chi.Middlewares) {
 		streams = append(streams, cancelOnShutdown(o.Running))
 	}
 	if s.forwarder != nil {
-		direct, streams = append(direct, s.forward(false)), append(streams, s.forward(true))
+		direct = append(direct, s.forward(singleResponse))
+		streams = append(streams, s.forward(streamedResponse))
 	}
 	return direct, streams
 }

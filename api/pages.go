@@ -31,7 +31,8 @@ func LimitPages(o Options, next http.Handler) http.Handler {
 		client, now := clientNetwork(address, subnetBits), time.Now()
 		if wait := pages.wait(client, minPageCharge, now); wait > 0 {
 			s.sharing.observe(r, address)
-			s.fail(w, r, counter.reject(wait, "this IP address exceeded its limit of "+strconv.Itoa(pages.capacity)+" bytes of web pages per "+pagePeriod.String()))
+			limit := strconv.Itoa(pages.capacity) + " bytes of web pages per " + pagePeriod.String()
+			s.fail(w, r, counter.reject(wait, "this IP address exceeded its limit of "+limit))
 			return
 		}
 		pages.charge(client, minPageCharge, now)

@@ -251,7 +251,7 @@ func (p *parser) boolean() bool {
 
 // integer parses a JSON number that must be an int64.
 func (p *parser) integer() int64 {
-	if c := p.peek(); c != '-' && (c < '0' || c > '9') {
+	if c := p.peek(); c != '-' && !isDigit(c) {
 		p.wrongType("an integer")
 		return 0
 	}
@@ -274,34 +274,41 @@ func (p *parser) integer() int64 {
 // number consumes a JSON number and returns its text.
 func (p *parser) number() string {
 	start := p.pos
-	if p.pos < len(p.data) && p.data[p.pos] == '-' {
+	if p.at('-') {
 		p.pos++
 	}
-	if p.pos < len(p.data) && p.data[p.pos] == '0' {
+	if p.at('0') {
 		p.pos++
 	} else {
 		p.digits()
 	}
-	if p.pos < len(p.data) && p.data[p.pos] == '.' {
+	if p.at('.') {
 		p.pos++
 		p.digits()
 	}
-	if p.pos < len(p.data) && (p.data[p.pos] == 'e' || p.data[p.pos] == 'E') {
+	if p.at('e') || p.at('E') {
 		p.pos++
-		if p.pos < len(p.data) && (p.data[p.pos] == '+' || p.data[p.pos] == '-') {
+		if p.at('+') || p.at('-') {
 			p.pos++
 		}
 		p.digits()
 	}
-	if p.pos < len(p.data) && p.data[p.pos] >= '0' && p.data[p.pos] <= '9' {
+	if p.atDigit() {
 		p.malformed("a number must not have a leading zero")
 	}
 	return string(p.data[start:p.pos])
 }
 
+// at reports whether the next byte is c. Unlike peek, it does not skip white space.
+func (p *parser) at(c byte) bool { return p.pos < len(p.data) && p.data[p.pos] == c }
+
+func (p *parser) atDigit() bool { return p.pos < len(p.data) && isDigit(p.data[p.pos]) }
+
+func isDigit(c byte) bool { return '0' <= c && c <= '9' }
+
 func (p *parser) digits() {
 	start := p.pos
-	for p.pos < len(p.data) && p.data[p.pos] >= '0' && p.data[p.pos] <= '9' {
+	for p.atDigit() {
 		p.pos++
 	}
 	if p.pos == start {

@@ -14,13 +14,14 @@ import (
 // startPayment starts a payment attempt, or returns the one that is pending.
 func (s *Server) startPayment(w http.ResponseWriter, r *http.Request) {
 	status := http.StatusOK
-	c, err := s.perform(w, r, chi.URLParam(r, "checkout_id"), func(ctx context.Context, id checkout.ID, a cart.Access) (*checkout.Checkout, error) {
+	start := func(ctx context.Context, id checkout.ID, a cart.Access) (*checkout.Checkout, error) {
 		c, started, err := s.checkouts.StartPayment(ctx, id, a)
 		if started {
 			status = http.StatusCreated
 		}
 		return c, err
-	})
+	}
+	c, err := s.perform(w, r, chi.URLParam(r, "checkout_id"), start)
 	if err != nil {
 		s.fail(w, r, err)
 		return
@@ -49,11 +50,14 @@ func (s *Server) failPayment(w http.ResponseWriter, r *http.Request) {
 }
 
 // serveAttempt performs act on the attempt in r's path, and responds with that attempt.
-func (s *Server) serveAttempt(w http.ResponseWriter, r *http.Request, act func(context.Context, checkout.ID, cart.Access, int) (*checkout.Checkout, error)) {
+func (s *Server) serveAttempt(
+	w http.ResponseWriter, r *http.Request, act func(context.Context, checkout.ID, cart.Access, int) (*checkout.Checkout, error),
+) {
 	attempt, _ := strconv.Atoi(chi.URLParam(r, "attempt")) // a malformed number is handled like an unknown one
-	c, err := s.perform(w, r, chi.URLParam(r, "checkout_id"), func(ctx context.Context, id checkout.ID, a cart.Access) (*checkout.Checkout, error) {
+	actOnAttempt := func(ctx context.Context, id checkout.ID, a cart.Access) (*checkout.Checkout, error) {
 		return act(ctx, id, a, attempt)
-	})
+	}
+	c, err := s.perform(w, r, chi.URLParam(r, "checkout_id"), actOnAttempt)
 	if err != nil {
 		s.fail(w, r, err)
 		return

@@ -15,7 +15,9 @@ var (
 // readView loads the cart after a write into c.view. If the client prefers a minimal response and can apply one to its
 // copy, the view contains only the changed lines. seen is the client's context, or nil. before is the state before the
 // write, or nil if it is unknown.
-func (s *Server) readView(c *scratch, w http.ResponseWriter, r *http.Request, id rules.ID, before, after *rules.State, seen *rules.Context) {
+func (s *Server) readView(
+	c *scratch, w http.ResponseWriter, r *http.Request, id rules.ID, before, after *rules.State, seen *rules.Context,
+) {
 	if !prefersMinimal(r.Header["Prefer"]) {
 		c.view.Read(id, after, s.service.Limits())
 		return

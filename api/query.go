@@ -31,7 +31,10 @@ func parseQuery(r *http.Request, names ...string) *query {
 	}
 	for name, list := range values {
 		if !slices.Contains(names, name) {
-			q.err = &problem{kind: malformedRequest, detail: fmt.Sprintf("unknown query parameter %q; this endpoint accepts %s", truncate(name), strings.Join(names, ", "))}
+			q.err = &problem{
+				kind:   malformedRequest,
+				detail: fmt.Sprintf("unknown query parameter %q; this endpoint accepts %s", truncate(name), strings.Join(names, ", ")),
+			}
 		} else if len(list) > 1 {
 			q.err = &problem{kind: malformedRequest, detail: "the parameter " + name + " must not be repeated"}
 		}

@@ -172,7 +172,7 @@ func TestSlowCatalogLeavesConnectionsForOtherRequests(t *testing.T) {
 		})}
 		s := &Server{timeout: 2 * time.Second, service: service, forwarder: pool, log: slog.New(slog.DiscardHandler), observer: newObserver(Options{})}
 		mux := chi.NewRouter()
-		forwarding := mux.With(s.forward(false))
+		forwarding := mux.With(s.forward(singleResponse))
 		forwarding.Post(lineItemsRoute, http.NotFound)
 		forwarding.Get(cartRoute, http.NotFound)
 		send := func(method, path string) {
@@ -227,7 +227,7 @@ func TestRelayWaitsForTheShop(t *testing.T) {
 					forwarder: owners(all), log: slog.New(slog.DiscardHandler), observer: newObserver(Options{}),
 				}
 				mux := chi.NewRouter()
-				mux.With(s.forward(false)).Post(route, func(_ http.ResponseWriter, r *http.Request) {
+				mux.With(s.forward(singleResponse)).Post(route, func(_ http.ResponseWriter, r *http.Request) {
 					ctx, cancel := s.deadline(r)
 					defer cancel()
 					deadline, _ := ctx.Deadline()

@@ -34,9 +34,18 @@ type CartMaker interface {
 	MakesCarts() bool
 }
 
+// responseKind says what a forwarded request responds with.
+type responseKind uint8
+
+const (
+	singleResponse responseKind = iota
+	streamedResponse
+)
+
 // forward returns middleware that forwards a request to an owner of its cart. It calls the next handler if this node is
-// an owner or no owner responds. stream says whether the response is an event stream.
-func (s *Server) forward(stream bool) MiddlewareFunc {
+// an owner or no owner responds.
+func (s *Server) forward(kind responseKind) MiddlewareFunc {
+	stream := kind == streamedResponse
 	try := (*relay).try
 	if stream {
 		try = (*relay).stream
@@ -139,8 +148,8 @@ func (s *Server) relay(w http.ResponseWriter, r *http.Request) *relay {
 	}
 	if hasBody(r) {
 		content, err := readBody(r)
-		y.err = err
 		if err != nil {
+			y.err = err
 			return y
 		}
 		y.body = bytes.Clone(content) // the transport may read it after the pooled buffer is reused
@@ -154,7 +163,7 @@ func (s *Server) relay(w http.ResponseWriter, r *http.Request) *relay {
 }
 
 // normalizeHeaders removes the credentials of proxies from h and undoes their changes to entity tags. Owners that run
-// the first release would reject both.
+// version 0.1.0 would reject both.
 func normalizeHeaders(h http.Header) {
 	h["Authorization"] = credentials(h)
 	for _, name := range []string{"If-Match", "If-None-Match"} {
@@ -192,7 +201,9 @@ func (y *relay) request(r *http.Request) *http.Request {
 func (y *relay) attemptTimeout() time.Duration {
 	shop := y.server.shopWait(y.in)
 	timeout := (y.server.timeoutOf(y.in) - shop) / 4
-	if want := y.header.Get("Cart-Durability"); want != "" && want != "default" || usesLedger(y.in) || shop > 0 {
+	durability := y.header.Get("Cart-Durability")
+	extraDurability := durability != "" && durability != "default"
+	if extraDurability || usesLedger(y.in) || shop > 0 {
 		timeout *= 3
 	}
 	if shop > 0 {
@@ -345,7 +356,7 @@ func (y *relay) copyHeader(response *http.Response) {
 	if y.generatedKey {
 		response.Header.Del("Idempotent-Replayed") // it refers to an earlier forwarding attempt, not to a client retry
 	}
-	if len(response.Header.Get("Cart-Context")) > rules.MaxContextShown { // only the first release returns such long contexts
+	if len(response.Header.Get("Cart-Context")) > rules.MaxContextShown { // only version 0.1.0 returns such long contexts
 		response.Header.Del("Cart-Context")
 	}
 	if response.StatusCode < http.StatusMultipleChoices && response.Header.Get("Cache-Control") == "no-store" { // from an older release

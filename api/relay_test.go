@@ -613,7 +613,7 @@ func TestRelayLeavesTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &Server{timeout: 2 * time.Second, forwarder: owners{hangs, hangs, hangs}, log: slog.New(slog.DiscardHandler), observer: newObserver(Options{})}
 		mux, asked := chi.NewRouter(), 0
-		mux.With(s.forward(false)).Get(cartRoute, func(_ http.ResponseWriter, r *http.Request) {
+		mux.With(s.forward(singleResponse)).Get(cartRoute, func(_ http.ResponseWriter, r *http.Request) {
 			asked++
 			ctx, cancel := s.deadline(r)
 			defer cancel()

@@ -150,7 +150,9 @@ func (out *rendering) writeNotModified(w http.ResponseWriter) {
 // compressed: a new cart's body contains its token, and limitWrites charges for a new checkout by the length of the
 // response.
 func (out *rendering) send(w http.ResponseWriter, r *http.Request, status int) {
-	h, body, length := w.Header(), out.body, out.length
+	h := w.Header()
+	body := out.body
+	length := out.length
 	if out.compressed != nil && status != http.StatusCreated {
 		vary(h, varyEncoding)
 		if accept.Gzip(r.Header) {

@@ -200,8 +200,9 @@ func shortcut(read, add, others http.Handler) http.Handler {
 		path, ofCart := strings.CutPrefix(r.URL.Path, cartsPath)
 		id, ofLines := strings.CutSuffix(path, lineItemsPath)
 		plain := ofCart && !strings.Contains(id, "/") && r.URL.RawPath == ""
+		wholeCart := plain && !ofLines && id != ""
 		switch {
-		case plain && !ofLines && id != "" && r.Method == http.MethodGet:
+		case wholeCart && r.Method == http.MethodGet:
 			r.Pattern = cartRoute
 			read.ServeHTTP(w, r)
 		case plain && ofLines && r.Method == http.MethodPost:

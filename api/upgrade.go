@@ -19,7 +19,7 @@ type addition struct {
 	localOnly bool
 }
 
-// additions lists the features that were added after the first release.
+// additions lists the features that were added after version 0.1.0.
 var additions = []addition{
 	// A client cannot choose the format of its context, and may still hold one from before a node was rolled back.
 	{wire: rules.WireCheckpoints, localOnly: true, asks: func(r *http.Request) bool {
@@ -80,7 +80,8 @@ type Versioned interface {
 // ownerSupports reports whether owner supports every feature that r uses, so that r can be forwarded to it.
 func (s *Server) ownerSupports(owner http.RoundTripper, r *http.Request) bool {
 	v, ok := owner.(Versioned)
-	if ok && v.Wire() < rules.WireCustomers && s.durability.Regions() != 0 && !isRead(r) {
+	writesToRegions := s.durability.Regions() != 0 && !isRead(r)
+	if ok && v.Wire() < rules.WireCustomers && writesToRegions {
 		return false // the owner cannot honor this node's multi-region default, which also applies during an upgrade
 	}
 	if ok && v.Wire() < rules.WireSelling && s.catalogWait(r) > 0 {

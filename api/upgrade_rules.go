@@ -11,14 +11,14 @@ import (
 	"cartd/cart/rules"
 )
 
-// Limits of the first release.
+// Limits of version 0.1.0.
 const (
 	firstMaxQuantity    = 9999
 	firstMaxOptionValue = 128
 	firstMaxMembers     = 80 // keys in a metadata patch
 )
 
-// needsNewRules reports whether a node of the first release might reject r's values or store them without normalizing
+// needsNewRules reports whether a 0.1.0 node might reject r's values or store them without normalizing
 // them. A false positive is harmless: the request is then handled by a node that does not own the cart.
 func needsNewRules(r *http.Request) bool {
 	if _, code, ok := strings.Cut(r.URL.Path, "/discount-codes/"); ok {
@@ -56,7 +56,8 @@ func isNewValue(method, field string, value any) bool {
 			}
 		}
 		described := v["unit_price"] != nil || v["title"] != nil || v["image_url"] != nil || v["metadata"] != nil
-		return len(v) > firstMaxMembers || described && v["type"] == "set" && v["quantity"] == 0.0
+		describedRemoval := described && v["type"] == "set" && v["quantity"] == 0.0
+		return len(v) > firstMaxMembers || describedRemoval
 	}
 	return false
 }

@@ -77,6 +77,8 @@ func mayHaveField(body []byte, names []string) bool {
 			return true
 		}
 	}
-	return bytes.IndexByte(body, '\\') >= 0 &&
-		(bytes.Contains(body, []byte(`\u005`)) || bytes.Contains(body, []byte(`\u006`)) || bytes.Contains(body, []byte(`\u007`)))
+	if bytes.IndexByte(body, '\\') < 0 {
+		return false
+	}
+	return bytes.Contains(body, []byte(`\u005`)) || bytes.Contains(body, []byte(`\u006`)) || bytes.Contains(body, []byte(`\u007`))
 }

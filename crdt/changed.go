@@ -20,12 +20,13 @@ func ChangedLines(a, b *State) iter.Seq2[*Line, *Line] {
 			switch {
 			case len(left)+len(right) == 0:
 				return
-			case len(right) == 0 || len(left) > 0 && left[0].Key < right[0].Key:
+			case len(right) == 0, len(left) > 0 && left[0].Key < right[0].Key:
 				x, left = left[0], left[1:]
 			case len(left) == 0 || left[0].Key > right[0].Key:
 				y, right = right[0], right[1:]
 			default:
-				x, y, left, right = left[0], right[0], left[1:], right[1:]
+				x, left = left[0], left[1:]
+				y, right = right[0], right[1:]
 				if x.same(y) && a.Quantity(x) == b.Quantity(y) {
 					continue
 				}

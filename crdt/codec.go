@@ -220,8 +220,11 @@ func (w *encoder) registers(registers Registers, relativeTo Timestamp) {
 // run returns the length of the run at the start of c: the number of consecutive increments by one replica, or 1 for an
 // assignment.
 func (c Counter) run() int {
+	if c[0].Kind != Increment {
+		return 1
+	}
 	n := 1
-	for c[0].Kind == Increment && n < len(c) && c[n].Kind == Increment && c[n].Dot.Replica == c[0].Dot.Replica {
+	for n < len(c) && c[n].Kind == Increment && c[n].Dot.Replica == c[0].Dot.Replica {
 		n++
 	}
 	return n

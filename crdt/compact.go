@@ -29,7 +29,11 @@ func (e Event) Compact(s *State, cutoff Day, obsolete func(Register) bool) *Delt
 	needed[e.Replica] = true
 	var origins Registers
 	for _, r := range s.Registers.WithPrefix(OriginPrefix) {
-		if adopted, ok := adoptedBy(r); ok && (!unwanted(r) || needed[adopted] || s.VV.Date(adopted) >= cutoff) {
+		adopted, ok := adoptedBy(r)
+		if !ok {
+			continue
+		}
+		if !unwanted(r) || needed[adopted] || s.VV.Date(adopted) >= cutoff {
 			origins = append(origins, r)
 			needed[adopted], needed[r.Stamp.Dot.Replica] = true, true
 		}
@@ -113,7 +117,9 @@ func (d *Delta) without(o *Delta) Delta {
 func (d *Delta) keepListed() {
 	listed := func(dot Dot) bool { return d.VV.Get(dot.Replica) > 0 }
 	written := func(r Register) bool { return listed(r.Stamp.Dot) }
-	d.Base, d.Cancelled, d.Forgotten = filter(d.Base, listed), filter(d.Cancelled, listed), filter(d.Forgotten, listed)
+	d.Base = filter(d.Base, listed)
+	d.Cancelled = filter(d.Cancelled, listed)
+	d.Forgotten = filter(d.Forgotten, listed)
 	d.Members = filter(d.Members, func(m Member) bool { return listed(m.Dot) })
 	d.Operations = filter(d.Operations, func(o Operation) bool { return listed(o.Dot) })
 	d.Registers = filter(d.Registers, written)

@@ -251,7 +251,8 @@ func (r *decoder) vector(d *Delta, kind uint64) {
 			base = r.Uint()
 		}
 		e.Seq = base + r.Uint()
-		if e.Seq == 0 || e.Seq < base || i > 0 && d.VV[i-1].Replica >= e.Replica {
+		ascending := i == 0 || d.VV[i-1].Replica < e.Replica
+		if e.Seq == 0 || e.Seq < base || !ascending {
 			r.Failf("invalid version vector")
 			return
 		}
@@ -430,8 +431,12 @@ func (r *decoder) dots() Dots {
 	for range r.Count(3) {
 		d := r.dot()
 		n := r.Uint()
-		if last := len(z) - 1; last >= 0 && (z[last].Compare(d) >= 0 || z[last] == Dot{d.Replica, d.Seq - 1}) {
-			r.Failf("runs of dots out of order")
+		if len(z) > 0 {
+			last := z[len(z)-1]
+			adjacent := last == Dot{d.Replica, d.Seq - 1} // the two runs would be one
+			if adjacent || last.Compare(d) >= 0 {
+				r.Failf("runs of dots out of order")
+			}
 		}
 		if n == 0 || n > uint64(MaxDots-len(z)) || n-1 > r.vv.Get(d.Replica)-d.Seq {
 			r.Failf("invalid run of %d dots", n)

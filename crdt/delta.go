@@ -98,7 +98,11 @@ func (d *Delta) Adjoins(o *Delta) bool {
 func (d *Delta) Within(base, end VV) bool {
 	needed := cursor(d.Base)
 	for _, e := range d.VV {
-		if from := needed.get(e.Replica); from < e.Seq && (from < base.Get(e.Replica) || e.Seq > end.Get(e.Replica)) {
+		from := needed.get(e.Replica)
+		if from >= e.Seq { // d has no events of this replica
+			continue
+		}
+		if from < base.Get(e.Replica) || e.Seq > end.Get(e.Replica) {
 			return false
 		}
 	}

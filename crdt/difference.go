@@ -45,10 +45,16 @@ func (d *Delta) addLine(before, after *Line) {
 	if d.Horizon == 0 && before.same(after) {
 		return
 	}
-	l := &Line{Key: after.Key, First: after.First, Floor: after.Floor, Registers: after.Registers.writtenSince(before.raised(after.Floor).Registers)}
+	l := &Line{
+		Key:       after.Key,
+		First:     after.First,
+		Floor:     after.Floor,
+		Registers: after.Registers.writtenSince(before.raised(after.Floor).Registers),
+	}
 	l.Counter, d.Cancelled = subtract(before.Counter, after.Counter, byDot, d.Cancelled)
 	changed := l.First != before.First || l.Floor != before.Floor || len(l.Counter) > 0 || len(l.Registers) > 0
-	if (changed || d.Horizon != 0) && !l.impliedBy(d.Horizon) {
+	needed := changed || d.Horizon != 0
+	if needed && !l.impliedBy(d.Horizon) {
 		d.Lines = append(d.Lines, l)
 	}
 }

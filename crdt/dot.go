@@ -61,7 +61,8 @@ func (s Dots) union(a, b Dots) Dots {
 		case c > 0:
 			s, b = append(s, b[0]), b[1:]
 		default:
-			s, a, b = append(s, a[0]), a[1:], b[1:]
+			s = append(s, a[0])
+			a, b = a[1:], b[1:]
 		}
 	}
 	return append(append(s, a...), b...)

@@ -20,7 +20,10 @@ type Event struct {
 }
 
 func (e Event) observed(d Dot) bool {
-	return !e.Narrowed || e.Context.Has(d) || len(e.Also) > 0 && e.Also.Has(d)
+	if !e.Narrowed || e.Context.Has(d) {
+		return true
+	}
+	return len(e.Also) > 0 && e.Also.Has(d)
 }
 
 // begin returns the delta and the dot of a new event that has no effects yet. The delta's base is only the replica's

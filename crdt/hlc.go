@@ -36,8 +36,11 @@ func (l Lifetime) join(o Lifetime) Lifetime {
 
 // minNonzero returns the smaller of a and b, treating 0 as unknown.
 func minNonzero(a, b Timestamp) Timestamp {
-	if a == 0 || b != 0 && b < a {
+	switch {
+	case a == 0:
 		return b
+	case b == 0:
+		return a
 	}
-	return a
+	return min(a, b)
 }

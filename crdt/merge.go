@@ -69,7 +69,8 @@ func mergeDotted[S ~[]E, E dotted](m *merger, z, a, b S) S {
 		x, y := a[0].dot(), b[0].dot()
 		switch {
 		case x == y: // both intervals contain it, so they overlap and it is above the result's base
-			z, a, b = append(z, a[0]), a[1:], b[1:]
+			z = append(z, a[0])
+			a, b = a[1:], b[1:]
 		case x.Compare(y) < 0:
 			if m.keepA(x) {
 				z = append(z, a[0])
@@ -102,7 +103,8 @@ func (m *merger) mergeLines(z []*Line) []*Line {
 	}
 	for len(a) > 0 && len(b) > 0 {
 		if a[0] == b[0] {
-			z, a, b = m.appendLine(z, a[0]), a[1:], b[1:]
+			z = m.appendLine(z, a[0])
+			a, b = a[1:], b[1:]
 			continue
 		}
 		switch c := strings.Compare(a[0].Key, b[0].Key); {
@@ -114,7 +116,9 @@ func (m *merger) mergeLines(z []*Line) []*Line {
 		case c > 0:
 			z, b = m.appendLine(z, m.keepLine(b[0].raised(m.a.Horizon), m.aKills, m.keepB)), b[1:]
 		default:
-			z, a, b = m.appendLine(z, m.mergeLine(a[0].raised(b[0].Floor), b[0].raised(a[0].Floor))), a[1:], b[1:]
+			merged := m.mergeLine(a[0].raised(b[0].Floor), b[0].raised(a[0].Floor))
+			z = m.appendLine(z, merged)
+			a, b = a[1:], b[1:]
 		}
 	}
 	if !m.bKills && len(m.base) == 0 && m.b.Horizon == 0 {
@@ -153,7 +157,10 @@ func (m *merger) mergeLine(a, b *Line) *Line {
 // same reports whether l and o, which have the same key, contain the same events. Comparing dots and stamps is enough,
 // because a dot determines its entry, and a name and stamp determine a register write.
 func (l *Line) same(o *Line) bool {
-	if l.First != o.First || l.Floor != o.Floor || len(l.Counter) != len(o.Counter) || len(l.Registers) != len(o.Registers) {
+	if l.First != o.First || l.Floor != o.Floor {
+		return false
+	}
+	if len(l.Counter) != len(o.Counter) || len(l.Registers) != len(o.Registers) {
 		return false
 	}
 	for i := range l.Counter {
@@ -185,7 +192,9 @@ func (m *merger) keepLine(l *Line, kills bool, keep func(Dot) bool) *Line {
 		return l
 	}
 	z := m.lines.new()
-	z.Key, z.First, z.Floor = l.Key, l.First, l.Floor
+	z.Key = l.Key
+	z.First = l.First
+	z.Floor = l.Floor
 	z.Counter = z.Counter[:0]
 	for i := range l.Counter {
 		if keep(l.Counter[i].Dot) {
@@ -231,15 +240,20 @@ func (m *merger) mergeOperations(z Operations) Operations {
 		var keep bool
 		switch {
 		case c < 0:
-			o, keep, a = a[0], !m.b.covers(a[0].Dot), a[1:]
+			o, a = a[0], a[1:]
+			keep = !m.b.covers(o.Dot)
 		case c > 0:
-			o, keep, b = b[0], !m.a.covers(b[0].Dot), b[1:]
+			o, b = b[0], b[1:]
+			keep = !m.a.covers(o.Dot)
 		default:
 			o, keep = a[0], true
 			o.Spent = a[0].Spent || b[0].Spent
 			a, b = a[1:], b[1:]
 		}
-		if keep && !m.belowBase(o.Dot) && !m.a.Forgotten.Has(o.Dot) && !m.b.Forgotten.Has(o.Dot) {
+		if !keep || m.belowBase(o.Dot) {
+			continue
+		}
+		if !m.a.Forgotten.Has(o.Dot) && !m.b.Forgotten.Has(o.Dot) {
 			o.Spent = o.Spent || m.a.Cancelled.Has(o.Dot) || m.b.Cancelled.Has(o.Dot)
 			z = append(z, o)
 		}

@@ -108,7 +108,8 @@ func (z Registers) join(a, b Registers) Registers {
 			if b[0].Stamp.Compare(later.Stamp) > 0 {
 				later = &b[0]
 			}
-			z, a, b = append(z, *later), a[1:], b[1:]
+			z = append(z, *later)
+			a, b = a[1:], b[1:]
 		}
 	}
 	return append(append(z, a...), b...)

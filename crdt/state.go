@@ -159,7 +159,8 @@ func (s *State) orderFrom(prev *State) []int32 {
 	checkFrom := max(len(order)-1, 0) // order is known to be sorted before this index
 	k := 0
 	for i, l := range s.Lines {
-		if k == len(prev.Lines) || l != prev.Lines[k] && l.Key != prev.Lines[k].Key { // a new line
+		isNew := k == len(prev.Lines) || l != prev.Lines[k] && l.Key != prev.Lines[k].Key
+		if isNew {
 			order = append(order, int32(i))
 			continue
 		}

@@ -128,7 +128,7 @@ func uniteSpans(zBase, zEnd, aBase, aEnd, bBase, bEnd VV) (base, end VV) {
 	for len(aEnd) > 0 || len(bEnd) > 0 {
 		var s, t span
 		switch {
-		case len(bEnd) == 0 || len(aEnd) > 0 && aEnd[0].Replica < bEnd[0].Replica:
+		case len(bEnd) == 0, len(aEnd) > 0 && aEnd[0].Replica < bEnd[0].Replica:
 			s, aBase, aEnd = nextSpan(aBase, aEnd)
 		case len(aEnd) == 0 || bEnd[0].Replica < aEnd[0].Replica:
 			s, bBase, bEnd = nextSpan(bBase, bEnd)

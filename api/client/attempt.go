@@ -31,7 +31,8 @@ const (
 func (s *Session) exchange(r *http.Request) (*http.Response, []byte, error) {
 	ctx, cancel := context.WithCancelCause(r.Context())
 	timeout := idleTimeout
-	if r.Method == http.MethodPost && (strings.HasSuffix(r.URL.Path, "/quote") || strings.HasSuffix(r.URL.Path, "/checkout")) {
+	quotes := strings.HasSuffix(r.URL.Path, "/quote") || strings.HasSuffix(r.URL.Path, "/checkout")
+	if r.Method == http.MethodPost && quotes {
 		timeout = quoteTimeout
 	}
 	idle := time.AfterFunc(timeout, func() { cancel(errIdleTimeout) })

@@ -13,7 +13,9 @@ import (
 )
 
 // send sends the request of a method in methods.gen.go, and reads the response. body is nil if the request has none.
-func (c *ClientWithResponses) send(ctx context.Context, method, path string, body any, editors []RequestEditorFn) (*http.Response, []byte, error) {
+func (c *ClientWithResponses) send(
+	ctx context.Context, method, path string, body any, editors []RequestEditorFn,
+) (*http.Response, []byte, error) {
 	base, ok := c.ClientInterface.(*Client)
 	if !ok {
 		return nil, nil, errors.New("this method requires a client from NewClientWithResponses")

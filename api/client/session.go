@@ -94,7 +94,8 @@ func (s *Session) Do(r *http.Request) (*http.Response, error) {
 			}
 		}
 		delay, hasRetryAfter := retryAfter(response)
-		if !hasRetryAfter && !isTransient(response, err) || !outlasts(retryCtx, delay) || !repeatable(r) {
+		temporary := hasRetryAfter || isTransient(response, err)
+		if !temporary || !outlasts(retryCtx, delay) || !repeatable(r) {
 			return nil, err
 		}
 		if !sleep(retryCtx, delay+backoff/2+mathrand.N(backoff/2)) {
@@ -156,7 +157,8 @@ func (s *Session) updateFrom(r *http.Request, response *http.Response, body []by
 	}
 	// A cart can be returned without a context. Clear the old context then, or a later removal would miss the units
 	// that this response showed.
-	if seen := response.Header.Get("Cart-Context"); seen != "" || response.StatusCode == http.StatusOK && response.Header.Get("ETag") != "" {
+	showsCart := response.StatusCode == http.StatusOK && response.Header.Get("ETag") != ""
+	if seen := response.Header.Get("Cart-Context"); seen != "" || showsCart {
 		s.Context = seen
 	}
 	return nil

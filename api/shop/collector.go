@@ -134,7 +134,8 @@ func (c *collector) create(ctx context.Context) (Payment, error) {
 	}
 	p.Reference = reference
 	stored, err := c.carts.UpdatePaymentWithResponse(ctx, c.id, p.Attempt, client.PaymentPatch{Reference: reference})
-	if conflictIn(err) != nil || err == nil && orZero(stored.JSON200).State != client.PaymentStatePending {
+	ended := err == nil && orZero(stored.JSON200).State != client.PaymentStatePending
+	if ended || conflictIn(err) != nil {
 		err = errStartOver
 	}
 	return p, err

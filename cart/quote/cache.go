@@ -95,7 +95,9 @@ func (c *cache) settle(e *entry) {
 	case e.err != nil || e.abandoned:
 		c.removeLocked(e.cart)
 	default:
-		e.queued, e.expires, e.size = c.queue.PushBack(e), time.Now().Add(cacheTime), sizeOf(&e.response)
+		e.queued = c.queue.PushBack(e)
+		e.expires = time.Now().Add(cacheTime)
+		e.size = sizeOf(&e.response)
 		c.size += e.size
 		c.trimLocked()
 	}

@@ -16,7 +16,11 @@ func emailMessages(v *rules.View) []Message {
 	if !ok || isMailDomain(domain) {
 		return nil
 	}
-	return []Message{{Code: emailDoubtful, Severity: Warning, Detail: "the domain of the email address cannot exist; check it for typing errors"}}
+	return []Message{{
+		Code:     emailDoubtful,
+		Severity: Warning,
+		Detail:   "the domain of the email address cannot exist; check it for typing errors",
+	}}
 }
 
 // Limits of the DNS, in characters. An international name that exceeds them is even longer once it is encoded.

@@ -20,7 +20,10 @@ func (s *Service) Open(id rules.ID, a cart.Access) *Opening {
 
 var (
 	errPriceChanged = &rules.Error{Reason: rules.CheckoutConflict, Detail: "prices have changed; review the cart and open the checkout again"}
-	errNotAvailable = &rules.Error{Reason: rules.CheckoutConflict, Detail: "some items are not available; review the cart and open the checkout again"}
+	errNotAvailable = &rules.Error{
+		Reason: rules.CheckoutConflict,
+		Detail: "some items are not available; review the cart and open the checkout again",
+	}
 )
 
 // Price returns the quote for exactly offer, a view from [rules.View.ReadOffer] of the cart in state, and the shop's
@@ -74,7 +77,10 @@ func (o *Opening) Price(ctx context.Context, state *rules.State, offer *rules.Vi
 		o.quote = &q
 	}
 	if m := q.Blocker(); m != nil {
-		return q, nil, &rules.Error{Reason: rules.CheckoutConflict, Detail: "the shop does not accept this checkout (" + m.Code + "); see the quote's messages"}
+		return q, nil, &rules.Error{
+			Reason: rules.CheckoutConflict,
+			Detail: "the shop does not accept this checkout (" + m.Code + "); see the quote's messages",
+		}
 	}
 	return q, response.PrivateMetadata, nil
 }

@@ -110,5 +110,10 @@ type Stats struct {
 
 // Stats returns the current counters.
 func (s *Service) Stats() Stats {
-	return Stats{Quotes: s.quotes.Load(), CacheHits: s.cacheHits.Load(), Unavailable: s.unavailable.Load(), RepricedLines: s.repricedLines.Load()}
+	return Stats{
+		Quotes:        s.quotes.Load(),
+		CacheHits:     s.cacheHits.Load(),
+		Unavailable:   s.unavailable.Load(),
+		RepricedLines: s.repricedLines.Load(),
+	}
 }

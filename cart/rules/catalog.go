@@ -39,7 +39,9 @@ func (c *Catalogue) PutProduct(sku string, d Details, sale *Sale, q QuantityRule
 	prices := schedule{regular: d.UnitPrice.Amount}
 	if sale != nil {
 		f.price("/sale", sale.Amount)
-		prices.sale, prices.from, prices.until = sale.Amount, sale.From.Unix(), math.MaxInt64
+		prices.sale = sale.Amount
+		prices.from = sale.From.Unix()
+		prices.until = math.MaxInt64
 		if !sale.Until.IsZero() {
 			prices.until = sale.Until.Unix()
 		}

@@ -81,7 +81,10 @@ func (c Describe) check(Limits) (f faults) {
 }
 
 func (c PutCode) check(Limits) (f faults) {
-	if code := Trim(c.Code); f.text("", "the code", code, identifier, MaxCode) && (code == "." || code == "..") {
+	code := Trim(c.Code)
+	valid := f.text("", "the code", code, identifier, MaxCode)
+	dotSegment := code == "." || code == ".."
+	if valid && dotSegment {
 		f.add("", "the code %q is not allowed, because it cannot be used in a URL path to remove it", code)
 	}
 	return f

@@ -85,7 +85,9 @@ func (m summary) vector(s *State) crdt.VV {
 	}
 	vv := covered.vector()
 	// The checkpoints of old replicas may have been dropped, but a client that has seen the proposal has seen them all.
-	if p, ok := proposalOf(s); ok && p.enactedCutoff != 0 && len(vv) < len(s.VV) && vv.Has(p.enacted) {
+	p, ok := proposalOf(s)
+	compacted := ok && p.enactedCutoff != 0
+	if compacted && len(vv) < len(s.VV) && vv.Has(p.enacted) {
 		covered.add(s.VV.Before(p.enactedCutoff))
 		return covered.vector()
 	}

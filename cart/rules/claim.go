@@ -133,7 +133,8 @@ func (by Editor) ClearSale(s *State, sold Claim) *crdt.Delta {
 	note := s.Registers.Find(registerNote)
 	offered := note != nil && !note.Deleted && sold.Terms.Has(note.Stamp.Dot)
 	record := orderRecord(s, sold)
-	if len(live) == 0 && len(discounted) == 0 && !offered && record == "" {
+	removesSomething := len(live) > 0 || len(discounted) > 0 || offered
+	if !removesSomething && record == "" {
 		return nil
 	}
 	event := by.event(s, s.Lifetime.Updated+1)

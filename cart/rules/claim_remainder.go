@@ -61,10 +61,17 @@ func decrementsOfSold(s *State, times eventTimes, sold, remaining crdt.Counter) 
 		}
 		sameCart := origins[s.Origin(e.Dot.Replica)]
 		counted := func(add crdt.Entry) bool {
-			return !separateCarts(s, times, e.Dot, add.Dot) && (times.before(add.Dot, e.Dot) || !sameCart && !times.before(e.Dot, add.Dot))
+			if separateCarts(s, times, e.Dot, add.Dot) {
+				return false
+			}
+			if times.before(add.Dot, e.Dot) {
+				return true
+			}
+			return !sameCart && !times.before(e.Dot, add.Dot)
 		}
 		if !slices.ContainsFunc(adds, counted) {
-			dots, units = append(dots, e.Dot), units+e.N
+			dots = append(dots, e.Dot)
+			units += e.N
 		}
 	}
 	return dots

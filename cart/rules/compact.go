@@ -76,7 +76,11 @@ func HasLongHistory(s *State) bool { return len(s.VV) >= longHistory }
 
 // CompactionDue reports whether s is a customer cart in use for which the next step of compaction is due.
 func (m Moment) CompactionDue(s *State) bool {
-	if _, merged := MergedInto(s); merged || !HasLongHistory(s) || KindOf(s) != CustomerCart || s.Lifetime.Created == 0 || m.Dormant(s) {
+	if _, merged := MergedInto(s); merged || !HasLongHistory(s) {
+		return false
+	}
+	inUse := KindOf(s) == CustomerCart && s.Lifetime.Created != 0 && !m.Dormant(s)
+	if !inUse {
 		return false
 	}
 	today := int(crdt.DayOf(m.Add(m.Doubt)))
@@ -129,7 +133,9 @@ func obsoleteIn(s *State, p proposal, keep []ID) func(crdt.Register) bool {
 	firstOrigins := make(map[string]crdt.Register) // by the id of a guest cart in keep
 	for _, r := range s.Registers.WithPrefix(crdt.OriginPrefix) {
 		id, _ := idOf(r.Value)
-		if first, found := firstOrigins[r.Value]; slices.Contains(keep, id) && (!found || r.Stamp.At < first.Stamp.At) {
+		first, found := firstOrigins[r.Value]
+		earliest := !found || r.Stamp.At < first.Stamp.At
+		if earliest && slices.Contains(keep, id) {
 			firstOrigins[r.Value] = r
 		}
 	}

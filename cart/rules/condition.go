@@ -3,9 +3,12 @@ package rules
 import "slices"
 
 var (
-	errPrecondition = &Error{Reason: PreconditionFailed, Detail: "the cart has changed and no longer matches If-Match; read it again and retry"}
-	errUnchanged    = &Error{Reason: PreconditionFailed, Detail: "the cart's current version matches If-None-Match"}
-	errPresent      = &Error{Reason: PreconditionFailed, Detail: "If-None-Match is *, but the target of the request already exists"}
+	errPrecondition = &Error{
+		Reason: PreconditionFailed,
+		Detail: "the cart has changed and no longer matches If-Match; read it again and retry",
+	}
+	errUnchanged = &Error{Reason: PreconditionFailed, Detail: "the cart's current version matches If-None-Match"}
+	errPresent   = &Error{Reason: PreconditionFailed, Detail: "If-None-Match is *, but the target of the request already exists"}
 )
 
 // Unmet returns a [PreconditionFailed] error if the cart does not meet the request's IfMatch, IfNoneMatch or IfAbsent
@@ -13,12 +16,15 @@ var (
 func Unmet(s *State, q Request) error { return (&edit{state: s}).unmet(&q) }
 
 func (e *edit) unmet(q *Request) error {
-	switch {
-	case q.IfMatch != nil && !slices.Contains(q.IfMatch, Version(e.state)):
+	if q.IfMatch != nil && !slices.Contains(q.IfMatch, Version(e.state)) {
 		return errPrecondition
-	case q.IfAbsent && (len(q.Steps) == 0 || slices.ContainsFunc(q.Steps, e.present)):
-		return errPresent
-	case len(q.IfNoneMatch) > 0 && slices.Contains(q.IfNoneMatch, Version(e.state)):
+	}
+	if q.IfAbsent {
+		if len(q.Steps) == 0 || slices.ContainsFunc(q.Steps, e.present) {
+			return errPresent
+		}
+	}
+	if len(q.IfNoneMatch) > 0 && slices.Contains(q.IfNoneMatch, Version(e.state)) {
 		return errUnchanged
 	}
 	return nil

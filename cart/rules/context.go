@@ -41,7 +41,7 @@ const (
 	// MaxContextShown is the largest context sent to clients. It leaves space for other headers within the 4 KiB of
 	// response headers that nginx accepts by default.
 	MaxContextShown = 3 << 10
-	// maxContext is the largest context that the first release issued, enough for about 1,600 writing replicas.
+	// maxContext is the largest context that version 0.1.0 issued, enough for about 1,600 writing replicas.
 	maxContext = 24 << 10
 )
 
@@ -180,7 +180,8 @@ func parseVV(vv crdt.VV, b []byte) (_ crdt.VV, ok bool) {
 		}
 		vv[i].Replica = crdt.ReplicaID(binary.LittleEndian.Uint64(b))
 		vv[i].Seq, size = shortUvarint(b[8:])
-		if size <= 0 || vv[i].Seq == 0 || i > 0 && vv[i-1].Replica >= vv[i].Replica {
+		ascending := i == 0 || vv[i-1].Replica < vv[i].Replica
+		if size <= 0 || vv[i].Seq == 0 || !ascending {
 			return nil, false
 		}
 		b = b[8+size:]

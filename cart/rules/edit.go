@@ -47,7 +47,9 @@ func (e *edit) run(ctx context.Context, q *Request) (Outcome, error) {
 	}
 	var failures stepErrors
 	execute := func(step int, c Command, id OperationID, kind recordKind) {
-		event.At, event.Operation, e.kind = e.state.Lifetime.Updated.Next(e.Clock()), id, kind
+		event.At = e.state.Lifetime.Updated.Next(e.Clock())
+		event.Operation = id
+		e.kind = kind
 		if event.Narrowed && e.delta != nil { // a step also observes the earlier steps of its request
 			event.Also = event.Also.With(crdt.Dot{Replica: e.Replica, Seq: e.state.VV.Get(e.Replica)})
 		}
@@ -66,7 +68,8 @@ func (e *edit) run(ctx context.Context, q *Request) (Outcome, error) {
 		}
 		at := &result.Steps[i]
 		key, _ := e.find(step.Command.target())
-		at.Replayed = len(known[i]) > 0 || ids[i] != (OperationID{}) && slices.Contains(ids[:i], ids[i])
+		repeatsEarlierStep := ids[i] != (OperationID{}) && slices.Contains(ids[:i], ids[i])
+		at.Replayed = len(known[i]) > 0 || repeatsEarlierStep
 		if !at.Replayed {
 			execute(i, step.Command, ids[i], q.stepKind(i))
 			for _, id := range ofGuests.twins(q, i) {

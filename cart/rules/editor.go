@@ -49,7 +49,10 @@ type Outcome struct {
 
 // ErrBusy is returned if a request was canceled or timed out before it was applied, or if too many writes are already
 // waiting for its cart. The cart is unchanged.
-var ErrBusy = &Error{Reason: NotDurable, Detail: "the node or this cart is too busy to apply the request; nothing was changed, so retry later"}
+var ErrBusy = &Error{
+	Reason: NotDurable,
+	Detail: "the node or this cart is too busy to apply the request; nothing was changed, so retry later",
+}
 
 // Apply applies the steps of a request to s and returns the resulting state and delta; s is not modified. It skips
 // steps whose idempotency key shows that they were already executed. If any step is rejected, none is applied. The

@@ -10,9 +10,12 @@ func (e *edit) find(r LineRef) (key string, line *crdt.Line) {
 	switch {
 	case r.SKU != "":
 		key = lineKey(r.SKU, r.Options)
-		// The first release stored SKUs without normalizing them. Such a line is addressed by its stored spelling.
-		if sku := lineSKU(r.SKU); sku != r.SKU && quantityOf(e.state, key) == 0 &&
-			(len(key) > MaxLineKey || !e.Catalogue.distinguishes(r.SKU, sku, CurrencyOf(e.state))) {
+		// Version 0.1.0 stored SKUs without normalizing them. Such a line is addressed by its stored spelling.
+		sku := lineSKU(r.SKU)
+		if sku == r.SKU || quantityOf(e.state, key) != 0 {
+			return key, e.state.Line(key)
+		}
+		if len(key) > MaxLineKey || !e.Catalogue.distinguishes(r.SKU, sku, CurrencyOf(e.state)) {
 			key = lineKey(sku, r.Options)
 		}
 		return key, e.state.Line(key)

@@ -52,7 +52,8 @@ type guestIDs [][]OperationID // indexed by cart, most recent first, then by ste
 const twinGuests = 3
 
 func (e *edit) guestIDs(q *Request) (all guestIDs) {
-	if (q.Key == "" || KeyDrawn(q.Key)) && !slices.ContainsFunc(q.Steps, func(s Step) bool { return s.Key != "" }) {
+	hasClientKey := q.Key != "" && !KeyDrawn(q.Key)
+	if !hasClientKey && !slices.ContainsFunc(q.Steps, func(s Step) bool { return s.Key != "" }) {
 		return nil
 	}
 	for _, guest := range Guests(e.state, e.Now.Add(-RetryWindow)) {

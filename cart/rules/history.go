@@ -47,7 +47,11 @@ func (by Editor) dropLines(s *State, event crdt.Event, d *crdt.Delta, lastWrite 
 			written = append(written, l.Newest())
 		}
 	}
-	if len(written) == 0 || !crowded && slices.Min(written) > ago(keepRemoved+pruneEvery) || !by.mayDropHistory() {
+	if len(written) == 0 {
+		return
+	}
+	due := crowded || slices.Min(written) <= ago(keepRemoved+pruneEvery)
+	if !due || !by.mayDropHistory() {
 		return
 	}
 	before := ago(keepRemoved)

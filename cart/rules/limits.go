@@ -93,7 +93,11 @@ func (l Limits) lineBudget(s *State) int {
 // identifies the line that c affects.
 func (e *edit) checkStep(before *State, c Command, key string) error {
 	if len(e.state.VV) > len(before.VV) && e.state.VV.Exceeds(maxReplicas) {
-		return &Error{Reason: TooLarge, Detail: "the cart's history has more than " + strconv.Itoa(maxReplicas) + " writers (replicas), so it accepts no more changes; use a new cart"}
+		return &Error{
+			Reason: TooLarge,
+			Detail: "the cart's history has more than " + strconv.Itoa(maxReplicas) +
+				" writers (replicas), so it accepts no more changes; use a new cart",
+		}
 	}
 	switch c.(type) {
 	case Add, Set:
@@ -120,6 +124,7 @@ func (e *edit) checkLine(before *State, key string) error {
 		was = new(crdt.Line)
 	}
 	q, held := e.state.Quantity(l), before.Quantity(was)
+	appears := q > 0 && held == 0
 	switch {
 	case q > e.Limits.Quantity && q > held:
 		return &Error{Reason: QuantityExceeded, Pointer: "/quantity", Detail: "the line would have " + strconv.FormatInt(q, 10) +
@@ -130,11 +135,14 @@ func (e *edit) checkLine(before *State, key string) error {
 	case len(l.Counter) > len(was.Counter) && e.state.Weight().Entries > maxCartEntries:
 		return &Error{Reason: QuantityExceeded, Pointer: "/quantity", Detail: "the cart has more than " + strconv.Itoa(maxCartEntries) +
 			" separate quantity changes; set the quantities of its lines to consolidate them"}
-	case q > 0 && held == 0 && len(e.state.Lines) > e.Limits.Lines && countLines(e.state) > e.Limits.Lines:
+	case appears && len(e.state.Lines) > e.Limits.Lines && countLines(e.state) > e.Limits.Lines:
 		return &Error{Reason: TooManyLines, Detail: "the cart would have more than " + strconv.Itoa(e.Limits.Lines) + " lines"}
 	case len(e.state.Lines) > e.Limits.maxLifetimeLines(e.state) && len(e.state.Lines) > len(before.Lines):
-		return &Error{Reason: TooManyLines, Detail: "the cart would exceed its lifetime limit of " + strconv.Itoa(e.Limits.maxLifetimeLines(e.state)) +
-			" different lines, including removed ones"}
+		return &Error{
+			Reason: TooManyLines,
+			Detail: "the cart would exceed its lifetime limit of " + strconv.Itoa(e.Limits.maxLifetimeLines(e.state)) +
+				" different lines, including removed ones",
+		}
 	}
 	if err := checkMetadataOf(was.Registers, l.Registers); err != nil {
 		return err
@@ -147,8 +155,11 @@ func (e *edit) checkLine(before *State, key string) error {
 func (e *edit) checkText(before *State) error {
 	limit := e.Limits.maxText(e.state)
 	if n := textOf(e.state); n > limit && n > textOf(before) {
-		return &Error{Reason: TooLarge, Detail: "the cart's text, including that of removed lines, would total " + strconv.Itoa(n) + " bytes; at most " +
-			strconv.Itoa(limit) + " are allowed"}
+		return &Error{
+			Reason: TooLarge,
+			Detail: "the cart's text, including that of removed lines, would total " + strconv.Itoa(n) + " bytes; at most " +
+				strconv.Itoa(limit) + " are allowed",
+		}
 	}
 	return nil
 }

@@ -104,7 +104,12 @@ type merger struct {
 // token, personal details that went into an order, deletions of customer values that the guest never saw, lines with no
 // entry that survives the join, and the details of lines whose quantity is 0.
 func (m *merger) incoming() *State {
-	result := &State{VV: m.guest.VV.Onto(m.customer.VV, m.event.Day), Members: m.guest.Members, Operations: m.guest.Operations, Lines: make([]*crdt.Line, 0, len(m.guest.Lines))}
+	result := &State{
+		VV:         m.guest.VV.Onto(m.customer.VV, m.event.Day),
+		Members:    m.guest.Members,
+		Operations: m.guest.Operations,
+		Lines:      make([]*crdt.Line, 0, len(m.guest.Lines)),
+	}
 	for _, r := range m.guest.Registers {
 		if isClientRegister(r) && !wentIntoOrder(m.guest, r) && !deletesUnseen(m.guest, &r, m.customer.Registers.Find(r.Name)) {
 			result.Registers = append(result.Registers, r)
@@ -125,7 +130,8 @@ func (m *merger) incoming() *State {
 // deletesUnseen reports whether write, a register of s, is a deletion that would win over value, the same register in
 // another cart, although s never saw that value. Submitting an empty form causes such a deletion.
 func deletesUnseen(s *State, write, value *crdt.Register) bool {
-	return write != nil && value != nil && write.Deleted && !value.Deleted && !s.VV.Has(value.Stamp.Dot) && write.Stamp.Compare(value.Stamp) > 0
+	deletesValue := write != nil && value != nil && write.Deleted && !value.Deleted
+	return deletesValue && !s.VV.Has(value.Stamp.Dot) && write.Stamp.Compare(value.Stamp) > 0
 }
 
 // keepValues protects the guest's client registers, such as the note, given in incoming, from later deletions in the
@@ -286,12 +292,19 @@ const (
 // checkMerge rejects a login merge whose result s is far over the size limits, or has had more than maxRecentGuests
 // carts merged into it within RetryWindow. The guest cart is then left unchanged.
 func (by Editor) checkMerge(s *State) error {
-	if s.VV.Exceeds(maxReplicas) || len(s.Lines) > mergeOvershoot*by.Limits.maxLifetimeLines(s) || textOf(s) > min(mergeOvershoot*by.Limits.maxText(s), maxMergedText) ||
-		s.Weight().Entries+len(s.Members) > mergeOvershoot*maxCartEntries || len(s.Operations) > mergeOvershoot*maxStepIDs {
+	tooLarge := s.VV.Exceeds(maxReplicas) ||
+		len(s.Lines) > mergeOvershoot*by.Limits.maxLifetimeLines(s) ||
+		textOf(s) > min(mergeOvershoot*by.Limits.maxText(s), maxMergedText) ||
+		s.Weight().Entries+len(s.Members) > mergeOvershoot*maxCartEntries ||
+		len(s.Operations) > mergeOvershoot*maxStepIDs
+	if tooLarge {
 		return &Error{Reason: TooLarge, Detail: "the merged cart would be far over the size limits, so nothing was merged"}
 	}
 	if len(s.VV) > maxRecentGuests && len(Guests(s, by.Now.Add(-RetryWindow))) > maxRecentGuests {
-		return &Error{Reason: TooManyOperations, Detail: fmt.Sprintf("%d carts were merged into this cart in the last 48 hours, which is the limit; retry later", maxRecentGuests)}
+		return &Error{
+			Reason: TooManyOperations,
+			Detail: fmt.Sprintf("%d carts were merged into this cart in the last 48 hours, which is the limit; retry later", maxRecentGuests),
+		}
 	}
 	return nil
 }

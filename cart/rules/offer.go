@@ -69,7 +69,10 @@ func (v *View) ReadOffer(id ID, s *State, c *Context, trusted bool, limits Limit
 	}
 	seen := restrictTo(s, c.vector(s))
 	v.Read(id, seen, limits)
-	if !c.shows(v, s) || !trusted && exceedsOwnPrice(v, s) {
+	if !c.shows(v, s) {
+		return Offer{}, Claim{}, errNotAsShown
+	}
+	if !trusted && exceedsOwnPrice(v, s) {
 		return Offer{}, Claim{}, errNotAsShown
 	}
 	return v.offer(), claimOf(seen), nil

@@ -32,7 +32,9 @@ func (e *edit) writeLineDetails(d *crdt.Delta, key string, explicit Details, pre
 		}
 		has = nil
 	}
-	if _, priced := priceOf(has); !priced || added && !adjustable(has) {
+	_, priced := priceOf(has)
+	refreshes := priced && added && !adjustable(has)
+	if !priced || refreshes {
 		e.takeFromCatalog(d, key, has, explicit.UnitPrice != nil)
 	}
 	return explicit.write(e, d, key)
@@ -51,8 +53,11 @@ func (e *edit) takeFromCatalog(d *crdt.Delta, key string, has crdt.Registers, ov
 	if !p.forSale {
 		return
 	}
-	if p.source == fromShop && priced && !own && (overridden || amount == p.price || !e.Live.Confirmed(key)) {
-		return // the line may be newer than the cache
+	pricedByShop := p.source == fromShop && priced && !own
+	if pricedByShop {
+		if overridden || amount == p.price || !e.Live.Confirmed(key) {
+			return // the line may be newer than the cache
+		}
 	}
 	// Skip unchanged values, because most adds are to existing lines.
 	if !priced || amount != p.price || own {
@@ -102,8 +107,12 @@ func fixedPrice(line crdt.Registers) bool { return pricedByBackEnd(line) && !adj
 // sets, or a decrement. For each such line, it makes the current event observe all of the line's entries. It reports
 // whether it found one, in which case the caller must recompute d. It does nothing under LegacyPricing.
 func (e *edit) observeUncovered(c Command, d *crdt.Delta) (found bool) {
-	_, decrements := c.(Decrement)
-	if e.Trusted || e.LegacyPricing || !e.event.Narrowed || len(d.Cancelled) == 0 || !decrements && !removes(c) {
+	exempt := e.Trusted || e.LegacyPricing
+	cancelsUnderContext := e.event.Narrowed && len(d.Cancelled) > 0
+	if exempt || !cancelsUnderContext {
+		return false
+	}
+	if _, decrements := c.(Decrement); !decrements && !removes(c) {
 		return false
 	}
 	var left *State
@@ -146,7 +155,8 @@ func (e *edit) checkForSale(before *State, line LineRef, key string) error {
 	if err := e.catalogs().checkQuantity(e.state, &p, key, has, nil); err != nil {
 		return err
 	}
-	if own || p.forSale || p.source == noCatalog || p.source == unanswered {
+	unknown := p.source == noCatalog || p.source == unanswered
+	if own || p.forSale || unknown {
 		return nil
 	}
 	pointer := "/sku"

@@ -166,7 +166,11 @@ func (c Catalogs) unitsSharing(s *State, key string, shared sharedUnits) int64 {
 		if other, _ := splitKey(l.Key); other != sku {
 			break
 		}
-		if q := s.Quantity(l); q > 0 && (l.Key == key || c.product(CurrencyOf(s), l.Key).anyOptions) {
+		q := s.Quantity(l)
+		if q <= 0 {
+			continue
+		}
+		if l.Key == key || c.product(CurrencyOf(s), l.Key).anyOptions {
 			units, _ = add(units, q)
 		}
 	}

@@ -69,7 +69,8 @@ func (r *Request) keyKind() recordKind {
 }
 
 func (r *Request) stepKind(i int) recordKind {
-	if r.Steps[i].Key != "" || i > 0 && !KeyDrawn(r.Key) {
+	laterStepOfClientKey := i > 0 && !KeyDrawn(r.Key)
+	if r.Steps[i].Key != "" || laterStepOfClientKey {
 		return kindStep
 	}
 	return r.keyKind()
@@ -113,13 +114,17 @@ func (e *edit) setRecordsAside(q *Request) bool {
 // clock that jumped, so their age is unknown.
 func (e *edit) forget(event crdt.Event, d *crdt.Delta) {
 	ago := func(age time.Duration) crdt.Timestamp { return crdt.TimestampAt(e.Now.Add(-age)) }
-	old, generatedCutoff, ahead := ago(RetryWindow), ago(generatedKeyWindow), ago(-RetryWindow-time.Hour)
+	old := ago(RetryWindow)
+	generatedCutoff := ago(generatedKeyWindow)
+	ahead := ago(-RetryWindow - time.Hour)
 	early := func(o crdt.Operation) bool { return o.At > ahead || hasGeneratedKey(o) && o.At < generatedCutoff }
 	surplus := surplusOf(e.from.Operations, early)
 	event.ForgetWhere(e.from, d, func(o crdt.Operation) bool {
 		at := o.At + crdt.Timestamp(kindOf(o))
-		return at < old && at < crdt.TimestampAt(e.Now.since(at, RetryWindow).Add(-RetryWindow)) ||
-			early(o) && o.At <= surplus[hasGeneratedKey(o)]
+		if at < old && at < crdt.TimestampAt(e.Now.since(at, RetryWindow).Add(-RetryWindow)) {
+			return true
+		}
+		return early(o) && o.At <= surplus[hasGeneratedKey(o)]
 	})
 }
 
@@ -157,7 +162,10 @@ func surplusOf(records crdt.Operations, early func(crdt.Operation) bool) map[boo
 // 2*maxStepIDs records.
 func (e *edit) checkRecords(q *Request) error {
 	n := len(e.state.Operations)
-	if n <= maxRecords || n <= 2*maxStepIDs && onlyRemoves(q.Steps) { // removals are allowed because the records of canceled entries can expire, which frees quota
+	if n <= maxRecords {
+		return nil
+	}
+	if n <= 2*maxStepIDs && onlyRemoves(q.Steps) { // the records of canceled entries can expire, which frees quota
 		return nil
 	}
 	separateStepQuota := e.Wire == nil || e.Wire() >= WireRules
@@ -172,7 +180,10 @@ func (e *edit) checkRecords(q *Request) error {
 		} else if recordKind(kind) == kindStep {
 			what = "operation ids"
 		}
-		return &Error{Reason: TooManyOperations, Detail: fmt.Sprintf("the cart has reached its limit of %d %s, which it keeps for at least 48 hours; retry later", limit, what)}
+		return &Error{
+			Reason: TooManyOperations,
+			Detail: fmt.Sprintf("the cart has reached its limit of %d %s, which it keeps for at least 48 hours; retry later", limit, what),
+		}
 	}
 	return nil
 }
@@ -197,10 +208,13 @@ func onlyRemoves(steps []Step) bool {
 // request's earlier steps.
 func executed(state *State, id OperationID, before []OperationID) (crdt.Operations, error) {
 	known := state.Operations.Of(id)
+	if len(known) > 0 {
+		return known, nil
+	}
 	another := func(earlier OperationID) bool {
 		return earlier != id && bytes.Equal(earlier[:operationPrefix], id[:operationPrefix])
 	}
-	if len(known) == 0 && (len(state.Operations.WithPrefix(id[:operationPrefix])) > 0 || slices.ContainsFunc(before, another)) {
+	if len(state.Operations.WithPrefix(id[:operationPrefix])) > 0 || slices.ContainsFunc(before, another) {
 		return nil, &Error{Reason: OperationReused, Detail: "the idempotency key was already used for a different request; use a new key"}
 	}
 	return known, nil

@@ -55,18 +55,25 @@ func (c Catalogs) Check(s *State, texts bool) (check PriceCheck) {
 			check.Unavailable = append(check.Unavailable, UnavailableLine{lineViewOf(l, quantity), *err})
 		}
 		var list *[]LineView
-		switch outdated := !priced || amount != p.price; {
-		case p.source == unanswered, p.forSale && outdated && !pricedByBackEnd(l.Registers) && !c.confirmed(&p, l.Key):
+		switch {
+		case p.source == unanswered:
 			check.Unanswered = true
 		case p.source == noCatalog, pricedByBackEnd(l.Registers):
 		case !p.forSale:
 			if priced || p.source == fromShop {
 				list = &check.NotForSale
 			}
-		case outdated:
-			list = &check.Outdated
-		case texts && (p.title.replaces(l.Registers, registerTitle) || p.image.replaces(l.Registers, registerImage)) && c.confirmed(&p, l.Key):
-			list = &check.Retitled
+		case !priced || amount != p.price:
+			if c.confirmed(&p, l.Key) {
+				list = &check.Outdated
+			} else {
+				check.Unanswered = true
+			}
+		case texts:
+			retitled := p.title.replaces(l.Registers, registerTitle) || p.image.replaces(l.Registers, registerImage)
+			if retitled && c.confirmed(&p, l.Key) {
+				list = &check.Retitled
+			}
 		}
 		if list != nil {
 			*list = append(*list, lineViewOf(l, quantity))

@@ -42,7 +42,9 @@ func (t *Tally) Shows(c *Context, s *State) bool {
 func (t *Tally) ReadChange(v *View, id ID, before, after *State, limits Limits) {
 	t.moveTo(after)
 	v.begin(id, after)
-	v.Partial, v.checksum, v.crowded = true, t.shown, t.crowded > 0
+	v.Partial = true
+	v.checksum = t.shown
+	v.crowded = t.crowded > 0
 	for was, is := range crdt.ChangedLines(before, after) {
 		if present(after, is) {
 			line := lineViewOf(is, after.Quantity(is))
@@ -68,13 +70,19 @@ func (t *Tally) sumUp(v *View, limits Limits) (done bool) {
 	var units, subtotal, maxQuantity, maxPrice int64
 	for terms := t.terms; len(terms) >= termsSize; terms = terms[termsSize:] {
 		quantity, price := amountsIn(terms)
-		units, subtotal, maxQuantity, maxPrice = units+quantity, subtotal+quantity*price, max(maxQuantity, quantity), max(maxPrice, price)
+		units += quantity
+		subtotal += quantity * price
+		maxQuantity = max(maxQuantity, quantity)
+		maxPrice = max(maxPrice, price)
 	}
 	_, unitsFit := multiply(maxQuantity, int64(len(t.lines)))
 	if _, fits := multiply(units, maxPrice); !unitsFit || !fits || maxQuantity > limits.Quantity {
 		return false
 	}
-	v.LineCount, v.TotalQuantity, v.Subtotal, v.MaxQuantity = len(t.lines), units, subtotal, maxQuantity
+	v.LineCount = len(t.lines)
+	v.TotalQuantity = units
+	v.Subtotal = subtotal
+	v.MaxQuantity = maxQuantity
 	return true
 }
 

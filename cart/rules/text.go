@@ -34,7 +34,8 @@ func (k textKind) violation(text string, limit int) string {
 	}
 	for _, r := range text {
 		switch {
-		case unicode.IsControl(r) && (k != prose || !unicode.IsSpace(r)):
+		case k == prose && unicode.IsSpace(r): // includes tabs and line breaks
+		case unicode.IsControl(r):
 			return fmt.Sprintf("contains the control character %U", r)
 		case k == identifier && r > unicode.MaxASCII && unicode.Is(unicode.Bidi_Control, r):
 			return fmt.Sprintf("contains the text direction mark %U", r)
@@ -127,5 +128,8 @@ func isImageURL(text string) bool {
 		}
 	}
 	u, err := url.Parse(text)
-	return err == nil && u.Host != "" && (u.Scheme == "https" || u.Scheme == "http")
+	if err != nil || u.Host == "" {
+		return false
+	}
+	return u.Scheme == "https" || u.Scheme == "http"
 }

@@ -33,7 +33,10 @@ func (by Editor) IssueToken(s *State, t Token) (*crdt.Delta, time.Time, error) {
 		return nil, time.Time{}, invalid("", "only a guest's cart has tokens; a customer logs in instead")
 	}
 	if len(s.Registers.WithPrefix(prefixToken)) >= MaxExtraTokens {
-		return nil, time.Time{}, &Error{Reason: TooLarge, Detail: fmt.Sprintf("the cart has had %d extra tokens, which is the limit", MaxExtraTokens)}
+		return nil, time.Time{}, &Error{
+			Reason: TooLarge,
+			Detail: fmt.Sprintf("the cart has had %d extra tokens, which is the limit", MaxExtraTokens),
+		}
 	}
 	hash, expires := t.hash(), by.Now.Add(ExtraTokenLifetime).Truncate(time.Second).UTC()
 	event := crdt.Event{Replica: by.Replica, At: s.Lifetime.Updated + 1}

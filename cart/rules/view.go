@@ -81,7 +81,10 @@ func lineViewOf(l *crdt.Line, quantity int64) LineView {
 // begin resets v and fills in the fields that do not depend on the lines.
 func (v *View) begin(id ID, s *State) {
 	v.Reset()
-	v.ID, v.Currency, v.Codes, v.state = id, CurrencyOf(s), codesOf(v.Codes, s), s
+	v.ID = id
+	v.Currency = CurrencyOf(s)
+	v.Codes = codesOf(v.Codes, s)
+	v.state = s
 }
 
 // count adds a line to the totals. price is 0 for an unpriced line.

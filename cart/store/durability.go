@@ -30,7 +30,8 @@ func (d Durability) Regions() int { return int(d >> 1) }
 // NeedsDatabase reports whether d requires a commit in this region.
 func (d Durability) NeedsDatabase() bool { return d&Database != 0 }
 
-var errDurability = fmt.Errorf(`durability must be default, database, regions=N (1 to %d, or all), or "database; regions=N"`, maxNamedRegions)
+var errDurability = fmt.Errorf(`durability must be default, database, regions=N (1 to %d, or all), or "database; regions=N"`,
+	maxNamedRegions)
 
 // ParseDurability parses the format of [Durability.String].
 func ParseDurability(s string) (Durability, error) {
@@ -48,7 +49,8 @@ func ParseDurability(s string) (Durability, error) {
 		return local | AllRegions, nil
 	}
 	n, err := strconv.Atoi(strings.TrimPrefix(s, "regions="))
-	if err != nil || n < 1 || n > maxNamedRegions || s != InRegions(n).String() {
+	inRange := n >= 1 && n <= maxNamedRegions
+	if err != nil || !inRange || s != InRegions(n).String() {
 		return Default, errDurability
 	}
 	return local | InRegions(n), nil

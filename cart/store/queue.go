@@ -69,7 +69,9 @@ func Reviews(id rules.ID, before, after *crdt.State) []Review {
 		return reviews
 	}
 	_, merged := rules.MergedInto(after)
-	if merged || rules.KindOf(after) == rules.CustomerCart && (before == nil || rules.KindOf(before) != rules.CustomerCart) {
+	isCustomerCart := func(s *crdt.State) bool { return s != nil && rules.KindOf(s) == rules.CustomerCart }
+	becomesCustomerCart := isCustomerCart(after) && !isCustomerCart(before)
+	if merged || becomesCustomerCart {
 		return []Review{{CustomerQueue, id}}
 	}
 	return nil

@@ -60,7 +60,7 @@ var pullBugs = []bug{
 var queueBugs = []bug{
 	{
 		"do not enqueue a merged cart that changes", "cart",
-		"if merged || rules.KindOf(after)", "if merged && false || rules.KindOf(after)",
+		"if merged || becomesCustomerCart", "if merged && false || becomesCustomerCart",
 		[]string{"lost-write", "resurfaced"},
 		"",
 	},

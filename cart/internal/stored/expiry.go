@@ -25,7 +25,7 @@ func FragmentExpiry(d *crdt.Delta) (ms int64, expires bool) {
 }
 
 // Expired reports whether a snapshot, which may be nil, and all its fragments expired before the given time in Unix
-// milliseconds. The expiry columns alone cannot decide this, because the first release fills them in for a customer
+// milliseconds. The expiry columns alone cannot decide this, because version 0.1.0 fills them in for a customer
 // cart as if it were a guest cart.
 func Expired(snapshot *crdt.State, fragments []*crdt.Delta, before int64) bool {
 	past := func(ms int64, expires bool) bool { return expires && ms < before }

@@ -12,7 +12,7 @@ import (
 	"cartd/crdt"
 )
 
-// Label holds the kind and updated_at columns, by which carts are listed. The first release does not write them, so
+// Label holds the kind and updated_at columns, by which carts are listed. Version 0.1.0 does not write them, so
 // each store has a further column that identifies rows with a missing or stale label.
 type Label struct{ Kind, Updated sql.NullInt64 }
 
