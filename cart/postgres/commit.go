@@ -161,19 +161,26 @@ func (s *Store) commitAllLocked(ctx context.Context, all []*cartChanges, rejecte
 			others = append(others, p)
 		}
 	}
-	if err := s.commitInChunksLocked(ctx, suspects, rejected, false); err != nil {
+	if err := s.commitInChunksLocked(ctx, suspects, rejected, fixedChunks); err != nil {
 		return err
 	}
-	if err := s.commitInChunksLocked(ctx, others, rejected, true); err != nil { // grow the statements, because a stall leaves a large backlog
+	if err := s.commitInChunksLocked(ctx, others, rejected, growingChunks); err != nil { // a stall leaves a large backlog
 		return err
 	}
 	s.suspects = nil
 	return s.commitSlowLocked(ctx, slow, rejected)
 }
 
-// commitInChunksLocked commits carts in statements that respect s.limit. If growing is set, the limit doubles after
-// each fast statement. The caller must hold s.writeMu.
-func (s *Store) commitInChunksLocked(ctx context.Context, some []*cartChanges, rejected *rejections, growing bool) error {
+// chunking says how the size of a commit's statements develops.
+type chunking uint8
+
+const (
+	fixedChunks   chunking = iota
+	growingChunks          // the limit doubles after each fast statement
+)
+
+// commitInChunksLocked commits carts in statements that respect s.limit. The caller must hold s.writeMu.
+func (s *Store) commitInChunksLocked(ctx context.Context, some []*cartChanges, rejected *rejections, chunks chunking) error {
 	for len(some) > 0 {
 		n := s.limit.fit(some)
 		begin := time.Now()
@@ -181,7 +188,7 @@ func (s *Store) commitInChunksLocked(ctx context.Context, some []*cartChanges, r
 			return err
 		}
 		s.recordResponse()
-		if growing && time.Since(begin) < s.opts.StatementTimeout/4 {
+		if chunks == growingChunks && time.Since(begin) < s.opts.StatementTimeout/4 {
 			s.limit = s.limit.doubled()
 		}
 		some = some[n:]
@@ -201,12 +208,13 @@ func (s *Store) commitLocked(ctx context.Context, all []*cartChanges) error {
 			left, err = s.attemptLocked(ctx, all, locking)
 			return err
 		})
+		disconnected := err != nil && isBrokenConn(err) && !isClientTimeout(err)
 		switch {
-		case labels && isMissingColumn(err): // the table was replaced by one with the first release's schema
+		case labels && isMissingColumn(err): // the table was replaced by one with 0.1.0's schema
 			lastErr = err
 			s.hasLabelColumns.Store(false)
 			continue
-		case err != nil && locking && isBrokenConn(err) && !isClientTimeout(err):
+		case locking && disconnected:
 			// The transaction may have been ended because this node or its link is slow. An attempt without locks may
 			// take longer.
 			locking, lastErr = false, err
@@ -354,7 +362,9 @@ func (s *Store) writeLocked(ctx context.Context, c conn, writes []write) (writte
 	ids, states := make([][]byte, n), make([][]byte, n)
 	tags, checksums, versions := make([]int64, n), make([]int64, n), make([]int64, n)
 	expiries := make([]struct{ at, hour int64 }, n)
-	labels, filed, now := make([]stored.Label, n), make([]int64, n), time.Now()
+	labels := make([]stored.Label, n)
+	filed := make([]int64, n)
+	now := time.Now()
 	ats, hours := make([]*int64, n), make([]*int64, n)
 	s.buf = s.buf[:0]
 	for i := range writes {
@@ -429,7 +439,9 @@ func (s *Store) insertFragmentsLocked(ctx context.Context, c conn, fragments []n
 			continue
 		}
 		seen[name] = true
-		ids, deltas, checksums = append(ids, f.id[:]), append(deltas, s.buf[start:]), append(checksums, name.checksum)
+		ids = append(ids, f.id[:])
+		deltas = append(deltas, s.buf[start:])
+		checksums = append(checksums, name.checksum)
 		var at *int64
 		if ms, expires := stored.FragmentExpiry(f.delta); expires {
 			at = &ms

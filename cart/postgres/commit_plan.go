@@ -54,9 +54,9 @@ func (s *Store) plan(ctx context.Context, c conn, all []*cartChanges) (*plan, er
 		k, ok := s.cache.get(p.id)
 		// A tombstone always needs a read, because the cart's fragments must be deleted too.
 		whole := !p.mustRead && p.state != nil && !p.state.Erased && len(p.deltas) == 0
+		supersedesCached := whole && ok && p.state.VV.Descends(k.vv)
 		switch {
-		case whole && ok && p.state.VV.Descends(k.vv) && (k.kind == rules.CustomerCart || rules.KindOf(p.state) != rules.CustomerCart):
-			// The cart is not becoming a customer cart, so its reviews do not depend on the state that it replaces.
+		case supersedesCached && !becomesCustomerCart(k.kind, p.state):
 			pl.writes = append(pl.writes, write{p: p, expectedTag: k.tag, state: p.state, reviews: store.Reviews(p.id, p.state, p.state)})
 		case whole && !ok && p.absent:
 			pl.writes = append(pl.writes, write{p: p, expectedTag: firstRevision(), state: p.state, reviews: store.Reviews(p.id, nil, p.state)})
@@ -123,6 +123,12 @@ func (pl *plan) addFragments(p *cartChanges, r row) {
 	}
 }
 
+// becomesCustomerCart reports whether a cart of the kind before is now a customer cart for the first time. If so, its
+// reviews depend on the state that it replaces.
+func becomesCustomerCart(before rules.Kind, now *crdt.State) bool {
+	return before != rules.CustomerCart && rules.KindOf(now) == rules.CustomerCart
+}
+
 // addSnapshot plans to write the join of the stored snapshot, the new changes and all applicable fragments. Deltas with
 // a missing base become or remain fragments. Fragments written by a later release are left alone.
 func (pl *plan) addSnapshot(p *cartChanges, r row) {
@@ -135,11 +141,13 @@ func (pl *plan) addSnapshot(p *cartChanges, r row) {
 		state = crdt.Join(state, p.state)
 	}
 	replaces := r.err != nil
+	erased := state != nil && state.Erased
+	replacesDamage := p.state != nil || erased
 	deltas := p.deltas
 	for _, f := range r.fragments {
 		if f.err == nil {
 			deltas = append(slices.Clip(deltas), f.delta)
-		} else if errors.Is(f.err, store.ErrDamaged) && (p.state != nil || state != nil && state.Erased) {
+		} else if errors.Is(f.err, store.ErrDamaged) && replacesDamage {
 			replaces = true
 			pl.obsolete = append(pl.obsolete, fragmentKey{p.id, f.checksum})
 		}
@@ -170,7 +178,13 @@ func (pl *plan) addSnapshot(p *cartChanges, r row) {
 	if replaces && !state.Erased { // a review that found the cart damaged has given up
 		reviewed = nil
 	}
-	pl.writes = append(pl.writes, write{p: p, expectedTag: before, state: state, replaces: replaces, reviews: store.Reviews(p.id, reviewed, state)})
+	pl.writes = append(pl.writes, write{
+		p:           p,
+		expectedTag: before,
+		state:       state,
+		replaces:    replaces,
+		reviews:     store.Reviews(p.id, reviewed, state),
+	})
 }
 
 // firstRevision returns a random revision for a new row.

@@ -52,7 +52,7 @@
 // Each row has an indexed label, which consists of the cart's kind and the time of its last write. For a bounded number
 // of carts, the index has only the hour, so that rewriting them updates no index. List sorts these hourly rows itself.
 //
-// A second index finds rows whose label is missing or stale because the first release wrote them. List merges a few
+// A second index finds rows whose label is missing or stale because version 0.1.0 wrote them. List merges a few
 // such rows into its result, and larger numbers are labeled in the background. The store adds the label columns and
 // indexes itself if its role is allowed to. It stores carts with or without them.
 //

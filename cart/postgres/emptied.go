@@ -147,7 +147,10 @@ func (v *observation) nextFingerprint(previous *Landmarks) *Landmarks {
 			current.Emptied = v.now
 		}
 	}
-	current.Incarnation, current.Database, current.Accepted, current.foreign = v.Incarnation, v.Database, note.Accepted, false
+	current.Incarnation = v.Incarnation
+	current.Database = v.Database
+	current.Accepted = note.Accepted
+	current.foreign = false
 	return &current
 }
 

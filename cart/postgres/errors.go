@@ -91,8 +91,10 @@ func isTimeout(err error) bool {
 // isClientTimeout reports whether the client stopped waiting for a response, because of a timeout or a cancellation.
 func isClientTimeout(err error) bool {
 	var network net.Error
-	return errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) ||
-		pgconn.Timeout(err) || errors.As(err, &network) && network.Timeout()
+	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) || pgconn.Timeout(err) {
+		return true
+	}
+	return errors.As(err, &network) && network.Timeout()
 }
 
 // isUnreachable reports whether the network or the server is down, or the server is starting or stopping. A server that
@@ -108,12 +110,17 @@ func isUnreachable(err error) bool {
 	return isBrokenConn(err) || errors.As(err, new(*pgconn.ConnectError))
 }
 
+// hasCode reports whether err is an error from the server whose SQLSTATE starts with prefix.
+func hasCode(err error, prefix string) bool {
+	e, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && strings.HasPrefix(e.Code, prefix)
+}
+
 // mayBeSetUpLater reports whether a lazy Open may succeed despite the setup error err. It may not if the server rejects
 // the user, does not have the database, is unsafe, or has a newer schema or another application's tables, because these
 // errors most likely mean a misconfiguration.
 func mayBeSetUpLater(err error) bool {
-	var e *pgconn.PgError
-	if errors.As(err, &e) && (strings.HasPrefix(e.Code, "28") || strings.HasPrefix(e.Code, "3D")) {
+	if hasCode(err, "28") || hasCode(err, "3D") {
 		return false
 	}
 	return err != nil && !errors.Is(err, ErrUnsafe) && !errors.Is(err, ErrNewerSchema) && !errors.Is(err, errForeignTables)

@@ -165,7 +165,7 @@ func TestTargetSessionAttrs(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := opts.chooseServer(config.ConnConfig, true); got != want {
+		if got := opts.chooseServer(config.ConnConfig, forWriting); got != want {
 			t.Errorf("%s: got %v, want %v", url, got, want)
 		}
 	}

@@ -2,13 +2,10 @@ package postgres
 
 import (
 	"context"
-	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 
 	"cartd/cart/rules"
 )
@@ -111,13 +108,16 @@ func (s *Store) observeOn(ctx context.Context, c querier, known *Landmarks, ids 
 		return nil, err
 	}
 	v.first = known == s.opts.Landmarks || known.foreign
-	v.Made, v.Database, v.Incarnation = known.Made, known.Database, s.incarnation.Load()
+	v.Made = known.Made
+	v.Database = known.Database
+	v.Incarnation = s.incarnation.Load()
 	moved := v.first || v.Incarnation != known.Incarnation
 	if moved {
 		v.Database, err = readIdentity(ctx, c)
 	}
 	stillEmpty := len(known.Rows) == 0 && len(v.Rows) == 0 // the creation time matters only together with rows
-	if err == nil && (moved || !stillEmpty && !known.anyRowIn(v)) {
+	unchanged := !moved && (stillEmpty || known.anyRowIn(v))
+	if err == nil && !unchanged {
 		v.Made, err = readCreationTime(ctx, c)
 	}
 	return v, err
@@ -154,8 +154,7 @@ func readCreationTime(ctx context.Context, c querier) (made int64, err error) {
 	if err == nil {
 		made, err = pgx.CollectExactlyOneRow(rows, pgx.RowTo[int64])
 	}
-	var pgErr *pgconn.PgError
-	if errors.As(err, &pgErr) && pgErr.Code == "42501" || isMissingTable(err) { // 42501 is insufficient_privilege
+	if hasCode(err, "42501") || isMissingTable(err) { // 42501 is insufficient_privilege
 		return 0, nil
 	}
 	return made, err
@@ -168,7 +167,7 @@ func readIdentity(ctx context.Context, c querier) (identity string, err error) {
 		identity, err = pgx.CollectExactlyOneRow(rows, pgx.RowTo[string])
 	}
 	// Class 42 is "syntax error or access rule violation", and 0A is "feature not supported".
-	if e, ok := errors.AsType[*pgconn.PgError](err); ok && (strings.HasPrefix(e.Code, "42") || strings.HasPrefix(e.Code, "0A")) {
+	if hasCode(err, "42") || hasCode(err, "0A") {
 		return "", nil
 	}
 	return identity, err

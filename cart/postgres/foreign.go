@@ -78,7 +78,8 @@ func checkSchemaIsOurs(ctx context.Context, db *sql.DB) error {
 
 // ownVersion returns the store's schema version from a version table that another application has since added to.
 func ownVersion(ctx context.Context, db *sql.DB) (version int64, err error) {
-	err = db.QueryRowContext(ctx, "SELECT coalesce(max(version_id), 0) FROM goose_db_version WHERE version_id <= $1", maxVersion).Scan(&version)
+	const selectVersion = "SELECT coalesce(max(version_id), 0) FROM goose_db_version WHERE version_id <= $1"
+	err = db.QueryRowContext(ctx, selectVersion, maxVersion).Scan(&version)
 	return version, err
 }
 

@@ -12,7 +12,7 @@ import (
 	"cartd/internal/base/retry"
 )
 
-// A row has no [stored.Label] if the first release wrote it, or if the label columns were missing at the time. The
+// A row has no [stored.Label] if version 0.1.0 wrote it, or if the label columns were missing at the time. The
 // store labels such rows in the background.
 
 const (
@@ -24,7 +24,8 @@ const (
 	lastHour    = "2147483647"
 
 	// selectUnlabeled has an ORDER BY to make the planner use the partial index, whose rows are in table order.
-	selectUnlabeled = "SELECT id, state, checksum, CAST(0 AS BIGINT) FROM carts WHERE " + isUnlabeled + " ORDER BY kind LIMIT (SELECT $1::BIGINT)"
+	selectUnlabeled = "SELECT id, state, checksum, CAST(0 AS BIGINT) FROM carts WHERE " + isUnlabeled +
+		" ORDER BY kind LIMIT (SELECT $1::BIGINT)"
 
 	// updateLabels skips locked rows and leaves revisions unchanged, so it never waits for a commit or makes one retry.
 	// It spells the isUnlabeled condition differently, to keep the planner from using the partial index.
@@ -101,7 +102,9 @@ func (s *Store) label(ctx context.Context, rows []snapshot) error {
 	ids, checksums := make([][]byte, len(rows)), make([]int64, len(rows))
 	labels := make([]stored.Label, len(rows))
 	for i := range rows {
-		ids[i], checksums[i], labels[i] = rows[i].ID[:], rows[i].checksum, stored.LabelOf(rows[i].state)
+		ids[i] = rows[i].ID[:]
+		checksums[i] = rows[i].checksum
+		labels[i] = stored.LabelOf(rows[i].state)
 	}
 	kinds, times := columnsOf(labels)
 	_, err := s.queryIDs(ctx, updateLabels, ids, checksums, kinds, times)

@@ -62,7 +62,10 @@ func (s *Store) loadRow(ctx context.Context, id rules.ID) (r row, err error) {
 		}
 		var shared bool
 		r, shared, err = s.loads.load(ctx, id)
-		if shared && (r.omitted || isRejection(err)) { // another cart, on a corrupt page, may have caused the rejection
+		if !shared {
+			return err
+		}
+		if r.omitted || isRejection(err) { // another cart, on a corrupt page, may have caused the rejection
 			var rows map[rules.ID]row
 			rows, err = s.readForLoads(ctx, []rules.ID{id})
 			r = rows[id]

@@ -24,7 +24,8 @@ func (e firstLoginError) Unwrap() []error { return []error{e.error, ErrFirstLogi
 // client's checks. It excludes "too many connections", which is transient.
 func isLoginRejected(err error) bool {
 	var e *pgconn.PgError
-	return errors.As(err, new(*pgconn.ConnectError)) && errors.As(err, &e) && e.Code != "53300" || isHandshakeRejected(err)
+	byServer := errors.As(err, new(*pgconn.ConnectError)) && errors.As(err, &e) && e.Code != "53300"
+	return byServer || isHandshakeRejected(err)
 }
 
 // poolerRejections are parts of PgBouncer's messages for a bad login. It uses the same SQLSTATE for outages.

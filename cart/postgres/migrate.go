@@ -119,7 +119,7 @@ func (o Options) forMigration(c *pgx.ConnConfig) settings {
 	c.ConnectTimeout = o.ConnectTimeout
 	c.DefaultQueryExecMode = pgx.QueryExecModeExec // no named prepared statements, which a pooler would leak to other clients
 	setDefault(c.RuntimeParams, "application_name", "cartd migrate")
-	o.chooseServer(c, false) // a read-only server is enough if the schema is up to date
+	o.chooseServer(c, forReading) // a read-only server is enough if the schema is up to date
 	return o.settings(c, 0)
 }
 

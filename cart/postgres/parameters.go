@@ -189,7 +189,8 @@ var unreadVariables = map[string]string{
 func warnOfUnreadVariables(log *slog.Logger) {
 	for _, variable := range slices.Sorted(maps.Keys(unreadVariables)) {
 		if value := os.Getenv(variable); !slices.Contains([]string{"", "0", "disable", "prefer"}, value) {
-			log.Warn("ignoring a libpq variable; unset it, or put its parameter in the database URL", "variable", variable, "parameter", unreadVariables[variable])
+			log.Warn("ignoring a libpq variable; unset it, or put its parameter in the database URL",
+				"variable", variable, "parameter", unreadVariables[variable])
 		}
 	}
 }

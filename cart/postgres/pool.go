@@ -34,10 +34,10 @@ type pool struct {
 
 // newPool returns a pool of at most conns connections, which are opened on demand. A connection is used only if check
 // returns nil.
-func newPool(src *source, opts Options, conns int, writes bool, check func(context.Context, *pgx.Conn) error) (*pool, error) {
+func newPool(src *source, opts Options, conns int, use purpose, check func(context.Context, *pgx.Conn) error) (*pool, error) {
 	config := src.config.Copy()
 	config.MaxConns, config.MinConns, config.MinIdleConns = int32(conns), 0, 0
-	p, err := newSizedPool(src, config, opts, writes, check)
+	p, err := newSizedPool(src, config, opts, use, check)
 	if err != nil {
 		return nil, err
 	}
@@ -49,7 +49,9 @@ func newPool(src *source, opts Options, conns int, writes bool, check func(conte
 }
 
 // newSizedPool is like newPool, but takes the size from config, a copy of src's that it modifies.
-func newSizedPool(src *source, config *pgxpool.Config, opts Options, writes bool, check func(context.Context, *pgx.Conn) error) (*pool, error) {
+func newSizedPool(
+	src *source, config *pgxpool.Config, opts Options, use purpose, check func(context.Context, *pgx.Conn) error,
+) (*pool, error) {
 	config.PingTimeout = opts.ConnectTimeout
 	c := config.ConnConfig
 	c.ConnectTimeout = opts.ConnectTimeout
@@ -57,7 +59,7 @@ func newSizedPool(src *source, config *pgxpool.Config, opts Options, writes bool
 	setDefault(c.RuntimeParams, "application_name", "cartd")
 	p := &pool{
 		source:         src,
-		primary:        opts.chooseServer(c, writes),
+		primary:        opts.chooseServer(c, use),
 		settings:       opts.settings(c, opts.StatementTimeout),
 		configuredMode: c.DefaultQueryExecMode,
 	}
@@ -238,8 +240,10 @@ func (o Options) settings(c *pgx.ConnConfig, statementLimit time.Duration) setti
 	setDefault(c.RuntimeParams, timeout, strconv.FormatInt(statementLimit.Milliseconds(), 10))
 	s := settings{[]string{timeout}, []string{c.RuntimeParams[timeout]}}
 	delete(c.RuntimeParams, timeout)
-	s.names, s.values = append(s.names, "client_min_messages"), append(s.values, "warning") // canceledWaits needs warnings
-	if o.ReadOnly {                                                                         // the first setting applies to later transactions, the second to the current one
+	s.names = append(s.names, "client_min_messages")
+	s.values = append(s.values, "warning") // canceledWaits needs warnings
+	if o.ReadOnly {
+		// The first setting applies to later transactions, the second to the current one.
 		s.names = append(s.names, "default_transaction_read_only", "transaction_read_only")
 		s.values = append(s.values, "on", "on")
 	}

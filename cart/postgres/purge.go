@@ -92,7 +92,10 @@ func (s *Store) purge(ctx context.Context, before int64, remove, find string, mo
 		case isCorrupt(err) && len(found) == 1: // one corrupt cart must not block the purge of the others
 			s.markDamaged(found[0], damaged(found[0], "cannot read its rows: %w", err))
 			skipped, limit = append(skipped, found[0]), cartsPerPurge
-		case (isTimeout(err) || isCorrupt(err)) && limit > 1 && ctx.Err() == nil:
+		case isTimeout(err), isCorrupt(err):
+			if limit <= 1 || ctx.Err() != nil {
+				return purged, err
+			}
 			limit /= 2
 		default:
 			return purged, err

@@ -37,11 +37,19 @@ const (
 // readOnlySince is the CustomData key for the time at which a reader connected to a read-only server.
 const readOnlySince = "cartd: read-only since"
 
+// purpose says whether a connection needs a server that accepts writes.
+type purpose uint8
+
+const (
+	forReading purpose = iota
+	forWriting
+)
+
 // chooseServer configures c to connect to the first server that accepts writes. If there is none, readers fall back to
 // a read-only primary. They never use a standby, because it may lag and reads must not go back in time.
 //
 // It leaves c unchanged and returns false if the store is read-only or target_session_attrs is set.
-func (o Options) chooseServer(c *pgx.ConnConfig, writes bool) bool {
+func (o Options) chooseServer(c *pgx.ConnConfig, use purpose) bool {
 	if o.ReadOnly || c.ValidateConnect != nil || asksForAny(c) {
 		return false
 	}
@@ -54,7 +62,7 @@ func (o Options) chooseServer(c *pgx.ConnConfig, writes bool) bool {
 		switch {
 		case !standby && !readOnly:
 			return nil
-		case !standby && !writes:
+		case !standby && use == forReading:
 			c.CustomData()[readOnlySince] = time.Now()
 			// On a primary, this returns the error that makes the driver use the server only if it finds no better one.
 			return pgconn.ValidateConnectTargetSessionAttrsPreferStandby(ctx, c)

@@ -65,8 +65,9 @@ func NewSidecar(url string, opts Options) (*Sidecar, error) {
 	}
 	config.MaxConnIdleTime = min(config.MaxConnIdleTime, time.Minute)
 	config.MinConns, config.MinIdleConns = min(config.MinConns, config.MaxConns), 0
-	config.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return false } // a ping costs a round trip, and the server may be far away
-	p, err := newSizedPool(src, config.Copy(), opts, true, opts.checkConnection)
+	// A ping costs a round trip, and the server may be far away.
+	config.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return false }
+	p, err := newSizedPool(src, config.Copy(), opts, forWriting, opts.checkConnection)
 	if err != nil {
 		return nil, err
 	}
@@ -132,7 +133,8 @@ func (s *Sidecar) Transact(ctx context.Context, level pgx.TxIsoLevel, queue func
 	for isConflict(err) {
 		err = s.transact(waiting, level, queue)
 	}
-	if isUnreachable(err) || becameReadOnly(err) || isClientTimeout(err) && ctx.Err() == nil {
+	timedOut := isClientTimeout(err) && ctx.Err() == nil
+	if isUnreachable(err) || becameReadOnly(err) || timedOut {
 		s.pool.Reset() // the other connections have the same problem
 	}
 	s.reaper.observe(err)

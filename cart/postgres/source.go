@@ -81,7 +81,10 @@ func (s *source) renew(c *pgx.ConnConfig) {
 		s.log.Error("cannot reload the database credentials; keeping the previous ones", "database", address(s.config), "error", err)
 	}
 	s.problem = err
-	c.User, c.Password, c.TLSConfig, c.Fallbacks = s.latest.User, s.latest.Password, s.latest.TLSConfig, s.latest.Fallbacks
+	c.User = s.latest.User
+	c.Password = s.latest.Password
+	c.TLSConfig = s.latest.TLSConfig
+	c.Fallbacks = s.latest.Fallbacks
 }
 
 const restartToSwitch = "correct it, or restart the node to switch"

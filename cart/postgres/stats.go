@@ -42,7 +42,9 @@ func (s *Store) Stats() Stats {
 	s.mu.Unlock()
 	stats.Newer = len(s.newer.All())
 	s.breaker.mu.Lock()
-	stats.Reachable, stats.Outages, stats.LastError = s.breaker.cause == nil, s.breaker.outages, s.breaker.lastCause
+	stats.Reachable = s.breaker.cause == nil
+	stats.Outages = s.breaker.outages
+	stats.LastError = s.breaker.lastCause
 	if !stats.Reachable {
 		stats.AwaySince = s.breaker.since
 	}

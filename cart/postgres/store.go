@@ -156,12 +156,12 @@ func Open(ctx context.Context, url string, opts Options) (*Store, error) {
 }
 
 func (s *Store) open(ctx context.Context) (err error) {
-	s.writers, err = newPool(s.source, s.opts, writers, true, s.opts.checkConnection)
+	s.writers, err = newPool(s.source, s.opts, writers, forWriting, s.opts.checkConnection)
 	if err != nil {
 		return err
 	}
 	s.reaper = newReaper(s.writers, s.opts)
-	s.readers, err = newPool(s.source, s.opts, s.opts.Readers, false, s.identify)
+	s.readers, err = newPool(s.source, s.opts, s.opts.Readers, forReading, s.identify)
 	if err != nil {
 		return err
 	}

@@ -36,7 +36,8 @@ var splitPassword = regexp.MustCompile(`^[^/]+//[^/]*/[^?]*@[^?]*[/:]`)
 // parseURL parses a URL and reads the password file and the TLS files.
 func parseURL(text string) (*pgxpool.Config, error) {
 	// The driver also accepts libpq's keyword syntax.
-	if !strings.HasPrefix(text, "postgres://") && !strings.HasPrefix(text, "postgresql://") || splitPassword.MatchString(text) {
+	hasScheme := strings.HasPrefix(text, "postgres://") || strings.HasPrefix(text, "postgresql://")
+	if !hasScheme || splitPassword.MatchString(text) {
 		return nil, errURL
 	}
 	config, err := pgxpool.ParseConfig(text)

@@ -106,7 +106,7 @@ func existsError(file string) error {
 
 // vacuumInto copies the store's database to file. It reads in one transaction, which does not block commits.
 func vacuumInto(ctx context.Context, dir, file string) (err error) {
-	db, err := connect(dir, true, 1)
+	db, err := connect(dir, readOnly, 1)
 	if err != nil {
 		return err
 	}

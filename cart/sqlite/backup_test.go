@@ -169,7 +169,7 @@ func TestLongReaderBlocksNothing(t *testing.T) {
 	if err := s.round(); err != nil {
 		t.Fatal(err)
 	}
-	reader, err := connect(dir, true, 1)
+	reader, err := connect(dir, readOnly, 1)
 	if err != nil {
 		t.Fatal(err)
 	}

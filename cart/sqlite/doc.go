@@ -35,7 +35,7 @@
 // # Lists
 //
 // Each row has an indexed label, which consists of the cart's kind and the time of its last write. List walks the index
-// and merges in the pending carts. Rows that the first release wrote are indexed and labeled in the background after
+// and merges in the pending carts. Rows that version 0.1.0 wrote are indexed and labeled in the background after
 // Open. List returns [store.ErrUnlisted] until that has finished.
 //
 // # Review queues

@@ -96,7 +96,10 @@ func (j *journal) resume(contents [2]fileContent) error {
 		return j.begin(0)
 	}
 	j.spare = contents[1-newer].last <= j.last
-	j.active, j.marker, j.end, j.last = newer, c.marker, int64(len(c.written)), c.last
+	j.active = newer
+	j.marker = c.marker
+	j.end = int64(len(c.written))
+	j.last = c.last
 	// Rewrite the last frame. If the previous process exited after a failed sync, the kernel may consider pages clean
 	// that never reached the disk.
 	if _, err := j.files[newer].WriteAt(c.written[c.synced:], int64(c.synced)); err != nil {
@@ -118,7 +121,9 @@ func (j *journal) begin(file int) error {
 		j.sizes[file] = 0
 		return errors.Join(err, j.files[file].Truncate(0)) // the next Open would treat a partial header as damage
 	}
-	j.active, j.marker, j.end = file, binary.LittleEndian.Uint64(marker[:]), headerSize
+	j.active = file
+	j.marker = binary.LittleEndian.Uint64(marker[:])
+	j.end = headerSize
 	return nil
 }
 

@@ -127,7 +127,9 @@ func parseJournal(b []byte) fileContent {
 		if !c.damaged && f.number != c.last+1 {
 			c.damaged, c.damagedPrefix = true, b[:at]
 		}
-		c.last, c.frames, c.written = f.number, append(c.frames, f), b[:at]
+		c.last = f.number
+		c.frames = append(c.frames, f)
+		c.written = b[:at]
 	}
 }
 

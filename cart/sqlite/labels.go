@@ -14,7 +14,7 @@ import (
 )
 
 // These statements give every row a [stored.Label]. The columns and indexes are not in a numbered migration, because
-// the first release would then reject the file.
+// version 0.1.0 would then reject the file.
 
 const (
 	addLabels = `ALTER TABLE carts ADD COLUMN kind SMALLINT;

@@ -74,12 +74,20 @@ func writePID(f *os.File) error {
 	return err
 }
 
+// accessMode says whether a connection may write.
+type accessMode uint8
+
+const (
+	readOnly accessMode = iota
+	readWrite
+)
+
 // dataSource returns the driver's data source name for the database in dir.
-func dataSource(dir string, readOnly bool) (string, error) {
+func dataSource(dir string, mode accessMode) (string, error) {
 	q := url.Values{"_txlock": {"immediate"}}
 	pragma := func(name, value string) { q.Add("_pragma", name+"("+value+")") }
 	pragma("busy_timeout", strconv.FormatInt(busyTimeout.Milliseconds(), 10))
-	if readOnly {
+	if mode == readOnly {
 		q.Set("mode", "ro")
 		pragma("cache_size", strconv.Itoa(-readerCache))
 	} else {
@@ -107,8 +115,8 @@ func fileURI(path string, q url.Values) (string, error) {
 	return (&url.URL{Scheme: "file", Path: path, RawQuery: q.Encode()}).String(), nil
 }
 
-func connect(dir string, readOnly bool, conns int) (*sql.DB, error) {
-	name, err := dataSource(dir, readOnly)
+func connect(dir string, mode accessMode, conns int) (*sql.DB, error) {
+	name, err := dataSource(dir, mode)
 	if err != nil {
 		return nil, err
 	}

@@ -86,7 +86,11 @@ func follows(a, b *crdt.Delta) bool {
 	if a.Erased || b.Erased {
 		return true
 	}
-	return a.Adjoins(b) && a.VV.Descends(b.Base) && (b.VV.Descends(a.Base) || needsAll(b, a))
+	appliesAfterA := a.Adjoins(b) && a.VV.Descends(b.Base)
+	if !appliesAfterA {
+		return false
+	}
+	return b.VV.Descends(a.Base) || needsAll(b, a)
 }
 
 // needsAll reports whether b's base includes all events of a.

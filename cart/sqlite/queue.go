@@ -41,7 +41,8 @@ func (s *Store) Enqueue(_ context.Context, q store.Queue, ids []rules.ID) error 
 		reviews[i] = store.Review{Queue: q, ID: id}
 	}
 	return s.whileOpen(func() error {
-		return s.transactLocked("adding to a review queue", func() error { return s.writer.enqueueAll(reviews) }, func() { s.enqueued.Count(reviews) })
+		enqueue := func() error { return s.writer.enqueueAll(reviews) }
+		return s.transactLocked("adding to a review queue", enqueue, func() { s.enqueued.Count(reviews) })
 	})
 }
 

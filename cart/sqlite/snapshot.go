@@ -45,7 +45,7 @@ type writer struct {
 
 // openWriter connects to the database in dir and brings its schema up to date.
 func openWriter(ctx context.Context, dir string) (*writer, error) {
-	db, err := connect(dir, false, 1)
+	db, err := connect(dir, readWrite, 1)
 	if err != nil {
 		return nil, err
 	}
@@ -236,7 +236,8 @@ func (s *Store) snapshotLocked(ids []rules.ID) (left []rules.ID, err error) {
 			} else if len(w.gaps) > 0 {
 				s.logGaps(id, w.gaps)
 			}
-			if (waits || len(w.gaps) > 0) && !slices.Contains(left, id) { // an earlier attempt may have added it
+			staysInJournal := waits || len(w.gaps) > 0
+			if staysInJournal && !slices.Contains(left, id) { // an earlier attempt may have added it
 				left = append(left, id)
 			}
 			if !w.written.empty() {
@@ -279,8 +280,16 @@ type cachedRow struct {
 // newer, all changes stay pending. The caller must hold s.roundMu.
 func (s *Store) prepareLocked(id rules.ID, e entry) (write, error) {
 	// The reviews of a tombstone, or of a cart that changes its kind, depend on the state that it replaces.
-	if k, ok := s.previousRound[id]; ok && len(e.deltas) == 0 && !e.state.Erased && e.state.VV.Descends(k.vv) && rules.KindOf(e.state) == k.kind {
-		return write{id: id, before: row{revision: k.revision, hour: k.hour}, state: e.state, written: e, reviews: store.Reviews(id, e.state, e.state)}, nil
+	k, ok := s.previousRound[id]
+	wholeAndKnown := ok && len(e.deltas) == 0 && !e.state.Erased
+	if wholeAndKnown && e.state.VV.Descends(k.vv) && rules.KindOf(e.state) == k.kind {
+		return write{
+			id:      id,
+			before:  row{revision: k.revision, hour: k.hour},
+			state:   e.state,
+			written: e,
+			reviews: store.Reviews(id, e.state, e.state),
+		}, nil
 	}
 	before, err := readRow(context.Background(), s.writer.read, id)
 	replaces := errors.Is(err, store.ErrDamaged) && e.state != nil && before.revision != 0
@@ -292,7 +301,15 @@ func (s *Store) prepareLocked(id rules.ID, e entry) (write, error) {
 		return write{}, incompleteError(id, left)
 	}
 	e.deltas = without(e.deltas, left)
-	return write{id: id, before: before, state: state, written: e, gaps: left, replaces: replaces, reviews: store.Reviews(id, before.state, state)}, nil
+	return write{
+		id:       id,
+		before:   before,
+		state:    state,
+		written:  e,
+		gaps:     left,
+		replaces: replaces,
+		reviews:  store.Reviews(id, before.state, state),
+	}, nil
 }
 
 // writeLocked writes snapshots in one transaction. It returns the carts whose rows have changed since they were read.

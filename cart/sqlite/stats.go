@@ -27,7 +27,9 @@ func (s *Store) Stats() Stats {
 	defer s.mu.Unlock()
 	stats := s.stats
 	stats.JournalBatches, stats.JournalBytes = s.unsaved.batches, s.unsaved.bytes
-	stats.Pending, stats.Damaged, stats.Newer = len(s.pending), len(s.damaged), newer
+	stats.Pending = len(s.pending)
+	stats.Damaged = len(s.damaged)
+	stats.Newer = newer
 	return stats
 }
 

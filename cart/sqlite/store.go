@@ -147,7 +147,7 @@ func (s *Store) open(ctx context.Context, dir string) (err error) {
 	if err != nil {
 		return err
 	}
-	s.readers, err = connect(dir, true, s.opts.Readers)
+	s.readers, err = connect(dir, readOnly, s.opts.Readers)
 	if err != nil {
 		return err
 	}
