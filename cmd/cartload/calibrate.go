@@ -92,7 +92,8 @@ func calibrate(ctx context.Context, f loadFlags, d time.Duration, stdout, stderr
 		name string
 		*result.Result
 	}{{"maximum rate", hi}, {"half the maximum", half}, {"1,000 per second", slow}} {
-		fmt.Fprintf(t, "%s\t%s\t%.0f\t%.2f\t%.2f\t%.2f\t\n", row.name, display.Thousands(int64(row.Rate)), row.Processes.Generator(), row.All.P50, row.All.P99, row.Lag.P99)
+		fmt.Fprintf(t, "%s\t%s\t%.0f\t%.2f\t%.2f\t%.2f\t\n",
+			row.name, display.Thousands(int64(row.Rate)), row.Processes.Generator(), row.All.P50, row.All.P99, row.Lag.P99)
 	}
 	if err := t.Flush(); err != nil {
 		return err
@@ -100,7 +101,8 @@ func calibrate(ctx context.Context, f loadFlags, d time.Duration, stdout, stderr
 	if failed := hi.Failed() + half.Failed() + slow.Failed(); failed > 0 {
 		return fmt.Errorf("%s requests to the no-op server failed", display.Thousands(failed))
 	}
-	_, err = fmt.Fprintf(stdout, "\nThe lowest measurable latency on this machine is %.2f ms, and %.2f ms at the 99th percentile.\n", slow.All.P50, slow.All.P99)
+	_, err = fmt.Fprintf(stdout, "\nThe lowest measurable latency on this machine is %.2f ms, and %.2f ms at the 99th percentile.\n",
+		slow.All.P50, slow.All.P99)
 	return err
 }
 

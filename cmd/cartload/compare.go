@@ -14,7 +14,8 @@ import (
 	"cartd/internal/cartload/result"
 )
 
-const failIfHelp = "exit with code 3 if this `change` from old to new is statistically significant: " + compare.ThresholdHelp + "; may be repeated"
+const failIfHelp = "exit with code 3 if this `change` from old to new is statistically significant: " +
+	compare.ThresholdHelp + "; may be repeated"
 
 func compareCommand() *cobra.Command {
 	var failIf []string

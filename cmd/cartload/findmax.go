@@ -48,7 +48,7 @@ Exit codes: 0 a rate was found; 1 the search did not finish; 2 usage error; 3 th
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			slo, err := result.ParseConditions(f.slo)
 			if err == nil {
-				err = checkLag(slo, false, nil)
+				err = checkLag(slo, lagSource{})
 			}
 			if err != nil {
 				return fmt.Errorf("--slo: %w", err)

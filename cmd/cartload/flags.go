@@ -22,7 +22,8 @@ func flagsFromEnv(flags *pflag.FlagSet) (err error) {
 	flags.VisitAll(func(f *pflag.Flag) {
 		name := "CARTLOAD_" + strings.ToUpper(strings.ReplaceAll(f.Name, "-", "_"))
 		value := os.Getenv(name)
-		if value == "" || f.Changed || f.Name == "help" || f.Name == "version" || err != nil {
+		settable := !f.Changed && f.Name != "help" && f.Name != "version"
+		if value == "" || !settable || err != nil {
 			return
 		}
 		if bad := flags.Set(f.Name, value); bad != nil {
@@ -38,7 +39,8 @@ func withCommand(root *cobra.Command, args []string) []string {
 		return args
 	}
 	name, _, _ := strings.Cut(args[0], "=")
-	if isTarget(args[0]) || strings.HasPrefix(name, "-") && !slices.Contains([]string{"-h", "--help", "--version"}, name) {
+	isRunFlag := strings.HasPrefix(name, "-") && !slices.Contains([]string{"-h", "--help", "--version"}, name)
+	if isTarget(args[0]) || isRunFlag {
 		return append([]string{"run"}, args...)
 	}
 	return args
@@ -131,14 +133,20 @@ func acceptUnits(f *pflag.Flag) {
 	}
 }
 
+// lagSource describes how a command measures the convergence lag. The zero value means that it does not.
+type lagSource struct {
+	verified bool
+	targets  []string
+}
+
 // parseAsserts parses the conditions of --assert.
-func parseAsserts(texts []string, verified bool, targets []string) ([]result.Condition, error) {
+func parseAsserts(texts []string, lag lagSource) ([]result.Condition, error) {
 	if len(texts) == 0 {
 		return nil, nil
 	}
 	conditions, err := result.ParseConditions(strings.Join(texts, ","))
 	if err == nil {
-		err = checkLag(conditions, verified, targets)
+		err = checkLag(conditions, lag)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("--assert: %w", err)
@@ -147,13 +155,13 @@ func parseAsserts(texts []string, verified bool, targets []string) ([]result.Con
 }
 
 // checkLag rejects conditions on the convergence lag if the command will not measure it.
-func checkLag(conditions []result.Condition, verified bool, targets []string) error {
+func checkLag(conditions []result.Condition, lag lagSource) error {
 	for _, c := range conditions {
 		switch {
 		case !c.Lag:
-		case !verified:
+		case !lag.verified:
 			return fmt.Errorf("%q: convergence lag is measured only by cartload verify, or by cartload run with --verify", c.Text)
-		case len(targets) < 2:
+		case len(lag.targets) < 2:
 			return fmt.Errorf("%q: convergence lag cannot be measured with one --target", c.Text)
 		}
 	}

@@ -31,7 +31,9 @@ func (f *outputFlags) check(more ...string) error {
 	named := make(map[string]bool)
 	for _, path := range append([]string{f.json, f.csv}, more...) {
 		// Skip pipes and devices: a pipe's reader would take a trial open and close as the end of the output.
-		if info, err := os.Stat(path); path == "" || err == nil && !info.Mode().IsRegular() && !info.IsDir() {
+		info, err := os.Stat(path)
+		special := err == nil && !info.Mode().IsRegular() && !info.IsDir()
+		if path == "" || special {
 			continue
 		}
 		if named[filepath.Clean(path)] {

@@ -32,7 +32,8 @@ func (f *loadFlags) flags(flags *pflag.FlagSet) {
 	o := &f.options
 	flags.StringVar(&f.weights, "weights", "", "relative `weights` of the regions: eu=3,us=1 gives eu three times as many shoppers; equal if unset")
 	flags.IntVarP(&o.Connections, "connections", "c", 64, "maximum concurrent requests across all targets, 1 to 10000; this many connections are kept to each target")
-	flags.DurationVar(&o.Timeout, "timeout", 5*time.Second, "how long a request may wait for a free connection, and then again for its response")
+	flags.DurationVar(&o.Timeout, "timeout", 5*time.Second,
+		"how long a request may wait for a free connection, and then again for its response")
 
 	flags.IntVar(&o.Carts, "carts", 1000, "number of carts in use, one per shopper, 1 to 1000000; they are created before the load starts")
 	flags.StringVar(&f.cartLines, "cart-lines", "5", "number of `lines` in a new cart, such as 5, or a range such as 1-20")
@@ -80,7 +81,8 @@ func (f *loadFlags) checkShop(regions []string) (err error) {
 	var bad [2]error
 	o.MinLines, bad[0] = strconv.Atoi(lo)
 	o.MaxLines, bad[1] = strconv.Atoi(hi)
-	if errors.Join(bad[:]...) != nil || o.MinLines < 1 || o.MinLines > o.MaxLines || o.MaxLines > min(1000, o.Products) {
+	inRange := 1 <= o.MinLines && o.MinLines <= o.MaxLines && o.MaxLines <= min(1000, o.Products)
+	if errors.Join(bad[:]...) != nil || !inRange {
 		return fmt.Errorf("--cart-lines %q must be a number or range such as 5 or 1-20, from 1 to 1000 and at most --products", f.cartLines)
 	}
 	o.Mix, err = shop.ParseWeights(f.mix, result.KindNames[:result.Create])

@@ -82,7 +82,8 @@ Every flag can also be set with an environment variable CARTLOAD_<FLAG>, as in C
 	root.SetOut(stdout)
 	root.SetErr(stderr)
 	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages", fmt.Sprintf(".FlagUsagesWrapped %d", helpWidth)))
-	root.AddCommand(runCommand(), findMaxCommand(), verifyCommand(), replayCommand(), compareCommand(), mergeCommand(), reportCommand(), calibrateCommand(), idleCommand())
+	root.AddCommand(runCommand(), findMaxCommand(), verifyCommand(), replayCommand(), compareCommand(),
+		mergeCommand(), reportCommand(), calibrateCommand(), idleCommand())
 	program.AddCommands(root, root.Args)
 	for _, cmd := range root.Commands() {
 		cmd.Flags().VisitAll(acceptUnits)

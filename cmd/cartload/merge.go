@@ -23,7 +23,7 @@ Exit codes: 0 the results were merged; 1 they cannot be merged; 2 usage error; 3
 		Example: `  cartload merge eu.json us.json --json all.json`,
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, paths []string) error {
-			conditions, err := parseAsserts(asserts, false, nil)
+			conditions, err := parseAsserts(asserts, lagSource{})
 			if err != nil {
 				return err
 			}
@@ -45,7 +45,8 @@ Exit codes: 0 the results were merged; 1 they cannot be merged; 2 usage error; 3
 			return out.finish(total, nil, cmd.OutOrStdout())
 		},
 	}
-	cmd.Flags().StringArrayVar(&asserts, "assert", nil, "`condition` that the merged result must meet: "+result.ConditionHelp+"; may be repeated")
+	cmd.Flags().StringArrayVar(&asserts, "assert", nil,
+		"`condition` that the merged result must meet: "+result.ConditionHelp+"; may be repeated")
 	out.flags(cmd.Flags())
 	return cmd
 }

@@ -96,15 +96,20 @@ was rejected or not acknowledged, or an --assert does not hold.`,
 	f.server.flags(flags, "a cart's requests rotate among the targets of one region")
 	f.server.usageFlags(flags)
 	flags.StringVar(&f.format, "format", "online-retail", "`format` of the files: online-retail")
-	flags.IntVar(&f.Concurrency, "concurrency", 8, "number of carts sent concurrently across all targets, 1 to 10000; each has one request in flight")
+	flags.IntVar(&f.Concurrency, "concurrency", 8,
+		"number of carts sent concurrently across all targets, 1 to 10000; each has one request in flight")
 	flags.DurationVar(&f.RetryFor, "retry-for", time.Minute, "how long a request is retried; 0 disables retries")
 	flags.DurationVar(&f.Timeout, "timeout", 10*time.Second, "timeout of one attempt")
 	flags.BoolVar(&f.Context, "context", true, "echo Cart-Context, so that each request sees the earlier ones on any target")
-	flags.BoolVar(&f.FollowReady, "follow-ready", false, "poll each target's /readyz ten times per second, and send requests only to ready targets")
-	flags.DurationVar(&f.Converge, "converge", 10*time.Second, "how long after the last response a cart may be missing or stale in remote regions")
+	flags.BoolVar(&f.FollowReady, "follow-ready", false,
+		"poll each target's /readyz ten times per second, and send requests only to ready targets")
+	flags.DurationVar(&f.Converge, "converge", 10*time.Second,
+		"how long after the last response a cart may be missing or stale in remote regions")
 	flags.StringVar(&f.rateText, "rate", "", "total `requests` per second, such as 200 or 1.5k; if unset, each request follows the previous response")
-	flags.StringVar(&f.Shop.Listen, "shop-listen", "", "`address` at which to serve the shop's /catalog and /quote endpoints, such as 127.0.0.1:9000")
-	flags.StringVar(&f.secretFile, "shop-secret-file", "", "`file` with the secret that signs requests to the shop: the nodes' --webhook-secret-file")
+	flags.StringVar(&f.Shop.Listen, "shop-listen", "",
+		"`address` at which to serve the shop's /catalog and /quote endpoints, such as 127.0.0.1:9000")
+	flags.StringVar(&f.secretFile, "shop-secret-file", "",
+		"`file` with the secret that signs requests to the shop: the nodes' --webhook-secret-file")
 	flags.DurationVar(&f.Shop.Outage, "shop-outage", 0, "how long the shop's endpoints are down after half of the rows")
 	flags.StringArrayVar(&f.asserts, "assert", nil, "`condition` that the result must meet: "+result.ConditionHelp+"; may be repeated")
 	flags.StringArrayVar(&f.logs, "log", nil, logHelp)
@@ -138,7 +143,7 @@ func (f *replayFlags) check() (conditions []result.Condition, err error) {
 	if slices.Contains(f.Files, f.out.csv) {
 		return nil, fmt.Errorf("--csv %s would overwrite an input file", f.out.csv)
 	}
-	conditions, err = parseAsserts(f.asserts, false, nil)
+	conditions, err = parseAsserts(f.asserts, lagSource{})
 	if err != nil {
 		return nil, err
 	}
@@ -147,8 +152,9 @@ func (f *replayFlags) check() (conditions []result.Condition, err error) {
 
 // checkShop validates the flags of the shop's endpoints, and reads their secret.
 func (f *replayFlags) checkShop() error {
+	needsShop := f.secretFile != "" || f.Shop.Outage != 0
 	switch {
-	case f.Shop.Listen == "" && (f.secretFile != "" || f.Shop.Outage != 0):
+	case f.Shop.Listen == "" && needsShop:
 		return errors.New("--shop-secret-file and --shop-outage need --shop-listen")
 	case f.Shop.Listen == "":
 		return nil

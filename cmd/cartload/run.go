@@ -87,9 +87,11 @@ error; 3 an --assert does not hold, a --fail-if is met, or --verify found a viol
 	flags.StringVar(&f.stages, "stages", "", "rate `stages` to use instead of --rate and --duration, each FROM:TO:DURATION, such as 0:1k:30s,1k:1k:1m; the rate changes linearly within a stage")
 	flags.DurationVar(&f.warmUp, "warm-up", 0, "how long to send at the initial rate before measuring")
 	flags.BoolVar(&f.closed, "closed", false, "closed loop: instead of following a rate, each connection sends its next request as soon as it has a response, for --duration")
-	flags.StringArrayVar(&f.asserts, "assert", nil, "`condition` that the result must meet: "+result.ConditionHelp+"; with --verify also "+result.LagHelp+"; may be repeated")
+	flags.StringArrayVar(&f.asserts, "assert", nil,
+		"`condition` that the result must meet: "+result.ConditionHelp+"; with --verify also "+result.LagHelp+"; may be repeated")
 	flags.BoolVar(&f.earlyStop, "early-stop", true, "stop as soon as an --assert can no longer hold")
-	flags.BoolVar(&f.verify, "verify", false, "also run cartload verify during the load, on separate carts; adds about 100 operations per second")
+	flags.BoolVar(&f.verify, "verify", false,
+		"also run cartload verify during the load, on separate carts; adds about 100 operations per second")
 	flags.StringArrayVar(&f.logs, "log", nil, logHelp)
 	f.out.flags(flags)
 	f.roundFlags.flags(flags)
@@ -153,7 +155,7 @@ func (f *runFlags) plan(stderr io.Writer) (*plan, error) {
 	} else if f.count > 0 {
 		p.load.Schedule = p.load.Schedule.First(f.count)
 	}
-	p.conditions, err = parseAsserts(f.asserts, f.verify, f.server.targets)
+	p.conditions, err = parseAsserts(f.asserts, lagSource{verified: f.verify, targets: f.server.targets})
 	if err != nil {
 		return nil, err
 	}

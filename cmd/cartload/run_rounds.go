@@ -27,7 +27,8 @@ type roundFlags struct {
 
 func (f *roundFlags) flags(flags *pflag.FlagSet) {
 	flags.IntVar(&f.rounds, "rounds", 0, "number of times to run the load, up to 1000; if unset, once, or 5 times with --against")
-	flags.StringSliceVar(&f.against, "against", nil, "base `[REGION=]URL` of the new servers, which alternate with the targets; may be repeated")
+	flags.StringSliceVar(&f.against, "against", nil,
+		"base `[REGION=]URL` of the new servers, which alternate with the targets; may be repeated")
 	flags.StringSliceVar(&f.againstAdmins, "against-admin", nil, "admin `URL` of an --against node, like --admin; may be repeated")
 	flags.StringArrayVar(&f.failIf, "fail-if", nil, "with --against: "+failIfHelp)
 }
@@ -65,7 +66,9 @@ func (p *plan) checkRounds() (err error) {
 
 // runRounds runs every round on every side. Each round starts with the side that ended the previous round, so that a
 // drift in the machine's speed favors neither.
-func (p *plan) runRounds(ctx context.Context, sides []*shop.Generator, files *meter.Logs, stdout io.Writer) (results result.Rounds, err error) {
+func (p *plan) runRounds(
+	ctx context.Context, sides []*shop.Generator, files *meter.Logs, stdout io.Writer,
+) (results result.Rounds, err error) {
 	for round := range p.rounds {
 		for turn := range sides {
 			side := (round + turn) % len(sides)

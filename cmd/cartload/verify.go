@@ -51,7 +51,7 @@ violation, or an --assert does not hold.`,
 			if err := f.check(); err != nil {
 				return err
 			}
-			conditions, err := parseAsserts(f.asserts, true, f.server.targets)
+			conditions, err := parseAsserts(f.asserts, lagSource{verified: true, targets: f.server.targets})
 			if err != nil {
 				return err
 			}
@@ -77,7 +77,8 @@ func (f *verifyFlags) flags(flags *pflag.FlagSet) {
 	flags.DurationVar(&f.Rest, "rest", 0, "average pause between a client's operations")
 	flags.DurationVar(&f.Timeout, "timeout", checker.DefaultTimeout, "timeout of one attempt")
 	flags.DurationVar(&f.RetryFor, "retry-for", checker.DefaultPatience, "how long a request is retried before it counts as a violation")
-	flags.BoolVar(&f.FollowReady, "follow-ready", false, "poll each target's /readyz ten times per second, and send requests only to ready targets")
+	flags.BoolVar(&f.FollowReady, "follow-ready", false,
+		"poll each target's /readyz ten times per second, and send requests only to ready targets")
 	flags.DurationVar(&f.Converge, "converge", 10*time.Second, "how long after the last response all targets may take to converge")
 	flags.Uint64Var(&f.Seed, "seed", 0, "seed `number` for the clients' random choices, which does not fix their timing; 0 picks a new seed")
 	flags.StringArrayVar(&f.asserts, "assert", nil, "`condition` that the convergence lag must meet: "+result.LagHelp+"; may be repeated")
@@ -90,7 +91,9 @@ func besideLoad(seed uint64) verify.Options {
 	var f verifyFlags
 	f.flags(pflag.NewFlagSet("", pflag.ContinueOnError)) // sets the defaults
 	f.Seed = seed
-	f.Clients, f.Carts, f.Rest = 8, 12, 80*time.Millisecond
+	f.Clients = 8
+	f.Carts = 12
+	f.Rest = 80 * time.Millisecond
 	return f.Options
 }
 

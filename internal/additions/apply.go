@@ -91,7 +91,8 @@ func (s *Schema) Apply(ctx context.Context, db *sql.DB, engine Engine, mode Mode
 			complete = append(complete, a)
 		}
 	}
-	result.note(s.versions, false, r.record(ctx, before, complete))
+	const essential = false // the version table stores no data of the service
+	result.note(s.versions, essential, r.record(ctx, before, complete))
 	return result
 }
 

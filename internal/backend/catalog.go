@@ -86,13 +86,13 @@ func (c *Catalog) Cached(currency string, item rules.Item) (rules.Listing, cart.
 
 // Refresh implements [cart.LiveCatalog].
 func (c *Catalog) Refresh(currency string, items []rules.Item) {
-	_, _, _ = c.enqueue(context.Background(), currency, items, false) // a later add tries again
+	_, _, _ = c.enqueue(context.Background(), currency, items, inBackground) // a later add tries again
 }
 
 // Fetch implements [cart.LiveCatalog]. It waits no longer than the timeout. If any item has no result it returns an
 // error, but still caches the others.
 func (c *Catalog) Fetch(ctx context.Context, currency string, items []rules.Item) ([]rules.Listing, error) {
-	lookups, lane, err := c.enqueue(ctx, currency, items, true)
+	lookups, lane, err := c.enqueue(ctx, currency, items, asWaiter)
 	if err != nil {
 		return nil, err
 	}
@@ -120,9 +120,17 @@ func (c *Catalog) Fetch(ctx context.Context, currency string, items []rules.Item
 	return listings, nil
 }
 
-// enqueue returns a lookup for each item, and queues those that are not pending yet. If wait is true and there is no
-// error, it has counted the caller among the returned lane's waiters.
-func (c *Catalog) enqueue(ctx context.Context, currency string, items []rules.Item, wait bool) ([]*lookup, *lane, error) {
+// lookupMode says whether the caller of enqueue waits for the results.
+type lookupMode uint8
+
+const (
+	inBackground lookupMode = iota
+	asWaiter
+)
+
+// enqueue returns a lookup for each item, and queues those that are not pending yet. For asWaiter, it has counted the
+// caller among the returned lane's waiters, unless there is an error.
+func (c *Catalog) enqueue(ctx context.Context, currency string, items []rules.Item, mode lookupMode) ([]*lookup, *lane, error) {
 	keys, priority := make([]string, len(items)), knownLane
 	var key []byte
 	for i, item := range items {
@@ -143,8 +151,9 @@ func (c *Catalog) enqueue(ctx context.Context, currency string, items []rules.It
 		return nil, nil, err
 	}
 	lookups, queued := c.queueLocked(priority, batch{currency: currency, span: trace.SpanFromContext(ctx)}, items, keys)
-	admitted := queued && (!wait || lane.waiters < lane.limit.waiters)
-	if admitted && wait {
+	tooManyWaiters := mode == asWaiter && lane.waiters >= lane.limit.waiters
+	admitted := queued && !tooManyWaiters
+	if admitted && mode == asWaiter {
 		lane.waiters++
 	}
 	c.mu.Unlock()

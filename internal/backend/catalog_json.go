@@ -113,7 +113,9 @@ func decodeLookup(body []byte, currency string, items []rules.Item) (catalogResp
 
 // apply records one product of a response as the result of the items that it matches. It reports whether any item has the
 // product's SKU. It returns an error if it cannot tell which items the product matches.
-func (r *catalogResponse) apply(pointer string, raw json.RawMessage, currency string, items []rules.Item) (sku string, requested bool, _ *Error) {
+func (r *catalogResponse) apply(
+	pointer string, raw json.RawMessage, currency string, items []rules.Item,
+) (sku string, requested bool, _ *Error) {
 	var id struct {
 		SKU     string          `json:"sku"`
 		Options json.RawMessage `json:"options"`
@@ -137,7 +139,10 @@ func (r *catalogResponse) apply(pointer string, raw json.RawMessage, currency st
 	for i, item := range items {
 		requested = requested || item.SKU == sku
 		had := &r.results[i]
-		if item.SKU != sku || found.match < had.match || found.match == sameOptions && !slices.Equal(options, item.Options) {
+		if item.SKU != sku || found.match < had.match {
+			continue
+		}
+		if found.match == sameOptions && !slices.Equal(options, item.Options) {
 			continue
 		}
 		if !decoded {
@@ -145,12 +150,14 @@ func (r *catalogResponse) apply(pointer string, raw json.RawMessage, currency st
 			if found.err != nil {
 				found.err = invalidf("SKU %.64q: %v", sku, found.err)
 			}
-			found.listing.AnyOptions, decoded = found.match == anyOptions, true
+			found.listing.AnyOptions = found.match == anyOptions
+			decoded = true
 		}
 		switch {
 		case found.match > had.match:
 			*had = found
-		case had.err == nil && (found.err != nil || !sameTerms(found.listing, had.listing)):
+		case had.err != nil: // keep the first error
+		case found.err != nil || !sameTerms(found.listing, had.listing):
 			had.err = invalidf("%s repeats the SKU %.64q and its options with another price or quantity rule", pointer, sku)
 		}
 	}

@@ -96,7 +96,10 @@ const maxPairs = 128 << 10
 
 // decodePairs decodes an object of strings, sorted by name. It accepts [], which is how PHP encodes an empty object.
 func decodePairs(pointer string, object json.RawMessage) ([]rules.Pair, *Error) {
-	if isNull(object) || object[0] == '[' && string(bytes.TrimSpace(object[1:])) == "]" {
+	if isNull(object) {
+		return nil, nil
+	}
+	if object[0] == '[' && string(bytes.TrimSpace(object[1:])) == "]" {
 		return nil, nil
 	}
 	if len(object) > maxPairs {

@@ -60,7 +60,9 @@ func (t *throttle) allow() (events int, ok bool) {
 	if now.Before(t.next) {
 		return 0, false
 	}
-	events, t.skipped, t.next = t.skipped, 0, now.Add(logEvery)
+	events = t.skipped
+	t.skipped = 0
+	t.next = now.Add(logEvery)
 	return events, true
 }
 

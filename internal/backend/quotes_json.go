@@ -23,13 +23,15 @@ func decodeQuote(body []byte, v *rules.View) (quote.Response, *Error) {
 		return quote.Response{}, err
 	}
 	// An error object with status 200 must not pass for a quote without shipping and tax.
-	if top.Adjustments == nil && top.ShippingOptions == nil && top.Messages == nil && top.PrivateMetadata == nil && hasFields(body) {
+	noKnownFields := top.Adjustments == nil && top.ShippingOptions == nil && top.Messages == nil && top.PrivateMetadata == nil
+	if noKnownFields && hasFields(body) {
 		return quote.Response{}, invalidf("the response has only unknown fields; it needs adjustments, even if that array is empty")
 	}
 	var r quote.Response
 	var errs [4]*Error
 	r.Adjustments, errs[0] = decodeList("/adjustments", top.Adjustments, quote.MaxAdjustments, v.Currency, adjustmentJSON.convert)
-	r.ShippingOptions, errs[1] = decodeList("/shipping_options", top.ShippingOptions, quote.MaxShippingOptions, v.Currency, shippingOptionJSON.convert)
+	r.ShippingOptions, errs[1] = decodeList("/shipping_options", top.ShippingOptions,
+		quote.MaxShippingOptions, v.Currency, shippingOptionJSON.convert)
 	r.Messages, errs[2] = decodeList("/messages", top.Messages, quote.MaxMessages, v.Currency, messageJSON.convert)
 	r.PrivateMetadata, errs[3] = decodePairs("/private_metadata", top.PrivateMetadata)
 	if err := cmp.Or(checkCurrency("", top.Currency, v.Currency), cmp.Or(errs[:]...)); err != nil {
@@ -42,7 +44,9 @@ func decodeQuote(body []byte, v *rules.View) (quote.Response, *Error) {
 }
 
 // decodeList decodes an array of at most limit objects of type J, and converts each of them.
-func decodeList[J, T any](pointer string, array json.RawMessage, limit int, currency string, convert func(j J, pointer, currency string) (T, *Error)) ([]T, *Error) {
+func decodeList[J, T any](
+	pointer string, array json.RawMessage, limit int, currency string, convert func(j J, pointer, currency string) (T, *Error),
+) ([]T, *Error) {
 	all, err := elements(pointer, array)
 	if err != nil {
 		return nil, err

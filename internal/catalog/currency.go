@@ -75,7 +75,8 @@ func (r *reader) resolveCurrency(f field, column, unit, fallback string) string 
 	if len(possible) == 1 {
 		return possible[0]
 	}
-	if possible == nil && fallback != "" || slices.Contains(possible, fallback) {
+	onlyFallback := possible == nil && fallback != ""
+	if onlyFallback || slices.Contains(possible, fallback) {
 		return fallback
 	}
 	likely := ""

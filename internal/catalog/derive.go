@@ -15,8 +15,9 @@ const orDerive = ", or set --products-derive-sku"
 // id nor a handle. Carts store it, so its form must never change.
 func (r *reader) deriveSKU(it *item) string {
 	var code string
+	prefersHandle := r.layout.system.grouping == byHandle || !r.layout.has(id)
 	switch own := r.cell(id); {
-	case r.layout.has(handle) && (r.layout.system.grouping == byHandle || !r.layout.has(id)):
+	case r.layout.has(handle) && prefersHandle:
 		if r.cell(handle) != "" {
 			code = strings.Join(append([]string{r.cell(handle)}, it.options...), ":")
 		}

@@ -55,7 +55,9 @@ func (r *reader) readItems(d *xml.Decoder) error {
 		} else if err != nil {
 			return err
 		}
-		if e, ok := token.(xml.StartElement); ok && (e.Name.Local == "item" || e.Name.Local == "entry") {
+		e, isStart := token.(xml.StartElement)
+		isItem := e.Name.Local == "item" || e.Name.Local == "entry"
+		if isStart && isItem {
 			r.line, _ = d.InputPos()
 			if err := r.readItem(d, e.Name.Space); err != nil {
 				return err
@@ -78,7 +80,9 @@ func (r *reader) readItem(d *xml.Decoder, space string) error {
 			r.setRow(cells)
 			return nil
 		case xml.StartElement:
-			if i := slices.Index(r.layout.all, e.Name.Local); i >= 0 && (len(cells[i]) == 0 || e.Name.Space != space) {
+			i := slices.Index(r.layout.all, e.Name.Local)
+			overridden := i >= 0 && len(cells[i]) > 0 && e.Name.Space == space
+			if i >= 0 && !overridden {
 				err = d.DecodeElement(&cells[i], &e)
 			} else {
 				err = d.Skip()

@@ -32,7 +32,8 @@ func (r *reader) useLayout(l layout, first []string) bool {
 			shortened(l.duplicate))
 	default:
 		if !l.has(title) {
-			r.warn(none, `there is no "title" column in %q, so products have no titles; add one, or use %s`, all, r.Columns.flagWith(r.proposal(title)))
+			r.warn(none, `there is no "title" column in %q, so products have no titles; add one, or use %s`,
+				all, r.Columns.flagWith(r.proposal(title)))
 		}
 		r.warnOfIgnored(r.warnOfStandIns())
 		return true
@@ -42,7 +43,9 @@ func (r *reader) useLayout(l layout, first []string) bool {
 
 // reportUnusable reports that there is no column for SKUs or prices, and proposes a mapping.
 func (r *reader) reportUnusable(all string) {
-	l, missing, more := &r.layout, price, ""
+	l := &r.layout
+	missing := price
+	more := ""
 	if !l.has(sku) && !(r.DeriveSKU && l.derivable) {
 		missing = sku
 		if l.derivable {
@@ -54,7 +57,10 @@ func (r *reader) reportUnusable(all string) {
 	}
 	var assignments []string
 	for _, f := range [...]field{sku, title, price, salePrice, status, currency} {
-		if (!l.has(f) || l.standsIn(f)) && l.candidate(f) >= 0 || !l.has(f) && (f == missing || f == price) {
+		required := f == missing || f == price
+		mustBeNamed := required && !l.has(f)
+		hasCandidate := l.needsColumn(f) && l.candidate(f) >= 0
+		if mustBeNamed || hasCandidate {
 			assignments = append(assignments, r.proposal(f))
 		}
 	}
@@ -67,17 +73,28 @@ func (r *reader) reportUnusable(all string) {
 func (r *reader) checkTranslation(first []string) bool {
 	l := &r.layout
 	at := wooCommercePositions(l.all, first)
-	if at == nil || r.Columns.system != nil || l.system == wooCommerce || l.system.grouping != byReference && l.system != table {
+	if at == nil || r.Columns.system != nil || l.system == wooCommerce {
 		return true
 	}
-	if _, complete := at[price]; !complete && (l.uses(at[sku]) && l.columns[sku] != at[sku] || l.has(published) || l.has(status) || isEnglish(l.all[1])) {
-		return true // too little evidence
+	if otherSystem := l.system.grouping != byReference && l.system != table; otherSystem {
+		return true
+	}
+	if _, complete := at[price]; !complete {
+		skuElsewhere := l.uses(at[sku]) && l.columns[sku] != at[sku]
+		hasEnglishHeadings := l.has(published) || l.has(status) || isEnglish(l.all[1])
+		if skuElsewhere || hasEnglishHeadings {
+			return true // too little evidence
+		}
 	}
 	assignments, needed := []string{"system=woocommerce"}, false
 	for _, f := range slices.Sorted(maps.Keys(at)) {
-		if (!l.has(f) || l.standsIn(f)) && !r.Columns.has(f) && l.folded[at[f]] != "" {
+		if l.needsColumn(f) && !r.Columns.has(f) && l.folded[at[f]] != "" {
 			assignments = append(assignments, assignment(fieldKeys[f], l.all[at[f]]))
-			needed = needed || f != title && f != image && (f < available || r.Stock)
+			cosmetic := f == title || f == image
+			unusedStock := f >= available && !r.Stock
+			if !cosmetic && !unusedStock {
+				needed = true
+			}
 		}
 	}
 	if !needed {
@@ -89,9 +106,11 @@ func (r *reader) checkTranslation(first []string) bool {
 	const text = "this looks like a WooCommerce export with translated headings that cartd does not know, so it would miss SKUs, sales or drafts; " +
 		"export it with the admin's language set to English, or use this mapping after checking it: %s"
 	// A file with English headings for its SKUs and prices may be in use, and may have no sales or drafts.
-	if l.usable(&r.Options) && !l.standsIn(sku) && (r.Columns.has(price) || among(l.folded[l.columns[price]], commonHeadings[price])) {
-		r.note(text, r.Columns.flagWith(assignments...))
-		return true
+	if l.usable(&r.Options) && !l.standsIn(sku) {
+		if r.Columns.has(price) || among(l.folded[l.columns[price]], commonHeadings[price]) {
+			r.note(text, r.Columns.flagWith(assignments...))
+			return true
+		}
 	}
 	r.fault(none, text, r.Columns.flagWith(assignments...))
 	return false
@@ -99,13 +118,19 @@ func (r *reader) checkTranslation(first []string) bool {
 
 func isEnglish(typeHeading string) bool { return among(fold(typeHeading), "type producttype kind") }
 
+// needsColumn reports whether f has no column, or only a stand-in.
+func (l *layout) needsColumn(f field) bool { return !l.has(f) || l.standsIn(f) }
+
 // standsIn reports whether the column of f was chosen only because the file has no better known heading.
 func (l *layout) standsIn(f field) bool {
 	if !l.has(f) {
 		return false
 	}
 	heading := l.folded[l.columns[f]]
-	return f == sku && heading == "id" && l.system != google || f == price && heading == "unitprice"
+	if f == sku {
+		return heading == "id" && l.system != google
+	}
+	return f == price && heading == "unitprice"
 }
 
 // warnOfStandIns warns if id or unit price is used although another column looks more suitable, and returns those
@@ -159,7 +184,8 @@ func (l *layout) candidate(f field) int {
 	for i, heading := range l.all {
 		w := words(heading)
 		switch {
-		case l.folded[i] == "" || !likely[f].MatchString(w) || informative.MatchString(w) || l.uses(i):
+		case l.folded[i] == "" || l.uses(i):
+		case !likely[f].MatchString(w) || informative.MatchString(w):
 		case f != price:
 			return i
 		case !likely[salePrice].MatchString(w) && priceRank(w) > bestRank:

@@ -23,7 +23,10 @@ var (
 func (r *reader) warnOfIgnored(mentioned []int) {
 	l := &r.layout
 	for i, heading := range l.all {
-		if l.folded[i] == "" || l.uses(i) || slices.Contains(mentioned, i) || l.system.harmless != nil && l.system.harmless.MatchString(l.folded[i]) {
+		if l.folded[i] == "" || l.uses(i) || slices.Contains(mentioned, i) {
+			continue
+		}
+		if l.system.harmless != nil && l.system.harmless.MatchString(l.folded[i]) {
 			continue
 		}
 		if w := words(heading); decisive.MatchString(w) && !informative.MatchString(w) {

@@ -46,7 +46,8 @@ func (r *reader) readJSON(file *io.SectionReader) error {
 		return nil
 	})
 	l := layoutOf(keys, &r.Options)
-	if err == nil && nested != "" && !l.has(price) && !l.has(netPrice) && l.unmatched == "" && l.candidate(price) < 0 {
+	noPrice := !l.has(price) && !l.has(netPrice) && l.unmatched == "" && l.candidate(price) < 0
+	if err == nil && nested != "" && noPrice {
 		r.fault(none, "%s, but cartd reads only flat JSON; write an array with one object for each product or variant, each with a sku and a price", nested)
 		return nil
 	}
@@ -97,7 +98,9 @@ func describeNested(key string, value json.RawMessage) string {
 // nestedField returns a field of the current row that holds JSON which could pass for its text, or none.
 func (r *reader) nestedField() field {
 	for _, f := range [...]field{sku, title} {
-		if text := r.cells[f]; (strings.HasPrefix(text, "{") || strings.HasPrefix(text, "[")) && json.Valid([]byte(text)) {
+		text := r.cells[f]
+		looksNested := strings.HasPrefix(text, "{") || strings.HasPrefix(text, "[")
+		if looksNested && json.Valid([]byte(text)) {
 			return f
 		}
 	}

@@ -38,7 +38,9 @@ func (l *layout) has(f field) bool { return l.headings[f] != "" }
 
 // usable reports whether the file has the columns that every product needs.
 func (l *layout) usable(o *Options) bool {
-	return l.unmatched == "" && l.has(price) && (l.has(sku) || o.DeriveSKU && l.derivable)
+	derivesSKU := o.DeriveSKU && l.derivable
+	hasSKU := l.has(sku) || derivesSKU
+	return l.unmatched == "" && l.has(price) && hasSKU
 }
 
 func (l *layout) use(f field, column int) { l.columns[f], l.headings[f] = column, l.all[column] }
@@ -80,12 +82,15 @@ func layoutOf(all []string, o *Options) layout {
 	if !l.has(salePrice) && !l.has(discount) && !l.has(discountPercent) {
 		l.headings[onSale] = "" // it may mean "for sale"
 	}
-	l.derivable = l.has(handle) || l.has(id) && (!l.has(sku) || l.columns[sku] != l.columns[id])
+	idIsSKU := l.has(sku) && l.columns[sku] == l.columns[id]
+	hasOwnID := l.has(id) && !idIsSKU
+	l.derivable = l.has(handle) || hasOwnID
 	if !o.DeriveSKU && l.system.grouping != byReference {
 		l.headings[id] = ""
 	}
 	for f := sku; f < fields; f++ {
-		if l.has(f) && (o.Stock || f <= available) {
+		wanted := o.Stock || f <= available
+		if l.has(f) && wanted {
 			l.bound = append(l.bound, f)
 		}
 	}
@@ -214,7 +219,8 @@ func (l *layout) describe(o *Options) []Column {
 	used := []Column{}
 	for _, f := range l.bound {
 		if f != price && f != salePrice {
-			if f != netPrice && (f != available || o.Stock) {
+			unusedStock := f == available && !o.Stock
+			if f != netPrice && !unusedStock {
 				used = append(used, Column{fieldKeys[f], l.headings[f]})
 			}
 			continue

@@ -73,10 +73,13 @@ func (m *Mapping) assign(key, value string) error {
 	}
 	name, code, _ := strings.Cut(key, ".")
 	c := mappedColumn{field(slices.Index(fieldKeys[:], name)), strings.ToUpper(code), value}
-	switch _, known := rules.Decimals(c.currency); {
+	_, known := rules.Decimals(c.currency)
+	isPrice := c.field == price || c.field == salePrice
+	validCurrency := known && isPrice
+	switch {
 	case c.field <= none:
 		return fmt.Errorf("%q is not a field; use ignore, sheet, system or one of %s", name, strings.Join(fieldKeys[sku:], ", "))
-	case code != "" && (!known || c.field != price && c.field != salePrice):
+	case code != "" && !validCurrency:
 		return fmt.Errorf("%q is not a field; only price and sale_price take an ISO 4217 currency code, as in price.EUR", key)
 	case slices.ContainsFunc(m.columns, func(o mappedColumn) bool { return o.field == c.field && o.currency == c.currency }):
 		return fmt.Errorf("%s is assigned twice; keep one", key)

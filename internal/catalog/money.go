@@ -49,7 +49,8 @@ func (r *reader) readMoney(f field, fallback string) (m rules.Money, ok bool) {
 		return m, false
 	}
 	if len(d.fraction) > decimals {
-		r.fault(f, "the price has %d decimal places, but %s has %d; round it, or remove the thousands separator", len(d.fraction), m.Currency, decimals)
+		r.fault(f, "the price has %d decimal places, but %s has %d; round it, or remove the thousands separator",
+			len(d.fraction), m.Currency, decimals)
 		return m, false
 	}
 	var err error
@@ -65,7 +66,8 @@ func (r *reader) readMoney(f field, fallback string) (m rules.Money, ok bool) {
 // separator seen elsewhere in the column.
 func (r *reader) readNumber(f field, number, currency string) (d decimal, ok bool) {
 	decimals := decimalsOf(currency)
-	if whole, cents, _ := strings.Cut(number, "."); len(cents) == 2 && !strings.ContainsFunc(whole, notDigit) && !strings.ContainsFunc(cents, notDigit) {
+	whole, cents, _ := strings.Cut(number, ".")
+	if len(cents) == 2 && !strings.ContainsFunc(whole, notDigit) && !strings.ContainsFunc(cents, notDigit) {
 		r.noteSeparator(f, point) // the usual spelling needs none of the work below
 		return decimal{whole, strings.TrimRight(cents, "0")}, true
 	}
@@ -146,7 +148,9 @@ func splitMoney(text string) (number, unit string, ok bool) {
 		return "", "", false
 	}
 	// The point is a decimal separator in $.50, but not in Fr.50.
-	if from > 0 && (text[from-1] == ',' || text[from-1] == '.' && !abbreviated(text[:from-1])) {
+	prefix, afterPoint := strings.CutSuffix(text[:from], ".")
+	decimalPoint := afterPoint && !abbreviated(prefix)
+	if decimalPoint || strings.HasSuffix(text[:from], ",") {
 		from--
 	}
 	before, after := trim(text[:from]), text[to:]
@@ -177,14 +181,17 @@ func parseDecimal(number, sign string) (d decimal, ok bool) {
 	}
 	if i := strings.IndexFunc(whole, notDigit); i >= 0 {
 		separator, size := utf8.DecodeRuneInString(whole[i:])
-		if i == 0 || i > 3 || whole[0] == '0' || !strings.ContainsRune(".,'’ \u00a0\u202f\u2009", separator) {
+		validFirstGroup := i >= 1 && i <= 3 && whole[0] != '0'
+		if !validFirstGroup || !strings.ContainsRune(".,'’ \u00a0\u202f\u2009", separator) {
 			return d, false
 		}
 		between := whole[i : i+size]
 		for rest, more := whole[i+size:], true; more; {
 			var group string
 			group, rest, more = strings.Cut(rest, between)
-			if strings.ContainsFunc(group, notDigit) || len(group) != 3 && !(len(group) == 2 && more && separator == ',') {
+			indianGroup := len(group) == 2 && more && separator == ','
+			validLength := len(group) == 3 || indianGroup
+			if !validLength || strings.ContainsFunc(group, notDigit) {
 				return d, false
 			}
 		}

@@ -89,14 +89,18 @@ func (r *reader) addPrice(code string, it *item, q rules.QuantityRule) {
 	if len(r.report.Samples) < maxSamples {
 		seen, _ := r.catalog.Find(code, regular.Currency, r.Now)
 		m, q := *seen.UnitPrice, o.quantities
-		r.report.Samples = append(r.report.Samples, Sample{rules.CanonicalSKU(code), o.title, FormatMoney(m), m.Amount, m.Currency, o.image, q.Min, q.Max, q.Step})
+		r.report.Samples = append(r.report.Samples, Sample{
+			rules.CanonicalSKU(code), o.title, FormatMoney(m), m.Amount, m.Currency, o.image, q.Min, q.Max, q.Step,
+		})
 	}
 }
 
 // put adds o to the catalog, or records a fault and returns false. A shop system's product is sold without its image or
 // title if the catalog cannot hold them, because the shop cannot correct how they are exported.
 func (r *reader) put(o *offer) bool {
-	regular, name, picture := o.regular, o.title, o.image
+	regular := o.regular
+	name := o.title
+	picture := o.image
 	d := rules.Details{UnitPrice: &regular}
 	if name != "" {
 		d.Title = &name

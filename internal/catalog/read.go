@@ -75,12 +75,14 @@ func Read(name string, file io.ReaderAt, size int64, o Options) (*Report, error)
 			return nil, err
 		}
 	}
+	parse := func() (*reader, error) { return pass(false) }
 	r, err := pass(lines > MaxPrices+1)
-	if err == nil && r.counting && (!r.full || known.revised || len(known.missed) > 0) {
-		r, err = pass(false)
+	countSuffices := r.full && !known.revised && len(known.missed) == 0
+	if err == nil && r.counting && !countSuffices {
+		r, err = parse()
 	}
 	for err == nil && known.revised { // this ends, because each revision adds a fact and none is removed
-		r, err = pass(false)
+		r, err = parse()
 	}
 	if err != nil {
 		return nil, err

@@ -38,7 +38,14 @@ type Report struct {
 }
 
 func newReport(file string) *Report {
-	return &Report{File: file, Columns: []Column{}, Currencies: map[string]int{}, Samples: []Sample{}, Warnings: []Message{}, Faults: []Message{}}
+	return &Report{
+		File:       file,
+		Columns:    []Column{},
+		Currencies: map[string]int{},
+		Samples:    []Sample{},
+		Warnings:   []Message{},
+		Faults:     []Message{},
+	}
 }
 
 // Column says which column of the file was used for a field.

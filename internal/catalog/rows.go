@@ -46,7 +46,9 @@ func (s *rows) split(data []byte, atEOF bool) (advance int, row []byte, err erro
 	if end+1 >= len(data) && !atEOF { // need more data: the row may continue, or LF may follow CR
 		return 0, nil, nil
 	}
-	s.row, s.line, s.ended = s.row+1, s.lines+1, end < len(data)
+	s.row = s.row + 1
+	s.line = s.lines + 1
+	s.ended = end < len(data)
 	s.lines += 1 + bytes.Count(data[:end], []byte("\n"))
 	if bytes.HasPrefix(data[end:], []byte("\r\n")) {
 		return end + 2, data[:end], nil
@@ -59,10 +61,11 @@ func (s *rows) cell(data []byte, atEOF bool) (end int) {
 	if quoted := skipBlanks(data); len(quoted) > 0 && quoted[0] == '"' {
 		text, rest, closed := unquote(quoted[1:])
 		rest = skipBlanks(rest)
+		cellEnds := len(rest) == 0 || s.ends(rest[0])
 		switch {
 		case !closed && !atEOF:
 			return len(data)
-		case closed && (len(rest) == 0 || s.ends(rest[0])):
+		case closed && cellEnds:
 			s.cells = append(s.cells, text)
 			return len(data) - len(rest)
 		case !closed || bytes.ContainsAny(text, "\r\n"):

@@ -11,7 +11,7 @@ import (
 
 // readSale returns the sale price and period of the current row, or nil if it has no valid sale price or discount.
 func (r *reader) readSale(regular rules.Money) *rules.Sale {
-	if !r.readFlag(onSale, true) {
+	if r.saysNo(onSale) {
 		return nil
 	}
 	amount, ok := r.readSalePrice(regular)
@@ -67,7 +67,10 @@ func isDash(cell string) bool {
 // type is better evidence than the headings, which a spreadsheet may share.
 func (r *reader) zeroSaleIsFree() bool {
 	s := r.layout.system
-	return s.grouping == byReference && wooCommerceType.MatchString(strings.ToLower(r.cell(kind))) || s.zeroSale == zeroIsFree && r.cell(kind) == ""
+	if s.grouping == byReference && wooCommerceType.MatchString(strings.ToLower(r.cell(kind))) {
+		return true
+	}
+	return s.zeroSale == zeroIsFree && r.cell(kind) == ""
 }
 
 // readMoneyLike parses the amount in field f, which must have the currency of the regular price.
@@ -88,12 +91,13 @@ func (r *reader) readDiscount(regular rules.Money) (amount int64, ok bool) {
 		}
 		return r.readPercentOff(discountPercent, regular.Amount)
 	}
+	needsMode := r.layout.has(discountMode) || r.layout.system == wixClassic
 	switch mode := fold(r.cell(discountMode)); {
 	case mode == "none":
 		return 0, false
 	case mode == "percent", strings.HasSuffix(r.cell(discount), "%"):
 		return r.readPercentOff(discount, regular.Amount)
-	case mode != "amount" && (r.layout.has(discountMode) || r.layout.system == wixClassic):
+	case mode != "amount" && needsMode:
 		r.fault(discount, "the discount could be an amount or a percentage; set its mode to AMOUNT or PERCENT")
 		return 0, false
 	}
@@ -125,15 +129,17 @@ func (r *reader) addSurcharge(m *rules.Money) bool {
 	if isZero(r.cell(surcharge)) {
 		return true
 	}
-	var negative bool
-	r.cells[surcharge], negative = strings.CutPrefix(strings.TrimLeft(strings.Replace(r.cell(surcharge), "−", "-", 1), "'+"), "-")
+	signed := strings.TrimLeft(strings.Replace(r.cell(surcharge), "−", "-", 1), "'+")
+	unsigned, negative := strings.CutPrefix(signed, "-")
+	r.cells[surcharge] = unsigned
 	amount, ok := r.readMoneyLike(surcharge, *m)
 	r.cells[surcharge] = written
 	if negative {
 		amount = -amount
 	}
 	m.Amount += amount
-	if ok && (m.Amount < 0 || m.Amount > rules.MaxPrice) {
+	outOfRange := m.Amount < 0 || m.Amount > rules.MaxPrice
+	if ok && outOfRange {
 		r.fault(surcharge, "the surcharge makes the price negative or too high; correct it")
 		return false
 	}

@@ -25,7 +25,8 @@ func (r *reader) mergeShared(o *offer, it *item) bool {
 	earlier, _ := r.catalog.Find(o.sku, o.regular.Currency, r.Now)
 	if r.MinorUnits { // two spellings of a SKU keep separate prices
 		if earlier != nil {
-			r.warn(sku, "the SKU already has a price in %s (%s); remove one of the rows, or give each its own SKU", o.regular.Currency, FormatMoney(*earlier.UnitPrice))
+			r.warn(sku, "the SKU already has a price in %s (%s); remove one of the rows, or give each its own SKU",
+				o.regular.Currency, FormatMoney(*earlier.UnitPrice))
 		}
 		return true
 	}

@@ -42,7 +42,8 @@ var smallNumber = regexp.MustCompile(`^([-−(]?)(\d)(?:[.,]0+)?(?:[Ee]\+00)?([-
 
 // plainNumber returns "1" for 1.0, and "-1" for −1 or (1), as spreadsheets may save them. Other text is unchanged.
 func plainNumber(text string) string {
-	if len(text) < 2 || 'a' <= text[0] && text[0] <= 'z' { // the common cases
+	isWord := text != "" && 'a' <= text[0] && text[0] <= 'z'
+	if len(text) < 2 || isWord { // the common cases
 		return text
 	}
 	switch m := smallNumber.FindStringSubmatch(text); {

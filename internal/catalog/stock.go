@@ -29,18 +29,20 @@ func (r *reader) readQuantities(it *item) (q rules.QuantityRule) {
 	if it.stock != nil {
 		limit(*it.stock)
 	}
-	if !r.readFlag(available, true) {
+	if r.saysNo(available) {
 		limit(0)
 	}
 	if it.soldSingly {
 		limit(1)
 	}
 	// Magento writes 0 for no maximum.
-	if n, ok := r.readCount(maxQuantity); ok && (n > 0 || fold(r.layout.headings[maxQuantity]) != "maxcartqty") {
+	n, ok := r.readCount(maxQuantity)
+	unlimited := ok && n <= 0 && fold(r.layout.headings[maxQuantity]) == "maxcartqty"
+	if ok && !unlimited {
 		limit(n)
 	}
 	q.Min, _ = r.readCount(minQuantity)
-	if r.readFlag(stepEnabled, true) {
+	if !r.saysNo(stepEnabled) {
 		q.Step, _ = r.readCount(quantityStep)
 	}
 	return q
@@ -51,12 +53,15 @@ func (r *reader) readStock() *int64 {
 	if !r.Stock {
 		return nil
 	}
+	untracked := r.layout.has(tracker) && (r.cell(tracker) == "" || fold(r.cell(tracker)) == "none")
 	switch word := fold(r.cell(stock)); {
 	case among(word, "parent no unlimited instock"): // the systems' words for no limit of its own
 		return nil
-	case r.layout.has(tracker) && (r.cell(tracker) == "" || fold(r.cell(tracker)) == "none"):
+	case untracked:
 		return nil
-	case !r.readFlag(managed, true) && !r.readFlag(managedByDefault, false), r.readFlag(backorders, false):
+	case r.saysNo(managed) && !r.saysYes(managedByDefault):
+		return nil
+	case r.saysYes(backorders):
 		return nil
 	case word == "outofstock":
 		return new(int64(0))
@@ -77,7 +82,9 @@ func (r *reader) readCount(f field) (int64, bool) {
 		return 0, false
 	}
 	if m := count.FindStringSubmatch(r.cell(f)); m != nil {
-		if n, err := strconv.ParseInt(m[1], 10, 64); err == nil && (n >= 0 || f == stock) {
+		n, err := strconv.ParseInt(m[1], 10, 64)
+		signAllowed := n >= 0 || f == stock
+		if err == nil && signAllowed {
 			return max(n, 0), true
 		}
 	}
@@ -85,15 +92,25 @@ func (r *reader) readCount(f field) (int64, bool) {
 	return 0, false
 }
 
-// readFlag returns the truth value in field f of the current row, or otherwise if the cell is empty or unknown.
-func (r *reader) readFlag(f field, otherwise bool) bool {
-	if yes, ok := flagOf(r.cells[f]); ok {
-		return yes
-	}
-	if fold(r.cells[f]) != "" {
+// saysYes reports whether field f of the current row is explicitly true.
+func (r *reader) saysYes(f field) bool {
+	yes, ok := r.readFlag(f)
+	return ok && yes
+}
+
+// saysNo reports whether field f of the current row is explicitly false.
+func (r *reader) saysNo(f field) bool {
+	yes, ok := r.readFlag(f)
+	return ok && !yes
+}
+
+// readFlag returns the truth value in field f of the current row, if it has one. It warns about an unknown value.
+func (r *reader) readFlag(f field) (yes, ok bool) {
+	yes, ok = flagOf(r.cells[f])
+	if !ok && fold(r.cells[f]) != "" {
 		r.warn(f, "unknown value, so it is ignored; use yes or no, or rename the column")
 	}
-	return otherwise
+	return yes, ok
 }
 
 func flagOf(cell string) (yes, ok bool) {

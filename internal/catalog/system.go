@@ -112,7 +112,10 @@ func systemOf(folded []string, m *Mapping) *system {
 		return n
 	}
 	for _, s := range systems {
-		if n := count(s.anchors); n > 0 && n+count(s.marks) >= s.needs && (m.system == nil || m.system.name == s.name) {
+		if m.system != nil && m.system.name != s.name {
+			continue
+		}
+		if n := count(s.anchors); n > 0 && n+count(s.marks) >= s.needs {
 			return s
 		}
 	}

@@ -33,7 +33,7 @@ var bulkEditOption = regexp.MustCompile(`\[[A-Z]+\][^=]*=([^,:]*)`)
 func adjustBigCommerce(r *reader, it *item) bool {
 	switch fold(r.cell(kind)) {
 	case "rule":
-		if r.cell(price) != "" || !r.readFlag(sellable, true) {
+		if r.cell(price) != "" || r.saysNo(sellable) {
 			r.fault(kind, "cartd cannot apply a BigCommerce rule that changes a price or stops purchases; "+
 				"use the current export, whose first column is Item, instead of the Bulk Edit template")
 		}

@@ -70,7 +70,10 @@ func wooCommercePositions(all, first []string) map[field]int {
 		return nil
 	}
 	// Some languages translate even "ID".
-	if heading := fold(all[0]); heading != "id" && (among(heading, commonHeadings[sku]) || first[0] == "" || strings.ContainsFunc(first[0], notDigit)) {
+	heading := fold(all[0])
+	isNumber := first[0] != "" && !strings.ContainsFunc(first[0], notDigit)
+	translatedID := isNumber && !among(heading, commonHeadings[sku])
+	if heading != "id" && !translatedID {
 		return nil
 	}
 	shift := 0 // newer versions have a column for the GTIN after the SKU

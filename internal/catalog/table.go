@@ -45,7 +45,8 @@ func findHeader(head, separators []byte, o *Options) (best header) {
 				break
 			}
 			h := header{layout: layoutOf(s.trimmed(), o), separator: separator, row: s.row, line: s.line, named: s.filled()}
-			if h.usable(o) || !best.usable(o) && h.betterThan(&best) {
+			betterGuess := !best.usable(o) && h.betterThan(&best)
+			if h.usable(o) || betterGuess {
 				best = h
 			}
 		}
@@ -106,7 +107,8 @@ func (r *reader) checkShape(s *rows, h *header) bool {
 	case slices.ContainsFunc(h.prices, func(c priceColumn) bool { return splitsPrice(s, h, c.column) || splitsPrice(s, h, c.sale) }):
 		r.fault(none, `a comma seems to split a price in %q; put the price in quotes, as in "38,50"`, shortened(s.Text()))
 	case s.filled() > len(h.all):
-		r.fault(none, "the row %q has %d cells, but the header has %d; put quotes around any cell that contains %q", shortened(s.Text()), n, len(h.all), h.separator)
+		r.fault(none, "the row %q has %d cells, but the header has %d; put quotes around any cell that contains %q",
+			shortened(s.Text()), n, len(h.all), h.separator)
 	default:
 		if t := r.cells[title]; strings.Contains(t, "\n") && strings.Count(t, string(rune(h.separator))) >= h.named-1 {
 			r.warn(title, "the title seems to contain other rows; check for an unclosed quote")
@@ -127,8 +129,13 @@ var restOfPrice = regexp.MustCompile(`^\d{1,3}(\.\d+)?\D*$`)
 // extra cell at the end of the row may be empty.
 func splitsPrice(s *rows, h *header, column int) bool {
 	next := column + 1
-	return column >= 0 && h.separator == ',' && next < len(s.cells) && (len(s.cells) > len(h.all) || h.all[next] == "") &&
-		len(s.cells[next-1]) > 0 && restOfPrice.Match(s.cells[next]) && !hasCents.Match(s.cells[next-1])
+	if column < 0 || h.separator != ',' || next >= len(s.cells) {
+		return false
+	}
+	if hasExtraCell := len(s.cells) > len(h.all) || h.all[next] == ""; !hasExtraCell {
+		return false
+	}
+	return len(s.cells[column]) > 0 && restOfPrice.Match(s.cells[next]) && !hasCents.Match(s.cells[column])
 }
 
 var hasCents = regexp.MustCompile(`[.,]\d\d?$`)

@@ -36,17 +36,20 @@ func cleanSKU(written string) string { return strings.TrimPrefix(rules.Canonical
 func (r *reader) readSKU(written string) string {
 	const asText = "format the column as text, enter or import the SKUs again, and export again"
 	code := cleanSKU(written)
+	longNumberInSheet := len(code) > 15 && r.report.Sheet != "" && !strings.ContainsFunc(code, notDigit)
+	namesTotal := strings.EqualFold(code, "total") || strings.EqualFold(code, "sum")
 	switch {
 	case len(code) > 1 && strings.IndexByte(".,Ee", code[1]) >= 0 && scientific.MatchString(code):
 		r.suspect(sku, "a spreadsheet converted this SKU to a number and lost digits; "+asText)
 	case strings.HasPrefix(code, "#") && formulaError.MatchString(code):
 		r.suspect(sku, "a spreadsheet replaced this SKU with an error value; "+asText)
-	case len(code) > 15 && r.report.Sheet != "" && !strings.ContainsFunc(code, notDigit) && isZero(code[15:]):
+	case longNumberInSheet && isZero(code[15:]):
 		r.warn(sku, "a spreadsheet keeps 15 digits of a number, so this SKU may have lost its last ones; "+asText)
-	case r.cell(title) == "" && (strings.EqualFold(code, "total") || strings.EqualFold(code, "sum")):
+	case r.cell(title) == "" && namesTotal:
 		r.suspect(sku, "this looks like a row of totals; remove it, or give the product a title")
 	case repairMojibake(code) != code:
-		r.warn(sku, "the SKU looks garbled by a wrong encoding; change it to %q, and open and save the file as UTF-8", shortened(repairMojibake(code)))
+		r.warn(sku, "the SKU looks garbled by a wrong encoding; change it to %q, and open and save the file as UTF-8",
+			shortened(repairMojibake(code)))
 	}
 	if r.MinorUnits && strings.TrimSpace(written) != "" && !strings.ContainsFunc(written, forbiddenInSKU) {
 		return written
@@ -62,7 +65,7 @@ func (r *reader) readTitle(name string) string {
 	case meant != name:
 		name = meant
 		r.warn(title, "the title was garbled by a wrong encoding and is read as %q; open and save the file as UTF-8", shortened(name))
-	case strings.Contains(name, "\ufffd") || strings.Contains(name, "Ã") && garbledLetter.MatchString(name):
+	case strings.Contains(name, "\ufffd"), strings.Contains(name, "Ã") && garbledLetter.MatchString(name):
 		r.warn(title, "the title was garbled by a wrong encoding; retype it, and save the file as UTF-8")
 	case strings.HasPrefix(name, "#") && formulaError.MatchString(name):
 		r.warn(title, "a spreadsheet replaced this title with an error value; format the column as text and retype the title")

@@ -56,7 +56,8 @@ func (r *reader) processRow() {
 		r.inheritCells(it)
 	}
 	it.withdrawn = r.withdrawn() || role == externalRow || it.withdrawn
-	it.stock, it.soldSingly = r.readStock(), r.Stock && r.readFlag(soldSingly, false)
+	it.stock = r.readStock()
+	it.soldSingly = r.Stock && r.saysYes(soldSingly)
 	if role != leadRow { // its option cells list the values of all variants
 		it.options = r.readOptions()
 	}
@@ -89,7 +90,8 @@ func (r *reader) role() role {
 		what := strings.ToLower(r.cell(kind))
 		for _, k := range s.roles {
 			// Only WooCommerce combines types, as in "variable, virtual". Elsewhere, "Video game" is a product.
-			if what == k.word || s.grouping == byReference && strings.Contains(what, k.word) {
+			combined := s.grouping == byReference && strings.Contains(what, k.word)
+			if what == k.word || combined {
 				return k.role
 			}
 		}
@@ -115,7 +117,9 @@ func (r *reader) groupByTitle(it *item) {
 	name := r.groupName(titled)
 	if name == "" || !titled {
 		of := r.parentOf(name)
-		it.title, it.image, it.withdrawn = cmp.Or(r.cell(title), of.title), cmp.Or(of.image, it.image), it.withdrawn || of.withdrawn
+		it.title = cmp.Or(r.cell(title), of.title)
+		it.image = cmp.Or(of.image, it.image)
+		it.withdrawn = it.withdrawn || of.withdrawn
 		return
 	}
 	if name == previous && !r.hasStatus() { // some tools repeat the title, but not the status
@@ -133,7 +137,9 @@ func (r *reader) groupByReference(it *item, role role) bool {
 		return false
 	}
 	of := r.parentOf(cleanSKU(r.cells[parentRef]))
-	it.title, it.image, it.withdrawn = cmp.Or(it.title, of.title), cmp.Or(it.image, of.image), it.withdrawn || of.withdrawn
+	it.title = cmp.Or(it.title, of.title)
+	it.image = cmp.Or(it.image, of.image)
+	it.withdrawn = it.withdrawn || of.withdrawn
 	it.soldSingly = it.soldSingly || of.soldSingly
 	if fold(r.cell(stock)) == "parent" {
 		it.stock = of.stock
@@ -162,7 +168,9 @@ func (r *reader) inheritCells(it *item) {
 		return
 	}
 	it.product, it.ownPrice = of, r.cell(price) != "" && r.cell(price) != of.price || !isZero(r.cell(surcharge))
-	it.title, it.image, it.withdrawn = of.title, cmp.Or(it.image, of.image), of.withdrawn
+	it.title = of.title
+	it.image = cmp.Or(it.image, of.image)
+	it.withdrawn = of.withdrawn
 	if r.cell(sku) == "" && !it.ownPrice {
 		it.sku = of.sku
 	}
@@ -177,9 +185,11 @@ func (r *reader) inheritCells(it *item) {
 func (r *reader) follow(f followers) {
 	name := r.groupName(false)
 	before := r.followers[name]
-	f.variants, f.image = f.variants || before.variants, cmp.Or(before.image, f.image)
+	f.variants = f.variants || before.variants
+	f.image = cmp.Or(before.image, f.image)
 	if f != before {
-		r.followers[name], r.revised = f, true
+		r.followers[name] = f
+		r.revised = true
 	}
 }
 

@@ -40,14 +40,15 @@ var errUnknownName = errors.New("unknown region or node")
 func (c *Cluster) changeLinks(changes []linkChange) error {
 	for _, l := range changes {
 		from, to := c.named(l.From), c.named(l.To)
+		outside := func(value *float64, limit float64) bool { return value != nil && (*value < 0 || *value > limit) }
 		switch {
 		case len(from) == 0:
 			return fmt.Errorf("%w: %q", errUnknownName, l.From)
 		case len(to) == 0:
 			return fmt.Errorf("%w: %q", errUnknownName, l.To)
-		case l.Loss != nil && (*l.Loss < 0 || *l.Loss > 1):
+		case outside(l.Loss, 1):
 			return fmt.Errorf("loss is %v, but must be between 0 and 1", *l.Loss)
-		case l.Delay.ms != nil && (*l.Delay.ms < 0 || *l.Delay.ms > maxDelay):
+		case outside(l.Delay.ms, maxDelay):
 			return fmt.Errorf("delay_ms is %v, but must be between 0 and %d", *l.Delay.ms, maxDelay)
 		}
 	}

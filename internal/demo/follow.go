@@ -29,14 +29,17 @@ func (c *Cluster) follow(ctx context.Context, n *machine, id string, to *mailbox
 		over := false
 		err := c.stream(ctx, n, id, last, func(e cartEvent) {
 			e.Node, e.At = n.name, c.now()
-			last, lost, over = e.Context, false, e.Type == "cart.expired" || e.Type == "cart.merged"
+			last = e.Context
+			lost = false
+			over = e.Type == "cart.expired" || e.Type == "cart.merged"
 			to.put(e)
 		})
 		if over {
 			return
 		}
 		// A stream that ends cleanly only needs reopening, so the node is not reported as down.
-		if err != nil && !lost && !errors.Is(err, errNoCart) && ctx.Err() == nil {
+		nodeFailed := err != nil && !errors.Is(err, errNoCart) && ctx.Err() == nil
+		if nodeFailed && !lost {
 			last, lost = "", true // forget the id, so that the page gets an event on recovery even if the cart is unchanged
 			to.put(cartEvent{Node: n.name, Type: down, At: c.now()})
 		}

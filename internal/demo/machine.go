@@ -73,16 +73,25 @@ func (n *machine) status() (Life, *node.Node) {
 func (n *machine) start(ctx context.Context, c *Cluster, join, joinWAN []string) error {
 	host, db := c.network.Host(n.name, n.address), new(killableStore)
 	n.mu.Lock()
-	n.life, n.host, n.store, n.ended = Running, host, db, make(chan struct{})
+	n.life = Running
+	n.host = host
+	n.store = db
+	n.ended = make(chan struct{})
 	n.mu.Unlock()
 	config := node.Defaults()
-	config.Listen, config.AdminListen, config.Dev = n.at(apiPort), n.at(adminPort), true
+	config.Listen = n.at(apiPort)
+	config.AdminListen = n.at(adminPort)
+	config.Dev = true
 	config.DataDir = filepath.Join(c.options.DataDir, n.name)
 	config.Customers.Key = c.customers
 	c.shop.configure(&config.Shop)
 	cluster := &config.Cluster
-	cluster.Keys, cluster.Region, cluster.DrainTime = &c.keys, n.region, 0
-	cluster.GossipListen, cluster.LinkListen, cluster.WANListen = n.at(gossipPort), n.at(linkPort), n.at(wanPort)
+	cluster.Keys = &c.keys
+	cluster.Region = n.region
+	cluster.DrainTime = 0
+	cluster.GossipListen = n.at(gossipPort)
+	cluster.LinkListen = n.at(linkPort)
+	cluster.WANListen = n.at(wanPort)
 	cluster.Join, cluster.JoinWAN = join, joinWAN
 	config.Hooks = node.Hooks{
 		Ledger:     c.ledgerOf(n.region),

@@ -70,7 +70,13 @@ type LinkState struct {
 
 // state returns a snapshot of the demo.
 func (c *Cluster) state() *State {
-	s := &State{Seed: c.options.Seed, Uptime: time.Since(c.began).Seconds(), Load: c.load.State(), Shop: *c.shop.state.Load(), Process: processState()}
+	s := &State{
+		Seed:    c.options.Seed,
+		Uptime:  time.Since(c.began).Seconds(),
+		Load:    c.load.State(),
+		Shop:    *c.shop.state.Load(),
+		Process: processState(),
+	}
 	seen := make(map[*machine]gossip.NodeStatus)
 	for _, n := range c.nodes {
 		life, process := n.status()
@@ -120,7 +126,9 @@ func (c *Cluster) link(from, to string, here, there []*machine) LinkState {
 	for _, a := range here {
 		for _, b := range there {
 			is, _ := c.network.Look(a.name, b.name)
-			l.Cut, l.Flap, l.Loss = l.Cut && is.Cut, l.Flap && is.Flap, max(l.Loss, is.Loss)
+			l.Cut = l.Cut && is.Cut
+			l.Flap = l.Flap && is.Flap
+			l.Loss = max(l.Loss, is.Loss)
 			l.Delay = max(l.Delay, milliseconds(is.Delay))
 			rate := c.pulse.rate([2]string{a.name, b.name})
 			l.Messages += rate.messages
@@ -136,7 +144,9 @@ func (l *LinkState) toRegion(regions []replication.RegionStatus) {
 		if r.Region != l.To {
 			continue
 		}
-		if trip := milliseconds(r.RoundTrip); trip > 0 && (l.RoundTrip == 0 || trip < l.RoundTrip) {
+		trip := milliseconds(r.RoundTrip)
+		fastest := l.RoundTrip == 0 || trip < l.RoundTrip
+		if trip > 0 && fastest {
 			l.RoundTrip = trip
 		}
 		for _, b := range r.Bridges {

@@ -108,11 +108,15 @@ func (i *issuer) explainSignature(ctx context.Context, t *token) *Problem {
 	case keys == nil && t.method == jwt.SigningMethodHS256:
 		return &Problem{"the token is signed with a shared secret (HS256), and none is configured", []Setting{{"secret-file", "FILE"}}}
 	case keys == nil:
-		return &Problem{fmt.Sprintf("the token is signed with %s, and only a shared secret is configured", t.method.Alg()), []Setting{{"jwks", "URL"}}}
+		return &Problem{
+			fmt.Sprintf("the token is signed with %s, and only a shared secret is configured", t.method.Alg()),
+			[]Setting{{"jwks", "URL"}},
+		}
 	case keys.secret:
 		return &Problem{Text: "the signature is invalid: the token was altered, or signed with another secret"}
 	default:
-		return &Problem{Text: fmt.Sprintf("%v: it names algorithm %s and key %q, and the issuer's keys are %q", err, t.method.Alg(), t.keyID, keys.Names())}
+		return &Problem{Text: fmt.Sprintf("%v: it names algorithm %s and key %q, and the issuer's keys are %q",
+			err, t.method.Alg(), t.keyID, keys.Names())}
 	}
 }
 

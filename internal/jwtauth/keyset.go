@@ -146,14 +146,17 @@ func parseKey(raw json.RawMessage) (_ jwkset.JWK, algorithms []string, err error
 		return jwkset.JWK{}, nil, err
 	}
 	signs := slices.Contains(m.KEYOPS, jwkset.KeyOpsVerify) || slices.Contains(m.KEYOPS, jwkset.KeyOpsSign)
-	if m.USE != "" && m.USE != jwkset.UseSig || len(m.KEYOPS) > 0 && !signs {
+	otherUse := m.USE != "" && m.USE != jwkset.UseSig
+	otherOperations := len(m.KEYOPS) > 0 && !signs
+	if otherUse || otherOperations {
 		return jwkset.JWK{}, nil, errors.New("the key is not for signatures")
 	}
 	if m.KTY == jwkset.KtyRSA {
 		m.CRV = ""
 	}
 	algorithms = algorithmsByType[strings.TrimSpace(m.KTY.String()+" "+m.CRV.String())]
-	if len(algorithms) == 0 || m.ALG != "" && !slices.Contains(algorithms, m.ALG.String()) {
+	namesOtherAlgorithm := m.ALG != "" && !slices.Contains(algorithms, m.ALG.String())
+	if len(algorithms) == 0 || namesOtherAlgorithm {
 		return jwkset.JWK{}, nil, fmt.Errorf("unsupported key type or algorithm: kty %q, crv %q, alg %q", m.KTY, m.CRV, m.ALG)
 	}
 	if m.ALG != "" {

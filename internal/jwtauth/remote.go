@@ -63,11 +63,13 @@ func (r *remote) applyFetch(keys *KeySet, err error, log *slog.Logger) {
 	changed := keys != nil && r.verifier.SetKeys(r.issuer.Issuer, keys)
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	outcomeChanged := (err == nil) != (r.err == nil)
 	switch {
-	case err != nil && (changed || r.err == nil):
+	case !changed && !outcomeChanged:
+	case err != nil:
 		log.Error("cannot fetch the JWT verification keys; retrying; if this persists, check --jwt-issuer or --jwks, the route to it and the CA certificates",
 			"error", err, "keys_in_use", r.keyCount())
-	case err == nil && (changed || r.err != nil):
+	default:
 		log.Info("fetched the JWT verification keys", "keys", keys.Names())
 	}
 	r.err = err

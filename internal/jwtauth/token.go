@@ -33,18 +33,21 @@ func (v *Verifier) decode(text string) (*token, error) {
 	if errors.Is(err, jwt.ErrTokenMalformed) {
 		return nil, errMalformed
 	}
-	if err != nil || parsed.Method != jwt.SigningMethodHS256 && !slices.Contains(publicAlgorithms, parsed.Method.Alg()) {
+	if err != nil {
+		return nil, errAlgorithm
+	}
+	if parsed.Method != jwt.SigningMethodHS256 && !slices.Contains(publicAlgorithms, parsed.Method.Alg()) {
 		return nil, errAlgorithm
 	}
 	if _, ok := parsed.Header["crit"]; ok {
 		return nil, errCritical // [RFC 7515, 4.1.11]
 	}
 	if id, present := parsed.Header["kid"]; present {
-		var isString bool
-		t.keyID, isString = id.(string)
+		keyID, isString := id.(string)
 		if !isString {
 			return nil, errMalformed
 		}
+		t.keyID = keyID
 	}
 	t.signature, err = v.parser.DecodeSegment(parts[2])
 	if err != nil {

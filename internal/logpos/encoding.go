@@ -142,7 +142,8 @@ func (d *decoder) txids(end int64) (all []int64) {
 	var txid int64
 	for range d.length(min(maxPending, len(d.rest))) {
 		step := d.number()
-		d.require(0 <= step && step < end-txid && (step > 0 || len(all) == 0))
+		d.require(0 <= step && step < end-txid)
+		d.require(step > 0 || len(all) == 0)
 		txid += step
 		all = append(all, txid)
 	}

@@ -66,11 +66,13 @@ func (v View) Read(p Position, rows []Row, exists func(Commit) bool, limit int) 
 
 // continues reports whether the log still has every row that p does not cover, and p covers no row that it has not seen.
 func (v View) continues(p Position) bool {
-	if p.Log == 0 || p.Log != v.Header.ID && p.Log != v.Header.PreviousID {
+	sameLog := p.Log == v.Header.ID || p.Log == v.Header.PreviousID
+	if p.Log == 0 || !sameLog {
 		return false
 	}
 	for _, m := range p.Marks {
-		if m.Epoch == v.Epoch && (m.Closed || m.Next > v.Xmax) {
+		beyondView := m.Closed || m.Next > v.Xmax
+		if m.Epoch == v.Epoch && beyondView {
 			return false
 		}
 		if m.Closed && v.endOf(m.Epoch) > m.Next { // a later copy of the database has replaced an earlier one

@@ -109,7 +109,8 @@ func (v View) Retire(id int64, isLast func(Commit) bool, now time.Time, age time
 	})
 	written := v.endOf(v.Epoch) > 0 // otherwise the newest commit is in an ended epoch
 	rested := now.Sub(time.UnixMicro(v.Header.Retired)).Abs() >= age
-	due = written && rested && len(expired) >= retireAfter || len(v.epochs()) > maxEpochs
+	worthwhile := written && rested && len(expired) >= retireAfter
+	due = worthwhile || len(v.epochs()) > maxEpochs
 	if !due {
 		return v.Header, nil, false
 	}

@@ -62,7 +62,8 @@ func lookup(r shop.CatalogRequest, sale bool) shop.CatalogResponse {
 	for _, item := range r.Items {
 		name, ours := strings.CutPrefix(item.SKU, Prefix)
 		p, known := products[name]
-		if !ours || !known || r.Currency != currency || listed[name] {
+		forSale := ours && known && r.Currency == currency
+		if !forSale || listed[name] {
 			continue
 		}
 		listed[name] = true

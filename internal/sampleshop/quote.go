@@ -78,7 +78,12 @@ func quote(cart client.Cart) (q shop.QuoteResponse) {
 	q.ShippingOptions = to.shipping
 	q.Adjustments = append(q.Adjustments,
 		shop.Adjustment{Type: shop.Shipping, Label: shipping.Label + " shipping", Amount: shipping.Amount},
-		shop.Adjustment{Type: shop.Tax, Label: fmt.Sprintf("%s %d%%", to.tax, to.taxPercent), Amount: share(due, to.taxPercent, base), Included: to.included},
+		shop.Adjustment{
+			Type:     shop.Tax,
+			Label:    fmt.Sprintf("%s %d%%", to.tax, to.taxPercent),
+			Amount:   share(due, to.taxPercent, base),
+			Included: to.included,
+		},
 	)
 	return q
 }

@@ -183,7 +183,8 @@ func (s *Sender) report(o sqlledger.Outcome) {
 	s.failed.Add(1)
 	if o.Due.IsZero() {
 		s.givenUp.Add(1)
-		s.opts.Logger.Error("giving up on a webhook after its last attempt; fix the receiver, then run cartd webhooks resend", "id", o.ID, "tries", o.Tries, "error", o.Failure)
+		s.opts.Logger.Error("giving up on a webhook after its last attempt; fix the receiver, then run cartd webhooks resend",
+			"id", o.ID, "tries", o.Tries, "error", o.Failure)
 		return
 	}
 	s.logFailure.Do(func() {

@@ -14,7 +14,8 @@ func CheckURL(raw string) error { return Hosts(nil).CheckURL(raw) }
 // other URL could be read or forged. The error names at most the host, because the rest may contain a secret.
 func (h Hosts) CheckURL(raw string) error {
 	u, err := url.Parse(raw)
-	if err != nil || u.Hostname() == "" || u.Scheme != "https" && u.Scheme != "http" {
+	isHTTP := err == nil && (u.Scheme == "https" || u.Scheme == "http")
+	if !isHTTP || u.Hostname() == "" {
 		return errors.New("not a URL like https://shop.example/path")
 	}
 	if host := canonical(u.Host); u.Scheme == "http" && !isLocal(host) && !h.contains(host) {

@@ -108,7 +108,7 @@ func (r *Reader) Uint() uint64 {
 
 // Int reads a signed number.
 func (r *Reader) Int() int64 {
-	if len(r.b) == 0 || r.b[0] < msgpcode.Int8 || r.b[0] > msgpcode.Int64 && r.b[0] < msgpcode.NegFixedNumLow {
+	if len(r.b) == 0 || !isSigned(r.b[0]) {
 		n := r.Uint()
 		if n > 1<<63-1 {
 			r.Failf("%d overflows int64", n)
@@ -123,10 +123,20 @@ func (r *Reader) Int() int64 {
 	size := 1 << (c - msgpcode.Int8)
 	unused := 64 - 8*size
 	n := int64(r.BigEndian(size)<<unused) >> unused
-	if r.canonical && (size == 1 && n >= -32 || size > 1 && n >= -1<<(4*size-1)) {
+	lowestOfShorter := int64(-32) // the lowest number that has a shorter encoding
+	if size > 1 {
+		lowestOfShorter = -1 << (4*size - 1)
+	}
+	if r.canonical && n >= lowestOfShorter {
 		r.Failf("non-canonical encoding of %d in %d bytes", n, size)
 	}
 	return n
+}
+
+// isSigned reports whether code starts a number in one of the signed encodings.
+func isSigned(code byte) bool {
+	sized := code >= msgpcode.Int8 && code <= msgpcode.Int64
+	return sized || code >= msgpcode.NegFixedNumLow
 }
 
 // Bool reads a boolean.

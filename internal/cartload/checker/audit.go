@@ -226,7 +226,9 @@ func (c *cart) entries(began time.Time) []entry {
 		if w.took.to.IsZero() {
 			continue // still in flight
 		}
-		end.Time, end.Durability, end.Replayed = began.Add(w.took.to.Sub(began)), w.durability, w.replayed
+		end.Time = began.Add(w.took.to.Sub(began))
+		end.Durability = w.durability
+		end.Replayed = w.replayed
 		end.Type = map[outcome]string{unknownOutcome: "unknown", failed: "fail", acknowledged: "ok"}[w.outcome]
 		entries = append(entries, end)
 	}

@@ -385,12 +385,12 @@ func TestUnknownAssignment(t *testing.T) {
 		v := newView(c)
 		got.commands(v, set, got.set(v))
 		f.setFaults(fakecart.Every(1, fakecart.Fault{DropResponse: true}))
-		got.write(v, request{kind: add, method: http.MethodPost, path: "/line-items", body: `{"sku":"SHARED-0","quantity":1}`}, true,
+		got.write(v, request{kind: add, method: http.MethodPost, path: "/line-items", body: `{"sku":"SHARED-0","quantity":1}`, leaveUnknown: true},
 			change{add, sharedPrefix + "0", 1})
 		if v.own != 0 {
 			t.Errorf("cart %d: the client abandoned its own line after an add", c.number)
 		}
-		got.write(v, request{kind: set, method: http.MethodPost, path: "/operations", body: `{"operations":[]}`}, true, got.set(v))
+		got.write(v, request{kind: set, method: http.MethodPost, path: "/operations", body: `{"operations":[]}`, leaveUnknown: true}, got.set(v))
 		f.setFaults(nil)
 		if v.own != 1 || c.isFull() != (c.owner == 0) {
 			t.Errorf("cart %d, owned by client %d: own line %d, full %t", c.number, c.owner, v.own, c.isFull())

@@ -141,7 +141,7 @@ func (cl *client) set(v *view) change {
 // add adds units to a line. One time in three, it does not retry an attempt with an unknown outcome.
 func (cl *client) add(v *view, c change) {
 	body := marshal(api.LineItemAdd{SKU: c.SKU, Quantity: pointer(int(c.Units))})
-	cl.write(v, request{kind: add, method: http.MethodPost, path: "/line-items", body: body}, cl.random.IntN(3) == 0, c)
+	cl.write(v, request{kind: add, method: http.MethodPost, path: "/line-items", body: body, leaveUnknown: cl.random.IntN(3) == 0}, c)
 }
 
 // commands sends changes in one batch request.
@@ -154,7 +154,8 @@ func (cl *client) commands(v *view, kind string, changes ...change) {
 		}
 		batch.Operations = append(batch.Operations, o)
 	}
-	cl.write(v, request{kind: kind, method: http.MethodPost, path: "/operations", body: marshal(batch)}, cl.random.IntN(8) == 0, changes...)
+	q := request{kind: kind, method: http.MethodPost, path: "/operations", body: marshal(batch), leaveUnknown: cl.random.IntN(8) == 0}
+	cl.write(v, q, changes...)
 }
 
 // remove removes a random ONCE- line that the client has seen, regardless of which client added it.
@@ -165,7 +166,7 @@ func (cl *client) remove(v *view) {
 		cl.commands(v, remove, c)
 		return
 	}
-	cl.write(v, request{kind: remove, method: http.MethodDelete, path: "/line-items/" + url.PathEscape(l.ID)}, false, c)
+	cl.write(v, request{kind: remove, method: http.MethodDelete, path: "/line-items/" + url.PathEscape(l.ID)}, c)
 }
 
 // clear removes every line that the client has seen. The cart must be owned by the client.
@@ -176,7 +177,7 @@ func (cl *client) clear(v *view) {
 			changes = append(changes, change{Type: remove, SKU: sku})
 		}
 	}
-	cl.write(v, request{kind: "clear", method: http.MethodDelete, path: "/line-items"}, false, changes...)
+	cl.write(v, request{kind: "clear", method: http.MethodDelete, path: "/line-items"}, changes...)
 }
 
 func marshal(v any) string {

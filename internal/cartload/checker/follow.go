@@ -203,7 +203,8 @@ func (f *follower) reportIfCompleteLocked(sku string, s *Sighting) {
 // only one region, it compares nodes instead. f.mu must be held.
 func (f *follower) reportLocked(s *Sighting) {
 	from, at := f.options.Nodes[s.From].Region, f.options.Nodes[s.At].Region
-	if from != at || len(f.balancer.regions) == 1 && s.From != s.At {
+	otherNodeOfOnlyRegion := len(f.balancer.regions) == 1 && s.From != s.At
+	if from != at || otherNodeOfOnlyRegion {
 		f.options.Follow.Sighted(*s)
 	}
 }
@@ -213,7 +214,11 @@ func (f *follower) reportLocked(s *Sighting) {
 // the operations on a cart that is followed in another region, or in the only region.
 func (cl *client) mark(c *cart) (change, bool) {
 	f := cl.followers[c.number]
-	if f == nil || !f.follows(c) || len(cl.balancer.regions) > 1 && f.region == cl.region(cl.number) || cl.random.IntN(2) > 0 {
+	if f == nil || !f.follows(c) {
+		return change{}, false
+	}
+	followedInOwnRegion := len(cl.balancer.regions) > 1 && f.region == cl.region(cl.number)
+	if followedInOwnRegion || cl.random.IntN(2) > 0 {
 		return change{}, false
 	}
 	return change{add, fmt.Sprintf("%s%d-%d", markPrefix, cl.number, cl.operations.Add(1)), cl.units()}, true
@@ -259,7 +264,9 @@ func (r *Run) markSettled(c *cart, w *write, a response) {
 	switch {
 	case s == nil:
 	case w.outcome == acknowledged:
-		s.From, s.Acknowledged, f.last = a.Node, a.during().to, time.Now()
+		s.From = a.Node
+		s.Acknowledged = a.during().to
+		f.last = time.Now()
 		f.reportIfCompleteLocked(sku, s)
 	default:
 		delete(f.marks, sku)

@@ -123,7 +123,9 @@ func (c *cart) settle(w *write, result outcome, a response) {
 	defer c.mu.Unlock()
 	w.outcome, w.took.to = result, time.Now()
 	if result == acknowledged {
-		w.node, w.durability, w.replayed = a.Node, a.Durability, a.replayed
+		w.node = a.Node
+		w.durability = a.Durability
+		w.replayed = a.replayed
 	}
 	if result == unknownOutcome && c.owner >= 0 {
 		c.full = true // retire the cart: it would be unclear which lines a later clear observed
@@ -194,7 +196,8 @@ func (k Risk) during() span { return span{k.From, k.To} }
 // covers reports whether the acknowledged write w may be lost under k.
 func (k Risk) covers(w *write) bool {
 	exposed := regionsOf(w.durability) == 1 && (k.Database || w.byPeers())
-	return exposed && w.took.overlaps(k.during()) && (k.Nodes == nil || slices.Contains(k.Nodes, w.node))
+	onAffectedNode := k.Nodes == nil || slices.Contains(k.Nodes, w.node)
+	return exposed && onAffectedNode && w.took.overlaps(k.during())
 }
 
 // risks holds every Risk declared for a run.

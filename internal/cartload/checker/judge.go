@@ -71,9 +71,17 @@ func (l *counter) judge(units int64, r risks) judgment {
 	case units == total:
 		return judgment{}
 	case units > total:
-		return judgment{doubled: minWrites(append(certain, possible...), units-total), extra: units - total, why: fmt.Sprintf("%d too many: %s", units-total, why)}
+		return judgment{
+			doubled: minWrites(append(certain, possible...), units-total),
+			extra:   units - total,
+			why:     fmt.Sprintf("%d too many: %s", units-total, why),
+		}
 	case units < acknowledgedUnits:
-		return judgment{lost: minWrites(certain, acknowledgedUnits-units), missing: acknowledgedUnits - units, why: fmt.Sprintf("%d missing: %s", acknowledgedUnits-units, why)}
+		return judgment{
+			lost:    minWrites(certain, acknowledgedUnits-units),
+			missing: acknowledgedUnits - units,
+			why:     fmt.Sprintf("%d missing: %s", acknowledgedUnits-units, why),
+		}
 	case units < floor:
 		return judgment{lost: 1, missing: floor - units, why: fmt.Sprintf("%d missing: %s, and a client saw %d", floor-units, why, l.maxShown)}
 	}
@@ -111,10 +119,15 @@ func minExclusionCost(units []int64, cost []int, sum int64) (int, bool) {
 			if without != impossible {
 				without += cost[i]
 			}
-			if s >= n && best[s-n] != impossible && (without == impossible || best[s-n] < without) {
-				without = best[s-n]
+			with := impossible
+			if s >= n {
+				with = best[s-n]
 			}
 			best[s] = without
+			cheaper := without == impossible || with < without
+			if with != impossible && cheaper {
+				best[s] = with
+			}
 		}
 	}
 	return best[sum], best[sum] != impossible
@@ -237,7 +250,7 @@ func (l *register) shown(before observation, units int64, during span) (observat
 		return observation{units: before.units, gone: true}, nil
 	case units > l.last:
 		return before, impossibility("%d units, but the largest quantity set was %d", units, l.last)
-	case units < before.units || units == before.units && before.gone:
+	case units < before.units, units == before.units && before.gone:
 		return before, regression("quantity went back to %d after %s", units, before)
 	}
 	l.assignments[l.assignment(units)].seen = during

@@ -23,9 +23,8 @@ const (
 )
 
 // sendWithRetries sends a request to one node after another until an attempt succeeds or the operation is given up.
-// mayHaveApplied reports whether a failed attempt may have changed the cart. If leaveUnknown is set, such an attempt is
-// not retried.
-func (cl *client) sendWithRetries(q request, leaveUnknown bool) (a response, mayHaveApplied bool, e retryResult) {
+// mayHaveApplied reports whether a failed attempt may have changed the cart.
+func (cl *client) sendWithRetries(q request) (a response, mayHaveApplied bool, e retryResult) {
 	e = givenUp
 	var unavailable time.Time // when a node first lacked the client's context or the cart
 	policy := cartclient.Policy{For: cl.options.Patience, Delay: func() time.Duration { return cl.randomDelay(retryDelay) }}
@@ -43,8 +42,8 @@ func (cl *client) sendWithRetries(q request, leaveUnknown bool) (a response, may
 		case a.Outcome == OK:
 			e = succeeded
 		case a.Outcome == Wrong:
-			cl.recordViolation(true, "%s at %s: %s", q, cl.options.Nodes[node].Name, a.Problem)
-		case cl.running.Err() != nil, leaveUnknown && mayHaveApplied:
+			cl.recordViolation(&cl.totals.Wrong, "%s at %s: %s", q, cl.options.Nodes[node].Name, a.Problem)
+		case cl.running.Err() != nil, q.leaveUnknown && mayHaveApplied:
 		case missing && unavailable.IsZero():
 			unavailable, d.Retry = a.Began, true
 		case missing && time.Since(unavailable) > cl.options.Patience/6:
@@ -62,7 +61,7 @@ func (cl *client) sendWithRetries(q request, leaveUnknown bool) (a response, may
 
 func (cl *client) reportGiveUp(q request, why string) {
 	if cl.running.Err() == nil {
-		cl.recordViolation(true, "%s: no node accepted it within %v; last failure: %s", q, cl.options.Patience, why)
+		cl.recordViolation(&cl.totals.Wrong, "%s: no node accepted it within %v; last failure: %s", q, cl.options.Patience, why)
 	}
 }
 
@@ -98,13 +97,13 @@ func (r *Run) region(client int) int {
 }
 
 // write sends changes to a cart and records the outcome in the history.
-func (cl *client) write(v *view, q request, leaveUnknown bool, changes ...change) {
+func (cl *client) write(v *view, q request, changes ...change) {
 	w := &write{id: cl.operations.Add(1), client: cl.number, kind: q.kind, changes: changes, took: span{from: time.Now()}}
 	v.cart.begin(w)
 	cl.markSending(v.cart, w)
 	cl.updateTotals(func(t *Totals) { t.Operations++ })
 	q.operation, q.durability = w.id, cl.durability(v.cart.number)
-	a, mayHaveApplied, e := cl.sendWithRetries(v.request(q), leaveUnknown)
+	a, mayHaveApplied, e := cl.sendWithRetries(v.request(q))
 	switch {
 	case e == succeeded && !a.lineMissing:
 		v.cart.settle(w, acknowledged, a)
@@ -145,14 +144,14 @@ func (cl *client) checkMissingLine(v *view, w *write, a response) {
 	v.cart.mu.Lock()
 	defer v.cart.mu.Unlock()
 	if err := v.cart.lines[sku].(*once).missing(w, a.during()); err != nil {
-		cl.recordViolation(false, "%s: %s: %s", cl.describe(v, a), sku, err.why)
+		cl.recordViolation(&cl.totals.Sessions, "%s: %s: %s", cl.describe(v, a), sku, err.why)
 	}
 }
 
 // read reads and checks a cart, and reports whether the read succeeded.
 func (cl *client) read(v *view) bool {
 	q := request{operation: cl.operations.Add(1), kind: "read", method: http.MethodGet}
-	switch a, _, e := cl.sendWithRetries(v.request(q), false); e {
+	switch a, _, e := cl.sendWithRetries(v.request(q)); e {
 	case succeeded:
 		cl.updateTotals(func(t *Totals) { t.Reads++ })
 		cl.checkResponse(v, a)
@@ -166,7 +165,9 @@ func (cl *client) read(v *view) bool {
 // request adds the cart's path and the client's context to q.
 func (v *view) request(q request) request {
 	q.path = v.cart.path() + q.path
-	q.cart, q.number, q.context = v.cart, v.cart.number, v.context
+	q.cart = v.cart
+	q.number = v.cart.number
+	q.context = v.context
 	return q
 }
 
@@ -217,10 +218,10 @@ func (cl *client) checkResponse(v *view, a response) {
 		}
 	}
 	if len(wrong) > 0 {
-		cl.recordViolation(true, "%s: %s", cl.describe(v, a), strings.Join(wrong, "; "))
+		cl.recordViolation(&cl.totals.Wrong, "%s: %s", cl.describe(v, a), strings.Join(wrong, "; "))
 	}
 	if len(back) > 0 {
-		cl.recordViolation(false, "%s: %s", cl.describe(v, a), strings.Join(back, "; "))
+		cl.recordViolation(&cl.totals.Sessions, "%s: %s", cl.describe(v, a), strings.Join(back, "; "))
 	}
 }
 
@@ -236,7 +237,7 @@ func (cl *client) create(number int) *cart {
 		number: number, durability: cl.durability(number),
 	}
 	began := time.Now()
-	a, _, e := cl.sendWithRetries(q, false)
+	a, _, e := cl.sendWithRetries(q)
 	if e != succeeded {
 		return nil
 	}
@@ -317,15 +318,11 @@ func (r *Run) updateTotals(count func(*Totals)) {
 	count(&r.totals)
 }
 
-// recordViolation counts a violation as Wrong or as Sessions, and keeps its description for the verdict.
-func (r *Run) recordViolation(wrong bool, format string, args ...any) {
+// recordViolation increments count, a field of r.totals, and keeps the violation's description for the verdict.
+func (r *Run) recordViolation(count *int64, format string, args ...any) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if wrong {
-		r.totals.Wrong++
-	} else {
-		r.totals.Sessions++
-	}
+	*count++
 	if len(r.violations) < maxFindings {
 		r.violations = append(r.violations, fmt.Sprintf(format, args...))
 	}

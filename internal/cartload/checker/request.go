@@ -28,6 +28,7 @@ type request struct {
 	number             int    // cart number
 	context            string // Cart-Context header, or empty
 	durability         string // Cart-Durability header, or empty
+	leaveUnknown       bool   // do not retry an attempt that may have changed the cart
 }
 
 // response is the classified result of one attempt.
@@ -78,20 +79,26 @@ func (r *Run) send(ctx context.Context, q request, client, node int) response {
 		req.Key = fmt.Sprint("operation-", q.operation)
 	}
 	resp := r.api.Send(ctx, r.options.Nodes[node].API(), req)
-	a.Took, a.Connected, a.body = time.Since(a.Began), resp.Connected, resp.Body
+	a.Took = time.Since(a.Began)
+	a.Connected = resp.Connected
+	a.body = resp.Body
 	switch {
 	case resp.Err == nil:
 		a.classify(q, resp)
 	case errors.Is(resp.Err, cartclient.ErrInvalidRequest), errors.Is(resp.Err, cartclient.ErrTooLarge):
 		a.wrong("%v", resp.Err)
 	default:
-		a.Outcome, a.mayHaveApplied, a.Problem = Unknown, resp.Connected, resp.Failure()
+		a.Outcome = Unknown
+		a.mayHaveApplied = resp.Connected
+		a.Problem = resp.Failure()
 	}
 	return a
 }
 
 func (a *response) wrong(format string, args ...any) {
-	a.Outcome, a.mayHaveApplied, a.Problem = Wrong, true, fmt.Sprintf(format, args...)
+	a.Outcome = Wrong
+	a.mayHaveApplied = true
+	a.Problem = fmt.Sprintf(format, args...)
 }
 
 // classify sets the outcome of an attempt that got a complete response.
@@ -102,13 +109,17 @@ func (a *response) classify(q request, resp cartclient.Response) {
 		want = http.StatusCreated
 	}
 	if status == want {
-		a.context, a.etag, a.Durability = resp.Context(), h.Get("ETag"), h.Get("Cart-Durability")
+		a.context = resp.Context()
+		a.etag = h.Get("ETag")
+		a.Durability = h.Get("Cart-Durability")
 		a.replayed = resp.Replayed()
 		a.decode(q)
 		return
 	}
 	if status >= http.StatusBadGateway && status <= http.StatusGatewayTimeout && resp.IsHTML() {
-		a.Outcome, a.mayHaveApplied, a.Problem = Unknown, true, noNode
+		a.Outcome = Unknown
+		a.mayHaveApplied = true
+		a.Problem = noNode
 		return
 	}
 	var p api.Problem
@@ -187,8 +198,9 @@ func (a *response) decode(q request) {
 		units[l.SKU] = l.Quantity
 		total += int64(l.Quantity)
 	}
+	otherCart := q.cart != nil && a.cart.ID != q.cart.id
 	switch {
-	case a.cart.ID == "" || q.cart != nil && a.cart.ID != q.cart.id:
+	case a.cart.ID == "" || otherCart:
 		a.wrong("response is for another cart, %q", a.cart.ID)
 	case a.cart.TotalQuantity != total:
 		a.wrong("total quantity %d does not match the lines in %.200s", a.cart.TotalQuantity, a.body)

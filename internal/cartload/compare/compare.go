@@ -51,7 +51,9 @@ func Runs(before, after []*result.Result, thresholds []Threshold) (*Comparison, 
 			c.Warnings = append(c.Warnings, "a run stopped early: "+why)
 		}
 	}
-	metrics := []metric{rateMetric, errorMetric, percentileMetric(50), percentileMetric(90), percentileMetric(99), percentileMetric(99.9), cpuMetric}
+	metrics := []metric{
+		rateMetric, errorMetric, percentileMetric(50), percentileMetric(90), percentileMetric(99), percentileMetric(99.9), cpuMetric,
+	}
 	for _, t := range thresholds {
 		if !slices.ContainsFunc(metrics, func(m metric) bool { return m.name == t.name }) {
 			metrics = slices.Insert(metrics, len(metrics)-1, t.metric)

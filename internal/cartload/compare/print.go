@@ -32,7 +32,8 @@ func (c *Comparison) String() string {
 		case change.Differs():
 			said = "differs"
 		}
-		t.Add(change.label, fmt.Sprintf("%.2f", change.Old), fmt.Sprintf("%.2f", change.New), change.amount(change.New-change.Old), interval, said)
+		t.Add(change.label, fmt.Sprintf("%.2f", change.Old), fmt.Sprintf("%.2f", change.New),
+			change.amount(change.New-change.Old), interval, said)
 	}
 	if change := (Change{Old: c.before.generatorCPU(), New: c.after.generatorCPU()}); change.Old > 0 && change.New > 0 {
 		t.Add("CPU of the generator", fmt.Sprintf("%.1f", change.Old), fmt.Sprintf("%.1f", change.New), change.amount(change.New-change.Old))

@@ -58,7 +58,8 @@ func parseThreshold(text string) (Threshold, bool) {
 	}
 	d, err := time.ParseDuration(number + unit)
 	t.limit = d.Seconds() * 1000
-	return t, err == nil && percent != "" && strings.ContainsAny(sign, "+-") // require a sign, because p99>20ms would read like an absolute limit
+	// Require a sign, because p99>20ms would read like an absolute limit.
+	return t, err == nil && percent != "" && strings.ContainsAny(sign, "+-")
 }
 
 // Ruling is the result of checking a comparison against a threshold. Larger values are worse.

@@ -82,7 +82,10 @@ type Response struct {
 // connection since the last response, Do reconnects before sending.
 func (c *Client) Do(q Request) (Response, error) {
 	deadline := time.Now().Add(c.timeout)
-	if time.Since(c.used) > maxIdle || c.socket != nil && hungUp(c.socket) {
+	if time.Since(c.used) > maxIdle {
+		c.Close()
+	}
+	if c.socket != nil && hungUp(c.socket) {
 		c.Close()
 	}
 	if c.HTTP2 {

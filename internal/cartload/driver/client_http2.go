@@ -38,7 +38,12 @@ func (c *Client) exchangeHTTP2(q Request, deadline time.Time) (Response, error) 
 	}
 	if c.h2 == nil || c.h2.Available() == 0 {
 		c.Close()
-		t := &http.Transport{DialContext: c.Dial, TLSClientConfig: &tls.Config{RootCAs: c.Roots}, Protocols: OnlyHTTP2(), DisableCompression: true}
+		t := &http.Transport{
+			DialContext:        c.Dial,
+			TLSClientConfig:    &tls.Config{RootCAs: c.Roots},
+			Protocols:          OnlyHTTP2(),
+			DisableCompression: true,
+		}
 		c.h2, err = t.NewClientConn(ctx, scheme, c.address)
 		if err != nil {
 			return Response{}, err

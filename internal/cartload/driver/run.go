@@ -41,7 +41,10 @@ func Open(ctx context.Context, workers []Worker, arrivals iter.Seq[time.Duration
 const alarmWindow = 5 * time.Millisecond
 
 // OpenWith is like [Open], but uses sleep instead of a kernel timer, which would ignore a test's fake clock.
-func OpenWith(ctx context.Context, workers []Worker, arrivals iter.Seq[time.Duration], maxWait time.Duration, r *Recorder, sleep func(time.Duration)) error {
+func OpenWith(
+	ctx context.Context, workers []Worker, arrivals iter.Seq[time.Duration], maxWait time.Duration, r *Recorder,
+	sleep func(time.Duration),
+) error {
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
 	due := make(chan arrival)

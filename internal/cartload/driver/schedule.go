@@ -66,7 +66,8 @@ func ParseRate(text string) (float64, error) {
 	if per {
 		rate /= map[string]float64{"s": 1, "m": 60, "min": 60, "h": 3600}[unit] // an unknown unit divides by zero, which fails the range check
 	}
-	if err != nil || !(rate >= 0 && rate <= MaxRate) { // negated so that NaN is rejected too
+	inRange := rate >= 0 && rate <= MaxRate // false for NaN
+	if err != nil || !inRange {
 		return 0, fmt.Errorf("%q is not a rate from 0 to %d per second, such as 200 or 1.5k", text, MaxRate)
 	}
 	return rate, nil

@@ -51,7 +51,9 @@ func (s Servers) Header() http.Header {
 func (s Servers) Client(target string, timeout time.Duration) *driver.Client {
 	base, _ := url.Parse(target) // ParseTargets has validated it
 	c := driver.NewClient(base, timeout)
-	c.Dial, c.Roots, c.HTTP2 = s.Dial, s.Roots, s.HTTP2
+	c.Dial = s.Dial
+	c.Roots = s.Roots
+	c.HTTP2 = s.HTTP2
 	return c
 }
 

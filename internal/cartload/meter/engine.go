@@ -74,7 +74,9 @@ func (e *Engine) Run(ctx context.Context, l Load) (*result.Result, error) {
 	defer stop(nil)
 	readUsage := usage.Watch(e.Watched)
 	m := newMeter(l)
-	m.lags, m.logs, m.giveUp = e.Lags, e.Logs, stop
+	m.lags = e.Lags
+	m.logs = e.Logs
+	m.giveUp = stop
 	stopMeter := m.start()
 	stopProgress := progress.Show(m, e.Stderr)
 	err := e.send(ctx, l, m.recorder)
@@ -82,7 +84,9 @@ func (e *Engine) Run(ctx context.Context, l Load) (*result.Result, error) {
 	stopMeter()
 
 	r := m.result(e.Servers.Regions, err == nil)
-	r.Targets, r.Connections, r.Processes = e.Servers.Targets(), len(e.Workers), readUsage()
+	r.Targets = e.Servers.Targets()
+	r.Connections = len(e.Workers)
+	r.Processes = readUsage()
 	r.Processes.Divide(r.Answered)
 	r.Setup = e.setup(r.Processes)
 	if err != nil {

@@ -61,12 +61,18 @@ func (l *Lags) Text() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	summary := result.Summarize(l.fromAck)
-	return fmt.Sprintf("convergence lag: p50 %.2f ms, p99 %.2f ms, max %.2f ms, over %s writes so far", summary.P50, summary.P99, summary.Max, display.Thousands(summary.Count))
+	return fmt.Sprintf("convergence lag: p50 %.2f ms, p99 %.2f ms, max %.2f ms, over %s writes so far",
+		summary.P50, summary.P99, summary.Max, display.Thousands(summary.Count))
 }
 
 // Sum returns all recorded lags.
 func (l *Lags) Sum() *result.Convergence {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return &result.Convergence{Place: l.place, FromAnswer: result.NewDistribution(l.fromAck), FromSend: result.NewDistribution(l.fromSend), Unseen: l.unseen}
+	return &result.Convergence{
+		Place:      l.place,
+		FromAnswer: result.NewDistribution(l.fromAck),
+		FromSend:   result.NewDistribution(l.fromSend),
+		Unseen:     l.unseen,
+	}
 }

@@ -75,7 +75,8 @@ const lagTag = "convergence-lag"
 
 func hdrLog(w io.Writer, began time.Time) func(Interval) error {
 	log := hdrhistogram.NewHistogramLogWriter(w)
-	err := errors.Join(log.OutputComment("[Logged by cartload "+program.ThisBuild().Short()+"]"), log.OutputLogFormatVersion(), log.OutputStartTime(began.UnixMilli()), log.OutputLegend())
+	err := errors.Join(log.OutputComment("[Logged by cartload "+program.ThisBuild().Short()+"]"),
+		log.OutputLogFormatVersion(), log.OutputStartTime(began.UnixMilli()), log.OutputLegend())
 	output := func(i Interval, tag string, h *hdrhistogram.Histogram) error {
 		h = inNanoseconds(h)
 		h.SetTag(tag)

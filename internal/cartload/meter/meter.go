@@ -132,7 +132,8 @@ func (m *meter) Position() (done, all int64) {
 func (m *meter) Text() string {
 	s := m.last.Load()
 	done, all := m.Position()
-	text := fmt.Sprintf("%s of %s %s, %s/s, p50 %.2f ms, p99 %.2f ms, %s failed", display.Thousands(done), display.Thousands(all), m.unit(), display.Thousands(int64(s.Rate())), s.Latency.P50, s.Latency.P99, display.Thousands(s.Failed))
+	text := fmt.Sprintf("%s of %s %s, %s/s, p50 %.2f ms, p99 %.2f ms, %s failed", display.Thousands(done), display.Thousands(all),
+		m.unit(), display.Thousands(int64(s.Rate())), s.Latency.P50, s.Latency.P99, display.Thousands(s.Failed))
 	if m.Title != "" {
 		text = m.Title + ": " + text
 	}

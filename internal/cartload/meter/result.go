@@ -53,7 +53,7 @@ func (m *meter) result(regions []endpoint.Region, whole bool) *result.Result {
 func (m *meter) dueFor(whole bool) time.Duration {
 	planned, last := m.Schedule.Duration(), m.total.DueUntil.Sub(m.began)
 	switch n := m.total.Requests(); {
-	case m.Closed || n < 2 && !whole:
+	case m.Closed, n < 2 && !whole:
 		return max(time.Microsecond, min(planned, m.took))
 	case whole && planned < Forever:
 		return max(planned, last)

@@ -79,8 +79,12 @@ func parseHeader(line string, separator rune) (c columns, faults []string) {
 		}
 		return i
 	}
-	c.number, c.sku, c.title = find("InvoiceNo", "Invoice"), find("StockCode"), find("Description")
-	c.quantity, c.price, c.country = find("Quantity"), find("UnitPrice", "Price"), find("Country")
+	c.number = find("InvoiceNo", "Invoice")
+	c.sku = find("StockCode")
+	c.title = find("Description")
+	c.quantity = find("Quantity")
+	c.price = find("UnitPrice", "Price")
+	c.country = find("Country")
 	c.count = len(headings)
 	return c, faults
 }

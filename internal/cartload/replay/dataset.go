@@ -167,7 +167,9 @@ func (c columns) parseRow(record []string) (number string, r row, err error) {
 	if len(record) != c.count {
 		return "", row{}, fmt.Errorf("%d columns, want %d as in the header", len(record), c.count)
 	}
-	number, r.sku, r.title = rules.Trim(record[c.number]), rules.CanonicalSKU(record[c.sku]), record[c.title]
+	number = rules.Trim(record[c.number])
+	r.sku = rules.CanonicalSKU(record[c.sku])
+	r.title = record[c.title]
 	switch {
 	case number == "":
 		return "", row{}, errors.New("InvoiceNo is empty")
@@ -176,7 +178,8 @@ func (c columns) parseRow(record []string) (number string, r row, err error) {
 	case len(r.sku) > maxSKU:
 		return "", row{}, fmt.Errorf("StockCode has %d bytes, at most %d are allowed", len(r.sku), maxSKU)
 	case !utf8.ValidString(number) || !utf8.ValidString(r.sku) || !utf8.ValidString(r.title):
-		return "", row{}, errors.New("not UTF-8, unlike the rest of the file") // JSON would replace the invalid bytes, and the title would then not match
+		// JSON would replace the invalid bytes, and the title would then not match.
+		return "", row{}, errors.New("not UTF-8, unlike the rest of the file")
 	case rounded.MatchString(number) || rounded.MatchString(r.sku):
 		return "", row{}, fmt.Errorf("a spreadsheet has rounded InvoiceNo %q or StockCode %q: export the column as text", number, r.sku)
 	case r.sku == "B" && adjustment.MatchString(number):
@@ -211,7 +214,8 @@ func parseQuantity(cell string) (int64, error) {
 func (c columns) parsePrice(cell string) (int64, error) {
 	text, negative := strings.CutPrefix(rules.Trim(cell), "-")
 	text = rules.Trim(strings.Trim(text, "£"))
-	if ambiguous.MatchString(text) && (c.separator != ',' || strings.Contains(text, ",")) {
+	pointIsDecimal := c.separator == ',' && !strings.Contains(text, ",")
+	if !pointIsDecimal && ambiguous.MatchString(text) {
 		return 0, fmt.Errorf("unit price %q is ambiguous (three decimals or thousands): write it as 1.25 or 1250.00", cell)
 	}
 	if !strings.Contains(text, ".") && strings.Count(text, ",") == 1 {
@@ -233,7 +237,8 @@ func (c columns) parsePrice(cell string) (int64, error) {
 // decimals after the second must be zero.
 func parsePence(text string) (int64, error) {
 	pounds, fraction, point := strings.Cut(text, ".")
-	if !digits(pounds) || point && !digits(fraction) {
+	badFraction := point && !digits(fraction)
+	if !digits(pounds) || badFraction {
 		return 0, fmt.Errorf("%q is not an amount", text)
 	}
 	if len(fraction) > 2 {

@@ -80,7 +80,8 @@ func (c *invoiceSender) failed(kind int, err error) driver.Outcome {
 	at := c.invoice.rows[max(0, c.row-1)]
 	c.failures = append(c.failures, fmt.Sprintf("%s:%d invoice %s: %v", c.invoice.file, at.line, c.invoice.number, err))
 	var rejected *rejection
-	if kind == result.Create || kind != result.Browse && !errors.As(err, &rejected) {
+	mayHaveApplied := kind != result.Browse && !errors.As(err, &rejected)
+	if kind == result.Create || mayHaveApplied {
 		c.givenUp.Add(1)
 		c.cart = nil
 	}

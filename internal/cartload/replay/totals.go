@@ -71,7 +71,8 @@ func (r *Replay) quote(ctx context.Context, c replayed) (priced bool, err error)
 		api.Cart
 		Quote totals `json:"quote"`
 	}
-	if err := r.client.do(ctx, c.handle, request{kind: "quote", method: http.MethodPost, path: c.handle.path() + "/quote", into: &quoted}); err != nil {
+	q := request{kind: "quote", method: http.MethodPost, path: c.handle.path() + "/quote", into: &quoted}
+	if err := r.client.do(ctx, c.handle, q); err != nil {
 		return false, err
 	}
 	if quoted.Quote.shopWasDown() {
@@ -132,7 +133,10 @@ const requoteInterval = 250 * time.Millisecond
 func (r *Replay) checkOut(ctx context.Context, c replayed) driver.Outcome {
 	defer r.checkedOut.Add(1)
 	priced, err := r.quote(ctx, c)
-	for end := time.Now().Add(r.RetryFor); err == nil && !priced && time.Now().Before(end) && retry.Sleep(ctx, requoteInterval); {
+	for end := time.Now().Add(r.RetryFor); err == nil && !priced && time.Now().Before(end); {
+		if !retry.Sleep(ctx, requoteInterval) {
+			break
+		}
 		priced, err = r.quote(ctx, c)
 	}
 	if lines, _, _ := c.want.totals(); err == nil && lines > 0 {

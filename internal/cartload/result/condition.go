@@ -56,7 +56,8 @@ func ParseConditions(text string) (all []Condition, err error) {
 		case "err":
 			number, isPercent := strings.CutSuffix(limit, "%")
 			c.limit, err = strconv.ParseFloat(number, 64)
-			if err != nil || !isPercent || !(c.limit >= 0 && c.limit <= 100) {
+			inRange := c.limit >= 0 && c.limit <= 100 // false for NaN
+			if err != nil || !isPercent || !inRange {
 				return nil, fmt.Errorf("%q: %q is not a percentage such as 0.1%%", part, limit)
 			}
 			c.limit /= 100

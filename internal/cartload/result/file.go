@@ -52,7 +52,8 @@ func Read(path string) (Rounds, error) {
 		file.Runs = []*Result{&file.Result}
 	}
 	for _, r := range slices.Concat(file.Runs, file.Against) {
-		if r == nil || r.Requests <= 0 || r.Seconds <= 0 || len(r.Timeline) == 0 {
+		empty := r == nil || r.Requests <= 0 || r.Seconds <= 0 || len(r.Timeline) == 0
+		if empty {
 			return Rounds{}, fmt.Errorf("%s is not the result of a run that sent requests", path)
 		}
 		if err := r.check(); err != nil {
@@ -82,7 +83,7 @@ func (r *Result) check() error {
 	return nil
 }
 
-// upgrade derives the fields that the first release did not write.
+// upgrade derives the fields that version 0.1.0 did not write.
 func (r *Result) upgrade() {
 	if r.All.Histogram == "" {
 		all := driver.NewHistogram()

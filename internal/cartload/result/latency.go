@@ -19,7 +19,8 @@ type Latency struct {
 // Summarize returns the summary of a histogram whose values are in microseconds.
 func Summarize(h *hdrhistogram.Histogram) Latency {
 	return Latency{
-		Count: h.TotalCount(), P50: Percentile(h, 50), P90: Percentile(h, 90), P99: Percentile(h, 99), P999: Percentile(h, 99.9), Max: float64(h.Max()) / 1000,
+		Count: h.TotalCount(), P50: Percentile(h, 50), P90: Percentile(h, 90), P99: Percentile(h, 99),
+		P999: Percentile(h, 99.9), Max: float64(h.Max()) / 1000,
 	}
 }
 

@@ -74,7 +74,9 @@ func (r *Result) addCounts(other *Result) {
 
 func (r *Result) addLatencies(other *Result) {
 	r.Successes, r.Failures = r.Successes.plus(other.Successes), r.Failures.plus(other.Failures)
-	r.FromSend, r.Queued, r.Lag = r.FromSend.plus(other.FromSend), r.Queued.plus(other.Queued), r.Lag.plus(other.Lag)
+	r.FromSend = r.FromSend.plus(other.FromSend)
+	r.Queued = r.Queued.plus(other.Queued)
+	r.Lag = r.Lag.plus(other.Lag)
 	for _, pair := range [][2]Groups{{r.Latency, other.Latency}, {r.ByTarget, other.ByTarget}, {r.ByRegion, other.ByRegion}} {
 		for name, g := range pair[1] {
 			pair[0].Add(name, g)

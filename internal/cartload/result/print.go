@@ -36,7 +36,8 @@ func (r *Result) Print(w io.Writer) error {
 
 // Brief summarizes the result in one line.
 func (r *Result) Brief() string {
-	text := fmt.Sprintf("%.1f successes per second, p50 %.2f ms, p99 %.2f ms, %s failed", r.Rate, r.All.P50, r.All.P99, display.Thousands(r.Failed()))
+	text := fmt.Sprintf("%.1f successes per second, p50 %.2f ms, p99 %.2f ms, %s failed",
+		r.Rate, r.All.P50, r.All.P99, display.Thousands(r.Failed()))
 	if len(r.Problems) > 0 {
 		text += " (" + display.Breakdown(r.Problems) + ")"
 	}
@@ -56,7 +57,11 @@ func (r *Result) printTotals(b *bytes.Buffer) {
 	t.Add("requests", display.Thousands(r.Requests), how)
 	t.Add("answered", display.Thousands(r.Answered), rate)
 	t.Add("failed", display.Thousands(display.Sum(r.Problems)), display.Breakdown(r.Problems))
-	t.Add("dropped", display.Thousands(r.Dropped), map[bool]string{true: "no connection was free in time: raise --connections or lower the rate"}[r.Dropped > 0])
+	advice := ""
+	if r.Dropped > 0 {
+		advice = "no connection was free in time: raise --connections or lower the rate"
+	}
+	t.Add("dropped", display.Thousands(r.Dropped), advice)
 	for i, p := range r.Processes {
 		name := "generator"
 		if i > 0 {
@@ -66,7 +71,8 @@ func (r *Result) printTotals(b *bytes.Buffer) {
 			t.Add(name, "unknown", p.Unknown)
 			continue
 		}
-		t.Add(name, fmt.Sprintf("%.0f µs", p.PerRequest), fmt.Sprintf("CPU per request, %.2f of a core; %d MB", p.CPUSeconds/r.Seconds, p.Memory>>20))
+		t.Add(name, fmt.Sprintf("%.0f µs", p.PerRequest),
+			fmt.Sprintf("CPU per request, %.2f of a core; %d MB", p.CPUSeconds/r.Seconds, p.Memory>>20))
 	}
 	for _, v := range r.Verdicts {
 		t.Add(v.Condition, v.Measured, map[bool]string{true: "holds", false: "does not hold"}[v.Held])
@@ -114,7 +120,15 @@ func (r *Result) rows() (rows []latencyRow) {
 
 // isRedundant reports whether a row would only repeat the row for all requests.
 func (r *Result) isRedundant(row latencyRow) bool {
-	return row.by == "target" && len(r.ByTarget) == 1 || row.by == "region" && len(r.ByRegion) == 1 || row.by == "outcome" && r.Failed() == 0
+	switch row.by {
+	case "target":
+		return len(r.ByTarget) == 1
+	case "region":
+		return len(r.ByRegion) == 1
+	case "outcome":
+		return r.Failed() == 0
+	}
+	return false
 }
 
 func printLatencies(b *bytes.Buffer, rows []latencyRow, withFailures bool) {

@@ -52,7 +52,8 @@ type Shop struct {
 
 func (s *Shop) addRows(t *display.Table) {
 	n := display.Thousands
-	t.Add("requests to the shop", n(s.Lookups+s.Quotes+s.Dropped), fmt.Sprintf("%s lookups, %s quotes, %s dropped", n(s.Lookups), n(s.Quotes), n(s.Dropped)))
+	t.Add("requests to the shop", n(s.Lookups+s.Quotes+s.Dropped),
+		fmt.Sprintf("%s lookups, %s quotes, %s dropped", n(s.Lookups), n(s.Quotes), n(s.Dropped)))
 	if s.OutageSeconds > 0 {
 		t.Add("rows during the outage", n(s.RowsInOutage), fmt.Sprintf("in %g s", s.OutageSeconds))
 	}
@@ -107,9 +108,11 @@ func (rep *Replay) write(b *bytes.Buffer) {
 		rep.Shop.addRows(&t)
 	}
 	if rep.Late > 0 {
-		t.Add("late in other regions", display.Thousands(int64(rep.Late)), fmt.Sprintf("reads, until %.2f s after the last response", rep.LateSeconds))
+		t.Add("late in other regions", display.Thousands(int64(rep.Late)),
+			fmt.Sprintf("reads, until %.2f s after the last response", rep.LateSeconds))
 	}
-	t.Add("mismatches", display.Thousands(int64(rep.Mismatches)), fmt.Sprintf("in %s carts read back, p50 %.2f ms, p99 %.2f ms", display.Thousands(rep.CartsReadBack), rep.Reading.P50, rep.Reading.P99))
+	t.Add("mismatches", display.Thousands(int64(rep.Mismatches)), fmt.Sprintf("in %s carts read back, p50 %.2f ms, p99 %.2f ms",
+		display.Thousands(rep.CartsReadBack), rep.Reading.P50, rep.Reading.P99))
 	b.WriteString(t.Left())
 	printFirst(b, "rejected or not acknowledged", rep.FirstFailures, rep.Failures)
 	printFirst(b, "mismatches", rep.FirstMismatches, rep.Mismatches)

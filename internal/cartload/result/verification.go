@@ -73,7 +73,8 @@ func (v *Verification) write(b *bytes.Buffer) {
 		}
 		return "at least; units " + what + ": " + display.Thousands(n)
 	}
-	line("writes acknowledged", v.Acknowledged, fmt.Sprintf("%s by peers, %s by databases; to %s carts", display.Thousands(v.ByPeers), display.Thousands(v.Acknowledged-v.ByPeers), display.Thousands(v.Carts)))
+	line("writes acknowledged", v.Acknowledged, fmt.Sprintf("%s by peers, %s by databases; to %s carts",
+		display.Thousands(v.ByPeers), display.Thousands(v.Acknowledged-v.ByPeers), display.Thousands(v.Carts)))
 	line("of unknown outcome", v.Unknown, "")
 	line("reads", v.Reads, "")
 	line("retries", display.Sum(v.Retries), display.Breakdown(v.Retries))
@@ -97,7 +98,10 @@ func (v *Verification) write(b *bytes.Buffer) {
 // Records returns the counts as CSV records, with a header.
 func (v *Verification) Records() [][]string {
 	var values []string
-	for _, n := range []any{v.Acknowledged, v.Unknown, v.Reads, v.Lost, v.MissingUnits, v.Resurfaced, v.Doubled, v.ExtraUnits, v.Sessions, v.Wrong, v.Unequal} {
+	for _, n := range []any{
+		v.Acknowledged, v.Unknown, v.Reads, v.Lost, v.MissingUnits, v.Resurfaced, v.Doubled, v.ExtraUnits, v.Sessions, v.Wrong,
+		v.Unequal,
+	} {
 		values = append(values, fmt.Sprint(n))
 	}
 	return [][]string{
@@ -111,7 +115,9 @@ type Convergence struct {
 	Place      string       `json:"place"` // "region" if writes were observed in another region, else "target"
 	FromAnswer Distribution `json:"from_acknowledgement"`
 	FromSend   Distribution `json:"from_sending"`
-	Unseen     int64        `json:"unseen"` // writes not seen within --converge of their cart's last write; the distributions count the time spent waiting for them
+	// Unseen counts the writes not seen within --converge of their cart's last write.
+	// The distributions count the time spent waiting for them.
+	Unseen int64 `json:"unseen"`
 }
 
 // Where returns a phrase that says where the writes were observed.

@@ -46,12 +46,13 @@ func ParseWeights(text string, names []string) ([]float64, error) {
 		name, number, _ := strings.Cut(part, "=")
 		i := slices.Index(names, strings.TrimSpace(name))
 		weight, err := driver.ParseNumber(number)
+		inRange := weight >= 0 && weight <= 1e9 // false for NaN
 		switch {
 		case i < 0:
 			return nil, fmt.Errorf("%q is not one of %s", name, strings.Join(names, ", "))
 		case named[i]:
 			return nil, fmt.Errorf("%q is given twice", name)
-		case err != nil || !(weight >= 0 && weight <= 1e9): // negated so that NaN is rejected too
+		case err != nil || !inRange:
 			return nil, fmt.Errorf("%q is not NAME=WEIGHT, such as %s=3", part, name)
 		}
 		weights[i], named[i] = weight, true

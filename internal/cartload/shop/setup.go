@@ -50,7 +50,8 @@ func (s *sender) createFirstCart(ctx context.Context, sh *shopper) error {
 	for attempt := 1; ; attempt++ {
 		outcome, err := s.create(sh, sh.target)
 		refused := strings.HasPrefix(outcome.Problem, "4")
-		if err == nil || refused || attempt == setupAttempts || time.Since(began) >= setupTimeouts*s.Timeout || ctx.Err() != nil {
+		givenUp := attempt == setupAttempts || time.Since(began) >= setupTimeouts*s.Timeout || ctx.Err() != nil
+		if err == nil || refused || givenUp {
 			return err
 		}
 	}

@@ -65,7 +65,8 @@ type activeCart struct {
 func newShop(o Options, at endpoint.Servers) *shop {
 	s := &shop{
 		Options: o, servers: at, targets: at.Targets(), shoppers: make([]shopper, o.Carts),
-		kinds: newDistribution(o.Mix), shopperOdds: zipf(o.Carts, o.CartSkew), productOdds: zipf(o.Products, o.ProductSkew), regionOdds: newDistribution(o.Weights),
+		kinds: newDistribution(o.Mix), shopperOdds: zipf(o.Carts, o.CartSkew),
+		productOdds: zipf(o.Products, o.ProductSkew), regionOdds: newDistribution(o.Weights),
 	}
 	n := 0
 	for _, r := range at.Regions {
@@ -103,7 +104,8 @@ func (s *shop) drawTarget(random *rand.Rand) int {
 func (s *shop) line(product, units int) string {
 	line := `"sku":"` + sku(product) + `","quantity":` + strconv.Itoa(units)
 	if s.Prices {
-		line += `,"title":"Article number ` + strconv.Itoa(product) + `","unit_price":{"amount":` + strconv.Itoa(100+product%9900) + `,"currency":"` + currency + `"}`
+		line += `,"title":"Article number ` + strconv.Itoa(product) +
+			`","unit_price":{"amount":` + strconv.Itoa(100+product%9900) + `,"currency":"` + currency + `"}`
 	}
 	return line
 }

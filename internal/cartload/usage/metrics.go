@@ -27,7 +27,8 @@ func Remote(admin string, roots *x509.CertPool) (Source, error) {
 		address = "http://" + address
 	}
 	u, err := url.Parse(address)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
+	isHTTP := err == nil && (u.Scheme == "http" || u.Scheme == "https")
+	if !isHTTP || u.Host == "" {
 		return nil, fmt.Errorf("%q is not an address like http://127.0.0.1:8081", admin)
 	}
 	client := &http.Client{
@@ -71,7 +72,9 @@ func (p *Process) scrape(client *http.Client, address string) error {
 	if !ok {
 		return errors.New("process_cpu_seconds_total is missing")
 	}
-	p.CPUSeconds, p.Memory, p.started = cpu, int64(values["process_resident_memory_bytes"]), values["process_start_time_seconds"]
+	p.CPUSeconds = cpu
+	p.Memory = int64(values["process_resident_memory_bytes"])
+	p.started = values["process_start_time_seconds"]
 	if m := versionSyntax.FindSubmatch(text); m != nil {
 		p.Version = string(m[1])
 	}

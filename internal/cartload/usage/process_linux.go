@@ -52,7 +52,8 @@ func serversHere(targets []string) (pids []int) {
 		for _, at := range addresses(target) {
 			for _, s := range sockets {
 				const listens = 10
-				if s.St == listens && s.LocalPort == uint64(at.Port) && (s.LocalAddr.IsUnspecified() || s.LocalAddr.Equal(at.IP)) {
+				coversAddress := s.LocalAddr.IsUnspecified() || s.LocalAddr.Equal(at.IP)
+				if s.St == listens && s.LocalPort == uint64(at.Port) && coversAddress {
 					wanted[fmt.Sprintf("socket:[%d]", s.Inode)] = true
 				}
 			}

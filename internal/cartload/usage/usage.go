@@ -92,7 +92,8 @@ func Watch(sources []Source) func() Processes {
 		all := readAll(sources)
 		for i, b := range before {
 			unknown := cmp.Or(b.Unknown, all[i].Unknown)
-			if unknown == "" && (all[i].started != b.started || all[i].CPUSeconds < b.CPUSeconds) {
+			restarted := all[i].started != b.started || all[i].CPUSeconds < b.CPUSeconds
+			if unknown == "" && restarted {
 				unknown = "it was restarted"
 			}
 			all[i].CPUSeconds -= b.CPUSeconds

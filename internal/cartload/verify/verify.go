@@ -100,7 +100,8 @@ func (w *Verifier) Position() (done, all int64) {
 func (w *Verifier) Text() string {
 	t := w.clients.Totals()
 	return fmt.Sprintf("%s writes acknowledged, %s reads, %s retries, %s invalid or stale responses",
-		display.Thousands(t.Acknowledged), display.Thousands(t.Reads), display.Thousands(display.Sum(t.Retries)), display.Thousands(t.Wrong+t.Sessions))
+		display.Thousands(t.Acknowledged), display.Thousands(t.Reads),
+		display.Thousands(display.Sum(t.Retries)), display.Thousands(t.Wrong+t.Sessions))
 }
 
 // Details returns a line about the convergence lag so far, if it is measured.

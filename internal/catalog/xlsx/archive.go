@@ -151,12 +151,13 @@ func (a *archive) readWorkbook(name string) (book workbook, err error) {
 	book.date1904 = index.Properties.Date1904
 	for _, s := range index.Sheets {
 		ref := sheetRef{s.Name, worksheets[s.ID]}
+		visible := s.State == "" || s.State == "visible"
 		switch {
 		case ref.part == "" || ref.name == "":
 		case s.Name == name:
 			book.sheets = []sheetRef{ref}
 			return book, nil
-		case name == "" && (s.State == "" || s.State == "visible"), name != "" && strings.EqualFold(letters(s.Name), letters(name)):
+		case name == "" && visible, name != "" && strings.EqualFold(letters(s.Name), letters(name)):
 			book.sheets = append(book.sheets, ref)
 		}
 	}

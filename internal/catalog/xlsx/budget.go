@@ -69,7 +69,8 @@ func (b *budget) spendText(cells []string) error {
 func (b *budget) spendMarkup(part []byte, kind partKind) error {
 	b.markup += len(part) / bytesPerMarkup
 	b.rows, b.cells.pending = 0, nil
-	depth, rowDepth, start := 0, 0, b.markup // start is that of the part, or of the current row
+	depth, rowDepth := 0, 0
+	start := b.markup // that of the part, or of the current row
 	for rest := part; rest != nil; {
 		var t tag
 		left := len(rest)
@@ -103,7 +104,11 @@ func (b *budget) spendMarkup(part []byte, kind partKind) error {
 		if err != nil {
 			return err
 		}
-		if depth > maxDepth || t.attributes > maxAttributes || b.markup > maxMarkup || (kind == smallPart || rowDepth > 0) && b.markup-start > maxUnitMarkup {
+		if depth > maxDepth || t.attributes > maxAttributes || b.markup > maxMarkup {
+			return errTooLarge
+		}
+		inUnit := kind == smallPart || rowDepth > 0
+		if inUnit && b.markup-start > maxUnitMarkup {
 			return errTooLarge
 		}
 		if t.closes {

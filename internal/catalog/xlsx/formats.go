@@ -91,11 +91,11 @@ func (a *archive) readFormats(name string) ([]format, error) {
 	}
 	formats := make([]format, len(sheet.Styles))
 	for i, e := range sheet.Styles {
-		var ok bool
-		formats[i], ok = custom[e.ID]
+		format, ok := custom[e.ID]
 		if !ok {
-			formats[i] = formatOf(e.ID, "")
+			format = formatOf(e.ID, "")
 		}
+		formats[i] = format
 	}
 	return formats, nil
 }

@@ -34,9 +34,11 @@ func decodeStrings(part []byte) (s sharedStrings, err error) {
 		token, err := d.RawToken()
 		switch t := token.(type) {
 		case xml.StartElement:
-			inText, inReading = t.Name.Local == "t", inReading || t.Name.Local == "rPh" // a phonetic reading is not shown
+			inText = t.Name.Local == "t"
+			inReading = inReading || t.Name.Local == "rPh" // a phonetic reading is not shown
 		case xml.EndElement:
-			inText, inReading = false, inReading && t.Name.Local != "rPh"
+			inText = false
+			inReading = inReading && t.Name.Local != "rPh"
 			if t.Name.Local == "si" {
 				s.ends = append(s.ends, uint32(len(text)))
 			}

@@ -20,7 +20,8 @@ func (t *tag) scan(text []byte) (rest []byte) {
 		return nil
 	}
 	text = text[i+1:]
-	if len(text) > 0 && (text[0] == '!' || text[0] == '?') {
+	special := len(text) > 0 && (text[0] == '!' || text[0] == '?')
+	if special {
 		return t.skip(text)
 	}
 	t.closes = len(text) > 0 && text[0] == '/'
@@ -70,7 +71,9 @@ func (t *tag) skip(text []byte) (rest []byte) {
 		if body, ok := bytes.CutPrefix(text, []byte(delimiters[0])); ok {
 			_, rest, ok = bytes.Cut(body, []byte(delimiters[1]))
 			if ok {
-				t.name, t.closes, t.empty = text[:1], true, true
+				t.name = text[:1]
+				t.closes = true
+				t.empty = true
 				return rest
 			}
 		}

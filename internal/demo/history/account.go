@@ -35,7 +35,9 @@ func condense(steps []*step) (actions []*step) {
 	last := make(map[string]*step)
 	for _, s := range steps {
 		d := last[s.region]
-		if d != nil && (s.kind == Add || s.kind == Decrement) && d.kind == s.kind && d.cause == s.cause && d.live == s.live && d.counts == s.counts {
+		summable := s.kind == Add || s.kind == Decrement
+		alike := d != nil && d.kind == s.kind && d.cause == s.cause && d.live == s.live && d.counts == s.counts
+		if summable && alike {
 			d.n += s.n
 			continue
 		}

@@ -33,7 +33,8 @@ func (s *step) clearsSale() bool {
 
 // soldBefore reports whether s repeats the clearing of a sale. Any number of regions may clear the same sale.
 func (tl *timeline) soldBefore(s *step) bool {
-	return s.cause == Sale && slices.ContainsFunc(tl.steps, func(t *step) bool { return t.cause == Sale && slices.Equal(t.canceled, s.canceled) })
+	sameSale := func(t *step) bool { return t.cause == Sale && slices.Equal(t.canceled, s.canceled) }
+	return s.cause == Sale && slices.ContainsFunc(tl.steps, sameSale)
 }
 
 // merges reports whether the request brought a guest cart's events into the state s.

@@ -65,7 +65,8 @@ func (r *record) node(name string) *node {
 // authored records a delta that the named node created. It ignores a delta that is already known, since nodes resend
 // deltas.
 func (r *record) authored(name, region string, at time.Time, d *crdt.Delta) {
-	if r.known.Descends(d.VV) && !d.Erased || r.erased {
+	resent := r.known.Descends(d.VV) && !d.Erased
+	if resent || r.erased {
 		return
 	}
 	r.erased = d.Erased
@@ -84,7 +85,8 @@ func (r *record) arrived(name, region string, at time.Time, d *crdt.Delta) {
 	for i := range r.requests {
 		q := &r.requests[i]
 		_, seen := q.seen[region]
-		if q.node == name || seen && q.held || !n.has(q) {
+		recorded := seen && q.held
+		if q.node == name || recorded || !n.has(q) {
 			continue
 		}
 		q.held = true

@@ -68,7 +68,9 @@ func (r *record) replay(o Options) (tl *timeline, whole bool) {
 		steps := split(q)
 		for _, s := range steps {
 			s.region = o.Regions[q.node]
-			s.place, s.before, s.after = o.Places[s.region], tl.state, quantity(next, s.line)
+			s.place = o.Places[s.region]
+			s.before = tl.state
+			s.after = quantity(next, s.line)
 			if s.clearsSale() {
 				s.cause = Sale
 			}

@@ -29,7 +29,9 @@ func (tl *timeline) explain(l *crdt.Line) string {
 	var best reason
 	// The reasons are ordered from most to least informative, which breaks ties about the same step.
 	for _, why := range []func() reason{n.retried, n.outdated, n.overdrawn, n.stayed, n.together, n.removedTwice} {
-		if r := why(); r.sentence != "" && (best.sentence == "" || r.latest > best.latest) {
+		r := why()
+		better := best.sentence == "" || r.latest > best.latest
+		if r.sentence != "" && better {
 			best = r
 		}
 	}
@@ -128,7 +130,12 @@ func (n *line) because(about []*step, format string, args ...any) reason {
 // retried explains an operation that was executed twice. It counts once, or not at all if either copy was canceled.
 func (n *line) retried() reason {
 	retry := n.last(func(s *step) bool {
-		return s.alias != nil && (s.live || s.alias.live) && !(s.counts && s.alias.counts)
+		if s.alias == nil {
+			return false
+		}
+		eitherLive := s.live || s.alias.live
+		bothCount := s.counts && s.alias.counts
+		return eitherLive && !bothCount
 	})
 	if retry == nil {
 		return reason{}
@@ -223,7 +230,10 @@ func (n *line) together() reason {
 	}
 	var about []*step
 	for _, s := range n.steps {
-		if s.adds() && (concurrent(s, a) || concurrent(s, b)) {
+		if !s.adds() {
+			continue
+		}
+		if concurrent(s, a) || concurrent(s, b) {
 			about = append(about, s)
 		}
 	}
@@ -266,7 +276,8 @@ func (n *line) inOrder() string {
 		if !s.adds() {
 			continue
 		}
-		if last != nil && s.kind == last.kind && s.cause == last.cause && s.region == last.region {
+		continuesLast := last != nil && s.kind == last.kind && s.cause == last.cause && s.region == last.region
+		if continuesLast {
 			units += s.n
 			parts = parts[:len(parts)-1]
 		} else {

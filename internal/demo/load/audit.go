@@ -68,7 +68,9 @@ func (l *Load) auditCarts(ctx context.Context, carts []*cart) (left []*cart) {
 			lowest, highest, answered := c.acknowledged, int64(0), false
 			for _, s := range l.readAllRegions(ctx, c) {
 				if s.node >= 0 {
-					lowest, highest, answered = min(lowest, s.units), max(highest, s.units), true
+					lowest = min(lowest, s.units)
+					highest = max(highest, s.units)
+					answered = true
 				}
 			}
 			switch {

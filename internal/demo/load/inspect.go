@@ -45,7 +45,8 @@ func (l *Load) readAllRegions(ctx context.Context, c *cart) []regionView {
 		}
 		reading.Go(func() {
 			a, err := l.send(ctx, sights[i].node, c.request(http.MethodGet, ""))
-			if err != nil || a.status != http.StatusOK && a.status != http.StatusNotFound {
+			conclusive := a.status == http.StatusOK || a.status == http.StatusNotFound
+			if err != nil || !conclusive {
 				sights[i].node = -1
 			}
 			sights[i].units = a.Total

@@ -93,7 +93,8 @@ func (r *relay) receive(from *end, l *link, flight chan<- segment) {
 // deliver writes each queued segment to an end when it is due, and finally closes that end.
 func (r *relay) deliver(to *end, l *link, flight <-chan segment) {
 	for s := range flight {
-		if !sleep(r.ctx, time.Until(s.due)) || !l.waitOpen(r.ctx) || !to.host.waitRunning(r.ctx) || s.b == nil {
+		arrived := sleep(r.ctx, time.Until(s.due)) && l.waitOpen(r.ctx) && to.host.waitRunning(r.ctx)
+		if !arrived || s.b == nil {
 			break
 		}
 		if _, err := to.Write(s.b); err != nil {

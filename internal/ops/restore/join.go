@@ -147,7 +147,8 @@ func (r *restoration) joinCart(ctx context.Context, id rules.ID, state *crdt.Sta
 // skipNewer counts and logs a cart that only a later release can restore.
 func (r *restoration) skipNewer(id rules.ID, where string, err error) {
 	r.newer++
-	r.log.Error("skipping a cart written by a later release; run the restore again with that release", "cart", id.String(), "in", where, "error", err)
+	r.log.Error("skipping a cart written by a later release; run the restore again with that release",
+		"cart", id.String(), "in", where, "error", err)
 }
 
 // add appends a change of the given encoded size to the batch, and commits the batch if it is full.
@@ -192,7 +193,8 @@ func (r *restoration) commit(ctx context.Context) error {
 		err = nil
 		for id, why := range rejection.Carts {
 			r.rejected++
-			r.log.Error("skipping a cart that the store rejects; fix the cause in the error, then run the restore again", "cart", id.String(), "error", why)
+			r.log.Error("skipping a cart that the store rejects; fix the cause in the error, then run the restore again",
+				"cart", id.String(), "error", why)
 		}
 	}
 	clear(r.batch)

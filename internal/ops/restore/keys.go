@@ -45,7 +45,8 @@ func (t Target) customerKeys(ctx context.Context, from string, source store.Stor
 		k.store, k.given = t.CustomerKey, true
 		return k, nil
 	}
-	k.file, k.given = t.CustomerKeyFile, t.CustomerKeyFile != ""
+	k.file = t.CustomerKeyFile
+	k.given = k.file != ""
 	if !k.given {
 		if t.DatabaseURL != "" {
 			return k, nil
@@ -53,7 +54,8 @@ func (t Target) customerKeys(ctx context.Context, from string, source store.Stor
 		k.file = keyfile.OwnCustomerKey(t.DataDir)
 	}
 	k.store, err = keyfile.ReadCustomerKey(k.file) // a damaged key in the data directory is treated as lost
-	if err != nil && k.given && (k.backup == nil || !errors.Is(err, fs.ErrNotExist)) {
+	restorable := k.backup != nil && errors.Is(err, fs.ErrNotExist)
+	if err != nil && k.given && !restorable {
 		return k, fmt.Errorf("--customer-key-file: %w", err)
 	}
 	return k, nil

@@ -111,7 +111,9 @@ func (r *restoration) clearSold(ctx context.Context, ledger *sqlledger.Ledger, o
 	}
 	const keysPerQuery = 2000
 	var keys []checkout.Key
-	carts, sales, logged := 0, 0, time.Now()
+	carts := 0
+	sales := 0
+	logged := time.Now()
 	flush := func() error {
 		n, err := ledger.ClearAgain(ctx, keys)
 		keys, sales = nil, sales+n
@@ -188,7 +190,12 @@ func (t Target) HasSeparateLedger() bool {
 func (t Target) OpenLedger(ctx context.Context, log *slog.Logger) (*sqlledger.Ledger, error) {
 	o := sqlledger.Options{Logger: log}
 	if url := t.ledgerURL(); url != "" {
-		return pgledger.Open(ctx, url, pgledger.Options{Options: o, URLFile: t.ledgerURLFile(), FsyncElsewhere: t.FsyncElsewhere, Timeout: ledgerTimeout})
+		return pgledger.Open(ctx, url, pgledger.Options{
+			Options:        o,
+			URLFile:        t.ledgerURLFile(),
+			FsyncElsewhere: t.FsyncElsewhere,
+			Timeout:        ledgerTimeout,
+		})
 	}
 	return fileledger.Open(ctx, t.DataDir, o)
 }

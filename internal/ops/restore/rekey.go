@@ -59,7 +59,8 @@ func (r *restoration) currentCart(ctx context.Context, key *rules.CustomerKey, l
 		if err == nil && !state.Erased {
 			marker, err = r.stored(ctx, key.MarkerID(customer, number))
 		}
-		if err != nil || !state.Erased && !marker.Erased {
+		erased := err == nil && (state.Erased || marker.Erased)
+		if !erased {
 			return store.Listed{ID: id, State: state}, err
 		}
 	}

@@ -115,7 +115,8 @@ func (r *restoration) skippedError(from string) error {
 			"run the same restore with the release that wrote them", r.newer))
 	}
 	if r.rejected > 0 {
-		errs = append(errs, fmt.Errorf("%d carts were rejected by the store and not restored; it is safe to run the same restore again", r.rejected))
+		errs = append(errs,
+			fmt.Errorf("%d carts were rejected by the store and not restored; it is safe to run the same restore again", r.rejected))
 	}
 	return errors.Join(errs...)
 }

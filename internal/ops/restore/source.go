@@ -28,7 +28,10 @@ func (t Target) CheckSource(from string) error {
 		return fmt.Errorf("the source is %w", err)
 	}
 	// The carts can be moved out of a database that keeps the ledger, and the ledger out of one that keeps the carts.
-	if postgres.SameLocation(from, t.ledgerURL()) && (t.LedgerOnly || postgres.SameLocation(from, t.DatabaseURL)) {
+	if !postgres.SameLocation(from, t.ledgerURL()) {
+		return nil
+	}
+	if t.LedgerOnly || postgres.SameLocation(from, t.DatabaseURL) {
 		source, _ := postgres.Address(from)
 		return fmt.Errorf("%s is both the source and the target of the restore", source)
 	}

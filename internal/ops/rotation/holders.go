@@ -104,11 +104,13 @@ func whyIncomplete(r status.Reading, asked []status.Reading, holders []Holder) s
 			}
 		}
 		switch {
-		case slices.ContainsFunc(asked, func(r status.Reading) bool { return r.Status.Node.Region == region.Region }): // a node of that region was queried directly
+		case slices.ContainsFunc(asked, func(r status.Reading) bool { return r.Status.Node.Region == region.Region }):
+			// A node of that region was queried directly.
 		case !region.Reachable:
 			return fmt.Sprintf("region %s is unreachable, so its keys are unknown", region.Region)
 		case seen < region.Processes:
-			return fmt.Sprintf("region %s has %d nodes, but the keys of only %d are known; add one of its nodes to --admin", region.Region, region.Processes, seen)
+			return fmt.Sprintf("region %s has %d nodes, but the keys of only %d are known; add one of its nodes to --admin",
+				region.Region, region.Processes, seen)
 		}
 	}
 	return ""

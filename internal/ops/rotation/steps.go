@@ -82,7 +82,8 @@ func NextStep(holders []Holder) (message string, err error) {
 	var others []string
 	for _, h := range holders {
 		if nodes := missingKey(holders, h.Keys[0]); nodes != "" {
-			return "", fmt.Errorf("%w: the active key of %s is %s, which is missing at %s; add it there", ErrWait, using(holders, h.Keys[0]), h.Keys[0], nodes)
+			return "", fmt.Errorf("%w: the active key of %s is %s, which is missing at %s; add it there",
+				ErrWait, using(holders, h.Keys[0]), h.Keys[0], nodes)
 		}
 		if !h.uses(first) {
 			return "", fmt.Errorf("%w: every node has %s and %s, but %s is in use at %s and %s at %s", ErrWait,

@@ -112,15 +112,26 @@ func (p Plan) secrets() ([]file, error) {
 		backEnd string // what the shop's back end needs if the secret is new
 	}
 	all := []secretFile{
-		{file{customerKeyFile, gossip.GenerateKey().Text() + "\n", "customer key: keep a copy, and never change it"}, checkWith(keyfile.Source.CustomerKey), ""},
 		{
-			file{apiKeysFile, api.KeyLine(storefront, api.Storefront, "backend") + "\n" + api.KeyLine(admin, api.Admin, "staff") + "\n", "hashes of the API keys"},
+			file{customerKeyFile, gossip.GenerateKey().Text() + "\n", "customer key: keep a copy, and never change it"},
+			checkWith(keyfile.Source.CustomerKey), "",
+		},
+		{
+			file{
+				apiKeysFile, api.KeyLine(storefront, api.Storefront, "backend") + "\n" + api.KeyLine(admin, api.Admin, "staff") + "\n",
+				"hashes of the API keys",
+			},
 			checkWith(keyfile.Source.APIKeys), "CARTD_API_KEY=" + storefront + "\n",
 		},
-		{file{webhookSecretFile, secret + "\n", "signs webhooks and requests to the shop"}, checkWith(keyfile.Source.WebhookSecrets), "CARTD_WEBHOOK_SECRET=" + secret + "\n"},
+		{
+			file{webhookSecretFile, secret + "\n", "signs webhooks and requests to the shop"},
+			checkWith(keyfile.Source.WebhookSecrets), "CARTD_WEBHOOK_SECRET=" + secret + "\n",
+		},
 	}
 	if len(p.Nodes) > 0 {
-		all = append(all, secretFile{file{clusterKeysFile, gossip.GenerateKey().Text() + "\n", "cluster key"}, checkWith(keyfile.Source.Keyring), ""})
+		all = append(all, secretFile{
+			file{clusterKeysFile, gossip.GenerateKey().Text() + "\n", "cluster key"}, checkWith(keyfile.Source.Keyring), "",
+		})
 	}
 	var files, clients []file
 	backEnd := ""

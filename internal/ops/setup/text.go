@@ -111,7 +111,8 @@ func (p Plan) report(files []file) string {
 		b.WriteString("\nThese secrets are new. If the shop already runs cartd, do not install them; run cartd init with --secrets-from.\n")
 	}
 	shared := filepath.Join(p.Dir, sharedDir)
-	fmt.Fprintf(&b, "\nNext, add your products and review %s:\n  cp products.csv %s\n\n", settingsFile, quote(filepath.Join(shared, productsFile)))
+	fmt.Fprintf(&b, "\nNext, add your products and review %s:\n  cp products.csv %s\n\n",
+		settingsFile, quote(filepath.Join(shared, productsFile)))
 	switch {
 	case p.InPlace:
 		fmt.Fprintf(&b, "Then start the node:\n  (set -a; . %s; exec cartd serve)\n", quote(filepath.Join(shared, settingsFile)))

@@ -65,7 +65,8 @@ func (all *findings) audit(doc *Document) {
 		all.add(OK, "audit", "is retrying at %d%%: %s", p.Percent(), p.Error)
 	}
 	p, which := a.Last, "the last pass"
-	if a.Current != nil && (p == nil || len(a.Current.LeftOut) > 0) {
+	currentIsIncomplete := a.Current != nil && len(a.Current.LeftOut) > 0
+	if p == nil || currentIsIncomplete {
 		p, which = a.Current, "the running pass"
 	}
 	if p == nil {

@@ -90,7 +90,8 @@ func (all *findings) checkout(doc *Document) {
 		all.add(AtRisk, "ledger", "checkout is unavailable: %s", c.Refusal)
 	case c.LastError == "" && c.Uncompared && doc.hasUnreachableRegion():
 		all.add(AtRisk, "ledger", "checkout is unavailable until all regions have reported their ledger; reconnect them, or forget a region that is permanently lost")
-	case c.LastError == "", doc.Store != nil && doc.Store.At == c.At && !doc.storeWritable(): // an outage of a shared database is reported by the store's finding
+	case c.LastError == "", doc.Store != nil && doc.Store.At == c.At && !doc.storeWritable():
+		// An outage of a shared database is reported by the store's finding.
 	default:
 		all.add(AtRisk, "ledger", "not responding, so checkout is unavailable: %s", c.LastError)
 	}

@@ -97,9 +97,10 @@ type Region struct {
 	RoundTrip float64   `json:"round_trip_seconds"` // of this node's fastest link to the region; 0 if it has none
 	Bridges   []Link    `json:"bridges"`
 
-	Sites       int                   `json:"sites"`             // sites that own slots in the region
-	Processes   int                   `json:"processes"`         // nodes that run in the region
-	NeedSync    int                   `json:"need_sync"`         // those of its nodes that need repair with this one, because changes may have been lost
+	Sites     int `json:"sites"`     // sites that own slots in the region
+	Processes int `json:"processes"` // nodes that run in the region
+	// NeedSync counts those of its nodes that need repair with this one, because changes may have been lost.
+	NeedSync    int                   `json:"need_sync"`
 	NeedSyncFor float64               `json:"need_sync_seconds"` // how long NeedSync has been nonzero
 	Repairing   int                   `json:"repairing"`         // those of its nodes with which repair is in progress
 	OwedStates  int                   `json:"owed_states"`
@@ -184,7 +185,8 @@ type Refused struct {
 	NetworkLast time.Time          `json:"network_last,omitzero"`      // time of the latest rejection in Network
 	Payloads    map[string]int64   `json:"payloads"`                   // cart changes from peers
 	PayloadsFor map[string]float64 `json:"payloads_seconds,omitempty"` // duration of the rejections in Payloads that are still going on
-	Crossings   uint64             `json:"crossings"`                  // cross-region items from an unauthorized sender or about an unknown region
+	// Crossings counts cross-region items from an unauthorized sender or about an unknown region.
+	Crossings uint64 `json:"crossings"`
 }
 
 // Carts counts a node's carts and the writes to them.

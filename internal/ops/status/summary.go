@@ -120,7 +120,9 @@ func similar(a, b string) bool {
 	return slices.EqualFunc(strings.Fields(a), strings.Fields(b), func(a, b string) bool {
 		_, farA, connection := strings.Cut(a, "->")
 		_, farB, _ := strings.Cut(b, "->")
-		return a == b || number(a) && number(b) || connection && farA == farB
+		bothNumbers := number(a) && number(b)
+		sameFarEnd := connection && farA == farB
+		return a == b || bothNumbers || sameFarEnd
 	})
 }
 

@@ -60,6 +60,7 @@ func writePricing(w io.Writer, up []Reading) {
 	write("catalog", catalog)
 	write("quote", quote)
 	if payments != (Payments{}) {
-		fmt.Fprintf(w, "payment attempts: %d started, %d completed, %d failed; %d pending\n", payments.Started, payments.Completed, payments.Failed, payments.Pending)
+		fmt.Fprintf(w, "payment attempts: %d started, %d completed, %d failed; %d pending\n",
+			payments.Started, payments.Completed, payments.Failed, payments.Pending)
 	}
 }

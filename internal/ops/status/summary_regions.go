@@ -32,7 +32,8 @@ func (rt *route) add(doc *Document, r *Region) {
 	if r.Reachable {
 		rt.reachable++
 	}
-	if r.RoundTrip > 0 && (rt.roundTrip == 0 || r.RoundTrip < rt.roundTrip) {
+	fastest := rt.roundTrip == 0 || r.RoundTrip < rt.roundTrip
+	if r.RoundTrip > 0 && fastest {
 		rt.roundTrip = r.RoundTrip
 	}
 	rt.lag = max(rt.lag, r.Lag)

@@ -51,7 +51,9 @@ func (s *Tracker) Observe(doc *Document) {
 			rejections[reason] = at
 		}
 	}
-	s.syncs, s.rejections, s.lastCounts = syncs, rejections, doc.Refused.Payloads
+	s.syncs = syncs
+	s.rejections = rejections
+	s.lastCounts = doc.Refused.Payloads
 }
 
 // AddDurations fills in the document's NeedSyncFor and PayloadsFor fields.

@@ -164,7 +164,9 @@ func (all *findings) holders(doc *Document) {
 
 // store checks the health of the database or the local file.
 func (all *findings) store(doc *Document) {
-	s, name, l := doc.Store, doc.storeName(), AtRisk
+	s := doc.Store
+	name := doc.storeName()
+	l := AtRisk
 	if max(doc.Linked, doc.Abroad) < doc.Needed || doc.Node == nil {
 		l = Failing
 	}
@@ -228,13 +230,14 @@ func (all *findings) backlog(doc *Document) {
 // check covers its effect.
 func (all *findings) links(doc *Document) {
 	for _, l := range doc.Links {
+		hasAllThatCanBeSent := l.Covered && doc.shared() && !doc.storeWritable() // during a database outage
 		switch lag := seconds(l.Lag); {
 		case doc.replaced(l):
 		case !l.Up && doc.hasMember(func(m Member) bool { return m.StartID == l.StartID }):
 			all.add(AtRisk, "link", "connection to %s is down: %s", ShortName(l.Peer), l.LastError)
 		case !l.Up:
 			all.add(OK, "lost", "%s is gone: %s", ShortName(l.Peer), l.LastError)
-		case l.NeedsSync && !(l.Covered && doc.shared() && !doc.storeWritable()): // during a database outage, a covered peer has all that can be sent
+		case l.NeedsSync && !hasAllThatCanBeSent:
 			all.add(AtRisk, "link", "%s may be missing changes; repair is in progress", ShortName(l.Peer))
 		case lag > slowPeer:
 			all.add(AtRisk, "link", "%s lags by %s; unacknowledged changes: %d", ShortName(l.Peer), InWords(lag), l.BacklogItems)
@@ -243,8 +246,10 @@ func (all *findings) links(doc *Document) {
 }
 
 func (all *findings) slots(doc *Document) {
-	if doc.Slots != nil && doc.Slots.UnderReplicated > 0 && doc.Linked >= doc.Needed { // with too few peers, the holders finding covers all slots
-		all.add(AtRisk, "slots", "with fewer than %d live owners: %d; their writes go to other nodes or the database", doc.Needed+1, doc.Slots.UnderReplicated)
+	// With too few peers, the holders finding covers all slots.
+	if doc.Slots != nil && doc.Slots.UnderReplicated > 0 && doc.Linked >= doc.Needed {
+		all.add(AtRisk, "slots", "with fewer than %d live owners: %d; their writes go to other nodes or the database",
+			doc.Needed+1, doc.Slots.UnderReplicated)
 	}
 }
 
@@ -315,7 +320,8 @@ func (all *findings) regions(doc *Document) {
 			all.add(AtRisk, "lag", "changes from %s arrive up to %s late", r.Region, InWords(lag))
 		}
 		if x := r.Crossings; x.Dropped > 0 && doc.since(x.LastDropped) < time.Minute {
-			all.add(AtRisk, "dropped", "items dropped between this region and %s, most recently %s ago: %d; repair resends them", r.Region, doc.age(x.LastDropped), x.Dropped)
+			all.add(AtRisk, "dropped", "items dropped between this region and %s, most recently %s ago: %d; repair resends them",
+				r.Region, doc.age(x.LastDropped), x.Dropped)
 		}
 	}
 }
@@ -340,10 +346,12 @@ func (all *findings) upgrade(doc *Document) {
 	const remedy = "if no other region will come back, restart without --join-wan"
 	switch recalled := strings.Join(doc.RecalledRegions, ", "); {
 	case doc.AwaitsRegions:
-		all.add(AtRisk, "waiting", "customers and checkout are disabled until a remote region is reached or found in the %s; %s", doc.storeName(), remedy)
+		all.add(AtRisk, "waiting", "customers and checkout are disabled until a remote region is reached or found in the %s; %s",
+			doc.storeName(), remedy)
 	case recalled == "":
 	case doc.Ready && doc.Wire < replication.MaxWire && len(doc.Outdated) == 0:
-		all.add(AtRisk, "waiting", "new features are disabled because these regions were not fully upgraded when last seen: %s; %s", recalled, remedy)
+		all.add(AtRisk, "waiting", "new features are disabled because these regions were not fully upgraded when last seen: %s; %s",
+			recalled, remedy)
 	default:
 		all.add(OK, "recalled", "regions not seen since startup: %s; using their last known versions, customer keys and ledgers; %s", recalled, remedy)
 	}
@@ -369,7 +377,8 @@ func (all *findings) clock(doc *Document) {
 		if doc.Linked == 0 { // no peer can make changes for this node
 			l = Failing
 		}
-		all.add(l, "clock", "differs from most other nodes by %s (limit: 1 minute); the node is not ready and rejects writes", InWords(offset.Abs()))
+		all.add(l, "clock", "differs from most other nodes by %s (limit: 1 minute); the node is not ready and rejects writes",
+			InWords(offset.Abs()))
 	case offset.Abs() > maxClockOffset:
 		all.add(AtRisk, "clock", "differs from the other nodes by %s; above 1 minute the node becomes unready", InWords(offset.Abs()))
 	}
