@@ -158,3 +158,6 @@ func (by Editor) ClearSale(s *State, sold Claim) *crdt.Delta {
 	e.checkpoint(event, d)
 	return d
 }
+
+// SaleKeys returns the sorted keys that a sale of the whole cart would claim.
+func SaleKeys(s *State) []SaleKey { return claimOf(s).Keys }

@@ -235,3 +235,15 @@ func (l *LineView) terms() (b [termsSize]byte) {
 	binary.LittleEndian.PutUint64(b[24:], uint64(price))
 	return b
 }
+
+// RemovedLines returns the lines that are no longer in the cart, with the details that the cart still stores for them.
+func RemovedLines(s *State) (removed []LineView) {
+	for l := range s.Ordered() {
+		if s.Quantity(l) == 0 {
+			line := LineView{ID: lineIDOf(l.Key), line: l}
+			line.SKU, line.options = splitKey(l.Key)
+			removed = append(removed, line)
+		}
+	}
+	return removed
+}

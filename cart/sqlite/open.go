@@ -158,3 +158,9 @@ func schemaOf(ctx context.Context, db *sql.DB) (p *goose.Provider, current, know
 	}
 	return p, current, known, err
 }
+
+// Exists reports whether a data directory has a store.
+func Exists(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, databaseName))
+	return err == nil
+}

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// system describes the export of a shop system. Each has a file system_NAME.go and a sample in testdata. Lists of
+// system describes the export of a shop system. Each is declared in systems.go, and has a sample in testdata. Lists of
 // headings and values are folded, and separated by spaces.
 type system struct {
 	name string
