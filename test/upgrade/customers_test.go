@@ -14,7 +14,7 @@ import (
 )
 
 // newcomer is a guest who tries to log in and buy during an upgrade. These requests must return upgrade-pending until
-// no node of the first release is left.
+// no 0.1.0 node is left.
 type newcomer struct {
 	mixedRegion
 	as         []string

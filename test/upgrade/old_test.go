@@ -30,7 +30,7 @@ type oldCart struct {
 	nginx      *harness.Process
 	old, fresh string // paths
 	line       string // path of the carts' only line, relative to the cart
-	held       string // the context at heldSince, in the first release's format
+	held       string // the context at heldSince, in the format of 0.1.0
 }
 
 func newOldCart(t testing.TB) *oldCart {

@@ -13,7 +13,7 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// TestUpgradeRepricing checks that a node of the second release shows and sells a cart that a current node repriced.
+// TestUpgradeRepricing checks that a 0.2.0 node shows and sells a cart that a current node repriced.
 func TestUpgradeRepricing(t *testing.T) {
 	t.Parallel()
 	selling := func(price string) []string {

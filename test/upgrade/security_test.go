@@ -40,8 +40,8 @@ func (r mixedRegion) processes() (all []*harness.Process) {
 	return all
 }
 
-// TestUpgradeTickets checks that the first release and this build accept each other's tickets. Tickets derived from a
-// backup must stop working once the first release is gone.
+// TestUpgradeTickets checks that version 0.1.0 and this build accept each other's tickets. Tickets derived from a
+// backup must stop working once version 0.1.0 is gone.
 func TestUpgradeTickets(t *testing.T) {
 	t.Parallel()
 	r := oddRegion(t, currentProgram(t), withoutDev, released.First.Program(t), withoutDev)

@@ -199,7 +199,7 @@ func (s *seller) useOldData() {
 	s.t.Helper()
 	n := s.Node(1).Process
 	want := int64(2000)
-	if !s.checkouts { // the first release did not mark a back end's prices, so they follow the catalog
+	if !s.checkouts { // version 0.1.0 did not mark a back end's prices, so they follow the catalog
 		want = 2 * harness.ShopPrice
 	}
 	if s.endpoints {

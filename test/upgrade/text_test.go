@@ -13,7 +13,7 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// TestUpgradeKeepsNewText checks that the first release preserves text that only this build accepts. One node is
+// TestUpgradeKeepsNewText checks that version 0.1.0 preserves text that only this build accepts. One node is
 // upgraded, so a third of the carts are owned only by the two old nodes.
 func TestUpgradeKeepsNewText(t *testing.T) {
 	t.Parallel()
@@ -49,7 +49,7 @@ func TestUpgradeKeepsNewText(t *testing.T) {
 		shows(r.Node(1).Insist("POST", path+"/line-items", `{"sku":"TEE"}`, "Cart-Context", added.Header.Get("Cart-Context")))
 		carts = append(carts, path)
 	}
-	r.install(0, old) // this node loads the carts from the database, as the first release saved them
+	r.install(0, old) // this node loads the carts from the database, as version 0.1.0 saved them
 	for _, path := range carts {
 		shows(r.Node(0).Insist("GET", path, ""))
 	}

@@ -110,7 +110,7 @@ func TestUpgradeRolling(t *testing.T) {
 		route, encoding bool // try the future release's new route and new encoding
 	}{
 		{name: "first release to current", from: first.Program, to: currentProgram, customers: afterUpgrade},
-		// The first release overwrites a row that it cannot decode, so this case omits the new encoding.
+		// Version 0.1.0 overwrites a row that it cannot decode, so this case omits the new encoding.
 		{name: "first release to future", from: first.Program, to: futureProgram, route: true},
 		{name: "second release to current", from: second.Program, to: currentProgram, sameWire: second.MaxWire == replication.MaxWire, customers: throughout},
 		{name: "second release to future", from: second.Program, to: futureProgram, route: true, encoding: true},
