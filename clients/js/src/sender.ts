@@ -3,7 +3,8 @@
 // Every tab has a sender, so the queue keeps draining if a tab dies. The lock only avoids duplicate requests and is not
 // needed for correctness: operation ids make each command count once, and only the first response in a round is stored.
 import {
-  acknowledge, attachCart, cartReplaced, editsOf, expired, isStray, leaveCart, maxOperations, nextBatch, pendingOf, recent, reject, type Change, type State,
+  acknowledge, attachCart, cartReplaced, editsOf, expired, isStray, leaveCart, maxOperations, nextBatch, pendingOf, recent, reject,
+  type Change, type Edit, type Entry, type State,
 } from './queue.js';
 import { backoff, bodyOf, contextOf, retryAfterOf, type CartRequest, type Requester } from './request.js';
 import { withLock } from './store.js';
@@ -27,6 +28,8 @@ const editRequest = ({ type, operation_id: idempotencyKey, code, changes }: Comm
     ? { method: 'PATCH', idempotencyKey, body: changes }
     : { method: type === 'apply_code' ? 'PUT' : 'DELETE', idempotencyKey, path: `/discount-codes/${encodeURIComponent(code!)}` };
 
+const operationsRequest = (operations: Command[]): CartRequest => ({ method: 'POST', path: '/operations', body: { operations } });
+
 /** Reports whether a slow or broken connection cut off the request body. Older nodes say so only in this fixed text. */
 const truncated = (problem: Problem) => problem.body_incomplete || problem.detail === 'The body ended early.';
 
@@ -46,7 +49,8 @@ interface SenderOptions {
 }
 
 export function createSender({ request, name, currency, lazy, signal, hasCart, access, onAttempt }: SenderOptions) {
-  let running: Promise<void> | undefined;
+  // These are variables because the names of an object's properties would take the minified core beyond its size limit.
+
   /** Whether there may be work that the last step did not see. */
   let due = false;
   /** Whether the cart must be read again. */
@@ -56,7 +60,9 @@ export function createSender({ request, name, currency, lazy, signal, hasCart, a
    * would then be shown twice.
    */
   let latestEvent: Snapshot | undefined;
+  /** The maximum number of commands in the next request. */
   let limit = maxOperations;
+  /** The number of consecutive steps that failed. */
   let failures = 0;
   /** The number of consecutive `context-unavailable` responses. */
   let unavailable = 0;
@@ -66,9 +72,14 @@ export function createSender({ request, name, currency, lazy, signal, hasCart, a
   let lostContext: string | undefined;
   /** The last response's `Retry-After` in ms, or 0. */
   let retryAfter = 0;
-  let endPause: (() => void) | undefined;
-  /** The callbacks of `flush`. */
-  const waiting: (() => void)[] = [];
+
+  /** Stores a change that follows from `state`. If that round has ended in the meantime, the cart is read again instead. */
+  const settle = (state: State, change: Change) =>
+    access((now) => {
+      due = true;
+      if (now.round === state.round) return { ...change(now), round: state.round + 1 };
+      stale = true;
+    });
 
   /** Performs the next unit of work. It throws if the step must be retried after a delay. */
   const step = async (): Promise<unknown> => {
@@ -77,68 +88,86 @@ export function createSender({ request, name, currency, lazy, signal, hasCart, a
     const { key, queue, cart } = state;
     const pending = pendingOf(state);
     const edit = queue.length ? undefined : editsOf(state)[0];
-    const settle = (change: Change) =>
-      access((now) => {
-        due = true;
-        if (now.round === state.round) return { ...change(now), round: state.round + 1 };
-        stale = true;
-      });
 
     if (!pending.length) {
       const event = latestEvent;
       latestEvent = undefined;
       limit = maxOperations;
       if (event && event.cart.id === key?.id) {
-        if (event.cart.updated_at > (cart.updated_at ?? '')) return settle(() => event);
+        if (event.cart.updated_at > (cart.updated_at ?? '')) return settle(state, () => event);
         stale ||= event.context !== state.context; // The event is out of date or includes an older write. Only a read can decide.
       }
-      if (!stale) return (lostContext = undefined);
+      if (!stale) {
+        lostContext = undefined;
+        return;
+      }
     }
-    if (edit ? !recent(edit) : queue.length && expired(queue[0])) return settle(reject([pending[0]], commandExpired));
-    if (edit && isStray(edit, key)) return settle(reject([edit], cartReplaced));
+    const tooOld = edit ? !recent(edit) : queue.length && expired(queue[0]);
+    if (tooOld) return settle(state, reject([pending[0]], commandExpired));
+    if (edit && isStray(edit, key)) return settle(state, reject([edit], cartReplaced));
 
     stale = false;
     const wantsCart = pending.length || !lazy;
-    if (!key && !(wantsCart && currency) && !(await hasCart?.())) {
-      if (pending.length) await settle(reject(pending, noCart));
+    const getsCart = key || (wantsCart && currency) || (await hasCart?.());
+    if (!getsCart) {
+      if (pending.length) await settle(state, reject(pending, noCart));
       return onAttempt(false, wantsCart ? noCart : undefined);
     }
+    return exchange(state, edit);
+  };
 
+  /** Sends the next request, which creates the cart, changes it or reads it, and handles the response. */
+  const exchange = async (state: State, edit?: Edit): Promise<unknown> => {
+    const { key, queue } = state;
     const [replays, commands, context = state.context === lostContext ? '' : state.context] = nextBatch(key ? queue : [], limit);
     /** The entries whose commands this request carries. */
     const sent = key && edit ? [edit] : queue.slice(0, commands.length);
-    const post = (operations: Command[]): CartRequest => ({ method: 'POST', path: '/operations', body: { operations } });
-    const next = !key ? { method: 'POST', body: { currency } } : edit ? editRequest(edit.command) : sent.length ? post([...replays, ...commands]) : { method: 'GET' };
+    const next = !key ? { method: 'POST', body: { currency } }
+      : edit ? editRequest(edit.command)
+      : sent.length ? operationsRequest([...replays, ...commands])
+      : { method: 'GET' };
+
     const response = await request({ ...next, key, context }, failures);
     const { status } = response;
     const body = await bodyOf(response);
     const problem: Problem = body;
     const { token, ...shown }: Cart & { token?: string } = body.cart ?? body;
+    const rejectedByProxy = !problem.type && status >= 400 && status < 500 && status !== 408 && status !== 429;
     unavailable = problem.type === '/problems/context-unavailable' ? unavailable + 1 : 0;
-    blocked = !problem.type && status >= 400 && status < 500 && status !== 408 && status !== 429 ? blocked + 1 : 0;
+    blocked = rejectedByProxy ? blocked + 1 : 0;
     if (shown.line_items) { // Check the body: a 200 may come from a captive portal, or the response may be truncated.
       const snapshot = { cart: shown, context: contextOf(response) };
-      await settle(!key ? attachCart({ id: shown.id, token }, snapshot) : (now) => ({
-        ...acknowledge(commands.length, snapshot)(now),
-        edits: editsOf(now).slice(edit ? 1 : 0),
-      }));
+      const dequeue: Change = (now) => ({ ...acknowledge(commands.length, snapshot)(now), edits: editsOf(now).slice(edit ? 1 : 0) });
+      await settle(state, key ? dequeue : attachCart({ id: shown.id, token }, snapshot));
       return onAttempt(false);
     }
+    return handleFailure(state, edit, sent, replays, context, response, problem);
+  };
 
+  /** Decides whether a failed request is repeated at once, is retried after a delay, or ends in a rejection. */
+  const handleFailure = async (
+    state: State, edit: Edit | undefined, sent: (Entry | Edit)[], replays: Command[], context: string, response: Response, problem: Problem,
+  ): Promise<unknown> => {
+    const { key, cart } = state;
+    const { status } = response;
     stale = due = true;
     if (truncated(problem)) { // The commands are not at fault, and a smaller batch may arrive in time.
       limit = sent.length >> 1 || 1;
       throw problem;
     }
     const unreadable = status === 400 || status === 431;
-    if (context && context !== lostContext && (unreadable || unavailable >= contextAttempts)) return (lostContext = context);
+    const contextIsLost = unreadable || unavailable >= contextAttempts;
+    if (context && context !== lostContext && contextIsLost) {
+      lostContext = context;
+      return;
+    }
     const final = status === 413
       || (problem.type && status < 500 && status !== 429)
       || ((unreadable || unavailable) && context === lostContext)
       // An upgrade can take hours, and a waiting edit would prevent a checkout for that long.
       || (edit?.command.type === 'update' && problem.type === '/problems/upgrade-pending')
       // A proxy may be blocking all requests. The commands are the cause only if an empty batch reaches a node.
-      || (sent.length && blocked >= proxyAttempts && (await bodyOf(await request({ ...post([]), key }))).type);
+      || (sent.length && blocked >= proxyAttempts && (await bodyOf(await request({ ...operationsRequest([]), key }))).type);
     if (!final) {
       retryAfter = retryAfterOf(response);
       throw problem;
@@ -148,21 +177,26 @@ export function createSender({ request, name, currency, lazy, signal, hasCart, a
     if (gone && key && (currency || cart.customer_id)) {
       // An expired cart accepted none of the commands, so they move to the new cart. An erased or merged cart may have
       // accepted them, and their units may already have been sold, so they are rejected.
-      return settle(leaveCart(problem.type === '/problems/cart-expired' ? undefined : problem));
+      return settle(state, leaveCart(problem.type === '/problems/cart-expired' ? undefined : problem));
     }
     if (gone || !sent.length) {
       stale = false;
-      await settle(gone ? leaveCart(problem, key) : reject(pending, problem));
+      await settle(state, gone ? leaveCart(problem, key) : reject(pendingOf(state), problem));
       return onAttempt(false, problem);
     }
 
     // If the problem does not point to a command, as with 413, halve the batch until the command is isolated or the
     // batch is small enough.
     const culprit = sent[sent.length > 1 ? Number(problem.errors?.[0]?.pointer.split('/')[2]) - replays.length : 0];
-    if (!culprit) return (limit = sent.length >> 1);
-    limit = maxOperations;
-    return settle(reject([culprit], problem));
+    limit = culprit ? maxOperations : sent.length >> 1;
+    if (culprit) return settle(state, reject([culprit], problem));
   };
+
+  // The loop that runs the steps.
+  let running: Promise<void> | undefined;
+  let endPause: (() => void) | undefined;
+  /** The callbacks of `flush`. */
+  const waiting: (() => void)[] = [];
 
   const pause = (ms: number) =>
     new Promise((resolve) => {
@@ -208,7 +242,8 @@ export function createSender({ request, name, currency, lazy, signal, hasCart, a
   /** Applies the snapshot from an event, or reads the cart again if there is none. */
   const refresh = (event?: Snapshot) => {
     // A snapshot can replace a newer one that is still waiting, as when a quote is slow. Only a read can then decide.
-    if (!event || (latestEvent && latestEvent.context !== event.context && latestEvent.cart.updated_at >= event.cart.updated_at)) stale = true;
+    const mayBeOlder = event && latestEvent && latestEvent.context !== event.context && latestEvent.cart.updated_at >= event.cart.updated_at;
+    if (!event || mayBeOlder) stale = true;
     latestEvent = event ?? latestEvent;
     return flush();
   };
