@@ -91,7 +91,8 @@ func (s *Server) limitWrites(g Guard, counters limitCounters) MiddlewareFunc {
 			}
 			s.sharing.observe(r, address)
 			warning.Do(func() {
-				s.log.Warn("a client address has reached a daily limit; if it is a proxy, add it to --trusted-proxy; if it is flooding the shop, block it", "address", client, "limit", flag)
+				s.log.Warn("a client address has reached a daily limit; if it is a proxy, add it to --trusted-proxy; if it is flooding the shop, block it",
+					"address", client, "limit", flag)
 			})
 			s.fail(w, r, counter.reject(max(forCarts, forSpace), "daily limit reached: without an API key, an IP address can "+action+" per day"))
 		})

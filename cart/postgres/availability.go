@@ -49,7 +49,8 @@ func (s *Store) recreateTables(ctx context.Context) error {
 	}
 	missing, err = s.tablesMissing(waiting)
 	if missing {
-		err = fmt.Errorf("%w, although goose_db_version says that they were created; restore them, or if that table is another application's, %s", errNoTables, useOwnSchema)
+		err = fmt.Errorf("%w, although goose_db_version says that they were created; restore them, or if that table is another application's, %s",
+			errNoTables, useOwnSchema)
 	}
 	return err
 }

@@ -67,7 +67,8 @@ func (b *breaker) open(generation uint64, cause error) bool {
 	b.outages++
 	b.since = time.Now()
 	b.opened <- struct{}{} // never blocks: run received the previous signal before it closed the breaker
-	b.log.Warn("cannot reach the database; check the server and the network, and keep the nodes running: they reconnect by themselves", "error", cause)
+	b.log.Warn("cannot reach the database; check the server and the network, and keep the nodes running: they reconnect by themselves",
+		"error", cause)
 	return true
 }
 

@@ -141,7 +141,8 @@ func (s *Store) recordCommit(err error, changes int, took time.Duration) {
 		s.stats.Refused++
 		if !s.writesFailing && !unreachable {
 			s.writesFailing = true
-			s.log.Warn("the database is reachable, but writes are failing; check its disk space, locks and privileges, and keep the nodes running: they retry by themselves", "error", err)
+			s.log.Warn("the database is reachable, but writes are failing; check its disk space, locks and privileges, and keep the nodes running: they retry by themselves",
+				"error", err)
 		}
 	}
 }
@@ -342,7 +343,8 @@ func (s *Store) cacheRows(writes []write, written map[rules.ID]int64) {
 		}
 		if w.replaces && ok {
 			delete(s.damaged, w.p.id)
-			s.log.Warn("replaced the damaged data of a stored cart with this node's copy; changes that only the old data had are lost; check the database's disk", "cart", w.p.id.String())
+			s.log.Warn("replaced the damaged data of a stored cart with this node's copy; changes that only the old data had are lost; check the database's disk",
+				"cart", w.p.id.String())
 		}
 		if ok && !w.state.Erased { // a tombstone's version vector does not describe the states that it absorbs
 			s.cache.put(w.p.id, cachedRow{tagOf(revision, w.checksum), w.state.VV, rules.KindOf(w.state)})

@@ -56,7 +56,8 @@ func (o Options) checkServer(ctx context.Context, c querier, log *slog.Logger) e
 	case o.FsyncElsewhere:
 		log.Warn("the database runs with fsync=off; trusting --database-fsync-elsewhere that its storage makes commits durable, which cartd cannot verify")
 	default:
-		return fmt.Errorf("%w; if its storage makes commits durable anyway, as some managed services do, set --database-fsync-elsewhere", ErrUnsafe)
+		return fmt.Errorf("%w; if its storage makes commits durable anyway, as some managed services do, set --database-fsync-elsewhere",
+			ErrUnsafe)
 	}
 	if all["synchronous_commit"] == "off" {
 		log.Warn("the database runs with synchronous_commit=off; a server crash loses the most recent acknowledged writes; set it to on")

@@ -59,7 +59,8 @@ func (s *Store) setUnlisted(err error) {
 	case errors.Is(err, stored.ErrIndexing):
 		s.log.Info("indexing carts; listing is unavailable until that finishes")
 	default:
-		s.log.Warn("carts cannot be listed; other requests are not affected; fix the cause in the error, and the node rechecks by itself", "error", err)
+		s.log.Warn("carts cannot be listed; other requests are not affected; fix the cause in the error, and the node rechecks by itself",
+			"error", err)
 	}
 }
 

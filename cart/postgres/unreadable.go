@@ -40,7 +40,8 @@ func (s *Store) logGaps(id rules.ID, n int) {
 		delete(s.incomplete, id)
 	case !s.incomplete[id]:
 		s.incomplete[id] = true
-		s.log.Warn("ignoring stored changes of a cart until the changes that they depend on arrive; they are then applied automatically", "cart", id.String(), "left_out", n)
+		s.log.Warn("ignoring stored changes of a cart until the changes that they depend on arrive; they are then applied automatically",
+			"cart", id.String(), "left_out", n)
 	}
 }
 
@@ -63,7 +64,8 @@ func (s *Store) markDamaged(id rules.ID, err error) {
 	s.cache.forget(id)
 	if !s.damaged[id] {
 		s.damaged[id] = true
-		s.log.Error("a stored cart is damaged; restart no node, because a write at one that has the cart in memory repairs it; otherwise restore it from a backup", "cart", id.String(), "error", err)
+		s.log.Error("a stored cart is damaged; restart no node, because a write at one that has the cart in memory repairs it; otherwise restore it from a backup",
+			"cart", id.String(), "error", err)
 	}
 }
 

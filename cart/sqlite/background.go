@@ -46,7 +46,8 @@ func (s *Store) background() {
 		}
 		switch {
 		case err != nil && !stuck:
-			s.log.Warn("cannot write snapshots or checkpoints; retrying; if this persists, check the disk of --data-dir and its free space", "error", err)
+			s.log.Warn("cannot write snapshots or checkpoints; retrying; if this persists, check the disk of --data-dir and its free space",
+				"error", err)
 		case err == nil && stuck && due:
 			s.log.Info("snapshots and checkpoints have resumed")
 		}

@@ -101,7 +101,8 @@ func (s *Store) fail(doing string, err error) error {
 	if s.failure == nil {
 		s.failure = fmt.Errorf("sqlite: %s failed, and the store accepts no more writes: %w", doing, err)
 		close(s.failed)
-		s.log.Error("the store failed; the process should exit; check the disk of --data-dir and its free space, then start the node again", "doing", doing, "error", err)
+		s.log.Error("the store failed; the process should exit; check the disk of --data-dir and its free space, then start the node again",
+			"doing", doing, "error", err)
 	}
 	return s.failure
 }

@@ -69,7 +69,8 @@ func (s *Store) labelLoop(ctx context.Context) {
 			return
 		}
 		if s.labelErr.Swap(&err) == nil {
-			s.log.Warn("carts cannot be listed because indexing them failed; retrying every 10 s; if this persists, fix the cause in the error", "error", err)
+			s.log.Warn("carts cannot be listed because indexing them failed; retrying every 10 s; if this persists, fix the cause in the error",
+				"error", err)
 		}
 		if !retry.Sleep(ctx, labelRetryDelay) {
 			return

@@ -363,7 +363,8 @@ func (s *Store) recordWrittenLocked(w *write) {
 	}
 	if s.damaged[w.id] {
 		delete(s.damaged, w.id)
-		s.log.Warn("a damaged cart can be loaded again because a new snapshot replaced its stored data; check the disk of --data-dir", "cart", w.id.String())
+		s.log.Warn("a damaged cart can be loaded again because a new snapshot replaced its stored data; check the disk of --data-dir",
+			"cart", w.id.String())
 	}
 	if !w.state.Erased {
 		_, hour := expiry(w.state)

@@ -352,11 +352,13 @@ func (s *Store) reportUnreadable(id rules.ID, err error) {
 	case s.opts.Replicated && errors.Is(err, store.ErrIncomplete):
 		if !s.incomplete[id] {
 			s.incomplete[id] = true
-			s.log.Warn("a stored cart is missing its first changes; other nodes may have them, and this node keeps asking for them by itself", "cart", id.String())
+			s.log.Warn("a stored cart is missing its first changes; other nodes may have them, and this node keeps asking for them by itself",
+				"cart", id.String())
 		}
 	case !s.damaged[id]:
 		s.damaged[id] = true
-		s.log.Error("a stored cart is damaged; restart no node, because a write at one that has the cart in memory repairs it; otherwise restore it from a backup", "cart", id.String(), "error", err)
+		s.log.Error("a stored cart is damaged; restart no node, because a write at one that has the cart in memory repairs it; otherwise restore it from a backup",
+			"cart", id.String(), "error", err)
 	}
 }
 
@@ -366,6 +368,7 @@ func (s *Store) logGaps(id rules.ID, left []*crdt.Delta) {
 	defer s.mu.Unlock()
 	if !s.incomplete[id] {
 		s.incomplete[id] = true
-		s.log.Warn("ignoring stored changes of a cart until the changes that they depend on arrive; they are then applied automatically", "cart", id.String(), "left_out", len(left))
+		s.log.Warn("ignoring stored changes of a cart until the changes that they depend on arrive; they are then applied automatically",
+			"cart", id.String(), "left_out", len(left))
 	}
 }

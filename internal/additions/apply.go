@@ -112,7 +112,8 @@ func (s *Schema) Migrate(ctx context.Context, db *sql.DB, mode Mode, log *slog.L
 		return result.Essential
 	}
 	if err := result.Err(); err != nil {
-		log.Warn("the schema is incomplete; nodes work without the missing parts; fix the cause in the error, then run cartd migrate again", "error", err)
+		log.Warn("the schema is incomplete; nodes work without the missing parts; fix the cause in the error, then run cartd migrate again",
+			"error", err)
 	}
 	return ctx.Err()
 }

@@ -94,7 +94,8 @@ func decodeLookup(body []byte, currency string, items []rules.Item) (catalogResp
 			return catalogResponse{}, err
 		}
 		if !requested && stray == nil {
-			stray = invalidf("%s has the SKU %.64q, which was not requested; respond only for the requested items, with their spelling", pointer, sku)
+			stray = invalidf("%s has the SKU %.64q, which was not requested; respond only for the requested items, with their spelling",
+				pointer, sku)
 		}
 	}
 	var first *Error

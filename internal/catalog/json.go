@@ -48,7 +48,8 @@ func (r *reader) readJSON(file *io.SectionReader) error {
 	l := layoutOf(keys, &r.Options)
 	noPrice := !l.has(price) && !l.has(netPrice) && l.unmatched == "" && l.candidate(price) < 0
 	if err == nil && nested != "" && noPrice {
-		r.fault(none, "%s, but cartd reads only flat JSON; write an array with one object for each product or variant, each with a sku and a price", nested)
+		r.fault(none, "%s, but cartd reads only flat JSON; write an array with one object for each product or variant, each with a sku and a price",
+			nested)
 		return nil
 	}
 	if err == nil && keys != nil && r.useLayout(l, nil) {
@@ -77,7 +78,8 @@ func (r *reader) readJSON(file *io.SectionReader) error {
 		})
 	}
 	if err != nil && !errors.As(err, new(*fs.PathError)) {
-		r.fault(none, "the JSON is malformed, cut off or not a list of products (%q); write an array of objects, or one object on each line", shortened(err.Error()))
+		r.fault(none, "the JSON is malformed, cut off or not a list of products (%q); write an array of objects, or one object on each line",
+			shortened(err.Error()))
 		return nil
 	}
 	return err

@@ -48,7 +48,8 @@ func (r *reader) readSalePrice(regular rules.Money) (amount int64, ok bool) {
 	switch {
 	case !ok:
 	case m > regular.Amount:
-		r.warn(salePrice, "the sale price is ignored because it is more than the regular price, %s; lower it, or leave the cell empty", FormatMoney(regular))
+		r.warn(salePrice, "the sale price is ignored because it is more than the regular price, %s; lower it, or leave the cell empty",
+			FormatMoney(regular))
 	case m > 0 || r.zeroSaleIsFree():
 		return m, true
 	case r.layout.system.zeroSale != zeroIsNone:

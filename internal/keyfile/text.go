@@ -49,7 +49,8 @@ func keyText(r io.Reader, limit int64) (string, error) {
 		return text[:strings.LastIndex(text, "\n")+1], fmt.Errorf("%w: larger than %d bytes", errNotKeys, limit)
 	case bytes.Contains(saved, []byte{0}) && narrowKey.Match(saved):
 		text := plainLines.Replace(strings.ToValidUTF8(strings.ReplaceAll(string(saved), "\x00", ""), ""))
-		return text, fmt.Errorf("%w: part of it is UTF-16 or NUL bytes, as after appending with >> in another shell; save the whole file as UTF-8", errNotKeys)
+		return text, fmt.Errorf("%w: part of it is UTF-16 or NUL bytes, as after appending with >> in another shell; save the whole file as UTF-8",
+			errNotKeys)
 	}
 	return plainLines.Replace(string(textfile.Decode(saved))), nil
 }

@@ -27,7 +27,8 @@ func ParseTargets(flag string, texts []string) ([]Region, error) {
 		isHTTP := err == nil && (u.Scheme == "http" || u.Scheme == "https")
 		isBase := isHTTP && u.Host != "" && u.RawQuery == "" && u.Fragment == "" && u.User == nil
 		if !isBase {
-			return nil, fmt.Errorf("%s %q is not a base URL like http://127.0.0.1:8080, or one with its region like eu=http://127.0.0.1:8080", flag, text)
+			return nil, fmt.Errorf("%s %q is not a base URL like http://127.0.0.1:8080, or one with its region like eu=http://127.0.0.1:8080",
+				flag, text)
 		}
 		target := strings.TrimRight(u.String(), "/")
 		i := slices.IndexFunc(regions, func(r Region) bool { return r.Name == name })

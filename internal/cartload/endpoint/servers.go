@@ -125,7 +125,8 @@ func (s Servers) probeHTTP2(target string) error {
 	c := s.Client(target, probeTimeout)
 	defer c.Close()
 	if _, err := c.Do(driver.Request{Method: http.MethodGet, Path: "/readyz"}); err != nil {
-		return fmt.Errorf("%s does not respond over HTTP/2, which cartd supports only with TLS: use https://, or remove --http2 (%w)", target, err)
+		return fmt.Errorf("%s does not respond over HTTP/2, which cartd supports only with TLS: use https://, or remove --http2 (%w)",
+			target, err)
 	}
 	return nil
 }

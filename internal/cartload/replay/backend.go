@@ -108,9 +108,11 @@ func (b *backEnd) misconfigured() error {
 	case b.quotes.Load() > 0:
 		return nil
 	case b.received.Load() == b.dropped.Load():
-		return fmt.Errorf("no node called the endpoints at %s: start the nodes with a --catalog-url and a --quote-url that end in /catalog and /quote", b.Listen)
+		return fmt.Errorf("no node called the endpoints at %s: start the nodes with a --catalog-url and a --quote-url that end in /catalog and /quote",
+			b.Listen)
 	case b.lookups.Load() > 0:
 		return fmt.Errorf("no node called /quote at %s: check the nodes' --quote-url", b.Listen)
 	}
-	return fmt.Errorf("the endpoints at %s rejected every request: check that the paths are /catalog and /quote, and that --shop-secret-file is the nodes' --webhook-secret-file", b.Listen)
+	return fmt.Errorf("the endpoints at %s rejected every request: check that the paths are /catalog and /quote, and that --shop-secret-file is the nodes' --webhook-secret-file",
+		b.Listen)
 }

@@ -40,7 +40,8 @@ func Merge(runs []*Result) (total *Result, warnings []string, err error) {
 		}
 		late := r.Started.Sub(first.Started).Round(time.Second)
 		if !r.beganWith(first) {
-			warnings = append(warnings, fmt.Sprintf("a run started %v after the first, by its own clock: the rate is averaged over the time in which any run was active", late))
+			warnings = append(warnings, fmt.Sprintf("a run started %v after the first, by its own clock: the rate is averaged over the time in which any run was active",
+				late))
 		}
 		total.addTimeline(r, min(late.Seconds(), math.Ceil(total.DueSeconds)))
 		total.addCounts(r)

@@ -46,7 +46,8 @@ func (r *restoration) joinLedger(ctx context.Context, source *sqlledger.Ledger, 
 	if !needed {
 		exists, err := into.hasLedger(ctx)
 		if err != nil { // not fatal: the carts are restored anyway
-			r.log.Warn("cannot open the ledger, so sold lines are not cleared from the restored carts; fix the cause in the error, then run the restore again", "error", err)
+			r.log.Warn("cannot open the ledger, so sold lines are not cleared from the restored carts; fix the cause in the error, then run the restore again",
+				"error", err)
 		}
 		if !exists {
 			return nil

@@ -65,7 +65,8 @@ func (r *restoration) doubleSalesError() error {
 	if r.soldTwice == 0 {
 		return nil
 	}
-	return fmt.Errorf("the restore is complete, but the units of %d sales were sold twice; check the orders of the checkouts logged above", r.soldTwice)
+	return fmt.Errorf("the restore is complete, but the units of %d sales were sold twice; check the orders of the checkouts logged above",
+		r.soldTwice)
 }
 
 // restoreUnsaved joins a spill file, which holds a stopped node's unsaved changes, into the target.

@@ -17,7 +17,8 @@ import (
 func (t Target) CheckSource(from string) error {
 	if !isDatabaseURL(from) {
 		if scheme, _, ok := strings.Cut(from, "://"); ok {
-			return fmt.Errorf("cannot restore from %s://…: the source must be a file or a URL like postgres://user:password@host:5432/database", scheme)
+			return fmt.Errorf("cannot restore from %s://…: the source must be a file or a URL like postgres://user:password@host:5432/database",
+				scheme)
 		}
 		if t.isOwnLedgerFile(from) {
 			return fmt.Errorf("%s is both the source and the target of the restore", from)
