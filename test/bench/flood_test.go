@@ -35,7 +35,7 @@ const addressRate = 20
 // reached near the end. Run it with make bench-flood.
 func TestFlood(t *testing.T) {
 	if *benchRounds == 0 {
-		t.Skip("takes half a minute; use make bench-flood")
+		t.Skip("takes a minute; use make bench-flood")
 	}
 	body, dir := heavyCart(), t.TempDir()
 	daily := max(int64(float64(*benchRounds*addressRate*len(body))*benchDuration.Seconds()), 1<<20)
@@ -68,7 +68,7 @@ func TestFlood(t *testing.T) {
 		nonReader.sendAtRate(10, r)
 		other.Wait()
 		unread = max(unread, p.Metric("cartd_http_unread_bytes"))
-		for _, conn := range held { // each round starts with new connections
+		for _, conn := range held { // end the flood before the next quiet period
 			conn.Close()
 		}
 		held = nil
@@ -107,10 +107,12 @@ func heavyCart() string {
 	return `{"currency":"EUR","line_items":[` + strings.Join(lines, ",") + `]}`
 }
 
-// shopDuringFlood sends the shoppers' requests while flood runs, once per round. Only the flood may be rate-limited.
+// shopDuringFlood sends the shoppers' requests in a quiet period and then while flood runs, once per round. Only the
+// flood may be rate-limited.
 func shopDuringFlood(t *testing.T, shoppers *caller, rate float64, flood func(*driver.Recorder)) {
 	shopperRecorder, floodRecorder := driver.NewRecorder(2), driver.NewRecorder(2)
 	for range *benchRounds {
+		shoppers.sendAtRate(rate, shopperRecorder)
 		var other sync.WaitGroup
 		other.Go(func() { flood(floodRecorder) })
 		shoppers.sendAtRate(rate, shopperRecorder)
