@@ -162,6 +162,7 @@ func TestTwoInstancesPurge(t *testing.T) {
 	use(a, b)
 	wantPurged("after the purge")
 
+	server.Stop(t)
 	server.Restart(t)
 	use(a, b)
 	readDue(a, b)
