@@ -83,9 +83,7 @@ func (m *monitor) awaitAlertCount(want int, counts func(alert string) bool) {
 	m.t.Helper()
 	rules := slices.DeleteFunc(slices.Clone(m.alerts), func(a alert) bool { return !counts(a.Alert) })
 	harness.Eventually(m.t, func() error {
-		first := m.scrape()
-		<-time.After(scrapeWindow) // the interval over which counters grow
-		history := append(m.history, phase{first, m.scrape()})
+		history := append(m.history, m.scrapePhase())
 		firing := m.query(history, `count by (alertname) (ALERTS{alertstate="firing"})`, "alertname", rules...)
 		if len(firing) != want {
 			return fmt.Errorf("want %d firing alerts, got %v", want, firing)
@@ -94,6 +92,25 @@ func (m *monitor) awaitAlertCount(want int, counts func(alert string) bool) {
 		m.history = history
 		return nil
 	})
+}
+
+// awaitResult scrapes phases until, at the end of one, expr has a result whose label has the value want.
+func (m *monitor) awaitResult(expr, label, want string) {
+	m.t.Helper()
+	harness.Eventually(m.t, func() error {
+		values := m.query([]phase{m.scrapePhase()}, expr, label)
+		if !slices.Contains(values, want) {
+			return fmt.Errorf("want a result with the %s %s, got %v", label, want, values)
+		}
+		return nil
+	})
+}
+
+func (m *monitor) scrapePhase() phase {
+	m.t.Helper()
+	first := m.scrape()
+	<-time.After(scrapeWindow) // the interval over which counters grow
+	return phase{first, m.scrape()}
 }
 
 var sampleLine = regexp.MustCompile(`(?m)^(cartd_\w+)(?:\{(.*)\})? (\S+)$`)

@@ -29,7 +29,13 @@ import (
 func metricsAreMissing(in *incident) {
 	s := in.startRegion()
 	in.goToSection("Reading `cartd status`")
-	in.Inline("cartd status").Succeeds()
+	harness.Eventually(in.t, func() error { // on a busy machine, a link can time out at any moment
+		output, code := in.Inline("cartd status").Wait()
+		if code != 0 {
+			return fmt.Errorf("got exit code %d, want 0:\n%s", code, output)
+		}
+		return nil
+	})
 	in.awaitStatus(strings.Split(in.Block("ok: every"), "\n")...)
 	in.Inline("cartd members").Succeeds()
 

@@ -92,17 +92,17 @@ func salesNeedIntervention(in *incident) {
 	a, b := s.Machines[0], s.Machines[1]
 
 	receiver.Store(http.StatusBadGateway)
-	a.OfferAll(a.Create(1))
+	a.OpenCheckout()
 	s.SQL("UPDATE cartd_ledger_outbox SET tries = 9, due_at = occurred_at") // makes the next attempt the last
 	in.awaitStatus("failed permanently")
-	a.OfferAll(a.Create(1))
+	a.OpenCheckout()
 	s.SQL("UPDATE cartd_ledger_outbox SET occurred_at = occurred_at - 3600000")
 	in.awaitStatus("undelivered")
 
 	in.goToSection("Sold items stay in a cart")
 	dir := in.t.TempDir() // the store of a node that the others cannot reach
 	elsewhere := harness.Start(in.t, dir, "--ledger-url", s.URL)
-	paying := elsewhere.OfferAll(elsewhere.Create(1)).Header.Get("Location")
+	paying := elsewhere.OpenCheckout()
 	elsewhere.Terminate()
 	a.MustDo("POST", paying+"/complete", "{}")
 	in.awaitStatus("completed but not yet cleared from their carts")

@@ -25,7 +25,7 @@ func shopFails(in *incident) {
 	}))
 	in.t.Cleanup(shop.Close)
 	secret := filetest.New(in.t, "whsec_"+harness.Keygen(in.t))
-	s := in.site(2, "--webhook-secret-file", secret, "--quote-timeout", "500ms", "--drain-time", "0s")
+	s := in.site(2, "--webhook-secret-file", secret, "--drain-time", "0s")
 	in.start(s)
 	a, b := s.Machines[0], s.Machines[1]
 	newCart := func() string {
@@ -59,13 +59,7 @@ func shopFails(in *incident) {
 		carts[i] = newCart()
 	}
 	hung.Store(true)
-	stop := in.repeat(func() {
-		var quotes sync.WaitGroup
-		for _, cart := range carts {
-			quotes.Go(func() { _, _ = a.Call("POST", cart+"/quote", "") })
-		}
-		quotes.Wait()
-	})
+	stop := in.repeatQuotes(a.Process, carts)
 	in.awaitStatus("quote endpoint failing for")
 	in.awaitOutput(a.Output, "a request to the shop failed", "too many calls are waiting")
 	in.awaitFiring("CartdShopFailing", "CartdShopOverloaded")
@@ -90,4 +84,22 @@ func shopFails(in *incident) {
 	in.Says("GET /v1/checkouts?state=expired")
 	in.awaitText(func() string { return string(a.MustDo("GET", "/v1/checkouts?state=expired", "").Body) }, `"state":"pending"`)
 	a.MustDo("POST", checkout+"/payments/1/fail", "")
+}
+
+// repeatQuotes keeps a quote of each cart in flight until stop is called. Each cart has its own loop, because a busy node
+// can take so long to accept a burst of requests that the first have timed out when the last arrive.
+func (in *incident) repeatQuotes(p *harness.Process, carts []string) (stop func()) {
+	var stops []func()
+	for _, cart := range carts {
+		stops = append(stops, in.repeatPost(p, cart+"/quote", ""))
+	}
+	stop = func() {
+		var stopping sync.WaitGroup
+		for _, stopOne := range stops {
+			stopping.Go(stopOne)
+		}
+		stopping.Wait()
+	}
+	in.t.Cleanup(stop) // runs before the loops' own cleanups, which would wait for one request after another
+	return stop
 }

@@ -128,9 +128,8 @@ func databaseIsSlow(in *incident) {
 	in.awaitFiring("CartdDatabaseSlow", "CartdRequestsSlow")
 	in.goToSection("Requests are slow")
 	in.awaitOutput(p.Output, "request", "seconds")
-	if slow := in.query(in.history, in.Block("histogram_quantile")+" > 1", "route"); !slices.Contains(slow, "/v1/carts/{cart_id}/line-items") {
-		in.t.Errorf("got slow routes %v, want the add route among them", slow)
-	}
+	// An add can outlast a scrape window, so the alert may have fired for other requests.
+	in.awaitResult(in.Block("histogram_quantile")+" > 1", "route", "/v1/carts/{cart_id}/line-items")
 	s.SQL("CREATE OR REPLACE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END'")
 }
 
