@@ -68,7 +68,7 @@ e2e: ## run the end-to-end tier: full test sizes, real processes, PostgreSQL fai
 	@$(E2E) $(if $(filter ./...,$(PACKAGES)),$(SLOWEST)) $(PACKAGES)
 
 # At the small sizes, a package adds to the default tier only if it has tests that the default tier skips.
-WITH_SLOW_TESTS = $(sort $(dir $(shell $(SOURCES) | xargs grep -lE 'testutil\.(Long|SkipUnlessLong|Tool)\b|pgtest\.Start' | \
+WITH_SLOW_TESTS = $(sort $(dir $(shell $(SOURCES) | xargs grep -lE 'testutil\.(Long|InDefaultTier|SkipUnlessLong|Tool)\b|pgtest\.Start' | \
 	xargs grep -L '^//go:build release')))
 
 e2e-short: ## run the scenarios that the end-to-end tier adds, with the default tier's repetitions

@@ -23,9 +23,13 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
+	"cartd/internal/testutil"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(exhaustive{m}) }
+func TestMain(m *testing.M) {
+	testutil.CollectLess()
+	goleak.VerifyTestMain(exhaustive{m})
+}
 
 // seen records the combinations of operation and status that this package's tests have received.
 var seen struct {
@@ -220,6 +224,7 @@ func (s *shop) documents(method, path string, status int) bool {
 // A cart that is at its limit of idempotency keys rejects commands with a new key, except for line removals and
 // erasure.
 func TestTooManyKeys(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	s := open(t, dev, func(o *Options, _ *cart.Options) { o.Timeout = time.Minute }) // allows for a busy machine
 	c := s.create(`{"currency":"EUR","line_items":[{"sku":"A"}]}`)
 	id, _ := rules.ParseID(c.ID)

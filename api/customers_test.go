@@ -267,9 +267,7 @@ func TestCORSAllowsCustomerHeaders(t *testing.T) {
 }
 
 func TestCustomerReadAddsNoAllocations(t *testing.T) {
-	if testutil.Race {
-		t.Skip("sync.Pool drops items under the race detector")
-	}
+	testutil.SkipUnderRace(t) // it makes sync.Pool drop items
 	m := openFullShop(t)
 	allocations := func(c scene) float64 {
 		r, w := c.request("GET "+cartRoute, c.credentials...), &discardWriter{header: http.Header{}}

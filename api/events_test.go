@@ -20,6 +20,7 @@ import (
 	"cartd/cart"
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/internal/testutil"
 )
 
 func init() { openapi3filter.RegisterBodyDecoder("text/event-stream", openapi3filter.FileBodyDecoder) }
@@ -286,6 +287,7 @@ func TestRelayedEvents(t *testing.T) {
 
 // A slow client skips to the latest state instead of receiving every state that it missed.
 func TestSlowConsumer(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	s := open(t, dev)
 	var lines []string
 	for i := range 60 {

@@ -59,11 +59,7 @@ func open(t testing.TB, configure ...func(*Options, *cart.Options)) *shop {
 			t.Error(err)
 		}
 	})
-	doc, err := loadDocument()
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.router, err = gorillamux.NewRouter(doc)
+	s.router, err = loadRouter()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -76,6 +72,14 @@ var loadDocument = sync.OnceValues(func() (*openapi3.T, error) {
 		return nil, err
 	}
 	return doc, doc.Validate(context.Background())
+})
+
+var loadRouter = sync.OnceValues(func() (routers.Router, error) {
+	doc, err := loadDocument()
+	if err != nil {
+		return nil, err
+	}
+	return gorillamux.NewRouter(doc)
 })
 
 func dev(o *Options, _ *cart.Options) { o.Dev = true }

@@ -21,6 +21,7 @@ import (
 
 	"cartd/cart"
 	"cartd/cart/rules"
+	"cartd/internal/testutil"
 )
 
 // owners is a Forwarder that tries the same owners for every cart.
@@ -254,6 +255,7 @@ func TestRelayedRequests(t *testing.T) {
 // For every cart operation and many valid and invalid requests, the response is the same whether the request reaches
 // the owner directly or is forwarded.
 func TestRelayedRoutes(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	m := openFullShop(t)
 	other := m.forwardingTo(&handlerOwner{Handler: m.handler})
 	header := func(name string, values ...string) func(*http.Request) {

@@ -40,7 +40,7 @@ func TestWalk(t *testing.T) {
 	}
 	w := &walk{doc: doc, generator: generator{Rand: rand.New(rand.NewPCG(seed, 0))}, bodies: map[string]string{}, tags: map[string]string{}}
 	w.fullShop = openFullShop(t, dev, limitedTo(1000, 1_000_000), func(o *Options, co *cart.Options) {
-		o.Timeout, o.Guard = time.Minute, Guard{Rate: 1e6, Burst: 1e6}
+		o.Timeout, o.Guard = time.Minute, Guard{Rate: 1e6, Burst: 1e5}
 		var ticks atomic.Int64 // no two writes share a millisecond, so each changes updated_at
 		began := time.Now()
 		co.Elapsed = func() time.Duration { return time.Duration(ticks.Add(1)) * time.Millisecond }

@@ -10,11 +10,14 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"cartd/internal/testutil"
 )
 
 // TestMain makes the random tests run longer than rapid's defaults. The flags -rapid.checks and -rapid.steps override
 // this, and -rapid.seed replays a failure.
 func TestMain(m *testing.M) {
+	testutil.CollectLess()
 	for name, value := range map[string]string{"rapid.checks": "200", "rapid.steps": "40"} {
 		if err := flag.Set(name, value); err != nil {
 			panic(err)

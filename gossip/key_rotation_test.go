@@ -15,6 +15,7 @@ import (
 
 	"cartd/gossip/replication"
 	"cartd/internal/base/retry"
+	"cartd/internal/testutil"
 )
 
 // traffic is a background load that makes nodes add words to one cart.
@@ -198,6 +199,7 @@ func TestRemovedKeyEndsItsLinks(t *testing.T) {
 
 // Switching to a key that the peer does not have yet keeps the existing link up until the peer gets the key.
 func TestKeyUsedTooEarly(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	fresh := GenerateKey()
 	a := start(t, Options{Keys: ring(testKey, fresh), Member: replication.Member{Start: 7}}) // the dialing side
@@ -263,6 +265,7 @@ func TestSetKeysRejectsEmptyKeyring(t *testing.T) {
 
 // Every word is delivered while the nodes alternate between two keys and add and remove others.
 func TestKeysChangeUnderTraffic(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"cartd/gossip/replication"
+	"cartd/internal/testutil"
 )
 
 // caller is a hand-driven client of a link port.
@@ -267,6 +268,7 @@ func heap() uint64 {
 
 // A peer that does not read neither leaks a goroutine nor blocks Stop.
 func TestPeerThatDoesNotRead(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	a := start(t, Options{Member: replication.Member{Start: 1 << 63}})
 	conn, err := net.Dial("tcp", a.Status().Self.LinkAddr)

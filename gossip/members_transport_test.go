@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"cartd/gossip/replication"
+	"cartd/internal/testutil"
 
 	"github.com/hashicorp/memberlist"
 	"github.com/vmihailenco/msgpack/v5"
@@ -162,6 +163,7 @@ func TestForeignNodesAreRejected(t *testing.T) {
 
 // An idle stream times out and does not delay Stop.
 func TestSilentStream(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	a := start(t, Options{})
 	conn, err := net.Dial("tcp", a.addr())

@@ -152,6 +152,7 @@ func TestRequestListenerCloses(t *testing.T) {
 
 // Removing a key closes the connections on which either side authenticated with it. Other connections stay open.
 func TestRemovedKeyEndsRequestConnections(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	fresh := GenerateKey()
 	nodes := func(t *testing.T) (former, a, b testNode) {

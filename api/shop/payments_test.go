@@ -10,6 +10,7 @@ import (
 
 	"cartd/api/client"
 	"cartd/api/shop"
+	"cartd/internal/testutil"
 )
 
 // sale is a cart with two competing checkouts: first for 14.00 and second for 28.00.
@@ -118,6 +119,7 @@ func (o *outage) Capture(ctx context.Context, p shop.Payment) error {
 // TestPayFailsAtEveryStep makes one call of Pay fail, or all calls from that one on as in a crash. Pay has another
 // checkout's payment to cancel first. The shopper then pays again, and must have been charged exactly once.
 func TestPayFailsAtEveryStep(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	withCartd(t, func(t *testing.T, server *cartd) {
 		for _, state := range []shop.State{shop.StatePaid, shop.StateAuthorized, shop.StateDeclined} {
 			for variant := range 4 {

@@ -17,9 +17,13 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
+	"cartd/internal/testutil"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testutil.CollectLess()
+	goleak.VerifyTestMain(m)
+}
 
 // world simulates two single-node regions that run the production services and share a ledger. The regions are
 // partitioned from each other, except during calls to exchange.

@@ -13,6 +13,7 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
 )
 
@@ -43,6 +44,7 @@ func forbid(t *testing.T, url string, carts ...*basket) {
 // TestRejectedCarts checks that a batch is committed except for the carts that the server rejects, and that these can
 // be committed later.
 func TestRejectedCarts(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	url := pgtest.New(t)
 	s := open(t, url, Options{})
@@ -77,6 +79,7 @@ func TestRejectedCarts(t *testing.T) {
 // TestManyRejectedCarts checks that the remaining carts are committed even if most of the batch, from its start, is
 // rejected.
 func TestManyRejectedCarts(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	url := pgtest.New(t)
 	s := open(t, url, Options{})
@@ -176,6 +179,7 @@ func keepLocked(t *testing.T, url, statement string, args ...any) (unlock func()
 
 // TestLockedRow checks that a locked row blocks no other cart, and causes only one timeout.
 func TestLockedRow(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	url := pgtest.New(t)
 	s := open(t, url, Options{StatementTimeout: time.Second})
@@ -211,6 +215,7 @@ func TestLockedRow(t *testing.T) {
 // TestUncommittedInsertBlocksOneCart checks that a cart is isolated if it waits for another transaction's insert, which
 // is not visible as a locked row.
 func TestUncommittedInsertBlocksOneCart(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	url := pgtest.New(t)
 	s := open(t, url, Options{StatementTimeout: 500 * time.Millisecond})
@@ -239,6 +244,7 @@ func TestUncommittedInsertBlocksOneCart(t *testing.T) {
 // TestLockedTable checks that a table lock fails the whole commit with store.ErrUnavailable after the first statement,
 // without rejecting individual carts.
 func TestLockedTable(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	url := pgtest.New(t)
 	s := open(t, url, Options{StatementTimeout: time.Second})

@@ -14,6 +14,7 @@ import (
 	"cartd/cart/store"
 	"cartd/crdt"
 	"cartd/internal/logpos"
+	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
 )
 
@@ -166,6 +167,7 @@ func swapBookmark(t *testing.T, s *Store, old store.Bookmark, value string, want
 
 // TestLogOfEmptiedDatabase checks that neither positions nor bookmarks outlive the carts.
 func TestLogOfEmptiedDatabase(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	for _, statement := range []string{"TRUNCATE carts", "TRUNCATE carts, fragments", "DELETE FROM carts", "DROP TABLE carts, fragments, goose_db_version"} {
 		t.Run(statement, func(t *testing.T) {
@@ -257,6 +259,7 @@ func TestLogOfRestoredDump(t *testing.T) {
 
 // TestRetiredEpochs checks that the rows of earlier epochs are eventually deleted, without a gap.
 func TestRetiredEpochs(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	url := pgtest.New(t)
 	s := openLogging(t, url)
@@ -333,6 +336,7 @@ func fillLog(t *testing.T, s *Store, n int) {
 // TestCostOfLongLog counts the blocks that routine statements read: with statistics from before the log grew, with
 // current ones, and after a trim that has not been vacuumed.
 func TestCostOfLongLog(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	url := pgtest.New(t)
 	s := openLogging(t, url)

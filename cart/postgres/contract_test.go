@@ -17,7 +17,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	testutil.LimitChecks(testutil.UnderRace(3, 10)) // one history takes almost a second
+	testutil.LimitChecks(testutil.InDefaultTier(2, testutil.UnderRace(3, 10))) // one history takes almost a second
 	pgtest.RaiseParallelism()
 	pgtest.AnnounceSkip("cart/postgres")
 	goleak.VerifyTestMain(m, goleak.Cleanup(func(code int) {

@@ -11,6 +11,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
+	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
 )
 
@@ -40,6 +41,7 @@ func wantEmptied(t *testing.T, want bool, stores ...*Store) {
 }
 
 func TestEmptiedUntilAccepted(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	for _, statement := range []string{
 		"TRUNCATE carts", "TRUNCATE carts, fragments", "DELETE FROM carts", "DROP TABLE carts, fragments, goose_db_version",
@@ -135,6 +137,7 @@ func landmarksOf(t *testing.T, url string) (kept *Landmarks) {
 
 // The fingerprint of a different database affects only the store that was opened with it.
 func TestForeignLandmarks(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	for name, test := range map[string]struct {
 		liveIsNewer, liveIsEmpty bool
@@ -179,6 +182,7 @@ func TestForeignLandmarks(t *testing.T) {
 
 // A database that was emptied while no node ran is detected, even if a cart is saved before the first call of Inspect.
 func TestEmptiedWhileAllNodesWereDown(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	for name, test := range map[string]struct {
 		statement    string // "": a new database replaces the old one

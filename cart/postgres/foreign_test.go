@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
 )
 
@@ -15,6 +16,7 @@ const shopVersions = `CREATE TABLE goose_db_version (id SERIAL PRIMARY KEY, vers
 // TestSchemaOfTheShop checks that the store explains a collision with the shop's tables and creates nothing, and that
 // the remedy works while the shop's schema stays in the search path.
 func TestSchemaOfTheShop(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	for name, tables := range map[string]string{
 		"carts":                      "CREATE TABLE carts (id SERIAL, revision INT)",

@@ -13,6 +13,7 @@ import (
 	"cartd/cart/store"
 	"cartd/crdt"
 	"cartd/internal/additions"
+	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
 )
 
@@ -59,6 +60,7 @@ func wantListed(t *testing.T, s *Store, kind rules.Kind, want int) {
 // TestRowsOfTheFirstRelease checks that carts are listed correctly after an older node rewrites a row, and after a dump
 // from the first release replaces the table.
 func TestRowsOfTheFirstRelease(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	url := pgtest.New(t)
 	s, b, corrupted := open(t, url, Options{}), newBasket(), newBasket()

@@ -16,6 +16,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
+	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
 )
 
@@ -200,6 +201,7 @@ func TestSharedLoadInOutage(t *testing.T) {
 
 // TestWaitingLoadOpensBreaker checks that the time in the queue counts as the database's silence.
 func TestWaitingLoadOpensBreaker(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	s := open(t, pgtest.New(t), oneReader(new(loadTracer)))
 	holdLoads(t, s)
@@ -217,6 +219,7 @@ func TestWaitingLoadOpensBreaker(t *testing.T) {
 // TestStandaloneNodesShareLoads checks that a standalone node shows each write that another has acknowledged, while its
 // reads of the database share statements.
 func TestStandaloneNodesShareLoads(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	url := pgtest.New(t)
 	var statements loadTracer

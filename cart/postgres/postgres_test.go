@@ -18,6 +18,7 @@ import (
 	"cartd/cart/rules"
 	"cartd/cart/store"
 	"cartd/crdt"
+	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
 )
 
@@ -401,6 +402,7 @@ func TestRolledBackDatabase(t *testing.T) {
 
 // TestTwoWriters checks that concurrent commits of two stores to the same carts result in the join of all changes.
 func TestTwoWriters(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	url := pgtest.New(t)
 	const carts, rounds = 8, 50

@@ -6,12 +6,14 @@ import (
 	"time"
 
 	"cartd/cart/store"
+	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
 )
 
 // TestAfterAStall checks that the statement limit, after dropping to one cart, grows fast enough to save the backlog in
 // few statements.
 func TestAfterAStall(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	url := pgtest.New(t)
 	w := new(upsertTracer)

@@ -15,6 +15,7 @@ import (
 
 	"cartd/cart/store"
 	"cartd/internal/additions"
+	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
 )
 
@@ -87,6 +88,7 @@ func commitSoon(t *testing.T, s *Store, c store.Change) {
 }
 
 func TestFrozenCommitLosesItsLocksButNoChanges(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	stalls := map[string]string{"between statements": "PB", "within a statement": "S"}
 	for name, messageTypes := range stalls {
@@ -127,6 +129,7 @@ func TestFrozenCommitLosesItsLocksButNoChanges(t *testing.T) {
 }
 
 func TestFrozenLeaseHolderLosesItsLock(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	onEachRoute(t, func(t *testing.T, url string) {
 		freezer := pgtest.NewFreezer(t, url)
@@ -166,6 +169,7 @@ func TestFrozenLeaseHolderLosesItsLock(t *testing.T) {
 const largeResult = "SELECT repeat('x', 1 << 16) FROM generate_series(1, 1024)"
 
 func TestNodeThatStopsReadingLosesItsLocks(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	onEachRoute(t, func(t *testing.T, url string) {
 		live, b := open(t, url, Options{}), newBasket()
@@ -189,6 +193,7 @@ func TestNodeThatStopsReadingLosesItsLocks(t *testing.T) {
 }
 
 func TestFrozenMigrationLosesItsLocks(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	onEachRoute(t, func(t *testing.T, url string) {
 		live, b := open(t, url, Options{}), newBasket()
@@ -214,6 +219,7 @@ func TestFrozenMigrationLosesItsLocks(t *testing.T) {
 }
 
 func TestFrozenAdditionLosesItsLocks(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	onEachRoute(t, func(t *testing.T, url string) {
 		live, b := open(t, url, Options{}), newBasket()
@@ -241,6 +247,7 @@ func TestFrozenAdditionLosesItsLocks(t *testing.T) {
 }
 
 func TestIdleLimitKeepsAStricterSettingAndDoesNotLeak(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	const show = "SHOW idle_in_transaction_session_timeout"
 	for setting, want := range map[string]string{"0": "1500ms", "1h": "1500ms", "900ms": "900ms"} {
@@ -265,6 +272,7 @@ func TestIdleLimitKeepsAStricterSettingAndDoesNotLeak(t *testing.T) {
 
 // TestReaperSparesOtherSessions stalls sessions that differ in one respect from those of a dead node.
 func TestReaperSparesOtherSessions(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	url := pgtest.New(t)
 	s := open(t, url, Options{})

@@ -268,6 +268,7 @@ func TestCompactionHistories(t *testing.T) {
 }
 
 func TestCompactionHistoriesFindWrongRules(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	for name, compact := range map[string]func(Editor, *State) *crdt.Delta{
 		"during a partition": func(by Editor, s *State) *crdt.Delta {
 			by.CaughtUp = func() bool { return true }

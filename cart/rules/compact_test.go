@@ -34,6 +34,7 @@ func (c *regular) visitUntilCompacted() (before *State) {
 
 // A customer logs in twice a day, each time at a new replica, and orders 100 new products twice a week.
 func TestYearsOfShopping(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	type cost struct {
 		stored     int // the largest encoding, which is also what PostgreSQL writes for an add
 		sent, adds int // bytes of all deltas, which SQLite journals, and the number of adds that they are spread over

@@ -293,6 +293,7 @@ func copying(steps func(guest *State, l *crdt.Line) []Step) mergeRule {
 }
 
 func TestMergeHistoriesFindWrongRules(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	for name, rule := range map[string]mergeRule{
 		"correct rule": Editor.Merge,
 		"copy the quantity": copying(func(guest *State, l *crdt.Line) []Step {

@@ -162,6 +162,7 @@ func TestBackupsThatFail(t *testing.T) {
 
 // TestLongReaderBlocksNothing checks that a long read transaction, like a backup's, blocks neither snapshots nor Close.
 func TestLongReaderBlocksNothing(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	s := openWith(t, dir, Options{SnapshotEvery: 24 * time.Hour, LogBytes: pageSize})
 	b := newBasket()

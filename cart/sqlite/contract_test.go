@@ -16,7 +16,8 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	testutil.LimitChecks(20)
+	testutil.CollectLess()
+	testutil.LimitChecks(testutil.InDefaultTier(8, 20))
 	goleak.VerifyTestMain(m)
 }
 
@@ -27,6 +28,7 @@ func TestContract(t *testing.T) {
 
 // TestContractBusy runs the suite with snapshot rounds and checkpoints as frequent as possible.
 func TestContractBusy(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	storetest.Run(t, func(t *testing.T) storetest.Database {
 		return newDatabase(t, sqlite.Options{SnapshotEvery: time.Millisecond, JournalBytes: 1, LogBytes: 1})

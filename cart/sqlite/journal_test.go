@@ -9,6 +9,7 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/internal/testutil"
 )
 
 // history is the directory of a crashed store whose journal has rotated twice, with one cart per batch.
@@ -111,7 +112,7 @@ func TestJournalRotation(t *testing.T) {
 func TestTornBatch(t *testing.T) {
 	h := newHistory(t)
 	file, from, to := h.frame(t, 8)
-	for cut := from; cut < to; cut += 7 {
+	for cut := from; cut < to; cut += testutil.InDefaultTier(29, 7) {
 		for _, tail := range [][]byte{nil, make([]byte, to-cut), bytes.Repeat([]byte{0xff}, to-cut)} {
 			torn := history{t.TempDir(), h.baskets}
 			copyDatabase(t, torn.dir, h.dir)
@@ -149,7 +150,7 @@ func TestDamagedJournal(t *testing.T) {
 			if test.header {
 				from, to = 0, headerSize
 			}
-			for i := from; i < to; i += 5 {
+			for i := from; i < to; i += testutil.InDefaultTier(17, 5) {
 				flip := func(b []byte) []byte { b[i] ^= 0x10; return b }
 				h.edit(t, file, flip)
 				for what, try := range map[string]func() error{

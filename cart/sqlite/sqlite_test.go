@@ -464,6 +464,7 @@ func TestSnapshotsOnFullDisk(t *testing.T) {
 
 // TestLockOfAnotherProcess checks that another process's write lock blocks snapshots but not commits.
 func TestLockOfAnotherProcess(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	s := open(t, dir)
 	db, err := sql.Open("sqlite", filepath.Join(dir, databaseName))

@@ -173,6 +173,7 @@ func asTwoTargets(url string) []string {
 }
 
 func TestConvergenceLag(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	url := startCartd(t, func(next http.Handler) http.Handler { return next })
 	code, v, printed := runVerify(t, append(asTwoTargets(url), "--writes", testutil.Size("250", "500"), "--assert", "lag.p99<1h")...)
 	if code != exitOK || v.Lag == nil || v.Lag.FromAnswer.Count == 0 || v.Lag.Unseen != 0 || v.Lag.FromSend.Max == 0 || !strings.Contains(printed, "in another region") {

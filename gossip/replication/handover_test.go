@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"cartd/internal/base/slots"
+	"cartd/internal/testutil"
 
 	"pgregory.net/rapid"
 )
@@ -514,6 +515,7 @@ type faultyRegion struct {
 }
 
 func TestNothingIsLostWhileSlotsMove(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	rapid.Check(t, func(r *rapid.T) {
 		replicas := rapid.IntRange(2, 3).Draw(r, "replicas")
 		n := rapid.IntRange(4, 6).Draw(r, "nodes")

@@ -7,6 +7,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	testutil.CollectLess()
 	testutil.LimitChecks(10)
 	m.Run()
 }

@@ -17,6 +17,7 @@ import (
 
 	"cartd/cart/postgres"
 	"cartd/internal/additions"
+	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
 	"cartd/migrations"
 )
@@ -155,6 +156,7 @@ const selectIndexes = `SELECT string_agg(oid::TEXT, ' ' ORDER BY oid) FROM pg_cl
 	WHERE relnamespace = current_schema()::REGNAMESPACE AND relkind = 'i' AND relname ~ '^(carts|cartd_ledger_(checkouts|outbox|payments))_'`
 
 func TestAdoptionDoesNotTouchLiveTables(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	d := create(t, pgtest.New(t))
 	d.extendAsThirdRelease()

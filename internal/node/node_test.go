@@ -37,10 +37,12 @@ func await(t *testing.T, what string, holds func() bool) {
 
 const anyPort = "127.0.0.1:0"
 
-// standaloneConfig returns the configuration of a standalone node with free ports and a temporary data directory.
+// standaloneConfig returns the configuration of a standalone node with free ports, a temporary data directory and no
+// drain time.
 func standaloneConfig(t *testing.T) Config {
 	c := Defaults()
 	c.Listen, c.AdminListen, c.DataDir = anyPort, anyPort, t.TempDir()
+	c.Cluster.DrainTime = 0
 	return c
 }
 
@@ -66,7 +68,7 @@ func regionConfig(t *testing.T, databaseURL string) Config {
 	c := standaloneConfig(t)
 	c.DatabaseURL, c.Dev = databaseURL, true
 	c.Cluster.Keys, c.Cluster.GossipListen, c.Cluster.LinkListen = &keys, anyPort, anyPort
-	c.Cluster.DrainTime, c.Cluster.FlushTime = 0, time.Second
+	c.Cluster.FlushTime = time.Second
 	return c
 }
 

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"cartd/internal/sampleshop"
+	"cartd/internal/testutil"
 	"cartd/internal/testutil/filetest"
 	"cartd/internal/webhook"
 )
@@ -86,6 +87,7 @@ func TestShopSecretRotatesWithoutWebhooks(t *testing.T) {
 }
 
 func TestNodeWithoutEndpointQuotesNoTotal(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	shop := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = io.WriteString(w, `{"adjustments":[{"type":"shipping","label":"Post","amount":490}]}`)
 	}))

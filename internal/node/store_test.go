@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"cartd/cart/sqlite"
+	"cartd/internal/testutil"
 	"cartd/internal/testutil/filetest"
 	"cartd/internal/testutil/pgtest"
 )
@@ -14,6 +15,7 @@ import (
 // TestRejectedLoginIsNotReady checks that a node with a peer is ready while its database is down, but not while the
 // database or the ledger rejects its first login.
 func TestRejectedLoginIsNotReady(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	url := pgtest.New(t)
 	l, err := net.Listen("tcp", anyPort)
@@ -83,7 +85,7 @@ func TestOldStoreIsRetired(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.DatabaseURL, c.HasDataDir, c.DatabaseLag, c.Cluster.DrainTime = url, true, 0, 0
+	c.DatabaseURL, c.HasDataDir, c.DatabaseLag = url, true, 0
 	for _, closed := range []bool{false, true} {
 		if closed {
 			old.Close()

@@ -36,6 +36,14 @@ func Size[T any](small, full T) T {
 	return small
 }
 
+// InDefaultTier returns fewer in the default tier, and usual otherwise. Unlike with [Size], CI still runs the larger size.
+func InDefaultTier[T any](fewer, usual T) T {
+	if Long() {
+		return usual
+	}
+	return fewer
+}
+
 // UnderRace returns fewer under the race detector, and usual otherwise. It is for repetitions that add no concurrency.
 func UnderRace[T any](fewer, usual T) T {
 	if Race {
@@ -44,11 +52,12 @@ func UnderRace[T any](fewer, usual T) T {
 	return usual
 }
 
-// SkipUnderRace skips a test of the default tier under the race detector. Other tests must run the same goroutines.
+// SkipUnderRace skips a test of the default tier under the race detector, which would slow it down or disturb what it
+// measures. Other tests must run the same goroutines.
 func SkipUnderRace(tb testing.TB) {
 	tb.Helper()
 	if Race {
-		tb.Skip("slow under the race detector, and adds no concurrency to the other tests")
+		tb.Skip("not run under the race detector: adds no concurrency to the other tests")
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"cartd/cart"
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/internal/testutil"
 )
 
 // TestCustomers is like TestSimulation, but with logins, erasures, restores from backup, and time jumps of several
@@ -27,6 +28,7 @@ func TestCustomers(t *testing.T) {
 // TestDroppedHistory is like TestCustomers, but the carts drop their removed lines and old replicas before a region is
 // restored from a backup that still has them.
 func TestDroppedHistory(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	sum, complete := simulate(t, 8, func(w *world) { w.addCustomers(); w.ages = true })
 	if complete && (sum["pruned carts"] == 0 || sum["compacted carts"] == 0) {
 		t.Error("no cart dropped a line, or none was compacted")

@@ -105,7 +105,7 @@
 //
 // # Running the simulation
 //
-// The default tier runs 10 seeds and the end-to-end tier 200. Package mutation tests the checkers. Environment
+// The default tier runs 4 seeds and the end-to-end tier 200. Package mutation tests the checkers. Environment
 // variables select other runs:
 //
 //	SEEDS=1000           run that many seeds

@@ -42,7 +42,7 @@ func TestSimulation(t *testing.T) {
 func TestSomeRunHasAReplacement(t *testing.T) {
 	t.Setenv("FAULT", "restart all")
 	t.Setenv("REGIONS", "1")
-	const first = 24 // earlier seeds have no such replacement
+	const first = 61 // earlier seeds have no such replacement
 	for seed := uint64(first); seed < first+1000; seed++ {
 		w := newWorld(t, seed, nil)
 		if failure := w.run(); failure != "" {
@@ -62,7 +62,7 @@ func simulate(t *testing.T, usual uint64, prepare func(*world)) (sum counts, com
 	// TEST_SIZE does not apply, because only a full-size run can check that every kind of occurrence happens.
 	fallback := usual
 	if !testutil.Long() || testutil.Race {
-		fallback = max(usual/20, 3)
+		fallback = max(usual/50, 1)
 	}
 	first, seeds, maxFailures := number(t, "FIRST", 1), number(t, "SEEDS", fallback), number(t, "FAILURES", 3)
 	var out io.Writer
@@ -97,7 +97,7 @@ func simulate(t *testing.T, usual uint64, prepare func(*world)) (sum counts, com
 
 // TestOneSeedOneTrace checks determinism: running a seed twice must produce the same trace.
 func TestOneSeedOneTrace(t *testing.T) {
-	for seed := uint64(1); seed <= 5; seed++ {
+	for _, seed := range testutil.InDefaultTier([]uint64{2}, []uint64{1, 2, 3, 4, 5}) {
 		var traces [2]uint64
 		for i := range traces {
 			w := newWorld(t, seed, nil)

@@ -13,6 +13,7 @@ import (
 	"cartd/cart/checkout/postgres"
 	"cartd/cart/checkout/sqlite"
 	"cartd/cart/checkout/sqlledger"
+	"cartd/internal/testutil"
 	"cartd/internal/testutil/pgtest"
 )
 
@@ -52,9 +53,14 @@ func onPostgres(t *testing.T) shop {
 	return newShop(t, l, err)
 }
 
-// onBoth runs a test twice: with one opening SQLite and other opening PostgreSQL, and the other way around.
+// onBoth runs a test twice: with one opening SQLite and other opening PostgreSQL, and the other way around. The
+// default tier runs it once with SQLite for both, because migrating a PostgreSQL schema takes longer than most tests.
 func onBoth(t *testing.T, test func(t *testing.T, one, other func(*testing.T) shop)) {
 	t.Parallel()
+	if !testutil.Long() {
+		test(t, onSQLite, onSQLite)
+		return
+	}
 	t.Run("SQLite", func(t *testing.T) { test(t, onSQLite, onPostgres) })
 	t.Run("PostgreSQL", func(t *testing.T) { test(t, onPostgres, onSQLite) })
 }

@@ -9,6 +9,7 @@ import (
 	"cartd/cart/checkout/ledgertest"
 	"cartd/cart/checkout/sqlledger"
 	"cartd/cart/rules"
+	"cartd/internal/testutil"
 )
 
 // delete erases the cart of an offer as its shopper does, some time after the offer's sale. It reports whether the
@@ -129,6 +130,7 @@ func TestPurgeCompletesADeferredErasure(t *testing.T) {
 }
 
 func TestDeletionRacingWithAPayment(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	s := onPostgres(t)
 	for range 30 {
 		o := ledgertest.Fresh("")

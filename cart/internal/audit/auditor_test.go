@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"cartd/internal/testutil"
 )
 
 func wantNear(t *testing.T, what string, got, want, margin int) {
@@ -272,6 +274,7 @@ func TestPeriodicPassWaitsForAFill(t *testing.T) {
 }
 
 func TestClocks(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	const year = 365 * day
 	// run runs a process with the given clock, and returns the number of completed passes.
 	run := func(t *testing.T, w *world, offset, d time.Duration) int64 {

@@ -10,6 +10,7 @@ import (
 
 	"cartd/crdt"
 	"cartd/internal/base/slots"
+	"cartd/internal/testutil"
 )
 
 // checkInvariant checks the invariant in the package's documentation. The stores must not change meanwhile.
@@ -32,7 +33,7 @@ func checkInvariant(t *testing.T, local *fakeStore, us *remote, history []string
 }
 
 func TestInvariantHoldsUnderFailures(t *testing.T) {
-	for seed := range uint64(12) {
+	for seed := range testutil.InDefaultTier[uint64](3, 12) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { runFailures(t, seed) })
 		})

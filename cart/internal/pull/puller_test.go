@@ -12,9 +12,13 @@ import (
 	"cartd/cart/store"
 	"cartd/crdt"
 	"cartd/internal/base/slots"
+	"cartd/internal/testutil"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testutil.CollectLess()
+	goleak.VerifyTestMain(m)
+}
 
 const (
 	passStarted = "comparing all carts"

@@ -7,6 +7,7 @@ import (
 
 	"cartd/cart/rules"
 	"cartd/internal/base/slots"
+	"cartd/internal/testutil"
 )
 
 func (s *fakeStore) reject(ids ...rules.ID) {
@@ -55,6 +56,7 @@ func TestRejectedCartsSurviveARestartAndATrimmedLog(t *testing.T) {
 }
 
 func TestPullGoesOnWhileACartIsRejected(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	withPair(t, func(t *testing.T, local *fakeStore, us *remote, start func() *node) {
 		const stuck, locked, healthy, hours = 0, 1, 2, 6
 		us.fill(1000, 0)

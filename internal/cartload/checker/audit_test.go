@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"cartd/internal/testutil"
 )
 
 // TestAuditCounts corrupts one write after the clients have stopped. The verdict must count exactly one violation, or
@@ -170,6 +172,7 @@ func equal(v, w Verdict) bool {
 // Writes that the database acknowledged are not at risk. A cart that is missing on all nodes counts as lost, along with
 // its lines.
 func TestAuditDatabase(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	f := newFakeRegion(t, 2)
 	began := time.Now()

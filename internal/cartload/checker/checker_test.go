@@ -30,7 +30,10 @@ import (
 
 var seedFlag = flag.Uint64("workload.seed", 0, "seed of the clients; 0 draws one")
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testutil.CollectLess()
+	goleak.VerifyTestMain(m)
+}
 
 func seed(t testing.TB) uint64 {
 	t.Helper()
@@ -503,6 +506,7 @@ func TestRegions(t *testing.T) {
 
 // An operation that no node accepts in time is a violation, whether the nodes reject it or are not ready.
 func TestRetryTimeout(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	for _, unready := range []bool{false, true} {
 		f := newFakeRegion(t, 2)
@@ -537,6 +541,7 @@ func TestRetryTimeout(t *testing.T) {
 // If all nodes lose writes that a client has seen, the client drops its context and continues. The audit reports the
 // loss.
 func TestContextLost(t *testing.T) {
+	testutil.SkipUnlessLong(t)
 	t.Parallel()
 	began := time.Now()
 	f := newFakeRegion(t, 2)

@@ -13,7 +13,10 @@ import (
 	"cartd/internal/testutil"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testutil.CollectLess()
+	goleak.VerifyTestMain(m)
+}
 
 // run plays a scenario against three fake regions on a fake clock, and then checks the verdict of an audit.
 func run(t *testing.T, play func(t *testing.T, w *world, l *Load), verdict func(Verdict) bool) {

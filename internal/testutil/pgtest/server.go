@@ -168,11 +168,11 @@ func newServer(o Options) (s *Server, err error) {
 	return s, nil
 }
 
-// initData fills the data directory from Options.Data or from the empty template.
+// initData fills the data directory from Options.Data or with an empty database.
 func (s *Server) initData() error {
 	data := s.data()
 	if s.options.Data == "" {
-		if err := s.unpackTemplate(); err != nil {
+		if err := s.initEmpty(); err != nil {
 			return err
 		}
 	} else if out, err := exec.Command("cp", "-a", s.options.Data, data).CombinedOutput(); err != nil {

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os/exec"
 	"sync"
+
+	"cartd/internal/testutil"
 )
 
 // template returns a tar archive of an empty database. Unpacking it takes an eighth of the time of initdb. It is kept
@@ -21,8 +23,11 @@ var template = sync.OnceValues(func() (archive []byte, err error) {
 	return archive, errors.Join(err, s.remove())
 })
 
-// unpackTemplate fills the data directory with an empty database.
-func (s *Server) unpackTemplate() error {
+// initEmpty fills the data directory with an empty database.
+func (s *Server) initEmpty() error {
+	if !testutil.Long() { // the default tier starts only the shared server, so a template would not pay off
+		return s.init(s.data())
+	}
 	archive, err := template()
 	if err != nil {
 		return err
