@@ -119,9 +119,7 @@ func TestForwardToFailedOwner(t *testing.T) {
 		add(n)
 	}
 
-	if err := first.Cmd.Process.Signal(syscall.SIGSTOP); err != nil {
-		t.Fatal(err)
-	}
+	first.Freeze()
 	for _, n := range nonOwners {
 		began := time.Now()
 		add(n)

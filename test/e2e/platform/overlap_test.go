@@ -52,7 +52,7 @@ func TestPausedInstanceLosesItsLease(t *testing.T) {
 	url := pgtest.New(t)
 	old := harness.StartOn(t, "--database-url", url)
 	path := old.Create(1)
-	harness.NoError(t, old.Cmd.Process.Signal(syscall.SIGSTOP))
+	old.Freeze()
 	next := harness.StartOn(t, "--database-url", url)
 	addUnit(t, next, path)
 	harness.NoError(t, old.Cmd.Process.Signal(syscall.SIGCONT))

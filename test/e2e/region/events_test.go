@@ -158,9 +158,7 @@ func TestEventsFromAnyNode(t *testing.T) {
 	}
 
 	first, nonOwners := c.Roles(path)
-	if err := first.Cmd.Process.Signal(syscall.SIGSTOP); err != nil {
-		t.Fatal(err)
-	}
+	first.Freeze()
 	add(nonOwners[0])
 	for i, e := range sources {
 		if c.Node(i) != first {

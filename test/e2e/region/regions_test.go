@@ -31,7 +31,11 @@ func restart(c *harness.Cluster) {
 }
 
 // freeze suspends all processes of a region until thaw.
-func freeze(c *harness.Cluster) { c.Signal(syscall.SIGSTOP) }
+func freeze(c *harness.Cluster) {
+	for _, n := range c.Nodes {
+		n.Freeze()
+	}
+}
 
 func thaw(c *harness.Cluster) { c.Signal(syscall.SIGCONT) }
 

@@ -125,6 +125,19 @@ func (p *Process) Kill() {
 	<-p.done
 }
 
+// Freeze suspends the process, and waits until all its threads have stopped. On a busy machine, they can still serve a
+// request after the signal was sent.
+func (p *Process) Freeze() {
+	p.T.Helper()
+	NoError(p.T, p.Cmd.Process.Signal(syscall.SIGSTOP))
+	var status syscall.WaitStatus
+	_, err := syscall.Wait4(p.Cmd.Process.Pid, &status, syscall.WUNTRACED, nil)
+	NoError(p.T, err)
+	if !status.Stopped() {
+		p.T.Fatalf("cartd exited instead of stopping:\n%s", p.Output())
+	}
+}
+
 // Ended reports whether the process has exited.
 func (p *Process) Ended() bool {
 	select {
