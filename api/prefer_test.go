@@ -97,7 +97,7 @@ func TestMinimalResponses(t *testing.T) {
 	}
 }
 
-// The response is the whole cart if the owner ignores Prefer, as the first release does, or if an earlier attempt
+// The response is the whole cart if the owner ignores Prefer, as 0.1.0 does, or if an earlier attempt
 // already applied the write.
 func TestOwnersThatReturnWholeCart(t *testing.T) {
 	s := open(t, dev, longTimeout)

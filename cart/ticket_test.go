@@ -89,7 +89,7 @@ func FuzzTicket(f *testing.F) {
 	})
 }
 
-// Tickets signed with a cart's stored token hash are accepted only while a node of the first release is a member. No
+// Tickets signed with a cart's stored token hash are accepted only while a node of 0.1.0 is a member. No
 // ticket with an excessive lifetime is accepted.
 func TestTicketSecrets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -261,7 +261,7 @@ func BenchmarkLoad(b *testing.B) {
 var listedCarts = flag.Int("list.carts", 100_000, "number of carts to store for BenchmarkList")
 
 // BenchmarkList reads pages of 100 from many carts of five lines. Half of the carts were written within one second, and
-// the others over a month. The table starts with the first release's schema, and index-s is how long listing is
+// the others over a month. The table starts with 0.1.0's schema, and index-s is how long listing is
 // unavailable as a result.
 func BenchmarkList(b *testing.B) {
 	spans := []time.Duration{time.Second, rules.TimeToLive}

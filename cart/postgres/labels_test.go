@@ -17,7 +17,7 @@ import (
 	"cartd/internal/testutil/pgtest"
 )
 
-// beforeLabels reverts the table to the first release's schema.
+// beforeLabels reverts the table to 0.1.0's schema.
 const beforeLabels = `DROP INDEX carts_by_label; DROP INDEX carts_awaiting_label;
 	ALTER TABLE carts DROP kind, DROP updated_at, DROP hourly, DROP filed_at, DROP labelled_hour;`
 
@@ -30,7 +30,7 @@ func spread(state crdt.State, n int, span time.Duration) (changes []store.Change
 	return changes
 }
 
-// rewrite turns a cart into a customer cart, and stores it without a label, as the first release would.
+// rewrite turns a cart into a customer cart, and stores it without a label, as 0.1.0 would.
 func rewrite(t *testing.T, where string, b *basket) {
 	t.Helper()
 	b.change(t, func(e crdt.Event) *crdt.Delta {
@@ -58,7 +58,7 @@ func wantListed(t *testing.T, s *Store, kind rules.Kind, want int) {
 }
 
 // TestRowsOfTheFirstRelease checks that carts are listed correctly after an older node rewrites a row, and after a dump
-// from the first release replaces the table.
+// from 0.1.0 replaces the table.
 func TestRowsOfTheFirstRelease(t *testing.T) {
 	testutil.SkipUnlessLong(t)
 	t.Parallel()

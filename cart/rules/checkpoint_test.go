@@ -13,7 +13,7 @@ import (
 	"cartd/crdt"
 )
 
-// writtenBy returns s after replica has set a line. A contextSize of 0 writes no checkpoints, like the first release.
+// writtenBy returns s after replica has set a line. A contextSize of 0 writes no checkpoints, like 0.1.0.
 func writtenBy(s *State, replica crdt.ReplicaID, contextSize int) *State {
 	e := Editor{Replica: replica, Limits: DefaultLimits, Clock: time.Now, ContextSize: contextSize}
 	o, err := e.Apply(context.Background(), s, Request{Steps: []Step{{Command: setN("A", 1)}}})
@@ -106,7 +106,7 @@ func TestOldCartKeepsAShortContext(t *testing.T) {
 	}
 }
 
-// A cart that the first release left with a long version vector gets checkpoints at its next write.
+// A cart that 0.1.0 left with a long version vector gets checkpoints at its next write.
 func TestCartWithoutCheckpoints(t *testing.T) {
 	for replicas, shown := range map[int]bool{200: true, 1500: false} {
 		old := aged(fresh(t), replicas, 0)

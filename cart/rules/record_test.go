@@ -256,7 +256,7 @@ func TestRequestKeyBesideStepKeys(t *testing.T) {
 	c.want("A=1 B=1 D=1")
 }
 
-// While a node of the first release is present, keys and step ids share one quota. When it is full, commands without a
+// While a node of 0.1.0 is present, keys and step ids share one quota. When it is full, commands without a
 // key still work, and commands with a key work again once records have expired.
 func TestRecordLimit(t *testing.T) {
 	for _, unkeyedFirst := range []bool{false, true} {

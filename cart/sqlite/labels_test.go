@@ -12,7 +12,7 @@ import (
 	"cartd/crdt"
 )
 
-// beforeLabels reverts the table to the first release's schema.
+// beforeLabels reverts the table to 0.1.0's schema.
 const beforeLabels = `DROP INDEX carts_by_label; DROP INDEX carts_awaiting_label;
 	ALTER TABLE carts DROP COLUMN kind; ALTER TABLE carts DROP COLUMN updated_at; ALTER TABLE carts DROP COLUMN labelled;`
 
@@ -25,7 +25,7 @@ func spread(state crdt.State, n int, span time.Duration) (changes []store.Change
 	return changes
 }
 
-// rewrite turns a cart into a customer cart, and stores it without a label, as the first release would.
+// rewrite turns a cart into a customer cart, and stores it without a label, as 0.1.0 would.
 func rewrite(t *testing.T, where string, b *basket) {
 	t.Helper()
 	b.change(t, func(e crdt.Event) *crdt.Delta {
@@ -52,7 +52,7 @@ func wantListed(t *testing.T, s *Store, kind rules.Kind, want int) {
 	})
 }
 
-// TestRowsOfTheFirstRelease checks that the first release's rows are listed after an upgrade, and after a temporary
+// TestRowsOfTheFirstRelease checks that 0.1.0's rows are listed after an upgrade, and after a temporary
 // downgrade.
 func TestRowsOfTheFirstRelease(t *testing.T) {
 	t.Parallel()

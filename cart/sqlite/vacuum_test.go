@@ -8,7 +8,7 @@ import (
 	"cartd/internal/testutil"
 )
 
-// Vacuum removes the remnants that Scrub leaves, including those of erasures that a crash left in the journal. The first release
+// Vacuum removes the remnants that Scrub leaves, including those of erasures that a crash left in the journal. Version 0.1.0
 // wrote without secure_delete.
 func TestVacuum(t *testing.T) {
 	t.Parallel()

@@ -61,7 +61,7 @@ inBrowser('a change made while the node is unreachable survives a reload', { exp
   await page.getByRole('status').getByText('€39.00').waitFor();
 });
 
-inBrowser('a cart stored by the page of the first release is reused', {}, async (page) => {
+inBrowser('a cart stored by the page of 0.1.0 is reused', {}, async (page) => {
   const { id, token } = await (await page.request.post('/v1/carts', { data: { currency: 'EUR', line_items: [{ sku: 'TEAPOT', quantity: 3 }] } })).json();
   await page.addInitScript((key) => localStorage.setItem('cartd-cart', key), JSON.stringify({ id, token }));
   await page.goto('/');

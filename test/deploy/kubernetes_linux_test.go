@@ -17,7 +17,7 @@ import (
 	"cartd/test/internal/harness"
 )
 
-// manifestOf returns the manifest of a release. The first release had none.
+// manifestOf returns the manifest of a release. Version 0.1.0 had none.
 func manifestOf(t *testing.T, r released.Release) string {
 	t.Helper()
 	return output(t, exec.CommandContext(t.Context(), "git", "-C", testutil.Path(), "show", r.Commit+":deploy/kubernetes/cartd.yaml"))

@@ -55,7 +55,7 @@ func (c *newcomer) wantPending(n *harness.ClusterNode) {
 		n.Must("DELETE", harness.CustomerPath(c.as[1]), ""),
 	} {
 		if a.Status != http.StatusServiceUnavailable || a.Problem.Type != "/problems/upgrade-pending" || a.Header.Get("Retry-After") == "" {
-			c.T.Errorf("with a first-release node in the region: got %d %v %s, want 503 upgrade-pending with Retry-After", a.Status, a.Header, a.Body)
+			c.T.Errorf("with a node of 0.1.0 in the region: got %d %v %s, want 503 upgrade-pending with Retry-After", a.Status, a.Header, a.Body)
 		}
 	}
 }

@@ -139,7 +139,7 @@ func TestUpgradeOldCart(t *testing.T) {
 	c.Everywhere(c.old, time.Now().Add(time.Minute))
 	seen = request(c.nginx, "DELETE", c.line, "", 1-units)
 
-	// After two downgrades, at least one first-release node owns the cart. That release has always returned a context
+	// After two downgrades, at least one node of 0.1.0 owns the cart. That release has always returned a context
 	// that is too long for nginx.
 	for i := range 2 {
 		c.install(i, released.First.Program(t))
@@ -148,10 +148,10 @@ func TestUpgradeOldCart(t *testing.T) {
 		for range c.Nodes[i+1:] {
 			c.Everywhere(c.old, time.Now().Add(time.Minute))
 			if context := request(c.nginx, "POST", "/line-items", harness.OneTee, 1); rules.NamesCheckpoints(context) {
-				t.Errorf("got a context that the first release would reject: %s", context)
+				t.Errorf("got a context that 0.1.0 would reject: %s", context)
 			}
 			if a := c.nginx.Insist("GET", c.old, ""); rules.NamesCheckpoints(a.Header.Get("Cart-Context")) {
-				t.Errorf("got a context that the first release would reject: %v", a.Header)
+				t.Errorf("got a context that 0.1.0 would reject: %v", a.Header)
 			}
 		}
 		c.Node(i).Insist("POST", c.old+"/line-items", harness.OneTee, "Cart-Context", c.held)

@@ -25,7 +25,7 @@ func TestUpgradeSelling(t *testing.T) {
 		from      released.Release
 		endpoints bool // upgraded nodes start with --catalog-url and --quote-url
 	}{
-		{"first release", released.First, true},
+		{"0.1.0", released.First, true},
 		{"second release", released.Second, false},
 		{"second release, with the shop's endpoints", released.Second, true},
 	} {

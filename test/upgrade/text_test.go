@@ -44,7 +44,7 @@ func TestUpgradeKeepsNewText(t *testing.T) {
 		path := made.Header.Get("Location")
 		added := r.Node(0).Insist("POST", path+"/line-items", string(add), "Cart-Context", made.Header.Get("Cart-Context"))
 		if a := r.Node(1).Must("POST", path+"/line-items", string(add)); a.Status != http.StatusBadRequest && a.Status != http.StatusUnprocessableEntity {
-			t.Errorf("the first release responded to its own client with %d %s, want 400 or 422", a.Status, a.Body)
+			t.Errorf("0.1.0 responded to its own client with %d %s, want 400 or 422", a.Status, a.Body)
 		}
 		shows(r.Node(1).Insist("POST", path+"/line-items", `{"sku":"TEE"}`, "Cart-Context", added.Header.Get("Cart-Context")))
 		carts = append(carts, path)

@@ -109,9 +109,9 @@ func TestUpgradeRolling(t *testing.T) {
 		customers       customerSupport
 		route, encoding bool // try the future release's new route and new encoding
 	}{
-		{name: "first release to current", from: first.Program, to: currentProgram, customers: afterUpgrade},
+		{name: "0.1.0 to current", from: first.Program, to: currentProgram, customers: afterUpgrade},
 		// Version 0.1.0 overwrites a row that it cannot decode, so this case omits the new encoding.
-		{name: "first release to future", from: first.Program, to: futureProgram, route: true},
+		{name: "0.1.0 to future", from: first.Program, to: futureProgram, route: true},
 		{name: "second release to current", from: second.Program, to: currentProgram, sameWire: second.MaxWire == replication.MaxWire, customers: throughout},
 		{name: "second release to future", from: second.Program, to: futureProgram, route: true, encoding: true},
 		{name: "third release to current", from: third.Program, to: currentProgram, sameWire: third.MaxWire == replication.MaxWire, customers: throughout},

@@ -92,8 +92,9 @@ const (
 	LoadTimeout = LoadWait - 100*time.Millisecond
 	// SlowAfter is how long a load waits for a shared database before it also asks the peers.
 	SlowAfter = 100 * time.Millisecond
-	// RefreshBatch is how many carts background work reloads at a time, with RefreshPause between batches.
+	// RefreshBatch is how many carts background work reloads at a time.
 	RefreshBatch = 64
+	// RefreshPause follows each such batch.
 	RefreshPause = 50 * time.Millisecond
 )
 

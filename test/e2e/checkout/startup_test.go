@@ -46,7 +46,7 @@ func TestLedgerAtStartup(t *testing.T) {
 	p.SellAll(p.Create(1))
 }
 
-// TestRoleCannotCreateLedger simulates an upgrade from the first release with a database role that cannot create
+// TestRoleCannotCreateLedger simulates an upgrade from 0.1.0 with a database role that cannot create
 // tables. The node must keep serving carts, and start selling once the owner has created the ledger's tables.
 func TestRoleCannotCreateLedger(t *testing.T) {
 	t.Parallel()
