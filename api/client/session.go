@@ -9,6 +9,7 @@ import (
 	"fmt"
 	mathrand "math/rand/v2"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 )
@@ -208,4 +209,82 @@ func Header(name, value string) RequestEditorFn {
 		r.Header.Set(name, value)
 		return nil
 	}
+}
+
+// Merge merges the session's guest cart into the cart of the customer that s.JWT or s.Customer identifies. After a
+// successful merge, s tracks the customer's cart. carts must be a client that sends its requests through s.
+func (s *Session) Merge(ctx context.Context, carts ClientWithResponsesInterface, guest CartID) (*MergedCart, error) {
+	body := CartMerge{CartID: guest, Token: s.Token}
+	if s.Context != "" {
+		body.CartContext = new(s.Context)
+	}
+	response, err := carts.MergeCartWithResponse(ctx, nil, body)
+	if err != nil {
+		return nil, err
+	}
+	if response.JSON200 == nil {
+		return nil, fmt.Errorf("%s: response does not contain the merged cart", response.Status())
+	}
+	return response.JSON200, nil
+}
+
+// setCustomerHeaders adds the customer's credentials and the shopper key to h, if the session has them.
+func (s *Session) setCustomerHeaders(h http.Header) {
+	if s.JWT != "" {
+		setDefault(h, "Authorization", "Bearer "+s.JWT)
+	}
+	if s.ShopperKey != "" {
+		setDefault(h, "Authorization", "Shopper "+s.ShopperKey)
+	}
+	setDefault(h, "Cart-Customer", s.Customer)
+}
+
+// previewsCustomerCart reports whether r reads the customer's cart while s still tracks a guest cart.
+func (s *Session) previewsCustomerCart(r *http.Request) bool {
+	return s.Token != "" && strings.HasSuffix(r.URL.Path, "/v1/me/cart")
+}
+
+// merges reports whether r is a merge request, including a dry run.
+func merges(r *http.Request) bool { return strings.HasSuffix(r.URL.Path, "/v1/me/cart/merge") }
+
+// Minimal is a [RequestEditorFn] that asks the server to return only the changed lines instead of the whole cart. A
+// program that uses it must keep a copy of the cart, and pass every cart that its [Session] receives to [Cart.Update].
+func Minimal(_ context.Context, r *http.Request) error {
+	r.Header.Set("Prefer", "return=minimal")
+	return nil
+}
+
+// Update applies response to c. The response may be minimal or complete, and must be the next cart that the session
+// received after c.
+func (c *Cart) Update(response *Cart) {
+	if response.RemovedLineItemIDs == nil {
+		*c = *response
+		return
+	}
+	outdated := make(map[string]bool)
+	for _, id := range response.RemovedLineItemIDs {
+		outdated[id] = true
+	}
+	for _, l := range response.LineItems {
+		outdated[l.ID] = true
+	}
+	lines := slices.DeleteFunc(slices.Clone(c.LineItems), func(l LineItem) bool { return outdated[l.ID] })
+	for _, l := range response.LineItems {
+		at := len(lines)
+		if l.Position != nil {
+			at, l.Position = min(max(*l.Position, 0), at), nil
+		}
+		lines = slices.Insert(lines, at, l)
+	}
+	*c = *response
+	c.LineItems, c.RemovedLineItemIDs = lines, nil
+}
+
+// EraseLineOptions is a [RequestEditorFn] that makes the erasure of a customer or a checkout also remove the options of
+// the lines of closed checkouts.
+func EraseLineOptions(_ context.Context, r *http.Request) error {
+	query := r.URL.Query()
+	query.Set("erase_options", "true")
+	r.URL.RawQuery = query.Encode()
+	return nil
 }

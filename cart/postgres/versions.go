@@ -4,8 +4,12 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/jackc/pgx/v5"
+
+	"cartd/cart/internal/stored"
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/crdt"
 )
 
 const selectVersions = "SELECT id, version FROM carts WHERE id > $1 AND id <= $2 ORDER BY id LIMIT $3"
@@ -42,4 +46,47 @@ func queryVersions(ctx context.Context, c querier, statement string, args ...any
 		all = append(all, v)
 	}
 	return all, rows.Err()
+}
+
+// selectStates returns a row for each of the first ids in $1, until the snapshots add up to $2 bytes. The server knows a
+// value's length without reading the value.
+const selectStates = `SELECT state, coalesce(checksum, 0) FROM (
+		SELECT n, state, checksum, sum(size) OVER (ORDER BY n ROWS UNBOUNDED PRECEDING) - size AS before
+		FROM unnest($1::BYTEA[]) WITH ORDINALITY AS w (id, n)
+		LEFT JOIN LATERAL (SELECT state, checksum FROM carts WHERE carts.id = w.id LIMIT 1) AS c ON TRUE,
+		LATERAL (SELECT coalesce(length(state), 0)) AS s (size)
+	) AS sized WHERE n = 1 OR before < $2::BIGINT ORDER BY n`
+
+// States implements [store.ChangeLog]. It ignores fragments. It may stop early before a cart on a corrupt page.
+func (s *Store) States(ctx context.Context, ids []rules.ID, maxBytes int) (states []*crdt.State, err error) {
+	if len(ids) == 0 {
+		return nil, nil
+	}
+	err = s.read(ctx, func(ctx context.Context, c querier) error {
+		rows, err := c.Query(ctx, selectStates, bytesOf(ids), maxBytes)
+		if err != nil {
+			return err
+		}
+		states = nil
+		var encoded []byte
+		var checksum int64
+		_, err = pgx.ForEachRow(rows, []any{&encoded, &checksum}, func() error {
+			var state *crdt.State
+			if encoded != nil { // Load reports damaged and newer snapshots
+				state, _ = stored.Decode(ids[len(states)], "snapshot", encoded, checksum, crdt.DecodeState)
+			}
+			states = append(states, state)
+			return nil
+		})
+		return err
+	})
+	switch {
+	case isCorrupt(err) && len(ids) > 1:
+		return s.States(ctx, ids[:len(ids)/2], maxBytes)
+	case isCorrupt(err):
+		return []*crdt.State{nil}, nil
+	case err != nil:
+		return nil, fmt.Errorf("postgres: read states: %w", err)
+	}
+	return states, nil
 }

@@ -1,6 +1,8 @@
 package rules
 
 import (
+	"slices"
+
 	"cartd/crdt"
 )
 
@@ -250,4 +252,70 @@ func trimmed(field **string) string {
 		return ""
 	}
 	return Trim(valueOf(*field))
+}
+
+var (
+	errPrecondition = &Error{
+		Reason: PreconditionFailed,
+		Detail: "the cart has changed and no longer matches If-Match; read it again and retry",
+	}
+	errUnchanged = &Error{Reason: PreconditionFailed, Detail: "the cart's current version matches If-None-Match"}
+	errPresent   = &Error{Reason: PreconditionFailed, Detail: "If-None-Match is *, but the target of the request already exists"}
+)
+
+// Unmet returns a [PreconditionFailed] error if the cart does not meet the request's IfMatch, IfNoneMatch or IfAbsent
+// condition, and nil otherwise.
+func Unmet(s *State, q Request) error { return (&edit{state: s}).unmet(&q) }
+
+func (e *edit) unmet(q *Request) error {
+	if q.IfMatch != nil && !slices.Contains(q.IfMatch, Version(e.state)) {
+		return errPrecondition
+	}
+	if q.IfAbsent {
+		if len(q.Steps) == 0 || slices.ContainsFunc(q.Steps, e.present) {
+			return errPresent
+		}
+	}
+	if len(q.IfNoneMatch) > 0 && slices.Contains(q.IfNoneMatch, Version(e.state)) {
+		return errUnchanged
+	}
+	return nil
+}
+
+// present reports whether the target of a step exists, for [Request.IfAbsent]. The target is the step's discount code,
+// or its line if that is [LineRef.Required]. For any other step it is the cart itself, and the result is true.
+func (e *edit) present(s Step) bool {
+	switch c := s.Command.(type) {
+	case PutCode:
+		return e.state.Members.Has(e.findCode(c.Code))
+	case RemoveCode:
+		return e.state.Members.Has(e.findCode(c.Code))
+	}
+	target := s.Command.target()
+	_, line := e.find(target)
+	return !target.Required || line != nil && e.state.Quantity(line) > 0
+}
+
+// Request is a list of commands for one cart, and the conditions under which they are applied.
+type Request struct {
+	Cart        ID
+	Context     *Context // the events that the client has seen; nil means all
+	IfMatch     []uint64 // the cart must have one of these versions; nil allows any
+	IfNoneMatch []uint64 // the cart must have none of these versions
+	IfAbsent    bool     // no step's target (its code, its required line, or else the cart) may exist
+	Key         string   // optional idempotency key, scoped to this cart
+	Steps       []Step
+}
+
+// Step is one command of a request.
+type Step struct {
+	Command Command
+	Key     string // optional idempotency key for this command; if empty, Request.Key applies
+}
+
+// StepResult is the result of one step.
+type StepResult struct {
+	Line     LineID // zero if the step affects no line or an unknown one
+	Quantity int64  // the line's quantity after the step
+	Replayed bool   // the step had already been executed
 }

@@ -2,6 +2,7 @@ package sqlite
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
 	"slices"
@@ -174,4 +175,74 @@ func (s *Store) isPending(id rules.ID) bool {
 	defer s.mu.Unlock()
 	_, ok := s.pending[id]
 	return ok
+}
+
+const selectSample = "SELECT id, coalesce(expires_at < ?, FALSE) FROM carts WHERE id > ? ORDER BY id LIMIT ?"
+
+// Expired estimates how many carts Purge would delete now, and how many carts there are in total. It samples large
+// tables, so its cost does not depend on the table's size.
+func (s *Store) Expired(ctx context.Context, expiredBefore crdt.Timestamp) (expired, all int, err error) {
+	if s.isClosed() {
+		return 0, 0, ErrClosed
+	}
+	if err := s.round(); err != nil { // so that pending carts are counted too
+		return 0, 0, err
+	}
+	before := expiredBefore.Time().UnixMilli()
+	expired, all, err = stored.Estimate(func(after rules.ID, limit int) (stored.Sample, error) {
+		return s.readSample(ctx, before, after, limit)
+	})
+	if err != nil {
+		return 0, 0, fmt.Errorf("sqlite: count expired carts: %w", err)
+	}
+	return expired, all, nil
+}
+
+func (s *Store) readSample(ctx context.Context, before int64, after rules.ID, limit int) (found stored.Sample, err error) {
+	rows, err := s.readers.QueryContext(ctx, selectSample, before, after[:], limit)
+	if err != nil {
+		return found, err
+	}
+	defer rows.Close()
+	for rows.Next() {
+		var id []byte
+		var expired bool
+		if err := rows.Scan(&id, &expired); err != nil {
+			return found, err
+		}
+		found.Add(id, expired)
+	}
+	return found, rows.Err()
+}
+
+// The table is created on first use and not by a migration, because earlier releases reject an unknown schema version.
+const (
+	createPurgeTimers = "CREATE TABLE IF NOT EXISTS purge_timers (id INTEGER PRIMARY KEY CHECK (id = 1), timers BLOB NOT NULL)"
+	putPurgeTimers    = "INSERT OR REPLACE INTO purge_timers (id, timers) VALUES (1, ?)"
+)
+
+// PurgeTimers implements [store.PurgeTimerStore].
+func (s *Store) PurgeTimers(ctx context.Context) (timers []byte, err error) {
+	err = s.readers.QueryRowContext(ctx, "SELECT 1 FROM sqlite_schema WHERE name = 'purge_timers'").Scan(new(int))
+	if err == nil {
+		err = s.readers.QueryRowContext(ctx, "SELECT timers FROM purge_timers").Scan(&timers)
+	}
+	if err != nil && !errors.Is(err, sql.ErrNoRows) {
+		return nil, fmt.Errorf("sqlite: read the purge timers: %w", err)
+	}
+	return timers, nil
+}
+
+// PutPurgeTimers implements [store.PurgeTimerStore]. It waits for a running snapshot round.
+func (s *Store) PutPurgeTimers(ctx context.Context, timers []byte) error {
+	ctx = context.WithoutCancel(ctx) // an interrupted write would count as a failure of the store
+	return s.whileOpen(func() error {
+		return s.transactLocked("saving the purge timers", func() error {
+			_, err := s.writer.conn.ExecContext(ctx, createPurgeTimers)
+			if err == nil {
+				_, err = s.writer.conn.ExecContext(ctx, putPurgeTimers, timers)
+			}
+			return err
+		}, func() {})
+	})
 }

@@ -2,7 +2,11 @@ package store
 
 import (
 	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
 
+	"github.com/cespare/xxhash/v2"
 	"go.opentelemetry.io/otel/trace"
 
 	"cartd/cart/rules"
@@ -53,4 +57,79 @@ type Change struct {
 	New   bool // the node believes that the store does not have the cart yet
 
 	Span trace.Span // the span of the first traced write in the change, or nil
+}
+
+var (
+	// ErrDamaged means that a stored cart fails its checksum.
+	ErrDamaged = errors.New("cart: the stored cart is damaged")
+	// ErrIncomplete means that the store has deltas of a cart but not their base. It wraps ErrDamaged.
+	ErrIncomplete = fmt.Errorf("%w", ErrDamaged)
+	// ErrNewer means that stored data passes its checksum but cannot be decoded, so a later release must have written
+	// it.
+	ErrNewer = errors.New("cart: the stored data was written by a newer release")
+	// ErrEmptied means that the store has lost all its carts and has not been restored yet.
+	ErrEmptied = errors.New("cart: the store was emptied")
+	// ErrUnavailable means that the store is full or unreachable, and that the same commit may be retried.
+	ErrUnavailable = errors.New("cart: store unavailable")
+)
+
+// RefusedError means that the store committed all changes except those of some carts. It rejects each of these even on
+// its own, because of its contents or because another session has locked its row. They may be retried, since an
+// operator can fix the cause.
+type RefusedError struct {
+	Carts map[rules.ID]error // the cause for each rejected cart
+}
+
+func (e RefusedError) Error() string {
+	return fmt.Sprintf("cart: the store rejects %d carts: %v", len(e.Carts), e.Example())
+}
+
+// Example returns the id and cause of an arbitrary rejected cart, or nil if there is none.
+func (e RefusedError) Example() error {
+	for id, cause := range e.Carts {
+		return fmt.Errorf("%v: %w", id, cause)
+	}
+	return nil
+}
+
+func (e RefusedError) Unwrap() (all []error) {
+	for _, cause := range e.Carts {
+		all = append(all, cause)
+	}
+	return all
+}
+
+// StoredVersion identifies the stored state of a cart.
+type StoredVersion struct {
+	ID      rules.ID
+	Version uint64 // the state's [VersionHash]
+}
+
+// VersionHash hashes a cart's id and version vector, which together determine its contents. Nodes compare these hashes
+// and stores keep them, so the function must never change.
+//
+// The hash is the XOR, over the vector's entries, of the xxHash64 of the id, the replica id and the sequence number,
+// the last two as 8 little-endian bytes each. It can thus be updated one entry at a time. The hash of a tombstone is
+// the xxHash64 of the id and "erased", whatever its vector was.
+func VersionHash(id rules.ID, s *crdt.State) uint64 {
+	if s.Erased {
+		var b [len(id) + len(erasedMark)]byte
+		copy(b[copy(b[:], id[:]):], erasedMark)
+		return xxhash.Sum64(b[:])
+	}
+	return VectorHash(id, s.VV)
+}
+
+const erasedMark = "erased"
+
+// VectorHash returns the [VersionHash] of a cart that has the vector vv and is not erased.
+func VectorHash(id rules.ID, vv crdt.VV) (sum uint64) {
+	var b [len(id) + 16]byte
+	copy(b[:], id[:])
+	for _, e := range vv {
+		binary.LittleEndian.PutUint64(b[len(id):], uint64(e.Replica))
+		binary.LittleEndian.PutUint64(b[len(id)+8:], e.Seq)
+		sum ^= xxhash.Sum64(b[:])
+	}
+	return sum
 }

@@ -2,7 +2,7 @@
 //
 // [Read] parses the file as delimited text (table.go), a workbook (workbook.go), JSON (json.go) or an XML feed
 // (feed.go). The headings identify the exporting system (system.go), whose description and the user's [Mapping]
-// determine the meaning of each column (layout.go). Missing and doubtful columns are reported (header.go, ignored.go).
+// determine the meaning of each column (layout.go). Missing and doubtful columns are reported (header.go).
 //
 // Each row is completed from the rows that it belongs to (variants.go). If it is for sale (status.go), it becomes a
 // catalog entry (offer.go) with a price (money.go), an optional sale (sale.go), texts (text.go) and a quantity rule

@@ -2,10 +2,14 @@ package catalog
 
 import (
 	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"cartd/cart/rules"
 )
 
 // item is the product of the current row, completed with what it inherits.
@@ -260,4 +264,34 @@ func (r *reader) firstImage() string {
 		return s.imageBase + url
 	}
 	return url
+}
+
+// orDerive ends a message about a missing SKU.
+const orDerive = ", or set --products-derive-sku"
+
+// deriveSKU returns a SKU that does not depend on the row's position, title or price, or "" if the row has neither an
+// id nor a handle. Carts store it, so its form must never change.
+func (r *reader) deriveSKU(it *item) string {
+	var code string
+	prefersHandle := r.layout.system.grouping == byHandle || !r.layout.has(id)
+	switch own := r.cell(id); {
+	case r.layout.has(handle) && prefersHandle:
+		if r.cell(handle) != "" {
+			code = strings.Join(append([]string{r.cell(handle)}, it.options...), ":")
+		}
+	case own == "":
+	case it.product != nil: // products and variants may be numbered separately
+		code = "id:" + it.product.id + ":" + own
+	case strings.ContainsFunc(own, notDigit):
+		code = own
+	default: // a bare number could be another product's SKU
+		code = "id:" + own
+	}
+	code = rules.CanonicalSKU(strings.Join(strings.Fields(code), " "))
+	if len(code) > rules.MaxSKU {
+		sum := sha256.Sum256([]byte(code))
+		suffix := "~" + hex.EncodeToString(sum[:8])
+		code = strings.ToValidUTF8(code[:rules.MaxSKU-len(suffix)], "") + suffix
+	}
+	return code
 }

@@ -3,11 +3,13 @@ package sqlledger
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"cartd/cart/checkout/internal/dialect"
+	"cartd/internal/additions"
 )
 
 // Database is the driver through which a [Ledger] accesses SQLite or PostgreSQL.
@@ -93,4 +95,79 @@ func (d *Dialect) Translate(s *Statement) (sql string, args []any) {
 	}
 	syntax := dialect.Syntax{Parameter: d.Parameter, In: d.In, From: d.From, RowLocks: d.RowLocks}
 	return d.cache.Translate(syntax, missing, s.SQL, s.Args)
+}
+
+// The tables and indexes in this file are additions to the schema. A Database outside this module creates them with these
+// functions.
+
+// The names of the tables for payment attempts.
+const (
+	PaymentsTable     = "cartd_ledger_payments"
+	ReservationsTable = "cartd_ledger_reservations"
+)
+
+// CreatePaymentTables returns the statements that create the tables for payment attempts if they are missing, given the
+// database's types for bytes and timestamps. They must run in one transaction.
+func CreatePaymentTables(bytes, timestamp string) []string {
+	types := strings.NewReplacer("BYTEA", bytes, "TIMESTAMPTZ", timestamp)
+	statements := additions.Payments.SQL()
+	for i, statement := range statements {
+		statements[i] = types.Replace(statement)
+	}
+	return statements
+}
+
+// Index is an index of the table cartd_ledger_checkouts.
+type Index struct {
+	Name       string
+	Definition string // the SQL that follows the table's name in CREATE INDEX
+}
+
+// ListIndexes returns the indexes without which a list by order id or completion time reads all checkouts.
+func ListIndexes() []Index {
+	var indexes []Index
+	for _, i := range additions.ListIndexes.Indexes {
+		indexes = append(indexes, Index{Name: i.Name, Definition: i.Definition})
+	}
+	return indexes
+}
+
+// StoresPayments reports whether t fails in a ledger without the tables for payment attempts.
+func (t Transaction) StoresPayments() bool {
+	return slices.ContainsFunc(t, func(s *Statement) bool { return strings.HasPrefix(s.SQL, insertPayment) })
+}
+
+// pageSize is the number of rows per transaction in a long-running job.
+const pageSize = 100
+
+// table describes a table or subquery that can be scanned in key order.
+type table struct {
+	from    string
+	key     []string
+	columns string // must begin with the key columns
+}
+
+var outboxTable = table{from: "cartd_ledger_outbox", key: []string{"subject", "type"}}
+
+func (t table) with(columns string) table {
+	t.columns = columns
+	return t
+}
+
+// scan reads a whole table in key order, and calls visit for each page.
+func (l *Ledger) scan(ctx context.Context, t table, visit func(page [][]any) error) error {
+	key, after, args := strings.Join(t.key, ", "), "TRUE", Args{}
+	for {
+		page, err := l.run(ctx, args, fmt.Sprintf("SELECT %s FROM %s WHERE %s ORDER BY %s LIMIT %d", t.columns, t.from, after, key, pageSize))
+		if len(page) == 0 {
+			return err
+		}
+		if err := visit(page); err != nil {
+			return err
+		}
+		after = fmt.Sprintf("(%s) > (@%s)", key, strings.Join(t.key, ", @"))
+		for i, name := range t.key {
+			args[name] = page[len(page)-1][i]
+		}
+	}
 }

@@ -3,9 +3,14 @@
 package stored
 
 import (
+	"math"
+	"math/rand/v2"
+	"sync/atomic"
+
 	"github.com/cespare/xxhash/v2"
 
 	"cartd/cart/rules"
+	"cartd/cart/store"
 	"cartd/crdt"
 )
 
@@ -41,4 +46,50 @@ func Apply(state *crdt.State, deltas []*crdt.Delta) (joined *crdt.State, left []
 		deltas = left
 	}
 	return state, deltas
+}
+
+// MillisecondsPerHour converts between the expires_at and expires_hour columns.
+const MillisecondsPerHour = 60 * 60 * 1000
+
+// Expiry returns the expiry time that the purge compares, in Unix milliseconds. expires is false if the cart must never
+// be purged.
+func Expiry(s *crdt.State) (ms int64, expires bool) {
+	at, ok := rules.PurgeTime(s)
+	return at.Time().UnixMilli(), ok
+}
+
+// FragmentExpiry is [Expiry] for a delta that cannot be joined. A delta that sets no expiry gets the longest lifetime
+// of any cart. If it were kept forever, it would interfere with the next cart that has the same id.
+func FragmentExpiry(d *crdt.Delta) (ms int64, expires bool) {
+	if d.Erased || d.Lifetime.Expires != 0 {
+		return Expiry(&d.State)
+	}
+	return d.Lifetime.Updated.Time().Add(rules.CustomerTimeToLive).UnixMilli(), true
+}
+
+// Expired reports whether a snapshot, which may be nil, and all its fragments expired before the given time in Unix
+// milliseconds. The expiry columns alone cannot decide this, because version 0.1.0 fills them in for a customer
+// cart as if it were a guest cart.
+func Expired(snapshot *crdt.State, fragments []*crdt.Delta, before int64) bool {
+	past := func(ms int64, expires bool) bool { return expires && ms < before }
+	for _, d := range fragments {
+		if !past(FragmentExpiry(d)) {
+			return false
+		}
+	}
+	return snapshot == nil || past(Expiry(snapshot))
+}
+
+// NewQueueKey returns the key for a new [store.QueueEntry]. It is random, because a counter would repeat its values
+// after a rollback, and a late Dequeue could then remove another entry.
+func NewQueueKey() int64 { return 1 + rand.Int64N(math.MaxInt64) }
+
+// EnqueueCounter counts the entries that a store has added to each queue.
+type EnqueueCounter [store.Queues]atomic.Int64
+
+// Count counts the entries of a committed snapshot.
+func (c *EnqueueCounter) Count(reviews []store.Review) {
+	for _, r := range reviews {
+		c[r.Queue].Add(1)
+	}
 }

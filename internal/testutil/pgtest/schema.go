@@ -4,8 +4,12 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"flag"
+	"fmt"
 	"net/url"
 	"os"
+	"runtime"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -117,4 +121,27 @@ func Exec(url, statement string, args ...any) error {
 			return errors.Join(err, conn.Close(ctx))
 		}
 	}
+}
+
+// AnnounceSkip prints a notice on the terminal if a suite will be skipped because there is no PostgreSQL. The go command hides
+// the output of a passing package without -v, so the skip would otherwise go unnoticed.
+func AnnounceSkip(suite string) {
+	if _, err := binaries(); !errors.Is(err, ErrNoBinaries) || os.Getenv("DATABASE_URL") != "" || testutil.Long() {
+		return
+	}
+	notice := fmt.Sprintf("skipping the PostgreSQL tests of %s: %v\n", suite, ErrNoBinaries)
+	terminal, err := os.OpenFile("/dev/tty", os.O_WRONLY, 0)
+	if err != nil {
+		fmt.Print(notice)
+		return
+	}
+	_, _ = terminal.WriteString(notice) // each skipped test also reports the reason
+	_ = terminal.Close()
+}
+
+// RaiseParallelism raises the default of -parallel to at least four, and parses the flags. Call it in the TestMain of
+// tests that spend most of their time waiting for servers.
+func RaiseParallelism() {
+	_ = flag.Set("test.parallel", strconv.Itoa(max(4, runtime.GOMAXPROCS(0)))) // every test binary has this flag
+	flag.Parse()
 }

@@ -1,6 +1,7 @@
 package pgtest
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -10,6 +11,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
+	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -317,4 +320,54 @@ func (s *Server) remove() error {
 		}
 	}
 	return errors.Join(err, os.RemoveAll(s.dir))
+}
+
+// template returns a tar archive of an empty database. Unpacking it takes an eighth of the time of initdb. It is kept
+// in memory, so it needs no cleanup.
+var template = sync.OnceValues(func() (archive []byte, err error) {
+	s, err := newServer(Options{})
+	if err != nil {
+		return nil, err
+	}
+	if err = s.init(s.data()); err == nil {
+		archive, err = exec.Command("tar", "-cf", "-", "-C", s.dir, "data").Output()
+	}
+	return archive, errors.Join(err, s.remove())
+})
+
+// initEmpty fills the data directory with an empty database.
+func (s *Server) initEmpty() error {
+	if !testutil.Long() { // the default tier starts only the shared server, so a template would not pay off
+		return s.init(s.data())
+	}
+	archive, err := template()
+	if err != nil {
+		return err
+	}
+	tar := exec.Command("tar", "-xf", "-", "-C", s.dir)
+	tar.Stdin = bytes.NewReader(archive)
+	if out, err := tar.CombinedOutput(); err != nil {
+		return fmt.Errorf("unpack an empty database: %w\n%s", err, out)
+	}
+	return nil
+}
+
+// AddUser creates a superuser that needs a password, and returns the server's URL for that user, without the password.
+// It restarts the server.
+func (s *Server) AddUser(tb testing.TB, name, password string) (url string) {
+	tb.Helper()
+	if err := Exec(s.URL, "CREATE ROLE "+name+" LOGIN SUPERUSER PASSWORD '"+password+"'"); err != nil {
+		tb.Fatal(err)
+	}
+	file := filepath.Join(s.data(), "pg_hba.conf")
+	rules, err := os.ReadFile(file)
+	if err == nil {
+		err = os.WriteFile(file, append([]byte("local all "+name+" scram-sha-256\n"), rules...), 0o600)
+	}
+	if err != nil {
+		tb.Fatal(err)
+	}
+	s.Stop(tb) // unlike a reload, a restart has taken effect when it returns
+	s.Restart(tb)
+	return strings.Replace(s.URL, "cartd@", name+"@", 1)
 }

@@ -21,7 +21,7 @@ const (
 
 // futureEdits are arguments of [overlay.Overlay.InsertAfter].
 var futureEdits = []struct{ file, after, add string }{
-	{"gossip/replication/member.go", "\tMaxWire = ", "1 + "},
+	{"gossip/replication/peers.go", "\tMaxWire = ", "1 + "},
 	{"crdt/codec.go", "\tflagForgotten\n", "flagFuture\n"},
 	{"crdt/codec.go", "\tw.uint(wireVersion)\n", `if note, _ := d.Registers.Get("n"); note == "` + FutureNote + `" { flags |= flagFuture };`},
 	{"cart/rules/command.go", "", `
