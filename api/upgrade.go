@@ -1,9 +1,13 @@
 package api
 
 import (
+	"bytes"
+	"encoding/json"
+	"math"
 	"net/http"
 	"slices"
 	"strings"
+	"unicode"
 
 	"cartd/cart/rules"
 	"cartd/internal/wire"
@@ -107,4 +111,141 @@ func usesHoldPrice(r *http.Request) bool {
 // A false positive is harmless: the request is then handled by a node that does not own the cart.
 func needsLenientAddress(r *http.Request) bool {
 	return r.Pattern == cartRoute && r.Method == http.MethodPatch && hasField(r, "", "shipping_address", "billing_address")
+}
+
+// Limits of version 0.1.0.
+const (
+	firstMaxQuantity    = 9999
+	firstMaxOptionValue = 128
+	firstMaxMembers     = 80 // keys in a metadata patch
+)
+
+// needsNewRules reports whether a 0.1.0 node might reject r's values or store them without normalizing
+// them. A false positive is harmless: the request is then handled by a node that does not own the cart.
+func needsNewRules(r *http.Request) bool {
+	if _, code, ok := strings.Cut(r.URL.Path, "/discount-codes/"); ok {
+		return code != rules.CanonicalSKU(code)
+	}
+	a, ok := r.Body.(*bufferedBody)
+	if !ok {
+		return false
+	}
+	var body any
+	if json.Unmarshal([]byte(strings.TrimPrefix(a.String(), "\ufeff")), &body) != nil {
+		return false // all releases reject malformed JSON
+	}
+	return isNewValue(r.Method, "", body)
+}
+
+// isNewValue applies the test of needsNewRules to the decoded JSON value of the named field, recursively.
+func isNewValue(method, field string, value any) bool {
+	switch v := value.(type) {
+	case nil:
+		return method == http.MethodPost
+	case float64:
+		return field != "amount" && math.Abs(v) > firstMaxQuantity
+	case string:
+		return isNewText(field, v)
+	case []any:
+		return slices.ContainsFunc(v, func(element any) bool { return isNewValue(method, field, element) })
+	case map[string]any:
+		for name, member := range v {
+			if field == "options" || field == "metadata" {
+				name = field
+			}
+			if isNewValue(method, name, member) {
+				return true
+			}
+		}
+		described := v["unit_price"] != nil || v["title"] != nil || v["image_url"] != nil || v["metadata"] != nil
+		describedRemoval := described && v["type"] == "set" && v["quantity"] == 0.0
+		return len(v) > firstMaxMembers || describedRemoval
+	}
+	return false
+}
+
+func isNewText(field, text string) bool {
+	switch {
+	case field == "sku", field == "email":
+		return text == "" || text != rules.CanonicalSKU(text)
+	case field == "options" && len(text) > firstMaxOptionValue:
+		return true
+	}
+	return strings.ContainsFunc(text, func(r rune) bool { return unicode.In(r, unicode.Cc, unicode.Bidi_Control) })
+}
+
+// usesSelling reports whether r uses a route, field, filter or scheme that was added with quotes and payments.
+func usesSelling(r *http.Request) bool {
+	if usesShopperScheme(r) {
+		return true
+	}
+	switch r.Pattern {
+	case quoteRoute, tokensRoute, paymentsRoute, paymentRoute, failRoute, eraseRoute, linkRoute:
+		return true
+	case customerRoute:
+		return r.URL.Query().Has(eraseOptions)
+	case checkoutsRoute:
+		return slices.ContainsFunc(sellingFilters, r.URL.Query().Has)
+	case cartRoute:
+		return r.Method == http.MethodPatch && hasField(r, "", "shipping_address", "billing_address", "shipping_option")
+	case lineItemRoute:
+		return hasField(r, "", "unit_price", "adjustable")
+	case lineItemsRoute:
+		return hasField(r, "", "adjustable")
+	case cartsRoute:
+		return hasField(r, "line_items", "adjustable")
+	case operationsRoute:
+		return hasField(r, "operations", "adjustable")
+	case openRoute:
+		return hasField(r, "", openingFields...)
+	case completeRoute:
+		return hasField(r, "", "attempt")
+	}
+	return false
+}
+
+// namesQuote reports whether r opens a checkout with a quote_id.
+func namesQuote(r *http.Request) bool {
+	return r.Pattern == openRoute && hasField(r, "", "quote_id")
+}
+
+// hasField reports whether r's body is an object with one of the named fields. If list is not empty, it inspects the
+// elements of that field instead.
+func hasField(r *http.Request, list string, names ...string) bool {
+	a, ok := r.Body.(*bufferedBody)
+	if !ok || !mayHaveField(a.Bytes(), names) {
+		return false
+	}
+	type object = map[string]json.RawMessage
+	objects := make([]object, 1)
+	err := json.Unmarshal(bytes.TrimPrefix(a.Bytes(), []byte("\ufeff")), &objects[0])
+	if elements := objects[0][list]; err == nil && list != "" {
+		objects = nil
+		err = json.Unmarshal(elements, &objects)
+	}
+	if err != nil {
+		return false // all releases reject such a body
+	}
+	for _, o := range objects {
+		for name := range o {
+			if slices.Contains(names, name) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// mayHaveField rules out almost all bodies without parsing them, so that plain writes do not pay for hasField. A name
+// can be present only as a quoted word, or with a lowercase letter or underscore escaped.
+func mayHaveField(body []byte, names []string) bool {
+	for _, name := range names {
+		if bytes.Contains(body, []byte(`"`+name+`"`)) {
+			return true
+		}
+	}
+	if bytes.IndexByte(body, '\\') < 0 {
+		return false
+	}
+	return bytes.Contains(body, []byte(`\u005`)) || bytes.Contains(body, []byte(`\u006`)) || bytes.Contains(body, []byte(`\u007`))
 }

@@ -1,9 +1,15 @@
 package main
 
 import (
+	"bytes"
+	"crypto/x509"
+	"encoding/csv"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -13,7 +19,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"cartd/internal/cartload/driver"
+	"cartd/internal/cartload/endpoint"
+	"cartd/internal/cartload/meter"
 	"cartd/internal/cartload/result"
+	"cartd/internal/cartload/usage"
 )
 
 // flagsFromEnv sets each flag that is not on the command line from its environment variable, if present. For example,
@@ -166,4 +175,141 @@ func checkLag(conditions []result.Condition, lag lagSource) error {
 		}
 	}
 	return nil
+}
+
+const headerHelp = "`header` to send with every request, such as 'Authorization: Bearer KEY', or @FILE with one header per line, which keeps keys " +
+	"out of the process list; may be repeated"
+
+// serverFlags holds the flags that name the servers and configure connections to them.
+type serverFlags struct {
+	targets []string
+	headers []string
+	http2   bool
+	caFile  string
+	admins  []string
+	pids    []int
+}
+
+// flags registers the flags of every command that has targets. several is the help text on how the command uses
+// multiple targets.
+func (f *serverFlags) flags(flags *pflag.FlagSet, several string) {
+	flags.StringSliceVar(&f.targets, "target", []string{"http://127.0.0.1:8080"}, "base `[REGION=]URL` of cartd; may be repeated: "+several)
+	flags.StringArrayVarP(&f.headers, "header", "H", nil, headerHelp)
+	flags.BoolVar(&f.http2, "http2", false, "use HTTP/2 instead of HTTP/1.1; cartd supports it over TLS")
+	flags.StringVar(&f.caFile, "ca-file", "", "PEM `file` of CA certificates to trust in addition to the system's")
+}
+
+// usageFlags registers the flags of the commands that report the servers' CPU time and memory.
+func (f *serverFlags) usageFlags(flags *pflag.FlagSet) {
+	flags.StringSliceVar(&f.admins, "admin", nil, "`URL` of a node's --admin-listen, to read its version, CPU time and memory from /metrics; may be repeated")
+	flags.IntSliceVar(&f.pids, "server-pid", nil, "`pid` of a process whose CPU time and memory to report; may be repeated; without this flag and --admin, the local processes that listen at the targets are used (Linux)")
+}
+
+// engine validates the flags and returns an engine without workers. Call it only once, because a header or CA file may
+// be a pipe.
+func (f *serverFlags) engine(stderr io.Writer) (e meter.Engine, err error) {
+	e.Stderr, e.Servers.HTTP2 = stderr, f.http2
+	e.Servers.Regions, err = endpoint.ParseTargets("--target", f.targets)
+	if err != nil {
+		return e, err
+	}
+	e.Servers.Fields, err = endpoint.ParseHeaders(f.headers)
+	if err != nil {
+		return e, err
+	}
+	if f.caFile != "" {
+		e.Servers.Roots, err = endpoint.ReadRoots(f.caFile)
+		if err != nil {
+			return e, fmt.Errorf("--ca-file: %w", err)
+		}
+	}
+	e.Watched, err = parseAdmins("--admin", f.admins, e.Servers.Roots)
+	for _, pid := range f.pids {
+		e.Watched = append(e.Watched, usage.Local(pid))
+	}
+	return e, err
+}
+
+func parseAdmins(flag string, admins []string, roots *x509.CertPool) (sources []usage.Source, err error) {
+	for _, admin := range admins {
+		s, err := usage.Remote(admin, roots)
+		if err != nil {
+			return nil, fmt.Errorf("%s %w", flag, err)
+		}
+		sources = append(sources, s)
+	}
+	return sources, nil
+}
+
+const logHelp = "write each second's measurements to this `file`: .ndjson, .csv or .hlog (HdrHistogram); may be repeated"
+
+// outputFlags holds the paths that a command writes its result to.
+type outputFlags struct{ json, csv string }
+
+func (f *outputFlags) flags(flags *pflag.FlagSet) {
+	flags.StringVarP(&f.json, "json", "o", "", "also write the full result to this `file` as JSON")
+	flags.StringVar(&f.csv, "csv", "", "also write the result table to this `file` as CSV")
+}
+
+// check verifies before a run that the output files and the paths in more are distinct and writable. It modifies none
+// of them.
+func (f *outputFlags) check(more ...string) error {
+	named := make(map[string]bool)
+	for _, path := range append([]string{f.json, f.csv}, more...) {
+		// Skip pipes and devices: a pipe's reader would take a trial open and close as the end of the output.
+		info, err := os.Stat(path)
+		special := err == nil && !info.Mode().IsRegular() && !info.IsDir()
+		if path == "" || special {
+			continue
+		}
+		if named[filepath.Clean(path)] {
+			return fmt.Errorf("%s cannot be used for two outputs", path)
+		}
+		named[filepath.Clean(path)] = true
+		if err := tryWriting(path); err != nil {
+			return &exit{exitFailed, fmt.Errorf("the result cannot be written: %w", err)}
+		}
+	}
+	return nil
+}
+
+func tryWriting(path string) error {
+	_, missing := os.Lstat(path)
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE, 0o666)
+	if err != nil {
+		return err
+	}
+	if err := file.Close(); err != nil || missing == nil {
+		return err
+	}
+	return os.Remove(path)
+}
+
+// write writes v to the JSON and CSV files, if their flags are set.
+func (f *outputFlags) write(v interface{ Records() [][]string }) (err error) {
+	if f.json != "" {
+		err = writeJSON(f.json, v)
+	}
+	if f.csv != "" {
+		var b bytes.Buffer
+		err = errors.Join(err, csv.NewWriter(&b).WriteAll(v.Records()), os.WriteFile(f.csv, b.Bytes(), 0o666))
+	}
+	return err
+}
+
+func writeJSON(path string, v any) error {
+	b, err := json.MarshalIndent(v, "", "  ")
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(path, append(b, '\n'), 0o666)
+}
+
+// finish prints a result and writes its files. It returns an error if the exit code must not be 0: because the load
+// ended with the error ended, the output failed, or a check failed.
+func (f *outputFlags) finish(r *result.Result, ended error, w io.Writer) error {
+	if err := errors.Join(ended, r.Print(w), f.write(r)); err != nil {
+		return &exit{exitFailed, err}
+	}
+	return checkFailure(r.Broken())
 }

@@ -1,9 +1,12 @@
 package additions
 
 import (
+	"context"
+	"database/sql"
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -110,4 +113,54 @@ func (st State) checkRestore() error {
 // Pending reports whether [Schema.Apply] has an addition to make.
 func (st State) Pending() bool {
 	return slices.ContainsFunc(st.schema.Additions, func(a Addition) bool { return errors.Is(st.Check(a), ErrPending) })
+}
+
+// versionTable returns the addition that creates a version table.
+func versionTable(name string) Addition {
+	const columns = "version BIGINT NOT NULL PRIMARY KEY, name TEXT NOT NULL, recorded_at TIMESTAMPTZ NOT NULL DEFAULT CURRENT_TIMESTAMP"
+	return Addition{
+		Name:       name,
+		Tables:     []Table{{Name: name}},
+		statements: []string{"CREATE TABLE IF NOT EXISTS " + name + " (" + columns + ")"},
+	}
+}
+
+// record makes the version table list the complete additions, and no others that this release knows. Nothing depends on
+// the table, so a role that may not read it leaves it alone.
+func (r runner) record(ctx context.Context, before State, complete []Addition) error {
+	s := r.schema
+	if err := r.apply(ctx, before, s.versionTable); err != nil {
+		return err
+	}
+	versions, rows := make([]string, len(complete)), make([]string, len(complete))
+	for i, a := range complete {
+		versions[i] = strconv.Itoa(a.Version)
+		rows[i] = fmt.Sprintf("(%d, '%s')", a.Version, a.Name)
+	}
+	known := fmt.Sprintf("FROM %s WHERE version <= %d", s.versions, len(s.Additions))
+	wrong := known + " AND version NOT IN (" + strings.Join(slices.Concat([]string{"0"}, versions), ", ") + ")"
+
+	var recorded, mistaken int
+	err := r.db.QueryRowContext(ctx, "SELECT (SELECT count(*) "+known+"), (SELECT count(*) "+wrong+")").Scan(&recorded, &mistaken)
+	if sqlState(err) == insufficientPrivilege {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if recorded == len(complete) && mistaken == 0 {
+		return nil
+	}
+	statements := "DELETE " + wrong
+	if len(rows) > 0 {
+		// Naming the key makes this fail while a dump is being restored, where a second copy of a row would break the key.
+		statements += "; INSERT INTO " + s.versions + " (version, name) VALUES " + strings.Join(rows, ", ") + " ON CONFLICT (version) DO NOTHING"
+	}
+	return r.locked(ctx, nil, func(tx *sql.Tx, current State) error {
+		if err := current.checkRestore(); err != nil {
+			return err
+		}
+		_, err := tx.ExecContext(ctx, statements)
+		return err
+	})
 }

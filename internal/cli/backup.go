@@ -3,11 +3,14 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"io"
+	"os"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"cartd/cart/sqlite"
+	"cartd/internal/base/fileutil"
 	"cartd/internal/base/program"
 	"cartd/internal/ops/restore"
 )
@@ -71,3 +74,68 @@ func backup(cmd *cobra.Command, p storeConfig, file string) error {
 
 // sinceRounded returns the time elapsed since begin, rounded to milliseconds for display.
 func sinceRounded(begin time.Time) time.Duration { return time.Since(begin).Round(time.Millisecond) }
+
+func restoreCommand(environ []string) *cobra.Command {
+	var p storeConfig
+	cmd := &cobra.Command{
+		Use:   "restore FILE|postgres://…",
+		Short: "Merge the carts and checkouts of a backup into a store",
+		Long: "Merge the carts of a backup into the store in --data-dir or --database-url. The backup is a file from cartd backup\n" +
+			"or a PostgreSQL database. Nothing is overwritten: newer data in the store is kept, and so are removals and erasures\n" +
+			"on either side. A restore is safe to repeat, and can move a shop between SQLite and PostgreSQL.\n" +
+			"A spill file (cartd-unsaved-…), left by a node that stopped without its database, is restored the same way.\n" +
+			"An emptied database counts as complete again once a whole backup has been restored into it.\n\n" +
+			"Checkouts are merged into the ledger. A data directory also receives the backup's customer key. Customer carts that\n" +
+			"were created with another key are merged into the ids that the backup's key, or --customer-key-file, derives.\n\n" +
+			"Only the ledger is restored if the source is a ledger.db, a database without carts, or --database-url itself. The\n" +
+			"last case moves that database's ledger to --ledger-url.\n\n" +
+			"Stop the node before you restore into a data directory. Nodes that use PostgreSQL can keep running. Pass the source\n" +
+			"database's password in PGPASSWORD or ~/.pgpass, because arguments are visible in the process list.",
+		Args: usageArgs(cobra.ExactArgs(1)),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := fromEnvironment(cmd, environ); err != nil {
+				return usageError{err}
+			}
+			if err := p.check(cmd.Flags().Changed); err != nil {
+				return usageError{err}
+			}
+			if cmd.Flags().Changed(ledgerURLFlag) {
+				if err := checkLedgerURL(p.ledgerURL); err != nil {
+					return usageError{err}
+				}
+			}
+			into := p.target()
+			var err error
+			into.CustomerKey, err = p.inlineCustomerKey()
+			if err != nil {
+				return usageError{err}
+			}
+			if err := into.CheckSource(args[0]); err != nil {
+				return usageError{err}
+			}
+			if p.databaseURL == "" {
+				defer warnIfOwnedByRoot(cmd.ErrOrStderr(), p.dataDir)
+			}
+			log := commandLogger(cmd)
+			return restore.Run(cmd.Context(), args[0], into, cmd.OutOrStdout(), log)
+		},
+	}
+	p.flags(cmd.Flags())
+	p.urlFiles.flags(cmd.Flags())
+	p.fsync.flags(cmd.Flags())
+	cmd.Flags().StringVar(&p.ledgerURL, ledgerURLFlag, "", "the ledger to restore checkouts into (default: the carts' store)")
+	cmd.Flags().BoolVar(&p.ledgerOnly, "ledger-only", false, "restore only the ledger, even if the source has carts")
+	program.NoVariable(cmd.Flags().Lookup("ledger-only"))
+	p.customerKey.flags(cmd.Flags(), customerKeyFlag, "the nodes' customer key; if the file is missing, the backup's key is written to it")
+	return cmd
+}
+
+// warnIfOwnedByRoot prints a warning if the process runs as root and dir belongs to root. A node that runs as another
+// user could not open the restored files.
+func warnIfOwnedByRoot(w io.Writer, dir string) {
+	info, err := os.Stat(dir)
+	ownedByRoot := err == nil && os.Geteuid() == 0 && fileutil.Owns(info)
+	if ownedByRoot {
+		fmt.Fprintln(w, dir, "is owned by root; if the node runs as another user, change the owner with chown -R")
+	}
+}

@@ -5,11 +5,15 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 	"unicode/utf8"
+
+	"cartd/gossip/replication"
 )
 
 // The summary fits in 100 columns and, for up to maxNodes nodes, in 25 lines.
@@ -280,4 +284,149 @@ func writeTotals(w io.Writer, up []Reading) {
 		fmt.Fprintf(w, "forwarding: %d sent to owners, %d served for other nodes, %d served without an owner\n",
 			forwards.Forwarded, forwards.ForOthers, forwards.TakenOver)
 	}
+}
+
+// writePricing prints one line with the totals of each of the shop's endpoints that any node has, and one for payments.
+func writePricing(w io.Writer, up []Reading) {
+	type totals struct {
+		configured       bool
+		requests, failed int64
+		seconds          float64
+		hits, lookups    int64
+	}
+	var catalog, quote totals
+	var payments Payments
+	for _, r := range up {
+		if c := r.Status.Checkout; c != nil {
+			payments.Started += c.Payments.Started
+			payments.Completed += c.Payments.Completed
+			payments.Failed += c.Payments.Failed
+			payments.Pending = max(payments.Pending, c.Payments.Pending) // all nodes count the same ledger
+		}
+		p := r.Status.Pricing
+		if p == nil {
+			continue
+		}
+		quote.hits += int64(p.CachedQuotes)
+		quote.lookups += int64(p.Quotes)
+		if c := p.Cache; c != nil {
+			catalog.hits += c.Hits
+			catalog.lookups += c.Hits + c.Expired + c.Misses
+		}
+		for _, e := range p.Endpoints {
+			t := &quote
+			if e.Name == "catalog" {
+				t = &catalog
+			}
+			t.configured = t.configured || !p.Sample || e.Requests > 0
+			t.requests, t.seconds = t.requests+e.Requests, t.seconds+e.Seconds
+			for _, n := range e.Errors {
+				t.failed += n
+			}
+		}
+	}
+	write := func(name string, t totals) {
+		if !t.configured {
+			return
+		}
+		fmt.Fprintf(w, "%s endpoint: %d requests, %d failed", name, t.requests, t.failed)
+		if t.requests > 0 {
+			fmt.Fprintf(w, ", %s on average", InWords(seconds(t.seconds/float64(t.requests))))
+		}
+		if t.lookups > 0 {
+			fmt.Fprintf(w, "; %d%% cache hits", 100*t.hits/t.lookups)
+		}
+		fmt.Fprintln(w)
+	}
+	write("catalog", catalog)
+	write("quote", quote)
+	if payments != (Payments{}) {
+		fmt.Fprintf(w, "payment attempts: %d started, %d completed, %d failed; %d pending\n",
+			payments.Started, payments.Completed, payments.Failed, payments.Pending)
+	}
+}
+
+// route aggregates the queried nodes' reports on the connection from one region to another.
+type route struct {
+	nodes, reachable int
+	duration         time.Duration // shortest time since reachability changed, each by the node's own clock
+	roundTrip        float64
+	lag              float64
+	links, up        int
+	crossings        replication.Crossings
+	needSync         int
+}
+
+// add includes one node's report on the remote region r.
+func (rt *route) add(doc *Document, r *Region) {
+	if duration := doc.since(r.Since); rt.nodes == 0 || duration < rt.duration {
+		rt.duration = duration
+	}
+	rt.nodes++
+	if r.Reachable {
+		rt.reachable++
+	}
+	fastest := rt.roundTrip == 0 || r.RoundTrip < rt.roundTrip
+	if r.RoundTrip > 0 && fastest {
+		rt.roundTrip = r.RoundTrip
+	}
+	rt.lag = max(rt.lag, r.Lag)
+	if doc.Node.Bridge {
+		rt.links += len(r.Bridges)
+		rt.up += r.Linked()
+	}
+	rt.crossings.Sent += r.Crossings.Sent
+	rt.crossings.Received += r.Crossings.Received
+	rt.crossings.Dropped += r.Crossings.Dropped
+	rt.needSync += r.NeedSync
+}
+
+// columns returns the cells that follow the two region names.
+func (rt *route) columns() []string {
+	is, roundTrip, lag, links := "reached", "", "", ""
+	switch rt.reachable {
+	case 0:
+		is = "cut off"
+	case rt.nodes:
+	default:
+		is = fmt.Sprintf("%d of %d", rt.reachable, rt.nodes)
+	}
+	if rt.roundTrip > 0 {
+		roundTrip = InWords(seconds(rt.roundTrip))
+	}
+	if rt.lag > 0 {
+		lag = InWords(seconds(rt.lag))
+	}
+	if rt.links > 0 {
+		links = fmt.Sprintf("%d of %d", rt.up, rt.links)
+	}
+	number := func(n uint64) string { return strconv.FormatUint(n, 10) }
+	return []string{
+		is, InWords(rt.duration.Truncate(time.Second)), roundTrip, lag, links,
+		number(rt.crossings.Sent), number(rt.crossings.Received), number(rt.crossings.Dropped), strconv.Itoa(rt.needSync),
+	}
+}
+
+// writeRegions prints the table of regions, with one line per direction.
+func writeRegions(w io.Writer, up []Reading) {
+	routes := make(map[string]route) // keyed by both region names
+	for _, r := range up {
+		doc := r.Status
+		for i := range doc.Regions {
+			name := doc.Node.Region + " " + doc.Regions[i].Region
+			rt := routes[name]
+			rt.add(doc, &doc.Regions[i])
+			routes[name] = rt
+		}
+	}
+	if len(routes) == 0 {
+		return
+	}
+	fmt.Fprintln(w)
+	t := newTable(w, "REGION", "OTHER", "IS", "FOR", "ROUND TRIP", "LAG", "LINKS", "SENT", "RECEIVED", "DROPPED", "TO SYNC")
+	for _, name := range slices.Sorted(maps.Keys(routes)) {
+		rt := routes[name]
+		t.row(append(strings.Fields(name), rt.columns()...)...)
+	}
+	t.flush()
 }

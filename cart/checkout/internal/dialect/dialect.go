@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"cartd/internal/additions"
 )
 
 // Syntax describes the SQL of one kind of database.
@@ -65,4 +67,63 @@ func (s Syntax) translate(sql string, named map[string]any) (t translation) {
 		t.sql = rowLock.ReplaceAllString(t.sql, "")
 	}
 	return t
+}
+
+// Missing is the set of the ledger's additions whose tables are missing, with one bit for each version. The tables of one
+// addition are consistent only with each other, so all of them count as missing if one is.
+type Missing int64
+
+// All is the set of a ledger that has only the tables of the numbered migrations.
+const All Missing = -1
+
+// Payments is the set of a ledger that lacks only the tables for payment attempts.
+var Payments = bitOf(additions.Payments)
+
+func bitOf(a additions.Addition) Missing { return 1 << a.Version }
+
+// HasPayments reports whether the ledger can store payment attempts.
+func (m Missing) HasPayments() bool { return m&Payments == 0 }
+
+// MissingSQL returns an SQL expression that yields a ledger's [Missing]. absent returns the condition under which a table
+// counts as missing.
+func MissingSQL(absent func(table string) string) string {
+	var terms []string
+	for _, a := range additions.Ledger.Additions {
+		var conditions []string
+		for _, table := range a.Tables {
+			conditions = append(conditions, absent(table.Name))
+		}
+		if len(conditions) > 0 {
+			terms = append(terms, fmt.Sprintf("CASE WHEN %s THEN %d ELSE 0 END", strings.Join(conditions, " OR "), bitOf(a)))
+		}
+	}
+	return "CAST(" + strings.Join(terms, " + ") + " AS BIGINT)"
+}
+
+// rewrite skips a statement that changes a missing table, and makes the missing tables read as empty in any other.
+// Statements must read an added table as "FROM name", without an alias or JOIN.
+func (m Missing) rewrite(sql string) string {
+	for _, a := range additions.Ledger.Additions {
+		if m&bitOf(a) == 0 {
+			continue
+		}
+		for _, table := range a.Tables {
+			change := regexp.MustCompile(`(INTO|UPDATE|DELETE\s+FROM)\s+` + table.Name + `\b`)
+			if change.MatchString(sql) {
+				return "SELECT 1 WHERE FALSE"
+			}
+			read := regexp.MustCompile(`FROM\s+` + table.Name + `\b`)
+			sql = read.ReplaceAllLiteralString(sql, "FROM "+emptyTable(table))
+		}
+	}
+	return sql
+}
+
+// emptyTable returns a subquery without rows that has the name and the columns of table.
+func emptyTable(table additions.Table) string {
+	columns := make([]string, len(table.Columns))
+	for i, c := range table.Columns {
+		columns[i] = "CAST(NULL AS " + c.Type + ") AS " + c.Name
+	}
+	return "(SELECT " + strings.Join(columns, ", ") + " WHERE FALSE) AS " + table.Name
 }
