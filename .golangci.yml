@@ -96,6 +96,7 @@ linters:
             - ${config-path}/cart/internal/**
             - ${config-path}/cart/quote/**
             - ${config-path}/cart/store/**
+            - ${config-path}/internal/hold/**
             - "!$test"
           allow:
             - $gostd
@@ -108,6 +109,7 @@ linters:
             - cartd/crdt$
             - cartd/internal/additions$
             - cartd/internal/base
+            - cartd/internal/hold$
             - cartd/internal/wire$
             - github.com/cespare/xxhash/v2
             - github.com/vmihailenco/msgpack/v5
@@ -174,6 +176,7 @@ linters:
             - cartd/cart
             - cartd/internal/additions$
             - cartd/internal/base
+            - cartd/internal/hold$
             - cartd/migrations$
             - github.com/jackc/pgx/v5
             - github.com/pressly/goose/v3
@@ -204,6 +207,7 @@ linters:
             - cartd/cart/rules$
             - cartd/cart/store$
             - cartd/internal/base
+            - cartd/internal/hold$
             - cartd/internal/wire$
             - github.com/go-chi
             - github.com/klauspost/compress/flate

@@ -299,6 +299,11 @@ bench-scale: ROUNDS = 5
 bench-scale: ## compare two regions of CARTS (1000000) stored carts with two of 10,000, in ROUNDS (5) rounds: startup, idle cost, healing, audit (Linux, PostgreSQL)
 	@$(RELEASE) -run '^TestScale$$' -v -timeout 3h ./test/bench -bench.rounds $(ROUNDS) -bench.carts $(CARTS)
 
+bench-holds: ROUNDS = 5
+bench-holds: DURATION ?= 3s
+bench-holds: ## compare sales that all want one limited product with sales without holds, in ROUNDS (5) rounds of DURATION (3s) (Linux, PostgreSQL)
+	@$(RELEASE) -run '^$$' -bench '^BenchmarkHolds$$' -benchtime 1x ./test/bench -bench.rounds $(ROUNDS) -bench.duration $(DURATION)
+
 bench-fill: ## fill a new region from one with CARTS (1000000) stored carts, while shoppers use both (Linux, PostgreSQL)
 	@$(RELEASE) -run '^TestFill$$' -v -timeout 3h ./test/bench -bench.rounds 1 -bench.carts $(CARTS)
 

@@ -47,6 +47,7 @@ GET    /v1/checkouts                                   401    401   401         
 GET    /v1/customers/{customer_id}                     401    401   401         401    401          403      403   403        403          403       200   401
 DELETE /v1/customers/{customer_id}                     401    401   401         401    401          403      403   403        403          403       204   401
 POST   /v1/customers/{customer_id}/merge               403    403   403         403    403          403      403   200        403          403       403   401
+GET    /v1/holds                                       403    403   403         403    403          403      403   200        200          200       200   401
 GET    /openapi.yaml                                   200    200   200         200    200          200      200   200        200          200       200   200
 GET    /readyz                                         200    200   200         200    200          200      200   200        200          200       200   200
 `

@@ -48,6 +48,7 @@ const (
 	customers                      // logged-in customers
 	storefront                     // the shop's back end
 	backOffice
+	backEnds // any API key that is sent as a Bearer token
 )
 
 func audienceOf(r *http.Request) audience {
@@ -61,6 +62,8 @@ func audienceOf(r *http.Request) audience {
 		return customers
 	case completeRoute, tokensRoute, paymentsRoute, paymentRoute, failRoute, linkRoute:
 		return storefront
+	case holdsRoute:
+		return backEnds
 	}
 	deletesCart := r.Pattern == cartRoute && r.Method == http.MethodDelete
 	if isRead(r) || r.Pattern == cartRoute+ticketsPath || deletesCart {
@@ -74,7 +77,7 @@ func (a audience) scopes() Scopes {
 	switch a {
 	case backOffice:
 		return Admin
-	case holdersOrAdmin:
+	case holdersOrAdmin, backEnds:
 		return Admin | Storefront
 	}
 	return Storefront
@@ -103,6 +106,8 @@ func (c *caller) checkRoute(r *http.Request) error {
 		}
 	case to == storefront && !c.hasScope(Storefront):
 		return &problem{kind: notAllowed, detail: "this endpoint requires an API key with the storefront scope, sent as a Bearer token"}
+	case to == backEnds && !c.hasScope(to.scopes()):
+		return &problem{kind: notAllowed, detail: "this endpoint requires an API key, sent as a Bearer token"}
 	case to == backOffice && loggedIn:
 		return &problem{kind: notAllowed, detail: "customers cannot use back office endpoints; send an API key with the admin scope"}
 	case to == backOffice && !c.hasScope(Admin):

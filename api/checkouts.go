@@ -172,7 +172,7 @@ func writeCheckout(w http.ResponseWriter, r *http.Request, status int, c *checko
 
 // withoutPrivateFields returns c as a shopper sees it.
 func withoutPrivateFields(c checkout.Checkout) *checkout.Checkout {
-	c.PrivateMetadata, c.OtherPayments = nil, nil
+	c.PrivateMetadata, c.OtherPayments, c.Holds = nil, nil, nil
 	if p := c.Payment; p != nil {
 		c.Payment = &checkout.Payment{Attempt: p.Attempt, State: p.State, StartedAt: p.StartedAt}
 	}

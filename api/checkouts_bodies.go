@@ -12,7 +12,7 @@ import (
 )
 
 var (
-	openingFields   = []string{"quote_id", "expected_total", "adjustments", "private_metadata"}
+	openingFields   = []string{"quote_id", "expected_total", "adjustments", "private_metadata", "holds"}
 	adjustmentTypes = []string{quote.Discount, quote.Shipping, quote.Tax, quote.Fee}
 )
 
@@ -26,7 +26,7 @@ func (p *parser) opening(q *checkout.OpenRequest, allowed pricingAllowed) (curre
 		return nil
 	}
 	p.fields(openingFields, func(name string) {
-		backEndOnly := name == "adjustments" || name == "private_metadata"
+		backEndOnly := name == "adjustments" || name == "private_metadata" || name == "holds"
 		if backEndOnly && !bool(allowed) {
 			p.invalid("the field %s requires an API key with the storefront scope", name)
 		}
@@ -47,6 +47,8 @@ func (p *parser) opening(q *checkout.OpenRequest, allowed pricingAllowed) (curre
 				a, currency := p.adjustment()
 				q.Adjustments, currencies = append(q.Adjustments, a), append(currencies, currency)
 			})
+		case "holds":
+			p.array(func(int) { q.Holds = append(q.Holds, p.hold()) })
 		default:
 			q.PrivateMetadata = p.strings()
 			if e, ok := errors.AsType[*rules.Error](rules.CheckMetadata(string(p.pointer), q.PrivateMetadata)); ok {
@@ -93,11 +95,7 @@ func (p *parser) adjustment() (a quote.Adjustment, currency string) {
 		case "discount_code":
 			a.DiscountCode = p.string()
 		case "line_item_id":
-			var err error
-			a.Line, err = rules.ParseLineID(p.string())
-			if err != nil || a.Line == (rules.LineID{}) {
-				p.invalid("the field line_item_id is not a valid line item ID")
-			}
+			a.Line = p.lineID()
 		default:
 			p.unknown(name)
 		}
@@ -108,6 +106,15 @@ func (p *parser) adjustment() (a quote.Adjustment, currency string) {
 		}
 	}
 	return a, currency
+}
+
+// lineID parses the value of the field line_item_id.
+func (p *parser) lineID() rules.LineID {
+	id, err := rules.ParseLineID(p.string())
+	if err != nil || id == (rules.LineID{}) {
+		p.invalid("the field line_item_id is not a valid line item ID")
+	}
+	return id
 }
 
 // completion parses the optional CheckoutCompletion body. attempt is 0 if it is absent.

@@ -80,8 +80,10 @@ var (
 	formSyntax = regexp.MustCompile(`^[^\s"'{}<>=]+=[^\s"{}<>]*$`)
 	// unfinishedName matches text that ends within the name of a JSON field or of a part of a multipart form.
 	unfinishedName = regexp.MustCompile(`(?:[{,]\s*|name=)["']([a-z_]+)(?:\\(?:u[0-9a-fA-F]{0,3})?)?$`)
-	// openingWord matches one of openingFields, unless it is a part of a longer word.
-	openingWord = regexp.MustCompile(`(?:^|[^\w-])(?:` + strings.Join(openingFields, "|") + `)(?:$|[^\w-])`)
+	// openingWords identifies openingFields in text of an unknown syntax. Prose may contain "holds", so it needs its quotes.
+	openingWords = []string{"quote_id", "expected_total", "adjustments", "private_metadata", `"holds"`}
+	// openingWord matches one of openingWords, unless it is a part of a longer word.
+	openingWord = regexp.MustCompile(`(?:^|[^\w-])(?:` + strings.Join(openingWords, "|") + `)(?:$|[^\w-])`)
 )
 
 // namesOpeningField reports whether body names one of openingFields. In a well-formed JSON object or form, only the
@@ -156,7 +158,7 @@ func isOpeningFormField(name string) bool {
 	if end := strings.IndexAny(name, "[."); end >= 0 {
 		name = name[:end]
 	}
-	return mentionsOpeningField(name) // some libraries send a whole JSON document as the name
+	return slices.Contains(openingFields, name) || mentionsOpeningField(name) // some libraries send a whole JSON document as the name
 }
 
 func beginsOpeningField(prefix string) bool {
@@ -165,7 +167,7 @@ func beginsOpeningField(prefix string) bool {
 
 // mentionsOpeningField reports whether one of openingFields occurs as a word in text of an unknown syntax.
 func mentionsOpeningField(text string) bool {
-	if !slices.ContainsFunc(openingFields, func(name string) bool { return strings.Contains(text, name) }) {
+	if !slices.ContainsFunc(openingWords, func(name string) bool { return strings.Contains(text, name) }) {
 		return false
 	}
 	binary := !utf8.ValidString(text) // formats such as CBOR do not separate words

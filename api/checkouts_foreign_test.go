@@ -57,6 +57,8 @@ func openingBodies() []openingBody {
 		{formType, "", "csrf=1&note=no+adjustments&order%5Bquote_id%5D=7&price-adjustments=0", 200},
 		{multipartType, "", formPart("note", "adjustments") + "--B--\r\n", 200},
 		{"text/plain", "", "buy now", 200},
+		{"text/plain", "", "the box holds ten", 200},
+		{formType, "", "holds%5B0%5D%5Bkey%5D=k", 415},
 		{"", "", "\x00\xff\x01", 200},
 		{jsonType, "gzip", compressed("gzip", `{"cart_id":"x"}`), 200},
 		{jsonType, "deflate", compressed("deflate", `{"cart_id":"x"}`), 200},

@@ -44,6 +44,9 @@ func appendCheckout(b []byte, c *checkout.Checkout) []byte {
 	if messages := missingPrices(c); messages != nil {
 		b = appendMessages(append(b, `,"messages":`...), messages, c.Currency)
 	}
+	if len(c.Holds) > 0 {
+		b = appendList(append(b, `,"holds":`...), c.Holds, appendHold)
+	}
 	if c.Payment != nil {
 		b = appendPayment(append(b, `,"payment":`...), *c.Payment)
 	}

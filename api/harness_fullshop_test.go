@@ -116,7 +116,7 @@ func (m *fullShop) credentialsFor(route string, c scene) []string {
 	switch audienceOf(&http.Request{Method: method, Pattern: pattern}) {
 	case backOffice:
 		return m.admin
-	case storefront:
+	case storefront, backEnds:
 		return m.storefront
 	case customers:
 		return as(c.customer)
@@ -212,6 +212,8 @@ func (c scene) request(route string, headers ...string) *http.Request {
 		r.Header.Set("Content-Type", "application/json")
 	case pattern == myCartRoute:
 		r.URL.RawQuery = "currency=EUR"
+	case pattern == holdsRoute:
+		r.URL.RawQuery = "key=sku:A"
 	case pattern == openRoute:
 		r.Header.Set("Cart-Context", c.seen)
 	}

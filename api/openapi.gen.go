@@ -270,7 +270,8 @@ type CartState string
 // Checkout A frozen offer of the cart contents that the shopper saw. It is also the `data` of `checkout.*` webhooks.
 //
 // Only nodes of an earlier release omit `total` and `adjustments`; treat such a total as not confirmed. Addresses,
-// `shipping_option`, `messages`, `private_metadata`, `payment` and `other_payments` are present only if they are set.
+// `shipping_option`, `messages`, `private_metadata`, `holds`, `payment` and `other_payments` are present only if they
+// are set.
 type Checkout struct {
 	Adjustments []Adjustment `json:"adjustments,omitempty"`
 
@@ -288,7 +289,10 @@ type Checkout struct {
 	Email         *string  `json:"email"`
 
 	// ExpiresAt The time at which the checkout expires if it is still open.
-	ExpiresAt time.Time  `json:"expires_at"`
+	ExpiresAt time.Time `json:"expires_at"`
+
+	// Holds What the sale uses up, with one entry for each key. Shown only to `Bearer` API keys and in webhooks.
+	Holds     []Hold     `json:"holds,omitempty"`
 	ID        string     `json:"id"`
 	LineItems []LineItem `json:"line_items"`
 
@@ -354,6 +358,10 @@ type CheckoutCreate struct {
 	// ExpectedTotal The amount to charge: the subtotal plus all adjustments that are not `included`. `null` if a line has no price,
 	// the shop did not respond, or the discounts exceed the total.
 	ExpectedTotal *Total `json:"expected_total,omitempty"`
+
+	// Holds Holds in addition to those of the catalog and the quote endpoint: at most one for each line, and 100 more.
+	// Requires a `storefront` key. Different holds make a different checkout.
+	Holds []HoldInput `json:"holds,omitempty"`
 
 	// PrivateMetadata Key-value pairs that shoppers never see, with the limits of `metadata`. Requires a `storefront` key.
 	PrivateMetadata Metadata `json:"private_metadata,omitempty"`
@@ -521,9 +529,56 @@ type FieldError struct {
 	Pointer string `json:"pointer"`
 }
 
+// Hold A hold of a checkout. See `HoldInput`.
+type Hold struct {
+	DiscountCode *string `json:"discount_code,omitempty"`
+
+	// Key `null` after the checkout's personal data was erased. The hold still counts.
+	//
+	// Example: sku:SHOE
+	Key   *string `json:"key"`
+	Limit int64   `json:"limit"`
+
+	// LineItemID The first line that the hold concerns.
+	LineItemID *string `json:"line_item_id,omitempty"`
+	Quantity   int64   `json:"quantity"`
+}
+
+// HoldInput A quantity that the sale uses up, such as stock, the uses of a code or the value of a gift card. A payment starts
+// only if the sold and pending quantities of the key, plus this one, are within the limit. Entries with the same key
+// are summed, and the lowest limit applies.
+type HoldInput struct {
+	// DiscountCode The discount code to name if the hold does not fit.
+	DiscountCode *string `json:"discount_code,omitempty"`
+
+	// Key Any text of up to 512 bytes without control characters. Shoppers never see it.
+	//
+	// Example: gift:7F3K
+	Key string `json:"key"`
+
+	// Limit The most that all sales with this key may ever use up, including past ones.
+	Limit int64 `json:"limit"`
+
+	// LineItemID The line to name if the hold does not fit.
+	LineItemID *string `json:"line_item_id,omitempty"`
+	Quantity   int64   `json:"quantity"`
+}
+
 // HoldPrice If `true`, quotes and checkouts keep this `unit_price`, which must be sent with it, even if it equals the price in
 // the products file. Without the flag, such a price goes on following the file.
 type HoldPrice = bool
+
+// HoldUsage How much of a hold's key is taken.
+type HoldUsage struct {
+	// Key Example: sku:SHOE
+	Key string `json:"key"`
+
+	// Pending The total of all pending payment attempts.
+	Pending int64 `json:"pending"`
+
+	// Sold The total of all completed checkouts.
+	Sold int64 `json:"sold"`
+}
 
 // IssuedToken A further token for a guest cart.
 type IssuedToken struct {
@@ -763,11 +818,15 @@ type MergedLineItem struct {
 
 // Message Something that the shopper should know about the cart. Display its text as text, never as HTML.
 type Message struct {
+	// Available For `hold_unavailable` about a line, the quantity that is left for all lines of the product.
+	Available *int64 `json:"available,omitempty"`
+
 	// Code The machine-readable kind of message. The shop can use its own codes. cartd's codes are:
 	//
 	// - `price_changed`: the line's unit price `was` one amount and is `now` another.
 	// - `not_for_sale`: the line's product was withdrawn.
 	// - `quantity_unavailable`: the line breaks the rule in `min_quantity`, `max_quantity` or `quantity_step`.
+	// - `hold_unavailable`: a limited product, code or other hold does not fit. Only opening a checkout reports it.
 	// - `price_missing`: the line has no price.
 	// - `pricing_unavailable`: the shop did not respond.
 	// - `shipping_option_unavailable`: the cart's `shipping_option` is not among `shipping_options`. It is an error,
@@ -793,8 +852,11 @@ type Message struct {
 	MinQuantity *int64 `json:"min_quantity,omitempty"`
 
 	// Now An amount of money in one currency.
-	Now          *Money `json:"now,omitempty"`
-	QuantityStep *int64 `json:"quantity_step,omitempty"`
+	Now *Money `json:"now,omitempty"`
+
+	// PaymentsPending For `hold_unavailable`, whether the hold would fit if pending payments failed. If so, the shopper can try again later.
+	PaymentsPending *bool  `json:"payments_pending,omitempty"`
+	QuantityStep    *int64 `json:"quantity_step,omitempty"`
 
 	// Severity A message with the severity `error` prevents a checkout, unless its code is `price_missing`.
 	Severity Severity `json:"severity"`
@@ -985,6 +1047,9 @@ type Problem struct {
 	// Attempt For `payment-pending`, the number of the pending attempt.
 	Attempt *int `json:"attempt,omitempty"`
 
+	// Available For `hold-unavailable` about a line, the quantity that is left for all lines of the product.
+	Available *int64 `json:"available,omitempty"`
+
 	// BodyIncomplete For `malformed-request`, present if the body did not arrive in full. The request can be retried.
 	BodyIncomplete *bool `json:"body_incomplete,omitempty"`
 
@@ -998,6 +1063,9 @@ type Problem struct {
 	// Detail A human-readable explanation of this occurrence of the error.
 	Detail string `json:"detail"`
 
+	// DiscountCode For `hold-unavailable`, the discount code that the hold concerns.
+	DiscountCode *string `json:"discount_code,omitempty"`
+
 	// Errors The invalid parts of the request body. For `validation-failed`, this field is always present and lists up to
 	// 20 invalid values.
 	//
@@ -1008,6 +1076,9 @@ type Problem struct {
 
 	// Instance The path of the request.
 	Instance string `json:"instance"`
+
+	// LineItemID For `hold-unavailable`, the line that the hold concerns.
+	LineItemID *string `json:"line_item_id,omitempty"`
 
 	// MaxQuantity The product's maximum quantity, if the request exceeds it. 0 means sold out.
 	MaxQuantity *int64 `json:"max_quantity,omitempty"`
@@ -1021,6 +1092,9 @@ type Problem struct {
 	// NotForSale For a `checkout-conflict` when opening, the IDs of the lines in `cart` that are no longer for sale. Remove
 	// these lines and open the checkout again.
 	NotForSale []string `json:"not_for_sale,omitempty"`
+
+	// PaymentsPending For `hold-unavailable`, whether the hold would fit if pending payments failed. If so, the shopper can try again later.
+	PaymentsPending *bool `json:"payments_pending,omitempty"`
 
 	// QuantityStep The product's quantity step, if the request is not a multiple of it.
 	QuantityStep *int64 `json:"quantity_step,omitempty"`

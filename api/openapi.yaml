@@ -789,6 +789,9 @@ paths:
 
         Lines priced by a back end are not checked against the catalog, nor is any line with `--keep-prices`.
 
+        Opening takes no holds. If one would not fit, the response is a 409 whose quote has the message
+        `hold_unavailable`. Pending payments of the same cart do not count.
+
         For 48 hours, reusing an `Idempotency-Key` returns the original checkout, regardless of its state and even with
         a different `Cart-Context`. Use a new key each time the shopper confirms.
       parameters:
@@ -969,6 +972,10 @@ paths:
         charged. An expired checkout can still be completed for 7 days, provided that nothing else in its cart has been
         sold in the meantime.
 
+        If the checkout has no pending attempt and a hold does not fit, the response is 409 `hold-unavailable`. If
+        `attempt` names an attempt that has ended, the checkout is canceled instead, and the response is 409
+        `checkout-closed`.
+
         After a 503, retry: the sale is recorded only once. After `checkout-closed`, retrieve the checkout, and release
         the payment only if that payment did not complete it.
       security:
@@ -1092,6 +1099,9 @@ paths:
         have passed since the checkout expired. Until then, completing this checkout is never rejected, and paying for
         or completing a conflicting checkout returns 409 `payment-pending`.
 
+        The attempt also takes the checkout's `holds`, for as long as it is pending. If one does not fit, the response is
+        409 `hold-unavailable`, no attempt starts, and the checkout stays open.
+
         Requires an API key with the `storefront` scope.
       security:
         - APIKey: []
@@ -1208,6 +1218,44 @@ paths:
         '403': {$ref: '#/components/responses/Forbidden'}
         '404': {$ref: '#/components/responses/CheckoutNotFound'}
         '409': {$ref: '#/components/responses/CheckoutConflict'}
+        '429': {$ref: '#/components/responses/TooManyRequests'}
+        '500': {$ref: '#/components/responses/Internal'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+
+  /v1/holds:
+    get:
+      operationId: GetHoldUsage
+      tags: [payments]
+      summary: Retrieve the usage of a hold's key
+      description: |
+        Returns how much of a key completed checkouts and pending payment attempts have taken, in all regions. Both are 0
+        for a key that no checkout has used.
+
+        Requires an API key with any scope, sent as a `Bearer` token.
+      security:
+        - APIKey: []
+      parameters:
+        - name: key
+          in: query
+          required: true
+          description: The key. For the `sales_limit` of a product, it is `sku:` followed by the SKU.
+          schema: {type: string, minLength: 1, maxLength: 512}
+          example: sku:SHOE
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        '200':
+          description: The usage.
+          headers:
+            RateLimit: {$ref: '#/components/headers/RateLimit'}
+            RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
+            X-Request-Id: {$ref: '#/components/headers/RequestID'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/HoldUsage'}
+        '400': {$ref: '#/components/responses/Malformed'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '422': {$ref: '#/components/responses/Invalid'}
         '429': {$ref: '#/components/responses/TooManyRequests'}
         '500': {$ref: '#/components/responses/Internal'}
         '503': {$ref: '#/components/responses/Unavailable'}
@@ -2068,6 +2116,8 @@ components:
         - `checkout-conflict` when paying or completing: the checkout in `sold_by` was completed first.
         - `payment-pending`: the payment `attempt` of the checkout in `checkout_id` is pending. Wait for its outcome, or
           cancel that payment at the provider and fail the attempt.
+        - `hold-unavailable`: a limited product, code or other hold does not fit. The problem names the `line_item_id` or
+          `discount_code`, and says how much is `available` and whether `payments_pending` are the cause.
         - `checkout-closed`: the checkout's state does not allow the request. For example, it was canceled, it expired
           more than 7 days ago, or it was completed with a different `order_id` or `attempt`.
       headers:
@@ -2688,6 +2738,7 @@ components:
             - `price_changed`: the line's unit price `was` one amount and is `now` another.
             - `not_for_sale`: the line's product was withdrawn.
             - `quantity_unavailable`: the line breaks the rule in `min_quantity`, `max_quantity` or `quantity_step`.
+            - `hold_unavailable`: a limited product, code or other hold does not fit. Only opening a checkout reports it.
             - `price_missing`: the line has no price.
             - `pricing_unavailable`: the shop did not respond.
             - `shipping_option_unavailable`: the cart's `shipping_option` is not among `shipping_options`. It is an error,
@@ -2705,6 +2756,14 @@ components:
         min_quantity: {type: integer, format: int64}
         max_quantity: {description: 0 means sold out., type: integer, format: int64}
         quantity_step: {type: integer, format: int64}
+        available:
+          description: For `hold_unavailable` about a line, the quantity that is left for all lines of the product.
+          type: integer
+          format: int64
+          minimum: 0
+        payments_pending:
+          description: For `hold_unavailable`, whether the hold would fit if pending payments failed. If so, the shopper can try again later.
+          type: boolean
 
     CartMerge:
       description: The guest cart to merge into the customer's cart.
@@ -2863,7 +2922,8 @@ components:
         A frozen offer of the cart contents that the shopper saw. It is also the `data` of `checkout.*` webhooks.
 
         Only nodes of an earlier release omit `total` and `adjustments`; treat such a total as not confirmed. Addresses,
-        `shipping_option`, `messages`, `private_metadata`, `payment` and `other_payments` are present only if they are set.
+        `shipping_option`, `messages`, `private_metadata`, `holds`, `payment` and `other_payments` are present only if they
+        are set.
       type: object
       required:
         - id
@@ -2912,6 +2972,10 @@ components:
           description: Key-value pairs from your back end. Shown only to `Bearer` API keys and in webhooks.
           type: object
           additionalProperties: {type: string}
+        holds:
+          description: What the sale uses up, with one entry for each key. Shown only to `Bearer` API keys and in webhooks.
+          type: array
+          items: {$ref: '#/components/schemas/Hold'}
         payment: {$ref: '#/components/schemas/Payment'}
         other_payments:
           description: |
@@ -2959,6 +3023,47 @@ components:
           nullable: true
           maxProperties: 20
           additionalProperties: {type: string, maxLength: 512, nullable: true}
+        holds:
+          description: |
+            Holds in addition to those of the catalog and the quote endpoint: at most one for each line, and 100 more.
+            Requires a `storefront` key. Different holds make a different checkout.
+          type: array
+          nullable: true
+          items: {$ref: '#/components/schemas/HoldInput'}
+
+    HoldInput:
+      description: |
+        A quantity that the sale uses up, such as stock, the uses of a code or the value of a gift card. A payment starts
+        only if the sold and pending quantities of the key, plus this one, are within the limit. Entries with the same key
+        are summed, and the lowest limit applies.
+      type: object
+      required: [key, quantity, limit]
+      properties:
+        key: {description: Any text of up to 512 bytes without control characters. Shoppers never see it., type: string, minLength: 1, maxLength: 512, example: 'gift:7F3K'}
+        quantity: {type: integer, format: int64, minimum: 0, maximum: 9007199254740991}
+        limit: {description: 'The most that all sales with this key may ever use up, including past ones.', type: integer, format: int64, minimum: 0, maximum: 9007199254740991}
+        line_item_id: {description: The line to name if the hold does not fit., type: string, nullable: true, pattern: '^[A-Za-z0-9_-]{22}$'}
+        discount_code: {description: The discount code to name if the hold does not fit., type: string, nullable: true}
+
+    Hold:
+      description: A hold of a checkout. See `HoldInput`.
+      type: object
+      required: [key, quantity, limit]
+      properties:
+        key: {description: "`null` after the checkout's personal data was erased. The hold still counts.", type: string, nullable: true, example: 'sku:SHOE'}
+        quantity: {type: integer, format: int64, minimum: 0}
+        limit: {type: integer, format: int64, minimum: 0}
+        line_item_id: {description: The first line that the hold concerns., type: string, pattern: '^[A-Za-z0-9_-]{22}$'}
+        discount_code: {type: string}
+
+    HoldUsage:
+      description: How much of a hold's key is taken.
+      type: object
+      required: [key, sold, pending]
+      properties:
+        key: {type: string, example: 'sku:SHOE'}
+        sold: {description: The total of all completed checkouts., type: integer, format: int64, minimum: 0}
+        pending: {description: The total of all pending payment attempts., type: integer, format: int64, minimum: 0}
 
     PaymentState:
       description: |
@@ -3456,6 +3561,15 @@ components:
         min_quantity: {description: The smallest quantity of a line., type: integer, format: int64, nullable: true, minimum: 1}
         max_quantity: {description: The most units in all lines that the item matches. 0 means sold out., type: integer, format: int64, nullable: true, minimum: 0}
         quantity_step: {description: The number of which a line's quantity must be a multiple., type: integer, format: int64, nullable: true, minimum: 1}
+        sales_limit:
+          description: |
+            The most units of the SKU that may ever be sold, including past sales, in all currencies and with any options.
+            Unlike `max_quantity`, it is exact. It gives a checkout a hold whose key is `sku:` followed by the SKU.
+          type: integer
+          format: int64
+          nullable: true
+          minimum: 0
+          maximum: 9007199254740991
 
     QuoteRequest:
       description: A request to the shop's quote endpoint.
@@ -3488,6 +3602,10 @@ components:
           description: Key-value pairs to store in the checkout, such as the ID of a tax calculation. Shoppers never see them.
           type: object
           additionalProperties: {type: string}
+        holds:
+          description: 'What the sale uses up: at most one hold for each line, and 100 more. Ignored if the purpose is `display`.'
+          type: array
+          items: {$ref: '#/components/schemas/HoldInput'}
 
     ShopAdjustment:
       description: An `Adjustment` in a response of the shop.
@@ -3572,6 +3690,7 @@ components:
         - /problems/customer-erased
         - /problems/customers-unavailable
         - /problems/forbidden
+        - /problems/hold-unavailable
         - /problems/idempotency-key-reused
         - /problems/internal-error
         - /problems/line-item-not-found
@@ -3639,6 +3758,16 @@ components:
         min_quantity: {description: "The product's minimum quantity, if the request is below it.", type: integer, format: int64}
         max_quantity: {description: "The product's maximum quantity, if the request exceeds it. 0 means sold out.", type: integer, format: int64}
         quantity_step: {description: "The product's quantity step, if the request is not a multiple of it.", type: integer, format: int64}
+        line_item_id: {description: 'For `hold-unavailable`, the line that the hold concerns.', type: string, pattern: '^[A-Za-z0-9_-]{22}$'}
+        discount_code: {description: 'For `hold-unavailable`, the discount code that the hold concerns.', type: string}
+        available:
+          description: For `hold-unavailable` about a line, the quantity that is left for all lines of the product.
+          type: integer
+          format: int64
+          minimum: 0
+        payments_pending:
+          description: For `hold-unavailable`, whether the hold would fit if pending payments failed. If so, the shopper can try again later.
+          type: boolean
         not_for_sale:
           description: |
             For a `checkout-conflict` when opening, the IDs of the lines in `cart` that are no longer for sale. Remove

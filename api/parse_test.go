@@ -30,11 +30,14 @@ func FuzzBodies(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		for name, read := range map[string]func(*parser) []rules.Step{
-			"lineItem":   func(p *parser) []rules.Step { return []rules.Step{{Command: p.lineItem(true)}} },
-			"newCart":    func(p *parser) []rules.Step { _, steps := p.newCart(true); return steps },
-			"cartPatch":  func(p *parser) []rules.Step { return []rules.Step{{Command: p.cartPatch()}} },
-			"linePatch":  func(p *parser) []rules.Step { return p.linePatch(rules.LineRef{}, rules.DefaultLimits.Quantity, true) },
-			"opening":    func(p *parser) []rules.Step { p.opening(new(checkout.OpenRequest), true); return nil },
+			"lineItem":  func(p *parser) []rules.Step { return []rules.Step{{Command: p.lineItem(true)}} },
+			"newCart":   func(p *parser) []rules.Step { _, steps := p.newCart(true); return steps },
+			"cartPatch": func(p *parser) []rules.Step { return []rules.Step{{Command: p.cartPatch()}} },
+			"linePatch": func(p *parser) []rules.Step { return p.linePatch(rules.LineRef{}, rules.DefaultLimits.Quantity, true) },
+			"opening": func(p *parser) []rules.Step {
+				p.opening(new(checkout.OpenRequest), true)
+				return nil
+			},
 			"operations": func(p *parser) []rules.Step { return stepsOf(p.operations(true)) },
 		} {
 			p := &parser{data: bytes.Clone(data)}

@@ -10,6 +10,7 @@ import (
 	"cartd/cart/checkout"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
+	"cartd/internal/hold"
 )
 
 // problem is an RFC 9457 error response. It implements error, so any function that detects a problem can return it to
@@ -83,6 +84,7 @@ var kindOf = map[rules.Reason]problemKind{
 
 	checkout.PreconditionRequired: {"precondition-required", http.StatusPreconditionRequired, "Expected total required"},
 	checkout.PaymentInProgress:    {"payment-pending", http.StatusConflict, "Payment pending"},
+	hold.Unavailable:              {"hold-unavailable", http.StatusConflict, "Hold unavailable"},
 	quote.Unavailable:             {"pricing-unavailable", http.StatusServiceUnavailable, "Pricing unavailable"},
 }
 
@@ -121,6 +123,10 @@ func problemOf(err error) *problem {
 	if pending, ok := errors.AsType[*checkout.PaymentPendingError](err); ok {
 		p.members = appendID([]byte(`,"checkout_id":`), pending.Checkout)
 		p.members = strconv.AppendInt(append(p.members, `,"attempt":`...), int64(pending.Attempt), 10)
+	}
+	if refused, ok := errors.AsType[*hold.UnavailableError](err); ok {
+		cause := refused.Cause()
+		p.members = appendShortage(appendSubject(nil, cause.DiscountCode, cause.Line), cause.Available(), cause.PaymentsPending())
 	}
 	if broken, ok := errors.AsType[*rules.QuantityError](err); ok {
 		p.members = appendLimit(nil, broken.Limit, broken.Value)

@@ -74,6 +74,9 @@ func appendMessages(b []byte, messages []quote.Message, currency string) []byte 
 		if m.Limit != "" {
 			b = appendLimit(b, m.Limit, m.LimitValue)
 		}
+		if m.PaymentsPending != nil {
+			b = appendShortage(b, m.Available, *m.PaymentsPending)
+		}
 		return append(appendString(append(b, `,"detail":`...), m.Detail), '}')
 	})
 }

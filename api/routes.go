@@ -159,6 +159,7 @@ func (s *Server) addRoutes(router chi.Router) {
 	router.Post(failRoute, s.failPayment)
 	router.Post(eraseRoute, s.eraseCheckout)
 	router.Post(linkRoute, s.mergeCustomer)
+	router.Get(holdsRoute, s.getHoldUsage)
 }
 
 const (
@@ -190,6 +191,7 @@ const (
 	paymentsRoute    = checkoutRoute + "/payments"
 	paymentRoute     = paymentsRoute + "/{attempt}"
 	failRoute        = paymentRoute + "/fail"
+	holdsRoute       = "/v1/holds"
 )
 
 // shortcut dispatches the two most common requests, reading a cart and adding a line, directly to read and add. This

@@ -43,6 +43,7 @@ var additions = []addition{
 	// Older nodes erase a paid order's address before the shop has it, and keep only the latest payment's reference.
 	{wire: wire.Orders, localOnly: true, asks: func(r *http.Request) bool { return usesLedger(r) || erasesCart(r) }},
 	{wire: wire.Orders, asks: usesHoldPrice},
+	{wire: wire.Orders, asks: usesHolds},
 	{wire: wire.Orders, localOnly: true, asks: needsLenientAddress},
 }
 
@@ -207,6 +208,12 @@ func usesSelling(r *http.Request) bool {
 // namesQuote reports whether r opens a checkout with a quote_id.
 func namesQuote(r *http.Request) bool {
 	return r.Pattern == openRoute && hasField(r, "", "quote_id")
+}
+
+// usesHolds reports whether r reads holds, or opens a checkout with its own. Package checkout checks for other holds.
+func usesHolds(r *http.Request) bool {
+	opensWithHolds := r.Pattern == openRoute && hasField(r, "", "holds")
+	return opensWithHolds || r.Pattern == holdsRoute
 }
 
 // hasField reports whether r's body is an object with one of the named fields. If list is not empty, it inspects the

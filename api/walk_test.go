@@ -66,8 +66,9 @@ func TestWalk(t *testing.T) {
 			// The maximum delta is in range, but adding it to any existing line exceeds the quantity limit.
 			kind := c.answer.problem().Type
 			tooMany := c.name == "/quantity_delta at maximum" && kind == "/problems/quantity-limit"
-			// A well-formed expected_total or quote_id rarely matches the cart's quote.
-			expects := strings.HasPrefix(c.name, "/expected_total") || strings.HasPrefix(c.name, "/quote_id")
+			// A well-formed expected_total or quote_id rarely matches the cart's quote, and well-formed holds may not fit.
+			expects := strings.HasPrefix(c.name, "/expected_total") || strings.HasPrefix(c.name, "/quote_id") ||
+				strings.HasPrefix(c.name, "/holds") && bytes.Contains(c.answer.body, []byte("hold_unavailable"))
 			if unexpected := expects && kind == "/problems/checkout-conflict"; !tooMany && !unexpected {
 				t.Errorf("undecided even on a new cart: %s", c)
 			}

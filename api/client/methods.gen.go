@@ -176,6 +176,9 @@ func (r StartPaymentResponse) StatusCode() int { return r.HTTPResponse.StatusCod
 // have passed since the checkout expired. Until then, completing this checkout is never rejected, and paying for
 // or completing a conflicting checkout returns 409 `payment-pending`.
 //
+// The attempt also takes the checkout's `holds`, for as long as it is pending. If one does not fit, the response is
+// 409 `hold-unavailable`, no attempt starts, and the checkout stays open.
+//
 // Requires an API key with the `storefront` scope.
 //
 // Corresponds with POST /v1/checkouts/{checkout_id}/payments (the `StartPayment` operationId).
@@ -337,6 +340,49 @@ func (c *ClientWithResponses) MergeCustomerWithResponse(ctx context.Context, cus
 	switch {
 	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
 		var dest MergedCartList
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	}
+
+	return response, nil
+}
+
+// GetHoldUsageResponse is the response of [ClientWithResponses.GetHoldUsageWithResponse].
+type GetHoldUsageResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	JSON200      *HoldUsage
+}
+
+// Status returns HTTPResponse.Status.
+func (r GetHoldUsageResponse) Status() string { return r.HTTPResponse.Status }
+
+// StatusCode returns HTTPResponse.StatusCode.
+func (r GetHoldUsageResponse) StatusCode() int { return r.HTTPResponse.StatusCode }
+
+// GetHoldUsageWithResponse Retrieve the usage of a hold's key
+//
+// Returns how much of a key completed checkouts and pending payment attempts have taken, in all regions. Both are 0
+// for a key that no checkout has used.
+//
+// Requires an API key with any scope, sent as a `Bearer` token.
+//
+// Corresponds with GET /v1/holds (the `GetHoldUsage` operationId).
+func (c *ClientWithResponses) GetHoldUsageWithResponse(ctx context.Context, key string, reqEditors ...RequestEditorFn) (*GetHoldUsageResponse, error) {
+	rsp, bodyBytes, err := c.send(ctx, "GET", expand("/v1/holds")+query("key", key), nil, reqEditors)
+	if err != nil {
+		return nil, err
+	}
+	response := &GetHoldUsageResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest HoldUsage
 		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
 			return nil, err
 		}

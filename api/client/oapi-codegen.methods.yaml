@@ -5,7 +5,7 @@ output: methods.gen.go
 generate:
   client: true
 output-options:
-  include-operation-ids: [QuoteCart, CreateToken, StartPayment, UpdatePayment, FailPayment, EraseCheckout, MergeCustomer]
+  include-operation-ids: [QuoteCart, CreateToken, StartPayment, UpdatePayment, FailPayment, EraseCheckout, MergeCustomer, GetHoldUsage]
   name-normalizer: ToCamelCaseWithInitialisms
   overlay:
     path: oapi-codegen.overlay.yaml
@@ -41,8 +41,8 @@ output-options:
       func (r {{$name}}) StatusCode() int { return r.HTTPResponse.StatusCode }
 
       {{.GenerateFunctionComment .OperationId "WithResponse" false}}
-      func (c *ClientWithResponses) {{.OperationId}}WithResponse(ctx context.Context{{genParamArgs .PathParams}}{{range .Bodies}}, body {{.Schema.TypeDecl}}{{end}}, reqEditors ...RequestEditorFn) (*{{$name}}, error) {
-        rsp, bodyBytes, err := c.send(ctx, "{{.Method}}", expand("{{genParamFmtString .Path}}"{{genParamNames .PathParams}}), {{if .HasBody}}body{{else}}nil{{end}}, reqEditors)
+      func (c *ClientWithResponses) {{.OperationId}}WithResponse(ctx context.Context{{genParamArgs .PathParams}}{{range .QueryParams}}{{if .Required}}, {{.GoVariableName}} {{.TypeDef}}{{end}}{{end}}{{range .Bodies}}, body {{.Schema.TypeDecl}}{{end}}, reqEditors ...RequestEditorFn) (*{{$name}}, error) {
+        rsp, bodyBytes, err := c.send(ctx, "{{.Method}}", expand("{{genParamFmtString .Path}}"{{genParamNames .PathParams}}){{range .QueryParams}}{{if .Required}}+query("{{.ParamName}}", {{.GoVariableName}}){{end}}{{end}}, {{if .HasBody}}body{{else}}nil{{end}}, reqEditors)
         if err != nil {
           return nil, err
         }

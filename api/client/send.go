@@ -48,6 +48,9 @@ func expand(path string, parameters ...any) string {
 	return path
 }
 
+// query returns the query string of an operation that has one required parameter.
+func query(name, value string) string { return "?" + url.Values{name: {value}}.Encode() }
+
 // setBody makes the JSON encoding of value the repeatable body of r.
 func setBody(r *http.Request, value any) error {
 	content, err := json.Marshal(value)

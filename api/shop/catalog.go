@@ -42,6 +42,9 @@ type Product struct {
 	MinQuantity int64 `json:"min_quantity,omitempty"`
 	// QuantityStep is the size of the packs in which the product is sold. Zero means single units.
 	QuantityStep int64 `json:"quantity_step,omitempty"`
+	// SalesLimit is the most units of the SKU that may ever be sold, including past sales. Unlike MaxQuantity, it is exact.
+	// Nil means no limit.
+	SalesLimit *int64 `json:"sales_limit,omitempty"`
 }
 
 // Catalog returns the handler for --catalog-url. If lookup cannot tell whether an item is for sale, it must return an

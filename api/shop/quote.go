@@ -29,6 +29,21 @@ type QuoteResponse struct {
 	Messages        []Message        `json:"messages,omitempty"`
 	// PrivateMetadata is stored with a checkout, and shown only to API keys and in webhooks.
 	PrivateMetadata map[string]string `json:"private_metadata,omitempty"`
+	// Holds are ignored unless the purpose is [PurposeCheckout].
+	Holds []Hold `json:"holds,omitempty"`
+}
+
+// A Hold is a quantity that the sale uses up, such as the only use of a code or a part of a gift card's value. A payment
+// starts only if the sold and pending quantities of the key, plus this one, are within the limit.
+type Hold struct {
+	// Key is any text of up to 512 bytes. Shoppers never see it.
+	Key      string `json:"key"`
+	Quantity int64  `json:"quantity"`
+	// Limit is the most that all sales with this key may ever use up, including past ones.
+	Limit int64 `json:"limit"`
+	// DiscountCode and LineItemID are named to the shopper if the hold does not fit. Both are optional.
+	DiscountCode string `json:"discount_code,omitempty"`
+	LineItemID   string `json:"line_item_id,omitempty"`
 }
 
 // An AdjustmentType classifies an adjustment.

@@ -7,6 +7,7 @@ import (
 
 	"cartd/cart/quote"
 	"cartd/cart/rules"
+	"cartd/internal/hold"
 )
 
 // The lifetimes of checkouts and related data.
@@ -70,6 +71,7 @@ type Checkout struct {
 	PrivateMetadata                 []rules.Pair // for back ends and webhooks only; erased with the personal data
 	Payment                         *Payment     // the attempt that completed the checkout, or else the latest; nil if none
 	OtherPayments                   []Payment    // the other attempts that have a reference, oldest first; for back ends only
+	Holds                           []hold.Hold  // one for each key, sorted by hash; for back ends only
 
 	earlierAttempts []Payment // see Row.EarlierAttempts
 	optionsErased   bool

@@ -37,7 +37,7 @@ func (s *Service) Complete(ctx context.Context, id ID, a cart.Access, orderID st
 // CompleteAttempt is like [Service.Complete], for the payment attempt that took the money, or 0 if that is not known. If
 // the checkout was completed by another attempt or by none, it returns an error with the reason [Closed], and the shop
 // must refund the payment. An attempt that took the money after it was failed can still complete the checkout, but has
-// no reservation.
+// no reservation. If a hold no longer fits, the checkout is canceled instead, and the error has the reason [Closed].
 func (s *Service) CompleteAttempt(ctx context.Context, id ID, a cart.Access, orderID string, attempt int) (_ *Checkout, err error) {
 	defer s.counts.countOutcome(&err)
 	if !a.Trusted {
@@ -58,7 +58,7 @@ func (s *Service) CompleteAttempt(ctx context.Context, id ID, a cart.Access, ord
 	case attempt < 0 || attempt > c.Attempts.Started:
 		err = errNoAttempt
 	case !c.State.final():
-		err = s.sell(ctx, c, orderID, attempt)
+		err = s.sellOrCancel(ctx, c, orderID, attempt)
 	}
 	switch {
 	case err != nil:
@@ -119,7 +119,7 @@ func (s *Service) Cancel(ctx context.Context, id ID, a cart.Access) (_ *Checkout
 	if err == nil && !c.State.final() {
 		mayCancel := a.Trusted || !c.Pending(s.now())
 		if mayCancel {
-			err = s.cancel(ctx, c, a)
+			err = s.cancel(ctx, c, pendingPolicy(a.Trusted))
 		}
 	}
 	switch {
@@ -133,10 +133,15 @@ func (s *Service) Cancel(ctx context.Context, id ID, a cart.Access) (_ *Checkout
 	return c, nil
 }
 
+// pendingPolicy says whether a cancellation may end a pending payment attempt.
+type pendingPolicy bool
+
+const keepPending pendingPolicy = false
+
 // cancel asks the ledger to cancel c, and updates c with the result.
-func (s *Service) cancel(ctx context.Context, c *Checkout, a cart.Access) (err error) {
+func (s *Service) cancel(ctx context.Context, c *Checkout, policy pendingPolicy) (err error) {
 	cancel := s.ledger.Cancel
-	if l, ok := s.ledger.(PaymentLedger); ok && !a.Trusted { // an attempt may have started since c was read
+	if l, ok := s.ledger.(PaymentLedger); ok && policy == keepPending { // an attempt may have started since c was read
 		cancel = l.CancelUnlessPending
 	}
 	var head Head

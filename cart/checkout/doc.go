@@ -30,6 +30,12 @@
 // competing checkouts fail with a [PaymentPendingError], and this one is certain to complete. [Service.FailPayment]
 // ends an attempt. So do a completion, a back end's cancellation, and the end of the period for late payments.
 //
+// # Holds
+//
+// A checkout may have holds, which limit what the sales of all carts together use up, such as a product's stock. An
+// attempt starts only if they fit, and keeps them for as long as its reservation. Package cartd/internal/hold has the
+// rule.
+//
 // # Errors
 //
 // Rejected requests return errors that wrap a [rules.Error], whose reason classifies them. The reason [Unavailable]

@@ -250,6 +250,11 @@ func (s *Service) eraseOptions(ctx context.Context, c *Checkout) error {
 			c.Adjustments[i].Line = id
 		}
 	}
+	for i, h := range c.Holds {
+		if id, ok := renamed[h.Line]; ok {
+			c.Holds[i].Line = id
+		}
+	}
 	c.optionsErased = true
 	return s.callEraser(ctx, func(ctx context.Context, l SelectiveEraser) error { return l.EraseOptions(ctx, c.Row()) })
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"cartd/cart/rules"
+	"cartd/internal/hold"
 )
 
 // Ledger is the database that stores checkouts and decides between competing sales. Each method makes its changes in
@@ -207,6 +208,8 @@ type Sale struct {
 	Turns   []Turn // sorted by cart, without duplicates
 	Now     time.Time
 	Attempt int // the payment attempt that took the money; 0 means the pending one, if any
+
+	Holds []hold.Hold // sorted by hash; empty unless the ledger is a [hold.Ledger]
 }
 
 // Reserved is the result of [PaymentLedger.StartPayment].

@@ -9,6 +9,7 @@ import (
 	"cartd/cart"
 	"cartd/cart/quote"
 	"cartd/cart/rules"
+	"cartd/internal/hold"
 )
 
 // OpenRequest is a request to open a checkout for a cart as the client saw it.
@@ -29,6 +30,8 @@ type OpenRequest struct {
 
 	// QuoteID is the ID of the quote that the shopper saw, or empty. Unlike ExpectedTotal, it does not cover Adjustments.
 	QuoteID string
+	// Holds may be set only by a trusted caller. They are added to those of the catalog and the quote endpoint.
+	Holds []hold.Hold
 }
 
 // Opened is the result of [Service.Open].
@@ -40,9 +43,9 @@ type Opened struct {
 
 // Open opens a checkout for the cart as q.Context showed it, or returns the checkout that is already open for the same
 // offer and adjustments. It returns a [ConflictError] with the current cart and its quote if items were removed, sold
-// or repriced since, the catalog or the shop objects to the offer, or its quote does not match q.QuoteID or
-// q.ExpectedTotal. If the shop does not respond, the reason is [quote.Unavailable]. A retry with the same q.Key returns
-// the earlier checkout, without calling the shop or comparing a quote.
+// or repriced since, the catalog or the shop objects to the offer, a hold does not fit, or its quote does not match
+// q.QuoteID or q.ExpectedTotal. If the shop does not respond, the reason is [quote.Unavailable]. A retry with the same
+// q.Key returns the earlier checkout, without calling the shop or comparing a quote.
 //
 // Open changes the cart only to remove sold units, or to update outdated prices before it returns a conflict.
 func (s *Service) Open(ctx context.Context, q OpenRequest) (_ Opened, err error) {
@@ -72,7 +75,8 @@ func (s *Service) openOffer(ctx context.Context, q OpenRequest, opening *quote.O
 		if err != nil {
 			return s.replay(ctx, key, err)
 		}
-		found, err := s.query(ctx, Inquiry{Key: key, Keys: d.claim.Keys, Carts: s.sources(q.Cart, d.state, d.CreatedAt), Now: d.CreatedAt})
+		carts := s.sources(q.Cart, d.state, d.CreatedAt)
+		found, err := s.query(ctx, Inquiry{Key: key, Keys: d.claim.Keys, Carts: carts, Now: d.CreatedAt})
 		switch {
 		case err != nil:
 			return Opened{}, err
@@ -81,6 +85,9 @@ func (s *Service) openOffer(ctx context.Context, q OpenRequest, opening *quote.O
 		case len(found.Sales) == 0:
 			// Check prices last, so that a known key is still replayed and a conflict shows no sold units.
 			if err := s.price(ctx, &q, d, opening); err != nil {
+				return Opened{}, err
+			}
+			if err := s.checkHolds(ctx, d, carts); err != nil {
 				return Opened{}, err
 			}
 			d.turns = found.Turns

@@ -44,7 +44,8 @@ var (
 // [ErrNotFound].
 //
 // It returns a [ConflictError] if a competing checkout was completed, a [PaymentPendingError] if one is being paid,
-// and an error with the reason [Closed] if the checkout is not open.
+// an error with the reason [Closed] if the checkout is not open, and one with the reason "hold-unavailable" if a hold
+// does not fit.
 func (s *Service) StartPayment(ctx context.Context, id ID, a cart.Access) (_ *Checkout, started bool, err error) {
 	defer s.counts.countOutcome(&err)
 	c, ledger, err := s.getForPayment(ctx, id, a)

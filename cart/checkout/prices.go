@@ -8,6 +8,7 @@ import (
 
 	"cartd/cart/quote"
 	"cartd/cart/rules"
+	"cartd/internal/hold"
 	"cartd/internal/wire"
 )
 
@@ -33,8 +34,8 @@ var (
 	}
 )
 
-// price checks the offer of d against the catalog, and adds its adjustments and private metadata to the checkout. It
-// returns a [ConflictError] if the offer cannot be sold on the terms that the caller expects.
+// price checks the offer of d against the catalog, and adds its adjustments, private metadata and holds to the checkout.
+// It returns a [ConflictError] if the offer cannot be sold on the terms that the caller expects.
 func (s *Service) price(ctx context.Context, q *OpenRequest, d *draft, opening *quote.Opening) error {
 	if err := s.checkTerms(q, d); err != nil {
 		return err
@@ -53,6 +54,7 @@ func (s *Service) price(ctx context.Context, q *OpenRequest, d *draft, opening *
 		return err
 	}
 	d.Adjustments, d.PrivateMetadata = result.Adjustments, rules.MergePairs(q.PrivateMetadata, private)
+	d.Holds = hold.Merge(result.Holds, q.Holds)
 	d.dropUnofferedOption(result.ShippingOptions)
 	return nil
 }
@@ -97,7 +99,7 @@ func (s *Service) allKnow(version uint64) bool {
 // checkTerms validates the parts of q that concern the total.
 func (s *Service) checkTerms(q *OpenRequest, d *draft) error {
 	asksShop := s.quotes.Asks(d.view.State())
-	own := q.Adjustments != nil || len(q.PrivateMetadata) > 0
+	own := q.Adjustments != nil || len(q.PrivateMetadata) > 0 || len(q.Holds) > 0
 	delivery := d.ShippingAddress != nil || d.BillingAddress != nil || d.ShippingOption != nil
 	usesSelling := asksShop || own || delivery || q.ExpectedTotal != nil
 	switch {
@@ -106,7 +108,7 @@ func (s *Service) checkTerms(q *OpenRequest, d *draft) error {
 	case q.QuoteID != "" && !s.allKnow(wire.Orders):
 		return rules.ErrSellingPending // quotes have no ID yet, so a conflict would be wrong
 	case own && !q.Access.Trusted:
-		return &rules.Error{Reason: rules.Invalid, Detail: "only the shop's back end may send adjustments and private_metadata"}
+		return &rules.Error{Reason: rules.Invalid, Detail: "only the shop's back end may send adjustments, private_metadata and holds"}
 	case asksShop && q.Adjustments != nil:
 		return &rules.Error{
 			Reason:  rules.Invalid,
@@ -119,10 +121,10 @@ func (s *Service) checkTerms(q *OpenRequest, d *draft) error {
 	return nil
 }
 
-// checkAdjustments validates a back end's own adjustments and private metadata. Unlike a quote endpoint, the caller can
-// correct discounts that exceed the total, so those are invalid too.
+// checkAdjustments validates a back end's own adjustments, private metadata and holds. Unlike a quote endpoint, the caller
+// can correct discounts that exceed the total, so those are invalid too.
 func (q *OpenRequest) checkAdjustments(offer *rules.View) error {
-	own := quote.Response{Adjustments: q.Adjustments, PrivateMetadata: q.PrivateMetadata}
+	own := quote.Response{Adjustments: q.Adjustments, PrivateMetadata: q.PrivateMetadata, Holds: q.Holds}
 	if err := own.Check(offer); err != nil {
 		return err
 	}
@@ -147,6 +149,7 @@ func withReview(ctx context.Context, opening *quote.Opening, err error) error {
 	if err != nil {
 		return err
 	}
+	review.Quote.Messages = slices.Concat(review.Quote.Messages, shortageMessages(conflict))
 	conflict.Cart, conflict.Quote = review.Cart, &review.Quote
 	if len(review.NotForSale) > 0 {
 		conflict.Err = &rules.NotForSaleError{Lines: review.NotForSale}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/vmihailenco/msgpack/v5"
 
-	"cartd/cart/quote"
 	"cartd/cart/rules"
 )
 
@@ -115,90 +114,6 @@ func decodeValue(b []byte, v any) (rest []byte, err error) {
 	return b[len(b)-r.Len():], msgpack.Unmarshal(b, v)
 }
 
-// The fields that row format 1 has no place for follow its value in Row.Goods and Row.Personal, as an extension: a
-// msgpack map, which is omitted if it is empty. Older releases decode only the first value, and treat the bytes as
-// opaque otherwise. So their erasures, purges, backups and restores cover the extensions, as does any [Ledger].
-//
-// Decoders ignore unknown keys, so a later release may add some.
-
-type goodsExtension struct {
-	Adjustments    []storedAdjustment `msgpack:"adjustments,omitempty"`
-	ShippingOption *string            `msgpack:"shipping_option,omitempty"`
-	OptionsErased  bool               `msgpack:"options_erased,omitempty"`
-}
-
-type personalExtension struct {
-	ShippingAddress *storedAddress `msgpack:"shipping_address,omitempty"`
-	BillingAddress  *storedAddress `msgpack:"billing_address,omitempty"`
-	PrivateMetadata []storedPair   `msgpack:"private_metadata,omitempty"`
-}
-
-// The stored types fix the keys of the types that they are converted from.
-type (
-	storedAdjustment struct {
-		Type         string       `msgpack:"type"`
-		Label        string       `msgpack:"label"`
-		Amount       int64        `msgpack:"amount"`
-		Included     bool         `msgpack:"included,omitempty"`
-		DiscountCode string       `msgpack:"code,omitempty"`
-		Line         rules.LineID `msgpack:"line"`
-	}
-	storedAddress struct {
-		Name       string `msgpack:"name,omitempty"`
-		Company    string `msgpack:"company,omitempty"`
-		Line1      string `msgpack:"line1,omitempty"`
-		Line2      string `msgpack:"line2,omitempty"`
-		City       string `msgpack:"city,omitempty"`
-		Region     string `msgpack:"region,omitempty"`
-		PostalCode string `msgpack:"postal_code,omitempty"`
-		Country    string `msgpack:"country"`
-		Phone      string `msgpack:"phone,omitempty"`
-	}
-	storedPair struct {
-		Name  string `msgpack:"name"`
-		Value string `msgpack:"value"`
-	}
-)
-
-func (c *Checkout) extensions() (goodsExtension, personalExtension) {
-	g := goodsExtension{ShippingOption: c.ShippingOption, OptionsErased: c.optionsErased}
-	p := personalExtension{ShippingAddress: (*storedAddress)(c.ShippingAddress), BillingAddress: (*storedAddress)(c.BillingAddress)}
-	for _, a := range c.Adjustments {
-		g.Adjustments = append(g.Adjustments, storedAdjustment(a))
-	}
-	for _, pair := range c.PrivateMetadata {
-		p.PrivateMetadata = append(p.PrivateMetadata, storedPair(pair))
-	}
-	return g, p
-}
-
-func (c *Checkout) setExtensions(g goodsExtension, p personalExtension) {
-	c.ShippingOption = g.ShippingOption
-	c.ShippingAddress, c.BillingAddress = (*rules.Address)(p.ShippingAddress), (*rules.Address)(p.BillingAddress)
-	c.optionsErased = g.OptionsErased
-	for _, a := range g.Adjustments {
-		c.Adjustments = append(c.Adjustments, quote.Adjustment(a))
-	}
-	for _, pair := range p.PrivateMetadata {
-		c.PrivateMetadata = append(c.PrivateMetadata, rules.Pair(pair))
-	}
-}
-
-// appendExtension appends the encoding of an extension to b, unless the extension is empty.
-func appendExtension(b []byte, extension any) []byte {
-	const emptyMap = "\x80"
-	var encoded bytes.Buffer
-	enc := msgpack.NewEncoder(&encoded)
-	enc.UseCompactInts(true)
-	if err := enc.Encode(extension); err != nil {
-		panic(err) // unreachable: plain values are encoded into memory
-	}
-	if encoded.String() == emptyMap {
-		return b
-	}
-	return append(b, encoded.Bytes()...)
-}
-
 // Sale reconstructs the [Sale] that completed the row, for example to reinsert it into a ledger that has lost it.
 func (r Row) Sale() (Sale, error) {
 	c, err := r.Checkout()
@@ -211,12 +126,12 @@ func (r Row) Sale() (Sale, error) {
 }
 
 func (c *Checkout) sale(now time.Time) Sale {
-	return Sale{ID: c.ID, Keys: c.claim.Keys, Turns: c.turns, Now: now}
+	return Sale{ID: c.ID, Keys: c.claim.Keys, Turns: c.turns, Now: now, Holds: c.Holds}
 }
 
 // digest returns the hash by which the ledger recognizes that the same offer is already open. It is equal for offers of
-// one cart that have the same entries, contents, adjustments, addresses and shipping option, in any line order, and no
-// sale between them. Rewriting a discount code or the note, even with the same value, changes the digest, because
+// one cart that have the same entries, contents, adjustments, holds, addresses and shipping option, in any line order, and
+// no sale between them. Rewriting a discount code or the note, even with the same value, changes the digest, because
 // selling the earlier offer would leave the new write in the cart. Private metadata does not count.
 func (c *Checkout) digest() Hash {
 	offer := c.Offer
@@ -227,6 +142,9 @@ func (c *Checkout) digest() Hash {
 	// A checkout without extensions has the same digest in every release.
 	g, p := c.extensions()
 	p.PrivateMetadata = nil
+	for i := range g.Holds {
+		g.Holds[i].Line = rules.LineID{} // the first line of a SKU depends on the line order
+	}
 	if extensions := appendExtension(appendExtension(nil, g), p); len(extensions) > 0 {
 		parts = append(parts, extensions)
 	}

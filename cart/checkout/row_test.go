@@ -11,6 +11,7 @@ import (
 	"cartd/cart/quote"
 	"cartd/cart/rules"
 	"cartd/crdt"
+	"cartd/internal/hold"
 )
 
 func example() *Checkout {
@@ -91,6 +92,23 @@ func TestRowExtensions(t *testing.T) {
 	row.Goods = row.Goods[:len(row.Goods)-1]
 	if _, err := row.Checkout(); err == nil {
 		t.Error("a truncated extension was decoded without an error")
+	}
+}
+
+func TestRowWithHolds(t *testing.T) {
+	const want = "gaVob2xkc5GFpGhhc2jEEMXd3fsLSeh+IvUP/R6GEIqocXVhbnRpdHkCpWxpbWl0A6RsaW5lxBABAAAAAAAAAAAAAAAAAAAApGNv" +
+		"ZGWmU1BSSU5Hgalob2xkX2tleXORqGNvZGU6YWRh"
+	c := example()
+	c.Holds = hold.Merge([]hold.Hold{{Key: "code:ada", Quantity: 2, Limit: 3, Line: rules.LineID{1}, DiscountCode: "SPRING"}})
+	plain, row := example().Row(), c.Row()
+	if got := base64.StdEncoding.EncodeToString(slices.Concat(row.Goods[len(plain.Goods):], row.Personal[len(plain.Personal):])); got != want {
+		t.Errorf("the format or the hash of keys has changed: %s", got)
+	}
+	if got, err := row.Checkout(); err != nil || !reflect.DeepEqual(got, c) {
+		t.Errorf("read back: %+v, %v", got, err)
+	}
+	if bytes.Contains(row.Goods, []byte("ada")) {
+		t.Error("the goods contain a key")
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"cartd/cart/quote"
 	"cartd/cart/rules"
 	"cartd/cart/store"
+	"cartd/internal/hold"
 )
 
 // Carts is the subset of [cart.Service] that a [Service] uses. It also supplies the clock and the scheduler.
@@ -121,15 +122,17 @@ func (s *Service) earliestNow() time.Time {
 	return m.Add(m.Doubt).UTC().Truncate(time.Millisecond)
 }
 
-// callLedger runs one ledger call with the timeout wait, and translates its error. ErrNotFound and a
-// PaymentPendingError stay as they are, ErrErased becomes rules.ErrNotFound, and any other error is wrapped with the
+// callLedger runs one ledger call with the timeout wait, and translates its error. ErrNotFound and the
+// rejections of a payment stay as they are, ErrErased becomes rules.ErrNotFound, and any other error is wrapped with the
 // reason Unavailable.
 func (s *Service) callLedger(ctx context.Context, wait time.Duration, call func(context.Context) error) error {
 	ctx, cancel := s.scheduler.WithTimeout(ctx, wait)
 	defer cancel()
 	switch err := call(ctx); {
-	case err == nil, isPaymentPending(err):
+	case err == nil, isPaymentPending(err), hasReason(err, hold.Unavailable):
 		return err
+	case errors.Is(err, hold.ErrNoTables):
+		return errNoHolds
 	case errors.Is(err, ErrNoPayments):
 		return errNoPayments
 	case errors.Is(err, ErrNotFound):
@@ -167,6 +170,7 @@ type Stats struct {
 
 	PaymentsStarted, PaymentsFailed, PaymentsCompleted int64 // payment attempts
 	PaymentPending                                     int64 // requests rejected with a [PaymentPendingError]
+	HoldsRefused                                       int64 // requests rejected because a hold did not fit
 
 	Uncleared int64 // sales, by any node, whose clearing is overdue
 	LedgerErr error // error of the last ledger poll, or nil
@@ -177,13 +181,15 @@ type counts struct {
 	conflicts, unavailable, neverCleared, uncleared  atomic.Int64
 	ledgerErr                                        atomic.Pointer[error]
 
-	paymentsStarted, paymentsFailed, paymentsCompleted, paymentPending atomic.Int64
+	paymentsStarted, paymentsFailed, paymentsCompleted, paymentPending, holdsRefused atomic.Int64
 }
 
 // countOutcome increments the counter for the reason of *err if that reason has one.
 // It takes a pointer so that it can be deferred.
 func (c *counts) countOutcome(err *error) {
 	switch {
+	case refusedForHolds(*err):
+		c.holdsRefused.Add(1)
 	case hasReason(*err, Conflict):
 		c.conflicts.Add(1)
 	case hasReason(*err, Unavailable):
@@ -201,7 +207,7 @@ func (s *Service) Stats() Stats {
 		Abandoned: c.abandoned.Load(), Conflicts: c.conflicts.Load(), Unavailable: c.unavailable.Load(),
 		NeverCleared: c.neverCleared.Load(), Uncleared: c.uncleared.Load(),
 		PaymentsStarted: c.paymentsStarted.Load(), PaymentsFailed: c.paymentsFailed.Load(),
-		PaymentsCompleted: c.paymentsCompleted.Load(), PaymentPending: c.paymentPending.Load(),
+		PaymentsCompleted: c.paymentsCompleted.Load(), PaymentPending: c.paymentPending.Load(), HoldsRefused: c.holdsRefused.Load(),
 	}
 	if err := c.ledgerErr.Load(); err != nil {
 		stats.LedgerErr = *err

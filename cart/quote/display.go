@@ -101,7 +101,7 @@ func (r *request) askForDisplay(ctx context.Context, v *rules.View) (Response, b
 	defer cancel()
 	response, shared, err := s.cache.get(ctx, r.id, v.Version(), func() (Response, error) {
 		response, err := s.shop.Quote(ctx, Display, v)
-		response.PrivateMetadata = nil
+		response.PrivateMetadata, response.Holds = nil, nil
 		return response, err
 	})
 	if shared && err == nil {

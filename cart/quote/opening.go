@@ -82,7 +82,9 @@ func (o *Opening) Price(ctx context.Context, state *rules.State, offer *rules.Vi
 			Detail: "the shop does not accept this checkout (" + m.Code + "); see the quote's messages",
 		}
 	}
-	return q, response.PrivateMetadata, nil
+	priced := q // o.quote may reach the shopper, so it gets no holds
+	priced.Holds = append(catalogHolds(offer, check.SalesLimits), response.Holds...)
+	return priced, response.PrivateMetadata, nil
 }
 
 // Review is what a client needs after a conflict to show the cart again.

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"cartd/cart/rules"
+	"cartd/internal/hold"
 )
 
 // Quote holds the total of a cart, the amounts that lead to it, and anything that the shopper should know. Amounts are
@@ -18,6 +19,9 @@ type Quote struct {
 	// ID is an opaque value that covers the total, the email, both addresses and the shipping option. It is empty if
 	// there is no total, and until all nodes are upgraded.
 	ID string
+
+	// Holds come from the catalog and the shop. Only [Opening.Price] sets them, and shoppers must not see them.
+	Holds []hold.Hold
 }
 
 // Adjustment is a discount, shipping cost, tax or fee.
@@ -51,6 +55,10 @@ type Message struct {
 	Was, Now   *int64 // the unit prices of a PriceChanged message
 	Limit      string // the rule that a QuantityUnavailable message concerns, such as [rules.LimitMax]
 	LimitValue int64
+
+	// These are set only if a hold does not fit.
+	Available       *int64 // the quantity that is left; nil unless the hold is about a line
+	PaymentsPending *bool  // the hold would fit if the pending payments failed
 }
 
 // The severities of messages. An error other than [PriceMissing] prevents a checkout.

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"cartd/cart/rules"
+	"cartd/internal/hold"
 )
 
 // Response is the shop's part of a quote.
@@ -14,6 +15,7 @@ type Response struct {
 	ShippingOptions []ShippingOption
 	Messages        []Message
 	PrivateMetadata []rules.Pair // kept with a checkout, and never shown to the shopper
+	Holds           []hold.Hold  // ignored in a quote for display
 }
 
 // Bounds on a [Response]. Lengths are in bytes of UTF-8.
@@ -36,6 +38,7 @@ func (r *Response) Check(v *rules.View) error {
 		c.shippingOption(r.ShippingOptions[i], r.ShippingOptions[:i])
 	})
 	c.each("messages", len(r.Messages), MaxMessages, func(i int) { c.message(r.Messages[i]) })
+	c.each("holds", len(r.Holds), len(v.Lines)+hold.MaxExtra, func(i int) { c.hold(r.Holds[i]) })
 	if c.err != nil {
 		return c.err
 	}
@@ -83,7 +86,7 @@ func (c *checker) adjustment(a Adjustment) {
 		c.report("type", "must be discount, shipping, tax or fee")
 	}
 	c.report("label", rules.LabelViolation(a.Label, MaxLabel))
-	c.amount(a.Amount, -MaxAmount)
+	c.number("amount", a.Amount, -MaxAmount)
 	if a.Type == Discount && a.Amount > 0 && !a.Included {
 		c.report("amount", fmt.Sprintf("is %d, which would raise the total; a discount must have a negative amount", a.Amount))
 	}
@@ -99,7 +102,7 @@ func (c *checker) shippingOption(o ShippingOption, earlier []ShippingOption) {
 		c.report("id", "appears more than once")
 	}
 	c.report("label", rules.LabelViolation(o.Label, MaxLabel))
-	c.amount(o.Amount, 0)
+	c.number("amount", o.Amount, 0)
 }
 
 func (c *checker) message(m Message) {
@@ -111,9 +114,9 @@ func (c *checker) message(m Message) {
 	c.subject(m.DiscountCode, m.Line)
 }
 
-func (c *checker) amount(n, low int64) {
+func (c *checker) number(field string, n, low int64) {
 	if n < low || n > MaxAmount {
-		c.report("amount", fmt.Sprintf("is %d; it must be between %d and %d", n, low, int64(MaxAmount)))
+		c.report(field, fmt.Sprintf("is %d; it must be between %d and %d", n, low, int64(MaxAmount)))
 	}
 }
 

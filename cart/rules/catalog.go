@@ -142,6 +142,9 @@ func (l Listing) Check() error {
 type QuantityRule struct {
 	Min, Step int64  // each line has at least Min units, and a multiple of Step; 0 means no limit
 	Max       *int64 // limits the sum of all lines that the product matches; nil means no limit, and 0 sold out
+
+	// SalesLimit is the most units of the SKU that all checkouts together may ever sell, or nil. The ledger enforces it.
+	SalesLimit *int64
 }
 
 // The names of a [QuantityRule]'s limits.
@@ -150,6 +153,17 @@ const (
 	LimitMax  = "max_quantity"
 	LimitStep = "quantity_step"
 )
+
+// maxSalesLimit is the largest integer that every JSON parser reads exactly.
+const maxSalesLimit = 1<<53 - 1
+
+// orNone returns the value of an optional limit, or -1 if there is none.
+func orNone(limit *int64) int64 {
+	if limit == nil {
+		return -1
+	}
+	return *limit
+}
 
 func (f *faults) quantityRule(r QuantityRule) {
 	check := func(name string, n int64) {
@@ -161,6 +175,11 @@ func (f *faults) quantityRule(r QuantityRule) {
 	check(LimitStep, r.Step)
 	if r.Max != nil {
 		check(LimitMax, *r.Max)
+	}
+	if limit := r.SalesLimit; limit != nil {
+		if *limit < 0 || *limit > maxSalesLimit {
+			f.add("/sales_limit", "sales_limit is %d; it must be between 0 and %d", *limit, int64(maxSalesLimit))
+		}
 	}
 }
 

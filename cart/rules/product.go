@@ -57,6 +57,10 @@ type product struct {
 	title, image    catalogText
 
 	minimum, step, maximum int64 // the quantity rule; maximum is -1 if there is none
+
+	// salesLimit is valid if limited is true. An unanswered product has the limit of its expired listing, if any.
+	salesLimit int64
+	limited    bool
 }
 
 // catalogText is an optional title or image. At most one of its fields is set.
@@ -101,18 +105,16 @@ func (c Catalogs) product(currency, key string) product {
 	switch {
 	case c.isLive(key):
 		l, known := c.Live.Listing(currency, key)
+		limit := orNone(l.Quantities.SalesLimit)
 		if !known {
-			return product{source: unanswered}
+			return product{source: unanswered, salesLimit: limit, limited: limit >= 0}
 		}
-		p := product{
+		return product{
 			source: fromShop, forSale: l.ForSale, anyOptions: l.AnyOptions, price: l.UnitPrice,
 			title: catalogText{listed: l.Title}, image: catalogText{listed: l.ImageURL},
-			minimum: l.Quantities.Min, step: l.Quantities.Step, maximum: -1,
+			minimum: l.Quantities.Min, step: l.Quantities.Step, maximum: orNone(l.Quantities.Max),
+			salesLimit: limit, limited: limit >= 0,
 		}
-		if l.Quantities.Max != nil {
-			p.maximum = *l.Quantities.Max
-		}
-		return p
 	case c.File != nil:
 		sku, _ := splitKey(key)
 		o, known := c.File.table.find(sku, currency)
@@ -120,6 +122,7 @@ func (c Catalogs) product(currency, key string) product {
 			source: fromFile, forSale: o.sku != nil, inOtherCurrency: known && o.sku == nil, anyOptions: true, price: o.prices.at(c.At),
 			title: catalogText{packed: o.title}, image: catalogText{packed: o.image},
 			minimum: o.minimum, step: o.step, maximum: o.maximum,
+			salesLimit: o.salesLimit, limited: o.sku != nil && o.salesLimit >= 0,
 		}
 	}
 	return product{}

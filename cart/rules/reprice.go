@@ -20,6 +20,9 @@ type PriceCheck struct {
 	Unpriced []LineView // the lines without a price, including outdated ones
 	Subtotal int64      // as in a [View]
 	Overflow bool       // Subtotal omits a line because of overflow
+
+	// SalesLimits has the lowest sales limit of each SKU that has one, by [CanonicalSKU]. It is set only if texts is false.
+	SalesLimits map[string]int64
 }
 
 // UnavailableLine is a line whose quantity the catalog does not allow.
@@ -32,8 +35,8 @@ type UnavailableLine struct {
 func (p *PriceCheck) OK() bool { return len(p.Outdated)+len(p.NotForSale)+len(p.Unavailable) == 0 }
 
 // Check compares the lines of s with the catalog, and also their titles and images if texts is true. A line that a back
-// end priced is checked only for its quantity, and only if it is adjustable. An unpriced line that the products file
-// does not list is not NotForSale, because the shop may price it after the checkout.
+// end priced is checked only for its quantity, and only if it is adjustable, but it counts toward a sales limit. An
+// unpriced line that the products file does not list is not NotForSale, because the shop may price it after the checkout.
 func (c Catalogs) Check(s *State, texts bool) (check PriceCheck) {
 	currency := CurrencyOf(s)
 	shared := make(sharedUnits)
@@ -47,10 +50,17 @@ func (c Catalogs) Check(s *State, texts bool) (check PriceCheck) {
 		if !priced {
 			check.Unpriced = append(check.Unpriced, lineViewOf(l, quantity))
 		}
-		if fixedPrice(l.Registers) {
+		fixed := fixedPrice(l.Registers)
+		if fixed && texts {
 			continue
 		}
 		p := c.product(currency, l.Key)
+		if p.limited && !texts {
+			check.limitSales(l.Key, &p)
+		}
+		if fixed {
+			continue
+		}
 		if err := c.checkQuantity(s, &p, l.Key, quantity, shared); err != nil {
 			check.Unavailable = append(check.Unavailable, UnavailableLine{lineViewOf(l, quantity), *err})
 		}
@@ -80,6 +90,22 @@ func (c Catalogs) Check(s *State, texts bool) (check PriceCheck) {
 		}
 	}
 	return check
+}
+
+// limitSales records the sales limit of the line with the given key.
+func (p *PriceCheck) limitSales(key string, of *product) {
+	if of.source == unanswered {
+		p.Unanswered = true
+		return
+	}
+	if p.SalesLimits == nil {
+		p.SalesLimits = make(map[string]int64)
+	}
+	sku, _ := splitKey(key)
+	sku = CanonicalSKU(sku)
+	if lowest, known := p.SalesLimits[sku]; !known || of.salesLimit < lowest {
+		p.SalesLimits[sku] = of.salesLimit
+	}
 }
 
 func (p *PriceCheck) count(quantity, price int64) {

@@ -174,12 +174,12 @@ func TestAdditionsOfALaterRelease(t *testing.T) {
 	t.Parallel()
 	d := create(t, pgtest.New(t))
 	d.check(d.apply(additions.Quick))
-	d.exec(`CREATE TABLE cartd_ledger_holds (id BYTEA); ALTER TABLE carts ADD later BIGINT;
-		INSERT INTO cartd_additions VALUES (900, 'later'); INSERT INTO cartd_ledger_additions VALUES (900, 'holds');
+	d.exec(`CREATE TABLE cartd_ledger_future (id BYTEA); ALTER TABLE carts ADD later BIGINT;
+		INSERT INTO cartd_additions VALUES (900, 'later'); INSERT INTO cartd_ledger_additions VALUES (900, 'future');
 		DELETE FROM cartd_additions WHERE version = 1; DROP TABLE cartd_ledger_attempts`)
 	d.check(d.apply(additions.Quick))
 	d.wantComplete()
-	d.want("SELECT a.name || ' ' || l.name FROM cartd_additions a JOIN cartd_ledger_additions l USING (version) WHERE version = 900", "later holds")
+	d.want("SELECT a.name || ' ' || l.name FROM cartd_additions a JOIN cartd_ledger_additions l USING (version) WHERE version = 900", "later future")
 }
 
 func TestDroppedObjectsComeBack(t *testing.T) {

@@ -168,8 +168,15 @@ func (r *catalogResponse) apply(
 // sameTerms reports whether two listings have the same price and quantity rule.
 func sameTerms(a, b rules.Listing) bool {
 	x, y := a.Quantities, b.Quantities
-	sameMax := x.Max == y.Max || x.Max != nil && y.Max != nil && *x.Max == *y.Max
-	return a.UnitPrice == b.UnitPrice && x.Min == y.Min && x.Step == y.Step && sameMax
+	sameLimits := sameLimit(x.Max, y.Max) && sameLimit(x.SalesLimit, y.SalesLimit)
+	return a.UnitPrice == b.UnitPrice && x.Min == y.Min && x.Step == y.Step && sameLimits
+}
+
+func sameLimit(a, b *int64) bool {
+	if a == nil || b == nil {
+		return a == b
+	}
+	return *a == *b
 }
 
 // decodeListing decodes one product. It drops a title or an image that a cart cannot store, with a warning, because the
@@ -183,6 +190,7 @@ func (r *catalogResponse) decodeListing(pointer string, raw json.RawMessage, cur
 		Min       int64   `json:"min_quantity"`
 		Max       *int64  `json:"max_quantity"`
 		Step      int64   `json:"quantity_step"`
+		Limit     *int64  `json:"sales_limit"`
 	}
 	if err := decodeAt(pointer, raw, &p); err != nil {
 		return rules.Listing{}, err
@@ -196,7 +204,8 @@ func (r *catalogResponse) decodeListing(pointer string, raw json.RawMessage, cur
 	if p.Max != nil {
 		p.Max = new(max(*p.Max, 0)) // shop systems count oversold stock as negative
 	}
-	l := rules.Listing{ForSale: true, UnitPrice: *p.UnitPrice, Quantities: rules.QuantityRule{Min: p.Min, Max: p.Max, Step: p.Step}}
+	quantities := rules.QuantityRule{Min: p.Min, Max: p.Max, Step: p.Step, SalesLimit: p.Limit}
+	l := rules.Listing{ForSale: true, UnitPrice: *p.UnitPrice, Quantities: quantities}
 	if err := l.Check(); err != nil {
 		return rules.Listing{}, invalidf("%s: %s", pointer, detailOf(err))
 	}

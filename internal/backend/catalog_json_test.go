@@ -61,6 +61,8 @@ var lookupTests = []struct{ items, want, fault string }{
 	{`[{"sku":"TEE","unit_price":1,"quantity_step":-1}]`, "- - - !", "quantity_step"},
 	{`[{"sku":"TEE","unit_price":1},{"sku":"TEE","unit_price":2}]`, "- - - !", "repeats"},
 	{`[{"sku":"TEE","unit_price":1},{"sku":"TEE","unit_price":1,"max_quantity":0}]`, "- - - !", "repeats"},
+	{`[{"sku":"TEE","unit_price":1,"sales_limit":-1}]`, "- - - !", "sales_limit is -1"},
+	{`[{"sku":"TEE","unit_price":1,"sales_limit":1},{"sku":"TEE","unit_price":1,"sales_limit":2}]`, "- - - !", "repeats"},
 
 	// These fail the whole response.
 	{`{"MUG":1}`, "", "/items must be an array"},

@@ -68,10 +68,20 @@ func (q *Quotes) Quote(ctx context.Context, p quote.Purpose, v *rules.View) (quo
 	case <-ctx.Done():
 		return quote.Response{}, ctx.Err()
 	}
+	return q.call(ctx, p, p, v)
+}
+
+// Sample asks for a display quote, which has no side effects in the shop, but validates and returns its holds.
+func (q *Quotes) Sample(ctx context.Context, v *rules.View) (quote.Response, error) {
+	return q.call(ctx, quote.Display, quote.Checkout, v)
+}
+
+// call sends a request with the purpose p, and decodes the response for the purpose decodeAs.
+func (q *Quotes) call(ctx context.Context, p, decodeAs quote.Purpose, v *rules.View) (quote.Response, error) {
 	var response quote.Response
 	request := fmt.Appendf(nil, `{"type":"cart.quote","purpose":%q,"cart":%s}`, p, q.cartJSON(v))
 	err := q.endpoint.call(ctx, request, func(body []byte) (failure *Error) {
-		response, failure = decodeQuote(body, v)
+		response, failure = decodeQuote(body, decodeAs, v)
 		return failure
 	}, attribute.String("cartd.purpose", string(p)))
 	return response, err

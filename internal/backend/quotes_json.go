@@ -7,33 +7,39 @@ import (
 
 	"cartd/cart/quote"
 	"cartd/cart/rules"
+	"cartd/internal/hold"
 )
 
 // decodeQuote decodes the quote endpoint's response for the cart v. Any fault makes the whole response invalid, because
-// leaving a part out would change the total.
-func decodeQuote(body []byte, v *rules.View) (quote.Response, *Error) {
+// leaving a part out would change the total. Holds are ignored unless p is [quote.Checkout].
+func decodeQuote(body []byte, p quote.Purpose, v *rules.View) (quote.Response, *Error) {
 	var top struct {
 		Adjustments     json.RawMessage `json:"adjustments"`
 		ShippingOptions json.RawMessage `json:"shipping_options"`
 		Messages        json.RawMessage `json:"messages"`
 		PrivateMetadata json.RawMessage `json:"private_metadata"`
+		Holds           json.RawMessage `json:"holds"`
 		Currency        *string         `json:"currency"`
 	}
 	if err := decodeBody(body, &top); err != nil {
 		return quote.Response{}, err
 	}
 	// An error object with status 200 must not pass for a quote without shipping and tax.
-	noKnownFields := top.Adjustments == nil && top.ShippingOptions == nil && top.Messages == nil && top.PrivateMetadata == nil
+	noLists := top.Adjustments == nil && top.ShippingOptions == nil && top.Messages == nil && top.Holds == nil
+	noKnownFields := noLists && top.PrivateMetadata == nil
 	if noKnownFields && hasFields(body) {
 		return quote.Response{}, invalidf("the response has only unknown fields; it needs adjustments, even if that array is empty")
 	}
 	var r quote.Response
-	var errs [4]*Error
+	var errs [5]*Error
 	r.Adjustments, errs[0] = decodeList("/adjustments", top.Adjustments, quote.MaxAdjustments, v.Currency, adjustmentJSON.convert)
 	r.ShippingOptions, errs[1] = decodeList("/shipping_options", top.ShippingOptions,
 		quote.MaxShippingOptions, v.Currency, shippingOptionJSON.convert)
 	r.Messages, errs[2] = decodeList("/messages", top.Messages, quote.MaxMessages, v.Currency, messageJSON.convert)
 	r.PrivateMetadata, errs[3] = decodePairs("/private_metadata", top.PrivateMetadata)
+	if p == quote.Checkout {
+		r.Holds, errs[4] = decodeList("/holds", top.Holds, len(v.Lines)+hold.MaxExtra, v.Currency, holdJSON.convert)
+	}
 	if err := cmp.Or(checkCurrency("", top.Currency, v.Currency), cmp.Or(errs[:]...)); err != nil {
 		return quote.Response{}, err
 	}
@@ -110,6 +116,25 @@ type messageJSON struct {
 func (j messageJSON) convert(pointer, _ string) (quote.Message, *Error) {
 	line, err := optionalLine(pointer, j.Line)
 	return quote.Message{Code: j.Code, Severity: j.Severity, Detail: j.Detail, DiscountCode: j.DiscountCode, Line: line}, err
+}
+
+type holdJSON struct {
+	Key          string `json:"key"`
+	Quantity     *int64 `json:"quantity"`
+	Limit        *int64 `json:"limit"`
+	DiscountCode string `json:"discount_code"`
+	Line         string `json:"line_item_id"`
+}
+
+func (j holdJSON) convert(pointer, _ string) (hold.Hold, *Error) {
+	switch {
+	case j.Quantity == nil:
+		return hold.Hold{}, invalidf("%s/quantity is missing", pointer)
+	case j.Limit == nil:
+		return hold.Hold{}, invalidf("%s/limit is missing", pointer)
+	}
+	line, err := optionalLine(pointer, j.Line)
+	return hold.Hold{Key: j.Key, Quantity: *j.Quantity, Limit: *j.Limit, DiscountCode: j.DiscountCode, Line: line}, err
 }
 
 func requiredAmount(pointer string, amount *int64, namedCurrency *string, currency string) (int64, *Error) {

@@ -84,15 +84,30 @@ var quoteFaults = map[string]string{
 	`{"private_metadata":{"a":1}}`:                              "values are strings",
 	`{"discounts":[]}`:                                          "only unknown fields",
 
+	`{"holds":[{"key":"gift","quantity":0,"limit":9007199254740991,"discount_code":null}]}`: "",
+	`{"holds":[{"key":"gift","quantity":1}]}`:                                               "/holds/0/limit is missing",
+	`{"holds":[{"key":"gift","limit":1}]}`:                                                  "/holds/0/quantity is missing",
+	`{"holds":[{"key":"gift","quantity":1,"limit":-1}]}`:                                    "holds[0].limit is -1",
+	`{"holds":[{"quantity":1,"limit":1}]}`:                                                  "holds[0].key",
+
+	`{"holds":[{"key":"` + strings.Repeat("k", 1<<20) + `","quantity":1,"limit":1}]}`:     "holds[0].key",
+	`{"holds":[` + strings.Repeat(`{"key":"k","quantity":1,"limit":1},`, 10_000) + `{}]}`: "/holds has more than 101 entries",
+
 	`{"messages":[{}` + strings.Repeat(",{}", quote.MaxMessages) + `]}`: "has more than",
 }
 
 func TestDecodeQuote(t *testing.T) {
 	v := mugCart(t)
 	for body, fault := range quoteFaults {
-		if _, err := decodeQuote([]byte(body), v); (err == nil) != (fault == "") || !strings.Contains(fmt.Sprint(err), fault) {
+		if _, err := decodeQuote([]byte(body), quote.Checkout, v); (err == nil) != (fault == "") || !strings.Contains(fmt.Sprint(err), fault) {
 			t.Errorf("%.100s: got %v, want %q", body, err, fault)
 		}
+	}
+}
+
+func TestDisplayQuoteIgnoresHolds(t *testing.T) {
+	if r, err := decodeQuote([]byte(`{"holds":[{"limit":-1}]}`), quote.Display, mugCart(t)); err != nil || r.Holds != nil {
+		t.Errorf("got %v, %v", r.Holds, err)
 	}
 }
 
@@ -103,7 +118,7 @@ func FuzzDecodeQuote(f *testing.F) {
 		f.Add([]byte(body))
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
-		r, err := decodeQuote(body, v)
+		r, err := decodeQuote(body, quote.Checkout, v)
 		wantPrintable(t, err)
 		discounted := slices.ContainsFunc(r.Adjustments, func(a quote.Adjustment) bool { return a.Type == quote.Discount })
 		if total, ok := quote.Total(v.Subtotal, r.Adjustments); !ok || total < 0 && !discounted || r.Check(v) != nil {

@@ -50,6 +50,7 @@ const (
 	created         // Magento: shows the order of day and month
 
 	// The remaining fields limit quantities only with [Options.Stock].
+	salesLimit
 	available
 	stock
 	minQuantity
@@ -77,6 +78,7 @@ var fieldKeys = [fields]string{
 	stock: "stock", minQuantity: "min_quantity", maxQuantity: "max_quantity", quantityStep: "quantity_step",
 	backorders: "backorders", tracker: "stock_tracker", soldSingly: "sold_individually", managed: "manage_stock",
 	managedByDefault: "manage_stock_by_default", stepEnabled: "quantity_step_enabled", created: "created_at",
+	salesLimit: "sales_limit",
 }
 
 // headings lists the headings of some fields, in folded form and separated by spaces. If a file has several headings
@@ -106,6 +108,7 @@ var commonHeadings = headings{
 	onSale:       "onsale",
 	id:           "id",
 
+	salesLimit:       "saleslimit",
 	available:        "availability instock isinstock available",
 	stock:            "stock stockquantity variantinventoryqty inventoryquantity inventory quantity qty",
 	minQuantity:      "minquantity minimumquantity minimalquantity mincartqty",

@@ -70,7 +70,7 @@ func layoutOf(all []string, o *Options) layout {
 				sales = append(sales, priceColumn{column: i, unit: l.units[i]})
 			case n == 0:
 				l.use(f, i)
-			case f <= option3:
+			case f <= option3, f == salesLimit && o.Stock:
 				l.duplicate = all[i]
 			}
 		}
@@ -219,7 +219,7 @@ func (l *layout) describe(o *Options) []Column {
 	used := []Column{}
 	for _, f := range l.bound {
 		if f != price && f != salePrice {
-			unusedStock := f == available && !o.Stock
+			unusedStock := f >= salesLimit && !o.Stock
 			if f != netPrice && !unusedStock {
 				used = append(used, Column{fieldKeys[f], l.headings[f]})
 			}

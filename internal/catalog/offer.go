@@ -29,6 +29,7 @@ func (r *reader) addProduct(code string, it *item, q rules.QuantityRule) {
 		r.reportMissing(sku, it, "a SKU", or)
 		return
 	}
+	r.checkSalesLimit(code, q.SalesLimit)
 	priced := false
 	for _, c := range r.layout.prices {
 		r.selectPrice(c)
@@ -90,7 +91,7 @@ func (r *reader) addPrice(code string, it *item, q rules.QuantityRule) {
 		seen, _ := r.catalog.Find(code, regular.Currency, r.Now)
 		m, q := *seen.UnitPrice, o.quantities
 		r.report.Samples = append(r.report.Samples, Sample{
-			rules.CanonicalSKU(code), o.title, FormatMoney(m), m.Amount, m.Currency, o.image, q.Min, q.Max, q.Step,
+			rules.CanonicalSKU(code), o.title, FormatMoney(m), m.Amount, m.Currency, o.image, q.Min, q.Max, q.Step, q.SalesLimit,
 		})
 	}
 }

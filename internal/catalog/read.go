@@ -65,7 +65,10 @@ func Read(name string, file io.ReaderAt, size int64, o Options) (*Report, error)
 	}
 	pass := func(counting bool) (*reader, error) {
 		known.revised = false
-		r := &reader{Options: o, crossRowState: known, report: newReport(name), catalog: new(rules.Catalogue), counting: counting}
+		r := &reader{
+			Options: o, crossRowState: known, report: newReport(name), catalog: new(rules.Catalogue), counting: counting,
+			salesLimits: make(map[string]firstLimit),
+		}
 		return r, r.read(io.NewSectionReader(file, 0, size))
 	}
 	// Counting prices is several times faster than parsing them, so count first if the file may have too many.
@@ -130,6 +133,8 @@ type reader struct {
 	group     string         // the name of the latest product, to which following rows may belong
 	notes     []Message
 	tallies   []tally
+
+	salesLimits map[string]firstLimit // by canonical SKU
 
 	lastSources  [4]string // from which readCurrency determined lastCurrency
 	lastCurrency string
@@ -216,6 +221,7 @@ func (r *reader) finish() {
 	rep := r.report
 	r.row, r.line = 0, 0
 	rep.Products, rep.Prices = r.catalog.Products(), r.catalog.Len()
+	rep.Limited = len(r.salesLimits)
 	if s := r.layout.system; s != nil {
 		rep.Format = s.name
 	}

@@ -28,8 +28,9 @@ type Report struct {
 	Columns      []Column       `json:"columns"`
 	Products     int            `json:"products"`
 	Prices       int            `json:"prices"`
-	NotSold      int            `json:"not_sold"`   // rows that are not for sale, such as drafts
-	Currencies   map[string]int `json:"currencies"` // number of prices in each currency
+	Limited      int            `json:"limited,omitempty"` // products with a sales limit
+	NotSold      int            `json:"not_sold"`          // rows that are not for sale, such as drafts
+	Currencies   map[string]int `json:"currencies"`        // number of prices in each currency
 	Samples      []Sample       `json:"samples"`
 	Warnings     []Message      `json:"warnings"`
 	MoreWarnings int            `json:"more_warnings"`
@@ -66,6 +67,7 @@ type Sample struct {
 	MinQuantity  int64  `json:"min_quantity,omitempty"`
 	MaxQuantity  *int64 `json:"max_quantity,omitempty"`
 	QuantityStep int64  `json:"quantity_step,omitempty"`
+	SalesLimit   *int64 `json:"sales_limit,omitempty"`
 }
 
 // Quantities describes the sample's quantity rule, or returns "" if it allows any quantity.
@@ -82,6 +84,9 @@ func (s Sample) Quantities() string {
 	}
 	if s.QuantityStep > 1 {
 		limits = append(limits, fmt.Sprint("in steps of ", s.QuantityStep))
+	}
+	if s.SalesLimit != nil {
+		limits = append(limits, fmt.Sprint("sales limit ", *s.SalesLimit))
 	}
 	return strings.Join(limits, ", ")
 }

@@ -10,11 +10,12 @@ import (
 
 // hasStock reports whether any column can limit a quantity.
 func (l *layout) hasStock() bool {
-	return slices.ContainsFunc([]field{stock, available, minQuantity, maxQuantity, quantityStep, soldSingly}, l.has)
+	return slices.ContainsFunc([]field{stock, available, minQuantity, maxQuantity, quantityStep, soldSingly, salesLimit}, l.has)
 }
 
 // readQuantities returns the quantity rule of the current row's item.
 func (r *reader) readQuantities(it *item) (q rules.QuantityRule) {
+	q.SalesLimit = r.readSalesLimit()
 	if !r.Stock {
 		if yes, ok := flagOf(r.cell(available)); ok && !yes {
 			r.tally(available, "the product is marked as unavailable, but is sold because stock is ignored; set --products-stock to apply it")

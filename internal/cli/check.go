@@ -20,6 +20,7 @@ import (
 	"cartd/internal/backend"
 	"cartd/internal/base/program"
 	"cartd/internal/catalog"
+	"cartd/internal/hold"
 	"cartd/internal/node"
 	"cartd/internal/node/reload"
 )
@@ -140,6 +141,9 @@ func (s *shopCheck) lookUp(ctx context.Context, o backend.Options, listing *rule
 		*listing = found[0]
 		result = fmt.Sprintf("%q costs %s", s.sku, s.money(listing.UnitPrice))
 	}
+	if limit := found[0].Quantities.SalesLimit; limit != nil {
+		result += "\n  hold: " + describeHold(hold.SKUKey(s.sku), 1, *limit)
+	}
 	if warning := client.Stats().LastWarning; warning != nil {
 		result += "\n  ignored: " + warning.Error()
 	}
@@ -154,7 +158,7 @@ func (s *shopCheck) quote(ctx context.Context, o backend.Options, listing rules.
 	}
 	quotes := backend.NewQuotes(o, api.CartJSON)
 	defer quotes.Close()
-	response, err := quotes.Quote(ctx, quote.Display, v)
+	response, err := quotes.Sample(ctx, v)
 	if err != nil {
 		return "", err
 	}
@@ -175,6 +179,9 @@ func (s *shopCheck) quote(ctx context.Context, o backend.Options, listing rules.
 	}
 	for _, m := range response.Messages {
 		lines = append(lines, fmt.Sprintf("%s message %q: %q", m.Severity, m.Code, m.Detail))
+	}
+	for _, h := range response.Holds {
+		lines = append(lines, "hold: "+describeHold(h.Key, h.Quantity, h.Limit))
 	}
 	return strings.Join(lines, "\n  "), nil
 }

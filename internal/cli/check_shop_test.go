@@ -41,8 +41,9 @@ func TestCheckExplainsResponses(t *testing.T) {
 	shop := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		calls.Add(1)
 		_, _ = io.WriteString(w, map[string]string{
-			"/catalog": `{"items":[{"sku":"MUG","unit_price":14,"image_url":"/mug.png"}]}`,
+			"/catalog": `{"items":[{"sku":"MUG","unit_price":14,"image_url":"/mug.png","sales_limit":10}]}`,
 			"/quote":   `{"adjustments":[{"type":"discount","label":"Sale","amount":-4}],"shipping_options":[{"id":"post","label":"Post","amount":490}]}`,
+			"/holds":   `{"holds":[{"key":"slot","quantity":1,"limit":20}]}`,
 			"/float":   `{"adjustments":[{"type":"tax","label":"VAT","amount":2.24}]}`,
 			"/plus":    `{"adjustments":[{"type":"discount","label":"Sale","amount":4}]}`,
 			"/excess":  `{"adjustments":[{"type":"discount","label":"Sale","amount":-15}]}`,
@@ -56,13 +57,14 @@ func TestCheckExplainsResponses(t *testing.T) {
 	}
 	checkShop(t, secret, urls("/catalog", "/quote"), 0,
 		`"MUG" costs 0.14 EUR`, "ignored: /items/0: ", "makes a total of 0.10 EUR", `discount "Sale": -0.04 EUR`, `shipping option "post": 4.90 EUR`)
+	checkShop(t, secret, urls("/catalog", "/holds"), 0, `hold: 1 of "sku:MUG", limit 10`, `hold: 1 of "slot", limit 20`)
 	checkShop(t, secret, urls("/login", "/float"), 1, "failed: the response is HTML", "failed: /adjustments/0/amount must be a 64-bit integer")
 	checkShop(t, secret, urls("/catalog", "/plus"), 1, "a discount must have a negative amount")
 	checkShop(t, secret, urls("/catalog", "/excess"), 1, "the discounts make the total negative: -0.01 EUR")
 	checkShop(t, secret, urls("/login", "/float")+" --offline", 0, "ok")
 	checkShop(t, secret, "", 0, "ok")
-	if calls.Load() != 8 {
-		t.Errorf("got %d requests, want one for each endpoint in each of four checks", calls.Load())
+	if calls.Load() != 10 {
+		t.Errorf("got %d requests, want one for each endpoint in each of five checks", calls.Load())
 	}
 }
 

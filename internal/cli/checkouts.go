@@ -230,6 +230,9 @@ func printCheckoutFacts(w io.Writer, c *api.Checkout) {
 	printFact(w, "codes", strings.Join(c.DiscountCodes, ", "))
 	printFact(w, "metadata", pairsLine(c.Metadata))
 	printFact(w, "private", pairsLine(c.PrivateMetadata))
+	for _, h := range c.Holds {
+		printFact(w, "hold", describeHold(cmp.Or(orEmpty(h.Key), "(erased)"), h.Quantity, h.Limit))
+	}
 	printFact(w, "opened", inUTC(c.CreatedAt))
 	if c.CompletedAt != nil {
 		printFact(w, "completed", inUTC(*c.CompletedAt))

@@ -16,6 +16,7 @@ const (
 		"adjustments":[{"type":"discount","label":"Spring\u202e","amount":{"amount":-5,"currency":"EUR"},"discount_code":"SPRING"},
 			{"type":"shipping","label":"Standard","amount":{"amount":490,"currency":"EUR"}},
 			{"type":"tax","label":"VAT","amount":{"amount":524,"currency":"EUR"},"included":true}],
+		"holds":[{"key":"sku:MUG","quantity":2,"limit":10}],
 		"payment":{"attempt":2,"state":"completed","reference":"pi_1","started_at":"2026-03-01T12:01:00Z"},
 		"created_at":"2026-03-01T12:00:00Z","completed_at":"2026-03-01T12:02:00Z"}`
 	unpricedCheckout = `{"id":"p3Xk0mJ1RZ6uYw8dTq2LbA","state":"open","subtotal":{"amount":700,"currency":"JPY"},"total":null,"created_at":"2026-03-02T08:00:00Z"}`
@@ -65,6 +66,7 @@ customer   zoë;@SUM(A1)
 e-mail     zoe@shop.example
 ship to    Zoë\nstate  open, Berlin, DE
 private    tax=txc_1
+hold       2 of "sku:MUG", limit 10
 opened     2026-03-01 12:00:00 UTC
 completed  2026-03-01 12:02:00 UTC
 payment    attempt 2, completed, started 2026-03-01 12:01:00 UTC

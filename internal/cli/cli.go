@@ -35,7 +35,8 @@ func Run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) 
 		membersCommand(environ), statusCommand(environ), healthcheckCommand(environ), regionsCommand(environ), auditCommand(environ),
 		backupCommand(environ), restoreCommand(environ), migrateCommand(environ), databaseCommand(environ), vacuumCommand(environ),
 		keygenCommand(), keysCommand(environ), apikeyCommand(), tokenCommand(environ), productsCommand(environ),
-		cartsCommand(environ), checkoutsCommand(environ), customersCommand(environ), webhooksCommand(environ),
+		cartsCommand(environ), checkoutsCommand(environ), holdsCommand(environ), customersCommand(environ),
+		webhooksCommand(environ),
 	)
 	program.AddCommands(root, root.Args)
 	root.SetArgs(args)

@@ -83,6 +83,9 @@ func printProducts(to io.Writer, report *catalog.Report) error {
 		for _, currency := range slices.Sorted(maps.Keys(report.Currencies)) {
 			fmt.Fprintf(w, ", %d in %s", report.Currencies[currency], currency)
 		}
+		if report.Limited > 0 {
+			fmt.Fprintf(w, "; with a sales limit: %d", report.Limited)
+		}
 		fmt.Fprintf(w, "; not sold: %d\n", report.NotSold)
 	}
 	for _, s := range report.Samples {

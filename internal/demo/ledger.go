@@ -7,6 +7,7 @@ import (
 
 	"cartd/cart/checkout"
 	"cartd/cart/rules"
+	"cartd/internal/hold"
 )
 
 var errCutOff = errors.New("the region is cut off from the ledger")
@@ -26,6 +27,7 @@ type fullLedger interface {
 	checkout.GuestEraser
 	checkout.SelectiveEraser
 	checkout.PaymentLedger
+	hold.Ledger
 	EraseDeleted(ctx context.Context, carts []rules.ID, now time.Time) ([]rules.ID, error)
 }
 
@@ -79,6 +81,17 @@ func (l *ledger) FailPayment(ctx context.Context, id checkout.ID, attempt int) (
 
 func (l *ledger) CancelUnlessPending(ctx context.Context, id checkout.ID, now time.Time) (checkout.Head, error) {
 	return ifReachable(l, func() (checkout.Head, error) { return l.fullLedger.CancelUnlessPending(ctx, id, now) })
+}
+
+func (l *ledger) CheckHolds(ctx context.Context, holds []hold.Hold, carts []rules.ID) error {
+	if l.cutOff() {
+		return errCutOff
+	}
+	return l.fullLedger.CheckHolds(ctx, holds, carts)
+}
+
+func (l *ledger) HoldUsage(ctx context.Context, key hold.Hash) (hold.Usage, error) {
+	return ifReachable(l, func() (hold.Usage, error) { return l.fullLedger.HoldUsage(ctx, key) })
 }
 
 func (l *ledger) Sell(ctx context.Context, s checkout.Sale) (h checkout.Head, soldBy checkout.ID, err error) {

@@ -216,6 +216,10 @@ func (n *Node) warnAboutConfig() {
 		n.log.Warn("--keep-prices: " +
 			"quotes and checkouts do not consult --catalog-url, so a line that was added while the shop was down stays without a price")
 	}
+	mayHaveLimits := c.Catalog.Stock || c.Shop.CatalogURL != ""
+	if c.KeepPrices && mayHaveLimits {
+		n.log.Warn("--keep-prices: checkouts do not consult the catalog, so its sales_limit is not enforced; remove the flag if you use one")
+	}
 	if n.region == nil {
 		return
 	}

@@ -171,6 +171,7 @@ func (n *Node) checkoutStatus() *status.Checkout {
 		Unopened: s.openErr != nil, NotSetUp: n.config.neverSetUp(c.LedgerErr),
 		Opened: c.Opened, Completed: c.Completed, Cancelled: c.Cancelled, Expired: c.Expired, Conflicts: c.Conflicts,
 		Unavailable: c.Unavailable, Abandoned: c.Abandoned, Uncleared: c.Uncleared, NeverCleared: c.NeverCleared,
+		HoldsRefused: c.HoldsRefused,
 		Payments: status.Payments{
 			Started: c.PaymentsStarted, Completed: c.PaymentsCompleted, Failed: c.PaymentsFailed, Blocked: c.PaymentPending,
 		},

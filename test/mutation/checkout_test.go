@@ -55,11 +55,18 @@ var priceFaults = []fault{
 	},
 }
 
+// holdFaults are like checkoutFaults, for the model check of holds.
+var holdFaults = []fault{
+	{"a limit that only a read checks", "cart/checkout/sqlledger/holds.go", "taking := ", `checked = ""`, "oversold"},
+	{"a failed attempt that keeps its holds", "cart/checkout/sqlledger/holds.go", "const (\n\t\treleased", "ids = nil", "miscounted"},
+	{"a refunded payment that can buy later", "cart/checkout/holds.go", "if attempt == 0 ||", "attempt = 0", "refused"},
+}
+
 // plantCheckoutFaults returns the sources with every fault planted. The variable FAULT selects the active one.
 func plantCheckoutFaults(t *testing.T) *overlay.Overlay {
 	o := overlay.New(t)
 	const importOS = `import (planted "os"`
-	for _, f := range slices.Concat(checkoutFaults, priceFaults) {
+	for _, f := range slices.Concat(checkoutFaults, priceFaults, holdFaults) {
 		if source := o.Source(f.file); !strings.Contains(source, importOS) {
 			o.Set(f.file, strings.Replace(source, "import (", importOS, 1))
 		}
@@ -78,6 +85,13 @@ func TestPlantedFaults(t *testing.T) {
 	binary := plantCheckoutFaults(t).BuildTest("cart/checkout")
 	expectFound(t, binary, "TestSimulation", checkoutFaults)
 	expectFound(t, binary, "TestPriceSimulation", priceFaults)
+	for _, f := range holdFaults {
+		run := exec.Command(binary, "-test.run=^TestModelOfHolds$")
+		run.Env = append(os.Environ(), "FAULT="+f.name)
+		if out, _ := run.CombinedOutput(); !strings.Contains(string(out), ": "+f.foundBy+": ") {
+			t.Errorf("%s: not found by %s:\n%s", f.name, f.foundBy, out)
+		}
+	}
 }
 
 // expectFound runs the simulation test in binary with each fault, until the fault's own check finds it. A run ends at the

@@ -20,7 +20,8 @@ const (
 )
 
 // Sell completes a checkout, unless another sale has claimed one of its entries or sale numbers. In that case it
-// returns the id of that sale. If another checkout has reserved one, the error is a [checkout.PaymentPendingError].
+// returns the id of that sale. If another checkout has reserved one, the error is a [checkout.PaymentPendingError]. If
+// the checkout has no pending attempt and a hold does not fit, it is a hold.UnavailableError.
 func (l *Ledger) Sell(ctx context.Context, s checkout.Sale) (checkout.Head, checkout.ID, error) {
 	return l.compete(ctx, s, func(s checkout.Sale) (checkout.Row, error) {
 		args := saleArgs(s)
@@ -32,6 +33,10 @@ func (l *Ledger) Sell(ctx context.Context, s checkout.Sale) (checkout.Head, chec
 				ifUndecided+" AND checkout = @id",
 			insertUncleared+ifUndecided+" ON CONFLICT DO NOTHING")
 		l.addEvent(&t, args, Completed, undecided)
+		if len(s.Holds) > 0 {
+			t.addHolds(s.ID, s.Holds, args, isUndecided, "NOT "+unfailed)
+			t.add(args, markSold+" AND "+isUndecided)
+		}
 		t.add(args, `UPDATE cartd_ledger_checkouts SET state = 'completed', digest = NULL, order_id = nullif(@order, ''), completed_at = @now,
 			decided_at = CURRENT_TIMESTAMP WHERE `+undecided)
 		return l.decide(ctx, t, s.ID, s.Now)
@@ -39,8 +44,8 @@ func (l *Ledger) Sell(ctx context.Context, s checkout.Sale) (checkout.Head, chec
 }
 
 // compete calls try, which runs a transaction that fails with ErrDuplicate if an entry or a sale number is sold or
-// reserved. In that case compete returns the competing sale or a [checkout.PaymentPendingError]. If the obstacle is
-// gone, because an attempt failed or a sale was purged meanwhile, it tries again.
+// reserved, or a hold does not fit. In that case compete returns the competing sale, a [checkout.PaymentPendingError] or a
+// hold.UnavailableError. If the obstacle is gone, because an attempt failed or a sale was purged meanwhile, it tries again.
 func (l *Ledger) compete(
 	ctx context.Context, s checkout.Sale, try func(checkout.Sale) (checkout.Row, error),
 ) (checkout.Head, checkout.ID, error) {
@@ -52,6 +57,7 @@ func (l *Ledger) compete(
 		}
 		var t Transaction
 		taken, holder := t.addTaken(s), t.add(saleArgs(s), selectHolder)
+		checkHolds := t.addHoldCheck(s.Holds, nil)
 		row, err = l.runAndGet(ctx, t, s.ID)
 		if err != nil || isFinal(row.State) {
 			return row.Head, checkout.ID{}, err
@@ -61,11 +67,17 @@ func (l *Ledger) compete(
 		if rival != (checkout.ID{}) {
 			return row.Head, rival, nil
 		}
-		if len(holder.Rows) > 0 && !row.Pending(s.Now) {
+		if row.Pending(s.Now) {
+			continue
+		}
+		if len(holder.Rows) > 0 {
 			return row.Head, checkout.ID{}, &checkout.PaymentPendingError{
 				Checkout: asID(holder.Rows[0][0]),
 				Attempt:  int(as[int64](holder.Rows[0][1])),
 			}
+		}
+		if err := checkHolds(); err != nil {
+			return row.Head, checkout.ID{}, err
 		}
 	}
 	return checkout.Head{}, checkout.ID{}, ErrDuplicate
@@ -121,6 +133,7 @@ func (l *Ledger) cancel(ctx context.Context, id checkout.ID, now time.Time, whic
 	t.add(args, lockCheckout)
 	l.addChange(&t, args, checkout.Cancelled, which)
 	t.add(args, release+" AND NOT "+isUndecided)
+	t.addHoldRelease(id)
 	row, err := l.decide(ctx, t, id, now)
 	return row.Head, err
 }

@@ -8,9 +8,9 @@
 //
 // Transactions that write are correct under READ COMMITTED and SERIALIZABLE. Under REPEATABLE READ, a sale would miss a
 // reservation that it had waited for. Sales and payment attempts cannot deadlock, because locks are always taken in the
-// same order: carts, checkouts, sale numbers (the turns table) and sold entries, each sorted. A checkout's attempts and
-// reservations change only under its lock. The SQL is the common subset of SQLite, PostgreSQL, CockroachDB and
-// YugabyteDB; the last two are untested.
+// same order: carts, checkouts, sale numbers (the turns table), sold entries and the counters of holds, each sorted. A
+// checkout's attempts, reservations and holds change only under its lock. The SQL is the common subset of SQLite,
+// PostgreSQL, CockroachDB and YugabyteDB; the last two are untested.
 //
 // Statements on the path of a sale look up rows with subqueries on a key instead of joins. PostgreSQL keeps a join plan
 // that it made while the tables were small, and would then scan them in full.

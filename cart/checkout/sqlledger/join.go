@@ -77,6 +77,9 @@ func (l *Ledger) JoinWithProgress(ctx context.Context, from *Ledger, report func
 		}
 	}
 	if err == nil {
+		err = l.copySoldHolds(ctx, from, copied)
+	}
+	if err == nil {
 		err = l.db.Run(ctx, restored)
 	}
 	return j.Joined, err
@@ -120,6 +123,7 @@ func (j *join) add(ctx context.Context, checkouts []checkout.Opening) (err error
 	var t Transaction
 	t.addMergedMark(checkouts)
 	var carts []rules.ID
+	var withHolds []checkout.Sale
 	results := make([]joinResult, len(checkouts))
 	for i, c := range checkouts {
 		carts = append(carts, c.Row.Cart, rules.ID(c.Row.ID))
@@ -127,8 +131,12 @@ func (j *join) add(ctx context.Context, checkouts []checkout.Opening) (err error
 		if err != nil {
 			return err
 		}
+		if sale := results[i].sale; len(sale.Holds) > 0 {
+			withHolds = append(withHolds, sale)
+		}
 	}
 	t.addErasure(list(carts), keepUnsold)
+	t.addJoinedHolds(withHolds)
 	if err := j.into.db.Run(ctx, t); err != nil {
 		return err
 	}
@@ -148,6 +156,7 @@ type joinResult struct {
 	state    *Statement // yields a row if the checkout was inserted or its state advanced
 	attempts *Statement // yields a row if its payment attempts advanced
 	rivals   *Statement // yields a row if another checkout has sold any of its entries
+	sale     checkout.Sale
 }
 
 func (s *Statement) yielded() bool { return s != nil && len(s.Rows) > 0 }
@@ -155,18 +164,16 @@ func (s *Statement) yielded() bool { return s != nil && len(s.Rows) > 0 }
 // addCheckout adds the statements that join one checkout.
 func (j *join) addCheckout(t *Transaction, c checkout.Opening) (r joinResult, err error) {
 	completed, attempted := c.Row.State == checkout.Completed, c.Row.Attempts.Started > 0
-	var sale checkout.Sale
-	if completed || attempted {
-		sale, err = c.Row.Sale()
-		if err != nil {
-			return r, err
-		}
+	r.sale, err = c.Row.Sale()
+	needsSale := completed || attempted
+	if err != nil && needsSale {
+		return r, err
 	}
 	args := rowArgs(c.Row, checkout.Hash{})
 	args["now"] = max(millis(c.Row.CreatedAt), millis(c.Row.CompletedAt))
 	t.add(args, lockCart)
 	if attempted {
-		r.attempts = t.addJoinedAttempts(c.Row, sale)
+		r.attempts = t.addJoinedAttempts(c.Row, r.sale)
 	}
 	r.state = j.addState(t, c, args)
 	t.add(args, "UPDATE cartd_ledger_checkouts SET expires_at = @expires WHERE id = @id AND expires_at < @expires")
@@ -174,7 +181,7 @@ func (j *join) addCheckout(t *Transaction, c checkout.Opening) (r joinResult, er
 		t.add(args, replaceGoods)
 	}
 	if completed {
-		r.rivals = t.addJoinedSale(sale)
+		r.rivals = t.addJoinedSale(r.sale)
 	}
 	if isFinal(c.Row.State) {
 		t.add(args, release)
@@ -290,14 +297,17 @@ func (l *Ledger) copyErasedAttempts(ctx context.Context, from *Ledger, read func
 	return from.scan(ctx, attempts, func(page [][]any) error {
 		defer read(len(page))
 		var t Transaction
+		var ended []checkout.ID
 		for _, r := range page {
 			if asBool(r[2]) {
+				ended = append(ended, asID(r[0]))
 				t.add(attemptsArgs(asID(r[0]), asAttempts(r[1])), lockCheckout, mergeAttempts, releaseIfFailed)
 			}
 		}
-		if len(t) == 0 {
+		if len(ended) == 0 {
 			return nil
 		}
+		t.addHoldRelease(ended...)
 		return l.db.Run(ctx, t)
 	})
 }

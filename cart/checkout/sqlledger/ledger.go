@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"cartd/cart/checkout"
+	"cartd/internal/hold"
 )
 
 // Options holds the settings common to all SQL ledgers.
@@ -34,6 +35,7 @@ var (
 	_ checkout.GuestEraser     = (*Ledger)(nil)
 	_ checkout.SelectiveEraser = (*Ledger)(nil)
 	_ checkout.PaymentLedger   = (*Ledger)(nil)
+	_ hold.Ledger              = (*Ledger)(nil)
 )
 
 // New returns a ledger that uses db. If retained is not nil, the ledger adds its sales, cancellations, payment

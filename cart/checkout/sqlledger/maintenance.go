@@ -116,6 +116,9 @@ func (l *Ledger) Purge(ctx context.Context, now time.Time, limit int) (more bool
 	if slices.ContainsFunc(t, func(s *Statement) bool { return len(s.Rows) >= limit }) {
 		return true, nil
 	}
+	if more, err := l.purgeHolds(ctx, limit); more || err != nil {
+		return more, err
+	}
 	return false, l.retryDeferred(ctx, now)
 }
 

@@ -18,6 +18,10 @@ const (
 	unfailed = "EXISTS (SELECT 1 FROM cartd_ledger_payments WHERE checkout = @id AND failed < started)"
 	// hasUnfailedAttempt is like unfailed, for the current row of cartd_ledger_checkouts.
 	hasUnfailedAttempt = "((SELECT count(*) FROM cartd_ledger_payments WHERE checkout = cartd_ledger_checkouts.id AND failed < started) > 0)"
+	// isStartable is true if the checkout @id is open, and has no pending attempt.
+	isStartable = "EXISTS (SELECT 1 FROM cartd_ledger_checkouts WHERE id = @id AND state = 'open' AND expires_at > @now AND NOT " +
+		unfailed + ")"
+	ifStartable = "WHERE " + isStartable
 
 	// packedAttempts yields a row of cartd_ledger_payments as one value, so that a subquery can return it.
 	packedAttempts = "started || ' ' || failed || ' ' || paid_by || ' ' || started_at || ' ' || revision || ' ' || reference"
@@ -45,12 +49,14 @@ func asAttempts(value any) checkout.Attempts {
 // fails if any of them is sold. It also makes the transaction take turns with every sale and attempt that it conflicts
 // with, so that the later one sees the earlier one's reservation.
 func (l *Ledger) StartPayment(ctx context.Context, s checkout.Sale) (result checkout.Reserved, err error) {
-	const (
-		startable   = "id = @id AND state = 'open' AND expires_at > @now AND NOT " + unfailed
-		ifStartable = "WHERE EXISTS (SELECT 1 FROM cartd_ledger_checkouts WHERE " + startable + ")"
-		provisional = " AND checkout = @id AND " + isUndecided
-	)
+	const provisional = " AND checkout = @id AND " + isUndecided
 	result.Head, result.SoldBy, err = l.compete(ctx, s, func(s checkout.Sale) (checkout.Row, error) {
+		switch refused, err := l.refusesAttempt(ctx, s); {
+		case err != nil:
+			return checkout.Row{}, err
+		case refused:
+			return checkout.Row{}, ErrDuplicate // as from the transaction, so that compete looks for the cause
+		}
 		args := saleArgs(s)
 		var t Transaction
 		t.addClaims(s, args, ifStartable)
@@ -58,13 +64,14 @@ func (l *Ledger) StartPayment(ctx context.Context, s checkout.Sale) (result chec
 			insertReservation+"SELECT value, @id, @now, (SELECT expires_at FROM cartd_ledger_checkouts WHERE id = @id) FROM @claims "+
 				ifStartable+" ON CONFLICT DO NOTHING")
 		t.add(args, archiveLatest(ifStartable))
-		started := t.add(args, insertPayment+"SELECT @id, 1, 0, 0, @now, 0, '', CURRENT_TIMESTAMP "+ifStartable+` ON CONFLICT (checkout) DO UPDATE
-			SET started = cartd_ledger_payments.started + 1, started_at = @now, revision = 0, reference = '', changed_at = CURRENT_TIMESTAMP
-			RETURNING checkout`)
 		for _, turn := range s.Turns {
 			t.add(turnArgs(s, turn), "DELETE FROM cartd_ledger_turns WHERE cart = @cart AND turn = @turn"+provisional)
 		}
 		t.add(args, "DELETE FROM cartd_ledger_sold WHERE entry IN @entries"+provisional)
+		t.addHolds(s.ID, s.Holds, args, isStartable, "TRUE")
+		started := t.add(args, insertPayment+"SELECT @id, 1, 0, 0, @now, 0, '', CURRENT_TIMESTAMP "+ifStartable+` ON CONFLICT (checkout) DO UPDATE
+			SET started = cartd_ledger_payments.started + 1, started_at = @now, revision = 0, reference = '', changed_at = CURRENT_TIMESTAMP
+			RETURNING checkout`)
 		row, err := l.decide(ctx, t, s.ID, s.Now)
 		result.Started = err == nil && len(started.Rows) > 0
 		return row, err
@@ -88,6 +95,7 @@ func (l *Ledger) FailPayment(ctx context.Context, id checkout.ID, attempt int) (
 	t.add(Args{"id": id[:], "attempt": int64(attempt)}, lockCheckout,
 		updatePayment+"failed = started WHERE checkout = @id AND started = @attempt AND failed < started AND "+isUndecided,
 		releaseIfFailed)
+	t.addHoldRelease(id)
 	row, err := l.runAndGet(ctx, t, id)
 	return row.Head, err
 }
@@ -181,9 +189,12 @@ func claims(s checkout.Sale) [][]byte {
 	return all
 }
 
-// failIfReserved returns a statement that fails the transaction with ErrDuplicate if the given WHERE clause holds and
-// another checkout has reserved any of @claims. Portable SQL cannot raise an error, so the statement inserts the
-// checkout's offer a second time.
+// failWithDuplicate fails the transaction with ErrDuplicate if the WHERE clause that the caller appends holds. Portable SQL
+// cannot raise an error, so the statement inserts the offer of the checkout @id a second time.
+const failWithDuplicate = "INSERT INTO cartd_ledger_offers (id, goods) SELECT @id, @id "
+
+// failIfReserved returns a statement that fails if the given WHERE clause holds and another checkout has reserved any of
+// @claims.
 func failIfReserved(where string) string {
-	return "INSERT INTO cartd_ledger_offers (id, goods) SELECT @id, @id " + where + " AND EXISTS (SELECT 1 FROM " + holders + ")"
+	return failWithDuplicate + where + " AND EXISTS (SELECT 1 FROM " + holders + ")"
 }

@@ -451,6 +451,9 @@ export interface paths {
          *
          *     Lines priced by a back end are not checked against the catalog, nor is any line with `--keep-prices`.
          *
+         *     Opening takes no holds. If one would not fit, the response is a 409 whose quote has the message
+         *     `hold_unavailable`. Pending payments of the same cart do not count.
+         *
          *     For 48 hours, reusing an `Idempotency-Key` returns the original checkout, regardless of its state and even with
          *     a different `Cart-Context`. Use a new key each time the shopper confirms.
          */
@@ -536,6 +539,10 @@ export interface paths {
          *     Without an attempt, complete the checkout before you take the money, so that a 409 never leaves the shopper
          *     charged. An expired checkout can still be completed for 7 days, provided that nothing else in its cart has been
          *     sold in the meantime.
+         *
+         *     If the checkout has no pending attempt and a hold does not fit, the response is 409 `hold-unavailable`. If
+         *     `attempt` names an attempt that has ended, the checkout is canceled instead, and the response is 409
+         *     `checkout-closed`.
          *
          *     After a 503, retry: the sale is recorded only once. After `checkout-closed`, retrieve the checkout, and release
          *     the payment only if that payment did not complete it.
@@ -634,6 +641,9 @@ export interface paths {
          *     have passed since the checkout expired. Until then, completing this checkout is never rejected, and paying for
          *     or completing a conflicting checkout returns 409 `payment-pending`.
          *
+         *     The attempt also takes the checkout's `holds`, for as long as it is pending. If one does not fit, the response is
+         *     409 `hold-unavailable`, no attempt starts, and the checkout stays open.
+         *
          *     Requires an API key with the `storefront` scope.
          */
         post: operations["StartPayment"];
@@ -707,6 +717,29 @@ export interface paths {
          *     Requires an API key with the `storefront` scope.
          */
         post: operations["FailPayment"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/holds": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Retrieve the usage of a hold's key
+         * @description Returns how much of a key completed checkouts and pending payment attempts have taken, in all regions. Both are 0
+         *     for a key that no checkout has used.
+         *
+         *     Requires an API key with any scope, sent as a `Bearer` token.
+         */
+        get: operations["GetHoldUsage"];
+        put?: never;
+        post?: never;
         delete?: never;
         options?: never;
         head?: never;
@@ -1192,6 +1225,7 @@ export interface components {
              *     - `price_changed`: the line's unit price `was` one amount and is `now` another.
              *     - `not_for_sale`: the line's product was withdrawn.
              *     - `quantity_unavailable`: the line breaks the rule in `min_quantity`, `max_quantity` or `quantity_step`.
+             *     - `hold_unavailable`: a limited product, code or other hold does not fit. Only opening a checkout reports it.
              *     - `price_missing`: the line has no price.
              *     - `pricing_unavailable`: the shop did not respond.
              *     - `shipping_option_unavailable`: the cart's `shipping_option` is not among `shipping_options`. It is an error,
@@ -1219,6 +1253,13 @@ export interface components {
             max_quantity?: number;
             /** Format: int64 */
             quantity_step?: number;
+            /**
+             * Format: int64
+             * @description For `hold_unavailable` about a line, the quantity that is left for all lines of the product.
+             */
+            available?: number;
+            /** @description For `hold_unavailable`, whether the hold would fit if pending payments failed. If so, the shopper can try again later. */
+            payments_pending?: boolean;
         };
         /** @description The guest cart to merge into the customer's cart. */
         CartMerge: {
@@ -1358,7 +1399,8 @@ export interface components {
          * @description A frozen offer of the cart contents that the shopper saw. It is also the `data` of `checkout.*` webhooks.
          *
          *     Only nodes of an earlier release omit `total` and `adjustments`; treat such a total as not confirmed. Addresses,
-         *     `shipping_option`, `messages`, `private_metadata`, `payment` and `other_payments` are present only if they are set.
+         *     `shipping_option`, `messages`, `private_metadata`, `holds`, `payment` and `other_payments` are present only if they
+         *     are set.
          */
         Checkout: {
             id: string;
@@ -1386,6 +1428,8 @@ export interface components {
             private_metadata?: {
                 [key: string]: string;
             };
+            /** @description What the sale uses up, with one entry for each key. Shown only to `Bearer` API keys and in webhooks. */
+            holds?: components["schemas"]["Hold"][];
             payment?: components["schemas"]["Payment"];
             /**
              * @description The attempts other than `payment` that have a `reference`, oldest first. Shown only to `Bearer` API keys and
@@ -1423,6 +1467,64 @@ export interface components {
             private_metadata?: {
                 [key: string]: string | null;
             } | null;
+            /**
+             * @description Holds in addition to those of the catalog and the quote endpoint: at most one for each line, and 100 more.
+             *     Requires a `storefront` key. Different holds make a different checkout.
+             */
+            holds?: components["schemas"]["HoldInput"][] | null;
+        };
+        /**
+         * @description A quantity that the sale uses up, such as stock, the uses of a code or the value of a gift card. A payment starts
+         *     only if the sold and pending quantities of the key, plus this one, are within the limit. Entries with the same key
+         *     are summed, and the lowest limit applies.
+         */
+        HoldInput: {
+            /**
+             * @description Any text of up to 512 bytes without control characters. Shoppers never see it.
+             * @example gift:7F3K
+             */
+            key: string;
+            /** Format: int64 */
+            quantity: number;
+            /**
+             * Format: int64
+             * @description The most that all sales with this key may ever use up, including past ones.
+             */
+            limit: number;
+            /** @description The line to name if the hold does not fit. */
+            line_item_id?: string | null;
+            /** @description The discount code to name if the hold does not fit. */
+            discount_code?: string | null;
+        };
+        /** @description A hold of a checkout. See `HoldInput`. */
+        Hold: {
+            /**
+             * @description `null` after the checkout's personal data was erased. The hold still counts.
+             * @example sku:SHOE
+             */
+            key: string | null;
+            /** Format: int64 */
+            quantity: number;
+            /** Format: int64 */
+            limit: number;
+            /** @description The first line that the hold concerns. */
+            line_item_id?: string;
+            discount_code?: string;
+        };
+        /** @description How much of a hold's key is taken. */
+        HoldUsage: {
+            /** @example sku:SHOE */
+            key: string;
+            /**
+             * Format: int64
+             * @description The total of all completed checkouts.
+             */
+            sold: number;
+            /**
+             * Format: int64
+             * @description The total of all pending payment attempts.
+             */
+            pending: number;
         };
         /**
          * @description The state of a payment attempt.
@@ -1815,6 +1917,12 @@ export interface components {
              * @description The number of which a line's quantity must be a multiple.
              */
             quantity_step?: number | null;
+            /**
+             * Format: int64
+             * @description The most units of the SKU that may ever be sold, including past sales, in all currencies and with any options.
+             *     Unlike `max_quantity`, it is exact. It gives a checkout a hold whose key is `sku:` followed by the SKU.
+             */
+            sales_limit?: number | null;
         };
         /** @description A request to the shop's quote endpoint. */
         QuoteRequest: {
@@ -1839,6 +1947,8 @@ export interface components {
             private_metadata?: {
                 [key: string]: string;
             };
+            /** @description What the sale uses up: at most one hold for each line, and 100 more. Ignored if the purpose is `display`. */
+            holds?: components["schemas"]["HoldInput"][];
         };
         /** @description An `Adjustment` in a response of the shop. */
         ShopAdjustment: {
@@ -1902,7 +2012,7 @@ export interface components {
          * @description The machine-readable error type. Later releases can add types; handle an unknown type by its HTTP status.
          * @enum {string}
          */
-        ProblemType: "/problems/body-too-large" | "/problems/cart-expired" | "/problems/cart-merged" | "/problems/cart-not-found" | "/problems/cart-unavailable" | "/problems/checkout-closed" | "/problems/checkout-conflict" | "/problems/checkout-not-found" | "/problems/checkout-unavailable" | "/problems/context-unavailable" | "/problems/currency-mismatch" | "/problems/customer-erased" | "/problems/customers-unavailable" | "/problems/forbidden" | "/problems/idempotency-key-reused" | "/problems/internal-error" | "/problems/line-item-not-found" | "/problems/line-limit" | "/problems/malformed-request" | "/problems/method-not-allowed" | "/problems/not-durable" | "/problems/not-found" | "/problems/not-ready" | "/problems/overloaded" | "/problems/payment-pending" | "/problems/precondition-failed" | "/problems/precondition-required" | "/problems/pricing-unavailable" | "/problems/quantity-limit" | "/problems/rate-limited" | "/problems/size-limit" | "/problems/unauthorized" | "/problems/unsupported-media-type" | "/problems/upgrade-pending" | "/problems/validation-failed";
+        ProblemType: "/problems/body-too-large" | "/problems/cart-expired" | "/problems/cart-merged" | "/problems/cart-not-found" | "/problems/cart-unavailable" | "/problems/checkout-closed" | "/problems/checkout-conflict" | "/problems/checkout-not-found" | "/problems/checkout-unavailable" | "/problems/context-unavailable" | "/problems/currency-mismatch" | "/problems/customer-erased" | "/problems/customers-unavailable" | "/problems/forbidden" | "/problems/hold-unavailable" | "/problems/idempotency-key-reused" | "/problems/internal-error" | "/problems/line-item-not-found" | "/problems/line-limit" | "/problems/malformed-request" | "/problems/method-not-allowed" | "/problems/not-durable" | "/problems/not-found" | "/problems/not-ready" | "/problems/overloaded" | "/problems/payment-pending" | "/problems/precondition-failed" | "/problems/precondition-required" | "/problems/pricing-unavailable" | "/problems/quantity-limit" | "/problems/rate-limited" | "/problems/size-limit" | "/problems/unauthorized" | "/problems/unsupported-media-type" | "/problems/upgrade-pending" | "/problems/validation-failed";
         /**
          * @description An error, in the RFC 9457 problem details format. In code, match on `type`.
          *
@@ -1946,6 +2056,17 @@ export interface components {
              * @description The product's quantity step, if the request is not a multiple of it.
              */
             quantity_step?: number;
+            /** @description For `hold-unavailable`, the line that the hold concerns. */
+            line_item_id?: string;
+            /** @description For `hold-unavailable`, the discount code that the hold concerns. */
+            discount_code?: string;
+            /**
+             * Format: int64
+             * @description For `hold-unavailable` about a line, the quantity that is left for all lines of the product.
+             */
+            available?: number;
+            /** @description For `hold-unavailable`, whether the hold would fit if pending payments failed. If so, the shopper can try again later. */
+            payments_pending?: boolean;
             /**
              * @description For a `checkout-conflict` when opening, the IDs of the lines in `cart` that are no longer for sale. Remove
              *     these lines and open the checkout again.
@@ -2154,6 +2275,8 @@ export interface components {
          *     - `checkout-conflict` when paying or completing: the checkout in `sold_by` was completed first.
          *     - `payment-pending`: the payment `attempt` of the checkout in `checkout_id` is pending. Wait for its outcome, or
          *       cancel that payment at the provider and fail the attempt.
+         *     - `hold-unavailable`: a limited product, code or other hold does not fit. The problem names the `line_item_id` or
+         *       `discount_code`, and says how much is `available` and whether `payments_pending` are the cause.
          *     - `checkout-closed`: the checkout's state does not allow the request. For example, it was canceled, it expired
          *       more than 7 days ago, or it was completed with a different `order_id` or `attempt`.
          */
@@ -4720,6 +4843,49 @@ export interface operations {
             403: components["responses"]["Forbidden"];
             404: components["responses"]["CheckoutNotFound"];
             409: components["responses"]["CheckoutConflict"];
+            429: components["responses"]["TooManyRequests"];
+            500: components["responses"]["Internal"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    GetHoldUsage: {
+        parameters: {
+            query: {
+                /**
+                 * @description The key. For the `sales_limit` of a product, it is `sku:` followed by the SKU.
+                 * @example sku:SHOE
+                 */
+                key: string;
+            };
+            header?: {
+                /**
+                 * @description An ID for the request, which is echoed in the response and included in the logs. 1 to 128 visible ASCII
+                 *     characters. If the header is missing or invalid, the server generates an ID.
+                 * @example req-8f14e45f
+                 */
+                "X-Request-Id"?: components["parameters"]["RequestID"];
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The usage. */
+            200: {
+                headers: {
+                    RateLimit: components["headers"]["RateLimit"];
+                    "RateLimit-Policy": components["headers"]["RateLimitPolicy"];
+                    "X-Request-Id": components["headers"]["RequestID"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["HoldUsage"];
+                };
+            };
+            400: components["responses"]["Malformed"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            422: components["responses"]["Invalid"];
             429: components["responses"]["TooManyRequests"];
             500: components["responses"]["Internal"];
             503: components["responses"]["Unavailable"];

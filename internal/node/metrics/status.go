@@ -271,6 +271,7 @@ func (e emitter) checkout(c *status.Checkout) {
 	e.counter(mCheckouts, float64(c.Cancelled), "cancelled")
 	e.counter(mCheckouts, float64(c.Expired), "expired")
 	e.counter(mCheckoutsRefused, float64(c.Conflicts), "conflict")
+	e.counter(mCheckoutsRefused, float64(c.HoldsRefused), "hold-unavailable")
 	e.counter(mCheckoutsRefused, float64(c.Unavailable), "unavailable")
 	e.counter(mAbandoned, float64(c.Abandoned))
 	e.gauge(mUncleared, float64(c.Uncleared))

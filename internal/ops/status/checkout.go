@@ -26,6 +26,7 @@ type Checkout struct {
 	Cancelled    int64 `json:"cancelled"`
 	Expired      int64 `json:"expired"`
 	Conflicts    int64 `json:"conflicts"`
+	HoldsRefused int64 `json:"holds_refused"` // openings, payments and sales that were rejected because a hold did not fit
 	Unavailable  int64 `json:"unavailable"`
 	Abandoned    int64 `json:"abandoned_carts"`
 	NeverCleared int64 `json:"never_cleared"` // sales whose cart the node gave up clearing

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 
@@ -100,14 +101,19 @@ func MissingSQL(absent func(table string) string) string {
 	return "CAST(" + strings.Join(terms, " + ") + " AS BIGINT)"
 }
 
+// Exists returns an SQL condition that is true unless the added table counts as missing. Only [Cache.Translate] understands it.
+func Exists(table string) string { return "TABLE_EXISTS(" + table + ")" }
+
 // rewrite skips a statement that changes a missing table, and makes the missing tables read as empty in any other.
 // Statements must read an added table as "FROM name", without an alias or JOIN.
 func (m Missing) rewrite(sql string) string {
 	for _, a := range additions.Ledger.Additions {
-		if m&bitOf(a) == 0 {
-			continue
-		}
+		present := m&bitOf(a) == 0
 		for _, table := range a.Tables {
+			sql = strings.ReplaceAll(sql, Exists(table.Name), strconv.FormatBool(present))
+			if present {
+				continue
+			}
 			change := regexp.MustCompile(`(INTO|UPDATE|DELETE\s+FROM)\s+` + table.Name + `\b`)
 			if change.MatchString(sql) {
 				return "SELECT 1 WHERE FALSE"

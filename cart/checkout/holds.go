@@ -1,0 +1,119 @@
+package checkout
+
+import (
+	"context"
+	"errors"
+
+	"cartd/cart/quote"
+	"cartd/cart/rules"
+	"cartd/internal/hold"
+	"cartd/internal/wire"
+)
+
+var (
+	errNoHolds = &rules.Error{
+		Reason: Unavailable,
+		Detail: "the ledger cannot store holds; if it is in PostgreSQL, run cartd migrate as the owner of its tables",
+		Err:    hold.ErrNoTables,
+	}
+	errHoldsPending = &rules.Error{
+		Reason: rules.UpgradePending,
+		Detail: "the checkout has holds, which some nodes do not enforce yet; retry after the upgrade",
+	}
+	errHoldUnavailable = &rules.Error{
+		Reason: Conflict,
+		Detail: "a limited product, code or other part of the order is not available; see the quote's messages",
+	}
+	errHoldLost = &rules.Error{
+		Reason: Closed,
+		Detail: "the payment attempt had ended and its holds are no longer available, so the checkout was canceled; refund this payment",
+	}
+)
+
+func init() {
+	hold.ReadUsage = func(ctx context.Context, service any, key string) (hold.Usage, error) {
+		return service.(*Service).holdUsage(ctx, key)
+	}
+}
+
+func (s *Service) holdUsage(ctx context.Context, key string) (usage hold.Usage, err error) {
+	ledger, ok := s.ledger.(hold.Ledger)
+	if !ok {
+		return usage, errNoHolds
+	}
+	err = s.callLedger(ctx, s.timeout, func(ctx context.Context) error {
+		usage, err = ledger.HoldUsage(ctx, hold.HashOf(key))
+		return err
+	})
+	return usage, err
+}
+
+// shortageError is a conflict because of holds that do not fit.
+type shortageError struct {
+	shortages []hold.Shortage
+}
+
+func (e *shortageError) Error() string { return e.Unwrap().Error() }
+
+func (e *shortageError) Unwrap() error { return errHoldUnavailable }
+
+// checkHolds returns a [ConflictError] if a payment for d could not start now. It takes nothing. The pending attempts of the
+// given carts do not count, because the shopper can cancel those.
+func (s *Service) checkHolds(ctx context.Context, d *draft, carts []rules.ID) error {
+	if len(d.Holds) == 0 {
+		return nil
+	}
+	if !s.allKnow(wire.Orders) {
+		return errHoldsPending
+	}
+	ledger, ok := s.ledger.(hold.Ledger)
+	if !ok {
+		return errNoHolds
+	}
+	err := s.callLedger(ctx, s.timeout, func(ctx context.Context) error { return ledger.CheckHolds(ctx, d.Holds, carts) })
+	if refusal, ok := errors.AsType[*hold.UnavailableError](err); ok {
+		return &ConflictError{Err: &shortageError{refusal.Shortages}, Cart: d.state}
+	}
+	return err
+}
+
+// shortageMessages returns a message for each hold that err reports as not fitting.
+func shortageMessages(err error) (messages []quote.Message) {
+	e, ok := errors.AsType[*shortageError](err)
+	if !ok {
+		return nil
+	}
+	for _, s := range e.shortages {
+		messages = append(messages, quote.Message{
+			Code: "hold_unavailable", Severity: quote.Error, Detail: s.Detail(),
+			Line: s.Line, DiscountCode: s.DiscountCode, Available: s.Available(), PaymentsPending: new(s.PaymentsPending()),
+		})
+	}
+	return messages
+}
+
+// refusedForHolds reports whether err rejects an opening, a payment or a sale because a hold does not fit.
+func refusedForHolds(err error) bool {
+	_, opening := errors.AsType[*shortageError](err)
+	return opening || hasReason(err, hold.Unavailable)
+}
+
+// sellOrCancel is like sell. If the payment of an attempt that has ended arrives when the holds are gone, the shop refunds
+// it. sellOrCancel then cancels the checkout, so that a repeated notification of that payment cannot complete it later.
+func (s *Service) sellOrCancel(ctx context.Context, c *Checkout, orderID string, attempt int) error {
+	for !c.State.final() {
+		err := s.sell(ctx, c, orderID, attempt)
+		if attempt == 0 || !hasReason(err, hold.Unavailable) {
+			return err
+		}
+		// Another attempt may have started meanwhile. The checkout then has its holds again, and stays open.
+		if err := s.cancel(ctx, c, keepPending); err != nil {
+			return err
+		}
+		if c.State == Cancelled {
+			s.counts.holdsRefused.Add(1)
+			return errHoldLost
+		}
+	}
+	return nil
+}

@@ -1,0 +1,99 @@
+package postgres
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"cartd/cart/checkout"
+	"cartd/cart/checkout/ledgertest"
+	"cartd/internal/hold"
+	"cartd/internal/testutil/holdtest"
+)
+
+var shoe = holdtest.Of("sku:SHOE")
+
+func (n node) wantShoes(sold, pending int64) {
+	n.Helper()
+	usage, err := n.l.HoldUsage(n.Context(), hold.HashOf("sku:SHOE"))
+	n.Check(err)
+	n.Equal("usage", usage, hold.Usage{Sold: sold, Pending: pending})
+}
+
+func TestFailoverKeepsHolds(t *testing.T) {
+	primary := startServer(t)
+	earlier := open(t, primary.URL, Options{})
+	// Each quantity is a power of two, so a sum shows which checkouts count.
+	paid, failed := earlier.Reserve(holdtest.Fresh("", shoe(1, 99))), earlier.Reserve(holdtest.Fresh("", shoe(2, 99)))
+	standby := primary.Standby(t)
+	standby.Stop(t)
+
+	n := open(t, primary.Either(standby), Options{Lag: time.Hour})
+	n.Sell(paid)
+	n.FailPayment(failed, 1)
+	n.Buy(holdtest.Fresh("", shoe(4, 99)))
+	n.Reserve(holdtest.Fresh("", shoe(8, 99)))
+
+	primary.Kill(t)
+	standby.Restart(t)
+	standby.Promote(t)
+	n.await("checkouts resume", func() bool {
+		_, err := n.l.HoldUsage(t.Context(), hold.Hash{})
+		return err == nil
+	})
+	n.wantShoes(5, 8)
+}
+
+// The test's transaction blocks all writes and row locks in the ledger, but no reads.
+func TestSoldOutKeyIsRefusedByARead(t *testing.T) {
+	pg := startServer(t)
+	n := open(t, pg.URL, Options{})
+	n.Buy(holdtest.Fresh("", shoe(1, 1)))
+	late := holdtest.Fresh("", shoe(1, 1))
+	n.Open(late)
+
+	blocker, err := pgx.Connect(t.Context(), pg.URL)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { n.Check(blocker.Close(t.Context())) }()
+	_, err = blocker.Exec(t.Context(), `BEGIN; LOCK cartd_ledger_checkouts, cartd_ledger_carts, cartd_ledger_turns, cartd_ledger_sold,
+		cartd_ledger_payments, cartd_ledger_reservations, cartd_ledger_holds, cartd_ledger_hold_counters IN EXCLUSIVE MODE`)
+	n.Check(err)
+	_, errStart := n.l.StartPayment(t.Context(), late.Sale)
+	for _, err := range []error{errStart, n.l.CheckHolds(t.Context(), late.Sale.Holds, nil)} {
+		if _, refused := errors.AsType[*hold.UnavailableError](err); !refused {
+			t.Errorf("got %v, want a refusal", err)
+		}
+	}
+}
+
+// A role without the tables behaves like an older release: it neither takes, releases nor settles holds.
+func TestNodeWithoutTheTablesForHolds(t *testing.T) {
+	pg := startServer(t)
+	owner := open(t, pg.URL, Options{})
+	paid, failed := owner.Reserve(holdtest.Fresh("", shoe(1, 99))), owner.Reserve(holdtest.Fresh("", shoe(2, 99)))
+	unpaid := holdtest.Fresh("", shoe(4, 99))
+	owner.Open(unpaid)
+	execute(t, pg.URL, `CREATE ROLE shop LOGIN; GRANT ALL ON ALL TABLES IN SCHEMA public TO shop;
+		REVOKE ALL ON cartd_ledger_holds FROM shop`)
+	n := open(t, strings.Replace(pg.URL, "cartd@", "shop@", 1), Options{})
+
+	_, errStart := n.l.StartPayment(t.Context(), unpaid.Sale)
+	_, _, errSell := n.l.Sell(t.Context(), unpaid.Sale)
+	for _, err := range []error{errStart, errSell, n.l.CheckHolds(t.Context(), unpaid.Sale.Holds, nil)} {
+		n.Equal("the error", err, hold.ErrNoTables)
+	}
+	n.Buy(ledgertest.Fresh(""))
+	n.FailPayment(failed, 1)
+	head, _ := n.Sell(paid)
+	n.Equal("state of a pending checkout", head.State, checkout.Completed)
+	owner.wantShoes(0, 3)
+
+	_, err := owner.l.Purge(t.Context(), time.Now(), 100)
+	owner.Check(err)
+	owner.wantShoes(1, 0)
+}

@@ -1,0 +1,54 @@
+package catalog
+
+import (
+	"strings"
+
+	"cartd/cart/rules"
+)
+
+// readSalesLimit returns the sales limit of the current row, or nil if it has none.
+func (r *reader) readSalesLimit() *int64 {
+	if r.cell(salesLimit) == "" {
+		return nil
+	}
+	if !r.Stock {
+		r.tally(salesLimit, "the sales limit is ignored, so the product is sold without one; set --products-stock to apply it")
+		return nil
+	}
+	n, ok := r.readCount(salesLimit)
+	if !ok {
+		return nil
+	}
+	if _, fraction, found := strings.Cut(strings.ReplaceAll(r.cell(salesLimit), ",", "."), "."); found && strings.Trim(fraction, "0") != "" {
+		r.fault(salesLimit, "this is not a whole number of units; enter one such as 1200, or leave the cell empty for no limit")
+		return nil
+	}
+	return &n
+}
+
+// firstLimit is the first sales limit that a SKU has in the file.
+type firstLimit struct {
+	limit int64
+	where string
+}
+
+// checkSalesLimit records a fault if an earlier row gives the SKU another sales limit, or none. All currencies and variants
+// of a SKU draw on the same units.
+func (r *reader) checkSalesLimit(code string, limit *int64) {
+	if !r.Stock || !r.layout.has(salesLimit) || r.counting {
+		return
+	}
+	const remedy = "; a SKU has one limit for all its rows and currencies, so give them the same"
+	code = rules.CanonicalSKU(code)
+	first, limited := r.salesLimits[code]
+	switch {
+	case limited && (limit == nil || *limit != first.limit):
+		r.fault(salesLimit, "the SKU has the sales limit %d in %s"+remedy, first.limit, first.where)
+	case limited || limit == nil:
+	default:
+		if _, known := r.catalog.Find(code, "", r.Now); known {
+			r.fault(salesLimit, "the SKU has no sales limit in an earlier row"+remedy)
+		}
+		r.salesLimits[code] = firstLimit{*limit, Message{Row: r.row, Line: r.line}.place()}
+	}
+}

@@ -1,0 +1,46 @@
+package catalog
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestSalesLimit(t *testing.T) {
+	for file, want := range map[string]string{
+		"sku,title,price,sales_limit\nA,a,1,10\nB,b,1,\nC,c,1,0\n":                  "A sales limit 10; B; C sales limit 0",
+		"sku;title;price;Sales limit;max_quantity\nA;a;1;10,00;2\n":                 "A at most 2, sales limit 10",
+		"sku,title,price,currency,sales_limit\nA,a,1,EUR,7\nA,a,2,USD,7\n":          "A sales limit 7; A sales limit 7",
+		`[{"sku":"A","title":"a","price":1},{"sku":"B","price":1,"sales_limit":3}]`: "A; B sales limit 3",
+	} {
+		if got := quantitiesOf(t, file, withStock); got != want {
+			t.Errorf("%q: got %q, want %q", file, got, want)
+		}
+	}
+}
+
+func TestInvalidSalesLimit(t *testing.T) {
+	const header = "sku,price,currency,sales_limit\n"
+	for file, want := range map[string]string{
+		header + "A,1,EUR,-1\n":                        "not a number of units",
+		header + "A,1,EUR,ten\n":                       "not a number of units",
+		header + "A,1,EUR,1.000\n":                     "not a number of units",
+		header + "A,1,EUR,2.5\n":                       "not a whole number",
+		header + "A,1,EUR,7\nA,2,USD,8\n":              `row 3, column "sales_limit", value "8": the SKU has the sales limit 7 in row 2`,
+		header + "A,1,EUR,7\nA,1,EUR,\n":               "the SKU has the sales limit 7 in row 2",
+		header + "A,1,EUR,\nA,2,USD,7\n":               "no sales limit in an earlier row",
+		"sku,price,sales_limit,Sales Limit\nA,1,7,8\n": "Sales Limit",
+	} {
+		if err := read(t, file, withStock).Err(); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%q: got %v, want %q", file, err, want)
+		}
+	}
+}
+
+func TestSalesLimitNeedsTheFlag(t *testing.T) {
+	rep := read(t, "sku,price,sales_limit\nA,1,10\nB,1,many\nC,1,\n", Options{Currency: "EUR"})
+	warnings := strings.Join(rep.WarningLines(), "\n")
+	if rep.Err() != nil || rep.Samples[0].SalesLimit != nil || !strings.Contains(warnings, "set --products-stock to apply it (and 1 more like this)") {
+		t.Errorf("got the faults %v, the warnings %q and %+v", rep.Err(), warnings, rep.Samples[0])
+	}
+}
