@@ -27,6 +27,10 @@ import (
 
 // Run executes the command line and returns the exit code.
 func Run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) int {
+	return runWithStreams(ctx, args, environ, os.Stdin, stdout, stderr)
+}
+
+func runWithStreams(ctx context.Context, args, environ []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	root := parentCommand("cartd", "A replicated shopping-cart service")
 	root.SilenceUsage, root.SilenceErrors = true, true
 	root.SetFlagErrorFunc(flagError)
@@ -40,6 +44,7 @@ func Run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) 
 	)
 	program.AddCommands(root, root.Args)
 	root.SetArgs(args)
+	root.SetIn(stdin)
 	root.SetOut(stdout)
 	root.SetErr(stderr)
 	err := root.ExecuteContext(ctx)

@@ -20,7 +20,6 @@ import (
 
 	"cartd/gossip"
 	"cartd/internal/ops/status"
-	"cartd/internal/testutil/filetest"
 )
 
 // apikey runs cartd apikey, and returns the new key and its line for the API keys file.
@@ -116,18 +115,8 @@ func serveArgs() []string {
 // runWithInput runs a command with the given standard input, and returns its exit code and output.
 func runWithInput(t testing.TB, stdin string, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
-	if stdin != "" {
-		in, err := os.Open(filetest.New(t, stdin))
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer in.Close()
-		former := os.Stdin
-		os.Stdin = in
-		defer func() { os.Stdin = former }()
-	}
 	var out, errs bytes.Buffer
-	code = Run(t.Context(), args, nil, &out, &errs)
+	code = runWithStreams(t.Context(), args, nil, strings.NewReader(stdin), &out, &errs)
 	return code, out.String(), errs.String()
 }
 

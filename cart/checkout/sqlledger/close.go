@@ -49,7 +49,7 @@ func (l *Ledger) Sell(ctx context.Context, s checkout.Sale) (checkout.Head, chec
 func (l *Ledger) compete(
 	ctx context.Context, s checkout.Sale, try func(checkout.Sale) (checkout.Row, error),
 ) (checkout.Head, checkout.ID, error) {
-	const maxTries = 8 // only a damaged ledger keeps rejecting a sale without a cause
+	const maxTries = 8 // after that, the caller gets an error that it may retry
 	for range maxTries {
 		row, err := try(s)
 		if !errors.Is(err, ErrDuplicate) {
